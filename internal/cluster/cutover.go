@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// The cutover ends an atomic slot migration: the slots change their owner once the target has all their keys. It is a
-// two-phase commit in which the target makes the decision. Each side replicates its state before it acts on it, so that
-// a replica that is elected in the middle continues correctly.
+// The cutover is the last step of an atomic slot migration: once the target has all the keys, ownership of the slots
+// moves from the source to the target. The source's side is called the export, and the target's side the import. The
+// cutover is a two-phase commit in which the target makes the decision. Each side replicates its state before acting on
+// it, so that a replica that is elected midway can continue correctly.
 //
 //	source                                          target
 //	PrepareExport: record the export on disk and
@@ -20,20 +21,23 @@ import (
 //	                                                FinishImport: the claim is on disk; serve the slots
 //	ResolveExport <──────────────────── the epoch ──
 //
-// The source stops claiming the slots because a node has one epoch for all its slots. If it kept claiming them, any
-// increase of its epoch, by an import of its own or by a failover, would take them back from the target.
+// To claim a slot means to announce its ownership in bus messages. The source stops claiming the slots because a node
+// has a single epoch for all its slots. If the source kept claiming them, any later increase of its epoch, through
+// another migration or a failover, would take the slots back from the target.
 //
-// The source may abort until it makes the offer. After the offer, an export without an answer is unresolved, like an
-// in-doubt transaction in two-phase commit. So is an export whose record the source finds after a restart or a
-// promotion. The source then refuses commands on the slots until another node claims them on the bus, or until the
-// Arbiter or a Witness answers (ImportOutcome). No timeout resolves the export, because the target may be serving the
-// slots, but an operator can resolve it (ForceExport).
+// The offer is the source's request that the target take ownership. The source may abort until it makes the offer. If
+// the offer gets no answer, the export is unresolved, like an in-doubt transaction in two-phase commit. An export is
+// also unresolved if the source finds its record after a restart or a promotion.
+//
+// While an export is unresolved, the source refuses commands on the slots. That lasts until another node claims the
+// slots on the bus, or until the Arbiter or a Witness reports the outcome (ImportOutcome). No timeout resolves the
+// export, because the target may be serving the slots, but an operator can resolve it (ForceExport).
 
 // Export is the source's record of a cutover.
 type Export struct {
-	ID     string // of the migration
+	ID     string // migration ID
 	Target string // node ID
-	Shard  string // the target's shard ID, to find the replica that replaces it
+	Shard  string // the target's shard ID, used to find the new master if the target fails over
 	Epoch  uint64 // the source's CurrentEpoch at the start; a claim with a higher epoch ends the export
 	Slots  SlotSet
 }
@@ -47,7 +51,7 @@ const (
 	ExportPrepared
 	ExportPaused
 	ExportOffered
-	ExportUnresolved // also the phase of a record on a replica
+	ExportUnresolved // on a replica, every export has this phase
 )
 
 // pendingImport is the target's side of a cutover, from AcceptImport to FinishImport.
@@ -61,8 +65,8 @@ type pendingImport struct {
 
 const errFailover = Refusal("a failover is under way")
 
-// Export returns the record and the phase of the cutover in progress, or nil if there is none. The caller must not
-// modify the record. Every change allocates a new record, so pointers can be compared.
+// Export returns the record and the phase of the export in progress. The record is nil if there is none, and the caller
+// must not modify it. Every change allocates a new record, so the caller can detect changes by comparing pointers.
 func (s *State) Export() (*Export, ExportPhase) { return s.export, s.exportPhase }
 
 // PausedSlots returns the slots whose writes are briefly paused, and the slots that this node cannot serve at all
@@ -75,20 +79,20 @@ func (s *State) PausedSlots() (paused, uncertain SlotSet) {
 	case s.exportPhase >= ExportPaused:
 		paused = s.export.Slots
 	}
-	for _, in := range s.imports {
-		if in.claimed {
-			paused.AddAll(&in.slots)
+	for _, imp := range s.imports {
+		if imp.claimed {
+			paused.AddAll(&imp.slots)
 		}
 	}
 	return paused, uncertain
 }
 
-// inCutover reports whether a cutover is in progress. A manual failover has to wait for its end.
+// inCutover reports whether a cutover is in progress. A manual failover has to wait until the cutover ends.
 func (s *State) inCutover() bool {
 	return len(s.imports) != 0 || s.exportPhase != NoExport && s.exportPhase != ExportUnresolved
 }
 
-// cutoverChanged ends an event that has changed an export or an import.
+// cutoverChanged must be called last by a method that has changed an export or an import.
 func (s *State) cutoverChanged() {
 	s.changed = true
 	s.finish()
@@ -96,13 +100,13 @@ func (s *State) cutoverChanged() {
 
 // resumeManualFailover starts a manual failover that was postponed by a cutover.
 func (s *State) resumeManualFailover() {
-	by := s.postponed
-	if by == nil || s.inCutover() {
+	replica := s.postponedFailover
+	if replica == nil || s.inCutover() {
 		return
 	}
-	s.postponed = nil
-	if by.Master == s.Self {
-		s.pauseWritesFor(by)
+	s.postponedFailover = nil
+	if replica.Master == s.Self {
+		s.pauseWritesFor(replica)
 	}
 }
 
@@ -117,8 +121,8 @@ func (s *State) checkCutover() error {
 	return nil
 }
 
-// PrepareExport begins a cutover. Before it calls PauseExport, the caller must wait until the record is on disk and on
-// all replicas that can be elected.
+// PrepareExport begins a cutover. Before calling PauseExport, the caller must wait until the Export record is on disk
+// and on all replicas that can be elected.
 func (s *State) PrepareExport(id string, slots *SlotSet, target string) error {
 	if s.export != nil {
 		return refuse("the outcome of slot migration %s is not known yet", s.export.ID)
@@ -155,20 +159,20 @@ func (s *State) PauseExport(slots *SlotSet) error {
 	return nil
 }
 
-// OfferExport must be called right before the target is told to take the slots. After this call the export cannot be
-// aborted. The target must claim the slots under an epoch greater than the returned one.
+// OfferExport must be called right before the source asks the target to take the slots. After this call the export
+// cannot be aborted. The target must claim the slots under an epoch greater than the returned epoch.
 func (s *State) OfferExport(slots *SlotSet) (epoch uint64, err error) {
 	return s.CurrentEpoch, s.advanceExport(slots, ExportOffered)
 }
 
-func (s *State) advanceExport(slots *SlotSet, to ExportPhase) error {
-	if s.exportPhase != to-1 || s.export.Slots != *slots {
+func (s *State) advanceExport(slots *SlotSet, phase ExportPhase) error {
+	if s.exportPhase != phase-1 || s.export.Slots != *slots {
 		return refuse("slots configuration updated")
 	}
 	if err := s.checkExport(slots, s.export.Target); err != nil {
 		return err
 	}
-	s.exportPhase = to
+	s.exportPhase = phase
 	return nil
 }
 
@@ -191,8 +195,8 @@ func (s *State) isExporting(id string) bool {
 	return s.Self.Is(Master) && s.export != nil && s.export.ID == id
 }
 
-// Arbiter returns the ID of the node that knows the outcome of the export: the target, or the replica that has replaced
-// it. It returns "" if there is no export or no such node.
+// Arbiter returns the ID of the node that knows the outcome of the export. That is the target, or the replica that has
+// replaced the target. Arbiter returns "" if there is no export or no such node.
 func (s *State) Arbiter() string {
 	if s.export == nil {
 		return ""
@@ -228,19 +232,19 @@ func (s *State) Witness() string {
 	return ids[s.rand.IntN(len(ids))]
 }
 
-// ResolveExport applies the outcome that the node with the ID by has reported. If the export remains unresolved, the
-// caller asks again later.
-func (s *State) ResolveExport(id, by string, o Outcome) {
+// ResolveExport applies the outcome of an export, as reported by the node reporterID. If the export remains unresolved,
+// the caller should ask again later.
+func (s *State) ResolveExport(id, reporterID string, o Outcome) {
 	if !s.isExporting(id) {
 		return
 	}
 	switch {
 	case o.Owner != "":
 		s.recordTransfer(s.export.Slots, o.Owner, o.Epoch)
-	case by != s.Arbiter():
+	case reporterID != s.Arbiter():
 	case s.exportPhase == ExportUnresolved && s.mayBeReplaced():
-		// a successor may own the slots, so this node must not keep them
-	case by == s.export.Target:
+		// a replica that replaced this node may own the slots, so this node must not keep them
+	case reporterID == s.export.Target:
 		s.keepExport()
 	default:
 		s.overrideExport()
@@ -248,8 +252,9 @@ func (s *State) ResolveExport(id, by string, o Outcome) {
 	s.cutoverChanged()
 }
 
-// ForceExport lets an operator end an export that has been unresolved for the node timeout. This node keeps the slots,
-// and any writes that the target has accepted for them are lost. It reports whether there was such an export.
+// ForceExport lets an operator end an export that has been unresolved for at least the node timeout. This node keeps
+// the slots, and any writes that the target has accepted for them are lost. ForceExport reports whether there was such
+// an export.
 func (s *State) ForceExport(id string) bool {
 	if !s.isExporting(id) || s.exportPhase != ExportUnresolved || s.Now-s.exportSince < s.NodeTimeout {
 		return false
@@ -259,7 +264,8 @@ func (s *State) ForceExport(id string) bool {
 	return true
 }
 
-// overrideExport keeps the slots under a new epoch, because the target may come back and claim them.
+// overrideExport ends an export and keeps its slots on this node under a new epoch. The new epoch ensures that this
+// node wins if the target comes back and claims the slots.
 func (s *State) overrideExport() {
 	s.newEpoch()
 	s.keepExport()
@@ -284,19 +290,20 @@ func (s *State) releaseExported() {
 	if s.export == nil || primary == nil {
 		return
 	}
-	left := *s.export
-	left.Slots.intersect(&primary.Slots)
-	switch left.Slots {
+	remaining := *s.export
+	remaining.Slots.intersect(&primary.Slots)
+	switch remaining.Slots {
 	case s.export.Slots:
 	case SlotSet{}:
 		s.endExport()
 	default:
-		s.export = &left
+		s.export = &remaining
 		s.changed = true
 	}
 }
 
-// claims returns the slots that this node announces as owned by the master n.
+// claims returns the slots that this node's messages attribute to the master n. Slots that are being exported are left
+// out.
 func (s *State) claims(n *Node) SlotSet {
 	slots := n.Slots
 	if s.export != nil {
@@ -327,9 +334,9 @@ func (s *State) successor() *Node {
 	return nil
 }
 
-// followSuccessor makes this node a replica of n if n has been elected master of this shard. Usually a node notices a
-// failover because the former master loses its last slot to the new one. That does not happen if the slots were being
-// exported or have migrated since.
+// followSuccessor makes this node a replica of n if n has been elected master of this shard. Usually a node detects a
+// failover when the former master loses its last slot to the new master. followSuccessor covers the cases in which that
+// does not happen, because the slots were being exported or have migrated since.
 func (s *State) followSuccessor(n *Node) {
 	primary := s.Self.primary()
 	if !s.isSuccessor(n) || primary.NumSlots+n.NumSlots == 0 {
@@ -346,7 +353,7 @@ func (s *State) followSuccessor(n *Node) {
 	s.follow(n)
 }
 
-// assignUnclaimed makes n the owner of slots that it does not announce yet.
+// assignUnclaimed makes n the owner of slots that n does not announce yet.
 func (s *State) assignUnclaimed(n *Node, slots *SlotSet) {
 	for slot := range slots.All() {
 		s.unassignSlot(slot)
@@ -356,11 +363,11 @@ func (s *State) assignUnclaimed(n *Node, slots *SlotSet) {
 	s.todo |= save | evaluate
 }
 
-// recordTransfer records that the node with the ID to has taken slots of this shard under the given epoch.
-func (s *State) recordTransfer(slots SlotSet, to string, epoch uint64) {
-	n := s.byID[to]
+// recordTransfer records that the node ownerID has taken slots from this shard under the given epoch.
+func (s *State) recordTransfer(slots SlotSet, ownerID string, epoch uint64) {
+	n := s.byID[ownerID]
 	switch {
-	case n == nil: // the node was just forgotten, but it owns the slots, so this node must not serve them
+	case n == nil: // CLUSTER FORGET has just removed the new owner, but this node must still stop serving the slots
 		s.abandon(&slots)
 		return
 	case n == s.Self:
@@ -368,7 +375,7 @@ func (s *State) recordTransfer(slots SlotSet, to string, epoch uint64) {
 	case epoch > n.ConfigEpoch:
 		s.promote(n)
 		n.ConfigEpoch = epoch
-	case !n.Is(Master): // the node has been replaced since, and its successor will claim the slots
+	case !n.Is(Master): // the node has since been failed over, and the new master will claim the slots
 		return
 	}
 	if primary := s.Self.primary(); primary != nil && primary != n {
@@ -394,7 +401,7 @@ func (s *State) abandon(slots *SlotSet) {
 	s.todo |= save | sync | evaluate
 }
 
-// ReplicateExport gives a replica the record of its master's cutover. e is nil when the cutover has ended.
+// ReplicateExport stores, on a replica, its master's Export record. e is nil when the cutover has ended.
 func (s *State) ReplicateExport(e *Export) {
 	if s.Self.Is(Master) || e == nil && s.export == nil {
 		return
@@ -408,8 +415,8 @@ func (s *State) ReplicateExport(e *Export) {
 	s.finish()
 }
 
-// adoptExported assigns the exported slots to this replica's master, in case the replica does not know yet that the
-// master owns them. It would not learn that later, because the master no longer claims them.
+// adoptExported assigns the exported slots to this replica's master, in case this replica has not yet learned that the
+// master owns them. Gossip would never supply that information, because the master no longer claims the slots.
 func (s *State) adoptExported() {
 	master := s.Self.Master
 	if master == nil {
@@ -430,7 +437,7 @@ type Ownership struct {
 	Slots SlotSet
 }
 
-// NewOwners returns the other nodes that own some of the given slots. A master sends them to its replicas
+// NewOwners returns the other nodes that own some of the given slots. A master sends this list to its replicas
 // (ReplicateTransfer) before it announces the end of the export.
 func (s *State) NewOwners(slots *SlotSet) []Ownership {
 	var list []Ownership
@@ -445,15 +452,15 @@ func (s *State) NewOwners(slots *SlotSet) []Ownership {
 }
 
 // ReplicateTransfer informs a replica that another node has taken slots of its master under the given epoch.
-func (s *State) ReplicateTransfer(slots *SlotSet, to string, epoch uint64) {
+func (s *State) ReplicateTransfer(slots *SlotSet, ownerID string, epoch uint64) {
 	if s.Self.Is(Replica) {
-		s.recordTransfer(*slots, to, epoch)
+		s.recordTransfer(*slots, ownerID, epoch)
 		s.finish()
 	}
 }
 
-// ReplicateImportSource informs a replica of the node from which its master imports slots. The replica may not know yet
-// that this node owns them, and ImportOutcome depends on that.
+// ReplicateImportSource tells a replica which node its master imports the slots from. The replica records that source
+// node as the owner of the slots, because ImportOutcome relies on the owner and gossip may not have reported it yet.
 func (s *State) ReplicateImportSource(slots *SlotSet, source string) {
 	n := s.byID[source]
 	if n == nil || !n.Is(Master) || s.Self.Is(Master) {
@@ -465,11 +472,12 @@ func (s *State) ReplicateImportSource(slots *SlotSet, source string) {
 	s.finish()
 }
 
-// AcceptImport commits this node to taking slots whose keys it and its replicas have received. epoch is the result of
-// the source's OfferExport. paused is the time at which this node learned that the source had paused writes, in Unix
-// ms. The caller then notifies the replicas, and calls ClaimImport until it returns an epoch or an error.
-func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uint64, paused int64) error {
-	if s.Now-paused >= s.NodeTimeout { // an operator may have used ForceExport since
+// AcceptImport commits this node to taking ownership of slots whose keys this node and its replicas have received.
+// epoch is the result of the source's OfferExport. pausedAt is the Unix time in ms at which this node learned that the
+// source had paused writes. The caller must then notify the replicas, and call ClaimImport until that returns an epoch
+// or an error.
+func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uint64, pausedAt int64) error {
+	if s.Now-pausedAt >= s.NodeTimeout { // an operator may have used ForceExport since
 		return refuse("the offer has come too late")
 	}
 	if err := s.checkImport(slots, source); err != nil {
@@ -486,7 +494,8 @@ func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uin
 	return nil
 }
 
-// ReplicateImport informs a replica that its master has accepted slots. If the replica is elected, it claims them.
+// ReplicateImport informs a replica that its master has accepted an import. If the replica is then elected, it claims
+// the imported slots.
 func (s *State) ReplicateImport(slots *SlotSet) {
 	master := s.Self.Master
 	if master == nil {
@@ -499,36 +508,36 @@ func (s *State) ReplicateImport(slots *SlotSet) {
 }
 
 func (s *State) pendingImport(id string) *pendingImport {
-	i := slices.IndexFunc(s.imports, func(in *pendingImport) bool { return in.id == id })
+	i := slices.IndexFunc(s.imports, func(imp *pendingImport) bool { return imp.id == id })
 	if i < 0 {
 		return nil
 	}
 	return s.imports[i]
 }
 
-// ClaimImport makes this node the owner of accepted slots and returns the new epoch. replicated reports whether the
-// replicas have acknowledged ReplicateImport. The epoch is 0 if the caller has to try again later. An error means that
-// this node is no longer a master, so the decision has passed to its successor.
+// ClaimImport makes this node the owner of accepted slots and returns the new epoch. replicasAcked says whether the
+// replicas have acknowledged ReplicateImport. The returned epoch is 0 if the caller has to try again later. An error
+// means that this node is no longer a master, so the new master of its shard decides the outcome.
 //
-// A replica that does not acknowledge may have been elected. In that case this node waits long enough to learn of the
-// election, or to find itself in a minority.
-func (s *State) ClaimImport(id string, replicated bool) (epoch uint64, err error) {
-	in := s.pendingImport(id)
-	if in == nil {
+// A replica that does not acknowledge may have been elected. Without acknowledgments, this node therefore waits long
+// enough to learn of such an election, or to detect that it is in a minority partition.
+func (s *State) ClaimImport(id string, replicasAcked bool) (epoch uint64, err error) {
+	imp := s.pendingImport(id)
+	if imp == nil {
 		return 0, errFailover
 	}
-	if s.AwaitingQuorum() || s.mayBeReplaced() || !replicated && (s.down || s.Now-in.since < 2*s.NodeTimeout) {
+	if s.AwaitingQuorum() || s.mayBeReplaced() || !replicasAcked && (s.down || s.Now-imp.since < 2*s.NodeTimeout) {
 		return 0, nil
 	}
-	for slot := range in.slots.All() {
+	for slot := range imp.slots.All() {
 		s.unassignSlot(slot)
 		s.assignSlot(s.Self, slot)
 	}
-	s.stale.RemoveAll(&in.slots)
-	if source := s.byID[in.source]; source != nil {
-		s.noteImported(source.Shard(), &in.slots)
+	s.stale.RemoveAll(&imp.slots)
+	if source := s.byID[imp.source]; source != nil {
+		s.noteImported(source.Shard(), &imp.slots)
 	}
-	in.claimed = true
+	imp.claimed = true
 	s.newEpoch()
 	s.broadcastPong(false)
 	s.todo |= evaluate
@@ -536,9 +545,9 @@ func (s *State) ClaimImport(id string, replicated bool) (epoch uint64, err error
 	return s.Self.ConfigEpoch, nil
 }
 
-// FinishImport lets clients write to claimed slots. The caller has waited until the claim is on disk.
+// FinishImport lets clients write to claimed slots. The caller must first wait until the claim is on disk.
 func (s *State) FinishImport(id string) {
-	s.imports = slices.DeleteFunc(s.imports, func(in *pendingImport) bool { return in.id == id })
+	s.imports = slices.DeleteFunc(s.imports, func(imp *pendingImport) bool { return imp.id == id })
 	s.cutoverChanged()
 }
 
@@ -548,10 +557,11 @@ type Outcome struct {
 	Epoch uint64 // the owner's epoch
 }
 
-// ImportOutcome answers a source whose export is unresolved. known is false if the source has to ask again. The caller
-// must ensure that AcceptImport is not called for this migration afterwards.
-func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, known bool) {
-	pending := slices.ContainsFunc(s.imports, func(in *pendingImport) bool { return in.slots.Overlaps(&e.Slots) })
+// ImportOutcome returns the outcome of a cutover, for a source whose export is unresolved. If ok is false, the outcome
+// is not known yet and the source has to ask again. The caller must ensure that AcceptImport is not called for this
+// migration afterwards.
+func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, ok bool) {
+	pending := slices.ContainsFunc(s.imports, func(imp *pendingImport) bool { return imp.slots.Overlaps(&e.Slots) })
 	if pending || s.Self.Is(Replica) || s.AwaitingQuorum() {
 		return o, false
 	}
@@ -569,7 +579,8 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, known b
 	claimed.intersect(&e.Slots)
 	current := true
 	if owner == s.Self {
-		// If this node has an earlier unresolved export of the same slots, the asking node has taken them since.
+		// If this node has an older unresolved export of the same slots, its view is outdated: the node that is asking
+		// must have taken the slots since.
 		current = s.export == nil || s.export.Epoch > e.Epoch || !s.export.Slots.Overlaps(&e.Slots)
 	}
 	return Outcome{Owner: owner.ID, Epoch: owner.ConfigEpoch}, current && claimed == e.Slots
@@ -593,9 +604,9 @@ func (s *State) noteImported(shard string, slots *SlotSet) {
 	s.imported[shard] = all
 }
 
-// withoutImported filters the slots that a third node attributes to n. It removes the slots that this node has imported
-// from n's shard and still claims. The third node may know a newer epoch of that shard without knowing that the shard
-// gave the slots away.
+// withoutImported filters the slots that an Update message attributes to n. It removes the slots that this node has
+// imported from n's shard and still claims. The sender of the Update may know a newer epoch of that shard without
+// knowing that the shard gave the slots away.
 func (s *State) withoutImported(n *Node, slots SlotSet) *SlotSet {
 	if imported, ok := s.imported[n.Shard()]; ok {
 		mine := s.claims(s.Self)

@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// Profile holds the optional attributes that a node announces in ping extensions. A zero value means that the attribute
-// is not announced.
+// Profile holds the optional attributes that a node announces in ping extensions. An attribute with a zero value is not
+// announced.
 type Profile struct {
 	Hostname string
 	Nodename string // a readable name, for logs
 	ShardID  string // shared by a master and its replicas; see Node.Shard
 
-	// The addresses for clients, if they differ from the address for other nodes. Only Valkey defines these.
+	// The addresses that clients use, if they differ from the address that other nodes use. Only Valkey defines these
+	// extensions.
 	ClientIPv4, ClientIPv6    string
 	ClientPort, ClientTLSPort int
 	Zone                      string // availability zone
@@ -24,8 +25,8 @@ type Profile struct {
 
 // Forgotten is a node that an operator has removed from the cluster.
 type Forgotten struct {
-	ID  string
-	For uint64 // seconds during which gossip must not add the node again
+	ID         string
+	TTLSeconds uint64 // seconds during which gossip must not add the node again
 }
 
 // Dialect is the set of ping extensions that a node supports. Redis and Valkey use the same extension type for
@@ -45,7 +46,7 @@ const (
 	extNodename
 	extForgotten // ID, seconds
 	extShardID
-	extClientIPv4 // a string of up to 15 bytes; Redis uses this type for the secret, which has secretLen bytes
+	extClientIPv4 // a string of up to 15 bytes; Redis uses the same type number for the secret, which is longer
 	extClientIPv6
 	extClientPort
 	extClientTLSPort
@@ -60,11 +61,12 @@ const (
 	forgottenLen = idLen + 8
 	secretLen    = 40
 
-	// valkeyFlag is a node flag that Valkey sets and Redis does not. It announces support for the light pub/sub header.
+	// valkeyFlag is a node flag that Valkey sets and Redis does not, so it identifies Valkey nodes. In Valkey it
+	// announces support for pub/sub messages with a shortened header.
 	valkeyFlag Flags = 1 << 11
 
-	// bothDialectsMark is the byte at offBothDialects in messages from nodes that support both dialects. Redis and
-	// Valkey leave that byte zero.
+	// bothDialectsMark is the header byte at offBothDialects in messages from a node that supports the extensions of
+	// both Redis and Valkey. Redis and Valkey themselves leave that byte zero.
 	bothDialectsMark = 'V'
 )
 
@@ -81,9 +83,9 @@ func (m *Message) dialect() Dialect {
 	return SupportsExtensions | SupportsSecret
 }
 
-// appendExtensions appends those extensions of the message that the receiver supports.
+// appendExtensions appends the message's extensions, omitting any that the receiver does not support.
 func (m *Message) appendExtensions(b []byte) []byte {
-	if m.To&SupportsExtensions == 0 {
+	if m.ReceiverDialect&SupportsExtensions == 0 {
 		return b
 	}
 	be, count := binary.BigEndian, 0
@@ -95,7 +97,7 @@ func (m *Message) appendExtensions(b []byte) []byte {
 		b = append(b, make([]byte, length-len(content))...)
 		count++
 	}
-	word := func(t uint16, s string) {
+	str := func(t uint16, s string) {
 		if s != "" {
 			extension(t, append([]byte(s), 0)...)
 		}
@@ -105,23 +107,23 @@ func (m *Message) appendExtensions(b []byte) []byte {
 			extension(t, byte(n>>8), byte(n))
 		}
 	}
-	word(extHostname, m.Hostname)
-	word(extNodename, m.Nodename)
-	if m.To&SupportsClientAddresses != 0 {
-		word(extClientIPv4, m.ClientIPv4)
-		word(extClientIPv6, m.ClientIPv6)
+	str(extHostname, m.Hostname)
+	str(extNodename, m.Nodename)
+	if m.ReceiverDialect&SupportsClientAddresses != 0 {
+		str(extClientIPv4, m.ClientIPv4)
+		str(extClientIPv6, m.ClientIPv6)
 		port(extClientPort, m.ClientPort)
 		port(extClientTLSPort, m.ClientTLSPort)
-		word(extZone, m.Zone)
+		str(extZone, m.Zone)
 		if m.ReplicaPriority != 0 {
 			extension(extReplicaPriority, be.AppendUint32(nil, uint32(m.ReplicaPriority))...)
 		}
 	}
 	for _, f := range m.Forgotten {
-		extension(extForgotten, be.AppendUint64([]byte(f.ID), f.For)...)
+		extension(extForgotten, be.AppendUint64([]byte(f.ID), f.TTLSeconds)...)
 	}
 	extension(extShardID, []byte(m.ShardID)...)
-	if m.To&SupportsSecret != 0 && m.Secret != "" {
+	if m.ReceiverDialect&SupportsSecret != 0 && m.Secret != "" {
 		extension(extSecret, []byte(m.Secret)...)
 	}
 	be.PutUint16(b[offExtensions:], uint16(count))
@@ -149,25 +151,25 @@ func (m *Message) decodeExtensions(b []byte, count int) (rest []byte, err error)
 }
 
 func (m *Message) decodeExtension(t uint16, b []byte) error {
-	word := func(to *string) error {
+	str := func(dst *string) error {
 		if len(b) == 0 || b[len(b)-1] != 0 {
 			return errors.New("missing null terminator")
 		}
-		*to = cString(b)
+		*dst = cString(b)
 		return nil
 	}
-	port := func(to *int) error {
+	port := func(dst *int) error {
 		if len(b) < 2 {
 			return errShort
 		}
-		*to = int(binary.BigEndian.Uint16(b))
+		*dst = int(binary.BigEndian.Uint16(b))
 		return nil
 	}
 	switch {
 	case t == extHostname:
-		return word(&m.Hostname)
+		return str(&m.Hostname)
 	case t == extNodename:
-		return word(&m.Nodename)
+		return str(&m.Nodename)
 	case t == extForgotten:
 		if len(b) < forgottenLen {
 			return errShort
@@ -181,15 +183,15 @@ func (m *Message) decodeExtension(t uint16, b []byte) error {
 	case t == extSecret && len(b) == secretLen:
 		m.Secret = string(b)
 	case t == extClientIPv4:
-		return word(&m.ClientIPv4)
+		return str(&m.ClientIPv4)
 	case t == extClientIPv6:
-		return word(&m.ClientIPv6)
+		return str(&m.ClientIPv6)
 	case t == extClientPort:
 		return port(&m.ClientPort)
 	case t == extClientTLSPort:
 		return port(&m.ClientTLSPort)
 	case t == extZone:
-		return word(&m.Zone)
+		return str(&m.Zone)
 	case t == extReplicaPriority:
 		if len(b) < 4 {
 			return errShort
@@ -199,11 +201,11 @@ func (m *Message) decodeExtension(t uint16, b []byte) error {
 	return nil
 }
 
-// storable reports whether the profile can be written to nodes.conf and parsed again.
+// storable reports whether the profile can be written to nodes.conf and read back unchanged.
 func (p *Profile) storable() bool {
-	named := func(s string) bool { // non-ASCII letters are allowed
+	validName := func(s string) bool { // non-ASCII letters are allowed
 		return !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == 0x7f || r == ',' || r == '=' })
 	}
 	return storable(p.Hostname) && storable(p.ClientIPv4) && storable(p.ClientIPv6) &&
-		named(p.Nodename) && named(p.Zone)
+		validName(p.Nodename) && validName(p.Zone)
 }

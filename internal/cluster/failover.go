@@ -5,21 +5,22 @@ package cluster
 //	master fails ── delay ──> request votes from all masters ── majority ──> new epoch, take the slots, broadcast
 //	                 │ longer for replicas with older data
 //
-// A master has one vote per epoch, so concurrent elections in different shards split the vote. Shards therefore take
-// turns (awaitsTurn), and an election that collides anyway is retried early (lostToRival).
+// A master has one vote per epoch, so concurrent elections in different shards split the vote. Failed shards therefore
+// hold their elections one after another (awaitsTurn). If two elections still collide, the loser retries early
+// (lostToRival).
 type election struct {
-	at     int64  // when votes are requested, in Unix ms
-	asked  bool   // whether votes have been requested
-	votes  int    // number of votes received
-	rank   int    // number of replicas that are better candidates
-	epoch  uint64 // the epoch of the election
-	reason string // the last logged reason why the election cannot proceed
-	logged int64  // when reason was logged
+	startAt  int64  // the scheduled time of the vote request, in Unix ms
+	asked    bool   // whether votes have been requested
+	votes    int    // number of votes received
+	rank     int    // number of replicas that are better candidates
+	epoch    uint64 // the epoch of the election
+	reason   string // the last logged reason why the election cannot proceed
+	loggedAt int64  // when that reason was logged
 
-	ahead     int   // number of failed shards whose turn comes first
-	queuedAt  int64 // when ahead last changed; 0 if it has always been 0
-	contested bool  // a replica of another shard has requested votes in this epoch or a later one
-	retries   int   // number of consecutive early retries
+	shardsAhead int   // number of failed shards that hold their election before this one
+	queuedAt    int64 // when shardsAhead last changed; 0 if it has always been 0
+	contested   bool  // a replica of another shard has requested votes in this epoch or a later one
+	retries     int   // number of consecutive early retries
 }
 
 const (
@@ -35,14 +36,14 @@ const (
 func (s *State) logCannotFailover(reason string) {
 	e := &s.election
 	const repeatInterval = 300_000
-	if reason == e.reason && s.Now-e.logged < repeatInterval {
+	if reason == e.reason && s.Now-e.loggedAt < repeatInterval {
 		return
 	}
 	e.reason = reason
 	if master := s.Self.Master; master.Is(Fail) && s.Now-master.failedAt < s.NodeTimeout+5000 {
 		return
 	}
-	e.logged = s.Now
+	e.loggedAt = s.Now
 	s.log.Noticef("Currently unable to failover: %s", reason)
 }
 
@@ -57,14 +58,14 @@ func (s *State) advanceElection() {
 	}
 	age := s.DataAge
 	if age > s.NodeTimeout {
-		age -= s.NodeTimeout // the master had to be silent for this long to count as failed
+		age -= s.NodeTimeout // discount the time that it took to detect the master's failure
 	}
 	if !manual && s.ValidityFactor != 0 && age > s.ReplicaPingPeriod+s.NodeTimeout*int64(s.ValidityFactor) {
 		s.logCannotFailover(reasonDataAge)
 		return
 	}
 	timeout := max(2*s.NodeTimeout, 2000)
-	since := s.Now - e.at
+	since := s.Now - e.startAt
 	if since > 2*timeout {
 		e.retries = 0
 		s.scheduleElection()
@@ -78,20 +79,20 @@ func (s *State) advanceElection() {
 	if !e.asked && s.manual.deadline == 0 {
 		if rank := s.rank(); rank > e.rank {
 			more := int64(rank-e.rank) * rankDelay
-			e.at += more
+			e.startAt += more
 			e.rank = rank
 			s.log.Noticef("Replica rank updated to #%d, added %d milliseconds of delay.", rank, more)
 		}
 	}
 	switch {
-	case s.Now < e.at:
+	case s.Now < e.startAt:
 		s.logCannotFailover(reasonDelay)
 	case since > timeout:
 		s.logCannotFailover(reasonExpired)
 	case !e.asked:
 		s.updateQueue()
 		if s.awaitsTurn() {
-			e.at = s.Now // waiting for its turn does not count towards the election's timeout
+			e.startAt = s.Now // time spent waiting for other shards does not count toward the election's timeout
 			s.logCannotFailover(reasonDelay)
 			return
 		}
@@ -111,8 +112,8 @@ func (s *State) advanceElection() {
 // rankDelay is how long a replica waits for each better candidate, in ms.
 const rankDelay = 1000
 
-// scheduleElection sets the start time of the next election. The delay lets the FAIL message reach all masters, and its
-// random part keeps replicas from starting together.
+// scheduleElection sets the start time of the next election. The delay lets the FAIL message reach all masters. It
+// includes random jitter, so that replicas do not start at the same time.
 func (s *State) scheduleElection() {
 	rank := s.rank()
 	delay := 500 + s.rand.Int64N(500) + int64(rank)*rankDelay
@@ -121,8 +122,8 @@ func (s *State) scheduleElection() {
 		s.todo |= checkElection
 	}
 	e := &s.election
-	e.at, e.asked, e.votes, e.rank = s.Now+delay, false, 0, rank
-	e.ahead, e.queuedAt, e.contested = 0, 0, false
+	e.startAt, e.asked, e.votes, e.rank = s.Now+delay, false, 0, rank
+	e.shardsAhead, e.queuedAt, e.contested = 0, 0, false
 	s.log.Noticef("Start of election delayed for %d milliseconds (rank #%d, offset %d).", delay, rank, s.Offset)
 	s.broadcastPong(true) // so that the other replicas learn this replica's offset
 }
@@ -139,10 +140,11 @@ func (s *State) rank() (n int) {
 	return n
 }
 
-// turnTime is how long an election may take before the next one may start, in ms.
+// turnTime is the time in ms that each election gets before the next one in the queue may start.
 const turnTime = 500
 
-// updateQueue counts the failed shards whose turn comes before this shard's. Shards are ordered by ID, as in Valkey.
+// updateQueue counts the failed shards that hold their election before this shard. Shards are ordered by ID, as in
+// Valkey.
 func (s *State) updateQueue() {
 	ahead := 0
 	for _, n := range s.nodes {
@@ -151,21 +153,21 @@ func (s *State) updateQueue() {
 			ahead++
 		}
 	}
-	if e := &s.election; ahead != e.ahead {
-		e.ahead, e.queuedAt = ahead, s.Now
+	if e := &s.election; ahead != e.shardsAhead {
+		e.shardsAhead, e.queuedAt = ahead, s.Now
 	}
 }
 
 // awaitsTurn reports whether this replica must let other elections go first. Normally the queue shrinks as those
-// elections are won. If it makes no progress, each replica ahead of this one gets turnTime.
+// elections are won. If the queue makes no progress, this replica waits turnTime for each candidate ahead of it.
 func (s *State) awaitsTurn() bool {
 	e, me := &s.election, s.Self
 	if e.queuedAt == 0 || s.manual.deadline != 0 {
 		return false
 	}
-	// The replicas of a shard reach the front of the queue together, which cancels their rank delays. Order them again
-	// here.
-	position := e.ahead + s.rank()
+	// All replicas of a shard reach the front of the queue at the same time, after their rank delays have already
+	// passed. Add the rank to the position, so that the best replica still goes first.
+	position := e.shardsAhead + s.rank()
 	for _, r := range me.Master.Replicas {
 		tied := r.Offset == s.Offset && r.ReplicaPriority == me.ReplicaPriority
 		if tied && r.ID < me.ID && !r.Is(Fail|PFail|NoFailover) {
@@ -176,8 +178,8 @@ func (s *State) awaitsTurn() bool {
 }
 
 // noteRival records a vote request from a replica of another shard.
-func (s *State) noteRival(from *Node, m *Message) {
-	if e := &s.election; e.asked && m.CurrentEpoch >= e.epoch && from.Master != s.Self.Master {
+func (s *State) noteRival(sender *Node, m *Message) {
+	if e := &s.election; e.asked && m.CurrentEpoch >= e.epoch && sender.Master != s.Self.Master {
 		e.contested = true
 	}
 }
@@ -186,7 +188,7 @@ func (s *State) noteRival(from *Node, m *Message) {
 // each retry, in case the votes are merely slow.
 func (s *State) lostToRival() bool {
 	e := &s.election
-	return e.contested && s.manual.deadline == 0 && e.votes < s.quorum() && s.Now-e.at > turnTime<<e.retries
+	return e.contested && s.manual.deadline == 0 && e.votes < s.quorum() && s.Now-e.startAt > turnTime<<e.retries
 }
 
 func (s *State) requestVotes() {
@@ -202,27 +204,28 @@ func (s *State) requestVotes() {
 	s.todo |= save | sync | evaluate
 }
 
-// vote grants this master's vote to the requesting replica, or logs why it is denied. There is one vote per epoch.
-func (s *State) vote(from *Node, m *Message) {
+// vote grants this master's vote to the requesting replica, or logs why the vote is denied. A master has one vote per
+// epoch.
+func (s *State) vote(sender *Node, m *Message) {
 	if s.Self.Is(Replica) || s.Self.NumSlots == 0 {
 		return
 	}
-	master := from.Master
+	master := sender.Master
 	deny := func(format string, args ...any) {
-		s.log.Warningf("Failover auth denied to %s: "+format, append([]any{from}, args...)...)
+		s.log.Warningf("Failover auth denied to %s: "+format, append([]any{sender}, args...)...)
 	}
 	switch {
 	case m.CurrentEpoch < s.CurrentEpoch:
 		deny("reqEpoch (%d) < curEpoch(%d)", m.CurrentEpoch, s.CurrentEpoch)
 	case s.lastVoteEpoch == s.CurrentEpoch:
 		deny("already voted for epoch %d", s.CurrentEpoch)
-	case from.Is(Master):
+	case sender.Is(Master):
 		deny("it is a master node")
 	case master == nil:
 		deny("I don't know its master")
 	case !master.Is(Fail) && m.MessageFlags&flagForceAck == 0:
 		deny("its master is up")
-	case s.Now-master.votedAt < 2*s.NodeTimeout && master.votedFor != from: // the same replica may try again
+	case s.Now-master.votedAt < 2*s.NodeTimeout && master.votedFor != sender: // the same replica may try again
 		deny("can't vote about this master before %d milliseconds", 2*s.NodeTimeout-(s.Now-master.votedAt))
 	default:
 		for slot := range Slots {
@@ -231,14 +234,15 @@ func (s *State) vote(from *Node, m *Message) {
 				return
 			}
 		}
-		s.lastVoteEpoch, master.votedAt, master.votedFor = s.CurrentEpoch, s.Now, from
+		s.lastVoteEpoch, master.votedAt, master.votedFor = s.CurrentEpoch, s.Now, sender
 		s.todo |= save | sync
-		s.send(s.header(AuthAck), from.link)
-		s.log.Noticef("Failover auth granted to %s for epoch %d", from, s.CurrentEpoch)
+		s.send(s.header(AuthAck), sender.link)
+		s.log.Noticef("Failover auth granted to %s for epoch %d", sender, s.CurrentEpoch)
 	}
 }
 
-// takeOver promotes this replica and gives it its master's slots. The caller must have given it a new epoch.
+// takeOver promotes this replica and assigns its former master's slots to it. The caller must have set a new
+// configuration epoch.
 func (s *State) takeOver() {
 	me, old := s.Self, s.Self.Master
 	if me.Is(Master) || old == nil {
@@ -258,14 +262,14 @@ func (s *State) takeOver() {
 	s.endManualFailover()
 }
 
-// mayBeReplaced reports whether a replica of this master may have been elected, or may be about to be, without this
-// node's knowledge. The master must not take a new epoch in that state, because it would win the slots back and lose
-// the successor's writes.
+// mayBeReplaced reports whether a replica of this master may have been elected, or may be about to be elected, without
+// this node's knowledge. The master must not take a new epoch in that state. It would win its slots back, and the
+// writes accepted by the new master would be lost.
 func (s *State) mayBeReplaced() bool {
 	if s.challengedAt != 0 && s.Now-s.challengedAt < 2*s.NodeTimeout {
 		return true
 	}
-	starting := s.down && s.Now-s.evaluated < writableDelay
+	starting := s.down && s.Now-s.firstEvaluatedAt < writableDelay
 	cutOff := s.AwaitingQuorum() || s.Now-s.minorityAt < s.rejoinDelay()
 	return len(s.Self.Replicas) != 0 && (starting || cutOff || s.manual.deadline != 0)
 }
@@ -288,8 +292,9 @@ func (s *State) bumpEpoch() bool {
 	return true
 }
 
-// migrateToOrphan implements replica migration. If a master has had no working replica for longer than a failover
-// takes, one replica moves to it: the one with the smallest ID among the replicas of the masters that have the most.
+// migrateToOrphan implements replica migration. A master is orphaned if it has had no working replica for longer than a
+// failover takes. One replica then moves to the orphaned master. It comes from the masters with the most replicas, and
+// has the smallest ID among their replicas.
 func (s *State) migrateToOrphan() {
 	me, master := s.Self, s.Self.Master
 	if s.down || master == nil || master.workingReplicas(Fail|PFail) <= s.MigrationBarrier {

@@ -11,8 +11,8 @@ import (
 func (s *State) Tick() {
 	s.lastEpoch = s.CurrentEpoch
 	s.reconnect()
-	if since := s.Now - s.pinged; since >= 1000 || since < 0 { // the clock may have been set back
-		s.pinged = s.Now
+	if since := s.Now - s.lastRandomPingAt; since >= 1000 || since < 0 { // the clock may have been set back
+		s.lastRandomPingAt = s.Now
 		s.pingOldest()
 	}
 	orphans := s.checkNodes()
@@ -34,8 +34,9 @@ func (s *State) Tick() {
 }
 
 // Idle reports whether Tick may be called less often. That is the case if all nodes are connected and responsive, no
-// decision is pending, and the node timeout is long enough that half a second does not matter. A ping that stays
-// unanswered for half a second ends the idle state. A node in a long reconnect backoff does not; see awaitsRedial.
+// failover or quorum check is pending, and the node timeout is long enough that half a second does not matter. A ping
+// that stays unanswered for half a second ends the idle state. An unreachable node in a long reconnect backoff does not
+// end it; see awaitsRedial.
 func (s *State) Idle() bool {
 	if s.down || s.quorumCheck.since != 0 || s.manual.deadline != 0 ||
 		min(s.NodeTimeout, cmp.Or(s.PingInterval, s.NodeTimeout)) < 5000 {
@@ -69,8 +70,8 @@ func (s *State) pingOldest() {
 	}
 }
 
-// checkNodes pings each node that has not answered for half the timeout, and marks unresponsive nodes PFAIL. It reports
-// whether a master has lost its replicas and this node is a candidate to migrate to it.
+// checkNodes pings each node that has not answered for half the node timeout, and marks unresponsive nodes PFAIL. It
+// reports whether some master has lost its replicas and this node is a candidate to become that master's replica.
 func (s *State) checkNodes() (orphans bool) {
 	me, maxReplicas, ownReplicas := s.Self, 0, 0
 	var suspects, newSuspects []*Node
@@ -79,11 +80,11 @@ func (s *State) checkNodes() (orphans bool) {
 			continue
 		}
 		if me.Is(Replica) && n.Is(Master) && !n.Is(Fail) {
-			ok := n.workingReplicas(Fail)
-			orphans = orphans || ok == 0 && n.NumSlots > 0 && n.Is(MigrateTo)
-			maxReplicas = max(maxReplicas, ok)
+			working := n.workingReplicas(Fail)
+			orphans = orphans || working == 0 && n.NumSlots > 0 && n.Is(MigrateTo)
+			maxReplicas = max(maxReplicas, working)
 			if me.Master == n {
-				ownReplicas = ok
+				ownReplicas = working
 			}
 		}
 		suspected := n.Is(PFail)
@@ -101,6 +102,7 @@ func (s *State) checkNodes() (orphans bool) {
 	return orphans && maxReplicas >= 2 && ownReplicas == maxReplicas
 }
 
+// checkNode pings n if a ping is due, closes a link that seems stuck, and marks n PFAIL if it has timed out.
 func (s *State) checkNode(n *Node) {
 	silence := s.Now - n.dataReceived
 	if l := n.link; l != nil {
@@ -131,11 +133,11 @@ func (s *State) checkNode(n *Node) {
 	}
 }
 
-// notePong records a pong from n and clears the suspicion against it.
+// notePong records a pong from n and clears n's failure flags, if possible.
 func (s *State) notePong(n *Node) {
 	n.PongReceived, n.PingSent = s.Now, 0
 	n.pendingPongs = max(n.pendingPongs-1, 0)
-	n.reports = nil // the reports concern an outage that is over, and must not count towards the quorum in the next one
+	n.reports = nil // discard old reports, so that they do not count toward the quorum in a later outage
 	if n.Is(PFail) {
 		n.Flags &^= PFail
 		s.healthChanged(n)
@@ -144,8 +146,8 @@ func (s *State) notePong(n *Node) {
 	}
 }
 
-// clearFail clears the FAIL flag of a node that answers again. For a master with slots it waits twice the node timeout,
-// because a replica may be about to take over.
+// clearFail clears the FAIL flag of a node that answers again. For a master with slots, the flag stays until twice the
+// node timeout has passed, because a replica may be about to take over.
 func (s *State) clearFail(n *Node) {
 	switch {
 	case n.Is(Replica):
@@ -162,8 +164,8 @@ func (s *State) clearFail(n *Node) {
 	s.healthChanged(n)
 }
 
-// healthChanged must be called when a node's PFail or Fail flag has changed. Evaluating the cluster state visits all
-// nodes, so it is done only if the node owns slots.
+// healthChanged must be called when a node's PFail or Fail flag has changed. Reevaluating the cluster state visits all
+// nodes, so healthChanged requests it only if the node owns slots.
 func (s *State) healthChanged(n *Node) {
 	s.todo |= save
 	if n.NumSlots > 0 {
@@ -171,27 +173,27 @@ func (s *State) healthChanged(n *Node) {
 	}
 }
 
-// noteReport adds or removes the failure report of the master by about the node n.
-func (s *State) noteReport(n, by *Node, fails bool) {
-	if !fails {
-		if s.dropReport(n, by) {
-			s.log.Verbosef("Node %s reported node %s is back online.", by, n)
+// noteReport records whether the master reporter considers n to be failing.
+func (s *State) noteReport(n, reporter *Node, failing bool) {
+	if !failing {
+		if s.dropReport(n, reporter) {
+			s.log.Verbosef("Node %s reported node %s is back online.", reporter, n)
 		}
 		return
 	}
-	if _, known := n.reports[by]; !known {
-		s.log.Verbosef("Node %s reported node %s as not reachable.", by, n)
+	if _, known := n.reports[reporter]; !known {
+		s.log.Verbosef("Node %s reported node %s as not reachable.", reporter, n)
 	}
 	if n.reports == nil {
 		n.reports = map[*Node]int64{}
 	}
-	n.reports[by], n.reportedAt = s.Now, s.Now
+	n.reports[reporter], n.reportedAt = s.Now, s.Now
 	s.markFailIfQuorum(n)
 }
 
-func (s *State) dropReport(n, by *Node) bool {
-	_, known := n.reports[by]
-	delete(n.reports, by)
+func (s *State) dropReport(n, reporter *Node) bool {
+	_, known := n.reports[reporter]
+	delete(n.reports, reporter)
 	return known
 }
 
@@ -211,7 +213,8 @@ func (s *State) isReported(n *Node) bool {
 
 func (s *State) reportExpired(at int64) bool { return s.Now-at > 2*s.NodeTimeout }
 
-// markFailIfQuorum marks n as FAIL and broadcasts that, if this node cannot reach n and a majority of masters agrees.
+// markFailIfQuorum marks n as FAIL if this node cannot reach n and a majority of masters agrees. It then broadcasts a
+// FAIL message.
 func (s *State) markFailIfQuorum(n *Node) {
 	if !n.Is(PFail) || n.Is(Fail) {
 		return
@@ -239,8 +242,8 @@ func (s *State) markFail(n *Node) {
 	s.healthChanged(n)
 }
 
-func (s *State) receiveFail(from *Node, m *Message) {
-	if from == nil {
+func (s *State) receiveFail(sender *Node, m *Message) {
+	if sender == nil {
 		s.log.Noticef("Ignoring FAIL message from unknown node %s about %s", m.Sender, m.About)
 		return
 	}

@@ -6,28 +6,30 @@ import (
 )
 
 const (
-	// collectorsPerSuspect is the number of masters that are notified at once of a new suspicion. One is enough to
-	// reach the quorum; the others cover for collectors that fail together with the suspect.
+	// collectorsPerSuspect is the number of masters (collectors) that are notified immediately when this node marks
+	// another node PFAIL, which makes that node a suspect. One collector is enough to detect the quorum. The others are
+	// spares, in case a collector fails together with the suspect.
 	collectorsPerSuspect = 5
-	// minSuspectsPerPing is how many suspects a ping may name even if its random sample is smaller.
+	// minSuspectsPerPing is the lower bound on the limit of suspects in one ping. Otherwise the limit is the size of
+	// the ping's random sample.
 	minSuspectsPerPing = 50
 )
 
 // sampleGossip returns the nodes that a ping describes: a random sample plus the suspects. Including the suspects lets
 // failure reports spread before they expire.
 func (s *State) sampleGossip() []*Node {
-	fresh := len(s.nodes) - 2 // neither this node nor the receiver
-	wanted := min(max(len(s.nodes)*s.GossipPercent/100, 3), fresh)
+	candidates := len(s.nodes) - 2 // exclude this node and the receiver
+	wanted := min(max(len(s.nodes)*s.GossipPercent/100, 3), candidates)
 	sample := make([]*Node, 0, max(wanted, 0))
 	s.samples++
-	for tries := wanted * 3; fresh > 0 && len(sample) < wanted && tries > 0; tries-- {
+	for tries := wanted * 3; candidates > 0 && len(sample) < wanted && tries > 0; tries-- {
 		n := s.nodes[s.rand.IntN(len(s.nodes))]
 		if n == s.Self || n.Is(PFail) || n.lastSample == s.samples {
 			continue
 		}
-		fresh--
-		// Failed nodes have no link, but they are included because a node that missed the FAIL message needs the
-		// reports.
+		candidates--
+		// Skip nodes without a link or slots, unless they are marked FAIL. A receiver that missed the FAIL message
+		// needs the failure reports.
 		if n.Is(Handshake|NoAddr) || n.link == nil && n.NumSlots == 0 && !n.Is(Fail) {
 			continue
 		}
@@ -37,8 +39,9 @@ func (s *State) sampleGossip() []*Node {
 	return s.appendSuspects(sample, max(wanted, minSuspectsPerPing))
 }
 
-// appendSuspects appends up to limit nodes that are marked PFAIL. The minority side of a partition suspects most of the
-// cluster, so without a limit its pings would grow several times larger. Successive calls rotate through the suspects.
+// appendSuspects appends up to limit nodes that are marked PFAIL. A node on the minority side of a partition suspects
+// most of the cluster, so without a limit its pings would grow several times larger. Successive calls rotate through
+// the suspects.
 func (s *State) appendSuspects(list []*Node, limit int) []*Node {
 	for range min(limit, len(s.suspects)) {
 		s.nextSuspect = (s.nextSuspect + 1) % len(s.suspects)
@@ -50,10 +53,10 @@ func (s *State) appendSuspects(list []*Node, limit int) []*Node {
 	return list
 }
 
-// reportSuspects sends new suspicions to the few nodes that collect the reports about each suspect: its replicas, and
-// the masters that follow it in ID order. All masters choose nearly the same collectors, so the collectors reach the
-// quorum without waiting for gossip, and broadcast FAIL. Notifying every node would take a number of messages that is
-// quadratic in the size of the cluster.
+// reportSuspects sends failure reports about new suspects to a few collectors: each suspect's replicas, and the masters
+// that come after the suspect in ID order. All masters choose nearly the same collectors, so a collector gathers a
+// quorum of reports without waiting for gossip, and broadcasts FAIL. Notifying every node would take a number of
+// messages that is quadratic in the size of the cluster.
 func (s *State) reportSuspects(suspects []*Node) {
 	if len(suspects) == 0 || !s.Self.Is(Master) { // the reports of replicas don't count
 		return
@@ -68,7 +71,8 @@ func (s *State) reportSuspects(suspects []*Node) {
 
 	reports := map[*Node][]*Node{} // by receiver
 	for _, suspect := range suspects {
-		receivers := append([]*Node{suspect}, suspect.Replicas...) // the suspect may only be stalled; see noteSuspected
+		// notify the suspect too, in case it was only stalled; see noteSuspected
+		receivers := append([]*Node{suspect}, suspect.Replicas...)
 		first, _ := slices.BinarySearchFunc(ring, suspect, compareIDs)
 		for i := range min(collectorsPerSuspect, len(ring)) {
 			receivers = append(receivers, ring[(first+i)%len(ring)])

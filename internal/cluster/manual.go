@@ -34,8 +34,8 @@ func (s *State) WritesPausedUntil() int64 {
 	return s.manual.deadline + (pauseFactor-1)*s.ManualTimeout
 }
 
-// pauseWritesFor starts a manual failover on the master. The pause takes effect when the caller applies the change to
-// the server; until then clients still write and the offset grows.
+// pauseWritesFor starts a manual failover on the master. The pause takes effect only after the caller has called
+// TakeChange and paused the clients. Until then, clients still write and the replication offset grows.
 func (s *State) pauseWritesFor(replica *Node) {
 	s.endManualFailover()
 	s.manual.deadline, s.manual.replica = s.Now+s.ManualTimeout, replica
@@ -43,8 +43,9 @@ func (s *State) pauseWritesFor(replica *Node) {
 	s.log.Noticef("Manual failover requested by replica %s.", replica)
 }
 
-// NeedsPoll reports whether a manual failover is waiting for a condition that causes no event, so that Poll should be
-// called soon. A master has to announce its offset once writes are paused, and a replica has to reach that offset.
+// NeedsPoll reports whether the caller should call Poll soon, because a manual failover is waiting for a condition that
+// nothing else signals. On the master, the condition is that writes are paused, so that it can announce its final
+// offset. On the replica, the condition is reaching that offset.
 func (s *State) NeedsPoll() bool {
 	f := &s.manual
 	if f.replica != nil {

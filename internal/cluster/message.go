@@ -63,7 +63,7 @@ type Message struct {
 	Master       string // ID of the sender's master; "" if the sender is a master
 	IP           string // announced IP; if "", the receiver uses the connection's address
 	Port         int    // client port: the TLS port if the bus uses TLS, otherwise the plaintext port
-	OtherPort    int    // the other one of the two client ports; 0 if there is none or it is not announced
+	OtherPort    int    // the remaining client port (plaintext or TLS); 0 if there is none or it is not announced
 	BusPort      int
 	Flags        Flags
 	CurrentEpoch uint64
@@ -74,21 +74,22 @@ type Message struct {
 	MessageFlags uint8
 	BothDialects bool // the sender supports the extensions of both Redis and Valkey
 
-	Gossip    []Gossip // this and the fields up to To belong to Ping, Pong and Meet
-	Extended  bool     // whether the message has extensions
-	Profile            // zero if there are no extensions
-	Forgotten []Forgotten
-	Secret    string  // see State.Secret; "" if not sent
-	To        Dialect // the extensions that the receiver supports; others are not encoded
-	About     string  // for FailMessage and Update: the ID of the node concerned
-	Epoch     uint64  // for Update
-	Claims    *SlotSet
-	Channel   []byte // for Publish and PublishShard
-	Payload   []byte
+	// Gossip and the following fields, through ReceiverDialect, are used only by Ping, Pong and Meet.
+	Gossip          []Gossip
+	Extended        bool // whether the message has extensions
+	Profile              // zero if there are no extensions
+	Forgotten       []Forgotten
+	Secret          string  // see State.Secret; "" if not sent
+	ReceiverDialect Dialect // the extensions that the receiver supports; Encode omits the others
+	About           string  // for FailMessage and Update: the ID of the node concerned
+	Epoch           uint64  // for Update
+	Claims          *SlotSet
+	Channel         []byte // for Publish and PublishShard
+	Payload         []byte
 }
 
-// Gossip is a message's entry about a third node. Times are in Unix seconds. The strings of all entries of a decoded
-// message share one allocation, so clone any string that is kept.
+// Gossip is a message's entry about a node other than the sender. Times are in Unix seconds. The strings of all entries
+// of a decoded message share one allocation, so the caller should clone any string that it keeps.
 type Gossip struct {
 	ID           string
 	PingSent     uint32
@@ -138,7 +139,7 @@ func MessageLen(prefix []byte) (int, error) {
 // Encode returns the message in its wire format.
 func (m *Message) Encode() []byte {
 	be := binary.BigEndian
-	const usualExtensions = 128 // bytes; a shard ID and a secret
+	const usualExtensions = 128 // bytes reserved for the typical extensions, a shard ID and a secret
 	b := make([]byte, headerLen, headerLen+gossipLen*len(m.Gossip)+usualExtensions)
 	copy(b, signature)
 	be.PutUint16(b[offVersion:], version)
@@ -246,7 +247,7 @@ func Decode(b []byte) (*Message, error) {
 	return m, nil
 }
 
-// storable reports whether all addresses in the message can be written to nodes.conf and parsed again.
+// storable reports whether all addresses in the message can be written to nodes.conf and read back unchanged.
 func (m *Message) storable() bool {
 	return storable(m.IP) && m.Profile.storable() &&
 		!slices.ContainsFunc(m.Gossip, func(g Gossip) bool { return !storable(g.IP) })

@@ -30,7 +30,7 @@ func someMessages() []*Message {
 				{ID: id("c"), PingSent: 1, PongReceived: 2, IP: "::1", Port: 1, BusPort: 2, OtherPort: 3, Flags: PFail},
 				{ID: id("d")},
 			}
-			m.To, m.Extended = SupportsExtensions|SupportsSecret|SupportsClientAddresses, true
+			m.ReceiverDialect, m.Extended = SupportsExtensions|SupportsSecret|SupportsClientAddresses, true
 			m.MessageFlags, m.BothDialects = m.MessageFlags|flagExtensions, true
 			m.Profile = Profile{
 				Hostname: "node-1.example", Nodename: "Knoten-ä", ShardID: id("9"),
@@ -58,7 +58,7 @@ func TestMessages(t *testing.T) {
 		}
 		got, err := Decode(data)
 		if got != nil {
-			got.To = m.To // is not sent
+			got.ReceiverDialect = m.ReceiverDialect // is not sent
 		}
 		if err != nil || !reflect.DeepEqual(got, m) {
 			t.Errorf("%v: decoded as %+v, %v", m.Type, got, err)

@@ -3,19 +3,20 @@ package cluster
 import "slices"
 
 // During an atomic slot migration, only the source serves the slots while the target receives their keys. This file
-// checks the preconditions for starting a migration; cutover.go implements its end.
+// checks the preconditions for starting a migration. The final transfer of ownership is in cutover.go.
 //
-// Keys in slots that this node does not serve are stale: keys that are still being imported, keys of a failed import,
-// and keys left behind on the source. The caller hides them, deletes them and then calls MarkTrimmed. nodes.conf
-// records which slots have stale keys.
+// Keys in slots that this node does not serve are called stale. They are keys that are still being imported, keys of a
+// failed import, or keys left behind on the source. The server hides stale keys from clients. Once it has deleted them,
+// it calls MarkTrimmed. nodes.conf records which slots have stale keys.
 
-const stillStale = "Slot %d has stale keys that are still being deleted"
+const errStaleSlotFormat = "Slot %d has stale keys that are still being deleted"
 
 // Stale returns the slots whose keys on this node are invalid because another node serves them.
 func (s *State) Stale() SlotSet { return s.stale }
 
-// Hidden returns the stale slots, except those that this node's shard serves. The exception is needed because a replica
-// may learn from gossip that its master has taken over slots before the master reports it, if the master ever does.
+// Hidden returns the stale slots, except those that this node's shard serves. The exception matters on a replica.
+// Gossip may show that its master has taken over slots before the master sends its new set of stale slots, and the
+// master may fail before sending it.
 func (s *State) Hidden() SlotSet {
 	hidden := s.stale
 	if primary := s.Self.primary(); primary != nil {
@@ -34,9 +35,9 @@ func (s *State) SetStale(slots SlotSet) {
 	}
 }
 
-// BeginImport marks slots as stale because their keys are about to arrive from their owner, the node with the ID from.
-func (s *State) BeginImport(slots *SlotSet, from string) error {
-	if err := s.checkImportStart(slots, from); err != nil {
+// BeginImport marks slots as stale because their keys are about to arrive from their current owner, the node sourceID.
+func (s *State) BeginImport(slots *SlotSet, sourceID string) error {
+	if err := s.checkImportStart(slots, sourceID); err != nil {
 		return err
 	}
 	s.stale.AddAll(slots)
@@ -72,7 +73,8 @@ func (s *State) SourceOf(slots *SlotSet) (id string, err error) {
 	return source.ID, nil
 }
 
-// ServedBy returns the node that serves all slots of the range. If owner is not nil, that node must be owner.
+// ServedBy returns the node that serves all slots of the range, or an error if there is no single such node. If owner
+// is not nil, ServedBy also returns an error unless owner is that node.
 func (s *State) ServedBy(r Range, owner *Node) (*Node, error) {
 	for slot := r.From; slot <= r.To; slot++ {
 		switch n := s.slots[slot]; {
@@ -100,17 +102,17 @@ func (s *State) CheckCanExport() error {
 	return nil
 }
 
-// CheckExportTo returns an error if this node cannot migrate the slots to the node with the ID target.
-func (s *State) CheckExportTo(slots *SlotSet, target string) error {
+// CheckExportTo returns an error if this node cannot migrate the slots to the node targetID.
+func (s *State) CheckExportTo(slots *SlotSet, targetID string) error {
 	if err := s.CheckCanExport(); err != nil {
 		return err
 	}
-	n := s.byID[target]
+	n := s.byID[targetID]
 	switch {
-	case len(target) != idLen:
-		return refuse("Invalid node name: %s", target)
+	case len(targetID) != idLen:
+		return refuse("Invalid node name: %s", targetID)
 	case n == nil:
-		return refuse("Unknown node name: %s", target)
+		return refuse("Unknown node name: %s", targetID)
 	case n == s.Self:
 		return refuse("Target node can not be this node.")
 	case n.Is(Replica):
@@ -121,18 +123,19 @@ func (s *State) CheckExportTo(slots *SlotSet, target string) error {
 	return nil
 }
 
-// checkImportStart is checkImport plus the conditions that apply only at the start. A migration that has reached its
-// cutover must not fail because a migration of other slots has begun in the meantime.
-func (s *State) checkImportStart(slots *SlotSet, from string) error {
-	err := s.checkImport(slots, from)
+// checkImportStart is like checkImport, but also checks the conditions that apply only at the start of a migration.
+// They are not checked later, because a nearly finished migration must not fail just because a migration of other slots
+// has begun.
+func (s *State) checkImportStart(slots *SlotSet, sourceID string) error {
+	err := s.checkImport(slots, sourceID)
 	if err == nil && len(s.migrating)+len(s.importing) != 0 {
 		err = refuse("all slot states must be STABLE to start a slot migration task.")
 	}
 	return err
 }
 
-// checkImport returns an error if this node cannot import the slots from the master with the ID from.
-func (s *State) checkImport(slots *SlotSet, from string) error {
+// checkImport returns an error if this node cannot import the slots from the master sourceID.
+func (s *State) checkImport(slots *SlotSet, sourceID string) error {
 	switch {
 	case s.Self.Is(Replica):
 		return refuse("slot migration not allowed on replica.")
@@ -140,8 +143,8 @@ func (s *State) checkImport(slots *SlotSet, from string) error {
 		return refuse("the cluster is down")
 	}
 	for slot := range Slots {
-		if owner := s.slots[slot]; slots.Has(slot) && (owner == nil || owner.ID != from) {
-			return refuse("slot %d is not served by node %s", slot, from)
+		if owner := s.slots[slot]; slots.Has(slot) && (owner == nil || owner.ID != sourceID) {
+			return refuse("slot %d is not served by node %s", slot, sourceID)
 		}
 	}
 	return nil
@@ -175,8 +178,8 @@ func (s *State) Discard(slots *SlotSet) error {
 	return nil
 }
 
-// DiscardForeign takes the slots that have keys, and marks as stale those that this master neither serves nor imports.
-// A promoted replica has such keys if its master failed before deleting them.
+// DiscardForeign is given the slots that have keys on this node. It marks a slot as stale if this master neither serves
+// nor imports it. A promoted replica has such keys if its former master failed before deleting them.
 func (s *State) DiscardForeign(slots []int) {
 	for _, slot := range slots {
 		if s.slots[slot] != s.Self && s.importing[slot] == nil {

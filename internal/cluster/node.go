@@ -12,13 +12,13 @@ type Flags uint16
 const (
 	Master Flags = 1 << iota
 	Replica
-	PFail     // possibly failing: it does not answer this node
-	Fail      // a majority of masters reports it as failing
+	PFail     // possibly failing: the node does not answer the local node
+	Fail      // a majority of masters reports the node as failing
 	Myself    // the local node
-	Handshake // its ID is not known yet, so it has a temporary random one
-	NoAddr    // its address is not known
-	NeedsMeet // the first message to it must be a Meet
-	MigrateTo // it is a valid target for replica migration
+	Handshake // the node's ID is not known yet, so it has a temporary random ID
+	NoAddr    // the node's address is not known
+	NeedsMeet // the first message to the node must be a Meet
+	MigrateTo // the node is a valid target for replica migration
 	NoFailover
 )
 
@@ -54,13 +54,13 @@ type Node struct {
 	PongReceived int64
 	dataReceived int64
 	link         *Link           // outbound link
-	reports      map[*Node]int64 // the masters that report it as failing, with the time of each one's last report
-	lastSample   uint64          // the last gossip sample that included it; see State.samples
+	reports      map[*Node]int64 // the masters that report the node as failing, with the time of their last report
+	lastSample   uint64          // number of the last gossip sample that included the node; see State.samples
 
 	ID          string
 	IP          string
 	Port        int // client port: the TLS port if the bus uses TLS, otherwise the plaintext port
-	OtherPort   int // the other one of the two client ports; 0 if there is none or it is not announced
+	OtherPort   int // the remaining client port (plaintext or TLS); 0 if there is none or it is not announced
 	BusPort     int
 	Profile            // as last announced
 	ConfigEpoch uint64 // the epoch under which it claims its slots
@@ -77,10 +77,10 @@ type Node struct {
 	metAt        int64 // when its CLUSTER MEET handshake completed; 0 if it is known from gossip or nodes.conf
 	failedAt     int64
 	reportedAt   int64 // time of the newest failure report
-	votedAt      int64 // when this node last voted for one of its replicas
+	votedAt      int64 // when the local node last voted for one of this node's replicas
 	votedFor     *Node // the replica that received that vote
 	orphanedAt   int64 // when it lost its last working replica
-	pendingPongs int   // number of pongs still needed for the quorum check
+	pendingPongs int   // pongs still needed from this node for the local node's quorumCheck
 
 	Slots SlotSet
 }
@@ -96,8 +96,8 @@ func (s *State) HasPort(n *Node, tls bool) bool {
 	return n.OtherPort != 0
 }
 
-// ReplicationPort returns the port to which replicas of n connect: its TLS or plaintext port as requested, or the other
-// one if n has only one.
+// ReplicationPort returns the port to which replicas of n connect. That is n's TLS port if tls is true, and its
+// plaintext port otherwise. If n has only one port, ReplicationPort returns that port.
 func (s *State) ReplicationPort(n *Node, tls bool) int {
 	if tls != s.TLS && n.OtherPort != 0 {
 		return n.OtherPort
@@ -108,26 +108,26 @@ func (s *State) ReplicationPort(n *Node, tls bool) int {
 // ClientTransport describes how a client is connected, which determines the node addresses that it is given.
 type ClientTransport struct{ TLS, IPv6 bool }
 
-// ClientIP returns the IP address at which such a client reaches the node.
-func (n *Node) ClientIP(a ClientTransport) string {
+// ClientIP returns the IP address at which a client with the given transport reaches the node.
+func (n *Node) ClientIP(transport ClientTransport) string {
 	switch {
-	case a.IPv6 && n.ClientIPv6 != "":
+	case transport.IPv6 && n.ClientIPv6 != "":
 		return n.ClientIPv6
-	case !a.IPv6 && n.ClientIPv4 != "":
+	case !transport.IPv6 && n.ClientIPv4 != "":
 		return n.ClientIPv4
 	}
 	return n.IP
 }
 
-// ClientPort returns the port at which such a client reaches n.
-func (s *State) ClientPort(n *Node, a ClientTransport) int {
+// ClientPort returns the port at which a client with the given transport reaches n.
+func (s *State) ClientPort(n *Node, transport ClientTransport) int {
 	switch {
-	case a.TLS && n.ClientTLSPort != 0:
+	case transport.TLS && n.ClientTLSPort != 0:
 		return n.ClientTLSPort
-	case !a.TLS && n.ClientPort != 0:
+	case !transport.TLS && n.ClientPort != 0:
 		return n.ClientPort
 	}
-	return s.ReplicationPort(n, a.TLS)
+	return s.ReplicationPort(n, transport.TLS)
 }
 
 // Shard returns the ID that a master shares with its replicas. It survives failovers, because a promoted replica
@@ -161,8 +161,8 @@ func (n *Node) Epoch() uint64 {
 	return n.ConfigEpoch
 }
 
-// maxNodes limits the nodes that messages from the bus can add. It is far more than a real cluster has, and small
-// enough that gossip about invented nodes cannot exhaust memory.
+// maxNodes limits the number of nodes that bus messages can add. It is far more than a real cluster has, and small
+// enough that gossip about fake nodes cannot exhaust memory.
 const maxNodes = 10_000
 
 // validID reports whether id is a well-formed node ID.
@@ -197,17 +197,17 @@ func (n *Node) removeReplica(r *Node) {
 }
 
 // workingReplicas returns the number of n's replicas that have none of the given flags.
-func (n *Node) workingReplicas(not Flags) (count int) {
+func (n *Node) workingReplicas(excluded Flags) (count int) {
 	for _, r := range n.Replicas {
-		if !r.Is(not) {
+		if !r.Is(excluded) {
 			count++
 		}
 	}
 	return count
 }
 
-// Link is one connection of the cluster bus. Each pair of nodes has two: a node sends its messages and receives their
-// answers over the link that it has dialed.
+// Link is one connection of the cluster bus. Each pair of nodes has two links. A node sends its messages, and receives
+// the answers to them, over the link that it has dialed.
 type Link struct {
 	Node     *Node // the remote node; nil if not known yet
 	Inbound  bool

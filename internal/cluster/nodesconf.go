@@ -24,8 +24,8 @@ import (
 // Redis and Valkey skip variables that they don't know.
 
 // AppendNode appends the CLUSTER NODES line of n, without a newline.
-func (s *State) AppendNode(b []byte, n *Node, a ClientTransport) []byte {
-	b = fmt.Appendf(b, "%s %s:%d@%d", n.ID, n.ClientIP(a), s.ClientPort(n, a), n.BusPort)
+func (s *State) AppendNode(b []byte, n *Node, transport ClientTransport) []byte {
+	b = fmt.Appendf(b, "%s %s:%d@%d", n.ID, n.ClientIP(transport), s.ClientPort(n, transport), n.BusPort)
 	if n.Hostname != "" {
 		b = append(append(b, ','), n.Hostname...)
 	}
@@ -60,9 +60,9 @@ func (s *State) appendStatus(b []byte, n *Node) []byte {
 }
 
 // AppendNodes appends the reply to CLUSTER NODES.
-func (s *State) AppendNodes(b []byte, a ClientTransport) []byte {
+func (s *State) AppendNodes(b []byte, transport ClientTransport) []byte {
 	for _, n := range s.nodes {
-		b = append(s.AppendNode(b, n, a), '\n')
+		b = append(s.AppendNode(b, n, transport), '\n')
 	}
 	return b
 }
@@ -127,12 +127,12 @@ func ParseExport(word string) (*Export, error) {
 // number.
 type auxField struct {
 	name   string
-	word   *string
+	str    *string
 	number *int
 }
 
-// auxFields returns the auxiliary fields of n. The last six are Valkey's; Redis cannot read a file that has one of
-// them.
+// auxFields returns the auxiliary fields of n. Only Valkey defines the last six, and Redis cannot read a file that
+// contains any of them.
 func (s *State) auxFields(n *Node) []auxField {
 	other := "tls-port"
 	if s.TLS {
@@ -143,25 +143,26 @@ func (s *State) auxFields(n *Node) []auxField {
 		shard = &n.Master.ShardID
 	}
 	return []auxField{
-		{name: other, number: &n.OtherPort}, {name: "nodename", word: &n.Nodename}, {name: "shard-id", word: shard},
-		{name: "client-ipv4", word: &n.ClientIPv4}, {name: "client-ipv6", word: &n.ClientIPv6},
+		{name: other, number: &n.OtherPort}, {name: "nodename", str: &n.Nodename}, {name: "shard-id", str: shard},
+		{name: "client-ipv4", str: &n.ClientIPv4}, {name: "client-ipv6", str: &n.ClientIPv6},
 		{name: "client-tcp-port", number: &n.ClientPort}, {name: "client-tls-port", number: &n.ClientTLSPort},
-		{name: "availability-zone", word: &n.Zone}, {name: "replica-priority", number: &n.ReplicaPriority},
+		{name: "availability-zone", str: &n.Zone}, {name: "replica-priority", number: &n.ReplicaPriority},
 	}
 }
 
 // value returns the field's value as it is written to the file, or "" if the field is not set.
 func (f *auxField) value() string {
 	switch {
-	case f.word != nil:
-		return *f.word
+	case f.str != nil:
+		return *f.str
 	case *f.number == 0:
 		return ""
 	}
 	return strconv.Itoa(*f.number)
 }
 
-// Load replaces the state with the content of nodes.conf. It must be called before the first event, with Now set.
+// Load replaces the state with the content of nodes.conf. Set s.Now first, and call Load before the state handles any
+// bus message, command or timer tick.
 func (s *State) Load(content string) error {
 	s.nodes, s.Self = nil, nil
 	clear(s.byID)
@@ -296,15 +297,16 @@ func (s *State) loadAddress(n *Node, word string) error {
 // loadAuxField sets one auxiliary field of n. It reports whether the name and the value are valid.
 func (s *State) loadAuxField(n *Node, name, value string) (ok bool) {
 	if name == "shard-id" {
-		n.ShardID = value // also for a replica, whose master may come later in the file or be missing
+		// Store the shard ID on n even if n is a replica. Its master may not be loaded yet, or may be missing.
+		n.ShardID = value
 		return validID(value)
 	}
 	for _, f := range s.auxFields(n) {
 		switch {
 		case f.name != name:
 			continue
-		case f.word != nil:
-			*f.word = value
+		case f.str != nil:
+			*f.str = value
 			return true
 		}
 		*f.number = leadingNumber(value)
@@ -317,7 +319,7 @@ func (s *State) loadAuxField(n *Node, name, value string) (ok bool) {
 	return false
 }
 
-// BusOffset is the default distance from the client port to the cluster bus port.
+// BusOffset is the default difference between the cluster bus port and the client port.
 const BusOffset = 10000
 
 // leadingNumber returns the decimal number at the start of word, or 0 if there is none.

@@ -31,26 +31,26 @@ func (s *State) Meet(ip string, port, bus int64) (ok bool) {
 	return true
 }
 
-// lookup returns the node with this ID. unknown is the format of the error if there is no such node.
-func (s *State) lookup(id, unknown string) (*Node, error) {
+// lookup returns the node with the given ID. If there is no such node, it returns an error built from errFormat.
+func (s *State) lookup(id, errFormat string) (*Node, error) {
 	if n := s.byID[id]; n != nil {
 		return n, nil
 	}
-	return nil, refuse(unknown, id)
+	return nil, refuse(errFormat, id)
 }
 
 const unknownNode = "Unknown node %s"
 
-// Lookup returns the node with an ID that an operator has given, or Redis's error for an unknown node.
+// Lookup returns the node with an ID taken from a command argument, or Redis's error for an unknown node.
 func (s *State) Lookup(id string) (*Node, error) { return s.lookup(id, unknownNode) }
 
-// Forget implements CLUSTER FORGET. It removes the node and bans it for ForgetTime. This node's pings carry the ban to
-// the other nodes.
+// Forget implements CLUSTER FORGET. It removes the node and bans it from rejoining for ForgetTime. This node's pings
+// spread the ban to the other nodes.
 func (s *State) Forget(id string) error {
 	n, err := s.Lookup(id)
 	switch {
 	case err != nil && s.isForgotten(id):
-		return nil // gossip has delivered the ban before the operator's command
+		return nil // another node has already sent this node the ban
 	case err != nil:
 		return err
 	case n == s.Self:
@@ -59,9 +59,9 @@ func (s *State) Forget(id string) error {
 		return refuse("Can't forget my master!")
 	}
 	s.forgotten[n.ID] = s.Now + s.ForgetTime
-	for _, met := range slices.Clone(s.nodes) { // a pending handshake would add the node again
-		if met != n && met.Is(Handshake) && met.sameAddress(n.IP, n.Port, n.BusPort) {
-			s.dropNode(met)
+	for _, pending := range slices.Clone(s.nodes) { // a pending handshake would add the node again
+		if pending != n && pending.Is(Handshake) && pending.sameAddress(n.IP, n.Port, n.BusPort) {
+			s.dropNode(pending)
 		}
 	}
 	s.dropNode(n)
@@ -70,8 +70,8 @@ func (s *State) Forget(id string) error {
 	return nil
 }
 
-// Replicate implements CLUSTER REPLICATE. hasKeys reports whether this node has data; a master with data cannot become
-// a replica.
+// Replicate implements CLUSTER REPLICATE. hasKeys says whether this node has data; a master with data cannot become a
+// replica.
 func (s *State) Replicate(id string, hasKeys bool) error {
 	n, err := s.Lookup(id)
 	switch {
@@ -126,7 +126,7 @@ func (s *State) changeSlots(ranges []Range, add bool) error {
 			case add && s.slots[slot] != nil:
 				return refuse("Slot %d is already busy", slot)
 			case add && s.stale.Has(slot):
-				return refuse(stillStale, slot)
+				return refuse(errStaleSlotFormat, slot)
 			case seen.Has(slot):
 				return refuse("Slot %d specified multiple times", slot)
 			}
@@ -185,8 +185,8 @@ func (s *State) SetEpoch(epoch int64) error {
 // FailoverMode is the variant of a CLUSTER FAILOVER.
 type FailoverMode uint8
 
-// The modes of a manual failover. FailoverCoordinated first has the master pause its writes. FailoverForce skips that
-// step and only holds the election. FailoverTakeover skips the election too.
+// The modes of a manual failover. With FailoverCoordinated, the master first pauses its writes and the replica catches
+// up. FailoverForce skips that step and only holds the election. FailoverTakeover skips the election too.
 const (
 	FailoverCoordinated FailoverMode = iota
 	FailoverForce
@@ -213,11 +213,11 @@ func (s *State) Failover(mode FailoverMode) error {
 		s.bumpEpoch()
 		s.takeOver()
 	case FailoverForce, FailoverOnShutdown:
-		by := "user"
+		requester := "user"
 		if mode == FailoverOnShutdown {
-			by = "primary"
+			requester = "primary"
 		}
-		s.log.Noticef("Forced failover %s request accepted.", by)
+		s.log.Noticef("Forced failover %s request accepted.", requester)
 		s.manual.ready = true
 		s.todo |= checkElection
 	default:
@@ -258,10 +258,10 @@ func (s *State) Reset(hard bool) {
 	s.finish()
 }
 
-// ReconcileWithKeys takes the slots that have keys after the data has been loaded at startup. This node takes ownership
-// of the unassigned ones, and marks those of other nodes as stale.
+// ReconcileWithKeys is called at startup, after the data has been loaded, with the slots that have keys. This node
+// takes ownership of any such slot that is unassigned. If another node owns the slot, the keys are marked for deletion.
 func (s *State) ReconcileWithKeys(slots []int) {
-	s.evaluated = 0 // restart writableDelay, because no messages were received while loading
+	s.firstEvaluatedAt = 0 // restart writableDelay, because no messages were received while loading
 	if s.Self.Is(Replica) {
 		return
 	}

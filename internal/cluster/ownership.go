@@ -43,8 +43,8 @@ func (s *State) setMoving(moving map[int]*Node, slot int, n *Node) {
 	s.changed = true
 }
 
-// redirectOpenSlots handles the promotion of the replica successor. Slots that are migrating to or importing from its
-// former master now refer to successor.
+// redirectOpenSlots is called when a replica is promoted. Slots that were migrating to, or importing from, its former
+// master are changed to refer to the promoted node.
 func (s *State) redirectOpenSlots(successor *Node) {
 	if successor.Master == nil {
 		return
@@ -117,22 +117,23 @@ func (s *State) unassignSlotsOf(n *Node) {
 // isUnclaimed reports whether no node claims the slot.
 func (s *State) isUnclaimed(slot int) bool { return s.slots[slot] == nil || s.unclaimed.Has(slot) }
 
-// applyClaim processes a master's claim to a set of slots. For each slot, the higher epoch wins.
+// applyClaim processes a claim, which is a master's announcement that it owns a set of slots. For each slot, the higher
+// epoch wins.
 //
-// If this node's shard loses all its slots, it has been failed over or fully migrated, and this node becomes a replica
-// of the new owner. If this node loses only some slots, their keys are deleted.
-func (s *State) applyClaim(by *Node, epoch uint64, slots *SlotSet) {
+// If this node's shard loses all its slots, the shard has been failed over or fully migrated, and this node becomes a
+// replica of the new owner. If this node loses only some slots, their keys are deleted.
+func (s *State) applyClaim(claimant *Node, epoch uint64, slots *SlotSet) {
 	me := s.Self
 	primary := me.primary()
 	var lost []int
-	claimed, taken := 0, 0       // slots that by claims, and how many of them belonged to this shard
-	if epoch >= by.ConfigEpoch { // ignore an older message that arrives after one that gave up slots
+	claimed, taken := 0, 0             // the number of claimed slots, and how many of them belonged to this shard
+	if epoch >= claimant.ConfigEpoch { // an outdated message must not renew the claim to slots that were given up since
 		for i, b := range slots {
-			s.unclaimed[i] &^= b & by.Slots[i]
+			s.unclaimed[i] &^= b & claimant.Slots[i]
 		}
 	}
 	for slot := 0; slot < Slots; slot++ {
-		if i := slot / 8; slot%8 == 0 && slots[i] == by.Slots[i] { // fast path: these eight slots are unchanged
+		if i := slot / 8; slot%8 == 0 && slots[i] == claimant.Slots[i] { // fast path: these eight slots are unchanged
 			claimed += bits.OnesCount8(slots[i])
 			slot += 7
 			continue
@@ -140,11 +141,11 @@ func (s *State) applyClaim(by *Node, epoch uint64, slots *SlotSet) {
 		owner := s.slots[slot]
 		switch {
 		case !slots.Has(slot):
-			if owner == by {
-				s.unclaimed.Add(slot) // by remains the owner until another node claims the slot
+			if owner == claimant {
+				s.unclaimed.Add(slot) // the claimant remains the owner until another node claims the slot
 			}
 			continue
-		case owner == by:
+		case owner == claimant:
 			claimed++
 			continue
 		}
@@ -160,7 +161,7 @@ func (s *State) applyClaim(by *Node, epoch uint64, slots *SlotSet) {
 			taken++
 		}
 		s.unassignSlot(slot)
-		s.assignSlot(by, slot)
+		s.assignSlot(claimant, slot)
 		s.todo |= save | evaluate
 	}
 	grandmaster := (*Node)(nil)
@@ -172,7 +173,8 @@ func (s *State) applyClaim(by *Node, epoch uint64, slots *SlotSet) {
 		successor = s.successor()
 	}
 	if successor != nil {
-		// the successor may have migrated the remaining slots to nodes whose claims have not arrived yet
+		// This shard has a new master. It may have migrated the remaining slots to nodes whose claims have not arrived
+		// yet.
 		s.challengedAt = s.Now
 	}
 	switch {
@@ -181,8 +183,8 @@ func (s *State) applyClaim(by *Node, epoch uint64, slots *SlotSet) {
 		s.follow(successor)
 		s.todo |= save | evaluate
 	case taken > 0 && primary.NumSlots == 0 && (s.AllowMigration || claimed == taken):
-		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", by)
-		s.follow(by)
+		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", claimant)
+		s.follow(claimant)
 		s.todo |= save | evaluate
 	case grandmaster != nil && grandmaster != me:
 		// after a TAKEOVER, two nodes may briefly appear to replicate each other

@@ -8,8 +8,8 @@ import "slices"
 //	Resume ── Ping ──> all masters ── Pong from a majority ──┬─ no new master ──> clients continue
 //	                                                         └─ a new master ──> wait for its message
 //
-// A replica needs the votes of a majority to take over. Any majority that answers therefore includes a master that has
-// voted, and that master's answer carries the epoch of the vote.
+// A replica needs the votes of a majority to take over. If a replica has taken over, any majority that answers
+// therefore includes a master that voted for it, and that master's answer carries the epoch of the vote.
 type quorumCheck struct {
 	since        int64  // start time in Unix ms; 0 if no check is in progress
 	epoch        uint64 // CurrentEpoch before the stall
@@ -19,15 +19,15 @@ type quorumCheck struct {
 const (
 	// quorumCheckTimeout is how long clients wait for a majority, in ms. After that they get CLUSTERDOWN errors.
 	quorumCheckTimeout = 2000
-	// successionTimeout is the time in ms that the replicas of a failed master get to elect a successor and announce
-	// it. If no successor appears in that time, the election is assumed to have failed.
+	// successionTimeout is the time in ms that this node waits for one of its replicas to win an election and announce
+	// itself as the new master. After that, the election is assumed to have failed.
 	successionTimeout = 2000
 )
 
-// Resume informs the node that its process was stalled for stalled ms. It must be the first call after the stall.
-// Messages from other nodes are still unread at that point, so their timeouts are restarted. Otherwise nodes that
-// stalled together would mark each other as failed.
-func (s *State) Resume(stalled int64) {
+// Resume informs the node that its process was stalled for stallMs milliseconds. It must be the first call after the
+// stall. Messages from other nodes are still unread at that point, so Resume restarts those nodes' timeouts. Otherwise
+// nodes that stalled together would mark each other as failed.
+func (s *State) Resume(stallMs int64) {
 	for _, n := range s.nodes {
 		n.dataReceived = s.Now
 		if n.PingSent != 0 {
@@ -36,18 +36,18 @@ func (s *State) Resume(stalled int64) {
 	}
 	s.election = election{} // another replica may have won a later election
 	s.resumedAt = s.Now
-	if s.Self.Is(Master) && s.Self.NumSlots > 0 && stalled > s.NodeTimeout/2 {
+	if s.Self.Is(Master) && s.Self.NumSlots > 0 && stallMs > s.NodeTimeout/2 {
 		s.quorumCheck = quorumCheck{since: s.Now, epoch: s.lastEpoch}
 		s.changed = true
 		s.log.Noticef("This node was stalled for %d ms. Pausing clients until a majority of masters has answered.",
-			stalled)
+			stallMs)
 		s.pingMasters()
 	}
 	s.finish()
 }
 
-// noteMarkedFail handles the news that other nodes have marked this node FAIL. If a recent stall was the cause, one of
-// its replicas is about to take over.
+// noteMarkedFail is called when this node learns that other nodes have marked it FAIL. If a recent stall was the cause,
+// one of this node's replicas is about to take over.
 func (s *State) noteMarkedFail() {
 	if s.Self.Is(Replica) || s.resumedAt == 0 || s.Now-s.resumedAt > s.NodeTimeout {
 		return
@@ -77,7 +77,8 @@ func (s *State) isolated() bool {
 	return s.quorumCheck.since != 0 && s.Now-s.quorumCheck.since >= quorumCheckTimeout && !s.quorumAnswered()
 }
 
-// pingMasters pings all voting masters. For each, it records how many pongs must arrive until this ping is answered.
+// pingMasters pings all voting masters. Earlier pings may still be unanswered, so for each master it records how many
+// pongs must arrive before the new ping counts as answered.
 func (s *State) pingMasters() {
 	for _, n := range s.nodes {
 		if !s.isVoter(n) {
@@ -105,7 +106,7 @@ func (s *State) quorumAnswered() bool {
 	return answers >= s.quorum()
 }
 
-// resolveExport ends the quorum check once this node's role is certain.
+// advanceQuorumCheck ends the quorum check once this node's role is certain.
 func (s *State) advanceQuorumCheck() {
 	d := &s.quorumCheck
 	switch {

@@ -23,54 +23,54 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 		}
 		return nil
 	}
-	from := s.sender(l, m)
+	sender := s.sender(l, m)
 	l.dialect = m.dialect()
-	if from != nil {
-		from.dialect = l.dialect
+	if sender != nil {
+		sender.dialect = l.dialect
 	}
-	if from == s.Self && m.Type != Ping && m.Type != Pong && m.Type != Meet {
-		from = nil
+	if sender == s.Self && m.Type != Ping && m.Type != Pong && m.Type != Meet {
+		sender = nil
 	}
-	if from != nil && from != s.Self {
-		from.dataReceived = s.Now
-		from.resetBackoff()
-		if !from.Is(Handshake) {
-			s.noteProgress(from, m)
+	if sender != nil && sender != s.Self {
+		sender.dataReceived = s.Now
+		sender.resetBackoff()
+		if !sender.Is(Handshake) {
+			s.noteProgress(sender, m)
 		}
 	}
 	switch m.Type {
 	case Ping, Pong, Meet:
-		s.receivePing(l, from, m)
+		s.receivePing(l, sender, m)
 	case FailMessage:
-		s.receiveFail(from, m)
+		s.receiveFail(sender, m)
 	case Publish, PublishShard:
-		if from != nil {
+		if sender != nil {
 			published = m
 		}
 	case AuthRequest:
-		if from != nil {
-			if from.Master == s.Self {
+		if sender != nil {
+			if sender.Master == s.Self {
 				s.challengedAt = s.Now
 			}
-			s.noteRival(from, m)
-			s.vote(from, m)
+			s.noteRival(sender, m)
+			s.vote(sender, m)
 		}
 	case AuthAck:
-		if from != nil && s.isVoter(from) && s.election.asked && m.CurrentEpoch >= s.election.epoch {
+		if sender != nil && s.isVoter(sender) && s.election.asked && m.CurrentEpoch >= s.election.epoch {
 			s.election.votes++
 			s.todo |= checkElection
 		}
 	case MFStart:
-		if from == nil || from.Master != s.Self {
+		if sender == nil || sender.Master != s.Self {
 			break
 		}
 		if s.inCutover() {
-			s.postponed = from
+			s.postponedFailover = sender
 		} else {
-			s.pauseWritesFor(from)
+			s.pauseWritesFor(sender)
 		}
 	case Update:
-		if from != nil {
+		if sender != nil {
 			s.receiveUpdate(m)
 		}
 	case ModuleMessage:
@@ -81,8 +81,8 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 	return published
 }
 
-// sender returns the node that sent the message, or nil if it is unknown. It associates a new inbound link with that
-// node.
+// sender returns the node that sent the message, or nil if that node is unknown. If l is a new inbound link, sender
+// also associates l with the node.
 func (s *State) sender(l *Link, m *Message) *Node {
 	if l.Node != nil && !l.Node.Is(Handshake) {
 		return l.Node
@@ -99,16 +99,16 @@ func (s *State) sender(l *Link, m *Message) *Node {
 }
 
 // noteProgress records the epochs and the replication offset from a message's header.
-func (s *State) noteProgress(from *Node, m *Message) {
+func (s *State) noteProgress(sender *Node, m *Message) {
 	s.CurrentEpoch = max(s.CurrentEpoch, m.CurrentEpoch)
-	// An epoch is only valid together with its slots, and only these messages are used to update them.
-	if (m.Type == Ping || m.Type == Pong || m.Type == Meet) && m.ConfigEpoch > from.ConfigEpoch {
-		from.ConfigEpoch = m.ConfigEpoch
+	// An epoch is valid only together with the slots that it covers, and only these message types update the slots.
+	if (m.Type == Ping || m.Type == Pong || m.Type == Meet) && m.ConfigEpoch > sender.ConfigEpoch {
+		sender.ConfigEpoch = m.ConfigEpoch
 		s.todo |= save
 	}
-	from.Offset = m.Offset
+	sender.Offset = m.Offset
 	f := &s.manual
-	masterPaused := s.Self.Is(Replica) && s.Self.Master == from && m.MessageFlags&flagPaused != 0
+	masterPaused := s.Self.Is(Replica) && s.Self.Master == sender && m.MessageFlags&flagPaused != 0
 	if f.deadline != 0 && masterPaused && f.offset == -1 {
 		f.offset = m.Offset
 		s.todo |= checkManualFailover
@@ -117,63 +117,67 @@ func (s *State) noteProgress(from *Node, m *Message) {
 }
 
 // receivePing processes a Ping, Pong or Meet.
-func (s *State) receivePing(l *Link, from *Node, m *Message) {
+func (s *State) receivePing(l *Link, sender *Node, m *Message) {
 	if m.Type != Pong {
 		s.learnOwnAddress(l, m.Type)
-		if from == nil && m.Type == Meet && len(s.nodes) < maxNodes {
-			stranger := s.addNode(s.newID(), Handshake)
-			stranger.IP = m.senderIP(l)
-			stranger.Port, stranger.OtherPort, stranger.BusPort = m.Port, m.OtherPort, m.BusPort
+		if sender == nil && m.Type == Meet && len(s.nodes) < maxNodes {
+			newNode := s.addNode(s.newID(), Handshake)
+			newNode.IP = m.senderIP(l)
+			newNode.Port, newNode.OtherPort, newNode.BusPort = m.Port, m.OtherPort, m.BusPort
 			s.todo |= save
 		}
 		s.sendPing(l, Pong)
 	}
-	// from is this node if an operator made it meet itself, or copied its nodes.conf to another node.
-	if !l.Inbound && !s.identifyPeer(l, from, m) || from == s.Self {
+	// The sender is this node itself if an operator ran CLUSTER MEET with this node's own address, or copied its
+	// nodes.conf to another node.
+	if !l.Inbound && !s.identifyPeer(l, sender, m) || sender == s.Self {
 		return
 	}
-	if from != nil {
-		from.Flags = from.Flags&^NoFailover | m.Flags&NoFailover
-		if m.Type == Ping && !from.Is(Handshake) {
-			s.updateAddress(from, l, m)
+	if sender != nil {
+		sender.Flags = sender.Flags&^NoFailover | m.Flags&NoFailover
+		if m.Type == Ping && !sender.Is(Handshake) {
+			s.updateAddress(sender, l, m)
 		}
 	}
 	if !l.Inbound && m.Type == Pong {
 		l.unanswered = max(l.unanswered-1, 0)
 		s.notePong(l.Node)
 	}
-	if from == nil {
+	if sender == nil {
 		return
 	}
-	wasOwnReplica := from.Master == s.Self
-	s.updateRole(from, m)
-	if wasOwnReplica && from.Is(Master) && m.ConfigEpoch == s.Self.ConfigEpoch && m.Slots.Overlaps(&s.Self.Slots) {
-		// This node took a new epoch for an import and failed before announcing it. The elected replica wins the tie.
-		s.applyClaim(from, m.ConfigEpoch+1, &m.Slots)
+	wasOwnReplica := sender.Master == s.Self
+	s.updateRole(sender, m)
+	if wasOwnReplica && sender.Is(Master) && m.ConfigEpoch == s.Self.ConfigEpoch && m.Slots.Overlaps(&s.Self.Slots) {
+		// This node took a new epoch for a slot import and failed before announcing it, so its elected replica has the
+		// same epoch. Let the replica win the tie.
+		s.applyClaim(sender, m.ConfigEpoch+1, &m.Slots)
 	}
-	s.compareSlots(from, m)
-	if s.Self.Is(Master) && from.Is(Master) && m.ConfigEpoch == s.Self.ConfigEpoch {
-		s.resolveCollision(from)
+	s.compareSlots(sender, m)
+	if s.Self.Is(Master) && sender.Is(Master) && m.ConfigEpoch == s.Self.ConfigEpoch {
+		s.resolveCollision(sender)
 	}
-	s.receiveGossip(from, m)
-	// otherwise the sender does not know yet that this node supports extensions
+	s.receiveGossip(sender, m)
+	// Keep the profile if the sender supports extensions but sent none. Such a sender has not yet learned that this
+	// node supports them.
 	if m.Extended || m.MessageFlags&flagExtensions == 0 {
-		s.noteProfile(from, m.Profile)
+		s.noteProfile(sender, m.Profile)
 	}
-	s.followSuccessor(from)
-	s.receiveSecret(from, m.Secret)
+	s.followSuccessor(sender)
+	s.receiveSecret(sender, m.Secret)
 	s.receiveForgotten(m.Forgotten)
 }
 
-// receiveSecret adopts the sender's secret if it is smaller than this node's. If it is larger, this node sends its own
-// secret at once, because replies on inbound links do not carry the secret.
-func (s *State) receiveSecret(from *Node, secret string) {
+// receiveSecret makes all nodes converge on the lexicographically smallest cluster secret. If the sender's secret is
+// smaller, this node adopts it. If it is larger, this node sends its own secret on its outbound link, because replies
+// on inbound links do not carry the secret.
+func (s *State) receiveSecret(sender *Node, secret string) {
 	switch {
 	case secret == "":
 	case secret < s.Secret:
 		s.Secret = secret
-	case secret > s.Secret && from.link != nil:
-		s.sendPing(from.link, Pong)
+	case secret > s.Secret && sender.link != nil:
+		s.sendPing(sender.link, Pong)
 	}
 }
 
@@ -188,8 +192,9 @@ func (s *State) noteProfile(n *Node, p Profile) {
 	}
 }
 
-// receiveForgotten removes nodes that an operator has removed with CLUSTER FORGET on another node. The sender may be
-// one of them. Gossip repeats a ban for a while, so a ban is ignored if an operator has added the node again since.
+// receiveForgotten removes the nodes that an operator has removed with CLUSTER FORGET on another node. The list may
+// include the sender itself. Gossip repeats each ban for a while, so a ban is ignored if an operator has added the node
+// again since the ban began.
 func (s *State) receiveForgotten(list []Forgotten) {
 	const maxBanSeconds = 24 * 60 * 60
 	for _, f := range list {
@@ -197,8 +202,9 @@ func (s *State) receiveForgotten(list []Forgotten) {
 		if n == nil || n == s.Self || n == s.Self.Master {
 			continue
 		}
-		until := s.Now + int64(min(f.For, maxBanSeconds))*1000
-		if removed := until - s.ForgetTime + 1000; n.metAt > removed { // For was rounded down by up to a second
+		until := s.Now + int64(min(f.TTLSeconds, maxBanSeconds))*1000
+		// the extra second allows for the rounding down of TTLSeconds
+		if bannedAt := until - s.ForgetTime + 1000; n.metAt > bannedAt {
 			continue
 		}
 		s.forgotten[f.ID] = until
@@ -225,14 +231,14 @@ func (m *Message) senderIP(l *Link) string {
 	return l.RemoteIP
 }
 
-// identifyPeer checks which node has answered on an outbound link, and completes a pending handshake. If it is not the
-// expected node, identifyPeer closes the link and returns false.
-func (s *State) identifyPeer(l *Link, from *Node, m *Message) bool {
+// identifyPeer checks which node has answered on an outbound link, and completes a pending handshake. If an unexpected
+// node has answered, identifyPeer closes the link and returns false.
+func (s *State) identifyPeer(l *Link, sender *Node, m *Message) bool {
 	n := l.Node
 	switch {
-	case n.Is(Handshake) && from != nil:
-		s.log.Verbosef("Handshake: we already know node %s, updating the address if needed.", from)
-		s.updateAddress(from, l, m)
+	case n.Is(Handshake) && sender != nil:
+		s.log.Verbosef("Handshake: we already know node %s, updating the address if needed.", sender)
+		s.updateAddress(sender, l, m)
 		s.dropNode(n)
 		return false
 	case n.Is(Handshake):
@@ -254,8 +260,8 @@ func (s *State) identifyPeer(l *Link, from *Node, m *Message) bool {
 	return true
 }
 
-// updateAddress records the address that n has announced on a link other than the outbound link to n. If the address
-// has changed, the outbound link is closed so that it is dialed again.
+// updateAddress records the address that n has announced in a message. Messages that arrive on the outbound link to n
+// are ignored. If the address has changed, the outbound link is closed so that it is dialed again.
 func (s *State) updateAddress(n *Node, l *Link, m *Message) {
 	ip := m.senderIP(l)
 	same := n.IP == ip && n.Port == m.Port && n.BusPort == m.BusPort && n.OtherPort == m.OtherPort
@@ -270,10 +276,11 @@ func (s *State) updateAddress(n *Node, l *Link, m *Message) {
 	s.changed = true // n may be this node's master
 }
 
-// updateRole records whether n is a master or a replica, and of which master.
+// updateRole records whether n is a master or a replica and, for a replica, which master it follows.
 func (s *State) updateRole(n *Node, m *Message) {
 	if m.Master == "" {
-		if m.ShardID == "" || m.ShardID == n.Shard() { // otherwise n has left its shard rather than replaced its master
+		// same shard: n has replaced its master, as opposed to leaving the shard
+		if m.ShardID == "" || m.ShardID == n.Shard() {
 			s.redirectOpenSlots(n)
 		}
 		s.promote(n)
@@ -295,8 +302,9 @@ func (s *State) updateRole(n *Node, m *Message) {
 	master.addReplica(n)
 	n.Master = master
 	s.todo |= save
-	// A former master may announce that it follows its former replica before that node's own message arrives. The
-	// header carries the successor's epoch and slots, which would otherwise have no owner until then.
+	// After a failover, the old master's message that it is now a replica may arrive before any message from the new
+	// master. The header carries the new master's epoch and slots, so apply them now. Otherwise the slots would have no
+	// owner for a while.
 	if hadSlots && master.Master == n && m.ConfigEpoch >= n.ConfigEpoch {
 		s.receiveUpdate(&Message{About: master.ID, Epoch: m.ConfigEpoch, Claims: &m.Slots})
 	}
@@ -304,8 +312,8 @@ func (s *State) updateRole(n *Node, m *Message) {
 
 // compareSlots compares the slots in a message with this node's view. It applies a newer claim, and sends an Update to
 // a sender whose view is outdated.
-func (s *State) compareSlots(from *Node, m *Message) {
-	primary := from.primary()
+func (s *State) compareSlots(sender *Node, m *Message) {
+	primary := sender.primary()
 	if primary == nil {
 		return
 	}
@@ -313,25 +321,24 @@ func (s *State) compareSlots(from *Node, m *Message) {
 	if primary.Slots == m.Slots && !reclaims {
 		return
 	}
-	if from.Is(Master) {
-		s.applyClaim(from, m.ConfigEpoch, &m.Slots)
+	if sender.Is(Master) {
+		s.applyClaim(sender, m.ConfigEpoch, &m.Slots)
 	}
 	for slot := 0; slot < Slots; slot++ {
-		if slot%8 == 0 && m.Slots[slot/8]&^from.Slots[slot/8] == 0 {
+		if slot%8 == 0 && m.Slots[slot/8]&^sender.Slots[slot/8] == 0 {
 			slot += 7
 			continue
 		}
 		owner := s.slots[slot]
-		if m.Slots.Has(slot) && owner != from && !s.isUnclaimed(slot) && owner.ConfigEpoch > m.ConfigEpoch {
-			s.log.Verbosef("Node %s has old slots configuration, sending an UPDATE message about %s", from, owner)
-			s.sendUpdate(from.link, owner)
-			return // any further Update follows the sender's next message
+		if m.Slots.Has(slot) && owner != sender && !s.isUnclaimed(slot) && owner.ConfigEpoch > m.ConfigEpoch {
+			s.log.Verbosef("Node %s has old slots configuration, sending an UPDATE message about %s", sender, owner)
+			s.sendUpdate(sender.link, owner)
+			return // send one Update at a time; the sender's next message triggers another if needed
 		}
 	}
 }
 
-// resolveCollision handles two masters with the same epoch. Only the one with the smaller ID takes a new epoch, so the
-// other one keeps its epoch.
+// resolveCollision handles two masters with the same epoch. Only the master with the smaller ID takes a new epoch.
 func (s *State) resolveCollision(other *Node) {
 	if other.ID <= s.Self.ID || s.Self.NumSlots > 0 && s.mayBeReplaced() {
 		return
@@ -344,10 +351,10 @@ func (s *State) resolveCollision(other *Node) {
 
 // receiveGossip processes the gossip entries of a message: it adds unknown nodes, and updates failure reports, pong
 // times and addresses.
-func (s *State) receiveGossip(from *Node, m *Message) {
+func (s *State) receiveGossip(sender *Node, m *Message) {
 	for i := range m.Gossip {
 		g := &m.Gossip[i]
-		fails := g.Flags&(Fail|PFail) != 0
+		failing := g.Flags&(Fail|PFail) != 0
 		n := s.byID[g.ID]
 		if n == nil {
 			if g.Flags&NoAddr == 0 && validID(g.ID) && !s.isForgotten(g.ID) && len(s.nodes) < maxNodes {
@@ -358,19 +365,19 @@ func (s *State) receiveGossip(from *Node, m *Message) {
 		}
 		if n == s.Self && g.Flags&Fail != 0 {
 			s.noteMarkedFail()
-		} else if n == s.Self && fails && s.isVoter(from) {
+		} else if n == s.Self && failing && s.isVoter(sender) {
 			s.noteSuspected()
-		} else if from.Is(Master) && n != s.Self {
-			s.noteReport(n, from, fails)
+		} else if sender.Is(Master) && n != s.Self {
+			s.noteReport(n, sender, failing)
 		}
 		// Only a direct pong clears FAIL, so gossip must not postpone the ping of a node with that flag.
-		if !fails && n.PingSent == 0 && !n.Is(Fail) && !s.isReported(n) {
+		if !failing && n.PingSent == 0 && !n.Is(Fail) && !s.isReported(n) {
 			// Ignore a time from a clock that is ahead.
 			if pong := int64(g.PongReceived) * 1000; pong > n.PongReceived && pong <= s.Now+500 {
 				n.PongReceived = pong
 			}
 		}
-		if n.Is(Fail|PFail|NoAddr) && !fails && g.Flags&NoAddr == 0 && !n.sameAddress(g.IP, g.Port, g.BusPort) {
+		if n.Is(Fail|PFail|NoAddr) && !failing && g.Flags&NoAddr == 0 && !n.sameAddress(g.IP, g.Port, g.BusPort) {
 			s.closeLink(n.link)
 			n.resetBackoff()
 			n.IP, n.Port, n.OtherPort, n.BusPort = strings.Clone(g.IP), g.Port, g.OtherPort, g.BusPort

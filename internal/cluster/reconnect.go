@@ -4,7 +4,7 @@ package cluster
 // and its failure starts the node timeout, so the backoff does not delay failure detection. Any message from the node
 // ends the backoff.
 const (
-	// minDialDelay is the delay in ms after the first attempt: one tick.
+	// minDialDelay is the delay in ms between the first and second attempts, which is one tick.
 	minDialDelay = 100
 	// dialsPerTimeout is the number of attempts per node timeout once the backoff has reached its limit.
 	dialsPerTimeout = 8
@@ -34,7 +34,8 @@ func (s *State) reconnect() {
 func (s *State) dialIsDue(n *Node) bool {
 	delay := n.dialDelay
 	if n.PingSent != 0 && !n.Is(PFail|Fail) {
-		// Attempts become frequent again towards the timeout, so that a shorter outage does not count as a failure.
+		// Shorten the delay as the node timeout approaches, so that an outage that ends just before the timeout does
+		// not count as a failure.
 		delay = min(delay, n.PingSent+s.NodeTimeout-s.Now)
 	}
 	since := s.Now - n.dialedAt
@@ -45,13 +46,14 @@ func (s *State) dial(n *Node) {
 	n.link = &Link{Node: n, Created: s.Now}
 	s.work.Dial = append(s.work.Dial, n.link)
 	n.dialedAt = s.Now
-	if !n.Is(Handshake) { // no backoff for a handshake: an operator is waiting, and it times out soon
+	// no backoff during a handshake, because an operator is waiting and the handshake times out soon
+	if !n.Is(Handshake) {
 		n.dialDelay = min(max(2*n.dialDelay, minDialDelay), s.NodeTimeout/dialsPerTimeout)
 	}
 }
 
-// awaitsRedial reports whether n is in a long backoff and needs no frequent ticks, because neither its timeout nor an
-// election to replace it is near.
+// awaitsRedial reports whether n is in a long backoff and needs no frequent ticks. That is the case if n is not close
+// to timing out, and this node will not hold an election to replace n.
 func (s *State) awaitsRedial(n *Node) bool {
 	const idleTick = 500 // ms
 	switch {
@@ -74,7 +76,7 @@ func (s *State) abandonStalledDial(n *Node) {
 	}
 }
 
-// Unreachable reports to the state that a dial could not even be started. That counts as an unanswered ping.
+// Unreachable is called when a dial has failed. The failure counts as an unanswered ping.
 func (s *State) Unreachable(l *Link) {
 	if n := l.Node; !l.closed && n.PingSent == 0 {
 		n.PingSent = s.Now

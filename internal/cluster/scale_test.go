@@ -34,12 +34,12 @@ func TestSplitVoteIsRetried(t *testing.T) {
 		w := newLargeWorld(t, seed, 7, 2)
 		victims := w.killMasters(2)
 		heirs := []*host{w.hosts[1], w.hosts[3]}
-		for heirs[0].s.election.at == 0 || heirs[1].s.election.at == 0 {
+		for heirs[0].s.election.startAt == 0 || heirs[1].s.election.startAt == 0 {
 			w.Run(10 * time.Millisecond)
 		}
 		for _, h := range heirs {
 			h.do(func(s *State) {
-				s.election.at = s.Now
+				s.election.startAt = s.Now
 				s.requestVotes()
 			})
 		}

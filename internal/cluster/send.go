@@ -15,17 +15,17 @@ func (s *State) Connected(l *Link) {
 		return
 	}
 	l.up = true
-	waiting := n.PingSent
+	pingSent := n.PingSent
 	switch {
 	case n.Is(NeedsMeet):
-		s.sendPing(l, Meet) // repeated on the next connection if this one breaks before the answer
+		s.sendPing(l, Meet) // the Meet is repeated on the next connection if this one breaks before the answer
 	case n.PongReceived == 0:
 		s.sendPing(l, Ping)
-	default: // send no gossip, because all links come up together after a restart or a partition
+	default: // omit the gossip to limit the traffic when all links come up together after a restart or a partition
 		s.sendGossip(l, Ping, nil)
 	}
-	if waiting != 0 {
-		n.PingSent = waiting // keep the time of the ping that the previous connection left unanswered
+	if pingSent != 0 {
+		n.PingSent = pingSent // keep the time of the ping that the previous connection left unanswered
 	}
 	s.finish()
 }
@@ -47,12 +47,12 @@ func (s *State) closeLink(l *Link) {
 	s.work.Close = append(s.work.Close, l)
 }
 
-// CloseLinks closes the outbound link to n, the inbound link from n, or both.
-func (s *State) CloseLinks(n *Node, to, from bool) {
-	if to {
+// CloseLinks closes the outbound link to n, the inbound link from n, or both, as selected.
+func (s *State) CloseLinks(n *Node, outbound, inbound bool) {
+	if outbound {
 		s.closeLink(n.link)
 	}
-	if from {
+	if inbound {
 		s.closeLink(n.inbound)
 	}
 }
@@ -89,7 +89,8 @@ func (s *State) header(t MessageType) *Message {
 	}
 	if me.Master != nil {
 		m.Master, m.Slots = me.Master.ID, s.claims(me.Master)
-		if t != AuthRequest { // voters check all slots that this replica would take
+		// a vote request keeps unclaimed slots, because voters must check every slot that this replica would take
+		if t != AuthRequest {
 			m.Slots.RemoveAll(&s.unclaimed)
 		}
 	}
@@ -125,11 +126,11 @@ func (s *State) broadcast(m *Message) {
 func (s *State) sendPing(l *Link, t MessageType) { s.sendGossip(l, t, s.sampleGossip()) }
 
 // sendGossip sends a Ping, Pong or Meet with gossip about the given nodes.
-func (s *State) sendGossip(l *Link, t MessageType, about []*Node) {
+func (s *State) sendGossip(l *Link, t MessageType, nodes []*Node) {
 	m := s.header(t)
-	m.To = l.dialect
+	m.ReceiverDialect = l.dialect
 	if l.Node != nil {
-		m.To |= l.Node.dialect
+		m.ReceiverDialect |= l.Node.dialect
 	}
 	m.Profile = s.Self.Profile
 	if l.reachesKnownNode() {
@@ -147,12 +148,12 @@ func (s *State) sendGossip(l *Link, t MessageType, about []*Node) {
 	if !l.Inbound && t == Ping {
 		l.Node.PingSent = s.Now
 	}
-	// a node that was stalled must learn that it is marked FAIL; see quorumCheck
-	if n := l.Node; n != nil && n.Is(Fail) && !slices.Contains(about, n) {
-		about = append(about, n)
+	// If the receiver is marked FAIL, tell it so. It may have been stalled; see quorumCheck.
+	if n := l.Node; n != nil && n.Is(Fail) && !slices.Contains(nodes, n) {
+		nodes = append(nodes, n)
 	}
-	m.Gossip = make([]Gossip, 0, len(about))
-	for _, n := range about {
+	m.Gossip = make([]Gossip, 0, len(nodes))
+	for _, n := range nodes {
 		m.Gossip = append(m.Gossip, Gossip{
 			ID: n.ID, PingSent: uint32(n.PingSent / 1000), PongReceived: uint32(n.PongReceived / 1000),
 			IP: n.IP, Port: n.Port, BusPort: n.BusPort, OtherPort: n.OtherPort, Flags: n.Flags,
@@ -162,7 +163,7 @@ func (s *State) sendGossip(l *Link, t MessageType, about []*Node) {
 }
 
 // reachesKnownNode reports whether l is an outbound link to a node that has completed its handshake. An inbound link
-// never qualifies, because any peer can connect and claim a node ID, and every Pong reveals some IDs.
+// never qualifies, because anyone can connect and impersonate a node, using an ID learned from a Pong.
 func (l *Link) reachesKnownNode() bool { return !l.Inbound && !l.Node.Is(Handshake) }
 
 // broadcastPong sends a Pong without gossip to all nodes, so that they learn of a local change at once. If onlyShard is
@@ -203,12 +204,12 @@ func (s *State) Publish(channel, payload []byte, sharded bool) {
 	s.send(m, links...)
 }
 
-// sendUpdate sends the slots and the epoch of the node about to a node whose view of them is outdated.
-func (s *State) sendUpdate(l *Link, about *Node) {
+// sendUpdate sends the slots and the epoch of the given owner to a node whose view of them is outdated.
+func (s *State) sendUpdate(l *Link, owner *Node) {
 	m := s.header(Update)
-	claims := s.claims(about)
+	claims := s.claims(owner)
 	claims.RemoveAll(&s.unclaimed)
-	m.About, m.Epoch, m.Claims = about.ID, about.ConfigEpoch, &claims
+	m.About, m.Epoch, m.Claims = owner.ID, owner.ConfigEpoch, &claims
 	s.send(m, l)
 }
 

@@ -20,58 +20,59 @@ type SetSlotRequest struct {
 }
 
 // CheckSlot returns the error that SetSlot would return, without changing anything.
-func (s *State) CheckSlot(o SetSlotRequest) error {
-	_, err := s.validateSetSlot(o)
+func (s *State) CheckSlot(req SetSlotRequest) error {
+	_, err := s.validateSetSlot(req)
 	return err
 }
 
 // validateSetSlot checks a request and returns the node that it names.
-func (s *State) validateSetSlot(o SetSlotRequest) (*Node, error) {
-	unknown, mine := unknownNode, s.slots[o.Slot] == s.Self
+func (s *State) validateSetSlot(req SetSlotRequest) (*Node, error) {
+	errFormat, mine := unknownNode, s.slots[req.Slot] == s.Self
 	switch {
-	case o.Action == SlotStable:
+	case req.Action == SlotStable:
 		return nil, nil
-	case o.Action == SlotMigrating && !mine && s.Self.Is(Master):
-		return nil, refuse("I'm not the owner of hash slot %d", o.Slot)
-	case o.Action == SlotImporting && mine:
-		return nil, refuse("I'm already the owner of hash slot %d", o.Slot)
-	case o.Action != SlotNode:
-		unknown = "I don't know about node %s"
+	case req.Action == SlotMigrating && !mine && s.Self.Is(Master):
+		return nil, refuse("I'm not the owner of hash slot %d", req.Slot)
+	case req.Action == SlotImporting && mine:
+		return nil, refuse("I'm already the owner of hash slot %d", req.Slot)
+	case req.Action != SlotNode:
+		errFormat = "I don't know about node %s"
 	}
-	n, err := s.lookup(o.Node, unknown)
+	n, err := s.lookup(req.Node, errFormat)
 	switch {
 	case err != nil:
 		return nil, err
-	case (o.Action == SlotImporting || n == s.Self) && s.Self.Is(Master) && s.stale.Has(o.Slot):
-		return nil, refuse(stillStale, o.Slot)
-	case n.Is(Replica) && (s.Self.Is(Master) || o.Action == SlotNode):
-		// a replica trusts its master, which may learn of a promotion first
+	case (req.Action == SlotImporting || n == s.Self) && s.Self.Is(Master) && s.stale.Has(req.Slot):
+		return nil, refuse(errStaleSlotFormat, req.Slot)
+	case n.Is(Replica) && (s.Self.Is(Master) || req.Action == SlotNode):
+		// A replica skips this check for MIGRATING and IMPORTING, because its master may have learned of the node's
+		// promotion first.
 		return nil, refuse("Target node is not a master")
-	case o.Action == SlotNode && mine && n != s.Self && o.HasKeys:
+	case req.Action == SlotNode && mine && n != s.Self && req.HasKeys:
 		return nil, refuse("Can't assign hashslot %d to a different node while I still hold keys for this hash slot.",
-			o.Slot)
+			req.Slot)
 	}
 	return n, nil
 }
 
 // SetSlot executes a request from an operator or from this replica's master.
-func (s *State) SetSlot(o SetSlotRequest) error {
-	n, err := s.validateSetSlot(o)
+func (s *State) SetSlot(req SetSlotRequest) error {
+	n, err := s.validateSetSlot(req)
 	if err != nil {
 		return err
 	}
-	switch o.Action {
+	switch req.Action {
 	case SlotMigrating:
-		s.setMigrating(o.Slot, n)
+		s.setMigrating(req.Slot, n)
 		s.todo |= sync // otherwise, after a crash, migrated keys would be reported as missing
 	case SlotImporting:
-		s.setImporting(o.Slot, n)
-		s.todo |= sync // otherwise, after a crash, the imported keys would be stale
+		s.setImporting(req.Slot, n)
+		s.todo |= sync // otherwise, after a crash, the imported keys would be deleted as belonging to another node
 	case SlotNode:
-		s.setSlotOwner(o.Slot, n, o.HasKeys)
+		s.setSlotOwner(req.Slot, n, req.HasKeys)
 	default:
-		s.setMigrating(o.Slot, nil)
-		s.setImporting(o.Slot, nil)
+		s.setMigrating(req.Slot, nil)
+		s.setImporting(req.Slot, nil)
 	}
 	s.todo |= evaluate | save
 	s.finish()
@@ -101,6 +102,6 @@ func (s *State) setSlotOwner(slot int, n *Node, hasKeys bool) {
 			s.log.Noticef("configEpoch updated after importing slot %d", slot)
 		}
 		s.broadcastPong(false)
-		s.todo |= sync // the former owner will not take the slot back
+		s.todo |= sync // this node must not forget the slot in a crash, because the former owner will not take it back
 	}
 }

@@ -33,8 +33,9 @@ type Logger interface {
 	Warningf(format string, args ...any)
 }
 
-// State is the view of the cluster from one node, Self. It is not safe for concurrent use. For each event, the caller
-// sets the fields from Now to NoData, calls the event's method, and then acts on Changed and TakeWork.
+// State is the view of the cluster from one node, Self. It is a state machine that is driven by events: bus messages,
+// connection changes, timer ticks and commands. For each event, the caller updates the fields Now, Offset, DataAge and
+// NoData, calls the event's method, and then acts on Changed and TakeWork. State is not safe for concurrent use.
 type State struct {
 	Now     int64 // Unix ms
 	Offset  int64 // this node's replication offset; 0 if it has no data yet
@@ -44,7 +45,8 @@ type State struct {
 
 	Self         *Node
 	CurrentEpoch uint64
-	Secret       string // authenticates peer connections; all nodes converge on the smallest secret
+	// authenticates connections between nodes; all nodes converge on the lexicographically smallest secret
+	Secret string
 
 	log       Logger
 	rand      *rand.Rand
@@ -59,29 +61,29 @@ type State struct {
 
 	export      *Export // see cutover.go
 	exportPhase ExportPhase
-	exportSince int64 // when the export became unresolved
+	exportSince int64 // when the outcome of the export became unknown
 	imports     []*pendingImport
 	imported    map[string]SlotSet // slots imported since startup, by the ID of their source shard
 
-	down       bool
-	downReason string // the last logged reason why the cluster is down
-	size       int    // number of masters with slots
-	evaluated  int64  // time of the first evaluation
-	minorityAt int64  // when this node was last in a minority partition
-	lastEpoch  uint64 // CurrentEpoch at the last tick
-	pinged     int64  // time of the last call of pingOldest
+	down             bool
+	downReason       string // the last logged reason why the cluster is down
+	size             int    // number of masters with slots
+	firstEvaluatedAt int64  // time of the first call of evaluate
+	minorityAt       int64  // when this node was last in a minority partition
+	lastEpoch        uint64 // CurrentEpoch at the last tick
+	lastRandomPingAt int64  // time of the last call of pingOldest
 
 	suspects    []*Node // nodes with PFail, as of the last tick
 	nextSuspect int     // index of the suspect that was last included in gossip
 	samples     uint64  // number of gossip samples drawn
 
-	election      election
-	manual        manualFailover
-	challengedAt  int64 // when a replica of this master last requested votes or took slots; 0 if never
-	postponed     *Node // the replica whose manual failover waits for the end of a cutover
-	resumedAt     int64 // when the process last resumed from a stall; 0 if never
-	quorumCheck   quorumCheck
-	lastVoteEpoch uint64 // epoch of the last vote
+	election          election
+	manual            manualFailover
+	challengedAt      int64 // when a replica of this master last requested votes or took slots; 0 if never
+	postponedFailover *Node // the replica whose manual failover waits for a slot migration to finish
+	resumedAt         int64 // when the process last resumed from a stall; 0 if never
+	quorumCheck       quorumCheck
+	lastVoteEpoch     uint64 // epoch of the last vote
 
 	todo todo
 	work Work
@@ -95,12 +97,13 @@ type State struct {
 	closeOnDrop    bool
 }
 
-// Work is the I/O that the caller must perform, in the order of the fields. The work of several events may be combined.
+// Work is the I/O that the caller must perform, in the order of the struct's fields. The work of several events may be
+// combined.
 type Work struct {
 	Save  bool // nodes.conf must be saved
 	Sync  bool // nodes.conf must be synced to disk before this or any later message is sent
 	Close []*Link
-	Dial  []*Link // links to connect to their node's IP and bus port
+	Dial  []*Link // links to dial, at their node's IP and bus port
 	Send  []Packet
 }
 
@@ -110,8 +113,9 @@ type Packet struct {
 	Data []byte
 }
 
-// Changed reports whether slot ownership, the cluster state, this node's role or its write pause may have changed since
-// TakeChange. The caller must apply the change to the server before it performs any Work.
+// Changed reports whether there may have been a change since the last call of TakeChange: to slot ownership, the
+// cluster state, this node's role or its write pause. The caller must apply the change to the server before performing
+// any Work.
 func (s *State) Changed() bool { return s.changed }
 
 // TakeChange resets Changed. It returns whether all keys must be deleted, and the slots whose keys must be deleted.
@@ -135,7 +139,7 @@ type todo uint8
 const (
 	evaluate todo = 1 << iota // recompute the cluster state
 	save                      // save nodes.conf
-	// sync nodes.conf, because a decision must be on disk before a message reveals it
+	// fsync nodes.conf before sending more messages, because they may reveal a decision that must survive a crash
 	sync
 	checkElection       // advance the election
 	checkManualFailover // advance the manual failover
@@ -160,24 +164,25 @@ func (s *State) finish() {
 	s.releaseExported()
 	s.resumeManualFailover()
 	for again := true; again; {
-		do := s.todo
+		actions := s.todo
 		s.todo = 0
-		if do&checkManualFailover != 0 && s.Self.Is(Replica) {
+		if actions&checkManualFailover != 0 && s.Self.Is(Replica) {
 			s.advanceManualFailover()
 			s.advanceElection()
-		} else if do&checkElection != 0 || do&evaluate != 0 && s.election.ahead > 0 {
-			// this replica's turn may have come
+		} else if actions&checkElection != 0 || actions&evaluate != 0 && s.election.shardsAhead > 0 {
+			// this replica may have reached the front of the election queue
 			s.advanceElection()
 		}
-		if do&evaluate != 0 {
+		if actions&evaluate != 0 {
 			s.evaluate()
 		}
-		if do&announce != 0 {
+		if actions&announce != 0 {
 			s.broadcastPong(false)
 		}
-		s.work.Save = s.work.Save || do&save != 0
-		s.work.Sync = s.work.Sync || do&sync != 0
-		again = s.todo&^checkManualFailover != 0 // a manual failover waits for the replication stream; see NeedsPoll
+		s.work.Save = s.work.Save || actions&save != 0
+		s.work.Sync = s.work.Sync || actions&sync != 0
+		// do not spin on a manual failover, which waits for the replication stream; see NeedsPoll
+		again = s.todo&^checkManualFailover != 0
 	}
 }
 
@@ -254,43 +259,43 @@ func (s *State) isForgotten(id string) bool {
 }
 
 // Configure applies new settings.
-func (s *State) Configure(to Settings) {
-	if !storable(to.AnnounceIP) { // Redis accepts such a value and then cannot read its own nodes.conf
-		s.log.Warningf("cluster-announce-ip '%s' is not a valid address and is ignored", to.AnnounceIP)
-		to.AnnounceIP = ""
+func (s *State) Configure(settings Settings) {
+	if !storable(settings.AnnounceIP) { // Redis accepts such a value and then cannot read its own nodes.conf
+		s.log.Warningf("cluster-announce-ip '%s' is not a valid address and is ignored", settings.AnnounceIP)
+		settings.AnnounceIP = ""
 	}
-	if !to.Profile.storable() { // for example, an availability-zone that contains a space
-		s.log.Warningf("Not announcing node attributes that cannot be stored in nodes.conf: %+v", to.Profile)
-		to.Profile = Profile{}
+	if !settings.Profile.storable() { // for example, an availability-zone that contains a space
+		s.log.Warningf("Not announcing node attributes that cannot be stored in nodes.conf: %+v", settings.Profile)
+		settings.Profile = Profile{}
 	}
-	before := s.Settings
-	s.Settings = to
+	prev := s.Settings
+	s.Settings = settings
 	me := s.Self
-	me.Port, me.OtherPort, me.BusPort = to.Port, to.OtherPort, to.Bus
-	to.ShardID = me.ShardID
-	me.Profile = to.Profile
+	me.Port, me.OtherPort, me.BusPort = settings.Port, settings.OtherPort, settings.Bus
+	settings.ShardID = me.ShardID
+	me.Profile = settings.Profile
 	s.changed = true
 	s.todo |= save
-	if to.AnnounceIP != before.AnnounceIP {
-		me.IP = to.AnnounceIP // if "", the IP is learned again from a connection
+	if settings.AnnounceIP != prev.AnnounceIP {
+		me.IP = settings.AnnounceIP // if "", the IP is learned again from a connection
 	}
 	flags := me.Flags &^ NoFailover
-	if to.NoFailover {
+	if settings.NoFailover {
 		flags |= NoFailover
 	}
 	if flags != me.Flags {
 		me.Flags = flags
 		s.todo |= save | evaluate
 	}
-	if before.RequireFullCoverage != to.RequireFullCoverage {
+	if prev.RequireFullCoverage != settings.RequireFullCoverage {
 		s.todo |= evaluate
 	}
 	s.finish()
 }
 
-// Source returns the master that this node must replicate, or nil if this node is a master. known is false for a
-// replica that does not know its master's address; it should keep its current replication link.
-func (s *State) Source() (n *Node, known bool) {
+// Source returns the master that this node must replicate, or nil if this node is a master. ok is false if this node is
+// a replica that does not know its master's address. The caller should then keep the current replication link.
+func (s *State) Source() (n *Node, ok bool) {
 	if s.Self.Is(Master) {
 		return nil, true
 	}
@@ -312,8 +317,9 @@ func (s *State) follow(master *Node) {
 	s.challengedAt = 0
 	me.Master = master
 	master.addReplica(me)
-	s.election = election{}   // votes to replace the previous master no longer count
-	s.todo |= save | announce // masters vote only for a node that they know as a replica
+	s.election = election{} // votes to replace the previous master no longer count
+	// announce the new role, because masters vote only for a node that they know to be a replica
+	s.todo |= save | announce
 	s.endManualFailover()
 	s.changed = true
 }
@@ -336,8 +342,8 @@ func (s *State) promote(n *Node) {
 	s.todo |= save | evaluate
 }
 
-// writableDelay is how long a master waits after startup before it serves clients, in ms. It may learn in that time
-// that it has been replaced.
+// writableDelay is how long a master waits after startup before it serves clients, in ms. The delay gives the master
+// time to learn whether it has been replaced.
 const writableDelay = 2000
 
 // rejoinDelay returns the equivalent of writableDelay for a master that has been in a minority partition.
@@ -345,10 +351,10 @@ func (s *State) rejoinDelay() int64 { return min(max(s.NodeTimeout, 500), 5000) 
 
 // evaluate recomputes whether the cluster is up or down.
 func (s *State) evaluate() {
-	if s.evaluated == 0 {
-		s.evaluated = s.Now
+	if s.firstEvaluatedAt == 0 {
+		s.firstEvaluatedAt = s.Now
 	}
-	if s.Self.Is(Master) && s.down && s.Now-s.evaluated < writableDelay {
+	if s.Self.Is(Master) && s.down && s.Now-s.firstEvaluatedAt < writableDelay {
 		return
 	}
 	size, reachable, served := 0, 0, 0
@@ -364,24 +370,24 @@ func (s *State) evaluate() {
 		}
 	}
 	s.size = size
-	why := ""
+	reason := ""
 	if s.RequireFullCoverage && served < Slots {
-		why = "At least one hash slot is not served by any available node."
+		reason = "At least one hash slot is not served by any available node."
 	}
 	if reachable < s.quorum() || s.isolated() {
-		why = "I am part of a minority partition."
+		reason = "I am part of a minority partition."
 		s.minorityAt = s.Now
 	}
-	down := why != ""
+	down := reason != ""
 	// A master that was partitioned must first have time to learn whether it still owns its slots.
 	if !down && s.Self.Is(Master) && s.Now-s.minorityAt < s.rejoinDelay() {
 		return
 	}
 	s.setDown(down)
-	if down && why != s.downReason {
-		s.log.Warningf("Cluster is currently down: %s", why)
+	if down && reason != s.downReason {
+		s.log.Warningf("Cluster is currently down: %s", reason)
 	}
-	s.downReason = why
+	s.downReason = reason
 }
 
 func (s *State) setDown(down bool) {

@@ -57,23 +57,23 @@ func (a Addr) same(b Addr) bool {
 	return a.Port == b.Port && (a.IP != "" && a.IP == b.IP || strings.EqualFold(a.Host, b.Host))
 }
 
-// matchesAddr reports whether a host and port that another instance has reported refer to the address a.
-func (s *Sentinel) matchesAddr(a Addr, host string, port int) bool {
-	if a.Port != port {
+// matchesAddr reports whether a host and port, as reported by another instance, refer to addr.
+func (s *Sentinel) matchesAddr(addr Addr, host string, port int) bool {
+	if addr.Port != port {
 		return false
 	}
 	if ip, ok := s.resolve(host); ok {
-		return a.IP == ip
+		return addr.IP == ip
 	}
-	known := a.IP
+	known := addr.IP
 	if s.settings.resolveHostnames {
-		known = a.Host
+		known = addr.Host
 	}
 	return strings.EqualFold(known, host)
 }
 
-// announcedHost returns the host as it appears in replies, events and the configuration file. That is the IP address,
-// unless announce-hostnames is enabled or the name has not been resolved yet.
+// announcedHost returns the host as it appears in replies, events and the configuration file. It returns the host name
+// if announce-hostnames is enabled or the name has not been resolved yet, and the IP address otherwise.
 func (s *Sentinel) announcedHost(a Addr) string {
 	if s.settings.announceHostnames || a.IP == "" {
 		return a.Host

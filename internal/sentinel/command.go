@@ -17,8 +17,8 @@ type Call struct {
 	Error        func(text string) // replies with an error
 	Now          int64             // the current time in ms; see New
 
-	// The command sets AwaitSave if its reply must be held until WhenSaved fires. If saving fails and Failure is not
-	// "", that error replaces the reply.
+	// A handler sets AwaitSave if its reply must be held until the configuration file has been saved. If saving fails
+	// and Failure is not "", the client gets Failure as an error instead of the reply.
 	AwaitSave bool
 	Failure   string
 }
@@ -62,7 +62,7 @@ var Commands = map[string]Command{
 
 func describeMaster(s *Sentinel, c *Call, m *master) { s.show(c, &m.instance) }
 
-// Run runs one of Commands.
+// Run runs a handler from Commands.
 func (s *Sentinel) Run(command Command, c *Call) {
 	s.setTime(c.Now)
 	command(s, c)
@@ -79,10 +79,10 @@ func withMaster(f func(s *Sentinel, c *Call, m *master)) Command {
 	}
 }
 
-// intArg parses argument i as an integer. If that fails, it replies with the error text and returns false.
-func (c *Call) intArg(i int, text string) (n int64, ok bool) {
+// intArg parses argument i as an integer. If that fails, intArg replies with errText and returns false.
+func (c *Call) intArg(i int, errText string) (n int64, ok bool) {
 	if n, ok = num.ParseInt([]byte(c.Args[i])); !ok {
-		c.Error("ERR " + text)
+		c.Error("ERR " + errText)
 	}
 	return n, ok
 }
@@ -128,8 +128,9 @@ func masterAddress(s *Sentinel, c *Call) {
 	c.BulkInt(int64(a.Port))
 }
 
-// isMasterDown implements SENTINEL IS-MASTER-DOWN-BY-ADDR. It replies whether the master at an address is subjectively
-// down. If the caller is a candidate for the failover, the reply also has this Sentinel's vote.
+// isMasterDown implements SENTINEL IS-MASTER-DOWN-BY-ADDR. The reply says whether this Sentinel considers the master at
+// the given address subjectively down. If the asking Sentinel is a candidate for failover leader, the reply also has
+// this Sentinel's vote.
 func isMasterDown(s *Sentinel, c *Call) {
 	port, ok := c.intArg(3, notInteger)
 	if !ok {

@@ -25,15 +25,15 @@ func parseAtLeast(text string, minimum int64) (n int64, ok bool) {
 	return n, ok && n >= minimum
 }
 
-// option is an option of SENTINEL SET. apply returns "" on success, invalidValue for an invalid value, or an error
-// text.
+// option is an option of SENTINEL SET. Its apply function returns "" on success, invalidValue for an invalid value, or
+// an error text.
 type option struct {
 	name  string
 	args  int
 	apply func(s *Sentinel, m *master, args []string) (failure string)
 }
 
-// invalidValue is a failure that the caller replaces with an error text that quotes the value.
+// invalidValue is a placeholder error. The caller replaces it with an error text that quotes the invalid value.
 const invalidValue = "bad"
 
 var options = []option{
@@ -73,6 +73,7 @@ var options = []option{
 	}},
 }
 
+// numeric returns the apply function of an integer option with the given minimum.
 func numeric(minimum int64, store func(m *master, n int64)) func(*Sentinel, *master, []string) string {
 	return func(_ *Sentinel, m *master, a []string) string {
 		n, ok := parseAtLeast(a[0], minimum)
@@ -84,7 +85,7 @@ func numeric(minimum int64, store func(m *master, n int64)) func(*Sentinel, *mas
 	}
 }
 
-func (s *Sentinel) setScript(field *string, name, path string, missing redisError) (failure string) {
+func (s *Sentinel) setScript(field *string, name, path string, errNotExecutable redisError) (failure string) {
 	if s.settings.denyScripts {
 		return "Reconfiguration of scripts path is denied for security reasons. Check the deny-scripts-reconfig " +
 			"configuration directive " +
@@ -94,7 +95,7 @@ func (s *Sentinel) setScript(field *string, name, path string, missing redisErro
 		return name + " must not contain control characters"
 	}
 	if path != "" && !s.env.Executable(path) {
-		return string(missing)
+		return string(errNotExecutable)
 	}
 	*field = path
 	return ""
@@ -147,8 +148,8 @@ func set(s *Sentinel, c *Call, m *master) {
 	s.saveAndReply(c)
 }
 
-// setting is a parameter of SENTINEL CONFIG. set returns "" on success, invalidValue for an invalid value, or an error
-// text.
+// setting is a parameter of SENTINEL CONFIG. Its set function returns "" on success, invalidValue for an invalid value,
+// or an error text.
 type setting struct {
 	name string
 	get  func(t *settings) string

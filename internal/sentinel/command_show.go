@@ -54,12 +54,12 @@ func (i *instance) flags() string {
 	return strings.Join(words, ",")
 }
 
-// since returns the ms that have passed since at, or 0 if at is 0 (never).
-func (s *Sentinel) since(at int64) int64 {
-	if at == 0 {
+// since returns the milliseconds that have passed since time t, or 0 if t is 0 (never).
+func (s *Sentinel) since(t int64) int64 {
+	if t == 0 {
 		return 0
 	}
-	return s.now - at
+	return s.now - t
 }
 
 // show replies with all fields of an instance.
@@ -72,11 +72,11 @@ func (s *Sentinel) show(c *Call, i *instance) {
 	f.text("runid", i.runID)
 	f.text("flags", i.flags())
 	f.num("link-pending-commands", int64(l.waiting()))
-	f.num("link-refcount", int64(l.users))
+	f.num("link-refcount", int64(l.refCount))
 	if i.kind == masterKind && i.master.failover.state != noFailover {
 		f.text("failover-state", failoverStateNames[i.master.failover.state])
 	}
-	f.num("last-ping-sent", s.since(l.pinged))
+	f.num("last-ping-sent", s.since(l.unansweredSince))
 	f.num("last-ok-ping-reply", s.now-l.lastAvailable)
 	f.num("last-ping-reply", s.now-l.lastPong)
 	if i.down {
@@ -172,8 +172,8 @@ func showReplicas(s *Sentinel, c *Call, m *master) {
 	s.showAll(c, list)
 }
 
-// infoCache implements SENTINEL INFO-CACHE. It replies with the last INFO output of masters and their replicas, and its
-// age.
+// infoCache implements SENTINEL INFO-CACHE. For each named master and its replicas, it replies with the last INFO
+// output and the age of that output.
 func infoCache(s *Sentinel, c *Call) {
 	n, mark := 0, c.Mark()
 	for _, m := range s.masters {

@@ -16,13 +16,14 @@ type directive struct {
 	apply            func(s *Sentinel, m *master, args []string) error
 }
 
-// scope is the phase in which a directive is applied. All directives of one scope are applied before those of the next.
+// scope is the phase in which a directive is applied. Global settings are applied first, then the "monitor" directives
+// that create the masters, and then the per-master settings.
 type scope int
 
 const (
 	global scope = iota
 	monitoring
-	ofMaster
+	perMaster
 )
 
 var directives = []directive{
@@ -70,55 +71,56 @@ var directives = []directive{
 		_, err := s.addMaster(a[0], a[1], atoi(a[2]), quorum)
 		return err
 	}},
-	{"down-after-milliseconds", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error {
+	{"down-after-milliseconds", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error {
 		m.setDownAfter(int64(atoi(a[0])))
 		return positive(m.downAfter)
 	}},
-	{"failover-timeout", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error {
+	{"failover-timeout", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error {
 		m.failoverTimeout = int64(atoi(a[0]))
 		return positive(m.failoverTimeout)
 	}},
-	{"parallel-syncs", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error {
+	{"parallel-syncs", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error {
 		m.parallelSyncs = atoi(a[0])
 		return nil
 	}},
-	{"notification-script", 1, 1, ofMaster, func(s *Sentinel, m *master, a []string) error {
+	{"notification-script", 1, 1, perMaster, func(s *Sentinel, m *master, a []string) error {
 		m.notificationScript = a[0]
 		return s.checkExecutable(a[0], errNotificationScript)
 	}},
-	{"client-reconfig-script", 1, 1, ofMaster, func(s *Sentinel, m *master, a []string) error {
+	{"client-reconfig-script", 1, 1, perMaster, func(s *Sentinel, m *master, a []string) error {
 		m.reconfigScript = a[0]
 		return s.checkExecutable(a[0], errReconfigScript)
 	}},
-	{"auth-pass", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error { m.password = a[0]; return nil }},
-	{"auth-user", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error { m.user = a[0]; return nil }},
-	{"config-epoch", 1, 1, ofMaster, func(s *Sentinel, m *master, a []string) error {
+	{"auth-pass", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error { m.password = a[0]; return nil }},
+	{"auth-user", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error { m.user = a[0]; return nil }},
+	{"config-epoch", 1, 1, perMaster, func(s *Sentinel, m *master, a []string) error {
 		m.configEpoch = epoch(a[0])
 		s.epoch = max(s.epoch, m.configEpoch)
 		return nil
 	}},
-	{"leader-epoch", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error {
+	{"leader-epoch", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error {
 		m.vote.epoch = epoch(a[0])
 		return nil
 	}},
-	{"known-replica", 2, 2, ofMaster, knownReplica},
-	{"known-slave", 2, 2, ofMaster, knownReplica},
-	{"known-sentinel", 2, 3, ofMaster, func(s *Sentinel, m *master, a []string) error {
-		// old versions write no ID, so that Sentinel must be discovered again; see also helloSender
+	{"known-replica", 2, 2, perMaster, knownReplica},
+	{"known-slave", 2, 2, perMaster, knownReplica},
+	{"known-sentinel", 2, 3, perMaster, func(s *Sentinel, m *master, a []string) error {
+		// Skip entries from old versions, which have no ID; hello messages will rediscover those Sentinels. Also skip
+		// this Sentinel itself.
 		if len(a) == 2 || s.isMe(a[2]) {
 			return nil
 		}
 		_, err := s.addSentinel(m, a[2], a[0], atoi(a[1]))
 		return err
 	}},
-	{"rename-command", 2, 2, ofMaster, func(_ *Sentinel, m *master, a []string) error {
+	{"rename-command", 2, 2, perMaster, func(_ *Sentinel, m *master, a []string) error {
 		if slices.ContainsFunc(m.renamed, func(r renaming) bool { return strings.EqualFold(r.from, a[0]) }) {
 			return redisError("Same command renamed multiple times with rename-command.")
 		}
 		m.renamed = append(m.renamed, renaming{a[0], a[1]})
 		return nil
 	}},
-	{"master-reboot-down-after-period", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error {
+	{"master-reboot-down-after-period", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error {
 		m.rebootDownAfter = int64(atoi(a[0]))
 		if m.rebootDownAfter < 0 {
 			return redisError("negative time parameter.")
@@ -133,8 +135,8 @@ const (
 	errReconfigScript     redisError = "Client reconfiguration script seems non existing or non executable"
 )
 
-// knownReplica adds a replica and ignores duplicates. Redis writes duplicates after it has read a file of an older
-// version.
+// knownReplica adds a replica and ignores duplicates. Redis writes duplicate entries after it has read a file from an
+// older version.
 func knownReplica(s *Sentinel, m *master, a []string) error {
 	if _, err := s.addReplica(m, a[0], atoi(a[1])); err != errReplicaTaken {
 		return err
@@ -161,12 +163,12 @@ func positive(ms int64) error {
 	return nil
 }
 
-// checkExecutable returns the error missing if the script at path is not executable.
-func (s *Sentinel) checkExecutable(path string, missing redisError) error {
+// checkExecutable returns errNotExecutable if the script at path is not executable.
+func (s *Sentinel) checkExecutable(path string, errNotExecutable redisError) error {
 	if s.env.Executable(path) {
 		return nil
 	}
-	return missing + "."
+	return errNotExecutable + "."
 }
 
 // atoi parses the number at the start of text, like C's atoi.
@@ -187,13 +189,13 @@ func epoch(text string) uint64 {
 // Load applies the "sentinel" directives of the configuration file, which may appear in any order. An error is a
 // *config.FileError.
 func (s *Sentinel) Load(lines []config.Directive) error {
-	for phase := global; phase <= ofMaster; phase++ {
+	for phase := global; phase <= perMaster; phase++ {
 		for _, line := range lines {
 			if line.Words[0] != "sentinel" || len(line.Words) == 1 {
 				continue
 			}
 			d := findDirective(line.Words[1:])
-			if d == nil && phase < ofMaster || d != nil && d.scope != phase {
+			if d == nil && phase < perMaster || d != nil && d.scope != phase {
 				continue
 			}
 			if err := s.loadLine(d, line.Words[2:]); err != nil {
@@ -209,7 +211,7 @@ func findDirective(words []string) *directive {
 	for i := range directives {
 		d := &directives[i]
 		args := len(words) - 1
-		if d.scope == ofMaster {
+		if d.scope == perMaster {
 			args--
 		}
 		if strings.EqualFold(d.name, words[0]) && args >= d.minArgs && args <= d.maxArgs {
@@ -223,7 +225,7 @@ func (s *Sentinel) loadLine(d *directive, args []string) error {
 	if d == nil {
 		return redisError("Unrecognized sentinel configuration statement.")
 	}
-	if d.scope != ofMaster {
+	if d.scope != perMaster {
 		return d.apply(s, nil, args)
 	}
 	m := s.masterNamed(args[0])

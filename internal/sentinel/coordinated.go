@@ -7,15 +7,16 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// In a coordinated failover the master is healthy and takes part. Instead of sending SLAVEOF NO ONE to the replica, the
-// Sentinel sends the master
+// In a coordinated failover (a switchover), the master is healthy and takes part. Instead of sending SLAVEOF NO ONE to
+// the replica, the Sentinel sends this transaction to the master:
 //
 //	MULTI, CLIENT PAUSE <ms> WRITE, FAILOVER TO <replica> TIMEOUT <ms>, EXEC
 //
 // The master pauses writes, waits until the replica has caught up, and swaps roles with it. The Sentinel then
 // disconnects the clients, which discover the new master. No client loses a write or gets an error reply.
 
-// minSwitchoverTime is the minimum time in ms that must remain of failover-timeout for the master to switch roles.
+// minSwitchoverTime is the minimum time in ms that the master is given to switch roles. If less than that remains of
+// failover-timeout, the failover is aborted.
 const minSwitchoverTime = 1000
 
 // awaitingSwitchover reports whether the master has been sent FAILOVER and has not yet switched roles.
@@ -37,12 +38,13 @@ func (s *Sentinel) requestSwitchover(m *master) {
 	s.send(i, c, nil, "MULTI")
 	s.send(i, c, nil, "CLIENT", "PAUSE", ms, "WRITE")
 	s.send(i, c, nil, "FAILOVER", "TO", s.announcedHost(p.addr), strconv.Itoa(p.addr.Port), "TIMEOUT", ms)
-	s.send(i, c, func(v resp.Value) { s.masterAnswered(m, v) }, "EXEC")
+	s.send(i, c, func(v resp.Value) { s.handleSwitchoverReply(m, v) }, "EXEC")
 	s.instanceEvent(logfile.Notice, "+failover-state-wait-promotion", p)
 	s.setFailoverState(m, waitPromotion)
 }
 
-func (s *Sentinel) masterAnswered(m *master, v resp.Value) {
+// handleSwitchoverReply handles the master's reply to the FAILOVER transaction.
+func (s *Sentinel) handleSwitchoverReply(m *master, v resp.Value) {
 	if !m.awaitingSwitchover() {
 		return
 	}
@@ -63,17 +65,17 @@ func (s *Sentinel) checkSwitchover(m *master) {
 	}
 }
 
-// abortSwitchover ends a coordinated failover that the master does not perform. The master accepts writes again, and a
-// new failover may start without the usual delay.
+// abortSwitchover ends a coordinated failover that the master has refused or aborted. The master accepts writes again,
+// and a new failover may start without the usual delay.
 func (s *Sentinel) abortSwitchover(m *master) {
 	s.send(&m.instance, m.link.commands, nil, "CLIENT", "UNPAUSE")
 	s.abort(m, "-failover-abort-master-refused")
 	m.failover.startedAt = 0
 }
 
-// cancelSwitchover sends FAILOVER ABORT to a master that has not switched roles in time. The switch may still happen at
-// that moment, because the master's own timeout expires slightly later. The failover is therefore abandoned only after
-// both servers have had time to report their roles.
+// cancelSwitchover sends FAILOVER ABORT to a master that has not switched roles in time. The switch may still happen
+// before the command arrives, because the master's own timeout expires slightly later. The failover is therefore
+// abandoned only after both servers have had time to report their roles.
 func (s *Sentinel) cancelSwitchover(m *master) {
 	m.failover.abortSent = true
 	if c := m.link.commands; c != nil {
@@ -94,8 +96,8 @@ func (s *Sentinel) replaceCoordinated(m *master) {
 	}
 }
 
-// disconnectClients makes a server whose role has changed rewrite its configuration file, disconnect its clients and
-// accept writes again.
+// disconnectClients is called for a server whose role has changed. It tells the server to rewrite its configuration
+// file, disconnect its clients and end its client pause.
 func (s *Sentinel) disconnectClients(i *instance) {
 	c := i.link.commands
 	if c == nil {

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// checkObjectivelyDown updates whether a quorum of Sentinels considers the master down. Their reports need not be
-// simultaneous.
+// checkObjectivelyDown updates whether a quorum of Sentinels considers the master down. The Sentinels' reports need not
+// be simultaneous.
 func (s *Sentinel) checkObjectivelyDown(m *master) {
 	agree := 0
 	if m.down {
@@ -32,15 +32,15 @@ func (s *Sentinel) checkObjectivelyDown(m *master) {
 }
 
 // askOthers sends IS-MASTER-DOWN-BY-ADDR to the other Sentinels while the master is down or a coordinated failover is
-// in progress. During a failover the command also requests their votes. It is sent once per askPeriod, unless atOnce is
-// true.
-func (s *Sentinel) askOthers(m *master, atOnce bool) {
+// in progress. During a failover the command also requests their votes. The command is sent at most once per askPeriod,
+// unless force is true.
+func (s *Sentinel) askOthers(m *master, force bool) {
 	for _, o := range m.sentinels {
 		if s.now-o.masterDownAt > 5*s.timing[askPeriod] { // the last answer has expired
 			o.masterDown, o.vote.leader = false, ""
 		}
 		matters := m.down || m.failover.coordinated
-		if !matters || o.link.broken || !atOnce && s.now-o.masterDownAt < s.timing[askPeriod] {
+		if !matters || o.link.broken || !force && s.now-o.masterDownAt < s.timing[askPeriod] {
 			continue
 		}
 		candidate := "*"
@@ -54,7 +54,7 @@ func (s *Sentinel) askOthers(m *master, atOnce bool) {
 }
 
 // receiveMasterDownReply records another Sentinel's answer. The reply has three elements: 1 if the master is down, the
-// leader that it voted for or "*", and the epoch of that vote.
+// leader that the other Sentinel voted for or "*", and the epoch of that vote.
 func (s *Sentinel) receiveMasterDownReply(o *instance, v resp.Value) {
 	e := v.Elems
 	if len(e) != 3 || e[0].Type != resp.TypeInt || e[1].Type != resp.TypeBulk || e[2].Type != resp.TypeInt {
@@ -64,11 +64,11 @@ func (s *Sentinel) receiveMasterDownReply(o *instance, v resp.Value) {
 	if e[1].Str == "*" {
 		return
 	}
-	given := vote{e[1].Str, uint64(e[2].Int)}
-	if given.epoch != o.vote.epoch {
-		s.env.Log(logfile.Notice, fmt.Sprintf("%s voted for %s %d", o.name, given.leader, given.epoch))
+	cast := vote{e[1].Str, uint64(e[2].Int)}
+	if cast.epoch != o.vote.epoch {
+		s.env.Log(logfile.Notice, fmt.Sprintf("%s voted for %s %d", o.name, cast.leader, cast.epoch))
 	}
-	o.vote = given
+	o.vote = cast
 }
 
 // voteFor votes for the candidate, unless this Sentinel has already voted in that epoch or a later one. It returns the
@@ -86,13 +86,14 @@ func (s *Sentinel) voteFor(m *master, candidate string, epoch uint64) vote {
 	return m.vote
 }
 
-// persistVote saves a new vote. Once the vote is on disk, a candidate requests the votes of the others.
+// persistVote saves a new vote. If this Sentinel is a candidate, it requests the other Sentinels' votes once its own
+// vote is on disk.
 func (s *Sentinel) persistVote(m *master) {
-	given := m.vote
+	cast := m.vote
 	m.voteUnsaved = true
 	s.save()
 	s.WhenSaved(func(bool) {
-		if m.removed || m.vote != given {
+		if m.removed || m.vote != cast {
 			return
 		}
 		m.voteUnsaved = false

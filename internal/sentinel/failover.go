@@ -14,7 +14,7 @@ import (
 type failover struct {
 	state     failoverState
 	since     int64     // when the state was entered
-	startedAt int64     // start of the last attempt, by this Sentinel or by one that it voted for
+	startedAt int64     // start of the last attempt, either by this Sentinel or by a Sentinel that got its vote
 	epoch     uint64    // the epoch of the attempt
 	forced    bool      // started by SENTINEL FAILOVER, so it needs no votes
 	promoted  *instance // the replica selected for promotion, or nil
@@ -26,8 +26,9 @@ type failover struct {
 	delayLogged int64 // the value of startedAt for which the delay was last logged
 }
 
-// turnLength is the stagger between Sentinels, in ms. It exceeds one tick plus a round trip with a disk sync.
-const turnLength = 150
+// startStagger is the delay in ms between the start times of successive Sentinels; see startDelay. It exceeds one tick
+// plus a round trip that includes a disk sync.
+const startStagger = 150
 
 // failoverState is the current step of a failover.
 type failoverState int
@@ -37,9 +38,9 @@ const (
 	waitStart                // waiting for votes
 	selectReplica
 	sendPromotion  // waiting for a connection to the selected replica
-	waitPromotion  // waiting for its INFO to report role:master
-	reconfReplicas // waiting for the other replicas to follow it
-	updateConfig   // it replaces the master at the end of this tick
+	waitPromotion  // waiting for the selected replica's INFO to report role:master
+	reconfReplicas // waiting for the other replicas to follow the promoted replica
+	updateConfig   // the promoted replica becomes the monitored master at the end of this tick
 )
 
 var failoverStateNames = [...]string{
@@ -71,8 +72,8 @@ func (s *Sentinel) startFailoverIfNeeded(m *master) {
 }
 
 // startDelay returns how long this Sentinel waits before it starts a failover, in ms. Sentinels with smaller IDs go
-// first. If two started at once, each would vote for itself, neither might win, and the next attempt would be long
-// delayed.
+// first. If two started at once, each would vote for itself. The vote could then be split, and the next attempt would
+// follow only after a long delay.
 func (s *Sentinel) startDelay(m *master) int64 {
 	n := int64(0)
 	for _, o := range m.sentinels {
@@ -80,7 +81,7 @@ func (s *Sentinel) startDelay(m *master) int64 {
 			n++
 		}
 	}
-	return n * turnLength
+	return n * startStagger
 }
 
 func (s *Sentinel) startFailover(m *master) {
@@ -152,7 +153,7 @@ func (s *Sentinel) selectPromoted(m *master) {
 // the highest replication offset, then the smallest run ID.
 func (s *Sentinel) bestReplica(m *master) (best *instance) {
 	for _, r := range m.replicas {
-		if s.isEligible(m, r) && (best == nil || better(r, best)) {
+		if s.isEligible(m, r) && (best == nil || isBetterReplica(r, best)) {
 			best = r
 		}
 	}
@@ -171,7 +172,8 @@ func (s *Sentinel) isEligible(m *master, r *instance) bool {
 		r.report.priority != 0 && s.now-r.infoAt <= infoAge && r.report.linkDownMs <= linkDown
 }
 
-func better(a, b *instance) bool {
+// isBetterReplica reports whether replica a is a better candidate for promotion than replica b.
+func isBetterReplica(a, b *instance) bool {
 	order := cmp.Or(cmp.Compare(a.report.priority, b.report.priority), cmp.Compare(b.report.offset, a.report.offset))
 	if order == 0 && a.runID != "" && b.runID != "" {
 		return strings.ToLower(a.runID) < strings.ToLower(b.runID)
@@ -192,6 +194,7 @@ func (s *Sentinel) promote(m *master) {
 	s.setFailoverState(m, waitPromotion)
 }
 
+// abortIfLate aborts a failover whose promotion has taken longer than failover-timeout.
 func (s *Sentinel) abortIfLate(m *master) {
 	late := s.now - m.failover.since - m.failoverTimeout
 	if m.awaitingSwitchover() && late > 0 && !m.failover.abortSent {
@@ -226,7 +229,8 @@ func (s *Sentinel) promotionDone(p *instance) {
 func (s *Sentinel) reconfigure(m *master) {
 	busy := 0
 	for _, r := range m.replicas {
-		if r.reconf == reconfSent && s.now-r.reconfAt > s.timing[reconfTimeout] { // fixMaster corrects it later
+		// give up on this replica; fixMaster reconfigures it later
+		if r.reconf == reconfSent && s.now-r.reconfAt > s.timing[reconfTimeout] {
 			s.instanceEvent(logfile.Notice, "-slave-reconf-sent-timeout", r)
 			r.reconf = reconfDone
 		}
@@ -249,16 +253,19 @@ func (s *Sentinel) sendReconf(r *instance, event string) {
 	s.instanceEvent(logfile.Notice, event, r)
 }
 
+// endFailoverIfDone ends the failover if all reachable replicas are reconfigured, the failover has timed out, or the
+// promoted replica is down.
 func (s *Sentinel) endFailoverIfDone(m *master) {
-	lost := m.failover.promoted.down // end this failover, so that another one can replace the promoted replica
-	late, missing := lost || s.now-m.failover.since > m.failoverTimeout, false
+	// if so, end this failover, so that a new one can replace the promoted replica
+	promotedDown := m.failover.promoted.down
+	late, unfinished := promotedDown || s.now-m.failover.since > m.failoverTimeout, false
 	for _, r := range m.replicas {
-		missing = missing || !r.promoted && r.reconf != reconfDone && !r.down
+		unfinished = unfinished || !r.promoted && r.reconf != reconfDone && !r.down
 	}
-	if !late && missing {
+	if !late && unfinished {
 		return
 	}
-	if late && !lost {
+	if late && !promotedDown {
 		s.instanceEvent(logfile.Warning, "+failover-end-for-timeout", &m.instance)
 	}
 	s.instanceEvent(logfile.Warning, "+failover-end", &m.instance)
@@ -282,12 +289,13 @@ func (s *Sentinel) switchToPromoted(m *master) {
 	s.moveMaster(m, a)
 }
 
-// sendReplicaof makes a server a replica of master, or a master if the address is empty. The same transaction rewrites
-// the server's configuration file and disconnects its clients, so that they look up the master again.
-func (s *Sentinel) sendReplicaof(i *instance, master Addr) {
+// sendReplicaof makes a server a replica of masterAddr, or promotes the server if masterAddr is empty. The same
+// transaction rewrites the server's configuration file and disconnects its clients, so that they look up the master
+// again.
+func (s *Sentinel) sendReplicaof(i *instance, masterAddr Addr) {
 	host, port := "NO", "ONE"
-	if master != (Addr{}) {
-		host, port = s.announcedHost(master), strconv.Itoa(master.Port)
+	if masterAddr != (Addr{}) {
+		host, port = s.announcedHost(masterAddr), strconv.Itoa(masterAddr.Port)
 	}
 	c := i.link.commands
 	s.send(i, c, nil, "MULTI")

@@ -51,10 +51,10 @@ func parseHello(text string) (h hello, ok bool) {
 	h.epoch, errs[1] = strconv.ParseUint(w[3], 10, 64)
 	h.masterPort, errs[2] = strconv.Atoi(w[6])
 	h.configEpoch, errs[3] = strconv.ParseUint(w[7], 10, 64)
-	odd := strings.ContainsFunc(h.host+h.id+h.masterHost, func(r rune) bool {
+	hasInvalidChar := strings.ContainsFunc(h.host+h.id+h.masterHost, func(r rune) bool {
 		return r <= ' ' || r == '"' || !unicode.IsPrint(r)
 	})
-	return h, errs == [4]error{} && len(h.id) == idLength && !odd
+	return h, errs == [4]error{} && len(h.id) == idLength && !hasInvalidChar
 }
 
 // sendHello publishes a hello on an instance.
@@ -110,27 +110,29 @@ func (s *Sentinel) receivePubSub(l *link, v resp.Value) {
 	}
 }
 
-// maxRepeats limits the cache of repeated hellos. Real Sentinels send far fewer distinct ones.
-const maxRepeats = 5000
+// maxCachedHellos is the capacity of the hello cache. Real Sentinels send far fewer distinct hellos.
+const maxCachedHellos = 5000
 
 // cacheHello caches a hello that would change nothing if it arrived again. The cache is cleared when an instance is
-// removed or moves. Nothing is cached with resolve-hostnames, because the address of a name may change at any time.
+// removed or changes its address. Caching is off when resolve-hostnames is enabled, because DNS results can change.
 func (s *Sentinel) cacheHello(text string, sender *instance) {
 	if sender == nil || s.settings.resolveHostnames {
 		return
 	}
-	if s.repeats == nil || len(s.repeats) == maxRepeats {
-		s.repeats = map[string]*instance{}
+	if s.helloCache == nil || len(s.helloCache) == maxCachedHellos {
+		s.helloCache = map[string]*instance{}
 	}
-	s.repeats[text] = sender
+	s.helloCache[text] = sender
 }
 
 // messageHead is the RESP prefix of a message on the hello channel, up to the length of the payload.
 const messageHead = "*3\r\n$7\r\nmessage\r\n$18\r\n" + helloChannel + "\r\n$"
 
-// SkipKnownHello consumes the next reply of a connection without parsing it, if it is this Sentinel's own hello or a
-// cached one. It reports whether it did. Call it before reading each reply. If one server is monitored under many
-// names, the number of such hellos is quadratic in the number of names, and they are nearly all of the traffic.
+// SkipKnownHello consumes the next reply of a connection without parsing it, if the reply is this Sentinel's own hello
+// or a cached hello. It reports whether it consumed a reply. Call it before reading each reply.
+//
+// This is an optimization for a server that is monitored under many master names. The number of hellos is then
+// quadratic in the number of names, and they make up nearly all of the traffic.
 func (s *Sentinel) SkipKnownHello(now int64, c *Conn, r *bufio.Reader) bool {
 	const maxLengthField = len("1200\r\n") // the longest length field
 	b, _ := r.Peek(min(r.Buffered(), len(messageHead)+maxLengthField))
@@ -148,7 +150,7 @@ func (s *Sentinel) SkipKnownHello(now int64, c *Conn, r *bufio.Reader) bool {
 		return false
 	}
 	if text := b[head : len(b)-len(lineEnd)]; !s.isFromMe(text) {
-		sender := s.repeats[string(text)]
+		sender := s.helloCache[string(text)]
 		if sender == nil {
 			return false
 		}
@@ -171,7 +173,7 @@ func (s *Sentinel) isFromMe(text []byte) bool {
 
 // applyHello processes another Sentinel's hello: it records the sender, its epoch, and a newer configuration. If the
 // hello has no newer configuration, applyHello returns the sender so that the hello can be cached.
-func (s *Sentinel) applyHello(h hello) (repeats *instance) {
+func (s *Sentinel) applyHello(h hello) (sender *instance) {
 	m := s.masterNamed(h.master)
 	if m == nil {
 		return nil
@@ -185,9 +187,9 @@ func (s *Sentinel) applyHello(h hello) (repeats *instance) {
 	if h.configEpoch <= m.configEpoch {
 		return o
 	}
-	// After this Sentinel has promoted a replica, m.addr is still the old master. If a newer failover has made that
-	// server the master again, this Sentinel's failover must be dropped. Otherwise it would end by announcing its
-	// replica under the newer epoch.
+	// After this Sentinel has promoted a replica, m.addr is still the old master's address. A newer failover may have
+	// made that old server the master again. In that case this Sentinel must drop its own failover. Otherwise it would
+	// later announce the replica that it promoted as the master, under the newer epoch.
 	promoted := m.failover.state >= reconfReplicas
 	if s.matchesAddr(m.addr, h.masterHost, h.masterPort) && !promoted {
 		m.configEpoch = h.configEpoch
@@ -207,12 +209,12 @@ func (s *Sentinel) applyHello(h hello) (repeats *instance) {
 	return nil
 }
 
-// maxSentinels is how many other Sentinels a master may have. A malicious client can publish hellos of any number of
-// them.
+// maxSentinels is the maximum number of other Sentinels per master. The limit is needed because a client can forge
+// hellos from any number of fake Sentinels.
 const maxSentinels = 200
 
-// helloSender returns the Sentinel that sent a hello, and adds it if it is new or has moved. It returns nil if the
-// sender cannot be added.
+// helloSender returns the Sentinel that sent a hello. If the sender is new or has changed its address, helloSender adds
+// it to the master's list. It returns nil if the sender cannot be added.
 func (s *Sentinel) helloSender(m *master, h hello) *instance {
 	a, err := s.address(h.host, h.port, true)
 	if err != nil {

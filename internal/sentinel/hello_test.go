@@ -43,12 +43,12 @@ func (s *Sentinel) say(id, host string) {
 func TestSharedLink(t *testing.T) {
 	s, _ := twoMasters(t)
 	a, b := s.masters[0].sentinels[0], s.masters[1].sentinels[0]
-	if a.link != b.link || a.link.users != 2 {
-		t.Fatalf("two links to one Sentinel, %d users", a.link.users)
+	if a.link != b.link || a.link.refCount != 2 {
+		t.Fatalf("two links to one Sentinel, %d users", a.link.refCount)
 	}
 	s.removeMaster(s.masters[0])
-	if b.link.users != 1 {
-		t.Errorf("%d users after one master went", b.link.users)
+	if b.link.refCount != 1 {
+		t.Errorf("%d users after one master went", b.link.refCount)
 	}
 }
 

@@ -21,7 +21,7 @@ type report struct {
 	linkDownMs int64 // -1000 if the link has not been up since the replica started
 	priority   int   // lower is better; 0 means never promote
 	offset     uint64
-	announced  bool // whether it is listed to clients
+	announced  bool // whether SENTINEL REPLICAS lists the replica (replica-announced)
 }
 
 type hostPort struct {
@@ -38,8 +38,9 @@ const noSwitchover = "no-failover"
 // refuses REPLICAOF.
 func (r *report) inSwitchover() bool { return r.failover != "" && r.failover != noSwitchover }
 
-// read returns r updated from the output of INFO. Replica fields that the output lacks keep their values.
-func (r report) read(info string) report {
+// withInfo returns a copy of r that is updated from the output of INFO. Replica fields that are missing from the output
+// keep their values.
+func (r report) withInfo(info string) report {
 	r.role, r.replicas, r.failover, r.linkDownMs = "", nil, "", 0
 	for line := range strings.SplitSeq(info, "\r\n") {
 		name, value, _ := strings.Cut(line, ":")
@@ -104,28 +105,28 @@ func replicaAddress(text string) (a hostPort, ok bool) {
 // applyInfo records an instance's INFO and acts on any changes.
 func (s *Sentinel) applyInfo(i *instance, text string) {
 	old := i.report
-	now := old.read(text)
-	i.info, i.infoAt, i.report = text, s.now, now
-	if now.runID != i.runID {
+	cur := old.withInfo(text)
+	i.info, i.infoAt, i.report = text, s.now, cur
+	if cur.runID != i.runID {
 		if i.runID != "" {
 			s.instanceEvent(logfile.Notice, "+reboot", i)
 			if m := i.master; i.kind == masterKind && m.rebootDownAfter != 0 {
 				m.rebootedSince = s.now
 			}
 		}
-		i.runID = now.runID
+		i.runID = cur.runID
 	}
 	if i.kind == masterKind {
-		s.discoverReplicas(i.master, now.replicas)
+		s.discoverReplicas(i.master, cur.replicas)
 	}
-	if !strings.EqualFold(now.masterHost, old.masterHost) || now.masterPort != old.masterPort {
+	if !strings.EqualFold(cur.masterHost, old.masterHost) || cur.masterPort != old.masterPort {
 		i.masterChangedAt = s.now
 	}
-	if now.inSwitchover() && !old.inSwitchover() {
+	if cur.inSwitchover() && !old.inSwitchover() {
 		i.switchoverSince = s.now
 	}
-	if now.role != i.role {
-		s.noteRole(i, now.role)
+	if cur.role != i.role {
+		s.noteRole(i, cur.role)
 	}
 	if s.tilt {
 		return
@@ -134,7 +135,7 @@ func (s *Sentinel) applyInfo(i *instance, text string) {
 		s.checkSwitchover(i.master)
 		return // a master that reports itself as a replica is marked down later
 	}
-	if now.role == masterKind {
+	if cur.role == masterKind {
 		s.replicaIsMaster(i)
 	} else {
 		s.fixMaster(i)
@@ -144,14 +145,14 @@ func (s *Sentinel) applyInfo(i *instance, text string) {
 
 // discoverReplicas adds the master's replicas that this Sentinel does not know yet.
 func (s *Sentinel) discoverReplicas(m *master, list []hostPort) {
-	met := false
+	added := false
 	for _, at := range list {
 		if r, err := s.addReplica(m, at.host, at.port); err == nil {
 			s.instanceEvent(logfile.Notice, "+slave", r)
-			met = true
+			added = true
 		}
 	}
-	if met {
+	if added {
 		s.save()
 	}
 }
@@ -168,7 +169,8 @@ func (s *Sentinel) noteRole(i *instance, role kind) {
 	s.event(logfile.Verbose, name, i, s.describe(i)+" new reported role is "+string(role))
 }
 
-// isHealthy reports whether the master is in a state in which replicas may be pointed at it.
+// isHealthy reports whether the master is up and has recently confirmed its role, so that replicas may be told to
+// follow it.
 func (s *Sentinel) isHealthy(m *master) bool {
 	return m.role == masterKind && !m.down && !m.objectivelyDown && s.now-m.infoAt < 2*s.timing[infoPeriod]
 }
@@ -179,8 +181,8 @@ func (s *Sentinel) upFor(i *instance, ms int64) bool {
 }
 
 // replicaIsMaster handles a replica that reports itself as a master. Either this Sentinel has promoted it, or it must
-// be reconfigured as a replica. Reconfiguration is delayed, because a hello that announces its promotion by another
-// Sentinel may be on its way.
+// be reconfigured as a replica. Reconfiguration is delayed, because another Sentinel may have promoted the replica, and
+// the hello with that news may still be on its way.
 func (s *Sentinel) replicaIsMaster(i *instance) {
 	m := i.master
 	if i.promoted {

@@ -6,19 +6,19 @@ import (
 )
 
 func TestReport(t *testing.T) {
-	r := report{priority: 100, announced: true}.read("# Server\r\nrun_id:abc\r\n# Replication\r\nrole:master\r\nconnected_slaves:2\r\n" +
+	r := report{priority: 100, announced: true}.withInfo("# Server\r\nrun_id:abc\r\n# Replication\r\nrole:master\r\nconnected_slaves:2\r\n" +
 		"slave0:ip=10.0.0.2,port=6380,state=online,offset=1,lag=0\r\nslave1:10.0.0.3,6381,online\r\nslave2:nonsense\r\nslave_priority:7\r\n")
 	want := []hostPort{{"10.0.0.2", 6380}, {"10.0.0.3", 6381}}
 	if r.runID != "abc" || r.role != masterKind || !slices.Equal(r.replicas, want) || r.priority != 7 || !r.announced {
 		t.Errorf("a master: %+v", r)
 	}
-	r = r.read("role:slave\r\nmaster_host:h\r\nmaster_port:1\r\nmaster_link_status:down\r\nmaster_link_down_since_seconds:3\r\n" +
+	r = r.withInfo("role:slave\r\nmaster_host:h\r\nmaster_port:1\r\nmaster_link_status:down\r\nmaster_link_down_since_seconds:3\r\n" +
 		"slave_repl_offset:18446744073709551615\r\nreplica_announced:0\r\n")
 	if r.role != replicaKind || r.masterHost != "h" || r.masterPort != 1 || r.linkUp || r.linkDownMs != 3000 || r.offset != 1<<64-1 || r.announced ||
 		r.priority != 7 || r.replicas != nil {
 		t.Errorf("a replica: %+v", r)
 	}
-	r = r.read("role:slave\r\nmaster_link_status:up\r\n")
+	r = r.withInfo("role:slave\r\nmaster_link_status:up\r\n")
 	if !r.linkUp || r.linkDownMs != 0 {
 		t.Errorf("its link came back: %+v", r)
 	}
@@ -46,8 +46,8 @@ func TestBetterReplica(t *testing.T) {
 	best := []*instance{r(1, 0, "b"), r(2, 9, "b"), r(2, 8, "A"), r(2, 8, "b"), r(2, 8, "")}
 	for i, a := range best {
 		for j, b := range best {
-			if better(a, b) != (i < j) {
-				t.Errorf("%d before %d: %v", i, j, better(a, b))
+			if isBetterReplica(a, b) != (i < j) {
+				t.Errorf("%d before %d: %v", i, j, isBetterReplica(a, b))
 			}
 		}
 	}

@@ -23,7 +23,7 @@ type instance struct {
 	runID   string
 	addr    Addr
 	link    *link
-	master  *master // the master that it belongs to; a master points to itself
+	master  *master // the master that the instance belongs to; a master points to itself
 	removed bool    // no longer monitored, so outstanding replies are ignored
 
 	downAfter      int64 // ms without an answer after which it is marked down
@@ -53,7 +53,9 @@ type instance struct {
 	masterDown      bool  // it reports the master as down
 	masterDownAt    int64 // when it last answered IS-MASTER-DOWN-BY-ADDR
 
-	vote vote // its last vote; for a master, this Sentinel's own vote, which may not be on disk yet
+	// the instance's last vote. In a master, this field holds the local Sentinel's own vote, which may not be on disk
+	// yet.
+	vote vote
 }
 
 // vote is a Sentinel's choice of the leader for a failover.
@@ -84,15 +86,16 @@ type master struct {
 	user, password     string
 	notificationScript string
 	reconfigScript     string
-	// ms that it may take to answer after a restart before it is marked down; 0 disables the check
+	// rebootDownAfter is how long the master may take to answer after a restart before it is marked down, in ms. 0
+	// disables the check.
 	rebootDownAfter int64
 	renamed         []renaming
 
 	objectivelyDown bool // a quorum considers it down (+odown)
 	odownSince      int64
-	rebootedSince   int64 // when it restarted, if it has not answered since; otherwise 0
+	rebootedSince   int64 // when the master restarted, if it has not answered PING with PONG since; otherwise 0
 	configEpoch     uint64
-	voteUnsaved     bool // the vote is not on disk yet
+	voteUnsaved     bool // the local Sentinel's vote is not on disk yet
 	failover        failover
 }
 
@@ -203,7 +206,7 @@ func findByAddr(list []*instance, a Addr) *instance {
 
 // forget stops monitoring instances and releases their links.
 func (s *Sentinel) forget(list ...*instance) {
-	clear(s.repeats)
+	clear(s.helloCache)
 	for _, i := range list {
 		i.removed = true
 		s.releaseLink(i.link)
@@ -238,7 +241,7 @@ func (s *Sentinel) reset(m *master, keepSentinels bool) {
 		m.sentinels = nil
 	}
 	s.disconnect(m.link)
-	m.link.pinged, m.link.lastPing, m.link.lastAvailable, m.link.lastPong = s.now, 0, s.now, s.now
+	m.link.unansweredSince, m.link.lastPing, m.link.lastAvailable, m.link.lastPong = s.now, 0, s.now, s.now
 	m.down, m.scriptKillSent, m.objectivelyDown, m.rebootedSince = false, false, false, 0
 	m.vote.leader, m.runID = "", ""
 	m.failover = failover{}
@@ -246,19 +249,19 @@ func (s *Sentinel) reset(m *master, keepSentinels bool) {
 	m.role, m.roleSince = masterKind, s.now
 }
 
-// moveMaster changes the master's address to a, and adds the old address as a replica.
-func (s *Sentinel) moveMaster(m *master, a Addr) {
+// moveMaster changes the master's address to newAddr, and adds the old address as a replica.
+func (s *Sentinel) moveMaster(m *master, newAddr Addr) {
 	var others []Addr
 	for _, r := range m.replicas {
-		if !r.addr.same(a) {
+		if !r.addr.same(newAddr) {
 			others = append(others, r.addr)
 		}
 	}
-	if !m.addr.same(a) {
+	if !m.addr.same(newAddr) {
 		others = append(others, m.addr)
 	}
 	s.reset(m, true)
-	m.addr, m.downSince, m.odownSince = a, 0, 0
+	m.addr, m.downSince, m.odownSince = newAddr, 0, 0
 	for _, o := range others {
 		if r, err := s.addReplicaAt(m, o); err == nil {
 			s.instanceEvent(logfile.Notice, "+slave", r)
@@ -275,8 +278,8 @@ func (m *master) setDownAfter(ms int64) {
 	}
 }
 
-// current returns the master's address for clients. During a failover, that is the promoted replica's address once the
-// promotion is confirmed.
+// current returns the master address to report to clients. During a failover, that is the promoted replica's address
+// once the promotion is confirmed.
 func (m *master) current() Addr {
 	if p := m.failover.promoted; p != nil && m.failover.state >= reconfReplicas {
 		return p.addr

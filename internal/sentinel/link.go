@@ -6,21 +6,21 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// link holds the connections to an instance and the times of its last activity. Another Sentinel that monitors several
-// of the same masters has one instance per master, and those instances share one link.
+// link holds the connections to an instance and the times of its last activity. If another Sentinel monitors several of
+// the same masters, it is represented by one instance per master, and those instances share one link.
 type link struct {
-	users    int   // number of instances that share the link
+	refCount int   // number of instances that share the link
 	commands *Conn // nil if closed
 	hellos   *Conn // subscribed to the hello channel; masters and replicas only
 	broken   bool  // a required connection is missing
 
 	commandsSince, hellosSince int64 // when each connection was dialed
 
-	pinged             int64 // when the oldest unanswered PING was sent; 0 if there is none
+	unansweredSince    int64 // when the oldest unanswered PING was sent; 0 if there is none
 	lastPing           int64
 	lastPong           int64 // last reply of any kind to PING
 	lastAvailable      int64 // last reply to PING that indicates a healthy instance
-	lastPubSubActivity int64 // last activity on the hellos connection
+	lastPubSubActivity int64 // last activity on the pub/sub connection
 	lastReconnect      int64
 }
 
@@ -37,10 +37,10 @@ const maxWaiting = 100
 
 const helloChannel = "__sentinel__:hello"
 
-// newLink returns an unconnected link. It counts as pinged now, so that an instance that can never be reached is
-// eventually marked down.
+// newLink returns an unconnected link. The link starts as if a PING had just been sent, so that an instance that can
+// never be reached is eventually marked down.
 func (s *Sentinel) newLink() *link {
-	return &link{users: 1, broken: true, pinged: s.now, lastPong: s.now, lastAvailable: s.now}
+	return &link{refCount: 1, broken: true, unansweredSince: s.now, lastPong: s.now, lastAvailable: s.now}
 }
 
 // waiting returns the number of unanswered commands.
@@ -52,13 +52,14 @@ func (l *link) waiting() int {
 }
 
 func (s *Sentinel) releaseLink(l *link) {
-	l.users--
-	if l.users == 0 {
+	l.refCount--
+	if l.refCount == 0 {
 		s.disconnect(l)
 	}
 }
 
-// shareLink makes the Sentinel o reuse the link that it has as an instance of another master, if any.
+// shareLink makes the instance o, which is another Sentinel, share the existing link to that Sentinel, if another
+// master already has one.
 func (s *Sentinel) shareLink(o *instance) {
 	for _, m := range s.masters {
 		if m == o.master {
@@ -67,7 +68,7 @@ func (s *Sentinel) shareLink(o *instance) {
 		if known := findByName(m.sentinels, o.name); known != nil {
 			s.releaseLink(o.link)
 			o.link = known.link
-			o.link.users++
+			o.link.refCount++
 			return
 		}
 	}
@@ -118,25 +119,25 @@ func (s *Sentinel) Reply(now int64, c *Conn, v resp.Value) {
 		s.receivePubSub(c.link, v)
 		return
 	}
-	answered := c.waiting[0]
+	onReply := c.waiting[0]
 	c.waiting = c.waiting[1:]
-	if answered != nil {
-		answered(v)
+	if onReply != nil {
+		onReply(v)
 	}
 }
 
-// send sends a command, under its renamed name if it has one. answered is called with the reply, unless the instance
-// has been removed by then.
-func (s *Sentinel) send(i *instance, c *Conn, answered func(v resp.Value), name string, args ...string) {
-	if answered != nil {
-		then := answered
-		answered = func(v resp.Value) {
+// send sends a command to an instance, applying any rename-command setting. onReply is called with the reply, unless
+// the instance has been removed by then.
+func (s *Sentinel) send(i *instance, c *Conn, onReply func(v resp.Value), name string, args ...string) {
+	if onReply != nil {
+		callback := onReply
+		onReply = func(v resp.Value) {
 			if !i.removed {
-				then(v)
+				callback(v)
 			}
 		}
 	}
-	c.waiting = append(c.waiting, answered)
+	c.waiting = append(c.waiting, onReply)
 	s.env.Send(c, append([]string{i.command(name)}, args...))
 }
 

@@ -7,10 +7,10 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// sendPeriodic sends the PING, INFO and hello that are due.
+// sendPeriodic sends the instance a PING, an INFO and a hello, each only if it is due.
 func (s *Sentinel) sendPeriodic(i *instance) {
 	l := i.link
-	if l.broken || l.waiting() >= maxWaiting*l.users {
+	if l.broken || l.waiting() >= maxWaiting*l.refCount {
 		return
 	}
 	if i.kind != sentinelKind && (i.infoAt == 0 || s.now-i.infoAt > s.infoPeriodOf(i)) {
@@ -20,19 +20,20 @@ func (s *Sentinel) sendPeriodic(i *instance) {
 	if s.now-l.lastPong > period && s.now-l.lastPing > period/2 {
 		s.ping(i)
 	}
-	// a paused PUBLISH would also block all later commands
+	// Skip the hello while the server pauses writes for a coordinated failover. PUBLISH would block, and so would all
+	// later commands.
 	delayed := i.report.inSwitchover() || i.kind == masterKind && i.master.awaitingSwitchover()
 	if s.now-i.lastHello > s.timing[helloPeriod] && !delayed {
 		s.sendHello(i)
 	}
 }
 
-// infoPeriodOf returns the interval between INFO commands for an instance, in ms. It is shorter for the replicas of a
-// failing master, because choosing one to promote needs recent data. It is 0, which means every tick, for the two
-// servers in a coordinated failover.
+// infoPeriodOf returns the interval between INFO commands for an instance, in ms. The interval is shorter for the
+// replicas of a failing master, because choosing a replica to promote needs recent data. For the two servers in a
+// coordinated failover the interval is 0, which means every tick.
 func (s *Sentinel) infoPeriodOf(i *instance) int64 {
 	m := i.master
-	if m.awaitingSwitchover() && (i.kind == masterKind || i.promoted) { // clients are paused until it ends
+	if m.awaitingSwitchover() && (i.kind == masterKind || i.promoted) { // clients are paused until the failover ends
 		return 0
 	}
 	if i.kind == replicaKind && (m.objectivelyDown || m.failover.state != noFailover || i.report.linkDownMs != 0) {
@@ -53,8 +54,8 @@ func (s *Sentinel) ping(i *instance) {
 	l := i.link
 	s.send(i, l.commands, func(v resp.Value) { s.pong(i, v) }, "PING")
 	l.lastPing = s.now
-	if l.pinged == 0 {
-		l.pinged = s.now
+	if l.unansweredSince == 0 {
+		l.unansweredSince = s.now
 	}
 }
 
@@ -72,7 +73,7 @@ func (s *Sentinel) pong(i *instance, v resp.Value) {
 		}
 		fallthrough
 	case strings.HasPrefix(text, "LOADING"), strings.HasPrefix(text, "MASTERDOWN"):
-		l.lastAvailable, l.pinged = s.now, 0
+		l.lastAvailable, l.unansweredSince = s.now, 0
 	case strings.HasPrefix(text, "BUSY") && i.down && !i.scriptKillSent && l.commands != nil:
 		s.send(i, l.commands, nil, "SCRIPT", "KILL")
 		i.scriptKillSent = true
@@ -83,8 +84,8 @@ func (s *Sentinel) pong(i *instance, v resp.Value) {
 func (s *Sentinel) checkDown(i *instance) {
 	l := i.link
 	silent := int64(0)
-	if l.pinged != 0 {
-		silent = s.now - l.pinged
+	if l.unansweredSince != 0 {
+		silent = s.now - l.unansweredSince
 	} else if l.broken {
 		silent = s.now - l.lastAvailable
 	}
@@ -95,8 +96,8 @@ func (s *Sentinel) checkDown(i *instance) {
 		// A master that has reported itself as a replica for long enough counts as down.
 		misconfigured := i.role == replicaKind && s.now-i.roleSince > i.downAfter+2*s.timing[infoPeriod]
 		m := i.master
-		lost := m.rebootedSince != 0 && s.now-m.rebootedSince > m.rebootDownAfter
-		down = down || misconfigured || lost
+		rebootTimedOut := m.rebootedSince != 0 && s.now-m.rebootedSince > m.rebootDownAfter
+		down = down || misconfigured || rebootTimedOut
 	}
 	switch {
 	case down && !i.down:
@@ -111,8 +112,8 @@ func (s *Sentinel) checkDown(i *instance) {
 // dropStale closes connections that are open but have been silent for too long, so that they are dialed again.
 func (s *Sentinel) dropStale(i *instance) {
 	l, half := i.link, i.downAfter/2
-	if l.commands != nil && s.now-l.commandsSince > s.timing[minReconnect] && l.pinged != 0 &&
-		s.now-l.pinged > half && s.now-l.lastPong > half {
+	if l.commands != nil && s.now-l.commandsSince > s.timing[minReconnect] && l.unansweredSince != 0 &&
+		s.now-l.unansweredSince > half && s.now-l.lastPong > half {
 		s.disconnectCommands(l)
 	}
 	if l.hellos != nil && s.now-l.hellosSince > s.timing[minReconnect] &&

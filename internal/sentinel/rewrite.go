@@ -11,7 +11,7 @@ import (
 // Rewrite writes the settings and the state as configuration directives, from which Load restores the same Sentinel.
 // The directives are the same as Redis's.
 func (s *Sentinel) Rewrite(w *config.Rewriter) {
-	out := lines{w}
+	out := directiveWriter{w}
 	out.always("myid", s.ID)
 	out.maybe("deny-scripts-reconfig", !s.settings.denyScripts, yesOrNo(s.settings.denyScripts))
 	out.maybe("resolve-hostnames", s.settings.resolveHostnames, yesOrNo(s.settings.resolveHostnames))
@@ -33,7 +33,7 @@ func (s *Sentinel) Rewrite(w *config.Rewriter) {
 	}
 }
 
-func (s *Sentinel) rewriteMaster(out lines, m *master) {
+func (s *Sentinel) rewriteMaster(out directiveWriter, m *master) {
 	current := m.current()
 	out.always("monitor", m.name, s.announcedHost(current), current.Port, m.quorum)
 	if m.downAfter != s.timing[defaultDownAfter] {
@@ -54,10 +54,11 @@ func (s *Sentinel) rewriteMaster(out lines, m *master) {
 	}
 	out.always("config-epoch", m.name, m.configEpoch)
 	out.always("leader-epoch", m.name, m.vote.epoch)
-	written := map[string]bool{s.announcedAddr(current): true} // Redis cannot read a file that lists a replica twice
+	// deduplicate, because Redis cannot read a file that lists a replica twice
+	written := map[string]bool{s.announcedAddr(current): true}
 	for _, r := range m.replicas {
 		a := r.addr
-		if a.same(current) { // it was promoted, so list the old master as a replica instead
+		if a.same(current) { // this replica was promoted, so list the old master as a replica instead
 			a = m.addr
 		}
 		if at := s.announcedAddr(a); !written[at] {
@@ -73,29 +74,29 @@ func (s *Sentinel) rewriteMaster(out lines, m *master) {
 	}
 }
 
-// lines writes "sentinel" directives.
-type lines struct{ w *config.Rewriter }
+// directiveWriter writes "sentinel" directives.
+type directiveWriter struct{ w *config.Rewriter }
 
-func (l lines) always(name string, words ...any) { l.maybe(name, true, words...) }
+func (l directiveWriter) always(name string, words ...any) { l.maybe(name, true, words...) }
 
-// maybe writes a directive. If must is false, the value is the default, and the directive is written only if the file
-// already has it.
-func (l lines) maybe(name string, must bool, words ...any) {
+// maybe writes a directive. If force is false, the directive is written only if the file already has it. Callers pass
+// false for a default value.
+func (l directiveWriter) maybe(name string, force bool, words ...any) {
 	line := "sentinel " + name
 	for _, word := range words {
 		line += " " + quoted(fmt.Sprint(word))
 	}
-	l.w.Line("sentinel "+name, line, must)
+	l.w.Line("sentinel "+name, line, force)
 }
 
-// text writes a directive whose last argument is text, unless text is empty. before holds the preceding arguments.
-func (l lines) text(name, text string, before ...any) {
-	if text != "" {
-		l.always(name, append(before, text)...)
+// text writes a directive with the arguments leadingArgs followed by value. It writes nothing if value is empty.
+func (l directiveWriter) text(name, value string, leadingArgs ...any) {
+	if value != "" {
+		l.always(name, append(leadingArgs, value)...)
 	}
 }
 
-// quoted returns word, quoted if the configuration parser would otherwise change it.
+// quoted returns a word in a form that the configuration parser reads back unchanged, adding quotes if necessary.
 func quoted(word string) string {
 	if words, ok := words.Strings(word); ok && len(words) == 1 && words[0] == word && !strings.ContainsAny(word, `"'`) {
 		return word

@@ -1,11 +1,12 @@
 package sentinel
 
-// saving tracks the asynchronous saving of the configuration file. Only information that must survive a crash waits for
+// saving tracks the asynchronous saving of the configuration file. Only actions that depend on durable state wait for
 // the disk:
 //
-//   - A vote is sent, and its epoch announced, only once it is on disk.
+//   - A vote is sent, and its epoch announced, only once the vote is on disk.
 //   - A candidate requests votes and acts as the leader only once its own vote is on disk.
-//   - Everything else continues: PING, INFO, queries whether a master is down, and hellos with the last saved epoch.
+//   - Everything else continues during a save: PING, INFO, IS-MASTER-DOWN-BY-ADDR queries, and hellos, which carry the
+//     last saved epoch.
 type saving struct {
 	due     int64 // when the next save should start; 0 if there is nothing more to save
 	running bool  // Env.Save is in progress
@@ -14,7 +15,7 @@ type saving struct {
 	written uint64 // the highest epoch in the save in progress
 
 	// Callbacks for the end of the save in progress, and for the end of the next save.
-	now, next []func(ok bool)
+	afterCurrent, afterNext []func(ok bool)
 }
 
 // saveRetry is the delay in ms before a failed save is retried.
@@ -30,7 +31,7 @@ func (s *Sentinel) Flush() {
 		return
 	}
 	f.due, f.running, f.written = 0, true, s.epoch
-	f.now, f.next = f.next, nil
+	f.afterCurrent, f.afterNext = f.afterNext, nil
 	s.env.Save()
 }
 
@@ -43,8 +44,8 @@ func (s *Sentinel) Saved(now int64, ok bool) {
 	if !ok && f.due == 0 {
 		f.due = now + saveRetry
 	}
-	ended := f.now
-	f.now = nil
+	ended := f.afterCurrent
+	f.afterCurrent = nil
 	for _, call := range ended {
 		call(ok)
 	}
@@ -54,9 +55,9 @@ func (s *Sentinel) Saved(now int64, ok bool) {
 func (s *Sentinel) WhenSaved(f func(ok bool)) {
 	switch {
 	case s.saving.due != 0 && s.saving.due <= s.now:
-		s.saving.next = append(s.saving.next, f)
+		s.saving.afterNext = append(s.saving.afterNext, f)
 	case s.saving.running:
-		s.saving.now = append(s.saving.now, f)
+		s.saving.afterCurrent = append(s.saving.afterCurrent, f)
 	default:
 		f(s.saving.due == 0)
 	}

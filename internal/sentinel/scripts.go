@@ -17,7 +17,7 @@ type scripts struct {
 type script struct {
 	argv    []string
 	pid     int   // 0 if it is not running
-	startAt int64 // the earliest start time, or the actual one while it runs
+	startAt int64 // the earliest allowed start time; while the script runs, its actual start time
 	tries   int
 }
 
@@ -80,7 +80,8 @@ const (
 	cannotRun = 2
 )
 
-// ScriptEnded must be called when a script has exited. status is its exit status, which applies if signal is 0.
+// ScriptEnded must be called when a script has exited. signal is the signal that killed the script, or 0. In the latter
+// case, status is the script's exit status.
 func (s *Sentinel) ScriptEnded(now int64, pid, signal, status int) {
 	s.setTime(now)
 	i := slices.IndexFunc(s.scripts.queue, func(j *script) bool { return j.pid == pid })

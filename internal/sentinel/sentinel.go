@@ -46,8 +46,8 @@ type Env interface {
 // Sentinel is the state of one Sentinel. It is not safe for concurrent use.
 type Sentinel struct {
 	ID       string // idLength hexadecimal digits; "" until one is assigned
-	Port     int    // the port at which other Sentinels reach it
-	Password string // password of its default user, which is also tried on other Sentinels; "" if none
+	Port     int    // the port at which other Sentinels reach this one
+	Password string // password of this Sentinel's default user, also used to log in to other Sentinels; "" if none
 
 	env  Env
 	rand *rand.Rand
@@ -58,11 +58,11 @@ type Sentinel struct {
 	masters  []*master
 	epoch    uint64 // the highest known epoch
 
-	repeats map[string]*instance // the sender of each cached hello, by its text; see cacheHello
+	helloCache map[string]*instance // the sender of each cached hello, keyed by the hello's text; see cacheHello
 
-	tilt      bool // in TILT mode it monitors but does not act
+	tilt      bool // in TILT mode the Sentinel monitors but does not act
 	tiltSince int64
-	tilts     int // number of times that it has entered TILT mode
+	tilts     int // number of times that the Sentinel has entered TILT mode
 	lastTick  int64
 	clockAt   int64 // the system clock at lastTick, in Unix ms
 
@@ -92,8 +92,8 @@ const (
 	crashAfterPromotion
 )
 
-// New returns a Sentinel that monitors nothing. Here and in all other methods, now is a monotonic time in ms. It must
-// be far above 0, because 0 stands for the distant past.
+// New returns a Sentinel that monitors nothing. In New and in all methods, the now argument is a monotonic time in ms.
+// It must be far above 0, because 0 stands for the distant past.
 func New(env Env, random *rand.Rand, now int64) *Sentinel {
 	return &Sentinel{
 		env: env, rand: random, now: now, timing: defaultTiming,
@@ -101,9 +101,9 @@ func New(env Env, random *rand.Rand, now int64) *Sentinel {
 	}
 }
 
-// Begin logs the configured masters and starts monitoring. clock is the system clock in Unix ms.
-func (s *Sentinel) Begin(now, clock int64) {
-	s.now, s.lastTick, s.clockAt = now, now, clock
+// Begin logs the configured masters and starts monitoring. wallClock is the system clock in Unix ms.
+func (s *Sentinel) Begin(now, wallClock int64) {
+	s.now, s.lastTick, s.clockAt = now, now, wallClock
 	s.saving.epoch = s.epoch // the epoch was loaded from the file
 	for _, m := range s.masters {
 		s.event(logfile.Warning, "+monitor", &m.instance,
@@ -111,11 +111,11 @@ func (s *Sentinel) Begin(now, clock int64) {
 	}
 }
 
-// Tick performs the periodic work: reconnects, pings, failure detection, failovers and scripts. clock is the system
+// Tick performs the periodic work: reconnects, pings, failure detection, failovers and scripts. wallClock is the system
 // clock in Unix ms.
-func (s *Sentinel) Tick(now, clock int64) {
+func (s *Sentinel) Tick(now, wallClock int64) {
 	s.now = now
-	s.checkTilt(clock)
+	s.checkTilt(wallClock)
 	for _, m := range s.masters {
 		s.monitorInstance(&m.instance)
 		s.monitorMaster(m)
@@ -132,8 +132,8 @@ func (s *Sentinel) Tick(now, clock int64) {
 	s.runScripts()
 }
 
-// setTime records the time of an event between two ticks. If the process has stalled, the event may be outdated, so the
-// Sentinel enters TILT mode at once. The next tick logs that.
+// setTime records the time of an event that arrives between two ticks. If the process has stalled, the event may be
+// outdated, so the Sentinel enters TILT mode immediately. The next tick logs the change of mode.
 func (s *Sentinel) setTime(now int64) {
 	s.now = now
 	if s.lastTick != 0 && now-s.lastTick > s.timing[tiltTrigger] {
@@ -143,11 +143,11 @@ func (s *Sentinel) setTime(now int64) {
 
 // checkTilt enters or leaves TILT mode. The Sentinel enters it if the process has stalled or the system clock has
 // jumped, as happens when a virtual machine is suspended.
-func (s *Sentinel) checkTilt(clock int64) {
-	passed, shown := s.now-s.lastTick, clock-s.clockAt
-	s.lastTick, s.clockAt = s.now, clock
+func (s *Sentinel) checkTilt(wallClock int64) {
+	elapsed, wallElapsed := s.now-s.lastTick, wallClock-s.clockAt
+	s.lastTick, s.clockAt = s.now, wallClock
 	switch limit := s.timing[tiltTrigger]; {
-	case passed > limit || shown > limit || shown < passed-limit:
+	case elapsed > limit || wallElapsed > limit || wallElapsed < elapsed-limit:
 		s.tilt, s.tiltSince = true, s.now
 		s.tilts++
 		s.event(logfile.Warning, "+tilt", nil, "#tilt mode entered")

@@ -6,14 +6,14 @@ type interval int
 const (
 	infoPeriod  interval = iota
 	pingPeriod           // a shorter down-after-milliseconds takes precedence
-	askPeriod            // between IS-MASTER-DOWN-BY-ADDR queries
-	helloPeriod          // between hello messages
+	askPeriod            // interval between IS-MASTER-DOWN-BY-ADDR queries
+	helloPeriod          // interval between hello messages
 	defaultDownAfter
 	defaultFailoverTimeout
 	tiltTrigger   // a longer gap between ticks starts TILT mode
 	tiltPeriod    // duration of TILT mode
 	reconfTimeout // how long a failover waits for a replica to be reconfigured
-	minReconnect  // minimum age of a connection that is closed for being silent
+	minReconnect  // a silent connection is closed only if it is at least this old
 	electionTimeout
 	scriptMaxRuntime
 	scriptRetryDelay

@@ -19,9 +19,9 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-// copyDebugger implements SCRIPT DEBUG YES. Where Redis forks, it debugs the script in a clone: a second server inside
-// this process, with a copy of the data. Other clients are not blocked, and the script's changes are discarded with the
-// clone.
+// copyDebugger implements SCRIPT DEBUG YES. Redis forks for that mode. This server instead debugs the script in a
+// clone, which is a second server inside this process with a copy of the data. Other clients are not blocked, and the
+// script's changes are discarded with the clone.
 //
 //	client ─> session ── input ──> tunnel ─> the clone's only session: EVAL, under SCRIPT DEBUG SYNC
 //	client <─ session <─ post ──── tunnel <──┘
@@ -32,7 +32,7 @@ type copyDebugger struct {
 	client *engine.Session
 	origin debugOrigin
 	call   []byte      // the EVAL command, in RESP
-	input  chan []byte // the client's input; reading pauses until it has been received
+	input  chan []byte // the client's input; the connection is not read until the previous input was taken
 	ctx    context.Context
 	cancel context.CancelFunc // called when the client disconnects
 }
@@ -43,8 +43,8 @@ type debugOrigin struct {
 	db, proto int
 }
 
-// debugInCopy runs a script command in a clone of the server. The debugger takes over the connection and closes it at
-// the end.
+// debugInCopy runs a script command in a clone of the server. The debugger takes over the client's connection and
+// closes it when debugging ends.
 func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
 	if !c.MayBlock() {
 		c.Error("ERR Scripts of a transaction can only be debugged with SCRIPT DEBUG SYNC")
@@ -71,7 +71,8 @@ func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
 const copyOverhead = 8 << 20
 
 // reserveCopy reserves the memory for a copy of the data and returns its size. All copies together must fit in the
-// budget of one command. Without maxmemory, the budget is raised by the size of the data, so that one copy always fits.
+// memory budget that applies to a single command. If maxmemory is not set, that budget is raised by the size of the
+// data, so that one copy always fits.
 func (srv *Server) reserveCopy() (size int64, ok bool) {
 	data := srv.Space.UsedMemory()
 	b := srv.Cfg.NewBudget()
@@ -97,7 +98,7 @@ func (d *copyDebugger) Receive(in []byte) (consumed int) {
 	return len(in)
 }
 
-// run runs the debugging session. It needs its own goroutine.
+// run runs the debugging session. It blocks, so it must run on its own goroutine.
 func (d *copyDebugger) run() {
 	defer d.cancel()
 	srv := d.srv
@@ -117,7 +118,8 @@ func (d *copyDebugger) run() {
 	d.post((*engine.Session).CloseAfterReply)
 }
 
-// post calls f on the client's event loop, inside the gate, unless the client has disconnected.
+// post calls f on the client's event loop, inside the gate (holding the global lock in shared mode), unless the client
+// has disconnected.
 func (d *copyDebugger) post(f func(s *engine.Session)) {
 	d.client.Post(func() {
 		d.client.Loop.Enter()
@@ -229,7 +231,7 @@ func (d *copyDebugger) beginSnapshot() (b *persistence.BackgroundSave, cfg *conf
 	return b, cfg, users, err
 }
 
-// copyData writes a snapshot to the clone. It needs its own goroutine.
+// copyData writes a snapshot to the pipe from which the clone loads. It blocks, so it must run on its own goroutine.
 func (srv *Server) copyData(b *persistence.BackgroundSave, out *io.PipeWriter) {
 	defer crash.Guard()
 	err := srv.persist.WriteSnapshot(b, func(p []byte) error {
@@ -242,9 +244,9 @@ func (srv *Server) copyData(b *persistence.BackgroundSave, out *io.PipeWriter) {
 
 // InitSession implements engine.SessionInitializer. It gives the clone's session the client's database, protocol and
 // user.
-func (from *debugOrigin) InitSession(s *engine.Session) {
-	s.DB, s.Proto, s.Settings.ScriptDebug = s.Loop.Engine.Space.DB(from.db), from.proto, engine.ScriptDebugInClone
-	if user := s.Loop.Engine.Users.Get(from.user); user != nil {
+func (origin *debugOrigin) InitSession(s *engine.Session) {
+	s.DB, s.Proto, s.Settings.ScriptDebug = s.Loop.Engine.Space.DB(origin.db), origin.proto, engine.ScriptDebugInClone
+	if user := s.Loop.Engine.Users.Get(origin.user); user != nil {
 		s.User, s.Auth.Authenticated = user, true
 	}
 }

@@ -15,8 +15,8 @@ import (
 
 // This file supports a server that is embedded in another program, such as a test. See also Server.Guest.
 
-// MoveClock sets the offset of the server's clock from the system clock. When it returns, the keys that have expired by
-// the new time are deleted, and blocked commands that have timed out are answered. The server must have been started.
+// MoveClock sets the offset of the server's clock from the system clock. Before it returns, it deletes the keys that
+// have expired by the new time, and replies to blocked commands that have timed out. The server must have been started.
 func (srv *Server) MoveClock(offset time.Duration) {
 	srv.Space.SetClockOffset(offset)
 	var turns sync.WaitGroup
@@ -71,14 +71,14 @@ func (srv *Server) Shutdown(save bool) bool {
 	return srv.Lifecycle.Exiting.Load()
 }
 
-// Read calls f with the gate held exclusively. f can use run to execute read-only commands on the database with index
-// db.
-func (srv *Server) Read(f func(run func(db int, args ...string) (resp.Value, error))) {
+// Read calls fn with the gate (the global big-reader lock) held exclusively. fn receives a function that executes a
+// read-only command on a given database.
+func (srv *Server) Read(fn func(run func(db int, args ...string) (resp.Value, error))) {
 	_ = srv.WithGate(func(w *keyspace.Worker) { // fails only after Stop
 		w.CloseGate()
 		defer w.OpenGate()
 		w.Now = srv.Space.Now().UnixMilli()
-		f(func(db int, args ...string) (resp.Value, error) {
+		fn(func(db int, args ...string) (resp.Value, error) {
 			row := cmdtable.Lookup([]byte(args[0]))
 			c := command.Ctx{W: w, Cfg: srv.Cfg, DB: srv.Space.DB(db), Shared: srv.Shared, Row: row}
 			c.Proto = 2

@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-// dataSource records which files to load at startup. The server listens before it loads, so a client could otherwise
-// make it load the wrong files, or none, by changing appendonly or dbfilename.
+// dataSource records which files to load at startup. The server accepts clients before it loads its data. Without this
+// record, a client that changes appendonly or dbfilename could make the server load the wrong files, or none.
 type dataSource struct {
 	rdb    string // path of the RDB file
 	useAOF bool   // load the AOF instead, if it exists
@@ -73,11 +73,11 @@ func (srv *Server) LoadData() error {
 	return nil
 }
 
-// startReplication connects to the configured master, if any, once the data is loaded. The gate must be held
-// exclusively.
+// startReplication connects to the configured master, if any, once the data is loaded. The gate (the global big-reader
+// lock) must be held exclusively.
 func (srv *Server) startReplication() {
 	srv.ApplyExpiryMode()
-	srv.NotifyReady() // must precede any status about the master
+	srv.NotifyReady() // the supervisor must get this status before any status about the master link
 	if srv.IsReplica() {
 		srv.Changes.SetIsMaster(false)
 		srv.master.StartReplicating()

@@ -5,8 +5,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// moduleHandlers returns the handlers of MODULE. Redis modules are shared libraries built for Redis's own process and
-// cannot be loaded here, so MODULE LOAD replies as Redis does for a file that fails to load.
+// moduleHandlers returns the handlers of MODULE. Redis modules are shared libraries built for Redis's own process, and
+// this server cannot load them. MODULE LOAD therefore always returns Redis's error for a module that fails to load.
 func (srv *Server) moduleHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"module|help":   moduleHelp,
@@ -19,8 +19,8 @@ func (srv *Server) moduleHandlers() map[string]engine.Handler {
 	}
 }
 
-// moduleList implements MODULE LIST. It lists the built-in equivalents of Redis modules, because clients use it to
-// detect their commands.
+// moduleList implements MODULE LIST. It lists the built-in equivalents of Redis modules, because clients use MODULE
+// LIST to detect whether module commands are available.
 func moduleList(_ *engine.Session, c *command.Ctx) {
 	c.Array(len(command.BuiltIn))
 	for _, m := range command.BuiltIn {
@@ -45,8 +45,8 @@ func (srv *Server) refuseModule(path string) {
 	srv.Log.Warningf("Module %s failed to load: this server does not support Redis modules", path)
 }
 
-// LoadModules reports whether the server can start. If the configuration has a loadmodule directive, it logs an error
-// and returns false, because commands or data would be missing.
+// LoadModules reports whether the server can start. If the configuration has a loadmodule directive, LoadModules logs
+// an error and returns false, because the module's commands or data would be missing.
 func (srv *Server) LoadModules() bool {
 	for _, d := range srv.Cfg.Directives {
 		if d.Words[0] == "loadmodule" {

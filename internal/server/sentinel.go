@@ -16,22 +16,23 @@ func (srv *Server) Publish(channel, payload string) {
 	srv.broker.Publish(srv.Loops[0], channels.Channel, []byte(channel), []byte(payload))
 }
 
-// Info returns the sections of INFO for whose titles want returns true. w must hold the gate exclusively.
-func (srv *Server) Info(w *keyspace.Worker, want func(title string) bool) []byte {
-	return srv.observer.Info(w, func(s *info.Section) bool { return want(s.Title) })
+// Info returns the sections of INFO whose titles pass the filter. w must hold the gate (the global big-reader lock)
+// exclusively.
+func (srv *Server) Info(w *keyspace.Worker, filter func(title string) bool) []byte {
+	return srv.observer.Info(w, func(s *info.Section) bool { return filter(s.Title) })
 }
 
-// RewrittenConfig returns the text that CONFIG REWRITE would produce from the file contents old, including the lines
-// that more adds. The caller must be inside the gate.
-func (srv *Server) RewrittenConfig(old string, more func(*config.Rewriter)) string {
+// RewrittenConfig returns the text that CONFIG REWRITE would produce from a configuration file that contains oldText.
+// The addLines callback can add further directives. The caller must be inside the gate.
+func (srv *Server) RewrittenConfig(oldText string, addLines func(*config.Rewriter)) string {
 	o := srv.admin.RewriteOptions()
-	o.More = more
-	return srv.Cfg.Rewritten(old, o)
+	o.More = addLines
+	return srv.Cfg.Rewritten(oldText, o)
 }
 
 // StartTLS performs the client side of a TLS handshake on nc if tls-replication is set. It closes nc on error.
 func (srv *Server) StartTLS(ctx context.Context, nc net.Conn) (net.Conn, error) {
-	if !srv.Cfg.TlsReplication { // a Sentinel's configuration does not change
+	if !srv.Cfg.TlsReplication { // safe without a lock, because a Sentinel cannot change this setting
 		return nc, nil
 	}
 	return srv.Ports.Connect(ctx, nc)

@@ -30,15 +30,17 @@ type Server struct {
 	*engine.Engine
 
 	// Guest is set if the server is embedded in another program, such as a test. The Go heap then does not count as the
-	// server's memory, and package net serves the sockets, because dedicated event loop threads would starve that
-	// program.
+	// server's memory. Also, the server then uses the standard net package for its sockets, because dedicated event
+	// loop threads would starve the host program.
 	Guest bool
 
 	// Exit is called once, on its own goroutine, when the data is saved and the process should exit.
 	Exit func()
-	// UpdateTitle updates the process title after CONFIG SET. It is called with the gate held exclusively.
+	// UpdateTitle updates the process title after CONFIG SET. It is called with the gate (the global big-reader lock)
+	// held exclusively.
 	UpdateTitle func()
-	// AllowClients raises the open file limit for maxclients clients, and returns the number of clients that it allows.
+	// AllowClients raises the open file limit to fit maxclients clients, and returns the number of clients that the
+	// resulting limit allows.
 	AllowClients func(maxclients int) int
 
 	broker         *pubsub.Broker
@@ -169,7 +171,7 @@ func (srv *Server) Stop() {
 	}
 	srv.master.StopReplicating(srv.Cron.Worker)
 	srv.Cron.Worker.CloseGate()
-	srv.StopWatchdog() // it would report the stopped loops as stuck
+	srv.StopWatchdog() // otherwise the watchdog would report the stopped loops as stuck
 	if r := srv.scripts.Running; r != nil {
 		r.Killed.Store(true)
 	}

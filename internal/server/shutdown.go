@@ -47,8 +47,8 @@ func shutdownFlags(c *command.Ctx) (f config.ShutdownFlags, ok bool) {
 	return f, f&both != both && (f&shutdownAbort == 0 || f == shutdownAbort)
 }
 
-// shutdown implements SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT], with the gate held exclusively.
-// On success there is no reply; the connection closes when the process exits.
+// shutdown implements SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT], with the gate (the global
+// big-reader lock) held exclusively. On success there is no reply; the connection closes when the process exits.
 func (srv *Server) shutdown(s *engine.Session, c *command.Ctx) {
 	f, ok := shutdownFlags(c)
 	switch {
@@ -80,14 +80,14 @@ const (
 	requestedBySIGINT
 )
 
-// ScheduleShutdown requests a shutdown as SIGTERM does, or as SIGINT does if interrupt is set. The cron carries it out
-// unless SHUTDOWN ABORT comes first. Any goroutine may call it.
-func (srv *Server) ScheduleShutdown(interrupt bool) {
-	by := int32(requestedBySIGTERM)
-	if interrupt {
-		by = requestedBySIGINT
+// ScheduleShutdown requests a shutdown as SIGTERM does, or as SIGINT does if isSIGINT is true. The cron performs the
+// shutdown unless SHUTDOWN ABORT cancels it first. Any goroutine may call ScheduleShutdown.
+func (srv *Server) ScheduleShutdown(isSIGINT bool) {
+	signal := int32(requestedBySIGTERM)
+	if isSIGINT {
+		signal = requestedBySIGINT
 	}
-	srv.persist.ShutdownSignal.Store(by)
+	srv.persist.ShutdownSignal.Store(signal)
 	srv.Cron.Wake()
 }
 
@@ -107,7 +107,7 @@ func (srv *Server) handleShutdownRequest(w *keyspace.Worker, _ time.Time) {
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	if srv.scripts.Running != nil { // a half-finished script must not be saved; only SHUTDOWN NOSAVE ends it
+	if srv.scripts.Running != nil { // a half-finished script must not be saved; only SHUTDOWN NOSAVE can interrupt it
 		return
 	}
 	w.Now = srv.Space.Now().UnixMilli()
@@ -131,9 +131,9 @@ func (srv *Server) handleShutdownRequest(w *keyspace.Worker, _ time.Time) {
 	}
 }
 
-// awaitsInitialAOF reports whether a shutdown by signal has to wait until the initial AOF is written. It waits instead
-// of failing because the signal is sent only once. If the write fails again after the signal, the shutdown is refused,
-// as it is when the final RDB file cannot be written.
+// awaitsInitialAOF reports whether a shutdown requested by a signal has to wait until the initial AOF is written. Such
+// a shutdown waits instead of failing, because the signal will not be sent again. If writing the AOF fails after the
+// signal, the shutdown is refused, just as when the final RDB file cannot be written.
 func (srv *Server) awaitsInitialAOF(f config.ShutdownFlags) bool {
 	a := &srv.persist.AOF
 	if !a.Initializing() || f&config.ShutdownForce != 0 {
@@ -164,7 +164,7 @@ func (srv *Server) prepareShutdown(w *keyspace.Worker, f config.ShutdownFlags) b
 
 // finishShutdown is the second half of prepareShutdown, after the wait for replicas.
 func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bool {
-	if srv.persist.Incomplete() || srv.Cfg.Sentinel { // partial or empty data must not replace the file
+	if srv.persist.Incomplete() || srv.Cfg.Sentinel { // do not overwrite the RDB file with partial or empty data
 		f = f&^config.ShutdownSave | config.ShutdownNosave
 	}
 	srv.logReplicas()

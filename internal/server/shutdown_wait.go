@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/server/master"
 )
 
-// pendingShutdown is the state of a shutdown that waits for replicas to catch up (shutdown-timeout). Writes are paused
-// meanwhile. It is written with the gate held exclusively.
+// pendingShutdown is the state of a shutdown that waits for replicas to catch up (shutdown-timeout). Client writes are
+// paused during the wait. The struct is modified only with the gate (the global big-reader lock) held exclusively.
 type pendingShutdown struct {
 	flags   config.ShutdownFlags
 	clients []*engine.Blocked // the blocked SHUTDOWN commands, which get an error if the shutdown fails
@@ -59,24 +59,24 @@ func (srv *Server) pollReplicaWait(w *keyspace.Worker) {
 	}
 }
 
-// cancelShutdown cancels a pending shutdown, sends an error to the clients that wait for it, and returns their number.
-// w must hold the gate exclusively.
-func (srv *Server) cancelShutdown(w *keyspace.Worker) (ended int) {
+// cancelShutdown cancels a pending shutdown and sends an error to the clients that are blocked in SHUTDOWN. It returns
+// the number of those clients. w must hold the gate exclusively.
+func (srv *Server) cancelShutdown(w *keyspace.Worker) (unblocked int) {
 	srv.persist.ShutdownSignal.Store(0)
 	srv.Lifecycle.ShutdownDeadline.Store(0)
-	failed := resp.Writer{Proto: 2}
-	failed.Error(shutdownFailed)
+	reply := resp.Writer{Proto: 2}
+	reply.Error(shutdownFailed)
 	for _, b := range srv.pending.clients {
 		if !b.Done {
 			b.Done = true
-			ended++
+			unblocked++
 			b.Session.Loop.CountError(shutdownFailed, 1)
-			b.Session.Loop.MailReply(b, failed.Buf)
+			b.Session.Loop.MailReply(b, reply.Buf)
 		}
 	}
 	srv.pending.clients, srv.pending.announced = nil, false
 	srv.EndPause(engine.PausedByShutdown, w.Now)
-	return ended
+	return unblocked
 }
 
 // laggingReplicas returns the number of replicas that have not acknowledged the current replication offset, and

@@ -20,7 +20,8 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-// busLink is the connection of a cluster.Link. One goroutine reads from it, and another one writes its send buffer.
+// busLink is the network connection behind a cluster.Link. One goroutine reads from the connection, and another writes
+// the send buffer to it.
 type busLink struct {
 	m    *Node
 	link *cluster.Link
@@ -29,7 +30,7 @@ type busLink struct {
 	mu      sync.Mutex // guards the fields below; no other lock is taken while it is held
 	wake    *sync.Cond // signaled when sendBuf has data or the link is closed
 	sendBuf []byte
-	after   *pendingSync // sendBuf must not be sent before this is durable; may be nil
+	waitFor *pendingSync // if not nil, a write of nodes.conf that must be durable before sendBuf is sent
 	writing int          // bytes that the writer goroutine has taken from sendBuf
 	closed  bool
 }
@@ -263,12 +264,13 @@ func (m *Node) receive(s *cluster.State, l *cluster.Link, data []byte) {
 	}
 }
 
-// send appends a message to the send buffer. If after is not nil, the message is sent only once that is durable.
-func (b *busLink) send(data []byte, after *pendingSync) {
+// send appends a message to the send buffer. If waitFor is not nil, the message is held until that write of nodes.conf
+// is durable.
+func (b *busLink) send(data []byte, waitFor *pendingSync) {
 	b.mu.Lock()
 	b.sendBuf = append(b.sendBuf, data...)
-	if after != nil {
-		b.after = after
+	if waitFor != nil {
+		b.waitFor = waitFor
 	}
 	b.wake.Signal()
 	b.mu.Unlock()
@@ -292,12 +294,12 @@ func (b *busLink) write() {
 			b.sendBuf = nil
 		}
 		b.writing = len(out)
-		after := b.after
-		b.after = nil
+		waitFor := b.waitFor
+		b.waitFor = nil
 		b.mu.Unlock()
-		if after != nil {
+		if waitFor != nil {
 			select {
-			case <-after.durable:
+			case <-waitFor.durable:
 			case <-b.m.ctx.Done():
 				return
 			}
@@ -316,8 +318,8 @@ func (b *busLink) unsent() (bytes, allocated int64) {
 	return int64(len(b.sendBuf) + b.writing), int64(cap(b.sendBuf) + b.writing)
 }
 
-// unknownPeerBufferLimit is the send buffer limit, in bytes, for a peer that is not a known node. Such a peer could
-// send pings and never read the pongs.
+// unknownPeerBufferLimit is the send buffer limit, in bytes, for a peer that is not a known node. The limit is needed
+// because such a peer could send pings and never read the pongs.
 const unknownPeerBufferLimit = 1 << 20
 
 // checkLinks closes the links whose send buffers are larger than cluster-link-sendbuf-limit allows.

@@ -24,8 +24,8 @@ func (ms *Membership) clusterClientHandlers() map[string]engine.Handler {
 
 const errNoCluster = "ERR This instance has cluster support disabled"
 
-// allowsStandaloneReadOnly reports whether the session may use READONLY outside cluster mode. As in Valkey, it then
-// makes a replica serve reads instead of redirecting them to its master.
+// allowsStandaloneReadOnly reports whether the session may use READONLY outside cluster mode. There, as in Valkey,
+// READONLY makes a replica serve reads instead of redirecting them to its master.
 func allowsStandaloneReadOnly(s *engine.Session) bool {
 	return s.Settings.Redirectable || s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible
 }
@@ -40,14 +40,15 @@ func (ms *Membership) setFlag(c *command.Ctx, flag *bool, on, allowStandalone bo
 	c.OK()
 }
 
-// publishToCluster forwards a pub/sub message to the other nodes. The caller must hold the gate.
+// publishToCluster forwards a pub/sub message to the other nodes. The caller must hold the gate (the global big-reader
+// lock).
 func (ms *Membership) publishToCluster(kind channels.Kind, channel, payload []byte) {
 	if m := ms.Node; m != nil {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.refreshInputs()
 		m.state.Publish(channel, payload, kind == channels.ShardChannel)
-		if !m.state.Changed() { // otherwise the bus goroutine is about to apply the change, and sends the message then
+		if !m.state.Changed() { // if a change is pending, the bus goroutine sends the message after applying the change
 			m.performWork()
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// clusterHandlers returns the CLUSTER subcommands that operate on keys or change the cluster state. The latter hold the
-// gate exclusively.
+// clusterHandlers returns the CLUSTER subcommands that operate on keys or change the cluster state. Those that change
+// the state run with the gate (the global big-reader lock) held exclusively.
 func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"cluster|addslots":         ms.changeSlots(slotArgs, (*cluster.State).AddSlots),
@@ -43,22 +43,22 @@ func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 	}
 }
 
-// inCluster wraps run in a handler that replies with an error outside cluster mode.
-func (ms *Membership) inCluster(run func(m *Node, c *command.Ctx)) engine.Handler {
+// inCluster returns a handler that calls fn in cluster mode, and replies with an error otherwise.
+func (ms *Membership) inCluster(fn func(m *Node, c *command.Ctx)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		if m := ms.Node; m != nil {
-			run(m, c)
+			fn(m, c)
 		} else {
 			c.Error(errNoCluster)
 		}
 	}
 }
 
-// durable is like inCluster for a command that changes the cluster state. Like messages to other nodes, its reply is
-// held until all of this node's decisions are on disk.
-func (ms *Membership) durable(run func(m *Node, c *command.Ctx)) engine.Handler {
+// durable is like inCluster, for a command that changes the cluster state. The command's reply is held until the
+// changes that must survive a crash are on disk.
+func (ms *Membership) durable(fn func(m *Node, c *command.Ctx)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		ms.inCluster(run)(s, c)
+		ms.inCluster(fn)(s, c)
 		if m := ms.Node; m != nil && m.file.last() != nil {
 			done := s.Loop.DeferReply()
 			m.file.whenDurable(func() { done(nil) })
@@ -66,11 +66,11 @@ func (ms *Membership) durable(run func(m *Node, c *command.Ctx)) engine.Handler 
 	}
 }
 
-// execute applies run to the cluster state, replies with OK or with run's error, and reports whether run succeeded. The
+// execute calls fn on the cluster state, replies with OK or with fn's error, and reports whether fn succeeded. The
 // caller must hold the gate exclusively.
-func (m *Node) execute(c *command.Ctx, run func(s *cluster.State) error) (ok bool) {
+func (m *Node) execute(c *command.Ctx, fn func(s *cluster.State) error) (ok bool) {
 	var err error
-	m.Apply(c.W, func(s *cluster.State) { err = run(s) })
+	m.Apply(c.W, func(s *cluster.State) { err = fn(s) })
 	if replyRefusal(c, err) {
 		return false
 	}
@@ -88,11 +88,11 @@ func replyRefusal(c *command.Ctx, err error) bool {
 
 const errSlot = "ERR Invalid or out of range slot"
 
-// slotArg parses argument i as a slot number. If the argument is invalid, it replies with the error text.
-func slotArg(c *command.Ctx, i int, text string) (slot int, ok bool) {
+// slotArg parses argument i as a slot number. If the argument is invalid, slotArg replies with errText.
+func slotArg(c *command.Ctx, i int, errText string) (slot int, ok bool) {
 	n, ok := num.ParseInt(c.Args[i])
 	if !ok || n < 0 || n >= cluster.Slots {
-		c.Error(text)
+		c.Error(errText)
 		return 0, false
 	}
 	return int(n), true
@@ -134,13 +134,14 @@ func rangeArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
 	return ranges, true
 }
 
-// changeSlots returns the handler of a command that parses slots from its arguments and applies change to them.
+// changeSlots returns the handler of a command that takes slots as arguments. The handler calls parse to read the
+// slots, and passes them to apply.
 func (ms *Membership) changeSlots(
-	parse func(*command.Ctx) ([]cluster.Range, bool), change func(*cluster.State, []cluster.Range) error,
+	parse func(*command.Ctx) ([]cluster.Range, bool), apply func(*cluster.State, []cluster.Range) error,
 ) engine.Handler {
 	return ms.durable(func(m *Node, c *command.Ctx) {
 		if ranges, ok := parse(c); ok {
-			m.execute(c, func(s *cluster.State) error { return change(s, ranges) })
+			m.execute(c, func(s *cluster.State) error { return apply(s, ranges) })
 		}
 	})
 }
@@ -241,7 +242,7 @@ func (m *Node) flushSlots(c *command.Ctx) {
 }
 
 // flushSlot implements CLUSTER FLUSHSLOT slot [ASYNC|SYNC]. It propagates a deletion for each key, because Redis
-// replicas do not know the command.
+// replicas do not support FLUSHSLOT.
 func (m *Node) flushSlot(c *command.Ctx) {
 	slot, ok := slotArg(c, 2, errSlot)
 	switch {
@@ -289,7 +290,7 @@ func (m *Node) meet(c *command.Ctx) {
 
 func (m *Node) replicate(c *command.Ctx) {
 	if len(c.Args) > 3 {
-		if !c.Is(2, "no") { // the command table has already checked for ONE
+		if !c.Is(2, "no") { // the arity check has already verified that the last argument is ONE
 			c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 			return
 		}

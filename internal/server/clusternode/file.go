@@ -20,8 +20,9 @@ import (
 // nodesFile persists the cluster state in nodes.conf (cluster-config-file). The file is replaced atomically, and it is
 // locked so that no second process can use it.
 //
-// When the state requires a decision to be durable (cluster.Work.Sync), nodesFile creates a pendingSync. Only the
-// messages and replies that follow the decision wait for the disk:
+// Some decisions of a node, such as a vote or a new epoch, must be durable before anyone learns of them
+// (cluster.Work.Sync). For each, nodesFile creates a pendingSync. Only the messages and replies that follow the
+// decision wait for the disk:
 //
 //	event ── performWork ─┬── pendingSync ──────> writer goroutine: write the newest state ── durable
 //	                      └── later messages ───> wait in the send buffer of their link ──────┴──> other nodes
@@ -29,15 +30,15 @@ import (
 // Replacing a file takes several milliseconds. Decisions are therefore made durable in a second file, the latestFile,
 // and nodes.conf is updated within a second (minSaveInterval).
 type nodesFile struct {
-	disk   sync.Mutex // held while the files are written; acquired before Node.mu
-	path   string     // this and the next four fields are guarded by disk
-	lock   *os.File   // the open, locked nodes.conf
-	sum    uint64     // the CRC of its content
-	failed error      // error of the last write
-	latest latestFile
+	diskMu  sync.Mutex // held while the files are written; acquired before Node.mu
+	path    string     // this field and the next four are guarded by diskMu
+	lock    *os.File   // the open, locked nodes.conf
+	confCRC uint64     // CRC of the content of nodes.conf
+	lastErr error      // error of the last write
+	latest  latestFile
 
 	dirty    bool  // the state has changed since the last write of nodes.conf was queued; guarded by Node.mu
-	nextSave int64 // Unix ms before which only a pendingSync causes a write; guarded by Node.mu
+	nextSave int64 // earliest time of the next routine rewrite of nodes.conf, in Unix ms; guarded by Node.mu
 
 	mayFail atomic.Bool // the node continues if a write fails; see cluster-config-save-behavior
 
@@ -49,11 +50,12 @@ type nodesFile struct {
 	pending     []*pendingSync // not yet durable, oldest first
 }
 
-// minSaveInterval is the minimum time in ms between two writes that no pendingSync requires. During resharding each
-// node sees a hundred changes per second, and all nodes on a machine may share one disk.
+// minSaveInterval is the minimum time in ms between two routine rewrites of nodes.conf. It does not delay a
+// pendingSync. The limit is needed because during resharding each node sees a hundred changes per second, and all nodes
+// on a machine may share one disk.
 const minSaveInterval = 1000
 
-// pendingSync is a state of the node that must be on disk before a message or a reply reveals it.
+// pendingSync represents a version of the node's state that must be on disk before a message or a reply reveals it.
 type pendingSync struct {
 	durable   chan struct{} // closed once the state is on disk
 	callbacks []func()      // called once the state is on disk; guarded by nodesFile.mu
@@ -69,27 +71,28 @@ func (f *nodesFile) last() *pendingSync {
 	return f.pending[len(f.pending)-1]
 }
 
-// whenDurable calls do as soon as all decisions made so far are on disk.
-func (f *nodesFile) whenDurable(do func()) {
+// whenDurable calls fn as soon as all decisions made so far are on disk.
+func (f *nodesFile) whenDurable(fn func()) {
 	f.mu.Lock()
 	n := len(f.pending)
 	if n != 0 {
-		f.pending[n-1].callbacks = append(f.pending[n-1].callbacks, do)
+		f.pending[n-1].callbacks = append(f.pending[n-1].callbacks, fn)
 	}
 	f.mu.Unlock()
 	if n == 0 {
-		do()
+		fn()
 	}
 }
 
-// enqueue passes content to the writer goroutine. If mustSync is true it creates a pendingSync; otherwise it requests
-// that nodes.conf be replaced. The caller must hold Node.mu, so that the newest content is queued last.
+// enqueue passes new file content to the writer goroutine. If mustSync is true, enqueue creates a pendingSync;
+// otherwise it requests that nodes.conf be replaced. The caller must hold Node.mu, so that the newest content is queued
+// last.
 //
-// The writer is woken through a pipe. Waking it through a mutex or a channel from an event loop would be slower: the Go
-// scheduler can take as long to run it as the disk takes for the write.
+// The writer is woken through a pipe, because a mutex or a channel would be slower. When an event loop wakes a
+// goroutine that way, the Go scheduler can take as long to run the goroutine as the disk takes for the write.
 func (f *nodesFile) enqueue(content []byte, mustSync bool) {
 	f.mu.Lock()
-	called := f.next != nil
+	alreadyWoken := f.next != nil
 	f.next = content
 	if mustSync {
 		f.pending = append(f.pending, &pendingSync{durable: make(chan struct{})})
@@ -97,8 +100,8 @@ func (f *nodesFile) enqueue(content []byte, mustSync bool) {
 		f.replaceConf = true
 	}
 	f.mu.Unlock()
-	if !called {
-		_, _ = f.wakeWriter.Write([]byte{0}) // fails only during shutdown, which saves everything
+	if !alreadyWoken {
+		_, _ = f.wakeWriter.Write([]byte{0}) // fails only during shutdown, which saves the state anyway
 	}
 }
 
@@ -127,7 +130,7 @@ func (m *Node) openFile() error {
 	m.file.lock = f
 	content, err := io.ReadAll(f)
 	if err == nil {
-		m.file.sum = crc.CRC64(0, content)
+		m.file.confCRC = crc.CRC64(0, content)
 		m.file.latest = latestFile{fs: m.membership.FS, path: path + ".latest"}
 		content, err = m.file.latest.open(content)
 	}
@@ -163,23 +166,23 @@ func (m *Node) enqueueSave() {
 
 // write writes the queued content. On error it also returns the number of pending syncs that the failure affects.
 func (f *nodesFile) write() (failedSyncs int, err error) {
-	f.disk.Lock()
-	defer f.disk.Unlock()
+	f.diskMu.Lock()
+	defer f.diskMu.Unlock()
 	f.mu.Lock()
-	content, whole, syncs := f.next, f.replaceConf, len(f.pending)
+	content, replaceConf, syncs := f.next, f.replaceConf, len(f.pending)
 	f.next, f.replaceConf = nil, false
 	f.mu.Unlock()
-	if content == nil { // another caller has already written it
-		return 0, f.failed
+	if content == nil { // another caller has already written the content
+		return 0, f.lastErr
 	}
-	if err = f.latest.write(content, f.sum); err == nil {
+	if err = f.latest.write(content, f.confCRC); err == nil {
 		f.complete(syncs)
 		syncs = 0
 	}
-	if whole || err != nil {
+	if replaceConf || err != nil {
 		err = f.replace(content)
 	}
-	f.failed = err
+	f.lastErr = err
 	if err != nil {
 		return syncs, err
 	}
@@ -187,15 +190,15 @@ func (f *nodesFile) write() (failedSyncs int, err error) {
 	return 0, nil
 }
 
-// complete marks the n oldest pending syncs as durable and releases what waits for them.
+// complete marks the n oldest pending syncs as durable, and releases the messages and replies that wait for them.
 func (f *nodesFile) complete(n int) {
 	f.mu.Lock()
-	kept := slices.Clone(f.pending[:n])
+	completed := slices.Clone(f.pending[:n])
 	f.pending = slices.Delete(f.pending, 0, n)
 	f.mu.Unlock()
-	for _, p := range kept {
-		for _, do := range p.callbacks {
-			do()
+	for _, p := range completed {
+		for _, fn := range p.callbacks {
+			fn()
 		}
 		close(p.durable)
 	}
@@ -224,10 +227,11 @@ func (f *nodesFile) replace(content []byte) error {
 	if err == nil {
 		err = replaceFile(file, f.lock, temp, f.path)
 	}
-	// the file is a mount point, so overwrite it in place; temp keeps a complete copy meanwhile
+	// If nodes.conf is a mount point, it cannot be renamed over, so overwrite it in place. The temporary file holds a
+	// complete copy in the meantime.
 	if errors.Is(err, syscall.EBUSY) {
 		if err = fsys.Overwrite(f.lock, content); err == nil {
-			f.sum = crc.CRC64(0, content)
+			f.confCRC = crc.CRC64(0, content)
 			file.Close()
 			return os.Remove(temp)
 		}
@@ -237,7 +241,7 @@ func (f *nodesFile) replace(content []byte) error {
 		_ = os.Remove(temp)
 		return err
 	}
-	f.lock, f.sum = file, crc.CRC64(0, content)
+	f.lock, f.confCRC = file, crc.CRC64(0, content)
 	return fsys.OS.SyncDir(filepath.Dir(f.path))
 }
 
@@ -260,7 +264,7 @@ func (m *Node) writeFile() {
 }
 
 // handleSaveError exits the process if a decision could not be made durable, because the node could otherwise vote
-// twice. Any other write is retried later, since gossip restores that information after a crash.
+// twice. Any other failed write is only retried later, because gossip restores its information after a crash.
 func (m *Node) handleSaveError(mustSync bool, err error) {
 	const retryDelay = 5000 // ms
 	m.mu.Lock()

@@ -22,28 +22,29 @@ import (
 //	| page 0: state 6 | page 1: state 7 |      state 8 will overwrite state 6
 //
 // A write that is torn by a crash damages only its own page. At startup, the state with the highest sequence number is
-// used if it matches nodes.conf: either nodes.conf has the same text, or it is unchanged since the state was written.
-// Otherwise an operator has replaced nodes.conf, and that file is used. For this to work, each state must be written
-// here before it is written to nodes.conf.
+// used, provided that nodes.conf either has the same text or has not changed since that state was written. Otherwise an
+// operator has replaced nodes.conf, and nodes.conf is used. For this check to work, each state must be written to the
+// latestFile before it is written to nodes.conf.
 //
-// All fields are guarded by nodesFile.disk.
+// All fields are guarded by nodesFile.diskMu.
 type latestFile struct {
 	fs       fsys.FS
 	path     string
 	file     fsys.File // nil if there is no writable file
 	pageSize int       // in bytes
-	number   uint64    // sequence number of the newest state
+	seq      uint64    // sequence number of the newest state
 }
 
 // latestHeader is the size of a page's header. It has four 8-byte fields: the CRC of the rest of the page, the sequence
 // number, the CRC of nodes.conf at the time of the write, and the length of the text.
 const latestHeader = 32
 
-// open takes the content of nodes.conf and returns the newest state: either that content or a newer one.
-func (l *latestFile) open(nodes []byte) ([]byte, error) {
+// open opens the file and returns the state to load. That is a newer state from this file if there is one, and
+// otherwise conf, the content of nodes.conf.
+func (l *latestFile) open(conf []byte) ([]byte, error) {
 	file, err := l.fs.OpenFile(l.path, os.O_RDWR, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nodes, nil
+		return conf, nil
 	}
 	if err != nil {
 		return nil, err
@@ -54,15 +55,15 @@ func (l *latestFile) open(nodes []byte) ([]byte, error) {
 		return nil, err
 	}
 	l.file, l.pageSize = file, len(content)/2
-	newest, currentCRC := nodes, crc.CRC64(0, nodes)
+	newest, currentCRC := conf, crc.CRC64(0, conf)
 	for _, page := range [][]byte{content[:l.pageSize], content[l.pageSize:]} {
-		number, confCRC, text := decodePage(page)
-		if number <= l.number {
+		seq, confCRC, text := decodePage(page)
+		if seq <= l.seq {
 			continue
 		}
-		l.number, newest = number, nodes
+		l.seq, newest = seq, conf
 		// an empty nodes.conf means a new node
-		if len(nodes) != 0 && (confCRC == currentCRC || crc.CRC64(0, text) == currentCRC) {
+		if len(conf) != 0 && (confCRC == currentCRC || crc.CRC64(0, text) == currentCRC) {
 			newest = text
 		}
 	}
@@ -70,7 +71,7 @@ func (l *latestFile) open(nodes []byte) ([]byte, error) {
 }
 
 // decodePage decodes a page. The sequence number is 0 if the page is incomplete or damaged.
-func decodePage(page []byte) (number, confCRC uint64, text []byte) {
+func decodePage(page []byte) (seq, confCRC uint64, text []byte) {
 	if len(page) < latestHeader {
 		return 0, 0, nil
 	}
@@ -88,9 +89,9 @@ func decodePage(page []byte) (number, confCRC uint64, text []byte) {
 // write writes a state and syncs it. confCRC is the CRC of nodes.conf. After an error, the next write creates a new
 // file.
 func (l *latestFile) write(text []byte, confCRC uint64) error {
-	l.number++
+	l.seq++
 	page := make([]byte, 8, latestHeader+len(text))
-	for _, n := range []uint64{l.number, confCRC, uint64(len(text))} {
+	for _, n := range []uint64{l.seq, confCRC, uint64(len(text))} {
 		page = binary.LittleEndian.AppendUint64(page, n)
 	}
 	page = append(page, text...)
@@ -112,9 +113,9 @@ func (l *latestFile) write(text []byte, confCRC uint64) error {
 }
 
 // pageOffset returns the file offset of the page for the newest state.
-func (l *latestFile) pageOffset() int64 { return int64(l.number%2) * int64(l.pageSize) }
+func (l *latestFile) pageOffset() int64 { return int64(l.seq%2) * int64(l.pageSize) }
 
-// recreate replaces the file with one whose pages are large enough, and which contains only the newest state.
+// recreate replaces the file with a new file that has large enough pages and contains only the newest state.
 func (l *latestFile) recreate(page []byte) error {
 	const minPageSize = 16 << 10
 	l.close()

@@ -21,10 +21,11 @@ func lockFile(f *os.File) error {
 	return err
 }
 
-// replaceFile renames the open file f from name to as, and closes old, the file that it replaces.
-func replaceFile(f, old *os.File, name, as string) error {
-	if err := os.Rename(name, as); err != nil {
+// replaceFile renames the open file f from tempPath to path. It then closes oldFile, which is the file that f has
+// replaced.
+func replaceFile(f, oldFile *os.File, tempPath, path string) error {
+	if err := os.Rename(tempPath, path); err != nil {
 		return err
 	}
-	return old.Close()
+	return oldFile.Close()
 }

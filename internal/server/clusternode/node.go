@@ -40,7 +40,8 @@ type Membership struct {
 	Migrations Migrations // set before the server starts
 }
 
-// Migrations is the subsystem for atomic slot migration. Its methods are called with the gate held.
+// Migrations is the subsystem for atomic slot migration. Its methods are called with the gate (the global big-reader
+// lock) held.
 type Migrations interface {
 	// IsMigrating reports whether a slot is being exported from or imported into this node.
 	IsMigrating(slot int) bool
@@ -107,13 +108,14 @@ type Node struct {
 	port      int         // the bus port; fixed at startup
 
 	listeners []net.Listener
-	events    chan func(*cluster.State) // received only with mu held, which keeps events in order; see applyArrived
-	arrived   chan struct{}             // signals that events is not empty
-	ctx       context.Context           // canceled by Leave
-	quit      context.CancelFunc
-	joined    bool           // Join has been called; written with the gate held exclusively
-	left      bool           // Leave has been called; guarded by mu
-	done      sync.WaitGroup // all goroutines of the bus
+	// received from only with mu held, which keeps events in order; see applyArrived
+	events  chan func(*cluster.State)
+	arrived chan struct{}   // signals that the events channel is not empty
+	ctx     context.Context // canceled by Leave
+	quit    context.CancelFunc
+	joined  bool           // Join has been called; written with the gate held exclusively
+	left    bool           // Leave has been called; guarded by mu
+	done    sync.WaitGroup // all goroutines of the bus
 }
 
 // OpenCluster performs the steps of cluster startup that precede loading the data: it locks and reads nodes.conf and
@@ -302,12 +304,13 @@ func (m *Node) applyOnBus(event func(*cluster.State)) {
 	m.mu.Unlock()
 }
 
-// WhenDurable calls do as soon as all of this node's decisions so far are on disk.
-func (m *Node) WhenDurable(do func()) { m.file.whenDurable(do) }
+// WhenDurable calls fn as soon as all state changes so far that must survive a crash are on disk.
+func (m *Node) WhenDurable(fn func()) { m.file.whenDurable(fn) }
 
-// Apply applies an event to the cluster state. w must hold the gate exclusively. Queued bus events are applied first,
-// because an operator's command may depend on a message that the previous command has caused another node to send, such
-// as the new epoch of a migrated slot.
+// Apply applies an event, such as a CLUSTER command, to the cluster state. w must hold the gate exclusively.
+//
+// Queued bus messages are applied first, because a command may depend on them. For example, the operator's previous
+// command may have made another node announce the new epoch of a migrated slot.
 func (m *Node) Apply(w *keyspace.Worker, event func(*cluster.State)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -325,20 +328,20 @@ func (ms *Membership) onResume(w *keyspace.Worker, stalled time.Duration) {
 	}
 }
 
-// Read calls read with the cluster state. The caller must hold the gate.
-func (m *Node) Read(read func(*cluster.State)) {
+// Read calls fn with the cluster state. The caller must hold the gate.
+func (m *Node) Read(fn func(*cluster.State)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.refreshInputs()
-	read(m.state)
+	fn(m.state)
 }
 
 // readWithoutGate is like Read for callers that do not hold the gate. It does not refresh the state's clock and
 // replication offset.
-func (m *Node) readWithoutGate(read func(*cluster.State)) {
+func (m *Node) readWithoutGate(fn func(*cluster.State)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	read(m.state)
+	fn(m.state)
 }
 
 // id returns this node's ID. The caller must hold the gate.
@@ -347,8 +350,8 @@ func (m *Node) id() (id string) {
 	return id
 }
 
-// monotonicMillis converts now to Unix ms in a way that does not jump when the system clock is set. The cluster state
-// uses this clock.
+// monotonicMillis converts a time to Unix ms using the monotonic clock, so that the result does not jump when the
+// system clock is set. The cluster state uses this clock.
 func (ms *Membership) monotonicMillis(now time.Time) int64 {
 	return ms.Lifecycle.Started.UnixMilli() + now.Sub(ms.Lifecycle.Started).Milliseconds()
 }
@@ -431,14 +434,15 @@ func busPort(cfg *config.Config) int {
 // applyChange applies a changed cluster state to the server: its role, its slots and its client pauses. w must hold the
 // gate exclusively.
 //
-// While a script is suspended the data must not change, so the work is left to a later event. During shutdown nothing
-// is changed, because the client of SHUTDOWN FAILOVER would otherwise get an error when this node becomes a replica.
+// While a script is suspended, the data must not change, so applyChange leaves the work to a later call. It also does
+// nothing during shutdown, because the client of SHUTDOWN FAILOVER would otherwise get an error when this node becomes
+// a replica.
 func (m *Node) applyChange(w *keyspace.Worker) {
 	ms := m.membership
 	if !m.state.Changed() || ms.Lifecycle.Exiting.Load() || ms.scripts.Running != nil {
 		return
 	}
-	if invariants.Enabled { // the changes may stem from the bus, not from the running command
+	if invariants.Enabled { // the changes may come from the bus, so the running command's ACL scope does not apply
 		defer w.SetScope(nil)()
 	}
 	if ms.IsReplica() && m.state.Self.Is(cluster.Master) {
@@ -464,7 +468,7 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 	} else if ms.Pause.By[engine.PausedByCluster].Kind != engine.NotPaused {
 		ms.EndPause(engine.PausedByCluster, w.Now)
 	}
-	ms.ChangeSlots(w, func(loops *engine.SlotMap) { loops.Update(m.state) })
+	ms.ChangeSlots(w, func(slots *engine.SlotMap) { slots.Update(m.state) })
 	m.updateKeyspace()
 	if m.joined {
 		ms.Migrations.OnClusterChange(m.state)
@@ -488,18 +492,18 @@ func (m *Node) updateKeyspace() {
 }
 
 // newSecureRand returns a cryptographically strong generator. The cluster's secret and the public node ID come from the
-// same generator, so one must not allow conclusions about the other.
+// same generator, so the secret must not be predictable from the ID.
 func newSecureRand() *rand.Rand {
 	var seed [32]byte
 	cryptorand.Read(seed[:]) // never fails
 	return rand.New(rand.NewChaCha8(seed))
 }
 
-// maxInlineTrim is the number of keys of lost slots that may be deleted while all clients wait.
+// maxInlineTrim is the maximum number of keys that trimLostSlots deletes synchronously, while all clients wait.
 const maxInlineTrim = 1000
 
-// trimLostSlots deletes the keys of slots that this master has lost. Package slotmigration deletes those beyond
-// maxInlineTrim in the background. w must hold the gate exclusively.
+// trimLostSlots deletes the keys of slots that this master has lost, up to maxInlineTrim keys. Package slotmigration
+// deletes the rest in the background. w must hold the gate exclusively.
 func (m *Node) trimLostSlots(w *keyspace.Worker, lost []int) {
 	ms, budget := m.membership, maxInlineTrim
 	if ms.IsReplica() {
@@ -507,12 +511,12 @@ func (m *Node) trimLostSlots(w *keyspace.Worker, lost []int) {
 	}
 	var done []int
 	for _, slot := range lost {
-		// the slot has returned in the meantime
-		back := m.state.Owner(slot) == m.state.Self || m.state.Importing(slot) != nil
-		if n := ms.Space.SlotLen(slot); !back && n <= budget {
+		// This node may have regained the slot in the meantime.
+		regained := m.state.Owner(slot) == m.state.Self || m.state.Importing(slot) != nil
+		if n := ms.Space.SlotLen(slot); !regained && n <= budget {
 			ms.Space.EmptySlot(w, slot, false)
 			budget -= n
-		} else if !back {
+		} else if !regained {
 			continue
 		}
 		done = append(done, slot)

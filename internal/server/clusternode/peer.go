@@ -12,9 +12,10 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-// Nodes send each other commands, such as those of a distributed search, over peer connections. These connect to the
-// bus port, where maxclients does not apply, so a node that is full of clients still answers its peers. A connection
-// gets a session only after it has presented the cluster's secret; see listen.InternalGreeting for the handshake.
+// Nodes send each other commands, such as those of a distributed search, over peer connections. A peer connection goes
+// to the bus port, where maxclients does not apply, so a node that has reached its client limit still answers other
+// nodes. The connection gets a session only after it has presented the cluster's secret; see listen.InternalGreeting
+// for the handshake.
 
 // isPeerConnection reports whether an accepted connection begins with the greeting of a peer connection.
 func isPeerConnection(in *bufio.Reader) bool {
@@ -47,8 +48,8 @@ func (b *busLink) acceptPeer(in *bufio.Reader) {
 // peerConn is the UserData of a peer connection until it has a session.
 type peerConn struct{}
 
-// InitSession implements engine.SessionInitializer. The session is authenticated as a cluster node and is not counted as a
-// client.
+// InitSession implements engine.SessionInitializer. The session is authenticated as a cluster node and is not counted
+// as a client.
 func (peerConn) InitSession(s *engine.Session) {
 	s.User, s.Auth.Authenticated, s.Auth.Peer, s.Auth.ViaBusPort = acl.ClusterNode, true, true, true
 	s.SetNoEvict(true)

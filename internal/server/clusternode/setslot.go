@@ -17,7 +17,7 @@ const errSlotOfReplica = cluster.Refusal("Please use SETSLOT only with masters."
 //
 // A master replicates the command if all its replicas support it, so that a migration survives a failover. With
 // TIMEOUT, the master applies the command only after the replicas have acknowledged it, and not at all if they time
-// out. No node then learns of a new owner before the owner's own replicas do.
+// out. This ensures that a new owner's replicas learn of the change before any other node does.
 func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	m := ms.Node
 	switch {
@@ -28,75 +28,76 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 		replyRefusal(c, errSlotOfReplica)
 		return
 	}
-	o, until, ok := parseSetSlot(c)
+	req, deadline, ok := parseSetSlot(c)
 	if !ok {
 		return
 	}
-	if s.Roles.Master == nil && ms.Migrations.IsMigrating(o.Slot) {
+	if s.Roles.Master == nil && ms.Migrations.IsMigrating(req.Slot) {
 		c.Error(fmt.Sprintf("ERR Slot %d is currently in an active atomic slot migration. "+
-			"CLUSTER MIGRATION CANCEL ends it", o.Slot))
+			"CLUSTER MIGRATION CANCEL ends it", req.Slot))
 		return
 	}
-	if until < 0 || !c.MayBlock() || !ms.replicas.AllAcceptSetSlot() {
+	if deadline < 0 || !c.MayBlock() || !ms.replicas.AllAcceptSetSlot() {
 		ms.durable(func(m *Node, c *command.Ctx) {
-			if m.execute(c, func(state *cluster.State) error { return state.SetSlot(o) }) {
+			if m.execute(c, func(state *cluster.State) error { return state.SetSlot(req) }) {
 				m.replicateSetSlot(c)
 			}
 		})(s, c)
 		return
 	}
 	var err error
-	m.Apply(c.W, func(state *cluster.State) { err = state.CheckSlot(o) })
+	m.Apply(c.W, func(state *cluster.State) { err = state.CheckSlot(req) })
 	if replyRefusal(c, err) {
 		return
 	}
 	m.replicateSetSlot(c)
-	ms.replicas.WhenAcknowledged(s, c, until, func(answer func(reply []byte)) {
-		reply := m.setSlotLater(o)
+	ms.replicas.WhenAcknowledged(s, c, deadline, func(answer func(reply []byte)) {
+		reply := m.setSlotLater(req)
 		m.file.whenDurable(func() { answer(reply) })
 	})
 }
 
-// parseSetSlot parses the arguments of CLUSTER SETSLOT. until is the deadline for the replicas in Unix ms. It is 0 for
-// no deadline, and -1 if the command does not wait for the replicas.
-func parseSetSlot(c *command.Ctx) (o cluster.SetSlotRequest, until int64, ok bool) {
-	if o.Slot, ok = slotArg(c, 2, errSlot); !ok {
-		return o, 0, false
+// parseSetSlot parses the arguments of CLUSTER SETSLOT. The returned deadline is for the replicas' acknowledgments, in
+// Unix ms. It is 0 for an unlimited wait, and -1 if the command does not wait for the replicas.
+func parseSetSlot(c *command.Ctx) (req cluster.SetSlotRequest, deadline int64, ok bool) {
+	if req.Slot, ok = slotArg(c, 2, errSlot); !ok {
+		return req, 0, false
 	}
 	options := 5
 	switch {
 	case c.Is(3, "migrating"):
-		o.Action = cluster.SlotMigrating
+		req.Action = cluster.SlotMigrating
 	case c.Is(3, "importing"):
-		o.Action = cluster.SlotImporting
+		req.Action = cluster.SlotImporting
 	case c.Is(3, "node"):
-		o.Action, o.HasKeys = cluster.SlotNode, c.W.Space().SlotLen(o.Slot) != 0
+		req.Action, req.HasKeys = cluster.SlotNode, c.W.Space().SlotLen(req.Slot) != 0
 	case c.Is(3, "stable"):
-		o.Action, options = cluster.SlotStable, 4
+		req.Action, options = cluster.SlotStable, 4
 	default:
 		options = len(c.Args) + 1
 	}
 	switch {
 	case len(c.Args) == options+2 && c.Is(options, "timeout"):
-		if until, ok = c.BlockArg(options + 1); !ok {
-			return o, 0, false
+		if deadline, ok = c.BlockArg(options + 1); !ok {
+			return req, 0, false
 		}
 	case len(c.Args) == options:
-		until = -1
+		deadline = -1
 	case len(c.Args) == options+1 && c.Is(options, "timeout"):
 		c.Error("ERR Missing timeout value")
-		return o, 0, false
+		return req, 0, false
 	default:
 		c.Error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP")
-		return o, 0, false
+		return req, 0, false
 	}
-	if o.Action != cluster.SlotStable {
-		o.Node = string(c.Args[4])
+	if req.Action != cluster.SlotStable {
+		req.Node = string(c.Args[4])
 	}
-	return o, until, true
+	return req, deadline, true
 }
 
-// replicateSetSlot propagates the command to the replicas. The caller must hold the gate exclusively.
+// replicateSetSlot propagates the command to the replicas. The caller must hold the gate (the global big-reader lock)
+// exclusively.
 func (m *Node) replicateSetSlot(c *command.Ctx) {
 	if m.membership.IsReplica() || !m.membership.replicas.AllAcceptSetSlot() {
 		return
@@ -108,10 +109,10 @@ func (m *Node) replicateSetSlot(c *command.Ctx) {
 
 // setSlotLater applies a request that the replicas have acknowledged, and returns the reply. It runs on a background
 // goroutine.
-func (m *Node) setSlotLater(o cluster.SetSlotRequest) []byte {
+func (m *Node) setSlotLater(req cluster.SetSlotRequest) []byte {
 	ms, err, done := m.membership, error(nil), false
 	for !done && err == nil {
-		ended := ms.WithGate(func(w *keyspace.Worker) {
+		gateErr := ms.WithGate(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
 			switch {
@@ -120,13 +121,13 @@ func (m *Node) setSlotLater(o cluster.SetSlotRequest) []byte {
 			case ms.IsReplica(): // this node was demoted while it waited
 				err = errSlotOfReplica
 			default:
-				o.HasKeys = ms.Space.SlotLen(o.Slot) != 0
-				m.Apply(w, func(s *cluster.State) { err = s.SetSlot(o) })
+				req.HasKeys = ms.Space.SlotLen(req.Slot) != 0
+				m.Apply(w, func(s *cluster.State) { err = s.SetSlot(req) })
 			}
 			done = true
 		})
-		if ended != nil {
-			err = ended
+		if gateErr != nil {
+			err = gateErr
 		} else if !done {
 			time.Sleep(time.Millisecond)
 		}

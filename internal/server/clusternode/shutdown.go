@@ -11,8 +11,9 @@ import (
 const shutdownFailoverTimeout = time.Second
 
 // FailoverOnShutdown tells a fully synchronized replica to take over from this master, which is shutting down. The
-// caller must hold the gate exclusively. The returned function waits for the takeover and must be called without the
-// gate. Outside cluster mode, where shutdown-on-sigterm may also request a failover, both do nothing.
+// caller must hold the gate (the global big-reader lock) exclusively. The returned function waits for the takeover, and
+// must be called without holding the gate. Outside cluster mode, FailoverOnShutdown and the returned function do
+// nothing; shutdown-on-sigterm can request a failover there too.
 func (ms *Membership) FailoverOnShutdown() (await func()) {
 	await = func() {}
 	if ms.Node == nil {
@@ -24,15 +25,15 @@ func (ms *Membership) FailoverOnShutdown() (await func()) {
 		return await
 	}
 	var successor *master.Replica
-	old, end := false, ms.Changes.Stream.State().Offset
+	hasLegacy, end := false, ms.Changes.Stream.State().Offset
 	ms.replicas.Each(func(r *master.Replica) {
-		old = old || r.Node == ""
+		hasLegacy = hasLegacy || r.Node == ""
 		if r.State == master.Online && r.Acked.Load() == end {
 			successor = r
 		}
 	})
 	switch {
-	case old: // the command goes to all replicas, and an old one would not understand it
+	case hasLegacy: // the command goes to all replicas, and an old version would not understand it
 		ms.Log.Noticef("Unable to perform auto failover on shutdown since there are legacy replicas.")
 		return await
 	case successor == nil:
@@ -51,7 +52,7 @@ func (ms *Membership) FailoverOnShutdown() (await func()) {
 }
 
 // isConnected reports whether a replica is still connected. A replica disconnects when it takes over.
-func (ms *Membership) isConnected(successor *master.Replica) (yes bool) {
-	ms.replicas.Each(func(r *master.Replica) { yes = yes || r == successor })
-	return yes
+func (ms *Membership) isConnected(successor *master.Replica) (connected bool) {
+	ms.replicas.Each(func(r *master.Replica) { connected = connected || r == successor })
+	return connected
 }

@@ -16,22 +16,23 @@ import (
 
 // slotMetric is a metric of CLUSTER SLOT-STATS.
 type slotMetric struct {
-	name    string
-	enabled config.SlotStats // the flag of cluster-slot-stats-enabled that enables it; 0 if it is always enabled
+	name string
+	// the flag of cluster-slot-stats-enabled that enables the metric; 0 if it is always enabled
+	enabled config.SlotStats
 	value   func(m *Node, c *command.Ctx, slot int) int64
 }
 
 var slotMetrics = []slotMetric{
 	{"key-count", 0, func(_ *Node, c *command.Ctx, slot int) int64 { return int64(c.W.Space().SlotLen(slot)) }},
 	{"memory-bytes", config.SlotStatsMem, func(_ *Node, c *command.Ctx, slot int) int64 { return slotMemory(c, slot) }},
-	{"cpu-usec", config.SlotStatsCPU, usageMetric(func(use engine.SlotStats) int64 { return use.Us })},
-	{"network-bytes-in", config.SlotStatsNet, usageMetric(func(use engine.SlotStats) int64 { return use.In })},
-	{"network-bytes-out", config.SlotStatsNet, usageMetric(func(use engine.SlotStats) int64 { return use.Out })},
+	{"cpu-usec", config.SlotStatsCPU, usageMetric(func(stats engine.SlotStats) int64 { return stats.Us })},
+	{"network-bytes-in", config.SlotStatsNet, usageMetric(func(stats engine.SlotStats) int64 { return stats.In })},
+	{"network-bytes-out", config.SlotStatsNet, usageMetric(func(stats engine.SlotStats) int64 { return stats.Out })},
 }
 
 // usageMetric returns the value function for a metric that the event loops count.
-func usageMetric(of func(engine.SlotStats) int64) func(m *Node, c *command.Ctx, slot int) int64 {
-	return func(m *Node, _ *command.Ctx, slot int) int64 { return of(m.membership.SlotStats(slot)) }
+func usageMetric(field func(engine.SlotStats) int64) func(m *Node, c *command.Ctx, slot int) int64 {
+	return func(m *Node, _ *command.Ctx, slot int) int64 { return field(m.membership.SlotStats(slot)) }
 }
 
 // enabledMetrics returns the metrics that the configuration enables.
@@ -48,7 +49,8 @@ func enabledMetrics(cfg *config.Config) (list []slotMetric) {
 	return list
 }
 
-// slotMemory estimates the bytes used by a slot's keys. It measures only a sample, because all clients wait meanwhile.
+// slotMemory estimates the bytes used by a slot's keys. It measures only a sample, because all clients are blocked
+// while it runs.
 func slotMemory(c *command.Ctx, slot int) (total int64) {
 	if invariants.Enabled { // statistics about all databases are not subject to the ACL, as in INFO
 		defer c.W.SetScope(nil)()
@@ -103,11 +105,11 @@ func (m *Node) slotsOfShard(from, to int) (list []int) {
 	return list
 }
 
-// orderSlotStats implements the ORDERBY form.
+// orderSlotStats implements CLUSTER SLOT-STATS ORDERBY.
 func (m *Node) orderSlotStats(c *command.Ctx) {
 	metrics := enabledMetrics(c.Cfg)
-	by := slices.IndexFunc(metrics, func(metric slotMetric) bool { return c.Is(3, metric.name) })
-	if by < 0 {
+	sortBy := slices.IndexFunc(metrics, func(metric slotMetric) bool { return c.Is(3, metric.name) })
+	if sortBy < 0 {
 		c.Error("ERR Unrecognized sort metric for ORDERBY.")
 		return
 	}
@@ -137,7 +139,7 @@ func (m *Node) orderSlotStats(c *command.Ctx) {
 	list := m.slotsOfShard(0, cluster.Slots-1)
 	values := map[int]int64{}
 	for _, slot := range list {
-		values[slot] = metrics[by].value(m, c, slot)
+		values[slot] = metrics[sortBy].value(m, c, slot)
 	}
 	slices.SortStableFunc(list, func(a, b int) int {
 		if ascending {

@@ -33,36 +33,38 @@ func (ms *Membership) clusterViewHandlers() map[string]engine.Handler {
 	}
 }
 
-// viewCluster wraps show in a handler that calls it with the cluster state.
-func (ms *Membership) viewCluster(show func(m *Node, s *cluster.State, c *command.Ctx)) engine.Handler {
+// viewCluster returns a handler that calls fn with the cluster state.
+func (ms *Membership) viewCluster(fn func(m *Node, s *cluster.State, c *command.Ctx)) engine.Handler {
 	return ms.inCluster(func(m *Node, c *command.Ctx) {
-		m.Read(func(s *cluster.State) { show(m, s, c) })
+		m.Read(func(s *cluster.State) { fn(m, s, c) })
 	})
 }
 
-// OwnsSlots reports whether this node is a cluster master with slots, and therefore with a vote. The caller must hold
-// the gate.
-func (ms *Membership) OwnsSlots() (yes bool) {
+// OwnsSlots reports whether this node is a cluster master with slots, which also makes it a voter in elections. The
+// caller must hold the gate (the global big-reader lock).
+func (ms *Membership) OwnsSlots() (owns bool) {
 	if ms.Node != nil {
-		ms.Node.Read(func(s *cluster.State) { yes = s.Self.Is(cluster.Master) && s.Self.NumSlots != 0 })
+		ms.Node.Read(func(s *cluster.State) { owns = s.Self.Is(cluster.Master) && s.Self.NumSlots != 0 })
 	}
-	return yes
+	return owns
 }
 
-// viewFor is like viewCluster for replies with node addresses, which depend on how the client is connected.
-func (ms *Membership) viewFor(show func(s *cluster.State, c *command.Ctx, a cluster.ClientTransport)) engine.Handler {
+// viewFor is like viewCluster, for replies that contain node addresses. Those depend on how the client is connected.
+func (ms *Membership) viewFor(
+	fn func(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport),
+) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		ms.viewCluster(func(_ *Node, state *cluster.State, c *command.Ctx) { show(state, c, s.Audience()) })(s, c)
+		ms.viewCluster(func(_ *Node, state *cluster.State, c *command.Ctx) { fn(state, c, s.Audience()) })(s, c)
 	}
 }
 
-// showString returns a function for viewCluster that replies with the result of find.
-func showString(find func(s *cluster.State) string) func(m *Node, s *cluster.State, c *command.Ctx) {
-	return func(_ *Node, s *cluster.State, c *command.Ctx) { c.BulkString(find(s)) }
+// showString returns a callback for viewCluster that replies with the string that getter returns.
+func showString(getter func(s *cluster.State) string) func(m *Node, s *cluster.State, c *command.Ctx) {
+	return func(_ *Node, s *cluster.State, c *command.Ctx) { c.BulkString(getter(s)) }
 }
 
-func showNodes(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
-	c.Verbatim("txt", s.AppendNodes(nil, a))
+func showNodes(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport) {
+	c.Verbatim("txt", s.AppendNodes(nil, transport))
 }
 
 func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
@@ -125,7 +127,7 @@ func infoTraffic(i *infotext.Writer, direction string, traffic *cluster.Traffic)
 
 // infoFailing writes Valkey's fields for the number of failing nodes and of failing voters.
 func infoFailing(i *infotext.Writer, s *cluster.State) {
-	for _, of := range []struct {
+	for _, field := range []struct {
 		name  string
 		flag  cluster.Flags
 		slots int
@@ -135,11 +137,11 @@ func infoFailing(i *infotext.Writer, s *cluster.State) {
 	} {
 		n := int64(0)
 		for _, node := range s.Nodes() {
-			if node.Is(of.flag) && node.NumSlots >= of.slots {
+			if node.Is(field.flag) && node.NumSlots >= field.slots {
 				n++
 			}
 		}
-		i.Num(of.name, n)
+		i.Num(field.name, n)
 	}
 }
 
@@ -191,7 +193,7 @@ func (m *Node) showLinks(s *cluster.State, c *command.Ctx) {
 	}
 }
 
-func showReplicas(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
+func showReplicas(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport) {
 	n, err := s.Lookup(string(c.Args[2]))
 	if err == nil && n.Is(cluster.Replica) {
 		err = cluster.Refusal("The specified node is not a master")
@@ -201,7 +203,7 @@ func showReplicas(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 	}
 	c.Array(len(n.Replicas))
 	for _, r := range n.Replicas {
-		c.Bulk(s.AppendNode(nil, r, a))
+		c.Bulk(s.AppendNode(nil, r, transport))
 	}
 }
 
@@ -214,7 +216,7 @@ func offsetOf(s *cluster.State, n *cluster.Node) int64 {
 }
 
 // showSlots implements CLUSTER SLOTS. For each slot range it lists the master and the replicas that can serve reads.
-func showSlots(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
+func showSlots(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport) {
 	ranges, mark := 0, c.Mark()
 	for from := 0; from < cluster.Slots; {
 		n, to := s.Owner(from), from
@@ -223,14 +225,14 @@ func showSlots(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 		}
 		if n != nil {
 			ranges++
-			showRange(s, c, n, from, to, a)
+			showRange(s, c, n, from, to, transport)
 		}
 		from = to + 1
 	}
 	c.SetArray(mark, ranges)
 }
 
-func showRange(s *cluster.State, c *command.Ctx, n *cluster.Node, from, to int, a cluster.ClientTransport) {
+func showRange(s *cluster.State, c *command.Ctx, n *cluster.Node, from, to int, transport cluster.ClientTransport) {
 	nodes := []*cluster.Node{n}
 	for _, r := range n.Replicas {
 		if !r.Is(cluster.Fail) && offsetOf(s, r) != 0 {
@@ -241,41 +243,41 @@ func showRange(s *cluster.State, c *command.Ctx, n *cluster.Node, from, to int, 
 	c.Int(int64(from))
 	c.Int(int64(to))
 	for _, n := range nodes {
-		showEndpoint(s, c, n, a)
+		showEndpoint(s, c, n, transport)
 	}
 }
 
 // showEndpoint replies with a node's address in the form that cluster-preferred-endpoint-type selects, followed by its
 // other addresses.
-func showEndpoint(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.ClientTransport) {
+func showEndpoint(s *cluster.State, c *command.Ctx, n *cluster.Node, transport cluster.ClientTransport) {
 	kind := c.Cfg.ClusterPreferredEndpointType
 	c.Array(4)
 	if kind == config.EndpointUnknown {
 		c.Null()
 	} else {
-		c.BulkString(engine.PreferredHost(c.Cfg, n.ClientIP(a), n.Hostname))
+		c.BulkString(engine.PreferredHost(c.Cfg, n.ClientIP(transport), n.Hostname))
 	}
-	c.Int(int64(s.ClientPort(n, a)))
+	c.Int(int64(s.ClientPort(n, transport)))
 	c.BulkString(n.ID)
-	var more []string
+	var metadata []string
 	if kind != config.EndpointIP {
-		more = append(more, "ip", n.ClientIP(a))
+		metadata = append(metadata, "ip", n.ClientIP(transport))
 	}
 	if kind != config.EndpointHostname && n.Hostname != "" {
-		more = append(more, "hostname", n.Hostname)
+		metadata = append(metadata, "hostname", n.Hostname)
 	}
 	if n.Zone != "" {
-		more = append(more, "availability-zone", n.Zone)
+		metadata = append(metadata, "availability-zone", n.Zone)
 	}
-	c.Map(len(more) / 2)
-	for _, word := range more {
+	c.Map(len(metadata) / 2)
+	for _, word := range metadata {
 		c.BulkString(word)
 	}
 }
 
 // showShards implements CLUSTER SHARDS, which lists the slots and the nodes of each shard. A failed master is still
-// listed in its shard, next to its successor.
-func showShards(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
+// listed in its shard, along with the master that replaced it.
+func showShards(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport) {
 	var order []string
 	shards := map[string][]*cluster.Node{}
 	for _, n := range s.Nodes() {
@@ -307,7 +309,7 @@ func showShards(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 		c.BulkString("nodes")
 		c.Array(len(nodes))
 		for _, n := range nodes {
-			showNode(s, c, n, a)
+			showNode(s, c, n, transport)
 		}
 		if valkey {
 			c.BulkString("id")
@@ -316,7 +318,7 @@ func showShards(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 	}
 }
 
-func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.ClientTransport) {
+func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, transport cluster.ClientTransport) {
 	role, health, offset := "master", "online", offsetOf(s, n)
 	if n.Is(cluster.Replica) {
 		role = "replica"
@@ -328,7 +330,7 @@ func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.Clien
 		health = "fail"
 	}
 	fields, mark := 0, c.Mark()
-	word := func(name, value string) {
+	str := func(name, value string) {
 		c.BulkString(name)
 		c.BulkString(value)
 		fields++
@@ -338,23 +340,23 @@ func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.Clien
 		c.Int(value)
 		fields++
 	}
-	word("id", n.ID)
+	str("id", n.ID)
 	if s.HasPort(n, false) {
 		number("port", int64(s.ClientPort(n, cluster.ClientTransport{})))
 	}
 	if s.HasPort(n, true) {
 		number("tls-port", int64(s.ClientPort(n, cluster.ClientTransport{TLS: true})))
 	}
-	word("ip", n.ClientIP(a))
-	word("endpoint", engine.PreferredHost(c.Cfg, n.ClientIP(a), n.Hostname))
+	str("ip", n.ClientIP(transport))
+	str("endpoint", engine.PreferredHost(c.Cfg, n.ClientIP(transport), n.Hostname))
 	if n.Hostname != "" {
-		word("hostname", n.Hostname)
+		str("hostname", n.Hostname)
 	}
-	word("role", role)
+	str("role", role)
 	number("replication-offset", offset)
-	word("health", health)
+	str("health", health)
 	if n.Zone != "" {
-		word("availability-zone", n.Zone)
+		str("availability-zone", n.Zone)
 	}
 	c.SetMap(mark, fields)
 }

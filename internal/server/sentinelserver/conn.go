@@ -25,7 +25,7 @@ type socket struct {
 	stop   context.CancelFunc // cancels the dial
 	conn   *netpoll.Conn      // nil until connected
 	out    []byte             // commands buffered until the connection is established
-	closed bool               // the Sentinel has closed it
+	closed bool               // the Sentinel has closed the connection
 	need   int                // total length of a partially received reply; 0 if unknown
 }
 
@@ -146,30 +146,30 @@ func bulkReplyLength(in []byte) int {
 	return len(head) + int(n) + len("\r\n\r\n")
 }
 
-// replies parses replies from received bytes. All connections share one instance.
-type replies struct {
+// replyParser parses replies from received bytes. All connections share one replyParser.
+type replyParser struct {
 	*resp.Reader
-	br *bufio.Reader // wraps in, and is the source of Reader
-	in bytes.Reader
+	br    *bufio.Reader // buffers the input field and feeds Reader
+	input bytes.Reader
 }
 
-// These limits keep a peer from exhausting memory. A long INFO has tens of thousands of bytes, or millions on a server
-// with many distinct error codes. A hello has two hundred.
+// These limits keep a peer from exhausting memory. A long INFO reply has tens of thousands of bytes, or millions on a
+// server with many distinct error codes. A hello message has about 200 bytes.
 const (
 	maxReply  = 16 << 20 // bytes per string
 	maxValues = 1000     // values per reply
 )
 
-func (r *replies) begin(in []byte) {
-	r.in.Reset(in)
+func (r *replyParser) begin(in []byte) {
+	r.input.Reset(in)
 	if r.Reader == nil {
-		r.br = bufio.NewReader(&r.in)
+		r.br = bufio.NewReader(&r.input)
 		r.Reader = resp.NewReader(r.br)
 		r.Limits.MaxBulkLen, r.Limits.MaxValues = maxReply, maxValues
 		return
 	}
-	r.br.Reset(&r.in)
+	r.br.Reset(&r.input)
 }
 
 // consumed returns the number of bytes parsed since begin.
-func (r *replies) consumed() int { return int(r.in.Size()) - r.in.Len() - r.br.Buffered() }
+func (r *replyParser) consumed() int { return int(r.input.Size()) - r.input.Len() - r.br.Buffered() }

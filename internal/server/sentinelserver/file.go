@@ -43,7 +43,7 @@ func (s *Sentinel) logSaved(err error) {
 	s.log.Noticef("Sentinel new configuration saved on disk")
 }
 
-// saveAtOnce saves synchronously on the event loop. That is harmless before monitoring has started.
+// saveAtOnce saves synchronously on the event loop. Blocking the loop is harmless before monitoring has started.
 func (s *Sentinel) saveAtOnce() {
 	old, err := s.cfg.Text()
 	if err == nil {
@@ -52,15 +52,15 @@ func (s *Sentinel) saveAtOnce() {
 	s.logSaved(err)
 }
 
-// replyWhenSaved holds back the reply written since mark until the state is on disk. If saving fails and failure is not
-// "", that error replaces the reply.
-func (s *Sentinel) replyWhenSaved(c *command.Ctx, mark int, failure string) {
+// replyWhenSaved delays the reply that starts at offset mark until the state is on disk. If saving fails and errText is
+// not "", the client gets errText as an error instead.
+func (s *Sentinel) replyWhenSaved(c *command.Ctx, mark int, errText string) {
 	saved := make(chan bool, 1)
 	s.state.WhenSaved(func(ok bool) { saved <- ok })
 	s.srv.ReplyLater(c, mark, func(reply []byte) []byte {
-		if !<-saved && failure != "" {
+		if !<-saved && errText != "" {
 			w := resp.Writer{}
-			w.Error(failure)
+			w.Error(errText)
 			return w.Buf
 		}
 		return reply

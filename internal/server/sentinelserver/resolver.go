@@ -11,10 +11,10 @@ import (
 
 // resolver is a DNS cache that refreshes its entries in the background, so that lookups rarely block the event loop.
 type resolver struct {
-	timedOutAt time.Time // when a wait for a first answer last timed out
+	timedOutAt time.Time // when the event loop last timed out waiting for the first lookup of a name
 
-	mu    sync.Mutex
-	known map[string]*lookup
+	mu      sync.Mutex
+	entries map[string]*lookup
 }
 
 // lookup is the cache entry for a host name.
@@ -26,11 +26,12 @@ type lookup struct {
 }
 
 const (
-	nameFresh = time.Second // how long an answer is used without a refresh
-	// how long the event loop waits for a first answer; much longer would trigger TILT mode
-	nameTimeout = 500 * time.Millisecond
-	namePause   = 5 * time.Second // after such a timeout, how long the event loop waits for no other answer
-	maxNames    = 10_000          // only a malicious client can cause more
+	cacheTTL = time.Second // how long an answer is used without a refresh
+	// lookupTimeout is how long the event loop waits for the first lookup of a name. A much longer wait would trigger
+	// TILT mode.
+	lookupTimeout = 500 * time.Millisecond
+	lookupBackoff = 5 * time.Second // after such a timeout, the event loop does not wait for any lookup for this long
+	maxNames      = 10_000          // cache capacity; only a malicious client can exceed it
 )
 
 // Resolve implements sentinel.Env.
@@ -38,10 +39,10 @@ func (s *Sentinel) Resolve(host string) (ip string, ok bool) { return s.names.re
 
 func (r *resolver) resolve(host string) (ip string, ok bool) {
 	l, isNew := r.begin(host)
-	if isNew && time.Since(r.timedOutAt) > namePause {
+	if isNew && time.Since(r.timedOutAt) > lookupBackoff {
 		select {
 		case <-l.answered:
-		case <-time.After(nameTimeout):
+		case <-time.After(lookupTimeout):
 			r.timedOutAt = time.Now()
 		}
 	}
@@ -50,28 +51,28 @@ func (r *resolver) resolve(host string) (ip string, ok bool) {
 	return l.ip, l.ip != ""
 }
 
-// begin returns the entry for a host, and starts a refresh if the entry is outdated.
+// begin returns the cache entry for a host, and starts a refresh if the entry is outdated.
 func (r *resolver) begin(host string) (l *lookup, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l = r.known[host]
+	l = r.entries[host]
 	isNew = l == nil
 	if isNew {
 		l = &lookup{answered: make(chan struct{})}
-		if r.known == nil || len(r.known) == maxNames {
-			r.known = map[string]*lookup{}
+		if r.entries == nil || len(r.entries) == maxNames {
+			r.entries = map[string]*lookup{}
 		}
-		r.known[host] = l
+		r.entries[host] = l
 	}
-	if !l.busy && time.Since(l.at) > nameFresh {
+	if !l.busy && time.Since(l.at) > cacheTTL {
 		l.busy = true
 		go r.refresh(host, l)
 	}
 	return l, isNew
 }
 
-// refresh looks up a host name. It prefers IPv4, because servers listen there by default. If the lookup fails, the
-// previous address is kept, because the outage that causes a failover may affect the name server too.
+// refresh looks up a host name. It prefers IPv4, because servers listen on IPv4 by default. If the lookup fails,
+// refresh keeps the previous address, because the outage that causes a failover may affect the name server too.
 func (r *resolver) refresh(host string, l *lookup) {
 	defer crash.Guard()
 	ctx, stop := context.WithTimeout(context.Background(), 10*time.Second)

@@ -10,6 +10,6 @@ import (
 // setProcessGroup makes a script run in its own process group.
 func setProcessGroup(script *exec.Cmd) { script.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// killScript kills a script and its child processes. Otherwise each retry could leave a hanging child behind.
-// fails only if it has just exited
+// killScript kills a script and its child processes, so that retries do not leave hanging children behind. It ignores
+// errors, which occur only if the script has just exited.
 func killScript(script *exec.Cmd) { _ = syscall.Kill(-script.Process.Pid, syscall.SIGKILL) }

@@ -4,4 +4,4 @@ import "os/exec"
 
 func setProcessGroup(*exec.Cmd) {}
 
-func killScript(script *exec.Cmd) { _ = script.Process.Kill() } // fails only if it has just exited
+func killScript(script *exec.Cmd) { _ = script.Process.Kill() } // fails only if the script has just exited

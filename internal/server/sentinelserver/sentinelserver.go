@@ -25,15 +25,15 @@ type Sentinel struct {
 	names resolver
 
 	begun   bool // see Begin
-	replies replies
+	replies replyParser
 
 	scripts map[int]*exec.Cmd // running scripts, by process ID
 
 	replace func(text string) error // replaces the configuration file and syncs it
 }
 
-// New creates a Sentinel from the configuration. An invalid directive yields a *config.FileError. Any other error is
-// meant to be logged as it is.
+// New creates a Sentinel from the configuration. An invalid directive yields a *config.FileError. The text of any other
+// error is ready to be logged.
 func New(cfg *config.Config, log *logfile.Logger) (*Sentinel, error) {
 	s := &Sentinel{cfg: cfg, log: log, scripts: map[int]*exec.Cmd{}}
 	s.replace = func(text string) error { return cfg.ReplaceFile(cfg.ConfigFile, text) }
@@ -46,9 +46,9 @@ func New(cfg *config.Config, log *logfile.Logger) (*Sentinel, error) {
 }
 
 // now returns the monotonic time in ms for the state machine. Changes of the system clock do not affect it.
-func now() int64 { return begin.UnixMilli() + time.Since(begin).Milliseconds() }
+func now() int64 { return startTime.UnixMilli() + time.Since(startTime).Milliseconds() }
 
-var begin = time.Now()
+var startTime = time.Now()
 
 func clock() int64 { return time.Now().UnixMilli() }
 
@@ -70,7 +70,7 @@ func (s *Sentinel) checkFile() error {
 	return f.Close()
 }
 
-// Serve adds the commands of a Sentinel to a server that has not started.
+// Serve registers the Sentinel's commands and periodic work with a server that has not started yet.
 func (s *Sentinel) Serve(srv *server.Server) {
 	s.srv = srv
 	for name, command := range sentinel.Commands {
@@ -114,7 +114,7 @@ func (s *Sentinel) tick() {
 	}
 }
 
-// sections are the sections of INFO that a Sentinel has.
+// sections lists the INFO sections that are available in Sentinel mode.
 var sections = []string{"server", "clients", "stats", "cpu", "sentinel"}
 
 // info implements INFO [section ...].
