@@ -53,16 +53,16 @@ func TestFastForward(t *testing.T) {
 	before := must(t, rdb.Time(ctx))
 	srv.FastForward(2 * time.Minute)
 	if err := <-waiting; !errors.Is(err, redis.Nil) {
-		t.Errorf("BLPOP of a minute: %v", err)
+		t.Errorf("BLPOP with a one-minute timeout: got %v, want redis.Nil", err)
 	}
 	if n := must(t, rdb.DBSize(ctx)); n != 2 {
 		t.Errorf("%d keys are left, want 2", n)
 	}
 	if passed := must(t, rdb.Time(ctx)).Sub(before); passed < 2*time.Minute {
-		t.Errorf("TIME has moved by %v", passed)
+		t.Errorf("TIME advanced by %v, want at least 2m", passed)
 	}
 	if ttl := must(t, rdb.TTL(ctx, "later")); ttl > 58*time.Minute {
-		t.Errorf("TTL %v", ttl)
+		t.Errorf("got TTL %v, want at most 58m", ttl)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		if srv.Addr() != addr {
-			t.Errorf("%s has become %s", addr, srv.Addr())
+			t.Errorf("the address changed from %s to %s", addr, srv.Addr())
 		}
 		if ttl := must(t, rdb.TTL(ctx, "k")); ttl <= 0 || ttl > 30*time.Minute {
 			t.Errorf("%v: TTL after a restart: %v", lines, ttl)
@@ -110,7 +110,7 @@ func TestRestart(t *testing.T) {
 		}
 		if conn, err := net.Dial("tcp", addr); err == nil {
 			conn.Close()
-			t.Error("a stopped server listens")
+			t.Error("a stopped server accepted a connection")
 		}
 		srv.FastForward(time.Hour)
 		if err := srv.Restart(); err != nil {
@@ -163,20 +163,20 @@ func TestOptions(t *testing.T) {
 	second := redistest.Run(t, redistest.RDB(filepath.Join(dir, "dump.rdb")), redistest.Password(`a "b" \`),
 		redistest.Config("port 0", "unixsocket "+socket, "rename-command get take", "user reader on >secret ~* +@read"))
 	if second.Addr() != socket {
-		t.Errorf("address %s", second.Addr())
+		t.Errorf("got address %s, want the unix socket", second.Addr())
 	}
 	rdb = client(t, second, `a "b" \`)
 	if got := must(t, rdb.LRange(ctx, "list", 0, -1)); fmt.Sprint(got) != "[a b]" {
-		t.Errorf("data of the file: %v", got)
+		t.Errorf("got list %v from the RDB file, want [a b]", got)
 	}
 	must(t, rdb.Set(ctx, "k", "v", 0))
 	if got := must(t, rdb.Do(ctx, "take", "k")); got != "v" {
-		t.Errorf("a renamed command: %v", got)
+		t.Errorf("the renamed command returned %v, want v", got)
 	}
 	reader := redis.NewClient(&redis.Options{Addr: socket, Username: "reader", Password: "secret"})
 	defer reader.Close()
 	if err := reader.Set(ctx, "k", "v", 0).Err(); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
-		t.Errorf("a user who may only read: %v", err)
+		t.Errorf("SET by a read-only user: got %v, want NOPERM", err)
 	}
 }
 
@@ -190,7 +190,7 @@ func TestStartFails(t *testing.T) {
 	} {
 		if srv, err := redistest.Start(option); err == nil {
 			srv.Close()
-			t.Errorf("%s: started", want)
+			t.Errorf("the server started, want the error %s", want)
 		} else if !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
@@ -218,7 +218,7 @@ func TestSeed(t *testing.T) {
 		return got
 	}
 	if a, b := draw(false), draw(true); fmt.Sprint(a) != fmt.Sprint(b) {
-		t.Errorf("%v, after a restart %v", a, b)
+		t.Errorf("got %v, then %v after a restart; want the same", a, b)
 	}
 }
 

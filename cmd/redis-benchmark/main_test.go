@@ -39,7 +39,7 @@ func TestLoadPerCPU(t *testing.T) {
 			}
 		}
 		if ratio < 1 {
-			t.Errorf("%s: %.2f times the load of the real one per CPU second", c.flags, ratio)
+			t.Errorf("%s: got %.2f times the requests per CPU second of Redis's redis-benchmark, want at least 1", c.flags, ratio)
 		}
 	}
 }

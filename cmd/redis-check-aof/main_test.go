@@ -19,7 +19,7 @@ func TestProgram(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command(program, name).CombinedOutput(); err == nil {
-		t.Errorf("a torn file is fine: %s", out)
+		t.Errorf("a truncated file passed the check: %s", out)
 	}
 	fix := exec.Command("sh", "-c", "echo y | "+program+" --fix "+name)
 	if out, err := fix.CombinedOutput(); err != nil {

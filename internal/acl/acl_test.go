@@ -115,7 +115,7 @@ func TestPasswords(t *testing.T) {
 		{rules + " nopass", "three", true}, {rules + " resetpass", "one", false}, {rules + " reset on", "one", false}, {"on nopass >x", "y", false},
 	} {
 		if got := userOf(t, c.rules).Accepts([]byte(c.password)); got != c.ok {
-			t.Errorf("%q: %s: %v", c.rules, c.password, got)
+			t.Errorf("rules %q: Accepts(%s) = %v, want the opposite", c.rules, c.password, got)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func TestSetIsAtomic(t *testing.T) {
 			t.Errorf("%q was accepted", bad)
 		}
 		if u.line(false) != before {
-			t.Errorf("%q left %q", bad, u.line(false))
+			t.Errorf("invalid rule %q changed the user to %q", bad, u.line(false))
 		}
 	}
 }
@@ -172,7 +172,7 @@ func TestRules(t *testing.T) {
 			a, b := us.Get("bob").selectors, again.Get("bob").selectors
 			for i := range a {
 				if a[i].commands.has(row.ID) != b[i].commands.has(row.ID) {
-					t.Fatalf("%s\n%s is another one's", text, row.FullName())
+					t.Fatalf("%s\npermission for %s differs after reloading", text, row.FullName())
 				}
 			}
 		}
@@ -193,7 +193,7 @@ func TestReplaceRefuses(t *testing.T) {
 		}
 	}
 	if us.Text() != before {
-		t.Error("something was changed")
+		t.Error("a failed Replace changed the users")
 	}
 }
 
@@ -208,13 +208,13 @@ func TestReplaceKeepsUsers(t *testing.T) {
 	stays, goes := us.Get("stays"), us.Get("goes")
 	deleted, err := us.Replace("f", "user stays off\nuser new on")
 	if err != nil || !slices.Equal(deleted, []*User{goes}) {
-		t.Fatalf("gone: %v, error %v", deleted, err)
+		t.Fatalf("Replace deleted %v with error %v, want only the user goes", deleted, err)
 	}
 	if us.Get("stays") != stays || stays.Enabled() {
-		t.Error("sessions do not hear of the user's new rules")
+		t.Error("the existing *User was not updated in place")
 	}
 	if us.Get("goes") != nil || us.Get("new") == nil || us.Default() == nil {
-		t.Error("the users are not those of the file")
+		t.Error("the users do not match the file")
 	}
 }
 
@@ -223,15 +223,15 @@ func TestLog(t *testing.T) {
 	for i, e := range []Entry{{Object: "a", TimeMs: 1}, {Object: "b", TimeMs: 2}, {Object: "a", TimeMs: 3}, {Object: "a", TimeMs: 70_000}, {Object: "c", TimeMs: 70_001}} {
 		l.Add(e, 3)
 		if got := l.Latest(1); got[0].Object != e.Object {
-			t.Errorf("%d: %+v", i, got)
+			t.Errorf("entry %d: Latest(1) = %+v, want the entry just added", i, got)
 		}
 	}
 	if got := l.Latest(10); len(got) != 3 || got[1].Count != 1 || got[2].Count != 2 {
-		t.Errorf("%+v", got)
+		t.Errorf("Latest(10) = %+v, want 3 entries, the last two with counts 1 and 2", got)
 	}
 	l.Reset()
 	if got := l.Latest(10); len(got) != 0 {
-		t.Errorf("%+v", got)
+		t.Errorf("Latest(10) = %+v, want no entries", got)
 	}
 }
 

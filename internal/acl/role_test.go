@@ -86,11 +86,11 @@ func TestRolesChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	if may(bob, "get k") != Allowed || us.GetRole("reader") != nil {
-		t.Error("the roles are not those of the file")
+		t.Error("the roles do not match the file")
 	}
 	change(t, us, "role other: -get")
 	if may(bob, "get k") != DeniedCommand {
-		t.Error("a role of the file is another one than its user's")
+		t.Error("changing a role loaded from the file did not affect its user")
 	}
 }
 
@@ -125,10 +125,10 @@ func TestRolesAreRefused(t *testing.T) {
 	const inUse = "Role 'reader' is assigned to one or more users. Remove it from them first."
 	change(t, us, "role unused: +get")
 	if n, err := us.DeleteRoles([]string{"unused", "reader"}); n != 0 || err == nil || err.Error() != inUse {
-		t.Errorf("%d, %v", n, err)
+		t.Errorf("DeleteRoles = %d, %v; want 0 and a role-in-use error", n, err)
 	}
 	if n, err := us.DeleteRoles([]string{"unused", "none", "unused"}); n != 1 || err != nil {
-		t.Errorf("%d, %v", n, err)
+		t.Errorf("DeleteRoles = %d, %v; want 1, nil", n, err)
 	}
 	for text, want := range map[string]string{
 		"role":                      "f:1: role requires a role name. ",
@@ -142,7 +142,7 @@ func TestRolesAreRefused(t *testing.T) {
 		}
 	}
 	if us.Text() != before {
-		t.Errorf("something was changed: %s", us.Text())
+		t.Errorf("a failed Replace changed the users: %s", us.Text())
 	}
 }
 
@@ -190,7 +190,7 @@ func TestNormalize(t *testing.T) {
 		}
 	}
 	if us.Text() != before {
-		t.Errorf("became %s", us.Text())
+		t.Errorf("Normalize changed the users to %s", us.Text())
 	}
 }
 
@@ -228,6 +228,6 @@ func TestDeleteManyRoles(t *testing.T) {
 		})
 	}
 	if one, all := allocations("used"), allocations(append(names, "used")...); all > one {
-		t.Errorf("%v allocations for one role, %v for 101", one, all)
+		t.Errorf("got %v allocations for one role and %v for 101, want no increase", one, all)
 	}
 }

@@ -96,7 +96,7 @@ func TestKeyIndexesErrors(t *testing.T) {
 			t.Errorf("KeyIndexes(%q): %v, want %v", line, err, want)
 		}
 		if keys[0] != before[0] || err != nil && len(keys) != 1 {
-			t.Errorf("KeyIndexes(%q) damages dst: %v", line, keys)
+			t.Errorf("KeyIndexes(%q) corrupted dst: %v", line, keys)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func TestKeysDoNotAllocate(t *testing.T) {
 				t.Error(line)
 			}
 		}); n != 0 {
-			t.Errorf("%s: %v allocations", line, n)
+			t.Errorf("%s: got %v allocations, want 0", line, n)
 		}
 	}
 }
@@ -146,11 +146,11 @@ func FuzzKeys(f *testing.F) {
 		before := KeyRef{Pos: -1, Flags: VariableFlags}
 		check := func(what string, keys []KeyRef) []KeyRef {
 			if len(keys) == 0 || keys[0] != before {
-				t.Fatalf("%s of %s %q damages dst: %v", what, r.FullName(), argv, keys)
+				t.Fatalf("%s of %s %q corrupted dst: %v", what, r.FullName(), argv, keys)
 			}
 			for _, k := range keys[1:] {
 				if k.Pos < 1 || int(k.Pos) >= len(argv) {
-					t.Fatalf("%s of %s %q: position %d", what, r.FullName(), argv, k.Pos)
+					t.Fatalf("%s of %s %q: position %d is out of range", what, r.FullName(), argv, k.Pos)
 				}
 			}
 			return keys[1:]

@@ -57,7 +57,7 @@ func TestLookupNeighbors(t *testing.T) {
 		check(append(upper, 'a'))
 	}
 	if hits < 200 {
-		t.Errorf("only %d commands", hits)
+		t.Errorf("found %d commands, want at least 200", hits)
 	}
 	check(nil)
 	check(bytes.Repeat([]byte("a"), maxName+1))
@@ -107,7 +107,7 @@ func TestLookupDoesNotAllocate(t *testing.T) {
 		}
 		client.LookupSub(list)
 	}); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 }
 

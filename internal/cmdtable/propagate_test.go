@@ -95,7 +95,7 @@ func TestOraclePropagation(t *testing.T) {
 			return
 		}
 		if ok != (r.Propagate != PropagateNone) {
-			t.Errorf("%s: sample: %t, propagation rule %d", r.FullName(), ok, r.Propagate)
+			t.Errorf("%s: has a sample command line: %t, which does not match propagation rule %d", r.FullName(), ok, r.Propagate)
 		}
 		if !ok {
 			return
@@ -125,7 +125,7 @@ func checkPropagation(t *testing.T, r *Row, argv []string, logged [][]string) {
 	verbatim := len(logged) == 1 && slices.Equal(logged[0], argv)
 	switch {
 	case len(logged) == 0:
-		t.Errorf("%q leaves nothing in the AOF", argv)
+		t.Errorf("%q wrote nothing to the AOF", argv)
 	case verbatim != (r.Propagate == PropagateVerbatim):
 		t.Errorf("%q is logged as %q, but the rule is %d", argv, logged, r.Propagate)
 	}

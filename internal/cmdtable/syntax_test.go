@@ -86,7 +86,7 @@ func TestSyntaxes(t *testing.T) {
 	for t1, words := range wordTypes {
 		for word := range strings.FieldsSeq(words) {
 			if !needed[word] || typeOfWord()[word] != t1 {
-				t.Errorf("%q stands for %s in no row, or for two types", word, t1)
+				t.Errorf("%q is listed for type %s, but is unused or also listed for another type", word, t1)
 			}
 		}
 	}

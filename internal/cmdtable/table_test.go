@@ -107,7 +107,7 @@ func TestArityMatchesArguments(t *testing.T) {
 		}
 		if other, ok := arityDiffers[r.FullName()]; ok {
 			if other == want {
-				t.Errorf("%s need not be an exception", r.FullName())
+				t.Errorf("%s is needlessly listed as an exception", r.FullName())
 			}
 			want = other
 		}
@@ -126,13 +126,13 @@ func TestPropagation(t *testing.T) {
 		write, mayReplicate := r.Flags&Write != 0, r.Flags&MayReplicate != 0
 		switch {
 		case write && (mayReplicate || r.Flags&ReadOnly != 0):
-			t.Errorf("%s is a write and something else", r.FullName())
+			t.Errorf("%s has Write together with ReadOnly or MayReplicate", r.FullName())
 		case write && r.Propagate == PropagateNone:
-			t.Errorf("%s writes and leaves nothing in the log", r.FullName())
+			t.Errorf("%s has Write but PropagateNone", r.FullName())
 		case !write && !mayReplicate && r.Propagate != PropagateNone:
-			t.Errorf("%s changes nothing and is logged", r.FullName())
+			t.Errorf("%s is propagated but has neither Write nor MayReplicate", r.FullName())
 		case mayReplicate && r.Cats&CatScripting == 0 && r.Propagate == PropagateNone:
-			t.Errorf("%s may replicate and leaves nothing in the log", r.FullName())
+			t.Errorf("%s has MayReplicate but PropagateNone", r.FullName())
 		}
 	})
 }
@@ -148,11 +148,11 @@ func TestLockClasses(t *testing.T) {
 		case !keys && r.Lock == LockKeys && r.Name != "exec":
 			t.Errorf("%s has no keys to lock", r.FullName())
 		case r.Flags&Write != 0 && !keys && r.Lock != LockWorld:
-			t.Errorf("%s writes without keys, so everything must stand still", r.FullName())
+			t.Errorf("%s writes without keys, want LockWorld", r.FullName())
 		case r.Cats&CatKeyspace != 0 && r.Lock == LockNone && r.Name != "wait" && r.Sub == nil && !isHelp(r):
-			t.Errorf("%s is about the keyspace and locks nothing", r.FullName())
+			t.Errorf("%s is in the keyspace category but has LockNone", r.FullName())
 		case r.Sub != nil && r.Name != "command" && (r.Lock != LockNone || r.Propagate != PropagateNone):
-			t.Errorf("%s does nothing itself", r.FullName())
+			t.Errorf("%s is a container, want LockNone and PropagateNone", r.FullName())
 		}
 	})
 }
@@ -183,11 +183,11 @@ func TestKeySpecs(t *testing.T) {
 				t.Errorf("%s: spec %d needs a search", r.FullName(), i)
 			}
 			if (!s.known() || s.Flags&(Incomplete|VariableFlags) != 0) && !r.Search.determinesFlags() {
-				t.Errorf("%s: nobody knows the keys or flags of spec %d", r.FullName(), i)
+				t.Errorf("%s: spec %d is unknown, incomplete or has variable flags, but no KeySearch determines its flags", r.FullName(), i)
 			}
 		}
 		if r.Keys == nil && r.Search != SearchSpecs {
-			t.Errorf("%s searches keys without specs", r.FullName())
+			t.Errorf("%s has a KeySearch but no key specs", r.FullName())
 		}
 	})
 }
@@ -206,7 +206,7 @@ func TestSpecRefs(t *testing.T) {
 				t.Errorf("%s: key argument %s refers to no spec", r.FullName(), a.Name)
 			}
 			if group := a.Type == OneOf || a.Type == Block; group != (len(a.Args) > 0) {
-				t.Errorf("%s: argument %s has parts and is no group, or the reverse", r.FullName(), a.Name)
+				t.Errorf("%s: argument %s must have nested arguments if and only if it is a group", r.FullName(), a.Name)
 			}
 			walk(r, a.Args, used)
 		}
@@ -215,7 +215,7 @@ func TestSpecRefs(t *testing.T) {
 		used := make([]bool, len(r.Keys))
 		walk(r, r.args(), used)
 		if i := slices.Index(used, false); i >= 0 && r.Keys[i].Flags&NotKey == 0 {
-			t.Errorf("%s: spec %d is no argument's", r.FullName(), i)
+			t.Errorf("%s: no argument refers to spec %d", r.FullName(), i)
 		}
 	})
 }
@@ -253,7 +253,7 @@ func TestDocs(t *testing.T) {
 			t.Errorf("%s: since %q, group %q", name, r.Since, r.Group)
 		}
 		if (r.DeprecatedSince != "") != (r.ReplacedBy != "") {
-			t.Errorf("%s is half deprecated", name)
+			t.Errorf("%s sets only one of DeprecatedSince and ReplacedBy", name)
 		}
 		for _, c := range r.History {
 			if !version.MatchString(c.Since) || c.Text == "" {
@@ -293,10 +293,10 @@ func TestSentinelTable(t *testing.T) {
 		t.Fatal("SENTINEL MASTERS is missing")
 	}
 	if Lookup([]byte("sentinel")) != nil {
-		t.Error("a server has SENTINEL")
+		t.Error("SENTINEL is in the server's table")
 	}
 	if s.Lookup([]byte("get")) != nil {
-		t.Error("a Sentinel has GET")
+		t.Error("GET is in the Sentinel's table")
 	}
 	for _, r := range s.All() {
 		if own := Lookup([]byte(r.Name)); own != nil && (own == r || own.ID != r.ID) {
@@ -304,7 +304,7 @@ func TestSentinelTable(t *testing.T) {
 		}
 		for _, sub := range r.Sub {
 			if sub.Parent != r || sub.Flags&Sentinel == 0 {
-				t.Errorf("%s is not a Sentinel's", sub.FullName())
+				t.Errorf("%s is in the Sentinel's table, but has the wrong parent or lacks the Sentinel flag", sub.FullName())
 			}
 		}
 	}
@@ -375,10 +375,10 @@ func TestResolve(t *testing.T) {
 
 func TestCategories(t *testing.T) {
 	if c := LookupCategory([]byte("SortedSet")); c != CatSortedSet {
-		t.Errorf("sortedset is %d", c)
+		t.Errorf("LookupCategory(SortedSet) = %d, want CatSortedSet", c)
 	}
 	if c := LookupCategory([]byte("nosuch")); c != 0 {
-		t.Errorf("nosuch is %d", c)
+		t.Errorf("LookupCategory(nosuch) = %d, want 0", c)
 	}
 	if CategoryNames()[bits.TrailingZeros32(uint32(CatScripting))] != "scripting" {
 		t.Error("names and constants do not match")

@@ -173,7 +173,7 @@ func TestDirRollback(t *testing.T) {
 	c.Host = testHost(dir)
 	c.EnableProtectedConfigs = ProtectionYes
 	if got := setText(c, "dir", "/", "hz", "x"); got == "" {
-		t.Error("a wrong hz was accepted")
+		t.Error("an invalid hz was accepted")
 	}
 	if c.Dir() != dir {
 		t.Errorf("dir is %q after a failed Set, want %q", c.Dir(), dir)
@@ -183,17 +183,17 @@ func TestDirRollback(t *testing.T) {
 func TestIoThreads(t *testing.T) {
 	c := Defaults()
 	if got := getMap(c, "io-threads")["io-threads"]; got != "1" {
-		t.Errorf("io-threads before the node has chosen: %s", got)
+		t.Errorf("io-threads = %s before AutoIoThreads is set, want 1", got)
 	}
 	c.AutoIoThreads = 7
 	if got := getMap(c, "io-threads")["io-threads"]; got != "7" || c.IoThreads != 0 {
-		t.Errorf("automatic io-threads: %s, %d inside", got, c.IoThreads)
+		t.Errorf("automatic io-threads: got %s with IoThreads = %d, want 7 with 0", got, c.IoThreads)
 	}
 	if text := c.Rewritten("", RewriteOptions{All: true}); !strings.Contains(text, "\nio-threads 7\n") {
 		t.Errorf("a full rewrite has no io-threads 7:\n%s", text)
 	}
 	if text := c.Rewritten("", RewriteOptions{}); strings.Contains(text, "io-threads") {
-		t.Errorf("a rewrite fixes the automatic io-threads:\n%s", text)
+		t.Errorf("CONFIG REWRITE wrote the automatic io-threads value:\n%s", text)
 	}
 	for _, bad := range []string{"0", "129"} {
 		if _, err := Load([]string{"x", "--io-threads", bad}, Host{}); err == nil {
@@ -258,7 +258,7 @@ func TestSentinelDefaults(t *testing.T) {
 		}
 	}
 	if c, _ := Load([]string{"/redis-sentinel/redis-server"}, Host{}); c.Sentinel {
-		t.Error("the directory's name makes a Sentinel")
+		t.Error("redis-sentinel in the directory name enabled Sentinel mode")
 	}
 }
 

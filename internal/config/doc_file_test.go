@@ -76,7 +76,7 @@ func TestDefaultFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(c.Directives) != 0 {
-		t.Errorf("lines that are no parameter: %v", c.Directives)
+		t.Errorf("got directives %v, want only parameters", c.Directives)
 	}
 	want := Defaults()
 	want.Host = h
@@ -116,11 +116,11 @@ func TestDefaultFileComplete(t *testing.T) {
 				continue
 			case "role", "user", "loadmodule", "rename-command":
 			default:
-				t.Errorf("%q is no parameter", s.line)
+				t.Errorf("%q is not a parameter", s.line)
 			}
 		default:
 			if b, seen := blocks[s.name]; seen && (b != s.block || s.name != "save" && s.name != "client-output-buffer-limit") {
-				t.Errorf("%s is there twice", s.name)
+				t.Errorf("%s is listed twice", s.name)
 			}
 			blocks[s.name] = s.block
 		}
@@ -143,6 +143,6 @@ func TestDefaultFileComplete(t *testing.T) {
 	dir := t.TempDir()
 	c := load(t, dir, write(t, dir, "notset.conf", notSet.String()))
 	if got := getMap(c, "requirepass")["requirepass"]; got == "" {
-		t.Error("the lines that are not set were not read")
+		t.Error("requirepass is empty, want the commented-out lines to be applied")
 	}
 }

@@ -27,7 +27,7 @@ func TestMonitoringPage(t *testing.T) {
 	}
 	fields := fieldsNamed(readDoc(t, "../../docs/monitoring.md"))
 	if len(fields) < 30 {
-		t.Fatalf("found no more than %q in the page", fields)
+		t.Fatalf("found only the fields %q in the page, want at least 30", fields)
 	}
 	// A line may be built of several literals.
 	joined := regexp.MustCompile(`" \+\s+"`).ReplaceAllString(code.String(), "")

@@ -66,7 +66,7 @@ func TestPage(t *testing.T) {
 		}
 	}
 	for name := range rows {
-		t.Errorf("%s has a row, but is no parameter", name)
+		t.Errorf("%s has a row but is not a parameter", name)
 	}
 }
 
@@ -189,14 +189,14 @@ func TestEffects(t *testing.T) {
 		where := read[fieldName(p.Name)]
 		switch {
 		case hasNoEffect(p.Name) && exempt(effectHere, p.Name):
-			t.Errorf("%s has an effect within the package config; the page denies it", p.Name)
+			t.Errorf("%s has an effect within package config, but the page says that it has none", p.Name)
 		case hasNoEffect(p.Name) && where != "" && !exempt(readWithoutEffect, p.Name):
 			t.Errorf("%s is read at %s. If that has an effect, say in %s and %s what it does; if not, name it in readWithoutEffect",
 				p.Name, where, page, defaultFile)
 		case !hasNoEffect(p.Name) && where == "" && !exempt(effectHere, p.Name):
-			t.Errorf("%s: nobody reads it, but the page does not say %q", p.Name, noEffect)
+			t.Errorf("%s is never read, but the page does not say %q", p.Name, noEffect)
 		case exempt(readWithoutEffect, p.Name) && (!hasNoEffect(p.Name) || where == ""):
-			t.Errorf("%s: its place in readWithoutEffect is out of date", p.Name)
+			t.Errorf("%s: its entry in readWithoutEffect is out of date", p.Name)
 		}
 	}
 	for _, s := range readSettings(t) {

@@ -18,7 +18,7 @@ import (
 // file: loading it again gives the same state.
 func TestRewriteKeepsState(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	const fullSize = 1500
 	refused, taken := 0, 0
@@ -66,7 +66,7 @@ func TestRewriteKeepsState(t *testing.T) {
 	}
 	seeds := campaign.Size(t, fullSize)
 	if campaign.Representative(t) && (refused > seeds/3 || taken == 0 || taken > seeds) {
-		t.Errorf("%d files were refused, %d took over included lines", refused, taken)
+		t.Errorf("%d files were rejected and %d had their includes inlined; the counts are outside the expected range", refused, taken)
 	}
 }
 

@@ -131,7 +131,7 @@ var fatalStarts = []struct{ conf, args string }{
 // TestFatalOracle compares how a start fails: standard error, and what is logged.
 func TestFatalOracle(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	server := oracletest.Need(t, oracletest.Redis8, "redis-server")
 	dir := t.TempDir()
@@ -158,14 +158,14 @@ func TestFatalOracle(t *testing.T) {
 		err := cmd.Run()
 		stop()
 		if cmd.ProcessState == nil || cmd.ProcessState.ExitCode() != 1 {
-			t.Errorf("redis-server %q: %v, which is not the failure that this test compares", args, err)
+			t.Errorf("redis-server %q: got %v, want exit status 1", args, err)
 			continue
 		}
 		gotStderr, gotLog := failure(args, dir)
 		if strings.Contains(stdout.String(), "Unresolved Configuration(s)") {
 			// Redis lets modules claim parameters that it does not know; here there are none.
 			if !strings.Contains(gotStderr, "\nBad directive or wrong number of arguments\n") {
-				t.Errorf("%q %q: standard error has nothing of an unknown parameter:\n%s", test.conf, args, gotStderr)
+				t.Errorf("%q %q: standard error does not report a bad directive:\n%s", test.conf, args, gotStderr)
 			}
 			continue
 		}
@@ -221,7 +221,7 @@ func logTexts(out string) (texts []string) {
 // TestCommandLineOracle compares the configuration that command lines and files give.
 func TestCommandLineOracle(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	dir := t.TempDir()
 	write(t, dir, "inner.conf", "save 5 6\nhz 33\n")

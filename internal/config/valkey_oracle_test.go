@@ -37,7 +37,7 @@ func TestDefaultsOfValkey(t *testing.T) {
 	path := write(t, dir, "a.conf", "lazyfree-lazy-expire no\ncompatibility valkey\nlazyfree-lazy-eviction no\n")
 	c := load(t, dir, path)
 	if c.LazyfreeLazyExpire || c.LazyfreeLazyEviction || !c.LazyfreeLazyUserDel {
-		t.Error("the defaults are not for what no line has set")
+		t.Error("Valkey's defaults must apply exactly to the parameters that no line has set")
 	}
 	for _, change := range []string{"lazyfree-lazy-user-del no", "compatibility redis", "compatibility valkey"} {
 		name, value, _ := strings.Cut(change, " ")

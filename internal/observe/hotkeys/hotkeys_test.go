@@ -28,11 +28,11 @@ func TestHotKeysAreFound(t *testing.T) {
 		}
 		slices.Sort(names)
 		if want := "[hot0 hot1 hot2 hot3 hot4 hot5 hot6 hot7 hot8 hot9]"; fmt.Sprint(names) != want {
-			t.Errorf("got %v", names)
+			t.Errorf("got top keys %v, want hot0 to hot9", names)
 		}
 	}
 	if all, selected, sampled := s.Total(); all != selected || all != sampled || all != (Cost{2000 * commands, 30 * commands}) {
-		t.Errorf("the commands cost %v, %v, %v", all, selected, sampled)
+		t.Errorf("Total() = %v, %v, %v; want the sum of all commands for each", all, selected, sampled)
 	}
 }
 
@@ -46,10 +46,10 @@ func TestKeysShareTheCost(t *testing.T) {
 		t.Errorf("by time: %s", got)
 	}
 	if len(s.ByBytes()) != 0 {
-		t.Error("bytes were counted, too")
+		t.Error("ByBytes returned keys although network tracking is off")
 	}
 	if all, selected, _ := s.Total(); all.Ns != 15900 || selected.Ns != 6900 {
-		t.Errorf("all %v, in the slot %v", all, selected)
+		t.Errorf("got total cost %v and selected cost %v, want 15900 and 6900 ns", all, selected)
 	}
 }
 
@@ -67,6 +67,6 @@ func TestEqualKeys(t *testing.T) {
 		kinds[k.Name[:5]] = true
 	}
 	if len(kinds) != 2 {
-		t.Errorf("only %v", kinds)
+		t.Errorf("got key kinds %v, want 2 kinds", kinds)
 	}
 }

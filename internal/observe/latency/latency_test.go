@@ -12,11 +12,11 @@ func TestMonitor(t *testing.T) {
 	m.Record("x", 5e6, 0)
 	m.Record("x", 5e6-1, 5)
 	if m.All() != nil {
-		t.Errorf("recorded %v", m.All())
+		t.Errorf("got events %v, want none", m.All())
 	}
 	m.Record("x", 5e6, 5)
 	if e, ok := m.Event("x"); !ok || e.Worst != 5 || len(e.Samples) != 1 {
-		t.Errorf("recorded %v", e)
+		t.Errorf("got event %v, want one sample of 5 ms", e)
 	}
 	m.Reset("")
 	for i := range int64(200) {
@@ -62,7 +62,7 @@ dssssss
 	}
 	long := Event{Name: "x", Samples: make([]Sample, graphWidth+1)}
 	if n := strings.Count(string(long.Graph(0)), "\n"); n != 2+2*(graphHeight+3)+1 {
-		t.Errorf("%d lines", n)
+		t.Errorf("the graph has the wrong number of lines: %d", n)
 	}
 	for sec, want := range map[int64]string{0: "0s", 59: "59s", 60: "1m", 3599: "59m", 3600: "1h", 86399: "23h", 86400: "1d"} {
 		if got := age(sec); got != want {

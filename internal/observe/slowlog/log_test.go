@@ -20,16 +20,16 @@ func TestLogKeepsTheNewest(t *testing.T) {
 		l.Add(Entry{}, 3)
 	}
 	if got := ids(10); !slices.Equal(got, []int64{4, 3, 2}) {
-		t.Errorf("kept %v", got)
+		t.Errorf("got IDs %v, want [4 3 2]", got)
 	}
 	l.Resize(2)
 	if got := ids(1); !slices.Equal(got, []int64{4}) || l.Len() != 2 {
-		t.Errorf("the newest is %v of %d", got, l.Len())
+		t.Errorf("got newest ID %v and length %d, want [4] and 2", got, l.Len())
 	}
 	l.Resize(0)
 	l.Add(Entry{}, 3)
 	if got := ids(1); !slices.Equal(got, []int64{5}) {
-		t.Errorf("after a reset: %v", got)
+		t.Errorf("got IDs %v after a reset, want [5]", got)
 	}
 }
 

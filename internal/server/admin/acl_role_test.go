@@ -38,7 +38,7 @@ func TestRoleChangeAffectsConnectedClients(t *testing.T) {
 		t.Errorf("EXEC: %s", servertest.Flat(got))
 	}
 	if !listening.Closed() {
-		t.Error("who listens to what its role no longer allows stays connected")
+		t.Error("a subscriber is still connected after its role lost access to the channel")
 	}
 	admin.Want("rpush jobs 4", "1")
 	if got := servertest.Flat(waiting.Receive()); !strings.HasPrefix(got, "-NOPERM") {
@@ -112,12 +112,12 @@ func TestRewriteRoles(t *testing.T) {
 	c.Want("acl setrole reader ~app:* +get", "OK")
 	c.Want("acl setuser bob on nopass role=reader", "OK")
 	if text := rewritten(); !strings.HasPrefix(text, "include") || strings.Contains(text, "role") {
-		t.Errorf("the file repeats what its include has:\n%s", text)
+		t.Errorf("the rewritten file repeats a role from its included file:\n%s", text)
 	}
 	c.Want("acl setrole reader +set", "OK")
 	const want = "\nrole reader ~app:* resetchannels -@all +get +set\n"
 	text := rewritten()
 	if !strings.HasPrefix(text, "# include") || !strings.Contains(text, want) || strings.Count(text, "role r") != 1 {
-		t.Errorf("the changed role is not there once:\n%s", text)
+		t.Errorf("want the changed role exactly once in the rewritten file:\n%s", text)
 	}
 }

@@ -38,7 +38,7 @@ func TestClientInfoShowsTheSession(t *testing.T) {
 		}
 	}
 	if v.Format != "txt" {
-		t.Errorf("format %q", v.Format)
+		t.Errorf("got format %q, want txt", v.Format)
 	}
 	c.Do("RESET")
 	if f := servertest.ClientFields(c.Do("CLIENT", "INFO").Str); f["name"] != "" || f["flags"] != "U" || f["db"] != "0" || f["resp"] != "2" {
@@ -121,7 +121,7 @@ func TestClientTrafficIsCounted(t *testing.T) {
 	})
 	c.Want("watch a b", "OK")
 	if f := servertest.ClientFields(c.Do("CLIENT", "INFO").Str); f["watch"] != "2" {
-		t.Errorf("watch=%s", f["watch"])
+		t.Errorf("got watch=%s, want 2", f["watch"])
 	}
 	c.Want("unwatch", "OK")
 
@@ -154,19 +154,19 @@ func TestClientNoTouch(t *testing.T) {
 	c.Await("the loop's clock", func() bool { return c.Line("object idletime k").Int >= 100 })
 	c.Want("client no-touch on", "OK")
 	if f := servertest.ClientFields(c.Do("CLIENT", "INFO").Str); f["flags"] != "UT" {
-		t.Errorf("flags=%s", f["flags"])
+		t.Errorf("got flags=%s, want UT", f["flags"])
 	}
 	c.Want("get k", "v")
 	c.Want("append k w", "2")
 	c.Do("EVAL", "return redis.call('get', KEYS[1])", "1", "k")
 	if idle := c.Line("object idletime k").Int; idle < 100 {
-		t.Errorf("idle for %d seconds", idle)
+		t.Errorf("got idle time %d s, want at least 100", idle)
 	}
 	ts.Dial().Want("get l", "v") // another client's
 	c.Want("touch k", "1")
 	for _, key := range []string{"k", "l"} {
 		if idle := c.Line("object idletime " + key).Int; idle > 50 {
-			t.Errorf("%s is idle for %d seconds", key, idle)
+			t.Errorf("%s: got idle time %d s, want at most 50", key, idle)
 		}
 	}
 	c.Want("client no-touch off", "OK")
@@ -183,7 +183,7 @@ func TestClientKill(t *testing.T) {
 	id := func(c *servertest.Client) string { return strconv.FormatInt(c.Do("CLIENT", "ID").Int, 10) }
 	for _, c := range others[:2] { // one on each loop
 		if n := caller.Do("CLIENT", "KILL", "ID", id(c), "TYPE", "normal", "USER", "default").Int; n != 1 {
-			t.Errorf("killed %d", n)
+			t.Errorf("killed %d clients, want 1", n)
 		}
 		if !c.Closed() {
 			t.Error("a killed client got a reply")
@@ -266,7 +266,7 @@ func TestClientReply(t *testing.T) {
 	c.Want("client reply on", "OK")
 	c.Want("ping 5", "5")
 	if got := c.InfoField("errorstat_ERR"); got != "count=1" {
-		t.Errorf("errors without a reply: %s", got)
+		t.Errorf("got errorstat_ERR %s, want count=1 for an error whose reply was suppressed", got)
 	}
 }
 
@@ -279,14 +279,14 @@ func TestKilledClientsMemoryIsReturned(t *testing.T) {
 		ts.Dial().Do("ECHO", strings.Repeat("x", 100*i))
 	}
 	if n := caller.Do("CLIENT", "KILL", "SKIPME", "yes").Int; n != 20 {
-		t.Errorf("killed %d", n)
+		t.Errorf("killed %d clients, want 20", n)
 	}
 	caller.Want("ping", "PONG")
 	if after := caller.InfoField("mem_clients_normal"); after != before {
 		t.Errorf("mem_clients_normal %s, want %s", after, before)
 	}
 	if got := fmt.Sprint(len(strings.Split(strings.TrimSpace(caller.Do("CLIENT", "LIST").Str), "\n"))); got != "1" {
-		t.Errorf("%s clients", got)
+		t.Errorf("got %s clients, want 1", got)
 	}
 }
 
@@ -305,7 +305,7 @@ func TestHelp(t *testing.T) {
 		texts++
 	}
 	if texts < 10 {
-		t.Errorf("%d texts", texts)
+		t.Errorf("checked %d help texts, want at least 10", texts)
 	}
 	if v := c.Do("DEBUG", "HELP"); len(v.Elems) < 5 {
 		t.Errorf("DEBUG HELP: %s", v)
@@ -331,7 +331,7 @@ func TestOutputMemoryOfSubscriber(t *testing.T) {
 		waiting, _ = strconv.Atoi(servertest.ClientFields(list)["omem"])
 	}
 	if waiting < 70_000 || waiting > 100_000 {
-		t.Errorf("%d bytes waited for the subscriber before it was closed", waiting)
+		t.Errorf("%d bytes were pending when the subscriber was closed, want 70000 to 100000", waiting)
 	}
 }
 

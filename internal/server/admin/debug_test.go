@@ -116,7 +116,7 @@ func TestDebugPopulate(t *testing.T) {
 		t.Errorf("padded value %q", got)
 	}
 	if got := c.InfoField("rdb_changes_since_last_save"); got != "1" {
-		t.Errorf("%s changes", got)
+		t.Errorf("got rdb_changes_since_last_save %s, want 1", got)
 	}
 	c.Want("debug populate 1 "+strings.Repeat("x", 300), "OK")
 	c.Want("exists "+strings.Repeat("x", 127), "1")
@@ -134,7 +134,7 @@ func TestDigestIgnoresEncodingAndOrder(t *testing.T) {
 		two.Line(lines[len(lines)-1-i])
 	}
 	if two.Line("object encoding h").Str != "hashtable" {
-		t.Fatal("the hash is no hashtable")
+		t.Fatal("the hash does not have the hashtable encoding")
 	}
 	last := one.Line("debug digest").Str
 	if got := two.Line("debug digest").Str; got != last || got == zero {
@@ -169,7 +169,7 @@ func TestDebugHTStats(t *testing.T) {
 		total += length * n
 	}
 	if total != 5001 {
-		t.Errorf("the distribution is of %d entries: %s", total, text)
+		t.Errorf("the distribution covers %d entries, want 5001: %s", total, text)
 	}
 	args := []string{"HSET", "h"}
 	for i := range 1000 {
@@ -186,7 +186,7 @@ func TestDebugSleepCountsItsTime(t *testing.T) {
 	c.Want("debug sleep 0.05", "OK")
 	m := regexp.MustCompile(`usec=(\d+)`).FindStringSubmatch(c.InfoField("cmdstat_debug"))
 	if usec, _ := strconv.Atoi(m[1]); usec < 50_000 {
-		t.Errorf("%d us", usec)
+		t.Errorf("got %d us, want at least 50000", usec)
 	}
 }
 
@@ -227,6 +227,6 @@ func TestDigestAgainstRedis(t *testing.T) {
 	}
 	ours.Do("HSET", "h4", "g", "8")
 	if a, b := servertest.FlatOracle(oracle.Do("DEBUG", "DIGEST")), servertest.Flat(ours.Line("debug digest")); a == b {
-		t.Error("the digest does not notice a changed field")
+		t.Error("the digest did not change when a field changed")
 	}
 }

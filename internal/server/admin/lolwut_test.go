@@ -29,6 +29,6 @@ func TestLolwut(t *testing.T) {
 		t.Error(v.Str)
 	}
 	if a, b := c.Line("lolwut version 5").Str, c.Line("lolwut version 5").Str; a == b {
-		t.Error("the same picture twice")
+		t.Error("got the same picture twice, want different ones")
 	}
 }

@@ -52,7 +52,7 @@ func TestInfoValues(t *testing.T) {
 	before := input()
 	c.Do("ECHO", strings.Repeat("x", 1<<20))
 	if n := input() - before; n < 1<<20 || n > 1<<20+1000 {
-		t.Errorf("%d bytes of input are counted for a command of a megabyte", n)
+		t.Errorf("counted %d input bytes for a 1 MiB command", n)
 	}
 	stat("set", "3|rejected_calls=1,failed_calls=0")
 	stat("hset", "1|rejected_calls=0,failed_calls=1")
@@ -63,7 +63,7 @@ func TestInfoValues(t *testing.T) {
 	}
 	c.Want("config set latency-tracking no", "OK")
 	if got := c.InfoField("latency_percentiles_usec_client|id"); got != "" {
-		t.Errorf("latency although it is not tracked: %q", got)
+		t.Errorf("got latency percentiles %q with latency-tracking off, want none", got)
 	}
 	db := c.InfoField("db0")
 	var keys, expires, ttl, subexpiry int
@@ -77,7 +77,7 @@ func TestInfoValues(t *testing.T) {
 	}
 	ts.Dial().Want("ping", "PONG")
 	if n := c.InfoField("total_connections_received"); n != "1" {
-		t.Errorf("total_connections_received:%s behind one connection since CONFIG RESETSTAT", n)
+		t.Errorf("got total_connections_received:%s after CONFIG RESETSTAT and one connection, want 1", n)
 	}
 }
 
@@ -165,7 +165,7 @@ func TestAverageTTL(t *testing.T) {
 	text, _, _ = strings.Cut(text, ",")
 	got, _ := strconv.ParseFloat(text, 64)
 	if want := sum / keys * 1000; got < want*0.6 || got > want*1.4 {
-		t.Errorf("avg_ttl %.0f, the truth is %.0f", got, want)
+		t.Errorf("got avg_ttl %.0f, want about %.0f", got, want)
 	}
 }
 

@@ -83,14 +83,14 @@ func TestResetStatAgainstRedis(t *testing.T) {
 			continue
 		}
 		if zero(realAfter[name]) != zero(oursAfter[name]) {
-			t.Errorf("%s: %s became %s, that of Redis %s became %s", name, oursBefore[name], oursAfter[name], was, realAfter[name])
+			t.Errorf("%s: changed from %s to %s, but in Redis from %s to %s", name, oursBefore[name], oursAfter[name], was, realAfter[name])
 		}
 		if zero(realAfter[name]) {
 			reset++
 		}
 	}
 	if reset < 10 {
-		t.Errorf("only %d fields were compared that Redis sets back", reset)
+		t.Errorf("compared %d fields that Redis resets, want at least 10", reset)
 	}
 }
 

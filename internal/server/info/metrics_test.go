@@ -144,7 +144,7 @@ func TestMetricsValues(t *testing.T) {
 		"redis_rdb_saves_consecutive_failures 0", "redis_aof_rewrites_total 0",
 	} {
 		if !strings.Contains(text, want+"\n") {
-			t.Errorf("no %s", want)
+			t.Errorf("the metrics do not contain %s", want)
 		}
 	}
 }
@@ -153,10 +153,10 @@ func TestMetricsPort(t *testing.T) {
 	port := freePort(t)
 	ts := servertest.StartEmpty(t, 1, func(*config.Config) {}, port.configure)
 	if status, _ := port.get(t, "/healthz"); status != http.StatusServiceUnavailable {
-		t.Errorf("healthz while data is loaded: %d", status)
+		t.Errorf("/healthz during loading: got status %d, want 503", status)
 	}
 	if status, text := port.get(t, "/metrics"); status != http.StatusOK || !strings.Contains(text, "redis_loading_dump_file 1\n") {
-		t.Errorf("metrics while data is loaded: %d", status)
+		t.Errorf("/metrics during loading: got status %d, want 200 and redis_loading_dump_file 1", status)
 	}
 	if err := ts.LoadData(); err != nil {
 		t.Fatal(err)
@@ -166,7 +166,7 @@ func TestMetricsPort(t *testing.T) {
 		t.Errorf("healthz: %d %s", status, body)
 	}
 	if status, _ := port.get(t, "/"); status != http.StatusNotFound {
-		t.Errorf("/: %d", status)
+		t.Errorf("/: got status %d, want 404", status)
 	}
 
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
@@ -177,7 +177,7 @@ func TestMetricsPort(t *testing.T) {
 	c.Want("config set metrics-port "+strconv.Itoa(taken.Addr().(*net.TCPAddr).Port),
 		"-ERR CONFIG SET failed (possibly related to argument 'metrics-port') - Unable to listen on this port. Check server logs.")
 	if status, _ := port.get(t, "/healthz"); status != http.StatusOK {
-		t.Errorf("healthz after a port that is taken: %d", status)
+		t.Errorf("/healthz after setting a port that is in use: got status %d, want 200", status)
 	}
 	c.Want("config set metrics-port 0", "OK")
 	if conn, err := net.Dial("tcp", port.address()); err == nil {
@@ -208,13 +208,13 @@ func TestMetricsManyConnections(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 	if n > share {
-		t.Errorf("%d connections are served at a time", n)
+		t.Errorf("%d connections were served concurrently, which exceeds the limit", n)
 	}
 	for _, conn := range silent {
 		conn.Close()
 	}
 	if status, _ := port.get(t, "/healthz"); status != http.StatusOK {
-		t.Errorf("healthz: %d", status)
+		t.Errorf("/healthz: got status %d, want 200", status)
 	}
 }
 
@@ -232,7 +232,7 @@ func TestHealthzDespiteIdleConnections(t *testing.T) {
 		newest = conn
 	}
 	if status, _ := port.get(t, "/healthz"); status != http.StatusOK {
-		t.Errorf("healthz: %d", status)
+		t.Errorf("/healthz: got status %d, want 200", status)
 	}
 	// Had the health check waited for time-outs, this connection would be closed by now.
 	if _, err := io.WriteString(newest, "GET /healthz HTTP/1.1\r\n\r\n"); err != nil {

@@ -71,7 +71,7 @@ func TestSlowlogCPUTime(t *testing.T) {
 	c.Want("config set slowlog-log-slower-than 10000", "OK")
 	c.Want("debug sleep 0.1", "OK")
 	if e := c.Do("SLOWLOG", "GET", "1").Elems[0].Elems; len(e) != 6 {
-		t.Errorf("an entry has %d fields without off-cpu-tracking", len(e))
+		t.Errorf("got %d fields per entry without off-cpu-tracking, want 6", len(e))
 	}
 	c.Want("config set off-cpu-tracking yes", "OK")
 	c.Want("debug sleep 0.1", "OK")
@@ -82,9 +82,9 @@ func TestSlowlogCPUTime(t *testing.T) {
 	}
 	slept, worked := list[1].Elems, list[0].Elems
 	if slept[7].Int > slept[2].Int/2 {
-		t.Errorf("DEBUG SLEEP had a CPU for %d of %d us", slept[7].Int, slept[2].Int)
+		t.Errorf("DEBUG SLEEP: got CPU time %d us of %d us, want at most half", slept[7].Int, slept[2].Int)
 	}
 	if worked[6].Int != 5 || worked[7].Int <= 0 || worked[7].Int > worked[2].Int {
-		t.Errorf("EVAL with %d arguments had a CPU for %d of %d us", worked[6].Int, worked[7].Int, worked[2].Int)
+		t.Errorf("EVAL: got %d arguments and CPU time %d us of %d us, want 5 arguments and a positive share", worked[6].Int, worked[7].Int, worked[2].Int)
 	}
 }

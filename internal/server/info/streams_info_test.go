@@ -38,7 +38,7 @@ func TestInfoStreams(t *testing.T) {
 	want("db0_streams_cgroups:2=1", "db0_cgroups_pel:1=1,4=1", "db0_cgroups_consumers:1=1,2=1",
 		"db0_streams_max_lag:2=1")
 	if strings.Contains(c.Line("info").Str, "# Streams") || !strings.Contains(c.Line("info all").Str, "# Streams") {
-		t.Error("the section is shown when nobody asked for it, or not when somebody asked for all")
+		t.Error("want the Streams section in INFO ALL but not in plain INFO")
 	}
 }
 

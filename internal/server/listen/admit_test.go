@@ -42,7 +42,7 @@ func TestReservedConnections(t *testing.T) {
 			}
 			info := &netpoll.Info{Remote: netip.MustParseAddrPort(from)}
 			if ok, _ := p.Admit(info); ok != (who >= 'a') {
-				t.Fatalf("%+v: client %d was let in: %v", c, i, ok)
+				t.Fatalf("%+v: Admit(client %d) = %v, want the opposite", c, i, ok)
 			} else if ok {
 				last = info
 			}
@@ -66,7 +66,7 @@ func TestAllConnectionsReserved(t *testing.T) {
 		p.ApplyLimits(false)
 		info := &netpoll.Info{Remote: netip.MustParseAddrPort("192.0.3.1:1")}
 		if ok, _ := p.Admit(info); !ok {
-			t.Errorf("%d: nobody gets in", i)
+			t.Errorf("case %d: the client was rejected, want it admitted", i)
 		}
 		p.Release(info)
 		text, _ := os.ReadFile(file)

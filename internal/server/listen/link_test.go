@@ -46,12 +46,12 @@ func TestLinkGivesUp(t *testing.T) {
 	l := dialLink(t, context.Background(), serve(t, silent), time.Minute)
 	l.Timeout = time.Millisecond
 	if _, err := l.Do(ping); !IsTimeout(err) {
-		t.Errorf("after its patience: %v", err)
+		t.Errorf("after Timeout: got %v, want a timeout", err)
 	}
 	l = dialLink(t, context.Background(), serve(t, silent), time.Minute)
 	l.Deadline = time.Now().Add(time.Millisecond)
 	if _, err := l.Do(ping); !IsTimeout(err) {
-		t.Errorf("when all has to be over: %v", err)
+		t.Errorf("after Deadline: got %v, want a timeout", err)
 	}
 	ctx, end := context.WithCancel(context.Background())
 	l = dialLink(t, ctx, serve(t, silent), time.Minute)
@@ -60,7 +60,7 @@ func TestLinkGivesUp(t *testing.T) {
 	}
 	end()
 	if _, err := l.Receive(); err == nil || IsTimeout(err) {
-		t.Errorf("when its context has ended: %v", err)
+		t.Errorf("after canceling the context: got %v, want an error other than a timeout", err)
 	}
 }
 
@@ -83,10 +83,10 @@ func TestLinkWaitsForLivePeer(t *testing.T) {
 		return was
 	}
 	if v, err := l.Do(ping); err != nil || v.Str != "PONG" {
-		t.Errorf("while it is there: %s, %v", v, err)
+		t.Errorf("while the peer is alive: got %s, %v; want PONG", v, err)
 	}
 	if _, err := l.Do(ping); !IsTimeout(err) {
-		t.Errorf("when it is gone: %v", err)
+		t.Errorf("after the peer died: got %v, want a timeout", err)
 	}
 }
 
@@ -102,14 +102,14 @@ func TestLinkPool(t *testing.T) {
 
 	first, second := put("a"), put("a")
 	if all.Take("b") != nil || all.Take("a") != second || all.Take("a") != first || all.Take("a") != nil {
-		t.Error("a link is not taken once")
+		t.Error("Take must return each link exactly once, most recently used first")
 	}
 	first = put("a")
 	for range all.MaxIdle {
 		put("b")
 	}
 	if n := all.Count(); n != int64(all.MaxIdle) || !closed(first) {
-		t.Errorf("%d links wait", n)
+		t.Errorf("got %d idle links, want MaxIdle and the oldest link closed", n)
 	}
 	old := time.Now()
 	for !time.Now().After(old) { // the clock may be coarse
@@ -117,10 +117,10 @@ func TestLinkPool(t *testing.T) {
 	last := put("b")
 	all.CloseUnused(old)
 	if closed(last) || all.Count() != 1 {
-		t.Errorf("%d links are left instead of the last", all.Count())
+		t.Errorf("got %d idle links, want only the most recently used one", all.Count())
 	}
 	all.CloseUnused(time.Now())
 	if !closed(last) || all.Count() != 0 {
-		t.Error("a link outlives its time")
+		t.Error("an unused link was not closed")
 	}
 }

@@ -35,7 +35,7 @@ func TestServerCPUs(t *testing.T) {
 			var set unix.CPUSet
 			id, _ := strconv.Atoi(thread.Name())
 			if err := unix.SchedGetaffinity(id, &set); err == nil && !warns && (set.Count() != 1 || !set.IsSet(last)) {
-				t.Errorf("a thread of %d may run on %d CPUs", len(threads), set.Count())
+				t.Errorf("one of %d threads may run on %d CPUs, want only the configured CPU", len(threads), set.Count())
 			}
 		}
 		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {

@@ -97,7 +97,7 @@ func TestInfoOptions(t *testing.T) {
 // On a shutdown signal, the server logs it, removes its files and exits with status 0.
 func TestSignalEnds(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("no signals between processes here")
+		t.Skip("Windows has no signals between processes")
 	}
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		dir := t.TempDir()
@@ -122,7 +122,7 @@ func TestSignalEnds(t *testing.T) {
 		}
 		for _, gone := range []string{pid, sock} {
 			if _, err := os.Stat(gone); err == nil {
-				t.Errorf("%v: %s is still there", sig, gone)
+				t.Errorf("%v: %s was not removed", sig, gone)
 			}
 		}
 	}
@@ -131,7 +131,7 @@ func TestSignalEnds(t *testing.T) {
 // On a crash signal, the server writes a crash report and exits.
 func TestCrashSignalIsReported(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("no signals between processes here")
+		t.Skip("Windows has no signals between processes")
 	}
 	for _, sig := range []syscall.Signal{syscall.SIGABRT, syscall.SIGSEGV} {
 		for _, report := range []bool{true, false} {
@@ -161,7 +161,7 @@ func TestCrashSignalIsReported(t *testing.T) {
 // On SIGALRM, the server logs stack traces and keeps running.
 func TestAlarmSignal(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("no signals between processes here")
+		t.Skip("Windows has no signals between processes")
 	}
 	dir := t.TempDir()
 	log := filepath.Join(dir, "log")
@@ -197,7 +197,7 @@ func serve(t *testing.T, log string, args ...string) *exec.Cmd {
 		b, _ := os.ReadFile(log)
 		text = string(b)
 		if err := cmd.Process.Signal(syscall.Signal(0)); err != nil {
-			t.Fatalf("ended early: %s", text)
+			t.Fatalf("the server exited early: %s", text)
 		}
 		runtime.Gosched()
 	}

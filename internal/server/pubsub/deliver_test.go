@@ -29,10 +29,10 @@ func TestPublishWithoutSubscribers(t *testing.T) {
 	defer l.Leave()
 	channel, text := []byte("channel"), []byte("text")
 	if n := testing.AllocsPerRun(100, func() { b.Publish(l, channels.Channel, channel, text) }); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("Publish: got %v allocations, want 0", n)
 	}
 	cfg.NotifyKeyspaceEvents = 1<<20 - 1
 	if n := testing.AllocsPerRun(100, func() { b.notifyEvent(l.Worker, 1<<19, "event", 0, channel) }); n != 0 {
-		t.Errorf("%v allocations of an event", n)
+		t.Errorf("notifyEvent: got %v allocations, want 0", n)
 	}
 }

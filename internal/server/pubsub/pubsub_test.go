@@ -103,7 +103,7 @@ func TestPublishersKeepTheirOrder(t *testing.T) {
 		all.Go(func() {
 			for n := range messages {
 				if got := p.Do("PUBLISH", "c", fmt.Sprintf("%d %d", i, n)).Int; got < int64(len(subs)) {
-					t.Errorf("%d receivers", got)
+					t.Errorf("got %d receivers, want at least one per subscriber", got)
 				}
 			}
 		})
@@ -193,7 +193,7 @@ func TestPushesToOneself(t *testing.T) {
 	c.Do("PSUBSCRIBE", "*")
 	c.Send("PUBLISH", "x", "1")
 	if n := c.Receive().Int; n != 1 {
-		t.Errorf("%d receivers", n)
+		t.Errorf("got %d receivers, want 1", n)
 	}
 	wantWords(c, "pmessage", "*", "x", "1")
 	// Messages published while the array reply is written must not end up inside it.
@@ -292,7 +292,7 @@ func TestLargeFanOut(t *testing.T) {
 	all.Go(func() {
 		for range messages {
 			if n := p.Receive().Int; n != 8 {
-				t.Errorf("%d receivers", n)
+				t.Errorf("got %d receivers, want 8", n)
 			}
 		}
 	})

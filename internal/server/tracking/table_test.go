@@ -37,7 +37,7 @@ func TestTrackingTableModel(t *testing.T) {
 			case 2:
 				any, r, ok := table.takeAny()
 				if !ok && len(model) != 0 {
-					t.Fatal("the table seems empty")
+					t.Fatal("takeAny found no key in a non-empty table")
 				}
 				took(any, r, ok)
 			default:
@@ -61,7 +61,7 @@ func TestTrackingTableModel(t *testing.T) {
 			took(key, r, ok)
 		}
 		if n := table.bytes.Load(); n != 0 {
-			t.Fatalf("%d bytes in an empty table", n)
+			t.Fatalf("an empty table reports %d bytes, want 0", n)
 		}
 	})
 }

@@ -149,7 +149,7 @@ func staleCaches(t *testing.T, ts *servertest.Server, modes []string) {
 			}
 		}
 		if c.notes == 0 {
-			t.Errorf("cache %d heard of nothing", i)
+			t.Errorf("cache %d received no invalidations", i)
 		}
 	}
 	w.Do("FLUSHALL")
@@ -185,13 +185,13 @@ func TestTrackingEnds(t *testing.T) {
 	}
 	w.Do("SET", "k", "1")
 	if got := w.InfoField("tracking_total_keys"); got != "0" {
-		t.Errorf("%s keys are left", got)
+		t.Errorf("got tracking_total_keys %s, want 0", got)
 	}
 	c := dialCaching(ts, "")
 	c.Do("GET", "k")
 	c.Do("RESET")
 	if got := w.InfoField("tracking_clients"); got != "0" {
-		t.Errorf("%s clients after RESET", got)
+		t.Errorf("got tracking_clients %s after RESET, want 0", got)
 	}
 	c.Do("CLIENT", "TRACKING", "off")
 	w.Do("FLUSHALL")
@@ -199,7 +199,7 @@ func TestTrackingEnds(t *testing.T) {
 	looking := ts.Space.NewWorker()
 	looking.CloseGate()
 	if len(ts.Space.Listeners) != 0 {
-		t.Error("changes are reported although nobody tracks")
+		t.Error("the keyspace listener is still registered although no client is tracking")
 	}
 	looking.OpenAndLeave()
 }
