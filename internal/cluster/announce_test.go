@@ -29,7 +29,7 @@ func TestNewMasterOfReplicaIsAnnounced(t *testing.T) {
 	w.Run(2 * w.MaxDelay)
 	for _, m := range w.nodes {
 		if got := m.s.Node(replica.s.Self.ID).Master.ID; got != masterID {
-			t.Errorf("node %d takes it for a replica of %s", m.ID, got)
+			t.Errorf("node %d considers it a replica of %s", m.ID, got)
 		}
 	}
 }

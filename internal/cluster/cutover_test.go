@@ -203,7 +203,7 @@ func TestUnresolvedExport(t *testing.T) {
 		source.export(g, target)
 		mw.Run(10 * time.Second)
 		if !source.serves(mw.groups[1]) || source.serves(g) {
-			t.Fatalf("cut before %q: the source serves the wrong slots", step)
+			t.Fatalf("interrupted before %q: the source serves the wrong slots", step)
 		}
 		export, phase := source.s.Export()
 		if step == "reply" {
@@ -217,7 +217,7 @@ func TestUnresolvedExport(t *testing.T) {
 		}
 		source.apply(func(s *State) { s.ForceExport(export.ID) })
 		if !source.serves(g) {
-			t.Error("the operator cannot end the doubt")
+			t.Error("the operator cannot force the unresolved export to end")
 		}
 		mw.settle()
 	}
@@ -273,7 +273,7 @@ func TestCutoverBeforeFailover(t *testing.T) {
 	source.export(g, target)
 	mw.Run(500 * time.Millisecond)
 	if source.s.WritesPausedUntil() != 0 || successor.s.Self.Is(Master) {
-		t.Error("the failover goes on")
+		t.Error("the failover is still in progress")
 	}
 	mw.until(5*time.Second, func() bool { return successor.s.Self.Is(Master) })
 	mw.settle()
@@ -290,7 +290,7 @@ func TestStaleSlots(t *testing.T) {
 	replica.apply(func(s *State) { s.SetStale(g.slots) })
 	mw.at("offer", func() {
 		if target.s.Stale() != g.slots || replica.s.Hidden() != g.slots {
-			t.Error("the keys count before the slots are the target's")
+			t.Error("the keys were counted before the target owned the slots")
 		}
 	})
 	source.export(g, target)
@@ -302,7 +302,7 @@ func TestStaleSlots(t *testing.T) {
 	}
 	source.s.MarkTrimmed([]int{g.first})
 	if stale := source.s.Stale(); stale.Has(g.first) || !stale.Has(g.first+1) {
-		t.Errorf("when one slot is cleared, stale are %v", stale.Ranges())
+		t.Errorf("after clearing one slot, stale slots = %v", stale.Ranges())
 	}
 }
 

@@ -67,7 +67,7 @@ func TestMessages(t *testing.T) {
 			t.Errorf("%v: accepted without its last byte", m.Type)
 		}
 		if _, err := Decode(append(data, 0)); err == nil {
-			t.Errorf("%v: accepted with a byte too many", m.Type)
+			t.Errorf("%v: accepted with an extra byte", m.Type)
 		}
 	}
 }
@@ -104,7 +104,7 @@ func FuzzReceive(f *testing.F) {
 			s.Tick()
 			for _, p := range s.TakeWork().Send {
 				if _, err := Decode(p.Data); err != nil {
-					t.Fatalf("sends what nobody understands: %v", err)
+					t.Fatalf("sent an undecodable message: %v", err)
 				}
 			}
 		}

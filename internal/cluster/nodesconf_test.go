@@ -107,7 +107,7 @@ func TestShardOfReplica(t *testing.T) {
 	}
 	r := s.Owner(102).Replicas[0]
 	if r.Shard() != b {
-		t.Errorf("it has %s", r.Shard())
+		t.Errorf("shard ID = %s", r.Shard())
 	}
 	s.promote(r)
 	if r.Shard() != b {
@@ -136,12 +136,12 @@ func TestRank(t *testing.T) {
 		n.Offset = s.Offset
 	}
 	if got := s.rank(); got != 1 {
-		t.Errorf("%d come before this one; want that of priority 0", got)
+		t.Errorf("rank = %d, want only the replica with priority 0 ahead", got)
 	}
 	s.Self.Master.Replicas[1].Offset--
 	s.Self.Master.Replicas[3].Offset++
 	if got := s.rank(); got != 1 {
-		t.Errorf("%d come before this one; want that with newer data, not that with older data", got)
+		t.Errorf("rank = %d, want only the replica with newer data ahead", got)
 	}
 	if got := string(s.File()); strings.Count(got, ",replica-priority=10 ") != 2 || strings.Contains(got, "priority=0") {
 		t.Errorf("written as\n%s", got)

@@ -33,12 +33,12 @@ func TestMasterWaitsAfterLoading(t *testing.T) {
 	s.ReconcileWithKeys(nil)
 	s.Tick()
 	if !s.Down() {
-		t.Error("it serves clients at once")
+		t.Error("the node serves clients immediately")
 	}
 	s.Now += 2500
 	s.Tick()
 	if s.Down() {
-		t.Error("it does not serve clients")
+		t.Error("the node does not serve clients")
 	}
 }
 
@@ -155,7 +155,7 @@ func TestMoveFollowsFailover(t *testing.T) {
 	successor := old.Replicas[0]
 	s.updateRole(successor, &Message{Profile: Profile{ShardID: strings.Repeat("d", idLen)}})
 	if s.Migrating(5) != old {
-		t.Error("it moves to a replica that has left the shard")
+		t.Error("the slot is migrating to a replica that has left the shard")
 	}
 	successor.Master = old
 	s.updateRole(successor, &Message{Profile: Profile{ShardID: old.ShardID}})

@@ -24,12 +24,12 @@ func TestProcessStall(t *testing.T) {
 		case old.s.Self.Is(Master):
 			stayed++
 			if old.offset == offset {
-				t.Errorf("seed %d: after %v it does not serve clients", seed, still)
+				t.Errorf("seed %d: after %v the node does not serve clients", seed, still)
 			}
 		default:
 			replaced++
 			if old.left != offset {
-				t.Errorf("seed %d: after %v it has taken %d writes that are lost", seed, still, (old.left-offset)/10)
+				t.Errorf("seed %d: after %v the node accepted %d writes that were lost", seed, still, (old.left-offset)/10)
 			}
 		}
 	})
@@ -48,12 +48,12 @@ func TestProcessStallWithoutQuorum(t *testing.T) {
 	w.Split(m.Node)
 	w.until(time.Second, func() bool { return m.s.AwaitingQuorum() })
 	if m.s.Down() {
-		t.Error("it is down at once")
+		t.Error("the cluster state went down immediately")
 	}
 	w.until(quorumCheckTimeout*time.Millisecond+time.Second, func() bool { return m.s.Down() && !m.s.AwaitingQuorum() })
 	w.Run(time.Minute)
 	if !m.s.Down() {
-		t.Error("it serves clients again")
+		t.Error("the node serves clients again")
 	}
 	w.Heal()
 	w.until(time.Minute, func() bool { return w.disagreement() == "" && !m.s.AwaitingQuorum() })

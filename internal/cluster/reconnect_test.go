@@ -36,7 +36,7 @@ func TestDeadNodeIsDialedWithBackoff(t *testing.T) {
 
 	dials := m.dialsTo(view, 5*time.Second)
 	if !m.s.Idle() {
-		t.Error("it ticks at the full rate long before the timeout")
+		t.Error("the node ticks at the full rate long before the timeout")
 	}
 	dials = append(dials, m.dialsTo(view, (largeTimeout-5000+300)*time.Millisecond)...)
 	if !view.Is(Fail) {

@@ -32,7 +32,7 @@ func testFailoverTime(t *testing.T, timeout int64, worlds int) {
 		}
 		w.Run(10 * time.Second)
 		if calm := w.nodes[0].s.Idle(); calm != (timeout >= 5000) {
-			t.Errorf("seed %d: calm: %v", seed, calm)
+			t.Errorf("seed %d: after stabilizing: %v", seed, calm)
 		}
 		victim := w.nodes[w.Rand.IntN(3)]
 		victim.crash()
@@ -64,7 +64,7 @@ func TestNoFailoverWithoutData(t *testing.T) {
 	victim.crash()
 	w.Run(time.Minute)
 	if successor.s.Self.Is(Master) {
-		t.Fatal("it has taken over without data")
+		t.Fatal("the replica took over without data")
 	}
 	successor.s.NoData = false
 	w.until(time.Minute, func() bool { return successor.s.Self.Is(Master) })
@@ -184,7 +184,7 @@ func TestManualFailoverTooLate(t *testing.T) {
 		return nil
 	})
 	if successor.s.Self.Is(Master) {
-		t.Error("it has taken over")
+		t.Error("the replica took over")
 	}
 }
 

@@ -37,10 +37,10 @@ func TestBlessedKeysStay(t *testing.T) {
 			w.Enter()
 			defer w.Leave()
 			if !s.Evict(w, func() int64 { return 250 }) || victims < n/20 {
-				t.Errorf("%d victims; with a quarter more than maxmemory there is still room", victims)
+				t.Errorf("%d victims; exceeding maxmemory by a quarter should be allowed", victims)
 			}
 			if s.Evict(w, func() int64 { return 251 }) || s.CountBlessed() != blessed {
-				t.Errorf("beyond that there is none; %d keys are blessed, were %d", s.CountBlessed(), blessed)
+				t.Errorf("the overshoot limit was not enforced; %d keys are blessed, previously %d", s.CountBlessed(), blessed)
 			}
 		})
 	}
@@ -60,7 +60,7 @@ func TestBlessingFollowsTheKey(t *testing.T) {
 	on(w, a, func() {
 		a.SetInteger(w, k, 1, NoExpiry)
 		if !a.Bless(w, k, true) || a.Bless(w, k, true) {
-			t.Error("only the first Bless is a change")
+			t.Error("only the first Bless should report a change")
 		}
 		a.SetString(w, k, []byte(strings.Repeat("x", 9000)), NoExpiry)
 		want("overwritten", a, k, true, 1)

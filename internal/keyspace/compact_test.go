@@ -50,7 +50,7 @@ func TestCompact(t *testing.T) {
 		}
 	}
 	if now := scattered(); now > before/4 {
-		t.Errorf("%d bytes were scattered, now %d", before, now)
+		t.Errorf("fragmented bytes: %d before, %d after", before, now)
 	}
 	if err := audit(s); err != nil {
 		t.Fatal(err)

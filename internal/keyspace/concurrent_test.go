@@ -149,7 +149,7 @@ func testScanGuarantee(t *testing.T, cluster bool) {
 		w.Leave()
 		for i := range stay {
 			if name := "stay:" + strconv.Itoa(i); !met[name] {
-				t.Errorf("round %d: %s was not met", round, name)
+				t.Errorf("round %d: %s was not visited", round, name)
 			}
 		}
 	}
@@ -225,7 +225,7 @@ func TestRandomKey(t *testing.T) {
 		t.Errorf("%d of 50 keys were returned, chi-square %.0f", len(counts), chi2)
 	}
 	if n := db.Volatile(w); n == 50 {
-		t.Error("no expired key was removed on the way")
+		t.Error("no expired key was removed during the test")
 	}
 	s.expiry = ExpireHide
 	w.Now = 0
@@ -237,6 +237,6 @@ func TestRandomKey(t *testing.T) {
 	}
 	w.Now = 1 << 40
 	if _, ok := db.RandomKey(w, nil); !ok {
-		t.Error("a replica with nothing but expired keys returns none")
+		t.Error("RandomKey found no key on a replica that has only expired keys")
 	}
 }

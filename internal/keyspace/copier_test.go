@@ -60,7 +60,7 @@ func TestCopier(t *testing.T) {
 				var c *Copier
 				on(w, db, func() {
 					if !db.SlowToCopy(w, k, to) {
-						t.Error("the value is not to be copied in steps")
+						t.Error("the value is not considered slow to copy")
 					}
 				}, k, to)
 				exclusively(w, func() { c = db.BeginCopier(k, to) })

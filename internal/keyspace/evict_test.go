@@ -53,7 +53,7 @@ func evict(t *testing.T, s *Space, w *Worker, count int) (ranks []int, volatile 
 	w.Leave()
 	s.Hooks.Notify = nil
 	if reached != (len(ranks) == count) || w.Stats.Evicted != int64(len(ranks)) {
-		t.Errorf("Evict says %v after %d of %d keys, the statistics %d", reached, len(ranks), count, w.Stats.Evicted)
+		t.Errorf("Evict = %v after evicting %d of %d keys; statistics count %d", reached, len(ranks), count, w.Stats.Evicted)
 	}
 	return ranks, volatile
 }
@@ -89,7 +89,7 @@ func TestEviction(t *testing.T) {
 			// All eligible keys are evicted, and no others. After that there is no victim.
 			left, _ := evict(t, s, s.NewWorker(), n)
 			if policy&config.EvictAllKeys != 0 && len(left) != n-n/10 || policy&config.EvictAllKeys == 0 && len(left) != n/2-n/10 {
-				t.Errorf("%d keys went in the end", len(left))
+				t.Errorf("%d keys were removed in total", len(left))
 			}
 		})
 	}
@@ -115,10 +115,10 @@ func TestNoEviction(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
 	ranked(s, w, s.DB(0), 10)
 	if ranks, _ := evict(t, s, w, 3); len(ranks) != 0 {
-		t.Errorf("%d keys went under noeviction", len(ranks))
+		t.Errorf("%d keys were evicted under noeviction", len(ranks))
 	}
 	if ranks, _ := evict(t, s, w, 0); len(ranks) != 0 {
-		t.Errorf("%d keys went where memory was enough", len(ranks))
+		t.Errorf("%d keys were evicted although memory was sufficient", len(ranks))
 	}
 }
 
@@ -154,22 +154,22 @@ func TestLRUClock(t *testing.T) {
 	on(w, s.DB(0), func() {
 		s.DB(0).Lookup(w, k, NoTouch)
 		if w.IdleSeconds(e) != 5 {
-			t.Error("a lookup with NoTouch touched")
+			t.Error("a lookup with NoTouch updated the access clock")
 		}
 		s.DB(0).Read(w, k)
 		if w.IdleSeconds(e) != 0 {
-			t.Error("a read did not touch")
+			t.Error("a read did not update the access clock")
 		}
 		s.cfg.MaxmemoryPolicy = config.AllKeysLRM
 		s.ConfigChanged()
 		w.Now += 5000
 		s.DB(0).Read(w, k)
 		if w.IdleSeconds(e) != 5 {
-			t.Error("with allkeys-lrm a read touched")
+			t.Error("with allkeys-lrm, a read updated the access clock")
 		}
 		s.DB(0).Write(w, k)
 		if w.IdleSeconds(e) != 0 {
-			t.Error("with allkeys-lrm a write did not touch")
+			t.Error("with allkeys-lrm, a write did not update the access clock")
 		}
 	}, k)
 }
@@ -195,7 +195,7 @@ func TestLFUClock(t *testing.T) {
 	w.SetFrequency(e, 255)
 	w.touch(e)
 	if w.Frequency(e) != 255 {
-		t.Errorf("the counter went beyond its end: %d", w.Frequency(e))
+		t.Errorf("the counter exceeded its maximum: %d", w.Frequency(e))
 	}
 	start := w.Now
 	for _, c := range []struct{ minutes, decay, want int }{{0, 1, 255}, {1, 1, 254}, {100, 1, 155}, {1000, 1, 0}, {100, 10, 245}, {1000, 0, 255}} {

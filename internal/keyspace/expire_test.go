@@ -55,12 +55,12 @@ func TestExpiryIsPrompt(t *testing.T) {
 	fillVolatile(s, w, "later:", n, func(int) int64 { return start + 3_600_000 + rng.Int64N(3_600_000) })
 	for range 3 { // the first passes have no lower time bound, so they read everything
 		if removed, _ := pass(s, w, w.Now); removed != 0 {
-			t.Fatalf("%d keys removed before their time", removed)
+			t.Fatalf("%d keys removed before they expired", removed)
 		}
 		w.Now += 100
 	}
 	if _, steps := pass(s, w, w.Now); steps != 16 {
-		t.Errorf("where nothing is due soon, a pass over 16 parts takes %d steps", steps)
+		t.Errorf("with nothing due soon, a pass over 16 partitions took %d steps", steps)
 	}
 	for i := range 20 {
 		fillVolatile(s, w, fmt.Sprint("due:", i, ":"), 1, func(int) int64 { return w.Now + 500 })
@@ -179,10 +179,10 @@ func TestExpiryAfterTheClockWentBack(t *testing.T) {
 		due := w.Now + 60*minute
 		fillVolatile(s, w, "k", 1, func(int) int64 { return due })
 		if removed, _ := pass(s, w, due-minute); removed != 0 {
-			t.Errorf("turn %d: a key is removed before its time", i)
+			t.Errorf("iteration %d: a key was removed before it expired", i)
 		}
 		if removed, _ := pass(s, w, due+minute); removed != 1 {
-			t.Fatalf("turn %d: a pass leaves a key that is due", i)
+			t.Fatalf("iteration %d: a pass left an expired key", i)
 		}
 	}
 }
@@ -202,7 +202,7 @@ func TestExpireCycleResumes(t *testing.T) {
 		var n int
 		n, _, done = s.ExpireCycle(w, 0)
 		if done {
-			t.Fatal("a cycle with no budget got round")
+			t.Fatal("a cycle with no time budget reported that it was done")
 		}
 		total += n
 		calls++
@@ -214,12 +214,12 @@ func TestExpireCycleResumes(t *testing.T) {
 		t.Errorf("statistics: %+v after %d calls", w.Stats, calls)
 	}
 	if n, _, done := s.ExpireCycle(w, time.Hour); n != 0 || !done {
-		t.Errorf("a cycle over nothing: %d removed, got round %v", n, done)
+		t.Errorf("cycle on an empty keyspace: %d removed, done = %v", n, done)
 	}
 	s.SetActiveExpire(false)
 	fillVolatile(s, w, "k", 1, func(int) int64 { return 1 })
 	if n, _, done := s.ExpireCycle(w, time.Hour); n != 0 || !done {
-		t.Errorf("a cycle that is switched off: %d removed, got round %v", n, done)
+		t.Errorf("disabled cycle: %d removed, done = %v", n, done)
 	}
 }
 
@@ -235,7 +235,7 @@ func TestDueTags(t *testing.T) {
 			due := dueTags(from, now)
 			if now >= ms {
 				if !due.Has(tag) {
-					t.Fatalf("an expiry %d ms ahead is not looked for between %d and %d ms", ms-set, from-set, now-set)
+					t.Fatalf("an expiry %d ms ahead was not visited between %d and %d ms", ms-set, from-set, now-set)
 				}
 				break
 			}
@@ -245,19 +245,19 @@ func TestDueTags(t *testing.T) {
 			}
 		}
 		if limit := 12 + int((ms-set)/(farTags/2<<farShift)); looks > limit {
-			t.Errorf("an expiry %d ms ahead is looked for %d times before", ms-set, looks)
+			t.Errorf("an expiry %d ms ahead was visited %d times before it was due", ms-set, looks)
 		}
 	}
 	for _, ms := range []int64{-1 << 63, -1, 0, 1, 1<<63 - 1} {
 		const now = 1_700_000_000_000
 		if tag := expiryTag(Key{}, ms, now); tag == 0 {
-			t.Errorf("the tag of %d is that of an empty slot", ms)
+			t.Errorf("the tag of %d equals the empty-slot marker", ms)
 		} else if due := dueTags(ms, now); ms < now && !due.Has(tag) {
-			t.Errorf("what is due since %d is not looked for", ms)
+			t.Errorf("the tags due since %d are not scanned", ms)
 		}
 	}
 	if back := dueTags(86_400_000, 86_395_000); back == (table.TagSet{}) {
-		t.Error("a clock that went back leaves no tag at all")
+		t.Error("no tag is due after the clock went backwards")
 	}
 }
 
@@ -280,7 +280,7 @@ func TestExpiryModes(t *testing.T) {
 		set()
 		on(w, db, func() {
 			if got := !db.Read(w, k).IsNil(); got != want.read {
-				t.Errorf("mode %d: Read finds it: %v", mode, got)
+				t.Errorf("mode %d: Read found the key = %v", mode, got)
 			}
 			if n := db.partitions[0].keys.Len(); n != want.left {
 				t.Errorf("mode %d: %d keys after Read, want %d", mode, n, want.left)
@@ -289,7 +289,7 @@ func TestExpiryModes(t *testing.T) {
 		set()
 		on(w, db, func() {
 			if got := !db.Write(w, k).IsNil(); got != want.write {
-				t.Errorf("mode %d: Write finds it: %v", mode, got)
+				t.Errorf("mode %d: Write found the key = %v", mode, got)
 			}
 		}, k)
 		set()
@@ -299,7 +299,7 @@ func TestExpiryModes(t *testing.T) {
 		}
 		on(w, db, func() {
 			if got := db.Delete(w, k, false); got != want.deleted {
-				t.Errorf("mode %d: Delete says %v", mode, got)
+				t.Errorf("mode %d: Delete = %v", mode, got)
 			}
 		}, k)
 		if err := audit(s); err != nil || s.UsedMemory() != 0 {

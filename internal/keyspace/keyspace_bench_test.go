@@ -74,6 +74,6 @@ func TestNothingIsAllocated(t *testing.T) {
 		w.Unlock()
 		i++
 	}); n != 0 {
-		t.Errorf("%v allocations a turn", n)
+		t.Errorf("%v allocations per event loop iteration", n)
 	}
 }

@@ -91,11 +91,11 @@ func TestDeletionOfHugeValue(t *testing.T) {
 	bigHash(s, w, db, k, 2*forcedLazyFreeThreshold)
 	on(w, db, func() { db.Delete(w, k, false) }, k)
 	if s.LazyFreePending() != 1 {
-		t.Error("the value was freed while others waited")
+		t.Error("the value was freed synchronously")
 	}
 	s.FreeTrash(w)
 	if s.UsedMemory() != 0 || s.LazyFreePending() != 0 || w.Stats.LazyFreed != 0 {
-		t.Errorf("%d bytes are left, %d values wait, %+v", s.UsedMemory(), s.LazyFreePending(), w.Stats)
+		t.Errorf("%d bytes still allocated, %d values pending, %+v", s.UsedMemory(), s.LazyFreePending(), w.Stats)
 	}
 	bigHash(s, w, db, k, 2*forcedLazyFreeThreshold)
 	w.Enter()
@@ -116,7 +116,7 @@ func TestTrashIsBounded(t *testing.T) {
 		on(w, s.DB(0), func() { s.DB(0).Delete(w, k, true) }, k)
 	}
 	if n := s.LazyFreePending(); n != maxTrash {
-		t.Errorf("%d values wait, want %d", n, maxTrash)
+		t.Errorf("got %d pending values, want %d", n, maxTrash)
 	}
 	s.FreeTrash(w)
 	if s.UsedMemory() != 0 {
@@ -162,7 +162,7 @@ func TestFlushKeepsArenas(t *testing.T) {
 		}
 		flush := func() {
 			if n := s.Flush(w, s.DB(0), false); n != 100 {
-				t.Errorf("%+v: Flush says %d", c, n)
+				t.Errorf("%+v: Flush returned %d", c, n)
 			}
 		}
 		before := s.shards[0].a
@@ -174,7 +174,7 @@ func TestFlushKeepsArenas(t *testing.T) {
 			}
 		})
 		if kept := s.shards[0].a == before; kept != c.kept {
-			t.Errorf("%+v: the arenas are kept: %v", c, kept)
+			t.Errorf("%+v: arenas retained = %v", c, kept)
 		}
 		if used := s.UsedMemory(); (used != 0) != c.others {
 			t.Errorf("%+v: %d bytes are in use", c, used)

@@ -14,7 +14,7 @@ func TestLockRulesAreChecked(t *testing.T) {
 		defer func() {
 			t.Helper()
 			if msg, _ := recover().(string); !strings.Contains(msg, words) {
-				t.Errorf("panic says %q, want %q", msg, words)
+				t.Errorf("panic = %q, want %q", msg, words)
 			}
 		}()
 		f(s, w)

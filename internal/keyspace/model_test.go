@@ -118,7 +118,7 @@ func (db *DB) auditElements(shard int) error {
 				e := entry.At(a, r)
 				first, ok := types.NextExpiry(a, e)
 				if e.Type() != entry.String && e.Volatile() != ok {
-					return fmt.Errorf("elements of %q expire: %t, the entry says something else", e.Key(), ok)
+					return fmt.Errorf("%q has expiring elements = %t, but its entry's flag disagrees", e.Key(), ok)
 				}
 				if !ok {
 					continue
@@ -126,7 +126,7 @@ func (db *DB) auditElements(shard int) error {
 				n++
 				p, ok := d.FindRef(a, db.s.hash(a, r), r)
 				if !ok || p.Tag() <= nearTags && p.Tag() != nearTag(first>>nearShift) {
-					return fmt.Errorf("%q is not in the index of elements that expire, or not under its time", e.Key())
+					return fmt.Errorf("%q is missing from the element expiry index, or has the wrong tag", e.Key())
 				}
 			}
 		}
@@ -147,7 +147,7 @@ func (db *DB) auditPartition(i int) (bytes int64, err error) {
 			e := entry.At(a, r)
 			k := db.s.Key(e.Key())
 			if _, probe := db.find(k); db.s.partitionOf(k.Hash) != i || names[string(k.Name)] || probe.Ref() != r {
-				return 0, fmt.Errorf("key %q cannot be found, or is there twice", k.Name)
+				return 0, fmt.Errorf("key %q is missing or duplicated", k.Name)
 			}
 			names[string(k.Name)] = true
 			if ms, ok := e.Expiry(); ok {
@@ -163,7 +163,7 @@ func (db *DB) auditPartition(i int) (bytes int64, err error) {
 	for r, ms := range volatile {
 		h := db.s.hash(a, r)
 		if probe, ok := p.expires.FindRef(a, h, r); !ok || probe.Tag() <= nearTags && probe.Tag() != nearTag(ms>>nearShift) {
-			return 0, fmt.Errorf("key %q is not in the index of expiries, or not under its time", entry.At(a, r).Key())
+			return 0, fmt.Errorf("key %q is missing from the expiry index, or has the wrong tag", entry.At(a, r).Key())
 		}
 	}
 	return bytes, nil
@@ -403,7 +403,7 @@ func (m *model) resize(d *DB, k Key, want map[string]value) {
 	name := string(k.Name)
 	e := d.Write(m.w, k)
 	if e.IsNil() != m.isExpired(d.Index, name) {
-		m.t.Fatalf("Write(%s) finds %v, want %v", name, !e.IsNil(), want[name])
+		m.t.Fatalf("Write(%s) found = %v, want %v", name, !e.IsNil(), want[name])
 	}
 	if e.IsNil() {
 		delete(want, name)
@@ -475,7 +475,7 @@ func (m *model) expire(d *DB, k Key, want map[string]value) {
 		var had bool
 		e, had = d.Persist(m.w, k, e)
 		if had != (v.expiry >= 0) {
-			m.t.Fatalf("Persist says %v, want %v", had, v)
+			m.t.Fatalf("Persist = %v, want %v", had, v)
 		}
 		v.expiry = -1
 	} else {
@@ -494,7 +494,7 @@ func (m *model) delete(d *DB, k Key, want map[string]value) {
 		was = exists
 	}
 	if got := d.Delete(m.w, k, m.rng.IntN(2) == 0); got != was {
-		m.t.Fatalf("Delete says %v, want %v", got, was)
+		m.t.Fatalf("Delete = %v, want %v", got, was)
 	}
 	delete(want, string(k.Name))
 }
@@ -538,7 +538,7 @@ func (m *model) transfer(db int, k Key) {
 func (m *model) read(d *DB, k Key, want map[string]value) {
 	e, name := d.Read(m.w, k), string(k.Name)
 	if e.IsNil() != m.isExpired(d.Index, name) {
-		m.t.Fatalf("Read(%s) finds %v, want %v", name, !e.IsNil(), want[name])
+		m.t.Fatalf("Read(%s) found = %v, want %v", name, !e.IsNil(), want[name])
 	}
 	if e.IsNil() {
 		if m.s.expiry == ExpireDelete {
@@ -737,7 +737,7 @@ func TestAuditSeesDamage(t *testing.T) {
 		}
 		damage(db, &db.partitions[0], s.shards[0].a)
 		if audit(s) == nil {
-			t.Errorf("%s: the damage went unseen", name)
+			t.Errorf("%s: the corruption was not detected", name)
 		}
 	}
 }

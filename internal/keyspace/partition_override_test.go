@@ -27,7 +27,7 @@ func TestOverridePartition(t *testing.T) {
 	exclusively(x.w, func() {
 		got := x.s.OverridePartition(x.w, live, other)
 		if want := x.s.ShardOf(other); x.s.ShardOf(got) != want || x.s.ShardOf(x.s.Key(live.Name)) != want {
-			t.Errorf("live lives in shard %d, want %d", x.s.ShardOf(got), want)
+			t.Errorf("key \"live\" is in shard %d, want %d", x.s.ShardOf(got), want)
 		}
 	})
 	live = x.s.Key(live.Name)
@@ -42,7 +42,7 @@ func TestOverridePartition(t *testing.T) {
 	}
 	exclusively(x.w, func() {
 		if at := x.s.OverridePartition(x.w, live, keyInOtherShard(x.s, live)); at.Hash != live.Hash {
-			t.Error("a name that a key has was moved")
+			t.Error("the partition of an existing key's name was overridden")
 		}
 	})
 }
@@ -57,7 +57,7 @@ func TestUnusedOverridesAreRemoved(t *testing.T) {
 		})
 	}
 	if n := len(s.overrides); n > 100 {
-		t.Errorf("%d names of 10000 are still noted", n)
+		t.Errorf("%d of 10000 names are still recorded", n)
 	}
 }
 

@@ -75,7 +75,7 @@ func TestUnitsAreFramed(t *testing.T) {
 			t.Errorf("%s: got %.100s, want %.100s", name, got, want)
 		}
 		if w.unit.open || len(w.unit.records) != 0 || cap(w.unit.text) > maxRetainedUnitBytes {
-			t.Errorf("%s: the unit is left open, filled or large", name)
+			t.Errorf("%s: the unit is still open, not empty, or retains a large buffer", name)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestWithoutLogNothingIsKept(t *testing.T) {
 	w.BeginUnit()
 	w.Log(0, []byte("A"))
 	if len(w.unit.records) != 0 {
-		t.Error("a record is kept though nobody listens")
+		t.Error("a record was buffered although propagation is disabled")
 	}
 	w.EndUnit()
 }
@@ -126,7 +126,7 @@ func TestSingleRecordsAreNotCopied(t *testing.T) {
 		w.EndUnit()
 	})
 	if n != 0 || seen != 101 {
-		t.Errorf("%v allocations, %d of 101 records passed on as they are", n, seen)
+		t.Errorf("%v allocations, %d of 101 records passed without copying", n, seen)
 	}
 	n = testing.AllocsPerRun(100, func() {
 		w.BeginUnit()
@@ -135,6 +135,6 @@ func TestSingleRecordsAreNotCopied(t *testing.T) {
 		w.EndUnit()
 	})
 	if n != 0 {
-		t.Errorf("%v allocations in a unit of two", n)
+		t.Errorf("%v allocations for a unit of two records", n)
 	}
 }

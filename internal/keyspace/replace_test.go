@@ -49,7 +49,7 @@ func TestReplacedUnderSnapshots(t *testing.T) {
 	}
 	seeds := campaign.Size(t, scenarios)
 	if campaign.Representative(t) && (complete < seeds || cut < seeds/2 || outlived < seeds) {
-		t.Errorf("%d snapshots were whole, %d were cut, %d ended on data that had been replaced", complete, cut, outlived)
+		t.Errorf("%d snapshots completed, %d were aborted, %d ended on replaced data", complete, cut, outlived)
 	}
 }
 
@@ -77,7 +77,7 @@ func (r *replacing) snapshot(others int) {
 	}
 	complete := got.snapshot.Walk(w)
 	if complete == (steps == last) {
-		r.t.Errorf("after step %d, where %d would have been the last one, Walk says %v", steps, last, complete)
+		r.t.Errorf("after step %d (last step %d), Walk = %v", steps, last, complete)
 	}
 	r.turn(others)
 	if !got.snapshot.isCurrent() {
@@ -184,7 +184,7 @@ func (r *replacing) end() {
 			r.t.Error(err)
 		}
 		if r.s.snapshot != nil {
-			r.t.Error("a snapshot runs still")
+			r.t.Error("a snapshot is still running")
 		}
 	})
 }

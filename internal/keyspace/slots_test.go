@@ -36,7 +36,7 @@ func TestSlots(t *testing.T) {
 	seen := map[string]bool{}
 	db.EachInSlot(w, slot, keys/2, func(e entry.Entry) {
 		if k := s.Key(e.Key()); s.SlotOf(k) != slot {
-			t.Errorf("%q is not of the slot", k.Name)
+			t.Errorf("%q is in the wrong slot", k.Name)
 		}
 		seen[string(e.Key())] = true
 	})
@@ -50,7 +50,7 @@ func TestSlots(t *testing.T) {
 	was := db.SlotLen(slot)
 	db.s.EmptySlot(w, slot, true)
 	if db.SlotLen(slot) != 0 || logged != was || len(l.heard) != was {
-		t.Errorf("%d keys are left, %d deletions were logged, %d heard of, want %d", db.SlotLen(slot), logged, len(l.heard), was)
+		t.Errorf("got %d keys left, %d deletions logged, %d notified, want %d", db.SlotLen(slot), logged, len(l.heard), was)
 	}
 	w.Unlock()
 	if n := db.Len(w); n < keys-10 || n > keys {
@@ -78,7 +78,7 @@ func TestExpiryPassesOverEmptySlots(t *testing.T) {
 		t.Errorf("removed %d of %d keys in %d steps", removed, keys, steps)
 	}
 	if _, steps := pass(s, w, w.Now); steps != empty {
-		t.Errorf("a pass over nothing takes %d steps", steps)
+		t.Errorf("a pass over an empty index took %d steps", steps)
 	}
 }
 

@@ -296,7 +296,7 @@ func TestBigSnapshotIsPointInTime(t *testing.T) {
 	stop.Store(true)
 	all.Wait()
 	if bigs < 30 {
-		t.Errorf("only %d large values came", bigs)
+		t.Errorf("only %d large values were received", bigs)
 	}
 }
 
@@ -381,7 +381,7 @@ func testDisturbed(t *testing.T, disturb func(s *Space, w *Worker), cut int) {
 	got.snapshot.End(w)
 	got.compare(want, complete)
 	if complete == (cut != 0) || at == 0 {
-		t.Errorf("cut after %d of %d steps, Walk says %v", cut, steps, complete)
+		t.Errorf("aborted after %d of %d steps, Walk = %v", cut, steps, complete)
 	}
 	s.FreeTrash(w)
 	exclusively(w, func() {
@@ -391,6 +391,6 @@ func testDisturbed(t *testing.T, disturb func(s *Space, w *Worker), cut int) {
 		s.Flush(w, s.DB(0), false)
 	})
 	if n := len(got.snapshot.queue); n != 0 && got.snapshot.isCurrent() {
-		t.Errorf("%d values are in the queue still", n)
+		t.Errorf("%d values are still queued", n)
 	}
 }

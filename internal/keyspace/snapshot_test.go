@@ -62,7 +62,7 @@ func (k *recordingSink) add(name string, v value) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if _, twice := k.state[name]; twice {
-		k.t.Errorf("%q was handed over twice", name)
+		k.t.Errorf("the sink received %q twice", name)
 	}
 	k.state[name] = v
 }
@@ -83,7 +83,7 @@ func (k *recordingSink) BeginLarge(db int, f *types.Frozen) {
 
 func (k *recordingSink) element(name, value string) {
 	if _, twice := k.big.elements[name]; twice {
-		k.t.Errorf("element %q of %q was handed over twice", name, k.name)
+		k.t.Errorf("the sink received element %q of %q twice", name, k.name)
 	}
 	k.big.elements[name] = value
 }
@@ -93,10 +93,10 @@ func (k *recordingSink) Field(name, value []byte, _ int64) { k.element(string(na
 func (k *recordingSink) Member(m []byte, s float64)        { k.element(string(m), fmt.Sprint(s)) }
 func (k *recordingSink) Text(chunk []byte)                 { k.big.str = append(k.big.str, chunk...) }
 func (k *recordingSink) Object(entry.Type, func(object.Writer)) {
-	k.t.Error("an object, which no step has made")
+	k.t.Error("saw an object that no step created")
 }
 func (k *recordingSink) ObjectPart(func(object.Writer)) {
-	k.t.Error("a part of an object, which no step has made")
+	k.t.Error("saw a partial object that no step created")
 }
 
 func (k *recordingSink) Block(pack []byte) {
@@ -107,7 +107,7 @@ func (k *recordingSink) Block(pack []byte) {
 
 func (k *recordingSink) EndLarge() {
 	if n := len(k.big.elements) + len(k.big.str) + len(k.big.list); n != k.f.Len() && k.f.Type() != entry.Stream {
-		k.t.Errorf("%q has %d elements, %d came", k.name, k.f.Len(), n)
+		k.t.Errorf("%q has %d elements, but the sink received %d", k.name, k.f.Len(), n)
 	}
 	k.add(k.name, k.big)
 	k.f = nil
@@ -129,11 +129,11 @@ func (k *recordingSink) compare(want map[string]value, complete bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if complete && len(k.state) != len(want) {
-		k.t.Errorf("%d keys were handed over, %d were there", len(k.state), len(want))
+		k.t.Errorf("the sink received %d keys, want %d", len(k.state), len(want))
 	}
 	for name, v := range k.state {
 		if old, ok := want[name]; !ok || !sameValue(v, old) {
-			k.t.Errorf("%q was handed over as %v, at the start it was %v (there: %v)", name, v, old, ok)
+			k.t.Errorf("the sink received %q as %v, want its initial value %v (existed: %v)", name, v, old, ok)
 		}
 	}
 }
@@ -278,7 +278,7 @@ func TestSnapshotWithoutWrites(t *testing.T) {
 		steps, before := 0, 0
 		got.pace = func() bool {
 			if n := len(got.state) - before; n > 40 {
-				t.Errorf("a step met %d keys", n)
+				t.Errorf("a step visited %d keys", n)
 			}
 			before = len(got.state)
 			steps++
@@ -286,7 +286,7 @@ func TestSnapshotWithoutWrites(t *testing.T) {
 		}
 		complete := got.snapshot.Walk(w)
 		if complete == (cut != 0) {
-			t.Errorf("cut after %d: Walk says %v", cut, complete)
+			t.Errorf("aborted after %d steps: Walk = %v", cut, complete)
 		}
 		got.snapshot.End(w)
 		got.compare(want, complete)

@@ -89,12 +89,12 @@ func TestLocalExpiry(t *testing.T) {
 	s.ExpireLocal(w)
 	for name, exists := range map[string]bool{"own": false, "later": true, "for ever": true, "the master's": true} {
 		if db.Peek(s.Key([]byte(name))).IsNil() == exists {
-			t.Errorf("%s is there: %v", name, !exists)
+			t.Errorf("%s exists = %v", name, !exists)
 		}
 	}
 	exclusively(w, func() {
 		if n := s.LocalExpiries(); n != 1 {
-			t.Errorf("%d keys are remembered, want 1", n)
+			t.Errorf("got %d tracked keys, want 1", n)
 		}
 		s.SetLocalExpiry(false)
 	})

@@ -23,15 +23,15 @@ func TestResizeShrinks(t *testing.T) {
 			for _, in := range []*DB{db, s.DB(1)} {
 				e := in.Peek(to)
 				if e.OutOfLine() != (n > entry.InlineMax) || !bytes.Equal(in.String(to, e, nil), long[:n]) {
-					t.Errorf("cut to %d: %d bytes, in a block of its own %v", n, e.StringLen(), e.OutOfLine())
+					t.Errorf("truncated to %d: %d bytes, out of line = %v", n, e.StringLen(), e.OutOfLine())
 				}
 				if ms, _ := e.Expiry(); ms != w.Now+2000 || e.Encoding() != entry.Raw {
-					t.Errorf("cut to %d: expiry %d, encoding %s", n, ms, e.Encoding())
+					t.Errorf("truncated to %d: expiry %d, encoding %s", n, ms, e.Encoding())
 				}
 			}
 		}, k, to)
 		if err := audit(s); err != nil {
-			t.Errorf("cut to %d: %v", n, err)
+			t.Errorf("truncated to %d: %v", n, err)
 		}
 	}
 }

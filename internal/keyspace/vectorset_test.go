@@ -72,7 +72,7 @@ func TestFrozenVectorsOfOldData(t *testing.T) {
 	sn.End(w)
 	for deadline := time.Now().Add(time.Minute); g.Bytes() != 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("%d bytes are lost", g.Bytes())
+			t.Fatalf("%d bytes leaked", g.Bytes())
 		}
 	}
 }

@@ -168,7 +168,7 @@ func TestWatchersAgainstModel(t *testing.T) {
 		}
 		for i, sh := range m.s.shards {
 			if len(sh.watched) != 0 {
-				t.Fatalf("seed %d: shard %d: %d keys are still watched by nobody", seed, i, len(sh.watched))
+				t.Fatalf("seed %d: shard %d: %d keys still have watch lists without watchers", seed, i, len(sh.watched))
 			}
 		}
 	}
@@ -268,7 +268,7 @@ func TestListener(t *testing.T) {
 		l.heard = nil
 		step.do()
 		if got := fmt.Sprint(l.heard); got != step.want {
-			t.Errorf("%s: heard %s, want %s", step.name, got, step.want)
+			t.Errorf("%s: got notifications %s, want %s", step.name, got, step.want)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func TestSharedLink(t *testing.T) {
 	}
 	s.removeMaster(s.masters[0])
 	if b.link.refCount != 1 {
-		t.Errorf("%d users after one master went", b.link.refCount)
+		t.Errorf("reference count = %d after removing one master", b.link.refCount)
 	}
 }
 
@@ -126,20 +126,20 @@ func TestSkipKnownHello(t *testing.T) {
 		_, _ = r.Peek(1)
 		read := s.SkipKnownHello(now, c, r)
 		if rest, _ := r.Peek(1); read != (rest[0] == '+') {
-			t.Errorf("%q: says %v, and left %q", hello, read, rest)
+			t.Errorf("%q: returned %v and left %q", hello, read, rest)
 		}
 		return read
 	}
 	if !old(own) || m.link.lastPubSubActivity != now {
-		t.Error("its own hello is news, or no sign of life")
+		t.Error("the Sentinel's own hello was not skipped, or did not count as activity")
 	}
 	if old(other) {
-		t.Error("the first hello of another Sentinel is no news")
+		t.Error("another Sentinel's first hello was skipped")
 	}
 	hear := func(hello string) { s.receivePubSub(m.link, array(bulk("message"), bulk(helloChannel), bulk(hello))) }
 	hear(other)
 	if !old(other) || m.sentinels[0].helloReceivedAt != now {
-		t.Error("the second hello is news, or no sign of life")
+		t.Error("a repeated hello was not skipped, or did not count as activity")
 	}
 	newer := "10.0.0.3,26379," + idA + ",0,one,10.0.0.2,6379,1"
 	hear(newer)
@@ -149,6 +149,6 @@ func TestSkipKnownHello(t *testing.T) {
 	hear(newer)
 	s.forget(m.sentinels...)
 	if old(newer) {
-		t.Error("the hello of a Sentinel that was forgotten is no news")
+		t.Error("the hello of a removed Sentinel was skipped")
 	}
 }

@@ -93,7 +93,7 @@ func TestEndsOfScripts(t *testing.T) {
 	s.schedule("/absent")
 	s.Tick(beginning, 0)
 	if r.last() != "-script-error /absent 0 2" {
-		t.Errorf("a script that is not there: %s", r.last())
+		t.Errorf("missing script: got %s", r.last())
 	}
 }
 

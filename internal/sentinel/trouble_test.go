@@ -164,15 +164,15 @@ func TestVotesAreSavedFirst(t *testing.T) {
 	s.WhenSaved(func(ok bool) { kept++ })
 	s.sendHello(&m.instance)
 	if kept != 0 || !strings.Contains(told.last(), ","+idB+",0,one,") {
-		t.Errorf("%d kept, says %q", kept, told.last())
+		t.Errorf("%d entries kept, got %q", kept, told.last())
 	}
 	s.Saved(beginning, true)
 	s.sendHello(&m.instance)
 	if kept != 1 || !strings.Contains(told.last(), ","+idB+",7,one,") {
-		t.Errorf("%d kept, says %q", kept, told.last())
+		t.Errorf("%d entries kept, got %q", kept, told.last())
 	}
 	if c := ask(); c.AwaitSave {
-		t.Error("waits for what is on disk")
+		t.Error("waiting for state that is already on disk")
 	}
 
 	// A candidate requests votes only once its own vote is on disk. Before that it only asks whether the master is

@@ -94,7 +94,7 @@ func TestLinksOfNewElements(t *testing.T) {
 	}
 	got := neighbours("a", "VADD v VALUES 2 1 0 a", "VADD v VALUES 2 1 1 b", "VADD v VALUES 2 0 1 c")
 	if !slices.Equal(got, []string{"b", "c"}) {
-		t.Errorf("in a set of three, a has the neighbours %v", got)
+		t.Errorf("in a set of three, a has the neighbors %v", got)
 	}
 	for i := range 30 {
 		c.Line(fmt.Sprintf("VADD v VALUES 2 -1 %d far%d", i, i))
@@ -103,7 +103,7 @@ func TestLinksOfNewElements(t *testing.T) {
 		name := fmt.Sprint("near", i)
 		got := neighbours("a", fmt.Sprintf("VADD v VALUES 2 1 %g %s", -1+float64(i)/11, name))
 		if !slices.Contains(got, name) {
-			t.Errorf("a has the neighbours %v, without %s", got, name)
+			t.Errorf("a has the neighbors %v, which lack %s", got, name)
 		}
 	}
 }

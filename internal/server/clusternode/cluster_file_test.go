@@ -32,7 +32,7 @@ func TestNodesFileIsLocked(t *testing.T) {
 	defer second.Release()
 	const want = "Sorry, the cluster configuration file nodes.conf is already used by a different Redis Cluster node."
 	if err := second.Start(); err == nil || !strings.HasPrefix(err.Error(), want) {
-		t.Errorf("a second server says: %v", err)
+		t.Errorf("second server: got error %v", err)
 	}
 }
 
@@ -81,7 +81,7 @@ func TestNodesFileOnFullDisk(t *testing.T) {
 	}
 	again := servertest.StartNode(t, 1, func(s *server.Server) { s.Cfg.Host.Getwd = func() (string, error) { return crashed, nil } }).Dial()
 	if text := again.Do("CLUSTER", "NODES").Str; !strings.HasSuffix(text, " connected 1-2\n") {
-		t.Errorf("after a crash the node would go on with %s", text)
+		t.Errorf("after a crash the node would restart with %s", text)
 	}
 
 	c.Want("cluster saveconfig", "-ERR error saving the cluster node config: No such file or directory")
@@ -164,7 +164,7 @@ func TestStalledDisk(t *testing.T) {
 		t.Errorf("CLUSTER INFO: %s", info)
 	}
 	if c.InfoField("blocked_clients") != "3" || unsent() == idle {
-		t.Error("somebody has heard of the new epoch")
+		t.Error("another node has learned of the new epoch")
 	}
 
 	release()

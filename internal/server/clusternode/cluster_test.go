@@ -71,7 +71,7 @@ func TestPeerThatNeverReads(t *testing.T) {
 	ping := (&cluster.Message{Type: cluster.Ping, Sender: strings.Repeat("a", 40)}).Encode()
 	for end := time.Now().Add(time.Minute); err == nil; _, err = conn.Write(ping) {
 		if time.Now().After(end) {
-			t.Fatal("it is still connected")
+			t.Fatal("the peer is still connected")
 		}
 	}
 }

@@ -50,7 +50,7 @@ func TestLatestStateSurvivesPowerLoss(t *testing.T) {
 			l.close()
 			found := -1
 			if _, err := fmt.Sscanf(string(text), "state %d", &found); err != nil || found < kept || found > tried {
-				t.Fatalf("seed %d: the node goes on with state %d, and %d was on disk", seed, found, kept)
+				t.Fatalf("seed %d: the node restarted with state %d, but %d was on disk", seed, found, kept)
 			}
 			kept, tried = found, found
 		}

@@ -35,7 +35,7 @@ func TestAnnouncedPorts(t *testing.T) {
 			Port: 1, TlsPort: 2, TlsCluster: c.encrypted, ClusterAnnouncePort: c.announced, ClusterAnnounceTlsPort: c.announcedTLS,
 		}}}}
 		if s := m.settings(); s.Port != c.port || s.OtherPort != c.other {
-			t.Errorf("%+v: told %d and %d", c, s.Port, s.OtherPort)
+			t.Errorf("%+v: got %d and %d notifications", c, s.Port, s.OtherPort)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestEventsKeepTheirOrder(t *testing.T) {
 		for i := range events {
 			m.post(func(*cluster.State) {
 				if i != next {
-					t.Errorf("event %d comes as number %d", i, next)
+					t.Errorf("event %d arrived at position %d", i, next)
 				}
 				next++
 				if next == events {

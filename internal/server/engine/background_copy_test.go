@@ -49,7 +49,7 @@ func TestCopyOfLargeValue(t *testing.T) {
 		t.Run(change, func(t *testing.T) {
 			_, copier, c := startLarge(t)
 			if n := c.Do("SCARD", "old").Int; n != 0 && n != largeSet {
-				t.Errorf("a part of the copy is there: %d members", n)
+				t.Errorf("a partial copy is visible: %d members", n)
 			}
 			c.Line(change)
 			c.Want("scard old", strconv.Itoa(largeSet))

@@ -36,7 +36,7 @@ func TestBlockedScenesAgainstRedis(t *testing.T) {
 		t.Run(strings.ReplaceAll(name, " ", "-"), func(t *testing.T) {
 			want := playToRedis(t, script)
 			if diff := cmp.Diff(want, playToUs(t, script)); diff != "" {
-				t.Errorf("not as Redis (-):\n%s", diff)
+				t.Errorf("output differs from Redis (-):\n%s", diff)
 			}
 		})
 	}
@@ -106,7 +106,7 @@ func (st *scenario) until(line string, ok func() bool) {
 	st.t.Helper()
 	for end := time.Now().Add(servertest.Timeout); !ok(); {
 		if time.Now().After(end) {
-			st.t.Fatalf("waited in vain: %s", line)
+			st.t.Fatalf("timed out waiting for: %s", line)
 		}
 	}
 }
@@ -250,7 +250,7 @@ func TestTimeoutIsNeverEarly(t *testing.T) {
 				began := time.Now()
 				v := c.Do("blpop", fmt.Sprint("nosuch", i), strconv.FormatFloat(float64(ms)/1000, 'f', -1, 64))
 				if took := time.Since(began); took < time.Duration(ms)*time.Millisecond || !v.Null {
-					t.Errorf("%d ms were over after %v: %s", ms, took, v)
+					t.Errorf("a timeout of %d ms fired after %v: %s", ms, took, v)
 				}
 			}
 		})
@@ -270,7 +270,7 @@ func TestServingLosesNoElement(t *testing.T) {
 		v := c.Do("blpop", "queue", "other", "0.005")
 		if !v.Null {
 			if _, twice := got.LoadOrStore(v.Elems[1].Str, true); twice {
-				t.Errorf("%s came twice", v.Elems[1].Str)
+				t.Errorf("%s was received twice", v.Elems[1].Str)
 			}
 		}
 		return !v.Null

@@ -13,7 +13,7 @@ func TestReplyBufferFollowsThePeak(t *testing.T) {
 		return r.size
 	}
 	if tick(50) != maxReplyBuffer || tick(101) != maxReplyBuffer || tick(102) != minReplyBuffer {
-		t.Errorf("an idle client's room is %d", r.size)
+		t.Errorf("an idle client's buffer size = %d", r.size)
 	}
 	r.record(1 << 20)
 	for want := 2 * minReplyBuffer; want <= maxReplyBuffer; want *= 2 {
@@ -25,14 +25,14 @@ func TestReplyBufferFollowsThePeak(t *testing.T) {
 	r.record(100)
 	r.resize(l, 300, 3000)
 	if r.peak != 3000 {
-		t.Errorf("peak %d, want what is still to be sent", r.peak)
+		t.Errorf("peak = %d, want the number of unsent bytes", r.peak)
 	}
 	if got := tick(310); got != 3001 {
-		t.Errorf("room %d, want just above the peak", got)
+		t.Errorf("buffer size = %d, want just above the peak", got)
 	}
 	l.Engine.Debug.NoReplyBufferResize = true
 	if got := tick(1000); got != 3001 {
-		t.Errorf("room %d was resized", got)
+		t.Errorf("buffer size %d changed", got)
 	}
 	if l.Count.ReplyShrinks != 2 || l.Count.ReplyExpands != 4 {
 		t.Errorf("%d shrinks, %d expands", l.Count.ReplyShrinks, l.Count.ReplyExpands)

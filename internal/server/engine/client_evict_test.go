@@ -114,7 +114,7 @@ func TestClientMemoryAddsUp(t *testing.T) {
 	check := func(when string) {
 		t.Helper()
 		if a, b, c, d := sum(); a != c || b != d {
-			t.Errorf("%s: sessions take %d (%d spared), counted are %d (%d)", when, a, b, c, d)
+			t.Errorf("%s: sessions use %d bytes (%d exempt), but the counters have %d (%d)", when, a, b, c, d)
 		}
 	}
 	one, _ := sendPartial(ts, admin, 300<<10)
@@ -171,6 +171,6 @@ func TestOutputLimitsAgainstRedis(t *testing.T) {
 	oracle := oracletest.Start(t)
 	want := served(func() *servertest.Client { return servertest.DialOracle(t, oracle) })
 	if diff := cmp.Diff(want, served(servertest.Start(t, 2).Dial)); diff != "" {
-		t.Errorf("not as Redis (-):\n%s", diff)
+		t.Errorf("output differs from Redis (-):\n%s", diff)
 	}
 }

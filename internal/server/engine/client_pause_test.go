@@ -34,7 +34,7 @@ func TestPauseWriteHoldsWritesBack(t *testing.T) {
 				t.Fatal(err)
 			}
 			if v := w.Receive(); v.Int != 2 {
-				t.Errorf("the command that was not complete: %s", servertest.Flat(v))
+				t.Errorf("incomplete command: got %s", servertest.Flat(v))
 			}
 		}()
 		writers = append(writers, w)

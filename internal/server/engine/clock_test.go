@@ -37,7 +37,7 @@ func TestSlowGroup(t *testing.T) {
 	group(1, 5)
 	group(maxGroup, 19)
 	if n := ts.Diagnostics.SlowLog.Len() + len(ts.Diagnostics.Latency.All()); n != 0 {
-		t.Fatalf("%d records of what was not slow", n)
+		t.Fatalf("got %d log entries for commands that were not slow", n)
 	}
 	group(maxGroup, 25)
 	group(1, 45)

@@ -9,7 +9,7 @@ func TestDeparturesSince(t *testing.T) {
 	var d Departures
 	before, during := d.Mark(), uint64(0)
 	if d.Since(before) {
-		t.Error("keys have left without a migration")
+		t.Error("a departure was reported without a migration")
 	}
 	d.Record(func() {
 		during = d.Mark()
@@ -50,6 +50,6 @@ func TestDeparturesTakeTurns(t *testing.T) {
 	release()
 	d.endMigration()
 	if resumed != 2 || !d.beginMigration(suspend) {
-		t.Errorf("%d migrations were resumed, or one waits for nothing", resumed)
+		t.Errorf("%d migrations were resumed, or a migration is waiting needlessly", resumed)
 	}
 }

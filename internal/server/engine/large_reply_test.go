@@ -139,12 +139,12 @@ func TestSlowReadersHoldNoCopies(t *testing.T) {
 	}
 	caller.Await("the end of the others", func() bool { return field("mem_clients_normal_shared") <= 10*size })
 	if n := field("mem_clients_normal_unshared"); n != 0 {
-		t.Errorf("%d bytes are a client's alone", n)
+		t.Errorf("got %d bytes retained only for a client", n)
 	}
 	caller.Do("DEL", "k")
 	caller.Await("the value to be the reader's", func() bool { return field("mem_clients_normal") > size })
 	if n, used := field("mem_clients_normal_unshared"), field("used_memory"); n < size-10 || used > filled+size {
-		t.Errorf("%d bytes are the reader's alone, %d are in use", n, used)
+		t.Errorf("got %d bytes retained only for the reader, %d in use", n, used)
 	}
 	readers[0].Conn.Close()
 	caller.Await("the memory", func() bool {

@@ -19,6 +19,6 @@ func TestHeapWithoutArenas(t *testing.T) {
 	const slack = 16 << 20
 	if after.Spans-before.Spans > slack || after.Objects-before.Objects > slack || after.Held-before.Held > slack ||
 		min(after.Spans, after.Objects, after.Held) <= 0 {
-		t.Errorf("an empty arena makes %+v of %+v", after, before)
+		t.Errorf("with an empty arena, got %+v from %+v", after, before)
 	}
 }

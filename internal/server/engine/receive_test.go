@@ -99,7 +99,7 @@ func TestLargeSetsOfAllForms(t *testing.T) {
 			t.Errorf("%.20s: the reply is %.40s", form, got)
 		}
 		if servertest.Flat(c.Do("GET", words[1])) != "$"+value {
-			t.Errorf("%.20s: another value was set", form)
+			t.Errorf("%.20s: stored value differs", form)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestClockStep(t *testing.T) {
 			c.Receive()
 		}
 		if took := time.Since(began); took < 500*time.Millisecond {
-			t.Errorf("set by %v: nobody waits any more after %v", by, took)
+			t.Errorf("set by %v: no client is waiting after %v", by, took)
 		}
 		idle.Want("ping", "PONG")
 	}
@@ -63,7 +63,7 @@ func TestReplyAfterStall(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c.Closed() != replaced {
-			t.Errorf("replaced: %v, and the client does not hear what has become of its write", replaced)
+			t.Errorf("replaced = %v, and the client got no outcome for its write", replaced)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func TestStallsAndClockStepsAreDetected(t *testing.T) {
 				defer w.Leave()
 				e.DetectStall(w)
 				if still.Round(time.Second) != tt.wantStill || set.Round(time.Second) != tt.wantSet {
-					t.Errorf("%+v: told of %v and %v", tt, still, set)
+					t.Errorf("%+v: got notifications for %v and %v", tt, still, set)
 				}
 			})
 		}

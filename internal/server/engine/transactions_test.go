@@ -317,6 +317,6 @@ func TestQueueCountsAsUnread(t *testing.T) {
 	}
 	_, _ = c.Conn.Write(resp.AppendCommand(nil, "SET", "k", value))
 	if !c.Closed() {
-		t.Error("it goes on")
+		t.Error("the connection is still open")
 	}
 }

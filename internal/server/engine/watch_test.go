@@ -128,7 +128,7 @@ func TestTransactionsAreAtomic(t *testing.T) {
 					total += amount
 				}
 				if total != sum {
-					t.Errorf("the accounts hold %d, want %d", total, sum)
+					t.Errorf("accounts total %d, want %d", total, sum)
 				}
 			}
 		})

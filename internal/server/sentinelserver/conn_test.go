@@ -62,7 +62,7 @@ func (s *Sentinel) do(t *testing.T, argv ...string) string {
 	case reply := <-done:
 		return reply
 	case <-time.After(time.Minute):
-		t.Fatalf("%q: the event loop stands still", argv)
+		t.Fatalf("%q: the event loop is blocked", argv)
 		return ""
 	}
 }

@@ -103,6 +103,6 @@ func TestFullDisk(t *testing.T) {
 	}
 	s.writeBy(func(string) error { return nil })
 	if v := c.do("SENTINEL", "FLUSHCONFIG"); !strings.Contains(v, "OK") {
-		t.Errorf("on a good one: %s", v)
+		t.Errorf("on a working disk: %s", v)
 	}
 }

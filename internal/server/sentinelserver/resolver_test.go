@@ -10,6 +10,6 @@ func TestResolve(t *testing.T) {
 		}
 	}
 	if ip, ok := r.resolve("not a name"); ok {
-		t.Errorf("a name that cannot be is %q", ip)
+		t.Errorf("an invalid name resolved to %q", ip)
 	}
 }
