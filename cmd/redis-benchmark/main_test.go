@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/oracletest"
 )
 
@@ -17,6 +18,9 @@ import (
 func TestLoadPerCPU(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has the fast engine")
+	}
+	if campaign.Size(t, 100) < 100 {
+		t.Skip("the comparison of CPU times is unreliable next to other tests; it needs VERMILION_SCALE=1")
 	}
 	real := oracletest.Program(t, "redis-benchmark")
 	ours := filepath.Join(t.TempDir(), "redis-benchmark")
