@@ -29,7 +29,7 @@ func (s *Server) start() error {
 		return err
 	}
 	stopped := new(sync.Once)
-	srv.Guest = true
+	srv.Embedded = true
 	srv.Exit = func() { stopOnce(srv, stopped) }
 	srv.Process.OnCrash = func() { fmt.Fprint(os.Stderr, s.Log()) }
 	if err = applyDirectives(srv, cfg.Directives); err == nil {

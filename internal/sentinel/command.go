@@ -18,9 +18,9 @@ type Call struct {
 	Now          int64             // the current time in ms; see New
 
 	// A handler sets AwaitSave if its reply must be held until the configuration file has been saved. If saving fails
-	// and Failure is not "", the client gets Failure as an error instead of the reply.
+	// and SaveError is not "", the client gets SaveError as an error instead of the reply.
 	AwaitSave bool
-	Failure   string
+	SaveError string
 }
 
 // Command is the handler of a command. The caller has already checked the arity.
@@ -92,10 +92,11 @@ const notInteger = "value is not an integer or out of range"
 func (s *Sentinel) saveAndReply(c *Call) {
 	s.save()
 	c.OK()
-	c.AwaitSave, c.Failure = true, "ERR Failed to save config file. Check server logs."
+	c.AwaitSave, c.SaveError = true, "ERR Failed to save config file. Check server logs."
 }
 
-// publish implements PUBLISH, which other Sentinels use to send hello messages directly. No other channel is accepted.
+// publish implements PUBLISH, which other Sentinels use to send hello messages directly. Only the hello channel is
+// accepted.
 func publish(s *Sentinel, c *Call) {
 	if c.Args[1] != helloChannel {
 		c.Error("ERR Only HELLO messages are accepted by Sentinel instances.")
@@ -122,7 +123,7 @@ func masterAddress(s *Sentinel, c *Call) {
 		c.NullArray()
 		return
 	}
-	a := m.current()
+	a := m.currentAddr()
 	c.Array(2)
 	c.BulkString(s.announcedHost(a))
 	c.BulkInt(int64(a.Port))

@@ -37,11 +37,11 @@ type option struct {
 const invalidValue = "bad"
 
 var options = []option{
-	{"down-after-milliseconds", 1, numeric(1, func(m *master, n int64) { m.setDownAfter(n) })},
-	{"failover-timeout", 1, numeric(1, func(m *master, n int64) { m.failoverTimeout = n })},
-	{"parallel-syncs", 1, numeric(1, func(m *master, n int64) { m.parallelSyncs = int(n) })},
-	{"quorum", 1, numeric(1, func(m *master, n int64) { m.quorum = int(n) })},
-	{"master-reboot-down-after-period", 1, numeric(0, func(m *master, n int64) { m.rebootDownAfter = n })},
+	{"down-after-milliseconds", 1, intOption(1, func(m *master, n int64) { m.setDownAfter(n) })},
+	{"failover-timeout", 1, intOption(1, func(m *master, n int64) { m.failoverTimeout = n })},
+	{"parallel-syncs", 1, intOption(1, func(m *master, n int64) { m.parallelSyncs = int(n) })},
+	{"quorum", 1, intOption(1, func(m *master, n int64) { m.quorum = int(n) })},
+	{"master-reboot-down-after-period", 1, intOption(0, func(m *master, n int64) { m.rebootDownAfter = n })},
 	{"notification-script", 1, func(s *Sentinel, m *master, a []string) string {
 		return s.setScript(&m.notificationScript, "notification-script", a[0], errNotificationScript)
 	}},
@@ -73,8 +73,8 @@ var options = []option{
 	}},
 }
 
-// numeric returns the apply function of an integer option with the given minimum.
-func numeric(minimum int64, store func(m *master, n int64)) func(*Sentinel, *master, []string) string {
+// intOption returns the apply function of an integer option with the given minimum.
+func intOption(minimum int64, store func(m *master, n int64)) func(*Sentinel, *master, []string) string {
 	return func(_ *Sentinel, m *master, a []string) string {
 		n, ok := parseAtLeast(a[0], minimum)
 		if !ok {

@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// fields writes the name-value pairs of a map reply and counts them.
-type fields struct {
+// fieldWriter writes the name-value pairs of a map reply and counts them.
+type fieldWriter struct {
 	c *Call
 	n int
 }
 
-func (f *fields) text(name, value string) {
+func (f *fieldWriter) text(name, value string) {
 	f.c.BulkString(name)
 	f.c.BulkString(value)
 	f.n++
 }
 
-func (f *fields) num(name string, value int64) {
+func (f *fieldWriter) num(name string, value int64) {
 	f.c.BulkString(name)
 	f.c.BulkInt(value)
 	f.n++
@@ -64,14 +64,14 @@ func (s *Sentinel) since(t int64) int64 {
 
 // show replies with all fields of an instance.
 func (s *Sentinel) show(c *Call, i *instance) {
-	f, mark := fields{c: c}, c.Mark()
+	f, mark := fieldWriter{c: c}, c.Mark()
 	l := i.link
 	f.text("name", i.name)
 	f.text("ip", s.announcedHost(i.addr))
 	f.num("port", int64(i.addr.Port))
 	f.text("runid", i.runID)
 	f.text("flags", i.flags())
-	f.num("link-pending-commands", int64(l.waiting()))
+	f.num("link-pending-commands", int64(l.pendingCommands()))
 	f.num("link-refcount", int64(l.refCount))
 	if i.kind == masterKind && i.master.failover.state != noFailover {
 		f.text("failover-state", failoverStateNames[i.master.failover.state])
@@ -105,13 +105,13 @@ func (s *Sentinel) show(c *Call, i *instance) {
 	c.SetMap(mark, f.n)
 }
 
-func (s *Sentinel) showRole(f *fields, i *instance) {
+func (s *Sentinel) showRole(f *fieldWriter, i *instance) {
 	f.num("info-refresh", s.since(i.infoAt))
 	f.text("role-reported", string(i.role))
 	f.num("role-reported-time", s.now-i.roleSince)
 }
 
-func showMaster(f *fields, m *master) {
+func showMaster(f *fieldWriter, m *master) {
 	f.num("config-epoch", int64(m.configEpoch))
 	f.num("num-slaves", int64(len(m.replicas)))
 	f.num("num-other-sentinels", int64(len(m.sentinels)))
@@ -126,7 +126,7 @@ func showMaster(f *fields, m *master) {
 	}
 }
 
-func showReplica(f *fields, r *report) {
+func showReplica(f *fieldWriter, r *report) {
 	status, host := "err", r.masterHost
 	if r.linkUp {
 		status = "ok"
@@ -214,7 +214,7 @@ func pendingScripts(s *Sentinel, c *Call) {
 		for _, word := range j.argv {
 			c.BulkString(word)
 		}
-		f := fields{c: c}
+		f := fieldWriter{c: c}
 		if j.pid != 0 {
 			f.text("flags", "running")
 			f.num("pid", int64(j.pid))

@@ -135,10 +135,10 @@ const (
 	errReconfigScript     redisError = "Client reconfiguration script seems non existing or non executable"
 )
 
-// knownReplica adds a replica and ignores duplicates. Redis writes duplicate entries after it has read a file from an
-// older version.
+// knownReplica applies the known-replica directive. It ignores duplicates, because Redis can list a replica twice when
+// it rewrites a configuration file from an older version.
 func knownReplica(s *Sentinel, m *master, a []string) error {
-	if _, err := s.addReplica(m, a[0], atoi(a[1])); err != errReplicaTaken {
+	if _, err := s.addReplica(m, a[0], atoi(a[1])); err != errDuplicateReplica {
 		return err
 	}
 	return nil

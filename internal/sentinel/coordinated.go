@@ -73,9 +73,10 @@ func (s *Sentinel) abortSwitchover(m *master) {
 	m.failover.startedAt = 0
 }
 
-// cancelSwitchover sends FAILOVER ABORT to a master that has not switched roles in time. The switch may still happen
-// before the command arrives, because the master's own timeout expires slightly later. The failover is therefore
-// abandoned only after both servers have had time to report their roles.
+// cancelSwitchover sends FAILOVER ABORT to a master that has not switched roles in time. The master's own timeout
+// expires slightly later than the Sentinel's, so the switch may still happen before the command arrives.
+// cancelSwitchover therefore does not end the failover. It requests INFO from the master and the selected replica, and
+// abortIfLate ends the failover once both have had time to report their roles.
 func (s *Sentinel) cancelSwitchover(m *master) {
 	m.failover.abortSent = true
 	if c := m.link.commands; c != nil {
@@ -83,13 +84,13 @@ func (s *Sentinel) cancelSwitchover(m *master) {
 	}
 	for _, i := range [...]*instance{&m.instance, m.failover.promoted} {
 		if i.link.commands != nil {
-			s.askInfo(i)
+			s.requestInfo(i)
 		}
 	}
 }
 
-// replaceCoordinated turns a coordinated failover into an ordinary one if the master has failed.
-func (s *Sentinel) replaceCoordinated(m *master) {
+// fallBackFromCoordinated turns a coordinated failover into an ordinary one if the master has failed.
+func (s *Sentinel) fallBackFromCoordinated(m *master) {
 	if f := &m.failover; f.coordinated && m.objectivelyDown && (f.state == sendPromotion || f.state == waitPromotion) {
 		f.coordinated, f.accepted = false, false
 		s.setFailoverState(m, sendPromotion)

@@ -1,6 +1,6 @@
 // Package sentinel implements Redis Sentinel, which provides high availability by monitoring masters, electing a leader
 // and performing automatic failover. It follows https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel
-// and works in one group with Redis's Sentinels.
+// and can monitor a master together with Sentinels that run Redis.
 //
 // [Sentinel] is a deterministic state machine without sockets, files or clocks:
 //
@@ -9,8 +9,9 @@
 //	                                              ├─ replicas
 //	                                              └─ other Sentinels
 //
-// One goroutine owns it. That goroutine calls Tick ten to twenty times per second, passes in the replies from its
-// connections, and calls Flush. It also implements [Env], whose methods never wait for the network.
+// One goroutine owns the Sentinel. That goroutine calls Tick ten to twenty times per second, passes in the replies from
+// the connections, and calls Flush to save any changed state. The owner also implements [Env], whose methods never wait
+// for the network.
 //
 // # The steps of a failover
 //
@@ -28,19 +29,19 @@
 //
 // # Safety rules
 //
-//   - A Sentinel votes once per epoch, and the vote is on disk before it is sent. Nothing else waits for the disk
-//     (saving.go).
-//   - A leader needs at least the quorum, and the votes of a majority of all Sentinels ever seen, including those that
-//     are down.
+//   - A Sentinel votes once per epoch, and the vote is on disk before it is sent. Monitoring continues while the disk
+//     is being written (saving.go).
+//   - A leader needs at least as many votes as the quorum. It also needs the votes of a majority of all Sentinels ever
+//     seen, including those that are down.
 //   - After a clock jump or a process stall, a Sentinel only monitors and takes no action for a while (TILT mode).
 //
 // # Differences from Redis
 //
-//   - After SLAVEOF NO ONE it requests INFO at once instead of at the next period, so a failover ends up to a second
-//     sooner.
-//   - Sentinels start a failover at staggered times (see startDelay). Without that, 10 of 1,500 simulated failovers in
-//     which a Sentinel died together with the master ended in a split vote, which blocks failover for twice the
-//     failover-timeout. With staggering, none did.
-//   - A failover also ends if the promoted replica fails before the other replicas follow it, so that it can be
-//     replaced in turn.
+//   - After SLAVEOF NO ONE, this Sentinel requests INFO at once instead of at the next period, so a failover finishes
+//     as much as one second sooner.
+//   - Sentinels start a failover at staggered times (see startDelay) to avoid a split vote, which blocks failover for
+//     twice the failover-timeout. In 1,500 simulated failovers, one Sentinel died together with the master. Without
+//     staggering, 10 of them ended in a split vote. With staggering, none did.
+//   - If the promoted replica fails before the other replicas follow it, the failover ends at once, so that a new
+//     failover can replace that replica.
 package sentinel

@@ -31,10 +31,10 @@ func (s *Sentinel) checkObjectivelyDown(m *master) {
 	}
 }
 
-// askOthers sends IS-MASTER-DOWN-BY-ADDR to the other Sentinels while the master is down or a coordinated failover is
-// in progress. During a failover the command also requests their votes. The command is sent at most once per askPeriod,
-// unless force is true.
-func (s *Sentinel) askOthers(m *master, force bool) {
+// queryOtherSentinels sends IS-MASTER-DOWN-BY-ADDR to the other Sentinels while the master is down or a coordinated
+// failover is in progress. During a failover the command also requests their votes. The command is sent at most once
+// per askPeriod, unless force is true.
+func (s *Sentinel) queryOtherSentinels(m *master, force bool) {
 	for _, o := range m.sentinels {
 		if s.now-o.masterDownAt > 5*s.timing[askPeriod] { // the last answer has expired
 			o.masterDown, o.vote.leader = false, ""
@@ -99,7 +99,7 @@ func (s *Sentinel) persistVote(m *master) {
 		m.voteUnsaved = false
 		if m.failover.state == waitStart && !s.tilt {
 			s.advanceFailover(m)
-			s.askOthers(m, true)
+			s.queryOtherSentinels(m, true)
 		}
 	})
 }

@@ -14,7 +14,7 @@ import (
 type failover struct {
 	state     failoverState
 	since     int64     // when the state was entered
-	startedAt int64     // start of the last attempt, either by this Sentinel or by a Sentinel that got its vote
+	startedAt int64     // when the last attempt started; voting for another Sentinel also counts as an attempt
 	epoch     uint64    // the epoch of the attempt
 	forced    bool      // started by SENTINEL FAILOVER, so it needs no votes
 	promoted  *instance // the replica selected for promotion, or nil
@@ -26,8 +26,9 @@ type failover struct {
 	delayLogged int64 // the value of startedAt for which the delay was last logged
 }
 
-// startStagger is the delay in ms between the start times of successive Sentinels; see startDelay. It exceeds one tick
-// plus a round trip that includes a disk sync.
+// startStagger is the delay in ms between the times at which successive Sentinels start a failover; see startDelay. It
+// exceeds one tick plus a round trip that includes a disk sync, so one Sentinel's vote request normally arrives before
+// the next Sentinel starts.
 const startStagger = 150
 
 // failoverState is the current step of a failover.
@@ -60,7 +61,7 @@ func (s *Sentinel) startFailoverIfNeeded(m *master) {
 	if next := f.startedAt + 2*m.failoverTimeout; s.now < next {
 		if f.delayLogged != f.startedAt {
 			f.delayLogged = f.startedAt
-			when := time.UnixMilli(s.clockAt + next - s.now).Format(time.ANSIC)
+			when := time.UnixMilli(s.lastWallClock + next - s.now).Format(time.ANSIC)
 			s.env.Log(logfile.Notice, "Next failover delay: I will not start a failover before "+when)
 		}
 		return
@@ -105,7 +106,7 @@ func (s *Sentinel) abort(m *master, event string) {
 
 // advanceFailover performs the next step of a failover, if possible.
 func (s *Sentinel) advanceFailover(m *master) {
-	s.replaceCoordinated(m)
+	s.fallBackFromCoordinated(m)
 	switch m.failover.state {
 	case waitStart:
 		s.awaitElection(m)
@@ -189,7 +190,7 @@ func (s *Sentinel) promote(m *master) {
 		return
 	}
 	s.sendReplicaof(p, Addr{})
-	s.askInfo(p) // to see the promotion without waiting for the next INFO period
+	s.requestInfo(p) // to see the promotion without waiting for the next INFO period
 	s.instanceEvent(logfile.Notice, "+failover-state-wait-promotion", p)
 	s.setFailoverState(m, waitPromotion)
 }
@@ -229,7 +230,7 @@ func (s *Sentinel) promotionDone(p *instance) {
 func (s *Sentinel) reconfigure(m *master) {
 	busy := 0
 	for _, r := range m.replicas {
-		// give up on this replica; fixMaster reconfigures it later
+		// If a replica does not react in time, stop waiting for it. fixReplicaConfig reconfigures it later.
 		if r.reconf == reconfSent && s.now-r.reconfAt > s.timing[reconfTimeout] {
 			s.instanceEvent(logfile.Notice, "-slave-reconf-sent-timeout", r)
 			r.reconf = reconfDone
@@ -256,7 +257,7 @@ func (s *Sentinel) sendReconf(r *instance, event string) {
 // endFailoverIfDone ends the failover if all reachable replicas are reconfigured, the failover has timed out, or the
 // promoted replica is down.
 func (s *Sentinel) endFailoverIfDone(m *master) {
-	// if so, end this failover, so that a new one can replace the promoted replica
+	// If the promoted replica is down, end this failover, so that a new one can replace that replica.
 	promotedDown := m.failover.promoted.down
 	late, unfinished := promotedDown || s.now-m.failover.since > m.failoverTimeout, false
 	for _, r := range m.replicas {

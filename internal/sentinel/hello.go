@@ -60,7 +60,7 @@ func parseHello(text string) (h hello, ok bool) {
 // sendHello publishes a hello on an instance.
 func (s *Sentinel) sendHello(i *instance) {
 	m := i.master
-	a := m.current()
+	a := m.currentAddr()
 	h := hello{
 		host: s.settings.announceIP, port: s.settings.announcePort, id: s.ID, epoch: s.saving.epoch,
 		master: m.name, masterHost: s.announcedHost(a), masterPort: a.Port, configEpoch: m.configEpoch,
@@ -76,19 +76,19 @@ func (s *Sentinel) sendHello(i *instance) {
 	}
 	s.send(i, i.link.commands, func(v resp.Value) {
 		if !v.IsError() { // after an error, the next tick sends it again
-			i.lastHello = s.now
+			i.helloSentAt = s.now
 		}
 	}, "PUBLISH", helloChannel, h.String())
 }
 
 // forceHellos makes the next tick send a hello to the master and to all its replicas and Sentinels.
 func (s *Sentinel) forceHellos(m *master) {
-	m.lastHello = 0
+	m.helloSentAt = 0
 	for _, r := range m.replicas {
-		r.lastHello = 0
+		r.helloSentAt = 0
 	}
 	for _, o := range m.sentinels {
-		o.lastHello = 0
+		o.helloSentAt = 0
 	}
 }
 
@@ -110,11 +110,13 @@ func (s *Sentinel) receivePubSub(l *link, v resp.Value) {
 	}
 }
 
-// maxCachedHellos is the capacity of the hello cache. Real Sentinels send far fewer distinct hellos.
+// maxCachedHellos is the capacity of the hello cache. Real Sentinels send far fewer distinct hellos, so the limit
+// matters only if a client publishes forged ones.
 const maxCachedHellos = 5000
 
-// cacheHello caches a hello that would change nothing if it arrived again. The cache is cleared when an instance is
-// removed or changes its address. Caching is off when resolve-hostnames is enabled, because DNS results can change.
+// cacheHello caches a hello that would change nothing if it arrived again, so that SkipKnownHello can skip its
+// repetitions. The cache is cleared when an instance is removed or changes its address. Caching is off when
+// resolve-hostnames is enabled, because DNS results can change.
 func (s *Sentinel) cacheHello(text string, sender *instance) {
 	if sender == nil || s.settings.resolveHostnames {
 		return
@@ -131,8 +133,9 @@ const messageHead = "*3\r\n$7\r\nmessage\r\n$18\r\n" + helloChannel + "\r\n$"
 // SkipKnownHello consumes the next reply of a connection without parsing it, if the reply is this Sentinel's own hello
 // or a cached hello. It reports whether it consumed a reply. Call it before reading each reply.
 //
-// This is an optimization for a server that is monitored under many master names. The number of hellos is then
-// quadratic in the number of names, and they make up nearly all of the traffic.
+// This is an optimization for a server that is monitored under many master names. Each name has its own subscription,
+// and each subscription receives the hellos for all names. The number of hellos is then quadratic in the number of
+// names, and they make up nearly all of the traffic.
 func (s *Sentinel) SkipKnownHello(now int64, c *Conn, r *bufio.Reader) bool {
 	const maxLengthField = len("1200\r\n") // the longest length field
 	b, _ := r.Peek(min(r.Buffered(), len(messageHead)+maxLengthField))
@@ -187,16 +190,17 @@ func (s *Sentinel) applyHello(h hello) (sender *instance) {
 	if h.configEpoch <= m.configEpoch {
 		return o
 	}
-	// After this Sentinel has promoted a replica, m.addr is still the old master's address. A newer failover may have
-	// made that old server the master again. In that case this Sentinel must drop its own failover. Otherwise it would
-	// later announce the replica that it promoted as the master, under the newer epoch.
+	// After this Sentinel has promoted a replica, m.addr is still the old master's address. Another Sentinel's newer
+	// failover may have made that old server the master again. The hello then matches m.addr, but this Sentinel must
+	// still drop its own failover. Otherwise it would later announce its promoted replica as the master, under the
+	// newer epoch.
 	promoted := m.failover.state >= reconfReplicas
 	if s.matchesAddr(m.addr, h.masterHost, h.masterPort) && !promoted {
 		m.configEpoch = h.configEpoch
 		return nil
 	}
 	a, err := s.address(h.masterHost, h.masterPort, false)
-	if err != nil { // the next hello repeats the information
+	if err != nil { // ignore this hello; the next one repeats the new address
 		return nil
 	}
 	m.configEpoch = h.configEpoch

@@ -133,12 +133,12 @@ func (s *Sentinel) applyInfo(i *instance, text string) {
 	}
 	if i.kind != replicaKind {
 		s.checkSwitchover(i.master)
-		return // a master that reports itself as a replica is marked down later
+		return // if a master reports itself as a replica, checkDown eventually marks it down
 	}
 	if cur.role == masterKind {
-		s.replicaIsMaster(i)
+		s.handleReplicaReportingMaster(i)
 	} else {
-		s.fixMaster(i)
+		s.fixReplicaConfig(i)
 		s.noteReconf(i)
 	}
 }
@@ -169,21 +169,22 @@ func (s *Sentinel) noteRole(i *instance, role kind) {
 	s.event(logfile.Verbose, name, i, s.describe(i)+" new reported role is "+string(role))
 }
 
-// isHealthy reports whether the master is up and has recently confirmed its role, so that replicas may be told to
+// isMasterHealthy reports whether the master is up and has recently confirmed its role, so that replicas may be told to
 // follow it.
-func (s *Sentinel) isHealthy(m *master) bool {
+func (s *Sentinel) isMasterHealthy(m *master) bool {
 	return m.role == masterKind && !m.down && !m.objectivelyDown && s.now-m.infoAt < 2*s.timing[infoPeriod]
 }
 
-// upFor reports whether the instance has not been marked down within the last ms milliseconds.
+// upFor reports whether more than ms milliseconds have passed since the instance was last marked down. It also returns
+// true if the instance was never marked down.
 func (s *Sentinel) upFor(i *instance, ms int64) bool {
 	return i.downSince == 0 || s.now-i.downSince > ms
 }
 
-// replicaIsMaster handles a replica that reports itself as a master. Either this Sentinel has promoted it, or it must
-// be reconfigured as a replica. Reconfiguration is delayed, because another Sentinel may have promoted the replica, and
-// the hello with that news may still be on its way.
-func (s *Sentinel) replicaIsMaster(i *instance) {
+// handleReplicaReportingMaster handles a replica that reports itself as a master. Either this Sentinel has promoted it,
+// or it must be reconfigured as a replica. Reconfiguration is delayed, because another Sentinel may have promoted the
+// replica, and the hello that announces the promotion may still be on its way.
+func (s *Sentinel) handleReplicaReportingMaster(i *instance) {
 	m := i.master
 	if i.promoted {
 		if m.failover.state == waitPromotion {
@@ -192,20 +193,20 @@ func (s *Sentinel) replicaIsMaster(i *instance) {
 		return
 	}
 	wait := 4 * s.timing[helloPeriod]
-	if s.isHealthy(m) && s.upFor(i, wait) && s.now-i.roleSince > wait && !i.link.broken {
+	if s.isMasterHealthy(m) && s.upFor(i, wait) && s.now-i.roleSince > wait && !i.link.broken {
 		s.sendReplicaof(i, m.addr)
 		s.instanceEvent(logfile.Notice, "+convert-to-slave", i)
 	}
 }
 
-// fixMaster reconfigures a replica that has followed the wrong master, or has been stuck in FAILOVER, for longer than
-// failover-timeout.
-func (s *Sentinel) fixMaster(i *instance) {
+// fixReplicaConfig reconfigures a replica that has followed the wrong master, or has been stuck in FAILOVER, for longer
+// than failover-timeout.
+func (s *Sentinel) fixReplicaConfig(i *instance) {
 	m := i.master
 	wait := m.failoverTimeout
 	misconfigured := s.now-i.masterChangedAt > wait && !s.matchesAddr(m.addr, i.report.masterHost, i.report.masterPort)
 	stuck := i.report.inSwitchover() && s.now-i.switchoverSince > wait
-	if (misconfigured || stuck) && s.isHealthy(m) && s.upFor(i, wait) && !i.link.broken {
+	if (misconfigured || stuck) && s.isMasterHealthy(m) && s.upFor(i, wait) && !i.link.broken {
 		s.sendReplicaof(i, m.addr)
 		s.instanceEvent(logfile.Notice, "+fix-slave-config", i)
 	}

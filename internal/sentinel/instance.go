@@ -31,7 +31,7 @@ type instance struct {
 	downSince      int64 // when it was last marked down; kept after it recovers
 	scriptKillSent bool
 
-	lastHello int64 // when a hello was last sent to it
+	helloSentAt int64 // when a hello was last sent to it
 
 	// The state from INFO, for masters and replicas.
 	info            string // the complete output
@@ -53,8 +53,8 @@ type instance struct {
 	masterDown      bool  // it reports the master as down
 	masterDownAt    int64 // when it last answered IS-MASTER-DOWN-BY-ADDR
 
-	// the instance's last vote. In a master, this field holds the local Sentinel's own vote, which may not be on disk
-	// yet.
+	// vote is the last vote that the other Sentinel has reported. If the instance is a master, the field instead holds
+	// the local Sentinel's own vote for that master's failover, which may not be on disk yet.
 	vote vote
 }
 
@@ -93,7 +93,7 @@ type master struct {
 
 	objectivelyDown bool // a quorum considers it down (+odown)
 	odownSince      int64
-	rebootedSince   int64 // when the master restarted, if it has not answered PING with PONG since; otherwise 0
+	rebootedSince   int64 // when the master restarted; reset to 0 once it answers PING with PONG
 	configEpoch     uint64
 	voteUnsaved     bool // the local Sentinel's vote is not on disk yet
 	failover        failover
@@ -114,16 +114,16 @@ func (i *instance) command(name string) string {
 
 // Errors for duplicate instances.
 const (
-	errMasterTaken   redisError = "Duplicate master name."
-	errReplicaTaken  redisError = "Duplicate hostname and port for replica."
-	errSentinelTaken redisError = "Duplicate runid for sentinel."
+	errDuplicateMaster   redisError = "Duplicate master name."
+	errDuplicateReplica  redisError = "Duplicate hostname and port for replica."
+	errDuplicateSentinel redisError = "Duplicate runid for sentinel."
 )
 
 func (s *Sentinel) newInstance(k kind, name string, a Addr, m *master) instance {
 	return instance{
 		kind: k, name: name, addr: a, master: m, link: s.newLink(), downAfter: m.downAfter, role: k, roleSince: s.now,
 		masterChangedAt: s.now,
-		lastHello:       s.now, helloReceivedAt: s.now, masterDownAt: s.now,
+		helloSentAt:     s.now, helloReceivedAt: s.now, masterDownAt: s.now,
 		report: report{priority: defaultPriority, announced: true},
 	}
 }
@@ -135,7 +135,7 @@ func (s *Sentinel) addMaster(name, host string, port, quorum int) (*master, erro
 		return nil, err
 	}
 	if s.masterNamed(name) != nil {
-		return nil, errMasterTaken
+		return nil, errDuplicateMaster
 	}
 	m := &master{quorum: quorum, parallelSyncs: 1, failoverTimeout: s.timing[defaultFailoverTimeout]}
 	m.downAfter = s.timing[defaultDownAfter]
@@ -154,7 +154,7 @@ func (s *Sentinel) addReplica(m *master, host string, port int) (*instance, erro
 
 func (s *Sentinel) addReplicaAt(m *master, a Addr) (*instance, error) {
 	if findByAddr(m.replicas, a) != nil {
-		return nil, errReplicaTaken
+		return nil, errDuplicateReplica
 	}
 	r := s.newInstance(replicaKind, s.announcedAddr(a), a, m)
 	m.replicas = append(m.replicas, &r)
@@ -167,7 +167,7 @@ func (s *Sentinel) addSentinel(m *master, id, host string, port int) (*instance,
 		return nil, err
 	}
 	if findByName(m.sentinels, id) != nil {
-		return nil, errSentinelTaken
+		return nil, errDuplicateSentinel
 	}
 	o := s.newInstance(sentinelKind, id, a, m)
 	o.runID = id
@@ -278,9 +278,9 @@ func (m *master) setDownAfter(ms int64) {
 	}
 }
 
-// current returns the master address to report to clients. During a failover, that is the promoted replica's address
-// once the promotion is confirmed.
-func (m *master) current() Addr {
+// currentAddr returns the master address to report to clients. During a failover, that is the promoted replica's
+// address once the promotion is confirmed.
+func (m *master) currentAddr() Addr {
 	if p := m.failover.promoted; p != nil && m.failover.state >= reconfReplicas {
 		return p.addr
 	}

@@ -28,12 +28,13 @@ type link struct {
 type Conn struct {
 	Socket any // for use by Env
 
-	link    *link                // nil after the connection is closed
-	waiting []func(v resp.Value) // reply callbacks in command order; a nil entry ignores its reply
+	link           *link                // nil after the connection is closed
+	replyCallbacks []func(v resp.Value) // reply callbacks in command order; a nil entry ignores its reply
 }
 
-// maxWaiting is the number of unanswered commands per instance above which periodic commands are skipped.
-const maxWaiting = 100
+// maxPendingCommands limits the unanswered commands per instance. At the limit, the periodic PING, INFO and hello are
+// skipped.
+const maxPendingCommands = 100
 
 const helloChannel = "__sentinel__:hello"
 
@@ -43,12 +44,12 @@ func (s *Sentinel) newLink() *link {
 	return &link{refCount: 1, broken: true, unansweredSince: s.now, lastPong: s.now, lastAvailable: s.now}
 }
 
-// waiting returns the number of unanswered commands.
-func (l *link) waiting() int {
+// pendingCommands returns the number of unanswered commands.
+func (l *link) pendingCommands() int {
 	if l.commands == nil {
 		return 0
 	}
-	return len(l.commands.waiting)
+	return len(l.commands.replyCallbacks)
 }
 
 func (s *Sentinel) releaseLink(l *link) {
@@ -58,8 +59,8 @@ func (s *Sentinel) releaseLink(l *link) {
 	}
 }
 
-// shareLink makes the instance o, which is another Sentinel, share the existing link to that Sentinel, if another
-// master already has one.
+// shareLink avoids duplicate connections to another Sentinel, o. If that Sentinel is already known for a different
+// master, o shares the existing link to it.
 func (s *Sentinel) shareLink(o *instance) {
 	for _, m := range s.masters {
 		if m == o.master {
@@ -115,12 +116,12 @@ func (s *Sentinel) Reply(now int64, c *Conn, v resp.Value) {
 	if c.link == nil {
 		return
 	}
-	if len(c.waiting) == 0 {
+	if len(c.replyCallbacks) == 0 {
 		s.receivePubSub(c.link, v)
 		return
 	}
-	onReply := c.waiting[0]
-	c.waiting = c.waiting[1:]
+	onReply := c.replyCallbacks[0]
+	c.replyCallbacks = c.replyCallbacks[1:]
 	if onReply != nil {
 		onReply(v)
 	}
@@ -137,7 +138,7 @@ func (s *Sentinel) send(i *instance, c *Conn, onReply func(v resp.Value), name s
 			}
 		}
 	}
-	c.waiting = append(c.waiting, onReply)
+	c.replyCallbacks = append(c.replyCallbacks, onReply)
 	s.env.Send(c, append([]string{i.command(name)}, args...))
 }
 

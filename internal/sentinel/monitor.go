@@ -10,11 +10,11 @@ import (
 // sendPeriodic sends the instance a PING, an INFO and a hello, each only if it is due.
 func (s *Sentinel) sendPeriodic(i *instance) {
 	l := i.link
-	if l.broken || l.waiting() >= maxWaiting*l.refCount {
+	if l.broken || l.pendingCommands() >= maxPendingCommands*l.refCount {
 		return
 	}
 	if i.kind != sentinelKind && (i.infoAt == 0 || s.now-i.infoAt > s.infoPeriodOf(i)) {
-		s.askInfo(i)
+		s.requestInfo(i)
 	}
 	period := min(i.downAfter, s.timing[pingPeriod])
 	if s.now-l.lastPong > period && s.now-l.lastPing > period/2 {
@@ -23,7 +23,7 @@ func (s *Sentinel) sendPeriodic(i *instance) {
 	// Skip the hello while the server pauses writes for a coordinated failover. PUBLISH would block, and so would all
 	// later commands.
 	delayed := i.report.inSwitchover() || i.kind == masterKind && i.master.awaitingSwitchover()
-	if s.now-i.lastHello > s.timing[helloPeriod] && !delayed {
+	if s.now-i.helloSentAt > s.timing[helloPeriod] && !delayed {
 		s.sendHello(i)
 	}
 }
@@ -33,7 +33,8 @@ func (s *Sentinel) sendPeriodic(i *instance) {
 // coordinated failover the interval is 0, which means every tick.
 func (s *Sentinel) infoPeriodOf(i *instance) int64 {
 	m := i.master
-	if m.awaitingSwitchover() && (i.kind == masterKind || i.promoted) { // clients are paused until the failover ends
+	// clients are paused until the failover ends, so its end must be detected quickly
+	if m.awaitingSwitchover() && (i.kind == masterKind || i.promoted) {
 		return 0
 	}
 	if i.kind == replicaKind && (m.objectivelyDown || m.failover.state != noFailover || i.report.linkDownMs != 0) {
@@ -42,7 +43,7 @@ func (s *Sentinel) infoPeriodOf(i *instance) int64 {
 	return s.timing[infoPeriod]
 }
 
-func (s *Sentinel) askInfo(i *instance) {
+func (s *Sentinel) requestInfo(i *instance) {
 	s.send(i, i.link.commands, func(v resp.Value) {
 		if v.Type == resp.TypeBulk && !v.Null {
 			s.applyInfo(i, v.Str)
@@ -52,15 +53,15 @@ func (s *Sentinel) askInfo(i *instance) {
 
 func (s *Sentinel) ping(i *instance) {
 	l := i.link
-	s.send(i, l.commands, func(v resp.Value) { s.pong(i, v) }, "PING")
+	s.send(i, l.commands, func(v resp.Value) { s.handlePingReply(i, v) }, "PING")
 	l.lastPing = s.now
 	if l.unansweredSince == 0 {
 		l.unansweredSince = s.now
 	}
 }
 
-// pong handles the reply to a PING. Of the error replies, only LOADING and MASTERDOWN count as healthy.
-func (s *Sentinel) pong(i *instance, v resp.Value) {
+// handlePingReply handles the reply to a PING. Of the error replies, only LOADING and MASTERDOWN count as healthy.
+func (s *Sentinel) handlePingReply(i *instance, v resp.Value) {
 	l := i.link
 	l.lastPong = s.now
 	if v.Type != resp.TypeStatus && v.Type != resp.TypeError {

@@ -13,9 +13,9 @@ import (
 func (s *Sentinel) Rewrite(w *config.Rewriter) {
 	out := directiveWriter{w}
 	out.always("myid", s.ID)
-	out.maybe("deny-scripts-reconfig", !s.settings.denyScripts, yesOrNo(s.settings.denyScripts))
-	out.maybe("resolve-hostnames", s.settings.resolveHostnames, yesOrNo(s.settings.resolveHostnames))
-	out.maybe("announce-hostnames", s.settings.announceHostnames, yesOrNo(s.settings.announceHostnames))
+	out.write("deny-scripts-reconfig", !s.settings.denyScripts, yesOrNo(s.settings.denyScripts))
+	out.write("resolve-hostnames", s.settings.resolveHostnames, yesOrNo(s.settings.resolveHostnames))
+	out.write("announce-hostnames", s.settings.announceHostnames, yesOrNo(s.settings.announceHostnames))
 	for _, m := range s.masters {
 		s.rewriteMaster(out, m)
 	}
@@ -26,15 +26,16 @@ func (s *Sentinel) Rewrite(w *config.Rewriter) {
 	if s.settings.announcePort != 0 {
 		out.always("announce-port", s.settings.announcePort)
 	}
-	out.text("sentinel-user", s.settings.user)
-	out.text("sentinel-pass", s.settings.password)
-	for _, d := range directives { // remove any other sentinel directives from the file, since they are obsolete
+	out.ifNotEmpty("sentinel-user", s.settings.user)
+	out.ifNotEmpty("sentinel-pass", s.settings.password)
+	// mark all sentinel directives as handled, so that lines not written above are removed from the file
+	for _, d := range directives {
 		w.Processed("sentinel " + d.name)
 	}
 }
 
 func (s *Sentinel) rewriteMaster(out directiveWriter, m *master) {
-	current := m.current()
+	current := m.currentAddr()
 	out.always("monitor", m.name, s.announcedHost(current), current.Port, m.quorum)
 	if m.downAfter != s.timing[defaultDownAfter] {
 		out.always("down-after-milliseconds", m.name, m.downAfter)
@@ -45,10 +46,10 @@ func (s *Sentinel) rewriteMaster(out directiveWriter, m *master) {
 	if m.parallelSyncs != 1 {
 		out.always("parallel-syncs", m.name, m.parallelSyncs)
 	}
-	out.text("notification-script", m.notificationScript, m.name)
-	out.text("client-reconfig-script", m.reconfigScript, m.name)
-	out.text("auth-pass", m.password, m.name)
-	out.text("auth-user", m.user, m.name)
+	out.ifNotEmpty("notification-script", m.notificationScript, m.name)
+	out.ifNotEmpty("client-reconfig-script", m.reconfigScript, m.name)
+	out.ifNotEmpty("auth-pass", m.password, m.name)
+	out.ifNotEmpty("auth-user", m.user, m.name)
 	if m.rebootDownAfter != 0 {
 		out.always("master-reboot-down-after-period", m.name, m.rebootDownAfter)
 	}
@@ -77,11 +78,11 @@ func (s *Sentinel) rewriteMaster(out directiveWriter, m *master) {
 // directiveWriter writes "sentinel" directives.
 type directiveWriter struct{ w *config.Rewriter }
 
-func (l directiveWriter) always(name string, words ...any) { l.maybe(name, true, words...) }
+func (l directiveWriter) always(name string, words ...any) { l.write(name, true, words...) }
 
-// maybe writes a directive. If force is false, the directive is written only if the file already has it. Callers pass
+// write writes a directive. If force is false, the directive is written only if the file already has it. Callers pass
 // false for a default value.
-func (l directiveWriter) maybe(name string, force bool, words ...any) {
+func (l directiveWriter) write(name string, force bool, words ...any) {
 	line := "sentinel " + name
 	for _, word := range words {
 		line += " " + quoted(fmt.Sprint(word))
@@ -89,8 +90,8 @@ func (l directiveWriter) maybe(name string, force bool, words ...any) {
 	l.w.Line("sentinel "+name, line, force)
 }
 
-// text writes a directive with the arguments leadingArgs followed by value. It writes nothing if value is empty.
-func (l directiveWriter) text(name, value string, leadingArgs ...any) {
+// ifNotEmpty writes a directive with the arguments leadingArgs followed by value. It writes nothing if value is empty.
+func (l directiveWriter) ifNotEmpty(name, value string, leadingArgs ...any) {
 	if value != "" {
 		l.always(name, append(leadingArgs, value)...)
 	}

@@ -11,8 +11,8 @@ type saving struct {
 	due     int64 // when the next save should start; 0 if there is nothing more to save
 	running bool  // Env.Save is in progress
 
-	epoch   uint64 // the highest epoch on disk
-	written uint64 // the highest epoch in the save in progress
+	epoch        uint64 // the highest epoch on disk
+	pendingEpoch uint64 // the highest epoch in the save in progress
 
 	// Callbacks for the end of the save in progress, and for the end of the next save.
 	afterCurrent, afterNext []func(ok bool)
@@ -30,7 +30,7 @@ func (s *Sentinel) Flush() {
 	if f.due == 0 || s.now < f.due || f.running {
 		return
 	}
-	f.due, f.running, f.written = 0, true, s.epoch
+	f.due, f.running, f.pendingEpoch = 0, true, s.epoch
 	f.afterCurrent, f.afterNext = f.afterNext, nil
 	s.env.Save()
 }
@@ -40,7 +40,7 @@ func (s *Sentinel) Flush() {
 func (s *Sentinel) Saved(now int64, ok bool) {
 	s.setTime(now)
 	f := &s.saving
-	f.running, f.epoch = false, f.written
+	f.running, f.epoch = false, f.pendingEpoch
 	if !ok && f.due == 0 {
 		f.due = now + saveRetry
 	}

@@ -80,8 +80,8 @@ const (
 	cannotRun = 2
 )
 
-// ScriptEnded must be called when a script has exited. signal is the signal that killed the script, or 0. In the latter
-// case, status is the script's exit status.
+// ScriptEnded must be called when a script has exited. signal is the signal that killed the script. If the script
+// exited normally, signal is 0 and status is its exit status.
 func (s *Sentinel) ScriptEnded(now int64, pid, signal, status int) {
 	s.setTime(now)
 	i := slices.IndexFunc(s.scripts.queue, func(j *script) bool { return j.pid == pid })

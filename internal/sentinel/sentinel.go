@@ -60,11 +60,11 @@ type Sentinel struct {
 
 	helloCache map[string]*instance // the sender of each cached hello, keyed by the hello's text; see cacheHello
 
-	tilt      bool // in TILT mode the Sentinel monitors but does not act
-	tiltSince int64
-	tilts     int // number of times that the Sentinel has entered TILT mode
-	lastTick  int64
-	clockAt   int64 // the system clock at lastTick, in Unix ms
+	tilt          bool // in TILT mode the Sentinel monitors but does not act
+	tiltSince     int64
+	tilts         int // number of times that the Sentinel has entered TILT mode
+	lastTick      int64
+	lastWallClock int64 // the system clock at lastTick, in Unix ms
 
 	saving  saving
 	scripts scripts
@@ -93,7 +93,8 @@ const (
 )
 
 // New returns a Sentinel that monitors nothing. In New and in all methods, the now argument is a monotonic time in ms.
-// It must be far above 0, because 0 stands for the distant past.
+// It must be much greater than 0, because events that never happened have the timestamp 0 and must appear to be long
+// ago.
 func New(env Env, random *rand.Rand, now int64) *Sentinel {
 	return &Sentinel{
 		env: env, rand: random, now: now, timing: defaultTiming,
@@ -103,8 +104,8 @@ func New(env Env, random *rand.Rand, now int64) *Sentinel {
 
 // Begin logs the configured masters and starts monitoring. wallClock is the system clock in Unix ms.
 func (s *Sentinel) Begin(now, wallClock int64) {
-	s.now, s.lastTick, s.clockAt = now, now, wallClock
-	s.saving.epoch = s.epoch // the epoch was loaded from the file
+	s.now, s.lastTick, s.lastWallClock = now, now, wallClock
+	s.saving.epoch = s.epoch // the epoch was loaded from the configuration file, so it is already on disk
 	for _, m := range s.masters {
 		s.event(logfile.Warning, "+monitor", &m.instance,
 			fmt.Sprintf("%s quorum %d", s.describe(&m.instance), m.quorum))
@@ -144,8 +145,8 @@ func (s *Sentinel) setTime(now int64) {
 // checkTilt enters or leaves TILT mode. The Sentinel enters it if the process has stalled or the system clock has
 // jumped, as happens when a virtual machine is suspended.
 func (s *Sentinel) checkTilt(wallClock int64) {
-	elapsed, wallElapsed := s.now-s.lastTick, wallClock-s.clockAt
-	s.lastTick, s.clockAt = s.now, wallClock
+	elapsed, wallElapsed := s.now-s.lastTick, wallClock-s.lastWallClock
+	s.lastTick, s.lastWallClock = s.now, wallClock
 	switch limit := s.timing[tiltTrigger]; {
 	case elapsed > limit || wallElapsed > limit || wallElapsed < elapsed-limit:
 		s.tilt, s.tiltSince = true, s.now
@@ -174,7 +175,7 @@ func (s *Sentinel) monitorMaster(m *master) {
 	s.checkObjectivelyDown(m)
 	s.startFailoverIfNeeded(m)
 	s.advanceFailover(m)
-	s.askOthers(m, false)
+	s.queryOtherSentinels(m, false)
 }
 
 // event logs and publishes an event. For a warning it also schedules the notification script of i's master. i may be

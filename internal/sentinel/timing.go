@@ -5,7 +5,7 @@ type interval int
 
 const (
 	infoPeriod  interval = iota
-	pingPeriod           // a shorter down-after-milliseconds takes precedence
+	pingPeriod           // interval between PINGs; down-after-milliseconds is used instead if it is shorter
 	askPeriod            // interval between IS-MASTER-DOWN-BY-ADDR queries
 	helloPeriod          // interval between hello messages
 	defaultDownAfter

@@ -181,7 +181,7 @@ func TestVotesAreSavedFirst(t *testing.T) {
 	s.startFailover(m)
 	s.advanceFailover(m)
 	s.Flush()
-	s.askOthers(m, true)
+	s.queryOtherSentinels(m, true)
 	if !strings.HasSuffix(told.last(), " 7 *") {
 		t.Errorf("asks %q", told.last())
 	}

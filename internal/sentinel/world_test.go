@@ -302,8 +302,8 @@ func (e env) Event(_ logfile.Level, name, text string) {
 	case "+promoted-slave", "+config-update-from":
 		if name == "+promoted-slave" {
 			m := s.masters[0]
-			w.once(fmt.Sprintf("masters of configuration %d", m.configEpoch), w.configs[m.configEpoch], m.current().IP)
-			w.configs[m.configEpoch] = m.current().IP
+			w.once(fmt.Sprintf("masters of configuration %d", m.configEpoch), w.configs[m.configEpoch], m.currentAddr().IP)
+			w.configs[m.configEpoch] = m.currentAddr().IP
 		}
 	}
 }
@@ -434,7 +434,7 @@ func (w *world) agreed() *machine {
 		if !m.Up() {
 			continue
 		}
-		is := w.machineAt(m.s.masters[0].current().IP)
+		is := w.machineAt(m.s.masters[0].currentAddr().IP)
 		if master != nil && is != master {
 			return nil
 		}

@@ -27,12 +27,13 @@ import (
 //	client <─ session <─ post ──── tunnel <──┘
 //	          keyspace ─ snapshot ─────────> the clone's keyspace
 type copyDebugger struct {
-	srv    *Server
-	size   int64 // bytes reserved by reserveCopy
-	client *engine.Session
-	origin debugOrigin
-	call   []byte      // the EVAL command, in RESP
-	input  chan []byte // the client's input; the connection is not read until the previous input was taken
+	srv         *Server
+	size        int64 // bytes reserved by reserveCopy
+	client      *engine.Session
+	origin      debugOrigin
+	evalCommand []byte // the EVAL command, in RESP
+	// input from the client; reading from the client pauses until tunnel has received the previous chunk
+	input  chan []byte
 	ctx    context.Context
 	cancel context.CancelFunc // called when the client disconnects
 }
@@ -59,7 +60,8 @@ func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
 	d := &copyDebugger{
 		srv:    srv,
 		size:   size,
-		client: s, call: resp.AppendCommandArgs(nil, c.Args), input: make(chan []byte, 1), ctx: ctx, cancel: cancel,
+		client: s, evalCommand: resp.AppendCommandArgs(nil, c.Args), input: make(chan []byte, 1), ctx: ctx,
+		cancel: cancel,
 		origin: debugOrigin{user: s.User.Name, db: s.DB.Index, proto: s.Proto},
 	}
 	s.Roles.Tunnel = d
@@ -70,9 +72,9 @@ func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
 // copyOverhead is the approximate size of an empty server, in bytes.
 const copyOverhead = 8 << 20
 
-// reserveCopy reserves the memory for a copy of the data and returns its size. All copies together must fit in the
-// memory budget that applies to a single command. If maxmemory is not set, that budget is raised by the size of the
-// data, so that one copy always fits.
+// reserveCopy reserves the memory for a copy of the data and returns its size. The copies of all debugging sessions
+// together must fit in the memory limit that applies to a single command. If maxmemory is not set, that limit is raised
+// by the size of the data, so that one copy always fits.
 func (srv *Server) reserveCopy() (size int64, ok bool) {
 	data := srv.Space.UsedMemory()
 	b := srv.Cfg.NewBudget()
@@ -140,7 +142,7 @@ func (d *copyDebugger) tunnel(clone *Server) {
 	go func() {
 		defer crash.Guard()
 		defer near.Close()
-		for data := d.call; ; {
+		for data := d.evalCommand; ; {
 			if _, err := near.Write(data); err != nil {
 				return
 			}
@@ -176,7 +178,7 @@ func (d *copyDebugger) newClone() (*Server, error) {
 		in.CloseWithError(err)
 		return nil, err
 	}
-	clone.Guest = true
+	clone.Embedded = true
 	clone.Commands = srv.Commands
 	_, err = clone.Users.Replace("", users)
 	if err == nil {
@@ -226,7 +228,8 @@ func (d *copyDebugger) beginSnapshot() (b *persistence.BackgroundSave, cfg *conf
 			b.Cancel()
 		})
 		cfg.IoThreads, cfg.Save, cfg.Appendonly, cfg.ClusterEnabled = 1, nil, false, false
-		cfg.Databases = srv.Space.Databases() // in cluster mode, the number came from cluster-databases
+		// the clone is standalone, so give it the number of databases that cluster-databases may have set
+		cfg.Databases = srv.Space.Databases()
 	}
 	return b, cfg, users, err
 }

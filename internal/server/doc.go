@@ -25,11 +25,11 @@
 // # Startup
 //
 // The order is New, Start (which begins to listen), and LoadData. Until LoadData has finished, the server is loading:
-// commands get the LOADING error, signals end the process without saving, and no file is replaced. Code that reads,
-// saves or evicts data must check [engine.Engine.Loading] first.
+// commands get the LOADING error, signals end the process without saving, and the RDB file and the AOF are not
+// overwritten. Code that reads, saves or evicts data must check [engine.Engine.Loading] first.
 //
 // # Shutdown
 //
-// SIGTERM and SIGINT only record a request (ScheduleShutdown). The cron carries it out, so SHUTDOWN ABORT can still
-// cancel it. No commands run after the final save.
+// SIGTERM and SIGINT only record a request (ScheduleShutdown). The cron carries it out later, and until then
+// SHUTDOWN ABORT can cancel it. No commands run after the final save.
 package server

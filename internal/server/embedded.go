@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// This file supports a server that is embedded in another program, such as a test. See also Server.Guest.
+// This file supports a server that is embedded in another program, such as a test. See also Server.Embedded.
 
 // MoveClock sets the offset of the server's clock from the system clock. Before it returns, it deletes the keys that
 // have expired by the new time, and replies to blocked commands that have timed out. The server must have been started.
@@ -43,8 +43,9 @@ func (srv *Server) MoveClock(offset time.Duration) {
 	}
 }
 
-// Seed seeds the random number generators of commands such as SPOP. The server must have a single event loop. Results
-// that depend on the order of a large collection's hash table still differ between servers.
+// Seed seeds the random number generators of commands such as SPOP, to make their results reproducible. The server must
+// have a single event loop. Seed does not affect the order of a large collection's hash table, so results that depend
+// on that order still differ between servers.
 func (srv *Server) Seed(n uint64) {
 	_ = srv.WithGate(func(w *keyspace.Worker) { // fails only after Stop
 		w.CloseGate()

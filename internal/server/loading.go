@@ -21,7 +21,7 @@ func (srv *Server) recordDataSource() {
 }
 
 // LoadData loads the data and opens the AOF. It must be called after Start. Until it succeeds, clients get the LOADING
-// error and no file is replaced. Any error that it returns has already been logged.
+// error, and the server does not overwrite its RDB file or AOF. Any error that it returns has already been logged.
 func (srv *Server) LoadData() error {
 	srv.persist.Starting.Lock()
 	defer srv.persist.Starting.Unlock()
@@ -51,7 +51,7 @@ func (srv *Server) LoadData() error {
 	srv.persist.AOF.Owned = useAOF
 	if err == nil && useAOF {
 		err = srv.persist.StartAOF()
-		if srv.Lifecycle.Exiting.Load() { // the shutdown may have aborted the write
+		if srv.Lifecycle.Exiting.Load() { // a shutdown may have aborted writing the AOF, which is not a startup error
 			err = nil
 		} else if err != nil {
 			srv.Log.Warningf("Can't open the append-only file: %s", logfile.Strerror(err))
@@ -61,7 +61,7 @@ func (srv *Server) LoadData() error {
 		return err
 	}
 	w.Exclusively(func() {
-		if srv.Lifecycle.Exiting.Load() { // SHUTDOWN or a signal came first
+		if srv.Lifecycle.Exiting.Load() { // a shutdown began during loading
 			return
 		}
 		srv.persist.ChangeLoading(nil)
@@ -77,10 +77,11 @@ func (srv *Server) LoadData() error {
 // lock) must be held exclusively.
 func (srv *Server) startReplication() {
 	srv.ApplyExpiryMode()
-	srv.NotifyReady() // the supervisor must get this status before any status about the master link
+	// report readiness first, so that it does not overwrite a later status about the link to the master
+	srv.NotifyReady()
 	if srv.IsReplica() {
 		srv.Changes.SetIsMaster(false)
-		srv.master.StartReplicating()
+		srv.replicaRole.StartReplicating()
 	}
 }
 

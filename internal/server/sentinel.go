@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/server/info"
 )
 
-// Publish sends a message to the subscribers of a channel. It must be called on the first event loop, from a handler or
-// through Post.
+// Publish sends a message to the subscribers of a channel. Like the other methods in this file, it serves Sentinel
+// mode. It must be called on the first event loop, from a handler or through Post.
 func (srv *Server) Publish(channel, payload string) {
 	srv.broker.Publish(srv.Loops[0], channels.Channel, []byte(channel), []byte(payload))
 }
@@ -23,7 +23,7 @@ func (srv *Server) Info(w *keyspace.Worker, filter func(title string) bool) []by
 }
 
 // RewrittenConfig returns the text that CONFIG REWRITE would produce from a configuration file that contains oldText.
-// The addLines callback can add further directives. The caller must be inside the gate.
+// The addLines callback can add further directives. The caller must hold the gate, at least in shared mode.
 func (srv *Server) RewrittenConfig(oldText string, addLines func(*config.Rewriter)) string {
 	o := srv.admin.RewriteOptions()
 	o.More = addLines

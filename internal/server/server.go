@@ -29,10 +29,10 @@ import (
 type Server struct {
 	*engine.Engine
 
-	// Guest is set if the server is embedded in another program, such as a test. The Go heap then does not count as the
+	// Embedded is set if the server runs inside another program, such as a test. The Go heap then does not count as the
 	// server's memory. Also, the server then uses the standard net package for its sockets, because dedicated event
 	// loop threads would starve the host program.
-	Guest bool
+	Embedded bool
 
 	// Exit is called once, on its own goroutine, when the data is saved and the process should exit.
 	Exit func()
@@ -49,8 +49,8 @@ type Server struct {
 	scripts        *scripting.Scripting
 	search         *ft.Search
 	persist        *persistence.Persistence
-	replicas       *master.Master
-	master         *replica.Replicator
+	masterRole     *master.Master      // serves this server's replicas
+	replicaRole    *replica.Replicator // replicates from this server's master
 	membership     *clusternode.Membership
 	slotMigration  *slotmigration.Manager
 	admin          *admin.Admin
@@ -74,17 +74,17 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.scripts = scripting.New(e)
 	s.search = ft.New(e, s.broker)
 	s.persist = persistence.New(e, s.scripts, s.search.Indexes)
-	s.replicas = master.New(e, s.scripts, s.persist)
-	s.master = replica.New(e, s.scripts, s.persist, s.replicas)
-	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.replicas, s.master)
-	s.slotMigration = slotmigration.New(e, s.membership, s.replicas, s.scripts)
+	s.masterRole = master.New(e, s.scripts, s.persist)
+	s.replicaRole = replica.New(e, s.scripts, s.persist, s.masterRole)
+	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.masterRole, s.replicaRole)
+	s.slotMigration = slotmigration.New(e, s.membership, s.masterRole, s.scripts)
 	s.admin = admin.New(admin.Subsystems{
 		Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
-		Replicas: s.replicas, Master: s.master, Membership: s.membership,
+		Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
 	})
 	s.observer = info.New(info.Subsystems{
 		Engine: e, Broker: s.broker, Tracking: s.tracking, MigrateSockets: s.migrateSockets, Scripts: s.scripts,
-		Search: s.search, Persist: s.persist, Replicas: s.replicas, Master: s.master, Membership: s.membership,
+		Search: s.search, Persist: s.persist, Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
 	})
 	e.Bind(s.shutdownHandlers(), s.moduleHandlers())
 	s.scripts.DebugInCopy = s.debugInCopy
@@ -95,7 +95,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 
 // Start starts the event loops, the listeners and the cron. If it succeeds, the server accepts clients.
 func (srv *Server) Start() error {
-	if !srv.Guest {
+	if !srv.Embedded {
 		srv.Counters.StartMemory = engine.HeapInUse()
 	}
 	if err := srv.startLoops(); err != nil {
@@ -112,7 +112,8 @@ func (srv *Server) Start() error {
 		srv.Poll.Stop()
 		return err
 	}
-	srv.Cron.Worker.CloseGate() // clients may already be connected and change the configuration
+	// take the gate exclusively, because a client that is already connected could change the configuration
+	srv.Cron.Worker.CloseGate()
 	err := srv.observer.ListenMetrics()
 	if err == nil {
 		srv.ApplyWatchdog()
@@ -129,7 +130,7 @@ func (srv *Server) Start() error {
 // startLoops starts the event loops.
 func (srv *Server) startLoops() (err error) {
 	options := netpoll.Options{
-		Portable:     srv.Guest,
+		Portable:     srv.Embedded,
 		Period:       srv.TickPeriod(),
 		Backlog:      srv.Cfg.TcpBacklog,
 		KeepAliveSec: srv.Cfg.TcpKeepalive,
@@ -157,7 +158,7 @@ func (srv *Server) startLoops() (err error) {
 			ready.Done()
 		})
 	}
-	ready.Wait() // this must be done before the first client connects
+	ready.Wait() // every loop must have this setting before the first client connects
 	return nil
 }
 
@@ -169,7 +170,7 @@ func (srv *Server) Stop() {
 	if srv.membership.Node != nil {
 		srv.membership.Node.Leave()
 	}
-	srv.master.StopReplicating(srv.Cron.Worker)
+	srv.replicaRole.StopReplicating(srv.Cron.Worker)
 	srv.Cron.Worker.CloseGate()
 	srv.StopWatchdog() // otherwise the watchdog would report the stopped loops as stuck
 	if r := srv.scripts.Running; r != nil {

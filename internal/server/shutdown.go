@@ -117,7 +117,7 @@ func (srv *Server) handleShutdownRequest(w *keyspace.Worker, _ time.Time) {
 	}
 	flags := srv.Cfg.ShutdownOnSigterm
 	switch srv.persist.ShutdownSignal.Load() {
-	case 0: // aborted
+	case 0: // SHUTDOWN ABORT has canceled the request
 		return
 	case requestedBySIGINT:
 		flags = srv.Cfg.ShutdownOnSigint
@@ -127,23 +127,24 @@ func (srv *Server) handleShutdownRequest(w *keyspace.Worker, _ time.Time) {
 	}
 	if !srv.prepareShutdown(w, flags) && srv.Lifecycle.ShutdownDeadline.Load() == 0 {
 		srv.persist.ShutdownSignal.Store(0)
-		srv.pending.announced = false
+		srv.pending.aofWaitLogged = false
 	}
 }
 
-// awaitsInitialAOF reports whether a shutdown requested by a signal has to wait until the initial AOF is written. Such
-// a shutdown waits instead of failing, because the signal will not be sent again. If writing the AOF fails after the
-// signal, the shutdown is refused, just as when the final RDB file cannot be written.
+// awaitsInitialAOF reports whether a shutdown requested by a signal has to wait until the initial AOF is written, which
+// is the rewrite that follows turning appendonly on. Such a shutdown waits instead of failing, because the signal will
+// not be sent again. If writing the AOF fails after the signal, the shutdown is refused, just as when the final RDB
+// file cannot be written.
 func (srv *Server) awaitsInitialAOF(f config.ShutdownFlags) bool {
 	a := &srv.persist.AOF
 	if !a.Initializing() || f&config.ShutdownForce != 0 {
 		return false
 	}
-	if !srv.pending.announced {
-		srv.pending.announced = true
+	if !srv.pending.aofWaitLogged {
+		srv.pending.aofWaitLogged = true
 		srv.Log.Warningf("Writing initial AOF, can't exit before it is complete.")
 		a.Failed = false
-		a.Limiter.Reset() // retry immediately
+		a.Limiter.Reset() // if an earlier attempt to write the AOF failed, retry without delay
 	}
 	return !a.Failed
 }

@@ -17,7 +17,7 @@ type pendingShutdown struct {
 	flags   config.ShutdownFlags
 	clients []*engine.Blocked // the blocked SHUTDOWN commands, which get an error if the shutdown fails
 
-	announced bool // the wait for the initial AOF has been logged
+	aofWaitLogged bool // the message that the shutdown waits for the initial AOF rewrite has been logged
 }
 
 const shutdownFailed = "ERR Errors trying to SHUTDOWN. Check logs."
@@ -31,7 +31,7 @@ func (srv *Server) awaitReplicas(w *keyspace.Worker, f config.ShutdownFlags) boo
 	srv.pending.flags = f
 	srv.Lifecycle.ShutdownDeadline.Store(w.Now + int64(srv.Cfg.ShutdownTimeout)*1000)
 	if srv.Pause.Kind == engine.NotPaused {
-		srv.replicas.RequestAcks()
+		srv.masterRole.RequestAcks()
 	}
 	srv.PauseClients(engine.PausedByShutdown, engine.PauseWrite, w.Now, engine.NoDeadline)
 	srv.Log.Noticef("Waiting for replicas before shutting down.")
@@ -74,7 +74,7 @@ func (srv *Server) cancelShutdown(w *keyspace.Worker) (unblocked int) {
 			b.Session.Loop.MailReply(b, reply.Buf)
 		}
 	}
-	srv.pending.clients, srv.pending.announced = nil, false
+	srv.pending.clients, srv.pending.aofWaitLogged = nil, false
 	srv.EndPause(engine.PausedByShutdown, w.Now)
 	return unblocked
 }
@@ -83,7 +83,7 @@ func (srv *Server) cancelShutdown(w *keyspace.Worker) (unblocked int) {
 // optionally logs each of them. The gate must be held exclusively.
 func (srv *Server) laggingReplicas(log bool) (n int) {
 	end, now := srv.Changes.Stream.State().Offset, time.Now()
-	srv.replicas.Each(func(r *master.Replica) {
+	srv.masterRole.Each(func(r *master.Replica) {
 		lag := end - max(r.Acked.Load(), 0)
 		if lag == 0 {
 			return
@@ -99,7 +99,7 @@ func (srv *Server) laggingReplicas(log bool) (n int) {
 
 // logReplicas logs how many replicas are in sync at shutdown.
 func (srv *Server) logReplicas() {
-	if all := srv.replicas.Count(); all != 0 {
+	if all := srv.masterRole.Count(); all != 0 {
 		srv.Log.Noticef("%d of %d replicas are in sync when shutting down.", all-srv.laggingReplicas(true), all)
 	}
 }

@@ -32,8 +32,9 @@ type keyPage struct {
 }
 
 const (
-	idBits      = 48
-	maxPageKeys = 512 // bounds the pause of a split, which reads all keys of the page
+	idBits = 48
+	// a page with this many keys is split; a split reads every key of the page, so this bounds its pause
+	maxPageKeys = 512
 )
 
 var keySeed = maphash.MakeSeed()
@@ -104,8 +105,8 @@ func (k *keyTable) remove(ix *Index, key []byte) uint64 {
 	return id
 }
 
-// merge merges p with its buddy page, and repeats this as long as the two pages together hold few keys. hash is the
-// hash of any key that belongs in p.
+// merge merges p with its buddy, the page whose hash prefix differs only in the last bit. It repeats this as long as
+// the two pages together hold few keys. hash is the hash of any key that belongs in p.
 func (k *keyTable) merge(p *keyPage, hash uint64) {
 	for p.depth > 0 {
 		n := uint64(1) << (k.depth - p.depth)
@@ -140,7 +141,8 @@ func (k *keyTable) halve() {
 
 const minPageSlots = 8
 
-// put adds a key that is not in the table. The key's document must already be in a segment.
+// put adds a key that is not in the table. The key's document must already be in a segment, because the table reads its
+// keys from the segments.
 func (k *keyTable) put(ix *Index, key []byte, id uint64) {
 	if k.pages == nil {
 		k.pages = []*keyPage{{}}

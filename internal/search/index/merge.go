@@ -9,9 +9,12 @@ import (
 )
 
 const (
-	mergeFactor       = 4       // minimum number of segments in a merge that includes the newest segment
+	// A large merge that includes the newest sealed segment is postponed until it has at least mergeFactor segments.
+	mergeFactor       = 4
 	smallSegmentBytes = 1 << 21 // merges up to this size are cheap and are never postponed
-	maxMergedInfos    = 1 << 16 // limits the PostingInfo table, which keeps the entries of deleted documents
+	// maxMergedInfos limits the size of a merged segment's PostingInfo table. A merge also copies the table entries of
+	// deleted documents, so repeated merges would otherwise grow the table without bound.
+	maxMergedInfos = 1 << 16
 )
 
 // nextMerge is the merge policy. It returns the segments to rewrite next, or nil. The result is a segment whose write
@@ -22,7 +25,7 @@ func (ix *Index) nextMerge() []*managedSegment {
 	if i := slices.IndexFunc(sealed, func(s *managedSegment) bool { return s.buffer != nil }); i >= 0 {
 		return sealed[i : i+1]
 	}
-	if ix.restore.byFingerprint != nil { // segments loaded from disk may still have documents undeleted
+	if ix.restore.byFingerprint != nil { // a merge would drop the loaded documents that a restore has yet to undelete
 		return nil
 	}
 	for i, s := range sealed {
@@ -61,7 +64,8 @@ func mergeCount(segments []*managedSegment, maxBytes int) int {
 	return 0
 }
 
-// runMerges flushes and merges segments until no work is left. It runs on its own goroutine, at most one per index.
+// runMerges flushes and merges segments until no work is left. It runs on its own goroutine. An index has at most one
+// such goroutine.
 func (ix *Index) runMerges() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -153,9 +157,10 @@ type idleState struct {
 }
 
 const (
-	idleDelay        = 500 * time.Millisecond
-	largeBufferBytes = 1 << 20 // Maintain flushes an idle write buffer that has this many bytes
-	largeBufferDocs  = 1 << 11 // or this many documents
+	idleDelay = 500 * time.Millisecond
+	// Maintain flushes an idle write buffer that has at least largeBufferBytes bytes or largeBufferDocs documents.
+	largeBufferBytes = 1 << 20
+	largeBufferDocs  = 1 << 11
 )
 
 // Maintain does periodic housekeeping and should be called a few times per second. It flushes a large write buffer that
@@ -173,7 +178,7 @@ func (ix *Index) Maintain(now time.Time) {
 	if ix.idle.nextID != ix.nextID {
 		ix.idle = idleState{ix.nextID, now}
 	}
-	ix.updateAllUsage() // the limit may have changed, and searches grow the write buffer's cache
+	ix.updateAllUsage() // the memory limit may have changed, and searches may have cached more posting lists
 	s := ix.openSegment()
 	large := s.Len() >= largeBufferDocs || s.buffer.bytes()+s.buffer.tokens.bytes() >= largeBufferBytes
 	idle := now.Sub(ix.idle.since) >= idleDelay

@@ -51,9 +51,10 @@ func (yield chunkWriter) Write(chunk []byte) (int, error) {
 }
 
 // Restoring persisted segments. Persisted segments are not a consistent snapshot of the keys: a key may have changed
-// before or after they were written. They therefore load with every document marked deleted. The initial scan of the
-// keyspace (backfill) then calls Put for every key. Put undeletes a document whose content fingerprint matches, and
-// indexes the others normally. Documents that are still deleted at the end are dropped by later merges.
+// before or after the segments were written. They therefore load with every document marked deleted. The initial scan
+// of the keyspace (backfill) then calls Put for every key. If a loaded document has the same fingerprint (a hash of its
+// key and indexed content), Put undeletes that document. Otherwise Put indexes the key normally. Documents that are
+// still deleted at the end are dropped by later merges.
 //
 //	BeginRestore  ──>  Put, Put, Put ...   ──>  FinishRestore
 //	all deleted        most are undeleted       the rest stay deleted
@@ -137,7 +138,8 @@ func (ix *Index) restoreDoc(doc *Document, fingerprint uint64) bool {
 			return false
 		}
 	}
-	for i, vf := range ix.vectors { // do not call reuseVector: the nodes may have to be deleted below
+	// add new nodes instead of calling reuseVector, because the nodes are deleted below if undelete fails
+	for i, vf := range ix.vectors {
 		if vf != nil {
 			for _, t := range doc.Fields[i].Texts {
 				d.Values[i].Nodes = append(d.Values[i].Nodes, uint32(vf.Add(t)))

@@ -34,8 +34,8 @@ func (ix *Index) BeginGraphRestore(field int, chunks [][]byte) {
 }
 
 // FinishGraphRestore restores the links of the indexed vectors from the chunks given to BeginGraphRestore, and returns
-// the number of restored vectors. The other vectors are queued for linking (see Graphs). The caller must not hold any
-// lock.
+// the number of restored vectors. Vectors whose links could not be restored are queued for normal linking (see Graphs).
+// The caller must not hold any lock.
 func (ix *Index) FinishGraphRestore() (restored int) {
 	for _, vf := range ix.vectors {
 		if vf == nil || vf.savedGraph == nil {
@@ -49,7 +49,8 @@ func (ix *Index) FinishGraphRestore() (restored int) {
 	return restored
 }
 
-// ownerChecksums returns a function that identifies the document of each vector by a checksum of its key.
+// ownerChecksums returns a function that identifies the document of each vector by a checksum of its key. Unlike a
+// document ID, the checksum stays the same across restarts. It is 0 for a vector without a live document.
 func (ix *Index) ownerChecksums(vf *VectorField) hnsw.OwnerFunc {
 	return func(first hnsw.Node, owners []uint64) {
 		ix.mu.Lock()

@@ -5,10 +5,10 @@ import "vermilion/internal/search/segment"
 // The open segment is sealed (closed to new documents and queued for a flush) when it reaches one of these limits, or
 // segment.MaxDocs.
 const (
-	maxSearchedBufferDocs = 1 << 14 // documents, if the segment has been searched
-	maxBufferBytes        = 1 << 28 // estimated size; offsets in a segment have 32 bits
+	maxSearchedBufferDocs = 1 << 14 // number of documents; applies only once the segment has been searched
+	maxBufferBytes        = 1 << 28 // estimated size in bytes; the limit keeps the segment's offsets within 32 bits
 	maxBufferPositions    = 5 << 19 // term occurrences
-	maxBufferGarbage      = 1 << 22 // bytes of deleted documents, if they outnumber the live documents
+	maxBufferGarbage      = 1 << 22 // bytes of deleted documents; applies only if most documents are deleted
 )
 
 // managedSegment is a segment together with the state that its index keeps about it. It is guarded by the index lock.
@@ -49,8 +49,8 @@ func (s *managedSegment) successor() *managedSegment {
 }
 
 // canAdd reports whether d can be added to the open segment. A write buffer is slower to search than posting lists, so
-// a segment that has been searched is sealed earlier. Otherwise segments grow to full size, because building a few
-// large segments takes 20% less time than merging small ones.
+// a segment that has been searched is sealed earlier. A segment that has not been searched grows to full size, because
+// building a few large segments takes 20% less time than merging small ones.
 func (s *managedSegment) canAdd(d *analyzedDoc) bool {
 	if s.Len() == 0 {
 		return true
@@ -63,7 +63,7 @@ func (s *managedSegment) canAdd(d *analyzedDoc) bool {
 		!s.isMostlyGarbage() && s.buffer.positions < maxBufferPositions
 }
 
-// isMostlyGarbage reports whether most documents are deleted and the deleted documents exceed maxBufferGarbage.
+// isMostlyGarbage reports whether most documents are deleted and their estimated size exceeds maxBufferGarbage.
 func (s *managedSegment) isMostlyGarbage() bool {
 	deleted := s.Len() - s.LiveDocs
 	return deleted > s.LiveDocs && s.Size/s.Len()*deleted > maxBufferGarbage

@@ -101,7 +101,9 @@ type snapshotTracker struct {
 	retired []retiredVector
 }
 
-// retiredVector is a vector of a deleted document. A newer version of the document may have taken over its node.
+// retiredVector is a vector of a deleted document that awaits removal from its graph. If a newer version of the
+// document has the same vector, it may have taken over the graph node. The node then has a different owner and must
+// stay.
 type retiredVector struct {
 	field     int
 	node      uint32

@@ -2,9 +2,10 @@ package index
 
 import "vermilion/internal/search/segment"
 
-// Each occurrence of a word also adds a position to the posting list of each of its synonym groups. These limits keep a
-// word that belongs to thousands of groups from multiplying the size of a document. They are not configurable, because
-// all servers must index the same documents.
+// Each occurrence of a word adds one entry (a position) to the posting list of each of the word's synonym groups. A
+// word that belongs to thousands of groups could thus multiply the size of a document. A document may therefore add at
+// most baseSynonymEntries entries, plus synonymEntriesPerWord for each of its words. The limits are not configurable,
+// because all servers must accept and reject the same documents.
 const (
 	baseSynonymEntries    = 1 << 20
 	synonymEntriesPerWord = 8

@@ -67,8 +67,8 @@ func (t *tokenLog) runOf(token uint32, start int) int {
 	return start + sort.Search(len(rest), func(i int) bool { return rest[i].first > token })
 }
 
-// formIDs returns the surface form ID of every token. It relies on form IDs being assigned in order of first
-// occurrence.
+// formIDs returns the surface form ID of every token, indexed by token number. The log does not store these IDs.
+// formIDs can recompute them because forms are numbered in order of first occurrence.
 func (t *tokenLog) formIDs() []uint32 {
 	ids := make([]uint32, 0, t.len())
 	for i := range t.blocks {

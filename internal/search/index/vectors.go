@@ -20,7 +20,8 @@ type VectorField struct {
 	savedGraph  [][]byte // links loaded by BeginGraphRestore; written with the index lock held
 }
 
-// defaultEFRuntime gives better recall than RediSearch's default of 10. Searches are still faster than in RediSearch.
+// defaultEFRuntime gives better recall than RediSearch's default of 10. Even with this higher value, searches are
+// faster than in RediSearch.
 const defaultEFRuntime = 32
 
 // defaultEpsilon is the default margin of a range query, relative to its radius, as in RediSearch.
@@ -81,8 +82,8 @@ func (ix *Index) reuseVector(key []byte, field int, vector []byte) (n hnsw.Node,
 	return 0, false
 }
 
-// NodeOwners maps graph nodes to document IDs. The ID is 0 while Put is still adding the node's document. Writes need
-// the index lock, but a copy can be read without it.
+// NodeOwners maps each graph node to the ID of the document that owns it. The ID is 0 while Put is still adding that
+// document. Writes need the index lock, but a copy of the NodeOwners value can be read without the lock.
 type NodeOwners [][]atomic.Uint64
 
 const ownersPerChunk = 1 << 9

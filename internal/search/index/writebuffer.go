@@ -26,7 +26,8 @@ import (
 
 // writeBuffer holds the tokens of an open segment in arrival order.
 type writeBuffer struct {
-	// These fields are guarded by the index lock while the segment accepts documents, and are read-only afterwards.
+	// The fields from here to mu are guarded by the index lock while the segment accepts documents, and are read-only
+	// afterwards.
 	tokens      tokenLog
 	settings    []analyzerSettings
 	settingsIDs map[analyzerSettings]uint32
@@ -46,7 +47,8 @@ type writeBuffer struct {
 
 // surfaceForm is a distinct token together with the analyzerSettings that apply to it.
 type surfaceForm struct {
-	hashLow    [2]uint32 // tokenHash.low, split to avoid padding; formTable holds tokenHash.high
+	// the low half of the token's hash, as two uint32s to avoid padding; formTable holds the high half
+	hashLow    [2]uint32
 	settingsID uint32
 	lastToken  uint32 // head of the form's chain in the token log
 	count      uint32 // number of tokens
@@ -101,7 +103,7 @@ func (b *writeBuffer) internSettings(settings analyzerSettings) uint32 {
 }
 
 // resolveForms sets the surface form ID of each token, adding new forms as needed. It makes three passes over the
-// tokens, so that their cache misses overlap.
+// tokens. The first two only prefetch what the third will read, so that the cache misses overlap.
 func (s *managedSegment) resolveForms(d *analyzedDoc, tokens []token, settingsID uint32) {
 	b := s.buffer
 	b.formTable.reserve(len(tokens))
@@ -292,7 +294,8 @@ func (b *writeBuffer) loadChains(t *termChains, term int) {
 }
 
 // unreadTokens returns the number of tokens that b.postings would have to read. If another search is extending the
-// cache, it returns the length of the whole log as an estimate of the wait.
+// cache, b.postings would first have to wait for that search. unreadTokens then returns the length of the whole log as
+// a pessimistic estimate of the cost.
 func (b *writeBuffer) unreadTokens(t *termChains) int {
 	if !b.mu.TryLock() {
 		return t.len()

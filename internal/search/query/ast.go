@@ -77,7 +77,7 @@ type (
 		Attributes
 		Text     string
 		Distance int
-		NotEmpty bool // never match the empty term, as in dialect 1
+		NotEmpty bool // never match the empty term; set for queries in dialect 1
 	}
 	// Wildcard matches the terms that fit a pattern with ? and *: w'a?b*'
 	Wildcard struct {
@@ -126,7 +126,7 @@ type (
 	//	filter=>[KNN 10 @field $vector]
 	KNN struct {
 		Attributes
-		Child  Node // the filter; nil if it matches no document
+		Child  Node // the filter; nil if the filter consists only of stop words
 		Field  int
 		K      int
 		Vector []byte
@@ -150,7 +150,8 @@ type VectorParams struct {
 	Epsilon   float64 // EPSILON; 0 means the field's default
 	Policy    string  // HYBRID_POLICY: BATCHES, ADHOC_BF or ""
 	BatchSize int     // BATCH_SIZE, or 0
-	// ShardRatio is SHARD_K_RATIO, the fraction of K that each master of a cluster returns. 0 means all of K.
+	// ShardRatio is SHARD_K_RATIO. In a cluster, each master returns only this fraction of K results. 0 means that each
+	// master returns K results.
 	ShardRatio float64
 
 	VectorName string      // name of the parameter that holds the query vector
@@ -187,8 +188,8 @@ func HasWeight(root Node) (has bool) {
 	return has
 }
 
-// HasTextTerms reports whether a query has a full-text term outside of tag lists. Only then do its matches differ in
-// relevance.
+// HasTextTerms reports whether a query has a full-text term outside of tag lists. Without such a term, all matching
+// documents are equally relevant.
 func HasTextTerms(root Node) (has bool) {
 	var tagged []Node
 	walk(root, func(n Node) {

@@ -52,7 +52,8 @@ func (p *parser) brackets(f *fieldNames) (Node, error) {
 	return p.geoRadius(f, bounds, unit)
 }
 
-// bound parses a number or a parameter, which may be preceded by a parenthesis and by minus signs.
+// bound parses a number or a parameter, which may be preceded by a parenthesis and by minus signs. In dialect 2 and
+// later, the parenthesis is a syntax error if noParen is set.
 func (p *parser) bound(noParen bool) (bound, error) {
 	b := bound{}
 	for p.accept(openParen) {

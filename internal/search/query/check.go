@@ -10,7 +10,8 @@ import (
 // checker performs the semantic checks on a syntactically valid query.
 type checker struct {
 	*Options
-	inTags           bool     // a tag list has been seen; Redis treats all later terms as tags
+	// a tag list has been seen; as in Redis, all later empty terms are checked as if they were tags
+	inTags           bool
 	emptyTagsAllowed bool     // one of the tag fields seen so far has INDEXEMPTY
 	distanceFields   []string // names of the distance fields seen so far
 }
@@ -40,7 +41,7 @@ func (c *checker) check(root Node) error {
 }
 
 // rejectsEmpty reports whether f is a TEXT or TAG field without INDEXEMPTY. In an index that has no such field,
-// checkValue is skipped, so inverted numeric ranges are accepted too.
+// checkValue is skipped entirely. As a side effect, such an index also accepts numeric ranges with min > max.
 func rejectsEmpty(f schema.Field) bool {
 	return (f.Kind == schema.Text || f.Kind == schema.Tag) && !f.IndexEmpty
 }

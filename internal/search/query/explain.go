@@ -213,7 +213,7 @@ func anyStemmed(s *schema.Schema, fields []int) bool {
 }
 
 func (e *explainer) line(depth int, fields []int, text string) {
-	if e.Len() > e.limit { // a term or phrase can have many lines, and each line repeats all field names
+	if e.Len() > e.limit { // check the limit for each line, because a single term or phrase can produce many long lines
 		return
 	}
 	e.indent(depth, fields)

@@ -33,8 +33,8 @@ func (p *parser) hasKind(f *fieldNames, k schema.Kind) bool {
 	return f.indexes[0] >= 0 && p.Schema.Fields[f.indexes[0]].Kind == k
 }
 
-// requireKind returns an error if the first field of f is not of kind k. In dialect 1 this is not an error, and the
-// clause matches nothing.
+// requireKind returns an error if the first field of f is not of kind k. In dialect 1 it always returns nil, because
+// there a clause on the wrong kind of field just matches nothing.
 func (p *parser) requireKind(f *fieldNames, k schema.Kind, name string) error {
 	if p.hasKind(f, k) || p.dialect == 1 {
 		return nil

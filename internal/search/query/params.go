@@ -21,19 +21,19 @@ func (p *parser) deferError(err error) {
 	}
 }
 
-// lookup returns the value of a parameter. Each use copies or scans the value, so a query that reuses large parameters
-// too often is rejected.
+// lookup returns the value of a parameter. Each use copies or scans the value, so a short query could cause a lot of
+// work by repeating a large parameter. lookup therefore rejects the query once the repeated bytes exceed a limit.
 func (p *parser) lookup(name string) (value []byte, ok bool) {
 	value, ok = p.Params[name]
 	if !ok {
 		return nil, false
 	}
-	if p.used[name] {
+	if p.usedParams[name] {
 		p.reusedBytes += len(value)
-	} else if p.used == nil {
-		p.used = map[string]bool{name: true}
+	} else if p.usedParams == nil {
+		p.usedParams = map[string]bool{name: true}
 	} else {
-		p.used[name] = true
+		p.usedParams[name] = true
 	}
 	if p.reusedBytes > budget.MaxQueryExpansion {
 		p.deferError(errTooLarge)

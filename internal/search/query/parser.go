@@ -34,7 +34,7 @@ const errTooLarge = Error("SEARCH_LIMIT_OVER The query has too many parts")
 // extends over the next token if that token's binding power is greater than the operator's. A token with power 0 cannot
 // continue an expression.
 type bindingPowers struct {
-	token [numKinds]uint8
+	byToken [numKinds]uint8
 	// Binding powers of the operators that precede an operand: implicit AND, |, @name:, - and ~.
 	and, or, field, minus, tilde uint8
 }
@@ -42,7 +42,7 @@ type bindingPowers struct {
 // In dialect 1, | binds more tightly than the implicit AND between operands, and a minus extends as far to the right as
 // possible.
 var dialect1Powers = bindingPowers{
-	token: [numKinds]uint8{
+	byToken: [numKinds]uint8{
 		tilde: 1, quote: 2, minus: 4, number: 5, stopWord: 6, word: 7, affix: 8, percent: 9, openParen: 10, field: 11,
 		or: 13, arrow: 14,
 	},
@@ -52,7 +52,7 @@ var dialect1Powers = bindingPowers{
 // In dialect 2 and later, the implicit AND binds more tightly than |. A minus applies to the next operand, and also to
 // any following tokens with a higher binding power, such as numbers and affixes.
 var dialect2Powers = bindingPowers{
-	token: [numKinds]uint8{
+	byToken: [numKinds]uint8{
 		or: 1, isMissing: 2, field: 3, exact: 4, word: 5, asKeyword: 5, quote: 6, openParen: 7, minus: 8, tilde: 8,
 		arrow:  10,
 		number: 12, integer: 13, affix: 14, percent: 15, parameter: 16, pattern: 17,
@@ -65,17 +65,17 @@ type parser struct {
 	scanner
 	Options
 
-	used        map[string]bool // names of the parameters used so far
+	usedParams  map[string]bool // names of the parameters used so far
 	reusedBytes int             // total bytes of parameter values that were used more than once
 
 	powers       *bindingPowers
 	token        token // lookahead
-	tokensRead   int   // tokens scanned, including the lookahead
-	openParens   int   // open parentheses
+	tokensRead   int   // tokens scanned so far, including the lookahead
+	openParens   int   // parentheses that have not been closed yet
 	fieldClauses int   // field clauses parsed so far
 	depth        int
 	operands     int
-	hybrid       bool // the lookahead is the [ of =>[KNN ...]
+	atKNN        bool // the lookahead is the [ of =>[KNN ...]
 	// deferredErr is a parameter error, which is reported only if there is no syntax error.
 	deferredErr error
 }
@@ -162,7 +162,7 @@ func (p *parser) query() (Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.hybrid {
+	if p.atKNN {
 		if root, err = p.knn(root); err != nil {
 			return nil, err
 		}
@@ -181,7 +181,7 @@ func (p *parser) expression(minPower uint8, onlyText bool) (Node, error) {
 	left, err := p.operand(onlyText)
 	for err == nil {
 		k := p.token.kind
-		power := p.powers.token[k]
+		power := p.powers.byToken[k]
 		if power <= minPower || onlyText && (k == field || k == isMissing) {
 			return left, nil
 		}
@@ -192,7 +192,7 @@ func (p *parser) expression(minPower uint8, onlyText bool) (Node, error) {
 		case arrow:
 			top := minPower == 0 && p.openParens == 0
 			left, err = p.afterArrow(left, top)
-			if p.hybrid {
+			if p.atKNN {
 				return left, err
 			}
 		case or:
@@ -214,7 +214,7 @@ func (p *parser) expression(minPower uint8, onlyText bool) (Node, error) {
 }
 
 // afterArrow parses the attributes in =>{...}. At the top level the arrow may start =>[KNN ...] instead. In that case
-// afterArrow sets p.hybrid and leaves the clause for parser.query to parse.
+// afterArrow sets p.atKNN and leaves the clause for parser.query to parse.
 func (p *parser) afterArrow(left Node, top bool) (Node, error) {
 	_, all := left.(*All)
 	if all && (!top || p.dialect == 1) {
@@ -222,7 +222,7 @@ func (p *parser) afterArrow(left Node, top bool) (Node, error) {
 	}
 	p.advance()
 	if top && p.dialect > 1 && p.token.kind == openBracket {
-		p.hybrid = true
+		p.atKNN = true
 		return left, nil
 	}
 	if all {

@@ -50,7 +50,8 @@ var punctuationKinds = [256]kind{
 type token struct {
 	kind   kind
 	offset int // byte offset in the query
-	// text excludes delimiters. A punctuation token has the text of the previous token, as in Redis's error messages.
+	// text excludes delimiters. A punctuation token has the text of the previous token, because that is the text which
+	// Redis's syntax errors quote after "near".
 	text  string
 	value float64
 
@@ -94,7 +95,8 @@ func (s *scanner) next() token {
 	return token{kind: eof, offset: s.last.offset, text: s.last.text}
 }
 
-// scan returns the token at the start of text and its length. An eof token means that the first byte is to be skipped.
+// scan returns the token at the start of text and its length. If no token starts there, scan returns a token of kind
+// eof, and the caller skips the first byte.
 func (s *scanner) scan(text string) (token, int) {
 	if s.dialect == 1 {
 		return scanDialect1(text)
@@ -233,7 +235,7 @@ func (s *scanner) scanField(text string) (token, int) {
 	}
 	at += len(operator)
 	at += spacesLen(text[at:])
-	value, length := scanCompared(text[at:])
+	value, length := scanComparisonOperand(text[at:])
 	if length == 0 {
 		return name, n
 	}
@@ -242,8 +244,8 @@ func (s *scanner) scanField(text string) (token, int) {
 	return name, at + length
 }
 
-// scanCompared scans the operand of a comparison: a number or a parameter, with an optional sign.
-func scanCompared(text string) (token, int) {
+// scanComparisonOperand scans the operand of a comparison: a number or a parameter, with an optional sign.
+func scanComparisonOperand(text string) (token, int) {
 	n, _ := numberLen(text)
 	n = max(n, infinityLen(text))
 	if n > 0 {

@@ -19,7 +19,7 @@ func (p *parser) text() (Node, error) {
 		return p.phrase(t.text), nil
 	case pattern:
 		return p.pattern(t, false), nil
-	case quote: // an unmatched quote makes the following token an error
+	case quote: // an unmatched quote; the syntax error names the token that follows it
 		return nil, p.unexpected()
 	case word, asKeyword, isMissing:
 		if p.isStopWord(t.text) {

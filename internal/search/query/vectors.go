@@ -44,7 +44,8 @@ func (p *parser) knn(filter Node) (Node, error) {
 		return nil, errorAt("Syntax error: Expecting Vector Similarity command", command)
 	}
 	n := &KNN{Attributes: defaultAttributes(), Child: filter, Field: f.indexes[0], Vector: p.param(vector.text)}
-	n.K, n.VectorName = p.count(k), vector.text // if K and the vector are both invalid, Redis reports the vector
+	// K is parsed after the vector, because Redis reports the vector's error if both are invalid
+	n.K, n.VectorName = p.count(k), vector.text
 	n.DistanceField = "__" + f.names[0].text + "_score"
 	if err := p.knnOptions(n); err != nil {
 		return nil, err
@@ -119,7 +120,8 @@ func (p *parser) knnOptions(n *KNN) error {
 	return p.expect(closeBracket)
 }
 
-// resolve checks the size of the query vector, and parses s.Settings into the other fields of s.
+// resolve checks the size of the query vector, and parses s.Settings into the other fields of s. isRange is true for a
+// VECTOR_RANGE query. isHybrid is true for a KNN query that has a filter.
 func (s *VectorParams) resolve(v *schema.Vector, vector []byte, isRange, isHybrid bool) error {
 	if size := v.Dim * elementSizes[v.Type]; size != len(vector) {
 		return Error(fmt.Sprintf("SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size "+
@@ -151,7 +153,7 @@ const (
 	irrelevantEFRuntime = "SEARCH_ADHOC_EF_RUNTIME_IRRELEVANT 'EF_RUNTIME' is irrelevant for the selected policy"
 	invalidOption       = "SEARCH_OPTION_INVALID Invalid option"
 	invalidValue        = "SEARCH_VALUE_BAD Invalid value was given"
-	setTwice            = "SEARCH_PARAM_DUP Parameter was specified twice"
+	paramSetTwice       = "SEARCH_PARAM_DUP Parameter was specified twice"
 	notHybrid           = "SEARCH_HYBRID_ATTR_NON_HYBRID hybrid query attributes were sent for a non-hybrid query"
 	notRange            = "SEARCH_RANGE_ATTR_NON_RANGE range query attributes were sent for a non-range query"
 )
@@ -173,7 +175,7 @@ func (s *VectorParams) set(v *schema.Vector, setting Attribute, isRange, isHybri
 			return invalidOption
 		}
 		if s.Epsilon != 0 {
-			return setTwice
+			return paramSetTwice
 		}
 		value, err := strconv.ParseFloat(setting.Value, 64)
 		if err != nil || !(value > 0) || math.IsInf(value, 0) {
@@ -191,7 +193,7 @@ func (s *VectorParams) set(v *schema.Vector, setting Attribute, isRange, isHybri
 		case !isHybrid:
 			return notHybrid
 		case s.Policy != "":
-			return setTwice
+			return paramSetTwice
 		case policy != "BATCHES" && policy != "ADHOC_BF":
 			return "SEARCH_HYBRID_POLICY_BAD invalid hybrid policy was given"
 		}
@@ -207,7 +209,7 @@ func setCount(count *int, text string) string {
 	value, err := strconv.Atoi(text)
 	switch {
 	case *count != 0:
-		return setTwice
+		return paramSetTwice
 	case err != nil || value <= 0:
 		return invalidValue
 	}

@@ -10,16 +10,17 @@ import (
 	"vermilion/internal/search/arguments"
 )
 
-// Upper bounds of numeric options. The other integer options may be as large as math.MaxInt32, because they cannot
-// cause unbounded memory use or running time.
+// Upper bounds of numeric options. Integer options that are not listed here may be as large as math.MaxInt32, because
+// they cannot cause unbounded memory use or running time.
 const (
 	maxM       = 1024           // each vector needs 8*M bytes for its HNSW links, regardless of its dimension
 	maxWeight  = math.MaxUint32 // for TEXT fields; weighted term frequencies have 32 bits
 	maxEpsilon = math.MaxFloat32
 )
 
-// Clamp replaces out-of-range values in args with their limits, so that Parse accepts a definition that Redis or an
-// earlier release has accepted. It returns a description of each change. Other errors are left to Parse.
+// Clamp replaces out-of-range values in args, the arguments of FT.CREATE, with their limits. Parse then accepts a
+// stored definition that was valid in Redis or in an earlier release of this server. Clamp returns a description of
+// each change. It leaves other errors for Parse to report.
 func Clamp(args [][]byte) (changes []string) {
 	p := parser{Reader: arguments.Reader{Args: args}, clamps: true}
 	_, _ = p.schema()
@@ -56,8 +57,9 @@ func (p *parser) checkBound(option string, value, limit float64) (reason string)
 }
 
 // checkFieldFlags rejects MAXTEXTFIELDS combined with NOFIELDS, as Redis 8.8 does. Earlier versions accepted the
-// combination. When called for Clamp, checkFieldFlags therefore removes MAXTEXTFIELDS instead of failing, by
-// overwriting it with a second NOFIELDS.
+// combination, so a stored definition may have it. When called for Clamp, checkFieldFlags therefore removes
+// MAXTEXTFIELDS instead of failing. It overwrites the word with a redundant NOFIELDS, so the number of arguments stays
+// the same.
 func (p *parser) checkFieldFlags(s *Schema) error {
 	if !s.MaxTextFields || !s.NoFields {
 		return nil

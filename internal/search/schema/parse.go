@@ -96,7 +96,7 @@ type parser struct {
 	clamps  bool     // clamp out-of-range values instead of failing; see Clamp
 	clamped []string // describes the values that were clamped
 
-	maxTextFieldsAt []int // positions of the option MAXTEXTFIELDS
+	maxTextFieldsAt []int // indexes in Args at which MAXTEXTFIELDS occurs
 }
 
 const reasonUnknown = "Unknown argument"
@@ -186,8 +186,9 @@ func (p *parser) option(s *Schema) (err error) {
 	return err
 }
 
-// fieldName parses an option whose value is a field name. An empty name is ignored, so that it does not override an
-// earlier occurrence of the option. FT.ADD may have prepended such an occurrence to a stored definition.
+// fieldName parses an option whose value is a field name, such as SCORE_FIELD. An empty name is ignored. The reason is
+// that FT.ADD can insert the same option, with its own field name, at the start of a stored definition. An empty name
+// later in that definition must not override the inserted name.
 func (p *parser) fieldName(option string, name *string) error {
 	text, err := p.text(option)
 	if text != "" {

@@ -32,7 +32,7 @@ type Schema struct {
 	Temporary       bool // drop the index and its documents after IdleSeconds without use
 	IdleSeconds     int
 
-	// For the following options, 0 selects the default.
+	// For the next three options, 0 selects the default.
 	MinStemLen     int // terms with fewer bytes are not stemmed
 	MinPhoneticLen int // terms with fewer bytes get no phonetic code
 	MultiTextSlop  int // position gap between the values of a multi-valued field, so that no phrase spans two values

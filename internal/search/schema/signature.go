@@ -10,8 +10,8 @@ const signatureFormat = "schema.Schema{JSON:%#v, Prefixes:%#v, Filter:%#v, Langu
 	"IdleSeconds:%#v, LeastStemmed:%#v, LeastSpoken:%#v, Gap:%#v, Fields:%#v}"
 
 // GoString implements fmt.GoStringer. The result is stored with persisted index segments as the signature of their
-// schema. Segments with a different signature are discarded, so any change to this text makes servers rebuild their
-// indexes after an upgrade. Renaming a member of the Field struct is such a change, because %#v prints its name.
+// schema. Segments with a different signature are discarded, so any change to the output makes servers rebuild their
+// indexes after an upgrade. Renaming a member of the Field struct changes the output, because %#v prints member names.
 func (s Schema) GoString() string {
 	return fmt.Sprintf(signatureFormat, s.JSON, s.Prefixes, s.Filter, s.Language, s.LanguageField,
 		s.Score, s.ScoreField, s.PayloadField, s.StopWords, s.Synonyms, s.MaxTextFields, s.NoOffsets,

@@ -13,9 +13,9 @@ import (
 
 // Synonyms maps each lowercase word to the names of its synonym groups. The zero value is empty.
 //
-// A value is immutable, because searches read it without a lock. To avoid copying all words on each update, the words
-// are stored in layers that successive versions share. Each layer overrides the earlier layers and is much smaller than
-// they are.
+// A Synonyms value is immutable, because searches read it without a lock. An update therefore creates a new version. To
+// avoid copying all words each time, the words are stored in layers that successive versions share. Each layer
+// overrides the earlier layers and is much smaller than they are.
 type Synonyms []synonymLayer
 
 type synonymLayer struct {
@@ -48,8 +48,8 @@ func (s Synonyms) Len() int { return s.totals().words }
 // Bytes returns an estimate of the memory in use.
 func (s Synonyms) Bytes() int { return s.totals().bytes }
 
-// Fingerprint returns a hash that is independent of the order in which the words were added. It affects persisted
-// document fingerprints, so it must stay stable across versions.
+// Fingerprint returns a hash of the words and their groups, which is independent of the order in which the words were
+// added. It is an input to the document hashes that are saved with an index, so it must not change between releases.
 func (s Synonyms) Fingerprint() uint64 { return s.totals().fingerprint }
 
 // Groups returns the groups of a word, in the order in which the word was added to them. The caller must not modify the

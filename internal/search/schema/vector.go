@@ -165,7 +165,7 @@ func (p *parser) vectorOption(v *Vector) error {
 	return nil
 }
 
-// minTrainingThreshold is the smallest TRAINING_THRESHOLD that Redis accepts, which is its default block size.
+// minTrainingThreshold is the smallest TRAINING_THRESHOLD that Redis accepts. It equals Redis's DEFAULT_BLOCK_SIZE.
 const minTrainingThreshold = 1024
 
 // checkCompression rejects inconsistent compression options.

@@ -31,8 +31,9 @@ import (
 // some document. TestPersistedFormatIsStable detects many such changes.
 const formatVersion = 3
 
-// schemaSignature encodes the settings that affect a document's postings and are not covered by the document's
-// fingerprint. Persisted segments with a different signature are discarded.
+// schemaSignature encodes the schema settings that affect a document's postings. Persisted segments with a different
+// signature are discarded. Synonyms are left out, because they are already part of each document's fingerprint (its
+// content hash).
 func schemaSignature(s *schema.Schema) []byte {
 	def := *s
 	def.Synonyms, def.Fields = nil, slices.Clone(s.Fields)
@@ -48,8 +49,9 @@ func CanPersist(def *schema.Schema) bool {
 	return !slices.ContainsFunc(def.Fields, func(f schema.Field) bool { return f.Kind == schema.GeoShape })
 }
 
-// Encode writes flushed segments and the salt of their fingerprints to w, and returns the first write error. It writes
-// neither document IDs nor tombstones, and needs no lock.
+// Encode writes flushed segments to w, together with the random salt that was used to compute their documents'
+// fingerprints. It returns the first write error. It writes neither document IDs nor tombstones. The rest of a flushed
+// segment is immutable, so Encode needs no lock.
 func Encode(w io.Writer, def *schema.Schema, salt uint64, segments []*Segment) error {
 	c := codec{w: w}
 	c.header(schemaSignature(def), salt, len(segments))
@@ -247,7 +249,7 @@ func (s *Segment) codeArrays(c *codec) {
 	}
 }
 
-// derive rebuilds the data of a decoded and validated segment that is not persisted.
+// derive rebuilds the data that is not persisted. The segment must have been decoded and validated.
 func (s *Segment) derive(def *schema.Schema) {
 	s.LiveDocs = s.Len()
 	for doc := range s.Len() {

@@ -9,11 +9,13 @@ import (
 // may have any number of entries.
 type Column struct {
 	// Docs holds the document number of each entry.
-	Docs      []uint16
-	Numbers   []float64 // NUMERIC: the value; GEO: a 52-bit geohash; GEOSHAPE: see geometry.AppendEncoded
-	Nodes     []uint32  // VECTOR: the node ID in the field's graph
-	order     []uint32  // flushed segments only: entry indexes sorted by number; for shapes, see sortShapes
-	OnePerDoc bool      // flushed segments only: entry i belongs to document i
+	Docs    []uint16
+	Numbers []float64 // NUMERIC: the value; GEO: a 52-bit geohash; GEOSHAPE: see geometry.AppendEncoded
+	Nodes   []uint32  // VECTOR: the node ID in the field's graph
+	// order is nil until the segment is flushed. It then holds the entry indexes, sorted by their values in Numbers.
+	// For GEOSHAPE, see sortShapes.
+	order     []uint32
+	OnePerDoc bool // entry i belongs to document i, for all i; set only in flushed segments
 }
 
 // Entries returns the half-open range of a document's entries.

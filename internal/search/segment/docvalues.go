@@ -9,10 +9,14 @@ import (
 // Doc values, as in Lucene, are field values stored by document. They let a reply show NUMERIC, TAG and SORTABLE fields
 // as of the search's snapshot, without reading the keyspace. Most values are in the segment anyway: numbers in the
 // field's column, and sortable texts as sort keys. Only values that cannot be reproduced from those are stored
-// separately, in a dictionary-encoded column. These are the text of a TAG field, sortable texts with uppercase letters,
-// and values of kind SourceValue.
+// separately, in a dictionary-encoded column. The separately stored values are:
+//
+//   - the text of a TAG field;
+//   - a sortable text with uppercase letters, because its sort key is lowercased;
+//   - values of kind SourceValue.
 
-// DocValues gives access to the doc values of one document. It keeps the document's segment in memory: see Detach.
+// DocValues is a handle for the doc values of one document. It keeps the document's whole segment in memory; Detach
+// avoids that.
 type DocValues struct {
 	seg *Segment
 	doc uint16
@@ -36,7 +40,8 @@ const (
 	NoValue     DocValueKind = iota // the document lacks the field
 	NumberValue                     // Number is the field's only value
 	TextValue                       // Text is the field's only value
-	SourceValue                     // Text is an opaque representation supplied by the caller of Put
+	// Text holds bytes that the indexing code supplied; this package does not interpret them
+	SourceValue
 )
 
 // Get returns the value of a field for which schema.Field.HasDocValues is true.
@@ -98,7 +103,7 @@ type storedValues struct {
 	ordinals   PackedInts // ordinals[i] is the index of the entry of docs[i]
 	entries    []byte
 	ends       PackedInts // end offset of each entry in s.entries
-	sharesDocs bool       // docs is a prefix of identityDocs
+	sharesDocs bool       // docs points into the shared identityDocs slice, so it takes no memory of its own
 }
 
 // get returns the entry of a document, or nil.

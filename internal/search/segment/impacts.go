@@ -22,8 +22,8 @@ const (
 	impactsOverhead = 60  // bytes of an Impacts without postings, including its map entry
 )
 
-// topDivisor sets the size of Impacts.Top. It holds about 1/topDivisor of the postings of a list that has a bitset (a
-// dense list). For other lists the fraction is halved, to save memory.
+// topDivisor sets the size of Impacts.Top. For a dense list (one that has a bitset), Top holds about 1/topDivisor of
+// the postings. For other lists it holds half that fraction, to save memory.
 const topDivisor = 8
 
 // normPerFreq returns BM25's length norm divided by the term frequency f. A posting's score follows from it:
@@ -37,11 +37,13 @@ func normPerFreq(f float64, length uint32, avgLength float64) float64 {
 // a truncated float32, so that ascending order puts the best posting first.
 type Impact uint32
 
-// NormPerFreq returns a value slightly below the posting's exact normPerFreq, which gives an upper bound of its score.
+// NormPerFreq returns a value slightly below the posting's exact normPerFreq. A lower value means a higher score, so
+// the score computed from it is an upper bound of the posting's score.
 func (imp Impact) NormPerFreq() float64 { return float64(math.Float32frombits(uint32(imp) &^ 0xFFFF)) }
 
 func newImpact(doc uint16, ratio float64) Impact {
-	return Impact((math.Float32bits(float32(ratio))-1)&^0xFFFF | uint32(doc)) // subtract 1 because float32 may round up
+	// the conversion to float32 may round up, so subtract 1 to stay below the exact value
+	return Impact((math.Float32bits(float32(ratio))-1)&^0xFFFF | uint32(doc))
 }
 
 // buildImpacts computes the Impacts of all long posting lists of a newly built segment.

@@ -20,15 +20,16 @@ func Merge(def *schema.Schema, sources []View) *Segment {
 
 // merger builds a flushed segment from the live documents of one or more views.
 type merger struct {
-	sources     []View
-	docMaps     [][]int32 // by view and document number: the number in the new segment, or -1 if deleted
-	dst         *Segment
-	termsSeen   int            // number of endTerm calls, used to yield the CPU periodically
-	entriesDone int            // number of postings in the completed lists
-	postings    PostingsWriter // the new segment's postings; info IDs are staged here until they are bit-packed
+	sources           []View
+	docMaps           [][]int32 // docMaps[v][doc] is the new number of doc in sources[v], or -1 if deleted
+	dst               *Segment
+	termsSeen         int // number of endTerm calls, used to yield the CPU periodically
+	completedPostings int // number of postings that belong to terms for which endTerm was called
+	// the new segment's postings; their PostingInfo IDs stay here until packInfoIDs moves them to dst
+	postings PostingsWriter
 }
 
-// newMerger returns a merger that has copied everything except the terms and postings.
+// newMerger returns a merger whose new segment already holds all data of the sources except the terms and postings.
 func newMerger(def *schema.Schema, sources []View) *merger {
 	m := &merger{sources: sources, dst: New(len(def.Fields))}
 	m.dst.open = false
@@ -190,7 +191,7 @@ func (m *merger) mergePostings() {
 			return
 		}
 		for v := range cursors {
-			if c := &cursors[v]; c.head == smallest.head && bytes.Equal(c.term, smallest.term) {
+			if c := &cursors[v]; c.first8 == smallest.first8 && bytes.Equal(c.term, smallest.term) {
 				m.appendPostings(v, m.sources[v].postings.at(c.ord), infoMaps[v])
 				c.moveTo(&m.sources[v].Terms, c.ord+1)
 			}
@@ -237,21 +238,21 @@ func (m *merger) packInfoIDs() {
 type termCursor struct {
 	ord  int
 	term []byte // nil after the last term
-	// head holds the first eight bytes of term, for fast comparisons.
-	head uint64
+	// first8 holds the first eight bytes of term, for fast comparisons.
+	first8 uint64
 }
 
 func (c *termCursor) moveTo(dict *TermDict, i int) {
-	c.ord, c.term, c.head = i, nil, math.MaxUint64
+	c.ord, c.term, c.first8 = i, nil, math.MaxUint64
 	if i < dict.Len() {
 		c.term = dict.At(i)
-		c.head = radix.Prefix(c.term)
+		c.first8 = radix.Prefix(c.term)
 	}
 }
 
 func (c *termCursor) less(other *termCursor) bool {
-	if c.head != other.head {
-		return c.head < other.head
+	if c.first8 != other.first8 {
+		return c.first8 < other.first8
 	}
 	return bytes.Compare(c.term, other.term) < 0
 }
@@ -298,10 +299,10 @@ func (m *merger) endTerm(term []byte) {
 	if m.termsSeen%yieldEveryTerms == 0 {
 		cores.Yield()
 	}
-	if len(m.postings.docs) == m.entriesDone {
+	if len(m.postings.docs) == m.completedPostings {
 		return
 	}
-	m.entriesDone = len(m.postings.docs)
+	m.completedPostings = len(m.postings.docs)
 	m.dst.postings.docEnds.add(uint32(len(m.postings.docs)))
 	m.dst.postings.positionEnds.add(uint32(len(m.postings.positions)))
 	m.dst.Terms.text = append(m.dst.Terms.text, term...)

@@ -28,7 +28,8 @@ func fullWidth(values []uint32) PackedInts { return PackedInts{words: values, n:
 func (a *PackedInts) At(i int) uint32 {
 	width := 32 - uint(a.unusedBits)
 	bit := uint(i) * width
-	both := uint64(a.words[bit/32]) | uint64(a.words[(bit+width-1)/32])<<32 // usually the same word twice
+	// an element can span two words; if it does not, the same word is read twice
+	both := uint64(a.words[bit/32]) | uint64(a.words[(bit+width-1)/32])<<32
 	return a.base + uint32(both>>(bit%32))&(math.MaxUint32>>(a.unusedBits%32))
 }
 

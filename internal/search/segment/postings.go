@@ -13,8 +13,9 @@ type PostingList struct {
 	// positions holds the term's positions in each document as delta-encoded varints.
 	positions []byte
 	Dense     *RankedBitset // the same documents as a bitset; nil unless the list is dense
-	Impacts   *Impacts      // score bounds; nil unless the list is long and the segment is flushed and has text
-	infoIDs   *PackedInts   // the PostingInfo ID of each posting, starting at firstInfo; nil unless KindText
+	Impacts   *Impacts      // score bounds; set only for long lists in a flushed segment that contains text
+	// infoIDs holds the PostingInfo ID of posting i at index firstInfo+i. It is nil unless the term is of KindText.
+	infoIDs   *PackedInts
 	firstInfo int
 }
 
@@ -42,7 +43,7 @@ type postingLists struct {
 	docs      []uint16
 	infoIDs   PackedInts
 	positions []byte
-	// end offset of each list: docEnds in docs and infoIDs, positionEnds in positions
+	// docEnds holds the end offset of each list in docs and in infoIDs. positionEnds holds its end offset in positions.
 	docEnds, positionEnds PackedInts
 	bitsets               map[int]*RankedBitset // by term ordinal, for lists longer than denseThreshold
 	denseThreshold        int
@@ -59,7 +60,7 @@ func (l *postingLists) at(i int) PostingList {
 	if len(list.Docs) > ShortListDocs {
 		list.Impacts = l.impacts[i]
 	}
-	if int(to) <= l.infoIDs.n { // only KindText terms have infos, and they sort first
+	if int(to) <= l.infoIDs.n { // only KindText terms have infos; they sort first, so infoIDs covers a prefix of docs
 		from, to = l.positionEnds.span(i)
 		list.infoIDs, list.positions = &l.infoIDs, l.positions[from:to]
 	}
@@ -69,10 +70,12 @@ func (l *postingLists) at(i int) PostingList {
 // PostingsReader is a cursor over a PostingList. See View.Reader.
 type PostingsReader struct {
 	PostingList
-	Infos     []PostingInfo // the segment's PostingInfo table, by ID
-	Entry     int           // index of the current posting
-	posEntry  int           // index of the posting whose positions start at posOffset; at most Entry
-	posOffset int           // byte offset in positions
+	Infos []PostingInfo // the segment's PostingInfo table, by ID
+	Entry int           // index of the current posting
+	// Positions are decoded lazily, so posEntry lags behind Entry. It is the index of the posting whose positions start
+	// at posOffset.
+	posEntry  int
+	posOffset int // byte offset in positions
 }
 
 // SeekDoc moves to a document and reports whether the list contains it. It uses the bitset if there is one, and

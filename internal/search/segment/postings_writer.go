@@ -6,7 +6,9 @@ import "encoding/binary"
 type Occurrence struct {
 	Position uint32
 	Doc      uint16
-	InfoID   uint16 // index into PostingFormat.Singles; the posting's info if the term occurs only once
+	// InfoID is an index into PostingFormat.Singles. If this is the term's only occurrence in the document, it is also
+	// the ID of the posting's PostingInfo.
+	InfoID uint16
 }
 
 // PostingFormat holds the index-wide settings from which the PostingInfo of each posting is computed.
@@ -39,8 +41,8 @@ type PostingsWriter struct {
 }
 
 // Add encodes the occurrences of a term as one posting per document. The occurrences must be sorted by document and
-// position. hasInfos must be true if and only if the term is of KindText. The first entries of the table must be those
-// of format.Singles.
+// position. hasInfos must be true if and only if the term is of KindText. The first entries of table must equal
+// format.Singles, because an Occurrence.InfoID is used unchanged as an ID in table.
 func (w *PostingsWriter) Add(occurrences []Occurrence, hasInfos bool, format *PostingFormat, table *InfoTable) {
 	docs, ids, positions := w.docs, w.infoIDs, w.positions
 	hasPositions := hasInfos && format.Singles[0].NumPositions > 0

@@ -150,7 +150,8 @@ func (c *Column) findSortedShapes(matcher *geometry.Matcher, flat bool, dst Bits
 		from := int(c.order[i])
 		return geometry.KeyOf(c.Numbers[from:c.endOfShape(from)], flat)
 	}
-	for at, end := 0, 0; at < len(c.order); at = end { // one size class per iteration
+	// each iteration handles the shapes of one size class (see geometry.Key)
+	for at, end := 0, 0; at < len(c.order); at = end {
 		size := key(at).SizeClass
 		end = at + sort.Search(len(c.order)-at, func(i int) bool { return key(at+i).SizeClass > size })
 		at += sort.Search(end-at, func(i int) bool { return matcher.CompareKey(key(at+i)) >= 0 })

@@ -23,7 +23,7 @@ type Segment struct {
 	// idGaps holds, for each document, the number of IDs that were skipped since FirstID, split into its low and high
 	// 32 bits. It is empty if the IDs are consecutive.
 	idGaps      [2]PackedInts
-	keyPrefix   []byte     // common prefix of all keys; empty in an open segment
+	keyPrefix   []byte     // the prefix that all keys share; not factored out until the segment is flushed
 	keySuffixes []byte     // the keys without keyPrefix, concatenated
 	keyEnds     PackedInts // end offset of each key in keySuffixes
 
@@ -39,7 +39,7 @@ type Segment struct {
 	postings  postingLists // empty in an open segment
 	infoTable InfoTable
 	Columns   []Column       // by field
-	sortKeys  []bytesColumn  // by field; the extra last element holds the payloads
+	sortKeys  []bytesColumn  // by field, plus one extra element at the end that holds the documents' payloads
 	stored    []storedValues // by field; see docvalues.go
 
 	deleted       Bitset // the tombstones; nil until the first deletion
@@ -95,9 +95,10 @@ type DocData struct {
 	Score       float32
 	Length      uint32 // number of words, weighted by field
 	MaxFreq     uint32 // highest term frequency
-	Records     int    // number of postings and column entries; all tags of a field count as one
+	Records     int    // number of postings and column entries; all tags of a field count as a single posting
 	Size        int    // estimated size in bytes
-	// Values has one element per field, plus a last element whose sort key is the document's payload.
+	// Values has one element per field, plus one extra element at the end. The SortKey of that extra element holds the
+	// document's payload.
 	Values []FieldValues
 }
 
@@ -152,7 +153,8 @@ func (s *Segment) addDocument(id uint64, key []byte, score float32, length, maxF
 	if s.Len() == 0 {
 		s.FirstID = id
 	}
-	if gap := id - s.FirstID - uint64(s.Len()); gap != 0 { // once there is a gap, all later documents have one too
+	// gaps are cumulative, so every document after the first gap also gets an entry
+	if gap := id - s.FirstID - uint64(s.Len()); gap != 0 {
 		for half := range s.idGaps {
 			if s.idGaps[half].n == 0 {
 				s.idGaps[half] = fullWidth(make([]uint32, s.Len()))

@@ -12,9 +12,10 @@ import (
 
 // A term consists of a two-byte, big-endian kind followed by its text. The kinds are:
 const (
-	KindText    = 0       // a word of any TEXT field, or its stem, synonym group or phonetic code
-	KindTag     = 1       // KindTag+field: a tag of that field
-	KindMissing = 1 << 15 // KindMissing+field, with an empty text: the document lacks that field
+	KindText = 0 // a word of any TEXT field, or its stem, synonym group or phonetic code
+	KindTag  = 1 // a tag has the kind KindTag + the index of its field
+	// a document that lacks a field has a term with empty text and the kind KindMissing + the index of that field
+	KindMissing = 1 << 15
 )
 
 // KindLen is the number of bytes that precede the text of a term.

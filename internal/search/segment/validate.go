@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// validate returns an error if the arrays of a decoded segment are inconsistent. Searches and merges do not repeat
-// these checks.
+// validate returns an error if the arrays of a decoded segment are inconsistent. Searches and merges rely on these
+// checks and do not repeat them.
 func (s *Segment) validate(def *schema.Schema) error {
 	n := s.Len()
 	if n == 0 || n > MaxDocs || !validEnds(s.keyEnds, len(s.keySuffixes)) ||

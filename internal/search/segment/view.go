@@ -20,7 +20,7 @@ func (s *Segment) View() View {
 		clone := *s
 		clone.Columns, clone.sortKeys = slices.Clone(s.Columns), slices.Clone(s.sortKeys)
 		clone.stored = slices.Clone(s.stored)
-		if s.restoring { // a restore from disk overwrites the vector node IDs in place
+		if s.restoring { // a restore from disk overwrites the vector node IDs in place, so the view needs its own copy
 			for i := range s.Columns {
 				clone.Columns[i].Nodes = slices.Clone(s.Columns[i].Nodes)
 			}

@@ -7,7 +7,8 @@ import (
 	"vermilion/internal/base/radix"
 )
 
-// Flushes and merges take milliseconds. They run in the background and periodically yield the CPU to the event loops.
+// Flushes and merges take milliseconds, which is long enough to delay clients. They therefore run in the background and
+// periodically yield the CPU to the event loops that serve the clients.
 
 const yieldEvery = 4096 // number of small steps, such as documents or comparisons, between two yields
 

@@ -136,11 +136,12 @@ func aclGetUser(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
-	n, fields := 3, 3 // number of user fields and of selector fields
+	n, fields := 3, 3 // the reply has n fields that describe the user, plus the fields of the root selector
 	if valkey {
 		fields++
 	}
-	if valkey || u.Roles() != nil { // in Redis mode, the roles field appears only when used
+	// unless the server is in Valkey mode, the roles field appears only if the user has roles
+	if valkey || u.Roles() != nil {
 		n++
 	}
 	c.Map(n + fields)
@@ -178,7 +179,7 @@ func replySelectors(c *command.Ctx, selectors []acl.Selector, fields int) {
 	}
 }
 
-// replySelector writes a selector as the given number of map fields.
+// replySelector writes a selector as map fields: commands, keys, channels and, if fields is 4, databases.
 func replySelector(c *command.Ctx, s acl.Selector, fields int) {
 	databases := s.Databases
 	if databases == "resetdbs" {

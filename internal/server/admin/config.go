@@ -20,15 +20,16 @@ type Subsystems struct {
 	Broker     *pubsub.Broker
 	Scripts    *scripting.Scripting
 	Persist    *persistence.Persistence
-	Replicas   *master.Master
-	Master     *replica.Replicator
+	Replicas   *master.Master      // serves this server's replicas
+	Master     *replica.Replicator // replicates from this server's master
 	Membership *clusternode.Membership
 }
 
 // Admin implements the administrative commands.
 type Admin struct {
 	Subsystems
-	fileMu sync.Mutex // serializes file rewrites, so that older contents cannot overwrite newer ones
+	// serializes rewrites of the configuration and ACL files, so that older contents cannot overwrite newer ones
+	fileMu sync.Mutex
 }
 
 // New returns an Admin and registers its command handlers.

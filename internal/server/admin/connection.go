@@ -186,8 +186,8 @@ func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool
 }
 
 // endLiveQueriesIfUserChanged cancels the session's live queries (FT.WATCH) if its user differs from oldUser, because
-// they reveal data under oldUser's permissions. It runs after the login, so that the notification uses the newly
-// negotiated protocol.
+// they reveal data under oldUser's permissions. AUTH and HELLO defer the call, so that the message which tells the
+// client about the cancellation uses the protocol version that HELLO has just selected.
 func endLiveQueriesIfUserChanged(s *engine.Session, oldUser *acl.User) {
 	if s.User != oldUser && s.Roles.Subscriber != nil {
 		s.Roles.Subscriber.RevokeDataSubscriptions("The connection has another user")

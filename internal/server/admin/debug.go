@@ -30,8 +30,8 @@ type debugSubcommand struct {
 // big-reader lock) held exclusively.
 func (a *Admin) debugCommands() []debugSubcommand {
 	return []debugSubcommand{
-		{"allocsize-slots-assert", 1, 1, debugCheckCounts},
-		{"keysizes-hist-assert", 1, 1, debugCheckCounts},
+		{"allocsize-slots-assert", 1, 1, debugAssertNoOp},
+		{"keysizes-hist-assert", 1, 1, debugAssertNoOp},
 		{"aof-flush-sleep", 1, 1, func(s *engine.Session, c *command.Ctx) {
 			if us, ok := c.IntArg(2); ok {
 				a.Debug.LogFlushSleep = us
@@ -65,7 +65,7 @@ func (a *Admin) debugCommands() []debugSubcommand {
 			panic(fmt.Sprintf("DEBUG PANIC called at Unix time %d", time.Now().Unix()))
 		}},
 		{"pause-after-fork", 1, 1, func(s *engine.Session, c *command.Ctx) {
-			a.stopAt(engine.SnapshotBegun, boolArg(c, 2))
+			a.suspendAt(engine.SnapshotBegun, boolArg(c, 2))
 			c.OK()
 		}},
 		{"pause-cron", 1, 1, debugPauseCron},
@@ -272,8 +272,8 @@ func debugReplicate(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// stopAt sets whether the process stops itself at a given stage of a full synchronization.
-func (a *Admin) stopAt(m engine.SyncStage, on bool) {
+// suspendAt sets whether the process suspends itself with SIGSTOP at a given stage of a full synchronization.
+func (a *Admin) suspendAt(m engine.SyncStage, on bool) {
 	if on {
 		a.Debug.StopAt.Or(uint32(m))
 	} else {
@@ -286,11 +286,11 @@ func (a *Admin) debugReplPause(_ *engine.Session, c *command.Ctx) {
 	case c.Is(2, "clear"):
 		a.Debug.StopAt.Store(0)
 	case c.Is(2, "after-fork"):
-		a.stopAt(engine.SnapshotBegun, true)
+		a.suspendAt(engine.SnapshotBegun, true)
 	case c.Is(2, "before-rdb-channel"):
-		a.stopAt(engine.BeforeSnapshot, true)
+		a.suspendAt(engine.BeforeSnapshot, true)
 	case c.Is(2, "on-streaming-repl-buf"):
-		a.stopAt(engine.ApplyingBufferedStream, true)
+		a.suspendAt(engine.ApplyingBufferedStream, true)
 	default:
 		c.WrongSubcommandArity()
 		return
@@ -322,9 +322,9 @@ func (a *Admin) debugRewriteAll(s *engine.Session, c *command.Ctx) {
 	})
 }
 
-// debugCheckCounts implements the subcommands with which Redis verifies its incrementally maintained statistics. This
+// debugAssertNoOp implements the subcommands with which Redis verifies its incrementally maintained statistics. This
 // server computes those statistics on demand, so there is nothing to verify.
-func debugCheckCounts(_ *engine.Session, c *command.Ctx) {
+func debugAssertNoOp(_ *engine.Session, c *command.Ctx) {
 	if _, ok := c.IntArg(2); ok {
 		c.OK()
 	}

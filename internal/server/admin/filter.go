@@ -14,7 +14,7 @@ import (
 
 // clientFilter selects the clients for CLIENT LIST and CLIENT KILL. A client must satisfy all conditions.
 type clientFilter struct {
-	ids, notIDs []int64              // nil: no condition
+	ids, notIDs []int64              // the values of ID and NOT-ID; nil if that filter was not given
 	conditions  map[string]condition // by lower-case filter name; if a filter is repeated, the last one wins
 	skipMe      bool
 
@@ -200,8 +200,8 @@ func lettersCondition(
 	}, ""
 }
 
-// clients returns the matching clients, in connection order or in the order of the given IDs. The gate (the global
-// big-reader lock) must be held exclusively.
+// clients returns the matching clients. They are in the order of the ID filter if there is one, and otherwise in the
+// order in which they connected. The gate (the global big-reader lock) must be held exclusively.
 func (f *clientFilter) clients(caller *engine.Session) []*engine.Session {
 	list := caller.Loop.Engine.Clients()
 	slices.Sort(f.notIDs)

@@ -12,8 +12,8 @@ var lolwutHandlers = map[string]engine.Handler{"lolwut": lolwut}
 // The picture size in characters is limited, so that drawing takes no noticeable time.
 const lolwutMaxColumns, lolwutMaxRows = 200, 100
 
-// lolwut implements LOLWUT [VERSION version [argument ...]]. It replies with the server version. Redis draws a picture
-// for versions 5 and 6, so for these the reply starts with a different random picture of the same size.
+// lolwut implements LOLWUT [VERSION version [argument ...]]. It replies with the server version. For versions 5 and 6,
+// Redis also draws a picture. This server then draws its own random picture, which has the same size as Redis's.
 func lolwut(_ *engine.Session, c *command.Ctx) {
 	var text []byte
 	if len(c.Args) >= 3 && c.Is(1, "version") {

@@ -38,7 +38,7 @@ func start(t *testing.T, text string) *Sentinel {
 	if err != nil {
 		t.Fatal(err)
 	}
-	srv.Guest = true
+	srv.Embedded = true
 	s.Serve(srv)
 	if err := srv.Start(); err != nil {
 		t.Fatal(err)

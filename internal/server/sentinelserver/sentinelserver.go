@@ -90,7 +90,7 @@ func (s *Sentinel) handler(run sentinel.Command) command.Handler {
 		}
 		s.state.Run(run, &call)
 		if call.AwaitSave {
-			s.replyWhenSaved(c, mark, call.Failure)
+			s.replyWhenSaved(c, mark, call.SaveError)
 		}
 	}
 }
