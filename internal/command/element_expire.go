@@ -75,7 +75,7 @@ func elementExpiryArg(c *Ctx, i int, baseMs, unitMs int64) (ms int64, ok bool) {
 		c.Error("ERR invalid expire time, must be >= 0")
 		return 0, false
 	case n < 0 || n > elementExpiryMax/unitMs || n*unitMs > elementExpiryMax-baseMs:
-		return 0, badExpiry(c)
+		return 0, replyInvalidExpiry(c)
 	}
 	return max(n*unitMs+baseMs, 1), true
 }

@@ -29,7 +29,7 @@ func setExpiry(c *Ctx, baseMs, unitMs int64) {
 		return
 	}
 	if ms > math.MaxInt64/unitMs || ms < math.MinInt64/unitMs || ms*unitMs > math.MaxInt64-baseMs {
-		badExpiry(c)
+		replyInvalidExpiry(c)
 		return
 	}
 	ms = ms*unitMs + baseMs

@@ -114,7 +114,7 @@ func blmovemServe(c *Ctx) {
 
 var lmovemWord = []byte("LMOVEM")
 
-// runBlocking calls run and propagates the command as LMOVEM.
+// runForBZMove calls run and propagates the command as LMOVEM.
 func (m *listMove) runBlocking(c *Ctx) (replied bool) {
 	errors := c.Errors
 	replied = m.run(c)

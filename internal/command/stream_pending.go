@@ -25,8 +25,8 @@ func (c *Ctx) requireGroup() (s types.Stream, g types.Group, ok bool) {
 	return s, g, ok
 }
 
-// upgradeToWrite looks up c.Keys[0] again for writing, so that a running snapshot can preserve the stream. It must be
-// called before a stream that was looked up for reading is modified.
+// upgradeToWrite looks up c.Keys[0] again for writing, so that a running snapshot can capture the stream before it
+// changes. A handler that looked the stream up for reading must call upgradeToWrite before modifying the stream.
 func (c *Ctx) upgradeToWrite() { c.DB.Write(c.W, c.Keys[0]) }
 
 // xack implements XACK key group id [id ...].
@@ -107,7 +107,7 @@ func xpending(c *Ctx) {
 	}
 	mark, n := c.Mark(), 0
 	for int64(n) < count && !c.replyOverLimit() && it.Next() && !last.Less(it.ID()) {
-		elapsed := int64(-1) // the idle time reported for an entry released by XNACK
+		elapsed := int64(-1) // XPENDING reports -1 for an entry that has no consumer because XNACK released it
 		if !it.Consumer().IsNil() {
 			elapsed = c.Now() - it.Delivered()
 			if idle != 0 && elapsed < idle {
@@ -152,7 +152,8 @@ func (c *Ctx) pendingSummary(g types.Group) {
 	c.SetArray(mark, n)
 }
 
-// releaseOptions holds the arguments of XNACK.
+// releaseOptions holds the arguments of XNACK, which releases pending entries from their consumers so that other
+// consumers can claim them.
 type releaseOptions struct {
 	mode  releaseMode
 	count int64 // new delivery count; -1 derives the count from mode
@@ -269,6 +270,6 @@ func xnack(c *Ctx) {
 	c.Int(int64(released))
 	if released > 0 {
 		c.W.Dirty += int64(released)
-		c.DB.Signal(c.W, c.Keys[0]) // wake clients blocked in XREADGROUP CLAIM
+		c.DB.Signal(c.W, c.Keys[0]) // released entries can be claimed, so wake clients blocked in XREADGROUP CLAIM
 	}
 }

@@ -13,12 +13,14 @@ import (
 // readArgs holds the options and state of an XREAD or XREADGROUP command.
 type readArgs struct {
 	grouped bool // XREADGROUP
-	group   int  // argument index of the group name; the consumer name is next
+	group   int  // argument index of the group name; the consumer name is the next argument
 	noAck   bool
 	claims  bool  // CLAIM: also deliver idle pending entries
 	idle    int64 // minimum idle time for CLAIM, in ms
-	oldest  int64 // earliest delivery time, in Unix ms, of an entry that is not yet claimable; 0 if there is none
-	count   int64 // maximum entries per stream; 0 means no limit
+	// oldest is the earliest delivery time, in Unix ms, among the pending entries that have not been idle long enough
+	// to be claimed. It is 0 if no such entry was found.
+	oldest int64
+	count  int64 // maximum entries per stream; 0 means no limit
 	replyLimits
 	blocks   bool
 	deadline int64
@@ -26,8 +28,8 @@ type readArgs struct {
 	afterIDs []types.StreamID // for each stream, the ID after which reading starts, or newEntries
 }
 
-// replyLimits holds MAXCOUNT and MAXSIZE, which apply to all streams together. 0 means no limit. The first entry is
-// always sent, regardless of its size.
+// replyLimits holds the MAXCOUNT and MAXSIZE limits, which apply to all streams together, and tracks the reply against
+// them. A limit of 0 means no limit. The first entry is always sent, regardless of its size.
 type replyLimits struct {
 	maxCount int64 // in entries
 	maxSize  int64 // in bytes; no further entry is added once the reply has this size
@@ -75,7 +77,7 @@ func (o *readArgs) parse(c *Ctx) (ok bool) {
 			}
 		case c.Is(i, "streams") && argsLeft > 0:
 			if argsLeft%2 != 0 {
-				o.unbalanced(c)
+				o.replyUnbalanced(c)
 				return false
 			}
 			o.streams = i + 1
@@ -126,7 +128,7 @@ func (c *Ctx) limitOption(i int) (n int64, ok bool) {
 	return n, ok
 }
 
-func (o *readArgs) unbalanced(c *Ctx) {
+func (o *readArgs) replyUnbalanced(c *Ctx) {
 	expected := "ID, '+', or '$'"
 	switch {
 	case o.grouped:
@@ -148,8 +150,8 @@ func (c *Ctx) BlockArg(i int) (deadline int64, ok bool) {
 	return c.deadline(ms)
 }
 
-// resolve parses the ID argument of each stream into o.afterIDs. On failure it replies with an error.
-func (o *readArgs) resolve(c *Ctx) (ok bool) {
+// resolveIDs parses the ID argument of each stream into o.afterIDs. On failure it replies with an error.
+func (o *readArgs) resolveIDs(c *Ctx) (ok bool) {
 	for i := range c.Keys {
 		s, ok := c.streamToRead(i)
 		if !ok {
@@ -196,11 +198,11 @@ func (o *readArgs) idAt(c *Ctx, i int) int { return o.streams + len(c.Keys) + i 
 //
 //	XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK ms] STREAMS key [key ...] id [id ...]
 //
-// XREADGROUP adds GROUP group consumer [CLAIM min-idle-time] [NOACK]. resumed is true if the command was blocked. It
-// then stays blocked if there is still nothing to return.
+// XREADGROUP adds GROUP group consumer [CLAIM min-idle-time] [NOACK]. resumed is true if a blocked command is being
+// retried. If a retry finds nothing to return, the command stays blocked.
 func readStreams(c *Ctx, o readArgs, resumed bool) {
-	c.preventPropagation() // only the effects are propagated
-	if !o.parse(c) || !o.resolve(c) {
+	c.preventPropagation() // changes to the consumer group are propagated as XCLAIM and XGROUP instead
+	if !o.parse(c) || !o.resolveIDs(c) {
 		return
 	}
 	mark, replied := c.Mark(), 0
@@ -270,7 +272,7 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 	case after != newEntries:
 		c.beginStreamReply(i)
 		first, _ := after.Next()
-		o.history(c, s, g, consumer, first)
+		o.replyHistory(c, s, g, consumer, first)
 		replied = true
 	default:
 		claimed, fresh := o.claimable(c, s, g), s.Info().Length > 0 && g.Last().Less(s.End())
@@ -293,8 +295,10 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 	return replied
 }
 
-// history replies with the consumer's pending entries, starting at firstID, and increments their delivery counts.
-func (o *readArgs) history(c *Ctx, s types.Stream, g types.Group, consumer types.Consumer, firstID types.StreamID) {
+// replyHistory replies with the consumer's pending entries, starting at firstID, and increments their delivery counts.
+func (o *readArgs) replyHistory(
+	c *Ctx, s types.Stream, g types.Group, consumer types.Consumer, firstID types.StreamID,
+) {
 	mark, n := c.Mark(), 0
 	for it := consumer.PendingFrom(firstID); o.canAddEntry(c, n) && it.Next(); n++ {
 		o.sent++
@@ -319,7 +323,8 @@ func incrDeliveryCount(count uint64) uint64 {
 }
 
 // claimable returns the IDs of the pending entries that have been idle long enough, oldest first. It returns no more
-// IDs than the reply limits allow. If there are none, it updates o.oldest.
+// IDs than the reply limits allow. If no entry is claimable yet, it records the oldest delivery time in o.oldest, so
+// that a blocked command can be retried when that entry becomes claimable.
 func (o *readArgs) claimable(c *Ctx, s types.Stream, g types.Group) (ids []types.StreamID) {
 	if !o.claims {
 		return nil
@@ -402,8 +407,8 @@ func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, consume
 	return n
 }
 
-// block blocks the client on all streams. When one of them changes, the whole command runs again. Each "$" is therefore
-// replaced by the stream's current last ID.
+// block blocks the client on all streams. When one of them changes, the whole command runs again. By then "$" would
+// refer to the newly added entry and skip it, so block replaces each "$" with the stream's current last ID.
 func (o *readArgs) block(c *Ctx) {
 	serve := xreadServe
 	if o.grouped {
@@ -438,7 +443,7 @@ var (
 )
 
 // propagateClaim propagates the delivery of a pending entry of the stream at c.Keys[i] as an XCLAIM. lastID is sent as
-// LASTID, a lower bound for the group's last delivered ID.
+// the LASTID option, which advances the group's last delivered ID to at least that value.
 func (c *Ctx) propagateClaim(i int, g types.Group, p types.Pending, lastID types.StreamID) {
 	if c.Propagating() {
 		c.Rewrite(xclaimWord, c.Keys[i].Name, g.Name(), p.Consumer().Name(), zeroWord, idText(p.ID()),
@@ -447,8 +452,8 @@ func (c *Ctx) propagateClaim(i int, g types.Group, p types.Pending, lastID types
 	}
 }
 
-// propagateConsumer propagates the creation of a consumer. That is unnecessary if an XCLAIM for the consumer is
-// propagated, because XCLAIM creates the consumer too.
+// propagateConsumer propagates the creation of a consumer. Callers can skip it if they propagate an XCLAIM for the
+// consumer, because XCLAIM creates the consumer too.
 func (c *Ctx) propagateConsumer(i int, g types.Group, consumer types.Consumer) {
 	if c.Propagating() {
 		c.Rewrite(xgroupWord, createconsumerWord, c.Keys[i].Name, g.Name(), consumer.Name())

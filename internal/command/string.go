@@ -64,7 +64,7 @@ func replyString(c *Ctx) (e entry.Entry, ok bool) {
 	return e, ok
 }
 
-// storeString stores val at c.Keys[i] and reports the modification.
+// storeString stores val at c.Keys[i], records the change and publishes the "set" event.
 func storeString(c *Ctx, i int, val []byte, expiry int64) {
 	c.beforeOverwrite(i, entry.String)
 	c.DB.SetString(c.W, c.Keys[i], val, expiry)
@@ -72,8 +72,8 @@ func storeString(c *Ctx, i int, val []byte, expiry int64) {
 }
 
 // writableString returns the string at c.Keys[i] for modification in place. The string is raw-encoded and padded with
-// zeros to at least n bytes. The caller may modify only bytes [start, n). e is the key's entry as returned by Write; if
-// e is nil, the key is created.
+// zeros to at least n bytes. The caller may modify only bytes [start, n). e is the key's entry as returned by
+// Ctx.Write; if e is nil, the key is created.
 func writableString(c *Ctx, i int, e entry.Entry, start, n int) []byte {
 	k := c.Keys[i]
 	if e.IsNil() {
@@ -88,7 +88,8 @@ func writableString(c *Ctx, i int, e entry.Entry, start, n int) []byte {
 	return c.DB.String(k, e, nil)
 }
 
-// maxStringLen returns the maximum length of a string in bytes.
+// maxStringLen returns the maximum length of a string in bytes. proto-max-bulk-len does not apply to commands from the
+// master or the AOF.
 func maxStringLen(c *Ctx) int64 {
 	if c.MustObey {
 		return entry.MaxLen
@@ -105,8 +106,9 @@ func fitsString(c *Ctx, size, extra int64) bool {
 	return true
 }
 
-// checkStringCapacity reports whether the shard has capacity to modify or create the first n bytes of the string at
-// c.Keys[0]. If not, it replies with an OOM error. e is the key's entry as returned by Write.
+// checkStringCapacity reports whether the key's shard has enough memory for a write to the first n bytes of the string
+// at c.Keys[0]. If not, it replies with an OOM error. e is the key's entry as returned by Ctx.Write, or nil for a new
+// key.
 func checkStringCapacity(c *Ctx, e entry.Entry, n int) bool {
 	if c.DB.HasCapacityToChange(c.Keys[0], e, n) || !c.ChecksCapacity() {
 		return true

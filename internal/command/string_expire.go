@@ -61,8 +61,9 @@ type stringOptions struct {
 	nx, xx, get bool
 	condition   valueCondition // IFEQ, IFNE, IFDEQ or IFDNE
 	ttl         ttlOption
-	time        int             // argument index of the time, if ttl has one
-	precision   *json.Precision // FPHA: precision for arrays of numbers; nil means full precision
+	time        int // argument index of the time value of EX, PX, EXAT or PXAT
+	// the FPHA option of JSON.SET: the floating-point precision for arrays of numbers; nil means full precision
+	precision *json.Precision
 }
 
 // parseStringOptions parses the options, starting at argument i. On failure it replies with an error.
@@ -148,22 +149,22 @@ func expiryArg(c *Ctx, i int, kind ttlOption) (ms int64, ok bool) {
 	}
 	seconds := kind == ttlEX || kind == ttlEXAT
 	if ms <= 0 || seconds && ms > math.MaxInt64/1000 {
-		return 0, badExpiry(c)
+		return 0, replyInvalidExpiry(c)
 	}
 	if seconds {
 		ms *= 1000
 	}
 	if kind == ttlEX || kind == ttlPX {
 		if ms > math.MaxInt64-c.Now() {
-			return 0, badExpiry(c)
+			return 0, replyInvalidExpiry(c)
 		}
 		ms += c.Now()
 	}
 	return ms, true
 }
 
-// badExpiry replies with the error for an invalid expire time and returns false.
-func badExpiry(c *Ctx) bool {
+// replyInvalidExpiry replies with the error for an invalid expire time and returns false.
+func replyInvalidExpiry(c *Ctx) bool {
 	c.Error("ERR invalid expire time in '" + c.Row.FullName() + "' command")
 	return false
 }
@@ -251,7 +252,8 @@ func withoutGet(args [][]byte) [][]byte {
 	argv := append(make([][]byte, 0, len(args)), args[:3]...)
 	for i := 3; i < len(args); i++ {
 		switch {
-		case valueConditionOf(args[i]) != noValueCondition: // its operand may be the word "get"
+		case valueConditionOf(args[i]) != noValueCondition:
+			// copy the condition's operand unchanged, even if it is the word "get"
 			argv = append(argv, args[i], args[i+1])
 			i++
 		case !EqualFold(args[i], "get"):

@@ -9,20 +9,21 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// increxOptions holds the options of INCREX. The operands are in the float field if byFloat is true, and in the integer
-// field otherwise.
+// increxOptions holds the options of INCREX, an increment with optional bounds and expiry. The increment and its bounds
+// are in the field named float if byFloat is true, and in the field named integer otherwise.
 type increxOptions struct {
 	byFloat  bool
 	integer  increment[int64]
 	float    increment[num.LongDouble]
 	saturate bool // clamp an out-of-bounds sum to the bound
 
-	nx, xx bool // Valkey options: only if the key is missing, or only if it exists
+	nx, xx bool // Valkey's options: NX increments only a missing key, and XX only an existing key
 	ttl    ttlOption
 	expiry int64 // Unix time in ms, for EX, PX, EXAT and PXAT
 	enx    bool  // set the expiry only if the key has none
 
-	step, lower, upper, time int // argument indexes; 0 if not given
+	// argument indexes of the increment, the two bounds and the expiry time; 0 if not given
+	step, lower, upper, time int
 }
 
 // increment holds an increment and the bounds for the sum.
@@ -56,7 +57,7 @@ func parseIncrex(c *Ctx) (o increxOptions, ok bool) {
 		case more && o.step == 0 && (EqualFold(word, "byint") || EqualFold(word, "byfloat")):
 			i++
 			o.step, o.byFloat = i, EqualFold(word, "byfloat")
-			if !o.readStep(c) {
+			if !o.parseStep(c) {
 				return o, false
 			}
 		default:
@@ -64,7 +65,7 @@ func parseIncrex(c *Ctx) (o increxOptions, ok bool) {
 			return o, false
 		}
 	}
-	if !o.readBounds(c) {
+	if !o.parseBounds(c) {
 		return o, false
 	}
 	if o.enx && o.ttl == ttlDefault {
@@ -78,7 +79,7 @@ func parseIncrex(c *Ctx) (o increxOptions, ok bool) {
 	return o, true
 }
 
-func (o *increxOptions) readStep(c *Ctx) (ok bool) {
+func (o *increxOptions) parseStep(c *Ctx) (ok bool) {
 	if !o.byFloat {
 		o.integer.step, ok = c.IntArgOr(o.step, "ERR Increment is not an integer or out of range")
 		return ok
@@ -94,16 +95,16 @@ func (o *increxOptions) readStep(c *Ctx) (ok bool) {
 	return ok
 }
 
-// readBounds parses LBOUND and UBOUND, which default to the limits of the numeric type.
-func (o *increxOptions) readBounds(c *Ctx) (ok bool) {
+// parseBounds parses LBOUND and UBOUND, which default to the limits of the numeric type.
+func (o *increxOptions) parseBounds(c *Ctx) (ok bool) {
 	n, x := &o.integer, &o.float
 	n.lower, n.upper = math.MinInt64, math.MaxInt64
 	x.lower, x.upper = num.MaxLongDouble.Neg(), num.MaxLongDouble
 	if o.step == 0 {
 		n.step = 1
 	}
-	if !o.readBound(c, o.lower, "LBOUND", &n.lower, &x.lower) ||
-		!o.readBound(c, o.upper, "UBOUND", &n.upper, &x.upper) {
+	if !o.parseBound(c, o.lower, "LBOUND", &n.lower, &x.lower) ||
+		!o.parseBound(c, o.upper, "UBOUND", &n.upper, &x.upper) {
 		return false
 	}
 	if n.lower > n.upper || x.upper.Less(x.lower) {
@@ -113,7 +114,7 @@ func (o *increxOptions) readBounds(c *Ctx) (ok bool) {
 	return true
 }
 
-func (o *increxOptions) readBound(c *Ctx, i int, name string, n *int64, x *num.LongDouble) (ok bool) {
+func (o *increxOptions) parseBound(c *Ctx, i int, name string, n *int64, x *num.LongDouble) (ok bool) {
 	switch {
 	case i == 0:
 		return true
@@ -159,10 +160,10 @@ func increx(c *Ctx) {
 	}
 }
 
-// addInteger computes the integer sum for e, which may be nil, and writes the reply. It returns the text to store, or
-// nil if the key must stay unchanged.
+// addInteger adds the increment to the integer in e, which is nil for a missing key, and writes the reply. It returns
+// the text to store, or nil if the key must stay unchanged. skip is true if NX or XX prevents the increment.
 func (o *increxOptions) addInteger(c *Ctx, e entry.Entry, skip bool) (sum []byte) {
-	old, ok := integerIn(c, e)
+	old, ok := integerValue(c, e)
 	if !ok {
 		return nil
 	}
@@ -197,7 +198,7 @@ func addBounded(old int64, inc *increment[int64]) (sum int64, inBounds bool) {
 
 // addFloat is the floating-point version of addInteger.
 func (o *increxOptions) addFloat(c *Ctx, e entry.Entry, skip bool) (sum []byte) {
-	old, ok := floatIn(c, e)
+	old, ok := floatValue(c, e)
 	if !ok {
 		return nil
 	}

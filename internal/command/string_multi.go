@@ -24,7 +24,7 @@ func mget(c *Ctx) {
 }
 
 func mset(c *Ctx) {
-	if !pairedArgs(c) {
+	if !checkKeyValuePairs(c) {
 		return
 	}
 	storePairs(c)
@@ -32,7 +32,7 @@ func mset(c *Ctx) {
 }
 
 func msetnx(c *Ctx) {
-	if !pairedArgs(c) {
+	if !checkKeyValuePairs(c) {
 		return
 	}
 	for _, k := range c.eachKey() {
@@ -45,8 +45,8 @@ func msetnx(c *Ctx) {
 	c.Int(1)
 }
 
-// pairedArgs reports whether every key has a value. If not, it replies with an arity error.
-func pairedArgs(c *Ctx) bool {
+// checkKeyValuePairs reports whether every key has a value. If not, it replies with an arity error.
+func checkKeyValuePairs(c *Ctx) bool {
 	if len(c.Args)%2 == 0 {
 		c.wrongArity()
 		return false
@@ -107,7 +107,9 @@ func msetex(c *Ctx) {
 	past := o.ttl.timed() && c.isPast(expiry)
 	if (past || o.ttl == ttlEX || o.ttl == ttlPX || o.ttl == ttlEXAT && c.likeValkey()) && c.Propagating() {
 		argv := withAbsoluteExpiry(c.Args, options, expiry)
-		if past && (o.nx || o.xx) { // XX could fail on a replica if a repeated key was deleted as expired
+		// Drop NX and XX. If a key is given twice, the second write finds it expired and propagates a deletion ahead of
+		// this command, so XX would fail on a replica.
+		if past && (o.nx || o.xx) {
 			argv = append(argv[:options], pxatWord, intText(expiry))
 		}
 		c.Rewrite(argv...)

@@ -40,7 +40,7 @@ func addInteger(c *Ctx, delta int64) {
 	if !ok {
 		return
 	}
-	n, ok := integerIn(c, e)
+	n, ok := integerValue(c, e)
 	if !ok {
 		return
 	}
@@ -58,9 +58,9 @@ func addInteger(c *Ctx, delta int64) {
 	c.Int(n)
 }
 
-// integerIn returns the integer in e, the string at c.Keys[0], or 0 if e is nil. If the string is not an integer, it
-// replies with an error.
-func integerIn(c *Ctx, e entry.Entry) (n int64, ok bool) {
+// integerValue returns the integer value of e, the entry of the string at c.Keys[0], or 0 if e is nil. If the string is
+// not an integer, it replies with an error.
+func integerValue(c *Ctx, e entry.Entry) (n int64, ok bool) {
 	switch {
 	case e.IsNil():
 		return 0, true
@@ -73,8 +73,8 @@ func integerIn(c *Ctx, e entry.Entry) (n int64, ok bool) {
 	return n, ok
 }
 
-// floatIn is the floating-point version of integerIn.
-func floatIn(c *Ctx, e entry.Entry) (x num.LongDouble, ok bool) {
+// floatValue is the floating-point version of integerValue.
+func floatValue(c *Ctx, e entry.Entry) (x num.LongDouble, ok bool) {
 	switch {
 	case e.IsNil():
 		return x, true
@@ -88,13 +88,14 @@ func floatIn(c *Ctx, e entry.Entry) (x num.LongDouble, ok bool) {
 }
 
 // incrbyfloat implements INCRBYFLOAT in x87 long double precision (see num.LongDouble). It always stores the result as
-// text. The command is propagated as SET, so replicas agree regardless of their arithmetic.
+// text. The command is propagated as SET, so a replica stores the same result even if its floating-point arithmetic
+// differs.
 func incrbyfloat(c *Ctx) {
 	e, ok := c.Write(0, entry.String)
 	if !ok {
 		return
 	}
-	x, ok := floatIn(c, e)
+	x, ok := floatValue(c, e)
 	if !ok {
 		return
 	}

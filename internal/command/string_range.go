@@ -31,7 +31,8 @@ func getrange(c *Ctx) {
 	if !ok {
 		return
 	}
-	if e.IsNil() || start < 0 && end < 0 && start > end { // clamping would turn the range -1 -100 into the first byte
+	// a reversed range such as -50 -100 is empty, but clamping could turn it into 0 0
+	if e.IsNil() || start < 0 && end < 0 && start > end {
 		c.Bulk(nil)
 		return
 	}

@@ -51,8 +51,9 @@ type Suspension struct {
 	Type         entry.Type     // the type of value to wait for
 	WakeOnDelete bool           // also resume when one of Keys is deleted or changes its type
 	Keys         []keyspace.Key // the keys to wait for
-	ExtraKeys    []keyspace.Key // further keys that Serve changes
-	Deadline     int64          // timeout, in Unix ms; 0 for none
+	// keys that Serve changes but that are not waited for, such as the destination of BLMOVE
+	ExtraKeys []keyspace.Key
+	Deadline  int64 // timeout, in Unix ms; 0 for none
 	// RetryAt, if not 0, is a Unix time in ms at which Serve runs even if no key has changed. Serve may set RetryAt
 	// again.
 	RetryAt int64
@@ -71,10 +72,11 @@ type Task interface {
 	Run()
 }
 
-// Offload is the policy for moving a Task from the event loop to a background thread, which costs two thread wakeups.
+// Offload is the policy that decides whether a Task runs on a background thread instead of the event loop. Offloading
+// costs two thread wakeups, so it does not pay off for a short task.
 type Offload uint8
 
-// The policies. A task always runs on the event loop if its client cannot be blocked.
+// The offload policies. Regardless of the policy, a task runs on the event loop if its client cannot be blocked.
 const (
 	OffloadNever  Offload = iota
 	OffloadIfBusy         // only if the task is likely to delay other clients
@@ -94,7 +96,7 @@ func (c *Ctx) suspend(s Suspension) bool {
 	return true
 }
 
-// MayBlock reports whether the client can be blocked. That is impossible in a transaction, in a script, and for
+// MayBlock reports whether the client can be blocked. Blocking is impossible in a transaction, in a script, and for
 // commands from a master or the AOF.
 func (c *Ctx) MayBlock() bool { return c.canSuspend(ForKeys) }
 

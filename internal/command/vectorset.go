@@ -96,7 +96,7 @@ func (c *Ctx) replyAttributes(attributes []byte) {
 	}
 }
 
-// vectorChanged reports a modification of c.Keys[0] without publishing a keyspace event.
+// vectorChanged records a change to c.Keys[0] without publishing a keyspace event.
 func (c *Ctx) vectorChanged() {
 	c.DB.Modified(c.W, c.Keys[0])
 	c.W.Dirty++
@@ -133,12 +133,12 @@ func (c *Ctx) parseVector(i int) (v []float32, next int, ok bool) {
 	default:
 		return nil, 0, false
 	}
-	return v, next, c.finite(v)
+	return v, next, c.checkFinite(v)
 }
 
-// finite reports whether v contains no NaN or infinity. A command from a master cannot be rejected, so in that case
-// finite replaces such values with 0 and returns true.
-func (c *Ctx) finite(v []float32) bool {
+// checkFinite reports whether v contains no NaN or infinity. A command from a master cannot be rejected, so for such a
+// command checkFinite replaces these values with 0 and returns true.
+func (c *Ctx) checkFinite(v []float32) bool {
 	for j, x := range v {
 		if x-x != 0 {
 			if !c.MustObey {
@@ -158,15 +158,16 @@ type vectorOptions struct {
 	attributes     []byte
 }
 
-// maxInlineLinkSize is the set size up to which VADD inserts an element into the HNSW graph synchronously. For so small
-// a set, that is faster than waking a background worker. It also gives a better graph, because elements that are
-// inserted concurrently cannot become each other's neighbors.
+// maxInlineLinkSize is the set size up to which VADD inserts an element into the HNSW graph synchronously. In larger
+// sets, background workers insert elements concurrently. For a small set, synchronous insertion is faster than waking a
+// worker. It also gives a better graph, because elements that are inserted concurrently cannot become each other's
+// neighbors.
 const maxInlineLinkSize = 16
 
 // vadd implements VADD key [REDUCE dim] FP32 blob|VALUES n x ... element [CAS] [NOQUANT|Q8|BIN] [EF n] [SETATTR json]
 // [M n]. CAS, which makes Redis search for neighbors on another thread, is ignored.
 func vadd(c *Ctx) {
-	v, reduce, at, ok := c.vectorToAdd()
+	v, reduce, at, ok := c.parseVectorToAdd()
 	if !ok {
 		c.Error(errVectorSpec)
 		return
@@ -176,11 +177,11 @@ func vadd(c *Ctx) {
 		c.wrongArity()
 		return
 	}
-	if !c.readVectorOptions(&o, at+1) {
+	if !c.parseVectorOptions(&o, at+1) {
 		return
 	}
 	s, found, ok := c.vectorSetToChange()
-	if !ok || found && !c.vectorFits(s, &o, len(v)) {
+	if !ok || found && !c.checkVectorCompatible(s, &o, len(v)) {
 		return
 	}
 	if !found {
@@ -205,9 +206,9 @@ func vadd(c *Ctx) {
 	c.Bool(created)
 }
 
-// vectorToAdd parses [REDUCE dim] and the vector of VADD, and returns the index of the next argument. reduce is 0
+// parseVectorToAdd parses [REDUCE dim] and the vector of VADD, and returns the index of the next argument. reduce is 0
 // without REDUCE. ok is false if the arguments are malformed; no reply is sent.
-func (c *Ctx) vectorToAdd() (v []float32, reduce, next int, ok bool) {
+func (c *Ctx) parseVectorToAdd() (v []float32, reduce, next int, ok bool) {
 	next = 2
 	if c.hasReduce() {
 		n, ok := num.ParseInt(c.Args[3])
@@ -228,13 +229,13 @@ func (c *Ctx) projectBeforeLock() {
 	if !c.hasReduce() {
 		return
 	}
-	if v, to, _, ok := c.vectorToAdd(); ok {
+	if v, to, _, ok := c.parseVectorToAdd(); ok {
 		c.projected = (&types.Projection{From: len(v), To: to}).Apply(v)
 	}
 }
 
-// readVectorOptions parses the options of VADD, starting at argument i. On failure it replies with an error.
-func (c *Ctx) readVectorOptions(o *vectorOptions, i int) (ok bool) {
+// parseVectorOptions parses the options of VADD, starting at argument i. On failure it replies with an error.
+func (c *Ctx) parseVectorOptions(o *vectorOptions, i int) (ok bool) {
 	o.Type, o.M = hnsw.Q8, 16
 	for ; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
@@ -288,9 +289,9 @@ func (c *Ctx) newVectorSet(o *vectorOptions, dim int) types.VectorSet {
 	return types.VectorSetOf(a, c.DB.Add(c.W, c.Keys[0], entry.VectorSet, entry.Native, root))
 }
 
-// vectorFits reports whether a vector with dim dimensions can be added to s with the options o. If not, it replies with
-// an error.
-func (c *Ctx) vectorFits(s types.VectorSet, o *vectorOptions, dim int) bool {
+// checkVectorCompatible reports whether a vector with dim dimensions can be added to s with the options o. If not, it
+// replies with an error.
+func (c *Ctx) checkVectorCompatible(s types.VectorSet, o *vectorOptions, dim int) bool {
 	setOpts, r := s.Graph().Options(), s.Projection()
 	switch {
 	case setOpts.Type != o.Type:
@@ -302,7 +303,7 @@ func (c *Ctx) vectorFits(s types.VectorSet, o *vectorOptions, dim int) bool {
 	case r == nil && o.reduce != 0:
 		c.Error("ERR cannot add projection to existing set without projection")
 	case r != nil && r.From != dim:
-		c.wrongInput(dim, r.From)
+		c.wrongProjectionInput(dim, r.From)
 	default:
 		return true
 	}
@@ -313,7 +314,7 @@ func (c *Ctx) wrongDimension(got, want int) {
 	c.Error("ERR Vector dimension mismatch - got " + strconv.Itoa(got) + " but set has " + strconv.Itoa(want))
 }
 
-func (c *Ctx) wrongInput(got, expected int) {
+func (c *Ctx) wrongProjectionInput(got, expected int) {
 	c.Error("ERR Input dimension mismatch for projection - got " + strconv.Itoa(got) + " but projection expects " +
 		strconv.Itoa(expected))
 }
@@ -545,7 +546,8 @@ func vrandmember(c *Ctx) {
 	}
 }
 
-// replyRandomElements replies with n random elements, which may repeat. It stops early if the reply exceeds the budget.
+// replyRandomElements replies with n random elements, which may repeat. It stops early if the reply exceeds the
+// command's limit on reply size.
 func (c *Ctx) replyRandomElements(s types.VectorSet, n int) {
 	const shortest = len("$0\r\n\r\n")
 	if !c.budget.Reply(budget.Product(n, shortest)) {

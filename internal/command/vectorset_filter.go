@@ -12,9 +12,10 @@ import (
 // the matches is fast and exact. If many match, HNSW traversal is faster, because it encounters enough matches.
 const (
 	maxBruteForceMatches = 12000 // up to this many matches are scanned by brute force
-	maxCountedBlocks     = 1024  // matches are counted exactly in up to this many blocks of 64 nodes
-	sampledBlocks        = 64    // number of blocks sampled in a larger set
-	sampledNodes         = 256   // number of nodes sampled if the filter cannot use attribute columns
+	maxCountedBlocks     = 1024  // matches are counted exactly if the set has at most this many blocks of 64 nodes
+	sampledBlocks        = 64    // number of blocks sampled to estimate the count in a larger set
+	// number of nodes sampled to estimate selectivity if the filter has no attribute columns (see columnMatches)
+	sampledNodes = 256
 )
 
 // search returns the nearest neighbors that pass the filter. It needs no lock.
@@ -29,13 +30,13 @@ func (q *similarityQuery) search(view *types.VectorSearch) []hnsw.Hit {
 	if q.filterEF != 0 && q.filterEF < q.efSearch && !q.exact {
 		return q.searchPostFilter(view, query)
 	}
-	if m := q.scan(view); m != nil {
+	if m := q.columnMatches(view); m != nil {
 		if q.exact || m.count() <= maxBruteForceMatches {
 			return g.SearchAmong(nil, query, q.count, m.nodes())
 		}
 		return g.Search(nil, query, q.count, q.efSearch, m.accept)
 	}
-	accept, few := q.matches(view)
+	accept, few := q.filterPredicate(view)
 	if q.exact || few {
 		return g.SearchExact(nil, query, q.count, accept)
 	}
@@ -43,8 +44,8 @@ func (q *similarityQuery) search(view *types.VectorSearch) []hnsw.Hit {
 }
 
 // searchPostFilter handles a FILTER-EF that is smaller than efSearch: it finds the FILTER-EF nearest elements and then
-// filters them. Redis limits its search in this way for every FILTER-EF. In this server, larger values have no effect,
-// because the other strategies have no limit on the number of candidates.
+// filters them. Redis always limits a filtered search to FILTER-EF candidates. This server ignores a FILTER-EF of
+// efSearch or more, and uses the other strategies, which examine as many candidates as they need.
 func (q *similarityQuery) searchPostFilter(view *types.VectorSearch, query []byte) (hits []hnsw.Hit) {
 	for _, h := range view.Graph().Search(nil, query, q.filterEF, q.efSearch, nil) {
 		if a := view.Attributes(h.Node); len(hits) < q.count && len(a) != 0 && q.matcher.Match(a) {
@@ -54,21 +55,22 @@ func (q *similarityQuery) searchPostFilter(view *types.VectorSearch, query []byt
 	return hits
 }
 
-// scan returns the filter's matches, evaluated on the attribute columns (per-field arrays of attribute values). It
-// returns nil if the query has no columns.
-func (q *similarityQuery) scan(view *types.VectorSearch) *matchBitset {
+// columnMatches returns the nodes that match the filter, evaluated on the attribute columns (per-field arrays of
+// attribute values). It returns nil if the query has no columns.
+func (q *similarityQuery) columnMatches(view *types.VectorSearch) *matchBitset {
 	if q.columns == nil {
 		return nil
 	}
 	attributes := func(row int) []byte { return view.Attributes(hnsw.Node(row)) }
-	s, _ := filter.NewScan(q.matcher, q.columns, attributes) // columns are set only if the filter supports scanning
+	// cannot fail, because q.columns is set only for a filter that can be evaluated on columns
+	s, _ := filter.NewScan(q.matcher, q.columns, attributes)
 	words := view.NodeLimit()/64 + 1
 	return &matchBitset{Scan: s, graph: view.Graph(), words: make([]uint64, words), computed: make([]bool, words)}
 }
 
-// matches returns a predicate that evaluates the filter on a node's attributes. selective is true if a sample suggests
-// that few nodes match, so that brute force is the better strategy.
-func (q *similarityQuery) matches(view *types.VectorSearch) (accept func(n hnsw.Node) bool, selective bool) {
+// filterPredicate returns a predicate that evaluates the filter on a node's attributes. selective is true if a sample
+// suggests that few nodes match, so that brute force is the better strategy.
+func (q *similarityQuery) filterPredicate(view *types.VectorSearch) (accept func(n hnsw.Node) bool, selective bool) {
 	accept = func(n hnsw.Node) bool {
 		a := view.Attributes(n)
 		return len(a) != 0 && q.matcher.Match(a)

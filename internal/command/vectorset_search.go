@@ -65,7 +65,7 @@ func vsim(c *Ctx) {
 	q := similarityQuery{count: 10, epsilon: 2}
 	if resumed && task.isCurrent(s) {
 		q = task.query // parsing the arguments again would give the same query
-	} else if next, ok := c.parseQueryVector(s, &q); !ok || !c.readSimilarOptions(&q, next) {
+	} else if next, ok := c.parseQueryVector(s, &q); !ok || !c.parseSimilarityOptions(&q, next) {
 		return
 	}
 	if !c.chargeFilter(q.filter, s) {
@@ -85,8 +85,9 @@ func vsim(c *Ctx) {
 	c.replySimilar(s, &q, hits)
 }
 
-// chargeFilter charges the budget for evaluating a filter, which may be nil, on every element. It returns false if the
-// budget is exceeded. This worst case is charged up front because the search may continue after the handler returns.
+// chargeFilter charges the command's resource budget for evaluating a filter on every element. filter may be nil.
+// chargeFilter returns false if the budget is exceeded. The worst case is charged up front because the search may run
+// after the handler has returned, when the budget can no longer be charged.
 func (c *Ctx) chargeFilter(filter *filter.Program, s types.VectorSet) bool {
 	if filter == nil {
 		return true
@@ -122,7 +123,7 @@ func (c *Ctx) parseQueryVector(s types.VectorSet, q *similarityQuery) (next int,
 	}
 	if r != nil && len(q.vector) != dim {
 		if len(q.vector) != r.From {
-			c.wrongInput(len(q.vector), r.From)
+			c.wrongProjectionInput(len(q.vector), r.From)
 			return 0, false
 		}
 		q.vector = r.Apply(q.vector)
@@ -134,8 +135,8 @@ func (c *Ctx) parseQueryVector(s types.VectorSet, q *similarityQuery) (next int,
 	return next, true
 }
 
-// readSimilarOptions parses the options of VSIM, starting at argument i. On failure it replies with an error.
-func (c *Ctx) readSimilarOptions(q *similarityQuery, i int) (ok bool) {
+// parseSimilarityOptions parses the options of VSIM, starting at argument i. On failure it replies with an error.
+func (c *Ctx) parseSimilarityOptions(q *similarityQuery, i int) (ok bool) {
 	q.efSearch = 100
 	for ; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
@@ -218,7 +219,8 @@ func (s *vectorSearch) isCurrent(vset types.VectorSet) bool {
 	return unchanged
 }
 
-// A search counts as long if efSearch is at least longEFSearch, or if it may scan at least longScan elements.
+// A search is expected to be slow, and so runs on a background thread, if efSearch is at least longEFSearch or if it
+// may scan at least longScan elements.
 const (
 	longEFSearch = 1000
 	longScan     = 50_000
@@ -263,7 +265,8 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, task *vectorSea
 }
 
 // validatedHits returns the hits of a lock-free search, updated for modifications made since the search began. It
-// searches again under the lock if too few hits remain, or if the key or the ELE element has been replaced.
+// searches again under the lock if too few hits remain, if the key now holds another set, or if the query vector has
+// changed because the element named by ELE was updated.
 func (q *similarityQuery) validatedHits(s types.VectorSet, task *vectorSearch) []hnsw.Hit {
 	switch same, unchanged := s.ValidateSearch(&task.view); {
 	case unchanged:
@@ -285,8 +288,9 @@ func (q *similarityQuery) searchLocked(s types.VectorSet) []hnsw.Hit {
 	return q.search(&view)
 }
 
-// attachColumns makes the set maintain columns for the filter's fields. Each column costs memory and slows down writes,
-// so none are created for a filter that must read the raw attributes anyway.
+// attachColumns sets q.columns and makes the set maintain a column (an array of attribute values) for each field that
+// the filter reads. Each column costs memory and slows down writes, so none are created for a filter that cannot be
+// evaluated on columns alone.
 func (q *similarityQuery) attachColumns(s types.VectorSet) {
 	if q.filter != nil && q.filter.CanScan() {
 		q.columns, _ = s.Columns(q.filter.Fields())

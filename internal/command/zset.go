@@ -79,7 +79,8 @@ func (c *Ctx) zsetLimits() types.ZSetLimits {
 	return types.ZSetLimits{Entries: c.Cfg.ZsetMaxListpackEntries, Value: c.Cfg.ZsetMaxListpackValue}
 }
 
-// newZSet creates the missing key c.Keys[i] with an empty sorted set. The caller must then add firstMember.
+// newZSet creates the missing key c.Keys[i] with an empty sorted set. firstMember only selects the encoding; the caller
+// must then add that member.
 func (c *Ctx) newZSet(i int, firstMember []byte) types.ZSet {
 	enc, root := types.NewZSet(c.DB.Arena(c.Keys[i]), firstMember, c.zsetLimits())
 	return c.zset(c.Keys[i], c.DB.Add(c.W, c.Keys[i], entry.ZSet, enc, root))
@@ -100,7 +101,7 @@ const inlineScores = 32
 func addScores(c *Ctx, flags types.ZAddFlags) {
 	flags, ch, first := zaddOptions(c, flags)
 	pairs := c.Args[first:]
-	if text := zaddConflict(flags, len(pairs)); text != "" {
+	if text := validateZAdd(flags, len(pairs)); text != "" {
 		c.Error(text)
 		return
 	}
@@ -188,9 +189,9 @@ func zaddOptions(c *Ctx, flags types.ZAddFlags) (_ types.ZAddFlags, ch bool, fir
 	return flags, ch, firstScore
 }
 
-// zaddConflict validates the flags of ZADD and numArgs, the number of arguments after the options. It returns an error
+// validateZAdd validates the flags of ZADD and numArgs, the number of arguments after the options. It returns an error
 // text, or "" if they are valid.
-func zaddConflict(flags types.ZAddFlags, numArgs int) string {
+func validateZAdd(flags types.ZAddFlags, numArgs int) string {
 	nx, gt, lt := flags&types.ZAddNX != 0, flags&types.ZAddGT != 0, flags&types.ZAddLT != 0
 	switch {
 	case numArgs == 0 || numArgs%2 != 0:
@@ -229,8 +230,8 @@ func zrem(c *Ctx) {
 	c.Int(int64(removed))
 }
 
-// membersRemoved reports the removal of n members from z, the sorted set at c.Keys[0]. It deletes the key if z is
-// empty.
+// membersRemoved records the removal of n members from z, the sorted set at c.Keys[0], and publishes the "zrem" event.
+// It deletes the key if z is empty.
 func (c *Ctx) membersRemoved(z types.ZSet, n int) {
 	empty := z.Len() == 0
 	if empty {

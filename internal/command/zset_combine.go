@@ -76,7 +76,7 @@ func storeCombined(c *Ctx, allowed zoptions, op zoperation, event string) {
 	if !ok {
 		return
 	}
-	destination := len(q.operands) // cmdtable lists the destination after the sources
+	destination := len(q.operands) // in c.Keys the destination follows the sources, unlike in c.Args
 	result := types.NewTempZSet(c.DB.Arena(c.Keys[destination]))
 	op(&q, &result)
 	storeZSet(c, destination, &result, event)
@@ -200,8 +200,8 @@ func (q *zcombination) parseAggregate(c *Ctx, i int) bool {
 	return true
 }
 
-// sortBySize sorts the operands by ascending size. Redis adds scores in this order, and floating-point sums depend on
-// the order.
+// sortBySize sorts the operands by ascending size. Redis adds scores in this order. Floating-point sums depend on the
+// order, so using the same order gives the same scores as Redis.
 func (q *zcombination) sortBySize() {
 	slices.SortStableFunc(q.operands, func(x, y zoperand) int { return cmp.Compare(x.size, y.size) })
 }
@@ -246,7 +246,7 @@ func (q *zcombination) eachCommon(visit func(member []byte, score float64) bool)
 			others[i].Prefetch(items)
 		}
 		for i := range items {
-			if score, ok := q.common(&items[i]); ok && !visit(items[i].Member, score) {
+			if score, ok := q.intersectionScore(&items[i]); ok && !visit(items[i].Member, score) {
 				return false
 			}
 		}
@@ -254,9 +254,9 @@ func (q *zcombination) eachCommon(visit func(member []byte, score float64) bool)
 	})
 }
 
-// common returns the aggregated score of a member of the first operand. ok is false unless all other operands contain
-// the member.
-func (q *zcombination) common(item *types.ZItem) (score float64, ok bool) {
+// intersectionScore returns the aggregated score of item, a member of the first operand. ok is false unless all other
+// operands contain the member.
+func (q *zcombination) intersectionScore(item *types.ZItem) (score float64, ok bool) {
 	first := &q.operands[0]
 	score = types.Weighted(item.Score, first.weight)
 	for i := 1; i < len(q.operands); i++ {
@@ -285,7 +285,7 @@ func subtract(q *zcombination, dst *types.TempZSet) {
 		}
 		members += others[i].size
 	}
-	if probes > members { // building the union of the other operands and probing it once is cheaper
+	if probes > members { // it is cheaper to build the union of the other operands and look up each member only there
 		union := types.NewTempSet(dst.Arena(), entry.HashTable)
 		defer union.Free()
 		for i := range others {

@@ -20,8 +20,8 @@ type zsetMove struct {
 	count   int64
 }
 
-// zmoveEnd parses argument 3 as MIN or MAX and reports whether it is one of these.
-func (m *zsetMove) zmoveEnd(c *Ctx) (ok bool) {
+// parseMinMax parses argument 3 as MIN or MAX and reports whether it is one of these.
+func (m *zsetMove) parseMinMax(c *Ctx) (ok bool) {
 	m.count = 1
 	switch {
 	case c.Is(3, "min"):
@@ -34,8 +34,8 @@ func (m *zsetMove) zmoveEnd(c *Ctx) (ok bool) {
 	return true
 }
 
-// zmoveCount parses the optional trailing "COUNT n" at argument i. On failure it replies with an error.
-func (m *zsetMove) zmoveCount(c *Ctx, i int) (ok bool) {
+// parseCount parses the optional trailing "COUNT n" at argument i. On failure it replies with an error.
+func (m *zsetMove) parseCount(c *Ctx, i int) (ok bool) {
 	if len(c.Args) == i {
 		return true
 	}
@@ -51,7 +51,7 @@ func (m *zsetMove) zmoveCount(c *Ctx, i int) (ok bool) {
 func zmove(c *Ctx) {
 	var m zsetMove
 	options := 4
-	if !m.zmoveEnd(c) {
+	if !m.parseMinMax(c) {
 		if !c.Is(3, "byscore") || len(c.Args) < 6 {
 			c.Error(ErrSyntax)
 			return
@@ -59,7 +59,7 @@ func zmove(c *Ctx) {
 		m.event, m.byScore, m.count = "zrem", true, math.MaxInt64
 		options = 6
 	}
-	if !m.zmoveCount(c, options) {
+	if !m.parseCount(c, options) {
 		return
 	}
 	if m.byScore {
@@ -73,9 +73,9 @@ func zmove(c *Ctx) {
 	}
 }
 
-// movedZSets returns the source and destination of a move. src is nil if the source does not exist or is the same key
+// zsetsForMove returns the source and destination of a move. src is nil if the source does not exist or is the same key
 // as the destination. dst is nil if the destination does not exist. ok is false after a WRONGTYPE reply.
-func (c *Ctx) movedZSets() (src, dst types.ZSet, ok bool) {
+func (c *Ctx) zsetsForMove() (src, dst types.ZSet, ok bool) {
 	if src, ok = c.zsetToChange(0); !ok || src.IsNil() {
 		return src, dst, ok
 	}
@@ -85,10 +85,10 @@ func (c *Ctx) movedZSets() (src, dst types.ZSet, ok bool) {
 	return src, dst, ok
 }
 
-// run moves the members and replies with them and their scores. It reports whether it has replied, which is false if
-// there is nothing to move.
+// run moves the members and replies with them and their scores. If there is nothing to move, it returns false without
+// replying.
 func (m *zsetMove) run(c *Ctx) (replied bool) {
-	src, dst, ok := c.movedZSets()
+	src, dst, ok := c.zsetsForMove()
 	if !ok || src.IsNil() {
 		return !ok
 	}
@@ -134,16 +134,16 @@ func (c *Ctx) moveMember(dst *types.ZSet, member []byte, score float64) (changed
 // bzmove implements BZMOVE source destination MIN|MAX timeout [COUNT count].
 func bzmove(c *Ctx) {
 	var m zsetMove
-	if !m.zmoveEnd(c) {
+	if !m.parseMinMax(c) {
 		c.Error(ErrSyntax)
 		return
 	}
-	if !m.zmoveCount(c, 5) {
+	if !m.parseCount(c, 5) {
 		return
 	}
 	deadline, ok := c.timeoutArg(4)
 	switch {
-	case !ok || m.runBlocking(c):
+	case !ok || m.runForBZMove(c):
 	case string(c.Args[1]) == string(c.Args[2]): // a move to the same key never succeeds, so do not block
 		c.NullArray()
 	default:
@@ -153,15 +153,15 @@ func bzmove(c *Ctx) {
 
 func bzmoveServe(c *Ctx) {
 	var m zsetMove
-	if m.zmoveEnd(c) && m.zmoveCount(c, 5) {
-		m.runBlocking(c)
+	if m.parseMinMax(c) && m.parseCount(c, 5) {
+		m.runForBZMove(c)
 	}
 }
 
 var zmoveWord = []byte("ZMOVE")
 
-// runBlocking calls run and propagates the command as ZMOVE.
-func (m *zsetMove) runBlocking(c *Ctx) (replied bool) {
+// runForBZMove calls run and propagates the BZMOVE as a non-blocking ZMOVE.
+func (m *zsetMove) runForBZMove(c *Ctx) (replied bool) {
 	errors := c.Errors
 	replied = m.run(c)
 	if replied && c.Errors == errors && c.Propagating() {
@@ -173,11 +173,11 @@ func (m *zsetMove) runBlocking(c *Ctx) (replied bool) {
 
 // zmovemember implements ZMOVEMEMBER source destination [NX|XX] MEMBERS num-members member [member ...] [NX|XX].
 func zmovemember(c *Ctx) {
-	members, condition, ok := c.membersToMove()
+	members, condition, ok := c.parseMembersToMove()
 	if !ok {
 		return
 	}
-	src, dst, ok := c.movedZSets()
+	src, dst, ok := c.zsetsForMove()
 	if !ok {
 		return
 	}
@@ -214,8 +214,8 @@ func zmovemember(c *Ctx) {
 	}
 }
 
-// membersToMove parses the arguments of ZMOVEMEMBER that follow the keys. condition is 0, ZAddNX or ZAddXX.
-func (c *Ctx) membersToMove() (members [][]byte, condition types.ZAddFlags, ok bool) {
+// parseMembersToMove parses the arguments of ZMOVEMEMBER that follow the keys. condition is 0, ZAddNX or ZAddXX.
+func (c *Ctx) parseMembersToMove() (members [][]byte, condition types.ZAddFlags, ok bool) {
 	for i := 3; i < len(c.Args); i++ {
 		switch {
 		case condition == 0 && c.Is(i, "nx"):

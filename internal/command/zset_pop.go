@@ -70,8 +70,8 @@ func zmpop(c *Ctx) {
 	}
 }
 
-// zmpopFirst pops members from the first existing sorted set in c.Keys and replies with the key and the members. It
-// reports whether it has replied, which is false if none of the keys exists.
+// zmpopFirst pops members from the first existing sorted set in c.Keys and replies with the key and the members. If
+// none of the keys exists, it returns false without replying.
 func zmpopFirst(c *Ctx, highest bool, count int64) (replied bool) {
 	for i, k := range c.Keys {
 		z, ok := c.zsetToChange(i)
@@ -94,7 +94,7 @@ func zmpopFirst(c *Ctx, highest bool, count int64) (replied bool) {
 	return false
 }
 
-// zpopCommand returns the command that is propagated for a pop at one end.
+// zpopCommand returns the name of the command to propagate: ZPOPMAX if highest is true, and ZPOPMIN otherwise.
 func zpopCommand(highest bool) []byte {
 	if highest {
 		return zpopCommands[1]

@@ -28,8 +28,8 @@ const (
 	byLex
 )
 
-// zrangeQuery is a parsed command of the ZRANGE family. For commands such as ZREVRANGEBYSCORE, the kind and reverse
-// fields are set before parsing.
+// zrangeQuery is a parsed command of the ZRANGE family. If the command's name implies the kind and direction, as
+// ZREVRANGEBYSCORE does, the handler sets the kind and reverse fields before parsing.
 type zrangeQuery struct {
 	kind       zrangeBy
 	reverse    bool
@@ -222,7 +222,7 @@ func (c *Ctx) scoreRange(minArg, maxArg int) (r types.ScoreRange, ok bool) {
 	return r, ok
 }
 
-// parseScoreBound parses one bound of a score range. A leading ( makes the bound exclusive.
+// parseScoreBound parses one bound of a score range. A leading "(" makes the bound exclusive.
 func parseScoreBound(b []byte) (score float64, exclusive, ok bool) {
 	if len(b) > 0 && b[0] == '(' {
 		exclusive, b = true, b[1:]
@@ -293,7 +293,7 @@ func parseLexBound(b []byte) (bound types.LexBound, ok bool) {
 	if len(b) == 0 {
 		return bound, false
 	}
-	alone := len(b) == 1 || b[1] == 0 // Redis checks only for a terminating zero byte
+	alone := len(b) == 1 || b[1] == 0 // Redis reads the bound as a C string, so it ignores anything after a zero byte
 	switch b[0] {
 	case '-':
 		return types.LexBound{Unbounded: -1}, alone

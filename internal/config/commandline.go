@@ -27,9 +27,9 @@ func IsSentinel(args []string) bool {
 
 // parseCommandLine turns "--port 6380 --maxmemory 1gb" into the lines "port 6380" and "maxmemory 1gb".
 //
-// An argument that starts with -- is an option name. The exception is an argument that directly follows an option name,
-// which is always that option's value. A single argument may hold both name and value ("--port 6380"). --save and
-// --sentinel may be given without a value, because Redis before 7.0 allowed that.
+// An argument that starts with -- is an option name, unless it directly follows another option name, in which case it
+// is that option's value. A single argument may hold both name and value ("--port 6380"). --save and --sentinel may be
+// given without a value, because Redis before 7.0 allowed that.
 func parseCommandLine(args []string) commandLine {
 	var cl commandLine
 	var options []byte
@@ -87,8 +87,8 @@ func (c *Config) absolute(path string) string {
 	return dir + path
 }
 
-// expandPattern returns the sorted paths that an include pattern matches. It follows glob(3) where filepath.Glob
-// differs: a leading dot must be matched explicitly, and [!a] means [^a].
+// expandPattern returns the sorted paths that the pattern of an include line matches. Where filepath.Glob and glob(3)
+// differ, it follows glob(3): a leading dot must be matched explicitly, and [!a] means [^a].
 func expandPattern(pattern string) []string {
 	matches, err := filepath.Glob(strings.ReplaceAll(pattern, "[!", "[^"))
 	if err != nil { // a malformed pattern matches nothing

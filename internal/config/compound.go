@@ -77,7 +77,9 @@ func (v saveValue) rewrite(w *Rewriter, name string) {
 	if len(v.c.Save) == 0 {
 		w.Line(name, name+` ""`, true)
 	}
-	if slices.Contains(w.atEnd, name) { // after an include, each save line replaces the list
+	// These lines may follow an include, where each save line replaces the previous one, so write all save points on
+	// one line.
+	if slices.Contains(w.atEnd, name) {
 		w.Line(name, name+" "+v.get(), true)
 		return
 	}
@@ -178,7 +180,7 @@ func (v outputLimitsValue) rewrite(w *Rewriter, name string) {
 
 var defaultOomValues = [3]int{0, 200, 800}
 
-// oomValuesValue implements oom-score-adj-values: the scores of a master, a replica and a child process.
+// oomValuesValue implements oom-score-adj-values: the OOM killer scores for a master, a replica and a child process.
 type oomValuesValue struct{ c *Config }
 
 func (v oomValuesValue) set(args []string) (bool, error) {
@@ -287,7 +289,7 @@ func (v notifyValue) get() string {
 	flags := v.c.NotifyKeyspaceEvents
 	if flags&NotifyAll == NotifyAll {
 		letters = append(letters, 'A')
-		// Redis omits these flags when A is set, so "Anoc" reads back as "A".
+		// When A is set, Redis also omits n, o and c, although A does not include them. So "Anoc" reads back as "A".
 		flags &^= NotifyAll | NotifyNew | NotifyOverwritten | NotifyTypeChanged
 	}
 	for _, l := range notifyLetters {
@@ -477,7 +479,7 @@ func (c *Config) Dir() string {
 		dir, _ := c.Host.Getwd()
 		return dir
 	}
-	// os.Getwd trusts $PWD and could return a path that contains symbolic links.
+	// os.Getwd is not used, because it may return $PWD, which can contain symbolic links.
 	dir, _ := syscall.Getwd()
 	return dir
 }

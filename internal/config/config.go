@@ -10,9 +10,10 @@ import "vermilion/internal/base/collation"
 type Config struct {
 	// Results of Load other than parameters.
 
-	ConfigFile string      // absolute path of the configuration file; empty for none
-	ExecArgv   []string    // the command line, with an absolute ConfigFile, for restarting
-	Sentinel   bool        // started as a Sentinel, by name or by --sentinel
+	ConfigFile string // absolute path of the configuration file; empty for none
+	// the command line for restarting the server, with the configuration file's path made absolute
+	ExecArgv   []string
+	Sentinel   bool        // started as a Sentinel, through the program name or --sentinel
 	Directives []Directive // sentinel, user, loadmodule, rename-command and module lines, in order
 	Host       Host        // access to the process environment
 
@@ -48,14 +49,14 @@ type Config struct {
 
 	TlsPort                int            // TLS port; 0 for none
 	TlsCertFile            string         // server certificate, PEM
-	TlsKeyFile             string         // its private key, PEM
-	TlsKeyFilePass         string         // passphrase of that key
+	TlsKeyFile             string         // private key of TlsCertFile, PEM
+	TlsKeyFilePass         string         // passphrase of TlsKeyFile
 	TlsAltCertFile         string         // second server certificate with another key type, PEM; empty for none
-	TlsAltKeyFile          string         // its private key
-	TlsAltKeyFilePass      string         // passphrase of that key
-	TlsClientCertFile      string         // certificate for outgoing connections; empty uses the server's
-	TlsClientKeyFile       string         // its private key
-	TlsClientKeyFilePass   string         // passphrase of that key
+	TlsAltKeyFile          string         // private key of TlsAltCertFile
+	TlsAltKeyFilePass      string         // passphrase of TlsAltKeyFile
+	TlsClientCertFile      string         // certificate for outgoing connections; empty for TlsCertFile
+	TlsClientKeyFile       string         // private key of TlsClientCertFile
+	TlsClientKeyFilePass   string         // passphrase of TlsClientKeyFile
 	TlsDhParamsFile        string         // Diffie-Hellman parameters; no effect, since Go's TLS lacks DHE
 	TlsCaCertFile          string         // file of trusted CA certificates
 	TlsCaCertDir           string         // directory of trusted CA certificates
@@ -85,10 +86,10 @@ type Config struct {
 	Pidfile                             string        // path of the PID file; empty for none
 	SetProcTitle                        bool          // show state in the process title
 	ProcTitleTemplate                   string        // template of the process title
-	AlwaysShowLogo                      bool          // print the logo also when the log is not a terminal
+	AlwaysShowLogo                      bool          // print the logo even if the log is not a terminal
 	IgnoreWarnings                      string        // names of start-up warnings that must not stop the server
 	OomScoreAdj                         OomScoreAdj   // whether the kernel's out-of-memory score is set, and how
-	OomScoreAdjValues                   [3]int        // scores of a master, a replica and a child process
+	OomScoreAdjValues                   [3]int        // OOM scores for a master, a replica and a child process
 	DisableThp                          bool          // switch transparent huge pages off for the process
 	ServerCpulist                       string        // CPUs of the main threads
 	BioCpulist                          string        // CPUs of the background threads
@@ -185,7 +186,7 @@ type Config struct {
 	LfuLogFactor                  int   // how slowly the LFU counter grows
 	LfuDecayTime                  int   // minutes after which the LFU counter is decremented; 0 for never
 	ActiveExpireEffort            int   // effort spent on active expiration
-	LazyexpireNestedArbitraryKeys bool  // scripts may delete expired keys that they did not declare
+	LazyexpireNestedArbitraryKeys bool  // commands such as SCAN may delete expired keys inside a script or transaction
 	ImportMode                    bool  // keep expired keys during a data import
 	Activerehashing               bool  // no effect; tables grow by linear hashing
 	JemallocBgThread              bool  // no effect; jemalloc is not used
@@ -210,8 +211,8 @@ type Config struct {
 	// minimum fields for a hash to share its field names through a template; 0 for never
 	HashMinTemplateEntries                  int
 	HashMaxTemplateEntries                  int // maximum fields for a hash to use a template; 0 for no limit
-	HashRdbLoadMinTemplateEntries           int // HashMinTemplateEntries while an older RDB file is loaded
-	HashRdbLoadMaxTemplateEntries           int // HashMaxTemplateEntries while an older RDB file is loaded
+	HashRdbLoadMinTemplateEntries           int // replaces HashMinTemplateEntries while an older RDB file is loaded
+	HashRdbLoadMaxTemplateEntries           int // replaces HashMaxTemplateEntries while an older RDB file is loaded
 	HashRdbLoadTemplateDisassemblyThreshold int // minimum hashes per template to keep the template after loading
 	ListMaxListpackSize                     int // elements of a list node, or -1..-5 = 4..64 KiB
 	// uncompressed nodes at each end of a list; 0 disables compression
@@ -248,7 +249,8 @@ type Config struct {
 	SearchBm25stdTanhFactor          int       // divisor of the BM25STD.TANH scorer
 	SearchCursorMaxIdle              int       // ms after which an idle cursor is deleted
 	SearchIndexCursorLimit           int       // maximum cursors per index
-	SearchWorkers                    int       // affects only the total that FT.AGGREGATE reports in RESP2
+	// starts no threads; affects only the result count in RESP2 replies of FT.AGGREGATE
+	SearchWorkers int
 
 	// RediSearch parameters that are accepted but have no effect. See unusedNumbers.
 	SearchUnused         [len(unusedNumbers)]int
@@ -266,8 +268,8 @@ type Config struct {
 	RdbSaveIncrementalFsync bool            // fsync an RDB file incrementally while writing it
 	// delete the RDB files created for replication when persistence is off
 	RdbDelSyncFiles                   bool
-	RdbKeySaveDelay                   int          // µs slept per key saved, for tests; -n: 1 µs per n keys
-	KeyLoadDelay                      int          // µs slept per key loaded, for tests; -n: 1 µs per n keys
+	RdbKeySaveDelay                   int          // µs to sleep per saved key, for tests; -n means 1 µs per n keys
+	KeyLoadDelay                      int          // µs to sleep per loaded key, for tests; -n means 1 µs per n keys
 	LoadingProcessEventsIntervalBytes int64        // bytes loaded between polls for client requests
 	StopWritesOnBgsaveError           bool         // refuse writes after a failed background save
 	SanitizeDumpPayload               SanitizeDump // deep checks of RDB and RESTORE payloads
@@ -323,19 +325,20 @@ type Config struct {
 	ReplPingReplicaPeriod      int             // seconds between a master's pings
 	ReplBacklogSize            int64           // bytes of the backlog
 	ReplBacklogTtl             int             // seconds the backlog is kept without replicas; 0 for no limit
-	MinReplicasToWrite         int             // good replicas required to accept writes
-	MinReplicasMaxLag          int             // maximum lag of a good replica in seconds; 0 for no limit
+	MinReplicasToWrite         int             // replicas within MinReplicasMaxLag required to accept writes
+	MinReplicasMaxLag          int             // maximum lag in seconds for a replica to be counted; 0 for no limit
 
 	// Cluster.
 
-	ClusterEnabled                  bool         // run in cluster mode
-	ClusterConfigFile               string       // path of nodes.conf
-	ClusterPort                     int          // port of the bus; 0 for port + 10000
-	ClusterNodeTimeout              int64        // ms of silence after which a node counts as failing
-	ClusterReplicaValidityFactor    int          // bounds the data age of a replica that may fail over; 0 for no limit
+	ClusterEnabled     bool   // run in cluster mode
+	ClusterConfigFile  string // path of nodes.conf
+	ClusterPort        int    // port of the bus; 0 for port + 10000
+	ClusterNodeTimeout int64  // ms of silence after which a node counts as failing
+	// maximum age of a replica's data for a failover, in node timeouts; 0 for no limit
+	ClusterReplicaValidityFactor    int
 	ClusterMigrationBarrier         int          // replicas that must remain with a master after a replica migration
 	ClusterAllowReplicaMigration    bool         // replicas may migrate to orphaned masters
-	ClusterRequireFullCoverage      bool         // stop when a slot has no owner
+	ClusterRequireFullCoverage      bool         // refuse commands while any slot has no owner
 	ClusterReplicaNoFailover        bool         // never start an automatic failover
 	ClusterAllowReadsWhenDown       bool         // serve reads while the cluster is down
 	ClusterAllowPubsubshardWhenDown bool         // serve sharded pub/sub while the cluster is down
@@ -345,7 +348,7 @@ type Config struct {
 	ClusterAnnouncePort             int          // announced port; 0 for the listening port
 	ClusterAnnounceTlsPort          int          // announced TLS port; 0 for the listening port
 	ClusterAnnounceBusPort          int          // announced bus port; 0 for the listening port
-	ClusterPreferredEndpointType    EndpointType // how redirections name a node
+	ClusterPreferredEndpointType    EndpointType // whether redirections use a node's IP address or host name
 
 	ClusterAnnounceHumanNodename    string            // readable name of this node, for logs
 	ClusterAnnounceClientIpv4       string            // IPv4 address announced to clients; empty for the node address
@@ -368,14 +371,14 @@ type Config struct {
 	ClusterSlotMigrationHandoffMaxLagBytes     int64
 	ClusterSlotMigrationWritePauseTimeout      int64 // maximum write pause in ms
 	ClusterSlotMigrationSyncBufferDrainTimeout int64 // ms for the destination to apply its buffered writes
-	ClusterSlotMigrationMaxArchivedTasks       int   // finished migrations that are kept
-	ClusterSlotMigrationLogMaxLen              int   // finished migrations that are kept, for Valkey's commands
+	ClusterSlotMigrationMaxArchivedTasks       int   // number of finished migrations to remember
+	ClusterSlotMigrationLogMaxLen              int   // the same limit for Valkey's migration commands
 	SlotMigrationMaxFailoverReplBytes          int64 // maximum lag in bytes, for Valkey's commands; -1 for no limit
 
 	startDir string            // the working directory before the configuration was loaded
 	includes map[string]string // maps the path of each include line to its absolute path
 
-	params []*Param          // every parameter bound to the fields above, in the table's order
-	byName map[string]*entry // by name and by alias, lower case
+	params []*Param          // all parameter declarations, in the order of table_*.go; each points to a field above
+	byName map[string]*entry // the parameters by lower-case name and alias
 	hooks  []*hook           // see OnChange
 }

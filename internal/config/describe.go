@@ -21,7 +21,7 @@ var typeNames = [...]string{
 	Enum: "enum", BitEnum: "enum", Text: "string", Compound: "special",
 }
 
-const isAlias Flags = 1 << 15 // set only while an alias is described; never set in Param.Flags
+const isAlias Flags = 1 << 15 // marks an alias in CONFIG INFO output; never set in Param.Flags
 
 var flagNames = []struct {
 	flag Flags

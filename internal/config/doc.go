@@ -21,8 +21,13 @@
 //
 // # Compatibility with Redis
 //
-// Scripts and Redis's own tests depend on quirks: an empty maxmemory means 0, save lines accumulate in a file but not
-// after an include, CONFIG SET splits at single spaces while files support quotes, and "--save" may lack its value.
+// Deployment scripts and Redis's own tests depend on quirks such as these:
+//
+//   - An empty maxmemory value means 0.
+//   - The save lines of a file accumulate, but after an include each one replaces the previous ones.
+//   - CONFIG SET splits a value at single spaces, whereas files support quotes.
+//   - On the command line, --save may be given without a value.
+//
 // These quirks are reproduced and documented where they are implemented. Error messages and rewritten files are tested
 // against a real Redis server. The deliberate differences are:
 //

@@ -77,7 +77,7 @@ func asShown(name, value string) (string, error) {
 	if !ok {
 		return "", fmt.Errorf("unbalanced quotes")
 	}
-	if err := newLoader(c).param(c.lookup(name).Param, args); err != nil {
+	if err := newLoader(c).applyParam(c.lookup(name).Param, args); err != nil {
 		return "", err
 	}
 	return getMap(c, name)[name], nil

@@ -188,7 +188,7 @@ var supervisedNames = enumNames[Supervised]{
 // An EvictionPolicy selects the keys to evict when maxmemory is reached. It is a combination of the Evict bits.
 type EvictionPolicy int
 
-// Properties of policies.
+// The bits that make up an EvictionPolicy.
 const (
 	EvictLRU     EvictionPolicy = 1 << iota // by time of last access
 	EvictLFU                                // by frequency of access

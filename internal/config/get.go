@@ -11,9 +11,9 @@ import (
 // matched, so a pattern can return both a parameter and its alias. A pattern without wildcards is an exact name and is
 // echoed as written. Hidden parameters are found only by exact name.
 //
-// Patterns match the parameters of the imitated server (see Compatibility), so that CONFIG GET * lists the same names
-// as that server. A pattern that matches none of them is tried on all parameters: "commandlog*" finds Valkey's
-// parameters even in Redis mode.
+// A wildcard pattern is first matched against only the parameters of the server being imitated, Redis or Valkey (see
+// Compatibility), so that CONFIG GET * lists the same names as that server. A pattern that matches none of them is
+// tried on all parameters: "commandlog*" finds Valkey's parameters even in Redis mode.
 func (c *Config) Get(patterns ...string) (found []Pair) {
 	c.find(patterns, func(name string, e *entry) { found = append(found, Pair{name, e.val.get()}) })
 	if c.Compatibility == ValkeyCompatible { // Valkey sorts the reply; Redis's order is unspecified
@@ -22,7 +22,8 @@ func (c *Config) Get(patterns ...string) (found []Pair) {
 	return found
 }
 
-// find calls visit once for each parameter name that the patterns match. Exact names are passed as written.
+// find calls visit once for each parameter name that the patterns match. For a pattern without wildcards, visit gets
+// the name as the client spelled it.
 func (c *Config) find(patterns []string, visit func(name string, e *entry)) {
 	seen := map[string]bool{}
 	add := func(name string, e *entry) {

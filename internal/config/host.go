@@ -31,7 +31,7 @@ type Host struct {
 	Stdin io.Reader
 
 	// Warn receives the warnings that arise while a configuration is read, set or rewritten. c is the configuration
-	// read so far; its Logfile is the destination for the warning.
+	// read so far, so that Warn can write to c.Logfile even during loading.
 	Warn func(c *Config, text string)
 
 	// RenameCommand applies a rename-command line. An empty newName removes the command. The function may return

@@ -11,13 +11,13 @@ import (
 )
 
 // CONFIG REWRITE keeps include lines, but the included files may contradict the running configuration. For example,
-// they may set a value that CONFIG SET has reset to its default, or name a former master or a deleted user. In that
-// case Redis writes a file that fails to load or yields a different configuration. To avoid this, a file with includes
-// is parsed again before it is written. The following candidates are tried in order, until one reproduces the running
-// configuration:
+// they may set a parameter that CONFIG SET has since reset to its default, or name a former master or a deleted user.
+// In that case Redis writes a file that fails to load or yields a different configuration. To avoid this, if the file
+// has includes, its new text is loaded as a test before it is written. The following candidates are tried in order,
+// until one reproduces the running configuration:
 //
 //   - the file as Redis would write it;
-//   - that file with the conflicting parameters moved to the end;
+//   - that file with the conflicting parameters moved to the end, where they override the included files;
 //   - that file with the included files inlined.
 
 // Rewritten returns the new contents of the configuration file, given its old contents.
@@ -47,8 +47,9 @@ func (c *Config) Rewritten(old string, o RewriteOptions) string {
 	return RewriteText(c.inlineIncludes(old, 0), write)
 }
 
-// withoutIncluded returns o without the users and roles that included files declare. ok is false if an included file
-// has a line that cannot be overridden: Sentinel state, or a user or role that has since changed.
+// withoutIncluded returns o without the users and roles that included files declare, so that they are not declared
+// twice. ok is false if an included file has a line that a later line cannot override: Sentinel state, or a user or
+// role that has since changed.
 func (o RewriteOptions) withoutIncluded(all []Directive) (kept RewriteOptions, ok bool) {
 	o.ACL = slices.Clone(o.ACL)
 	for _, d := range all {
@@ -115,7 +116,7 @@ func (c *Config) readBack(text string) (*Config, error) {
 			return err
 		},
 	}
-	return reloaded, newLoader(reloaded).parse(dropZeros(text))
+	return reloaded, newLoader(reloaded).parse(dropAfterNUL(text))
 }
 
 // inlineIncludes returns text with each include line commented out and followed by the included file's contents.
@@ -131,7 +132,8 @@ func (c *Config) inlineIncludes(text string, depth int) string {
 		if absPath, ok := c.includes[path]; ok {
 			path = absPath
 		}
-		if inner, err := c.readConfig(path); err == nil && depth < maxIncludes { // otherwise there is nothing to inline
+		// an unreadable or too deeply nested file is left out
+		if inner, err := c.readConfig(path); err == nil && depth < maxIncludes {
 			b.WriteString(strings.TrimSuffix(c.inlineIncludes(inner, depth+1), "\n") + "\n")
 		}
 	}

@@ -102,7 +102,8 @@ type loader struct {
 
 	// saveSeen is set after the first save line, so that further save lines append.
 	saveSeen bool
-	// includeEnded is set after an included file ends. As in Redis, later save lines then replace the list.
+	// includeEnded is set after an included file ends. As in Redis, each later save line then replaces all save points
+	// instead of appending to them.
 	includeEnded  bool
 	depth         int
 	explicitlySet map[*Param]bool // the parameters that a line has set
@@ -130,7 +131,7 @@ func (l *loader) load(cl commandLine) error {
 			if err != nil {
 				return &OpenError{"-", err}
 			}
-			all.WriteString(dropZeros(string(text)))
+			all.WriteString(dropAfterNUL(string(text)))
 		}
 	}
 	all.WriteString("\n" + cl.options)
@@ -150,15 +151,16 @@ func (c *Config) readConfig(path string) (string, error) {
 		if err != nil {
 			return "", &OpenError{p, err}
 		}
-		// As with fgets, data read before an error is used.
+		// A read error is ignored, and the data read before it is used, as with Redis's fgets loop.
 		text, _ := io.ReadAll(f)
 		f.Close()
-		all.WriteString(dropZeros(string(text)))
+		all.WriteString(dropAfterNUL(string(text)))
 	}
 	return all.String(), nil
 }
 
-// resolve resolves a relative path against the virtual working directory, if there is one.
+// resolve resolves a relative path against the working directory that Host.Getwd provides for an embedded server.
+// Without Host.Getwd, it returns the path unchanged.
 func (c *Config) resolve(path string) string {
 	if c.Host.Getwd == nil || filepath.IsAbs(path) {
 		return path
@@ -166,9 +168,9 @@ func (c *Config) resolve(path string) string {
 	return filepath.Join(c.Dir(), path)
 }
 
-// dropZeros removes each zero byte together with the rest of its line and the line break. Redis does the same, because
-// it reads lines with fgets into C strings.
-func dropZeros(text string) string {
+// dropAfterNUL removes each zero byte together with the rest of its line and the line break. Redis does the same,
+// because it reads lines with fgets into C strings.
+func dropAfterNUL(text string) string {
 	for {
 		before, after, found := strings.Cut(text, "\x00")
 		if !found {
@@ -184,7 +186,7 @@ func (l *loader) parse(text string) error {
 	l.includeEnded = false
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.Trim(line, " \t\r\n")
-		if err := l.line(line, i+1); err != nil {
+		if err := l.applyLine(line, i+1); err != nil {
 			var open *OpenError
 			var nested *FileError
 			if errors.As(err, &open) || errors.As(err, &nested) {
@@ -226,8 +228,8 @@ func (l *loader) check() error {
 	return nil
 }
 
-// line applies one line.
-func (l *loader) line(line string, number int) error {
+// applyLine applies one line of a configuration file.
+func (l *loader) applyLine(line string, number int) error {
 	if line == "" || line[0] == '#' {
 		return nil
 	}
@@ -240,13 +242,13 @@ func (l *loader) line(line string, number int) error {
 	}
 	words[0] = lower(words[0])
 	if e := l.c.lookup(words[0]); e != nil {
-		return l.param(e.Param, words[1:])
+		return l.applyParam(e.Param, words[1:])
 	}
-	return l.directive(Directive{words, number, line, l.depth > 0})
+	return l.applyDirective(Directive{words, number, line, l.depth > 0})
 }
 
-// param applies a line that sets the parameter p.
-func (l *loader) param(p *Param, args []string) error {
+// applyParam applies a line that sets the parameter p.
+func (l *loader) applyParam(p *Param, args []string) error {
 	switch {
 	case !p.Flags.Has(MultiArg):
 		if len(args) != 1 {
@@ -286,8 +288,8 @@ var obsolete = []string{
 	"events-per-io-thread",
 }
 
-// directive applies or records a line that is not a parameter.
-func (l *loader) directive(d Directive) error {
+// applyDirective applies or records a line that does not set a parameter.
+func (l *loader) applyDirective(d Directive) error {
 	n := len(d.Words)
 	switch name := d.Words[0]; {
 	case n == 2 && slices.Contains(obsolete, name):

@@ -12,9 +12,9 @@ import (
 
 // numberValue implements a numeric parameter: a count, a size in bytes, a percentage or octal mode bits.
 //
-// As in Redis, values and bounds are int64, and an unsigned parameter compares the same 64 bits as unsigned. Thus "-1"
-// exceeds the upper bound of most unsigned parameters, and a bound of -1 means 2^64-1. A percentage is stored as a
-// negative number.
+// As in Redis, values and bounds are stored as int64. An unsigned parameter converts them to uint64 to compare them.
+// Thus the value "-1" exceeds the upper bound of most unsigned parameters, and a bound of -1 means 2^64-1. A percentage
+// is stored as a negative number.
 type numberValue struct {
 	load     func() int64
 	store    func(int64)
@@ -246,7 +246,8 @@ func strtoll(s string, base int64) (n int64, rest string, overflow bool) {
 	start := i
 	for ; i < len(s) && s[i] >= '0' && int64(s[i]-'0') < base; i++ {
 		d := int64(s[i] - '0')
-		if n < (math.MinInt64+d)/base { // accumulate negatively, because 2^63 does not fit in an int64
+		// n is built up as a negative number, because MinInt64 has no positive counterpart
+		if n < (math.MinInt64+d)/base {
 			overflow = true
 		}
 		n = n*base - d

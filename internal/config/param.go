@@ -34,12 +34,13 @@ const (
 	Hidden                       // CONFIG GET shows it only when given its exact name; used for test parameters
 	RedisOnly                    // Valkey 9.1 does not have it
 	ValkeyOnly                   // Redis 8.8 does not have it
-	// in neither Redis 8.8 nor Valkey 9.1; specific to this server or from a newer version
+	// Extra marks a parameter that neither Redis 8.8 nor Valkey 9.1 has. It is specific to this server or comes from a
+	// newer version of either.
 	Extra
 	Module      // belongs to a module bundled with Redis 8.8; not in Valkey 9.1
 	DenyLoading // CONFIG SET refuses it while the data set is loading
 	MultiArg    // takes several words
-	Volatile    // hooks run even if the value is unchanged, so that files are reloaded
+	Volatile    // OnChange hooks run even if the value is unchanged, so that the file it names is reloaded
 	Debug       // included in crash reports
 )
 
@@ -191,13 +192,14 @@ func Defaults() *Config {
 // Copy returns a read-only copy of c without hooks. c must not change during the call.
 func (c *Config) Copy() *Config {
 	d := Defaults()
-	params, byName := d.params, d.byName // bound to the fields of d
+	params, byName := d.params, d.byName // keep d's own declarations, because those of c point to the fields of c
 	*d = *c
 	d.params, d.byName, d.hooks = params, byName, nil
 	return d
 }
 
-// table returns a default Config, which is used to look up declarations without a server's Config.
+// table returns a shared Config with default values. Params and Lookup use its parameter declarations, so they work
+// without a running server.
 var table = sync.OnceValue(func() *Config {
 	c := Defaults()
 	for _, p := range c.params {

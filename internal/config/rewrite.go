@@ -36,7 +36,7 @@ func newRewriter(text string) *Rewriter {
 	if text == "" {
 		return w
 	}
-	for i, line := range strings.Split(dropZeros(text), "\n") {
+	for i, line := range strings.Split(dropAfterNUL(text), "\n") {
 		line = strings.Trim(line, "\r\n\t ")
 		if line == "" || line[0] == '#' {
 			w.hasSignature = w.hasSignature || line == signature
@@ -77,8 +77,8 @@ func optionOf(words []string) (option string, known bool) {
 	return "", false
 }
 
-// Line replaces the option's next old line with the given line. If no old line is left, the line is appended only if
-// required is set.
+// Line writes one line for an option, in place of the option's next old line. If no old line is left, the line is
+// appended to the file if required is set, and dropped otherwise.
 func (w *Rewriter) Line(option, line string, required bool) {
 	option = lower(option)
 	w.processed[option] = true
@@ -125,26 +125,27 @@ func (w *Rewriter) text() string {
 	return b.String()
 }
 
-// RewriteOptions supplies the state to write that Config does not hold.
+// RewriteOptions holds the settings of a rewrite, and the state outside Config that belongs in the file.
 type RewriteOptions struct {
 	All bool     // write every parameter, even if it has its default value
-	ACL []string // the lines of the roles and users
+	ACL []string // the configuration lines that declare the current roles and users
 
-	// Normalize converts the words of a user or role line to the canonical form of the ACL field. If it is nil, the
-	// lines in included files cannot be compared with that field.
+	// Normalize converts the words of a user or role line to the canonical form used in RewriteOptions.ACL. If it is
+	// nil, the user and role lines of included files are assumed to conflict with the current users and roles.
 	Normalize func(words []string) string
 
 	More func(*Rewriter) // writes further options, such as Sentinel state; may be nil
 }
 
 // Rewrite implements CONFIG REWRITE. It reads ConfigFile, passes the contents to transform, and atomically replaces the
-// file with the result. transform should call Rewritten. Other commands need to be blocked only while transform runs,
-// so slow disk I/O does not stall the server. On error, the file is unchanged and the error text is the operating
-// system's message.
+// file with the result. transform should call Rewritten. The caller needs to block other commands only inside
+// transform, so slow disk I/O does not stall the server. On error, the file is unchanged and the error text is the
+// operating system's message.
 func (c *Config) Rewrite(transform func(old string) (string, error)) error {
 	text, err := c.Text()
 	if err == nil {
-		_, _ = c.readBack(text) // bring the included files into the page cache for Rewritten
+		// load included files into the page cache now, so that transform does not wait for the disk
+		_, _ = c.readBack(text)
 		text, err = transform(text)
 	}
 	if err == nil {
@@ -174,7 +175,8 @@ func RewriteText(oldText string, update func(*Rewriter)) string {
 
 func (c *Config) rewrite(w *Rewriter, o RewriteOptions) {
 	for _, p := range c.params {
-		// In Valkey mode, always write the parameters whose default differs from Redis's.
+		// In Valkey mode, always write a parameter that has a Valkey default. Otherwise a value equal to Redis's
+		// default would be omitted, and Valkey's default would apply at the next start.
 		w.force = o.All || p.ValkeyDefault != "" && c.Compatibility == ValkeyCompatible
 		p.val.rewrite(w, p.Name)
 	}
@@ -207,8 +209,8 @@ func (c *Config) DebugInfo() string {
 
 // ReplaceFile replaces a file atomically: it writes and syncs a temporary file, renames it and syncs the directory.
 // Permissions, owner and symbolic links are preserved. If the file is a mount point or its directory is not writable,
-// the file is overwritten in place instead. During the overwrite, a complete copy is kept in the file's directory or in
-// the working directory.
+// the file is overwritten in place instead. In case the overwrite is interrupted, a complete copy of the new text is
+// kept meanwhile in the file's directory or in the working directory.
 func (c *Config) ReplaceFile(path, text string) error {
 	path = fsys.Target(path)
 	dir := filepath.Dir(path)

@@ -22,8 +22,8 @@ type hook struct {
 }
 
 // OnChange registers fn to be called when Set changes any of the named parameters. fn is called once per Set, after all
-// new values are stored. If it returns an error, Set restores the old values, calls fn again and includes the error
-// text in its reply.
+// new values are stored. If fn returns an error, Set restores the old values, calls fn again so that it can reapply
+// them, and includes the error text in the CONFIG SET reply.
 func (c *Config) OnChange(fn func() error, names ...string) {
 	for _, n := range names {
 		if e := c.lookup(n); e == nil || e.name != e.Name {

@@ -76,7 +76,8 @@ func (c *Config) snapshotsParams() []*Param {
 		special("dir", Protected|DenyLoading, dirValue{c}),
 		text("dbfilename", Protected, &c.Dbfilename, "dump.rdb", checkDbfilename),
 		enum("rdb-version", Extra, &c.RdbVersion, rdbVersions, 0),
-		yesNo("rdbcompression", 0, &c.Rdbcompression, true).yesSynonyms("lz4", "zstd"), // accepted by Valkey 9.2
+		// Valkey 9.2 accepts these names
+		yesNo("rdbcompression", 0, &c.Rdbcompression, true).yesSynonyms("lz4", "zstd"),
 		yesNo("rdbchecksum", Immutable, &c.Rdbchecksum, true),
 		enum("rdb-version-check", ValkeyOnly, &c.RdbVersionCheck, rdbVersionCheckNames, RdbVersionCheckStrict),
 		yesNo("rdb-skip-invalid-keys", Extra|Hidden|Immutable, &c.RdbSkipInvalidKeys, false),

@@ -93,16 +93,16 @@ var unusedSwitches = [...]struct {
 	{"raw-docid-encoding", false},
 }
 
-// unusedFlags returns the flags of an unused parameter. Parameters that are immutable in Redis are also hidden from
-// CONFIG GET *. Some programs pass that reply back to CONFIG SET, and they know to skip only the immutable parameters
-// of the Redis core.
+// unusedFlags returns the flags of an unused parameter. Those that are immutable in RediSearch are also hidden from
+// CONFIG GET *, because some programs pass that whole reply back to CONFIG SET. Such programs skip only the immutable
+// parameters of core Redis, so an immutable search parameter would make their CONFIG SET fail.
 func unusedFlags(name string) Flags {
 	switch name {
 	case "_simulate-in-flex", "bg-index-sleep-gap", "io-threads", "max-doctablesize", "no-gc", "no-mem-pools",
 		"partial-indexed-docs", "raw-docid-encoding", "threads", "tiered-hnsw-buffer-limit",
 		"workers-priority-bias-threshold":
 		return Module | Hidden | Immutable
-	case "max-aggregate-groups": // newer than 8.8.0
+	case "max-aggregate-groups": // added after Redis 8.8.0
 		return Extra | Hidden
 	}
 	return Module

@@ -78,8 +78,10 @@ type textValue struct {
 	def      string
 	optional bool // empty means unset, and CONFIG REWRITE writes no line
 	binary   bool // may contain zero bytes; other strings are truncated at the first one
-	oneShot  bool // applies to a single startup; CONFIG REWRITE keeps its line, or removes it if the value is empty
-	check    func(string) error
+	// applies to a single startup; CONFIG REWRITE never adds a line for it, and removes the existing line once the
+	// value is empty
+	oneShot bool
+	check   func(string) error
 }
 
 // text declares a string parameter with the default def and an optional validation function.
@@ -206,7 +208,7 @@ func checkDirname(parameter, s string) error {
 	return nil
 }
 
-// maxHostname is the size of Redis's buffer for a host name with its terminating zero.
+// maxHostname is the size of Redis's buffer for a host name, including the terminating zero byte.
 const maxHostname = 256
 
 func checkHostname(s string) error {
@@ -226,7 +228,7 @@ func checkHostLetters(s string) error {
 	return nil
 }
 
-// maxAddress is the size of Redis's buffer for an address with its terminating zero.
+// maxAddress is the size of Redis's buffer for an IP address, including the terminating zero byte.
 const maxAddress = 46
 
 func checkAnnouncedIP(s string) error {

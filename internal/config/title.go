@@ -43,7 +43,7 @@ func (c *Config) expandTitle(template, title string) (string, bool) {
 	})
 }
 
-// MainPort returns port, or tls-port if port is 0.
+// MainPort returns the plain TCP port, or the TLS port if plain TCP is disabled.
 func (c *Config) MainPort() int {
 	if c.Port != 0 {
 		return c.Port
@@ -51,7 +51,8 @@ func (c *Config) MainPort() int {
 	return c.TlsPort
 }
 
-// PeerPort returns the port announced to other servers: tls-port if it is set and replication uses TLS, otherwise port.
+// PeerPort returns the port that is announced to other servers. It is TlsPort if that is set and replication uses TLS,
+// and Port otherwise.
 func (c *Config) PeerPort() int {
 	if c.TlsReplication && c.TlsPort != 0 {
 		return c.TlsPort

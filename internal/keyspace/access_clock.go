@@ -17,7 +17,8 @@ func lruClock(nowMs int64) uint32 { return uint32(nowMs/1000) & clockMask }
 
 func lfuMinutes(nowMs int64) uint32 { return uint32(nowMs/60_000) & 0xFFFF }
 
-// initMetadata initializes the access clock and the snapshot bit of a new entry.
+// initMetadata initializes the access clock of a new entry. It also sets the snapshot bit so that a running snapshot
+// skips the entry.
 func (w *Worker) initMetadata(e entry.Entry) {
 	if w.s.lfu {
 		e.SetClock(lfuMinutes(w.Now)<<8 | lfuInitial)
@@ -33,7 +34,8 @@ func (w *Worker) touch(e entry.Entry) {
 		return
 	}
 	if !w.s.lfu {
-		if c := lruClock(w.Now); e.Clock() != c { // avoid the write, so that the cache line stays shared between cores
+		// write only on a change, so that other cores keep their copy of the cache line
+		if c := lruClock(w.Now); e.Clock() != c {
 			e.SetClock(c)
 		}
 		return

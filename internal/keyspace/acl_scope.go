@@ -25,8 +25,8 @@ var scopeSeed = maphash.MakeSeed()
 
 // Reset empties the scope for another command.
 func (s *Scope) Reset(command string) {
-	const keep = 64 // clearing a map takes time proportional to the largest size that it has had
-	if s.keys == nil || len(s.keys) > keep {
+	const maxReusedKeys = 64 // replace a larger map, because clearing a map takes time proportional to its peak size
+	if s.keys == nil || len(s.keys) > maxReusedKeys {
 		s.keys = map[uint64]bool{}
 	}
 	clear(s.keys)
@@ -57,7 +57,7 @@ func (s *Scope) violation(what string) ScopeViolation {
 func (w *Worker) Scope() *Scope { return w.scope }
 
 // SetScope sets the worker's scope, and returns a function that restores the previous one. A nil scope disables the
-// checks. Use it for the server's own work during a command, such as expiring keys.
+// checks, which is needed for the server's own work during a command, such as expiring keys.
 func (w *Worker) SetScope(scope *Scope) (restore func()) {
 	previous := w.scope
 	w.scope = scope

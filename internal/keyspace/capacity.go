@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// elementOverhead is the number of extra bytes that an element may need in a large encoding, compared with a compact
-// one.
+// elementOverhead is the number of extra bytes that an element may need in a large encoding such as a hash table,
+// compared with a compact encoding such as a listpack.
 const elementOverhead = 64
 
 // HasCapacity reports whether size more bytes fit in k's shard.
@@ -30,8 +30,9 @@ func (db *DB) HasCapacityToChange(k Key, e entry.Entry, n int) bool {
 	return inPlace || a.CanAlloc(grownCapacity(max(n, oldLen)))
 }
 
-// CombinedSize returns an upper bound on the size of a value computed from the given keys, whose shards must be locked.
-// Measuring the keys is slow, so CombinedSize returns 0 if the keyspace is so small that any such value fits.
+// CombinedSize returns an upper bound on the size of a value computed from the given keys, such as the result of
+// SUNIONSTORE. The keys' shards must be locked. Measuring the keys is slow, so CombinedSize returns 0 if the whole
+// keyspace is so small that any such value fits in a shard.
 func (db *DB) CombinedSize(keys []Key) (size int) {
 	if 4*db.s.UsedMemory() < db.s.options.shardSize {
 		return 0
@@ -45,7 +46,7 @@ func (db *DB) CombinedSize(keys []Key) (size int) {
 	return size
 }
 
-// NearlyFull reports whether any shard is nearly full. w must be outside the gate (not holding the global lock).
+// NearlyFull reports whether any shard is nearly full. w must not hold the gate (the global big-reader lock).
 func (s *Space) NearlyFull(w *Worker) (full bool) {
 	for i := range s.shards {
 		s.withArena(w, i, func(a *arena.Arena) { full = full || a.NearlyFull() })

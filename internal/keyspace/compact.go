@@ -14,12 +14,13 @@ import (
 
 const (
 	minFragmentedBytes = 256 << 10 // a shard is compacted only if its fragmented bytes exceed this number
-	// the fragmented bytes must also exceed the shard's used memory divided by this
+	// the fragmented bytes must also exceed 1/minFragmentedDivisor of the shard's used memory
 	minFragmentedDivisor = 16
-	compactStep          = 32 << 10         // approximate bytes moved per lock acquisition
-	compactBuckets       = 64               // buckets scanned per lock acquisition
-	compactHeadroom      = 64 << 20         // bytes that must be free, because a value exists twice while it moves
-	compactPause         = 10 * time.Second // minimum time between two scans of a shard
+	compactStep          = 32 << 10 // approximate bytes moved per lock acquisition
+	compactBuckets       = 64       // buckets scanned per lock acquisition
+	// free bytes that the scan requires, because a value exists twice while it moves
+	compactHeadroom = 64 << 20
+	compactPause    = 10 * time.Second // minimum time between two scans of a shard
 )
 
 // compaction is the position of the compaction scan.
@@ -33,7 +34,7 @@ type compaction struct {
 }
 
 // Compact runs compaction for about the given time budget, with short pauses between bursts of work. It reports whether
-// there is more to do. w must be outside the gate (not holding the global lock).
+// there is more to do. w must not hold the gate (the global big-reader lock).
 func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 	c := &s.compaction
 	if !c.running && !s.beginCompacting(w) {

@@ -13,8 +13,9 @@ import (
 //
 //	COPY src dst     value of src ──steps──> unattached copy ──COPY──> value of dst
 //
-// If the source changes, the Copier starts over. Callers should therefore postpone writes to the source; changes that
-// cannot wait, such as expiry, FLUSHALL or a script, are still handled correctly. A Space has at most one Copier.
+// If the source changes, the Copier starts over, so callers should postpone writes to the source. Changes that cannot
+// be postponed, such as those made by expiry, FLUSHALL or a script, waste work but never yield a wrong copy. A Space
+// has at most one Copier.
 type Copier struct {
 	db      *DB
 	srcName []byte // name of the source key
@@ -58,8 +59,8 @@ func (db *DB) BeginCopier(k, dstKey Key) *Copier {
 	return db.s.copier
 }
 
-// Run makes the copy. Before each step it calls keepGoing, outside the gate, and stops if that returns false. w must be
-// outside the gate.
+// Run makes the copy. Before each step it calls keepGoing without holding any lock, and stops if keepGoing returns
+// false. w must not hold the gate.
 func (c *Copier) Run(w *Worker, keepGoing func() bool) {
 	for tries := maxCopyAttempts; keepGoing() && c.step(w, &tries); {
 	}
@@ -98,7 +99,8 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 // begin starts a copy and reports whether there is anything to copy.
 func (c *Copier) begin(w *Worker) bool {
 	k, dstArena := c.db.s.Key(c.srcName), c.db.s.shards[c.shards[1]].a
-	if c.db.s.ShardOf(k) != c.shards[0] { // the key was deleted, and its name now maps to another shard
+	// the key was deleted, and a partition override has since changed the shard of its name
+	if c.db.s.ShardOf(k) != c.shards[0] {
 		return false
 	}
 	e := c.db.Peek(k)
@@ -123,9 +125,10 @@ func (c *Copier) drop(w *Worker) {
 	}
 	c.watch.Unwatch(w)
 	sh := c.db.s.shards[c.shards[1]]
-	// Free the partial copy, unless a flush has replaced its whole arena.
+	// Free the partial copy. If a flush has replaced the shard's arena, the copy is released with the old arena
+	// instead.
 	if rest := c.value.Partial(); rest.Root != 0 && sh.a == c.value.DestArena() {
-		sh.discard(c.db.s, trash{value: rest, implicit: true})
+		sh.discard(c.db.s, freeJob{value: rest, implicit: true})
 	}
 	c.begun, c.complete = false, false
 }

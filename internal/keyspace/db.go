@@ -128,8 +128,9 @@ func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
 	return e
 }
 
-// move reallocates the entry at p with shape (memory layout) s and returns the new entry. It keeps the access clock and
-// the snapshot bit. It also keeps the expiry and the payload if the new shape allows.
+// move reallocates the entry at p with the memory layout s, and returns the new entry. It keeps the access clock and
+// the snapshot bit. It keeps the value if the type, encoding and string length are unchanged, and the expiry if s has a
+// field for one.
 func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.Entry {
 	a := db.arena(k)
 	old := p.Ref()
@@ -158,8 +159,9 @@ func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.En
 	return n
 }
 
-// Delete deletes k and reports whether it existed. An expired key is treated as not existing, except on a server that
-// leaves expiry to another node, such as a replica. If lazy is true, a large value is freed in the background.
+// Delete deletes k and reports whether it existed. An expired key counts as missing if this server is responsible for
+// expiring it. On a replica, for example, it still counts as existing. If lazy is true, a large value is freed in the
+// background.
 func (db *DB) Delete(w *Worker, k Key, lazy bool) bool {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
@@ -199,8 +201,8 @@ func (db *DB) unlink(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	a.Free(r)
 }
 
-// freeValue frees e's value. A large value is freed in the background if lazy is true, and a very large value always
-// is.
+// freeValue frees e's value. A large value is freed in the background if lazy is true. A very large value is freed in
+// the background regardless of lazy. A value that a snapshot is still reading is left for the snapshot to free.
 func (db *DB) freeValue(w *Worker, k Key, e entry.Entry, lazy bool) {
 	a, limit := db.arena(k), forcedLazyFreeThreshold
 	if e.Frozen() && types.TransferToSnapshot(a, e) {
@@ -209,8 +211,8 @@ func (db *DB) freeValue(w *Worker, k Key, e entry.Entry, lazy bool) {
 	if lazy {
 		limit = lazyFreeThreshold
 	}
-	if sh := db.shardOf(k); types.FreeEffort(a, e) > limit && len(sh.trash) < maxTrash {
-		sh.discard(w.s, trash{value: types.Detach(e), implicit: !lazy})
+	if sh := db.shardOf(k); types.FreeEffort(a, e) > limit && len(sh.freeQueue) < maxFreeQueueLen {
+		sh.discard(w.s, freeJob{value: types.Detach(e), implicit: !lazy})
 		return
 	}
 	types.Free(a, e)
@@ -224,7 +226,7 @@ func (db *DB) Transfer(w *Worker, k Key, dst *DB, dstKey Key) {
 	s := entry.ShapeOf(e)
 	s.KeyLen = len(dstKey.Name)
 	n := dst.insert(w, dstKey, &s)
-	e, p := db.find(k) // the insert may have changed the table
+	e, p := db.find(k) // look k up again, because the insert may have changed the table
 	if srcArena, dstArena := db.arena(k), dst.arena(dstKey); srcArena == dstArena {
 		n.CopyPayload(e)
 		n.SetFrozen(e.Frozen())
@@ -288,7 +290,9 @@ func (db *DB) eachPartition(w *Worker, f func(p *partition, a *arena.Arena)) {
 // readShards calls f with the index of each shard, under the shard's lock. f must not change anything.
 func (db *DB) readShards(w *Worker, f func(i int)) {
 	for i := range db.s.shards {
-		if w.closed { // avoid Unlock, which would publish the memory use of all shards each time
+		// With the gate (the global big-reader lock) held exclusively, no shard lock is needed. Unlock is avoided
+		// because it would then update the memory totals of all shards on every iteration.
+		if w.closed {
 			f(i)
 			continue
 		}
@@ -299,7 +303,7 @@ func (db *DB) readShards(w *Worker, f func(i int)) {
 }
 
 // Tables calls visit with the key table, the expiry index and the arena of each partition, for statistics. The gate
-// (the global big-reader lock) must be held exclusively.
+// must be held exclusively.
 func (db *DB) Tables(visit func(keys, expires *table.Table, a *arena.Arena)) {
 	for i := range db.partitions {
 		visit(&db.partitions[i].keys, &db.partitions[i].expires.Table, db.s.shard(i).a)

@@ -26,9 +26,9 @@
 //
 // # Effects of changes
 //
-// A change is reported while its lock is still held: to the propagation log and as a keyspace event (Hooks), to every
-// Listener, and to the clients that watch the key (Watcher) or are blocked on it (Waiter). Snapshots are notified
-// before the change.
+// A change is reported while the key's shard is still locked. It is propagated to the AOF and the replicas, and
+// published as a keyspace event (see Hooks). It is also reported to every Listener, and to the clients that watch the
+// key (Watcher) or are blocked on it (Waiter). Snapshots are notified before the change.
 //
 // The records that one command or transaction propagates form a unit (BeginUnit, Log, EndUnit). A unit of several
 // records, such as the deletion of an expired key followed by the command itself, is wrapped in MULTI and EXEC.
@@ -46,25 +46,29 @@
 // A frozen value that is deleted, overwritten or flushed is freed by the scan after it has been read, and counts toward
 // used_memory until then. A frozen value that is renamed or moved within its shard stays frozen.
 //
-// An operation that replaces all data, such as FLUSHALL of a large data set, swaps in a staging keyspace (ReplaceWith).
-// A running snapshot keeps the old tables and arenas and releases them when it ends, so callers need not check for one.
+// An operation that replaces all data, such as FLUSHALL of a large data set, builds a separate staging keyspace and
+// swaps it in (ReplaceWith). A running snapshot keeps the old tables and arenas and releases them when it ends, so the
+// swap is safe during a snapshot.
 //
 // # Expiry
 //
-// The expiry index is a hash table over the same hashes as the key table. Its one-byte tags, instead of holding hash
-// bits, form a two-level timing wheel (Varghese and Lauck 1987):
+// The expiry index is a hash table over the same hashes as the key table. Both tables store a one-byte tag with each
+// entry. In the key table the tag holds hash bits. In the expiry index it is a slot of a two-level timing wheel
+// (Varghese and Lauck 1987):
 //
 //	tags 1 to 128      near: the 256 ms interval in which the key expires, within the next 32 s
-//	tags 129 to 255    far: a 16 s interval, at which the key gets a new tag
+//	tags 129 to 255    far: a later 16 s interval; the key is retagged when that interval approaches
 //
-// Each shard counts its entries by tag. The active expire cycle scans a shard's buckets, twelve tags per cache line,
-// only if a tag has become due since the last pass, and reads only the entries with due tags. Keys that are far from
-// expiring cost almost nothing, and an expired key is deleted within a fraction of a second. Redis samples keys at
-// random instead, so there one expired key among a million may stay for minutes.
+// Each shard counts its entries by tag, so the active expire cycle can skip a shard in which no tag has become due
+// since the last pass. Otherwise the cycle scans the tags in the shard's buckets, twelve per cache line, and reads only
+// the entries whose tags are due. Keys that are far from expiring cost almost nothing, and an expired key is deleted
+// within a fraction of a second. Redis samples keys at random instead, and may take minutes to find one expired key
+// among a million.
 //
-// Keys with expiring elements (hash fields, set members) are in a second index of the same kind, under the time of
-// their earliest element. A command first removes the expired elements that it names (ExpireNamed), or all of them if
-// it reads the whole value (ExpireElements). The expire cycle removes the rest, a few hundred per lock acquisition.
+// Keys with expiring elements (hash fields, set members) are in a second index of the same kind, under the earliest
+// expiry time of their elements. A command first removes the expired elements that it names (ExpireNamed), or all of
+// them if it reads the whole value (ExpireElements). The expire cycle removes the rest, a few hundred per lock
+// acquisition.
 //
 // # Memory
 //

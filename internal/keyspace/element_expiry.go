@@ -10,9 +10,9 @@ import (
 )
 
 // Hash fields and set members (elements) can expire; package types stores their expiry times. Each shard has an element
-// expiry index of the keys with such elements, and their entries are marked Volatile. A key is indexed under a time no
-// later than its earliest element expiry. The index is not updated when an element loses its expiry, which at worst
-// causes one needless visit.
+// expiry index, which lists the keys that have expiring elements. The keyspace entry of such a key has the Volatile
+// flag. A key is indexed under a time no later than its earliest element expiry. The index is not updated when an
+// element loses its expiry; at worst, the active expire cycle then checks the key once for nothing.
 
 const maxElementsPerStep = 256 // elements removed per lock acquisition
 
@@ -71,8 +71,8 @@ func (db *DB) unscheduleElements(w *Worker, k Key, e entry.Entry, r arena.Ref) {
 	}
 }
 
-// VolatileElements returns the number of keys with expiring elements.
-func (db *DB) VolatileElements(w *Worker) (n int) {
+// NumKeysWithExpiringElements returns the number of keys that have at least one element with an expiry.
+func (db *DB) NumKeysWithExpiringElements(w *Worker) (n int) {
 	db.readShards(w, func(i int) { n += db.elements[i].Len() })
 	return n
 }
@@ -156,9 +156,9 @@ func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keepE
 	return db.afterElementsExpired(w, k, e, keepEmpty)
 }
 
-// expireElementsOf continues the active expire cycle's scan of an element expiry index. It returns the number of
-// elements removed.
-func (db *DB) expireElementsOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
+// activeExpireElementsStep continues the active expire cycle's scan of an element expiry index. It returns the number
+// of elements removed.
+func (db *DB) activeExpireElementsStep(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
 	set := dueTags(d.pass.since, w.Now)
 	for range maxBucketsPerStep {
 		refs, ok := d.next(w, sh.a, &set)
@@ -166,7 +166,7 @@ func (db *DB) expireElementsOf(w *Worker, sh *Shard, d *expiryIndex) (removed in
 			break
 		}
 		for _, r := range refs {
-			removed += db.expireElementsRef(w, sh, r, maxElementsPerStep-removed)
+			removed += db.expireElementsInEntry(w, sh, r, maxElementsPerStep-removed)
 			if removed >= maxElementsPerStep {
 				d.pass.left++ // revisit this bucket
 				return removed
@@ -176,8 +176,8 @@ func (db *DB) expireElementsOf(w *Worker, sh *Shard, d *expiryIndex) (removed in
 	return removed
 }
 
-// expireElementsRef removes up to limit expired elements from the entry in block r.
-func (db *DB) expireElementsRef(w *Worker, sh *Shard, r arena.Ref, limit int) (removed int) {
+// expireElementsInEntry removes up to limit expired elements from the entry in block r.
+func (db *DB) expireElementsInEntry(w *Worker, sh *Shard, r arena.Ref, limit int) (removed int) {
 	e := entry.At(sh.a, r)
 	w.name = append(w.name[:0], e.Key()...)
 	k := db.s.Key(w.name)

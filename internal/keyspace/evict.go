@@ -25,16 +25,17 @@ type evictionPool struct {
 	sawBlessed bool // a blessed (non-evictable) key was sampled since the last victim was selected
 }
 
-// Blessed keys are exempt from eviction. If sampling finds only blessed keys, it is retried up to maxBlessedRetries
-// times. If the retries fail too, memory use may exceed maxmemory by a margin, so that writes do not fail immediately.
+// Blessed keys (see DB.Bless) are exempt from eviction. If sampling finds only blessed keys, it is retried up to
+// maxBlessedRetries times. If the retries find no victim either, Evict still reports success while memory use exceeds
+// maxmemory by no more than a margin, so that writes do not fail immediately.
 const (
 	maxBlessedRetries       = 64
-	blessedOvershootDivisor = 4 // the margin is maxmemory divided by this
+	blessedOvershootDivisor = 4 // the margin is maxmemory/blessedOvershootDivisor
 )
 
 type candidate struct {
 	db    int
-	ref   arena.Ref // the entry's block when it was sampled
+	ref   arena.Ref // the entry's block when it was sampled; used only to detect duplicates in the pool
 	name  []byte
 	score uint64 // the highest score is evicted first
 }
@@ -164,8 +165,8 @@ func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
 	return left < db.s.cfg.MaxmemorySamples
 }
 
-// appendSample appends up to n entries of a table, from consecutive buckets starting at a random one. Hashing makes
-// such entries as good as independent samples, and reading them causes fewer cache misses.
+// appendSample appends up to n entries of a table, from consecutive buckets starting at a random one. Because keys are
+// placed by hash, neighboring entries are as random as independent samples, and reading them causes fewer cache misses.
 func appendSample(refs []arena.Ref, a *arena.Arena, t *table.Table, n int, rng *rand.Rand) []arena.Ref {
 	if t.Len() == 0 {
 		return refs
@@ -217,7 +218,7 @@ func (w *Worker) addCandidate(db *DB, r arena.Ref, e entry.Entry, policy config.
 		at--
 		worst := p.best[0]
 		copy(p.best[:at], p.best[1:at+1])
-		p.best[at] = worst // reuse its name buffer
+		p.best[at] = worst // reuse the name buffer of the dropped candidate
 	} else {
 		spare := p.best[p.n]
 		copy(p.best[at+1:p.n+1], p.best[at:p.n])

@@ -51,8 +51,9 @@ func (s *Space) deletesExpired(k Key) bool {
 	return s.expiry == ExpireDelete && (s.Migrating == nil || !s.Migrating(s.SlotOf(k)))
 }
 
-// expire deletes an expired entry and propagates the deletion. On a writable replica, reads only hide an expired key,
-// but writes call expire, as in Redis. Otherwise a write would create a second entry for the same key.
+// expire deletes an expired entry and propagates the deletion. As in Redis, a write calls expire even on a writable
+// replica, where reads only hide expired keys. If the expired entry stayed, the write would create a second entry for
+// the same key.
 func (db *DB) expire(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	w.Stats.Expired++
 	lazy := w.s.cfg.LazyfreeLazyExpire
@@ -96,7 +97,7 @@ func (db *DB) Persist(w *Worker, k Key, e entry.Entry) (entry.Entry, bool) {
 
 const (
 	nearShift = 8  // a near tag covers 256 ms
-	farShift  = 14 // a far tag covers 16 s, so two far intervals equal the 128 near ones
+	farShift  = 14 // a far tag covers 16 s, so the 128 near tags together span two far intervals
 	nearTags  = 128
 	farTags   = 127
 )
@@ -167,7 +168,8 @@ func (d *expiryIndex) repoint(a *arena.Arena, k Key, old, r arena.Ref) {
 	p.Replace(r)
 }
 
-// retag changes an entry's time to ms. If that time may have passed, the caller must then call extendLookback.
+// retag changes the time at which the expire cycle visits an entry to ms. If ms may be in the past, the caller must
+// then call extendLookback.
 func (d *expiryIndex) retag(sh *Shard, k Key, r arena.Ref, ms, now int64) {
 	p, tag := d.find(sh.a, k, r), expiryTag(k, ms, now)
 	sh.tags.drop(p.Tag())
@@ -212,21 +214,22 @@ func (db *DB) unindexExpiry(k Key, r arena.Ref) {
 // expiryPass is the state of the active expire cycle in one index. A pass scans the buckets from the last to the first,
 // looking for tags that have become due since earlier passes.
 //
-// The direction matters. Deleting entries shrinks the table, which moves entries from the end to lower buckets that the
-// pass has yet to visit. Growing the table moves entries to higher buckets, so a pass can miss them. Each pass
-// therefore also looks for the tags that were due during the previous two passes.
+// The backward direction makes shrinking safe. Deleting entries shrinks the table, which moves entries from the last
+// buckets to lower ones, where the pass still finds them. Growing the table, however, moves entries to higher buckets
+// that the pass may already have scanned. To catch the entries missed in this way, each pass also looks for the tags
+// that were due during the previous two passes.
 type expiryPass struct {
 	left      uint32 // buckets left to scan; 0 between passes
-	began     int64  // start of this pass in Unix ms; 0 if the index has been empty
+	began     int64  // start of this pass in Unix ms; reset to 0 when the index is found empty
 	prevBegan int64  // start of the previous pass
-	since     int64  // start of the pass before that
+	since     int64  // start of the pass before the previous one; this pass looks for the tags due since then
 }
 
 // start begins a pass, given the current Unix time in ms. It returns false if no entry of the shard has a due tag.
 func (d *expiryIndex) start(sh *Shard, now int64) bool {
 	e := &d.pass
 	if d.Len() == 0 {
-		if e.began != 0 { // avoid dirtying the thousands of empty partitions of a cluster node
+		if e.began != 0 { // write only if needed, because a cluster node has thousands of empty partitions
 			*e = expiryPass{}
 		}
 		return false
@@ -239,9 +242,9 @@ func (d *expiryIndex) start(sh *Shard, now int64) bool {
 	return true
 }
 
-// extendLookback makes the next passes look for tags as old as the time ms. That time can be earlier than the last
-// pass, because the clock stands still during a long script, a replica applies its master's old expiry times, and the
-// system clock can jump back.
+// extendLookback makes the next passes look for tags as old as the time ms. This is needed because an entry can be
+// indexed under a time before the last pass: a long script sees the time at which it started, a replica applies expiry
+// times that its master computed earlier, and the system clock can jump back.
 func (e *expiryPass) extendLookback(ms int64) {
 	if e.began == 0 {
 		e.began, e.prevBegan = ms, ms
@@ -294,8 +297,9 @@ func (s *Space) expiryIndexes() int { return len(s.dbs) * (s.partitions + len(s.
 // expireStep continues the pass over the expiry index with the given number. now is the current Unix time in ms.
 // expireStep returns the number of deletions and the number of indexes finished.
 //
-// Indexes are numbered by shard and then by database, with the element expiry index before the key expiry indexes of
-// the partitions. This order lets one lock acquisition skip many empty indexes, which are the majority.
+// Indexes are numbered by shard and then by database. Within a shard and database, the element expiry index (for hash
+// fields and set members) comes first, followed by the key expiry index of each partition. The indexes of a shard are
+// thus adjacent, so one lock acquisition can skip many empty indexes, which are the majority.
 func (s *Space) expireStep(w *Worker, index int, now int64) (removed, finished int) {
 	w.Enter()
 	defer w.Leave()
@@ -320,9 +324,9 @@ func (s *Space) expireStep(w *Worker, index int, now int64) (removed, finished i
 		d = db.expiryIndexAt(i, n%perDB)
 	}
 	if n%perDB == 0 {
-		removed = db.expireElementsOf(w, sh, d)
+		removed = db.activeExpireElementsStep(w, sh, d)
 	} else {
-		removed = db.expireKeysOf(w, sh, d)
+		removed = db.activeExpireKeysStep(w, sh, d)
 	}
 	if d.pass.left == 0 {
 		finished++
@@ -350,8 +354,8 @@ func (d *expiryIndex) next(w *Worker, a *arena.Arena, set *table.TagSet) (refs [
 	return w.refs, true
 }
 
-// expireKeysOf continues a pass over a partition's expiry index and returns the number of keys deleted.
-func (db *DB) expireKeysOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
+// activeExpireKeysStep continues a pass over a partition's expiry index and returns the number of keys deleted.
+func (db *DB) activeExpireKeysStep(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
 	set := dueTags(d.pass.since, w.Now)
 	for range maxBucketsPerStep {
 		refs, ok := d.next(w, sh.a, &set)
@@ -359,7 +363,7 @@ func (db *DB) expireKeysOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
 			break
 		}
 		for _, r := range refs {
-			removed += db.expireRef(w, sh.a, r)
+			removed += db.expireOrRetag(w, sh.a, r)
 		}
 		if removed >= maxKeysPerStep {
 			break
@@ -368,8 +372,9 @@ func (db *DB) expireKeysOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
 	return removed
 }
 
-// expireRef deletes the entry in block r if it has expired, and returns 1. Otherwise it retags the entry and returns 0.
-func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
+// expireOrRetag deletes the entry in block r if it has expired, and returns 1. Otherwise it retags the entry and
+// returns 0.
+func (db *DB) expireOrRetag(w *Worker, a *arena.Arena, r arena.Ref) int {
 	e := entry.At(a, r)
 	if !db.expired(w, e) {
 		k := db.s.Key(e.Key())
@@ -381,7 +386,8 @@ func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
 	w.name = append(w.name[:0], e.Key()...)
 	k := db.s.Key(w.name)
 	if !db.s.deletesExpired(k) {
-		db.retagExpiry(w, k, r, w.Now) // check again in the next pass
+		// the key's slot is migrating, so keep the key and check it again in the next pass
+		db.retagExpiry(w, k, r, w.Now)
 		return 0
 	}
 	e, p := db.find(k)
@@ -389,8 +395,8 @@ func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
 	return 1
 }
 
-// dueTags returns the tags of expiries in [from, to]. It includes the following far interval, whose entries need near
-// tags before they are due.
+// dueTags returns the tags of the expiry times in [from, to]. It also includes the tag of the next far interval, so
+// that the entries of that interval are given near tags before they expire.
 func dueTags(from, to int64) (set table.TagSet) {
 	from = min(from, to)
 	last := to >> nearShift

@@ -11,8 +11,8 @@ import (
 // still holds the locks for that change, so hooks must not block. Any hook may be nil. Hooks are set with the gate (the
 // global big-reader lock) held exclusively.
 type Hooks struct {
-	// Log receives the records of the propagation log in order: the commands of clients, and the deletions caused by
-	// expiry and eviction. Worker.LogTo selects the AOF, the replicas or both.
+	// Log receives, in order, the commands to propagate to the AOF and the replicas: the commands of clients, and the
+	// deletions caused by expiry and eviction. Worker.LogTo selects the AOF, the replicas or both.
 	Log func(w *Worker, db int, argv ...[]byte)
 	// Notify receives keyspace events (notify-keyspace-events), including "new" for each created key.
 	Notify func(w *Worker, class config.NotifyFlags, event string, db int, key []byte)
@@ -22,10 +22,11 @@ type Hooks struct {
 }
 
 // A Listener is notified of every change to the data, whatever its cause, so that it can maintain derived state such as
-// an index or the tracking table. Its methods must not block.
+// a search index or the CLIENT TRACKING table. Its methods must not block.
 type Listener interface {
-	// Changed is called, under the lock of k's shard, after k was created, changed or deleted. byCommand is false for
-	// expiry, eviction and the loss of a slot. Renaming or moving a key causes a call for each name.
+	// Changed is called, under the lock of k's shard, after k was created, changed or deleted. byCommand is false if k
+	// expired, was evicted, or was deleted because this node no longer owns its hash slot. Renaming or moving a key
+	// causes one call for the source and one for the destination.
 	Changed(w *Worker, db *DB, k Key, byCommand bool)
 	// Flushed is called, with the gate held exclusively, after the databases were emptied.
 	Flushed(w *Worker, dbs []*DB)
@@ -79,7 +80,7 @@ func (w *Worker) NotifyElements(class config.NotifyFlags, event string, db *DB, 
 	}
 }
 
-// Modified notifies the listeners, watchers and waiters of k that its value has changed.
+// Modified reports a change of k's value to the listeners and to the clients that watch k or are blocked on it.
 func (db *DB) Modified(w *Worker, k Key) { db.modified(w, k, true) }
 
 func (db *DB) modified(w *Worker, k Key, byCommand bool) {
@@ -98,7 +99,7 @@ func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 	}
 }
 
-// notifyFlushed notifies waiters and listeners that the databases were emptied.
+// notifyFlushed notifies blocked clients and listeners that the databases were emptied.
 func (s *Space) notifyFlushed(w *Worker, dbs []*DB) {
 	if invariants.Enabled {
 		for _, db := range dbs {

@@ -16,24 +16,25 @@ const (
 	// values with more blocks, about 0.5 ms of work, are always freed in the background
 	forcedLazyFreeThreshold = 8192
 	lazyStep                = 512 // blocks freed per lock acquisition
-	// work time between pauses (see Pacer); freeing a million members then takes 150 ms
+	// work time between pauses (see Pacer); at this pace, freeing a million members takes 150 ms
 	lazyBurst = time.Millisecond / 4
 
-	// maxTrash is the number of values that may be queued in a shard; further values are freed synchronously. Without
-	// this limit, clients that keep creating and unlinking large values could exhaust memory, because the background
-	// goroutine gets the shard's lock only between their commands.
-	maxTrash = 16
+	// maxFreeQueueLen is the number of values that may be queued in a shard; further values are freed synchronously.
+	// The background goroutine gets the shard's lock only between commands, so it can fall behind clients that keep
+	// creating and unlinking large values. Without this limit, the queue could then exhaust memory.
+	maxFreeQueueLen = 16
 )
 
-// trash is a detached value, or the key table of a flushed partition, that is queued for background freeing.
-type trash struct {
+// freeJob is an item that is queued for background freeing: either a value detached from its key, or the key table of a
+// flushed partition.
+type freeJob struct {
 	value    types.Detached
-	implicit bool // Redis would have freed the value synchronously, so it does not count as lazily freed
+	implicit bool // the caller did not request lazy freeing, so the value is not counted in lazyfreed_objects
 	// keys is the table of a flushed partition, to be freed with its entries and values. It is nil for a single value.
 	keys *table.Table
-	db   int // the index that the flushed database had when the snapshot began
-	// snapshot is the snapshot that was running at the time of the flush, or nil. That snapshot still reads the flushed
-	// table, so each entry is added to the snapshot before it is freed.
+	db   int // the database index under which the snapshot records the flushed keys
+	// snapshot is the snapshot that was running at the time of the flush, or nil. That snapshot must still include the
+	// flushed keys, so each entry is added to the snapshot before it is freed.
 	snapshot *Snapshot
 }
 
@@ -45,8 +46,8 @@ type lazyFreer struct {
 }
 
 // discard queues a value for background freeing. The shard must be locked.
-func (sh *Shard) discard(s *Space, t trash) {
-	sh.trash = append(sh.trash, t)
+func (sh *Shard) discard(s *Space, t freeJob) {
+	sh.freeQueue = append(sh.freeQueue, t)
 	s.lazy.pending.Add(1)
 	signal(s.lazy.wake)
 }
@@ -70,13 +71,13 @@ func (s *Space) FreeInBackground(stop <-chan struct{}) {
 		case <-stop:
 			return
 		case <-s.lazy.wake:
-			s.freeTrash(w, stop)
+			s.drainFreeQueues(w, stop)
 		}
 	}
 }
 
-// freeTrash frees all discarded values in small steps. It returns early if stop is closed.
-func (s *Space) freeTrash(w *Worker, stop <-chan struct{}) {
+// drainFreeQueues frees all discarded values in small steps. It returns early if stop is closed.
+func (s *Space) drainFreeQueues(w *Worker, stop <-chan struct{}) {
 	pace := NewPacer()
 	for i := range s.shards {
 		for s.freeStep(w, i) {
@@ -101,26 +102,26 @@ func (s *Space) freeStep(w *Worker, i int) (more bool) {
 // freeSome does one step of freeing the item that was queued last in the shard, and reports whether any queued items
 // remain.
 func (s *Space) freeSome(w *Worker, sh *Shard) (more bool) {
-	n := len(sh.trash)
+	n := len(sh.freeQueue)
 	if n == 0 {
 		return false
 	}
-	t := sh.trash[n-1]
-	sh.trash = sh.trash[:n-1]
+	t := sh.freeQueue[n-1]
+	sh.freeQueue = sh.freeQueue[:n-1]
 	switch {
 	case t.keys != nil:
 		s.freeEntries(w, sh, t)
 		if t.keys.Len() > 0 {
-			sh.trash = append(sh.trash, t)
+			sh.freeQueue = append(sh.freeQueue, t)
 		}
 	case !types.FreeStep(sh.a, &t.value, lazyStep):
-		sh.trash = append(sh.trash, t)
+		sh.freeQueue = append(sh.freeQueue, t)
 	case t.implicit:
 		s.lazy.pending.Add(-1)
 	default:
 		s.countFreed(w)
 	}
-	return len(sh.trash) > 0
+	return len(sh.freeQueue) > 0
 }
 
 func (s *Space) countFreed(w *Worker) {
@@ -129,7 +130,7 @@ func (s *Space) countFreed(w *Worker) {
 }
 
 // freeEntries frees some keys of a flushed partition. Large values are queued separately.
-func (s *Space) freeEntries(w *Worker, sh *Shard, t trash) {
+func (s *Space) freeEntries(w *Worker, sh *Shard, t freeJob) {
 	sn := t.snapshot
 	if sn != nil && !sn.isCurrent() { // the snapshot has ended
 		sn = nil
@@ -146,7 +147,7 @@ func (s *Space) freeEntries(w *Worker, sh *Shard, t trash) {
 				s.countFreed(w)
 				blocks++
 			} else if effort > lazyStep {
-				sh.trash = append(sh.trash, trash{value: types.Detach(e)})
+				sh.freeQueue = append(sh.freeQueue, freeJob{value: types.Detach(e)})
 				blocks++
 			} else {
 				types.Free(sh.a, e)
@@ -199,7 +200,7 @@ func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
 func (s *Space) countKeys(dbs []*DB) (n int64) {
 	for i, sh := range s.shards {
 		if sh.a.Used() == 0 {
-			continue // in cluster mode, this skips hundreds of partitions
+			continue // an empty shard has no keys; in cluster mode, this avoids checking hundreds of partitions
 		}
 		for _, db := range dbs {
 			for j := i; j < s.partitions; j += len(s.shards) {
@@ -225,7 +226,7 @@ func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 			continue
 		}
 		p.expires.removeAll(sh)
-		sh.trash = append(sh.trash, trash{keys: &p.keys, db: db.origin, snapshot: s.snapshot})
+		sh.freeQueue = append(sh.freeQueue, freeJob{keys: &p.keys, db: db.origin, snapshot: s.snapshot})
 		s.lazy.pending.Add(n)
 	}
 	if lazy || s.snapshot != nil {

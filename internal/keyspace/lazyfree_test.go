@@ -21,7 +21,7 @@ func bigHash(s *Space, w *Worker, db *DB, k Key, n int) {
 }
 
 // FreeTrash frees everything that was discarded.
-func (s *Space) FreeTrash(w *Worker) { s.freeTrash(w, nil) }
+func (s *Space) FreeTrash(w *Worker) { s.drainFreeQueues(w, nil) }
 
 // TestLazyFree checks that large values and flushed databases are freed in small steps, and completely.
 func TestLazyFree(t *testing.T) {
@@ -111,12 +111,12 @@ func TestDeletionOfHugeValue(t *testing.T) {
 func TestTrashIsBounded(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
 	k := s.Key([]byte("k"))
-	for range 3 * maxTrash {
+	for range 3 * maxFreeQueueLen {
 		bigHash(s, w, s.DB(0), k, 1000)
 		on(w, s.DB(0), func() { s.DB(0).Delete(w, k, true) }, k)
 	}
-	if n := s.LazyFreePending(); n != maxTrash {
-		t.Errorf("got %d pending values, want %d", n, maxTrash)
+	if n := s.LazyFreePending(); n != maxFreeQueueLen {
+		t.Errorf("got %d pending values, want %d", n, maxFreeQueueLen)
 	}
 	s.FreeTrash(w)
 	if s.UsedMemory() != 0 {

@@ -27,7 +27,8 @@ func (s *Space) SetLocalExpiry(on bool) {
 	}
 }
 
-// trackLocalExpiry records that k has been given an expiry, unless the expiry came from the master or from a file.
+// trackLocalExpiry records that k has been given an expiry, unless the expiry came from the master or is being loaded
+// from a file.
 func (db *DB) trackLocalExpiry(w *Worker, k Key) {
 	if w.s.localExpiry && !w.FromMaster && !w.NoEvents {
 		db.shardOf(k).localExpiries[localKey{db, string(k.Name)}] = struct{}{}

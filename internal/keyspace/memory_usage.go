@@ -33,6 +33,6 @@ func (db *DB) MemoryUsage(k Key, numSamples int) (bytes int, ok bool) {
 // tableShare returns a table's memory per entry. The result is capped, so that the few entries of a sparse table are
 // not charged for the whole table.
 func tableShare(a *arena.Arena, t *table.Table) int {
-	const halfEmpty = 16 // bytes per entry of a half-full table
-	return min((t.Bytes(a)+t.Len()-1)/t.Len(), halfEmpty)
+	const maxShare = 16 // the bytes per entry of a half-full table
+	return min((t.Bytes(a)+t.Len()-1)/t.Len(), maxShare)
 }

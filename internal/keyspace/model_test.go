@@ -81,7 +81,7 @@ func audit(s *Space) error {
 				return fmt.Errorf("database %d shard %d: %w", db.Index, i, err)
 			}
 		}
-		for _, t := range sh.trash {
+		for _, t := range sh.freeQueue {
 			used[i] += trashBytes(sh.a, t)
 		}
 		if err := sh.a.Check(); err != nil {
@@ -169,7 +169,7 @@ func (db *DB) auditPartition(i int) (bytes int64, err error) {
 	return bytes, nil
 }
 
-func trashBytes(a *arena.Arena, t trash) (n int64) {
+func trashBytes(a *arena.Arena, t freeJob) (n int64) {
 	if t.keys != nil {
 		for b := range t.keys.Buckets() {
 			for _, r := range t.keys.Bucket(a, b, nil) {

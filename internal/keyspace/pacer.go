@@ -4,12 +4,12 @@ import "time"
 
 const (
 	pauseDuration = time.Millisecond // sleep between bursts; Go's timers are not accurate below this
-	// maximum pauses per background job, so that a cron cycle fits in its 100 ms period
+	// maximum pauses in one run of a background job, so that the run fits in the 100 ms between cron ticks
 	pausesPerCycle = 50
 )
 
-// Pacer makes a background goroutine sleep between short bursts of work. A goroutine that never sleeps keeps its core
-// for a whole scheduler time slice of 3 to 4 ms, and an event loop that wakes up on that core has to wait.
+// Pacer makes a background goroutine sleep between short bursts of work. Without these sleeps, the goroutine would keep
+// its core for a whole scheduler time slice of 3 to 4 ms, and would delay any event loop that wakes up on that core.
 type Pacer struct {
 	began  time.Time // start of the current burst
 	worked time.Duration

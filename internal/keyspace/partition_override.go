@@ -16,8 +16,8 @@ import (
 //	RENAME tmp live      before: Key("live") = partition 3      tmp  ──> partition 9: a million elements
 //	                     after:  Key("live") = partition 9      live ──> partition 9: the same value
 //
-// If later versions of "live" are also built under the name "tmp", no further override is needed. Cluster mode has no
-// overrides, because both names of a RENAME must be in the same slot.
+// The two names then share a partition, so repeating the same RENAME needs no further override. Cluster mode has no
+// overrides, because both names of a RENAME must be in the same slot, and so in the same partition.
 
 // partitionOverride maps a name to a partition other than the one its hash selects.
 type partitionOverride struct {
@@ -25,7 +25,8 @@ type partitionOverride struct {
 	partition int
 }
 
-// overrideGCSample is the number of overrides that are examined, and removed if unused, whenever one is added.
+// overrideGCSample is the number of existing overrides that are examined whenever a new one is added. An examined
+// override is removed if no key or client uses its name.
 const overrideGCSample = 4
 
 // applyOverride returns the effective hash for a name whose plain hash is h.
@@ -96,8 +97,8 @@ func (s *Space) isAwaitedOrWatched(k Key) bool {
 	})
 }
 
-// moveName maps a name, which must not exist in any database, to another partition. It also updates the waiters,
-// watches and ready keys that refer to the name.
+// moveName maps a name, which must not exist in any database, to another partition. This changes the name's hash, so
+// moveName also updates the hashes stored for blocked clients, for WATCH, and in w.Ready.
 func (s *Space) moveName(w *Worker, k Key, partition int) {
 	h := maphash.Bytes(s.seed, k.Name)
 	if s.partitionOf(h) == partition {
@@ -154,8 +155,8 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 	}
 }
 
-// adoptOverrides makes the overrides of s equal to those of t, a staging keyspace that is about to replace its data.
-// The gate must be held exclusively.
+// adoptOverrides makes the overrides of s equal to those of t, a staging keyspace whose data is about to replace the
+// data of s. The gate must be held exclusively.
 func (s *Space) adoptOverrides(w *Worker, t *Space) {
 	for _, overrides := range []map[uint64]partitionOverride{maps.Clone(s.overrides), t.overrides} {
 		for _, at := range overrides {

@@ -14,7 +14,7 @@ type PinnedBuffer struct {
 
 	shard int
 	block *arena.Pin
-	sum   uint32 // checksum of Bytes in the invariants build; 0 if they may change
+	sum   uint32 // checksum for detecting changes to Bytes in the invariants build; 0 if Bytes may be written
 }
 
 // PinThreshold is the length in bytes above which pinning a string is cheaper than copying it.
@@ -38,9 +38,9 @@ func (w *Worker) Pin(p []byte) (pin PinnedBuffer, ok bool) {
 	return pin, false
 }
 
-// PinForReceive allocates and pins a buffer of valueOffset+size bytes in k's shard. The buffer is for receiving a
-// command whose value starts at valueOffset. DB.SetString then stores the value without copying it. w must be inside
-// the gate (holding the global lock in shared mode) and hold no shard locks.
+// PinForReceive allocates and pins a buffer of valueOffset+size bytes in k's shard. The caller reads a command from the
+// network into the buffer, with the command's value starting at valueOffset. DB.SetString can then store that value
+// without copying it. w must be inside the gate (holding the global lock in shared mode) and hold no shard locks.
 func (w *Worker) PinForReceive(k Key, valueOffset, size int) (pin PinnedBuffer, ok bool) {
 	pin.shard = w.s.ShardOf(k)
 	w.LockShard(pin.shard)

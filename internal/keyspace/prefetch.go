@@ -15,8 +15,9 @@ const (
 	MaxPrefetch = table.MaxPrefetch
 )
 
-// Prefetch loads the buckets of the keys, and then their entries, into the CPU cache, so that the cache misses overlap.
-// The caller must be inside the gate (holding the global lock in shared mode), but needs no shard locks.
+// Prefetch loads the buckets of the keys, and then their entries, into the CPU cache. It handles all keys together, so
+// that their cache misses overlap. The caller must be inside the gate (holding the global lock in shared mode), but
+// needs no shard locks.
 func (db *DB) Prefetch(keys []Key) {
 	var buf [MaxPrefetch]unsafe.Pointer
 	lines := buf[:len(keys)]
@@ -46,12 +47,12 @@ func (db *DB) Prefetch(keys []Key) {
 
 // prefetchEnds prefetches the second cache line of entries that probably straddle two lines.
 func prefetchEnds(entries []unsafe.Pointer) {
-	const line, usual = 64, 48 // size of a cache line and of a typical entry, in bytes
+	const line, typicalEntry = 64, 48 // size of a cache line and of a typical entry, in bytes
 	var buf [MaxPrefetch]unsafe.Pointer
 	ends := buf[:0]
 	for _, e := range entries {
-		if uintptr(e)%line > line-usual {
-			ends = append(ends, unsafe.Add(e, usual))
+		if uintptr(e)%line > line-typicalEntry {
+			ends = append(ends, unsafe.Add(e, typicalEntry))
 		}
 	}
 	prefetch.Lines(ends)

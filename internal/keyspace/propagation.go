@@ -1,11 +1,11 @@
 package keyspace
 
-// A unit is the group of records that one command or transaction propagates to the AOF and the replicas. It includes
-// the deletions of keys that the command found expired. The records must be replayed atomically, so a unit of several
-// records is wrapped in MULTI and EXEC.
+// A unit is the group of records that one command or transaction propagates to the AOF and the replicas. Each record is
+// one propagated command. A unit includes the deletions of keys that the command found expired. The records must be
+// replayed atomically, so a unit of several records is wrapped in MULTI and EXEC.
 //
-// A single record is passed to Hooks.Log without copying. Records are buffered until the end of the unit only if
-// another record may follow.
+// Records are buffered until the unit ends, because only then is it known whether MULTI is needed. LogLast avoids the
+// buffering for a unit with a single record.
 type unit struct {
 	open    bool
 	records []record
@@ -87,7 +87,7 @@ func (w *Worker) SplitUnit() {
 	}
 }
 
-// Record is the buffer in which Hooks.Log serializes a unit.
+// Record is the buffer in which Hooks.Log serializes a whole unit, which may consist of several commands.
 type Record struct {
 	Text            []byte // the serialized commands, back to back
 	Commands        []RecordEntry

@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	purgeStep    = 1 << 20 // bytes released per lock acquisition, which takes the kernel tens of microseconds
+	purgeStep    = 1 << 20 // bytes released per lock acquisition; the kernel needs tens of microseconds for this amount
 	purgeDivisor = 32      // one call releases 1/purgeDivisor of a shard's idle memory, but at least purgeStep
 )
 
 // Purge returns to the operating system some of the memory that has been free since the previous call. When Purge is
 // called ten times per second, most idle memory is released within seconds, but a workload that keeps freeing and
 // allocating retains its memory. Purge works for about the given time budget, with short pauses between bursts of work.
-// w must be outside the gate (not holding the global lock).
+// w must be outside the gate (not holding the global big-reader lock).
 func (s *Space) Purge(w *Worker, budget time.Duration) {
 	pace := NewPacer()
 	for i := range s.shards {
@@ -34,7 +34,8 @@ func (s *Space) Purge(w *Worker, budget time.Duration) {
 	}
 }
 
-// trimVectorSets calls types.TrimVectorSets for shard i.
+// trimVectorSets frees the memory of removed vector set elements in shard i that searches or snapshots no longer use.
+// It reports whether there is more to free.
 func (s *Space) trimVectorSets(w *Worker, i int) (more bool) {
 	s.withArena(w, i, func(a *arena.Arena) { more = types.TrimVectorSets(a) })
 	return more

@@ -15,9 +15,10 @@ import (
 //
 //	cursor within the partition's table << log2(partitions) | partition
 //
-// The cursor fits in table.CursorBits bits, unless a table has too many buckets for that; Redis reaches the same limit
-// with fewer keys. A cursor of that size cannot always point between two given entries. In that case Scan visits more
-// than count entries.
+// Many clients parse the cursor as a 32-bit integer, so it is kept within table.CursorBits bits. It is wider only if a
+// table has too many buckets for that, which in Redis already happens with fewer keys. Because of the limited width,
+// neighboring entries can have the same cursor. Scan cannot stop between such entries, so it may visit more than count
+// entries.
 func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry)) uint64 {
 	partitionBits := db.s.partitionBits()
 	i := int(cursor & db.s.mask)
@@ -51,7 +52,8 @@ func (s *Space) partitionBits() uint8 { return uint8(bits.Len64(s.mask)) }
 
 // ScanSlots is like Scan, for the hash slots in [slot, lastSlot] in ascending order. cursor is the position within the
 // first slot, or 0 for its start. ScanSlots returns the slot and cursor at which to continue; at the end, the returned
-// slot is greater than lastSlot. The cursor leaves enough bits free for a slot number.
+// slot is greater than lastSlot. The cursor is narrow enough that the caller can combine it with a slot number in
+// table.CursorBits bits.
 func (db *DB) ScanSlots(
 	w *Worker, slot, lastSlot int, cursor uint64, count int, visit func(e entry.Entry),
 ) (int, uint64) {
@@ -160,7 +162,7 @@ func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 }
 
 // randomPartition selects a partition with a probability proportional to its size. It also returns the number of keys
-// in the database, excluding those in hidden slots (see Space.Hidden).
+// in the database, excluding the keys that are hidden because of a slot migration (see Space.Hidden).
 func (db *DB) randomPartition(w *Worker) (index, keys int) {
 	keys = db.VisibleLen(w)
 	if keys == 0 {

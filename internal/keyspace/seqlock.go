@@ -11,7 +11,7 @@ import (
 // locking any key. Writers never wait for readers. The zero value is ready to use.
 type SeqLock struct{ begun, ended atomic.Uint64 }
 
-// BeginRead returns the version for Validate. ok is false if a writer is active.
+// BeginRead starts a read and returns a version to pass to Validate afterward. ok is false if a writer is active.
 func (l *SeqLock) BeginRead() (version uint64, ok bool) {
 	version = l.ended.Load()
 	return version, l.Validate(version)
@@ -28,9 +28,10 @@ func (w *Worker) MarkCompound() {
 	}
 }
 
-// BeginWrite makes the worker a writer of l until the worker unlocks its shards. A listener calls BeginWrite before it
-// changes the derived data. The call has no effect if the command makes only one change, which the listener must apply
-// atomically. It also has no effect if the worker holds the gate exclusively, because there are no readers then.
+// BeginWrite marks a write to l as in progress until the worker unlocks its shards. A listener calls BeginWrite before
+// it changes the derived data. The call has no effect if the command makes only one change (see MarkCompound), so the
+// listener itself must apply each single change atomically. It also has no effect if the worker holds the gate
+// exclusively, because there are no readers then.
 func (w *Worker) BeginWrite(l *SeqLock) {
 	if w.compound && !slices.Contains(w.writing, l) {
 		l.begun.Add(1)

@@ -9,11 +9,12 @@ import (
 )
 
 // SlotSnapshot is a copy-on-write snapshot of one hash slot at a time, across all databases. Each key that the slot had
-// when Begin was called is passed to the sink exactly once, with its value at that time. That happens either when Step
-// scans the key or just before a command changes it.
+// when Begin was called is passed to the sink callback exactly once, with its value at that time. That happens either
+// when Step scans the key or just before a command changes it.
 //
-// Unlike a Snapshot, a SlotSnapshot does not mark entries, so both can run at the same time. Instead, a key has been
-// handled if the scan has passed its hash. Keys that are changed or created ahead of the scan are remembered by name.
+// Unlike a Snapshot, a SlotSnapshot does not mark entries, so both can run at the same time. Instead, the scan runs in
+// a fixed order of hashes, so a key's hash shows whether the scan has passed it. Keys that are changed or created
+// before the scan reaches them are recorded by name in the set ahead, so that the scan skips them.
 type SlotSnapshot struct {
 	s    *Space
 	sink func(w *Worker, db *DB, k Key, e entry.Entry)
@@ -63,7 +64,7 @@ func (ss *SlotSnapshot) Step(w *Worker, n int) (done bool) {
 		for more := keys.Len() != 0; more; more = page.More() {
 			w.refs = keys.Page(a, &page, ss.s.hash, w.refs[:0])
 			for _, r := range w.refs {
-				ss.scanned(w, db, entry.At(a, r))
+				ss.emitScanned(w, db, entry.At(a, r))
 			}
 		}
 		if page.Full {
@@ -76,14 +77,15 @@ func (ss *SlotSnapshot) Step(w *Worker, n int) (done bool) {
 	return true
 }
 
-// scanned passes an entry found by the scan to the sink, unless a writer has already handled that key.
-func (ss *SlotSnapshot) scanned(w *Worker, db *DB, e entry.Entry) {
+// emitScanned passes an entry found by the scan to the sink, unless a writer has already handled that key.
+func (ss *SlotSnapshot) emitScanned(w *Worker, db *DB, e entry.Entry) {
 	if _, done := ss.ahead[dbKey{db.Index, string(e.Key())}]; !done {
 		ss.sink(w, db, ss.s.Key(e.Key()), e)
 	}
 }
 
-// preserve is called before the key k changes. e is its entry, or nil if the key is about to be created.
+// preserve is called before the key k changes, and passes the old value to the sink if the scan has not reached k. e is
+// k's entry, or nil if the key is about to be created.
 func (ss *SlotSnapshot) preserve(w *Worker, db *DB, k Key, e entry.Entry) {
 	if int(ss.slot.Load()) != ss.s.partitionOf(k.Hash) || ss.hasPassed(db, k) {
 		return

@@ -57,7 +57,7 @@ func (db *DB) VisibleLen(w *Worker) int {
 			w.Unlock()
 		}
 	}
-	return max(n, 0) // the counts are not taken atomically
+	return max(n, 0) // n can be negative if keys were added between the counts
 }
 
 // EachInSlot visits up to limit entries of a slot. visit must not change anything.

@@ -17,15 +17,16 @@ import (
 // an uncaptured entry captures it first, and new entries count as captured. So every key that existed at the start is
 // captured exactly once, with its value at that time.
 //
-// A value that is too large to capture at once is frozen and queued, and Walk later reads it in steps. Writers can
-// still change a frozen value, but they keep the old elements for the snapshot; see types.Frozen.
+// A value that is too large to capture at once is frozen, which means that it becomes copy-on-write per element:
+// writers can still change it, but they keep the old elements for the snapshot (see types.Frozen). Frozen values are
+// queued, and Walk later reads them in steps.
 //
 // The snapshot keeps references to the tables and arenas. If Space.ReplaceWith replaces all data, the old tables and
 // arenas live until the snapshot ends.
 type Snapshot struct {
 	s          *Space
 	sink       SnapshotSink
-	bit        bool // the snapshot bit of entries that are captured or new
+	bit        bool // the value that the snapshot bit has in captured and new entries
 	partitions [][]partition
 	arenas     []*arena.Arena // indexed by shard
 	aborted    bool           // no more entries are passed to the sink
@@ -78,8 +79,8 @@ func (s *Space) BeginSnapshot(sink SnapshotSink) *Snapshot {
 	return sn
 }
 
-// Walk captures all remaining entries and reads all large values, in small steps. It reports whether it finished; the
-// sink can abort it. w must be outside the gate. The same goroutine must then call End.
+// Walk captures all remaining entries and reads all large values, in small steps. It returns false if the sink aborted
+// the walk. w must be outside the gate. The same goroutine must then call End.
 func (sn *Snapshot) Walk(w *Worker) (complete bool) {
 	sn.complete = sn.captureAll(w, func() bool { return sn.sink.BetweenSteps() && sn.readFrozen(w) })
 	return sn.complete
@@ -116,7 +117,7 @@ func (sn *Snapshot) step(w *Worker, db, i int, cursor uint64) (next uint64, more
 	weight := 0
 	for _, r := range w.refs {
 		if weight > snapshotBytes {
-			return cursor, true // the next call skips the captured entries
+			return cursor, true // return the same cursor; the next call skips the entries already captured
 		}
 		if e := entry.At(a, r); e.SnapshotBit() != sn.bit {
 			weight += sn.capture(w, shard, db, e)
@@ -190,8 +191,9 @@ func (sn *Snapshot) End(w *Worker) {
 	w.OpenAndLeave()
 }
 
-// abort cleans up after an unfinished walk. It releases the frozen values and marks the remaining entries, so that all
-// entries have the same bit for the next snapshot. Neither is needed if the data has been replaced.
+// abort cleans up after an unfinished walk. It releases the frozen values and marks the remaining entries as captured,
+// because the next snapshot requires all entries to have the same bit. Neither step is needed if the data has been
+// replaced.
 func (sn *Snapshot) abort(w *Worker) {
 	w.CloseGate()
 	sn.aborted = true

@@ -30,7 +30,7 @@ type Space struct {
 	Listeners []Listener // see Listen
 
 	cfg        *config.Config
-	options    Options // with the final number and size of the shards
+	options    Options // Shards and shardSize hold the values actually in use
 	shards     []*Shard
 	dbs        []*DB
 	seed       maphash.Seed
@@ -38,29 +38,30 @@ type Space struct {
 	partitions int
 	cluster    bool
 
-	// overrides holds the partition overrides by the unmodified hash of the name. It is written with the gate (the
-	// global big-reader lock) held exclusively.
+	// overrides holds the partitions of key names that RENAME has moved (see partitionOverride), indexed by the plain
+	// hash of the name. It is written with the gate (the global big-reader lock) held exclusively.
 	overrides     map[uint64]partitionOverride
 	overrideEpoch int64
 
-	heldWords  int // words of Worker.held in use
+	heldWords  int // number of words that the bitset Worker.held needs for all shards
 	gateMu     sync.Mutex
 	workers    []*Worker // protected by gateMu
 	gateHolder *Worker   // the worker that holds the gate exclusively, or nil
 
-	clockOffset    atomic.Int64 // in ns; see Now
-	expiry         ExpiryMode
-	localExpiry    bool          // see SetLocalExpiry
-	expireNext     int           // the expiry index at which ExpireCycle continues; owned by its caller
+	clockOffset atomic.Int64 // in ns; see Now
+	expiry      ExpiryMode
+	localExpiry bool // see SetLocalExpiry
+	// the expiry index at which ExpireCycle continues; used only by the goroutine that calls it
+	expireNext     int
 	noActiveExpire atomic.Bool   // DEBUG SET-ACTIVE-EXPIRE 0
-	anyBlessed     atomic.Bool   // some key has been exempted from eviction at some time; see DB.Bless
+	anyBlessed     atomic.Bool   // set by the first DB.Bless, which exempts a key from eviction; never cleared
 	snapshot       *Snapshot     // the running snapshot of the current data, or nil
 	slotSnapshot   *SlotSnapshot // may be nil; written with the gate held exclusively
-	// the snapshot bit of every entry, except entries that a running snapshot has yet to capture
+	// the value of every entry's snapshot bit, except in entries that a running snapshot has yet to capture
 	snapshotBit bool
 	copier      *Copier // may be nil; written with the gate held exclusively
 	lazy        lazyFreer
-	compaction  compaction // owned by the caller of Compact
+	compaction  compaction // used only by the goroutine that calls Compact
 	lfu         bool
 	lrm         bool       // the policy is "least recently modified", so reads do not update access clocks
 	hash        table.Hash // hashes an entry's key, for resizing tables
@@ -80,10 +81,10 @@ type Space struct {
 
 // Shard is a lock together with the arena and the other state that it protects.
 type Shard struct {
-	mu    sync.Mutex
-	a     *arena.Arena
-	index int
-	trash []trash // values queued for background freeing
+	mu        sync.Mutex
+	a         *arena.Arena
+	index     int
+	freeQueue []freeJob // values queued for background freeing
 	// waiting holds the queues of blocked commands, by key name.
 	waiting      map[string]*waitList
 	spareWaiting []*waitList // empty lists for reuse
@@ -92,8 +93,10 @@ type Shard struct {
 	localExpiries map[localKey]struct{} // see SetLocalExpiry
 	used          atomic.Int64
 	lastUsed      int64
-	tags          tagCount // tag counts of all the shard's expiry indexes; also pads Shard against false sharing
-	holder        *Worker  // the holder of mu; only in the invariants build
+	// counts the entries of the shard's expiry indexes by timing wheel tag; its size also prevents false sharing
+	// between shards
+	tags   tagCount
+	holder *Worker // the holder of mu; only in the invariants build
 }
 
 // partition is one hash table of a database, with its expiry index.
@@ -121,15 +124,16 @@ type Options struct {
 	Config    *config.Config
 
 	// NearFull is called under a shard's lock when the shard becomes nearly full. Full is called when an allocation
-	// fails, and must not return. Both may be nil.
+	// fails; it must not return. Both may be nil.
 	NearFull func()
 	Full     func(reason string)
 
 	shardSize int64 // in bytes
 }
 
-// minPreferredShardSize is the smallest desirable shard size in bytes, given that every value must fit in one shard. If
-// the address space is limited, New reduces the number of shards rather than make them smaller than this.
+// minPreferredShardSize is the smallest desirable shard size in bytes. A value must fit in one shard, so small shards
+// would limit the size of values. If the address space is limited, New therefore reduces the number of shards rather
+// than make them smaller than this.
 const minPreferredShardSize = 4 << 30
 
 // New returns an empty keyspace. It uses fewer shards than requested if the address space is limited.

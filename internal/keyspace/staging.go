@@ -33,7 +33,7 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 	s.adoptOverrides(w, t)
 	old := s.arenas()
 	for i, sh := range s.shards {
-		sh.a, sh.trash, sh.tags = t.shards[i].a, t.shards[i].trash, t.shards[i].tags
+		sh.a, sh.freeQueue, sh.tags = t.shards[i].a, t.shards[i].freeQueue, t.shards[i].tags
 	}
 	for i, db := range s.dbs {
 		db.partitions, db.elements = t.dbs[i].partitions, t.dbs[i].elements

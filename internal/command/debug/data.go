@@ -170,7 +170,8 @@ func HTStatsKey(c *command.Ctx) {
 	c.Verbatim("txt", t.appendTo(nil))
 }
 
-// tableStats is a histogram of bucket occupancy. In Redis's terms, a bucket is a slot and its entries are the chain.
+// tableStats is a histogram of bucket occupancy. The output uses Redis's terms: a bucket is called a slot, and the
+// number of entries in a bucket is called its chain length.
 type tableStats struct {
 	buckets, entries, overflow int
 	lengths                    []int // lengths[n] is the number of buckets with n entries

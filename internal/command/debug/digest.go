@@ -50,7 +50,7 @@ var typeNumbers = [entry.NumTypes]uint32{
 // moduleNumber is Redis's object type number for all module types.
 const moduleNumber = 5
 
-// mixValue adds a value, its type and the presence of an expiry. The result does not depend on the encoding.
+// mixValue adds a value, its type, and whether the key has an expiry. The result does not depend on the encoding.
 func (d *digest) mixValue(db *keyspace.DB, k keyspace.Key, e entry.Entry) {
 	number := typeNumbers[e.Type()]
 	if types.ObjectType(e.Type()) != nil {
@@ -76,7 +76,7 @@ type elements struct{ *digest }
 // Text adds a string.
 func (e elements) Text(text []byte) { e.mix(text) }
 
-// Object adds the serialized fields of an object.
+// Object adds the serialized fields of a value that is a module type in Redis.
 func (e elements) Object(_ entry.Type, save func(to object.Writer)) { save(e) }
 
 // Uint implements object.Writer.
@@ -137,8 +137,8 @@ func (e elements) StreamPack(master types.StreamID, pack []byte) {
 	}
 }
 
-// mixArray adds an array, including a placeholder for each empty index, as Redis does. For a very wide gap, hashing the
-// placeholders would take hours, so the gap's length is added instead.
+// mixArray adds an array, including a placeholder for each empty index, as Redis does. For a very long run of empty
+// indexes, hashing the placeholders would take hours, so the length of the run is added instead.
 func (d *digest) mixArray(x types.Array) {
 	const maxGap = 1 << 20
 	next := uint64(0)
@@ -179,10 +179,11 @@ func (d *digest) addVectorSet(s types.VectorSet) {
 	d.add(all[:])
 }
 
-// ObjectPart is never called, because objects are visited in pieces only by a snapshot.
+// ObjectPart is never called. Only a snapshot visits an object in pieces; a digest gets the whole object through
+// Object.
 func (elements) ObjectPart(func(object.Writer)) {}
 
-// ArrayLast and ArrayValue are never called; see mixArray.
+// ArrayLast and ArrayValue are never called, because mixValue passes arrays to mixArray instead of this visitor.
 func (elements) ArrayLast(uint64)                    {}
 func (elements) ArrayValue(uint64, types.ArrayValue) {}
 

@@ -55,7 +55,7 @@ func Protocol(c *command.Ctx) {
 			return
 		}
 		c.BulkString("Some real reply following the push reply")
-		c.Push(2) // push messages follow the reply
+		c.Push(2) // as in Redis, the push message is sent after the command's own reply
 		c.BulkString("server-cpu-usage")
 		c.Int(42)
 	case c.Is(2, "true"):

@@ -155,7 +155,7 @@ func (c *cron) mayIdle() bool {
 	c.Worker.Enter()
 	defer c.Worker.Leave()
 	for i := range c.engine.Space.Databases() {
-		if db := c.engine.Space.DB(i); db.Volatile(c.Worker) != 0 || db.VolatileElements(c.Worker) != 0 {
+		if db := c.engine.Space.DB(i); db.Volatile(c.Worker) != 0 || db.NumKeysWithExpiringElements(c.Worker) != 0 {
 			return false
 		}
 	}

@@ -232,7 +232,8 @@ func (o *Observer) infoKeyspace(i *infotext.Writer) {
 	for n := range o.Space.Databases() {
 		if d := measureDB(i.Worker, o.Space.DB(n)); d.keys != 0 {
 			i.Row("db", n, []string{"keys", "expires", "avg_ttl", subexpiry},
-				int64(d.keys), int64(d.volatile), d.averageTTL, int64(o.Space.DB(n).VolatileElements(i.Worker)))
+				int64(d.keys), int64(d.volatile), d.averageTTL,
+				int64(o.Space.DB(n).NumKeysWithExpiringElements(i.Worker)))
 		}
 	}
 }
