@@ -85,7 +85,7 @@ func (t *Thread) protectedCall(funcIndex, results int) (err *Error) {
 			return
 		}
 		err = s.errorFromPanic(r)
-		t.high = max(t.high, t.top, t.firstFree())
+		t.highWater = max(t.highWater, t.top, t.firstFree())
 		t.closeUpvalues(funcIndex)
 		t.frames = t.frames[:frames]
 		if t.overflow && frames < maxFrames {

@@ -45,7 +45,7 @@ func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (valid bool
 		if constant == ConstantB && len(table.nodes) > 0 && key.isString() {
 			// The node that the key hashes to is empty, so the key is absent and can be inserted there.
 			if n := &table.nodes[int(hash)&(len(table.nodes)-1)]; n.key.p == nil {
-				n.key, n.hash, n.val, table.absent = *key, hash, *v, 0
+				n.key, n.hash, n.val, table.absentMetamethods = *key, hash, *v, 0
 				return true
 			}
 		}
@@ -234,7 +234,7 @@ func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) callOut
 	for end := at + 1 + fn.proto.params; top < end; top++ {
 		t.stack[top] = Value{}
 	}
-	t.high = max(t.high, at+1+fn.proto.registers)
+	t.highWater = max(t.highWater, at+1+fn.proto.registers)
 	return entered
 }
 
@@ -348,7 +348,7 @@ func (t *Thread) varargs(f *frame, a, results int) {
 		t.work(given >> 4)
 		t.ensureStack(to + given)
 		t.top = to + given
-		t.high = max(t.high, t.top)
+		t.highWater = max(t.highWater, t.top)
 	}
 	n := copy(t.stack[to:to+results], t.stack[first:first+given])
 	clear(t.stack[to+n : to+results])

@@ -31,7 +31,7 @@ func findOrMatch(c Call, isFind bool) int {
 				return m.pushCaptures(s, end)
 			}
 			n := c.Return(Number(float64(s+1)), Number(float64(end)))
-			if m.level > 0 {
+			if m.numCaptures > 0 {
 				n += m.pushCaptures(s, end)
 			}
 			return n

@@ -42,13 +42,13 @@ var eventKeys = func() (keys [eventMode + 1]hashedKey) {
 
 // metamethod returns the metamethod for e in metatable t, or nil. t may be nil.
 func (t *Table) metamethod(e event) Value {
-	if t == nil || e <= eventEq && t.absent&(1<<e) != 0 {
+	if t == nil || e <= eventEq && t.absentMetamethods&(1<<e) != 0 {
 		return Value{}
 	}
 	key := &eventKeys[e]
 	v := t.getString(key.Value, key.hash)
 	if v.p == nil && e <= eventEq {
-		t.absent |= 1 << e
+		t.absentMetamethods |= 1 << e
 	}
 	return v
 }

@@ -12,8 +12,9 @@ import (
 // maxMetaChain is the maximum length of a chain of __index or __newindex tables.
 const maxMetaChain = 100
 
-// field returns v[key] for a string key, following __index tables. found is false if the lookup needs a function call
-// or raises an error.
+// field is the fast path of index for a string key with the given hash. It returns v[key], following __index tables.
+// found is false if the lookup would have to call a function or raise an error; the caller must then use index. A
+// missing key counts as found, with the value nil.
 func (s *State) field(v, key Value, hash uint32) (value Value, found bool) {
 	for range maxMetaChain {
 		t := v.AsTable()
@@ -76,8 +77,8 @@ func (t *Thread) setIndex(v, key, val Value, stackIndex int) {
 			if table.readonly {
 				t.fail(errReadOnly)
 			}
-			// As in PUC-Rio's Lua, the key is inserted even if __newindex handles the assignment. This affects the
-			// iteration order of next.
+			// As in PUC-Rio's Lua, the key gets a slot even if __newindex handles the assignment. The slot influences
+			// where later keys are placed, so omitting it would change the order in which Lua's next function iterates.
 			slot := t.slot(table, key, hashOf(key))
 			if slot.p == nil {
 				handler = table.meta.metamethod(eventNewIndex)
@@ -103,7 +104,7 @@ func (t *Thread) setIndex(v, key, val Value, stackIndex int) {
 
 // slot returns a pointer to the value for key in table, inserting the key if it is absent.
 func (t *Thread) slot(table *Table, key Value, hash uint32) *Value {
-	table.absent = 0
+	table.absentMetamethods = 0
 	if at := table.find(key, hash); at != nil {
 		return at
 	}
@@ -144,8 +145,8 @@ var arithmeticEvents = [...]event{
 	OpAddK: eventAdd, OpSubK: eventSub, OpMulK: eventMul, OpDivK: eventDiv, OpModK: eventMod, OpUnm: eventUnm,
 }
 
-// arithmetic applies an arithmetic opcode, from OpAdd to OpUnm, to arbitrary values. x and y are the stack indexes of a
-// and b.
+// arithmetic is like arith for values of any type: it converts numeric strings, and otherwise calls a metamethod. x and
+// y are the stack indexes of a and b.
 func (t *Thread) arithmetic(op Op, a, b Value, x, y int) Value {
 	f, ok := a.ToNumber()
 	if ok {
@@ -209,7 +210,8 @@ func (t *Thread) equal(a, b Value) bool {
 	return t.callValue(handler, a, b).Truth()
 }
 
-// compareStrings compares strings like C's strcoll, but continues past embedded NUL bytes.
+// compareStrings compares strings with State.Collate, or bytewise if Collate is nil. Like C's strcoll, Collate is given
+// only text without NUL bytes, so the strings are compared one NUL-separated piece at a time.
 func (t *Thread) compareStrings(a, b string) int {
 	s := t.state
 	t.work(min(len(a), len(b)) >> 6)

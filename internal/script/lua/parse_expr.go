@@ -279,7 +279,7 @@ type constructor struct {
 	last     expression
 	elements int
 	fields   int
-	unstored int // number of array elements not stored yet
+	pending  int // number of array elements that have been parsed but not yet stored in the table
 }
 
 func (c *compiler) table() expression {
@@ -296,7 +296,7 @@ func (c *compiler) table() expression {
 		} else {
 			t.last = c.expression()
 			t.elements++
-			t.unstored++
+			t.pending++
 		}
 		if !c.accept(',') && !c.accept(';') {
 			break
@@ -325,22 +325,23 @@ func (c *compiler) tableField(t *constructor) {
 	c.free = free
 }
 
-// storeElements moves the previous array element into a register, and stores the batch if it is full.
+// storeElements moves the most recently parsed array element into a register. Once fieldsPerList elements are in
+// registers, it emits the instruction that stores them in the table.
 func (c *compiler) storeElements(t *constructor) {
 	if t.last.kind == kindVoid {
 		return
 	}
 	c.toNextRegister(&t.last)
 	t.last.kind = kindVoid
-	if t.unstored == fieldsPerList {
-		c.setList(t, t.unstored)
-		t.unstored = 0
+	if t.pending == fieldsPerList {
+		c.setList(t, t.pending)
+		t.pending = 0
 	}
 }
 
 func (c *compiler) storeLast(t *constructor) {
 	switch {
-	case t.unstored == 0:
+	case t.pending == 0:
 	case t.last.isMultiValue():
 		c.setResults(&t.last, allResults)
 		c.setList(t, 0)
@@ -349,11 +350,12 @@ func (c *compiler) storeLast(t *constructor) {
 		if t.last.kind != kindVoid {
 			c.toNextRegister(&t.last)
 		}
-		c.setList(t, t.unstored)
+		c.setList(t, t.pending)
 	}
 }
 
-// setList emits the store of n array elements, or of all values up to the stack top if n is 0.
+// setList emits the instruction that stores n array elements from registers in the table. If n is 0, the instruction
+// stores all values up to the top of the stack.
 func (c *compiler) setList(t *constructor, n int) {
 	c.emit(OpSetList, t.table, n, 0, (t.elements-1)/fieldsPerList*fieldsPerList)
 	c.free = t.table + 1

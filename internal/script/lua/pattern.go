@@ -8,13 +8,13 @@ import (
 // matcher is a backtracking matcher for Lua patterns, like the one in PUC-Rio's lstrlib.c. It recurses only at
 // quantifiers, not for each byte. In its methods, s is an offset in the text and p is an offset in the pattern.
 type matcher struct {
-	c        Call
-	text     string
-	pattern  string
-	depth    int
-	level    int    // number of captures
-	open     uint32 // bitmask of the captures that are not closed yet
-	captures [maxCaptures]captureRange
+	c           Call
+	text        string
+	pattern     string
+	depth       int
+	numCaptures int    // number of captures
+	open        uint32 // bitmask of the captures that are not closed yet
+	captures    [maxCaptures]captureRange
 }
 
 // newMatcher returns a matcher, which the caller must release. The state caches one matcher, because allocating one for
@@ -23,7 +23,7 @@ func (c Call) newMatcher(text, pattern string) *matcher {
 	s := c.t.state
 	m := s.matcher
 	s.matcher = nil
-	if m == nil { // the cached matcher may be in use, because a gsub callback can start a nested match
+	if m == nil { // another match may be using the cached matcher: a gsub callback can start a nested match
 		m = &matcher{}
 	}
 	m.c, m.text, m.pattern, m.depth = c, text, pattern, 0
@@ -38,7 +38,7 @@ func (m *matcher) release() {
 // firstClass is the character class that every match of a pattern must start with. It is used to skip positions that
 // cannot match.
 type firstClass struct {
-	class, end int  // start and end of the class in the pattern; equal if a match can start with anything
+	class, end int  // offsets of the class in the pattern; they are equal if a match can start with any byte
 	literal    bool // the class is a single character
 }
 
@@ -109,7 +109,7 @@ func cString(s string) string {
 
 // matchAt matches the whole pattern at offset s. It returns the end offset of the match, or noMatch.
 func (m *matcher) matchAt(s int) int {
-	m.level, m.open = 0, 0
+	m.numCaptures, m.open = 0, 0
 	return m.match(s, 0)
 }
 
@@ -120,32 +120,32 @@ func (m *matcher) match(s, p int) int {
 		m.c.Fail("pattern too complex")
 	}
 	m.c.Work(1)
-	level, open := m.level, m.open
+	level, open := m.numCaptures, m.open
 	end := m.matchItems(s, p)
 	if end == noMatch {
-		m.level, m.open = level, open
+		m.numCaptures, m.open = level, open
 	}
 	m.depth--
 	return end
 }
 
-// matches the pattern items from offset p onward. It returns the end offset of the match, or noMatch.
+// matchItems matches pattern[p:] against the text at offset s. It returns the end offset of the match, or noMatch.
 func (m *matcher) matchItems(s, p int) int {
 	for p < len(m.pattern) {
 		switch m.pattern[p] {
 		case '(':
-			if m.level >= maxCaptures {
+			if m.numCaptures >= maxCaptures {
 				m.c.Fail("too many captures")
 			}
 			p++
 			if p < len(m.pattern) && m.pattern[p] == ')' {
-				m.captures[m.level] = captureRange{s, positionCapture}
+				m.captures[m.numCaptures] = captureRange{s, positionCapture}
 				p++
 			} else {
-				m.captures[m.level] = captureRange{s, 0}
-				m.open |= 1 << m.level
+				m.captures[m.numCaptures] = captureRange{s, 0}
+				m.open |= 1 << m.numCaptures
 			}
-			m.level++
+			m.numCaptures++
 			continue
 		case ')':
 			if m.open == 0 {
@@ -202,7 +202,9 @@ func (m *matcher) matchItems(s, p int) int {
 	return s
 }
 
-// escape matches %b, %f or a back reference at p. handled is false for all other escapes, which are character classes.
+// escape matches the item at pattern offset p if it is %b, %f or a back reference. next is the text offset after the
+// match, or noMatch, and end is the pattern offset after the item. handled is false for all other escapes, which are
+// character classes.
 func (m *matcher) escape(s, p int) (next, end int, handled bool) {
 	switch kind := m.pattern[p+1]; {
 	case kind == 'b':
@@ -226,7 +228,7 @@ func (m *matcher) escape(s, p int) (next, end int, handled bool) {
 		return s, end, true
 	case kind >= '0' && kind <= '9':
 		i := int(kind) - '1'
-		if i < 0 || i >= m.level || m.open>>i&1 != 0 {
+		if i < 0 || i >= m.numCaptures || m.open>>i&1 != 0 {
 			m.c.Fail("invalid capture index")
 		}
 		k := m.captures[i]
@@ -261,7 +263,7 @@ func (m *matcher) balanced(s, p int) int {
 	return noMatch
 }
 
-// matches the class pattern[p:end] with the quantifier * or +, and then the rest of the pattern.
+// matchGreedy matches the class pattern[p:end] with the quantifier * or +, and then the rest of the pattern.
 func (m *matcher) matchGreedy(s, p, end int, atLeastOne bool) int {
 	n := m.span(s, p, end)
 	m.c.Work(n >> 4)
@@ -307,7 +309,7 @@ func (m *matcher) span(s, p, end int) (n int) {
 	return n
 }
 
-// matches the class pattern[p:end] with the quantifier -, and then the rest of the pattern.
+// matchLazy matches the class pattern[p:end] with the non-greedy quantifier "-", and then the rest of the pattern.
 func (m *matcher) matchLazy(s, p, end int) int {
 	for {
 		if e := m.match(s, end+1); e != noMatch {
@@ -417,7 +419,7 @@ func InClass(b, class byte) bool {
 // captureValue returns capture i of the match text[start:end]. If the pattern has no captures, capture 0 is the whole
 // match.
 func (m *matcher) captureValue(i, start, end int) Value {
-	if i >= m.level {
+	if i >= m.numCaptures {
 		if i > 0 {
 			m.c.Fail("invalid capture index")
 		}
@@ -435,7 +437,7 @@ func (m *matcher) captureValue(i, start, end int) Value {
 
 // pushCaptures pushes all captures and returns their count.
 func (m *matcher) pushCaptures(start, end int) int {
-	n := max(m.level, 1)
+	n := max(m.numCaptures, 1)
 	for i := range n {
 		m.c.Push(m.captureValue(i, start, end))
 	}

@@ -6,8 +6,9 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// region is a small bump allocator for the values that a call creates. [State.Recycle] resets it between calls. When it
-// is full, allocations fall back to the Go heap, so short scripts create no garbage and long scripts are not limited.
+// region is a small bump allocator for the values that are created during one call into Lua. [State.Recycle] resets it
+// between calls, so short scripts create no garbage. When the region is full, allocations fall back to the Go heap, so
+// its size does not limit long scripts.
 type region struct {
 	// The unallocated tails of the backing arrays.
 	tables []Table
@@ -49,14 +50,15 @@ func (s *State) Recycle() {
 	clear(r.spare[:])
 }
 
-// poison overwrites b so that tests detect strings that are used after Recycle.
+// poison overwrites b, so that a string that is wrongly used after Recycle has visibly wrong contents and fails a test.
 func poison(b []byte) {
 	for i := range b {
 		b[i] = '?'
 	}
 }
 
-// Small tables with inline storage, which need only one allocation.
+// These types combine a small table with the storage for its array part or hash part, so that both take a single
+// allocation.
 type (
 	listOf2 struct {
 		Table

@@ -3,7 +3,7 @@ package lua
 // State is an interpreter instance: the state shared by a main thread and its coroutines. It is not safe for concurrent
 // use.
 type State struct {
-	Globals         *Table // the environment of newly bound functions
+	Globals         *Table // the global environment that Bind gives to new functions
 	StringMetatable *Table // the metatable of all strings
 
 	// Collate compares strings for < and table.sort. If it is nil, strings are compared bytewise.
@@ -13,10 +13,11 @@ type State struct {
 	Interrupt func() error
 	// Trace, if not nil, is called before the first instruction of each line. It is the debugger's hook.
 	Trace func(t *Thread, source string, line int)
-	// Roots, if not nil, yields the functions that the host holds on to. They count as reachable when memory is
-	// measured.
+	// Roots, if not nil, yields the Lua functions that the embedding program keeps. The measurement of the state's
+	// memory counts everything that is reachable from them.
 	Roots func(yield func(*Function) bool)
-	// InHost is true while host code runs. Panics are then propagated instead of being converted to Lua errors.
+	// InHost is true while code of the host, the program that embeds the interpreter, is running. A Go panic is then
+	// propagated instead of being converted to a Lua error.
 	InHost bool
 
 	main     *Thread
@@ -24,7 +25,7 @@ type State struct {
 	calls    int       // depth of nested calls on the Go stack
 	budget   int       // steps left until the next Interrupt
 	abortErr error     // the error returned by Interrupt
-	onAbort  *Function // the message handler passed to Call; invoked on abort to record the position
+	onAbort  *Function // the message handler passed to Call; on abort it is called to record where the script was
 
 	memory
 	region  region
@@ -53,8 +54,8 @@ func (s *State) NewTable(elements, fields int) *Table {
 	return t
 }
 
-// NewList returns a table with the capacity that appending n elements one at a time would produce. The caller must set
-// all n elements.
+// NewList returns a table for n array elements. Its array part has the size that it would reach if the elements were
+// appended one at a time. The caller must set all n elements.
 func (s *State) NewList(n int) *Table {
 	if n > 0 {
 		n = 1 << ceilLog2(n)

@@ -14,14 +14,14 @@ import (
 // When the hash part is full, both parts are resized. The new array size is the largest power of two for which more
 // than half of the slots would be in use.
 type Table struct {
-	array     []Value
-	nodes     []node // the length is zero or a power of two
-	meta      *Table
-	state     *State // the state charged for the memory, or nil
-	free      int32  // the search for a free node continues downward from this index
-	markEpoch uint32 // epoch in which the memory measurement last visited this object; see marker
-	absent    uint8  // bitmask of the metamethods known to be absent; see metamethod
-	readonly  bool
+	array             []Value
+	nodes             []node // the length is zero or a power of two
+	meta              *Table
+	state             *State // the state charged for the memory, or nil
+	free              int32  // the search for a free node continues downward from this index
+	markEpoch         uint32 // number of the last memory measurement that visited this table; see marker
+	absentMetamethods uint8  // bitmask of the metamethods that this table, used as a metatable, is known to lack
+	readonly          bool
 }
 
 // node is an entry in the hash part. A node whose value is set to nil keeps its key, so that Lua's next function can
@@ -181,7 +181,7 @@ func (t *Table) Index(i int) Value {
 // Set sets the value for key without invoking metamethods. The key must not be nil or NaN.
 func (t *Table) Set(key, v Value) {
 	hash := hashOf(key)
-	t.absent = 0
+	t.absentMetamethods = 0
 	if at := t.find(key, hash); at != nil {
 		*at = v
 		return
@@ -214,7 +214,8 @@ func (t *Table) insert(key Value, hash uint32) *Value {
 			return t.rehash(key, hash)
 		}
 		if other := t.mainPosition(mainNode.key, mainNode.hash); other != at {
-			// The colliding node is not in its main position. Move it to the free node and take its slot.
+			// The node that occupies the new key's main position hashes to a different position. Move that node to the
+			// free node, so that the new key gets its main position.
 			for int(t.nodes[other].next)-1 != at {
 				other = int(t.nodes[other].next) - 1
 			}
@@ -299,8 +300,9 @@ func (t *Table) countArray(c *keyHistogram) (n int) {
 	return n
 }
 
-// arraySize returns the best size for the array part: the largest power of two such that more than half of the keys 1
-// to size are present. used is the number of those keys that are present.
+// arraySize returns the best size for the array part: the largest power of two such that more than half of the keys
+// from 1 to size are present. used is the number of present keys in that range. indexes is the total number of keys
+// counted in c.
 func arraySize(c *keyHistogram, indexes int) (size, used int) {
 	sum := 0
 	for i, power := 0, 1; power/2 < indexes; i, power = i+1, power*2 {
@@ -357,7 +359,8 @@ func (t *Table) reserve(elements int) {
 	}
 }
 
-// Len returns #t, a border of the table: an index n such that t[n] is not nil and t[n+1] is nil, or 0.
+// Len returns #t, which Lua defines as any border of the table: an index n such that t[n] is not nil and t[n+1] is nil.
+// The result may be 0 if t[1] is nil.
 func (t *Table) Len() int {
 	n := len(t.array)
 	if n > 0 && t.array[n-1].p == nil {

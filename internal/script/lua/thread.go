@@ -10,20 +10,20 @@ import "unsafe"
 // A function receives its arguments in the registers starting at base. Its results are stored starting at the
 // function's own slot.
 type Thread struct {
-	state   *State
-	stack   []Value
-	top     int // first free slot; in a Lua function, valid only after a call with allResults
-	high    int // high-water mark: slots up to here may hold stale values
-	frames  []frame
-	open    *upvalue  // the open upvalues, sorted by descending stack index
-	handler *Function // the current message handler, or nil
+	state     *State
+	stack     []Value
+	top       int // first free slot; in a Lua function, valid only after a call that keeps all results
+	highWater int // high-water mark: slots up to here may hold stale values
+	frames    []frame
+	open      *upvalue  // the open upvalues, sorted by descending stack index
+	handler   *Function // the current message handler, or nil
 
 	// Coroutine state.
 	status    status
 	resumer   *Thread
-	calls     int    // State.calls when the coroutine was resumed
+	calls     int    // value of State.calls when the coroutine was resumed
 	overflow  bool   // a stack overflow error is being handled
-	markEpoch uint32 // epoch in which the memory measurement last visited this object; see marker
+	markEpoch uint32 // number of the last memory measurement that visited this thread; see marker
 }
 
 // frame is the activation record of a function call.
@@ -34,8 +34,8 @@ type frame struct {
 	pc         int32 // the next instruction, for a Lua function
 	results    int32 // number of results that the caller expects, or allResults
 	tailCalls  int32 // number of frames that tail calls have replaced here
-	lastTraced int32 // pc of the last traced instruction
-	hookDone   bool  // the next instruction has already been traced
+	lastTraced int32 // pc of the last instruction that was checked for a call of State.Trace
+	hookDone   bool  // the next instruction has already been checked for a call of State.Trace
 }
 
 // Limits, chosen to match PUC-Rio's Lua.
@@ -45,7 +45,9 @@ const (
 	maxFrames   = 16383 // nested calls in one thread
 	maxResults  = 8000  // values on the stack of a Go function
 
-	window = 256 // slots guaranteed above a frame's base, so registers need no bounds checks
+	// size of the register window: the number of slots that always exist above a frame's base, so that register
+	// accesses need no bounds checks
+	window = 256
 )
 
 func (s *State) newThread() *Thread {
@@ -91,7 +93,9 @@ func (t *Thread) pushFrame(f frame) {
 			t.fail("stack overflow")
 		}
 	}
-	if len(t.frames) == cap(t.frames) { // never grow beyond the frame limit, so the fast paths need no limit check
+	// The fast paths for calls check only the capacity of t.frames. Keep the capacity within maxFrames, so that they
+	// cannot exceed that limit.
+	if len(t.frames) == cap(t.frames) {
 		t.frames = append(make([]frame, 0, min(max(2*len(t.frames), 8), 2*maxFrames)), t.frames...)
 		if len(t.frames) < maxFrames {
 			t.frames = t.frames[:len(t.frames):min(cap(t.frames), maxFrames)]
@@ -129,7 +133,7 @@ func (t *Thread) beginCall(funcIndex, results int) callOutcome {
 		}
 	}
 	t.ensureStack(base)
-	t.high = max(t.high, base+p.registers)
+	t.highWater = max(t.highWater, base+p.registers)
 	t.pushFrame(frame{fn: f, function: int32(funcIndex), base: int32(base), results: int32(results)})
 	return entered
 }
@@ -173,7 +177,7 @@ func (t *Thread) runNative(f *Function, funcIndex int) callOutcome {
 		return yielded
 	}
 	if last := len(t.frames) - 1; n == 1 && t.frames[last].results == 1 { // common case: one result
-		t.high = max(t.high, t.top)
+		t.highWater = max(t.highWater, t.top)
 		t.stack[funcIndex] = t.stack[t.top-1]
 		t.frames, t.top = t.frames[:last], funcIndex+1
 		return returned
@@ -187,7 +191,7 @@ func (t *Thread) finishCall(first int) {
 	f := &t.frames[len(t.frames)-1]
 	t.frames = t.frames[:len(t.frames)-1]
 	to, n := int(f.function), t.top-first
-	t.high = max(t.high, t.top)
+	t.highWater = max(t.highWater, t.top)
 	if f.results >= 0 {
 		for n < int(f.results) {
 			t.ensureStack(first + n)
@@ -259,10 +263,10 @@ func (t *Thread) callValue(f Value, args ...Value) Value {
 
 // trimStack clears the stale values above t.top so that they can be garbage collected, and shrinks an oversized stack.
 func (t *Thread) trimStack() {
-	if t.high > t.top {
-		clear(t.stack[t.top:min(t.high+1, len(t.stack))])
+	if t.highWater > t.top {
+		clear(t.stack[t.top:min(t.highWater+1, len(t.stack))])
 	}
-	t.high = t.top
+	t.highWater = t.top
 	if len(t.stack) > maxRetainedStack {
 		t.stack, t.frames = append([]Value(nil), t.stack[:max(t.top, 0)+window+64]...), nil
 	}

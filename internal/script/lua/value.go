@@ -73,7 +73,7 @@ var (
 // Number returns f as a value.
 func Number(f float64) Value {
 	n := math.Float64bits(f)
-	if n >= tagBoolean { // canonicalize a NaN whose bits collide with a tag
+	if n >= tagBoolean { // the bits of this NaN would look like a tag, so use the canonical NaN
 		n = 0xfff8 << tagShift
 	}
 	return Value{numberSentinel(), n}
@@ -178,7 +178,7 @@ func (v Value) asThread() *Thread {
 	return (*Thread)(v.p)
 }
 
-// asProxy returns v if it is a proxy, and nil otherwise.
+// asProxy returns v if it is a userdata created by Lua's newproxy, and nil otherwise.
 func (v Value) asProxy() *proxy {
 	if v.n != tagUserdata || v.p == nullSentinel() {
 		return nil

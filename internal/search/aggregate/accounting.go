@@ -23,18 +23,18 @@ var errPipelineTooLong = fmt.Errorf("SEARCH_LIMIT_OVER An aggregation can have a
 // account charges the time and memory that a plan uses to the command's budget.
 type account struct {
 	*budget.Budget
-	rowBytes int // bytes charged for the current row; released when the next row begins
-	largest  int // size of the largest field loaded into the current row
+	rowBytes     int // bytes charged for the current row; released when the next row begins
+	largestField int // size of the largest field loaded into the current row
 }
 
 // beginRow releases the memory charged for the previous row. Operators call it before producing a row.
 func (a *account) beginRow() {
 	a.Free(a.rowBytes)
-	a.rowBytes, a.largest = 0, 0
+	a.rowBytes, a.largestField = 0, 0
 }
 
-// beginBufferedRow is like beginRow, for a row that an operator has buffered. The row's size in bytes has already been
-// charged.
+// beginBufferedRow is like beginRow, for a row that an operator has buffered. The operator charged size bytes when it
+// buffered the row, and the next beginRow releases them.
 func (a *account) beginBufferedRow(size int) {
 	a.beginRow()
 	a.rowBytes = size
@@ -47,18 +47,19 @@ func (a *account) chargeValue(v expression.Value) bool {
 	return a.Alloc(size) && a.Scan(size-valueBytes)
 }
 
-// chargeField is like chargeValue, for a value loaded from a document. It also raises the CPU budget in proportion to
-// the row's largest field. The sum of the field sizes is not used, because a query can load the same field under many
-// names.
+// chargeField is like chargeValue, for a value loaded from a document. Large documents need more work, so it also
+// raises the CPU budget in proportion to the row's largest field. It does not use the sum of the field sizes, because a
+// query could then inflate its budget by loading one field under many names.
 func (a *account) chargeField(v expression.Value) bool {
-	if size := sizeOf(v); size > a.largest {
-		a.AllowSteps(budget.Product(size-a.largest, budget.StepsPerByte))
-		a.largest = size
+	if size := sizeOf(v); size > a.largestField {
+		a.AllowSteps(budget.Product(size-a.largestField, budget.StepsPerByte))
+		a.largestField = size
 	}
 	return a.chargeValue(v)
 }
 
-// sizeOf returns the size of v in bytes. Memory shared with other values is included, because a reply would repeat it.
+// sizeOf returns the size of v in bytes. Memory that v shares with other values is counted in full, because a reply
+// contains a separate copy for each value.
 func sizeOf(v expression.Value) int {
 	return valueBytes + len(v.Text) + len(v.Source) + sizeOfAll(v.List)
 }

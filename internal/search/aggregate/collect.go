@@ -142,13 +142,15 @@ func (s *collectSpec) readLimit(a *arguments.Reader) error {
 }
 
 // collector implements the COLLECT reducer, which returns the rows of its group as a list of maps. With sort keys, it
-// is a top-k collector that buffers up to 2k rows and then drops the worse half.
+// is a top-k collector, where k is offset+count: it buffers up to 2k rows and then drops the worse half.
 type collector struct {
 	*collectSpec
 	entries []collectedRow
-	trimmed bool // the first offset+count entries are sorted, and a new entry must sort before the last of them
-	bytes   int  // total size of the entries
-	charged int  // highest value of c.bytes so far, which is the amount charged to the budget
+	// trimmed is set once trim has run. The first k entries are then sorted, so a new row is needed only if it sorts
+	// before the k-th entry.
+	trimmed bool
+	bytes   int // total size of the entries
+	charged int // highest value of c.bytes so far, which is the amount charged to the budget
 }
 
 // collectedRow is a row buffered by a collector.
@@ -196,7 +198,7 @@ func (c *collector) project(r *row) expression.Value {
 	}
 	if c.all {
 		for column := range r.values {
-			if c.table.columns[column].state != hidden {
+			if c.table.columns[column].kind != hidden {
 				put(column)
 			}
 		}

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/search/expression"
 )
 
-// DirectDocuments is an optional extension of Documents that copies doc values into rows without formatting and parsing
-// them.
+// DirectDocuments is an optional extension of Documents. It copies doc values (field values stored in the index)
+// straight into rows, whereas Documents.Load formats them as text that must then be parsed again.
 type DirectDocuments interface {
 	// LoadDirect stores the doc value of a field in *dst, with the same result as Load. It leaves *dst unchanged if the
 	// document lacks the field. If it returns false, the caller falls back to Load for all fields of the document.
@@ -17,19 +17,20 @@ type DirectDocuments interface {
 
 // loadDirect is the fast path of loader.load. It reports whether it loaded the row.
 func (l *loader) loadDirect(r *row) bool {
-	if l.origin.direct == nil || l.readsKeys || l.loadAll {
+	if l.origin.direct == nil || l.readsDocuments || l.loadAll {
 		return false
 	}
 	account := &l.origin.rows.account
 	for i, column := range l.columns {
 		if column >= len(r.values) {
-			r.setFn(column, expression.Value{})
+			r.set(column, expression.Value{})
 		}
 		dst := &r.values[column]
 		if !l.origin.direct.LoadDirect(r.hit, &l.fields[i], dst) {
 			return false
 		}
-		if dst.Kind == expression.Text { // numbers are not charged, because the field count bounds their memory
+		// a number is not charged: it has a fixed size, and the number of fields is limited
+		if dst.Kind == expression.Text {
 			account.chargeField(*dst)
 		}
 	}
@@ -37,8 +38,9 @@ func (l *loader) loadDirect(r *row) bool {
 	return true
 }
 
-// GroupsFirst reports whether Stream can be used. This requires that no step needs scores, distances or matched terms,
-// and that a GROUPBY precedes any SORTBY or LIMIT, so that no hit is retained.
+// GroupsFirst reports whether the plan may read its input with Stream. Streamed hits have no scores, distances or
+// matched terms, so no step may need those. A streamed hit is also valid only until the next one is read, so a GROUPBY
+// must consume the hits before any SORTBY or LIMIT.
 func (p *Plan) GroupsFirst() bool {
 	if len(p.source.metrics) > 0 || p.NeedsTerms() {
 		return false

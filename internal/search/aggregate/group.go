@@ -77,7 +77,8 @@ func (g *grouper) next() (*row, error) {
 	return &g.row, nil
 }
 
-// add adds r to all its groups whose leading property values are g.values. It recurses over the remaining properties.
+// add adds r to each group that it belongs to, by recursing over the grouping properties. g.values holds the values
+// chosen for the properties visited so far. For a list-valued property, add recurses once per element.
 func (g *grouper) add(r *row) {
 	n, account := len(g.values), &g.rows.account
 	if !account.Step(1) {

@@ -9,12 +9,12 @@ import (
 
 // Plan is a pipeline of operators compiled from Steps for one index. It can be run only once.
 type Plan struct {
-	steps  *Steps
-	table  *table
-	source *source
-	last   operator
-	load   *loader // the loader to which further fields can be added, or nil
-	rows   *Rows
+	steps      *Steps
+	table      *table
+	source     *source
+	last       operator
+	openLoader *loader // the loader that later steps can add their fields to; nil if they need a new loader
+	rows       *Rows
 	// sortedBy is the primary sort column of the last SORTBY, or -1.
 	sortedBy int
 
@@ -41,8 +41,8 @@ type operator interface {
 }
 
 // Plan compiles the steps for an index. metrics lists the names of the values that the search computes for each hit:
-// the vector distances and ScoreProperty. Each metric becomes a property of the rows, except that FT.HYBRID includes
-// only the metrics named in a LOAD. The error message is meant for the client.
+// the vector distances and ScoreProperty. For FT.AGGREGATE, each metric becomes a property of the rows. For FT.HYBRID,
+// only the metrics named in a LOAD do. The text of a returned error is sent to the client.
 func (s *Steps) Plan(index *schema.Schema, metrics []string) (*Plan, error) {
 	if err := s.checkSize(); err != nil {
 		return nil, err
@@ -93,21 +93,21 @@ type table struct {
 }
 
 type column struct {
-	name  string
-	state state
+	name string
+	kind columnKind
 }
 
-// state describes where the values of a column come from.
-type state uint8
+// columnKind describes where the values of a column come from, or that the column is hidden.
+type columnKind uint8
 
 const (
-	computed state = iota
+	computed columnKind = iota
 	loaded
 	hidden     // not included in replies
-	normalized // the index's sort key of a SORTABLE field, which is normalized unless the field is UNF
+	normalized // the sort key that the index stores for a SORTABLE field; it is case-folded unless the field is UNF
 )
 
-func (t *table) add(name string, s state) int {
+func (t *table) add(name string, s columnKind) int {
 	if t.byName == nil {
 		t.byName = map[string]int{}
 	}
@@ -147,7 +147,7 @@ func (p *Plan) column(name string, anyField bool) int {
 	case field.Sortable:
 		i := t.add(name, normalized)
 		if p.steps.Hybrid {
-			t.columns[i].state = hidden
+			t.columns[i].kind = hidden
 		}
 		p.loadField(i, Field{Name: name, Normalized: !field.Unnormalized, kind: field.Kind})
 		return i
@@ -159,15 +159,16 @@ func (p *Plan) column(name string, anyField bool) int {
 	return -1
 }
 
-// loader returns the operator to which a field load can be added. It reuses the previous loader, unless a step after
-// that loader drops rows or overwrites a column.
+// loader returns the operator that should load the next field. It reuses the previous loader where possible. It adds a
+// new loader if a step since the previous one drops rows, which would make an early load wasteful, or overwrites a
+// column, which would make it wrong.
 func (p *Plan) loader() *loader {
-	if p.load == nil {
-		p.load = &loader{source: p.last, table: p.table, origin: p.source}
-		p.loaders = append(p.loaders, p.load)
-		p.add("Loader", p.load)
+	if p.openLoader == nil {
+		p.openLoader = &loader{source: p.last, table: p.table, origin: p.source}
+		p.loaders = append(p.loaders, p.openLoader)
+		p.add("Loader", p.openLoader)
 	}
-	return p.load
+	return p.openLoader
 }
 
 func (p *Plan) loadField(column int, f Field) {
@@ -175,7 +176,7 @@ func (p *Plan) loadField(column int, f Field) {
 	if n := p.table.schema.Lookup(f.Name); n >= 0 && p.table.schema.Fields[n].HasDocValues() && f.Name != "__key" {
 		f.HasDocValues, f.SchemaIndex = true, n
 	}
-	l.readsKeys = l.readsKeys || !f.HasDocValues
+	l.readsDocuments = l.readsDocuments || !f.HasDocValues
 	l.fields = append(l.fields, f)
 	l.columns = append(l.columns, column)
 }
@@ -210,7 +211,7 @@ func (l *load) compile(p *Plan) error {
 	}
 	for _, f := range l.fields {
 		i := t.find(f.name)
-		if i >= 0 && t.columns[i].state != normalized || p.metricColumn(f.name) >= 0 {
+		if i >= 0 && t.columns[i].kind != normalized || p.metricColumn(f.name) >= 0 {
 			continue
 		}
 		field := Field{Name: f.path, kind: schema.Text}
@@ -220,7 +221,7 @@ func (l *load) compile(p *Plan) error {
 		if i < 0 {
 			i = t.add(f.name, loaded)
 		}
-		t.columns[i].state = loaded
+		t.columns[i].kind = loaded
 		p.loadField(i, field)
 	}
 	return nil
@@ -235,9 +236,9 @@ func (a *apply) compile(p *Plan) error {
 	if i < 0 {
 		i = p.table.add(a.alias, computed)
 	} else {
-		p.load = nil // later loads must not be moved before this step
+		p.openLoader = nil // this step overwrites a column, so later loads must not be moved before it
 	}
-	p.table.columns[i].state = computed
+	p.table.columns[i].kind = computed
 	p.add("Projector - "+c.RootLabel(), &applier{p.last, c, i})
 	return nil
 }
@@ -249,7 +250,7 @@ func (f *filter) compile(p *Plan) error {
 	}
 	p.add("Filter - "+c.RootLabel(), &filterer{p.last, c, p.rows})
 	p.rows.countingOps = append(p.rows.countingOps, p.last)
-	p.load = nil
+	p.openLoader = nil
 	return nil
 }
 
@@ -277,12 +278,13 @@ func (a *sortLimit) compile(p *Plan) error {
 	}
 	if !p.steps.onlyCount && (a.offset > 0 || a.limit > 0 && keys == nil) {
 		name := "Pager/Limiter"
-		if p.steps.Hybrid && keys == nil { // the hits are in score order, so this is reported as a sort
+		// the hits are already sorted by score, so FT.PROFILE reports the limit as a sort
+		if p.steps.Hybrid && keys == nil {
 			name = "Sorter"
 		}
 		p.add(name, &pager{p.last, a.offset, a.limit})
 	}
-	p.load, p.sortedBy = nil, -1
+	p.openLoader, p.sortedBy = nil, -1
 	if len(keys) > 0 {
 		p.sortedBy = keys[0].column
 	}
@@ -315,14 +317,14 @@ func (g *group) compile(p *Plan) error {
 		op.reducers = append(op.reducers, construct)
 		t.add(r.alias, computed)
 	}
-	if !p.table.loadAll { // COLLECT FIELDS * omits columns that were loaded only for a reducer
+	if !p.table.loadAll { // hide the columns that were loaded only for a reducer, so that COLLECT FIELDS * omits them
 		for i := visible; i < len(p.table.columns); i++ {
-			p.table.columns[i].state = hidden
+			p.table.columns[i].kind = hidden
 		}
 	}
 	p.rows.countingOps = nil
 	op.source = p.last // resolving the properties may have added a loader
 	p.add("Grouper", op)
-	p.table, p.load, p.sortedBy = t, nil, -1
+	p.table, p.openLoader, p.sortedBy = t, nil, -1
 	return nil
 }

@@ -32,7 +32,7 @@ func (p *Plan) Stages() (all []Stage) {
 	upstream := time.Duration(0)
 	for _, m := range p.meters {
 		if _, ok := m.operator.(*counter); ok {
-			m.rows = 1 // the count is reported as one row
+			m.rows = 1 // the operator for LIMIT 0 0 returns no rows, but its count is reported as one row
 		}
 		all = append(all, Stage{m.name, m.rows, m.elapsed - upstream})
 		upstream = m.elapsed

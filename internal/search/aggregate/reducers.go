@@ -19,7 +19,8 @@ type reducer interface {
 	result() expression.Value
 }
 
-// cost is the number of bytes that a reducer read and retained for one row.
+// cost holds the numbers of bytes that a reducer has read and has retained while adding one row. Both are charged to
+// the command's budget.
 type cost struct{ read, retained int }
 
 // readCost returns the cost of reading v without retaining anything.
@@ -362,7 +363,7 @@ func newQuantile(r *reduce, _ *Plan, a *arguments.Reader, column int) (func() re
 	if !(fraction >= 0 && fraction <= 1) {
 		return nil, errors.New("SEARCH_PARSE_ARGS Percentage must be between 0.0 and 1.0")
 	}
-	if a.Remaining() > 0 { // the resolution is validated but unused, because the result is exact
+	if a.Remaining() > 0 { // the optional resolution argument is validated but unused, because the quantile is exact
 		if n, err := a.Integer("<resolution>", 0); err != nil {
 			return nil, err
 		} else if n < 1 || n > maxSample {
@@ -423,26 +424,27 @@ func newFirst(r *reduce, p *Plan, a *arguments.Reader, column int) (func() reduc
 type firstValue struct {
 	column, by int // by is -1 for input order
 	descending bool
-	has        bool
+	hasValue   bool
 	value, key expression.Value
-	largest    int // largest combined size of f.value and f.key so far
+	largest    int // largest combined size of value and key so far, which is the amount charged to the budget
 }
 
 func (f *firstValue) add(r *row) cost {
 	v := r.value(f.column)
 	if f.by < 0 {
-		if f.has {
+		if f.hasValue {
 			return cost{}
 		}
 		return f.setResult(v, expression.Value{})
 	}
 	key := r.value(f.by)
-	if f.has {
+	if f.hasValue {
 		n := expression.Compare(key, f.key)
 		if f.descending {
 			n = -n
 		}
-		if f.key.Kind <= expression.Null { // any key takes precedence over a null key
+		// null sorts first, so invert the order to let any other key replace a null key
+		if f.key.Kind <= expression.Null {
 			n = -n
 		}
 		if n >= 0 {
@@ -456,7 +458,7 @@ func (f *firstValue) add(r *row) cost {
 func (f *firstValue) setResult(v, key expression.Value) cost {
 	size := sizeOf(v) + sizeOf(key)
 	c := cost{read: size, retained: max(size-f.largest, 0)}
-	f.value, f.key, f.has, f.largest = v, key, true, max(f.largest, size)
+	f.value, f.key, f.hasValue, f.largest = v, key, true, max(f.largest, size)
 	return c
 }
 

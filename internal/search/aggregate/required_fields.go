@@ -1,6 +1,7 @@
 package aggregate
 
-// StreamsDocuments reports whether the rows are documents with loaded fields, as opposed to groups or empty rows.
+// StreamsDocuments reports whether each output row is a document with loaded fields. It is false if the plan has a
+// GROUPBY or loads no fields.
 func (p *Plan) StreamsDocuments() bool { return p.table.schema != nil && len(p.loaders) > 0 }
 
 // RequiredFields returns the distinct fields that the plan will load, and reports whether it will also load whole

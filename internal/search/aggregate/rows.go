@@ -13,11 +13,11 @@ import (
 
 // Documents gives a Plan access to the contents of documents.
 type Documents interface {
-	// Load calls setFn for each requested field that the document has. i is the field's index in fields, and a nil
+	// Load calls setField for each requested field that the document has. i is the field's index in fields, and a nil
 	// value means null. For a multi-valued field, firstElem is the first element, which expressions use; otherwise
 	// firstElem is nil. Load returns false if the document no longer exists.
 	Load(hit *exec.Hit, fields []Field, setFn func(i int, value, firstElem []byte)) bool
-	// LoadAll is like Load, but calls setFn with the name and value of every field of the document.
+	// LoadAll is like Load, but calls setField with the name and value of every field of the document.
 	LoadAll(hit *exec.Hit, setFn func(name string, value []byte)) bool
 }
 
@@ -41,8 +41,8 @@ type Rows struct {
 	total    int
 	err      error
 	account  account
-	// countingOps lists the operators that update the total. Without a GROUPBY, these are the source and all filters.
-	// Otherwise they are the filters after the last GROUPBY.
+	// countingOps lists the operators that change the result of Total, which CountAll must therefore run to the end.
+	// Without a GROUPBY, these are the source and all filters. Otherwise they are the filters after the last GROUPBY.
 	countingOps []operator
 
 	deadline   time.Time // zero means no deadline
@@ -64,7 +64,7 @@ func (r *row) value(column int) expression.Value {
 	return expression.Value{}
 }
 
-func (r *row) setFn(column int, v expression.Value) {
+func (r *row) set(column int, v expression.Value) {
 	for column >= len(r.values) {
 		r.values = append(r.values, expression.Value{})
 	}
@@ -82,8 +82,8 @@ func (p *Plan) Rows(hits []exec.Hit, docs Documents) *Rows {
 // SetFetchMore sets a function that is called once, when the initial hits are exhausted, to fetch further hits.
 func (p *Plan) SetFetchMore(more func() ([]exec.Hit, error)) { p.source.fetchMore = more }
 
-// AddSkipped adds to the total the number of documents that were dropped before they reached the plan. See
-// Steps.Pushdown.
+// AddSkipped increases Rows.Total by the given number of documents. It is for matching documents that the steps of
+// Steps.Pushdown discarded before they reached this plan.
 func (p *Plan) AddSkipped(documents int) { p.source.skipped += documents }
 
 // Hits consumes all rows and returns the hits that produced them, in their original order. The plan must have no
@@ -150,7 +150,7 @@ func (r *Rows) ResetTotal() { r.total = 0 }
 // Properties calls visit for each visible property of the current row.
 func (r *Rows) Properties(visit func(name string, value expression.Value)) {
 	for i, v := range r.row.values {
-		if v.Kind != expression.Missing && r.table.columns[i].state != hidden {
+		if v.Kind != expression.Missing && r.table.columns[i].kind != hidden {
 			visit(r.table.columns[i].name, v)
 		}
 	}
@@ -202,7 +202,8 @@ func (n *metric) value(hit *exec.Hit) (value float64, ok bool) {
 	return 0, false
 }
 
-// columnsPerStep is the number of columns that cost one step of the CPU budget to clear, or to skip in a reply.
+// columnsPerStep sets the CPU budget charged for the width of a row: one step for this many columns. Even an empty
+// column takes time, because it must be cleared for each row and skipped in the reply.
 const columnsPerStep = 8
 
 func (s *source) next() (*row, error) {
@@ -234,7 +235,7 @@ func (s *source) next() (*row, error) {
 	for i := range s.metrics {
 		n := &s.metrics[i]
 		if value, ok := n.value(hit); ok && n.column >= 0 {
-			s.row.setFn(n.column, expression.NumberValue(value))
+			s.row.set(n.column, expression.NumberValue(value))
 		}
 	}
 	if s.termsColumn >= 0 {
@@ -242,7 +243,7 @@ func (s *source) next() (*row, error) {
 		for _, w := range hit.Terms {
 			terms.List = append(terms.List, expression.TextValue(w.Text))
 		}
-		s.row.setFn(s.termsColumn, terms)
+		s.row.set(s.termsColumn, terms)
 	}
 	return &s.row, nil
 }
@@ -256,7 +257,7 @@ type loader struct {
 	columns []int // destination column of each field
 	loadAll bool
 
-	readsKeys bool // at least one field has no doc values
+	readsDocuments bool // at least one field has no doc values, so the document must be read from the keyspace
 }
 
 func (l *loader) next() (*row, error) {
@@ -281,7 +282,9 @@ func (l *loader) load(r *row) (exists bool) {
 	if l.loadDirect(r) {
 		return true
 	}
-	if l.loadAll && !l.origin.docs.LoadAll(r.hit, func(name string, value []byte) { l.setAny(r, name, value) }) {
+	if l.loadAll && !l.origin.docs.LoadAll(r.hit, func(name string, value []byte) {
+		l.setFieldByName(r, name, value)
+	}) {
 		return false
 	}
 	if len(l.fields) == 0 {
@@ -290,39 +293,40 @@ func (l *loader) load(r *row) (exists bool) {
 	l.origin.rows.account.Step(len(l.fields))
 	for i, f := range l.fields {
 		if f.Name == "__key" {
-			l.setFn(r, l.columns[i], expression.TextValue(string(r.hit.Key)))
+			l.setField(r, l.columns[i], expression.TextValue(string(r.hit.Key)))
 		}
 	}
 	return l.origin.docs.Load(r.hit, l.fields, func(i int, value, firstElem []byte) {
 		kind := l.fields[i].kind
 		if firstElem == nil {
-			l.setFn(r, l.columns[i], valueOf(value, kind))
+			l.setField(r, l.columns[i], valueOf(value, kind))
 			return
 		}
 		v := valueOf(firstElem, kind)
 		v.Source = string(value)
-		l.setFn(r, l.columns[i], v)
+		l.setField(r, l.columns[i], v)
 	})
 }
 
 // loadSteps is the number of steps added to the CPU budget for each field that LOAD * finds.
 const loadSteps = 16
 
-// setFn stores a field in a row if the budget allows it.
-func (l *loader) setFn(r *row, column int, v expression.Value) {
+// setField stores a field in a row if the budget allows it.
+func (l *loader) setField(r *row, column int, v expression.Value) {
 	if l.origin.rows.account.chargeField(v) {
-		r.setFn(column, v)
+		r.set(column, v)
 	}
 }
 
-// setAny stores a field found by LOAD *, and adds a column if no earlier row had the field.
-func (l *loader) setAny(r *row, name string, value []byte) {
+// setFieldByName stores a field found by LOAD *, and adds a column if no earlier row had the field.
+func (l *loader) setFieldByName(r *row, name string, value []byte) {
 	i := l.table.find(name)
 	if i < 0 {
 		i = l.table.add(name, loaded)
 	}
-	l.origin.rows.account.AllowSteps(loadSteps) // a document can have any number of fields
-	l.setFn(r, i, valueOf(value, schema.Text))  // numbers are loaded as strings too, so SORTBY orders them as strings
+	// a document can have any number of fields, so the budget grows with each
+	l.origin.rows.account.AllowSteps(loadSteps)
+	l.setField(r, i, valueOf(value, schema.Text)) // numbers become strings, and sort as strings
 }
 
 // valueOf converts the stored text of a field to a Value. A nil text is null.
@@ -370,7 +374,7 @@ func (a *applier) next() (*row, error) {
 	if !a.account.chargeValue(v) {
 		return nil, a.account.Err()
 	}
-	r.setFn(a.column, v)
+	r.set(a.column, v)
 	return r, err
 }
 
@@ -461,8 +465,8 @@ func (k sortColumn) compare(x, y expression.Value) int {
 // trimSlack is the number of rows, beyond twice the limit, that the sorter buffers before it trims.
 const trimSlack = 1000
 
-// trimBytes is the amount of newly buffered data that triggers an early trim, which keeps large rows within the memory
-// budget.
+// trimBytes is the amount of newly buffered data that makes the sorter trim without waiting for trimSlack rows.
+// Otherwise large rows could exceed the memory budget.
 const trimBytes = 1 << 20
 
 func (s *sorter) next() (*row, error) {
@@ -489,7 +493,7 @@ func (s *sorter) next() (*row, error) {
 	}
 	r := &s.sorted[s.pos]
 	if s.pos > 0 {
-		s.sorted[s.pos-1] = row{} // release the row, which later steps may have enlarged
+		s.sorted[s.pos-1] = row{} // Release the previous row, which later steps may have enlarged.
 	}
 	s.pos++
 	s.account.beginBufferedRow(sizeOfAll(r.values))

@@ -29,9 +29,9 @@ import (
 type Steps struct {
 	Cursor   *Cursor // WITHCURSOR, or nil
 	MaxLimit int     // maximum count in LIMIT; 0 means maxRows
-	// Hybrid selects the rules of FT.HYBRID: property names require their prefix, and scores and sortable fields appear
-	// in rows only if a LOAD names them. Set it before calling ParseStep, and call AddHybridDefaults after the last
-	// step.
+	// Hybrid selects the rules of FT.HYBRID: property names must start with @ or $, and scores and sortable fields
+	// appear in rows only if a LOAD names them. Set it before calling ParseStep, and call AddHybridDefaults after the
+	// last step.
 	Hybrid bool
 	// WithCount indicates that the caller will call Rows.CountAll, so a LIMIT must not end the search early.
 	WithCount bool
@@ -103,9 +103,10 @@ func (s *Steps) DocumentsNeeded(numMatches int) int {
 	return numMatches
 }
 
-// Pushdown returns the steps that can run on a subset of the documents, such as one master's share, to discard
-// documents that cannot be in the result. These are the steps up to the first SORTBY or LIMIT, or up to the last FILTER
-// before a GROUPBY. The result is empty if no document can be discarded.
+// Pushdown returns the leading steps that each master of a cluster can run on its own documents, to discard those that
+// cannot be in the final result. These are the steps up to and including the first SORTBY or LIMIT. If no SORTBY or
+// LIMIT precedes the first GROUPBY, they end with the last FILTER before the GROUPBY or the end of the pipeline. The
+// result has no steps if no document can be discarded.
 func (s *Steps) Pushdown() Steps {
 	pushed := Steps{MaxLimit: s.MaxLimit, WithCount: s.WithCount, Budget: s.Budget}
 	for i, step := range s.list {
@@ -197,7 +198,9 @@ func (s *Steps) ParseStep(args [][]byte) (n int, err error) {
 	default:
 		return 0, nil
 	}
-	if err == nil && len(s.list) > budget.MaxElements { // checked early, because SORTBY and LIMIT scan the list
+	// Check the length while parsing: each SORTBY and LIMIT scans the list, so a huge pipeline could take quadratic
+	// time.
+	if err == nil && len(s.list) > budget.MaxElements {
 		err = errPipelineTooLong
 	}
 	return a.Pos, err

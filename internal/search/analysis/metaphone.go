@@ -60,8 +60,8 @@ func (w *metaphone) isSlavic() bool {
 }
 func (w *metaphone) isGermanic() bool { return w.hasPrefix("SCH") }
 
-// A rule maps the letters at the current position to a phonetic code. It applies if its condition is nil or returns
-// true. The length field is the number of letters that it consumes.
+// A rule maps the letters at the current position to a phonetic code. It applies if the letters match and its condition
+// is nil or returns true. The length field is the number of letters that it consumes.
 type rule struct {
 	letters   string // alternatives, separated by |
 	condition func(w *metaphone) bool
@@ -79,7 +79,7 @@ func doubled(letter, code string) []rule {
 const a = 'A' // the letter at index 0 of rulesByLetter
 
 // rulesByLetter lists the rules for each letter. The first matching rule applies. If none matches, the letter is
-// silent.
+// silent. The comment next to a rule gives an example of a word that the rule is for.
 var rulesByLetter = [26][]rule{
 	'A' - a: vowelRules, 'E' - a: vowelRules, 'I' - a: vowelRules, 'O' - a: vowelRules, 'U' - a: vowelRules,
 	'Y' - a: vowelRules,

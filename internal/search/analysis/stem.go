@@ -60,8 +60,9 @@ var generatedStemmers = map[string]func(*snowball.Env) bool{
 	"serbian": serbian.Stem, "yiddish": yiddish.Stem,
 }
 
-// StemmerVersion returns the number of times that the stemming algorithm for a language has changed. The version is
-// part of each document's fingerprint, so a persisted document that an older algorithm analyzed is indexed again.
+// StemmerVersion returns the number of times that the stemming algorithm for a language has changed. The index includes
+// the version in the content hash (fingerprint) that it persists for each document. After a change of the algorithm the
+// hashes no longer match, so the documents are indexed again.
 func StemmerVersion(language string) uint64 {
 	switch language {
 	case "armenian", "basque", "catalan", "greek", "hindi", "indonesian", "lithuanian", "nepali", "serbian", "yiddish":
@@ -83,7 +84,8 @@ const cacheSets = 1 << 15
 type cacheSet [4]cacheEntry
 
 // A cacheEntry holds the edit that turns a word into its stem. The check field is the XOR of the word's 64-bit hash and
-// the edit. This makes a lock unnecessary: an entry that is torn by concurrent writes matches no word.
+// the edit, and a lookup accepts an entry only if check XOR edit equals the hash of its word. No lock is needed: if
+// concurrent writers leave the two fields from different words, the entry fails this test.
 type cacheEntry struct{ check, edit atomic.Uint64 }
 
 // An edit is encoded in 8 bytes. Byte 0 is the length of the prefix that the stem shares with the word. Byte 1 is the
@@ -129,7 +131,8 @@ func stemFunc(language string) func(word string) string {
 		return func(word string) string {
 			env := snowball.NewEnv(word)
 			stem(env)
-			// Some short Greek and Yiddish words have an empty stem, which would make them all match each other.
+			// Some short Greek and Yiddish words have an empty stem, which would make them all match each other. Use
+			// such a word as its own stem.
 			return cmp.Or(env.Current(), word)
 		}
 	}
@@ -149,8 +152,8 @@ func (s *Stemmer) Prefetch(hash uint64) {
 	}
 }
 
-// maxStemWordLen is the length in bytes of the longest word that is stemmed. The Snowball stemmers copy the whole word
-// for each letter that they replace, so their running time is quadratic in its length.
+// maxStemWordLen is the length in bytes of the longest word that is stemmed. The limit is needed because the Snowball
+// stemmers copy the whole word for each letter that they replace, which takes time quadratic in its length.
 const maxStemWordLen = 512
 
 // AppendStem appends the stem of a lowercase word to dst, for example "run" for "running". If the stem equals the word,

@@ -8,11 +8,12 @@ const minTagalogRoot = 4
 // tagalogPrefixes are the common prefixes of verbs and of nouns derived from them. Longer ones come first.
 var tagalogPrefixes = strings.Fields("makipag nakipag magpa nagpa ipinag ipag maka naka mag nag pag ma na")
 
-// tagalogStem removes the most common affixes of Tagalog: a prefix or the infix -um- or -in-, a repeated first
-// syllable, and a suffix. So kumain, kumakain and pagkain all become kain. Sound changes are not undone.
+// tagalogStem removes the most common affixes of Tagalog, in three steps. First it removes a prefix or, failing that,
+// the infix -um- or -in-. Then it removes a repetition of the first syllable, and finally a suffix. For example,
+// kumain, kumakain and pagkain all become kain. Sound changes that an affix causes in the root are not undone.
 func tagalogStem(word string) string {
 	word = trimTagalogPrefix(word)
-	for _, n := range []int{2, 1} { // a consonant and a vowel, or a single vowel
+	for _, n := range []int{2, 1} { // syllable length: a consonant and a vowel, or a single vowel
 		if len(word) >= n+minTagalogRoot && word[:n] == word[n:2*n] && isTagalogVowel(word[n-1]) {
 			word = word[n:]
 			break

@@ -22,8 +22,8 @@ type Tokenizer struct {
 	// From and To are the byte offsets of the last token in the text. The range includes any backslashes and control
 	// characters that were removed from the token.
 	From, To int
-	// Bigram is the last token together with the following character if both are Han characters, and nil otherwise. See
-	// Chinese.
+	// Bigram is nil unless the last token and the character after it are both Han characters. In that case it holds
+	// these two characters. See [Chinese].
 	Bigram []byte
 	// Copied reports whether the last token is in the tokenizer's scratch buffer instead of being a subslice of the
 	// text.

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// K1 controls how quickly the score saturates as the term frequency grows. RediSearch stores it as a float32.
+	// K1 controls how quickly the score saturates as the term frequency grows. RediSearch stores it as a float32, so it
+	// is rounded in the same way here to give identical scores.
 	K1 = float64(float32(1.2))
 	// B controls how strongly the document's length reduces the score.
 	B = 0.75

@@ -7,14 +7,15 @@
 // # Tombstone garbage collection
 //
 // Each node has a horizon, which is the version up to which it has discarded its tombstones. A node may raise its
-// horizon only when it has all live entries. So if a node has no entry for a name, any definition of that name with a
-// version up to the node's horizon must have been dropped.
+// horizon only when it has every live definition of the cluster up to that version. The horizon can then stand in for
+// the discarded tombstones: if a node has no entry for a name, any definition of that name with a version up to the
+// node's horizon must have been dropped.
 //
 // # FLUSHALL
 //
-// FLUSHALL empties one master, while the other masters still need their indexes. It therefore leaves no tombstones.
-// Instead, it counts as that master's vote to drop the definitions. Once all masters with slots have voted, the entries
-// that predate every vote are dropped.
+// FLUSHALL empties one master, while the other masters still need their indexes. It therefore leaves no tombstones,
+// which would drop the indexes on all masters. Instead, it counts as that master's vote to drop the definitions. Once
+// all masters with slots have voted, the entries that are older than all the votes are dropped.
 package catalog
 
 import (
@@ -37,13 +38,14 @@ func After(v Version, now time.Time) Version {
 	return max(v, Version(max(0, now.UnixNano()))) + 1 + rand.N[Version](1<<16)
 }
 
-// ContentVersion derives a version from the text of a definition that has none, such as one loaded from a Redis RDB
-// file. The version is the same on all nodes with that definition, and is older than any version that [After] returns.
-// A longer definition gets a newer version, because FT.ALTER and FT.SYNUPDATE only add to a definition.
+// ContentVersion derives a version from the text of a definition that has no version, such as one loaded from a Redis
+// RDB file. The version is the same on all nodes with that definition, and is older than any version that [After]
+// returns. A longer definition gets a newer version: FT.ALTER and FT.SYNUPDATE only add to a definition, so the longer
+// of two is presumably the later one.
 func ContentVersion(content string) Version {
 	sum := fnv.New32a()
 	sum.Write([]byte(content))
-	const maxLength = 1 << 24 // keeps the result, read as Unix nanoseconds, no later than 1972
+	const maxLength = 1 << 24 // limits the result to a time in 1972, so that it is older than any real version
 	return Version(min(len(content), maxLength))<<32 + Version(sum.Sum32()) + 1
 }
 
@@ -79,7 +81,7 @@ type Summary struct {
 	Live, Dropped uint64  // checksums of the live entries and of the tombstones
 	Clock         Version // the greatest version that the node has seen
 	Horizon       Version // tombstones up to this version have been discarded
-	Flushed       Version // Clock at the time of the last FLUSHALL; 0 if there is no valid vote
+	Flushed       Version // value of Clock at the last FLUSHALL, which is the node's vote; 0 if there is no valid vote
 	JustFlushed   bool    // the FLUSHALL is so recent that the client is probably about to flush the other masters
 }
 
@@ -89,8 +91,9 @@ func (s Summary) Digest() uint64 { return s.Live + s.Dropped }
 const (
 	// maxTombstones is the number of tombstones above which the older half is discarded.
 	maxTombstones = 1024
-	// voteLifetime is how long the vote of a FLUSHALL is valid. Without this limit, removing the only master that was
-	// never flushed would complete the vote, however old, and drop all indexes of the cluster.
+	// voteLifetime is how long the vote of a FLUSHALL is valid. Suppose that all masters but one were flushed long ago,
+	// and that the remaining master is now removed from the cluster. Without this limit, the old votes would become
+	// unanimous and drop all indexes.
 	voteLifetime = 10 * time.Minute
 	// flushGrace is how long Summary.JustFlushed stays set after a FLUSHALL.
 	flushGrace = 5 * time.Second
@@ -164,8 +167,8 @@ func (c *Catalog) updateTotals(k Key, s Stamp, sign int) {
 	}
 }
 
-// SetHorizon sets the horizon and discards the tombstones up to it. The catalog must contain all live entries up to the
-// horizon.
+// SetHorizon sets the horizon and discards the tombstones up to it. The catalog must contain every live entry of the
+// cluster up to the horizon, because a missing entry would count as dropped.
 func (c *Catalog) SetHorizon(horizon Version) {
 	c.summary.Horizon, c.summary.Clock = horizon, max(c.summary.Clock, horizon)
 	for k, s := range c.stamps {
@@ -175,8 +178,8 @@ func (c *Catalog) SetHorizon(horizon Version) {
 	}
 }
 
-// Prune raises the horizon if there are too many tombstones, and reports whether it did. The catalog must have all
-// live entries.
+// Prune raises the horizon if there are too many tombstones, and reports whether it did. The catalog must contain every
+// live entry of the cluster, because an entry that is missing below the horizon counts as dropped.
 func (c *Catalog) Prune() bool {
 	if c.tombstones <= maxTombstones {
 		return false

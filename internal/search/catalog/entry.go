@@ -9,11 +9,11 @@ import (
 type Entry struct {
 	Key
 	Stamp
-	Target string // the name of the index, if Alias is set
+	Target string // name of the index that the alias refers to, if Alias is set
 	Text   string // the commands that create the index or dictionary
 
 	Alias       bool
-	Backfilling bool // the index does not contain all documents yet
+	Backfilling bool // the index is still adding the existing keys, so it does not contain all documents yet
 	Replacing   bool // an older version of the index serves queries until the backfill is complete
 }
 
@@ -32,7 +32,8 @@ func flagsOf(e *Entry) (flags uint64) {
 	return flags
 }
 
-// argsPerEntry is the number of arguments in an encoded entry: name, version, flags, and target or text.
+// argsPerEntry is the number of arguments in an encoded entry. They are the name, the version, the flags and the
+// content, which is Target for an alias and Text otherwise.
 const argsPerEntry = 4
 
 // AppendArgs encodes the entry as command arguments and appends them to argv.

@@ -12,8 +12,8 @@ type Node struct {
 	Entries  map[Key]Entry // required only by Reconcile
 }
 
-// flushedOnAll returns the version up to which all masters with slots have voted, by running FLUSHALL, to drop the
-// entries.
+// flushedOnAll returns the version up to which all masters with slots have voted to drop the entries. A master votes by
+// running FLUSHALL. The result is 0 unless all of them have voted.
 func flushedOnAll(nodes []Node) Version {
 	var votes []Version
 	for _, n := range nodes {
@@ -46,7 +46,9 @@ func Flushing(nodes []Node) bool {
 type Repair struct {
 	Reset   bool    // first discard all definitions
 	Entries []Entry // entries to install if Catalog.Accepts them; aliases follow their indexes
-	Horizon Version // if nonzero, the new GC horizon; set it only if the node's checksum then equals Live
+	// Horizon, if not 0, is the node's new tombstone GC horizon. The node may adopt it only if it has all live entries,
+	// that is, if its Summary.Live equals Live after Entries were installed.
+	Horizon Version
 	Live    uint64
 }
 
@@ -72,9 +74,11 @@ func Reconcile(nodes []Node) []Repair {
 	return repairs
 }
 
-// merge returns the newest entry for each key. It turns an entry into a tombstone in three cases: the entry's version
-// is at most flushedVersion, a node has dropped the entry and discarded the tombstone, or the entry is an alias without
-// an index.
+// merge returns the newest entry for each key. It turns an entry into a tombstone in three cases:
+//
+//   - The entry's version is at most flushedVersion, so all masters have flushed it.
+//   - A node has dropped the entry and has since discarded the tombstone.
+//   - The entry is an alias whose index does not exist.
 func merge(sources []Node, flushedVersion Version) map[Key]Entry {
 	merged := map[Key]Entry{}
 	for _, n := range sources {
@@ -142,7 +146,9 @@ func repair(n Node, merged map[Key]Entry, horizon Version) (r Repair) {
 		}
 		return -1
 	})
-	if horizon > n.Horizon || len(r.Entries) != 0 { // the entries may include tombstones from before the horizon
+	// The entries may include tombstones that are older than the horizon. Setting the horizon, even to the same value,
+	// makes the node discard them.
+	if horizon > n.Horizon || len(r.Entries) != 0 {
 		r.Horizon = horizon
 	}
 	return r

@@ -16,12 +16,13 @@ import (
 //	fox     1   4 5   9        scores  1: .4       4: .7  5: .4       9: .9
 //	red       2 4   7 9
 //
-// An operator must add nothing to a document that it did not match. That holds for terms and unions of terms, because a
-// term scores only the documents in its posting list. It holds for an intersection only if the intersection matches
-// every document being scored, so an intersection below a union rules out bulk scoring.
+// This is correct only if no operator adds a score to a document that the operator does not match. Terms and unions of
+// terms are safe, because a term scores only the documents in its posting list. An intersection is safe only if it
+// matches every document being scored. In (a b) | c, a document with only a and c would wrongly get the score of a. An
+// intersection below a union therefore rules out bulk scoring.
 
-// seekDivisor selects the intersection strategy. If the documents to score are fewer than 1/seekDivisor of a posting
-// list, seeking to each of them is faster than scanning the list.
+// seekDivisor selects the strategy of accumulator.intersect. If the number of documents to score is less than
+// 1/seekDivisor of the length of a posting list, seeking to each document is faster than scanning the list.
 const seekDivisor = 16
 
 // bulkScorer is implemented by operators that may support term-at-a-time scoring.
@@ -42,17 +43,18 @@ type accumulator struct {
 	ranks segment.RankedBitset // the documents being scored; maps a document number to its rank
 	docs  []uint16             // the documents being scored, by rank
 	norms []float64            // k1 times the BM25 length norm, by rank
-	spare [][]float64          // free list of getScores
+	spare [][]float64          // recycled score arrays, for getScores
 
 	entries []postingRef   // result buffer of intersect
-	scored  segment.Bitset // ranks already scored by a term of the current expansionOp
+	scored  segment.Bitset // ranks of the documents that a term of the current expansionOp has already scored
 	chunk   segment.Bitset // scratch space for collectBulk
 
 	// State of keepCompetitive:
 	competitive segment.Bitset
 	bounds      []scoreBound
-	// drift compensates the precomputed score bounds (impacts) for growth of the average document length since the
-	// segment was built. It is the old average divided by the current average, capped at 1.
+	// drift corrects the score bounds that were precomputed when the segment was built. Those bounds are too low if the
+	// average document length has grown since then. drift is the old average divided by the current average, capped at
+	// 1.
 	drift         float64
 	shortListDocs int // posting lists up to this length count as short (see maxscore.go)
 }
@@ -102,9 +104,9 @@ func (t *termOp) addScores(acc *accumulator, scores []float64) {
 // postingRef pairs the rank of a document being scored with the index of its posting in a term's posting list.
 type postingRef struct{ rank, entry uint16 }
 
-// intersect returns the documents being scored that contain t in a queried field. The result is valid until the next
-// call. Collecting the postings first keeps the caller's loop free of unpredictable branches, so that its cache misses
-// overlap.
+// intersect returns the postings of t for the documents being scored, omitting postings outside the queried fields. The
+// result is valid until the next call. Collecting the postings in a separate pass keeps unpredictable branches out of
+// the caller's scoring loop, so the CPU can overlap the cache misses of several iterations.
 func (acc *accumulator) intersect(t *termOp) []postingRef {
 	refs := acc.entries[:0]
 	if n := len(acc.docs); n < len(t.Docs)/seekDivisor || t.Dense != nil && n < len(t.Docs)/2 {

@@ -13,8 +13,8 @@ func (s *searcher) mayBeChinese(word string) bool {
 	return s.Index.HasChinese() && analysis.HasHan(word)
 }
 
-// orChinese tokenizes words as Chinese text, and returns the union of op and a phrase query for the resulting tokens.
-// It returns op itself if the tokens equal the words.
+// orChinese lets a query find words in documents that were tokenized as Chinese. It splits words into Chinese tokens,
+// and returns the union of op and a phrase query for those tokens. It returns op itself if the tokens equal the words.
 func (s *searcher) orChinese(op operator, words []string, a *query.Attributes) operator {
 	if !slices.ContainsFunc(words, s.mayBeChinese) {
 		return op
@@ -26,8 +26,9 @@ func (s *searcher) orChinese(op operator, words []string, a *query.Attributes) o
 	return s.newUnion([]operator{op, s.planPhrase(tokens, a)}, 1)
 }
 
-// orChineseSynonyms returns the union of op and the Chinese phrase queries for the synonyms of n. The index cannot
-// record the synonym groups of a Chinese word that is longer than a bigram, so they are expanded at query time.
+// orChineseSynonyms returns the union of op and the Chinese phrase queries for the synonyms of n. Synonyms are normally
+// indexed together with each token. A Chinese word that is longer than a bigram is never a single token, so its
+// synonyms must be expanded at query time instead.
 func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 	synonyms := *s.Index.Synonyms()
 	groups := synonyms.Groups([]byte(n.Text))
@@ -48,7 +49,7 @@ func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 			related = append(related, other)
 		}
 	}
-	slices.Sort(related) // keeps the order of floating-point additions deterministic
+	slices.Sort(related) // a fixed order makes the floating-point sum of the scores deterministic
 	for _, other := range related {
 		op = s.orChinese(op, []string{other}, &n.Attributes)
 	}
@@ -58,9 +59,12 @@ func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 // tokenizeChinese splits words as the tokenizer for Chinese documents would, and returns one term per position.
 func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
 	var tokenizer analysis.Tokenizer
-	wasBigram, endsInBigram := false, false // endsInBigram: the preceding bigram already contains the last token
+	// endsInBigram means that the last token is a single character that the bigram before it already contains, so the
+	// token is redundant.
+	wasBigram, endsInBigram := false, false
 	for _, word := range words {
-		if !analysis.HasHan(word) { // do not tokenize the word again: it may contain escaped separators
+		// keep the word whole: tokenizing it again would split it at separators that the query escaped
+		if !analysis.HasHan(word) {
 			tokens = append(tokens, word)
 			wasBigram, endsInBigram = false, false
 			continue

@@ -51,7 +51,7 @@ func (c *collector) collect(view *index.SegmentView, docs segment.Bitset, root o
 		return
 	}
 	for doc := range docs.All {
-		// When sorting by ID, the first k documents are the result.
+		// When sorting by ID, the first k documents are the result, so stop once there are k.
 		if c.options.SortBy == ByDocID && c.worst != nil || !c.shouldContinue() {
 			return
 		}
@@ -89,8 +89,8 @@ func (c *collector) matchDoc(root operator, doc uint16) *match {
 	return m
 }
 
-// shouldContinue is called before each document and reports whether there is time left. It calls Options.Pause and
-// checks the deadline every deadlineCheckDocs documents.
+// shouldContinue is called before each document and reports whether there is time left. Once every deadlineCheckDocs
+// documents, it calls Options.Pause and checks the deadline.
 func (c *collector) shouldContinue() bool {
 	c.docsSeen++
 	if c.docsSeen%deadlineCheckDocs == 0 {
@@ -114,11 +114,11 @@ func (c *collector) buildDetails(m *match, view *index.SegmentView, doc uint16) 
 	if d.distances == nil && d.explanation == nil && d.terms == nil {
 		return nil
 	}
-	c.searcher.alloc(d.size()) // if the budget is exceeded, the search stops before the next document
+	c.searcher.alloc(d.size()) // if this exceeds the memory budget, the search stops before the next document
 	return &d
 }
 
-// size estimates the memory of the details that grow with the query. d may be nil.
+// size estimates the memory of the terms and the explanation, whose sizes grow with the query. d may be nil.
 func (d *hitDetails) size() int {
 	if d == nil {
 		return 0
@@ -148,7 +148,8 @@ func (c *collector) collectBulk(view *index.SegmentView, docs segment.Bitset, ro
 	if c.options.Offset+c.options.Limit == 0 {
 		return 0
 	}
-	// All scores are zero if the index has no text or the query has no terms, so the first documents win.
+	// All scores are zero if the index has no text or the query has no terms. Ties are ranked by document ID, so the
+	// first k documents are the result.
 	if c.scorer.avgLength == 0 || scoresZero(root.(operator)) {
 		for doc := range docs.All {
 			if c.worst != nil || !c.shouldContinue() {
@@ -199,7 +200,9 @@ func (c *collector) scoreChunk(acc *accumulator, view *index.SegmentView, docs s
 	root.addScores(acc, scores)
 	for rank, doc := range acc.docs {
 		if c.worst != nil && scores[rank] >= 0 && float64(view.MaxDocScore)*scores[rank] <= c.worst.score {
-			continue // too low even with the highest document score, so avoid the cache miss of view.Score
+			// the document cannot enter the top k even with the segment's highest document score, so skip it before
+			// view.Score causes a cache miss
+			continue
 		}
 		if !c.shouldContinue() {
 			break
@@ -248,7 +251,8 @@ func (c *collector) compare(x, y *candidate) int {
 		return -1
 	}
 	order := cmp.Compare(x.doc, y.doc)
-	if x.view != y.view { // segments are in ID order; reading each document's ID would cause cache misses
+	// segments are in ID order, so compare them instead of the documents' IDs, which would cause cache misses
+	if x.view != y.view {
 		order = cmp.Compare(x.view.FirstID, y.view.FirstID)
 	}
 	if c.options.SortBy == ByDocID {

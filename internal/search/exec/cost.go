@@ -7,22 +7,24 @@ import (
 )
 
 // Cost model. Handing a search to another thread and receiving its reply takes longer than most searches do. A search
-// can therefore start on the event loop with a time budget. It estimates the cost of each step in advance and is
-// suspended before the first step that exceeds the budget (see Execution.RunWithin). The decision never depends on the
-// clock, so a given query always takes the same path.
+// can therefore start on the event loop with a time budget. It estimates the cost of each step in advance, and is
+// suspended before the first step that would exceed the budget. Another goroutine then finishes it (see
+// Execution.RunWithin). The decision never depends on the clock, so a given query on given data is always suspended at
+// the same point.
 //
 // The costs are rough estimates for one 2 GHz core:
 const (
-	costBitsetWord = 4 * time.Nanosecond // per query node and 64 documents
+	costBitsetWord = 4 * time.Nanosecond // one 64-document word of the bitset of one query node
 	costEntry      = 2 * time.Nanosecond // adding a posting or column entry to a bitset, or skipping a term
 	costPrunedDoc  = 3 * time.Nanosecond // one matching document under MaxScore pruning, which skips most matches
 	// processing one score, position, polygon edge pair, write buffer token or sort key
-	costScore      = 25 * time.Nanosecond
-	costTerm       = 100 * time.Nanosecond // comparing a term with a pattern, or opening its posting list
-	costMatch      = 200 * time.Nanosecond // building and scoring the match tree of a document
-	costLookup     = time.Microsecond      // looking up a term in a segment
-	costDistance   = 20 * time.Nanosecond  // a vector distance, plus one nanosecond per 8 bytes of the vector
-	distancesPerEF = 25                    // distances that an HNSW search computes per unit of efSearch
+	costScore  = 25 * time.Nanosecond
+	costTerm   = 100 * time.Nanosecond // comparing a term with a pattern, or opening its posting list
+	costMatch  = 200 * time.Nanosecond // building and scoring the match tree of a document
+	costLookup = time.Microsecond      // looking up a term in a segment
+	// computing one vector distance; distanceCost adds a part that depends on the vector's size
+	costDistance   = 20 * time.Nanosecond
+	distancesPerEF = 25 // distances that an HNSW search computes per unit of efSearch
 )
 
 // spend charges the cost of n operations before they are performed, and reports whether the search may perform them.
@@ -36,8 +38,8 @@ func (s *searcher) spend(n int, cost time.Duration) bool {
 	return !s.isOverBudget() && !s.stopped
 }
 
-// isMetered reports whether the search has a time budget or a work limit. Without either, callers skip the cost
-// estimates that are themselves expensive to compute.
+// isMetered reports whether the search has a time budget or a work limit. If it has neither, callers can skip cost
+// estimates that are expensive to compute.
 func (s *searcher) isMetered() bool { return s.budget != 0 || s.maxWork != 0 }
 
 // metered wraps a term predicate that takes nanosPerByte nanoseconds for each byte of the term. The wrapper charges
@@ -58,7 +60,7 @@ func (c *collector) docCost(view *index.SegmentView, bulk bool) time.Duration {
 	switch o := c.options; {
 	case o.Offset+o.Limit == 0 || o.SortBy == ByDocID:
 		return 0
-	case o.Offset+o.Limit > smallTopK: // pruning skips few documents, and the rest are sorted
+	case o.Offset+o.Limit > smallTopK: // with a large k, pruning skips few documents, and many must be sorted
 		return 3 * costMatch
 	case bulk && view.AvgLength != 0:
 		return costPrunedDoc

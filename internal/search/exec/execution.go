@@ -29,11 +29,11 @@ type Execution struct {
 func Begin(ix *index.Index, q query.Node) *Execution { return &Execution{ix: ix, query: q} }
 
 // RunWithin runs the search until its estimated cost would exceed budget, and reports whether the search is complete.
-// RunWithin may be called at most once.
+// In either case, Finish returns the result. RunWithin may be called at most once.
 func (e *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
 	resumable := false
 	defer func() {
-		if !resumable { // also runs after a panic
+		if !resumable { // this also holds after a panic
 			e.close()
 			e.searcher = nil
 		}
@@ -106,7 +106,7 @@ func (e *Execution) run() (done bool) {
 			break
 		}
 		if !affordable {
-			e.timedOut = false // not a timeout: Finish resumes at this segment
+			e.timedOut = false // only the time budget ran out, not the deadline; Finish resumes at this segment
 			return false
 		}
 		e.collector.total += n

@@ -71,8 +71,9 @@ func (s *searcher) affixTerms(kind int, n *query.Affix, limit int) [][]termRef {
 	return s.scanTerms(kind, affix, func([]byte) bool { return true }, limit)
 }
 
-// excludeDerived wraps a term predicate so that it rejects derived terms (stems, synonym groups and phonetic codes) if
-// a TEXT field has WITHSUFFIXTRIE. Without that option, stems match too, as in Redis.
+// excludeDerived wraps a term predicate for a suffix, infix or wildcard query. If any TEXT field has WITHSUFFIXTRIE,
+// the wrapper rejects derived terms: stems, synonym groups and phonetic codes. Otherwise the predicate is returned
+// unchanged, so derived terms can match, as stems do in Redis.
 func (s *searcher) excludeDerived(kind int, matches func(word []byte) bool) func(word []byte) bool {
 	hasSuffixTrie := func(f schema.Field) bool { return f.Kind == schema.Text && f.SuffixTrie }
 	if kind != segment.KindText || !slices.ContainsFunc(s.Index.Schema().Fields, hasSuffixTrie) {
@@ -88,8 +89,8 @@ type termRef struct {
 }
 
 // scanTerms scans the term dictionaries for the terms of the given kind that start with prefix and for which matchFn
-// returns true. It returns the first limit terms in sorted order, or all terms if limit is negative. Each element of
-// the result locates one term in all the segments that contain it.
+// returns true. It returns the matching terms in sorted order, cut off after limit terms unless limit is negative. Each
+// element of the result stands for one term, and has a termRef for each segment that contains the term.
 func (s *searcher) scanTerms(kind int, prefix []byte, matchFn func(text []byte) bool, limit int) (terms [][]termRef) {
 	begin := segment.AppendTerm(nil, kind, prefix)
 	var refs []termRef

@@ -60,8 +60,8 @@ func newExplanation(child *Explanation, format string, values ...any) *Explanati
 	return e
 }
 
-// explainSum explains the score of a match as the weighted sum of its children. It calls explainLeaf for each match
-// that has no children.
+// explainSum explains the score of a match as the weighted sum of the scores of its children. It calls explainLeaf for
+// each match that has no children. sumOf is the label of the sum in the text.
 func explainSum(
 	m *match, sumOf string, score func(*match) float64, explainLeaf func(*match) *Explanation,
 ) *Explanation {

@@ -15,12 +15,15 @@ func newFuzzyMatcher(text string, distance int) *fuzzyMatcher {
 	return f
 }
 
-// matches reports whether word is within f.distance edits of f.text. RediSearch is slightly more lenient, and so is
-// matches: it also accepts a word that is within the distance after its last character is removed, provided that the
-// whole word is within the distance of some prefix of f.text.
+// matches reports whether word is within f.distance edits of f.text. To agree with RediSearch, it also accepts a word
+// that meets both of these conditions:
 //
-// The distance between two strings is at least the difference of their lengths. Only a diagonal band of the dynamic
-// programming table is therefore computed, and the time is linear in the length of the word.
+//   - Without its last character, the word is within the distance of f.text.
+//   - The whole word is within the distance of some prefix of f.text.
+//
+// The distance between two strings is at least the difference of their lengths, so cells far from the diagonal of the
+// dynamic programming table always exceed f.distance. Only a band around the diagonal is therefore computed, and the
+// time is linear in the length of the word.
 func (f *fuzzyMatcher) matches(word []byte) bool {
 	row, n, tooFar := f.row, len(f.text), f.distance+1
 	if len(word) > utf8.UTFMax*(n+tooFar) { // too long even if every rune takes 4 bytes; skip counting the runes
@@ -39,7 +42,7 @@ func (f *fuzzyMatcher) matches(word []byte) bool {
 		r, size := utf8.DecodeRune(word)
 		word = word[size:]
 		from, to := max(0, numRead-tooFar), min(n, numRead+f.distance)
-		if to == numRead+f.distance { // this cell enters the band
+		if to == numRead+f.distance { // row[to] was outside the band until now, so initialize it
 			row[to] = tooFar
 		}
 		diagonal, rowMin := row[from], min(numRead, tooFar)

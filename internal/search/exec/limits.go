@@ -8,20 +8,22 @@ import (
 )
 
 // Resource limits. A single step of a search can take much time or memory: for example, a phrase may repeat a word that
-// occurs a million times in one document. The estimates of cost.go therefore also schedule the deadline checks, and
-// memory that grows with the query is charged to Options.Budget. A search that exceeds a limit stops: its operators
-// return early, and their results are ignored.
+// occurs a million times in one document. Checking limits only between steps is therefore not enough. The deadline is
+// checked whenever the estimated work (see cost.go) has grown by checkInterval, and memory that grows with the query is
+// charged to Options.Budget. A search that exceeds a limit stops: its operators return early, and their results are
+// ignored.
 
 const (
 	checkInterval = 200 * time.Microsecond // estimated work between two reads of the clock
-	costStep      = costScore              // cost of one step as defined by package budget
+	costStep      = costScore              // estimated time of one unit of work in package budget
 
 	// matchCostItems is the number of positions or operators whose processing is already included in costMatch. Only
 	// larger documents and queries are charged extra.
 	matchCostItems = 256
 
-	// A query may read basePositions positions in one document, plus positionsPerOccurrence for each occurrence of its
-	// most frequent term. The limit is needed because the positions are read and sorted without a deadline check.
+	// These constants limit the term positions that a query may read in one document. The limit is basePositions, plus
+	// positionsPerOccurrence for each occurrence of the query term that is most frequent in the document. It is needed
+	// because the positions are read and sorted without a deadline check.
 	basePositions          = 1 << 22
 	positionsPerOccurrence = 16
 )

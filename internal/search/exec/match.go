@@ -15,7 +15,7 @@ type match struct {
 	freq         uint32
 	term         *termOp  // for matchTerm
 	distance     float64  // for matchDistance
-	distanceName string   // the field under which the distance is returned, or ""
+	distanceName string   // for matchDistance: the name of the distance in the reply, or ""
 	children     []*match // for the kinds in matchAggregate
 }
 
@@ -26,8 +26,9 @@ const (
 	matchTerm         matchKind = 1 << iota // a word, stem, synonym group, phonetic code or tag
 	matchUnion                              // the matching children of a union or expansion
 	matchIntersection                       // all children of an intersection
-	matchHybrid                             // a filtered KNN match: the vector distance and the match of the filter
-	matchVirtual                            // a match without a term, such as that of * or a negation
+	// a filtered KNN match; its children are the vector distance and the match of the filter
+	matchHybrid
+	matchVirtual // a match without a term, such as that of * or a negation
 	matchNumeric
 	matchDistance
 )
@@ -58,7 +59,7 @@ func (m *match) appendDistances(dst []Distance) []Distance {
 	return dst
 }
 
-// appendTerms appends the matched terms that have positions to dst.
+// appendTerms appends the matched terms to dst. It skips terms that have no positions.
 func (m *match) appendTerms(dst []index.MatchedTerm) []index.MatchedTerm {
 	if m.kind == matchTerm && m.term.HasPositions() {
 		dst = append(dst, index.MatchedTerm{Text: m.term.text, IDF: m.term.idf})
@@ -118,8 +119,9 @@ func (m *match) countPositions() (total, perTerm int) {
 	return total, perTerm
 }
 
-// slop returns the divisor by which the TFIDF and legacy BM25 scorers penalize distant terms. As in RediSearch, it is
-// the Euclidean norm of the minimum distances between consecutive children.
+// slop returns the divisor by which the TFIDF and legacy BM25 scorers penalize terms that are far apart in the
+// document. As in RediSearch, it takes the minimum distance between the positions of each two consecutive children, and
+// returns the Euclidean norm of those distances.
 func (m *match) slop() int {
 	if m.kind&matchAggregate == 0 || len(m.children) <= 1 {
 		return 1

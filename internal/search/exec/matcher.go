@@ -10,8 +10,9 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// Matcher tests single documents against queries, like a percolator. It searches an index that holds one document at a
-// time, so its results agree with those of Search. A Matcher is not safe for concurrent use.
+// Matcher tests single documents against queries, like Elasticsearch's percolator. It runs the regular search code on
+// an index that holds only the loaded document, so its results agree with those of Search. A Matcher is not safe for
+// concurrent use.
 type Matcher struct {
 	ix index.SingleDoc
 
@@ -22,9 +23,9 @@ type Matcher struct {
 	memory     budget.Budget
 }
 
-// The limits of MatchesWithinLimits.
+// The limits of MatchesWithinLimits. The allowance is the work that one query may do on one document.
 const (
-	matcherSteps     = 1 << 20 // base allowance; each byte of the document adds budget.StepsPerByte
+	matcherSteps     = 1 << 20 // allowance for an empty document, in steps; each byte adds budget.StepsPerByte
 	sharedAllowances = 4       // all expensive queries together may use this many allowances
 	cheapDivisor     = 64      // a query is expensive if it uses more than 1/cheapDivisor of its allowance
 )
@@ -45,13 +46,15 @@ func (m *Matcher) Load(doc *index.Document) error {
 func (m *Matcher) Matches(q query.Node, o *Options) bool {
 	s := newSearcher(m.ix.Index, o)
 	defer s.close()
-	return s.matchesFirst(q)
+	return s.matchesFirstDoc(q)
 }
 
-// MatchesWithinLimits is like Matches, but limits the work, so that queries registered by other clients do not delay
-// the client that wrote the document. Each query has a work limit proportional to the document's size. A second limit,
-// also proportional to that size, applies to the total work of all expensive queries since Load. If a limit is
-// exceeded, MatchesWithinLimits returns an error of package budget.
+// MatchesWithinLimits is like Matches, but limits the work. It is for standing queries, which are tested whenever a
+// document is written: without limits, one client's queries could stall another client's write.
+//
+// Each query has a work limit proportional to the document's size. A second limit, also proportional to that size,
+// applies to the total work of all expensive queries (see cheapDivisor) since Load. If a limit is exceeded,
+// MatchesWithinLimits returns an error of package budget.
 func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
 	m.options, m.memory = *o, budget.Fixed()
 	m.options.Budget = &m.memory
@@ -59,7 +62,7 @@ func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
 	defer s.close()
 	cheap := m.allowance / cheapDivisor
 	s.maxWork = max(cheap, min(m.allowance, m.sharedLeft))
-	matches := s.matchesFirst(q)
+	matches := s.matchesFirstDoc(q)
 	if s.spent > cheap {
 		m.sharedLeft -= min(s.spent, s.maxWork)
 	}
@@ -69,8 +72,8 @@ func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
 	return matches, nil
 }
 
-// matchesFirst reports whether the first document of the index matches a query.
-func (s *searcher) matchesFirst(q query.Node) bool {
+// matchesFirstDoc reports whether the first document of the index matches a query.
+func (s *searcher) matchesFirstDoc(q query.Node) bool {
 	root := s.plan(q)
 	if root == nil || s.err != nil || s.stopped || s.LiveDocs == 0 {
 		return false

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// Matches iterates over all matching documents in ID order, without scoring them. It takes one bit per document,
-// whereas a Hit takes over a hundred bytes. See Options.Unscored.
+// Matches iterates over all matching documents in ID order, without scoring them. It stores the matches as bitsets,
+// with one bit per document, whereas a list of hits takes over a hundred bytes per match. See Options.Unscored.
 type Matches struct {
 	segments []segmentMatches // the remaining segments
 	word     int              // index of the first word of segments[0].docs that may be nonzero
@@ -49,6 +49,6 @@ func (m *Matches) Next() *Hit {
 		}
 		m.segments, m.word = m.segments[1:], 0
 	}
-	*m = Matches{} // an exhausted cursor must not keep the segments in memory
+	*m = Matches{} // drop the references, so that an exhausted iterator does not keep segments in memory
 	return nil
 }

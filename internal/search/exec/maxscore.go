@@ -13,8 +13,9 @@ import (
 // list stores its top postings in descending order of score. The remaining postings are called the tail, and the list
 // stores an upper bound for their scores (see segment.Impacts).
 //
-// The threshold is divided among the terms of the query. A competitive document must exceed the per-term threshold of
-// at least one term, so it is among the first top postings of that term:
+// The threshold is split into one threshold per query term, each at least as high as the term's tail bound. A
+// document's score is the sum of its term scores, so it can exceed the total only if it exceeds the threshold of at
+// least one term. Such a document is near the start of that term's top postings:
 //
 //	threshold 5.0    fox   3.1  2.9  2.9 | 2.6  2.6 ...  tail: 2.0     term threshold: 2.7
 //	                 red   2.6  2.4 | 2.1  2.1  2.1 ...  tail: 1.8                     2.3
@@ -23,7 +24,8 @@ import (
 // changes neither the total count nor the hits.
 //
 // A short list has no tail: all of its postings are treated as top postings. If the tail bounds alone add up to more
-// than the threshold, the length limit for short lists is raised, which removes more tails from the sum.
+// than the threshold, the threshold cannot be split. Longer lists are then treated as short too, which removes their
+// tail bounds from the sum.
 
 // scoreBound holds the score upper bounds of one term, or of the expansions of one prefix, wildcard or fuzzy term, in
 // the current segment.
@@ -39,7 +41,8 @@ type scoreBound struct {
 func (acc *accumulator) keepCompetitive(
 	dst []uint16, view *index.SegmentView, matches segment.Bitset, root bulkScorer, avgLength, minScore float64,
 ) []uint16 {
-	// If the index's average document length has grown since the segment was built, all its postings score higher.
+	// If the index's average document length has grown since the segment was built, all postings score higher than the
+	// stored bounds assume. drift corrects the bounds for that.
 	acc.drift = min(1, view.AvgLength/avgLength)
 	const rounding = 1 + 1e-9
 	threshold := minScore / (float64(view.MaxDocScore) * rounding)
@@ -62,7 +65,8 @@ func (acc *accumulator) keepCompetitive(
 }
 
 // keepAbove is the second half of keepCompetitive. It keeps the documents that may exceed the per-term threshold of at
-// least one term. fraction places each term's threshold between its tail bound (0) and its maximum score (1).
+// least one term. Each term's threshold is interpolated by fraction: 0 gives the term's tail bound, and 1 gives its
+// maximum score.
 func (acc *accumulator) keepAbove(dst []uint16, matches segment.Bitset, fraction float64) []uint16 {
 	acc.competitive = append(acc.competitive[:0], make(segment.Bitset, len(matches))...)
 	for _, b := range acc.bounds {

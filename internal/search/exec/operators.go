@@ -12,8 +12,8 @@ import (
 // computes the set of matching documents. Then the match method returns scoring details for some of those documents. It
 // accepts documents in any order, but is fastest in ascending order.
 type operator interface {
-	// estimate returns the estimated number of matches. The estimates equal RediSearch's, because they determine the
-	// order of an intersection's children, which affects slop and therefore scores.
+	// estimate returns the estimated number of matches. The estimates must equal RediSearch's: they determine the order
+	// of an intersection's children, and that order affects the slop penalty in scores.
 	estimate() float64
 	// findDocs adds the matching documents of the segment with index segIdx to dst, and makes that segment current.
 	findDocs(segIdx int, dst segment.Bitset)
@@ -129,11 +129,13 @@ func (op *unionOp) match(doc uint16) *match {
 // expansionOp matches the documents that contain one of the expansions of a prefix, suffix, infix, wildcard or fuzzy
 // term. If a document contains several expansions, only the first is scored.
 type expansionOp struct {
-	searcher  *searcher
-	terms     []*termOp
-	weight    float64
-	termOfDoc []uint16 // by document: 1 + index of its first matching term, or 0; built lazily by match
-	maxDoc    int      // length of termOfDoc for the current segment
+	searcher *searcher
+	terms    []*termOp
+	weight   float64
+	// termOfDoc maps a document number to 1 + the index of the first of terms that the document contains, or to 0 if it
+	// contains none. The match method builds it on first use in each segment.
+	termOfDoc []uint16
+	maxDoc    int // length of termOfDoc for the current segment
 	result    match
 }
 
@@ -257,7 +259,7 @@ func (op *intersectOp) findDocs(segIdx int, dst segment.Bitset) {
 }
 
 func (op *intersectOp) match(doc uint16) *match {
-	if op.searcher.stopped { // findDocs may not have been called on the children
+	if op.searcher.stopped { // a stopped search may have skipped the children's findDocs, which their match requires
 		return nil
 	}
 	op.result.reset(matchIntersection, op.weight)
@@ -276,17 +278,17 @@ func (op *intersectOp) match(doc uint16) *match {
 
 // notOp matches the documents that do not match its child. A nil child matches nothing.
 type notOp struct {
-	child  operator
-	views  []index.SegmentView
-	lastID float64 // highest document ID, used as the estimate
-	result match
-	dst    segment.Bitset // matches in the current segment; sized for the largest segment
+	child   operator
+	views   []index.SegmentView
+	lastID  float64 // highest document ID, used as the estimate
+	result  match
+	matches segment.Bitset // matches in the current segment; sized for the largest segment
 }
 
 func (op *notOp) estimate() float64 { return op.lastID }
 
 func (op *notOp) findDocs(segIdx int, dst segment.Bitset) {
-	docs := op.dst[:len(dst)]
+	docs := op.matches[:len(dst)]
 	clear(docs)
 	if op.child != nil {
 		op.child.findDocs(segIdx, docs)
@@ -296,7 +298,7 @@ func (op *notOp) findDocs(segIdx int, dst segment.Bitset) {
 }
 
 func (op *notOp) match(doc uint16) *match {
-	if !op.dst.Has(doc) {
+	if !op.matches.Has(doc) {
 		return nil
 	}
 	return &op.result
@@ -347,20 +349,20 @@ type filterOp struct {
 	add       func(segIdx int, dst segment.Bitset) // adds the matches of segment segIdx
 	estimated float64
 	result    match
-	dst       segment.Bitset // matches in the current segment; sized for the largest segment
+	matches   segment.Bitset // matches in the current segment; sized for the largest segment
 }
 
 func (op *filterOp) estimate() float64 { return op.estimated }
 
 func (op *filterOp) findDocs(segIdx int, dst segment.Bitset) {
-	docs := op.dst[:len(dst)]
+	docs := op.matches[:len(dst)]
 	clear(docs)
 	op.add(segIdx, docs)
 	dst.Or(docs)
 }
 
 func (op *filterOp) match(doc uint16) *match {
-	if !op.dst.Has(doc) {
+	if !op.matches.Has(doc) {
 		return nil
 	}
 	return &op.result
@@ -368,12 +370,12 @@ func (op *filterOp) match(doc uint16) *match {
 
 // vectorOp matches the results of a KNN or vector range query, which are computed during planning.
 type vectorOp struct {
-	child         operator // the filter of a hybrid query, or nil
+	child         operator // the filter of a filtered KNN query, or nil
 	hitsBySegment []docDistances
 	estimated     float64
 	result        match
 	distanceMatch match
-	dst           docDistances
+	segmentHits   docDistances
 	scratch       segment.Bitset
 	// exhaustive is set if a KNN query used brute force instead of the HNSW graph.
 	exhaustive bool
@@ -382,21 +384,22 @@ type vectorOp struct {
 func (op *vectorOp) estimate() float64 { return op.estimated }
 
 func (op *vectorOp) findDocs(segIdx int, dst segment.Bitset) {
-	op.dst = op.hitsBySegment[segIdx]
-	if op.child != nil && len(op.dst.docs) > 0 {
-		op.child.findDocs(segIdx, op.scratch[:len(dst)]) // prepares the child for calls of match
+	op.segmentHits = op.hitsBySegment[segIdx]
+	if op.child != nil && len(op.segmentHits.docs) > 0 {
+		// called only to make this segment current in the child, as child.match requires
+		op.child.findDocs(segIdx, op.scratch[:len(dst)])
 	}
-	for _, doc := range op.dst.docs {
+	for _, doc := range op.segmentHits.docs {
 		dst.Add(doc)
 	}
 }
 
 func (op *vectorOp) match(doc uint16) *match {
-	i, ok := slices.BinarySearch(op.dst.docs, doc)
+	i, ok := slices.BinarySearch(op.segmentHits.docs, doc)
 	if !ok {
 		return nil
 	}
-	op.distanceMatch.distance = op.dst.values[i]
+	op.distanceMatch.distance = op.segmentHits.values[i]
 	if op.child == nil {
 		return &op.distanceMatch
 	}

@@ -10,7 +10,7 @@ import (
 
 // Options are the parameters of a search other than its query.
 type Options struct {
-	Offset, Limit int // select the hits to return; all matches are counted
+	Offset, Limit int // the page of hits to return; Result.Total still counts all matches
 	SortBy        int // the number of a sortable field, ByScore or ByDocID
 	Descending    bool
 	Scorer        string   // name of the scoring function; "" for BM25STD
@@ -21,8 +21,8 @@ type Options struct {
 	Keys          [][]byte // if not nil, only these keys can match (INKEYS)
 	UnscoredTags  bool     // tag matches do not contribute to scores
 
-	// Snapshot is the state to search. It must have been taken with the same Keys. If it is nil, the search takes its
-	// own snapshot.
+	// Snapshot is the snapshot of the index to search. It must have been acquired with the same list of keys as the
+	// Keys option. If it is nil, the search takes its own snapshot.
 	Snapshot *index.Snapshot
 	// Unscored makes the search return all matches in Result.Matches instead of Result.Hits.
 	Unscored bool

@@ -16,7 +16,8 @@ import (
 // plan returns the operator for a query node, or nil if the node cannot match any document.
 func (s *searcher) plan(n query.Node) operator {
 	op := s.planNode(n)
-	if s.origins != nil && op != nil && s.origins[op] == nil { // if several nodes share an operator, keep the innermost
+	// If several nested query nodes are planned as the same operator, record the innermost node as its origin.
+	if s.origins != nil && op != nil && s.origins[op] == nil {
 		s.origins[op] = n
 	}
 	return op
@@ -38,7 +39,7 @@ func (s *searcher) planNode(n query.Node) operator {
 	case *query.Or:
 		return s.newUnion(s.planAll(n.Children), a.Weight)
 	case *query.Not:
-		return &notOp{child: s.plan(n.Child), views: s.Views, lastID: s.lastDocID(), dst: s.scratchBitset(),
+		return &notOp{child: s.plan(n.Child), views: s.Views, lastID: s.lastDocID(), matches: s.scratchBitset(),
 			result: match{kind: matchVirtual, weight: a.Weight}}
 	case *query.Optional:
 		return &optionalOp{child: s.plan(n.Child), weight: a.Weight, views: s.Views, lastID: s.lastDocID(),
@@ -255,14 +256,14 @@ func (s *searcher) planMissing(n *query.Missing) operator {
 		return nil
 	}
 	return &filterOp{
-		add: t.findDocs, estimated: t.estimate(), result: match{kind: matchVirtual}, dst: s.scratchBitset(),
+		add: t.findDocs, estimated: t.estimate(), result: match{kind: matchVirtual}, matches: s.scratchBitset(),
 	}
 }
 
 // planKeys returns an operator that matches the documents of Options.Keys.
 func (s *searcher) planKeys() *filterOp {
 	docs := make([][]uint16, len(s.Views))
-	op := &filterOp{result: match{kind: matchVirtual, weight: 1}, dst: s.scratchBitset()}
+	op := &filterOp{result: match{kind: matchVirtual, weight: 1}, matches: s.scratchBitset()}
 	op.add = func(segIdx int, dst segment.Bitset) { dst.AddAll(docs[segIdx]) }
 	for _, id := range s.KeyIDs {
 		if segIdx, doc := s.locate(id); segIdx >= 0 {

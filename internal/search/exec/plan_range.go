@@ -11,7 +11,8 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// nextAbove returns the next float64 above x. For +Inf it returns NaN, a bound that no number satisfies.
+// nextAbove returns the next float64 above x, which turns an exclusive bound into an inclusive one. No number is above
+// +Inf, so in that case it returns NaN, with which every comparison is false.
 func nextAbove(x float64) float64 {
 	if math.IsInf(x, 1) {
 		return math.NaN()
@@ -37,7 +38,7 @@ func (s *searcher) planColumn(
 	field int, findFn func(*segment.Column, segment.Bitset), countReads func(*segment.Column) int,
 	entryCost time.Duration,
 ) *filterOp {
-	op := &filterOp{result: match{kind: matchNumeric, freq: 1, weight: 1}, dst: s.scratchBitset()}
+	op := &filterOp{result: match{kind: matchNumeric, freq: 1, weight: 1}, matches: s.scratchBitset()}
 	op.add = func(segIdx int, dst segment.Bitset) { findFn(&s.Views[segIdx].Columns[field], dst) }
 	for segIdx := range s.Views {
 		c := &s.Views[segIdx].Columns[field]
@@ -50,7 +51,7 @@ func (s *searcher) planColumn(
 }
 
 func (s *searcher) planNumericRange(n *query.NumericRange) operator {
-	if s.Index.Schema().Fields[n.Field].NoIndex { // the field is only sortable
+	if s.Index.Schema().Fields[n.Field].NoIndex { // a NOINDEX field can be sorted by, but not searched
 		return nil
 	}
 	r := rangeOf(n)
@@ -85,7 +86,9 @@ func (s *searcher) planGeoRadius(n *query.GeoRadius) operator {
 
 // planShape plans a GEOSHAPE query, which matches the shapes that have a spatial relation to the query shape.
 func (s *searcher) planShape(n *query.GeoShape) operator {
-	edges := min(1+len(n.Text)/8, 1<<12) // an estimate; validation may compare every pair of edges
+	// Estimate the number of edges from the length of the text. Validating the shape may compare every pair of edges,
+	// so the cost is quadratic.
+	edges := min(1+len(n.Text)/8, 1<<12)
 	if !s.spend(edges*edges, costScore) {
 		return nil
 	}
@@ -96,7 +99,7 @@ func (s *searcher) planShape(n *query.GeoShape) operator {
 		return nil
 	}
 	matchesBySegment := make([]segment.Bitset, len(s.Views))
-	op := &filterOp{result: match{kind: matchVirtual}, dst: s.scratchBitset()}
+	op := &filterOp{result: match{kind: matchVirtual}, matches: s.scratchBitset()}
 	op.add = func(segIdx int, dst segment.Bitset) { dst.Or(matchesBySegment[segIdx]) }
 	for segIdx := range s.Views {
 		found := s.newBitset(s.Views[segIdx].MaxDoc)

@@ -41,7 +41,8 @@ type docDistances struct {
 }
 
 // computeDistances computes, by brute force, the distances between the query vector and the candidates, which are
-// documents of segment segIdx. It may omit documents whose distance or rank exceeds the given bounds.
+// documents of segment segIdx. It may omit documents that are farther away than bounds.Radius or are not among the
+// bounds.K nearest.
 func (s *searcher) computeDistances(
 	segIdx, field int, vector []byte, candidates segment.Bitset, bounds hnsw.Bounds,
 ) (d docDistances) {
@@ -54,7 +55,8 @@ func (s *searcher) computeDistances(
 		return d
 	}
 	docs, nodes := vectorsOf(c, candidates, n)
-	// If a document has several vectors, the K nearest vectors may belong to fewer than K documents.
+	// If a document has several vectors, the K nearest vectors may belong to fewer than K documents. So do not limit
+	// the number of vectors in that case.
 	if !c.OnePerDoc && hasDuplicates(docs) {
 		bounds.K = math.MaxInt
 	}
@@ -164,7 +166,8 @@ func (s *searcher) planVectorRange(n *query.VectorRange) operator {
 	}
 	hits, usedGraph := searchRadius(vf, n, s.spend)
 	// If a document was updated after the snapshot but kept its vector, its graph node now belongs to the new version,
-	// which the snapshot does not contain. Only a brute-force scan finds the old version.
+	// which the snapshot does not contain. recordHits drops such a hit, although the old version matches. So if any hit
+	// was dropped, fall back to a brute-force scan, which finds the old version.
 	usedGraph = usedGraph && s.recordHits(vf, hits, live, op) == len(hits)
 	for segIdx, d := range op.hitsBySegment {
 		if !usedGraph {
@@ -199,12 +202,14 @@ func (s *searcher) planKNN(n *query.KNN) operator {
 			return nil
 		}
 		op.scratch, filters = s.scratchBitset(), []operator{op.child}
-		if s.options.Keys != nil { // without a filter, RediSearch applies INKEYS after the KNN search
+		// As in RediSearch, INKEYS restricts the candidates only if the query has a filter. Otherwise it is applied to
+		// the results of the KNN search.
+		if s.options.Keys != nil {
 			filters = append(filters, s.planKeys())
 		}
 	}
 	candidates, matching := s.knnCandidates(n.Field, filters)
-	// cap ef, so that the cost estimates cannot overflow
+	// Cap ef, so that the cost estimates cannot overflow.
 	ef := min(max(cmp.Or(n.EFRuntime, vf.EFRuntime), n.K), math.MaxInt32)
 	if vf.Options().Flat || preferBruteForce(matching, vf.Len(), ef) ||
 		!s.searchGraph(n, ef, op, candidates, matching) {
@@ -291,9 +296,9 @@ func (s *searcher) recordHits(
 	return recorded
 }
 
-// nodeFilter returns a predicate that reports whether a graph node may belong to one of the candidates. It accepts the
-// nodes of documents written after the snapshot, because the snapshot's version may have had the same vector.
-// recordHits drops such nodes later.
+// nodeFilter returns a predicate that reports whether a graph node may belong to one of the candidates. It also accepts
+// the nodes of documents written after the snapshot, because such a document may have taken over the node from its
+// previous version, which may be a candidate. recordHits drops such nodes later.
 func (s *searcher) nodeFilter(vf *index.VectorField, candidates []segment.Bitset) func(hnsw.Node) bool {
 	owners := s.Index.NodeOwners(vf)
 	last := s.lastDocID()
@@ -319,7 +324,9 @@ func keepNearest(hitsBySegment []docDistances, k int, preferLast bool) (kept int
 		return len(distances)
 	}
 	limit := nthSmallest(distances, k)
-	ties, skip := k, -k // of the documents whose distance equals limit: how many to keep, how many to skip first
+	// Several documents may be exactly at the distance limit. After the next loop, ties is the number of them to keep,
+	// and skip is the number to pass over first if preferLast is set.
+	ties, skip := k, -k
 	for _, d := range hitsBySegment {
 		for _, value := range d.values {
 			if cmp.Less(value, limit) {
@@ -382,7 +389,8 @@ func hasDuplicates(docs []uint16) bool {
 	return false
 }
 
-// minRangeEF is the minimum efSearch of a range query. It is high because range queries have no EF_RUNTIME parameter.
+// minRangeEF is the minimum efSearch of a range query. It is high because range queries have no EF_RUNTIME parameter
+// with which a client could improve the recall.
 const minRangeEF = 100
 
 // searchRadius finds the vectors within a radius. It repeats an HNSW search with growing k until at least half of the

@@ -11,7 +11,7 @@ import (
 // Profile holds the FT.PROFILE statistics of one operator of a query plan.
 type Profile struct {
 	Kind      string     // RediSearch's iterator type: TEXT, TAG, UNION, INTERSECT, NOT, ...
-	Node      query.Node // nil for terms added by query expansion, and for EMPTY
+	Node      query.Node // the query node; nil for a term added by query expansion, and if Kind is EMPTY
 	Term      string     // for TEXT and TAG
 	Mode      string     // for vector searches: STANDARD_KNN, RANGE_QUERY, ...
 	Matches   int        // number of matching live documents

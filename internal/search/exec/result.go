@@ -16,7 +16,7 @@ type Result struct {
 	Truncated bool // a query term had more than Options.MaxExpansions expansions; the rest were ignored
 
 	Matches *Matches      // set if Options.Unscored is true; may be nil if nothing matches
-	Cost    time.Duration // estimated work, independent of the clock
+	Cost    time.Duration // the cost model's estimate of the work done; not a measured time
 }
 
 // Hit is a document in a search result. It must not be modified.
@@ -44,8 +44,8 @@ type Explanation struct {
 }
 
 // Detach copies the doc values of the given fields out of the segments and into the hits, so that long-lived hits do
-// not keep obsolete segments in memory. Other fields cannot be read afterwards. Detach returns the size of the copy in
-// bytes.
+// not keep obsolete segments in memory. Afterwards, Hit.Values provides only those fields. Detach returns the size of
+// the copy in bytes.
 func Detach(ix *index.Index, hits []Hit, fields []int) (size int) {
 	for chunk := range slices.Chunk(hits, segment.MaxDocs) {
 		handle := func(i int) *segment.DocValues { return &chunk[i].Values }

@@ -12,7 +12,7 @@ import (
 // scorer implements RediSearch's scoring functions. The scores are identical to RediSearch's, including its rounding.
 type scorer struct {
 	name       string
-	avgLength  float64 // average document length, in field-weighted words
+	avgLength  float64 // average document length in words, where each word counts with the weight of its field
 	payload    []byte
 	normalize  bool    // divide scores by the highest score (BM25STD.NORM)
 	tanhFactor float64 // stretch factor of BM25STD.TANH
@@ -106,7 +106,7 @@ func (s *scorer) bm25Std(m *match, length uint32) float64 {
 		}
 		return m.weight * sum
 	}
-	idf, f := 1.0, 1.0 // the values for *, which matches all documents
+	idf, f := 1.0, 1.0 // the query * has no term, and is scored with these values
 	switch {
 	case m.kind == matchTerm:
 		idf, f = m.term.idfStd, float64(m.freq)

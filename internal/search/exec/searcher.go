@@ -21,14 +21,16 @@ type searcher struct {
 	timedOut     bool // the deadline or the budget was exceeded
 	truncated    bool // see Result.Truncated
 
-	budget, spent time.Duration // see cost.go; a budget of 0 is unlimited
+	// budget is the time budget, or 0 for no limit. spent is the estimated work so far. See cost.go.
+	budget, spent time.Duration
 
 	// Resource limits; see limits.go.
 	maxWork   time.Duration // the search fails if s.spent exceeds this; 0 for no limit
 	checkAt   time.Duration // value of s.spent at which checkLimits runs next
 	stopped   bool          // a step was aborted, so operators and matches are incomplete
 	allocated int           // bytes charged to Options.Budget
-	planSize  int           // number of query nodes and terms, which bounds the cost of one match tree
+	// number of query nodes and terms in the plan; it bounds the cost of building one match tree
+	planSize int
 
 	positions     []uint32   // scratch space for withinSlop
 	positionLists [][]uint32 // scratch space for withinSlop
@@ -53,7 +55,8 @@ var bitsetPool = sync.Pool{New: func() any { return new([segment.MaxDocs / 64]ui
 
 // newBitset returns an empty bitset for the given number of documents. It is valid until the searcher is closed.
 func (s *searcher) newBitset(documents int) segment.Bitset {
-	s.alloc(documents / 8) // if the budget is exceeded, the search stops before it allocates much more
+	// The result is ignored: exceeding the memory budget stops the search, so it will not allocate much more.
+	s.alloc(documents / 8)
 	if documents < segment.MaxDocs/8 {
 		return segment.NewBitset(documents)
 	}
@@ -101,8 +104,9 @@ func (s *searcher) postings(segIdx int, term []byte) segment.PostingList {
 	return s.postingsAt(segIdx, ord)
 }
 
-// postingsAt returns the posting list for a term ordinal in segment segIdx. Reading postings from a write buffer is
-// charged to the time budget. If that would exceed the budget, the list is empty.
+// postingsAt returns the posting list for a term ordinal in segment segIdx. If the segment is not flushed yet, the list
+// must be built from its write buffer, and that work is charged to the time budget. If it would exceed the budget, the
+// list is empty.
 func (s *searcher) postingsAt(segIdx, ord int) segment.PostingList {
 	if s.budget == 0 {
 		return s.Postings(segIdx, ord, nil)
@@ -124,7 +128,8 @@ func (s *searcher) locate(id uint64) (segIdx int, doc uint16) {
 	return -1, 0
 }
 
-// lastDocID returns the highest document ID in the snapshot. RediSearch uses it as the estimate for NOT and OPTIONAL.
+// lastDocID returns the highest document ID in the snapshot. RediSearch uses it as the estimated number of matches of
+// NOT and OPTIONAL.
 func (s *searcher) lastDocID() float64 {
 	for _, view := range slices.Backward(s.Views) {
 		if view.MaxDoc > 0 {

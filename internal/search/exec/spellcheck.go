@@ -17,9 +17,9 @@ type Correction struct {
 	Score float64 // fraction of the documents that contain the word
 }
 
-// Spellcheck returns the words within a Levenshtein distance of word, best first. The candidates are the terms of the
-// given fields (of all TEXT fields if fields is nil) and the words of the dictionaries. If the word itself is indexed
-// in any field, isIndexed is true and there are no suggestions.
+// Spellcheck returns the words that are at most distance edits (Levenshtein) away from word, best first. The candidates
+// are the terms of the given fields (of all TEXT fields if fields is nil) and the words of the dictionaries. If the
+// word itself is indexed in any field, isIndexed is true and there are no suggestions.
 func Spellcheck(ix *index.Index, word string, fields []int, distance int, dictionaries [][]string) (
 	corrections []Correction, isIndexed bool) {
 
@@ -45,7 +45,8 @@ func Spellcheck(ix *index.Index, word string, fields []int, distance int, dictio
 	return corrections, false
 }
 
-// appendFromDictionaries appends the dictionary words that fuzzy matches, skipping case-insensitive duplicates.
+// appendFromDictionaries appends the dictionary words that the fuzzy matcher accepts. It skips words that are already
+// among the corrections, ignoring case.
 func appendFromDictionaries(corrections []Correction, fuzzy *fuzzyMatcher, dictionaries [][]string) []Correction {
 	fold := func(word string) string { return strings.ToLower(strings.ToUpper(word)) }
 	seen := make(map[string]bool, len(corrections))
@@ -67,8 +68,9 @@ func appendFromDictionaries(corrections []Correction, fuzzy *fuzzyMatcher, dicti
 // prefixes would take time quadratic in the length of a word.
 const maxTieBreakPrefix = 64
 
-// sortCorrections sorts by descending score. Ties are broken as in Redis: both words are cut off after the first byte
-// in which they differ, and the word whose prefix starts the higher-scoring correction comes first.
+// sortCorrections sorts by descending score. Ties are broken as in Redis. Each of the two words is reduced to the
+// prefix that ends with the first byte in which they differ. A prefix is rated by the highest score of any correction
+// that starts with it, and the word with the better prefix comes first.
 func sortCorrections(corrections []Correction) {
 	maxScore := map[string]float64{} // by prefix: the highest score of any word with that prefix
 	for _, c := range corrections {
@@ -93,7 +95,7 @@ func sortCorrections(corrections []Correction) {
 type ShardCorrections struct {
 	Documents   int // number of live documents in the shard's index
 	Corrections []Correction
-	Known       bool
+	IsIndexed   bool
 }
 
 // MergeCorrections combines the results of all shards into the result that Spellcheck would return for a single index
@@ -101,7 +103,7 @@ type ShardCorrections struct {
 func MergeCorrections(shards []ShardCorrections) (corrections []Correction, isIndexed bool) {
 	documents, docFreqs, indexOf := 0, []float64(nil), map[string]int{}
 	for _, shard := range shards {
-		isIndexed = isIndexed || shard.Known
+		isIndexed = isIndexed || shard.IsIndexed
 		documents += shard.Documents
 		for _, c := range shard.Corrections {
 			i, ok := indexOf[c.Text]

@@ -54,7 +54,7 @@ func TestMergeCorrections(t *testing.T) {
 		var results []ShardCorrections
 		for _, ix := range shards {
 			found, known := Spellcheck(ix, word, nil, 2, [][]string{{"wand"}})
-			results = append(results, ShardCorrections{Documents: ix.NumDocs(), Corrections: found, Known: known})
+			results = append(results, ShardCorrections{Documents: ix.NumDocs(), Corrections: found, IsIndexed: known})
 		}
 		found, known := MergeCorrections(results)
 		want, wantKnown := Spellcheck(whole, word, nil, 2, [][]string{{"wand"}})

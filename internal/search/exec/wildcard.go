@@ -3,13 +3,15 @@ package exec
 import "unicode/utf8"
 
 // matchWildcard reports whether word matches a pattern in which ? stands for any character and * for any sequence of
-// characters. Backtracking can take time proportional to the product of both lengths. matchWildcard therefore calls
-// shouldContinue periodically with the number of characters that it has backtracked over, and gives up if that call
-// returns false.
+// characters. Backtracking can take time proportional to the length of the pattern times the length of the word.
+// matchWildcard therefore calls shouldContinue periodically with the number of characters that it has backtracked over,
+// and gives up if that call returns false.
 func matchWildcard(pattern []rune, word []byte, shouldContinue func(runes int) bool) bool {
 	const reportInterval = 1 << 14
 	backtracked := 0
-	star, from := -1, 0 // index of the last * in pattern, and end of its match in word
+	// star is the index of the last * seen in pattern. from is the offset in word at which the text matched by that *
+	// ends.
+	star, from := -1, 0
 	p := 0
 	for i := 0; i < len(word); {
 		r, size := utf8.DecodeRune(word[i:])

@@ -15,17 +15,18 @@ func (e *Expression) Evaluate(values []Value) (Value, error) {
 	return e.EvaluateWithin(values, &b)
 }
 
-// Matches evaluates the expression as the FILTER of an index. Missing properties are not errors here, as they are in a
-// query: a missing operand of && or || is false, and any comparison with a missing property is false, even !=. Any
-// other evaluation error means that the document does not match. Matches returns an error only if the budget is
-// exhausted.
+// Matches evaluates the expression as the FILTER of FT.CREATE, and reports whether the document with these values
+// belongs in the index. Unlike in Evaluate, a missing property is not an error in a condition: a missing operand of &&
+// or || is false, and any comparison with a missing property is false, even !=. Any other evaluation error means that
+// the document does not match. Matches returns an error only if the budget is exhausted.
 func (e *Expression) Matches(values []Value) (bool, error) {
 	b := budgetFor(values)
 	v, err := e.evaluate(&scope{values: values, budget: &b, missingIsFalse: true})
 	return err == nil && v.IsTrue(), b.Err()
 }
 
-// budgetFor returns the budget for one evaluation outside a command.
+// budgetFor returns the budget for one evaluation that has no command's budget to charge. It grows with the size of the
+// values.
 func budgetFor(values []Value) budget.Budget {
 	b := budget.Fixed()
 	for i := range values {
@@ -68,14 +69,16 @@ func (sc *scope) isFalse(n node) bool {
 }
 
 // charge charges the budget for a function call in advance, and reports whether the evaluation is still within budget.
-// The size of the arguments serves as the estimate, because no function returns much more text than it receives.
+// The size of the result is estimated as the size of the arguments, because no function returns much more text than it
+// receives.
 func (sc *scope) charge(function string, args []Value) bool {
 	size := 0
 	for i := range args {
 		size += len(args[i].Text)
 	}
 	if function == "contains" || function == "split" {
-		// In the worst case, the other arguments are compared at every offset of the first argument, using SIMD.
+		// In the worst case, the other arguments are compared at every offset of the first argument. The comparisons
+		// use SIMD, so only a fraction of the bytes is charged.
 		const vectorized = 4
 		text := len(args[0].Text)
 		sc.budget.Scan(budget.Product(text, size-text) / vectorized)
@@ -283,7 +286,8 @@ func evaluateRequired(n node, sc *scope) (Value, error) {
 	if f, ok := n.(field); ok && v.Kind == Missing {
 		return v, Error(missingValueMessage + f.name)
 	}
-	if err == nil && v.Text != "" && !sc.budget.Scan(len(v.Text)) { // charge for the caller's scan of the string
+	// the caller will read the string, so charge for that
+	if err == nil && v.Text != "" && !sc.budget.Scan(len(v.Text)) {
 		return Value{}, sc.budget.Err()
 	}
 	return v, err

@@ -35,7 +35,8 @@ func geoDistance(args []Value) (Value, error) {
 	return NumberValue(math.Round(geohash.Distance(points[0], points[1])*100) / 100), nil
 }
 
-// parsePoint converts a string such as "13.4,52.5", or a geohash score, to a geo point.
+// parsePoint converts v to a geo point. v is either a string such as "13.4,52.5" or a number, which is decoded as a
+// geohash.
 func parsePoint(v Value) (p geohash.Point, err error) {
 	if v.Kind == Number {
 		return geohash.DecodeScore(v.Number), nil

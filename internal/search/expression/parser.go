@@ -30,7 +30,7 @@ func (e Error) Error() string { return string(e) }
 type Expression struct {
 	root       node
 	properties []string
-	operands   int // number of operands, which is the CPU budget charged for one evaluation
+	operands   int // number of operands; one evaluation charges this many steps to the CPU budget
 }
 
 // MatchedTerms is the pseudo-property that an expression requires if it calls matched_terms(). Its value is the list of
@@ -71,9 +71,11 @@ const comparisonPrecedence = 4
 // parser is a precedence-climbing parser for expressions.
 type parser struct {
 	scanner
-	e             *Expression
-	token         token  // lookahead
-	open          []kind // stack of unclosed parentheses: openParen for grouping, symbol for a function call
+	e     *Expression
+	token token // lookahead
+	// open is the stack of unclosed parentheses. An element is openParen for a parenthesized expression, and symbol for
+	// the argument list of a function call.
+	open          []kind
 	depth         int
 	propertyIndex map[string]int // maps a property name to its index in e.properties
 }
@@ -89,8 +91,9 @@ func (p *parser) unexpected(problem string) error {
 		p.token.offset, p.token.text, problem))
 }
 
-// semanticError returns an error for the construct that precedes the next token. Redis detects such errors only after
-// scanning that token. So if the token is not valid at this point, the message reports a syntax error too.
+// semanticError returns an error, such as an unknown function name, for the construct that was just parsed. Redis
+// detects such errors only after it has scanned the next token. If that token is not valid at this point, Redis reports
+// a syntax error together with the semantic error, and so does semanticError.
 func (p *parser) semanticError(format string, args ...any) error {
 	problem := fmt.Sprintf(format, args...)
 	inside := eof

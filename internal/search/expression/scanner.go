@@ -39,7 +39,7 @@ type punctuation struct {
 	kind kind
 }
 
-// punctuationTokens lists the operators and delimiters. Longer tokens come first.
+// punctuationTokens lists the operators and delimiters. Longer tokens come first, so that "<=" is not scanned as "<".
 var punctuationTokens = []punctuation{
 	{"==", equals}, {"!=", notEquals}, {"<=", lessOrEqual}, {">=", greaterOrEqual}, {"&&", and}, {"||", or},
 	{"(", openParen}, {")", closeParen}, {",", comma}, {"!", not}, {"<", less}, {">", greater},
@@ -54,9 +54,11 @@ func (k kind) spelling() string {
 // A token is a lexical unit of an expression.
 type token struct {
 	kind   kind
-	offset int    // byte offset in the source
-	text   string // punctuation has the text of the previous token, as in Redis's error messages
-	value  float64
+	offset int // byte offset in the source
+	// text is the source text of the token. For an operator or delimiter, it is the text of the previous token instead,
+	// because that is what Redis quotes in error messages.
+	text  string
+	value float64
 }
 
 // scanner splits an expression into tokens. A sign directly before a digit is part of the number, so "1 -1" is two
@@ -87,7 +89,7 @@ func (s *scanner) next() token {
 	return s.last
 }
 
-// scan returns the token at the start of s and its length.
+// scan returns the token at the start of s and its length. If no token starts there, it returns kind eof and length 1.
 func scan(s string) (token, int) {
 	if n := numberLen(s); n > 0 {
 		value, _ := parseNumber(s[:n])

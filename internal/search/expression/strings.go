@@ -33,8 +33,8 @@ func lower(args []Value) (Value, error) { return flipCase(args[0], 'A'), nil }
 
 func upper(args []Value) (Value, error) { return flipCase(args[0], 'a'), nil }
 
-// flipCase flips the case of the 26 ASCII letters that start at letterA, which is 'A' or 'a'. Other characters are
-// unchanged.
+// flipCase changes the case of ASCII letters. If letterA is 'A', it converts uppercase letters to lowercase; if letterA
+// is 'a', it does the reverse. Other characters are unchanged.
 func flipCase(v Value, letterA byte) Value {
 	if v.Kind != Text {
 		return null
@@ -155,8 +155,8 @@ func format(args []Value) (Value, error) {
 	}
 }
 
-// split implements split(s, separators, strip). It splits s at each separator byte, trims the strip bytes from each
-// element, and drops empty elements.
+// split implements split(s, separators, strip). It splits s at each byte that occurs in separators, trims the bytes
+// that occur in strip from both ends of each element, and drops empty elements.
 func split(args []Value) (Value, error) {
 	if err := requireStrings(args, "split"); err != nil {
 		return Value{}, err

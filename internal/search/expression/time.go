@@ -158,11 +158,12 @@ func parseTime(args []Value) (Value, error) {
 type timeParser struct {
 	text                                   string // unparsed input
 	year, month, day, hour, minute, second int    // month is zero-based
-	twelveHour, afternoon                  bool   // hour is on the 12-hour clock; the time is PM
-	offset                                 int    // seconds east of UTC
+	// twelveHour is set if hour is on the 12-hour clock, and afternoon is set if the input says PM.
+	twelveHour, afternoon bool
+	offset                int // seconds east of UTC
 }
 
-// compositeSpecifiers maps the specifiers that are shorthands to their expansions.
+// compositeSpecifiers maps shorthand specifiers, such as %F, to the formats that they stand for.
 var compositeSpecifiers = map[byte]string{
 	'D': "%m/%d/%y", 'x': "%m/%d/%y", 'F': "%Y-%m-%d", 'R': "%H:%M", 'T': "%H:%M:%S", 'X': "%H:%M:%S",
 	'r': "%I:%M:%S %p", 'c': "%a %b %e %H:%M:%S %Y",
@@ -274,8 +275,8 @@ func (r *timeParser) number(dst *int, minValue, maxValue int) bool {
 	return *dst >= minValue && *dst <= maxValue
 }
 
-// name consumes one of the n names that nameOf returns, or its three-letter abbreviation, ignoring case. It stores the
-// index of the name in *dst.
+// name consumes one of the names nameOf(0) to nameOf(n-1), either in full or abbreviated to three letters, ignoring
+// case. It stores the index of the name in *dst.
 func (r *timeParser) name(dst *int, n int, nameOf func(int) string) bool {
 	for i := range n {
 		for _, name := range []string{nameOf(i), nameOf(i)[:min(3, len(nameOf(i)))]} {

@@ -15,8 +15,8 @@ type Value struct {
 	Number float64
 	Text   string
 	List   []Value
-	// Source is set if the value is the first element of a multi-valued field. It holds the serialized field, which
-	// replies show instead of the value.
+	// Source is set if the value is the first element of a multi-valued field. It holds the whole field in serialized
+	// form. Expressions use the first element, but replies show Source.
 	Source string
 }
 
@@ -30,7 +30,7 @@ const (
 	Number
 	Text
 	List
-	Map // List holds alternating names and values
+	Map // the field Value.List holds alternating names and values
 )
 
 // NumberValue returns f as a Value.

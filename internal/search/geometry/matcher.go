@@ -94,8 +94,8 @@ func boundingCircle(encoded []float64, flat bool) (center vector, radius float64
 func (m *Matcher) MatchesDisjoint() bool { return m.relation == "DISJOINT" }
 
 // Key is the sort key of a shape in the index. Shapes are ordered by size class, which is the binary exponent of the
-// bounding radius, and then by the x coordinate of the center. Within a size class, the candidates for intersecting a
-// query shape form a contiguous range.
+// bounding radius, and then by the x coordinate of the center. The size class bounds the radius, so within one class,
+// the shapes that may intersect a query shape form a contiguous range of x.
 type Key struct {
 	SizeClass int
 	x         float64

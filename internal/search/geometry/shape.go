@@ -74,7 +74,7 @@ type shape struct {
 	flat  bool
 	// The bounding circle.
 	center vector
-	radius float64 // straight-line distance, even on the sphere
+	radius float64 // radius is a straight-line distance. On the sphere, it is thus a chord and not an arc.
 }
 
 func (s *shape) isPoint() bool { return len(s.edges) == 1 }
@@ -157,10 +157,11 @@ func (s *shape) intersects(t *shape) bool {
 	return !t.isPoint() && t.locate(s.edges[0].a) > 0 || !s.isPoint() && s.locate(t.edges[0].a) > 0
 }
 
-// touches reports whether the start of f lies on e. Every vertex is the start of some edge, so the ends need no test.
+// touches reports whether the start of f lies on e. The end of f is not tested, because it is the start of another
+// edge, and callers test all edges.
 func (e *edge) touches(f *edge) bool { return side(e.a, e.b, f.a) == 0 && e.spans(f.a) }
 
-// within reports whether s lies entirely within the polygon t. A point on the boundary is not within t.
+// within reports whether s lies entirely within the polygon t. If s is a point, it must not lie on the boundary of t.
 func (s *shape) within(t *shape) bool {
 	switch {
 	case t.isPoint():
@@ -196,7 +197,7 @@ func (s *shape) within(t *shape) bool {
 
 // interiorPoint returns a point in the interior of a polygon.
 func (s *shape) interiorPoint() vector {
-	// The vertex farthest from the center of the bounding circle is convex.
+	// Start at the vertex farthest from the center of the bounding circle, because that vertex is always convex.
 	vertex, maxDist := 0, -1.0
 	for i := range s.edges {
 		if d := s.edges[i].a.minus(s.center).length(); d > maxDist {
@@ -227,7 +228,7 @@ func (s *shape) interiorPoint() vector {
 	return midpoint(v, target)
 }
 
-// hasSpike reports whether a ring doubles back on itself. It relies on the edges of each ring being consecutive.
+// hasSpike reports whether a ring doubles back on itself. It requires the edges of each ring to be adjacent in s.edges.
 func (s *shape) hasSpike() bool {
 	first := 0 // first edge of the current ring
 	for i := range s.edges {
@@ -248,7 +249,7 @@ func (e *edge) opposes(f *edge, flat bool) bool {
 		return e.b.minus(e.a).dot(f.b.minus(f.a)) < 0
 	}
 	// Longitudes 180 and -180 coincide, as do all longitudes at a pole. An edge between such points has no direction,
-	// and its length is only rounding error.
+	// and its length is only rounding error. Such an edge therefore opposes no other edge.
 	const rounding = 1e-14
 	n, m := e.normal(), f.normal()
 	return n.dot(m) < 0 && min(n.length(), m.length()) > rounding
@@ -285,7 +286,8 @@ func (s *shape) check() error {
 	return nil
 }
 
-// checkHoles returns an error if a hole lies outside the outer ring or inside another hole. The rings must not cross.
+// checkHoles returns an error if a hole lies outside the outer ring or inside another hole. The caller must have
+// checked that the rings do not cross.
 func checkHoles(rings [][]coord, flat bool) error {
 	if len(rings) == 1 {
 		return nil

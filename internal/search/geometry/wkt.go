@@ -18,8 +18,8 @@ type wktParser struct {
 	points int
 }
 
-// maxPoints is the maximum number of points in a polygon. Comparing two polygons takes time proportional to the product
-// of their sizes.
+// maxPoints is the maximum number of points in a polygon. The limit is needed because comparing two polygons takes time
+// proportional to the product of their sizes.
 const maxPoints = 10_000
 
 // peek returns the next token, or "" at the end.
@@ -77,8 +77,8 @@ func (r *wktParser) coord() (p coord, err error) {
 	return p, nil
 }
 
-// ring parses a parenthesized list of coordinates. It drops consecutive duplicates, and the closing point if it repeats
-// the first.
+// ring parses a parenthesized list of coordinates. It drops a point that equals the previous point. It also drops the
+// last point if that equals the first.
 func (r *wktParser) ring() (ring []coord, err error) {
 	if err := r.expect("("); err != nil {
 		return nil, err

@@ -33,8 +33,10 @@ type Style struct {
 
 // Match is an occurrence of a query term in a text.
 type Match struct {
-	From     int     // byte offset of the start
-	To       int     // byte offset of the end for text without word separators, such as Chinese; otherwise 0
+	From int // byte offset of the start
+	// To is the byte offset of the end, if the text has no separators between words, as in Chinese. Otherwise To is 0,
+	// and the match ends at the next separator.
+	To       int
 	Position int     // token position
 	Term     int     // identifies the query term
 	IDF      float32 // inverse document frequency of the term; fragments with rare terms are preferred
@@ -45,7 +47,7 @@ const (
 	bytesPerWord     = 6 // assumed length of a word
 )
 
-// MaxGrowth returns an upper bound on the bytes of tags and separators that Append adds to a text with n matches.
+// MaxGrowth returns the maximum number of bytes that Append adds, in tags and separators, to a text with n matches.
 func (s *Style) MaxGrowth(n int) int {
 	perMatch := 0
 	if s.Highlight {
@@ -143,8 +145,8 @@ func (s *Style) bestFragments(fragments []fragment) []fragment {
 	return best
 }
 
-// withContext returns the byte range of the fragment extended by context. The context stays between the offsets lo and
-// hi.
+// withContext returns the byte range of the fragment, extended on both sides so that it has about the given number of
+// unmatched words. The added context stays between the offsets lo and hi.
 func (p *fragment) withContext(text []byte, lo, hi, words int) (from, to int) {
 	if words <= p.unmatched {
 		return p.from, p.to

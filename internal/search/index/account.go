@@ -5,16 +5,16 @@ import (
 	"sync/atomic"
 )
 
-// Memory accounting. A deleted document keeps its memory until its segment is merged, so deleting a key during eviction
-// does not reduce the used memory at once. After each change, an index therefore reports to an Account how much memory
-// it uses and how much of that is about to be released. Under a memory limit, the following rules bound the remaining
-// overhead, so that a full cache holds a steady number of keys:
+// Memory accounting. A deleted document keeps its memory until its segment is merged, so evicting a key does not reduce
+// the used memory at once, and eviction could remove too many keys. After each change, an index therefore reports to an
+// Account how much memory it uses and how much of that is about to be released. Under a memory limit, the following
+// rules also bound the memory that indexes use temporarily, so that a full cache holds a steady number of keys:
 //
 //   - A segment is merged when a quarter of it is deleted, instead of half.
 //   - The write buffer is flushed when it reaches a small fraction of the limit, because it takes about three times the
 //     memory of a flushed segment.
-//   - The write buffer is flushed even earlier if the buffers of all indexes together are large, because deleting a
-//     document from a buffer releases nothing.
+//   - The write buffer is flushed even earlier if the buffers of all indexes together are large. Eviction cannot shrink
+//     the buffers, because deleting a document from a buffer releases nothing.
 //   - The size of merged segments is limited, because a merge temporarily doubles their memory.
 //   - Writers wait while the merge backlog is too large (backpressure).
 
@@ -24,17 +24,18 @@ const (
 	garbageDivisor     = 64 // deleted documents in one write buffer
 	segmentDivisor     = 4  // size of a merged segment
 	backlogDivisor     = 8  // memory of all indexes that is waiting for a flush or merge
-	allBuffersDivisor  = 8  // total size of all write buffers, as checked by writers
-	// idleBuffersDivisor limits the total size of all write buffers, as checked by Maintain. The threshold is lower
-	// than the one for writers, so that idle indexes flush first and leave the memory to busy indexes.
+	allBuffersDivisor  = 8  // total size of all write buffers at which a write triggers a flush
+	// idleBuffersDivisor sets the total size of all write buffers at which the periodic Maintain triggers a flush. The
+	// threshold is lower than that of allBuffersDivisor, so that idle indexes flush first and leave the memory to busy
+	// indexes.
 	idleBuffersDivisor = 16
 )
 
 // minBufferBytes is the size up to which a write buffer is exempt from the limits on the total size of all buffers.
 const minBufferBytes = 4 << 10
 
-// Maintain flushes a write buffer whose deleted documents exceed these sizes in bytes. The first applies if the index
-// is idle, and the second if the server is near its memory limit.
+// Maintain flushes a write buffer if the deleted documents in it take more than this many bytes. minGarbageWhenIdle
+// applies if the index is idle, and minGarbageNearLimit if the server is near its memory limit.
 const (
 	minGarbageWhenIdle  = 64 << 10
 	minGarbageNearLimit = 4 << 10
@@ -43,13 +44,13 @@ const (
 // Account tracks the total memory of the indexes that share a memory limit. The zero value has no limit. An Account is
 // safe for concurrent use.
 type Account struct {
-	// each is the sum of that usage field over all indexes
+	// Each counter is the sum, over all indexes, of the field of the same name in usage.
 	bytes, reclaimable, unflushed, buffered, merging atomic.Int64
 
 	limit     atomic.Int64
 	nearLimit atomic.Bool
 
-	mu      sync.Mutex // guards waiters; a leaf lock, acquired while an index lock is held
+	mu      sync.Mutex // guards waiters; may be acquired while an index lock is held, but not the reverse
 	waiters []func()
 }
 
@@ -57,9 +58,10 @@ type Account struct {
 type usage struct {
 	bytes       int64
 	reclaimable int64 // subset of bytes that is about to be released
-	unflushed   int64 // subset of bytes: live documents in closed write buffers that await a flush
-	buffered    int64 // subset of bytes: active write buffers larger than minBufferBytes
-	merging     int64 // 1 for an index that is merging segments
+	// subset of bytes: live documents in write buffers that accept no more documents and await a flush
+	unflushed int64
+	buffered  int64 // subset of bytes: write buffers that still accept documents and are larger than minBufferBytes
+	merging   int64 // 1 for an index that is merging segments
 }
 
 func (u *usage) add(v usage, sign int64) {

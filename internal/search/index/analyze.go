@@ -21,9 +21,9 @@ type analyzedDoc struct {
 	fields    []fieldTokens
 	tokens    []token         // the tokens of all fields, concatenated
 	positions []tokenPosition // the token positions of all fields, concatenated
-	shapeErr  *FieldError     // set if a GEOSHAPE value is invalid; the document is indexed without it
+	shapeErr  *FieldError     // set if a GEOSHAPE value is invalid; the document is then indexed without that value
 
-	freqs termFreqs // filled by the write buffer
+	freqs termFreqs // term frequencies; computed when the document is added to the write buffer
 
 	tokenizer  analysis.Tokenizer
 	dedup      hashTable // hash table of the tokens added after dedupThreshold was reached
@@ -43,11 +43,11 @@ type token struct {
 	text  []byte // may alias the document
 	hash  tokenHash
 	count uint32 // number of occurrences
-	form  uint32 // ID of its surfaceForm in the write buffer
+	form  uint32 // ID of the write buffer's entry (surfaceForm) for this token
 }
 
-// dedupThreshold is the number of tokens after which an analyzedDoc deduplicates further tokens, which saves lookups in
-// the write buffer. Short texts repeat too few words for deduplication to pay off.
+// dedupThreshold is the number of tokens that an analyzedDoc stores without checking for duplicates. Further tokens are
+// deduplicated, which saves lookups in the write buffer. Short texts repeat too few words for deduplication to pay off.
 const dedupThreshold = 1024
 
 // tokenPosition is one occurrence of a token: its index in analyzedDoc.tokens, and its position, which is 0 for tags.
@@ -102,7 +102,8 @@ func (ix *Index) prepare(doc *Document) (*analyzedDoc, error) {
 		d.release()
 		return nil, err
 	}
-	for i, vf := range ix.vectors { // added last, when nothing can fail anymore, so no rollback is needed
+	// Add the vectors last, when nothing can fail anymore, so that they never have to be rolled back.
+	for i, vf := range ix.vectors {
 		if vf != nil {
 			for _, t := range doc.Fields[i].Texts {
 				n, same := ix.reuseVector(doc.Key, i, t)
@@ -200,15 +201,16 @@ func (ix *Index) languageOf(doc *Document) string {
 	return ix.schema.Language
 }
 
-// copyText returns a copy of text that stays valid until d is released. The copy is free if text was built in the spare
-// capacity of textBuf.
+// copyText returns a copy of text that stays valid until d is released. If the caller built text in the spare capacity
+// of textBuf, the bytes stay in place and nothing is allocated.
 func (d *analyzedDoc) copyText(text []byte) []byte {
 	d.textBuf = append(d.textBuf, text...)
 	return d.textBuf[len(d.textBuf)-len(text) : len(d.textBuf) : len(d.textBuf)]
 }
 
 // appendZero appends a zero element and returns a pointer to it. Filling the element in place is much faster than
-// appending a freshly built struct, which causes a store-forwarding stall.
+// building a struct and appending it, because copying a struct whose fields were just written causes a store-forwarding
+// stall.
 func appendZero[T any](s *[]T) *T {
 	var empty T
 	*s = append(*s, empty)
@@ -351,8 +353,8 @@ func checkVectors(vf *VectorField, v *Value) error {
 	return nil
 }
 
-// storeDocValue stores the doc value of a field separately, unless the value can be reproduced from the field's number
-// or sort key.
+// storeDocValue stores the doc value of a field, which lets replies return the field without reading the key. It stores
+// nothing if the value can be reproduced from the number or sort key that values already holds.
 func storeDocValue(values *segment.FieldValues, f *schema.Field, v *Value) {
 	switch {
 	case !f.HasDocValues():

@@ -18,15 +18,19 @@ const (
 
 // textField holds the indexing parameters that are derived from the declaration of a TEXT field.
 type textField struct {
-	mask                       segment.FieldMask // the field's bit
-	exact, stem                termWeight        // synonym groups and phonetic codes are weighted like the exact word
-	minStemLen, minPhoneticLen int               // shortest word, in bytes, that gets a stem or a phonetic code
+	mask segment.FieldMask // the field's bit
+	// exact is the weight of the word itself, and also of its synonym groups and its phonetic code. stem is the weight
+	// of its stem.
+	exact, stem                termWeight
+	minStemLen, minPhoneticLen int // shortest word, in bytes, that gets a stem or a phonetic code
 }
 
 // termWeight describes what one occurrence of a word, or of its stem, contributes to a posting.
 type termWeight struct {
 	weight uint32
-	infoID uint16 // the PostingInfo of a single occurrence, as an index into PostingFormat.Singles
+	// infoID identifies the PostingInfo (frequency, position count and fields) of a posting that consists of just this
+	// occurrence. It is an index into PostingFormat.Singles.
+	infoID uint16
 }
 
 // addTextField initializes the TEXT field with index i in the schema. textIndex is the number of TEXT fields that
@@ -144,8 +148,9 @@ func (d *analyzedDoc) eachDerivedTerm(tok *token, settings *analyzerSettings, f 
 	}
 }
 
-// warmStemCache stems the tokens of a long document before the index is locked. Stemmers cache their results, so this
-// avoids cache misses, which take microseconds each, while the lock is held.
+// warmStemCache stems the tokens of a long document before the index is locked, and discards the results. The tokens
+// are stemmed again under the lock, but their stems are then in the stemmer's cache. Each miss in that cache would hold
+// the lock for microseconds.
 func (d *analyzedDoc) warmStemCache() {
 	if len(d.tokens) <= dedupThreshold {
 		return

@@ -22,8 +22,9 @@ type Value struct {
 	Texts [][]byte
 	// Numbers holds the values of a NUMERIC field of a JSON document.
 	Numbers []float64
-	// Source, if not empty, is stored as the field's doc value, even if Present is false. Set it when a reply needs
-	// more than the field's first text or number. The index does not interpret the bytes.
+	// Source, if not empty, is stored as the field's doc value, which is the copy in the index that replies are built
+	// from. It is stored even if Present is false. Set it when a reply needs more than the field's first text or
+	// number. The index does not interpret the bytes.
 	Source []byte
 }
 

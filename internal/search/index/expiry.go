@@ -47,7 +47,8 @@ func (h *expiryHeap) popDue(nowMs int64) (id uint64) {
 	return id
 }
 
-// shrink reallocates the heap if most of its capacity is unused. A Go map never shrinks by itself.
+// shrink reallocates the slice and the map if most of the slice's capacity is unused. The map must be rebuilt because a
+// Go map never shrinks by itself.
 func (h *expiryHeap) shrink() {
 	const minCapacity, unusedFactor = 64, 8
 	if cap(h.entries) <= minCapacity || len(h.entries)*unusedFactor > cap(h.entries) {
@@ -68,7 +69,8 @@ func (h *expiryHeap) earliest() int64 {
 	return h.entries[0].expiresAt
 }
 
-// bytes estimates the heap's memory. A map entry takes 16 bytes, and a fifth of the map's slots are empty.
+// bytes estimates the heap's memory. A map entry takes 16 bytes and a fifth of the map's slots are empty, which makes
+// about 21 bytes per entry.
 func (h *expiryHeap) bytes() int64 { return int64(len(h.indexOf))*21 + segment.BytesOf(h.entries) }
 
 // Len, Less, Swap, Push and Pop implement heap.Interface.
@@ -108,8 +110,9 @@ func (ix *Index) HasExpired(nowMs int64) bool { return ix.nextExpiry.Load() < no
 // Expire deletes a batch of the documents that expired before nowMs, a Unix time in milliseconds. Call HasExpired to
 // find out whether more remain.
 //
-// Expire returns the keys of a batch of documents with expired fields. The caller must Put these documents again; until
-// then the expired fields stay indexed and Expire keeps returning the keys.
+// Expire does not remove expired fields from a document. Instead, it returns the keys of a batch of documents that have
+// such fields. The caller must Put these documents again; until then the expired fields stay indexed and Expire keeps
+// returning the keys.
 func (ix *Index) Expire(nowMs int64) (changed [][]byte) {
 	if !ix.HasExpired(nowMs) {
 		return nil
@@ -133,7 +136,9 @@ func (ix *Index) Expire(nowMs int64) (changed [][]byte) {
 		}
 		s, doc := ix.locate(id)
 		changed = append(changed, s.Key(doc))
-		defer ix.fieldExpiry.set(id, nowMs-1) // reinsert after the loop, which would otherwise pop it again
+		// The entry must stay due until the caller reindexes the document. Reinsert it after the loop, which would
+		// otherwise pop it again.
+		defer ix.fieldExpiry.set(id, nowMs-1)
 	}
 	return changed
 }

@@ -7,10 +7,10 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// Fault isolation. An index is derived data, so a panic during its maintenance must not end the process. The
-// consequence depends on which state the panic may have left inconsistent:
+// Fault isolation. An index can be rebuilt from the keys, so a panic during its maintenance should not end the process.
+// The consequence depends on which state the panic may have left inconsistent:
 //
-//   - Analysis changes no shared state. Put returns the panic as the error of that document.
+//   - Analysis changes no shared state, so after a panic in analysis, Put only returns an error for that document.
 //   - Any other panic (in an update under the lock, a merge or an HNSW insertion) fails the whole index. The index
 //     drops its contents and ignores further documents, and searches return ErrFailed. The caller must build a new
 //     index.
@@ -58,8 +58,9 @@ func (ix *Index) guardChunks(chunks iter.Seq[[]byte]) iter.Seq[[]byte] {
 	}
 }
 
-// failOnPanic recovers from a panic and fails the index. It must be deferred after the unlock is deferred. It then runs
-// with the lock still held, so no other goroutine sees the inconsistent state.
+// failOnPanic recovers from a panic and fails the index. The statement "defer ix.failOnPanic()" must follow the one
+// that defers the unlock. failOnPanic then runs with the lock still held, so no other goroutine sees the inconsistent
+// state.
 func (ix *Index) failOnPanic() {
 	if reason := recover(); reason != nil {
 		ix.failLocked(crash.Recovered(reason))

@@ -10,9 +10,10 @@ import (
 )
 
 // Document fingerprints. Many documents have fields that no index covers, such as counters. A write that changes only
-// such fields should cost almost nothing, and should leave the document's vectors in their graphs. The index therefore
-// stores a 64-bit SipHash of each document's indexed content. Fingerprints are persisted with the segments, together
-// with their random salt. The salt prevents clients from constructing collisions.
+// such fields should cost almost nothing, and should leave the document's vectors in their HNSW graphs. The index
+// therefore stores a fingerprint, a 64-bit SipHash, of each document's indexed content, and skips a write that leaves
+// the fingerprint unchanged. The hash has a random salt, which prevents clients from constructing collisions. The
+// fingerprints and the salt are persisted with the segments.
 
 // fingerprint returns the fingerprint of a document, which is never 0.
 func (ix *Index) fingerprint(doc *Document) uint64 {
@@ -59,8 +60,8 @@ func (key fingerprintKey) appendText(b, text []byte) []byte {
 }
 
 // isUnchanged reports whether the indexed version of doc has the given fingerprint. If so, it updates the expiry times.
-// The second result is true if the key is not indexed yet, but a segment loaded from disk contains a document with that
-// fingerprint (see persist.go).
+// restorable is true if the key is not indexed yet, but a segment loaded from disk contains a document with that
+// fingerprint. That document can be reused instead of analyzing doc (see persist.go).
 func (ix *Index) isUnchanged(doc *Document, fingerprint uint64) (unchanged, restorable bool) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()

@@ -2,9 +2,9 @@ package index
 
 import "vermilion/internal/search/segment"
 
-// flush builds a flushed segment from a sealed segment (one that accepts no more documents) and its write buffer. It
-// inverts the buffer's token log with a counting sort of all occurrences by term, and then writes the posting lists in
-// term order. It does not need the index lock.
+// flush builds an immutable segment from a sealed segment (one that accepts no more documents) and its write buffer.
+// The buffer logs the tokens in document order, so flush first groups all occurrences by term with a counting sort. It
+// then writes the posting lists in term order. It does not need the index lock.
 func (ix *Index) flush(view segment.View, b *writeBuffer) *segment.Segment {
 	flusher := segment.NewFlusher(ix.schema, view, &ix.format)
 	counts := b.positionsByTerm() // upper bounds, because they include deleted documents
@@ -27,8 +27,9 @@ func (ix *Index) flush(view segment.View, b *writeBuffer) *segment.Segment {
 	return flusher.Finish()
 }
 
-// eachRun calls f for each batch of consecutive tokens of a live document. f receives the tokens as the IDs of their
-// surface forms (distinct spellings), and the document and position of the first token.
+// eachRun calls f for each batch of consecutive tokens in a live document. forms has one element per token, which is
+// the index of the token's spelling (surface form) in b.forms. first gives the document and the position of the first
+// token. docMap maps the buffer's document numbers to those of the new segment, and deleted documents to -1.
 func (b *writeBuffer) eachRun(docMap []int32, f func(forms []uint32, first segment.Occurrence)) {
 	runs, formIDs := b.tokens.runs, b.tokens.formIDs()
 	for i, r := range runs {
@@ -40,7 +41,7 @@ func (b *writeBuffer) eachRun(docMap []int32, f func(forms []uint32, first segme
 			to := min(end, (at/blockTokens+1)*blockTokens)
 			f(formIDs[at:to], segment.Occurrence{Position: r.positionOf(at), Doc: uint16(doc)})
 			at = to
-			segment.YieldAt(int(at) - 1) // yields at the end of each block
+			segment.YieldAt(int(at) - 1) // let other goroutines run after each block of tokens
 		}
 	}
 }

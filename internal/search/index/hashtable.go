@@ -7,8 +7,9 @@ import (
 	"vermilion/internal/search/analysis"
 )
 
-// tokenHash identifies a token during indexing, so that a lookup need not compare texts, which would cost another cache
-// miss. It has 96 bits: the probability of any collision among a million tokens is below 1e-17.
+// tokenHash identifies a token during indexing. Tokens with equal hashes are treated as equal, because comparing their
+// texts would cost another cache miss. That is safe with 96 bits: the probability of any collision among a million
+// tokens is below 1e-17.
 type tokenHash struct {
 	low  uint64 // the low half of analysis.Hash
 	high uint32
@@ -91,9 +92,9 @@ func (t *hashTable) reset() {
 	t.len = 0
 }
 
-// termFreqs counts the field-weighted term frequencies of one document. It reuses hashTable: a slot's hash identifies
-// the term, and the slot's id field holds the frequency. The table is small and stays in the CPU cache, which per-term
-// counters in the write buffer would not.
+// termFreqs counts the field-weighted term frequencies of one document. It uses the slots of hashTable in a different
+// way: the hash field identifies the term, and the id field holds the frequency. The table is small enough to stay in
+// the CPU cache, whereas one counter for each term of the write buffer would cause cache misses.
 type termFreqs struct {
 	hashTable
 	maxFreq uint32
@@ -103,13 +104,15 @@ var termSeed = rand.Uint32()
 
 // add adds freq to the frequency of a term. The caller must have reserved a slot.
 func (f *termFreqs) add(term, freq uint32) {
-	hash := (term ^ termSeed) * 0x9E3779B1 // a bijection, seeded so that clients cannot provoke collisions
+	// The hash is a bijection, so different terms have different hashes. The seed prevents clients from choosing terms
+	// that probe the same slots.
+	hash := (term ^ termSeed) * 0x9E3779B1
 	hash ^= hash >> 15
 	slot := f.lookup(hash, func(uint32) bool { return true })
 	if slot.id == 0 {
 		f.len++
 	}
-	slot.hash, slot.id = hash, max(1, slot.id+freq) // never 0, even on overflow
+	slot.hash, slot.id = hash, max(1, slot.id+freq) // 0 would mark the slot as empty, so avoid it even on overflow
 	f.maxFreq = max(f.maxFreq, slot.id)
 }
 

@@ -29,7 +29,8 @@ func (ix *Index) Highlights(terms []MatchedTerm, field int, language string, tex
 	position := uint32(0)
 	ix.analyzeText(d, [][]byte{text}, language, field, &position)
 	termAt := d.matchPositions(terms, position)
-	// With INDEXEMPTY, an empty text is a term, but the tokenizer does not return it.
+	// With INDEXEMPTY, an empty text is indexed as a term. The tokenizer does not return that term, so the loop below
+	// would miss it.
 	if len(text) == 0 && termAt[position] != 0 {
 		return []highlight.Match{{Position: int(position), Term: termAt[position]}}
 	}

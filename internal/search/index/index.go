@@ -20,7 +20,7 @@ type Index struct {
 	format       segment.PostingFormat
 	noStemFields segment.FieldMask // the NOSTEM fields
 	stopWords    map[string]bool
-	stopFilter   [16]uint64     // one-hash Bloom filter over stopWords
+	stopFilter   [16]uint64     // Bloom filter with one hash function; it avoids most lookups in stopWords
 	vectors      []*VectorField // by field number; nil for fields of other kinds
 	graphs       []*hnsw.Graph
 	operations   *OperationCounts // may be nil
@@ -31,7 +31,7 @@ type Index struct {
 
 	failure atomic.Pointer[crash.Panic] // see failure.go; set with the lock held
 
-	mu            sync.Mutex        // guards the fields below; a leaf lock, held for microseconds
+	mu            sync.Mutex        // guards the fields below; held only for microseconds
 	segments      []*managedSegment // in document ID order; the last segment is the open segment
 	keys          keyTable
 	keyExpiry     expiryHeap   // when documents expire
@@ -149,7 +149,8 @@ func (ix *Index) put(doc *Document) error {
 	}
 	defer d.release()
 	d.Fingerprint = fingerprint
-	if d.shapeErr != nil { // clear the fingerprint, so that a later Put reports the error again
+	// Clear the fingerprint, so that a later Put of the same content is not skipped and reports the error again.
+	if d.shapeErr != nil {
 		d.Fingerprint = 0
 	}
 	ix.insert(doc, d)
@@ -201,8 +202,9 @@ func (ix *Index) Delete(key []byte) bool {
 	return ix.deleteLocked(key)
 }
 
-// unlock releases the lock after a change. It then does the follow-up work that does not need the lock: deleting
-// unreferenced vectors and starting the merge goroutine.
+// unlock releases the lock after a change. It then does the follow-up work that does not need the lock: it removes from
+// the graphs the vectors of deleted documents that no snapshot can read anymore, and it starts the merge goroutine if a
+// merge is due.
 func (ix *Index) unlock() {
 	unused, startMerge := ix.pendingWork()
 	ix.report()
@@ -235,7 +237,7 @@ func (ix *Index) pendingWork() (unused []retiredVector, startMerge bool) {
 	return unused, startMerge
 }
 
-// mergeCheckInterval is the number of deletions in a segment between two runs of the merge policy.
+// mergeCheckInterval is the number of deletions in a segment after which the index checks again whether a merge is due.
 const mergeCheckInterval = 64
 
 // deleteLocked sets the tombstone of the document with the given key and reports whether the document existed.

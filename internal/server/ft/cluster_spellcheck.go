@@ -39,7 +39,7 @@ func decodeCorrections(partial resp.Value, termIndex int) exec.ShardCorrections 
 		return shard
 	}
 	item := partial.Elems[1+termIndex].Elems
-	shard.Known = item[0].Int != 0
+	shard.IsIndexed = item[0].Int != 0
 	for i := 1; i < len(item); i += 2 {
 		correction := exec.Correction{Text: item[i].Str, Score: decodeFloat(item[i+1])}
 		shard.Corrections = append(shard.Corrections, correction)
