@@ -154,8 +154,8 @@ var genericRows = []*Row{
 			{Flags: OW | Update, Notes: "STORE can appear anywhere among the options"},
 		},
 		Search: SearchSort,
-		// A BY or GET pattern with a '*' reads keys whose names depend on the sorted elements. For such a command line,
-		// LockFor returns LockWorld instead.
+		// A BY or GET pattern with a '*' reads keys whose names depend on the sorted elements, so those keys cannot be
+		// locked in advance. For such a command line, LockFor returns LockWorld, which excludes all other commands.
 		Lock: LockKeys, Propagate: PropagateVerbatim,
 		Since: "1.0.0", Summary: "Return the elements of a collection in order, or store them as a list",
 		Complexity: "O(N+M*log(M)), N elements, M of them returned; O(N) without sorting"},

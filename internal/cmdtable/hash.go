@@ -37,7 +37,8 @@ var hashRows = []*Row{
 	{Name: "hgetex", Arity: -5, Syntax: `key [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds |
 			PXAT unix-time-milliseconds | PERSIST] FIELDS <numfields field...>`,
 		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Update),
-		// propagated as HPEXPIREAT or HPERSIST, or as HDEL if the time has passed; not propagated without an option
+		// Propagated as HPEXPIREAT or HPERSIST, or as HDEL if the time has passed. Without an expiration option, the
+		// command only reads and is not propagated.
 		Propagate: PropagateRewrite,
 		Since:     "8.0.0", Summary: "Get fields of a hash and set or remove their expiry",
 		Complexity: "O(N), N fields given"},
@@ -119,7 +120,7 @@ var hashRows = []*Row{
 			EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]
 			FIELDS <numfields <data: field value>...>`,
 		Flags: Write | DenyOOM | Fast,
-		// propagated with PXAT, or as HDEL if the time has passed
+		// propagated with its expiry converted to PXAT, or as HDEL if the time has passed
 		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "8.0.0", Summary: "Set fields of a hash and their expiry", Complexity: "O(N), N fields given"},
 	{Name: "hsetnx", Arity: 4, Syntax: "key field value",

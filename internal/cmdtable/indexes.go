@@ -3,7 +3,8 @@ package cmdtable
 import "bytes"
 
 // searchRow returns the row (command table entry) of a search index command. As in RediSearch, the arity is -1 and the
-// handler checks the arguments. Read-only commands take their own locks.
+// handler checks the arguments. Read-only commands take their own locks (LockSelf). Write commands exclude all other
+// commands while they run (LockWorld).
 func searchRow(name, syntax string, flags Flags, cats Category, summary, complexity string) *Row {
 	r := &Row{
 		Name: name, Arity: -1, Syntax: syntax, Flags: flags, Cats: CatSearch | cats, Lock: LockSelf, DBs: DBZero,
@@ -15,14 +16,15 @@ func searchRow(name, syntax string, flags Flags, cats Category, summary, complex
 	return r
 }
 
-// DefinesIndexes reports whether a command creates, changes or drops an index, alias or dictionary. The internal
-// commands between nodes, which are flagged Admin, do not count.
+// DefinesIndexes reports whether a command creates, changes or drops an index, alias or dictionary. It is false for the
+// internal commands that cluster nodes send to each other, which have the Admin flag.
 func (r *Row) DefinesIndexes() bool {
 	return r.Cats&CatSearch != 0 && r.Flags&Write != 0 && len(r.Keys) == 0 && r.Flags&Admin == 0
 }
 
-// LookupPropagated is a fallback for command names that come from a master or an AOF and that Lookup does not find.
-// Redis 8.8 propagates index definition commands under internal names with a leading underscore.
+// LookupPropagated looks up a command name that comes from a master or an AOF, after Lookup has failed to find it.
+// Redis 8.8 propagates index definition commands under internal names with a leading underscore, so LookupPropagated
+// removes the underscore. It returns nil if the rest is not the name of such a command.
 func (t *Table) LookupPropagated(name []byte) *Row {
 	public, ok := bytes.CutPrefix(name, []byte("_"))
 	if row := t.Lookup(public); ok && row != nil && row.DefinesIndexes() {
@@ -37,11 +39,13 @@ type Definition uint8
 // The kinds of definitions.
 const (
 	ChangesIndex      Definition = iota // argument 1 names an index
-	DefinesNewIndex                     // argument 1 is the new name, and the schema follows
+	DefinesNewIndex                     // argument 1 is the name of the new index, and the schema follows
 	DefinesAlias                        // argument 1 is the alias, and argument 2 names the index
 	DefinesDictionary                   // no argument names an index
-	DropsIndex                          // argument 1 names an index, whose documents are deleted if DD follows
-	DropsDocuments                      // argument 1 names an index, whose documents are deleted if nothing follows
+	// FT.DROPINDEX: argument 1 names an index; with the option DD, its documents are deleted too
+	DropsIndex
+	// FT.DROP: argument 1 names an index; its documents are deleted too, unless an option such as KEEPDOCS is given
+	DropsDocuments
 )
 
 // defining sets the Defines field of a row.
@@ -118,17 +122,19 @@ func catalogRow(name string, flags Flags, summary string) *Row {
 }
 
 // documentRow returns the row of a deprecated RediSearch 1.x command, which accesses documents through an index.
-func documentRow(name, syntax string, flags Flags, cats Category, keys KeySpec, instead, summary string) *Row {
+func documentRow(name, syntax string, flags Flags, cats Category, keys KeySpec, replacedBy, summary string) *Row {
 	r := searchRow(name, syntax, flags, cats, summary, "O(N), N fields")
-	r.Keys, r.DeprecatedSince, r.ReplacedBy = []KeySpec{keys}, "8.0.0", instead
+	r.Keys, r.DeprecatedSince, r.ReplacedBy = []KeySpec{keys}, "8.0.0", replacedBy
 	r.DBs |= DBSelected
-	if flags&DenyOOM == 0 { // commands that add documents keep LockWorld, since they may change the index
+	// commands that add documents (flagged DenyOOM) keep LockWorld, since they may change the index
+	if flags&DenyOOM == 0 {
 		r.Lock = LockKeys
 	}
 	return r
 }
 
-// watchRow returns the row of a live query command. Redis does not have these commands.
+// watchRow returns the row of FT.WATCH or FT.UNWATCH, which manage live queries (subscriptions to changes in a query's
+// results). Redis does not have these commands.
 func watchRow(name, syntax, summary, complexity string) *Row {
 	r := searchRow(name, syntax, ReadOnly|NoScript|AllowSubscribed, CatRead|CatPubSub, summary, complexity)
 	r.Since = "8.12.0"
@@ -138,10 +144,11 @@ func watchRow(name, syntax, summary, complexity string) *Row {
 const addSyntax = `index key score:double [REPLACE] [PARTIAL] [NOCREATE] [LANGUAGE language] [PAYLOAD payload]
 		[IF expression] <FIELDS> <fields: field value>...`
 
-// addedKey is the key spec of FT.ADD. It includes Access, because the reply reveals the result of the IF expression.
-var addedKey = KeySpec{Flags: RW | Access | Update, Index: 2}
+// addKeySpec is the key spec of FT.ADD. It requires read permission (Access), because the reply reveals the result of
+// the IF expression, which is evaluated on the existing document.
+var addKeySpec = KeySpec{Flags: RW | Access | Update, Index: 2}
 
-// configRow is FT.CONFIG, which Redis has under two names.
+// configRow returns the row of FT.CONFIG or of its alias _FT.CONFIG.
 func configRow(name string) *Row {
 	r := searchRow(name, "<operation: GET | HELP | SET> option [value]", ReadOnly, CatAdmin,
 		"Read or change a parameter", "O(1)")
@@ -176,7 +183,7 @@ var searchRows = []*Row{
 	searchRow("ft._dropindexifx", "index [DD]", Write, CatWrite|CatSlow|CatDangerous, "Delete an index, if it is there",
 		"O(1), O(N) with DD, N documents").defining(DropsIndex),
 	searchRow("ft._list", "", ReadOnly, CatSlow|CatAdmin, "List the names of all indexes", "O(N), N indexes"),
-	documentRow("ft.add", addSyntax, Write|DenyOOM, CatWrite, addedKey, "`HSET`",
+	documentRow("ft.add", addSyntax, Write|DenyOOM, CatWrite, addKeySpec, "`HSET`",
 		"Add a document"),
 	searchRow("ft.aggregate", aggregateSyntax, ReadOnly, CatRead, "Run a query and aggregate the results",
 		"O(N), N matching documents"),
@@ -224,7 +231,7 @@ var searchRows = []*Row{
 		"index <querytype: SEARCH | AGGREGATE | HYBRID> [LIMITED] <QUERY> query [option]...", ReadOnly, CatRead,
 		"Run FT.SEARCH, FT.AGGREGATE or FT.HYBRID with profiling",
 		"O(N), N matching documents"),
-	documentRow("ft.safeadd", addSyntax, Write|DenyOOM, CatWrite, addedKey, "`HSET`",
+	documentRow("ft.safeadd", addSyntax, Write|DenyOOM, CatWrite, addKeySpec, "`HSET`",
 		"Add a document"),
 	searchRow("ft.search", searchSyntax, ReadOnly, CatRead, "Search an index", "O(N), N matching documents"),
 	searchRow("ft.spellcheck", `index query [DISTANCE distance:integer]

@@ -9,7 +9,7 @@ import (
 // KeyRef is one key of a command line.
 type KeyRef struct {
 	Pos   int32    // index in argv
-	Flags KeyFlags // how the command uses it
+	Flags KeyFlags // how the command uses the key
 }
 
 // Error is an error whose text is shown to clients or operators unchanged.
@@ -17,7 +17,7 @@ type Error string
 
 func (e Error) Error() string { return string(e) }
 
-// Errors of KeyIndexes, and of COMMAND GETKEYS, which sends their texts after "ERR ".
+// These errors are reported by KeyIndexes and by COMMAND GETKEYS. The command's reply is "ERR " followed by the text.
 const (
 	ErrInvalidCommand   Error = "Invalid command specified" // unknown command; for use when Resolve returns nil
 	ErrNoKeyArguments   Error = "The command has no key arguments"
@@ -26,16 +26,21 @@ const (
 )
 
 // KeyIndexes appends the keys of a command line, with their flags, to dst. argv[0] is the command name. The result
-// matches COMMAND GETKEYS. Key specs take precedence over the KeySearch function if their flags are reliable. If the
-// command line does not match the specs, its keys have no flags. For unusual lines, such as GEORADIUS with several
-// STORE options, the result can differ from the keys that the command accesses; use RoutingKeys to get those.
+// matches COMMAND GETKEYS.
+//
+// There are two ways to find the keys: the row's key specs, and its command-specific KeySearch function. KeyIndexes
+// tries the specs first, unless the key flags depend on the arguments. If the command line does not match the specs, it
+// falls back to the function. The keys then have flags only if the function computes them.
+//
+// For unusual command lines, such as GEORADIUS with several STORE options, the result can differ from the keys that the
+// command accesses. Use RoutingKeys to get the accessed keys.
 //
 // KeyIndexes returns dst unchanged and an error if the command never has keys, if the arity is wrong, or if required
 // keys are missing. It does not allocate if dst has enough capacity.
 func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 	argc := len(argv)
-	if r.plain.first > 0 && r.Accepts(argv) {
-		keys := r.plainKeys(argc, dst)
+	if r.fixedRange.first > 0 && r.Accepts(argv) {
+		keys := r.fixedRangeKeys(argc, dst)
 		if len(keys) == len(dst) {
 			return dst, ErrInvalidArguments
 		}
@@ -67,16 +72,17 @@ func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 	return dst, nil
 }
 
-// RoutingKeys appends the keys that the command will touch, with their flags, to dst. They are used for locking,
-// cluster routing and client tracking. Shard channels are included, because they are also routed by slot. A malformed
-// line may have no keys. argv must have passed Accepts. RoutingKeys does not allocate if dst has enough capacity.
+// RoutingKeys appends the keys that the command will touch, with their flags, to dst. These keys are used for locking,
+// cluster routing and client tracking. Pub/Sub shard channels are included, because they are also routed by slot. For a
+// malformed command line, RoutingKeys may append nothing. argv must have passed Accepts. RoutingKeys does not allocate
+// if dst has enough capacity.
 func (r *Row) RoutingKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	if r.Search != SearchSpecs {
 		return r.keysBySearch(argv, dst)
 	}
 	base, argc := len(dst), len(argv)
-	if r.plain.first > 0 {
-		return r.plainKeys(argc, dst)
+	if r.fixedRange.first > 0 {
+		return r.fixedRangeKeys(argc, dst)
 	}
 	for i := range r.Keys {
 		s := &r.Keys[i]
@@ -97,7 +103,7 @@ func (r *Row) RoutingKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	base := len(dst)
 	dst, _ = r.KeyIndexes(argv, dst) // a command line without keys is not an error here
-	if !r.ambiguous || !r.Accepts(argv) {
+	if !r.keysMayDiffer || !r.Accepts(argv) {
 		return dst
 	}
 	middle := len(dst)
@@ -108,21 +114,21 @@ func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// FixedKeys is like FirstLastStep for commands that touch exactly these keys regardless of their arguments. ok is false
-// for all other commands.
+// FixedKeys returns the positions of the command's keys, in the form of FirstLastStep. ok is true only if these
+// positions do not depend on the argument values and locking these keys is sufficient to run the command.
 func (r *Row) FixedKeys() (first, last, step int, ok bool) {
-	return r.plain.first, r.plain.last, r.plain.step, r.plain.first > 0 && r.Lock == LockKeys
+	return r.fixedRange.first, r.fixedRange.last, r.fixedRange.step, r.fixedRange.first > 0 && r.Lock == LockKeys
 }
 
-// plainKeys appends the keys of a command whose keys form a single fixed range. It appends nothing if the range extends
-// past the last argument.
-func (r *Row) plainKeys(argc int, dst []KeyRef) []KeyRef {
-	last := r.plain.lastIn(argc)
+// fixedRangeKeys appends the keys of a command whose keys form a single fixed range. It appends nothing if the range
+// extends past the last argument.
+func (r *Row) fixedRangeKeys(argc int, dst []KeyRef) []KeyRef {
+	last := r.fixedRange.lastIn(argc)
 	if last >= argc {
 		return dst
 	}
-	for i := r.plain.first; i <= last; i += r.plain.step {
-		dst = append(dst, KeyRef{int32(i), r.plainFlags})
+	for i := r.fixedRange.first; i <= last; i += r.fixedRange.step {
+		dst = append(dst, KeyRef{int32(i), r.fixedRangeFlags})
 	}
 	return dst
 }
@@ -138,7 +144,7 @@ func (k keyRange) lastIn(argc int) int {
 	return k.last
 }
 
-// keyRange returns the range of the spec's keys. s.plainRange must be true.
+// keyRange returns the range of the spec's keys. s.hasFixedRange must be true.
 func (s *KeySpec) keyRange() keyRange {
 	if s.Last < 0 {
 		return keyRange{s.Index, s.Last, s.Step}
@@ -146,16 +152,16 @@ func (s *KeySpec) keyRange() keyRange {
 	return keyRange{s.Index, s.Index + s.Last, s.Step}
 }
 
-// legacyRange merges key specs into a single first/last/step range. Only adjacent ranges with fixed positions are
-// merged. movable reports whether any keys were left out.
+// legacyRange merges key specs into the single first/last/step range that COMMAND reports for older clients. Only
+// adjacent ranges with fixed positions are merged. movable reports whether the result omits any keys.
 func legacyRange(specs []KeySpec) (l keyRange, movable bool) {
-	if len(specs) == 1 && specs[0].plainRange() {
+	if len(specs) == 1 && specs[0].hasFixedRange() {
 		s := &specs[0]
 		return s.keyRange(), s.Flags&Incomplete != 0
 	}
 	for i := range specs {
 		s := &specs[i]
-		if !s.plainRange() || s.Step != 1 || l.last != 0 && l.last != s.Index-1 {
+		if !s.hasFixedRange() || s.Step != 1 || l.last != 0 && l.last != s.Index-1 {
 			movable = true
 			continue
 		}
@@ -172,7 +178,8 @@ func legacyRange(specs []KeySpec) (l keyRange, movable bool) {
 	return l, movable
 }
 
-// specsReliable reports whether the specs take precedence over the KeySearch.
+// specsReliable reports whether the key specs should be tried before the KeySearch function. That is the case if at
+// least one spec describes a key rather than a channel, and no spec has flags that depend on the arguments.
 func (r *Row) specsReliable() bool {
 	hasRealKey := false
 	for i := range r.Keys {
@@ -184,8 +191,9 @@ func (r *Row) specsReliable() bool {
 	return hasRealKey
 }
 
-// keysBySpecs appends the keys that the specs find. If a spec is unknown, incomplete or does not match argv, it returns
-// dst unchanged and false. A missing keyword is not a failure.
+// keysBySpecs appends the keys that the specs find. It returns dst unchanged and false if a spec has no known position,
+// is flagged Incomplete or does not match argv. A spec that begins at a keyword, such as STORE, is skipped if argv
+// lacks that keyword.
 func (r *Row) keysBySpecs(argv [][]byte, dst []KeyRef) (keys []KeyRef, ok bool) {
 	base := len(dst)
 	for i := range r.Keys {
@@ -222,7 +230,8 @@ func (s *KeySpec) begin(argv [][]byte) int {
 	if s.Index > 0 {
 		return s.Index
 	}
-	// A forward search skips the last argument, since no key could follow it. A backward search skips argument 1.
+	// The keyword is searched for forward or backward. The forward direction skips the last argument, since no key
+	// could follow it. The backward direction stops before argument 1.
 	argc := len(argv)
 	from, to, step := s.From, argc-1, 1
 	if s.From < 0 {
@@ -236,8 +245,8 @@ func (s *KeySpec) begin(argv [][]byte) int {
 	return 0
 }
 
-// span returns the indexes of the spec's first and last key. The caller must check them against argv. If the arguments
-// are invalid, last < first.
+// span returns the indexes of the spec's first and last key. The caller must check that they are within argv. If the
+// arguments are invalid, last < first.
 func (s *KeySpec) span(argv [][]byte, begin int) (first, last int) {
 	argc := len(argv)
 	switch {

@@ -164,7 +164,7 @@ func FuzzKeys(f *testing.F) {
 			return
 		}
 		routing := check("RoutingKeys", r.RoutingKeys(argv, []KeyRef{before}))
-		if r.plain.first > 0 && !slices.Equal(indexes, routing) {
+		if r.fixedRange.first > 0 && !slices.Equal(indexes, routing) {
 			t.Fatalf("%s %q: KeyIndexes %v, RoutingKeys %v", r.FullName(), argv, indexes, routing)
 		}
 	})

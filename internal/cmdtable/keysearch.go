@@ -11,20 +11,20 @@ import (
 func (r *Row) keysBySearch(argv [][]byte, dst []KeyRef) []KeyRef {
 	switch r.Search {
 	case SearchNumKeys1:
-		return keysByNumber(argv, 1, 1, r.Keys[0].Flags, dst)
+		return keysByCount(argv, 1, 1, r.Keys[0].Flags, dst)
 	case SearchNumPairs1:
-		return keysByNumber(argv, 1, 2, r.Keys[0].Flags, dst)
+		return keysByCount(argv, 1, 2, r.Keys[0].Flags, dst)
 	case SearchNumKeys2:
-		return keysByNumber(argv, 2, 1, r.Keys[0].Flags, dst)
+		return keysByCount(argv, 2, 1, r.Keys[0].Flags, dst)
 	case SearchStore:
 		base := len(dst)
-		dst = keysByNumber(argv, 2, 1, r.Keys[1].Flags, dst)
+		dst = keysByCount(argv, 2, 1, r.Keys[1].Flags, dst)
 		if len(dst) > base {
 			dst = append(dst, KeyRef{1, r.Keys[0].Flags})
 		}
 		return dst
 	case SearchInto:
-		return keysByNumber(argv, 2, 1, r.Keys[1].Flags, append(dst, KeyRef{1, r.Keys[0].Flags}))
+		return keysByCount(argv, 2, 1, r.Keys[1].Flags, append(dst, KeyRef{1, r.Keys[0].Flags}))
 	case SearchSort:
 		return sortKeys(argv, dst)
 	case SearchSortRO:
@@ -67,8 +67,8 @@ func execKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// keysByNumber finds the keys that follow the key count at argv[numIdx], spaced step arguments apart.
-func keysByNumber(argv [][]byte, numIdx, step int, flags KeyFlags, dst []KeyRef) []KeyRef {
+// keysByCount finds the keys that follow the key count at argv[numIdx], spaced step arguments apart.
+func keysByCount(argv [][]byte, numIdx, step int, flags KeyFlags, dst []KeyRef) []KeyRef {
 	n := atoi(argv[numIdx])
 	first := numIdx + 1
 	if n < 1 || n > (len(argv)-first)/step {
@@ -102,8 +102,9 @@ func sortKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// LockFor returns the lock class for a command line. This is r.Lock, except that SORT and SORT_RO need LockWorld if a
-// BY or GET pattern refers to keys that depend on the data.
+// LockFor returns the lock class for a command line. This is r.Lock, except for SORT and SORT_RO with a BY or GET
+// pattern that contains '*'. The keys that such a pattern reads depend on the data and cannot be locked in advance, so
+// the command needs the global lock (LockWorld).
 func (r *Row) LockFor(argv [][]byte) LockClass {
 	if (r.Search == SearchSort || r.Search == SearchSortRO) && sortsByPattern(argv) {
 		return LockWorld
@@ -239,8 +240,10 @@ func bitFieldKeyFlags(argv [][]byte) KeyFlags {
 }
 
 // atoi behaves like C's atoi on 64-bit machines. It skips leading white space, ignores trailing text, returns 0 if
-// there are no digits, and saturates at 64 bits before truncating to 32. It matters only for malformed key counts: the
-// command will reject them, but COMMAND GETKEYS and cluster redirection happen first.
+// there are no digits, and saturates at 64 bits before truncating to 32.
+//
+// These details matter only if a numkeys argument is malformed. The handler rejects such a command, but COMMAND GETKEYS
+// and cluster redirection extract the keys without running the handler, and must find the same keys as in Redis.
 func atoi(b []byte) int {
 	i := 0
 	for i < len(b) && (b[i] == ' ' || b[i] >= '\t' && b[i] <= '\r') {

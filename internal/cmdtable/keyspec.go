@@ -2,16 +2,19 @@ package cmdtable
 
 // KeySpec is a Redis key specification. It describes where a group of keys begins and how far it extends.
 //
-//	begin  Index > 0        at that argument
-//	       Keyword != ""    after the first argument equal to Keyword, ignoring case; the search runs forward
-//	                        from From or, if From is negative, backward from argc+From
-//	       neither          unknown; see KeySearch
+// The start position (begin_search in Redis) is given in one of these ways:
+//   - If Index > 0, the group starts at that argument.
+//   - If Keyword is set, the group starts after the first argument that equals Keyword, ignoring case. The search runs
+//     forward from argument From or, if From is negative, backward from argument argc+From.
+//   - Otherwise the position is unknown, and the row's KeySearch function must find the keys.
 //
-//	then   FirstKey == 0    a range up to Last, which is relative to the beginning or, if negative, to the end
-//	                        of the command line (-1 is the last argument); with Limit n > 1, only the first
-//	                        1/n of the remaining arguments are keys (XREAD has as many IDs as keys)
-//	       FirstKey > 0     the argument at offset NumIdx is the number of keys, and the first key is at
-//	                        offset FirstKey
+// The extent (find_keys in Redis) is given in one of these ways:
+//   - If FirstKey is 0, the keys form a range. Last is the offset of the last key from the start position. A negative
+//     Last counts from the end of the command line, so -1 is the last argument. If Limit is n > 1, only the first 1/n
+//     of the remaining arguments are keys. For example, XREAD has Limit 2, because its keys are followed by equally
+//     many IDs.
+//   - If FirstKey > 0, an argument gives the number of keys. NumIdx is the offset of that argument from the start
+//     position, and FirstKey is the offset of the first key.
 //
 // Step is the distance between keys. It defaults to 1.
 type KeySpec struct {
@@ -39,24 +42,25 @@ func keysAt(index int, flags ...KeyFlags) []KeySpec {
 // known reports whether the spec locates its keys by itself, without a KeySearch function.
 func (s *KeySpec) known() bool { return s.Index > 0 || s.Keyword != "" }
 
-// plainRange reports whether the key positions are independent of the argument values.
-func (s *KeySpec) plainRange() bool { return s.Index > 0 && s.FirstKey == 0 }
+// hasFixedRange reports whether the key positions are independent of the argument values.
+func (s *KeySpec) hasFixedRange() bool { return s.Index > 0 && s.FirstKey == 0 }
 
-// KeySearch selects a function that finds keys which specs cannot describe, or whose flags depend on other arguments.
-// It corresponds to getkeys_proc in Redis.
+// KeySearch selects a command-specific function that finds the keys. A command needs such a function if key specs
+// cannot describe the key positions, or if the key flags depend on other arguments. It corresponds to getkeys_proc in
+// Redis. The comment on each constant says where the keys are.
 type KeySearch uint8
 
 const (
 	SearchSpecs     KeySearch = iota // no function; the specs are sufficient
 	SearchNumKeys1                   // cmd numkeys key ...
 	SearchNumPairs1                  // cmd numkeys key value ...
-	SearchNumKeys2                   // cmd x numkeys key ...: EVAL, BLMPOP
+	SearchNumKeys2                   // cmd arg numkeys key ...: EVAL, BLMPOP
 	SearchStore                      // cmd destination numkeys key ...: ZUNIONSTORE
 	SearchInto                       // like SearchStore, but the destination is reported first: CMS.MERGE
-	SearchSort                       // first argument, and the last STORE
+	SearchSort                       // first argument, and the operand of the last STORE
 	SearchSortRO                     // first argument
 	SearchMigrate                    // third argument, or all after KEYS
-	SearchGeoRadius                  // first argument, and the last STORE or STOREDIST
+	SearchGeoRadius                  // first argument, and the operand of the last STORE or STOREDIST
 	SearchXRead                      // the first half of the arguments after STREAMS
 	SearchSet                        // first argument; flagged as read if GET or a value condition is given
 	SearchDelex                      // first argument; flagged as read if a value condition is given
@@ -64,7 +68,7 @@ const (
 	SearchExec                       // the keys of EXEC's conditions
 )
 
-// determinesFlags reports whether the search determines the key flags as well as the positions.
+// determinesFlags reports whether the function selected by k computes the key flags as well as the positions.
 func (k KeySearch) determinesFlags() bool {
 	switch k {
 	case SearchSort, SearchSortRO, SearchMigrate, SearchSet, SearchDelex, SearchBitField, SearchExec:

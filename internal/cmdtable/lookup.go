@@ -38,8 +38,9 @@ func pack(b []byte) (p name24, ok bool) {
 	return p, true
 }
 
-// foldWord converts the ASCII letters in all eight bytes of w to lower case at once (SWAR). Two additions set the top
-// bit of each byte that is at least 'A' and of each byte that is above 'Z', respectively.
+// foldWord converts the ASCII letters in all eight bytes of w to lower case at once (SWAR). One addition sets the top
+// bit of each byte that is at least 'A', and another sets the top bit of each byte that is above 'Z'. The two results
+// differ exactly at the upper-case letters.
 func foldWord(w uint64) uint64 {
 	const ones = 0x0101010101010101
 	low7 := w & (0x7f * ones)

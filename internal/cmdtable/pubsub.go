@@ -9,7 +9,9 @@ var pubsubRows = []*Row{
 		Complexity: "O(N), N patterns the client has"},
 	{Name: "publish", Arity: 3, Syntax: "channel message",
 		Flags: PubSub | Loading | Stale | Fast | MayReplicate | Sentinel, Channels: Channels{ChannelPublish, 1, 1},
-		Propagate: PropagateVerbatim, // propagated to replicas only; a cluster uses its bus instead
+		// Propagated to replicas, but not to the AOF. In cluster mode, the message is sent over the cluster bus
+		// instead.
+		Propagate: PropagateVerbatim,
 		Since:     "2.0.0", Summary: "Send a message to the subscribers of a channel",
 		Complexity: "O(N+M), N subscribers of the channel, M patterns of all clients"},
 	{Name: "pubsub", Arity: -2,
@@ -39,8 +41,10 @@ var pubsubRows = []*Row{
 		Complexity: "O(N+M), N patterns of the client, M of all clients"},
 	{Name: "spublish", Arity: 3, Syntax: "shardchannel message",
 		Flags: PubSub | Loading | Stale | Fast | MayReplicate, Keys: keysAt(1, NotKey),
-		Channels:  Channels{ChannelPublish, 1, 1},
-		Propagate: PropagateVerbatim, // propagated to replicas only; a cluster uses its bus instead
+		Channels: Channels{ChannelPublish, 1, 1},
+		// Propagated to replicas, but not to the AOF. In cluster mode, the message is sent over the cluster bus
+		// instead.
+		Propagate: PropagateVerbatim,
 		Since:     "7.0.0", Summary: "Send a message to the subscribers of a shard channel",
 		Complexity: "O(N), N subscribers"},
 	{Name: "ssubscribe", Arity: -2, Syntax: "shardchannel...",

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// WriteInfo appends the command's entry in the reply to COMMAND or COMMAND INFO. The entry has ten elements; the last
-// holds the entries of the subcommands.
+// WriteInfo appends the command's entry to a reply of COMMAND or COMMAND INFO. The entry has ten elements; the last
+// element holds the entries of the subcommands.
 func (r *Row) WriteInfo(w *resp.Writer) {
 	w.Array(10)
 	w.BulkString(r.fullName)
@@ -193,7 +193,8 @@ func writeArgs(w *resp.Writer, args []Arg) {
 	}
 }
 
-// mapWriter counts the entries of a map while they are appended.
+// mapWriter writes a RESP map whose size is not known in advance. It counts the entries as they are appended, and its
+// end method inserts the map header.
 type mapWriter struct {
 	w    *resp.Writer
 	mark int

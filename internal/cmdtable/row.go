@@ -2,28 +2,30 @@ package cmdtable
 
 // Row is an entry of the command table. It holds the metadata of one command or subcommand.
 //
-// The first three groups of fields are declared in the file for the command's family, such as string.go. The rest are
-// computed during package initialization. After that, rows are read-only and shared by all goroutines.
+// The fields from Name to History are set where the row is declared, in the file for the command's family, such as
+// string.go. The remaining fields are computed during package initialization. After that, rows are read-only and shared
+// by all goroutines.
 type Row struct {
-	Name      string     // lower case; for a subcommand, only its own name ("list" for CLIENT LIST)
-	Arity     int        // number of arguments including the name; -n means n or more
-	Flags     Flags      // declared flags, plus computed ones such as MovableKeys
-	Cats      Category   // ACL categories: those declared (default: the family's) plus those implied by Flags
+	Name  string // lower case; for a subcommand, only its own name ("list" for CLIENT LIST)
+	Arity int    // number of arguments including the name; -n means n or more
+	Flags Flags  // declared flags, plus computed ones such as MovableKeys
+	// ACL categories: the declared ones (by default, the family's category), plus those that Flags implies
+	Cats      Category
 	Keys      []KeySpec  // where the keys are; nil if the command has none
-	Search    KeySearch  // finds the keys where Keys is insufficient
+	Search    KeySearch  // selects a function that finds the keys if Keys cannot describe them
 	Channels  Channels   // which arguments are pub/sub channels
 	Lock      LockClass  // defaults to LockKeys for commands with keys
 	DBs       DBUse      // the databases that the command accesses
-	Defines   Definition // the kind of change, if DefinesIndexes is true
+	Defines   Definition // how the command changes search index definitions, if DefinesIndexes is true
 	Propagate Propagation
 	Tips      string // hints for clients and proxies, as COMMAND prints them, separated by blanks
 
 	// Extension lets a command with a fixed Arity accept an option that Redis does not have. It is called with the
-	// surplus arguments. If it returns false, the command is rejected before it runs or is queued, as in Redis.
-	// Extension is nil for most rows.
+	// arguments beyond Arity. If it returns false, the command gets an arity error before it runs or is queued by
+	// MULTI, as it would in Redis. Extension is nil for most rows.
 	Extension func(extra [][]byte) bool
 
-	// Documentation, for COMMAND DOCS and the help of the tools.
+	// Documentation, for COMMAND DOCS and for the help output of the command-line tools.
 	Syntax          string // the arguments; see the package comment for the notation
 	Summary         string // one line, no full stop
 	Since           string // version of Redis that introduced the command
@@ -38,12 +40,12 @@ type Row struct {
 	Parent *Row   // the container of a subcommand, else nil
 	ID     int    // dense: 0 <= ID < Count(); indexes statistics arrays and ACL bitmaps
 
-	fullName   string
-	legacy     keyRange // returned by FirstLastStep
-	plain      keyRange // the key positions if they form a single fixed range, otherwise zero
-	plainFlags KeyFlags
-	ambiguous  bool  // KeyIndexes may miss a key that RoutingKeys finds
-	sub        index // looks up Sub by name
+	fullName        string
+	legacy          keyRange // returned by FirstLastStep
+	fixedRange      keyRange // the key positions if they form a single fixed range, otherwise zero
+	fixedRangeFlags KeyFlags
+	keysMayDiffer   bool  // keysMayDiffer is true if KeyIndexes may miss a key that RoutingKeys finds.
+	sub             index // looks up Sub by name
 }
 
 // Change is one line of a command's history.
@@ -65,7 +67,7 @@ type Arg struct {
 	Args            []Arg // alternatives of a OneOf, sequence of a Block
 }
 
-// EmptyToken is the Token of an argument that is the empty string, as users would type it.
+// EmptyToken is the Token of an argument that must be the empty string. It is spelled as a user would type it.
 const EmptyToken = `""`
 
 // FullName returns the name as COMMAND, ACL and INFO commandstats write it: "get", "client|list".
@@ -77,12 +79,12 @@ func (r *Row) FirstLastStep() (first, last, step int) {
 	return r.legacy.first, r.legacy.last, r.legacy.step
 }
 
-// Accepts reports whether a command line, name included, has an acceptable length.
+// Accepts reports whether the number of arguments in argv, including the command name, is valid for the command.
 func (r *Row) Accepts(argv [][]byte) bool {
 	return r.ArityOK(len(argv)) || r.Extension != nil && len(argv) > r.Arity && r.Extension(argv[r.Arity:])
 }
 
-// oneKeyword returns an Extension that consists of a single keyword.
+// oneKeyword returns an Extension that accepts exactly one extra argument, the given keyword.
 func oneKeyword(keyword string) func(extra [][]byte) bool {
 	return func(extra [][]byte) bool { return len(extra) == 1 && equalFold(extra[0], keyword) }
 }

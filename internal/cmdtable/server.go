@@ -59,8 +59,8 @@ var serverRows = []*Row{
 	{Name: "acl|setuser", Arity: -3, Syntax: "username [rule...]",
 		Flags: Admin | NoScript | Loading | Stale | Sentinel,
 		Tips:  "request_policy:all_nodes response_policy:all_succeeded",
-		// Rules must not change during another command's ACL check. The same applies to DELUSER, LOAD, SETROLE and
-		// DELROLE.
+		// Rules must not change during another command's ACL check, so SETUSER excludes all other commands (LockWorld).
+		// The same applies to DELUSER, LOAD, SETROLE and DELROLE.
 		Lock:  LockWorld,
 		Since: "6.0.0", Summary: "Create a user or change its rules", Complexity: "O(N), N rules given",
 		History: []Change{
@@ -71,7 +71,8 @@ var serverRows = []*Row{
 		Since: "6.0.0", Summary: "List the names of all users", Complexity: "O(N), N users"},
 	{Name: "acl|whoami", Arity: 2, Flags: NoScript | Loading | Stale | Sentinel,
 		Since: "6.0.0", Summary: "Return the user of this connection", Complexity: "O(1)"},
-	// All BACKUP subcommands except HELP read or change the state of the server's single backup.
+	// The server has only one backup at a time. All BACKUP subcommands except HELP read or change its state, so they
+	// use LockWorld.
 	{Name: "backup", Arity: -2,
 		Since: "8.10.0", Summary: "Commands for online backups",
 		Complexity: "See the subcommands"},
@@ -155,7 +156,7 @@ var serverRows = []*Row{
 		Complexity: "O(N), N parameters asked for"},
 	{Name: "config|resetstat", Arity: 2, Flags: Admin | NoScript | Loading | Stale,
 		Tips: "request_policy:all_nodes response_policy:all_succeeded",
-		// The command resets the counters of all event loops.
+		// The command resets the counters of all event loops, so the loops must be paused.
 		Lock:  LockWorld,
 		Since: "2.0.0", Summary: "Reset the statistics of INFO", Complexity: "O(1)"},
 	{Name: "config|rewrite", Arity: 2, Flags: Admin | NoScript | Loading | Stale,
@@ -196,7 +197,7 @@ var serverRows = []*Row{
 			{"4.0.0", "`ASYNC` releases memory in the background"},
 			{"6.2.0", "`SYNC` releases memory before the reply"},
 		}},
-	// The HOTKEYS subcommands read and change state owned by the event loops.
+	// The HOTKEYS subcommands read and change state that the event loops own, so they pause the loops with LockWorld.
 	{Name: "hotkeys", Arity: -2,
 		Since: "8.6.0", Summary: "Commands for hot key tracking",
 		Complexity: "See the subcommands"},
@@ -216,7 +217,7 @@ var serverRows = []*Row{
 	{Name: "info", Arity: -1, Syntax: "[section...]",
 		Flags: Loading | Stale | Sentinel, Cats: CatDangerous,
 		Tips: "nondeterministic_output request_policy:all_shards response_policy:special",
-		// Counters belong to the event loops, which must be paused to sum them.
+		// Each event loop has its own counters, so the loops must be paused while the counters are summed.
 		Lock:  LockWorld,
 		Since: "1.0.0", Summary: "Report state and statistics of the server", Complexity: "O(1)",
 		History: []Change{{"7.0.0", "More than one section can be asked for"}}},
@@ -237,7 +238,7 @@ var serverRows = []*Row{
 	{Name: "latency|histogram", Arity: -2, Syntax: "[command...]",
 		Flags: Admin | NoScript | Loading | Stale,
 		Tips:  "nondeterministic_output request_policy:all_nodes response_policy:special",
-		// Histograms belong to the event loops, which must be paused to sum them.
+		// Each event loop has its own histograms, so the loops must be paused while the histograms are summed.
 		Lock:  LockWorld,
 		Since: "7.0.0", Summary: "Show how long commands took, as cumulative histograms",
 		Complexity: "O(N), N commands with measurements"},
@@ -292,7 +293,8 @@ var serverRows = []*Row{
 		Since: "1.0.0", Summary: "Show every command the server runs, as it runs it"},
 	{Name: "psync", Arity: -3, Syntax: "replicationid offset",
 		Flags: Admin | NoScript | NoAsyncLoading | NoMulti,
-		// A full synchronization starts a snapshot; a partial one starts at a replication offset.
+		// A full synchronization starts a snapshot, and a partial one attaches the replica at a replication offset. No
+		// write may run at that moment, so the command uses LockWorld.
 		DBs:  DBAll,
 		Lock: LockWorld, Since: "2.8.0",
 		Summary: "Request the replication stream, from an offset if possible; sent by replicas"},
@@ -318,7 +320,7 @@ var serverRows = []*Row{
 		}},
 	{Name: "role", Arity: 1,
 		Flags: NoScript | Loading | Stale | Fast | Sentinel, Cats: CatAdmin | CatDangerous,
-		Lock:       LockWorld, // reads the sessions of other event loops
+		Lock:       LockWorld, // reads connection state that other event loops own
 		Since:      "2.8.12",
 		Summary:    "Return the replication role and state of this server",
 		Complexity: "O(1)"},
@@ -359,7 +361,7 @@ var serverRows = []*Row{
 		Since: "4.0.0", Summary: "Exchange the contents of two databases",
 		Complexity: "O(N), N clients that watch or wait for keys of either"},
 	{Name: "sync", Arity: 1, Flags: Admin | NoScript | NoAsyncLoading | NoMulti,
-		// A full synchronization starts a snapshot.
+		// A full synchronization starts a snapshot, which requires LockWorld.
 		Lock:  LockWorld,
 		DBs:   DBAll,
 		Since: "1.0.0", Summary: "Request a full synchronization and the replication stream; sent by old replicas"},

@@ -9,7 +9,7 @@ var setRows = []*Row{
 	{Name: "saddex", Arity: -5, Syntax: `key [condition: MNX | MXX] [expiration: EX seconds | PX milliseconds |
 			EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] MEMBERS <nummembers member...>`,
 		Flags: Write | DenyOOM | Fast,
-		// propagated with PXAT, or as SREM if the time has passed
+		// propagated with its expiry converted to PXAT, or as SREM if the time has passed
 		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "8.12.0", Summary: "Add members to a set and set their expiry", Complexity: "O(N), N members given"},
 	{Name: "scard", Arity: 2, Syntax: "key",
@@ -99,7 +99,7 @@ var setRows = []*Row{
 		Complexity: "O(N), N members given"},
 	{Name: "spop", Arity: -2, Syntax: "key [count@3.2.0]",
 		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Delete),
-		// propagated as SREM of the popped members, or as DEL
+		// propagated as SREM of the popped members, or as DEL or UNLINK if the count covers the whole set
 		Tips: "nondeterministic_output", Propagate: PropagateRewrite,
 		Since: "1.0.0", Summary: "Remove and return random members of a set",
 		Complexity: "O(1) for one, O(N) for N members",

@@ -37,8 +37,8 @@ var stringRows = []*Row{
 			{Flags: RW | Access | Update, Index: 1,
 				Notes: "Counts as a write because it may set or remove the expiry"},
 		},
-		// propagated as PEXPIREAT or PERSIST, or as DEL or UNLINK if the time has passed; not propagated without an
-		// option
+		// Propagated as PEXPIREAT or PERSIST, or as DEL or UNLINK if the time has passed. Without an expiration option,
+		// the command only reads and is not propagated.
 		Propagate: PropagateRewrite,
 		Since:     "6.2.0", Summary: "Get a string and set or remove its expiry", Complexity: "O(1)"},
 	{Name: "getrange", Arity: 4, Syntax: "key start end",

@@ -8,7 +8,8 @@ import (
 	"sync"
 )
 
-// wordTypes lists the argument names that imply a type. Other arguments are strings unless the syntax gives a type.
+// wordTypes lists, for each type, the argument names that have this type by default. Other arguments are strings unless
+// the syntax gives a type.
 var wordTypes = map[ArgType]string{
 	IntegerArg: "client-id count cursor db destination-db end end-slot entries-read frequency increment index limit " +
 		"maxcount maxsize milliseconds num-vertices numfields numids numkeys nummembers numreplicas offset port " +
@@ -19,7 +20,7 @@ var wordTypes = map[ArgType]string{
 	UnixTimeArg: "unix-time-milliseconds unix-time-seconds",
 }
 
-// typeOfWord returns the inverse of wordTypes, which maps each argument name to its type.
+// typeOfWord returns a map from argument name to default type. It is the inverse of wordTypes.
 var typeOfWord = sync.OnceValue(func() map[string]ArgType {
 	types := map[string]ArgType{}
 	for t, words := range wordTypes {
@@ -39,7 +40,7 @@ func (r *Row) args() []Arg {
 	return args
 }
 
-// parseSyntax parses the notation described in the package comment. specs is the command's number of key specs.
+// parseSyntax parses the notation described in the package comment. numSpecs is the command's number of key specs.
 func parseSyntax(syntax string, numSpecs int) ([]Arg, error) {
 	if syntax == "" {
 		return nil, nil
@@ -56,7 +57,7 @@ func parseSyntax(syntax string, numSpecs int) ([]Arg, error) {
 type syntaxParser struct {
 	rest     string
 	numSpecs int // number of key specs of the command
-	lastSpec int // 1-based index of the key spec referenced last
+	lastSpec int // 1-based index of the key spec that was most recently assigned to an argument
 	err      error
 }
 
@@ -138,7 +139,7 @@ func isToken(word string) bool {
 	return word != "" && !strings.ContainsFunc(word, func(c rune) bool { return 'a' <= c && c <= 'z' })
 }
 
-// token parses a literal token and the value or group that belongs to it.
+// token parses a literal token, such as COUNT, together with the value or <...> group that follows it, if any.
 func (p *syntaxParser) token() Arg {
 	word := p.nextWord()
 	p.rest = p.rest[len(word):]
@@ -187,8 +188,9 @@ func (p *syntaxParser) value() (a Arg) {
 	return a
 }
 
-// group parses the contents of brackets and the closing bracket. "name: a b" is a Block and "name: a | b" is a OneOf. A
-// single argument is returned as it is, renamed if the group has a name.
+// group parses the contents of brackets and the closing bracket. "name: a b" is a Block (a sequence), and "name: a | b"
+// is a OneOf (a choice). If the brackets enclose a single argument, group usually returns that argument itself, under
+// the group's name if there is one.
 func (p *syntaxParser) group(closing string) Arg {
 	var group Arg
 	if label, ok := strings.CutSuffix(p.nextWord(), ":"); ok {
@@ -205,14 +207,15 @@ func (p *syntaxParser) group(closing string) Arg {
 	if !p.accept(closing) {
 		p.fail(closing + " is missing")
 	}
-	// A named group with a single plain value remains a Block.
+	// The exception is a named group whose single argument has no token: it remains a Block.
 	if len(group.Args) == 1 && (group.Name == "" || group.Args[0].Token != "") {
 		return group.Args[0].renamed(group)
 	}
 	return group
 }
 
-// renamed returns a with the name of the bracketed group that encloses it. If the group has no name, a is unchanged.
+// renamed returns the argument a under the name of the bracketed group that encloses it. If the group has no name, the
+// argument is returned unchanged.
 func (a Arg) renamed(brackets Arg) Arg {
 	if brackets.Name == "" {
 		return a

@@ -9,12 +9,14 @@ import (
 
 // Table maps names to the commands of a server or of a Sentinel.
 type Table struct {
-	rows    []*Row
-	idx     index
-	renamed map[string]*Row // used instead of idx after rename-command, because new names may exceed maxName
+	rows []*Row
+	idx  index
+	// renamed is used instead of idx if the rename-command directive is configured. New names can be longer than the
+	// maxName bytes that idx supports.
+	renamed map[string]*Row
 }
 
-// Errors of Renamed.
+// Errors returned by Table.Renamed.
 const (
 	ErrRenameUnknown Error = "No such command in rename-command"
 	ErrRenameTaken   Error = "Target command name already exists"
@@ -28,8 +30,8 @@ type family struct {
 	rows  []*Row
 }
 
-// all holds every top-level row, including Sentinel's. It is built by a variable initializer, so the table is complete
-// before other packages can use it.
+// all holds every top-level row, including the Sentinel commands, and count is the number of row IDs. Both are computed
+// by a variable initializer, so the table is complete before other packages can use it.
 var all, count = build([]family{
 	{"array", CatArray, arrayRows},
 	{"bitmap", CatBitmap, bitmapRows},
@@ -58,7 +60,8 @@ var all, count = build([]family{
 
 var server = newTable(all, func(r *Row) bool { return r.Flags&OnlySentinel == 0 })
 
-// sentinel returns the command table of a Sentinel. Its rows are copies, because a Sentinel supports fewer subcommands.
+// sentinel returns the command table of a Sentinel. A Sentinel supports only some subcommands of commands such as
+// CLIENT, so its rows are copies with shorter subcommand lists.
 var sentinel = sync.OnceValue(func() *Table {
 	var rows []*Row
 	for _, r := range all {
@@ -86,7 +89,7 @@ func ServerTable() *Table { return server }
 // rows are copies that keep the original IDs.
 func SentinelTable() *Table { return sentinel() }
 
-// Lookup returns the row with the given name, ignoring case, or nil. It allocates only in a Renamed table.
+// Lookup returns the row with the given name, ignoring case, or nil. It allocates only if t was returned by Renamed.
 func (t *Table) Lookup(name []byte) *Row {
 	if t.renamed != nil {
 		return t.renamed[asciiLower(string(name))]
@@ -97,8 +100,9 @@ func (t *Table) Lookup(name []byte) *Row {
 // All returns the top-level rows sorted by name. The caller must not change the slice.
 func (t *Table) All() []*Row { return t.rows }
 
-// Resolve returns the row that handles a command line: the subcommand's row if the command is a container with an
-// argument, otherwise the command's row. It returns nil for an unknown command or subcommand, or an empty line.
+// Resolve returns the row that handles a command line. If the command has subcommands and argv has a second argument,
+// the result is the subcommand's row. Otherwise it is the command's row. Resolve returns nil for an unknown command or
+// subcommand, or an empty line.
 func (t *Table) Resolve(argv [][]byte) *Row {
 	if len(argv) == 0 {
 		return nil
@@ -199,7 +203,8 @@ func build(families []family) (rows []*Row, ids int) {
 			if r.Cats == 0 && r.Sub == nil {
 				r.Cats = f.cats
 			}
-			if r.Cats&(CatNone|CatSearch) != 0 { // these modules register their commands in upper case
+			// Redis's vector set module (CatNone) and search module register their commands in upper case.
+			if r.Cats&(CatNone|CatSearch) != 0 {
 				r.fullName = strings.ToUpper(r.fullName)
 			}
 		}
@@ -258,11 +263,11 @@ func (r *Row) completeKeys() {
 	if movable {
 		r.Flags |= MovableKeys
 	}
-	if len(r.Keys) == 1 && r.Search == SearchSpecs && r.Keys[0].plainRange() && r.Keys[0].Flags&NotKey == 0 {
-		r.plain, r.plainFlags = legacy, r.Keys[0].Flags
+	if len(r.Keys) == 1 && r.Search == SearchSpecs && r.Keys[0].hasFixedRange() && r.Keys[0].Flags&NotKey == 0 {
+		r.fixedRange, r.fixedRangeFlags = legacy, r.Keys[0].Flags
 	}
 	onlySearched := !r.specsReliable() && r.Search.determinesFlags()
-	r.ambiguous = r.hasKeys() && r.plain.first == 0 && !onlySearched
+	r.keysMayDiffer = r.hasKeys() && r.fixedRange.first == 0 && !onlySearched
 }
 
 // forSentinel returns a copy of the row with the subcommands that a Sentinel has.

@@ -179,7 +179,7 @@ func TestKeySpecs(t *testing.T) {
 			if s.Index >= max(r.Arity, -r.Arity) && s.Last != -1 && !looksItself {
 				t.Errorf("%s: spec %d begins at an argument that may be missing", r.FullName(), i)
 			}
-			if !s.plainRange() && r.Search == SearchSpecs {
+			if !s.hasFixedRange() && r.Search == SearchSpecs {
 				t.Errorf("%s: spec %d needs a search", r.FullName(), i)
 			}
 			if (!s.known() || s.Flags&(Incomplete|VariableFlags) != 0) && !r.Search.determinesFlags() {

@@ -7,6 +7,9 @@ import (
 
 // The ACL check before a command covers only the keys that its arguments name. A handler that accesses other keys must
 // first call one of the functions in this file.
+//
+// In builds with the invariants tag, these functions also add the keys to the worker's keyspace.Scope, because the
+// worker panics if a handler accesses a key outside that scope.
 
 // MayUsePrefixes reports whether the user may run the command on all keys that begin with one of the prefixes.
 func (c *Ctx) MayUsePrefixes(prefixes []string, access acl.Access) bool {
@@ -17,8 +20,8 @@ func (c *Ctx) MayUsePrefixes(prefixes []string, access acl.Access) bool {
 	return c.User == nil || c.User.AllowsPrefixes(c.Row, c.Args, c.DB.Index, prefixes, access)
 }
 
-// readsAllKeys reports whether the user may read every key, as required by commands such as SORT with a BY pattern.
-func (c *Ctx) readsAllKeys() bool {
+// mayReadAllKeys reports whether the user may read every key, as required by commands such as SORT with a BY pattern.
+func (c *Ctx) mayReadAllKeys() bool {
 	if invariants.Enabled && c.W.Scope() != nil {
 		c.W.Scope().AllKeys = true
 	}

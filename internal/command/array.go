@@ -32,7 +32,7 @@ var arrayHandlers = Handlers{
 	"arset":       arset,
 }
 
-// arraySearchHandlers holds the array commands whose CPU and memory use is limited by a budget; see budget.go.
+// arraySearchHandlers holds the array commands that run under per-command CPU and memory limits; see budget.go.
 var arraySearchHandlers = Handlers{"argrep": argrep}
 
 const (
@@ -340,8 +340,9 @@ func (c *Ctx) arrayLimit(i int) (n int64, ok bool) {
 	return n, ok
 }
 
-// arinfo implements ARINFO key [FULL]. Redis keeps its slices in a directory table and this server keeps them in a
-// tree, so directory-size reports the size of the tree's nodes in 8-byte units.
+// arinfo implements ARINFO key [FULL]. An array is stored in slices, each of which covers a fixed range of indexes.
+// Redis finds the slices through a directory table, whose size it reports as directory-size. This server uses a tree
+// instead, so it reports the size of the tree's nodes, in 8-byte units.
 func arinfo(c *Ctx) {
 	full := len(c.Args) == 3 && c.Is(2, "full")
 	if len(c.Args) > 2 && !full {
@@ -356,7 +357,7 @@ func arinfo(c *Ctx) {
 		c.Error(ErrNoSuchKey)
 		return
 	}
-	st, next := x.Stats(full), x.Last()+1 // 0 if nothing was inserted
+	st, next := x.Stats(full), x.Last()+1 // next is 0 if ARINSERT and ARRING have not inserted anything yet
 	if next == types.NoIndex {
 		next = 0
 	}

@@ -63,9 +63,10 @@ func arring(c *Ctx) {
 	c.replyUint(i)
 }
 
-// resizeRing prepares the ring buffer x for a new size. If the ring shrinks, or grows after having wrapped around, its
-// values are moved so that the oldest is at index 0. The function collects up to size values, going backward from the
-// last insertion and stopping at the first empty index. All other values are discarded.
+// resizeRing prepares the ring buffer x for a new size. It does nothing unless the ring shrinks, or grows after having
+// wrapped around. In those cases it keeps up to size of the newest values, and moves them so that the oldest of them is
+// at index 0. It finds these values by going backward from the last insertion and stopping at the first empty index.
+// All other values are discarded.
 func resizeRing(c *Ctx, x types.Array, size uint64) {
 	old, last := x.Len(), x.Last()
 	started := last != types.NoIndex
@@ -97,8 +98,8 @@ func resizeRing(c *Ctx, x types.Array, size uint64) {
 	x.SetLast(uint64(len(kept)) - 1)
 }
 
-// arnext implements ARNEXT key. It replies with the index of the next ARINSERT, or with null if the indexes are
-// exhausted.
+// arnext implements ARNEXT key. It replies with the index that the next ARINSERT will use, or with null if the previous
+// insertion used the highest valid index.
 func arnext(c *Ctx) {
 	x, found, ok := c.readArray()
 	switch {
@@ -112,8 +113,8 @@ func arnext(c *Ctx) {
 	}
 }
 
-// arseek implements ARSEEK key index, which sets the index of the next ARINSERT. Seeking past the highest valid index
-// marks the indexes as exhausted.
+// arseek implements ARSEEK key index, which sets the index that the next ARINSERT will use. If that index is past the
+// highest valid index, ARINSERT will fail with an overflow error.
 func arseek(c *Ctx) {
 	i, ok := num.ParseUint(c.Args[2])
 	if !ok {

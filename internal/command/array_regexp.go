@@ -21,15 +21,16 @@ import (
 // private-use character; see runeOf.
 type byteRegexp struct {
 	re   *regexp.Regexp
-	wide []byte // buffer for the UTF-8 mapping of a text with non-ASCII bytes
+	wide []byte // scratch buffer for a text that has non-ASCII bytes, after they are mapped by runeOf
 
-	program  *syntax.Prog // the same expression, compiled for matchCounting
+	program  *syntax.Prog // the same expression, compiled for the NFA simulation in matchCounting
 	prefix   []byte       // literal prefix of every match
 	anchored bool         // matches only at the start of the text
 	threads  threads
 }
 
-// compileByteRegexp compiles a pattern. The error messages are meant for the client.
+// compileByteRegexp compiles a pattern and charges the cost to the command's CPU and memory budget b. The text of a
+// returned error is sent to the client.
 func compileByteRegexp(pattern []byte, nocase bool, b *budget.Budget) (*byteRegexp, error) {
 	if len(pattern) == 0 {
 		return nil, errors.New("regular expression is empty")
@@ -45,7 +46,8 @@ func compileByteRegexp(pattern []byte, nocase bool, b *budget.Budget) (*byteRege
 	if err != nil {
 		return nil, invalidExpression(redisRegexpError(err))
 	}
-	size := budget.Product(budget.Instructions(tree), 2*budget.InstructionBytes) // covers both compiled programs
+	// doubled because the pattern is compiled twice, into x.re and x.program
+	size := budget.Product(budget.Instructions(tree), 2*budget.InstructionBytes)
 	if !b.Alloc(size) || !b.Scan(size) {
 		return nil, b.Err()
 	}
@@ -119,9 +121,9 @@ type regexpTranslator struct {
 	rest []byte // remaining input
 	text []byte
 
-	open     []int // offsets in text of the unclosed groups
+	open     []int // offsets in t.text of the groups that are still open
 	groups   int   // number of capturing groups, for validating backreferences
-	atom     int   // offset in text of the atom that a repetition operator would apply to
+	atom     int   // offset in t.text of the atom that a repetition operator would apply to
 	noAtom   bool  // at the start of an alternative, where there is nothing to repeat
 	repeated bool  // the current atom is itself a repetition
 }
@@ -193,8 +195,8 @@ func (t *regexpTranslator) group() error {
 	return nil
 }
 
-// repeat translates *, +, ? or {n,m}. A trailing ? requests lazy matching, which does not affect whether a text
-// matches.
+// repeat translates a repetition operator: *, +, ? or {n,m}. A further ? after the operator requests lazy matching. It
+// is dropped, because laziness does not affect whether a text matches.
 func (t *regexpTranslator) repeat() error {
 	op := string(t.rest[:1])
 	if op == "{" {
@@ -283,7 +285,7 @@ func (t *regexpTranslator) hex() error {
 		return invalidExpression("Missing '}'")
 	}
 	if n > 255 {
-		t.text = append(t.text, `[^\x00-\x{10ffff}]`...) // matches nothing
+		t.text = append(t.text, `[^\x00-\x{10ffff}]`...) // no byte has this value, so emit a class that matches nothing
 		return nil
 	}
 	t.emitLiteral(byte(n))
@@ -298,7 +300,8 @@ func (t *regexpTranslator) emitLiteral(c byte) {
 // posixClasses lists the valid names in [[:name:]].
 var posixClasses = strings.Fields("alnum alpha ascii blank cntrl digit graph lower print punct space upper xdigit")
 
-// bracket translates a bracket expression. Inside the brackets, a backslash is a literal, and so is a leading ].
+// bracket translates a bracket expression such as [a-z]. Inside the brackets, a backslash is an ordinary character. So
+// is a "]" that comes first.
 func (t *regexpTranslator) bracket() error {
 	t.copy()
 	if len(t.rest) > 0 && t.rest[0] == '^' {

@@ -8,27 +8,31 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// Package regexp cannot be interrupted and does not report how much work it has done. Charging the worst case to the
-// budget would reject harmless long patterns, such as an alternation of a hundred words. Long patterns therefore run on
-// the NFA simulation in this file (Thompson's algorithm), which counts the instructions that it executes.
+// ARGREP charges regular expression matching to the command's CPU budget. Package regexp cannot be interrupted and does
+// not report how much work it has done, so a match with it must be charged at its worst-case cost. That would reject
+// harmless long patterns, such as an alternation of a hundred words. Long patterns therefore run on the NFA simulation
+// in this file (Thompson's algorithm), which counts the instructions that it executes.
 
 // instructionsPerStep is the number of regexp instructions that are charged as one budget step.
 const instructionsPerStep = 4
 
-// threads holds the state of the NFA simulation.
+// threads holds the state of the NFA simulation. A thread is one active NFA state, represented by the index of an
+// instruction.
 type threads struct {
 	pending []uint32 // instructions to execute at the current position
-	waiting []uint32 // instructions reached at the current position that consume a character
+	waiting []uint32 // instructions that were reached at the current position and need the next character
 	visited []uint64 // for each instruction, the last round in which it was executed
-	round   uint64   // incremented for every position of every text
+	round   uint64   // incremented for each text position and never reset, so that visited need not be cleared
 }
 
-// analyzeStart records the anchor and the literal prefix of the pattern, which let matchCounting reject most texts
-// early.
+// analyzeStart records whether the pattern is anchored at the start of the text, and its literal prefix. Both let
+// matchCounting reject most texts early.
 func (x *byteRegexp) analyzeStart() {
 	x.anchored = x.program.StartCond()&syntax.EmptyBeginText != 0
 	prefix, _ := x.program.Prefix()
-	for i := 0; i < len(prefix) && prefix[i] < utf8.RuneSelf; i++ { // stop at the first non-ASCII character; see runeOf
+	// Stop at the first non-ASCII character, because runeOf has remapped it and it no longer equals the byte in the
+	// text.
+	for i := 0; i < len(prefix) && prefix[i] < utf8.RuneSelf; i++ {
 		x.prefix = append(x.prefix, prefix[i])
 	}
 }

@@ -13,8 +13,9 @@ const (
 	maxPredicates = 250  // per ARGREP command
 	maxRegexpLen  = 2048 // in bytes
 
-	// grepStepsPerByte is the number of steps (units of CPU work) that ARGREP adds to its budget per byte of each
-	// value. It exceeds budget.StepsPerByte because every predicate reads the value.
+	// ARGREP runs under a CPU budget that is measured in steps and grows with the input. grepStepsPerByte is the number
+	// of steps that each byte of an examined value adds to the budget. It exceeds the usual allowance,
+	// budget.StepsPerByte, because each of the predicates reads the value again.
 	grepStepsPerByte = 64
 )
 
@@ -57,8 +58,9 @@ type arrayFilter struct {
 	nocase, withValues bool
 	limit              int64 // 0 means no limit
 
-	countsExactly bool   // the patterns are long, so use matchCounting
-	lowered       []byte // lower-case copy of the current value, computed on first use
+	// the regular expressions are long, so charge their actual cost (matchCounting) instead of the worst case
+	countInstructions bool
+	lowered           []byte // lower-case copy of the current value, computed on first use
 }
 
 // parseArrayFilter parses the ARGREP arguments from index i on. On failure it replies with an error.
@@ -104,8 +106,8 @@ func (c *Ctx) parseArrayFilter(i int) (f arrayFilter, ok bool) {
 	return f, true
 }
 
-// prepare compiles the regular expressions and converts NOCASE substrings to lower case. The error is meant for the
-// client.
+// prepare compiles the regular expressions. With NOCASE, it also converts the MATCH patterns to lower case. The text of
+// a returned error is sent to the client.
 func (f *arrayFilter) prepare(b *budget.Budget) error {
 	instructions := 0
 	for i := range f.predicates {
@@ -121,8 +123,9 @@ func (f *arrayFilter) prepare(b *budget.Budget) error {
 			instructions += len(p.re.program.Inst)
 		}
 	}
-	// Count the executed instructions only if the worst case could use more than half of the steps allowed per value.
-	f.countsExactly = instructions > grepStepsPerByte*instructionsPerStep/2
+	// Short regular expressions are simply charged their worst-case cost. Count the executed instructions only if that
+	// cost would exceed half of the steps that each value adds to the budget.
+	f.countInstructions = instructions > grepStepsPerByte*instructionsPerStep/2
 	return nil
 }
 
@@ -154,7 +157,7 @@ func (f *arrayFilter) holds(p *predicate, value []byte, b *budget.Budget) bool {
 		return bytes.Contains(value, p.pattern)
 	case p.kind == predicateGlob:
 		return glob.MatchWithin(p.pattern, value, f.nocase, b)
-	case f.countsExactly:
+	case f.countInstructions:
 		return p.re.matchCounting(value, b)
 	default:
 		return b.Step(len(value)*len(p.re.program.Inst)/instructionsPerStep) && p.re.match(value)

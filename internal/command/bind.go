@@ -6,7 +6,8 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// families lists the handlers of all command families.
+// families lists the handlers of all command families. Handlers wrapped in budgeted run under per-command CPU and
+// memory limits.
 var families = []Handlers{
 	stringHandlers,
 	bitmapHandlers,

@@ -123,12 +123,12 @@ func fieldArgs(c *Ctx, i int) (f bitField, ok bool) {
 		c.Error(errFieldType)
 		return f, false
 	}
-	widest := int64(63)
+	maxWidth := int64(63)
 	if kind[0] == 'i' {
-		f.signed, widest = true, 64
+		f.signed, maxWidth = true, 64
 	}
 	width, ok := num.ParseInt(kind[1:])
-	if !ok || width < 1 || width > widest {
+	if !ok || width < 1 || width > maxWidth {
 		c.Error(errFieldType)
 		return f, false
 	}
@@ -153,8 +153,8 @@ func readFields(c *Ctx, ops []fieldOp) {
 	}
 }
 
-// changeFields executes operations that include writes. It extends the string to include lastBit, even if every write
-// fails.
+// changeFields executes a list of operations of which at least one is SET or INCRBY. It extends the string to include
+// lastBit, even if OVERFLOW FAIL then rejects every write.
 func changeFields(c *Ctx, ops []fieldOp, lastBit int64) {
 	e, ok := c.Write(0, entry.String)
 	if !ok || !checkStringCapacity(c, e, int(lastBit>>3)+1) {
@@ -192,7 +192,8 @@ func changeFields(c *Ctx, ops []fieldOp, lastBit int64) {
 	}
 	if changes > 0 {
 		c.Changed(0, config.NotifyString, "setbit", changes)
-	} else if grown { // all writes failed; Redis counts no change, but replicas must grow the string too
+	} else if grown {
+		// No bit changed, so Redis counts no change. Propagate anyway, because replicas must grow the string too.
 		c.forcePropagation()
 	}
 }
@@ -231,9 +232,10 @@ func (f *bitField) limits() (low, high int64) {
 
 // checkRange reports whether base + delta overflows or underflows the field.
 //
-// The result is exact if base fits in the field, as it does for INCRBY. SET passes an arbitrary base and a delta of 0,
-// and has two quirks that match Redis. For an unsigned field, a negative base is read as unsigned and overflows. For a
-// signed field, a base that is so small that high - base exceeds 2^63 also counts as an overflow.
+// For INCRBY, base is the field's current value, and the result is exact. For SET, base is the new value, which may be
+// any integer, and delta is 0. Two such values are reported as overflows rather than underflows, to match Redis:
+//   - For an unsigned field, any negative value, because Redis reads it as a large unsigned number.
+//   - For a signed field, a value so negative that subtracting it from the field's maximum overflows an int64.
 func (f *bitField) checkRange(base, delta int64) (over, under bool) {
 	low, high := f.limits()
 	if !f.signed {

@@ -30,15 +30,16 @@ const (
 	errBit       = "ERR bit is not an integer or out of range"
 )
 
-// bitOffset parses b as a bit offset within the maximum string length. If width is not 0, "#n" means the offset of the
-// n-th field of that width. On failure it replies with an error.
+// bitOffset parses b as a bit offset within the maximum string length. BITFIELD passes the width of its field, and b
+// may then have the form "#n", which means the offset n*width. Other commands pass a width of 0. On failure it replies
+// with an error.
 func bitOffset(c *Ctx, b []byte, width int64) (offset int64, ok bool) {
 	scale := int64(1)
 	if width > 0 && len(b) > 0 && b[0] == '#' {
 		b, scale = b[1:], width
 	}
 	offset, ok = num.ParseInt(b)
-	// The product may overflow, as in Redis. Only the final offset has to be within the limit.
+	// The product may wrap around, as in Redis. Only the wrapped result is checked against the maximum string length.
 	offset *= scale
 	if !ok || offset < 0 || offset>>3 >= maxStringLen(c) {
 		c.Error(errBitOffset)
@@ -48,7 +49,7 @@ func bitOffset(c *Ctx, b []byte, width int64) (offset int64, ok bool) {
 }
 
 // growBitmap returns the bitmap at c.Keys[0], prepared for writing the bit range [first, last] and extended as
-// necessary. e is the key's entry as returned by Write. grown reports whether the string was created or extended.
+// necessary. e is the key's entry as returned by c.Write. grown reports whether the string was created or extended.
 func growBitmap(c *Ctx, e entry.Entry, first, last int64) (b []byte, grown bool) {
 	n := int(last>>3) + 1
 	grown = e.IsNil() || n > keyspace.StringLen(e)

@@ -75,8 +75,9 @@ func bitop(c *Ctx) {
 	c.Int(int64(n))
 }
 
-// bitDestination makes c.Keys[0] a string of n bytes without an expiry and returns the bytes for the caller to fill. It
-// reuses an existing string of the same length, so repeating a BITOP touches no new pages.
+// bitDestination makes c.Keys[0] a string of n bytes without an expiry and returns the bytes for the caller to fill. If
+// the key already holds a string of that length, its memory is reused, so a repeated BITOP avoids the page faults of a
+// new allocation.
 func bitDestination(c *Ctx, n int) []byte {
 	k := c.Keys[0]
 	e := c.DB.Write(c.W, k)
@@ -88,8 +89,10 @@ func bitDestination(c *Ctx, n int) []byte {
 }
 
 // bitSources appends the values of BITOP's source keys to dst, treating missing keys as empty, and also returns the
-// greatest length. Values that could be overwritten while the result is computed are copied. If a key has the wrong
-// type, it replies with an error.
+// greatest length. If a key has the wrong type, it replies with an error.
+//
+// Two kinds of values are copied, because they would be overwritten: the value of the destination key, and
+// integer-encoded values, whose digits share one scratch buffer.
 func bitSources(c *Ctx, dst [][]byte) (sources [][]byte, longest int, ok bool) {
 	for i := 1; i < len(c.Keys); i++ {
 		e, ok := c.Read(i, entry.String)
@@ -111,8 +114,8 @@ func bitSources(c *Ctx, dst [][]byte) (sources [][]byte, longest int, ok bool) {
 
 func sameKey(a, b keyspace.Key) bool { return a.Hash == b.Hash && bytes.Equal(a.Name, b.Name) }
 
-// combineBlock is the number of result bytes computed at a time, so that they stay in the L1 cache while the sources
-// are streamed.
+// combineBlock is the number of result bytes that are computed at a time. A block of this size stays in the L1 cache
+// while each source in turn is applied to it.
 const combineBlock = 16 << 10
 
 // combine applies op to the sources and writes the result to out, which is as long as the longest source. Shorter

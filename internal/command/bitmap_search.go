@@ -30,7 +30,7 @@ func bitRange(start, end int64, inBits bool, n int) (from, to int64) {
 	}
 	start, end = clampRange(start, end, int64(n))
 	if start > end {
-		return 1, 0 // start*8 could overflow
+		return 1, 0 // return a fixed empty range, because start*8 could overflow
 	}
 	return start * 8, end*8 + 7
 }
@@ -147,8 +147,9 @@ func bitposArgs(c *Ctx) (start, end int64, inBits, ok bool) {
 }
 
 // bitrangeintarray implements BITRANGEINTARRAY key start end [BYTE | BIT] [LIMIT count] [ZEROS]. It replies with the
-// offsets of the set bits in the range, or of the clear bits with ZEROS. For a byte range, it finishes the current byte
-// after reaching LIMIT, so that the next call can start at the following byte.
+// offsets of the set bits in the range, or of the clear bits with ZEROS. If the range is given in bytes, the reply can
+// exceed LIMIT: it includes the remaining matches in the last byte, so that the client can continue at the following
+// byte without missing any.
 func bitrangeintarray(c *Ctx) {
 	start, ok := c.IntArg(2)
 	if !ok {

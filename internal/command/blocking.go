@@ -57,8 +57,9 @@ func (c *Ctx) deadline(ms int64) (deadline int64, ok bool) {
 	return c.Now() + ms, true
 }
 
-// blockOnKeys blocks the client on the first n of c.Keys. If the client cannot block, the command times out
-// immediately.
+// blockOnKeys blocks the client until one of the first n of c.Keys has a value of type t, or until the deadline. The
+// handler serve then completes the command. If the client cannot block, as in a transaction or script, the command
+// times out immediately.
 func (c *Ctx) blockOnKeys(n int, t entry.Type, deadline int64, serve Handler) {
 	s := Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], ExtraKeys: c.Keys[n:], Deadline: deadline, Serve: serve}
 	if !c.suspend(s) {
@@ -153,8 +154,8 @@ func brpoplpushServe(c *Ctx) {
 
 var lmoveWord, rpoplpushWord = []byte("LMOVE"), []byte("RPOPLPUSH")
 
-// blockingMove implements BLMOVE and BRPOPLPUSH. If the source list exists, it runs the handler serve immediately;
-// otherwise it blocks the client. Argument i is the timeout.
+// blockingMove implements BLMOVE and BRPOPLPUSH. serve is the handler that moves the element. blockingMove calls it
+// immediately if the source list exists, and otherwise blocks the client. Argument i is the timeout.
 func blockingMove(c *Ctx, i int, serve Handler) {
 	deadline, ok := c.timeoutArg(i)
 	if !ok {

@@ -1,15 +1,17 @@
 package command
 
 // budgeted wraps handlers so that they run within the per-command resource limits of package budget. If c.budget is
-// exceeded, a handler simply returns, and the wrapper replaces its partial reply with the budget's error. A write
-// command must detect an exceeded budget before it modifies anything.
+// exceeded, a handler simply returns, and the wrapper replaces its partial reply with the budget's error. The wrapper
+// cannot undo writes, so a write command must detect an exceeded budget before it modifies anything.
 func budgeted(handlers Handlers) Handlers {
 	wrapped := make(Handlers, len(handlers))
 	for name, h := range handlers {
 		wrapped[name] = func(c *Ctx) {
 			errors, zeroCopy := c.Errors, c.ZeroCopy
 			c.replyFrom = c.Mark()
-			c.ZeroCopy = false // a zero-copy reply could not be discarded under the key's lock
+			// Disable zero-copy replies, because the reply may have to be discarded below. That would require unpinning
+			// its buffers, which is not possible while the key's shard is locked.
+			c.ZeroCopy = false
 			c.beginBudget()
 			h(c)
 			if err := c.budget.Err(); err != nil {
@@ -33,8 +35,9 @@ func (c *Ctx) beginBudget() {
 	}
 }
 
-// smallInput is the size in bytes up to which allowInput does not check for repeated keys. Repeating a key with such a
-// small value gains little budget compared with the cost of sending the key name.
+// smallInput is the value size in bytes up to which allowInput raises the budget even for a key that it has already
+// counted. A client could exploit this by repeating a key, but for such a small value it gains little budget compared
+// with the cost of sending the key name.
 const smallInput = 1 << 10
 
 // allowInput raises the budget in proportion to size, the size of a key's value in bytes. A large value counts only

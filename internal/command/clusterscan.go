@@ -11,16 +11,16 @@ import (
 )
 
 // ClusterScan implements CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]. It scans the hash
-// slots in order, across all nodes. rangeEnd(slot) must return the last of the consecutive slots, starting at slot,
-// that belong to the same node.
+// slots in order, across all nodes. rangeEnd(slot) must return the last slot of the contiguous range that starts at
+// slot and belongs to a single node.
 //
 // The initial and final cursors are "0". All other cursors have the form
 //
 //	<node fingerprint>-{<hash tag of the slot>}-<number>
 //
 // where number is position<<14 | slot, and position is the scan position within the slot. The hash tag makes the cursor
-// hash to its slot, so clients route the next call to the right node. A position is meaningful only on the node that
-// produced it; any other node scans the slot from the beginning.
+// hash to its slot, so clients route the next call to the right node. A position is meaningful only in the server
+// process that produced it, which the fingerprint identifies. Any other process scans the slot from the beginning.
 func ClusterScan(c *Ctx, rangeEnd func(slot int) int) {
 	o, ok := c.parseScanOptions(2, true)
 	if !ok {
@@ -95,8 +95,8 @@ func (c *Ctx) parseSlotCursor(text []byte) (slot int, position uint64, ok bool) 
 	return crc.Slot(tag), position, ok
 }
 
-// scanFingerprint returns the six characters that identify this process in its cursors. None of them is a cursor
-// delimiter.
+// scanFingerprint returns the six characters that identify this process in its cursors. They never include the cursor's
+// delimiters "-", "{" and "}".
 func (c *Ctx) scanFingerprint() string {
 	var fingerprint strings.Builder
 	for shift := 30; shift >= 0; shift -= 6 {

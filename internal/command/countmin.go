@@ -53,18 +53,18 @@ func cmsInitByDim(c *Ctx) {
 	}
 }
 
-// cmsSize parses argument i as a positive integer. On failure it replies with the error text.
-func (c *Ctx) cmsSize(i int, text string) (n uint64, ok bool) {
+// cmsSize parses argument i as a positive integer. On failure it replies with errText.
+func (c *Ctx) cmsSize(i int, errText string) (n uint64, ok bool) {
 	size, ok := num.ParseInt(c.Args[i])
 	if !ok || size < 1 {
-		c.Error(text)
+		c.Error(errText)
 		return 0, false
 	}
 	return uint64(size), true
 }
 
-// cmsInitByProb implements CMS.INITBYPROB key error probability. The two arguments determine the size of the count-min
-// sketch: probability bounds the chance that an estimate is too high by more than error * (total count).
+// cmsInitByProb implements CMS.INITBYPROB key error probability. It sizes the count-min sketch so that an estimate
+// exceeds the true count by more than error * (total count) with at most the given probability.
 func cmsInitByProb(c *Ctx) {
 	if !c.cmsIsNew() {
 		return
@@ -113,7 +113,7 @@ func (c *Ctx) makeCMS(width, depth uint64) {
 	c.OK()
 }
 
-// changedWithoutEvent reports a modification of c.Keys[0] without publishing a keyspace event.
+// changedWithoutEvent records a modification of c.Keys[0] as Changed does, but publishes no keyspace event.
 func (c *Ctx) changedWithoutEvent() {
 	c.DB.Modified(c.W, c.Keys[0])
 	c.W.Dirty++
@@ -133,21 +133,21 @@ func (c *Ctx) cms(i int, e entry.Entry) (s probabilistic.CountMin, ok bool) {
 }
 
 // writeCMS returns the sketch at c.Keys[0] for writing. The caller must call beforeWrite for each byte range of the
-// sketch before modifying that range.
+// sketch before modifying that range, so that a running snapshot can preserve the old bytes.
 func (c *Ctx) writeCMS() (s probabilistic.CountMin, beforeWrite func(from, to int), ok bool) {
 	e := c.DB.Write(c.W, c.Keys[0])
 	s, ok = c.cms(0, e)
 	return s, func(from, to int) { types.BeforeObjectWrite(c.DB.Arena(c.Keys[0]), e, from, to) }, ok
 }
 
-// freeCMSDepth is the sketch depth up to which hashing is not charged to the budget. CMS.INITBYPROB never creates a
-// deeper sketch.
-const freeCMSDepth = 256
+// maxUnchargedCMSDepth is the sketch depth up to which hashing is not charged to the command's CPU budget.
+// CMS.INITBYPROB never creates a deeper sketch.
+const maxUnchargedCMSDepth = 256
 
 // chargeHashes charges the budget for hashing each argument once per row of the sketch. It returns false if the budget
 // is exceeded.
 func (c *Ctx) chargeHashes(s probabilistic.CountMin) bool {
-	if s.Depth() <= freeCMSDepth {
+	if s.Depth() <= maxUnchargedCMSDepth {
 		return true
 	}
 	for _, arg := range c.Args[2:] {
@@ -180,8 +180,8 @@ func cmsIncrBy(c *Ctx) {
 	if !c.chargeHashes(s) {
 		return
 	}
-	// A counter that overflows saturates and the other items are still counted, so the command is propagated even if
-	// its reply contains errors. On replay, an overflow is not reported as an error.
+	// An overflowing counter saturates, and its item gets an error in the reply. The other items are still counted, so
+	// the command is propagated even then. A replica or an AOF load (MustObey) replays it without reporting the error.
 	c.Array(len(c.Args)/2 - 1)
 	for i := 2; i < len(c.Args); i += 2 {
 		n, _ := num.ParseInt(c.Args[i+1])

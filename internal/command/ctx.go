@@ -32,7 +32,7 @@ type Ctx struct {
 	Row         *cmdtable.Row    // the command's entry in the command table
 	Keys        []keyspace.Key   // the command's keys, with their hashes
 	DB          *keyspace.DB     // the selected database
-	W           *keyspace.Worker // holds the locks of the keys
+	W           *keyspace.Worker // the calling goroutine's handle on the keyspace, which holds the locks of the keys
 	Cfg         *config.Config   // read-only
 	User        *acl.User        // the client's user; nil if the server itself runs the command, without ACL checks
 	*Shared                      // state that all commands of the server share
@@ -42,7 +42,7 @@ type Ctx struct {
 	FlushAll func(w *keyspace.Worker, lazy bool)
 	InScript bool // the command comes from a script
 	MustObey bool // the command comes from the master or the AOF, so no size limits apply
-	Migrated bool // with MustObey: the command comes from the source of a slot migration
+	Migrated bool // set together with MustObey if the command comes from the source node of a slot migration
 
 	// ReplyMax is the length of Buf beyond which the client exceeds its output buffer limit, or 0 for no limit. See
 	// replyOverLimit.
@@ -57,28 +57,30 @@ type Ctx struct {
 	NoPropagate    bool
 	ForcePropagate bool
 
-	// The state of suspending and resuming the command; see suspend.go.
+	// These fields let a handler suspend its command, for example to block on a key, and be resumed later; see
+	// suspend.go.
 	MaySuspend Condition  // the conditions that the executor can wait for
 	Suspension Suspension // set by suspend
-	Resumed    Task       // the finished task, when the command is resumed after ForTask; otherwise nil
+	// the finished task if the command is resumed after waiting for a background task (ForTask); otherwise nil
+	Resumed Task
 
 	// If the executor sets ZeroCopy, Bulk does not copy a large string into the reply. Instead, it leaves a gap in the
-	// reply and pins the string's memory. Pinned has one buffer for each gap. The executor must unpin the buffers once
-	// they are sent.
+	// reply and pins the string's memory, which keeps the bytes unchanged. Pinned has one buffer for each gap. The
+	// executor must send each buffer in place of its gap, and then unpin it.
 	ZeroCopy bool
 	Pinned   []keyspace.PinnedBuffer
 
 	projected []float32 // VADD's vector after dimension reduction; see projectBeforeLock
 
 	// These fields are used by handlers whose CPU and memory use is limited; see budget.go.
-	budget    *budget.Budget  // nil, or a pointer to ownBudget
-	ownBudget budget.Budget   // kept here to save an allocation
-	replyFrom int             // offset of the reply in Buf
-	inputs    map[string]bool // keys whose sizes have already been added to the budget
+	budget    *budget.Budget  // points to ownBudget, or is nil if the command runs without limits
+	ownBudget budget.Budget   // storage for budget, kept here to save an allocation
+	replyFrom int             // offset in Buf at which this command's reply starts
+	inputs    map[string]bool // keys for which allowInput has already raised the budget
 
 	geoHits geoHits  // scratch for the results of GEOSEARCH
 	scratch [32]byte // the digits of an integer; see stringValue
-	scanned struct { // scratch for HSCAN, SSCAN and ZSCAN; a local variable would escape to the heap
+	scanned struct { // scratch for HSCAN, SSCAN and ZSCAN, kept here because a local variable would escape to the heap
 		page table.Page
 		scanOptions
 	}
@@ -101,7 +103,8 @@ func (s *Shared) Background() []func(stop <-chan struct{}) { return s.Vectors.Lo
 var preparers = Handlers{"vadd": (*Ctx).projectBeforeLock}
 
 // Prepare does the part of a command's work that needs no keys. For a command with the flag cmdtable.Prepares, the
-// executor may call Prepare before locking the keys. Prepare never replies; the handler reports any error later.
+// executor may call Prepare before locking the keys, so that the locks are held for less time. Prepare never replies;
+// the handler reports any error later.
 func (c *Ctx) Prepare() { preparers[c.Row.Name](c) }
 
 // Reset prepares c for the next command.
@@ -171,7 +174,7 @@ func (c *Ctx) wrongArity() {
 	c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 }
 
-// WrongSubcommandArity is wrongArity for a subcommand.
+// WrongSubcommandArity is like wrongArity, but replies with the error text for a subcommand.
 func (c *Ctx) WrongSubcommandArity() {
 	c.Error("ERR unknown subcommand or wrong number of arguments for '" + ErrorArg(c.Args[1], 128) + "'. Try " +
 		c.CalledAs() + " HELP.")
@@ -196,16 +199,17 @@ func (c *Ctx) Rewrite(argv ...[]byte) {
 // preventPropagation keeps the command from being propagated to the AOF and replicas.
 func (c *Ctx) preventPropagation() { c.NoPropagate = true }
 
-// ChecksCapacity reports whether the command must be rejected if its shard lacks the memory for it. That is false for
-// commands from the master or the AOF, which must be applied. It is true for commands from a slot migration, because
-// the migration can be aborted.
+// ChecksCapacity reports whether the command must be rejected if its keyspace shard lacks the memory for it. It returns
+// false for commands from the master or the AOF, which must be applied. It returns true for commands from clients, and
+// also for commands from a slot migration, because the migration can be aborted.
 func (c *Ctx) ChecksCapacity() bool { return !c.MustObey || c.Migrated }
 
 // forcePropagation propagates the command even if it has changed nothing.
 func (c *Ctx) forcePropagation() { c.ForcePropagate = true }
 
-// SampleClusterCheck randomly decides, at the rate of cluster-compatibility-sample-ratio, whether to check that a
-// cluster would accept the command. It always returns false in cluster mode.
+// SampleClusterCheck reports whether a standalone server should check that this command would also work in cluster
+// mode. It selects commands at random, at the percentage given by cluster-compatibility-sample-ratio. It always returns
+// false in cluster mode.
 func (c *Ctx) SampleClusterCheck() bool {
 	percent := c.Cfg.ClusterCompatibilitySampleRatio
 	return percent > 0 && !c.Cfg.ClusterEnabled && c.W.Rng.IntN(100) < percent
@@ -250,13 +254,13 @@ func (c *Ctx) eachKey() iter.Seq2[int, keyspace.Key] {
 	}
 }
 
-// Changed records n changes to c.Keys[i]: it adds n to the dirty counter, notifies listeners, watchers and blocked
-// clients, and publishes a keyspace event.
+// Changed records n changes to c.Keys[i]. It adds n to the dirty counter, signals the modification (for WATCH, client
+// tracking and blocked clients, among others), and publishes a keyspace event.
 func (c *Ctx) Changed(i int, class config.NotifyFlags, event string, n int) {
 	c.ChangedKey(c.DB, c.Keys[i], class, event, n)
 }
 
-// ChangedKey is Changed for any key.
+// ChangedKey is like Changed, but takes an arbitrary database and key.
 func (c *Ctx) ChangedKey(db *keyspace.DB, k keyspace.Key, class config.NotifyFlags, event string, n int) {
 	db.Modified(c.W, k)
 	c.W.Notify(class, event, db, k.Name)

@@ -44,7 +44,9 @@ func flush(c *Ctx, flushFn func(w *keyspace.Worker, lazy bool)) {
 	}
 	before := c.W.Dirty
 	flushFn(c.W, lazy)
-	if !lazy && c.MayBlock() { // Redis runs a SYNC flush in the background and counts it as lazy freeing
+	// Redis runs a SYNC flush in the background if it can block the client, and counts the keys as lazily freed. Report
+	// the same statistics.
+	if !lazy && c.MayBlock() {
 		c.W.Stats.LazyFreed += c.W.Dirty - before
 	}
 	c.forcePropagation()
@@ -79,11 +81,11 @@ func swapdb(c *Ctx) {
 }
 
 // dbIndex parses argument i as a database index without checking that the database exists. On failure it replies with
-// the error text.
-func dbIndex(c *Ctx, i int, text string) (n int64, ok bool) {
+// errText.
+func dbIndex(c *Ctx, i int, errText string) (n int64, ok bool) {
 	n, ok = num.ParseInt(c.Args[i])
 	if !ok || n < math.MinInt32 || n > math.MaxInt32 {
-		c.Error(text)
+		c.Error(errText)
 		return 0, false
 	}
 	return n, true

@@ -20,7 +20,8 @@ var dumpHandlers = Handlers{
 
 // Payloads holds the server-wide settings and statistics for RESTORE payloads.
 type Payloads struct {
-	// DEBUG SET-SKIP-CHECKSUM-VALIDATION; written with the global lock (gate) held exclusively
+	// SkipChecksum is set by DEBUG SET-SKIP-CHECKSUM-VALIDATION. It is written only while the global lock (the gate) is
+	// held exclusively.
 	SkipChecksum bool
 	Sanitized    atomic.Int64    // number of deep validations; see sanitize-dump-payload
 	OnCorrupt    func(err error) // optional; called under the key's lock when a payload is rejected
@@ -121,7 +122,7 @@ func restore(c *Ctx) {
 		c.Error(errPayload)
 		return
 	}
-	maxLen := c.Cfg.ProtoMaxBulkLen // the same limit as for SETBIT
+	maxLen := c.Cfg.ProtoMaxBulkLen // limit the length of restored strings, as SETBIT does
 	if c.MustObey {
 		maxLen = 0
 	}
@@ -145,7 +146,8 @@ func restore(c *Ctx) {
 	if c.Cfg.SanitizeDumpPayload != config.SanitizeNo {
 		c.Payloads.Sanitized.Add(restored.Sanitized())
 	}
-	blessed := found && c.DB.Blessed(k) // a payload does not record NO-EVICT, so keep the old key's flag
+	// a payload does not record the NO-EVICT flag of BLESS, so keep the old key's flag
+	blessed := found && c.DB.Blessed(k)
 	if found {
 		c.DB.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
 	}

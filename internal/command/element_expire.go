@@ -11,7 +11,7 @@ import (
 )
 
 // elementKind holds the keywords, event names and propagated commands that differ between hash field expiration and set
-// member expiration. Its methods implement the commands for both.
+// member expiration. Its methods implement the commands for both; their comments name only the hash commands.
 type elementKind struct {
 	kind                     entry.Type
 	keyword                  string // keyword that precedes the element count
@@ -30,11 +30,11 @@ var hashFields = &elementKind{
 
 // Per-element replies of HEXPIRE, HTTL, HPERSIST and related commands.
 const (
-	elementMissing   = -2
-	elementNoExpiry  = -1
-	expiryRefused    = 0 // the NX, XX, GT or LT condition is not met
-	expirySet        = 1
-	elementIsRemoved = 2 // the time is in the past, so the element was deleted
+	elementMissing        = -2
+	elementNoExpiry       = -1
+	expiryConditionNotMet = 0 // the NX, XX, GT or LT condition is not met
+	expirySet             = 1
+	elementDeleted        = 2 // the time is in the past, so the element was deleted
 )
 
 // elementExpiryMax is the latest expiry that an element can have, in Unix ms.
@@ -69,7 +69,8 @@ func elementExpiryArg(c *Ctx, i int, baseMs, unitMs int64) (ms int64, ok bool) {
 	switch {
 	case !ok:
 		return 0, false
-	case n >= 0 && c.MustObey: // a Valkey master may send a later time, so clamp instead of failing
+	case n >= 0 && c.MustObey:
+		// A Valkey master may send a time beyond elementExpiryMax. Its commands must not fail, so clamp the time.
 		return min(max(min(n, elementExpiryMax/unitMs)*unitMs+baseMs, 1), elementExpiryMax), true
 	case n < 0 && c.Cfg.Compatibility != config.ValkeyCompatible:
 		c.Error("ERR invalid expire time, must be >= 0")
@@ -126,7 +127,7 @@ func (k *elementKind) expireArgs(c *Ctx) (cond expireOptions, el elementArgs, ok
 			return cond, el, false
 		default:
 			el.keywordIndex = i
-			if el.names, ok = c.countedArgs(i+1, 1, k.badCount()); !ok {
+			if el.names, ok = c.countedArgs(i+1, 1, k.badCountError()); !ok {
 				return cond, el, false
 			}
 			i += 1 + len(el.names)
@@ -153,7 +154,7 @@ func isWord(arg []byte, word string) bool {
 	return len(arg) == len(word) && strings.EqualFold(string(arg), word)
 }
 
-func (k *elementKind) badCount() string {
+func (k *elementKind) badCountError() string {
 	return "ERR Parameter `num" + string(k.keyword[0]) + strings.ToLower(k.keyword[1:]) + "` should be greater than 0"
 }
 
@@ -162,7 +163,7 @@ func (k *elementKind) badCount() string {
 func (k *elementKind) lookupAndParse(
 	c *Ctx, lookupFn func(int, entry.Type) (entry.Entry, bool), parseFn func() bool,
 ) (e entry.Entry, ok bool) {
-	valkey := k.valkey(c)
+	valkey := k.usesValkeySyntax(c)
 	if valkey && !parseFn() {
 		return e, false
 	}
@@ -180,7 +181,7 @@ func (k *elementKind) setExpiry(c *Ctx, baseMs, unitMs int64) {
 	var cond expireOptions
 	var el elementArgs
 	e, ok := k.lookupAndParse(c, c.Write, func() (ok bool) {
-		if k.valkey(c) { // Valkey validates the time last
+		if k.usesValkeySyntax(c) { // Valkey validates the time last
 			if cond, el, ok = k.valkeyExpireArgs(c); ok {
 				ms, ok = elementExpiryArg(c, 2, baseMs, unitMs)
 			}
@@ -223,10 +224,11 @@ type elementChange struct {
 	deleted   [][]byte // elements that were deleted because their new expiry is in the past
 }
 
-// beginChange starts modifying expiries in c.Keys[0], whose entry is e. As in Redis, the value is converted to an
-// encoding that supports expiries even if no element ends up with one.
+// beginChange starts modifying expiries in c.Keys[0], whose entry is e. Except in Valkey compatibility mode, it
+// converts the value to an encoding that supports expiries. As in Redis, this happens even if the command then sets no
+// expiry.
 func (k *elementKind) beginChange(c *Ctx, e entry.Entry) elementChange {
-	if !k.valkey(c) {
+	if !k.usesValkeySyntax(c) {
 		types.AllowExpiry(c.DB.Arena(c.Keys[0]), e)
 	}
 	return elementChange{elementKind: k, c: c, e: e}
@@ -245,10 +247,10 @@ func (w *elementChange) setExpiry(name []byte, ms int64, cond expireOptions) (re
 	case !ok:
 		return elementMissing
 	case !cond.allow(old, old != 0, ms):
-		return expiryRefused
+		return expiryConditionNotMet
 	case w.c.isPast(ms):
 		w.remove(name)
-		return elementIsRemoved
+		return elementDeleted
 	}
 	if old != ms {
 		types.AllowExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e)
@@ -279,7 +281,8 @@ func (w *elementChange) removeExpiry(name []byte) (reply int64) {
 	return 1
 }
 
-// finish reports the accumulated changes. It deletes the key if no elements remain.
+// finish signals the key as modified and publishes the keyspace events for the accumulated changes. It deletes the key
+// if no elements remain.
 func (w *elementChange) finish() {
 	c, k, n := w.c, w.c.Keys[0], len(w.deleted)+len(w.updated)+len(w.persisted)
 	if n == 0 {
@@ -289,13 +292,13 @@ func (w *elementChange) finish() {
 	empty := types.NumItems(c.DB.Arena(k), w.e) == 0
 	if empty {
 		c.DB.Delete(c.W, k, false)
-	} else if n > len(w.persisted) || w.valkey(c) {
+	} else if n > len(w.persisted) || w.usesValkeySyntax(c) {
 		// Reschedule active expiration. Redis skips this step if the command only removed expiries.
 		c.DB.ScheduleElementExpiry(c.W, k)
 	}
 	c.DB.Modified(c.W, k)
 	removed := w.removed
-	if w.valkey(c) {
+	if w.usesValkeySyntax(c) {
 		removed = "hexpired"
 	}
 	for _, change := range [...]struct {
@@ -313,7 +316,7 @@ func (w *elementChange) finish() {
 
 // parseElementList parses the element list of a command that has no options. On failure it replies with an error.
 func (k *elementKind) parseElementList(c *Ctx) (names [][]byte, ok bool) {
-	if k.valkey(c) {
+	if k.usesValkeySyntax(c) {
 		if !c.Is(2, "fields") {
 			c.Error(ErrSyntax)
 			return nil, false
@@ -354,7 +357,7 @@ func (k *elementKind) replyExpiry(c *Ctx, baseMs, unitMs int64) {
 		return
 	}
 	rounding := unitMs - 1 // Redis rounds up, and Valkey rounds to nearest
-	if k.valkey(c) {
+	if k.usesValkeySyntax(c) {
 		rounding = unitMs / 2
 	}
 	c.Array(len(names))
@@ -373,8 +376,9 @@ func (k *elementKind) replyExpiry(c *Ctx, baseMs, unitMs int64) {
 	}
 }
 
-// removeExpiry implements HPERSIST. It first deletes the named elements that have expired and propagates the deletions.
-// Otherwise a replica that still has those elements would make them persistent.
+// removeExpiry implements HPERSIST. If any of the named elements has already expired, it first deletes that element and
+// propagates the deletion. Otherwise a replica, which does not expire elements by itself, would make the expired
+// element persistent.
 func (k *elementKind) removeExpiry(c *Ctx) {
 	var names [][]byte
 	e, ok := k.lookupAndParse(c, c.Write, func() (ok bool) {

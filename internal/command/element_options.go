@@ -2,10 +2,11 @@ package command
 
 // elementOptions holds the options of HGETEX, HSETEX and SADDEX.
 type elementOptions struct {
-	nx, xx           bool // the key must not exist, or must exist
-	allNew, allExist bool // FNX or MNX: none of the elements may exist; FXX or MXX: all must exist
+	nx, xx bool // NX: the key must not exist. XX: the key must exist. Only Valkey's syntax has these options.
+	// With FNX or MNX (allNew), none of the elements may exist. With FXX or MXX (allExist), all of them must exist.
+	allNew, allExist bool
 	ttl              ttlOption
-	time             int   // argument index of the time, for EX, PX, EXAT and PXAT
+	timeIndex        int   // argument index of the time, for EX, PX, EXAT and PXAT
 	ms               int64 // the expiry in Unix ms
 	elements         [][]byte
 	argsPerElement   int // arguments per element; 2 for field-value pairs
@@ -15,7 +16,7 @@ type elementOptions struct {
 // for HSETEX and SADDEX, and KEEPTTL for HGETEX. On failure it replies with an error.
 func (k *elementKind) parseOptions(c *Ctx, argsPerElement int, forbidden ttlOption) (o elementOptions, ok bool) {
 	setsElements := forbidden == ttlPersist
-	if k.valkey(c) {
+	if k.usesValkeySyntax(c) {
 		return c.valkeyFieldOptions(argsPerElement, forbidden)
 	}
 	o.argsPerElement = argsPerElement
@@ -62,8 +63,8 @@ func (k *elementKind) parseOptions(c *Ctx, argsPerElement int, forbidden ttlOpti
 				c.Error("ERR missing expire time")
 				return o, false
 			}
-			o.time = i
-			if !o.readExpiry(c) {
+			o.timeIndex = i
+			if !o.parseExpiry(c) {
 				return o, false
 			}
 		}
@@ -75,8 +76,8 @@ func (k *elementKind) parseOptions(c *Ctx, argsPerElement int, forbidden ttlOpti
 	return o, true
 }
 
-// readExpiry parses the time argument into o.ms. On failure it replies with an error.
-func (o *elementOptions) readExpiry(c *Ctx) (ok bool) {
+// parseExpiry parses the time argument into o.ms. On failure it replies with an error.
+func (o *elementOptions) parseExpiry(c *Ctx) (ok bool) {
 	baseMs, unitMs := int64(0), int64(1)
 	if o.ttl == ttlEX || o.ttl == ttlPX {
 		baseMs = c.Now()
@@ -84,7 +85,7 @@ func (o *elementOptions) readExpiry(c *Ctx) (ok bool) {
 	if o.ttl == ttlEX || o.ttl == ttlEXAT {
 		unitMs = 1000
 	}
-	o.ms, ok = elementExpiryArg(c, o.time, baseMs, unitMs)
+	o.ms, ok = elementExpiryArg(c, o.timeIndex, baseMs, unitMs)
 	return ok
 }
 
@@ -92,7 +93,7 @@ func (o *elementOptions) readExpiry(c *Ctx) (ok bool) {
 func (o *elementOptions) propagateAbsolute(c *Ctx) {
 	if c.Propagating() && o.ttl != ttlPXAT {
 		argv := append([][]byte(nil), c.Args...)
-		argv[o.time-1], argv[o.time] = pxatWord, intText(o.ms)
+		argv[o.timeIndex-1], argv[o.timeIndex] = pxatWord, intText(o.ms)
 		c.Rewrite(argv...)
 	}
 }

@@ -18,7 +18,8 @@ func expireat(c *Ctx)  { setExpiry(c, 0, 1000) }
 func pexpireat(c *Ctx) { setExpiry(c, 0, 1) }
 
 // setExpiry implements EXPIRE and its variants. If argument 2 is n, the expiry is baseMs + n*unitMs, in Unix ms. The
-// command is propagated as PEXPIREAT with the original options, which evaluate in the same way on replay.
+// command is propagated as PEXPIREAT. The conditions NX, XX, GT and LT are kept, because they have the same outcome
+// when the command is replayed.
 func setExpiry(c *Ctx, baseMs, unitMs int64) {
 	cond, ok := parseExpireOptions(c, len(c.Args))
 	if !ok {
@@ -54,13 +55,14 @@ func setExpiry(c *Ctx, baseMs, unitMs int64) {
 	}
 }
 
-// isPast reports whether a key that expires at ms, a Unix time in milliseconds, would be deleted immediately.
+// isPast reports whether a key that expires at ms, a Unix time in milliseconds, would be deleted immediately. It is
+// always false if this server must not delete expired keys, as on a replica.
 func (c *Ctx) isPast(ms int64) bool {
 	return ms <= c.Now() && c.W.Space().ExpiryMode() == keyspace.ExpireDelete && !c.W.FromMaster
 }
 
-// deletePast deletes c.Keys[0] after it was given an expiry in the past. Redis reports this as a deletion, and Valkey
-// reports it as an expiration.
+// deletePast deletes c.Keys[0] after it was given an expiry in the past. It publishes a "del" event as Redis does or,
+// in Valkey compatibility mode, an "expired" event.
 func deletePast(c *Ctx, lazy bool) {
 	if c.Cfg.Compatibility == config.RedisCompatible {
 		deleteString(c, lazy)
@@ -73,7 +75,7 @@ func deletePast(c *Ctx, lazy bool) {
 type expireOptions struct {
 	nx bool // only if there is no expiry
 	xx bool // only if there is an expiry
-	gt bool // only if the new expiry is later; no expiry counts as infinite
+	gt bool // only if the new expiry is later; a key without an expiry counts as expiring infinitely late
 	lt bool // only if the new expiry is earlier
 }
 

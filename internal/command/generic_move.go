@@ -35,9 +35,10 @@ func renamenx(c *Ctx) {
 // renameKey implements RENAME and RENAMENX. If ok is false, the caller must not reply, because an error was sent or the
 // command was suspended.
 //
-// The new name may hash to another shard. To avoid copying a large value there, the command acquires the gate (the
-// global big-reader lock) exclusively and adds a partition override, which maps the new name to the value's current
-// shard.
+// The new name may hash to another shard of the keyspace, and each shard has its own memory, so the value would have to
+// be copied. To avoid copying a large value, the command instead adds a partition override, which maps the new name to
+// the value's current shard. That requires holding the gate (the global big-reader lock) exclusively, so the command is
+// suspended until the gate is held and then runs again.
 func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	src, dst := c.Keys[0], c.Keys[1]
 	if c.DB.Write(c.W, src).IsNil() {
@@ -51,8 +52,8 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	if costly && c.suspend(Suspension{For: ForGate}) {
 		return false, false
 	}
-	oldType, free := clearDestination(c, c.DB, dst, replace)
-	if !free {
+	oldType, absent := clearDestination(c, c.DB, dst, replace)
+	if !absent {
 		return false, true
 	}
 	if costly && c.W.GateClosed() {
@@ -63,9 +64,9 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	return true, true
 }
 
-// clearDestination deletes k, without a keyspace event, if k exists and replace is true. free reports whether k is
+// clearDestination deletes k, without a keyspace event, if k exists and replace is true. absent reports whether k is
 // absent afterward. oldType is the type that k had, or entry.NumTypes if k did not exist.
-func clearDestination(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (oldType entry.Type, free bool) {
+func clearDestination(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (oldType entry.Type, absent bool) {
 	e := db.Write(c.W, k)
 	if e.IsNil() {
 		return entry.NumTypes, true
@@ -86,8 +87,8 @@ func (c *Ctx) notifyOverwritten(db *keyspace.DB, k keyspace.Key, oldType, newTyp
 	}
 }
 
-// beforeOverwrite publishes the overwrite events for c.Keys[i]. It must be called before the key gets a new value of
-// type newType.
+// beforeOverwrite publishes the "overwritten" and "type_changed" events for c.Keys[i] if the key exists. It must be
+// called before the key gets a new value of type newType.
 func (c *Ctx) beforeOverwrite(i int, newType entry.Type) {
 	if c.Cfg.NotifyKeyspaceEvents&(config.NotifyOverwritten|config.NotifyTypeChanged) == 0 {
 		return
@@ -128,8 +129,8 @@ func move(c *Ctx) {
 	case c.DB.Write(c.W, k).IsNil():
 		c.Int(0)
 	default:
-		oldType, free := clearDestination(c, db, k, replace)
-		if !free {
+		oldType, absent := clearDestination(c, db, k, replace)
+		if !absent {
 			c.Int(0)
 			return
 		}
@@ -165,7 +166,8 @@ func copyKey(c *Ctx) {
 	old := db.Peek(dst)
 	if replace || old.IsNil() || db.Expired(c.W, old) {
 		if e := c.DB.Peek(src); !e.IsNil() && e.Type() == entry.VectorSet && !c.DB.Expired(c.W, e) {
-			c.Error(errCopyModule) // a Redis replica would reject the command
+			// Redis cannot copy a vector set, so a Redis replica would reject the propagated command
+			c.Error(errCopyModule)
 			return
 		}
 		if c.canSuspend(ForCopy) && c.DB.SlowToCopy(c.W, src, dst) {
@@ -182,8 +184,8 @@ func copyKey(c *Ctx) {
 	case c.ChecksCapacity() && !c.DB.HasCapacityToCopy(c.W, src, dst):
 		c.Error(ErrOOM)
 	default:
-		oldType, free := clearDestination(c, db, dst, replace)
-		if !free {
+		oldType, absent := clearDestination(c, db, dst, replace)
+		if !absent {
 			c.Int(0)
 			return
 		}

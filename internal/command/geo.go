@@ -168,7 +168,8 @@ func geodist(c *Ctx) {
 }
 
 // replyDistance replies with the distance between two points in the given unit, with four decimal places. It uses a
-// fast approximation, and the exact formula only if the result is close to a rounding boundary.
+// fast approximation. If the result is so close to a rounding boundary that the approximation error could change the
+// last digit, it recomputes the distance with the exact formula.
 func (c *Ctx) replyDistance(a, b geohash.Point, unit float64) {
 	digits := geohash.ApproxDistance(a, b) / unit * 1e4
 	if math.Abs(digits-math.Floor(digits)-0.5) <= digits*1e-12 {

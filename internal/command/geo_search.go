@@ -18,8 +18,8 @@ const (
 
 // geoQuery is a parsed GEOSEARCH, GEOSEARCHSTORE or GEORADIUS* command.
 type geoQuery struct {
-	search   bool // GEOSEARCH or GEOSEARCHSTORE, which specify the area through options
-	canStore bool // the command can store its result
+	isGeosearch bool // GEOSEARCH or GEOSEARCHSTORE, which specify the area through options
+	canStore    bool // the command can store its result
 
 	area                          geohash.Area
 	fromMember, fromPoint         bool // FROMMEMBER or FROMLONLAT was given
@@ -41,7 +41,7 @@ type geoHits struct {
 	names   []byte // concatenated member names
 }
 
-// Result buffers up to these capacities are reused by the next command.
+// A command keeps its geoHits buffers for the next command, unless their capacities exceed these limits.
 const (
 	maxRetainedHits  = 4096
 	maxRetainedNames = 128 << 10
@@ -49,9 +49,10 @@ const (
 
 // geoHit is a member inside the search area.
 type geoHit struct {
-	from, to  int // byte range of the member name in geoHits.names
-	score     float64
-	haversine float64 // haversine of the angle to the center; 0 if the results are unsorted
+	from, to int // byte range of the member name in geoHits.names
+	score    float64
+	// haversine of the angular distance from the center, used as the sort key; 0 if the results are unsorted
+	haversine float64
 }
 
 func (m *geoHit) point() geohash.Point { return geohash.DecodeScore(m.score) }
@@ -60,9 +61,9 @@ func georadius(c *Ctx)           { searchRadius(c, geoQuery{canStore: true}) }
 func georadiusRO(c *Ctx)         { searchRadius(c, geoQuery{}) }
 func georadiusbymember(c *Ctx)   { searchRadiusByMember(c, geoQuery{canStore: true}) }
 func georadiusbymemberRO(c *Ctx) { searchRadiusByMember(c, geoQuery{}) }
-func geosearch(c *Ctx)           { searchArea(c, 0, 2, geoQuery{search: true}) }
+func geosearch(c *Ctx)           { searchArea(c, 0, 2, geoQuery{isGeosearch: true}) }
 func geosearchstore(c *Ctx) {
-	searchArea(c, 1, 3, geoQuery{search: true, canStore: true, storeResult: true})
+	searchArea(c, 1, 3, geoQuery{isGeosearch: true, canStore: true, storeResult: true})
 }
 
 // searchRadius implements GEORADIUS key longitude latitude radius unit [options].
@@ -214,27 +215,27 @@ func (q *geoQuery) parseOptions(c *Ctx, i int, z types.ZSet) bool {
 // operands consumed.
 func (q *geoQuery) parseAreaOrStore(c *Ctx, i, argsLeft int, z types.ZSet) (used int, ok bool) {
 	switch {
-	case q.canStore && !q.search && argsLeft >= 1 && (c.Is(i, "store") || c.Is(i, "storedist")):
+	case q.canStore && !q.isGeosearch && argsLeft >= 1 && (c.Is(i, "store") || c.Is(i, "storedist")):
 		q.storeResult, q.storeDist = true, c.Is(i, "storedist")
 		return 1, true
-	case q.canStore && q.search && c.Is(i, "storedist"):
+	case q.canStore && q.isGeosearch && c.Is(i, "storedist"):
 		q.storeDist = true
 		return 0, true
-	case q.search && !q.byRadius && !q.area.Box && !q.fromMember && !q.fromPoint && argsLeft >= 2 &&
+	case q.isGeosearch && !q.byRadius && !q.area.Box && !q.fromMember && !q.fromPoint && argsLeft >= 2 &&
 		c.Is(i, "bypolygon"):
 		return q.parsePolygon(c, i+1, argsLeft)
 	case q.area.Vertices != nil: // BYPOLYGON excludes all other center and shape options
-	case q.search && !q.fromPoint && argsLeft >= 1 && c.Is(i, "frommember"):
+	case q.isGeosearch && !q.fromPoint && argsLeft >= 1 && c.Is(i, "frommember"):
 		q.fromMember = true
 		return 1, z.IsNil() || q.parseMember(c, i+1, z)
-	case q.search && !q.fromMember && argsLeft >= 2 && c.Is(i, "fromlonlat"):
+	case q.isGeosearch && !q.fromMember && argsLeft >= 2 && c.Is(i, "fromlonlat"):
 		q.fromPoint = true
 		q.area.Center, ok = c.pointArgs(i + 1)
 		return 2, ok
-	case q.search && !q.area.Box && argsLeft >= 2 && c.Is(i, "byradius"):
+	case q.isGeosearch && !q.area.Box && argsLeft >= 2 && c.Is(i, "byradius"):
 		q.byRadius = true
 		return 2, q.parseRadius(c, i+1)
-	case q.search && !q.byRadius && argsLeft >= 3 && c.Is(i, "bybox"):
+	case q.isGeosearch && !q.byRadius && argsLeft >= 3 && c.Is(i, "bybox"):
 		return 3, q.parseBox(c, i+1)
 	}
 	c.Error(ErrSyntax)
@@ -247,13 +248,13 @@ func (q *geoQuery) validate(c *Ctx) bool {
 	switch {
 	case q.storeResult && (q.withDist || q.withHash || q.withCoord):
 		text = "STORE option in GEORADIUS"
-		if q.search {
+		if q.isGeosearch {
 			text = "GEOSEARCHSTORE"
 		}
 		text = "ERR " + text + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
-	case q.search && !q.fromMember && !q.fromPoint && q.area.Vertices == nil:
+	case q.isGeosearch && !q.fromMember && !q.fromPoint && q.area.Vertices == nil:
 		text = "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + ErrorArg(c.Args[0], 128)
-	case q.search && !q.byRadius && !q.area.Box && q.area.Vertices == nil:
+	case q.isGeosearch && !q.byRadius && !q.area.Box && q.area.Vertices == nil:
 		areas := "BYRADIUS and BYBOX"
 		if c.likeValkey() {
 			areas = "BYRADIUS, BYBOX and BYPOLYGON"
@@ -299,8 +300,8 @@ func (q *geoQuery) run(c *Ctx, z types.ZSet) {
 // members.
 const maxPartialSort = 64
 
-// sort stores the n nearest members (the farthest, for DESC) in members[:n], in sorted order. Ties keep the order in
-// which they were found.
+// sort moves the n members that are nearest to the center into members[:n], in sorted order. For DESC, it selects the n
+// farthest members instead. Members at equal distances keep the order in which they were found.
 func (q *geoQuery) sort(members []geoHit, n int) {
 	order := func(a, b geoHit) int {
 		switch difference, tolerance := a.haversine-b.haversine, 1e-12*a.haversine; {
@@ -389,7 +390,7 @@ func (q *geoQuery) reply(c *Ctx, members []geoHit) {
 // GEORADIUS.
 func (q *geoQuery) store(c *Ctx, members []geoHit) {
 	destination, event := len(c.Keys)-1, "georadiusstore"
-	if q.search {
+	if q.isGeosearch {
 		destination, event = 0, "geosearchstore"
 	}
 	result := types.NewTempZSet(c.DB.Arena(c.Keys[destination]))
@@ -402,5 +403,6 @@ func (q *geoQuery) store(c *Ctx, members []geoHit) {
 		result.Append(q.names[m.from:m.to], score)
 	}
 	storeZSet(c, destination, &result, event)
-	c.W.Dirty += int64(max(len(members)-1, 0)) // each member counts as one change
+	// storeZSet has counted one change, but each stored member must count as one
+	c.W.Dirty += int64(max(len(members)-1, 0))
 }

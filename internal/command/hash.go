@@ -70,8 +70,8 @@ func (c *Ctx) dropEmpty() {
 }
 
 // hashToRead looks up the hash at c.Keys[0] and deletes any of the given fields that have expired. found is false if
-// the key does not exist, and ok is false after a WRONGTYPE reply. In Valkey mode, expired fields are left to active
-// expiration, and HLEN counts them until then.
+// the key does not exist, and ok is false after a WRONGTYPE reply. In Valkey compatibility mode, it deletes nothing:
+// expired fields remain until the active expire cycle removes them, and HLEN still counts them.
 func (c *Ctx) hashToRead(fields [][]byte) (h types.Hash, found, ok bool) {
 	e, ok := c.Read(0, entry.Hash)
 	if !ok || e.IsNil() || !c.likeValkey() && !c.expireNamed(e, fields) {
@@ -98,14 +98,16 @@ func (c *Ctx) hashLimits() types.HashLimits {
 	return types.HashLimits{Entries: c.Cfg.HashMaxListpackEntries, Value: c.Cfg.HashMaxListpackValue}
 }
 
-// fieldsChanged is like Changed, for n fields of c.Keys[0]. names may be nil if no listener needs element names.
+// fieldsChanged is like Changed, for n modified fields of c.Keys[0]. names lists the fields for the keyspace
+// notification. It may be nil if c.W.NeedsElementNames returns false.
 func (c *Ctx) fieldsChanged(event string, n int, names [][]byte) {
 	c.DB.Modified(c.W, c.Keys[0])
 	c.W.NotifyElements(config.NotifyHash, event, c.DB, c.Keys[0].Name, names)
 	c.W.Dirty += int64(n)
 }
 
-// namesOf returns the field names of a list of field-value pairs, or nil if no listener needs element names.
+// namesOf returns the field names in a list of field-value pairs, to be passed to fieldsChanged. It returns nil if no
+// notification needs the names.
 func (c *Ctx) namesOf(pairs [][]byte) (names [][]byte) {
 	if c.W.NeedsElementNames() {
 		for i := 0; i < len(pairs); i += 2 {
@@ -399,7 +401,7 @@ func hincrbyfloat(c *Ctx) {
 		text := bytes.Clone(text)
 		if h.Expiring() {
 			c.Rewrite(hsetexWord, c.Args[1], keepttlWord, fieldsWord, oneWord, c.Args[2], text)
-		} else { // use a command that Redis 7 supports
+		} else { // no field has an expiry to keep, so use HSET, which Redis 7 supports too
 			c.Rewrite(hsetWord, c.Args[1], c.Args[2], text)
 		}
 	}

@@ -115,11 +115,15 @@ func hsetex(c *Ctx) {
 			return
 		}
 	}
-	var expired [][]byte  // fields to delete first if they have expired; also passing the values is harmless
-	if o.ttl == ttlKeep { // KEEPTTL: a replica never expires fields itself, so it would keep an expiry that has passed
-		expired = o.elements
+	// toExpire lists the fields to delete before the write if they have already expired. It also contains the values of
+	// the field-value pairs, which is harmless.
+	var toExpire [][]byte
+	// A replica never expires fields itself. Unless the deletion of an expired field is propagated first, KEEPTTL would
+	// make the replica keep the old expiry for the new value.
+	if o.ttl == ttlKeep {
+		toExpire = o.elements
 	}
-	h, ok := c.hashToSet(expired)
+	h, ok := c.hashToSet(toExpire)
 	if !ok {
 		return
 	}
@@ -146,7 +150,7 @@ func hsetex(c *Ctx) {
 		return
 	}
 	c.W.NotifyElements(config.NotifyHash, hashFields.expire, c.DB, c.Keys[0].Name, names)
-	if !hashFields.valkey(c) {
+	if !hashFields.usesValkeySyntax(c) {
 		o.propagateAbsolute(c)
 	} else if c.Propagating() { // omit the conditions, which are known to hold
 		argv := [][]byte{c.Args[0], c.Args[1], pxatWord, intText(o.ms)}
@@ -164,8 +168,9 @@ func (c *Ctx) fieldConditionHolds(e entry.Entry, o *elementOptions) bool {
 			if o.allExist {
 				c.dropEmpty()
 			} else {
-				// Delete the empty key so that the key's own expiry is dropped, as happens on a replica. Publish no
-				// event, because the key is recreated immediately.
+				// The last field has expired. Delete the empty key so that the key's own expiry is dropped, as it is on
+				// a replica that receives the field's deletion. Publish no event, because HSETEX recreates the key
+				// immediately.
 				c.DB.Delete(c.W, c.Keys[0], false)
 			}
 			return o.allNew
@@ -179,7 +184,7 @@ func (c *Ctx) fieldConditionHolds(e entry.Entry, o *elementOptions) bool {
 
 // setPastFields implements HSETEX with an expiry in the past: the fields are set and immediately deleted.
 func (c *Ctx) setPastFields(h types.Hash, o *elementOptions) {
-	if !hashFields.valkey(c) {
+	if !hashFields.usesValkeySyntax(c) {
 		h.AllowExpiry() // match the encoding that Redis would have
 	}
 	for i := 0; i < len(o.elements); i += 2 {
@@ -190,7 +195,7 @@ func (c *Ctx) setPastFields(h types.Hash, o *elementOptions) {
 	names := c.namesOf(o.elements)
 	c.W.NotifyElements(config.NotifyHash, "hset", c.DB, c.Keys[0].Name, names)
 	event := hashFields.removed
-	if hashFields.valkey(c) {
+	if hashFields.usesValkeySyntax(c) {
 		c.W.NotifyElements(config.NotifyHash, hashFields.expire, c.DB, c.Keys[0].Name, names)
 		event = "hexpired"
 	}

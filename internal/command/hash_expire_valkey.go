@@ -9,8 +9,9 @@ import (
 
 const errFieldCount = "ERR numfields should be greater than 0 and match the provided number of fields"
 
-// valkey reports whether to use Valkey's syntax and replies. That applies only to hashes, in Valkey compatibility mode.
-func (k *elementKind) valkey(c *Ctx) bool {
+// usesValkeySyntax reports whether to use Valkey's syntax and replies. That applies only to hashes, in Valkey
+// compatibility mode.
+func (k *elementKind) usesValkeySyntax(c *Ctx) bool {
 	return k.kind == entry.Hash && c.likeValkey()
 }
 
@@ -81,12 +82,12 @@ func (c *Ctx) valkeyFieldOptions(argsPerField int, forbidden ttlOption) (o eleme
 			o.ttl = ttl
 			if ttl.timed() {
 				i++
-				o.time = i
+				o.timeIndex = i
 			}
 		}
 	}
 	if o.elements, ok = c.trailingFields(end+1, argsPerField, errFieldCount); ok && o.ttl.timed() {
-		ok = o.readExpiry(c)
+		ok = o.parseExpiry(c)
 	}
 	return o, ok
 }

@@ -15,8 +15,8 @@ type Fieldsets struct {
 	Memory int // approximate size of all fieldsets, in bytes
 }
 
-// fieldset is a list of fields, sorted by name. HIMPORT SET inserts the fields into the hash in that order. Each field
-// records the index of its value among the values of HIMPORT SET.
+// fieldset is a list of fields, sorted by name. HIMPORT SET inserts the fields into the hash in that order. Its values
+// are given in the order of HIMPORT PREPARE, so each field records its original position in valueIndex.
 type fieldset struct {
 	fields []fieldsetField
 	memory int

@@ -39,7 +39,9 @@ func (c *Ctx) hashToSample() (h types.Hash, found, ok bool) {
 		}
 	}
 	h = c.hash(e)
-	return h, h.LiveLen() > 0, true // expired fields remain on replicas and in Valkey mode
+	// On replicas and in Valkey compatibility mode, expired fields were not deleted above, so the hash may have no live
+	// field.
+	return h, h.LiveLen() > 0, true
 }
 
 func hrandfield(c *Ctx) {

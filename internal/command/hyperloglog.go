@@ -21,8 +21,8 @@ const (
 	errCorruptHLL = "INVALIDOBJ Corrupted HLL object detected"
 )
 
-// hllValue returns a view of the HyperLogLog in e, the entry of c.Keys[i], or nil if the key does not exist. If the
-// string is not a HyperLogLog, it replies with an error.
+// hllValue returns the bytes of the HyperLogLog in e, the entry of c.Keys[i], without copying them. It returns nil if
+// the key does not exist. If the string is not a HyperLogLog, it replies with an error.
 func hllValue(c *Ctx, i int, e entry.Entry) (b []byte, ok bool) {
 	if e.IsNil() {
 		return nil, true
@@ -36,8 +36,8 @@ func hllValue(c *Ctx, i int, e entry.Entry) (b []byte, ok bool) {
 }
 
 // hllEdit is a HyperLogLog that is being modified. A dense HyperLogLog has a fixed size and is modified in place. A
-// sparse HyperLogLog starts as a read-only view. The makeWritable method copies it, and the store method writes the
-// copy back.
+// sparse HyperLogLog can change its size, so it is copied on write: value starts as a read-only view of the stored
+// string, makeWritable copies it, and store writes the copy back.
 type hllEdit struct {
 	value   []byte
 	created bool

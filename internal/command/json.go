@@ -73,18 +73,19 @@ func (c *Ctx) parsePath(text []byte) (*json.Path, error) {
 	return json.ParsePath(string(text))
 }
 
-// jsonPath parses argument i as a path that selects nodes of a document. A missing argument means the root. On failure,
-// or if the path is a computed expression, it replies with an error.
+// jsonPath parses argument i as a path that selects nodes of a document. A missing argument means the root. On failure
+// it replies with an error. It also rejects computed expressions, which produce new values instead of selecting
+// existing nodes.
 func (c *Ctx) jsonPath(i int) (p *json.Path, ok bool) {
-	if p, ok = c.readPath(i); ok && p.IsComputed() {
+	if p, ok = c.jsonPathOrExpr(i); ok && p.IsComputed() {
 		c.Error(errJSONReadOnly)
 		return nil, false
 	}
 	return p, ok
 }
 
-// readPath is like jsonPath, but also accepts computed expressions.
-func (c *Ctx) readPath(i int) (p *json.Path, ok bool) {
+// jsonPathOrExpr is like jsonPath, but also accepts computed expressions.
+func (c *Ctx) jsonPathOrExpr(i int) (p *json.Path, ok bool) {
 	if i >= len(c.Args) {
 		return json.Root, true
 	}
@@ -152,7 +153,7 @@ func (c *Ctx) evalPath(p *json.Path, doc json.Value) (found []json.Match, ok boo
 	return s.Matches(), s.Err() == nil
 }
 
-// limitText configures l to stop serializing when the reply exceeds the budget.
+// limitText configures the JSON formatting options l so that serialization stops once the reply exceeds the budget.
 func (c *Ctx) limitText(l *json.Layout) {
 	l.Max = c.replyFrom + min(c.budget.MaxReply(), math.MaxInt-c.replyFrom)
 }
@@ -293,8 +294,8 @@ func (c *Ctx) replyPaths(doc json.Value, paths [][]byte, l *json.Layout) {
 	}
 }
 
-// replyExpanded replies with the matches of each path as RESP3 values. If deep is false, containers are serialized as
-// JSON text.
+// replyExpanded replies with the matches of each path as RESP3 values. If deep is false, strings, arrays and objects
+// are serialized as JSON text.
 func (c *Ctx) replyExpanded(doc json.Value, paths [][]byte, deep bool) {
 	c.Array(len(paths))
 	for _, path := range paths {
@@ -348,7 +349,7 @@ func (c *Ctx) replyNumber(v json.Value) {
 
 // jsonMGet implements JSON.MGET key [key ...] path.
 func jsonMGet(c *Ctx) {
-	p, ok := c.readPath(len(c.Args) - 1)
+	p, ok := c.jsonPathOrExpr(len(c.Args) - 1)
 	if !ok {
 		return
 	}

@@ -8,28 +8,30 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// jsonChange describes a command that modifies the matched nodes of certain kinds.
+// jsonChange describes a command that modifies the nodes that a path matches, such as JSON.TOGGLE or JSON.ARRAPPEND.
+// The command applies only to nodes for which acceptsKind returns true, and skips the other matches.
 type jsonChange struct {
-	kind           func(k json.Kind) bool
-	wrongKindError string // error suffix for a legacy path that matches no node of the right kind
+	acceptsKind func(k json.Kind) bool
+	// appended to the error text if a legacy (RedisJSON v1) path matches no node of an accepted kind
+	wrongKindError string
 	event          string
 	growth         int // maximum growth per match, in bytes
 	// check, if not nil, reports whether match i can be modified. When it returns false, it must have replied with an
 	// error, and the command modifies nothing.
 	check func(ed *json.Editor, i int) (ok bool)
-	// isNoop, if not nil, reports whether the command leaves a node of the right kind unchanged.
+	// isNoop, if not nil, reports whether the command would leave the accepted node v unchanged.
 	isNoop func(v json.Value) bool
 	// change modifies match i and returns a function that writes the reply for that match.
 	change func(ed *json.Editor, i int) (reply func())
-	// reply, if not nil, writes the whole reply, and the per-match functions are not called. lastChanged is the index
-	// of the last modified match.
+	// reply, if not nil, writes the whole reply, and the functions that change returned are not called. lastChanged is
+	// the index of the last modified match.
 	reply func(p *json.Path, matches, lastChanged int)
 }
 
 func isKind(want json.Kind) func(json.Kind) bool { return func(k json.Kind) bool { return k == want } }
 
-// run modifies the matches of the path in argument i. For a legacy (RedisJSON v1) path, all matches are modified too,
-// but the reply covers only the last one.
+// run modifies the matches of the path in argument i. For a JSONPath, the reply has one element per match. For a legacy
+// path, all matches are modified too, but the reply describes only the last modified match.
 func (ch *jsonChange) run(c *Ctx, i int) {
 	_, p, ed := c.openJSON(i, ch.growth, errorReply(errJSONMissing))
 	if ed == nil {
@@ -37,7 +39,7 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 	}
 	replies, n, last, changed := make([]func(), len(ed.Matches())), 0, 0, false
 	for at := range replies {
-		if v := ed.Node(at); ch.kind(v.Kind()) {
+		if v := ed.Node(at); ch.acceptsKind(v.Kind()) {
 			if ch.check != nil && !ch.check(ed, at) {
 				return
 			}
@@ -50,7 +52,7 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 		return
 	}
 	for _, at := range ed.Backwards() {
-		if ch.kind(ed.Node(at).Kind()) {
+		if ch.acceptsKind(ed.Node(at).Kind()) {
 			replies[at] = ch.change(ed, at)
 		}
 	}
@@ -81,7 +83,7 @@ func jsonToggle(c *Ctx) {
 	}
 	legacy := json.IsLegacy(c.Args[2])
 	(&jsonChange{
-		kind: isKind(json.Bool), wrongKindError: "not a bool", event: "json.toggle",
+		acceptsKind: isKind(json.Bool), wrongKindError: "not a bool", event: "json.toggle",
 		change: func(ed *json.Editor, i int) func() {
 			toggled := !ed.Node(i).Bool()
 			ed.Replace(i, json.BoolValue(toggled))
@@ -104,7 +106,8 @@ func jsonStrAppend(c *Ctx) {
 	}
 	var suffix json.Value
 	(&jsonChange{
-		kind: isKind(json.String), wrongKindError: "not a string", event: "json.strappend", growth: len(c.Args[last]),
+		acceptsKind: isKind(json.String), wrongKindError: "not a string", event: "json.strappend",
+		growth: len(c.Args[last]),
 		check: func(*json.Editor, int) (ok bool) {
 			if suffix != nil { // already parsed for an earlier match
 				return true
@@ -126,7 +129,7 @@ func jsonStrAppend(c *Ctx) {
 // changeArrays runs a jsonChange on the arrays that the path in argument 2 matches.
 func (c *Ctx) changeArrays(event string, growth int, change func(ed *json.Editor, i int) (reply func())) {
 	(&jsonChange{
-		kind: isKind(json.Array), wrongKindError: "not an array", event: event, growth: growth, change: change,
+		acceptsKind: isKind(json.Array), wrongKindError: "not an array", event: event, growth: growth, change: change,
 	}).run(c, 2)
 }
 
@@ -160,7 +163,7 @@ func jsonArrInsert(c *Ctx) {
 		return index
 	}
 	(&jsonChange{
-		kind: isKind(json.Array), wrongKindError: "not an array", event: "json.arrinsert", growth: len(values),
+		acceptsKind: isKind(json.Array), wrongKindError: "not an array", event: "json.arrinsert", growth: len(values),
 		check: func(ed *json.Editor, i int) bool {
 			v := ed.Node(i)
 			ok := position(v) >= 0 && position(v) <= int64(v.Len())
@@ -194,7 +197,8 @@ func jsonArrPop(c *Ctx) {
 		}
 	}
 	(&jsonChange{
-		kind: isKind(json.Array), wrongKindError: "not an array", event: "json.arrpop", isNoop: json.Value.IsEmpty,
+		acceptsKind: isKind(json.Array), wrongKindError: "not an array", event: "json.arrpop",
+		isNoop: json.Value.IsEmpty,
 		change: func(ed *json.Editor, i int) func() {
 			n := int64(ed.Node(i).Len())
 			if n == 0 {
@@ -223,7 +227,8 @@ func (c *Ctx) popFormatError(format string, path int) string {
 	switch {
 	case !slices.Contains([]string{"STRINGS", "EXPAND", "EXPAND1"}, format):
 		return errJSONFormat
-	case c.Proto == 2 && !c.MustObey: // commands from RESP3 clients are replayed in RESP2
+	case c.Proto == 2 && !c.MustObey:
+		// A propagated command is replayed in RESP2 even if its client used RESP3, so it is exempt from this check.
 		return errJSONFormat2
 	case format != "STRINGS" && (path >= len(c.Args) || json.IsLegacy(c.Args[path])):
 		return "Legacy paths are supported only with FORMAT STRINGS"
@@ -282,9 +287,11 @@ func (c *Ctx) jsonArithmetic(event string, op json.Operation) {
 	}
 	var operand json.Value
 	results := map[int]json.Value{}
-	latest := map[int]json.Value{} // keyed by position, because a path such as $[0,0] matches a number twice
+	// latest holds the newest result for each position in the document. A path such as $[0,0] matches the same number
+	// twice, and the second operation must start from the result of the first.
+	latest := map[int]json.Value{}
 	(&jsonChange{
-		kind:           func(k json.Kind) bool { return k == json.Integer || k == json.Number },
+		acceptsKind:    func(k json.Kind) bool { return k == json.Integer || k == json.Number },
 		wrongKindError: "does not contains a number", event: event, growth: 9,
 		check: func(ed *json.Editor, i int) (ok bool) {
 			if operand == nil { // parse the operand at the first match

@@ -36,8 +36,8 @@ type jsonInspector struct {
 	// Replies for a legacy (RedisJSON v1) path.
 	noKey          func(c *Ctx) // the key does not exist
 	noMatch        func(c *Ctx) // the path matches nothing
-	wrongKindError string       // error if the match has another kind
-	// noKeyError is the error for a JSONPath if the key does not exist.
+	wrongKindError string       // the error text if the first match is not of the expected kind
+	// noKeyError is the error text if the key does not exist and the path is a JSONPath.
 	noKeyError string
 	// If lenient is true, a malformed legacy path matches nothing instead of causing an error.
 	lenient bool
@@ -219,7 +219,7 @@ func jsonResp(c *Ctx) {
 		c.Null()
 		return
 	}
-	p, ok := c.readPath(2)
+	p, ok := c.jsonPathOrExpr(2)
 	if !ok {
 		return
 	}

@@ -35,7 +35,9 @@ func jsonMSet(c *Ctx) {
 	if !c.dryRunMSet(all) {
 		return
 	}
-	c.budget = nil // all work has been charged to the budget, and the command must not stop halfway
+	// Disable the CPU and memory budget. The checks above have already charged it for all work, and the command must
+	// not stop halfway.
+	c.budget = nil
 	for i, a := range all {
 		e, changed := c.DB.Write(c.W, c.Keys[i]), false
 		if json.IsRoot(c.Args[2+3*i]) {
@@ -112,9 +114,10 @@ func (c *Ctx) canAdd(p *json.Path) bool {
 // sequence.
 //
 // checkMSet validates each assignment on its own, but a path can also match nodes that earlier assignments to the same
-// key create. Where that is possible, dryRunMSet applies the key's assignments to a copy of the document. The check
-// must precede all modifications. Replicas enforce no limits, so they would diverge if the master skipped an
-// assignment.
+// key create. Where that is possible, dryRunMSet applies the key's assignments to a copy of the document.
+//
+// This check must precede all modifications. If the master applied some assignments and skipped one that exceeds a
+// limit, its replicas would diverge, because they enforce no limits and apply all of them.
 func (c *Ctx) dryRunMSet(all []jsonAssignment) bool {
 	isDeep := func(a jsonAssignment) bool { return a.deepPath }
 	isDynamic := func(a jsonAssignment) bool { return a.dynamic }

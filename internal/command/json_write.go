@@ -20,8 +20,8 @@ func (c *Ctx) writeDocument() (e entry.Entry, doc json.Value, ok bool) {
 }
 
 // checkMaxArgs reports whether the command has at most n arguments, including its name. If not, it replies with an
-// error. The arity in the command table cannot enforce this, because earlier versions ignored extra arguments and their
-// AOFs must still load.
+// error. Commands from a master or the AOF are exempt, because earlier versions of this server ignored extra arguments
+// and their AOFs must still load. The arity check of the command table cannot make this exception.
 func (c *Ctx) checkMaxArgs(n int) bool {
 	if len(c.Args) > n && !c.MustObey {
 		c.wrongArity()
@@ -74,8 +74,9 @@ func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, growth int) (ed *json
 	return c.allowGrowth(i, memory, ed, growth)
 }
 
-// allowGrowth returns ed if each of the editor's matches may grow by growth bytes. Otherwise it returns an error text.
-// docBuf is the memory block that holds the document of c.Keys[i].
+// allowGrowth checks that the document of c.Keys[i] stays within its size, depth and memory limits if each of the
+// editor's matches grows by growth bytes. It returns ed if so, and an error text otherwise. docBuf is the memory block
+// that holds the document.
 func (c *Ctx) allowGrowth(i int, docBuf []byte, ed *json.Editor, growth int) (_ *json.Editor, err string) {
 	if !ed.Charge(growth) {
 		return nil, ed.Err().Error()
@@ -125,8 +126,8 @@ func (c *Ctx) openJSON(i, growth int, replyNoKey func(c *Ctx)) (e entry.Entry, p
 	return e, p, ed
 }
 
-// jsonChanged reports a modification of the document at c.Keys[i], and shrinks the document's block if less than half
-// of it is used.
+// jsonChanged records a modification of the document at c.Keys[i], as Changed does. It also shrinks the document's
+// memory block if less than half of the block is used.
 func (c *Ctx) jsonChanged(i int, event string) {
 	a, e := c.DB.Arena(c.Keys[i]), c.DB.Peek(c.Keys[i])
 	if !e.IsNil() && !e.Frozen() {
@@ -142,7 +143,8 @@ func (c *Ctx) jsonChanged(i int, event string) {
 func (c *Ctx) storeDocument(i int, e entry.Entry, v json.Value) (err string) {
 	if e.IsNil() {
 		if len(v) > keyspace.PinThreshold && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[i], len(v)) {
-			return ErrOOM // encoded numbers can be larger than their text
+			// the stored document can be larger than the request, because encoded numbers can be longer than their text
+			return ErrOOM
 		}
 		c.DB.Add(c.W, c.Keys[i], entry.JSON, entry.Native, types.NewPacked(c.DB.Arena(c.Keys[i]), v))
 		return ""
@@ -196,8 +198,9 @@ func jsonSet(c *Ctx) {
 	}
 }
 
-// replyChange replies with err if it is not empty, with null if the document at c.Keys[0] is unchanged, and otherwise
-// with OK. In the last case it reports the modification and returns true.
+// replyChange replies to a command that writes the document at c.Keys[0]. If err is not empty, it replies with that
+// error. If changed is false, it replies with null. Otherwise it records the modification, replies with OK and returns
+// true.
 func (c *Ctx) replyChange(event string, changed bool, err string) bool {
 	switch {
 	case err != "":
@@ -228,8 +231,8 @@ func (c *Ctx) expireDocument(o *stringOptions, ms int64) {
 	}
 }
 
-// setJSON sets the matches of a path to v. The path is the argument after the name of c.Keys[i]. If there are no
-// matches, setJSON adds v as a new object member. err is the error text to reply with, or "".
+// setJSON sets the matches of a path to v. The path is the command argument that follows the key c.Keys[i]. If there
+// are no matches, setJSON adds v as a new object member. err is the error text to reply with, or "".
 func (c *Ctx) setJSON(i int, edit jsonEditor, v json.Value, o *stringOptions) (changed bool, err string) {
 	p, pathErr := c.parsePath(c.Args[2+3*i])
 	switch {
@@ -255,8 +258,8 @@ func (c *Ctx) setJSON(i int, edit jsonEditor, v json.Value, o *stringOptions) (c
 	return addJSON(edit, p, v)
 }
 
-// addJSON adds v as a new member to the objects that the parent of p matches. err is the error text to reply with, or
-// "".
+// addJSON creates the member that path p names. It adds v, under the last component of p, to each object that the rest
+// of p matches and that lacks such a member. err is the error text to reply with, or "".
 func addJSON(edit jsonEditor, p *json.Path, v json.Value) (changed bool, err string) {
 	parent, key, pathErr := p.Parent()
 	if pathErr != nil {

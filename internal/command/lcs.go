@@ -61,7 +61,8 @@ func lcs(c *Ctx) {
 		c.Error("ERR String too long for LCS")
 		return
 	}
-	// Redis needs four bytes per pair of prefixes and rejects inputs that exceed the limit.
+	// Redis's table takes four bytes per pair of prefixes, and Redis rejects the command if the table would exceed
+	// proto-max-bulk-len. Reject the same inputs.
 	if uint64(len(a)+1)*uint64(len(b)+1) > uint64(c.Cfg.ProtoMaxBulkLen)/4 {
 		c.Error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
 		return
@@ -76,9 +77,10 @@ func lcs(c *Ctx) {
 	}
 }
 
-// lcsPath is the traceback matrix for the longest common subsequence, with one bit per pair of prefixes. If the
-// prefixes end in different bytes, a set bit means that the last byte of a is dropped, and a clear bit means that the
-// last byte of b is dropped. Redis stores the lengths instead, which takes 32 times as much memory.
+// lcsPath is the traceback matrix for the longest common subsequence of two strings a and b. It has one bit for each
+// pair of a prefix of a and a prefix of b. If the two prefixes end in different bytes, the bit says which byte the
+// traceback drops: the last byte of a if the bit is set, and the last byte of b otherwise. Redis stores the subsequence
+// lengths instead, which takes 32 times as much memory.
 type lcsPath struct {
 	bits  []uint64
 	width int // len(b)
@@ -101,9 +103,9 @@ func (p *lcsPath) dropA(i, j int) bool {
 // lcsLength returns the length of the longest common subsequence of a and b. It uses the standard dynamic programming
 // algorithm and keeps only one row. If path is not nil, it also records the traceback.
 func lcsLength(a, b []byte, path *lcsPath) uint32 {
-	row := make([]uint32, len(b)+1) // row[j] is the result for a[:i] and b[:j]
+	row := make([]uint32, len(b)+1) // row[j] is the subsequence length for a[:i] and b[:j]
 	for i, x := range a {
-		diagonal, left := uint32(0), uint32(0) // results for (a[:i], b[:j]) and (a[:i+1], b[:j])
+		diagonal, left := uint32(0), uint32(0) // subsequence lengths for (a[:i], b[:j]) and (a[:i+1], b[:j])
 		for j, y := range b {
 			above := row[j+1]
 			switch {

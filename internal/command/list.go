@@ -153,7 +153,8 @@ func lset(c *Ctx) {
 	if !ok {
 		return
 	}
-	i := int(int32(n)) // truncate as Redis does, so that a replica accepts whatever a Redis master accepted
+	// truncate to 32 bits as Redis does, so that a replica accepts every index that a Redis master accepted
+	i := int(int32(n))
 	if i < 0 {
 		i += l.Len()
 	}
@@ -212,9 +213,10 @@ func lrange(c *Ctx) {
 }
 
 const (
-	manyElements  = 1 << 10
-	replyOverhead = 6        // approximate RESP overhead per element, in bytes
-	maxReserve    = 32 << 20 // in bytes; the size estimate may be far too high
+	reserveThreshold = 1 << 10
+	replyOverhead    = 6 // approximate RESP overhead per element, in bytes
+	// maximum number of bytes that reserve allocates, because its size estimate may be far too high
+	maxReserve = 32 << 20
 )
 
 // reserve grows the reply buffer for count elements of about size bytes each, to avoid repeated reallocation.
@@ -224,10 +226,10 @@ func (c *Ctx) reserve(count, size int) { c.Buf = slices.Grow(c.Buf, min(count*si
 // elements must exist.
 func replyElements(c *Ctx, l types.List, start, count int, toward types.ListEnd) {
 	c.Array(count)
-	if count > manyElements {
+	if count > reserveThreshold {
 		c.reserve(count, l.ElementSize()+replyOverhead)
 	}
-	buf := c.Buf // storing to c.Buf for every element would incur GC write barriers
+	buf := c.Buf // append to a local variable, because storing to c.Buf for every element would incur GC write barriers
 	for it := l.From(start, toward); count > 0 && it.Next(); count-- {
 		if b := it.Bytes(); len(b) < keyspace.PinThreshold {
 			buf = resp.AppendBulk(buf, b)
@@ -328,7 +330,7 @@ func linsert(c *Ctx) {
 
 type lposOptions struct {
 	end      types.ListEnd // the end at which the search starts
-	rank     int64         // RANK: the first match to return, starting at 1
+	rank     int64         // RANK: return matches from the n-th one on, counting from 1
 	hasCount bool          // COUNT was given, so reply with an array
 	count    int64         // maximum number of matches; 0 means all
 	maxLen   int           // maximum number of elements to examine
@@ -375,10 +377,10 @@ func (c *Ctx) parseLposOptions() (o lposOptions, ok bool) {
 	return o, true
 }
 
-// nonNegativeArg parses argument i as a non-negative integer. On failure it replies with the error text.
-func (c *Ctx) nonNegativeArg(i int, text string) (n int64, ok bool) {
-	if n, ok = c.IntArgOr(i, text); ok && n < 0 {
-		c.Error(text)
+// nonNegativeArg parses argument i as a non-negative integer. On failure it replies with errText.
+func (c *Ctx) nonNegativeArg(i int, errText string) (n int64, ok bool) {
+	if n, ok = c.IntArgOr(i, errText); ok && n < 0 {
+		c.Error(errText)
 		return n, false
 	}
 	return n, ok

@@ -12,10 +12,11 @@ type listMove struct {
 	from, to types.ListEnd
 	count    int64
 	exactly  bool // EXACTLY: move nothing if there are fewer than count elements
-	oneByOne bool // OBO: move one by one, which reverses the elements if both ends are the same
+	oneByOne bool // OBO: move one element at a time, which reverses their order if from and to are the same end
 }
 
-// parseListMove parses the two ends at arguments 3 and 4, and [COUNT|EXACTLY count OBO|BULK] starting at argument i.
+// parseListMove parses arguments 3 and 4 as LEFT or RIGHT, and the optional clause COUNT|EXACTLY count OBO|BULK
+// starting at argument i.
 func (c *Ctx) parseListMove(i int) (m listMove, ok bool) {
 	m.count = 1
 	if m.from, ok = c.endArg(3); !ok {
@@ -64,8 +65,8 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 	if m.from == types.Tail {
 		first = size - n
 	}
-	// The source and destination may be the same list, so remove the elements before pushing them. In between, the
-	// reply buffer holds the only copies.
+	// The source and destination may be the same list, so remove the elements before pushing them. Write them to the
+	// reply first, so that they can be pushed from the reply buffer after the removal.
 	c.Array(n)
 	it := src.From(first, types.Tail)
 	if m.oneByOne && m.from == m.to {

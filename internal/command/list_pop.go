@@ -176,8 +176,8 @@ func moveElement(c *Ctx, from, to types.ListEnd) {
 	e := src.End(from)
 	mark := c.Mark()
 	c.Writer.Bulk(e.Bytes())
-	// The source and destination may be the same list, so remove the element before pushing it. In between, the reply
-	// buffer holds the only copy.
+	// The source and destination may be the same list, so remove the element before pushing it. The removal invalidates
+	// e, so push the copy in the reply buffer.
 	element := bulkText(c.Buf[mark:])
 	src.Drop(from)
 	if dst.IsNil() {

@@ -31,7 +31,9 @@ func objectEncoding(c *Ctx) {
 	switch {
 	case !ok:
 	case e.Encoding() == entry.ListpackEx && c.likeValkey():
-		c.BulkString(entry.HashTable.String()) // Valkey converts a hash to a hashtable when a field gets an expiry
+		// In Valkey compatibility mode, report the encoding that Valkey would use: it converts a hash to a hashtable
+		// when a field gets an expiry.
+		c.BulkString(entry.HashTable.String())
 	default:
 		c.BulkString(e.EncodingName())
 	}
@@ -79,8 +81,8 @@ func objectHelp(c *Ctx) {
 	)
 }
 
-// Help replies to the HELP subcommand of a container command. pairs alternates between a subcommand's syntax and its
-// description.
+// Help replies to the HELP subcommand of a command such as OBJECT. pairs holds two strings for each subcommand: its
+// syntax, then its description.
 func (c *Ctx) Help(pairs ...string) {
 	c.Array(len(pairs) + 3)
 	c.Status(c.CalledAs() + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
@@ -94,7 +96,8 @@ func (c *Ctx) Help(pairs ...string) {
 
 const defaultSamples = 5
 
-// memoryUsage implements MEMORY USAGE key [SAMPLES count]. It includes expired keys that have not been deleted yet.
+// memoryUsage implements MEMORY USAGE key [SAMPLES count]. It also reports the size of a key that has expired but has
+// not been deleted yet.
 func memoryUsage(c *Ctx) {
 	samples := int64(defaultSamples)
 	for i := 3; i < len(c.Args); i += 2 {

@@ -8,8 +8,8 @@ const (
 )
 
 // sampleCountArgs parses the count of HRANDFIELD, SRANDMEMBER or ZRANDMEMBER at argument 2. hasOption reports whether
-// the count is followed by the given option, such as WITHVALUES, which doubles the length of the reply. On failure it
-// replies with an error.
+// the count is followed by the given option, such as WITHVALUES. That option doubles the length of the reply, so twice
+// the count must then fit in an int64. On failure sampleCountArgs replies with an error.
 func (c *Ctx) sampleCountArgs(option string) (count int64, hasOption, ok bool) {
 	if count, ok = c.countArg(2); !ok {
 		return 0, false, false

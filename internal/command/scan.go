@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// The commands in this file iterate over all keys. They start with no shard locked; the database locks one shard at a
-// time.
+// The commands in this file iterate over all keys. Unlike other handlers, they are called with no keyspace shard
+// locked. The methods of keyspace.DB that they use lock one shard at a time.
 
 func dbsize(c *Ctx) { c.Int(int64(c.DB.VisibleLen(c.W))) }
 
@@ -75,7 +75,7 @@ func scan(c *Ctx) {
 type keyScan struct {
 	c       *Ctx
 	o       scanOptions
-	mark, n int // offset of the first name in the reply; number of names
+	mark, n int // mark is the offset of the first key name in the reply, and n is the number of names written.
 	expired [][]byte
 }
 
@@ -89,14 +89,15 @@ func (k *keyScan) visit(e entry.Entry) {
 		c.W.Stats.Hits++
 	default:
 		if typed {
-			c.W.Stats.Hits++ // Redis performs a lookup, and counts a hit, only to check TYPE
+			c.W.Stats.Hits++ // With TYPE, Redis looks the key up to check its type, which counts as a keyspace hit.
 		}
 		c.Bulk(name)
 		k.n++
 	}
 }
 
-// expire deletes the expired keys that the scan encountered.
+// expire deletes the expired keys that the scan encountered. In a transaction or script, it does so only if
+// lazyexpire-nested-arbitrary-keys is enabled.
 func (k *keyScan) expire() {
 	if nested := !k.c.MayBlock(); nested && !k.c.Cfg.LazyexpireNestedArbitraryKeys {
 		return
@@ -111,8 +112,9 @@ func (k *keyScan) expire() {
 }
 
 // scanElements implements HSCAN, SSCAN and ZSCAN key cursor [MATCH pattern] [COUNT count]. It calls lookupFn to look up
-// the value, and then calls replyBatch until the scan page in c.scanned is complete. replyBatch must write the next
-// matching elements and return the number of reply items that it wrote.
+// the value. It then calls replyBatch repeatedly until c.scanned.page, which tracks the cursor and the remaining COUNT,
+// shows that this call has scanned enough. replyBatch must write the next matching elements and return the number of
+// reply items that it wrote.
 func (c *Ctx) scanElements(lookupFn func() (found, ok bool), replyBatch func() int) {
 	cursor, ok := c.scanCursor(2)
 	if !ok {

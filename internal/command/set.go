@@ -33,8 +33,9 @@ var setHandlers = Handlers{
 	"sunionstore": sunionstore,
 }
 
-// set returns the set in e, the non-nil entry of key k. Expired members are deleted or, if this server must not delete
-// them (on a replica, for example), hidden. The result is nil if no live members remain.
+// set returns the set in e, the non-nil entry of key k. It deletes the expired members. If this server must not delete
+// them, for example because it is a replica, the returned set hides them instead. The result is nil if no live members
+// remain.
 func (c *Ctx) set(k keyspace.Key, e entry.Entry) types.Set {
 	s := types.SetOf(c.DB.Arena(k), e)
 	if !e.Volatile() {
@@ -205,10 +206,10 @@ func replyHas(c *Ctx, s types.Set, member []byte) {
 
 // sismember implements SISMEMBER key member [XX]. With XX, the reply for a missing key is -1.
 func sismember(c *Ctx) {
-	exists := len(c.Args) > 3
+	xx := len(c.Args) > 3
 	switch s, ok := c.setToRead(); {
 	case !ok:
-	case exists && s.IsNil():
+	case xx && s.IsNil():
 		c.Int(-1)
 	default:
 		replyHas(c, s, c.Args[2])
@@ -255,7 +256,7 @@ func replyMembers(c *Ctx, s types.Set) {
 	c.Set(left)
 	from, rest := len(c.Buf), left-sample
 	for it := s.Members(); it.Next(); left-- {
-		if left == rest && rest > manyElements { // estimate the reply size from the first members
+		if left == rest && rest > reserveThreshold { // estimate the reply size from the first members
 			c.reserve(rest, (len(c.Buf)-from)/sample)
 		}
 		c.Bulk(it.Bytes())

@@ -111,9 +111,11 @@ func sunioncard(c *Ctx) {
 	c.Int(int64(n))
 }
 
-// estimateUnion estimates the cardinality of the union of sets with a 16 KiB HyperLogLog.
+// estimateUnion estimates the cardinality of the union of sets with a 16 KiB HyperLogLog. It stops early and returns
+// limit once the estimate reaches limit.
 func estimateUnion(sets []types.Set, limit int) int {
-	const checkInterval = 1024 // minimum number of members between two checks of the estimate
+	// minimum number of members that are added between two comparisons of the estimate with limit
+	const checkInterval = 1024
 	seen, next, all := 0, limit, new(hll.Set)
 	for _, s := range sets {
 		for it := s.Members(); it.Next(); {
@@ -146,7 +148,7 @@ func sdiffcard(c *Ctx) {
 	case diffByProbing(base, subtrahends):
 		f := base.Difference(subtrahends)
 		c.Int(int64(countFiltered(&f, limit)))
-	default: // building the union of the other sets and probing it once is cheaper
+	default: // It is cheaper to build the union of the subtrahends, so that each member of base needs only one lookup.
 		union := c.newTempSet(entry.HashTable)
 		for _, s := range subtrahends {
 			addMembers(c, union, s)

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	inlineOperands  = 16 // number of operands that need no heap allocation
+	inlineOperands  = 16 // up to this many operands fit in an array on the stack
 	maxProbedUnions = 8
 )
 
@@ -79,7 +79,8 @@ func sinterstore(c *Ctx) {
 	storeSet(c, result, "sinterstore")
 }
 
-// newTempSet returns an empty temporary set in the arena of c.Keys[0].
+// newTempSet returns an empty temporary set. It is allocated in the memory arena of c.Keys[0], so it can become that
+// key's value without being copied.
 func (c *Ctx) newTempSet(enc entry.Encoding) types.TempSet {
 	return types.NewTempSet(c.DB.Arena(c.Keys[0]), enc)
 }
@@ -141,8 +142,9 @@ func sunion(c *Ctx) {
 
 func isNotIntset(s types.Set) bool { return !s.IsIntset() }
 
-// unionByProbing reports whether looking up each set's members in the preceding sets is cheaper than building the
-// union. Intsets and listpacks count twice, because their lookups are slower.
+// unionByProbing reports whether looking up each set's members in the preceding sets is cheaper than building the union
+// in a temporary set. It assumes so for up to maxProbedUnions sets. An intset or listpack counts as two sets, because
+// its lookups are slower.
 func unionByProbing(sets []types.Set) bool {
 	n := len(sets)
 	for _, s := range sets {
@@ -203,7 +205,8 @@ func (c *Ctx) diffOperands(keys []keyspace.Key, buf []types.Set) (base types.Set
 
 // diffByProbing chooses between two algorithms for the set difference, using Redis's cost estimate. True means looking
 // up each member of base in the subtrahends. False means copying base and removing the members of the subtrahends from
-// the copy. The choice can affect the result's encoding, because a copy stays a hashtable even if only integers remain.
+// the copy. The choice must match Redis's because it can affect the encoding of a stored result: a copy stays a
+// hashtable even if only integers remain.
 //
 // Before returning true, it sorts the subtrahends so that the largest set, which is the most likely to contain a
 // member, is probed first.

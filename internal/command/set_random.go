@@ -112,8 +112,9 @@ func spopAll(c *Ctx, size int) {
 	c.Rewrite(word, c.Args[1])
 }
 
-// popAllBut pops random members until only numKept remain. Because numKept is small, it samples the members to keep and
-// builds a new set from them. The new set is an intset only if s is an intset. s must have no expiring members.
+// popAllBut pops random members until only numKept remain. It is meant for a small numKept: instead of removing members
+// one by one, it samples the members to keep and builds a new set from them. The new set is an intset only if s is an
+// intset. s must have no expiring members.
 func popAllBut(c *Ctx, s types.Set, numKept int) {
 	remaining := c.newTempSet(smallEncoding(s))
 	limits := c.setLimits()

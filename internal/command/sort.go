@@ -64,10 +64,10 @@ func (c *Ctx) parseSortOptions(canStore bool) (o sortOptions, ok bool) {
 			p := newSortPattern(c.Args[i])
 			if p.star < 0 {
 				o.unsorted = true
-			} else if c.leavesSlot(c.Args[i]) {
+			} else if c.rejectsCrossSlot(c.Args[i]) {
 				c.Error(errSortByCluster)
 				return o, false
-			} else if !c.readsAllKeys() {
+			} else if !c.mayReadAllKeys() {
 				c.Error("ERR BY option of SORT denied due to insufficient ACL permissions.")
 				return o, false
 			}
@@ -75,11 +75,11 @@ func (c *Ctx) parseSortOptions(canStore bool) (o sortOptions, ok bool) {
 		case c.Is(i, "get") && left >= 1:
 			i++
 			p := newSortPattern(c.Args[i])
-			if !p.self && c.leavesSlot(c.Args[i]) {
+			if !p.self && c.rejectsCrossSlot(c.Args[i]) {
 				c.Error(errSortGetCluster)
 				return o, false
 			}
-			if !c.readsAllKeys() {
+			if !c.mayReadAllKeys() {
 				c.Error("ERR GET option of SORT denied due to insufficient ACL permissions.")
 				return o, false
 			}
@@ -92,9 +92,10 @@ func (c *Ctx) parseSortOptions(canStore bool) (o sortOptions, ok bool) {
 	return o, true
 }
 
-// leavesSlot reports whether a pattern must be rejected in cluster mode because it can refer to keys outside the slot
-// of the sorted key.
-func (c *Ctx) leavesSlot(pattern []byte) bool {
+// rejectsCrossSlot reports whether a BY or GET pattern must be rejected because the server is in cluster mode and the
+// pattern can refer to keys outside the slot of the sorted key. A standalone server never rejects a pattern, but checks
+// a sample of them for its cluster compatibility statistics.
+func (c *Ctx) rejectsCrossSlot(pattern []byte) bool {
 	if !c.Cfg.ClusterEnabled && !c.SampleClusterCheck() || patternSlot(pattern) == crc.Slot(c.Args[1]) {
 		return false
 	}
@@ -113,7 +114,8 @@ func sortElements(c *Ctx, canStore bool) {
 		return
 	}
 	if o.unsorted && (o.store || c.InScript) && src.isSet() {
-		// A set has no defined order, but stored results and script inputs must be deterministic.
+		// A set has no defined order, but a result that is stored or returned to a script must be deterministic. Sort
+		// it lexicographically.
 		o.unsorted, o.alpha, o.by = false, true, nil
 	}
 	from, to := o.limit(src.n)

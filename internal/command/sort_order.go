@@ -12,9 +12,9 @@ import (
 	"vermilion/internal/base/radix"
 )
 
-// sorter sorts the elements of a SORT command. It copies them into one buffer, where each element is preceded by its
-// length and its original index. It then sorts an array of small items whose 64-bit keys decide most comparisons
-// without touching the buffer.
+// sorter sorts the elements of a SORT command. It copies them into one buffer, text, where each element is preceded by
+// its length and its original index. It then sorts an array of small items, each of which holds a 64-bit sort key and
+// an offset into text. The keys decide most comparisons without touching the buffer. For example:
 //
 //	text   [3][0]foo[6][1]barbaz[4][2]quux
 //	items  {"foo", 0} {"barbaz", 11} {"quux", 25}
@@ -28,8 +28,8 @@ type sorter struct {
 }
 
 // sortItem represents one element. N is the element's offset in sorter.text. In a numeric sort, Key is an
-// order-preserving encoding of the number. With ALPHA, Key holds the first eight bytes of the sort string, not counting
-// the prefix that all strings share. Key is inverted for DESC.
+// order-preserving encoding of the number. With ALPHA, Key holds the first eight bytes of the sort string that follow
+// the prefix shared by all sort strings. For DESC, the bits of Key are inverted.
 type sortItem = radix.Item
 
 const sortHeader = 8 // size of the header before each element, in bytes
@@ -58,8 +58,8 @@ func (s *sorter) index(r sortItem) int { return int(binary.LittleEndian.Uint32(s
 // at returns the element at position i of the current order.
 func (s *sorter) at(i int) []byte { return s.element(s.items[i]) }
 
-// key returns the string by which an element is sorted, or nil if its BY value is missing.
-func (s *sorter) key(r sortItem) []byte {
+// sortString returns the string by which an element is sorted, or nil if its BY value is missing.
+func (s *sorter) sortString(r sortItem) []byte {
 	if s.sortStrings == nil {
 		return s.element(r)
 	}
@@ -115,22 +115,23 @@ func (s *sorter) computeStringKeys(c *Ctx, o *sortOptions) {
 	}
 	prefix := s.commonPrefix()
 	for i, r := range s.items {
-		if text := s.key(r); text != nil { // a missing value keeps key 0 and sorts first
+		if text := s.sortString(r); text != nil { // a missing value keeps key 0 and sorts first
 			s.items[i].Key = radix.Prefix(text[prefix:])
 		}
 	}
 }
 
-// collate replaces the sort strings by collation keys that match C's strcoll, which uses the locale's order and stops
-// at the first zero byte. SORT with STORE compares raw bytes instead, so that replicas get the same result.
+// collate replaces the sort strings by collation keys. Comparing these keys bytewise gives the same order as C's
+// strcoll, which follows the locale and stops at the first zero byte. SORT with STORE does not call collate, so that a
+// replica with another locale stores the same result.
 func (s *sorter) collate(order *collation.Order) {
-	hasZero := func(r sortItem) bool { return bytes.IndexByte(s.key(r), 0) >= 0 }
+	hasZero := func(r sortItem) bool { return bytes.IndexByte(s.sortString(r), 0) >= 0 }
 	if order == nil && !slices.ContainsFunc(s.items, hasZero) {
 		return
 	}
 	keys, all := make([][]byte, len(s.items)), make([]byte, 0, len(s.text))
 	for i, r := range s.items {
-		if text := s.key(r); text != nil {
+		if text := s.sortString(r); text != nil {
 			from := len(all)
 			all = order.AppendKey(all, text)
 			keys[i] = all[from:]
@@ -143,7 +144,7 @@ func (s *sorter) collate(order *collation.Order) {
 func (s *sorter) commonPrefix() int {
 	var first []byte
 	for _, r := range s.items {
-		text := s.key(r)
+		text := s.sortString(r)
 		if text == nil {
 			continue
 		}
@@ -182,10 +183,10 @@ func (s *sorter) compare(x, y sortItem) int {
 	return d
 }
 
-// compareTexts compares two elements with equal keys by their sort strings. Equal numbers are compared by the elements
-// themselves.
+// compareTexts breaks a tie between two items with equal 64-bit keys by comparing their full sort strings. In a numeric
+// sort, it compares the elements themselves.
 func (s *sorter) compareTexts(x, y sortItem) int {
-	a, b := s.key(x), s.key(y)
+	a, b := s.sortString(x), s.sortString(y)
 	switch {
 	case a == nil && b == nil:
 		return 0
@@ -197,7 +198,8 @@ func (s *sorter) compareTexts(x, y sortItem) int {
 	return bytes.Compare(a, b)
 }
 
-// sort sorts positions [from, to). Elements outside that range end up on the correct side, but in no particular order.
+// sort puts the elements that belong at positions [from, to) into those positions, in sorted order. The elements before
+// from and the elements from to onward are left in no particular order.
 func (s *sorter) sort(from, to int) {
 	if from == 0 && to == len(s.items) {
 		s.sortAll()

@@ -83,8 +83,9 @@ func (c *Ctx) newStream(i int) types.Stream {
 	return s
 }
 
-// streamMetadataChanged publishes an event and counts n changes for the stream at c.Keys[i], without triggering WATCH
-// or client tracking. It is used for changes such as those to consumer groups.
+// streamMetadataChanged publishes a keyspace event for the stream at c.Keys[i] and adds n to the dirty counter. Unlike
+// Changed, it does not trigger WATCH or client tracking. It is used for changes to a stream's metadata, such as its
+// consumer groups.
 func (c *Ctx) streamMetadataChanged(i int, event string, n int) {
 	c.W.Notify(config.NotifyStream, event, c.DB, c.Keys[i].Name)
 	c.W.Dirty += int64(n)
@@ -118,8 +119,8 @@ func (c *Ctx) rangeBoundArg(i int, defaultSeq uint64) (id types.StreamID, exclus
 	return id, exclusive, true
 }
 
-// firstArg parses argument i as the start of a range and returns the first included ID.
-func (c *Ctx) firstArg(i int) (id types.StreamID, ok bool) {
+// rangeStartArg parses argument i as the start of a range and returns the first included ID.
+func (c *Ctx) rangeStartArg(i int) (id types.StreamID, ok bool) {
 	id, exclusive, ok := c.rangeBoundArg(i, 0)
 	if ok && exclusive {
 		if id, ok = id.Next(); !ok {
@@ -129,8 +130,8 @@ func (c *Ctx) firstArg(i int) (id types.StreamID, ok bool) {
 	return id, ok
 }
 
-// lastArg parses argument i as the end of a range and returns the last included ID.
-func (c *Ctx) lastArg(i int) (id types.StreamID, ok bool) {
+// rangeEndArg parses argument i as the end of a range and returns the last included ID.
+func (c *Ctx) rangeEndArg(i int) (id types.StreamID, ok bool) {
 	id, exclusive, ok := c.rangeBoundArg(i, math.MaxUint64)
 	if ok && exclusive {
 		if id, ok = id.Prev(); !ok {
@@ -164,7 +165,8 @@ func (c *Ctx) replyEntry(e *streampack.Entry) {
 func (c *Ctx) replyIDAndFields(e *streampack.Entry) {
 	c.replyID(e.ID)
 	c.Array(2 * e.Fields)
-	// copy instead of pinning, because deleting other entries modifies the block in place
+	// Use c.Writer.Bulk, which always copies. A zero-copy reply (c.Bulk) would be unsafe, because deleting other
+	// entries modifies the same listpack in place.
 	for p := e.Pairs(); p.Next(); {
 		c.Writer.Bulk(p.Name())
 		c.Writer.Bulk(p.Value())
@@ -188,11 +190,11 @@ func xrevrange(c *Ctx) { streamRange(c, 3, 2, true) }
 // streamRange implements XRANGE and XREVRANGE. minArg and maxArg are the argument indexes of the lower and upper
 // bounds.
 func streamRange(c *Ctx, minArg, maxArg int, reverse bool) {
-	first, ok := c.firstArg(minArg)
+	first, ok := c.rangeStartArg(minArg)
 	if !ok {
 		return
 	}
-	last, ok := c.lastArg(maxArg)
+	last, ok := c.rangeEndArg(maxArg)
 	if !ok {
 		return
 	}

@@ -10,12 +10,12 @@ import (
 // trimArgs holds the options of XADD and XTRIM.
 type trimArgs struct {
 	types.StreamTrim
-	trims        bool
-	threshold    int // argument index of the MAXLEN or MINID threshold
-	hasLimit     bool
-	noMkStream   bool           // NOMKSTREAM
-	hasRefPolicy bool           // KEEPREF, DELREF or ACKED was given
-	lastTrimmed  types.StreamID // ID of the last trimmed entry; not set with KeepRefs
+	hasThreshold   bool
+	thresholdIndex int // argument index of the MAXLEN or MINID threshold
+	hasLimit       bool
+	noMkStream     bool           // NOMKSTREAM
+	hasRefPolicy   bool           // KEEPREF, DELREF or ACKED was given
+	lastTrimmed    types.StreamID // ID of the last trimmed entry; set only with DELREF or ACKED
 	idempotence
 }
 
@@ -55,7 +55,7 @@ func (c *Ctx) parseTrimArgs(isXadd bool) (o trimArgs, idIndex int, ok bool) {
 				c.Error(errStreamID)
 				return o, i, false
 			}
-			if o.producer != 0 && !c.MustObey {
+			if o.producerIndex != 0 && !c.MustObey {
 				c.Error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
 				return o, i, false
 			}
@@ -70,17 +70,17 @@ func (c *Ctx) parseTrimArgs(isXadd bool) (o trimArgs, idIndex int, ok bool) {
 
 // thresholdArg parses the MAXLEN or MINID option at argument i and returns the index of its last operand.
 func (c *Ctx) thresholdArg(o *trimArgs, i int) (last int, ok bool) {
-	if o.trims {
+	if o.hasThreshold {
 		c.Error("ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
 		return i, false
 	}
-	o.trims, o.ByID, o.Approx = true, c.Is(i, "minid"), false
+	o.hasThreshold, o.ByID, o.Approx = true, c.Is(i, "minid"), false
 	i++
 	if i+1 < len(c.Args) && (string(c.Args[i]) == "~" || string(c.Args[i]) == "=") {
 		o.Approx = c.Args[i][0] == '~'
 		i++
 	}
-	o.threshold = i
+	o.thresholdIndex = i
 	if o.ByID {
 		o.MinID, ok = c.idArg(i)
 		return i, ok
@@ -97,9 +97,9 @@ func (c *Ctx) thresholdArg(o *trimArgs, i int) (last int, ok bool) {
 // checkTrim validates the combination of options and fills in the default LIMIT. On failure it replies with an error.
 func (c *Ctx) checkTrim(o *trimArgs, isXadd bool) bool {
 	switch {
-	case o.Limit != 0 && !o.trims:
+	case o.Limit != 0 && !o.hasThreshold:
 		c.Error("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy")
-	case !isXadd && !o.trims:
+	case !isXadd && !o.hasThreshold:
 		c.Error("ERR syntax error, XTRIM must be called with a trimming strategy")
 	case c.MustObey:
 		o.Limit = 0
@@ -126,19 +126,21 @@ func (o *trimArgs) trim(s types.Stream) (removed int64) {
 	return removed
 }
 
-// rewriteExact makes an approximate trim deterministic for replicas. It replaces the threshold in argv, a copy of the
-// arguments, with the exact threshold to which s was trimmed. With DELREF or ACKED, earlier entries may have been kept,
-// so the threshold becomes a MINID just after the last removed entry.
+// rewriteExact makes an approximate (~) trim deterministic for replicas. argv is a copy of the command's arguments.
+// rewriteExact replaces the threshold in argv with the exact threshold to which s was trimmed.
+//
+// With DELREF or ACKED, the trim may have skipped entries that are older than the last removed entry, so the stream's
+// length or first ID does not describe the trim. The threshold then becomes a MINID just after the last removed entry.
 func (o *trimArgs) rewriteExact(argv [][]byte, s types.Stream) {
-	argv[o.threshold-1] = []byte("=")
+	argv[o.thresholdIndex-1] = []byte("=")
 	switch {
 	case o.Refs != types.KeepRefs:
 		next, _ := o.lastTrimmed.Next()
-		argv[o.threshold-2], argv[o.threshold] = []byte("MINID"), idText(next)
+		argv[o.thresholdIndex-2], argv[o.thresholdIndex] = []byte("MINID"), idText(next)
 	case o.ByID:
-		argv[o.threshold] = idText(s.Start())
+		argv[o.thresholdIndex] = idText(s.Start())
 	default:
-		argv[o.threshold] = num.AppendUint(nil, s.Info().Length)
+		argv[o.thresholdIndex] = num.AppendUint(nil, s.Info().Length)
 	}
 }
 
@@ -200,11 +202,11 @@ func xadd(c *Ctx) {
 	}
 	s.Append(id, pairs, types.StreamLimits{Bytes: c.Cfg.StreamNodeMaxBytes, Entries: c.Cfg.StreamNodeMaxEntries})
 	if iid != nil {
-		s.RecordIID(c.Args[o.producer], iid, id, c.Now())
+		s.RecordIID(c.Args[o.producerIndex], iid, id, c.Now())
 	}
 	c.replyID(id)
 	c.Changed(0, config.NotifyStream, "xadd", 1)
-	if o.trims && o.trim(s) > 0 {
+	if o.hasThreshold && o.trim(s) > 0 {
 		c.streamMetadataChanged(0, "xtrim", 0)
 	}
 	if c.Propagating() && (!hasID || anySeq || o.Approx) {

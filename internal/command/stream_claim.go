@@ -9,16 +9,16 @@ import (
 
 // claimOptions holds the options of XCLAIM.
 type claimOptions struct {
-	delivered int64 // new delivery time, in Unix ms
-	count     int64 // new delivery count; -1 increments the count
-	force     bool  // also claim entries that are not pending
-	justID    bool
-	lastID    types.StreamID
+	deliveryTime  int64 // new delivery time, in Unix ms
+	deliveryCount int64 // new delivery count; -1 increments the count
+	force         bool  // also claim entries that are not pending
+	justID        bool
+	lastID        types.StreamID
 }
 
 // parseClaimOptions parses the options, starting at argument i. On failure it replies with an error.
 func (c *Ctx) parseClaimOptions(i int) (o claimOptions, ok bool) {
-	o = claimOptions{delivered: c.Now(), count: -1}
+	o = claimOptions{deliveryTime: c.Now(), deliveryCount: -1}
 	for ; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
 		switch {
@@ -31,11 +31,11 @@ func (c *Ctx) parseClaimOptions(i int) (o claimOptions, ok bool) {
 		case more && c.Is(i, "idle"):
 			var idle int64
 			idle, ok = c.IntArgOr(i+1, "ERR Invalid IDLE option argument for XCLAIM")
-			o.delivered = c.Now() - idle
+			o.deliveryTime = c.Now() - idle
 		case more && c.Is(i, "time"):
-			o.delivered, ok = c.IntArgOr(i+1, "ERR Invalid TIME option argument for XCLAIM")
+			o.deliveryTime, ok = c.IntArgOr(i+1, "ERR Invalid TIME option argument for XCLAIM")
 		case more && c.Is(i, "retrycount"):
-			o.count, ok = c.IntArgOr(i+1, "ERR Invalid RETRYCOUNT option argument for XCLAIM")
+			o.deliveryCount, ok = c.IntArgOr(i+1, "ERR Invalid RETRYCOUNT option argument for XCLAIM")
 		case more && c.Is(i, "lastid"):
 			o.lastID, ok = c.idArg(i + 1)
 		default:
@@ -47,8 +47,9 @@ func (c *Ctx) parseClaimOptions(i int) (o claimOptions, ok bool) {
 		}
 		i++
 	}
-	if o.delivered < 0 || o.delivered > c.Now() { // the client's clock may differ from the server's
-		o.delivered = c.Now()
+	// Do not treat an impossible delivery time as an error, because the client's clock may differ from the server's.
+	if o.deliveryTime < 0 || o.deliveryTime > c.Now() {
+		o.deliveryTime = c.Now()
 	}
 	return o, true
 }
@@ -56,7 +57,8 @@ func (c *Ctx) parseClaimOptions(i int) (o claimOptions, ok bool) {
 // xclaim implements XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME ms] [RETRYCOUNT count] [FORCE]
 // [JUSTID] [LASTID id].
 func xclaim(c *Ctx) {
-	c.preventPropagation() // only the effects are propagated
+	// the command itself is not propagated; each of its effects is propagated as a separate command
+	c.preventPropagation()
 	s, g, ok := c.requireGroup()
 	if !ok {
 		return
@@ -79,8 +81,8 @@ func xclaim(c *Ctx) {
 	}
 	c.upgradeToWrite()
 	consumer, created := c.consumer(0, g, c.Args[3])
-	lastIDPending := g.Last().Less(o.lastID)
-	if lastIDPending {
+	mustPropagateLastID := g.Last().Less(o.lastID)
+	if mustPropagateLastID {
 		g.SetLast(o.lastID, g.EntriesRead())
 	}
 	mark, n := c.Mark(), 0
@@ -89,12 +91,13 @@ func xclaim(c *Ctx) {
 		switch inStream := s.Has(id); {
 		case !inStream && !p.IsNil():
 			if c.dropDeletedPending(g, p) {
-				lastIDPending = false
+				mustPropagateLastID = false
 			}
 		case !inStream, p.IsNil() && !o.force, !p.IsNil() && notIdleEnough(c, p, idle):
 		default:
 			c.claim(s, g, id, p, consumer, o)
-			lastIDPending = false // the propagated XCLAIM includes LASTID
+			// The XCLAIM that c.claim propagates includes LASTID, so the group's new last ID needs no separate command.
+			mustPropagateLastID = false
 			n++
 		}
 	}
@@ -102,7 +105,7 @@ func xclaim(c *Ctx) {
 	if created && n == 0 {
 		c.propagateConsumer(0, g, consumer)
 	}
-	if lastIDPending {
+	if mustPropagateLastID {
 		c.propagateGroupPosition(0, g)
 		c.W.Dirty++
 	}
@@ -118,12 +121,12 @@ func (c *Ctx) claim(
 	if !p.IsNil() {
 		count = p.Count()
 	}
-	if o.count >= 0 {
-		count = uint64(o.count)
+	if o.deliveryCount >= 0 {
+		count = uint64(o.deliveryCount)
 	} else if !o.justID {
 		count = incrDeliveryCount(count)
 	}
-	p = g.Deliver(id, consumer, o.delivered, count)
+	p = g.Deliver(id, consumer, o.deliveryTime, count)
 	consumer.SetActive(c.Now())
 	if o.justID {
 		c.replyID(id)
@@ -136,9 +139,10 @@ func (c *Ctx) claim(
 	c.W.Dirty++
 }
 
-// dropDeletedPending removes a pending entry whose stream entry has been deleted. It propagates an XCLAIM, which has
-// the same effect on replay, or an XACK if the entry has no consumer. sentLastID reports whether the group's last
-// delivered ID was propagated too.
+// dropDeletedPending removes p from the group's pending entries list, because the stream entry that p refers to has
+// been deleted. It propagates an XCLAIM, which makes a replica remove p in the same way. If p has no consumer, it
+// propagates an XACK instead. sentLastID reports whether the propagated command includes the group's last delivered ID,
+// which only XCLAIM does.
 func (c *Ctx) dropDeletedPending(g types.Group, p types.Pending) (sentLastID bool) {
 	sentLastID = !p.Consumer().IsNil()
 	if sentLastID {
@@ -153,22 +157,24 @@ func (c *Ctx) dropDeletedPending(g types.Group, p types.Pending) (sentLastID boo
 
 // xautoclaim implements XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID].
 func xautoclaim(c *Ctx) {
-	c.preventPropagation() // only the effects are propagated
+	// the command itself is not propagated; each of its effects is propagated as a separate command
+	c.preventPropagation()
 	idle, ok := c.IntArgOr(4, "ERR Invalid min-idle-time argument for XAUTOCLAIM")
 	if !ok {
 		return
 	}
-	first, ok := c.firstArg(5)
+	first, ok := c.rangeStartArg(5)
 	if !ok {
 		return
 	}
-	const triesEach = 10 // entries examined per requested entry
-	count, o := int64(100), claimOptions{delivered: c.Now(), count: -1}
+	const attemptsPerEntry = 10 // entries examined per requested entry
+	count, o := int64(100), claimOptions{deliveryTime: c.Now(), deliveryCount: -1}
 	for i := 6; i < len(c.Args); i++ {
 		switch {
 		case c.Is(i, "count") && i+1 < len(c.Args):
 			i++
-			const maxCount = math.MaxInt64 / 16 // 16 is the size of an ID in bytes
+			// limits COUNT so that an array of that many 16-byte IDs has a size that fits in an int64
+			const maxCount = math.MaxInt64 / 16
 			const errCount = "ERR COUNT must be > 0"
 			if count, ok = c.IntArgOr(i, errCount); !ok {
 				return
@@ -195,7 +201,7 @@ func xautoclaim(c *Ctx) {
 	var deleted []types.StreamID
 	it := g.PendingFrom(first)
 	more := it.Next()
-	for tries := count * triesEach; more && tries > 0 && count > 0; tries-- {
+	for tries := count * attemptsPerEntry; more && tries > 0 && count > 0; tries-- {
 		id := it.ID()
 		switch {
 		case !s.Has(id):

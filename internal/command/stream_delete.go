@@ -145,7 +145,9 @@ func xdelex(c *Ctx) {
 	if deleted > 0 {
 		c.Changed(0, config.NotifyStream, "xdel", deleted)
 	}
-	if d.refs == types.DropRefs { // propagate even without a deletion, because DELREF may have removed pending entries
+	// Propagate the command even if no stream entry was deleted, because DELREF may have removed IDs from the pending
+	// entries lists of consumer groups.
+	if d.refs == types.DropRefs {
 		c.forcePropagation()
 	}
 }

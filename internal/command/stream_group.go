@@ -110,7 +110,7 @@ func xgroupCreate(c *Ctx) {
 	} else {
 		entriesRead = min(entriesRead, 0)
 	}
-	if len(c.Args) > 8 { // a repeated option
+	if len(c.Args) > 8 { // more arguments are possible only if an option is repeated
 		c.WrongSubcommandArity()
 		return
 	}
@@ -149,8 +149,9 @@ func xgroupSetid(c *Ctx) {
 	if !ok {
 		return
 	}
-	// Clamp entries-read to the number of added entries, but only for commands from clients. A master's counter can
-	// exceed that number after an earlier incorrect ENTRIESREAD, and a replica must match its master.
+	// Clamp entries-read to the number of entries ever added, but only for commands from clients. On a master, the
+	// counter can exceed that number after an earlier incorrect ENTRIESREAD. A replica must match its master, so it
+	// accepts the value unchanged.
 	if added := int64(s.Info().Added); entriesRead > added && !c.MustObey {
 		g.SetLast(last, added)
 		c.propagateGroupPosition(0, g)

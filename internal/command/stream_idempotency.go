@@ -11,11 +11,13 @@ import (
 	"vermilion/internal/types"
 )
 
-// idempotence is the IDMP or IDMPAUTO option of XADD. It gives the entry an idempotent ID (IID), by which the stream
-// detects duplicates from the same producer.
+// idempotence is the IDMP or IDMPAUTO option of XADD. It gives the entry an idempotent ID (IID). The stream records the
+// recent IIDs of each producer, and uses these records to detect duplicates.
 type idempotence struct {
-	producer int  // argument index of the producer ID; 0 if the option is absent
-	auto     bool // IDMPAUTO: derive the IID from the entry; otherwise the IID follows the producer ID
+	producerIndex int // argument index of the producer ID; 0 if the option is absent
+	// auto is true for IDMPAUTO, which derives the IID from the entry's fields and values. With IDMP, the IID is the
+	// argument after the producer ID.
+	auto bool
 }
 
 // parse parses the option at argument i and returns the index of its last operand. On failure it replies with an error.
@@ -25,7 +27,7 @@ func (o *idempotence) parse(c *Ctx, i int) (last int, ok bool) {
 		word = "IDMPAUTO"
 	}
 	switch {
-	case o.producer != 0:
+	case o.producerIndex != 0:
 		c.Error("ERR syntax error, IDMP/IDMPAUTO specified multiple times")
 		return i, false
 	case len(c.Args[i+1]) == 0:
@@ -35,7 +37,7 @@ func (o *idempotence) parse(c *Ctx, i int) (last int, ok bool) {
 		c.Error("ERR syntax error, IDMP requires a non-empty idempotent ID")
 		return i, false
 	}
-	o.producer, o.auto = i+1, auto
+	o.producerIndex, o.auto = i+1, auto
 	if auto {
 		return i + 1, true
 	}
@@ -45,16 +47,16 @@ func (o *idempotence) parse(c *Ctx, i int) (last int, ok bool) {
 // iid returns the idempotent ID for an entry with the given field-value pairs, or nil if the option is absent.
 func (o *idempotence) iid(c *Ctx, pairs [][]byte) []byte {
 	switch {
-	case o.producer == 0:
+	case o.producerIndex == 0:
 		return nil
 	case o.auto:
 		return contentID(pairs)
 	}
-	return c.Args[o.producer+1]
+	return c.Args[o.producerIndex+1]
 }
 
-// contentID returns an order-independent hash of field-value pairs. It must match Redis, because RDB files carry these
-// IDs between servers.
+// contentID returns the IID for IDMPAUTO, an order-independent hash of the field-value pairs. The hash must match
+// Redis's, because IIDs are stored in RDB files, which either server can load.
 func contentID(pairs [][]byte) []byte {
 	var sum, xor xxh3.Uint128
 	var text []byte
@@ -81,7 +83,7 @@ func (c *Ctx) replyIfDuplicate(s types.Stream, o *idempotence, iid []byte, hasID
 	if s.IsNil() || c.MustObey && hasID {
 		return false
 	}
-	id, ok := s.LookupIID(c.Args[o.producer], iid, c.Now())
+	id, ok := s.LookupIID(c.Args[o.producerIndex], iid, c.Now())
 	if !ok && !c.MustObey {
 		return false
 	}
@@ -164,7 +166,7 @@ func xcfgset(c *Ctx) {
 	if entries != 0 {
 		updated.Entries = entries
 	}
-	if updated != old { // repeating the current settings must not discard the IID records
+	if updated != old { // SetIdempotency discards the IID records, so call it only if a setting changes
 		s.SetIdempotency(updated)
 		c.W.Dirty++
 	}

@@ -242,21 +242,24 @@ func xinfoHelp(c *Ctx) {
 	)
 }
 
-// radixNodes returns the number of nodes in the radix tree (rax) in which Redis would store s. The tree's keys are the
-// master IDs, one per listpack. The function examines up to 4096 IDs and extrapolates.
+// radixNodes returns the radix-tree-nodes field of XINFO STREAM: the number of nodes in the radix tree (rax) in which
+// Redis would store s. The tree has one key per listpack, namely the listpack's master ID (the ID of its first entry).
+// radixNodes examines up to 4096 keys in order and extrapolates.
 //
 // The tree has one node per branching point, one per compressed path, and one leaf per key.
 func radixNodes(s types.Stream) int64 {
 	const maxSampled = 4096
 	var last, key [16]byte
-	var forks []int // ascending depths of the branching points on the path of the previous key
+	var forks []int // depths, in ascending order, of the branching points on the path to the previous key
 	nodes, keys := int64(0), 0
 	countPath := func(from, to int) { // counts the compressed path over depths [from, to), if any
 		if from < to {
 			nodes++
 		}
 	}
-	branchAt := func(depth int) { // the next key branches off at depth, so the nodes below are final
+	// branchAt records that the next key differs from the previous key at the given depth. Keys arrive in order, so the
+	// previous key's path below that depth cannot branch any more, and its nodes are counted now.
+	branchAt := func(depth int) {
 		below := len(key)
 		for len(forks) > 0 && forks[len(forks)-1] > depth {
 			fork := forks[len(forks)-1]

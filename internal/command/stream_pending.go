@@ -84,11 +84,11 @@ func xpending(c *Ctx) {
 	if !ok {
 		return
 	}
-	first, ok := c.firstArg(i)
+	first, ok := c.rangeStartArg(i)
 	if !ok {
 		return
 	}
-	last, ok := c.lastArg(i + 1)
+	last, ok := c.rangeEndArg(i + 1)
 	if !ok {
 		return
 	}
