@@ -8,7 +8,8 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// Verdict is the result of a permission check. If several selectors deny a command, the greatest Verdict is reported.
+// Verdict is the result of a permission check. If several selectors deny a command for different reasons, the Verdict
+// with the highest numeric value is reported.
 type Verdict uint8
 
 // Results of a permission check.
@@ -18,8 +19,8 @@ const (
 	DeniedCommand
 	DeniedKey
 	DeniedChannel
-	DeniedLogin       // this and the next verdict occur only in the ACL log
-	DeniedCertificate // the client certificate matches no user
+	DeniedLogin       // authentication failed; occurs only in the ACL log
+	DeniedCertificate // the client certificate matches no user; occurs only in the ACL log
 	numVerdicts
 )
 
@@ -32,7 +33,8 @@ func (u *User) rebuildSelectors() {
 		for _, r := range u.roles {
 			u.selectors = append(u.selectors, r.permissions...)
 		}
-		// checked last, because users with a role often have no rules of their own
+		// The user's own selectors come last, because they are often empty for a user with a role, and a check stops at
+		// the first selector that allows the command.
 		u.selectors = append(u.selectors, u.ownPermissions...)
 	}
 	u.unrestricted = slices.ContainsFunc(u.selectors, func(s selector) bool {
@@ -121,7 +123,8 @@ func (s *selector) allowsKey(key []byte, a Access) bool {
 	})
 }
 
-// allowsChannel reports whether a channel may be used. A pattern subscription must equal an allowed pattern literally.
+// allowsChannel reports whether the selector allows the channel name. If pattern is true, name is a PSUBSCRIBE pattern,
+// which is allowed only if it equals one of the selector's channel patterns.
 func (s *selector) allowsChannel(name []byte, pattern bool) bool {
 	return s.allChannels || slices.ContainsFunc(s.channels, func(p string) bool {
 		return pattern && p == string(name) || !pattern && glob.Match([]byte(p), name, false)
@@ -133,13 +136,13 @@ func (u *User) AllowsChannel(name []byte, pattern bool) bool {
 	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsChannel(name, pattern) })
 }
 
-// AllowsPrefixes reports whether a single selector allows the command line in database db and also grants access a to
-// all keys with any of the given prefixes.
-func (u *User) AllowsPrefixes(row *cmdtable.Row, argv [][]byte, db int, prefixes []string, a Access) bool {
+// AllowsPrefixes reports whether a single selector allows the command line in database db and also grants the given
+// kind of access to every key that starts with one of the prefixes.
+func (u *User) AllowsPrefixes(row *cmdtable.Row, argv [][]byte, db int, prefixes []string, wanted Access) bool {
 	return u.allowsWith(row, argv, db, func(s *selector) bool {
 		for _, prefix := range prefixes {
 			for _, access := range [...]Access{Read, Write} {
-				if a&access != 0 && !s.allowsPrefix([]byte(prefix), access) {
+				if wanted&access != 0 && !s.allowsPrefix([]byte(prefix), access) {
 					return false
 				}
 			}

@@ -117,7 +117,7 @@ func (s *selector) describe() (d Selector) {
 	if !s.allKeys {
 		var words []string
 		for _, k := range s.keys {
-			words = append(words, accessSigns[k.access]+k.pattern)
+			words = append(words, accessPrefixes[k.access]+k.pattern)
 		}
 		d.Keys = strings.Join(words, " ")
 	}
@@ -132,8 +132,8 @@ func (s *selector) describe() (d Selector) {
 	return d
 }
 
-// accessSigns maps an access mode to the prefix of its key pattern rule.
-var accessSigns = map[Access]string{Read | Write: "~", Read: "%R~", Write: "%W~"}
+// accessPrefixes maps an access mode to the prefix of its key pattern rule.
+var accessPrefixes = map[Access]string{Read | Write: "~", Read: "%R~", Write: "%W~"}
 
 // sign returns the prefix of a rule that allows or denies a command or category.
 func sign(on bool) string {
@@ -143,7 +143,8 @@ func sign(on bool) string {
 	return "-"
 }
 
-// describeCommands returns the command rules. They begin with +@all or -@all, which also covers future commands.
+// describeCommands returns the selector's command rules. The first rule is +@all or -@all, which also determines
+// whether commands that are added in the future are allowed.
 func (s *selector) describeCommands() string {
 	return strings.Join(append([]string{sign(s.futureCommands) + "@all"}, s.rules...), " ")
 }

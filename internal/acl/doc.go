@@ -10,12 +10,12 @@
 //	   └──── name ──> Role ── permissions
 //
 // A command is allowed if a single selector of the user or of its roles allows the command and all of its keys and
-// channels. The combined list of selectors is computed when rules change. So is a flag for unrestricted users, for whom
-// the per-command check is a single comparison.
+// channels. Whenever rules change, the package recomputes each affected user's combined list of selectors, and a flag
+// that says whether the user is unrestricted. For an unrestricted user, the per-command check only tests that flag.
 //
 // Rules are words such as "on", ">password", "~key:*", "+@read" and "(%R~a* +get)". A list of rules is applied
 // atomically. Roles accept only the permission rules, not those for passwords, flags or roles.
 //
-// Only Log has a lock. Users may be read concurrently, and are changed only while the gate (the global big-reader lock)
-// is held exclusively.
+// Log is the only type with its own lock. Users and roles may be read concurrently, and are changed only while the gate
+// (the global big-reader lock) is held exclusively.
 package acl

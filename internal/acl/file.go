@@ -25,7 +25,7 @@ func Declare(previous []Declaration, words []string) (d Declaration, badIndex in
 		return d, 1, errDuplicate(d.Kind)
 	}
 	if d.Kind == "role" {
-		if err := validRole(d.Name); err != nil {
+		if err := checkRoleName(d.Name); err != nil {
 			return d, 1, err
 		}
 	}
@@ -92,8 +92,8 @@ func (us *Users) Load(all []Declaration) (disabled []string, err error) {
 // kinds lists the line types in processing order. Roles come first because users refer to them.
 var kinds = [...]string{"role", "user"}
 
-// Normalize converts the words of a user or role line to the form that Lines returns. It returns "" for an invalid
-// line.
+// Normalize converts the words of a user or role line to the canonical form that Users.Lines returns. It returns "" for
+// an invalid line.
 func (us *Users) Normalize(words []string) string {
 	scratch := &Users{map[string]*User{}, us.roles, us.table, us.allChannels}
 	d, _, err := Declare(nil, words)
@@ -112,7 +112,7 @@ func (us *Users) Normalize(words []string) string {
 	return scratch.byName[d.Name].line(false)
 }
 
-// put stores u under its name. An existing user is overwritten in place, so that sessions' pointers stay valid.
+// put stores u under its name. An existing user is overwritten in place, because client sessions hold pointers to it.
 func (us *Users) put(u *User) {
 	if old := us.byName[u.Name]; old != nil {
 		*old = *u
@@ -124,8 +124,9 @@ func (us *Users) put(u *User) {
 // Text returns the contents of an ACL file, with one line per role and user.
 func (us *Users) Text() string { return strings.Join(us.Lines(false), "\n") + "\n" }
 
-// Replace replaces all users and roles with those in an ACL file and returns the deleted users. Users that remain keep
-// their *User. If any line is invalid, nothing changes and the error describes all invalid lines.
+// Replace replaces all users and roles with those in the ACL file text, and returns the deleted users. path is used
+// only in error messages. A user that still exists is updated in place, so pointers to it stay valid. If any line is
+// invalid, nothing changes and the error describes all invalid lines.
 func (us *Users) Replace(path, text string) (deleted []*User, err error) {
 	next := &Users{map[string]*User{}, map[string]*Role{}, us.table, us.allChannels}
 	var errs strings.Builder
@@ -170,7 +171,7 @@ func (us *Users) loadLine(path string, n int, words []string) (errs string) {
 	}
 	name := words[1]
 	if kind == "role" {
-		if err := validRole(name); err != nil {
+		if err := checkRoleName(name); err != nil {
 			return fmt.Sprintf("%s:%d: invalid role name '%s': %s. ", path, n, name, err)
 		}
 	} else if !ValidName(name) {
@@ -190,7 +191,8 @@ func (us *Users) loadLine(path string, n int, words []string) (errs string) {
 		err := apply(rule)
 		switch {
 		case errors.Is(err, ErrUnknown) || errors.Is(err, ErrNoRole):
-			// these rules cannot contain a password, so they are safe to quote
+			// These errors come only from rules that name a command, category or role. Such rules contain no password,
+			// so the message can quote them.
 			errs += fmt.Sprintf("%s:%d: Error in applying operation '%s': %s. ", path, n, rule, err)
 		case err != nil && !reported:
 			if kind == "role" {

@@ -37,8 +37,8 @@ type Log struct {
 }
 
 const (
-	logGroupMs = 60_000 // identical denials within this interval share an entry
-	logScan    = 10     // number of recent entries searched for an identical denial
+	logGroupMs     = 60_000 // identical denials within this interval share an entry
+	logScanEntries = 10     // number of recent entries searched for an identical denial
 )
 
 // Add records a denial and trims the log to limit entries.
@@ -47,7 +47,7 @@ func (l *Log) Add(e Entry, limit int) {
 	defer l.mu.Unlock()
 	l.denials[e.Verdict]++
 	e.Count = 1
-	same := slices.IndexFunc(l.entries[:min(len(l.entries), logScan)], func(o Entry) bool {
+	same := slices.IndexFunc(l.entries[:min(len(l.entries), logScanEntries)], func(o Entry) bool {
 		return o.Verdict == e.Verdict && o.Context == e.Context && o.Object == e.Object && o.User == e.User &&
 			max(e.TimeMs-o.TimeMs, o.TimeMs-e.TimeMs) <= logGroupMs
 	})

@@ -14,8 +14,8 @@ type Role struct {
 
 func (us *Users) newRole(name string) *Role { return &Role{name, us.newPermissions()} }
 
-// validRole returns an error if name cannot be written in an ACL file or in a role= rule.
-func validRole(name string) error {
+// checkRoleName returns an error if name cannot be written in an ACL file or in a role= rule.
+func checkRoleName(name string) error {
 	switch {
 	case name == "":
 		return RuleError("Role names can't be empty")
@@ -32,7 +32,7 @@ func validRole(name string) error {
 // SetRole applies rules to a role, creating it if necessary. Either all rules are applied or none; the error text is
 // the ACL SETROLE reply. The change takes effect immediately for all users with the role.
 func (us *Users) SetRole(name string, rules []string) error {
-	if err := validRole(name); err != nil {
+	if err := checkRoleName(name); err != nil {
 		return err
 	}
 	next := us.newRole(name)

@@ -29,9 +29,10 @@ func (p permissions) clone() permissions {
 
 // selector is a set of command, key, channel and database rules that must be satisfied together.
 type selector struct {
-	table          *cmdtable.Table
-	commands       bitmap           // allowed commands, by command ID
-	futureCommands bool             // future commands are allowed: the rules began with +@all
+	table    *cmdtable.Table
+	commands bitmap // allowed commands, by command ID
+	// commands that are added in the future are allowed, because the rules began with +@all
+	futureCommands bool
 	allCommands    bool             // the rules allow all commands, without an exception
 	rules          []string         // command rules since the last +@all or -@all
 	firstArgs      map[int][]string // allowed first arguments, by command ID
@@ -39,7 +40,7 @@ type selector struct {
 	keys           []keyPattern
 	allChannels    bool
 	channels       []string
-	databases      databases // its list is never modified in place, so copies can share it
+	databases      databases // databases.list is never modified in place, so clones can share it
 }
 
 // Access is the permission to read a key, write it, or both.

@@ -29,18 +29,20 @@ type User struct {
 	unrestricted bool       // everything is allowed, so checks can be skipped
 }
 
-// Superuser is the unrestricted user of a replica's connection to its master. Clients cannot authenticate as this user,
-// and it appears in replies only by name.
+// Superuser is the unrestricted user under which a replica runs the commands from its master. Clients cannot
+// authenticate as this user. Replies may show its name, but never its rules.
 var Superuser = &User{Name: "(superuser)", unrestricted: true}
 
-// ClusterNode is the user as which other cluster nodes authenticate, with the cluster secret, to run distributed
-// searches. It may only define and query search indexes. Its name is the one that Redis shows for such connections.
+// ClusterNode is the user of connections from other cluster nodes, which authenticate with the cluster secret to run
+// distributed searches. It may only define and query search indexes. Its name is "(superuser)", which is what Redis
+// shows for such connections.
 var ClusterNode = newClusterNode()
 
 func newClusterNode() *User {
 	s := selector{table: cmdtable.ServerTable(), allKeys: true}
 	for row := range Commands(s.table, cmdtable.CatSearch) {
-		// This leaves out FT.CONFIG, _FT.DEBUG and the commands on keys, which nodes never send each other.
+		// This condition excludes FT.CONFIG, _FT.DEBUG and the search commands that operate on keys, because nodes
+		// never send those to each other.
 		s.setCommand(row, row.DBs == cmdtable.DBZero && row.Flags&cmdtable.Protected == 0)
 	}
 	u := &User{Name: Superuser.Name, ownPermissions: permissions{s}}

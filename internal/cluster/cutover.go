@@ -14,24 +14,26 @@ import (
 //	PrepareExport: record the export on disk and
 //	  on the replicas; stop claiming the slots
 //	PauseExport: pause writes to the slots
-//	  ── the rest of the stream ──────────────────>
+//	  ── the last writes to the slots ────────────>
 //	OfferExport ── take the slots ────────────────> wait until the replicas have the keys, or refuse
 //	                                                AcceptImport: notify the replicas (ReplicateImport)
 //	                                                ClaimImport: own the slots under a new epoch
 //	                                                FinishImport: the claim is on disk; serve the slots
 //	ResolveExport <──────────────────── the epoch ──
 //
-// To claim a slot means to announce its ownership in bus messages. The source stops claiming the slots because a node
-// has a single epoch for all its slots. If the source kept claiming them, any later increase of its epoch, through
-// another migration or a failover, would take the slots back from the target.
+// To claim a slot means to announce its ownership in bus messages. Of two claims to a slot, the one with the higher
+// epoch wins, and a node has a single epoch for all its slots. The source must therefore stop claiming the slots.
+// Otherwise any later increase of its epoch, through another migration or a failover, would take the slots back from
+// the target.
 //
 // The offer is the source's request that the target take ownership. The source may abort until it makes the offer. If
 // the offer gets no answer, the export is unresolved, like an in-doubt transaction in two-phase commit. An export is
-// also unresolved if the source finds its record after a restart or a promotion.
+// also unresolved if a node finds an Export record after it has restarted or has been promoted to master.
 //
 // While an export is unresolved, the source refuses commands on the slots. That lasts until another node claims the
-// slots on the bus, or until the Arbiter or a Witness reports the outcome (ImportOutcome). No timeout resolves the
-// export, because the target may be serving the slots, but an operator can resolve it (ForceExport).
+// slots on the bus, or until the source learns the outcome by asking the target's shard (Arbiter) or another master
+// (Witness). The node that is asked answers with ImportOutcome. No timeout resolves the export, because the target may
+// be serving the slots, but an operator can resolve it (ForceExport).
 
 // Export is the source's record of a cutover.
 type Export struct {
@@ -71,11 +73,11 @@ func (s *State) Export() (*Export, ExportPhase) { return s.export, s.exportPhase
 
 // PausedSlots returns the slots whose writes are briefly paused, and the slots that this node cannot serve at all
 // because their export is unresolved.
-func (s *State) PausedSlots() (paused, uncertain SlotSet) {
+func (s *State) PausedSlots() (paused, unresolved SlotSet) {
 	switch {
 	case s.Self.Is(Replica):
 	case s.exportPhase == ExportUnresolved:
-		uncertain = s.export.Slots
+		unresolved = s.export.Slots
 	case s.exportPhase >= ExportPaused:
 		paused = s.export.Slots
 	}
@@ -84,7 +86,7 @@ func (s *State) PausedSlots() (paused, uncertain SlotSet) {
 			paused.AddAll(&imp.slots)
 		}
 	}
-	return paused, uncertain
+	return paused, unresolved
 }
 
 // inCutover reports whether a cutover is in progress. A manual failover has to wait until the cutover ends.
@@ -243,7 +245,7 @@ func (s *State) ResolveExport(id, reporterID string, o Outcome) {
 		s.recordTransfer(s.export.Slots, o.Owner, o.Epoch)
 	case reporterID != s.Arbiter():
 	case s.exportPhase == ExportUnresolved && s.mayBeReplaced():
-		// a replica that replaced this node may own the slots, so this node must not keep them
+		// A replica may have replaced this node and own the slots, so leave the export unresolved.
 	case reporterID == s.export.Target:
 		s.keepExport()
 	default:
@@ -253,8 +255,8 @@ func (s *State) ResolveExport(id, reporterID string, o Outcome) {
 }
 
 // ForceExport lets an operator end an export that has been unresolved for at least the node timeout. This node keeps
-// the slots, and any writes that the target has accepted for them are lost. ForceExport reports whether there was such
-// an export.
+// the slots, and any writes that the target has accepted for them are lost. ForceExport reports whether it has ended
+// the export.
 func (s *State) ForceExport(id string) bool {
 	if !s.isExporting(id) || s.exportPhase != ExportUnresolved || s.Now-s.exportSince < s.NodeTimeout {
 		return false
@@ -312,7 +314,9 @@ func (s *State) claims(n *Node) SlotSet {
 	return slots
 }
 
-// claimWins reports whether a claim with the given epoch takes an owned slot from its current owner.
+// claimWins reports whether a claim with the given epoch takes a slot from its current owner. Normally the claim's
+// epoch must exceed the owner's. For a slot that this shard is exporting, it only has to exceed the epoch at which the
+// export began.
 func (s *State) claimWins(slot int, epoch uint64) bool {
 	exported := s.export != nil && s.export.Slots.Has(slot) && epoch > s.export.Epoch
 	return exported || s.slots[slot].ConfigEpoch < epoch
@@ -334,9 +338,10 @@ func (s *State) successor() *Node {
 	return nil
 }
 
-// followSuccessor makes this node a replica of n if n has been elected master of this shard. Usually a node detects a
-// failover when the former master loses its last slot to the new master. followSuccessor covers the cases in which that
-// does not happen, because the slots were being exported or have migrated since.
+// followSuccessor makes this node a replica of n if n has been elected master of this shard. Usually applyClaim detects
+// a failover, when the new master's claim takes the former master's last slot. followSuccessor handles the case in
+// which no such claim arrives, because the former master's slots were being exported or have since migrated to another
+// shard.
 func (s *State) followSuccessor(n *Node) {
 	primary := s.Self.primary()
 	if !s.isSuccessor(n) || primary.NumSlots+n.NumSlots == 0 {
@@ -353,7 +358,7 @@ func (s *State) followSuccessor(n *Node) {
 	s.follow(n)
 }
 
-// assignUnclaimed makes n the owner of slots that n does not announce yet.
+// assignUnclaimed makes n the owner of the slots, and marks them as unclaimed because n does not announce them yet.
 func (s *State) assignUnclaimed(n *Node, slots *SlotSet) {
 	for slot := range slots.All() {
 		s.unassignSlot(slot)
@@ -375,12 +380,13 @@ func (s *State) recordTransfer(slots SlotSet, ownerID string, epoch uint64) {
 	case epoch > n.ConfigEpoch:
 		s.promote(n)
 		n.ConfigEpoch = epoch
-	case !n.Is(Master): // the node has since been failed over, and the new master will claim the slots
+	case !n.Is(Master): // the new owner has since become a replica, and its successor will claim the slots
 		return
 	}
 	if primary := s.Self.primary(); primary != nil && primary != n {
 		slots.intersect(&primary.Slots)
-		s.unclaimed.AddAll(&slots) // so that the claim wins regardless of the epochs
+		// an unclaimed slot goes to any claimant, so applyClaim below succeeds regardless of the epochs
+		s.unclaimed.AddAll(&slots)
 	}
 	announced := n.Slots
 	announced.RemoveAll(&s.unclaimed)
@@ -390,7 +396,7 @@ func (s *State) recordTransfer(slots SlotSet, ownerID string, epoch uint64) {
 	s.todo |= save
 }
 
-// abandon gives up slots of this node and marks their keys as stale.
+// abandon gives up slots of this node and marks their keys as stale, so that the server deletes the keys.
 func (s *State) abandon(slots *SlotSet) {
 	for slot := range slots.All() {
 		if s.slots[slot] == s.Self {
@@ -459,8 +465,9 @@ func (s *State) ReplicateTransfer(slots *SlotSet, ownerID string, epoch uint64) 
 	}
 }
 
-// ReplicateImportSource tells a replica which node its master imports the slots from. The replica records that source
-// node as the owner of the slots, because ImportOutcome relies on the owner and gossip may not have reported it yet.
+// ReplicateImportSource informs a replica that its master is importing the slots from the node source. The replica
+// records source as the owner of the slots, which gossip may not have reported yet. If the replica is later promoted,
+// its ImportOutcome depends on knowing the right owner.
 func (s *State) ReplicateImportSource(slots *SlotSet, source string) {
 	n := s.byID[source]
 	if n == nil || !n.Is(Master) || s.Self.Is(Master) {
@@ -477,7 +484,7 @@ func (s *State) ReplicateImportSource(slots *SlotSet, source string) {
 // source had paused writes. The caller must then notify the replicas, and call ClaimImport until that returns an epoch
 // or an error.
 func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uint64, pausedAt int64) error {
-	if s.Now-pausedAt >= s.NodeTimeout { // an operator may have used ForceExport since
+	if s.Now-pausedAt >= s.NodeTimeout { // by now, an operator may have used ForceExport on the source
 		return refuse("the offer has come too late")
 	}
 	if err := s.checkImport(slots, source); err != nil {
@@ -519,8 +526,9 @@ func (s *State) pendingImport(id string) *pendingImport {
 // replicas have acknowledged ReplicateImport. The returned epoch is 0 if the caller has to try again later. An error
 // means that this node is no longer a master, so the new master of its shard decides the outcome.
 //
-// A replica that does not acknowledge may have been elected. Without acknowledgments, this node therefore waits long
-// enough to learn of such an election, or to detect that it is in a minority partition.
+// A replica may fail to acknowledge because it has been elected to replace this node. Without acknowledgments, this
+// node therefore waits twice the node timeout. That is long enough to learn of such an election, or to detect that this
+// node is in a minority partition.
 func (s *State) ClaimImport(id string, replicasAcked bool) (epoch uint64, err error) {
 	imp := s.pendingImport(id)
 	if imp == nil {
@@ -558,8 +566,8 @@ type Outcome struct {
 }
 
 // ImportOutcome returns the outcome of a cutover, for a source whose export is unresolved. If ok is false, the outcome
-// is not known yet and the source has to ask again. The caller must ensure that AcceptImport is not called for this
-// migration afterwards.
+// is not known yet and the source has to ask again. The answer is final, so the caller must ensure that AcceptImport is
+// not called for this migration afterwards.
 func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, ok bool) {
 	pending := slices.ContainsFunc(s.imports, func(imp *pendingImport) bool { return imp.slots.Overlaps(&e.Slots) })
 	if pending || s.Self.Is(Replica) || s.AwaitingQuorum() {
@@ -579,8 +587,8 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, ok bool
 	claimed.intersect(&e.Slots)
 	current := true
 	if owner == s.Self {
-		// If this node has an older unresolved export of the same slots, its view is outdated: the node that is asking
-		// must have taken the slots since.
+		// This node may itself have an older, unresolved export of the same slots. In that case it only appears to own
+		// them: the asking node could not be exporting the slots unless it had taken them from this node.
 		current = s.export == nil || s.export.Epoch > e.Epoch || !s.export.Slots.Overlaps(&e.Slots)
 	}
 	return Outcome{Owner: owner.ID, Epoch: owner.ConfigEpoch}, current && claimed == e.Slots
@@ -606,7 +614,7 @@ func (s *State) noteImported(shard string, slots *SlotSet) {
 
 // withoutImported filters the slots that an Update message attributes to n. It removes the slots that this node has
 // imported from n's shard and still claims. The sender of the Update may know a newer epoch of that shard without
-// knowing that the shard gave the slots away.
+// knowing that the shard gave the slots away, so the unfiltered Update would wrongly take them back from this node.
 func (s *State) withoutImported(n *Node, slots SlotSet) *SlotSet {
 	if imported, ok := s.imported[n.Shard()]; ok {
 		mine := s.claims(s.Self)

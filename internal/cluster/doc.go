@@ -30,18 +30,20 @@
 //	no answer within the node timeout ──> PFail: one node suspects the node
 //	a majority of masters reports it  ──> Fail: broadcast to all nodes; a replica may take over
 //
-// A master that begins to suspect a node reports that at once to a few collector nodes, which all masters choose in the
-// same way (gossip.go). Redis waits for its next pings instead, which is slower. Redis and Valkey nodes accept these
-// reports too.
+// A master that begins to suspect a node reports that at once to a few collector nodes. All masters choose the
+// collectors in the same way (gossip.go), so a collector quickly gathers reports from a majority. Redis sends reports
+// only with its regular pings, which is slower. Redis and Valkey nodes accept the immediate reports too.
 //
 // # Durability
 //
-// A node may lose in a crash what it has learned from other nodes, because gossip repeats that information. It must not
-// lose its own decisions (a vote, a new epoch, an operator's command) once another node or a client knows of them,
-// because it could then decide differently. [Work].Sync therefore requires a decision to be on disk before any later
-// message is sent. Every message carries this node's epoch, so all messages wait for the disk, but commands do not. If
-// the disk takes longer than the node timeout, the other nodes mark this node as failed. Redis, by contrast, also syncs
-// what it has learned, and blocks the whole server while it does.
+// It is harmless if a crash loses what a node has learned from other nodes, because gossip repeats that information. A
+// node must not lose its own decisions (a vote, a new epoch, an operator's command) once another node or a client knows
+// of them, because it could then decide differently after the restart. [Work].Sync therefore requires a decision to be
+// on disk before any later message is sent.
+//
+// Every bus message carries this node's epoch and could reveal the decision, so all bus messages wait for the disk.
+// Other clients' commands keep running meanwhile. If the disk takes longer than the node timeout, the other nodes mark
+// this node as failed. Redis, by contrast, also syncs what it has learned, and blocks the whole server while it does.
 //
 // The tests run State in a deterministic simulation with message loss, partitions, slow disks and crashes, and check
 // these rules.

@@ -14,8 +14,8 @@ type Profile struct {
 	Nodename string // a readable name, for logs
 	ShardID  string // shared by a master and its replicas; see Node.Shard
 
-	// The addresses that clients use, if they differ from the address that other nodes use. Only Valkey defines these
-	// extensions.
+	// The addresses that clients use, if they differ from the address that other nodes use. The extensions that carry
+	// these addresses are defined only by Valkey.
 	ClientIPv4, ClientIPv6    string
 	ClientPort, ClientTLSPort int
 	Zone                      string // availability zone
@@ -29,8 +29,8 @@ type Forgotten struct {
 	TTLSeconds uint64 // seconds during which gossip must not add the node again
 }
 
-// Dialect is the set of ping extensions that a node supports. Redis and Valkey use the same extension type for
-// different purposes, so each node is sent only the extensions that it supports.
+// Dialect is the set of ping extensions that a node supports. Redis and Valkey give one extension type number two
+// different meanings (see extSecret), so each node is sent only the extensions that it supports.
 type Dialect uint8
 
 // The flags of a Dialect. Redis before 7.2 has none of them.
@@ -44,9 +44,11 @@ const (
 const (
 	extHostname = iota
 	extNodename
-	extForgotten // ID, seconds
+	extForgotten // a node ID and the remaining seconds of its ban
 	extShardID
-	extClientIPv4 // a string of up to 15 bytes; Redis uses the same type number for the secret, which is longer
+	// a string of up to 15 bytes in Valkey; Redis uses this type number for its 40-byte secret, so the length tells
+	// them apart
+	extClientIPv4
 	extClientIPv6
 	extClientPort
 	extClientTLSPort
@@ -65,8 +67,8 @@ const (
 	// announces support for pub/sub messages with a shortened header.
 	valkeyFlag Flags = 1 << 11
 
-	// bothDialectsMark is the header byte at offBothDialects in messages from a node that supports the extensions of
-	// both Redis and Valkey. Redis and Valkey themselves leave that byte zero.
+	// bothDialectsMark identifies a node that, like this server, supports the extensions of both Redis and Valkey. Such
+	// a node writes the mark into the message header at offset offBothDialects. Redis and Valkey leave that byte zero.
 	bothDialectsMark = 'V'
 )
 

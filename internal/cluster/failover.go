@@ -6,21 +6,21 @@ package cluster
 //	                 │ longer for replicas with older data
 //
 // A master has one vote per epoch, so concurrent elections in different shards split the vote. Failed shards therefore
-// hold their elections one after another (awaitsTurn). If two elections still collide, the loser retries early
-// (lostToRival).
+// form a queue, ordered by shard ID, and hold their elections one after another (awaitsTurn). If two elections still
+// collide, the loser retries without waiting for the usual election timeout (lostToOtherShard).
 type election struct {
-	startAt  int64  // the scheduled time of the vote request, in Unix ms
-	asked    bool   // whether votes have been requested
-	votes    int    // number of votes received
-	rank     int    // number of replicas that are better candidates
-	epoch    uint64 // the epoch of the election
-	reason   string // the last logged reason why the election cannot proceed
-	loggedAt int64  // when that reason was logged
+	startAt        int64  // the scheduled time of the vote request, in Unix ms
+	votesRequested bool   // whether votes have been requested
+	votes          int    // number of votes received
+	rank           int    // number of replicas that are better candidates
+	epoch          uint64 // the epoch of the election
+	reason         string // the last logged reason why the election cannot proceed
+	loggedAt       int64  // when that reason was logged
 
 	shardsAhead int   // number of failed shards that hold their election before this one
 	queuedAt    int64 // when shardsAhead last changed; 0 if it has always been 0
 	contested   bool  // a replica of another shard has requested votes in this epoch or a later one
-	retries     int   // number of consecutive early retries
+	retries     int   // number of consecutive retries caused by lostToOtherShard
 }
 
 const (
@@ -50,7 +50,8 @@ func (s *State) logCannotFailover(reason string) {
 // advanceElection performs the next step of an election if this replica should replace its master.
 func (s *State) advanceElection() {
 	e, me, master := &s.election, s.Self, s.Self.Master
-	manual := s.manual.ready && s.Now <= s.manual.deadline // after the deadline, the master accepts writes again
+	// after the deadline, the master may accept writes again, and a takeover would lose them
+	manual := s.manual.ready && s.Now <= s.manual.deadline
 	eligible := !me.Is(Master) && master != nil && master.NumSlots != 0 && !s.NoData
 	if !eligible || !manual && (!master.Is(Fail) || s.NoFailover) {
 		e.reason = ""
@@ -71,12 +72,12 @@ func (s *State) advanceElection() {
 		s.scheduleElection()
 		return
 	}
-	if s.lostToRival() {
+	if s.lostToOtherShard() {
 		e.retries++
 		s.scheduleElection()
 		return
 	}
-	if !e.asked && s.manual.deadline == 0 {
+	if !e.votesRequested && s.manual.deadline == 0 {
 		if rank := s.rank(); rank > e.rank {
 			more := int64(rank-e.rank) * rankDelay
 			e.startAt += more
@@ -89,7 +90,7 @@ func (s *State) advanceElection() {
 		s.logCannotFailover(reasonDelay)
 	case since > timeout:
 		s.logCannotFailover(reasonExpired)
-	case !e.asked:
+	case !e.votesRequested:
 		s.updateQueue()
 		if s.awaitsTurn() {
 			e.startAt = s.Now // time spent waiting for other shards does not count toward the election's timeout
@@ -122,7 +123,7 @@ func (s *State) scheduleElection() {
 		s.todo |= checkElection
 	}
 	e := &s.election
-	e.startAt, e.asked, e.votes, e.rank = s.Now+delay, false, 0, rank
+	e.startAt, e.votesRequested, e.votes, e.rank = s.Now+delay, false, 0, rank
 	e.shardsAhead, e.queuedAt, e.contested = 0, 0, false
 	s.log.Noticef("Start of election delayed for %d milliseconds (rank #%d, offset %d).", delay, rank, s.Offset)
 	s.broadcastPong(true) // so that the other replicas learn this replica's offset
@@ -159,7 +160,8 @@ func (s *State) updateQueue() {
 }
 
 // awaitsTurn reports whether this replica must let other elections go first. Normally the queue shrinks as those
-// elections are won. If the queue makes no progress, this replica waits turnTime for each candidate ahead of it.
+// elections are won. If the queue makes no progress, this replica stops waiting after turnTime for each candidate ahead
+// of it.
 func (s *State) awaitsTurn() bool {
 	e, me := &s.election, s.Self
 	if e.queuedAt == 0 || s.manual.deadline != 0 {
@@ -177,16 +179,18 @@ func (s *State) awaitsTurn() bool {
 	return s.Now-e.queuedAt < int64(position)*turnTime
 }
 
-// noteRival records a vote request from a replica of another shard.
-func (s *State) noteRival(sender *Node, m *Message) {
-	if e := &s.election; e.asked && m.CurrentEpoch >= e.epoch && sender.Master != s.Self.Master {
+// noteCompetingElection marks this replica's election as contested if the vote request m comes from another shard and
+// competes for the same votes.
+func (s *State) noteCompetingElection(sender *Node, m *Message) {
+	if e := &s.election; e.votesRequested && m.CurrentEpoch >= e.epoch && sender.Master != s.Self.Master {
 		e.contested = true
 	}
 }
 
-// lostToRival reports whether the missing votes have probably gone to another shard. The wait for votes doubles with
-// each retry, in case the votes are merely slow.
-func (s *State) lostToRival() bool {
+// lostToOtherShard reports whether this election lacks a majority because the votes have probably gone to a replica of
+// another shard. It first waits turnTime for the votes, and doubles that wait with each retry, in case the votes are
+// merely slow.
+func (s *State) lostToOtherShard() bool {
 	e := &s.election
 	return e.contested && s.manual.deadline == 0 && e.votes < s.quorum() && s.Now-e.startAt > turnTime<<e.retries
 }
@@ -194,7 +198,7 @@ func (s *State) lostToRival() bool {
 func (s *State) requestVotes() {
 	e := &s.election
 	s.CurrentEpoch++
-	e.epoch, e.asked = s.CurrentEpoch, true
+	e.epoch, e.votesRequested = s.CurrentEpoch, true
 	s.log.Noticef("Starting a failover election for epoch %d.", e.epoch)
 	m := s.header(AuthRequest)
 	if s.manual.deadline != 0 {
@@ -225,7 +229,8 @@ func (s *State) vote(sender *Node, m *Message) {
 		deny("I don't know its master")
 	case !master.Is(Fail) && m.MessageFlags&flagForceAck == 0:
 		deny("its master is up")
-	case s.Now-master.votedAt < 2*s.NodeTimeout && master.votedFor != sender: // the same replica may try again
+	case s.Now-master.votedAt < 2*s.NodeTimeout && master.votedFor != sender:
+		// a retry by the replica that got the last vote is exempt from this limit
 		deny("can't vote about this master before %d milliseconds", 2*s.NodeTimeout-(s.Now-master.votedAt))
 	default:
 		for slot := range Slots {
@@ -263,15 +268,15 @@ func (s *State) takeOver() {
 }
 
 // mayBeReplaced reports whether a replica of this master may have been elected, or may be about to be elected, without
-// this node's knowledge. The master must not take a new epoch in that state. It would win its slots back, and the
-// writes accepted by the new master would be lost.
+// this node's knowledge. The master must not take a new epoch in that state. With the higher epoch it would win its
+// slots back from the elected replica, and the writes that the replica has accepted since would be lost.
 func (s *State) mayBeReplaced() bool {
 	if s.challengedAt != 0 && s.Now-s.challengedAt < 2*s.NodeTimeout {
 		return true
 	}
 	starting := s.down && s.Now-s.firstEvaluatedAt < writableDelay
-	cutOff := s.AwaitingQuorum() || s.Now-s.minorityAt < s.rejoinDelay()
-	return len(s.Self.Replicas) != 0 && (starting || cutOff || s.manual.deadline != 0)
+	partitioned := s.AwaitingQuorum() || s.Now-s.minorityAt < s.rejoinDelay()
+	return len(s.Self.Replicas) != 0 && (starting || partitioned || s.manual.deadline != 0)
 }
 
 // bumpEpoch gives this node the highest epoch without an election, and reports whether the epoch had to change. If two
@@ -293,8 +298,8 @@ func (s *State) bumpEpoch() bool {
 }
 
 // migrateToOrphan implements replica migration. A master is orphaned if it has had no working replica for longer than a
-// failover takes. One replica then moves to the orphaned master. It comes from the masters with the most replicas, and
-// has the smallest ID among their replicas.
+// failover takes. One replica then moves to the orphaned master. The candidates are the replicas of the masters that
+// have the most replicas, and the candidate with the smallest ID moves.
 func (s *State) migrateToOrphan() {
 	me, master := s.Self, s.Self.Master
 	if s.down || master == nil || master.workingReplicas(Fail|PFail) <= s.MigrationBarrier {

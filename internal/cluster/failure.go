@@ -34,9 +34,9 @@ func (s *State) Tick() {
 }
 
 // Idle reports whether Tick may be called less often. That is the case if all nodes are connected and responsive, no
-// failover or quorum check is pending, and the node timeout is long enough that half a second does not matter. A ping
-// that stays unanswered for half a second ends the idle state. An unreachable node in a long reconnect backoff does not
-// end it; see awaitsRedial.
+// failover or quorum check is pending, and the node timeout is long enough that half a second does not matter. A node
+// counts as unresponsive once a ping has been unanswered for half a second. Unreachable nodes that are only waiting for
+// their next reconnection attempt are ignored; see awaitsRedial.
 func (s *State) Idle() bool {
 	if s.down || s.quorumCheck.since != 0 || s.manual.deadline != 0 ||
 		min(s.NodeTimeout, cmp.Or(s.PingInterval, s.NodeTimeout)) < 5000 {
@@ -113,18 +113,19 @@ func (s *State) checkNode(n *Node) {
 	}
 	if l := n.link; l != nil {
 		due := n.PingSent == 0 && s.Now-n.PongReceived > cmp.Or(s.PingInterval, s.NodeTimeout/2)
-		// n is waiting for this master's offset
-		asked := s.Self.Is(Master) && s.manual.deadline != 0 && s.manual.replica == n
+		// During a manual failover, the requesting replica waits for this master's offset, so ping it on every tick.
+		awaitsOffset := s.Self.Is(Master) && s.manual.deadline != 0 && s.manual.replica == n
 		switch {
-		case l.up && (due || asked):
+		case l.up && (due || awaitsOffset):
 			s.sendPing(l, Ping)
 			return
 		case due:
-			n.PingSent = s.Now // start the timeout, because the connection may never be established
+			// no ping can be sent yet, but start the node timeout, because the connection may never be established
+			n.PingSent = s.Now
 			return
 		}
 	}
-	// Any data counts as an answer, because a pong may be queued behind many other messages.
+	// Any data from n counts as an answer, because its pong may be queued behind many other messages.
 	if n.PingSent != 0 && min(s.Now-n.PingSent, silence) > s.NodeTimeout && !n.Is(PFail|Fail) {
 		s.log.Debugf("*** NODE %s possibly failing", n)
 		n.Flags |= PFail
@@ -219,7 +220,8 @@ func (s *State) markFailIfQuorum(n *Node) {
 	if !n.Is(PFail) || n.Is(Fail) {
 		return
 	}
-	if len(n.reports)+1 < s.quorum() { // too few reports even with the expired ones, so skip the exact count
+	// too few reports even if none has expired, so skip the cost of removing expired ones
+	if len(n.reports)+1 < s.quorum() {
 		return
 	}
 	votes := s.FailureReports(n)

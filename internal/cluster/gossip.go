@@ -6,12 +6,13 @@ import (
 )
 
 const (
-	// collectorsPerSuspect is the number of masters (collectors) that are notified immediately when this node marks
-	// another node PFAIL, which makes that node a suspect. One collector is enough to detect the quorum. The others are
-	// spares, in case a collector fails together with the suspect.
+	// collectorsPerSuspect is the number of collectors for each suspect. A suspect is a node that this node has marked
+	// PFAIL. A collector is a master that receives a failure report about the suspect immediately, so that it can count
+	// a quorum of reports. One collector would be enough. The others are spares, in case a collector fails together
+	// with the suspect.
 	collectorsPerSuspect = 5
-	// minSuspectsPerPing is the lower bound on the limit of suspects in one ping. Otherwise the limit is the size of
-	// the ping's random sample.
+	// A ping may describe as many suspects as it has randomly sampled nodes, or minSuspectsPerPing suspects if that is
+	// more.
 	minSuspectsPerPing = 50
 )
 
@@ -28,8 +29,8 @@ func (s *State) sampleGossip() []*Node {
 			continue
 		}
 		candidates--
-		// Skip nodes without a link or slots, unless they are marked FAIL. A receiver that missed the FAIL message
-		// needs the failure reports.
+		// Skip nodes that have neither a link nor slots. Make an exception for nodes marked FAIL, because a receiver
+		// that missed the FAIL message can learn of the failure only from gossip.
 		if n.Is(Handshake|NoAddr) || n.link == nil && n.NumSlots == 0 && !n.Is(Fail) {
 			continue
 		}
@@ -71,7 +72,8 @@ func (s *State) reportSuspects(suspects []*Node) {
 
 	reports := map[*Node][]*Node{} // by receiver
 	for _, suspect := range suspects {
-		// notify the suspect too, in case it was only stalled; see noteSuspected
+		// Notify the suspect too. If its process was only stalled, it learns that it may be replaced; see
+		// noteSuspected.
 		receivers := append([]*Node{suspect}, suspect.Replicas...)
 		first, _ := slices.BinarySearchFunc(ring, suspect, compareIDs)
 		for i := range min(collectorsPerSuspect, len(ring)) {

@@ -43,9 +43,9 @@ func (s *State) pauseWritesFor(replica *Node) {
 	s.log.Noticef("Manual failover requested by replica %s.", replica)
 }
 
-// NeedsPoll reports whether the caller should call Poll soon, because a manual failover is waiting for a condition that
-// nothing else signals. On the master, the condition is that writes are paused, so that it can announce its final
-// offset. On the replica, the condition is reaching that offset.
+// NeedsPoll reports whether the caller should call Poll soon. That is the case while a manual failover depends on the
+// replication offset, whose changes cause no event. The master needs a poll once its writes are paused, to announce its
+// final offset. The replica needs polls until it has reached that offset.
 func (s *State) NeedsPoll() bool {
 	f := &s.manual
 	if f.replica != nil {

@@ -58,12 +58,13 @@ const (
 //	update             epoch id slots
 //	publish            two lengths, channel, payload
 type Message struct {
-	Type         MessageType
-	Sender       string // node ID
-	Master       string // ID of the sender's master; "" if the sender is a master
-	IP           string // announced IP; if "", the receiver uses the connection's address
-	Port         int    // client port: the TLS port if the bus uses TLS, otherwise the plaintext port
-	OtherPort    int    // the remaining client port (plaintext or TLS); 0 if there is none or it is not announced
+	Type   MessageType
+	Sender string // node ID
+	Master string // ID of the sender's master; "" if the sender is a master
+	IP     string // announced IP; if "", the receiver uses the connection's address
+	Port   int    // client port: the TLS port if the bus uses TLS, otherwise the plaintext port
+	// the other client port (plaintext if Port is TLS, and vice versa); 0 if there is none or it is not announced
+	OtherPort    int
 	BusPort      int
 	Flags        Flags
 	CurrentEpoch uint64
@@ -82,14 +83,15 @@ type Message struct {
 	Secret          string  // see State.Secret; "" if not sent
 	ReceiverDialect Dialect // the extensions that the receiver supports; Encode omits the others
 	About           string  // for FailMessage and Update: the ID of the node concerned
-	Epoch           uint64  // for Update
+	Epoch           uint64  // for Update: the configuration epoch of the node About, which owns the slots in Claims
 	Claims          *SlotSet
 	Channel         []byte // for Publish and PublishShard
 	Payload         []byte
 }
 
 // Gossip is a message's entry about a node other than the sender. Times are in Unix seconds. The strings of all entries
-// of a decoded message share one allocation, so the caller should clone any string that it keeps.
+// of a decoded message share one allocation. The caller should clone any string that it keeps, so that the allocation
+// can be freed.
 type Gossip struct {
 	ID           string
 	PingSent     uint32
@@ -296,7 +298,7 @@ func (m *Message) decodeContent(b []byte, count, extensions int) (rest []byte, e
 		}
 		m.Channel, m.Payload = b[:channel:channel], b[channel:channel+payload]
 		return b[channel+payload:], nil
-	case ModuleMessage: // ID of the module, length, type, content
+	case ModuleMessage: // body: 8-byte module ID, payload length, type, payload; only the length is checked
 		if len(b) >= 12 && uint64(be.Uint32(b[8:]))+headerLen > math.MaxUint32 {
 			return nil, errOverflow
 		}

@@ -14,9 +14,12 @@ const errStaleSlotFormat = "Slot %d has stale keys that are still being deleted"
 // Stale returns the slots whose keys on this node are invalid because another node serves them.
 func (s *State) Stale() SlotSet { return s.stale }
 
-// Hidden returns the stale slots, except those that this node's shard serves. The exception matters on a replica.
-// Gossip may show that its master has taken over slots before the master sends its new set of stale slots, and the
-// master may fail before sending it.
+// Hidden returns the slots whose keys the server hides from clients: the stale slots, except those that this node's
+// shard serves.
+//
+// The exception matters on a replica, which receives its set of stale slots from its master. Gossip may show that the
+// master has finished importing slots before the updated set arrives, and the set never arrives if the master fails.
+// Without the exception, the replica would keep hiding valid keys.
 func (s *State) Hidden() SlotSet {
 	hidden := s.stale
 	if primary := s.Self.primary(); primary != nil {
@@ -123,8 +126,8 @@ func (s *State) CheckExportTo(slots *SlotSet, targetID string) error {
 	return nil
 }
 
-// checkImportStart is like checkImport, but also checks the conditions that apply only at the start of a migration.
-// They are not checked later, because a nearly finished migration must not fail just because a migration of other slots
+// checkImportStart is like checkImport, but also requires that no slot is in the MIGRATING or IMPORTING state. That is
+// required only at the start, because a nearly finished migration must not fail just because a migration of other slots
 // has begun.
 func (s *State) checkImportStart(slots *SlotSet, sourceID string) error {
 	err := s.checkImport(slots, sourceID)
@@ -178,8 +181,9 @@ func (s *State) Discard(slots *SlotSet) error {
 	return nil
 }
 
-// DiscardForeign is given the slots that have keys on this node. It marks a slot as stale if this master neither serves
-// nor imports it. A promoted replica has such keys if its former master failed before deleting them.
+// DiscardForeign marks each of the given slots as stale if this master neither serves nor imports it. The caller passes
+// the slots that have keys on this node. A promoted replica has keys in slots of other nodes if its former master
+// failed before deleting them.
 func (s *State) DiscardForeign(slots []int) {
 	for _, slot := range slots {
 		if s.slots[slot] != s.Self && s.importing[slot] == nil {

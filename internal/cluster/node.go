@@ -48,7 +48,7 @@ func (f Flags) String() string {
 // The fields that every tick reads for every node come first, so that they share a cache line. Slots comes last, so
 // that the garbage collector need not scan it.
 type Node struct {
-	Flags        Flags // unknown flags are preserved and passed on
+	Flags        Flags // flags that this server does not define are preserved and included in gossip
 	NumSlots     int
 	PingSent     int64 // when the oldest unanswered ping was sent; 0 if there is none
 	PongReceived int64
@@ -57,10 +57,11 @@ type Node struct {
 	reports      map[*Node]int64 // the masters that report the node as failing, with the time of their last report
 	lastSample   uint64          // number of the last gossip sample that included the node; see State.samples
 
-	ID          string
-	IP          string
-	Port        int // client port: the TLS port if the bus uses TLS, otherwise the plaintext port
-	OtherPort   int // the remaining client port (plaintext or TLS); 0 if there is none or it is not announced
+	ID   string
+	IP   string
+	Port int // client port: the TLS port if the bus uses TLS, otherwise the plaintext port
+	// the other client port (plaintext if Port is TLS, and vice versa); 0 if there is none or it is not announced
+	OtherPort   int
 	BusPort     int
 	Profile            // as last announced
 	ConfigEpoch uint64 // the epoch under which it claims its slots
@@ -71,16 +72,17 @@ type Node struct {
 	inbound   *Link // inbound link
 	dialect   Dialect
 	dialedAt  int64
-	dialDelay int64 // ms from dialedAt until the next attempt
+	dialDelay int64 // reconnect backoff: ms from dialedAt until the next connection attempt
 
-	created      int64
-	metAt        int64 // when its CLUSTER MEET handshake completed; 0 if it is known from gossip or nodes.conf
-	failedAt     int64
-	reportedAt   int64 // time of the newest failure report
-	votedAt      int64 // when the local node last voted for one of this node's replicas
-	votedFor     *Node // the replica that received that vote
-	orphanedAt   int64 // when it lost its last working replica
-	pendingPongs int   // pongs still needed from this node for the local node's quorumCheck
+	created    int64
+	metAt      int64 // when its CLUSTER MEET handshake completed; 0 if it is known from gossip or nodes.conf
+	failedAt   int64
+	reportedAt int64 // time of the newest failure report
+	votedAt    int64 // when the local node last voted for one of this node's replicas
+	votedFor   *Node // the replica that received that vote
+	orphanedAt int64 // when it lost its last working replica
+	// number of pongs that this node must still send to count as having answered the local quorumCheck
+	pendingPongs int
 
 	Slots SlotSet
 }
@@ -105,7 +107,8 @@ func (s *State) ReplicationPort(n *Node, tls bool) int {
 	return n.Port
 }
 
-// ClientTransport describes how a client is connected, which determines the node addresses that it is given.
+// ClientTransport describes how a client is connected. It determines which address and port of each node the client is
+// given.
 type ClientTransport struct{ TLS, IPv6 bool }
 
 // ClientIP returns the IP address at which a client with the given transport reaches the node.

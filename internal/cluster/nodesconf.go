@@ -131,8 +131,8 @@ type auxField struct {
 	number *int
 }
 
-// auxFields returns the auxiliary fields of n. Only Valkey defines the last six, and Redis cannot read a file that
-// contains any of them.
+// auxFields returns the auxiliary fields of n. The last six are defined only by Valkey. They are written only when they
+// are set, and Redis cannot read a file that contains any of them.
 func (s *State) auxFields(n *Node) []auxField {
 	other := "tls-port"
 	if s.TLS {
@@ -256,7 +256,7 @@ func (s *State) loadNode(words []string) error {
 	if leadingNumber(words[5]) != 0 {
 		n.PongReceived = s.Now
 	}
-	if n.Master == nil || !n.Is(Replica) { // a replica's line shows its master's epoch
+	if n.Master == nil || !n.Is(Replica) { // skip the epoch of a replica, because its line shows its master's epoch
 		if n.ConfigEpoch, err = strconv.ParseUint(words[6], 10, 64); err != nil {
 			return err
 		}
@@ -297,7 +297,8 @@ func (s *State) loadAddress(n *Node, word string) error {
 // loadAuxField sets one auxiliary field of n. It reports whether the name and the value are valid.
 func (s *State) loadAuxField(n *Node, name, value string) (ok bool) {
 	if name == "shard-id" {
-		// Store the shard ID on n even if n is a replica. Its master may not be loaded yet, or may be missing.
+		// auxFields would store a replica's shard ID on its master. Store it on n itself, because the master may not be
+		// loaded yet, or may be missing.
 		n.ShardID = value
 		return validID(value)
 	}
@@ -312,7 +313,8 @@ func (s *State) loadAuxField(n *Node, name, value string) (ok bool) {
 		*f.number = leadingNumber(value)
 		return true
 	}
-	if name == "tcp-port" || name == "tls-port" { // tls-cluster has changed since the file was written
+	// tls-cluster has changed since the file was written, so the two ports swap roles
+	if name == "tcp-port" || name == "tls-port" {
 		n.Port, n.OtherPort = leadingNumber(value), n.Port
 		return true
 	}

@@ -50,7 +50,7 @@ func (s *State) Forget(id string) error {
 	n, err := s.Lookup(id)
 	switch {
 	case err != nil && s.isForgotten(id):
-		return nil // another node has already sent this node the ban
+		return nil // the node is already removed, because gossip has spread a CLUSTER FORGET from another node
 	case err != nil:
 		return err
 	case n == s.Self:
@@ -59,7 +59,7 @@ func (s *State) Forget(id string) error {
 		return refuse("Can't forget my master!")
 	}
 	s.forgotten[n.ID] = s.Now + s.ForgetTime
-	for _, pending := range slices.Clone(s.nodes) { // a pending handshake would add the node again
+	for _, pending := range slices.Clone(s.nodes) { // drop handshakes with n's address, which would add the node again
 		if pending != n && pending.Is(Handshake) && pending.sameAddress(n.IP, n.Port, n.BusPort) {
 			s.dropNode(pending)
 		}
@@ -96,7 +96,7 @@ func (s *State) Detach() {
 		return
 	}
 	s.detach()
-	s.closeSlots()
+	s.clearOpenSlots()
 	s.endManualFailover()
 	s.broadcastPong(false)
 	s.todo |= evaluate | save | sync
@@ -235,7 +235,7 @@ func (s *State) Reset(hard bool) {
 		s.detach()
 	}
 	clear(s.forgotten)
-	s.closeSlots()
+	s.clearOpenSlots()
 	s.stale = SlotSet{}
 	s.export, s.exportPhase, s.imports = nil, NoExport, nil
 	s.endManualFailover()
@@ -261,7 +261,9 @@ func (s *State) Reset(hard bool) {
 // ReconcileWithKeys is called at startup, after the data has been loaded, with the slots that have keys. This node
 // takes ownership of any such slot that is unassigned. If another node owns the slot, the keys are marked for deletion.
 func (s *State) ReconcileWithKeys(slots []int) {
-	s.firstEvaluatedAt = 0 // restart writableDelay, because no messages were received while loading
+	// Restart the startup delay (writableDelay). It is meant for receiving messages from other nodes, and none were
+	// received while the data was loading.
+	s.firstEvaluatedAt = 0
 	if s.Self.Is(Replica) {
 		return
 	}

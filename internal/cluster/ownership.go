@@ -59,8 +59,8 @@ func (s *State) redirectOpenSlots(successor *Node) {
 	}
 }
 
-// closeSlots clears the migrating and importing state of all slots.
-func (s *State) closeSlots() {
+// clearOpenSlots clears the migrating and importing state of all slots.
+func (s *State) clearOpenSlots() {
 	clear(s.migrating)
 	clear(s.importing)
 	s.changed = true
@@ -73,7 +73,7 @@ func (s *State) assignSlot(n *Node, slot int) {
 		n.Slots.Add(slot)
 		n.NumSlots++
 		if n.NumSlots == 1 && s.anyReplicas() {
-			n.Flags |= MigrateTo // if other masters have replicas, a new master should get one too
+			n.Flags |= MigrateTo // if other masters have replicas, make this new master eligible for replica migration
 		}
 	}
 	s.changed = true
@@ -126,8 +126,10 @@ func (s *State) applyClaim(claimant *Node, epoch uint64, slots *SlotSet) {
 	me := s.Self
 	primary := me.primary()
 	var lost []int
-	claimed, taken := 0, 0             // the number of claimed slots, and how many of them belonged to this shard
-	if epoch >= claimant.ConfigEpoch { // an outdated message must not renew the claim to slots that were given up since
+	claimed, lostByShard := 0, 0 // the number of claimed slots, and how many of them this shard loses
+	// The claimant's slots that were marked unclaimed count as claimed again. An outdated message must not have that
+	// effect, because the claimant may have given up those slots since.
+	if epoch >= claimant.ConfigEpoch {
 		for i, b := range slots {
 			s.unclaimed[i] &^= b & claimant.Slots[i]
 		}
@@ -158,7 +160,7 @@ func (s *State) applyClaim(claimant *Node, epoch uint64, slots *SlotSet) {
 			lost = append(lost, slot)
 		}
 		if owner != nil && owner == primary {
-			taken++
+			lostByShard++
 		}
 		s.unassignSlot(slot)
 		s.assignSlot(claimant, slot)
@@ -169,12 +171,13 @@ func (s *State) applyClaim(claimant *Node, epoch uint64, slots *SlotSet) {
 		grandmaster = me.Master.Master
 	}
 	var successor *Node
-	if taken > 0 {
+	if lostByShard > 0 {
 		successor = s.successor()
 	}
 	if successor != nil {
-		// This shard has a new master. It may have migrated the remaining slots to nodes whose claims have not arrived
-		// yet.
+		// A replica has replaced this shard's master. The former master may still appear to own some slots, because the
+		// new master may have migrated them to nodes whose claims have not arrived yet. Record the time, so that
+		// mayBeReplaced keeps this node from taking a new epoch.
 		s.challengedAt = s.Now
 	}
 	switch {
@@ -182,17 +185,18 @@ func (s *State) applyClaim(claimant *Node, epoch uint64, slots *SlotSet) {
 		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", successor)
 		s.follow(successor)
 		s.todo |= save | evaluate
-	case taken > 0 && primary.NumSlots == 0 && (s.AllowMigration || claimed == taken):
+	case lostByShard > 0 && primary.NumSlots == 0 && (s.AllowMigration || claimed == lostByShard):
 		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", claimant)
 		s.follow(claimant)
 		s.todo |= save | evaluate
 	case grandmaster != nil && grandmaster != me:
-		// after a TAKEOVER, two nodes may briefly appear to replicate each other
+		// This node's master is itself a replica, so follow that node's master. The case excludes grandmaster == me,
+		// which occurs briefly after a TAKEOVER, when two nodes appear to replicate each other.
 		s.log.Noticef("I'm a sub-replica! Reconfiguring myself as a replica of grandmaster %s", grandmaster)
 		s.follow(grandmaster)
 		s.todo |= save | evaluate
 	default:
-		s.lost = append(s.lost, lost...)
+		s.lostSlots = append(s.lostSlots, lost...)
 		for _, slot := range lost {
 			s.stale.Add(slot)
 		}

@@ -9,7 +9,8 @@ import "slices"
 //	                                                         └─ a new master ──> wait for its message
 //
 // A replica needs the votes of a majority to take over. If a replica has taken over, any majority that answers
-// therefore includes a master that voted for it, and that master's answer carries the epoch of the vote.
+// therefore includes a master that voted for it. That master's answer carries an epoch higher than the one before the
+// stall, which reveals the election.
 type quorumCheck struct {
 	since        int64  // start time in Unix ms; 0 if no check is in progress
 	epoch        uint64 // CurrentEpoch before the stall
@@ -34,7 +35,8 @@ func (s *State) Resume(stallMs int64) {
 			n.PingSent = s.Now
 		}
 	}
-	s.election = election{} // another replica may have won a later election
+	// abandon any election in progress, because another replica may have won one during the stall
+	s.election = election{}
 	s.resumedAt = s.Now
 	if s.Self.Is(Master) && s.Self.NumSlots > 0 && stallMs > s.NodeTimeout/2 {
 		s.quorumCheck = quorumCheck{since: s.Now, epoch: s.lastEpoch}
@@ -61,8 +63,9 @@ func (s *State) noteMarkedFail() {
 	}
 }
 
-// noteSuspected handles a PFAIL report about this node from another master. Right after a stall, the masters may be
-// about to agree on FAIL even though each of them has answered this node's ping.
+// noteSuspected handles a PFAIL report about this node from another master. During a quorum check, it treats the report
+// like FAIL. Reports from the time of the stall may still add up to a quorum and cause a failover, even though each
+// master has answered this node's ping.
 func (s *State) noteSuspected() {
 	if s.quorumCheck.since != 0 {
 		s.noteMarkedFail()
@@ -108,9 +111,9 @@ func (s *State) quorumAnswered() bool {
 
 // advanceQuorumCheck ends the quorum check once this node's role is certain.
 func (s *State) advanceQuorumCheck() {
-	d := &s.quorumCheck
+	check := &s.quorumCheck
 	switch {
-	case d.since == 0:
+	case check.since == 0:
 		return
 	case s.Self.Is(Replica) || s.Self.NumSlots == 0: // this node was replaced
 	case !s.quorumAnswered():
@@ -118,9 +121,10 @@ func (s *State) advanceQuorumCheck() {
 			s.todo |= evaluate
 		}
 		return
-	case s.CurrentEpoch > d.epoch && !s.knowsWinner() && s.Now-d.since < successionTimeout:
+	case s.CurrentEpoch > check.epoch && !s.knowsWinner() && s.Now-check.since < successionTimeout:
 		return
-	case d.markedFailAt != 0 && s.Now-d.markedFailAt < successionTimeout && s.Self.workingReplicas(Fail|PFail) > 0:
+	case check.markedFailAt != 0 && s.Now-check.markedFailAt < successionTimeout &&
+		s.Self.workingReplicas(Fail|PFail) > 0:
 		return
 	}
 	s.quorumCheck = quorumCheck{}

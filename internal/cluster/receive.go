@@ -52,11 +52,11 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 			if sender.Master == s.Self {
 				s.challengedAt = s.Now
 			}
-			s.noteRival(sender, m)
+			s.noteCompetingElection(sender, m)
 			s.vote(sender, m)
 		}
 	case AuthAck:
-		if sender != nil && s.isVoter(sender) && s.election.asked && m.CurrentEpoch >= s.election.epoch {
+		if sender != nil && s.isVoter(sender) && s.election.votesRequested && m.CurrentEpoch >= s.election.epoch {
 			s.election.votes++
 			s.todo |= checkElection
 		}
@@ -101,7 +101,8 @@ func (s *State) sender(l *Link, m *Message) *Node {
 // noteProgress records the epochs and the replication offset from a message's header.
 func (s *State) noteProgress(sender *Node, m *Message) {
 	s.CurrentEpoch = max(s.CurrentEpoch, m.CurrentEpoch)
-	// An epoch is valid only together with the slots that it covers, and only these message types update the slots.
+	// Accept a new configuration epoch only from the message types that also update the sender's slots. Otherwise the
+	// new epoch would be applied to an outdated set of slots.
 	if (m.Type == Ping || m.Type == Pong || m.Type == Meet) && m.ConfigEpoch > sender.ConfigEpoch {
 		sender.ConfigEpoch = m.ConfigEpoch
 		s.todo |= save
@@ -149,8 +150,9 @@ func (s *State) receivePing(l *Link, sender *Node, m *Message) {
 	wasOwnReplica := sender.Master == s.Self
 	s.updateRole(sender, m)
 	if wasOwnReplica && sender.Is(Master) && m.ConfigEpoch == s.Self.ConfigEpoch && m.Slots.Overlaps(&s.Self.Slots) {
-		// This node took a new epoch for a slot import and failed before announcing it, so its elected replica has the
-		// same epoch. Let the replica win the tie.
+		// The sender is a former replica that was elected with the same epoch as this node. That happens if this node
+		// took a new epoch for a slot import and failed before announcing it. Add 1, so that the elected replica wins
+		// the tie.
 		s.applyClaim(sender, m.ConfigEpoch+1, &m.Slots)
 	}
 	s.compareSlots(sender, m)
@@ -158,8 +160,8 @@ func (s *State) receivePing(l *Link, sender *Node, m *Message) {
 		s.resolveCollision(sender)
 	}
 	s.receiveGossip(sender, m)
-	// Keep the profile if the sender supports extensions but sent none. Such a sender has not yet learned that this
-	// node supports them.
+	// Do not clear the stored profile if the sender supports extensions but sent none. Such a sender omits them only
+	// because it has not yet learned that this node supports them.
 	if m.Extended || m.MessageFlags&flagExtensions == 0 {
 		s.noteProfile(sender, m.Profile)
 	}
@@ -192,9 +194,9 @@ func (s *State) noteProfile(n *Node, p Profile) {
 	}
 }
 
-// receiveForgotten removes the nodes that an operator has removed with CLUSTER FORGET on another node. The list may
-// include the sender itself. Gossip repeats each ban for a while, so a ban is ignored if an operator has added the node
-// again since the ban began.
+// receiveForgotten removes the nodes that an operator has removed with CLUSTER FORGET on another node, and bans them
+// from rejoining. The list may include the sender itself. Pings keep repeating a ban until it expires, so a ban is
+// ignored if an operator has added the node again with CLUSTER MEET since the ban began.
 func (s *State) receiveForgotten(list []Forgotten) {
 	const maxBanSeconds = 24 * 60 * 60
 	for _, f := range list {
@@ -273,13 +275,14 @@ func (s *State) updateAddress(n *Node, l *Link, m *Message) {
 	s.closeLink(n.link)
 	s.log.Noticef("Address updated for node %s, now %s:%d", n, n.IP, n.Port)
 	s.todo |= save | evaluate
-	s.changed = true // n may be this node's master
+	s.changed = true // n may be this node's master, in which case replication must switch to the new address
 }
 
 // updateRole records whether n is a master or a replica and, for a replica, which master it follows.
 func (s *State) updateRole(n *Node, m *Message) {
 	if m.Master == "" {
-		// same shard: n has replaced its master, as opposed to leaving the shard
+		// If n is still in the same shard, it has replaced its master and inherits the master's slot migrations. A
+		// replica that has left its shard does not.
 		if m.ShardID == "" || m.ShardID == n.Shard() {
 			s.redirectOpenSlots(n)
 		}
@@ -370,9 +373,10 @@ func (s *State) receiveGossip(sender *Node, m *Message) {
 		} else if sender.Is(Master) && n != s.Self {
 			s.noteReport(n, sender, failing)
 		}
-		// Only a direct pong clears FAIL, so gossip must not postpone the ping of a node with that flag.
+		// Adopt the pong time from gossip, which postpones this node's own ping of n. Do not do that for a node marked
+		// FAIL, because only a direct pong clears the flag.
 		if !failing && n.PingSent == 0 && !n.Is(Fail) && !s.isReported(n) {
-			// Ignore a time from a clock that is ahead.
+			// Ignore a time in the future, which comes from a clock that is ahead.
 			if pong := int64(g.PongReceived) * 1000; pong > n.PongReceived && pong <= s.Now+500 {
 				n.PongReceived = pong
 			}

@@ -1,8 +1,8 @@
 package cluster
 
-// Links to unreachable nodes are dialed with exponential backoff. The first attempt after a link breaks is immediate,
-// and its failure starts the node timeout, so the backoff does not delay failure detection. Any message from the node
-// ends the backoff.
+// Links to unreachable nodes are dialed with exponential backoff. The first attempt after a link breaks is immediate.
+// If that attempt fails, the node timeout starts to run, so the backoff does not delay failure detection. Any message
+// from the node ends the backoff.
 const (
 	// minDialDelay is the delay in ms between the first and second attempts, which is one tick.
 	minDialDelay = 100
@@ -52,10 +52,11 @@ func (s *State) dial(n *Node) {
 	}
 }
 
-// awaitsRedial reports whether n is in a long backoff and needs no frequent ticks. That is the case if n is not close
-// to timing out, and this node will not hold an election to replace n.
+// awaitsRedial reports whether n is only waiting for its next connection attempt, so that Tick may run less often (see
+// Idle). That requires a long backoff. In addition, n must not be close to timing out or marked PFAIL, and must not be
+// a failed master that this replica has to replace.
 func (s *State) awaitsRedial(n *Node) bool {
-	const idleTick = 500 // ms
+	const idleTick = 500 // interval between ticks while Idle is true, in ms
 	switch {
 	case n.dialDelay < idleTick || n.Is(PFail):
 		return false

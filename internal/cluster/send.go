@@ -73,7 +73,8 @@ func (s *State) unlink(l *Link) {
 	l.closed = true
 	if n := l.Node; n != nil && n.link == l {
 		n.link = nil
-		n.pendingPongs = min(n.pendingPongs, 1) // the next connection starts with a new ping, whose pong is enough
+		// a quorumCheck now needs only one pong from n, the answer to the next connection's first ping
+		n.pendingPongs = min(n.pendingPongs, 1)
 	} else if n != nil && n.inbound == l {
 		n.inbound = nil
 	}
@@ -89,7 +90,8 @@ func (s *State) header(t MessageType) *Message {
 	}
 	if me.Master != nil {
 		m.Master, m.Slots = me.Master.ID, s.claims(me.Master)
-		// a vote request keeps unclaimed slots, because voters must check every slot that this replica would take
+		// A replica omits the slots that its master no longer claims. A vote request includes them, because voters must
+		// check every slot that this replica would take.
 		if t != AuthRequest {
 			m.Slots.RemoveAll(&s.unclaimed)
 		}
@@ -148,7 +150,8 @@ func (s *State) sendGossip(l *Link, t MessageType, nodes []*Node) {
 	if !l.Inbound && t == Ping {
 		l.Node.PingSent = s.Now
 	}
-	// If the receiver is marked FAIL, tell it so. It may have been stalled; see quorumCheck.
+	// If the receiver is marked FAIL, include it in the gossip. A receiver that is resuming from a stall then learns
+	// that a replica may replace it; see quorumCheck.
 	if n := l.Node; n != nil && n.Is(Fail) && !slices.Contains(nodes, n) {
 		nodes = append(nodes, n)
 	}
@@ -162,8 +165,9 @@ func (s *State) sendGossip(l *Link, t MessageType, nodes []*Node) {
 	s.send(m, l)
 }
 
-// reachesKnownNode reports whether l is an outbound link to a node that has completed its handshake. An inbound link
-// never qualifies, because anyone can connect and impersonate a node, using an ID learned from a Pong.
+// reachesKnownNode reports whether l is an outbound link to a node that has completed its handshake. Only such links
+// may carry the cluster secret. An inbound link never qualifies, because anyone can connect and impersonate a node,
+// using an ID learned from a Pong.
 func (l *Link) reachesKnownNode() bool { return !l.Inbound && !l.Node.Is(Handshake) }
 
 // broadcastPong sends a Pong without gossip to all nodes, so that they learn of a local change at once. If onlyShard is

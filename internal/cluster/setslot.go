@@ -45,8 +45,8 @@ func (s *State) validateSetSlot(req SetSlotRequest) (*Node, error) {
 	case (req.Action == SlotImporting || n == s.Self) && s.Self.Is(Master) && s.stale.Has(req.Slot):
 		return nil, refuse(errStaleSlotFormat, req.Slot)
 	case n.Is(Replica) && (s.Self.Is(Master) || req.Action == SlotNode):
-		// A replica skips this check for MIGRATING and IMPORTING, because its master may have learned of the node's
-		// promotion first.
+		// A replica accepts MIGRATING and IMPORTING even if n appears to be a replica. The request comes from its
+		// master, which may already know that n has been promoted.
 		return nil, refuse("Target node is not a master")
 	case req.Action == SlotNode && mine && n != s.Self && req.HasKeys:
 		return nil, refuse("Can't assign hashslot %d to a different node while I still hold keys for this hash slot.",
@@ -97,7 +97,7 @@ func (s *State) setSlotOwner(slot int, n *Node, hasKeys bool) {
 		return
 	}
 	s.setImporting(slot, nil)
-	if n == me { // a replica leaves the announcement to its master
+	if n == me { // only the master announces the new owner; its replicas just record it
 		if s.bumpEpoch() { // otherwise the former owner's claim would still win
 			s.log.Noticef("configEpoch updated after importing slot %d", slot)
 		}

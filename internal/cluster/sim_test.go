@@ -178,7 +178,7 @@ func TestManualFailoverTooLate(t *testing.T) {
 	w.until(time.Second, func() bool { return successor.s.manual.ready })
 	_ = successor.do(func(s *State) error {
 		s.Now = s.manual.deadline + 1
-		s.election = election{startAt: s.Now - 1, asked: true, votes: 3, epoch: s.CurrentEpoch}
+		s.election = election{startAt: s.Now - 1, votesRequested: true, votes: 3, epoch: s.CurrentEpoch}
 		s.todo |= checkElection
 		s.finish()
 		return nil

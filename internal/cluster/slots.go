@@ -85,7 +85,7 @@ func (s *SlotSet) Ranges() (list []Range) {
 	from := -1
 	for slot := 0; slot <= Slots; slot++ {
 		if slot%8 == 0 && slot < Slots && (from < 0 && s[slot/8] == 0 || from >= 0 && s[slot/8] == 0xff) {
-			slot += 7 // no range begins or ends in a byte whose bits are all equal to the previous bit
+			slot += 7 // skip the whole byte, because no range begins or ends in it
 			continue
 		}
 		in := slot < Slots && s.Has(slot)

@@ -45,7 +45,7 @@ type State struct {
 
 	Self         *Node
 	CurrentEpoch uint64
-	// authenticates connections between nodes; all nodes converge on the lexicographically smallest secret
+	// Secret authenticates connections between nodes. All nodes converge on the lexicographically smallest secret.
 	Secret string
 
 	log       Logger
@@ -56,10 +56,11 @@ type State struct {
 	slots     [Slots]*Node
 	migrating map[int]*Node // the target of each migrating slot
 	importing map[int]*Node // the source of each importing slot
-	unclaimed SlotSet       // slots whose owner has stopped claiming them and which no other node has claimed yet
-	stale     SlotSet       // see Stale
+	// slots that their recorded owner no longer announces, and that no other node has claimed yet
+	unclaimed SlotSet
+	stale     SlotSet // slots whose keys on this node are invalid; see Stale
 
-	export      *Export // see cutover.go
+	export      *Export // the slot handover in progress from this shard, or nil; see cutover.go
 	exportPhase ExportPhase
 	exportSince int64 // when the outcome of the export became unknown
 	imports     []*pendingImport
@@ -67,7 +68,7 @@ type State struct {
 
 	down             bool
 	downReason       string // the last logged reason why the cluster is down
-	size             int    // number of masters with slots
+	numVotingMasters int    // number of masters with slots
 	firstEvaluatedAt int64  // time of the first call of evaluate
 	minorityAt       int64  // when this node was last in a minority partition
 	lastEpoch        uint64 // CurrentEpoch at the last tick
@@ -77,9 +78,10 @@ type State struct {
 	nextSuspect int     // index of the suspect that was last included in gossip
 	samples     uint64  // number of gossip samples drawn
 
-	election          election
-	manual            manualFailover
-	challengedAt      int64 // when a replica of this master last requested votes or took slots; 0 if never
+	election election
+	manual   manualFailover
+	// when a replica of this master last requested votes or took over its slots; 0 if never; see mayBeReplaced
+	challengedAt      int64
 	postponedFailover *Node // the replica whose manual failover waits for a slot migration to finish
 	resumedAt         int64 // when the process last resumed from a stall; 0 if never
 	quorumCheck       quorumCheck
@@ -88,9 +90,9 @@ type State struct {
 	todo todo
 	work Work
 
-	changed bool  // see Changed
-	flush   bool  // all keys must be deleted
-	lost    []int // slots lost to another node, whose keys must be deleted
+	changed   bool  // see Changed
+	flush     bool  // all keys must be deleted
+	lostSlots []int // slots lost to another node, whose keys must be deleted
 
 	sent, received Traffic
 	dropFilter     int // see SetDropFilter
@@ -113,15 +115,14 @@ type Packet struct {
 	Data []byte
 }
 
-// Changed reports whether there may have been a change since the last call of TakeChange: to slot ownership, the
-// cluster state, this node's role or its write pause. The caller must apply the change to the server before performing
-// any Work.
+// Changed reports whether slot ownership, the cluster state, this node's role or its write pause may have changed since
+// the last call of TakeChange. The caller must apply the change to the server before performing any Work.
 func (s *State) Changed() bool { return s.changed }
 
 // TakeChange resets Changed. It returns whether all keys must be deleted, and the slots whose keys must be deleted.
 func (s *State) TakeChange() (flush bool, lost []int) {
-	flush, lost = s.flush, s.lost
-	s.changed, s.flush, s.lost = false, false, nil
+	flush, lost = s.flush, s.lostSlots
+	s.changed, s.flush, s.lostSlots = false, false, nil
 	s.manual.writesPaused = s.manual.replica != nil
 	return flush, lost
 }
@@ -150,7 +151,7 @@ const (
 func New(log Logger, random *rand.Rand) *State {
 	s := &State{
 		log: log, rand: random, byID: map[string]*Node{}, forgotten: map[string]int64{},
-		migrating: map[int]*Node{}, importing: map[int]*Node{}, down: true, size: 1, dropFilter: -1,
+		migrating: map[int]*Node{}, importing: map[int]*Node{}, down: true, numVotingMasters: 1, dropFilter: -1,
 	}
 	s.manual.offset = -1
 	s.Secret = s.newID()
@@ -170,7 +171,8 @@ func (s *State) finish() {
 			s.advanceManualFailover()
 			s.advanceElection()
 		} else if actions&checkElection != 0 || actions&evaluate != 0 && s.election.shardsAhead > 0 {
-			// this replica may have reached the front of the election queue
+			// A change of the cluster state may have moved this shard to the front of the queue of failed shards that
+			// are waiting to hold an election.
 			s.advanceElection()
 		}
 		if actions&evaluate != 0 {
@@ -181,7 +183,8 @@ func (s *State) finish() {
 		}
 		s.work.Save = s.work.Save || actions&save != 0
 		s.work.Sync = s.work.Sync || actions&sync != 0
-		// do not spin on a manual failover, which waits for the replication stream; see NeedsPoll
+		// Repeat if the actions have requested more actions. A manual failover alone is no reason to repeat, because it
+		// has to wait for the replication stream; see NeedsPoll.
 		again = s.todo&^checkManualFailover != 0
 	}
 }
@@ -311,7 +314,7 @@ func (s *State) follow(master *Node) {
 	} else if me.Master != nil {
 		me.Master.removeReplica(me)
 	}
-	s.closeSlots()      // the new master may end migrations without notifying its replicas
+	s.clearOpenSlots()  // clear the MIGRATING and IMPORTING states, because the new master may never report their end
 	s.stale = SlotSet{} // the new master sends its own stale slots
 	s.export, s.exportPhase, s.imports = nil, NoExport, nil
 	s.challengedAt = 0
@@ -346,7 +349,8 @@ func (s *State) promote(n *Node) {
 // time to learn whether it has been replaced.
 const writableDelay = 2000
 
-// rejoinDelay returns the equivalent of writableDelay for a master that has been in a minority partition.
+// rejoinDelay returns how long a master waits after leaving a minority partition before it serves clients, in ms. Like
+// writableDelay, it gives the master time to learn whether it has been replaced.
 func (s *State) rejoinDelay() int64 { return min(max(s.NodeTimeout, 500), 5000) }
 
 // evaluate recomputes whether the cluster is up or down.
@@ -369,7 +373,7 @@ func (s *State) evaluate() {
 			}
 		}
 	}
-	s.size = size
+	s.numVotingMasters = size
 	reason := ""
 	if s.RequireFullCoverage && served < Slots {
 		reason = "At least one hash slot is not served by any available node."
@@ -403,13 +407,13 @@ func (s *State) setDown(down bool) {
 	}
 }
 
-func (s *State) quorum() int { return s.size/2 + 1 }
+func (s *State) quorum() int { return s.numVotingMasters/2 + 1 }
 
 // Down reports whether the cluster is down from this node's point of view.
 func (s *State) Down() bool { return s.down }
 
 // Size returns the number of masters with slots.
-func (s *State) Size() int { return s.size }
+func (s *State) Size() int { return s.numVotingMasters }
 
 // sameAddress reports whether the node has the given IP and ports.
 func (n *Node) sameAddress(ip string, port, bus int) bool {

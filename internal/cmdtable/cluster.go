@@ -11,7 +11,8 @@ var clusterRows = []*Row{
 		Complexity: "See the subcommands"},
 	{Name: "cluster|addslots", Arity: -3, Syntax: "slot...",
 		Flags: Admin | Stale | NoAsyncLoading,
-		// Slot ownership changes only between commands. This applies to all subcommands that change it.
+		// LockWorld keeps slot ownership from changing while another command runs. The same applies to all subcommands
+		// that change ownership.
 		Lock:  LockWorld,
 		Since: "3.0.0", Summary: "Make this node the owner of unassigned slots", Complexity: "O(N), N slots given"},
 	{Name: "cluster|addslotsrange", Arity: -4, Syntax: "<range: start-slot end-slot>...",
@@ -31,7 +32,8 @@ var clusterRows = []*Row{
 		Complexity: "O(N), N reports"},
 	{Name: "cluster|countkeysinslot", Arity: 3, Syntax: "slot",
 		Flags: Stale,
-		// In cluster mode, the keys of a slot are in one hash table, so only one shard has to be locked.
+		// In cluster mode, the keys of a slot are in one hash table, so the handler locks only the keyspace shard that
+		// holds this table.
 		Lock:  LockSelf,
 		DBs:   DBSelected,
 		Since: "3.0.0", Summary: "Count the keys this node holds in a slot", Complexity: "O(1)"},
@@ -147,7 +149,7 @@ var clusterRows = []*Row{
 			<sync: SYNC task-id <slot-range: start-slot end-slot>...> | RDBCHANNEL task-id | SNAPSHOT-EOF | STREAM-EOF |
 			ACK <state offset> | FAIL error |
 			CONF <option... value...>>`,
-		// This is the syntax that Redis documents. Atomic slot migration here uses different subcommands.
+		// Syntax shows the subcommands that Redis documents. This server's atomic slot migration uses different ones.
 		Flags: Admin | Stale | NoAsyncLoading, Tips: "nondeterministic_output", Lock: LockWorld,
 		DBs:   DBAll,
 		Since: "8.4.0", Summary: "Internal command for atomic slot migration",

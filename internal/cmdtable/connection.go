@@ -77,7 +77,8 @@ var connectionRows = []*Row{
 		Since: "7.2.0", Summary: "Stop this connection from updating the LRU and LFU data of keys", Complexity: "O(1)"},
 	{Name: "client|pause", Arity: -3, Syntax: "timeout:integer [mode@6.2.0: WRITE | ALL]",
 		Flags: Admin | NoScript | Loading | Stale | Sentinel,
-		// After the reply, no event loop may still be running a command that should be paused.
+		// LockWorld waits for running commands to end, so no command that should be paused is still running after the
+		// reply.
 		Lock:  LockWorld,
 		Since: "2.9.50", Summary: "Pause all commands, or only writes, for some milliseconds", Complexity: "O(1)",
 		History: []Change{{"6.2.0", "Mode `WRITE` pauses only writes"}}},
@@ -93,7 +94,7 @@ var connectionRows = []*Row{
 	{Name: "client|tracking", Arity: -3, Syntax: `<status: ON | OFF> [REDIRECT client-id] [PREFIX prefix]... [BCAST]
 			[OPTIN] [OPTOUT] [NOLOOP]`,
 		Flags: NoScript | Loading | Stale | Sentinel,
-		// The redirection target may be on any event loop.
+		// The command accesses the client named by REDIRECT, which may be on any event loop.
 		Lock:  LockWorld,
 		Since: "6.0.0", Summary: "Turn on or off the messages that invalidate a client's cache",
 		Complexity: "O(1), more with some options"},

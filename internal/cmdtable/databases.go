@@ -2,20 +2,21 @@ package cmdtable
 
 import "strconv"
 
-// DBUse says which databases a command reads or changes. The ACL rule db= is checked against it. A Row that leaves it
-// unset gets DBSelected if the command is in the ACL category keyspace, read or write. Otherwise it gets DBOfKeys if
-// the command locks keys.
+// DBUse says which databases a command reads or changes. The ACL rule db= is checked against it. If Row.DBs is unset,
+// it defaults to DBSelected for commands in the ACL category @keyspace, @read or @write, and to DBOfKeys for other
+// commands that lock keys.
 type DBUse uint8
 
 // Ways in which a command accesses databases.
 const (
 	DBSelected DBUse = 1 << iota // the selected database
-	DBOfKeys                     // the selected database, but only if the command line has keys (EXEC with conditions)
-	DBZero                       // always database 0, the only one with search indexes
-	DBArg1                       // the database whose number is argument 1
-	DBArg2                       // the database whose number is argument 2
-	DBOption                     // the databases named by DB options, from argument 3 on
-	DBAll                        // every key of every database
+	// the selected database, but only if the command line has keys, as in EXEC IFEQ key value
+	DBOfKeys
+	DBZero   // always database 0, the only one with search indexes
+	DBArg1   // the database whose number is argument 1
+	DBArg2   // the database whose number is argument 2
+	DBOption // the databases named by DB options, from argument 3 on
+	DBAll    // every key of every database
 )
 
 // DBRef is a database that a command line accesses.
@@ -26,7 +27,7 @@ type DBRef struct {
 
 // Databases appends the databases that a command line accesses to dst. selected is the current database, and hasKeys is
 // true if the line has keys. Non-numeric database arguments are skipped, because the command will reject them. The
-// caller must handle DBAll itself. argv must have passed Accepts.
+// caller must handle DBAll itself. argv must have a valid length; see Row.Accepts.
 func (r *Row) Databases(argv [][]byte, selected int, hasKeys bool, dst []DBRef) []DBRef {
 	if r.DBs&DBArg1 != 0 {
 		dst = appendNamedDB(dst, argv, 1)

@@ -38,7 +38,7 @@
 //	key...                 one or more; [PREFIX prefix]... also repeats the token
 //	<data: field value>    a named group of arguments in order; written with [] if optional
 //	<where: LEFT | RIGHT>  a choice; a group that follows a token needs no name
-//	<change: CH>           renames an argument with a token; COMMAND DOCS calls this one "change"
+//	<change: CH>           the token CH, which COMMAND DOCS lists under the name "change"
 //	<YES> key              a token that is separate from the following value
 //	IDS <id: client-id>    a group with one member, as opposed to the plain value in IDS client-id
 //	GET@6.2.0              added in that version; @-2.8.12 means deprecated since that version.
@@ -49,16 +49,18 @@
 //
 // A KeySpec describes key positions declaratively: a start, given by an index or a keyword, and a range or a key count.
 // Commands whose keys cannot be described this way also have a KeySearch, which corresponds to a getkeys function in
-// Redis. Redis consults the two in different orders for different purposes, and for some command lines the results
-// differ. Two methods reproduce this:
+// Redis. Depending on the purpose, Redis tries either the key specs or the getkeys function first, and for some command
+// lines the results differ. Two methods reproduce this:
 //
 //	KeyIndexes    specs first, then search    COMMAND GETKEYS
 //	RoutingKeys   search first, then specs    cluster slots, tracking and locking
 //
-// For example, GEORADIUS with STORE a STOREDIST b writes only b. The specs return a and b, while the search returns b.
-// In XREADGROUP COUNT 1 GROUP g streams STREAMS k >, the specs mistake the consumer name for the keyword. A command
-// touches only its RoutingKeys, or keys that its lock class covers. The ACL checks CheckedKeys, which is the union of
-// both lists, and the databases that Row.DBs declares.
+// For example, "GEORADIUS ... STORE a STOREDIST b" writes only b. The specs return a and b, while the search returns b.
+// In "XREADGROUP COUNT 1 GROUP g streams STREAMS k >", the specs mistake the consumer named "streams" for the STREAMS
+// keyword.
+//
+// A command touches only its RoutingKeys, or keys that its lock class covers. The ACL checks the keys that CheckedKeys
+// returns, which are the union of KeyIndexes and RoutingKeys. It also checks the databases that Row.DBs declares.
 //
 // # Lock classes
 //

@@ -1,41 +1,42 @@
 package cmdtable
 
-// Flags specifies how the server treats a command. COMMAND prints the flags up to ScriptRunner, in the order of their
-// declaration. The later flags are never printed.
+// Flags specifies how the server treats a command. COMMAND prints the flags from Write through ScriptRunner, in the
+// order of their declaration. It never prints the flags declared after ScriptRunner.
 type Flags uint32
 
 const (
-	Write            Flags = 1 << iota // may change the keyspace
-	ReadOnly                           // reads keys and changes nothing
-	DenyOOM                            // refused when over maxmemory
-	Module                             // provided by a module in Redis
-	Admin                              // for operators: SAVE, SHUTDOWN
-	PubSub                             // belongs to publish/subscribe
-	NoScript                           // not callable from scripts
-	Blocking                           // may block the client
-	Loading                            // allowed while the data set is being loaded
-	Stale                              // allowed on a replica whose data is out of date
-	SkipMonitor                        // not shown to MONITOR
-	SkipSlowlog                        // not recorded in the slow log
-	Asking                             // acts as if ASKING had been sent before it
-	Fast                               // O(1) or O(log N), never delays others
-	NoAuth                             // needs no authentication
-	NoMandatoryKeys                    // all its keys are optional
-	NoAsyncLoading                     // refused while a replica loads with diskless swapdb
-	NoMulti                            // not allowed inside MULTI
-	MovableKeys                        // first/last/step does not cover all keys (set at initialization)
-	AllowBusy                          // allowed while a long script runs
-	ScriptRunner                       // runs a script or function
-	MayReplicate                       // may propagate to replicas even though Write is not set
-	Sentinel                           // exists in Sentinel mode
-	OnlySentinel                       // exists in Sentinel mode only
-	Protected                          // off by default: enable-debug-command, enable-module-command
-	TouchesArbitrary                   // may access keys that are not arguments, and thereby expire them
-	AllowSubscribed                    // allowed on a RESP2 connection that has subscriptions
-	Prepares                           // has a preparation step that runs before its keys are locked
-	RunsTask                           // may suspend itself while a task runs without locks
-	MayPostpone                        // may be postponed until the data that it needs is ready (set at initialization)
-	// in a cluster, the receiving node runs it on all masters (set at initialization)
+	Write           Flags = 1 << iota // may change the keyspace
+	ReadOnly                          // reads keys and changes nothing
+	DenyOOM                           // refused when over maxmemory
+	Module                            // in Redis, a module provides this command
+	Admin                             // for operators: SAVE, SHUTDOWN
+	PubSub                            // belongs to publish/subscribe
+	NoScript                          // not callable from scripts
+	Blocking                          // may block the client
+	Loading                           // allowed while the data set is being loaded
+	Stale                             // allowed on a replica whose data is out of date
+	SkipMonitor                       // not shown to MONITOR
+	SkipSlowlog                       // not recorded in the slow log
+	Asking                            // acts as if ASKING had been sent before it
+	Fast                              // O(1) or O(log N), never delays others
+	NoAuth                            // needs no authentication
+	NoMandatoryKeys                   // all its keys are optional
+	NoAsyncLoading                    // refused while a replica loads with diskless swapdb
+	NoMulti                           // not allowed inside MULTI
+	// the first, last and step fields of COMMAND INFO do not cover all keys (set at initialization)
+	MovableKeys
+	AllowBusy        // allowed while a long script runs
+	ScriptRunner     // runs a script or function
+	MayReplicate     // may propagate to replicas even though Write is not set
+	Sentinel         // exists in Sentinel mode
+	OnlySentinel     // exists in Sentinel mode only
+	Protected        // disabled unless enable-debug-command or enable-module-command allows it
+	TouchesArbitrary // may access keys that are not arguments, and thereby expire them
+	AllowSubscribed  // allowed on a RESP2 connection that has subscriptions
+	Prepares         // has a preparation step that runs before its keys are locked
+	RunsTask         // may suspend itself while a task runs without locks
+	MayPostpone      // search command that may be postponed until its data is ready (set at initialization)
+	// in a cluster, the node that receives the command runs it on all masters (set at initialization)
 	Broadcast
 )
 
@@ -132,22 +133,24 @@ func impliedCategories(f Flags, declared Category) Category {
 	return c
 }
 
-// KeyFlags describes how a command uses a key. Exactly one of the first four flags, which concern the value and its
-// metadata, is set. The next four concern the user data in the value. COMMAND prints the flags in this order.
+// KeyFlags describes how a command uses a key. Exactly one of RO, RW, OW and RM is set; these flags describe the effect
+// on the value and its metadata. Access, Update, Insert and Delete describe the effect on the user data in the value.
+// COMMAND prints the flags in the order of their declaration.
 type KeyFlags uint16
 
 const (
-	RO            KeyFlags = 1 << iota // reads the value or its metadata
-	RW                                 // changes the value or its metadata
-	OW                                 // overwrites the value
-	RM                                 // deletes the key
-	Access                             // user data is returned, copied or used
-	Update                             // user data is changed, possibly based on its old value
-	Insert                             // user data is added, nothing existing is changed
-	Delete                             // user data is removed
-	NotKey                             // routed like a key in a cluster, but not a key: shard channels
-	Incomplete                         // the spec may miss some keys
-	VariableFlags                      // the flags depend on other arguments
+	RO     KeyFlags = 1 << iota // reads the value or its metadata
+	RW                          // changes the value or its metadata
+	OW                          // overwrites the value
+	RM                          // deletes the key
+	Access                      // user data is returned, copied or used
+	Update                      // user data is changed, possibly based on its old value
+	Insert                      // user data is added, nothing existing is changed
+	Delete                      // user data is removed
+	// routed like a key in a cluster, but not a key, such as a sharded Pub/Sub channel
+	NotKey
+	Incomplete    // the spec may miss some keys
+	VariableFlags // the flags depend on other arguments
 )
 
 var keyFlagNames = []string{
@@ -233,6 +236,6 @@ const (
 	// PropagateVerbatim propagates the command as the client sent it.
 	PropagateVerbatim
 	// PropagateRewrite lets the handler propagate other commands instead, because the effect depends on the clock,
-	// randomness, key contents or blocking. A comment in the command table names those commands.
+	// randomness, key contents or blocking. A comment on the command's row names the commands that are propagated.
 	PropagateRewrite
 )

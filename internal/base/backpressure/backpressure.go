@@ -1,7 +1,8 @@
 // Package backpressure slows down writers that produce background work faster than it can be processed.
 //
-// A writer that adds an item to an overloaded Queue records the item in its Debt. Once the writer has released its
-// locks, it pays the debt: it waits until the queue has processed the same number of items, or processes them itself.
+// A writer that adds items to an overloaded Queue counts them in its Debt. Once the writer has released its locks, it
+// pays the debt in one of two ways. It either waits until the queue has processed as many items as the writer added, or
+// processes that many items itself.
 package backpressure
 
 // Queue is a queue of background work.
@@ -28,7 +29,8 @@ func (d *Debt) Add(q Queue) {
 // Owed reports whether there is a debt.
 func (d *Debt) Owed() bool { return d.items != 0 }
 
-// Await clears the debt and calls resume, on any goroutine, once the queue has caught up. Owed must be true.
+// Await clears the debt. It calls resume, on any goroutine, once the queue has processed the owed number of items or is
+// no longer overloaded. Owed must be true.
 func (d *Debt) Await(resume func()) {
 	owed := *d
 	*d = Debt{}

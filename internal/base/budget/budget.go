@@ -1,11 +1,12 @@
 // Package budget bounds what one command may consume: the size of its reply, its memory, its recursion depth and the
-// number of steps it takes. JSON, search, vector-set and sketch commands use it, because a short request can amplify
-// their work: a JSONPath with unions, an indentation string, a chain of APPLY steps.
+// number of steps it takes. JSON, search, vector-set and sketch commands use it, because a short request to them can
+// cause a huge amount of work. Examples are a JSONPath with many unions, a long INDENT string in JSON.GET, and a chain
+// of APPLY steps in FT.AGGREGATE.
 //
-// A command gets a Budget and passes it to the code that does the work, which charges the budget before it works or
-// allocates. Once a charge fails, all later charges fail too. Loops and recursions can therefore unwind without passing
-// errors around, and the command replies with Err. A write command must make all its charges before it changes
-// anything.
+// A command gets a Budget and passes it to the code that does the work. That code charges the budget before each piece
+// of work and each allocation. Once a charge fails, all later charges fail too. Loops and recursions can therefore
+// unwind without passing errors around, and the command replies with Err. A write command must make all its charges
+// before it changes anything, so that a failed charge cannot leave the write half done.
 //
 // Work that is proportional to the data is legitimate however large the data is. Callers therefore raise the limits in
 // proportion to what a command reads (AllowInput), so that only superlinear work exceeds them.
@@ -35,8 +36,8 @@ var (
 
 // Budget tracks the resources that a command may still consume. It is not safe for concurrent use.
 type Budget struct {
-	output int // hard limit on the reply size, independent of the input
-	memory int // limit on the allocated bytes and, separately, on the reply size
+	output int // hard limit on the reply size, from client-output-buffer-limit; AllowInput does not raise it
+	memory int // limit on the allocated bytes; the reply size must not exceed this number either
 	used   int // allocated bytes
 	steps  int // remaining steps
 	depth  int
@@ -51,7 +52,8 @@ func (b *Budget) Err() error {
 	return b.err
 }
 
-// check marks the budget as exceeded with err unless fits is true, and reports whether the budget still holds.
+// check records err as the budget's error if fits is false and no error has been recorded yet. It reports whether the
+// budget still holds, that is, whether all charges so far have succeeded.
 func (b *Budget) check(fits bool, err error) bool {
 	if !fits && b.err == nil {
 		b.err = err
@@ -78,7 +80,7 @@ func (b *Budget) Alloc(n int) bool {
 	if b == nil {
 		return true
 	}
-	b.used = sum(b.used, n)
+	b.used = saturatingAdd(b.used, n)
 	return b.check(b.used <= b.memory, ErrMemory)
 }
 
@@ -89,7 +91,7 @@ func (b *Budget) Free(n int) {
 	}
 }
 
-// Memory returns the bytes that are charged, and their limit. b must not be nil.
+// Memory returns the number of bytes currently charged and the memory limit. b must not be nil.
 func (b *Budget) Memory() (used, limit int) { return b.used, b.memory }
 
 // TreeBytes returns an estimated upper bound on the memory of the syntax tree for n bytes of source text.
@@ -140,14 +142,14 @@ func (b *Budget) AllowInput(n int) {
 // AllowSteps raises the limit of steps by n.
 func (b *Budget) AllowSteps(n int) {
 	if b != nil {
-		b.steps = sum(b.steps, n)
+		b.steps = saturatingAdd(b.steps, n)
 	}
 }
 
 // AllowMemory raises the memory limit by n bytes. The reply limit rises too, up to the output buffer limit.
 func (b *Budget) AllowMemory(n int) {
 	if b != nil {
-		b.memory = sum(b.memory, n)
+		b.memory = saturatingAdd(b.memory, n)
 	}
 }
 
@@ -159,8 +161,8 @@ func Product(a, b int) int {
 	return a * b
 }
 
-// sum returns a+b, or math.MaxInt if that overflows. b must not be negative.
-func sum(a, b int) int {
+// saturatingAdd returns a+b, or math.MaxInt if that overflows. b must not be negative.
+func saturatingAdd(a, b int) int {
 	if a > math.MaxInt-b {
 		return math.MaxInt
 	}

@@ -11,12 +11,15 @@ const (
 	// processes.
 	StepsPerItem = 1024
 
-	minMemory     = 32 << 20  // lower bound of the memory limit, so that a server with a tiny maxmemory can still reply
-	fixedMemory   = 512 << 20 // the default of proto-max-bulk-len
-	minOutput     = 64 << 10  // replies that fit the static buffer do not count against client-output-buffer-limit
-	memoryPerByte = 4         // memory allowed per input byte; a value's text form may be longer than its stored form
+	minMemory   = 32 << 20  // lower bound of the memory limit, so that a server with a tiny maxmemory can still reply
+	fixedMemory = 512 << 20 // memory limit of a Fixed budget; equal to the default of proto-max-bulk-len
+	// lower bound of the reply limit, because Redis exempts replies in its static buffer from
+	// client-output-buffer-limit
+	minOutput     = 64 << 10
+	memoryPerByte = 4 // memory allowed per input byte; a value's text form may be longer than its stored form
 
-	// maxDepth lets a path descend through the deepest JSON document several times, using tens of megabytes of stack.
+	// maxDepth is the recursion limit. It is several times the maximum nesting depth of a JSON document, so that a
+	// JSONPath can descend through such a document repeatedly. Reaching the limit takes tens of megabytes of stack.
 	maxDepth = 50_000
 
 	bytesPerStep     = 32
@@ -34,12 +37,13 @@ const (
 	MaxQueryNesting = 250
 	// MaxQueryNodes is the maximum number of terms and operators in a search query.
 	MaxQueryNodes = 1_000_000
-	// MaxQueryExpansion is the maximum number of bytes by which repeated parameters may expand a search query.
+	// MaxQueryExpansion is the maximum number of bytes by which a search query may grow through repeated references to
+	// its $parameters.
 	MaxQueryExpansion = 32 << 20
 	// MaxExpressionNesting is the maximum nesting depth of an APPLY or FILTER expression.
 	MaxExpressionNesting = 200
-	// MaxElements limits the number of operands in such an expression, the number of fields in RETURN, and the total
-	// number of steps, fields and reducers in an aggregation.
+	// MaxElements limits the number of operands in an APPLY or FILTER expression, the number of fields in RETURN, and
+	// the total number of steps, fields and reducers in an aggregation.
 	MaxElements = 10_000
 	// MaxText is the maximum length of the string that format() may return in an expression.
 	MaxText = 1 << 20

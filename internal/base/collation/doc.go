@@ -13,5 +13,5 @@
 //
 // The key holds the weights of all elements for the first pass, then for the second, and so on. Case thus matters only
 // if letters and accents are equal. A pass may ignore an element, may read the weights backward (as French does for
-// accents), and may compare the positions of elements among ignored ones.
+// accents), and may take into account how many ignored elements precede each element.
 package collation

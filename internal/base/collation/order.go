@@ -11,11 +11,12 @@ type Order struct {
 	passes int
 	rules  []byte // for each rule set, one byte of rule flags per pass
 
-	// first maps the first byte of an element to an int32. A non-negative value is the element itself. A negative value
-	// -n means that the elements that start with this byte are listed at multiByte[n:].
+	// first maps the first byte of a collation element to an int32. A non-negative value is the encoded element: a rule
+	// set index in the top byte and an offset in weights below it. A negative value -n means that the elements that
+	// start with this byte are listed at multiByte[n:].
 	first     []byte
 	multiByte []byte
-	indirect  []byte // elements for the range entries of multiByte
+	indirect  []byte // encoded elements for the entries of multiByte that cover a range of byte sequences
 	weights   []byte // for each element and pass, a length followed by that many bytes
 }
 
@@ -43,7 +44,7 @@ func (o *Order) AppendKey(key, text []byte) []byte {
 		return append(key, text...)
 	}
 	if len(text) == 0 {
-		return key // sorts before a text in which all elements are ignored
+		return key // an empty key sorts first, even before the key of a text whose elements are all ignored
 	}
 	var buf [64]element
 	elements := buf[:0]
@@ -53,13 +54,14 @@ func (o *Order) AppendKey(key, text []byte) []byte {
 		text = text[n:]
 	}
 	for pass := range o.passes {
-		key = append(o.appendPass(key, elements, pass), 0) // 0 is below all weights, so a prefix sorts first
+		// the terminator 0 is less than any weight, so a shorter sequence of weights sorts first
+		key = append(o.appendPass(key, elements, pass), 0)
 	}
 	return key
 }
 
-// Compare compares two texts as strcoll does. It returns a negative number if a sorts first, and 0 only if they are
-// equal.
+// Compare compares two texts as strcoll does. It returns a negative number if a sorts first, a positive number if b
+// sorts first, and 0 if their sort keys are equal.
 func (o *Order) Compare(a, b string) int {
 	var bufA, bufB [256]byte
 	return bytes.Compare(o.AppendKey(bufA[:0], []byte(a)), o.AppendKey(bufB[:0], []byte(b)))
@@ -73,8 +75,9 @@ func (o *Order) next(text []byte) (e int32, n int) {
 	}
 	text = text[1:]
 	for list := o.multiByte[-e:]; ; {
-		// An entry holds a number, a length, and the remaining bytes of the element. A negative number denotes a range
-		// of elements; the entry then holds the remaining bytes of both the first and the last element of the range.
+		// A list entry holds an int32, a length, and the element's bytes after the first. A non-negative int32 is the
+		// encoded element. A negative int32 marks a range of elements, and is their negated start index in o.indirect.
+		// Such an entry holds the bytes of both the first and the last element of the range.
 		e, n = int32At(list, 0), int(list[4])
 		list = list[5:]
 		size := n
@@ -114,14 +117,15 @@ func (o *Order) appendPass(key []byte, elements []element, pass int) []byte {
 			ignored++
 		default:
 			key = appendCount(key, ignored)
-			key = append(append(key, weights...), 1) // 1 is also below all weights
+			// the separator 1 is less than any weight, so shorter weights sort first
+			key = append(append(key, weights...), 1)
 			ignored = 0
 		}
 		return len(weights) > 0
 	}
-	// Reproduce two quirks of strcoll. In a run of backward elements, strcoll skips the second-to-last element, unless
-	// the run is at the end of the text. It also assumes that the run starts right after the last element that had a
-	// weight.
+	// Reproduce two quirks of strcoll in the handling of a run of consecutive elements that have ruleBackward. First,
+	// strcoll skips the second-to-last element of the run, unless the run is at the end of the text. Second, it assumes
+	// that the run starts right after the last element that had a weight. The variable first holds that position.
 	first := 0
 	for i := 0; i < len(elements); i++ {
 		end := i

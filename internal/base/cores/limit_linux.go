@@ -23,7 +23,8 @@ const (
 	refreshEvery = time.Second   // the quota may change at any time
 )
 
-// allowance limits background work to its share of the CPU quota. Times are relative to the start of the process.
+// allowance throttles background work whenever the process uses more than its share, which is three quarters of the CPU
+// quota. Times are relative to the start of the process.
 type allowance struct {
 	mu        sync.Mutex    // leaf lock; guards all fields
 	limit     float64       // quota in cores, or 0 if there is none
@@ -31,14 +32,14 @@ type allowance struct {
 
 	sampled     time.Duration // time of the last call of pauseFor
 	used        time.Duration // CPU time of the process at the last call of pauseFor
-	debt        time.Duration // CPU time used in excess of the share; negative after oversleeping
+	debt        time.Duration // CPU time used beyond the share; negative if less than the share was used
 	pausedUntil time.Duration // end of the last pause
 }
 
 var throttle = allowance{refreshed: -refreshEvery}
 
-// Throttle sleeps if the process has a CPU quota and background work has used up its share. Background work that does
-// not call Yield must call Throttle instead.
+// Throttle sleeps if the process has a CPU quota and is close to using it up. Long background work must call Throttle
+// regularly, either directly or through Yield.
 func Throttle() {
 	if d := throttle.pause(time.Since(processStart)); d > 0 {
 		time.Sleep(d)
@@ -61,7 +62,7 @@ func (a *allowance) pause(now time.Duration) time.Duration {
 
 // pauseFor implements pause for a process that has a quota. cpuTime is the CPU time of the process so far.
 func (a *allowance) pauseFor(now, cpuTime time.Duration) time.Duration {
-	share := a.limit * 3 / 4 // leave a quarter for foreground work that may start at any time
+	share := a.limit * 3 / 4 // leave a quarter of the quota for commands, which may arrive at any time
 	a.debt += cpuTime - a.used - time.Duration(share*float64(now-a.sampled))
 	maxDebt := time.Duration(share * float64(maxPause))
 	a.debt = min(max(a.debt, -maxDebt), maxDebt)
@@ -79,7 +80,8 @@ func cgroupLimit(root string, numCPU int) (lowest float64) {
 	if err != nil {
 		return 0
 	}
-	for line := range strings.Lines(string(groups)) { // 3:cpu,cpuacct:/a/b, or 0::/a/b with version 2
+	// a line is like "3:cpu,cpuacct:/a/b" in cgroup v1, or "0::/a/b" in v2
+	for line := range strings.Lines(string(groups)) {
 		f := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(f) != 3 {
 			continue
@@ -106,7 +108,8 @@ func cgroupLimit(root string, numCPU int) (lowest float64) {
 	return lowest
 }
 
-// groupLimit returns the CPU quota of one cgroup in cores, or 0 if it has none or is not visible, as in a container.
+// groupLimit returns the CPU quota of one cgroup in cores. It returns 0 if the cgroup has no quota, or if its directory
+// is not visible, which can happen inside a container.
 func groupLimit(dir string) float64 {
 	quota, err := os.ReadFile(path.Join(dir, "cpu.max")) // "150000 100000", or "max 100000"
 	if err != nil {

@@ -96,9 +96,11 @@ var procs struct {
 	n int
 }
 
-// SetProcs sets GOMAXPROCS, and lets pools raise it by one for each of their threads. Otherwise pool threads could
-// occupy all Ps, and an event loop would have to wait for a search to end. It must be called once, before any pool has
-// a thread, and only by a program that owns the process.
+// SetProcs sets GOMAXPROCS to n. From then on, each pool thread raises GOMAXPROCS by one while it exists. Otherwise
+// pool threads could occupy all of the Go scheduler's Ps, and an event loop would have to wait for their work to end.
+//
+// SetProcs must be called once, before any pool has a thread. It affects the whole process, so a server that is
+// embedded in another program must not call it.
 func SetProcs(n int) {
 	procs.Lock()
 	defer procs.Unlock()

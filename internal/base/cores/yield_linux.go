@@ -11,7 +11,7 @@ import (
 
 var (
 	processStart   = time.Now() // approximate start of the process; other times are relative to it
-	busyUntil      atomic.Int64 // Yield does not yield before this time
+	skipYieldUntil atomic.Int64 // Yield does not yield before this time
 	contendedUntil atomic.Int64 // see Contended
 )
 
@@ -19,30 +19,31 @@ var (
 // steps, several times per millisecond. Otherwise the kernel would preempt the work at arbitrary points, even while it
 // holds a lock, and an event loop that wakes up on the same core would wait 3 to 4 ms for the time slice to end.
 //
-// If other processes keep all cores busy, each yield loses a whole time slice, and the work would starve. After a
-// yield, Yield therefore does nothing for as long as that yield took.
+// If other processes keep all cores busy, each yield loses a whole time slice, and the work would starve. To prevent
+// that, a yield that took a time d is followed by a period d in which calls of Yield do not give up the core.
 //
 // Yield also calls Throttle.
 func Yield() {
 	Throttle()
 	start := int64(time.Since(processStart))
-	if start < busyUntil.Load() {
+	if start < skipYieldUntil.Load() {
 		return
 	}
 	_, _, _ = syscall.Syscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) // cannot fail
 	end := int64(time.Since(processStart))
-	busyUntil.Store(end + end - start)
+	skipYieldUntil.Store(end + end - start)
 	if end-start > int64(longYield) {
 		contendedUntil.Store(end + int64(contendedFor))
 	}
 }
 
 const (
-	longYield    = 100 * time.Microsecond // longer than another thread needs to run a few commands
+	// a longer yield indicates contention, since an event loop needs less time for a few commands
+	longYield    = 100 * time.Microsecond
 	contendedFor = 20 * time.Millisecond
 )
 
-// Contended reports whether other threads have recently used much CPU time during a Yield.
+// Contended reports whether a recent Yield took long, which means that other threads are competing for the CPU.
 func Contended() bool { return int64(time.Since(processStart)) < contendedUntil.Load() }
 
 // LowerPriority locks the calling goroutine to its thread permanently and sets the thread's nice value to 10. Other

@@ -87,7 +87,9 @@ func GuardIndex(name string) {
 	}
 }
 
-// Guarded returns a function that calls f under Guard: go crash.Guarded(f)(), or group.Go(crash.Guarded(f)).
+// Guarded returns a function that defers Guard and then calls f. A typical use is
+//
+//	go crash.Guarded(f)()
 func Guarded(f func()) func() {
 	return func() {
 		defer Guard()

@@ -25,9 +25,12 @@ var table64 = func() (t [8][256]uint64) {
 	return t
 }()
 
-// Zeros64 extends the checksum crc over n zero bytes in O(log n) time, like zlib's crc32_combine. It allows a checksum
-// to be patched after a header has changed: XOR the checksums of the old and the new header, extend the result over the
-// length of the remaining data, and XOR that into the old checksum.
+// Zeros64 returns the checksum that results from updating crc with n zero bytes. It takes O(log n) time, like zlib's
+// crc32_combine.
+//
+// Zeros64 allows a file's checksum to be corrected after the file's header has been rewritten. To do so, XOR the
+// checksums of the old and the new header, pass the result to Zeros64 with the length of the data after the header, and
+// XOR the returned value into the file's old checksum.
 func Zeros64(crc uint64, n int64) uint64 {
 	var m [64]uint64 // GF(2) matrix of the linear map that appends one zero byte
 	for i := range m {

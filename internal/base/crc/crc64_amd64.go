@@ -7,14 +7,15 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// minFoldLen is the minimum input length at which folding is faster than table lookup.
+// minFoldLen is the minimum input length at which folding (see fold) is faster than table lookup.
 const minFoldLen = 4 * foldSize
 
 // foldSize is the number of bytes that fold consumes per step.
 const foldSize = 64
 
-// foldFactors advance the two halves of a 16-byte lane by foldSize bytes. The exponents are reduced by 1, because the
-// product of two bit-reflected words is shifted by one bit.
+// foldFactors are the multipliers that move the two 8-byte halves of a 16-byte lane forward by foldSize bytes without
+// changing the checksum. Each exponent is reduced by 1 to compensate for the one-bit shift in the carry-less product of
+// two bit-reflected words.
 var foldFactors = [2]uint64{powerOfX(8*foldSize + 64 - 1), powerOfX(8*foldSize - 1)}
 
 // powerOfX returns x^n modulo the polynomial, least significant bit first.

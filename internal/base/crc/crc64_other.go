@@ -2,5 +2,6 @@
 
 package crc
 
-// updateFolded returns its arguments unchanged, because folding is implemented only for amd64.
+// updateFolded consumes no input and returns its arguments unchanged, because the fast CRC based on carry-less
+// multiplication (folding) is implemented only for amd64.
 func updateFolded(crc uint64, b []byte) (uint64, []byte) { return crc, b }

@@ -38,7 +38,7 @@ func DecodeBFloat(x uint16) float32 { return math.Float32frombits(uint32(x) << 1
 func EncodeBFloat(x float32) uint16 {
 	b := math.Float32bits(x)
 	if x != x {
-		return uint16(b>>16) | 1<<6 // rounding could turn a NaN into an infinity
+		return uint16(b>>16) | 1<<6 // set a fraction bit instead of rounding, which could turn a NaN into an infinity
 	}
 	return uint16((b + 0x7FFF + b>>16&1) >> 16)
 }

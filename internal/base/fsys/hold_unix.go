@@ -9,16 +9,18 @@ import (
 	"time"
 )
 
-// releaseStep is the number of bytes truncated at a time, and releasePause is the delay between steps. The kernel needs
-// 0.4 ms to free one megabyte of page cache, and other threads on the same core wait during that time.
+// releaseStep is the number of bytes truncated at a time, and releasePause is the delay between steps. The steps are
+// small because the kernel needs 0.4 ms to free one megabyte of page cache, and other threads on the same core wait
+// during that time.
 const (
 	releaseStep  = 1 << 20
 	releasePause = time.Millisecond
 )
 
-// Hold keeps a file open, so that removing or replacing it is fast regardless of its size. The returned function, which
-// must be called once, then frees the disk space by truncating the file in small steps, which may take seconds. It does
-// not truncate a file that still has a name, such as a hard link made for a backup.
+// Hold keeps a file open, so that removing or replacing it is fast regardless of its size: the kernel does not free the
+// blocks of an open file. Afterwards, the caller must call release once. release frees the disk space by truncating the
+// file in small steps, which may take seconds. It does not truncate a file that still has a name, such as a hard link
+// made for a backup.
 func Hold(fsys FS, name string) (release func()) {
 	info, err := fsys.Stat(name)
 	if err != nil || info.Size() <= releaseStep {

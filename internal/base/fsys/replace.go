@@ -8,7 +8,8 @@ import (
 // These helpers are for replacing a user's file by renaming a new file over it, while preserving symbolic links,
 // permissions and ownership.
 
-// Target resolves the symbolic links in name. Renaming to name itself would replace the link instead of the file.
+// Target returns name with its symbolic links resolved. The new file must be renamed to that path, because renaming it
+// to name would replace the link instead of the file that the link points to.
 func Target(name string) string {
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		return target

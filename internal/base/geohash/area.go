@@ -79,11 +79,13 @@ func (c *Center) Haversine(p Point) float64 {
 	return u*u + c.cos*math.Cos(lat)*v*v
 }
 
-// circle tests many points against one radius. It needs the exact Distance only for points very near the boundary.
+// circle tests whether points lie within a radius of a center. It compares haversines, which is fast, and computes the
+// exact Distance only for points very near the boundary.
 type circle struct {
 	Center
-	radius    float64 // meters
-	haversine float64 // haversine of the radius, or 0 if the radius is too large for comparing haversines accurately
+	radius float64 // meters
+	// haversine of the central angle of the radius; 0 if the radius is too large for an accurate comparison
+	haversine float64
 }
 
 func circleAround(center Point, radius float64) *circle {
@@ -142,7 +144,8 @@ func (a *Area) bounds() (min, max Point) {
 	return Point{a.Center.Lon - lon, a.Center.Lat - lat}, Point{a.Center.Lon + lon, a.Center.Lat + lat}
 }
 
-// step estimates the geohash precision at which nine cells cover the area. A cell is then about as wide as the radius.
+// step estimates the geohash precision, in bits per axis, at which the center's cell and its eight neighbors cover the
+// area. A cell is then about as wide as the radius.
 func (a *Area) step() int {
 	const equator = 20037726.37 // half the equator, in meters
 	radius := a.Radius
@@ -214,10 +217,11 @@ type Finder struct {
 func (a *Area) Finder() Finder {
 	f := Finder{inside: a.containsFunc(), height: math.MaxUint32, width: math.MaxUint32}
 	min, max := a.bounds()
-	margin := (max.Lon - min.Lon) / 50 // the bounds of a large rectangle are a little too narrow
+	// widen the box by 2% per side, because bounds slightly underestimates the width of a large rectangle
+	margin := (max.Lon - min.Lon) / 50
 	min.Lon, max.Lon = min.Lon-margin, max.Lon+margin
 	if !min.Valid() || !max.Valid() || max.Lon-min.Lon > 10 || max.Lat > 80 || min.Lat < -80 {
-		return f // no bounding box; for example, the area may cross the antimeridian
+		return f // skip the bounding-box check: the area is very wide, near a pole, or crosses the antimeridian
 	}
 	from, to := cellOf(min, steps, LatMax), cellOf(max, steps, LatMax)
 	f.south, f.height = from.lat, to.lat-from.lat

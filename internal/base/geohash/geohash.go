@@ -59,7 +59,7 @@ func AppendText(dst []byte, p Point) []byte {
 	for shift := 2*steps - 5; shift > 0; shift -= 5 {
 		dst = append(dst, letters[bits>>shift&31])
 	}
-	return append(dst, '0') // only two bits remain, so the last character is always 0
+	return append(dst, '0') // only two of the 52 bits remain for the last character; like Redis, write 0
 }
 
 // Distance returns the distance between two points in meters, rounded as in Redis.
@@ -83,7 +83,7 @@ func ApproxDistance(a, b Point) float64 {
 	u := math.Sin((latB - latA) / 2)
 	half := math.Sqrt(u*u + math.Cos(latA)*math.Cos(latB)*v*v) // the sine of half the angle
 	if half > 0.9 {
-		return Distance(a, b) // near the antipode, asin amplifies small errors
+		return Distance(a, b) // near the antipode, asin amplifies small errors, so use the exact function
 	}
 	return 2 * earthRadius * math.Asin(half)
 }

@@ -6,9 +6,10 @@ import (
 	dd "vermilion/internal/base/doubledouble"
 )
 
-// The C library's sin, cos and asin are correctly rounded in all but about one case in 700. Go's package math is off by
-// one unit in the last place far more often, which is visible when a distance is stored as a score. The functions here
-// therefore use table lookup and double-double arithmetic with about 90 bits of precision, and round only once.
+// Distances must match those of Redis, which uses the C library's sin, cos and asin. Those are correctly rounded in all
+// but about one case in 700. Go's package math is off by one unit in the last place far more often, which is visible
+// when a distance is stored as a score. The functions here therefore use table lookup and double-double arithmetic with
+// about 90 bits of precision, and round only once.
 
 // gridSteps is the number of table entries per radian.
 const gridSteps = 64
@@ -31,7 +32,7 @@ type smallRotation struct{ sin, cosMinus1 dd.Float }
 // minusOneSixth is the coefficient of the cubic term in the Taylor series of the sine.
 var minusOneSixth = dd.Float{Hi: -1. / 6, Lo: -9.25185853854297e-18}
 
-// smallAngle evaluates the Taylor series for the angle r+dr, where dr is the rounding error of r.
+// smallAngle returns the smallRotation for the angle r+dr, computed by Taylor series. dr is the rounding error of r.
 func smallAngle(r, dr float64) smallRotation {
 	square := dd.Product(r, r)
 	x := square.Hi

@@ -12,8 +12,8 @@
 //   - Only the empty pattern matches the empty string; "*" does not. (KEYS and SCAN treat "*" as a special case.)
 //   - An unclosed class ends with the pattern, so "[ab" means "[ab]". "[]" is the empty class, and "[^]" its
 //     complement.
-//   - A range may be reversed. Its bounds compare as signed bytes, like C's char on x86-64, so [\x80-a] contains all
-//     bytes from 0x80 up and all bytes up to 'a'.
+//   - A range may be reversed. Its bounds compare as signed bytes, like C's char on x86-64, so [\x80-a] contains the
+//     bytes 0x80 to 0xff, which are negative, and the bytes 0 to 'a'.
 //   - With nocase, an escaped byte inside a class still matches only itself.
 //   - A trailing '\' is a literal backslash.
 //   - A pattern with more than 1000 runs of '*', not counting a trailing one, matches nothing. Redis has this limit to

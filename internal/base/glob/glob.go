@@ -24,7 +24,8 @@ const (
 
 // match implements MatchWithin. uncharged is the number of pattern bytes that were processed but not yet charged to b.
 func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, uncharged int) {
-	// star is the pattern position after the last '*', and attemptStart is the position in s of the current attempt.
+	// star is the position in pattern after the most recent '*'. attemptStart is the position in s at which the current
+	// attempt to match pattern[star:] began.
 	star, attemptStart, stars := -1, 0, 0
 	p, i := 0, 0
 	for p < len(pattern) && i < len(s) {
@@ -57,7 +58,8 @@ func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, unch
 				continue
 			}
 		}
-		// On a mismatch, or if one side ends early, let the last '*' consume one more byte.
+		// On a mismatch, or if only one of pattern and s has ended, backtrack: let the most recent '*' consume one more
+		// byte.
 		if star < 0 {
 			return false, max(p, next)
 		}

@@ -10,8 +10,8 @@ import (
 const stderrPeriod = 10 * time.Second
 
 // CatchStderr redirects standard error to the log file, if there is one. The Go runtime reports unrecovered panics and
-// fatal signals there, and a daemon would otherwise lose them. The redirection affects the whole process, so servers
-// that run inside tests must not call it.
+// fatal signals on standard error, so a daemon would otherwise lose those reports. The redirection affects the whole
+// process, so servers that run inside tests must not call CatchStderr.
 func (l *Logger) CatchStderr() {
 	path := *l.path.Load()
 	if path == "" {

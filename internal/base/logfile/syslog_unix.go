@@ -6,7 +6,8 @@ import "log/syslog"
 
 type syslogger struct{ w *syslog.Writer }
 
-// SetSyslog sends all further lines to syslog as well. facility is the protocol's number (local0 is 16).
+// SetSyslog sends all further lines to syslog as well. facility is the facility code of the syslog protocol, such as 16
+// for local0.
 func (l *Logger) SetSyslog(ident string, facility int) error {
 	w, err := syslog.New(syslog.Priority(facility<<3)|syslog.LOG_NOTICE, ident)
 	if err != nil {

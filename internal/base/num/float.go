@@ -77,7 +77,7 @@ func parseShort(b []byte) (f float64, ok bool) {
 // floatText holds the components of a floating-point literal.
 type floatText struct {
 	mant []byte // digits starting at the first nonzero digit, with at most one '.'
-	exp  int64  // exponent of the first digit: a power of 10, or a power of 2 for a hexadecimal literal
+	exp  int64  // place value of the first digit of mant, as an exponent of 10, or of 2 for a hexadecimal literal
 	neg  bool
 	hex  bool
 	inf  bool
@@ -177,8 +177,9 @@ func scanExponent(b []byte, hex bool) (exp int64, ok bool) {
 	return exp, true
 }
 
-// longText is the length above which a literal is normalized before it is passed to strconv. strconv caps exponents at
-// 10000 and counts only 800 digits before the point, so it would misparse "0.000...1e12345" and "1000...e-4000".
+// longText is the length above which a literal is rewritten in scientific notation before it is passed to strconv.
+// strconv caps exponents at 10000 and counts only 800 digits before the point, so it would misparse "0.000...1e12345"
+// and "1000...e-4000".
 const longText = 700
 
 // decimalFloat64 returns the double nearest to |t|, or 0 or +Inf if |t| is out of range. b is the whole literal.

@@ -9,7 +9,7 @@ import (
 // LongDouble is a number in the x87 80-bit extended format, which Redis uses for INCRBYFLOAT and HINCRBYFLOAT. The zero
 // value is 0.
 type LongDouble struct {
-	mant uint64 // |value| = mant * 2^exp; top bit set, or exp == minExp
+	mant uint64 // |value| = mant * 2^exp; the top bit is set, except in zero and denormals
 	exp  int32  // minExp .. maxExp; 0 if mant is 0
 	neg  bool
 	kind kind
@@ -60,7 +60,7 @@ func ParseLongDouble(b []byte) (x LongDouble, ok bool) {
 	case t.zero:
 		return LongDouble{neg: t.neg}, true
 	case t.exp > 1<<15 || t.exp < -1<<15:
-		return x, false // out of range in either base
+		return x, false // out of range, whether t.exp is a power of 10 or of 2
 	case t.hex:
 		w, exp := t.hexBits()
 		x = roundWide(w, exp, t.neg)
@@ -99,7 +99,7 @@ func (x LongDouble) Neg() LongDouble {
 
 // Less reports whether x < y. It returns false if either is NaN.
 func (x LongDouble) Less(y LongDouble) bool {
-	d := x.Add(y.Neg()) // a nonzero difference never rounds to 0
+	d := x.Add(y.Neg()) // a nonzero difference never rounds to 0, so the sign of d is reliable
 	return d.neg && (d.mant != 0 || d.kind == infinite)
 }
 
@@ -114,8 +114,8 @@ func (x LongDouble) Add(y LongDouble) LongDouble {
 	if y.exp > x.exp || y.exp == x.exp && y.mant > x.mant {
 		x, y = y, x
 	}
-	// Bit 127 is reserved for the carry. x is exact; bits shifted out of y set a sticky bit, far below the 64 result
-	// bits.
+	// Align the mantissas in 128 bits, leaving the top bit free for a carry. x loses no bits. Any bits shifted out of y
+	// set the lowest bit (the sticky bit), which affects only the rounding.
 	a := wide{hi: x.mant >> 1, lo: x.mant << 63}
 	b := wide{hi: y.mant >> 1, lo: y.mant << 63}.shiftRightSticky(uint(x.exp - y.exp))
 	if x.neg == y.neg {
@@ -226,8 +226,8 @@ func (t *floatText) longDecimal() LongDouble {
 	return roundBig(n, rest.Sign() != 0, scale-int64(shift), t.neg)
 }
 
-// roundBig rounds n * 2^exp, for n > 0. sticky means that the true value is slightly larger, and requires n to have
-// more than 128 bits.
+// roundBig rounds n * 2^exp to a LongDouble, for n > 0. If sticky is true, the exact value is slightly larger than
+// that, and n must have more than 128 bits.
 func roundBig(n *big.Int, sticky bool, exp int64, neg bool) LongDouble {
 	if excess := n.BitLen() - 128; excess > 0 {
 		sticky = sticky || int(n.TrailingZeroBits()) < excess
@@ -358,8 +358,8 @@ func (x LongDouble) Int() (n int64, ok bool) {
 	return n, true
 }
 
-// AppendGeneral appends x like C's "%.17Lg", with up to 17 significant digits. It uses an exponent if |x| < 1e-4 or |x|
-// >= 1e17.
+// AppendGeneral appends x like C's "%.17Lg", with up to 17 significant digits. It uses an exponent if the magnitude of
+// x is below 1e-4 or at least 1e17.
 func (x LongDouble) AppendGeneral(dst []byte) []byte {
 	if x.kind != finite {
 		return x.AppendHuman(dst)

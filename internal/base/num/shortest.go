@@ -9,8 +9,9 @@ import (
 // f.
 //
 // Like Redis, it uses Grisu2 (Florian Loitsch, "Printing Floating-Point Numbers Quickly and Accurately with Integers",
-// 2010), which nearly always finds the shortest digits. Package strconv always does, so it would format about one
-// number in a hundred differently, for example 4434.9000000000005 as 4434.900000000001.
+// 2010), which nearly always finds the shortest digits. Package strconv cannot be used, because it always finds the
+// shortest and closest digits and therefore differs from Redis for about one number in a hundred. For example, it
+// prints 4434.900000000001 where Redis prints 4434.9000000000005.
 //
 //	lower        w        upper       every number between lower and upper rounds to f
 //	--|----------|----------|--
@@ -26,7 +27,7 @@ func shortestDigits(dst []byte, f float64) (digits []byte, scale int) {
 	shift := bits.LeadingZeros64(mantissa)
 	w, upper, lower := mantissa<<shift, (2*mantissa+1)<<(shift-1), (2*mantissa-1)<<(shift-1)
 	if mantissa == hidden {
-		lower = (4*mantissa - 1) << (shift - 2) // numbers below a power of two are twice as dense
+		lower = (4*mantissa - 1) << (shift - 2) // just below a power of two, floats are spaced half as far apart
 	}
 	power, fracBits, scale := powerFor(exponent - shift)
 	w, upper, lower = scaled(w, power), scaled(upper, power)-1, scaled(lower, power)+1
@@ -85,8 +86,8 @@ func powerFor(exponent int) (power uint64, fracBits, scale int) {
 	i := (int(-float64(exponent+len(powersOfTen))*(math.Ln2/math.Ln10)) - firstPower) / powerStep
 	for {
 		k := firstPower + i*powerStep
-		fracBits = -(exponent + (k*217706>>16 - 63) +
-			64) // the mantissa of 10^k has the exponent floor(k*log2(10)) - 63
+		// The mantissa of 10^k has the binary exponent floor(k*log2(10)) - 63, and 217706/2^16 approximates log2(10).
+		fracBits = -(exponent + (k*217706>>16 - 63) + 64)
 		switch {
 		case fracBits > maxPoint:
 			i++

@@ -60,10 +60,10 @@ func (w wide) roundOff(n uint) uint64 {
 	if n == 0 {
 		return w.lo
 	}
-	r, rest := w.shiftRight(n - 1)
+	r, sticky := w.shiftRight(n - 1)
 	half := r.lo&1 == 1
 	r.lo = r.lo>>1 | r.hi<<63
-	if half && (rest || r.lo&1 == 1) {
+	if half && (sticky || r.lo&1 == 1) {
 		r.lo++
 	}
 	return r.lo

@@ -9,8 +9,8 @@ import "unsafe"
 //go:noescape
 func Line(p unsafe.Pointer)
 
-// Lines prefetches several cache lines. It overlaps more misses than separate calls of Line, because no other
-// instructions run in between.
+// Lines prefetches several cache lines. It is faster than separate calls of Line, because it issues the prefetches back
+// to back, so that more of the memory loads run in parallel.
 //
 //go:noescape
 func Lines(at []unsafe.Pointer)

@@ -20,7 +20,8 @@ func SetAffinity(list string) (cpus int, err error) {
 	for _, cpu := range numbers {
 		set.Set(cpu)
 	}
-	// A new thread inherits the affinity of its creator, so it is enough to repeat until no new thread appears.
+	// Threads may be created during the scan, so repeat it until it finds no new thread. Any later thread inherits the
+	// affinity from its creator.
 	seen := map[string]bool{}
 	for prevCount := -1; prevCount < len(seen); {
 		prevCount = len(seen)
@@ -40,7 +41,8 @@ func SetAffinity(list string) (cpus int, err error) {
 			seen[t.Name()] = true
 		}
 	}
-	if err := unix.SchedGetaffinity(0, &set); err != nil { // excludes CPUs that the machine does not have
+	// read the set back, because the kernel drops CPUs that do not exist
+	if err := unix.SchedGetaffinity(0, &set); err != nil {
 		return 0, os.NewSyscallError("sched_getaffinity", err)
 	}
 	runtime.SetDefaultGOMAXPROCS()

@@ -10,8 +10,8 @@ import (
 // daemonMark is the environment variable that marks the process started by Daemonize.
 const daemonMark = "VERMILION_DAEMONIZED"
 
-// Detached reports whether this process was started by Daemonize. It removes the mark, so that child processes do not
-// inherit it. Call it once, before reading the configuration.
+// Detached reports whether this process was started by Daemonize. It unsets daemonMark, so that child processes do not
+// inherit the variable. Call it once, before reading the configuration.
 func Detached() bool {
 	if os.Getenv(daemonMark) == "" {
 		return false

@@ -15,8 +15,9 @@ var titleMemory struct {
 	args  int // length of the command line within bytes
 }
 
-// ReserveTitle prepares for SetTitle by replacing os.Args with copies; Go has already copied the environment. It must
-// run before any code retains a string from os.Args. Further calls do nothing.
+// ReserveTitle prepares for SetTitle, which overwrites the memory of the command line and the environment. The strings
+// in os.Args point into that memory, so ReserveTitle replaces them with copies. The Go runtime has already copied the
+// environment. ReserveTitle must run before any code retains a string from os.Args. Further calls do nothing.
 func ReserveTitle() {
 	m := &titleMemory
 	m.Lock()
@@ -75,6 +76,6 @@ func SetTitle(title string) {
 	case n < last:
 		m.bytes[last] = '.'
 	case n == last && n+1 < len(m.bytes):
-		m.bytes[last] = ' ' // the title ends exactly here and this byte must be nonzero, so pad the title with a blank
+		m.bytes[last] = ' ' // the title's terminator would fall on this byte, so extend the title with a space
 	}
 }

@@ -1,3 +1,3 @@
-// Package race reports whether the program was built with the race detector. The detector does not see memory accesses
-// in assembly, and slows other code down tenfold.
+// Package race reports whether the program was built with the race detector. Callers need to know because the detector
+// does not see memory accesses in assembly, and because it slows Go code down tenfold.
 package race

@@ -18,7 +18,7 @@ type Item struct {
 	N   int    // the caller's identifier for the element
 }
 
-// Number returns an order-preserving key for x. Both zeros have the same key, and NaN sorts first.
+// Number returns an order-preserving key for x. +0 and -0 have the same key, and NaN sorts first.
 func Number(x float64) uint64 {
 	switch {
 	case x >= 0:
@@ -44,12 +44,12 @@ const (
 	smallInput  = 128     // up to this many items, a comparison sort is faster
 	cacheItems  = 1 << 15 // this many items and their copy fit in a core's cache
 	pauseEvery  = 4096    // items or comparisons between calls of Pause
-	maxPrefixes = 8       // texts that are equal in this many 8-byte prefixes are sorted by comparison
+	maxPrefixes = 8       // texts whose first maxPrefixes*8 bytes are equal are sorted by comparison
 )
 
 // Sorter sorts items and reuses its buffer between calls. The zero value is ready to use.
 type Sorter struct {
-	Pause func() // if not nil, called every few thousand moves or comparisons
+	Pause func() // if not nil, called every few thousand moves or comparisons, so that the caller can yield the CPU
 	spare []Item
 	steps int
 }
@@ -119,7 +119,7 @@ func (s *Sorter) sortByByte(dst, src []Item, shift uint) (next [256]int) {
 // SortTexts sorts items by text(item.N). Each Key must be the Prefix of its text, and is undefined afterwards.
 func (s *Sorter) SortTexts(items []Item, text func(n int) []byte) { s.sortFrom(1, items, text) }
 
-// sortFrom implements SortTexts for items whose keys hold the nth 8-byte prefix of their texts, counting from 1. The
+// sortFrom implements SortTexts for items whose keys hold the nth 8-byte chunk of their texts, counting from 1. The
 // texts must be equal in all earlier bytes.
 func (s *Sorter) sortFrom(nth int, items []Item, text func(n int) []byte) {
 	s.Sort(items)

@@ -14,7 +14,8 @@ type Source struct {
 	Time     string // commit time in UTC, such as 20261222180000
 }
 
-// dist/build sets these with linker flags, because packaged builds have no Go VCS information.
+// The packaging script dist/build sets these variables with linker flags, because its builds lack the version control
+// information that Go normally embeds.
 var commit, modified, committed string
 
 // Built returns the Source of this program, from the linker flags or else from Go's build information.

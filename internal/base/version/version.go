@@ -7,8 +7,8 @@ const Vermilion = "0.1.0"
 // Redis is the Redis version that the server, its tools and its files report. Clients use it to detect features.
 const Redis = "8.8.0"
 
-// With the setting "compatibility valkey", the server reports these two version numbers: one as its Valkey version, and
-// one (ValkeyRedis) as its Redis version.
+// With the setting "compatibility valkey", the server reports Valkey as its Valkey version and ValkeyRedis as its Redis
+// version.
 const (
 	Valkey      = "9.1.0"
 	ValkeyRedis = "7.2.4"

@@ -24,7 +24,7 @@ func Split(dst [][]byte, line, mem []byte) (words [][]byte, memory []byte, ok bo
 			return dst, mem, true
 		}
 		start := i
-		for i < len(line) && !endsPlain(line[i]) {
+		for i < len(line) && !endsUnquoted(line[i]) {
 			i++
 		}
 		if i == len(line) || (line[i] != '"' && line[i] != '\'') {
@@ -150,9 +150,9 @@ func unescape(c byte) byte {
 // IsSpace reports whether c is white space, like C's isspace.
 func IsSpace(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }
 
-// endsPlain reports whether c ends the unquoted part of a word. Vertical tab and form feed do not end a word, although
-// they count as white space before one.
-func endsPlain(c byte) bool {
+// endsUnquoted reports whether c ends the unquoted part of a word. Vertical tab and form feed do not end a word,
+// although they count as white space before one.
+func endsUnquoted(c byte) bool {
 	switch c {
 	case ' ', '\n', '\r', '\t', '"', '\'':
 		return true
