@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// NewStaging returns an empty staging keyspace, which can be filled while s is in use and then be passed to
-// ReplaceWith. The gate (the global big-reader lock) must be held exclusively.
+// NewStaging returns an empty staging keyspace: a second keyspace into which new data can be loaded while s is in use.
+// ReplaceWith then moves that data into s. The gate (the global big-reader lock) must be held exclusively.
 func (s *Space) NewStaging() (*Space, error) {
 	t, err := open(s.options)
 	if err != nil {
@@ -24,8 +24,8 @@ func (s *Space) NewStaging() (*Space, error) {
 // released in the background, after any running snapshot has ended. The gate must be held exclusively.
 func (s *Space) ReplaceWith(w *Worker, t *Space) { s.replaceWith(w, t, s.dbs) }
 
-// replaceWith is like ReplaceWith, for the case that only the databases in dbs have keys. Listeners are told that only
-// those databases were flushed, so they keep their state for the others.
+// replaceWith is like ReplaceWith, for the case that only the databases in dbs have keys. It reports a flush of only
+// those databases to the keyspace's change listeners, so the listeners keep their state for the other databases.
 func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 	for i, db := range s.dbs {
 		db.touchAllWatched(w, t.dbs[i])
@@ -44,7 +44,7 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 	s.publishUsed()
 	s.snapshotBit = t.snapshotBit
 	if s.snapshot != nil {
-		s.snapshot = nil // see Snapshot.End
+		s.snapshot = nil // the snapshot still reads the old arenas, so Snapshot.End releases them
 	} else {
 		go releaseArenas(old)
 	}

@@ -52,8 +52,8 @@ func (db *DB) SetRaw(w *Worker, k Key, val []byte, enc entry.Encoding, expiry in
 	return e
 }
 
-// overwrite frees any old value of k and returns an entry with shape (memory layout) s. The caller must write the
-// payload.
+// overwrite frees any old value of k and returns an entry with shape (memory layout) s. The caller must then store the
+// new value in the entry.
 func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.Entry {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
@@ -147,8 +147,8 @@ func StringLen(e entry.Entry) int {
 }
 
 // PrepareStringWrite must be called before the byte range [start, end) of a string is changed in place, because a
-// snapshot or a zero-copy reply may still need the old bytes. The range may extend beyond the string. e is the result
-// of Write for k, and may be nil.
+// snapshot or a zero-copy reply may still need the old bytes. The range may extend beyond the string. e is the entry
+// that DB.Write returned for k, and may be nil.
 func (db *DB) PrepareStringWrite(k Key, e entry.Entry, start, end int) {
 	if e.IsNil() {
 		return
@@ -161,7 +161,8 @@ func (db *DB) PrepareStringWrite(k Key, e entry.Entry, start, end int) {
 	}
 }
 
-// copyIfPinned moves e's out-of-line string to a new block if its block is pinned.
+// copyIfPinned moves e's out-of-line string (one stored outside the entry) to a new block if the current block is
+// pinned, for example by a zero-copy reply. The old bytes then stay unchanged when the string is modified.
 func copyIfPinned(a *arena.Arena, e entry.Entry) {
 	if r := a.Unshare(e.Root()); r != e.Root() {
 		types.MoveRoot(a, e, r)
@@ -169,8 +170,8 @@ func copyIfPinned(a *arena.Arena, e entry.Entry) {
 }
 
 // Resize sets the length of the string at k to n and returns the string for writing; see also PrepareStringWrite.
-// Resize creates a missing key, pads with zeros, keeps the expiry, and sets the encoding to raw. e is the result of
-// Write for k.
+// Resize creates a missing key, pads with zeros, keeps the expiry, and sets the encoding to raw. e is the entry that
+// DB.Write returned for k.
 func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 	a := db.arena(k)
 	switch {

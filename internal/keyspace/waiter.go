@@ -7,13 +7,13 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// Waiter is a blocked command, queued on each of the keys that it waits for. A worker that changes one of these keys
-// serves the waiter before any other worker can see the change.
+// Waiter is a blocked command, such as BLPOP, queued on each of the keys that it waits for. A worker that changes one
+// of these keys serves the waiter (completes its command) before any other worker can see the change.
 //
-// Serving a waiter removes it from the queues of all its keys and may change ExtraKeys. A writer must therefore lock
-// those keys too; see LockServing.
+// Serving a waiter removes it from the queues of all its Keys and may change its ExtraKeys. A worker that writes one of
+// the Keys must therefore lock all of these keys; see LockServing.
 type Waiter struct {
-	Keys         []Key // in the order in which they are tried
+	Keys         []Key // the awaited keys, in the order in which the command tries them
 	ExtraKeys    []Key // other keys that the command changes when it is served, such as the destination of BLMOVE
 	DB           *DB
 	Type         entry.Type // the type of value that the command waits for
@@ -22,12 +22,13 @@ type Waiter struct {
 	// Serve is called by the worker that changed k, under the locks of all the waiter's keys. It reports whether the
 	// waiter was served; if so, the waiter is removed from all queues.
 	Serve func(waiter *Waiter, w *Worker, k Key) bool
-	Owner any // for use by Serve, so that it need not be a closure
+	Owner any // arbitrary data for Serve, so that Serve need not be a closure
 }
 
 // waitList is the FIFO queue of the waiters for one key name, across all databases.
 type waitList struct {
-	key           Key // has its own copy of the name, because a waiter's memory may be reused once the waiter is served
+	// key holds a copy of the key name, because the memory of a waiter may be reused once that waiter is served.
+	key           Key
 	backing       []*Waiter
 	queue         []*Waiter // the subslice of the backing array that is in use
 	deleteWaiters int       // number of waiters with WakeOnDelete
@@ -155,13 +156,13 @@ func (db *DB) signal(w *Worker, sh *Shard, k Key) {
 		}
 	}
 	ready := ReadyKey{db, l.key}
-	if e.IsNil() { // copy the name: other workers may serve the waiters and reuse l before ServeDeleted runs
+	if e.IsNil() { // Copy the name, because other workers may serve the waiters and reuse l before ServeDeleted runs.
 		ready.Key = k.Clone()
 	}
 	w.Ready = append(w.Ready, ready)
 }
 
-// Signal marks k as ready for its waiters, as Modified does, although its value has not changed.
+// Signal marks k as ready for its waiters without a change to k's value. DB.Modified does the same after a change.
 func (db *DB) Signal(w *Worker, k Key) { db.signal(w, db.shardOf(k), k) }
 
 // signalAll calls signal for all awaited keys of the given databases. The gate (the global big-reader lock) must be
@@ -240,7 +241,9 @@ func (w *Worker) LockServing(db *DB, keys []Key) {
 		if set == w.held {
 			return
 		}
-		w.Unlock() // relock in ascending order; the queues may change meanwhile, hence the loop
+		// Shards must be locked in ascending order, so release them all and lock the larger set. The queues may change
+		// while no lock is held, so the loop then checks them again.
+		w.Unlock()
 		w.lockSet(&set)
 		w.compound = len(keys) > 1
 	}
@@ -255,8 +258,8 @@ func (w *Worker) anyWaiting(db *DB, keys []Key) bool {
 	return false
 }
 
-// addServingShards updates the bit set with the shards that serving k's waiters would access. It can inspect only the
-// queues in shards that are already locked.
+// addServingShards adds to set the shards that serving k's waiters would access. It can inspect only the queues in
+// shards that are already locked, so the caller must repeat the call after it has locked the added shards.
 func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 	i := w.s.partitionOf(k.Hash) & (len(w.s.shards) - 1)
 	set[i/64] |= 1 << (i % 64)
@@ -273,7 +276,7 @@ func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 	for _, waiter := range l.queue {
 		for _, other := range waiter.Keys {
 			i := w.s.partitionOf(other.Hash) & (len(w.s.shards) - 1)
-			set[i/64] |= 1 << (i % 64) // needed to remove the waiter from that queue
+			set[i/64] |= 1 << (i % 64) // the waiter must also be removed from the queue of the other key
 		}
 		for _, other := range waiter.ExtraKeys {
 			w.addServingShards(set, other)

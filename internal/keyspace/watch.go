@@ -25,10 +25,12 @@ type watchKey struct {
 
 // watch links one Watcher to one key. Both the Watcher and the key's shard refer to it.
 type watch struct {
-	client     *Watcher
-	db         *DB
-	key        Key
-	wasExpired bool // the key exists but had expired when it was watched; protected by the key's lock
+	watcher *Watcher
+	db      *DB
+	key     Key
+	// wasExpired is set if the key had expired but had not been deleted when it was watched. It is protected by the
+	// key's lock.
+	wasExpired bool
 }
 
 // Watch adds k, whose shard must be locked, to the watched keys.
@@ -40,12 +42,12 @@ func (wr *Watcher) Watch(w *Worker, db *DB, k Key) {
 	}
 	id := watchKey{db, string(k.Name)}
 	for _, other := range sh.watched[id] {
-		if other.client == wr {
+		if other.watcher == wr {
 			return
 		}
 	}
 	e, _ := db.find(k)
-	it := &watch{client: wr, db: db, key: k.Clone(), wasExpired: !e.IsNil() && db.Expired(w, e)}
+	it := &watch{watcher: wr, db: db, key: k.Clone(), wasExpired: !e.IsNil() && db.Expired(w, e)}
 	sh.addWatched(id, []*watch{it})
 	wr.watches = append(wr.watches, it)
 }
@@ -58,7 +60,8 @@ func (sh *Shard) addWatched(id watchKey, list []*watch) {
 	sh.watched[id] = append(sh.watched[id], list...)
 }
 
-// Unwatch removes all watches and clears the changed flag. w must hold the locks of all the keys, or no locks.
+// Unwatch removes all watches and clears the changed flag. w must hold either the locks of all watched keys or no locks
+// at all.
 func (wr *Watcher) Unwatch(w *Worker) {
 	for _, it := range wr.watches {
 		sh := it.db.shardOf(it.key)
@@ -94,7 +97,8 @@ func (sh *Shard) unwatch(it *watch) {
 	}
 }
 
-// Changed reports whether a watched key has changed. A false result is reliable only while all the keys are locked.
+// Changed reports whether a watched key has changed. A false result is reliable only while all watched keys are locked,
+// because otherwise another worker can change a key at any moment.
 func (wr *Watcher) Changed() bool { return wr.changed.Load() }
 
 // Expired reports whether a watched key has expired since it was watched. All the keys must be locked.
@@ -126,8 +130,8 @@ func (wr *Watcher) Bytes() int64 {
 	return int64(len(wr.watches)) * int64(unsafe.Sizeof(watch{})+unsafe.Sizeof(wr))
 }
 
-// touchWatched marks the watchers of k as changed. It removes their watches from k's list, because further changes make
-// no difference to them.
+// touchWatched marks the watchers of k as changed. It also removes their watches from k's list, because a watcher that
+// is already marked need not be notified of further changes.
 func (db *DB) touchWatched(sh *Shard, k Key) {
 	list := sh.watched[watchKey{db, string(k.Name)}]
 	if list == nil {
@@ -139,7 +143,7 @@ func (db *DB) touchWatched(sh *Shard, k Key) {
 	for _, it := range list {
 		switch {
 		case !it.wasExpired:
-			it.client.changed.Store(true)
+			it.watcher.changed.Store(true)
 		case absent:
 			it.wasExpired = false // the key already counted as missing, so this is not a change
 			kept = append(kept, it)
@@ -193,7 +197,7 @@ func (db *DB) touchReplaced(w *Worker, sh *Shard, id watchKey, list []*watch, re
 			it.wasExpired = stale
 			kept = append(kept, it)
 		default:
-			it.client.changed.Store(true)
+			it.watcher.changed.Store(true)
 		}
 	}
 	sh.keepWatched(id, list, kept)

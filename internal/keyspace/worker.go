@@ -17,21 +17,23 @@ import (
 // The gate is the global big-reader lock. A worker that is inside the gate holds it in shared mode, and a worker that
 // has closed the gate holds it exclusively. See the package comment.
 type Worker struct {
-	Now          int64 // the current command's Unix time in ms; set by the owner
-	Dirty        int64 // number of changes, for rdb_changes_since_last_save
-	Stats        Stats
-	Rng          *rand.Rand
-	NoEvents     bool              // publish no keyspace events, as during loading
-	FromMaster   bool              // the worker runs a master's commands, for which keys do not expire
-	NoTouch      bool              // do not update access clocks
+	Now      int64 // the current command's Unix time in ms; set by the owner
+	Dirty    int64 // number of changes, for rdb_changes_since_last_save
+	Stats    Stats
+	Rng      *rand.Rand
+	NoEvents bool // publish no keyspace events, as during loading
+	// the worker runs commands replicated from a master; these commands see expired keys as live
+	FromMaster   bool
+	NoTouch      bool              // do not update the LRU or LFU clocks of accessed keys
 	ImportSource bool              // the client has set CLIENT IMPORT-SOURCE and can access expired keys
-	Record       Record            // for use by Hooks.Log
-	LogTo        LogTarget         // the receivers of the records being propagated
-	Ready        []ReadyKey        // keys with waiters that the current command has changed
+	Record       Record            // buffer in which Hooks.Log serializes the commands to propagate
+	LogTo        LogTarget         // where commands are propagated: to the AOF, the replicas, or both
+	Ready        []ReadyKey        // keys that the current command has changed and that blocked commands wait for
 	Debt         backpressure.Debt // items that the worker has added to overloaded background queues
 
-	// Backpressure is set by a listener whose background work cannot keep up with the worker's writes. The worker's
-	// owner should clear the field, call the function, and pause the writing client until the listener calls resume.
+	// Backpressure is set by a change listener whose background work cannot keep up with the worker's writes. The
+	// worker's owner should then clear the field, call the function with a resume callback, and pause the writing
+	// client until the listener calls that callback.
 	Backpressure func(resume func())
 
 	served int // number of keys in Ready that ServeReady has handled
@@ -43,10 +45,10 @@ type Worker struct {
 	name   []byte      // scratch for a key name
 	pool   evictionPool
 	unit   unit
-	scope  *Scope // only in the invariants build
+	scope  *Scope // the keys that the command's ACL check covered; set only in builds with the invariants tag
 
-	compound bool       // see MarkCompound
-	writing  []*SeqLock // see BeginWrite
+	compound bool       // the command may make several changes before it unlocks; see MarkCompound
+	writing  []*SeqLock // sequence locks that the worker is writing; see BeginWrite
 
 	visitedLists []*waitList // scratch for LockServing
 
@@ -224,7 +226,8 @@ func (w *Worker) lock(i int) {
 	}
 }
 
-// Unlock unlocks all shards that the worker holds and publishes their memory use.
+// Unlock unlocks all shards that the worker holds. It first updates each shard's atomic memory counter, which other
+// goroutines read without the lock.
 func (w *Worker) Unlock() {
 	if w.closed {
 		w.s.publishUsed()

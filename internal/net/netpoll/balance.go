@@ -2,10 +2,11 @@ package netpoll
 
 import "time"
 
-// balance decides whether the first event loop serves all connections or all loops share them. A single loop behaves
-// like a single-threaded server: commands of different clients run in arrival order, and no command waits for another
-// thread to wake up. The loops therefore share connections only while one loop would be too slow. Once they share, they
-// do so for a minimum time, because migrating connections is costly.
+// balance decides between two modes: in single mode the first event loop serves all connections, and in shared mode the
+// connections are spread over all loops. A single loop behaves like a single-threaded server: commands of different
+// clients run in arrival order, and no command waits for another thread to wake up. Shared mode is therefore used only
+// while one loop would be too slow. It lasts for a minimum time, because each change of mode migrates connections,
+// which is costly.
 //
 //	        saturated for 50 ms, or nearly saturated for a second
 //	single ────────────────────────────────────────────────────────> shared
@@ -19,23 +20,24 @@ type balance struct {
 }
 
 const (
-	// balanceEvery is the minimum sampling interval.
-	balanceEvery = 10 * time.Millisecond
-	// balanceIdle is the sampling interval while there are few socket reads. At such a low load, querying the CPU clock
-	// more often would cost more than serving the clients.
-	balanceIdle = 100 * time.Millisecond
-	// fullLoad is the fraction of a core at which a loop counts as saturated.
-	fullLoad = 0.9
-	// fullTime is how long a loop may be saturated before the loops start sharing. It is longer than the bursts of
-	// clients that wait for their replies.
-	fullTime = 50 * time.Millisecond
+	// minSampleInterval is the minimum time between two samples of the load.
+	minSampleInterval = 10 * time.Millisecond
+	// idleSampleInterval is the sampling interval while there are few socket reads. At such a low load, querying the
+	// CPU clock more often would cost more than serving the clients.
+	idleSampleInterval = 100 * time.Millisecond
+	// saturatedLoad is the fraction of a core at which a loop counts as saturated.
+	saturatedLoad = 0.9
+	// maxSaturatedTime is how long the first loop may be saturated before shared mode starts. Clients that wait for
+	// their replies cause only shorter bursts of load, so they do not trigger shared mode.
+	maxSaturatedTime = 50 * time.Millisecond
 	// manyReads is the minimum number of socket reads per sample for a load to count as coming from many connections.
-	// Sharing would not help a single connection with slow commands.
+	// Saturation with fewer reads is ignored, because more loops would not help a single connection with slow commands.
 	manyReads = 20
-	// The loops start sharing at an average load of highLoad, even with few connections, and stop at lowLoad.
+	// Shared mode starts when the average load reaches highLoad, even with few connections. It ends when the average
+	// falls to lowLoad. Both are fractions of a core.
 	highLoad = 0.8
 	lowLoad  = 0.4
-	// minShareTime is the minimum time for which the loops share.
+	// minShareTime is the minimum duration of shared mode.
 	minShareTime = 3 * time.Second
 )
 
@@ -46,7 +48,7 @@ func (b *balance) update(elapsed, cpuTime time.Duration, reads uint64) (changed 
 	load := float64(cpuTime) / float64(elapsed)
 	b.load += (load - b.load) * min(1, elapsed.Seconds())
 	b.modeAge += elapsed
-	if load >= fullLoad && reads >= manyReads {
+	if load >= saturatedLoad && reads >= manyReads {
 		b.saturatedFor += elapsed
 	} else {
 		b.saturatedFor = 0
@@ -55,7 +57,7 @@ func (b *balance) update(elapsed, cpuTime time.Duration, reads uint64) (changed 
 	if b.shared {
 		b.shared = b.modeAge < minShareTime || b.load > lowLoad
 	} else {
-		b.shared = b.saturatedFor >= fullTime || b.load >= highLoad
+		b.shared = b.saturatedFor >= maxSaturatedTime || b.load >= highLoad
 	}
 	if b.shared == wasShared {
 		return false

@@ -22,7 +22,7 @@ func play(t *testing.T, phases ...phase) (changes []time.Duration) {
 	b, now := &balance{}, time.Duration(0)
 	for _, p := range phases {
 		for end := now + p.lasts; now < end; {
-			elapsed := balanceEvery + time.Duration(rng.Int64N(int64(time.Millisecond)))
+			elapsed := minSampleInterval + time.Duration(rng.Int64N(int64(time.Millisecond)))
 			if p.reads == 0 {
 				elapsed = min(100*time.Millisecond, end-now) // only ticks wake the loop
 			}

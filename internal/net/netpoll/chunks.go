@@ -20,9 +20,11 @@ func freeBlock(b []byte) {
 
 // chunk is one segment of a chunks queue.
 type chunk struct {
-	b       []byte
-	block   *[blockSize]byte // pooled block to free with this chunk; nil if there is none or a later chunk shares it
-	release func()           // releases b if it is a pinned (zero-copy) buffer; nil if the queue owns b
+	b []byte
+	// block is the pooled block to free with this chunk. It is nil if b is not in a pooled block, or if a later chunk
+	// uses the rest of the block and will free it.
+	block   *[blockSize]byte
+	release func() // releases b if it is a pinned (zero-copy) buffer; nil if the queue owns b
 }
 
 func (c *chunk) free() {
@@ -54,8 +56,9 @@ func (q *chunks) add(p []byte) {
 	}
 }
 
-// writableTail returns a chunk with free capacity at the end of the queue, adding one if necessary. After a pinned
-// chunk, the new chunk reuses the rest of the preceding block, because only a few protocol bytes separate large values.
+// writableTail returns a chunk with free capacity at the end of the queue, adding one if necessary. A chunk added after
+// a pinned chunk uses the remaining space of the block before the pinned chunk. Often only a few protocol bytes
+// separate two pinned values, so a new block each time would be almost entirely wasted.
 func (q *chunks) writableTail() *chunk {
 	last := len(q.list) - 1
 	if last >= q.head && len(q.list[last].b) < cap(q.list[last].b) {

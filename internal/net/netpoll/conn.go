@@ -13,24 +13,27 @@ type Conn struct {
 	UserData any
 
 	// LowPriority defers the connection's input in each turn until the other connections have been served and their
-	// output has been sent. All low-priority connections together get half as much time as the others, but at least one
-	// is served per turn. The handler sets it for clients with slow requests.
+	// output has been sent. The handler sets it for clients with slow requests. In each turn, the low-priority
+	// connections together get half as much time as the other connections took. At least one low-priority connection is
+	// served per turn.
 	LowPriority bool
 
-	loop       *Loop
-	link       link
-	slot       int    // index in loop.conns
-	generation uint32 // value of sharing.generation when the loop was chosen
+	loop *Loop
+	link link
+	slot int // index in loop.conns
+	// value of sharing.generation when the connection was assigned to its loop; if outdated, the connection may migrate
+	generation uint32
 
 	// input[off:] is the unconsumed input. Both fields are zero if there is none.
 	input []byte
 	off   int
-	want  int // set by Want; applies to the next read
+	want  int // total input length that the handler needs; set by Want for the next read
 	seen  int // see InputSeen
 
 	releaseInput func() // releases the input buffer if the handler supplied it; see UseReceiveBuffer
 
-	// The output of this turn is in the loop's shared buffers, and is sent after the older output in backlog.
+	// The output of this turn is a linked list of ranges in the loop's shared buffers. It is sent after backlog, which
+	// holds the unsent output of earlier turns.
 	firstRange, lastRange int32 // index+1 into loop.ranges, or 0
 	turnBytes             int
 	backlog               chunks
@@ -41,13 +44,14 @@ type Conn struct {
 	finishing    bool  // set by CloseAfterReply: no more input, close when all output is written
 	paused       bool
 	ignoreHangup bool // see IgnoreHangup
-	dirty        bool // in loop.dirty
-	resumed      bool // in loop.resumed or loop.deferred
+	dirty        bool // has output to send, and is listed in loop.dirty
+	resumed      bool // has input due for delivery, and is listed in loop.resumed or loop.deferred
 }
 
 // link is the transport of a connection: a descriptor in an epoll set, or a net.Conn with its goroutines.
 type link interface {
-	// start starts delivering input. It is called after Open, and again after a migration.
+	// start starts delivering input. It is called after Handler.Open, and again after the connection has migrated to
+	// another loop.
 	start() error
 	// send sends or queues the output of the turn.
 	send()
@@ -87,7 +91,8 @@ func (c *Conn) SetNoDelay(on bool) {
 // except for a reply that is still open (between Begin and End).
 func (c *Conn) Unsent() int { return c.turnBytes + c.backlog.size + c.link.inFlight() }
 
-// PinnedBytes returns how many of the Unsent bytes are in pinned buffers, and so use no memory of the connection.
+// PinnedBytes returns how many of the Unsent bytes were added by WritePinned. These bytes were not copied, so they do
+// not count as memory of the connection.
 func (c *Conn) PinnedBytes() int { return c.backlog.pinned }
 
 // HasBacklog reports whether output is queued because the kernel did not accept it in an earlier turn.
@@ -96,8 +101,8 @@ func (c *Conn) HasBacklog() bool { return c.backlog.size > 0 }
 // InputLen returns the number of unconsumed input bytes.
 func (c *Conn) InputLen() int { return len(c.input) - c.off }
 
-// InputSeen returns how many of the bytes passed to Data were also passed to the previous call, which left them
-// unconsumed.
+// InputSeen returns the number of bytes at the start of the current Handler.Data input that the previous call of Data
+// already received but did not consume.
 func (c *Conn) InputSeen() int { return c.seen }
 
 // InputCap returns the size of the connection's private input buffer, or 0 if it has none.
@@ -109,8 +114,10 @@ func (c *Conn) Want(n int) { c.want = n }
 
 // UseReceiveBuffer makes the connection read directly into the handler's buffer buf. It must be called during Data,
 // after Want, and only if SupportsZeroCopy is true. buf must start with a copy of the bytes that Data leaves
-// unconsumed. The connection uses buf until Data consumes anything, buf is full, or the connection closes. It then
-// calls release on the loop's goroutine, as described for WritePinned.
+// unconsumed.
+//
+// The connection stops using buf when a later call of Data consumes input, when buf is full, or when the connection
+// closes. It then calls release on the loop's goroutine, as described for WritePinned.
 func (c *Conn) UseReceiveBuffer(buf []byte, release func()) {
 	c.loop.receiveBuf, c.loop.releaseReceiveBuf = buf, release
 }
@@ -175,8 +182,9 @@ func (c *Conn) ResumeRead() {
 	}
 }
 
-// IgnoreHangup keeps the connection open until the current or next pause ends, even if the peer hangs up. The input
-// received before the hangup is then passed to Data.
+// IgnoreHangup keeps a paused connection open even if the peer hangs up. It applies to the current pause or, if the
+// connection is not paused, to the next one. When that pause ends, the input received before the hangup is passed to
+// Data.
 func (c *Conn) IgnoreHangup() { c.ignoreHangup = true }
 
 // Paused reports whether PauseRead is in force.

@@ -33,25 +33,30 @@
 //
 // # Input
 //
-// A connection reads into the loop's shared 64 KiB buffer, after a copy of its unconsumed input. Only incomplete input
-// is kept in a private buffer. If [Conn.Want] announces a large argument, the private buffer is allocated once at that
-// size and the kernel copies directly into it; on Linux the read waits until all of it has arrived (lowwater_linux.go).
-// The handler can supply that buffer with [Conn.UseReceiveBuffer]. An idle connection has no buffer and uses less than
-// 400 bytes.
+// Before each read, a connection's unconsumed input is copied to the start of the loop's shared 64 KiB buffer, and the
+// new bytes are read in behind it. Between reads, a connection has a private buffer only if it has incomplete input.
+//
+// If [Conn.Want] announces a large argument, the private buffer is allocated once at that size and the kernel copies
+// directly into it; on Linux the read waits until all of it has arrived (lowwater_linux.go). The handler can supply
+// that buffer with [Conn.UseReceiveBuffer]. An idle connection has no buffer and uses less than 400 bytes.
 //
 // # Transports
 //
-// On Linux each loop has its own edge-triggered epoll set and uses raw system calls. In a minimal GET/SET server,
-// entering and leaving the Go scheduler around read, write and wait took a tenth of the time of a small command. While
-// requests are frequent, a loop also keeps its P (scheduler processor) while it waits, so GOMAXPROCS should exceed the
-// number of loops. With two loops, other goroutines waited up to 34 ms with two Ps, and up to 3 ms with three. A signal
-// interrupts a raw wait, so the wait does not delay a stop-the-world. A mostly idle loop waits in the runtime's poller
-// instead (sleep_linux.go), which at 20 requests per second cuts CPU time from 16 to 6 ms per second.
+// On Linux each loop has its own edge-triggered epoll set and uses raw system calls. These bypass the Go scheduler,
+// whose bookkeeping around system calls took a tenth of the time of a small command in a minimal GET/SET server.
 //
-// The portable transport is used on other systems, with [Options.Portable], and for adopted connections that are not
-// TCP sockets. It has two goroutines per connection: a reader that hands each read to the loop and waits until it is
-// consumed, and a writer that runs while there is output. It differs in two ways: an idle connection has a 4 KiB read
-// buffer, and a paused connection detects a hangup only while less than 64 KiB are unread.
+// While requests are frequent, a loop keeps its P (scheduler processor) even while it waits for events. GOMAXPROCS
+// should therefore exceed the number of loops, so that a P remains for other goroutines. In a test with two loops,
+// those goroutines waited up to 34 ms with GOMAXPROCS=2, and up to 3 ms with GOMAXPROCS=3. The wait does not delay a
+// stop-the-world pause, because the runtime's preemption signal interrupts it. A mostly idle loop waits in the
+// runtime's poller instead (sleep_linux.go), which at 20 requests per second cuts CPU time from 16 to 6 ms per second.
+//
+// The portable transport is used on other systems, with [Options.Portable], and for connections passed to [Poll.Adopt]
+// that are not TCP sockets.
+//
+// This transport has two goroutines per connection: a reader that hands each read to the loop and waits until it is
+// consumed, and a writer that runs while there is output. It behaves differently from epoll in two ways: an idle
+// connection has a 4 KiB read buffer, and a paused connection detects a hangup only while less than 64 KiB are unread.
 //
 // # TLS
 //

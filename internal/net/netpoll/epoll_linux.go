@@ -15,15 +15,15 @@ const eventsPerWait = 512
 
 // epoll implements waiter with an epoll set that belongs to one event loop.
 type epoll struct {
-	fd        int
-	wakeFd    int
-	timer     threadTimer
-	pace      pace
-	parked    parked
-	yielded   time.Duration // time of the last yield; see yieldEvery
-	woken     time.Duration // time of the last thread wakeup; see wakeEvery
-	hadEvents bool          // the last wait ended because of events or posted functions
-	events    [eventsPerWait]unix.EpollEvent
+	fd             int
+	wakeFd         int
+	timer          threadTimer
+	sleepRate      sleepRate
+	parked         parked
+	lastYield      time.Duration // when the loop last yielded to other goroutines; see yieldEvery
+	lastThreadWake time.Duration // when the loop last made the Go runtime wake a thread; see wakeEvery
+	hadEvents      bool          // the last wait ended because of events or posted functions
+	events         [eventsPerWait]unix.EpollEvent
 
 	pending      []*fdConn // connections with pending work that epoll will not report again
 	pendingSpare []*fdConn // double buffer for pending
@@ -45,7 +45,7 @@ func newWaiter(portable bool) (waiter, error) {
 		unix.Close(fd)
 		return nil, err
 	}
-	// Edge-triggered: each write is one event, and the counter need not be read back.
+	// The eventfd is edge-triggered, so each write to it produces one event, and its counter never has to be read.
 	ev := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: wakeToken}
 	if err := unix.EpollCtl(fd, unix.EPOLL_CTL_ADD, wakeFd, &ev); err != nil {
 		unix.Close(fd)
@@ -87,7 +87,8 @@ func (e *epoll) wait(l *Loop) {
 	}
 	l.publish()
 	n := 0
-	// From here on, Post wakes the loop. Check the inbox again for a post that arrived just before.
+	// Once asleep is set, Post wakes the loop. A function posted just before that causes no wakeup, so check the inbox
+	// again before sleeping.
 	l.inbox.asleep.Store(true)
 	if !l.inbox.nonEmpty.Load() {
 		n = e.sleep(l)
@@ -138,9 +139,10 @@ func (e *epoll) dispatch(l *Loop, n int) {
 			l.afterEvent()
 		}
 	}
-	if len(l.leaving) > 0 {
-		for _, m := range l.moveLeaving() {
-			if !m.Conn.closed { // another connection may have closed it, and its descriptor may have been reused
+	if len(l.migrating) > 0 {
+		for _, m := range l.runMigrations() {
+			// A command on another connection may have closed this one, and its descriptor may have been reused since.
+			if !m.Conn.closed {
 				m.Conn.link.(*fdConn).handleEvents(m.events)
 				l.afterEvent()
 			}
@@ -148,9 +150,10 @@ func (e *epoll) dispatch(l *Loop, n int) {
 	}
 }
 
-// fdConn is a connection whose descriptor is in its loop's epoll set. The set is edge-triggered, which saves one socket
-// poll per event. In exchange, unfinished work must be tracked in fdConn.unhandled and epoll.pending. A short read
-// means that the socket is drained, so no second read is needed.
+// fdConn is a connection whose descriptor is in its loop's epoll set. The set is edge-triggered, which saves the kernel
+// from polling the socket again after each event. Because epoll then reports each event only once, unfinished work must
+// be tracked in fdConn.unhandled and epoll.pending. A short read means that the socket is drained, so no second read is
+// needed.
 type fdConn struct {
 	Conn
 	fd        int
@@ -158,7 +161,7 @@ type fdConn struct {
 	unhandled uint32 // events reported but not yet handled
 	pending   bool   // in epoll.pending
 
-	lowWater int32 // see setLowWater
+	lowWater int32 // the socket's SO_RCVLOWAT, or 0 for the default; see setLowWater
 
 	cipher    *tlsTransport // nil without TLS
 	readAhead *ReadAhead    // input that was read earlier and is delivered before the socket's, or nil
@@ -245,7 +248,8 @@ func (f *fdConn) release() {
 	if f.cipher != nil {
 		f.cipher.release()
 	}
-	syscall.RawSyscall(unix.SYS_CLOSE, uintptr(f.fd), 0, 0) // a non-raw system call may wake a runtime thread
+	// Use a raw system call, because a normal one may wake a thread of the Go runtime.
+	syscall.RawSyscall(unix.SYS_CLOSE, uintptr(f.fd), 0, 0)
 }
 
 func (f *fdConn) hungUp() bool {
@@ -349,7 +353,8 @@ func (f *fdConn) receive(buf []byte) (n int, err error) {
 }
 
 // receiveAhead implements receive while there is buffered read-ahead input. For every two bytes that it returns, it
-// moves up to one byte from the socket to the read-ahead buffer.
+// moves up to one byte from the socket to the read-ahead buffer. The buffer therefore shrinks, while the peer can still
+// keep sending.
 func (f *fdConn) receiveAhead(buf []byte) (n int, err error) {
 	a := f.readAhead
 	n = a.take(buf[:max(1, len(buf)/3*2)])

@@ -24,8 +24,8 @@ type Handler interface {
 	// output is written. Output produced during Flush is sent in the same turn.
 	Flush(l *Loop)
 
-	// Tick is called once per Options.Period. If it returns true and the loop then stays idle, the next call is delayed
-	// until restPeriods periods have passed.
+	// Tick is called once per Options.Period. If it returns true and the loop then has no events, the next call comes
+	// only after restPeriods periods, so that an idle process wakes up less often.
 	Tick(l *Loop, now time.Time) (mayRest bool)
 }
 
@@ -55,7 +55,8 @@ type Info struct {
 	Path   string         // Unix only: the listener's path
 	TLS    bool           // encrypted
 
-	// Preferred may be set by Options.Accept when it admits a connection. This package does not use it.
+	// Preferred marks a connection from a priority client. Options.Accept may set it for the server's own use; this
+	// package ignores it.
 	Preferred bool
 }
 
@@ -97,13 +98,16 @@ type Options struct {
 	// the listener backs off before it retries. It runs on the listener's goroutine.
 	AcceptFailed func(ln *Listener, err error)
 
-	// Move, if set, makes the number of active loops follow the load: the first loop serves all connections while it
-	// can keep up. Move is called on the old loop's goroutine with the connections that are about to migrate. It
-	// updates the handler's state and calls Move.Go for each connection that may migrate. It applies only on Linux.
+	// Move, if set, makes the number of active loops follow the load. The first loop serves all connections while it
+	// can keep up, and under higher load connections migrate to the other loops. This applies only on Linux.
+	//
+	// The function is called on the old loop's goroutine with the connections that are about to migrate. It must update
+	// the handler's state and call the Go method of each migration that it allows.
 	Move func(from *Loop, moves []Move)
 
 	// LeaveThread, if set, is called before a loop may switch to another OS thread, and when the loop ends. It releases
-	// thread-bound state, such as coroutines, and reports whether it succeeded. If not, the loop keeps its thread.
+	// thread-bound state, such as coroutines, and reports whether it succeeded. If it returns false, the loop stays on
+	// its thread.
 	LeaveThread func(l *Loop) bool
 
 	// Portable selects the goroutine-based transport even where epoll is available.

@@ -6,12 +6,13 @@ const (
 	sharedSize        = 64 << 10 // size of a loop's shared read buffer
 	maxSharedLeftover = sharedSize / 2
 	maxRead           = 1 << 20 // maximum bytes read from one connection per turn (event loop iteration)
-	spareKeep         = 1 << 20 // largest private buffer that a loop keeps for reuse
+	maxSpareInput     = 1 << 20 // largest private buffer that a loop keeps for reuse
 )
 
-// readBuffer returns the buffer for the next read, which starts with the unconsumed input, and the length of that
-// input. private reports whether the buffer is the connection's own rather than the loop's shared buffer. Small
-// leftovers are copied to the shared buffer, so that a pipeline is always read 64 KiB at a time.
+// readBuffer returns the buffer for the next read. The buffer starts with the connection's unconsumed input, whose
+// length is numBuffered. private reports whether the buffer is the connection's own rather than the loop's shared
+// buffer. A small amount of unconsumed input is copied to the shared buffer, so that a pipeline is always read 64 KiB
+// at a time.
 func (c *Conn) readBuffer() (buf []byte, numBuffered int, private bool) {
 	unread := c.input[c.off:]
 	numBuffered = len(unread)
@@ -38,8 +39,8 @@ func (c *Conn) readBuffer() (buf []byte, numBuffered int, private bool) {
 }
 
 // deliver passes data, which holds all unconsumed input, to the handler and saves the part that the handler does not
-// consume. If private is true, data starts at c.input[c.off]; otherwise it is in the buffer of the loop or of a reader
-// goroutine.
+// consume. If private is true, data starts at c.input[c.off]. Otherwise data is in the loop's shared buffer or, with
+// the portable transport, in the buffer of the connection's reader goroutine.
 func (l *Loop) deliver(c *Conn, data []byte, private bool) {
 	if private {
 		c.input = c.input[:c.off+len(data)]
@@ -109,12 +110,12 @@ func (l *Loop) freeInput(c *Conn) {
 		release()
 	case cap(b) <= blockSize:
 		freeBlock(b)
-	case cap(b) <= spareKeep && cap(b) > cap(l.spare):
+	case cap(b) <= maxSpareInput && cap(b) > cap(l.spare):
 		l.spare = b
 	}
 }
 
-// deferInput queues the connection for deliverDeferred.
+// deferInput queues a low-priority connection, so that deliverDeferred delivers its input later.
 func (c *Conn) deferInput() {
 	if !c.resumed {
 		c.resumed = true

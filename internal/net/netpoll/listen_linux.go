@@ -18,8 +18,10 @@ const acceptFlags = unix.SOCK_NONBLOCK | unix.SOCK_CLOEXEC
 
 // fdAcceptor is a listening socket whose connections the event loops accept as raw descriptors. The socket is in the
 // epoll set of every active loop, and the kernel wakes one sleeping loop per connection (EPOLLEXCLUSIVE). A separate
-// accept thread would add a scheduling delay under CPU contention. If accept fails, the loop removes the socket from
-// its epoll set and notifies the Listener, which later adds the socket to all sets again.
+// accept thread would add a scheduling delay under CPU contention.
+//
+// If accept fails, the loop removes the socket from its epoll set, so that it does not spin on the error. It also
+// notifies the Listener, which adds the socket again after a backoff delay.
 type fdAcceptor struct {
 	kind   Kind
 	path   string // path of a Unix socket, removed on close
@@ -77,7 +79,7 @@ func listenUnix(p *Poll, path string, perm os.FileMode) (acceptor, error) {
 		unix.Close(fd)
 		return nil, &ListenError{"bind", path, err}
 	}
-	// Do this before listen, so that no client connects under the default permissions.
+	// Set the permissions before calling listen, so that no client can connect under the default permissions.
 	op, err := "chmod", error(nil)
 	if perm != 0 {
 		err = os.Chmod(path, perm)
@@ -138,14 +140,15 @@ func (a *fdAcceptor) watch(p *Poll) error {
 		return net.ErrClosed
 	}
 	select {
-	case <-a.failed: // discard a concurrent failure of another loop
+	case <-a.failed:
+		// Discard any failure that another loop has reported meanwhile, because all loops are about to retry.
 	default:
 	}
 	sharing := p.Sharing()
 	for i, l := range p.loops {
 		set := l.waiter.(*epoll).fd
 		if i > 0 && !sharing {
-			_ = unix.EpollCtl(set, unix.EPOLL_CTL_DEL, a.fd, nil) // it may not be in the set
+			_ = unix.EpollCtl(set, unix.EPOLL_CTL_DEL, a.fd, nil) // fails harmlessly if the socket is not in the set
 			continue
 		}
 		ev := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLEXCLUSIVE, Fd: a.token}
@@ -207,8 +210,8 @@ func (a *fdAcceptor) adopt(l *Loop, fd int, remote netip.AddrPort) {
 	}
 	to := p.pickLoop(l.Index)
 	c := newFdConn(to, fd, info)
-	// Register the connection later, after a.mu is released, because Handler.Open may wait for a goroutine that is
-	// closing the listening socket.
+	// Register the connection only after a.mu is released. Registering calls Handler.Open, which may wait for a
+	// goroutine that is closing the listening socket. That goroutine needs a.mu, so the two would deadlock.
 	if to == l {
 		l.accepted = append(l.accepted, c)
 	} else if !to.Post(func() { to.register(c) }) {
@@ -270,7 +273,7 @@ func newConn(l *Loop, nc net.Conn, info Info) *Conn {
 	if _, ok := l.waiter.(*epoll); ok {
 		switch t := nc.(type) {
 		case *net.TCPConn:
-			if fd, err := descriptorOf(t); err == nil {
+			if fd, err := takeDescriptor(t); err == nil {
 				return newFdConn(l, fd, info)
 			}
 		case *tls.Conn:
@@ -287,8 +290,8 @@ func newConn(l *Loop, nc net.Conn, info Info) *Conn {
 	return newStream(l, nc, info)
 }
 
-// descriptorOf duplicates the descriptor of t and closes t.
-func descriptorOf(t *net.TCPConn) (fd int, err error) {
+// takeDescriptor duplicates the descriptor of t and closes t.
+func takeDescriptor(t *net.TCPConn) (fd int, err error) {
 	raw, err := t.SyscallConn()
 	if err != nil {
 		return -1, err

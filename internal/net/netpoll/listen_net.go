@@ -14,7 +14,8 @@ func netListenTCP(p *Poll, ap netip.AddrPort, secure Secure) (acceptor, netip.Ad
 	if ap.Addr().Is4() {
 		network = "tcp4"
 	}
-	// Keepalive is configured per connection, from the current setting.
+	// Disable the default keepalive, because netAcceptor.accept applies the current keepalive setting to each
+	// connection.
 	lc := net.ListenConfig{KeepAliveConfig: net.KeepAliveConfig{Enable: false}, KeepAlive: -1}
 	lc.SetMultipathTCP(p.opts.Multipath)
 	lc.Control = func(_, _ string, c syscall.RawConn) error {

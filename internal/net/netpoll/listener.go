@@ -78,8 +78,9 @@ func (p *Poll) Listen(network, addr string) (*Listener, error) {
 // ctx is canceled. It returns the encrypted connection and its initial UserData, or closes nc and returns nil.
 type Secure func(ctx context.Context, nc net.Conn, info *Info) (secured net.Conn, data any)
 
-// ListenSecure is like Listen, but connections join a loop only after handshake has succeeded. Options.Accept runs
-// before the handshake, and its rejection message is not sent. The listener uses the system's default backlog.
+// ListenSecure is like Listen, but a connection joins a loop only after the handshake function has succeeded.
+// Options.Accept runs before the handshake. Its rejection message is not sent, because a TLS client could not read
+// plaintext. The listener uses the system's default backlog.
 func (p *Poll) ListenSecure(network, addr string, handshake Secure) (*Listener, error) {
 	ap, err := resolve(network, addr)
 	if err != nil {
@@ -190,8 +191,8 @@ func (p *Poll) admit(info *Info) (msg []byte, ok bool) {
 	return msg, ok
 }
 
-// rejectStream sends msg to a rejected connection and closes it. The write does not normally block, because the socket
-// is new.
+// rejectStream sends msg to a rejected connection and closes it. The write does not normally block, because the send
+// buffer of a new socket is empty.
 func rejectStream(nc net.Conn, msg []byte) {
 	if len(msg) > 0 {
 		nc.SetWriteDeadline(time.Now().Add(time.Second))

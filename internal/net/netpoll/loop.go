@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// wakeToken identifies the wakeup eventfd in epoll events. Connections use their slot numbers, and acceptors use values
-// below wakeToken.
+// wakeToken identifies the wakeup eventfd in epoll events. A connection is identified by its slot (its index in
+// Loop.conns), and a listening socket by a value below wakeToken.
 const wakeToken = -1
 
 // tickEvery is the default for Options.Period.
@@ -42,8 +42,8 @@ type Loop struct {
 	receiveBuf        []byte // passed to UseReceiveBuffer during the current call of Data
 	releaseReceiveBuf func()
 
-	turn            []turnBuf // output of this turn, by nesting depth
-	depth           int       // number of open replies
+	turn            []turnBuf // output buffers of this turn, one for each nesting depth of Conn.Begin
+	depth           int       // number of replies that are open, that is, between Conn.Begin and Conn.End
 	turnBytes       int
 	ranges          []outRange
 	dirty           []*Conn // connections with output to send
@@ -54,7 +54,7 @@ type Loop struct {
 
 	sent []*Conn // connections whose WhenSent callback is due
 
-	leaving []Move // readable connections that are about to migrate
+	migrating []Move // readable connections that are about to migrate to another loop
 
 	resumedSpare []*Conn // double buffer for resumed
 	sentSpare    []*Conn // double buffer for sent
@@ -85,7 +85,7 @@ type waiter interface {
 	cpuTime() time.Duration
 	// unregister undoes link.start for a connection that migrates to another loop.
 	unregister(c *Conn)
-	// close releases the waiter's resources. The loop does not call wake afterwards.
+	// close releases the waiter's resources. wake must not be called afterwards.
 	close()
 }
 
@@ -93,7 +93,7 @@ type waiter interface {
 type inbox struct {
 	mu       sync.Mutex
 	list     []func()
-	reading  []func() // double buffer for list, owned by the loop
+	spare    []func() // double buffer for list, owned by the loop
 	closed   bool
 	nonEmpty atomic.Bool
 	asleep   atomic.Bool // the loop is sleeping, or will sleep after one more check of the inbox
@@ -135,7 +135,7 @@ func (l *Loop) runInbox() {
 	}
 	b.mu.Lock()
 	list := b.list
-	b.list = b.reading[:0]
+	b.list = b.spare[:0]
 	b.nonEmpty.Store(false)
 	b.mu.Unlock()
 	l.quiet = false
@@ -144,9 +144,9 @@ func (l *Loop) runInbox() {
 		f()
 		l.afterEvent()
 	}
-	b.reading = list[:0]
+	b.spare = list[:0]
 	if cap(list) > 4096 {
-		b.reading = nil
+		b.spare = nil
 	}
 }
 
@@ -164,12 +164,14 @@ func (l *Loop) run() {
 	l.nextTick = time.Now().Add(l.poll.opts.Period)
 	for {
 		var began time.Time
-		if len(l.deferred) > 0 { // wait will not block in this case
+		// Time the normal connections, for deliverDeferred. With deferred input, wait does not block, so the time
+		// includes no sleep.
+		if len(l.deferred) > 0 {
 			began = time.Now()
 		}
 		l.waiter.wait(l)
 		l.free, l.vacated = append(l.free, l.vacated...), l.vacated[:0]
-		if l.quiet { // the loop may have slept through many ticks
+		if l.quiet { // The loop may have slept for many periods, so run an overdue Tick before the posted functions.
 			l.tick()
 		}
 		l.runInbox()
@@ -210,7 +212,8 @@ func (l *Loop) callWhenSent() {
 	l.sentSpare = list[:0]
 }
 
-// tick records the end of a turn, rebalances the loops, and calls Handler.Tick if it is due.
+// tick records the end of a turn, lets the first loop adjust the number of active loops, and calls Handler.Tick if it
+// is due.
 func (l *Loop) tick() {
 	now := time.Now()
 	since := now.Sub(l.poll.began)
@@ -263,8 +266,9 @@ func (l *Loop) endTurn() {
 	}
 }
 
-// afterEvent runs after each event or posted function. It finishes closing connections, so that the next command cannot
-// hand data to a client that has already hung up. It also ends the turn early if a lot of output has accumulated.
+// afterEvent runs after each event or posted function. It completes the closing of closed connections, so that the next
+// command cannot hand data to a client that has already hung up. It also ends the turn early if a lot of output has
+// accumulated.
 func (l *Loop) afterEvent() {
 	if len(l.closing) > 0 {
 		l.finishClosing()

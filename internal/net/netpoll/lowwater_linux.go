@@ -9,15 +9,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A large argument arrives in many packets, each of which would wake the loop. While much of the argument is missing,
-// the loop sets SO_RCVLOWAT, so that the socket becomes readable only when the rest has arrived. This makes a SET of
-// 500 KB up to 30% cheaper.
+// A large command argument arrives in many packets, each of which would wake the event loop. While much of the argument
+// is missing, the loop raises the socket's low-water mark (SO_RCVLOWAT), so that the socket becomes readable only when
+// the rest has arrived. This makes a SET of 500 KB up to 30% cheaper.
 const (
-	// minLowWater is the minimum number of missing bytes that justifies the two extra system calls.
+	// minLowWater is the minimum number of missing bytes for which the mark is raised. For fewer bytes, setting and
+	// resetting the mark is not worth the two system calls.
 	minLowWater = 64 << 10
 
-	// lowWaterTimeout is the time after which the loop reads whatever has arrived, so that a slow sender does not look
-	// idle.
+	// lowWaterTimeout is the time after which the loop resets the mark and reads whatever has arrived. Otherwise the
+	// server would read nothing from a slow sender for a long time, and consider it idle.
 	lowWaterTimeout = 20 * time.Millisecond
 )
 

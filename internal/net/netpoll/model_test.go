@@ -227,7 +227,7 @@ func TestOutputModel(t *testing.T) {
 		if m.pins != 0 {
 			t.Fatalf("%d pinned buffers were not released", m.pins)
 		}
-		if len(l.ranges) != 0 || l.turnBytes != 0 || cap(l.turn[0].buf) > turnBufKeep {
+		if len(l.ranges) != 0 || l.turnBytes != 0 || cap(l.turn[0].buf) > maxTurnBufSize {
 			t.Fatalf("the loop keeps %d ranges, %d bytes of capacity", len(l.ranges), cap(l.turn[0].buf))
 		}
 	})

@@ -5,16 +5,18 @@ import (
 	"time"
 )
 
-// sharing holds the state for scaling the number of active loops; see [Options.Move]. A connection migrates when it
-// next becomes readable, before it is read, so idle connections cost nothing.
+// sharing holds the state that decides whether the first event loop serves all connections or all loops share them; see
+// [Options.Move]. After a change, each connection migrates to its new loop when it next becomes readable, so idle
+// connections cause no work.
 type sharing struct {
 	balance
-	sampled    time.Duration // time of the last sample
-	cpuTime    time.Duration // CPU time of all loops at the last sample
-	reads      uint64
-	shared     atomic.Bool   // copy of balance.shared for other goroutines
-	stuck      atomic.Bool   // the first loop is stalled, so the others serve new connections
-	generation atomic.Uint32 // incremented when all connections must choose their loop again
+	sampled time.Duration // when the load was last sampled
+	cpuTime time.Duration // CPU time of all loops at the last sample
+	reads   uint64
+	shared  atomic.Bool // copy of balance.shared for other goroutines
+	stalled atomic.Bool // the first loop is stalled, so the others serve new connections
+	// incremented to make every connection be assigned to a loop again when it next becomes readable
+	generation atomic.Uint32
 }
 
 // A Move is a pending migration of a connection to another loop.
@@ -63,14 +65,14 @@ func (l *Loop) tryMigrate(c *Conn, events uint32) bool {
 	if to == l {
 		return false
 	}
-	l.leaving = append(l.leaving, Move{Conn: c, To: to, events: events})
+	l.migrating = append(l.migrating, Move{Conn: c, To: to, events: events})
 	return true
 }
 
-// moveLeaving migrates the connections in l.leaving, and returns the migrations that the handler declined.
-func (l *Loop) moveLeaving() (stay []Move) {
-	moves := l.leaving
-	l.leaving = nil
+// runMigrations migrates the connections in l.migrating, and returns the migrations that the handler declined.
+func (l *Loop) runMigrations() (stay []Move) {
+	moves := l.migrating
+	l.migrating = nil
 	l.poll.opts.Move(l, moves)
 	stay = moves[:0]
 	for i := range moves {
@@ -88,7 +90,7 @@ func (p *Poll) rebalance(now time.Duration) {
 	s := &p.sharing
 	elapsed := now - s.sampled
 	reads := p.loops[0].count.Reads
-	if elapsed < balanceEvery || elapsed < balanceIdle && reads-s.reads < manyReads && !s.shared.Load() {
+	if elapsed < minSampleInterval || elapsed < idleSampleInterval && reads-s.reads < manyReads && !s.shared.Load() {
 		return
 	}
 	if shared := s.shared.Load(); shared != s.balance.shared { // another goroutine has called Share
@@ -98,7 +100,7 @@ func (p *Poll) rebalance(now time.Duration) {
 	for _, l := range p.loops {
 		cpuTime += l.waiter.cpuTime()
 	}
-	changed := s.update(elapsed, cpuTime-s.cpuTime, reads-s.reads) || s.stuck.Load()
+	changed := s.update(elapsed, cpuTime-s.cpuTime, reads-s.reads) || s.stalled.Load()
 	s.sampled, s.cpuTime, s.reads = now, cpuTime, reads
 	if changed {
 		p.Share(s.balance.shared)
@@ -106,7 +108,7 @@ func (p *Poll) rebalance(now time.Duration) {
 }
 
 // Share makes all loops serve connections if shared is true, and otherwise only the first loop. The setting lasts until
-// load balancing changes it.
+// rebalance changes it in response to the load.
 func (p *Poll) Share(shared bool) {
 	if p.opts.Move == nil {
 		return
@@ -114,7 +116,7 @@ func (p *Poll) Share(shared bool) {
 	for _, l := range p.loops {
 		l.assigned.Store(0)
 	}
-	p.sharing.stuck.Store(false)
+	p.sharing.stalled.Store(false)
 	p.sharing.shared.Store(shared)
 	p.sharing.generation.Add(1)
 	p.watchListeners()
@@ -127,8 +129,9 @@ func (p *Poll) watchListeners() {
 	})
 }
 
-// stuckAfter is how long one iteration of the first loop may take before the other loops serve new connections.
-const stuckAfter = 50 * time.Millisecond
+// stalledAfter is how long one iteration of the first loop may take before the loop counts as stalled, and the other
+// loops serve new connections.
+const stalledAfter = 50 * time.Millisecond
 
 // CheckStalled lets the other loops serve new connections while the first loop is stalled. It should be called a few
 // times per second, from a goroutine that is not a loop.
@@ -138,15 +141,15 @@ func (p *Poll) CheckStalled() {
 		return
 	}
 	last := l.lastTurn.Load()
-	if time.Since(p.began)-time.Duration(last) > stuckAfter && l.lastTurn.Load() == last {
-		p.sharing.stuck.Store(true)
+	if time.Since(p.began)-time.Duration(last) > stalledAfter && l.lastTurn.Load() == last {
+		p.sharing.stalled.Store(true)
 		p.watchListeners()
 	}
 }
 
 // Sharing reports whether more than one loop currently serves connections.
 func (p *Poll) Sharing() bool {
-	return p.sharing.shared.Load() || p.sharing.stuck.Load() || p.opts.Move == nil && len(p.loops) > 1
+	return p.sharing.shared.Load() || p.sharing.stalled.Load() || p.opts.Move == nil && len(p.loops) > 1
 }
 
 // activeLoops returns the loops to which connections may be assigned.
@@ -154,7 +157,7 @@ func (p *Poll) activeLoops() []*Loop {
 	switch {
 	case !p.Sharing():
 		return p.loops[:1]
-	case p.sharing.stuck.Load():
+	case p.sharing.stalled.Load():
 		return p.loops[1:]
 	}
 	return p.loops

@@ -3,11 +3,14 @@ package netpoll
 import "slices"
 
 const (
-	turnBufSize  = 64 << 10  // initial size of a turn buffer
-	turnBufKeep  = 1 << 20   // a larger turn buffer is released after the turn
-	maxTurnBytes = 256 << 10 // output size at which a turn ends early, to keep buffers in the cache
-	minReplyCap  = 4 << 10   // minimum capacity that Begin returns
-	adoptSize    = 256 << 10 // a reply of at least this size that outgrew the turn buffer is not copied
+	turnBufSize    = 64 << 10 // initial size of a turn buffer
+	maxTurnBufSize = 1 << 20  // a larger turn buffer is released after the turn
+	// a turn ends early once it has this much output, so that the buffers stay in the CPU cache
+	maxTurnBytes = 256 << 10
+	minReplyCap  = 4 << 10 // minimum capacity that Begin returns
+	// adoptSize is the minimum size at which a reply that has outgrown the turn buffer is queued in its own allocation,
+	// instead of being copied back into the turn buffer.
+	adoptSize = 256 << 10
 )
 
 // turnBuf is one of a loop's shared output buffers, which collect the replies of one turn (event loop iteration). There
@@ -60,7 +63,7 @@ func (c *Conn) Begin() []byte {
 }
 
 // End closes the reply opened by Begin. buf is the slice from Begin with the output appended. The caller must not use
-// buf or its array afterwards.
+// buf or its underlying array afterwards.
 func (c *Conn) End(buf []byte) {
 	l := c.loop
 	if l.depth == 0 || l.turn[l.depth-1].conn != c {
@@ -92,8 +95,8 @@ func (c *Conn) End(buf []byte) {
 	c.addRange(start, len(t.buf))
 }
 
-// endPinned implements End for a reply with pinned parts. It queues them even if the connection is closed, so that
-// finishClosing releases them.
+// endPinned implements End for a reply with pinned parts. It queues them even if the connection is closed, because
+// finishClosing releases only the parts that are in the queue.
 func (c *Conn) endPinned(t *turnBuf, buf []byte) {
 	c.moveToBacklog()
 	prevSize, from := c.backlog.size, 0
@@ -136,7 +139,7 @@ func (c *Conn) addRange(start, end int) {
 	c.markDirty()
 }
 
-// moveToBacklog copies the output of this turn from the turn buffers to c.backlog.
+// moveToBacklog copies the output of this turn from the turn buffers to c.backlog, the connection's own output queue.
 func (c *Conn) moveToBacklog() {
 	l := c.loop
 	for id := c.firstRange; id != 0; {
@@ -177,7 +180,7 @@ func (l *Loop) sendTurn() {
 	l.turnBytes = 0
 	for i := range l.turn {
 		t := &l.turn[i]
-		if cap(t.buf) > turnBufKeep {
+		if cap(t.buf) > maxTurnBufSize {
 			t.buf = make([]byte, 0, turnBufSize)
 		}
 		t.buf = t.buf[:0]

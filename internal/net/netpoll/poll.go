@@ -27,7 +27,7 @@ type Poll struct {
 	keepAliveSec atomic.Int64
 	burst        atomic.Int64
 	nextLoop     atomic.Uint32
-	acceptors    sync.Map // maps epoll tokens to loopAcceptor values
+	acceptors    sync.Map // the listening sockets (loopAcceptor), by the token that identifies them in epoll events
 
 	mu        sync.Mutex
 	lastToken int32 // token of the newest acceptor
@@ -81,7 +81,8 @@ func New(n int, h Handler, opts Options) (*Poll, error) {
 func (p *Poll) Loops() []*Loop { return p.loops }
 
 // SetKeepAlive sets the TCP keepalive idle time, in seconds, for connections accepted from now on. 0 disables
-// keepalive. Probes are sent at a third of that interval, and three unanswered probes close the connection.
+// keepalive. After the idle time, a probe is sent every sec/3 seconds, and three unanswered probes close the
+// connection.
 func (p *Poll) SetKeepAlive(sec int) {
 	p.keepAliveSec.Store(int64(sec))
 	p.acceptors.Range(func(_, a any) bool {
@@ -122,8 +123,8 @@ func (p *Poll) adopt(nc net.Conn, info Info, data any) error {
 	return ErrStopped
 }
 
-// pickLoop returns the active loop with the fewest connections, and counts one more for it. Ties go to the first such
-// loop at or after index first.
+// pickLoop returns the active loop with the fewest assigned connections, and increments that loop's count. The search
+// starts at index first and wraps around, and a tie goes to the loop found earlier.
 func (p *Poll) pickLoop(first int) *Loop {
 	active := p.activeLoops()
 	n := len(active)

@@ -5,10 +5,12 @@ import (
 	"sync/atomic"
 )
 
-// ReadAhead is a connection together with input that was already read from it. After [Poll.Adopt], the buffered input
-// is delivered first. For every two bytes delivered, up to one new byte is read from the socket and appended to the
-// buffer. The buffer therefore shrinks, while a peer that keeps sending does not have to queue its output. The portable
-// transport does not read the socket until the buffer is empty.
+// ReadAhead is a connection together with a buffer of input that was already read from it. After [Poll.Adopt], the
+// handler receives the buffered input first.
+//
+// For every two bytes delivered, up to one new byte is read from the socket and appended to the buffer. The buffer
+// therefore shrinks, but the socket is still being read, so output does not pile up at the peer. With the portable
+// (goroutine-based) transport, the socket is not read until the buffer is empty.
 //
 // Only Len is safe for concurrent use.
 type ReadAhead struct {

@@ -11,16 +11,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A loop sleeps in one of two modes, which pace selects.
+// An event loop sleeps in one of two modes, depending on how often it is woken; see sleepRate.
 //
-// Under frequent wakeups, the loop keeps its thread and its P and waits in a raw system call that bypasses the Go
-// scheduler. This is the cheapest mode per request. However, while a P is in use, the runtime's sysmon thread wakes up
-// a hundred times per second, which costs 5 ms of CPU per second regardless of the load.
+// Under frequent wakeups, the loop uses a raw wait: it keeps its thread and its P (the Go scheduler's processor) and
+// waits in a system call that bypasses the scheduler. This is the cheapest mode per request. However, while a P is in
+// use, the runtime's sysmon thread wakes up a hundred times per second, which costs 5 ms of CPU per second regardless
+// of the load.
 //
-// Under infrequent wakeups, the loop parks as an ordinary goroutine, and the runtime's poller waits for the epoll set.
-// This costs 30 us more per request, but nothing while the loop is idle.
+// Under infrequent wakeups, the loop uses a parked wait: it blocks as an ordinary goroutine, and the runtime's poller
+// waits for the epoll set. This costs 30 us more per request, but nothing while the loop is idle.
 const (
-	minRawRate   = 250 // minimum sleeps per second for raw waits
+	// minRawRate is the minimum number of sleeps per second at which the loop uses raw waits. The rate is measured over
+	// parkedWindow or rawWindow, depending on the current mode.
+	minRawRate   = 250
 	parkedWindow = 20 * time.Millisecond
 	rawWindow    = 50 * time.Millisecond
 
@@ -28,8 +31,8 @@ const (
 	// many parked waits cost as much as keeping the P for rawWindow.
 	burstSleeps = 16
 
-	// rawWaitMs is the timeout of a raw wait, during which the loop holds its P. A timeout of 1 ms costs 7% more CPU
-	// without pipelining, because short timers are expensive.
+	// rawWaitMs is the timeout of a raw wait, during which the loop holds its P. It is not shorter because short timers
+	// are expensive: with 1 ms, serving clients that do not pipeline takes 7% more CPU.
 	rawWaitMs = 10
 
 	// yieldEvery is how often a loop that keeps its P yields it to other goroutines. Otherwise the runtime preempts the
@@ -37,21 +40,21 @@ const (
 	// a client by 3 ms.
 	yieldEvery = 5 * time.Millisecond
 
-	// wakeEvery is how often a loop that keeps its P also makes the runtime wake a thread. The runtime relies on one
-	// idle thread to wait for the next timer, and the loop may have taken over that thread. Without a replacement,
-	// time.Sleep would never return while clients keep the loop busy.
+	// wakeEvery is how often a loop that keeps its P also makes the runtime wake another thread. The runtime relies on
+	// one idle thread to wait for the next timer, and the loop may be running on that very thread. Unless another
+	// thread takes over that role, time.Sleep in other goroutines would not return while clients keep the loop busy.
 	wakeEvery = 50 * time.Millisecond
 )
 
-// pace measures how often a loop sleeps.
-type pace struct {
+// sleepRate measures how often a loop sleeps.
+type sleepRate struct {
 	frequent bool
 	count    int
 	since    time.Duration // start of the measurement, relative to Poll.began
 }
 
 // noteSleep counts one sleep and updates p.frequent.
-func (p *pace) noteSleep(now time.Duration) {
+func (p *sleepRate) noteSleep(now time.Duration) {
 	p.count++
 	elapsed, window := now-p.since, parkedWindow
 	if p.frequent {
@@ -66,14 +69,14 @@ func (p *pace) noteSleep(now time.Duration) {
 // sleep waits for events, at most until the next tick is due, and returns their number.
 func (e *epoll) sleep(l *Loop) int {
 	now := time.Duration(l.lastTurn.Load())
-	e.pace.noteSleep(now)
-	if e.pace.frequent {
+	e.sleepRate.noteSleep(now)
+	if e.sleepRate.frequent {
 		e.parked.end()
-		if now-e.yielded >= yieldEvery && l.leaveThread() {
-			e.yielded = now
+		if now-e.lastYield >= yieldEvery && l.leaveThread() {
+			e.lastYield = now
 			e.timer.stop()
-			if now-e.woken >= wakeEvery {
-				e.woken = now
+			if now-e.lastThreadWake >= wakeEvery {
+				e.lastThreadWake = now
 				go noop() // the runtime wakes a thread for a new goroutine
 			}
 			goyield()
@@ -81,7 +84,9 @@ func (e *epoll) sleep(l *Loop) int {
 		}
 		return e.rawWait(l, rawWaitMs)
 	}
-	if e.parked.begin(e, l) != nil || !l.leaveThread() { // out of descriptors, or a suspended script pins the thread
+	// Fall back to a raw wait if the process is out of descriptors, or if the loop must stay on its thread because a
+	// suspended script is bound to that thread.
+	if e.parked.begin(e, l) != nil || !l.leaveThread() {
 		return e.rawWait(l, rawWaitMs)
 	}
 	e.timer.stop()
@@ -115,11 +120,11 @@ func (e *epoll) rawWait(l *Loop, ms int) int {
 // parked registers a duplicate of a loop's epoll descriptor with the runtime's poller. While it is registered, every
 // event wakes a runtime thread, so the registration exists only while wakeups are infrequent.
 type parked struct {
-	file     *os.File // nil if not registered
-	conn     syscall.RawConn
-	deadline time.Time
-	poll     func(fd uintptr) bool // polls the epoll set and reports whether it has events
-	found    int                   // number of events from the last poll
+	file      *os.File // nil if not registered
+	conn      syscall.RawConn
+	deadline  time.Time
+	poll      func(fd uintptr) bool // polls the epoll set and reports whether it has events
+	numEvents int                   // number of events from the last poll
 }
 
 // begin registers the epoll descriptor with the runtime's poller, unless it is already registered.
@@ -143,8 +148,8 @@ func (p *parked) begin(e *epoll, l *Loop) error {
 	}
 	p.file, p.deadline = file, time.Time{}
 	p.poll = func(uintptr) bool {
-		p.found = e.rawWait(l, 0)
-		return p.found > 0
+		p.numEvents = e.rawWait(l, 0)
+		return p.numEvents > 0
 	}
 	return nil
 }
@@ -162,21 +167,23 @@ func (p *parked) wait(l *Loop) int {
 	if l.needsNoTick() {
 		deadline = time.Time{}
 	}
-	if deadline != p.deadline { // setting a deadline wakes another thread
+	if deadline != p.deadline { // set the deadline only if it changed, because that wakes another thread
 		p.deadline = deadline
 		_ = p.file.SetReadDeadline(deadline)
 	}
-	p.found = 0
+	p.numEvents = 0
 	_ = p.conn.Read(p.poll) // an error means that the deadline has passed
-	return p.found
+	return p.numEvents
 }
 
 // threadTimer measures the CPU time of a loop. While awake, the loop is locked to a thread and uses that thread's CPU
 // clock. After a sleep it may run on a different thread.
 type threadTimer struct {
 	mu     sync.Mutex
-	thread int           // thread ID, or 0 while the loop sleeps
-	base   time.Duration // the loop's CPU time; while the loop has a thread, that thread's CPU clock must be added
+	thread int // thread ID, or 0 while the loop sleeps
+	// base is the loop's total CPU time while thread is 0. Otherwise, the total is base plus the CPU clock of that
+	// thread.
+	base time.Duration
 }
 
 func (t *threadTimer) start() {

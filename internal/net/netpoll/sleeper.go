@@ -2,8 +2,8 @@ package netpoll
 
 import "time"
 
-// sleeper implements waiter for the portable transport. Goroutines do all the I/O, so the event loop waits only for
-// posted functions and for its next tick.
+// sleeper implements waiter for the portable transport, which does not use epoll. Per-connection goroutines do all the
+// I/O, so the event loop waits only for functions passed to Loop.Post and for its next periodic tick.
 type sleeper struct {
 	signal chan struct{} // capacity 1
 	timer  *time.Timer
@@ -45,7 +45,7 @@ func (s *sleeper) begin() {}
 // cpuTime returns 0, because goroutines have no CPU clock.
 func (s *sleeper) cpuTime() time.Duration { return 0 }
 
-// unregister does nothing, because connections of the portable transport never migrate.
+// unregister does nothing, because connections of the portable transport never migrate to another loop.
 func (s *sleeper) unregister(*Conn) {}
 
 func (s *sleeper) close() { s.timer.Stop() }

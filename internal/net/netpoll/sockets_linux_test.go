@@ -325,7 +325,7 @@ func TestBurst(t *testing.T) {
 // TestPace checks that a loop uses raw waits during and shortly after frequent requests, but not for one message per
 // second or a single short burst.
 func TestPace(t *testing.T) {
-	var p pace
+	var p sleepRate
 	now := time.Hour
 	run := func(times int, every time.Duration) bool {
 		for range times {

@@ -7,17 +7,18 @@ import (
 
 // Stats holds cumulative counters.
 type Stats struct {
-	Opened   uint64        // connections
+	Opened   uint64        // connections opened
 	CPUTime  time.Duration // CPU time of the loops
 	Turns    uint64        // loop iterations, excluding idle ones
 	Waits    uint64        // system calls that wait for events
-	Reads    uint64        // system calls that read (calls of Read for a net.Conn)
-	Writes   uint64        // system calls that write (batches passed to the writer for a net.Conn)
+	Reads    uint64        // read system calls; for a net.Conn, calls of its Read method
+	Writes   uint64        // write system calls; for a net.Conn, batches of output passed to its writer goroutine
 	BytesIn  uint64
 	BytesOut uint64
 }
 
-// stats is an atomic copy of a loop's Stats for other goroutines. The loop updates it before sleeping and at each tick.
+// stats is an atomic copy of a loop's Stats for other goroutines. The loop updates it before sleeping and before each
+// call of Handler.Tick.
 type stats struct {
 	opened, turns, waits, reads, writes, bytesIn, bytesOut atomic.Uint64
 }

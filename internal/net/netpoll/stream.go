@@ -15,11 +15,11 @@ const (
 	pausedMax     = 64 << 10  // unconsumed bytes at which a paused connection is no longer read
 	streamReadMax = pausedMax // read buffer size of a busy connection
 
-	streamWriteMax = 64 << 10 // bytes per Write, so that Unsent tracks the peer's progress
+	streamWriteMax = 64 << 10 // maximum bytes per Write, so that Conn.Unsent decreases steadily as the peer reads
 )
 
 // stream is the portable transport, a connection over a net.Conn. Its reader goroutine and the loop take turns owning
-// the read buffer:
+// the read buffer. The loop hands the buffer back by sending on the channel grant:
 //
 //	reader: Read -> Post(deliver) -> wait for grant -> Read ...
 //	loop:            deliver: call Data, then grant, unless the handler paused
@@ -29,14 +29,15 @@ type stream struct {
 	Conn
 	nc net.Conn
 
-	// These fields belong to the loop from the reader's Post until the loop signals grant, and otherwise to the reader.
+	// buf, n and err hold the result of the last Read. The loop owns them from the reader's Post until the loop sends
+	// on grant. At all other times, the reader owns them.
 	buf []byte
 	n   int
 	err error
 
 	grant   chan struct{} // hands the read buffer back to the reader; capacity 1; closed by release
 	granted bool          // the reader owns the buffer; accessed only by the loop
-	ended   bool          // EOF was read; close when all output is written
+	sawEOF  bool          // EOF was read; close when all output is written
 
 	mu       sync.Mutex
 	queue    chunks // the writer takes the whole queue at once
@@ -92,11 +93,13 @@ func (s *stream) release() {
 
 // readAll is the reader goroutine.
 func (s *stream) readAll() {
-	deliver := s.deliver // one func value for all posts
+	deliver := s.deliver // allocate the method value once, not for each Post
 	for {
 		s.n, s.err = s.nc.Read(s.buf)
 		if s.n > 0 {
-			s.err = nil // the next Read returns the error again; TLS reports EOF together with the last bytes
+			// TLS can report EOF together with the last bytes. Deliver the bytes first; the next Read returns the error
+			// again.
+			s.err = nil
 		}
 		last := s.err != nil
 		if !s.loop.Post(deliver) || last {
@@ -120,20 +123,23 @@ func (s *stream) deliver() {
 	l.count.Reads++
 	l.count.BytesIn += uint64(s.n)
 	if c.Closing() {
-		return // without a grant, so that further input is ignored
+		return // the buffer is not handed back, so the reader reads no further input
 	}
 	if s.n > 0 {
 		s.take(s.buf[:s.n])
 	}
-	if s.err == io.EOF && (c.Unsent() > 0 || c.ignoreHangup || c.resumed) { // the writer may not have started yet
-		s.ended = true
+	// Defer the close while there is unsent output (the writer may not have started yet) or input still to deliver.
+	if s.err == io.EOF && (c.Unsent() > 0 || c.ignoreHangup || c.resumed) {
+		s.sawEOF = true
 		return
 	}
 	if s.err != nil {
 		c.Close(s.err)
 		return
 	}
-	s.granted = false // clear the flag only now, because the handler may pause and resume while it still uses buf
+	// Clear the flag only after the handler has returned. Otherwise, a handler that pauses and resumes would make
+	// updateReading hand buf back to the reader while the handler still uses it.
+	s.granted = false
 	s.updateReading()
 }
 
@@ -164,7 +170,7 @@ func (s *stream) take(p []byte) {
 // updateReading lets the reader continue if the handler accepts input. A paused connection is read up to pausedMax
 // bytes ahead, to detect EOF.
 func (s *stream) updateReading() {
-	if s.ended && !s.paused { // EOF was deferred; the earlier input is delivered first
+	if s.sawEOF && !s.paused { // EOF was deferred; the earlier input is delivered first
 		s.loop.Post(s.finishIfDone)
 		return
 	}
@@ -225,7 +231,7 @@ func (s *stream) writeAll() {
 func (s *stream) finishIfDone() {
 	switch {
 	case s.closed || s.resumed || s.Unsent() != 0:
-	case s.ended:
+	case s.sawEOF:
 		s.Close(io.EOF)
 	case s.finishing:
 		s.Close(nil)

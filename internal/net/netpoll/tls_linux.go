@@ -21,16 +21,16 @@ const cipherSize = 64 << 10 // bytes read or encrypted at a time
 type tlsTransport struct {
 	net.Conn // closed once a loop has the descriptor
 
-	secured *tls.Conn // the TLS connection on top of this transport
-	conn    *fdConn   // nil until the handshake is complete
-	in      []byte    // ciphertext input; copied to a private buffer between reads
-	fetched bool      // the socket was read in this turn (event loop iteration)
-	out     []byte    // ciphertext output
-	unsent  chunks    // ciphertext that the kernel has not accepted yet
+	secured      *tls.Conn // the TLS connection on top of this transport
+	conn         *fdConn   // nil until the handshake is complete
+	in           []byte    // ciphertext that was read from the socket but not yet decrypted
+	readThisTurn bool      // the socket was read in this turn (event loop iteration)
+	out          []byte    // ciphertext output
+	unsent       chunks    // ciphertext that the kernel has not accepted yet
 }
 
-// TLSTransport wraps nc for use below a tls.Conn that will be passed to Adopt. The event loop can then encrypt and
-// decrypt inline. Any other tls.Conn needs two goroutines.
+// TLSTransport returns the net.Conn to wrap in a tls.Conn that will be passed to Adopt. The event loop can then encrypt
+// and decrypt on its own goroutine. A tls.Conn created without TLSTransport needs a reader and a writer goroutine.
 func TLSTransport(nc net.Conn) net.Conn {
 	if _, ok := nc.(*net.TCPConn); ok {
 		return &tlsTransport{Conn: nc}
@@ -44,7 +44,7 @@ func newSecureConn(l *Loop, t *tls.Conn, info Info) *Conn {
 	if !ok {
 		return nil
 	}
-	fd, err := descriptorOf(c.Conn.(*net.TCPConn))
+	fd, err := takeDescriptor(c.Conn.(*net.TCPConn))
 	if err != nil {
 		return nil
 	}
@@ -54,7 +54,8 @@ func newSecureConn(l *Loop, t *tls.Conn, info Info) *Conn {
 	return &f.Conn
 }
 
-// errNoInput is a temporary error, so crypto/tls resumes the partial record in the next Read.
+// errNoInput tells crypto/tls that no more ciphertext is available yet. It is a temporary error, so crypto/tls keeps a
+// partial record and continues with it in the next Read.
 type errNoInput struct{}
 
 func (errNoInput) Error() string   { return "no input" }
@@ -67,7 +68,7 @@ func (c *tlsTransport) Read(p []byte) (int, error) {
 		return c.Conn.Read(p)
 	}
 	if len(c.in) == 0 {
-		if c.fetched {
+		if c.readThisTurn {
 			return 0, errNoInput{}
 		}
 		e := c.conn.loop.waiter.(*epoll)
@@ -75,7 +76,9 @@ func (c *tlsTransport) Read(p []byte) (int, error) {
 			e.cipherIn = make([]byte, cipherSize)
 		}
 		n, errno := rawRead(c.conn.fd, e.cipherIn)
-		c.fetched = true // read only once per turn, because a stream of tiny TLS records is expensive to process
+		// Read the socket only once per turn. Tiny TLS records are expensive to process, so a peer that keeps sending
+		// them could otherwise occupy the loop.
+		c.readThisTurn = true
 		switch {
 		case errno == syscall.EAGAIN:
 			return 0, errNoInput{}
@@ -107,14 +110,14 @@ func (c *tlsTransport) Write(p []byte) (int, error) {
 
 // receive decrypts available input into buf. It has the same results as fdConn.receive.
 func (c *tlsTransport) receive(buf []byte) (n int, err error) {
-	c.fetched = false
+	c.readThisTurn = false
 	for n < len(buf) && err == nil {
 		var m int
 		m, err = c.secured.Read(buf[n:])
 		n += m
 	}
 	if len(c.in) > 0 {
-		c.in = slices.Clone(c.in) // c.in points into the loop's shared buffer
+		c.in = slices.Clone(c.in) // c.in points into a buffer that the loop reuses for other connections
 	} else {
 		c.in = nil
 	}

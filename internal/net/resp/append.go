@@ -5,11 +5,11 @@ import (
 	"strconv"
 )
 
-// smallInts is the number of precomputed integer lines.
+// smallInts is the number of integers, starting at 0, whose encoding is precomputed in smallLines.
 const smallInts = 1024
 
-// smallLines[n] packs the line "_n\r\n" into a uint64. The lowest byte is left zero for the type byte, and the highest
-// byte holds the length of the line.
+// smallLines[n] packs the RESP line for the integer n, such as ":5\r\n", into a little-endian uint64. The lowest byte
+// is left zero, so that the type byte can be ORed in. The highest byte holds the length of the line.
 var smallLines = func() (lines [smallInts]uint64) {
 	for n := range lines {
 		var word [8]byte
@@ -76,7 +76,7 @@ func AppendCommandArgs(dst []byte, args [][]byte) []byte {
 	return dst
 }
 
-// Args converts strings to the arguments of a command, each in its own memory.
+// Args converts strings to the arguments of a command. Each argument is a separate allocation.
 func Args(words ...string) (argv [][]byte) {
 	for _, w := range words {
 		argv = append(argv, []byte(w))

@@ -2,21 +2,24 @@ package resp
 
 import "encoding/binary"
 
-// Line describes one command that ParseBatch has parsed.
-type Line struct {
-	Args     int  // end index of the command's arguments in args; the previous Line's Args is the start index
+// ParsedCommand describes one command that ParseBatch has parsed.
+type ParsedCommand struct {
+	// ArgsEnd is the index just past the command's arguments in the slice that ParseBatch returns. The arguments start
+	// where those of the previous command end.
+	ArgsEnd  int
 	End      int  // offset in buf just past the command
 	SameName bool // the command has the same name as the previous one
 }
 
 // ParseBatch is the stateless fast path for pipelines. It parses the complete, well-formed commands at the start of
-// buf, under the limits for an authenticated client. It describes each command in an element of lines, and appends the
-// arguments, which are slices of buf, to args. It stops when lines is full or args has reached its capacity, and
-// returns the number of commands. The remaining input, including any errors, is left to Parser.Next.
-func ParseBatch(lines []Line, args [][]byte, buf []byte, lim *Limits) (n int, _ [][]byte) {
+// buf, under the limits for an authenticated client. It describes each command in an element of cmds, and appends the
+// arguments, which are slices of buf, to args. It stops when cmds is full or args has reached its capacity, and returns
+// the number of commands and the extended args. The remaining input, including any malformed command, is left to
+// Parser.Next.
+func ParseBatch(cmds []ParsedCommand, args [][]byte, buf []byte, lim *Limits) (n int, _ [][]byte) {
 	slots, used, pos := args[:cap(args)], len(args), 0
 	var last prefix
-	for n < len(lines) {
+	for n < len(cmds) {
 		begin, from, first := loadWord(buf, pos), pos, 0
 		samePrefix := begin == last.begin && last.matchesEnd(buf[pos:])
 		if samePrefix {
@@ -53,7 +56,7 @@ func ParseBatch(lines []Line, args [][]byte, buf []byte, lim *Limits) (n int, _ 
 			}
 		}
 		used += len(cmdArgs)
-		lines[n] = Line{used, pos, samePrefix}
+		cmds[n] = ParsedCommand{used, pos, samePrefix}
 		n++
 	}
 	return n, slots[:used]
@@ -63,9 +66,10 @@ func ParseBatch(lines []Line, args [][]byte, buf []byte, lim *Limits) (n int, _ 
 // Pipelines often repeat these bytes, and comparing is cheaper than parsing.
 type prefix struct {
 	begin, end uint64 // first and last eight bytes
-	size       int    // 8 to 16 bytes, or 0 if the prefix has another size and is not cached
-	count      int    // number of arguments, including the name
-	name       []byte
+	// length of the prefix in bytes; 0 if the prefix is not cached because it is not 8 to 16 bytes long
+	size  int
+	count int // number of arguments, including the name
+	name  []byte
 }
 
 // set caches b as the prefix, if its size allows.
@@ -94,8 +98,8 @@ func lastWord(buf []byte, pos int) uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// shortHeader is like longHeader for one or two digits, given the line's first eight bytes. It contains no loop, so
-// that it can be inlined.
+// shortHeader is like longHeader, but handles only integers of one or two digits. line holds the first eight bytes of
+// the line. The function contains no loop, so that it can be inlined.
 func shortHeader(line uint64) (n int64, size int) {
 	first, second := int64(line>>8&0xff)-'0', int64(line>>16&0xff)-'0'
 	if uint64(first) <= 9 && second == '\r'-'0' {

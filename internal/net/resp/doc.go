@@ -43,8 +43,9 @@
 //	big number   $n digits                (digits
 //	verbatim     $n text                  =n txt:text
 //
-// For a deferred length, Mark records the position, and SetArray, SetMap or SetSet later inserts the header there.
-// Moving the following bytes is cheaper than a second buffer, because most such replies are small.
+// If the length of a reply is not known in advance, Mark records the position, and SetArray, SetMap or SetSet later
+// inserts the header there. The insertion moves the elements already written. Most such replies are small, so this is
+// cheaper than collecting the elements in a second buffer.
 //
 // Headers and integers below 1024 come from a table of precomputed 8-byte words and are written with a single store.
 //

@@ -30,7 +30,7 @@ const (
 // Buffer capacities that a parser always retains between commands.
 const (
 	keepArgs  = 64   // arguments
-	keepWords = 1024 // bytes of decoded words
+	keepWords = 1024 // bytes of unquoted inline arguments
 )
 
 // Parser is an incremental request parser for one connection. The zero value is ready to use.
@@ -47,7 +47,7 @@ type Parser struct {
 	args      []span // arguments so far; between commands, the arguments of the last command
 	argsBytes int    // total length of args
 
-	words []byte // decoded words of the last inline command
+	words []byte // arguments of the last inline command, after quotes and escapes were decoded
 }
 
 // parseState is what the parser expects at pos.
@@ -106,9 +106,9 @@ func (p *Parser) Want() int {
 	return p.pos + int(p.bulkLen) + 2
 }
 
-// PendingBulk describes the incomplete command at the start of buf. It may be called only while Want is not 0. It
-// returns the first two arguments, as far as they are complete, and the index and byte length of the incomplete
-// argument. That argument starts at the offset that Parsed returns.
+// PendingBulk describes the incomplete command at the start of buf. It may be called only while Want is not 0. first
+// holds the command name and the next argument; each is nil if it has not fully arrived. argument and length are the
+// index and the byte length of the argument being received, which starts at the offset that Parsed returns.
 func (p *Parser) PendingBulk(buf []byte) (first [2][]byte, argument, length int) {
 	for i, arg := range p.args[:min(len(first), len(p.args))] {
 		first[i] = buf[arg.start:arg.end]
@@ -132,8 +132,9 @@ func (p *Parser) Pending() (args int, bytes int) {
 	return len(p.args), p.argsBytes
 }
 
-// Release frees the buffers that a large command has left in the parser. The server calls it periodically, because Next
-// is not called while ParseBatch handles all commands. Release does nothing in the middle of a command.
+// Release frees the buffers that a large command has left in the parser. Next normally does this, but Next is not
+// called as long as ParseBatch handles all commands, so the server calls Release periodically. Release does nothing in
+// the middle of a command.
 func (p *Parser) Release() {
 	if p.state != atStart {
 		return
@@ -258,7 +259,8 @@ func (p *Parser) lineEnd(buf []byte, lim *Limits, tooBig *ProtocolError) (end in
 	return end, nil
 }
 
-// scan searches the line at pos for c, resuming where the last call stopped. It never advances past a NUL byte.
+// scan searches the line at pos for c, resuming where the last call stopped. Like the C string search in Redis, it
+// never advances past a NUL byte.
 func (p *Parser) scan(buf []byte, c byte) (at int, found bool) {
 	rest := buf[p.scanned:]
 	if len(rest) > 0 && rest[0] == 0 {

@@ -47,7 +47,7 @@ func BenchmarkParseBatch(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			buf := bytes.Repeat(wire, depth)
-			lim, args, lines := DefaultLimits(), make([][]byte, 0, 3*depth), make([]Line, depth)
+			lim, args, lines := DefaultLimits(), make([][]byte, 0, 3*depth), make([]ParsedCommand, depth)
 			b.ReportAllocs()
 			for b.Loop() {
 				if n, _ := ParseBatch(lines, args, buf, &lim); n != depth {

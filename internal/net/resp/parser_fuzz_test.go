@@ -147,7 +147,7 @@ func compareWithModel(t *testing.T, data []byte, lim *Limits, authenticated bool
 func compareBatch(t *testing.T, data []byte, lim *Limits) {
 	t.Helper()
 	data = slices.Clip(data)
-	lines, args := make([]Line, 5), make([][]byte, 1, 12)
+	lines, args := make([]ParsedCommand, 5), make([][]byte, 1, 12)
 	n, args := ParseBatch(lines, args, data, lim)
 	from, pos, name := 1, 0, []byte(nil)
 	for i, line := range lines {
@@ -159,14 +159,14 @@ func compareBatch(t *testing.T, data []byte, lim *Limits) {
 			}
 			return
 		}
-		got := args[from:line.Args]
+		got := args[from:line.ArgsEnd]
 		if !ok || err != nil || line.End != pos+size || fmt.Sprintf("%q", got) != fmt.Sprintf("%q", want) {
 			t.Fatalf("%q, line %d: got %q until %d, want %q until %d, %v", data, i, got, line.End, want, pos+size, err)
 		}
 		if line.SameName && !bytes.Equal(got[0], name) {
 			t.Fatalf("%q, line %d: %q is not %q again", data, i, got[0], name)
 		}
-		from, pos, name = line.Args, line.End, got[0]
+		from, pos, name = line.ArgsEnd, line.End, got[0]
 	}
 }
 

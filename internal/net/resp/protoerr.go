@@ -27,8 +27,8 @@ func protocolError(text, log string) *ProtocolError {
 	return &ProtocolError{Text: "Protocol error: " + text, Log: log}
 }
 
-// expectedBulk returns the error for an argument that starts with c instead of '$'. A line ending is shown as a space,
-// as in all error replies.
+// expectedBulk returns the error for an argument that starts with c instead of '$'. If c is CR or LF, it is shown as a
+// space, because an error reply must stay on one line.
 func expectedBulk(c byte) *ProtocolError {
 	if c == '\r' || c == '\n' {
 		c = ' '

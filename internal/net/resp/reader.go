@@ -18,7 +18,9 @@ type ReadLimits struct {
 	MaxLine    int   // bytes of one line: a status, an error, a number
 	MaxValues  int64 // values in one reply, including nested ones
 	MaxDepth   int   // levels of nesting
-	MaxBytes   int64 // no further value is read after this many bytes of one reply; 0 means no limit
+	// MaxBytes is the maximum size of one reply in bytes, or 0 for no limit. It is checked before each value, so the
+	// last value may extend beyond it.
+	MaxBytes int64
 
 	// KeepBulk, if not 0, truncates bulk strings to this many bytes. The rest is discarded and does not count toward
 	// the other limits.
@@ -63,8 +65,10 @@ func (r *Reader) Buffered() int { return r.br.Buffered() }
 
 // Read reads one reply. An error reply is returned as a Value. The error is io.EOF if the stream ends between replies,
 // io.ErrUnexpectedEOF if it ends within a reply, a *SyntaxError for malformed input, or an error of the underlying
-// reader. After an error the Reader is unusable, unless no byte of the reply had arrived, as with a timeout between
-// replies.
+// reader.
+//
+// After an error in the middle of a reply, the Reader is unusable. If the error, such as a timeout, came before the
+// first byte of the reply, Read may be called again.
 func (r *Reader) Read() (Value, error) {
 	if _, err := r.br.Peek(1); err != nil {
 		return Value{}, err

@@ -22,7 +22,7 @@ const (
 	TypeSet       Type = '~'
 	TypePush      Type = '>'
 
-	typeAttribute Type = '|' // precedes a reply and is stored in its Attrs
+	typeAttribute Type = '|' // marks RESP3 attributes, which the Reader stores in the Attrs of the next value
 )
 
 // Value is a parsed reply, including any nested values.
@@ -34,7 +34,9 @@ type Value struct {
 	Str    string
 	Format string // format of a verbatim string, such as "txt" or "mkd"
 
-	Int   int64   // an integer, 1 or 0 for a bool, or the full length of a truncated bulk string
+	// Int is the value of an integer, or 1 or 0 for a bool. For a bulk string that was truncated because of
+	// ReadLimits.KeepBulk, it is the original length.
+	Int   int64
 	Float float64 // a double
 
 	// Elems holds the elements of an array, set or push, or the alternating keys and values of a map.

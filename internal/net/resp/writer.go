@@ -44,8 +44,8 @@ func (w *Writer) Int(n int64) { w.Buf = appendLine(w.Buf, ':', n) }
 // Bulk writes b as a bulk string. A nil b is the empty string; see Null.
 func (w *Writer) Bulk(b []byte) { w.Buf = AppendBulk(w.Buf, b) }
 
-// BulkHole writes the framing of an n-byte bulk string without its contents, for a zero-copy reply. It records the
-// offset in Holes, and the caller must send the contents there.
+// BulkHole writes the framing of an n-byte bulk string without its contents, for a zero-copy reply. It appends the
+// offset of the missing contents to Holes. The caller must insert the contents at that offset when it sends Buf.
 func (w *Writer) BulkHole(n int) {
 	w.Buf = appendLine(w.Buf, '$', int64(n))
 	w.Holes = append(w.Holes, len(w.Buf))
@@ -109,7 +109,7 @@ func (w *Writer) Double(f float64) {
 	w.HumanDouble(num.AppendDouble(text[:0], f))
 }
 
-// HumanDouble writes a number that the caller has formatted, as a double.
+// HumanDouble writes a reply of type double. text is the number, already formatted by the caller.
 func (w *Writer) HumanDouble(text []byte) {
 	if w.Proto != 3 {
 		w.Buf = AppendBulk(w.Buf, text)
@@ -162,8 +162,9 @@ func (w *Writer) appendVerbatim(dst []byte, ext string, n int) []byte {
 	return append(appendLine(dst, '=', int64(len(name)+n)), name[:]...)
 }
 
-// Mark returns the current end of Buf, as the position for a header whose length is not known yet. Buf must not be
-// truncated below the mark until the header is set. Nested marks must be set from the inside out.
+// Mark returns the current end of Buf. It is used for a reply whose length is not known yet: the caller writes the
+// contents first, and then inserts the header at the mark with SetArray or a similar method. Buf must not be truncated
+// below the mark until then. With nested marks, the innermost header must be inserted first.
 func (w *Writer) Mark() int { return len(w.Buf) }
 
 // SetArray inserts the header of an array of n elements at mark. Later marks become invalid.

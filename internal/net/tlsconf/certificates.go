@@ -44,9 +44,9 @@ func withoutPath(err error) string {
 	return err.Error()
 }
 
-// keyPair loads a PEM certificate chain and its PEM private key, which it decrypts with passphrase if needed. Any error
-// is a *CertificateError or a *KeyError.
-func keyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) {
+// loadKeyPair loads a PEM certificate chain and its PEM private key, which it decrypts with passphrase if needed. Any
+// error is a *CertificateError or a *KeyError.
+func loadKeyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) {
 	cert, err := os.ReadFile(certFile)
 	if err == nil {
 		err = checkCertificate(cert)
@@ -86,7 +86,8 @@ func checkCertificate(file []byte) error {
 var errNoCACerts = errors.New("no certificate in PEM")
 
 // loadCAs loads the CA certificates from a file and from all files in a directory. Files in the directory that hold no
-// certificates are ignored. Either name may be empty. If both are, it returns nil, which selects the system roots.
+// certificates are ignored. file and dir may each be empty. If both are empty, loadCAs returns a nil pool, which makes
+// crypto/x509 use the system roots.
 func loadCAs(file, dir string) (*x509.CertPool, error) {
 	if file == "" && dir == "" {
 		return nil, nil
@@ -144,7 +145,8 @@ func verifyServer(authorities *x509.CertPool) func(tls.ConnectionState) error {
 	}
 }
 
-// Stamp returns a fingerprint of the sizes and modification times of the files that o refers to.
+// Stamp returns a fingerprint of the sizes and modification times of the files that o refers to. A different result
+// means that a file has changed.
 func (o *Options) Stamp() string {
 	files := []string{
 		o.CertFile, o.KeyFile, o.AltCertFile, o.AltKeyFile, o.ClientCertFile, o.ClientKeyFile,

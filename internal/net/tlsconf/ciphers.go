@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// Cipher suites up to TLS 1.2 have two-part names: TLS_<exchange>_WITH_<cipher>. For each part, these tables give the
-// matching part of the OpenSSL name, and the OpenSSL keywords that select all suites containing it.
+// Cipher suites up to TLS 1.2 have two-part names: TLS_<exchange>_WITH_<cipher>. Each row of these tables describes one
+// such part. It has the part's standard name, its OpenSSL name, and the OpenSSL keywords that select the suites with
+// that part.
 var (
 	exchanges = []suiteComponent{
 		{"ECDHE_ECDSA", "ECDHE-ECDSA-", "ALL ECDHE EECDH kECDHE kEECDH aECDSA ECDSA"},
@@ -84,8 +85,8 @@ func Ciphers(list string) ([]uint16, error) {
 	return chosen, nil
 }
 
-// chosenSuites parses a colon-separated list of TLS 1.3 cipher suites.
-func chosenSuites(list string) (chosen []uint16, err error) {
+// parseSuites13 parses a colon-separated list of TLS 1.3 cipher suites.
+func parseSuites13(list string) (chosen []uint16, err error) {
 	for name := range strings.SplitSeq(list, ":") {
 		i := slices.IndexFunc(suites13(), func(s *tls.CipherSuite) bool { return s.Name == name })
 		if i < 0 {
@@ -110,9 +111,9 @@ var groupNames = map[string]tls.CurveID{
 	"p-384": tls.CurveP384, "secp384r1": tls.CurveP384, "p-521": tls.CurveP521, "secp521r1": tls.CurveP521,
 }
 
-// groups parses a colon-separated list of key exchange groups. For an empty list it returns nil, which selects Go's
-// defaults.
-func groups(list string) (ids []tls.CurveID, err error) {
+// parseGroups parses a colon-separated list of key exchange groups. For an empty list it returns nil, which selects
+// Go's defaults.
+func parseGroups(list string) (ids []tls.CurveID, err error) {
 	if list == "" {
 		return nil, nil
 	}

@@ -9,15 +9,17 @@ import (
 
 // Client holds the TLS options of a command-line tool, such as --tls and --sni. All files are PEM.
 type Client struct {
-	On           bool
-	SNI          string // the name sent to the server
-	CACert       string
-	CACertDir    string
-	Cert         string
-	Key          string // if empty, the key is read from Cert
-	Insecure     bool   // do not verify the server's certificate
-	Ciphers      string // OpenSSL cipher list for TLS 1.2 and older
-	CipherSuites string // for TLS 1.3; if the server chooses another one the handshake fails
+	On        bool
+	SNI       string // the name sent to the server
+	CACert    string
+	CACertDir string
+	Cert      string
+	Key       string // if empty, the key is read from Cert
+	Insecure  bool   // do not verify the server's certificate
+	Ciphers   string // OpenSSL cipher list for TLS 1.2 and older
+	// CipherSuites lists the allowed TLS 1.3 suites. crypto/tls always offers all suites, so the handshake fails if the
+	// server chooses one that is not listed.
+	CipherSuites string
 }
 
 // OptionError reports an invalid Client option, with the same text as Redis's tools.
@@ -41,7 +43,7 @@ func (c *Client) Config() (*tls.Config, error) {
 		if key == "" {
 			key = c.Cert
 		}
-		pair, err := keyPair(c.Cert, key, "")
+		pair, err := loadKeyPair(c.Cert, key, "")
 		var badCert *CertificateError
 		switch {
 		case errors.As(err, &badCert):
@@ -59,7 +61,7 @@ func (c *Client) Config() (*tls.Config, error) {
 	}
 	var suites []uint16
 	if c.CipherSuites != "" {
-		if suites, err = chosenSuites(c.CipherSuites); err != nil {
+		if suites, err = parseSuites13(c.CipherSuites); err != nil {
 			return nil, OptionError("Error while setting cypher suites")
 		}
 	}

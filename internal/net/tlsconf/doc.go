@@ -10,8 +10,8 @@
 // # Differences from OpenSSL
 //
 //   - crypto/tls chooses the best common cipher regardless of list order, so tls-prefer-server-ciphers has no effect.
-//   - It cannot disable individual TLS 1.3 suites. If tls-ciphersuites omits any of them, the server offers at most TLS
-//     1.2, so that an omitted suite is never used.
-//   - It has no finite-field Diffie-Hellman, so tls-dh-params-file is validated but not used.
+//   - crypto/tls cannot disable individual TLS 1.3 suites. If tls-ciphersuites omits any of them, the server offers at
+//     most TLS 1.2, so that an omitted suite is never used.
+//   - crypto/tls has no finite-field Diffie-Hellman, so tls-dh-params-file is validated but not used.
 //   - Sessions are resumed with client-side tickets, so the session cache size has no effect.
 package tlsconf

@@ -12,17 +12,21 @@ import (
 	"time"
 )
 
-// Options holds the tls-* parameters of redis.conf, except those that select ports and the connections that use TLS.
+// Options holds the tls-* parameters of redis.conf. It omits those that select ports, and those that select which
+// connections use TLS.
 type Options struct {
-	CertFile, KeyFile, KeyFilePass                   string
-	AltCertFile, AltKeyFile, AltKeyFilePass          string // optional, for clients that reject the first certificate
-	ClientCertFile, ClientKeyFile, ClientKeyFilePass string // optional; the default is the server certificate
+	CertFile, KeyFile, KeyFilePass string
+	// an optional second server certificate, for clients that do not support the first
+	AltCertFile, AltKeyFile, AltKeyFilePass string
+	// an optional certificate for outgoing connections; the default is the server certificate
+	ClientCertFile, ClientKeyFile, ClientKeyFilePass string
 	CACertFile, CACertDir                            string
-	NeedAuthorities                                  bool // peer certificates will be verified
-	DHParamsFile                                     string
-	Protocols, Ciphers, CipherSuites, Groups         string
-	SessionCaching                                   bool
-	SessionCacheTimeoutSec                           int
+	// peer certificates will be verified, so a CA file or directory is required
+	NeedCA                                   bool
+	DHParamsFile                             string
+	Protocols, Ciphers, CipherSuites, Groups string
+	SessionCaching                           bool
+	SessionCacheTimeoutSec                   int
 }
 
 // Endpoint is a server's TLS configuration for incoming and outgoing connections. It is immutable.
@@ -34,8 +38,8 @@ type Endpoint struct {
 	Warning string
 	// Stamp is the result of Options.Stamp when the files were read.
 	Stamp string
-	// Certificates holds the server certificate, the client certificate if it is different, and the CA certificate that
-	// expires first.
+	// Certificates holds three certificates: the server certificate, the client certificate (nil if it is the server
+	// certificate), and the CA certificate that expires first (nil if there is none).
 	Certificates [3]*x509.Certificate
 }
 
@@ -52,7 +56,7 @@ func New(o *Options) (*Endpoint, error) {
 		return nil, configError("No tls-cert-file configured!")
 	case o.KeyFile == "":
 		return nil, configError("No tls-key-file configured!")
-	case o.NeedAuthorities && o.CACertFile == "" && o.CACertDir == "":
+	case o.NeedCA && o.CACertFile == "" && o.CACertDir == "":
 		return nil, configError("Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, " +
 			"tls-replication or tls-auth-clients are enabled!")
 	}
@@ -61,13 +65,13 @@ func New(o *Options) (*Endpoint, error) {
 	if err := e.restrict(base, o); err != nil {
 		return nil, err
 	}
-	pair, err := keyPair(o.CertFile, o.KeyFile, o.KeyFilePass)
+	pair, err := loadKeyPair(o.CertFile, o.KeyFile, o.KeyFilePass)
 	if err != nil {
 		return nil, err
 	}
 	base.Certificates = []tls.Certificate{pair}
 	if o.AltCertFile != "" && o.AltKeyFile != "" {
-		pair, err := keyPair(o.AltCertFile, o.AltKeyFile, o.AltKeyFilePass)
+		pair, err := loadKeyPair(o.AltCertFile, o.AltKeyFile, o.AltKeyFilePass)
 		if err != nil {
 			return nil, err
 		}
@@ -120,7 +124,7 @@ func connecting(base *tls.Config, authorities *x509.CertPool, o *Options) (*tls.
 		return verify(s)
 	}
 	if o.ClientCertFile != "" && o.ClientKeyFile != "" {
-		pair, err := keyPair(o.ClientCertFile, o.ClientKeyFile, o.ClientKeyFilePass)
+		pair, err := loadKeyPair(o.ClientCertFile, o.ClientKeyFile, o.ClientKeyFilePass)
 		if err != nil {
 			return nil, err
 		}
@@ -135,7 +139,7 @@ var protocols = map[string]uint16{
 
 // restrict sets the allowed versions, ciphers and groups.
 func (e *Endpoint) restrict(c *tls.Config, o *Options) (err error) {
-	if c.CurvePreferences, err = groups(o.Groups); err != nil {
+	if c.CurvePreferences, err = parseGroups(o.Groups); err != nil {
 		return err
 	}
 	versions := []uint16{tls.VersionTLS12, tls.VersionTLS13}
@@ -156,7 +160,7 @@ func (e *Endpoint) restrict(c *tls.Config, o *Options) (err error) {
 		}
 	}
 	if o.CipherSuites != "" {
-		suites, err := chosenSuites(o.CipherSuites)
+		suites, err := parseSuites13(o.CipherSuites)
 		if err != nil {
 			return configError("Failed to configure ciphersuites: " + o.CipherSuites)
 		}
@@ -173,7 +177,7 @@ func (e *Endpoint) restrict(c *tls.Config, o *Options) (err error) {
 	}
 	c.MinVersion, c.MaxVersion = slices.Min(versions), slices.Max(versions)
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		// tls-protocols may omit a version between the minimum and the maximum
+		// crypto/tls supports only a range of versions, but tls-protocols may omit a version within that range.
 		if !slices.Contains(versions, s.Version) {
 			return fmt.Errorf("%s is not among tls-protocols", tls.VersionName(s.Version))
 		}

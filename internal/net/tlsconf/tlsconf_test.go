@@ -51,12 +51,12 @@ func TestEncryptedKeys(t *testing.T) {
 		if out, err := exec.Command(openssl, args...).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v %s", how, err, out)
 		}
-		if _, err := keyPair(p.Cert, file, "open sesame"); err != nil {
+		if _, err := loadKeyPair(p.Cert, file, "open sesame"); err != nil {
 			t.Errorf("%s: %v", how, err)
 		}
 		for _, wrong := range []string{"", "sesame"} {
 			var bad *KeyError
-			if _, err := keyPair(p.Cert, file, wrong); !errors.As(err, &bad) {
+			if _, err := loadKeyPair(p.Cert, file, wrong); !errors.As(err, &bad) {
 				t.Errorf("%s with passphrase %q: %v", how, wrong, err)
 			}
 		}
@@ -79,7 +79,7 @@ func TestOptionsAreRefused(t *testing.T) {
 	for want, change := range map[string]func(*Options){
 		"No tls-cert-file configured!":                               func(o *Options) { o.CertFile = "" },
 		"No tls-key-file configured!":                                func(o *Options) { o.KeyFile = "" },
-		"Either tls-ca-cert-file or tls-ca-cert-dir must be spec":    func(o *Options) { o.CACertFile, o.NeedAuthorities = "", true },
+		"Either tls-ca-cert-file or tls-ca-cert-dir must be spec":    func(o *Options) { o.CACertFile, o.NeedCA = "", true },
 		"Failed to load certificate: /none: no such file":            func(o *Options) { o.CertFile = "/none" },
 		"Failed to load certificate: " + text + ": ":                 func(o *Options) { o.CertFile = text },
 		"Failed to load private key: " + other.Key + ": ":            func(o *Options) { o.KeyFile = other.Key },

@@ -6,9 +6,11 @@
 //
 // # Approximate top-k counting
 //
-// Exact counts would need memory for every key. Instead, a tally holds a bounded number of counters and drops the lower
-// half when it is full. A hot key is dropped only if thousands of other keys have a higher cost at that moment. The
-// cost of a dropped key is lost, so reported costs can be too low but never too high.
+// Exact counts would need memory for every key. Instead, a tally holds a bounded number of counters for the keys that
+// it has seen. When the tally is full, it drops the half with the lowest costs. A hot key is dropped only if thousands
+// of other keys have a higher cost at that moment.
+//
+// The cost of a dropped key is lost, so reported costs can be too low but never too high.
 //
 // # Continuous tracking
 //

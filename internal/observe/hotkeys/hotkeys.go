@@ -82,7 +82,8 @@ func (t *Tally) Add(keys [][]byte, cost Cost) {
 	}
 }
 
-// retainedKeys is the number of counters that remain after pruning. Pruning happens at twice this number.
+// retainedKeys is the number of counters that dropCheapest keeps. To bound memory use, dropCheapest runs whenever a
+// counts map reaches twice this size.
 const retainedKeys = 2048
 
 // counts maps keys to their accumulated cost.
@@ -163,7 +164,8 @@ func (s *Session) top(countsOf func(t *Tally) counts, divisor int64) []Key {
 		if a.Cost != b.Cost {
 			return cmp.Compare(b.Cost, a.Cost)
 		}
-		// Break ties by hash. Sorting by name would show only keys with the same prefix.
+		// Break ties by hash. If many keys have the same cost, sorting by name would fill the result with keys that
+		// share one prefix.
 		return cmp.Or(cmp.Compare(crc.CRC16([]byte(a.Name)), crc.CRC16([]byte(b.Name))), cmp.Compare(a.Name, b.Name))
 	})
 	return keys[:min(len(keys), s.Count)]

@@ -7,13 +7,14 @@ import (
 	"slices"
 )
 
-// RateTracker samples key accesses continuously, in windows of equal length. It reports the last completed window.
+// RateTracker estimates the access rates of the hottest keys. It samples key accesses continuously, in time windows of
+// equal length, and reports the rates of the last completed window.
 type RateTracker struct {
 	topK          int   // number of keys in the result
 	percent       int   // percentage of accesses that are sampled
 	windowMs      int64 // window length in ms
 	began         int64 // start of the first window, in Unix ms
-	flushCount    int64 // flush count at the start; see RateTally.Add
+	flushCount    int64 // number of database flushes before the tracker was created; see RateTally.Add
 	initialResult []KeyRate
 	tallies       []*RateTally
 }
@@ -44,7 +45,7 @@ type RateTally struct {
 	name              []byte // scratch buffer for a database number followed by a key
 }
 
-// NewTally adds a tally.
+// NewTally adds a tally for one event loop and returns it.
 func (u *RateTracker) NewTally() *RateTally {
 	t := &RateTally{tracker: u, flushCount: u.flushCount, current: counts{}, previous: counts{}}
 	u.tallies = append(u.tallies, t)

@@ -15,7 +15,7 @@ func TestMonitor(t *testing.T) {
 		t.Errorf("got events %v, want none", m.All())
 	}
 	m.Record("x", 5e6, 5)
-	if e, ok := m.Event("x"); !ok || e.Worst != 5 || len(e.Samples) != 1 {
+	if e, ok := m.Event("x"); !ok || e.MaxMs != 5 || len(e.Samples) != 1 {
 		t.Errorf("got event %v, want one sample of 5 ms", e)
 	}
 	m.Reset("")
@@ -26,9 +26,9 @@ func TestMonitor(t *testing.T) {
 	}
 	m.add("y", Sample{1, 1})
 	e, _ := m.Event("x")
-	if len(e.Samples) != maxSamples || e.Samples[0] != (Sample{1040, 50}) || e.Worst != 59 ||
+	if len(e.Samples) != maxSamples || e.Samples[0] != (Sample{1040, 50}) || e.MaxMs != 59 ||
 		e.Samples[maxSamples-1] != (Sample{1199, 59}) {
-		t.Errorf("%d samples, worst %d, first %v", len(e.Samples), e.Worst, e.Samples[0])
+		t.Errorf("%d samples, worst %d, first %v", len(e.Samples), e.MaxMs, e.Samples[0])
 	}
 	if n := m.Reset("X"); n != 1 {
 		t.Errorf("%d events forgotten, want 1", n)
@@ -42,7 +42,7 @@ func TestMonitor(t *testing.T) {
 }
 
 func TestGraph(t *testing.T) {
-	e := Event{Name: "x", Worst: 99}
+	e := Event{Name: "x", MaxMs: 99}
 	for i, ms := range []int64{10, 12, 14, 16, 18, 20, 22} {
 		e.Samples = append(e.Samples, Sample{int64(i), ms})
 	}

@@ -25,7 +25,7 @@ type Monitor struct {
 // Event is the history of one event type. It has one sample for each recent second with a latency spike.
 type Event struct {
 	Name    string
-	Worst   int64    // all-time maximum, in ms
+	MaxMs   int64    // all-time maximum, in ms
 	Samples []Sample // oldest first, at least one
 }
 
@@ -54,7 +54,7 @@ func (m *Monitor) add(event string, s Sample) {
 		e = &Event{Name: event}
 		m.events = append(m.events, e)
 	}
-	e.Worst = max(e.Worst, s.Ms)
+	e.MaxMs = max(e.MaxMs, s.Ms)
 	if n := len(e.Samples); n > 0 && e.Samples[n-1].Unix == s.Unix {
 		e.Samples[n-1].Ms = max(e.Samples[n-1].Ms, s.Ms)
 		return
@@ -80,7 +80,7 @@ func (m *Monitor) All() (list []Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, e := range m.events {
-		list = append(list, Event{e.Name, e.Worst, slices.Clone(e.Samples)})
+		list = append(list, Event{e.Name, e.MaxMs, slices.Clone(e.Samples)})
 	}
 	return list
 }

@@ -16,7 +16,8 @@ const (
 	graphHeight = 4
 )
 
-// graphShades are the characters for the three levels within one text line.
+// graphShades are the characters for the top of a column. They divide the height of one text line into three levels,
+// from lowest to highest.
 var graphShades = []byte("_o#")
 
 // Graph returns the ASCII graph of LATENCY GRAPH. Each sample is a column, and its age is written vertically below it:
@@ -31,7 +32,7 @@ func (e *Event) Graph(now int64) []byte {
 	for _, s := range e.Samples {
 		low, high = min(low, s.Ms), max(high, s.Ms)
 	}
-	text := fmt.Appendf(nil, "%s - high %d ms, low %d ms (all time high %d ms)\n", e.Name, high, low, e.Worst)
+	text := fmt.Appendf(nil, "%s - high %d ms, low %d ms (all time high %d ms)\n", e.Name, high, low, e.MaxMs)
 	text = append(append(text, bytes.Repeat([]byte("-"), graphWidth)...), '\n')
 	for from := 0; from < len(e.Samples); from += graphWidth {
 		if from > 0 {
@@ -125,7 +126,7 @@ func Report(events []Event, cfg *config.Config, now int64) []byte {
 		s := e.stats(now)
 		text = fmt.Appendf(text, "%d. %s: %d spikes, one every %.2f s; "+
 			"average %d ms, mean deviation %d ms, maximum %d ms.\n",
-			i+1, e.Name, len(e.Samples), float64(s.period)/float64(len(e.Samples)), s.avg, s.deviation, e.Worst)
+			i+1, e.Name, len(e.Samples), float64(s.period)/float64(len(e.Samples)), s.avg, s.deviation, e.MaxMs)
 	}
 	text = append(text, "\nAdvice:\n\n"...)
 	for i := range events {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Info adds the metrics found in the text of INFO. databases is the number of databases, which is needed because INFO
-// omits empty ones.
+// Info adds the metrics found in the text of INFO. databases is the number of databases. INFO omits empty databases, so
+// the number is needed to export zero counts for them.
 func (s *Set) Info(text string, databases int) {
 	r := infoParser{Set: s, fields: map[string]string{}}
 	for line := range strings.SplitSeq(text, "\r\n") {
@@ -34,7 +34,7 @@ type infoParser struct {
 // addField adds the metrics of one INFO field. Non-numeric fields are skipped here; addInstanceInfo exports some of
 // them as labels.
 func (r *infoParser) addField(name, value string) {
-	for _, g := range groups {
+	for _, g := range prefixedFields {
 		if rest, ok := strings.CutPrefix(name, g.prefix); ok && g.add(r, rest, value) {
 			return
 		}
@@ -50,15 +50,15 @@ func (r *infoParser) addField(name, value string) {
 		value = "0"
 	}
 	var labels []string
-	if m.master {
+	if m.hasMasterLabels {
 		labels = []string{"master_host", r.fields["master_host"], "master_port", r.fields["master_port"]}
 	}
 	r.Add("redis_"+m.metric, m.kind, value, labels...)
 }
 
-// groups lists the fields whose names have a variable suffix. Each add function receives the suffix and reports whether
-// it handled the field.
-var groups = []struct {
+// prefixedFields lists the INFO fields that are matched by a prefix of their name. Each add function receives the rest
+// of the name and reports whether it handled the field.
+var prefixedFields = []struct {
 	prefix string
 	add    func(r *infoParser, part, value string) bool
 }{
@@ -103,7 +103,7 @@ func (r *infoParser) errors(word, value string) bool {
 }
 
 func (r *infoParser) cluster(name, value string) bool {
-	switch value { // cluster_state
+	switch value { // convert the value of cluster_state to a number
 	case "ok":
 		value = "1"
 	case "fail":
@@ -166,7 +166,7 @@ func scaled(number string, unit float64) string {
 	return strconv.FormatFloat(f/unit, 'g', -1, 64)
 }
 
-// A Bucket is a cumulative histogram bucket: Count values were at most UpTo.
+// A Bucket is a cumulative histogram bucket. Count is the number of values that are less than or equal to UpTo.
 type Bucket struct{ UpTo, Count int64 }
 
 // AddHistogram adds a histogram with cumulative buckets, the total count of values and their sum.

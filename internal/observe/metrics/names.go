@@ -7,23 +7,26 @@ import (
 
 // metricSpec describes the metric for an INFO field.
 type metricSpec struct {
-	metric string
-	kind   Kind
-	master bool // labeled with the master's address
+	metric          string
+	kind            Kind
+	hasMasterLabels bool // the metric has labels for the host and port of this replica's master
 }
 
 // specs maps numeric INFO fields to their metrics. The map is built on the first scrape, since most servers are never
-// scraped. The main thread's CPU time is omitted, because each scrape may run on a different thread.
+// scraped.
+//
+// The used_cpu_*_main_thread fields are omitted. Each scrape may run on a different thread, so their values would not
+// form a consistent counter.
 var specs = sync.OnceValue(func() map[string]metricSpec {
 	all := map[string]metricSpec{}
 	for _, t := range []struct {
 		table string
 		metricSpec
 	}{{gauges, metricSpec{kind: Gauge}}, {counters, metricSpec{kind: Counter}},
-		{masterLinkGauges, metricSpec{kind: Gauge, master: true}}} {
+		{masterLinkGauges, metricSpec{kind: Gauge, hasMasterLabels: true}}} {
 		for line := range strings.Lines(t.table) {
 			if words := strings.Fields(line); len(words) != 0 {
-				all[words[0]] = metricSpec{words[len(words)-1], t.kind, t.master}
+				all[words[0]] = metricSpec{words[len(words)-1], t.kind, t.hasMasterLabels}
 			}
 		}
 	}

@@ -60,7 +60,8 @@ func (s *Set) add(name, suffix string, kind Kind, value string, labels []string)
 }
 
 // labelText escapes a label value. It also escapes invalid UTF-8, which would make Prometheus reject the whole scrape.
-// Clients can supply such values, because the first word of a script's error reply becomes a label.
+// A client can cause an invalid value, because a script can return any error text, and the first word of that text
+// becomes a label of the error counter.
 func labelText(value string) string {
 	if !utf8.ValidString(value) {
 		value = strings.Trim(strconv.Quote(value), `"`)

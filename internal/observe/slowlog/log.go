@@ -23,11 +23,12 @@ type Entry struct {
 	CPU   int64    // upper bound on the CPU time in microseconds; 0 if unknown
 	Args  []string // see CopyArgs
 	Argc  int      // number of arguments before truncation
-	Addr  string   // client address; Name is the client name
+	Addr  string   // client address
 	Name  string
 }
 
-// Add appends an entry and trims the log to limit entries. If limit is 0, no entry ID is consumed.
+// Add appends an entry and trims the log to limit entries. If limit is 0, Add does nothing, and does not advance the
+// entry ID.
 func (l *Log) Add(e Entry, limit int) {
 	if limit == 0 {
 		return

@@ -22,8 +22,8 @@
 //	           appended                                 written         synced
 //
 // Append copies a record (an atomic unit of RESP commands) into a buffer and returns the position of its end. The
-// writer goroutine writes all buffered data with one system call. With appendfsync always it then syncs the file; this
-// group commit releases all replies up to Acked.
+// writer goroutine writes all buffered data with one system call. With appendfsync always it then syncs the file and
+// advances Log.Acked, the position up to which replies may be sent. One sync thus covers many clients (group commit).
 //
 // With appendfsync everysec, a second goroutine syncs, so that clients do not wait for a slow disk. While that sync
 // runs, writing is postponed for up to two seconds. Flush writes directly on the caller's goroutine when it can do so
@@ -49,11 +49,11 @@
 //   - Every file that a manifest lists is durable before the manifest is. Redis does not sync the previous incr file,
 //     nor the directory between renaming a base file and listing it. After a machine crash with everysec, Redis may
 //     therefore find a truncated file that is not the last one, and refuse to start.
-//   - A new incr file is synced before the manifest lists it. Redis only truncates a file of the same name left by a
-//     failed rewrite, and a crash may restore the old content.
-//   - A tail that ends inside a transaction is truncated before the MULTI, even if its last command is incomplete.
-//     Redis leaves the transaction open, so later appends are lost at the next start.
-//   - An incomplete timestamp annotation at the end is also truncated. Redis appends to it.
+//   - A new incr file is synced before the manifest lists it. A failed rewrite may have left a file of the same name.
+//     Redis truncates that file without syncing it, so a crash may restore its old content.
+//   - If a file ends inside a transaction, it is always truncated before the MULTI. If the file ends in the middle of a
+//     command, Redis removes only that command and leaves the MULTI open, so later appends are lost at the next start.
+//   - An incomplete timestamp annotation at the end is also truncated. Redis keeps it and appends after it.
 //   - Truncation never removes the RDB preamble. Redis truncates the whole file if the first command after the preamble
 //     is incomplete.
 package aof

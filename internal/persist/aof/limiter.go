@@ -5,9 +5,10 @@ const (
 	limiterMaxMinutes = 60 // the longest delay
 )
 
-// Limiter applies exponential backoff to automatic rewrites that keep failing, because each attempt leaves an extra
-// incremental AOF file. After three consecutive failures it waits one minute, and doubles the delay up to an hour. The
-// zero value is ready to use. A Limiter is not safe for concurrent use.
+// Limiter applies exponential backoff to automatic AOF rewrites that keep failing, because each failed attempt leaves
+// an extra incremental AOF file. After three consecutive failures, the next rewrite is delayed by one minute. Each
+// further failure doubles the delay, up to an hour. The zero value is ready to use. A Limiter is not safe for
+// concurrent use.
 type Limiter struct {
 	failures  int
 	minutes   int   // the last delay

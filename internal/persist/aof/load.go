@@ -24,16 +24,17 @@ type Handler struct {
 	// that data.
 	Preamble func(name string, r io.Reader) (size int64, err error)
 	// Command executes a command. The arguments are valid until it returns. MULTI and EXEC are passed like any other
-	// command; the handler must queue the commands between them, and discard the queue if the file ends before EXEC. An
-	// error aborts the load, and ErrUnknownCommand is logged in Redis's wording.
+	// command; the handler must queue the commands between them, and discard the queue if the file ends before EXEC.
+	// Any error aborts the load. For ErrUnknownCommand, Load logs the same message as Redis.
 	Command func(args [][]byte) error
 	// Progress periodically receives the number of bytes loaded since its previous call.
 	Progress func(bytes int64)
 	// Now is the clock for the durations in log messages.
 	Now func() time.Time
 
-	// CorruptTail is aof-load-corrupt-tail-max-size. A corrupt tail of fewer bytes is truncated, so 0 never truncates.
-	CorruptTail int64
+	// MaxCorruptTail is aof-load-corrupt-tail-max-size. If the corrupt end of a file is shorter than this many bytes,
+	// Load cuts it off instead of failing. 0 disables this.
+	MaxCorruptTail int64
 }
 
 // ErrUnknownCommand is returned by Handler.Command for a command that does not exist.
@@ -58,9 +59,9 @@ const progressInterval = 1024
 // Load replays the files. It first upgrades a single-file AOF from before Redis 7, if there is one. The cause of a
 // Failed or OpenError outcome is logged.
 //
-// If loadTruncated (aof-load-truncated) is set, an incomplete tail is truncated. If the truncated file is not the last
-// one, the outcome is still Failed, to alert the operator that writes are missing in the middle. The next Load then
-// succeeds.
+// If loadTruncated (aof-load-truncated) is set, an incomplete command at the end of a file is cut off. If that file is
+// not the last one, the outcome is still Failed, to alert the operator that writes are missing in the middle. The file
+// has been repaired by then, so the next Load succeeds.
 func (s *Set) Load(h *Handler, loadTruncated bool) Outcome {
 	if !s.backup && s.needsUpgrade() && s.upgrade() != nil {
 		return Failed
@@ -95,7 +96,7 @@ func (s *Set) Load(h *Handler, loadTruncated bool) Outcome {
 				h.Now().Sub(start).Seconds())
 		}
 		if outcome == Empty && info.Type == Incr {
-			outcome = Loaded // some other file is not empty
+			outcome = Loaded // the total size is not 0, so the AOF as a whole is not empty
 		}
 		if outcome == Truncated && !last {
 			s.Logf(logfile.Warning, "Fatal error: the truncated file is not the last file")
@@ -201,7 +202,8 @@ func (l *loader) progress(offset int64) {
 // bytes of the file.
 func BeginsWithRDB(head []byte) bool {
 	return bytes.HasPrefix(head, []byte("REDIS")) || bytes.HasPrefix(head, []byte("VALKEY")) ||
-		string(head) == "VALKE" || bytes.HasPrefix(head, []byte("VCS")) // compressed by Valkey 9.2
+		// "VCS" starts an RDB file compressed by Valkey 9.2
+		string(head) == "VALKE" || bytes.HasPrefix(head, []byte("VCS"))
 }
 
 // preamble loads the RDB preamble of f, if there is one, and positions f at the first command.
@@ -268,7 +270,7 @@ func (l *loader) handleCorruptTail(f fsys.File) Outcome {
 	if stat, err := f.Stat(); err == nil {
 		rest = stat.Size() - l.validOffset
 	}
-	if rest < l.CorruptTail {
+	if rest < l.MaxCorruptTail {
 		l.Logf(logfile.Warning, "!!! Warning: corrupt AOF file tail!!!")
 		if l.truncate("aof-load-corrupt-tail-max-size", fmt.Sprintf(" (remaining %d)", rest)) {
 			return Truncated
@@ -282,7 +284,8 @@ func (l *loader) handleCorruptTail(f fsys.File) Outcome {
 }
 
 // truncate truncates the file after its last complete command. configName is the setting that allows this, and
-// logSuffix is extra text; both appear in the log. A backup is never modified, so its tail is only ignored.
+// logSuffix is extra text; both appear in the log. The files of a backup (see OpenBackup) are read-only, so for them
+// truncate only ignores the tail.
 func (l *loader) truncate(configName, logSuffix string) (ok bool) {
 	if !l.backup {
 		l.Logf(logfile.Warning, "!!! Truncating the AOF %s at offset %d%s !!!", l.name, l.validOffset, logSuffix)

@@ -174,7 +174,7 @@ func TestCorruptTail(t *testing.T) {
 	} {
 		d := fixture(t, map[string]string{"a": good + tail})
 		h := newStore().handler()
-		h.CorruptTail = int64(c.maxTail)
+		h.MaxCorruptTail = int64(c.maxTail)
 		outcome := d.set.Load(h, true)
 		if outcome != c.want || !strings.Contains(fmt.Sprint(d.text), c.log) {
 			t.Errorf("up to %d bytes: outcome %d, log %q", c.maxTail, outcome, d.text)

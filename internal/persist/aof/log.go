@@ -31,8 +31,8 @@ type LogOptions struct {
 	// Notify is called when Acked, WriteError or Fatal may have changed. It runs on one of the Log's goroutines with no
 	// lock held, and must not block.
 	Notify func()
-	// Failing, if not nil, is called with the Log's lock held when WriteError becomes non-nil or nil again. It must not
-	// block.
+	// Failing, if not nil, is called with true when WriteError starts to return an error, and with false when the error
+	// clears. It is called with the Log's lock held and must not block.
 	Failing func(bool)
 	// MaxBuffer is the number of unwritten bytes at which Append blocks (backpressure). 0 means 128 MiB.
 	MaxBuffer int
@@ -46,7 +46,8 @@ const (
 	maxQuickWrite     = 1 << 20 // the most bytes that Flush writes on an event loop, which takes under a millisecond
 )
 
-// Log appends to the last incremental (incr) file of a Set. It is safe for concurrent use.
+// Log appends to the last incremental (incr) file of a Set. It is safe for concurrent use. It runs two goroutines: the
+// writer goroutine writes the buffered records, and the syncing goroutine runs background jobs such as fsync.
 //
 // A position is the number of bytes appended since the Log was opened, including timestamp annotations. Positions are
 // meaningful only relative to each other.
@@ -69,10 +70,10 @@ type Log struct {
 	appended       int64  // position of the end of buf
 	written        int64  // position of the end of the file
 	synced         int64  // position up to which the file has been fsynced
-	awaited        int64  // unless appendfsync is always, replies wait until this position is written
+	awaited        int64  // position that must be written before replies are sent; not used with appendfsync always
 	file           fsys.File
 	size           int64    // size of file
-	baseSize       int64    // total size of the earlier files
+	earlierSize    int64    // total size of the AOF files that precede file
 	busy           bool     // a goroutine is writing to the file without holding mu
 	slow           bool     // the write in progress may block on the disk, so Flush must not wait for it
 	draining       int      // number of Drain calls in progress
@@ -84,7 +85,7 @@ type Log struct {
 	now            int64         // Unix time in seconds of the last Tick
 	lastTick       time.Time     // time of the last Tick
 	tickInterval   time.Duration // interval until the next Tick
-	lastSync       time.Time     // time of the Tick before the last sync started
+	lastSync       time.Time     // value of lastTick when the last sync started
 	tick           int64         // number of Ticks
 	lastTimestamp  int64         // Unix time of the last timestamp annotation
 	postponedSince int64         // Unix time since which writing has been postponed by a sync, or 0
@@ -115,9 +116,9 @@ type job struct {
 	checkFiles bool
 }
 
-// FatalError is a failed write or sync with appendfsync always. The pending replies cannot be sent, and the writes
-// cannot be undone in memory. As in Redis, the server must log Text and exit with status 1. The Log writes nothing
-// further.
+// FatalError is a failed write or sync with appendfsync always. The changes are not durable, so their replies must not
+// be sent, but the changes cannot be undone in memory either. As in Redis, the server must log Text and exit with
+// status 1. The Log writes nothing further.
 type FatalError struct {
 	Text string // the log message, in Redis's wording
 	Err  error
@@ -160,7 +161,7 @@ func (s *Set) open(opt LogOptions, isRDB bool, writeBase func(fsys.File) error) 
 		last = next.last()
 	}
 	changed := created || last.End.Known
-	last.End = Offset{} // the file is about to grow
+	last.End = Offset{} // the file is about to grow, so its recorded end offset becomes invalid
 	name := last.Name
 	f, err := s.FS.OpenFile(s.path(name), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
 	if err != nil {
@@ -211,7 +212,7 @@ func (s *Set) openLast(opt LogOptions, m Manifest, manifestChanged bool, f fsys.
 		return nil, err
 	}
 	l := newLog(s, opt, f)
-	l.size, l.baseSize = info.Size(), earlierSize
+	l.size, l.earlierSize = info.Size(), earlierSize
 	if m.Base != nil {
 		l.rewriteBase, _ = s.size(m.Base.Name)
 	}
@@ -280,10 +281,11 @@ func (l *Log) start() {
 }
 
 // Append copies a record, which is one or more complete RESP commands, into the buffer and returns the position of its
-// end. The record is written by the next Flush or Tick. To preserve the order of writes, the caller must hold the lock
-// that orders its records. Append blocks only while the buffer is full and the disk has not reported an error.
+// end. The record is written by the next Flush or Tick. Records are written in the order of the calls, so the caller
+// must still hold the lock under which it made the recorded change. Append blocks only while the buffer is full and the
+// disk has not reported an error.
 //
-// The first record after BeginRewrite starts a new file, so it must select its database again.
+// The first record after BeginRewrite starts a new file, so it must begin with a SELECT command.
 func (l *Log) Append(record []byte) (position int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -382,15 +384,15 @@ func (l *Log) updateAcked() {
 	switch {
 	case l.Fsync != config.FsyncAlways && l.written >= l.awaited:
 		l.acked.Store(math.MaxInt64)
-	case l.Fsync != config.FsyncAlways, l.suspended():
+	case l.Fsync != config.FsyncAlways, l.syncSuspended():
 		l.acked.Store(l.written)
 	default:
 		l.acked.Store(l.synced)
 	}
 }
 
-// suspended reports whether no-appendfsync-on-rewrite currently suspends syncing.
-func (l *Log) suspended() bool { return l.NoFsyncOnRewrite && l.background }
+// syncSuspended reports whether no-appendfsync-on-rewrite currently suspends syncing.
+func (l *Log) syncSuspended() bool { return l.NoFsyncOnRewrite && l.background }
 
 // Configure changes the settings.
 func (l *Log) Configure(s Settings) {
@@ -525,7 +527,7 @@ func (l *Log) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return Stats{
-		CurrentSize:   l.baseSize + l.size,
+		CurrentSize:   l.earlierSize + l.size,
 		RewriteBase:   l.rewriteBase,
 		BufferLength:  len(l.buf) + l.inflight,
 		PendingSyncs:  l.syncing,

@@ -48,7 +48,7 @@ type Manifest struct {
 
 // ManifestError describes an invalid manifest.
 type ManifestError struct {
-	Line   int    // number of the invalid line; 0 if no line could be read
+	Line   int    // number of the invalid line; 0 if the error is not about the content of a line
 	Text   string // the line, without surrounding white space
 	Reason string // in Redis's wording
 }
@@ -254,8 +254,8 @@ func (m *Manifest) files() []Info {
 	return append([]Info{*m.Base}, m.Incr...)
 }
 
-// newBase moves the current base file to the history and lists a new base file. It avoids file names that are in the
-// history, because those files are about to be removed.
+// newBase marks the current base file as History and adds a new base file to m. The new file never gets the name of a
+// History file, because those files are about to be removed.
 func (m *Manifest) newBase(filename string, isRDB bool) Info {
 	format := ".aof"
 	if isRDB {

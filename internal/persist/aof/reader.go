@@ -15,7 +15,8 @@ var (
 )
 
 const (
-	// maxLine is the maximum number of bytes read for one line. Lengths and annotations are shorter.
+	// maxLine is the maximum number of bytes read for one line. Valid length lines and annotations (lines that start
+	// with '#') are shorter.
 	maxLine       = 1023
 	readerBuffer  = 256 << 10
 	maxArguments  = 1<<31 - 1
@@ -113,7 +114,7 @@ func (r *Reader) parse(b []byte) (size int, err error) {
 		}
 		size += len(line)
 	}
-	count, n, err := number(b[size:], '*')
+	count, n, err := parseNumberLine(b[size:], '*')
 	if err != nil {
 		return 0, err
 	}
@@ -122,7 +123,7 @@ func (r *Reader) parse(b []byte) (size int, err error) {
 	}
 	size += n
 	for range count {
-		length, n, err := number(b[size:], '$')
+		length, n, err := parseNumberLine(b[size:], '$')
 		if err != nil {
 			return 0, err
 		}
@@ -152,9 +153,9 @@ func cutLine(b []byte) ([]byte, error) {
 	return head, nil
 }
 
-// number parses a line that consists of prefix and a number. It returns the number, which is 0 if there are no digits,
-// and the length of the line.
-func number(b []byte, prefix byte) (n int64, size int, err error) {
+// parseNumberLine parses a line that consists of prefix and a number. It returns the number, which is 0 if there are no
+// digits, and the length of the line.
+func parseNumberLine(b []byte, prefix byte) (n int64, size int, err error) {
 	if len(b) > 0 && b[0] != prefix {
 		return 0, 0, ErrFormat
 	}

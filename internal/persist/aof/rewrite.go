@@ -15,7 +15,7 @@ type Rewrite struct {
 	position    int64
 	startOffset int64 // replication offset at the position where the new incr file begins
 	initial     bool  // this is the first rewrite after Enable, during which the Log appends to a temporary file
-	// Guarded by the Log's mu until Ready has returned.
+	// The following fields are guarded by the Log's mu until Ready has returned.
 	opened bool
 	err    error // why the new incr file could not be opened
 	seq    int64 // sequence number of the new incr file
@@ -27,9 +27,10 @@ var (
 )
 
 // BeginRewrite marks the current end of the log as the start of a new incremental (incr) file, and returns immediately.
-// A snapshot taken at the same moment will replace all earlier files. startOffset is the current replication offset.
+// The caller takes a snapshot of the data at the same moment, and Commit later replaces all earlier files with that
+// snapshot. startOffset is the current replication offset.
 //
-// The caller must prevent concurrent calls to Append, make the next record select its database, and wait for Ready
+// The caller must prevent concurrent calls to Append, begin the next record with a SELECT command, and wait for Ready
 // before relying on the new file.
 func (l *Log) BeginRewrite(startOffset int64) (*Rewrite, error) {
 	l.mu.Lock()
@@ -100,7 +101,7 @@ func (l *Log) rotateFile(r *Rewrite) {
 		return
 	}
 	l.file, l.size = file, 0
-	l.baseSize += base
+	l.earlierSize += base
 	l.lastSync = l.lastTick
 	r.seq, r.opened = seq, true
 	l.addJob(job{file: old, closeFile: true})
@@ -176,7 +177,7 @@ func (r *Rewrite) Commit(tempName string, isRDB bool) error {
 	seq := r.seq
 	var err error
 	if r.initial {
-		err = r.log.Drain() // the manifest is about to list the temporary incr file
+		err = r.log.Drain() // write the buffered records before the manifest lists their file
 		if err == nil {
 			err = r.syncTempIncr()
 		}
@@ -213,7 +214,7 @@ func (r *Rewrite) syncTempIncr() error {
 // initial rewrite: then the Log is closed and its temporary file is removed.
 func (r *Rewrite) Abort() {
 	if !r.initial {
-		_ = r.Ready() // the writer goroutine may be about to switch files
+		_ = r.Ready() // wait for any pending switch to the new incr file
 		r.log.endRewrite()
 		return
 	}
@@ -225,8 +226,9 @@ func (r *Rewrite) Abort() {
 	s.unstage()
 }
 
-// markUnsynced marks all written data as not durable, because a crash could still undo the renaming of its files. The
-// next sync covers both the data and the directory.
+// markUnsynced marks all written data as not durable. It is called when the directory could not be synced after the AOF
+// files were renamed, so that a crash could still undo the renames. The next sync covers both the data and the
+// directory.
 func (l *Log) markUnsynced() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -246,8 +248,8 @@ func (l *Log) updateSizes() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.baseSize, l.missingFile = base, ""
-	l.rewriteBase = l.baseSize + l.size
+	l.earlierSize, l.missingFile = base, ""
+	l.rewriteBase = l.earlierSize + l.size
 }
 
 // ReplaceBase completes a rewrite while no Log is open (BGREWRITEAOF with appendonly no). The file named tempName
@@ -270,8 +272,8 @@ func (s *Set) ReplaceBase(tempName string, isRDB bool) error {
 }
 
 // replaceBase installs the file named tempName as the new base file. The old base file and the incr files that precede
-// the rewrite r move to the history. For an initial rewrite, replaceBase also installs the temporary incr file as the
-// last file. It returns the sequence number of the rewrite's incr file.
+// the rewrite r are marked as History (superseded) in the manifest. For an initial rewrite, replaceBase also installs
+// the temporary incr file as the last file. It returns the sequence number of the rewrite's incr file.
 func (s *Set) replaceBase(tempName string, isRDB bool, r *Rewrite) (seq int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

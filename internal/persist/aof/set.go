@@ -36,8 +36,10 @@ type Set struct {
 	// dirUnsynced is true if there are directory changes that a crash could undo. While it is set, no data in the files
 	// counts as durable.
 	dirUnsynced bool
-	preserveAs  string // the new name for the existing AOF when a staged AOF replaces it (see Stage), or ""
-	backup      bool   // the files are read-only; see OpenBackup
+	// preserveAs is set by Stage while a new AOF is written to a staging directory. It is the name under which the
+	// existing AOF will be kept once the new one replaces it.
+	preserveAs string
+	backup     bool // the files are read-only; see OpenBackup
 
 	keepHistory atomic.Bool
 }
@@ -45,8 +47,8 @@ type Set struct {
 // NewSet returns an empty Set, without looking at existing files.
 func NewSet(opt Options) *Set { return &Set{Options: opt, dirUnsynced: true} }
 
-// OpenBackup opens an AOF backup read-only. opt.FileName is either a manifest or a single AOF file. Load ignores an
-// incomplete tail instead of truncating the file.
+// OpenBackup opens an AOF backup read-only. opt.FileName is either a manifest or a single AOF file. For such a Set,
+// Load ignores an incomplete tail instead of truncating the file.
 func OpenBackup(opt Options) (*Set, error) {
 	name, isManifest := strings.CutSuffix(opt.FileName, manifestName(""))
 	if !isManifest {
@@ -105,9 +107,9 @@ func (s *Set) Manifest() Manifest {
 	return s.manifest.clone()
 }
 
-// End returns the replication offset at the end of the AOF. If no offset was recorded, End estimates it from the size
-// of the last file. The estimate is never too low, because a command never advances the offset by more than it adds to
-// the file.
+// End returns the replication offset at the end of the AOF. If no offset was recorded, End estimates it as the last
+// file's start offset plus its size. The estimate is never too low, because a command adds at least as many bytes to
+// the file as to the replication offset.
 func (s *Set) End() int64 {
 	m := s.Manifest()
 	last := m.last()
@@ -159,8 +161,8 @@ func (s *Set) Paths() (paths []string) {
 	return append(paths, s.path(manifestName(s.FileName)))
 }
 
-// Remove removes all files that are named like files of the AOF, whether or not a manifest lists them. It keeps the
-// directory and any other files.
+// Remove removes all files whose names start with opt.FileName and a dot, and their temporary variants, whether or not
+// a manifest lists them. It keeps the directory and any other files.
 func Remove(opt Options) error {
 	dir := filepath.Join(opt.Dir, opt.DirName)
 	entries, err := opt.FS.ReadDir(dir)
@@ -195,8 +197,8 @@ func (s *Set) findMissing() string {
 	return ""
 }
 
-// KeepHistory applies aof-disable-auto-gc. If keep is true, history files stay in the manifest and are not removed.
-// KeepHistory does not block.
+// KeepHistory applies aof-disable-auto-gc. If keep is true, history files (those superseded by a rewrite) stay in the
+// manifest and are not removed. KeepHistory does not block.
 func (s *Set) KeepHistory(keep bool) { s.keepHistory.Store(keep) }
 
 func (s *Set) dir() string             { return filepath.Join(s.Dir, s.DirName) }
@@ -235,7 +237,7 @@ func (s *Set) syncDirLocked() error {
 	}
 	err := s.FS.SyncDir(s.dir())
 	if err == nil {
-		// The directory itself may be new.
+		// The AOF directory may be new, so its entry in the parent must be synced too.
 		err = s.FS.SyncDir(s.parent())
 	}
 	// If the directory was deleted externally, there is nothing to sync. Returning an error would block the rewrite

@@ -9,9 +9,10 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// stagedPrefix is the name prefix of a staging directory. Staging protects an existing AOF that the server never
-// loaded. The new AOF is written to the staging directory, and the directories are swapped when it is complete. A
-// failure or crash before the swap leaves the old files in place.
+// stagedPrefix is the name prefix of a staging directory. Staging is used when the server starts a new AOF while there
+// is an existing one that it never loaded, and that must therefore not be overwritten. The new AOF is written to the
+// staging directory, which replaces the AOF directory only when the new AOF is complete. A failure or crash before that
+// swap leaves the old files in place.
 const stagedPrefix = "temp-new-"
 
 // Stage empties the Set and redirects it to a staging directory. The swap happens when the first rewrite completes or
@@ -113,7 +114,8 @@ func RecoverStaged(opt Options) error {
 
 func (s *Set) originPath() string { return s.path(s.FileName + ".preloaded") }
 
-// RecordOrigin writes a marker file that records the backup from which the AOF was created.
+// RecordOrigin is used after the AOF has been created by loading a backup. It writes a marker file that identifies that
+// backup.
 func (s *Set) RecordOrigin(backup string) error {
 	f, err := s.FS.OpenFile(s.originPath(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {

@@ -39,7 +39,7 @@ func (l *Log) runWriter() {
 // hasWork reports whether the writer goroutine has work to do.
 func (l *Log) hasWork() bool {
 	if l.fatal != nil {
-		return l.pendingRewrite != nil // the caller of Rewrite.Ready is waiting for the error
+		return l.pendingRewrite != nil // the writer must still fail the rewrite, so that Rewrite.Ready returns
 	}
 	return l.pendingRewrite != nil || len(l.buf) > 0 && l.mayWrite() || l.syncDue()
 }
@@ -60,14 +60,14 @@ func (l *Log) mayWrite() bool {
 	return l.now-l.postponedSince >= maxPostponed || len(l.buf)+l.inflight >= l.maxBuffer
 }
 
-// syncStep is the number of unsynced bytes that triggers an early sync with appendfsync everysec. Syncing much more at
-// once can occupy a core for milliseconds and delay an event loop that needs that core.
-const syncStep = 4 << 20
+// maxUnsyncedBytes is the number of unsynced bytes that triggers an early sync with appendfsync everysec. Syncing much
+// more at once can occupy a core for milliseconds and delay an event loop that needs that core.
+const maxUnsyncedBytes = 4 << 20
 
 // syncDue reports whether the written data should be synced now. With appendfsync everysec, that is the case if the
-// next Tick would come more than a second after the last sync, or if syncStep bytes are unsynced.
+// next Tick would come more than a second after the last sync, or if maxUnsyncedBytes bytes are unsynced.
 func (l *Log) syncDue() bool {
-	if l.synced >= l.written || l.suspended() {
+	if l.synced >= l.written || l.syncSuspended() {
 		return false
 	}
 	switch l.Fsync {
@@ -75,7 +75,7 @@ func (l *Log) syncDue() bool {
 		return true
 	case config.FsyncEverysec:
 		return l.syncing == 0 && (l.lastTick.Add(l.tickInterval).Sub(l.lastSync) > time.Second ||
-			l.written-l.synced >= syncStep)
+			l.written-l.synced >= maxUnsyncedBytes)
 	}
 	return false
 }
@@ -152,7 +152,7 @@ func (l *Log) write(n int) {
 	l.inflight, l.postponedSince = 0, 0
 	if err != nil {
 		nWritten = l.writeFailed(err, nWritten, n, truncErr)
-		l.awaited = 0 // release the replies; later commands report the error
+		l.awaited = 0 // stop holding back the replies that wait for this write; later commands report the error
 		l.buf = slices.Concat(data[nWritten:], l.buf)
 	} else if l.writeErr != nil {
 		l.set.Logf(logfile.Notice, "AOF write error looks solved, Redis can write again.")
@@ -271,13 +271,13 @@ func (l *Log) runSyncer() {
 		switch {
 		case j.closeFile:
 			l.mu.Unlock()
-			j.file.Close() // the file has already been synced
+			j.file.Close() // the file has already been synced, so an error cannot lose data
 			l.mu.Lock()
 		case j.checkFiles:
 			l.mu.Unlock()
 			missing := l.set.findMissing()
 			l.mu.Lock()
-			if !l.rewriting { // a rewrite may have renamed or removed files during the check
+			if !l.rewriting { // ignore the result during a rewrite, which may have renamed or removed files
 				l.missingFile = missing
 			}
 		default:

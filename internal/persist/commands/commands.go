@@ -39,13 +39,15 @@ func (s *Buffer) Add(name string, args ...[]byte) {
 // Value encodes values into a Buffer, one at a time. For a collection, call Begin, AddElement for each element, and
 // End.
 //
-// For a stream, call Entries and Info after Begin. Then, for each group, call Group, followed by Consumer and Owned for
-// each consumer, and finally Released.
+// For a stream, call Entries and Info after Begin. Then call Group for each consumer group. Within a group, call
+// Consumer for each consumer, followed by Owned for each of its pending entries. Finally, call Released for each of the
+// group's pending entries that has no consumer.
 type Value struct {
-	// Old omits the stream options that servers before Redis 7.0 do not support.
-	Old bool
-	// NoRelease avoids XNACK. It is for servers before Redis 8.8, where every pending entry must belong to a consumer.
-	NoRelease bool
+	// BeforeRedis7 omits the stream options that servers before Redis 7.0 do not support.
+	BeforeRedis7 bool
+	// NoXNACK avoids the XNACK command. It is for servers before Redis 8.8, where every pending entry must belong to a
+	// consumer.
+	NoXNACK bool
 
 	dst            *Buffer
 	key            []byte
@@ -142,7 +144,8 @@ func (v *Value) End() {
 	}
 }
 
-// Last records the index of the element most recently inserted into an array, or rdb.NoIndex if there was none.
+// Last records the index of the element most recently inserted into an array, or rdb.NoIndex if there was none. End
+// restores the array's insert position from it with ARSEEK.
 func (v *Value) Last(i uint64) {
 	if i != rdb.NoIndex {
 		v.seekIndex = num.AppendUint(nil, i+1)
@@ -177,20 +180,20 @@ func (v *Value) Info(i rdb.StreamInfo) {
 		v.dst.Add("XADD", v.key, []byte("MAXLEN"), []byte("0"), []byte("0-1"), []byte("x"), []byte("y"))
 	}
 	args := [][]byte{v.key, idText(i.Last)}
-	if !v.Old && !i.Old {
+	if !v.BeforeRedis7 && !i.Old {
 		args = append(args, []byte("ENTRIESADDED"), num.AppendUint(nil, i.Added),
 			[]byte("MAXDELETEDID"), idText(i.MaxDeleted))
 	}
 	v.dst.Add("XSETID", args...)
 }
 
-// Group creates a consumer group. g.Read is math.MaxUint64 if unknown. It is ignored if oldStream is true, which means
-// that the stream was written before Redis 7.0.
+// Group creates a consumer group. g.Read, the group's entries-read counter, is math.MaxUint64 if unknown. oldStream
+// means that the stream was written before Redis 7.0 and has no such counter, so g.Read is ignored.
 func (v *Value) Group(g rdb.StreamGroup, oldStream bool) {
 	v.flushReleased()
 	v.group = append(v.group[:0], g.Name...)
 	args := [][]byte{[]byte("CREATE"), v.key, v.group, idText(g.Last)}
-	if !v.Old && !oldStream {
+	if !v.BeforeRedis7 && !oldStream {
 		args = append(args, []byte("ENTRIESREAD"), num.AppendInt(nil, int64(g.Read)))
 	}
 	v.dst.Add("XGROUP", args...)
@@ -200,7 +203,7 @@ func (v *Value) Group(g rdb.StreamGroup, oldStream bool) {
 // XCLAIM.
 func (v *Value) Consumer(name []byte, hasPending bool) {
 	v.consumer = append(v.consumer[:0], name...)
-	if !hasPending && !v.Old {
+	if !hasPending && !v.BeforeRedis7 {
 		v.dst.Add("XGROUP", []byte("CREATECONSUMER"), v.key, v.group, v.consumer)
 	}
 }
@@ -212,10 +215,10 @@ func (v *Value) Owned(id rdb.StreamID, deliveredMs int64, count uint64) {
 		[]byte("RETRYCOUNT"), num.AppendUint(nil, count), []byte("JUSTID"), []byte("FORCE"))
 }
 
-// Released adds a pending entry that belongs to no consumer. With NoRelease, the entry is instead assigned to a
+// Released adds a pending entry that belongs to no consumer. If NoXNACK is set, the entry is instead assigned to a
 // consumer with an empty name and given a delivery time of 0, so that any other consumer can claim it.
 func (v *Value) Released(id rdb.StreamID, count uint64) {
-	if v.NoRelease {
+	if v.NoXNACK {
 		v.consumer = v.consumer[:0]
 		v.Owned(id, 0, count)
 		return

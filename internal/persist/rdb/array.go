@@ -33,8 +33,8 @@ func (Ignore) ArrayLast(uint64) error { return nil }
 // ArrayValue does nothing.
 func (Ignore) ArrayValue(uint64, []byte) error { return nil }
 
-// ArrayLast writes the index of the most recently inserted element, or NoIndex. Call it after writing the number of
-// values.
+// ArrayLast writes the index of the most recently inserted element, or NoIndex. An array is written as the number of
+// its values, then this index, and then the values.
 func (w *Writer) ArrayLast(i uint64) {
 	if i == NoIndex {
 		w.Len(0)

@@ -20,7 +20,9 @@ const (
 	// cookie is followed by a bitset that marks the run containers.
 	roaringCookieRuns = 12347
 
-	roaringOffsetThreshold = 4    // a bitmap with run containers has offsets if it has at least this many containers
+	// roaringOffsetThreshold is the minimum number of containers at which a bitmap with run containers also stores the
+	// container offsets.
+	roaringOffsetThreshold = 4
 	roaringMaxArraySize    = 4096 // maximum cardinality of an array container
 	containerBytes         = 1 << 16 / 8
 
@@ -37,7 +39,7 @@ func (d *Decoder) bitmap(v Visitor) error {
 	if err != nil {
 		return err
 	}
-	longest := cmp.Or(min(d.LongestBitmap, bitmapMax), bitmapMax)
+	longest := cmp.Or(min(d.MaxBitmapLen, bitmapMax), bitmapMax)
 	// Validate first, so that a short invalid input cannot cause a large allocation.
 	if size > uint64(longest) || !unpackBitmap(nil, int(size), packed) {
 		return d.src.fail(ReasonBitmap)

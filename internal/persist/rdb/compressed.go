@@ -8,9 +8,9 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// compressedMagic starts a file that Valkey 9.2 or later has compressed as a whole. It is followed by four bytes: the
-// envelope version (1), the compression method, 0, and the content type (1 for RDB). The rest of the file is one frame
-// in that compression format.
+// compressedMagic starts a file that Valkey 9.2 or later has compressed as a whole. Four bytes follow: a version (1),
+// the compression method, a zero, and the content type (1 for RDB). This header is called the envelope. The rest of the
+// file is one LZ4 or zstd frame.
 const (
 	compressedMagic = "VCS"
 	envelopeSize    = len(compressedMagic) + 4
@@ -33,8 +33,8 @@ func (p *countingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// decompress switches the Reader to the decompressed content of the file. It disables the RDB checksum, which is
-// unreliable in such files; the frames have their own checksums.
+// decompress switches the Reader to the decompressed content of the file. It disables verification of the RDB checksum,
+// which is unreliable in such files. Corruption is detected by the checksums of the compression format instead.
 func (r *Reader) decompress() (err error) {
 	s := &r.dec.src
 	buffered := bytes.NewReader(bytes.Clone(s.buf[envelopeSize:]))

@@ -15,9 +15,9 @@ type Decoder struct {
 	// Deep enables full validation of each blob (listpack or intset) before a Visitor receives it, like
 	// sanitize-dump-payload in Redis. Otherwise only the blob's header is validated.
 	Deep bool
-	// LongestBitmap is the maximum length in bytes of a string stored as a bitmap, where a few bytes of input can
-	// describe a huge string. 0 means the limit of SETBIT.
-	LongestBitmap int
+	// MaxBitmapLen is the maximum length in bytes of a string that is stored as a compressed bitmap (TypeBitmap). A
+	// limit is needed because a few bytes of such input can expand to a huge string. 0 means the limit of SETBIT.
+	MaxBitmapLen int
 	// Sanitized counts the fully validated blobs.
 	Sanitized int64
 
@@ -160,8 +160,8 @@ func (d *Decoder) elements(t Type, v Visitor) (n uint64, err error) {
 	return n, v.Elements(d.hint(n))
 }
 
-// hint limits the untrusted element count n to the number of available input bytes, because each element takes at least
-// one byte.
+// hint returns the element count to preallocate for. n comes from untrusted input, so hint limits it to the number of
+// available input bytes; each element takes at least one byte.
 func (d *Decoder) hint(n uint64) int {
 	limit := uint64(len(d.src.buf) - d.src.pos)
 	if d.src.in != nil {
@@ -385,7 +385,9 @@ func (d *Decoder) hash(t Type, v Visitor) error {
 
 // valkeyExpire reads the expiry time that follows a field and its value in TypeHashValkey2, where -1 means no expiry.
 // Valkey has no upper limit for the time, so it is capped at the latest time that Redis accepts from a client.
-// valkeyExpire also returns the field name and value, copied if the read could overwrite them.
+//
+// Reading the time may overwrite the input buffer that holds name and value. valkeyExpire therefore copies them if
+// necessary, and returns the slices that the caller must use from then on.
 func (d *Decoder) valkeyExpire(name, value []byte) (_, _ []byte, expire int64, err error) {
 	if d.src.in != nil {
 		nameLen := len(name)

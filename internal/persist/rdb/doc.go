@@ -32,12 +32,13 @@
 //
 // Encodings that are identical in memory and in the file (listpacks of hashes, sets, sorted sets and lists, and
 // intsets) are passed to a Visitor as whole blobs. All others, such as ziplists, zipmaps and linked lists, are passed
-// element by element. If Deep is set, each blob is fully validated first. Otherwise only its header is checked, and its
-// content may be corrupt.
+// element by element. If Decoder.Deep is set, each blob is fully validated first. Otherwise only its header is checked,
+// and its content may be corrupt.
 //
-// The package reads the files of Redis 1.2 to 8.12 and of Valkey up to 9.2, except for path hashes and rate limiters,
-// for which this server has no data type. Streams are decoded completely. Module values can be skipped if they are
-// self-describing, as all have been since Redis 4.0; older ones cause an error.
+// The package reads the files of Redis 1.2 to 8.12 and of Valkey up to 9.2, except for Valkey's path hashes and
+// Redis's rate limiters, for which this server has no data type. Streams are decoded completely. Since Redis 4.0, each
+// field of a module value has a type tag, so the value can be skipped without the module. Older module values cause an
+// error.
 //
 // # Writing
 //

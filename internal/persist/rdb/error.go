@@ -49,7 +49,9 @@ const (
 	ReasonTooMany // too many elements
 	ReasonStringEncoding
 	ReasonLZF
-	ReasonEmptyKey // a value has no elements; some Redis bugs wrote such keys, and Redis skips them when loading
+	// ReasonEmptyKey means that a collection has no elements. Some Redis versions wrote such keys by mistake, and Redis
+	// skips them when loading.
+	ReasonEmptyKey
 	ReasonDuplicateMember
 	ReasonDuplicateZSetMember
 	ReasonDuplicateField
@@ -74,7 +76,9 @@ const (
 	ReasonArray
 	ReasonBitmap
 	ReasonCommand
-	ReasonStreamPacks // this and the reasons up to ReasonStreamOwned mean that a stream is truncated
+	// ReasonStreamPacks and the following reasons, through ReasonStreamOwned, each mean that the input ended within a
+	// particular field of a stream.
+	ReasonStreamPacks
 	ReasonStreamID
 	ReasonStreamPack
 	ReasonStreamInfo
@@ -108,7 +112,7 @@ const (
 	ReasonStreamReleased
 	ReasonStreamReleasedMissing
 	ReasonStreamReleasedOwned
-	ReasonStreamProducers // the input is truncated
+	ReasonStreamProducers // the input ended within a stream's idempotent producer data
 	ReasonStreamDuration
 	ReasonStreamRecords
 	ReasonFunction

@@ -9,7 +9,7 @@ const (
 	VersionValkey = 80 // Valkey 9.0, also supported by a Writer
 	VersionMax    = 81 // the highest readable version (Valkey 9.2)
 
-	versionRedisMax = 17 // the highest readable Redis version; later versions up to 79 are unknown
+	versionRedisMax = 17 // the highest readable Redis version; versions from 18 to 79 are rejected
 	versionCommon   = 11 // the last version that Redis and Valkey share
 )
 
@@ -26,7 +26,8 @@ const (
 	checksumSize = 8 // at the end of the file
 )
 
-// Type identifies the encoding of a value. It is the byte that precedes the key, plus typeValkey for Valkey-only types.
+// Type identifies the encoding of a value. Its number is the type byte that precedes the key in a file. Valkey reuses
+// some of Redis's type bytes for other encodings, so typeValkey is added to the bytes of Valkey-only types.
 type Type uint8
 
 // The value types. See typeInfos for details.
@@ -80,6 +81,7 @@ type typeInfo struct {
 	since int
 }
 
+// typeInfos describes all known types. The numbers in parentheses are the Redis releases that introduced them.
 var typeInfos = [256]typeInfo{
 	TypeString:           {"string", KindString, 1},
 	TypeList:             {"list-linked", KindList, 1},
@@ -120,8 +122,8 @@ var typeInfos = [256]typeInfo{
 
 	TypeBitmap: {"bitmap", KindString, 16}, // a Roaring bitmap (8.12)
 
-	// Sets with member expiry (8.12). They are listed as version 14 so that a Writer, which supports no later Redis
-	// version, can write them.
+	// Sets with member expiry (8.12). The table gives format version 14 for them, although Redis introduced them later.
+	// A Writer supports no Redis version above 14, so it could not write them otherwise.
 	TypeSetPackTTL: {"set-listpack-md", KindSet, 14},
 	TypeSetTTL:     {"set-hashtable-md", KindSet, 14},
 
@@ -203,7 +205,8 @@ var unsupportedTypes = map[Type]string{
 	36:              "a GCRA rate limiter of Redis 8.12",
 }
 
-// Opcodes, which appear in place of a type byte.
+// Opcodes, which appear in place of a type byte. The numbers in parentheses are the releases that introduced them.
+// Redis and Valkey give different meanings to 242 and 243.
 const (
 	opNoEvict      = 241 // the next key is exempt from eviction (8.12)
 	opTemplate     = 242 // a template of hash field names (8.10)

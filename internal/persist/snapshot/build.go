@@ -327,7 +327,7 @@ type Restored struct {
 }
 
 // Restore decodes a value returned by rdb.VerifyPayload into the given arena, whose shard must be locked. longestBitmap
-// sets [rdb.Decoder.LongestBitmap]. Values that take much more memory than their payload are charged to the budget b.
+// sets [rdb.Decoder.MaxBitmapLen]. Values that take much more memory than their payload are charged to the budget b.
 func Restore(
 	a *arena.Arena, cfg *config.Config, value []byte, version, longestBitmap int, b *budget.Budget,
 ) (*Restored, error) {
@@ -335,7 +335,7 @@ func Restore(
 	if err != nil {
 		return nil, err
 	}
-	r := &Restored{decoder: rdb.Decoder{Deep: true, LongestBitmap: longestBitmap}, build: builder{cfg: cfg}}
+	r := &Restored{decoder: rdb.Decoder{Deep: true, MaxBitmapLen: longestBitmap}, build: builder{cfg: cfg}}
 	r.build.begin(a, t.Kind())
 	r.build.budget = b
 	if err := r.decoder.Payload(value, version, &r.build); err != nil {

@@ -116,7 +116,7 @@ func (l *Loop) discardLookahead(s *Session) {
 // parseComplete appends as many complete commands from input[offset:] to the batch as fit. It returns their total
 // length in bytes.
 func (l *Loop) parseComplete(input []byte, offset int, limits *resp.Limits) (length int) {
-	var lines [maxBatch]resp.Line
+	var lines [maxBatch]resp.ParsedCommand
 	first := len(l.Argv)
 	n, argv := resp.ParseBatch(lines[len(l.batch):], l.Argv, input[offset:], limits)
 	l.Argv = argv
@@ -126,9 +126,9 @@ func (l *Loop) parseComplete(input []byte, offset int, limits *resp.Limits) (len
 			row = l.Engine.Commands.Lookup(argv[first])
 		}
 		l.batch = append(l.batch, ParsedCommand{
-			from: first, to: line.Args, end: offset + line.End, Size: line.End - length, row: row,
+			from: first, to: line.ArgsEnd, end: offset + line.End, Size: line.End - length, row: row,
 		})
-		first, length = line.Args, line.End
+		first, length = line.ArgsEnd, line.End
 	}
 	return length
 }

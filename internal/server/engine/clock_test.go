@@ -53,7 +53,7 @@ func TestSlowGroup(t *testing.T) {
 		t.Errorf("the single command is recorded as %+v", a)
 	}
 	events := ts.Diagnostics.Latency.All()
-	if len(events) != 1 || events[0].Name != latency.FastCommand || events[0].Worst < 45 || len(events[0].Samples) != 1 {
+	if len(events) != 1 || events[0].Name != latency.FastCommand || events[0].MaxMs < 45 || len(events[0].Samples) != 1 {
 		t.Errorf("latency events %+v", events)
 	}
 }

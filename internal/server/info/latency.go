@@ -29,7 +29,7 @@ func latencyLatest(s *engine.Session, c *command.Ctx) {
 		c.BulkString(e.Name)
 		c.Int(last.Unix)
 		c.Int(last.Ms)
-		c.Int(e.Worst)
+		c.Int(e.MaxMs)
 	}
 }
 

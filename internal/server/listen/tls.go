@@ -97,8 +97,8 @@ func (p *Ports) tlsOptions() *tlsconf.Options {
 		ClientCertFile: cfg.TlsClientCertFile, ClientKeyFile: cfg.TlsClientKeyFile,
 		ClientKeyFilePass: cfg.TlsClientKeyFilePass,
 		CACertFile:        cfg.TlsCaCertFile, CACertDir: cfg.TlsCaCertDir, DHParamsFile: cfg.TlsDhParamsFile,
-		NeedAuthorities: cfg.TlsAuthClients != config.TLSAuthNo || cfg.TlsReplication || cfg.TlsCluster,
-		Protocols:       cfg.TlsProtocols, Groups: cfg.TlsGroups,
+		NeedCA:    cfg.TlsAuthClients != config.TLSAuthNo || cfg.TlsReplication || cfg.TlsCluster,
+		Protocols: cfg.TlsProtocols, Groups: cfg.TlsGroups,
 		Ciphers: cfg.TlsCiphers, CipherSuites: cfg.TlsCiphersuites,
 		SessionCaching: cfg.TlsSessionCaching, SessionCacheTimeoutSec: cfg.TlsSessionCacheTimeout,
 	}

@@ -177,7 +177,7 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 		Progress: func(n int64) { state.Loaded.Add(n) },
 		Now:      time.Now,
 
-		CorruptTail: p.Cfg.AofLoadCorruptTailMaxSize,
+		MaxCorruptTail: p.Cfg.AofLoadCorruptTailMaxSize,
 	}, p.Cfg.AofLoadTruncated)
 }
 

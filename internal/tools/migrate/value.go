@@ -161,7 +161,7 @@ func (w *writer) writeStreamed(r *rdb.Record, readValue func(rdb.Visitor) error,
 func (w *writer) begin(r *rdb.Record) {
 	w.key, w.kind, w.expire = append(w.key[:0], r.Name...), r.Type.Kind(), r.Expire
 	w.pending = nil
-	w.value.Old, w.value.NoRelease = w.rdbVersion < 10, w.rdbVersion < rdb.TypeStream5.Since() ||
+	w.value.BeforeRedis7, w.value.NoXNACK = w.rdbVersion < 10, w.rdbVersion < rdb.TypeStream5.Since() ||
 		w.rdbVersion >= rdb.VersionValkey
 	w.value.Begin(&w.script, w.key, w.kind)
 }
@@ -332,7 +332,7 @@ func (v *visitor) StreamOwned(id rdb.StreamID) error {
 
 // StreamReleased implements rdb.Visitor.
 func (v *visitor) StreamReleased(id rdb.StreamID) error {
-	if v.value.NoRelease {
+	if v.value.NoXNACK {
 		v.released++
 	}
 	v.value.Released(id, v.pending[id].count)
