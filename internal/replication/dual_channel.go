@@ -38,7 +38,7 @@ const (
 type SnapshotHandshake struct {
 	*Handshake              // the handshake of the main channel
 	DualChannel DualChannel // never SingleChannel
-	Client      int64       // client ID of the main channel on a Redis master
+	Client      int64       // the client ID that a Redis master has assigned to the main channel; unused with Valkey
 }
 
 // Begin returns the first command.
@@ -67,9 +67,9 @@ func (h *SnapshotHandshake) setupCommands() [][]string {
 	return [][]string{words}
 }
 
-// Reply processes a line from the master, without its line terminator, and returns the commands to send next. The final
-// Outcome holds the stream position that corresponds to the snapshot. With a Valkey master, Outcome.Client is the
-// client ID of the RDB channel.
+// Reply processes a line from the master, without its line terminator, and returns the commands to send next. When the
+// handshake is complete, o.Done is true, and o holds the replication ID and offset of the snapshot. With a Valkey
+// master, o.Client is then the client ID of the RDB channel.
 func (h *SnapshotHandshake) Reply(line string) (send [][]string, o Outcome, err error) {
 	failed := strings.HasPrefix(line, "-")
 	switch {

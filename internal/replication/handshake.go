@@ -9,28 +9,31 @@ import (
 )
 
 // Handshake is a state machine for the replica's side of the replication handshake. It chooses the commands and writes
-// log messages; the caller performs the network I/O.
+// log messages; the caller performs the network I/O. The commands and their expected replies are:
 //
 //	PING                              +PONG, or an authentication error
 //	AUTH [user] password              +OK
-//	REPLCONF listening-port port      +OK; errors are ignored for this and the next two commands
+//	REPLCONF listening-port port      +OK
 //	REPLCONF ip-address ip            +OK
 //	REPLCONF capa eof capa psync2 ... +OK
-//	REPLCONF version 9.1.0            +OK from Valkey; an error from Redis, which is not logged
-//	REPLCONF set-cluster-node-id id   likewise
-//	PSYNC id offset [FAILOVER]        +CONTINUE [id]; +FULLRESYNC id offset, followed by a snapshot;
-//	                                  +RDBCHANNELSYNC client or +DUALCHANNELSYNC: see SnapshotHandshake
-//	SYNC                              a snapshot; for masters that do not support PSYNC
+//	REPLCONF version 9.1.0            +OK from Valkey, an error from Redis
+//	REPLCONF set-cluster-node-id id   +OK from Valkey, an error from Redis
+//	PSYNC id offset [FAILOVER]        +CONTINUE [id], or
+//	                                  +FULLRESYNC id offset, followed by a snapshot, or
+//	                                  +RDBCHANNELSYNC client or +DUALCHANNELSYNC (see SnapshotHandshake)
+//	SYNC                              a snapshot; sent only if the master does not support PSYNC
 //
-// AUTH, ip-address and set-cluster-node-id are omitted if their values are empty. The commands between PING and PSYNC
-// are pipelined.
+// An error reply to a REPLCONF command does not fail the handshake. AUTH, ip-address and set-cluster-node-id are
+// omitted if their values are empty. The commands between PING and PSYNC are pipelined.
 type Handshake struct {
 	User, Password string // masteruser, masterauth
 	Port           int    // this server's listening port
 	RDBVersion     int    // the newest Redis RDB version that this server supports
 	IP             string // replica-announce-ip
-	Node           string // this server's cluster node ID, which the master needs to request a failover; or ""
-	Redis, Valkey  bool   // whether to offer the Redis and Valkey variants of dual-channel replication
+	// this server's cluster node ID, or ""; the master needs the ID to ask this replica to take over
+	Node string
+	// Whether to offer each variant of dual-channel replication to the master.
+	OfferRedisDualChannel, OfferValkeyDualChannel bool
 
 	// CanResume is true if this server can attempt a partial resynchronization. ID and Offset are then its replication
 	// ID and offset.
@@ -38,7 +41,9 @@ type Handshake struct {
 	ID        string
 	Offset    int64
 
-	Failover bool // this server was the master and asks its former replica to take over (FAILOVER)
+	// this server was the master, and is asking the server that it connects to, its former replica, to take over
+	// (FAILOVER)
+	Failover bool
 
 	Logf func(level logfile.Level, format string, args ...any)
 
@@ -60,8 +65,8 @@ const (
 	stepPsync
 )
 
-// valkeyVersion is the Valkey version whose snapshots this server can read. Unless a replica announces a version, a
-// Valkey master sends an old RDB format that cannot represent all data.
+// valkeyVersion is the Valkey version that this server announces to a master, because it can read that version's
+// snapshots. Without the announcement, a Valkey master would send an old RDB format that cannot represent all data.
 const valkeyVersion = "9.1.0"
 
 // Outcome is the result of a handshake.
@@ -72,8 +77,8 @@ type Outcome struct {
 	Offset   int64  // replication offset of the snapshot; -1 if the master did not report it
 	SendSync bool   // the snapshot must be requested with SYNC
 
-	// DualChannel is the dual-channel variant to use, or SingleChannel if the snapshot comes over this connection. With
-	// a Redis master, Client is the client ID of this connection.
+	// DualChannel is the dual-channel variant to use, or SingleChannel if the snapshot comes over this connection. For
+	// DualChannelRedis, Client is the client ID that the master has assigned to this connection.
 	DualChannel DualChannel
 	Client      int64
 }
@@ -143,10 +148,10 @@ func (h *Handshake) setupCommands() (send [][]string) {
 		add(stepIP, "REPLCONF", "ip-address", h.IP)
 	}
 	capa := []string{"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "rdb-" + strconv.Itoa(h.RDBVersion)}
-	if h.Redis {
+	if h.OfferRedisDualChannel {
 		capa = append(capa, "capa", CapaRedis)
 	}
-	if h.Valkey {
+	if h.OfferValkeyDualChannel {
 		capa = append(capa, "capa", CapaValkey)
 	}
 	add(stepCapa, capa...)

@@ -21,8 +21,8 @@ func NewID() string {
 	return string(id[:])
 }
 
-// History identifies a replication stream. Two servers that share a replication ID had the same data at every offset
-// that both reached under that ID.
+// History identifies a replication stream. If two servers have both reached some offset under the same replication ID,
+// they had identical data at that offset.
 type History struct {
 	ID      string // master_replid
 	PrevID  string // master_replid2: the ID before this server or its master was promoted, or NoID

@@ -29,9 +29,9 @@ func ParsePayload(line string) (p Payload, ok bool) {
 	return Payload{Size: size}, err == nil && size >= 0
 }
 
-// Reader returns a reader that reads the snapshot from src. It never reads past the end of the snapshot. With an end
-// marker, that is possible because the master sends nothing after the marker until the replica acknowledges the
-// snapshot.
+// Reader returns a reader that reads the snapshot from src. It never consumes bytes after the end of the snapshot. This
+// holds even if the length is unknown: the master sends nothing after the end marker until the replica acknowledges the
+// snapshot, so there is nothing further to read.
 func (p Payload) Reader(src io.Reader) io.Reader {
 	if p.Mark == "" {
 		return &sizedReader{src: src, remaining: p.Size}
@@ -57,8 +57,8 @@ func (r *sizedReader) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// markedReader reads a snapshot up to its end marker. It holds back the bytes that could be the start of the marker
-// until more data arrives.
+// markedReader reads a snapshot up to its end marker. The last 40 bytes received may turn out to be part of the marker,
+// so it returns them only after more data has arrived.
 type markedReader struct {
 	src   io.Reader
 	mark  []byte

@@ -9,8 +9,8 @@ import (
 // blockSize is the size in bytes of the blocks that store the backlog.
 const blockSize = 16 << 10
 
-// Stream is the replication stream. It keeps its tail, the backlog, in memory. A Stream is safe for concurrent use, and
-// its mutex is a leaf lock.
+// Stream is the replication stream. It keeps its tail, the backlog, in memory. A Stream is safe for concurrent use. No
+// other lock is acquired while its mutex is held.
 type Stream struct {
 	mu          sync.Mutex
 	history     History
@@ -124,9 +124,11 @@ func (s *Stream) Restart(history History, offset int64) {
 	s.mu.Unlock()
 }
 
-// Skip advances the offset by a number of commands while there is no backlog, and returns the new offset. This keeps
-// the offset increasing with every write even without replicas. The append-only file records the offset, so two states
-// of the dataset can be ordered across restarts.
+// Skip advances the offset by one for each of the given number of commands, and returns the new offset. It has an
+// effect only while there is no backlog, which is when Append has none.
+//
+// Skip makes the offset increase with every write even on a server without replicas. The append-only file records the
+// offset, so even after a restart the offset shows which of two states of the dataset is newer.
 func (s *Stream) Skip(commands int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

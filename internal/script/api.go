@@ -113,7 +113,7 @@ func (c call) raise(text string) int {
 	return 0
 }
 
-// apiError returns the error table for an error in a redis.* function.
+// apiError returns the error table {err = "ERR " + text} for an error in a redis.* function.
 func (m *vm) apiError(text string) lua.Value {
 	if m.valkey {
 		text = valkeyReplacer.Replace(text)
@@ -132,8 +132,8 @@ func (c call) requireRunning(name string) {
 	}
 }
 
-// arguments converts the call's arguments to command arguments, stored in the VM's scratch buffers. errMsg is empty on
-// success.
+// arguments converts the Lua arguments of the call to the arguments of a Redis command. The result points into the VM's
+// scratch buffers, so it is valid only until the next conversion. errMsg is empty on success.
 func (c call) arguments() (args [][]byte, errMsg string) {
 	m, n := c.m, c.Len()
 	if n == 0 {
@@ -145,7 +145,8 @@ func (c call) arguments() (args [][]byte, errMsg string) {
 		if text, ok := v.AsString(); ok {
 			m.bytes = append(m.bytes, text...)
 		} else if f, ok := v.AsNumber(); ok {
-			m.bytes = num.AppendDouble(m.bytes, f+0) // adding 0 turns -0 into 0, which commands accept as an integer
+			// commands would reject "-0" as an integer, so add 0, which turns -0 into 0
+			m.bytes = num.AppendDouble(m.bytes, f+0)
 		} else {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
@@ -162,7 +163,7 @@ func (c call) arguments() (args [][]byte, errMsg string) {
 // maxRetainedBytes is the largest scratch buffer that a VM retains between commands.
 const maxRetainedBytes = 64 << 10
 
-// releases the argument buffers if they have grown too large to retain.
+// trimScratch releases the argument buffers if they have grown too large to retain.
 func (m *vm) trimScratch() {
 	if cap(m.bytes) > maxRetainedBytes {
 		m.bytes = nil
@@ -205,7 +206,7 @@ func redisCall(c call, raiseErrors bool) int {
 	return c.Return(v)
 }
 
-// implements redis.acl_check_cmd.
+// aclCheckCommand implements redis.acl_check_cmd.
 func aclCheckCommand(c call) int {
 	c.requireRunning("acl_check_cmd")
 	args, errMsg := c.arguments()
@@ -245,7 +246,8 @@ func sha1Hex(c call) int {
 	if c.Len() != 1 {
 		return c.raise("wrong number of arguments")
 	}
-	const block = 64 << 10 // the script can be interrupted between blocks
+	// a long string is hashed in blocks of this size, so that the script can be interrupted between them
+	const block = 64 << 10
 	text, _ := c.text(1)
 	if len(text) <= block {
 		sum := hash([]byte(text))

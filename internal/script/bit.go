@@ -26,7 +26,8 @@ var bitFunctions = []libraryFunc{
 
 // bits rounds argument i to an integer and returns its low 32 bits.
 func (c call) bits(i int) uint32 {
-	const magic = 1<<52 + 1<<51 // adding this moves the integer part to the low bits of the mantissa
+	// adding this constant rounds a float64 and leaves the integer in the low bits of the mantissa
+	const magic = 1<<52 + 1<<51
 	return uint32(math.Float64bits(c.Number(i) + magic))
 }
 
@@ -34,7 +35,7 @@ func (c call) returnBits(b uint32) int {
 	return c.ReturnNumber(float64(int32(b)))
 }
 
-// returns a library function that folds all its arguments with f.
+// combine returns a library function that combines all its arguments with the binary operation f.
 func combine(f func(a, b uint32) uint32) function {
 	return func(c call) int {
 		b := c.bits(1)
@@ -45,7 +46,7 @@ func combine(f func(a, b uint32) uint32) function {
 	}
 }
 
-// returns a library function that applies f to a value and a shift count, taken modulo 32.
+// shift returns a library function that applies f to a value and a shift count. The count is taken modulo 32.
 func shift(f func(b, n uint32) uint32) function {
 	return func(c call) int { return c.returnBits(f(c.bits(1), c.bits(2)&31)) }
 }

@@ -24,7 +24,8 @@ type Script struct {
 	Body  string // source code
 	proto *lua.Proto
 
-	lastUsed atomic.Int64 // value of cache.lruClock at the last run, or one of the constants pinned and wasEvicted
+	// the value of cache.lruClock when the script last ran; or one of the constants pinned and wasEvicted
+	lastUsed atomic.Int64
 }
 
 // bytes returns the memory accounted to the script.
@@ -35,15 +36,16 @@ func (s *Script) wasEvicted() bool { return s.lastUsed.Load() == wasEvicted }
 // Values of Script.lastUsed for scripts that are not in cache.evictable.
 const (
 	pinned     = 0  // loaded by SCRIPT LOAD, so it is never evicted
-	wasEvicted = -1 // must be loaded again before use
+	wasEvicted = -1 // evicted from the cache, so it must be loaded again before use
 )
 
 // maxEvalScripts is the maximum number of cached scripts that were loaded only by EVAL. Without a limit, clients that
 // embed values in the script source would grow the cache with every call.
 const maxEvalScripts = 500
 
-// cache is the script cache. Scripts loaded by EVAL are evicted in LRU order. Interpreters may look up and load scripts
-// concurrently. For all other operations, the caller must hold the server's global lock (the gate) exclusively.
+// cache is the script cache. Scripts loaded by EVAL are evicted in LRU order. Several [Interpreter]s may look up and
+// load scripts concurrently. For all other operations, the caller must hold the server's global lock (the gate)
+// exclusively.
 type cache struct {
 	mu           sync.Mutex // guards the following fields
 	scripts      map[string]*Script
@@ -52,7 +54,8 @@ type cache struct {
 	evalBytes    int64     // memory accounted to the evictable scripts
 	maxEvalBytes int64     // limit for evalBytes; 0 means unlimited
 
-	lruClock     atomic.Int64 // advances whenever a different script runs
+	// logical clock for LRU; advances when a script other than the most recently used one runs
+	lruClock     atomic.Int64
 	evicted      atomic.Int64
 	evictedBytes atomic.Int64 // cumulative size of all evicted scripts
 }
@@ -93,7 +96,7 @@ func (c *cache) Find(sha []byte) *Script {
 }
 
 // Load implements SCRIPT LOAD. It returns the script for body, compiling it if necessary, and pins it in the cache
-// until Flush. The error text is the reply for the client.
+// until Flush. The text of a returned error is sent to the client unchanged.
 func (e *Engine) Load(body []byte) (*Script, error) { return e.load(body, true) }
 
 // load returns the script for body, compiling it if necessary. Unless pin is true, the script may be evicted.
@@ -109,7 +112,7 @@ func (e *Engine) load(body []byte, pin bool) (*Script, error) {
 	return e.insert(s, pin), nil
 }
 
-// compile compiles a script. The error text is the reply for the client.
+// compile compiles a script. The text of a returned error is sent to the client unchanged.
 func (e *Engine) compile(sha, body string) (*Script, error) {
 	flags, shebang, err := ParseFlags([]byte(body))
 	if err != nil {
@@ -180,7 +183,8 @@ func (c *cache) evict() {
 // touch marks s as the most recently used script.
 func (c *cache) touch(s *Script) {
 	if last := s.lastUsed.Load(); last > 0 && last != c.lruClock.Load() {
-		s.lastUsed.CompareAndSwap(last, c.lruClock.Add(1)) // may fail if s was just evicted or pinned
+		// the swap fails if s was just evicted or pinned, and so does not overwrite that state
+		s.lastUsed.CompareAndSwap(last, c.lruClock.Add(1))
 	}
 }
 

@@ -41,8 +41,9 @@ func (m *vm) library(list []libraryFunc) *lua.Table {
 // text returns argument i as a string; ok is false unless it is a string or a number.
 func (c call) text(i int) (text string, ok bool) { return c.Arg(i).ToString() }
 
-// returnScratch pushes the contents of buf as a string result. buf must have been built in the VM's scratch buffer. A
-// small buffer is copied and then reused; a large buffer becomes the string's storage.
+// returnScratch pushes the contents of buf as a string result. buf must have been built by appending to the VM's
+// scratch buffer. If buf is small, its contents are copied and buf is kept as the scratch buffer. If buf is large, the
+// string takes ownership of it.
 func (c call) returnScratch(buf []byte) int {
 	c.m.scratch = buf
 	if cap(buf) > maxRetainedBytes {
@@ -52,7 +53,8 @@ func (c call) returnScratch(buf []byte) int {
 	return c.Return(c.m.Bytes(buf))
 }
 
-// Limits of the library. They mirror the limits in package lua.
+// Limits on the results of library functions, and the error message for a string that is too long. Package lua uses the
+// same values.
 const (
 	maxResults   = 8000      // values returned by one call
 	maxStringLen = 512 << 20 // bytes

@@ -23,12 +23,14 @@ type Debugger struct {
 	line             int  // current line
 	step             bool // stop at the next line, and show Redis commands and their replies
 	breakpointCalled bool // redis.breakpoint was called
-	inREPL           bool // a debugger command is executing; its Lua code is not traced
-	began            time.Time
-	timeout          time.Duration // pause the script after it has run this long; 0 means never
-	maxLen           int           // maximum bytes shown per value; 0 means unlimited
-	hinted           bool          // the hint about maxlen is no longer needed
-	lines            []string      // pending output
+	// a debugger command is executing, so the debugger must not stop in any Lua code that the command runs
+	inREPL  bool
+	began   time.Time
+	timeout time.Duration // pause the script after it has run this long; 0 means never
+	maxLen  int           // maximum bytes shown per value; 0 means unlimited
+	// the hint about the maxlen command has been shown, or the user has already used that command
+	maxLenHintShown bool
+	lines           []string // pending output
 }
 
 const (
@@ -63,8 +65,8 @@ func (d *Debugger) printTruncated(text string) {
 		return
 	}
 	d.lines = append(d.lines, text[:d.maxLen]+" ...")
-	if !d.hinted {
-		d.hinted = true
+	if !d.maxLenHintShown {
+		d.maxLenHintShown = true
 		d.printf("<hint> The above reply was trimmed. Use 'maxlen 0' to disable trimming.")
 	}
 }
@@ -106,7 +108,7 @@ func (m *vm) repl(d *Debugger) {
 		command, ok := d.Exchange(lines)
 		if !ok {
 			d.step, d.breakpoints = false, nil
-			m.run.Debug = nil // continue as a normal script, which can be killed
+			m.run.Debug = nil // continue as a normal script, so that SCRIPT KILL can stop it
 			return
 		}
 		name, args := strings.ToLower(command[0]), command[1:]
@@ -195,7 +197,7 @@ func (d *Debugger) printSourceLine(line int) {
 
 func (d *Debugger) setMaxLen(args []string) {
 	if len(args) == 1 {
-		d.hinted = true
+		d.maxLenHintShown = true
 		d.maxLen, _ = strconv.Atoi(args[0])
 		if d.maxLen != 0 {
 			d.maxLen = max(d.maxLen, minMaxLen)
@@ -208,7 +210,7 @@ func (d *Debugger) setMaxLen(args []string) {
 	}
 }
 
-// implements the break command, which lists, adds or removes breakpoints.
+// setBreakpoints implements the break command, which lists, adds or removes breakpoints.
 func (d *Debugger) setBreakpoints(args []string) {
 	if len(args) == 0 {
 		if len(d.breakpoints) == 0 {
@@ -267,7 +269,8 @@ func (m *vm) trace(d *Debugger) {
 	}
 }
 
-// evaluate runs code, which can access only global variables, and prints its value.
+// evaluate implements the eval command, which runs Lua code and prints its value. The code can access only global
+// variables.
 func (m *vm) evaluate(d *Debugger, code string) {
 	p, err := lua.Compile("return "+code, "@ldb_eval")
 	if err != nil {
@@ -392,7 +395,7 @@ func describeReply(v lua.Value) string {
 		list = append(list, describeReply(t.Index(i)))
 	}
 	if len(list) == 0 && countEntries(t) != 0 {
-		return describeValue(v, 0) // a RESP3 type
+		return describeValue(v, 0) // not an array, but a table that represents a RESP3 type such as a map or a double
 	}
 	return "[" + strings.Join(list, ",") + "]"
 }

@@ -20,7 +20,7 @@ type Host interface {
 	// Interrupt is called several times per millisecond. It reports whether the script has been killed.
 	Interrupt() (killed bool)
 	// Error sends an error reply. text consists of an error code, a space and a message. counted is true if the error
-	// is already included in the error statistics.
+	// came from a command and is already included in INFO errorstats, so it must not be counted again.
 	Error(text string, counted bool)
 }
 
@@ -37,7 +37,9 @@ const (
 // Run is one invocation of a script or function.
 type Run struct {
 	Host Host
-	Keys [][]byte // Keys and Args must stay valid until the run ends; they are copied if the code can retain them
+	// Keys and Args must stay valid until the run ends. An EVAL script uses them in place. A function gets copies,
+	// because it may retain them.
+	Keys [][]byte
 	Args [][]byte
 	Out  *resp.Writer // receives the reply
 
@@ -52,8 +54,8 @@ type Engine struct {
 	server   func() Server
 	keyRange KeyRangeFunc
 	collate  func(a, b string) int
-	random   random      // shared by all VMs
-	json     *jsonConfig // shared by all scripts; as in Redis, a change affects later scripts
+	random   random      // the state of math.random, shared by all VMs
+	json     *jsonConfig // the cjson settings, shared by all EVAL scripts; as in Redis, a change affects later scripts
 
 	cache
 	interpreters []*Interpreter
@@ -62,9 +64,11 @@ type Engine struct {
 	functions *vm
 }
 
-// New returns an empty engine. The server function is called for version information whenever a VM is created. If
-// keyRange is nil, no script is KeyScoped. The collate function compares strings for < and table.sort; if it is nil,
-// strings are compared bytewise.
+// New returns an empty engine. It takes three callbacks:
+//   - server describes the server, and is called whenever a VM is created.
+//   - keyRange returns the key positions of a command, which are needed to compute [Script.KeyScoped]. If it is nil,
+//     KeyScoped is always false.
+//   - collate compares strings for Lua's < operator and for table.sort. If it is nil, strings are compared bytewise.
 func New(server func() Server, keyRange KeyRangeFunc, collate func(a, b string) int) *Engine {
 	e := &Engine{server: server, keyRange: keyRange, collate: collate, random: unseeded, json: newJSONConfig()}
 	e.Libraries = newLibraries()
@@ -110,8 +114,8 @@ func (m *vm) execute(r *Run, fn *lua.Function, args ...lua.Value) {
 	m.run, m.Trace = nil, nil
 }
 
-// Memory is the engine's memory usage in bytes. Scripts and Functions count source code and per-entry overhead; the VM
-// fields count Lua values.
+// Memory is the engine's memory usage in bytes. Scripts and Functions count the source code, plus a fixed overhead for
+// each script, library and function. ScriptsVM and FunctionsVM count the Lua values in the VMs.
 type Memory struct {
 	Scripts, ScriptsVM     int64
 	Functions, FunctionsVM int64

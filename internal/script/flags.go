@@ -11,8 +11,9 @@ import (
 // Flags are the flags that a script or function declares, such as no-writes.
 type Flags uint8
 
-// Script flags. Declared is set for functions and for scripts with a shebang line. Without Declared, the script has no
-// way to state its flags, so an unset flag says nothing about the script.
+// Script flags. Declared is set for functions and for scripts with a shebang line. A script without a shebang line
+// cannot declare flags, so if Declared is not set, the absence of the other flags says nothing about what the script
+// does.
 const (
 	NoWrites Flags = 1 << iota
 	AllowOOM
@@ -54,7 +55,7 @@ func flagByName(name string) Flags {
 }
 
 // ParseFlags parses the shebang line of a script, such as "#!lua flags=no-writes,allow-oom". length is the length of
-// that line in bytes, or 0 if there is none. The error text is the reply for the client.
+// that line in bytes, or 0 if there is none. The text of a returned error is sent to the client unchanged.
 func ParseFlags(body []byte) (flags Flags, length int, err error) {
 	if !bytes.HasPrefix(body, []byte("#!")) {
 		return 0, 0, nil

@@ -7,9 +7,13 @@ import (
 )
 
 // The server keeps its data outside the Go heap, so the heap is small, and a compute-heavy script would trigger garbage
-// collection constantly. GOGC is therefore raised while a long script runs. The tuner aims for a fixed amount of
-// garbage per collection rather than a fixed ratio, because a script can make the heap large. Run time is measured in
-// calls of the VM's Interrupt hook, which runs periodically.
+// collection constantly. GOGC is therefore raised while a long script runs.
+//
+// A script can make the heap large, and a fixed high GOGC would then waste a lot of memory. GOGC is therefore adjusted
+// as the heap changes, so that a roughly constant amount of garbage accumulates between collections.
+//
+// The VM calls its Interrupt hook periodically, so the number of those calls serves as the measure of a script's run
+// time.
 const (
 	longRun          = 8        // number of Interrupt calls after which a run counts as long
 	gcUpdateInterval = 64       // number of Interrupt calls between two GOGC adjustments
@@ -50,7 +54,8 @@ func (g *gcTuner) update() {
 func (g *gcTuner) updateLocked() {
 	metrics.Read(g.live[:])
 	percent := int(min(max(garbageBytes/max(g.live[0].Value.Uint64()/100, 1), 100), maxGCPercent))
-	if g.savedPercent < 0 || g.savedPercent > percent { // the original setting already collects less often
+	// the original GOGC is off or higher than the target, so keep it
+	if g.savedPercent < 0 || g.savedPercent > percent {
 		percent = g.savedPercent
 	}
 	if percent != g.percent {

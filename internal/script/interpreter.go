@@ -6,15 +6,16 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// Interpreter runs an engine's scripts, one at a time. Different interpreters may load scripts and run KeyScoped
-// scripts concurrently.
+// Interpreter runs an engine's scripts, one at a time. Different interpreters may load scripts concurrently. They may
+// also run scripts concurrently if those scripts access only their declared keys; see [Script.KeyScoped].
 type Interpreter struct {
-	engine  *Engine
-	vm      *vm                     // created on first use and discarded by Flush
-	local   map[string]*boundScript // lock-free local cache, by SHA1; may contain evicted scripts
-	pruneAt int                     // size of local at which evicted scripts are pruned
-	evicted int64                   // the engine's evictedBytes at the last pruning
-	last    *boundScript            // the most recently used script
+	engine *Engine
+	vm     *vm // created on first use and discarded by Flush
+	// private cache of the engine's scripts by SHA1, which needs no lock; may contain evicted scripts
+	local               map[string]*boundScript
+	pruneAt             int          // when the local map has this many entries, evicted scripts are removed from it
+	evictedBytesAtPrune int64        // the value of the engine's evictedBytes when evicted scripts were last removed
+	last                *boundScript // the most recently used script
 }
 
 // boundScript is a script and its closure in one interpreter.
@@ -43,11 +44,11 @@ func (i *Interpreter) Find(sha []byte) *Script {
 		i.last = b
 		return b.Script
 	}
-	return i.remember(i.engine.Find(digits[:]))
+	return i.addLocal(i.engine.Find(digits[:]))
 }
 
 // Load returns the script for body, compiling it if necessary. Unlike [Engine.Load], it does not pin the script in the
-// cache. The error text is the reply for the client.
+// cache. The text of a returned error is sent to the client unchanged.
 func (i *Interpreter) Load(body []byte) (*Script, error) {
 	if i.last != nil && i.last.Body == string(body) && !i.last.wasEvicted() {
 		return i.last.Script, nil
@@ -57,15 +58,15 @@ func (i *Interpreter) Load(body []byte) (*Script, error) {
 		return s, nil
 	}
 	s, err := i.engine.load(body, false)
-	return i.remember(s), err
+	return i.addLocal(s), err
 }
 
 // maxStaleBytes is the approximate limit on the memory that a local cache retains for scripts that the engine has
 // already evicted.
 const maxStaleBytes = 1 << 20
 
-// remember adds s to the local cache, unless s is nil, and returns s.
-func (i *Interpreter) remember(s *Script) *Script {
+// addLocal adds s to the local cache, unless s is nil, and returns s.
+func (i *Interpreter) addLocal(s *Script) *Script {
 	if s == nil {
 		return nil
 	}
@@ -73,9 +74,9 @@ func (i *Interpreter) remember(s *Script) *Script {
 		i.local = map[string]*boundScript{}
 	}
 	evicted := i.engine.evictedBytes.Load()
-	if len(i.local) >= i.pruneAt || evicted-i.evicted > maxStaleBytes {
+	if len(i.local) >= i.pruneAt || evicted-i.evictedBytesAtPrune > maxStaleBytes {
 		maps.DeleteFunc(i.local, func(_ string, b *boundScript) bool { return b.wasEvicted() })
-		i.pruneAt, i.evicted = 2*len(i.local)+maxEvalScripts, evicted
+		i.pruneAt, i.evictedBytesAtPrune = 2*len(i.local)+maxEvalScripts, evicted
 	}
 	i.last = &boundScript{Script: s}
 	i.local[s.SHA1] = i.last
@@ -84,11 +85,12 @@ func (i *Interpreter) remember(s *Script) *Script {
 
 // Eval runs a script and writes its reply to r.Out.
 //
-// The globals and the library are read-only, so no value that a script creates outlives the run. The next script can
-// therefore reuse the same memory, and the strings in KEYS and ARGV can point directly at the command's arguments.
+// The globals and the library tables are read-only, so a script has nowhere to store a value that would outlive the
+// run. The next script can therefore reuse the same memory, and the strings in KEYS and ARGV can point directly at the
+// command's arguments.
 func (i *Interpreter) Eval(s *Script, r *Run) {
 	if i.last == nil || i.last.Script != s {
-		i.remember(s)
+		i.addLocal(s)
 	}
 	i.engine.touch(s)
 	b, m := i.last, i.vm

@@ -24,8 +24,8 @@ type jsonDecoder struct {
 	strings stringCache
 }
 
-// stringCache is a direct-mapped cache of short decoded strings. It saves allocations because the objects in an array
-// usually have the same keys.
+// stringCache is a direct-mapped cache of short decoded strings. The objects in a JSON array usually have the same
+// keys, and the cache avoids allocating those keys again for each object.
 type stringCache [64]lua.Value
 
 func (t *stringCache) value(m *vm, text string) lua.Value {
@@ -90,7 +90,7 @@ var jsonTokenByByte = func() (tokens [256]jsonToken) {
 	return tokens
 }()
 
-// implements cjson.decode.
+// decodeJSON implements cjson.decode.
 func decodeJSON(c call, cfg *jsonConfig) lua.Value {
 	if c.Len() != 1 {
 		c.FailArg(1, "expected 1 argument")
@@ -131,7 +131,8 @@ func (d *jsonDecoder) parseValue() lua.Value {
 	return lua.Value{}
 }
 
-// beginTable creates a table and keeps it on the Lua stack until endTable, so that memory accounting can reach it.
+// beginTable creates a table and keeps it on the Lua stack until endTable. The memory limit counts only values that are
+// reachable from Lua, so an unfinished table would otherwise not be counted.
 func (d *jsonDecoder) beginTable() *lua.Table {
 	d.depth++
 	if d.depth > d.cfg.decodeDepth || d.depth > maxResults/2 {
@@ -256,7 +257,8 @@ func (d *jsonDecoder) setInvalid(errMsg string) {
 	d.token, d.errMsg, d.begin = invalidToken, errMsg, d.pos
 }
 
-// invalidNumber reports whether text starts with a number that C accepts but JSON does not.
+// invalidNumber reports whether text starts with a number that C's strtod accepts but JSON does not, such as +1, 0x10
+// or inf.
 func invalidNumber(text string) bool {
 	if text[0] == '+' {
 		return true
@@ -285,7 +287,7 @@ func (d *jsonDecoder) scanNumber() {
 		n++
 	}
 	f, ok := lua.ParseNumber(rest[:n])
-	if !ok { // only a shorter prefix can be a number
+	if !ok { // rest[:n] as a whole is not a number, but a prefix of it may be
 		n = len(numberPrefix.FindString(rest))
 		f, ok = lua.ParseNumber(rest[:n])
 	}
@@ -300,7 +302,7 @@ func (d *jsonDecoder) scanNumber() {
 func (d *jsonDecoder) scanString() {
 	d.pos++
 	start := d.pos
-	var out []byte // the decoded content up to offset start; nil until the first escape
+	var out []byte // the decoded form of the input before the offset in start; nil until the first escape
 	for ; d.pos < len(d.in); d.pos++ {
 		if d.pos%(64<<10) == 0 { // allow interruption in long strings
 			d.c.Work(1000)
@@ -369,7 +371,7 @@ func unicodeEscape(text string) (r rune, length int) {
 	return (r&0x3ff<<10 | low&0x3ff) + 0x10000, 12
 }
 
-// parses the \uXXXX escape at the start of text.
+// parseHexEscape parses the \uXXXX escape at the start of text.
 func parseHexEscape(text string) (rune, bool) {
 	if len(text) < 6 || text[:2] != `\u` {
 		return 0, false

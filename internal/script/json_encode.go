@@ -10,8 +10,9 @@ import (
 // jsonConfig holds the settings of one instance of the cjson library.
 type jsonConfig struct {
 	sparseConvert bool // encode excessively sparse arrays as objects instead of failing
-	sparseRatio   int  // an array is sparse if max index > sparseRatio * element count; 0 disables the check
-	sparseSafe    int  // an array whose max index is at most sparseSafe is never sparse
+	// an array is excessively sparse if its highest index > sparseRatio * its element count; 0 disables the check
+	sparseRatio int
+	sparseSafe  int // an array whose highest index is at most sparseSafe never counts as excessively sparse
 
 	encodeDepth, decodeDepth int
 	precision                int // significant digits of encoded numbers
@@ -24,7 +25,8 @@ type jsonConfig struct {
 // isArrayField is the metatable field that makes a table encode as an array even if it is empty.
 const isArrayField = "__is_cjson_array"
 
-// arrayMetatable is the metatable of decoded arrays. It prevents empty arrays from being re-encoded as objects.
+// arrayMetatable is the metatable of decoded arrays. An empty Lua table is normally encoded as {}; with this metatable,
+// a decoded [] is encoded as [] again.
 var arrayMetatable = func() *lua.Table {
 	t := lua.NewTable(0, 1)
 	t.SetField(isArrayField, lua.True)
@@ -93,7 +95,8 @@ func (m *vm) openJSON(cfg *jsonConfig) *lua.Table {
 	return t
 }
 
-// jsonSetting returns a library function that sets *n to its optional argument and returns the current value.
+// jsonSetting returns a library function that reads or changes the integer setting *n. If the function is given an
+// argument, which must be between 1 and high, it stores the argument in *n. It always returns *n.
 func jsonSetting(n *int, high int) function {
 	return func(c call) int {
 		*n = c.intSetting(1, *n, 1, high)
@@ -101,7 +104,7 @@ func jsonSetting(n *int, high int) function {
 	}
 }
 
-// is like jsonSetting, for a boolean setting.
+// jsonToggle is like jsonSetting, for a boolean setting.
 func jsonToggle(on *bool) function {
 	return func(c call) int {
 		*on = c.boolSetting(1, *on)
@@ -201,8 +204,8 @@ func (e *jsonEncoder) arrayLength(t *lua.Table) int {
 	return int(last)
 }
 
-// maxIndex returns the larger of highest and f. Like cjson's C code, it converts a number that overflows an int to
-// math.MinInt32.
+// maxIndex returns the larger of highest and f. If f overflows an int32, the result is math.MinInt32, as in cjson's C
+// code.
 func maxIndex(highest int32, f float64) int32 {
 	switch {
 	case f <= float64(highest):
@@ -280,7 +283,8 @@ var jsonEscapes = func() (escapes [256]byte) {
 }()
 
 func (e *jsonEncoder) text(text string) {
-	const block = 64 << 10 // the script can be interrupted between blocks
+	// a long string is escaped in blocks of this size, so that the script can be interrupted between them
+	const block = 64 << 10
 	e.out = append(e.out, '"')
 	for ; len(text) > block; text = text[block:] {
 		e.escape(text[:block])

@@ -11,10 +11,11 @@ import (
 // if the command may access other data, or if the key positions depend on keyword arguments.
 type KeyRangeFunc func(command string) (first, last, step int, ok bool)
 
-// keyAnalyzer decides whether a script is key-scoped: for any arguments, it accesses only the keys in KEYS and finishes
-// quickly. Such a script can run concurrently with other commands. The decision must be made before the script runs,
-// because a script's effects cannot be rolled back. Most scripts qualify, since they are short and follow the rules for
-// Redis Cluster:
+// keyAnalyzer decides whether a script is key-scoped. A script is key-scoped if, whatever its arguments, it accesses
+// only the keys in KEYS and finishes quickly. Such a script can run concurrently with other commands. A script's
+// effects cannot be rolled back, so it would be too late to detect an access to another key at run time; the decision
+// must be made before the script runs. Most scripts qualify, since they are short and pass all their keys in KEYS, as
+// Redis Cluster requires:
 //
 //	if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end
 //
@@ -23,8 +24,8 @@ type KeyRangeFunc func(command string) (first, last, step int, ok bool)
 //
 //   - commands called by a constant name, with elements of KEYS in all key positions;
 //   - calls of the library functions in safeFunctions;
-//   - non-nested for loops that have at most 1,000 iterations or range over KEYS or ARGV. For comparison, Redis checks
-//     for a slow script only every 100,000 instructions.
+//   - non-nested "for" loops that have at most 1,000 iterations or range over KEYS or ARGV. Such loops are short by
+//     Redis's standards, since Redis checks for a slow script only every 100,000 instructions.
 //
 // It conservatively rejects everything else, such as scripts that define functions or call a value taken from a table.
 type keyAnalyzer struct {
@@ -37,15 +38,16 @@ type keyAnalyzer struct {
 // abstractValue describes the values that a register may hold.
 type abstractValue struct {
 	role
-	constant int // index into Constants for stringConst and numberConst, or into libraries for libraryTable
+	// for stringConst and numberConst, an index into Proto.Constants; for libraryTable, an index into libraries
+	constant int
 }
 
-// classifies an abstract value.
+// role classifies an abstract value.
 type role uint8
 
 const (
-	unknown     role = iota // any value; using it disqualifies the script
-	plainData               // any value except a function, KEYS, ARGV or a table containing one of them
+	unknown     role = iota // any value; a script that uses such a value is not key-scoped
+	plainData               // "data": any value except a function, KEYS, ARGV or a table containing one of them
 	keyElement              // an element of KEYS
 	stringConst             // a string constant
 	numberConst             // a numeric constant
@@ -59,8 +61,8 @@ const (
 	ipairsFunc    // the function ipairs
 	keysIterator  // a result of ipairs(KEYS)
 	argvIterator  // a result of ipairs(ARGV)
-	multiKeys     // the start of a variable number of keys, from unpack(KEYS)
-	multiData     // the start of a variable number of data values
+	multiKeys     // the first of a variable number of results that are all elements of KEYS, from unpack(KEYS)
+	multiData     // the first of a variable number of results that are all data
 )
 
 func (c abstractValue) isData() bool { return c.role >= plainData && c.role <= argCount }
@@ -225,26 +227,26 @@ func (c *keyAnalyzer) compute(r []abstractValue, i lua.Instruction) bool {
 			return false
 		}
 	case lua.OpUnm:
-		return c.set(r, a, result, r[b].isData())
+		return c.setRegister(r, a, result, r[b].isData())
 	case lua.OpConcat:
-		return c.set(r, a, result, c.areData(r, b, int(i.C())-b+2))
+		return c.setRegister(r, a, result, c.areData(r, b, int(i.C())-b+2))
 	case lua.OpAdd, lua.OpSub, lua.OpMul, lua.OpDiv, lua.OpMod, lua.OpPow, lua.OpArith:
-		return c.set(r, a, result, c.isDataOperand(r, b, i.D()&lua.ConstantB) &&
+		return c.setRegister(r, a, result, c.isDataOperand(r, b, i.D()&lua.ConstantB) &&
 			c.isDataOperand(r, int(i.C()), i.D()&lua.ConstantC))
 	case lua.OpAddK, lua.OpSubK, lua.OpMulK, lua.OpDivK, lua.OpModK:
 		f, _ := c.Constants[i.C()].AsNumber()
 		shrinks := (op == lua.OpSubK || op == lua.OpDivK) && f >= 1 && f <= maxIterations
 		if shrinks && r[b].role == argCount {
-			result.role = argCount // for example #ARGV - 1 or #ARGV / 2
+			result.role = argCount // a number such as #ARGV - 1 or #ARGV / 2 is still no larger than #ARGV
 		}
-		return c.set(r, a, result, r[b].isData())
+		return c.setRegister(r, a, result, r[b].isData())
 	default:
 		return false
 	}
-	return c.set(r, a, result, result.role != unknown)
+	return c.setRegister(r, a, result, result.role != unknown)
 }
 
-func (c *keyAnalyzer) set(r []abstractValue, a int, to abstractValue, ok bool) bool {
+func (c *keyAnalyzer) setRegister(r []abstractValue, a int, to abstractValue, ok bool) bool {
 	r[a] = to
 	return ok
 }
@@ -254,7 +256,8 @@ func (c *keyAnalyzer) isDataOperand(r []abstractValue, i, isConstant int) bool {
 	return isConstant != 0 || r[i].isData()
 }
 
-// field returns the abstract value of b[c].
+// field returns the abstract value that the table read i produces. Operand b of i is the table, and operand c is the
+// key.
 func (c *keyAnalyzer) field(r []abstractValue, i lua.Instruction) abstractValue {
 	if i.Op() == lua.OpGetTable && !r[i.C()].isData() {
 		return abstractValue{}
@@ -427,8 +430,9 @@ func (c *keyAnalyzer) call(r []abstractValue, i lua.Instruction) bool {
 	return true
 }
 
-// areData reports whether the n-1 registers beginning at index start hold data. As in the bytecode, n == 0 means a
-// variable count; areData then checks all registers up to the first multiKeys or multiData marker.
+// areData reports whether n-1 consecutive registers, beginning with r[start], all hold data. n is encoded like the
+// count operands of the bytecode: it is the count plus one, or 0 for a variable count. For a variable count, areData
+// checks all registers before the first multiKeys or multiData value.
 func (c *keyAnalyzer) areData(r []abstractValue, start, n int) bool {
 	if n == 0 {
 		for ; r[start].role != multiKeys && r[start].role != multiData; start++ {
@@ -447,7 +451,7 @@ func (c *keyAnalyzer) areData(r []abstractValue, start, n int) bool {
 }
 
 // checkCommand reports whether the arguments of a redis.call name a known command and have elements of KEYS in all key
-// positions.
+// positions. start and n locate the arguments, as for areData.
 func (c *keyAnalyzer) checkCommand(r []abstractValue, start, n int) bool {
 	if !c.areData(r, start, n) || n == 1 || r[start].role != stringConst {
 		return false

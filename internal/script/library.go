@@ -13,8 +13,8 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// Libraries is a set of function libraries, with an index of their functions by name. A library is immutable once
-// added, so cloning the maps copies the set.
+// Libraries is a set of function libraries, with an index of their functions by name. A Library is immutable once
+// added, so a shallow clone of the two maps is an independent copy of the set.
 type Libraries struct {
 	libraries map[string]*Library
 	functions map[string]*Function // keyed by lowercase name
@@ -140,8 +140,8 @@ type LoadOptions struct {
 	Log     func(level int, text string) // receives the output of redis.log; nil discards it
 }
 
-// LoadLibrary compiles and runs code, adds the resulting library to libs, and returns the library's name. libs may be
-// the engine's own set. The error text is the reply for the client.
+// LoadLibrary compiles and runs code, adds the resulting library to libs, and returns the library's name. libs is
+// either e.Libraries or a set from NewLibraries. The text of a returned error is sent to the client unchanged.
 func (e *Engine) LoadLibrary(libs *Libraries, code string, o LoadOptions) (name string, err error) {
 	name, language, body, err := parseHeader(code)
 	if err != nil {
@@ -192,8 +192,8 @@ func validName(name string) bool {
 	return name != ""
 }
 
-// parseHeader parses the shebang line of a library, such as "#!lua name=mylib". The returned body starts with that
-// line's newline, so that line numbers are preserved.
+// parseHeader parses the shebang line of a library, such as "#!lua name=mylib". The returned body starts with the
+// newline that ends the shebang line, so that its line numbers match the original code.
 func parseHeader(code string) (name, language, body string, err error) {
 	if !strings.HasPrefix(code, "#!") {
 		return "", "", "", errors.New("ERR Missing library metadata")
@@ -222,9 +222,10 @@ func parseHeader(code string) (name, language, body string, err error) {
 	return name, list[0][2:], code[end:], nil
 }
 
-// openFunctions initializes the VM for functions. Functions run in an empty environment table whose __index metafield
-// points to the real globals. While a library is being loaded, __index points instead to loadGlobals, which contains
-// only a reduced version of the redis API.
+// openFunctions initializes the VM for functions. Their environment is an empty table, whose __index metafield normally
+// points to the real globals. While a library is being loaded, __index points to loadGlobals instead, which contains
+// only a reduced version of the redis API. This indirection lets the VM switch the globals without changing the
+// environment of each function.
 func (m *vm) openFunctions(server Server) {
 	m.open(m.newRedisTable(server), server)
 	redis := m.library([]libraryFunc{{"register_function", registerFunction}})
@@ -298,7 +299,7 @@ func registerFunction(c call) int {
 	return 0
 }
 
-// parses the positional form of redis.register_function.
+// readArguments parses the positional form of redis.register_function.
 func (f *Function) readArguments(c call) (errMsg string) {
 	var ok bool
 	if f.Name, ok = cloneString(c.Arg(1)); !ok {
@@ -311,7 +312,7 @@ func (f *Function) readArguments(c call) (errMsg string) {
 	return ""
 }
 
-// parses the form of redis.register_function that takes a table of named arguments.
+// readTable parses the form of redis.register_function that takes a table of named arguments.
 func (f *Function) readTable(c call) (errMsg string) {
 	t := c.Arg(1).AsTable()
 	if t == nil {

@@ -11,7 +11,7 @@ import (
 // encoding a cyclic table terminates.
 const maxMsgpackDepth = 16
 
-// returns a new cmsgpack library table.
+// openMsgpack returns a new cmsgpack library table.
 func (m *vm) openMsgpack() *lua.Table {
 	t := m.library([]libraryFunc{
 		{"pack", msgpackPack},
@@ -135,8 +135,9 @@ func (c call) appendMsgpackTable(out []byte, t *lua.Table, depth int) []byte {
 	return out
 }
 
-// msgpackUnpack decodes up to limit values, starting at offset; if both are 0, it decodes all values. Otherwise the
-// first result is the offset of the next value, or -1 at the end of the input.
+// msgpackUnpack implements cmsgpack.unpack, unpack_one and unpack_limit. If limit and offset are both 0, it returns all
+// values in the input. Otherwise it decodes up to limit values, starting at the given byte offset, and returns one
+// extra result before them: the offset of the next value, or -1 at the end of the input.
 func msgpackUnpack(c call, limit, offset int) int {
 	text := c.Text(1)
 	switch {
@@ -235,7 +236,8 @@ func (u *msgpackReader) value() lua.Value {
 
 func (u *msgpackReader) text(n int) lua.Value { return u.strings.value(u.c.m, u.take(n)) }
 
-// beginTable creates a table and keeps it on the Lua stack until endTable, so that memory accounting can reach it.
+// beginTable creates a table and keeps it on the Lua stack until endTable. The memory limit counts only values that are
+// reachable from Lua, so an unfinished table would otherwise not be counted.
 func (u *msgpackReader) beginTable() *lua.Table {
 	u.depth++
 	if u.depth > maxResults/2 {

@@ -7,7 +7,8 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// maxReplyDepth is the maximum table nesting of a reply. It matches the depth at which Redis's Lua stack is full.
+// maxReplyDepth is the maximum table nesting of a reply. It is the depth at which Redis runs out of Lua stack, so both
+// servers reject the same replies.
 const maxReplyDepth = 8000 - 4
 
 // reply converts a Lua value to a RESP reply.
@@ -109,8 +110,8 @@ func countEntries(t *lua.Table) (n int) {
 	return n
 }
 
-// replyError writes the error reply for the uncaught error v, which was raised at pos. abortErr is not nil if the host
-// aborted the run.
+// replyError writes the error reply for the uncaught error v, which was raised at pos. If the server aborted the run,
+// for example for SCRIPT KILL, abortErr is the reason and is reported instead of v.
 func (r *Run) replyError(v lua.Value, pos sourcePosition, abortErr error) {
 	text, counted := errorText(v)
 	if abortErr != nil {
@@ -264,7 +265,8 @@ func (p *replyParser) wrap(name string, v lua.Value) lua.Value {
 	return t.Value()
 }
 
-// withCode adds the error code ERR to a message that consists of a single word and therefore has no code.
+// withCode returns an error message that starts with an error code. The first word of a message counts as its code,
+// unless it is the only word; in that case withCode prepends ERR.
 func withCode(text string) string {
 	if strings.Contains(text, " ") {
 		return text

@@ -45,8 +45,8 @@ func newFormatParser(c call) formatParser {
 	return formatParser{c: c, format: format, order: binary.LittleEndian, align: 1}
 }
 
-// next returns the next option, its size, and the padding needed to align it at offset pos. ok is false at the end of
-// the format.
+// next returns the next option and the size of its value in bytes. padding is the number of bytes needed to align that
+// value if it would otherwise start at offset pos of the binary data. ok is false at the end of the format.
 func (l *formatParser) next(pos int) (option byte, size, padding int, ok bool) {
 	if l.pos == len(l.format) {
 		return 0, 0, 0, false
@@ -119,7 +119,8 @@ func (l *formatParser) control(option byte) {
 }
 
 func structPack(c call) int {
-	c.Call = c.WithArg(lua.Value{}) // as in C, a missing argument is reported as "got nil"
+	// append a nil argument, so that a missing argument is reported as "got nil", as in the C library
+	c.Call = c.WithArg(lua.Value{})
 	l, out, arg := newFormatParser(c), c.m.scratch[:0], 1
 	for {
 		option, size, padding, ok := l.next(len(out))
@@ -224,7 +225,7 @@ func structUnpack(c call) int {
 		case 'd':
 			v = lua.Number(math.Float64frombits(l.order.Uint64(field)))
 		case 'c':
-			if size == 0 { // the previous result is the length
+			if size == 0 { // for c0, the previously unpacked value is the length of the string
 				f, ok := last.ToNumber()
 				if n == 0 || !ok {
 					c.Fail("format 'c0' needs a previous size")

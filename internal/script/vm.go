@@ -18,7 +18,7 @@ type vm struct {
 	loadGlobals *lua.Table    // the globals visible while a library is being loaded
 	onError     *lua.Function // message handler that records errorPos
 	errorPos    sourcePosition
-	interrupts  int  // number of interrupt calls in this run
+	interrupts  int  // number of times that the interrupt hook has been called in this run
 	valkey      bool // use Valkey's wording in error messages
 
 	random  *random
@@ -96,8 +96,8 @@ func seal(t *lua.Table) {
 // pcall is Redis's variant of Lua's pcall. It converts an error table, such as one raised by redis.call, to its
 // message.
 func pcall(c call) int {
-	// As in Redis, pcall() without arguments tries to call the value true, which is already on the stack as its first
-	// result.
+	// Redis's pcall pushes its first result, true, before it makes the call. Without arguments it therefore tries to
+	// call the value true. Reproduce the resulting error.
 	if c.Len() == 0 {
 		c.Call = c.WithArg(lua.True)
 	}
@@ -118,8 +118,9 @@ func isStringOrNumber(v lua.Value) bool {
 	return v.Type() == lua.TypeString || v.Type() == lua.TypeNumber
 }
 
-// recordErrorPosition is the message handler for uncaught errors. If the error was raised in a library function, it
-// records the position of the caller.
+// recordErrorPosition is the message handler for uncaught errors. It stores the source position of the error in
+// m.errorPos. A library function has no source position, so for an error raised in one, the position of its caller is
+// stored.
 func (m *vm) recordErrorPosition(c lua.Call) int {
 	t := c.Thread()
 	source, line, ok := t.Where(1)

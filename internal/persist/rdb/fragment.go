@@ -15,8 +15,8 @@ type longString struct{ prefix, start, end int }
 // NewFragmentWriter returns a Writer that defers compression. Use TakeFragment to obtain its output.
 func NewFragmentWriter(o WriteOptions) *Writer { return &Writer{opt: o, deferCompression: true} }
 
-// TakeFragment returns the data written since the previous call. The Writer continues in the buffers of recycled, which
-// is either a Fragment that is no longer needed or the zero Fragment.
+// TakeFragment returns the data written since the previous call. The Writer reuses the buffers of the argument for its
+// later output, so pass a Fragment that is no longer needed, or the zero Fragment.
 func (w *Writer) TakeFragment(recycled Fragment) Fragment {
 	f := Fragment{w.buf, w.longStrings}
 	w.buf, w.longStrings = recycled.Text[:0], recycled.longStrings[:0]

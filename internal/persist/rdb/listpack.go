@@ -22,12 +22,13 @@ func checkListpack(b []byte, deep bool) (ok, empty bool) {
 
 func checkIntset(b []byte, deep bool) bool { return intset.Validate(b, deep) == nil }
 
-// errListpackDuplicate distinguishes a listpack with duplicate elements from a malformed one. Redis uses the same
-// message for both.
+// errListpackDuplicate is attached to the error for a listpack with duplicate elements. Redis reports duplicates and
+// malformed listpacks with the same message, so the Reason alone cannot distinguish the two.
 var errListpackDuplicate = errors.New("listpack with dup elements")
 
 // checkTuples checks that b is a non-empty listpack. If deep is set, it also checks that b consists of tuples of
-// tupleSize elements each, and that no two tuples have the same first element. r is the reason to report.
+// tupleSize elements each, and that no two tuples have the same first element. If b is invalid, the returned error has
+// the reason r.
 func (d *Decoder) checkTuples(b []byte, tupleSize int, r Reason, deep bool) error {
 	ok, empty := checkListpack(b, deep)
 	switch {
@@ -101,7 +102,7 @@ func checkExpiries(b []byte) (ordered, ok bool) {
 		if !ok || ms < 0 || ms > hashExpireMax {
 			return false, false
 		}
-		next := uint64(ms) - 1 // 0 (no expiry) wraps around and sorts last
+		next := uint64(ms) - 1 // subtracting 1 makes 0 (no expiry) wrap around to the largest value, so it sorts last
 		ordered = ordered && next >= last
 		last = next
 	}
@@ -165,8 +166,8 @@ func (d *Decoder) setListpack(v Visitor) error {
 	return v.Listpack(b)
 }
 
-// zsetListpack passes a sorted set to v as a listpack. If the members are out of order, which Redis does not detect,
-// they are passed one by one instead, so that the Visitor sorts them.
+// zsetListpack passes a sorted set to v as a listpack. Redis does not check the order of the members, so they may be
+// unsorted. If d.Deep is set and they are unsorted, zsetListpack passes them to v one by one, so that v can sort them.
 func (d *Decoder) zsetListpack(v Visitor) error {
 	b, err := d.blob()
 	if err != nil {

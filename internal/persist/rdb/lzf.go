@@ -57,7 +57,8 @@ func decompress(dst, src []byte) (_ []byte, ok bool) {
 	return dst, o == len(dst)
 }
 
-// copyBack copies n bytes from out[o-back:] to out[o:]. If the ranges overlap, the bytes repeat.
+// copyBack copies n bytes from dst[o-back:] to dst[o:]. If the two ranges overlap, the last back bytes before o are
+// repeated as a pattern.
 func copyBack(dst []byte, o, back, n int) {
 	if back >= n {
 		copy(dst[o:o+n], dst[o-back:])
@@ -70,8 +71,9 @@ func copyBack(dst []byte, o, back, n int) {
 
 // compressor is an LZF compressor. Its hash table maps each three-byte sequence to the position where it last occurred.
 //
-// Positions keep increasing from one string to the next. An entry whose position is below the start of the current
-// string is stale and is ignored, so the 256 KiB table never needs to be cleared between strings.
+// Positions are not reset for a new string; they continue from the end of the previous string. An entry whose position
+// is below the start of the current string therefore belongs to an earlier string and is ignored, so the 256 KiB table
+// never needs to be cleared between strings.
 type compressor struct {
 	table *[1 << lzfTableBits]uint32
 	next  uint32 // the start position of the next string
@@ -134,8 +136,8 @@ func (c *compressor) compress(dst, src []byte, maxSize int) (_ []byte, ok bool) 
 	return endRun(dst, run), true
 }
 
-// appendLiteral adds c to the current literal run, which has run bytes so far. It returns the output and the new run
-// length.
+// appendLiteral adds c to the literal run at the end of dst. The argument run is the current length of that run.
+// appendLiteral returns the extended output and the new run length.
 func appendLiteral(dst []byte, c byte, run int) ([]byte, int) {
 	dst = append(dst, c)
 	run++
@@ -156,8 +158,9 @@ func endRun(dst []byte, run int) []byte {
 }
 
 // matchLength returns the length of the match between src[ref:] and src[i:], whose first three bytes are known to be
-// equal. As in liblzf, a match excludes the last two bytes of the input, unless it starts 19 or 20 bytes before the
-// end.
+// equal. A match normally excludes the last two bytes of the input. The exception is a match that starts 19 or 20 bytes
+// before the end: it may be 19 bytes long, because liblzf's unrolled loop compares that many bytes without checking the
+// limit.
 func matchLength(src []byte, ref, i int) int {
 	limit := min(len(src)-i-2, lzfMatchMax)
 	if limit > 16 {
@@ -170,7 +173,7 @@ func matchLength(src []byte, ref, i int) int {
 	return n
 }
 
-// appendMatch appends a back-reference that copies n bytes.
+// appendMatch appends a back-reference that copies n bytes from offset+1 bytes back.
 func appendMatch(dst []byte, offset, n int) []byte {
 	n -= 2
 	if n < 7 {

@@ -22,7 +22,8 @@ func ModuleName(id uint64) string {
 	return string(name[:])
 }
 
-// moduleID returns the ID for a module type name and an encoding version, which occupies the lower ten bits.
+// moduleID returns the 64-bit ID of a module type. The name occupies the upper 54 bits, and the encoding version the
+// lower 10 bits.
 func moduleID(name string, version int) (id uint64) {
 	for _, c := range []byte(name) {
 		id = id<<6 | uint64(strings.IndexByte(moduleDigits, c))
@@ -99,8 +100,9 @@ func (m *Module) Uints(dst []uint64) (err error) {
 	return err
 }
 
-// shortUints is the fast path of Uints. It reads module fields as long as they are already buffered and are integers of
-// at most 32 bits, which covers nearly all fields of a vector set. It returns the number of fields read.
+// shortUints is the fast path of Uints. It reads module fields into dst, and stops at the first field that is not
+// already buffered or is not an unsigned integer of at most 32 bits. Nearly all fields of a vector set are such
+// integers. It returns the number of fields read.
 func (s *source) shortUints(dst []uint64) (n int) {
 	rest := s.buf[s.pos:]
 	for ; n < len(dst) && len(rest) >= 6 && rest[0] == moduleUint && rest[1] <= len32Bit; n++ {

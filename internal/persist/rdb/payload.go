@@ -11,15 +11,16 @@ import (
 // little-endian.
 const footerSize = 2 + 8
 
-// AppendFooter turns b[start:], which holds a type byte and a value in the given format version, into a DUMP payload by
-// appending the footer.
+// AppendFooter turns b[start:] into a DUMP payload by appending the footer. b[start:] must hold a type byte followed by
+// a value in the given format version.
 func AppendFooter(b []byte, start, version int) []byte {
 	b = binary.LittleEndian.AppendUint16(b, uint16(version))
 	return binary.LittleEndian.AppendUint64(b, crc.CRC64(0, b[start:]))
 }
 
-// VerifyPayload checks the footer of a DUMP payload. It returns the payload without its footer, and the format version.
-// It returns ErrPayload if the version is unknown or the checksum is wrong. noChecksum disables the checksum test.
+// VerifyPayload checks the footer of a DUMP payload. It returns the format version and the payload without its footer.
+// It returns ErrPayload if the version is unknown or the checksum is wrong. If noChecksum is true, the checksum is not
+// verified.
 func VerifyPayload(payload []byte, noChecksum bool) (value []byte, version int, err error) {
 	n := len(payload) - footerSize
 	if n < 0 {

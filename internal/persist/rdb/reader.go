@@ -15,12 +15,12 @@ const defaultMaxBuffered = 1 << 20
 
 // ReadOptions configures a Reader. The zero value is suitable for loading.
 type ReadOptions struct {
-	NoChecksum bool // do not compute the checksum (rdbchecksum no)
-	AnyVersion bool // attempt to read unknown format versions (rdb-version-check relaxed)
-	Deep       bool // sets Decoder.Deep for Reader.Value
+	NoChecksum bool // do not compute or verify the checksum, as with the setting "rdbchecksum no"
+	AnyVersion bool // attempt to read unknown format versions, as with the setting "rdb-version-check relaxed"
+	Deep       bool // makes Reader.Value validate listpacks and intsets fully; see Decoder.Deep
 	// MaxBuffered is the size in bytes of the largest value that is buffered in Record.Raw. A larger value is streamed
-	// instead (see Record.Streamed). 0 means 1 MiB. If MaxBuffered is negative, all values are streamed, so errors in
-	// values are reported by Reader.Value.
+	// instead (see Record.Streamed). 0 means 1 MiB. If MaxBuffered is negative, all values are streamed. Next then
+	// returns a key without scanning its value, so it is Reader.Value that reports any defect in the value.
 	MaxBuffered int
 }
 
@@ -69,7 +69,7 @@ func (r *Reader) Consumed() int64 {
 	return r.Offset()
 }
 
-// Sanitized returns the number of blobs that Value has fully validated.
+// Sanitized returns the number of blobs (listpacks and intsets) that Value has fully validated.
 func (r *Reader) Sanitized() int64 { return r.dec.Sanitized }
 
 // Rest returns a reader for the input after the end of the RDB file, such as the commands after an AOF preamble. The
@@ -179,8 +179,9 @@ func leadingInt(b []byte) (n int) {
 	return n
 }
 
-// opcode reads the data that follows the opcode c, and reports whether a record is now complete. It returns false if c
-// is an attribute of the next key or a type byte.
+// opcode reads the data that follows the opcode c, and reports whether that data completes a record. The record is not
+// complete if c introduces an attribute of the next key, such as its expiry time. If c is a value's type byte rather
+// than an opcode, opcode reads nothing and returns false.
 func (r *Reader) opcode(c byte) (done bool, err error) {
 	s := &r.dec.src
 	switch c {
@@ -220,11 +221,11 @@ func (r *Reader) opcode(c byte) (done bool, err error) {
 	case opFunction, opFunctionOld:
 		return true, r.function(c)
 	}
-	return r.laterOpcode(c)
+	return r.newerOpcode(c)
 }
 
-// laterOpcode is like opcode for the opcodes added after Redis 7.0.
-func (r *Reader) laterOpcode(c byte) (done bool, err error) {
+// newerOpcode is like opcode for the opcodes added after Redis 7.0.
+func (r *Reader) newerOpcode(c byte) (done bool, err error) {
 	switch {
 	case c == opSlotInfo:
 		r.rec.Kind, r.doing = RecordSlotInfo, DoingReadLen
@@ -242,7 +243,7 @@ func (r *Reader) laterOpcode(c byte) (done bool, err error) {
 	case c == opKeyMeta:
 		return false, r.keyMeta()
 	}
-	r.rec.NoEvict = true // opNoEvict
+	r.rec.NoEvict = true // c is opNoEvict, the only remaining opcode
 	return false, nil
 }
 
@@ -268,7 +269,8 @@ func (r *Reader) counts(dst ...*uint64) error {
 	return nil
 }
 
-// slotImport skips the state of a slot import in progress, which is a name and slot ranges.
+// slotImport skips Valkey's record of an unfinished slot import. The record consists of a name and a list of slot
+// ranges.
 func (r *Reader) slotImport() error {
 	r.doing = DoingReadLen
 	s := &r.dec.src
@@ -361,8 +363,9 @@ func (r *Reader) moduleAux() error {
 	return nil
 }
 
-// function reads a function library. The 7.0 release candidates stored the library name and engine separately from the
-// code. For that format, the shebang line is built from those two fields.
+// function reads a function library. The release candidates of Redis 7.0 stored the library name and the engine name as
+// separate fields instead of in the code's shebang line. For that format, function builds the shebang line from those
+// two fields.
 func (r *Reader) function(c byte) error {
 	r.rec.Kind, r.doing = RecordFunction, DoingReadFunctions
 	if c == opFunction {
@@ -470,13 +473,13 @@ func (r *Reader) Value(v Visitor) error {
 	}
 	r.pending = false
 	if r.rec.Kind == RecordModuleAux {
-		return r.sticky(r.moduleError(r.dec.src.skipModule(r.rec.Module)))
+		return r.setStickyError(r.moduleError(r.dec.src.skipModule(r.rec.Module)))
 	}
 	err := r.rec.annotate(r.dec.value(r.rec.Type, v))
 	if errors.Is(err, ReasonEmptyKey) {
 		return err // the empty value has been consumed completely, so reading can continue
 	}
-	return r.sticky(err)
+	return r.setStickyError(err)
 }
 
 // ModuleAux calls fn to consume the data of a RecordModuleAux record, and then skips any unread fields.
@@ -487,11 +490,11 @@ func (r *Reader) ModuleAux(fn func(m *Module)) error {
 	if m.ended {
 		return nil
 	}
-	return r.sticky(r.moduleError(r.dec.src.skipModule(m.id)))
+	return r.setStickyError(r.moduleError(r.dec.src.skipModule(m.id)))
 }
 
-// sticky records err as the Reader's sticky error, unless one is already set, and returns err.
-func (r *Reader) sticky(err error) error {
+// setStickyError records err as the Reader's sticky error, unless one is already set, and returns err.
+func (r *Reader) setStickyError(err error) error {
 	if err != nil && r.err == nil {
 		r.err = err
 	}
@@ -528,7 +531,8 @@ func (r *Reader) end() error {
 		return err
 	}
 	if r.compressed != nil {
-		rest := struct{ io.Reader }{s.in} // hide lz4's WriteTo, which works only at the start of the stream
+		// io.Copy would call the lz4 reader's WriteTo, which works only at the start of the stream, so hide that method
+		rest := struct{ io.Reader }{s.in}
 		if _, err := io.Copy(io.Discard, rest); err != nil {
 			return s.readError(err)
 		}

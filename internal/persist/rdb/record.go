@@ -11,7 +11,7 @@ const (
 	RecordSlotInfo                    // size hints for a slot [Slot, Keys, Expires]
 	RecordFunction                    // a function library [Aux]
 	RecordModuleAux                   // module data that belongs to no key [Module, Streamed]
-	RecordKey                         // a key [Name and the fields after it]
+	RecordKey                         // a key and its value [Name and all fields declared below Name]
 	RecordEnd                         // the end of the file [Checksum]
 	RecordCommand                     // a command to run after the preceding keys have been loaded [Args]
 )
@@ -43,7 +43,8 @@ type Record struct {
 	// Streamed is true if the value is too large to buffer. Reader.Value then decodes it as it is read.
 	Streamed bool
 
-	templates templates // set if the value refers to a hash template; immutable
+	// the file's hash templates (shared lists of field names), set only if the value refers to one; immutable
+	templates templates
 }
 
 // annotate adds the record's key and type to err if it is an *Error.
@@ -81,7 +82,7 @@ func (b *Batch) Len() int { return len(b.records) }
 // Bytes returns the total size of all names and values.
 func (b *Batch) Bytes() int { return len(b.bytes) }
 
-// Record returns key i, 0 <= i < Len. It is valid until Add, Record or Reset is called.
+// Record returns the record of key i, where 0 <= i < Len. The record is valid until Add, Record or Reset is called.
 func (b *Batch) Record(i int) *Record {
 	c := &b.records[i]
 	r := &c.record

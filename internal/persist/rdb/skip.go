@@ -60,7 +60,7 @@ func (s *source) skipValue(t Type) error {
 		}
 		return s.skipModule(id)
 	}
-	return s.skipString() // a string or a blob
+	return s.skipString() // every other type is stored as a single string, such as a listpack
 }
 
 // skipEach reads a count n and calls skipItem n times.

@@ -12,11 +12,14 @@ import (
 )
 
 const (
-	windowMin     = 16 << 10  // initial window size; most payloads and many files are small
-	windowSize    = 256 << 10 // normal window size; exceeded only for a larger string or buffered value
-	maxEmptyReads = 100       // consecutive empty reads after which reading fails
-	lengthMax     = 1 << 47   // bytes; larger than any possible memory
-	elementsMax   = 1 << 44   // elements; more than any memory could hold
+	windowMin = 16 << 10 // initial window size; most payloads and many files are small
+	// normal window size; the window grows beyond it only to hold a larger string or a larger buffered value
+	windowSize    = 256 << 10
+	maxEmptyReads = 100 // consecutive empty reads after which reading fails
+	// limit for a string length, in bytes; no machine has this much memory, so a larger length is corrupt
+	lengthMax = 1 << 47
+	// limit for an element count; a larger collection cannot fit in memory, so such a count is corrupt
+	elementsMax = 1 << 44
 )
 
 // source is the input of the parser. It is either a sliding window over an io.Reader or a complete byte slice.
@@ -25,8 +28,8 @@ const (
 //	input  |----- parsed -----|------ read, not yet parsed ----|- not yet read ...
 //	buf    [..................|................................]
 //
-// While a value is being buffered, keepFrom is its start, and buf[keepFrom:] must not be discarded. Otherwise keepFrom
-// is -1.
+// The Reader buffers a value by skipping over it while keeping its bytes in the window. During that time, keepFrom is
+// the index of the value's first byte, and buf[keepFrom:] must not be discarded. At all other times keepFrom is -1.
 type source struct {
 	buf      []byte
 	pos      int
@@ -38,7 +41,7 @@ type source struct {
 	summed   int // buf[summed:] is not yet included in the checksum
 	noSum    bool
 
-	templates templates // the file's hash templates
+	templates templates // the file's hash templates, which are lists of field names shared by many hashes
 }
 
 // errTooLarge reports that buffering a value would exceed source.limit.
@@ -125,8 +128,9 @@ func (s *source) readError(err error) error {
 	return e
 }
 
-// slide discards the parsed bytes of a full window, and enlarges the window if that frees too little. The window grows
-// at most fourfold at a time, so its size stays proportional to the data received.
+// slide makes space in a full window. It discards the parsed bytes, and enlarges the window if that frees too little
+// space. The window grows only when it is full, and at most fourfold, so a corrupt length cannot cause an allocation
+// much larger than the data received.
 func (s *source) slide() {
 	drop := s.pos
 	if s.keepFrom >= 0 {
@@ -181,7 +185,8 @@ func (s *source) uint64() (uint64, error) {
 	return binary.LittleEndian.Uint64(b), nil
 }
 
-// length reads a length. If encoded is true, n identifies a special string encoding instead.
+// length reads a length. If encoded is true, n is not a length; it identifies a special string encoding (an integer or
+// LZF).
 func (s *source) length() (n uint64, encoded bool, err error) {
 	c, err := s.byte()
 	if err != nil {
@@ -211,13 +216,14 @@ func (s *source) length() (n uint64, encoded bool, err error) {
 	return 0, false, s.failText(ReasonLength, strconv.Itoa(int(c>>6)))
 }
 
-// number reads a length-encoded integer. As in Redis, a string encoding prefix is accepted as a number.
+// number reads a length-encoded integer. As in Redis, it does not reject the prefix of a special string encoding, but
+// returns that encoding's number.
 func (s *source) number() (uint64, error) {
 	n, _, err := s.length()
 	return n, err
 }
 
-// count reads a length-encoded count. It rejects 2^64-1.
+// count reads a length-encoded count. It rejects 2^64-1, because Redis uses that value to signal a read error.
 func (s *source) count() (uint64, error) {
 	n, _, err := s.length()
 	if err == nil && n == math.MaxUint64 {

@@ -18,7 +18,7 @@ func (d *Decoder) truncated(err error, r Reason) error {
 	return err
 }
 
-// numbers reads one number into each pointer. r is the reason to report for truncated input.
+// numbers reads one number into each element of dst. If the input is truncated, the returned error has the reason r.
 func (d *Decoder) numbers(r Reason, dst ...*uint64) error {
 	for _, p := range dst {
 		n, err := d.src.number()
@@ -158,7 +158,7 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 		}
 		ok, empty := checkListpack(pack, d.Deep)
 		if !ok && d.Deep {
-			pack, ok = d.recount(pack)
+			pack, ok = d.repairElementCount(pack)
 		}
 		switch {
 		case !ok || d.Deep && !d.validEntries(pack):
@@ -176,8 +176,8 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 	return n, nil
 }
 
-// validEntries reports whether a well-formed listpack holds valid stream entries. A listpack whose entries are all
-// deleted is accepted in a file, because Redis can write such a listpack, but not in a RESTORE payload.
+// validEntries reports whether a well-formed listpack holds valid stream entries. Redis can write a listpack in which
+// all entries are marked as deleted, so such a listpack is accepted in a file. It is rejected in a RESTORE payload.
 func (d *Decoder) validEntries(pack []byte) bool {
 	if !streampack.Valid(pack) {
 		return false
@@ -186,9 +186,9 @@ func (d *Decoder) validEntries(pack []byte) bool {
 	return live > 0 || !d.strict
 }
 
-// recount repairs a listpack whose only defect is the element count in its header. Streams do not use that count, and
-// Redis does not check it.
-func (d *Decoder) recount(pack []byte) (_ []byte, ok bool) {
+// repairElementCount repairs a listpack whose only defect is a wrong element count in its header. Redis neither uses
+// nor checks that count in a stream's listpacks, so it loads such a listpack, and this package must load it too.
+func (d *Decoder) repairElementCount(pack []byte) (_ []byte, ok bool) {
 	const countOffset, unknownCount = 4, 1<<16 - 1
 	if ok, _ := checkListpack(pack, false); !ok {
 		return pack, false
@@ -225,7 +225,8 @@ func (d *Decoder) streamGroup(t Type, v Visitor, seenNames map[string]bool, entr
 		case g.Read == math.MaxUint64:
 		case g.Read > math.MaxInt64:
 			return d.src.fail(ReasonStreamRead)
-		case g.Read > entriesAdded: // before Redis 8.8, XSETID could leave a group in this state
+		case g.Read > entriesAdded:
+			// before Redis 8.8, XSETID could leave a group with more entries read than were ever added
 			g.Read = entriesAdded
 		}
 	}

@@ -7,8 +7,9 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// templates maps template IDs to lists of hash field names. Redis 8.10 writes each list once, and stores only the
-// template ID and the values with each hash. A Visitor sees ordinary hashes.
+// templates maps template IDs to hash templates. A template is a list of field names that several hashes share. Redis
+// 8.10 writes each template once, and then stores each hash as a template ID and the values. The decoder combines names
+// and values again, so a Visitor receives ordinary hashes.
 type templates map[uint64][][]byte
 
 // template reads a template definition, which precedes all hashes that refer to it.
@@ -23,7 +24,8 @@ func (r *Reader) template() error {
 	if err != nil {
 		return err
 	}
-	if r.rec.templates != nil { // copy-on-write, because other goroutines may still be decoding earlier records
+	// an earlier record shares the map and may still be decoded by another goroutine, so modify a copy
+	if r.rec.templates != nil {
 		r.rec.templates, s.templates = nil, maps.Clone(s.templates)
 	}
 	if s.templates == nil {

@@ -5,15 +5,19 @@ import "vermilion/internal/storage/streampack"
 // Visitor receives one value, piece by piece. Slices are valid only during the call.
 //
 // If a method returns an error, or a later piece of the value is corrupt, decoding stops and the Visitor must discard
-// what it has built. If the error is ErrDuplicate or a Reason, Decoder and Reader report it as the reason of an *Error.
+// what it has built. If a method returns ErrDuplicate or a Reason, Decoder and Reader convert that error to an *Error
+// with the corresponding reason.
 //
 // Embed Ignore to implement only some of the methods.
 type Visitor interface {
 	// Text receives a string value.
 	Text(b []byte) error
 
-	// Listpack receives a non-empty listpack. It is a whole hash (field, value, ...), a whole set, a whole sorted set
-	// (member, score, ..., in order), or one of the nodes of a list.
+	// Listpack receives a non-empty listpack that holds one of the following:
+	//   - a whole hash, as alternating fields and values;
+	//   - a whole set;
+	//   - a whole sorted set, as alternating members and scores in sorted order;
+	//   - one node of a list.
 	Listpack(pack []byte) error
 
 	// ExpiringPack receives a whole hash with field expiry, as a listpack of (field, value, expiry) tuples ordered by
@@ -28,15 +32,15 @@ type Visitor interface {
 	// no count.
 	Elements(n int) error
 
-	// Element receives a list element or a set member. The Visitor must detect duplicate set members and return
-	// ErrDuplicate. The same applies to Member and Field.
+	// Element receives a list element or a set member. The decoder does not detect duplicate set members, so the
+	// Visitor must detect them and return ErrDuplicate. Member and Field must detect duplicates in the same way.
 	Element(b []byte) error
 
 	// Member receives a member of a sorted set. The score is never NaN. Members may arrive in any order.
 	Member(member []byte, score float64) error
 
-	// Field receives a hash field and its expiry time in Unix ms, or 0 for none. It also receives the members of a set
-	// with member expiry, with a nil value.
+	// Field receives a hash field and its expiry time in Unix ms, or 0 for none. If the members of a set have expiry
+	// times, Field also receives those members; name is then the member, and value is nil.
 	Field(name, value []byte, expireMs int64) error
 
 	StreamVisitor
@@ -51,9 +55,10 @@ type StreamID = streampack.ID
 
 // StreamInfo is the metadata of a stream.
 type StreamInfo struct {
-	Length     uint64 // number of entries
-	Last       StreamID
-	Old        bool // written by Redis 5 or 6, which store neither the following fields nor StreamGroup.Read
+	Length uint64 // number of entries
+	Last   StreamID
+	// the stream was written by Redis 5 or 6, so First, MaxDeleted, Added and StreamGroup.Read are not set
+	Old        bool
 	First      StreamID
 	MaxDeleted StreamID
 	Added      uint64 // entries ever added
@@ -106,7 +111,8 @@ type StreamVisitor interface {
 	StreamConsumer(c StreamConsumer) error
 	// StreamOwned receives a PEL entry that belongs to the current consumer.
 	StreamOwned(id StreamID) error
-	// StreamReleased receives a PEL entry that belongs to no consumer. Entries arrive in the order of their release.
+	// StreamReleased receives a PEL entry that was released with XNACK and so belongs to no consumer. Entries arrive in
+	// the order of their release.
 	StreamReleased(id StreamID) error
 	// StreamIdempotency is not called for streams written before Redis 8.6. The Visitor may retain i.
 	StreamIdempotency(i StreamIdempotency) error

@@ -23,8 +23,8 @@ const (
 // WriteOptions configures a Writer.
 type WriteOptions struct {
 	Version    int  // format version: VersionMin to Version, or VersionValkey; 0 means Version
-	Compress   bool // compress strings with LZF where that saves space (rdbcompression)
-	NoChecksum bool // write 0 instead of the checksum (rdbchecksum no)
+	Compress   bool // compress strings with LZF where that saves space, as with the setting "rdbcompression yes"
+	NoChecksum bool // write 0 instead of the checksum, as with the setting "rdbchecksum no"
 }
 
 // Writer writes an RDB file or individual values. A file is written with these calls:
@@ -62,7 +62,8 @@ type Writer struct {
 	longStrings      []longString // strings in buf whose compression is deferred
 }
 
-// NewWriter returns a Writer that writes to out. If out is nil, all data stays in the buffer; see Take.
+// NewWriter returns a Writer that writes to out. If out is nil, all data stays in the Writer's buffer until Take is
+// called.
 func NewWriter(out io.Writer, o WriteOptions) *Writer {
 	if o.Version == 0 {
 		o.Version = Version
@@ -126,7 +127,7 @@ type Info struct {
 	AOFBase    bool   // aof-base
 
 	Functions []string // source code of the function libraries
-	Indexes   []string // one AuxIndex value for each search index
+	Indexes   []string // the definition of each search index, written as an AuxIndex field
 
 	IndexData iter.Seq[[]byte] // the AuxIndexData values, written at the end of the file; may be nil
 }
@@ -184,8 +185,8 @@ type WrittenFile interface {
 	io.WriteSeeker
 }
 
-// SetVersion overwrites the format version in the header of f. It patches the checksum without rereading the file,
-// using the linearity of the CRC.
+// SetVersion overwrites the format version in the header of f and updates the checksum. It does not need to reread the
+// file: a CRC is linear, so the new checksum follows from the old checksum, the changed header bytes and the file size.
 func SetVersion(f WrittenFile, version int) error {
 	end, err := f.Seek(-checksumSize, io.SeekEnd)
 	if err != nil {
@@ -240,13 +241,15 @@ func (w *Writer) SelectDB(db int, keys, expires uint64) {
 	w.Len(expires)
 }
 
-// ReselectDB selects a database whose size has already been written.
+// ReselectDB is like SelectDB but writes no size hints. Use it for a database whose size hints have already been
+// written.
 func (w *Writer) ReselectDB(db int) {
 	w.buf = append(w.buf, opSelectDB)
 	w.Len(uint64(db))
 }
 
-// Key holds the attributes that precede a value. Its zero value does not mean "no attributes"; use NewKey.
+// Key holds the name, type and attributes that precede a value. An absent attribute is -1 rather than 0, so create a
+// Key with NewKey.
 type Key struct {
 	Name   []byte
 	Type   Type

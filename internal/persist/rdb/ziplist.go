@@ -12,7 +12,7 @@ import (
 //
 //	[bytes u32][tail u32][count u16] {[size of previous entry][encoding][content]} ... FF
 //
-// The input is untrusted, and next fails at the first defect.
+// The input is untrusted, so the next method validates each entry and fails at the first defect.
 type ziplist struct {
 	b        []byte
 	pos      int
@@ -81,8 +81,8 @@ func (z *ziplist) matchesHeader() bool {
 	return count == math.MaxUint16 || count == z.count
 }
 
-// content returns the element whose encoding byte is at offset p, and the offset that follows the element. ok is false
-// if the element extends past the offset end.
+// content decodes the element whose encoding byte is at offset p. It returns the element as text, and the offset of the
+// first byte after it. ok is false if the element does not fit in z.b[:end].
 func (z *ziplist) content(p, end int) (text []byte, after int, ok bool) {
 	c := z.b[p]
 	if c >= 0xC0 {
@@ -257,9 +257,11 @@ const (
 	zipmapLong = 0xFE
 )
 
-// zipmapText returns the string whose length is stored at offset p, and the offset that follows the string. freeLenSize
-// is the size of the free-byte count: 1 for a value, which may be followed by padding, and 0 for a field. ok is false
-// if the string extends past the end marker.
+// zipmapText decodes the field name or value whose length is stored at offset p. It returns the string and the offset
+// of the next item. ok is false if the string extends past the end marker.
+//
+// A value may be followed by unused bytes, and has a one-byte count of them after its length. freeLenSize is the size
+// of that count: 1 for a value, and 0 for a field name.
 func zipmapText(b []byte, p, freeLenSize int) (text []byte, after int, ok bool) {
 	end := len(b) - 1
 	length, size := uint64(b[p]), 1

@@ -19,7 +19,8 @@ func (v valueWriter) ArrayValue(i uint64, value types.ArrayValue) {
 	}
 }
 
-// ArrayLast records the index of the most recently inserted element, which ARSEEK restores.
+// ArrayLast records the index of the most recently inserted element, so that the generated commands can restore it with
+// ARSEEK.
 func (v valueCommands) ArrayLast(i uint64) { v.Last(i) }
 
 // ArrayValue adds an array element.

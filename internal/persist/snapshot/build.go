@@ -31,9 +31,10 @@ type builder struct {
 
 	a    *arena.Arena
 	kind rdb.Kind
-	text []byte // a string value; valid until the decoder continues
+	// the value, if it is a string; points into the decoder's buffer, so it is valid only until the decoder's next read
+	text []byte
 	enc  entry.Encoding
-	root arena.Ref // a complete value, or 0
+	root arena.Ref // the finished value in the arena; 0 for a string or while a collection is still being built
 	hash *types.TempHash
 	set  *types.TempSet
 	zset *types.TempZSet
@@ -121,8 +122,8 @@ func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry
 	return e
 }
 
-// entryTypes maps RDB kinds to data types. The type of a module value depends on its module name instead; see
-// builder.Module.
+// entryTypes maps RDB kinds to data types. It does not cover rdb.KindModule, because the data type of a module value
+// depends on its module name; see builder.Module.
 var entryTypes = func() (all [rdb.Kinds]entry.Type) {
 	for t, f := range formats {
 		if f.encodings != nil {
@@ -152,8 +153,8 @@ func (b *builder) Text(text []byte) error {
 	return b.checkCapacity(len(text))
 }
 
-// Listpack implements rdb.Visitor. A listpack with more elements than the configuration allows is converted to the
-// larger encoding.
+// Listpack implements rdb.Visitor. If a hash, set or sorted set has more elements than the configuration allows in a
+// listpack, it is converted to the encoding for large values.
 func (b *builder) Listpack(pack []byte) error {
 	if err := b.checkCapacity(len(pack)); err != nil {
 		return err
@@ -327,7 +328,8 @@ type Restored struct {
 }
 
 // Restore decodes a value returned by rdb.VerifyPayload into the given arena, whose shard must be locked. longestBitmap
-// sets [rdb.Decoder.MaxBitmapLen]. Values that take much more memory than their payload are charged to the budget b.
+// is the maximum length of a string that is stored as a bitmap; see [rdb.Decoder.LongestBitmap]. A small payload can
+// describe a much larger value, so the memory for such values is charged to the command's resource budget b.
 func Restore(
 	a *arena.Arena, cfg *config.Config, value []byte, version, longestBitmap int, b *budget.Budget,
 ) (*Restored, error) {
@@ -353,5 +355,5 @@ func (r *Restored) Add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entr
 // Drop frees the value.
 func (r *Restored) Drop() { r.build.drop() }
 
-// Sanitized returns the number of blobs in the value that were fully validated.
+// Sanitized returns the number of blobs (listpacks and intsets) in the value that were fully validated.
 func (r *Restored) Sanitized() int64 { return r.decoder.Sanitized }

@@ -9,23 +9,25 @@ import (
 
 // chunk is a section of a snapshot's output. It holds keys of one shard, encoded under the shard's lock.
 type chunk struct {
-	rdb.Fragment     // a CommandSaver uses only Text, which needs no compression
-	firstDB      int // the database that must be selected before the chunk
-	lastDB       int // the database that is selected after the chunk
+	rdb.Fragment // a CommandSaver does not compress its output, so it uses only the Text field
+	// database of the first key; the chunk does not select it, so the writer must do so before the chunk
+	firstDB int
+	lastDB  int // database of the last key, which is still selected after the chunk
 }
 
 // chunkSize is the size in bytes at which a chunk is queued for writing.
 const chunkSize = 32 << 10
 
-// chunkState is the state of a shard's current chunk. The counter numKeys is atomic. The other fields require either
-// the shard's lock or exclusive access to the gate (the global big-reader lock).
+// chunkState is the state of the chunk that a shard is currently filling. The counter numKeys is atomic. To access the
+// other fields, either hold the shard's lock or hold the gate (the global big-reader lock) exclusively.
 type chunkState struct {
 	firstDB, lastDB int // databases of the chunk's first and last key; -1 if it has no keys
 	numKeys         atomic.Int64
 	_               [40]byte // padding to reduce false sharing between shards
 }
 
-// add counts a key of database db, and reports whether the chunk must select that database before the key.
+// add records that a key of database db is being added to the chunk. It reports whether the chunk's previous key is in
+// another database, in which case the caller must select db before writing the key.
 func (p *chunkState) add(db int) (needsSelect bool) {
 	p.numKeys.Store(p.numKeys.Load() + 1)
 	if p.firstDB < 0 {
@@ -70,8 +72,8 @@ func (p *chunkQueue) spareFragment() (d rdb.Fragment) {
 	return d
 }
 
-// Waiting returns the approximate number of bytes in queued chunks.
-func (p *chunkQueue) Waiting() int {
+// QueuedBytes returns the approximate number of bytes in queued chunks.
+func (p *chunkQueue) QueuedBytes() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.full) * chunkSize

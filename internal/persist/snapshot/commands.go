@@ -14,9 +14,11 @@ import (
 	"vermilion/internal/types"
 )
 
-// CommandSaver encodes a snapshot as the commands that recreate it. This is the format of an AOF base file with
-// aof-use-rdb-preamble no. CommandSaver follows the same concurrency rules as Saver, where the walker is the goroutine
-// that traverses the keyspace.
+// CommandSaver encodes a snapshot as the commands that recreate it. This is the format of an AOF base file when
+// aof-use-rdb-preamble is "no".
+//
+// As with Saver, any goroutine that holds a shard's lock may call Key. Large values and the output are handled only by
+// the walker, which is the goroutine that traverses the keyspace.
 type CommandSaver struct {
 	valueCommands // encodes the current large value; used only by the walker
 
@@ -36,7 +38,7 @@ type CommandSaver struct {
 	largeBuf     []byte // bytes collected so far, if the large value is stored as one contiguous byte string
 	largeType    entry.Type
 
-	payload *rdb.Writer // DUMP payload so far, if the large value has a module type and arrives in chunks
+	payload *rdb.Writer // DUMP payload built so far, if the large value has a module type and arrives in parts
 }
 
 // shardCommands encodes the keys of one shard.
@@ -49,8 +51,8 @@ type shardCommands struct {
 // SetVersion does nothing, because commands have no format version.
 func (s *CommandSaver) SetVersion(rdb.WrittenFile) error { return nil }
 
-// NewCommandSaver returns a CommandSaver. Its output starts with a timestamp annotation if aof-timestamp-enabled is
-// set, followed by the function libraries and the commands that create the search indexes. w must hold the gate (the
+// NewCommandSaver returns a CommandSaver. Its output starts with the function libraries and the commands that create
+// the search indexes. If aof-timestamp-enabled is set, a timestamp annotation precedes them. w must hold the gate (the
 // global big-reader lock) exclusively.
 func NewCommandSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, libraries, indexes []string,
@@ -134,7 +136,8 @@ func AppendCommands(dst []byte, cfg *config.Config, a *arena.Arena, e entry.Entr
 	return script.Buf
 }
 
-// BeginLarge starts a large value, whose content arrives through the types.Visitor methods.
+// BeginLarge starts a value that is too large to encode under a single acquisition of its shard's lock. The content
+// arrives in parts, through the types.Visitor methods.
 func (s *CommandSaver) BeginLarge(db int, f *types.Frozen) {
 	s.inLargeValue = true
 	s.selectDB(db)
@@ -152,7 +155,7 @@ func (s *CommandSaver) BeginLarge(db int, f *types.Frozen) {
 	s.Begin(&s.main, s.key, formatOf(f.Type()).kind)
 }
 
-// Text receives the next chunk of a large value that is stored as one contiguous byte string.
+// Text receives the next part of a large value that is stored as one contiguous byte string.
 func (s *CommandSaver) Text(data []byte) { s.largeBuf = append(s.largeBuf, data...) }
 
 // EndLarge ends a large value.

@@ -6,8 +6,8 @@ import "time"
 type Delay struct {
 	Read func() int // returns the current value of key-load-delay
 
-	// the value of key-load-delay as of the last Refresh: n means n microseconds per key, and -n means one microsecond
-	// per n keys
+	// us is the value of key-load-delay as of the last Refresh. A positive value n means a delay of n microseconds per
+	// key. A negative value -n means a delay of one microsecond per n keys.
 	us        int
 	pendingNs int64 // accumulated delay that has not been slept yet
 }
@@ -18,8 +18,8 @@ func (d *Delay) Refresh() { d.us = d.Read() }
 // On reports whether a delay is configured.
 func (d *Delay) On() bool { return d.us != 0 }
 
-// Sleep applies the delay for one key. Delays are accumulated until they reach a millisecond. Sleep calls beforeSleep
-// just before it actually sleeps.
+// Sleep applies the delay for one key. Delays are accumulated, and Sleep returns at once until they add up to a
+// millisecond. When they do, it calls beforeSleep and then sleeps.
 func (d *Delay) Sleep(beforeSleep func()) {
 	const shortestNs, longestNs = 1e6, 5e7
 	if d.us > 0 {

@@ -6,17 +6,18 @@
 //	Load           rdb.Reader ──> keyspace    startup, DEBUG RELOAD, full synchronization
 //	Dump, Restore  a single value             DUMP and RESTORE
 //
-// The keys are followed by the posting lists and HNSW graphs of search indexes (rdb.AuxIndexData). Unlike the keys,
-// that data is not a point-in-time snapshot, so the indexes check it against the keys after loading.
+// In an RDB file, the keys are followed by the posting lists and HNSW graphs of search indexes (rdb.AuxIndexData). The
+// keys are a point-in-time snapshot, but the index data is not and may disagree with them. Each index therefore checks
+// its data against the keys after loading.
 //
 // # Versions
 //
 // Old servers reject newer formats. A file is therefore written in the oldest format version that can represent the
-// data, unless rdb-version selects one. That version may be known only at the end, when Saver.SetVersion patches it
-// into the header. DUMP chooses a version for each value.
+// data, unless the setting rdb-version selects a version. The oldest usable version is known only after the last key
+// has been written, so Saver.SetVersion patches it into the header afterward. DUMP chooses a version for each value.
 //
-// Each data type has a list of RDB encodings in the formats table. A value uses the first one that exists in the format
-// version and can represent the value:
+// Each data type has a list of RDB encodings in the formats table. A value uses the first encoding that exists in the
+// format version and can represent the value. For example, the list for sets begins:
 //
 //	entry.Set: {TypeSetIntset, blobEncoding: IntSet}       an intset, copied unchanged
 //	           {TypeSetListpack, blobEncoding: Listpack}   a listpack, copied unchanged; from version 11 on

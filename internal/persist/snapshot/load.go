@@ -21,22 +21,25 @@ type LoadOptions struct {
 	Cfg *config.Config
 
 	// Workers are the handles through which Load accesses the keyspace. The first worker parses the file, and the
-	// others insert the keys. If there is only one worker, it does both, and it may hold the gate (the global
-	// big-reader lock) exclusively. If there are several, none of them may hold the gate, and no other worker may
-	// modify data during the load.
+	// others insert the keys.
+	//
+	// A single worker does both jobs, and is allowed to hold the gate (the global big-reader lock) exclusively. If
+	// there are several workers, none of them may hold the gate, and no worker outside this list may modify data during
+	// the load.
 	Workers []*keyspace.Worker
-	// Guards is needed when loading into a staging keyspace, which has a separate gate. The configuration is protected
-	// by the gate of the live keyspace, so Guards provides one worker of the live keyspace for each element of Workers.
+	// Guards is needed only when loading into a staging keyspace, which is a temporary keyspace with its own gate. Load
+	// reads Cfg, which is protected by the gate of the live keyspace, so it must acquire that gate too. For this
+	// purpose, Guards provides one worker of the live keyspace for each element of Workers.
 	Guards []*keyspace.Worker
 
-	// DropExpired skips expired keys, as a master does. In Valkey compatibility mode it also removes expired fields and
-	// members.
+	// DropExpired makes Load skip expired keys, as a master does. In Valkey compatibility mode, Load then also removes
+	// expired hash fields and set members.
 	DropExpired bool
 	// Expired, if not nil, is called for each key that DropExpired skips. Calls may be concurrent.
 	Expired func(db int, name []byte)
 	// Merge lets keys in the file replace existing keys. Otherwise an existing key is an error.
 	Merge bool
-	// SkipChecksum disables checksum verification, like rdbchecksum no.
+	// SkipChecksum disables checksum verification, as the setting "rdbchecksum no" does.
 	SkipChecksum bool
 	// Progress, if not nil, is called periodically with the number of bytes read.
 	Progress func(offset int64)
@@ -113,9 +116,9 @@ type loader struct {
 	keys, expired, empty atomic.Int64
 }
 
-// unlockingReader reads the file. A large value is inserted while it is being read, with its shard locked. The Read
-// method releases that lock while it waits for input, because the input may come from a master that stalls
-// indefinitely.
+// unlockingReader is the reader through which the file is read. A large value is inserted while it is being read, so
+// its shard may be locked when Read is called. The input may come from a master that stalls indefinitely, which would
+// block all other users of the shard. Read therefore releases the lock while it waits for input.
 type unlockingReader struct {
 	l  *loader
 	in io.Reader
@@ -143,9 +146,9 @@ type destination struct {
 }
 
 const (
-	batchBytes   = 64 << 10
-	batchKeys    = 256
-	batchesAhead = 16 // queue length for each worker
+	batchBytes    = 64 << 10
+	batchKeys     = 256
+	batchQueueLen = 16 // capacity of each inserter's queue, in batches
 
 	// prefetchDistance is how many keys ahead an inserter prefetches hash buckets, so that the cache misses of several
 	// keys overlap.
@@ -156,7 +159,7 @@ const (
 type inserter struct {
 	l       *loader
 	w       *keyspace.Worker
-	guard   *keyspace.Worker // see LoadOptions.Guards; may be nil
+	guard   *keyspace.Worker // the worker that acquires the live keyspace's gate (see LoadOptions.Guards); may be nil
 	shard   int              // the shard that is locked, or was locked last
 	locked  bool
 	decoder rdb.Decoder
@@ -176,12 +179,12 @@ func (l *loader) newInserter(worker int) *inserter {
 func (l *loader) startInserters() (inserters []*inserter) {
 	for worker := 1; worker < len(l.Workers); worker++ {
 		f := l.newInserter(worker)
-		f.queue = make(chan *batch, batchesAhead)
+		f.queue = make(chan *batch, batchQueueLen)
 		inserters = append(inserters, f)
 		l.wg.Add(1)
 		go crash.Guarded(f.run)()
 	}
-	l.spare = make(chan *batch, l.space.Shards()+len(inserters)*(batchesAhead+1))
+	l.spare = make(chan *batch, l.space.Shards()+len(inserters)*(batchQueueLen+1))
 	return inserters
 }
 
@@ -246,7 +249,8 @@ func (f *inserter) unlock() {
 	f.leave()
 }
 
-// enter acquires shared access to the gates that the inserter needs, except a gate that it already holds exclusively.
+// enter acquires the gate of the keyspace being loaded in shared mode, unless the inserter already holds it
+// exclusively. When loading into a staging keyspace, enter first acquires the gate of the live keyspace in shared mode.
 func (f *inserter) enter() {
 	if f.guard != nil {
 		f.guard.Enter()
@@ -278,7 +282,7 @@ func (l *loader) readRecords(inserters []*inserter) error {
 			return err
 		}
 		if l.in.Offset()-l.reported >= l.progressInterval {
-			l.report()
+			l.reportProgress()
 			l.delay.Refresh()
 		}
 		switch r.Kind {
@@ -296,8 +300,8 @@ func (l *loader) readRecords(inserters []*inserter) error {
 	return nil
 }
 
-// report reports the progress of the load.
-func (l *loader) report() {
+// reportProgress reports the progress of the load.
+func (l *loader) reportProgress() {
 	l.reported = l.in.Offset()
 	if l.Progress != nil {
 		l.Progress(l.in.Consumed())
@@ -336,13 +340,13 @@ func (l *loader) handleMetadata(r *rdb.Record) error {
 	return nil
 }
 
-// key adds a key to its shard's batch. The key is inserted directly instead if there are no other workers, if its value
-// is too large to buffer, or if key-load-delay is set.
+// key adds a key to its shard's batch. In three cases it inserts the key itself instead: there are no other workers,
+// the value is too large to buffer, or key-load-delay is set.
 func (l *loader) key(r *rdb.Record, inserters []*inserter, pending []*batch) error {
 	db, k := l.space.DB(int(r.DB)), l.space.Key(r.Name)
 	shard := l.space.ShardOf(k)
 	if l.delay.On() {
-		l.delay.Sleep(l.report)
+		l.delay.Sleep(l.reportProgress)
 	}
 	if len(inserters) == 0 || r.Streamed || l.delay.On() {
 		l.mainInserter.lock(shard)
@@ -397,14 +401,16 @@ func (l *loader) dispatchAll(inserters []*inserter, pending []*batch) error {
 			l.dispatch(inserters, pending, shard)
 		}
 	}
-	l.report()
+	l.reportProgress()
 	return nil
 }
 
-// refuse handles a key whose value cannot be loaded. It returns the error that aborts the load, or nil to skip the key.
-func (l *loader) refuse(r *rdb.Record, err error) error {
+// rejectKey handles a key whose value cannot be loaded. It returns the error that aborts the load, or nil to skip the
+// key.
+func (l *loader) rejectKey(r *rdb.Record, err error) error {
 	invalid := &KeyError{DB: r.DB, Key: string(r.Name), Err: err}
-	// Never skip a value for lack of memory. The value is valid and would fit in a larger shard.
+	// A value that does not fit in memory aborts the load even if invalid values are skipped. The value would load into
+	// a larger shard, so skipping it would lose valid data.
 	if l.Invalid == nil || errors.Is(err, ErrFull) {
 		return invalid
 	}
@@ -412,12 +418,12 @@ func (l *loader) refuse(r *rdb.Record, err error) error {
 	return nil
 }
 
-// refuseDuplicate is like refuse for a key that already exists.
-func (l *loader) refuseDuplicate(r *rdb.Record) error {
+// rejectDuplicate is like rejectKey for a key that already exists.
+func (l *loader) rejectDuplicate(r *rdb.Record) error {
 	if l.Invalid == nil {
 		return fmt.Errorf("%w '%s' in DB %d", ErrDuplicateKey, r.Name, r.DB)
 	}
-	return l.refuse(r, fmt.Errorf("%w; the value that was loaded first is kept", ErrDuplicateKey))
+	return l.rejectKey(r, fmt.Errorf("%w; the value that was loaded first is kept", ErrDuplicateKey))
 }
 
 // add inserts one key, whose shard must be locked. The callback decodeValue passes the key's value to a visitor.
@@ -441,12 +447,12 @@ func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decodeVal
 			}
 			return nil
 		}
-		return l.refuse(r, err)
+		return l.rejectKey(r, err)
 	}
 	if !db.Peek(k).IsNil() {
 		if !l.Merge {
 			f.build.drop()
-			return l.refuseDuplicate(r)
+			return l.rejectDuplicate(r)
 		}
 		db.Delete(f.w, k, false)
 	}

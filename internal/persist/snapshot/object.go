@@ -14,10 +14,10 @@ func (v valueWriter) Object(t entry.Type, save func(to object.Writer)) {
 	v.w.Module(t.String(), types.ObjectVersion(t), save)
 }
 
-// ObjectPart writes the next fields of a large object.
+// ObjectPart writes the next fields of a large object, which is saved in several parts.
 func (v valueWriter) ObjectPart(save func(to object.Writer)) { v.w.ModulePart(save) }
 
-// beginPayload starts the DUMP payload of a large object that arrives in chunks.
+// beginPayload starts the DUMP payload of a large object that arrives in parts.
 func (s *CommandSaver) beginPayload(t entry.Type) {
 	s.payload = rdb.NewWriter(nil, rdb.WriteOptions{})
 	s.payload.Type(rdb.TypeModule2)
@@ -34,13 +34,14 @@ func (s *CommandSaver) endPayload() {
 	s.payload = nil
 }
 
-// ObjectPart is never called for a small object.
+// ObjectPart panics. valueCommands receives only objects that are saved in one piece; the parts of a large object go to
+// CommandSaver.ObjectPart.
 func (v valueCommands) ObjectPart(func(to object.Writer)) {
 	panic("BUG: snapshot: ObjectPart called for a small object")
 }
 
-// Object adds a RESTORE command for an object. This way, object types need no type-specific commands to recreate a
-// value.
+// Object adds a RESTORE command for an object. RESTORE works for every object type, so the types need no code of their
+// own to generate commands.
 func (v valueCommands) Object(t entry.Type, save func(to object.Writer)) {
 	w := rdb.NewWriter(nil, rdb.WriteOptions{})
 	w.Type(rdb.TypeModule2)

@@ -17,20 +17,25 @@ import (
 
 // Saver encodes a snapshot as an RDB stream. It implements all methods of keyspace.SnapshotSink except BetweenSteps.
 //
+// A goroutine called the walker traverses the keyspace and passes each key to the Saver. If an event loop is about to
+// modify a key that has not been saved yet, it passes that key to the Saver first. Keys are collected in one buffer per
+// shard, called a chunk. Large values bypass the chunks and arrive in several parts:
+//
 //	event loop about to modify a key ── Key ──> chunk of shard 0 ──┐
 //	another event loop ──────────────── Key ──> chunk of shard 1 ──┼──> Drain: compress, checksum ──> output
 //	walker ──────────────────────────── Key ──> chunk of shard 2 ──┤
 //	walker ─────────── BeginLarge, Element ... EndLarge ───────────┘
 //
-// The walker is the goroutine that traverses the keyspace. The only work done under a shard's lock is copying a key and
-// its value into a chunk. The walker compresses and writes the chunks without holding any lock. A value must be
-// contiguous in the stream, so chunks stay queued while a large value is being written.
+// The only work done under a shard's lock is copying a key and its value into a chunk. The walker compresses and writes
+// the chunks without holding any lock. A value must be contiguous in the stream, so chunks stay queued while a large
+// value is being written.
 type Saver struct {
 	valueWriter // encodes the elements of the current large value; used only by the walker
 
-	space   *keyspace.Space
-	policy  config.EvictionPolicy // as of the start of the snapshot
-	total   int64                 // number of keys at the start
+	space *keyspace.Space
+	// maxmemory-policy at the start of the snapshot; selects whether LRU or LFU data is saved
+	policy  config.EvictionPolicy
+	total   int64 // number of keys at the start
 	shards  []shardSaver
 	blessed keyspace.BlessedKeys // keys exempt from eviction (BLESS), as of the start
 	chunkQueue
@@ -51,22 +56,23 @@ type Saver struct {
 
 // shardSaver encodes the keys of one shard.
 type shardSaver struct {
-	w *rdb.Writer // writes fragments; see rdb.Fragment
+	// leaves strings uncompressed, so that they can be compressed without the shard's lock; see rdb.Fragment
+	w *rdb.Writer
 	chunkState
 }
 
 // VersionError reports that the requested format version cannot represent a value. Saving fails instead of dropping
 // data.
 type VersionError struct {
-	Key     string
-	Type    entry.Type
-	Version int // the requested version
-	Needs   int // the oldest version that can represent the value
+	Key        string
+	Type       entry.Type
+	Version    int // the requested version
+	MinVersion int // the oldest version that can represent the value
 }
 
 func (e *VersionError) Error() string {
 	return fmt.Sprintf("the %s '%s' needs version %d of the RDB format, but version %d is being written (rdb-version)",
-		e.Type, e.Key, e.Needs, e.Version)
+		e.Type, e.Key, e.MinVersion, e.Version)
 }
 
 // chooseEncoding returns the RDB encoding for a value. If there is none, it returns false and records a VersionError
@@ -111,8 +117,8 @@ func Options(cfg *config.Config, version int) rdb.WriteOptions {
 	return rdb.WriteOptions{Version: version, Compress: cfg.Rdbcompression, NoChecksum: !cfg.Rdbchecksum}
 }
 
-// NewSaver starts a stream with the header and the sizes of all databases. w must hold the gate (the global big-reader
-// lock) exclusively.
+// NewSaver returns a Saver that has already encoded the RDB header and the size of each database. w must hold the gate
+// (the global big-reader lock) exclusively.
 func NewSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, info rdb.Info, o rdb.WriteOptions,
 ) *Saver {
@@ -121,7 +127,8 @@ func NewSaver(
 		db: -1, version: o.Version, searchIndexData: info.IndexData,
 	}
 	s.requireVersion(rdb.VersionMin)
-	// Older RDB versions have no no-evict opcode, so it is omitted when such a version is requested.
+	// Older RDB versions lack the opcode that marks a key as exempt from eviction, so the exemptions are not saved when
+	// such a version is requested.
 	if o.Version == 0 || o.Version == rdb.Version {
 		s.blessed = space.BlessedKeys()
 	}
@@ -185,7 +192,8 @@ func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	}
 }
 
-// isBlessed reports whether a key is exempt from eviction (BLESS). If so, it raises the required format version.
+// isBlessed reports whether a key is exempt from eviction (BLESS). Only the newest format version can store the
+// exemption, so for an exempt key isBlessed also records that the stream needs that version.
 func (s *Saver) isBlessed(db int, key []byte) bool {
 	if !s.blessed.Has(db, key) {
 		return false
@@ -211,7 +219,9 @@ func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	if ms, ok := f.Expiry(); ok {
 		k.Expire = ms
 	}
-	switch { // the gate is not held here, so lfu-decay-time cannot be read and the LFU counter is not decayed
+	// decaying the LFU counter needs lfu-decay-time, which may be read only under the gate; the gate is not held here,
+	// so the counter is saved without decay
+	switch {
 	case s.policy&config.EvictLFU != 0:
 		k.Freq = keyspace.LFUCounter(f.Clock())
 	case s.policy&config.EvictLRU != 0:
@@ -233,7 +243,7 @@ func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	}
 }
 
-// Text receives the next chunk of a large value that is stored as one contiguous byte string.
+// Text receives the next part of a large value that is stored as one contiguous byte string.
 func (s *Saver) Text(data []byte) { s.largeBuf = append(s.largeBuf, data...) }
 
 // EndLarge ends a large value.
@@ -260,8 +270,8 @@ type encoder interface {
 	End(write func([]byte) error) error
 }
 
-// drainEvery is the number of hash buckets read between calls to Drain. It amounts to several chunks, so that the two
-// goroutines of writeAll rarely wait for each other.
+// drainEvery is the number of hash buckets read between calls to Drain. That many buckets fill several chunks, so the
+// two goroutines of writeAll rarely wait for each other.
 const drainEvery = 512
 
 // writeAll implements the All method for any encoder. The calling goroutine reads the keys, while a second goroutine
@@ -370,7 +380,8 @@ func (s *Saver) Drain(write func([]byte) error) error {
 }
 
 // output is the destination of the stream. Between calls to its begin and end methods, it passes data directly to
-// writeFn. At other times a shard may be locked, so it buffers the data in memory.
+// writeFn. At other times it buffers the data in memory, because the caller may hold a shard's lock and must not block
+// on I/O.
 type output struct {
 	buf     []byte
 	writeFn func([]byte) error // nil while buffering
@@ -404,7 +415,7 @@ func (o *output) end() { o.writeFn = nil }
 
 const maxRetainedOutput = 256 << 10
 
-// Bytes returns the approximate size of an entry in bytes.
+// Bytes returns the approximate size of an entry's key and value, in bytes.
 func Bytes(a *arena.Arena, e entry.Entry) int {
 	switch {
 	case e.Encoding() == entry.Int:

@@ -57,8 +57,9 @@ func (v valueWriter) StreamConsumer(c types.ConsumerInfo) {
 // StreamOwned writes a pending entry of the consumer.
 func (v valueWriter) StreamOwned(p types.Delivery) { v.w.ID(p.ID) }
 
-// StreamReleased writes the pending entries that belong to no consumer (XNACK). Older RDB types cannot store such
-// entries, so those types are chosen only for streams without any.
+// StreamReleased writes the pending entries that were released with XNACK and so belong to no consumer. It writes
+// nothing for RDB types before TypeStream5, which cannot store such entries. No data is lost, because those types are
+// chosen only for streams without released entries.
 func (v valueWriter) StreamReleased(all []types.Delivery) {
 	if v.rdbType != rdb.TypeStream5 {
 		return
@@ -69,8 +70,8 @@ func (v valueWriter) StreamReleased(all []types.Delivery) {
 	}
 }
 
-// StreamIdempotency writes the stream's idempotent producer state. Older RDB types cannot store that state, so those
-// types are chosen only for streams without producers.
+// StreamIdempotency writes the stream's idempotent producer state. It writes nothing for RDB types before TypeStream4,
+// which cannot store that state. Those types are chosen only for streams without producers.
 func (v valueWriter) StreamIdempotency(i types.Idempotency) {
 	if v.rdbType != rdb.TypeStream5 && v.rdbType != rdb.TypeStream4 {
 		return
@@ -93,7 +94,8 @@ func (v valueWriter) StreamIdempotency(i types.Idempotency) {
 // valueCommands is a types.Visitor that encodes a value as the commands that recreate it.
 type valueCommands struct {
 	*commands.Value
-	defaults types.IdempotencySettings // the configured defaults, which need no XCFGSET command
+	// the server's default idempotency settings; a stream that uses them needs no XCFGSET command
+	defaults types.IdempotencySettings
 }
 
 // StreamPack adds the entries of a listpack.
@@ -128,8 +130,9 @@ func (v valueCommands) StreamReleased(all []types.Delivery) {
 	}
 }
 
-// StreamIdempotency restores the stream's idempotent producer state. Records whose entries no longer exist are omitted,
-// because a command cannot refer to them.
+// StreamIdempotency adds the commands that restore the stream's idempotent producer state. That state consists of
+// records, each of which maps a producer's idempotent ID to a stream entry. A record whose entry has been deleted is
+// omitted, because a command cannot refer to a deleted entry.
 func (v valueCommands) StreamIdempotency(i types.Idempotency) {
 	if i.IdempotencySettings != v.defaults {
 		v.Idempotency(i.Seconds, i.Entries)
@@ -185,7 +188,8 @@ func (b *builder) StreamPack(master rdb.StreamID, pack []byte) error {
 	return nil
 }
 
-// StreamInfo implements rdb.Visitor. The length and the first ID have already been computed from the listpacks.
+// StreamInfo implements rdb.Visitor. The stream's length and first ID have already been computed from its listpacks, so
+// i.Length is only checked and i.First is ignored.
 func (b *builder) StreamInfo(i rdb.StreamInfo) error {
 	s := b.streamToBuild()
 	b.oldStream = i.Old

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// format describes how the values of one data type are written to an RDB file. Package types defines their in-memory
-// representations.
+// format describes how the values of one data type are written to an RDB file. The in-memory representation of the
+// values is defined in package types.
 type format struct {
 	kind      rdb.Kind
 	encodings []rdbEncoding // in order of preference
@@ -20,8 +20,9 @@ type format struct {
 // rdbEncoding is an RDB type, together with the conditions under which it can represent a value.
 type rdbEncoding struct {
 	rdbType rdb.Type
-	// blobEncoding is the in-memory encoding that this RDB type stores unchanged as a single blob. The value entry.Raw
-	// means that the RDB type accepts any in-memory encoding and stores the elements or list nodes one by one.
+	// blobEncoding is the in-memory encoding, such as a listpack, that this RDB type stores unchanged as a single blob.
+	// If blobEncoding is entry.Raw, the RDB type instead accepts any in-memory encoding, and stores the elements or
+	// list nodes one by one.
 	blobEncoding entry.Encoding
 	supports     types.Features
 }
@@ -57,11 +58,12 @@ var formats = [entry.NumTypes]format{
 }
 
 // optionalStreamFeatures are the stream features that may be dropped if the requested format version lacks them. These
-// are idempotency settings (added in version 13) and consumer active times (added in version 11). Servers that require
-// an older version do not use these features.
+// are idempotency settings (added in version 13) and consumer active times (added in version 11). Dropping them is
+// harmless, because a server that needs an older version could not use them anyway.
 const optionalStreamFeatures = types.StreamConsumers | types.StreamSettings
 
-// minLosslessVersion returns the oldest format version that preserves all optionalStreamFeatures that a value uses.
+// minLosslessVersion returns the oldest format version in which none of a value's optionalStreamFeatures would be
+// dropped.
 func minLosslessVersion(t entry.Type, features types.Features) int {
 	switch {
 	case t != entry.Stream || features&optionalStreamFeatures == 0:
@@ -94,8 +96,8 @@ func chooseEncoding(t entry.Type, enc entry.Encoding, features types.Features, v
 	return rdbEncoding{}, false
 }
 
-// oldestEncoding returns the oldest format version that can represent the value and is at least minVersion. It also
-// returns the value's encoding in that version.
+// oldestEncoding finds the oldest format version, not below minVersion, that can represent the value. It returns the
+// value's RDB encoding in that version, and the version.
 func oldestEncoding(
 	t entry.Type, enc entry.Encoding, features types.Features, minVersion int,
 ) (re rdbEncoding, version int) {
@@ -161,7 +163,8 @@ func (v valueWriter) expiry(ms int64) {
 	v.w.Len(uint64(ms))
 }
 
-// Field writes a hash field. In Valkey's type, the expiry time follows the value.
+// Field writes a hash field, its value and, if the RDB type stores one, its expiry time. The expiry time precedes the
+// field in Redis's RDB type, but follows the value in Valkey's.
 func (v valueWriter) Field(name, value []byte, expiry int64) {
 	v.expiry(expiry)
 	v.w.String(name)
@@ -192,7 +195,8 @@ func (v valueWriter) Block(pack []byte) {
 	v.w.PackedNode(pack)
 }
 
-// compressors is a pool of Writers with compression enabled. They are reused because each has a 256 KiB hash table.
+// compressors is a pool of Writers with compression enabled. Each Writer has a 256 KiB hash table for LZF, which is too
+// costly to allocate for every DUMP.
 var compressors = sync.Pool{New: func() any { return rdb.NewWriter(nil, rdb.WriteOptions{Compress: true}) }}
 
 // Dump returns the DUMP payload for the value of e. It uses the oldest format version that can represent the value, so

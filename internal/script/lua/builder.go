@@ -22,17 +22,19 @@ type builder struct {
 	outer    *builder
 	compiler *compiler
 
-	pending int // list of jumps whose target is the next instruction
-	free    int // the first unused register
+	pendingJumps int // list of jumps whose target is the next instruction
+	firstFree    int // the first unused register
 
-	declared []int // indexes into Proto.locals: first the locals in scope, then those declared but not yet in scope
-	active   int   // number of locals in scope; they occupy the lowest registers
-	captured []variable
-	block    *block
+	// indexes into Proto.locals; the locals in scope come first, followed by those declared but not yet in scope
+	declared  []int
+	numActive int // number of locals in scope; they occupy the lowest registers
+	captured  []variable
+	block     *block
 
-	stringConstants  map[string]int
-	numberConstants  map[uint64]int
-	nilBoolConstants [3]int // 1 + the constant index of nil, false and true; 0 if not added yet
+	stringConstants map[string]int
+	numberConstants map[uint64]int
+	// for each of nil, false and true, its constant index plus 1; 0 if it has not been added yet
+	nilBoolConstants [3]int
 }
 
 // block is a lexical scope.
@@ -56,13 +58,14 @@ const noJump = -1
 
 func newBuilder(c *compiler, outer *builder, line int) *builder {
 	p := &Proto{source: c.chunkSource, name: c.chunkName, line: line, registers: 2}
-	return &builder{Proto: p, outer: outer, compiler: c, pending: noJump}
+	return &builder{Proto: p, outer: outer, compiler: c, pendingJumps: noJump}
 }
 
-// appends an instruction, resolves the pending jumps to it, and returns its index.
+// emit appends an instruction, makes it the target of the pending jumps, and returns its index. x and y are the
+// operands b and c.
 func (b *builder) emit(op Op, a, x, y, d int) (pc int) {
-	b.patch(b.pending, len(b.Code), noRegister, len(b.Code))
-	b.pending = noJump
+	b.patch(b.pendingJumps, len(b.Code), noRegister, len(b.Code))
+	b.pendingJumps = noJump
 	b.Code = append(b.Code, makeInstruction(op, a, x, y, d))
 	b.lines = append(b.lines, int32(b.compiler.lastLine))
 	return len(b.Code) - 1
@@ -73,8 +76,8 @@ func (b *builder) fixLine(line int) { b.lines[len(b.lines)-1] = int32(line) }
 
 // jump emits a jump whose target is not known yet.
 func (b *builder) jump() (pc int) {
-	pending := b.pending
-	b.pending = noJump
+	pending := b.pendingJumps
+	b.pendingJumps = noJump
 	pc = b.emit(OpJump, 0, 0, 0, noJump)
 	return b.concatJumps(pc, pending)
 }
@@ -95,8 +98,8 @@ func (b *builder) concatJumps(head, tail int) int {
 	return head
 }
 
-// patch resolves the jumps in list. An OpTestSet jump, which also stores a value in the given register, gets the target
-// valueTarget. All other jumps get defaultTarget.
+// patch sets the target of each jump in list. An OpTestSet jump also stores the tested value; it is made to store the
+// value in the given register and to jump to valueTarget. All other jumps get defaultTarget.
 func (b *builder) patch(list, valueTarget, register, defaultTarget int) {
 	for list != noJump {
 		next := b.Code[list].D()
@@ -120,7 +123,7 @@ func (b *builder) patchTo(list, target int) {
 
 // patchHere makes the next instruction the target of all jumps in list.
 func (b *builder) patchHere(list int) {
-	b.pending = b.concatJumps(b.pending, list)
+	b.pendingJumps = b.concatJumps(b.pendingJumps, list)
 }
 
 const noRegister = 255
@@ -140,7 +143,8 @@ func (b *builder) patchTestRegister(pc, register int) bool {
 	return true
 }
 
-// needsValue reports whether list contains a jump that does not store a value.
+// needsValue reports whether list contains a jump other than OpTestSet. Such a jump stores no value, so the caller must
+// emit code that loads true or false.
 func (b *builder) needsValue(list int) bool {
 	for ; list != noJump; list = b.Code[list].D() {
 		if b.Code[list].Op() != OpTestSet {
@@ -153,12 +157,12 @@ func (b *builder) needsValue(list int) bool {
 // reserve allocates the next n registers.
 func (b *builder) reserve(n int) {
 	b.checkStack(n)
-	b.free += n
+	b.firstFree += n
 }
 
 // checkStack grows the function's frame size so that n more registers are available.
 func (b *builder) checkStack(n int) {
-	if limit := b.free + n; limit > b.registers {
+	if limit := b.firstFree + n; limit > b.registers {
 		if limit >= maxRegisters {
 			b.compiler.failAtToken("function or expression too complex")
 		}
@@ -168,8 +172,8 @@ func (b *builder) checkStack(n int) {
 
 // release frees a register unless it holds a local variable.
 func (b *builder) release(register int) {
-	if register >= b.active {
-		b.free--
+	if register >= b.numActive {
+		b.firstFree--
 	}
 }
 
@@ -240,32 +244,32 @@ func (b *builder) nilOrBoolConstant(v Value) int {
 // declare adds a local variable that is not yet in scope. n is its position among the variables that the current
 // statement declares.
 func (b *builder) declare(name string, n int) {
-	b.checkLimit(b.active+n+1, maxLocals, "local variables")
+	b.checkLimit(b.numActive+n+1, maxLocals, "local variables")
 	if len(b.locals) >= maxLocalNames {
 		panic(syntaxError("too many local variables"))
 	}
-	b.declared = append(b.declared[:b.active+n], len(b.locals))
+	b.declared = append(b.declared[:b.numActive+n], len(b.locals))
 	b.locals = append(b.locals, localVariable{name: name})
 }
 
 // activateLocals brings the next n declared variables into scope.
 func (b *builder) activateLocals(n int) {
 	for ; n > 0; n-- {
-		b.locals[b.declared[b.active]].start = int32(len(b.Code))
-		b.active++
+		b.locals[b.declared[b.numActive]].start = int32(len(b.Code))
+		b.numActive++
 	}
 }
 
 // removeLocals ends the scope of all variables except the first n.
 func (b *builder) removeLocals(n int) {
-	for b.active > n {
-		b.active--
-		b.locals[b.declared[b.active]].end = int32(len(b.Code))
+	for b.numActive > n {
+		b.numActive--
+		b.locals[b.declared[b.numActive]].end = int32(len(b.Code))
 	}
 }
 
 func (b *builder) enterBlock(bl *block, loop bool) {
-	*bl = block{outer: b.block, breaks: noJump, locals: b.active, loop: loop}
+	*bl = block{outer: b.block, breaks: noJump, locals: b.numActive, loop: loop}
 	b.block = bl
 }
 
@@ -276,14 +280,14 @@ func (b *builder) leaveBlock() {
 	if bl.captured {
 		b.emit(OpClose, bl.locals, 0, 0, 0)
 	}
-	b.free = b.active
+	b.firstFree = b.numActive
 	b.patchHere(bl.breaks)
 }
 
 // resolve looks up name in this function and the enclosing functions; ok is false if name is a global. isCapture is
 // true when the lookup is made on behalf of a nested function.
 func (b *builder) resolve(name string, isCapture bool) (v variable, ok bool) {
-	for i := b.active - 1; i >= 0; i-- {
+	for i := b.numActive - 1; i >= 0; i-- {
 		if b.locals[b.declared[i]].name == name {
 			if isCapture {
 				b.markCaptured(i)

@@ -18,8 +18,8 @@ type Instruction uint64
 // Op is an opcode.
 type Op uint8
 
-// Opcodes. In the comments, a, b and c stand for registers unless noted, and "d: ..." lists the flags stored in d. The
-// target of a jump is the absolute instruction index d.
+// Opcodes. In the comments, a, b and c stand for registers unless noted, and a+1 is the register after a. "d: ..."
+// lists the flags stored in operand d. The target of a jump is the absolute instruction index d.
 const (
 	OpTrace      Op = iota // calls the trace hook, then executes the real instruction at this pc
 	OpMove                 // a = b
@@ -35,8 +35,9 @@ const (
 	OpSetUpvalue           // upvalue b = a
 	OpSetTable             // a[b] = c; d: ConstantB, ConstantC
 	OpSetField             // a[constant b] = c; the constant is a string with hash d
-	OpNewTable             // a = {}; b, c: array and hash size, see encodeSize
-	OpSelf                 // a+1 = b; a = b[c]; d: ConstantC
+	// a = {}; b and c are the sizes of the array part and the hash part, as encoded by encodeSize
+	OpNewTable
+	OpSelf // a+1 = b; a = b[c]; d: ConstantC
 
 	OpAdd // a = b + c
 	OpSub
@@ -50,7 +51,8 @@ const (
 	OpDivK
 	OpModK
 
-	OpArith // arithmetic with other constant operands; d: opcode<<2 | ConstantB | ConstantC
+	// arithmetic with constant operands that OpAddK to OpModK do not cover; d: opcode<<2 | ConstantB | ConstantC
+	OpArith
 
 	OpUnm    // a = -b
 	OpNot    // a = not b
@@ -58,24 +60,29 @@ const (
 	OpConcat // a = b .. ... .. c
 
 	OpJump
-	OpStep    // starts a repeat loop; counts each iteration so that the loop can be interrupted
-	OpEq      // if (b == c) == (a&1 != 0) then jump; a>>1 holds ConstantB and ConstantC
+	OpStep // starts a repeat loop; counts each iteration so that the loop can be interrupted
+	// jump if the result of b == c equals the lowest bit of a; the next two bits of a are ConstantB and ConstantC
+	OpEq
 	OpLt      // like OpEq, for b < c
 	OpLe      // like OpEq, for b <= c
 	OpTest    // if truth(a) == (c != 0) then jump
 	OpTestSet // if truth(b) == (c != 0) then a = b and jump
 
-	OpCall     // a, ... = a(a+1, ...); b-1 arguments, c-1 results; b or c == 0: a variable number
+	OpCall     // a, ... = a(a+1, ...), with b-1 arguments and c-1 results; 0 in b or c means a variable number
 	OpTailCall // return a(a+1, ...)
 	OpReturn   // return a, ...; b-1 values, or all up to the stack top if b is 0
-	OpForLoop  // a += a+2; if a is not beyond a+1 then a+3 = a and jump
-	OpForNext  // OpForLoop specialized for a step of 1
-	OpForPrep  // a -= a+2 and jump
-	OpForIn    // a+3, ... = a(a+1, a+2); c results; if a+3 is not nil then a+2 = a+3 and jump
-	OpSetList  // a[d+i] = a+i for i from 1 to b, or to the last result if b is 0
-	OpClose    // closes the upvalues for registers a and above
-	OpClosure  // a = closure of prototype d
-	OpVararg   // a, ... = ...; b-1 values, or all if b is 0
+	// numeric "for" loop with index a, limit a+1 and step a+2: add the step to the index and, unless the index has
+	// passed the limit, copy it to a+3 and jump
+	OpForLoop
+	OpForNext // OpForLoop specialized for a step of 1
+	OpForPrep // starts a numeric "for" loop: subtract the step a+2 from the index a, and jump to the loop instruction
+	OpForIn   // a+3, ... = a(a+1, a+2); c results; if a+3 is not nil then a+2 = a+3 and jump
+	// stores the b registers after a in the table a, at the indexes d+1 to d+b; if b is 0, stores all up to the stack
+	// top
+	OpSetList
+	OpClose   // closes the upvalues for registers a and above
+	OpClosure // a = closure of prototype d
+	OpVararg  // copies b-1 varargs to the registers from a on, or all varargs if b is 0
 )
 
 // Flags that mark operand b or c as a constant index.
@@ -174,7 +181,8 @@ func (p *Proto) localName(pc, register int) string {
 const maxChunkName = 60 // bytes, including C's terminating NUL
 
 // chunkName formats a chunk's source string for error messages, like luaO_chunkid. A source that starts with '=' or '@'
-// is a name; any other source is the code itself. The result is shortened to fit a C buffer of size bytes.
+// is a name; any other source is the code itself. The result is shortened as in C, where size is the length of the
+// output buffer.
 func chunkName(source string, size int) string {
 	if end := strings.IndexByte(source, 0); end >= 0 {
 		source = source[:end]

@@ -87,11 +87,12 @@ func (c Call) Fail(format string, args ...any) {
 	c.t.throw(String(c.t.position(1) + formatMessage(format, args)))
 }
 
-// FailPlain raises an error without a source position, as the interpreter does for its own errors inside a library
-// function.
+// FailPlain raises an error without a source position. It is for errors that PUC-Rio's interpreter core, rather than
+// its library, would raise, such as "not enough memory".
 func (c Call) FailPlain(format string, args ...any) { c.t.throw(String(formatMessage(format, args))) }
 
-// FailArg raises a "bad argument" error for argument i. In a method call, the message does not count the receiver.
+// FailArg raises a "bad argument" error for argument i. In a method call, the argument number in the message does not
+// count the receiver.
 func (c Call) FailArg(i int, format string, args ...any) {
 	msg := formatMessage(format, args)
 	called := c.t.calledAs()
@@ -166,7 +167,8 @@ func (c Call) intOr(i, fallback int) int {
 	return c.Int(i)
 }
 
-// Int32 returns the low 32 bits of Int, sign-extended. Many of PUC-Rio's library functions take a C int.
+// Int32 is like Int but keeps only the low 32 bits, sign-extended. This reproduces the many library functions of
+// PUC-Rio's Lua that convert their argument to a C int.
 func (c Call) Int32(i int) int { return int(int32(c.Int(i))) }
 
 // Int32Or is like Int32 but returns fallback if the argument is absent or nil.
@@ -251,8 +253,8 @@ func (c Call) writable(i int) *Table {
 	return t
 }
 
-// Work charges n steps to the step budget, which determines how often the Interrupt hook runs. Long-running functions
-// call Work so that the script can be interrupted.
+// Work records that the function has done n steps of work. The Interrupt hook runs each time a fixed number of steps
+// has been used up, so a long-running function must call Work to allow the script to be interrupted.
 func (c Call) Work(n int) { c.t.work(n) }
 
 // checkStack raises an error with the message msg unless n more results fit on the stack.

@@ -7,13 +7,14 @@ import "math"
 type expression struct {
 	kind   exprKind
 	index  int // meaning depends on kind
-	key    int // see kindIndexed
+	key    int // the table key, for kindIndexed
 	number float64
 
 	whenTrue, whenFalse int // lists of the jumps taken when the expression is true or false
 }
 
-// exprKind describes where the value of an expression is. The comments give the meaning of expression.index.
+// exprKind describes where the value of an expression is. The comment on each kind gives the meaning of
+// expression.index for that kind.
 type exprKind int
 
 const (
@@ -34,7 +35,8 @@ const (
 	kindVararg                      // pc of the OpVararg
 )
 
-// constantOffset is added to a constant index to distinguish it from a register in operands that can be either.
+// constantOffset is added to a constant index in operands that can be either a register or a constant. All registers
+// are below constantOffset, so the two cases can be distinguished.
 const constantOffset = 256
 
 func newExpr(k exprKind, index int) expression {
@@ -66,7 +68,7 @@ func (b *builder) setResults(e *expression, n int) {
 	case kindCall:
 		b.Code[e.index] = b.Code[e.index].withC(n + 1)
 	case kindVararg:
-		b.Code[e.index] = b.Code[e.index].withB(n + 1).withA(b.free)
+		b.Code[e.index] = b.Code[e.index].withB(n + 1).withA(b.firstFree)
 		b.reserve(1)
 	}
 }
@@ -82,7 +84,8 @@ func (b *builder) setOneResult(e *expression) {
 	}
 }
 
-// dischargeVars emits the code that reads a variable or field, turning e into a value.
+// dischargeVars emits the code that reads e if e is a variable or a table field. If e is a call or vararg expression,
+// it truncates e to one value.
 func (b *builder) dischargeVars(e *expression) {
 	switch e.kind {
 	case kindLocal:
@@ -174,7 +177,7 @@ func (b *builder) toNextRegister(e *expression) {
 	b.dischargeVars(e)
 	b.releaseExpr(e)
 	b.reserve(1)
-	b.toRegister(e, b.free-1)
+	b.toRegister(e, b.firstFree-1)
 }
 
 // toAnyRegister ensures that the value of e is in a register and returns the register.
@@ -184,7 +187,7 @@ func (b *builder) toAnyRegister(e *expression) int {
 		if !e.hasJumps() {
 			return e.index
 		}
-		if e.index >= b.active {
+		if e.index >= b.numActive {
 			b.toRegister(e, e.index)
 			return e.index
 		}
@@ -193,7 +196,8 @@ func (b *builder) toAnyRegister(e *expression) int {
 	return e.index
 }
 
-// toValue turns e into a value, which need not be in a register.
+// toValue makes sure that e is a constant or a computed value, rather than an unread variable or an expression with
+// pending jumps. The value need not be in a register.
 func (b *builder) toValue(e *expression) {
 	if e.hasJumps() {
 		b.toAnyRegister(e)
@@ -263,7 +267,7 @@ func (b *builder) setField(table, key, value int) {
 func (b *builder) method(e *expression, name string) {
 	b.toAnyRegister(e)
 	b.releaseExpr(e)
-	function := b.free
+	function := b.firstFree
 	b.reserve(2)
 	key := newExpr(kindConstant, b.stringConstant(name))
 	operand := b.toOperand(&key)
@@ -282,7 +286,7 @@ func (b *builder) jumpIf(e *expression, cond int) (pc int) {
 	}
 	if e.kind != kindRegister {
 		b.reserve(1)
-		b.dischargeToRegister(e, b.free-1)
+		b.dischargeToRegister(e, b.firstFree-1)
 	}
 	b.releaseExpr(e)
 	return b.emit(OpTestSet, noRegister, e.index, cond, noJump)
@@ -336,7 +340,7 @@ func (b *builder) not(e *expression) {
 	default:
 		if e.kind != kindRegister {
 			b.reserve(1)
-			b.dischargeToRegister(e, b.free-1)
+			b.dischargeToRegister(e, b.firstFree-1)
 		}
 		b.releaseExpr(e)
 		e.index = b.emit(OpNot, 0, e.index, 0, 0)

@@ -3,8 +3,8 @@ package lua
 import "strconv"
 
 // The compiler is a single-pass recursive-descent parser that emits bytecode as it parses, like PUC-Rio's lparser.c.
-// Register allocation, line numbers and evaluation order match PUC-Rio's, because programs can observe them in error
-// messages and in multiple assignments. This file parses statements.
+// Register allocation, line numbers and evaluation order match PUC-Rio's, because they affect error messages and the
+// results of multiple assignments. This file parses statements.
 
 // maxLevels is the maximum nesting depth of blocks, expressions and calls.
 const maxLevels = 200
@@ -19,8 +19,8 @@ type compiler struct {
 	interned map[string]string // interned string constants of all functions in the chunk
 }
 
-// libraryNames holds commonly used names. The linker deduplicates string literals, so these strings share their bytes
-// with the keys of the library tables.
+// libraryNames maps commonly used names to their canonical copies; see intern. The linker deduplicates string literals,
+// so each copy has the same address as the corresponding key in a library table.
 var libraryNames = map[string]string{}
 
 func init() {
@@ -105,7 +105,8 @@ func (c *compiler) expect(t token) {
 	c.next()
 }
 
-// expectClosing consumes the closing token t. Its matching token is openToken, which was found on the given line.
+// expectClosing consumes the token t, which closes the openToken that was found on the given line. The error message
+// for a missing t mentions that line.
 func (c *compiler) expectClosing(t, openToken token, line int) {
 	switch {
 	case c.accept(t):
@@ -141,7 +142,7 @@ func (c *compiler) chunk() {
 	for last := false; !last && !endsBlock(c.token); {
 		last = c.statement()
 		c.accept(';')
-		c.free = c.active
+		c.firstFree = c.numActive
 	}
 	c.levels--
 }
@@ -254,7 +255,9 @@ func (c *compiler) repeatStatement(line int) {
 	if !body.captured {
 		c.leaveBlock()
 		c.patchTo(whenFalse, begin)
-	} else { // captured variables must be closed both on exit and before the next iteration
+	} else {
+		// a closure captures a local of the body, so its upvalue must be closed both on exit and before the next
+		// iteration
 		c.breakLoop()
 		c.patchHere(whenFalse)
 		c.leaveBlock()
@@ -297,7 +300,7 @@ func (c *compiler) forStatement(line int) {
 }
 
 func (c *compiler) forNumeric(name string, line int) {
-	base := c.free
+	base := c.firstFree
 	for i, name := range [...]string{"(for index)", "(for limit)", "(for step)", name} {
 		c.declare(name, i)
 	}
@@ -314,14 +317,14 @@ func (c *compiler) forNumeric(name string, line int) {
 		value()
 	} else {
 		op = OpForNext
-		c.emit(OpLoadK, c.free, 0, 0, c.numberConstant(1))
+		c.emit(OpLoadK, c.firstFree, 0, 0, c.numberConstant(1))
 		c.reserve(1)
 	}
 	c.forBody(op, base, line, 1)
 }
 
 func (c *compiler) forIn(name string) {
-	base := c.free
+	base := c.firstFree
 	names := 0
 	for _, name := range [...]string{"(for generator)", "(for state)", "(for control)", name} {
 		c.declare(name, names)
@@ -364,13 +367,14 @@ func (c *compiler) forBody(op Op, base, line, names int) {
 
 func (c *compiler) localFunction() {
 	c.declare(c.identifier(), 0)
-	v := newExpr(kindLocal, c.free)
+	v := newExpr(kindLocal, c.firstFree)
 	c.reserve(1)
 	c.activateLocals(1)
 	e := c.function(false, c.lexer.line)
 	c.store(&v, &e)
-	// the variable is visible to the debugger only from here
-	c.locals[c.declared[c.active-1]].start = int32(len(c.Code))
+	// The variable is already in scope inside the function, but it has no value until the closure has been stored. Its
+	// debug information therefore starts here.
+	c.locals[c.declared[c.numActive-1]].start = int32(len(c.Code))
 }
 
 func (c *compiler) localStatement() {
@@ -405,7 +409,7 @@ func (c *compiler) adjust(variables, n int, e *expression) {
 		c.toNextRegister(e)
 	}
 	if extra > 0 {
-		register := c.free
+		register := c.firstFree
 		c.reserve(extra)
 		c.loadNil(register, extra)
 	}
@@ -438,12 +442,12 @@ func (c *compiler) returnStatement() {
 			if e.kind == kindCall && n == 1 {
 				c.Code[e.index] = c.Code[e.index].withOp(OpTailCall)
 			}
-			first, n = c.active, allResults
+			first, n = c.numActive, allResults
 		case n == 1:
 			first = c.toAnyRegister(&e)
 		default:
 			c.toNextRegister(&e)
-			first = c.active
+			first = c.numActive
 		}
 	}
 	c.emit(OpReturn, first, n+1, 0, 0)
@@ -490,29 +494,30 @@ func (c *compiler) assignment(t *target, n int) {
 		}
 		c.adjust(n, values, &e)
 		if values > n {
-			c.free -= values - n
+			c.firstFree -= values - n
 		}
 	}
-	e = newExpr(kindRegister, c.free-1)
+	e = newExpr(kindRegister, c.firstFree-1)
 	c.store(&t.expression, &e)
 }
 
-// checkConflict handles assignments such as "a[i], i = 1, 2". If an earlier target uses the local variable in the given
-// register as its table or key, that target is changed to use a temporary copy of the variable.
+// checkConflict handles assignments such as "a[i], i = 1, 2". Targets are assigned from last to first, so i would
+// change before a[i] is assigned. If an earlier target uses the local variable in the given register as its table or
+// key, checkConflict therefore makes that target use a temporary copy of the variable.
 func (c *compiler) checkConflict(t *target, register int) {
 	conflict := false
 	for ; t != nil; t = t.prev {
 		if t.kind == kindIndexed {
 			if t.index == register {
-				t.index, conflict = c.free, true
+				t.index, conflict = c.firstFree, true
 			}
 			if t.key == register {
-				t.key, conflict = c.free, true
+				t.key, conflict = c.firstFree, true
 			}
 		}
 	}
 	if conflict {
-		c.emit(OpMove, c.free, register, 0, 0)
+		c.emit(OpMove, c.firstFree, register, 0, 0)
 		c.reserve(1)
 	}
 }

@@ -6,7 +6,7 @@ type status uint8
 const (
 	suspended status = iota
 	running
-	normal // has resumed another coroutine
+	normal // has resumed another coroutine and is waiting for it
 	dead
 )
 

@@ -1,10 +1,10 @@
 package lua
 
-// This file implements the Lua 5.1 functions that Lua 5.2 removed. They are optional because they let a script modify
-// the environment of other code.
+// This file implements the Lua 5.1 functions that Lua 5.2 removed. They let a script modify the environment of other
+// code, so they are defined only if the host calls OpenDeprecated.
 
-// OpenDeprecated defines getfenv, setfenv and newproxy. A proxy's __gc metamethod is never called, because Go's garbage
-// collector manages the memory.
+// OpenDeprecated defines getfenv, setfenv and newproxy. The __gc metamethod of a userdata created by newproxy is never
+// called, because Go's garbage collector manages the memory.
 func (s *State) OpenDeprecated() {
 	for _, e := range deprecatedFunctions {
 		s.Globals.SetField(e.name, NewFunction(e.f).Value())
@@ -20,7 +20,8 @@ func getFenv(c Call) int {
 	return c.Return(c.t.state.Globals.Value())
 }
 
-// setFenv implements setfenv(function or level, table). Level 0 sets the environment of code that is compiled later.
+// setFenv implements setfenv(f, table), where f is a function or a call level. Level 0 sets the environment of code
+// that is compiled later.
 func setFenv(c Call) int {
 	globals := c.Table(2)
 	f := c.functionAt(false)
@@ -61,7 +62,7 @@ func (c Call) functionAt(useCaller bool) *Function {
 // proxy is an empty userdata created by newproxy.
 type proxy struct {
 	meta      *Table
-	markEpoch uint32 // epoch in which the memory measurement last visited this object; see marker
+	markEpoch uint32 // number of the last memory measurement that visited this object; see marker
 }
 
 // newProxy implements newproxy. If the argument is true, the proxy gets a new metatable. If it is another proxy, the

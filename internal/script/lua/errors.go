@@ -101,7 +101,8 @@ func (t *Thread) protectedCall(funcIndex, results int) (err *Error) {
 	return nil
 }
 
-// errorFromPanic converts a recovered panic value to a Lua error. Panics raised in host code are rethrown.
+// errorFromPanic converts a recovered panic value to a Lua error. If the panic occurred in the host's own code (see
+// State.InHost), it is not a Lua error, so errorFromPanic panics again.
 func (s *State) errorFromPanic(r any) *Error {
 	if s.InHost {
 		panic(r)
@@ -115,7 +116,8 @@ func (s *State) errorFromPanic(r any) *Error {
 	panic(r)
 }
 
-// typeError raises the error "attempt to <operation> ..." for v. index is the stack index of v, or -1.
+// typeError raises the error "attempt to <operation> ..." for v. index is the stack index of v, which is used to name
+// the variable in the message, or -1 if v is not on the stack.
 func (t *Thread) typeError(v Value, operation string, index int) {
 	name := ""
 	if f := &t.frames[max(len(t.frames)-1, 0)]; len(t.frames) > 0 && f.fn.proto != nil && index >= int(f.base) {
@@ -127,8 +129,8 @@ func (t *Thread) typeError(v Value, operation string, index int) {
 	t.fail("attempt to %s %s (a %s value)", operation, name, v.Type())
 }
 
-// compareError raises the error for operands that cannot be ordered. Like PUC-Rio's Lua, it compares the type names by
-// their third letter, so a string and a thread are reported as "two string values".
+// compareError raises the error for operands that cannot be ordered. Like PUC-Rio's Lua, it considers two types equal
+// if their names have the same third letter, so a string and a thread are reported as "two string values".
 func (t *Thread) compareError(a, b Value) {
 	x, y := a.Type().String(), b.Type().String()
 	if x[2] == y[2] {
@@ -148,7 +150,8 @@ func (n varInfo) String() string {
 }
 
 // nameOf returns the origin of the value in the given register at instruction pc. It uses the same symbolic execution
-// as PUC-Rio's getobjname, which does not follow every path to pc.
+// as PUC-Rio's getobjname, so that error messages match. That algorithm follows only one control-flow path to pc, so
+// the result is a best guess.
 func (p *Proto) nameOf(pc, register int) varInfo {
 	if local := p.localName(pc, register); local != "" {
 		return varInfo{"local", local}

@@ -9,11 +9,12 @@ import (
 // of frames drops below level. It returns false if the coroutine yields first.
 //
 // Registers are accessed through a 256-element window of the stack, so 8-bit operands need no bounds checks. Fast paths
-// are handled inline and end with "continue". Everything else goes to executeSlow, which reports whether the cached
-// stack and frame pointers are still valid; if they are not, "continue frames" reloads them.
+// are handled inline and end with "continue". Everything else goes to executeSlow. A slow path may reallocate the stack
+// or the frames, so executeSlow reports whether the local pointers f and r are still valid. If they are not, "continue
+// frames" reloads them.
 //
-// Before any Go function call, pc is saved in the frame, and it is reloaded afterward. If the local variable stayed
-// live across calls, Go would spill it on every instruction.
+// Before any Go function call, pc is saved in the frame, and it is reloaded afterward. If pc stayed live across calls,
+// the Go compiler would store it to the Go stack on every instruction.
 func (t *Thread) execute(level int) (done bool) {
 frames:
 	for {
@@ -23,7 +24,7 @@ frames:
 		pc := int(f.pc)
 		r := (*[window]Value)(t.stack[f.base:])
 		if t.state.Trace != nil {
-			code = make([]Instruction, len(code)) // all zero, which is OpTrace
+			code = make([]Instruction, len(code)) // all zero, which is OpTrace, so every instruction is traced
 		}
 		for {
 			i := code[pc]
@@ -103,7 +104,7 @@ frames:
 
 			case OpAdd:
 				if x, y := &r[i.B()], &r[i.C()]; x.isNumber() && y.isNumber() {
-					// the operands are swapped so that x's NaN is the result if both are NaN; see nanResult
+					// With y written first, the sum of two NaNs is x's NaN, as required; see nanResult.
 					r[i.A()].setNumber(y.number() + x.number())
 					continue
 				}
@@ -274,7 +275,7 @@ func (v *Value) number() float64 { return *(*float64)(unsafe.Pointer(&v.n)) }
 
 func (v *Value) setNumber(f float64) {
 	v.n = math.Float64bits(f)
-	if !v.isNumber() { // skip the pointer write if possible, because it costs more than this check
+	if !v.isNumber() { // store the pointer field only if it changes, because a pointer write costs more than this check
 		v.p = numberSentinel()
 	}
 }

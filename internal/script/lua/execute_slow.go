@@ -1,8 +1,11 @@
 package lua
 
 // This file implements the instructions that the interpreter loop does not handle inline: slow paths, calls and
-// returns. A result named valid reports whether the loop's cached frame pointer f and register window r can still be
-// used; they become invalid when the stack may have been reallocated.
+// returns.
+//
+// The loop caches a pointer f to the current frame and a pointer r to its registers. Many functions here return a
+// result named valid, which reports whether f and r can still be used. It is false if the stack may have been
+// reallocated.
 
 // setRegister stores v in a register after an operation that may have reallocated the stack. It always returns valid ==
 // false, so that a slow path can end with "return t.setRegister(...)".
@@ -26,7 +29,7 @@ func (t *Thread) getTable(f *frame, i Instruction, r *[window]Value) (valid bool
 	return t.setRegister(f, i.A(), t.index(r[i.B()], *key, int(f.base)+int(i.B())))
 }
 
-// is the slow path of OpSetTable and OpSetField.
+// setTable is the slow path of OpSetTable and OpSetField.
 func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	key, v, hash := &r[i.B()], &r[i.C()], uint32(0)
 	p, constant := f.fn.proto, i.D()
@@ -238,7 +241,7 @@ func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) callOut
 	return entered
 }
 
-// executes OpTailCall. It returns false if the callee yielded.
+// tailCall executes OpTailCall. It returns false if the callee yielded.
 func (t *Thread) tailCall(f *frame, i Instruction) bool {
 	t.work(1)
 	at := int(f.base) + int(i.A())
@@ -269,12 +272,12 @@ func (t *Thread) replaceFrame() {
 	t.frames = t.frames[:last]
 }
 
-// executes OpReturn.
+// returnFrom executes OpReturn.
 func (t *Thread) returnFrom(f *frame, i Instruction, r *[window]Value) {
 	if t.open != nil && t.open.index >= int(f.base) {
 		t.closeUpvalues(int(f.base))
 	}
-	// common case: returns exactly the 0 or 1 results expected
+	// Fast path: the function returns as many results as the caller expects, and that number is 0 or 1.
 	if f.results == int32(i.B())-1 && uint32(f.results) <= 1 {
 		t.stack[f.function] = r[i.A()] // harmless if the caller expects no result
 		t.frames = t.frames[:len(t.frames)-1]
@@ -309,7 +312,7 @@ func (t *Thread) forIn(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	if t.state.budget < 0 {
 		t.poll()
 	}
-	// pairs and ipairs iterate without a call
+	// Fast path: the iterators of pairs and ipairs are invoked directly, without setting up a call frame.
 	if fn := r[a].AsFunction(); fn != nil && fn.builtin != nil && fn.iterate != nil {
 		if k, v, ok := fn.iterate(r[a+1], r[a+2]); ok {
 			clear(r[a+5 : max(int(a)+3+int(i.C()), int(a)+5)])
@@ -364,7 +367,8 @@ func (t *Thread) callTraceHook(f *frame, pc int) bool {
 	}
 	p, prevPC := f.fn.proto, f.lastTraced
 	f.lastTraced, f.hookDone = int32(pc), true
-	f.pc = int32(pc + 1) // make the instruction appear to be executing
+	// a frame's pc is the index of the next instruction, so the hook sees the instruction at pc as the current one
+	f.pc = int32(pc + 1)
 	if pc == 0 || pc <= int(prevPC) || p.lines[pc] != p.lines[prevPC] {
 		t.state.Trace(t, p.name, int(p.lines[pc]))
 	}

@@ -8,13 +8,13 @@ type Function struct {
 	upvalues []*upvalue
 	env      *Table // the global variables
 	*builtin
-	markEpoch uint32 // epoch in which the memory measurement last visited this object; see marker
+	markEpoch uint32 // number of the last memory measurement that visited this object; see marker
 }
 
 // builtin holds the fields that only Go functions have.
 type builtin struct {
 	native Native
-	values []Value // see Call.Upvalue
+	values []Value // the Go function's upvalues; see Call.upvalue
 
 	// iterate is set for the iterators of pairs and ipairs. Lua's generic "for" loop calls it directly to avoid the
 	// cost of a full call. ok is false if the arguments are invalid.
@@ -27,7 +27,7 @@ type Native func(c Call) int
 // upvalue is a local variable captured by a closure. While the variable is in scope, the upvalue is open and points
 // into the stack. Closing the upvalue copies the value into the upvalue itself.
 type upvalue struct {
-	ptr    *Value // points to the stack slot while open, and to the field closed afterward
+	ptr    *Value // points to the stack slot while the upvalue is open, and to the closed field after that
 	closed Value
 	index  int      // stack index while open
 	next   *upvalue // the open upvalue with the next lower index
@@ -35,8 +35,8 @@ type upvalue struct {
 
 const functionBytes = int(unsafe.Sizeof(Function{}) + unsafe.Sizeof(upvalue{}))
 
-// NewFunction returns a function implemented in Go. The extra values become its upvalues, which it can read with
-// [Call.Upvalue].
+// NewFunction returns a function implemented in Go. The extra values become its upvalues, which the library functions
+// of this package read with Call.upvalue.
 func NewFunction(native Native, values ...Value) *Function {
 	f := &struct {
 		Function
@@ -57,7 +57,8 @@ func (f *Function) SetEnv(globals *Table) { f.env = globals }
 // Proto returns the prototype of a Lua function, or nil for a Go function.
 func (f *Function) Proto() *Proto { return f.proto }
 
-// closure instantiates p. The upvalues come from the registers starting at base or from the upvalues of parent.
+// closure creates a closure of the prototype p inside the running function parent, whose registers start at stack index
+// base. Each upvalue of the closure refers to a register or to an upvalue of parent.
 func (t *Thread) closure(p *Proto, parent *Function, base int) *Function {
 	t.state.charge(functionBytes)
 	f := newClosure(len(p.captures))
@@ -72,7 +73,7 @@ func (t *Thread) closure(p *Proto, parent *Function, base int) *Function {
 	return f
 }
 
-// newClosure allocates a function with n upvalue slots. For small n it makes a single allocation.
+// newClosure allocates a function with n upvalue slots. For n up to 4, the function and its slots share one allocation.
 func newClosure(n int) *Function {
 	switch {
 	case n == 0:

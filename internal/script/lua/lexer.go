@@ -115,7 +115,7 @@ func (l *lexer) next() {
 	}
 	begin := l.pos
 	l.lexeme = l.scan()
-	l.work(2 + (l.pos-begin)>>5) // also covers the approximate cost of compiling the token
+	l.work(2 + (l.pos-begin)>>5) // charge the step budget for scanning the token and, approximately, for compiling it
 }
 
 // peek returns the token after the current one.
@@ -308,7 +308,8 @@ func (l *lexer) longString(level, begin int, errMsg string) string {
 		l.newline()
 	}
 	start := l.pos
-	var text []byte // the content up to offset start; nil until a line ending needs normalizing to \n
+	// the content before the offset in start, with line endings converted to \n; nil until one needs converting
+	var text []byte
 	for {
 		switch c := l.char(0); c {
 		case endOfInput:

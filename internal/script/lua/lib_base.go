@@ -20,7 +20,8 @@ func library(list []libraryFunc) *Table {
 }
 
 // OpenLibrary defines the base functions and the tables string, table, math and coroutine. It omits everything that
-// would escape the sandbox: io, os, modules, bytecode loading and debug. The host must define math.random.
+// would let a script escape the sandbox: io, os, modules, bytecode loading and debug. It also omits math.random, which
+// the host must define.
 func (s *State) OpenLibrary() {
 	for _, e := range baseFunctions {
 		s.Globals.SetField(e.name, NewFunction(e.f).Value())

@@ -103,14 +103,15 @@ func (d *directive) append(c Call, out []byte, i int) []byte {
 	switch d.verb {
 	case 'c':
 		b := byte(0)
-		// In C, converting an out-of-range number yields a low byte of zero.
+		// In C, converting an out-of-range number to int yields a value whose low byte is zero, so b stays 0.
 		if f := c.Number(i); f > math.MinInt32-1 && f < math.MaxInt32+1 {
 			b = byte(int32(f))
 		}
 		if b != 0 {
 			return d.pad(out, "", string([]byte{b}))
 		}
-		d.width = max(d.width-1, 0) // C's output stops at the NUL, so only the padding before it is kept
+		// PUC-Rio's Lua cuts the formatted field at the NUL byte, so only the padding before that byte is kept
+		d.width = max(d.width-1, 0)
 		if d.left {
 			d.width = 0
 		}

@@ -34,8 +34,8 @@ func mathUnaryPositiveNaN(f func(float64) float64) Native {
 	}
 }
 
-// mathBinary wraps a function of two numbers as a library function. If both arguments are invalid, the error names the
-// second, as in PUC-Rio's library.
+// mathBinary wraps a function of two numbers as a library function. The second argument is checked first, so that it is
+// the one reported if both are invalid, as in PUC-Rio's library.
 func mathBinary(f func(a, b float64) float64) Native {
 	return func(c Call) int {
 		b := c.Number(2)

@@ -90,7 +90,7 @@ func (i *gmatchIterator) next(c Call) int {
 			break
 		}
 	}
-	m.release() // not deferred; if an error skips this, the next search allocates a new matcher
+	m.release() // not deferred; if an error skips this call, the matcher is merely not reused by the next search
 	return n
 }
 
@@ -180,7 +180,7 @@ func (m *matcher) expand(out []byte, text string, start, end int) []byte {
 		i++
 		switch {
 		case i >= len(text):
-			out = append(out, 0) // C reads the terminating NUL here
+			out = append(out, 0) // after a trailing %, PUC-Rio's Lua copies the string's terminating NUL
 		case text[i] < '0' || text[i] > '9':
 			out = append(out, text[i])
 		case text[i] == '0':

@@ -24,8 +24,8 @@ var stringFunctions = []libraryFunc{
 	{"upper", func(c Call) int { return c.flipCase(lower) }},
 }
 
-// bytecodeSignature is the header of PUC-Rio's precompiled chunks. string.dump returns only this header. As in Redis,
-// precompiled chunks cannot be loaded.
+// bytecodeSignature is the header of PUC-Rio's precompiled chunks. As in Redis, precompiled chunks cannot be loaded, so
+// string.dump has no need to produce a real chunk and returns only this header.
 const bytecodeSignature = "\x1bLua"
 
 // absolutePosition converts i to a position in a string of n bytes. Negative values count from the end.
@@ -52,7 +52,7 @@ func (c Call) slice(text string, from, to int) Value {
 	piece := text[from:to]
 	if len(text) > 1024 && len(piece) < len(text) {
 		if len(piece) == 1 {
-			return String(string([]byte{piece[0]})) // Go does not allocate one-byte strings
+			return String(string([]byte{piece[0]})) // Go converts a single byte to a string without allocating
 		}
 		return c.t.state.Text(piece)
 	}
@@ -97,7 +97,8 @@ func stringRepeat(c Call) int {
 	}
 	size := n * len(text)
 	out := c.t.appendText(c.t.state.makeBytes(size)[:0], text)
-	for len(out) < size { // double the output, at most about one block at a time
+	// double the output in each step, but copy at most about blockBytes so that the script can be interrupted
+	for len(out) < size {
 		more := min(len(out), size-len(out), max(blockBytes/len(text), 1)*len(text))
 		out = append(out, out[:more]...)
 		c.Work(more / (blockBytes / blockSteps))
@@ -117,8 +118,8 @@ func stringReverse(c Call) int {
 	return c.Return(Bytes(out))
 }
 
-// flipCase implements string.upper and string.lower. It inverts the case of those letters in the first argument that
-// belong to the given character class.
+// flipCase implements string.upper and string.lower. It returns the first argument with the case of some letters
+// inverted. class selects those letters: lower for string.upper, and upper for string.lower.
 func (c Call) flipCase(class uint8) int {
 	text := c.Text(1)
 	out := c.t.state.makeBytes(len(text))

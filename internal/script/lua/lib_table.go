@@ -139,9 +139,9 @@ func tableRemove(c Call) int {
 	return c.Return(v)
 }
 
-// sorter implements table.sort as an in-place quicksort. It makes the same comparisons as PUC-Rio's ltablib.c, for two
-// reasons: a script's comparison function can observe them, and they determine the result if that function is
-// inconsistent.
+// sorter implements table.sort as an in-place quicksort. It makes the same comparisons in the same order as PUC-Rio's
+// ltablib.c, because scripts can depend on that order: a custom comparison function sees each comparison, and if that
+// function is inconsistent, the order of comparisons determines the result.
 type sorter struct {
 	c   Call
 	t   *Table
@@ -171,8 +171,8 @@ func (s *sorter) swap(i, j int, a, b Value) {
 	s.c.setIndex(s.t, j, b)
 }
 
-// order swaps the elements at i and j if they are out of order.
-func (s *sorter) order(i, j int) {
+// sortPair swaps the elements at i and j if they are out of order.
+func (s *sorter) sortPair(i, j int) {
 	if a, b := s.t.Index(i), s.t.Index(j); s.less(b, a) {
 		s.swap(i, j, b, a)
 	}
@@ -180,7 +180,7 @@ func (s *sorter) order(i, j int) {
 
 func (s *sorter) sort(low, high int) {
 	for low < high {
-		s.order(low, high)
+		s.sortPair(low, high)
 		if high-low == 1 {
 			return
 		}
@@ -188,7 +188,7 @@ func (s *sorter) sort(low, high int) {
 		if a, b := s.t.Index(middle), s.t.Index(low); s.less(a, b) {
 			s.swap(middle, low, b, a)
 		} else {
-			s.order(middle, high)
+			s.sortPair(middle, high)
 		}
 		if high-low == 2 {
 			return

@@ -5,8 +5,9 @@ import (
 	"unsafe"
 )
 
-// memory tracks the memory used by a state. Go's garbage collector does not report which state owned the memory that it
-// frees. The state therefore counts its allocations and periodically runs a mark phase to measure the reachable memory.
+// memory tracks the memory used by a State. Go's garbage collector does not report which State owned the memory that it
+// frees, so usage cannot be tracked by subtracting frees from allocations. Instead, the State counts its allocations
+// and periodically runs its own mark phase to measure the reachable memory.
 type memory struct {
 	allocated   int // bytes allocated since the last measurement
 	live        int // bytes reachable at the last measurement
@@ -92,24 +93,27 @@ func (s *State) reachable() int {
 	return w.bytes
 }
 
-// marker traverses the object graph. An object counts as marked if its markEpoch field equals the current epoch.
+// marker traverses the object graph for one memory measurement. Each measurement has a new number, its epoch. An object
+// counts as marked if its markEpoch field equals the current epoch, so marks never need to be cleared.
 type marker struct {
-	state       *State
-	steps       int
-	epoch       uint32
-	bytes       int
-	pending     []Value
-	longStrings map[unsafe.Pointer]struct{} // long strings already counted; many values may share one
+	state   *State
+	steps   int
+	epoch   uint32
+	bytes   int
+	pending []Value
+	// long strings that have already been counted, since many values may share one string
+	longStrings map[unsafe.Pointer]struct{}
 	protos      map[*Proto]struct{}
-	proto       *Proto // the last prototype visited; many closures may share it
-	weak        []*Table
+	// the last prototype visited; saves a lookup in protos when consecutive closures share a prototype
+	proto *Proto
+	weak  []*Table
 }
 
 // Strings of at least longString bytes are counted only once, even if several values share them.
 const longString = 64
 
 func (w *marker) visit(v Value) {
-	seen := w.mark(v)
+	seen := w.markField(v)
 	if seen == nil {
 		if v.isString() {
 			w.text(v)
@@ -117,7 +121,8 @@ func (w *marker) visit(v Value) {
 		return
 	}
 	w.steps++
-	if w.steps%stepsPerInterrupt == 0 && w.state.calls > 0 { // poll only while code is running
+	// let the Interrupt hook run during a long measurement, but only if Lua code is running
+	if w.steps%stepsPerInterrupt == 0 && w.state.calls > 0 {
 		w.state.running.poll()
 	}
 	if *seen != w.epoch {
@@ -135,8 +140,8 @@ func (w *marker) text(v Value) {
 	}
 }
 
-// mark returns a pointer to the mark field of v, or nil if v has none.
-func (w *marker) mark(v Value) *uint32 {
+// markField returns a pointer to the markEpoch field of v, or nil if v has none.
+func (w *marker) markField(v Value) *uint32 {
 	switch v.n &^ lengthMask {
 	case tagTable:
 		return &v.AsTable().markEpoch
@@ -181,7 +186,7 @@ func (w *marker) table(t *Table) {
 // clear removes the entries of a weak table whose key or value is unreachable.
 func (w *marker) clear(t *Table) {
 	dead := func(v Value) bool {
-		seen := w.mark(v)
+		seen := w.markField(v)
 		return seen != nil && *seen != w.epoch
 	}
 	for i, v := range t.array {

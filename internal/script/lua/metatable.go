@@ -6,7 +6,7 @@ type event uint8
 const (
 	eventIndex event = iota
 	eventNewIndex
-	eventEq // for this event and those above, Table.absent caches that there is no metamethod
+	eventEq // for eventIndex, eventNewIndex and eventEq, Table.absent caches the absence of the metamethod
 	eventAdd
 	eventSub
 	eventMul
@@ -19,7 +19,7 @@ const (
 	eventLe
 	eventConcat
 	eventCall
-	eventMode // makes keys or values weak; see marker
+	eventMode // not a function: the __mode field makes the keys or values of a table weak; see marker
 )
 
 // hashedKey is a string key with its precomputed hash.

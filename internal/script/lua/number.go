@@ -113,7 +113,7 @@ func Unsigned(f float64) uint64 {
 	if f >= 1<<63 {
 		return uint64(Integer(f-(1<<63))) ^ 1<<63
 	}
-	return uint64(Integer(f)) // includes NaN
+	return uint64(Integer(f)) // NaN also takes this path
 }
 
 // defaultNaN is the NaN that invalid operations produce on x86-64. Its sign bit is set, and programs can observe the
@@ -137,7 +137,8 @@ func remainder(a, b float64) float64 {
 		if x|y < 1<<32 {
 			return float64(uint32(x) % uint32(y))
 		}
-		if x < 1<<52 { // for larger values, a/b in the general formula may round up to an integer
+		// for larger x, the general formula below may round a/b up and give a different result, which must be preserved
+		if x < 1<<52 {
 			return float64(x % y)
 		}
 	}

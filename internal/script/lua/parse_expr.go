@@ -220,11 +220,11 @@ func (c *compiler) call(f *expression) {
 		if args.kind != kindVoid {
 			c.toNextRegister(&args)
 		}
-		n = c.free - (base + 1)
+		n = c.firstFree - (base + 1)
 	}
 	*f = newExpr(kindCall, c.emit(OpCall, base, n+1, 2, 0))
 	c.fixLine(line)
-	c.free = base + 1
+	c.firstFree = base + 1
 }
 
 // function compiles the parameters and body of a function that starts on the given line.
@@ -262,11 +262,11 @@ func (c *compiler) parameters() {
 		n++
 	}
 	c.activateLocals(n)
-	c.params = c.active
+	c.params = c.numActive
 	if c.varargs {
 		c.params--
 	}
-	c.reserve(c.active)
+	c.reserve(c.numActive)
 }
 
 // fieldsPerList is the number of array elements that a table constructor accumulates in registers before it stores them
@@ -310,7 +310,7 @@ func (c *compiler) table() expression {
 
 // tableField compiles a table constructor field of the form "name = expr" or "[expr] = expr".
 func (c *compiler) tableField(t *constructor) {
-	free := c.free
+	free := c.firstFree
 	var key expression
 	if c.token == tokenName {
 		key = newExpr(kindConstant, c.stringConstant(c.identifier()))
@@ -322,7 +322,7 @@ func (c *compiler) tableField(t *constructor) {
 	k := c.toOperand(&key)
 	e := c.expression()
 	c.setField(t.table, k, c.toOperand(&e))
-	c.free = free
+	c.firstFree = free
 }
 
 // storeElements moves the most recently parsed array element into a register. Once fieldsPerList elements are in
@@ -358,7 +358,7 @@ func (c *compiler) storeLast(t *constructor) {
 // stores all values up to the top of the stack.
 func (c *compiler) setList(t *constructor, n int) {
 	c.emit(OpSetList, t.table, n, 0, (t.elements-1)/fieldsPerList*fieldsPerList)
-	c.free = t.table + 1
+	c.firstFree = t.table + 1
 }
 
 // encodeSize encodes n as an 8-bit floating-point number, rounding up, like luaO_int2fb. The bits eeeeexxx represent

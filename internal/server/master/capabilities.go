@@ -113,7 +113,7 @@ func (m *Master) noteVersionError(err error) {
 	m.requiredVersion = 0
 	var versionErr *snapshot.VersionError
 	if errors.As(err, &versionErr) {
-		m.requiredVersion = versionErr.Needs
+		m.requiredVersion = versionErr.MinVersion
 		m.Log.Warningf("%v", err)
 	}
 }

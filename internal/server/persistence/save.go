@@ -70,8 +70,8 @@ type snapshotEncoder interface {
 	SetVersion(f rdb.WrittenFile) error
 	Total() int64   // number of keys in the snapshot
 	Written() int64 // number of keys encoded so far
-	// Waiting returns the approximate number of bytes that Drain would write.
-	Waiting() int
+	// QueuedBytes returns the approximate number of bytes that Drain would write.
+	QueuedBytes() int
 }
 
 // save implements SAVE. It runs with the gate held exclusively.
@@ -278,7 +278,7 @@ func (b *BackgroundSave) throttle() {
 	if time.Since(b.sliceStart) < timeSlice {
 		return
 	}
-	if headroom := maxUnwritten - b.Waiting(); headroom > 0 && b.rates.Get(engine.RateCommands) >= busyRate {
+	if headroom := maxUnwritten - b.QueuedBytes(); headroom > 0 && b.rates.Get(engine.RateCommands) >= busyRate {
 		time.Sleep(b.pause * time.Duration(headroom) / maxUnwritten)
 		cores.Throttle()
 	} else {

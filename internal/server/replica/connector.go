@@ -132,9 +132,10 @@ func (f *connector) newHandshake() *replication.Handshake {
 	h := &replication.Handshake{
 		User: cfg.Masteruser, Password: cfg.Masterauth, RDBVersion: rdb.Version,
 		Port: cfg.ReplicaAnnouncePort, IP: cfg.ReplicaAnnounceIp,
-		Redis:    cfg.Compatibility == config.RedisCompatible && cfg.ReplRdbChannel && !f.singleChannel,
-		Valkey:   cfg.DualChannelReplicationEnabled && !f.singleChannel,
-		Failover: f.replicator.replicas.Failover.State == master.FailoverInProgress, Logf: f.replicator.Log.Logf,
+		OfferRedisDualChannel:  cfg.Compatibility == config.RedisCompatible && cfg.ReplRdbChannel && !f.singleChannel,
+		OfferValkeyDualChannel: cfg.DualChannelReplicationEnabled && !f.singleChannel,
+		Failover:               f.replicator.replicas.Failover.State == master.FailoverInProgress,
+		Logf:                   f.replicator.Log.Logf,
 	}
 	f.singleChannel = false
 	if f.replicator.NodeID != nil {
