@@ -138,7 +138,8 @@ func compareOperands(i Instruction, r *[window]Value, constants []Value) (x, y *
 // compare is the slow path of comparisons whose operands are not both numbers.
 func (t *Thread) compare(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	x, y := compareOperands(i, r, f.fn.proto.Constants)
-	valid = x.n != tagTable || y.n != tagTable // comparing two tables may invoke a metamethod
+	// Comparing two tables or two userdata may call a metamethod, which may reallocate the stack.
+	valid = x.n != y.n || x.n != tagTable && x.n != tagUserdata
 	holds := false
 	switch i.Op() {
 	case OpEq:
@@ -180,6 +181,9 @@ func (t *Thread) executeSlow(f *frame, i Instruction, r *[window]Value) (valid b
 		}
 		r[i.A()].setNumber(-r[i.B()].float())
 	case OpLen:
+		if x := r[i.B()]; x.n == tagUserdata { // its __len metamethod may reallocate the stack
+			return t.setRegister(f, i.A(), t.length(x, base+int(i.B())))
+		}
 		r[i.A()] = t.length(r[i.B()], base+int(i.B()))
 	case OpConcat:
 		first := base + int(i.B())

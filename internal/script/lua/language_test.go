@@ -204,3 +204,24 @@ func TestDeprecated(t *testing.T) {
 		}
 	}
 }
+
+// A metamethod of a userdata may reallocate the stack. The calling function must continue with the new stack.
+func TestProxyMetamethodGrowsStack(t *testing.T) {
+	const setup = `
+		local function deep(n) if n == 0 then return 0 end return 1 + deep(n - 1) end
+		local a, x = newproxy(true), 1
+		local b, mt = newproxy(a), getmetatable(a)
+		local function handler() deep(2000) x = 2 return 7 end
+		mt.__eq, mt.__lt, mt.__le, mt.__len = handler, handler, handler, handler
+	`
+	for expression, want := range map[string]string{
+		"a == b": "true 2", "a < b": "true 2", "a <= b": "true 2", "#a": "7 2",
+	} {
+		s := newState()
+		s.OpenDeprecated()
+		code := setup + "local v = " + expression + " local y = x return tostring(v) .. ' ' .. y"
+		if got := run(s, code); got != want {
+			t.Errorf("%s: got %q, want %q", expression, got, want)
+		}
+	}
+}
