@@ -34,7 +34,7 @@ func (a *Admin) debugCommands() []debugSubcommand {
 		{"keysizes-hist-assert", 1, 1, debugAssertNoOp},
 		{"aof-flush-sleep", 1, 1, func(s *engine.Session, c *command.Ctx) {
 			if us, ok := c.IntArg(2); ok {
-				a.Debug.LogFlushSleep = us
+				a.Debug.AOFFlushSleep = us
 				c.OK()
 			}
 		}},
@@ -45,7 +45,7 @@ func (a *Admin) debugCommands() []debugSubcommand {
 		{"config-rewrite-force-all", 0, 0, a.debugRewriteAll},
 		{"delay-rdb-client-free-seconds", 1, 1, func(s *engine.Session, c *command.Ctx) {
 			if seconds, ok := c.IntArg(2); ok {
-				a.Debug.GraceSec = seconds
+				a.Debug.BacklogGraceSec = seconds
 				c.OK()
 			}
 		}},
@@ -275,16 +275,16 @@ func debugReplicate(s *engine.Session, c *command.Ctx) {
 // suspendAt sets whether the process suspends itself with SIGSTOP at a given stage of a full synchronization.
 func (a *Admin) suspendAt(m engine.SyncStage, on bool) {
 	if on {
-		a.Debug.StopAt.Or(uint32(m))
+		a.Debug.SuspendAt.Or(uint32(m))
 	} else {
-		a.Debug.StopAt.And(^uint32(m))
+		a.Debug.SuspendAt.And(^uint32(m))
 	}
 }
 
 func (a *Admin) debugReplPause(_ *engine.Session, c *command.Ctx) {
 	switch {
 	case c.Is(2, "clear"):
-		a.Debug.StopAt.Store(0)
+		a.Debug.SuspendAt.Store(0)
 	case c.Is(2, "after-fork"):
 		a.suspendAt(engine.SnapshotBegun, true)
 	case c.Is(2, "before-rdb-channel"):

@@ -13,8 +13,10 @@ import (
 )
 
 // replaceFile runs writeFile in the background and blocks only the calling client until it finishes. errorReply
-// converts an error to the reply text. If the caller is a script, which is possible only after DEBUG
-// SET-DISABLE-DENY-SCRIPTS, errors appear only in the log.
+// converts an error to the reply text.
+//
+// A script cannot wait, so it gets OK immediately, and errors appear only in the log. Scripts may call the commands
+// that use replaceFile only after DEBUG SET-DISABLE-DENY-SCRIPTS.
 func (a *Admin) replaceFile(
 	s *engine.Session, c *command.Ctx, writeFile func() error, errorReply func(err error) string,
 ) {
@@ -31,7 +33,8 @@ func (a *Admin) replaceFile(
 	})
 }
 
-// AwaitFiles is called at shutdown. It waits up to a second for a running file replacement and prevents further ones.
+// AwaitFiles is called at shutdown. It waits up to a second for a running CONFIG REWRITE or ACL SAVE to finish. It
+// never unlocks fileMu, so no further file replacement can start.
 func (a *Admin) AwaitFiles() {
 	locked := make(chan struct{})
 	go func() {
@@ -74,7 +77,7 @@ func (a *Admin) rewriteConfig(includeDefaults bool) error {
 	})
 }
 
-// RewriteOptions returns the user and role lines for CONFIG REWRITE.
+// RewriteOptions returns the options for CONFIG REWRITE, which include the lines that define the ACL users and roles.
 func (a *Admin) RewriteOptions() config.RewriteOptions {
 	return config.RewriteOptions{ACL: a.Users.Lines(false), Normalize: a.Users.Normalize}
 }

@@ -18,13 +18,13 @@ const (
 	Channel Kind = iota
 	ShardChannel
 	Query   // a live query on a search index (FT.WATCH)
-	Pattern // a glob pattern, which matches only the kind Channel
+	Pattern // a glob pattern; it matches ordinary channels, but not shard channels or queries
 	Kinds   // number of kinds
 )
 
 // Registry counts the subscribers of each channel and pattern per event loop.
 type Registry struct {
-	stripes  [Pattern][stripes]stripe // by kind, except Pattern, and hash of the name
+	stripes  [Pattern][stripes]stripe // indexed by kind (any except Pattern), then by the hash of the name
 	patterns patternSet
 	counts   [Kinds]atomic.Int64 // number of distinct subscribed names, by kind
 	numLoops int
@@ -86,7 +86,7 @@ func (subs *loopCounts) countOn(loop int) int32 {
 }
 
 // LoopSet is a bit set of event loop indexes.
-type LoopSet [2]uint64 // io-threads is at most 128
+type LoopSet [2]uint64 // 128 bits, because io-threads allows at most 128 loops
 
 // Each calls fn for each loop index in the set, in ascending order.
 func (set *LoopSet) Each(fn func(index int)) {

@@ -31,7 +31,7 @@ type busLink struct {
 	wake    *sync.Cond // signaled when sendBuf has data or the link is closed
 	sendBuf []byte
 	waitFor *pendingSync // if not nil, a write of nodes.conf that must be durable before sendBuf is sent
-	writing int          // bytes that the writer goroutine has taken from sendBuf
+	writing int          // bytes that the writer goroutine has taken from sendBuf and is still sending
 	closed  bool
 }
 
@@ -81,7 +81,7 @@ func (m *Node) accept(ln net.Listener) {
 			continue
 		}
 		m.membership.Log.Verbosef("Accepting cluster node connection from %s", conn.RemoteAddr())
-		m.done.Go(func() {
+		m.goroutines.Go(func() {
 			defer crash.Guard()
 			m.addInbound(conn)
 		})
@@ -116,7 +116,8 @@ func hostOf(a net.Addr) string {
 	return host
 }
 
-// post queues an event for the bus goroutine. It returns false if the node has shut down.
+// post queues an event for the bus goroutine (Node.run), which applies it to the cluster state. It returns false if the
+// node has shut down.
 func (m *Node) post(event func(*cluster.State)) bool {
 	select {
 	case m.events <- event:
@@ -135,10 +136,10 @@ func (m *Node) dial(l *cluster.Link) {
 	b, address := m.newLink(l), net.JoinHostPort(l.Node.IP, strconv.Itoa(l.Node.BusPort))
 	timeout := time.Duration(max(m.state.NodeTimeout, 1000)) * time.Millisecond
 	d := net.Dialer{}
-	if ip := net.ParseIP(m.source); ip != nil {
+	if ip := net.ParseIP(m.sourceAddr); ip != nil {
 		d.LocalAddr = &net.TCPAddr{IP: ip}
 	}
-	m.done.Go(func() {
+	m.goroutines.Go(func() {
 		defer crash.Guard()
 		ctx, cancel := context.WithTimeout(m.ctx, timeout)
 		defer cancel()
@@ -190,8 +191,8 @@ func (b *busLink) open(conn net.Conn) {
 		return
 	}
 	b.conn = conn
-	b.m.done.Go(crash.Guarded(b.read))
-	b.m.done.Go(crash.Guarded(b.write))
+	b.m.goroutines.Go(crash.Guarded(b.read))
+	b.m.goroutines.Go(crash.Guarded(b.write))
 }
 
 func (b *busLink) close() {
@@ -305,7 +306,7 @@ func (b *busLink) write() {
 			}
 		}
 		if _, err := b.conn.Write(out); err != nil {
-			closeNow(b.conn) // the reader goroutine reports the disconnection
+			closeNow(b.conn) // the reader goroutine then fails too, and reports the disconnection
 			return
 		}
 	}

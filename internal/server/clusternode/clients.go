@@ -48,7 +48,9 @@ func (ms *Membership) publishToCluster(kind channels.Kind, channel, payload []by
 		defer m.mu.Unlock()
 		m.refreshInputs()
 		m.state.Publish(channel, payload, kind == channels.ShardChannel)
-		if !m.state.Changed() { // if a change is pending, the bus goroutine sends the message after applying the change
+		// If a state change has not been applied to the server yet, no message may be sent. The bus goroutine then
+		// applies the change and sends this message afterwards.
+		if !m.state.Changed() {
 			m.performWork()
 		}
 	}

@@ -71,15 +71,15 @@ func (ms *Membership) durable(fn func(m *Node, c *command.Ctx)) engine.Handler {
 func (m *Node) execute(c *command.Ctx, fn func(s *cluster.State) error) (ok bool) {
 	var err error
 	m.Apply(c.W, func(s *cluster.State) { err = fn(s) })
-	if replyRefusal(c, err) {
+	if replyIfError(c, err) {
 		return false
 	}
 	c.OK()
 	return true
 }
 
-// replyRefusal replies with err if it is not nil, and reports whether it did.
-func replyRefusal(c *command.Ctx, err error) bool {
+// replyIfError replies with err if it is not nil, and reports whether it did.
+func replyIfError(c *command.Ctx, err error) bool {
 	if err != nil {
 		c.Error("ERR " + err.Error())
 	}
@@ -290,7 +290,7 @@ func (m *Node) meet(c *command.Ctx) {
 
 func (m *Node) replicate(c *command.Ctx) {
 	if len(c.Args) > 3 {
-		if !c.Is(2, "no") { // the arity check has already verified that the last argument is ONE
+		if !c.Is(2, "no") { // not REPLICATE NO ONE; the arity check has verified the ONE, but not the NO
 			c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 			return
 		}
@@ -364,7 +364,8 @@ func (ms *Membership) DebugClusterLink(s *engine.Session, c *command.Ctx) {
 	})
 }
 
-// DebugSecret implements DEBUG INTERNAL_SECRET. It replies with a checksum of the secret, for comparing nodes.
+// DebugSecret implements DEBUG INTERNAL_SECRET. It replies with a checksum of the secret with which the nodes
+// authenticate to each other, so that a caller can check that two nodes have the same secret.
 func (ms *Membership) DebugSecret(_ *engine.Session, c *command.Ctx) {
 	m := ms.Node
 	if m == nil {

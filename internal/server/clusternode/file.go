@@ -21,14 +21,14 @@ import (
 // locked so that no second process can use it.
 //
 // Some decisions of a node, such as a vote or a new epoch, must be durable before anyone learns of them
-// (cluster.Work.Sync). For each, nodesFile creates a pendingSync. Only the messages and replies that follow the
-// decision wait for the disk:
+// (cluster.Work.Sync). For each such decision, nodesFile creates a pendingSync. Only the messages and replies that
+// follow the decision wait for the disk:
 //
 //	event ── performWork ─┬── pendingSync ──────> writer goroutine: write the newest state ── durable
 //	                      └── later messages ───> wait in the send buffer of their link ──────┴──> other nodes
 //
 // Replacing a file takes several milliseconds. Decisions are therefore made durable in a second file, the latestFile,
-// and nodes.conf is updated within a second (minSaveInterval).
+// which is faster because it is overwritten in place. nodes.conf is updated within a second (minSaveInterval).
 type nodesFile struct {
 	diskMu  sync.Mutex // held while the files are written; acquired before Node.mu
 	path    string     // this field and the next four are guarded by diskMu
@@ -40,9 +40,9 @@ type nodesFile struct {
 	dirty    bool  // the state has changed since the last write of nodes.conf was queued; guarded by Node.mu
 	nextSave int64 // earliest time of the next routine rewrite of nodes.conf, in Unix ms; guarded by Node.mu
 
-	mayFail atomic.Bool // the node continues if a write fails; see cluster-config-save-behavior
+	bestEffort atomic.Bool // continue even if a pendingSync cannot be written; see cluster-config-save-behavior
 
-	wakeWriter, wakeups *os.File // the two ends of a pipe that wakes the writer goroutine
+	wakeWriter, wakeReader *os.File // the two ends of a pipe that wakes the writer goroutine
 
 	mu          sync.Mutex     // guards the fields below; no other lock is taken while it is held
 	next        []byte         // the content to write next, or nil
@@ -88,8 +88,9 @@ func (f *nodesFile) whenDurable(fn func()) {
 // otherwise it requests that nodes.conf be replaced. The caller must hold Node.mu, so that the newest content is queued
 // last.
 //
-// The writer is woken through a pipe, because a mutex or a channel would be slower. When an event loop wakes a
-// goroutine that way, the Go scheduler can take as long to run the goroutine as the disk takes for the write.
+// The writer is woken through a pipe, because that is faster than a mutex or a channel. If an event loop uses a mutex
+// or a channel to wake a goroutine, the Go scheduler can take as long to run the goroutine as the disk takes for the
+// write.
 func (f *nodesFile) enqueue(content []byte, mustSync bool) {
 	f.mu.Lock()
 	alreadyWoken := f.next != nil
@@ -248,14 +249,14 @@ func (f *nodesFile) replace(content []byte) error {
 // writeFile is the writer goroutine. It runs until the wakeup pipe is closed.
 func (m *Node) writeFile() {
 	for {
-		if _, err := m.file.wakeups.Read(make([]byte, 1)); err != nil {
+		if _, err := m.file.wakeReader.Read(make([]byte, 1)); err != nil {
 			return
 		}
 		failedSyncs, err := m.file.write()
 		if err == nil {
 			continue
 		}
-		if m.file.mayFail.Load() {
+		if m.file.bestEffort.Load() {
 			m.file.complete(failedSyncs)
 			failedSyncs = 0
 		}
@@ -263,8 +264,9 @@ func (m *Node) writeFile() {
 	}
 }
 
-// handleSaveError exits the process if a decision could not be made durable, because the node could otherwise vote
-// twice. Any other failed write is only retried later, because gossip restores its information after a crash.
+// handleSaveError exits the process if a decision could not be made durable, because after a restart the node could
+// otherwise vote twice in one epoch. Any other failed write is retried later. That is safe because, after a crash, the
+// node would learn the unsaved information again through gossip.
 func (m *Node) handleSaveError(mustSync bool, err error) {
 	const retryDelay = 5000 // ms
 	m.mu.Lock()
@@ -284,5 +286,5 @@ func (f *nodesFile) close() {
 	}
 	f.latest.close()
 	f.wakeWriter.Close()
-	f.wakeups.Close()
+	f.wakeReader.Close()
 }

@@ -17,14 +17,17 @@ import (
 // times faster than replacing a file. That matters when thousands of slots are migrated, because each migration waits
 // for the disk twice.
 //
-// The file has two pages that are overwritten alternately:
+// The file has two pages that are overwritten alternately, so a write that is torn by a crash damages only one of them:
 //
 //	| page 0: state 6 | page 1: state 7 |      state 8 will overwrite state 6
 //
-// A write that is torn by a crash damages only its own page. At startup, the state with the highest sequence number is
-// used, provided that nodes.conf either has the same text or has not changed since that state was written. Otherwise an
-// operator has replaced nodes.conf, and nodes.conf is used. For this check to work, each state must be written to the
-// latestFile before it is written to nodes.conf.
+// At startup, the state with the highest sequence number is used in either of two cases:
+//
+//   - nodes.conf has not changed since that state was written.
+//   - nodes.conf contains that same state.
+//
+// Otherwise an operator must have replaced nodes.conf, so nodes.conf is used. This conclusion is valid only because the
+// server writes each state to the latestFile before it writes the state to nodes.conf.
 //
 // All fields are guarded by nodesFile.diskMu.
 type latestFile struct {
@@ -35,9 +38,10 @@ type latestFile struct {
 	seq      uint64    // sequence number of the newest state
 }
 
-// latestHeader is the size of a page's header. It has four 8-byte fields: the CRC of the rest of the page, the sequence
-// number, the CRC of nodes.conf at the time of the write, and the length of the text.
-const latestHeader = 32
+// pageHeaderSize is the size of a page's header. The header has four 8-byte fields: the CRC of the rest of the page,
+// the sequence number, the CRC of nodes.conf at the time of the write, and the length of the state's text, which
+// follows the header.
+const pageHeaderSize = 32
 
 // open opens the file and returns the state to load. That is a newer state from this file if there is one, and
 // otherwise conf, the content of nodes.conf.
@@ -62,7 +66,7 @@ func (l *latestFile) open(conf []byte) ([]byte, error) {
 			continue
 		}
 		l.seq, newest = seq, conf
-		// an empty nodes.conf means a new node
+		// An empty nodes.conf means that this is a new node, so any saved state is ignored.
 		if len(conf) != 0 && (confCRC == currentCRC || crc.CRC64(0, text) == currentCRC) {
 			newest = text
 		}
@@ -72,25 +76,25 @@ func (l *latestFile) open(conf []byte) ([]byte, error) {
 
 // decodePage decodes a page. The sequence number is 0 if the page is incomplete or damaged.
 func decodePage(page []byte) (seq, confCRC uint64, text []byte) {
-	if len(page) < latestHeader {
+	if len(page) < pageHeaderSize {
 		return 0, 0, nil
 	}
 	length := binary.LittleEndian.Uint64(page[24:])
-	if length > uint64(len(page)-latestHeader) {
+	if length > uint64(len(page)-pageHeaderSize) {
 		return 0, 0, nil
 	}
-	page = page[:latestHeader+length]
+	page = page[:pageHeaderSize+length]
 	if crc.CRC64(0, page[8:]) != binary.LittleEndian.Uint64(page) {
 		return 0, 0, nil
 	}
-	return binary.LittleEndian.Uint64(page[8:]), binary.LittleEndian.Uint64(page[16:]), page[latestHeader:]
+	return binary.LittleEndian.Uint64(page[8:]), binary.LittleEndian.Uint64(page[16:]), page[pageHeaderSize:]
 }
 
 // write writes a state and syncs it. confCRC is the CRC of nodes.conf. After an error, the next write creates a new
 // file.
 func (l *latestFile) write(text []byte, confCRC uint64) error {
 	l.seq++
-	page := make([]byte, 8, latestHeader+len(text))
+	page := make([]byte, 8, pageHeaderSize+len(text))
 	for _, n := range []uint64{l.seq, confCRC, uint64(len(text))} {
 		page = binary.LittleEndian.AppendUint64(page, n)
 	}

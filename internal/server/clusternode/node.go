@@ -30,12 +30,12 @@ import (
 // error outside cluster mode.
 type Membership struct {
 	*engine.Engine
-	broker   *pubsub.Broker
-	scripts  *scripting.Scripting
-	persist  *persistence.Persistence
-	replicas *master.Master
-	master   *replica.Replicator
-	Node     *Node // nil outside cluster mode
+	broker      *pubsub.Broker
+	scripts     *scripting.Scripting
+	persist     *persistence.Persistence
+	masterRole  *master.Master
+	replicaRole *replica.Replicator
+	Node        *Node // nil outside cluster mode
 
 	Migrations Migrations // set before the server starts
 }
@@ -57,7 +57,8 @@ func New(
 	e *engine.Engine, broker *pubsub.Broker, scripts *scripting.Scripting, persist *persistence.Persistence,
 	replicas *master.Master, master *replica.Replicator,
 ) *Membership {
-	ms := &Membership{Engine: e, broker: broker, scripts: scripts, persist: persist, replicas: replicas, master: master}
+	ms := &Membership{Engine: e, broker: broker, scripts: scripts, persist: persist, masterRole: replicas,
+		replicaRole: master}
 	e.Bind(ms.clusterHandlers(), ms.clusterViewHandlers(), ms.clusterClientHandlers())
 	cfg := e.Cfg
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, ms.resetStats)
@@ -101,21 +102,22 @@ type Node struct {
 	file  nodesFile
 	links map[*cluster.Link]*busLink
 
-	source            string // local address of outbound connections; "" for any
+	sourceAddr        string // local address of outbound connections; "" for any
 	bufferLimitCloses int64  // number of links closed for exceeding the send buffer limit; guarded by mu
 
 	encrypted atomic.Bool // whether new connections use TLS; see tls-cluster
 	port      int         // the bus port; fixed at startup
 
 	listeners []net.Listener
-	// received from only with mu held, which keeps events in order; see applyArrived
-	events  chan func(*cluster.State)
-	arrived chan struct{}   // signals that the events channel is not empty
-	ctx     context.Context // canceled by Leave
-	quit    context.CancelFunc
-	joined  bool           // Join has been called; written with the gate held exclusively
-	left    bool           // Leave has been called; guarded by mu
-	done    sync.WaitGroup // all goroutines of the bus
+	// events queues the events for the bus goroutine. A receiver must hold mu, so that events are applied in order; see
+	// applyArrived.
+	events     chan func(*cluster.State)
+	arrived    chan struct{}   // signals that the events channel is not empty
+	ctx        context.Context // canceled by Leave
+	quit       context.CancelFunc
+	joined     bool           // Join has been called; written with the gate held exclusively
+	left       bool           // Leave has been called; guarded by mu
+	goroutines sync.WaitGroup // all goroutines of the bus
 }
 
 // OpenCluster performs the steps of cluster startup that precede loading the data: it locks and reads nodes.conf and
@@ -126,7 +128,7 @@ func (ms *Membership) OpenCluster() error {
 		events: make(chan func(*cluster.State), 64), arrived: make(chan struct{}, 1),
 	}
 	var err error
-	if m.file.wakeups, m.file.wakeWriter, err = os.Pipe(); err != nil {
+	if m.file.wakeReader, m.file.wakeWriter, err = os.Pipe(); err != nil {
 		return fmt.Errorf("make a pipe to the writer of %s: %w", ms.Cfg.ClusterConfigFile, err)
 	}
 	m.ctx, m.quit = context.WithCancel(context.Background())
@@ -153,7 +155,7 @@ func (ms *Membership) OpenCluster() error {
 	}
 	ms.Node, ms.Slots, ms.broker.ForwardToCluster = m, slots, ms.publishToCluster
 	ms.Hooks.ReadCluster = m.readWithoutGate
-	ms.master.NodeID = m.id
+	ms.replicaRole.NodeID = m.id
 	ms.Conditions.Set(engine.IsClustered, true)
 	return nil
 }
@@ -162,10 +164,10 @@ func (ms *Membership) OpenCluster() error {
 func (m *Node) Join(w *keyspace.Worker) {
 	m.joined = true
 	m.Apply(w, func(s *cluster.State) { s.ReconcileWithKeys(m.membership.populatedSlots()) })
-	m.done.Go(crash.Guarded(m.run))
-	m.done.Go(crash.Guarded(m.writeFile))
+	m.goroutines.Go(crash.Guarded(m.run))
+	m.goroutines.Go(crash.Guarded(m.writeFile))
 	for _, ln := range m.listeners {
-		m.done.Go(func() {
+		m.goroutines.Go(func() {
 			defer crash.Guard()
 			m.accept(ln)
 		})
@@ -195,7 +197,7 @@ func (m *Node) Leave() {
 	}
 	m.file.wakeWriter.Close()
 	m.mu.Unlock()
-	m.done.Wait()
+	m.goroutines.Wait()
 	if err := m.save(); err != nil {
 		m.membership.Log.Warningf("Can't save the cluster config file: %v", err)
 	}
@@ -224,7 +226,8 @@ func (m *Node) run() {
 		case <-poll:
 			m.applyOnBus((*cluster.State).Poll)
 		}
-		// resetting the ticker on every event could postpone the tick forever
+		// Between ticks, the period may only change from idle to normal. Resetting the ticker on every event could
+		// postpone the tick forever.
 		if !isTick && period == engine.CronPeriod {
 			continue
 		}
@@ -309,8 +312,9 @@ func (m *Node) WhenDurable(fn func()) { m.file.whenDurable(fn) }
 
 // Apply applies an event, such as a CLUSTER command, to the cluster state. w must hold the gate exclusively.
 //
-// Queued bus messages are applied first, because a command may depend on them. For example, the operator's previous
-// command may have made another node announce the new epoch of a migrated slot.
+// Queued bus messages are applied first, because a command may depend on them. For example, during resharding an
+// operator sends CLUSTER SETSLOT to one node after another, and the first node's announcement of its new epoch may be
+// waiting in the queue.
 func (m *Node) Apply(w *keyspace.Worker, event func(*cluster.State)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -365,7 +369,7 @@ func (m *Node) refreshInputs() {
 	if !ms.IsReplica() {
 		return
 	}
-	link := ms.master
+	link := ms.replicaRole
 	link.Mu.Lock()
 	defer link.Mu.Unlock()
 	switch {
@@ -375,7 +379,7 @@ func (m *Node) refreshInputs() {
 	case link.DownSince != 0:
 		s.DataAge = (now.Unix() - link.DownSince) * 1000
 	default:
-		s.DataAge = s.Now // this replica has never had data from its master
+		s.DataAge = s.Now // this replica has never had data from its master, so report the maximum age
 	}
 	if !link.CanResume {
 		s.Offset = 0
@@ -385,9 +389,9 @@ func (m *Node) refreshInputs() {
 // configure applies the server's configuration. The caller must hold the gate exclusively, unless the node has not
 // started yet.
 func (m *Node) configure() {
-	m.source = m.membership.Cfg.BindSourceAddr
+	m.sourceAddr = m.membership.Cfg.BindSourceAddr
 	m.encrypted.Store(m.membership.Cfg.TlsCluster)
-	m.file.mayFail.Store(m.membership.Cfg.ClusterConfigSaveBehavior == config.ClusterConfigSaveBestEffort)
+	m.file.bestEffort.Store(m.membership.Cfg.ClusterConfigSaveBehavior == config.ClusterConfigSaveBestEffort)
 	m.state.Configure(m.settings())
 }
 
@@ -434,9 +438,9 @@ func busPort(cfg *config.Config) int {
 // applyChange applies a changed cluster state to the server: its role, its slots and its client pauses. w must hold the
 // gate exclusively.
 //
-// While a script is suspended, the data must not change, so applyChange leaves the work to a later call. It also does
-// nothing during shutdown, because the client of SHUTDOWN FAILOVER would otherwise get an error when this node becomes
-// a replica.
+// While a slow script is suspended halfway, the data must not change, so applyChange leaves the work to a later call.
+// It also does nothing during shutdown. After SHUTDOWN FAILOVER, the server would otherwise become a replica, and the
+// client that sent the command would get an error.
 func (m *Node) applyChange(w *keyspace.Worker) {
 	ms := m.membership
 	if !m.state.Changed() || ms.Lifecycle.Exiting.Load() || ms.scripts.Running != nil {
@@ -475,7 +479,8 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 	}
 }
 
-// updateKeyspace tells the keyspace which slots are hidden, and in which slots it must not delete expired keys.
+// updateKeyspace passes two sets of slots to the keyspace: the slots whose keys are hidden from clients because another
+// node owns them, and the slots in which expired keys must not be deleted because of a migration.
 func (m *Node) updateKeyspace() {
 	ms := m.membership
 	ms.Space.Hidden, ms.Space.Migrating = nil, nil
@@ -511,7 +516,7 @@ func (m *Node) trimLostSlots(w *keyspace.Worker, lost []int) {
 	}
 	var done []int
 	for _, slot := range lost {
-		// This node may have regained the slot in the meantime.
+		// Keep the keys if this node has regained the slot in the meantime, or is importing it again.
 		regained := m.state.Owner(slot) == m.state.Self || m.state.Importing(slot) != nil
 		if n := ms.Space.SlotLen(slot); !regained && n <= budget {
 			ms.Space.EmptySlot(w, slot, false)
@@ -529,9 +534,9 @@ func (m *Node) setRole(w *keyspace.Worker, n *cluster.Node) {
 	ms := m.membership
 	switch {
 	case n == nil && ms.IsReplica():
-		ms.master.Promote(w)
+		ms.replicaRole.Promote(w)
 	case n != nil && n.IP != "" && ms.Cfg.Replicaof != m.Address(n):
-		ms.master.SetMaster(w, m.Address(n))
+		ms.replicaRole.SetMaster(w, m.Address(n))
 	}
 }
 

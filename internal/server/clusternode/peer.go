@@ -14,8 +14,8 @@ import (
 
 // Nodes send each other commands, such as those of a distributed search, over peer connections. A peer connection goes
 // to the bus port, where maxclients does not apply, so a node that has reached its client limit still answers other
-// nodes. The connection gets a session only after it has presented the cluster's secret; see listen.InternalGreeting
-// for the handshake.
+// nodes. The connection gets a session only after it has presented the secret that all nodes of the cluster share; see
+// listen.InternalGreeting for the handshake.
 
 // isPeerConnection reports whether an accepted connection begins with the greeting of a peer connection.
 func isPeerConnection(in *bufio.Reader) bool {
@@ -72,7 +72,8 @@ func (b *busLink) checkSecret(in *bufio.Reader) string {
 	b.m.readWithoutGate(func(s *cluster.State) { want = []byte(listen.InternalGreeting + s.Secret) })
 	got := make([]byte, len(want))
 	_, err := io.ReadFull(in, got)
-	// The peer must wait for the reply before it sends commands, because the session would not see bytes buffered here.
+	// Reject a peer that has sent commands without waiting for the reply. Those bytes are in this function's read
+	// buffer, so the session would never receive them.
 	if err != nil || subtle.ConstantTimeCompare(got, want) != 1 || in.Buffered() != 0 {
 		return peerWrongPass
 	}

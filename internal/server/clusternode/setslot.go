@@ -16,8 +16,9 @@ const errSlotOfReplica = cluster.Refusal("Please use SETSLOT only with masters."
 // setSlot implements CLUSTER SETSLOT slot IMPORTING id|MIGRATING id|NODE id|STABLE [TIMEOUT ms].
 //
 // A master replicates the command if all its replicas support it, so that a migration survives a failover. With
-// TIMEOUT, the master applies the command only after the replicas have acknowledged it, and not at all if they time
-// out. This ensures that a new owner's replicas learn of the change before any other node does.
+// TIMEOUT, the master applies the command only after the replicas have acknowledged it. If they do not acknowledge it
+// in time, the master does not apply it. This ensures that the replicas of a slot's new owner learn of the change
+// before any other node does.
 func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	m := ms.Node
 	switch {
@@ -25,7 +26,7 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 		c.Error(errNoCluster)
 		return
 	case ms.IsReplica() && s.Roles.Master == nil:
-		replyRefusal(c, errSlotOfReplica)
+		replyIfError(c, errSlotOfReplica)
 		return
 	}
 	req, deadline, ok := parseSetSlot(c)
@@ -37,7 +38,7 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 			"CLUSTER MIGRATION CANCEL ends it", req.Slot))
 		return
 	}
-	if deadline < 0 || !c.MayBlock() || !ms.replicas.AllAcceptSetSlot() {
+	if deadline < 0 || !c.MayBlock() || !ms.masterRole.AllAcceptSetSlot() {
 		ms.durable(func(m *Node, c *command.Ctx) {
 			if m.execute(c, func(state *cluster.State) error { return state.SetSlot(req) }) {
 				m.replicateSetSlot(c)
@@ -47,12 +48,12 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	}
 	var err error
 	m.Apply(c.W, func(state *cluster.State) { err = state.CheckSlot(req) })
-	if replyRefusal(c, err) {
+	if replyIfError(c, err) {
 		return
 	}
 	m.replicateSetSlot(c)
-	ms.replicas.WhenAcknowledged(s, c, deadline, func(answer func(reply []byte)) {
-		reply := m.setSlotLater(req)
+	ms.masterRole.WhenAcknowledged(s, c, deadline, func(answer func(reply []byte)) {
+		reply := m.applyAcknowledgedSetSlot(req)
 		m.file.whenDurable(func() { answer(reply) })
 	})
 }
@@ -99,7 +100,7 @@ func parseSetSlot(c *command.Ctx) (req cluster.SetSlotRequest, deadline int64, o
 // replicateSetSlot propagates the command to the replicas. The caller must hold the gate (the global big-reader lock)
 // exclusively.
 func (m *Node) replicateSetSlot(c *command.Ctx) {
-	if m.membership.IsReplica() || !m.membership.replicas.AllAcceptSetSlot() {
+	if m.membership.IsReplica() || !m.membership.masterRole.AllAcceptSetSlot() {
 		return
 	}
 	c.W.LogTo = keyspace.ToReplicas
@@ -107,16 +108,16 @@ func (m *Node) replicateSetSlot(c *command.Ctx) {
 	c.W.LogTo = keyspace.ToAll
 }
 
-// setSlotLater applies a request that the replicas have acknowledged, and returns the reply. It runs on a background
-// goroutine.
-func (m *Node) setSlotLater(req cluster.SetSlotRequest) []byte {
+// applyAcknowledgedSetSlot applies a request that the replicas have acknowledged, and returns the reply. It runs on a
+// background goroutine.
+func (m *Node) applyAcknowledgedSetSlot(req cluster.SetSlotRequest) []byte {
 	ms, err, done := m.membership, error(nil), false
 	for !done && err == nil {
 		gateErr := ms.WithGate(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
 			switch {
-			case ms.scripts.Running != nil: // the data must not change until the script ends
+			case ms.scripts.Running != nil: // the data must not change until the script ends, so retry later
 				return
 			case ms.IsReplica(): // this node was demoted while it waited
 				err = errSlotOfReplica

@@ -12,8 +12,10 @@ const shutdownFailoverTimeout = time.Second
 
 // FailoverOnShutdown tells a fully synchronized replica to take over from this master, which is shutting down. The
 // caller must hold the gate (the global big-reader lock) exclusively. The returned function waits for the takeover, and
-// must be called without holding the gate. Outside cluster mode, FailoverOnShutdown and the returned function do
-// nothing; shutdown-on-sigterm can request a failover there too.
+// must be called without holding the gate.
+//
+// shutdown-on-sigterm can request a failover even outside cluster mode. In that case, FailoverOnShutdown and the
+// returned function do nothing.
 func (ms *Membership) FailoverOnShutdown() (await func()) {
 	await = func() {}
 	if ms.Node == nil {
@@ -26,14 +28,14 @@ func (ms *Membership) FailoverOnShutdown() (await func()) {
 	}
 	var successor *master.Replica
 	hasLegacy, end := false, ms.Changes.Stream.State().Offset
-	ms.replicas.Each(func(r *master.Replica) {
+	ms.masterRole.Each(func(r *master.Replica) {
 		hasLegacy = hasLegacy || r.Node == ""
 		if r.State == master.Online && r.Acked.Load() == end {
 			successor = r
 		}
 	})
 	switch {
-	case hasLegacy: // the command goes to all replicas, and an old version would not understand it
+	case hasLegacy: // the CLUSTER FAILOVER below goes to all replicas, and an old version would not understand it
 		ms.Log.Noticef("Unable to perform auto failover on shutdown since there are legacy replicas.")
 		return await
 	case successor == nil:
@@ -53,6 +55,6 @@ func (ms *Membership) FailoverOnShutdown() (await func()) {
 
 // isConnected reports whether a replica is still connected. A replica disconnects when it takes over.
 func (ms *Membership) isConnected(successor *master.Replica) (connected bool) {
-	ms.replicas.Each(func(r *master.Replica) { connected = connected || r == successor })
+	ms.masterRole.Each(func(r *master.Replica) { connected = connected || r == successor })
 	return connected
 }

@@ -18,8 +18,8 @@ import (
 type slotMetric struct {
 	name string
 	// the flag of cluster-slot-stats-enabled that enables the metric; 0 if it is always enabled
-	enabled config.SlotStats
-	value   func(m *Node, c *command.Ctx, slot int) int64
+	enabledBy config.SlotStats
+	value     func(m *Node, c *command.Ctx, slot int) int64
 }
 
 var slotMetrics = []slotMetric{
@@ -42,7 +42,7 @@ func enabledMetrics(cfg *config.Config) (list []slotMetric) {
 		enabled &^= config.SlotStatsMem
 	}
 	for _, metric := range slotMetrics {
-		if metric.enabled == 0 || enabled&metric.enabled != 0 {
+		if metric.enabledBy == 0 || enabled&metric.enabledBy != 0 {
 			list = append(list, metric)
 		}
 	}
@@ -52,7 +52,9 @@ func enabledMetrics(cfg *config.Config) (list []slotMetric) {
 // slotMemory estimates the bytes used by a slot's keys. It measures only a sample, because all clients are blocked
 // while it runs.
 func slotMemory(c *command.Ctx, slot int) (total int64) {
-	if invariants.Enabled { // statistics about all databases are not subject to the ACL, as in INFO
+	// Like INFO, this statistic covers all databases regardless of the ACL, so disable the assertion that a command
+	// accesses only what the ACL check covered.
+	if invariants.Enabled {
 		defer c.W.SetScope(nil)()
 	}
 	const keys, elements = 16, 5

@@ -15,7 +15,7 @@ import (
 func (ms *Membership) clusterViewHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"cluster|count-failure-reports": ms.viewCluster(func(_ *Node, s *cluster.State, c *command.Ctx) {
-			if n, err := s.Lookup(string(c.Args[2])); !replyRefusal(c, err) {
+			if n, err := s.Lookup(string(c.Args[2])); !replyIfError(c, err) {
 				c.Int(int64(s.FailureReports(n)))
 			}
 		}),
@@ -23,12 +23,12 @@ func (ms *Membership) clusterViewHandlers() map[string]engine.Handler {
 		"cluster|links":      ms.viewCluster((*Node).showLinks),
 		"cluster|myid":       ms.viewCluster(showString(func(s *cluster.State) string { return s.Self.ID })),
 		"cluster|myshardid":  ms.viewCluster(showString(func(s *cluster.State) string { return s.Self.Shard() })),
-		"cluster|nodes":      ms.viewFor(showNodes),
-		"cluster|replicas":   ms.viewFor(showReplicas),
-		"cluster|slaves":     ms.viewFor(showReplicas),
-		"cluster|shards":     ms.viewFor(showShards),
+		"cluster|nodes":      ms.viewWithTransport(showNodes),
+		"cluster|replicas":   ms.viewWithTransport(showReplicas),
+		"cluster|slaves":     ms.viewWithTransport(showReplicas),
+		"cluster|shards":     ms.viewWithTransport(showShards),
 		"cluster|slot-stats": ms.inCluster((*Node).slotStats),
-		"cluster|slots":      ms.viewFor(showSlots),
+		"cluster|slots":      ms.viewWithTransport(showSlots),
 		"cluster|help":       ms.inCluster(clusterHelp),
 	}
 }
@@ -49,12 +49,13 @@ func (ms *Membership) OwnsSlots() (owns bool) {
 	return owns
 }
 
-// viewFor is like viewCluster, for replies that contain node addresses. Those depend on how the client is connected.
-func (ms *Membership) viewFor(
+// viewWithTransport is like viewCluster, for replies that contain node addresses. The addresses depend on whether the
+// client is connected with TLS and by IPv6.
+func (ms *Membership) viewWithTransport(
 	fn func(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport),
 ) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		ms.viewCluster(func(_ *Node, state *cluster.State, c *command.Ctx) { fn(state, c, s.Audience()) })(s, c)
+		ms.viewCluster(func(_ *Node, state *cluster.State, c *command.Ctx) { fn(state, c, s.Transport()) })(s, c)
 	}
 }
 
@@ -85,7 +86,8 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 		}
 	}
 	state := "ok"
-	if s.Down() || m.membership.Slots.Down { // report ok only once the event loops accept commands too
+	// the event loops use Slots, which may lag behind s; report ok only if both are up
+	if s.Down() || m.membership.Slots.Down {
 		state = "fail"
 	}
 	i := &infotext.Writer{}
@@ -125,19 +127,20 @@ func infoTraffic(i *infotext.Writer, direction string, traffic *cluster.Traffic)
 	i.Num("cluster_stats_messages_"+direction, total)
 }
 
-// infoFailing writes Valkey's fields for the number of failing nodes and of failing voters.
+// infoFailing writes Valkey's fields for the number of failing nodes, and for the number of those that own slots and
+// can therefore vote.
 func infoFailing(i *infotext.Writer, s *cluster.State) {
 	for _, field := range []struct {
-		name  string
-		flag  cluster.Flags
-		slots int
+		name     string
+		flag     cluster.Flags
+		minSlots int
 	}{
 		{"cluster_nodes_pfail", cluster.PFail, 0}, {"cluster_nodes_fail", cluster.Fail, 0},
 		{"cluster_voting_nodes_pfail", cluster.PFail, 1}, {"cluster_voting_nodes_fail", cluster.Fail, 1},
 	} {
 		n := int64(0)
 		for _, node := range s.Nodes() {
-			if node.Is(field.flag) && node.NumSlots >= field.slots {
+			if node.Is(field.flag) && node.NumSlots >= field.minSlots {
 				n++
 			}
 		}
@@ -198,7 +201,7 @@ func showReplicas(s *cluster.State, c *command.Ctx, transport cluster.ClientTran
 	if err == nil && n.Is(cluster.Replica) {
 		err = cluster.Refusal("The specified node is not a master")
 	}
-	if replyRefusal(c, err) {
+	if replyIfError(c, err) {
 		return
 	}
 	c.Array(len(n.Replicas))

@@ -61,7 +61,7 @@ func (s *Session) refuseByACLInExec(c *command.Ctx, row *cmdtable.Row) string {
 func (s *Session) CheckACL(c *command.Ctx, row *cmdtable.Row) acl.Verdict {
 	db := c.DB.Index
 	if t := s.multi; t != nil && t.exec == nil && isQueuedInMulti(row) {
-		db = t.db // the command is being queued, possibly after a SELECT
+		db = t.db // the command is being queued, so use the database that earlier queued SELECTs will select
 	}
 	if invariants.Enabled {
 		s.aclScope = recordScope(s.aclScope, row, c.Args, db)

@@ -6,9 +6,12 @@ import (
 )
 
 // In builds with the invariants tag, the engine asserts that a command handler accesses only the databases and keys
-// that the ACL check covered. The assertion applies to every client, whatever its permissions, so that any test can
-// expose a handler that disagrees with the command table. Session.CheckACL records a keyspace.Scope, and Loop.Handle
-// sets that scope on the worker while the handler runs. ACL checks that the handler makes itself, as for SORT ... BY,
+// that the ACL check covered. The ACL check finds the keys through the command table, so a handler that accesses other
+// keys would bypass the ACL. The assertion applies to every client, whatever its permissions, so that any test can
+// expose such a handler.
+//
+// Session.CheckACL records the covered databases and keys in a keyspace.Scope. Loop.Handle sets that scope on the
+// loop's keyspace.Worker while the handler runs. If the handler makes further ACL checks, as for SORT ... BY, they
 // widen the scope.
 
 // recordScope returns the databases and keys that the ACL check covers for a command line. currentDB is the index of

@@ -23,17 +23,18 @@ const (
 	HasMaxmemory                         // maxmemory is set
 	RDBFailed                            // the last RDB save failed
 	AOFFailed                            // the AOF cannot be written; set by any goroutine
-	LacksReplicas                        // min-replicas-to-write forbids writes; set inside the gate
+	LacksReplicas                        // min-replicas-to-write forbids writes; set with the gate held in shared mode
 	HasMaster                            // this server is a replica
 	MasterLinkDown                       // the link to the master is down; set under the replication link's mutex
-	// this replica has dropped its old data and has not received the master's, so it neither serves nor saves data
+	// this replica has dropped its old data and has not yet received the master's data, so it neither serves nor saves
+	// data
 	DataDiscarded
 	IsLoading            // data is being loaded
 	ScriptBusy           // a long-running script is suspended, and other clients get -BUSY
 	isPaused             // a pause is in effect; see pauseReason
 	pausesSlots          // writes to the slots in SlotMap.Paused are postponed
 	ShardNearlyFull      // a keyspace shard is almost out of memory; set under that shard's lock
-	IsCopying            // a backgroundCopy is active
+	IsCopying            // a large COPY is running in the background; see backgroundCopy
 	SamplesClusterChecks // commands are sampled for cluster compatibility; see cluster_check.go
 )
 
@@ -49,9 +50,10 @@ func (c *conditions) Set(mask condition, on bool) {
 // Any reports whether any of the given conditions holds.
 func (c *conditions) Any(mask condition) bool { return c.word.Load()&uint32(mask) != 0 }
 
-// postponing is the set of conditions under which commands may be postponed. While any of them holds, the event loops
-// keep ticking at full rate.
-const postponing = DataDiscarded | IsLoading | ScriptBusy | isPaused | pausesSlots | IsCopying
+// postponingConditions is the set of conditions under which commands may be postponed. Postponed commands are retried
+// on the periodic tick of their event loop, so the loops do not lower their tick rate while any of these conditions
+// holds.
+const postponingConditions = DataDiscarded | IsLoading | ScriptBusy | isPaused | pausesSlots | IsCopying
 
 // refuse runs the admission checks, in the same order as processCommand in Redis. It returns the error reply if the
 // command is refused, and "" otherwise.
@@ -170,7 +172,7 @@ func (s *Session) hasFlag(row *cmdtable.Row, f cmdtable.Flags) bool {
 
 // lacksFlag reports whether the command, or any command that EXEC would run, lacks the flag f.
 func (s *Session) lacksFlag(row *cmdtable.Row, f cmdtable.Flags) bool {
-	return row.Flags&f == 0 || row == ExecRow && s.multi != nil && s.multi.lacks&f != 0
+	return row.Flags&f == 0 || row == ExecRow && s.multi != nil && s.multi.missingFlags&f != 0
 }
 
 // Writes reports whether the command may change data.
@@ -204,8 +206,9 @@ func (s *Session) mustRedirectToMaster(row *cmdtable.Row) bool {
 	return s.Writes(row) || !s.Settings.ReadOnly && s.hasFlag(row, cmdtable.ReadOnly)
 }
 
-// awaitsFailover reports whether the command should wait for a failover to finish. That is the case if the client would
-// be redirected to a master that is still being promoted, and that would redirect the client back here.
+// awaitsFailover reports whether the command should wait for a failover to finish instead of being redirected. During a
+// failover, this server becomes a replica before the new master has been promoted. Until the promotion, the new master
+// would redirect the client back here.
 func (s *Session) awaitsFailover(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
 	return e.Pause.By[PausedByFailover].Kind != NotPaused && e.IsReplica() && s.mustRedirectToMaster(row)
@@ -225,8 +228,8 @@ func (s *Session) RefuseIfReadOnly(row *cmdtable.Row) string {
 	return ""
 }
 
-// mustBroadcast reports whether this node has to run the command on all masters of the cluster; see Hooks.Broadcast.
-// Replicas broadcast such commands too.
+// mustBroadcast reports whether this node has to forward the command to all masters of the cluster; see
+// Hooks.Broadcast. A replica forwards such a command too, instead of refusing it as a write.
 func (s *Session) mustBroadcast(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
 	return row.Flags&cmdtable.Broadcast != 0 && e.Slots != nil && e.Slots.Sharded &&
@@ -273,7 +276,7 @@ var (
 // ErrLoading is the reply to commands that need data while it is being loaded.
 const ErrLoading = "LOADING Redis is loading the dataset in memory"
 
-// loadingGracePeriod is the initial period of loading, during which commands are postponed rather than refused.
+// loadingGracePeriod is the time from the start of loading during which commands are postponed rather than refused.
 const loadingGracePeriod = 100 * time.Millisecond
 
 // awaitsLoading reports whether a command should be postponed until loading ends, instead of getting a LOADING error.
@@ -284,7 +287,8 @@ func (s *Session) awaitsLoading(row *cmdtable.Row) bool {
 	if state == nil || state.Async || s.Roles.Master != nil || s.refuseIfLoading(row) == "" {
 		return false
 	}
-	total := state.Total.Load() // -1 for a diskless sync, which may be slow even if it is small
+	// -1 for a diskless sync, which may be slow even if it is small, and so never counts as small
+	total := state.Total.Load()
 	small := !state.Slow.Load() && total >= 0 && total < s.Loop.Engine.Cfg.LoadingProcessEventsIntervalBytes
 	return small || time.Since(state.Began) < loadingGracePeriod
 }

@@ -12,16 +12,17 @@ import (
 )
 
 // backgroundCopy is a COPY command whose value is too large to copy while holding the shard locks. A goroutine copies
-// the value in small steps (keyspace.Copier) while the command is postponed. The command then runs again and installs
-// the finished copy, so COPY is still atomic, for clients as well as in the AOF and on replicas. Commands that would
-// change the source key are postponed until then.
+// the value in small steps (keyspace.Copier) while the command is postponed. Commands that would change the source key
+// are postponed too. The COPY command then runs again and stores the finished copy in one step. COPY is therefore still
+// atomic, for clients as well as in the AOF and on replicas.
 //
 // Only one background copy is active at a time; other large COPY commands wait for it.
 type backgroundCopy struct {
 	*keyspace.Copier
-	srcName  string
-	owner    atomic.Pointer[Session] // nil once the command has run or its session has closed
-	finished chan struct{}           // closed when owner becomes nil
+	srcName string
+	// the session that sent the COPY; nil once the command has finished or the session has closed
+	owner    atomic.Pointer[Session]
+	finished chan struct{} // closed when owner becomes nil
 	// ready is set, with the gate (the global big-reader lock) held exclusively, when the copy is complete or has
 	// failed. The COPY command can then run again.
 	ready bool

@@ -13,7 +13,7 @@ import (
 // runs.
 const maxBatch = keyspace.MaxPrefetch
 
-// retainedArgs is the capacity of Loop.Argv up to which its memory is never released.
+// retainedArgs is the largest capacity of Loop.Argv that shrinkArgv never frees.
 const retainedArgs = 4096
 
 // shrinkArgv frees the argument buffers that were enlarged for commands with very many arguments, once a whole tick has
@@ -61,13 +61,14 @@ func (l *Loop) parseBatch(s *Session, input []byte) (parsed int, more bool) {
 	l.badInput = nil
 	limit := maxBatch
 	authenticated := !s.needsAuth()
-	// Parse a single command if it may be AUTH, which changes the parser limits for the next command, or if the input
-	// is in the buffer of receiveInPlace, which holds only one command.
+	// Parse only one command in two cases. If the client is not authenticated, the command may be AUTH, which changes
+	// the parser limits for the next command. If a large value is being received directly into keyspace memory (see
+	// receiveInPlace), that buffer holds only one command.
 	if !authenticated || s.Conn.HasReceiveBuffer() {
 		limit = 1
 	}
 	limits := &l.Limits
-	if s.replicates() || s.Auth.Peer { // other servers may send arguments of any size
+	if s.isReplicationSource() || s.Auth.Peer { // other servers may send arguments of any size
 		limits = &masterLimits
 	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]
@@ -83,7 +84,9 @@ func (l *Loop) parseBatch(s *Session, input []byte) (parsed int, more bool) {
 		l.Argv = argv
 		if !ok {
 			l.badInput, more = err, false
-			if err == nil && !s.replicates() { // lengths from a master are not checked, so do not preallocate for them
+			// Preallocate the input buffer for a large argument, unless the sender is a master or a migration source.
+			// Their announced lengths are not checked against the configured limit.
+			if err == nil && !s.isReplicationSource() {
 				s.Conn.Want(s.Parser.Want())
 			}
 			break
@@ -99,7 +102,7 @@ func (l *Loop) parseBatch(s *Session, input []byte) (parsed int, more bool) {
 		row := l.Engine.Commands.Lookup(argv[from])
 		l.batch = append(l.batch, ParsedCommand{from: from, to: len(argv), end: parsed, Size: n, row: row})
 		if s.Parser.Inline {
-			break // the arguments of an inline command may point into a buffer that the parser reuses
+			break // end the batch, because an inline command's arguments may point into a buffer that the parser reuses
 		}
 	}
 	return parsed, more
@@ -136,7 +139,7 @@ func (l *Loop) parseComplete(input []byte, offset int, limits *resp.Limits) (len
 // prefetch hashes the keys of the batch's single-key commands and prefetches their entries, so that the cache misses
 // overlap. Prefetching is skipped for a batch of one command.
 func (l *Loop) prefetch() {
-	l.keys, l.hashedAt = l.keys[:0], l.Worker.Space().OverrideEpoch()
+	l.keys, l.hashEpoch = l.keys[:0], l.Worker.Space().OverrideEpoch()
 	for i := range l.batch {
 		p := &l.batch[i]
 		if p.row == nil {
@@ -162,14 +165,15 @@ func (l *Loop) keyOf(p *ParsedCommand) keyspace.Key {
 	return l.keys[p.key-1]
 }
 
-// rehash recomputes the hashes of the batch's keys and of extraKeys if they are out of date. That happens when RENAME
-// has assigned a key name to a different partition; see keyspace.Space.OverrideEpoch.
+// rehash recomputes the hashes of the batch's keys and of extraKeys if they are out of date. A key's hash selects its
+// partition (one of the hash tables of a database), and RENAME can assign a key name to a different partition; see
+// keyspace.Space.OverrideEpoch.
 func (l *Loop) rehash(extraKeys []keyspace.Key) {
 	s := l.Worker.Space()
-	if l.hashedAt == s.OverrideEpoch() {
+	if l.hashEpoch == s.OverrideEpoch() {
 		return
 	}
-	l.hashedAt = s.OverrideEpoch()
+	l.hashEpoch = s.OverrideEpoch()
 	for _, keys := range [...][]keyspace.Key{l.keys, extraKeys} {
 		for i := range keys {
 			keys[i] = s.Key(keys[i].Name)

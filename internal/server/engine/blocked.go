@@ -29,16 +29,17 @@ var blockedHandlers = map[string]Handler{"client|unblock": clientUnblock}
 type Blocked struct {
 	keyspace.Waiter
 
-	Session   *Session
-	Tracking  TrackingClient // the session's client-side caching role, or nil
-	user      *acl.User
-	row       *cmdtable.Row
-	args      [][]byte // a copy of the command line
-	serve     command.Handler
-	proto     int
-	muted     bool          // CLIENT REPLY suppresses the reply
-	Deadline  int64         // Unix ms; 0 for no timeout
-	retryAt   int64         // see command.Suspension.RetryAt; owned by the session's loop
+	Session  *Session
+	Tracking TrackingClient // the session's client-side caching role, or nil
+	user     *acl.User
+	row      *cmdtable.Row
+	args     [][]byte // a copy of the command line
+	serve    command.Handler
+	proto    int
+	muted    bool  // CLIENT REPLY suppresses the reply
+	Deadline int64 // Unix ms; 0 for no timeout
+	// Unix ms at which to rerun the command even if no key has changed, or 0; owned by the session's loop
+	retryAt   int64
 	OnTimeout func() []byte // returns the reply on timeout; if nil, the reply is null
 	OnEnd     func()        // if not nil, called on the session's loop when the wait ends
 	NoUnblock bool          // CLIENT UNBLOCK does not apply
@@ -61,8 +62,8 @@ type Blocked struct {
 	}
 }
 
-// Block blocks the session without waiting for any key. The wait ends when the caller finishes Session.Blocked, or at
-// the deadline, which is in Unix ms and 0 for no timeout.
+// Block blocks the session without waiting for any key. The wait ends when the caller passes Session.Blocked to
+// Loop.FinishBlocked, or at the deadline. The deadline is in Unix ms, or 0 for no timeout.
 func (s *Session) Block(c *command.Ctx, deadline int64) {
 	c.Suspension = command.Suspension{Deadline: deadline}
 	s.block(c, c.Row)
@@ -102,7 +103,7 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 }
 
 // serveWaiter is the Waiter.Serve function of a blocked command. It skips a client that has disconnected, even if the
-// client's loop has not noticed yet, because a popped element would be lost.
+// client's loop has not noticed yet. Otherwise a command such as BLPOP would pop an element that is then lost.
 func serveWaiter(waiter *keyspace.Waiter, w *keyspace.Worker, _ keyspace.Key) bool {
 	b := waiter.Owner.(*Blocked)
 	return !b.Session.Conn.HungUp() && b.Session.Loop.Engine.LoopOf(w).serve(b)
@@ -158,7 +159,8 @@ func (l *Loop) serve(b *Blocked) bool {
 		b.Tracking.Served(l)
 	}
 	if ns >= l.Clock.slowThreshold {
-		// safe: recordSlow reads only session fields that are constant while blocked
+		// The session may belong to another loop. That is safe, because recordSlow reads only fields that do not change
+		// while the session is blocked.
 		l.recordSlow(b.Session, b.row, b.args, 1, ns)
 	}
 	l.recordSize(b.Session, b.row, b.args, RequestSize(b.args), len(c.Buf))
@@ -203,7 +205,7 @@ func (l *Loop) FinishBlocked(b *Blocked, reply []byte) {
 	if b.Session.Loop == l {
 		b.Session.Unblock(b, reply)
 		if cap(b.text) == len(b.inline.text) {
-			b.Session.spareBlocked = b // reuse b only in this branch; in the other, two loops refer to it
+			b.Session.spareBlocked = b // safe only on the session's own loop; otherwise two loops would refer to b
 		}
 	} else {
 		b.Session.Loop.MailReply(b, reply)
@@ -354,7 +356,9 @@ func (s *Session) AwaitReply(c *command.Ctx) (sendReply func(reply []byte)) {
 func (s *Session) AwaitReplyFunc(c *command.Ctx) (sendReply func(reply func() []byte)) {
 	s.Block(c, 0)
 	l, b := s.Loop, s.Blocked
-	b.text = nil // prevent reuse of b, because sendReply may be called after the wait was canceled
+	// sendReply may use b after the wait was canceled, so FinishBlocked must not recycle b. Setting text to nil
+	// prevents that.
+	b.text = nil
 	return func(reply func() []byte) {
 		s.Post(func() {
 			l.Enter()

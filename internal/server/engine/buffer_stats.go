@@ -8,7 +8,7 @@ type queryBuffer struct{ size, peak int }
 const (
 	minQueryBuffer             = 16 << 10
 	queryBufferShrinkThreshold = 32 << 10 // a larger buffer shrinks when commands become small
-	minQueryBufferWaste        = 4 << 10  // less free space than this is never reclaimed
+	minQueryBufferWaste        = 4 << 10  // the buffer shrinks only if it has more free bytes than this
 	queryIdleMs                = 2000
 )
 
@@ -44,15 +44,15 @@ type replyBuffer struct {
 const (
 	minReplyBuffer = 1 << 10
 	maxReplyBuffer = 16 << 10
-	replyBlock     = 20 << 10 // see limitedOutput
+	replyBlock     = 20 << 10 // the size of a block in Redis's reply list; see limitedOutput
 
 	// DefaultPeakReset is the interval in ms at which the peak is reset. DEBUG REPLYBUFFER changes it.
 	DefaultPeakReset = 5000
 )
 
 // limitedOutput converts a number of unsent bytes to the amount that counts toward client-output-buffer-limit. As in
-// Redis, the first maxReplyBuffer bytes do not count, so that a client can still raise a tiny limit, and the rest is
-// rounded up to whole blocks.
+// Redis, the first maxReplyBuffer bytes do not count, and the rest is rounded up to whole blocks. Small replies
+// therefore never exceed the limit, so a client can still use CONFIG SET to raise a limit that is too low.
 func limitedOutput(unsent int) int64 {
 	over := max(0, int64(unsent)-maxReplyBuffer)
 	return (over + replyBlock - 1) / replyBlock * replyBlock

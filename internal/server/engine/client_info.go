@@ -70,7 +70,7 @@ func (s *Session) AppendInfo(dst []byte, nowMs int64, runningArgs [][]byte) []by
 		size = max(size, minQueryBuffer)
 	}
 	free := max(0, size-unread)
-	// with I/O threads, Redis reports an empty query buffer at this point
+	// With I/O threads, Redis reports an empty query buffer for a client whose command is running.
 	if runningArgs != nil && len(s.Loop.Engine.Loops) > 1 {
 		unread = 0
 	}
@@ -116,7 +116,8 @@ func (s *Session) subscriptions(kind channels.Kind) int64 {
 	return int64(s.Roles.Subscriber.Count(kind))
 }
 
-// Redirection returns the redir field of CLIENT LIST; see [TrackingClient].
+// Redirection returns the redir field of CLIENT LIST: the ID of the client that receives this client's invalidation
+// messages; see [TrackingClient].
 func (s *Session) Redirection() int64 {
 	if s.Roles.Tracking == nil {
 		return -1

@@ -8,19 +8,19 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// minLimit is the lowest effective value of maxmemory-clients and maxmemory-scripts. With a lower limit, no client
-// could send a command and no script could be cached.
-const minLimit = 128 << 10
+// minMemoryLimit is the lowest effective value of maxmemory-clients and maxmemory-scripts. With a lower limit, no
+// client could send a command and no script could be cached.
+const minMemoryLimit = 128 << 10
 
 // MemoryLimit converts a value of maxmemory-clients or maxmemory-scripts to bytes. 0 means no limit.
 func MemoryLimit(cfg *config.Config, limit int64) int64 {
-	if limit < 0 { // a percentage of maxmemory
+	if limit < 0 { // a negative value is a percentage of maxmemory
 		limit = int64(float64(cfg.Maxmemory) * float64(-limit) / 100)
 	}
 	if limit == 0 {
 		return 0
 	}
-	return max(limit, minLimit)
+	return max(limit, minMemoryLimit)
 }
 
 // CountMemory recomputes the session's memory use and updates the loop's totals. It is called on the session's loop
@@ -32,8 +32,9 @@ func (s *Session) CountMemory() {
 	}
 }
 
-// setMemory records the session's memory use and updates the loop's totals. The retained bytes are included in memory;
-// they are values kept alive for zero-copy replies, which the keyspace also counts.
+// setMemory records the session's memory use and updates the loop's totals. retained is the part of memory that
+// consists of values kept alive only for zero-copy replies. It is tracked separately because the keyspace counts those
+// bytes too, and used_memory must not count them twice.
 func (s *Session) setMemory(memory, retained int64) {
 	l, delta := s.Loop, memory-s.memory
 	l.clientMemory.Add(delta)
@@ -112,7 +113,7 @@ func (l *Loop) evictClients() {
 	if !l.Engine.clientsOverLimit() {
 		return
 	}
-	if l.Worker.GateClosed() { // still held exclusively between two pipelined scripts
+	if l.Worker.GateClosed() { // the loop keeps the gate held exclusively between two pipelined scripts
 		l.Engine.evictClients(l.Worker)
 		return
 	}

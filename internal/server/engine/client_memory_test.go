@@ -9,8 +9,8 @@ import (
 
 func TestClientLimit(t *testing.T) {
 	for _, tt := range []struct{ clients, maxmemory, want int64 }{
-		{0, 0, 0}, {0, 1 << 30, 0}, {1 << 20, 0, 1 << 20}, {1, 0, minLimit}, {-10, 100 << 20, 10 << 20},
-		{-1, 1 << 20, minLimit}, {-50, 0, 0},
+		{0, 0, 0}, {0, 1 << 30, 0}, {1 << 20, 0, 1 << 20}, {1, 0, minMemoryLimit}, {-10, 100 << 20, 10 << 20},
+		{-1, 1 << 20, minMemoryLimit}, {-50, 0, 0},
 	} {
 		cfg := config.Defaults()
 		cfg.MaxmemoryClients, cfg.Maxmemory = tt.clients, uint64(tt.maxmemory)

@@ -25,7 +25,7 @@ type clock struct {
 
 	synced     int64         // time of the last synchronization
 	syncedWall int64         // Unix time of the last synchronization in ns, including offset
-	offset     time.Duration // how far the keyspace's clock is ahead of the system clock
+	offset     time.Duration // how far the keyspace's clock, which is used for expiry, is ahead of the system clock
 	counter    uint64        // the cycle counter at the last synchronization
 	firstSync  int64
 	firstCount uint64
@@ -36,7 +36,8 @@ type clock struct {
 	n             int64
 	slowThreshold int64    // duration in ns from which a group is recorded as slow; see slowLimit
 	s             *Session // the session that runs the group
-	args          [][]byte // the group's first command; a group ends with its batch, so the arguments stay valid
+	// arguments of the group's first command; not copied, because a group ends before its batch does
+	args [][]byte
 
 	batch     int64 // start of the current batch
 	batchWall int64 // the same time in Unix ms
@@ -79,7 +80,7 @@ func (k *clock) Now() int64 {
 	return k.synced + int64(hi<<32|lo>>32)
 }
 
-// start begins a batch and returns the Unix time in milliseconds.
+// start begins a batch of pipelined commands and returns the Unix time in milliseconds.
 func (k *clock) start() int64 {
 	if k.rate == 0 {
 		now := time.Now()
@@ -93,9 +94,9 @@ func (k *clock) start() int64 {
 	return k.batchWall
 }
 
-// stale reports whether the clock needs to be synchronized. It also returns true if time appears to have run backwards
-// because the cycle counter was reset.
-func (k *clock) stale() bool { return uint64(k.batch-k.synced) >= uint64(CronPeriod) }
+// needsSync reports whether the last synchronization was too long ago. It also returns true if time appears to have run
+// backwards because the cycle counter was reset.
+func (k *clock) needsSync() bool { return uint64(k.batch-k.synced) >= uint64(CronPeriod) }
 
 // wall converts t, a time during the current batch, to Unix ms.
 func (k *clock) wall(t int64) int64 { return k.batchWall + (t-k.batch)/1e6 }
@@ -116,8 +117,10 @@ func cheapCommands() []bool {
 // setExact makes the clock time each command separately if the configuration requires that, or if force is true.
 func (k *clock) setExact(cfg *config.Config, force bool) {
 	slow := cfg.SlowlogLogSlowerThan
-	k.exact = force || slow >= 0 && slow < 1000 || // a group must not hide a slow command
-		cfg.ClusterEnabled && cfg.ClusterSlotStatsEnabled&config.SlotStatsCPU != 0 // a group may span slots
+	// with a low threshold, the slow log needs each command's own duration
+	k.exact = force || slow >= 0 && slow < 1000 ||
+		// the commands of a group may use different slots
+		cfg.ClusterEnabled && cfg.ClusterSlotStatsEnabled&config.SlotStatsCPU != 0
 }
 
 // Begin is called before a command runs. It adds the command to the current group, or starts a new group.

@@ -15,8 +15,8 @@ func samplesClusterChecks(cfg *config.Config) bool {
 	return cfg.ClusterCompatibilitySampleRatio > 0 && !cfg.ClusterEnabled
 }
 
-// SlotUnchecked is the value of Loop.Slot for a command that was not sampled or has already been counted. If the
-// command runs a script, the script's commands are not checked.
+// SlotUnchecked is the value of Loop.Slot for a command that was not sampled, or that has already been counted as
+// incompatible. If such a command runs a script, the commands inside the script are not checked either.
 const SlotUnchecked = -2
 
 // sampleClusterCheck checks a random sample of commands for keys in different slots. Like Redirect, it stores the slot

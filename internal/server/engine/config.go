@@ -73,7 +73,7 @@ func (e *Engine) watchConfig() {
 		return nil
 	}, "watchdog-period")
 	cfg.OnChange(func() error {
-		// The loop that runs CONFIG SET enforces the new limit after its batch.
+		// No client is evicted here. The event loop that runs CONFIG SET does that after its current batch of commands.
 		e.clientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
 		return nil
 	}, "maxmemory-clients", "maxmemory")

@@ -20,8 +20,8 @@ import (
 // Assertion is the panic value of a failed assertion.
 type Assertion string
 
-// ReportPanic is deferred around a batch of commands. After a panic the data may be inconsistent, so ReportPanic logs a
-// crash report and exits before anything can be saved or sent.
+// ReportPanic is called with defer by the functions that run a batch of commands. After a panic the data may be
+// inconsistent, so ReportPanic logs a crash report and exits before anything can be saved or sent.
 func (l *Loop) ReportPanic(s *Session) {
 	if reason := recover(); reason != nil {
 		l.crash(s, reason, debug.Stack())

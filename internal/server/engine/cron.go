@@ -30,7 +30,8 @@ type cron struct {
 
 const (
 	CronPeriod = 100 * time.Millisecond
-	// a longer period, because on an idle server the wakeups cost more than the work
+	// CronPeriodIdle is the period on an idle server. It is longer, because waking the process then costs more than the
+	// work itself.
 	CronPeriodIdle = 500 * time.Millisecond
 )
 
@@ -168,8 +169,8 @@ func (c *cron) runJobs(jobs []cronJob, now time.Time) {
 	}
 }
 
-// serveDeleted hands the keys that the cron has deleted to an event loop, which then serves the commands that are
-// blocked on those keys.
+// serveDeleted passes the keys that the cron has expired or evicted to an event loop. That loop then wakes the commands
+// that are blocked on those keys.
 func (c *cron) serveDeleted() {
 	deleted := c.Worker.Ready
 	if len(deleted) == 0 {
@@ -192,12 +193,13 @@ const purgeBudget = 25 * time.Millisecond
 // compactBudget is the time per cycle for compaction.
 const compactBudget = 3 * time.Millisecond
 
-// timePerExpiredKey is the work time per expired key that does not lengthen the pause before the next expire cycle.
+// timePerExpiredKey is the time that an expire cycle may spend for each key that it deletes. Only time beyond that
+// allowance leads to a pause before the next cycle.
 const timePerExpiredKey = 20 * time.Microsecond
 
-// expire runs an active expire cycle and returns the delay until the next cycle. If few keys have expired, the delay
-// limits the cycles to a tenth of a core. If many have, the cycles run without delay and use the share of a core that
-// active-expire-effort allows.
+// expire runs an active expire cycle and returns the delay until the next cycle. If the cycle finds few expired keys,
+// the delay limits the cycles to a tenth of a core. If it finds many, there is no delay, and the cycles use the share
+// of a core that active-expire-effort allows.
 func (c *cron) expire() (pause time.Duration) {
 	c.Worker.Enter()
 	effort, threshold := c.engine.Cfg.ActiveExpireEffort, c.engine.Cfg.LatencyMonitorThreshold
@@ -210,8 +212,8 @@ func (c *cron) expire() (pause time.Duration) {
 	return 10 * (worked - time.Duration(removed)*timePerExpiredKey)
 }
 
-// ExpireAll deletes all expired keys. It makes two passes, because the first call may only finish a pass that started
-// before the keys expired.
+// ExpireAll deletes all expired keys. ExpireCycle continues where it last stopped, so the first pass may cover only a
+// part of the keyspace. ExpireAll therefore makes two passes.
 func (c *cron) ExpireAll() {
 	for range 2 {
 		for done := false; !done; {

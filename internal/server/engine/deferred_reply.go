@@ -9,8 +9,9 @@ import (
 )
 
 // DeferredReply delays the reply to a command until background work, usually disk I/O, is done. It is for commands that
-// run with the gate (the global big-reader lock) held exclusively, so that only the command's own client waits for the
-// work. If the command is part of a transaction or a script, the reply to the whole transaction or script is delayed.
+// run with the gate (the global big-reader lock) held exclusively. If such a command did the work itself, all clients
+// would have to wait; with a DeferredReply, only the command's own client does. If the command is part of a transaction
+// or a script, the reply to the whole transaction or script is delayed.
 type DeferredReply struct {
 	mu      sync.Mutex
 	pending int // number of unfinished background jobs, plus 1 until the command has returned
@@ -32,7 +33,7 @@ func (l *Loop) DeferReply() (done func(text []byte)) {
 		l.Deferred = &DeferredReply{pending: 1}
 	}
 	d, row := l.Deferred, l.Ctx.Row
-	d.mu.Lock() // background jobs of earlier commands may be finishing concurrently
+	d.mu.Lock() // in a transaction or script, the background jobs of earlier commands may be finishing concurrently
 	defer d.mu.Unlock()
 	i := len(d.late)
 	d.late = append(d.late, lateReply{at: len(l.Ctx.Buf)})

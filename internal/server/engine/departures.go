@@ -11,16 +11,17 @@ import (
 )
 
 // Departures tracks the removal of keys that have migrated to another cluster node. It serves readers that run outside
-// the event loops. Such a reader can detect that its result may be missing migrated keys, and can make MIGRATE wait
-// while it retries. Departures is safe for concurrent use.
+// the event loops, such as search queries. With Mark and Since, such a reader can detect that its result may be missing
+// migrated keys. With Hold, it can make MIGRATE wait while it retries. Departures is safe for concurrent use.
 //
-// Readers that call Hold alternate with MIGRATE commands, as in a phase-fair lock (Brandenburg and Anderson 2009), so
-// that neither side starves. This only guarantees progress, not exclusion: a MIGRATE inside a transaction cannot wait,
-// so readers must still call Since.
+// Readers that call Hold and MIGRATE commands take turns in phases, as in a phase-fair lock (Brandenburg and Anderson
+// 2009), so that neither side starves. Hold guarantees only progress, not exclusion: a MIGRATE inside a transaction
+// cannot wait, so readers must still call Since.
 type Departures struct {
-	begun, ended atomic.Uint64 // a sequence lock with several writers
+	// numbers of Record calls that have begun and ended; a sequence lock with several writers
+	begun, ended atomic.Uint64
 
-	mu             sync.Mutex // leaf lock
+	mu             sync.Mutex // guards the fields below
 	readers        int        // readers in the current phase
 	migrations     int        // MIGRATE commands in the current phase
 	nextReaders    []chan struct{}
@@ -99,8 +100,8 @@ func (d *Departures) endMigration() {
 	d.nextReaders = nil
 }
 
-// migrateTurnTimeout is how long readers wait for a resumed MIGRATE command. The command may never run, because its
-// client can be killed or paused in the meantime.
+// migrateTurnTimeout is how long readers wait for a postponed MIGRATE command after its turn has come. The limit is
+// needed because the command may never run: its client can be killed or paused in the meantime.
 const migrateTurnTimeout = time.Second
 
 // callMigrate is like Call, but postpones the MIGRATE command while any reader is between Departures.Hold and its

@@ -71,7 +71,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		} else {
 			l.Call(s, c, row, p)
 		}
-		if s.postponed { // see closeGate
+		if s.postponed { // the command has to wait, for example because a pause began in closeGate; it will run again
 			return
 		}
 	}
@@ -91,7 +91,8 @@ func runsScript(row *cmdtable.Row) bool {
 
 // mayRunScript reports whether the command may run a script, directly or through other commands.
 func (s *Session) mayRunScript(row *cmdtable.Row) bool {
-	return runsScript(row) || row == ExecRow && s.multi != nil && s.multi.runsScript || row == debugRow // DEBUG LOADAOF
+	// DEBUG LOADAOF may replay scripts
+	return runsScript(row) || row == ExecRow && s.multi != nil && s.multi.runsScript || row == debugRow
 }
 
 var debugRow = cmdtable.Lookup([]byte("debug"))
@@ -278,7 +279,9 @@ func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		text = l.RefuseIfShardFull(s, c, row)
 	}
 	switch {
-	case s.closed: // killed while waiting for the gate; in particular, a former master's command must not run
+	case s.closed:
+		// The client was killed while it waited for the gate, so the command must not run. That matters most if the
+		// client was this server's master.
 	case s.postponed:
 	case text != "":
 		s.reject(c, row, text)
@@ -471,8 +474,9 @@ func (l *Loop) RoutingKeys(row *cmdtable.Row, argv [][]byte) []cmdtable.KeyRef {
 	return l.refs
 }
 
-// Propagate adds a command, or its rewritten form, to the open unit (the propagated changes of one command or
-// transaction). isLast must be true only if nothing else will be added to the unit.
+// Propagate adds a command, or its rewritten form, to the current unit. A unit holds the changes of one command or
+// transaction, and reaches the AOF and the replicas atomically. isLast must be true only if nothing else will be added
+// to the unit.
 func (l *Loop) Propagate(c *command.Ctx, row *cmdtable.Row, isLast bool) {
 	if c.NoPropagate || row.Propagate == cmdtable.PropagateNone {
 		return

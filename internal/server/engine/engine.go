@@ -28,7 +28,7 @@ type Engine struct {
 	Space    *keyspace.Space
 	FS       fsys.FS         // the file system for RDB files, the AOF and the like
 	Commands *cmdtable.Table // the commands under the names that clients use, after rename-command
-	Changes  *propagate.Log  // the propagation log
+	Changes  *propagate.Log  // the propagation log, which carries changes to the AOF and the replicas
 	*command.Shared
 
 	Poll  *netpoll.Poll
@@ -64,8 +64,8 @@ type Engine struct {
 	routed          []bool // see routedCommands
 	largeResult     []bool // see largeResultCommands
 
-	// taskPool runs the slow parts of commands in the background; see suspend.go. These tasks must never wait for the
-	// gate, because FLUSHALL holds the gate while it waits for them.
+	// taskPool runs the slow parts of commands in the background; see suspend.go. FLUSHALL waits for these tasks while
+	// it holds the gate, so a task that waited for the gate would deadlock.
 	taskPool   *cores.Pool
 	copyWorker *keyspace.Worker // the worker of activeCopy's goroutine
 	shared     sharedWorker
@@ -119,7 +119,7 @@ type diagnostics struct {
 const shardsPerLoop = 8
 
 // internalClients is the number of client IDs that are skipped at startup. Redis assigns these IDs to its internal
-// script clients, and some programs depend on the ID of the first real client.
+// script clients. Skipping them gives the first real client the same ID as in Redis, which some programs depend on.
 const internalClients = 3
 
 // New returns an engine for the configuration. It does not listen yet.

@@ -12,7 +12,8 @@ import (
 // memory use is now within the limit. If eviction takes longer than maxmemory-eviction-tenacity allows,
 // PerformEvictions leaves the remaining work to the cron and returns true.
 func (l *Loop) PerformEvictions() bool {
-	if l.Engine.Pause.Kind != NotPaused || l.Engine.Loading() { // the data must not change, or is incomplete
+	// the data must not change during a pause, and is incomplete during loading
+	if l.Engine.Pause.Kind != NotPaused || l.Engine.Loading() {
 		return true
 	}
 	if l.Engine.IsReplica() && l.Engine.Cfg.ReplicaIgnoreMaxmemory { // eviction is up to the master
@@ -39,7 +40,7 @@ func (l *Loop) PerformEvictions() bool {
 			timedOut = true
 			return 0
 		}
-		started = true // always try one key, to find out whether any can be evicted
+		started = true // the deadline applies only after the first key, which shows whether any key can be evicted
 		return excess
 	})
 	l.Engine.Counters.OverLimit.record(timedOut || !fits)
@@ -56,7 +57,7 @@ func (l *Loop) PerformEvictions() bool {
 
 const (
 	evictBudget = 25 * time.Millisecond // eviction time per cron cycle
-	// longest eviction run between two releases of the gate (the global big-reader lock)
+	// evictBurst is the longest time that the cron evicts without releasing the gate (the global big-reader lock).
 	evictBurst = 500 * time.Microsecond
 )
 

@@ -6,20 +6,21 @@ import (
 	"vermilion/internal/command"
 )
 
-// execLocks returns the lock class for EXEC and sets c.Keys to the keys to lock: those of the queued commands, those in
-// EXEC's optional conditions, and the watched keys. All of them stay locked from the check of the watched keys until
-// the last command has run. If a queued command needs more than key locks, EXEC must hold the gate (the global
-// big-reader lock) exclusively. A queued SELECT does not affect the locks, because a key name maps to the same shard in
-// every database.
+// execLocks returns the lock class for EXEC, and sets c.Keys to the keys to lock. Those are the keys of the queued
+// commands, the keys in EXEC's optional conditions (such as IFEQ key value), and the watched keys. All of them stay
+// locked from the check of the watched keys until the last command has run.
+//
+// If a queued command needs more than key locks, EXEC must hold the gate (the global big-reader lock) exclusively. A
+// queued SELECT does not affect the locks, because a key name maps to the same shard in every database.
 func (s *Session) execLocks(c *command.Ctx) cmdtable.LockClass {
 	c.Keys = c.Keys[:0]
 	if s.multi == nil || s.multi.aborted || s.watchedChanged() {
 		return cmdtable.LockNone // EXEC will fail; see execMulti
 	}
 	keys, exclusive := s.multi.unpack(s.Loop, c.Keys)
-	s.multi.conditions = len(keys)
+	s.multi.firstConditionKey = len(keys)
 	keys = s.Loop.AppendKeys(keys, ExecRow, c.Args)
-	s.multi.watched = len(keys)
+	s.multi.firstWatchedKey = len(keys)
 	if s.watcher != nil {
 		keys = s.watcher.AppendKeys(keys)
 	}
@@ -58,7 +59,7 @@ func execMulti(s *Session, c *command.Ctx) {
 // conditionsHold reports whether the conditions given as arguments of EXEC hold. If they do not, it writes EXEC's
 // reply.
 func (s *Session) conditionsHold(c *command.Ctx, t *transaction) bool {
-	hold, errText := c.ExecConditions(t.conditions, t.watched)
+	hold, errText := c.ExecConditions(t.firstConditionKey, t.firstWatchedKey)
 	switch {
 	case errText != "":
 		c.Error("EXECABORT Transaction discarded because of: " + errText)
@@ -68,10 +69,10 @@ func (s *Session) conditionsHold(c *command.Ctx, t *transaction) bool {
 	return hold
 }
 
-// runQueue runs the queued commands, all with the same current time. On entry, c.Keys holds the keys of all the
-// commands.
+// runQueue runs the queued commands. The time used for expiry does not advance between them. On entry, c.Keys holds the
+// keys of all the commands.
 func (s *Session) runQueue(c *command.Ctx, t *transaction) {
-	if invariants.Enabled { // each command is checked separately
+	if invariants.Enabled { // each queued command gets its own ACL check, so EXEC's ACL scope does not apply
 		defer c.W.SetScope(nil)()
 	}
 	l := s.Loop
@@ -108,7 +109,7 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 	c.Reset()
 	c.Keys, c.Args, c.Row = keys, args, row
 	c.SetMayBlock(s.Roles.Master == nil)
-	l.ReplyMark = len(c.Buf) // CLIENT REPLY has already been applied to each command
+	l.ReplyMark = len(c.Buf) // CLIENT REPLY has been applied to each queued command, so nothing more may be discarded
 }
 
 // runQueued runs one command of a transaction. It is like Call, but omits the steps that EXEC performs once for the

@@ -20,10 +20,12 @@ func (e *Engine) fastPathCommands() []bool {
 	return fast
 }
 
-// mayUseFastPath reports whether the session's state allows the fast path. The result can be changed only by a command
-// on the slow path, or by a goroutine that holds the gate (the global big-reader lock) exclusively.
+// mayUseFastPath reports whether the session's state allows the fast path. That state can be changed only by a command
+// on the slow path, or by a goroutine that holds the gate (the global big-reader lock) exclusively. The caller can
+// therefore reuse the result for consecutive fast-path commands.
 func (s *Session) mayUseFastPath() bool {
-	return s.Class == config.ClientNormal && !s.replicates() && s.Auth.Authenticated && s.User.Unrestricted() &&
+	return s.Class == config.ClientNormal && !s.isReplicationSource() && s.Auth.Authenticated &&
+		s.User.Unrestricted() &&
 		s.multi == nil && s.Settings.Replies == ReplyOn && s.Roles.Tracking == nil && !s.Settings.Asking &&
 		!s.monitoring && s.Loop.slots == nil && s.Loop.Engine.monitors.total.Load() == 0
 }

@@ -19,8 +19,9 @@ type heapTrimmer struct {
 const (
 	heapPeriod    = time.Second
 	heapIdleBytes = 1 << 20 // the server is idle if it allocates fewer bytes per period
-	// minimum reclaimable bytes for a forced collection; they must also exceed 1/4 of the live heap
-	heapWaste = 2 << 20
+	// A collection is forced only if it can reclaim more than minReclaimableHeap bytes and more than 1/4 of the live
+	// heap.
+	minReclaimableHeap = 2 << 20
 )
 
 func newHeapTrimmer() *heapTrimmer {
@@ -45,8 +46,8 @@ func (h *heapTrimmer) trimIfIdle(now time.Time) {
 	objects, free := h.samples[2].Value.Uint64(), h.samples[3].Value.Uint64()
 	quiet := allocated-h.allocated < heapIdleBytes
 	h.allocated = allocated
-	if quiet && objects+free > live+max(heapWaste, live/4) {
-		runtime.GC() // objects in a sync.Pool survive one collection
+	if quiet && objects+free > live+max(minReclaimableHeap, live/4) {
+		runtime.GC() // FreeOSMemory collects too, but objects in a sync.Pool are freed only by the second collection
 		debug.FreeOSMemory()
 	}
 }

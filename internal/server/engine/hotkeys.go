@@ -5,9 +5,9 @@ import (
 	"vermilion/internal/observe/hotkeys"
 )
 
-// SetHotKeySearch starts a HOTKEYS run: all event loops add the cost of their commands to the given session. A nil
-// session stops the run. The gate (the global big-reader lock) must be held exclusively.
-func (e *Engine) SetHotKeySearch(session *hotkeys.Session) {
+// SetHotKeysSession starts a HOTKEYS run: all event loops add the cost of their commands to the given tracking session.
+// A nil session stops the run. The gate (the global big-reader lock) must be held exclusively.
+func (e *Engine) SetHotKeysSession(session *hotkeys.Session) {
 	for _, l := range e.Loops {
 		l.hot = nil
 		if session != nil {
@@ -37,8 +37,8 @@ func (l *Loop) countHot(row *cmdtable.Row, args [][]byte, ns int64) {
 	clear(l.hotNames)
 }
 
-// expireHotKeySearch stops this loop's counting once the duration of the HOTKEYS run has elapsed.
-func (l *Loop) expireHotKeySearch() {
+// expireHotKeysSession stops this loop's counting once the duration of the HOTKEYS run has elapsed.
+func (l *Loop) expireHotKeysSession() {
 	if l.hot != nil && !l.Engine.Diagnostics.HotKeys.Active(l.Worker.Now) {
 		l.hot = nil
 		l.updateTimingMode()
@@ -46,6 +46,7 @@ func (l *Loop) expireHotKeySearch() {
 }
 
 // updateTimingMode makes the clock time each command separately while a HOTKEYS run or hotkeys-top-k is active.
+// Otherwise the clock times groups of commands and reports only the keys of each group's first command.
 func (l *Loop) updateTimingMode() { l.Clock.setExact(l.Engine.Cfg, l.hot != nil || l.keyUses != nil) }
 
 // ResetKeyUses restarts the counting of key accesses with the current hotkeys-top-k settings. If keepResult is true,

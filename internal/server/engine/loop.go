@@ -27,18 +27,19 @@ type Loop struct {
 
 	batch        []ParsedCommand   // see parseBatch
 	keys         []keyspace.Key    // the hashed keys of the batch; see prefetch
-	hashedAt     int64             // keyspace.Space.OverrideEpoch when keys were hashed
+	hashEpoch    int64             // the value of keyspace.Space.OverrideEpoch when the keys were hashed; see rehash
 	Argv         [][]byte          // the arguments of the batch
 	peakArgs     int               // the largest len(Argv) since the last tick
-	BatchOffsets propagate.Offsets // the propagation offsets before the batch
+	BatchOffsets propagate.Offsets // the AOF and replication offsets before the batch
 	badInput     error
 	// Slot is the hash slot of the current command. It is -1 if the command has no keys; see also SlotUnchecked.
 	Slot   int
 	queued []keyspace.Key // scratch for the keys of a transaction
 
-	replyStart int          // offset in Ctx.Buf of the first reply byte that is not yet in the output statistics
-	pinCount   int          // number of buffers pinned by the loop's sessions
-	ReplyMark  int          // offset in Ctx.Buf from which CLIENT REPLY may discard the current reply
+	replyStart int // offset in Ctx.Buf of the first reply byte that is not yet in the output statistics
+	pinCount   int // number of values that the loop's sessions have pinned for zero-copy replies
+	// offset in Ctx.Buf of the current reply; CLIENT REPLY OFF or SKIP discards the bytes from here on
+	ReplyMark  int
 	spareMulti *transaction // reused by the next MULTI; may be nil
 
 	// Publish/subscribe and MONITOR.
@@ -47,7 +48,7 @@ type Loop struct {
 	mailWakeup  func()
 	Running     *Session       // the session whose commands are running, or nil
 	Deferred    *DeferredReply // set if the current command has deferred its reply
-	PendingPush []byte         // messages pushed to Running, held until its reply is complete
+	PendingPush []byte         // out-of-band messages for the Running session, held until its reply is complete
 	overLimit   []*Session     // see EnforceClientLimits
 	pushedBytes int            // bytes pushed to sessions; see maxPushPerTurn
 	line        []byte         // scratch for a MONITOR line
@@ -63,7 +64,7 @@ type Loop struct {
 	// State of the current command.
 	OverMaxmemory   bool // memory use is over maxmemory
 	checkCapacity   bool // the command needs the check in shard_capacity.go
-	PushBeforeReply bool // messages pushed to Running go before its next reply, which has not started
+	PushBeforeReply bool // messages for the Running session go before its next reply; set only between replies
 
 	// Scripts.
 	ScriptCaller *command.Ctx // the context of the command whose script is running, or nil
@@ -87,7 +88,7 @@ type Loop struct {
 
 	clientMemory   atomic.Int64  // bytes used by the loop's sessions and their buffers
 	noEvictMemory  atomic.Int64  // the part of clientMemory that CLIENT NO-EVICT exempts
-	retainedMemory atomic.Int64  // the part of clientMemory that the keyspace also counts
+	retainedMemory atomic.Int64  // the part of clientMemory that the keyspace also counts; see Session.setMemory
 	heartbeat      atomic.Int64  // time of the last tick in Unix ns, for the watchdog
 	mayIdle        atomic.Bool   // the result of the last Tick
 	slowRead       bool          // the last command was a read that took slowReadNs or more
@@ -98,38 +99,38 @@ type Loop struct {
 
 // loopCounters are one loop's share of the counters in INFO stats.
 type loopCounters struct {
-	Commands        int64
-	CommandNs       int64 // total duration of the commands
-	NetInput        int64
-	NetOutput       int64
-	ReplOutput      int64 // bytes sent to replicas, which NetOutput excludes
-	Errors          int64
-	Reads           int64
-	Parsed          int64 // commands parsed
-	Batches         int64 // batches parsed
-	Prefetches      int64 // batches whose keys were prefetched
-	Prefetched      int64 // keys prefetched
-	BusyTurns       int64 // turns (event loop iterations) with client input
-	MaxTurnNs       int64 // duration of the longest turn
-	MaxTurnCommands int64 // the most commands in one turn
-	LogNs           int64 // time spent writing to the AOF
-	protocolErrors  int64
-	ObufKills       int64
+	Commands          int64
+	CommandNs         int64 // total duration of the commands
+	NetInput          int64
+	NetOutput         int64
+	ReplOutput        int64 // bytes sent to replicas, which NetOutput excludes
+	Errors            int64
+	Reads             int64
+	Parsed            int64 // commands parsed
+	Batches           int64 // batches parsed
+	Prefetches        int64 // batches whose keys were prefetched
+	Prefetched        int64 // keys prefetched
+	BusyTurns         int64 // turns (event loop iterations) with client input
+	MaxTurnNs         int64 // duration of the longest turn
+	MaxTurnCommands   int64 // the most commands in one turn
+	AOFWriteNs        int64 // time spent writing to the AOF
+	protocolErrors    int64
+	OutputBufferKills int64
 
 	ReplyShrinks, ReplyExpands int64 // resizes of a session's replyBuffer
 
 	Slow SlowStats // over all commands
 }
 
-// turn holds the measurements of one turn. They are added to the counters at the start of the next turn, inside the
-// gate.
+// turn holds the measurements of one turn (event loop iteration). A turn ends outside the gate, where the counters may
+// not be changed, so the measurements are added to the counters at the start of the next turn.
 type turn struct {
-	active   bool // the turn is in progress and has had client input
-	began    int64
-	took     int64 // ns
-	logging  int64 // ns spent writing to the AOF
-	commands int64 // Count.Commands at the start of the turn
-	cpu      int64 // the thread's CPU time at the start of the turn, in ns; 0 if off-cpu-tracking is disabled
+	active     bool // the turn is in progress and has had client input
+	began      int64
+	took       int64 // ns
+	aofWriteNs int64 // ns spent writing to the AOF
+	commands   int64 // Count.Commands at the start of the turn
+	cpu        int64 // the thread's CPU time at the start of the turn, in ns; 0 if off-cpu-tracking is disabled
 }
 
 // beginTurn is called on the first client input of a turn.
@@ -138,7 +139,7 @@ func (l *Loop) beginTurn() {
 	c.BusyTurns++
 	c.MaxTurnNs = max(c.MaxTurnNs, last.took)
 	c.MaxTurnCommands = max(c.MaxTurnCommands, c.Commands-last.commands)
-	c.LogNs += last.logging
+	c.AOFWriteNs += last.aofWriteNs
 	l.turn = turn{active: true, began: l.Clock.batch, commands: c.Commands}
 	if l.Engine.Cfg.OffCpuTracking {
 		l.turn.cpu = l.cpuUsed()
@@ -146,7 +147,7 @@ func (l *Loop) beginTurn() {
 }
 
 // AddAOFWriteTime records that the loop has spent ns nanoseconds writing to the AOF. It may be called outside the gate.
-func (l *Loop) AddAOFWriteTime(ns int64) { l.turn.logging += ns }
+func (l *Loop) AddAOFWriteTime(ns int64) { l.turn.aofWriteNs += ns }
 
 func newLoop(s *Engine) *Loop {
 	l := &Loop{
@@ -183,7 +184,7 @@ func (l *Loop) Post(f func()) bool { return l.Engine.Poll.Loops()[l.Index].Post(
 func (l *Loop) Enter() {
 	l.Worker.Enter()
 	l.Worker.Now = l.Clock.start()
-	if l.Clock.stale() || l.clockStepped {
+	if l.Clock.needsSync() || l.clockStepped {
 		l.clockStepped = false
 		l.Clock.Sync(time.Now(), l.Engine.Space.ClockOffset())
 		l.Engine.DetectStall(l.Worker)
@@ -242,7 +243,7 @@ func (e *Engine) Closed(c *netpoll.Conn, err error) {
 		e.Ports.Release(&c.Info)
 	}
 	if e.Log.Enabled(1) {
-		e.Log.Verbosef("Client closed connection %s: %v", sess.brief(), err)
+		e.Log.Verbosef("Client closed connection %s: %v", sess.logName(), err)
 	}
 }
 
@@ -295,12 +296,14 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	}
 	l.Enter()
 	switch {
-	case s.closed || e.Lifecycle.Exiting.Load(): // writes after the final save would be lost
+	case s.closed || e.Lifecycle.Exiting.Load():
+		// discard the input; during shutdown, writes after the final save would be lost
 		consumed = len(in)
-	case s.replicates() && e.Conditions.Any(ScriptBusy):
-		// a script is suspended; Session.tick resumes this session later
+	case s.isReplicationSource() && e.Conditions.Any(ScriptBusy):
+		// A suspended script must finish before replicated commands are applied. Session.tick resumes this session
+		// later.
 		s.postpone()
-	case s.awaitsWork: // resumed early by ResumePostponed; keep waiting
+	case s.awaitsWork: // ResumePostponed has resumed the session, but its background work is not done yet
 		s.postponeAndKeepAlive()
 	default:
 		if e.Cron.idle.Load() && s.Roles.Master == nil && !s.IsReplica() {
@@ -318,7 +321,8 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 			s.receiveInPlace(in[consumed:])
 		}
 		s.updateBufferStats(c, len(in)-consumed)
-		c.LowPriority = l.slowRead // the client's next command is probably slow too, so serve it last
+		// after a slow read, the client's next command is probably slow too, so serve it last
+		c.LowPriority = l.slowRead
 		if !l.slowRead && !s.halted() {
 			l.recent.record(s.ID, l.Worker.Now)
 		}
@@ -366,7 +370,7 @@ func (l *Loop) endReplies(s *Session) {
 
 // runAll runs the session's commands batch by batch and returns the number of bytes consumed.
 func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
-	for more := true; more && !s.halted() && !s.yields(); {
+	for more := true; more && !s.halted() && !s.mustYield(); {
 		var parsed int
 		l.Clock.Flush(l) // end the timing group, whose arguments parseBatch will overwrite
 		parsed, more = l.parseBatch(s, in[consumed:])
@@ -395,11 +399,14 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 			l.Worker.Backpressure = nil
 			await(s.awaitWork())
 		}
-		// The offsets also change when another loop writes. That is harmless: WAIT then waits a little longer.
+		// Record the offsets for WAIT. They may have advanced only because another loop wrote, which is harmless: WAIT
+		// then waits a little longer than necessary.
 		if now := l.Engine.Changes.Offsets(); now != l.BatchOffsets {
 			s.LastWrite = now
 		}
-		if s.Conn.HasReceiveBuffer() { // the next command must be read into the ordinary buffer
+		// The input is in the one-command buffer of receiveInPlace. The next command must be read into the ordinary
+		// buffer.
+		if s.Conn.HasReceiveBuffer() {
 			if consumed > 0 && consumed < len(in) && !s.halted() && !s.Conn.Paused() {
 				s.Conn.ResumeRead()
 			}
@@ -481,13 +488,14 @@ func (s *Session) halted() bool {
 	return s.Closing || s.postponed || s.awaitsWork || s.ScriptSuspended || s.Blocked != nil || s.Roles.Tunnel != nil
 }
 
-// yields reports whether the session must leave its remaining commands for the next turn. That happens when its
+// mustYield reports whether the session must leave its remaining commands for the next turn. That happens when its
 // commands have pushed a lot of output to other clients, which should be sent first.
-func (s *Session) yields() bool {
+func (s *Session) mustYield() bool {
 	if s.Loop.pushedBytes < maxPushPerTurn {
 		return false
 	}
-	if !s.Conn.Paused() { // a paused connection redelivers its input when it resumes
+	// Have the remaining input delivered again. For a paused connection, that happens anyway when it resumes.
+	if !s.Conn.Paused() {
 		s.Conn.ResumeRead()
 	}
 	return true
@@ -527,7 +535,7 @@ func (e *Engine) Tick(nl *netpoll.Loop, now time.Time) (mayIdle bool) {
 		do(l)
 	}
 	l.Enter()
-	mayIdle = len(e.Hooks.ticks) == 0 && !e.Conditions.Any(postponing)
+	mayIdle = len(e.Hooks.ticks) == 0 && !e.Conditions.Any(postponingConditions)
 	for i := len(l.Sessions) - 1; i >= 0; i-- {
 		s := l.Sessions[i]
 		s.tick()
@@ -535,14 +543,14 @@ func (e *Engine) Tick(nl *netpoll.Loop, now time.Time) (mayIdle bool) {
 	}
 	l.publish()
 	l.shrinkArgv()
-	l.expireHotKeySearch()
+	l.expireHotKeysSession()
 	l.evictClients()
 	if !e.Conditions.Any(ScriptBusy) {
 		l.expirePause()
 	}
 	l.Leave()
 	l.mayIdle.Store(mayIdle)
-	if l.wakeCron { // deferred to the tick, so that it does not delay a reply
+	if l.wakeCron { // done here rather than when the input arrived, so that it does not delay a reply
 		l.wakeCron = false
 		e.Cron.Wake()
 	}

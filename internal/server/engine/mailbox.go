@@ -7,10 +7,11 @@ import (
 
 // mailbox is a FIFO queue through which other goroutines send output to an event loop's sessions: pub/sub messages,
 // MONITOR lines, replies to blocked commands, and invalidation messages. Each message has a payload of two parts, such
-// as a channel name and a text. All payloads are stored back to back in one buffer:
+// as a channel name and a text. All payloads are stored back to back in one buffer. For the message "hi" on the channel
+// "news":
 //
-//	messages   {Deliver, 4, 2} {Deliver, ...}    a function and the lengths of the two parts
-//	text       newshi ...                        here "news" and "hi"
+//	messages   {Deliver, 4, 2} ...    a function and the lengths of the two parts
+//	text       newshi ...             the parts "news" and "hi"
 type mailbox struct {
 	mu           sync.Mutex
 	messages     []Message
@@ -18,8 +19,9 @@ type mailbox struct {
 	wakeupPosted bool // a wakeup has been posted to the loop and has not started
 	nonEmpty     atomic.Bool
 
-	// These fields belong to the loop. They hold the messages that it has fetched, and its position in those messages.
-	spare       []Message
+	// Only the loop accesses these fields. They hold the messages that the loop has taken from the queue, and its
+	// position in those messages.
+	fetched     []Message
 	fetchedText []byte
 	next        int // index of the next message in fetched
 	nextText    int // offset of the next payload in fetchedText
@@ -52,7 +54,7 @@ func (l *Loop) Mail(m Message, first, second []byte) {
 	b.nonEmpty.Store(true)
 	b.mu.Unlock()
 	if needsWakeup {
-		l.Post(l.mailWakeup) // a stopped loop has no sessions, so failure is harmless
+		l.Post(l.mailWakeup) // Post fails only if the loop has stopped, and then it has no sessions
 	}
 }
 
@@ -95,32 +97,32 @@ func (l *Loop) DrainMailbox() {
 // first fetches the new messages.
 func (l *Loop) fetchMail() bool {
 	b := &l.box
-	if b.next < len(b.spare) {
+	if b.next < len(b.fetched) {
 		return true
 	}
 	if !b.nonEmpty.Load() {
 		return false
 	}
-	spare, text := b.spare[:0], b.fetchedText[:0]
+	spare, text := b.fetched[:0], b.fetchedText[:0]
 	if cap(spare) > maxRetainedMessages || cap(text) > maxRetainedMailBytes {
 		spare, text = nil, nil
 	}
 	b.mu.Lock()
-	b.spare, b.messages = b.messages, spare
+	b.fetched, b.messages = b.messages, spare
 	b.fetchedText, b.text = b.text, text
 	b.nonEmpty.Store(false)
 	b.mu.Unlock()
 	b.next, b.nextText = 0, 0
-	return len(b.spare) > 0
+	return len(b.fetched) > 0
 }
 
 func (l *Loop) deliverNext() {
 	b := &l.box
-	m := b.spare[b.next]
+	m := b.fetched[b.next]
 	first := b.fetchedText[b.nextText:][:m.first]
 	second := b.fetchedText[b.nextText+m.first:][:m.second]
 	b.next++
 	b.nextText += m.first + m.second
-	b.spare[b.next-1].Arg = nil // the reused buffer must not keep the argument alive
+	b.fetched[b.next-1].Arg = nil // the reused buffer must not keep the argument alive
 	m.Deliver(l, m.Arg, first, second)
 }

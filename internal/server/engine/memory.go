@@ -27,9 +27,9 @@ func (e *Engine) MemoryOverLimit() int64 {
 	return e.UsedMemory() - e.NotCountedMemory() - int64(e.Cfg.Maxmemory)
 }
 
-// NotCountedMemory returns the part of UsedMemory that must not cause eviction. That includes the replication buffers
-// of slow replicas, which eviction would only enlarge, and memory that will soon be released as a result of earlier
-// deletions.
+// NotCountedMemory returns the part of UsedMemory that must not cause eviction. It includes the replication buffers of
+// slow replicas, because each evicted key adds a deletion to those buffers and makes them larger. It also includes
+// memory that will soon be released as a result of earlier deletions.
 func (e *Engine) NotCountedMemory() int64 {
 	if e.Hooks.Reclaimable == nil {
 		return e.ReplicaBufferMemory()
@@ -56,7 +56,8 @@ func (e *Engine) PeakMemory(sample int64) int64 {
 	}
 }
 
-// runtimeHeap describes the memory of the Go runtime in bytes, excluding any arenas allocated from it.
+// runtimeHeap describes the memory of the Go runtime in bytes. It excludes any arenas (the memory regions that store
+// the keyspace) that were allocated on the Go heap.
 type runtimeHeap struct {
 	Objects int64 // live objects and uncollected garbage
 	Spans   int64 // spans in use, and stacks

@@ -26,7 +26,7 @@ type monitors struct {
 // monitor implements MONITOR.
 func monitor(s *Session, c *command.Ctx) {
 	if s.monitoring {
-		return // without a reply, as in Redis
+		return // a repeated MONITOR gets no reply, as in Redis
 	}
 	s.monitoring = true
 	l := s.Loop
@@ -67,8 +67,8 @@ func (l *Loop) feedMonitors(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	}
 }
 
-// FeedMonitorsScript sends a script command to all MONITOR clients. It is called before the script runs, so that the
-// command precedes the script's own commands.
+// FeedMonitorsScript sends a command that runs a script, such as EVAL, to all MONITOR clients. It is called before the
+// script runs, so that the command appears before the commands that the script calls.
 func (l *Loop) FeedMonitorsScript(s *Session, c *command.Ctx) {
 	if l.Engine.monitors.total.Load() != 0 {
 		l.feedMonitors(s, c, c.Row)

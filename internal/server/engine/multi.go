@@ -45,14 +45,15 @@ type transaction struct {
 	ends     []int
 	args     [][]byte
 
-	db         int            // the database that will be selected after the queued commands
-	flags      cmdtable.Flags // the flags that at least one queued command has
-	lacks      cmdtable.Flags // the flags that at least one queued command lacks
-	runsScript bool           // a command runs a script or function
-	aborted    bool           // a command was rejected, so EXEC will fail
+	db           int            // the database that will be selected after the queued commands
+	flags        cmdtable.Flags // the flags that at least one queued command has
+	missingFlags cmdtable.Flags // the flags that at least one queued command lacks
+	runsScript   bool           // a command runs a script or function
+	aborted      bool           // a command was rejected, so EXEC will fail
 
-	exec                [][]byte // the command line of EXEC; nil before EXEC
-	conditions, watched int      // where the keys of EXEC's conditions and the watched keys start in Ctx.Keys
+	exec [][]byte // the command line of EXEC; nil before EXEC
+	// indexes in Ctx.Keys of the first key of EXEC's conditions (such as IFEQ), and of the first watched key
+	firstConditionKey, firstWatchedKey int
 }
 
 type queuedCommand struct {
@@ -75,7 +76,7 @@ func (t *transaction) queue(row *cmdtable.Row, flags cmdtable.Flags, argv [][]by
 	}
 	t.commands = append(t.commands, queuedCommand{row: row, args: len(t.ends)})
 	t.flags |= flags
-	t.lacks |= ^flags
+	t.missingFlags |= ^flags
 	t.runsScript = t.runsScript || runsScript(row)
 }
 

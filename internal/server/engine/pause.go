@@ -24,13 +24,13 @@ const (
 	PausedByShutdown
 	PausedByFailover
 	PausedByCluster  // after a process stall, until the cluster confirms that this node is still a master
-	PausedByReplicas // after a process stall, until enough replicas have responded
+	PausedByReplicas // after a process stall, until enough replicas for min-replicas-to-write have responded
 	pauseReasons
 )
 
 // pause is the state of client pauses. Affected commands are postponed until the pause times out or is ended, for
-// example by CLIENT UNPAUSE. Keys neither expire nor are evicted meanwhile. It is written with the gate (the global
-// big-reader lock) held exclusively.
+// example by CLIENT UNPAUSE. Keys neither expire nor are evicted meanwhile. The fields are written with the gate (the
+// global big-reader lock) held exclusively.
 type pause struct {
 	Kind pauseKind // the strictest kind over all reasons
 	end  int64     // when that kind ends, in Unix ms
@@ -165,7 +165,7 @@ func (e *Engine) ResumePostponed() {
 func (s *Session) resume() {
 	s.postponed = false
 	conn := s.Conn
-	conn.Loop().Post(conn.ResumeRead) // a stopped loop has already closed the connection
+	conn.Loop().Post(conn.ResumeRead) // Post fails only if the loop has stopped, and then the connection is closed
 }
 
 // expirePause ends a pause that has timed out. The loop must be inside the gate.
@@ -178,8 +178,8 @@ func (l *Loop) expirePause() {
 	l.Worker.OpenGate()
 }
 
-// mustWait reports whether a command has to be postponed because of a pause or a script debugging session. This also
-// applies to a command that a transaction would only queue.
+// mustWait reports whether a command has to be postponed because of a pause or a script debugging session. Inside
+// MULTI, such a command has to wait even though it would only be queued.
 func (s *Session) mustWait(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
 	if e.Conditions.Any(ScriptBusy) && e.Hooks.Scripts.IsDebugging() && row.Flags&cmdtable.AllowBusy == 0 {
@@ -188,7 +188,8 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 	if e.Conditions.Any(pausesSlots) && s.writesPausedSlots(row) {
 		return true
 	}
-	// replicas are exempt, because the pause may be waiting for their acknowledgments
+	// Replicas are exempt, because a failover or shutdown pauses clients while it waits for the replicas'
+	// acknowledgments.
 	if e.Pause.Kind == NotPaused || s.IsReplica() {
 		return false
 	}

@@ -21,7 +21,7 @@ func (s *Session) Push(msg []byte) {
 	s.traffic.output += int64(len(msg))
 	lim := &l.Engine.Cfg.ClientOutputBufferLimit[s.Class]
 	n := s.Conn.Unsent()
-	// the connection is backed up, so the message counts as client memory
+	// If the client is not keeping up, the message stays buffered, so count it as client memory.
 	if s.Buffers.Backlog > 0 || s.Conn.HasBacklog() {
 		s.Buffers.Backlog = n
 		s.CountMemory()
@@ -68,7 +68,7 @@ func (l *Loop) EnforceClientLimits() {
 }
 
 // Post schedules f to run on the session's loop.
-func (s *Session) Post(f func()) { s.Conn.Loop().Post(f) } // a stopped loop has already closed the connection
+func (s *Session) Post(f func()) { s.Conn.Loop().Post(f) } // if the loop has stopped, f is dropped
 
 // WriteAsync writes text to the session's connection. Any goroutine may call it.
 func (s *Session) WriteAsync(text string) {

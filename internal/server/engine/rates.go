@@ -49,7 +49,7 @@ func (r *Rates) sample(s *Engine, now time.Time) {
 			sum += l.published[i].Load()
 		}
 		switch i {
-		case RateReplInput: // counted globally, because some replication input is read outside the loops
+		case RateReplInput: // counted globally, because some replication input is read outside the event loops
 			sum = s.Counters.ReplInput.Load()
 		case RateTurns:
 			sum = int64(loops.Turns)
@@ -83,7 +83,8 @@ func (r *Rates) Get(i int) (perSec int64) {
 	return perSec / int64(len(r.samples[i]))
 }
 
-// idleCommandsPerSec is the rate below which commands are assumed to come from monitoring and replication.
+// idleCommandsPerSec is the command rate below which the server counts as idle. It is not zero, because monitoring and
+// replication send a few commands even to an idle server.
 const idleCommandsPerSec = 10
 
 // isIdle reports whether the server has had almost no commands during the sampled period.
@@ -92,6 +93,7 @@ func (r *Rates) isIdle() bool { return r.Get(RateCommands) < idleCommandsPerSec 
 func (r *Rates) reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	turns, work := r.prev[RateTurns], r.prev[RateWork] // these counters are never reset
+	// CONFIG RESETSTAT does not reset the counters behind these two rates, so keep their previous values.
+	turns, work := r.prev[RateTurns], r.prev[RateWork]
 	r.prev, r.samples = [rateCount]int64{RateTurns: turns, RateWork: work}, [rateCount][16]int64{}
 }

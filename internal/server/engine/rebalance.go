@@ -6,7 +6,8 @@ import "vermilion/internal/net/netpoll"
 // (the global big-reader lock) exclusively, so no other thread sees a session in transit.
 func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 	l := e.Loops[from.Index]
-	if e.Conditions.Any(ScriptBusy) { // a loop may be about to resume a suspended script
+	// a loop may be about to resume a session's suspended script, so no session may move
+	if e.Conditions.Any(ScriptBusy) {
 		return
 	}
 	l.Worker.Exclusively(func() {

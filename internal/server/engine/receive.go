@@ -7,9 +7,10 @@ import "vermilion/internal/cmdtable"
 // counts as client memory until the command has run.
 
 const (
-	optionsReserve    = 128      // bytes after the value, for its CRLF and options such as EX 10
-	receiveTimeoutMs  = 1000     // after this time, a client that is still sending is switched to an ordinary buffer
-	maxReceiveInPlace = 16 << 20 // in bytes; for a larger value, the switch to an ordinary buffer would stall the loop
+	optionsReserve = 128 // bytes reserved after the value, for its CRLF and options such as EX 10
+	// after this time, the input of a client that is still sending is copied to an ordinary buffer
+	receiveTimeoutMs  = 1000
+	maxReceiveInPlace = 16 << 20 // in bytes; copying a larger value after receiveTimeoutMs would stall the event loop
 )
 
 // valueArgIndex returns the index of the argument that a command stores as the string value of its first key, or 0.
@@ -27,7 +28,7 @@ func valueArgIndex(row *cmdtable.Row) int {
 // such as SET whose large value is still arriving.
 func (s *Session) receiveInPlace(unparsed []byte) {
 	l := s.Loop
-	if !s.zeroCopy || s.Conn.HasReceiveBuffer() || s.halted() || s.replicates() || s.multi != nil ||
+	if !s.zeroCopy || s.Conn.HasReceiveBuffer() || s.halted() || s.isReplicationSource() || s.multi != nil ||
 		l.Engine.Conditions.Any(ScriptBusy|IsLoading) || len(unparsed) >= s.Parser.Want() {
 		return
 	}

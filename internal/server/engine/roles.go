@@ -10,13 +10,13 @@ import (
 
 // Scripts is the engine's interface to the scripting subsystem. It is used only for commands such as EVAL and FCALL.
 type Scripts interface {
-	// EffectiveRow returns the command table entry to use for the admission checks, with the flags that the script
-	// declares.
+	// EffectiveRow returns the command table entry that decides whether the command is refused or postponed. The entry
+	// has the flags that the script declares.
 	EffectiveRow(l *Loop, row *cmdtable.Row, argv [][]byte) *cmdtable.Row
 	// KeyScoped reports whether the script needs only the locks of its declared keys.
 	KeyScoped(s *Session, row *cmdtable.Row, argv [][]byte) bool
-	// Run runs a command that may run a script. It returns false if the script was slow and has been suspended; the
-	// session then waits for it.
+	// Run runs a command that may run a script. It returns false if the script was slow and has been suspended so that
+	// the event loop can answer other clients. The session then waits for the script to end.
 	Run(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool)
 	// BusyError returns the error that other clients get while a script is suspended.
 	BusyError() string
@@ -97,8 +97,8 @@ type Subscriber interface {
 	Count(kind channels.Kind) int
 	// Bytes returns the memory used by the subscriptions.
 	Bytes() int64
-	// RevokeDataSubscriptions cancels the subscriptions that expose keyspace data, and sends the client the reason. It
-	// must be called on the session's loop.
+	// RevokeDataSubscriptions cancels the subscriptions that expose keyspace data, such as those of FT.WATCH, and sends
+	// the client the reason. It must be called on the session's loop.
 	RevokeDataSubscriptions(reason string)
 	// Leave cancels all subscriptions. It is called on the session's loop inside the gate, or with the gate held
 	// exclusively.
@@ -112,7 +112,8 @@ type TrackingClient interface {
 	TrackKeys(c *command.Ctx, row *cmdtable.Row)
 	// Replied is called when the reply to a command is complete.
 	Replied()
-	// Served is called on loop l after l has served the session's blocked command.
+	// Served is called after loop l has run the session's blocked command. It is called on l, which need not be the
+	// session's loop.
 	Served(l *Loop)
 	// Redirection returns the ID of the client that receives the invalidations, 0 if this client receives them itself,
 	// or -1 if tracking is off.

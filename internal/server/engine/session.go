@@ -62,8 +62,9 @@ type Session struct {
 	offloaded      *offloadedTask // the task of its suspended command, or nil
 	endMigrateTurn func()         // set while its MIGRATE is postponed; see callMigrate
 
-	pinned       []keyspace.PinnedBuffer // the values of unsent zero-copy replies, oldest first
-	receiveStart int64                   // when receiveInPlace last switched the input buffer, in Unix ms
+	// the values of unsent zero-copy replies, which are kept unchanged in the keyspace; oldest first
+	pinned       []keyspace.PinnedBuffer
+	receiveStart int64 // when receiveInPlace last switched the input buffer, in Unix ms
 
 	traffic     traffic
 	replyBuffer replyBuffer
@@ -91,12 +92,12 @@ type clientSettings struct {
 	ScriptDebug  scriptDebugMode // SCRIPT DEBUG
 }
 
-// bufferSizes are the sizes of a connection's buffers in bytes, as of the end of the last batch.
+// bufferSizes are the sizes of a connection's buffers in bytes, as of the end of the last batch of pipelined commands.
 type bufferSizes struct {
 	Unread   int // input that has not been parsed
 	InputCap int // capacity of the input buffer
 	Unsent   int // output that has not been written
-	Backlog  int // output that the kernel had not accepted at the start of the last batch, or at the last tick
+	Backlog  int // output that the kernel had not yet accepted; updated at the start of a batch and on each tick
 }
 
 // IsClosed reports whether the session has been removed from the list of clients.
@@ -158,8 +159,8 @@ func newSession(l *Loop, c *netpoll.Conn) *Session {
 	}
 }
 
-// brief identifies the client in log lines.
-func (s *Session) brief() string {
+// logName identifies the client in log lines.
+func (s *Session) logName() string {
 	return fmt.Sprintf("id=%d addr=%s", s.ID, s.Conn.RemoteAddr())
 }
 
@@ -238,7 +239,7 @@ func (s *Session) overInputLimit(unread int) bool {
 	if s.multi != nil {
 		waiting += len(s.multi.text)
 	}
-	if waiting <= e.Cfg.ClientQueryBufferLimit || s.Closing || s.replicates() || s.Auth.Peer {
+	if waiting <= e.Cfg.ClientQueryBufferLimit || s.Closing || s.isReplicationSource() || s.Auth.Peer {
 		return false
 	}
 	s.Buffers.Unread = unread
@@ -273,7 +274,8 @@ func (s *Session) replyMax(unsent int) int {
 	return int(max(1, maxReplyBuffer+int64((hard-1)/replyBlock*replyBlock)-int64(unsent)))
 }
 
-// maxUnauthenticatedOutput is the output limit in bytes for an unauthenticated client, which gets only errors.
+// maxUnauthenticatedOutput is the output limit in bytes for an unauthenticated client. It can be small, because such a
+// client gets only errors.
 const maxUnauthenticatedOutput = 1 << 10
 
 // overOutputLimit disconnects the client if its unsent output exceeds client-output-buffer-limit, and reports whether
@@ -288,7 +290,7 @@ func (s *Session) overOutputLimit(unsent int) bool {
 		return false
 	}
 	s.Loop.Engine.Log.Warningf("Client %s closed for overcoming of output buffer limits.", s.InfoForLog())
-	s.Loop.Count.ObufKills++
+	s.Loop.Count.OutputBufferKills++
 	s.Kill(ErrOutputBuffer)
 	return true
 }
@@ -308,8 +310,8 @@ func (s *Session) ExceedsOutputLimit(lim *config.OutputBufferLimit, unsent int64
 	return hard || soft
 }
 
-// SilentFor returns the milliseconds since the client's last input or the end of the last process stall, whichever is
-// later.
+// SilentFor returns the milliseconds since the client's last input. If the whole process has stalled since then, it
+// counts from the end of the stall, because no input could be read during the stall.
 func (s *Session) SilentFor(nowMs int64) int64 {
 	return nowMs - max(s.lastActive, s.Loop.Engine.lastStallEnd)
 }
@@ -368,7 +370,8 @@ func (s *Session) KillAsync(w *keyspace.Worker, err error) {
 	}
 	s.Loop.detach(s)
 	conn := s.Conn
-	conn.Loop().Post(func() { conn.Close(err) }) // a stopped loop has already closed the connection
+	// Post fails only if the loop has stopped, and then the connection is closed
+	conn.Loop().Post(func() { conn.Close(err) })
 }
 
 // KillOnBehalfOf closes s at the request of another session, as in CLIENT KILL. If caller is s itself, s is closed

@@ -10,12 +10,12 @@ import (
 )
 
 // A shard of the keyspace can fill up before maxmemory is reached: it holds at most shard-max-size bytes (32 GiB by
-// default), the address space may be limited, or the system may be out of memory. A handler cannot stop halfway, so
-// before the engine runs a command that may add a lot of data, it checks the capacity of the command's shards. While
-// any shard is nearly full, the engine checks every command.
+// default), the address space may be limited, or the system may be out of memory. A command handler cannot stop halfway
+// when an allocation fails. Before the engine runs a command that may add a lot of data, it therefore checks the
+// capacity of the command's shards. While any shard is nearly full, the engine checks every command.
 
 // Requests of at least largeRequestBytes get a capacity check. The check assumes that each argument becomes an element
-// of a collection, and needs argumentOverhead bytes in addition to its data.
+// of a collection, and that each element takes argumentOverhead bytes in addition to its data.
 const (
 	largeRequestBytes = 64 << 10
 	argumentOverhead  = 64

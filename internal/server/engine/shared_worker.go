@@ -7,12 +7,13 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// sharedWorker is a keyspace worker for goroutines that have none of their own.
+// sharedWorker is a keyspace.Worker that background goroutines take turns to use. A goroutine needs a worker to enter
+// the gate, that is, to hold the global lock in shared mode.
 type sharedWorker struct {
 	mu sync.Mutex       // held during WithGate
 	w  *keyspace.Worker // created on first use
-	// writing requires both mu and the exclusive gate; reading requires mu or being inside the gate (holding the global
-	// lock in shared mode)
+	// disabled is set by DisableWithGate. A writer must hold mu and must hold the gate exclusively. A reader must hold
+	// either mu or the gate.
 	disabled bool
 }
 

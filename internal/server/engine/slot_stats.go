@@ -10,7 +10,7 @@ import (
 // SlotStats holds the counters of CLUSTER SLOT-STATS for one slot.
 type SlotStats struct {
 	Us      int64 // CPU time in µs
-	In, Out int64 // bytes of requests; bytes of replies and of replication output
+	In, Out int64 // In counts the bytes of requests. Out counts the bytes of replies and of replication output.
 }
 
 // slotCounter holds one event loop's per-slot statistics. It exists only if cluster-slot-stats-enabled is set. Commands
@@ -34,7 +34,7 @@ func newSlotCounter(cfg *config.Config) *slotCounter {
 func (l *Loop) beginSlotStats(s *Session, c *command.Ctx) {
 	u := l.slots
 	u.current, u.mark, u.replicated = l.Slot, len(c.Buf), l.Worker.Record.ReplicatedBytes
-	if s.Roles.Master == nil { // Redirect has set l.Slot
+	if s.Roles.Master == nil { // Redirect has set l.Slot, except for commands from the master
 		return
 	}
 	u.current = -1

@@ -24,9 +24,9 @@ const (
 	errSlotPaused    = "TRYAGAIN The slot is about to move to another node"
 )
 
-// replicates reports whether the session applies the command stream of a master or of a migration source. Size limits
-// do not apply to such a stream, because the other server has already accepted its commands.
-func (s *Session) replicates() bool { return s.Roles.Master != nil || s.Roles.Importer != nil }
+// isReplicationSource reports whether the client is this server's master or the source of a slot migration. Size limits
+// do not apply to the commands of such a client, because the other server has already accepted them.
+func (s *Session) isReplicationSource() bool { return s.Roles.Master != nil || s.Roles.Importer != nil }
 
 // importsData reports whether the command is a write from the source of a slot migration.
 func (s *Session) importsData(row *cmdtable.Row) bool {
@@ -69,8 +69,10 @@ func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *Pa
 }
 
 // writesPausedSlots reports whether a command may write to a slot whose writes are paused because its owner is about to
-// change. Redirect must have set Loop.Slot. A script whose declared keys are in another slot is allowed to run. If it
-// then writes to a paused slot, it gets an error, just as it would after the change of owner.
+// change. Redirect must have set Loop.Slot.
+//
+// For a script with declared keys, only the slot of those keys counts. If the script then writes to an undeclared key
+// in a paused slot, it gets an error, just as it would after the change of owner.
 func (s *Session) writesPausedSlots(row *cmdtable.Row) bool {
 	l := s.Loop
 	if !s.hasFlag(row, cmdtable.Write|cmdtable.MayReplicate) {
@@ -85,7 +87,8 @@ func (s *Session) writesPausedSlots(row *cmdtable.Row) bool {
 	return l.Slot < 0 && (row.Flags&cmdtable.Write != 0 || s.mayRunScript(row))
 }
 
-// writesWithoutKeys reports whether the transaction has a command like FLUSHALL.
+// writesWithoutKeys reports whether the transaction has a write command that names no keys, such as FLUSHALL, and may
+// therefore affect any slot.
 func (t *transaction) writesWithoutKeys(e *Engine) bool {
 	for _, q := range t.commands {
 		if q.row.Flags&cmdtable.Write != 0 && !e.routed[q.row.ID] {

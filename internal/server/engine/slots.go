@@ -23,10 +23,11 @@ type SlotMap struct {
 	Moves  map[int]SlotMove
 	Down   bool
 
-	// While a slot migration transfers ownership, writes to the Paused slots wait. Commands on the Uncertain slots, for
-	// which the outcome of the transfer is unknown, are refused.
+	// While an atomic slot migration transfers ownership, its slots are in Paused, and writes to them wait. If the
+	// outcome of the transfer is unknown, the slots are in Uncertain, and commands on them are refused.
 	Paused, Uncertain cluster.SlotSet
-	// Hidden slots belong to other nodes, but may have keys on this node that are being imported or deleted.
+	// Hidden holds slots that belong to other nodes, but may have keys on this node that are being imported or deleted.
+	// Clients do not see those keys.
 	Hidden cluster.SlotSet
 
 	Self      *Endpoint
@@ -54,15 +55,15 @@ type Endpoint struct {
 	Port, TLSPort int // for clients without and with TLS, respectively
 }
 
-// Audience describes how the client is connected, which determines the addresses that it is given.
-func (s *Session) Audience() cluster.ClientTransport {
+// Transport describes how the client is connected, which determines the node addresses that it is given.
+func (s *Session) Transport() cluster.ClientTransport {
 	return cluster.ClientTransport{TLS: s.Conn.TLS, IPv6: s.Conn.Remote.Addr().Is6()}
 }
 
 // Update copies the slot assignment from the cluster state.
 func (m *SlotMap) Update(s *cluster.State) {
 	ends := make(map[*cluster.Node]*Endpoint, len(s.Nodes()))
-	self, master, former := m.Self, m.Master, m.endpoints
+	self, master, prevEndpoints := m.Self, m.Master, m.endpoints
 	for _, n := range s.Nodes() {
 		end := Endpoint{
 			ID:       n.ID,
@@ -72,9 +73,10 @@ func (m *SlotMap) Update(s *cluster.State) {
 			Port:     s.ClientPort(n, cluster.ClientTransport{}),
 			TLSPort:  s.ClientPort(n, cluster.ClientTransport{TLS: true}),
 		}
-		endpoint := former[n]
+		endpoint := prevEndpoints[n]
 		if endpoint == nil || *endpoint != end {
-			endpoint = new(end) // allocate a copy here, so that unchanged endpoints cost no allocation
+			// copy end instead of taking its address, so that an unchanged endpoint costs no allocation
+			endpoint = new(end)
 		}
 		ends[n] = endpoint
 	}
@@ -83,7 +85,7 @@ func (m *SlotMap) Update(s *cluster.State) {
 	var end, prevEnd *Endpoint // the owner's current and previous endpoint
 	for slot := range cluster.Slots {
 		if n := s.Owner(slot); n != owner { // adjacent slots usually have the same owner
-			owner, end, prevEnd = n, ends[n], former[n]
+			owner, end, prevEnd = n, ends[n], prevEndpoints[n]
 		}
 		if prevOwner := m.Owner[slot]; prevOwner != end {
 			if prevOwner != prevEnd && prevOwner != nil && (prevOwner == self || prevOwner == master) && end != m.Self {
@@ -148,7 +150,7 @@ const (
 
 // redirection returns the error that redirects a client to e. code is MOVED or ASK.
 func (e *Endpoint) redirection(s *Session, code string, slot int) string {
-	ip, port, client := e.IP, e.Port, s.Audience()
+	ip, port, client := e.IP, e.Port, s.Transport()
 	if client.IPv6 {
 		ip = e.IPv6
 	}
@@ -255,8 +257,8 @@ func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []key
 	if owner == nil {
 		return ErrSlotUnbound
 	}
-	sharded := isSharded(row) || row == ExecRow && s.multi != nil &&
-		slices.ContainsFunc(s.multi.commands, func(q queuedCommand) bool { return isSharded(q.row) })
+	sharded := isShardPubSub(row) || row == ExecRow && s.multi != nil &&
+		slices.ContainsFunc(s.multi.commands, func(q queuedCommand) bool { return isShardPubSub(q.row) })
 	if m.Down {
 		switch {
 		case sharded && cfg.ClusterAllowPubsubshardWhenDown:
@@ -272,7 +274,8 @@ func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []key
 	if m.Uncertain.Has(slot) {
 		return errSlotUncertain
 	}
-	if c.InScript && m.Paused.Has(slot) && s.Writes(row) { // a key that the script has not declared
+	// a command of a script, on a key that the script has not declared
+	if c.InScript && m.Paused.Has(slot) && s.Writes(row) {
 		return errSlotPaused
 	}
 	if move, ok := m.Moves[slot]; ok {
@@ -302,8 +305,8 @@ func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []key
 	return owner.redirection(s, "MOVED", slot)
 }
 
-// isSharded reports whether the command operates on shard channels, which replicas also serve.
-func isSharded(row *cmdtable.Row) bool {
+// isShardPubSub reports whether the command operates on shard channels, which replicas also serve.
+func isShardPubSub(row *cmdtable.Row) bool {
 	return row == ssubscribeRow || row == sunsubscribeRow || row == SPublishRow
 }
 
@@ -315,14 +318,15 @@ func (s *Session) countMissingKeys(
 ) (missing, total int, sameDB bool) {
 	l, db := s.Loop, c.DB
 	if s.multi != nil && row != ExecRow && !c.InScript && l.Worker.Space().Databases() > 1 {
-		return 0, len(keys), true // the command may be queued after a SELECT; EXEC will check
+		// a SELECT may be queued before the command, so its database is unknown; EXEC will check
+		return 0, len(keys), true
 	}
 	if !locked {
 		l.Worker.Lock(db, keys)
 		defer l.Worker.Unlock()
 	}
 	if row != ExecRow || s.multi == nil {
-		return l.countMissing(db, keys), len(keys), !l.leavesDB(db, row, c.Args)
+		return l.countMissing(db, keys), len(keys), !l.crossesDB(db, row, c.Args)
 	}
 	from := 0
 	for _, q := range s.multi.commands {
@@ -333,7 +337,7 @@ func (s *Session) countMissingKeys(
 				db = l.Worker.Space().DB(int(n))
 			}
 		}
-		if l.leavesDB(db, q.row, argv) {
+		if l.crossesDB(db, q.row, argv) {
 			return 0, 0, false
 		}
 		keys = l.AppendKeys(nil, q.row, argv)
@@ -353,8 +357,8 @@ func (l *Loop) countMissing(db *keyspace.DB, keys []keyspace.Key) (n int) {
 	return n
 }
 
-// leavesDB reports whether there are several databases and the command is MOVE, or COPY to a database other than db.
-func (l *Loop) leavesDB(db *keyspace.DB, row *cmdtable.Row, argv [][]byte) bool {
+// crossesDB reports whether there are several databases and the command is MOVE, or COPY to a database other than db.
+func (l *Loop) crossesDB(db *keyspace.DB, row *cmdtable.Row, argv [][]byte) bool {
 	if row != moveRow && row != copyRow || l.Worker.Space().Databases() == 1 {
 		return false
 	}
@@ -378,7 +382,7 @@ func (s *Session) recheckSlot(c *command.Ctx, row *cmdtable.Row) string {
 		if s.multi == nil || s.multi.exec == nil { // EXEC will fail
 			return ""
 		}
-		keys = keys[:s.multi.watched]
+		keys = keys[:s.multi.firstWatchedKey]
 	}
 	if len(keys) == 0 {
 		return ""

@@ -67,11 +67,12 @@ func (l *Loop) cpuUsed() int64 { return int64(l.Engine.Poll.Loops()[l.Index].CPU
 const minOffCPUNs = int64(10 * time.Millisecond)
 
 // cpuTime returns an upper bound on the CPU time of a command that has just taken ns nanoseconds, or 0 if no bound is
-// known. The result is not exact because CPU time is measured per turn (event loop iteration), and the thread may have
-// been descheduled earlier in the turn.
+// known. CPU time is measured only per turn (event loop iteration), so it is not known when in the turn the thread was
+// off the CPU. cpuTime assumes that as much of that time as possible came before the command.
 func (l *Loop) cpuTime(ns int64) int64 {
 	elapsed := l.Clock.Now() - l.turn.began
-	if l.turn.cpu == 0 || ns < minOffCPUNs || ns > elapsed { // a suspended script can span several turns
+	// ns can exceed elapsed, because a suspended script can span several turns
+	if l.turn.cpu == 0 || ns < minOffCPUNs || ns > elapsed {
 		return 0
 	}
 	offCPU := elapsed - (l.cpuUsed() - l.turn.cpu)

@@ -20,13 +20,14 @@ import (
 //	cron ──────────┼──> DetectStall: no check for a second?  ──> Hooks.AfterStall
 //	cluster bus ───┘                 system clock stepped?   ──> Hooks.ClockStepped
 //
-// A subsystem that has to confirm its role with other servers pauses the clients meanwhile. For commands that were
-// running during the stall, see confirmReplies.
+// After a stall, a subsystem may have to confirm with other servers that this server is still a master. It pauses the
+// clients until then. For commands that were running during the stall, see confirmReplies.
 
 const (
 	// stallThreshold is the shortest gap between two checks that counts as a stall.
 	stallThreshold = 2 * CronPeriodIdle
-	// clockStepThreshold is the smallest step of the system clock that is handled. Smaller steps accumulate.
+	// clockStepThreshold is the smallest step of the system clock that is handled. Smaller steps accumulate until their
+	// sum reaches the threshold.
 	clockStepThreshold = 100 * time.Millisecond
 )
 
@@ -36,7 +37,7 @@ const (
 func (e *Engine) DetectStall(w *keyspace.Worker) {
 	last, now := e.lastStallCheck.Load(), time.Now()
 	uptime := int64(now.Sub(e.Lifecycle.Started))
-	if uptime-last < int64(stallThreshold) && e.clockError(now).Abs() < clockStepThreshold {
+	if uptime-last < int64(stallThreshold) && e.unhandledClockStep(now).Abs() < clockStepThreshold {
 		e.lastStallCheck.CompareAndSwap(last, max(last, uptime))
 		return
 	}
@@ -45,13 +46,14 @@ func (e *Engine) DetectStall(w *keyspace.Worker) {
 		defer w.OpenGate()
 	}
 	now = time.Now()
-	stall, step := now.Sub(e.Lifecycle.Started)-time.Duration(e.lastStallCheck.Load()), e.clockError(now)
+	stall, step := now.Sub(e.Lifecycle.Started)-time.Duration(e.lastStallCheck.Load()), e.unhandledClockStep(now)
 	if step.Abs() >= clockStepThreshold {
 		e.clockSteps += step
 		e.applyClockStep(step)
 	}
 	stall = max(stall, step)
-	if stall >= stallThreshold { // a suspended machine shows up as a forward step of the clock
+	// stall includes step, because a suspended machine shows up as a forward step of the clock
+	if stall >= stallThreshold {
 		w.Now = e.Space.Now().UnixMilli()
 		e.lastStallEnd = w.Now
 		for _, f := range e.Hooks.AfterStall {
@@ -61,8 +63,8 @@ func (e *Engine) DetectStall(w *keyspace.Worker) {
 	e.lastStallCheck.Store(int64(time.Since(e.Lifecycle.Started)))
 }
 
-// clockError returns how far the system clock has stepped, not counting the steps that have been handled.
-func (e *Engine) clockError(now time.Time) time.Duration {
+// unhandledClockStep returns how far the system clock has stepped, not counting the steps that have been handled.
+func (e *Engine) unhandledClockStep(now time.Time) time.Duration {
 	return time.Duration(now.UnixNano()-e.Lifecycle.Started.UnixNano()) - now.Sub(e.Lifecycle.Started) - e.clockSteps
 }
 
@@ -105,13 +107,14 @@ func ShiftTimeAtomic(t *atomic.Int64, delta int64) {
 	}
 }
 
-// confirmReplies prevents a master from acknowledging writes that may have been lost in a failover. It is called
-// outside the gate, before the replies are sent, at the end of a turn (event loop iteration) that was long enough to
-// contain a stall.
+// confirmReplies prevents a master from acknowledging writes that may have been lost in a failover. It is called at the
+// end of a turn (event loop iteration) that was long enough to contain a stall. It runs outside the gate, before the
+// replies are sent.
 //
-// A cluster node waits here until it knows whether a replica has replaced it. If so, the new master may lack the latest
-// writes, so the writers' connections are closed without a reply. The same check is not possible for
-// min-replicas-to-write, because this very loop may have to read the replicas' acknowledgments.
+// A cluster node waits here until it has learned whether a replica has replaced it. If so, the new master may lack the
+// latest writes, so the writers' connections are closed without a reply. A master with min-replicas-to-write cannot
+// wait for its replicas in the same way, because their acknowledgments may arrive on this loop, which reads no input
+// while it waits.
 func (l *Loop) confirmReplies() {
 	e := l.Engine
 	for l.Enter(); e.Pause.By[PausedByCluster].Kind != NotPaused; l.Enter() {

@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/net/netpoll"
 )
 
-// RowStats holds one loop's statistics for one command.
+// RowStats holds one event loop's statistics for one command (a row of the command table).
 type RowStats struct {
 	Calls, Ns        int64
 	Rejected, Failed int64
@@ -77,8 +77,8 @@ func (l *Loop) CountErrors(c *command.Ctx) {
 	l.CountError(c.LastError, int64(c.Errors))
 }
 
-// Scripts can invent any number of error codes. If a loop has seen more than maxErrorCodes codes, it replaces all its
-// counts with the single entry errorStatsStopped, until CONFIG RESETSTAT.
+// Scripts can invent any number of error codes, so the size of INFO errorstats is limited. If a loop has seen more than
+// maxErrorCodes codes, it replaces all its counts with the single entry errorStatsStopped, until CONFIG RESETSTAT.
 const (
 	maxErrorCodes     = 128
 	errorStatsStopped = "ERRORSTATS_DISABLED"
@@ -110,14 +110,15 @@ func (l *Loop) CountError(text string, n int64) {
 		log.Warningf("Errorstats stopped adding new errors: there are too many error codes, possibly from scripts " +
 			"that call error_reply. Use CONFIG RESETSTAT to start again.")
 		log.Warningf("Current errors code list: %s", strings.Join(slices.Sorted(maps.Keys(l.ErrorStats)), ", "))
-		l.Worker.Stats.LazyFreed += int64(len(l.ErrorStats)) // Redis frees these entries lazily and counts them
+		// Redis frees these entries lazily, so they count toward lazyfreed_objects.
+		l.Worker.Stats.LazyFreed += int64(len(l.ErrorStats))
 		clear(l.ErrorStats)
 		l.ErrorStats[errorStatsStopped] = 1
 	}
 }
 
-// CountErrorsSentToOthers counts the current command as failed if it has caused error replies to other clients,
-// whatever its own reply is.
+// CountErrorsSentToOthers counts the current command as failed if it has caused error replies to other clients, as
+// CLIENT UNBLOCK ... ERROR does. The command's own reply does not matter.
 func (l *Loop) CountErrorsSentToOthers(c *command.Ctx, errors int) {
 	if errors != 0 {
 		l.Stats[c.Row.ID].Failed++
@@ -138,7 +139,7 @@ type counters struct {
 	StartMemory      int64
 	// the netpoll counters at the last CONFIG RESETSTAT; accessed with the gate (the global big-reader lock) held
 	// exclusively
-	pollBefore netpoll.Stats
+	pollAtReset netpoll.Stats
 }
 
 // overLimit measures how long memory use has stayed over maxmemory despite eviction.
@@ -147,7 +148,7 @@ type overLimit struct {
 	total atomic.Int64 // total duration of the finished periods, in ns
 }
 
-// record is called after each eviction. isOver says whether memory use is still over the limit. Any goroutine may call
+// record is called after each eviction. isOver is true if memory use is still over the limit. Any goroutine may call
 // record.
 func (o *overLimit) record(isOver bool) {
 	switch since := o.since.Load(); {
@@ -158,7 +159,7 @@ func (o *overLimit) record(isOver bool) {
 	}
 }
 
-// Times returns the total time spent over the limit and the length of the current period. isOver says whether memory
+// Times returns the total time spent over the limit and the length of the current period. isOver is true if memory
 // use is over the limit now.
 func (o *overLimit) Times(isOver bool) (total, current time.Duration) {
 	if !isOver {
@@ -255,9 +256,9 @@ func (e *Engine) Totals() (t loopCounters) {
 		t.BusyTurns += c.BusyTurns
 		t.MaxTurnNs = max(t.MaxTurnNs, c.MaxTurnNs)
 		t.MaxTurnCommands = max(t.MaxTurnCommands, c.MaxTurnCommands)
-		t.LogNs += c.LogNs
+		t.AOFWriteNs += c.AOFWriteNs
 		t.protocolErrors += c.protocolErrors
-		t.ObufKills += c.ObufKills
+		t.OutputBufferKills += c.OutputBufferKills
 		t.ReplyShrinks += c.ReplyShrinks
 		t.ReplyExpands += c.ReplyExpands
 	}
@@ -266,7 +267,7 @@ func (e *Engine) Totals() (t loopCounters) {
 
 // PollStats returns the event loops' statistics since the last reset. The gate must be held exclusively.
 func (e *Engine) PollStats() netpoll.Stats {
-	now, before := e.Poll.Stats(), &e.Counters.pollBefore
+	now, before := e.Poll.Stats(), &e.Counters.pollAtReset
 	return netpoll.Stats{
 		Turns: now.Turns - before.Turns, Writes: now.Writes - before.Writes, CPUTime: now.CPUTime - before.CPUTime,
 	}
@@ -291,7 +292,7 @@ func (e *Engine) ResetStats() {
 	e.Counters.UnexpectedErrors.Store(0)
 	e.Counters.CronNs.Store(0)
 	e.Counters.OverLimit.reset()
-	e.Counters.pollBefore = e.Poll.Stats()
+	e.Counters.pollAtReset = e.Poll.Stats()
 	e.Payloads.Sanitized.Store(0)
 	e.Cron.Rates.reset()
 	for _, reset := range e.Hooks.StatsReset {

@@ -13,15 +13,16 @@ type hooks struct {
 	// Scripts runs scripts and functions.
 	Scripts Scripts
 
-	// run at the end of each event loop iteration, outside the gate (not holding the global lock), before replies are
-	// written
+	// The EndOfTurn functions run at the end of each event loop iteration, before replies are written. They run outside
+	// the gate (not holding the global lock).
 	EndOfTurn    []func(l *Loop)
 	ticks        []func(l *Loop) // run on each tick of a loop, outside the gate
 	CronUrgent   []cronJob       // run in every cron cycle, even while loading, and on cron.Wake
 	CronPeriodic []cronJob       // run in every cron cycle, except while loading
 	StatsReset   []func()        // run by CONFIG RESETSTAT, with the gate held exclusively
 	SlotsChanged []func()        // run after the slot map has changed, with the gate held exclusively
-	Memory       []func() int64  // return the bytes that subsystems use outside the keyspace; called on any goroutine
+	// each returns the bytes that a subsystem uses outside the keyspace; called on any goroutine
+	Memory []func() int64
 
 	// Reclaimable, if not nil, returns how many of the bytes reported by Memory are about to be released. It may be
 	// called on any goroutine.

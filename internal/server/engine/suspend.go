@@ -29,7 +29,8 @@ import (
 // but is at least 4, so that a few slow reads cannot hold up all the others.
 var MaxBackgroundReaders = max(runtime.NumCPU()/2, 4)
 
-// recentClients records the activity of the last two clients that ran only fast commands on an event loop.
+// recentClients records when the two most recent clients of an event loop were active. It ignores clients whose last
+// command was a slow read. See WouldDelayOthers.
 type recentClients struct {
 	id     int64        // the ID of the most recent client
 	at     atomic.Int64 // when that client was last active, in Unix ms; read by other loops
@@ -50,8 +51,9 @@ func (q *recentClients) record(id, now int64) {
 }
 
 // WouldDelayOthers reports whether running a slow command of this session on the event loop would probably delay
-// another client. The other client could be waiting for this loop or, on another loop, for a CPU core, because event
-// loops run at a higher priority than background threads.
+// another client. It assumes so if another client was recently active on any loop. A client of this loop would wait for
+// the command. A client of another loop could wait for a CPU core, because on an event loop the command runs at a
+// higher priority than on a background thread.
 func (s *Session) WouldDelayOthers() bool {
 	since := s.Loop.Worker.Now - recentClientMs
 	return slices.ContainsFunc(s.Loop.Engine.Loops, func(l *Loop) bool {
@@ -68,7 +70,7 @@ func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (d
 	switch t := s.offloaded; {
 	case t != nil:
 		c.Resumed = t.task
-		l.Clock.Began -= int64(t.took) // for the statistics and the slow log
+		l.Clock.Began -= int64(t.took) // include the task's duration in the statistics and the slow log
 	case l.Worker.GateClosed():
 	case s.ownCopy() != nil:
 		c.MaySuspend |= command.ForRerun &^ command.ForCopy
@@ -114,7 +116,7 @@ func (l *Loop) offloadTask(s *Session, c *command.Ctx, task command.Task) {
 	t := &offloadedTask{task: task}
 	s.offloaded = t
 	done := s.awaitWork()
-	key := slices.Clone(c.Keys[0].Name) // the loop reuses the buffer of the arguments
+	key := slices.Clone(c.Keys[0].Name) // copied, because the loop reuses the buffer of the arguments
 	l.Engine.taskPool.Go(func() {
 		defer crash.GuardKey(key)
 		began := time.Now()
@@ -132,7 +134,7 @@ func (l *Loop) runTaskInline(s *Session, c *command.Ctx, row *cmdtable.Row, task
 	task.Run()
 	w.Enter()
 	for i := range c.Keys {
-		c.Keys[i] = w.Space().Key(c.Keys[i].Name) // the key may belong to another shard now
+		c.Keys[i] = w.Space().Key(c.Keys[i].Name) // a RENAME may have assigned the key name to another shard meanwhile
 	}
 	w.Lock(c.DB, c.Keys)
 	text := s.recheck(c, row)

@@ -62,8 +62,8 @@ func (l *Loop) removeTimeout(b *Blocked) {
 // maxTimerMs caps the timer's duration at one day.
 const maxTimerMs = 24 * 3600 * 1000
 
-// due reports whether b's wakeup time has passed. The comparison is strict because a wait starts at an unknown point
-// within its first millisecond, and must not end early.
+// due reports whether b's wakeup time has passed. Times are truncated to whole milliseconds, so the comparison is
+// strict. Otherwise a wait could end up to a millisecond early.
 func (l *Loop) due(b *Blocked) bool { return b.nextWakeup() < l.Worker.Now }
 
 // setTimer sets the timer for the earliest wakeup.
@@ -80,13 +80,14 @@ func (l *Loop) setTimer() {
 	}
 }
 
-// retryBlocked runs a blocked command again at its retry time, although its keys have not changed. It must be called on
-// the session's loop, inside the gate (holding the global lock in shared mode) and without shard locks.
+// retryBlocked runs a blocked command again at the retry time that it has requested (command.Suspension.RetryAt),
+// although its keys have not changed. It must be called on the session's loop, inside the gate (holding the global lock
+// in shared mode) and without shard locks.
 func (l *Loop) retryBlocked(b *Blocked) {
 	w := l.Worker
 	w.LockServing(b.DB, b.Keys)
 	defer w.Unlock()
-	if b.Done { // its reply is in the mailbox
+	if b.Done { // another loop has served the command, and its reply is in this loop's mailbox
 		return
 	}
 	if l.Engine.writesPaused(b.Keys[0]) {

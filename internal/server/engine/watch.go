@@ -47,6 +47,6 @@ func (s *Session) WatchedKeys() int64 {
 	return int64(s.watcher.Len())
 }
 
-// watchedChanged reports whether a watched key has changed, so that EXEC will fail. Unless the keys are locked, the
-// result may become true at any time.
+// watchedChanged reports whether a watched key has changed, in which case EXEC will fail. Unless the keys are locked,
+// the result may become true at any time.
 func (s *Session) watchedChanged() bool { return s.watcher != nil && s.watcher.Changed() }

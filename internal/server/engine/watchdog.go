@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// minWatchdogPeriod is the shortest useful watchdog-period in ms, given that loops update their heartbeat every
-// CronPeriod.
+// minWatchdogPeriod is the shortest watchdog-period in ms. Event loops update their heartbeat only every CronPeriod, so
+// a shorter period would report healthy loops as stuck.
 const minWatchdogPeriod = 2 * int(CronPeriod/time.Millisecond)
 
 // ApplyWatchdog starts or stops the watchdog according to watchdog-period. The gate (the global big-reader lock) must

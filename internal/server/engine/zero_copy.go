@@ -63,8 +63,8 @@ func (l *Loop) unpin(pin keyspace.PinnedBuffer) {
 	l.Worker.Leave()
 }
 
-// pinnedBytes returns the total size of the session's pinned buffers, and the part that is retained only for replies
-// because the keys have been changed or deleted.
+// pinnedBytes returns two sizes. shared is the total size of the session's pinned buffers. retained is the part whose
+// keys have since been changed or deleted, so that it stays in memory only because of the unsent replies.
 func (s *Session) pinnedBytes() (shared, retained int64) {
 	add := func(pins []keyspace.PinnedBuffer) {
 		for i := range pins {
@@ -79,8 +79,7 @@ func (s *Session) pinnedBytes() (shared, retained int64) {
 	return shared, retained
 }
 
-// PinnedBytes returns the total size of all sessions' pinned buffers, and the part of it that is in memory only for
-// replies. The gate must be held exclusively.
+// PinnedBytes returns the sums of Session.pinnedBytes over all sessions. The gate must be held exclusively.
 func (e *Engine) PinnedBytes() (shared, retained int64) {
 	for _, l := range e.Loops {
 		if l.pinCount+len(l.Ctx.Pinned) == 0 {

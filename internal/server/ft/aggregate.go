@@ -78,8 +78,8 @@ type aggregation struct {
 	buffered bool
 	// resumed is set by FT.CURSOR READ. Documents may then have changed long after the search found them.
 	resumed bool
-	// retained is the memory in bytes that a cursor keeps for the command and the hits. It is not charged to the
-	// budget.
+	// retained is the memory in bytes that a cursor keeps for the command and the hits. It does not count toward the
+	// query's memory limit (its budget).
 	retained int
 }
 
@@ -126,8 +126,8 @@ func (s *Search) parseAggregateFor(g *registry.Generation, args [][]byte) (*aggr
 	return a, err
 }
 
-// budgetSteps charges the pipeline to the aggregation's budget. Sorting or grouping all documents is a legitimate use,
-// so the memory budget is raised by the size of the dataset.
+// budgetSteps makes the pipeline's steps count toward the query's resource limits (its budget). Sorting or grouping all
+// documents is a legitimate use, so the memory limit is raised by the size of the dataset.
 func (s *Search) budgetSteps(a *aggregation) {
 	a.steps.Budget = &a.budget
 	a.budget.AllowMemory(int(min(s.Space.UsedMemory(), math.MaxInt)))
@@ -156,8 +156,8 @@ func (r *request) parseAggregateOption(a *arguments.Reader) error {
 	return r.parseOption(a)
 }
 
-// options returns the search options. A cursor has no deadline unless a timeout is an error, because an interrupted
-// search cannot be resumed and the cursor would lose its remaining rows.
+// options returns the search options. For a cursor, the search has no deadline, because an interrupted search cannot be
+// resumed and the cursor would lose its remaining rows. The exception is a query for which a timeout is an error.
 func (a *aggregation) options() exec.Options {
 	o := a.searchQuery.options()
 	if a.steps.Cursor != nil && !a.failOnTimeout {
@@ -175,7 +175,9 @@ func (a *aggregation) execute(v *document.Viewer, out *resp.Writer) bool {
 	if !isKNN {
 		o.Limit = a.steps.DocumentsNeeded(config.MaxSearchRows)
 	}
-	firstOptions := o // only the first search may yield the CPU; remainingHits may run with keys locked
+	// Only this first search may yield the CPU. The second search, in remainingHits, may run with keys locked, and so
+	// keeps the options in o.
+	firstOptions := o
 	firstOptions.Pause, firstOptions.Unscored = v.Yield, !isKNN && a.plan.GroupsFirst()
 	firstOptions.Snapshot = a.gen.Snapshot(v, o.Keys)
 	defer firstOptions.Snapshot.Release()
@@ -190,11 +192,13 @@ func (a *aggregation) execute(v *document.Viewer, out *resp.Writer) bool {
 	a.retainLocal(found.Hits)
 	a.stream(v, found.Matches)
 	a.viewer, a.rows = v, a.plan.Rows(found.Hits, a)
-	if !found.TimedOut { // after a timeout, process all hits found so far as the partial result
+	// after a timeout, the pipeline gets no deadline, so that all hits found so far become the partial result
+	if !found.TimedOut {
 		a.setDeadline(o.Deadline)
 	}
 	a.timedOut, a.truncated, a.searchTime = found.TimedOut, found.Truncated, time.Since(began)
-	if len(found.Hits) == o.Limit { // more hits are needed if some of these are deleted before they are loaded
+	// The search stopped at the limit. If some of its hits are deleted before they are loaded, the pipeline needs more.
+	if len(found.Hits) == o.Limit {
 		a.plan.SetFetchMore(func() ([]exec.Hit, error) { return a.remainingHits(found.Hits, o) })
 	}
 	return true
@@ -209,7 +213,8 @@ func (a *aggregation) setDeadline(deadline time.Time) {
 	}
 }
 
-// finishRows is called after the last row of a reply. It completes the total for WITHCOUNT, and counts a timeout.
+// finishRows is called after the last row of a reply. For WITHCOUNT, it adds the remaining rows to the total. If the
+// pipeline has timed out, it records that in the statistics.
 func (a *aggregation) finishRows() {
 	if a.steps.WithCount {
 		a.rows.CountAll()

@@ -23,24 +23,25 @@ import (
 // command to every master with three more arguments: the requested slots (a scatter.Scope), the client's RESP version,
 // and the checksum of the index definition. Each master replies with a partial result, and the coordinator merges them.
 //
-// A master whose checksum differs rejects the query. The coordinator then reconciles the definitions and retries. This
-// guarantees that the coordinator's ACL check was based on the definition that all masters use.
+// A master whose checksum differs rejects the query. The coordinator then reconciles the definitions, which makes all
+// masters agree on them, and retries. This guarantees that the coordinator's ACL check was based on the definition that
+// all masters use.
 //
-// Each command therefore has two cluster handlers. For example, searchCluster runs on the coordinator and searchPartial
-// on each master.
+// Each command has one cluster handler for each side. For example, searchCluster runs on the coordinator and
+// searchPartial on each master.
 
 // distributedQuery is a parsed query on the coordinator.
 type distributedQuery interface {
 	// extraArgs returns options to append to the forwarded command, so that the result does not depend on the
 	// configuration of the masters.
 	extraArgs() [][]byte
-	// merge combines the partial results and writes the client's reply. Tied hits keep the order of their partial
-	// results.
+	// merge combines the partial results and writes the client's reply. Hits that tie in the sort order stay in the
+	// order in which they appear in partials.
 	merge(partials []resp.Value, out *resp.Writer)
 }
 
 // A queryParser parses the arguments after the index name on the coordinator, with the global lock (gate) held. proto
-// is the client's RESP version. Errors are texts for clients.
+// is the client's RESP version. The text of a returned error is sent to the client unchanged.
 type queryParser func(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error)
 
 // routeInCluster calls onPeerRequest if the command comes from a coordinator. It calls onClientRequest if the command
@@ -74,7 +75,7 @@ func (s *Search) gather(session *engine.Session, c *command.Ctx, parse queryPars
 		return
 	}
 	argv, out := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
-	// a copy for the ACL check, which runs after c has been reused
+	// The ACL check runs later, when c has been reused for other commands, so it needs a copy.
 	client := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB}
 	ctx, cancel := context.WithCancel(s.peers.Context())
 	session.ReplyLater(c, func() []byte {
@@ -159,7 +160,8 @@ func (s *Search) parsePeerRequest(c *command.Ctx) (ix *registry.Index, req peerR
 	c.Args = c.Args[:last-2]
 	ix = s.Indexes.Lookup(c.Args[1])
 	if ix == nil || string(ix.Checksum()) != checksum {
-		// the coordinator may already have switched to the replacement index
+		// If FT.CREATE ... REPLACE has built a replacement index, the coordinator may already have switched to it.
+		// Start the same switch on this node, so that a retry can succeed.
 		if ix != nil && ix.PendingCutover() != nil {
 			s.coordinator.StartCutover()
 		}
@@ -200,7 +202,7 @@ func (s *Search) replyPartial(session *engine.Session, c *command.Ctx, parse par
 }
 
 // runPartialQuery is like runQuery for a query from a coordinator. It restricts q, the search that replyFn will run, to
-// the requested slots. q is nil if the reply describes the whole node.
+// the requested slots. q is nil if the reply covers all of this node's data and cannot be restricted to slots.
 func (s *Search) runPartialQuery(
 	session *engine.Session, c *command.Ctx, g *registry.Generation, req peerRequest, q *searchQuery, replyFn replyFunc,
 ) {
@@ -215,7 +217,8 @@ func (s *Search) runPartialQuery(
 			out.Proto = peerProto
 		})
 	}
-	if req.scope.MayWait() && canRunInBackground(c) { // an event loop must not wait for MIGRATE
+	// The query may have to wait for a running MIGRATE, which an event loop must not do.
+	if req.scope.MayWait() && canRunInBackground(c) {
 		s.runInBackground(session, c, g, s.instrument(g, write))
 		return
 	}

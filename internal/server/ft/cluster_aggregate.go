@@ -16,12 +16,13 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// For FT.AGGREGATE and FT.HYBRID, the masters send their matching documents with the fields that the pipeline needs.
-// The coordinator runs the whole pipeline, so every step gives the same result as on a single server.
+// For FT.AGGREGATE and FT.HYBRID, the masters send their matching documents, with the fields that the pipeline needs,
+// to the coordinator (the node that received the query). The coordinator runs the whole pipeline, so every step gives
+// the same result as on a single server.
 //
 // To send fewer documents, each master also runs the steps up to the first GROUPBY, SORTBY or LIMIT. This is called the
-// pushdown. Its only purpose is to find the documents that cannot be in the result, which the master omits. The
-// coordinator runs those steps again.
+// pushdown. The master uses it only to omit the documents that cannot be in the result, and does not send the values
+// that it computes. The coordinator therefore runs those steps again.
 
 // aggregateCluster handles FT.AGGREGATE on the coordinator.
 func (s *Search) aggregateCluster(session *engine.Session, c *command.Ctx) {
@@ -105,7 +106,8 @@ func (s *Search) parsePartialAggregate(ix *registry.Index, args [][]byte) (*sear
 	}
 	s.applyShardRatio(a.root)
 	pushdown := &aggregation{searchQuery: a.searchQuery}
-	if _, knn := a.root.(*query.KNN); !knn { // no pushdown for KNN: only the coordinator can determine the K nearest
+	// no pushdown for KNN: the steps apply to the K nearest of all masters, which only the coordinator can determine
+	if _, knn := a.root.(*query.KNN); !knn {
 		pushdown.steps = a.steps.Pushdown()
 	}
 	pushdown.steps.Budget = a.steps.Budget

@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// hybridCluster handles FT.HYBRID on the coordinator.
+// hybridCluster handles FT.HYBRID on the coordinator, the cluster node that received the command from the client.
 func (s *Search) hybridCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, s.parseClusterHybrid)
 }
@@ -36,7 +36,8 @@ type clusterHybrid struct {
 // extraArgs implements distributedQuery. It omits DIALECT, which FT.HYBRID does not accept.
 func (q *clusterHybrid) extraArgs() [][]byte { return q.request.extraArgs()[2:] }
 
-// merge implements distributedQuery. It builds the global ranking of each subquery, and then fuses the two rankings.
+// merge implements distributedQuery. It ranks the text hits of all masters and the vector hits of all masters
+// separately, and then fuses the two rankings.
 func (q *clusterHybrid) merge(partials []resp.Value, out *resp.Writer) {
 	docs := newRemoteDocuments(q.plan, q.request)
 	var texts, vectors []resp.Value

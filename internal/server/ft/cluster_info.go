@@ -13,7 +13,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// infoCluster handles FT.INFO on the coordinator. The reply combines the statistics of all masters.
+// infoCluster handles FT.INFO on the coordinator, the cluster node that received the command from the client. The reply
+// combines the statistics of all masters.
 func (s *Search) infoCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, _ [][]byte, _ int) (distributedQuery, error) {
 		g := ix.Newest()
@@ -31,7 +32,7 @@ func (s *Search) infoCluster(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// infoPartial handles FT.INFO from a coordinator.
+// infoPartial handles FT.INFO from a coordinator. It replies with this master's statistics, called a partial result.
 func (s *Search) infoPartial(_ *engine.Session, c *command.Ctx) {
 	ix, req := s.parsePeerRequest(c)
 	if ix == nil {

@@ -11,7 +11,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// profileCluster handles FT.PROFILE on the coordinator. The reply has a profile for each master.
+// profileCluster handles FT.PROFILE on the coordinator, the cluster node that received the command from the client. The
+// reply has a profile for each master.
 func (s *Search) profileCluster(session *engine.Session, c *command.Ctx) {
 	received := time.Now()
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error) {

@@ -17,7 +17,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// searchCluster handles FT.SEARCH on the coordinator.
+// searchCluster handles FT.SEARCH on the coordinator, the cluster node that received the command from the client.
 func (s *Search) searchCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, s.parseClusterSearch)
 }
@@ -31,7 +31,7 @@ func (s *Search) parseClusterSearch(ix *registry.Index, args [][]byte, proto int
 	return q, err
 }
 
-// searchPartial handles FT.SEARCH from a coordinator.
+// searchPartial handles FT.SEARCH from a coordinator. It replies with this master's hits, called a partial result.
 func (s *Search) searchPartial(session *engine.Session, c *command.Ctx) {
 	s.replyPartial(session, c, s.parsePartialSearch)
 }
@@ -49,8 +49,8 @@ func (s *Search) parsePartialSearch(ix *registry.Index, args [][]byte) (*searchQ
 	if q.limit != 0 {
 		q.offset, q.limit = 0, q.offset+q.limit
 		knn, ok := q.root.(*query.KNN)
-		// If a KNN query is not sorted by ascending distance, return all K hits. Only the coordinator can determine
-		// which are the nearest.
+		// If a KNN query is not sorted by ascending distance, return all K hits. The requested page is taken from the K
+		// nearest hits of all masters, and only the coordinator can determine which hits those are.
 		if ok && (q.descending || q.order.distance != knn.DistanceField) {
 			q.limit = min(knn.K, config.MaxSearchRows)
 		}
@@ -171,8 +171,9 @@ func (q *searchQuery) merge(partials []resp.Value, out *resp.Writer) {
 	q.writeFooter(out, &found, mark, len(hits))
 }
 
-// sortMerged sorts the hits of all masters. Tied hits are ordered by partial result, and then by their position within
-// it. That order depends neither on LIMIT nor on which node coordinates, so pages do not overlap.
+// sortMerged sorts the hits of all masters. The sort is stable, so tied hits are ordered by the master that sent them,
+// and then by their position in that master's reply. That order depends neither on LIMIT nor on which node coordinates,
+// so pages do not overlap.
 func (q *searchQuery) sortMerged(hits []remoteHit) {
 	switch {
 	case q.unranked:

@@ -41,7 +41,7 @@ func (o *Observer) startHotKeys(c *command.Ctx) {
 	session := &hotkeys.Session{Options: hotkeys.Options{Count: 10, Sample: 1}, Began: c.Now()}
 	if next, ok := metricArgs(c, &session.Options); ok && o.sessionArgs(c, session, next) {
 		o.hotKeysStartCPU = cpuTimes()[0]
-		o.SetHotKeySearch(session)
+		o.SetHotKeysSession(session)
 		c.OK()
 	}
 }
@@ -166,7 +166,7 @@ func (o *Observer) stopHotKeys(c *command.Ctx) {
 		return
 	}
 	o.Diagnostics.HotKeys.Ends = c.Now()
-	o.SetHotKeySearch(nil)
+	o.SetHotKeysSession(nil)
 	c.OK()
 }
 
@@ -180,7 +180,7 @@ func (o *Observer) resetHotKeys(c *command.Ctx) {
 		c.Error("ERR hotkey tracking session in progress, stop tracking first")
 		return
 	}
-	o.SetHotKeySearch(nil) // some event loops may still be recording into the expired session
+	o.SetHotKeysSession(nil) // some event loops may still be recording into the expired session
 	o.Diagnostics.HotKeys = nil
 	c.OK()
 }

@@ -84,7 +84,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("io_threaded_total_prefetch_batches", sum.Prefetches)
 	i.Num("io_threaded_total_prefetch_entries", sum.Prefetched)
 	i.Num("client_query_buffer_limit_disconnections", o.Counters.QueryBufferKills.Load())
-	i.Num("client_output_buffer_limit_disconnections", sum.ObufKills)
+	i.Num("client_output_buffer_limit_disconnections", sum.OutputBufferKills)
 	i.Num("reply_buffer_shrinks", sum.ReplyShrinks)
 	i.Num("reply_buffer_expands", sum.ReplyExpands)
 	o.infoLoops(i, &loops, sum.CommandNs, sum.BusyTurns, sum.Reads)
@@ -140,7 +140,7 @@ func (o *Observer) infoLoops(i *infotext.Writer, loops *netpoll.Stats, commandNs
 
 func (o *Observer) infoDebug(i *infotext.Writer) {
 	sum, lua := o.Totals(), o.Scripts.Lua.Memory()
-	i.Num("eventloop_duration_aof_sum", sum.LogNs/1000)
+	i.Num("eventloop_duration_aof_sum", sum.AOFWriteNs/1000)
 	i.Num("eventloop_duration_cron_sum", o.Counters.CronNs.Load()/1000)
 	i.Num("eventloop_duration_max", sum.MaxTurnNs/1000)
 	i.Num("eventloop_cmd_per_cycle_max", sum.MaxTurnCommands)

@@ -181,8 +181,8 @@ func (r *Replica) runOnLoop(f func()) {
 // buffer limit. w must hold the gate exclusively.
 func (m *Master) expireRetainedReaders(w *keyspace.Worker) {
 	grace := int64(graceSec)
-	if m.Debug.GraceSec != 0 {
-		grace = m.Debug.GraceSec
+	if m.Debug.BacklogGraceSec != 0 {
+		grace = m.Debug.BacklogGraceSec
 	}
 	limit := int64(m.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
 	for _, r := range m.retained() {

@@ -103,7 +103,7 @@ func (r *Replica) DropIfTooSlow() bool {
 	}
 	r.master.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
 		r.InfoForLog())
-	r.Loop.Count.ObufKills++
+	r.Loop.Count.OutputBufferKills++
 	r.master.removeUnpaired(r)
 	r.Kill(engine.ErrOutputBuffer)
 	return true

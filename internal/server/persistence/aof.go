@@ -205,7 +205,7 @@ func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 	if a.flushed.Load() != offset {
 		l.Worker.Enter()
 		if a.Log == log {
-			time.Sleep(time.Duration(p.Debug.LogFlushSleep) * time.Microsecond)
+			time.Sleep(time.Duration(p.Debug.AOFFlushSleep) * time.Microsecond)
 			log.Flush()
 			a.flushed.Store(offset) // must follow Flush: other loops send replies once they see this offset
 		}

@@ -37,7 +37,7 @@ func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outc
 		defer crash.Guard()
 		rdbChannel.conn.Close()
 	})()
-	rp.Debug.StopIfRequested(engine.BeforeSnapshot)
+	rp.Debug.SuspendIfRequested(engine.BeforeSnapshot)
 	handshake := &replication.SnapshotHandshake{Handshake: h, DualChannel: o.DualChannel, Client: o.Client}
 	snapshotStart, err := rdbChannel.runHandshake(handshake)
 	if err != nil {
@@ -96,7 +96,7 @@ func (rp *Replicator) startBuffering(
 		defer close(b.ended)
 		var err error
 		if variant == replication.DualChannelValkey {
-			rp.Debug.StopIfRequested(engine.SnapshotBegun)
+			rp.Debug.SuspendIfRequested(engine.SnapshotBegun)
 			if err = main.requestStream(snapshotStart); err == nil {
 				b.logAccepted(rp)
 			}

@@ -144,7 +144,7 @@ func (m *masterStream) Begin() {
 func (m *masterStream) checkBufferDrained() {
 	rp := m.replicator
 	if m.buffered.Len() != 0 {
-		rp.Debug.StopIfRequested(engine.ApplyingBufferedStream)
+		rp.Debug.SuspendIfRequested(engine.ApplyingBufferedStream)
 		return
 	}
 	rp.Log.Noticef("MASTER <-> REPLICA sync: Successfully streamed replication buffer into the db (%d bytes in total)",
