@@ -114,9 +114,9 @@ options:
 	return m, ok
 }
 
-// run restores the keys on the target. It returns the error reply for a connection failure, or "". If the connection
-// fails before any key was accepted or refused, run retries once, because the target may have closed a cached
-// connection.
+// run restores the keys on the target. It returns the error reply for a connection failure, or "". The target may have
+// closed a cached connection, so run retries once if the connection fails before any key was accepted or refused. It
+// does not retry after a timeout.
 func (m *migration) run(c *command.Ctx, conns *Migrator) (failure string) {
 	for firstTry := true; ; firstTry = false {
 		var t *listen.Link
@@ -129,7 +129,8 @@ func (m *migration) run(c *command.Ctx, conns *Migrator) (failure string) {
 			var err error
 			if t, err = conns.dialMigrate(m.host, m.port, m.timeout); err != nil {
 				if listen.IsTimeout(err) || errors.Is(err, syscall.ECONNREFUSED) {
-					return errMigrateWrite // Redis detects these failures only when it writes
+					// Redis connects asynchronously, so it reports these failures as write errors
+					return errMigrateWrite
 				}
 				return errMigrateConnect
 			}
@@ -192,7 +193,7 @@ func (m *migration) request(c *command.Ctx, setup [][]string) (out []byte) {
 	for _, k := range m.keys {
 		e, ttl := c.DB.Peek(k), int64(0)
 		if expiry, ok := e.Expiry(); ok {
-			ttl = max(expiry-time.Now().UnixMilli(), 1) // 0 would mean no expiry
+			ttl = max(expiry-time.Now().UnixMilli(), 1) // at least 1, because RESTORE treats a TTL of 0 as no expiry
 		}
 		argv := [][]byte{[]byte(restore), k.Name, num.AppendInt(nil, ttl), c.Payload(k, e)}
 		if m.replace {
@@ -203,7 +204,8 @@ func (m *migration) request(c *command.Ctx, setup [][]string) (out []byte) {
 	return out
 }
 
-// receive reads a reply. ok is false for an error reply.
+// receive reads a reply. ok is false for an error reply. After an error, the database selected on the connection is
+// unknown, so the next MIGRATE sends SELECT again.
 func (m *migration) receive(t *listen.Link) (ok bool, err error) {
 	reply, err := t.Receive()
 	if err != nil || !reply.IsError() {
@@ -216,8 +218,8 @@ func (m *migration) receive(t *listen.Link) (ok bool, err error) {
 	return false, nil
 }
 
-// deleteAccepted deletes the migrated keys. A key that was named twice counts twice, because the target accepted it
-// twice.
+// deleteAccepted deletes the keys that the target has accepted, and propagates the MIGRATE command as a DEL. A key that
+// the command names twice counts as two changes, because the target accepted it twice.
 func (m *migration) deleteAccepted(c *command.Ctx) {
 	argv := [][]byte{[]byte("DEL")}
 	for _, k := range m.accepted {

@@ -9,15 +9,16 @@ import (
 	"vermilion/internal/net/netpoll"
 )
 
-// acceptLimits is an immutable copy of the parameters that the accepting goroutines need.
+// acceptLimits is an immutable copy of the configuration parameters that are needed to admit or reject a new
+// connection.
 type acceptLimits struct {
-	maxclients   int64
-	maxOrdinary  int64          // limit on clients outside priority-subnets; at least 1
-	overReserved bool           // maxclients-reserved left no room for other clients, so maxOrdinary was raised to 1
-	preferred    []netip.Prefix // priority-subnets
-	protected    bool           // protected mode is on and there is no password
-	clientAuth   tls.ClientAuthType
-	userField    config.TLSClientUser
+	maxclients      int64
+	maxOrdinary     int64          // limit on clients outside priority-subnets; at least 1
+	overReserved    bool           // maxclients-reserved left no room for other clients, so maxOrdinary was raised to 1
+	prioritySubnets []netip.Prefix // parsed value of priority-subnets
+	protected       bool           // protected mode is on and there is no password
+	clientAuth      tls.ClientAuthType
+	userField       config.TLSClientUser
 }
 
 // ApplyLimits publishes the current connection limits. noPassword is true if the default user has no password. The gate
@@ -35,13 +36,13 @@ func (p *Ports) ApplyLimits(noPassword bool) {
 			p.Cfg.Maxclients)
 	}
 	p.limits.Store(&acceptLimits{
-		maxclients:   int64(p.Cfg.Maxclients),
-		maxOrdinary:  max(others, 1),
-		overReserved: overReserved,
-		preferred:    preferred,
-		protected:    p.Cfg.ProtectedMode && noPassword,
-		clientAuth:   clientAuth(p.Cfg.TlsAuthClients),
-		userField:    p.Cfg.TlsAuthClientsUser,
+		maxclients:      int64(p.Cfg.Maxclients),
+		maxOrdinary:     max(others, 1),
+		overReserved:    overReserved,
+		prioritySubnets: preferred,
+		protected:       p.Cfg.ProtectedMode && noPassword,
+		clientAuth:      clientAuth(p.Cfg.TlsAuthClients),
+		userField:       p.Cfg.TlsAuthClientsUser,
 	})
 }
 
@@ -69,7 +70,7 @@ func (p *Ports) Admit(info *netpoll.Info) (ok bool, msg []byte) {
 // admitted, so that a wrong setting cannot lock out the operator.
 func (p *Ports) reserveSlot(lim *acceptLimits, info *netpoll.Info) bool {
 	addr := info.Remote.Addr().Unmap()
-	info.Preferred = slices.ContainsFunc(lim.preferred, func(n netip.Prefix) bool { return n.Contains(addr) })
+	info.Preferred = slices.ContainsFunc(lim.prioritySubnets, func(n netip.Prefix) bool { return n.Contains(addr) })
 	clients := p.Connected.Add(1)
 	if info.Preferred {
 		p.Preferred.Add(1)
@@ -93,7 +94,8 @@ func (lim *acceptLimits) protects(addr netip.Addr) bool {
 	return lim.protected && !addr.Unmap().IsLoopback()
 }
 
-// checkProtectedMode reports whether protected mode admits a client. If not, it counts the rejection.
+// checkProtectedMode reports whether protected mode admits a client. If not, it removes the client from the connection
+// counters and counts the rejection.
 func (p *Ports) checkProtectedMode(lim *acceptLimits, info *netpoll.Info) bool {
 	if info.Kind == netpoll.TCP && lim.protects(info.Remote.Addr()) {
 		p.Release(info)

@@ -24,7 +24,7 @@ func (p *Ports) RefreshCertificates(now time.Time) {
 	}
 	p.reloader.last = now
 	old, o := p.endpoint.Load(), p.tlsOptions()
-	go func() { // disk I/O may be slow
+	go func() { // in the background, because reading the files may be slow
 		defer crash.Guard()
 		defer p.reloader.checking.Store(false)
 		p.refresh(old, o)
@@ -41,7 +41,8 @@ func (p *Ports) refresh(old *tlsconf.Endpoint, o *tlsconf.Options) {
 		p.Log.Warningf("Failed to reload the changed TLS certificates: %v", err)
 		return
 	}
-	if p.endpoint.CompareAndSwap(old, e) { // fails if CONFIG SET replaced the endpoint meanwhile
+	// The swap fails if CONFIG SET has installed a newer TLS configuration in the meantime.
+	if p.endpoint.CompareAndSwap(old, e) {
 		p.Log.Noticef("Reloaded the changed TLS certificates.")
 	}
 }

@@ -20,15 +20,16 @@ type Link struct {
 	PeerAlive func() bool
 	DB        int64 // the database selected on the connection; maintained by the caller
 
-	address  string
-	replies  *resp.Reader
-	release  func() bool
-	lastUsed time.Time
+	address           string
+	replies           *resp.Reader
+	stopCloseOnCancel func() bool
+	lastUsed          time.Time
 }
 
 // InternalGreeting is the first thing that a cluster node sends when it connects to another node's bus port in order to
-// run commands there. It cannot be mistaken for the start of a bus message. The greeting is followed by the cluster
-// secret, and the reply is +OK or an error. After +OK, the connection uses RESP.
+// run commands there. It cannot be mistaken for the start of a cluster bus message. The greeting is followed by the
+// cluster secret, which is a password shared by all nodes. The reply is +OK or an error. After +OK, the connection uses
+// RESP.
 const InternalGreeting = "VRMLRESP"
 
 // Dial connects to a server, using TLS if encrypted is set. source is the local IP address, or "" for any. The link is
@@ -53,7 +54,7 @@ func (p *Ports) Dial(
 		return nil, err
 	}
 	l := &Link{Conn: conn, Timeout: timeout, address: address}
-	l.replies, l.release = resp.NewReader(l), context.AfterFunc(ctx, func() {
+	l.replies, l.stopCloseOnCancel = resp.NewReader(l), context.AfterFunc(ctx, func() {
 		defer crash.Guard()
 		conn.Close()
 	})
@@ -62,7 +63,7 @@ func (p *Ports) Dial(
 
 // Close implements net.Conn.
 func (l *Link) Close() error {
-	l.release()
+	l.stopCloseOnCancel()
 	return l.Conn.Close()
 }
 

@@ -94,7 +94,7 @@ func TestLinkPool(t *testing.T) {
 	all := LinkPool{MaxIdle: 64}
 	put := func(address string) *Link {
 		conn, _ := net.Pipe()
-		l := &Link{Conn: conn, address: address, release: func() bool { return true }}
+		l := &Link{Conn: conn, address: address, stopCloseOnCancel: func() bool { return true }}
 		all.Put(l)
 		return l
 	}

@@ -32,9 +32,9 @@ type Ports struct {
 
 	RejectedPreferred atomic.Int64 // clients from priority-subnets rejected by maxclients
 
-	listening sync.Mutex
-	plain     tcpPort // port
-	encrypted tcpPort // tls-port
+	listenersMu sync.Mutex
+	plain       tcpPort // listeners for the port parameter
+	encrypted   tcpPort // listeners for the tls-port parameter
 	tlsState
 }
 
@@ -45,7 +45,7 @@ func (e *ListenError) Error() string { return e.Text }
 
 // tcpPort holds the listeners of port or tls-port, one for each bind address.
 type tcpPort struct {
-	number    *int // points to the Config field
+	number    *int // points to Config.Port or Config.TlsPort
 	listen    func(network, addr string) (*netpoll.Listener, error)
 	listeners []*netpoll.Listener
 	boundTo   string // the current addresses and port, as INFO shows them
@@ -96,7 +96,7 @@ func chownGroup(path, name string) error {
 
 // bindPort opens a port's listeners, unless the port is 0.
 func (p *Ports) bindPort(port *tcpPort) (err error) {
-	port.boundTo = p.binding(port)
+	port.boundTo = p.bindingText(port)
 	if *port.number != 0 {
 		port.listeners, err = BindAll(p.Log, p.Cfg.Bind, *port.number, port.listen)
 	}
@@ -138,8 +138,8 @@ func (p *tcpPort) close() {
 	p.listeners, p.boundTo = nil, ""
 }
 
-// binding returns the configured addresses and port number in the format of tcpPort.boundTo.
-func (p *Ports) binding(port *tcpPort) string {
+// bindingText returns the configured addresses and port number in the format of tcpPort.boundTo.
+func (p *Ports) bindingText(port *tcpPort) string {
 	var text strings.Builder
 	for _, address := range p.Cfg.Bind {
 		text.WriteString(",bind=" + address)
@@ -150,8 +150,8 @@ func (p *Ports) binding(port *tcpPort) string {
 // Listeners calls fn with the INFO field name and value of each open listener, such as "listener0" and
 // "name=tcp,bind=::1,port=6379".
 func (p *Ports) Listeners(fn func(name, value string)) {
-	p.listening.Lock()
-	defer p.listening.Unlock()
+	p.listenersMu.Lock()
+	defer p.listenersMu.Unlock()
 	if len(p.plain.listeners) != 0 {
 		fn("listener0", "name=tcp"+p.plain.boundTo)
 	}
@@ -163,18 +163,20 @@ func (p *Ports) Listeners(fn func(name, value string)) {
 	}
 }
 
-// rebind replaces the listeners whose port or addresses have changed. It closes all of them first, because a new
-// listener may need the port of an old one. On failure it returns errText as the error, and some listeners stay closed
-// until CONFIG SET rolls back and calls rebind again.
+// rebind replaces the listeners whose port or addresses have changed. It closes all of them before opening any, because
+// a new listener may need the port of an old one.
+//
+// On failure it returns errText as the error and leaves some listeners closed. CONFIG SET then restores the old
+// parameters and calls rebind again, which reopens those listeners.
 func (p *Ports) rebind(errText string) error {
 	if p.poll == nil {
 		return nil
 	}
-	p.listening.Lock()
-	defer p.listening.Unlock()
+	p.listenersMu.Lock()
+	defer p.listenersMu.Unlock()
 	var changed []*tcpPort
 	for _, port := range []*tcpPort{&p.plain, &p.encrypted} {
-		if port.boundTo != p.binding(port) {
+		if port.boundTo != p.bindingText(port) {
 			port.close()
 			changed = append(changed, port)
 		}
@@ -204,7 +206,8 @@ func (p *Ports) WatchConfig() {
 		"tls-session-caching",
 		"tls-session-cache-size", "tls-session-cache-timeout")
 	cfg.OnChange(func() error {
-		if err := p.configureTLS(); err != nil { // the files may have changed while TLS was not in use
+		// reload the certificate files, which may have changed while TLS was not in use
+		if err := p.configureTLS(); err != nil {
 			return err
 		}
 		return p.rebind("Unable to listen on this port. Check server logs.")

@@ -128,8 +128,8 @@ func certifiedNames(c net.Conn, field config.TLSClientUser) any {
 	return names
 }
 
-// acceptTLS performs the handshake with a client, on its own goroutine. It checks protected mode afterwards, so that a
-// refused client can read the error.
+// acceptTLS performs the TLS handshake with a client, on its own goroutine. It checks protected mode only after the
+// handshake, because a TLS client could not read an error that was sent in plain text.
 func (p *Ports) acceptTLS(ctx context.Context, nc net.Conn, info *netpoll.Info) (secured net.Conn, data any) {
 	ctx, cancel := context.WithTimeout(ctx, HandshakeTimeout)
 	defer cancel()

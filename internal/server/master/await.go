@@ -40,16 +40,17 @@ func (p *progressSignal) broadcast() {
 //
 // Await returns nil as soon as isDone returns true. If ctx is canceled first, Await returns the cause.
 func (m *Master) Await(ctx context.Context, isDone func(target propagate.Offsets) bool) error {
-	const recheck = 100 * time.Millisecond // isDone may also depend on state that does not signal progress
+	// also poll, because isDone may depend on state that changes without a progress signal
+	const recheck = 100 * time.Millisecond
 	target := m.Changes.Offsets()
-	for asked := false; ; asked = true {
+	for acksRequested := false; ; acksRequested = true {
 		progress, done := m.progressed.next(), false
 		if err := m.WithGate(func(*keyspace.Worker) { done = isDone(target) }); err != nil || done {
 			return err
 		}
-		if !asked {
+		if !acksRequested {
 			m.needAcks.Store(true)
-			m.Loops[0].Post(func() {}) // wake a loop, which sends the request at the end of its iteration
+			m.Loops[0].Post(func() {}) // wake an event loop, which sends REPLCONF GETACK at the end of its iteration
 		}
 		select {
 		case <-ctx.Done():

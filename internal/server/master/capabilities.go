@@ -11,10 +11,11 @@ import (
 	"vermilion/internal/replication"
 )
 
-// The master infers which RDB version a replica can read. Redis replicas send no version, but Redis 8.0 and later
-// announce a capability that older versions lack. Valkey replicas send their version, from Valkey 8.1 on.
+// The master infers which RDB version a replica can read from the replica's REPLCONF options. Redis replicas do not
+// send their version, but Redis 8.0 and later announce a capability that older versions lack. Replicas running Valkey
+// 8.1 or later send their server version.
 const (
-	capaVersion      = "rdb-" // followed by the newest supported RDB version; sent by Vermilion replicas
+	capaVersion      = "rdb-" // capability prefix, followed by the newest RDB version that a Vermilion replica can read
 	redis8RDBVersion = 12     // the RDB version of Redis 8.0
 )
 
@@ -78,8 +79,7 @@ func (r *Replica) noteValkeyVersion(version string) bool {
 // older version if the replica needs one.
 //
 // A replica that announces no version gets the oldest supported version. If that version cannot represent the data, the
-// snapshot fails. The next attempt then uses the version that the data requires, in case the replica is newer than
-// assumed.
+// snapshot fails. The replica may be newer than assumed, so the next attempt uses the version that the data requires.
 func (r *Replica) rdbVersion() int {
 	configured := r.master.Cfg.RdbVersion
 	switch {
@@ -98,7 +98,7 @@ func (r *Replica) rdbVersion() int {
 // snapshotKind holds the options that replicas must agree on to share a snapshot.
 type snapshotKind struct {
 	version                int
-	dualChannel            bool // sent over an RDB channel
+	dualChannel            bool // the snapshot is sent over a second connection (dual-channel replication)
 	noCompress, noChecksum bool // see replicaOptions
 }
 

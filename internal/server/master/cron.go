@@ -42,7 +42,8 @@ func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 	}
 	toSockets, deadline := m.diskless != nil, now.Unix()-int64(cfg.ReplTimeout)
 	m.Each(func(r *Replica) {
-		if r.State == Online && !r.legacySync { // a replica sends empty lines as keepalives while it loads its snapshot
+		// while loading its snapshot, a replica sends empty lines instead of ACKs, so count any input as an ACK
+		if r.State == Online && !r.legacySync {
 			r.ackedAt.Store(max(r.ackedAt.Load(), r.LastActive()/1000))
 		}
 		switch {
@@ -52,7 +53,7 @@ func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 				r.KillAsync(w, netpoll.ErrTimeout)
 			}
 		case r.State == waitSnapshot || r.State == snapshotRunning:
-			r.WriteAsync("\n") // keepalive; not part of any reply
+			r.WriteAsync("\n") // keepalive, so that the replica does not time out while it waits for the snapshot
 		case r.State == Online && !r.legacySync && max(r.ackedAt.Load(), m.LastStallEnd()/1000) < deadline:
 			m.Log.Warningf("Disconnecting timedout replica (streaming sync): %s", r.Label())
 			r.KillAsync(w, netpoll.ErrTimeout)
@@ -86,7 +87,8 @@ func (r *Replica) stuck(pendingBytes int, now int64, timeoutSec int) bool {
 }
 
 // expireBacklog frees the backlog after repl-backlog-ttl seconds without replicas. Later writes are not appended to the
-// stream, so the stream gets a new replication ID. The gate must be held exclusively.
+// stream, so a returning replica must not resume from its old offset. To prevent that, the stream gets a new
+// replication ID. The gate must be held exclusively.
 func (m *Master) expireBacklog(now time.Time) {
 	ttl := int64(m.Cfg.ReplBacklogTtl)
 	if ttl == 0 || !m.Changes.IsMaster || now.Unix()-m.NoReplicasSince.Load() <= ttl {
@@ -109,7 +111,7 @@ func (m *Master) CountGoodReplicas() {
 			good++
 		}
 	}
-	m.good.Store(good)
+	m.numGoodReplicas.Store(good)
 	m.Conditions.Set(engine.LacksReplicas, m.tooFewReplicas() && m.stallCheckDeadline.Load() == 0)
 	m.mu.Unlock()
 }
@@ -118,5 +120,5 @@ func (m *Master) CountGoodReplicas() {
 func (m *Master) tooFewReplicas() bool {
 	cfg := m.Cfg
 	return cfg.MinReplicasToWrite > 0 && cfg.MinReplicasMaxLag > 0 && m.Changes.IsMaster &&
-		int(m.good.Load()) < cfg.MinReplicasToWrite
+		int(m.numGoodReplicas.Load()) < cfg.MinReplicasToWrite
 }

@@ -6,10 +6,12 @@
 //	                                                 └─ no: a snapshot, then the stream from the snapshot's offset
 //
 // A [Replica] holds the replication state of a client session. All replicas share the backlog, and each has only a
-// cursor in it (a replication.Reader). After an event loop iteration that extended the stream, every loop with replicas
-// is woken once. A replica is sent the next chunk only when its connection has no pending output.
+// cursor in it, called its stream reader (a replication.Reader). After an event loop iteration that extended the
+// stream, every loop with replicas is woken once. A replica is sent the next chunk only when its connection has no
+// pending output.
 //
 // A snapshot and the stream readers of its replicas are created together, with the gate (the global big-reader lock)
-// held exclusively. The list of replicas is guarded by a leaf mutex. Any goroutine may read a replica's acknowledged
-// offsets; its other state belongs to its event loop, as the session does.
+// held exclusively, so each reader starts exactly at the snapshot's offset. The list of replicas is guarded by a leaf
+// mutex. Any goroutine may read a replica's acknowledged offsets. Only the event loop that runs the replica's session
+// may access its other state.
 package master

@@ -18,8 +18,9 @@ import (
 //	RDB channel     waitSnapshot ────> snapshotRunning ──────────> snapshotDelivered
 //
 // With a Redis replica, the main channel waits for the RDB channel. A Valkey replica instead requests the stream on its
-// main channel only after the snapshot has started, or even ended. Until then, the RDB channel holds a stream reader to
-// keep the data in the backlog. If the RDB channel closes first, its reader is retained for a grace period.
+// main channel only after the snapshot has started, or even ended. Until that request, the RDB channel holds a stream
+// reader (a cursor in the backlog), so that the writes made since the snapshot are not trimmed from the backlog. If the
+// RDB channel closes before the request arrives, its reader is retained for a grace period.
 
 // graceSec is the time in seconds for which a closed RDB channel's reader is retained. DEBUG
 // DELAY-RDB-CLIENT-FREE-SECONDS overrides it.
@@ -148,8 +149,8 @@ func (r *Replica) AppendFlags(dst []byte) []byte {
 }
 
 // unpair is called when a replica connection closes in the state lastState. Unless the snapshot is complete, unpair
-// also closes the replica's other connection. It reports whether the stream reader must be retained for the grace
-// period.
+// also closes the replica's other connection. It returns true if r is an RDB channel that has delivered its snapshot
+// before the main channel requested the stream. The caller must then leave r's stream reader open for the grace period.
 func (r *Replica) unpair(lastState replicaState) (keep bool) {
 	if r.rdbChannel && lastState == snapshotDelivered && r.master.findUnpaired(r.ID) != nil {
 		r.closedAt = r.Loop.Worker.Now

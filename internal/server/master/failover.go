@@ -7,7 +7,8 @@ type Failover struct {
 	State failoverState
 	Host  string // the target replica; "" selects the first replica that catches up
 	Port  int
-	// Unix time in ms at which the failover is aborted or, with Force, carried out anyway; 0 for no deadline
+	// Until is the Unix time in ms at which to stop waiting for a replica to catch up, or 0 for no deadline. At that
+	// time the failover is aborted, or carried out anyway if Force is set.
 	Until int64
 	Force bool
 }

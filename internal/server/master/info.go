@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/observe/infotext"
 )
 
-// ReplicaStateNames maps replica states to their names in INFO. Replicas whose state has no name are omitted.
+// ReplicaStateNames maps replica states to their names in INFO. INFO omits replicas whose state maps to "".
 var ReplicaStateNames = [...]string{
 	waitSnapshot:            "wait_bgsave",
 	snapshotRunning:         "wait_bgsave",
@@ -38,7 +38,7 @@ func (m *Master) InfoReplicas(i *infotext.Writer) {
 	})
 	i.Num("connected_slaves", int64(len(list)))
 	if cfg.MinReplicasToWrite > 0 && cfg.MinReplicasMaxLag > 0 {
-		i.Num("min_slaves_good_slaves", int64(m.good.Load()))
+		i.Num("min_slaves_good_slaves", int64(m.numGoodReplicas.Load()))
 	}
 	n, now := 0, time.Now()
 	for _, r := range list {

@@ -32,17 +32,19 @@ type Master struct {
 	mu   sync.Mutex // leaf lock; guards list and unpaired
 	list []*Replica // in order of connection
 
-	unpaired map[int64]*Replica // dual-channel connections that wait for their counterpart, by client ID
+	// dual-channel connections that wait for the same replica's other connection, by client ID
+	unpaired map[int64]*Replica
 
-	good            atomic.Int32 // number of replicas within min-replicas-max-lag
+	numGoodReplicas atomic.Int32 // number of replicas within min-replicas-max-lag
 	NoReplicasSince atomic.Int64 // Unix time in seconds since which there have been no replicas
 
-	// stallCheckDeadline is the deadline of the write pause that follows a process stall, in nanoseconds since server
-	// startup. It is 0 if there is no such pause; see afterStall.
+	// stallCheckDeadline is the time at which paused writes resume at the latest, in nanoseconds since server startup.
+	// Writes are paused after a process stall, until the replicas prove that they are still attached; see afterStall.
+	// It is 0 if there is no such pause.
 	stallCheckDeadline atomic.Int64
 
-	announced atomic.Int64 // replication offset when the replicas' loops were last woken
-	needAcks  atomic.Bool  // a blocked command needs a REPLCONF GETACK to be sent at the end of the loop iteration
+	notifiedOffset atomic.Int64 // replication offset when the replicas' loops were last woken
+	needAcks       atomic.Bool  // a blocked command needs a REPLCONF GETACK to be sent at the end of the loop iteration
 
 	progressed progressSignal
 
@@ -51,9 +53,11 @@ type Master struct {
 
 	syncSnapshot *persistence.BackgroundSave // the last snapshot that was started only for replicas
 	diskless     *disklessTransfer           // the running diskless transfer, or nil
-	// TakeOver promotes this replica at the request of its master (PSYNC ... FAILOVER), and reports whether it did.
-	TakeOver        func(s *engine.Session, c *command.Ctx) bool
-	requiredVersion int   // the RDB version that the data requires, if the last snapshot failed for that reason
+	// TakeOver is called if this server is a replica and its master asks it to become the master (PSYNC ... FAILOVER).
+	// It reports whether the server was promoted.
+	TakeOver func(s *engine.Session, c *command.Ctx) bool
+	// the RDB version that the data requires, if the last snapshot failed because its version was too old; otherwise 0
+	requiredVersion int
 	fileIsForSync   bool  // the RDB file was written only for replicas; see rdb-del-sync-files
 	lastCron        int64 // Unix time in seconds of the last call to eachSecond
 }
@@ -120,15 +124,16 @@ type Replica struct {
 	State      replicaState
 	legacySync bool // the replica used SYNC and sends no acknowledgments
 	// reader is the replica's cursor in the stream. It is nil if not assigned yet, or if only a snapshot was requested.
-	reader       *replication.Reader
-	start        int64     // replication offset of its snapshot
-	waitFirstAck bool      // online, but the stream is withheld until the first REPLCONF ACK
-	waitingSince int64     // Unix ms at which it started to wait for a snapshot
-	file         fsys.File // the RDB file being sent
-	preamble     string    // the header line to send before the file
+	reader         *replication.Reader
+	snapshotOffset int64     // replication offset of its snapshot
+	waitFirstAck   bool      // online, but the stream is withheld until the first REPLCONF ACK
+	waitingSince   int64     // Unix ms at which it started to wait for a snapshot
+	file           fsys.File // the RDB file being sent
+	preamble       string    // the header line to send before the file
 	// peer is the other connection of a dual-channel replica, or nil. It is written with the gate held exclusively.
-	peer     *Replica
-	closedAt int64  // Unix ms at which the connection closed, if its reader is retained
+	peer *Replica
+	// Unix ms at which the connection closed; set only if its stream reader is kept open afterward (see unpair)
+	closedAt int64
 	next     func() // acquires the gate and calls sendNext
 
 	Acked         atomic.Int64 // acknowledged replication offset; -1 until the replica acknowledges or comes online
@@ -136,7 +141,7 @@ type Replica struct {
 	confirmOffset atomic.Int64 // offset that the replica must acknowledge after a process stall, or 0; see afterStall
 	ackedAt       atomic.Int64 // Unix time in seconds of the last acknowledgment or of coming online; 0 if not online
 
-	lastPendingBytes int   // pending output at the last tick, in bytes
+	lastPendingBytes int   // size of the pending output at the last call to stuck, in bytes
 	stuckSince       int64 // Unix ms since which the pending output has not changed; see stuck
 }
 

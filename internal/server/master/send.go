@@ -86,14 +86,16 @@ func (r *Replica) finishFullSync() {
 }
 
 // DropIfTooSlow disconnects the replica if the stream data that it has yet to receive exceeds
-// client-output-buffer-limit, and reports whether it did. Up to that limit, the stream retains data for the replica.
+// client-output-buffer-limit, and reports whether it did. Below that limit, the unread data is kept for the replica
+// even if it exceeds the backlog size.
 func (r *Replica) DropIfTooSlow() bool {
 	if r.reader == nil {
 		return false
 	}
 	cfg := r.master.Cfg
 	lim := cfg.ClientOutputBufferLimit[config.ClientReplica]
-	// a limit below the backlog size is pointless: the replica would reconnect and resume from the backlog
+	// Raise the hard limit to at least the backlog size. A lower limit would be pointless, because the disconnected
+	// replica would reconnect and resume from the backlog.
 	if lim.Hard > 0 {
 		lim.Hard = max(lim.Hard, uint64(cfg.ReplBacklogSize))
 	}
@@ -123,11 +125,11 @@ func (r *Replica) UnexpectedReply(c *command.Ctx) {
 
 // fullResync sends a replica the replication ID and offset of its snapshot.
 func (r *Replica) fullResync(id string, offset int64) {
-	r.State, r.start = snapshotRunning, offset
+	r.State, r.snapshotOffset = snapshotRunning, offset
 	switch {
 	case !r.legacySync:
 		r.WriteAsync(fmt.Sprintf("+FULLRESYNC %s %d\r\n", id, offset))
-	case r.rdbChannel: // the database number does not matter, because the stream starts with a SELECT
+	case r.rdbChannel: // Valkey's header; its database field is always 0, because the stream starts with a SELECT
 		r.WriteAsync(fmt.Sprintf("$ENDOFF:%d %s 0 %d\r\n", offset, id, r.ID))
 	}
 }

@@ -27,7 +27,8 @@ import (
 //	writer: write(chunk) ──> wait for the previous chunk ──> post to each replica's loop ──> next chunk
 //	loops:                                                   queue the chunk ... sent ──> signal the writer
 type disklessTransfer struct {
-	mu          sync.Mutex // only the locks needed to queue output on a connection are acquired under it
+	// While mu is held, no locks are acquired except those needed to queue output on a connection
+	mu          sync.Mutex
 	progress    sync.Cond
 	b           *persistence.BackgroundSave
 	list        []*disklessTarget // replicas that are still connected
@@ -174,8 +175,8 @@ func (t *disklessTransfer) writerWithHeader(header string) func([]byte) error {
 }
 
 // finishDisklessSync is called for each replica when its diskless transfer ends. The stream is withheld until the
-// replica acknowledges the snapshot, because the replica looks for the end marker only in the last bytes that it has
-// read. w holds the gate exclusively.
+// replica acknowledges the snapshot. The replica looks for the snapshot's end marker only in the last bytes that it has
+// read, so it would miss the marker if stream data followed immediately. w holds the gate exclusively.
 func (m *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
 	if err != nil {
 		m.failSync(w, r)

@@ -10,10 +10,10 @@ import (
 // stallCheckTimeout is the longest time for which writes wait for replicas to respond after a process stall.
 const stallCheckTimeout = time.Second
 
-// afterStall is called after a process stall, when the whole server has not run for a while. w holds the gate (the
-// global big-reader lock) exclusively. Acknowledgments sent before the stall, even unread ones, do not prove that the
+// afterStall is called after a process stall, that is, after the whole server has not run for a while. A replica may
+// have been promoted in the meantime, so acknowledgments sent before the stall, even unread ones, do not prove that the
 // replicas are still attached. If min-replicas-to-write is set, writes are therefore paused until enough replicas have
-// acknowledged a new PING.
+// acknowledged a new PING. w holds the gate (the global big-reader lock) exclusively.
 func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 	m.Each(func(r *Replica) { r.stuckSince = w.Now })
 	needed := m.Cfg.MinReplicasToWrite > 0 && m.Cfg.MinReplicasMaxLag > 0 && m.Changes.IsMaster

@@ -5,18 +5,19 @@ import (
 )
 
 // Any event loop may append writes to the replication stream. At the end of each loop iteration, notifyLoops compares
-// the stream's offset with the last announced offset. If the stream has grown, each loop that has replicas is woken
-// once and sends them the new data.
+// the stream's offset with the offset at the previous notification. If the stream has grown, each loop that has
+// replicas is woken once and sends them the new data.
 
-// notifyLoops makes all event loops send new stream data to their replicas. It is called without holding the gate (the
-// global big-reader lock), by the cron and at the end of each loop iteration. callerLoop is the calling event loop, or
-// nil.
+// notifyLoops makes all event loops send new stream data to their replicas. The cron calls it, and so does each event
+// loop at the end of an iteration. The caller does not hold the gate (the global big-reader lock). callerLoop is the
+// calling event loop, or nil.
 func (m *Master) notifyLoops(callerLoop *engine.Loop) {
 	end := m.Changes.Replicas.End.Load()
-	if m.announced.Load() == end {
+	if m.notifiedOffset.Load() == end {
 		return
 	}
-	m.announced.Store(end) // overwriting a larger offset from another loop only causes a redundant wakeup
+	// this may overwrite a larger offset stored by another loop, which only causes a redundant wakeup
+	m.notifiedOffset.Store(end)
 	for _, other := range m.loops {
 		switch {
 		case other.numReplicas.Load() == 0:
@@ -47,11 +48,13 @@ func (m *Master) RequestAcks() {
 }
 
 // sendStream sends new stream data to the loop's replicas. It is called without holding the gate. The data is written
-// before the replies to clients, so that replicas are ahead of clients if the process stalls or exits in between.
+// to the sockets immediately, so that a write goes out to these replicas before its client gets the reply, even if the
+// process stalls or exits between the two.
 func (l *replicaLoop) sendStream() {
 	l.notified.Store(false)
 	l.Enter()
-	for i := len(l.replicas) - 1; i >= 0; i-- { // iterate backward, because a replica that lags too far is removed
+	// iterate backward, because sendNext removes a replica that lags too far from the slice
+	for i := len(l.replicas) - 1; i >= 0; i-- {
 		r := l.replicas[i]
 		r.sendNext()
 		r.Conn.SendNow()

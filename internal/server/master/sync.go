@@ -151,10 +151,10 @@ func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 		} else {
 			st := m.Changes.Stream.State()
 			if !r.rdbOnly {
-				// The other replica's reader has retained the stream from this offset.
-				r.reader, _ = m.Changes.Stream.ReaderAt(st.ID, first.start)
+				// This cannot fail, because the other replica's reader has kept the stream data from this offset on.
+				r.reader, _ = m.Changes.Stream.ReaderAt(st.ID, first.snapshotOffset)
 			}
-			r.fullResync(st.ID, first.start)
+			r.fullResync(st.ID, first.snapshotOffset)
 			m.Log.Noticef("Waiting for end of BGSAVE for SYNC")
 		}
 	case cfg.ReplDisklessSync && r.eof && cfg.ReplDisklessSyncDelay != 0:
@@ -181,8 +181,9 @@ func (m *Master) findJoinableReplica(r *Replica) (first *Replica) {
 	return first
 }
 
-// createBacklog creates the backlog if there is none. Writes made without a backlog are missing from the stream, so the
-// stream gets a new replication ID. The gate must be held exclusively.
+// createBacklog creates the backlog if there is none. Writes made without a backlog are missing from the stream, so no
+// replica may resume from an earlier offset. To prevent that, the stream gets a new replication ID. The gate must be
+// held exclusively.
 func (m *Master) createBacklog() {
 	if m.Changes.Stream.State().Active {
 		return

@@ -20,10 +20,10 @@ type acksWait struct {
 
 // goal is the condition that ends an acksWait: a minimum number of replicas must reach the target offsets.
 type goal struct {
-	target   propagate.Offsets
-	replicas int64
-	synced   bool // WAITAOF: count only writes that are fsynced to the AOF
-	local    bool // WAITAOF: also require a local fsync
+	target         propagate.Offsets
+	replicas       int64
+	needFsync      bool // WAITAOF: count only writes that are fsynced to the AOF
+	needLocalFsync bool // WAITAOF: also require a local fsync
 }
 
 const (
@@ -77,16 +77,17 @@ func (m *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 	case local != 0 && !m.persist.AOF.Enabled():
 		c.Error(errWaitNoAOF)
 	default:
-		m.await(s, c, deadline, goal{target: lastWriteOffsets(s, c), replicas: numReplicas, synced: true,
-			local: local != 0})
+		m.await(s, c, deadline, goal{target: lastWriteOffsets(s, c), replicas: numReplicas, needFsync: true,
+			needLocalFsync: local != 0})
 	}
 }
 
 // lastWriteOffsets returns the AOF and replication offsets as of the session's last write.
 func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
 	now := s.Loop.Engine.Changes.Offsets()
-	// The session's recorded offsets are current if nothing has been written since this batch of pipelined commands
-	// began, or if this is the batch's first command.
+	// s.LastWrite is updated only after a whole batch of pipelined commands. It is therefore up to date if nothing has
+	// been written since this batch began, or if this is the batch's first command. Otherwise an earlier command of the
+	// batch may have written, so use the current offsets.
 	if now == s.Loop.BatchOffsets || len(s.Loop.Argv) != 0 && &c.Args[0] == &s.Loop.Argv[0] {
 		return s.LastWrite
 	}
@@ -123,16 +124,17 @@ func (m *Master) addWait(s *engine.Session, w *acksWait, timeoutReply func() []b
 	m.needAcks.Store(true)
 }
 
-// WhenAcknowledged blocks the session until all online replicas have acknowledged the command that the session has just
-// propagated. It then calls fn on a new goroutine to produce the reply. If the deadline (Unix ms) passes first, the
-// session gets an error.
+// WhenAcknowledged blocks the session until all online replicas have acknowledged the session's current command, which
+// is about to be propagated. It then calls fn on a new goroutine to produce the reply. If the deadline (Unix ms) passes
+// first, the session gets an error.
 func (m *Master) WhenAcknowledged(
 	s *engine.Session, c *command.Ctx, deadline int64, fn func(sendReply func(reply []byte)),
 ) {
 	target := m.Changes.Offsets()
-	target.Stream += int64(engine.RequestSize(c.Args)) // the command has not been appended to the stream yet
+	// add the size of the command, which has not been appended to the stream yet
+	target.Stream += int64(engine.RequestSize(c.Args))
 	s.Block(c, deadline)
-	// replicas that are not online receive the command with or after their snapshot
+	// Wait only for the replicas that are online. The others receive the command with or after their snapshot.
 	online := m.countAcknowledged(goal{})
 	w := &acksWait{Blocked: s.Blocked, goal: goal{target: target, replicas: online}, onReached: fn}
 	m.addWait(s, w, func() []byte {
@@ -160,7 +162,7 @@ func (m *Master) AllVermilion() bool {
 // loop with the gate (the global big-reader lock) held.
 func (m *Master) progress(g goal) (reply []byte, reached bool) {
 	n := m.countAcknowledged(g)
-	if !g.synced {
+	if !g.needFsync {
 		return resp.AppendInt(nil, n), n >= g.replicas
 	}
 	local := int64(0)
@@ -168,7 +170,7 @@ func (m *Master) progress(g goal) (reply []byte, reached bool) {
 		local = 1
 	}
 	reply = resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), local), n)
-	return reply, n >= g.replicas && (local == 1 || !g.local)
+	return reply, n >= g.replicas && (local == 1 || !g.needLocalFsync)
 }
 
 // countAcknowledged returns the number of replicas that have reached the offset of g.
@@ -177,7 +179,7 @@ func (m *Master) countAcknowledged(g goal) (n int64) {
 	defer m.mu.Unlock()
 	for _, r := range m.list {
 		offset := r.Acked.Load()
-		if g.synced && offset >= 0 {
+		if g.needFsync && offset >= 0 {
 			offset = r.synced.Load()
 		}
 		if offset >= 0 && offset >= g.target.Stream {
@@ -206,7 +208,7 @@ func (l *replicaLoop) serveAcked() {
 			continue
 		}
 		reply, reached := l.master.progress(w.goal)
-		if w.local && !l.master.persist.AOF.Enabled() {
+		if w.needLocalFsync && !l.master.persist.AOF.Enabled() {
 			reply, reached = []byte("-"+errWaitNoAOF+"\r\n"), true
 			l.CountError(errWaitNoAOF, 1)
 		}

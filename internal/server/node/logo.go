@@ -10,7 +10,8 @@ import (
 	"vermilion/internal/config"
 )
 
-// logo is a format string for the version, mode, port and process ID. Tools rely on "PID: " at the end of its line.
+// logo is a format string for the version, mode, port and process ID. Tools parse the process ID from the log, so "PID:
+// %d" must stay at the end of its line.
 const logo = `
       ,--------.
     ,'  ,----.  '.       Vermilion, compatible with Redis %s, 64 bit

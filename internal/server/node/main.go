@@ -72,11 +72,11 @@ func Main(args []string) int {
 		return 0
 	}
 	log.CatchStderr()
-	n.announce(len(args) == 1)
+	n.logStartup(len(args) == 1)
 	return n.run()
 }
 
-// renames collects the rename-command lines.
+// renames collects the rename-command directives of the configuration and applies them to the command table.
 type renames struct {
 	all   *cmdtable.Table // the commands under their original names
 	pairs [][2]string
@@ -160,7 +160,8 @@ func useLog(log *logfile.Logger, cfg *config.Config) {
 	}
 }
 
-// recorder keeps a copy of everything read, so that standard input can be replayed to the daemon process.
+// recorder is a reader that keeps a copy of everything read. The configuration may come from standard input, and the
+// daemon process, which parses it again, receives this copy as its input.
 type recorder struct {
 	src io.Reader
 	buf bytes.Buffer

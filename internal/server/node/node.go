@@ -37,7 +37,8 @@ type node struct {
 	oomScore   *process.OOMScore
 	noAuth     bool // the default user needed no password at startup
 
-	// startCfg is a copy of cfg for the startup messages. Clients can change cfg as soon as the server listens.
+	// startCfg is a copy of cfg for the startup messages. Clients can change cfg as soon as the server listens, so
+	// reading cfg after that would be a data race.
 	startCfg config.Config
 
 	exit chan struct{} // closed to make the process exit
@@ -48,7 +49,7 @@ type node struct {
 // physical memory.
 const gcBallast = 12 << 20
 
-func (n *node) announce(noConfig bool) {
+func (n *node) logStartup(noConfig bool) {
 	n.log.Noticef("oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo")
 	build := version.Built()
 	n.log.Noticef("Redis version=%s, bits=64, commit=%s, modified=%s, pid=%d, just started",
@@ -118,7 +119,8 @@ func (n *node) run() int {
 		}
 		return 1
 	}
-	defer runtime.KeepAlive(make([]byte, gcBallast)) // allocated after startup memory has been measured
+	// allocated only now, so that the ballast does not count as startup memory
+	defer runtime.KeepAlive(make([]byte, gcBallast))
 	n.showLogo()
 	if n.sentinel != nil {
 		n.sentinel.Begin()
@@ -136,7 +138,7 @@ func (n *node) run() int {
 		if err != nil {
 			return 1
 		}
-		n.ready()
+		n.logReady()
 		<-n.exit
 	case <-n.exit: // shutdown was requested during loading
 	}
@@ -203,7 +205,7 @@ func (n *node) adjustOOM() error {
 	return n.oomScore.Set(n.cfg.OomScoreAdjValues[role], n.cfg.OomScoreAdj == config.OomScoreAdjRelative, n.log)
 }
 
-func (n *node) ready() {
+func (n *node) logReady() {
 	if n.startCfg.MainPort() != 0 {
 		n.log.Noticef("Ready to accept connections")
 	}
@@ -246,7 +248,7 @@ func (n *node) setTitle() {
 	}
 }
 
-// programPath returns the program name as invoked, which is the value of {title}.
+// programPath returns the program name as invoked, which is the value of {title} in proc-title-template.
 func (n *node) programPath() string {
 	if len(n.cfg.ExecArgv) > 0 {
 		return n.cfg.ExecArgv[0]
@@ -303,8 +305,9 @@ func (n *node) watchSignals() {
 	}()
 }
 
-// handleShutdownSignal handles SIGTERM and SIGINT. A second SIGINT exits immediately. A SIGINT after a SIGTERM does not
-// count as a second one, because a stalled process can receive both at once and must still save its data.
+// handleShutdownSignal handles SIGTERM and SIGINT. Both schedule a shutdown, but a second SIGINT exits immediately. A
+// SIGINT after a SIGTERM does not force an exit: a process that was stalled can receive both signals at once, and must
+// still save its data.
 func (n *node) handleShutdownSignal(sig os.Signal) {
 	interrupt := sig == syscall.SIGINT
 	switch {

@@ -17,7 +17,8 @@ type check struct {
 	warning func(cfg *config.Config) string // returns "" if the setting is fine
 }
 
-// vm.overcommit_memory is not checked, because the server does not fork and reserved address space is not counted.
+// Unlike Redis, the server does not check vm.overcommit_memory. The setting does not matter here, because the server
+// does not fork and the kernel does not count address space that is merely reserved.
 var checks = []check{
 	{"somaxconn", func(cfg *config.Config) string {
 		limit, ok := readNumber("/proc/sys/net/core/somaxconn")

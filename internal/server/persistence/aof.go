@@ -30,13 +30,14 @@ type aofState struct {
 	Set   *aof.Set
 	Owned bool     // this server loaded or wrote the files of Set
 	Log   *aof.Log // nil while the AOF is off or waits for its initial rewrite to start
-	// liveLog is a copy of Log that event loops can read without holding the gate. After StopAOF, it still refers to
-	// the stopped log until that log's files are complete.
+	// liveLog holds the same pointer as Log, for event loops to read without holding the gate. After StopAOF, it still
+	// refers to the stopped log until that log's files have been written and closed.
 	liveLog atomic.Pointer[aof.Log]
 
-	flushed    atomic.Int64 // log offset up to which Flush has been called
-	acked      sync.Cond    // signaled when the log makes progress or fails
-	writesLost atomic.Bool  // some writes with pending replies could not be logged at shutdown
+	flushed atomic.Int64 // log offset up to which Flush has been called
+	acked   sync.Cond    // signaled when the log makes progress or fails
+	// the log could not be flushed at shutdown, so some writes whose replies are pending are not in the AOF
+	writesLost atomic.Bool
 
 	closed <-chan struct{} // closed when the files of the last stopped log are complete; nil if no log was stopped
 
@@ -109,7 +110,8 @@ func (p *Persistence) Synced(offset int64) bool {
 }
 
 // StartAOF opens the AOF for appending after the data has been loaded at startup. No command may be modifying data yet.
-// Existing files that were not loaded are preserved under another name once the new files are complete.
+// If the directory holds AOF files that were not loaded, the new AOF is created in a staging directory. Once it is
+// complete, it replaces the old files, which are preserved under another name.
 func (p *Persistence) StartAOF() error {
 	a := &p.AOF
 	w := p.Loaders[0]
@@ -126,7 +128,7 @@ func (p *Persistence) StartAOF() error {
 		err = a.Set.CommitStaged()
 	}
 	if err != nil {
-		_ = log.Close() // the log is empty
+		_ = log.Close() // nothing has been logged yet, so the error does not matter
 		return err
 	}
 	p.attachLog(w, log)
@@ -134,7 +136,8 @@ func (p *Persistence) StartAOF() error {
 	return nil
 }
 
-// recordOrigin records, next to the AOF, that the data came from preload-file.
+// recordOrigin records next to the AOF that its data came from the backup named by preload-file; see OpenAtStart. It
+// does nothing if that parameter was not set.
 func (p *Persistence) recordOrigin() error {
 	if p.preloadFile == "" {
 		return nil
@@ -194,8 +197,8 @@ var errNotLogged = errors.New("shutting down before this client's writes reached
 // then waits for the fsync. Otherwise it waits only if a large amount of data has yet to be written.
 func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 	a := &p.AOF
-	// Load the log before the offset. Otherwise the offset could belong to an earlier log, and this log might never
-	// reach it.
+	// Read liveLog before reading the offset. In the opposite order, the offset could belong to an earlier log, and the
+	// new log might never reach it.
 	log := a.liveLog.Load()
 	offset := p.Changes.File.End.Load()
 	if log == nil || offset == 0 { // common case: the AOF is off
@@ -215,8 +218,8 @@ func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 	l.AddAOFWriteTime(l.Clock.Now() - began)
 }
 
-// awaitAck waits until the log has acknowledged the given offset or is stopped. It exits the process if the log has a
-// fatal error.
+// awaitAck waits until the log is stopped or has acknowledged the given offset, meaning that replies to the writes up
+// to that offset may be sent. It exits the process if the log has a fatal error.
 func (p *Persistence) awaitAck(log *aof.Log, offset int64) {
 	a := &p.AOF
 	if log.Acked() >= offset {
@@ -310,7 +313,8 @@ func (p *Persistence) detachLog() {
 	p.clearLiveLog()
 }
 
-// clearLiveLog wakes all goroutines that are waiting for a log that has ended.
+// clearLiveLog is called after a log has ended. It clears liveLog and the AOF error condition, and wakes all goroutines
+// that are waiting for that log.
 func (p *Persistence) clearLiveLog() {
 	p.AOF.liveLog.Store(nil)
 	p.Conditions.Set(engine.AOFFailed, false)

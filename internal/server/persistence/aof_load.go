@@ -102,7 +102,7 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 		fatal := r.persist.Cfg.PropagationErrorBehavior == config.PropagationPanic
 		r.persist.UnexpectedError("server", "AOF-loading-client", c, row, fatal)
 	}
-	clear(r.w.Ready) // no client is blocked on keys yet
+	clear(r.w.Ready) // discard the keys signaled as ready, because no client is blocked on keys yet
 	r.w.Ready = r.w.Ready[:0]
 	r.leave(row.LockFor(args))
 	r.w.Debt.WorkOff()
@@ -164,7 +164,8 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 	return set.Load(&aof.Handler{
 		Start: func(total int64) { state.Total.Store(total) },
 		File: func(string) {
-			p.NewClientID() // Redis creates a client for each file, which consumes a client ID
+			// Redis creates a client for each file, so consume a client ID to keep later IDs the same as in Redis
+			p.NewClientID()
 			r.ctx.DB, r.multi, r.queue = p.Space.DB(0), false, r.queue[:0]
 		},
 		Preamble: func(_ string, in io.Reader) (int64, error) { return p.loadPreamble(in, workers, state) },

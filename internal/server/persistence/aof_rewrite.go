@@ -40,7 +40,7 @@ func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR Background append only file rewriting already in progress")
 	case p.SnapshotRunning() || s.InMulti():
 		a.scheduled = true
-		a.Limiter.Reset() // an explicit request bypasses the backoff
+		a.Limiter.Reset() // an explicit request bypasses the backoff that follows failed rewrites
 		c.Status("Background append only file rewriting scheduled")
 	default:
 		a.Limiter.Reset()
@@ -155,9 +155,9 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 		return
 	}
 	a.Owned = a.Owned && !r.foreign
-	if r.initial { // the log has been closed; the cron retries
+	if r.initial { // the failed initial rewrite has closed the log, so detach it and let the cron retry
 		p.detachLog()
-		// If the data is incomplete, ChangeLoading restarts the AOF later.
+		// If the dataset is not fully loaded, do not retry. ChangeLoading restarts the AOF when loading ends.
 		a.waitRewrite = p.Cfg.Appendonly && !p.Incomplete()
 		a.scheduled = a.waitRewrite
 	}
@@ -243,7 +243,8 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 			return false
 		}
 		if p.startRewrite(w) != nil {
-			a.scheduled = a.waitRewrite // retry only an initial rewrite; others would be retried ten times a second
+			// keep only an initial rewrite scheduled; any other would be retried ten times a second
+			a.scheduled = a.waitRewrite
 			a.Limiter.Failed()
 		}
 		return true

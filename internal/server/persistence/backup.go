@@ -48,7 +48,8 @@ const (
 	backupHardLimit    = 1 << 30
 )
 
-// backupBacklog tracks the unwritten data of a backup while it exceeds backupSoftLimit.
+// backupBacklog tracks the amount of data that is waiting to be written to a backup (its backlog), while that amount
+// exceeds backupSoftLimit.
 type backupBacklog struct {
 	log     *aof.Log
 	since   time.Time // when the backlog last shrank; zero while it is within the limit
@@ -72,7 +73,8 @@ func (p *Persistence) backupLocation() aof.Options {
 	return aof.Options{
 		FS: p.FS, Dir: p.Cfg.Dir(), DirName: p.Cfg.Backupdirname, FileName: p.Cfg.Appendfilename,
 		Logf: func(level logfile.Level, format string, args ...any) {
-			if level == logfile.Warning { // other messages would appear to describe the server's own AOF
+			// log only warnings, because other messages would appear to describe the server's own AOF
+			if level == logfile.Warning {
 				p.Log.Warningf("Backup: "+format, args...)
 			}
 		},
@@ -99,7 +101,8 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 	files, created := p.backupLocation(), p.backup.created
 	options := aof.LogOptions{
 		Settings: aof.Settings{Fsync: config.FsyncEverysec, Timestamps: p.Cfg.AofTimestampEnabled},
-		Now:      time.Now(), MaxBuffer: math.MaxInt, // no backpressure on clients; see tickBackup
+		// never make clients wait; tickBackup instead aborts the backup if the disk is too slow
+		Now: time.Now(), MaxBuffer: math.MaxInt,
 	}
 	go func() {
 		defer crash.Guard()
@@ -133,13 +136,14 @@ func (p *Persistence) createBackupFiles(files aof.Options, options aof.LogOption
 	return b, refusal
 }
 
-// finishStart completes BACKUP START after createBackupFiles has returned b and refusal. It starts the snapshot, unless
-// another snapshot is running, and writes the reply. If refusal is not empty, the directory is left untouched, and b
-// supplies the state that BACKUP STATUS shows. The gate must be held exclusively.
+// finishStart completes BACKUP START after createBackupFiles has returned b and refusal, and writes the reply. On
+// success it starts the snapshot, unless another snapshot is running. If refusal is not empty, the start has failed:
+// the directory is left untouched, and BACKUP STATUS shows b.backupState from then on. The gate must be held
+// exclusively.
 func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backup, refusal string) {
 	current := &p.backup
 	switch {
-	// The backup was aborted, and its files are being removed.
+	// The backup was aborted in the meantime, and its files are being removed.
 	case current.created != created || current.phase != backupPending:
 		if b.log != nil {
 			go discardLog(b.log)
@@ -283,20 +287,20 @@ func (p *Persistence) CancelBackup(reason string) {
 func (p *Persistence) ShutdownBackup() {
 	if base := p.backup.base; base != nil {
 		base.Cancel()
-		// The process may exit before the writer removes the file.
+		// Remove the temporary file here, because the process may exit before writeBackupBase removes it.
 		_ = p.FS.Remove(filepath.Join(p.backup.set.Dir, tempRewrite()))
 	}
 	p.CancelBackup("the server is shutting down")
 	if p.removingBackup() {
 		select {
 		case <-p.backupRemoved:
-		case <-time.After(time.Second): // a later BACKUP CLEANUP can remove the files
+		case <-time.After(time.Second): // give up; BACKUP CLEANUP can remove the files after the next start
 		}
 	}
 }
 
-// removeBackup removes the backup files in the background, including those of an earlier process, and then closes
-// backupRemoved. The gate must be held exclusively.
+// removeBackup removes the backup files in the background, including any left by an earlier server process. It then
+// closes the channel backupRemoved. The gate must be held exclusively.
 func (p *Persistence) removeBackup() {
 	b, files := p.backup, p.backupLocation()
 	if b.set != nil { // the dir parameter may have changed since the backup started
@@ -471,8 +475,8 @@ func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// backupIsSlow reports whether the disk fails to keep up with writes, that is, whether the backlog is large and not
-// shrinking. A single large value does not trigger this condition.
+// backupIsSlow reports whether the disk fails to keep up with writes; see backupSoftLimit. A short burst above the soft
+// limit, such as a single large value, does not count.
 func (p *Persistence) backupIsSlow(log *aof.Log, now time.Time) bool {
 	b, unwritten := &p.backlog, log.Stats().BufferLength
 	if unwritten <= backupSoftLimit || b.log != log {

@@ -51,7 +51,8 @@ func (p *Persistence) CancelSave() {
 // may exit before the snapshot removes that file itself.
 func (p *Persistence) CancelSaveAndRemove() {
 	p.CancelSave()
-	p.renameMu.Lock() // after this, the snapshot has either created its file or never will
+	// once the lock is acquired, the canceled snapshot has either created its file already or never will
+	p.renameMu.Lock()
 	defer p.renameMu.Unlock()
 	_ = p.FS.Remove(filepath.Join(p.Cfg.Dir(), tempBackgroundRDB())) // the file may not exist
 }
@@ -62,7 +63,8 @@ func (p *Persistence) MarkEnded(b *BackgroundSave) {
 	if p.running == b {
 		p.running = nil
 	}
-	if p.Saving == b { // after FLUSHALL, Saving may already be the save that follows the canceled snapshot
+	// FLUSHALL cancels b and starts its own save immediately, so Saving may already refer to that save
+	if p.Saving == b {
 		p.Saving = nil
 	}
 }

@@ -9,11 +9,11 @@
 // name until it is fully synced.
 //
 // Operations that cancel a snapshot (FLUSHALL, DEBUG RELOAD, a full synchronization from a master) do not wait for it
-// to end; see cancel.go. If the snapshot's file is renamed at the moment of the cancellation, it keeps its name until
-// the next save replaces it.
+// to end; see cancel.go. If the snapshot is already renaming its file when it is canceled, the rename completes, and
+// that file is the RDB file until the next save replaces it.
 //
-// The server never replaces a file with a much smaller one unless a command asks for that. It first preserves the old
-// file under another name; see preserve.go.
+// Unless a command asks for it, the server never overwrites a file with a much smaller one. Instead, it first preserves
+// the old file under another name; see preserve.go.
 //
 // # Append-only file
 //
@@ -27,5 +27,5 @@
 // # Blocking
 //
 // SAVE, DEBUG and shutdown wait for the disk with the gate held exclusively. The disk writes caused by FLUSHALL and by
-// CONFIG SET appendonly no run in the background, and only the calling client waits for them.
+// "CONFIG SET appendonly no" run in the background, and only the calling client waits for them.
 package persistence

@@ -106,7 +106,8 @@ func (r *File) Remove() {
 	_ = r.fs.Remove(filepath.Join(r.dir, r.tempName)) // the file may already be gone
 }
 
-// writeError returns the error for a failed step, which is named after the corresponding step in Redis.
+// writeError returns the error for a failed write. step is the name that Redis's log uses for the failed operation,
+// such as "fsync".
 func (r *File) writeError(step string, err error) error {
 	if r.base {
 		return saveErrorf("Write error writing append only file on disk: %s", logfile.Strerror(err))

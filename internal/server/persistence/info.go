@@ -19,7 +19,7 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer) {
 	i.Num("async_loading", infotext.Flag(state != nil && state.Async))
 	i.Num("current_cow_peak", copied)
 	i.Num("current_cow_size", copied)
-	i.Num("current_cow_size_age", 0) // the value is always current
+	i.Num("current_cow_size_age", 0) // always 0, because current_cow_size is never out of date
 	percent := 0.0
 	if total != 0 {
 		percent = 100 * float64(processed) / float64(total)
@@ -39,7 +39,7 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer) {
 	i.Num("rdb_last_load_keys_expired", p.Loaded.Expired)
 	i.Num("rdb_last_load_keys_loaded", p.Loaded.Keys)
 	p.infoAOF(i)
-	if p.backup.phase != backupIdle { // Redis 8.8 does not have this field
+	if p.backup.phase != backupIdle { // Redis 8.8 does not have this field, so it is shown only while there is a backup
 		i.Num("backup_in_progress", infotext.Flag(p.backup.active()))
 	}
 	i.Nums(0, "aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size")
@@ -104,7 +104,7 @@ func infoLoading(i *infotext.Writer, state *Loading) {
 	}
 	i.Num("loading_start_time", state.Began.Unix())
 	i.Num("loading_total_bytes", total)
-	i.Num("loading_rdb_used_mem", state.used.Load())
+	i.Num("loading_rdb_used_mem", state.savedUsedMemory.Load())
 	i.Num("loading_loaded_bytes", loaded)
 	i.Word("loading_loaded_perc", strconv.FormatFloat(percent, 'f', 2, 64))
 	i.Num("loading_eta_seconds", eta)

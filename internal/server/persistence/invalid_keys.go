@@ -9,8 +9,9 @@ import (
 	"vermilion/internal/persist/snapshot"
 )
 
-// rescueHint is logged when an invalid key aborts a load.
-const rescueHint = "To load the other keys of a file on disk, copy it to a safe place and start the server once " +
+// skipInvalidKeysHint is logged when an invalid key aborts a load.
+const skipInvalidKeysHint = "To load the other keys of a file on disk, copy it to a safe place and start the " +
+	"server once " +
 	"with --rdb-skip-invalid-keys yes."
 
 // isInvalidKey reports whether a load error concerns a single key, in which case rdb-skip-invalid-keys may help.
@@ -46,7 +47,7 @@ func (k *invalidKeys) finish(state *Loading) {
 	if skipped == 0 {
 		return
 	}
-	state.Stream.ID = "" // replicas may have these keys, so they need a full synchronization
+	state.Stream.ID = "" // replicas may still have the skipped keys, so force a full synchronization
 	k.log.Warningf("Skipped %d invalid keys. Run SAVE, and BGREWRITEAOF if appendonly is yes; "+
 		"then restart without rdb-skip-invalid-keys.", skipped)
 }

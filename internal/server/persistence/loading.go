@@ -30,10 +30,11 @@ import (
 // while it loads its master's snapshot. Code that reads, saves or removes data checks [engine.Engine.Loading] first.
 type Loading struct {
 	engine.LoadState
-	// if not nil, is called for each skipped expired key, which is then not recorded in Stream
-	expired func(db int, name []byte)
-	used    atomic.Int64 // rdb_used_mem: memory usage in bytes when the file was saved
-	Stream  savedStream
+	// expired, if not nil, is called for each key that is skipped because it has expired. If it is nil, such keys are
+	// recorded in Stream.
+	expired         func(db int, name []byte)
+	savedUsedMemory atomic.Int64 // rdb_used_mem: memory usage in bytes when the file was saved
+	Stream          savedStream
 
 	Functions *script.Libraries // receives the function libraries of the file
 	Indexes   []string          // search index definitions that are restored only when the load ends
@@ -132,9 +133,10 @@ func (p *Persistence) loadRDB(
 	}
 	defer f.Close()
 	state := p.Load.Load()
-	if state == nil { // DEBUG RELOAD
+	if state == nil { // only DEBUG RELOAD loads a file outside the loading state
 		state = &Loading{Functions: p.scripts.Lua.Libraries}
-		// Replicas and the AOF still have the skipped keys, so propagate their deletion. DEBUG RELOAD uses one worker.
+		// Expired keys are not loaded, but replicas and the AOF still have them, so propagate their deletion. Using
+		// workers[0] is safe, because DEBUG RELOAD has only that one worker.
 		state.expired = func(db int, name []byte) { workers[0].Log(db, []byte("DEL"), name) }
 	}
 	if info, err := f.Stat(); err == nil {
@@ -148,10 +150,11 @@ func (p *Persistence) loadRDB(
 type loadMode uint8
 
 const (
-	loadData     loadMode = iota
-	loadMerge             // keys in the file replace existing keys (DEBUG RELOAD MERGE)
-	loadPreamble          // AOF preamble; expired keys are kept because the AOF has their deletions
-	LoadReplica           // on a replica; expired keys are kept until the master deletes them
+	loadData  loadMode = iota
+	loadMerge          // keys in the file replace existing keys (DEBUG RELOAD MERGE)
+	// AOF preamble; expired keys are loaded too, because the commands that follow in the AOF delete them
+	loadPreamble
+	LoadReplica // on a replica; expired keys are kept until the master deletes them
 )
 
 // LoadFrom loads an RDB stream into the keyspace that the workers belong to.
@@ -163,8 +166,9 @@ func (p *Persistence) LoadFrom(
 		defer func() { w.NoEvents = false }()
 	}
 	var guards []*keyspace.Worker
-	liveWorker := workers[0]           // a worker of the live keyspace, whose gate protects the server's state
-	if workers[0].Space() != p.Space { // the master's data is being loaded into a staging keyspace
+	liveWorker := workers[0] // a worker of the live keyspace, whose gate protects the server's state
+	// the workers belong to a staging keyspace, which replaces the live one after the load
+	if workers[0].Space() != p.Space {
 		guards = p.Loaders
 		liveWorker = guards[0]
 	}
@@ -178,7 +182,7 @@ func (p *Persistence) LoadFrom(
 		if len(definitions) == 0 {
 			return
 		}
-		if guards != nil { // the old data keeps its own indexes until the load completes
+		if guards != nil { // defer the new indexes, because the live keyspace keeps its own until the load completes
 			state.Indexes = append(state.Indexes, definitions...)
 		} else {
 			exclusively(liveWorker, func() { p.RestoreIndexes(definitions...) })
@@ -260,8 +264,8 @@ func (p *Persistence) RestoreIndexes(definitions ...string) {
 	}
 }
 
-// ForgetDefinitions removes all search indexes and dictionaries, including their versions, before the whole dataset is
-// replaced. The gate must be held exclusively.
+// ForgetDefinitions removes all search indexes and dictionaries, including the version numbers of their definitions. It
+// is called before the whole dataset is replaced. The gate must be held exclusively.
 func (p *Persistence) ForgetDefinitions() { p.indexes.ForgetDefinitions() }
 
 // maxEmptyKeysLogged limits how many empty keys are named in the log.
@@ -279,7 +283,7 @@ func (p *Persistence) handleAux(state *Loading, name, value string) {
 		p.Log.Noticef("RDB age %d seconds", max(time.Now().Unix()-n, 0))
 	case "used-mem":
 		p.Log.Noticef("RDB memory usage when created %.2f Mb", float64(n)/(1<<20))
-		state.used.Store(n)
+		state.savedUsedMemory.Store(n)
 	case "aof-preamble":
 		if n != 0 {
 			p.Log.Noticef("RDB has an AOF tail")
@@ -320,7 +324,7 @@ func (p *Persistence) logFatalLoadError(err error) {
 // logCorruption logs a load error, first in Redis's wording and then with the offset and key.
 func (p *Persistence) logCorruption(err error) {
 	if isInvalidKey(err) {
-		defer p.Log.Warningf("%s", rescueHint)
+		defer p.Log.Warningf("%s", skipInvalidKeysHint)
 	}
 	var corrupt *rdb.Error
 	if !errors.As(err, &corrupt) {

@@ -20,22 +20,22 @@ type Persistence struct {
 	scripts *scripting.Scripting
 	indexes *registry.Registry
 
-	lastSave     atomic.Int64    // Unix time in seconds of the last successful save
-	savedDirty   int64           // the dataset's change count (see dirty) as of that save
-	saveFailed   bool            // the last BGSAVE failed
-	lastTry      int64           // Unix time in seconds at which the last BGSAVE started
-	LastSaveSecs int64           // duration of the last BGSAVE; -1 if there was none
-	saves        int64           // number of SAVE and BGSAVE attempts
-	LastCopied   int64           // copy-on-write bytes of the last BGSAVE; see BackgroundSave.Copied
-	scheduled    bool            // start BGSAVE when the running snapshot ends
-	Saving       *BackgroundSave // the running snapshot for an RDB file or for replicas, or nil
-	AOF          aofState
-	backup       backup
-	backupSink   propagate.Sink  // feeds writes to the backup's log
-	failures     int64           // consecutive failed snapshots
-	running      *BackgroundSave // the running snapshot of any kind, or nil
-	Snapshots    int64           // snapshots started since the statistics were reset
-	StartPause   time.Duration   // how long starting the latest snapshot blocked all clients
+	lastSave        atomic.Int64    // Unix time in seconds of the last successful save
+	savedDirty      int64           // the dataset's change count (see dirty) as of that save
+	saveFailed      bool            // the last BGSAVE failed
+	lastSaveAttempt int64           // Unix time in seconds at which the last BGSAVE started
+	LastSaveSecs    int64           // duration of the last BGSAVE; -1 if there was none
+	saves           int64           // number of SAVE and BGSAVE attempts
+	LastCopied      int64           // copy-on-write bytes of the last BGSAVE; see BackgroundSave.Copied
+	scheduled       bool            // start BGSAVE when the running snapshot ends
+	Saving          *BackgroundSave // the running snapshot for an RDB file or for replicas, or nil
+	AOF             aofState
+	backup          backup
+	backupSink      propagate.Sink  // feeds writes to the backup's log
+	failures        int64           // consecutive failed snapshots
+	running         *BackgroundSave // the running snapshot of any kind, or nil
+	Snapshots       int64           // snapshots started since the statistics were reset
+	StartPause      time.Duration   // how long starting the latest snapshot blocked all clients
 
 	Loaded   snapshot.Loaded
 	Load     atomic.Pointer[Loading] // nil unless data is being loaded
@@ -45,7 +45,7 @@ type Persistence struct {
 	// KnownFile identifies the RDB file that this server last loaded or wrote. Changing it requires either renameMu, or
 	// exclusive access to the gate while no snapshot is running.
 	KnownFile  FileIdentity
-	skippedRDB bool                   // the RDB file was not loaded because of preload-file; guarded like KnownFile
+	skippedRDB bool                   // the server loaded preload-file instead of its RDB file; guarded like KnownFile
 	tempDir    atomic.Pointer[string] // directory of the last temporary file, or nil
 	// The following hooks are set by higher-level subsystems.
 
@@ -63,10 +63,10 @@ type Persistence struct {
 	Loaders        []*keyspace.Worker // used for loading
 	ShutdownSignal atomic.Int32       // number of a pending shutdown signal, or 0
 
-	preloadFile string // preload-file at startup; the parameter itself is reset by clearPreloadFile
+	preloadFile string // the value of preload-file at startup, kept because clearPreloadFile resets the parameter
 	// closed when the files of the last backup have been removed; nil before the first removal
 	backupRemoved chan struct{}
-	backlog       backupBacklog // used only by the cron
+	backlog       backupBacklog // unwritten data of the running backup; used only by the cron
 }
 
 // New creates the persistence subsystem and registers its commands with e.
@@ -86,7 +86,7 @@ func New(e *engine.Engine, scripts *scripting.Scripting, indexes *registry.Regis
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(delta time.Duration) {
 		sec := int64(delta.Seconds())
 		engine.ShiftTimeAtomic(&p.lastSave, sec)
-		engine.ShiftTime(&p.lastTry, sec)
+		engine.ShiftTime(&p.lastSaveAttempt, sec)
 	})
 	e.Bind(p.saveHandlers(), p.rewriteHandlers(), p.backupHandlers())
 	return p
@@ -141,7 +141,7 @@ func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 	}
 	w.Now = p.Space.Now().UnixMilli()
 	changes, elapsed := p.dirty()-p.savedDirty, now.Unix()-p.lastSave.Load()
-	backingOff := p.saveFailed && now.Unix()-p.lastTry <= retryDelay
+	backingOff := p.saveFailed && now.Unix()-p.lastSaveAttempt <= retryDelay
 	if p.backup.phase == backupPending && p.backup.log != nil {
 		p.beginBackup(w)
 		return

@@ -10,14 +10,15 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// OpenAtStart opens the AOF file set at startup and reports whether the server should load preload-file, a backup to
-// restore, instead. In that case the AOF is not read at all, because it may be the damaged data that the backup is
-// meant to replace; StartAOF preserves it under another name. appendOnly is the value of the appendonly parameter at
-// startup. The gate (the global big-reader lock) must be held exclusively.
+// OpenAtStart opens the AOF file set at startup. It reports whether the server should instead restore the backup named
+// by the preload-file parameter. In that case the AOF is not read at all, because it may hold the damaged data that the
+// backup is meant to replace; StartAOF preserves it under another name. appendOnly is the value of the appendonly
+// parameter at startup. The gate (the global big-reader lock) must be held exclusively.
 //
-// A supervisor restarts a crashed server with the same parameters, including preload-file. By then, the AOF that was
-// created from that file also holds newer acknowledged writes. Such an AOF therefore takes precedence over
-// preload-file, until the server has been started once without the parameter.
+// There is one exception. If the server crashes after a restore, a supervisor restarts it with the same parameters,
+// including preload-file. Restoring the backup again would lose the writes made since the first restore. An AOF that
+// was created from the same backup therefore takes precedence over preload-file, until the server has been started once
+// without the parameter.
 func (p *Persistence) OpenAtStart(appendOnly bool) (preload bool, err error) {
 	if err = aof.RecoverStaged(p.aofLocation()); err != nil {
 		return false, err

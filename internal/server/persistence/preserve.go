@@ -70,9 +70,9 @@ func (p *Persistence) installRDB(file *File, name string) error {
 	return nil
 }
 
-// preserveForeignFile keeps the existing RDB file under another name before it is replaced. This applies only to a file
-// that this server neither loaded nor wrote, and only if the file is much larger than its replacement or the server
-// started from preload-file.
+// preserveForeignFile keeps the existing RDB file under another name before it is replaced. This applies only to a
+// foreign file, one that this server neither loaded nor wrote. Such a file is kept if it is much larger than its
+// replacement, or if the server restored a backup (preload-file) at startup instead of loading it.
 func (p *Persistence) preserveForeignFile(file *File, name string) error {
 	path := filepath.Join(file.dir, name)
 	old, err := p.FS.Stat(path)

@@ -37,8 +37,9 @@ func (m *savedStream) expire(db int, name []byte) {
 	}
 }
 
-// continueStream resumes the replication stream at the saved offset under a new replication ID, and replicates the
-// deletion of the expired keys.
+// continueStream resumes the replication stream at the saved offset. The stream gets a new replication ID, and the
+// saved ID becomes the secondary one, so that former replicas can resynchronize partially. continueStream also sends
+// them a DEL for each expired key that was not loaded.
 func (p *Persistence) continueStream(w *keyspace.Worker, m *savedStream) {
 	if len(m.ID) != replication.IDLen || m.Offset < 0 {
 		return

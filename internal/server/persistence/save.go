@@ -39,7 +39,8 @@ type BackgroundSave struct {
 	Began    time.Time
 	dirty    int64       // change count when the snapshot started
 	canceled atomic.Bool // set by Cancel
-	// the worker that traverses the keyspace; keys modified before it reaches them are encoded by other workers
+	// walker is the worker that traverses the keyspace. If another worker is about to modify a key that the traversal
+	// has not reached, that worker encodes the key first.
 	walker *keyspace.Worker
 	Done   chan struct{}
 
@@ -112,7 +113,8 @@ func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
 
 func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 	switch {
-	case p.Saving != nil && p.Saving == p.running: // excludes the save that follows FLUSHALL
+	case p.Saving != nil && p.Saving == p.running:
+		// the save started by FLUSHALL is never p.running, so it cannot be canceled here
 		p.Log.Noticef("Background saving will be aborted due to user request")
 		p.CancelSave()
 		c.Status("Background saving cancelled")
@@ -197,7 +199,7 @@ func tempBackgroundRDB() string { return fmt.Sprintf("temp-bg-%d.rdb", os.Getpid
 // StartSave starts BGSAVE. w must hold the gate exclusively, and no snapshot may be running.
 func (p *Persistence) StartSave(w *keyspace.Worker) {
 	p.scheduled = false
-	p.lastTry = time.Now().Unix()
+	p.lastSaveAttempt = time.Now().Unix()
 	p.saves++
 	b := p.BeginSnapshot(snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), snapshot.Options(p.Cfg, p.Cfg.RdbVersion)))
 	p.Saving = b
@@ -260,7 +262,7 @@ const (
 	timeSlice = 250 * time.Microsecond
 	busyRate  = 10_000 // commands per second at which the server counts as busy
 
-	maxUnwritten = 16 << 20 // the traversal no longer sleeps once this many bytes are encoded but unwritten
+	maxUnwritten = 16 << 20 // if more bytes than this are encoded but not yet written, the traversal does not sleep
 )
 
 // slicePause returns how long the traversal sleeps between time slices. The pause is longer if every core runs an event
@@ -305,8 +307,8 @@ func (p *Persistence) WriteSnapshot(b *BackgroundSave, writeFn func([]byte) erro
 	return b.End(b.write)
 }
 
-// EndSnapshot allows the next snapshot to start. It is called after WriteSnapshot. BGSAVE and rewrites call MarkEnded
-// instead, in the critical section that records their result.
+// EndSnapshot allows the next snapshot to start. It is called after WriteSnapshot. BGSAVE and AOF rewrites do not use
+// it: they already hold the gate exclusively to record their result, and call MarkEnded directly.
 func (p *Persistence) EndSnapshot(b *BackgroundSave) {
 	p.Walker.Exclusively(func() { p.MarkEnded(b) })
 	close(b.Done)
@@ -368,8 +370,8 @@ func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSy
 	defer crash.Guard()
 	err := p.WriteRDB(b, dir, incrementalSync, func(file *File) error { return p.installUnlessCanceled(b, file, name) })
 	p.Walker.CloseGate()
-	// After a cancellation, a newer file may have replaced this one. That file must not be sent to replicas as this
-	// snapshot.
+	// If the snapshot was canceled after installing its file, a later save may already have replaced that file. Report
+	// a failure, so that replicas are not sent the later file in place of this snapshot.
 	if err == nil && b.IsCanceled() {
 		err = ErrCanceled
 	}

@@ -23,10 +23,11 @@ import (
 // Unless noted otherwise, reading a field requires holding the gate (the global big-reader lock), and writing one
 // requires holding it exclusively.
 type Log struct {
-	space    *keyspace.Space
-	mu       sync.Mutex // orders units from different shards; only the sinks' locks are acquired under it
-	sinks    []*Sink    // the attached sinks
-	filtered []byte     // scratch buffer for a filtered unit; guarded by mu
+	space *keyspace.Space
+	// serializes units from different shards; while it is held, only the sinks' own locks are acquired
+	mu       sync.Mutex
+	sinks    []*Sink // the attached sinks
+	filtered []byte  // scratch buffer for a filtered unit; guarded by mu
 
 	tap Tap // see SetTap
 
@@ -34,8 +35,8 @@ type Log struct {
 	Replicas Sink // the replicas, through Stream
 
 	Stream *replication.Stream
-	// IsMaster is true if the replication stream consists of this server's own writes. On a replica the stream consists
-	// of the master's bytes, which are passed to AppendStream unchanged.
+	// IsMaster is true if the replication stream consists of this server's own writes. On a replica, the stream instead
+	// consists of the bytes received from the master, which are passed to AppendStream unchanged.
 	IsMaster    bool
 	Replicating bool // IsMaster is true and a backlog exists, so writes are appended to Stream
 }
@@ -73,8 +74,8 @@ func New(space *keyspace.Space, backlog int64) *Log {
 	}
 }
 
-// record implements keyspace.Hooks.Log. It adds a command to the worker's unit and dispatches the unit once it is
-// complete.
+// record implements keyspace.Hooks.Log. It adds a command to the unit that the worker is building, and dispatches the
+// unit once it is complete. A unit that starts with MULTI is complete at EXEC.
 func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
 	if c.tap != nil {
 		c.tap(db, argv)
@@ -194,7 +195,7 @@ func (c *Log) SetTap(tap Tap) {
 	c.updateHook()
 }
 
-// updateHook installs the keyspace hook only while there is a sink or a tap.
+// updateHook installs record as the keyspace's Log hook if there is a sink or a tap, and removes the hook otherwise.
 func (c *Log) updateHook() {
 	c.space.Hooks.Log = nil
 	if len(c.sinks) != 0 || c.tap != nil {

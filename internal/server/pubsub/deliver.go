@@ -14,7 +14,7 @@ func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []
 	callerLoop := -1
 	if l != nil {
 		callerLoop = l.Index
-		l.DrainMailbox() // deliver earlier messages first
+		l.DrainMailbox() // first deliver the messages that other loops have posted to this one, to preserve the order
 		receivers = int64(b.topicsOf(l).deliver(kind, channel, payload))
 	}
 	if len(b.Loops) == 1 && l != nil {

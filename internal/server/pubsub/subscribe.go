@@ -42,10 +42,10 @@ func (b *Broker) pubsubHandlers() map[string]engine.Handler {
 
 // The message types of subscription confirmations.
 var (
-	subscribedWord = [channels.Kinds]string{
+	subscribeMessageTypes = [channels.Kinds]string{
 		channels.Channel: "subscribe", channels.ShardChannel: "ssubscribe", channels.Pattern: "psubscribe",
 	}
-	unsubscribedWord = [channels.Kinds]string{
+	unsubscribeMessageTypes = [channels.Kinds]string{
 		channels.Channel: "unsubscribe", channels.ShardChannel: "sunsubscribe", channels.Pattern: "punsubscribe",
 	}
 )
@@ -54,12 +54,12 @@ var (
 type Broker struct {
 	*engine.Engine
 	Pubsub *channels.Registry
-	topics []*topics // by loop
+	topics []*topics // indexed by event loop
 	// ForwardToCluster sends a message to the other cluster nodes. It may be nil.
 	ForwardToCluster func(kind channels.Kind, channel, payload []byte)
 
-	// MayWatch reports whether a user may receive the events of a live query. It is called with the gate (the global
-	// big-reader lock) held exclusively.
+	// MayWatch reports whether a user may receive the events of a live query (FT.WATCH). It is called with the gate
+	// (the global big-reader lock) held exclusively.
 	MayWatch func(u *acl.User, watch string) bool
 }
 
@@ -95,8 +95,9 @@ type topic struct {
 	Name    []byte
 	members []*subscription
 	index   int32 // index in topics.patterns
-	// for a shard channel, the number of times this node had lost the slot when the topic was created; see
-	// [engine.SlotMap]
+	// lossCount is used only for shard channels. It is the value of [engine.SlotMap].LossCount for the channel's slot
+	// when the topic was created. If the values differ later, this node has lost the slot in between, even if it owns
+	// the slot again.
 	lossCount uint32
 	kind      channels.Kind
 }
@@ -109,7 +110,7 @@ type subscription struct {
 	subscriber *subscriber
 	Topic      *topic
 	index      int32  // index in topic.members
-	seq        uint32 // sequence number within the session
+	seq        uint32 // orders the subscriptions of a session by age
 }
 
 // subscriber is a session with its subscriptions, by name.
@@ -138,7 +139,8 @@ func (b *Broker) AsSubscriber(s *engine.Session) *subscriber {
 // topicsOf returns the topics of a loop.
 func (b *Broker) topicsOf(l *engine.Loop) *topics { return b.topics[l.Index] }
 
-// publishCommand implements PUBLISH and SPUBLISH. Replicas in a cluster get the message over the bus.
+// publishCommand implements PUBLISH and SPUBLISH. Outside cluster mode, the command is also propagated to replicas. In
+// a cluster that is unnecessary, because replicas get the message over the cluster bus.
 func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
 	c.Int(b.Publish(s.Loop, kind, c.Args[1], c.Args[2]))
 	if b.ForwardToCluster != nil {
@@ -157,8 +159,9 @@ func (s *subscriber) Count(kind channels.Kind) int { return len(s.byKind[kind]) 
 // Bytes implements Subscriber.
 func (s *subscriber) Bytes() int64 { return s.memory }
 
-// confirmedCount returns the subscription count for a confirmation. Shard channels are counted separately.
-func (s *subscriber) confirmedCount(kind channels.Kind) int64 {
+// countForConfirmation returns the number of subscriptions to report in a subscribe or unsubscribe confirmation.
+// Channels and patterns are counted together, and shard channels separately.
+func (s *subscriber) countForConfirmation(kind channels.Kind) int64 {
 	if kind == channels.ShardChannel {
 		return int64(s.Count(channels.ShardChannel))
 	}
@@ -174,14 +177,14 @@ func (b *Broker) subscribeCommand(s *engine.Session, c *command.Ctx, kind channe
 	sub := b.AsSubscriber(s)
 	for _, name := range c.Args[1:] {
 		sub.subscribe(kind, name)
-		sub.confirm(c, subscribedWord[kind], kind, name)
+		sub.confirm(c, subscribeMessageTypes[kind], kind, name)
 	}
 	s.Class = config.ClientPubsub
 }
 
 // unsubscribeCommand cancels the named subscriptions, or all subscriptions of the kind if none is named.
 func (b *Broker) unsubscribeCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
-	word, sub := unsubscribedWord[kind], b.AsSubscriber(s)
+	word, sub := unsubscribeMessageTypes[kind], b.AsSubscriber(s)
 	for _, name := range c.Args[1:] {
 		sub.unsubscribe(sub.byKind[kind][string(name)])
 		sub.confirm(c, word, kind, name)
@@ -235,7 +238,7 @@ func (s *subscriber) confirm(c *command.Ctx, word string, kind channels.Kind, na
 	} else {
 		w.Null()
 	}
-	w.Int(s.confirmedCount(kind))
+	w.Int(s.countForConfirmation(kind))
 	if s.Muted() {
 		s.Loop.PendingPush = w.Buf
 	} else {
@@ -243,7 +246,7 @@ func (s *subscriber) confirm(c *command.Ctx, word string, kind channels.Kind, na
 	}
 }
 
-// subscribe adds a subscription unless the session has it.
+// subscribe adds a subscription, unless the session already has it.
 func (s *subscriber) subscribe(kind channels.Kind, name []byte) {
 	byName := &s.byKind[kind]
 	if (*byName)[string(name)] != nil {
@@ -307,7 +310,7 @@ func (b *Broker) leaveShardChannels() {
 func (b *Broker) leaveChannelsOf(l *engine.Loop) {
 	l.Enter()
 	defer l.Leave()
-	l.DrainMailbox() // deliver earlier messages first
+	l.DrainMailbox() // deliver pending messages before canceling the subscriptions
 	for _, t := range b.topicsOf(l).byName[channels.ShardChannel] {
 		if slot, m := crc.Slot(t.Name), b.Slots; (m.IsOurs(slot) || m.IsImporting(slot)) &&
 			m.LossCount[slot] == t.lossCount {
@@ -319,9 +322,9 @@ func (b *Broker) leaveChannelsOf(l *engine.Loop) {
 			s.unsubscribe(sub)
 			w := resp.Writer{Proto: s.Proto}
 			w.Push(3)
-			w.BulkString(unsubscribedWord[channels.ShardChannel])
+			w.BulkString(unsubscribeMessageTypes[channels.ShardChannel])
 			w.Bulk(t.Name)
-			w.Int(s.confirmedCount(channels.ShardChannel))
+			w.Int(s.countForConfirmation(channels.ShardChannel))
 			s.Push(w.Buf)
 			s.exitIfUnsubscribed()
 		}

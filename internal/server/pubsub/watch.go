@@ -17,10 +17,11 @@ const (
 	Unwatch              // the subscription has ended; the message gives the reason
 )
 
-// eventWords are the first words of the messages.
+// eventWords maps each event to the first element of the message that subscribers receive.
 var eventWords = [...]string{Match: "match", Unmatch: "unmatch", Unwatch: "unwatch"}
 
-// PublishEvent publishes a live query event. detail is the key, or the reason for an Unwatch event. See Publish for l.
+// PublishEvent publishes an event of the live query named watch. detail is the document's key, or the reason for an
+// Unwatch event. l is the calling event loop or nil, as for Publish.
 func (b *Broker) PublishEvent(l *engine.Loop, watch string, e Event, detail []byte) {
 	b.Publish(l, channels.Query, []byte(watch), append([]byte{byte(e)}, detail...))
 }
@@ -66,7 +67,8 @@ func (b *Broker) Unwatch(s *engine.Session, watches [][]byte) (n int) {
 	return before - sub.Count(channels.Query)
 }
 
-// RevokeDataSubscriptions implements Subscriber.
+// RevokeDataSubscriptions implements Subscriber. It cancels the session's live query subscriptions, and sends an
+// unwatch message with the given reason for each.
 func (s *subscriber) RevokeDataSubscriptions(reason string) {
 	for _, sub := range s.Subscriptions(channels.Query) {
 		w := resp.Writer{Proto: s.Proto}

@@ -27,11 +27,13 @@ type connector struct {
 	ctx        context.Context // canceled when the server stops replicating from this master
 	master     config.Master
 	conn       net.Conn
-	main       *connector // the main channel's connector, if this connector is for the RDB channel; see dualChannelSync
+	// In dual-channel replication, a second connector fetches the snapshot over its own connection, the RDB channel. In
+	// that connector, main points to the connector of the main connection. Otherwise main is nil. See dualChannelSync.
+	main *connector
 
-	timeout       time.Duration // repl-timeout at the start of the current attempt
-	singleChannel bool          // the RDB channel failed, so the next attempt uses a single connection
-	received      atomic.Bool   // the whole snapshot has been stored in a file
+	timeout        time.Duration // repl-timeout at the start of the current attempt
+	singleChannel  bool          // the RDB channel failed, so the next attempt uses a single connection
+	snapshotStored atomic.Bool   // the whole snapshot has been stored in a file
 }
 
 // retryDelay is the pause after a failed connection attempt.
@@ -107,8 +109,9 @@ func (f *connector) markDisconnected() {
 	rp.w.Leave()
 }
 
-// advance sets the link state and reports whether the server still replicates from this master.
-func (f *connector) advance(state replication.LinkState) bool {
+// setLinkState sets the link state and resets the transfer progress. If the server no longer replicates from this
+// master, it does nothing and returns false.
+func (f *connector) setLinkState(state replication.LinkState) bool {
 	rp := f.replicator
 	rp.w.Enter()
 	defer rp.w.Leave()
@@ -118,7 +121,7 @@ func (f *connector) advance(state replication.LinkState) bool {
 	rp.Mu.Lock()
 	rp.setStateLocked(state)
 	rp.lastIO = time.Now().Unix()
-	rp.total, rp.read = -1, 0
+	rp.snapshotSize, rp.snapshotRead = -1, 0
 	rp.Mu.Unlock()
 	return true
 }
@@ -153,7 +156,7 @@ func (f *connector) newHandshake() *replication.Handshake {
 
 // dial connects to the master, updating the link state and logging the result.
 func (f *connector) dial() (err error) {
-	if !f.advance(replication.LinkConnecting) {
+	if !f.setLinkState(replication.LinkConnecting) {
 		return errNoLink
 	}
 	log := f.replicator.Log
@@ -244,7 +247,7 @@ func (f *connector) completeFailover(ok bool) {
 
 // handshake performs the replication handshake on the main channel.
 func (f *connector) handshake(h *replication.Handshake) (o replication.Outcome, err error) {
-	if !f.advance(replication.LinkHandshake) {
+	if !f.setLinkState(replication.LinkHandshake) {
 		return o, errNoLink
 	}
 	return f.runHandshake(h)
@@ -299,14 +302,14 @@ func (f *connector) write(p []byte) error {
 	return err
 }
 
-// Read implements io.Reader for the connection to the master. It fails if no data arrives for repl-timeout seconds. It
-// counts expired one-second deadlines instead of measuring elapsed time, so that a stall of this process does not cause
-// a false timeout.
+// Read implements io.Reader for the connection to the master. It fails if no data arrives for repl-timeout seconds.
+// Instead of measuring elapsed time, it counts consecutive one-second read timeouts. A long stall of this process then
+// counts as only one second, and does not cause a false timeout.
 func (f *connector) Read(p []byte) (n int, err error) {
 	for waited := int64(0); ; waited++ {
 		f.conn.SetReadDeadline(time.Now().Add(time.Second))
 		n, err = f.conn.Read(p)
-		// repl-timeout may change during the wait.
+		// Read repl-timeout on each iteration, because it may change during the wait.
 		if n != 0 || !listen.IsTimeout(err) || waited >= f.replicator.timeoutSecs.Load() {
 			break
 		}

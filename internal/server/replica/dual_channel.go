@@ -177,7 +177,7 @@ func (b *streamBuffer) mainChannelFailed(rp *Replicator, err error) {
 		return
 	}
 	rp.Log.Warningf("Main channel error while reading from master: %s", connErrorText(err))
-	switch complete := b.rdbChannel.received.Load(); {
+	switch complete := b.rdbChannel.snapshotStored.Load(); {
 	case rp.persist.Load.Load() == nil && !complete:
 		rp.Log.Noticef("Aborting rdb channel sync")
 	default:

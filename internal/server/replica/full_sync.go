@@ -37,7 +37,7 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 			return nil, errNoLink
 		}
 	}
-	if !f.advance(replication.LinkSync) {
+	if !f.setLinkState(replication.LinkSync) {
 		return nil, errNoLink
 	}
 	payload, err := f.readPayloadHeader()
@@ -55,7 +55,7 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 		rp.Log.Noticef("MASTER <-> REPLICA sync: receiving %d bytes from master %s", payload.Size, destination)
 	}
 	rp.Mu.Lock()
-	rp.total, rp.read = payload.Size, 0
+	rp.snapshotSize, rp.snapshotRead = payload.Size, 0
 	rp.Mu.Unlock()
 	sameHistory := o.ID != "" && o.ID == rp.Changes.Stream.State().ID
 	c := &snapshotLoad{connector: f, origin: o, async: sameHistory, size: payload.Size}
@@ -123,7 +123,8 @@ func (f *connector) loadMode() (mode config.DisklessLoad, dir string) {
 type snapshotLoad struct {
 	*connector
 	origin replication.Outcome
-	async  bool // the current data has the same replication ID as the snapshot, so clients may read it during the load
+	// async is set if the current data has the snapshot's replication ID, so clients may read it during a swapdb load.
+	async  bool
 	size   int64
 	loaded snapshot.Loaded
 	db     int // the database selected in the master's stream
@@ -141,7 +142,7 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 	if err := c.store(src, file); err != nil {
 		return err
 	}
-	c.received.Store(true)
+	c.snapshotStored.Store(true)
 	if err := c.preserveBeforeFileLoad(filepath.Join(dir, name)); err != nil {
 		return err
 	}
@@ -156,23 +157,25 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 	if err != nil {
 		rp.Log.Warningf("Failed trying to load the MASTER synchronization DB from disk: %s", logfile.Strerror(err))
 		_ = c.abandon(nil)
-		// Delay the retry. The transfer was complete, so the next load will probably fail too, and each attempt costs
-		// the master a snapshot.
+		// Return errNoLink, which delays the retry. The transfer itself was complete, so the next load will probably
+		// fail too, and each attempt costs the master a snapshot.
 		return errNoLink
 	}
 	c.installFile(file)
 	return c.finish(nil)
 }
 
-// installFile makes the received file this server's RDB file, unless rdb-del-sync-files applies. No snapshot can start
-// until finish is called.
+// installFile makes the received file this server's RDB file, unless rdb-del-sync-files applies. It need not hold the
+// gate while doing so, because no snapshot can start until finish is called.
 func (c *snapshotLoad) installFile(file *persistence.File) {
 	rp, w := c.replicator, c.replicator.w
 	w.Enter()
 	name, persistent := rp.Cfg.Dbfilename, rp.persist.PersistenceEnabled()
 	drop := rp.Cfg.RdbDelSyncFiles && !persistent
 	w.Leave()
-	if !persistent { // preserveDataset saved nothing, so treat an existing RDB file as one to preserve
+	// Without persistence, preserveDataset has not saved the old data. Treat any existing RDB file as unknown, so that
+	// InstallRDB preserves it if it is much larger than the new file.
+	if !persistent {
 		rp.persist.KnownFile = persistence.FileIdentity{}
 	}
 	if drop {
@@ -327,7 +330,8 @@ func (c *snapshotLoad) flush() {
 	c.replicator.persist.ForgetDefinitions()
 }
 
-// startKeepalive sends the master a newline every second until stop is called.
+// startKeepalive sends the master a newline every second until stop is called, so that the master does not time out the
+// link while this replica is busy.
 func (c *snapshotLoad) startKeepalive() (stop func()) {
 	quit, channel := make(chan struct{}), c.connector
 	if c.main != nil {
@@ -398,12 +402,14 @@ func (c *snapshotLoad) discard(staging *keyspace.Space) {
 		c.replicator.Log.Noticef("MASTER <-> REPLICA sync: Discarding temporary DB in background")
 	} else {
 		c.flush()
-		// the files on disk now hold more data than the keyspace, so preserve them if they are replaced
+		// The files on disk now hold more data than the empty keyspace. Mark them as not belonging to this server, so
+		// that they are preserved under another name instead of being overwritten.
 		p := c.replicator.persist
 		p.KnownFile, p.AOF.Owned = persistence.FileIdentity{}, false
 		c.replicator.Engine.Conditions.Set(engine.DataDiscarded, true)
 	}
-	c.replicator.persist.SetLoading(nil) // not ChangeLoading: the AOF must stay off until the data is complete
+	// ChangeLoading would restart the AOF, which must stay off until the data is complete
+	c.replicator.persist.SetLoading(nil)
 }
 
 // finish makes the loaded data live and adopts the master's replication ID and offset.

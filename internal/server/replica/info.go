@@ -14,7 +14,7 @@ type linkStats struct {
 	totalAttempts int64 // attempts since this master was configured
 	upSince       int64 // Unix time in seconds; 0 while the link is down
 	downSince     int64 // Unix time in seconds; 0 if the link is up or has not been lost yet
-	downSecs      int64 // total downtime before downSince
+	downSecs      int64 // total duration of earlier outages in seconds, excluding the current one
 }
 
 // recordTransition updates the statistics for a change of the link state.
@@ -88,12 +88,12 @@ func (rp *Replicator) InfoReplica(i *infotext.Writer) {
 	rp.infoStreamBuffer(i)
 	if syncing {
 		percent := 0.0
-		if rp.total > 0 {
-			percent = 100 * float64(rp.read) / float64(rp.total)
+		if rp.snapshotSize > 0 {
+			percent = 100 * float64(rp.snapshotRead) / float64(rp.snapshotSize)
 		}
-		i.Num("master_sync_total_bytes", rp.total)
-		i.Num("master_sync_read_bytes", rp.read)
-		i.Num("master_sync_left_bytes", rp.total-rp.read)
+		i.Num("master_sync_total_bytes", rp.snapshotSize)
+		i.Num("master_sync_read_bytes", rp.snapshotRead)
+		i.Num("master_sync_left_bytes", rp.snapshotSize-rp.snapshotRead)
 		i.Float("master_sync_perc", percent, "")
 		i.Num("master_sync_last_io_seconds_ago", now-rp.lastIO)
 	}

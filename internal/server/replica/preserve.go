@@ -73,7 +73,7 @@ func countKeys(files fsys.FS, path string, limit int64) (n int64, err error) {
 			return 0, err
 		case record.Kind == rdb.RecordEnd:
 			return n, nil
-		case record.Streamed: // a file with a large value does not count as nearly empty
+		case record.Streamed: // the file has a value too large to read in one piece, so it is not nearly empty
 			return limit, nil
 		case record.Kind == rdb.RecordKey:
 			n++

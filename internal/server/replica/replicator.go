@@ -37,7 +37,7 @@ type Replicator struct {
 
 	w    *keyspace.Worker   // the connector's worker
 	stop context.CancelFunc // stops the connector; nil if there is none; written with the gate held exclusively
-	done chan struct{}      // closed when the last connector has exited; nil if there was none
+	done chan struct{}      // closed when the most recent connector has exited; nil if there was none
 
 	timeoutSecs atomic.Int64 // a copy of repl-timeout, in seconds, that can be read without the gate
 
@@ -50,16 +50,16 @@ type Replicator struct {
 	// master's session uses it.
 	diskErrorLoggedAt int64
 
-	Mu        sync.Mutex // leaf lock; guards the fields below
-	state     replication.LinkState
-	stats     linkStats
-	Session   *masterStream // the master's session, or nil
-	CanResume bool          // the offset is valid for a partial resynchronization (a "cached master" in Redis)
-	db        int           // the database that the master had selected when its last session ended
-	DownSince int64         // Unix time in seconds; 0 if the link is up or has never been up
-	total     int64         // size in bytes of the snapshot being transferred; -1 before the transfer starts
-	read      int64         // bytes of the snapshot received so far
-	lastIO    int64         // Unix time in seconds
+	Mu           sync.Mutex // leaf lock; guards the fields below
+	state        replication.LinkState
+	stats        linkStats
+	Session      *masterStream // the master's session, or nil
+	CanResume    bool          // the offset is valid for a partial resynchronization (a "cached master" in Redis)
+	db           int           // the database that the master had selected when its last session ended
+	DownSince    int64         // Unix time in seconds; 0 if the link is up or has never been up
+	snapshotSize int64         // size in bytes of the snapshot being transferred; -1 before the transfer starts
+	snapshotRead int64         // bytes of the snapshot received so far
+	lastIO       int64         // Unix time in seconds of the connector's last read or state change
 }
 
 // New creates the replica subsystem and registers its commands with e.
@@ -115,7 +115,7 @@ func (rp *Replicator) setStateLocked(state replication.LinkState) {
 // recordRead records that n bytes of the snapshot or of a keepalive were received from the master.
 func (rp *Replicator) recordRead(n int) {
 	rp.Mu.Lock()
-	rp.read += int64(n)
+	rp.snapshotRead += int64(n)
 	rp.lastIO = time.Now().Unix()
 	rp.Mu.Unlock()
 }
@@ -182,9 +182,9 @@ func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblo
 	return unblocked
 }
 
-// resumeFromOwnStream treats this server's own offset as if it came from a master. This allows a partial
+// resumeFromOwnStream makes the next PSYNC use this server's own replication ID and offset. This allows a partial
 // resynchronization if the new master was a replica of this server, or if both had the same master. db is the database
-// of the last command.
+// that is selected at that offset.
 func (rp *Replicator) resumeFromOwnStream(db int) {
 	rp.Log.Noticef("Before turning into a replica, using my own master parameters to synthesize a cached master: I " +
 		"may be able to synchronize with the new master with just a partial transfer.")
@@ -207,10 +207,11 @@ func (rp *Replicator) Promote(w *keyspace.Worker) {
 	rp.Changes.SetIsMaster(true)
 	rp.replicas.NoReplicasSince.Store(time.Now().Unix())
 	rp.roleChanged()
-	// The current data is now authoritative. Files with the old data will be preserved under another name.
+	// A failed full synchronization may have emptied the keyspace, which disables saving. The current data is now
+	// authoritative, so allow saving again. Files with the old data will be preserved under another name.
 	rp.Engine.Conditions.Set(engine.DataDiscarded, false)
 	if !rp.persist.AOF.Enabled() {
-		// A full synchronization may have stopped the AOF; any error is logged.
+		// Restart the AOF if a full synchronization has stopped it. SetAppendOnly logs any error.
 		_ = rp.persist.SetAppendOnly(rp.Cfg.Appendonly)
 	}
 }
@@ -267,8 +268,9 @@ func (rp *Replicator) roleChanged() {
 	}
 }
 
-// mayStayBlocked reports whether a replica can complete the command on which s is blocked. In a cluster, that is true
-// of search commands, because any node can coordinate them.
+// mayStayBlocked reports whether the command on which s is blocked can still complete after this server has become a
+// replica. In a cluster, only search commands can, because any node can coordinate them. Outside a cluster, a command
+// that does not write can complete if the client has sent READONLY.
 func (rp *Replicator) mayStayBlocked(s *engine.Session) bool {
 	if rp.Slots != nil {
 		return s.LastRow().Cats&cmdtable.CatSearch != 0

@@ -33,10 +33,10 @@ type masterStream struct {
 	buffered     *netpoll.ReadAhead
 	bufferedSize int64 // initial size of that buffer, in bytes
 
-	appended    int    // bytes of the current read that have already been appended to the stream
-	transaction []byte // the bytes of an open transaction, which are appended to the stream only when it is complete
-	broken      bool   // a protocol error occurred, so the replication offset is no longer reliable
-	lastAck     int64  // Unix ms
+	appended      int    // number of bytes of the input from the current read that Applied has already handled
+	transaction   []byte // the bytes of an open transaction, which are appended to the stream only when it is complete
+	offsetInvalid bool   // a protocol error occurred, so the replication offset is no longer reliable
+	lastAck       int64  // Unix ms at which the last REPLCONF ACK was sent
 
 	// These fields track the fsynced replication offset for WAITAOF on the master. checkpoint is an AOF offset and a
 	// replication offset that were sampled together. Once the AOF is synced up to checkpoint.File, syncedUpTo advances
@@ -118,11 +118,11 @@ func (m *masterStream) Leave() {
 		return
 	}
 	rp.Log.Noticef("Connection with master lost.")
-	if !m.broken {
+	if !m.offsetInvalid {
 		rp.Log.Noticef("Caching the disconnected master state.")
 	}
 	rp.setStateLocked(replication.LinkConnect)
-	rp.Session, rp.CanResume, rp.db, rp.DownSince = nil, !m.broken, m.DB.Index, time.Now().Unix()
+	rp.Session, rp.CanResume, rp.db, rp.DownSince = nil, !m.offsetInvalid, m.DB.Index, time.Now().Unix()
 }
 
 // CountInput records that data was received from the master.
@@ -201,7 +201,8 @@ func (m *masterStream) sendAck() (onDisk, offset int64) {
 // Tick enforces repl-timeout and sends an acknowledgment once a second.
 func (m *masterStream) Tick(nowMs int64) {
 	rp := m.replicator
-	// refresh the buffer size now; after a large command, the next read may not come soon
+	// Update the recorded input buffer size here. It is otherwise updated only by a read, which may not come soon after
+	// a large command.
 	m.Buffers.InputCap = m.Conn.InputCap()
 	m.CountMemory()
 	if m.buffered != nil && m.buffered.Len() == 0 {
@@ -224,7 +225,7 @@ func (m *masterStream) Refuse(row *cmdtable.Row) string {
 	case row == engine.ResetRow:
 		return "ERR can only reset normal client connections"
 	case row.Flags&(cmdtable.Admin|cmdtable.Write) == cmdtable.Admin && !isClusterControl(row):
-		// Masters never replicate administrative commands.
+		// Masters never replicate administrative commands, so such a command is not part of a legitimate stream.
 		return "ERR a master can't administer its replicas"
 	case m.InMulti() && row.Flags&cmdtable.NoMulti != 0:
 		return "ERR Command not allowed inside a transaction"
@@ -263,7 +264,7 @@ func (m *masterStream) Failed(c *command.Ctx, row *cmdtable.Row) {
 }
 
 // ProtocolError records a protocol error in the replication stream.
-func (m *masterStream) ProtocolError() { m.broken = true }
+func (m *masterStream) ProtocolError() { m.offsetInvalid = true }
 
 // LinkContext returns a context that is canceled when the server stops replicating from this master.
 func (m *masterStream) LinkContext() context.Context { return m.link }

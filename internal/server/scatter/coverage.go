@@ -12,22 +12,25 @@ import (
 // coverage tracks which slots the partial results of one scatter-gather query have covered so far. The package comment
 // describes the protocol.
 type coverage struct {
-	pending      cluster.SlotSet     // slots that are not covered yet
-	handoffs     map[int]*handoff    // pending slots for which the migration source has replied
-	accepted     []partialResult     // no key occurs in two of these results
-	round        int                 // number of rounds evaluated
-	blockMigrate map[string]struct{} // IDs of the nodes whose results were invalidated by MIGRATE
+	pending cluster.SlotSet // slots that are not covered yet
+	// pending slots that are migrating, and for which the source node has already replied
+	handoffs map[int]*handoff
+	accepted []partialResult // no key occurs in two of these results
+	round    int             // number of rounds evaluated
+	// IDs of the nodes that must block MIGRATE in later rounds, because MIGRATE invalidated one of their results
+	blockMigrate map[string]struct{}
 }
 
-// handoff describes a migrating slot whose remaining keys must come from the migration target.
+// handoff describes a slot that is migrating key by key. The source node has replied with the keys that it still has,
+// and the remaining keys must come from the target node.
 type handoff struct {
 	target       string   // node ID
-	includedKeys []string // keys that the source has already included
+	includedKeys []string // keys that the source has included in its result, and that the target must therefore omit
 	round        int      // round in which the source replied
-	// unclaimed is set if the target has replied without covering the slot. Either the slot has already migrated on to
-	// a third node, or the target is not importing it. If the source then reports the same migration again, the target
-	// is not importing the slot.
-	unclaimed bool
+	// notCoveredByTarget is set if the target has replied without covering the slot. Either the slot has already
+	// migrated on to a third node, or the target is not importing it. If the source then reports the same migration
+	// again, the second case applies: the target has none of the keys, so the source's result covers the whole slot.
+	notCoveredByTarget bool
 }
 
 // partialResult is one node's reply in one round.
@@ -44,7 +47,7 @@ var allSlots = cluster.SetOf([]cluster.Range{{From: 0, To: cluster.Slots - 1}})
 // complete reports whether all slots are covered.
 func (c *coverage) complete() bool { return c.pending == cluster.SlotSet{} }
 
-// scopeFor returns the scope to request from a node in the next round. A nil scope requests all slots.
+// scopeFor returns the slots to request from a node in the next round. A nil Scope requests all slots.
 func (c *coverage) scopeFor(node string) *Scope {
 	if c.round == 0 {
 		return nil
@@ -52,7 +55,8 @@ func (c *coverage) scopeFor(node string) *Scope {
 	sc := &Scope{requestedSlots: c.pending}
 	_, sc.blockMigrate = c.blockMigrate[node]
 	for slot, h := range c.handoffs {
-		if h.round == c.round-1 && h.target != node { // try the target first, and other nodes only later
+		// in the round after the source has replied, request the slot only from the target
+		if h.round == c.round-1 && h.target != node {
 			sc.requestedSlots.Remove(slot)
 			continue
 		}
@@ -64,14 +68,15 @@ func (c *coverage) scopeFor(node string) *Scope {
 
 // evaluate takes the results of one round, accepts those that do not overlap, and advances to the next round.
 func (c *coverage) evaluate(results []partialResult) {
-	// If two nodes claim a slot, prefer the node with fewer outgoing migrations, and then the node with the higher
-	// configuration epoch, which is the newer owner.
+	// If two nodes report the same slot, prefer the node with fewer outgoing migrations, and then the node with the
+	// higher configuration epoch, which is the newer owner.
 	slices.SortFunc(results, func(a, b partialResult) int {
 		return cmp.Or(
-			cmp.Compare(len(a.leaving), len(b.leaving)), cmp.Compare(b.epoch, a.epoch), cmp.Compare(a.node, b.node),
+			cmp.Compare(len(a.migratingTo), len(b.migratingTo)), cmp.Compare(b.epoch, a.epoch),
+			cmp.Compare(a.node, b.node),
 		)
 	})
-	var taken cluster.SlotSet
+	var acceptedSlots cluster.SlotSet
 	for _, r := range results {
 		switch {
 		case r.flags&reportInvalid != 0:
@@ -79,8 +84,8 @@ func (c *coverage) evaluate(results []partialResult) {
 				c.blockMigrate = map[string]struct{}{}
 			}
 			c.blockMigrate[r.node] = struct{}{}
-		case r.flags&reportAnswered != 0 && !r.covered.Overlaps(&taken):
-			taken.AddAll(&r.covered)
+		case r.flags&reportAnswered != 0 && !r.covered.Overlaps(&acceptedSlots):
+			acceptedSlots.AddAll(&r.covered)
 			c.accept(r)
 		}
 	}
@@ -88,7 +93,7 @@ func (c *coverage) evaluate(results []partialResult) {
 		for slot, h := range c.handoffs {
 			requested := h.round < c.round && h.target == r.node
 			if requested && r.flags&reportMaster != 0 && !r.covered.Has(slot) {
-				h.unclaimed = true
+				h.notCoveredByTarget = true
 			}
 		}
 	}
@@ -103,10 +108,10 @@ func (c *coverage) accept(r partialResult) {
 	}
 	c.accepted = append(c.accepted, r)
 	c.pending.RemoveAll(&r.covered)
-	for slot, target := range r.leaving {
+	for slot, target := range r.migratingTo {
 		next := &handoff{target: target, round: c.round}
 		if h := c.handoffs[slot]; h != nil {
-			if h.unclaimed && h.target == target {
+			if h.notCoveredByTarget && h.target == target {
 				continue
 			}
 			next.includedKeys = h.includedKeys

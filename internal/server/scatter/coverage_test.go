@@ -45,7 +45,7 @@ func modelKeys(slot int) (keys []string) {
 
 // keyByKey returns the steps of a migration with MIGRATE. sourceFirst marks the slot on the source before the target.
 func keyByKey(slot int, from, to *modelNode, sourceFirst bool) []func() {
-	steps := []func(){func() { to.importing.Add(slot) }, func() { from.leaving[slot] = to.id }}
+	steps := []func(){func() { to.importing.Add(slot) }, func() { from.migratingTo[slot] = to.id }}
 	if sourceFirst {
 		slices.Reverse(steps)
 	}
@@ -54,7 +54,7 @@ func keyByKey(slot int, from, to *modelNode, sourceFirst bool) []func() {
 	}
 	return append(steps,
 		func() { to.importing.Remove(slot); to.owned.Add(slot) },
-		func() { delete(from.leaving, slot); from.owned.Remove(slot) },
+		func() { delete(from.migratingTo, slot); from.owned.Remove(slot) },
 	)
 }
 
@@ -79,7 +79,7 @@ func TestCoverageCountsEachKeyOnce(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var nodes []*modelNode
 		for _, id := range []string{"a", "b", "c"} {
-			o := ownership{master: true, leaving: map[int]string{}}
+			o := ownership{master: true, migratingTo: map[int]string{}}
 			nodes = append(nodes, &modelNode{id: id, ownership: o, keys: map[string]bool{}})
 		}
 		nodes[0].owned = allSlots

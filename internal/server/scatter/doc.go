@@ -4,11 +4,11 @@
 // # Peer connections
 //
 // The node that receives a client's command acts as the coordinator. It reaches all masters, including itself, over
-// pooled peer connections. A peer connection is opened on the cluster bus port and authenticated with the cluster
-// secret, and then carries ordinary RESP commands. [Peers.Send] and [Peers.SendAll] send single commands.
+// pooled peer connections. A peer connection is opened on the cluster bus port and authenticated with a secret that all
+// nodes share. It then carries ordinary RESP commands. [Peers.Send] and [Peers.SendAll] send single commands.
 //
-// A caller must not hold a resource that query handlers need, such as a background worker, while it waits for another
-// node. That node may be waiting for this one.
+// While it waits for another node, a caller must not hold a resource that query handlers need, such as a background
+// worker. The other node may at the same time be waiting for a query on this node, and the two would deadlock.
 //
 // # Slot coverage
 //
@@ -20,5 +20,5 @@
 //
 // A slot that is migrating key by key has keys on two nodes. The source replies first and lists the keys that it has
 // included. The target replies in a later round and omits those keys. Keys move only from the source to the target, so
-// this order misses none.
+// a key that the source no longer had is on the target by then, and no key is missed.
 package scatter

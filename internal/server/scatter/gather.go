@@ -12,8 +12,9 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// A round that covers no new slot is retried. The first retries are immediate, because a migration takes several
-// rounds. Later retries back off exponentially, for about two seconds in total, to let the nodes learn of a failover.
+// Gather queries the masters in rounds, until their replies cover all slots. A round that covers no new slot is
+// retried. The first retries are immediate, because covering a migrating slot normally takes several rounds. Later
+// retries back off exponentially, for about two seconds in total, to let the nodes learn of a failover.
 const (
 	immediateRetries = 3
 	maxRetries       = 30
@@ -25,8 +26,8 @@ var errSlotsNotCovered = errors.New("TRYAGAIN Some slots could not be queried be
 // ErrConflict is returned by Gather if a master has replied with Request.Conflict.
 var ErrConflict = errors.New("scatter: a node has rejected the request as conflicting")
 
-// Request is a command for Gather. Each master receives the arguments in Command, then its encoded Scope as one
-// argument, and then the arguments in Trailer.
+// Request is a command for Gather. Each master receives the arguments in Command, then one argument that encodes the
+// slots requested from it (a Scope), and then the arguments in Trailer.
 type Request struct {
 	// Command has at least two elements. Requests with the same Command[1], such as the name of an index, share a
 	// limit on concurrent connections.

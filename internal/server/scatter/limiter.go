@@ -12,8 +12,8 @@ import (
 // until the reply arrives, and cursors hold no connections.
 const (
 	maxQueriesPerNode = 32
-	// maxQueriesPerGroup limits the queries of one group, such as the queries on one index. If they are slow,
-	// connections remain available for other groups.
+	// maxQueriesPerGroup limits the concurrent queries that one group, such as all queries on one index, sends to a
+	// node. It is below the node's limit, so that a slow group leaves connections available for other groups.
 	maxQueriesPerGroup = maxQueriesPerNode / 2
 	// maxControlPerNode limits the concurrent commands of Peers.Send. The limit is separate, so that these commands and
 	// queries never wait for each other.

@@ -8,17 +8,19 @@ import (
 
 // ownership is an immutable snapshot of the slots for which this node holds keys.
 type ownership struct {
-	master    bool
-	owned     cluster.SlotSet // excludes slots whose owner is uncertain
-	leaving   map[int]string  // target node IDs of the owned slots that are migrating key by key
-	importing cluster.SlotSet // slots being imported key by key
-	hidden    cluster.SlotSet // slots being imported by atomic slot migration, or whose leftover keys are being deleted
-	shards    int             // number of masters with slots
+	master      bool
+	owned       cluster.SlotSet // slots that this node owns, except those whose transfer has an unknown outcome
+	migratingTo map[int]string  // target node IDs of the owned slots that are migrating key by key
+	importing   cluster.SlotSet // slots being imported key by key
+	// slots whose local keys are invisible: an atomic slot migration is importing them, or they are leftovers being
+	// deleted
+	hidden    cluster.SlotSet
+	numShards int // number of masters with slots
 
-	exclusive bool // all local keys are in owned slots, and no migration is in progress
+	onlyOwnedKeys bool // all local keys are in owned slots, and no migration is in progress
 }
 
-// readOwnership computes the ownership from the slot map. It does not set the exclusive field. The caller must hold the
+// readOwnership computes the ownership from the slot map. It does not set onlyOwnedKeys. The caller must hold the
 // global lock (gate).
 func (p *Peers) readOwnership() *ownership {
 	m := p.Slots
@@ -34,15 +36,15 @@ func (p *Peers) readOwnership() *ownership {
 		}
 		slot = last
 	}
-	o.shards = len(owners)
+	o.numShards = len(owners)
 	o.owned.RemoveAll(&m.Uncertain)
 	for slot, move := range m.Moves {
 		switch {
 		case move.To != nil && o.owned.Has(slot):
-			if o.leaving == nil {
-				o.leaving = map[int]string{}
+			if o.migratingTo == nil {
+				o.migratingTo = map[int]string{}
 			}
-			o.leaving[slot] = move.To.ID
+			o.migratingTo[slot] = move.To.ID
 		case move.To == nil && o.master:
 			o.importing.Add(slot)
 		}
@@ -51,8 +53,8 @@ func (p *Peers) readOwnership() *ownership {
 }
 
 // TrackSlots subscribes Peers to changes of the slot map; a node in cluster mode must call it once. After each change
-// of this node's ownership, onChange is called with the gate held exclusively. gainedSlots reports that the node may
-// serve new slots. leftCluster reports that no slot has an owner any more, as after CLUSTER RESET.
+// of this node's ownership, onChange is called with the gate held exclusively. Its argument gainedSlots is true if the
+// node may have gained slots. leftCluster is true if no slot has an owner any more, as after CLUSTER RESET.
 func (p *Peers) TrackSlots(onChange func(gainedSlots, leftCluster bool)) {
 	p.Hooks.SlotsChanged = append(p.Hooks.SlotsChanged, func() { p.slotsChanged(onChange) })
 }
@@ -63,29 +65,30 @@ func (p *Peers) slotsChanged(onChange func(gainedSlots, leftCluster bool)) {
 	if previous != nil && previous.equal(current) {
 		return
 	}
-	current.exclusive = len(current.leaving) == 0 && current.importing == cluster.SlotSet{} &&
+	current.onlyOwnedKeys = len(current.migratingTo) == 0 && current.importing == cluster.SlotSet{} &&
 		current.hidden == cluster.SlotSet{}
-	for slot := 0; current.exclusive && slot < cluster.Slots; slot++ {
-		current.exclusive = current.owned.Has(slot) || p.Space.DB(0).SlotLen(slot) == 0
+	for slot := 0; current.onlyOwnedKeys && slot < cluster.Slots; slot++ {
+		current.onlyOwnedKeys = current.owned.Has(slot) || p.Space.DB(0).SlotLen(slot) == 0
 	}
 	p.ownership = current
 	gainedSlots := previous == nil || previous.gainsSlots(current)
-	leftCluster := current.shards == 0 && (previous == nil || previous.shards != 0)
+	leftCluster := current.numShards == 0 && (previous == nil || previous.numShards != 0)
 	onChange(gainedSlots, leftCluster)
 	if previous == nil || previous.losesKeys(current) {
-		p.Departures.Record(func() {}) // the keys of the lost slots may be deleted at any time from now on
+		// the keys of the removed slots may now be deleted at any time, so invalidate the results of running queries
+		p.Departures.Record(func() {})
 	}
 }
 
 // losesKeys reports whether the change from o to newOwnership removes keys from this node. Slots that were migrating
 // key by key do not count, because MIGRATE has already moved their keys.
 func (o *ownership) losesKeys(newOwnership *ownership) bool {
-	lost := o.owned
-	lost.RemoveAll(&newOwnership.owned)
-	for slot := range o.leaving {
-		lost.Remove(slot)
+	removedSlots := o.owned
+	removedSlots.RemoveAll(&newOwnership.owned)
+	for slot := range o.migratingTo {
+		removedSlots.Remove(slot)
 	}
-	return lost != cluster.SlotSet{} || o.master && !newOwnership.master
+	return removedSlots != cluster.SlotSet{} || o.master && !newOwnership.master
 }
 
 // gainsSlots reports whether newOwnership has slots that o does not.
@@ -97,11 +100,11 @@ func (o *ownership) gainsSlots(newOwnership *ownership) bool {
 
 func (o *ownership) equal(other *ownership) bool {
 	return o.master == other.master && o.owned == other.owned && o.importing == other.importing &&
-		o.hidden == other.hidden && o.shards == other.shards && maps.Equal(o.leaving, other.leaving)
+		o.hidden == other.hidden && o.numShards == other.numShards && maps.Equal(o.migratingTo, other.migratingTo)
 }
 
-// currentOwnership returns p.ownership, or computes the ownership if the slots have not changed yet. The caller must
-// hold the gate.
+// currentOwnership returns p.ownership, or computes the ownership if slotsChanged has not stored one yet. The caller
+// must hold the gate.
 func (p *Peers) currentOwnership() *ownership {
 	if p.ownership == nil {
 		return p.readOwnership()
@@ -109,9 +112,10 @@ func (p *Peers) currentOwnership() *ownership {
 	return p.ownership
 }
 
-// TrackDepartures returns a function that reports whether keys have migrated away from this node since the call. It is
-// meant for a node that owns all slots of its cluster, and therefore answers queries without Gather. On any other node
-// it returns nil. The caller must hold the gate.
+// TrackDepartures returns a function that reports whether any keys have migrated away from this node since
+// TrackDepartures was called. It is meant for a node that owns all slots of its cluster. Such a node answers queries
+// without Gather, so it has to detect by itself that a result may lack migrated keys. On any other node TrackDepartures
+// returns nil. The caller must hold the gate.
 func (p *Peers) TrackDepartures() (keysLeft func() bool) {
 	if p.Slots == nil || p.Slots.Sharded {
 		return nil
@@ -121,4 +125,4 @@ func (p *Peers) TrackDepartures() (keysLeft func() bool) {
 }
 
 // NumShards returns the number of masters that serve slots. The caller must hold the gate.
-func (p *Peers) NumShards() int { return p.currentOwnership().shards }
+func (p *Peers) NumShards() int { return p.currentOwnership().numShards }

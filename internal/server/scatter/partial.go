@@ -13,9 +13,11 @@ import (
 // uncovered. A nil *Scope requests all slots.
 type Scope struct {
 	requestedSlots cluster.SlotSet
-	handoffSlots   cluster.SlotSet // requested slots for which the migration source has already replied
-	includedKeys   []string        // keys in those slots that the source has already included
-	blockMigrate   bool            // block MIGRATE during the query, because MIGRATE invalidated an earlier result
+	// requested slots that are migrating, and for which the source node has already replied
+	handoffSlots cluster.SlotSet
+	// keys in those slots that the source has included in its result, and that must therefore be omitted
+	includedKeys []string
+	blockMigrate bool // block MIGRATE during the query, because MIGRATE invalidated an earlier result
 }
 
 // MayWait reports whether WritePartial may have to wait for a running MIGRATE. If so, WritePartial should be called in
@@ -69,7 +71,7 @@ type report struct {
 	flags        int64
 	epoch        int64 // the node's configuration epoch
 	covered      cluster.SlotSet
-	leaving      map[int]string // target node IDs of the covered slots that are migrating key by key
+	migratingTo  map[int]string // target node IDs of the covered slots that are migrating key by key
 	includedKeys []string       // keys of the migrating slots that the result includes
 }
 
@@ -87,8 +89,8 @@ func (r *report) write(out *resp.Writer) {
 	out.Int(r.flags)
 	out.Int(r.epoch)
 	out.Bulk(r.covered[:])
-	out.Array(2 * len(r.leaving))
-	for slot, target := range r.leaving {
+	out.Array(2 * len(r.migratingTo))
+	for slot, target := range r.migratingTo {
 		out.Int(int64(slot))
 		out.BulkString(target)
 	}
@@ -110,10 +112,10 @@ func parseReport(v resp.Value) (r report, ok bool) {
 		if pairs[0].Int < 0 || pairs[0].Int >= cluster.Slots {
 			return r, false
 		}
-		if r.leaving == nil {
-			r.leaving = map[int]string{}
+		if r.migratingTo == nil {
+			r.migratingTo = map[int]string{}
 		}
-		r.leaving[int(pairs[0].Int)] = pairs[1].Str
+		r.migratingTo[int(pairs[0].Int)] = pairs[1].Str
 	}
 	for _, key := range fields[4].Elems {
 		r.includedKeys = append(r.includedKeys, key.Str)
@@ -141,12 +143,13 @@ func (o *ownership) cover(sc *Scope) *report {
 		unwanted.RemoveAll(&sc.requestedSlots)
 		r.covered.RemoveAll(&unwanted)
 	}
-	r.leaving = maps.Clone(o.leaving)
-	maps.DeleteFunc(r.leaving, func(slot int, _ string) bool { return !r.covered.Has(slot) })
+	r.migratingTo = maps.Clone(o.migratingTo)
+	maps.DeleteFunc(r.migratingTo, func(slot int, _ string) bool { return !r.covered.Has(slot) })
 	if o.master {
 		r.flags |= reportMaster
 	}
-	// A master without slots replies in the first round only, so that it appears in per-node statistics.
+	// A master without slots has no keys to contribute. It still sends a payload in the first round (when sc is nil),
+	// so that it appears in per-node statistics.
 	if r.covered != (cluster.SlotSet{}) || o.master && sc == nil {
 		r.flags |= reportAnswered
 	}
@@ -155,8 +158,9 @@ func (o *ownership) cover(sc *Scope) *report {
 
 // KeyFilter selects the keys that belong in a partial result.
 type KeyFilter struct {
-	// Allows reports whether a key belongs in the result. It must be called for every key that the result counts,
-	// because it records the keys of migrating slots. It is not safe for concurrent use.
+	// Allows reports whether a key belongs in the result. It must be called for every key that contributes to the
+	// result, even if only to a count. The reason is that it records the keys of migrating slots, so that the migration
+	// target can omit them. It is not safe for concurrent use.
 	Allows func(key []byte) bool
 
 	// Selective reports that the filter rejects more than half of this node's slots.
@@ -166,13 +170,14 @@ type KeyFilter struct {
 // keyFilter returns a filter that allows only the keys that the report covers, or nil if the node has no other keys.
 // The filter records the keys of migrating slots in r.includedKeys.
 func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
-	if o.exclusive && r.covered == o.owned && (sc == nil || len(sc.includedKeys) == 0) {
+	if o.onlyOwnedKeys && r.covered == o.owned && (sc == nil || len(sc.includedKeys) == 0) {
 		return nil
 	}
-	decided := map[string]bool{} // false for keys that another node has already included
+	// whether a key of a migrating slot is allowed; false if another node has already included it
+	allowedKeys := map[string]bool{}
 	if sc != nil {
 		for _, key := range sc.includedKeys {
-			decided[key] = false
+			allowedKeys[key] = false
 		}
 	}
 	allows := func(key []byte) bool {
@@ -180,12 +185,12 @@ func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
 		if !r.covered.Has(slot) {
 			return false
 		}
-		if allowed, known := decided[string(key)]; known {
+		if allowed, known := allowedKeys[string(key)]; known {
 			return allowed
 		}
-		if _, leaving := r.leaving[slot]; leaving {
+		if _, leaving := r.migratingTo[slot]; leaving {
 			name := string(key)
-			decided[name] = true
+			allowedKeys[name] = true
 			r.includedKeys = append(r.includedKeys, name)
 		}
 		return true
@@ -234,7 +239,8 @@ func (p *Peers) WritePartial(
 	}
 	writePayload(filter)
 	w.WithGate(func() {
-		// Without a filter, the result may also contain keys of an import that has started in the meantime.
+		// The result is invalid if keys have migrated away in the meantime. An unfiltered result is also invalid if the
+		// ownership has changed, because it may contain keys of a slot that is now being imported.
 		if !wholeNode && (p.Departures.Since(mark) || filter == nil && p.ownership != o) {
 			r.flags |= reportInvalid
 		}

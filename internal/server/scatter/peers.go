@@ -24,16 +24,17 @@ import (
 // concurrent use.
 type Peers struct {
 	*engine.Engine
-	ctx       context.Context // canceled by Close
-	cancel    context.CancelFunc
-	idle      listen.LinkPool // idle connections
-	limiter   limiter
-	workers   chan *keyspace.Worker // for WithGate
-	ownership *ownership            // nil until the slots change; written under the exclusive global lock (gate)
+	ctx     context.Context // canceled by Close
+	cancel  context.CancelFunc
+	idle    listen.LinkPool // idle connections
+	limiter limiter
+	workers chan *keyspace.Worker // pool of workers for WithGate
+	// nil until the first change of the slot map; written with the global lock (gate) held exclusively
+	ownership *ownership
 }
 
-// New returns the Peers of a server. WithGate borrows its workers from the given pool. The pool must not be shared
-// with long-running queries, which could hold all workers.
+// New returns the Peers of a server. WithGate borrows its workers from the given pool. The pool must not be shared with
+// long-running queries, because they could take all workers and block WithGate.
 func New(e *engine.Engine, workers chan *keyspace.Worker) *Peers {
 	p := &Peers{Engine: e, workers: workers}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -51,7 +52,7 @@ type Node struct {
 	ID, address  string // address is the host and port of the cluster bus
 	HasSlots     bool
 	tls          bool
-	OwnsSlotZero bool // the owner of slot 0 is the leader that orders changes to index definitions
+	OwnsSlotZero bool // the node owns slot 0, which makes it the leader that orders changes to search index definitions
 	IsSelf       bool
 }
 
@@ -108,9 +109,9 @@ func (p *Peers) Close() {
 // dialTimeout limits the time for connecting to a node and authenticating.
 const dialTimeout = 5 * time.Second
 
-// Dial opens an authenticated peer connection that lasts until ctx is done. The connection does not count toward the
-// connection limits. Dial retries if the cluster secret is rejected, because it takes a moment after CLUSTER MEET for
-// the nodes to agree on a secret.
+// Dial opens an authenticated connection to another node, which lasts until ctx is done. The connection does not count
+// toward the connection limits. Nodes authenticate with a shared cluster secret. Dial retries if the secret is
+// rejected, because it takes a moment after CLUSTER MEET for the nodes to agree on one.
 func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
 	for began := time.Now(); ; time.Sleep(dialTimeout / 50) {
 		l, err := p.Ports.Dial(ctx, "", node.address, node.tls, dialTimeout)
@@ -164,8 +165,8 @@ func (p *Peers) sendQuery(ctx context.Context, node *Node, argv [][]byte) (resp.
 	return p.roundTrip(node, argv, false)
 }
 
-// acquire waits until a connection may be used. It returns an error if the node has failed in the meantime, so that the
-// queued commands do not time out one after another.
+// acquire waits until the limiter allows another connection to be used. If the node has failed during the wait, acquire
+// returns an error, so that the queued commands fail at once instead of timing out one after another.
 func (p *Peers) acquire(ctx context.Context, l limitKey) (release func(), err error) {
 	release, waited, err := p.limiter.acquire(ctx, l)
 	if err != nil {

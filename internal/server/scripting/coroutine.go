@@ -71,7 +71,7 @@ func (g *Scripting) Run(s *engine.Session, c *command.Ctx, row *cmdtable.Row) (d
 	a.suspended = &suspendedCommand{mark: mark}
 	l.suspend()
 	s.ScriptSuspended = true
-	s.Parser.Reset() // any partly parsed pipelined command is parsed again later
+	s.Parser.Reset() // discard any partly parsed pipelined command; it is parsed again after the script has finished
 	if a.awaitingInput {
 		c.Buf = append(c.Buf, a.debugOutput...)
 	} else {
@@ -132,7 +132,8 @@ func (a *coroutine) reset() {
 	}
 }
 
-// SessionClosed implements engine.Scripts. If the debugger is waiting for input, the script is resumed.
+// SessionClosed implements engine.Scripts. If the debugger is waiting for input, the script is resumed, because no
+// input will arrive.
 func (g *Scripting) SessionClosed(s *engine.Session) {
 	if s.Settings.ScriptDebug != engine.ScriptDebugOff {
 		g.debugging.Store(false)
@@ -142,8 +143,8 @@ func (g *Scripting) SessionClosed(s *engine.Session) {
 	}
 }
 
-// StopCoroutine ends the event loop's coroutine, which is tied to the event loop's thread. It does nothing and returns
-// false if a command is suspended.
+// StopCoroutine ends the event loop's coroutine. The coroutine is tied to the loop's thread, so the call must be made
+// on that loop. If a command is suspended, StopCoroutine does nothing and returns false.
 func (g *Scripting) StopCoroutine(loop *engine.Loop) bool {
 	l := g.forLoop(loop)
 	if l.coro.suspended != nil {
@@ -166,7 +167,8 @@ func (r *scriptRun) yieldToClients() {
 		r.scripts.forLoop(l).coro.yield(false)
 		return
 	}
-	// No event loop is running, because the AOF is being loaded at startup. Just release and reacquire the gate.
+	// The script does not run on an event loop, because it comes from the AOF that is being loaded at startup. There is
+	// no coroutine to suspend, so just release and reacquire the gate.
 	w.OpenAndLeave()
 	w.CloseGate()
 }
@@ -238,7 +240,8 @@ func (l *scriptLoop) finishSuspended(s *engine.Session, mark int) {
 	l.EnforceClientLimits()
 	if s.Closing {
 		s.Conn.CloseAfterReply()
-	} else if s.Blocked == nil { // a blocked session is still waiting for its reply
+	} else if s.Blocked == nil {
+		// if the session is blocked, it is still waiting for its reply, so reading stays paused
 		s.Conn.ResumeRead()
 	}
 }

@@ -31,8 +31,8 @@ func scriptDebug(s *engine.Session, c *command.Ctx) {
 // until the debugging session ends.
 func (g *Scripting) IsDebugging() bool { return g.debugging.Load() }
 
-// debug runs a script in the debugger and then closes the client's connection. Whenever the debugger stops, the script
-// is suspended in the same way as a slow script.
+// debug runs a script in the debugger and then closes the client's connection. Whenever the debugger waits for a
+// command, such as at a breakpoint, the script is suspended in the same way as a slow script.
 func (l *scriptLoop) debug(s *engine.Session, c *command.Ctx) {
 	e, mark := l.scripts, len(c.Buf)
 	debugger := script.NewDebugger(string(c.Args[1]), time.Duration(c.Cfg.BusyReplyThreshold)*time.Millisecond,

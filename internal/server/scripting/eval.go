@@ -114,8 +114,9 @@ func (g *Scripting) keyRange(command string) (first, last, step int, ok bool) {
 	return row.FixedKeys()
 }
 
-// maxKeyScopedArgs is the maximum number of arguments with which a script still runs as key-scoped. The limit is needed
-// because the script may loop over its arguments while other clients wait for its keys.
+// maxKeyScopedArgs is the maximum number of arguments with which a script still runs as key-scoped. A key-scoped script
+// cannot be suspended or killed. It may loop over its arguments, so this limit bounds how long other clients wait for
+// its keys.
 const maxKeyScopedArgs = 1000
 
 // KeyScoped implements engine.Scripts. It reports whether the command can run with only its keys locked; see

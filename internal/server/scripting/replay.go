@@ -40,7 +40,7 @@ func (g *Scripting) replayScript(c *command.Ctx) { g.replayRun.eval(nil, c, nil)
 func (g *Scripting) replayFunction(c *command.Ctx) { g.replayRun.fcall(nil, c) }
 
 // ReplayHandler returns the handler that replays a command from an AOF. It returns nil if the command modifies no data
-// and should be skipped. Redis 2.6 logged such commands, for example SAVE and DEBUG RELOAD.
+// and should be skipped. Such commands, for example SAVE and DEBUG RELOAD, can occur in an AOF written by Redis 2.6.
 func (g *Scripting) ReplayHandler(row *cmdtable.Row) command.Handler {
 	if h := g.Handler(row); h != nil {
 		return h
@@ -73,7 +73,8 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 	case row == publishRow, row == engine.SPublishRow:
 		c.Int(0)
 	default:
-		// The global lock (gate) is held exclusively, so the temporary session can use any event loop.
+		// The command's handler needs a session, so create a temporary one. It can use any event loop, because the
+		// global lock (gate) is held exclusively.
 		s := &engine.Session{
 			Loop: r.scripts.Engine.Loops[0], DB: c.DB, Proto: c.Proto,
 			User: r.scripts.Users.Default(), Auth: engine.Auth{Authenticated: true},

@@ -27,7 +27,8 @@ type scriptRun struct {
 	callerCtx *command.Ctx    // context of the EVAL or FCALL command
 	c         command.Ctx     // context of the commands that the script calls
 
-	fieldsets command.Fieldsets // the script's own field sets for the HIMPORT command
+	// the field sets that the script has prepared with the HIMPORT command, separate from the session's
+	fieldsets command.Fieldsets
 
 	name           string // SHA1 or function name
 	command        [][]byte
@@ -308,9 +309,10 @@ func (r *scriptRun) Error(text string, counted bool) {
 	r.l.Stats[r.callerCtx.Row.ID].Failed++
 }
 
-// Interrupt implements script.Host.
+// Interrupt implements script.Host. The interpreter calls it periodically. Once the script has exceeded
+// busy-reply-threshold, Interrupt yields to other clients. It reports whether the script has been killed.
 func (r *scriptRun) Interrupt() (killed bool) {
-	if !r.callerCtx.W.GateClosed() { // a key-scoped script finishes quickly and never makes the server busy
+	if !r.callerCtx.W.GateClosed() { // a script that locks only its declared keys finishes quickly, so it never yields
 		return false
 	}
 	threshold := time.Duration(r.callerCtx.Cfg.BusyReplyThreshold) * time.Millisecond
@@ -323,7 +325,7 @@ func (r *scriptRun) Interrupt() (killed bool) {
 	}
 	if !r.slow {
 		r.slow = true
-		// A script that runs during loading comes from an old AOF.
+		// The script may be running during loading, because an AOF written by an old Redis version can contain scripts.
 		if loading := r.scripts.Lifecycle.Loading.Load(); loading != nil {
 			loading.Slow.Store(true)
 		}
@@ -415,8 +417,9 @@ func (r *scriptRun) checkCluster(row *cmdtable.Row) string {
 	return ""
 }
 
-// sampleCrossSlot counts the script as cluster-incompatible if a cluster would reject this command. A script is counted
-// at most once.
+// sampleCrossSlot is used outside cluster mode. It increments the ClusterIncompatible statistic if a cluster would
+// reject this command for accessing a different slot than the script's earlier commands. A script is counted at most
+// once.
 func (r *scriptRun) sampleCrossSlot(row *cmdtable.Row) {
 	switch slot := r.s.CommonSlot(&r.c, row, &engine.ParsedCommand{}); {
 	case slot == engine.SlotUnchecked:

@@ -17,16 +17,17 @@ import (
 )
 
 // socket is an outbound connection to a monitored instance. A goroutine dials it, and then the server's event loop
-// reads and writes it like a client connection. With hundreds of masters there are thousands of mostly idle
-// connections, and waking a goroutine for each reply would cost more than handling the reply.
+// reads and writes it like a client connection. It has no reader goroutine of its own: with hundreds of masters there
+// are thousands of mostly idle connections, and waking a goroutine for each reply would cost more than handling the
+// reply.
 type socket struct {
-	s      *Sentinel
-	peer   *sentinel.Conn
-	stop   context.CancelFunc // cancels the dial
-	conn   *netpoll.Conn      // nil until connected
-	out    []byte             // commands buffered until the connection is established
-	closed bool               // the Sentinel has closed the connection
-	need   int                // total length of a partially received reply; 0 if unknown
+	s        *Sentinel
+	peer     *sentinel.Conn
+	stop     context.CancelFunc // cancels the dial
+	conn     *netpoll.Conn      // nil until connected
+	out      []byte             // commands buffered until the connection is established
+	closed   bool               // the Sentinel has closed the connection
+	replyLen int                // total length of a partially received reply; 0 if unknown
 }
 
 // Dial implements sentinel.Env.
@@ -110,7 +111,7 @@ func (k *socket) Closed() { k.s.state.Closed(now(), k.peer) }
 
 // Data implements engine.OutboundHandler.
 func (k *socket) Data(in []byte) (consumed int) {
-	if len(in) < k.need {
+	if len(in) < k.replyLen {
 		return 0
 	}
 	r, now := &k.s.replies, now()
@@ -122,7 +123,7 @@ func (k *socket) Data(in []byte) (consumed int) {
 		}
 		v, err := r.Read()
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // the reply is incomplete
-			k.need = bulkReplyLength(in[consumed:])
+			k.replyLen = bulkReplyLength(in[consumed:])
 			return consumed
 		}
 		if err != nil {
@@ -149,12 +150,13 @@ func bulkReplyLength(in []byte) int {
 // replyParser parses replies from received bytes. All connections share one replyParser.
 type replyParser struct {
 	*resp.Reader
-	br    *bufio.Reader // buffers the input field and feeds Reader
+	br    *bufio.Reader // a buffered reader on top of input, from which Reader parses
 	input bytes.Reader
 }
 
-// These limits keep a peer from exhausting memory. A long INFO reply has tens of thousands of bytes, or millions on a
-// server with many distinct error codes. A hello message has about 200 bytes.
+// These limits keep a peer from exhausting memory, and are far above the size of legitimate replies. A long INFO reply
+// has tens of thousands of bytes, or millions on a server with many distinct error codes. A Sentinel hello message has
+// about 200 bytes.
 const (
 	maxReply  = 16 << 20 // bytes per string
 	maxValues = 1000     // values per reply

@@ -55,7 +55,7 @@ func (s *Sentinel) do(t *testing.T, argv ...string) string {
 	s.srv.Post(func() {
 		w := resp.Writer{Proto: 2}
 		s.state.Run(sentinel.Commands["sentinel|"+argv[1]], &sentinel.Call{Writer: &w, Args: argv, Now: now(), Error: w.Error})
-		s.state.Tick(now(), clock())
+		s.state.Tick(now(), wallClockMs())
 		done <- string(w.Buf)
 	})
 	select {

@@ -45,7 +45,7 @@ func (s *Sentinel) Start(argv []string) (pid int, err error) {
 	go func() {
 		defer crash.Guard()
 		_ = cmd.Wait() // ProcessState has the same information as the error
-		signal, status := outcome(cmd.ProcessState)
+		signal, status := exitStatus(cmd.ProcessState)
 		s.srv.Post(func() {
 			delete(s.scripts, pid)
 			s.state.ScriptEnded(now(), pid, signal, status)
@@ -54,8 +54,8 @@ func (s *Sentinel) Start(argv []string) (pid int, err error) {
 	return pid, nil
 }
 
-// outcome returns the signal that killed a process, or else its exit status.
-func outcome(p *os.ProcessState) (signal, status int) {
+// exitStatus returns the signal that killed a process, or else its exit status.
+func exitStatus(p *os.ProcessState) (signal, status int) {
 	if w, ok := p.Sys().(syscall.WaitStatus); ok && w.Signaled() {
 		return int(w.Signal()), 0
 	}

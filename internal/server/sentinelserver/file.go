@@ -7,29 +7,30 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Save implements sentinel.Env. Goroutines read and write the file, and the event loop only computes the new content.
-// Blocking the event loop on a slow disk would trigger TILT mode.
+// Save implements sentinel.Env. It rewrites the configuration file with the Sentinel's current state. The event loop
+// only computes the new content, and background goroutines read and write the file, because blocking the event loop on
+// a slow disk would trigger TILT mode.
 func (s *Sentinel) Save() {
 	go func() {
 		defer crash.Guard()
 		old, err := s.cfg.Text()
 		s.srv.Post(func() {
 			if err != nil {
-				s.saved(err)
+				s.finishSave(err)
 				return
 			}
 			text := s.srv.RewrittenConfig(old, s.state.Rewrite)
 			go func() {
 				defer crash.Guard()
-				err := s.replace(text)
-				s.srv.Post(func() { s.saved(err) })
+				err := s.replaceFile(text)
+				s.srv.Post(func() { s.finishSave(err) })
 			}()
 		})
 	}()
 }
 
-// saved completes a Save.
-func (s *Sentinel) saved(err error) {
+// finishSave logs the result of a Save and passes it to the state machine.
+func (s *Sentinel) finishSave(err error) {
 	s.logSaved(err)
 	s.state.Saved(now(), err == nil)
 }
@@ -43,11 +44,12 @@ func (s *Sentinel) logSaved(err error) {
 	s.log.Noticef("Sentinel new configuration saved on disk")
 }
 
-// saveAtOnce saves synchronously on the event loop. Blocking the loop is harmless before monitoring has started.
-func (s *Sentinel) saveAtOnce() {
+// saveSync saves synchronously on the event loop. It is used only before monitoring has started, when blocking the loop
+// is harmless.
+func (s *Sentinel) saveSync() {
 	old, err := s.cfg.Text()
 	if err == nil {
-		err = s.replace(s.srv.RewrittenConfig(old, s.state.Rewrite))
+		err = s.replaceFile(s.srv.RewrittenConfig(old, s.state.Rewrite))
 	}
 	s.logSaved(err)
 }

@@ -49,7 +49,7 @@ func (c *client) do(argv ...string) string {
 // writeBy replaces the function that writes the configuration file.
 func (s *Sentinel) writeBy(replace func(text string) error) {
 	done := make(chan struct{})
-	s.srv.Post(func() { s.replace = replace; close(done) })
+	s.srv.Post(func() { s.replaceFile = replace; close(done) })
 	select {
 	case <-done:
 	case <-time.After(time.Minute):

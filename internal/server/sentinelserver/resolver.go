@@ -31,14 +31,15 @@ const (
 	// TILT mode.
 	lookupTimeout = 500 * time.Millisecond
 	lookupBackoff = 5 * time.Second // after such a timeout, the event loop does not wait for any lookup for this long
-	maxNames      = 10_000          // cache capacity; only a malicious client can exceed it
+	// the cache is cleared when it reaches this size, which only a malicious client can cause
+	maxNames = 10_000
 )
 
 // Resolve implements sentinel.Env.
 func (s *Sentinel) Resolve(host string) (ip string, ok bool) { return s.names.resolve(host) }
 
 func (r *resolver) resolve(host string) (ip string, ok bool) {
-	l, isNew := r.begin(host)
+	l, isNew := r.getEntry(host)
 	if isNew && time.Since(r.timedOutAt) > lookupBackoff {
 		select {
 		case <-l.answered:
@@ -51,8 +52,8 @@ func (r *resolver) resolve(host string) (ip string, ok bool) {
 	return l.ip, l.ip != ""
 }
 
-// begin returns the cache entry for a host, and starts a refresh if the entry is outdated.
-func (r *resolver) begin(host string) (l *lookup, isNew bool) {
+// getEntry returns the cache entry for a host, creating it if necessary, and starts a refresh if the entry is outdated.
+func (r *resolver) getEntry(host string) (l *lookup, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l = r.entries[host]

@@ -24,19 +24,19 @@ type Sentinel struct {
 	state *sentinel.Sentinel // accessed only on the event loop
 	names resolver
 
-	begun   bool // see Begin
-	replies replyParser
+	monitoring bool // Begin has started the monitoring
+	replies    replyParser
 
 	scripts map[int]*exec.Cmd // running scripts, by process ID
 
-	replace func(text string) error // replaces the configuration file and syncs it
+	replaceFile func(text string) error // replaces the configuration file and syncs it
 }
 
 // New creates a Sentinel from the configuration. An invalid directive yields a *config.FileError. The text of any other
 // error is ready to be logged.
 func New(cfg *config.Config, log *logfile.Logger) (*Sentinel, error) {
 	s := &Sentinel{cfg: cfg, log: log, scripts: map[int]*exec.Cmd{}}
-	s.replace = func(text string) error { return cfg.ReplaceFile(cfg.ConfigFile, text) }
+	s.replaceFile = func(text string) error { return cfg.ReplaceFile(cfg.ConfigFile, text) }
 	s.state = sentinel.New(s, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), now())
 	s.state.Port, s.state.Password = cfg.PeerPort(), cfg.Requirepass
 	if err := s.state.Load(cfg.Directives); err != nil {
@@ -50,7 +50,7 @@ func now() int64 { return startTime.UnixMilli() + time.Since(startTime).Millisec
 
 var startTime = time.Now()
 
-func clock() int64 { return time.Now().UnixMilli() }
+func wallClockMs() int64 { return time.Now().UnixMilli() }
 
 // fileError reports a configuration file in which a Sentinel cannot store its state.
 type fileError string
@@ -100,17 +100,17 @@ func (s *Sentinel) Begin() {
 	s.srv.Post(func() {
 		if s.state.ID == "" {
 			s.state.ID = replication.NewID()
-			s.saveAtOnce()
+			s.saveSync()
 		}
 		s.log.Noticef("Sentinel ID is %s", s.state.ID)
-		s.state.Begin(now(), clock())
-		s.begun = true
+		s.state.Begin(now(), wallClockMs())
+		s.monitoring = true
 	})
 }
 
 func (s *Sentinel) tick() {
-	if s.begun {
-		s.state.Tick(now(), clock())
+	if s.monitoring {
+		s.state.Tick(now(), wallClockMs())
 	}
 }
 

@@ -52,7 +52,8 @@ func (c *Client) Send(args ...string) {
 // Receive waits for a reply or a message.
 func (c *Client) Receive() resp.Value {
 	c.T.Helper()
-	_ = c.Conn.SetReadDeadline(time.Now().Add(Timeout)) // on a closed connection, the read fails too
+	// this fails only on a closed connection, in which case the read below fails too
+	_ = c.Conn.SetReadDeadline(time.Now().Add(Timeout))
 	v, err := c.Reader.Read()
 	if err != nil {
 		c.T.Fatal(err)
@@ -111,7 +112,7 @@ func (c *Client) Await(what string, ok func() bool) {
 			c.T.Fatalf("timed out waiting for: %s", what)
 		}
 		if polls > eagerPolls {
-			time.Sleep(time.Millisecond) // let low-priority background work run
+			time.Sleep(time.Millisecond) // stop spinning, so that the server's low-priority background work can run
 		}
 	}
 }
