@@ -12,8 +12,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// spellcheckCluster handles FT.SPELLCHECK on the coordinator. It merges the suggestions from the term dictionaries of
-// all masters.
+// spellcheckCluster handles FT.SPELLCHECK on the coordinator, the cluster node that received the client's command. It
+// merges the suggestions from the term dictionaries of all masters.
 func (s *Search) spellcheckCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
 		sp, err := s.parseSpellcheck(ix.Current(), args)
@@ -47,8 +47,9 @@ func decodeCorrections(partial resp.Value, termIndex int) exec.ShardCorrections 
 	return shard
 }
 
-// spellcheckPartial handles FT.SPELLCHECK from a coordinator. The partial result is the number of documents, followed
-// by an array for each term: whether the term is indexed, and its suggestions with their scores.
+// spellcheckPartial handles an FT.SPELLCHECK that a coordinator sent to this master. It replies with the number of
+// documents, followed by one array per query term. Each array holds a flag that is 1 if the term is indexed, and then
+// the suggestions with their scores.
 func (s *Search) spellcheckPartial(session *engine.Session, c *command.Ctx) {
 	ix, req := s.parsePeerRequest(c)
 	if ix == nil {

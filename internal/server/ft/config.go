@@ -15,8 +15,9 @@ import (
 
 // parameter describes an option of FT.CONFIG.
 type parameter struct {
-	name       string // name for CONFIG; "" for a constant that exists only in FT.CONFIG
-	value      string // value of a constant; "" means null
+	// name of the equivalent CONFIG parameter; "" for a read-only option that exists only in FT.CONFIG
+	name       string
+	value      string // fixed value of such a read-only option; "" means null
 	help       string
 	rangeError string // error for an out-of-range number or invalid keyword; "" for the generic error
 }
@@ -72,7 +73,7 @@ var parameters = map[string]parameter{
 	"SEARCH_THREADS":           {name: "search-threads"},
 	"PRIVILEGED_THREADS_NUM":   {name: "search-workers-priority-bias-threshold"},
 
-	// Constants that older clients read.
+	// Read-only options with fixed values, which older clients request.
 	"EXTLOAD":             {},
 	"FRISOINI":            {},
 	"GC_POLICY":           {value: "fork"},

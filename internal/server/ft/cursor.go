@@ -28,7 +28,8 @@ type cursors struct {
 }
 
 // cursor is an aggregation whose rows are read over several commands. A cursor is busy while a command is reading from
-// it, and only that command may use the aggregation. The bookkeeping fields are guarded by cursors.mu.
+// it, and only that command may use the aggregation. The fields that track the cursor's state and size are guarded by
+// cursors.mu.
 type cursor struct {
 	*aggregation
 	id    int64
@@ -36,12 +37,13 @@ type cursor struct {
 
 	index        *registry.Index
 	busy         bool // a command is reading from the cursor
-	closePending bool // close the cursor when that command finishes
+	closePending bool // close the cursor when the reading command finishes
 	maxIdle      int  // in milliseconds
 	size         int  // bytes retained after the last reply
 	lastUse      time.Time
 
-	keysDeparted func() bool // reports whether keys have migrated away since the cursor was opened; may be nil
+	// Reports whether keys have migrated to another node since the cursor was opened; may be nil.
+	keysDeparted func() bool
 }
 
 const defaultCursorCount = 1000 // rows per reply
@@ -126,8 +128,8 @@ func (cs *cursors) reply(c *cursor, out *resp.Writer) {
 // park makes a busy cursor idle until the next FT.CURSOR READ. If there is not enough memory to keep the cursor, park
 // closes it and returns false.
 //
-// All cursors together may use as much memory as a single aggregation. One cursor alone always fits, because it needs
-// no more memory than the same command without a cursor.
+// The memory limit of one aggregation also applies to the total of all cursors. If the other cursors use no memory, the
+// cursor is always kept, because it needs no more memory than the same command would without WITHCURSOR.
 func (cs *cursors) park(c *cursor) bool {
 	used, limit := c.budget.Memory()
 	size := used + c.retained

@@ -18,7 +18,7 @@ import (
 )
 
 // A debugDump is a subcommand of _FT.DEBUG that dumps part of an index. It may run in the background. arg is the
-// argument after the index name. Errors are texts for clients.
+// argument after the index name. The text of a returned error is sent to the client unchanged.
 type debugDump func(g *registry.Generation, arg []byte, out *resp.Writer) error
 
 // debugDumps are the dump subcommands of RediSearch that have an equivalent in this implementation.
@@ -35,8 +35,8 @@ var debugDumps = map[string]debugDump{
 	"NUMIDX_SUMMARY": dumpNumericSummary,
 }
 
-// debug handles _FT.DEBUG subcommand index ..., which inspects an index on this node. Posting lists include deleted
-// documents until they are expunged.
+// debug handles _FT.DEBUG subcommand index ..., which inspects an index on this node. The dumped posting lists include
+// deleted documents until a segment merge removes them.
 func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 2 {
 		wrongArity(c)

@@ -11,8 +11,8 @@ import (
 
 // definitionHandlers returns the handlers of the commands that change indexes, aliases, dictionaries or documents. The
 // handlers take no client session, because these commands also come from the AOF and from a master. Commands that
-// change definitions run with the global lock (gate) held exclusively. The names that start with "ft._" are the
-// variants that Redis sends to its replicas.
+// change indexes, aliases or dictionaries run with the global lock (gate) held exclusively. The names that start with
+// "ft._" are the variants that Redis sends to its replicas.
 func (s *Search) definitionHandlers() command.Handlers {
 	return command.Handlers{
 		"ft.create":        s.create,
@@ -147,7 +147,8 @@ func (s *Search) dropIndex(c *command.Ctx, isLegacyDrop bool) {
 	if ix == nil {
 		return
 	}
-	deleteDocs := isLegacyDrop || ix.OwnsDocuments() && !c.MustObey // a master propagates the deletions separately
+	// If the command comes from a master or the AOF, the deletions arrive as separate commands.
+	deleteDocs := isLegacyDrop || ix.OwnsDocuments() && !c.MustObey
 	switch {
 	case len(c.Args) > 3:
 		wrongInnerArity(c)
@@ -188,20 +189,20 @@ func (s *Search) dropIfExists(c *command.Ctx, isLegacyDrop bool) {
 	s.dropIndex(c, isLegacyDrop)
 }
 
-// canonicalCreate returns the FT.CREATE in c in the form that is stored and propagated, which does not depend on this
-// server's configuration.
+// canonicalCreate returns the FT.CREATE in c in the form that is stored and propagated. That form spells out the
+// non-default settings as options, so it creates the same index whatever the configuration of the server that runs it.
 func (s *Search) canonicalCreate(c *command.Ctx) [][]byte {
 	if c.MustObey {
 		return s.Indexes.ClampCreate(c.Args)
 	}
 	if s.peers.IsPeerCommand(c) {
-		return c.Args // the coordinator has already added its settings
+		return c.Args // the node that forwarded the command has already added its settings
 	}
 	return s.Indexes.WithSettings(c.Args)
 }
 
-// propagateByName rewrites the command for propagation if its first argument is an alias, so that it names the index
-// itself.
+// propagateByName ensures that the command is propagated with the name of the index. If the first argument is an alias,
+// it is replaced with that name.
 func propagateByName(c *command.Ctx, ix *registry.Index) {
 	if string(c.Args[1]) != ix.Name {
 		c.Rewrite(slices.Concat(c.Args[:1], resp.Args(ix.Name), c.Args[2:])...)

@@ -53,7 +53,7 @@ func canRunInBackground(c *command.Ctx) bool { return c.MayBlock() && !c.InScrip
 func (s *Search) runInBackground(session *engine.Session, c *command.Ctx, g *registry.Generation, replyFn replyFunc) {
 	proto, scope := c.Proto, c.W.Scope().Clone()
 	var keysDeparted func() bool
-	if !session.Auth.Peer { // for a request from a coordinator, package scatter makes this check
+	if !session.Auth.Peer { // if the query comes from another cluster node, package scatter checks for migrated keys
 		keysDeparted = s.peers.TrackDepartures()
 	}
 	g.Retain()
@@ -99,12 +99,14 @@ func (s *Search) newViewer(w *keyspace.Worker) *document.Viewer {
 	return document.NewViewer(w, s.Space.DB(0), s.Slots)
 }
 
-// scriptSuspended reports whether a script is suspended in the middle of its run. It returns false once the server is
-// shutting down. The caller must hold the gate.
+// scriptSuspended reports whether a long-running script is paused so that the server can send BUSY replies. Background
+// queries wait while that is so. It returns false during shutdown, so that they stop waiting. The caller must hold the
+// gate.
 func (s *Search) scriptSuspended() bool {
 	return s.Conditions.Any(engine.ScriptBusy) && s.peers.Context().Err() == nil
 }
 
-// A node that owns all slots of its cluster answers queries from its own index. If slots migrate to a second master
-// during a query, the node cannot fetch the migrated documents and replies with this error.
+// errKeysDeparted is the reply to a query whose keys migrated while it was running. A node that owns all slots of its
+// cluster answers queries from its own index alone. If slots then migrate to a second master, the node can no longer
+// read their documents, so the client must retry.
 const errKeysDeparted = "TRYAGAIN Documents have moved to another node during the query"

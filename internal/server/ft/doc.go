@@ -14,13 +14,14 @@
 //
 // A query is parsed on the event loop, which holds the gate (the global big-reader lock) in shared mode. The query then
 // searches a snapshot of the index without locking any keys. Small queries run on the event loop, and others on a
-// background thread (dispatch.go). Replies take fields from the snapshot's doc values where possible, and lock keys
-// only to read other fields. FT.SEARCH uses optimistic concurrency: if a hit has changed by the time its key is read,
-// the search is repeated.
+// background thread (dispatch.go). Where possible, the fields in a reply come from the snapshot's doc values. A key is
+// locked only if the reply needs a field without doc values. FT.SEARCH uses optimistic concurrency: if a hit has
+// changed by the time its key is read, the search is repeated.
 //
 // # Clusters
 //
-// Each master indexes its own keys. The node that receives a query uses package scatter to collect partial results from
-// all masters, and merges them (cluster.go). The code for partial results is in this package, in the files
-// cluster_*.go, because both the coordinator and the masters need each command's parsed query and reply writers.
+// Each master indexes its own keys. The node that receives a query is the coordinator of that query. It uses package
+// scatter to collect partial results from all masters, and merges them (cluster.go). The code that writes and merges
+// partial results needs each command's parsed query and reply writers, so it is in this package, in the files
+// cluster_*.go.
 package ft

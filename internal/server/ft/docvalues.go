@@ -108,7 +108,8 @@ func (a *aggregation) LoadDirect(hit *exec.Hit, f *aggregate.Field, dst *express
 	return true
 }
 
-// stream makes the pipeline read its documents from the given iterator. It does nothing if the iterator is nil.
+// stream makes the aggregation pipeline read its documents from the iterator matches. It does nothing if matches is
+// nil.
 func (a *aggregation) stream(v *document.Viewer, matches *exec.Matches) {
 	if matches == nil {
 		return
@@ -129,8 +130,8 @@ func (a *aggregation) mayBecomeList(field int, v segment.DocValue) bool {
 	return a.replyDialect() >= 3 && (v.Kind == segment.TextValue || !a.schemaField(field).Sortable)
 }
 
-// roundAsReply rounds a number from a hash to the digits that expression.AppendNumber prints. Rows must hold the same
-// value that replies and other nodes would see.
+// roundAsReply rounds a number from a hash to the twelve significant digits that expression.AppendNumber prints. The
+// pipeline thus computes with the same value whether it reads the number here or receives it as text from another node.
 func roundAsReply(f float64) float64 {
 	if f == 0 {
 		return 0 // turns -0 into 0
@@ -147,8 +148,9 @@ func roundAsReply(f float64) float64 {
 		for size*scale < 1e11 {
 			scale *= 10
 		}
-		// Dividing by an exact power of ten gives the same result as parsing the twelve digits. If f*scale is nearly
-		// halfway between two integers, its rounding error matters, so use the slow path.
+		// Fast path: f*scale has twelve digits before the decimal point. Rounding it and dividing by the exact power of
+		// ten gives the same result as formatting and parsing f. But if f*scale is nearly halfway between two integers,
+		// the error of the multiplication could change the rounding, so fall back to formatting and parsing.
 		if digits := math.Round(f * scale); math.Abs(f*scale-digits) < 0.49 {
 			return digits / scale
 		}
@@ -157,8 +159,9 @@ func roundAsReply(f float64) float64 {
 	return shown
 }
 
-// retainLocal is like aggregation.retain, for hits from the local index. It also copies the needed doc values out of
-// the snapshot, so that the cursor does not keep the snapshot's segments in memory.
+// retainLocal adds the hits that a cursor keeps between replies to the cursor's size, as aggregation.retain does. The
+// hits must come from the local index. It also copies the needed doc values out of the snapshot, so that the cursor
+// does not keep the snapshot's segments in memory.
 func (a *aggregation) retainLocal(hits []exec.Hit) {
 	if a.steps.Cursor == nil {
 		return

@@ -41,8 +41,8 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// expansions returns the terms that query expansion adds to a term: its synonym groups, its phonetic code, its stem
-// marked with "+", and the plain stem.
+// expansions returns the terms that query expansion adds to w: the synonym groups of w, its phonetic code, its stem
+// prefixed with "+", and its stem without the prefix.
 func (q *searchQuery) expansions(w *query.Term) (all []query.Expansion) {
 	for _, group := range q.Schema.Synonyms.Groups([]byte(w.Text)) {
 		all = append(all, query.Expansion{Text: "~" + group})

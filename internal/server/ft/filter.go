@@ -127,7 +127,7 @@ func (r *request) applyFilters(root query.Node) (query.Node, error) {
 	if knn, ok := root.(*query.KNN); ok { // the filters restrict the candidates of KNN, not its result
 		node := *knn
 		children[0] = knn.Child
-		if knn.Child == nil { // the text before KNN had only stop words, which match everything
+		if knn.Child == nil { // the query before KNN consisted only of stop words, so every document is a candidate
 			children[0] = &query.All{Attributes: defaultAttributes()}
 		}
 		node.Child = &query.And{Attributes: defaultAttributes(), Children: children}

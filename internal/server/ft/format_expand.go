@@ -24,8 +24,8 @@ func (r *request) replyDialect() int {
 	return r.Dialect
 }
 
-// firstElement returns the first match of a JSONPath, given the JSON array of matches that dialect 3 and later produce.
-// It returns nil if value is not such an array, is empty, or starts with null.
+// firstElement returns the first match of a JSONPath. value is the JSON array of all matches, which dialect 3 and later
+// produce. The result is nil if value is not such an array, is empty, or starts with null.
 func (r *request) firstElement(value []byte) []byte {
 	if !r.Schema.JSON || r.replyDialect() < 3 || len(value) == 0 || value[0] != '[' {
 		return nil
@@ -56,8 +56,8 @@ func (r *request) checkFormat(proto int) error {
 	return nil
 }
 
-// writeValue writes the value of a field in the requested format. With FORMAT EXPAND, a value that holds the matches of
-// a JSONPath is the text of a JSON array, and is written as nested RESP3 values.
+// writeValue writes the value of a field in the requested format. The matches of a JSONPath are passed as the text of a
+// JSON array. With FORMAT EXPAND, that text is parsed and written as nested RESP3 values.
 func (r *request) writeValue(out *resp.Writer, value []byte) {
 	if r.expanded() && len(value) > 0 && value[0] == '[' {
 		if v, err := json.Parse(nil, value, json.MaxDepth); err == nil {
@@ -68,7 +68,7 @@ func (r *request) writeValue(out *resp.Writer, value []byte) {
 	writeText(out, value)
 }
 
-// writeExpanded writes a value of a row for FORMAT EXPAND.
+// writeExpanded writes one value of an FT.AGGREGATE result row for FORMAT EXPAND.
 func (r *request) writeExpanded(out *resp.Writer, v expression.Value) {
 	switch {
 	case v.Kind == expression.Text, v.Source != "":

@@ -172,7 +172,8 @@ func (s *Search) openWithoutKeepAlive(c *command.Ctx, i int) *registry.Index {
 		c.Error(registry.ErrNoPermission)
 		return nil
 	}
-	if c.Row.Lock == cmdtable.LockSelf { // other commands already hold key locks and cannot take more
+	// Any other command may already hold key locks, and so cannot lock the expired keys.
+	if c.Row.Lock == cmdtable.LockSelf {
 		s.Indexes.RemoveExpiredDocuments(ix, c.W)
 	}
 	return ix
@@ -187,20 +188,20 @@ func (s *Search) list(_ *engine.Session, c *command.Ctx) {
 }
 
 // wrongArity writes the error for a wrong number of arguments. As in Redis, the command table does not check the arity
-// of these commands.
+// of the FT.* commands, so each handler checks it.
 func wrongArity(c *command.Ctx) {
 	c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 }
 
-// wrongInnerArity is like wrongArity, but prefixes the command name with "_". RediSearch does so where an internal
-// command detects the error.
+// wrongInnerArity is like wrongArity, but prefixes the command name with "_". RediSearch passes some commands on to
+// internal ones, such as _FT.CREATE, and the errors that those detect contain the internal name.
 func wrongInnerArity(c *command.Ctx) {
 	c.Error("ERR wrong number of arguments for '_" + c.Row.FullName() + "' command")
 }
 
 // unlessFailed wraps the handler of a command that reads the index named by its first argument. The wrapper rejects the
-// command if a panic has made the index unusable. Such an index has no documents, so its empty results would be
-// mistaken for correct ones.
+// command if a panic has made the index unusable. Otherwise the command would find no documents, and the client would
+// mistake the empty result for a correct one.
 func (s *Search) unlessFailed(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
 		if len(c.Args) > 1 {
@@ -213,5 +214,6 @@ func (s *Search) unlessFailed(h engine.Handler) engine.Handler {
 	}
 }
 
-// coordinatorWorkers is the number of goroutines that can be in scatter.Peers.WithGate at the same time.
+// coordinatorWorkers is the size of the worker pool for cluster operations. Each goroutine that calls
+// scatter.Peers.WithGate needs one of these workers to take the gate.
 const coordinatorWorkers = 2

@@ -14,8 +14,8 @@ import (
 
 // highlights holds the SUMMARIZE and HIGHLIGHT options of a request.
 type highlights struct {
-	defaultStyle highlight.Style            // from options without FIELDS
-	fields       map[string]highlight.Style // from options with FIELDS, by field name
+	defaultStyle highlight.Style            // set by a SUMMARIZE or HIGHLIGHT without FIELDS
+	fields       map[string]highlight.Style // set by a SUMMARIZE or HIGHLIGHT with FIELDS; keyed by field name
 }
 
 func (e *highlights) enabled() bool {
@@ -125,7 +125,8 @@ func (r *request) checkHighlights() error {
 	return nil
 }
 
-// tokenizedBytesPerStep is the number of bytes whose tokenization costs one step of the CPU budget.
+// tokenizedBytesPerStep converts text length to work: the request's budget is charged one step for tokenizing this
+// number of bytes.
 const tokenizedBytesPerStep = 2
 
 // highlightField applies SUMMARIZE and HIGHLIGHT to the value of a field. It returns nil if the budget is exceeded.

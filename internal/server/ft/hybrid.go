@@ -27,7 +27,7 @@ type hybrid struct {
 	unsorted    bool               // NOSORT
 
 	fusion        fusion
-	textAlias     string // the YIELD_SCORE_AS names of the text, vector and combined scores, or ""
+	textAlias     string // YIELD_SCORE_AS name of the text score, or ""; likewise for the next two fields
 	vectorAlias   string
 	combinedAlias string
 }
@@ -43,7 +43,7 @@ var subqueryNames = [2]string{textSubquery: "SEARCH", vectorSubquery: "VSIM"}
 
 // subqueryOutcome holds the status and statistics of a subquery, for warnings and FT.PROFILE.
 type subqueryOutcome struct {
-	timedOut, truncated bool // see exec.Result
+	timedOut, truncated bool // copied from exec.Result
 	hits                int  // number of hits, at most WINDOW
 	elapsed             time.Duration
 }
@@ -60,7 +60,7 @@ type fusion struct {
 // maxVectorHits limits the hits of a vector subquery, and the values of K and WINDOW.
 const maxVectorHits = 1_000_000
 
-// distanceName is the name of the distance in the hits of the vector subquery.
+// distanceName is the name under which each hit of the vector subquery stores its distance from the query vector.
 const distanceName = "__distance"
 
 // hybrid handles FT.HYBRID index SEARCH query ... VSIM @field $vector ... [COMBINE ...] [steps].
@@ -144,7 +144,7 @@ func (h *hybrid) writeRows(out *resp.Writer, began time.Time) {
 	out.Insert(total, count.Buf)
 }
 
-// writeWarnings writes the field "warnings". A warning about a subquery ends with its name.
+// writeWarnings writes the "warnings" field of the reply. A warning about a subquery ends with the subquery's name.
 func (h *hybrid) writeWarnings(out *resp.Writer) {
 	if general := h.warningFor(false, false); general != "" {
 		writeWarnings(out, "warnings", general)
@@ -234,7 +234,8 @@ func similarity(metric string, distance float64) float64 {
 	return 1 - distance/2
 }
 
-// parseHybrid parses the arguments of FT.HYBRID after the index name. Errors are texts for clients.
+// parseHybrid parses the arguments of FT.HYBRID after the index name. The text of a returned error is sent to the
+// client unchanged.
 func (s *Search) parseHybrid(g *registry.Generation, args [][]byte) (*hybrid, error) {
 	h := &hybrid{fusion: fusion{constant: 60, alpha: 0.3, beta: 0.7, window: 20}}
 	h.steps.Hybrid, h.steps.MaxLimit = true, s.Cfg.SearchMaxSearchResults

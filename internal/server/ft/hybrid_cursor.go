@@ -14,8 +14,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// FT.HYBRID ... WITHCURSOR does not fuse its subqueries. As in Redis, it replies with one cursor per subquery.
-// FT.CURSOR READ reads these cursors like those of FT.AGGREGATE.
+// FT.HYBRID ... WITHCURSOR does not merge the rankings of its text and vector subqueries. As in Redis, it replies with
+// one cursor per subquery. FT.CURSOR READ reads these cursors like those of FT.AGGREGATE.
 
 // hybridCursors holds one cursor per subquery.
 type hybridCursors [len(subqueryNames)]*cursor
@@ -84,7 +84,8 @@ func (s *Search) runHybridWithCursors(session *engine.Session, c *command.Ctx, i
 	})
 }
 
-// replyCursors completes FT.HYBRID ... WITHCURSOR on the coordinator.
+// replyCursors finishes FT.HYBRID ... WITHCURSOR on the cluster node that coordinates the query. It opens the two
+// cursors over the hits gathered from all masters, and replies with their IDs.
 func (q *clusterHybrid) replyCursors(texts, vectors []exec.Hit, docs aggregate.Documents, out *resp.Writer) {
 	var pair hybridCursors
 	var err error = query.Error(registry.ErrNoIndex(q.ix.Name))
@@ -111,7 +112,7 @@ func (h *hybrid) withScores(texts, vectors []exec.Hit) [2][]exec.Hit {
 	for i := range texts {
 		texts[i].Distances = []exec.Distance{{Name: h.textAlias, Value: texts[i].Score}}
 	}
-	vectors = slices.Clone(vectors) // so that the cursor does not retain the hits outside the window
+	vectors = slices.Clone(vectors) // copy, so that the cursor does not keep the hits beyond WINDOW in memory
 	for i := range vectors {
 		distance, _ := distanceOf(&vectors[i], distanceName)
 		vectors[i].Distances = []exec.Distance{{Name: h.vectorAlias, Value: similarity(h.metric, distance)}}

@@ -16,7 +16,8 @@ const errNoDialect = query.Error("SEARCH_PARSE_ARGS DIALECT is not supported in 
 	"subqueries. Please check the " +
 	"documentation on search-default-dialect configuration.")
 
-// parseTextSubquery parses [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name], and consumes the keyword VSIM.
+// parseTextSubquery parses [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name], where the optional 2 is the number of
+// subqueries. It also consumes the keyword VSIM that follows.
 func (h *hybrid) parseTextSubquery(a *arguments.Reader, r *request) (err error) {
 	if n, ok := num.ParseInt(a.Args[a.Pos]); ok && n > 0 {
 		a.Pos++

@@ -36,8 +36,9 @@ func (p *profile) writeHybridShard(out *resp.Writer) {
 	out.SetMap(mark, n+len(subqueryNames))
 }
 
-// writeSubquery writes the profile of one subquery. It lists the result processors that RediSearch would use. Here the
-// index does the work of all of them in one pass, so all the time is attributed to the first processor.
+// writeSubquery writes the profile of one subquery. It lists the result processors that RediSearch would use. This
+// server does the work of all those processors in a single pass over the index, so the whole time is attributed to the
+// first one.
 func (p *profile) writeSubquery(out *resp.Writer, subquery int) {
 	node, outcome := p.hybrid.subqueryRoot(subquery), p.hybrid.outcomes[subquery]
 	o := p.options()
@@ -69,8 +70,8 @@ func (p *profile) writeSubquery(out *resp.Writer, subquery int) {
 	out.SetMap(mark, n+3)
 }
 
-// writeHybridCoordinator writes the profile of the fusion step and of the pipeline that follows it. fromCluster is set
-// if the hits came from the masters of a cluster.
+// writeHybridCoordinator writes the profile of the step that merges the two rankings, and of the pipeline that follows
+// it. fromCluster is set if the hits came from the masters of a cluster.
 func (p *profile) writeHybridCoordinator(out *resp.Writer, elapsed time.Duration, fromCluster bool) {
 	mark := out.Mark()
 	n := p.writeShardID(out)

@@ -47,7 +47,7 @@ var oneLine = strings.NewReplacer("\r", `\r`, "\n", `\n`).Replace
 
 // info handles FT.INFO index.
 func (s *Search) info(session *engine.Session, c *command.Ctx) {
-	if len(c.Args) != 2 && !session.Auth.Peer { // a coordinator appends arguments
+	if len(c.Args) != 2 && !session.Auth.Peer { // a cluster node that forwards the command appends internal arguments
 		wrongArity(c)
 		return
 	}
@@ -63,7 +63,8 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 // replyInfo writes the reply of FT.INFO. The caller must hold the global lock (gate).
 func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Generation, info registry.Info) {
 	b := s.Cfg.NewBudget()
-	// one check at the end suffices: the reply's size is bounded by that of the index definition
+	// The size of the reply is bounded by the size of the index definition, so it is enough to check the reply size
+	// limit once, at the end.
 	defer replyFits(&b, &c.Writer, c.Mark())
 	m := newMapWriter(c)
 	defer m.end()
@@ -83,7 +84,8 @@ func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Gener
 	if g.Partial() {
 		status = "OOM failure"
 	}
-	if !ix.Dropped() && ix.Failed() { // the index may have been dropped while the coordinator waited for the masters
+	// In a cluster, the index may have been dropped while this node gathered the statistics.
+	if !ix.Dropped() && ix.Failed() {
 		status = "failed"
 	}
 	replyFailures(c, info.Failures[0], status)

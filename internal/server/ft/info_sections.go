@@ -48,7 +48,8 @@ func (n *counters) countError(text string) {
 	}
 }
 
-// countingErrors wraps the handler of a query command, and counts the errors that the handler writes synchronously.
+// countingErrors wraps the handler of a query command, and counts its error replies. Replies that a background query
+// sends later are not examined.
 func (s *Search) countingErrors(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
 		startOffset := c.Mark()
@@ -65,8 +66,8 @@ type Section struct {
 	Write func(i *infotext.Writer)
 }
 
-// Sections returns the sections that RediSearch adds to INFO. Monitoring tools expect the fields about RediSearch's
-// garbage collector and thread pools, so these are reported as 0.
+// Sections returns the sections that RediSearch adds to INFO. This server has neither RediSearch's garbage collector
+// nor its thread pools. Monitoring tools expect the fields about them, so those fields are reported as 0.
 func (s *Search) Sections() []Section {
 	return []Section{
 		{"search_version", infoVersion},
@@ -243,8 +244,9 @@ func (s *Search) infoErrors(i *infotext.Writer) {
 	infoQueryErrors(i, "search_shard_total_query_", new(counters), shardCounters)
 }
 
-// infoCoordinatorErrors writes the errors found by the node that receives a query. Outside a cluster, that includes all
-// errors.
+// infoCoordinatorErrors writes the error counters that RediSearch attributes to the coordinator, the node that receives
+// a query from the client. In a cluster these are only the parse errors. A standalone server reports all its errors
+// here.
 func (s *Search) infoCoordinatorErrors(i *infotext.Writer) {
 	execCounters := &s.counters
 	if s.Cfg.ClusterEnabled {

@@ -30,14 +30,15 @@ type addRequest struct {
 	fields                     [][]byte // alternating names and values
 }
 
-// storesScore reports whether the score is written to the hash. The default of 1 is written only by a partial update.
+// storesScore reports whether FT.ADD writes the score to the hash. The default score of 1 is omitted, except with
+// PARTIAL, where it must overwrite any earlier score.
 func (a *addRequest) storesScore() bool {
 	score, _ := num.ParseFloat(a.score)
 	return score != 1 || a.partial
 }
 
-// openForDocuments opens the index of a legacy document command. If that fails or the command has fewer than minArgs
-// elements, it writes the error reply and returns nil.
+// openForDocuments looks up the index that a legacy document command names. If that fails, or if len(c.Args) is less
+// than minArgs, it writes the error reply and returns nil.
 func (s *Search) openForDocuments(c *command.Ctx, minArgs int) *registry.Index {
 	if len(c.Args) < 2 {
 		wrongArity(c)
@@ -82,7 +83,8 @@ func (s *Search) add(c *command.Ctx) {
 	ix.AdoptMetaFields(a.storesScore(), a.language != nil, a.payload != nil)
 	dirty := c.W.Dirty
 	s.setHash(c, a)
-	if deleted && c.W.Dirty == dirty { // the new document has no fields, so no HSET has reported the change
+	// The new document has no fields, so HSET did not run and the deletion must be signaled here.
+	if deleted && c.W.Dirty == dirty {
 		c.DB.Modified(c.W, c.Keys[0])
 		c.W.Dirty++
 	}
@@ -173,8 +175,8 @@ func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) err
 	return err
 }
 
-// setHash writes the document by running HSET. The propagated command is still FT.ADD, so that replicas also add the
-// score, language and payload fields to their index definition.
+// setHash writes the document by running HSET. FT.ADD is propagated instead of the HSET, because FT.ADD may also add
+// the score, language and payload fields to the index definition, and replicas must do the same.
 func (s *Search) setHash(c *command.Ctx, a *addRequest) {
 	row := cmdtable.Lookup([]byte("hset"))
 	argv := append([][]byte{[]byte("HSET"), c.Args[2]}, a.fields...)

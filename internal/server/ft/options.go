@@ -23,8 +23,8 @@ import (
 type request struct {
 	query.Options
 	text []byte
-	// budget limits the whole request. For a cursor, it covers all replies together, except for the size limit, which
-	// applies to each reply.
+	// budget holds the limits on work, memory and reply size. For a cursor, work and memory are summed over all reads,
+	// while the reply size is limited per read.
 	budget budget.Budget
 
 	offset, limit int
@@ -60,7 +60,8 @@ type request struct {
 	maxExpansions int
 	minPrefix     int
 	tanhFactor    int
-	inCluster     bool // cluster mode, where no node has the global maximum score
+	// Cluster mode; BM25STD.NORM is then rejected, because it needs the highest score across all nodes.
+	inCluster bool
 }
 
 // returnField is a field listed in RETURN, with its name in the reply.
@@ -72,7 +73,8 @@ func newArgReader(args [][]byte, pos int) *arguments.Reader {
 	return &arguments.Reader{Args: args, Pos: pos, MaxInt: math.MaxInt32}
 }
 
-// parseRequest parses the arguments of FT.SEARCH after the index name. Errors are texts for clients.
+// parseRequest parses the arguments of FT.SEARCH after the index name. The text of a returned error is sent to the
+// client unchanged.
 func parseRequest(args [][]byte, s *schema.Schema, cfg *config.Config) (*request, error) {
 	r := newRequest(args[0], s, cfg)
 	a := newArgReader(args, 1)
@@ -325,7 +327,7 @@ func (r *request) parseReturn(a *arguments.Reader) error {
 		return err
 	}
 	r.returnsSet, r.returns = true, nil
-	taken := map[string]bool{}
+	seen := map[string]bool{}
 	for i := 0; i < len(words); i++ {
 		f := returnField{name: string(words[i]), alias: string(words[i])}
 		if i+1 < len(words) && command.EqualFold(words[i+1], "as") {
@@ -338,8 +340,8 @@ func (r *request) parseReturn(a *arguments.Reader) error {
 				return query.Error("SEARCH_PARSE_ARGS Alias for RETURN cannot be `AS`")
 			}
 		}
-		if !taken[f.alias] { // the first field with a given name wins
-			taken[f.alias] = true
+		if !seen[f.alias] { // the first field with a given name wins
+			seen[f.alias] = true
 			r.returns = append(r.returns, f)
 		}
 	}

@@ -92,7 +92,7 @@ func (s *Search) parseProfiled(ix *registry.Index, args [][]byte, p *profile) (e
 	return a.enableProfiling()
 }
 
-// enableProfiling plans the pipeline again, with measurement of each step.
+// enableProfiling rebuilds the pipeline so that it measures each step.
 func (a *aggregation) enableProfiling() (err error) {
 	if a.steps.Cursor != nil {
 		return errProfileCursor
@@ -109,11 +109,11 @@ type profile struct {
 	isSearch  bool
 	isHybrid  bool    // if neither isSearch nor isHybrid is set, the command is FT.AGGREGATE
 	hybrid    *hybrid // set if isHybrid
-	limited   bool    // LIMITED: omit the terms of expansions
+	limited   bool    // LIMITED: do not list the terms to which a prefix, fuzzy or similar query expands
 	showTimes bool    // include times
 	parseTime time.Duration
 	node      string            // this node's ID in a cluster query, or ""
-	stages    []aggregate.Stage // pipeline of FT.AGGREGATE; nil for a partial result
+	stages    []aggregate.Stage // pipeline of FT.AGGREGATE; nil on a master that only sends its hits to the coordinator
 }
 
 // write runs the profiled command and writes the reply of FT.PROFILE.
@@ -141,7 +141,7 @@ func (p *profile) wrapResults(out *resp.Writer, startOffset int) bool {
 		return false
 	}
 	head := resp.Writer{Proto: out.Proto}
-	if p.isHybrid { // append the profile to the reply's map; in RESP2 it is a value without a name
+	if p.isHybrid { // extend the reply's own map with the profile; in RESP2 the profile is appended without a key
 		head.Map(hybridFields)
 		out.Buf = slices.Delete(out.Buf, startOffset, startOffset+len(head.Buf))
 		head.Buf = head.Buf[:0]
@@ -205,8 +205,8 @@ func (p *profile) writeShardID(out *resp.Writer) (fields int) {
 	return 1
 }
 
-// writeTimes writes the parsing and total times, and returns the number of map entries written. The time spent waiting
-// for a thread and planning the pipeline is not measured separately.
+// writeTimes writes the parsing and total times, and returns the number of map entries written. Waiting for a thread
+// and building the pipeline are not timed separately, so their times are reported as 0.
 func (p *profile) writeTimes(out *resp.Writer, elapsed time.Duration) (fields int) {
 	if !p.showTimes {
 		return 0
@@ -252,8 +252,8 @@ func (p *profile) writeStages(out *resp.Writer, all []aggregate.Stage) {
 	}
 }
 
-// searchStages returns the result processors of FT.SEARCH that follow the "Index" processor. The index sorts while it
-// searches, so the sorter has no time of its own.
+// searchStages returns the result processors of FT.SEARCH that follow the "Index" processor. Sorting happens during the
+// search and is included in the time of "Index", so the sorter's time is 0.
 func (p *profile) searchStages(elapsed time.Duration, found int) (all []aggregate.Stage) {
 	shown := min(found, p.offset+p.limit)
 	switch {
@@ -269,8 +269,8 @@ func (p *profile) searchStages(elapsed time.Duration, found int) (all []aggregat
 	return all
 }
 
-// scoringStages returns the result processors that compute distances and scores. The index does that work, so they have
-// no time of their own.
+// scoringStages returns the result processors that compute distances and scores. That work is included in the time of
+// "Index", so their times are 0.
 func (p *profile) scoringStages(found int) (all []aggregate.Stage) {
 	if len(query.DistanceFields(p.root)) > 0 {
 		all = append(all, aggregate.Stage{Name: "Metrics Applier", Rows: found})
@@ -337,8 +337,8 @@ func (p *profile) writeIterator(out *resp.Writer, node *exec.Profile) {
 	out.SetMap(mark, n)
 }
 
-// unionQueryType returns the "Query type" of a union, which names the expansion that produced it. It returns "" for
-// other operators.
+// unionQueryType returns the "Query type" of a union operator, which names the kind of query that was expanded into the
+// union, such as a prefix query. It returns "" for other operators.
 func unionQueryType(node *exec.Profile) string {
 	if node.Kind != "UNION" {
 		return ""

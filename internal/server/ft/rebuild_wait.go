@@ -36,12 +36,14 @@ func (s *Search) rebuildingGeneration(argv [][]byte) *registry.Generation {
 	return nil
 }
 
-// infoWaitMillis limits how long FT.INFO waits for a rebuild, counted from the start of the rebuild. FT.INFO thus shows
-// a small index as complete, as Redis does, and shows the progress of a large index.
+// infoWaitMillis limits how long FT.INFO waits for a rebuild, counted from the start of the rebuild. A small index is
+// rebuilt within this time, so FT.INFO shows it as complete, as Redis does. For a large index, FT.INFO shows the
+// progress.
 const infoWaitMillis = 100
 
-// awaitsIndex reports whether a command must be postponed until its index is rebuilt. The cron retries postponed
-// commands periodically, so a command proceeds soon after its time limit has passed.
+// awaitsIndex reports whether a command must be postponed until its index is rebuilt. It returns false once the rebuild
+// has lasted longer than the command may wait. The cron retries postponed commands periodically, so the command runs
+// soon after that time.
 func (s *Search) awaitsIndex(row *cmdtable.Row, argv [][]byte) bool {
 	g, limit := s.unreadyGeneration(row, argv), int64(s.Cfg.SearchTimeout)
 	if row.Name == "ft.info" {

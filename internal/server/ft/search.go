@@ -44,7 +44,8 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 		s.instrument(q.gen, q.reply)(v, &c.Writer)
 		return
 	}
-	// the search has used up its time slice; move it even if the index is small
+	// The search has used up its time slice on the event loop, so continue it in the background even if the index is
+	// small.
 	if q.inlineSearch != nil && canRunInBackground(c) {
 		s.runInBackground(session, c, q.gen, s.instrument(q.gen, q.reply))
 		return
@@ -53,10 +54,11 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 }
 
 // FT.SEARCH starts on the event loop, because a round trip to another thread takes up to 0.3 ms. It moves to the
-// background once it has used up one of these time slices.
+// background once it has used up its time slice. The slice is inlineTimeContended if other clients are likely to be
+// waiting and the index is large.
 const (
 	inlineTimeContended = 40 * time.Microsecond
-	inlineTimeIdle      = time.Millisecond // if no other client is likely to be waiting, or the index is small
+	inlineTimeIdle      = time.Millisecond // the time slice in all other cases
 )
 
 // startInline runs the search on the event loop for one time slice, and reports whether the search has finished. If
@@ -72,7 +74,7 @@ func (q *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *do
 	}
 	o.Snapshot = q.gen.Snapshot(v, o.Keys)
 	defer func() {
-		if q.inlineSearch == nil { // after a panic
+		if q.inlineSearch == nil { // RunWithin panicked, so q has not taken ownership of the snapshot
 			o.Snapshot.Release()
 		}
 	}()
@@ -93,8 +95,8 @@ type searchQuery struct {
 	// unranked is set if the hits need neither ranking nor counting. The search then returns the oldest documents and
 	// stops at the limit.
 	unranked    bool
-	clientQuery *searchQuery    // for a partial result in a cluster: the query with the client's original options
-	keyFilter   *exec.KeyFilter // for a partial result: the keys to include, or nil for all
+	clientQuery *searchQuery    // on a master that answers a coordinator: the query with the client's original options
+	keyFilter   *exec.KeyFilter // on a master that answers a coordinator: the keys to include, or nil for all
 	// onOOM is the search-on-oom policy if memory use exceeded maxmemory when the query was parsed, and OnOOMIgnore
 	// otherwise.
 	onOOM config.OnOOM
@@ -109,15 +111,15 @@ type searchQuery struct {
 	digits [24]byte // scratch space for formatting a distance
 
 	timedOut   bool          // the timeout expired before the search finished
-	truncated  bool          // see exec.Result
+	truncated  bool          // a term had too many expansions, and the excess was ignored
 	searchTime time.Duration // time spent in the index, for FT.PROFILE
 }
 
-// parseSearch parses a query and its options. Errors are texts for clients.
+// parseSearch parses a query and its options. The text of a returned error is sent to the client unchanged.
 //
 // After FT.ALTER, the old version (generation) of the index serves queries while a new one is being built. A query that
-// is invalid for the old generation is parsed again for the new one. A query on a new field therefore sees the
-// documents indexed so far.
+// is invalid for the old generation is parsed again for the new one. A query on a newly added field therefore runs on
+// the new generation, and finds only the documents indexed so far.
 func (s *Search) parseSearch(ix *registry.Index, args [][]byte) (*searchQuery, error) {
 	q, err := s.parseSearchFor(ix.Current(), args)
 	if newer := ix.NewestVisible(); err != nil && newer != ix.Current() {
@@ -162,7 +164,8 @@ func (s *Search) newSearchQuery(g *registry.Generation, r *request) (q *searchQu
 	q.unranked = !r.withCount && r.sortBy == "" && !query.HasTextTerms(q.root) && len(query.DistanceFields(q.root)) == 0
 	if s.Cfg.Maxmemory > 0 && s.Cfg.SearchOnOom != config.OnOOMIgnore && s.MemoryOverLimit() >= 0 {
 		q.onOOM = s.Cfg.SearchOnOom
-		if r.inCluster { // an empty partial result would silently make the merged result incomplete
+		// An empty result from this master would make the cluster-wide result incomplete without any error.
+		if r.inCluster {
 			q.onOOM = config.OnOOMFail
 		}
 	}
@@ -172,8 +175,8 @@ func (s *Search) newSearchQuery(g *registry.Generation, r *request) (q *searchQu
 // maxAttempts limits how often a search is run. A search is repeated if its hits change before their keys are read.
 const maxAttempts = 3
 
-// If the estimated cost of the last attempt is at most maxLockedTime, that attempt locks all keys, so that no hit can
-// change.
+// The last attempt locks all keys, so that no hit can change. That blocks other clients, so it is done only if the
+// attempt is estimated to take at most maxLockedTime. The estimate uses costPerKey and costPerByte.
 const (
 	maxLockedTime = 5 * time.Millisecond
 	costPerKey    = time.Microsecond
@@ -224,7 +227,8 @@ func (q *searchQuery) attempt(v *document.Viewer, out *resp.Writer, isLast bool)
 }
 
 // stillMatches reports whether a document that has changed since the search still matches the query. The key must be
-// locked. For a KNN query only the filter is checked, because the ranking depends on all other documents.
+// locked. For a KNN query only the filter is checked, because one document alone does not show whether it is still
+// among the nearest neighbors.
 func (q *searchQuery) stillMatches(v *document.Viewer, k keyspace.Key) (matches bool) {
 	root := q.root
 	if knn, ok := root.(*query.KNN); ok {
@@ -237,7 +241,7 @@ func (q *searchQuery) stillMatches(v *document.Viewer, k keyspace.Key) (matches 
 	return matches
 }
 
-// options returns the search options that all commands share. The timeout starts at the call.
+// options returns the search options that all commands share. The deadline is computed from the current time.
 func (q *searchQuery) options() exec.Options {
 	o := exec.Options{
 		SortBy: exec.ByScore, Descending: q.descending, Scorer: q.scorer, Language: q.language, Payload: q.payload,

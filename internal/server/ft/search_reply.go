@@ -19,8 +19,9 @@ const hitsPerLock = 100
 // write writes the reply of FT.SEARCH. It returns false if a hit has changed since the search, in which case the search
 // must be repeated.
 //
-// On the last attempt, a changed hit keeps its rank and shows its current contents, or is omitted if it no longer
-// matches. A reply that needs only doc values shows the snapshot and ignores later changes.
+// If isLast is set, the search cannot be repeated again. A changed hit then keeps its rank and shows its current
+// contents, or is omitted if it no longer matches. A reply that needs only doc values is taken entirely from the
+// search's snapshot, so later changes do not affect it.
 func (q *searchQuery) write(v *document.Viewer, out *resp.Writer, found *exec.Result, isLast bool) (consistent bool) {
 	consistent = true
 	startOffset := out.Mark()
@@ -39,7 +40,7 @@ func (q *searchQuery) write(v *document.Viewer, out *resp.Writer, found *exec.Re
 				switch changed := q.keysNeeded && !q.gen.IsLive(&batch[i]); {
 				case changed && !isLast:
 					consistent = false
-				case changed && !q.stillMatches(v, keys[i]): // the total remains that of the snapshot
+				case changed && !q.stillMatches(v, keys[i]): // omit the hit, but still count it in the total
 					batch[i].Key = nil
 					outdated++
 				case !v.ServesKey(keys[i]) || q.keysNeeded && v.IsExpired(keys[i]):
@@ -87,7 +88,7 @@ func (q *searchQuery) writeHeader(out *resp.Writer, found *exec.Result) (mark in
 	if out.Proto != 3 {
 		mark = out.Mark()
 		total := found.Total
-		if q.unranked { // Redis writes the total as soon as it has found the first hit
+		if q.unranked { // Redis writes the total after finding only the first hit, so it reports at most 1
 			total = min(total, 1)
 		}
 		out.Int(int64(total))
@@ -127,7 +128,8 @@ func (q *searchQuery) writeFooter(out *resp.Writer, found *exec.Result, mark, wr
 	writeWarnings(out, "warning", q.warningFor(found.TimedOut, found.Truncated))
 }
 
-// timeoutWarning is the warning of a partial result. Unlike errors, warnings have no code.
+// timeoutWarning accompanies a result that a timeout has cut short. Unlike an error, a warning has no prefix such as
+// SEARCH_TIMEOUT.
 const timeoutWarning = "Timeout limit was reached"
 
 // warningFor returns the RESP3 warning that explains an incomplete result, or "" if the result is complete.
@@ -231,7 +233,7 @@ func (q *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, out *resp.
 		}
 		if q.highlights.enabled() {
 			value = q.highlightField(&d, h, name, value)
-			if value == nil { // an empty string, not null
+			if value == nil { // reply with an empty string instead of null
 				value = []byte{}
 			}
 		}
@@ -269,7 +271,8 @@ func (q *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, out *resp.
 			add(r.alias, h.Key)
 		} else if value, ok := d.Value(r.name); ok {
 			add(r.alias, value)
-		} else if r.alias == q.sortBy && q.order.field >= 0 { // the alias refers to the sort field
+		} else if r.alias == q.sortBy && q.order.field >= 0 {
+			// The field is missing, but its alias is the name of the sort field, so return that field.
 			if value, ok := d.Value(q.sortBy); ok {
 				add(r.alias, value)
 			}

@@ -39,7 +39,8 @@ func (q *searchQuery) resolveOrder() error {
 	return nil
 }
 
-// sortsAfterSearch reports whether the hits must be sorted here, because the index cannot sort by the requested key.
+// sortsAfterSearch reports whether the hits must be sorted after the search. The index itself can sort only by score or
+// by a SORTABLE field.
 func (q *searchQuery) sortsAfterSearch() bool {
 	i := q.order.field
 	return q.sortBy != "" && q.limit != 0 && (i < 0 || !q.schemaField(i).Sortable)

@@ -23,13 +23,14 @@ type spellcheckQuery struct {
 	*searchLimits
 	root     query.Node
 	distance int
-	include  [][]string         // sorted dictionaries of additional suggestions
-	exclude  [][]string         // sorted dictionaries of words that count as correct
+	include  [][]string         // words of each TERMS INCLUDE dictionary, sorted; these may also be suggested
+	exclude  [][]string         // words of each TERMS EXCLUDE dictionary, sorted; these count as correct
 	seen     map[[2]string]bool // the (INCLUDE or EXCLUDE, dictionary) pairs seen so far; repeats are ignored
 	dialect  int
 
-	// fullScoreInfo makes each score a number of documents instead of a fraction. The reply then also includes the
-	// total number of documents, and the terms that exist in the index.
+	// fullScoreInfo (FULLSCOREINFO) makes the score of a suggestion the number of documents that contain it, instead of
+	// their fraction of all documents. The reply then also includes the total number of documents, and lists the
+	// correctly spelled query terms too.
 	fullScoreInfo bool
 	documents     int
 }

@@ -15,7 +15,7 @@ import (
 
 // tagvals handles FT.TAGVALS index field.
 func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
-	if len(c.Args) != 3 && !session.Auth.Peer { // a coordinator appends arguments
+	if len(c.Args) != 3 && !session.Auth.Peer { // a cluster node that forwards the command appends internal arguments
 		wrongArity(c)
 		return
 	}
@@ -36,7 +36,7 @@ func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
 	s.runQuery(session, c, g, func(v *document.Viewer, out *resp.Writer) { replySet(&b, out, g.TagValues(v, field)) })
 }
 
-// tagField returns the schema position of a TAG field. Errors are texts for clients.
+// tagField returns the schema position of a TAG field. The text of a returned error is sent to the client unchanged.
 func tagField(g *registry.Generation, name []byte) (int, error) {
 	field := g.Schema.Lookup(string(name))
 	switch {
@@ -48,7 +48,8 @@ func tagField(g *registry.Generation, name []byte) (int, error) {
 	return field, nil
 }
 
-// tagvalsCluster handles FT.TAGVALS on the coordinator. It replies with the union of the tags of all masters.
+// tagvalsCluster handles FT.TAGVALS on the coordinator, the cluster node that received the client's command. It replies
+// with the union of the tags of all masters.
 func (s *Search) tagvalsCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
 		_, err := tagField(ix.Current(), args[0])

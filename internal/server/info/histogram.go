@@ -43,9 +43,10 @@ func (o *Observer) histogramRows(names [][]byte) (rows []*cmdtable.Row) {
 	return rows
 }
 
-// LATENCY HISTOGRAM reports coarser buckets than the HDR histogram records; they are called steps here. Step n ends
-// just above 2^n ns, because it also includes the HDR bucket that starts at 2^n, whose width is 2^n/128. The steps
-// range from about a microsecond to about a second.
+// LATENCY HISTOGRAM groups the fine buckets of the HDR histogram into power-of-two ranges, which are called steps here.
+// Step n covers all HDR buckets that start at or below 2^n ns and are not in an earlier step. The last of them starts
+// at 2^n and is 2^n/128 wide, so the step ends just above 2^n ns. The steps range from about a microsecond to about a
+// second.
 const (
 	firstStep = 10
 	lastStep  = 30

@@ -180,13 +180,15 @@ func (o *Observer) resetHotKeys(c *command.Ctx) {
 		c.Error("ERR hotkey tracking session in progress, stop tracking first")
 		return
 	}
-	o.SetHotKeysSession(nil) // some event loops may still be recording into the expired session
+	// The session may have timed out without HOTKEYS STOP, so some event loops may still refer to it.
+	o.SetHotKeysSession(nil)
 	o.Diagnostics.HotKeys = nil
 	c.OK()
 }
 
 // getHotKeys implements HOTKEYS GET. The reply is an array with one map, so that a proxy can append the results of
-// other nodes. With hotkeys-top-k, the reply has Valkey's format, one map per key.
+// other nodes. If continuous tracking is enabled (hotkeys-top-k), the reply has Valkey's format instead, with one map
+// per key.
 func (o *Observer) getHotKeys(c *command.Ctx) {
 	if o.Diagnostics.KeyUses != nil {
 		rates := o.Diagnostics.KeyUses.Result(c.Now(), o.Space.Flushes)

@@ -7,19 +7,21 @@ import (
 	"time"
 )
 
-// Time limits for a connection while other connections are waiting for a slot.
+// Time limits for a connection that is being served. They apply only while other connections are waiting to be served.
 const (
 	httpGrace      = 25 * time.Millisecond // time to send the request
 	httpReplyGrace = time.Second           // time to read the reply
 )
 
-// httpSlots is a semaphore that limits the number of concurrently served HTTP connections. When all slots are taken,
-// the oldest connection is forced to finish, so that idle connections cannot keep a health check waiting.
+// httpSlots is a semaphore that limits the number of concurrently served HTTP connections. Each such connection
+// occupies one slot of the semaphore. When all slots are occupied, the oldest connection is forced to finish, so that
+// idle connections cannot keep a health check waiting.
 type httpSlots struct {
-	taken chan struct{} // holds one element per occupied slot
+	occupied chan struct{} // holds one element per occupied slot
 
-	mu   sync.Mutex
-	open []httpConn // oldest first; excludes connections passed to finishOldest
+	mu sync.Mutex
+	// The connections that occupy slots, oldest first, except those that finishOldest has already cut short.
+	open []httpConn
 }
 
 type httpConn struct {
@@ -27,7 +29,7 @@ type httpConn struct {
 	since time.Time
 }
 
-func newHTTPSlots(n int) *httpSlots { return &httpSlots{taken: make(chan struct{}, n)} }
+func newHTTPSlots(n int) *httpSlots { return &httpSlots{occupied: make(chan struct{}, n)} }
 
 // acquire waits for a slot for conn.
 func (s *httpSlots) acquire(conn net.Conn) {
@@ -42,12 +44,12 @@ func (s *httpSlots) acquire(conn net.Conn) {
 // tryAcquire waits up to timeout for a free slot and reports whether it got one.
 func (s *httpSlots) tryAcquire(timeout time.Duration) bool {
 	select {
-	case s.taken <- struct{}{}:
+	case s.occupied <- struct{}{}:
 		return true
 	default: // try without the timer first, since a select with an expired timer could miss a free slot
 	}
 	select {
-	case s.taken <- struct{}{}:
+	case s.occupied <- struct{}{}:
 		return true
 	case <-time.After(timeout):
 		return false
@@ -69,7 +71,7 @@ func (s *httpSlots) release(conn net.Conn) {
 	s.mu.Lock()
 	s.open = slices.DeleteFunc(s.open, func(c httpConn) bool { return c.conn == conn })
 	s.mu.Unlock()
-	<-s.taken
+	<-s.occupied
 }
 
 // finishOldest closes the read side of the oldest connection and sets its write deadline. A request that has already
@@ -82,7 +84,7 @@ func (s *httpSlots) finishOldest() {
 	}
 	conn := s.open[0].conn
 	s.open = slices.Delete(s.open, 0, 1)
-	// Both calls fail only if the connection has ended.
+	// The errors are ignored, because these calls fail only if the connection has already ended.
 	_ = conn.SetWriteDeadline(time.Now().Add(httpReplyGrace))
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		_ = tcp.CloseRead()

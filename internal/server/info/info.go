@@ -32,8 +32,8 @@ type Subsystems struct {
 	Scripts        *scripting.Scripting
 	Search         *ft.Search
 	Persist        *persistence.Persistence
-	Replicas       *master.Master
-	Master         *replica.Replicator
+	Replicas       *master.Master      // this server in the role of master, with its replicas
+	Master         *replica.Replicator // this server in the role of replica, with the link to its master
 	Membership     *clusternode.Membership
 }
 
@@ -49,15 +49,16 @@ type Observer struct {
 	text            []byte // buffer reused by each INFO
 	metrics         metricsEndpoint
 	hotKeysStartCPU cpuTime    // CPU time at the start of the hot key session
-	estimates       []estimate // cached INFO keysizes text, by database
+	keysizesCache   []estimate // cached INFO keysizes text, by database
 	process         processMemory
 }
 
 // New returns an Observer and registers its command handlers.
 func New(subsystems Subsystems) *Observer {
 	o := &Observer{
-		Subsystems: subsystems, runID: replication.NewID(), estimates: make([]estimate, subsystems.Space.Databases()),
-		pid: os.Getpid(), execPath: executable(), system: systemName(), memory: systemMemory(),
+		Subsystems: subsystems, runID: replication.NewID(),
+		keysizesCache: make([]estimate, subsystems.Space.Databases()),
+		pid:           os.Getpid(), execPath: executable(), system: systemName(), memory: systemMemory(),
 	}
 	o.sections = o.infoSections()
 	o.Hooks.CrashInfo = o.infoAtCrash
@@ -77,7 +78,7 @@ func (o *Observer) infoHandlers() map[string]engine.Handler {
 
 // Section is a section of INFO.
 type Section struct {
-	Title        string // the heading; in lower case, the INFO argument
+	Title        string // the section heading; its lower-case form is the INFO argument that selects the section
 	standard     bool   // included in INFO without arguments
 	write        func(i *infotext.Writer)
 	valkey       bool // exists only in Valkey mode

@@ -41,7 +41,8 @@ func (s *sizeHistogram) String() string {
 	return string(text)
 }
 
-// sizedTypes lists the types in INFO keysizes, with the words used in their field names. Redis omits the last two.
+// sizedTypes lists the data types in INFO keysizes, with the words used in their field names. Redis does not report
+// JSON documents or vector sets.
 var sizedTypes = []struct {
 	entry.Type
 	plural, unit string
@@ -65,8 +66,9 @@ const maxSampledKeys = 1 << 12
 // usageSamples is the number of elements sampled to estimate a value's memory use.
 const usageSamples = 5
 
-// estimateTTL is how long INFO reuses an estimate, unless the number of keys changes by 10%. Reading thousands of cold
-// keys takes milliseconds and blocks all clients.
+// estimateTTL is how long INFO reuses the sampled histograms of a database, unless the number of keys changes by more
+// than 10%. They are cached because sampling reads thousands of keys that are not in the CPU cache, which blocks all
+// clients for milliseconds.
 const estimateTTL = 10 * time.Second
 
 // estimate is the cached INFO keysizes text of a database with more than maxSampledKeys keys.
@@ -83,7 +85,7 @@ func (e *estimate) valid(keys int) bool {
 // infoKeysizes writes histograms of value lengths and, if key memory is tracked, of memory use.
 func (o *Observer) infoKeysizes(i *infotext.Writer) {
 	for n := range o.Space.Databases() {
-		e, keys := &o.estimates[n], o.Space.DB(n).Len(i.Worker)
+		e, keys := &o.keysizesCache[n], o.Space.DB(n).Len(i.Worker)
 		switch {
 		case keys == 0:
 		case e.valid(keys):

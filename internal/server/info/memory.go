@@ -123,27 +123,27 @@ type finding struct {
 }
 
 const (
-	doctorMin   = 5 << 20  // minimum memory use for a diagnosis
-	doctorWaste = 10 << 20 // overhead below this is not reported
+	doctorMinMemory = 5 << 20  // with less memory than this allocated since startup, MEMORY DOCTOR gives no diagnosis
+	doctorMinWaste  = 10 << 20 // wasted memory of up to this size is not reported
 )
 
 var findings = []finding{
 	{func(m *memoryReport, _ int) bool { return ratio(m.peak, m.used) > 1.5 },
 		"Peak memory: the peak was more than 1.5 times the current usage. This is harmless, because free " +
 			"memory is returned to the operating system."},
-	{func(m *memoryReport, _ int) bool { return ratio(m.rss, m.used) > 1.4 && m.rss-m.used > doctorWaste },
+	{func(m *memoryReport, _ int) bool { return ratio(m.rss, m.used) > 1.4 && m.rss-m.used > doctorMinWaste },
 		"Resident memory: RSS is more than 1.4 times the used memory. Unless a past peak explains this, " +
 			"the arenas are fragmented; see MEMORY MALLOC-STATS."},
 	{func(m *memoryReport, _ int) bool {
-		return ratio(m.active, m.allocated) > 1.1 && m.active-m.allocated > doctorWaste
+		return ratio(m.active, m.allocated) > 1.1 && m.active-m.allocated > doctorMinWaste
 	}, "Fragmentation: more than 10% of the active slabs and spans is unused. This happens after many " +
 		"deletions, or when values often change size."},
 	{func(m *memoryReport, _ int) bool {
-		return ratio(m.resident, m.active) > 1.1 && m.resident-m.active > doctorWaste
+		return ratio(m.resident, m.active) > 1.1 && m.resident-m.active > doctorMinWaste
 	}, "Retained memory: more than 10% of the allocator's resident memory is free. " +
 		"MEMORY PURGE releases it."},
 	{func(m *memoryReport, _ int) bool {
-		return ratio(m.rss, m.resident) > 1.1 && m.rss-m.resident > doctorWaste
+		return ratio(m.rss, m.resident) > 1.1 && m.rss-m.resident > doctorMinWaste
 	},
 		"Other memory: more than 10% of RSS is outside the arenas and the Go heap."},
 	{func(m *memoryReport, clients int) bool { return m.clients/int64(max(1, clients)) > 200<<10 },
@@ -158,7 +158,7 @@ func (o *Observer) memoryDoctor(s *engine.Session, c *command.Ctx) {
 }
 
 func diagnose(m *memoryReport, clients int) []byte {
-	if m.used-m.startup < doctorMin {
+	if m.used-m.startup < doctorMinMemory {
 		return []byte("Hi Sam, this instance is empty or uses very little memory: " +
 			"there is nothing to examine yet.\n")
 	}

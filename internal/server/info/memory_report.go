@@ -15,9 +15,10 @@ type memoryReport struct {
 	processMemory
 	used, peak, startup int64 // used_memory, its peak, and its value at startup
 	clients             int64
-	// memory pinned by zero-copy replies, and the part of it that only replies still reference
+	// pinned is the size of the values that unsent zero-copy replies point to. pinnedOnly is the part of it that no key
+	// references any more.
 	pinned, pinnedOnly    int64
-	backlog, replicas     int64 // the replication backlog; replica connections and their buffers
+	backlog, replicas     int64 // backlog is the replication backlog, and replicas is the memory of replica connections
 	syncBuffer            int64 // replication stream buffered during a full synchronization
 	overhead, dataset     int64 // used_memory, split into server overhead and data
 	notEvictable          int64 // not counted toward maxmemory
@@ -79,8 +80,8 @@ type processMemory struct {
 	allocated int64 // size of the allocated arena blocks and Go heap objects
 }
 
-// processMemoryTTL is how long a processMemory measurement is reused, because many clients run INFO on every connect.
-// Redis samples these values at the same rate.
+// processMemoryTTL is how long a processMemory measurement is reused. Many clients run INFO whenever they connect, so
+// INFO must be cheap. Redis also samples these values every 100 ms.
 const processMemoryTTL = 100 * time.Millisecond
 
 func measureProcessMemory(space *keyspace.Space) processMemory {
@@ -90,7 +91,8 @@ func measureProcessMemory(space *keyspace.Space) processMemory {
 		m.resident = space.MappedMemory() + h.Held
 		m.rss = m.resident
 	}
-	// Pages become resident only when first written, so resident memory can be smaller than allocated memory.
+	// Pages become resident only when first written, so the allocators can report more memory than is resident. Cap
+	// their figures, so that allocated <= active <= resident.
 	m.active = min(space.MappedMemory()+h.Spans, m.resident)
 	m.allocated = min(space.UsedMemory()+h.Objects, m.active)
 	return m

@@ -64,8 +64,8 @@ func (o *Observer) StopMetrics() {
 	})
 }
 
-// serveMetrics answers HTTP requests until the listener is closed. It serves two paths and one request per connection,
-// and avoids net/http, which would cost every server a megabyte of memory.
+// serveMetrics answers HTTP requests until the listener is closed. It needs to support only /metrics and /healthz, with
+// one request per connection. So it does not use net/http, which would add a megabyte of memory to every server.
 func (o *Observer) serveMetrics(ln net.Listener) {
 	defer crash.Guard()
 	slots := newHTTPSlots(httpMaxConns)
@@ -148,8 +148,8 @@ type metricsSnapshot struct {
 	loops          []loopLoad
 	indexes        []registry.Metrics
 	vectors        types.VectorTotals
-	recallFound    int64         // for vector search recall: true nearest neighbors found
-	recallExpected int64         // for vector search recall: true nearest neighbors in total
+	recallFound    int64         // true nearest neighbors that vector searches found; the numerator of the recall
+	recallExpected int64         // true nearest neighbors that those searches should have found; the denominator
 	pause          time.Duration // how long the gate was held exclusively
 }
 
@@ -274,8 +274,10 @@ type metricsEndpoint struct {
 
 // Limits on HTTP requests. Any program that can reach the port may send requests, so their cost must be bounded.
 const (
-	httpTimeout     = 10 * time.Second // applies separately to reading the request and writing the reply
-	httpMaxHead     = 16 << 10         // maximum request size in bytes
-	httpMaxConns    = 8                // concurrent connections; fits in the server's reserved descriptors
-	scrapeGapFactor = 20               // minimum gap between scrapes, as a multiple of the last pause
+	httpTimeout = 10 * time.Second // applies separately to reading the request and writing the reply
+	httpMaxHead = 16 << 10         // maximum request size in bytes
+	// Concurrent connections; few enough for the file descriptors that the server reserves beyond maxclients.
+	httpMaxConns = 8
+	// The next scrape waits for this multiple of the time that the last one paused the event loops.
+	scrapeGapFactor = 20
 )

@@ -199,8 +199,8 @@ type cpuTime struct {
 	sys, user time.Duration
 }
 
-// splitLike splits a thread's total CPU time into system and user time in the same proportion as t. The kernel reports
-// the exact split only to the thread itself.
+// splitLike splits a thread's total CPU time into system and user time in the same proportion as t. This is an
+// estimate, because only the thread itself can get its exact split from the kernel.
 func (t cpuTime) splitLike(suffix string, total time.Duration) cpuTime {
 	sys := time.Duration(float64(total) * float64(t.sys) / float64(max(1, t.sys+t.user)))
 	return cpuTime{suffix, sys, total - sys}

@@ -86,8 +86,8 @@ func countArg(c *command.Ctx) (n int64, ok bool) {
 }
 
 // replyEntries writes the n newest entries of a log, or all if n is -1. An entry has 6 fields, as in Redis 8.8. If
-// extended is set, it has 8, as in Redis 8.12. Clients written before Redis 8.10 misparse entries with more than 6
-// fields.
+// extended is set, it has 8, as in Redis 8.12. The short form is the default, because clients written before Redis 8.10
+// misparse entries with more than 6 fields.
 func replyEntries(c *command.Ctx, g *slowlog.Log, n int64, extended bool) {
 	if all := int64(g.Len()); n < 0 || n > all {
 		n = all

@@ -60,8 +60,8 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("pubsub_channels", int64(o.Broker.Pubsub.Count(channels.Channel)))
 	i.Num("pubsub_patterns", int64(o.Broker.Pubsub.Count(channels.Pattern)))
 	i.Num("pubsubshard_channels", int64(o.Broker.Pubsub.Count(channels.ShardChannel)))
-	i.Num("latest_fork_usec", o.Persist.StartPause.Microseconds()) // the pause needed to start a snapshot
-	i.Num("total_forks", o.Persist.Snapshots)                      // snapshots, for which Redis would fork
+	i.Num("latest_fork_usec", o.Persist.StartPause.Microseconds()) // no fork: the pause to start a snapshot
+	i.Num("total_forks", o.Persist.Snapshots)                      // Redis forks once per snapshot
 	i.Num("migrate_cached_sockets", o.MigrateSockets.Count())
 	i.Num("slave_expires_tracked_keys", int64(o.Space.LocalExpiries()))
 	i.Nums(0, "active_defrag_hits", "active_defrag_misses",
@@ -77,7 +77,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("total_reads_processed", reads)
 	i.Num("total_writes_processed", writes)
 	if len(o.Loops) == 1 {
-		reads, writes = 0, 0 // there is no other thread
+		reads, writes = 0, 0 // with a single event loop, there are no I/O threads
 	}
 	i.Num("io_threaded_reads_processed", reads)
 	i.Num("io_threaded_writes_processed", writes)

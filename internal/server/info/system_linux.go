@@ -13,8 +13,8 @@ import (
 
 const multiplexing = "epoll"
 
-// memoryFile returns a descriptor for /proc/self/statm. It stays open, because opening it costs as much as the rest of
-// INFO.
+// memoryFile returns a descriptor for /proc/self/statm. The descriptor is never closed, because opening the file for
+// each INFO would double the cost of the command.
 var memoryFile = sync.OnceValue(func() int {
 	fd, err := unix.Open("/proc/self/statm", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -26,7 +26,8 @@ var memoryFile = sync.OnceValue(func() int {
 // residentMemory returns the resident set size and its anonymous (not file-backed) part, in bytes, or zeros if unknown.
 func residentMemory() (all, anonymous int64) {
 	var text [128]byte
-	// Use a raw system call. An ordinary one wakes a runtime thread, which costs more than the read.
+	// Use a raw system call. An ordinary system call wakes a thread of the Go runtime, which costs more than the read
+	// itself.
 	n, _, errno := syscall.RawSyscall6(unix.SYS_PREAD64, uintptr(memoryFile()),
 		uintptr(unsafe.Pointer(&text[0])), uintptr(len(text)), 0, 0, 0)
 	if errno != 0 {

@@ -28,7 +28,7 @@ func (co *Coordinator) mayChange(c *command.Ctx) bool {
 	}
 	ix := co.target(c)
 	switch {
-	case ix == nil: // the index may exist on other nodes, with unknown prefixes
+	case ix == nil: // the index may exist on other nodes with unknown prefixes, so require access to all keys
 		return c.MayUsePrefixes([]string{""}, acl.Read|acl.Write)
 	case co.deletesDocuments(c):
 		return registry.MayDelete(c, ix)
@@ -37,9 +37,11 @@ func (co *Coordinator) mayChange(c *command.Ctx) bool {
 }
 
 // authorize checks a client's permission for a change against the local definitions, and determines whether the change
-// deletes documents. The definitions may be stale by the time a master runs the change. So authorize attaches a
-// precondition (IFKEYS), with which each master verifies that its own definitions lead to the same decision. The caller
-// must hold the global lock (gate).
+// deletes documents. The caller must hold the global lock (gate).
+//
+// Another master may have different definitions by the time it runs the change. So authorize attaches a precondition
+// (IFKEYS) that carries the keysChecksum of each index involved. A master runs the change only if it computes the same
+// checksums.
 func (co *Coordinator) authorize(ch *change) error {
 	c := ch.client
 	changesNothing := c.Row.Defines != cmdtable.DefinesNewIndex && co.target(c) == nil

@@ -14,8 +14,8 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// Broadcast runs a client's command that changes index definitions on all masters, and replies when they have finished.
-// If other masters serve slots, the engine calls Broadcast instead of the command's handler.
+// Broadcast runs a client's command on all masters, and replies when they have finished. The engine calls it instead of
+// the command's handler if the command changes index definitions and other masters also serve slots.
 func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	if !scatter.MayWait(c) {
 		return
@@ -33,7 +33,8 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	argv, out := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
-	// Copy the command, because the ACL is checked again after c has been reused.
+	// Copy the command, because permissions are checked again in the background, when c may already hold another
+	// command.
 	client := &command.Ctx{Row: c.Row, Args: registry.CloneCommand(c.Row.FullName(), c.Args), User: c.User, DB: c.DB}
 	if createsIndex(c.Row) && len(argv) >= 5 { // all nodes must use this node's settings
 		argv = co.indexes.WithSettings(argv)
@@ -74,7 +75,7 @@ func (co *Coordinator) broadcastAndReply(out *resp.Writer, ch change) {
 type change struct {
 	argv      [][]byte
 	purge     bool     // the command drops the index argv[1] with its documents
-	condition [][]byte // the IF and IFKEYS clauses of _FT.APPLY, or nil
+	condition [][]byte // preconditions that each master checks (the IF and IFKEYS clauses of _FT.APPLY), or nil
 
 	client *command.Ctx // the client's command, for authorize; nil for an internal change
 }
@@ -89,14 +90,15 @@ func (co *Coordinator) broadcastWithRetry(ch change) (resp.Value, error) {
 		if err != nil || !reply.IsError() || reply.Str != ErrDefinitionMismatch || try == maxChangeTries {
 			return reply, err
 		}
-		time.Sleep(time.Duration(try) * 10 * time.Millisecond) // give a replica time to catch up with its master
+		// This node may be a replica that lags behind its master, so wait.
+		time.Sleep(time.Duration(try) * 10 * time.Millisecond)
 	}
 }
 
 // broadcast runs a change first on the owner of slot 0, which acts as the leader, and then on all other masters. It
 // returns the leader's reply.
 func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
-	co.broadcastMu.Lock() // overlapping changes would each need a full reconciliation
+	co.broadcastMu.Lock() // concurrent changes would make the masters' definitions diverge, which is costly to repair
 	defer co.broadcastMu.Unlock()
 	nodes, err := co.peers.Masters()
 	if err != nil {
@@ -115,9 +117,9 @@ func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 		}
 	}
 	request := append(resp.Args(registry.ApplyCommand), ch.condition...)
-	// Delete the documents before the index. Otherwise a master that misses the command would later drop only the
-	// index, during reconciliation, and keep the documents. PREPARE ensures that nothing is deleted unless all masters
-	// can delete their documents.
+	// Delete the documents (PURGE) before dropping the index. In the opposite order, a master could miss the command
+	// and later learn of the drop by reconciliation, which never deletes documents. PREPARE first checks that all
+	// masters can delete their documents, so that nothing is deleted if one of them cannot.
 	var steps []string
 	if ch.purge {
 		steps = []string{"PREPARE", "PURGE"}
@@ -142,8 +144,9 @@ func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 	return result.Elems[changeReply], nil
 }
 
-// repeatOnOthers runs a change on nodes[1:], given the result of CHANGE on nodes[0]. If a master ends up with a
-// different catalog of definitions, the catalogs are reconciled.
+// repeatOnOthers runs a change on nodes[1:], after the leader nodes[0] has run it. result is the leader's reply to
+// _FT.APPLY CHANGE. If a master ends up with other definitions than the leader, the definitions of all masters are
+// reconciled.
 func (co *Coordinator) repeatOnOthers(nodes []scatter.Node, result []resp.Value, argv [][]byte) error {
 	before, after := result[changeBefore].Int, result[changeAfter].Int
 	if before == after {

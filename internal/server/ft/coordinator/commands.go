@@ -28,8 +28,8 @@ const (
 // Catalog handles _FT.CATALOG. The subcommands reply with:
 //
 //	SUMMARY            the fields of catalog.Summary
-//	LIST [index ...]   the summary, followed by the entries of the given indexes or of all names
-//	IDLE index         a temporary index's idle time and remaining time in milliseconds, or 0 and 0
+//	LIST [index ...]   the summary, followed by the entries of the given indexes, or by all entries if none is given
+//	IDLE index         a temporary index's idle time and remaining time in milliseconds; 0 and 0 for other names
 func (co *Coordinator) Catalog(session *engine.Session, c *command.Ctx) {
 	switch {
 	case !session.Auth.Peer:
@@ -72,7 +72,8 @@ func (co *Coordinator) replyCatalog(c *command.Ctx, encoded [][]byte) {
 	}
 }
 
-// Apply handles _FT.APPLY. Records from a file or a master go to Registry.Replay. Other nodes send these subcommands:
+// Apply handles _FT.APPLY. If the command comes from the AOF or from this node's master, it is passed to
+// Registry.Replay. Otherwise it must come from another cluster node, with one of these subcommands:
 //
 //	CHANGE clock command ...            run a command, with a new version that is greater than clock
 //	REPEAT version digest command ...   run a command with this version, if the catalog has this digest
@@ -84,7 +85,8 @@ func (co *Coordinator) replyCatalog(c *command.Ctx, encoded [][]byte) {
 //	IF index version subcommand ...     run the subcommand if the index has this version
 //	IFKEYS name checksum subcommand ... run the subcommand if the name has this keysChecksum; repeatable
 func (co *Coordinator) Apply(c *command.Ctx) {
-	if invariants.Enabled { // the coordinating node has already checked the user's access to the deleted keys
+	// Skip the assertion on key access, because the sending node has already checked the user's permissions.
+	if invariants.Enabled {
 		defer c.W.SetScope(nil)()
 	}
 	var err error
@@ -202,8 +204,8 @@ const (
 	changeFields
 )
 
-// runChange runs a client's command that changes definitions, assigns the version to its changes, and replies with the
-// fields above.
+// runChange runs a client's command that changes definitions. It gives the changed definitions the specified version,
+// and replies with the fields listed above.
 func (co *Coordinator) runChange(c *command.Ctx, version catalog.Version, argv [][]byte) error {
 	row := cmdtable.Lookup(argv[0])
 	if row == nil || !row.DefinesIndexes() {

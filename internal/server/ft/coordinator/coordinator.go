@@ -15,8 +15,8 @@ type Coordinator struct {
 	*engine.Engine
 	indexes *registry.Registry
 	peers   *scatter.Peers
-	// workers is the pool of keyspace workers shared with background queries. Switching to a rebuilt index uses one of
-	// them to take the global lock.
+	// workers is the pool of keyspace workers shared with background queries. tryCutover borrows one of them to take
+	// the global lock.
 	workers  chan *keyspace.Worker
 	handlers command.Handlers // the handlers of the commands that change definitions
 	check    catalogCheck
@@ -26,11 +26,12 @@ type Coordinator struct {
 	repairMu    sync.Mutex // repairing definitions that differ between masters
 	checkMu     sync.Mutex // the periodic comparison of definitions
 	expiryMu    sync.Mutex // dropping expired temporary indexes
-	cutoverMu   sync.Mutex // switching to a rebuilt index
+	cutoverMu   sync.Mutex // switching to the new index after FT.CREATE ... REPLACE
 }
 
-// New returns a Coordinator for the definitions in indexes. The handlers run the commands that change
-// definitions on this node. They must not assign versions, because the Coordinator does.
+// New returns a Coordinator for the definitions in indexes. handlers holds the local implementations of the commands
+// that change definitions. The Coordinator assigns a version to each change, so the handlers must not do that
+// themselves.
 func New(
 	indexes *registry.Registry, peers *scatter.Peers, workers chan *keyspace.Worker, handlers command.Handlers,
 ) *Coordinator {

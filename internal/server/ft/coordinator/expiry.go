@@ -31,7 +31,8 @@ func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
 	}()
 }
 
-// dropIfIdle drops the given version of a temporary index on all masters, unless a master has used the index recently.
+// dropIfIdle drops a temporary index on all masters, unless a master has used it recently or its definition no longer
+// has the given version.
 func (co *Coordinator) dropIfIdle(ix *registry.Index, version catalog.Version) error {
 	nodes, err := co.peers.Masters()
 	if err != nil {
@@ -47,7 +48,8 @@ func (co *Coordinator) dropIfIdle(ix *registry.Index, version catalog.Version) e
 			return errors.New(reply.String())
 		}
 		idle, remaining := reply.Elems[0].Int, reply.Elems[1].Int
-		if remaining > 0 { // record that master's last use locally, to avoid repeating this check on every tick
+		// the index is still in use on that master; record that, so that the next tick does not query the masters again
+		if remaining > 0 {
 			busy = true
 			ix.NoteRemoteUse(co.Space.Now().UnixMilli() - idle)
 		}

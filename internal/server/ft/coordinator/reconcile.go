@@ -49,8 +49,9 @@ func (co *Coordinator) reconcile(all []scatter.Node) (clock catalog.Version, err
 
 // repair merges the catalogs of the masters, and sends each master the entries that it lacks.
 func (co *Coordinator) repair(nodes []scatter.Node) error {
-	// Read the catalogs of the masters without slots first. Otherwise a change in progress could make such a master
-	// appear to have definitions from another cluster, and it would be reset.
+	// A master without slots is reset if it has definitions that the masters with slots lack, since those must come
+	// from another cluster. Read its catalog first. In the opposite order, a change that runs between the two reads
+	// would look like such a foreign definition.
 	empty := slices.DeleteFunc(slices.Clone(nodes), func(m scatter.Node) bool { return m.HasSlots })
 	serving := slices.DeleteFunc(slices.Clone(nodes), func(m scatter.Node) bool { return !m.HasSlots })
 	first, err := co.fetchCatalogs(empty, "LIST")
@@ -146,7 +147,7 @@ const checkPeriod = time.Second
 type catalogCheck struct {
 	next    time.Time
 	masters string          // concatenated IDs of the masters at the last check
-	flushed catalog.Version // Summary.Flushed at the last check
+	flushed catalog.Version // version of the catalog at its last FLUSHALL, as of the last check
 }
 
 // Tick starts the periodic comparison of catalogs when it is due. The cron calls it without holding the gate.
@@ -160,10 +161,12 @@ func (co *Coordinator) Tick(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// checkCatalogs starts a background comparison of catalogs, if one is due. Each master compares its catalog with that
-// of the next master in ID order, so the total cost is linear in the size of the cluster. A master compares with all
-// others in two cases: when the set of masters has changed, and after a FLUSHALL that may still have to drop the
-// definitions cluster-wide.
+// checkCatalogs starts a background comparison of catalogs, if one is due. Each master normally compares its catalog
+// only with that of the next master in ID order, so the total cost is linear in the size of the cluster.
+//
+// A master compares its catalog with all others in two cases. One is a change in the set of masters. The other is a
+// recent FLUSHALL on this node, which drops the definitions cluster-wide only if all masters turn out to have been
+// flushed.
 func (co *Coordinator) checkCatalogs(localSummary catalog.Summary, ownsSlotZero bool, now time.Time) {
 	due := !now.Before(co.check.next) || localSummary.Flushed != co.check.flushed
 	if !due && !ownsSlotZero { // the owner of slot 0 checks for new masters on every tick
@@ -195,8 +198,8 @@ func (co *Coordinator) checkCatalogs(localSummary catalog.Summary, ownsSlotZero 
 	}()
 }
 
-// compareCatalogs reconciles the catalogs if the next master's catalog differs from localSummary. If compareAll is set,
-// it compares all masters.
+// compareCatalogs reconciles the catalogs of all masters if they differ. Unless compareAll is set, it first compares
+// localSummary with the catalog of the next master only, and stops if the two agree.
 func (co *Coordinator) compareCatalogs(all []scatter.Node, localSummary catalog.Summary, compareAll bool) error {
 	if len(all) < 2 {
 		return nil
@@ -209,7 +212,8 @@ func (co *Coordinator) compareCatalogs(all []scatter.Node, localSummary catalog.
 		}
 	}
 	nodes, err := co.fetchCatalogs(all, "SUMMARY")
-	if err != nil || catalog.InSync(nodes) || catalog.Flushing(nodes) { // do not undo a flush in progress
+	// While a client is flushing the masters one by one, reconciling would restore the flushed definitions.
+	if err != nil || catalog.InSync(nodes) || catalog.Flushing(nodes) {
 		return err
 	}
 	_, err = co.reconcile(all)

@@ -10,9 +10,10 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// appendSource appends the matches of a JSONPath as a JSON array, for use as index.Value.Source. It appends nothing if
-// the plain doc value is enough to reproduce the original JSON text. That is the case for a single string, and for a
-// single number that appendJSONNumber formats exactly as it appears in the document.
+// appendSource appends the matches of a JSONPath as a JSON array. The array is stored as the field's doc value
+// (index.Value.Source), so that replies can reproduce the original JSON text. Nothing is appended if the indexed value
+// alone can reproduce that text. That is the case for a single string, and for a single number that appendJSONNumber
+// formats exactly as it appears in the document.
 func appendSource(b []byte, matches []json.Match) []byte {
 	if len(matches) == 0 {
 		return b

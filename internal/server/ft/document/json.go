@@ -148,8 +148,8 @@ func (d *Buffer) addElement(v *index.Value, f *schema.Field, elem json.Value) er
 	return nil
 }
 
-// addVectors adds the matches of a VECTOR field. Each array of numbers is a vector. All matches that are plain numbers
-// together form one more vector.
+// addVectors adds the JSONPath matches of a VECTOR field. Each array of numbers is a vector. Matches that are single
+// numbers are collected into one additional vector.
 func (d *Buffer) addVectors(v *index.Value, kind *schema.Vector, matches []json.Match) error {
 	var single []float64
 	for _, m := range matches {

@@ -6,10 +6,10 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// Many fields of a schema may refer to the same value, and a JSONPath with unions can match one value many times. A
-// quota keeps the size of the data extracted from a document proportional to the document's size. Both sizes depend
-// only on the document's contents, not on the configuration or the memory layout, so all servers accept the same
-// documents.
+// Many fields of a schema may refer to the same value, and a JSONPath with unions can match one value many times. So
+// the data extracted for indexing could be far larger than the document. A quota limits it to a multiple of the
+// document's size. Both sizes are computed from the document's contents alone, not from the configuration or the memory
+// layout, so all servers accept the same documents.
 const (
 	quotaBase   = 1 << 20 // bytes that may be extracted from any document
 	quotaFactor = 8       // additional allowance, as a multiple of the document's size

@@ -33,8 +33,8 @@ type source struct {
 	duplicate bool
 }
 
-// NewReader returns a Reader for a schema. It fails if the FILTER or a JSONPath is invalid. The error is a text for
-// clients, to which the caller adds the name of the index.
+// NewReader returns a Reader for a schema. It fails if the FILTER or a JSONPath is invalid. The text of the error is
+// meant for the client. For an invalid JSONPath, the caller appends the name of the index to it.
 func NewReader(s *schema.Schema) (*Reader, error) {
 	r := &Reader{schema: s}
 	if s.Filter != "" {
@@ -107,7 +107,7 @@ func parsePath(path string) (*json.Path, error) {
 // A Buffer is a reusable index.Document together with its backing memory.
 type Buffer struct {
 	index.Document
-	hashFields  []types.HashField // field values may point into these
+	hashFields  []types.HashField // the looked-up fields of a hash; the values in Document may point into them
 	vectorBytes []byte
 	meta        types.HashField
 
@@ -158,8 +158,8 @@ func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Bu
 	return false, nil
 }
 
-// matchesFilter reports whether a key matches the FILTER of the index, if there is one. An error means that the filter
-// exceeded its budget, which counts as an indexing failure.
+// matchesFilter reports whether a key matches the FILTER of the index, if there is one. An error means that evaluating
+// the filter exceeded a limit on work or size. Such an error counts as an indexing failure.
 func (r *Reader) matchesFilter(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (bool, error) {
 	if r.filter == nil {
 		return true, nil
@@ -240,8 +240,9 @@ func (r *Reader) readHash(h types.Hash, d *Buffer) {
 	}
 }
 
-// checkHashQuota returns an error if the fields extracted by readHash are too large relative to the hash (see
-// quota.go). Only those fields count toward the size of the hash, because the hash may have any number of other fields.
+// checkHashQuota returns an error if the schema extracts the same hash values so often that the quota is exceeded (see
+// quota.go). The size of the document is taken to be that of the distinct extracted fields, because measuring the whole
+// hash could take arbitrarily long.
 func (r *Reader) checkHashQuota(d *Buffer) error {
 	var q quota
 	for i := range d.Fields {

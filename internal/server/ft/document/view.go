@@ -23,13 +23,14 @@ type View struct {
 	doc     json.Value         // nil unless the key is a JSON document
 	values  *segment.DocValues // used instead of hash and doc; see OpenDocValues
 
-	// budget belongs to the request or expression that reads the document. If it is nil, each JSONPath has fixed
-	// limits.
+	// budget limits the work of the request or expression that reads the document. If it is nil, each JSONPath
+	// evaluation gets its own fixed limits.
 	budget  *budget.Budget
 	largest int // size of the largest value passed to AllowSize
 }
 
-// ChargeTo charges all further reads to the budget b, and increases b by the allowance for one document.
+// ChargeTo charges all further reads to the budget b. It also raises b's work limit by the amount allowed for one
+// document, so that the limit grows with the number of documents read.
 func (d *View) ChargeTo(b *budget.Budget) {
 	d.budget = b
 	b.AllowSteps(budget.StepsPerItem)
@@ -38,8 +39,8 @@ func (d *View) ChargeTo(b *budget.Budget) {
 	}
 }
 
-// AllowSize increases the CPU budget in proportion to the largest value read from the document. Reading the same value
-// again does not increase it further.
+// AllowSize raises the budget's work limit for reading a value of the given size. Only the largest value of the
+// document counts, so a request cannot raise its limit by reading values repeatedly.
 func (d *View) AllowSize(size int) {
 	if size > d.largest {
 		d.budget.AllowSteps(budget.Product(size-d.largest, budget.StepsPerByte))
@@ -199,7 +200,8 @@ func (d *View) hashValue(name string, i int) (value []byte, ok bool) {
 	}
 	if i >= 0 {
 		f := &d.reader.schema.Fields[i]
-		// Reformat the number, because the index stores its value and not its original digits.
+		// Reformat the number, so that the result is the same as from the doc values, which do not keep the original
+		// digits.
 		if f.Kind == schema.Numeric {
 			if n, ok := num.ParseFloat(field.Value()); ok {
 				return expression.AppendNumber(nil, n), true

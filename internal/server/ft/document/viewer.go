@@ -44,9 +44,9 @@ func (v *Viewer) DB() *keyspace.DB { return v.db }
 // FiltersSlots reports whether some keys may be hidden because of their slots.
 func (v *Viewer) FiltersSlots() bool { return v.slots != nil }
 
-// ServesKey reports whether this node serves or imports the slot of a key. Any other key belongs to an unfinished
-// atomic slot migration or was left behind by a migration. Queries omit such a key, because the slot's owner returns
-// the document.
+// ServesKey reports whether this node serves or imports the slot of a key. A key of any other slot has either arrived
+// in an atomic slot migration that is still unfinished, or was left behind by a migration. Queries omit such a key,
+// because the slot's owner returns the same document.
 func (v *Viewer) ServesKey(k keyspace.Key) bool {
 	if v.slots == nil {
 		return true
@@ -55,8 +55,8 @@ func (v *Viewer) ServesKey(k keyspace.Key) bool {
 	return v.slots.IsOurs(slot) || v.slots.IsImporting(slot)
 }
 
-// Yield lets the event loops use the CPU. A background query calls it between steps; otherwise the loops would wait for
-// milliseconds when there are more queries than cores. Yield does nothing while the gate is held.
+// Yield lets the event loops use the CPU. A background query calls it regularly. Otherwise, with more queries than
+// cores, the event loops would wait milliseconds for a core. Yield does nothing while the gate is held.
 func (v *Viewer) Yield() {
 	if v.Background() && !v.entered {
 		cores.Yield()
@@ -105,9 +105,9 @@ func (v *Viewer) WithAllKeys(f func()) {
 	f()
 }
 
-// enter acquires the gate from the background. A long-running script may be suspended, and then releases the gate so
-// that clients can receive BUSY errors. A query must not see the script's partial effects, so enter waits until the
-// script ends.
+// enter acquires the gate from a background thread. A long-running script is suspended from time to time and releases
+// the gate, so that other clients can receive BUSY errors. A query must not see the script's partial effects, so enter
+// waits until the script ends.
 func (v *Viewer) enter() {
 	v.Enter()
 	for v.scriptSuspended() {

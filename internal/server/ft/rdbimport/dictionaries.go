@@ -18,8 +18,8 @@ const DictionariesType = "scdtype00"
 // ReadDictionaries converts aux data of DictionariesType to one RESP-encoded FT.DICTADD command per non-empty
 // dictionary.
 //
-// Each call of nextValue returns one value of the module data, or false after the last value. A number is returned as
-// eight little-endian bytes.
+// Each call of nextValue must return the next value of the module data, with ok false after the last value. It must
+// encode a number as eight little-endian bytes.
 func ReadDictionaries(nextValue func() (value []byte, ok bool, err error)) (definitions []string, err error) {
 	r := valueReader{next: nextValue}
 	n := r.count()

@@ -14,10 +14,10 @@ import (
 //
 //	number of indexes; for each: name, flags, fields, rule, stop words, synonyms, idle timeout, aliases
 //
-// The values are NUL-terminated strings, unsigned integers and doubles.
+// The rule selects the keys to index. The values are NUL-terminated strings, unsigned integers and doubles.
 const IndexesType = "ft_index0"
 
-// Encoding versions that added or removed values, and the range of supported versions.
+// The encoding versions in which RediSearch changed the layout. Versions from minVersion to maxVersion are supported.
 const (
 	versionVectorSize   = 20 // added the size of a vector
 	versionMultiVector  = 21 // added the flag for multi-value vector fields
@@ -183,7 +183,7 @@ func (r *indexReader) field() (args []string) {
 		identifier = r.string()
 	}
 	kind, options := r.uint(), r.uint()
-	r.uint() // position in the sorting vector
+	r.uint() // position among the SORTABLE fields; not needed
 	args = append(args, identifier, "AS", name)
 	switch kind {
 	case 0x01:

@@ -26,8 +26,8 @@ func (ix *Index) Prefixes() []string {
 // MayRead reports whether the user may run the command in c on an index.
 //
 // An index reveals the contents of its keys, even through its statistics. So a single ACL selector must grant three
-// things: the command, access to database 0, and read access to every key with the index's prefixes. The engine checks
-// the command and the database, but cannot check the prefixes.
+// things: the command, access to database 0, and read access to every key with the index's prefixes. The engine's
+// general ACL check covers only the first two, because the prefixes are not among the command's arguments.
 func MayRead(c *command.Ctx, ix *Index) bool { return c.MayUsePrefixes(ix.Prefixes(), acl.Read) }
 
 // MayDelete is like MayRead for a command that deletes the documents, which also requires write access.
@@ -44,13 +44,13 @@ func (r *Registry) MayCreate(c *command.Ctx) bool {
 	argv, replace := cutReplace(c.Args)
 	sch, err := schema.Parse(argv[2:])
 	if err != nil {
-		return true // the command will fail with this error
+		return true // allow the command, so that it fails with the syntax error instead of NOPERM
 	}
 	prefixes := sch.Prefixes
 	if old := r.Lookup(argv[1]); replace && old != nil {
 		prefixes = slices.Concat(prefixes, old.Prefixes())
 	}
-	if sch.Temporary { // the documents are deleted when the index expires
+	if sch.Temporary { // the documents are deleted when the index expires, so write access is needed too
 		return c.MayUsePrefixes(prefixes, acl.Read|acl.Write)
 	}
 	return c.MayUsePrefixes(prefixes, acl.Read)

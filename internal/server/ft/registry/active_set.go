@@ -5,10 +5,11 @@ import (
 	"sync"
 )
 
-// activeSet holds the indexes that the cron visits on every tick, so that the cron's work does not grow with the number
-// of idle indexes. An index is added when it changes, and removed after it has been idle for activeTicks.
+// activeSet holds the recently changed indexes. The cron visits these on every tick instead of all indexes, so its work
+// does not grow with the number of idle indexes. An index is added when it changes, and removed after it has been idle
+// for activeTicks.
 type activeSet struct {
-	mu       sync.Mutex // leaf lock
+	mu       sync.Mutex // no other lock is acquired while mu is held
 	indexes  []*Index
 	nextIdle int // position in Registry.indexes of the round-robin scan over idle indexes
 }
@@ -16,8 +17,9 @@ type activeSet struct {
 const (
 	// activeTicks is the number of cron ticks for which an index stays active after a change.
 	activeTicks = 32
-	// idlePerTick is the number of idle indexes that the cron also visits on each tick, in round-robin order. These
-	// visits pick up the results of background work, such as a long merge.
+	// idlePerTick is the number of idle indexes that the cron also visits on each tick, in round-robin order.
+	// Background work, such as a long segment merge, can finish after its index has become idle, and these visits pick
+	// up the result.
 	idlePerTick = 8
 )
 

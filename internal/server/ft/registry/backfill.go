@@ -23,11 +23,12 @@ import (
 //
 // One backfill runs at a time. All generations created in the meantime share the next backfill.
 type backfill struct {
-	generations map[*Generation]*Index // still being filled; written with the global lock (gate) held exclusively
-	// urgent is set if queries wait for the backfill, which then does not throttle itself. It is written before the
-	// backfill starts.
+	// The generations being filled; written with the global lock (gate) held exclusively.
+	generations map[*Generation]*Index
+	// urgent is set if queries are waiting for the backfill. An urgent backfill does not pause when the CPUs are busy.
+	// The field is written before the backfill starts.
 	urgent   bool
-	segments []savedSegments // from the loaded RDB file; written before the backfill starts
+	segments []savedSegments // index segments loaded from an RDB file, to be reused; written before the backfill starts
 	scanned  bool            // the scan is done and only HNSW insertions remain; written with the gate held exclusively
 
 	seen, total atomic.Int64 // number of keys scanned so far, and in total
@@ -38,8 +39,8 @@ const (
 	backfillBurst    = 200 * time.Microsecond // run time between pauses while the CPUs are busy
 	memoryCheckSteps = 64                     // steps between checks of maxmemory
 
-	// firstYieldStep is the first step after which the backfill yields. Clients expect an index of a few keys to be
-	// complete immediately.
+	// firstYieldStep is the first step after which the backfill yields the CPU. The earlier steps run without a pause,
+	// because clients expect an index of a few keys to be complete immediately.
 	firstYieldStep = 4
 )
 
@@ -139,7 +140,8 @@ func (r *Registry) runBackfill() {
 		filled, b.scanned = slices.Collect(maps.Keys(b.generations)), true
 		r.ResumePostponed()
 	})
-	for _, g := range filled { // a generation that was dropped in the meantime has no graphs
+	// Finish the HNSW graphs. A generation that was dropped in the meantime has none.
+	for _, g := range filled {
 		r.IndexingStats.RestoredVectors.Add(int64(g.Core.FinishGraphRestore()))
 		for _, graph := range g.Core.Graphs() {
 			for r.Vectors.Link(graph, &w.Debt); graph.Backlogged(); r.Vectors.Link(graph, &w.Debt) {
@@ -171,8 +173,8 @@ func awaitMerges(w *keyspace.Worker) {
 }
 
 // isOverMemory reports whether memory use exceeds maxmemory by more than 5%. In that case eviction is not keeping up,
-// and the backfill must stop before it exhausts the machine's memory. Write buffers that are about to be flushed do not
-// count. The caller must hold the gate.
+// and the backfill must stop before it exhausts the machine's memory. The write buffers of the indexes are not counted,
+// because flushing them will soon free their memory. The caller must hold the gate.
 func (r *Registry) isOverMemory() bool {
 	r.MeasureMemory()
 	if r.IsReplica() && r.Cfg.ReplicaIgnoreMaxmemory { // a replica must index everything that its master has
@@ -182,9 +184,9 @@ func (r *Registry) isOverMemory() bool {
 	return limit != 0 && r.MemoryOverLimit()-r.account.Unflushed() > limit/20
 }
 
-// isOverMemoryAfterEviction evicts keys and then calls isOverMemory again. This lets a server that is used as a cache,
-// and is therefore always full, rebuild its indexes after a restart. The worker must hold the gate, and releases it
-// during the eviction.
+// isOverMemoryAfterEviction evicts keys and then calls isOverMemory again. A server that is used as a cache is always
+// full, so without the eviction it could never rebuild its indexes after a restart. The worker must hold the gate,
+// which is released during the eviction.
 func (r *Registry) isOverMemoryAfterEviction(w *keyspace.Worker) bool {
 	w.Leave()
 	r.Cron.EvictAndWait()
@@ -223,8 +225,9 @@ func (r *Registry) backfillKey(b *backfill, w *keyspace.Worker, db *keyspace.DB,
 	}
 }
 
-// finishBackfill makes the completed generations serve queries. In a cluster, a generation from FT.CREATE ... REPLACE
-// must first wait until the other nodes have completed theirs. The caller must hold the gate exclusively.
+// finishBackfill switches each index to its completed generation. In a cluster, a generation from FT.CREATE ... REPLACE
+// is switched to later, once all other nodes have completed the same replacement. The caller must hold the gate
+// exclusively.
 func (r *Registry) finishBackfill(b *backfill) {
 	for g, ix := range b.generations {
 		g.backfill = nil

@@ -18,8 +18,8 @@ import (
 //     built-in default, regardless of the configuration of the server that runs the command. With the default
 //     configuration no option is added, so the commands remain valid for Redis.
 
-// The built-in defaults of search-min-stem-len, search-min-phonetic-term-len and search-multi-text-slop. Stored
-// definitions rely on these values, so they must never change.
+// The built-in defaults of search-min-stem-len, search-min-phonetic-term-len and search-multi-text-slop. A stored
+// definition omits the options that have these values, so changing a value would change existing indexes.
 const (
 	defaultMinStemLen     = 4
 	defaultMinPhoneticLen = 3
@@ -68,7 +68,8 @@ func (r *Registry) WithSettings(argv [][]byte) [][]byte {
 }
 
 // ClampCreate returns a copy of an FT.CREATE from a file or a master, with its numeric options clamped to their valid
-// ranges. Rejecting the command would lose the index, and with it the documents of later FT.ADD commands.
+// ranges. Rejecting the command instead would lose the index. Later FT.ADD commands for that index would then fail too,
+// and their documents would be lost.
 func (r *Registry) ClampCreate(argv [][]byte) [][]byte {
 	argv = slices.Clone(argv)
 	r.logClamped(string(argv[1]), schema.Clamp(argv[optionsStart(argv):]))

@@ -52,7 +52,8 @@ func (r *Registry) Tick(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// followMemoryLimit passes maxmemory to the memory account, now and whenever the parameter changes.
+// followMemoryLimit passes maxmemory to r.account, which tracks the memory of all indexes. It does so now and whenever
+// maxmemory changes.
 func (r *Registry) followMemoryLimit() {
 	r.account.SetLimit(int64(r.Cfg.Maxmemory), false)
 	r.Cfg.OnChange(func() error {
@@ -61,15 +62,15 @@ func (r *Registry) followMemoryLimit() {
 	}, "maxmemory")
 }
 
-// updateMemoryLimit passes the memory limit to the account, and records whether less than an eighth of the limit is
-// free. The caller must hold the gate.
+// updateMemoryLimit sets the memory limit of r.account. It also records there whether memory is scarce, meaning that
+// less than an eighth of the limit is free. The caller must hold the gate.
 func (r *Registry) updateMemoryLimit() {
 	if r.Cfg.Maxmemory == 0 {
 		r.account.SetLimit(0, false)
 		return
 	}
-	// Write buffers and the merge backlog are sized as fractions of this limit. They compete with keys for memory, so
-	// the memory of an empty server is subtracted.
+	// The indexes size their write buffers and their backlog of unmerged segments as fractions of this limit. The limit
+	// should be the memory that is available for data, so subtract what an empty server uses.
 	limit := max(1, int64(r.Cfg.Maxmemory)-r.Counters.StartMemory)
 	r.account.SetLimit(limit, r.MemoryOverLimit() > -limit/8)
 }
@@ -87,8 +88,8 @@ func (r *Registry) measure(indexes []*Index) {
 	}
 }
 
-// Memory returns the memory used by the index, including its observer and the generations that are being backfilled or
-// are retired.
+// Memory returns the memory used by the index. That includes its FT.WATCH observer and all its generations, even those
+// that are still being built or are already retired.
 func (ix *Index) Memory() (all segment.Memory) {
 	for _, g := range slices.Concat(ix.generations, ix.retired) {
 		all.Add(g.Core.Stats().Memory)

@@ -18,8 +18,8 @@ const (
 	ErrAliasOfAlias  = "SEARCH_INDEX_NOT_FOUND Unknown index name (or name is an alias itself)"
 )
 
-// withIndexName returns the client's text for an error of document.NewReader. Errors about a JSONPath end with the
-// index name.
+// withIndexName returns the text to send to the client for an error of document.NewReader. It appends the index name if
+// the error is about a JSONPath.
 func withIndexName(err error, name string) string {
 	if strings.HasPrefix(err.Error(), "SEARCH_PATH_BAD Invalid JSONPath") {
 		return err.Error() + " in index '" + name + "'"
@@ -28,8 +28,8 @@ func withIndexName(err error, name string) string {
 }
 
 // Create creates or replaces an index and starts indexing the existing keys (the backfill). argv is an FT.CREATE in
-// canonical form, with at least three elements. Errors are texts for clients. The caller must hold the global lock
-// (gate) exclusively.
+// canonical form (see canonical.go), with at least three elements. The text of a returned error is sent to the client
+// unchanged. The caller must hold the global lock (gate) exclusively.
 func (r *Registry) Create(argv [][]byte) error {
 	argv, replace := cutReplace(argv)
 	name := string(argv[1])
@@ -94,7 +94,8 @@ func CloneCommand(name string, argv [][]byte) [][]byte {
 
 // Alter adds the fields of an FT.ALTER command to an index, by building a new version (generation) of the index in the
 // background. If clampOptions is set, out-of-range options are clamped instead of rejected; this is for commands from a
-// file or a master. Errors are texts for clients. The caller must hold the gate exclusively.
+// file or a master. The text of a returned error is sent to the client unchanged. The caller must hold the gate
+// exclusively.
 func (r *Registry) Alter(ix *Index, argv [][]byte, clampOptions bool) error {
 	argv = CloneCommand("FT.ALTER", argv)
 	argv[1] = []byte(ix.Name)
@@ -125,7 +126,7 @@ func (r *Registry) Alter(ix *Index, argv [][]byte, clampOptions bool) error {
 	g.replacement, g.failures = ix.Newest().replacement, ix.Newest().failures
 	ix.definition = append(ix.definition, argv)
 	ix.measureCommands()
-	if skip { // the backfill still runs, because the new generation needs the existing fields
+	if skip { // the backfill runs anyway, because the new generation starts empty and must index the old fields again
 		g.Schema.SkipInitialScan = true
 	}
 	r.touchName(ix.Name)
@@ -143,7 +144,8 @@ func (r *Registry) Drop(ix *Index) {
 	}
 	r.indexes = slices.DeleteFunc(r.indexes, func(other *Index) bool { return other == ix })
 	ix.endObserver("The index was dropped")
-	r.memory.Add(-ix.measuredBytes.Swap(0)) // do not wait for the cron: the next write may need this memory
+	// Update used_memory now instead of in the cron, so that maxmemory does not reject the next write.
+	r.memory.Add(-ix.measuredBytes.Swap(0))
 	ix.drop()
 	r.Owner.IndexesDropped()
 	r.prefixes.update(ix)

@@ -14,8 +14,9 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// CheckDeletable returns an error if dropping the index must not delete its documents. An index that has failed is
-// normally dropped only to be recreated, so its documents are protected unless the index is temporary.
+// CheckDeletable returns an error if dropping the index must not delete its documents. That is the case if a panic has
+// made the index unusable, because users normally drop such an index only to recreate it from the same documents. The
+// documents of a temporary index may always be deleted.
 func (ix *Index) CheckDeletable() error {
 	if ix.Current().Failed() && !ix.IsTemporary() {
 		return index.ErrFailed
@@ -23,9 +24,10 @@ func (ix *Index) CheckDeletable() error {
 	return nil
 }
 
-// owningGeneration returns the version (generation) of the index whose documents are deleted with the index. If a
-// temporary index is replacing another index, the documents of the old index are kept, because they may never have been
-// temporary.
+// owningGeneration returns the version (generation) of the index whose documents are deleted with the index. That is
+// normally the generation that serves queries. While FT.CREATE ... REPLACE builds a temporary index, it is the new
+// generation instead. The old generation may not be temporary, so its documents must not be deleted when the new one
+// expires.
 func (ix *Index) owningGeneration() *Generation {
 	if g := ix.Newest(); g.replacement && g.Schema.Temporary {
 		return g

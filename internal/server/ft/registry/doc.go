@@ -3,21 +3,23 @@
 //
 // # Indexing
 //
-// The [Registry] is a keyspace listener. When a key of database 0 changes, the Registry finds the indexes that cover
-// the key in a radix tree of prefixes, and reindexes the key synchronously, under its shard lock. Keys that existed
-// before an index was created are indexed by a backfill, which scans the keyspace in the background.
+// The [Registry] is a keyspace listener. When a key of database 0 changes, the Registry looks up the key in a radix
+// tree of prefixes to find the indexes that cover it. It then reindexes the key synchronously, under the key's shard
+// lock. Keys that existed before an index was created are indexed by a backfill, which scans the keyspace in the
+// background.
 //
 // # Generations
 //
 // An [Index] has one or more generations. A [Generation] is an inverted index built under one schema. A schema change
-// creates a new generation and backfills it while the old generation continues to serve queries. The cutover then
-// retires the old generation. Generations are reference counted, so background queries can outlive a cutover or a drop.
+// creates a new generation and backfills it while the old generation continues to serve queries. Queries then switch to
+// the new generation (the cutover), and the old one is retired. Generations are reference counted, so background
+// queries can outlive a cutover or a drop.
 //
 // # Definitions
 //
-// An index is defined by the commands that created it, in a canonical form (canonical.go). These commands are what RDB
-// files, the AOF and replicas receive (persist.go). In a cluster each definition also has a version (versions.go), so
-// that newer definitions from other nodes can replace older ones (install.go).
+// An index is defined by the commands that created it, in a canonical form (canonical.go). RDB files, the AOF and
+// replicas receive these commands (persist.go). In a cluster each definition also has a version (versions.go), so that
+// newer definitions from other nodes can replace older ones (install.go).
 //
 // # Locking
 //

@@ -12,8 +12,8 @@ type failures struct {
 	mu     sync.Mutex
 	last   Failure
 	fields map[string]Failure // by field name
-	// writtenKeys holds the keys that failed on a client's write during the scan of existing keys (the backfill), so
-	// that the scan does not count them again.
+	// writtenKeys holds the keys that a client wrote, and that could not be indexed, while the background scan of
+	// existing keys (the backfill) was running. The backfill does not count these keys a second time.
 	writtenKeys map[string]bool
 }
 

@@ -28,10 +28,10 @@ type Generation struct {
 	failures     *failures
 	vectors      *background.Workers
 	matchers     matcherPool
-	writes       keyspace.SeqLock // held by writers; see Snapshot
+	writes       keyspace.SeqLock // held by commands while they change documents; see Snapshot
 	replacement  bool             // created by FT.CREATE ... REPLACE, and invisible to queries until the cutover
 	rebuildStart time.Time        // start of the rebuild after a data load; zero if a command created the generation
-	abandoned    bool             // will never be complete or serve queries; see abandon
+	abandoned    bool             // its backfill ran out of memory, so it will never serve queries; see abandon
 
 	backfill     *backfill    // the backfill in progress, or nil
 	refs         atomic.Int64 // one per Retain, plus one until the generation is discarded
@@ -91,7 +91,8 @@ func (g *Generation) retire() {
 	if g.backfill != nil {
 		delete(g.backfill.generations, g)
 	}
-	g.Core.SetAccount(nil) // do not wait for running queries: the next write may need this memory
+	// stop counting the memory now, although queries may still use it, so that maxmemory does not reject the next write
+	g.Core.SetAccount(nil)
 	g.Release()
 }
 

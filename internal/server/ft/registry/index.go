@@ -16,11 +16,12 @@ import (
 //
 // Non-atomic fields are read with the global lock (gate) held and written with the gate held exclusively.
 type Index struct {
-	Name          string
-	Aliases       []string
-	treePrefixes  []string                 // the prefixes under which the index is in Registry.prefixes
-	definition    [][][]byte               // the canonical FT.CREATE, followed by any FT.ALTER commands
-	previous      [][][]byte               // the old definition, while a REPLACE is in progress; otherwise nil
+	Name         string
+	Aliases      []string
+	treePrefixes []string   // the prefixes under which the index is in Registry.prefixes
+	definition   [][][]byte // the canonical FT.CREATE, followed by any FT.ALTER commands
+	// The old definition while an FT.CREATE ... REPLACE is in progress; otherwise nil.
+	previous      [][][]byte
 	generations   []*Generation            // oldest first; see Current and Newest
 	retired       []*Generation            // superseded generations that queries still use
 	observer      atomic.Pointer[Observer] // nil if there is none
@@ -30,12 +31,12 @@ type Index struct {
 	dialects      atomic.Uint32 // bit set of the query dialects used
 	lastUse       atomic.Int64  // in Unix milliseconds; only for a temporary index
 	panics        panicLog
-	account       *index.Account // receives the memory use of the generations
+	account       *index.Account // tracks the memory of the generations; shared by all indexes
 	vectors       *background.Workers
-	operations    *index.OperationCounts // receives the indexing counts of the generations
+	operations    *index.OperationCounts // counts the indexed fields; shared by all indexes
 
-	// skipsInitialScan is set if the index was created with SKIPINITIALSCAN. indexedSkippedKeys is set if a later scan
-	// of the keyspace may have indexed the skipped keys.
+	// skipsInitialScan is set if the index was created with SKIPINITIALSCAN. indexedSkippedKeys is set if such an index
+	// has since scanned the keyspace anyway, as after FT.ALTER, and so may contain the keys that it had skipped.
 	skipsInitialScan, indexedSkippedKeys bool
 
 	commandBytes, aliasBytes int // see definitionBytes
@@ -56,8 +57,8 @@ func (ix *Index) drop() {
 	ix.retired, ix.generations = nil, nil
 }
 
-// update reindexes a changed key in one generation. Failures are recorded only for the newest generation. The
-// generations share their counters, so a failure would otherwise be counted more than once.
+// update reindexes a changed key in one generation. Generations can share their failure counters, so a failure is
+// recorded only for the newest generation, to avoid counting it more than once.
 func (ix *Index) update(g *Generation, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	if err := g.update(w, db, k); err != nil && g == ix.Newest() {
 		g.failures.record(g, k.Name, err, false)

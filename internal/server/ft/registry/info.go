@@ -15,7 +15,7 @@ type Info struct {
 	IndexingTime time.Duration // total time spent indexing documents
 	Progress     float64       // fraction of the keys scanned, from 0 to 1
 	Backfilling  bool          // the existing keys are still being indexed
-	Failures     []Failure     // for the whole index, followed by one per field of the schema
+	Failures     []Failure     // element 0 is for the whole index, and element 1+i for field i of the schema
 }
 
 // Info returns the statistics of g, one version of the index. The memory figures cover all versions. The caller must

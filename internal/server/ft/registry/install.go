@@ -12,9 +12,9 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// install replaces this node's definition of an index, alias or dictionary with an entry from another node's catalog.
-// It never deletes documents, because they may have been written after a drop that this node missed. The caller must
-// hold the global lock (gate) exclusively.
+// install replaces this node's definition of an index, alias or dictionary with an entry from another node's catalog
+// (its set of versioned definitions). If the entry drops an index, the documents are kept: this node learns of the drop
+// late, so clients may have written them after the drop. The caller must hold the global lock (gate) exclusively.
 func (r *Registry) install(e *catalog.Entry) (err error) {
 	r.StampUnversioned()
 	switch {
@@ -110,16 +110,17 @@ func (r *Registry) installIndex(e *catalog.Entry) error {
 			r.reindex(ix)
 		}
 	}
-	// The index is complete on the other nodes, so clients would mistake a partial result from this node for a full
-	// one. Use a rebuild instead of a plain backfill, because queries wait for a rebuild.
+	// The index is complete on the other nodes, so clients would mistake an incomplete result from this node for a full
+	// one. Queries do not wait while a newly created index scans the existing keys, but they do wait for a rebuild, so
+	// start a rebuild.
 	if ix != old && !e.Backfilling && ix.Current().backfill != nil {
 		r.rebuild([]*Index{ix})
 	}
 	return nil
 }
 
-// recreate creates an index in place of oldIndex, which may be nil. The aliases are kept, because they are versioned
-// separately.
+// recreate creates an index in place of oldIndex, which may be nil. The aliases of oldIndex move to the new index,
+// because each alias has its own catalog entry, which has not changed.
 func (r *Registry) recreate(oldIndex *Index, create [][]byte) error {
 	var aliases []string
 	if oldIndex != nil {

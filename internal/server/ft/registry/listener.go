@@ -38,13 +38,15 @@ func (r *Registry) updateIndex(ix *Index, w *keyspace.Worker, db *keyspace.DB, k
 			ix.update(g, w, db, k)
 		}
 	}
-	if o := ix.Observer(); o != nil { // last, so that a search started after the notification sees the change
+	// Notify the observer last, so that a search started after the notification sees the change.
+	if o := ix.Observer(); o != nil {
 		o.DocumentChanged(w, db, k)
 	}
 }
 
 // RemoveExpiredDocuments removes one batch of expired keys and hash fields from an index. One batch is usually enough
-// to remove them all. The keyspace itself may delete them later. The caller must hold the gate.
+// to remove them all. Only the index changes; the keys and fields stay in the keyspace until normal expiration deletes
+// them. The caller must hold the gate.
 func (r *Registry) RemoveExpiredDocuments(ix *Index, w *keyspace.Worker) {
 	for _, g := range ix.generations {
 		g.removeExpired(w, r.Space.DB(0))
@@ -62,13 +64,14 @@ func (g *Generation) removeExpired(w *keyspace.Worker, db *keyspace.DB) {
 	}
 }
 
-// RemoveAllExpired removes all keys and hash fields that have expired by now from the generation. A background Viewer
-// releases the gate between batches.
+// RemoveAllExpired removes all keys and hash fields that have expired by now from the generation. If v belongs to a
+// background query, the gate is released between batches.
 func (g *Generation) RemoveAllExpired(v *document.Viewer) {
 	began := int64(math.MaxInt64)
 	for more := g.Core.HasExpired(v.Space().Now().UnixMilli()); more; {
 		v.WithGate(func() {
-			// Keep the time fixed. Otherwise the loop would not end while keys expire continuously.
+			// Keep the time of the first batch as the cutoff. Otherwise the loop would never end if keys expired
+			// continuously.
 			began = min(began, v.ElementExpiryTime())
 			more = !g.dropped && g.Core.HasExpired(began)
 			if more {
@@ -105,7 +108,7 @@ func (r *Registry) clear() {
 	}
 	r.indexes = nil
 	clear(r.byName)
-	r.MeasureMemory() // do not wait for the cron: the next write may need the freed memory
+	r.MeasureMemory() // update used_memory now instead of in the cron, so that maxmemory does not reject the next write
 	r.Owner.IndexesDropped()
 	r.updateListening()
 }

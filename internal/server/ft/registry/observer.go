@@ -10,8 +10,8 @@ type Observer interface {
 	// Tick is called on each cron tick, with the global lock (gate) held.
 	Tick()
 
-	// End is called with the gate held exclusively when the index is dropped, replaced or rebuilt. The reason is a text
-	// for clients. End must remove the Observer from the index.
+	// End is called with the gate held exclusively when the index is dropped, replaced or rebuilt. reason is a message
+	// to send to clients. End must remove the Observer from the index.
 	End(reason string)
 
 	// Bytes returns the memory that the Observer uses, which counts as memory of the index.
@@ -26,8 +26,8 @@ func (ix *Index) Observer() Observer {
 	return nil
 }
 
-// SetObserver replaces the observer of the index; nil removes it. Callers must serialize their calls. Use MarkActive
-// when the index gets its first observer.
+// SetObserver replaces the observer of the index; nil removes it. Callers must serialize their calls. If the index had
+// no observer, the caller must also call MarkActive, so that Tick is called.
 func (ix *Index) SetObserver(o Observer) {
 	if o == nil {
 		ix.observer.Store(nil)

@@ -13,10 +13,10 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// A panic during indexing fails one document or one index, but never the process. Indexing is repeated at every start
-// and on every replica, so a crash would be repeated too. Package index determines whether the document or the whole
-// index fails. This file reports the panic in the log, in FT.INFO and in the metrics. It also turns a panic in a query
-// into an error reply.
+// A panic during indexing makes one document or one index fail, but never ends the process. The same documents are
+// indexed at every start and on every replica, so a crash would recur on each of them. Package index decides whether
+// only the document or the whole index fails. This file reports the panic in the log, in FT.INFO and in the metrics. It
+// also turns a panic in a query into an error reply.
 
 // maxLoggedPanics limits how many single-document panics are logged per index. A client could cause such a panic with
 // every write, and each log entry has a stack trace.
@@ -29,7 +29,7 @@ type panicLog struct {
 	count  atomic.Int64
 }
 
-// write logs a panic with its consequence.
+// write logs a panic. consequence describes its effect on the index.
 func (l *panicLog) write(consequence string, p *crash.Panic) {
 	l.engine.Log.Warningf("Search: index %q: %s. Please report this bug: %v\n%s", l.index, consequence, p.Reason,
 		p.Stack)
@@ -82,7 +82,8 @@ func (g *Generation) reportPanic(key []byte, err error) {
 // error. It must be called directly by a defer statement. indexName is used in the log, and may be "".
 func (r *Registry) RecoverReply(out *resp.Writer, startOffset int, indexName string) {
 	if reason := recover(); reason != nil {
-		if _, fatal := reason.(keyspace.ScopeViolation); fatal { // tests must not mistake this for an error reply
+		// A failed assertion must crash the server, so that tests notice it.
+		if _, fatal := reason.(keyspace.ScopeViolation); fatal {
 			panic(reason)
 		}
 		r.logQueryPanic(indexName, reason)
@@ -99,7 +100,8 @@ func (r *Registry) logQueryPanic(index string, reason any) {
 		reason, index, debug.Stack())
 }
 
-// CatchPanic calls f and returns its error. If f panics, CatchPanic logs the panic and returns an error for clients.
+// CatchPanic calls f and returns its error. If f panics, CatchPanic logs the panic and returns an error whose text can
+// be sent to the client.
 func (r *Registry) CatchPanic(ix *Index, f func() error) (err error) {
 	defer func() {
 		if reason := recover(); reason != nil {

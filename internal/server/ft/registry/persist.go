@@ -17,13 +17,13 @@ import (
 // An index is persisted as the commands that define it. In an RDB file each definition is an aux field, which servers
 // without search ignore. After the keys are loaded, a background scan (the backfill) rebuilds the index.
 //
-// The slow parts of a rebuild are analyzing text and constructing HNSW graphs. So an RDB file also contains the
-// segments and graphs, as chunks in aux fields after the keys:
+// The slow parts of a rebuild are analyzing text and constructing HNSW graphs. To avoid them, an RDB file also contains
+// the segments of the inverted index and the graphs. These are split into chunks, which are stored in aux fields:
 //
 //	index name, NUL, field name,    NUL, chunk of the field's HNSW graph
 //	index name, NUL, segmentsField, NUL, chunk of the segments
 //
-// The chunks are written after the keys, so they are not a consistent snapshot of the keys. That is harmless: the
+// The chunks are written after the keys, so they may reflect a later state than the saved keys. That is harmless: the
 // backfill reindexes every document and vector that does not match its key.
 
 // Definitions returns one definition for each index, with its synonyms and aliases, and one for each dictionary. A
@@ -98,7 +98,7 @@ func (r *Registry) SaveContents() iter.Seq[[]byte] {
 // chunkHeader returns the prefix of the persisted chunks of a field.
 func chunkHeader(index, field string) string { return index + "\x00" + field + "\x00" }
 
-// segmentsField takes the place of the field name in the chunks of segments.
+// segmentsField is the field name in the header of a chunk that holds segments instead of a graph.
 const segmentsField = "\xFFlists"
 
 // LoadContents keeps a chunk that SaveContents wrote to an RDB file, for use by the next Rebuild. The caller must hold

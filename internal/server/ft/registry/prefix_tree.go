@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// prefixTree is a radix tree that maps key prefixes to indexes. A write walks the tree along its key, so indexes that
-// do not cover the key add no cost. The zero value is an empty tree.
+// prefixTree is a radix tree that maps key prefixes to indexes. When a key is written, only the path that spells the
+// key is visited, so indexes that do not cover the key add no cost. The zero value is an empty tree.
 type prefixTree struct {
 	label      string // label of the edge from the parent
 	indexes    []*Index
@@ -87,7 +87,7 @@ func (t *prefixTree) update(ix *Index) {
 	slices.Sort(all)
 	ix.treePrefixes = nil
 	for _, prefix := range all {
-		// Skip a prefix that extends another prefix, so that a key reaches the index only once.
+		// Skip a prefix that extends another prefix of the same index, so that a lookup finds the index only once.
 		if n := len(ix.treePrefixes); n == 0 || !strings.HasPrefix(prefix, ix.treePrefixes[n-1]) {
 			ix.treePrefixes = append(ix.treePrefixes, prefix)
 			t.add(prefix, ix)

@@ -23,15 +23,17 @@ type Registry struct {
 	dictionaries    dictionaries
 	dictionaryBytes int64
 
-	loadedChunks map[string][][]byte // persisted segments and graphs of the RDB file being loaded, by chunk header
-	// holds one worker, so that only one scan of existing keys (backfill) runs at a time
+	loadedChunks map[string][][]byte // segments and HNSW graphs from the RDB file being loaded, keyed by chunkHeader
+	// backfillWorker holds the one keyspace worker with which existing keys are scanned and indexed (a backfill). A
+	// backfill takes the worker out of the channel, so only one runs at a time.
 	backfillWorker chan *keyspace.Worker
 	nextBackfill   *backfill // the backfill that waits for that worker, or nil
 	expiry         expiry    // expiry times of temporary indexes
 	active         activeSet
 
-	memory        atomic.Int64  // bytes of definitions, dictionaries and observers, as last measured by the cron
-	measuredBytes atomic.Int64  // the part of r.memory that is due to the dictionaries and the catalog
+	// Bytes of definitions, dictionaries and FT.WATCH observers, as last measured by the cron.
+	memory        atomic.Int64
+	measuredBytes atomic.Int64  // the part of r.memory that is used by r.dictionaries and r.catalog
 	account       index.Account // memory of the index contents, always up to date
 
 	// Used only in cluster mode:
@@ -40,13 +42,14 @@ type Registry struct {
 	detached bool                     // the node has left its cluster, and logDetached has yet to run
 }
 
-// Owner receives the events of a Registry that concern cursors and other cluster nodes. Its methods must not block.
+// Owner is the subsystem that contains a Registry. It is notified of events that affect cursors or other cluster nodes,
+// which the Registry does not manage. Its methods must not block.
 type Owner interface {
 	// IndexesDropped is called with the gate held exclusively after indexes were dropped.
 	IndexesDropped()
 
-	// CutoverPending is called when the new index of an FT.CREATE ... REPLACE may be complete on this node, and waits
-	// for the other nodes.
+	// CutoverPending is called when this node may have finished building the new index of an FT.CREATE ... REPLACE. The
+	// Owner must switch to the new index once the other nodes have finished too.
 	CutoverPending()
 
 	// ExpireInCluster is called for temporary indexes that have expired on this node, if other masters also serve

@@ -9,15 +9,15 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// FT.CREATE index REPLACE ... redefines an index without downtime. A new generation (version) of the index is built in
-// the background by a backfill. The old generation serves all queries until the switch to the new one, the cutover.
-// Files and replicas receive the new definition immediately, because a server that starts from them has no old
-// generation to serve.
+// FT.CREATE index REPLACE ... redefines an index without downtime. A new generation (version) of the index is built by
+// a background scan of the keys (a backfill). The old generation serves all queries until the switch to the new one,
+// which is called the cutover. RDB files, the AOF and replicas receive the new definition immediately. A server that
+// loads them must build the index from scratch anyway, so it has no use for the old definition.
 //
 // In a cluster, each node builds its own replacement. The cutover waits for all nodes, including replicas, since any
 // replica may become a master. Each node checks the progress of the others, and cuts over soon after the last one has
-// finished. While only some nodes have cut over, their checksums differ and queries are retried, so no reply mixes the
-// two indexes.
+// finished. While only some nodes have cut over, the nodes report different values of Index.Checksum. A query that
+// finds such a difference is retried, so no reply mixes results from the old and the new index.
 
 const errReplaceSkipScan = "SEARCH_PARSE_ARGS REPLACE cannot be used with SKIPINITIALSCAN, which would leave the " +
 	"index empty"
@@ -50,7 +50,8 @@ func (r *Registry) replace(ix *Index, definition [][]byte, sch *schema.Schema) e
 	}
 	ix.definition = [][][]byte{definition}
 	ix.measureCommands()
-	ix.lastUse.Store(r.Space.Now().UnixMilli()) // the index may become temporary with this definition
+	// Start the idle time now, in case the new definition makes the index temporary.
+	ix.lastUse.Store(r.Space.Now().UnixMilli())
 	r.expiry.schedule(sch)
 	r.addGeneration(ix, g)
 	return nil

@@ -13,9 +13,10 @@ import (
 // these changes one by one. So the snapshot is taken while no such writer is in progress:
 //
 //   - Some writers hold the global lock (gate) exclusively. The snapshot is taken with the gate held, so it cannot
-//     overlap with them. A query issued by such a writer itself sees the writer's earlier changes.
-//   - Any other writer holds the sequence lock g.writes from its first change until it unlocks its keys. If that lock
-//     is held, Snapshot locks all shards, and so waits for the writer.
+//     overlap with them. If such a writer runs the query itself, as a script can, the query sees the writer's earlier
+//     changes.
+//   - Any other writer holds the sequence lock g.writes from its first change until it unlocks its keys. If g.writes is
+//     held, Snapshot locks all keyspace shards, which makes it wait until the writer has unlocked its keys.
 func (g *Generation) Snapshot(v *document.Viewer, keys [][]byte) (snapshot *index.Snapshot) {
 	v.WithGate(func() {
 		if version, ok := g.writes.BeginRead(); ok {

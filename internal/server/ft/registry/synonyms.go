@@ -53,7 +53,8 @@ func toStrings(words [][]byte) []string {
 // reindex adds all keys to the newest generation again, after its synonyms have changed.
 func (r *Registry) reindex(ix *Index) {
 	g := ix.Newest()
-	if g.backfill != nil { // the running scan has indexed some keys with the old synonyms
+	// The running scan has indexed some keys with the old synonyms, so leave it and start a new one.
+	if g.backfill != nil {
 		delete(g.backfill.generations, g)
 	}
 	r.startBackfill(map[*Generation]*Index{g: ix})

@@ -20,8 +20,9 @@ import (
 // exclusively, or by the cron with the gate held.
 type expiry struct {
 	next int64 // no index expires before this time, so the cron can skip the check
-	// resetTime is the time when the data was loaded, or when this server was last seen to be a replica. Earlier uses
-	// are unknown, so every index counts as used at that time. It is atomic because commands read it too.
+	// resetTime is the time when the data was loaded, or when this server was last seen to be a replica. This server
+	// does not know when an index was used before that time, so it treats every index as used at resetTime. The field
+	// is atomic because commands read it while the cron writes it.
 	resetTime atomic.Int64
 }
 
@@ -38,8 +39,10 @@ func (x *expiry) schedule(sch *schema.Schema) {
 // IsTemporary reports whether the index was created with TEMPORARY.
 func (ix *Index) IsTemporary() bool { return ix.Newest().Schema.Temporary }
 
-// OwnsDocuments reports whether dropping the index deletes its documents even without DD. That is true of a temporary
-// index, unless the index may contain keys that SKIPINITIALSCAN had excluded. Those keys were never temporary.
+// OwnsDocuments reports whether FT.DROPINDEX deletes the documents of the index even without the DD option. That is
+// true of a temporary index, with one exception. An index created with SKIPINITIALSCAN may later have indexed the keys
+// that it had skipped, as after a restart. Those keys were never meant to be temporary, so such an index does not own
+// its documents.
 func (ix *Index) OwnsDocuments() bool { return ix.IsTemporary() && !ix.indexedSkippedKeys }
 
 // NoteUse counts a use of the index and restarts its idle time. The caller must hold the gate.

@@ -11,18 +11,18 @@ import (
 	"vermilion/internal/search/catalog"
 )
 
-// In a cluster, each index (with its synonyms), alias and dictionary has a version; see package catalog. This file
-// keeps the versions consistent with the local definitions. Functions that only read require the global lock (gate) in
-// shared mode, and all others require it exclusively.
+// In a cluster, each index (with its synonyms), alias and dictionary has a version, which is stored in the node's
+// catalog; see package catalog. This file keeps the versions consistent with the local definitions. Functions that only
+// read require the global lock (gate) in shared mode, and all others require it exclusively.
 //
 // Every change to a definition calls Registry.touch. When the command ends, Commit gives each touched name a new stamp,
-// which consists of a version and a tombstone flag. The stamps are propagated to the AOF and the replicas after the
-// command:
+// which consists of a version and a tombstone flag. The command is then propagated to the AOF and the replicas,
+// followed by an internal command (a catalog record) that carries the stamps:
 //
 //	FT.ALTER i SCHEMA ADD n NUMERIC
 //	_FT.APPLY STAMP i <version> <flags> ""
 //
-// Snapshots contain the same records after the definitions. Outside a cluster there are no versions and no such
+// RDB snapshots contain the same records after the definitions. Outside a cluster there are no versions and no such
 // records.
 
 // ApplyCommand is the name of the internal command that carries catalog records.
@@ -35,7 +35,8 @@ func (r *Registry) touch(k catalog.Key) {
 	}
 }
 
-// touchName is like touch for an index or alias. It also marks the index as active, so that the cron measures it.
+// touchName is like touch for an index or alias. It also marks the index as active, so that the cron measures its
+// memory again.
 func (r *Registry) touchName(name string) {
 	r.touch(catalog.Key{Name: name})
 	if ix := r.byName[name]; ix != nil {
@@ -146,9 +147,13 @@ func (r *Registry) entry(k catalog.Key, stamp catalog.Stamp) catalog.Entry {
 	return e
 }
 
-// OwnershipChanged adjusts the catalog after this node has gained slots or left its cluster. An earlier flush or drop
-// on this node must not remove the indexes that cover the new slots, or those of a cluster that the node joins later.
-// The caller must hold the gate exclusively.
+// OwnershipChanged adjusts the catalog after this node has gained slots or left its cluster. The caller must hold the
+// gate exclusively.
+//
+// The catalog records FLUSHALL commands and dropped definitions, so that they can take effect on other nodes. After
+// gaining slots, the node withdraws its FLUSHALL, which must not remove the indexes that cover the new keys. After
+// leaving its cluster, the node discards its tombstones, which must not remove the indexes of a cluster that it joins
+// later.
 func (r *Registry) OwnershipChanged(gainedSlots, leftCluster bool) {
 	if gainedSlots { // an earlier FLUSHALL did not apply to the keys of the new slots
 		r.catalog.WithdrawVote()
@@ -175,7 +180,7 @@ func (r *Registry) logDetached(w *keyspace.Worker) {
 	}
 }
 
-// stampsPerRecord keeps the records of a snapshot small.
+// stampsPerRecord is the maximum number of stamps in one catalog record of a snapshot.
 const stampsPerRecord = 256
 
 // catalogRecords returns the commands that restore the catalog. They must run after the definitions are restored.
@@ -237,7 +242,9 @@ func (r *Registry) restoreStamp(k catalog.Key, stamp catalog.Stamp) {
 	case r.isDefined(k) != stamp.Dropped:
 		r.catalog.Set(k, stamp)
 		delete(r.touched, k)
-	case !stamp.Dropped: // the definition was corrupt, and its absence must not be taken for a drop
+	case !stamp.Dropped:
+		// The definition could not be restored. With a nonzero horizon, other nodes could assume that this node had
+		// dropped the definition and discarded the tombstone, so reset the horizon.
 		r.catalog.SetHorizon(0)
 	}
 }

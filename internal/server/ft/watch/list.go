@@ -34,8 +34,8 @@ func (m *Manager) setWatches(ix *registry.Index, all []*watch) {
 	ix.SetObserver(&list{manager: m, index: ix, watches: all})
 }
 
-// removeWatches removes the watches for which shouldRemove returns true, and stops their relays. Manager.mu must be
-// held.
+// removeWatches removes the watches for which shouldRemove returns true. For a cluster-wide watch, it also stops the
+// relay that receives events from the masters. Manager.mu must be held.
 func (m *Manager) removeWatches(ix *registry.Index, shouldRemove func(w *watch) bool) {
 	m.setWatches(ix, slices.DeleteFunc(slices.Clone(watchesOf(ix)), func(w *watch) bool {
 		remove := shouldRemove(w)

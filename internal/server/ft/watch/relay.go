@@ -26,10 +26,10 @@ type relay struct {
 	command []byte             // the RESP-encoded FT.WATCH for the masters
 	keys    map[string]*keySet // matching keys by master ID; guarded by watch.mu
 
-	ctx    context.Context
-	cancel context.CancelFunc      // called when the watch ends or has no subscribers left
-	links  map[string]*listen.Link // connections by master ID; accessed only by relay.start and later relay.run
-	lost   chan *listen.Link       // receives the connections that have ended
+	ctx          context.Context
+	cancel       context.CancelFunc      // called when the watch ends or has no subscribers left
+	links        map[string]*listen.Link // connections by master ID; accessed only by relay.start and later relay.run
+	disconnected chan *listen.Link       // receives each connection that has ended, so that relay.run can reconnect
 }
 
 // newRelay returns the relay for a watch. argv is the client's FT.WATCH command.
@@ -37,7 +37,7 @@ func (m *Manager) newRelay(w *watch, argv [][]byte) *relay {
 	dialect := [][]byte{[]byte("DIALECT"), strconv.AppendInt(nil, int64(w.Dialect), 10)}
 	r := &relay{
 		manager: m, watch: w, command: resp.AppendCommandArgs(nil, slices.Concat(argv, dialect)),
-		keys: map[string]*keySet{}, links: map[string]*listen.Link{}, lost: make(chan *listen.Link),
+		keys: map[string]*keySet{}, links: map[string]*listen.Link{}, disconnected: make(chan *listen.Link),
 	}
 	r.ctx, r.cancel = context.WithCancel(m.peers.Context())
 	return r
@@ -61,7 +61,7 @@ func (r *relay) run() {
 		select {
 		case <-r.ctx.Done():
 			return
-		case lost := <-r.lost:
+		case lost := <-r.disconnected:
 			maps.DeleteFunc(r.links, func(_ string, l *listen.Link) bool { return l == lost })
 		case <-time.After(relayCheckPeriod):
 		}
@@ -72,8 +72,8 @@ func (r *relay) run() {
 }
 
 // connect subscribes to each master that has no connection yet. It discards the keys of former masters only after all
-// current masters are connected. By then the new masters have reported the same documents, so subscribers see no
-// change.
+// current masters are connected. By then the nodes that took over have reported the same keys, so subscribers receive
+// no spurious unmatch events.
 func (r *relay) connect() error {
 	all, err := r.manager.peers.Masters()
 	if err != nil {
@@ -153,7 +153,7 @@ func (r *relay) receive(id string, l *listen.Link) {
 		r.watch.mu.Unlock()
 	}
 	select {
-	case r.lost <- l:
+	case r.disconnected <- l:
 	case <-r.ctx.Done():
 	}
 }

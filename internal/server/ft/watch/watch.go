@@ -68,7 +68,8 @@ type watch struct {
 
 	mu   sync.Mutex // guards the following fields
 	keys keySet     // matching keys
-	// match results of the keys changed during the initial search; nil once the watch has started
+	// pending records, for each key that changed during the initial search, whether the key now matches. It is nil once
+	// the watch has started.
 	pending map[string]bool
 }
 
@@ -105,7 +106,8 @@ func (m *Manager) Subscribe(
 	go func() {
 		defer crash.GuardIndex(ix.Name)
 		defer g.Release()
-		if w.relay == nil { // waiting for other nodes while holding a worker could deadlock
+		// A cluster-wide watch takes no worker: holding one while it waits for other nodes could deadlock.
+		if w.relay == nil {
 			worker := <-m.workers
 			defer func() { m.workers <- worker }()
 		}
@@ -290,14 +292,15 @@ func (m *Manager) mayWatch(u *acl.User, name string) bool {
 			return u.AllowsPrefixes(watchRow, argv, 0, ix.Prefixes(), acl.Read)
 		}
 	}
-	return true // the watch has just ended
+	return true // the watch has just ended, so there is nothing left to protect
 }
 
 // errTooCostly is the reason that endCostly sends to subscribers.
 const errTooCostly = "The query takes too much work to be compared with each change"
 
-// endCostly ends a watch whose query has exceeded its work limit on a document. Merely skipping the document would
-// leave the subscribers with a wrong result. The cron removes the watch once its subscribers are gone.
+// endCostly ends a watch because testing one document against its query has exceeded the work limit. Merely skipping
+// the document would leave the subscribers with a wrong result. The cron removes the watch once its subscribers are
+// gone.
 func (m *Manager) endCostly(w *watch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
