@@ -46,11 +46,17 @@ func measureApps(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		line += "--:|--:|--:|--:|"
 	}
 	fmt.Fprintf(w, "\n## Application workloads\n\n"+
-		"Command sequences of job queues, caches and similar applications, with c concurrent workers. "+
-		"Medians of %d rounds of %d operations; most operations consist of several commands. The us "+
-		"columns are the server's CPU time per operation in microseconds, and p50 and p99 are the latency "+
-		"of one operation. The servers use their default settings, without persistence. The ratios "+
-		"compare our CPU time and our p50 with the other server's.\n\n"+
+		"Command sequences of job queues, caches and similar applications, with c concurrent workers. Medians of %d "+
+		"rounds of %d operations; most operations consist of several commands. The us columns are the server's CPU "+
+		"time per operation in microseconds, and p50 and p99 are the latency of one operation. The servers use "+
+		"their default settings, without persistence. The ratios compare our CPU time and our p50 with the other "+
+		"server's. BullMQ, Sidekiq and Celery send the commands of those job queues, and Sidekiq_schedule adds "+
+		"Sidekiq's scheduled jobs and heartbeat. The sessions row opens a connection, reads and writes a web "+
+		"session, and disconnects. The cache_with_tags row caches three pages, records their keys in a set, and "+
+		"invalidates them together. The limit rows are rate limiters: limit_by_script is a Lua script, and "+
+		"limit_by_window is a sliding window in a sorted set. The leaderboard row updates and ranks scores in a "+
+		"sorted set. The chat rows deliver messages with Pub/Sub (chat_by_channel) or a blocking XREAD "+
+		"(chat_by_stream). The work_group row is a job queue on a stream consumer group.\n\n"+
 		"%s\n%s\n%s",
 		s.rounds, n, head, line, rows)
 	return nil

@@ -80,11 +80,11 @@ func measureDialogs(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	}
 	if t.rows != "" {
 		fmt.Fprintf(w, "\n## Blocking commands and transactions\n\n"+
-			"Medians of %d rounds of %d exchanges, with one core for the server. In BLPOP_hand-over, one "+
-			"client blocks and a second client pushes an element. In MULTI_EXEC_of_10, a client sends MULTI, "+
-			"ten commands and EXEC in one write. The us columns are the server's CPU time per exchange in "+
-			"microseconds, and the ratio is ours / baseline. A latency is the time in which all 50 "+
-			"participants complete one exchange each.\n\n"+
+			"Medians of %d rounds of %d exchanges, with one core for the server. In BLPOP_hand-over, one client "+
+			"blocks and a second client pushes an element. In MULTI_EXEC_of_10, a client sends MULTI, ten commands "+
+			"and EXEC in one write. The us columns are the server's CPU time per exchange in microseconds, and the "+
+			"ratio is ours / baseline. Latency is measured per batch: it is the time until each of the 50 clients, "+
+			"or pairs of clients, has finished one exchange.\n\n"+
 			"%s%s",
 			s.rounds, n, t.head, t.rows)
 	}

@@ -91,10 +91,12 @@ func measureLarge(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	}
 	if rows != "" {
 		fmt.Fprintf(w, "\n## Latency with very large data sets\n\n"+
-			"Maximum latency in milliseconds of a GET that a second client sends every %.1f ms, while the "+
-			"server processes 20 million keys or one collection of 10 million elements, and for %.0f s "+
-			"afterward. Time during which a CPU core was stalled is excluded. The results are from a single "+
-			"round.\n\n"+
+			"Maximum latency in milliseconds of a GET that a second client sends every %.1f ms, while the server "+
+			"processes 20 million keys or one collection of 10 million elements, and for %.0f s afterward. Pauses "+
+			"of a whole CPU core, such as those that a hypervisor imposes, are subtracted. A watchdog thread on "+
+			"each core detects them by waking up late. Each row names the data and the operation: load writes the "+
+			"data with commands, save is a background save, full sync sends a snapshot as for a new replica, and "+
+			"expiry lets a copy of the collection expire. The results are from a single round.\n\n"+
 			"| row | ours | baseline |\n"+
 			"|---|--:|--:|\n%s",
 			ms(probeInterval), cooldown.Seconds(), rows)

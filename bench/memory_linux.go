@@ -94,9 +94,9 @@ func measureMemory(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	}
 	if rows != "" {
 		fmt.Fprintf(w, "\n## Memory per element\n\n"+
-			"Each row adds %d elements to a new server. The columns show the growth of `used_memory` and of "+
-			"the resident set size (RSS), in bytes per element. The numbers in a row name are sizes in bytes, "+
-			"except for counts of fields.\n\n"+
+			"Each row adds %d elements to a new server. The columns show the growth of `used_memory` and of the "+
+			"resident set size (RSS), in bytes per element. The numbers in a row name are sizes in bytes, except "+
+			"for counts of fields. For example, 12+16 is a hash field with a 12-byte name and a 16-byte value.\n\n"+
 			"| element | ours used | baseline used | **ratio** | ours RSS | baseline RSS | **ratio** |\n"+
 			"|---|--:|--:|--:|--:|--:|--:|\n%s",
 			n, rows)

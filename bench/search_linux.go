@@ -113,13 +113,17 @@ func measureSearch(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	}
 	data := newSearchData(n)
 	fmt.Fprintf(w, "\n## Search\n\n"+
-		"The index covers %d hashes, each with a text of 20 words, a tag and a number; %d of them also "+
-		"have a vector of %d dimensions. One client runs %d searches of each kind, with 10 results per "+
-		"search. CPU is the server's CPU time per command in microseconds, including background work. The "+
-		"bytes column is the index's share of `used_memory` per document. The GET rows show the latency "+
-		"of a GET sent every %.1f ms: first on an idle server, then while %d clients search and one "+
-		"client writes, and finally while a second index of the same number of hashes also starts its "+
-		"backfill.\n\n"+
+		"The index covers %d hashes, each with a text of 20 words, a tag and a number; %d of them also have a "+
+		"vector of %d dimensions. One client runs %d searches of each kind, with 10 results per search. The HSET "+
+		"rows write the documents, and the without_index rows write them to keys that no index covers. The query "+
+		"two_common_words intersects two of the 20 most frequent words, and two_typical_words two words that rank "+
+		"between 21 and 500 in frequency. The query prefix matches a three-letter prefix, and tag and number each "+
+		"match one document in 1000. The query nearest is a KNN search, nearest_of_half is a KNN search with a "+
+		"filter that matches half of the documents, and within_radius is a vector range query. CPU is the server's "+
+		"CPU time per command in microseconds, including background work. The bytes column is the index's share of "+
+		"`used_memory` per document. The GET rows show the latency of a GET sent every %.1f ms: first on an idle "+
+		"server, then while %d clients search and one client writes, and finally under the same load while a second "+
+		"index over as many hashes is being built (its backfill).\n\n"+
 		"| row | server | CPU us | p50 ms | p99 ms | bytes |\n"+
 		"|---|---|--:|--:|--:|--:|\n",
 		n, len(data.vectors), vectorDim, queries, ms(probeInterval), len(searchRows))

@@ -67,12 +67,13 @@ func measureBackgroundFiles(w *bytes.Buffer, s settings, pair [2]oracle.Binary) 
 	if rows != "" {
 		fmt.Fprintf(w, "\n## Background saves under load\n\n"+
 			"The server holds %d keys of 16 bytes with values of 32 bytes. While it writes the file, "+
-			"redis-benchmark overwrites random keys (pipeline depth 16, 50 connections) and a second client "+
-			"sends a GET every %.1f ms. The server and any child process share one core, and the two clients "+
-			"share the other. Values are medians of %d rounds. Maximum latency is also given for the best "+
-			"round, because other activity on the machine can only increase it. Time during which a CPU core "+
-			"was stalled is excluded. Memory is resident memory, including the private pages of a forked "+
-			"child.\n\n"+
+			"redis-benchmark overwrites random keys (pipeline depth 16, 50 connections) and a second client sends a "+
+			"GET every %.1f ms. The server and any child process share one core, and the two clients share the "+
+			"other. Values are medians of %d rounds. Maximum latency is also given for the best round, because "+
+			"other activity on the machine can only increase it. Pauses of a whole CPU core, such as those that a "+
+			"hypervisor imposes, are subtracted. Memory is resident memory, including the private pages of a forked "+
+			"child. The two percentages compare the time during the save with the time before it: `SET/s during` is "+
+			"the share of the throughput that remains, and `memory during` is the growth in memory.\n\n"+
 			"| row | server | duration s | SET/s before | SET/s during | MiB before | memory during | "+
 			"p99.9 ms before | p99.9 ms during | max ms before (median / best) | "+
 			"max ms during (median / best) |\n"+
@@ -288,9 +289,9 @@ func measureFileSpeed(w *bytes.Buffer, s settings, pair [2]oracle.Binary) (err e
 		}
 	}
 	fmt.Fprintf(w, "\n## RDB save and load times\n\n"+
-		"The data set has %d keys: strings, integers with a TTL, and small hashes, lists, sets and sorted "+
-		"sets. Times are in seconds and are medians of %d rounds. The ratios are relative to the "+
-		"baseline, which runs on one core.\n\n"+
+		"The data set has %d keys: strings, integers with a TTL, and small hashes, lists, sets and sorted sets. "+
+		"Times are in seconds and are medians of %d rounds. The load row is the time to load the saved file at "+
+		"startup. The ratios are relative to the baseline, which runs on one core.\n\n"+
 		"| row | baseline | ours, one core | **ratio** | ours, two cores | **ratio** |\n"+
 		"|---|--:|--:|--:|--:|--:|\n",
 		keys, s.rounds)

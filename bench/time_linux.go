@@ -223,10 +223,13 @@ func measureTimes(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	}
 	if rows != "" {
 		fmt.Fprintf(w, "\n## Long-running commands and scripts\n\n"+
-			"Collections have %d elements of 16 bytes. The list `long` has ten times as many, and the "+
-			"collections in the `small` rows have 100 to 3000. Medians of %d rounds. Elapsed time runs from "+
-			"sending the command to receiving the last byte of the reply. CPU time is the server's, including "+
-			"background work.\n\n"+
+			"Collections have %d elements of 16 bytes. The list `long` has ten times as many. The key `few` has a "+
+			"hundredth as many, or a tenth in the SORT row. The collections in the `small` rows have 100 to 3000 "+
+			"elements. The keys `a` and `b` share half of their members, `x` and `y` are sets of integers, and `s` "+
+			"is a plain set. The key `d` is the destination or, for commands that remove data, a fresh copy of a "+
+			"collection. In a command, `K/2` stands for the middle index of the collection, and `+99` for that "+
+			"index plus 99. Medians of %d rounds. Elapsed time runs from sending the command to receiving the last "+
+			"byte of the reply. CPU time is the server's, including background work.\n\n"+
 			"| row | command | ours ms | baseline ms | **ratio** | ours CPU ms | baseline CPU ms | "+
 			"**ratio** |\n"+
 			"|---|---|--:|--:|--:|--:|--:|--:|\n%s",

@@ -133,9 +133,11 @@ func measureValues(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	}
 	fmt.Fprintf(w, "\n## Large values and many keys\n\n"+
 		"One client over TCP; medians of %d rounds. Most rows show the server's CPU time per command in "+
-		"microseconds. The MiB rows show its resident memory: once after 50 clients have each requested "+
-		"20 MB without reading the replies, and once 10 s after values of many sizes were written and "+
-		"deleted.\n\n"+
+		"microseconds. P is the pipeline depth. RENAME_set_of_300000 renames a set with that many members, and "+
+		"SET_that_evicts adds keys to a server that has reached `maxmemory`. The two MiB rows show the server's "+
+		"resident memory. MiB_for_slow_readers is measured after 50 clients have each requested 20 MB without "+
+		"reading the replies. MiB_after_all_sizes is measured 10 s after values of many sizes, from 1 to 64 KB, "+
+		"were written and deleted.\n\n"+
 		"| row |",
 		s.rounds)
 	for _, bin := range binaries {

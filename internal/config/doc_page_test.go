@@ -112,7 +112,7 @@ func valuesText(p *Param) string {
 		_, err := p.val.set([]string{"no such word"})
 		_, words, _ := strings.Cut(err.Error(), ": ")
 		if p.Kind == BitEnum {
-			return "some of " + words
+			return "one or more of " + words
 		}
 		return words
 	}
