@@ -27,9 +27,9 @@ const (
 type distribution struct {
 	shape shape
 	space uint64  // if 0, every key is 0
-	param float64 // theta or sigma
+	param float64 // the exponent theta for Zipf, or the standard deviation sigma for the normal distribution
 
-	// Constants of the method of Gray et al. ("Quickly generating billion-record synthetic databases", 1994).
+	// Constants for the Zipf generator of Gray et al. ("Quickly generating billion-record synthetic databases", 1994).
 	zetaN, alpha, eta, zeta2 float64 // zeta2 is the combined weight of keys 0 and 1
 }
 
@@ -112,7 +112,7 @@ func (d *distribution) drawZipf(r *rand.Rand) uint64 {
 	return min(k, d.space-1)
 }
 
-// putKey writes the last 12 decimal digits of key over the first 12 bytes of b.
+// putKey formats key as 12 zero-padded decimal digits into b[:12]. Any higher digits are dropped.
 func putKey(b []byte, key uint64) {
 	b = b[:12]
 	for i := len(b) - 1; i >= 0; i-- {

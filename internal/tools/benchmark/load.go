@@ -12,8 +12,8 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// load is one run of one test against one server or cluster. Its timestamps are nanoseconds since l.epoch; see
-// load.now.
+// load is one run of one test against one server or cluster. Requests are sent in batches; a batch is the group of
+// pipelined requests that a connection writes at once. Timestamps are nanoseconds since l.epoch; see load.now.
 type load struct {
 	opt     *options
 	src     *workload
@@ -23,7 +23,7 @@ type load struct {
 
 	interval      float64 // nanoseconds between batches; 0 if the rate is unlimited
 	epoch         time.Time
-	issued        atomic.Int64 // number of claimed batches
+	issued        atomic.Int64 // number of batches reserved so far by calls to claim
 	nextAllowedAt atomic.Int64 // earliest time at which --rps allows the next batch
 	workers       []*worker
 	began         int64 // start time; written before the workers run
@@ -33,7 +33,7 @@ type load struct {
 	failure atomic.Pointer[error] // the first error
 }
 
-// span is the length of a test run. If the duration is 0, the length is given as a number of requests.
+// span is the length of a test run, given as a duration or, if the time field is 0, as a number of requests.
 type span struct {
 	requests int64
 	time     time.Duration
@@ -45,11 +45,11 @@ type worker struct {
 	load *load
 	rng  *rand.Rand
 
-	mu         sync.Mutex // used only by netEngine, where several goroutines share a worker
+	mu         sync.Mutex // locked only by netEngine, the portable engine, in which several goroutines share a worker
 	latency    *hdr.Histogram
 	perCommand []*hdr.Histogram // per-command latencies of a mixed workload
 	finished   atomic.Int64
-	sumUs      atomic.Int64 // sum of the latencies of the finished requests
+	sumUs      atomic.Int64 // sum of the latencies of the finished requests, in microseconds
 	lastAt     int64        // when the last batch ended
 	_          [64]byte     // prevents false sharing between workers
 }
@@ -84,8 +84,8 @@ func newLoad(o *options, src *workload, nodes []*node, c *cluster, s span) *load
 // now returns the current time in nanoseconds since l.epoch.
 func (l *load) now() int64 { return int64(time.Since(l.epoch)) }
 
-// claim reserves the next batch. ok is false if the load is over. due is the scheduled send time if a rate is set, and
-// 0 otherwise.
+// claim reserves the next batch for the calling connection to send. ok is false if the run has finished or failed. due
+// is the scheduled send time if a rate is set, and 0 otherwise.
 func (l *load) claim() (due int64, ok bool) {
 	k := l.issued.Add(1) - 1
 	switch {
@@ -145,8 +145,8 @@ func (w *worker) record(ns, endedAt int64, commandIndexes []uint8) {
 	w.lastAt = endedAt
 }
 
-// handleErrorReply handles an error reply. After a cluster redirection, the slot map is refreshed and the load
-// continues. Any other error ends the load, because results that include errors would be misleading.
+// handleErrorReply handles an error reply. After a cluster redirection, the slot map is refreshed and the run
+// continues. Any other error ends the run, because results that include errors would be misleading.
 func (l *load) handleErrorReply(n *node, slotsVersion *uint64, text string) error {
 	if l.cluster != nil {
 		if l.src.hasTag() {
@@ -175,8 +175,8 @@ type commandResult struct {
 
 // run executes the load and returns its measurements. If d is not nil, it shows the progress on d.
 func (l *load) run(d *display) (*result, error) {
-	// An event loop keeps its P (Go scheduler processor) while it waits in the kernel, so add Ps for the display,
-	// timers and the garbage collector.
+	// Each event loop occupies a P (Go scheduler processor) even while it waits in the kernel. Raise GOMAXPROCS so that
+	// Ps remain for the progress display, timers and the garbage collector.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(max(runtime.NumCPU(), len(l.workers)+2)))
 	e, err := newEngine(l)
 	if err != nil {

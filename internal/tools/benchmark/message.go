@@ -2,8 +2,8 @@ package benchmark
 
 import "fmt"
 
-// message is an error that is printed verbatim. Most messages use redis-benchmark's capitalized wording, because
-// scripts match it.
+// message is an error that is printed verbatim. Unlike ordinary Go errors, most messages are capitalized: they copy the
+// wording of Redis's redis-benchmark, because scripts search the output for it.
 type message string
 
 // Error returns the message.

@@ -28,36 +28,39 @@ type options struct {
 	span                            // the length of each test
 	requestsGiven              bool // -n was given
 	warmup                     time.Duration
-	rateIsLimit                bool // the rate field is an upper limit (--rps) and not a fixed schedule (--rate)
-	sequential                 bool // placeholders count up instead of being random
-	dataSize                   int
-	keepAlive                  int // the -k argument; 0 reconnects after each batch
-	random                     bool
-	keySpace                   int64
-	seed                       *uint64 // random seed; nil for a different seed in each run
-	precision                  int
-	tests                      string
-	command                    []string
+	// rate is an upper limit set by --rps; if false, rate is a fixed send schedule set by --rate
+	rateIsLimit bool
+	// key placeholders such as __rand_int__ get consecutive numbers instead of random ones
+	sequential bool
+	dataSize   int
+	keepAlive  int // the -k argument; 0 reconnects after each batch
+	random     bool
+	keySpace   int64
+	seed       *uint64 // random seed; nil for a different seed in each run
+	precision  int
+	tests      string
+	command    []string
 
 	quiet, csv, loop, idle, stdinArg bool
 	cluster, tracking, resp3         bool
 	rolesGiven                       bool
-	roles                            roles // the cluster nodes that receive the load
+	roles                            roles // whether masters, replicas or both receive the load in cluster mode
 
 	// Options that Redis's tool does not have.
 	json           bool
 	mix            []string // unparsed WEIGHT:COMMAND arguments
 	keys           distribution
-	dataMin        int     // minimum value size; dataSize is the maximum
-	valueSizeGiven bool    // --value-size was given
-	expandData     bool    // a value size was given, so __data__ is replaced in custom commands too
-	rate           float64 // requests per second; 0 for unlimited
-	compare        string  // address of the second server
-	rounds         int
-	portable       bool // use netEngine even on Linux; for tests
-	showHelp       bool
-	showVersion    bool
-	warnings       []string
+	dataMin        int  // minimum value size; dataSize is the maximum
+	valueSizeGiven bool // --value-size was given
+	// a value size was given, so the placeholder __data__ is also replaced in commands given by the user
+	expandData  bool
+	rate        float64 // requests per second; 0 for unlimited
+	compare     string  // address of the second server
+	rounds      int
+	portable    bool // use the portable engine (netEngine) even on Linux; set only by tests
+	showHelp    bool
+	showVersion bool
+	warnings    []string
 }
 
 func defaultOptions() *options {
@@ -198,7 +201,8 @@ func (o *options) rng(i int) *rand.Rand {
 	return rand.New(rand.NewPCG(*o.seed, uint64(i)))
 }
 
-// setPrecision handles --precision. A value of 0 selects the coarsest histogram.
+// setPrecision handles --precision, the number of significant figures in the latency histogram. A value of 0 is treated
+// as 1, and a negative value selects the default.
 func setPrecision(o *options, n int64) {
 	switch {
 	case n < 0:

@@ -107,7 +107,7 @@ func (r *replyCounter) header(line []byte) (done int, err error) {
 		}
 		r.skip = size + 2
 		return 0, nil
-	case '|': // attributes precede a value and do not count as one
+	case '|': // an attribute map only annotates the value that follows, so it does not end a value itself
 		r.remaining += 2 * size
 		return 0, nil
 	case '%':

@@ -132,7 +132,8 @@ type jsonCommand struct {
 	Latency  summary `json:"latency_ms"`
 }
 
-// reportJSON writes r as one line of JSON. vs is the baseline result for --compare, or nil.
+// reportJSON writes r as one line of JSON. With --compare, baseline is the first server's result when r is the second
+// server's. Otherwise baseline is nil.
 func (b *bench) reportJSON(r *result, baseline *result) {
 	o, t := b.opt, b.targets[0]
 	j := jsonResult{

@@ -5,10 +5,11 @@ import (
 	"strconv"
 )
 
-// maxSequence is the maximum number of commands in a sequence.
+// maxSequence is the maximum number of commands in a sequence, counting repetitions.
 const maxSequence = 100_000
 
-// parseSequence parses one or more commands separated by ";". A number before a command is its repeat count.
+// parseSequence parses a sequence, which is one or more commands that are benchmarked together. The commands are
+// separated by ";" arguments. A number before a command is its repeat count.
 func parseSequence(args []string) (command, error) {
 	var lines [][]string
 	for len(args) > 0 {

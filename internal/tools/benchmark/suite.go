@@ -79,7 +79,8 @@ func selectTests(all []test, list string) (tests []test, unknown []string) {
 	return tests, unknown
 }
 
-// valueGenerator is the state of the linear congruential generator for values. It persists across -l iterations.
+// valueGenerator is the state of the linear congruential generator that produces the values to write. The state is not
+// reset when -l repeats the suite.
 type valueGenerator uint32
 
 // dataSeed makes every run generate the same values as Redis's tool.

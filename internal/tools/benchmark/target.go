@@ -64,7 +64,7 @@ type node struct {
 	tag string // a hash tag, with braces, that maps to one of the node's slots; guarded by cluster.mu during a test
 }
 
-// controlConn is a connection for queries such as CONFIG GET. It carries no load.
+// controlConn is a connection for setup queries such as CONFIG GET. No benchmark requests are sent on it.
 type controlConn struct {
 	net.Conn
 	in *resp.Reader

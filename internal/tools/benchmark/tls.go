@@ -27,7 +27,7 @@ func (t *tlsOptions) prepare() (err error) {
 // secure performs the TLS handshake on nc.
 func (t *tlsOptions) secure(nc net.Conn) (net.Conn, error) {
 	c := tls.Client(nc, t.config)
-	// a non-TLS server may take the handshake for an incomplete command and never reply
+	// A server without TLS may treat the handshake as an incomplete command and never reply, so set a deadline.
 	nc.SetDeadline(time.Now().Add(handshakeTimeout))
 	defer nc.SetDeadline(time.Time{})
 	if err := c.Handshake(); err != nil {

@@ -15,12 +15,14 @@ import (
 // Placeholders in commands.
 const (
 	randInt = "__rand_int__" // replaced by 12 random digits at each occurrence if -r is set
-	dataArg = "__data__"     // replaced by a value; with variable sizes, it must be a whole argument
-	slotTag = "{tag}"        // in cluster mode, replaced by a hash tag that maps to the node
+	// replaced by the generated value; if value sizes vary, this placeholder must be a whole argument
+	dataArg = "__data__"
+	// in cluster mode, replaced by a hash tag whose slot belongs to the node that receives the command
+	slotTag = "{tag}"
 )
 
-// placeholders lists the numeric placeholders. Except for randInt, each has the same value everywhere within one
-// command.
+// placeholders lists the numeric placeholders. Each occurrence of randInt gets a new number. For any other placeholder,
+// all occurrences within one command get the same number.
 var placeholders = [...]string{
 	randInt, "__rand_1st__", "__rand_2nd__", "__rand_3rd__", "__rand_4th__",
 	"__rand_5th__", "__rand_6th__", "__rand_7th__", "__rand_8th__", "__rand_9th__",
@@ -65,7 +67,7 @@ type workload struct {
 	pipeline int
 	random   bool // substitute numeric placeholders
 	keys     distribution
-	data     []byte // the value, at its maximum size; if nil, __data__ is sent literally
+	data     []byte // the value that replaces __data__, at its maximum size; if nil, __data__ is sent literally
 	dataMin  int    // minimum value size; len(data) if the size is fixed
 	mixed    bool   // each request is assembled separately, because commands or value sizes vary
 
@@ -107,8 +109,9 @@ func (s *workload) expand(line []string, tag string) [][]byte {
 
 // generator produces the request batches of one connection.
 type generator struct {
-	src   *workload
-	buf   []byte                    // the encoded batch; shared by all connections to a node if it never changes
+	src *workload
+	// the encoded batch; if all batches are identical, the connections to a node share this buffer
+	buf   []byte
 	keys  []placeholderRef          // the numeric placeholders in buf
 	drawn [len(placeholders)]uint64 // latest value of each placeholder
 

@@ -18,7 +18,7 @@ type keyType struct {
 	biggestKey            string // key name, quoted for display
 }
 
-// bigKeys is the state of --bigkeys, or of --memkeys if memory is set.
+// bigKeys is the state of a --bigkeys scan. If the memory field is set, the scan implements --memkeys instead.
 type bigKeys struct {
 	cli     *CLI
 	memory  bool
@@ -144,7 +144,8 @@ func (b *bigKeys) typesOf(keys []resp.Value) ([]*keyType, error) {
 	return types, nil
 }
 
-// typeNamed returns the statistics of the named type. It creates them when a non-core type is first seen.
+// typeNamed returns the statistics of the named type. For a type that is not in knownTypes, it creates the statistics
+// on first use.
 func (b *bigKeys) typeNamed(name string) *keyType {
 	for _, t := range b.types {
 		if t.name == name {

@@ -22,30 +22,31 @@ import (
 // CLI is the state of one run of redis-cli. Only the goroutine that called Main may use it, except for the atomic
 // fields.
 type CLI struct {
-	opt           Options
-	stdin         *os.File
-	in            *bufio.Reader // buffers stdin
-	out           *bufio.Writer // buffers standard output
-	stderr        io.Writer
-	bar           progress.Bar // progress of long operations, on standard error
-	humanReadable bool         // output is human-readable by default: standard output is a terminal, or FAKETTY is set
-	atTerminal    bool         // standard input and output are terminals
+	opt    Options
+	stdin  *os.File
+	in     *bufio.Reader // buffers stdin
+	out    *bufio.Writer // buffers standard output
+	stderr io.Writer
+	bar    progress.Bar // progress of long operations, on standard error
+	// output defaults to human-readable, because standard output is a terminal or the variable FAKETTY is set
+	humanReadable bool
+	atTerminal    bool // standard input and output are terminals
 
-	conn      *conn // nil while disconnected
-	host      string
-	port      int
-	wantDB    int  // the database that the user requested
-	db        int  // the database currently selected on the connection
-	inMulti   bool // between MULTI and EXEC
-	multiDB   int  // value of db when MULTI was sent
-	lastReply resp.Value
-	output    Output
-	document  bool     // pretty-print the reply as a JSON document
-	search    []string // the search command whose reply is printed as a table, or nil
-	piping    bool     // the output is piped to a shell command
-	reissue   bool     // the last reply was a redirection; reconnect and resend the command
-	asking    bool     // the redirection was ASK; send ASKING before the command
-	shutdown  bool     // SHUTDOWN was sent, so a closed connection means success
+	conn        *conn // nil while disconnected
+	host        string
+	port        int
+	requestedDB int  // the database that the user requested
+	db          int  // the database currently selected on the connection
+	inMulti     bool // between MULTI and EXEC
+	multiDB     int  // value of db when MULTI was sent
+	lastReply   resp.Value
+	output      Output
+	document    bool     // the reply to the current command is pretty-printed as a JSON document
+	search      []string // the current command if it is a search whose reply is printed as a table; otherwise nil
+	piping      bool     // the output is piped to a shell command
+	reissue     bool     // the last reply was a redirection; reconnect and resend the command
+	asking      bool     // the redirection was ASK; send ASKING before the command
+	shutdown    bool     // SHUTDOWN was sent, so a closed connection means success
 
 	interactive bool
 	hints       bool   // show hints while typing
@@ -54,13 +55,14 @@ type CLI struct {
 	ldb         debugger
 	noConfirm   bool // set by ":set nowarnings"
 
-	// monitor and pubsub are set while the server streams messages. Ctrl-C ends either mode; RESET also ends pub/sub
-	// mode.
+	// monitor and pubsub are set while the connection is in MONITOR mode or subscribed mode, respectively. Ctrl-C ends
+	// either mode, and RESET also ends subscribed mode.
 	monitor, pubsub bool
 
-	streaming atomic.Pointer[conn] // the connection that Ctrl-C closes, or nil
-	aborted   atomic.Bool          // Ctrl-C closed the streaming connection
-	cancelled atomic.Bool          // Ctrl-C was pressed to stop a scan or measurement
+	// while a stream of messages is being read, the connection that Ctrl-C closes; otherwise nil
+	streaming atomic.Pointer[conn]
+	aborted   atomic.Bool // Ctrl-C closed the streaming connection
+	cancelled atomic.Bool // Ctrl-C was pressed to stop a scan or measurement
 }
 
 // exitError is an error that ends the program with the given exit status.
@@ -116,7 +118,7 @@ func (c *CLI) run(args []string, humanReadable bool) error {
 	opt.applyEnvironment()
 	hidePassword(args)
 	c.opt, c.output, c.humanReadable = opt, opt.Output, humanReadable
-	c.host, c.port, c.wantDB = opt.Host, opt.Port, opt.DB
+	c.host, c.port, c.requestedDB = opt.Host, opt.Port, opt.DB
 	if opt.Version {
 		fmt.Fprintf(c.out, "redis-cli %s\n", version)
 		return nil
@@ -145,7 +147,7 @@ func (c *CLI) run(args []string, humanReadable bool) error {
 		}
 		return c.repl()
 	}
-	// Ignore a connection failure here: execute retries and reports it.
+	// Ignore a connection failure here, because execute connects again and reports any failure itself.
 	if err := c.connect(quietConnect); err != nil && !errors.Is(err, errConnLost) {
 		return err
 	}

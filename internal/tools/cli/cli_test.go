@@ -185,7 +185,7 @@ func TestHotPool(t *testing.T) {
 		counts := rapid.SliceOf(rapid.Int64Range(0, 255)).Draw(t, "counts")
 		var pool hotPool
 		for i, n := range counts {
-			pool.offer(strconv.Itoa(i), n)
+			pool.tryInsert(strconv.Itoa(i), n)
 		}
 		var got []int64
 		for _, e := range pool {

@@ -22,8 +22,8 @@ func (o *Options) parseClusterCommand(args []string) (consumed int, err error) {
 	return 1 + o.parseClusterArgs(args[1:]), nil
 }
 
-// parseClusterArgs consumes the positional arguments of the cluster subcommand, which may also follow other options.
-// Only the first group of positional arguments is used.
+// parseClusterArgs consumes a run of positional arguments for the cluster subcommand. They need not follow the
+// subcommand directly; other options may come first. If the command line has several such runs, only the first is used.
 func (o *Options) parseClusterArgs(args []string) (consumed int) {
 	for consumed < len(args) && !strings.HasPrefix(args[consumed], "-") {
 		consumed++

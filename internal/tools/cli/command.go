@@ -25,7 +25,7 @@ func (c *CLI) execute(args []string, repeat int64) error {
 		}
 		if c.asking {
 			c.asking = false
-			if err := c.setUp("ASKING", "ASKING"); err != nil {
+			if err := c.sendSetup("ASKING", "ASKING"); err != nil {
 				return err
 			}
 		}
@@ -48,7 +48,7 @@ func (c *CLI) printConnError() {
 	}
 }
 
-// send sends a command and prints its reply, as many times as repeat specifies.
+// send sends a command and prints its reply. It does so repeat times, or forever if repeat is negative.
 func (c *CLI) send(args []string, repeat int64) error {
 	verbatim := shell.IsVerbatim(args)
 	c.document = c.atTerminal && shell.IsDocument(args)
@@ -91,7 +91,7 @@ func (c *CLI) trackState(name string, args []string) {
 		return
 	case name == "select" && len(args) == 2 && !failed:
 		c.db = atoi(args[1])
-		c.wantDB = c.db
+		c.requestedDB = c.db
 	case name == "auth" && (len(args) == 2 || len(args) == 3):
 		// SELECT of the initial database may have failed for lack of authentication, so retry it.
 		if c.selectDB() != nil {
@@ -102,15 +102,15 @@ func (c *CLI) trackState(name string, args []string) {
 	case name == "exec" && len(args) == 1 && c.inMulti:
 		c.inMulti = false
 		if failed || c.lastReply.Null {
-			c.db, c.wantDB = c.multiDB, c.multiDB
+			c.db, c.requestedDB = c.multiDB, c.multiDB
 		}
 	case name == "discard" && len(args) == 1 && !failed:
 		c.inMulti = false
-		c.db, c.wantDB = c.multiDB, c.multiDB
+		c.db, c.requestedDB = c.multiDB, c.multiDB
 	case name == "ft.watch" && !failed:
 		c.pubsub, c.conn.push = true, nil
 	case name == "reset" && len(args) == 1 && !failed:
-		c.inMulti, c.db, c.wantDB, c.opt.RESP3 = false, 0, 0, 0
+		c.inMulti, c.db, c.requestedDB, c.opt.RESP3 = false, 0, 0, 0
 		c.pubsub = false
 		c.installPushHandler()
 	default:
@@ -119,7 +119,8 @@ func (c *CLI) trackState(name string, args []string) {
 	c.refreshPrompt()
 }
 
-// readReply reads and prints the next reply. With -c, a MOVED or ASK reply is recorded as a redirection instead.
+// readReply reads and prints the next reply. With -c, a MOVED or ASK reply is not printed; it is passed to
+// handleRedirect instead.
 func (c *CLI) readReply(verbatim bool) error {
 	v, err := c.conn.reply()
 	if err != nil {

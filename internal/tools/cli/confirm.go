@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// confirmMinKeys is the minimum number of keys at which KEYS, FLUSHDB and FLUSHALL require confirmation.
+// confirmMinKeys is the database size, in keys, from which KEYS, FLUSHDB and FLUSHALL require confirmation.
 const confirmMinKeys = 10_000
 
 // confirmDangerous prompts an interactive user before a command that blocks or empties a large database. It reports

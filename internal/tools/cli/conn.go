@@ -18,7 +18,7 @@ import (
 // conn is a connection to a server. The send method buffers requests, and the reply method flushes them before reading.
 type conn struct {
 	net.Conn
-	br      *bufio.Reader // also read directly during SYNC
+	br      *bufio.Reader // SYNC reads the snapshot directly from br, bypassing the RESP parser
 	replies *resp.Reader  // reads from br
 	out     []byte        // buffered requests
 	err     error         // the *connError that broke the connection, or nil
@@ -60,7 +60,7 @@ func (r *DialOptions) dial(socket, host string, port int) (net.Conn, error) {
 	if socket != "" {
 		return d.Dial("unix", socket)
 	}
-	if host == "" { // net.Dial would treat an empty host as the local system
+	if host == "" { // reject an empty host, which net.Dial would treat as the local system
 		return nil, &net.DNSError{IsNotFound: true}
 	}
 	address := net.JoinHostPort(host, strconv.Itoa(int(uint16(port))))
@@ -234,8 +234,8 @@ func (c *CLI) open(quiet bool) error {
 	return nil
 }
 
-// setUp sends a connection setup command. name identifies the command in error messages.
-func (c *CLI) setUp(name string, args ...string) error {
+// sendSetup sends a connection setup command. name identifies the command in error messages.
+func (c *CLI) sendSetup(name string, args ...string) error {
 	v, err := c.conn.do(args...)
 	switch {
 	case err != nil:
@@ -253,20 +253,20 @@ func (c *CLI) authenticate() error {
 	case !c.opt.HasPass:
 		return nil
 	case c.opt.HasUser:
-		return c.setUp("AUTH", "AUTH", c.opt.User, c.opt.Pass)
+		return c.sendSetup("AUTH", "AUTH", c.opt.User, c.opt.Pass)
 	}
-	return c.setUp("AUTH", "AUTH", c.opt.Pass)
+	return c.sendSetup("AUTH", "AUTH", c.opt.Pass)
 }
 
 func (c *CLI) selectDB() error {
-	if c.wantDB == c.db {
+	if c.requestedDB == c.db {
 		return nil
 	}
-	db := strconv.Itoa(c.wantDB)
-	if err := c.setUp("SELECT "+db, "SELECT", db); err != nil {
+	db := strconv.Itoa(c.requestedDB)
+	if err := c.sendSetup("SELECT "+db, "SELECT", db); err != nil {
 		return err
 	}
-	c.db = c.wantDB
+	c.db = c.requestedDB
 	c.refreshPrompt()
 	return nil
 }
@@ -276,9 +276,9 @@ func (c *CLI) switchProtocol() error {
 	if c.opt.RESP3 == 0 || c.opt.RESP2 {
 		return nil
 	}
-	err := c.setUp("HELLO 3", "HELLO", "3")
+	err := c.sendSetup("HELLO 3", "HELLO", "3")
 	if err != nil && c.opt.RESP3 == 2 && c.conn.err == nil {
-		return nil // JSON output also works with RESP2
+		return nil // RESP3 was only preferred for JSON output, which also works with RESP2
 	}
 	return err
 }
@@ -287,10 +287,10 @@ func (c *CLI) setName() error {
 	if c.opt.Name == "" {
 		return nil
 	}
-	return c.setUp("CLIENT SETNAME", "CLIENT", "SETNAME", c.opt.Name)
+	return c.sendSetup("CLIENT SETNAME", "CLIENT", "SETNAME", c.opt.Name)
 }
 
-// installPushHandler prints or discards RESP3 push messages, according to --show-pushes.
+// installPushHandler makes the connection either print or discard RESP3 push messages, according to --show-pushes.
 func (c *CLI) installPushHandler() {
 	if !c.opt.ShowPushes {
 		c.conn.push = func(resp.Value) {}

@@ -17,9 +17,9 @@ type Editor interface {
 	// ReadLine returns the next line without its terminator. It returns io.EOF at the end of input or when the user
 	// quits.
 	ReadLine(prompt string) (string, error)
-	// watch returns a channel that is closed when input is available, and a function that restores the terminal mode.
-	// The caller must call that function before printing anything.
-	watch() (typed <-chan struct{}, restore func())
+	// watchInput starts waiting for input without blocking the caller. It returns a channel that is closed when input
+	// is available. It may switch the terminal to raw mode, so the caller must call restore before printing anything.
+	watchInput() (typed <-chan struct{}, restore func())
 	// addHistory adds a line to the history.
 	addHistory(line string)
 	// Close releases the terminal.
@@ -72,10 +72,10 @@ func (c *CLI) loadPreferences() {
 type plainEditor struct {
 	in      *bufio.Reader
 	prompts *bufio.Writer // nil if prompts are not printed
-	typed   chan struct{} // returned by watch; nil if no watch is pending
+	typed   chan struct{} // the channel that watchInput returned; nil if no such wait is in progress
 }
 
-func (p *plainEditor) watch() (typed <-chan struct{}, restore func()) {
+func (p *plainEditor) watchInput() (typed <-chan struct{}, restore func()) {
 	if p.typed == nil {
 		p.typed = make(chan struct{})
 		go func() {

@@ -18,7 +18,8 @@ func (c *CLI) format(v resp.Value, verbatim bool) []byte {
 	if c.ldb.active {
 		raw.status = c.appendDebuggerLine
 	}
-	// Read c.output first: formatting the debugger's last reply changes it, and only later replies should be affected.
+	// Read c.output before formatting. Formatting the Lua debugger's last reply switches c.output back to Standard, and
+	// that switch must apply only to later replies.
 	output := c.output
 	switch {
 	case verbatim:

@@ -12,8 +12,8 @@ import (
 // appendJSON appends a reply as JSON. An error reply becomes error:"text", which is deliberately invalid JSON so that
 // it cannot be mistaken for a value.
 //
-// Bytes above 127 are normally copied unchanged. If quoted is set, byte 0xff, for example, is written as \\xff, which a
-// JSON parser decodes to the text \xff.
+// Bytes above 127 are normally copied unchanged. If quoted is set, they are escaped. For example, the byte 0xff is
+// written as \\xff, which a JSON parser decodes to the four characters \xff.
 func appendJSON(dst []byte, v *resp.Value, quoted bool) []byte {
 	switch {
 	case v.Null:

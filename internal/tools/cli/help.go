@@ -37,7 +37,7 @@ func (c *CLI) helpTable() shell.Help {
 	if c.help != nil {
 		return c.help
 	}
-	// Inside MULTI, COMMAND DOCS would be queued and its reply would end up in the user's transaction.
+	// Do not send COMMAND DOCS inside MULTI, where it would be queued as part of the user's transaction.
 	if !c.inMulti && !c.ldb.active && c.connect(quietConnect) == nil {
 		if docs, err := c.conn.do("COMMAND", "DOCS"); err == nil && !docs.IsError() {
 			c.help = shell.NewHelp(docs)
@@ -57,13 +57,14 @@ func (c *CLI) query(args ...string) (resp.Value, error) {
 	return c.conn.do(args...)
 }
 
-// hint returns the arguments that may follow line, or "" if they are unknown.
+// hint returns the syntax of the arguments that may follow the partial command in line, or "" if the syntax is unknown.
 func (c *CLI) hint(line string) string {
 	words, _ := c.split(line)
 	return c.help.Hint(line, words)
 }
 
-// completions returns the possible completions of the command, option or key at the end of line, as whole lines.
+// completions returns the possible completions of the command, option or key at the end of line. Each result is the
+// whole completed line.
 func (c *CLI) completions(line string) []string {
 	words, _ := c.split(line)
 	return c.help.Completions(line, words, c.query)

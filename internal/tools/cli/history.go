@@ -52,8 +52,8 @@ func (h *history) add(line string) {
 	}
 }
 
-// find returns the index of the first line that contains text, or -1. The search begins at index start, and moves to
-// older lines if step is 1, or to newer lines if step is -1.
+// find returns the index of the first line that contains text, or -1. Indexes count back from the newest line, which is
+// 0. The search begins at index start, and moves to older lines if step is 1, or to newer lines if step is -1.
 func (h *history) find(text string, start, step int) int {
 	for i := start; i >= 0 && i < len(h.lines); i += step {
 		if strings.Contains(h.at(i), text) {
@@ -63,7 +63,8 @@ func (h *history) find(text string, start, step int) int {
 	return -1
 }
 
-// historySearch is the state of an incremental history search (Ctrl-R, Ctrl-S). The prompt shows the match.
+// historySearch is the state of an incremental history search (Ctrl-R, Ctrl-S). During the search, the input line is
+// empty and the match is displayed as part of the prompt.
 type historySearch struct {
 	active      bool
 	forward     bool // search from older to newer lines
@@ -131,7 +132,8 @@ func (s *historySearch) find(h *history, advance bool) {
 	}
 }
 
-// render returns the search prompt: the match with the search text in bold, or just the search text if nothing matches.
+// render returns the search prompt. It shows the matching line with the search text in bold. If no line matches, it
+// shows only the search text.
 func (s *historySearch) render() string {
 	prompt := "(reverse-i-search): "
 	if s.forward {

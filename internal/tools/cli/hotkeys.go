@@ -13,9 +13,9 @@ type hotPool []struct {
 	key   string // key name, quoted for display
 }
 
-// offer inserts key if its count is high enough, evicting the coldest key if the pool is full. It reports whether the
-// key was inserted.
-func (p hotPool) offer(key string, count int64) (inserted bool) {
+// tryInsert inserts key if its count is high enough, evicting the coldest key if the pool is full. It reports whether
+// the key was inserted.
+func (p hotPool) tryInsert(key string, count int64) (inserted bool) {
 	above := 0
 	for above < len(p) && count > p[above].count {
 		above++
@@ -57,7 +57,7 @@ func (c *CLI) hotKeysMode() error {
 				fmt.Fprintf(c.out, "[%05.2f%%] Sampled %d keys so far\n", percent, sampled)
 			}
 			key := string(words.AppendQuoted(nil, keys[i].Str))
-			if pool.offer(key, counts[i]) {
+			if pool.tryInsert(key, counts[i]) {
 				fmt.Fprintf(c.out, "[%05.2f%%] Hot key %s found so far with counter %d\n", percent, key, counts[i])
 			}
 		}

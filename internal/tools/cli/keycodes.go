@@ -5,8 +5,9 @@ import (
 	"unicode/utf8"
 )
 
-// These Unicode private-use code points let lineEditor pass its own editing keys and placeholders through
-// term.Terminal.
+// term.Terminal supports only a few editing keys, and assumes that every character is one column wide. lineEditor
+// therefore represents additional keys and screen padding as Unicode private-use code points, which the Terminal treats
+// as ordinary characters.
 const (
 	keyLeft = '\U00100000' + iota
 	keyRight
@@ -15,11 +16,11 @@ const (
 	keyDeleteWord
 	keyDeleteToStart
 	keyPaste
-	keyHide   // clears the line before a history search key is handled
-	keyAccept // ends the search and accepts the match
-	keyCancel // ends the search and restores the original line
-	wideFiller
-	wrapFiller
+	keyHide      // clears the line before a history search key is handled
+	keyAccept    // ends the search and accepts the match
+	keyCancel    // ends the search and restores the original line
+	wideFiller   // occupies the second column of a wide character
+	wrapFiller   // pads the last column of a row when a wide character wraps
 	firstCluster // code points from here on are placeholders for grapheme clusters
 )
 
@@ -27,7 +28,8 @@ const (
 const firstCombining = 0x300
 
 const (
-	keyDone   = 0 // sent after each key, to signal that the key has been processed
+	// passed to the Terminal after each key, so that lineEditor.handleKey runs once that key has been processed
+	keyDone   = 0
 	keyTab    = '\t'
 	keyCtrlR  = 'R' - '@'
 	keyCtrlS  = 'S' - '@'

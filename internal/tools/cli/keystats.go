@@ -18,7 +18,7 @@ var nameLengths = [...]int64{32, 256, 64 << 10, 1 << 20, 16 << 20, 128 << 20, 51
 
 // keyStats is the state of --keystats.
 type keyStats struct {
-	memory, length bigKeys // the same keys, measured by memory usage and by element count
+	memory, length bigKeys // two sets of statistics for the same keys: one by memory usage and one by element count
 	size           int64   // total memory usage, in bytes
 	top            []sizedKey
 	sizes          *hdrhistogram.Histogram

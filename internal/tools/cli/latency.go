@@ -19,7 +19,8 @@ func (c *CLI) pingUs() (int64, error) {
 
 // latencyMode implements --latency and --latency-history. It prints the minimum, maximum and average latency in
 // milliseconds. On a terminal it updates one line until interrupted; otherwise it prints one result and returns. With
-// --latency-history it always keeps running, and starts a new line for each time window.
+// --latency-history it runs until interrupted in both cases, and starts a new line every 15 seconds or at the -i
+// interval.
 func (c *CLI) latencyMode() error {
 	interval, window := time.Second, 15*time.Second
 	if c.opt.IntervalUs != 0 {

@@ -32,7 +32,7 @@ type lineEditor struct {
 	out     io.Writer
 	term    *term.Terminal
 	history history
-	piped   bool // in is a pipe that is treated as a terminal
+	piped   bool // the input is a pipe that is treated as a terminal
 
 	pending  *pendingRead
 	typed    []byte   // input not yet passed to term
@@ -41,10 +41,10 @@ type lineEditor struct {
 	clusters []string // grapheme clusters, indexed by placeholder; see clusterPlaceholder
 	empty    bool     // the input line is empty
 
-	prompt string // as displayed
-	width  int    // terminal width, in columns
-	hint   string // displayed after the cursor
-	hinted bool   // a hint is on the screen
+	prompt      string // as displayed
+	width       int    // terminal width, in columns
+	hint        string // displayed after the cursor
+	hintVisible bool   // a hint is on the screen
 
 	candidates []string // the lines that Tab cycles through; the last is the original input
 	candidate  int      // index of the displayed candidate
@@ -88,14 +88,15 @@ func (e *lineEditor) ReadLine(prompt string) (string, error) {
 // begin resets the editor for a new line.
 func (e *lineEditor) begin(prompt string, width int) {
 	e.prompt, e.width, e.empty, e.candidates, e.search.active = prompt, width, true, nil, false
-	e.term = term.NewTerminal(e, prompt) // an interrupted Terminal cannot be reused
+	// create a new Terminal for each line, because one that was interrupted cannot be reused
+	e.term = term.NewTerminal(e, prompt)
 	e.term.History = e
 	e.term.AutoCompleteCallback = e.handleKey
 	e.term.SetSize(width, 24) // only the width matters
 }
 
-// showPrompt replaces the prompt. The input line must be empty, because the positions of its filler characters depend
-// on the prompt's width.
+// showPrompt replaces the prompt. The input line must be empty. Otherwise a prompt of another width would change where
+// the line wraps, and its wrapFiller characters would be in the wrong places.
 func (e *lineEditor) showPrompt(prompt string) {
 	e.prompt = ""
 	e.prompt, _ = e.encodeLine(prompt, "")
@@ -127,7 +128,7 @@ func terminalWidth(terminal *os.File) int {
 	return 80
 }
 
-// pendingRead is an asynchronous read from the terminal. The watch method can start one before ReadLine is called.
+// pendingRead is an asynchronous read from the terminal. watchInput can start such a read before ReadLine is called.
 type pendingRead struct {
 	done chan struct{} // closed when the read completes
 	keys []byte
@@ -149,7 +150,7 @@ func (e *lineEditor) startRead() *pendingRead {
 	return e.pending
 }
 
-func (e *lineEditor) watch() (typed <-chan struct{}, restore func()) {
+func (e *lineEditor) watchInput() (typed <-chan struct{}, restore func()) {
 	if len(e.typed) > 0 {
 		now := make(chan struct{})
 		close(now)
@@ -294,8 +295,8 @@ func (e *lineEditor) updateHint(left, right string) {
 }
 
 // encodeLine converts the text to the left and right of the cursor into a line and cursor position for term.Terminal,
-// which needs one code point per screen column. Wide characters are padded, and each grapheme cluster, such as a letter
-// with an accent, becomes one placeholder.
+// which needs one code point per screen column. A wide character is followed by wideFiller. A grapheme cluster of
+// several code points, such as a letter with a combining accent, becomes one placeholder.
 func (e *lineEditor) encodeLine(left, right string) (line string, pos int) {
 	var b strings.Builder
 	column := utf8.RuneCountInString(e.prompt)
@@ -367,18 +368,18 @@ func lastClusterLen(s string) (size int) {
 	return size
 }
 
-// spaces replaces tabs and row padding with spaces for display.
+// spaces replaces tabs and wrapFiller characters with spaces for display.
 var spaces = strings.NewReplacer("\t", " ", string(rune(wrapFiller)), " ")
 
 // Write implements io.Writer for term.Terminal. It decodes the output and appends the hint.
 func (e *lineEditor) Write(p []byte) (int, error) {
 	var all []byte
-	if e.hinted {
+	if e.hintVisible {
 		all = append(all, "\x1b[K"...)
 	}
 	all = append(all, e.decodeLine(spaces.Replace(string(p)))...)
-	e.hinted = e.hint != ""
-	if e.hinted {
+	e.hintVisible = e.hint != ""
+	if e.hintVisible {
 		all = fmt.Appendf(all, "\x1b7%s\x1b8", colorize("90", e.hint))
 	}
 	e.hint = ""
@@ -420,7 +421,8 @@ func (e *lineEditor) nextCandidate(line string) string {
 	return e.candidates[e.candidate]
 }
 
-// describeCandidate returns the summary of the candidate's command and the candidate's position in the list.
+// describeCandidate returns the hint for the selected completion: the summary of its command, followed by its position
+// among the completions, such as "(2 of 5)".
 func (e *lineEditor) describeCandidate(line string) string {
 	if e.candidate == len(e.candidates)-1 {
 		return ""

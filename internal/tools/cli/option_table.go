@@ -166,7 +166,8 @@ func number(field func(*Options) *int) func(*Options, string) error {
 	return func(o *Options, arg string) error { *field(o) = atoi(arg); return nil }
 }
 
-// file returns the setter of a file name option. The name must not be empty, because a non-empty name selects the mode.
+// file returns the setter of an option that takes a file name, such as --rdb. It rejects an empty name, because an
+// empty field in Options means that the option was not given.
 func file(name string, field func(*Options) *string) func(*Options, string) error {
 	return func(o *Options, arg string) error {
 		if arg == "" {
@@ -177,7 +178,8 @@ func file(name string, field func(*Options) *string) func(*Options, string) erro
 	}
 }
 
-// samples returns the setter of an option that selects a mode and sets the number of elements to sample per key.
+// samples returns the setter of an option such as --memkeys-samples, which both selects a mode and sets the number of
+// elements to sample per key.
 func samples(name string, mode func(*Options) *bool) func(*Options, string) error {
 	return func(o *Options, arg string) error {
 		n, err := strconv.ParseInt(arg, 10, 64)

@@ -44,21 +44,21 @@ type Options struct {
 	TLS TLSOptions
 
 	RESP2          bool
-	RESP3          int // 1 if required by -3; 2 if only preferred, for JSON output
+	RESP3          int // 0 if not requested; 1 if required by -3; 2 if only preferred, for JSON output
 	FollowRedirect bool
 
 	Output           Output
 	ShowPushes       bool
-	ElementDelimiter string // -d
-	ReplyDelimiter   string // -D
+	ElementDelimiter string // -d: printed between the elements of a raw reply
+	ReplyDelimiter   string // -D: printed after each raw reply
 	ExitOnError      bool
 	QuotedInput      bool
 	Mono             bool
 
 	Repeat     int64 // negative means forever
 	IntervalUs int64
-	StdinLast  bool   // -x
-	StdinTag   string // -X
+	StdinLast  bool   // -x: read the last argument from standard input
+	StdinTag   string // -X: the argument to replace with standard input
 	HasTag     bool
 
 	Eval    string // path of a Lua script
@@ -86,7 +86,8 @@ type Options struct {
 	Verbose                              bool
 	Version                              bool
 
-	Cluster clustermanager.Options // clusterMode fills in the remaining fields
+	// options of --cluster; clusterMode adds the settings that come from other options or from standard input
+	Cluster clustermanager.Options
 }
 
 // usageRequest is returned as an error when the usage text should be printed. status is the exit status.

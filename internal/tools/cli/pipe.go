@@ -51,10 +51,11 @@ type pipe struct {
 // sendInput sends standard input, followed by the final ECHO.
 func (p *pipe) sendInput() {
 	_, err := io.Copy(io.MultiWriter(p.cli.conn.Conn, counter{&p.bytesSent}), p.cli.in)
-	p.sendDone <- err // signal completion first, so that countReplies sees it before the reply to ECHO
+	// send this before writing ECHO, so that countReplies sees the end of input before the reply to ECHO
+	p.sendDone <- err
 	if err == nil {
-		// The leading empty line terminates a truncated last command and is otherwise ignored. If the write fails,
-		// readReplies also fails and reports the error.
+		// The CRLF before ECHO terminates the last input command if it lacks a line ending; otherwise the server
+		// ignores the CRLF. A write error need not be checked, because readReplies then also fails and reports it.
 		p.cli.conn.Write(resp.AppendCommand([]byte("\r\n"), "ECHO", p.magic))
 	}
 }
@@ -90,7 +91,8 @@ func (p *pipe) countReplies() error {
 		select {
 		case err := <-p.sendDone:
 			if err != nil {
-				// If the server closed the connection, its last replies give the reason.
+				// If the server closed the connection, its last error replies explain why, so print those instead of
+				// the write error.
 				text := errText(err)
 				if p.drain(&errorCount) {
 					return &exitError{status: 1}

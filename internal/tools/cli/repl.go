@@ -56,7 +56,7 @@ func (c *CLI) repl() error {
 		line, err := editor.ReadLine(c.currentPrompt())
 		switch {
 		case err == io.EOF && c.pubsub && c.connect(forceReconnect) == nil:
-			continue // Ctrl-D in subscribed mode only unsubscribes, by reconnecting
+			continue // in subscribed mode, Ctrl-D does not exit; it drops the subscriptions by reconnecting
 		case err == io.EOF:
 			return errExitOK
 		case err != nil:

@@ -73,15 +73,15 @@ func (c *CLI) showProgress(size int64) {
 	c.bar.Start("keys", size)
 }
 
-// pagerPause is used to detect a pager such as less: if writing one batch of keys blocks for longer than this, the
-// output is assumed to go to a pager.
+// pagerPause is used to detect a pager such as less. If writing one batch of keys blocks for longer than this, the
+// output is assumed to go to a pager, and the progress bar is removed.
 const pagerPause = 50 * time.Millisecond
 
 // scanMode implements --scan, which prints all keys.
 func (c *CLI) scanMode() error {
 	// If the keys are printed to the terminal, no progress bar is needed.
 	if progress.Visible() && !term.IsTerminal(int(os.Stdout.Fd())) {
-		size, _ := c.dbSize() // an ACL may allow SCAN but not DBSIZE
+		size, _ := c.dbSize() // ignore the error, because an ACL may allow SCAN but not DBSIZE
 		c.showProgress(size)
 	}
 	for s := c.newScanner(); ; {
@@ -121,7 +121,8 @@ func (c *CLI) dbSize() (int64, error) {
 	return v.Int, nil
 }
 
-// prepareScan returns the number of keys, and sends READONLY so that a cluster replica serves reads.
+// prepareScan returns the number of keys in the database. It also sends READONLY, so that the scan works on a cluster
+// replica.
 func (c *CLI) prepareScan() (keys int64, err error) {
 	if keys, err = c.dbSize(); err != nil {
 		return 0, err

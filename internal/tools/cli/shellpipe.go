@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// cutShell splits a trailing " | shell command" from a line typed at a terminal. A "|" inside quotes is ignored.
+// cutShell splits a line typed at a terminal into the Redis command and a trailing " | shell command", if there is one.
+// A "|" inside quotes is ignored.
 func (c *CLI) cutShell(line string) (command, shell string) {
 	if !c.atTerminal || c.ldb.active {
 		return line, ""
@@ -51,7 +52,7 @@ func (c *CLI) withShellPipe(shell string, fn func() error) error {
 	c.out, c.piping = bufio.NewWriter(pipe), true
 	runErr := fn()
 	if c.out.Flush() != nil {
-		runErr = nil // the command stopped reading, as head does
+		runErr = nil // not an error: the shell command exited without reading all its input, as "head" does
 	}
 	c.out, c.piping = terminal, false
 	pipe.Close()

@@ -22,7 +22,7 @@ func (c *CLI) exchange(name string, args []string, verbatim bool) error {
 	confirmations := 0
 	if slices.Contains(subscribes, name) || slices.Contains(unsubscribes, name) {
 		confirmations = max(1, len(args)-1)
-		c.conn.push = nil // in RESP3, the confirmations are push messages
+		c.conn.push = nil // in RESP3 the confirmations are push messages, so have them returned as ordinary replies
 	}
 	c.conn.send(args...)
 	for {
@@ -75,7 +75,7 @@ func (c *CLI) awaitMessage(editor Editor) bool {
 		defer fmt.Fprint(c.out, "\x1b[K")
 	}
 	c.out.Flush()
-	typed, restore := editor.watch()
+	typed, restore := editor.watchInput()
 	defer restore()
 	arrived := make(chan error, 1)
 	go func() {
@@ -84,7 +84,7 @@ func (c *CLI) awaitMessage(editor Editor) bool {
 	}()
 	select {
 	case <-arrived:
-		return true // after an error, the next read fails too
+		return true // also true after a read error, because the caller's next read fails too and reports it
 	case <-typed:
 	}
 	c.conn.SetReadDeadline(time.Unix(1, 0))

@@ -82,10 +82,10 @@ func (e *snapshotError) Error() string { return e.err.Error() }
 // number of bytes copied so far.
 func (s snapshot) receive(r io.Reader, w io.Writer, onProgress func(bytes int64)) (length int64, err error) {
 	buf := make([]byte, 64<<10)
-	kept := 0 // bytes at the start of buf that are held back because they may begin the mark
+	kept := 0 // bytes at the start of buf that are not yet written to w, because they may be the start of the EOF mark
 	for s.mark != nil || length < s.size {
-		// If the snapshot ends with an EOF mark, this read is not limited to the snapshot. That is safe, because the
-		// master sends nothing more until the snapshot is acknowledged.
+		// With an EOF mark the size is unknown, so the read cannot be limited to the snapshot. It still cannot consume
+		// later data, because the master sends nothing more until the snapshot is acknowledged.
 		space := buf[kept:]
 		if s.mark == nil {
 			space = space[:min(int64(len(space)), s.size-length)]
@@ -160,8 +160,8 @@ func (c *CLI) printStream(request ...string) error {
 		fmt.Fprint(c.stderr, "SYNC done. Logging commands from master.\n")
 	} else {
 		fmt.Fprintf(c.stderr, "SYNC done after %d bytes. Logging commands from master.\n", length+eofMarkLen)
-		// The master starts the stream after the snapshot is acknowledged, but needs a moment before it is ready for
-		// the ACK.
+		// The master starts the command stream only after the replica sends REPLCONF ACK. Wait before sending it,
+		// because the master is not ready for the ACK immediately after the transfer.
 		time.Sleep(time.Second)
 		fmt.Fprint(c.stderr, "sending REPLCONF ACK 0\n")
 		c.conn.send("REPLCONF", "ACK", "0")

@@ -55,7 +55,8 @@ func (m *Manager) check(listNodes bool) error {
 		closed = m.repair && m.succeeded(m.closeSlots(open))
 		healthy = closed
 		if closed {
-			m.awaitConsistent(3 * time.Second) // plan the next repair on a stable configuration
+			// let the change spread, so that the next repair is planned on a stable configuration
+			m.awaitConsistent(3 * time.Second)
 		}
 	}
 
@@ -65,7 +66,8 @@ func (m *Manager) check(listNodes bool) error {
 	} else {
 		m.reportProblem("[ERR] Not all %d slots are covered by nodes.\n\n", crc.Slots)
 		healthy = m.repair && m.succeeded(m.cover(uncovered))
-		if healthy && !closed { // retry the open slots, because nodes refuse to migrate keys while a slot is uncovered
+		// nodes refuse to migrate keys while any slot is uncovered, so the open slots may be repairable only now
+		if healthy && !closed {
 			healthy = m.succeeded(m.retryCloseSlots())
 		}
 	}
@@ -110,13 +112,13 @@ func (m *Manager) isConsistent() (bool, error) {
 	return m.compareViews(func([]*plan.Node) bool { return true })
 }
 
-// joined reports whether all nodes know each other and agree on the slot owners.
-func (m *Manager) joined() (bool, error) {
+// allJoined reports whether all nodes know each other and agree on the slot owners.
+func (m *Manager) allJoined() (bool, error) {
 	return m.compareViews(func(view []*plan.Node) bool { return plan.Knows(view, m.nodes) })
 }
 
-// compareViews fetches CLUSTER NODES from every node. It reports whether all views agree on the slot owners and satisfy
-// the predicate.
+// compareViews fetches each node's view of the cluster with CLUSTER NODES. It reports whether all views agree on the
+// slot owners and accept returns true for each view.
 func (m *Manager) compareViews(accept func(view []*plan.Node) bool) (bool, error) {
 	signature := ""
 	for i, n := range m.nodes {
@@ -206,8 +208,9 @@ func (m *Manager) closeSlots(open []int) error {
 	return nil
 }
 
-// retryCloseSlots retries closeSlots after the uncovered slots have been assigned. A node migrates no keys until it
-// sees that every slot is covered. It may learn this only from the next ping, up to half of cluster-node-timeout later.
+// retryCloseSlots retries closeSlots after the uncovered slots have been assigned. It first waits for the nodes to
+// agree, because a node migrates no keys until it sees that every slot is covered. A node may learn this only from the
+// next ping, up to half of cluster-node-timeout later.
 func (m *Manager) retryCloseSlots() error {
 	m.awaitConsistent(30 * time.Second)
 	if err := m.load(m.Args); err != nil {
@@ -250,8 +253,9 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 			continue
 		}
 		for _, s := range steps {
-			// slots with keys on several masters (i == 2) cannot be canceled until the keys have moved
-			if s.Action == plan.Own && i < 2 {
+			// If slots have keys on several masters (i == 2), do not allow cancellation, because it would leave keys on
+			// masters that do not own the slot.
+			if s.Action == plan.ForceOwner && i < 2 {
 				if err := m.checkCanceled(); err != nil {
 					return err
 				}

@@ -124,7 +124,7 @@ func (m *Manager) configure(masters []*plan.Node) error {
 	m.logf(plan.Info, ">>> Nodes configuration updated\n")
 	m.logf(plan.Info, ">>> Assign a different config epoch to each node\n")
 	for i, n := range m.nodes {
-		// The node rejects this if it already has an epoch, which is harmless.
+		// A node that already has an epoch rejects this command. That is harmless, so ignore error replies.
 		if _, err := m.do(n, "CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1)); err != nil && errorReply(err) == "" {
 			return err
 		}
@@ -151,7 +151,7 @@ func (m *Manager) meet(n, member *plan.Node) error {
 		return stderrf("Invalid IP address or hostname specified: %s", member.Host)
 	}
 	args := []string{"CLUSTER", "MEET", ip.String(), strconv.Itoa(member.Port)}
-	// Servers before Redis 4.0 do not accept a bus port argument, so omit the default.
+	// Servers before Redis 4.0 do not accept a bus port argument, so send it only if it is not the default.
 	if member.BusPort != 0 && member.BusPort != member.Port+10000 {
 		args = append(args, strconv.Itoa(member.BusPort))
 	}
@@ -160,11 +160,13 @@ func (m *Manager) meet(n, member *plan.Node) error {
 	return err
 }
 
-// awaitJoin waits until all nodes know each other and agree on the slots. If newcomer is nil, there is no time limit,
-// so that the user can fix blocked bus ports. Otherwise it waits at most two minutes for that node to join.
+// awaitJoin waits until all nodes know each other and agree on the slots. newcomer is the node being added to an
+// existing cluster, and the wait for it is limited to two minutes. When a cluster is being created, newcomer is nil and
+// there is no time limit, so that the user has time to open blocked bus ports.
 func (m *Manager) awaitJoin(newcomer *plan.Node) error {
 	const (
-		limit        = 2 * time.Minute // a removed node is blacklisted for one minute
+		// exceeds the minute for which nodes refuse to re-add a node that was just removed
+		limit        = 2 * time.Minute
 		pause        = 100 * time.Millisecond
 		pollsPerDot  = 10
 		pollsPerHint = 200
@@ -175,7 +177,7 @@ func (m *Manager) awaitJoin(newcomer *plan.Node) error {
 		if err := m.checkCanceled(); err != nil {
 			return err
 		}
-		joined, err := m.joined()
+		joined, err := m.allJoined()
 		if err == nil && !joined && newcomer != nil {
 			err = m.introduce(newcomer)
 		}

@@ -5,9 +5,9 @@
 //	                             │            └▶ check ─▶ problems; for fix: closeSlots, cover, searchOwners
 //	                             └▶ plan: slot assignment ─▶ runSteps, moveSlot ─▶ CLUSTER SETSLOT, MIGRATE
 //
-// Package plan makes the decisions and does no I/O. This package queries the nodes, talks to the user and executes the
+// Package plan makes the decisions and does no I/O. This package queries the nodes, prompts the user and executes the
 // plans.
 //
 // Results are printed with the wording and order of redis-cli 7.0.15 (src/redis-cli.c), because scripts parse them.
-// Hints use our own wording.
+// Advice to the user, such as how to solve a problem, may be worded differently.
 package clustermanager

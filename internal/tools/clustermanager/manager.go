@@ -31,14 +31,15 @@ type Options struct {
 	UseEmpty  bool    // rebalance: include masters that have no slots
 	Simulate  bool
 	By        string // rebalance: the load metric; "" to balance the number of slots
-	SampleMs  int    // rebalance: how long rates are sampled
+	SampleMs  int    // rebalance: how long to measure CPU or network load
 
 	TimeoutMs  int // timeout of MIGRATE
 	Pipeline   int // keys per MIGRATE
 	Replace    bool
 	Copy       bool
 	AtomicOnly bool // reshard, rebalance: fail if atomic slot migration is not possible
-	KeyByKey   bool // reshard, rebalance: migrate key by key, so that the Watcher can stop after each slot
+	// reshard, rebalance: do not use atomic slot migration, so that the run can be canceled after each slot
+	KeyByKey bool
 
 	FromUser, FromPass string // import: credentials of the source; no AUTH if FromPass is ""
 	FromAskPass        bool
@@ -75,7 +76,7 @@ type Manager struct {
 
 	// Dial connects to a node.
 	Dial func(host string, port int) (Conn, error)
-	// DialSource connects to the source server of import, without TLS.
+	// DialSource connects, without TLS, to the server from which the import subcommand reads keys.
 	DialSource func(host string, port int) (Conn, error)
 	// Resolve looks up the IP address of a host.
 	Resolve func(host string) (*net.IPAddr, error)
@@ -86,7 +87,8 @@ type Manager struct {
 	Format func(v resp.Value) []byte
 	// Colorize wraps text in ANSI attributes. If it is nil, the output has no colors.
 	Colorize func(attributes, text string) string
-	// Watcher controls the run programmatically. If it is nil, the user answers prompts through Out and In.
+	// Watcher lets a program, such as the web console, approve plans and cancel the run. If it is nil, prompts are
+	// printed to Out and the user's answers are read from In.
 	Watcher Watcher
 
 	nodes       []*plan.Node // the reachable nodes; the first is the one that the user named
@@ -96,8 +98,8 @@ type Manager struct {
 	problems    int       // number of problems found by the cluster check
 	repair      bool      // the cluster check should also repair the problems that it finds
 
-	keyByKey map[*plan.Node]bool // source masters for which atomic slot migration is unavailable
-	inMarks  bool                // the last line of Out is an unterminated row of '#' progress marks
+	keyByKey      map[*plan.Node]bool // source masters for which atomic slot migration is unavailable
+	marksLineOpen bool                // Out ends with a row of '#' progress marks that has no newline yet
 }
 
 // message is an error worded for the user. By default it is printed to standard output, where scripts expect it.

@@ -39,7 +39,7 @@ func (m *Manager) addNode() error {
 	if err := m.reviewChanges(joining); err != nil {
 		return err
 	}
-	if master == nil { // a replica gets the functions from its master
+	if master == nil { // only a new master needs a copy of the function libraries; a replica gets them from its master
 		if err := m.copyFunctions(n); err != nil {
 			return err
 		}
@@ -50,11 +50,10 @@ func (m *Manager) addNode() error {
 	}
 	m.nodes = append(m.nodes, n)
 	if master == nil && m.Watcher == nil {
-		// Wait briefly so that slots can be moved to the new master right away; a master refuses to migrate slots to a
-		// node that it does not know. Programmatic runs (with a Watcher) use awaitJoin instead, because it reports
-		// unreachable nodes and can be canceled.
+		// Wait briefly until all nodes know the new master, because a master refuses to migrate slots to an unknown
+		// node. A run with a Watcher uses awaitJoin instead, which also reports unreachable nodes and can be canceled.
 		m.poll(20*time.Second, func() bool {
-			joined, err := m.joined()
+			joined, err := m.allJoined()
 			return joined || err != nil || m.introduce(n) != nil
 		})
 	} else if err := m.awaitJoin(n); err != nil {
@@ -70,8 +69,9 @@ func (m *Manager) addNode() error {
 	return nil
 }
 
-// introduce sends CLUSTER MEET with the new node's address to each node that does not know it yet. Gossip is not
-// enough, because nodes ignore gossip about a recently removed node.
+// introduce sends CLUSTER MEET with the new node's address to each node that does not know it yet. Gossip alone is not
+// enough, because the new node may have been removed from this cluster recently, and nodes ignore gossip about such a
+// node.
 func (m *Manager) introduce(newcomer *plan.Node) error {
 	const meetInterval = 2 * time.Second
 	if time.Since(m.lastMeet) < meetInterval {

@@ -15,7 +15,8 @@ const (
 	migrationAttempts = 3
 	retryPause        = time.Second
 
-	// How often progress is updated on a terminal and in a log. The first update is also delayed by this long.
+	// The intervals between progress updates when standard error is a terminal and when it is a file or pipe. The first
+	// update is printed after one interval.
 	terminalPeriod = 200 * time.Millisecond
 	logPeriod      = 2 * time.Second
 )
@@ -24,7 +25,8 @@ const (
 type migration struct {
 	from, to *plan.Node
 	slots    plan.Slots
-	accepted bool // the target has taken part in an attempt, so both nodes support atomic migration
+	// an attempt got past the handshake with the target, which proves that both nodes support atomic migration
+	accepted bool
 }
 
 // ranges returns the slots in the format of CLUSTER GETSLOTMIGRATIONS.
@@ -37,11 +39,11 @@ func (g *migration) ranges() string {
 }
 
 // migrateAtomically runs a migration to completion. If the nodes do not support atomic migration, it returns the
-// source's error reply.
+// source's error reply as a *nodeError, and the caller can fall back to key-by-key migration.
 //
 // A failure after the target has accepted the migration may be transient, such as a replica that is slow to
-// acknowledge, so the migration is retried. If all attempts fail, the result is an ordinary error. An error reply would
-// make the caller fall back to key-by-key migration, which would bypass the safety check that failed.
+// acknowledge, so the migration is retried. If all attempts fail, the returned error is deliberately not a *nodeError.
+// This prevents the fallback, which would bypass the safety check that made the atomic migration fail.
 func (m *Manager) migrateAtomically(g *migration) error {
 	args := []string{"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"}
 	for first, last := range g.slots.Ranges() {
@@ -68,8 +70,8 @@ func (m *Manager) migrateAtomically(g *migration) error {
 	}
 }
 
-// awaitMigration shows the progress of a migration until it ends. A failure is returned as an error reply from the
-// source.
+// awaitMigration shows the progress of a migration until it ends. If the source lists the migration as failed, the
+// reason is returned in a *nodeError, as if the source had sent it as an error reply.
 func (m *Manager) awaitMigration(g *migration) error {
 	m.Out.Flush()
 	line := progressLine{m: m, updated: time.Now()}
@@ -175,7 +177,7 @@ func (p *progressLine) show(text string) {
 		fmt.Fprintln(p.m.Err, text)
 		return
 	}
-	const noWrap, wrap = "\x1b[?7l", "\x1b[?7h" // a wrapped line could not be erased
+	const noWrap, wrap = "\x1b[?7l", "\x1b[?7h" // turn off line wrapping, because eraseLine can erase only one row
 	fmt.Fprint(p.m.Err, eraseLine, noWrap, text, wrap)
 	p.visible = true
 }
@@ -188,11 +190,11 @@ func (p *progressLine) clear() {
 	}
 }
 
-// endMarks terminates the current row of '#' progress marks, if there is one. It writes the newline to standard error,
-// because scripts expect the marks of a transfer on one line of standard output.
+// endMarks moves the cursor past the current row of '#' progress marks, if there is one. The marks are on standard
+// output, where scripts expect all marks of a transfer on one line, so the newline is written to standard error.
 func (m *Manager) endMarks() {
-	if m.inMarks {
+	if m.marksLineOpen {
 		fmt.Fprintln(m.Err)
-		m.inMarks = false
+		m.marksLineOpen = false
 	}
 }

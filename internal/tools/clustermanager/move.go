@@ -24,15 +24,15 @@ func (m *Manager) runStep(s plan.Step) (err error) {
 	switch s.Action {
 	case plan.Print:
 		m.logf(s.Level, "%s", s.Text)
-	case plan.Own:
+	case plan.ForceOwner:
 		if err = m.forceOwnership(s.Node, s.Slot); err == nil {
 			m.reportMoved(1, 0)
 		}
-	case plan.Assign:
+	case plan.SetOwner:
 		return m.setSlot(s.Node, s.Slot, "NODE", s.To)
-	case plan.Yield:
+	case plan.Release:
 		return m.releaseSlot(s.Node, s.To, s.Slot)
-	case plan.Close:
+	case plan.SetStable:
 		_, err = m.do(s.Node, "CLUSTER", "SETSLOT", strconv.Itoa(s.Slot), "STABLE")
 	case plan.MoveSlot:
 		return m.moveSlot(s.Slot, s.Node, s.To, true)
@@ -55,7 +55,7 @@ func (m *Manager) runStep(s plan.Step) (err error) {
 func (m *Manager) forceOwnership(n *plan.Node, slot int) error {
 	number, conn := strconv.Itoa(slot), m.conns[n]
 	conn.Send("MULTI")
-	conn.Send("CLUSTER", "DELSLOTS", number) // fails if the slot has no owner
+	conn.Send("CLUSTER", "DELSLOTS", number) // fails if the slot has no owner; that error is ignored
 	conn.Send("CLUSTER", "ADDSLOTS", number)
 	conn.Send("CLUSTER", "SETSLOT", number, "STABLE")
 	conn.Send("CLUSTER", "BUMPEPOCH")
@@ -106,7 +106,8 @@ func (m *Manager) moveSlot(slot int, src, dst *plan.Node, verbose bool) error {
 		return fmt.Errorf("%w\n*** Slot %d may be left open, with keys in both nodes. --cluster fix closes it", err,
 			slot)
 	}
-	// Gossip would inform the other masters eventually, but until then they would redirect clients to the old owner.
+	// Announce the new owner to the other masters. Gossip would inform them eventually, but until then they would
+	// redirect clients to the old owner.
 	var others []*plan.Node
 	for _, n := range plan.Masters(m.nodes) {
 		if n != src && n != dst {
@@ -114,7 +115,7 @@ func (m *Manager) moveSlot(slot int, src, dst *plan.Node, verbose bool) error {
 		}
 	}
 	err = m.doAll(others, "CLUSTER", "SETSLOT", strconv.Itoa(slot), "NODE", dst.ID)
-	// a master may not know a target that has just joined
+	// Ignore "Unknown node", because a master may not yet know a target that has just joined the cluster.
 	if err != nil && !strings.Contains(errorReply(err), "Unknown node") {
 		return err
 	}
@@ -131,7 +132,8 @@ func (m *Manager) migrateSlot(slot int, src, dst *plan.Node, multiDB, verbose bo
 		m.printMove(slot, src, dst)
 	}
 	var err error
-	m.poll(30*time.Second, func() bool { // the target may have owned the slot before and still be deleting its old keys
+	// retry while the target is still deleting keys left from an earlier time when it owned the slot
+	m.poll(30*time.Second, func() bool {
 		err = m.setSlot(dst, slot, "IMPORTING", src)
 		return !strings.Contains(errorReply(err), "are still being deleted")
 	})
@@ -153,7 +155,8 @@ func (m *Manager) migrateSlot(slot int, src, dst *plan.Node, multiDB, verbose bo
 	if err := m.setSlot(dst, slot, "NODE", dst); err != nil {
 		return err
 	}
-	// A master that has lost its last slot may already have become a replica, and then rejects SETSLOT.
+	// If this was the source's last slot, the source may already have become a replica, which rejects SETSLOT. Ignore
+	// that error.
 	err = m.setSlot(src, slot, "NODE", dst)
 	if strings.Contains(errorReply(err), "SETSLOT only with masters") {
 		return nil
@@ -170,7 +173,8 @@ func (m *Manager) moveKeys(slot int, src, dst *plan.Node, multiDB, dots bool) er
 
 // moveKeysInDB migrates the keys of a slot in database db, which must be selected.
 func (m *Manager) moveKeysInDB(db, slot int, src, dst *plan.Node, dots bool) error {
-	count := strconv.Itoa(max(1, m.Pipeline)) // a count of 0 would move the slot without its keys
+	// at least 1, because an empty result would make the slot look empty and its keys would be left behind
+	count := strconv.Itoa(max(1, m.Pipeline))
 	for {
 		v, err := m.do(src, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), count)
 		if err != nil {
@@ -204,10 +208,11 @@ func (m *Manager) migrate(db int, src, dst *plan.Node, keys []string, replace bo
 	}
 	args = append(append(args, m.migrateAuth()...), "KEYS")
 	var err error
-	// After the last uncovered slot is assigned, the cluster needs a moment to return to the ok state.
+	// Retry on CLUSTERDOWN. After a repair assigns the last uncovered slot, the cluster needs a moment to return to the
+	// ok state.
 	m.poll(5*time.Second, func() bool {
 		_, err = m.do(src, append(args, keys...)...)
-		// the error may also come from the target
+		// Match anywhere in the text, because MIGRATE adds a prefix to an error that comes from the target.
 		return !strings.Contains(errorReply(err), "CLUSTERDOWN The cluster is down")
 	})
 	return err
@@ -282,11 +287,11 @@ func (m *Manager) digests(n *plan.Node, keys []string) ([]string, error) {
 	return sums, nil
 }
 
-// dumps returns the DUMP payload of each key, or "" for a missing key. Equal large sets or hashes may have different
-// payloads, but different values never have equal payloads.
+// dumps returns the DUMP payload of each key, or "" for a missing key. Comparing payloads is conservative: two equal
+// large sets or hashes may appear to differ, but different values never appear equal.
 func (m *Manager) dumps(n *plan.Node, keys []string) (dumps []string, firstErr error) {
 	for _, key := range keys {
-		m.conns[n].Send("ASKING") // the node may be importing the slot
+		m.conns[n].Send("ASKING") // without ASKING, a node that is importing the slot would redirect DUMP
 		m.conns[n].Send("DUMP", key)
 	}
 	for range keys {

@@ -7,9 +7,12 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// Size limits of one atomic slot migration (CLUSTER MIGRATESLOTS), which is much faster than key-by-key migration and
-// causes no ASK redirections. Large batches are more efficient, because each migration waits once for the target's disk
-// and replicas. The limits bound the work lost in a failure, and let the Watcher cancel between batches.
+// Size limits of one atomic slot migration (CLUSTER MIGRATESLOTS). Atomic migration is much faster than key-by-key
+// migration and causes no ASK redirections.
+//
+// Each migration ends by waiting for the target's disk and replicas, so a few large batches are faster than many small
+// ones. However, the limits are needed to bound the work lost in a failure, and to let the run be canceled between
+// batches.
 const (
 	maxAtomicSlots = 1024
 	maxAtomicKeys  = 1_000_000
@@ -31,7 +34,7 @@ func (m *Manager) moveSlots(steps []plan.Step, verbose bool) error {
 		}
 		if !verbose {
 			m.Out.WriteString(strings.Repeat("#", moved))
-			m.inMarks = true
+			m.marksLineOpen = true
 		}
 		m.Out.Flush()
 		steps = steps[moved:]
@@ -73,7 +76,8 @@ func (m *Manager) moveAtomically(steps []plan.Step, verbose bool) (moved int, er
 		}
 		m.reportMoved(1, count)
 	}
-	m.awaitConsistent(5 * time.Second) // until they agree, other nodes redirect clients to the old owner
+	// until all nodes agree on the new owner, some still redirect clients to the old one
+	m.awaitConsistent(5 * time.Second)
 	return len(keys), nil
 }
 

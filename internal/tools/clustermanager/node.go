@@ -123,7 +123,8 @@ func (m *Manager) openNode(host string, port int) (n *plan.Node, view []*plan.No
 	}
 	m.conns[n] = m.conns[dialed]
 	delete(m.conns, dialed)
-	// Keep using the address that was dialed. Other nodes reach n at its announced address.
+	// Keep using the address that was dialed, and save the host that n announces, which other nodes need in order to
+	// reach n.
 	n.AnnouncedHost, n.Host, n.Port = n.Host, host, port
 	return n, view, nil
 }
@@ -191,8 +192,8 @@ func (m *Manager) setSlot(n *plan.Node, slot int, state string, peer *plan.Node)
 	return err
 }
 
-// hasDatabase reports whether a node has database db, and if so leaves it selected. It fails if an ACL forbids SELECT,
-// because a slot migration would then leave that database's keys behind.
+// hasDatabase reports whether a node has database db, and if so leaves it selected. If an ACL forbids SELECT, it
+// returns an error instead of false. Otherwise a slot migration would skip that database and leave its keys behind.
 func (m *Manager) hasDatabase(n *plan.Node, db int) (bool, error) {
 	_, err := m.do(n, "SELECT", strconv.Itoa(db))
 	switch text := errorReply(err); {

@@ -18,14 +18,15 @@ import (
 type metric struct {
 	name   string   // the argument of --cluster-by
 	fields []string // the CLUSTER SLOT-STATS fields whose sum is the load
-	// cumulative is set for counters. They restart at zero when a slot moves, so only their rates can be compared.
+	// cumulative is set if the fields are counters. A slot's counters restart at zero when the slot moves, so their
+	// totals cover different periods, and only their rates can be compared.
 	cumulative bool
 	hint       string // tells the user how to enable the fields
 	format     func(load float64) string
 }
 
-// enableStats is the hint for CPU and network statistics. For Redis it does not suggest the value "yes", which includes
-// memory statistics and can only be set at startup.
+// enableStats is the hint for CPU and network statistics. For Redis it suggests "cpu net" rather than "yes", because
+// "yes" also enables memory statistics and therefore can be set only at startup.
 const enableStats = `Run CONFIG SET cluster-slot-stats-enabled "cpu net" on all masters (Valkey: yes).`
 
 var metrics = []metric{

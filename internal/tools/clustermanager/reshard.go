@@ -35,7 +35,7 @@ func (m *Manager) reshard() error {
 	if len(sources) == 0 {
 		return stderrf("*** No source nodes given, operation aborted.")
 	}
-	moves := plan.Take(sources, m.Slots)
+	moves := plan.SelectSlots(sources, m.Slots)
 	m.showReshard(sources, target, moves)
 	steps := plan.MoveSteps(moves, target)
 	if err := m.review(steps); err != nil {
@@ -241,6 +241,6 @@ func (m *Manager) transfer(steps []plan.Step) error {
 		return err
 	}
 	m.Out.WriteByte('\n')
-	m.inMarks = false
+	m.marksLineOpen = false
 	return nil
 }

@@ -13,34 +13,34 @@ type Watcher interface {
 	// Review receives the planned changes and reports whether to proceed. The fix subcommand calls it once for each
 	// kind of problem.
 	Review(changes []Change) bool
-	// Next is called at points where the run can stop safely: before each slot, and while waiting for nodes to join.
-	// Returning an error stops the run.
-	Next() error
-	// Moved receives the number of slots and keys that have just reached their new owner. Over the run, the slot counts
-	// add up to the slots of all Changes that have Counted set.
-	Moved(slots, keys int)
+	// CheckCanceled is called at points where the run can stop safely: before each slot, and while waiting for nodes to
+	// join. Returning an error stops the run.
+	CheckCanceled() error
+	// AddProgress receives the number of slots and keys that have just reached their new owner. By the end of a
+	// successful run, the reported slots add up to the number of slots in the Changes that have CountsAsProgress set.
+	AddProgress(slots, keys int)
 	// Report receives warnings and errors, and an explanation if there is nothing to do.
 	Report(text string)
 }
 
 // Change is one action of a plan, applied to a set of slots. A change that concerns a whole node has no slots.
 type Change struct {
-	Text     string     // describes the action, as in "gives up"
-	From, To string     // node addresses; From performs the action, and To is "" if no other node is involved
-	Slots    plan.Slots // the affected slots
-	Moves    bool       // the slots' keys move from From to To
-	Counted  bool       // the slots count toward the progress passed to Watcher.Moved
-	Keys     int        // number of keys to move
+	Text             string     // describes the action, as in "gives up"
+	From, To         string     // node addresses; From performs the action, and To is "" if no other node is involved
+	Slots            plan.Slots // the affected slots
+	MovesKeys        bool       // the keys in the slots move from node From to node To
+	CountsAsProgress bool       // the slots are included in the counts passed to Watcher.AddProgress
+	Keys             int        // number of keys to move
 }
 
 // actionText holds the Change.Text of each action.
 var actionText = [...]string{
-	plan.Own:      "becomes the owner of",
-	plan.Assign:   "learns the owner of",
-	plan.Yield:    "gives up",
-	plan.MoveSlot: "hands over",
-	plan.MoveKeys: "hands over the keys of",
-	plan.Close:    "closes",
+	plan.ForceOwner: "becomes the owner of",
+	plan.SetOwner:   "learns the owner of",
+	plan.Release:    "gives up",
+	plan.MoveSlot:   "hands over",
+	plan.MoveKeys:   "hands over the keys of",
+	plan.SetStable:  "closes",
 }
 
 // review submits steps to the Watcher, if there is one, before they are executed.
@@ -56,8 +56,8 @@ func (m *Manager) review(steps []plan.Step) error {
 }
 
 // reviewChanges submits changes to the Watcher, which may take minutes to answer. It fails if the topology has changed
-// meanwhile, because the plan is then stale. For example, an uncovered slot may have gained an owner, whose keys the
-// plan would destroy.
+// meanwhile, because the plan is then stale. For example, a slot that had no owner may have been assigned to a master.
+// Giving that slot to another master, as planned, would make the first master delete the slot's keys.
 func (m *Manager) reviewChanges(changes ...Change) error {
 	if m.Watcher == nil {
 		return nil
@@ -111,15 +111,15 @@ func (m *Manager) changes(steps []plan.Step) (changes []Change, err error) {
 			index = len(changes)
 			indexes[k] = index
 			moves := s.Action == plan.MoveSlot || s.Action == plan.MoveKeys
-			c := Change{Text: actionText[s.Action], From: s.Node.Addr(), Moves: moves}
-			c.Counted = moves || s.Action == plan.Own
+			c := Change{Text: actionText[s.Action], From: s.Node.Addr(), MovesKeys: moves}
+			c.CountsAsProgress = moves || s.Action == plan.ForceOwner
 			if s.To != nil {
 				c.To = s.To.Addr()
 			}
 			changes = append(changes, c)
 		}
 		changes[index].Slots.Add(s.Slot)
-		if changes[index].Moves {
+		if changes[index].MovesKeys {
 			moving.Add(s.Slot)
 		}
 	}
@@ -128,7 +128,7 @@ func (m *Manager) changes(steps []plan.Step) (changes []Change, err error) {
 		return nil, err
 	}
 	for k, index := range indexes {
-		if !changes[index].Moves {
+		if !changes[index].MovesKeys {
 			continue
 		}
 		for slot := range changes[index].Slots.All() {
@@ -147,11 +147,11 @@ func (m *Manager) checkCanceled() error {
 	if m.Watcher == nil {
 		return nil
 	}
-	return m.Watcher.Next()
+	return m.Watcher.CheckCanceled()
 }
 
 func (m *Manager) reportMoved(slots, keys int) {
 	if m.Watcher != nil {
-		m.Watcher.Moved(slots, keys)
+		m.Watcher.AddProgress(slots, keys)
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 const (
 	maxRequestBytes = 64 << 20         // size limit of a request body
-	maxLoginBytes   = 64 << 10         // size limit of a request that needs no session
+	maxLoginBytes   = 64 << 10         // size limit of a request body that is accepted before login
 	commandTimeout  = 30 * time.Second // time limit for the replies to one request, including blocking commands
 	tokenHeader     = "X-Console-Token"
 )
@@ -104,7 +104,8 @@ type loginRequest struct {
 	Begin          bool     // if there is no session, try to log in without a password
 }
 
-// session returns, in one response, everything that the page needs to render its header and navigation.
+// session handles /api/session. It returns, in one response, everything that the web page needs to render its header
+// and navigation.
 func (a *api) session(w http.ResponseWriter, r *http.Request) {
 	var request loginRequest
 	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
@@ -121,7 +122,7 @@ func (a *api) session(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// responds with the session's token and user, and with the user's permission for each of the commands.
+// writeSession responds with the session's token and user, and with the user's permission for each of the commands.
 func writeSession(w http.ResponseWriter, r *http.Request, v *session, commands []string) {
 	ctx, cancel := context.WithTimeoutCause(r.Context(), commandTimeout, errCommandTimeout)
 	defer cancel()
@@ -184,9 +185,9 @@ func (a *api) authenticate(w http.ResponseWriter, r *http.Request, request login
 	cookie, v, err := a.sessions.login(request.User, request.Password)
 	var replyErr remote.ReplyError
 	isRefused := errors.As(err, &replyErr)
-	// Only rejected credentials count as a failed attempt. Two other refusals are not counted: the page sends empty
-	// credentials to test whether a login is required, and a server at maxclients rejects the connection without
-	// checking the credentials.
+	// Only rejected credentials count as a failed attempt, so refund the attempt in all other cases. That includes two
+	// kinds of error reply. The web page sends empty credentials just to test whether a login is required. A server at
+	// maxclients rejects the connection without checking the credentials.
 	isFull := strings.HasPrefix(string(replyErr), "ERR max number of clients")
 	if !isRefused || isFull || request.User+request.Password == "" {
 		limiter.refund(from)
@@ -229,7 +230,7 @@ func (a *api) setCookie(w http.ResponseWriter, value string, age int) {
 
 var errCommandTimeout = fmt.Errorf("the server did not reply within %v", commandTimeout)
 
-// runs a batch of commands, optionally as a compare-and-set, and responds with their replies.
+// command runs a batch of commands, optionally as a compare-and-set, and responds with their replies.
 func (a *api) command(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		DB       int

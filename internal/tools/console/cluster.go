@@ -32,8 +32,9 @@ type clusterJobs struct {
 	job *clusterJob // nil if there is no job or its result was dismissed
 }
 
-// clusterJob is one run of the cluster manager (redis-cli --cluster) with the user's credentials. It reports its
-// progress to the web page instead of a terminal, and keeps running if the browser is closed.
+// clusterJob is one run of the cluster manager (redis-cli --cluster) with the user's credentials. The job first
+// produces a plan, and executes it only after the user accepts it. It reports its progress to the web page instead of a
+// terminal, and keeps running if the browser is closed.
 type clusterJob struct {
 	action, user string
 	accepted     chan struct{} // signals that the user has accepted the plan
@@ -61,18 +62,19 @@ type jobState struct {
 	Messages []string `json:"told"`    // errors, or the reason why there was nothing to do
 }
 
-// timeLeft estimates the remaining time of the plan from the progress made so far, which took the duration elapsed. It
-// returns 0 if there is not enough data for an estimate.
+// timeLeft extrapolates the remaining time from the progress so far. elapsed is the time since the plan was accepted.
+// The result is 0 if there is not enough data for an estimate.
 func (s *jobState) timeLeft(elapsed time.Duration) time.Duration {
-	// Moving a slot takes about six round trips, plus two for every ten keys, so a slot costs as much as 30 keys.
-	const keysPerSlot = 30
+	// Moving a slot takes about six round trips, and moving ten keys takes two. The fixed cost of a slot therefore
+	// equals the cost of 30 keys.
+	const slotCostInKeys = 30
 	total := 0
 	for _, c := range s.Changes {
-		if c.Counted {
-			total += c.Count*keysPerSlot + c.Keys
+		if c.CountsAsProgress {
+			total += c.Count*slotCostInKeys + c.Keys
 		}
 	}
-	finished := s.Slots*keysPerSlot + s.Keys
+	finished := s.Slots*slotCostInKeys + s.Keys
 	if finished == 0 || finished >= total || elapsed < time.Second {
 		return 0
 	}
@@ -89,16 +91,16 @@ const (
 	failed   = "failed"
 )
 
-// change is the JSON form of a step of the cluster manager's plan.
+// change is the JSON form of clustermanager.Change, one step of a plan. See that type for the meaning of the fields.
 type change struct {
-	Text    string `json:"text"`
-	From    string `json:"from"`
-	To      string `json:"to"`
-	Slots   string `json:"slots"`
-	Count   int    `json:"count"` // number of slots
-	Moves   bool   `json:"moves"`
-	Counted bool   `json:"counted"`
-	Keys    int    `json:"keys"`
+	Text             string `json:"text"`
+	From             string `json:"from"`
+	To               string `json:"to"`
+	Slots            string `json:"slots"`
+	Count            int    `json:"count"` // number of slots
+	MovesKeys        bool   `json:"moves"`
+	CountsAsProgress bool   `json:"counted"`
+	Keys             int    `json:"keys"`
 }
 
 // migrationCommands are the commands needed to move slots between nodes.
@@ -137,14 +139,15 @@ type clusterRequest struct {
 	Sure    bool     // accept: the user has confirmed the change; see checkWrite
 }
 
-// handles /api/cluster; see clusterRequest.
+// cluster handles /api/cluster; see clusterRequest.
 func (a *api) cluster(w http.ResponseWriter, r *http.Request, v *session) {
 	var q clusterRequest
 	if !readJSON(w, r, &q) {
 		return
 	}
 	jobs := &a.sessions.jobs
-	// Starting a job only produces a plan, so production servers need a confirmation only for "accept".
+	// Writes to a server that is marked as production need the user's confirmation. Starting a job only produces a plan
+	// and changes nothing, so only "accept" requires that confirmation.
 	isReadOnly := slices.Contains([]string{"", "offers", "stop", "close"}, q.Action)
 	if !isReadOnly && !v.allowWrite(w, []command{{"CLUSTER", q.Action}}, q.Sure || q.Action != "accept") {
 		return
@@ -181,7 +184,8 @@ func (v *session) allowedActions(ctx context.Context, nodeAddr string) (names []
 	for _, action := range clusterActions {
 		all = append(all, action.needs...)
 	}
-	// If the check fails, allow nothing, because "add-node" can connect to any host.
+	// If the permission check fails, allow no action. Relying on the servers' ACLs is not enough, because "add-node"
+	// makes the console itself connect to any host that the user names.
 	permitted, err := v.checkPermissions(ctx, nodeAddr, all, nil)
 	names = []string{}
 	for _, action := range clusterActions {
@@ -240,9 +244,9 @@ func (c *clusterJobs) start(ctx context.Context, v *session, q clusterRequest) e
 	return nil
 }
 
-// control accepts, stops or dismisses the current job. The user must have the permissions to start such a job. The
-// check is skipped for the user who started the job, so that this user can stop it even when the servers do not
-// respond.
+// control accepts, stops or dismisses the current job. The user must have the permissions to start such a job. Checking
+// them requires a reply from a server, so the check is skipped for the user who started the job. That user can then
+// stop the job even when the servers do not respond.
 func (c *clusterJobs) control(ctx context.Context, v *session, q clusterRequest) error {
 	job := c.current()
 	if job != nil && job.user != v.user {
@@ -373,7 +377,7 @@ func (r *clusterJob) Review(changes []clustermanager.Change) bool {
 		Messages: before.Messages}
 	for _, c := range changes {
 		r.state.Changes = append(r.state.Changes,
-			change{c.Text, c.From, c.To, c.Slots.String(), c.Slots.Len(), c.Moves, c.Counted, c.Keys})
+			change{c.Text, c.From, c.To, c.Slots.String(), c.Slots.Len(), c.MovesKeys, c.CountsAsProgress, c.Keys})
 	}
 	select {
 	case <-r.accepted: // discard a late acceptance of the previous plan
@@ -395,16 +399,16 @@ func (r *clusterJob) Review(changes []clustermanager.Change) bool {
 	return true
 }
 
-// Next returns an error if the user has stopped the job.
-func (r *clusterJob) Next() error {
+// CheckCanceled returns an error if the user has stopped the job.
+func (r *clusterJob) CheckCanceled() error {
 	if isClosed(r.stopping) {
 		return errors.New("stopped; completed steps are not rolled back")
 	}
 	return nil
 }
 
-// Moved adds to the progress counters.
-func (r *clusterJob) Moved(slots, keys int) {
+// AddProgress adds to the progress counters.
+func (r *clusterJob) AddProgress(slots, keys int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.state.Slots += slots

@@ -7,7 +7,7 @@ import (
 )
 
 func TestTimeLeft(t *testing.T) {
-	changes := []change{{Counted: true, Count: 100, Keys: 3000}, {Count: 50}}
+	changes := []change{{CountsAsProgress: true, Count: 100, Keys: 3000}, {Count: 50}}
 	for _, c := range []struct {
 		slots, keys   int
 		elapsed, want time.Duration

@@ -19,14 +19,15 @@ import (
 )
 
 const (
-	maxCommandLines   = 8                      // per session; the least recently used is closed first
+	// terminals per session; at this limit, the least recently used terminal is closed
+	maxCommandLines   = 8
 	maxShownBytes     = 1 << 20                // longer replies are truncated
 	maxRedirects      = 5                      // cluster redirections followed per command
 	smallDatabaseKeys = 10_000                 // KEYS needs no confirmation in a database with fewer keys
 	slowCommand       = 500 * time.Millisecond // for commands slower than this, the duration is printed
 )
 
-// commandLines holds a session's terminals and the command help that they share.
+// commandLines holds the redis-cli-style terminals of a session, and the command help that they share.
 type commandLines struct {
 	helpOnce sync.Once
 	help     shell.Help
@@ -123,14 +124,15 @@ func (a *api) complete(w http.ResponseWriter, r *http.Request, v *session) {
 
 // output is one message in the response to /api/line. The last message carries the prompt.
 type output struct {
-	Text   string `json:"text,omitempty"`   // text to display
-	Ask    string `json:"ask,omitempty"`    // warning; the line runs only if it is sent again with "sure"
+	Text string `json:"text,omitempty"` // text to display
+	// a warning to confirm; the command runs only if the page repeats the request with "sure" set
+	Ask    string `json:"ask,omitempty"`
 	Prompt string `json:"prompt,omitempty"` // prompt for the next line
 	DB     int    `json:"db"`               // currently selected database
 }
 
-// line runs one input line and streams the replies, each as an output value on its own line of JSON. Canceling the
-// request aborts the command.
+// line handles /api/line. It runs one line typed in a terminal and streams the replies as newline-delimited JSON, with
+// one output struct per reply. Canceling the request aborts the command.
 func (a *api) line(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		ID   string
@@ -144,7 +146,7 @@ func (a *api) line(w http.ResponseWriter, r *http.Request, v *session) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	box := newOutbox()
-	overflow := "" // error text, set if the page did not keep up
+	overflow := "" // error text, set if the page read the replies too slowly and the buffer filled up
 	emit := func(o output) {
 		text, _ := json.Marshal(o) // cannot fail for this type
 		if !box.put(text) {

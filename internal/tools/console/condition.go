@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// condition is the precondition of a compare-and-set: read commands, and the replies that the user saw before making a
-// change.
+// condition is the precondition of a compare-and-set. It lists read commands together with the replies that the user
+// saw before making a change. The condition holds if the commands still return those replies.
 type condition struct {
 	Key  any // key to WATCH; nil for state that cannot be watched, such as the configuration
 	Seen []struct {
@@ -49,7 +49,8 @@ func (v *session) runIfAt(ctx context.Context, dest redirection, db int, cond *c
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	defer context.AfterFunc(v.ctx, func() { c.Close() })()
 	for {
-		current, err := pipeline(c, dest.prepare(checks)) // ASKING before MULTI applies to the whole transaction
+		// for an ASK redirection, the ASKING that prepare puts before MULTI applies to the whole transaction
+		current, err := pipeline(c, dest.prepare(checks))
 		if err != nil {
 			return nil, to, err
 		}
@@ -81,7 +82,7 @@ func (v *session) runIfAt(ctx context.Context, dest redirection, db int, cond *c
 		execReply := replies[len(writes)]
 		switch {
 		case execReply.Null:
-			continue // the key changed after the check, but the condition may still hold
+			continue // the watched key changed after the check; check again, because the condition may still hold
 		case isDenied(execReply):
 			return appendTyped(nil, "unsure", execReply.Str), to, nil
 		case !execReply.IsError():

@@ -167,9 +167,10 @@ func serve(ctx context.Context, o *options, stdout, stderr io.Writer) error {
 		Handler:           newHandler(all, o.names, cookie, scheme == "https"),
 		ReadHeaderTimeout: 10 * time.Second,
 		ReadTimeout:       transferTimeout,
-		WriteTimeout:      2 * transferTimeout, // includes the time to read the request
-		IdleTimeout:       2 * time.Minute,
-		ErrorLog:          log.New(stderr, "redis-console: ", 0),
+		// doubled, because net/http starts this timeout before the request body is read
+		WriteTimeout: 2 * transferTimeout,
+		IdleTimeout:  2 * time.Minute,
+		ErrorLog:     log.New(stderr, "redis-console: ", 0),
 	}
 	go func() {
 		<-ctx.Done()

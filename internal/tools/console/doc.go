@@ -27,7 +27,8 @@
 //	/api/rights      {commands, key} -> {may}: the permissions for one key
 //	/api/command     {db, node, commands: [["GET", "k"], ...], keep, if} -> {replies: [...]}
 //	/api/each        {db, nodes: [...], commands} -> {nodes: [{replies: [...]} or {error: "..."}, ...]}
-//	/api/scan        {db, node, cursor, pattern, type, sizes, most} -> {cursor, looked, keys, sizes}: the next keys
+//	/api/scan        {db, node, cursor, pattern, type, sizes, most} -> {cursor, looked, keys, sizes}: the next keys.
+//	                 The scan stops once it has found "most" keys. "looked" estimates how many keys were examined.
 //	/api/export      {db, node, keys} -> the commands that recreate the keys, as plain text
 //	/api/import      an exported file as the body, with ?db=0&replace=1 -> {keys, skipped, errors}
 //	/api/decode      {value} -> {steps: ["gzip", "msgpack"], text}; see package decode
@@ -39,7 +40,8 @@
 //
 // "node" is the host:port of another node in the same cluster or replication group, or "" for the configured server.
 // A failed request returns {error: "..."} with a status of 400 or above; an error reply to a command is an ordinary
-// reply. A write to a production server returns {ask: "..."}, and runs only when it is repeated with {sure: true}.
+// reply. If a server has the option "production", a write to it returns a confirmation question as {ask: "..."}, and
+// runs only when the request is repeated with {sure: true}.
 //
 // # Conditional writes
 //

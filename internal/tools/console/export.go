@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-const exportBatch = 500 // elements read per command and written per line
+const exportBatch = 500 // number of elements requested per read command, and so roughly the number per output line
 
 // exporter writes the commands that recreate keys, one per line, in the syntax of redis-cli.
 type exporter struct {
@@ -132,7 +132,8 @@ func (e *exporter) key(key string) error {
 	return err
 }
 
-// singleValue exports a value that can be read with a single command, readCommand, and recreated with writeCommand.
+// singleValue exports a key whose whole value is returned by one command. readCommand is that command with its
+// arguments, and writeCommand is the name of the command that recreates the value.
 func (e *exporter) singleValue(key, writeCommand string, readCommand ...string) error {
 	value, err := e.do(readCommand...)
 	if err != nil || value.Null { // the key may have been deleted in the meantime
@@ -195,7 +196,7 @@ func (e *exporter) fields(key string, pairs []string) error {
 	}
 	times, err := e.do(readCommand...)
 	if err != nil {
-		return nil // servers older than Redis 7.4 have no field expiration
+		return nil // ignore the error, because servers older than Redis 7.4 have no field expiration
 	}
 	for i, at := range times.Elems {
 		if at.Int > 0 {
@@ -205,7 +206,8 @@ func (e *exporter) fields(key string, pairs []string) error {
 	return nil
 }
 
-// stream writes one XADD per entry. A stream that is empty or has consumer groups is exported with DUMP.
+// stream writes one XADD per entry. XADD cannot recreate an empty stream or consumer groups, so such streams are
+// exported with DUMP.
 func (e *exporter) stream(key string) error {
 	groups, err := e.do("XINFO", "GROUPS", key)
 	if err != nil {

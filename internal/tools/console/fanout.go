@@ -16,8 +16,8 @@ const (
 	nodeTimeout = 3 * time.Second // a slower node is reported as not responding
 )
 
-// each runs the same commands on several nodes concurrently. A node that is down gets an error entry in the response
-// and does not fail the request.
+// each handles /api/each. It runs the same commands on several nodes concurrently. A node that is down gets an error
+// entry in the response and does not fail the request.
 func (a *api) each(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		DB       int
@@ -63,9 +63,9 @@ func (a *api) each(w http.ResponseWriter, r *http.Request, v *session) {
 	w.Write([]byte(`]}`))
 }
 
-// runOnNode runs commands on a node that may be down, and waits at most nodeTimeout. While a timed-out request to the
-// node is still pending, new requests fail immediately, because views poll every few seconds and their requests would
-// pile up.
+// runOnNode runs commands on a node that may be down, and waits at most nodeTimeout. The web page polls every few
+// seconds, so requests to an unresponsive node would pile up. To prevent that, new requests fail immediately while a
+// timed-out request to the node is still pending.
 func (v *session) runOnNode(ctx context.Context, node string, db int, commands []command) ([]resp.Value, error) {
 	errTimeout := fmt.Errorf("%s is not responding", cmp.Or(node, v.server.String()))
 	v.mu.Lock()

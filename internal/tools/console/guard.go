@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-// newHandler returns the handler for the pages and APIs of all servers. hostNames lists the accepted host names other
-// than localhost. cookieName is the name of the session cookie. It must differ between console processes, because
-// browsers share cookies across ports. Each server has its own URL path and its own sessions, and its cookie is scoped
-// to that path.
+// newHandler returns the handler for the pages and APIs of all servers. Each server has its own URL path and its own
+// sessions, and its session cookie is scoped to that path.
+//
+// hostNames lists the accepted host names other than localhost. cookieName is the name of the session cookie. Browsers
+// share cookies across ports, so two consoles on the same host must use different cookie names.
 func newHandler(all []*sessions, hostNames []string, cookieName string, secure bool) http.Handler {
 	files := newStaticFiles()
 	mux := http.NewServeMux()

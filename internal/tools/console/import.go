@@ -59,7 +59,8 @@ func (a *api) importFile(w http.ResponseWriter, r *http.Request, v *session) {
 	lines.Buffer(nil, maxImportLine)
 	connection := http.NewResponseController(w)
 	for number := 1; lines.Scan() && len(i.Errors) < maxImportErrors; number++ {
-		connection.SetReadDeadline(time.Now().Add(transferTimeout)) // renewed per line, so the file may have any size
+		// the deadlines are renewed for each line, so that a large file does not time out
+		connection.SetReadDeadline(time.Now().Add(transferTimeout))
 		connection.SetWriteDeadline(time.Now().Add(2 * transferTimeout))
 		if err := i.line(lines.Text()); err != nil {
 			i.Errors = append(i.Errors, fmt.Sprintf("line %d: %v", number, err))
@@ -71,7 +72,7 @@ func (a *api) importFile(w http.ResponseWriter, r *http.Request, v *session) {
 	writeJSON(w, http.StatusOK, i)
 }
 
-// processes one line of the file.
+// line processes one line of the file.
 func (i *importer) line(text string) error {
 	args, ok := words.Strings(text)
 	switch {

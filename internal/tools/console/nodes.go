@@ -17,8 +17,10 @@ import (
 // a proxy into its network (server-side request forgery).
 //
 // Allowed nodes are those that the configured server reports as its cluster peers, master or replicas, and transitively
-// the nodes that those report. Sentinels often have no ACL users of their own. They are therefore allowed only if the
-// user may run REPLICAOF, the command that Sentinels issue.
+// the nodes that those report.
+//
+// Sentinels often have no ACL users of their own, so they cannot restrict what a console user does. Access to a
+// Sentinel lets the user trigger a failover, so it is allowed only if the user may run REPLICAOF on the master.
 func (v *session) checkHost(ctx context.Context, addr string) error {
 	if addr == "" || v.isKnownHost(addr) {
 		return nil
@@ -28,7 +30,8 @@ func (v *session) checkHost(ctx context.Context, addr string) error {
 		if err == nil && !permitted[0] {
 			err = errors.New("access to the Sentinels requires permission to run REPLICAOF")
 		}
-		if err == nil { // cache the result, since the check cannot run while the master is down
+		// cache the result, so that the Sentinels stay accessible while the master is down and the check cannot run
+		if err == nil {
 			v.mu.Lock()
 			v.nodes[addr] = true
 			v.mu.Unlock()
@@ -36,7 +39,7 @@ func (v *session) checkHost(ctx context.Context, addr string) error {
 		return err
 	}
 	v.mu.Lock()
-	// also ask known nodes, in case the configured server is down
+	// Query the configured server (""), and also the nodes already known, in case the configured server is down.
 	next := append([]string{""}, slices.Sorted(maps.Keys(v.nodes))...)
 	v.mu.Unlock()
 	visited := map[string]bool{}
@@ -108,7 +111,7 @@ func clusterHosts(nodes string) (hosts []string) {
 			continue
 		}
 		port := host[at+1:]
-		if at > 0 { // IPv6 addresses have no brackets here
+		if at > 0 { // CLUSTER NODES prints IPv6 addresses without brackets, and JoinHostPort adds them
 			hosts = append(hosts, net.JoinHostPort(strings.Trim(host[:at], "[]"), port))
 		}
 		if extras := strings.Split(rest, ","); len(extras) > 1 && extras[1] != "" && !strings.Contains(extras[1], "=") {
@@ -135,7 +138,7 @@ func parseRedirection(r resp.Value, sender string) redirection {
 	if err != nil {
 		return redirection{}
 	}
-	if host == "" { // the node's address is unknown; use the sender's host
+	if host == "" { // the sender does not know the target's host, which means that the sender's host should be used
 		host, _, _ = net.SplitHostPort(sender)
 	}
 	return redirection{net.JoinHostPort(host, port), fields[0] == "ASK"}
@@ -153,7 +156,7 @@ func (v *session) followRedirectsN(ctx context.Context, sender string, commands 
 	byTarget := map[redirection][]int{} // indexes into commands
 	for i, r := range replies {
 		to := parseRedirection(r, sender)
-		if to.host == "" || limit == 0 || commands[i].mayForge() && v.checkHost(ctx, to.host) != nil {
+		if to.host == "" || limit == 0 || commands[i].mayForgeRedirect() && v.checkHost(ctx, to.host) != nil {
 			continue
 		}
 		byTarget[to] = append(byTarget[to], i)

@@ -14,9 +14,9 @@ const (
 
 const overflowText = "Stopped: messages arrived faster than the page could read them."
 
-// outbox is a bounded buffer of lines waiting to be sent to the browser. The goroutine that reads from the server never
-// blocks on the outbox; if the outbox is full, it closes the server connection. If it blocked instead, the server would
-// buffer the unread output, without any limit in the case of MONITOR.
+// outbox is a bounded buffer of lines waiting to be sent to the browser. The goroutine that reads from the Redis server
+// never blocks on the outbox. When the outbox is full, that goroutine closes its server connection. If the goroutine
+// blocked instead, the server would have to buffer the unread output, and for MONITOR that buffer has no limit.
 type outbox struct {
 	changed chan struct{} // signaled when lines are added or the stream ends
 

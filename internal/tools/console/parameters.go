@@ -26,7 +26,8 @@ var (
 	link         = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
 )
 
-// parameters joins the parameter declarations with their descriptions in docs/configuration.md.
+// parameters returns a description of each parameter. It combines the parameter's declaration in package config with
+// its table row in docs/configuration.md.
 var parameters = sync.OnceValue(func() (list []parameter) {
 	var group string
 	for line := range strings.Lines(docs.Configuration) {

@@ -23,8 +23,9 @@ var statefulCommands = []string{"AUTH", "HELLO", "RESET", "QUIT", "SELECT", "MUL
 	"ASKING", "READONLY", "READWRITE", "CLIENT TRACKING", "CLIENT CACHING", "CLIENT SETNAME", "CLIENT SETINFO",
 	"CLIENT NO-EVICT", "CLIENT NO-TOUCH", "CLIENT IMPORT-SOURCE", "CLIENT CAPA", "SCRIPT DEBUG"}
 
-// transactionEnders end a transaction. checkPermissions must not queue them: the commands after them would be executed
-// for real, and EXEC would also execute the commands before it.
+// transactionEnders lists the commands that end a transaction. checkPermissions tests commands by queuing them in a
+// transaction that it never executes, so it must not send these. The commands sent after them would really run, and
+// EXEC would also run the commands already queued.
 var transactionEnders = []string{"EXEC", "DISCARD", "RESET", "QUIT"}
 
 // isOneOf reports whether list contains the command's name, alone or with its subcommand.
@@ -36,9 +37,10 @@ func (c command) isOneOf(list []string) bool {
 	return len(c) > 1 && slices.Contains(list, name+" "+strings.ToUpper(c[1]))
 }
 
-// mayForge reports whether the command's reply may come from a script, a function or a module. Such a reply can imitate
-// a cluster redirection, so the user's password must not be sent to the host named in the reply without a check.
-func (c command) mayForge() bool {
+// mayForgeRedirect reports whether the command's reply may come from a script, a function or a module. Such a reply can
+// imitate a cluster redirection to any host. Following it would send the user's password to that host, so the caller
+// must check the host first.
+func (c command) mayForgeRedirect() bool {
 	row := cmdtable.Lookup([]byte(c[0]))
 	return row == nil || row.Flags&cmdtable.ScriptRunner != 0
 }
@@ -122,7 +124,7 @@ func (v *session) checkPermissions(ctx context.Context, host string, names []str
 		return nil, err
 	}
 	defer release()
-	isClean := false // true if the connection can return to the pool
+	isClean := false // true if the connection's state is unchanged, so that it can return to the pool
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer func() {
 		if stop() && isClean {
@@ -156,7 +158,7 @@ func (v *session) checkPermissions(ctx context.Context, host string, names []str
 		blocked := v.readOnly.Load() && probe(name, key).isWrite()
 		permitted[i] = !denied && !blocked
 	}
-	if inMulti { // outside MULTI, a SELECT may have been executed, so the connection is not reusable
+	if inMulti { // without MULTI, the commands really ran and may have included SELECT, so the connection is not reused
 		_, err = c.Do("DISCARD")
 		isClean = err == nil
 	}
@@ -183,9 +185,9 @@ func probe(name string, key *string) command {
 	return c
 }
 
-// isDenial reports whether an error reply denies the command itself rather than its placeholder arguments: the command
-// is unknown, the ACL forbids it, or the server is a read-only replica. An ACL error about a key counts only if
-// checkKey is true.
+// isDenial reports whether an error reply means that the command cannot be used at all: the command is unknown, the ACL
+// forbids it, or the server is a read-only replica. Errors caused by placeholder arguments do not count. An ACL error
+// about a key counts only if checkKey is true, which means that the command was sent with a real key.
 func isDenial(text string, checkKey bool) bool {
 	return strings.HasPrefix(text, "ERR unknown ") || strings.HasPrefix(text, "READONLY ") ||
 		strings.HasPrefix(text, "NOPERM ") && (checkKey || !strings.Contains(text, " key")) &&
@@ -208,8 +210,8 @@ func withPlaceholders(name string) []string {
 	return args
 }
 
-// arities holds the arity of module commands that are missing from the command table. The arity is needed because
-// servers check the number of arguments before the ACL.
+// arities holds the arity of module commands that are missing from the command table. Servers check the number of
+// arguments before the ACL, so a command with too few arguments would reveal nothing about permissions.
 var arities = map[string]int{
 	"JSON.GET": 2, "JSON.SET": 4, "JSON.DEL": 2,
 	"VINFO": 2, "VADD": 5, "VREM": 3, "VSETATTR": 4, "VRANGE": 4, "VSIM": 4, "VEMB": 3, "VRANDMEMBER": 2,

@@ -14,7 +14,8 @@ const (
 	loginInterval       = 10 * time.Second // after the burst, one more attempt is allowed per interval
 	maxTrackedAddresses = 10_000           // maximum number of addresses that the limiter tracks
 	evictionSamples     = 20               // addresses sampled when one must be evicted
-	ipv6PrefixBits      = 64               // a host can choose the remaining bits of its IPv6 address freely
+	// IPv6 clients are tracked by /64 prefix, because a host can choose the remaining address bits freely
+	ipv6PrefixBits = 64
 )
 
 // loginLimiter limits the rate of login attempts per client address. This slows down password guessing without locking

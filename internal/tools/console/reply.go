@@ -52,7 +52,8 @@ func appendReply(dst []byte, v resp.Value) []byte {
 	return appendTyped(dst, "status", v.Str)
 }
 
-// appendTruncated appends a truncated string and its full length. It drops an incomplete UTF-8 sequence at the end.
+// appendTruncated appends a truncated string and its full length, which is in v.Int. If the truncation split a UTF-8
+// sequence, the incomplete sequence is dropped.
 func appendTruncated(dst []byte, v resp.Value) []byte {
 	prefix := v.Str
 	for i := 1; i < utf8.UTFMax && !utf8.ValidString(prefix) && i < len(v.Str); i++ {
@@ -81,7 +82,7 @@ func appendNamed(dst []byte, name string, values []resp.Value) []byte {
 	return append(appendReplies(append(dst, `{"`+name+`":`...), values), '}')
 }
 
-// appends the JSON object {kind: text}.
+// appendTyped appends the JSON object {kind: text}.
 func appendTyped(dst []byte, kind, text string) []byte {
 	return append(appendString(append(dst, `{"`+kind+`":`...), text), '}')
 }

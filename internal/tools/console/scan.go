@@ -11,15 +11,18 @@ import (
 )
 
 const (
-	scanCount     = 1000                   // COUNT of each SCAN
-	scanBudget    = 200 * time.Millisecond // time limit per request; the page then receives a progress update
-	scanPause     = time.Millisecond       // pause after a step that measures key sizes; roughly the duration of a step
-	memorySamples = 20_000                 // SAMPLES of MEMORY USAGE; the size of larger keys is extrapolated
+	scanCount = 1000 // COUNT of each SCAN
+	// time limit per request, so that the page can show progress during a long scan
+	scanBudget = 200 * time.Millisecond
+	// pause after each SCAN batch whose key sizes were measured; about as long as one batch takes
+	scanPause     = time.Millisecond
+	memorySamples = 20_000 // SAMPLES of MEMORY USAGE; the size of larger keys is extrapolated
 )
 
-// scan runs SCAN steps on one server until it has enough keys or its time is up. The loop runs here rather than in the
-// browser, because a browser round trip per step would dominate the time when few keys match. Measuring key sizes is
-// expensive, so when sizes are requested, scan pauses between steps to leave time for other clients.
+// scan handles /api/scan. It repeats SCAN on one server until it has enough keys or scanBudget has elapsed. The loop
+// runs here rather than in the browser, because a browser round trip per SCAN would dominate the time when few keys
+// match. Measuring key sizes is expensive, so when sizes are requested, scan pauses between batches to leave the server
+// time for other clients.
 func (a *api) scan(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		DB                          int

@@ -19,7 +19,7 @@ import (
 
 const (
 	maxSessions    = 200              // at this limit, a new login evicts another session
-	maxConns       = 8                // per session and host; further requests wait
+	maxConns       = 8                // connections in use per session and host; further requests wait
 	pingAfterIdle  = time.Second      // a connection idle for longer than this is checked with PING
 	pingTimeout    = 2 * time.Second  // timeout for the health-check PING
 	maxReplyBytes  = 64 << 20         // limited because the browser must hold the reply in memory
@@ -51,12 +51,12 @@ type session struct {
 
 	readOnly atomic.Bool // set by the user, or by the server's readonly option
 
-	mu      sync.Mutex
-	slots   map[string]chan struct{} // semaphores by host that limit the connections in use
-	used    time.Time                // time of the last request
-	conns   map[string][]idleConn    // idle connections by host; "" is the configured server or its current master
-	nodes   map[string]bool          // hosts that the user may connect to; see checkHost
-	stalled map[string]bool          // nodes with a timed-out request that is still pending
+	mu         sync.Mutex
+	semaphores map[string]chan struct{} // semaphores by host that limit the connections in use
+	lastUsedAt time.Time                // time of the last request
+	conns      map[string][]idleConn    // idle connections by host; "" is the configured server or its current master
+	nodes      map[string]bool          // hosts that the user may connect to; see checkHost
+	stalled    map[string]bool          // nodes with a timed-out request that is still pending
 }
 
 // idleConn is a pooled connection.
@@ -75,8 +75,8 @@ func newSessions(t *target, idle time.Duration) *sessions {
 func (s *sessions) login(user, password string) (cookie string, _ *session, err error) {
 	server := *s.server
 	server.User, server.Password = user, password
-	v := &session{token: rand.Text(), user: user, server: &server, target: s.target, used: time.Now(),
-		slots: map[string]chan struct{}{}, conns: map[string][]idleConn{},
+	v := &session{token: rand.Text(), user: user, server: &server, target: s.target, lastUsedAt: time.Now(),
+		semaphores: map[string]chan struct{}{}, conns: map[string][]idleConn{},
 		nodes: map[string]bool{}, stalled: map[string]bool{}}
 	v.readOnly.Store(s.target.readOnly)
 	first, err := v.dial("")
@@ -172,34 +172,34 @@ func (s *sessions) endAll() { s.endIdle(time.Now().Add(2 * s.idle)) }
 
 func (v *session) touch() {
 	v.mu.Lock()
-	v.used = time.Now()
+	v.lastUsedAt = time.Now()
 	v.mu.Unlock()
 }
 
 func (v *session) lastUse() time.Time {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return v.used
+	return v.lastUsedAt
 }
 
 // acquire returns a connection to host for exclusive use, with database db selected. When finished, the caller must
 // close the connection or pass it to putIdle, and then call the returned release function.
 func (v *session) acquire(ctx context.Context, host string, db int) (c *remote.Conn, release func(), err error) {
 	v.mu.Lock()
-	slots := v.slots[host] // per host, so that an unresponsive host does not block requests to others
-	if slots == nil {
-		slots = make(chan struct{}, maxConns)
-		v.slots[host] = slots
+	semaphore := v.semaphores[host] // per host, so that an unresponsive host does not block requests to others
+	if semaphore == nil {
+		semaphore = make(chan struct{}, maxConns)
+		v.semaphores[host] = semaphore
 	}
 	v.mu.Unlock()
 	select {
-	case slots <- struct{}{}:
+	case semaphore <- struct{}{}:
 	case <-ctx.Done():
 		return nil, nil, context.Cause(ctx)
 	case <-v.ctx.Done():
 		return nil, nil, errEnded
 	}
-	release = func() { <-slots }
+	release = func() { <-semaphore }
 	c = v.takeIdle(ctx, host)
 	if c == nil {
 		if c, err = v.dial(host); err != nil {
@@ -230,7 +230,8 @@ func (v *session) dial(host string) (c *remote.Conn, err error) {
 	}
 	if err == nil {
 		c.Limits.MaxBulkLen, c.Limits.MaxBytes, c.Limits.MaxValues = maxReplyBytes, maxReplyBytes, maxReplyValues
-		c.Limits.MaxLine = maxReplyBytes // a line of MONITOR contains a whole command with its values
+		// raise the line limit too, because a line of MONITOR output contains a whole command with its values
+		c.Limits.MaxLine = maxReplyBytes
 	}
 	return c, err
 }
@@ -252,8 +253,9 @@ func (v *session) takeIdle(ctx context.Context, host string) *remote.Conn {
 		if time.Since(c.since) < pingAfterIdle {
 			return c.Conn
 		}
-		// A command cannot be retried safely, so check the connection before using it. The check needs a timeout,
-		// because a silently dropped connection never replies.
+		// The connection may have died while it was idle. A failed command cannot be retried safely, because it may
+		// already have run, so check the connection first. The check needs a timeout, because a silently dropped
+		// connection never replies.
 		pingCtx, cancel := context.WithTimeout(ctx, pingTimeout)
 		stop := context.AfterFunc(pingCtx, func() { c.Close() })
 		_, err := c.Do("PING")
@@ -314,8 +316,8 @@ func (v *session) run(ctx context.Context, host string, db int, commands []comma
 	return replies, v.cause(ctx, err)
 }
 
-// truncateKey is the context key for the number of bytes to keep of each string in a reply. Storing the limit in the
-// context carries it across cluster redirections.
+// truncateKey is the context key for the number of bytes to keep of each string in a reply. The limit is stored in the
+// context so that it also applies when a command is rerun after a cluster redirection.
 type truncateKey struct{}
 
 // truncateLimit returns the limit stored under truncateKey, or 0 for no limit.
@@ -324,8 +326,8 @@ func truncateLimit(ctx context.Context) int64 {
 	return n
 }
 
-// cause returns the real reason for err. It is needed because a connection that was closed by a timeout or a logout
-// reports only a generic "closed" error.
+// cause returns the real reason for err. A timeout or a logout aborts a command by closing its connection, so err
+// itself says only that the connection was closed.
 func (v *session) cause(ctx context.Context, err error) error {
 	switch {
 	case err == nil:

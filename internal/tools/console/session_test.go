@@ -99,7 +99,7 @@ func TestTooManySessions(t *testing.T) {
 	s := newSessions(&target{server: &remote.Server{}}, time.Minute)
 	defer s.endAll()
 	add := func(user string) (cookie string) {
-		v := &session{user: user, used: time.Now()}
+		v := &session{user: user, lastUsedAt: time.Now()}
 		v.ctx, v.end = context.WithCancel(t.Context())
 		return s.add(v)
 	}

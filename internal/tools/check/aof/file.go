@@ -73,7 +73,7 @@ func (c *checker) checkFile(name, path string, isLast, hasPreamble bool) (result
 	if cut {
 		return truncatedToTime, nil
 	}
-	return s.conclude(info.Size())
+	return s.reportAndFix(info.Size())
 }
 
 // checkPreamble checks the RDB preamble and seeks past it.
@@ -129,7 +129,8 @@ func (s *scan) readRecords() (truncated bool, err error) {
 // annotationLimit is the maximum number of bytes read for an annotation.
 const annotationLimit = 1023
 
-// readAnnotation reads an annotation. It truncates the file at the first timestamp after --truncate-to-timestamp.
+// readAnnotation reads an annotation line. If the annotation is a timestamp later than the argument of
+// --truncate-to-timestamp, readAnnotation truncates the file just before that line.
 func (s *scan) readAnnotation() (truncated bool, err error) {
 	at := s.offset
 	s.itemOffset = at
@@ -163,8 +164,8 @@ func (s *scan) readAnnotation() (truncated bool, err error) {
 	return true, nil
 }
 
-// conclude prints the result, and truncates the file if --fix is set and the user confirms.
-func (s *scan) conclude(size int64) (result, error) {
+// reportAndFix prints the result, and truncates the file if --fix is set and the user confirms.
+func (s *scan) reportAndFix(size int64) (result, error) {
 	if s.eof && s.multiDepth != 0 && s.failure == "" {
 		s.fail("Reached EOF before reading EXEC for MULTI")
 	}
@@ -273,7 +274,7 @@ func (s *scan) expectCRLF(b []byte) bool {
 	}
 	var got [2]int8
 	for i := range min(2, len(b)) {
-		got[i] = int8(b[i]) // Redis prints signed chars, which are sign-extended
+		got[i] = int8(b[i]) // Redis prints these bytes as signed chars, so 0x80 appears as ffffff80
 	}
 	s.fail("Expected \\r\\n, got: %02x%02x", uint32(got[0]), uint32(got[1]))
 	return false
@@ -336,7 +337,7 @@ func strtol(s string) (n int64, rest string, inRange bool) {
 	inRange = true
 	for ; i < len(digits) && digits[i] >= '0' && digits[i] <= '9'; i++ {
 		d := int64(digits[i] - '0')
-		if n < (math.MinInt64+d)/10 { // accumulate negatively, because the negative range is larger by one
+		if n < (math.MinInt64+d)/10 { // n holds the negated value, because MinInt64 has no positive counterpart
 			inRange = false
 		}
 		n = 10*n - d

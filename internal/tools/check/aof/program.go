@@ -136,7 +136,8 @@ func isManifest(name string) (bool, error) {
 	}
 }
 
-// readLine reads a line with its newline, but at most limit bytes. The error is set only when nothing was read.
+// readLine reads a line including its newline, stopping early after limit bytes. It returns an error only if no bytes
+// were read.
 func readLine(in *bufio.Reader, limit int) (line []byte, err error) {
 	for len(line) < limit {
 		b, err := in.ReadByte()

@@ -30,7 +30,8 @@ type checker struct {
 
 	keys, expires, expired, subexpires uint64
 
-	noKeyRead bool // no key has been read completely; Redis's tool then reports type 0
+	// no key has been read completely yet; in this state, Redis's tool includes the value type in every error report
+	noKeyRead bool
 }
 
 const maxMessage = 1023 // maximum message length in bytes; the buffer size in Redis's tool
@@ -136,8 +137,9 @@ func (c *checker) record(rec *file.Record, now int64) error {
 	return nil
 }
 
-// checkKey reads a key's value and applies the same checks as the server's loader. Streams and module values are fully
-// built by the loader. For other types, the reader validates the encoding and c.visitor checks for duplicates.
+// checkKey reads a key's value and applies the same checks as the server's loader. Streams and module values are
+// checked by loading them with c.loader. For other types, c.reader validates the encoding and c.visitor checks for
+// duplicates.
 func (c *checker) checkKey(rec *file.Record) error {
 	var err error
 	switch kind := rec.Type.Kind(); kind {
@@ -212,7 +214,7 @@ type duplicates struct {
 	seen  map[[2]uint64]struct{}
 	typ   file.Type
 	n     int
-	small bool // Redis would still be using a listpack or an intset for this value
+	small bool // the value read so far is small enough that Redis would store it as a listpack or an intset
 
 	expiring bool // the value has a field with a TTL
 }
@@ -221,8 +223,8 @@ func newDuplicates() *duplicates {
 	return &duplicates{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, seen: map[[2]uint64]struct{}{}}
 }
 
-// Redis loads a set or hash into an intset or a listpack if it is within these limits. Its error messages for
-// duplicates depend on that encoding.
+// Redis loads a set or hash into an intset or a listpack if it is within these limits. Redis's error message for a
+// duplicate depends on the encoding, so the visitor tracks the limits in order to print the same message.
 const (
 	smallElements = 512 // set-max-intset-entries, hash-max-listpack-entries
 	smallBytes    = 64  // hash-max-listpack-value

@@ -83,8 +83,8 @@ var sourceLines = map[file.Reason]int{
 	file.ReasonStreamRecords:         3704,
 }
 
-// sourceLine returns the line number in rdb.c for an error, or 0 if there is none. For some reasons, the line depends
-// on the value's type or encoding.
+// sourceLine returns the line number in rdb.c for an error, or 0 if there is none. For ReasonTooMany and
+// ReasonDuplicateMember, the line also depends on the value's type or encoding.
 func (c *checker) sourceLine(e *file.Error) int {
 	if e.Reason == file.ReasonTooMany {
 		switch e.Type.Kind() {

@@ -169,7 +169,7 @@ func (s *stats) prefix(name []byte) string {
 	return p
 }
 
-// expirySpans defines the groups of keys by remaining TTL.
+// expirySpans defines the buckets that group keys by remaining TTL. ms is the upper bound of a bucket.
 var expirySpans = []struct {
 	name string
 	ms   int64

@@ -25,7 +25,7 @@ type MasterLoad struct {
 	Before, After float64 // the master's load
 	SlotsAfter    int
 	Share         float64 // the master's fair share of the total load, by weight
-	Noise         float64 // margin of error, due to sampling, of the master's initial distance from its target load
+	Noise         float64 // margin of sampling error in the difference between Before and the master's target load
 }
 
 // HotSlot is a slot that is too heavy to be balanced. Owner is its master after the plan is executed.
@@ -38,13 +38,15 @@ type HotSlot struct {
 // The given masters must own all slots that have load, and at least one weight must be positive. The nodes are not
 // modified.
 //
-// A master with weight 0 gives away all its slots. A slot is hot if its load exceeds every master's fair share. A hot
-// slot moves only to separate it from another hot slot, or to reach a master with more weight; otherwise, lighter slots
-// move to compensate for it.
+// A master with weight 0 gives away all its slots.
 //
-// Balancing starts if any master is more than threshold percent away from its target load. The heaviest slots that fit
-// then move until all masters are within half the threshold. This hysteresis keeps small changes in load from causing
-// new moves.
+// A slot is hot if its load alone exceeds every master's fair share by more than the threshold. Moving such a slot
+// would usually just overload another master. A hot slot therefore moves only if its master has another hot slot, or if
+// the receiver has more weight. Otherwise it stays, and its master gives away lighter slots instead.
+//
+// Balancing starts if any master is more than threshold percent away from its target load. Slots then move, heaviest
+// first among those that do not overload the receiver, until all masters are within half the threshold. This hysteresis
+// keeps small changes in load from causing new moves.
 //
 // Planning ends only when no further move is possible or needed, so a second plan for the same load is empty.
 func BalanceLoad(shares []Share, load *Load, threshold float64) LoadPlan {
@@ -133,8 +135,9 @@ func newBalancer(shares []Share, load *Load, threshold float64) *balancer {
 	return b
 }
 
-// compare orders slots by ascending load, then by descending number. Slots are taken from the end, so equally loaded
-// slots move lowest first and form contiguous ranges.
+// compare orders slots by ascending load, then by descending slot number. The balancer takes slots from the end of the
+// sorted list. Among slots with equal load, the lowest numbers therefore move first, which keeps the moved slots in
+// contiguous ranges.
 func (b *balancer) compare(x, y int) int {
 	return cmp.Or(cmp.Compare(b.load.Slots[x], b.load.Slots[y]), cmp.Compare(y, x))
 }
@@ -211,8 +214,9 @@ func (b *balancer) drain() bool {
 	return drained
 }
 
-// separateHot spreads hot slots over the masters. It moves a hot slot if the receiver's hot load per unit of weight
-// stays below the source's by more than the threshold. It ignores the other slots, because they are balanced later.
+// separateHot spreads hot slots over the masters, comparing their hot load per unit of weight. A hot slot moves if the
+// receiver's value after the move is lower than the source's value before the move, by more than the threshold. Slots
+// that are not hot are ignored, because they are balanced later.
 func (b *balancer) separateHot() {
 	for moved := true; moved; {
 		moved = false
@@ -233,11 +237,12 @@ func (b *balancer) separateHot() {
 	}
 }
 
-// minGain keeps rounding errors from making a move and its reverse both look like improvements.
+// minGain is a factor slightly below 1 that makes a move count as an improvement only if it gains at least 0.1%.
+// Without this margin, rounding errors could make both a move and its reverse look like improvements.
 const minGain = 0.999
 
-// setTargets divides the total load among the masters by weight. A master's target is never less than the load of its
-// hot slots (water-filling).
+// setTargets divides the total load among the masters by weight. Hot slots no longer move at this point, so a master's
+// target is raised to at least the load of its hot slots, and the other masters divide the rest (water-filling).
 func (b *balancer) setTargets() {
 	bins := slices.Clone(b.active)
 	slices.SortStableFunc(bins, func(x, y *bin) int { return cmp.Compare(y.hot/y.weight, x.hot/x.weight) })
@@ -270,7 +275,7 @@ func (b *balancer) runPass(pickSlot func(src, dst *bin) (slot int, ok bool)) (mo
 	slices.SortStableFunc(bins, func(x, y *bin) int { return cmp.Compare(x.excess(), y.excess()) })
 	for _, src := range slices.Backward(bins) {
 		for _, dst := range bins {
-			// A master that loses its last slot would become a replica.
+			// Leave the source at least one slot, because a master that loses its last slot becomes a replica.
 			for src.excess() > 0 && dst.excess() < 0 && len(src.slots) > 1 && !(src.settled() && dst.settled()) {
 				slot, ok := pickSlot(src, dst)
 				if !ok {
@@ -297,9 +302,9 @@ func (b *balancer) pickFitting(src, dst *bin) (slot int, ok bool) {
 	return slot, b.load.Slots[slot] > 0
 }
 
-// pickOversized is the fallback when no slot fits. It returns the source's lightest non-idle slot, provided that the
-// move leaves the receiver clearly less overloaded than the source is now. Without that margin, a heavy slot would go
-// back and forth between two masters whenever their other load changes.
+// pickOversized is the fallback when pickFitting finds no slot. It returns the source's lightest slot that has any
+// load, provided that the move leaves the receiver clearly less overloaded than the source is now. Without that margin,
+// a heavy slot would go back and forth between two masters whenever the load of their other slots changes.
 func (b *balancer) pickOversized(src, dst *bin) (slot int, ok bool) {
 	idle := b.countUpTo(src, 0)
 	if idle == len(src.slots) {
@@ -308,7 +313,7 @@ func (b *balancer) pickOversized(src, dst *bin) (slot int, ok bool) {
 	slot = src.slots[idle]
 	load := b.load.Slots[slot]
 	improves := load+src.tolerance+src.noise < (src.excess()-dst.excess())*minGain
-	// The same excess load matters more on a master with less weight.
+	// Also compare the load per unit of weight, because the same excess load matters more on a master with less weight.
 	lowersRatio := (dst.load+load)/dst.weight < src.load/src.weight
 	return slot, improves && lowersRatio && b.hotLoad(slot) == 0
 }
@@ -327,8 +332,8 @@ func (b *balancer) steps() []Step {
 		for i, slot := range leaving {
 			step := Step{Action: MoveSlot, Slot: slot, Node: src.node, To: b.owner[slot].node}
 			if src.weight > 0 && i+1 == src.node.Slots.Len() {
-				// A master that exchanges all its slots must receive a slot before giving up its last one, or it would
-				// become a replica.
+				// This master is giving away all its current slots and receiving others. Postpone its final move until
+				// it has received a slot, because a master that is left without slots becomes a replica.
 				last = append(last, step)
 			} else {
 				steps = append(steps, step)

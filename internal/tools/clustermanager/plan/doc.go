@@ -3,7 +3,7 @@
 //
 //	CLUSTER NODES ─▶ Parse ─▶ []*Node ─┬▶ Open, Uncovered, Signature   find problems
 //	                                   ├▶ FixOpen, Cover, FixOwners    plan repairs, as Steps
-//	                                   ├▶ Take, Balance                choose slots to move, by count
+//	                                   ├▶ SelectSlots, Balance         choose slots to move, by count
 //	                                   ├▶ Estimate, BalanceLoad        choose slots to move, by load
 //	                                   └▶ Place                        lay out a new cluster
 //

@@ -12,14 +12,16 @@ type Action int
 // The actions of a Step. Node and To refer to the fields of Step.
 const (
 	Print Action = iota // print Text
-	// Node takes the slot with a new highest epoch; previous owners then delete their keys in the slot
-	Own
-	Assign // set the slot's owner to To in Node's view
-	// Node gives up the slot to To, but marks it as importing so that its keys can still be moved
-	Yield
-	MoveSlot // migrate the slot and its keys from Node to To
-	MoveKeys // migrate only the keys from Node to To
-	Close    // set the slot to stable on Node
+	// ForceOwner makes Node the owner of the slot and gives Node the highest config epoch. Previous owners then delete
+	// their keys in the slot.
+	ForceOwner
+	SetOwner // tell Node that To owns the slot
+	// Release makes Node give up the slot to To. Node then marks the slot as importing, so that its keys can still be
+	// moved.
+	Release
+	MoveSlot  // migrate the slot and its keys from Node to To
+	MoveKeys  // migrate only the keys from Node to To
+	SetStable // clear the slot's migrating or importing state on Node
 )
 
 // Level is the severity of a message.
@@ -68,9 +70,9 @@ func (s *steps) add(action Action, node, to *Node) {
 	s.list = append(s.list, Step{Action: action, Slot: s.slot, Node: node, To: to})
 }
 
-// Cover plans the assignment of uncovered slots. Each slot goes to the master with the most keys in it, and the other
-// masters' keys move there. If a slot has no keys, the fallback function chooses the master. The key moves come last,
-// because nodes refuse to migrate keys while any slot is uncovered.
+// Cover plans the assignment of uncovered slots, which are slots without an owner. Each slot goes to the master with
+// the most keys in it, and the other masters' keys move there. If a slot has no keys, the fallback function chooses the
+// master. The key moves come last, because nodes refuse to migrate keys while any slot is uncovered.
 func Cover(slots *Slots, masters map[int][]Holder, fallback func(slot int) *Node) (cover []Step) {
 	var move []Step
 	for slot := range slots.All() {
@@ -85,12 +87,12 @@ func Cover(slots *Slots, masters map[int][]Holder, fallback func(slot int) *Node
 		} else {
 			s.printf(Info, ">>> Covering slot %d with %s\n", slot, owner.Addr())
 		}
-		s.add(Own, owner, nil)
+		s.add(ForceOwner, owner, nil)
 		cover = append(cover, s.list...)
 		s.list = nil
 		for _, h := range holders {
 			if h.Node != owner {
-				s.add(Yield, h.Node, owner)
+				s.add(Release, h.Node, owner)
 				s.gather(h, owner)
 			}
 		}
@@ -105,7 +107,7 @@ func (s *steps) gather(from Holder, owner *Node) {
 	if from.Keys > 0 {
 		s.add(MoveKeys, from.Node, owner)
 	}
-	s.add(Close, from.Node, nil)
+	s.add(SetStable, from.Node, nil)
 }
 
 // FixOwners plans the repair of a slot that several masters own or have keys in. The master with the most keys becomes
@@ -117,10 +119,10 @@ func FixOwners(slot int, masters []Holder) []Step {
 	s.printf(Info, ">>> Setting slot %d owner: %s\n", slot, owner.Addr())
 	for _, m := range masters {
 		if m.Node != owner {
-			s.add(Yield, m.Node, owner)
+			s.add(Release, m.Node, owner)
 		}
 	}
-	s.add(Own, owner, nil)
+	s.add(ForceOwner, owner, nil)
 	for _, m := range masters {
 		if m.Node != owner {
 			s.gather(m, owner)
@@ -156,11 +158,11 @@ func FixOpen(slot int, masters []Holder) []Step {
 		migrating, importing = nil, without(importing, owner)
 		for _, m := range owners {
 			if m.Node != owner {
-				s.add(Yield, m.Node, owner)
+				s.add(Release, m.Node, owner)
 				importing = append(without(importing, m.Node), m.Node)
 			}
 		}
-		s.add(Own, owner, nil)
+		s.add(ForceOwner, owner, nil)
 	}
 	// Only an owner can be migrating the slot, so the migrating list is now empty or contains just the owner.
 	switch {
@@ -174,13 +176,14 @@ func FixOpen(slot int, masters []Holder) []Step {
 		s.chooseTarget(owner, importing)
 	case len(migrating) == 1:
 		s.printf(Info, ">>> Case 4: Closing slot %d on %s\n", slot, owner.Addr())
-		s.add(Close, owner, nil)
+		s.add(SetStable, owner, nil)
 	}
 	return s.list
 }
 
-// classifyOpen returns and prints the masters on which the slot is migrating or importing. Two more cases count as
-// importing: a master with stray keys in the slot, and a master that marks the slot as migrating but no longer owns it.
+// classifyOpen returns the masters on which the slot is migrating and those on which it is importing, and adds steps
+// that print both lists. Two more kinds of master count as importing: a non-owner that has keys in the slot, and a
+// master that marks the slot as migrating but no longer owns it.
 func (s *steps) classifyOpen(masters []Holder, owner *Node) (migrating, importing []*Node) {
 	for _, m := range masters {
 		_, isMigrating := openPeer(m.Migrating, s.slot)
@@ -211,11 +214,11 @@ func (s *steps) returnKeys(importing []*Node, masters []Holder, owner *Node) {
 			s.add(MoveKeys, n, owner)
 		}
 		s.printf(Info, ">>> Setting %d as STABLE in %s\n", s.slot, n.Addr())
-		s.add(Close, n, nil)
+		s.add(SetStable, n, nil)
 	}
 	for _, m := range masters {
 		if m.Node != owner {
-			s.add(Assign, m.Node, owner)
+			s.add(SetOwner, m.Node, owner)
 		}
 	}
 }
@@ -231,11 +234,11 @@ func (s *steps) chooseTarget(owner *Node, importing []*Node) {
 		s.add(MoveSlot, owner, to)
 	} else {
 		s.printf(Info, ">>> Case 3: Closing slot %d on both migrating and importing nodes.\n", s.slot)
-		s.add(Close, owner, nil)
+		s.add(SetStable, owner, nil)
 	}
 	for _, n := range importing {
 		if n != to {
-			s.add(Close, n, nil)
+			s.add(SetStable, n, nil)
 		}
 	}
 }

@@ -38,19 +38,19 @@ func (w *slotModel) runSteps(steps []Step) {
 		n, to := s.Node, s.To
 		switch s.Action {
 		case Print:
-		case Own:
+		case ForceOwner:
 			for _, other := range w.nodes { // a node that loses a slot deletes its keys
 				w.must(other == n || !other.Slots.Has(slot) || w.keys[other] == 0, s)
 			}
 			n.Slots.Add(slot)
 			w.open[n] = false
-		case Assign:
+		case SetOwner:
 			w.must(!n.Slots.Has(slot) || w.keys[n] == 0, s)
 			n.Slots.Remove(slot)
-		case Yield:
+		case Release:
 			n.Slots.Remove(slot)
 			w.open[n] = true
-		case Close:
+		case SetStable:
 			w.open[n] = false
 		case MoveSlot:
 			w.must(n.Slots.Has(slot) && !to.Slots.Has(slot), s)

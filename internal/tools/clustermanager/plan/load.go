@@ -12,7 +12,7 @@ import (
 type Load struct {
 	Slots [crc.Slots]float64
 
-	// intervals has each master's total in each sampling interval. It is nil if the load is not a sampled rate.
+	// intervals holds each master's total load in each sampling interval. It is nil if the load is not a sampled rate.
 	intervals map[*Node][]float64
 }
 
@@ -46,10 +46,13 @@ type Rates [Intervals][crc.Slots]float64
 
 // Estimate returns the expected load of the masters' slots, given sampled rates.
 //
-// Using each slot's mean would give a biased plan. In a short sample, the busiest slots are partly busy by chance, so a
-// plan that picks them moves less load than expected (the winner's curse). Estimate therefore splits the sample: it
-// ranks a master's slots using the even intervals, and measures the load at each rank using the odd intervals. A slot
-// that is busy in both halves keeps its load, while slots that differ only by chance get equal estimates.
+// Using each slot's mean would give a biased plan. In a short sample, some slots look busy only by chance, so a plan
+// that picks the busiest slots moves less load than expected (the winner's curse).
+//
+// Estimate therefore splits the sample into two halves. It sorts a master's slots by their load in the even-numbered
+// intervals, and then estimates their load from the odd-numbered intervals, averaging neighbors whose values contradict
+// the sort order. A slot that is busy in both halves keeps its load, while slots that differ only by chance get equal
+// estimates.
 func Estimate(masters []*Node, rates *Rates) *Load {
 	load := &Load{intervals: make(map[*Node][]float64)}
 	for _, n := range masters {
@@ -123,9 +126,9 @@ func isotonic(samples []slotSample) (pools []pool) {
 	return pools
 }
 
-// noise returns the margin of error, due to sampling, of a master's distance from its target load. The target is the
-// given fraction of the total load. It is computed as in a paired t-test, so traffic that rises and falls on all
-// masters together does not count as noise.
+// noise returns the margin of sampling error in the difference between a master's load and its target load. The target
+// is the given fraction of the total load. As in a paired t-test, the difference is computed separately for each
+// interval, so traffic that rises and falls on all masters together does not count as noise.
 func (l *Load) noise(n *Node, fraction float64) float64 {
 	differences := slices.Clone(l.intervals[n])
 	if differences == nil {

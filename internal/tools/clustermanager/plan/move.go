@@ -14,9 +14,9 @@ type Move struct {
 	From *Node
 }
 
-// Take chooses the given number of slots to move away from the sources. Each source contributes in proportion to the
-// number of slots that it owns, starting with its lowest slots.
-func Take(sources []*Node, count int) (moves []Move) {
+// SelectSlots chooses count slots to move away from the sources. Each source contributes in proportion to the number of
+// slots that it owns, starting with its lowest slots.
+func SelectSlots(sources []*Node, count int) (moves []Move) {
 	total := 0
 	for _, n := range sources {
 		total += n.Slots.Len()
@@ -81,7 +81,7 @@ func MoveSteps(moves []Move, to *Node) (steps []Step) {
 func Steps(transfers []Transfer) (steps []Step) {
 	taken := map[*Node]int{} // number of slots already taken from each master
 	for _, t := range transfers {
-		moves := Take([]*Node{t.From}, taken[t.From]+t.Slots)
+		moves := SelectSlots([]*Node{t.From}, taken[t.From]+t.Slots)
 		steps = append(steps, MoveSteps(moves[taken[t.From]:], t.To)...)
 		taken[t.From] += t.Slots
 	}
@@ -117,7 +117,8 @@ func Balance(shares []Share, threshold float32) (transfers []Transfer, needsReba
 	if !needsRebalance {
 		return nil, false
 	}
-	// The targets were rounded down. Give the remainder to masters that receive slots anyway.
+	// Each master's target slot count was rounded down, so some slots are left over. Give them to masters that are not
+	// above their target.
 	for prevSum := 0; sum > 0 && sum != prevSum; {
 		prevSum = sum
 		for i := range shares {
@@ -131,7 +132,8 @@ func Balance(shares []Share, threshold float32) (transfers []Transfer, needsReba
 	return match(shares), true
 }
 
-// match pairs the masters with the largest deficit with the masters with the largest surplus.
+// match returns transfers from the masters with too many slots to the masters with too few, pairing the largest surplus
+// with the largest deficit. shares must be sorted by Excess.
 func match(shares []Share) (transfers []Transfer) {
 	deficit, surplus := make([]int, len(shares)), make([]int, len(shares))
 	for i, s := range shares {

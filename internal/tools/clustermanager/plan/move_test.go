@@ -40,7 +40,7 @@ func TestTake(t *testing.T) {
 		nodes := split(c.have...)
 		got := make(map[string]int)
 		next := make(map[*Node]int)
-		for _, move := range Take(nodes, c.count) {
+		for _, move := range SelectSlots(nodes, c.count) {
 			if !move.From.Slots.Has(move.Slot) || move.Slot < next[move.From] {
 				t.Errorf("%v %d: %d of node %s is not its next one", c.have, c.count, move.Slot, move.From.ID)
 			}

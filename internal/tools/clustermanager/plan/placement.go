@@ -19,8 +19,9 @@ type Placement struct {
 type Assignment struct{ Replica, Master *Node }
 
 // Place lays out a new cluster. It chooses the masters, divides the slots equally among them, and gives each master at
-// least the requested number of replicas. It sets Slots and Master in the nodes. Masters are spread over the hosts, and
-// each replica greedily gets a master on another host if possible. OptimizeAntiAffinity can improve the result.
+// least the requested number of replicas. It sets Slots and Master in the nodes. Masters are spread over the hosts.
+// Replicas are assigned greedily, preferring a node that is not on the master's host. OptimizeAntiAffinity can improve
+// the result.
 func Place(nodes []*Node, replicas int) (p Placement) {
 	order := interleave(nodes)
 	count := len(nodes) / (replicas + 1)
@@ -147,8 +148,9 @@ func (c *affinity) colocation() Colocation {
 	return NotColocated
 }
 
-// OptimizeAntiAffinity swaps the masters of replicas to minimize the number of related nodes that share a host. It
-// returns the worst kind of colocation in the initial and in the optimized placement.
+// OptimizeAntiAffinity reassigns replicas to masters, so that as few replicas as possible share a host with their
+// master or with another replica of that master. It returns the worst kind of colocation before and after the
+// optimization.
 func OptimizeAntiAffinity(nodes []*Node) (initial, optimized Colocation) {
 	c := affinity{host: make(map[string]string), count: make(map[replicaGroup]int)}
 	var replicas []*Node
