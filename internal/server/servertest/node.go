@@ -36,7 +36,8 @@ func StartNodeOf(t testing.TB, loops, databases int, prepare ...func(*server.Ser
 	return ts
 }
 
-// EditSlotMap changes the slot map that the event loops use. The node's cluster state is unaffected and still has no
+// EditSlotMap changes the event loops' copy of the slot assignment, which they use to route commands. It does not
+// change the cluster state from which that copy is normally derived, so the cluster state still shows the node without
 // slots.
 func (ts *Server) EditSlotMap(change func(m *engine.SlotMap)) {
 	w := ts.Space.NewWorker()

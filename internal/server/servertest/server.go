@@ -58,8 +58,8 @@ func StartConfigured(t testing.TB, loops int, configure func(*config.Config), pr
 // StartEmpty is like StartConfigured, but does not load data. The server replies LOADING until the test calls LoadData.
 func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare ...func(*server.Server)) *Server {
 	t.Helper()
-	// A waiting event loop keeps its P (Go scheduler processor) for up to 10 ms, so the test's goroutines need extra
-	// Ps.
+	// An event loop that waits for I/O keeps its P (Go scheduler processor) for up to 10 ms. With only one P per loop,
+	// the test's own goroutines would have to wait that long, so add two more.
 	before := runtime.GOMAXPROCS(0)
 	runtime.GOMAXPROCS(max(before, loops+2))
 	t.Cleanup(func() { runtime.GOMAXPROCS(before) })

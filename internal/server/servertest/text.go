@@ -38,7 +38,8 @@ func Flat(v resp.Value) string {
 	return string(v.Type) + v.Str
 }
 
-// FlatOracle is like Flat for a reply of the reference server, so that the two can be compared.
+// FlatOracle is like Flat, but formats a reply from a real Redis or Valkey server (the test oracle). Equal replies give
+// equal texts in both functions.
 func FlatOracle(r oracletest.Reply) string {
 	switch {
 	case r.Null:

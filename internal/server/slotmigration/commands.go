@@ -285,7 +285,7 @@ func (m *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
 		m.handlePaused(s, c)
 	case word == "take": // the source asks the target to take ownership
 		m.handleTake(s, c)
-	case word == "ended": // the source asks for the outcome of an interrupted cutover
+	case word == "ended": // the source asks whether the target has taken ownership
 		m.handleEnded(s, c)
 	default:
 		c.Error(errIncompatiblePeer)
@@ -295,9 +295,9 @@ func (m *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
 const errIncompatiblePeer = "ERR Atomic slot migration works between Vermilion nodes only; use redis-cli --cluster " +
 	"reshard for other nodes"
 
-// handleSend implements CLUSTER SYNCSLOTS SEND task target range..., which asks this node to export slots. The sender
-// is the target, which has received CLUSTER MIGRATION IMPORT. The reply is sent when the migration has succeeded or
-// failed.
+// handleSend implements CLUSTER SYNCSLOTS SEND task target range..., which asks this node to export slots. The target
+// sends it after a client has run CLUSTER MIGRATION IMPORT there. The reply is deferred until the migration has
+// succeeded or failed.
 func (m *Manager) handleSend(s *engine.Session, c *command.Ctx) {
 	ranges, ok := parseRanges(c, 5)
 	if !ok {

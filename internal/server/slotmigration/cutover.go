@@ -13,15 +13,16 @@ import (
 )
 
 const (
-	// replicaTimeout is how long the source or the target waits for its own replicas before writes are paused.
+	// replicaTimeout is how long the source or the target waits for acknowledgments from its own replicas. It applies
+	// to the waits that precede the write pause.
 	replicaTimeout = 10 * time.Second
 	// queryTimeout is how long the source waits for each node that it asks about the outcome of an interrupted cutover.
 	queryTimeout = time.Second
 )
 
-// apply calls fn to modify the cluster state, with the gate (the global big-reader lock) held exclusively. It returns
-// the error from fn, or an error if the server is shutting down.
-func (m *Manager) apply(fn func(s *cluster.State) error) error {
+// updateClusterState calls fn to modify the cluster state, with the gate (the global big-reader lock) held exclusively.
+// It returns the error from fn, or an error if the server is shutting down.
+func (m *Manager) updateClusterState(fn func(s *cluster.State) error) error {
 	var fnErr error
 	err := m.exclusively(func(w *keyspace.Worker) {
 		m.DetectStall(w)
@@ -51,7 +52,9 @@ func (m *Manager) pauseTimeout() time.Duration {
 // when it is known which node owns the slots, or on shutdown.
 func (j *exportJob) cutOver() error {
 	t := j.task
-	err := j.manager.apply(func(s *cluster.State) error { return s.PrepareExport(t.id, &t.slots, t.target) })
+	err := j.manager.updateClusterState(func(s *cluster.State) error {
+		return s.PrepareExport(t.id, &t.slots, t.target)
+	})
 	if err != nil {
 		return err
 	}
@@ -65,14 +68,18 @@ func (j *exportJob) cutOver() error {
 		return nil
 	}
 	j.link.Close()
-	if abortErr := j.manager.apply(func(s *cluster.State) error { s.AbortExport(t.id); return nil }); abortErr != nil {
+	abortErr := j.manager.updateClusterState(func(s *cluster.State) error {
+		s.AbortExport(t.id)
+		return nil
+	})
+	if abortErr != nil {
 		return abortErr
 	}
 	return j.resolve(err)
 }
 
 // awaitPrepared waits until the record of the pending cutover is on disk and on all replicas that could be elected
-// master.
+// master. After a restart or a failover, the master then knows that it must find out whether the slots have moved.
 func (j *exportJob) awaitPrepared() error {
 	const errTimeout = failureReason("A replica of the source does not answer")
 	ctx, cancel := context.WithTimeoutCause(j.ctx, replicaTimeout, errTimeout)
@@ -93,9 +100,10 @@ func (j *exportJob) awaitPrepared() error {
 func (j *exportJob) pauseAndOffer() error {
 	m, t := j.manager, j.task
 	began := time.Now()
-	err := m.apply(func(s *cluster.State) error {
+	err := m.updateClusterState(func(s *cluster.State) error {
 		limit := m.pauseTimeout()
-		if j.sendReply == nil { // Valkey uses the manual failover timeout for this limit
+		// started by Valkey's CLUSTER MIGRATESLOTS, which limits the pause to the manual failover timeout
+		if j.sendReply == nil {
 			limit = min(limit, time.Duration(m.Cfg.ClusterManualFailoverTimeout)*time.Millisecond)
 		}
 		j.link.Deadline = began.Add(limit)
@@ -104,7 +112,7 @@ func (j *exportJob) pauseAndOffer() error {
 	if err != nil {
 		return err
 	}
-	defer m.update(func() { t.pauseMs = time.Since(began).Milliseconds() })
+	defer m.updateTask(func() { t.pauseMs = time.Since(began).Milliseconds() })
 	m.setPhase(t, phasePaused, "")
 	j.stream.addControl("PAUSED", t.id, t.source)
 	if _, err := j.send(); err != nil {
@@ -114,7 +122,7 @@ func (j *exportJob) pauseAndOffer() error {
 		return err
 	}
 	m.setPhase(t, phaseOffered, "")
-	epoch, err := j.offer()
+	epoch, err := j.commitToCutover()
 	if err != nil {
 		return err
 	}
@@ -125,32 +133,33 @@ func (j *exportJob) pauseAndOffer() error {
 	} else if err != nil {
 		return err
 	}
-	return errors.Join(err, m.apply(func(s *cluster.State) error {
+	return errors.Join(err, m.updateClusterState(func(s *cluster.State) error {
 		s.ResolveExport(t.id, t.target, outcome)
 		return nil
 	}))
 }
 
-// offer commits the source to asking the target to take ownership. After that, the migration can no longer be canceled.
-// offer returns the result of cluster.State.OfferExport.
-func (j *exportJob) offer() (epoch uint64, err error) {
-	for held := true; held; {
-		if err := j.withGate(func(*keyspace.Worker) { held = j.manager.Debug.HoldMigrationBeforeCutover }); err != nil {
+// commitToCutover marks the export as committed, just before the source sends TAKE. After that, the migration can no
+// longer be canceled. The target must take the slots under an epoch greater than the returned epoch.
+func (j *exportJob) commitToCutover() (epoch uint64, err error) {
+	for heldForDebug := true; heldForDebug; {
+		err := j.withGate(func(*keyspace.Worker) { heldForDebug = j.manager.Debug.HoldMigrationBeforeCutover })
+		if err != nil {
 			return 0, err
 		}
 		if time.Now().After(j.link.Deadline) {
 			return 0, failureReason("Write pause timeout: the target did not get the last changes in time")
 		}
-		if held {
+		if heldForDebug {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
-	err = j.manager.apply(func(s *cluster.State) (err error) {
+	err = j.manager.updateClusterState(func(s *cluster.State) (err error) {
 		if j.ctx.Err() != nil { // cancellation also holds the gate exclusively, so this check cannot race with it
 			return j.ctx.Err()
 		}
 		epoch, err = s.OfferExport(&j.task.slots)
-		j.manager.update(func() { j.task.committed = err == nil })
+		j.manager.updateTask(func() { j.task.committed = err == nil })
 		return err
 	})
 	return epoch, err
@@ -197,7 +206,8 @@ func (j *exportJob) resolve(cutoverErr error) error {
 	}
 }
 
-// queryOutcome asks the node with the given ID for the outcome of an export, and reports whether it got an answer.
+// queryOutcome asks the node with the given ID whether the target has taken the slots of export, and reports whether it
+// got an answer. shard is the ID of this node's cluster shard.
 func (m *Manager) queryOutcome(id string, export *cluster.Export, shard string) bool {
 	ctx, cancel := context.WithTimeout(m.ctx, queryTimeout)
 	defer cancel()
@@ -211,7 +221,11 @@ func (m *Manager) queryOutcome(id string, export *cluster.Export, shard string) 
 		return false
 	}
 	outcome := cluster.Outcome{Owner: reply.Elems[0].Str, Epoch: uint64(reply.Elems[1].Int)}
-	return m.apply(func(s *cluster.State) error { s.ResolveExport(export.ID, id, outcome); return nil }) == nil
+	err = m.updateClusterState(func(s *cluster.State) error {
+		s.ResolveExport(export.ID, id, outcome)
+		return nil
+	})
+	return err == nil
 }
 
 // replyOutcome writes the reply that queryOutcome reads.
@@ -221,8 +235,9 @@ func replyOutcome(w *resp.Writer, o cluster.Outcome) {
 	w.Int(int64(o.Epoch))
 }
 
-// resumeExport starts a job to determine the outcome of an interrupted cutover, if there is one. This master may have
-// loaded such an export from its cluster configuration file, or inherited it from its former master.
+// resumeExport starts a job to find out who owns the slots of an interrupted cutover, if the cluster state records such
+// a cutover. This master may have loaded the record from its cluster configuration file after a restart, or received it
+// from its former master before a failover.
 func (m *Manager) resumeExport(s *cluster.State) {
 	export, phase := s.Export()
 	if phase != cluster.ExportUnresolved || s.Self.Is(cluster.Replica) {

@@ -1,6 +1,6 @@
 // Package slotmigration implements atomic slot migration. The source keeps serving the slots until the target has all
-// their keys, and ownership then changes in a single step. The package supports both Redis's commands (CLUSTER
-// MIGRATION), which are sent to the target, and Valkey's (CLUSTER MIGRATESLOTS), which are sent to the source.
+// their keys, and ownership then changes in a single step, the cutover. The package supports both Redis's commands
+// (CLUSTER MIGRATION), which are sent to the target, and Valkey's (CLUSTER MIGRATESLOTS), which are sent to the source.
 //
 // The source connects to the target's client port and authenticates as a replica would. It then sends CLUSTER SYNCSLOTS
 // subcommands, interleaved with the data as ordinary commands:
@@ -16,9 +16,11 @@
 //	TAKE ────────────────────────────────────────> takes ownership and replies with the new epoch
 //	deletes its keys in the background (trim.go)
 //
-// The target replies to data commands only if they fail, so the source uses PING for backpressure. A target that
-// receives CLUSTER MIGRATION IMPORT starts the migration by sending SEND to the source. A source that gets no reply to
-// TAKE queries the outcome with ENDED.
+// The target replies to data commands only if they fail, so those replies do not show how far it has got. For
+// backpressure, the source therefore follows each chunk of data with a PING and limits the number of unanswered PINGs.
+//
+// A target that receives CLUSTER MIGRATION IMPORT starts the migration by sending the subcommand SEND to the source. A
+// source that gets no reply to TAKE uses the subcommand ENDED to ask whether the target has taken ownership.
 //
 // Package cluster decides which node owns the slots. A master informs its replicas about migrations through the
 // replication stream (replicate.go).

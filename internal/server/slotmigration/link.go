@@ -113,7 +113,8 @@ func (l link) call(args ...string) (resp.Value, error) {
 	return l.receive()
 }
 
-// tryCall is like call, but for an optional command. It returns an error reply separately from connection errors.
+// tryCall is like call, but for a command whose failure does not end the migration. An error reply is returned as
+// rejected, and a connection error as err.
 func (l link) tryCall(args ...string) (rejected peerError, err error) {
 	if _, err = l.call(args...); errors.As(err, &rejected) {
 		err = nil

@@ -31,12 +31,12 @@ type Manager struct {
 	stop context.CancelCauseFunc
 	done sync.WaitGroup // counts the background goroutines
 
-	mu      sync.Mutex   // leaf lock
+	mu      sync.Mutex   // guards the next three fields; a leaf lock
 	tasks   []*task      // in order of creation
 	jobs    []*exportJob // exports from this node; the first one runs and the others are queued
 	stopped bool         // no more goroutines may be started
 
-	// Written with the gate (the global big-reader lock) held exclusively.
+	// The following fields are written with the gate (the global big-reader lock) held exclusively.
 	imports       []*importSession
 	trimmingSlots cluster.SlotSet // slots whose leftover keys are being deleted (trimmed)
 	announced     announcedState
@@ -123,7 +123,8 @@ func (m *Manager) add(t *task) *task {
 	t.changed, t.progress.timeLeft = t.created, -1
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	// A task with the same ID is an earlier attempt by the target.
+	// The target reuses the ID when it retries a migration. Replace the task of the earlier attempt, and count the
+	// retry.
 	m.tasks = slices.DeleteFunc(m.tasks, func(old *task) bool {
 		if old.id == t.id {
 			t.retries = old.retries + 1
@@ -180,8 +181,8 @@ func (m *Manager) endTask(t *task, err error) {
 }
 
 // cancel cancels the tasks for which matchFn returns true, and returns their number. Once the source has asked the
-// target to take ownership, a task can be canceled only if its outcome has remained unknown for some time. w holds the
-// gate exclusively.
+// target to take ownership, the task can be canceled only on the source, and only if the source has been unable to
+// learn the outcome for at least the node timeout. w holds the gate exclusively.
 func (m *Manager) cancel(w *keyspace.Worker, matchFn func(t *task) bool) (n int) {
 	m.mu.Lock()
 	tasks := slices.DeleteFunc(slices.Clone(m.tasks), func(t *task) bool { return t.finished() || !matchFn(t) })
@@ -225,7 +226,7 @@ func (m *Manager) tick(w *keyspace.Worker, now time.Time) {
 		m.lastImportCheck = now
 		m.spawn(func() { _ = m.exclusively(m.abortInvalidImports) }) // fails only at shutdown
 	}
-	if !isReplica && m.announced.syncs != m.syncs() {
+	if !isReplica && m.announced.numSyncs != m.numSyncs() {
 		w.CloseGate()
 		m.member.Node.Read(m.notifyReplicas)
 		w.OpenGate()

@@ -15,7 +15,8 @@ import (
 // subcommands:
 //
 //	STALE range...             the keys in these slots must be hidden from clients
-//	EXPORT [record]            this master is the source of this pending cutover; without a record, of none
+//	EXPORT record              this master is the source of the pending cutover that the record describes
+//	EXPORT                     this master is not the source of any pending cutover
 //	GIVEN node epoch range...  the given node has taken ownership of these slots from this master
 //	FROM node range...         this master is importing these slots from the given node
 //	TAKEN range...             this master has committed to taking ownership of these slots
@@ -23,9 +24,9 @@ import (
 // announcedState is the migration state that was last sent to the replicas. It is written with the gate (the global
 // big-reader lock) held exclusively.
 type announcedState struct {
-	stale  cluster.SlotSet
-	export *cluster.Export
-	syncs  int64 // the result of Manager.syncs when this state was sent
+	stale    cluster.SlotSet
+	export   *cluster.Export
+	numSyncs int64 // the result of Manager.numSyncs when this state was sent
 }
 
 // OnClusterChange is called after the server has applied a change of the cluster state. It updates the replicas and
@@ -35,23 +36,23 @@ func (m *Manager) OnClusterChange(s *cluster.State) {
 	m.resumeExport(s)
 }
 
-// syncs returns the number of full and partial replica synchronizations so far. The caller must hold the gate.
-func (m *Manager) syncs() int64 { return m.replicas.FullSyncs + m.replicas.PartialSyncs }
+// numSyncs returns the number of full and partial replica synchronizations so far. The caller must hold the gate.
+func (m *Manager) numSyncs() int64 { return m.replicas.FullSyncs + m.replicas.PartialSyncs }
 
-// notifyReplicas replicates changes to the migration state, or the whole state if a replica has synchronized since the
-// last call. The gate must be held exclusively.
+// notifyReplicas sends changes of the migration state to the replicas. If a replica has synchronized since the last
+// call, that replica may have missed earlier changes, so the whole state is sent. The gate must be held exclusively.
 func (m *Manager) notifyReplicas(s *cluster.State) {
 	if s.WritesPausedUntil() != 0 { // the replication offset must not advance during a manual failover
 		return
 	}
 	prev := m.announced
 	export, _ := s.Export()
-	m.announced = announcedState{stale: s.Stale(), export: export, syncs: m.syncs()}
+	m.announced = announcedState{stale: s.Stale(), export: export, numSyncs: m.numSyncs()}
 	if m.IsReplica() {
-		m.announced.syncs = -1 // forces the whole state to be sent after a promotion
+		m.announced.numSyncs = -1 // forces the whole state to be sent after a promotion
 		return
 	}
-	sendAll := prev.syncs != m.announced.syncs
+	sendAll := prev.numSyncs != m.announced.numSyncs
 	if prev.export != nil && export != prev.export {
 		for _, o := range s.NewOwners(&prev.export.Slots) {
 			m.replicate(o.Slots.Ranges(), "GIVEN", o.Owner.ID, strconv.FormatUint(o.Owner.ConfigEpoch, 10))
@@ -182,9 +183,9 @@ func parseExport(c *command.Ctx) (update func(*cluster.State), ok bool) {
 	return func(s *cluster.State) { s.ReplicateExport(export) }, true
 }
 
-// hide returns a function that updates a replica's cluster state to hide the keys of slots that its master is
-// importing.
-func hide(slots cluster.SlotSet) func(*cluster.State) {
+// hideSlotsFunc returns a function that marks slots as stale in a replica's cluster state, which hides their keys from
+// clients. It is used for slots that the replica's master is importing.
+func hideSlotsFunc(slots cluster.SlotSet) func(*cluster.State) {
 	return func(s *cluster.State) {
 		stale := s.Stale()
 		stale.AddAll(&slots)
@@ -199,7 +200,7 @@ func parseValkeyImport(c *command.Ctx) (update func(*cluster.State), ok bool) {
 		from += 2
 	}
 	slots, ok := parseSlotSet(c, from+1)
-	return hide(slots), ok
+	return hideSlotsFunc(slots), ok
 }
 
 // parseRedisTask parses the subcommand "CONF ASM-TASK id:source:target:operation:state:ranges" from a Redis master. It
@@ -216,5 +217,5 @@ func parseRedisTask(c *command.Ctx) func(*cluster.State) {
 	if err != nil {
 		return nil
 	}
-	return hide(slots)
+	return hideSlotsFunc(slots)
 }

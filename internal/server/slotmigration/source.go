@@ -16,11 +16,12 @@ import (
 )
 
 const (
-	copyStep        = 64          // keys read per lock acquisition
-	chunkBytes      = 64 << 10    // bytes buffered before they are sent
-	maxWrite        = 1 << 20     // bytes per write; each write must complete within the link's timeout
-	maxUnanswered   = 64          // maximum number of unanswered PINGs; one PING follows each chunk
-	trimWaitTimeout = time.Minute // how long to wait for the target to delete leftover keys of the slots
+	copyStep      = 64       // keys read per lock acquisition
+	chunkBytes    = 64 << 10 // bytes buffered before they are sent
+	maxWrite      = 1 << 20  // bytes per write; each write must complete within the link's timeout
+	maxUnanswered = 64       // maximum number of unanswered PINGs; one PING follows each chunk
+	// how long to wait for the target to delete keys that an earlier migration left in the slots
+	trimWaitTimeout = time.Minute
 	progressPeriod  = 200 * time.Millisecond
 )
 
@@ -94,7 +95,7 @@ func (j *exportJob) finish(err error) {
 
 // run performs the migration.
 func (j *exportJob) run() error {
-	if j.task.committed { // see resumeExport
+	if j.task.committed { // the job comes from resumeExport, and only has to find out who owns the slots
 		return j.resolve(failureReason("The source has restarted or was replaced"))
 	}
 	if j.ctx.Err() != nil {
@@ -106,7 +107,7 @@ func (j *exportJob) run() error {
 		return err
 	}
 	defer j.link.Close()
-	if err := j.announce(); err != nil {
+	if err := j.requestImport(); err != nil {
 		return err
 	}
 	if err := j.manager.exclusively(j.attach); err != nil {
@@ -135,9 +136,9 @@ func (j *exportJob) run() error {
 	return j.cutOver()
 }
 
-// announce sends BRING, which starts an import session on the target. It retries while the target is deleting leftover
-// keys.
-func (j *exportJob) announce() error {
+// requestImport sends BRING, which starts an import session on the target. It retries while the target is deleting keys
+// that an earlier migration left in the slots.
+func (j *exportJob) requestImport() error {
 	for began := time.Now(); ; {
 		_, err := j.link.call(syncSlotsCommand(j.task.ranges, "BRING", j.task.id, j.task.source)...)
 		switch {
@@ -174,8 +175,8 @@ func (j *exportJob) sendLibraries() error {
 	return err
 }
 
-// attach connects the job to the keyspace and the propagation log. The gate (the global big-reader lock) is held
-// exclusively.
+// attach subscribes the job to keyspace events and to the commands that are propagated to replicas, and prepares the
+// slot snapshots. The gate (the global big-reader lock) is held exclusively.
 func (j *exportJob) attach(*keyspace.Worker) {
 	m := j.manager
 	j.stream = slotStream{cfg: m.Cfg, commands: m.Commands, copying: -1, overflow: func() { j.cancel(errOverflow) }}
@@ -187,7 +188,7 @@ func (j *exportJob) attach(*keyspace.Worker) {
 		keys += m.Space.SlotLen(slot)
 	}
 	j.began = time.Now()
-	m.update(func() { j.task.progress.keysTotal = int64(keys) })
+	m.updateTask(func() { j.task.progress.keysTotal = int64(keys) })
 }
 
 // detach undoes attach. The gate is held exclusively.
@@ -253,7 +254,9 @@ func (j *exportJob) copySlot(slot int) error {
 		delay := 0
 		err := j.withGate(func(w *keyspace.Worker) {
 			delay = j.manager.Cfg.RdbKeySaveDelay
-			// A long-running script has modified keys but has not yet propagated the writes.
+			// A long-running script may have modified keys without having propagated the writes yet. The target would
+			// get those writes twice, in the snapshot and in the stream, so do not start the snapshot until the script
+			// ends.
 			if !begun && j.manager.Conditions.Any(engine.ScriptBusy) {
 				return
 			}
@@ -365,7 +368,8 @@ func (j *exportJob) noteProgress(keysCopied, chunkSize int64) progress {
 	return *p
 }
 
-// awaitReplies waits until the target has applied all but at most maxPending of the chunks sent.
+// awaitReplies reads replies until at most maxPending PINGs are unanswered. Each PING follows a chunk, so its reply
+// shows that the target has applied that chunk.
 func (j *exportJob) awaitReplies(maxPending int) error {
 	for j.unanswered > maxPending {
 		reply, err := j.link.receive()
@@ -376,13 +380,13 @@ func (j *exportJob) awaitReplies(maxPending int) error {
 		}
 		if reply.Str == "PONG" {
 			j.unanswered--
-			j.manager.update(func() { j.task.lastAck = time.Now().UnixMilli() })
+			j.manager.updateTask(func() { j.task.lastAck = time.Now().UnixMilli() })
 		}
 	}
 	return nil
 }
 
-// catchUp sends the stream until the target's lag is small enough to pause writes.
+// catchUp sends the buffered writes until so few remain that sending them needs only a short write pause.
 func (j *exportJob) catchUp() error {
 	for began := time.Now(); ; {
 		if _, err := j.send(); err != nil {
@@ -392,18 +396,18 @@ func (j *exportJob) catchUp() error {
 			return err
 		}
 		lag, _ := j.stream.size()
-		j.manager.update(func() { j.task.unsentBytes = int64(lag) })
-		var held, caughtUp, timedOut bool
+		j.manager.updateTask(func() { j.task.unsentBytes = int64(lag) })
+		var heldForDebug, caughtUp, timedOut bool
 		err := j.withGate(func(*keyspace.Worker) {
 			cfg := j.manager.Cfg
-			held = j.manager.Debug.HoldMigrationBeforePause
+			heldForDebug = j.manager.Debug.HoldMigrationBeforePause
 			caughtUp = int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
 			timedOut = time.Since(began).Milliseconds() > cfg.ClusterSlotMigrationSyncBufferDrainTimeout
 		})
 		switch {
 		case err != nil:
 			return err
-		case held:
+		case heldForDebug:
 			time.Sleep(10 * time.Millisecond)
 			began = time.Now()
 		case caughtUp:

@@ -91,7 +91,8 @@ func (st *slotStream) addControl(words ...string) {
 	st.ready.text = resp.AppendCommand(st.ready.text, syncSlotsCommand(nil, words...)...)
 }
 
-// addCommand is a propagate.Tap. It buffers the commands that write to a slot whose snapshot has started.
+// addCommand receives every propagated command (it is a propagate.Tap). It buffers the commands that write to a slot
+// whose snapshot has started. Earlier writes to a slot need no buffering, because the snapshot includes them.
 func (st *slotStream) addCommand(db int, argv [][]byte) {
 	slot := st.writtenSlot(argv)
 	if slot < 0 {
@@ -121,7 +122,7 @@ func (st *slotStream) addCommand(db int, argv [][]byte) {
 // ignored: each of them either is propagated as commands with keys, or cancels the migration (see exportJob.Flushed).
 func (st *slotStream) writtenSlot(argv [][]byte) int {
 	row := st.commands.Lookup(argv[0])
-	if row == nil { // renamed commands are propagated under their original names
+	if row == nil { // a command that rename-command has renamed is propagated under its original name
 		row = cmdtable.Lookup(argv[0])
 	}
 	if row != nil && row.Sub != nil && len(argv) > 1 {
@@ -161,8 +162,9 @@ func (st *slotStream) addKey(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key
 	}
 }
 
-// fitsOneArgument reports whether a value is small enough to be sent with RESTORE. Streams use RESTORE whenever
-// possible, because commands cannot recreate a pending entry whose message has been deleted.
+// fitsOneArgument reports whether a value is small enough to be sent with RESTORE. Larger values are recreated with
+// ordinary commands. Those cannot recreate a stream's pending entry whose message has been deleted, so a stream uses
+// RESTORE even if it exceeds proto-max-bulk-len.
 func (st *slotStream) fitsOneArgument(a *arena.Arena, e entry.Entry) bool {
 	const samples = 16
 	size := types.MemoryUsage(a, e, samples)

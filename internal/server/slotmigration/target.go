@@ -48,7 +48,7 @@ func (imp *importSession) Failed() { imp.broken.Store(true) }
 
 // Leave implements engine.Importer.
 func (imp *importSession) Leave() {
-	if imp.task.committed { // this node has committed to taking the slots, so the claim method will end the import
+	if imp.task.committed { // this node has committed to taking the slots, so takeOwnership will end the import
 		return
 	}
 	imp.manager.mu.Lock()
@@ -141,7 +141,7 @@ func (m *Manager) handleProgress(s *engine.Session, c *command.Ctx) {
 			return
 		}
 	}
-	m.update(func() { imp.task.progress = p })
+	m.updateTask(func() { imp.task.progress = p })
 	c.OK()
 }
 
@@ -193,7 +193,8 @@ func (m *Manager) handleSecure(s *engine.Session, c *command.Ctx) {
 		if waitForFsync {
 			ctx, cancel := context.WithTimeout(m.ctx, replicaTimeout)
 			defer cancel()
-			_ = m.replicas.Await(ctx, m.replicas.OnDisk) // as with other writes, a slow disk does not cause a failure
+			// the error is ignored: a slow disk does not fail the migration
+			_ = m.replicas.Await(ctx, m.replicas.OnDisk)
 		}
 		return []byte("+OK\r\n")
 	})
@@ -232,19 +233,21 @@ func (m *Manager) handleTake(s *engine.Session, c *command.Ctx) {
 	s.Loop.DeferReplyFunc(c, func() []byte {
 		replicas, err := m.awaitKeysOnReplicas(timeout)
 		if err == nil {
-			err = m.apply(func(state *cluster.State) error { return imp.accept(state, uint64(max(epoch, 0))) })
+			err = m.updateClusterState(func(state *cluster.State) error {
+				return imp.accept(state, uint64(max(epoch, 0)))
+			})
 		}
 		if err != nil {
 			return imp.refuse(err)
 		}
-		return imp.claim(replicas)
+		return imp.takeOwnership(replicas)
 	})
 }
 
 // accept commits this node to taking the slots and informs its replicas. The gate is held exclusively.
 func (imp *importSession) accept(state *cluster.State, epoch uint64) error {
 	m, t := imp.manager, imp.task
-	if imp.session.IsClosed() { // the source may already have been told that it still owns the slots
+	if imp.session.IsClosed() { // this node may already have answered ENDED by saying that it will never take the slots
 		return failureReason("Connection lost to source")
 	}
 	if imp.broken.Load() {
@@ -253,14 +256,15 @@ func (imp *importSession) accept(state *cluster.State, epoch uint64) error {
 	if err := state.AcceptImport(t.id, &t.slots, t.source, epoch, imp.pausedAt); err != nil {
 		return err
 	}
-	m.update(func() { t.committed = true })
+	m.updateTask(func() { t.committed = true })
 	m.replicate(t.ranges, "TAKEN")
 	return nil
 }
 
-// claim makes this node the owner of the accepted slots, once the given number of replicas have acknowledged the
-// decision. It returns the reply to TAKE.
-func (imp *importSession) claim(replicas int) []byte {
+// takeOwnership makes this node the owner of the slots that accept has committed it to take. It first waits until the
+// given number of replicas have acknowledged that commitment, or, failing that, for twice the node timeout. It returns
+// the reply to TAKE.
+func (imp *importSession) takeOwnership(replicas int) []byte {
 	m, t := imp.manager, imp.task
 	var epoch uint64
 	var err error
@@ -268,7 +272,7 @@ func (imp *importSession) claim(replicas int) []byte {
 		ctx, cancel := context.WithTimeout(m.ctx, time.Second)
 		_, waitErr := m.awaitReplicas(ctx, func(numAcked, _, _ int) bool { return numAcked >= replicas })
 		cancel()
-		err = m.apply(func(s *cluster.State) (err error) {
+		err = m.updateClusterState(func(s *cluster.State) (err error) {
 			epoch, err = s.ClaimImport(t.id, waitErr == nil)
 			return err
 		})
@@ -282,8 +286,8 @@ func (imp *importSession) claim(replicas int) []byte {
 	_ = m.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
 		m.member.Node.Apply(w, func(s *cluster.State) { s.FinishImport(t.id) })
 		m.removeImport(imp)
-		// Disconnect instead of replying. An error reply would guarantee that the slots will not be taken, but the
-		// replica that replaces this node may still take them.
+		// This node has become a replica or is shutting down. Disconnect instead of replying: an error reply would
+		// guarantee that the slots will not be taken, but the new master of this shard may still take them.
 		if err != nil {
 			m.endTask(t, errDemoted)
 			imp.session.KillAsync(w, err)
@@ -315,9 +319,9 @@ func (m *Manager) abortImport(w *keyspace.Worker, id string, reason error) {
 	}
 }
 
-// afterStall is called after a process stall, and aborts the imports that were in their cutover. The clock may not have
-// advanced during the stall, so this node cannot tell whether the source's TAKE request has timed out. w holds the gate
-// exclusively.
+// afterStall is called after a process stall, and aborts the imports for which the source has already paused writes.
+// The clock may not have advanced during the stall, so this node cannot tell whether the source is still waiting for
+// the reply to TAKE. w holds the gate exclusively.
 func (m *Manager) afterStall(w *keyspace.Worker, _ time.Duration) {
 	for _, imp := range slices.Clone(m.imports) {
 		if imp.pausedAt != 0 {
@@ -348,8 +352,8 @@ func (m *Manager) handleEnded(s *engine.Session, c *command.Ctx) {
 	m.replyWhenPersisted(s)
 }
 
-// Changed implements keyspace.Listener. Only the source may modify the imported keys, but commands such as CLUSTER
-// FLUSHSLOT can also reach them. Such a change invalidates the import.
+// Changed implements keyspace.Listener. Only the source may modify the imported keys, but other clients can modify them
+// too, with commands such as CLUSTER FLUSHSLOT. Such a change invalidates the import.
 func (imp *importSession) Changed(w *keyspace.Worker, _ *keyspace.DB, k keyspace.Key, _ bool) {
 	if !w.FromMaster && imp.task.slots.Has(w.Space().SlotOf(k)) {
 		imp.broken.Store(true)
@@ -385,7 +389,7 @@ func (m *Manager) abortInvalidImports(w *keyspace.Worker) {
 			m.abortImport(w, t.id, failureReason("The source can no longer migrate the slots: "+err.Error()))
 		case imp.broken.Load():
 			m.abortImport(w, t.id, errBroken)
-		// The source is waiting for this node, so it is not idle.
+		// This node has not finished the source's last command, so the source's silence does not count as a timeout.
 		case imp.session.IsPostponed() || imp.session.Blocked != nil:
 		case idle > int64(m.Cfg.ReplTimeout):
 			m.abortImport(w, t.id, errIdleTimeout)
@@ -411,7 +415,7 @@ func (m *Manager) requestSlots(t *task) {
 	}
 	m.mu.Lock()
 	t.requestPending = false
-	accepted := t.committed // if so, the claim method ends the task
+	accepted := t.committed // if so, takeOwnership ends the task
 	m.mu.Unlock()
 	if err != nil && !accepted {
 		m.endTask(t, withCompatibilityHint(err))

@@ -68,10 +68,10 @@ type task struct {
 	retryOnFailure bool   // created by CLUSTER MIGRATION IMPORT on this node, and therefore retried after a failure
 
 	phase phase
-	// committed is set once the source has asked the target to take ownership, or the target has agreed to. The task
-	// can then no longer be canceled in the normal way.
+	// committed is set on the source when it asks the target to take ownership, and on the target when it agrees. From
+	// then on, the task can be canceled only in the exceptional case that Manager.cancel describes.
 	committed bool
-	// this node has asked the source to export the slots (SEND), and is waiting for the reply
+	// requestPending is set while this node waits for the reply to SEND, which asks the source to export the slots.
 	requestPending                   bool
 	lastError                        string // the reason for the last failure
 	retries                          int
@@ -105,8 +105,8 @@ func (p progress) fields() []intField {
 	}
 }
 
-// update calls f, which modifies a task, with mu held.
-func (m *Manager) update(f func()) {
+// updateTask holds mu while it calls f, which modifies a task.
+func (m *Manager) updateTask(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f()

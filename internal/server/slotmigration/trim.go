@@ -17,7 +17,8 @@ const trimStep = 64
 // own.
 type trimStats struct {
 	started, completed, canceled atomic.Int64 // trims since startup; a trim is canceled if the node becomes a replica
-	keys, deleted                atomic.Int64 // total and deleted keys of the latest trim
+	// number of keys that the latest trim has to delete, and has deleted so far
+	keys, deleted atomic.Int64
 }
 
 func (s *trimStats) begin(keys int) {

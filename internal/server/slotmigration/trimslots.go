@@ -12,8 +12,9 @@ import (
 // another node.
 //
 // A Redis master propagates this command to its append-only file and replicas. When the command comes from such a file
-// or master, the keys are deleted synchronously, because new keys for the same slots may follow. When it comes from an
-// ordinary client, trimStaleSlots deletes the keys in the background.
+// or master, the keys are deleted synchronously, because later commands may add keys to the same slots and a background
+// deletion would remove those too. When it comes from an ordinary client, trimStaleSlots deletes the keys in the
+// background.
 func (m *Manager) trimSlots(c *command.Ctx) {
 	if !c.Cfg.ClusterEnabled {
 		c.Error("ERR This instance has cluster support disabled")

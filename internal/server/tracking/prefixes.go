@@ -24,11 +24,12 @@ type prefixLength struct{ bytes, prefixes int }
 // prefix is a BCAST prefix with at least one client.
 type prefix struct {
 	name    string
-	members []*tracker // copy-on-write, under the set's lock
+	members []*tracker // replaced, never modified, while prefixSet.mu is held
 }
 
 // pendingKeys holds the keys changed in the current event loop iteration, grouped by prefix. Each key maps to the
-// session that changed it last, or nil. There is one pendingKeys for each event loop and one for the cron.
+// session that changed it last, or to nil if no tracking session's command made the change. There is one pendingKeys
+// for each event loop and one for the cron.
 type pendingKeys map[*prefix]map[string]*tracker
 
 func byLength(l prefixLength, bytes int) int { return cmp.Compare(l.bytes, bytes) }
@@ -73,7 +74,7 @@ func (ps *prefixSet) remove(name string, t *tracker) {
 }
 
 // recordChange adds a changed key to batch under each matching prefix. writer is the session that changed the key, or
-// nil; it is needed for NOLOOP.
+// nil. It is recorded because a NOLOOP session must not be notified of its own changes.
 func (ps *prefixSet) recordChange(batch pendingKeys, key []byte, writer *tracker) {
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()

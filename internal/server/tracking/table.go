@@ -38,11 +38,12 @@ type readers struct {
 	others map[*tracker]struct{}
 }
 
-// trackedKeyBytes estimates the size of an entry with one session: a map slot at typical load, plus the rounding of the
-// name's allocation.
+// trackedKeyBytes estimates the size of an entry with one session, excluding the key name. It covers a map slot at a
+// typical load factor, and the padding that the allocator adds to the name.
 const trackedKeyBytes = 64
 
-// moreReadersBytes estimates the additional size of an entry with n sessions: a small map and its slots.
+// moreReadersBytes estimates how much larger an entry with n sessions is than an entry with one. The difference is the
+// map readers.others.
 func moreReadersBytes(n int) int64 {
 	if n < 2 {
 		return 0
@@ -137,12 +138,13 @@ func (t *trackingTable) clear() {
 	t.bytes.Store(0)
 }
 
-// trackingEffort is the base number of keys that one call of limitTracking may evict.
-const trackingEffort = 100
+// baseMaxEvictions is the number of keys that one call of limitTracking may normally evict. The cron uses a multiple of
+// it while the table stays too large.
+const baseMaxEvictions = 100
 
-// limitTracking evicts keys while the table has more than maxKeys (0 for no limit), but at most maxEvictions of them.
-// It reports whether the table is now within the limit. Evicted keys are invalidated, even for NOLOOP clients, because
-// later changes to them would go unreported.
+// limitTracking evicts keys while the table has more than maxKeys (0 for no limit), but evicts at most maxEvictions
+// keys. It reports whether the table is now within the limit. Clients get an invalidation for each evicted key, even
+// with NOLOOP, because later changes to the key would go unreported.
 func (k *Tracking) limitTracking(l *engine.Loop, maxKeys, maxEvictions int) bool {
 	table := &k.Table
 	if maxKeys == 0 {
@@ -214,12 +216,13 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 // Swapped implements keyspace.Listener. As in Redis, SWAPDB sends no invalidations.
 func (k *Tracking) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {}
 
-// Loaded implements keyspace.Listener. The preceding flush has already invalidated all keys.
+// Loaded implements keyspace.Listener. It does nothing, because loading a dataset starts with a flush, which has
+// already invalidated all keys.
 func (k *Tracking) Loaded(*keyspace.Worker) {}
 
-// Flushed implements keyspace.Listener. It invalidates all keys, because the table does not distinguish databases. The
-// message has a null in place of the key list. That null is encoded for the tracking session's RESP version, even if
-// the message is redirected to another session.
+// Flushed implements keyspace.Listener. Even if only one database is flushed, it invalidates all keys, because the
+// table does not distinguish databases. The message has a null in place of the key list. That null is encoded for the
+// tracking session's RESP version, even if the message is redirected to another session.
 func (k *Tracking) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
 	if l := k.LoopOf(w); l != nil {
 		l.BeforeReply(func() { k.invalidateAll(l) })

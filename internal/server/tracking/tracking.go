@@ -37,12 +37,14 @@ type Tracking struct {
 
 	loops   []trackingLoop
 	pending pendingKeys // BCAST keys changed by the cron
-	effort  int         // maximum evictions in the next cron run; protected by the gate (the global big-reader lock)
+
+	// cronMaxEvictions limits the next cron run. It is protected by the gate (the global big-reader lock).
+	cronMaxEvictions int
 }
 
 // New returns a Tracking and registers its command handlers.
 func New(e *engine.Engine) *Tracking {
-	k := &Tracking{Engine: e, effort: trackingEffort, pending: pendingKeys{}}
+	k := &Tracking{Engine: e, cronMaxEvictions: baseMaxEvictions, pending: pendingKeys{}}
 	k.Table.seed = maphash.MakeSeed()
 	for range e.Loops {
 		k.loops = append(k.loops, trackingLoop{changed: pendingKeys{}})
@@ -51,8 +53,8 @@ func New(e *engine.Engine) *Tracking {
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, k.TrackingCron)
 	e.Hooks.Memory = append(e.Hooks.Memory, k.Table.bytes.Load)
 	e.Cfg.OnChange(func() error {
-		k.effort = trackingEffort
-		k.limitTracking(nil, e.Cfg.TrackingTableMaxKeys, trackingEffort)
+		k.cronMaxEvictions = baseMaxEvictions
+		k.limitTracking(nil, e.Cfg.TrackingTableMaxKeys, baseMaxEvictions)
 		return nil
 	}, "tracking-table-max-keys")
 	e.Bind(k.trackingHandlers())
@@ -70,18 +72,18 @@ func (k *Tracking) TrackingCron(w *keyspace.Worker, _ time.Time) {
 	}
 	w.Enter()
 	defer w.Leave()
-	if k.limitTracking(nil, k.Cfg.TrackingTableMaxKeys, k.effort) {
-		k.effort = trackingEffort
+	if k.limitTracking(nil, k.Cfg.TrackingTableMaxKeys, k.cronMaxEvictions) {
+		k.cronMaxEvictions = baseMaxEvictions
 	} else {
-		k.effort += trackingEffort
+		k.cronMaxEvictions += baseMaxEvictions
 	}
 }
 
 // trackingLoop is the tracking state owned by one event loop.
 type trackingLoop struct {
 	changed     pendingKeys     // BCAST keys changed in this iteration
-	afterServed []*notification // notifications to send after the reply to the client that is being unblocked
-	message     []byte          // scratch
+	afterServed []*notification // notifications that must follow the reply to the blocked command being served
+	message     []byte          // scratch buffer for encoding a notification
 }
 
 // tracker is the thread-safe handle of a session that tracks keys or is a redirection target. The tracking table may
@@ -91,7 +93,7 @@ type tracker struct {
 	tracking *Tracking
 	loop     *engine.Loop
 	mode     atomic.Pointer[trackingMode] // nil if tracking is off
-	broken   atomic.Bool                  // an invalidation found the redirection target closed
+	broken   atomic.Bool                  // the redirection target was found to be closed when an invalidation was sent
 	closed   atomic.Bool                  // the session is closed
 
 	// The following fields belong to the session's event loop.
@@ -297,8 +299,8 @@ func StopTracking(s *engine.Session) {
 	}
 }
 
-// stop disables tracking. The session's table entries are removed lazily, when their keys change. The locking
-// requirement is the same as for asTracker.
+// stop disables tracking. The session's table entries are removed lazily, when their keys change. The caller must
+// either be the session's event loop and hold the gate in shared mode, or hold the gate exclusively.
 func (t *tracker) stop() {
 	m := t.mode.Swap(nil)
 	if m == nil {
@@ -313,7 +315,8 @@ func (t *tracker) stop() {
 	shared.Clients.Add(-1)
 }
 
-// Leave implements engine.TrackingClient. Afterwards, redirections to this session are broken.
+// Leave implements engine.TrackingClient. It marks the session as closed, so a client that redirects to it gets
+// tracking-redir-broken instead of its next invalidation.
 func (t *tracker) Leave() {
 	t.stop()
 	t.closed.Store(true)
@@ -401,7 +404,7 @@ func (t *tracker) TrackKeys(c *command.Ctx, row *cmdtable.Row) {
 	for _, ref := range t.loop.RoutingKeys(row, c.Args) {
 		tr.Table.add(c.Args[ref.Pos], t)
 	}
-	tr.limitTracking(t.loop, tr.Cfg.TrackingTableMaxKeys, trackingEffort)
+	tr.limitTracking(t.loop, tr.Cfg.TrackingTableMaxKeys, baseMaxEvictions)
 }
 
 // Replied implements engine.TrackingClient.
@@ -459,8 +462,8 @@ func (k *Tracking) redirectionBroken(l *engine.Loop, t, target *tracker) {
 	k.route(l, &notification{to: t, brokenTargetID: target.id})
 }
 
-// currentWriter returns the tracker of the session that is changing data on l, or nil. If a client is being unblocked,
-// that client is the writer. Otherwise it is the session whose command is running.
+// currentWriter returns the tracker of the session that is changing data on l, or nil. While l is serving a blocked
+// command such as BLPOP, the writer is that command's session. Otherwise it is the session whose command is running.
 func currentWriter(l *engine.Loop) *tracker {
 	var writer engine.TrackingClient
 	switch {
@@ -473,8 +476,8 @@ func currentWriter(l *engine.Loop) *tracker {
 	return t
 }
 
-// route sends a notification to its session's event loop. A notification for a client that is being unblocked is
-// delayed until after that client's reply.
+// route sends a notification to its session's event loop. If l is serving a blocked command of that session, the
+// notification is delayed until after the command's reply.
 func (k *Tracking) route(l *engine.Loop, n *notification) {
 	if l != nil && l.Served != nil && l.Served.Tracking == engine.TrackingClient(n.to) &&
 		(n.redirectedFrom == nil || n.redirectedFrom == n.to) {

@@ -15,7 +15,8 @@ const (
 	pageSize    = 4096
 	noBlock     = 0xFFFF // terminates a slab's free list
 	commitUnits = 64     // address space is committed in steps of 4 MiB
-	manySlabs   = 32     // once a class has this many slabs, new slabs are pre-faulted
+	// once a size class has this many slabs, its new slabs are likely to fill up and are pre-faulted
+	manySlabs = 32
 )
 
 type unitKind uint8
@@ -23,9 +24,10 @@ type unitKind uint8
 const (
 	unitUnused unitKind = iota // interior unit of a free run or a huge block
 	unitSlab                   // first unit of a slab
-	unitBody                   // later unit of a slab; n is the distance to the first
-	unitHuge                   // first unit of a huge block; n is its size in units, and bump is its size in pages
-	unitFree                   // first or last unit of a free run; n is its size in units
+	unitBody                   // later unit of a slab; unit.n is the distance to the slab's first unit
+	// first unit of a huge block (above 64 KiB); unit.n is its size in units, and unit.bump its size in pages
+	unitHuge
+	unitFree // first or last unit of a free run; unit.n is its size in units
 )
 
 // unit is the metadata for 64 KiB of the arena's address range. A run is a sequence of adjacent units.
@@ -35,11 +37,11 @@ type unit struct {
 	live  uint16 // allocated blocks
 	free  uint16 // head of the slab's free list, as a granule offset, or noBlock
 
-	evacuating bool   // the slab is being evacuated and is not in the nonFull list
+	evacuating bool   // defragmentation is emptying the slab, so it is not in the nonFull list
 	resident   bool   // the whole slab was resident when it was created
 	bump       uint32 // granule offset of the first block that has never been allocated
 	n          uint32
-	next       uint32 // next and prev link the class's non-full slabs, or a bin of free runs; 0 is nil
+	next       uint32 // next and prev link this unit into a list of non-full slabs or of free runs; 0 ends the list
 	prev       uint32
 }
 
@@ -61,7 +63,7 @@ type Arena struct {
 	nonFull      [numClasses]uint32 // per class, the head of the list of slabs with free blocks
 	slabs        [numClasses]uint32 // per class, the number of slabs
 	bins         [numBins]uint32
-	binned       uint32 // number of units in all bins
+	binned       uint32 // total number of units in the free runs, which bins lists by length
 
 	dirty      []uint64 // bitmap of the dirty units: free but still resident
 	numDirty   uint32   // number of dirty units
@@ -71,7 +73,9 @@ type Arena struct {
 	purgeAt    uint32   // unit at which Purge resumes
 	evacuating []uint32 // slabs chosen by BeginDefrag, some of which may have been freed since
 
-	minSlabFree int64  // lowest number of free bytes in slabs since the arena ran out of free runs; 0 while it has some
+	// minSlabFree is the lowest number of free bytes in slabs that CanAlloc has seen since the arena ran out of free
+	// runs. It is 0 while there are free runs.
+	minSlabFree int64
 	limit       uint32 // size of the address range, in units
 	committed   uint32 // number of accessible units
 	mem         memory
@@ -234,7 +238,8 @@ func (a *Arena) Free(r Ref) {
 		a.linkNonFull(c, ui)
 	}
 	u.live--
-	// The last slab of a class is kept until IdleBytes is called.
+	// Free an empty slab, unless it is the only non-full slab of its class. That slab is kept for the next allocation,
+	// until IdleBytes frees it.
 	if u.live == 0 && (u.evacuating || u.next != 0 || u.prev != 0) {
 		a.freeSlab(c, ui)
 	}
@@ -259,7 +264,7 @@ func (a *Arena) Realloc(r Ref, keepLen, size int) Ref {
 	if have > maxSmall && size > maxSmall && a.resizeHuge(r, size) {
 		return r
 	}
-	// shrinking must not use up the space that is reserved for deletions
+	// Shrinking needs a new block. Keep the old block if the new one would use the space reserved for deletions.
 	if size <= have && !a.CanAllocFromReserve(size) {
 		return r
 	}

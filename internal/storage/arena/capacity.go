@@ -11,13 +11,14 @@ import (
 
 const (
 	nearUnits  = 160 // OnNearlyFull is called when CanAlloc has less than 10 MiB left to grant
-	spareUnits = 96  // CanAlloc leaves this much for commands that add no data
-	// CanAllocFromReserve leaves deletionUnits free for deletions. One command may use half of that for new slabs.
+	spareUnits = 96  // CanAlloc keeps this much free, so that commands that add no data can still run
+	// CanAllocFromReserve keeps deletionUnits free, because even a deletion may allocate. One command may use half of
+	// that for new slabs.
 	deletionUnits = 32
 
-	// CanAlloc holds back 1/reserveDivisor of the arena for servers that cannot refuse data: replicas, and servers that
-	// reload their data set. Such a server distributes the same keys over its shards differently, so a shard may need
-	// more space than it did originally.
+	// CanAlloc keeps 1/reserveDivisor of the arena free as a reserve. The reserve is for a replica, or a server that
+	// reloads its dataset, since neither can refuse data. Such a server distributes the same keys over its shards
+	// differently, so one of its arenas may need more space than any arena did on the server that accepted the data.
 	reserveDivisor = 16
 )
 
@@ -31,8 +32,8 @@ func (a *Arena) CanAlloc(size int) bool {
 		a.minSlabFree = 0
 		return true
 	}
-	// No free run is left, but the data may fit in existing slabs. Assume that it does if more than a quarter of their
-	// space is free, or if enough has been freed in them since the arena filled up.
+	// No free run is large enough, but the data may fit in existing slabs. Assume that it fits if more than a quarter
+	// of the slab space is free, or if more than twice size has been freed in slabs since they were at their fullest.
 	held := int64(a.end()-1) << unitShift
 	slabFree := held - a.used
 	if a.minSlabFree == 0 || slabFree < a.minSlabFree {

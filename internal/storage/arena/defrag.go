@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// This file supports active defragmentation. As the distribution of sizes shifts, each class is left with sparsely used
-// slabs. BeginDefrag stops allocating from the emptiest slabs, the owner moves their remaining blocks, and the slabs
-// become free.
+// This file supports active defragmentation. When the sizes of the stored values change over time, size classes that
+// were once in demand are left with sparsely used slabs. BeginDefrag stops allocating from the emptiest slabs. The
+// arena's owner then evacuates them by moving their remaining blocks elsewhere, which frees the slabs.
 
 // FragmentedBytes returns the size of the free but resident blocks in slabs. Only allocations of the same size class
 // can reuse this memory.

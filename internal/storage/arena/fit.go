@@ -2,13 +2,13 @@ package arena
 
 const (
 	minSize     = 16 << 20  // smallest useful arena, in bytes
-	heapReserve = 512 << 20 // address space set aside for the Go heap, which reserves it in large pieces
+	heapReserve = 512 << 20 // address space set aside for the Go heap, which grows in large steps
 )
 
 // Fit returns the size in bytes for each of n arenas, given the address space available to the process. The result is
 // the maximum arena size, unless ulimit -v or the CPU limits the address space. In that case the n arenas together get
-// three eighths of the address space. Another three eighths remain for a second set of arenas, which may be filled
-// while the first is in use, and a quarter remains for everything else.
+// three eighths of the address space. Another three eighths remain for a second set of n arenas, into which a new
+// dataset can be loaded while the old one is in use. The last quarter remains for everything else.
 func Fit(n int) int64 {
 	size := min(maxArenaSize(), (addressesLeft()-heapReserve)/8*3/int64(n))
 	for ; size > minSize; size -= size / 16 {

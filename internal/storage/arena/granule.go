@@ -6,8 +6,9 @@ import (
 )
 
 // A Ref is an offset in granules. A granule is 8 bytes, unless the process needs arenas larger than MaxSize. In that
-// case it is 16 bytes or more, and rounding wastes half a granule per block on average. The variable granule size has
-// no measurable cost: converting a ref to a pointer takes a multiplication instead of a shift.
+// case it is 16 bytes or more, and rounding wastes half a granule per block on average. Because the granule size is
+// variable, converting a ref to a pointer takes a multiplication instead of a shift, but the difference is not
+// measurable.
 
 // MaxSize is the maximum size of an arena in bytes, unless Widen was called.
 const MaxSize = 32 << 30
@@ -19,7 +20,7 @@ const (
 
 var (
 	granule  uintptr = minGranule // in bytes
-	refShift uint8   = 13         // log2 of the number of granules per unit
+	refShift uint8   = 13         // log2 of the number of granules in a 64 KiB unit
 
 	liveArenas struct { // arenas that have not been released
 		sync.Mutex
@@ -28,8 +29,8 @@ var (
 )
 
 // Widen sets the process-wide granule size so that an arena can have the given size in bytes, up to 512 GiB. The
-// granule size cannot change while arenas exist. In that case Widen fails if the current granules are too small, and
-// otherwise does nothing.
+// granule size cannot change while arenas exist. If any do, Widen returns an error if the current granules are too
+// small, and otherwise does nothing.
 func Widen(size int64) error {
 	g, shift := uintptr(minGranule), uint8(13)
 	for ; int64(g)<<32 < size && g < maxGranule; g *= 2 {

@@ -16,7 +16,8 @@ type memory struct{ b []byte }
 
 const regionSize = 64 << 20
 
-// largeBlocksOnHeap is true because a region is small. Large blocks are allocated outside it, as separate Go slices.
+// largeBlocksOnHeap is true because one large value could fill a region. Large blocks are therefore allocated outside
+// the region, as separate Go slices.
 const largeBlocksOnHeap = true
 
 var numRegions atomic.Int64
@@ -25,8 +26,8 @@ var numRegions atomic.Int64
 // used.
 func HeapBytes() int64 { return numRegions.Load()*regionSize + totalHeapBlockBytes.Load() }
 
-// freeRegions holds released regions for reuse. If the garbage collector recycled them, the runtime would zero them
-// completely.
+// freeRegions holds released regions for reuse. If the garbage collector recycled a region instead, the runtime would
+// zero all of it, which takes time and makes it resident.
 var freeRegions struct {
 	sync.Mutex
 	list [][]byte

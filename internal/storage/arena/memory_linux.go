@@ -20,14 +20,14 @@ func addressesLeft() int64 {
 	}
 	pages := int64(0)
 	if b, err := os.ReadFile("/proc/self/statm"); err == nil {
-		// on failure the count stays 0, and the arenas get slightly more address space
+		// If parsing fails, pages stays 0, and the result is somewhat too high.
 		_, _ = fmt.Sscan(string(b), &pages)
 	}
 	return int64(limit.Cur) - pages*int64(os.Getpagesize())
 }
 
-// noHugePages disables transparent huge pages, which would waste memory on sparse slabs. Errors are ignored, because
-// they only cost memory.
+// noHugePages disables transparent huge pages, which would waste memory on sparse slabs. An error is ignored, because
+// its only consequence is higher memory use.
 func noHugePages(b []byte) { _ = unix.Madvise(b, unix.MADV_NOHUGEPAGE) }
 
 // populatePages pre-faults pages in one system call, which is much cheaper than individual page faults. It has no

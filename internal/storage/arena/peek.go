@@ -6,8 +6,9 @@ import (
 )
 
 // Peek returns the address of the byte at the given offset in block r. Up to 64 bytes may be read there without the
-// lock that guards the arena. Peek returns nil if these bytes are not all committed. The bytes may be arbitrary, so
-// Peek is only useful for prefetching. The result may be dereferenced only if CanPeek is true.
+// lock that guards the arena. Peek returns nil if any of these bytes lies beyond the accessible (committed) part of the
+// arena. Without the lock, the block may be modified or freed at any time, so Peek is only useful for prefetching. The
+// result may be dereferenced only if CanPeek is true.
 func (a *Arena) Peek(r Ref, offset uintptr) unsafe.Pointer {
 	at := uintptr(r)*granule + offset
 	if at+64 > uintptr(atomic.LoadUint32(&a.committed))<<unitShift {

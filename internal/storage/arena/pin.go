@@ -17,7 +17,7 @@ type Pin struct {
 	freed   atomic.Bool
 
 	receiving bool // the block was allocated by Receive
-	uncounted int  // size of a Receive block that is excluded from Used until Store adopts it
+	uncounted int  // size of a block from Receive, while it is excluded from Used; 0 once Store has adopted it
 }
 
 // Pin pins the block that contains p. Each call must be matched by a call of Unpin. The returned view has the same
@@ -55,7 +55,8 @@ func (a *Arena) blockOf(p unsafe.Pointer) Ref {
 		return a.heapBlockOf(p)
 	}
 	ui := uint32(off >> unitShift)
-	for a.units[ui].kind == unitUnused { // inside a huge block; this scan is still cheaper than copying p
+	// p is inside a huge block; scanning back to its start is cheaper than copying the value
+	for a.units[ui].kind == unitUnused {
 		ui--
 	}
 	switch u := &a.units[ui]; u.kind {
@@ -82,8 +83,8 @@ func (pin *Pin) Unpin() {
 	a.pinCount.Add(-1)
 }
 
-// Retainers returns the number of readers that keep a freed block in memory, or 0 if the owner has not freed the block.
-// It is safe to call from any goroutine.
+// Retainers returns the number of readers that still pin the block after the arena's owner has freed it. It returns 0
+// if the owner has not freed the block. It is safe to call from any goroutine.
 func (pin *Pin) Retainers() int {
 	if !pin.freed.Load() {
 		return 0
@@ -111,8 +112,8 @@ func (a *Arena) Unshare(r Ref) Ref {
 	return dup
 }
 
-// PinCount returns the total reference count of all pins. An abandoned arena can be released once the count is 0.
-// PinCount is safe to call from any goroutine.
+// PinCount returns the total reference count of all pins. An arena whose data is no longer needed must not be released
+// until the count is 0. PinCount is safe to call from any goroutine.
 func (a *Arena) PinCount() int64 { return a.pinCount.Load() }
 
 // freeLater reports whether r is pinned, and if so defers freeing it to Unpin.

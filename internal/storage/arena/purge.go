@@ -40,9 +40,9 @@ func (a *Arena) clearDirty(u, n uint32) (found bool) {
 	return found
 }
 
-// IdleBytes returns the amount of dirty memory that is worth purging. It starts from the memory that has stayed unused
-// since the last call, and subtracts headroom for the amount that the workload has recently reused between two calls.
-// IdleBytes also frees the empty slab that each size class retains.
+// IdleBytes returns the amount of dirty memory that is worth purging. That is the memory that has stayed dirty since
+// the last call, less the amount that the workload is likely to reuse before the next call. The estimate of that amount
+// is the recent peak of reuse between two calls. IdleBytes also frees the empty slab that each size class retains.
 func (a *Arena) IdleBytes() int {
 	for c, ui := range a.nonFull {
 		if ui != 0 && a.units[ui].live == 0 {
@@ -101,8 +101,8 @@ func (a *Arena) trimEnd() {
 }
 
 // DiscardStep returns about size bytes to the operating system, whether allocated or not, and reports whether more
-// remains. It is used to empty an abandoned arena incrementally, because Release would block for a long time on a large
-// arena.
+// remains. It is used to empty an arena whose data is no longer needed in small steps, because Release would block for
+// a long time on a large arena.
 func (a *Arena) DiscardStep(size int) (more bool) {
 	n := min(a.committed, uint32(size+unitSize-1)>>unitShift)
 	a.committed -= n

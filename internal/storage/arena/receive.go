@@ -9,7 +9,8 @@ import "unsafe"
 //	      | block
 //	SET k | the value ................ | EX 10
 //
-// If the value is then passed to Store, Store adopts the block. Otherwise the block is freed when it is unpinned.
+// If the value is then passed to Store, Store adopts the block: it returns the block itself instead of a copy.
+// Otherwise the block is freed when it is unpinned.
 
 // Receive allocates and pins a receive buffer of prefixLen+size bytes, of which the last size bytes are in a new block.
 // The block does not count toward Used until Store adopts it. The pin is nil if there is not enough space, prefixLen
@@ -26,8 +27,8 @@ func (a *Arena) Receive(prefixLen, size int) (buf []byte, pin *Pin) {
 	return unsafe.Slice((*byte)(unsafe.Add(a.Ptr(r), -prefixLen)), prefixLen+size), pin
 }
 
-// IsReceiving reports whether r is still pinned as a receive buffer. If so, the connection also uses the bytes after
-// the value.
+// IsReceiving reports whether r is still pinned as a receive buffer. If so, the bytes after the value hold the rest of
+// the request, and must not be overwritten.
 func (a *Arena) IsReceiving(r Ref) bool { return a.IsPinned(r) && a.pins[r].receiving }
 
 // Store returns a block that starts with the bytes of p, which must not be empty. It adopts the block if p was received

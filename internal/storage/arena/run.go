@@ -13,9 +13,10 @@ import (
 // of a run store its length (boundary tags), so that a freed neighbor can be coalesced with it.
 const numBins = 64
 
-// hugePadding is the number of unused bytes in front of a huge block. AMD Zen 3 and Zen 4 copy nine times slower if the
-// page offset of the destination is 1 to 31 bytes above that of the source. The kernel would hit this case when it
-// copies a page-aligned value that follows a reply header such as "$500000\r\n".
+// hugePadding is the number of unused bytes in front of a huge block. It keeps large values from being page-aligned.
+// AMD Zen 3 and Zen 4 copy nine times slower if the page offset of the destination is 1 to 31 bytes above that of the
+// source. The kernel would hit this case when it copies a page-aligned value into a socket buffer, directly after a
+// short reply header such as "$500000\r\n".
 const hugePadding = 512
 
 // unitsOf returns the number of units for a huge block of size bytes.
@@ -163,7 +164,7 @@ func (a *Arena) allocHuge(size int) Ref {
 	n := unitsOf(size)
 	u := a.allocRun(n)
 	pages := pagesOf(size)
-	a.claim(u, n, pages)
+	a.prepareHugePages(u, n, pages)
 	a.units[u] = unit{kind: unitHuge, n: n, bump: pages}
 	a.used += int64(hugeSize(pages))
 	r := hugeRef(u)
@@ -173,10 +174,11 @@ func (a *Arena) allocHuge(size int) Ref {
 	return r
 }
 
-// claim prepares the n units starting at u for a huge block that uses their first numPages pages. These pages stay
-// resident if they already are. The unused pages after them are returned to the operating system. That step is skipped
-// if they are few relative to the block, because purging a page costs as much as writing it.
-func (a *Arena) claim(u, n, numPages uint32) {
+// prepareHugePages prepares the n units starting at u for a huge block that uses their first numPages pages. These
+// pages stay resident if they already are. The unused pages after them are returned to the operating system, unless
+// they amount to at most an eighth of the block. So small a saving is not worthwhile, because purging a page costs as
+// much as writing it.
+func (a *Arena) prepareHugePages(u, n, numPages uint32) {
 	used := int64(numPages) * pageSize
 	rest := int64(n)<<unitShift - used
 	if a.clearDirty(u, n) && rest > used/8 {
@@ -198,7 +200,7 @@ func (a *Arena) resizeHuge(r Ref, size int) bool {
 		if !a.takeAt(u+have, need-have) {
 			return false
 		}
-		a.claim(u+have, need-have, pages-have<<unitShift/pageSize)
+		a.prepareHugePages(u+have, need-have, pages-have<<unitShift/pageSize)
 	case need < have:
 		a.freeRun(u+need, have-need)
 	}
@@ -238,8 +240,8 @@ func (a *Arena) Check() error {
 					return fmt.Errorf("unit %d: the list of free blocks is a loop", i)
 				}
 			}
-			if given := u.bump / uint32(cl.granules); given != uint32(u.live)+free {
-				return fmt.Errorf("unit %d: %d blocks carved, %d in use, %d free", i, given, u.live, free)
+			if carved := u.bump / uint32(cl.granules); carved != uint32(u.live)+free {
+				return fmt.Errorf("unit %d: %d blocks carved, %d in use, %d free", i, carved, u.live, free)
 			}
 			i += uint32(cl.units)
 		case unitHuge:

@@ -51,8 +51,8 @@ const (
 	IntSet
 	SkipList
 	QuickList
-	ShortList   // a list that Redis would keep in one listpack; stored like a QuickList
-	Native      // the only encoding of its type
+	ShortList   // a list that Redis would keep in one listpack; reported as "listpack" but stored like a QuickList
+	Native      // used by all types that have only one encoding
 	ListpackEx  // a listpack whose elements may expire
 	HashTableEx // a hashtable whose elements may expire
 )
@@ -209,8 +209,8 @@ func (e Entry) SetSnapshotBit(on bool) {
 	}
 }
 
-// Frozen reports whether a snapshot may still need to read the current value, so that writers must preserve it. After
-// the snapshot has ended the flag is stale, and the next command that sees it may clear it.
+// Frozen reports whether a snapshot may still need to read the current value, so that writers must preserve it. The
+// flag is not cleared when the snapshot ends; the next command that accesses the entry may clear it.
 func (e Entry) Frozen() bool { return e.flags()&flagFrozen != 0 }
 
 // SetFrozen sets the frozen flag. A new entry is not frozen.
@@ -371,7 +371,8 @@ func (s *Shape) Init(a *arena.Arena, r arena.Ref, key []byte) Entry {
 }
 
 // Matches reports whether e already has the header that s.Init would write, so that only the payload needs to be
-// written. e must have the same key. Matches returns false for a frozen entry, and may return other false negatives.
+// written. e must have the same key. The result is always false for a frozen entry, an out-of-line string, and a value
+// that is not a string.
 func (s *Shape) Matches(e Entry) bool {
 	return *e.u8(0) == uint8(typeByteOf(s.Type, s.Encoding)) && e.flags()&^flagSnapshot == s.flags() &&
 		s.Type == String && !e.OutOfLine() && (s.Encoding == Int || e.StringLen() == s.StrLen)

@@ -84,8 +84,9 @@ func Count(b []byte) (uint64, error) {
 	return h.estimate(), err
 }
 
-// histograms splits a histogram four ways. Adjacent registers often have the same value, so increments of a single
-// histogram would depend on each other and stall the CPU.
+// histograms holds four partial histograms, one for each register of a group of four. Adjacent registers often have the
+// same value. With a single histogram they would increment the same counter, and each increment would have to wait for
+// the previous one.
 type histograms [4]histogram
 
 func (h *histograms) add(quad [4]uint8) {
@@ -116,7 +117,7 @@ func (h *histogram) estimate() uint64 {
 	for k := rankMax - 1; k >= 1; k-- {
 		z = (z + float64(h[k])) * 0.5
 	}
-	z += float64(m * sigma(float64(h[0])/m)) // the conversion prevents fused multiply-add, which rounds differently
+	z += float64(m * sigma(float64(h[0])/m)) // float64() prevents a fused multiply-add, which would round differently
 	return uint64(math.Round(limit * m * m / z))
 }
 

@@ -19,8 +19,8 @@ type run struct {
 	size  int // encoded size, in bytes
 }
 
-// runAt decodes the run at the start of p. A truncated second byte counts as 0, because Redis reads the string's
-// terminating zero there. In that case size exceeds len(p).
+// runAt decodes the run at the start of p. If p ends in the middle of a two-byte run, the missing byte counts as 0,
+// because Redis reads the string's terminating zero there. In that case the run's size exceeds len(p).
 func runAt(p []byte) run {
 	switch c := p[0]; {
 	case c&0x80 != 0:
@@ -77,7 +77,8 @@ func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, change
 	if more := len(split) - r.size; more > 0 && len(b)+more > sparseMax {
 		return raiseDense(b, i, rank)
 	}
-	if missing := at + r.size - len(b); missing > 0 { // the last run was truncated in the input; keep it truncated
+	// the input ended in the middle of this run, so omit the same byte from the output
+	if missing := at + r.size - len(b); missing > 0 {
 		b = append(b[:at], split[:len(split)-missing]...)
 	} else {
 		b = slices.Replace(b, at, at+r.size, split...)
@@ -104,7 +105,7 @@ func findRun(b []byte, i int) (prevOffset, at, first int) {
 	return prevOffset, at, first
 }
 
-// shortRuns maps a first byte to the length of its one-byte run, or to 0 for a two-byte run.
+// shortRuns maps the first byte of a run to its number of registers, or to 0 if the run has a second byte.
 var shortRuns = func() (registers [256]uint8) {
 	for c := range registers {
 		if r := runAt([]byte{byte(c)}); r.size == 1 {
@@ -123,8 +124,8 @@ func raiseDense(b []byte, i int, rank uint8) (out []byte, changed bool, err erro
 	return raise(d, i, rank, 0)
 }
 
-// joinRuns merges adjacent runs of equal value. It examines only the few runs that a split may have affected, starting
-// at the given byte offset.
+// joinRuns merges adjacent runs of equal value, starting at the given byte offset. It examines only the few runs that
+// raiseSparse may have affected by splitting a run.
 func joinRuns(b []byte, offset int) []byte {
 	for range 5 {
 		if offset >= len(b) {

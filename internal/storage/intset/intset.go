@@ -39,7 +39,7 @@ func widthOf(n int64) int {
 	return 8
 }
 
-// Get returns the member at index i, 0 to Len-1; members are in ascending order.
+// Get returns the member at index i, where 0 <= i < Len(b). Members are in ascending order.
 func Get(b []byte, i int) int64 { return value(b, i, width(b)) }
 
 func value(b []byte, i, width int) int64 {
@@ -75,7 +75,7 @@ func Find(b []byte, n int64) bool {
 func Search(b []byte, n int64) (i int, found bool) {
 	size, w := Len(b), width(b)
 	if size == 0 || n > value(b, size-1, w) {
-		return size, false // sets are often filled in order
+		return size, false // fast path, because sets are often filled in ascending order
 	}
 	low, high := 0, size-1 // the first value >= n is in this range
 	for low < high {
@@ -110,8 +110,9 @@ func Insert(b []byte, i int, n int64) []byte {
 	return b
 }
 
-// widen converts the size values of b from oldWidth to newWidth, and leaves a gap at gapIndex for the new value. That
-// value is outside the old range, so the gap is always at the start or the end.
+// widen converts all values of b from oldWidth to newWidth, and leaves a gap at gapIndex for a new value. size is the
+// number of values. The new value does not fit in oldWidth, so it is smaller or larger than all others, and the gap is
+// always at the start or the end.
 func widen(b []byte, gapIndex, size, oldWidth, newWidth int) {
 	b[0] = byte(newWidth)
 	for i := size - 1; i >= 0; i-- { // backward, because every value moves to a higher offset

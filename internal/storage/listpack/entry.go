@@ -6,7 +6,8 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// The first byte of each encoding, in ascending order. Each value is the lowest of its range.
+// The tags are the first bytes of the encodings, in ascending order. If an encoding keeps data bits in its first byte,
+// its tag has those bits set to 0.
 const (
 	tag6BitStr  = 0x80
 	tag13BitInt = 0xC0
@@ -18,10 +19,11 @@ const (
 	tag64BitInt = 0xF4
 )
 
-// skip returns the position after the entry at pos, which may be the position of the end mark.
+// skip returns the position after the entry at pos. The result may be the position of the end mark.
 func skip(b []byte, pos int) int {
-	// The common encodings are shorter than 128 bytes, so their backlen is one byte. Branches are faster than a lookup
-	// table here, because branch prediction lets the CPU run ahead of the loads.
+	// Entries in the common encodings are shorter than 128 bytes, so their backlen (the trailing length field) is one
+	// byte. Branches are faster than a lookup table here, because with branch prediction the CPU need not wait for
+	// b[pos] to be loaded.
 	c := b[pos]
 	if c < tag6BitStr {
 		return pos + 2
@@ -89,8 +91,8 @@ func getLong(b []byte, pos int) (str []byte, n int64, isInt bool) {
 	}
 }
 
-// backlenSize returns the size of the backlen (the trailing length field) for an entry of the given size. As in Redis,
-// all thresholds but the first are one lower than necessary; that is part of the format.
+// backlenSize returns the size of the backlen (the trailing length field) for an entry of the given size. The sizes
+// 16383, 2097151 and 268435455 get one byte more than they need. Redis does the same, so this is part of the format.
 func backlenSize(size int) int {
 	switch {
 	case size <= 127:

@@ -23,8 +23,8 @@ func Find(b []byte, start int, val []byte, gap int) int {
 
 // findShort finds a non-integer string of 1 to 63 bytes.
 func findShort(b []byte, pos int, val []byte, gap int) int {
-	// Compare the last eight bytes first, or all bytes of a shorter string. The eight-byte load is always in bounds,
-	// because the header precedes the first entry.
+	// Compare the last eight bytes first, or all bytes of a shorter string. For a shorter string, the eight-byte load
+	// starts before the entry. That is in bounds even for the first entry, because the listpack header precedes it.
 	tag := tag6BitStr | byte(len(val))
 	var last [8]byte
 	copy(last[max(0, 8-len(val)):], val[max(0, len(val)-8):])
@@ -104,7 +104,7 @@ func findInt(b []byte, pos int, n int64, val []byte, gap int) int {
 	}
 }
 
-// skipMany returns the position n entries after pos, which may be the position of the end mark. It returns End if fewer
+// skipMany returns the position n entries after pos. The result may be the position of the end mark. It is End if fewer
 // than n entries remain.
 func skipMany(b []byte, pos, n int) int {
 	for range n {

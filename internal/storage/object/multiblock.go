@@ -28,7 +28,8 @@ type MultiBlock interface {
 
 	// Save serializes a whole value.
 	Save(a *arena.Arena, root arena.Ref, w Writer)
-	// SaveCost estimates the work of Save as a number of bytes. Snapshots use Freeze for expensive values.
+	// SaveCost estimates the work of Save as a number of bytes. If the cost is high, a snapshot of the dataset calls
+	// Freeze instead of Save, and serializes the value in steps.
 	SaveCost(a *arena.Arena, root arena.Ref) int
 	// Freeze returns a copy-on-write view of the value's current state.
 	Freeze(a *arena.Arena, root arena.Ref) Snapshot
@@ -42,21 +43,21 @@ type CopyStep struct {
 	Into, From *arena.Arena
 	Dst, Src   arena.Ref   // root blocks in Into and From
 	Progress   *CopyCursor // zero in the first step; retained between steps
-	More       func() bool // counts one element and reports whether the step may copy it
+	More       func() bool // called before each element; reports whether this step may copy one more
 }
 
 // CopyCursor is the position of an incremental copy. The type defines the meaning of the fields.
 type CopyCursor struct{ Index, Offset int }
 
 // Snapshot serializes a value in steps, in the state that the value had when Freeze was called. Commands may modify the
-// value between steps. Before a command modifies data that has not been saved yet, it must copy that data to the
-// Snapshot, which it obtains from types.ObjectSnapshot. These copies must be allocated on the Go heap. If the key is
-// deleted, the server keeps the value until the Snapshot is closed.
+// value between steps. Before a command modifies data that has not been saved yet, it must get the Snapshot from
+// types.ObjectSnapshot and store a copy of the old data there. These copies must be allocated on the Go heap. If the
+// key is deleted, the server keeps the value until the Snapshot is closed.
 type Snapshot interface {
-	// SaveStep serializes about limit elements. It passes functions that write them to emit, and emit calls each
-	// function before returning. The output of all steps together has the format of MultiBlock.Save. SaveStep returns
-	// the number of elements saved and reports whether the value is complete. The counts of all steps must add up to
-	// the length that the value had at Freeze.
+	// SaveStep serializes about limit elements. To produce output, it calls emit with a function that writes to a
+	// Writer; emit runs that function before returning. The output of all steps together has the format of
+	// MultiBlock.Save. SaveStep returns the number of elements saved and reports whether the value is complete. The
+	// counts of all steps must add up to the length that the value had at Freeze.
 	SaveStep(a *arena.Arena, root arena.Ref, limit int, emit func(save func(w Writer))) (n int, done bool)
 	// Close releases the Snapshot's resources. It is called once, even if saving is canceled, and must not access the
 	// arena.

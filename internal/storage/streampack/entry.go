@@ -24,12 +24,12 @@ type Entry struct {
 // An Iterator does not allocate.
 type Iterator struct {
 	Entry
-	master   ID
-	fields   int // number of fields in the head (Redis's master entry)
-	head     int // position of the first name in the head
-	backward bool
-	next     int // position of the next entry's flags; when iterating backward, of the next entry's last element
-	stop     int // position of the head's last element
+	master          ID
+	numMasterFields int // number of field names in the master entry, with which the pack starts
+	masterNames     int // position of the first name in the master entry
+	backward        bool
+	next            int // position of the next entry's flags; when iterating backward, of the next entry's last element
+	stop            int // position of the master entry's last element
 }
 
 // Entries returns a forward iterator.
@@ -51,8 +51,8 @@ func open(b []byte, master ID) Iterator {
 	it.b = b
 	pos := listpack.Next(b, listpack.Next(b, listpack.First(b)))
 	n, _ := listpack.Int(b, pos)
-	it.fields, it.head = int(n), listpack.Next(b, pos)
-	it.stop = skip(b, it.head, it.fields)
+	it.numMasterFields, it.masterNames = int(n), listpack.Next(b, pos)
+	it.stop = skip(b, it.masterNames, it.numMasterFields)
 	return it
 }
 
@@ -91,9 +91,9 @@ func (it *Iterator) Next() bool {
 	pos = listpack.Next(b, pos)
 	it.ID = ID{it.master.Ms + uint64(ms), it.master.Seq + uint64(seq)}
 	it.Deleted, it.sameFields = flags&flagDeleted != 0, flags&flagSameFields != 0
-	elements := it.fields
+	elements := it.numMasterFields
 	if it.sameFields {
-		it.Fields, it.names = it.fields, it.head
+		it.Fields, it.names = it.numMasterFields, it.masterNames
 	} else {
 		n, _ := listpack.Int(b, pos)
 		pos = listpack.Next(b, pos)
@@ -116,7 +116,7 @@ type Pairs struct {
 	e           *Entry
 	name, value int // positions
 	nextName    int
-	nextValue   int // used only if the entry has the fields of the head
+	nextValue   int // used only if the entry takes its field names from the master entry
 	remaining   int
 	digits      [2][20]byte
 }

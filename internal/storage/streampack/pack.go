@@ -5,14 +5,14 @@ import "vermilion/internal/storage/listpack"
 // Flags of entries.
 const (
 	flagDeleted    = 1
-	flagSameFields = 2 // the entry has the same field names as the pack's head (Redis's master entry)
+	flagSameFields = 2 // the entry takes its field names from the master entry at the start of the pack
 )
 
 // MaxSize is the maximum size in bytes of a pack, and of the names and values of one entry.
 const MaxSize = 1 << 30
 
-// elementOverhead is the maximum encoding overhead per element, and entryOverhead is the approximate remaining overhead
-// per entry.
+// elementOverhead is the maximum number of bytes that the listpack encoding adds to a name or value. entryOverhead is
+// the approximate size of an entry's other elements: its flags, ID and counts.
 const (
 	elementOverhead = 10
 	entryOverhead   = 64
@@ -35,8 +35,8 @@ func TextSize(pairs [][]byte) (n int) {
 	return n
 }
 
-// New returns a pack (a listpack node of a stream) with one entry, which has the master ID and the given names and
-// values. It reuses dst.
+// New returns a pack (a listpack node of a stream) with one entry that has the given names and values. The entry's ID
+// is stored as a zero delta, so it equals the pack's master ID, which the caller stores. New reuses dst.
 func New(dst []byte, pairs [][]byte) []byte {
 	b := listpack.New(dst)
 	b = listpack.AppendInt(b, 1)
@@ -57,7 +57,7 @@ func Append(b []byte, master, id ID, pairs [][]byte) []byte {
 	return appendEntry(b, master, id, pairs, sameFields(b, pairs))
 }
 
-// sameFields reports whether pairs has the same field names as the head.
+// sameFields reports whether pairs has the same field names as the master entry.
 func sameFields(b []byte, pairs [][]byte) bool {
 	pos := listpack.Seek(b, 2)
 	if n, _ := listpack.Int(b, pos); int(n) != len(pairs)/2 {
@@ -120,7 +120,7 @@ func markDeleted(b []byte, e *Entry) []byte {
 	return listpack.ReplaceInt(b, e.start, flags|flagDeleted)
 }
 
-// countDeleted updates the counts in the head after n entries were deleted.
+// countDeleted updates the counts in the master entry after n entries were deleted.
 func countDeleted(b []byte, n int64) []byte {
 	live, deleted := Counts(b)
 	first := listpack.First(b)
@@ -128,17 +128,17 @@ func countDeleted(b []byte, n int64) []byte {
 	return listpack.ReplaceInt(b, listpack.Next(b, first), deleted+n)
 }
 
-// MaxDeleteGrowth is the maximum number of bytes by which deleting any number of entries can grow a pack, because the
-// counts in its head may need longer encodings.
+// MaxDeleteGrowth is the maximum number of bytes by which deleting any number of entries can grow a pack. A pack can
+// grow because the counts in its master entry may need longer encodings.
 const MaxDeleteGrowth = 16
 
 // Valid reports whether a well-formed listpack has the structure of a pack. It does not verify the IDs or the number of
 // deleted entries.
 func Valid(b []byte) bool {
 	r := reader{b: b, pos: listpack.First(b)}
-	live, deleted, head := r.int(), r.int(), r.int()
-	r.skip(head)
-	if r.int() != 0 || r.bad || live < 0 || deleted < 0 || head < 0 {
+	live, deleted, numMasterFields := r.int(), r.int(), r.int()
+	r.skip(numMasterFields)
+	if r.int() != 0 || r.bad || live < 0 || deleted < 0 || numMasterFields < 0 {
 		return false
 	}
 	entries := uint64(live) + uint64(deleted)
@@ -146,11 +146,13 @@ func Valid(b []byte) bool {
 		at := r.pos
 		flags := r.int()
 		if r.bad || b[at] != byte(flags) {
-			return false // non-canonical flags would shrink when they are rewritten
+			// The flags must use the one-byte encoding, because markDeleted rewrites them in place and must not change
+			// the size of the pack.
+			return false
 		}
 		r.int()
 		r.int()
-		fields, numOther := head, int64(3)
+		fields, numOther := numMasterFields, int64(3)
 		if flags&flagSameFields == 0 {
 			fields = r.int()
 			if fields < 0 {

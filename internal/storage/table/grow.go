@@ -110,7 +110,7 @@ func (t *Table) dropLast(a *arena.Arena) {
 	last := t.size - 1
 	b := t.bucket(a, last)
 	t.freeChain(a, b)
-	*b = bucket{} // grow expects the rest of a segment to be empty
+	*b = bucket{} // grow reuses this bucket without clearing it
 	t.size--
 	if seg, off := segmentOf(last); off == 0 {
 		a.Free(t.segment(a, seg))
@@ -122,8 +122,8 @@ func (t *Table) dropLast(a *arena.Arena) {
 const popBatchSize = 32
 
 // PopBatch removes a few dozen entries, or all that are left, and appends them to dst. This empties a large table far
-// faster than Delete, because it drops the last buckets whole, without lookups or rehashing. It also prefetches the
-// entries' blocks, which the caller is about to free.
+// faster than Delete, because it removes entire buckets from the end of the table, without lookups or rehashing. It
+// also prefetches the entries' blocks, which the caller is about to free.
 func (t *Table) PopBatch(a *arena.Arena, dst []arena.Ref) []arena.Ref {
 	first := len(dst)
 	for len(dst) < first+popBatchSize && t.count > 0 {

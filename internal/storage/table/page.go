@@ -17,25 +17,27 @@ import (
 //		...
 //	}
 type Page struct {
-	Cursor    uint64 // next position; 0 is the start of a scan, and also its end unless Full is set
-	Remaining int    // number of entries that still fit in the page
-	Full      bool   // the entry at Cursor does not fit
+	// position of the next entry; 0 at the start of a scan; after a call, 0 ends the scan unless Full is set
+	Cursor    uint64
+	Remaining int  // number of entries that still fit in the page
+	Full      bool // the page has ended before the entry at Cursor, which did not fit
 
 	// Reserved is the number of bits, out of CursorBits, that the caller needs for its own use in the client's cursor.
 	Reserved uint8
 }
 
 // CursorBits is the width of the cursors that clients get. Many programs parse a cursor as a signed 32-bit integer,
-// which works with Redis because its cursors are bucket numbers. A cursor exceeds this width only if the table's bucket
-// numbers do.
+// which works with Redis because its cursors are bucket numbers and therefore small. A cursor exceeds this width only
+// if the table's bucket numbers need more bits.
 const CursorBits = 31
 
 // More reports whether the page needs another call of Table.Page.
 func (p *Page) More() bool { return !p.Full && p.Cursor != 0 }
 
 // Page appends entries of the bucket at p.Cursor to dst, which must be empty, and advances p. It starts at the cursor
-// and stops when the page is full. The table may change between calls, as with Walk. Entries whose hashes agree in all
-// usable cursor bits are returned together, even if they exceed the page size.
+// and stops when the page is full. The table may change between calls, as with Walk. A cursor cannot point between
+// entries whose hashes agree in all the bits that it can hold, so such entries are returned together, even if they
+// exceed the page size.
 func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []arena.Ref {
 	if t.size == 0 {
 		p.Cursor = 0
@@ -85,7 +87,7 @@ func (p *Page) trim(a *arena.Arena, hash Hash, refs []arena.Ref) []arena.Ref {
 // endBefore tries to end the page before sorted[n], and returns false if no cursor can point there. The new cursor is
 // the shortest prefix of that entry's reversed hash that separates it from the previous entry.
 func (p *Page) endBefore(sorted []uint64, n int) bool {
-	if n > 0 { // otherwise the cursor already points there
+	if n > 0 { // if n is 0, p.Cursor already points before sorted[0]
 		width := bits.LeadingZeros64(sorted[n-1]^sorted[n]) + 1
 		if width > CursorBits-int(p.Reserved) {
 			return false

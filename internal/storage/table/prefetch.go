@@ -13,7 +13,7 @@ import (
 const MaxPrefetch = 32
 
 // Prefetch prefetches the memory that lookups of the given hashes will read: first all buckets, then the entries, so
-// that the cache misses overlap. It needs no lock, and requires arena.CanPeek.
+// that the cache misses overlap. It needs no lock. It may be called only if arena.CanPeek is true.
 func (t *Table) Prefetch(a *arena.Arena, hashes []uint64) {
 	var buf [MaxPrefetch]unsafe.Pointer
 	lines := buf[:len(hashes)]
@@ -28,7 +28,7 @@ func (t *Table) Prefetch(a *arena.Arena, hashes []uint64) {
 }
 
 // BucketLine returns the address of a hash's primary bucket for prefetching, or nil. It needs no lock, because a stale
-// read only causes a useless prefetch. It requires arena.CanPeek.
+// read only causes a useless prefetch. It may be called only if arena.CanPeek is true.
 func (t *Table) BucketLine(a *arena.Arena, h uint64) unsafe.Pointer {
 	size := atomic.LoadUint32(&t.size)
 	if size == 0 {

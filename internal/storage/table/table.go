@@ -13,12 +13,12 @@ const (
 	Slots = 12
 
 	segmentBuckets = 64
-	smallBuckets   = 64 // total number of buckets in the small segments
+	smallBuckets   = 64 // total number of buckets in the small segments, which precede the full-size ones
 	smallSegments  = 7  // number of small segments; they have 1, 1, 2, 4, 8, 16 and 32 buckets
 
-	// The table grows above a load of growAt/2 entries per bucket, and shrinks below shrinkAt/2. In
-	// BenchmarkBytesPerEntry, growAt = 17 costs 8.5 to 8.9 bytes per entry, and growAt = 19 costs 8.0 to 8.5 bytes. A
-	// value of 21 saves little more, and gives every third bucket an overflow bucket.
+	// The table grows when the average number of entries per bucket exceeds growAt/2, and shrinks when it falls below
+	// shrinkAt/2. In BenchmarkBytesPerEntry, growAt = 17 costs 8.5 to 8.9 bytes per entry, and growAt = 19 costs 8.0 to
+	// 8.5 bytes. A value of 21 saves little more, and makes every third bucket overflow.
 	growAt   = 19
 	shrinkAt = 8
 )
@@ -43,7 +43,8 @@ type Table struct {
 	overflow uint32 // overflow buckets
 }
 
-// Hash recomputes the hash under which an entry was inserted. The table needs it to resize.
+// Hash recomputes the hash under which an entry was inserted. The table does not store hashes, so it calls this
+// function when it splits a bucket.
 type Hash func(a *arena.Arena, r arena.Ref) uint64
 
 // TagOf returns the tag for a hash in a table of keys. It is never 0.
@@ -109,7 +110,8 @@ func zeroBytes(x uint64) uint32 {
 	return uint32(z >> 7 * 0x0102040810204080 >> 56)
 }
 
-// Probe iterates over the entries with a given tag in one bucket chain.
+// Probe iterates over the entries with a given tag in one bucket chain. Each such entry is a candidate: it may have the
+// key that is being looked up.
 type Probe struct {
 	b       *bucket
 	matches uint32

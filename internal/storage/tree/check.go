@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// Check verifies the tree's invariants and returns the first violation. compare orders two items, and is nil if they
-// have no keys. It is for tests.
+// Check verifies the tree's invariants and returns the first violation. compare orders two items, and is nil if the
+// items have no keys. Check is for tests.
 func (t *Tree) Check(a *arena.Arena, compare func(x, y arena.Ref) int, hint Hint) error {
 	if t.root == 0 {
 		if t.items != 0 || t.weight != 0 || t.depth != 0 || t.granules != 0 {
@@ -55,7 +55,7 @@ func (k *check) node(r arena.Ref, h int, isFirst, isLast bool) (entry, error) {
 	minEntries := s.min
 	switch {
 	case isFirst && isLast:
-		minEntries = 1 + min(h, 1) // the root
+		minEntries = 1 + min(h, 1) // the root needs one item if it is a leaf, and otherwise two children
 	case isFirst || isLast:
 		minEntries = 1
 	}
@@ -63,7 +63,8 @@ func (k *check) node(r arena.Ref, h int, isFirst, isLast bool) (entry, error) {
 	case int(n.n) < minEntries || int(n.n) > s.max || n.n > n.capacity || int(n.capacity) > s.capacity(size):
 		return entry{}, fmt.Errorf("node %#x of height %d: %d entries, capacity %d, %d bytes, at edges %v %v",
 			uint32(r), h, n.n, n.capacity, size, isFirst, isLast)
-	// Up to one entry plus 8 bytes at the end of a block may be unusable.
+	// A node must fill three quarters of its block. Up to one entry plus 8 bytes at the end of the block may be
+	// unusable, and do not count.
 	case 4*(s.header+int(n.n)*s.entrySize) < 3*(size-s.entrySize-8) && size > 2*minNode:
 		return entry{}, fmt.Errorf("node %#x of height %d: %d entries in %d bytes", uint32(r), h, n.n, size)
 	}

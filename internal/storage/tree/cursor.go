@@ -3,7 +3,8 @@ package tree
 import "vermilion/internal/storage/arena"
 
 // Cursor is a position in a tree: on an item, or at the end, after the last item. It stores the path from the root, so
-// any change to the tree invalidates it, unless the cursor was passed to the method that made the change.
+// any change to the tree invalidates it. The exception is a cursor that is passed to the modifying method, which
+// updates it.
 type Cursor struct {
 	nodes [maxHeight]arena.Ref // path by height; index 0 is the leaf
 	index [maxHeight]uint8     // entry index within each node
@@ -172,9 +173,10 @@ func (t *Tree) AtIndex(a *arena.Arena, i int) (c Cursor) {
 	return c
 }
 
-// At returns a cursor on the item that contains position rank, where each item spans as many positions as its weight
-// and positions count from 0. It also returns the offset of rank within that item, which is 0 in an unweighted tree. If
-// rank >= t.Weight(), the cursor is at the end.
+// At returns a cursor on the item that contains position rank. Positions count from 0, and each item occupies as many
+// positions as its weight. For example, with weights 3 and 2, the second item contains positions 3 and 4. At also
+// returns the offset of rank within the item, which is 0 in an unweighted tree. If rank >= t.Weight(), the cursor is at
+// the end.
 func (t *Tree) At(a *arena.Arena, rank uint64) (c Cursor, offset uint32) {
 	if rank >= t.weight {
 		return t.End(a), 0

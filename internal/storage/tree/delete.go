@@ -71,8 +71,9 @@ func (t *Tree) prune(a *arena.Arena, c *Cursor, hint Hint) {
 	}
 }
 
-// collapse removes the root as long as it has one child, or two children that can be merged. Otherwise the underfull
-// first and last nodes of each level would keep a tree tall after its middle has been deleted.
+// collapse removes the root as long as it has one child, or two children that can be merged. The first and last node of
+// each level may be underfull, so rebalance never merges them. Without collapse, these nodes would keep a tree tall
+// after all items between them have been deleted.
 func (t *Tree) collapse(a *arena.Arena, hint Hint) {
 	for t.depth > 0 {
 		h := int(t.depth) - 1
@@ -238,8 +239,8 @@ func (t *Tree) cut(a *arena.Arena, r arena.Ref, h, from, to int, hint Hint, onRe
 	return weight
 }
 
-// visitRemoved calls onRemove with the items [from, to) of leaf n. It prefetches their blocks, because they are rarely
-// cached and onRemove usually frees them.
+// visitRemoved calls onRemove with the items [from, to) of leaf n. It prefetches their blocks, because the blocks are
+// rarely in the CPU cache and onRemove usually frees them, which writes to them.
 func (t *Tree) visitRemoved(a *arena.Arena, n *node, from, to int, onRemove func(Item)) {
 	const ahead = 6
 	if onRemove == nil {

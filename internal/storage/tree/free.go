@@ -44,7 +44,8 @@ func (t *Tree) FreeStep(a *arena.Arena, n int, onRemove func(Item)) (done bool) 
 		t.add(a, &c, -items, -weight)
 		leaf.n = uint16(from)
 		if from == 0 {
-			t.prune(a, &c, nil) // no hint is needed: removing last entries never changes a node's first item
+			// the Hint can be nil, because removing a node's last entry does not change its first item
+			t.prune(a, &c, nil)
 			n--
 		} else {
 			t.link(a, &c, 0, t.shrink(a, c.nodes[0], 0))

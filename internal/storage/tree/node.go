@@ -15,8 +15,8 @@ const (
 )
 
 // node is the header of every node's block. In a leaf it is followed by the items, which are refs or (ref, weight)
-// pairs. In an inner node it is followed by 4 bytes of padding and by columns of capacity entries each: hints, weights
-// (weighted trees only), children, first items and item counts.
+// pairs. In an inner node it is followed by 4 bytes of padding and then by one array (column) per field of entry:
+// hints, weights (weighted trees only), children, first items and item counts. Each array has node.capacity elements.
 type node struct {
 	n        uint16 // number of entries
 	capacity uint16 // number of entries that the block can hold
@@ -94,7 +94,7 @@ func (t *Tree) setItem(n *node, i int, it Item) {
 
 // The accessors of an inner node.
 
-// columns returns the byte offset of the columns with 4-byte entries.
+// columns returns the byte offset of the first column with 4-byte elements, which is the column of children.
 func (n *node) columns(f Form) int             { return innerHeader + 8*int(n.capacity)<<f }
 func (n *node) hint(i int) *uint64             { return n.long(innerHeader + 8*i) }
 func (n *node) weight(i int) *uint64           { return n.long(innerHeader + 8*(int(n.capacity)+i)) }
@@ -158,12 +158,13 @@ func (t *Tree) move(h int, dst *node, di int, src *node, si, k int) {
 func copyWords(dst, src *uint32, n int) { copy(unsafe.Slice(dst, n), unsafe.Slice(src, n)) }
 func copyLongs(dst, src *uint64, n int) { copy(unsafe.Slice(dst, n), unsafe.Slice(src, n)) }
 
-// insertEntries opens a gap of k entries at index i; removeEntries closes one.
+// insertEntries opens a gap of k entries at index i of node n, which has height h.
 func (t *Tree) insertEntries(h int, n *node, i, k int) {
 	t.move(h, n, i+k, n, i, int(n.n)-i)
 	n.n += uint16(k)
 }
 
+// removeEntries removes k entries at index i of node n, which has height h.
 func (t *Tree) removeEntries(h int, n *node, i, k int) {
 	t.move(h, n, i, n, i+k, int(n.n)-i-k)
 	n.n -= uint16(k)

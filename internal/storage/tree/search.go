@@ -5,11 +5,13 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// prefetchItems is the minimum tree size at which searches prefetch, because the items are unlikely to be cached.
+// prefetchItems is the number of items from which searches prefetch. In a tree this large, the items are unlikely to be
+// in the CPU cache.
 const prefetchItems = 1 << 15
 
 // Find looks up the item for which cmp returns 0. hint is the order-preserving prefix of the search key (see Hint). If
-// there is no such item, the cursor may only be passed to InsertBefore, which inserts at the right position.
+// there is no such item, ok is false and the cursor marks where the item belongs. Such a cursor may only be passed to
+// InsertBefore.
 func (t *Tree) Find(a *arena.Arena, hint uint64, cmp Compare) (c Cursor, ok bool) {
 	c = t.seek(a, hint, cmp, true)
 	if t.root == 0 || c.index[0] == 0 {

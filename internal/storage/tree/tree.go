@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// Form selects whether a tree stores weights.
+// Form selects whether a tree stores a weight for each item, such as the number of elements in a block of a list.
 type Form uint8
 
 // The forms of trees.
@@ -37,8 +37,8 @@ func (h Hint) of(a *arena.Arena, r arena.Ref) uint64 {
 	return h(a, r)
 }
 
-// Tree is the header of a tree. It has 24 bytes and no Go pointers, so it can be stored in an arena or in a Go struct.
-// The zero value is an empty plain tree. All methods must be passed the same arena.
+// Tree is the header of a counted B+tree. It has 24 bytes and no Go pointers, so it can be stored in an arena or in a
+// Go struct. The zero value is an empty plain tree. All methods must be passed the same arena.
 type Tree struct {
 	root     arena.Ref
 	items    uint32

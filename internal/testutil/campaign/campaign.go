@@ -44,8 +44,8 @@ func Size(tb testing.TB, fullSize int) int {
 	return max(1, int(math.Round(float64(fullSize)*scale(tb))))
 }
 
-// Representative reports whether campaigns run with at least their default size. Only then can a test expect its
-// random cases to have reached every outcome; a replay of one seed, for instance, cannot.
+// Representative reports whether campaigns run with at least their default size. A test may assert that its random
+// cases have covered every outcome only if this is true. It is false during a Replay, which runs a single seed.
 func Representative(tb testing.TB) bool {
 	tb.Helper()
 	_, replaying := replays.Load(topLevelName(tb))

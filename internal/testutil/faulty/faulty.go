@@ -429,8 +429,8 @@ func (f *FS) SyncDir(name string) error {
 	return pathError("sync", name, err)
 }
 
-// syncDir makes the changes in dir durable. A rename from another directory also makes the earlier changes to its old
-// name durable, so that the file cannot reappear under that name.
+// syncDir makes the changes in dir durable. If a file was renamed into dir from another directory, the earlier changes
+// to its old name become durable too, so that the file cannot reappear under that name after a crash.
 func (f *FS) syncDir(dir *node) {
 	due := make([]bool, len(f.unsynced))
 	for i, c := range f.unsynced {

@@ -20,7 +20,7 @@ type file struct {
 	closed bool
 }
 
-// begin starts an operation on the file. Without an error it returns with the file system's mutex held.
+// begin starts an operation on the file. If it returns no error, the file system's mutex is held.
 func (f *file) begin(op Op) (crashing bool, err error) {
 	crashing, err = f.fs.begin(op, f.name)
 	if err != nil {

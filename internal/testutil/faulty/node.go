@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The two versions of a directory.
+// A directory has two versions of its entries. These constants select one, as an index into node.names.
 const (
 	visible = iota // as processes see it
 	durable        // as stored on the disk
@@ -85,7 +85,8 @@ func (n *node) sync() {
 	n.edits = nil
 }
 
-// simulateCrash reduces the tree rooted at n to what survives a crash. A file with two names is visited once.
+// simulateCrash reduces the tree rooted at n to what survives a crash. A partly durable sequence of renames can leave a
+// file with two names, so visited ensures that each node is processed once.
 func (n *node) simulateCrash(rng *rand.Rand, visited map[*node]bool) {
 	if visited[n] {
 		return

@@ -6,13 +6,14 @@ import (
 	"testing"
 )
 
-// RequireVariable names the environment variable that turns a missing program from a skip into a failure. test/all and
-// test/full set it after they have installed everything. CI=true is unsuitable, because CI services also set it for a
-// plain "go test".
+// RequireVariable names the environment variable that makes a test fail, instead of being skipped, if a program that it
+// needs is missing. The scripts test/all and test/full set it after they have installed everything. The conventional
+// CI=true cannot serve this purpose, because CI services set it even for a plain "go test", when the programs are not
+// installed.
 const RequireVariable = "VERMILION_REQUIRE_PROGRAMS"
 
-// Missing ends a test that needs a program or file that this machine does not have. The message must name it. The
-// test is skipped, or fails if [RequireVariable] is set.
+// Missing ends a test that needs a program or file that this machine does not have. The message must name what is
+// missing. The test is skipped, or fails if [RequireVariable] is set.
 func Missing(tb testing.TB, format string, args ...any) {
 	tb.Helper()
 	if os.Getenv(RequireVariable) != "" {

@@ -78,8 +78,9 @@ func startForTest(tb testing.TB, cmd *exec.Cmd) {
 	ended := make(chan struct{})
 	tb.Cleanup(func() { close(ended) })
 	go func() {
-		// The kernel kills the child when the thread that started it exits. Go ends a thread when a goroutine exits
-		// while locked to it, so keep other goroutines off this thread.
+		// With Pdeathsig, the kernel kills the child when the thread that started it exits. Go ends a thread if a
+		// goroutine that is locked to it exits. Occupy this thread until the test ends, so that no other goroutine can
+		// lock it and end it early.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		started <- cmd.Start()

@@ -18,12 +18,13 @@ const (
 
 var ports struct {
 	sync.Mutex
-	owned     []net.Listener // must stay open
+	owned     []net.Listener // a listener on the first port of each owned block; closing it would give up the block
 	next, end int            // unused range of the newest block
 }
 
 // FreePort returns an unused TCP port, and never the same one twice. The port and its cluster bus port, 10000 higher,
-// are both below the ephemeral range, from which tests take thousands of ports.
+// are both below the ephemeral range, so they cannot collide with the thousands of ports that the tests' outgoing
+// connections use.
 func FreePort() (int, error) {
 	ports.Lock()
 	defer ports.Unlock()

@@ -10,13 +10,15 @@ import (
 
 // The real servers that tests compare with.
 const (
-	Redis7  = "redis7"  // the system's Redis 7.0.15, in PATH
-	Redis8  = "redis8"  // Redis 8.0, fetched by test/install-servers
-	Redis88 = "redis88" // Redis 8.8.0, the version that we report; test/install-servers needs micromamba for it
+	Redis7 = "redis7" // the system's Redis 7.0.15, in PATH
+	Redis8 = "redis8" // Redis 8.0, fetched by test/install-servers
+	// Redis 8.8.0, the version that Vermilion reports; test/install-servers fetches it with micromamba
+	Redis88 = "redis88"
 	Valkey9 = "valkey9" // Valkey 9.1, fetched by test/install-servers; its programs are installed under redis-* names
 )
 
-// Find returns the path of a program, such as redis-server or redis-cli, of a real server.
+// Find returns the path of a program, such as redis-server or redis-cli. server is one of the constants above, and
+// selects the installation that the program comes from.
 func Find(server, program string) (string, error) {
 	if server == Redis7 {
 		return exec.LookPath(program)

@@ -2,7 +2,8 @@ package sim
 
 import "time"
 
-// Node is one simulated process on its own machine. The test keeps the process's state.
+// Node is one simulated process on its own machine. It provides a clock, timers and messaging. The state of the
+// protocol under test is not part of the Node; the test stores it.
 type Node struct {
 	ID int // counted from 0
 
@@ -42,8 +43,8 @@ func (n *Node) Every(d time.Duration, fn func()) {
 }
 
 // Send simulates a message to another node, and calls deliver when it arrives. Messages between two nodes arrive in
-// order, as over TCP. A message is lost if the link is cut when it is sent or arrives, if either node crashes before it
-// arrives, or with probability World.Loss.
+// order, as over TCP. A message is lost if the link is cut at the time of sending or of arrival, or if either node
+// crashes before it arrives. Any message is also dropped with probability World.Loss.
 func (n *Node) Send(to *Node, deliver func()) {
 	w := n.w
 	delay := w.MinDelay

@@ -18,7 +18,7 @@ import (
 
 // World holds the nodes, the network and the event queue of a simulation.
 type World struct {
-	Rand *rand.Rand // also for the test's own random choices
+	Rand *rand.Rand // the simulation's random source, which the test should also use
 
 	MinDelay, MaxDelay time.Duration // range of message latency; New sets 0.1 to 5 ms
 	Loss               float64       // probability that a message is dropped
@@ -55,7 +55,7 @@ func (w *World) Run(d time.Duration) {
 		switch n := e.node; {
 		case n.incarnation != e.incarnation:
 		case n.frozenUntil > w.now:
-			e.at = n.frozenUntil // the event keeps its serial number, which preserves the order
+			e.at = n.frozenUntil // delay the event; it keeps its serial number, which orders events with the same time
 			heap.Push(&w.queue, e)
 		default:
 			e.fn()

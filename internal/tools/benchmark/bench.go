@@ -98,7 +98,7 @@ func (b *bench) run(stdin io.Reader) error {
 		}
 		o.command = append(slices.Clip(o.command), string(last))
 	}
-	jobs, err := b.jobs() // validates the workload, so call it before connecting
+	jobs, err := b.jobs() // called before connecting, so that an invalid workload is reported first
 	if err != nil {
 		return err
 	}
@@ -334,8 +334,8 @@ func (b *bench) warnOnce(text string) {
 	}
 }
 
-// customJob builds a job from the command or command sequence on the command line. The reported payload size is the
-// size of the whole request.
+// customJob builds a job from the command or command sequence on the command line. The payload size in its report is
+// the size of the whole encoded request.
 func (b *bench) customJob() (job, error) {
 	o := b.opt
 	title := o.command
@@ -377,7 +377,8 @@ func (b *bench) newWorkload(commands []command, value []byte) *workload {
 	return s
 }
 
-// checkTags warns about keys that lack the {tag} placeholder, because they would be sent to the wrong cluster node.
+// checkTags warns, in cluster mode, about keys that lack the {tag} placeholder. The placeholder is replaced by a hash
+// tag that maps the key to the connection's node, so keys without it would usually go to the wrong node.
 func (b *bench) checkTags(commands []command) {
 	if !b.opt.cluster {
 		return

@@ -47,7 +47,8 @@ type cluster struct {
 	version atomic.Uint64 // incremented when the slot map changes
 }
 
-// tagOf returns the replacement for {tag} that maps a key to slot. The result is always five bytes long.
+// tagOf returns the replacement for the placeholder {tag} that maps a key to slot. The result is padded to five bytes,
+// the length of the placeholder.
 func tagOf(slot int) string {
 	tag := "{" + crc.SlotTag(slot) + "}"
 	return tag + strings.Repeat("}", len(slotTag)-len(tag))
@@ -126,7 +127,8 @@ func (o *options) discover(warn io.Writer) (*cluster, error) {
 	return c, nil
 }
 
-// nodeFor returns the node for connection i, which runs on the given thread.
+// nodeFor returns the node for connection i, which runs on the given thread. If there are at least as many threads as
+// cluster nodes, all connections of a thread go to the same node.
 func (l *load) nodeFor(i, thread int) *node {
 	if l.cluster != nil && max(1, l.opt.threads) >= len(l.nodes) {
 		return l.nodes[thread%len(l.nodes)]
@@ -182,8 +184,8 @@ func (c *cluster) refetch() error {
 	return nil
 }
 
-// refresh returns a new generator with the node's current hash tag if the slot map is newer than *slotsVersion, which
-// it then updates. Otherwise it returns g.
+// refresh returns the request generator that a connection to n must use. That is g, unless the slot map is newer than
+// *slotsVersion. In that case refresh updates *slotsVersion and returns a new generator with n's current hash tag.
 func (c *cluster) refresh(g *generator, n *node, slotsVersion *uint64) *generator {
 	if c == nil || c.version.Load() == *slotsVersion {
 		return g

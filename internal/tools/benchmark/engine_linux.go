@@ -19,9 +19,10 @@ import (
 const (
 	eventsPerWait = 512
 	readSize      = 64 << 10
-	rawWaitMs     = 10  // epoll timeout while busy; the raw system call does not release the Go scheduler's P
-	longWaitMs    = 100 // epoll timeout while idle, which bounds how long the loop takes to notice a stop request
-	timerSlot     = -1  // identifies the timer in epoll events, in place of a connection index
+	// epoll timeout while busy; short, because the thread keeps its Go scheduler processor (P) meanwhile
+	rawWaitMs  = 10
+	longWaitMs = 100 // epoll timeout while idle, which bounds how long the loop takes to notice a stop request
+	timerSlot  = -1  // identifies the timer in epoll events, in place of a connection index
 )
 
 // newEngine returns the epoll engine, or the portable engine if TLS is enabled.
@@ -102,7 +103,7 @@ type loop struct {
 	epfd, timer   int
 	conns         []*conn
 	busy          int     // number of connections with a batch in flight or scheduled
-	waiting       []*conn // connections whose batch is not due yet, earliest first
+	waiting       []*conn // in fixed-rate mode, connections whose next batch of requests is not due yet, earliest first
 	timerDeadline int64   // the timer's deadline; 0 if it is not set
 	idle          bool    // the last wait returned no events
 	events        [eventsPerWait]unix.EpollEvent
@@ -204,7 +205,7 @@ type conn struct {
 	gen          *generator
 	slotsVersion uint64 // the slot map version that gen was built for
 
-	setup      []byte // setup commands, sent before the first batch
+	setup      []byte // encoded setup commands, such as AUTH and SELECT, sent before the first batch
 	setupCount int    // number of setup commands not yet sent
 
 	replies        replyCounter
@@ -219,8 +220,8 @@ type conn struct {
 	needsReconnect bool // keep-alive is off and the connection has been used
 }
 
-// open creates and connects the socket. The initial connections are opened with blocking set. Reconnections without
-// keep-alive are non-blocking, and EPOLLOUT signals when they are established.
+// open creates and connects the socket. The initial connections are opened with blocking set. When keep-alive is off,
+// each batch needs a new connection. Those are opened without blocking, and EPOLLOUT signals when they are established.
 func (c *conn) open(blocking bool) error {
 	domain, sa := c.node.sockaddr()
 	fd, err := unix.Socket(domain, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
@@ -228,7 +229,8 @@ func (c *conn) open(blocking bool) error {
 		return cannotConnect(c.node.endpoint, err)
 	}
 	c.fd = fd
-	blocking = blocking || domain == unix.AF_UNIX // a non-blocking connect would fail if the backlog is full
+	// on a Unix socket, a non-blocking connect fails if the listen backlog is full
+	blocking = blocking || domain == unix.AF_UNIX
 	if !blocking {
 		unix.SetNonblock(fd, true)
 	}
@@ -273,7 +275,8 @@ func (c *conn) watch(op int, extra uint32) error {
 	return unix.EpollCtl(c.loop.epfd, op, c.fd, &ev)
 }
 
-// begin claims the next batch, and sends it if it is due.
+// begin takes the next batch from the test's remaining requests. It sends the batch if it is due, and otherwise queues
+// the connection for sendDue.
 func (c *conn) begin() error {
 	due, ok := c.loop.load.claim()
 	if !ok {
@@ -380,7 +383,8 @@ func (c *conn) read(peerClosed bool) error {
 		if err := c.consume(buf[:n]); err != nil {
 			return err
 		}
-		// A short read has drained the socket. A different descriptor means that the connection was replaced.
+		// Stop after a short read, which has drained the socket. Also stop if the descriptor has changed, which means
+		// that consume has reconnected.
 		if n < readSize && !peerClosed || c.fd != fd {
 			return nil
 		}

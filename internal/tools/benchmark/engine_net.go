@@ -13,8 +13,8 @@ import (
 
 var errExtraReply = message("Error: the server sent more replies than there were requests")
 
-// Batches of at least concurrentWrite bytes are written by a separate goroutine while the replies are read, because a
-// server may stop reading until its replies are consumed.
+// concurrentWrite is the batch size in bytes from which a separate goroutine writes the batch while the replies are
+// read. A server may stop reading until its replies are consumed, so writing a large batch first could deadlock.
 const concurrentWrite = 32 << 10
 
 // netEngine is the portable engine, used for TLS and on systems without epoll. It runs one goroutine per net.Conn.
@@ -34,7 +34,7 @@ type netConn struct {
 	slotsVersion uint64
 	rng          *rand.Rand
 	replies      replyCounter
-	setupSent    bool // the setup commands have been sent
+	setupSent    bool // the setup commands, such as AUTH and SELECT, have been sent
 	buf          []byte
 }
 
@@ -100,7 +100,7 @@ func (s *netConn) run() error {
 	if l.opt.idle {
 		return s.await(1, nil)
 	}
-	for stale := false; ; stale = l.opt.keepAlive == 0 {
+	for needsReconnect := false; ; needsReconnect = l.opt.keepAlive == 0 {
 		due, ok := l.claim()
 		if !ok {
 			return nil
@@ -111,7 +111,7 @@ func (s *netConn) run() error {
 		if l.opt.rateIsLimit {
 			due = 0 // with --rps, latency is measured from the actual send time
 		}
-		if stale {
+		if needsReconnect {
 			if err := s.reopen(); err != nil {
 				return err
 			}
@@ -136,7 +136,7 @@ func (s *netConn) reopen() error {
 	return nil
 }
 
-// batch sends one batch and waits for its replies.
+// batch sends one batch and waits for its replies. Latency is measured from start, or from now if start is 0.
 func (s *netConn) batch(start int64) error {
 	l := s.worker.load
 	s.gen = l.cluster.refresh(s.gen, s.node, &s.slotsVersion)

@@ -7,8 +7,9 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Latency bounds in microseconds, the same as in Redis. The lower bound makes the finest bucket 8 µs wide. Latencies
-// above the upper bound are clamped to it. With --rate, latency includes queuing time, so the upper bound is an hour.
+// Latency bounds in microseconds. Latencies above the upper bound are clamped to it. shortestUs and longestUs are the
+// same as in Redis; this lower bound makes the finest bucket 8 µs wide. With --rate, latency includes the time by which
+// a request is behind schedule and can be much higher, so the upper bound is longestRateUs, an hour.
 const (
 	shortestUs    = 10
 	longestUs     = 3_000_000
@@ -48,7 +49,8 @@ type row struct {
 	Count   int64   `json:"count"`
 }
 
-// rows collects the lines of a distribution, skipping lines that add no requests.
+// rows collects the lines of a cumulative distribution. It skips a line whose count equals that of the previous line,
+// unless the count has reached the total.
 type rows struct {
 	list     []row
 	previous int64
@@ -62,7 +64,8 @@ func (r *rows) add(percent float64, us, count int64) {
 	r.previous = count
 }
 
-// percentileRows returns the distribution at percentiles that halve the distance to 100%: 0, 50, 75, 87.5, ...
+// percentileRows returns the distribution at the percentiles 0, 50, 75, 87.5 and so on. Each step halves the distance
+// to 100.
 func percentileRows(bars []hdr.Bar, total int64) []row {
 	r := rows{previous: -1, total: total}
 	count, target := int64(0), 0.0
