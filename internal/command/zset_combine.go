@@ -127,7 +127,7 @@ func (c *Ctx) parseCombination(i int, allowed zoptions, buf []zoperand) (q zcomb
 	}
 	if q.counts {
 		for i := range q.operands {
-			q.operands[i].ZSource = q.operands[i].Counting()
+			q.operands[i].ZSource = q.operands[i].WithUnitScores()
 		}
 	}
 	return q, true

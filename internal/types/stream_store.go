@@ -119,7 +119,7 @@ func copyGroup(dstArena, srcArena *arena.Arena, r arena.Ref) arena.Ref {
 	dst.pending = tree.Build(dstArena, tree.Plain, src.pending.Len(), func() tree.Item {
 		p := *pendingAt(srcArena, src.pending.Ref(srcArena, &c))
 		src.pending.Next(srcArena, &c)
-		p.consumer = copies[p.consumer] // a released entry maps to 0
+		p.consumer = copies[p.consumer] // an entry released by XNACK has consumer 0, which maps to 0
 		r := dstArena.Alloc(int(unsafe.Sizeof(p)))
 		*pendingAt(dstArena, r) = p
 		if p.consumer != 0 {
@@ -164,8 +164,9 @@ func NewTempStream(a *arena.Arena) TempStream {
 	return TempStream{Stream: StreamOf(a, t.holder), tempEntry: t}
 }
 
-// AppendPack appends a copy of a pack that has passed streampack.Valid. A pack with only deleted entries is skipped.
-// AppendPack returns false if the IDs are not ascending across all packs, or if the pack's entry counts are wrong.
+// AppendPack appends a copy of a pack that has passed streampack.Valid. master is the pack's master ID, to which the
+// IDs of its entries are relative. A pack with only deleted entries is skipped. AppendPack returns false if the IDs are
+// not ascending across all packs, or if the pack's entry counts are wrong.
 func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	if !t.last.Less(master) {
 		return false
@@ -209,7 +210,8 @@ func (t *TempStream) Finish(lastID, maxDeleted StreamID, added uint64) bool {
 	return true
 }
 
-// AddRecord adds the record of an idempotent ID (IID) for a producer.
+// AddRecord records that a producer added the entry id under the idempotent ID (IID) iid. XADD uses such records to
+// detect duplicates.
 func (t *TempStream) AddRecord(producer, iid []byte, id StreamID) {
 	t.putRecord(t.Stream.producers(), producer, iid, id)
 }
@@ -227,26 +229,26 @@ func (t *TempStream) AddGroup(name []byte, last StreamID, read int64) {
 	t.group = t.NewGroup(name, last, read)
 }
 
-// AddPending adds an entry to the current group's PEL. The entry has no consumer until Own assigns one.
+// AddPending adds an entry to the current group's PEL. The entry has no consumer until AssignPending is called for it.
 func (t *TempStream) AddPending(d Delivery) {
 	t.group.addPending(pendingBlock{id: d.ID, deliveredMs: d.DeliveredMs, count: d.Count})
 }
 
-// AddConsumer adds a consumer to the current group and makes it the current consumer for Own.
+// AddConsumer adds a consumer to the current group and makes it the current consumer for AssignPending.
 func (t *TempStream) AddConsumer(name []byte, seenMs, activeMs int64) {
 	t.consumer = t.group.NewConsumer(name, seenMs)
 	t.consumer.SetActive(activeMs)
 }
 
-// Own assigns a pending entry to the current consumer. The entry must exist and must have no consumer.
-func (t *TempStream) Own(id StreamID) {
+// AssignPending assigns a pending entry to the current consumer. The entry must exist and must have no consumer.
+func (t *TempStream) AssignPending(id StreamID) {
 	p := t.group.Pending(id)
 	pendingAt(t.a, p.r).consumer = t.consumer.r
 	insertPending(t.a, &t.consumer.block().pending, p.r)
 }
 
-// Release marks a pending entry as released by XNACK. Released entries are later claimed in the order of these calls.
-// The entry must exist and must have no consumer.
+// Release marks a pending entry as released by XNACK. Consumers later claim the released entries in the order in which
+// Release was called for them. The entry must exist and must have no consumer.
 func (t *TempStream) Release(id StreamID) {
 	p := t.group.Pending(id)
 	pendingAt(t.a, p.r).deliveredMs = t.group.nextReleaseSeq()

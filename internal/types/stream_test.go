@@ -249,7 +249,7 @@ func (b *streamBuilder) StreamConsumers(int)      {}
 func (b *streamBuilder) StreamConsumer(c ConsumerInfo) {
 	b.to.AddConsumer(c.Name, c.SeenMs, c.ActiveMs)
 }
-func (b *streamBuilder) StreamOwned(p Delivery) { b.to.Own(p.ID) }
+func (b *streamBuilder) StreamOwned(p Delivery) { b.to.AssignPending(p.ID) }
 func (b *streamBuilder) StreamIdempotency(i Idempotency) {
 	b.to.SetIdempotency(i.IdempotencySettings)
 	for _, p := range i.Producers {

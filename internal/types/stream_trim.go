@@ -43,7 +43,7 @@ func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 		}
 		removed += trimmed
 		root.Length -= uint64(trimmed)
-		if trimmed == live { // only deleted entries remain, and Redis refuses to load such packs
+		if trimmed == live { // only deleted entries remain; remove the pack, because Redis would refuse to load it
 			r = root.packs.Ref(s.a, &c)
 			root.packs.Delete(s.a, &c, masterHint)
 			s.dropPack(r)
@@ -60,7 +60,7 @@ func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 	return removed, last
 }
 
-// covers reports whether the trim threshold covers every entry of the pack b.
+// covers reports whether every entry of the pack b is old enough to be trimmed under t.MinID or t.MaxLen.
 func (t *StreamTrim) covers(root *streamRoot, master StreamID, b []byte) bool {
 	if t.ByID {
 		last := streampack.EntriesBack(b, master)

@@ -31,8 +31,8 @@ type VectorSet struct {
 	*vectors
 }
 
-// vectors is the part of a vector set that lives outside the arena. It is found in arenaState by the value's root
-// block.
+// vectors is the part of a vector set that lives outside the arena. arenaState maps the value's root block to its
+// vectors.
 type vectors struct {
 	graph             *sharedGraph                    // nil while loading, and after the set has been moved or freed
 	names             tree.Tree                       // elements ordered by name; the tree's nodes are in the arena
@@ -54,15 +54,15 @@ type vectors struct {
 // Link inserts all queued vectors into the HNSW graph and returns when none are left.
 func (v *vectors) Link() {
 	for v.graph.Link(math.MaxInt) != 0 {
-		runtime.Gosched() // other goroutines are inserting the last vectors
+		runtime.Gosched() // the queue is empty, but other goroutines are still inserting the last vectors
 	}
 }
 
 // nodeSize is the size of the node number that precedes an element's attributes.
 const nodeSize = 4
 
-// NewVectorSet allocates an empty vector set and returns its root. The caller must add an element, because keys never
-// hold empty vector sets. projection may be nil.
+// NewVectorSet allocates an empty vector set and returns its root. The caller must add an element, because a key must
+// never hold an empty vector set. projection may be nil.
 func NewVectorSet(a *arena.Arena, o hnsw.Options, projection *Projection) arena.Ref {
 	return newVectorRoot(a, &vectors{graph: share(hnsw.New(o)), projection: projection})
 }
@@ -159,8 +159,8 @@ func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 		for i := range all {
 			grown[i].Store(all[i].Load())
 		}
-		// Running searches may keep using the old slice. The elements that it refers to are freed only after those
-		// searches end.
+		// Running searches may keep using the old slice. That is safe, because the elements that it refers to are freed
+		// only after those searches end.
 		v.elements.Store(&grown)
 		all = grown
 		for _, c := range v.columns {
@@ -319,12 +319,12 @@ func (s VectorSet) TopLevel() (level int) {
 // Sample returns the nodes of n distinct random elements. It requires n <= Len.
 func (s VectorSet) Sample(rng *rand.Rand, n int) []hnsw.Node {
 	all, few := make([]hnsw.Node, 0, n), 5*n <= s.Len()
-	if few { // rejection sampling needs few extra draws
-		taken := make(map[arena.Ref]struct{}, n)
+	if few { // n is small relative to the set, so random draws rarely repeat an element
+		seen := make(map[arena.Ref]struct{}, n)
 		for len(all) < n {
 			r := s.table().Random(s.a, rng)
-			if _, dup := taken[r]; !dup {
-				taken[r] = struct{}{}
+			if _, dup := seen[r]; !dup {
+				seen[r] = struct{}{}
 				all = append(all, nodeAt(s.a, r))
 			}
 		}
@@ -382,8 +382,9 @@ func elementHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Prefix(pairA
 // maxColumns is the maximum number of cached filter columns per set.
 const maxColumns = 16
 
-// Columns returns the filter columns for the given attribute fields, indexed by node. ok is false if there are more
-// than maxColumns fields. The set keeps the columns up to date until it evicts them in LRU order.
+// Columns returns a filter column for each of the given attribute fields. A column caches the value of one field for
+// every node, so that filters need not parse the JSON attributes. ok is false if there are more than maxColumns fields.
+// The set keeps the columns up to date until it evicts them in LRU order.
 func (s VectorSet) Columns(fields [][]byte) (all []*filter.Column, ok bool) {
 	if len(fields) > maxColumns {
 		return nil, false

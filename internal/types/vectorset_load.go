@@ -19,8 +19,9 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// A large vector set is loaded by a pipeline of two goroutines. Only the calling goroutine accesses the file and the
-// arena.
+// A large vector set is loaded by a pipeline of two goroutines. The calling goroutine runs the elementLoader, and is
+// the only one to access the file and the arena. The second goroutine runs the nodeLoader, which builds the HNSW graph
+// from each node's vector and parameters (the integers that encode its ID, level and links).
 //
 //	file ──> elementLoader ──> names and attributes into the arena ──> sort the names
 //	              └── batches of vectors and parameters ──> nodeLoader ──> graph
@@ -118,7 +119,7 @@ func (l *elementLoader) load() error {
 			err = l.flush()
 		}
 	}
-	// flush even after an error, so that freeing the table frees all elements
+	// Flush even after an error. Elements are freed through the hash table, so any that are not in it would leak.
 	if err := cmp.Or(err, l.flush()); err != nil {
 		return err
 	}
@@ -233,7 +234,8 @@ func newNodeLoader(f *vectorHeader) *nodeLoader {
 	return &nodeLoader{batch: &nodeBatch{}, m: f.M, builder: hnsw.NewLoader(f.Options, f.elements)}
 }
 
-// read reads the vector and parameters of the next node. The returned error may belong to an earlier node.
+// read reads the vector and parameters of the next node. Nodes are added to the graph in batches, so the returned error
+// may belong to an earlier node.
 func (l *nodeLoader) read(src object.BulkReader) error {
 	vector, err := src.Text()
 	if err != nil {
@@ -331,7 +333,8 @@ func (l *nodeLoader) add(b *nodeBatch) error {
 		if err := l.parseNode(b.params[src.params:to.params]); err != nil {
 			return err
 		}
-		// The graph reserves capacity for the maximum number of links: 2*M on level 0 and M on the other levels.
+		// The graph reserves capacity for the maximum number of links, so charge the budget for that: 2*M on level 0
+		// and M on each other level.
 		if !l.budget.Alloc(nodeSize * l.m * (len(l.node.Links) + 1)) {
 			return l.budget.Err()
 		}

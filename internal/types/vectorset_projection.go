@@ -15,8 +15,8 @@ type Projection struct {
 	matrix   []float32 // row-major matrix loaded from a file; nil for the default matrix
 }
 
-// MaxProjectionSize is the maximum product of the input and output dimensions. RDB files store a matrix with that many
-// values.
+// MaxProjectionSize is the maximum product of the input and output dimensions. It is limited because RDB files store
+// the whole matrix, even the default one.
 const MaxProjectionSize = 1 << 26
 
 // ProjectionBytes returns the size in bytes of a projection matrix. The default matrix is not kept in memory, but SAVE
@@ -51,7 +51,9 @@ func (r *Projection) Apply(v []float32) []float32 {
 	for ; at+4 <= r.To; at += 4 { // four independent sums can execute in parallel
 		var a, b, c, d float32
 		for j, x := range scaled {
-			sign := signBit(at, j) // the next three rows differ only in the two low bits of i&j
+			// rows at+1 to at+3 differ from row at only in their two low bits, so their signs follow from the two low
+			// bits of j
+			sign := signBit(at, j)
 			bit0, bit1 := uint32(j)&1, uint32(j)>>1&1
 			a += math.Float32frombits(x ^ sign<<31)
 			b += math.Float32frombits(x ^ (sign^bit0)<<31)

@@ -20,13 +20,14 @@ import (
 const vectorSetVersion = 0
 
 const (
-	withProjection = 1 << 0 // header flags
+	withProjection = 1 << 0 // header flag: the input dimensions and the projection matrix follow
 	withAttributes = 1 << 1
 
 	maxDimensions = 1 << 16
 	maxLinks      = 4096
 	maxLevels     = 17
-	maxParams     = 2 + maxLevels*(3+4*maxLinks) + 1 // maximum parameter count of an element
+	// maximum number of parameters (the integers that follow the vector) of an element
+	maxParams = 2 + maxLevels*(3+4*maxLinks) + 1
 )
 
 // vectorHeader holds the properties of a vector set that precede its elements in an RDB file.

@@ -21,8 +21,8 @@ type VectorSearch struct {
 	a *arena.Arena
 	*vectors
 	graph     *hnsw.Graph // stays usable even if the set is deleted or moved
-	changes   int         // modification counter when the search began
-	nodeLimit int         // node limit when the search began
+	changes   int         // the set's modification counter when the search began
+	nodeLimit int         // see NodeLimit
 	epoch     int
 }
 
@@ -37,7 +37,7 @@ func (l *VectorSearch) End() { l.searches.end(l.epoch) }
 // Graph returns the HNSW graph to search.
 func (l *VectorSearch) Graph() *hnsw.Graph { return l.graph }
 
-// NodeLimit returns an exclusive upper bound on the nodes that had an element when the search began.
+// NodeLimit returns a number greater than the number of every node that had an element when the search began.
 func (l *VectorSearch) NodeLimit() int { return l.nodeLimit }
 
 // Attributes returns a view of the attributes of the element at node n, valid until End. The result is empty if the

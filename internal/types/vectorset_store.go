@@ -62,9 +62,9 @@ func (v *vectors) charge(a *arena.Arena) {
 	v.setTotals(a, totals)
 }
 
-// TrimVectorSets releases the memory of removed elements that could not be freed earlier, because searches or snapshots
-// were still using it. It processes a few vector sets of arena a and reports whether another call could release more
-// immediately.
+// TrimVectorSets releases the graph memory of removed elements. That memory is not released at removal if a search or a
+// snapshot is still using it. One call processes a few vector sets of arena a, and reports whether another call could
+// release more immediately.
 func TrimVectorSets(a *arena.Arena) (more bool) {
 	const maxSets = 16
 	untrimmed, seen := stateOf(a).untrimmed, 0
@@ -155,8 +155,8 @@ func Release(a *arena.Arena) (done bool) {
 	return done
 }
 
-// FreeEffort reports a very high effort while searches are running. That forces lazy freeing, so no command
-// waits for the searches while it holds a lock.
+// FreeEffort implements object.MultiBlock. While searches are running, it reports a very high effort, which causes the
+// set to be freed lazily. Freeing must wait for the searches to end, and a command must not wait while it holds a lock.
 func (vectorSetBlocks) FreeEffort(a *arena.Arena, root arena.Ref) int {
 	if vectorsAt(a, root).searches.busy() {
 		return hugeCost
@@ -176,8 +176,9 @@ func (vectorSetBlocks) SaveCost(a *arena.Arena, root arena.Ref) int {
 	return tableReadCost(a, root) + v.names.Bytes() + v.bytes()
 }
 
-// BeginCopy starts a copy of a vector set. The copy takes ownership of the graph, so the source can only be freed
-// afterward. This is safe because vector sets are copied only in order to move them: COPY rejects them, as in Redis.
+// BeginCopy starts a copy of a vector set. The copy takes ownership of the graph, so afterward the only valid operation
+// on the source is to free it. This is safe because vector sets are copied only in order to move them: COPY rejects
+// them, as in Redis.
 func (vectorSetBlocks) BeginCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
 	old := vectorsAt(srcArena, root) // freed later, when no search is reading it
 	v := &vectors{
@@ -229,8 +230,8 @@ type frozenVectors struct {
 
 type preservedElement struct{ name, attributes []byte }
 
-// preserve copies the element at node n before it is modified. If the node has a copy already, the current element was
-// added after the freeze and is ignored.
+// preserve copies the element at node n before it is modified. If the node has a copy already, that copy holds the
+// state at the time of the freeze, so it is kept.
 func (z *frozenVectors) preserve(s VectorSet, n hnsw.Node) {
 	if _, kept := z.preserved[n]; kept || !z.graph.IsUnread(n) {
 		return
@@ -243,7 +244,8 @@ func (z *frozenVectors) preserve(s VectorSet, n hnsw.Node) {
 func (z *frozenVectors) SaveStep(
 	a *arena.Arena, root arena.Ref, limit int, emit func(save func(to object.Writer)),
 ) (n int, done bool) {
-	// Finish only one queued graph insertion per step, because other clients are waiting for the shard lock.
+	// Vectors that are still queued for insertion into the graph must be inserted before the set is saved. Insert only
+	// one per step, because other clients are waiting for the shard lock.
 	if z.graph.LinkNext() {
 		return 0, false
 	}

@@ -16,7 +16,7 @@ import (
 // ZSetMember is a view of a member and its score. It is valid until the sorted set is modified.
 type ZSetMember struct {
 	lp       []byte // the listpack, or nil for the skiplist encoding
-	pos      int    // positions of the member and the score in lp
+	pos      int    // position of the member in lp
 	scorePos int
 	block    zmember
 	digits   [20]byte // buffer for formatting a member that lp stores as an integer
@@ -75,9 +75,9 @@ type ZSetIterator struct {
 	started bool        // listpack only: the member at pos has been returned
 	c       tree.Cursor // skiplist only: the first member after the current batch
 	next    int
-	batch   int // length of the batch
+	batch   int // number of members in the current batch
 	refs    [zsetBatch]arena.Ref
-	rest    []arena.Ref // the part of a hash bucket that does not fit in refs
+	rest    []arena.Ref // ScanPage only: the members of a hash bucket that do not fit in refs
 }
 
 // Members returns an iterator over all members in ascending order.
@@ -102,7 +102,7 @@ func (z ZSet) Range(from, to int, reverse bool) (it ZSetIterator) {
 	return it
 }
 
-// ScanPage returns an iterator over the next members of a ZSCAN page and advances the page's cursor. One call covers a
+// ScanPage returns an iterator over the next members for a ZSCAN reply, and advances the cursor in p. One call covers a
 // whole listpack, or one bucket of the hash table. The sorted set may be modified between calls; every member that
 // exists for the entire scan is visited.
 func (z ZSet) ScanPage(p *table.Page) (it ZSetIterator) {

@@ -59,7 +59,8 @@ func newZMember(a *arena.Arena, member []byte, score float64) arena.Ref {
 
 func hashZMember(a *arena.Arena, r arena.Ref) uint64 { return hashField(zmemberAt(a, r).bytes()) }
 
-// hintOf maps a score to an integer with the same sort order. Negative zero maps to the same integer as zero.
+// hintOf maps a score to an integer with the same sort order. The tree stores these integers as hints, so that most
+// comparisons need not read a member's block. Negative zero maps to the same integer as zero.
 func hintOf(score float64) uint64 {
 	b := math.Float64bits(score + 0)
 	if b>>63 != 0 {

@@ -20,8 +20,9 @@ func ZSourceOfSet(s Set) ZSource { return ZSource{set: s} }
 // ZSourceOf returns a sorted set as an operand.
 func ZSourceOf(z ZSet) ZSource { return ZSource{zset: z} }
 
-// Counting returns s with all scores treated as 1, so that a sum of scores counts the operands that contain a member.
-func (s ZSource) Counting() ZSource {
+// WithUnitScores returns s with all scores treated as 1, so that a sum of scores counts the operands that contain a
+// member.
+func (s ZSource) WithUnitScores() ZSource {
 	s.unitScores = true
 	return s
 }
@@ -64,7 +65,7 @@ func (s ZSource) Each(visit func(items []ZItem) bool) {
 	case !s.zset.IsNil():
 		for it := s.zset.Members(); it.Next(); {
 			batch = batch[:len(batch)+1]
-			batch[len(batch)-1].take(&it.ZSetMember)
+			batch[len(batch)-1].setFromZSet(&it.ZSetMember)
 			if s.unitScores {
 				batch[len(batch)-1].Score = 1
 			}
@@ -75,7 +76,7 @@ func (s ZSource) Each(visit func(items []ZItem) bool) {
 	case !s.set.IsNil():
 		for it := s.set.Members(); it.Next(); {
 			batch = batch[:len(batch)+1]
-			batch[len(batch)-1].takeFrom(&it)
+			batch[len(batch)-1].setFromSet(&it)
 			if len(batch) == cap(batch) && !flush() {
 				return
 			}
@@ -86,7 +87,7 @@ func (s ZSource) Each(visit func(items []ZItem) bool) {
 	}
 }
 
-func (i *ZItem) take(m *ZSetMember) {
+func (i *ZItem) setFromZSet(m *ZSetMember) {
 	i.Score = m.Score()
 	if m.lp != nil {
 		i.Member = listpack.GetBytes(m.lp, m.pos, i.digits[:])
@@ -95,7 +96,7 @@ func (i *ZItem) take(m *ZSetMember) {
 	}
 }
 
-func (i *ZItem) takeFrom(it *SetIterator) {
+func (i *ZItem) setFromSet(it *SetIterator) {
 	i.Score, i.Member = 1, it.Bytes()
 	if it.view == nil {
 		i.Member = append(i.digits[:0], i.Member...)

@@ -51,7 +51,7 @@ func Weighted(score, weight float64) float64 {
 // then bulk-loaded into a tree. The caller must call Take or Free.
 type TempZSet struct {
 	a       *arena.Arena
-	members table.Table // used only by Merge and AppendNew
+	members table.Table // index by member; filled only by Merge and AppendNew, and otherwise built by Take
 	items   []tempItem
 	sorted  bool
 	longest int // length of the longest member
@@ -86,7 +86,8 @@ func (t *TempZSet) add(member []byte, score float64) arena.Ref {
 }
 
 // Merge adds copies of the items with their scores multiplied by weight. For existing members it combines the scores
-// with g. It must not be mixed with Append.
+// with g. Do not use Merge and Append on the same set: Append does not update the hash table, so Merge would not find
+// the appended members.
 func (t *TempZSet) Merge(items []ZItem, weight float64, g Aggregate) {
 	prefetchItems(t.a, &t.members, items)
 	for i := range items {

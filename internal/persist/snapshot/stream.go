@@ -229,7 +229,7 @@ func (b *builder) StreamConsumer(c rdb.StreamConsumer) error {
 
 // StreamOwned implements rdb.Visitor.
 func (b *builder) StreamOwned(id rdb.StreamID) error {
-	b.stream.Own(id)
+	b.stream.AssignPending(id)
 	return nil
 }
 

@@ -49,7 +49,7 @@ func (op Operation) Apply(v, operand Value, isElement bool) (Value, error) {
 		return nil, errOverflow
 	}
 	// Detect overflow by comparing with the floating-point estimate. A result that has wrapped around is off by a
-	// multiple of 2^64, which is far more than the error of the estimate.
+	// multiple of 2^64. That is far more than the rounding error of the estimate, so a large difference means overflow.
 	const tolerance = 1 << 62
 	low := op.ints(v.lowBits(), operand.lowBits())
 	switch {
@@ -61,9 +61,9 @@ func (op Operation) Apply(v, operand Value, isElement bool) (Value, error) {
 	return nil, errOverflow
 }
 
-// Replay is like Apply, but is used for commands from a master or an append-only file, which must not be rejected. It
-// reproduces the results of servers without overflow detection: signed integers wrap around, and unsigned integers use
-// floating point.
+// Replay is like Apply, but is used for commands from a master or an append-only file, which must not be rejected. Such
+// a command may come from a server without overflow detection, so on overflow Replay reproduces that server's result:
+// signed integers wrap around, and unsigned integers are computed in floating point.
 func (op Operation) Replay(v, operand Value, isElement bool) (Value, error) {
 	result, err := op.Apply(v, operand, isElement)
 	switch {

@@ -26,8 +26,8 @@ func (r chunk) setSize(n int) { binary.LittleEndian.PutUint32(r, uint32(n)) }
 func (r chunk) setEnd(n int)  { binary.LittleEndian.PutUint32(r[4:], uint32(n)) }
 func (r chunk) setLen(n int)  { binary.LittleEndian.PutUint32(r[8:], uint32(n)) }
 
-// chunkSize returns the target number of element bytes per chunk, for a container of the given size in bytes. The
-// choice is a trade-off: small chunks are cheaper to move and to search, but there are more of them to skip.
+// chunkSize returns the target size in bytes of the elements in one chunk, for a container of containerSize bytes. The
+// choice is a trade-off: small chunks are cheaper to move and to search, but a lookup has more of them to skip.
 func chunkSize(containerSize int) int { return min(max(containerSize/1024, 8<<10), 32<<10) }
 
 // isLarge reports whether the chunk should be split.
@@ -151,7 +151,8 @@ func (it *Elements) findInChunks(key []byte) bool {
 
 // compact appends v to b without the free space that edits have left in it.
 func (v Value) compact(b []byte) []byte {
-	if !v.isContainer() || v.width() != chunked { // a small container cannot contain chunked containers
+	// a container that is not chunked contains no chunks at any depth, so it has no free space
+	if !v.isContainer() || v.width() != chunked {
 		return append(b, v[:v.Size()]...)
 	}
 	from := len(b)

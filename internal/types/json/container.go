@@ -5,8 +5,9 @@ import (
 	"math"
 )
 
-// MaxSize is the maximum size of a document in bytes. Containers store their size in 32 bits, and the limit leaves a
-// margin because the encoding can be up to a quarter larger than the JSON text.
+// MaxSize is the maximum size of a document in bytes. Containers (arrays and objects) store their size in 32 bits. The
+// limit is only 3 GB because the encoding can be up to a quarter larger than the JSON text, and must still fit in 32
+// bits.
 const MaxSize = 3 << 30
 
 func (v Value) isContainer() bool { return v[0] >= tagArray8 && v[0] <= tagObjectChunked }
@@ -32,7 +33,7 @@ func (v Value) baseTag() byte {
 	return tagArray8
 }
 
-// content returns the offset and the total size in bytes of a container's elements.
+// content returns the offset at which a container's elements start, and their total size in bytes.
 func (v Value) content() (at, size int) {
 	w := v.width()
 	switch w {
@@ -138,8 +139,8 @@ func (it *Elements) enterChunk() {
 	it.chunks, it.nextChunk = it.chunks[r.size():], it.nextChunk+r.size()
 }
 
-// Skip skips n elements. It must be called before Next. If the last skipped element ends a chunk, the iterator stays in
-// that chunk.
+// Skip skips n elements. It must be called before Next. If the last skipped element ends a chunk, the iterator stays at
+// the end of that chunk instead of entering the next one.
 func (it *Elements) Skip(n int) {
 	for len(it.chunks) > 0 {
 		chunkLen := chunk(it.chunks).len()

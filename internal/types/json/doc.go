@@ -14,10 +14,12 @@
 //	[1,"a"]            tag, size, elements
 //	{"a":1}            tag, size, key, value, key, value ... in insertion order
 //
-//	{"id":7,"tags":["a","b"]}   ->   O 14 | s2 id | 7 | s4 tags | A 4 | s1 a | s1 b
+// In the following example, O and A are the tags of an object and an array, and s2 is the tag of a 2-byte string:
 //
-// Small containers have one-byte sizes, so a document is usually smaller than its text. A lookup uses the sizes to skip
-// over values.
+//	{"id":7,"tags":["a","b"]}   ->   O 15 | s2 id | 7 | s4 tags | A 4 | s1 a | s1 b
+//
+// Small containers (arrays and objects) have one-byte sizes, so a document is usually smaller than its text. A lookup
+// uses the sizes to skip over values.
 //
 // # Large containers
 //
@@ -29,8 +31,8 @@
 // Lookups skip whole chunks, using the element count for array indexes and the Bloom filter for object keys. An Editor
 // overwrites the bytes of a node and updates the sizes of the enclosing containers. Only the rest of the chunk has to
 // move, so an edit costs about the same in large and small documents, and a concurrent snapshot has few bytes to
-// preserve. A full chunk takes free space from a nearby chunk. If there is none, the rest of the document moves, which
-// creates space for many further edits. A document is compacted when half of it is free space.
+// preserve. A full chunk takes free space from a nearby chunk. If no nearby chunk has enough, the rest of the document
+// is shifted, far enough to leave space for many further edits. A document is compacted when half of it is free space.
 //
 // # Paths
 //

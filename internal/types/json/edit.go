@@ -20,17 +20,17 @@ type Editor struct {
 
 	size  int   // current size of the document
 	freed int   // net number of bytes that the edits have freed in chunks
-	large []int // 1-based indexes of the ancestors that may have to be split into chunks
+	large []int // containers and chunks that may have grown large enough to be split, as 1-based indexes into ancestors
 
-	// The following fields support shiftOffsets.
+	// shiftOffsets uses the following fields to correct the recorded offsets when a container's header grows.
 	matches, parents int // lengths of Selection.found and Selection.ancestors before the first edit
 	lastEdit         int // offset of the most recently edited node
 	pending          *pending
 }
 
 // Edit evaluates the path and returns an Editor for the selected nodes. docBuf holds the document, followed by any
-// spare capacity. Only the selection is charged to the budget b, because edits cannot be abandoned halfway; use Charge
-// to pay for them in advance.
+// spare capacity. Only the evaluation of the path is charged to the budget b. The edits are not, because they cannot be
+// abandoned halfway if the budget runs out; call Charge to pay for them in advance.
 func (p *Path) Edit(
 	docBuf []byte, b *budget.Budget, grow func(size int) []byte, beforeWrite func(from, to int),
 ) *Editor {
@@ -45,8 +45,8 @@ func (p *Path) Edit(
 const changeSteps = 8
 
 // Charge charges the budget in advance for editing all selected nodes, each of which may grow by growthPerNode bytes.
-// It reports whether the command is still within budget. The growth of one node is free, because the request already
-// contained those bytes.
+// It reports whether the command is still within budget. The growth of the first node is not charged, because the
+// request already contained those bytes.
 func (s *Selection) Charge(growthPerNode int) bool {
 	b := s.query.budget
 	if len(s.found) <= 1 || b == nil {
@@ -56,7 +56,7 @@ func (s *Selection) Charge(growthPerNode int) bool {
 	if !b.Alloc(growth) {
 		return false
 	}
-	// A node that is selected several times is larger each time it is edited.
+	// A node that is selected several times is larger each time it is edited, so charge for its earlier growth too.
 	positions := make([]int, len(s.found))
 	for i, m := range s.found {
 		positions[i] = m.valueOff
@@ -122,7 +122,8 @@ func (s *Selection) IsDeep() bool {
 				depth++
 			}
 		}
-		if depth > MaxStoredDepth-MaxDepth-1 { // the node itself may be a container
+		// subtract 1, because the value may be inserted inside the node, one level deeper
+		if depth > MaxStoredDepth-MaxDepth-1 {
 			return true
 		}
 	}

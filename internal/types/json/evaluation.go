@@ -18,9 +18,10 @@ const (
 	skipsPerStep  = 4  // number of elements that can be skipped in one step
 	textPerStep   = 64 // number of bytes that can be compared in one step
 
-	unicodeClassBytes  = 8 << 10 // memory for a Unicode class such as \pL, which has hundreds of ranges
-	patternByteSteps   = 16      // steps for compiling one byte of a regular expression
-	transitionsPerStep = 32      // regexp instructions per step, assuming that each runs for every input byte
+	unicodeClassBytes = 8 << 10 // memory for a Unicode class such as \pL, which has hundreds of ranges
+	patternByteSteps  = 16      // steps for compiling one byte of a regular expression
+	// regexp instructions executed per step; a match is assumed to execute every instruction for every input byte
+	transitionsPerStep = 32
 )
 
 // evaluation is the state of one JSONPath evaluation on one document. It is shared with the subqueries in the path's
@@ -56,7 +57,9 @@ func (q query) passes(c condition, v Value) bool {
 // constant is the memoized result of a filter subexpression that does not use @. Without memoization, a filter such as
 // [?(@.id in $.ids)] would take quadratic time.
 type constant struct {
-	root   *byte // identifies the value of $ for which the result was computed; $ differs in nested filters
+	// first byte of the value that $ referred to when the result was computed; in a nested filter, $ can refer to
+	// another value
+	root   *byte
 	result result
 	set    *valueSet // the result's elements, built on first use
 	bytes  int       // memory charged for the result and the set
@@ -80,8 +83,8 @@ func (q query) constant(t *term) *constant {
 	return c
 }
 
-// retain calls f and returns the amount of scratch memory that f charged. That memory stays charged after the filter
-// finishes.
+// retain calls f and returns the amount of scratch memory that f charged. It removes that amount from e.scratch, so the
+// memory is not refunded when the filter finishes. The caller must refund it later.
 func (e *evaluation) retain(f func()) int {
 	before := e.scratch
 	f()
@@ -129,8 +132,8 @@ func (e *evaluation) cachePattern(expr string, p pattern) {
 	e.patterns[expr] = p
 }
 
-// compile compiles a pattern if the budget allows it. It computes the program size first, because a repetition such as
-// x{1000} multiplies the size.
+// compile compiles a pattern if the budget allows it. It computes and charges the size of the program before compiling,
+// because a repetition such as x{1000} makes the program much larger than the pattern.
 func (e *evaluation) compile(expr string) (p pattern) {
 	classes := strings.Count(expr, `\p`) + strings.Count(expr, `\P`)
 	p.bytes = budget.Product(len(expr)+classes*(unicodeClassBytes/budget.InstructionBytes), budget.InstructionBytes)
@@ -158,7 +161,8 @@ func CompareSteps(a, b Value) int {
 	case kind == String:
 		return 1 + min(a.Size(), b.Size())/textPerStep
 	case kind == Array:
-		// The smaller size pays for walking the shorter array. The larger size pays for any nested objects.
+		// The first term covers walking the elements, which stops at the end of the shorter array. The second term
+		// covers nested objects, whose comparison may read the larger value too.
 		return 1 + min(a.Size(), b.Size())/skipsPerStep + max(a.Size(), b.Size())/textPerStep
 	}
 	return 1 + (a.Size()+b.Size())/skipsPerStep

@@ -224,13 +224,14 @@ func (g *pathParser) functionNameLen(offset int) int {
 	return 0
 }
 
-// isMethod reports whether a method call, ".name(", follows. The first argument of a method is the preceding term.
+// isMethod reports whether a method call, ".name(", follows. Only the extended syntax, which sets customFilter, has
+// methods. The first argument of a method is the preceding term.
 func (g *pathParser) isMethod() bool {
 	return g.customFilter != nil && g.pos < len(g.text) && g.text[g.pos] == '.' && g.functionNameLen(g.pos+1) > 0
 }
 
-// function parses a function name and an argument list, calling parseArg for each argument. The parsed arguments follow
-// any that the caller passes in.
+// function parses a function name and an argument list, calling parseArg for each argument. The parsed arguments are
+// appended to arguments, which holds the receiver in the case of a method call.
 func (x *exprParser) function(parseArg func() (term, bool), arguments ...term) (term, bool) {
 	if !x.enter() {
 		return term{}, false
@@ -255,7 +256,8 @@ func (x *exprParser) function(parseArg func() (term, bool), arguments ...term) (
 	return call(name, arguments...), true
 }
 
-// unreadSpaces moves back over trailing spaces, because a method call must directly follow its receiver.
+// unreadSpaces moves back over the spaces that symbol consumed. A method call must directly follow its receiver, so the
+// spaces must remain visible to isMethod.
 func (x *exprParser) unreadSpaces() {
 	for x.pos > 0 && x.text[x.pos-1] == ' ' {
 		x.pos--

@@ -160,7 +160,8 @@ func (t *term) appendFound(buf []Value, v Value, q query) []Value {
 	return buf
 }
 
-// result is like term.values, but also returns the flags that functions need.
+// result is like term.values, but returns a result, which also records whether the values were computed and whether
+// they form a list.
 func (t *term) result(v Value, q query) result {
 	if t.isMemoized(q) {
 		return q.constant(t).result

@@ -8,8 +8,8 @@ import (
 // Layout holds the white space options of JSON.GET. The zero value produces compact JSON.
 type Layout struct {
 	Indent, Newline, Space string
-	// Max is the buffer length beyond which formatting stops, because the caller will discard the output. 0 means no
-	// limit.
+	// Max is the length limit of the output buffer; 0 means no limit. The caller discards longer output, so formatting
+	// stops once the limit is exceeded.
 	Max int
 }
 
@@ -157,7 +157,7 @@ func AppendFloat(b []byte, f float64) []byte {
 	if math.Signbit(f) {
 		b = append(b, '-')
 	}
-	const maxIntDigits = 16 // maximum number of digits before the decimal point
+	const maxIntDigits = 16 // numbers with more digits before the decimal point are written with an exponent
 	switch point := exp + 1; {
 	case f == 0:
 		return append(b, "0.0"...)

@@ -73,7 +73,7 @@ func (c *funcCall) result(v Value, q query) result {
 	return c.apply(arguments)
 }
 
-// unpacks is the charge function for functions that iterate over or copy their arguments.
+// unpacks is the value of function.charge for built-in functions that iterate over or copy their arguments.
 var unpacks = (*evaluation).chargeUnpack
 
 // functions maps names to the built-in functions and arithmetic operators.
@@ -212,8 +212,8 @@ func negate(arguments []result) result {
 	return arithmetic('-')([]result{zero, arguments[0]})
 }
 
-// onNumber returns a function that applies f to a number. f must not change the magnitude of its argument, only the
-// sign. Integers stay integers.
+// onNumber returns a function that applies f to a number. f may change only the sign of its argument, not the
+// magnitude. An integer argument yields an integer.
 func onNumber(f func(float64) float64) func(arguments []result) result {
 	return func(arguments []result) result {
 		v, ok := arguments[0].number()

@@ -42,7 +42,7 @@ func (v Value) Merge(b []byte, patch Value) []byte {
 }
 
 // copiedBytes is the number of bytes that can be copied in the time it takes to find and edit one member of a large
-// object.
+// object. If a patch has more than one member per copiedBytes of the object, rewriting the whole object is faster.
 const copiedBytes = 16 << 10
 
 // Merge applies a merge patch to node i, like Value.Merge. In a large object, it rewrites only the patched members.

@@ -52,8 +52,8 @@ const (
 var ErrNotUTF8 = errors.New("Couldn't parse as UTF-8 string") //lint:ignore ST1005 clients see this text
 
 // Parse parses JSON text (RFC 8259) and appends its binary encoding to b. depth is the maximum nesting depth. The error
-// is ErrNotUTF8 or a *SyntaxError. Commands and the RDB loader both use Parse, so every accepted document can be
-// loaded.
+// is ErrNotUTF8 or a *SyntaxError. Commands and the RDB loader both use Parse, so any document that a command accepts
+// can be loaded again after it is saved.
 func Parse(b, text []byte, depth int) (Value, error) {
 	if !utf8.Valid(text) {
 		return nil, ErrNotUTF8
@@ -100,7 +100,8 @@ func (p *parser) peek() byte {
 	for ; p.pos < len(p.text); p.pos++ {
 		if c := p.text[p.pos]; c != ' ' && c != '\n' && c != '\t' && c != '\r' {
 			if c == 0 {
-				return 1 // map NUL to another invalid byte, because 0 means the end
+				// a result of 0 means the end of the text, so report a NUL byte as 1, which is equally invalid in JSON
+				return 1
 			}
 			return c
 		}

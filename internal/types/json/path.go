@@ -36,7 +36,7 @@ var Root = &Path{Text: ".", Legacy: true}
 
 // ParsePath parses a path in either syntax. Its error messages match RedisJSON.
 func ParsePath(text string) (*Path, error) {
-	if !utf8.ValidString(text) { // names in the path can become keys in a document
+	if !utf8.ValidString(text) { // names in the path can become keys in a document, which must be valid UTF-8
 		return nil, ErrNotUTF8
 	}
 	p := &Path{Text: text}

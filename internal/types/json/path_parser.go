@@ -82,8 +82,9 @@ type token struct {
 // reports whether it matches at the current position, and consumes input only if it does.
 //
 // An error message lists the rules that were expected at the farthest position reached. Clients see these messages, so
-// failures are recorded as in RedisJSON. When a rule fails at its starting position, it is listed in place of its
-// failed subrules. The exception is a single failed subrule, which is listed instead of the rule.
+// failures are recorded as in RedisJSON. When a rule fails and exactly one of its subrules failed at the position where
+// the rule started, that subrule is listed. Otherwise the rule itself is listed, in place of the subrules that failed
+// there.
 type pathParser struct {
 	text   string
 	pos    int
@@ -363,8 +364,9 @@ func (g *pathParser) operator() bool {
 	return false
 }
 
-// comparison matches a term, optionally followed by an operator and a second term. It does not backtrack over the first
-// term, which can contain nested filters.
+// comparison matches a term, optionally followed by an operator and a second term. If no operator follows, it keeps the
+// first term instead of backtracking. A term can contain nested filters, so parsing it twice at each level would take
+// exponential time.
 func (g *pathParser) comparison() bool {
 	if !g.term() {
 		return false

@@ -31,8 +31,8 @@ func power(x, exp float64) float64 {
 	return result.Hi
 }
 
-// multiply returns a * b. It adds the low-order terms in a different order than dd.Float.Mul, which can change the
-// last digit of a very large power.
+// multiply returns a * b. It is not interchangeable with dd.Float.Mul, which adds the low-order terms in a different
+// order and could therefore change the last digit of a very large power.
 func multiply(a, b dd.Float) dd.Float {
 	p := dd.Product(a.Hi, b.Hi)
 	return dd.FastSum(p.Hi, p.Lo+a.Hi*b.Lo+a.Lo*b.Hi)

@@ -48,7 +48,7 @@ func (p *Path) Select(doc Value) *Selection {
 
 // SelectWithin is like Select, but charges the budget b. The memory of the matches stays charged until Release.
 func (p *Path) SelectWithin(doc Value, b *budget.Budget) *Selection {
-	both := &struct { // a single allocation for both
+	both := &struct { // allocate the Selection and the evaluation together
 		Selection
 		evaluation
 	}{evaluation: evaluation{budget: b}}

@@ -50,32 +50,33 @@ func (e *Editor) enlarge(parent, n int) {
 	c := e.ancestors[parent-1]
 	from := c.offset + chunk(e.doc[c.offset:]).size()
 	maxDistance := max(64<<10, (e.size-from)/64)
-	got := e.stealSpace(from, maxDistance, c.parent, n)
-	if got == 0 {
-		got = n + maxDistance/16
-		e.move(from, 0, got, c.parent)
-		e.resize(c.parent, got, 0)
-		e.freed += got
+	gained := e.stealSpace(from, maxDistance, c.parent, n)
+	if gained == 0 {
+		gained = n + maxDistance/16
+		e.move(from, 0, gained, c.parent)
+		e.resize(c.parent, gained, 0)
+		e.freed += gained
 	}
 	e.BeforeWrite(c.offset, c.offset+chunkHeader)
 	r := chunk(e.doc[c.offset:])
-	r.setSize(r.size() + got)
+	r.setSize(r.size() + gained)
 }
 
 // stealSpace looks for a chunk that starts within maxDistance bytes after dstOff and has at least 2n bytes free. It
-// moves half of that free space to dstOff, and returns the number of bytes moved, or 0.
-func (e *Editor) stealSpace(dstOff, maxDistance, parent, n int) (got int) {
+// moves half of that free space to dstOff by shifting the bytes in between. It returns the amount of space gained, or 0
+// if there is no such chunk.
+func (e *Editor) stealSpace(dstOff, maxDistance, parent, n int) (gained int) {
 	containerOff := e.ancestors[parent-1].offset
 	last := min(dstOff+maxDistance, containerOff+Value(e.doc[containerOff:]).Size())
 	for at := dstOff; at < last; {
 		r := chunk(e.doc[at:])
 		size, end := r.size(), at+r.end()
-		got = r.spare() / 2
-		if got >= n {
-			e.BeforeWrite(dstOff, end+got)
-			r.setSize(size - got)
-			copy(e.doc[dstOff+got:end+got], e.doc[dstOff:end])
-			return got
+		gained = r.spare() / 2
+		if gained >= n {
+			e.BeforeWrite(dstOff, end+gained)
+			r.setSize(size - gained)
+			copy(e.doc[dstOff+gained:end+gained], e.doc[dstOff:end])
+			return gained
 		}
 		at += size
 	}
@@ -145,8 +146,8 @@ func (e *Editor) noteLarge(parent int) {
 	}
 }
 
-// pending lists the matches and containers that the edits have not passed yet. The entries are indexes into
-// Selection.found and Selection.ancestors, sorted by byte offset.
+// pending lists the matches and containers whose offsets later edits may still need, namely those that are not after
+// the last edit. The entries are indexes into Selection.found and Selection.ancestors, sorted by byte offset.
 type pending struct{ matches, parents []int }
 
 // sortedBy returns the integers from 0 to n-1, sorted by position.

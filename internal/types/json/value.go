@@ -45,7 +45,7 @@ const (
 	tagObject16
 	tagObject32
 	tagObjectChunked
-	tagFloat16 // reduced-precision numbers; see Precision
+	tagFloat16 // this tag and the next two are for reduced-precision numbers; see Precision
 	tagBFloat16
 	tagFloat32
 

@@ -139,8 +139,8 @@ const maxRunes = 255
 const maxSize = math.MaxUint32 / 2
 
 // Add inserts a string or updates its score. If increment is set, score is added to the existing score, and the string
-// is deleted if the sum is 0. An empty payload keeps the existing payload. Add ignores strings that are empty or too
-// long, and calls with a score of 0. It returns false if the dictionary is full.
+// is deleted if the sum is 0. An empty payload keeps the existing payload. Add does nothing if score is 0, or if text
+// is empty or too long. It returns false if the dictionary is full.
 func (e *Editor) Add(text []byte, score float32, increment bool, payload []byte) bool {
 	if len(text) == 0 || score == 0 || utf8.RuneCount(text) > maxRunes {
 		return true

@@ -145,12 +145,13 @@ func (s *search) lengthPenalty(score float32, runes int) float32 {
 }
 
 // isExact reports whether a string with as many characters as the prefix counts as an exact match. It reproduces a
-// quirk of Redis, which stores each character in two bytes but compares only as many bytes as there are characters. As
-// a result, only the first half of the string matters.
+// quirk of Redis, which stores n characters in 2n bytes but compares only the first n bytes. As a result, only the
+// first half of the string matters.
 func (s *search) isExact(text string) bool {
 	for i, want := range s.prefix[:(len(s.prefix)+1)/2] {
 		r, n := utf8.DecodeRuneInString(text)
-		if 2*i+1 == len(s.prefix) { // compare only the low byte of the middle character
+		// with an odd length, the compared bytes end after the low byte of the middle character
+		if 2*i+1 == len(s.prefix) {
 			return byte(r) == byte(want)
 		}
 		if r != want {

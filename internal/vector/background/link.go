@@ -20,15 +20,16 @@ type linker struct {
 	wake    chan struct{}
 }
 
-// waiter is a writer that is paused until a graph's backlog has advanced.
+// waiter is a writer that is paused until enough vectors of a graph have been linked.
 type waiter struct {
 	graph  *hnsw.Graph
 	target uint32 // the value of graph.Progress to wait for
 	resume func()
 }
 
-// Link schedules the linking of the vectors that were added to g. If the backlog of g is too long, Link records one
-// item in debt, so that the writer is slowed down after it has released its locks.
+// Link schedules the linking of the vectors that were added to g. If g has too many unlinked vectors, Link adds one
+// unit of work to debt, the writer's backpressure account. After the writer has released its locks, it must then wait
+// for one vector to be linked, or link one itself.
 func (w *Workers) Link(g *hnsw.Graph, debt *backpressure.Debt) {
 	if g.TrySchedule() {
 		w.linker.push(g)
@@ -38,14 +39,14 @@ func (w *Workers) Link(g *hnsw.Graph, debt *backpressure.Debt) {
 	}
 }
 
-// backlog is the unlinked vectors of one graph, as a backpressure.Queue.
+// backlog presents the unlinked vectors of one graph as a backpressure.Queue.
 type backlog struct {
 	linker *linker
 	graph  *hnsw.Graph
 }
 
-// Await implements backpressure.Queue. Waiters line up: this writer resumes n vectors after the last earlier waiter for
-// the same graph.
+// Await implements backpressure.Queue. It calls resume after n more vectors have been linked. If other writers are
+// already waiting for the same graph, the count starts when the last of them resumes.
 func (b backlog) Await(n int, resume func()) {
 	l := b.linker
 	l.mu.Lock()

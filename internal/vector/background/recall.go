@@ -11,14 +11,16 @@ import (
 // idleFactor is the ratio of the sampler's idle time to its working time. It limits the sampler to 2% of a core.
 const idleFactor = 50
 
-// sampler repeats sampled queries with an exact search, one at a time, because a client cannot see which neighbors an
-// approximate search has missed. The results are used to report the recall to the operator and to calibrate the
-// efSearch of each graph.
+// sampler measures recall by repeating sampled queries with an exact search, one at a time. Clients cannot measure
+// recall themselves, because a reply does not show which neighbors were missed. The results are used to report the
+// recall to the operator and to calibrate the efSearch of each graph.
 type sampler struct {
 	idle    atomic.Bool // the sampler is ready for the next query
 	queries chan query
 
-	found, expected atomic.Int64 // true neighbors that were found and that existed, summed over all samples
+	// summed over all samples: expected counts the true nearest neighbors, and found counts those that the approximate
+	// search returned
+	found, expected atomic.Int64
 }
 
 // query is a sampled search for the k nearest neighbors of vector.
@@ -28,8 +30,8 @@ type query struct {
 	k, ef  int
 }
 
-// SampleRecall offers a query as a sample. Unless the sampler is idle, that costs one atomic load. The caller must hold
-// the lock that protects g, and must not change vector afterwards.
+// SampleRecall passes a query to the sampler if the sampler is idle. Otherwise it drops the query, at the cost of one
+// atomic load. The caller must hold the lock that protects g, and must not change vector afterwards.
 func (w *Workers) SampleRecall(g *hnsw.Graph, vector []float32, k, ef int) {
 	s := &w.sampler
 	if s.idle.Load() && !g.UsesBruteForce(ef) && s.idle.CompareAndSwap(true, false) {

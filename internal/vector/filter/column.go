@@ -16,8 +16,8 @@ type Column struct {
 	cells atomic.Pointer[[]atomic.Uint64]
 }
 
-// A cell encodes a value in 64 bits. Numbers use an order-preserving encoding, so that every comparison is a range
-// check. All other values sort above the numbers:
+// A cell is the cached value of one row, encoded in 64 bits. Numbers use an order-preserving encoding, so that every
+// comparison is a range check. All other values sort above the numbers:
 //
 //	0 ... -1.5 ... 0.0 ... 2.0 ... | 1111 1111 1111 1kkk hhhh ... hhhh      k: kind, h: hash of a string
 //

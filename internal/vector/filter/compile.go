@@ -13,7 +13,8 @@ type Program struct{ steps []step }
 // comparedPerStep is the number of list elements or string bytes that can be compared in the time of one step.
 const comparedPerStep = 16
 
-// Cost estimates the work to match one element, as a number of budget steps and a number of passes over its attributes.
+// Cost estimates the work to match one element. steps is the work of the program itself, in the units of the command's
+// CPU budget. passes is the number of times that the element's JSON attributes are scanned.
 func (p *Program) Cost() (steps, passes int) {
 	steps = len(p.steps)
 	for i := range p.steps {
@@ -295,8 +296,8 @@ func (s *scanner) list() (v value, ok bool) {
 // operator scans the literal null or the longest matching operator.
 func (s *scanner) operator() (next step, ok bool) {
 	from := s.at
-	// Limit the lookahead to one byte more than the longest operator. Otherwise input such as ((((... takes quadratic
-	// time.
+	// Limit the lookahead to one byte more than "null", which is longer than any operator. Otherwise input such as
+	// ((((... takes quadratic time.
 	for s.at <= from+len("null") && inOperator(s.peek(0)) {
 		s.at++
 	}

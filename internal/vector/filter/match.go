@@ -17,7 +17,7 @@ const (
 	null
 )
 
-// value is an operand. Nested lists are stored as empty, because no operator can access their elements.
+// value is an operand. A list inside another list is stored without its elements, because no operator can access them.
 type value struct {
 	kind kind
 	num  float64

@@ -23,13 +23,16 @@ type Scan struct {
 
 // scanStep pushes the bitmask of a comparison, or combines the top masks of the stack.
 type scanStep struct {
-	op        op      // opField tests whether the field is true; opValue pushes constMask
+	// a comparison or a Boolean operator; or opField, to test whether the field is true; or opValue, to push constMask
+	op        op
 	column    int     // index of the compared column
 	constant  operand // constant to compare with
 	list      []operand
 	constMask uint64
 
-	fastRange, matchRange cellRange // cells that the fast path handles, and those among them that match; see setRanges
+	// fastRange holds the cells that a range check can decide, and matchRange holds the ones among them that match. See
+	// setRanges.
+	fastRange, matchRange cellRange
 }
 
 // operand is a constant, preprocessed for comparison with cells.
@@ -172,7 +175,7 @@ func (s *Scan) comparison(o op, a, b *step) (c scanStep, ok bool) {
 // Block returns a bitmask of the matches among the 64 rows starting at row 64*i. The first row is the lowest bit.
 func (s *Scan) Block(i int) uint64 {
 	s.stack = s.stack[:0]
-	missing, unsure := uint64(0), uint64(0)
+	missing, needsMatcher := uint64(0), uint64(0)
 	for j := range s.steps {
 		x, n := &s.steps[j], len(s.stack)
 		switch x.op {
@@ -187,13 +190,13 @@ func (s *Scan) Block(i int) uint64 {
 			s.stack[n-2] |= s.stack[n-1]
 			s.stack = s.stack[:n-1]
 		default:
-			matched, absent, maybe := s.compare(x, i)
+			matched, absent, undecided := s.compare(x, i)
 			s.stack = append(s.stack, matched)
-			missing, unsure = missing|absent, unsure|maybe
+			missing, needsMatcher = missing|absent, needsMatcher|undecided
 		}
 	}
-	matches := s.stack[0] &^ missing &^ unsure
-	for row, left := 64*i, unsure&^missing; left != 0; row, left = row+1, left>>1 {
+	matches := s.stack[0] &^ missing &^ needsMatcher
+	for row, left := 64*i, needsMatcher&^missing; left != 0; row, left = row+1, left>>1 {
 		if left&1 != 0 {
 			if a := s.attributes(row); len(a) != 0 && s.matcher.Match(a) {
 				matches |= 1 << (row & 63)
@@ -206,7 +209,7 @@ func (s *Scan) Block(i int) uint64 {
 // compare evaluates a comparison for 64 rows of a column. It returns three masks: the rows that match, the rows that
 // lack the field, and the rows that need a Matcher. Cells in x.fastRange need only a range check; the others are
 // examined individually.
-func (s *Scan) compare(x *scanStep, block int) (matched, missing, unsure uint64) {
+func (s *Scan) compare(x *scanStep, block int) (matched, missing, needsMatcher uint64) {
 	all := *s.columns[x.column].cells.Load()
 	if len(all) <= 64*block {
 		return 0, math.MaxUint64, 0
@@ -229,23 +232,23 @@ func (s *Scan) compare(x *scanStep, block int) (matched, missing, unsure uint64)
 		if c == cellUnknown {
 			c = s.fillCell(x.column, &cells[i], 64*block+i)
 		}
-		isMatch, maybe := false, false
+		isMatch, undecided := false, false
 		switch {
 		case c == cellMissing:
 			missing |= bit
 		case c < cellOther:
 			isMatch = x.matchNumber(cellNumber(c))
 		default:
-			isMatch, maybe = x.matchOther(c)
+			isMatch, undecided = x.matchOther(c)
 		}
 		if isMatch {
 			matched |= bit
 		}
-		if maybe {
-			unsure |= bit
+		if undecided {
+			needsMatcher |= bit
 		}
 	}
-	return matched, missing, unsure
+	return matched, missing, needsMatcher
 }
 
 // cellRange is the inclusive range of cell values [start, start+size].
@@ -318,28 +321,28 @@ func (x *scanStep) matchNumber(f float64) bool {
 	return false
 }
 
-// matchOther is like matchNumber for a cell that is not a number. unsure is true if the cell is a string that would
-// have to be converted to a number.
-func (x *scanStep) matchOther(c cell) (holds, unsure bool) {
+// matchOther is like matchNumber for a cell that is not a number. needsMatcher is true if the cell is a string that
+// would have to be converted to a number. The cell holds only the string's hash, so a Matcher must decide in that case.
+func (x *scanStep) matchOther(c cell) (holds, needsMatcher bool) {
 	isText := c >= cellEmpty
 	switch x.op {
 	case opField:
 		return c != cellNull && c != cellEmpty, false
 	case opEqual, opNotEqual:
-		same, unsure := x.constant.equals(c, isText)
-		return same == (x.op == opEqual), unsure
+		same, needsMatcher := x.constant.equals(c, isText)
+		return same == (x.op == opEqual), needsMatcher
 	case opIn:
 		for i := range x.list {
-			same, maybe := x.list[i].equals(c, isText)
-			holds, unsure = holds || same, unsure || maybe
+			same, undecided := x.list[i].equals(c, isText)
+			holds, needsMatcher = holds || same, needsMatcher || undecided
 		}
-		return holds, unsure && !holds
+		return holds, needsMatcher && !holds
 	}
 	return x.matchNumber(0), isText
 }
 
-// equals reports whether the non-numeric cell c equals the constant.
-func (o *operand) equals(c cell, isText bool) (same, unsure bool) {
+// equals reports whether the non-numeric cell c equals the constant. needsMatcher is as for matchOther.
+func (o *operand) equals(c cell, isText bool) (same, needsMatcher bool) {
 	switch {
 	case o.null || c == cellNull:
 		return o.null && c == cellNull, false

@@ -38,7 +38,7 @@ type shape struct {
 	shift       uint8      // log2 of the number of indexes in the largest chunks
 	columns     [4]uintptr // width of each column, in bytes
 	width       uintptr    // sum of the column widths
-	uninitWidth uintptr    // width of the leading columns, which are not zeroed in unused slots
+	uninitWidth uintptr    // total width of the leading columns that need not be zeroed when a chunk is allocated
 
 	// zeroRecord is the all-zero record that readers get for an index without a slot. It is allocated before the first
 	// chunk is packed.
@@ -200,8 +200,9 @@ func (a *array) expand(c int) {
 	a.nonFull.add(c)
 }
 
-// excess returns the number of unused slots above the tolerated amount. One chunk's worth is always tolerated, so that
-// the next deletion does not pack a chunk that was just added or expanded.
+// excess returns the number of unused slots above the tolerated amount. The tolerance includes one extra chunk of
+// slots. Otherwise a chunk that was just added or expanded, and so is mostly unused, could be packed by the next
+// deletion.
 func (a *array) excess() int {
 	slack := min(1<<a.shift, max(a.used, 1<<firstChunk))
 	return max(0, a.slots-a.used-a.slots/wasteRatio-slack)
@@ -212,7 +213,7 @@ func (a *array) compact() bool {
 	if a.excess() == 0 {
 		return false
 	}
-	for { // terminates: some chunk has at least the average fraction of unused slots
+	for { // terminates: over 1/wasteRatio of all slots are unused, so the same is true of at least one chunk
 		c := a.cursor
 		a.cursor = (c + 1) % len(a.chunks)
 		if ch := &a.chunks[c]; (ch.slots-ch.used)*wasteRatio > ch.slots {
@@ -270,7 +271,8 @@ func (a *array) copyRecord(dst unsafe.Pointer, numSlots, slot int, index uint32)
 	}
 }
 
-// replace publishes b as the block of chunk c, with the given directory entry, and retires the old block.
+// replace publishes b as the block of chunk c, with the given directory entry. It retires the old block, which is then
+// freed once the running searches have ended.
 func (a *array) replace(c int, b block, entry unsafe.Pointer, slots int) {
 	ch := &a.chunks[c]
 	atomic.StorePointer(&a.directory[c], entry)

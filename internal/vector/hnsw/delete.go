@@ -5,7 +5,8 @@ import "slices"
 // Delete removes a vector. Searches that are already running may still return it.
 func (g *Graph) Delete(n Node) {
 	g.remove(n)
-	// only after remove has returned, because the searcher that remove holds would prevent the node from being freed
+	// Trim only after remove has returned. remove counts as a running search, so it would keep the node from being
+	// freed.
 	g.trimStep()
 }
 
@@ -64,8 +65,8 @@ func (g *Graph) repairNeighbors(s *searcher, n Node, level int) {
 	}
 }
 
-// requeue adds a node that has lost all its links to the pending queue, unless it is already pending. If the node is
-// the entry point, requeue chooses another one.
+// requeue adds a node that has lost all its links to the pending queue, so that it is linked again. It does nothing if
+// the node is already pending. If the node is the entry point, requeue chooses another one.
 func (g *Graph) requeue(v *view, n Node) {
 	x := v.state(n)
 	if x.load()&linked == 0 {

@@ -50,7 +50,8 @@ func (s *searcher) postponeDuplicate(c candidate) {
 	if !s.keepHistory {
 		return
 	}
-	for i, seen := range slices.Backward(s.history) { // otherwise growQueue would add c to the queue
+	// remove c from the history of visited candidates; otherwise growQueue would add c to the queue
+	for i, seen := range slices.Backward(s.history) {
 		if seen == c {
 			s.history = slices.Delete(s.history, i, i+1)
 			return
@@ -124,8 +125,8 @@ func (g *Graph) chain(s *searcher, n, dup Node) bool {
 	return true
 }
 
-// inherit links heir, a duplicate of a deleted node, to the former neighbors of that node. It returns the neighbors for
-// which heir had no free link.
+// inherit links heir, a duplicate of a deleted node, to the former neighbors of that node. It returns the neighbors
+// that it could not link because heir's link list was full.
 func (g *Graph) inherit(v *view, heir Node, neighbors []Node) []Node {
 	links := v.links(heir, 0)
 	return slices.DeleteFunc(neighbors, func(m Node) bool {

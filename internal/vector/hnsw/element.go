@@ -8,8 +8,9 @@ import (
 // ElementType is the format in which a graph stores the components of its vectors.
 type ElementType uint8
 
-// The element types. FP32, Q8 and BIN take float32 input vectors, and their numeric values are stored in the RDB files
-// of vector sets. For the other types, input vectors have the element type itself.
+// The element types. FP32, Q8 and BIN take float32 input vectors. The RDB files of vector sets store the values of
+// these three constants, so the values must not change. For the other types, input vectors have the element type
+// itself.
 const (
 	FP32  ElementType = iota // float32
 	Q8                       // int8 scalar quantization: 127 represents the vector's largest absolute value
@@ -64,8 +65,8 @@ func vectorBytes(o Options) int {
 	return o.Dim * 4
 }
 
-// sums is the trailer of an INT8 or UINT8 vector: the sum of its components and the sum of their squares. With these
-// sums, the distance under any metric can be computed from the dot product alone.
+// sums is the trailer (the data stored after the components) of an INT8 or UINT8 vector: the sum of its components and
+// the sum of their squares. With these sums, the distance under any metric can be computed from the dot product alone.
 type sums struct {
 	total   int32
 	squares uint32

@@ -113,8 +113,9 @@ func encodeHalves(dst, v []uint16, o *Options) (norm float32) {
 	return norm
 }
 
-// l2Norm returns the Euclidean norm of v, or 1 for the zero vector, because callers divide by it. It sums the squares
-// in the same order as Redis, so that the result is bit-identical. The conversions prevent fused multiply-add.
+// l2Norm returns the Euclidean norm of v. For the zero vector it returns 1, because callers divide by the result. It
+// sums the squares in the same order as Redis, so that the result is bit-identical. The float32 conversions keep the
+// compiler from using fused multiply-add, which would round differently.
 func l2Norm(v []float32) float32 {
 	var sum float32
 	i := 0

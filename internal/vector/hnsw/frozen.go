@@ -17,8 +17,9 @@ type SavedNode struct {
 // changes a node that has not been read, it copies the node's links, so that the snapshot's links stay bidirectional.
 // The slots of unread nodes are not reused.
 //
-// A saved file must have links for all vectors, but Freeze cannot wait for the pending vectors (added but not yet
-// linked). The Frozen therefore links these vectors itself, in its private copies of the link lists; see LinkNext.
+// A saved file must have links for all vectors, but Freeze must return quickly, so it cannot wait until the pending
+// vectors (added but not yet linked) have been linked. The Frozen therefore links these vectors itself, in its private
+// copies of the link lists; see LinkNext.
 type Frozen struct {
 	g      *Graph
 	len    int
@@ -45,8 +46,8 @@ func (g *Graph) Freeze() *Frozen {
 	return f
 }
 
-// maxFrozenPending is the maximum number of pending vectors that a Frozen links. The limit is exceeded only after
-// loading a file without links, or after a large transaction.
+// maxFrozenPending is the maximum number of pending vectors that a Frozen links. Any further ones are saved without
+// links. A graph has that many only after loading a file without links, or after a large transaction.
 const maxFrozenPending = 10 * maxPending
 
 // LinkNext links one of the vectors that were pending at the time of Freeze, which costs about one search. It returns
@@ -100,7 +101,8 @@ func (f *Frozen) link(s *searcher, n Node) {
 			f.addLink(nodeLinks, otherLinks, n, c.node())
 		}
 	}
-	// Exceed the link limit rather than leave n unreachable. Redis accepts files with 50% more links.
+	// If all chosen neighbors are full, exceed the link limit rather than leave n unreachable. Redis accepts files in
+	// which a node has up to 50% more links than the limit.
 	for _, c := range chosen {
 		if otherLinks := f.copyLinks(c.node()); len(nodeLinks[0]) == 0 && len(otherLinks[0]) < 3*o.M {
 			f.addLink(nodeLinks, otherLinks, n, c.node())
@@ -216,8 +218,8 @@ func (f *Frozen) Next(s *SavedNode) bool {
 	return false
 }
 
-// IsUnread reports whether n is in the snapshot and has not been read yet. If so, a caller that deletes n must preserve
-// its own data for n.
+// IsUnread reports whether n is in the snapshot and has not been read yet. If so, a caller that deletes n must first
+// copy any data that it associates with n, because Next will still return n.
 func (f *Frozen) IsUnread(n Node) bool {
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()

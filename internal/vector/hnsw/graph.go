@@ -55,7 +55,8 @@ type Graph struct {
 	// reclaimable is the result of Reclaimable.
 	reclaimable atomic.Int64
 	closed      atomic.Bool
-	// deferredFrom is the first node that RestoreLinks has not processed yet, or 0 if there is none. See DeferLinking.
+	// deferredFrom is the first node that is still waiting for RestoreLinks, or 0 if linking is not deferred. See
+	// DeferLinking.
 	deferredFrom atomic.Uint32
 	recall       atomic.Pointer[recallStats] // nil until MeasureRecall has been called
 	onPanic      func(*crash.Panic)          // see OnLinkPanic
@@ -130,8 +131,8 @@ func (g *Graph) Distance(n Node, query []byte) float32 {
 	return v.distance(n, unsafe.Pointer(unsafe.SliceData(code)))
 }
 
-// Distance64 is like Distance but returns a float64. It is for FP64 graphs only, whose searches round distances to
-// float32.
+// Distance64 is like Distance but returns a float64. It is for FP64 graphs only. It provides the precision that their
+// searches lose by rounding distances to float32.
 func (g *Graph) Distance64(n Node, query []byte) float64 {
 	s := g.pin()
 	defer s.leave()
@@ -139,9 +140,9 @@ func (g *Graph) Distance64(n Node, query []byte) float64 {
 	code, _ := v.encode(nil, query)
 	a, b := asSlice[float64](code), asSlice[float64](v.raw(n))
 	if v.options.Metric == L2 {
-		return squares(a, b)
+		return l2Squared(a, b)
 	}
-	return 1 - products(a, b)
+	return 1 - dot(a, b)
 }
 
 // DistanceBetween returns the distance between two nodes, as defined for Hit.
@@ -204,7 +205,8 @@ func (v *view) raw(n Node) []byte {
 	return unsafe.Slice((*byte)(v.vector(n)), vectorBytes(v.options))
 }
 
-// Level returns the top level of a node, from 0 to 16. The level may drop to 0 when the node is linked.
+// Level returns the top level of a node, from 0 to 16. The level drops to 0 if linking finds that the node is a
+// duplicate of another (see duplicates.go).
 func (g *Graph) Level(n Node) int {
 	s := g.pin()
 	defer s.leave()

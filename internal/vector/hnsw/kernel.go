@@ -20,17 +20,17 @@ type kernel func(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n,
 type kernelOp uint8
 
 const (
-	productsFP32 kernelOp = iota // dot product
-	squaresFP32                  // squared Euclidean distance
-	productsFP16
-	squaresFP16
-	productsBF16
-	squaresBF16
-	productsFP64 // 1 - dot product; subtracting after the conversion to float32 would lose precision
-	squaresFP64
-	productsINT8  // dot product, stored in out as an int32
-	productsQ8    // like productsINT8, but no component may be -128
-	differingBits // Hamming distance
+	dotFP32       kernelOp = iota // dot product
+	l2SquaredFP32                 // squared Euclidean distance
+	dotFP16
+	l2SquaredFP16
+	dotBF16
+	l2SquaredBF16
+	dotFP64 // 1 - dot product; subtracting after the conversion to float32 would lose precision
+	l2SquaredFP64
+	dotINT8 // dot product, written to out as an int32
+	dotQ8   // like dotINT8, but no component may be -128
+	hamming // Hamming distance
 	numKernelOps
 )
 
@@ -42,15 +42,15 @@ type kernelSet struct {
 
 // portable holds the pure Go kernels, which are also the reference for the assembly kernels.
 var portable = kernelSet{"Go", [numKernelOps]kernel{
-	productsFP32: kernelOf(products[float32]),
-	squaresFP32:  kernelOf(squares[float32]),
-	productsFP16: kernelOf(func(q, v []uint16) float32 { return halfProducts(q, v, float16.Decode) }),
-	squaresFP16:  kernelOf(func(q, v []uint16) float32 { return halfSquares(q, v, float16.Decode) }),
-	productsBF16: kernelOf(func(q, v []uint16) float32 { return halfProducts(q, v, float16.DecodeBFloat) }),
-	squaresBF16:  kernelOf(func(q, v []uint16) float32 { return halfSquares(q, v, float16.DecodeBFloat) }),
-	productsFP64: kernelOf(func(q, v []float64) float32 { return float32(1 - products(q, v)) }),
-	squaresFP64:  kernelOf(func(q, v []float64) float32 { return float32(squares(q, v)) }),
-	productsINT8: kernelOf(byteProducts), productsQ8: kernelOf(byteProducts), differingBits: kernelOf(hammingDistance),
+	dotFP32:       kernelOf(dot[float32]),
+	l2SquaredFP32: kernelOf(l2Squared[float32]),
+	dotFP16:       kernelOf(func(q, v []uint16) float32 { return dotHalves(q, v, float16.Decode) }),
+	l2SquaredFP16: kernelOf(func(q, v []uint16) float32 { return l2SquaredHalves(q, v, float16.Decode) }),
+	dotBF16:       kernelOf(func(q, v []uint16) float32 { return dotHalves(q, v, float16.DecodeBFloat) }),
+	l2SquaredBF16: kernelOf(func(q, v []uint16) float32 { return l2SquaredHalves(q, v, float16.DecodeBFloat) }),
+	dotFP64:       kernelOf(func(q, v []float64) float32 { return float32(1 - dot(q, v)) }),
+	l2SquaredFP64: kernelOf(func(q, v []float64) float32 { return float32(l2Squared(q, v)) }),
+	dotINT8:       kernelOf(dotBytes), dotQ8: kernelOf(dotBytes), hamming: kernelOf(hammingDistance),
 }}
 
 // fastest holds the best kernels for this CPU.
@@ -68,10 +68,10 @@ const minUnrolledDim = 16
 // kernel returns the kernel for the element type and metric.
 func (o *Options) kernel() kernel {
 	m := [...]kernelOp{
-		FP32: productsFP32, FP16: productsFP16, BF16: productsBF16, FP64: productsFP64,
-		Q8: productsQ8, INT8: productsINT8, UINT8: productsINT8, BIN: differingBits,
+		FP32: dotFP32, FP16: dotFP16, BF16: dotBF16, FP64: dotFP64,
+		Q8: dotQ8, INT8: dotINT8, UINT8: dotINT8, BIN: hamming,
 	}[o.Type]
-	if o.Metric == L2 && m < productsINT8 {
+	if o.Metric == L2 && m < dotINT8 {
 		m++
 	}
 	if o.Dim < minUnrolledDim && o.Metric != Angle {
@@ -90,8 +90,9 @@ func kernelOf[T, N any](compare func(query, vector []T) N) kernel {
 	}
 }
 
-// products returns the dot product of q and v. The conversions prevent fused multiply-add.
-func products[F float32 | float64](q, v []F) F {
+// dot returns the dot product of q and v. The conversions to F keep the compiler from using fused multiply-add, which
+// would round differently.
+func dot[F float32 | float64](q, v []F) F {
 	var a, b, c, d F // four accumulators, so that the additions can overlap
 	if len(q) >= minUnrolledDim {
 		for ; len(q) >= 4 && len(v) >= 4; q, v = q[4:], v[4:] {
@@ -107,8 +108,8 @@ func products[F float32 | float64](q, v []F) F {
 	return (a + c) + (b + d)
 }
 
-// squares returns the squared Euclidean distance between q and v.
-func squares[F float32 | float64](q, v []F) F {
+// l2Squared returns the squared Euclidean distance between q and v.
+func l2Squared[F float32 | float64](q, v []F) F {
 	var a, b F
 	if len(q) >= minUnrolledDim {
 		for ; len(q) >= 2 && len(v) >= 2; q, v = q[2:], v[2:] {
@@ -124,14 +125,14 @@ func squares[F float32 | float64](q, v []F) F {
 	return a + b
 }
 
-func halfProducts(q, v []uint16, read func(uint16) float32) (sum float32) {
+func dotHalves(q, v []uint16, read func(uint16) float32) (sum float32) {
 	for i, x := range q {
 		sum += float32(read(x) * read(v[i]))
 	}
 	return sum
 }
 
-func halfSquares(q, v []uint16, read func(uint16) float32) (sum float32) {
+func l2SquaredHalves(q, v []uint16, read func(uint16) float32) (sum float32) {
 	for i, x := range q {
 		d := read(x) - read(v[i])
 		sum += float32(d * d)
@@ -139,8 +140,8 @@ func halfSquares(q, v []uint16, read func(uint16) float32) (sum float32) {
 	return sum
 }
 
-// byteProducts returns the dot product of q and v. It cannot overflow with up to 65536 dimensions.
-func byteProducts(q, v []int8) (sum int32) {
+// dotBytes returns the dot product of q and v. It cannot overflow with up to 65536 dimensions.
+func dotBytes(q, v []int8) (sum int32) {
 	for i, x := range q {
 		sum += int32(x) * int32(v[i])
 	}

@@ -165,28 +165,28 @@ done:                          \
 DATA one<>+0(SB)/8, $1.0
 GLOBL one<>(SB), RODATA|NOPTR, $8
 
-TEXT ·productsFP32AVX2(SB), NOSPLIT, $0-40
+TEXT ·dotFP32AVX2(SB), NOSPLIT, $0-40
 	FLOATS(8, 4, LOAD_FP32, LOAD1_FP32, PRODUCTS, PRODUCT, VADDPS, SUM8)
 
-TEXT ·squaresFP32AVX2(SB), NOSPLIT, $0-40
+TEXT ·l2SquaredFP32AVX2(SB), NOSPLIT, $0-40
 	FLOATS(8, 4, LOAD_FP32, LOAD1_FP32, SQUARES, SQUARE, VADDPS, SUM8)
 
-TEXT ·productsFP16AVX2(SB), NOSPLIT, $0-40
+TEXT ·dotFP16AVX2(SB), NOSPLIT, $0-40
 	FLOATS(8, 2, LOAD_FP16, LOAD1_FP16, PRODUCTS, PRODUCT, VADDPS, SUM8)
 
-TEXT ·squaresFP16AVX2(SB), NOSPLIT, $0-40
+TEXT ·l2SquaredFP16AVX2(SB), NOSPLIT, $0-40
 	FLOATS(8, 2, LOAD_FP16, LOAD1_FP16, SQUARES, SQUARE, VADDPS, SUM8)
 
-TEXT ·productsBF16AVX2(SB), NOSPLIT, $0-40
+TEXT ·dotBF16AVX2(SB), NOSPLIT, $0-40
 	FLOATS(8, 2, LOAD_BF16, LOAD1_BF16, PRODUCTS, PRODUCT, VADDPS, SUM8)
 
-TEXT ·squaresBF16AVX2(SB), NOSPLIT, $0-40
+TEXT ·l2SquaredBF16AVX2(SB), NOSPLIT, $0-40
 	FLOATS(8, 2, LOAD_BF16, LOAD1_BF16, SQUARES, SQUARE, VADDPS, SUM8)
 
-TEXT ·productsFP64AVX2(SB), NOSPLIT, $0-40
+TEXT ·dotFP64AVX2(SB), NOSPLIT, $0-40
 	FLOATS(4, 8, LOAD_FP64, LOAD1_FP64, PRODUCTS64, PRODUCT64, VADDPD, FROM1)
 
-TEXT ·squaresFP64AVX2(SB), NOSPLIT, $0-40
+TEXT ·l2SquaredFP64AVX2(SB), NOSPLIT, $0-40
 	FLOATS(4, 8, LOAD_FP64, LOAD1_FP64, SQUARES64, SQUARE64, VADDPD, STORE64)
 
 // FLOATS512 is FLOATS for FP32 in registers of 512 bits. The mask K1 selects the trailing dimensions.
@@ -255,13 +255,13 @@ done:                        \
 	VZEROUPPER               \
 	RET
 
-TEXT ·productsFP32AVX512(SB), NOSPLIT, $0-40
+TEXT ·dotFP32AVX512(SB), NOSPLIT, $0-40
 	FLOATS512(PRODUCTS)
 
-TEXT ·squaresFP32AVX512(SB), NOSPLIT, $0-40
+TEXT ·l2SquaredFP32AVX512(SB), NOSPLIT, $0-40
 	FLOATS512(SQUARES)
 
-TEXT ·productsINT8AVX2(SB), NOSPLIT, $0-40
+TEXT ·dotINT8AVX2(SB), NOSPLIT, $0-40
 	ARGUMENTS
 	LEAQ 4(DX), R9 // include the start of the trailer
 	PREFETCH(192)
@@ -358,14 +358,14 @@ GLOBL lastBytes<>(SB), RODATA|NOPTR, $64
 
 // This kernel handles four vectors at a time, at AX, BX, R11 and R12. The last four may overlap those before them, as
 // may the last 32 dimensions. R10 is the current offset, and CX points to the addresses of the last four.
-TEXT ·productsQ8AVX2(SB), NOSPLIT, $0-40
+TEXT ·dotQ8AVX2(SB), NOSPLIT, $0-40
 	ARGUMENTS
 	CMPQ CX, $4
 	JLT  few
 	CMPQ DX, $32
 	JGE  many
 few:
-	JMP  ·productsINT8AVX2(SB)
+	JMP  ·dotINT8AVX2(SB)
 many:
 	LEAQ -32(R8)(CX*8), CX
 	VPCMPEQW Y8, Y8, Y8
@@ -439,7 +439,7 @@ done:
 
 // VPDPBUSD multiplies unsigned bytes by signed ones and adds four products to each sum. So 128 is added to each byte of
 // the vector, and 128 times the sum of the query is subtracted at the end.
-TEXT ·productsINT8VNNI(SB), NOSPLIT, $0-40
+TEXT ·dotINT8VNNI(SB), NOSPLIT, $0-40
 	ARGUMENTS
 	LEAQ  4(DX), R9 // include the start of the trailer
 	PREFETCH(1024)
@@ -512,7 +512,7 @@ done:
 	VZEROUPPER
 	RET
 
-TEXT ·differingBitsPOPCNT(SB), NOSPLIT, $0-40
+TEXT ·hammingPOPCNT(SB), NOSPLIT, $0-40
 	ARGUMENTS
 	LEAQ (DX*8), R9
 	PREFETCH(1024)

@@ -6,8 +6,9 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// supported returns the assembly kernel sets that this CPU can run. BIN and FP64 use the portable kernels: the compiler
-// already emits popcount instructions, and a NEON register holds only two float64 values.
+// supported returns the assembly kernel sets that this CPU can run. BIN uses the portable kernel, because the compiler
+// already emits popcount instructions for it. FP64 uses the portable kernels too, because a NEON register holds only
+// two float64 values and would gain little.
 func supported() []kernelSet {
 	if !cpu.ARM64.HasASIMDDP {
 		return nil
@@ -15,10 +16,10 @@ func supported() []kernelSet {
 	neon := portable
 	neon.name = "NEON"
 	for m, k := range map[kernelOp]kernel{
-		productsFP32: productsFP32NEON, squaresFP32: squaresFP32NEON,
-		productsFP16: productsFP16NEON, squaresFP16: squaresFP16NEON,
-		productsBF16: productsBF16NEON, squaresBF16: squaresBF16NEON,
-		productsINT8: productsINT8NEON, productsQ8: productsINT8NEON,
+		dotFP32: dotFP32NEON, l2SquaredFP32: l2SquaredFP32NEON,
+		dotFP16: dotFP16NEON, l2SquaredFP16: l2SquaredFP16NEON,
+		dotBF16: dotBF16NEON, l2SquaredBF16: l2SquaredBF16NEON,
+		dotINT8: dotINT8NEON, dotQ8: dotINT8NEON,
 	} {
 		neon.kernels[m] = k
 	}
@@ -26,22 +27,22 @@ func supported() []kernelSet {
 }
 
 //go:noescape
-func productsFP32NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
+func dotFP32NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 
 //go:noescape
-func squaresFP32NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
+func l2SquaredFP32NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 
 //go:noescape
-func productsFP16NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
+func dotFP16NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 
 //go:noescape
-func squaresFP16NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
+func l2SquaredFP16NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 
 //go:noescape
-func productsBF16NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
+func dotBF16NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 
 //go:noescape
-func squaresBF16NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
+func l2SquaredBF16NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 
 //go:noescape
-func productsINT8NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
+func dotINT8NEON(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)

@@ -37,15 +37,15 @@ func compareKernels(t *testing.T, r *rand.Rand, set kernelSet, buf []byte, size,
 			for i := range size {
 				x := r.NormFloat64()
 				switch m {
-				case productsFP32, squaresFP32:
+				case dotFP32, l2SquaredFP32:
 					*(*float32)(unsafe.Add(p, i*4)) = float32(x)
-				case productsFP16, squaresFP16:
+				case dotFP16, l2SquaredFP16:
 					*(*uint16)(unsafe.Add(p, i*2)) = float16.Encode(float32(x))
-				case productsBF16, squaresBF16:
+				case dotBF16, l2SquaredBF16:
 					*(*uint16)(unsafe.Add(p, i*2)) = float16.EncodeBFloat(float32(x))
-				case productsFP64, squaresFP64:
+				case dotFP64, l2SquaredFP64:
 					*(*float64)(unsafe.Add(p, i*8)) = x
-				case productsQ8:
+				case dotQ8:
 					*(*int8)(unsafe.Add(p, i)) = int8(min(max(100*x, -127), 127))
 				default:
 					*(*byte)(unsafe.Add(p, i)) = byte(r.Uint32())
@@ -53,7 +53,7 @@ func compareKernels(t *testing.T, r *rand.Rand, set kernelSet, buf []byte, size,
 			}
 		}
 		words := size
-		if m == differingBits {
+		if m == hamming {
 			words = (size + 7) / 8
 		}
 		want, got := make([]float32, n+1), make([]float32, n+1)
@@ -61,7 +61,7 @@ func compareKernels(t *testing.T, r *rand.Rand, set kernelSet, buf []byte, size,
 		set.kernels[m](&got[0], at[0], &at[1], n, words)
 		for i := range want {
 			same := math.Abs(float64(want[i]-got[i])) <= 4e-6*max(float64(size), 20)
-			if m == productsINT8 || m == productsQ8 {
+			if m == dotINT8 || m == dotQ8 {
 				same = math.Float32bits(want[i]) == math.Float32bits(got[i])
 			}
 			if !same {
@@ -77,7 +77,7 @@ func BenchmarkKernel(b *testing.B) {
 		for m, k := range set.kernels {
 			for _, size := range []int{128, 768} {
 				words := size
-				if kernelOp(m) == differingBits {
+				if kernelOp(m) == hamming {
 					words /= 64
 				}
 				var at []unsafe.Pointer

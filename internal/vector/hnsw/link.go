@@ -14,7 +14,8 @@ func (g *Graph) Link(limit int) (left int) {
 		return 0
 	}
 	for ; limit > 0; limit-- {
-		s := g.enter() // before dequeuing a node, so that the node's slot cannot be reused
+		// enter before dequeuing a node, so that the node's slot cannot be reused if the node is deleted meanwhile
+		s := g.enter()
 		if s == nil {
 			return 0
 		}
@@ -160,7 +161,9 @@ func (v *view) isNearDuplicate(selfDistance float32, c candidate) bool {
 	switch d := c.distance(); v.options.Metric {
 	case L2:
 		return d == 0
-	case IP: // a longer vector can be nearer than an identical one
+	case IP:
+		// under the inner product, a longer vector can be nearer than an identical one, so also check that c is not
+		// shorter than the query
 		return d <= selfDistance+epsilon && v.distance(c.node(), v.vector(c.node())) >= selfDistance-epsilon
 	default:
 		return d < selfDistance+epsilon
@@ -229,7 +232,7 @@ func (g *Graph) connectAll(s *searcher, n, duplicate Node, nodeLevel, top int) (
 		g.forceLink(s, n, s.queue[i].node())
 	}
 	g.pending.remove(n)
-	if entry != 0 && links[0] == 0 { // all candidates have been deleted
+	if entry != 0 && links[0] == 0 { // all candidate neighbors have been deleted meanwhile, so queue n again
 		g.pending.add(n)
 		return true
 	}
@@ -271,7 +274,7 @@ func (g *Graph) forceLink(s *searcher, n, m Node) {
 	}
 	links := s.view.links(m, 0)
 	if victim, ok := s.findVictim(m, 0, 0, 1); !ok {
-		m = Node(links[0]) // this neighbor is linked only to m, so it has a free link
+		m = Node(links[0]) // every neighbor of m has m as its only link, so this one has a free link
 	} else if victim != 0 {
 		g.disconnect(s.view, m, victim, 0)
 	}

@@ -25,7 +25,7 @@ type Loader struct {
 	aliases []alias          // aliases of the added nodes, in order
 	high    map[uint64]alias // aliases of the IDs outside [1, highAliases)
 
-	cleared  uint32         // number of slots that growAhead has finished preparing
+	cleared  uint32         // number of slots whose memory growAhead has finished pre-faulting and zeroing
 	clearing sync.WaitGroup // tracks the goroutine that prepares further slots
 
 	// linkChecksum is 0 if every link has a reverse link. A link adds a salted hash of its endpoints, and the reverse
@@ -99,7 +99,8 @@ func (l *Loader) initNode(n Node, s *SavedNode) *view {
 	*v.state(n) = x
 	code := unsafe.Slice((*byte)(v.vector(n)), v.stride)
 	clear(code[copy(code, s.Vector):])
-	// Replace -128 with -127. No server writes that value, and the Q8 kernel cannot handle it.
+	// Replace the component value -128 with -127, because the Q8 kernel cannot handle -128. No server writes that
+	// value, so it occurs only in corrupt input.
 	if v.options.Type == Q8 && bytes.IndexByte(code, 0x80) >= 0 {
 		copy(code, bytes.ReplaceAll(code, []byte{0x80}, []byte{0x81}))
 	}
@@ -175,7 +176,8 @@ func (l *Loader) link(links []uint32, n Node, level int, ids []uint64) error {
 	return nil
 }
 
-// findDuplicateID returns an ID that occurs twice in ids. It sorts only if two IDs share their low 12 bits.
+// findDuplicateID returns an ID that occurs twice in ids. To avoid sorting in the common case, it first checks with a
+// bitmap whether any two IDs share their low 12 bits.
 func (l *Loader) findDuplicateID(ids []uint64) (id uint64, found bool) {
 	var seen [64]uint64
 	collisions := uint64(0)
@@ -197,10 +199,11 @@ func (l *Loader) findDuplicateID(ids []uint64) (id uint64, found bool) {
 	return 0, false
 }
 
-// linkHash returns the contribution of a link to linkChecksum. A matching reverse link also proves that the target
-// exists on that level.
+// linkHash returns the contribution of a link to linkChecksum. The hash covers the level, so a link is canceled only by
+// a reverse link on the same level. That also proves that the link's target exists on that level.
 func (l *Loader) linkHash(from, to alias, level int) uint64 {
-	back := uint64((int64(to) - int64(from)) >> 63) // all ones or zero; a branch would be unpredictable
+	// all ones if to < from, and otherwise zero; a branch would be unpredictable
+	back := uint64((int64(to) - int64(from)) >> 63)
 	pair := bits.RotateLeft64(uint64(from)<<32|uint64(to), int(back&32))
 	high, low := bits.Mul64(pair^l.salt[0], uint64(level+1)*0x9E3779B97F4A7C15^l.salt[1])
 	high, low = bits.Mul64(high^l.salt[1], low^l.salt[0])
@@ -228,7 +231,7 @@ func (l *Loader) Finish() (*Graph, error) {
 		return nil, err
 	}
 	g, v := l.g, l.g.store.view.Load()
-	for n := Node(1); nodes.renamed && n < g.store.next; n++ {
+	for n := Node(1); nodes.needsTranslation && n < g.store.next; n++ {
 		for level := range int(v.state(n).load()&levelBits) + 1 {
 			nodes.translate(v.links(n, level))
 		}
@@ -255,14 +258,15 @@ func (g *Graph) dropReverseLink(src, dst Node, level int) {
 	}
 }
 
-// nodesByAlias maps aliases to nodes. IDs are sequential, so nearly all of them fit in an array that starts at the
-// smallest alias. A map lookup per link would take longer than the rest of loading.
+// nodesByAlias maps aliases to nodes. It avoids a Go map where possible, because one map lookup per link would take
+// longer than the rest of loading. Saved IDs are mostly sequential, so nearly all of them fit in an array that starts
+// at the smallest alias.
 type nodesByAlias struct {
 	base   alias
 	dense  []Node // indexed by alias - base
 	sparse map[alias]Node
 
-	renamed bool // whether any alias differs from its node number
+	needsTranslation bool // whether any alias differs from its node number
 }
 
 // maxDenseSpread limits the size of nodesByAlias.dense, in entries per node.
@@ -276,7 +280,7 @@ func indexAliases(aliases []alias) (*nodesByAlias, error) {
 		t.dense = make([]Node, min(int(slices.Max(aliases)-t.base)+1, maxDenseSpread*len(aliases)))
 	}
 	for i, a := range aliases {
-		t.renamed = t.renamed || a != alias(i+1)
+		t.needsTranslation = t.needsTranslation || a != alias(i+1)
 		switch {
 		case t.lookup(a) != 0:
 			return nil, errors.New("two vectors with the same ID")

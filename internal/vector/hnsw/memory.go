@@ -21,7 +21,8 @@ var memory struct {
 
 const (
 	minArenaSize = 64 << 20 // smallest arena to try when address space is short, in bytes
-	purgeStep    = 4 << 20  // freed bytes that trigger a purge
+	// number of freed bytes after which free memory is returned to the operating system (a purge)
+	purgeStep = 4 << 20
 )
 
 // block is an allocation in an arena.
@@ -87,7 +88,8 @@ func freeAll(blocks []block) {
 // idleTime is how long an empty arena is kept for reuse. Reserving a new arena takes 0.2 ms.
 const idleTime = time.Second
 
-// releaseIdle releases the empty arenas, because arena.Widen can change the granule size only while no arenas exist.
+// releaseIdle releases the empty arenas. They must not be kept forever, because arena.Widen, which changes the
+// allocation unit of all arenas, works only while no arenas exist.
 func releaseIdle() {
 	memory.Lock()
 	defer memory.Unlock()

@@ -17,8 +17,8 @@ type pendingQueue struct {
 	head, next, tail atomic.Uint32            // monotonically increasing, modulo 2^32
 }
 
-// maxPending is the number of pending vectors above which writers are slowed down. Every search scans the pending
-// vectors, and every snapshot has to link them, at 0.1 to 0.5 ms each.
+// maxPending is the number of pending vectors above which writers are slowed down. The number must stay small, because
+// every search scans the pending vectors, and every snapshot has to link them, which takes 0.1 to 0.5 ms per vector.
 const maxPending = 200
 
 // totalPending counts the pending vectors of all graphs.

@@ -143,9 +143,10 @@ func (s *searcher) rerank(k int, accept func(Node) bool) (reliable bool) {
 	return sumError < spread/4*float32(len(s.queue)) && s.maxScaleError() < spread/2 // false for NaN
 }
 
-// trackMaxScale records the largest quantization scale of the given copies. Only inner-product searches need it. Under
-// that metric, a vector with one huge component may be near the query although its quantized copy, which has lost all
-// other components, seems far away. Such a vector never enters the queue, so rerank would not see the error.
+// trackMaxScale records the largest quantization scale (absolute component value) of the given copies. Only
+// inner-product searches need it. If a vector has one huge component, quantization rounds all its other components to
+// 0. Under the inner product, such a vector may be near the query although its copy seems far away. It then never
+// enters the queue, so rerank cannot measure its error and estimates the error from the scale instead.
 func (s *searcher) trackMaxScale(copies []unsafe.Pointer) {
 	for _, p := range copies {
 		if scale := *s.view.quantized.scale(p); scale > s.maxScale {

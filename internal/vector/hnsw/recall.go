@@ -11,7 +11,7 @@ const (
 	efSteps         = 11   // number of efSearch values measured: 16, 32, ..., 16384
 	minQueries      = 10   // queries needed before the measurements are used
 	recallWindow    = 200  // approximate window of the moving averages, in queries
-	defaultEFFactor = 10   // without measurements, efSearch is this value / (1 - recall)
+	defaultEFFactor = 10   // without measurements, efSearch is defaultEFFactor / (1 - target recall)
 	maxReplayK      = 1000 // maximum k of a replayed search
 )
 

@@ -64,8 +64,8 @@ func (h *heap) freeRetired(oldest uint64) {
 func (g *Graph) Bytes() int { return int(g.store.heap.bytes.Load()) }
 
 // Reclaimable returns the part of the memory usage that belongs to deleted vectors and will be released or reused.
-// Running searches and open snapshots delay the release. After they end, the owner must call Trim, unless it adds or
-// deletes vectors anyway.
+// Running searches and open snapshots delay the release. After they end, the next Add or Delete continues the release;
+// if there is none, the graph's owner must call Trim.
 func (g *Graph) Reclaimable() int { return int(g.reclaimable.Load()) }
 
 // Trim releases some of the reclaimable memory that is no longer used by any search. It copies at most a few megabytes,

@@ -20,12 +20,15 @@ import (
 //
 // Links are encoded in pages of nodesPerPage nodes. Each node has one of two forms:
 //
-//	level count | fingerprint (8 bytes) | level-0 degree | for each level from 0: earlier neighbors ..., 0
+//	level count | fingerprint (8 bytes) | level-0 degree | for each level from 0: neighbors ..., 0
 //	0 (a free slot or an unlinked node)
 //
-// A neighbor is encoded as the difference between the node numbers. All numbers but the fingerprint are varints. The
-// fingerprint identifies the vector and its owner, so the file may be stale, corrupt or incomplete: vectors that do not
-// match are inserted normally.
+// A node lists only its neighbors with a lower node number, so each link is stored once. A neighbor is encoded as the
+// difference between the node numbers. All numbers but the fingerprint are varints.
+//
+// The fingerprint is a checksum of the vector and its owner (see OwnerFunc). RestoreLinks uses it to match the nodes of
+// the file with those of the graph. A stale, corrupt or incomplete file is harmless: a vector whose fingerprint is not
+// found is inserted normally.
 
 const nodesPerPage = 1 << 12
 
@@ -111,15 +114,16 @@ func (v *view) appendLinks(dst []byte, n Node, fingerprint uint64) []byte {
 // be empty.
 func (g *Graph) DeferLinking() { g.deferredFrom.Store(1) }
 
-// isDeferred reports whether n is still waiting for RestoreLinks, which either restores its links or makes it pending.
+// isDeferred reports whether n is still waiting for RestoreLinks, which either restores its links or queues it for
+// normal insertion.
 func (g *Graph) isDeferred(n Node) bool {
 	from := g.deferredFrom.Load()
 	return from != 0 && uint32(n) >= from
 }
 
-// RestoreLinks applies the pages from EncodeLinks and returns the number of vectors that need no further links. The
-// other vectors become pending. The pages are not trusted: every link that is created is bidirectional and connects
-// existing vectors.
+// RestoreLinks applies the pages from EncodeLinks and returns the number of vectors that need no further links. It
+// queues the other vectors for normal insertion by Link. The pages may be corrupt, so it creates only links that are
+// bidirectional and connect existing vectors.
 func (g *Graph) RestoreLinks(pages [][]byte, owners OwnerFunc) (complete int) {
 	s := g.enter() // prevents slots from being reused
 	if s == nil {
@@ -132,8 +136,8 @@ func (g *Graph) RestoreLinks(pages [][]byte, owners OwnerFunc) (complete int) {
 			r.unmatched[fingerprint] = n
 		}
 	}
-	for _, text := range pages {
-		r.readPage(text)
+	for _, data := range pages {
+		r.readPage(data)
 	}
 	return r.finish()
 }
@@ -143,7 +147,7 @@ func (g *Graph) RestoreLinks(pages [][]byte, owners OwnerFunc) (complete int) {
 type linkRestorer struct {
 	g           *Graph
 	unmatched   map[uint64]Node // nodes not yet found in the file, keyed by fingerprint
-	pages       [][]Node        // the matching node or 0, indexed by page and position in the file
+	pages       [][]Node        // pages[p][i] is the graph node that matches the i-th node of page p, or 0
 	savedDegree []uint32        // level-0 degree according to the file, indexed by node
 
 	// The current batch, decoded but not yet applied:
@@ -168,14 +172,14 @@ type decodedLink struct {
 const restoreBatch = 128 // approximate number of links per batch
 
 // readPage decodes and applies a page. It stops at the first corrupt node.
-func (r *linkRestorer) readPage(text []byte) {
+func (r *linkRestorer) readPage(data []byte) {
 	r.pages = append(r.pages, nil)
-	for page := &r.pages[len(r.pages)-1]; len(text) > 0 && len(*page) < nodesPerPage; {
-		n, rest, ok := r.readNode(text)
+	for page := &r.pages[len(r.pages)-1]; len(data) > 0 && len(*page) < nodesPerPage; {
+		n, rest, ok := r.readNode(data)
 		if !ok {
 			break
 		}
-		*page, text = append(*page, n), rest
+		*page, data = append(*page, n), rest
 		if len(r.links) >= restoreBatch {
 			r.applyBatch()
 		}
@@ -187,21 +191,21 @@ func (r *linkRestorer) readPage(text []byte) {
 }
 
 // readNode decodes one node. n is 0 if the graph has no matching vector.
-func (r *linkRestorer) readNode(text []byte) (n Node, rest []byte, ok bool) {
-	levels := int(text[0])
+func (r *linkRestorer) readNode(data []byte) (n Node, rest []byte, ok bool) {
+	levels := int(data[0])
 	if levels == 0 {
-		return 0, text[1:], true
+		return 0, data[1:], true
 	}
-	if levels > maxLevel+1 || len(text) < 9 {
+	if levels > maxLevel+1 || len(data) < 9 {
 		return 0, nil, false
 	}
-	fingerprint := binary.LittleEndian.Uint64(text[1:])
-	links, size := binary.Uvarint(text[9:])
+	fingerprint := binary.LittleEndian.Uint64(data[1:])
+	links, size := binary.Uvarint(data[9:])
 	if size <= 0 {
 		return 0, nil, false
 	}
 	n, prevLen := r.unmatched[fingerprint], len(r.links)
-	if rest, ok = r.readNeighbors(text[9+size:], n, levels); !ok || n == 0 {
+	if rest, ok = r.readNeighbors(data[9+size:], n, levels); !ok || n == 0 {
 		r.links = r.links[:prevLen]
 		return 0, rest, ok
 	}
@@ -211,22 +215,23 @@ func (r *linkRestorer) readNode(text []byte) (n Node, rest []byte, ok bool) {
 }
 
 // readNeighbors decodes the neighbors of n, the node at the next position in the file.
-func (r *linkRestorer) readNeighbors(text []byte, n Node, levels int) (rest []byte, ok bool) {
+func (r *linkRestorer) readNeighbors(data []byte, n Node, levels int) (rest []byte, ok bool) {
 	position := uint64(len(r.pages)-1)*nodesPerPage + uint64(len(r.pages[len(r.pages)-1]))
-	limit := len(r.links) + 2*(levels+1)*r.g.Options().M // twice the node's capacity
+	// at least twice as many links as the node can hold; more than that means a corrupt page
+	limit := len(r.links) + 2*(levels+1)*r.g.Options().M
 	for level := 0; level < levels; {
-		delta, size := binary.Uvarint(text)
+		delta, size := binary.Uvarint(data)
 		if size <= 0 || delta > position || len(r.links) > limit {
 			return nil, false
 		}
-		text = text[size:]
+		data = data[size:]
 		if delta == 0 {
 			level++
 			continue
 		}
 		r.links = append(r.links, decodedLink{from: n, position: position - delta, level: level})
 	}
-	return text, true
+	return data, true
 }
 
 // applyBatch sets the levels and creates the links of the current batch.
@@ -277,9 +282,9 @@ func (r *linkRestorer) prefetchBatch(v *view) {
 	prefetch.Lines(r.addresses)
 }
 
-// finish ends the deferral that DeferLinking started. A vector becomes pending, to be linked normally, if it has lost
-// more than half of its links. The same applies if it has lost one of only two links, which indicates a broken chain of
-// duplicates.
+// finish ends the deferral that DeferLinking started. It queues a vector for normal insertion if more than half of the
+// vector's saved links could not be restored. It also does so if one of only two links is missing. Identical vectors
+// are linked in a chain, with two links each (see duplicates.go), so a missing link would split the chain.
 func (r *linkRestorer) finish() (complete int) {
 	for r.g.deferredFrom.Load() != 0 {
 		complete += r.finishBatch()

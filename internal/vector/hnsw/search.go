@@ -138,7 +138,8 @@ func (l *layout) scaleProducts(out []float32, step float32, vectors []unsafe.Poi
 	for i, p := range vectors[:len(out)] {
 		products := float32(int32(math.Float32bits(out[i])))
 		d := 1 - products*(step*(*(*float32)(unsafe.Add(p, body))/127))
-		if math.Float32bits(d) > math.Float32bits(2) && clamp { // also true for negative d
+		// true for d > 2, and also for negative d because of the sign bit
+		if math.Float32bits(d) > math.Float32bits(2) && clamp {
 			d = min(max(d, 0), 2)
 		}
 		out[i] = d
@@ -148,7 +149,7 @@ func (l *layout) scaleProducts(out []float32, step float32, vectors []unsafe.Poi
 // integerDistance returns the distance between two integer vectors, given their dot product and their sums.
 func (o *Options) integerDistance(products int32, a, b sums) float32 {
 	p, x, y := int64(products), int64(a.squares), int64(b.squares)
-	if o.Metric == L2 { // the UINT8 offset of 128 cancels out
+	if o.Metric == L2 { // UINT8 components are stored minus 128, but that offset cancels out in a difference
 		return float32(x + y - 2*p)
 	}
 	if o.Type == UINT8 {
@@ -174,7 +175,8 @@ func (g *Graph) Search(dst []Hit, query []byte, k, ef int, accept func(Node) boo
 	}
 	defer s.leave()
 	s.setQuery(query)
-	// No graph has more than MaxInt32 nodes, and the cost estimates must not overflow.
+	// Clamp k and ef so that traversalCost cannot overflow. The result is the same, because no graph has more than
+	// MaxInt32 nodes.
 	k, ef = min(k, math.MaxInt32), min(ef, math.MaxInt32)
 	if !s.search(g, k, max(ef, k), accept) {
 		s.bruteForce(k, accept)
@@ -212,9 +214,9 @@ func (s *searcher) traverse(g *Graph, ef int, accept func(Node) bool) bool {
 	return true
 }
 
-// searchFiltered searches level 0 for about ef accepted nodes. A first pass estimates the selectivity of the filter
-// near the query. The search then continues with a proportionally longer queue, without computing any distance twice.
-// It returns false if brute force is faster.
+// searchFiltered searches level 0 for about ef accepted nodes. A first pass estimates which fraction of the nodes near
+// the query pass the filter. The search then continues with a queue of ef divided by that fraction, without computing
+// any distance twice. It returns false if brute force is faster.
 func (s *searcher) searchFiltered(g *Graph, ef int, accept func(Node) bool) bool {
 	s.history, s.keepHistory = append(s.history[:0], s.queue...), true
 	s.searchLevel(0, ef)
@@ -379,7 +381,8 @@ func (s *searcher) consider(n Node, k int, accept func(Node) bool) {
 	}
 }
 
-// maxSortedHits is the largest k for which a scan keeps its hits sorted. Above it, the scan sorts them periodically.
+// maxSortedHits is the largest k for which a scan keeps its hits sorted. For a larger k, the scan appends the hits, and
+// sorts and truncates them periodically.
 const maxSortedHits = 1000
 
 // flushBatch computes the distances of the batch and adds its nodes to the hits.

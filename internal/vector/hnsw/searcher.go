@@ -15,10 +15,11 @@ type searcher struct {
 	graph atomic.Pointer[Graph]
 	since atomic.Uint64 // epoch in which the search started; 0 if idle
 
-	view         *view
-	query        unsafe.Pointer // query vector, in the stored format
-	visited      []uint64       // visited set, one bit per node; fits in a core's cache for a million nodes
-	visitedNodes []Node         // nodes whose bits are set in visited
+	view  *view
+	query unsafe.Pointer // query vector, in the stored format
+	// visited set, one bit per node; small enough to fit in a core's cache even with a million nodes
+	visited      []uint64
+	visitedNodes []Node // nodes whose bits are set in visited
 
 	queue    []candidate            // nearest candidates so far, nearest first
 	hits     []candidate            // nearest eligible nodes, nearest first

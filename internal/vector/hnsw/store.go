@@ -218,7 +218,7 @@ func (s *store) setLevel(n Node, level int) {
 
 func clearLinks(links []uint32) {
 	for i := range links {
-		if links[i] != 0 { // an atomic store is much slower than the comparison
+		if links[i] != 0 { // skip links that are already 0, because an atomic store is much slower than the comparison
 			atomic.StoreUint32(&links[i], 0)
 		}
 	}

@@ -37,7 +37,8 @@ func (s *searcher) searchLevel(level, ef int) {
 }
 
 // A search expands several nodes per step, so that their cache misses overlap. The number is 1 + ef/efPerParallel, up
-// to maxParallel. It thus expands a few nodes that a sequential search would skip, which slightly raises recall.
+// to maxParallel. As a side effect, the search expands a few nodes that a sequential search would skip, which slightly
+// raises recall.
 const (
 	efPerParallel = 25
 	maxParallel   = 4
