@@ -370,7 +370,7 @@ func arinfo(c *Ctx) {
 	c.infoNumber("len", x.Len())
 	c.infoNumber("next-insert-index", next)
 	c.infoNumber("slices", uint64(st.Slices))
-	c.infoNumber("directory-size", uint64(st.Nodes/8))
+	c.infoNumber("directory-size", uint64(st.NodeBytes/8))
 	c.infoNumber("super-dir-entries", 0)
 	c.infoNumber("slice-size", uint64(st.SliceSize))
 	if full {

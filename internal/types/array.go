@@ -14,13 +14,13 @@ const NoIndex = math.MaxUint64
 
 // ArrayLimits holds the configuration parameters that control how an array is stored.
 type ArrayLimits struct {
-	Slice  int // indexes per slice, a power of two; fixed when an array is created
+	Slice  int // number of consecutive indexes that one slice covers, a power of two; fixed when an array is created
 	Sparse int // a sparse slice becomes dense when it exceeds this many values
 	Dense  int // a dense slice may become sparse again at or below this many values
 }
 
-// Array is a handle to a sparse array, stored as a B+tree of slices that each cover a fixed range of indexes. Its
-// methods require the shard lock.
+// Array is a handle to a sparse array, stored as a B+tree of slices. A slice (unrelated to Go slices) is a block that
+// holds the values of a fixed range of indexes. The methods of Array require the shard lock.
 type Array struct {
 	a *arena.Arena
 	e entry.Entry
@@ -101,7 +101,8 @@ func (x Array) Get(i uint64) ArrayValue {
 
 func (b *arrayRoot) offsetOf(i uint64) uint32 { return uint32(i & (1<<b.bits - 1)) }
 
-// find looks up the slice with the given ID. If the slice does not exist, the cursor is valid for InsertBefore.
+// find looks up the slice with the given ID, which is the index shifted right by b.bits. If the slice does not exist,
+// the cursor marks the position at which to insert it with InsertBefore.
 func (b *arrayRoot) find(a *arena.Arena, id uint64) (c tree.Cursor, ok bool) {
 	return b.slices.Find(a, id, compareSlice(id))
 }
@@ -218,7 +219,7 @@ func (x Array) Each(from, to uint64, visit func(i uint64, v ArrayValue) bool) {
 }
 
 // eachInSlice implements Each for one slice. It reports whether the iteration should continue.
-func (x Array) eachInSlice(s *slice, low, high uint64, down bool, visit func(i uint64, v ArrayValue) bool) bool {
+func (x Array) eachInSlice(s *slice, low, high uint64, reverse bool, visit func(i uint64, v ArrayValue) bool) bool {
 	b := x.root()
 	base := s.id << b.bits
 	from, to := uint32(0), uint32(1<<b.bits-1)
@@ -232,7 +233,7 @@ func (x Array) eachInSlice(s *slice, low, high uint64, down bool, visit func(i u
 	slots := s.slots()[i:end]
 	for n := range slots {
 		at := n
-		if down {
+		if reverse {
 			at = len(slots) - 1 - n
 		}
 		if v := slots[at]; v != 0 && !visit(base+uint64(s.offset(i+at)), ArrayValue{x.a, v}) {
@@ -244,7 +245,8 @@ func (x Array) eachInSlice(s *slice, low, high uint64, down bool, visit func(i u
 
 // ArrayStats describes the memory layout of an array.
 type ArrayStats struct {
-	Slices, Nodes            int // number of slices; size of the tree nodes in bytes
+	Slices                   int // number of slices
+	NodeBytes                int // total size of the tree nodes
 	SliceSize                int
 	Dense, Sparse            int // number of slices of each kind
 	DenseCapacity, DenseUsed int // allocated and occupied slots in dense slices
@@ -255,7 +257,7 @@ type ArrayStats struct {
 // full is true.
 func (x Array) Stats(full bool) ArrayStats {
 	b := x.root()
-	st := ArrayStats{Slices: b.slices.Len(), Nodes: b.slices.Bytes(), SliceSize: 1 << b.bits}
+	st := ArrayStats{Slices: b.slices.Len(), NodeBytes: b.slices.Bytes(), SliceSize: 1 << b.bits}
 	if full {
 		b.slices.Walk(x.a, func(it tree.Item) bool {
 			if s := sliceAt(x.a, it.Ref); s.dense {

@@ -151,7 +151,7 @@ func (s *slice) reserve(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, 
 	}
 	// Round up to a power of two, so that filling a slice sequentially copies each value once on average.
 	header.capacity = min(max(uint32(1)<<bits.Len32(end-low-1), minDenseSlots), size)
-	if off < header.base { // growing downwards, so put the spare slots below
+	if off < header.base { // the slice is growing toward lower offsets, so put the spare slots at the low end
 		header.base = max(end, header.capacity) - header.capacity
 	} else {
 		header.base = min(low, size-header.capacity)

@@ -90,10 +90,11 @@ type frozenArray struct {
 	last      uint64
 	sentLast  bool   // ArrayLast has been called
 	next      uint64 // ID of the next slice to read
-	ended     bool   // the scan of the live tree is complete
+	scanDone  bool   // the scan of the live tree is complete
 	bits      uint8
 	preserved map[uint64]arena.Ref // copies by slice ID; 0 if the slice did not exist when the snapshot began
-	texts     arrayRoot            // used only to count the bytes of the copies' string blocks
+	// placeholder root for copySlice and freeSlice, so that the copies do not count toward the array's stringBytes
+	copiesRoot arrayRoot
 }
 
 func freezeArray(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
@@ -112,13 +113,13 @@ func (x Array) preserveSlice(id uint64) {
 		return
 	}
 	w := f.reader.(*frozenArray)
-	if _, ok := w.preserved[id]; ok || w.ended || id < w.next {
+	if _, ok := w.preserved[id]; ok || w.scanDone || id < w.next {
 		return
 	}
 	w.preserved[id] = 0
 	b := x.root()
 	if c, ok := b.find(x.a, id); ok {
-		w.preserved[id] = w.texts.copySlice(x.a, x.a, b.slices.Ref(x.a, &c))
+		w.preserved[id] = w.copiesRoot.copySlice(x.a, x.a, b.slices.Ref(x.a, &c))
 	}
 }
 
@@ -139,12 +140,12 @@ func (w *frozenArray) read(f *Frozen, limit int, v Visitor) (done bool) {
 		f.numRead += int(s.count)
 		n += int(s.count)
 	}
-	if !w.ended {
+	if !w.scanDone {
 		b := arrayRootAt(f.a, f.value.Root)
 		c := b.slices.SeekGE(f.a, w.next, compareSlice(w.next))
 		for ; n < limit; b.slices.Next(f.a, &c) {
-			w.ended = b.slices.AtEnd(f.a, &c)
-			if w.ended {
+			w.scanDone = b.slices.AtEnd(f.a, &c)
+			if w.scanDone {
 				break
 			}
 			r := b.slices.Ref(f.a, &c)
@@ -156,7 +157,7 @@ func (w *frozenArray) read(f *Frozen, limit int, v Visitor) (done bool) {
 		}
 	}
 	for id, r := range w.preserved {
-		if !w.ended || n >= limit {
+		if !w.scanDone || n >= limit {
 			return false
 		}
 		if r != 0 {
@@ -164,20 +165,20 @@ func (w *frozenArray) read(f *Frozen, limit int, v Visitor) (done bool) {
 		}
 		w.freeCopy(f.a, id)
 	}
-	return w.ended
+	return w.scanDone
 }
 
 // freeCopy frees the preserved copy of a slice.
 func (w *frozenArray) freeCopy(a *arena.Arena, id uint64) {
 	if r := w.preserved[id]; r != 0 {
-		w.texts.freeSlice(a, r)
+		w.copiesRoot.freeSlice(a, r)
 	}
 	delete(w.preserved, id)
 }
 
 // drop frees up to limit preserved slices and reports whether all are freed.
 func (w *frozenArray) drop(f *Frozen, limit int) (done bool) {
-	w.ended = true
+	w.scanDone = true
 	for id := range w.preserved {
 		limit--
 		if limit < 0 {

@@ -9,8 +9,8 @@ import (
 )
 
 // IncrementalCopy copies a value in bounded steps. Between steps the source may be read but must not be modified. The
-// caller must either call Attach or free the result of Partial. Copying requires the locks of both arenas; freeing the
-// partial copy requires only the lock of the destination arena.
+// caller must either complete the copy and call Attach, or free the unfinished copy that Partial returns. Copying
+// requires the locks of both arenas; freeing the partial copy requires only the lock of the destination arena.
 type IncrementalCopy struct {
 	dstArena, srcArena *arena.Arena
 	src, dst           Detached
@@ -19,8 +19,8 @@ type IncrementalCopy struct {
 	progress           object.CopyCursor // position in a multi-block value
 
 	// Limits of the current step.
-	unlimited bool  // no limits
-	left      int   // remaining elements or blocks
+	unlimited bool  // the step copies everything, ignoring the two limits below
+	remaining int   // number of elements or blocks that the step may still copy
 	maxUsed   int64 // the step ends when the destination arena uses this many bytes
 }
 
@@ -56,7 +56,7 @@ func (c *IncrementalCopy) MaxOvershoot() int {
 // copy is complete.
 func (c *IncrementalCopy) Step(n, bytes int) (done bool) {
 	if isMultiBlock(c.src.Type, c.src.Encoding) {
-		c.left, c.maxUsed = n, c.dstArena.Used()+int64(bytes)
+		c.remaining, c.maxUsed = n, c.dstArena.Used()+int64(bytes)
 		return opsOf(c.src.Type, c.src.Encoding).copy(c)
 	}
 	return c.copyBytes(bytes)
@@ -90,7 +90,9 @@ func Copy(dstArena *arena.Arena, dst entry.Entry, srcArena *arena.Arena, src ent
 	}
 	c := BeginCopy(dstArena, srcArena, src)
 	if isMultiBlock(src.Type(), src.Encoding()) {
-		onHeap := c // escapes to the heap; c stays on the stack for single-block values
+		// The indirect call below makes its argument escape to the heap. Passing a copy keeps c on the stack, so
+		// single-block values need no heap allocation.
+		onHeap := c
 		onHeap.unlimited = true
 		opsOf(src.Type(), src.Encoding()).copy(&onHeap)
 	} else {
@@ -99,18 +101,19 @@ func Copy(dstArena *arena.Arena, dst entry.Entry, srcArena *arena.Arena, src ent
 	c.Attach(dst)
 }
 
-// emptyRoot returns a typeOps.copyRoot function for types whose root holds no state apart from the elements.
+// emptyRoot returns a typeOps.copyRoot function that only allocates an empty root with newRoot. It suits types whose
+// root has no metadata to copy.
 func emptyRoot(newRoot func(a *arena.Arena) arena.Ref) func(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
 	return func(dstArena, _ *arena.Arena, _ arena.Ref) arena.Ref { return newRoot(dstArena) }
 }
 
 // takeBudget counts one element or block against the step's limits and reports whether the step may continue.
 func (c *IncrementalCopy) takeBudget() bool {
-	c.left--
-	return c.unlimited || c.left >= 0 && c.dstArena.Used() < c.maxUsed
+	c.remaining--
+	return c.unlimited || c.remaining >= 0 && c.dstArena.Used() < c.maxUsed
 }
 
-// currentStep returns the arguments for the step in progress.
+// currentStep describes the step in progress, for the functions that copy the elements.
 func (c *IncrementalCopy) currentStep() object.CopyStep {
 	return object.CopyStep{
 		Into: c.dstArena, From: c.srcArena, Dst: c.dst.Root, Src: c.src.Root, Progress: &c.progress, More: c.takeBudget,

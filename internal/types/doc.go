@@ -36,20 +36,21 @@
 // # Field and member expiration
 //
 // A hash or set switches to a different encoding when its first element gets an expiry, so values without expiring
-// elements have no overhead. The root of such a hashtable holds a table.Table of all elements and a B+tree
-// of the expiring elements, ordered by expiry. An expiring element stores its expiry before its name:
+// elements have no overhead. In a hashtable with expiring elements, the root holds a table.Table of all elements and a
+// B+tree of the expiring elements, ordered by expiry. An expiring element stores its expiry before its name:
 //
 //	[0xFE][field length, 4 bytes][expiry in Unix ms, 8 bytes][value length][field][value]
 //
-// Expired elements remain until Expire removes them, earliest first. Hash.AsOf and Set.AsOf hide them, for servers that
-// must not delete data on their own, such as replicas.
+// Expired elements remain until Expire removes them, earliest first. A replica must not remove them on its own, so it
+// reads through Hash.AsOf and Set.AsOf, which hide them.
 //
 // # Streams
 //
 // The pending entries list (PEL) of a consumer group is a B+tree ordered by ID. Commands that need to know which groups
 // refer to an entry (see RefPolicy) search each group's PEL, so no separate index is maintained. Two structures are
-// created on first use: a tree of the pending entries in claim order (Group.ClaimQueue), and the records of idempotent
-// producers (Stream.RecordIID).
+// created on first use:
+//   - a tree of the pending entries in the order in which XREADGROUP CLAIM claims them (Group.ClaimQueue);
+//   - the records with which XADD IDMP detects duplicates (Stream.RecordIID).
 //
 // # Handles
 //

@@ -109,8 +109,8 @@ func convertToExpiring(a *arena.Arena, e entry.Entry) {
 	a.Free(old)
 }
 
-// setExpiry sets the expiry of the element at p in e's table. An expiry of 0 makes the element persistent. nameHash is
-// the hash of the element's name.
+// setExpiry sets the expiry of the element that the probe p has found in e's table. An expiry of 0 makes the element
+// persistent. nameHash is the hash of the element's name.
 func (k *elementOps) setExpiry(a *arena.Arena, e entry.Entry, nameHash uint64, p table.Probe, ms int64) {
 	r, t := p.Ref(), expiringRootAt(a, e.Root())
 	if e.Frozen() {

@@ -11,15 +11,15 @@ import (
 )
 
 // Frozen is a copy-on-write view of a large value at the time when a snapshot reached it. The snapshot reads the view
-// in steps while commands modify the value. Before a command modifies data that the snapshot has not read yet, it
-// preserves that data for the snapshot.
+// in steps while commands modify the value. Before a command modifies data that the snapshot has not read yet, the
+// command preserves a copy of that data for the snapshot.
 //
 //	entry --------> root <-------- Frozen      the key and the snapshot share the value
 //	                root <-------- Frozen      the key was deleted or overwritten; the snapshot frees the value
 //
-// The entry of a frozen value has its frozen flag set, so writes to all other values cost only a flag check. Writers
-// look up the Frozen by arena and root. The flag may stay set after the snapshot has finished; the next write clears
-// it.
+// The entry of a frozen value has its frozen flag set. A writer checks that flag first, so writes to values that are
+// not frozen cost nothing more. If the flag is set, the writer looks up the Frozen by arena and root. The flag may stay
+// set after the snapshot has finished; the next write clears it.
 //
 // See frozenTable, frozenBlocks, frozenGroup and frozenBytes for how each structure tracks unread data. All methods
 // require the arena's lock, except the accessors for metadata such as Key and Len.
@@ -69,7 +69,8 @@ type Visitor interface {
 }
 
 const (
-	maxSingleStepCost   = 64 << 10 // highest cost of a value that is read in one step; takes under a millisecond
+	// highest ReadCost of a value that is read in one step; such a step takes under a millisecond
+	maxSingleStepCost   = 64 << 10
 	maxMeasuredElements = 1 << 10  // values with more elements are assumed to be large without being measured
 	elementCost         = 64       // fixed cost per element, in addition to its size
 	stepBytes           = 32 << 10 // approximate number of bytes that one step reads
@@ -102,7 +103,7 @@ type arenaState struct {
 	vectors map[arena.Ref]*vectors
 	totals  VectorTotals // totals over all vector sets
 
-	untrimmed map[*vectors]struct{} // see TrimVectorSets
+	untrimmed map[*vectors]struct{} // vector sets with memory for TrimVectorSets to release
 }
 
 func stateOf(a *arena.Arena) *arenaState {
@@ -116,8 +117,8 @@ func stateOf(a *arena.Arena) *arenaState {
 }
 
 // Freeze returns a copy-on-write view of e's value, which must be large (see ReadCost). Freezing a hash, set or sorted
-// set takes constant time. Freezing a list or stream takes a few nanoseconds per listpack and slightly more per
-// consumer. The caller must call Step or Cancel until it reports completion.
+// set takes constant time. Freezing a list or stream takes a few nanoseconds per listpack, and for a stream slightly
+// more than that per consumer. The caller must call Step or Cancel repeatedly until the call reports completion.
 func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
 	f := &Frozen{a: a, value: Detach(e), enc: e.Encoding(), key: bytes.Clone(e.Key()), expiry: -1, clock: e.Clock()}
 	f.nextExpiry, _ = NextExpiry(a, e)
@@ -151,7 +152,8 @@ func TransferToSnapshot(a *arena.Arena, e entry.Entry) bool {
 	}
 	f.unregister()
 	f.owned = true
-	f.value.Encoding, f.value.Root = e.Encoding(), e.Root() // Type is read without the lock, so do not write it
+	// f.value.Type is left untouched, because Frozen.Type reads it without the lock
+	f.value.Encoding, f.value.Root = e.Encoding(), e.Root()
 	e.SetFrozen(false)
 	return true
 }
@@ -221,7 +223,7 @@ func (f *Frozen) Len() int { return f.len }
 // Expiry returns the key's expiry in Unix ms at the time of the freeze, and whether the key had one.
 func (f *Frozen) Expiry() (ms int64, ok bool) { return max(f.expiry, 0), f.expiry >= 0 }
 
-// NumItems returns the result of the function NumItems at the time of the freeze.
+// NumItems returns the number of blocks of a list or stream at the time of the freeze. For other types it equals Len.
 func (f *Frozen) NumItems() int {
 	if f.blocks != 0 {
 		return f.blocks

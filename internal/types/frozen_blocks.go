@@ -14,7 +14,7 @@ import (
 //	read         the snapshot has read the block
 //	unchanged    the value still holds the block, unmodified
 //	preserved    the block was copied before its first modification
-//	taken        the block was removed from the value, and the snapshot owns it
+//	owned        the block was removed from the value, and the snapshot must free it
 //
 // Blocks added after the freeze are ignored, even if they reuse the ref of a recorded block.
 type frozenBlocks struct {
@@ -22,9 +22,10 @@ type frozenBlocks struct {
 	refs      []arena.Ref
 	next      int            // index in refs of the next block to read
 	preserved map[int][]byte // copies, by index in refs
-	taken     []uint64       // bitset over the indexes of refs
-	// slots maps a ref to 1 + its index in refs. It is a linear-probing hash table that is at most half full. A Go map
-	// would take five times as long to fill, and all clients wait during that time.
+	owned     []uint64       // bitset of the blocks in the owned state, by index in refs
+	// slots maps a ref to 1 + its index in refs; 0 marks an empty slot. It is a linear-probing hash table that is at
+	// most half full. It is filled during the freeze, while clients wait, and a Go map would take five times as long to
+	// fill.
 	slots []uint32
 	shift uint8 // right shift that turns a hash into a slot index
 }
@@ -35,7 +36,7 @@ func newFrozenBlocks(a *arena.Arena, t *tree.Tree, used func(a *arena.Arena, r a
 		used:      used,
 		refs:      make([]arena.Ref, 0, t.Len()),
 		preserved: map[int][]byte{},
-		taken:     make([]uint64, (t.Len()+63)/64),
+		owned:     make([]uint64, (t.Len()+63)/64),
 		slots:     make([]uint32, 1<<size),
 		shift:     uint8(32 - size),
 	}
@@ -56,12 +57,12 @@ func (l *frozenBlocks) slot(r arena.Ref) *uint32 {
 	}
 }
 
-func (l *frozenBlocks) isTaken(i int) bool { return l.taken[i/64]>>(i%64)&1 != 0 }
+func (l *frozenBlocks) isOwned(i int) bool { return l.owned[i/64]>>(i%64)&1 != 0 }
 
 // unchanged returns the index of block r if the block is in the unchanged state.
 func (l *frozenBlocks) unchanged(r arena.Ref) (i int, ok bool) {
 	i = int(*l.slot(r)) - 1
-	if i < l.next || l.isTaken(i) {
+	if i < l.next || l.isOwned(i) {
 		return 0, false
 	}
 	_, changed := l.preserved[i]
@@ -75,12 +76,13 @@ func (l *frozenBlocks) preserve(a *arena.Arena, r arena.Ref) {
 	}
 }
 
-// take transfers block r, which has been removed from the value, to the snapshot if the snapshot still needs it. It
-// must be called before the block is freed. If take returns true, the snapshot frees the block and the caller must not.
-func (l *frozenBlocks) take(r arena.Ref) bool {
+// takeOwnership transfers block r, which has been removed from the value, to the snapshot if the snapshot still needs
+// it. It must be called before the block is freed. If it returns true, the snapshot frees the block and the caller must
+// not.
+func (l *frozenBlocks) takeOwnership(r arena.Ref) bool {
 	i, ok := l.unchanged(r)
 	if ok {
-		l.taken[i/64] |= 1 << (i % 64)
+		l.owned[i/64] |= 1 << (i % 64)
 	}
 	return ok
 }
@@ -89,8 +91,8 @@ func (l *frozenBlocks) take(r arena.Ref) bool {
 // read. visit must return the number of elements in the block.
 func (l *frozenBlocks) readBlocks(f *Frozen, limit int, visit func(b []byte) int) (done bool) {
 	for n, size := 0, 0; n < limit && size < stepBytes && l.next < len(l.refs); l.next++ {
-		b, kept := l.preserved[l.next]
-		if !kept {
+		b, isPreserved := l.preserved[l.next]
+		if !isPreserved {
 			b = l.used(f.a, l.refs[l.next])
 		}
 		count := visit(b)
@@ -98,7 +100,7 @@ func (l *frozenBlocks) readBlocks(f *Frozen, limit int, visit func(b []byte) int
 		n += count
 		size += len(b)
 		delete(l.preserved, l.next)
-		if l.isTaken(l.next) {
+		if l.isOwned(l.next) {
 			f.a.Free(l.refs[l.next])
 		}
 	}
@@ -107,7 +109,7 @@ func (l *frozenBlocks) readBlocks(f *Frozen, limit int, visit func(b []byte) int
 
 func (l *frozenBlocks) drop(f *Frozen, limit int) (done bool) {
 	for ; limit > 0 && l.next < len(l.refs); l.next++ {
-		if l.isTaken(l.next) {
+		if l.isOwned(l.next) {
 			f.a.Free(l.refs[l.next])
 		}
 		limit--

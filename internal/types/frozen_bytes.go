@@ -53,8 +53,8 @@ func (f *Frozen) chunk(i int) []byte {
 
 // read passes one chunk to v.
 func (t *frozenBytes) read(f *Frozen, _ int, v Visitor) (done bool) {
-	b, kept := t.preserved[t.next]
-	if !kept {
+	b, isPreserved := t.preserved[t.next]
+	if !isPreserved {
 		b = f.chunk(t.next)
 	}
 	v.Text(b)

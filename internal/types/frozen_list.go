@@ -24,7 +24,8 @@ func (l *frozenList) read(f *Frozen, limit int, v Visitor) (done bool) {
 	})
 }
 
-// listReadCost implements ReadCost for a list. It returns 0 for a list with a single listpack.
+// listReadCost implements ReadCost for a list. It returns 0 for a list with a single listpack, which is always read in
+// one step.
 func listReadCost(a *arena.Arena, root arena.Ref) (sum int) {
 	t := syncedTree(a, root)
 	if t == nil {
@@ -80,7 +81,7 @@ func (l List) preserveRef(r arena.Ref) {
 func (l List) dropBlock(r arena.Ref) {
 	if l.e.Frozen() {
 		if f := l.frozenOf(); f != nil {
-			if f.take(r) {
+			if f.takeOwnership(r) {
 				return
 			}
 		}
@@ -88,8 +89,8 @@ func (l List) dropBlock(r arena.Ref) {
 	l.a.Free(r)
 }
 
-// preserveLastBlock saves r, the only remaining listpack, for a running snapshot and detaches the list from that
-// snapshot. It must be called before the tree is freed.
+// preserveLastBlock saves r, the only remaining listpack, for a running snapshot. It must be called before the list's
+// tree is freed. The snapshot then needs nothing more from the list, so the list is unfrozen.
 func (l List) preserveLastBlock(r arena.Ref) {
 	if !l.e.Frozen() {
 		return

@@ -26,17 +26,18 @@ type StreamVisitor interface {
 	StreamConsumers(n int)
 	StreamConsumer(c ConsumerInfo)
 	StreamOwned(p Delivery) // an entry of the consumer's PEL, in unspecified order
-	// StreamReleased receives the group's pending entries that have no consumer, in claim order.
+	// StreamReleased receives the group's pending entries that XNACK has released from their consumers, in the order of
+	// their release.
 	StreamReleased(all []Delivery)
 	StreamIdempotency(i Idempotency)
 }
 
 // GroupInfo is the state of a consumer group at the time when the stream was frozen for a snapshot.
 type GroupInfo struct {
-	Name    []byte
-	Last    StreamID
-	Read    int64
-	Pending int // number of pending entries
+	Name        []byte
+	Last        StreamID
+	EntriesRead int64
+	Pending     int // number of pending entries
 }
 
 // ConsumerInfo is the state of a consumer at the time of the freeze.
@@ -69,11 +70,11 @@ type frozenStream struct {
 // the scan has passed the entry. As in frozenTable, an unread entry is copied before it is first modified or removed.
 // An entry that is added ahead of the scan is recorded in the excluded set, so that the scan skips it.
 type frozenGroup struct {
-	ref           arena.Ref
-	taken         bool // the group was deleted from the stream, and the snapshot owns it
-	info          GroupInfo
-	consumers     []frozenConsumer
-	consumerIndex map[arena.Ref]int // index in consumers, by ref
+	ref             arena.Ref
+	ownedBySnapshot bool // the group was deleted from the stream, so the snapshot must free it
+	info            GroupInfo
+	consumers       []frozenConsumer
+	consumerIndex   map[arena.Ref]int // index in consumers, by ref
 
 	sentInfo  bool     // StreamGroup has been called
 	next      StreamID // the scan has passed all lower IDs
@@ -97,8 +98,9 @@ func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
 	s := &frozenStream{frozenBlocks: newFrozenBlocks(a, &b.packs, packBlock), info: b.StreamInfo}
 	b.groups.Walk(a, func(it tree.Item) bool {
 		g := newFrozenGroup(a, it.Ref)
-		// XSETID may have lowered entries-added, and Redis rejects files in which entries-read is greater
-		g.info.Read = min(g.info.Read, int64(b.Added))
+		// Redis rejects files in which a group's entries-read exceeds the stream's entries-added. That can happen after
+		// XSETID has lowered entries-added.
+		g.info.EntriesRead = min(g.info.EntriesRead, int64(b.Added))
 		s.groups = append(s.groups, g)
 		return true
 	})
@@ -164,7 +166,7 @@ func (s Stream) preservePack(r arena.Ref) {
 // dropPack frees block r, which has been removed from the tree, or passes it to a snapshot that has not read it yet.
 func (s Stream) dropPack(r arena.Ref) {
 	if s.e.Frozen() {
-		if f := s.frozenOf(); f != nil && f.take(r) {
+		if f := s.frozenOf(); f != nil && f.takeOwnership(r) {
 			return
 		}
 	}
@@ -175,7 +177,7 @@ func (s Stream) dropPack(r arena.Ref) {
 func (s Stream) frozenGroup(r arena.Ref) *frozenGroup {
 	if f := s.frozenOf(); f != nil {
 		for _, g := range f.groups {
-			if g.ref == r && !g.taken {
+			if g.ref == r && !g.ownedBySnapshot {
 				return g
 			}
 		}
@@ -190,7 +192,7 @@ func (s Stream) transferGroup(r arena.Ref) bool {
 	if g == nil {
 		return false
 	}
-	g.taken = true
+	g.ownedBySnapshot = true
 	return true
 }
 
@@ -236,38 +238,39 @@ func (s *frozenStream) readStream(f *Frozen, limit int, v StreamVisitor) (done b
 		if !g.read(f.a, limit, v) {
 			return false
 		}
-		if g.taken {
+		if g.ownedBySnapshot {
 			f.a.Free(g.ref)
 		}
 		s.groups = s.groups[1:]
 	}
 	if !s.ended {
-		s.preserveProducers(f.a, streamRootAt(f.a, f.value.Root))
+		s.preserveIdempotency(f.a, streamRootAt(f.a, f.value.Root))
 		s.ended = true
 		v.StreamIdempotency(*s.idempotency)
 	}
 	return true
 }
 
-// preserveProducers copies the idempotency state of the stream with the given root, unless it was already copied or
+// preserveIdempotency copies the idempotency state of the stream with the given root, unless it was already copied or
 // read.
-func (s *frozenStream) preserveProducers(a *arena.Arena, root *streamRoot) {
+func (s *frozenStream) preserveIdempotency(a *arena.Arena, root *streamRoot) {
 	if s.idempotency == nil && !s.ended {
 		i := idempotencyOf(a, root)
 		s.idempotency = &i
 	}
 }
 
-// preserveProducers must be called before the idempotency settings or records are modified.
-func (s Stream) preserveProducers() {
+// preserveIdempotency must be called before the idempotency settings or records are modified.
+func (s Stream) preserveIdempotency() {
 	if s.e.Frozen() {
 		if f := s.frozenOf(); f != nil {
-			f.preserveProducers(s.a, s.root())
+			f.preserveIdempotency(s.a, s.root())
 		}
 	}
 }
 
-// visitPack passes the pack in b, the used prefix of a block, to v. It returns the number of live entries.
+// visitPack passes one pack to v and returns its number of live entries. b holds the 16-byte master ID followed by the
+// listpack.
 func visitPack(b []byte, v StreamVisitor) int {
 	pack := listAt(b, masterSize)
 	v.StreamPack(StreamID{Ms: binary.NativeEndian.Uint64(b), Seq: binary.NativeEndian.Uint64(b[8:])}, pack)
@@ -275,8 +278,8 @@ func visitPack(b []byte, v StreamVisitor) int {
 	return int(live)
 }
 
-// read passes about limit items to v and reports whether the group is finished. If the snapshot owns the group, read
-// then frees everything except the group's own block.
+// read passes about limit items to v and reports whether the group is finished. If the group was deleted during the
+// snapshot, this method also frees its consumers and PEL. The caller frees the group's own block.
 func (g *frozenGroup) read(a *arena.Arena, limit int, v StreamVisitor) (done bool) {
 	if !g.sentInfo {
 		v.StreamGroup(g.info)
@@ -309,7 +312,7 @@ func (g *frozenGroup) read(a *arena.Arena, limit int, v StreamVisitor) (done boo
 		g.ended = true
 		v.StreamReleased(g.releasedInOrder())
 	}
-	return !g.taken || freeGroup(a, g.ref, limit+1)
+	return !g.ownedBySnapshot || freeGroup(a, g.ref, limit+1)
 }
 
 // readPending passes up to limit pending entries to v and returns the number processed.
@@ -358,7 +361,8 @@ func (g *frozenGroup) visitPending(p *pendingBlock, v StreamVisitor) {
 	c.owned = append(c.owned, d)
 }
 
-// releasedInOrder returns the entries that XNACK released from their consumers, in claim order.
+// releasedInOrder returns the entries that XNACK released from their consumers, in the order of their release. In a
+// released entry, deliveredMs holds a sequence number that records this order.
 func (g *frozenGroup) releasedInOrder() []Delivery {
 	slices.SortFunc(g.released, func(x, y pendingBlock) int { return cmp.Compare(x.deliveredMs, y.deliveredMs) })
 	all := make([]Delivery, len(g.released))
@@ -373,7 +377,7 @@ func (s *frozenStream) drop(f *Frozen, limit int) (done bool) {
 		return false
 	}
 	for len(s.groups) > 0 {
-		if g := s.groups[0]; g.taken {
+		if g := s.groups[0]; g.ownedBySnapshot {
 			if !freeGroup(f.a, g.ref, limit) {
 				return false
 			}

@@ -17,10 +17,10 @@ import (
 //	reversed hashes  0 |#############################|.........................| 2^32
 //	                      passed: free to change    pos        unread
 //
-// An unread element is copied before it is first modified or removed, and the copy is read before the scan continues.
-// The element's name is then added to the excluded set. The scan skips excluded names, and further writes to them need
-// no copy. The name of an element that is added ahead of the scan is excluded immediately. As a result, the reader sees
-// exactly the elements that existed at the freeze, once each.
+// An unread element is copied before it is first modified or removed, and its name is added to the excluded set. The
+// next read step delivers the copy. The scan skips excluded names, and further writes to them need no copy. A new
+// element that is added ahead of the scan is also excluded, but without a copy. As a result, the reader sees exactly
+// the elements that existed at the freeze, once each.
 type frozenTable struct {
 	ops       *elementOps
 	pos       uint64              // the scan has passed all lower reversed hashes
@@ -145,7 +145,7 @@ func (t *frozenTable) read(f *Frozen, limit int, v Visitor) (done bool) {
 // of bytes passed.
 func (t *frozenTable) readOne(f *Frozen, r arena.Ref, v Visitor) int {
 	name := t.ops.name(f.a, r)
-	if t.passed(hashField(name)) { // already read; the element was in a separate bucket before the table shrank
+	if t.passed(hashField(name)) { // already read; shrinking the table has merged a scanned bucket into this one
 		return 0
 	}
 	if _, ok := t.excluded[string(name)]; ok {

@@ -55,7 +55,7 @@ func (r *reader) StreamPack(master StreamID, pack []byte) {
 func (r *reader) StreamInfo(i StreamInfo, groups int) { r.note("%v %d", i, groups) }
 func (r *reader) StreamGroup(g GroupInfo) {
 	r.group = string(g.Name)
-	r.note("group %s %v %d %d", g.Name, g.Last, g.Read, g.Pending)
+	r.note("group %s %v %d %d", g.Name, g.Last, g.EntriesRead, g.Pending)
 }
 func (r *reader) StreamPending(p Delivery) { r.note("pending %s %v", r.group, p) }
 func (r *reader) StreamConsumers(n int)    { r.note("consumers %s %d", r.group, n) }

@@ -43,7 +43,8 @@ func (h Hash) pack() []byte {
 	return h.a.View(r, listpack.Bytes(h.a.View(r, listpack.EmptySize)))
 }
 
-// mutablePack returns the listpack for writing. The capacity of the result extends to the end of the block.
+// mutablePack returns the listpack for writing. If a zero-copy reply has pinned the block, the listpack is first copied
+// to a new block. The capacity of the result extends to the end of the block.
 func (h Hash) mutablePack() []byte {
 	if r := h.e.Root(); h.a.IsPinned(r) {
 		h.e.SetRoot(h.a.Unshare(r))
@@ -52,8 +53,9 @@ func (h Hash) mutablePack() []byte {
 	return b[:listpack.Bytes(b)]
 }
 
-// grow ensures that the listpack b has a block of at least size bytes. Adjacent size classes of the allocator differ by
-// about 12.5%, so a listpack that grows one field at a time is rarely copied and wastes little space.
+// grow ensures that the listpack b has a block of at least size bytes. The allocator rounds the size up to a size
+// class, and adjacent classes differ by about 12.5%. A listpack that grows one field at a time is therefore rarely
+// copied and wastes little space.
 func (h Hash) grow(b []byte, size int) []byte {
 	if size <= cap(b) {
 		return b
@@ -84,8 +86,8 @@ func (h Hash) Len() int {
 // HashField is a view of a field and its value. It is valid until the hash is modified.
 type HashField struct {
 	lp     []byte // the listpack, or nil for a hashtable
-	field  int    // positions of the field and the value in lp
-	val    int
+	field  int    // position of the field in lp
+	val    int    // position of the value in lp
 	pair   pair
 	expiry int64       // used only for a listpack
 	digits [2][20]byte // buffers for formatting a field and a value that lp stores as integers

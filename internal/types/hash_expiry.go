@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// This file implements hash field expiration; see expiry.go for the encodings. A triple is the field, value and expiry
-// of one field in a listpackex.
+// This file implements hash field expiration; see expiry.go for the encodings. A listpackex is a listpack that stores
+// each hash field as a triple of name, value and expiry, sorted by expiry.
 
 // keepExpiry is an expiry argument that leaves the field's current expiry unchanged.
 const keepExpiry = -1

@@ -25,10 +25,10 @@ type HashIterator struct {
 	HashField
 	h       Hash
 	triples bool // the listpack is a listpackex
-	next    int  // position in the listpack, or index in the batch
+	next    int  // for a listpack, the position of the next field; for a hashtable, its index in the batch
 	buckets int  // total number of buckets to load
 	bucket  int  // index of the next bucket to load
-	batch   int  // length of the current batch, which holds the fields of one bucket
+	batch   int  // length of the current batch; a batch is the refs of the fields in one bucket
 	refs    [bucketBufSize]arena.Ref
 	rest    []arena.Ref // the part of the batch that does not fit in refs
 }
@@ -65,7 +65,7 @@ func (h Hash) ScanPage(p *table.Page) (it HashIterator) {
 
 func (it *HashIterator) load(batch []arena.Ref) {
 	it.next, it.batch = 0, len(batch)
-	copy(it.refs[:], batch) // batch is a separate slice if the bucket did not fit in refs
+	copy(it.refs[:], batch) // usually a no-op, because batch aliases refs unless the bucket was too large for it
 	if len(batch) > bucketBufSize {
 		it.rest = append(it.rest[:0], batch[bucketBufSize:]...)
 	}
@@ -160,7 +160,7 @@ func (h Hash) sampleLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 		}
 		return
 	}
-	// Collect the live fields in one pass. For a hashtable, this happens only while it contains expired fields.
+	// Collect the unexpired fields in one pass. A hashtable pays this cost only while it contains expired fields.
 	live := make([]uint32, 0, h.LiveLen())
 	for it := h.Fields(); it.Next(); {
 		if it.lp != nil {

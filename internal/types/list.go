@@ -60,17 +60,18 @@ const (
 )
 
 // List is a handle to a list value. The root block is either a single listpack or a B+tree of listpacks. That choice is
-// internal to this package and independent of what OBJECT ENCODING reports. Only an empty list has an empty listpack.
+// internal to this package and independent of what OBJECT ENCODING reports. No listpack is empty, unless the whole list
+// is.
 type List struct {
 	a *arena.Arena
 	e entry.Entry
 }
 
-// listTree is the root block of a list that is stored as a tree of listpacks. It has two optimizations for push and
-// pop.
+// listTree is the root block of a list that is stored as a tree of listpacks. Each listpack's weight in the tree is its
+// element count. listTree has two optimizations for push and pop.
 //
-// First, it caches the refs of the first and last blocks, so that push and pop do not descend the tree to update
-// element counts. While a block is cached, its weight in the tree may be stale.
+// First, it caches the refs of the first and last blocks. Push and pop modify a cached block directly, without
+// descending the tree to update the weights. While a block is cached, its weight may therefore be stale.
 //
 // Second, while the first block is cached, its listpack may start at any offset, so that push and pop at the head do
 // not move the other elements:
@@ -79,11 +80,12 @@ type List struct {
 //
 // All other operations get the tree from syncedTree, which updates the weights and closes the gap.
 type listTree struct {
-	mark  uint32       // always treeMark, which distinguishes this block from a listpack (whose size field is here)
-	extra int32        // actual element count minus the tree's total weight
-	ends  [2]arena.Ref // cached first and last blocks; 0 if not cached
-	gap   uint32       // offset of the listpack in ends[Head]; 0 if that block is not cached
-	tree  tree.Tree    // listpack blocks, weighted by element count
+	// always treeMark; a listpack has its size at this offset, so this field tells the two kinds of root apart
+	mark       uint32
+	countDelta int32        // actual element count minus the tree's total weight
+	ends       [2]arena.Ref // cached first and last blocks; 0 if not cached
+	gap        uint32       // offset of the listpack in ends[Head]; 0 if that block is not cached
+	tree       tree.Tree    // listpack blocks, weighted by element count
 }
 
 const treeMark = 0 // smaller than the size of any listpack
@@ -130,7 +132,7 @@ func syncedTree(a *arena.Arena, root arena.Ref) *tree.Tree {
 			p.tree.SetWeight(a, &c, uint32(listpack.NumElements(listBlock(a, r))))
 		}
 	}
-	p.extra, p.ends = 0, [2]arena.Ref{}
+	p.countDelta, p.ends = 0, [2]arena.Ref{}
 	return &p.tree
 }
 
@@ -185,18 +187,18 @@ func (p *listTree) push(a *arena.Arena, end ListEnd, val []byte, f ListFill) boo
 		}
 		p.gap = uint32(listpack.PrependBefore(buf, int(p.gap), val))
 	}
-	p.extra++
+	p.countDelta++
 	return true
 }
 
-// drop removes the element at one end, unless it is the only element of its listpack. underused is true if the block is
-// now less than half full and should be trimmed.
+// drop removes the element at one end. If that would empty a listpack, it removes nothing and done is false. underused
+// is true if the block is now less than half full and should be trimmed.
 func (p *listTree) drop(a *arena.Arena, end ListEnd) (done, underused bool) {
 	b := p.pack(a, end)
 	if listpack.NumElements(b) == 1 {
 		return false, false
 	}
-	p.extra--
+	p.countDelta--
 	if end == Head {
 		rest := listpack.DropFirst(b)
 		p.gap += uint32(len(b) - len(rest))
@@ -229,7 +231,7 @@ func listAt(buf []byte, start int) []byte {
 // Len returns the number of elements.
 func (l List) Len() int {
 	if p := rootOf(l.a, l.e.Root()); p != nil {
-		return int(p.tree.Weight()) + int(p.extra)
+		return int(p.tree.Weight()) + int(p.countDelta)
 	}
 	return listpack.NumElements(listBlock(l.a, l.e.Root()))
 }
@@ -289,7 +291,7 @@ func (l List) updateCount(s *listCursor, b []byte) {
 }
 
 // grow ensures that b, the listpack at s, has a block of at least size bytes. To limit copying, the block grows by at
-// least an eighth, up to the limit f. A short single listpack gets only the size that it needs.
+// least an eighth, up to the limit f. To save memory, a list that consists of one short listpack gets no such slack.
 func (l List) grow(s *listCursor, b []byte, size int, f ListFill) []byte {
 	if size <= cap(b) {
 		return b
@@ -366,7 +368,7 @@ func (l List) convertToTree(s *listCursor) {
 // collapseTree replaces the tree by a single listpack if the tree is empty or holds one small listpack. It must be
 // called after elements are removed.
 func (l List) collapseTree() {
-	const small = 1 << 10 // up to this listpack size in bytes, the overhead of the tree is significant
+	const small = 1 << 10 // in bytes; for a listpack up to this size, the tree would add significant memory overhead
 	t := l.tree()
 	if t == nil || t.Len() > 1 {
 		return
@@ -404,7 +406,7 @@ func (l List) Push(end ListEnd, val []byte, f ListFill) {
 		l.add(&s, b, end, val, f)
 		return
 	}
-	l.trim(&s, b) // the listpack is full
+	l.trim(&s, b) // the listpack is full, so release its spare capacity
 	l.convertToTree(&s)
 	capacity := 0
 	switch {

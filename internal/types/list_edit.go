@@ -14,7 +14,8 @@ func (l List) Set(i int, val []byte, f ListFill) {
 	}
 	b := l.pack(&s)
 	pos := listpack.Seek(b, offset)
-	// Redis replaces in place even if the listpack exceeds the fill limit, so f affects only the block size.
+	// Like Redis, replace the element in place even if the listpack then exceeds the fill limit. f is used only to
+	// choose the block size.
 	if size := listpack.ReplaceSize(b, pos, val); size < minPlainSize || listpack.NumElements(b) == 1 {
 		b = l.grow(&s, b, size, f)
 		l.shrink(&s, listpack.Replace(b, pos, val))
@@ -36,8 +37,8 @@ func (l List) Insert(pivot, val []byte, side ListEnd, f ListFill) bool {
 	return true
 }
 
-// insert inserts val next to the element at pos in the listpack at s. It splits the list into the same listpacks as
-// Redis does, because DUMP exposes them.
+// insert inserts val next to the element at pos in the listpack at s. It must split and merge listpacks exactly as
+// Redis does, because the listpack boundaries are visible in the output of DUMP.
 func (l List) insert(s *listCursor, pos int, val []byte, side ListEnd, f ListFill) {
 	l.preserveBlock(s)
 	b := l.pack(s)
@@ -63,7 +64,7 @@ func (l List) insert(s *listCursor, pos int, val []byte, side ListEnd, f ListFil
 			return
 		}
 	}
-	l.trim(s, b) // an end block may have spare capacity
+	l.trim(s, b) // release any capacity that the block has reserved for pushes at an end of the list
 	l.insertBlock(s, l.newBlock(val, 0), side)
 }
 
@@ -126,7 +127,7 @@ func (l List) split(s *listCursor, pos int, val []byte, side ListEnd, f ListFill
 	}
 }
 
-// mergeAround merges the listpacks within two positions of item i, as far as f allows.
+// mergeAround merges adjacent listpacks among items i-2 to i+2 of t, where the result stays within the limit f.
 func (l List) mergeAround(t *tree.Tree, i int, f ListFill) {
 	if l.merge(t, i-2, f) {
 		i--
@@ -167,13 +168,14 @@ func (l List) Remove(end ListEnd, val []byte, count int) (removed int) {
 	for s := l.end(end); removed < count; {
 		b := l.pack(&s)
 		l.preserveIfContains(&s, b, val)
-		skip := 0 // number of matches to skip
+		skip := 0 // removeMatches works from the front, so skip the first matches to remove only the last ones
 		if end == Tail {
 			skip = max(0, countMatches(b, val)-(count-removed))
 		}
 		b, n := removeMatches(b, val, skip, count-removed)
 		removed += n
-		// If the listpack is deleted, s moves to the next listpack.
+		// If afterRemove deletes the listpack, it also moves s toward the tail, so a scan from the head must not step
+		// again.
 		deleted := n > 0 && l.afterRemove(&s, b)
 		if deleted && end == Head {
 			if s.t.AtEnd(l.a, &s.c) {

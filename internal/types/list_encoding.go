@@ -8,9 +8,9 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// Redis encodes short lists as "listpack" and other lists as "quicklist". This package stores both in the same way and
-// tracks the encoding only to report what Redis would. The encoding depends on the list's history, because Redis uses
-// different thresholds for growing and shrinking.
+// Redis encodes short lists as "listpack" (here entry.ShortList) and other lists as "quicklist". This package stores
+// both in the same way, and tracks the encoding only so that OBJECT ENCODING gives the same answer as in Redis. The
+// encoding cannot be derived from the list's size, because Redis uses different thresholds for growing and shrinking.
 
 // oneListpack is the fill limit for a short list. It keeps all elements in one listpack regardless of
 // list-max-listpack-size.

@@ -130,8 +130,8 @@ func (l List) Blocks(visit func(pack []byte)) {
 func (l List) Find(end ListEnd, val []byte, limit int, visit func(i int) bool) {
 	want, isInt := num.ParseInt(val)
 	equal := func(b []byte, pos int) bool {
-		str, n, stored := listpack.Get(b, pos)
-		if stored {
+		str, n, storedAsInt := listpack.Get(b, pos)
+		if storedAsInt {
 			return isInt && n == want
 		}
 		return string(str) == string(val)

@@ -60,8 +60,8 @@ func isSingleBlockObject(t entry.Type) bool { return objects[t] != nil && object
 // such a type to Visitor.Text in chunks.
 func IsFlat(t entry.Type) bool { return t == entry.String || isSingleBlockObject(t) }
 
-// VisitFlat passes a value of a type for which IsFlat is true to v. The caller has reassembled the value from its
-// chunks.
+// VisitFlat passes a whole value of type t to v. IsFlat(t) must be true. If a snapshot delivered the value in chunks,
+// the caller must first join them.
 func VisitFlat(t entry.Type, value []byte, v Visitor) {
 	if t == entry.String {
 		v.Text(value)

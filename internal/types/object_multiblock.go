@@ -7,7 +7,8 @@ import (
 )
 
 // multiBlockOps holds the operations for objects (module types, such as vector sets) that consist of several blocks.
-// Entry t forwards to the object.MultiBlock of type t, and is used only if the type has one.
+// multiBlockOps[t] forwards to the object.MultiBlock implementation of type t. It is unused for types that have no such
+// implementation.
 var multiBlockOps = func() (rows [entry.NumTypes]typeOps) {
 	for t, typ := range objects {
 		if typ != nil {

@@ -13,12 +13,12 @@ import (
 //
 //	[field length: 1 or 5 bytes][value length: 1 or 5 bytes][field][value]
 //
-// A length below 0xFE takes one byte. Longer lengths are 0xFF followed by four bytes. An expiring field or set member
-// starts with 0xFE, a 4-byte length and an 8-byte expiry in Unix ms.
+// A length below 0xFE takes one byte. Longer lengths are 0xFF followed by four bytes. In a field or set member that
+// expires, the first length is replaced by 0xFE, a 4-byte length and an 8-byte expiry in Unix ms.
 type pair struct{ p unsafe.Pointer }
 
 const (
-	expiryMarker = 0xFE // marks an expiring element; smaller lengths take one byte
+	expiryMarker = 0xFE // first byte of an expiring element; one-byte lengths are below this value
 	longLength   = 0xFF
 
 	expiryHeaderSize = 1 + 4 + 8 // size of the marker, the length and the expiry

@@ -10,9 +10,10 @@ import (
 // maxRelocateBlocks is the size limit for Relocate, which skips values that have more blocks.
 const maxRelocateBlocks = 1024
 
-// Relocate defragments e's value. It moves the value's out-of-line blocks if any of them might be in memory that the
-// arena is evacuating, and returns the approximate number of bytes moved. A multi-block value is moved as a whole, and
-// very large values are skipped. It must not be called while a snapshot is running.
+// Relocate defragments e's value. The arena defragments by evacuating sparsely used memory, that is, by having all
+// blocks moved out of it. If any of the value's blocks might be in such memory, Relocate copies the whole value to new
+// blocks. It returns the approximate number of bytes moved. Very large values are skipped. Relocate must not be called
+// while a snapshot is running.
 func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
 	if e.Type() == entry.String && !e.OutOfLine() {
 		return 0
@@ -29,8 +30,8 @@ func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
 	return bytes
 }
 
-// canStay reports whether the value is known to have no element in memory that is being evacuated. Among multi-block
-// values, it inspects only hashes, sets and sorted sets, and returns false for all other types.
+// canStay reports whether the value is known to have no element in memory that is being evacuated. It can inspect
+// single-block values, hashes, sets and sorted sets. For other multi-block values it returns false.
 func canStay(a *arena.Arena, d Detached) bool {
 	switch {
 	case a.ShouldMove(d.Root):

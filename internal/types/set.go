@@ -85,7 +85,7 @@ func (s Set) shrink(b []byte)                { HashOf(s.a, s.e).shrink(b) }
 
 func findPacked(lp, member []byte) (pos int) { return listpack.Find(lp, listpack.First(lp), member, 0) }
 
-// Len returns the number of members, excluding hidden expired members.
+// Len returns the number of members, excluding expired members that AsOf has hidden.
 func (s Set) Len() int {
 	switch s.e.Encoding() {
 	case entry.IntSet:
@@ -153,7 +153,7 @@ func (s Set) addInt(n int64, l SetLimits) bool {
 	if found {
 		return false
 	}
-	// Adjacent size classes of the allocator differ by about 12.5%, so a growing intset is rarely copied.
+	// Realloc rounds up to a size class, which leaves up to about 12.5% spare, so a growing intset is rarely copied.
 	if size := intset.InsertSize(b, n); size > cap(b) {
 		r := s.a.Realloc(s.e.Root(), len(b), size)
 		s.e.SetRoot(r)

@@ -19,31 +19,32 @@ const (
 	maxCachedMembers = 4096
 )
 
-// SetFilter iterates over the intersection or difference of sets: the members of one set that are in all of the other
-// sets, or in none of them. No set may be modified during the iteration. The filter is designed to stay on the caller's
-// stack:
+// SetFilter iterates over the intersection or difference of sets. It walks one source set and yields the members that
+// are in all of the other sets (intersection) or in none of them (difference). No set may be modified during the
+// iteration. The filter is designed to stay on the caller's stack:
 //
 //	for f := Intersection(sets); f.Next(); {
 //		... f.Bytes() ...
 //	}
 //
-// A lookup in a large set causes two cache misses. To overlap the misses, the filter works in batches: it hashes all
-// members, prefetches their buckets, prefetches the entries, and then compares.
+// A lookup in a large set causes two cache misses, one for the bucket and one for the entry. To overlap the misses, the
+// filter works in batches: it hashes all members of a batch, prefetches their buckets, prefetches the entries, and then
+// compares.
 type SetFilter struct {
-	source    SetIterator
-	others    int             // number of other sets
-	inline    [inlineSets]Set // up to inlineSets of the other sets
-	overflow  []Set           // the remaining other sets
-	intersect bool            // true for intersection, false for difference
-	hashed    bool            // at least one other set is a hashtable
-	n         int             // number of members in batch
-	next      int             // index of the next member of batch to return
-	batch     [filterBatchSize]candidate
+	source      SetIterator
+	numOthers   int             // number of other sets
+	inline      [inlineSets]Set // up to inlineSets of the other sets
+	overflow    []Set           // the remaining other sets
+	intersect   bool            // true for intersection, false for difference
+	needsHashes bool            // at least one other set is a hashtable, so the members' hashes must be computed
+	n           int             // number of members in batch
+	next        int             // index of the next member of batch to return
+	batch       [filterBatchSize]candidate
 }
 
 type candidate struct {
 	SetMember
-	sum uint64 // hash of the member; set only if SetFilter.hashed is true
+	sum uint64 // hash of the member; set only if SetFilter.needsHashes is true
 }
 
 // Intersection returns an iterator over the members that are in all sets. sets must not be empty and is sorted by size
@@ -63,11 +64,11 @@ func (s Set) Difference(others []Set) (f SetFilter) {
 // init initializes f. It copies the slice of other sets, because retaining the caller's slice would make it escape to
 // the heap.
 func (f *SetFilter) init(s Set, others []Set, intersect bool) {
-	f.source, f.others, f.intersect = s.Members(), len(others), intersect
+	f.source, f.numOthers, f.intersect = s.Members(), len(others), intersect
 	if n := copy(f.inline[:], others); n < len(others) {
 		f.overflow = slices.Clone(others[n:])
 	}
-	f.hashed = slices.ContainsFunc(others, Set.IsHashtable)
+	f.needsHashes = slices.ContainsFunc(others, Set.IsHashtable)
 }
 
 func (f *SetFilter) other(i int) Set {
@@ -86,7 +87,7 @@ func (f *SetFilter) Next() bool {
 		if !f.load() {
 			return false
 		}
-		for i := 0; i < f.others && f.n > 0; i++ {
+		for i := 0; i < f.numOthers && f.n > 0; i++ {
 			f.filterBatch(f.other(i))
 		}
 	}
@@ -100,7 +101,7 @@ func (f *SetFilter) load() bool {
 	for f.n < filterBatchSize && f.source.Next() {
 		c := &f.batch[f.n]
 		c.view, c.n, c.size = f.source.view, f.source.n, 0
-		if f.hashed {
+		if f.needsHashes {
 			c.sum = hashMember(c.Bytes())
 		}
 		f.n++

@@ -59,10 +59,10 @@ type SetIterator struct {
 	s       Set
 	ints    []byte // the intset, or nil
 	pack    []byte // the listpack, or nil
-	next    int    // index in the intset or in the batch, or position in the listpack
+	next    int    // the next member: its index in the intset or in the batch, or its position in the listpack
 	buckets int    // total number of buckets to load
 	bucket  int    // index of the next bucket to load
-	batch   int    // length of the current batch, which holds the members of one bucket
+	batch   int    // length of the current batch; a batch is the refs of the members in one hashtable bucket
 	refs    [bucketBufSize]arena.Ref
 	rest    []arena.Ref // the part of the batch that does not fit in refs
 }
@@ -107,7 +107,7 @@ func (s Set) Each(visit func(member []byte)) {
 // prefetches the whole batch to overlap the cache misses.
 func (it *SetIterator) load(batch []arena.Ref) {
 	it.next, it.batch = 0, len(batch)
-	copy(it.refs[:], batch) // batch is a separate slice if the bucket did not fit in refs
+	copy(it.refs[:], batch) // usually a no-op, because batch aliases refs unless the bucket was too large for it
 	if len(batch) > bucketBufSize {
 		it.rest = append(it.rest[:0], batch[bucketBufSize:]...)
 	}
@@ -218,7 +218,8 @@ func (s Set) SampleWithReplacement(rng *rand.Rand, n int, visit func(member []by
 // is not random.
 func (s Set) Sample(rng *rand.Rand, n int, visit func(member []byte)) {
 	remaining := s.Len()
-	if n <= remaining/4 && s.e.Encoding() != entry.Listpack { // each draw from a listpack would take linear time
+	// sampleFew is too slow for a listpack, where each random access takes linear time
+	if n <= remaining/4 && s.e.Encoding() != entry.Listpack {
 		s.sampleFew(rng, n, visit)
 		return
 	}

@@ -12,7 +12,8 @@ import (
 // StreamID is the ID of a stream entry.
 type StreamID = streampack.ID
 
-// StreamLimits holds the size limits of one pack, the listpack that Redis calls a stream node. 0 means no limit.
+// StreamLimits holds the size limits of one pack. A pack is a listpack of consecutive entries, which Redis calls a
+// stream node. Its master ID is the ID of the first entry that was added to it. A limit of 0 means no limit.
 type StreamLimits struct {
 	Bytes   int   // stream-node-max-bytes
 	Entries int64 // stream-node-max-entries
@@ -185,8 +186,9 @@ func (s Stream) resize(c *tree.Cursor, b []byte, size int) []byte {
 	return packAt(s.a, r)
 }
 
-// reserveForDelete returns the pack at c, first moving it to a larger block if necessary. Deleting entries can make a
-// pack grow slightly.
+// reserveForDelete returns the pack at c, first moving it to a larger block if necessary. Deleted entries are only
+// flagged, and the pack's counter of deleted entries may need a longer encoding, so a deletion can make the pack grow
+// slightly.
 func (s Stream) reserveForDelete(c *tree.Cursor) []byte {
 	b := packAt(s.a, s.root().packs.Ref(s.a, c))
 	if len(b)+streampack.MaxDeleteGrowth > cap(b) {

@@ -8,11 +8,13 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// The claim queue of a consumer group orders its pending entries for claiming. Entries that XNACK has released come
-// first, in the order of their release. The other entries follow, ordered by delivery time and then by ID. The queue is
-// a B+tree over the same blocks as the pending entries lists. It is built when XREADGROUP CLAIM first needs it.
+// The claim queue of a consumer group holds its pending entries in the order in which XREADGROUP CLAIM claims them.
+// Entries that XNACK has released come first, in the order of their release. The other entries follow, ordered by
+// delivery time and then by ID. The queue is a B+tree over the same blocks as the pending entries lists. It is built
+// when XREADGROUP CLAIM first needs it.
 
-// queueHint returns the primary sort key of block r in the claim queue. The ID breaks ties.
+// queueHint returns the primary sort key of the pending entry in block r; the entry's ID breaks ties. A released entry
+// has no consumer, and its deliveredMs holds its release sequence number.
 func queueHint(a *arena.Arena, r arena.Ref) uint64 {
 	const delivered = 1 << 63
 	p := pendingAt(a, r)
@@ -52,7 +54,8 @@ func (g Group) dequeue(r arena.Ref) {
 	}
 }
 
-// ClaimQueue returns an iterator over the pending entries in claim order. It builds the queue on first use.
+// ClaimQueue returns an iterator over the pending entries in the order of the claim queue. It builds the queue on first
+// use.
 func (g Group) ClaimQueue() PendingIterator {
 	b, a := g.block(), g.s.a
 	if !b.hasQueue {

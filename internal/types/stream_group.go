@@ -14,9 +14,10 @@ import (
 // lists (PELs): the group's and the consumer's.
 
 type groupBlock struct {
-	pending     tree.Tree // the group's PEL, ordered by ID
-	consumers   tree.Tree // ordered by name
-	queue       tree.Tree // pending entries in claim order; valid only if hasQueue is true
+	pending   tree.Tree // the group's PEL, ordered by ID
+	consumers tree.Tree // ordered by name
+	// pending entries in the order in which XREADGROUP CLAIM claims them; valid only if hasQueue is true
+	queue       tree.Tree
 	lastID      StreamID
 	entriesRead int64
 	releaseSeq  int64 // sequence number of the entry that XNACK released most recently
@@ -34,7 +35,7 @@ type pendingBlock struct {
 	id          StreamID
 	deliveredMs int64 // time of the last delivery; for a released entry, the release sequence number
 	count       uint64
-	consumer    arena.Ref // 0 if the entry was released (XNACK)
+	consumer    arena.Ref // 0 if the entry was released, that is, detached from its consumer by XNACK
 }
 
 const (
@@ -163,8 +164,8 @@ func (g Group) Name() []byte { return nameAt(g.s.a, g.r, groupNameAt) }
 // Last returns the group's last delivered ID.
 func (g Group) Last() StreamID { return g.block().lastID }
 
-// EntriesRead returns the number of entries ever added to the stream up to the last delivered ID, or -1 if the number
-// is unknown.
+// EntriesRead returns the group's entries-read counter, or -1 if it is unknown. The counter is the number of entries
+// ever added to the stream, up to and including the group's last delivered ID.
 func (g Group) EntriesRead() int64 { return g.block().entriesRead }
 
 // SetLast sets the last delivered ID and the entries-read counter.

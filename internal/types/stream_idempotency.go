@@ -84,7 +84,7 @@ func (s Stream) IdempotencySettings() IdempotencySettings {
 
 // SetIdempotency changes the settings and discards all IID records.
 func (s Stream) SetIdempotency(i IdempotencySettings) {
-	s.preserveProducers()
+	s.preserveIdempotency()
 	root := s.root()
 	root.iidSeconds, root.maxIIDs = uint32(i.Seconds), uint32(i.Entries)
 	if root.producers != 0 {
@@ -129,7 +129,7 @@ func (s Stream) findRecord(producer, iid []byte) (p, r arena.Ref) {
 
 // CountDuplicate increments the counter of entries that were rejected because LookupIID found them.
 func (s Stream) CountDuplicate() {
-	s.preserveProducers()
+	s.preserveIdempotency()
 	s.producers().duplicates++
 }
 
@@ -147,7 +147,7 @@ func (s Stream) producers() *producersBlock {
 // RecordIID records that the producer added the entry with the given ID and iid. It also evicts records that exceed the
 // limits at nowMs, a Unix time in milliseconds.
 func (s Stream) RecordIID(producer, iid []byte, id StreamID, nowMs int64) {
-	s.preserveProducers()
+	s.preserveIdempotency()
 	state := s.producers()
 	state.added++
 	s.putRecord(state, producer, iid, id)
@@ -225,7 +225,8 @@ func (s Stream) IdempotencyCounts(nowMs int64) (producers, records int, added, d
 	state := producersAt(s.a, s.root().producers)
 	state.producers.Walk(s.a, func(it tree.Item) bool {
 		p, n := producerAt(s.a, it.Ref), 0
-		p.byAge.Walk(s.a, func(it tree.Item) bool { // usually stops at the first record
+		// count the expired records; they come first, and usually there are none
+		p.byAge.Walk(s.a, func(it tree.Item) bool {
 			if !s.recordExpired(recordAt(s.a, it.Ref).id, nowMs) {
 				return false
 			}

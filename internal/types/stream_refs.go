@@ -6,9 +6,9 @@ import (
 )
 
 // A consumer group refers to an entry while the entry is in the group's pending entries list (PEL). XDELEX, XACKDEL and
-// trimming have options to check or remove these references. There is no reverse index, because every delivery and
-// acknowledgment would have to maintain it. Instead, each group's PEL is searched, which takes under a microsecond even
-// with a million pending entries.
+// trimming have options to check or remove these references. There is no index from entries to groups, because every
+// delivery and acknowledgment would have to maintain it. Instead, each group's PEL is searched, which takes under a
+// microsecond even with a million pending entries.
 
 // RefPolicy specifies how deleting an entry treats the consumer groups that refer to it.
 type RefPolicy uint8

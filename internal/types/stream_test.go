@@ -243,7 +243,7 @@ func (b *streamBuilder) StreamInfo(i StreamInfo, _ int) {
 		b.t.Fatalf("Finish rejected %+v", i)
 	}
 }
-func (b *streamBuilder) StreamGroup(g GroupInfo)  { b.to.AddGroup(g.Name, g.Last, g.Read) }
+func (b *streamBuilder) StreamGroup(g GroupInfo)  { b.to.AddGroup(g.Name, g.Last, g.EntriesRead) }
 func (b *streamBuilder) StreamPending(p Delivery) { b.to.AddPending(p) }
 func (b *streamBuilder) StreamConsumers(int)      {}
 func (b *streamBuilder) StreamConsumer(c ConsumerInfo) {

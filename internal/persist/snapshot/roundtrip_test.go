@@ -226,7 +226,7 @@ func drawStream(t *rapid.T, w *writer, db int, name string, expire int64, elemen
 	}
 	v.StreamInfo(info, len(groups))
 	for i, g := range groups {
-		v.StreamGroup(types.GroupInfo{Name: []byte(g), Last: masters[1], Read: int64(i - 1), Pending: len(all)})
+		v.StreamGroup(types.GroupInfo{Name: []byte(g), Last: masters[1], EntriesRead: int64(i - 1), Pending: len(all)})
 		for _, d := range all {
 			v.StreamPending(d)
 		}

@@ -30,7 +30,7 @@ func (v valueWriter) lenID(id types.StreamID) {
 func (v valueWriter) StreamGroup(g types.GroupInfo) {
 	v.w.String(g.Name)
 	v.lenID(g.Last)
-	v.w.Len(uint64(g.Read))
+	v.w.Len(uint64(g.EntriesRead))
 	v.w.Len(uint64(g.Pending))
 }
 
@@ -108,7 +108,7 @@ func (v valueCommands) StreamInfo(i types.StreamInfo, _ int) {
 
 // StreamGroup creates a consumer group.
 func (v valueCommands) StreamGroup(g types.GroupInfo) {
-	v.Group(rdb.StreamGroup{Name: g.Name, Last: g.Last, Read: uint64(g.Read)}, false)
+	v.Group(rdb.StreamGroup{Name: g.Name, Last: g.Last, Read: uint64(g.EntriesRead)}, false)
 }
 
 // StreamPending does nothing, because each pending entry is visited again by StreamOwned or StreamReleased.

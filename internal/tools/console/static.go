@@ -17,11 +17,12 @@ import (
 //go:embed page
 var page embed.FS
 
-// staticFiles serves the embedded page.
+// staticFiles serves the console's web page from the embedded files.
 //
 // The style sheets are inlined in index.html, so the first paint needs only one request. The JavaScript files are
 // served unchanged as ES modules. index.html preloads all of them, which saves one round trip per level of imports. The
-// modules' URLs contain a hash of their combined content, so browsers can cache them without revalidation.
+// modules' URLs contain a hash of their combined content. Any change thus produces new URLs, so browsers can cache the
+// modules without revalidation.
 type staticFiles struct {
 	byPath map[string]staticFile
 	policy string // Content-Security-Policy: allows only these files and requests to the same origin
@@ -74,7 +75,8 @@ func newStaticFiles() *staticFiles {
 	}
 
 	var styles []byte
-	for _, name := range listPage(".css") { // style.css sorts before views/, so views can override it
+	// style.css sorts before the style sheets in views/, so their rules override its rules
+	for _, name := range listPage(".css") {
 		styles = append(styles, readPage(name)...)
 	}
 	index := strings.NewReplacer(

@@ -72,7 +72,7 @@ func parseTargets(texts []string) (all []*target, err error) {
 	if len(texts) == 0 {
 		texts = []string{"127.0.0.1"}
 	}
-	taken := map[string]bool{}
+	usedNames := map[string]bool{}
 	for _, text := range texts {
 		t, err := parseTarget(text)
 		if err != nil {
@@ -83,11 +83,11 @@ func parseTargets(texts []string) (all []*target, err error) {
 			switch {
 			case !targetName.MatchString(t.Name):
 				return nil, fmt.Errorf("%q cannot be used in a URL path; set a simpler name with ?name=", t.Name)
-			case taken[t.Name]:
+			case usedNames[t.Name]:
 				return nil, fmt.Errorf("two servers are named %s; set distinct names with ?name=", t.Name)
 			}
 		}
-		taken[t.Name] = true
+		usedNames[t.Name] = true
 		all = append(all, t)
 	}
 	return all, nil
@@ -109,8 +109,8 @@ func readTargets(name string) (texts []string, err error) {
 	return texts, lines.Err()
 }
 
-// servers lists the servers without their addresses. It needs no session, because users choose a server before they log
-// in.
+// servers responds with the list of servers, omitting their addresses. The request needs no session, because users
+// choose a server before they log in.
 func (a *api) servers(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, a.targets)
 }

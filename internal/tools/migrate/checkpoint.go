@@ -15,17 +15,20 @@ import (
 //
 //	redis-migrate:<source>              global checkpoint; all changes up to its offset are applied
 //	redis-migrate:<source>{tag}         per-slot checkpoint in a cluster; may be ahead of the global one
-//	redis-migrate:<source>:again{tag}   set of dirty keys, which must be copied again at the end
+//	redis-migrate:<source>:again{tag}   set of dirty keys
 //
-// A per-slot checkpoint has the format "<copy token> <offset> <seq>". If the migration is limited to some databases or
-// keys, a hash of that selection (Scope.suffix) follows <source>.
+// {tag} is a hash tag that places the key in the slot that it describes. A key is dirty if a change to it could not be
+// replayed, so that it must be copied again at the end.
+//
+// A per-slot checkpoint consists of the fields Copy, Offset and Seq, separated by spaces. If the migration is limited
+// to some databases or keys, a hash of that selection (Scope.suffix) follows <source>.
 type checkpoint struct {
 	// random token of the process that writes the checkpoint; replaced when another process takes over
 	Owner       string
 	Copy        string // random token of the initial copy; per-slot checkpoints with another token are stale
 	ID          string // the source's replication ID
 	Offset      int64  // replication offset
-	DB          int    // the database that the stream has selected at Offset
+	DB          int    // the database that the replication stream has selected at Offset
 	Copied      bool   // the snapshot has been copied completely
 	TTLExtended bool   // TTLs in the target are extended until the cutover; see ttlExtension
 	Empty       bool   // the target was empty when the copy began
@@ -65,8 +68,8 @@ type stateKeys string
 const stateKeyPrefix = "redis-migrate:"
 
 // stateKeysFor returns the state key prefix for a source. The prefix depends on the scope, so that other processes can
-// migrate other databases or keys concurrently. Spaces are replaced because the prefix also serves as the connection
-// name, and braces because they would form a hash tag.
+// migrate other databases or keys concurrently. The prefix also serves as a connection name, which must not contain
+// spaces, so spaces are replaced. Braces are replaced because they would form a hash tag.
 func stateKeysFor(s shard, scope Scope) stateKeys {
 	return stateKeys(stateKeyPrefix + strings.Map(func(r rune) rune {
 		if r <= ' ' || r > '~' || r == '{' || r == '}' || r == '/' {
@@ -80,7 +83,7 @@ func (n stateKeys) checkpoint() string { return string(n) }
 
 func (n stateKeys) slot(slot int) string { return string(n) + "{" + crc.SlotTag(slot) + "}" }
 
-// chunkMarker returns the key that records the last applied chunk of a large value.
+// chunkMarker returns the key that records which chunk was applied last while a large value is written in chunks.
 func (n stateKeys) chunkMarker(slot int, cluster bool) string {
 	if !cluster {
 		return string(n) + ":part"

@@ -16,8 +16,9 @@ import (
 // client routes commands to a standalone server or to the masters of a cluster. It retries after transient errors, lost
 // connections and failovers. It is not safe for concurrent use.
 type client struct {
-	endpoint     *Endpoint
-	name         string        // CLIENT SETNAME of the connections, so that a later run can kill them; "" for none
+	endpoint *Endpoint
+	// name of the connections (CLIENT SETNAME), by which a later run finds and kills them; "" for none
+	name         string
 	retryTimeout time.Duration // how long to retry without progress
 	logf         func(format string, args ...any)
 
@@ -30,7 +31,7 @@ type client struct {
 	slots        []string          // the address of each slot's master; nil outside a cluster
 	host         string            // the server's address outside a cluster
 	capabilities                   // the features that all servers support
-	runIDs       map[string]string // the run_id of each server
+	runIDs       map[string]string // the run_id of each server, by address; it changes when the server restarts
 }
 
 // retryAfter is the delay between attempts.
@@ -173,7 +174,7 @@ func (c *client) initConn(host string, cn *conn) error {
 		return fmt.Errorf("%w: %s", errRestarted, host)
 	}
 	c.runIDs[host] = info["run_id"]
-	// The version number does not show whether set members can expire.
+	// Probe for the command, because the version number does not show whether set members can expire.
 	known, err := cn.call("COMMAND", "INFO", "SPEXPIREAT")
 	if rejection := (replyError)(""); err != nil && !errors.As(err, &rejection) {
 		return err
@@ -188,8 +189,9 @@ func (c *client) initConn(host string, cn *conn) error {
 }
 
 // takeOverName kills the connections whose client name is the given name, optionally followed by "/" and a suffix. It
-// then assigns the name to c. This fences off earlier runs: otherwise, the server could still execute commands from a
-// broken connection or a killed process after the checkpoint has been read.
+// then assigns the name to c. This fences off earlier runs of the tool. Otherwise, the server could still execute
+// commands left in an old connection after this run has read the checkpoint, and this run would apply those changes a
+// second time.
 func (c *conn) takeOverName(name string) error {
 	v, err := c.call("CLIENT", "LIST")
 	if err != nil {
@@ -218,7 +220,7 @@ func (c *client) dropConn(host string) {
 }
 
 // do runs requests in database db, retrying as needed. It returns when all have run, or on an error that retrying does
-// not fix. An error reply that affects only one request is stored in that request instead.
+// not fix. An error reply that affects only one request is not returned, but stored in that request's replies.
 func (c *client) do(db int, reqs ...*request) error {
 	progress, logged := time.Now(), false
 	for {
@@ -265,7 +267,7 @@ func (e replyError) isTransient() bool {
 		"NOREPLICAS")
 }
 
-// isFatal reports whether all commands will fail until an operator removes the cause.
+// isFatal reports whether the error will recur for every command until an operator removes the cause.
 func (e replyError) isFatal() bool { return e.is("READONLY", "NOAUTH", "NOPERM", "WRONGPASS") }
 
 // try makes one attempt to run the requests. It returns those that must be retried, and the cause.

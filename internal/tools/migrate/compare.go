@@ -12,13 +12,15 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// Keys that differ are compared again several times, because a client may be writing to them.
+// A key that differs between source and target is compared again several times, because the difference may be a recent
+// write that has not reached the target yet.
 const (
 	compareRetries = 5
 	compareWait    = 200 * time.Millisecond
 )
 
-// compare reads all keys, or a random sample, from both sides and reports those that differ in type, value or TTL.
+// compare reads all keys, or a random sample, from the source and the target, and reports those that differ in type,
+// value or TTL.
 func (m *migration) compare() error {
 	if m.source == nil {
 		m.report.logf("cannot compare a file source; check it with redis-check-rdb or redis-check-aof")
@@ -40,7 +42,7 @@ func (m *migration) compare() error {
 				return !m.Scope.includes([]byte(key)) || rand.Float64() >= m.Verify
 			})
 			done += int64(len(keys))
-			m.report.showProgress("comparing", "keys", done, int64(float64(m.keys)*m.Verify))
+			m.report.showProgress("comparing", "keys", done, int64(float64(m.sourceKeys)*m.Verify))
 			return m.compareKeys(to, db, keys)
 		}))
 	}
@@ -99,7 +101,7 @@ func (m *migration) differences(to *client, db int, keys []string) (map[string]s
 	differ := map[string]string{}
 	for i, key := range keys {
 		ttl, dstTTL := src[2*i].replies[0].Int, dst[2*i].replies[0].Int
-		// the target's TTL still includes ttlExtension
+		// While a migration is running, the target's TTLs include ttlExtension, which does not count as a difference.
 		if unextended := dstTTL - ttlExtension.Milliseconds(); abs(ttl-unextended) <= toleranceMs {
 			dstTTL = unextended
 		}

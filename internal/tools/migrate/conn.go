@@ -11,7 +11,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// ioTimeout limits each read and write. Masters ping their replicas more often than this.
+// ioTimeout limits each read and write. Masters ping their replicas more often than this, so an idle replication
+// connection does not time out.
 const ioTimeout = time.Minute
 
 // conn is a connection to a server. Requests are buffered until flush. It is not safe for concurrent use.

@@ -17,7 +17,8 @@ import (
 //	rdb.Reader ──Record──> keyBatch of 1000 keys ──> worker: commands ──> target
 //	          └──value too large to buffer─────────────── chunks ──────────^
 type copier struct {
-	clients    []*client // clients[0] sends large values directly; the others belong to the workers
+	// clients[0] is used by the reading goroutine, as for large values; each worker uses one of the others
+	clients    []*client
 	state      stateKeys
 	scope      *Scope
 	report     *report
@@ -52,7 +53,7 @@ func (c *copier) start() {
 		c.workers.Go(func() {
 			w := &writer{capabilities: to.capabilities}
 			for p := range c.batches {
-				if c.firstError() == nil { // after a failure, keep draining so that the sender does not block
+				if c.firstError() == nil { // after a failure, keep draining the channel so that dispatch does not block
 					c.fail(c.write(to, w, p))
 				}
 				p.keys.Reset()
@@ -166,10 +167,10 @@ func (c *copier) encode(to *client, w *writer, r *rdb.Record, req *request) bool
 func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string) error {
 	r := p.keys.Record(i)
 	if strings.Contains(reason, "DUMP payload version") || strings.Contains(reason, "Bad data format") {
-		w.noRestore = true
+		w.avoidRestore = true
 		req := &request{}
 		ok := c.encode(to, w, r, req)
-		w.noRestore = false
+		w.avoidRestore = false
 		if !ok {
 			return nil
 		}
@@ -185,16 +186,17 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 	return nil
 }
 
-// copyLarge writes a large value in chunks. Each chunk is applied exactly once, because repeating a command such as
-// RPUSH would duplicate elements.
+// copyLarge writes a large value in chunks. Each chunk must be applied exactly once, because repeating a command such
+// as RPUSH would duplicate elements. A chunk is therefore a transaction that also sets a marker key, which shows after
+// a lost connection whether the chunk was applied.
 func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	to := c.clients[0]
 	w := &writer{capabilities: to.capabilities}
 	slot := to.slot(r.Name)
-	part := c.state.chunkMarker(slot, to.isCluster())
+	markerKey := c.state.chunkMarker(slot, to.isCluster())
 	name, rejection := string(r.Name), ""
 	err := w.writeStreamed(r, readValue, func() error {
-		req := &request{slot: slot, n: w.script.N + 3, marker: &marker{part, newToken()}}
+		req := &request{slot: slot, n: w.script.N + 3, marker: &marker{markerKey, newToken()}}
 		req.text = append(resp.AppendCommand(nil, "MULTI"), w.script.Buf...)
 		req.text = resp.AppendCommand(req.text, "SET", req.marker.key, req.marker.value)
 		req.text = resp.AppendCommand(req.text, "EXEC")
@@ -219,7 +221,7 @@ func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) er
 	if err != nil {
 		return err
 	}
-	return to.remove(db, []string{part})
+	return to.remove(db, []string{markerKey})
 }
 
 // errCommandAmongKeys rejects an RDB file that contains commands. A Valkey 9.2 replica receives such a file from a

@@ -23,7 +23,7 @@ func (m *migration) monitor(done <-chan struct{}) {
 		case <-tick.C:
 		}
 		if !m.allCopied() {
-			m.report.showProgress("copying", "keys", m.report.keys.Load(), m.keys)
+			m.report.showProgress("copying", "keys", m.report.keys.Load(), m.sourceKeys)
 			continue
 		}
 		if m.Once {
@@ -75,7 +75,7 @@ func (m *migration) allCopied() bool {
 	return true
 }
 
-// offset returns the current replication offset of the stream's master.
+// offset returns the current replication offset of the source master that s replicates from.
 func (m *migration) offset(s *stream) (int64, error) {
 	host, err := s.shard.masterAddr()
 	if err != nil {

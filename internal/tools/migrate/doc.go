@@ -17,10 +17,11 @@
 // target as a checkpoint, in the same transaction as the changes that it covers (see checkpoint and follower). After a
 // crash, the next run first kills the old run's connections, which may still have commands in flight
 // (conn.takeOverName). It then reads the checkpoint and requests a partial resynchronization. If the source cannot
-// provide one, the copy restarts into an empty target.
+// provide one, the target must be emptied and the copy starts over.
 //
 // The initial copy needs no checkpoints, because writing a whole key is idempotent. The exception is large values,
-// which are written in chunks; each chunk also sets a marker key so that it is not applied twice.
+// which are written in chunks. Each chunk also sets a marker key, so that after a lost connection the tool can check
+// whether the chunk was applied.
 //
 // # Commands that cannot be replayed
 //
@@ -28,5 +29,8 @@
 // one that the target rejects, is not applied. Its keys are instead recorded as dirty in the target, and are copied
 // again after the last change.
 //
-// The target must not expire keys on its own during the migration; see ttlExtension.
+// # Expiration
+//
+// Changes reach the target late, so a key could expire there although the source renewed it in time. All TTLs in the
+// target are therefore extended until the cutover; see ttlExtension.
 package migrate

@@ -94,7 +94,7 @@ func (m *migration) countKinds(to *client, dbs map[int]dbSize) error {
 	return nil
 }
 
-// add counts one value, given its TYPE reply.
+// add counts one value. name is the value's type, as the TYPE command returns it.
 func (k *kindCounts) add(name string) {
 	for kind := range rdb.Kind(rdb.KindModule) {
 		if kind.String() == name {
@@ -107,12 +107,12 @@ func (k *kindCounts) add(name string) {
 	}
 }
 
-// reportUnsupported reports the types that the target does not support.
-func (m *migration) reportUnsupported(n kindCounts, format int) {
-	if n[rdb.KindStream] > 0 && format < 9 {
+// reportUnsupported reports a problem for each type in n that a target with the given RDB version may not support.
+func (m *migration) reportUnsupported(n kindCounts, rdbVersion int) {
+	if n[rdb.KindStream] > 0 && rdbVersion < 9 {
 		m.report.problem("%d streams cannot be copied: the target is older than Redis 5.0", n[rdb.KindStream])
 	}
-	if n[rdb.KindArray] > 0 && !rdb.TypeArray.In(format) {
+	if n[rdb.KindArray] > 0 && !rdb.TypeArray.In(rdbVersion) {
 		m.report.problem("%d arrays cannot be copied: the target does not support arrays", n[rdb.KindArray])
 	}
 	if n[rdb.KindModule] > 0 {
@@ -151,7 +151,7 @@ func (m *migration) unknownCommands(to *client) error {
 	return nil
 }
 
-// dryRunFiles is dryRun for a file source. It examines only the snapshots.
+// dryRunFiles is dryRun for a file source. It examines only RDB data, not the commands in an AOF.
 func (m *migration) dryRunFiles(names []string) error {
 	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
 	if err != nil {

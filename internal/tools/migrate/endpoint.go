@@ -97,8 +97,8 @@ func readSlots(v resp.Value, addr string) (ranges []slotRange, err error) {
 	return ranges, nil
 }
 
-// shard is the part of the source that one master serves: all keys, or some slots of a cluster. It keeps its identity
-// across failovers.
+// shard is the part of the source that one master serves: all keys, or some slots of a cluster. A shard is identified
+// by its slots rather than by the master's address, so it stays valid after a failover.
 type shard struct {
 	endpoint *Endpoint
 	slots    string // slot ranges such as "0-5460 ..."; "" for all keys
@@ -126,7 +126,8 @@ func slotsByHost(ranges []slotRange) map[string]string {
 	return slots
 }
 
-// errMoved means that a shard's slots have moved between masters, so its changes are no longer in one stream.
+// errMoved means that a shard's slots have moved between masters, so no single replication stream carries all of the
+// shard's changes.
 var errMoved = errors.New("slots of the source have moved to other masters: finish resharding, then run again")
 
 // masterAddr returns the address of the shard's current master.

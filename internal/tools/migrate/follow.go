@@ -17,11 +17,15 @@ import (
 )
 
 // follower applies a replication stream to the target, each change exactly once. It queues the changes by slot, or in a
-// single queue outside a cluster. Each queue is sent as a transaction that also updates the queue's checkpoint. For
-// example, the commands on the left, which end at offset 17, become the transactions on the right:
+// single queue outside a cluster. Each queue is sent as a transaction that also stores the replication offset in the
+// slot's checkpoint key. For example, the commands on the left, which end at offset 17, become the transactions on the
+// right:
 //
 //	INCR a  SET b 1  INCR a     MULTI  INCR a  INCR a  SET redis-migrate:src{tag of a} 17  EXEC
 //	                            MULTI  SET b 1         SET redis-migrate:src{tag of b} 17  EXEC
+//
+// In a cluster, a global checkpoint is written after the transactions of all slots have succeeded. After an
+// interruption, some slots may therefore be ahead of the global checkpoint.
 //
 // A command that spans several slots, or that fails, cannot be replayed this way. The keys that it modifies are marked
 // dirty and copied again at the end.
@@ -62,7 +66,7 @@ type change struct {
 	size      int // length in slotQueue.text
 }
 
-// A batch is flushed when it reaches either limit, even if more input is available.
+// The queues are flushed when their total size or number of changes reaches its limit, even if more input is available.
 const (
 	batchBytes   = 1 << 20
 	batchChanges = 2000
@@ -172,7 +176,8 @@ func (f *follower) processWrite(row *cmdtable.Row, name string, args [][]byte) e
 	if !ok {
 		return nil
 	}
-	// check first: if SELECT failed inside a transaction, the other commands would modify the wrong database
+	// Check that the database exists. If SELECT failed inside a transaction, the commands after it would modify the
+	// wrong database.
 	if !f.dbs[db] {
 		if _, err := f.target.run(db, "", "PING"); err != nil {
 			return fmt.Errorf("the target has no database %d: %w", db, err)
@@ -238,9 +243,9 @@ func withoutPXAT(args [][]byte) (set, expire [][]byte) {
 	return args[:at], [][]byte{[]byte("PEXPIREAT"), args[1], args[at+1]}
 }
 
-// withoutIdempotency removes the IDMP or IDMPAUTO option from a replicated XADD, because the target accepts these
-// options with an explicit ID only from its own master. It returns nil if the ID is still "*", which means that the
-// source detected a duplicate and added nothing.
+// withoutIdempotency removes the IDMP or IDMPAUTO option from a replicated XADD. A replicated XADD has an explicit ID,
+// and the target rejects that combination unless it comes from the target's own master. withoutIdempotency returns nil
+// if the ID is still "*", which means that the source detected a duplicate and added nothing.
 func withoutIdempotency(args [][]byte) [][]byte {
 	from, to := 0, 0
 	for i := 2; i < len(args); i++ {
@@ -394,15 +399,17 @@ func (f *follower) markDirty(row *cmdtable.Row, args [][]byte) {
 
 func dirtyEntry(db int, key []byte) string { return strconv.Itoa(db) + " " + string(key) }
 
-// usesDirty reports whether a command accesses a dirty key. If so, the keys that it modifies become dirty too.
+// usesDirty reports whether a command accesses a dirty key. Such a command would compute its result from an invalid
+// value, so the caller must mark the keys that it modifies as dirty too.
 func (f *follower) usesDirty(keys []cmdtable.KeyRef, args [][]byte) bool {
 	return len(f.dirty) > 0 && slices.ContainsFunc(keys, func(k cmdtable.KeyRef) bool {
 		return f.dirty[dirtyEntry(f.db, args[k.Pos])]
 	})
 }
 
-// processFlush handles FLUSHDB and FLUSHALL. It deletes keys individually, because the target may hold keys from other
-// sources. It is safe to interrupt: the next run replays the stream from the checkpoint, including the flush.
+// processFlush handles FLUSHDB and FLUSHALL. It deletes keys individually, because the target may also hold keys from
+// other sources, which must be kept. It is safe to interrupt: the next run replays the stream from the checkpoint,
+// including the flush.
 func (f *follower) processFlush(all bool) error {
 	if !f.inTx {
 		if err := f.flush(); err != nil {
@@ -418,7 +425,9 @@ func (f *follower) processFlush(all bool) error {
 		for _, l := range f.queues {
 			l.drop(from)
 		}
-		clear(f.slotOffsets) // the flush also deletes the changes of slots that were ahead of the checkpoint
+		// Slots that were ahead of the global checkpoint lose their later changes too, so add must not skip those
+		// changes.
+		clear(f.slotOffsets)
 		err := f.target.scan(db, f.scope.Match, func(keys []string) error {
 			return f.target.remove(db, slices.DeleteFunc(keys, func(key string) bool { return !f.owns(key) }))
 		})
@@ -459,7 +468,8 @@ func (f *follower) processFunction(name string, args [][]byte) error {
 	}
 	err := f.target.broadcast(0, words...)
 	if reply, ok := err.(replyError); ok && !reply.isFatal() {
-		if !strings.Contains(string(reply), "not found") { // "not found" means already deleted
+		// a replayed FUNCTION DELETE finds the library already deleted
+		if !strings.Contains(string(reply), "not found") {
 			f.report.problem("%s %s: %s", words[0], words[1], reply)
 		}
 		return nil

@@ -21,7 +21,7 @@ func (f *follower) flush() error {
 		f.checkpoint.ID, _ = f.link.position()
 	}
 	if !f.target.isCluster() && f.queues[0] == nil {
-		f.queues[0], f.order = &slotQueue{}, []int{0} // an empty queue still saves the checkpoint
+		f.queues[0], f.order = &slotQueue{}, []int{0} // send an empty transaction, which only saves the checkpoint
 	}
 	for len(f.order) > 0 {
 		batches := make([]*batch, len(f.order))
@@ -38,7 +38,7 @@ func (f *follower) flush() error {
 		f.order, f.bytes, f.count = f.order[:0], 0, 0
 		for _, b := range batches {
 			f.acked[b.marker.key] = b.marker.value
-			if err := f.repair(b); err != nil {
+			if err := f.handleRejections(b); err != nil {
 				return err
 			}
 		}
@@ -67,10 +67,11 @@ func (f *follower) saveCheckpoint() error {
 	return err
 }
 
-// verifyTarget returns an error if another process has taken over or the target has lost acknowledged writes. Writes
-// are lost when a server restarts from older data or fails over to a lagging replica. A standalone target can then
-// resume from its own checkpoint. A cluster must be copied again, because its other masters are ahead of the one that
-// lost writes.
+// verifyTarget returns an error if another process has taken over the migration or the target has lost acknowledged
+// writes. Writes are lost when a server restarts from older data or fails over to a lagging replica.
+//
+// A standalone target reverts its checkpoint together with its data, so the migration can resume from that checkpoint.
+// In a cluster, only one master has lost writes and the others are ahead of it, so the copy must start over.
 func (f *follower) verifyTarget() error {
 	f.target.verify = nil
 	defer func() { f.target.verify = f.verifyTarget }()
@@ -105,11 +106,13 @@ func (f *follower) verifyTarget() error {
 // batch is a slotQueue encoded as a transaction.
 type batch struct {
 	request
-	queue         *slotQueue
-	changeIndexes []int // index of each command in queue.changes; -1 for MULTI and other added commands
+	queue *slotQueue
+	// for each command of the transaction, its index in queue.changes, or -1 if newBatch added it (such as MULTI)
+	changeIndexes []int
 }
 
-// newBatch encodes a queue as a transaction. The transaction starts and ends in database 0, which holds the state keys.
+// newBatch encodes a queue as a transaction. The transaction starts and ends in database 0, which holds the checkpoint
+// keys.
 func (f *follower) newBatch(slot int, l *slotQueue) *batch {
 	b := &batch{queue: l}
 	add := func(change int, text []byte) {
@@ -141,9 +144,9 @@ func (f *follower) newBatch(slot int, l *slotQueue) *batch {
 	return b
 }
 
-// repair marks the keys of rejected changes as dirty, so that they are copied again at the end. If a rejection aborted
-// the whole transaction, the other changes are queued again.
-func (f *follower) repair(b *batch) error {
+// handleRejections marks the keys of rejected changes as dirty, so that they are copied again at the end. If a
+// rejection aborted the whole transaction, the other changes are queued again.
+func (f *follower) handleRejections(b *batch) error {
 	failed := map[int]string{}
 	aborted := ""
 	entry := func(reply int, v resp.Value) {

@@ -61,7 +61,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	go func() {
 		for s := range signals {
 			if s == os.Interrupt || s == syscall.SIGTERM {
-				// No cleanup is needed, because the tool is safe to kill at any time.
+				// No cleanup is needed, because the next run can recover from a kill at any point.
 				fmt.Fprintln(stderr, "\nredis-migrate: stopped. Run the same command again to resume.")
 				os.Exit(exitStopped)
 			}
@@ -175,7 +175,7 @@ func parseSize(text string, into *int64) error {
 
 func (s *Scope) parseDBs(text string) error {
 	s.DBs = map[int]int{}
-	taken := map[int]bool{}
+	used := map[int]bool{}
 	for part := range strings.SplitSeq(text, ",") {
 		from, to, renamed := strings.Cut(part, ":")
 		if !renamed {
@@ -186,10 +186,10 @@ func (s *Scope) parseDBs(text string) error {
 		if err = errors.Join(err, errTo); err != nil || a < 0 || b < 0 {
 			return fmt.Errorf("invalid database %q", part)
 		}
-		if taken[b] {
+		if used[b] {
 			return fmt.Errorf("two source databases map to database %d", b)
 		}
-		s.DBs[a], taken[b] = b, true
+		s.DBs[a], used[b] = b, true
 	}
 	return nil
 }

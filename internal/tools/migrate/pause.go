@@ -7,9 +7,10 @@ import (
 	"time"
 )
 
-// pause blocks writes on the source with CLIENT PAUSE during the cutover, and for a further period in which
-// applications switch to the target. It works like a lease: each CLIENT PAUSE lasts for the --pause duration and is
-// renewed well before it expires, so the source resumes by itself if the tool is killed.
+// pause blocks writes on the source with CLIENT PAUSE during the cutover (the target's final catch-up), and for a
+// further period in which applications switch to the target. It works like a lease: each CLIENT PAUSE lasts for the
+// --pause duration and is renewed well before it expires. If the tool is killed, the renewals stop and the source
+// accepts writes again.
 type pause struct {
 	source *client
 	length time.Duration
@@ -40,7 +41,7 @@ func (m *migration) pauseSource() error {
 	return nil
 }
 
-// extend pauses writes for one full period from now.
+// extend pauses writes for p.length from now.
 func (p *pause) extend() error {
 	requested := time.Now()
 	if err := p.source.broadcast(0, "CLIENT", "PAUSE", strconv.FormatInt(p.length.Milliseconds(), 10),

@@ -40,8 +40,8 @@ type arrival struct {
 // arrivalResolution is the granularity of the recorded arrival times.
 const arrivalResolution = 100 * time.Millisecond
 
-// errCannotResume means that the source cannot resume from the checkpoint, because its replication ID has changed or
-// its backlog no longer covers the offset.
+// errCannotResume means that the source refused a partial resynchronization, because its replication ID has changed or
+// its backlog no longer covers the requested offset.
 var errCannotResume = errors.New("the source cannot resume from the checkpoint: use --flush to empty the target and " +
 	"copy again")
 
@@ -119,7 +119,7 @@ func (l *replLink) connect() (o replication.Outcome, err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.closed { // the link was closed during the handshake, before it had this connection
+	if l.closed { // close ran during the handshake and could not close c, which is not in l.conn yet
 		c.Close()
 		return o, errClosed
 	}
@@ -174,7 +174,7 @@ func (l *replLink) recordArrival(n int) {
 	l.arrivals = append(l.arrivals, arrival{l.received, now})
 }
 
-// age returns how long ago the stream was received up to the given offset.
+// age returns the time that has passed since the byte at the given replication offset was received.
 func (l *replLink) age(offset int64) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -250,7 +250,7 @@ func (l *replLink) ack() bool {
 	defer l.mu.Unlock()
 	if l.conn != nil && !l.closed {
 		l.conn.send("REPLCONF", "ACK", fmt.Sprint(l.applied))
-		l.conn.flush() // if this fails, the next read fails, too
+		l.conn.flush() // an error can be ignored, because the next read also fails and triggers a reconnect
 	}
 	return !l.closed
 }

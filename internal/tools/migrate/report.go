@@ -27,7 +27,7 @@ type report struct {
 	problems int
 	notices  int
 	lastLine time.Time // time of the last progress line
-	done     int64     // progress count when the last progress line was printed
+	done     int64     // amount of work completed at the time of the last progress line
 }
 
 // logf prints a line with a timestamp.

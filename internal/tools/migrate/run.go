@@ -41,16 +41,16 @@ const copyWorkers = 3
 // migration is the state of one run of the tool.
 type migration struct {
 	*Options
-	report  *report
-	source  *client // nil if the source is a file
-	owner   string
-	streams []*stream
-	keys    int64  // number of keys in the source at the start
-	empty   bool   // the target was empty at the start
-	pause   *pause // nil unless the source is paused
+	report         *report
+	source         *client // nil if the source is a file
+	owner          string
+	streams        []*stream
+	sourceKeys     int64  // number of keys in the source at the start
+	targetWasEmpty bool   // the target was empty at the start
+	pause          *pause // nil unless writes on the source are paused
 }
 
-// stream migrates the data of one source master.
+// stream holds the state for migrating the data of one source master.
 type stream struct {
 	shard
 	state      stateKeys
@@ -90,7 +90,7 @@ func Run(o *Options) error {
 		began := time.Now()
 		err := m.follow()
 		if time.Since(began) > o.RetryTimeout {
-			attempt = 1 // reset the count after a long healthy run
+			attempt = 1 // the attempt ran for a long time, so its failure does not count as consecutive
 		}
 		retry := errors.Is(err, errSnapshot) || errors.Is(err, errRestarted) ||
 			errors.Is(err, errCannotResume) && o.Flush
@@ -121,7 +121,7 @@ func (m *migration) countKeys() error {
 	}
 	for db, size := range dbs {
 		if _, ok := m.Scope.db(db); ok {
-			m.keys += size.keys
+			m.sourceKeys += size.keys
 		}
 	}
 	return nil
@@ -159,8 +159,8 @@ func (m *migration) follow() error {
 		go func() { ends <- m.run(s) }()
 	}
 	done := make(chan struct{})
-	var watching sync.WaitGroup
-	watching.Go(func() { m.monitor(done) })
+	var monitoring sync.WaitGroup
+	monitoring.Go(func() { m.monitor(done) })
 	for range m.streams {
 		if e := <-ends; e != nil && err == nil {
 			err = e
@@ -170,7 +170,7 @@ func (m *migration) follow() error {
 		}
 	}
 	close(done)
-	watching.Wait()
+	monitoring.Wait()
 	if err != nil {
 		return err
 	}
@@ -231,8 +231,8 @@ func (m *migration) newLink(s *stream) *replLink {
 		retryTimeout: m.RetryTimeout, logf: m.report.logf}
 }
 
-// begin starts a new copy. If replicate is set, it first requests a snapshot from each source master, so that the
-// target is not modified unless replication works.
+// begin starts a new copy. If replicate is set, it requests a snapshot from each source master before it modifies the
+// target, so that the target stays untouched if the source refuses replication.
 func (m *migration) begin(replicate bool) error {
 	to := m.streams[0].target
 	toFlush, err := m.checkTarget(to)
@@ -258,7 +258,7 @@ func (m *migration) begin(replicate bool) error {
 		return err
 	}
 	for _, s := range m.streams {
-		s.checkpoint = checkpoint{Owner: m.owner, Copy: newToken(), ID: "-", Empty: m.empty, Evicted: evicted}
+		s.checkpoint = checkpoint{Owner: m.owner, Copy: newToken(), ID: "-", Empty: m.targetWasEmpty, Evicted: evicted}
 		if _, err := s.target.run(0, s.state.checkpoint(), "SET", s.state.checkpoint(),
 			s.checkpoint.String()); err != nil {
 			return err
@@ -273,7 +273,7 @@ func (m *migration) newFollower(s *stream) *follower {
 		dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{}}
 }
 
-// run migrates the data of one master until its link is closed.
+// run migrates the data of one source master until the replication link is closed.
 func (m *migration) run(s *stream) error {
 	var changes io.Reader = s.link.spool
 	if !s.checkpoint.Copied {

@@ -25,7 +25,8 @@ func (m *migration) scan() error {
 		return err
 	}
 	if p, known := parseCheckpoint(v.Str); known && p.Empty {
-		s.checkpoint, m.empty = p, true // the next pass corrects what the earlier run left behind
+		// an earlier run began with an empty target, so the next pass can overwrite or delete every key there
+		s.checkpoint, m.targetWasEmpty = p, true
 	} else if err := m.begin(false); err != nil {
 		return err
 	}
@@ -60,8 +61,8 @@ func (m *migration) scan() error {
 	}
 }
 
-// awaitCutover waits briefly before the next pass and reports whether it is time to cut over. In that case it also
-// pauses the source when --pause is set.
+// awaitCutover waits briefly before the next pass and reports whether it is time for the cutover (the switch to the
+// target). If so, and if --pause is set, it also pauses writes on the source.
 func (m *migration) awaitCutover() (requested bool, err error) {
 	select {
 	case <-m.Cutover:
@@ -73,7 +74,8 @@ func (m *migration) awaitCutover() (requested bool, err error) {
 	return true, m.pauseSource()
 }
 
-// sourceFingerprint returns a string that changes with every write to the source, except for expiration and eviction.
+// sourceFingerprint returns a string that changes with every write to the source. Expiration and eviction do not count
+// as writes.
 func (m *migration) sourceFingerprint() (string, error) {
 	var all strings.Builder
 	for _, host := range m.source.masters() {
@@ -105,12 +107,12 @@ func (m *migration) scanPass(s *stream) error {
 			continue
 		}
 		err = errors.Join(err, m.source.scan(db, m.Scope.Match, func(keys []string) error {
-			m.report.showProgress("copying", "keys", m.report.keys.Load()-before, m.keys)
+			m.report.showProgress("copying", "keys", m.report.keys.Load()-before, m.sourceKeys)
 			return c.copyKeys(m.source, db, keys)
 		}))
 	}
 	err = errors.Join(err, m.copyLibraries(c), c.finish())
-	if err == nil && m.empty {
+	if err == nil && m.targetWasEmpty {
 		err = m.prune(s.target)
 	}
 	m.report.endPhase()

@@ -8,9 +8,10 @@ import (
 	"sync"
 )
 
-// spool is an unbounded FIFO buffer on disk, stored in segment files that are deleted once they have been read. It
-// decouples the source from a slow target. Without it, the master would drop the link at client-output-buffer-limit,
-// and would keep its snapshot process alive longer. It supports one writer and one reader goroutine.
+// spool is an unbounded FIFO buffer on disk, stored in segment files that are deleted once they have been read. It lets
+// the tool read from the source master at full speed even if the target is slow. Without it, data would pile up in the
+// master, which would disconnect the tool at client-output-buffer-limit, and the master's snapshot child process would
+// run longer. A spool supports one writer and one reader goroutine.
 type spool struct {
 	dir         string
 	segmentSize int64        // size of each file, in bytes

@@ -20,21 +20,22 @@ func (m *migration) checkTarget(to *client) (toFlush []int, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// Check whether an earlier copy was interrupted, or reached an offset from which the source can no longer resume.
-	interrupted, lost := false, false
+	// Find out what an earlier run left behind: an interrupted copy into an empty target, or a complete copy. A
+	// complete copy is replaced only when the migration could not resume from its checkpoint.
+	interrupted, completed := false, false
 	for _, s := range m.streams {
 		interrupted = interrupted || s.checkpoint.Copy != "" && !s.checkpoint.Copied && s.checkpoint.Empty
-		lost = lost || s.checkpoint.Copied
+		completed = completed || s.checkpoint.Copied
 	}
-	m.empty = len(nonEmpty) == 0 || interrupted || m.Flush
+	m.targetWasEmpty = len(nonEmpty) == 0 || interrupted || m.Flush
 	switch {
 	case len(nonEmpty) == 0 || m.Replace && !m.Flush:
 		return nil, nil
-	case interrupted && !lost:
+	case interrupted && !completed:
 		m.report.logf("an earlier copy was interrupted: emptying the target and starting over")
 	case m.Flush:
 		m.report.logf("emptying the target")
-	case lost:
+	case completed:
 		return nil, errCannotResume
 	default:
 		return nil, fmt.Errorf("the target has keys in database %d: --flush removes them, --replace keeps those "+
@@ -89,9 +90,9 @@ func (m *migration) nonEmptyDBs(to *client) (nonEmpty []int, err error) {
 // errFound stops a scan early.
 var errFound = errors.New("found")
 
-// finish runs after the last change. It recopies the dirty keys, which are those modified by commands that could not be
-// replayed. From then on, applications can use the target. It then restores the TTLs, compares the keys if requested,
-// and deletes the migration's state keys.
+// finish completes the migration after the last change has been applied. It first recopies the dirty keys, which are
+// those modified by commands that could not be replayed. From then on, applications can use the target. finish then
+// removes ttlExtension from the TTLs, compares the keys if requested, and deletes the migration's state keys.
 func (m *migration) finish() error {
 	extended := false
 	for _, s := range m.streams {
@@ -100,9 +101,9 @@ func (m *migration) finish() error {
 			return err
 		}
 	}
-	var lost errEvicted
-	if err := m.streams[0].checkEvictions(); errors.As(err, &lost) {
-		m.report.problem("%v", lost)
+	var evicted errEvicted
+	if err := m.streams[0].checkEvictions(); errors.As(err, &evicted) {
+		m.report.problem("%v", evicted)
 	} else if err != nil {
 		return err
 	}
@@ -126,7 +127,7 @@ func (m *migration) finish() error {
 	return m.finishPause()
 }
 
-// errEvicted is the number of keys that the target has evicted to stay below maxmemory.
+// errEvicted means that the target has evicted keys to stay below maxmemory. Its value is the number of keys.
 type errEvicted int64
 
 func (e errEvicted) Error() string {
@@ -168,7 +169,7 @@ func (m *migration) restoreTTLs(to *client) error {
 	return err
 }
 
-// dirtyKeys returns the members of all dirty sets.
+// dirtyKeys returns the keys that are recorded as dirty in the target, in the format of dirtyEntry.
 func (c *client) dirtyKeys(n stateKeys) (all []string, err error) {
 	slots := 1
 	if c.isCluster() {
@@ -196,7 +197,7 @@ func (m *migration) recopyDirty(s *stream) error {
 	names := map[int][]string{}
 	for _, entry := range all {
 		number, name, _ := strings.Cut(entry, " ")
-		db, _ := strconv.Atoi(number) // written by dirtyEntry
+		db, _ := strconv.Atoi(number) // cannot fail, because dirtyEntry wrote the number
 		names[db] = append(names[db], name)
 	}
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// ttlExtension is added to every expiration time in the target until the cutover, so that only the source expires keys,
-// by sending DEL as it would to a replica. restoreTTLs removes the extension at the end. Applications do not set TTLs
-// this long, so extended keys can be recognized.
+// ttlExtension is added to every expiration time in the target during the migration, so that the target does not expire
+// keys itself. As on a replica, a key is deleted when the source expires it and propagates a DEL. restoreTTLs removes
+// the extension at the end. Applications do not set TTLs this long, so extended keys can be recognized.
 //
 // The extension is needed because changes can reach the target hours late, after a long copy or an interruption. A
 // session key that the source renewed in time could otherwise have expired in the target, and the next HSET would
@@ -20,7 +20,8 @@ import (
 const ttlExtension = 100 * 365 * 24 * time.Hour
 
 // extendTTL adds ttlExtension to the expiration time in a command's arguments. age is the time since the command was
-// received. It is subtracted from relative TTLs, which Redis before 7.0 propagates unchanged.
+// received. Redis before 7.0 propagates relative TTLs unchanged; age is subtracted from those, so that the delay does
+// not postpone the expiration.
 func extendTTL(name string, args [][]byte, age time.Duration) {
 	add := func(at int, unit, delta time.Duration) {
 		if n, ok := num.ParseInt(args[at]); ok && n > 0 {
@@ -59,8 +60,8 @@ func extendTTL(name string, args [][]byte, age time.Duration) {
 	}
 }
 
-// restoreTTLScript removes ttlExtension from keys. A script makes each update atomic, because applications may already
-// be using the target.
+// restoreTTLScript removes ttlExtension from keys. Applications may already be using the target, so each TTL must be
+// read and updated atomically, which a script ensures.
 const restoreTTLScript = `for _, key in ipairs(KEYS) do
 	local ttl = redis.call('PTTL', key)
 	if ttl > ARGV[1] / 2 then

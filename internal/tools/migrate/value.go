@@ -15,7 +15,7 @@ import (
 // if the target supports that encoding, and ordinary commands otherwise. A writer is not safe for concurrent use.
 type writer struct {
 	capabilities      // the features that the target supports
-	noRestore    bool // never use RESTORE
+	avoidRestore bool // never use RESTORE
 
 	script    commands.Buffer
 	value     commands.Value
@@ -40,7 +40,7 @@ type capabilities struct {
 type losses struct {
 	fields   int64 // expiration times of hash fields
 	members  int64 // expiration times of set members
-	released int64 // pending entries without a consumer
+	released int64 // pending stream entries without a consumer (released by XNACK)
 }
 
 // reportLosses reports a problem for each kind of dropped data.
@@ -114,12 +114,12 @@ const minRestoreVersion = 7
 // restorable reports whether the target can RESTORE a payload of type t.
 func (w *writer) restorable(t rdb.Type) bool {
 	expiring := t == rdb.TypeSetTTL || t == rdb.TypeSetPackTTL
-	return !w.noRestore && w.rdbVersion >= minRestoreVersion && t.In(w.rdbVersion) &&
+	return !w.avoidRestore && w.rdbVersion >= minRestoreVersion && t.In(w.rdbVersion) &&
 		(w.capabilities.memberTTLs || !expiring)
 }
 
-// record appends the commands for a key to w.script. The commands replace any existing value, so they are idempotent as
-// a group.
+// record appends the commands for a key to w.script. The commands replace any existing value, so it is safe to repeat
+// the whole sequence.
 func (w *writer) record(r *rdb.Record) error {
 	w.begin(r)
 	if r.Type.Kind() == rdb.KindString || !w.restorable(r.Type) {
@@ -173,7 +173,8 @@ func (w *writer) clear() {
 	}
 }
 
-// end appends the buffered elements and the key's expiration time.
+// end appends the commands for any elements that are still buffered, and the command that sets the key's expiration
+// time.
 func (w *writer) end() {
 	w.value.End()
 	if w.expire >= 0 {
@@ -339,5 +340,6 @@ func (v *visitor) StreamReleased(id rdb.StreamID) error {
 	return v.spillIfFull()
 }
 
-// StreamIdempotency implements rdb.Visitor. The short-lived idempotency state is preserved only by RESTORE.
+// StreamIdempotency implements rdb.Visitor. It drops the stream's idempotency state, which is short-lived and survives
+// only if the key is written with RESTORE.
 func (v *visitor) StreamIdempotency(rdb.StreamIdempotency) error { return nil }

@@ -72,7 +72,8 @@ func (b *Bar) Set(done int64) {
 		return
 	}
 	b.next = done + b.step
-	// never reach 100%: the library would finish the bar, but the total may be an underestimate
+	// Stay below 100%, at which the library would stop updating the bar. The total may be an underestimate, so more
+	// work may follow.
 	b.bar.Set64(min(done, b.limit))
 }
 

@@ -39,12 +39,12 @@ func newConn(raw net.Conn) *Conn {
 	return &Conn{Limits: &replies.Limits, raw: raw, replies: replies}
 }
 
-// loginErrorCodes are the error codes that indicate a failed login. Other errors, such as BUSY while a script runs or
-// MISCONF while saving fails, describe the state of the server and must not keep a tool from connecting.
+// loginErrorCodes are the error codes that indicate a failed login. Other errors describe the state of the server and
+// must not keep a tool from connecting. Examples are BUSY (a script is running) and MISCONF (the last save failed).
 var loginErrorCodes = []string{"NOAUTH", "WRONGPASS", "DENIED", "ERR"}
 
-// login authenticates and switches to RESP3. Servers older than Redis 6 reject HELLO, and the connection stays in
-// RESP2.
+// login authenticates and switches to RESP3. Servers older than Redis 6 reject HELLO; with them, the connection stays
+// in RESP2.
 func (c *Conn) login(user, password string) (err error) {
 	switch {
 	case user != "":

@@ -16,7 +16,7 @@ var (
 // URI holds the components of scheme://[[user:]password@][address][/path]. The components are not validated, because
 // the tools differ in the schemes, ports and database numbers that they accept.
 type URI struct {
-	Scheme      string // as written, in any case
+	Scheme      string // as written, not converted to lower case
 	Address     string // host[:port]; a comma-separated list in a sentinel:// URI
 	Path        string // database number or master name, without the leading slash
 	HasUser     bool   // the URI has a user name, which may be empty

@@ -154,7 +154,7 @@ func escapeGlob(s string) string {
 }
 
 // Key completion stops scanning after maxKeyCompletions keys or after keyScanTimeout, so that the user notices no
-// delay. keyScanCount keeps each SCAN short.
+// delay. keyScanCount is the COUNT argument, which limits how long each SCAN blocks the server.
 const (
 	maxKeyCompletions = 50
 	keyScanCount      = 1000

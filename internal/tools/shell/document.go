@@ -35,8 +35,8 @@ func isPathPosition(argv []string) bool {
 	return len(argv) == 2 && hasPrefixFold(argv[0], "json.") || len(argv) > 2 && IsDocument(argv)
 }
 
-// completePaths returns the JSONPaths of the document's members that begin with prefix. It omits names that require
-// bracket notation.
+// completePaths returns the JSONPaths that begin with prefix and name an object member in the document stored at key.
+// It omits members whose names require bracket notation.
 func completePaths(key, prefix string, query QueryFunc) (paths []string) {
 	at := strings.LastIndexByte(prefix, '.')
 	if at < 0 {

@@ -122,7 +122,7 @@ type argument struct {
 func newArgument(v resp.Value) (a argument) {
 	for key, v := range pairs(v) {
 		switch key {
-		case "name", "display_text": // display_text comes later and overrides name
+		case "name", "display_text": // display_text, if present, follows name in the reply and so overrides it
 			a.name = v.Str
 		case "type":
 			a.kind = v.Str

@@ -29,7 +29,7 @@ const (
 // table holds the results of a search as rows and columns.
 type table struct {
 	titles  []string
-	leading int        // number of columns before the fields: key, score, payload, sort key
+	leading int        // number of columns that precede the document's fields (key, score, payload, sort key)
 	rows    [][]string // a row may be shorter than titles
 	total   int64      // number of matching documents
 }
@@ -87,8 +87,8 @@ func newTable(args []string) (t table) {
 	return t
 }
 
-// parse fills the table from a reply and reports whether the reply has the expected shape. That shape is the total
-// count, followed for each document by its leading columns and an array of fields.
+// parse fills the table from a reply and reports whether the reply has the expected shape. The reply must start with
+// the total count. Each document then contributes the values of its leading columns and an array of fields.
 func (t *table) parse(v *resp.Value) bool {
 	step := t.leading + 1
 	if v.Type != resp.TypeArray || len(v.Elems) == 0 || v.Elems[0].Type != resp.TypeInt || (len(v.Elems)-1)%step != 0 {

@@ -76,7 +76,7 @@ func Decode(data []byte) Result {
 	}
 	for _, f := range formats {
 		if f.name == "msgpack" && utf8.Valid(data) {
-			break // plain text; skip the formats that have no signature
+			break // data is plain text; skip msgpack and protobuf, which have no signature and could match by accident
 		}
 		in := &input{rest: data}
 		value := f.read(in)
@@ -196,8 +196,8 @@ func (in *input) fields(n int, read func() any) object {
 	return all
 }
 
-// output accumulates JSON. Its depth and size are limited, because a decoded value may contain shared or cyclic
-// references.
+// output accumulates JSON. Its depth and size are limited, because shared or cyclic references in a decoded value could
+// otherwise expand to huge or endless text.
 type output struct {
 	bytes.Buffer
 	err error

@@ -72,7 +72,7 @@ func (in *input) until(delim byte) string {
 	return text
 }
 
-// reads a decimal integer that is terminated by delim.
+// decimal reads a decimal integer that is terminated by delim.
 func (in *input) decimal(delim byte) int {
 	n, err := strconv.Atoi(in.until(delim))
 	if err != nil {
@@ -115,7 +115,7 @@ func (in *input) php() any {
 		in.expect("{")
 		all := in.fields(n, in.php)
 		in.expect("}")
-		for i, f := range all { // the names of private fields begin with \0Class\0
+		for i, f := range all { // strip the \0Class\0 prefix that PHP adds to the names of private fields
 			if name, ok := f.name.([]byte); ok {
 				all[i].name = string(name[strings.LastIndexByte(string(name), 0)+1:])
 			}
@@ -185,7 +185,7 @@ func (in *input) protobuf() any {
 			v, n := protowire.ConsumeBytes(in.rest)
 			in.take(n)
 			value = lengthDelimited(v, in.depth+1)
-		default: // groups are deprecated
+		default: // includes the deprecated group wire types, which are not supported
 			return in.fail()
 		}
 		all = append(all, field{strconv.Itoa(int(number)), value})

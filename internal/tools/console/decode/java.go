@@ -68,7 +68,7 @@ func (r *javaReader) addHandle(v any) any {
 
 func (r *javaReader) content() any { return r.nested(r.item) }
 
-// reads the next item of the stream, selected by its type code.
+// item reads a type code and the stream item that it introduces.
 func (r *javaReader) item() any {
 	switch kind := byte(r.bigEndian(1)); kind {
 	case javaNull:
@@ -177,7 +177,8 @@ func (r *javaReader) object(class *javaDescriptor) any {
 		if c.flags&javaSerializable == 0 || c.flags&javaWriteMethod != 0 {
 			var custom []any
 			for _, item := range r.annotations() {
-				if _, isBlock := item.([]byte); !isBlock { // omit block data, which mostly holds sizes
+				// omit raw block data, which mostly holds the sizes of collections
+				if _, isBlock := item.([]byte); !isBlock {
 					custom = append(custom, item)
 				}
 			}
@@ -200,7 +201,7 @@ func (r *javaReader) array(class *javaDescriptor) any {
 	return r.elements(n, func() any { return r.value(kind) })
 }
 
-// reads a field value with the given JVM type code.
+// value reads a field value with the given JVM type code.
 func (r *javaReader) value(kind byte) any {
 	switch kind {
 	case 'B':

@@ -41,14 +41,14 @@ func (p *pickled) jsonValue() any {
 type mark struct{}
 
 // unpickler is the stack machine that executes a pickle; see Python's pickletools module for the opcodes. Where Python
-// would call a function, unpickler only records its name.
+// would call a function, unpickler only records the function's name and arguments.
 type unpickler struct {
 	*input
 	stack []any
 	memo  map[uint64]any
 }
 
-// pickle reads pickle protocols 2 (Python 2.3) to 5.
+// pickle reads a Python pickle of protocol version 2 (introduced in Python 2.3) through 5.
 func (in *input) pickle() any {
 	if len(in.rest) < 3 || in.rest[0] != 0x80 || in.rest[1] > 5 || in.rest[len(in.rest)-1] != '.' {
 		return in.fail()
