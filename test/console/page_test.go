@@ -49,6 +49,10 @@ var chromium = sync.OnceValues(func() (context.Context, error) {
 	return ctx, err
 })
 
+// unusedFeatures are the features of Chromium that start additional renderer processes for each window.
+const unusedFeatures = "SpareRendererForSitePerProcess,PreloadTopChromeWebUI,InitialWebUI,WebUIReloadButton," +
+	"WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup"
+
 // startChromium starts a browser and returns the context for opening its windows.
 func startChromium() (_ context.Context, end func(), err error) {
 	name := os.Getenv("CHROMIUM")
@@ -61,7 +65,9 @@ func startChromium() (_ context.Context, end func(), err error) {
 	}
 	// Chromium's sandbox needs privileges that containers lack, and the tests load only trusted pages.
 	ctx, _ := chromedp.NewExecAllocator(context.Background(),
-		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.Headless, chromedp.WindowSize(1280, 800))
+		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.Headless, chromedp.WindowSize(1280, 800),
+		chromedp.DisableGPU, chromedp.NoFirstRun, chromedp.Flag("disable-extensions", true),
+		chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-features", unusedFeatures))
 	ctx, _ = chromedp.NewContext(ctx)
 	// no timeout, because it would limit the browser's lifetime
 	return ctx, func() { chromedp.Cancel(ctx) }, chromedp.Do(ctx)
