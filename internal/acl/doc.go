@@ -11,7 +11,7 @@
 //
 // A command is allowed if a single selector of the user or of its roles allows the command and all of its keys and
 // channels. Whenever rules change, the package recomputes each affected user's combined list of selectors, and a flag
-// that says whether the user is unrestricted. For an unrestricted user, the per-command check only tests that flag.
+// that reports whether the user is unrestricted. For an unrestricted user, the per-command check only tests that flag.
 //
 // Rules are words such as "on", ">password", "~key:*", "+@read" and "(%R~a* +get)". A list of rules is applied
 // atomically. Roles accept only the permission rules, not those for passwords, flags or roles.

@@ -522,7 +522,7 @@ func (s *State) pendingImport(id string) *pendingImport {
 	return s.imports[i]
 }
 
-// ClaimImport makes this node the owner of accepted slots and returns the new epoch. replicasAcked says whether the
+// ClaimImport makes this node the owner of accepted slots and returns the new epoch. replicasAcked reports whether the
 // replicas have acknowledged ReplicateImport. The returned epoch is 0 if the caller has to try again later. An error
 // means that this node is no longer a master, so the new master of its shard decides the outcome.
 //

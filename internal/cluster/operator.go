@@ -70,8 +70,8 @@ func (s *State) Forget(id string) error {
 	return nil
 }
 
-// Replicate implements CLUSTER REPLICATE. hasKeys says whether this node has data; a master with data cannot become a
-// replica.
+// Replicate implements CLUSTER REPLICATE. hasKeys reports whether this node has data; a master with data cannot become
+// a replica.
 func (s *State) Replicate(id string, hasKeys bool) error {
 	n, err := s.Lookup(id)
 	switch {

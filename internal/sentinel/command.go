@@ -129,8 +129,8 @@ func masterAddress(s *Sentinel, c *Call) {
 	c.BulkInt(int64(a.Port))
 }
 
-// isMasterDown implements SENTINEL IS-MASTER-DOWN-BY-ADDR. The reply says whether this Sentinel considers the master at
-// the given address subjectively down. If the asking Sentinel is a candidate for failover leader, the reply also has
+// isMasterDown implements SENTINEL IS-MASTER-DOWN-BY-ADDR. The reply reports whether this Sentinel considers the master
+// at the given address subjectively down. If the asking Sentinel is a candidate for failover leader, the reply also has
 // this Sentinel's vote.
 func isMasterDown(s *Sentinel, c *Call) {
 	port, ok := c.intArg(3, notInteger)

@@ -328,7 +328,7 @@ type Restored struct {
 }
 
 // Restore decodes a value returned by rdb.VerifyPayload into the given arena, whose shard must be locked. longestBitmap
-// is the maximum length of a string that is stored as a bitmap; see [rdb.Decoder.LongestBitmap]. A small payload can
+// is the maximum length of a string that is stored as a bitmap; see [rdb.Decoder.MaxBitmapLen]. A small payload can
 // describe a much larger value, so the memory for such values is charged to the command's resource budget b.
 func Restore(
 	a *arena.Arena, cfg *config.Config, value []byte, version, longestBitmap int, b *budget.Budget,
