@@ -57,9 +57,9 @@ func (c *Ctx) deadline(ms int64) (deadline int64, ok bool) {
 	return c.Now() + ms, true
 }
 
-// blockOnKeys blocks the client until one of the first n of c.Keys has a value of type t, or until the deadline. The
-// handler serve then completes the command. If the client cannot block, as in a transaction or script, the command
-// times out immediately.
+// blockOnKeys blocks the client until one of the keys in c.Keys[:n] has a value of type t, or until the deadline. When
+// a key is ready, the server calls serve to complete the command. If the client cannot block, as in a transaction or
+// script, the command times out immediately.
 func (c *Ctx) blockOnKeys(n int, t entry.Type, deadline int64, serve Handler) {
 	s := Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], ExtraKeys: c.Keys[n:], Deadline: deadline, Serve: serve}
 	if !c.suspend(s) {

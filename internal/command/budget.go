@@ -9,8 +9,8 @@ func budgeted(handlers Handlers) Handlers {
 		wrapped[name] = func(c *Ctx) {
 			errors, zeroCopy := c.Errors, c.ZeroCopy
 			c.replyFrom = c.Mark()
-			// Disable zero-copy replies, because the reply may have to be discarded below. That would require unpinning
-			// its buffers, which is not possible while the key's shard is locked.
+			// Disable zero-copy replies. If the reply is discarded below, the values that it has pinned would have to
+			// be unpinned, which is not possible while the key's shard is locked.
 			c.ZeroCopy = false
 			c.beginBudget()
 			h(c)
@@ -35,13 +35,13 @@ func (c *Ctx) beginBudget() {
 	}
 }
 
-// smallInput is the value size in bytes up to which allowInput raises the budget even for a key that it has already
-// counted. A client could exploit this by repeating a key, but for such a small value it gains little budget compared
-// with the cost of sending the key name.
+// smallInput is the size in bytes up to which allowInput does not check for repeated keys. A client can therefore raise
+// its budget by naming the key of a small value many times, but each repetition gains little budget compared with the
+// cost of sending the key name.
 const smallInput = 1 << 10
 
-// allowInput raises the budget in proportion to size, the size of a key's value in bytes. A large value counts only
-// once, however often the command names the key.
+// allowInput raises the budget in proportion to size, the size of a key's value in bytes, because a command needs more
+// work to process a larger value. A large value counts only once, however often the command names the key.
 func (c *Ctx) allowInput(key []byte, size int) {
 	if len(c.Keys) > 1 && size > smallInput {
 		if c.inputs[string(key)] {

@@ -16,11 +16,12 @@ import (
 //
 // The initial and final cursors are "0". All other cursors have the form
 //
-//	<node fingerprint>-{<hash tag of the slot>}-<number>
+//	<fingerprint>-{<hash tag of the slot>}-<number>
 //
 // where number is position<<14 | slot, and position is the scan position within the slot. The hash tag makes the cursor
 // hash to its slot, so clients route the next call to the right node. A position is meaningful only in the server
-// process that produced it, which the fingerprint identifies. Any other process scans the slot from the beginning.
+// process that produced it, so the cursor includes a fingerprint of that process. If another process receives the
+// cursor, it ignores the position and scans the slot from the beginning.
 func ClusterScan(c *Ctx, rangeEnd func(slot int) int) {
 	o, ok := c.parseScanOptions(2, true)
 	if !ok {

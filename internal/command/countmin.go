@@ -63,8 +63,9 @@ func (c *Ctx) cmsSize(i int, errText string) (n uint64, ok bool) {
 	return uint64(size), true
 }
 
-// cmsInitByProb implements CMS.INITBYPROB key error probability. It sizes the count-min sketch so that an estimate
-// exceeds the true count by more than error * (total count) with at most the given probability.
+// cmsInitByProb implements CMS.INITBYPROB key error probability. It chooses the width and depth of the count-min sketch
+// from these two arguments. The error argument is the tolerated overestimate, as a fraction of the total count. The
+// probability argument is the maximum probability that an estimate exceeds this tolerance.
 func cmsInitByProb(c *Ctx) {
 	if !c.cmsIsNew() {
 		return
@@ -141,7 +142,7 @@ func (c *Ctx) writeCMS() (s probabilistic.CountMin, beforeWrite func(from, to in
 }
 
 // maxUnchargedCMSDepth is the sketch depth up to which hashing is not charged to the command's CPU budget.
-// CMS.INITBYPROB never creates a deeper sketch.
+// CMS.INITBYPROB never creates a deeper sketch, so only a sketch from CMS.INITBYDIM can be charged.
 const maxUnchargedCMSDepth = 256
 
 // chargeHashes charges the budget for hashing each argument once per row of the sketch. It returns false if the budget
@@ -222,8 +223,8 @@ func cmsInfo(c *Ctx) {
 	c.Int(int64(s.Count()))
 }
 
-// parseCMSMerge returns the number of source sketches of CMS.MERGE and the argument index of the first weight, or 0 if
-// there are no weights. On failure it replies with an error.
+// parseCMSMerge parses the arguments of CMS.MERGE. n is the number of source sketches. weights is the argument index of
+// the first weight, or 0 if there are no weights. On failure it replies with an error.
 func (c *Ctx) parseCMSMerge() (n, weights int, ok bool) {
 	count, ok := c.IntArgOr(2, errCMSNumKeys)
 	if !ok {

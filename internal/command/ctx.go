@@ -27,16 +27,18 @@ type Handlers map[string]Handler
 // Ctx is the context of one command: its arguments, its locked keys and its reply. The code that calls handlers (the
 // executor) fills in the Ctx and reuses it for the next command, so a handler must not retain it.
 type Ctx struct {
-	resp.Writer                  // the reply
-	Args        [][]byte         // including the name; the slices point into the client's input buffer
-	Row         *cmdtable.Row    // the command's entry in the command table
-	Keys        []keyspace.Key   // the command's keys, with their hashes
-	DB          *keyspace.DB     // the selected database
-	W           *keyspace.Worker // the calling goroutine's handle on the keyspace, which holds the locks of the keys
-	Cfg         *config.Config   // read-only
-	User        *acl.User        // the client's user; nil if the server itself runs the command, without ACL checks
-	*Shared                      // state that all commands of the server share
-	Fieldsets   *Fieldsets       // HIMPORT fieldsets of the connection or script; nil in other contexts
+	resp.Writer // the reply
+	// the arguments, including the command name; the slices point into the client's input buffer
+	Args    [][]byte
+	Row     *cmdtable.Row    // the command's entry in the command table
+	Keys    []keyspace.Key   // the command's keys, with their hashes
+	DB      *keyspace.DB     // the selected database
+	W       *keyspace.Worker // the calling goroutine's handle on the keyspace, which holds the locks of the keys
+	Cfg     *config.Config   // the server configuration; read-only
+	User    *acl.User        // the client's ACL user; nil if the server itself runs the command, without ACL checks
+	*Shared                  // state that all commands of the server share
+	// the field lists that the connection or script has defined with HIMPORT PREPARE; nil in other contexts
+	Fieldsets *Fieldsets
 	// FlushAll, if not nil, is called instead of the keyspace's FlushAll. An executor sets it if FLUSHALL must also
 	// update persistence files. The function must add the number of removed keys to w.Dirty.
 	FlushAll func(w *keyspace.Worker, lazy bool)
@@ -44,11 +46,12 @@ type Ctx struct {
 	MustObey bool // the command comes from the master or the AOF, so no size limits apply
 	Migrated bool // set together with MustObey if the command comes from the source node of a slot migration
 
-	// ReplyMax is the length of Buf beyond which the client exceeds its output buffer limit, or 0 for no limit. See
-	// replyOverLimit.
+	// ReplyMax is the client's output buffer limit, expressed as a maximum length of the reply buffer Buf. It is 0 if
+	// there is no limit. See replyOverLimit.
 	ReplyMax int
 
-	// Errors is the number of error replies, and LastError is the text of the last one. Both are for statistics.
+	// Errors is the number of error replies that the command has written, and LastError is the text of the last one.
+	// They are used for statistics.
 	Errors    int
 	LastError string
 
@@ -59,9 +62,10 @@ type Ctx struct {
 
 	// These fields let a handler suspend its command, for example to block on a key, and be resumed later; see
 	// suspend.go.
-	MaySuspend Condition  // the conditions that the executor can wait for
+	MaySuspend Condition  // the kinds of suspension that the executor supports for this command
 	Suspension Suspension // set by suspend
-	// the finished task if the command is resumed after waiting for a background task (ForTask); otherwise nil
+	// Resumed is the background task that the command was waiting for (see ForTask). It is nil unless the command is
+	// being resumed after such a wait.
 	Resumed Task
 
 	// If the executor sets ZeroCopy, Bulk does not copy a large string into the reply. Instead, it leaves a gap in the
@@ -79,7 +83,7 @@ type Ctx struct {
 	inputs    map[string]bool // keys for which allowInput has already raised the budget
 
 	geoHits geoHits  // scratch for the results of GEOSEARCH
-	scratch [32]byte // the digits of an integer; see stringValue
+	scratch [32]byte // buffer for the digits of an integer-encoded string; see stringValue
 	scanned struct { // scratch for HSCAN, SSCAN and ZSCAN, kept here because a local variable would escape to the heap
 		page table.Page
 		scanOptions
@@ -240,7 +244,7 @@ func (c *Ctx) stringValue(i int, e entry.Entry) []byte {
 	return c.DB.String(c.Keys[i], e, c.scratch[:])
 }
 
-// eachKey iterates over c.Keys, prefetching the upcoming keys into the CPU cache.
+// eachKey iterates over c.Keys, prefetching the hash table entries of upcoming keys into the CPU cache.
 func (c *Ctx) eachKey() iter.Seq2[int, keyspace.Key] {
 	return func(yield func(int, keyspace.Key) bool) {
 		for i, k := range c.Keys {

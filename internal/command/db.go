@@ -44,8 +44,8 @@ func flush(c *Ctx, flushFn func(w *keyspace.Worker, lazy bool)) {
 	}
 	before := c.W.Dirty
 	flushFn(c.W, lazy)
-	// Redis runs a SYNC flush in the background if it can block the client, and counts the keys as lazily freed. Report
-	// the same statistics.
+	// Where possible, Redis runs a SYNC flush in the background while the client is blocked, and it counts those keys
+	// as lazily freed. Count them in the same way, so that the statistics match.
 	if !lazy && c.MayBlock() {
 		c.W.Stats.LazyFreed += c.W.Dirty - before
 	}

@@ -1,12 +1,12 @@
 // Package command implements the handlers of the Redis commands that operate on keys.
 //
 // A handler is a function that takes a *Ctx. Each command family (string.go, hash.go, generic.go and so on) has a
-// Handlers map that binds its handlers by name to their rows (command table entries) in package cmdtable. A test fails
-// if a handler has no row.
+// Handlers map from command names to handlers. The name binds a handler to its row, which is the command's entry in the
+// table in package cmdtable. A test fails if a handler has no row.
 //
 // Before a handler runs, the server checks the arity, stores the command's keys in Ctx.Keys in argument order, and
-// locks their shards (see cmdtable.LockClass). The handler validates all arguments before it modifies anything, replies
-// exactly once, and reports its modifications:
+// locks the keyspace shards that hold these keys (see cmdtable.LockClass). The handler validates all arguments before
+// it modifies anything, replies exactly once, and reports its modifications:
 //
 //	e, ok := c.Write(0, entry.Hash)            // entry of c.Keys[0], nil if missing; !ok after a WRONGTYPE reply
 //	...modify the value...

@@ -21,7 +21,7 @@ var dumpHandlers = Handlers{
 // Payloads holds the server-wide settings and statistics for RESTORE payloads.
 type Payloads struct {
 	// SkipChecksum is set by DEBUG SET-SKIP-CHECKSUM-VALIDATION. It is written only while the global lock (the gate) is
-	// held exclusively.
+	// held exclusively, so handlers can read it without further synchronization.
 	SkipChecksum bool
 	Sanitized    atomic.Int64    // number of deep validations; see sanitize-dump-payload
 	OnCorrupt    func(err error) // optional; called under the key's lock when a payload is rejected
@@ -146,7 +146,7 @@ func restore(c *Ctx) {
 	if c.Cfg.SanitizeDumpPayload != config.SanitizeNo {
 		c.Payloads.Sanitized.Add(restored.Sanitized())
 	}
-	// a payload does not record the NO-EVICT flag of BLESS, so keep the old key's flag
+	// a payload does not record whether BLESS has exempted the key from eviction, so keep the old key's setting
 	blessed := found && c.DB.Blessed(k)
 	if found {
 		c.DB.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
@@ -171,8 +171,8 @@ func restore(c *Ctx) {
 	c.rewriteRestore(expiry, o.absolute)
 }
 
-// finishExpiredRestore completes a RESTORE whose expiry is in the past. If the command replaced a key, the effect is a
-// deletion.
+// finishExpiredRestore completes a RESTORE whose expiry is in the past, which creates no key. If the command has
+// already deleted an existing key (replaced is true), it is propagated and announced as a deletion.
 func (c *Ctx) finishExpiredRestore(replaced bool) {
 	c.OK()
 	if !replaced {
@@ -186,7 +186,8 @@ func (c *Ctx) finishExpiredRestore(replaced bool) {
 	c.Changed(0, config.NotifyGeneric, "del", 1)
 }
 
-// rewriteRestore propagates the command with an absolute expiry.
+// rewriteRestore propagates RESTORE with an absolute expiry (ABSTTL), so that the key expires at the same time when the
+// command is replayed later.
 func (c *Ctx) rewriteRestore(expiry int64, absolute bool) {
 	if expiry == 0 || absolute || !c.Propagating() {
 		return

@@ -10,12 +10,13 @@ import (
 	"vermilion/internal/types"
 )
 
-// elementKind holds the keywords, event names and propagated commands that differ between hash field expiration and set
-// member expiration. Its methods implement the commands for both; their comments name only the hash commands.
+// elementKind describes one kind of element that can expire: hash fields or set members. It holds the keywords, event
+// names and propagated commands that differ between the two kinds. Its methods implement both the hash and the set
+// commands, although their comments name only the hash commands.
 type elementKind struct {
 	kind                     entry.Type
-	keyword                  string // keyword that precedes the element count
-	noun                     string // name of an element in error messages
+	keyword                  string // FIELDS or MEMBERS, which precedes the element count
+	noun                     string // "field" or "member", for error messages
 	nx, xx                   string // options that require all elements to be new, or all to exist
 	class                    config.NotifyFlags
 	removed, expire, persist string // keyspace event names
@@ -174,8 +175,8 @@ func (k *elementKind) lookupAndParse(
 }
 
 // setExpiry implements HEXPIRE and its variants. If argument 2 is n, the expiry is baseMs + n*unitMs, in Unix ms. The
-// command is propagated as HPEXPIREAT with the affected elements, or as one HDEL per element if the time is in the
-// past.
+// command is propagated as an HPEXPIREAT that lists only the elements whose expiry was set. If the time is in the past,
+// it is propagated as one HDEL per deleted element.
 func (k *elementKind) setExpiry(c *Ctx, baseMs, unitMs int64) {
 	var ms int64
 	var cond expireOptions
@@ -224,9 +225,9 @@ type elementChange struct {
 	deleted   [][]byte // elements that were deleted because their new expiry is in the past
 }
 
-// beginChange starts modifying expiries in c.Keys[0], whose entry is e. Except in Valkey compatibility mode, it
-// converts the value to an encoding that supports expiries. As in Redis, this happens even if the command then sets no
-// expiry.
+// beginChange starts modifying expiries in c.Keys[0], whose entry is e. As Redis does, it converts the value to an
+// encoding that supports expiries, even if the command then sets no expiry. For a hash in Valkey compatibility mode,
+// the conversion is delayed until an expiry is actually set.
 func (k *elementKind) beginChange(c *Ctx, e entry.Entry) elementChange {
 	if !k.usesValkeySyntax(c) {
 		types.AllowExpiry(c.DB.Arena(c.Keys[0]), e)
@@ -293,7 +294,7 @@ func (w *elementChange) finish() {
 	if empty {
 		c.DB.Delete(c.W, k, false)
 	} else if n > len(w.persisted) || w.usesValkeySyntax(c) {
-		// Reschedule active expiration. Redis skips this step if the command only removed expiries.
+		// Reschedule the key for the active expire cycle. Like Redis, skip this if the command only removed expiries.
 		c.DB.ScheduleElementExpiry(c.W, k)
 	}
 	c.DB.Modified(c.W, k)

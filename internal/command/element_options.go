@@ -3,7 +3,8 @@ package command
 // elementOptions holds the options of HGETEX, HSETEX and SADDEX.
 type elementOptions struct {
 	nx, xx bool // NX: the key must not exist. XX: the key must exist. Only Valkey's syntax has these options.
-	// With FNX or MNX (allNew), none of the elements may exist. With FXX or MXX (allExist), all of them must exist.
+	// allNew is set by FNX or MNX, which require that none of the elements exist. allExist is set by FXX or MXX, which
+	// require that all of them exist.
 	allNew, allExist bool
 	ttl              ttlOption
 	timeIndex        int   // argument index of the time, for EX, PX, EXAT and PXAT
@@ -89,7 +90,8 @@ func (o *elementOptions) parseExpiry(c *Ctx) (ok bool) {
 	return ok
 }
 
-// propagateAbsolute propagates the command with its expiry rewritten as PXAT.
+// propagateAbsolute propagates the command with its expiry rewritten as PXAT, so that the elements expire at the same
+// time when the command is replayed later.
 func (o *elementOptions) propagateAbsolute(c *Ctx) {
 	if c.Propagating() && o.ttl != ttlPXAT {
 		argv := append([][]byte(nil), c.Args...)

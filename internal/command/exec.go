@@ -6,8 +6,8 @@ import (
 )
 
 // ExecConditions reports whether all conditions of EXEC [IFEQ key value | IFNE key value | NX key | XX key ...] hold.
-// The keys of the conditions are c.Keys[first:end]. If the syntax is invalid or a key has the wrong type, errText
-// describes the error.
+// c.Keys[first:end] must hold the key of each condition, in argument order. If the syntax is invalid or a key has the
+// wrong type, errText describes the error.
 func (c *Ctx) ExecConditions(first, end int) (hold bool, errText string) {
 	if first == end && len(c.Args) > 1 {
 		return false, "invalid check condition syntax"

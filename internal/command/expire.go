@@ -18,8 +18,8 @@ func expireat(c *Ctx)  { setExpiry(c, 0, 1000) }
 func pexpireat(c *Ctx) { setExpiry(c, 0, 1) }
 
 // setExpiry implements EXPIRE and its variants. If argument 2 is n, the expiry is baseMs + n*unitMs, in Unix ms. The
-// command is propagated as PEXPIREAT. The conditions NX, XX, GT and LT are kept, because they have the same outcome
-// when the command is replayed.
+// command is propagated as PEXPIREAT. The propagated command keeps the conditions NX, XX, GT and LT, because they have
+// the same outcome when it is replayed.
 func setExpiry(c *Ctx, baseMs, unitMs int64) {
 	cond, ok := parseExpireOptions(c, len(c.Args))
 	if !ok {
@@ -61,8 +61,8 @@ func (c *Ctx) isPast(ms int64) bool {
 	return ms <= c.Now() && c.W.Space().ExpiryMode() == keyspace.ExpireDelete && !c.W.FromMaster
 }
 
-// deletePast deletes c.Keys[0] after it was given an expiry in the past. It publishes a "del" event as Redis does or,
-// in Valkey compatibility mode, an "expired" event.
+// deletePast deletes c.Keys[0], to which the command has given an expiry in the past. Like Redis, it publishes a "del"
+// keyspace event. In Valkey compatibility mode, it publishes an "expired" event instead.
 func deletePast(c *Ctx, lazy bool) {
 	if c.Cfg.Compatibility == config.RedisCompatible {
 		deleteString(c, lazy)

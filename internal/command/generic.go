@@ -69,7 +69,7 @@ func touch(c *Ctx) {
 	c.W.NoTouch = wasNoTouch
 }
 
-// countKeys replies with the number of named keys that exist. A key that is named twice counts twice.
+// countKeys replies with the number of keys in c.Keys that exist. A key that is listed twice counts twice.
 func countKeys(c *Ctx, flags keyspace.LookupFlags) {
 	n := int64(0)
 	for _, k := range c.eachKey() {

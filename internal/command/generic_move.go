@@ -37,8 +37,8 @@ func renamenx(c *Ctx) {
 //
 // The new name may hash to another shard of the keyspace, and each shard has its own memory, so the value would have to
 // be copied. To avoid copying a large value, the command instead adds a partition override, which maps the new name to
-// the value's current shard. That requires holding the gate (the global big-reader lock) exclusively, so the command is
-// suspended until the gate is held and then runs again.
+// the value's current shard. Adding an override requires exclusive ownership of the gate (the global big-reader lock).
+// The command therefore suspends itself, and the server runs it again after acquiring the gate.
 func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	src, dst := c.Keys[0], c.Keys[1]
 	if c.DB.Write(c.W, src).IsNil() {
@@ -64,8 +64,8 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	return true, true
 }
 
-// clearDestination deletes k, without a keyspace event, if k exists and replace is true. absent reports whether k is
-// absent afterward. oldType is the type that k had, or entry.NumTypes if k did not exist.
+// clearDestination deletes k, without a keyspace event, if k exists and replace is true. The result absent is true if k
+// did not exist or has been deleted. oldType is the type that k had, or entry.NumTypes if k did not exist.
 func clearDestination(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (oldType entry.Type, absent bool) {
 	e := db.Write(c.W, k)
 	if e.IsNil() {
@@ -98,8 +98,8 @@ func (c *Ctx) beforeOverwrite(i int, newType entry.Type) {
 	}
 }
 
-// transfer moves src to dst, which must not exist in db. It reports both keys as modified, and publishes the keyspace
-// events srcEvent and dstEvent.
+// transfer moves the value of key src in the selected database to key dst in db. dst must not exist. transfer reports
+// both keys as modified, and publishes the keyspace events srcEvent and dstEvent.
 func (c *Ctx) transfer(src keyspace.Key, db *keyspace.DB, dst keyspace.Key, srcEvent, dstEvent string) {
 	c.DB.Transfer(c.W, src, db, dst)
 	c.DB.Modified(c.W, src)
@@ -166,7 +166,8 @@ func copyKey(c *Ctx) {
 	old := db.Peek(dst)
 	if replace || old.IsNil() || db.Expired(c.W, old) {
 		if e := c.DB.Peek(src); !e.IsNil() && e.Type() == entry.VectorSet && !c.DB.Expired(c.W, e) {
-			// Redis cannot copy a vector set, so a Redis replica would reject the propagated command
+			// Reject the command as Redis does. A Redis replica cannot copy a vector set, so it could not apply the
+			// COPY.
 			c.Error(errCopyModule)
 			return
 		}

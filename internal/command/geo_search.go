@@ -18,7 +18,7 @@ const (
 
 // geoQuery is a parsed GEOSEARCH, GEOSEARCHSTORE or GEORADIUS* command.
 type geoQuery struct {
-	isGeosearch bool // GEOSEARCH or GEOSEARCHSTORE, which specify the area through options
+	isGeosearch bool // true for GEOSEARCH and GEOSEARCHSTORE, which specify the area through options
 	canStore    bool // the command can store its result
 
 	area                          geohash.Area
@@ -41,7 +41,7 @@ type geoHits struct {
 	names   []byte // concatenated member names
 }
 
-// A command keeps its geoHits buffers for the next command, unless their capacities exceed these limits.
+// The geoHits buffers in Ctx are reused by the next command, unless their capacities exceed these limits.
 const (
 	maxRetainedHits  = 4096
 	maxRetainedNames = 128 << 10
@@ -403,6 +403,6 @@ func (q *geoQuery) store(c *Ctx, members []geoHit) {
 		result.Append(q.names[m.from:m.to], score)
 	}
 	storeZSet(c, destination, &result, event)
-	// storeZSet has counted one change, but each stored member must count as one
+	// The dirty counter must grow by one per stored member. storeZSet has already added 1.
 	c.W.Dirty += int64(max(len(members)-1, 0))
 }

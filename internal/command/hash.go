@@ -57,8 +57,8 @@ func (c *Ctx) expireNamed(e entry.Entry, names [][]byte) (found bool) {
 	return !e.Encoding().Expiring() || c.DB.ExpireNamed(c.W, c.Keys[0], e, names, false)
 }
 
-// expireBeforeWrite is like expireNamed, but keeps the key even if the hash becomes empty. If it returns false, the
-// hash is empty, and the caller must either set a field or call dropEmpty.
+// expireBeforeWrite is like expireNamed, but keeps the key even if the hash becomes empty. It returns false in that
+// case. An empty hash must not outlive the command, so the caller must then either set a field or call dropEmpty.
 func (c *Ctx) expireBeforeWrite(e entry.Entry, names [][]byte) (found bool) {
 	return !e.Encoding().Expiring() || c.DB.ExpireNamed(c.W, c.Keys[0], e, names, true)
 }
@@ -99,7 +99,7 @@ func (c *Ctx) hashLimits() types.HashLimits {
 }
 
 // fieldsChanged is like Changed, for n modified fields of c.Keys[0]. names lists the fields for the keyspace
-// notification. It may be nil if c.W.NeedsElementNames returns false.
+// notification, and may be nil if c.W.NeedsElementNames returns false.
 func (c *Ctx) fieldsChanged(event string, n int, names [][]byte) {
 	c.DB.Modified(c.W, c.Keys[0])
 	c.W.NotifyElements(config.NotifyHash, event, c.DB, c.Keys[0].Name, names)
@@ -302,7 +302,7 @@ func hdel(c *Ctx) {
 }
 
 // deleteFields deletes the given fields and returns the number that existed. It deletes the key if the hash becomes
-// empty. If beforeDelete is not nil, it is called for each field first.
+// empty. If beforeDelete is not nil, deleteFields calls it for each field before deleting that field.
 func (c *Ctx) deleteFields(
 	h types.Hash, fields [][]byte, beforeDelete func(c *Ctx, h types.Hash, field []byte),
 ) (n int) {
@@ -322,7 +322,8 @@ func (c *Ctx) deleteFields(
 	return n
 }
 
-// fieldsDeleted reports the deletion of n fields, and deletes the key if the hash is empty.
+// fieldsDeleted calls fieldsChanged after n fields have been deleted from h, the hash at c.Keys[0]. It deletes the key
+// if the hash is now empty.
 func (c *Ctx) fieldsDeleted(h types.Hash, event string, n int, names [][]byte) {
 	if n == 0 {
 		return

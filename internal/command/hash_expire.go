@@ -115,8 +115,8 @@ func hsetex(c *Ctx) {
 			return
 		}
 	}
-	// toExpire lists the fields to delete before the write if they have already expired. It also contains the values of
-	// the field-value pairs, which is harmless.
+	// toExpire lists the fields that hashToSet deletes if they have already expired. The list includes
+	// the values as well as the names. At worst, a value names another expired field, which is deleted too.
 	var toExpire [][]byte
 	// A replica never expires fields itself. Unless the deletion of an expired field is propagated first, KEEPTTL would
 	// make the replica keep the old expiry for the new value.
@@ -152,7 +152,7 @@ func hsetex(c *Ctx) {
 	c.W.NotifyElements(config.NotifyHash, hashFields.expire, c.DB, c.Keys[0].Name, names)
 	if !hashFields.usesValkeySyntax(c) {
 		o.propagateAbsolute(c)
-	} else if c.Propagating() { // omit the conditions, which are known to hold
+	} else if c.Propagating() { // propagate without the conditions (NX, XX, FNX, FXX), which are known to hold
 		argv := [][]byte{c.Args[0], c.Args[1], pxatWord, intText(o.ms)}
 		c.Rewrite(append(argv, c.Args[len(c.Args)-len(o.elements)-2:]...)...)
 	}
@@ -168,8 +168,8 @@ func (c *Ctx) fieldConditionHolds(e entry.Entry, o *elementOptions) bool {
 			if o.allExist {
 				c.dropEmpty()
 			} else {
-				// The last field has expired. Delete the empty key so that the key's own expiry is dropped, as it is on
-				// a replica that receives the field's deletion. Publish no event, because HSETEX recreates the key
+				// All fields have expired. A replica deletes the key, and with it the key's TTL, when the last field is
+				// deleted, so do the same here. Publish no keyspace event, because HSETEX recreates the key
 				// immediately.
 				c.DB.Delete(c.W, c.Keys[0], false)
 			}

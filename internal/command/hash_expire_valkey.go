@@ -9,7 +9,7 @@ import (
 
 const errFieldCount = "ERR numfields should be greater than 0 and match the provided number of fields"
 
-// usesValkeySyntax reports whether to use Valkey's syntax and replies. That applies only to hashes, in Valkey
+// usesValkeySyntax reports whether to use Valkey's syntax and replies. It is true only for hash commands in Valkey
 // compatibility mode.
 func (k *elementKind) usesValkeySyntax(c *Ctx) bool {
 	return k.kind == entry.Hash && c.likeValkey()
@@ -30,8 +30,8 @@ func (c *Ctx) trailingFields(i, argsPerField int, errText string) (fields [][]by
 	return fields, true
 }
 
-// fieldsAt returns the index of the first FIELDS keyword at or after argument i, ignoring the last argument. It returns
-// 0 if there is none.
+// fieldsAt returns the index of the first FIELDS keyword at or after argument i, or 0 if there is none. The last
+// argument is not examined, because a field count must follow the keyword.
 func (c *Ctx) fieldsAt(i int) int {
 	for ; i < len(c.Args)-1; i++ {
 		if c.Is(i, "fields") {

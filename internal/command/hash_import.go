@@ -15,8 +15,9 @@ type Fieldsets struct {
 	Memory int // approximate size of all fieldsets, in bytes
 }
 
-// fieldset is a list of fields, sorted by name. HIMPORT SET inserts the fields into the hash in that order. Its values
-// are given in the order of HIMPORT PREPARE, so each field records its original position in valueIndex.
+// fieldset is a list of fields, sorted by name. HIMPORT SET inserts the fields into the hash in that order. The client,
+// however, passes the values in the order in which HIMPORT PREPARE listed the fields, so each field records its
+// position in that list in valueIndex.
 type fieldset struct {
 	fields []fieldsetField
 	memory int

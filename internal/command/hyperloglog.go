@@ -36,8 +36,9 @@ func hllValue(c *Ctx, i int, e entry.Entry) (b []byte, ok bool) {
 }
 
 // hllEdit is a HyperLogLog that is being modified. A dense HyperLogLog has a fixed size and is modified in place. A
-// sparse HyperLogLog can change its size, so it is copied on write: value starts as a read-only view of the stored
-// string, makeWritable copies it, and store writes the copy back.
+// sparse HyperLogLog can change its size, so it is copied on write. The value field starts as a read-only view of the
+// stored string. The makeWritable method replaces the view with a copy, and the store method writes the copy back to
+// the key.
 type hllEdit struct {
 	value   []byte
 	created bool
@@ -168,8 +169,8 @@ func pfcount(c *Ctx) {
 	c.Int(int64(n))
 }
 
-// cacheCount stores the cardinality estimate in the HyperLogLog at c.Keys[0]. This modifies the value, so the command
-// is propagated.
+// cacheCount stores the cardinality estimate in the HyperLogLog at c.Keys[0]. This modifies the value, so PFCOUNT is
+// then propagated like a write command.
 func cacheCount(c *Ctx, n uint64) {
 	e := c.DB.Write(c.W, c.Keys[0])
 	hll.SetCached(writableString(c, 0, e, 0, keyspace.StringLen(e)), n)

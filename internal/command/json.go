@@ -73,9 +73,9 @@ func (c *Ctx) parsePath(text []byte) (*json.Path, error) {
 	return json.ParsePath(string(text))
 }
 
-// jsonPath parses argument i as a path that selects nodes of a document. A missing argument means the root. On failure
-// it replies with an error. It also rejects computed expressions, which produce new values instead of selecting
-// existing nodes.
+// jsonPath parses argument i as a path that selects nodes of a document. A missing argument means the document's root.
+// Computed expressions are rejected, because they produce new values instead of selecting existing nodes. On failure
+// jsonPath replies with an error.
 func (c *Ctx) jsonPath(i int) (p *json.Path, ok bool) {
 	if p, ok = c.jsonPathOrExpr(i); ok && p.IsComputed() {
 		c.Error(errJSONReadOnly)
@@ -116,7 +116,8 @@ func (c *Ctx) document(i int, e entry.Entry) (doc json.Value, ok bool) {
 }
 
 // readJSON evaluates the path in argument i on the document at c.Keys[0]. If the key does not exist, doc is nil and the
-// path is not validated. If lenient is true, a malformed legacy path matches nothing instead of causing an error.
+// path is not validated. If lenient is true, a malformed legacy path matches nothing instead of causing an error. ok is
+// false if the command has failed.
 func (c *Ctx) readJSON(i int, lenient bool) (doc json.Value, p *json.Path, found []json.Match, ok bool) {
 	if doc, ok = c.document(0, c.DB.Read(c.W, c.Keys[0])); !ok {
 		return nil, nil, nil, false
@@ -294,8 +295,8 @@ func (c *Ctx) replyPaths(doc json.Value, paths [][]byte, l *json.Layout) {
 	}
 }
 
-// replyExpanded replies with the matches of each path as RESP3 values. If deep is false, strings, arrays and objects
-// are serialized as JSON text.
+// replyExpanded replies with the matches of each path as RESP3 values, for JSON.GET with FORMAT EXPAND or EXPAND1. If
+// deep is false (EXPAND1), strings, arrays and objects are serialized as JSON text instead.
 func (c *Ctx) replyExpanded(doc json.Value, paths [][]byte, deep bool) {
 	c.Array(len(paths))
 	for _, path := range paths {

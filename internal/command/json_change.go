@@ -12,10 +12,11 @@ import (
 // The command applies only to nodes for which acceptsKind returns true, and skips the other matches.
 type jsonChange struct {
 	acceptsKind func(k json.Kind) bool
-	// appended to the error text if a legacy (RedisJSON v1) path matches no node of an accepted kind
+	// wrongKindError ends the error message that is sent if a legacy (RedisJSON v1) path matches no node of an accepted
+	// kind.
 	wrongKindError string
 	event          string
-	growth         int // maximum growth per match, in bytes
+	growth         int // maximum number of bytes that the command adds to the document for each match
 	// check, if not nil, reports whether match i can be modified. When it returns false, it must have replied with an
 	// error, and the command modifies nothing.
 	check func(ed *json.Editor, i int) (ok bool)
@@ -23,8 +24,8 @@ type jsonChange struct {
 	isNoop func(v json.Value) bool
 	// change modifies match i and returns a function that writes the reply for that match.
 	change func(ed *json.Editor, i int) (reply func())
-	// reply, if not nil, writes the whole reply, and the functions that change returned are not called. lastChanged is
-	// the index of the last modified match.
+	// reply, if not nil, writes the whole reply, in place of the per-match reply functions that the change callback
+	// returns. matches is the number of matches, and lastChanged is the index of the last modified match.
 	reply func(p *json.Path, matches, lastChanged int)
 }
 

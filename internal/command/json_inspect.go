@@ -28,14 +28,14 @@ func jsonType(c *Ctx) {
 	}
 }
 
-// jsonInspector describes a read-only command that reports a property of the matched nodes of one kind, such as
-// JSON.STRLEN.
+// jsonInspector describes a read-only command, such as JSON.STRLEN, that reports a property of each matched node. The
+// command applies to only one kind of node, such as strings.
 type jsonInspector struct {
 	kind  json.Kind
 	reply func(c *Ctx, v json.Value)
-	// Replies for a legacy (RedisJSON v1) path.
-	noKey          func(c *Ctx) // the key does not exist
-	noMatch        func(c *Ctx) // the path matches nothing
+	// The next three fields define the replies if the path is a legacy (RedisJSON v1) path.
+	noKey          func(c *Ctx) // replies if the key does not exist
+	noMatch        func(c *Ctx) // replies if the path matches nothing
 	wrongKindError string       // the error text if the first match is not of the expected kind
 	// noKeyError is the error text if the key does not exist and the path is a JSONPath.
 	noKeyError string

@@ -13,7 +13,7 @@ type jsonAssignment struct {
 	value    json.Value
 	maxSize  int  // upper bound on the resulting document size, in bytes
 	dynamic  bool // the path may match several nodes
-	deepPath bool // the path may be deep enough for the value to exceed the nesting limit
+	deepPath bool // the path is so long that storing the value there might exceed the document's nesting limit
 }
 
 // jsonMSet implements JSON.MSET key path json [key path json ...]. If any assignment is invalid, none is applied.
@@ -35,8 +35,8 @@ func jsonMSet(c *Ctx) {
 	if !c.dryRunMSet(all) {
 		return
 	}
-	// Disable the CPU and memory budget. The checks above have already charged it for all work, and the command must
-	// not stop halfway.
+	// Disable the CPU and memory budget, because the command must not stop halfway. This is safe because the checks
+	// above have already charged the budget for all the work.
 	c.budget = nil
 	for i, a := range all {
 		e, changed := c.DB.Write(c.W, c.Keys[i]), false
@@ -52,8 +52,8 @@ func jsonMSet(c *Ctx) {
 	c.OK()
 }
 
-// checkMSet validates the assignment to c.Keys[i] against the document's state before the command. If the value is
-// missing or cannot be set, it replies with an error.
+// checkMSet validates the assignment to c.Keys[i] against the document's state before the command. If the value
+// argument is missing or the value cannot be set, it replies with an error.
 func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 	doc, ok := c.document(i, c.DB.Write(c.W, c.Keys[i]))
 	c.budget.AllowSteps(budget.StepsPerItem)
@@ -113,11 +113,12 @@ func (c *Ctx) canAdd(p *json.Path) bool {
 // dryRunMSet reports whether the assignments stay within the size, depth and CPU limits when they are applied in
 // sequence.
 //
-// checkMSet validates each assignment on its own, but a path can also match nodes that earlier assignments to the same
-// key create. Where that is possible, dryRunMSet applies the key's assignments to a copy of the document.
+// checkMSet validates each assignment against the original document. That is not always enough, because a path can also
+// match nodes created by an earlier assignment in the same command. If this can happen for a key, dryRunMSet tries the
+// key's assignments on a copy of the document.
 //
-// This check must precede all modifications. If the master applied some assignments and skipped one that exceeds a
-// limit, its replicas would diverge, because they enforce no limits and apply all of them.
+// This check must precede all modifications. Replicas enforce no limits and apply every assignment, so they would
+// diverge if the master applied some assignments and skipped one that exceeds a limit.
 func (c *Ctx) dryRunMSet(all []jsonAssignment) bool {
 	isDeep := func(a jsonAssignment) bool { return a.deepPath }
 	isDynamic := func(a jsonAssignment) bool { return a.dynamic }

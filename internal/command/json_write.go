@@ -21,7 +21,8 @@ func (c *Ctx) writeDocument() (e entry.Entry, doc json.Value, ok bool) {
 
 // checkMaxArgs reports whether the command has at most n arguments, including its name. If not, it replies with an
 // error. Commands from a master or the AOF are exempt, because earlier versions of this server ignored extra arguments
-// and their AOFs must still load. The arity check of the command table cannot make this exception.
+// and their AOFs must still load. The command table's arity check has no such exemption, so the handlers make the check
+// themselves.
 func (c *Ctx) checkMaxArgs(n int) bool {
 	if len(c.Args) > n && !c.MustObey {
 		c.wrongArity()
@@ -75,8 +76,8 @@ func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, growth int) (ed *json
 }
 
 // allowGrowth checks that the document of c.Keys[i] stays within its size, depth and memory limits if each of the
-// editor's matches grows by growth bytes. It returns ed if so, and an error text otherwise. docBuf is the memory block
-// that holds the document.
+// editor's matches gets larger by the number of bytes in growth. It returns ed if so, and an error text otherwise.
+// docBuf is the memory block that holds the document.
 func (c *Ctx) allowGrowth(i int, docBuf []byte, ed *json.Editor, growth int) (_ *json.Editor, err string) {
 	if !ed.Charge(growth) {
 		return nil, ed.Err().Error()
@@ -97,7 +98,8 @@ func (c *Ctx) allowGrowth(i int, docBuf []byte, ed *json.Editor, growth int) (_ 
 	return ed, ""
 }
 
-// jsonEditor is a function like editJSON that operates on one particular document.
+// jsonEditor is editJSON with its document argument already bound: it returns an editor for the matches of p in that
+// document.
 type jsonEditor func(p *json.Path, growth int) (ed *json.Editor, err string)
 
 // editorOf returns the jsonEditor for the document in e, the entry of c.Keys[i].
@@ -105,8 +107,8 @@ func (c *Ctx) editorOf(i int, e entry.Entry) jsonEditor {
 	return func(p *json.Path, growth int) (*json.Editor, string) { return c.editJSON(i, e, p, growth) }
 }
 
-// openJSON returns an editor for the matches of the path in argument i in the document at c.Keys[0]; see editJSON. If
-// the key does not exist, it calls replyNoKey. ed is nil if a reply has been sent.
+// openJSON evaluates the path in argument i on the document at c.Keys[0] and returns an editor for the matches; see
+// editJSON. If the key does not exist, it calls replyNoKey. ed is nil if a reply has been sent.
 func (c *Ctx) openJSON(i, growth int, replyNoKey func(c *Ctx)) (e entry.Entry, p *json.Path, ed *json.Editor) {
 	e, doc, ok := c.writeDocument()
 	if !ok {
@@ -143,7 +145,8 @@ func (c *Ctx) jsonChanged(i int, event string) {
 func (c *Ctx) storeDocument(i int, e entry.Entry, v json.Value) (err string) {
 	if e.IsNil() {
 		if len(v) > keyspace.PinThreshold && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[i], len(v)) {
-			// the stored document can be larger than the request, because encoded numbers can be longer than their text
+			// The stored document can be much larger than the request, because encoded numbers can be longer than their
+			// text. That is why the shard's free memory is checked here.
 			return ErrOOM
 		}
 		c.DB.Add(c.W, c.Keys[i], entry.JSON, entry.Native, types.NewPacked(c.DB.Arena(c.Keys[i]), v))
@@ -258,8 +261,8 @@ func (c *Ctx) setJSON(i int, edit jsonEditor, v json.Value, o *stringOptions) (c
 	return addJSON(edit, p, v)
 }
 
-// addJSON creates the member that path p names. It adds v, under the last component of p, to each object that the rest
-// of p matches and that lacks such a member. err is the error text to reply with, or "".
+// addJSON creates the object member that path p names, with the value v. For example, for the path $.a.b it adds the
+// member b to the object at $.a, unless that member already exists. err is the error text to reply with, or "".
 func addJSON(edit jsonEditor, p *json.Path, v json.Value) (changed bool, err string) {
 	parent, key, pathErr := p.Parent()
 	if pathErr != nil {

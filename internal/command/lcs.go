@@ -61,8 +61,8 @@ func lcs(c *Ctx) {
 		c.Error("ERR String too long for LCS")
 		return
 	}
-	// Redis's table takes four bytes per pair of prefixes, and Redis rejects the command if the table would exceed
-	// proto-max-bulk-len. Reject the same inputs.
+	// Redis's dynamic programming table takes four bytes for each pair of a prefix of a and a prefix of b. Redis
+	// rejects the command if that table would exceed proto-max-bulk-len, so reject the same inputs.
 	if uint64(len(a)+1)*uint64(len(b)+1) > uint64(c.Cfg.ProtoMaxBulkLen)/4 {
 		c.Error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
 		return
@@ -79,8 +79,8 @@ func lcs(c *Ctx) {
 
 // lcsPath is the traceback matrix for the longest common subsequence of two strings a and b. It has one bit for each
 // pair of a prefix of a and a prefix of b. If the two prefixes end in different bytes, the bit says which byte the
-// traceback drops: the last byte of a if the bit is set, and the last byte of b otherwise. Redis stores the subsequence
-// lengths instead, which takes 32 times as much memory.
+// traceback drops: the last byte of a's prefix if the bit is set, and the last byte of b's prefix otherwise. Redis
+// stores the subsequence lengths instead, which takes 32 times as much memory.
 type lcsPath struct {
 	bits  []uint64
 	width int // len(b)
@@ -140,8 +140,8 @@ func replyLCSText(c *Ctx, a, b []byte) {
 	c.Bulk(text)
 }
 
-// replyLCSRanges replies with the matching ranges, from the end of the strings to their start, and with the total
-// length. As in Redis, it stops when a range reaches the start of either string.
+// replyLCSRanges replies with the matching ranges, from the end of the strings to their start, and with the length of
+// the subsequence. As in Redis, it stops when a range reaches the start of either string.
 func replyLCSRanges(c *Ctx, a, b []byte, o lcsOptions) {
 	path := newLCSPath(a, b)
 	length := lcsLength(a, b, &path)

@@ -213,9 +213,10 @@ func lrange(c *Ctx) {
 }
 
 const (
+	// number of elements above which the reply buffer is grown in advance; see reserve
 	reserveThreshold = 1 << 10
 	replyOverhead    = 6 // approximate RESP overhead per element, in bytes
-	// maximum number of bytes that reserve allocates, because its size estimate may be far too high
+	// maxReserve limits the bytes that the reserve method allocates, because the size estimate may be far too high.
 	maxReserve = 32 << 20
 )
 
@@ -262,8 +263,8 @@ func ltrim(c *Ctx) {
 	c.listElementsRemoved(0, l, "ltrim", n-count)
 }
 
-// listElementsRemoved reports the removal of n elements from l, the list at c.Keys[i]. It deletes the key if the list
-// is empty.
+// listElementsRemoved calls Changed after n elements have been removed from l, the list at c.Keys[i]. It deletes the
+// key if the list is now empty.
 func (c *Ctx) listElementsRemoved(i int, l types.List, event string, n int) {
 	empty := l.Len() == 0
 	if empty {
@@ -294,7 +295,7 @@ func lrem(c *Ctx) {
 	if count < 0 {
 		end, count = types.Tail, -count
 	}
-	if count <= 0 { // 0 removes all matches
+	if count <= 0 { // a count of 0 removes all matches
 		count = math.MaxInt64
 	}
 	removed := l.Remove(end, c.Args[3], int(min(count, math.MaxInt)))
@@ -330,7 +331,7 @@ func linsert(c *Ctx) {
 
 type lposOptions struct {
 	end      types.ListEnd // the end at which the search starts
-	rank     int64         // RANK: return matches from the n-th one on, counting from 1
+	rank     int64         // RANK: the first match to return, counting from 1
 	hasCount bool          // COUNT was given, so reply with an array
 	count    int64         // maximum number of matches; 0 means all
 	maxLen   int           // maximum number of elements to examine

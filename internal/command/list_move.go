@@ -45,8 +45,8 @@ func lmovem(c *Ctx) {
 	}
 }
 
-// run moves the elements and replies with them in their destination order. It reports whether it has replied, which is
-// false if the source has too few elements.
+// run moves the elements and replies with them in the order that they have in the destination list. It reports whether
+// it has replied, which is false if the source does not exist or has too few elements for EXACTLY.
 func (m *listMove) run(c *Ctx) (replied bool) {
 	src, ok := c.listToChange(0)
 	if !ok || src.IsNil() {
@@ -65,8 +65,8 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 	if m.from == types.Tail {
 		first = size - n
 	}
-	// The source and destination may be the same list, so remove the elements before pushing them. Write them to the
-	// reply first, so that they can be pushed from the reply buffer after the removal.
+	// The source and destination may be the same list, so remove the elements before pushing them. The removal frees
+	// the elements, so write them to the reply first, and later push the copies in the reply buffer.
 	c.Array(n)
 	it := src.From(first, types.Tail)
 	if m.oneByOne && m.from == m.to {
@@ -115,7 +115,7 @@ func blmovemServe(c *Ctx) {
 
 var lmovemWord = []byte("LMOVEM")
 
-// runForBZMove calls run and propagates the command as LMOVEM.
+// runBlocking runs the move for BLMOVEM and propagates it as LMOVEM, which does not block.
 func (m *listMove) runBlocking(c *Ctx) (replied bool) {
 	errors := c.Errors
 	replied = m.run(c)

@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// The commands in this file iterate over all keys. Unlike other handlers, they are called with no keyspace shard
-// locked. The methods of keyspace.DB that they use lock one shard at a time.
+// The commands DBSIZE, RANDOMKEY, KEYS and SCAN cover a whole database. Unlike other handlers, theirs are called with
+// no keyspace shard locked. Instead, they call methods of keyspace.DB that lock one shard at a time.
 
 func dbsize(c *Ctx) { c.Int(int64(c.DB.VisibleLen(c.W))) }
 
@@ -41,8 +41,8 @@ func keys(c *Ctx) {
 // maxScanCount caps COUNT so that arithmetic on it cannot overflow.
 const maxScanCount = 1 << 40
 
-// scan implements SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. Expired keys are not returned, and are deleted
-// if they match the pattern.
+// scan implements SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. It does not return expired keys, and it
+// deletes the expired keys that match the pattern.
 func scan(c *Ctx) {
 	cursor, ok := c.scanCursor(1)
 	if !ok {
@@ -60,7 +60,7 @@ func scan(c *Ctx) {
 	count := min(o.count, maxScanCount)
 	if slot < 0 {
 		cursor = c.DB.Scan(c.W, cursor, count, keys.visit)
-	} else { // the pattern can match keys in only one slot
+	} else { // the pattern can match keys in only one hash slot, so scan only that slot
 		next, position := c.DB.ScanSlots(c.W, slot, slot, cursor>>14, count, keys.visit)
 		cursor = 0
 		if next == slot {
@@ -112,9 +112,9 @@ func (k *keyScan) expire() {
 }
 
 // scanElements implements HSCAN, SSCAN and ZSCAN key cursor [MATCH pattern] [COUNT count]. It calls lookupFn to look up
-// the value. It then calls replyBatch repeatedly until c.scanned.page, which tracks the cursor and the remaining COUNT,
-// shows that this call has scanned enough. replyBatch must write the next matching elements and return the number of
-// reply items that it wrote.
+// the value. It then calls replyBatch until COUNT is used up or the scan is complete. c.scanned.page holds the cursor
+// and the remaining COUNT. replyBatch must write the next matching elements and return the number of reply items that
+// it wrote.
 func (c *Ctx) scanElements(lookupFn func() (found, ok bool), replyBatch func() int) {
 	cursor, ok := c.scanCursor(2)
 	if !ok {

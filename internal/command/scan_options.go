@@ -105,7 +105,8 @@ func (c *Ctx) scanCursor(i int) (cursor uint64, ok bool) {
 	return cursor, ok
 }
 
-// scanReply completes a scan reply by inserting the header and the next cursor at mark, where the n elements start.
+// scanReply completes a scan reply whose n elements have already been written, starting at offset mark of the reply
+// buffer. It inserts the array headers and the next cursor before the elements.
 func (c *Ctx) scanReply(mark int, cursor uint64, n int) {
 	var text [64]byte
 	head := resp.AppendArray(text[:0], 2)

@@ -141,8 +141,8 @@ func (c *Ctx) removeMembers(s types.Set, members [][]byte) (removed int) {
 	return removed
 }
 
-// setMembersRemoved reports the removal of n members from s, the set at c.Keys[0]. It deletes the key if the set is
-// empty.
+// setMembersRemoved calls Changed after n members have been removed from s, the set at c.Keys[0]. It deletes the key if
+// the set is now empty.
 func (c *Ctx) setMembersRemoved(s types.Set, event string, n int) {
 	empty := s.Len() == 0
 	if empty {

@@ -114,7 +114,7 @@ func sunioncard(c *Ctx) {
 // estimateUnion estimates the cardinality of the union of sets with a 16 KiB HyperLogLog. It stops early and returns
 // limit once the estimate reaches limit.
 func estimateUnion(sets []types.Set, limit int) int {
-	// minimum number of members that are added between two comparisons of the estimate with limit
+	// checkInterval is the minimum number of members to add before the estimate is compared with limit again.
 	const checkInterval = 1024
 	seen, next, all := 0, limit, new(hll.Set)
 	for _, s := range sets {
@@ -148,7 +148,7 @@ func sdiffcard(c *Ctx) {
 	case diffByProbing(base, subtrahends):
 		f := base.Difference(subtrahends)
 		c.Int(int64(countFiltered(&f, limit)))
-	default: // It is cheaper to build the union of the subtrahends, so that each member of base needs only one lookup.
+	default: // It is cheaper to first merge the sets to subtract, so that each member of base needs only one lookup.
 		union := c.newTempSet(entry.HashTable)
 		for _, s := range subtrahends {
 			addMembers(c, union, s)

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	inlineOperands  = 16 // up to this many operands fit in an array on the stack
-	maxProbedUnions = 8
+	inlineOperands = 16 // up to this many operands fit in an array on the stack
+	// a union of up to this many sets needs no temporary set; see unionByProbing
+	maxSetsForProbing = 8
 )
 
 // operands looks up the sets at keys and returns those that exist, using buf as storage if it is large enough. The
@@ -142,9 +143,10 @@ func sunion(c *Ctx) {
 
 func isNotIntset(s types.Set) bool { return !s.IsIntset() }
 
-// unionByProbing reports whether looking up each set's members in the preceding sets is cheaper than building the union
-// in a temporary set. It assumes so for up to maxProbedUnions sets. An intset or listpack counts as two sets, because
-// its lookups are slower.
+// unionByProbing reports whether a union should be computed by probing, which means looking up each set's members in
+// the preceding sets to skip duplicates. The alternative is to build the union in a temporary set. Probing is assumed
+// to be cheaper for up to maxSetsForProbing sets. An intset or listpack counts as two sets, because its lookups are
+// slower.
 func unionByProbing(sets []types.Set) bool {
 	n := len(sets)
 	for _, s := range sets {
@@ -152,7 +154,7 @@ func unionByProbing(sets []types.Set) bool {
 			n++
 		}
 	}
-	return n <= maxProbedUnions
+	return n <= maxSetsForProbing
 }
 
 // sunionMerged builds the union as a temporary set with the initial encoding enc, and replies with its members.
@@ -165,8 +167,8 @@ func sunionMerged(c *Ctx, sets []types.Set, enc entry.Encoding) {
 	union.Free()
 }
 
-// sunionProbed replies with the members of each set that are in no preceding set. It processes the largest set first,
-// to minimize the number of lookups.
+// sunionProbed replies with the union of sets. It goes through the sets in turn and skips each member that is also in a
+// preceding set. The members of the first set need no lookups, so it processes the largest set first.
 func sunionProbed(c *Ctx, sets []types.Set) {
 	slices.SortFunc(sets, largerFirst)
 	mark, n := c.Mark(), 0
@@ -194,7 +196,7 @@ func sunionstore(c *Ctx) {
 }
 
 // diffOperands returns the operands of a set difference. base is the first set, or nil if the result is known to be
-// empty. subtrahends holds the other sets that exist.
+// empty. subtrahends holds the sets to subtract from base, without those whose keys do not exist.
 func (c *Ctx) diffOperands(keys []keyspace.Key, buf []types.Set) (base types.Set, subtrahends []types.Set, ok bool) {
 	sets, _, ok := c.operands(keys, buf)
 	if !ok || sets[0].IsNil() || slices.Contains(sets[1:], sets[0]) {
@@ -205,11 +207,11 @@ func (c *Ctx) diffOperands(keys []keyspace.Key, buf []types.Set) (base types.Set
 
 // diffByProbing chooses between two algorithms for the set difference, using Redis's cost estimate. True means looking
 // up each member of base in the subtrahends. False means copying base and removing the members of the subtrahends from
-// the copy. The choice must match Redis's because it can affect the encoding of a stored result: a copy stays a
-// hashtable even if only integers remain.
+// the copy. The choice must match Redis's, because it can affect the encoding of a stored result. For example, if only
+// integers remain, the first algorithm builds an intset, but a copy that was a hashtable stays a hashtable.
 //
-// Before returning true, it sorts the subtrahends so that the largest set, which is the most likely to contain a
-// member, is probed first.
+// Before returning true, diffByProbing sorts the subtrahends so that the largest set, which is the most likely to
+// contain a member, is probed first.
 func diffByProbing(base types.Set, subtrahends []types.Set) bool {
 	probing, removing := base.Len()*(1+len(subtrahends))/2, base.Len()
 	for _, s := range subtrahends {

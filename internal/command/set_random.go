@@ -91,8 +91,8 @@ func spopCount(c *Ctx) {
 	c.setMembersRemoved(s, "spop", count)
 }
 
-// hasCapacityForSubset reports whether the shard has enough memory to copy n members of the set at c.Keys[0]. size is
-// the cardinality of the set.
+// hasCapacityForSubset reports whether the key's shard of the keyspace has enough memory for a copy of n members of the
+// set at c.Keys[0]. size is the cardinality of the set.
 func hasCapacityForSubset(c *Ctx, n, size int) bool {
 	bytes := types.MemoryUsage(c.DB.Arena(c.Keys[0]), c.DB.Peek(c.Keys[0]), 64) / size
 	return c.DB.HasCapacity(c.Keys[0], 2*n*bytes)
@@ -100,7 +100,8 @@ func hasCapacityForSubset(c *Ctx, n, size int) bool {
 
 // spopAll replies with the whole set and deletes the key.
 func spopAll(c *Ctx, size int) {
-	e, _ := c.Read(0, entry.Set) // counts as a keyspace hit, because Redis implements this case with SUNION
+	// this lookup counts a keyspace hit, as in Redis, which implements this case with SUNION
+	e, _ := c.Read(0, entry.Set)
 	replyMembers(c, c.set(c.Keys[0], e))
 	c.DB.Delete(c.W, c.Keys[0], c.Cfg.LazyfreeLazyServerDel)
 	c.Changed(0, config.NotifySet, "spop", size)

@@ -93,8 +93,8 @@ func (c *Ctx) parseSortOptions(canStore bool) (o sortOptions, ok bool) {
 }
 
 // rejectsCrossSlot reports whether a BY or GET pattern must be rejected because the server is in cluster mode and the
-// pattern can refer to keys outside the slot of the sorted key. A standalone server never rejects a pattern, but checks
-// a sample of them for its cluster compatibility statistics.
+// pattern can refer to keys outside the slot of the key being sorted. A standalone server never rejects a pattern.
+// However, it checks a random sample of the patterns, and counts those that a cluster would reject in its statistics.
 func (c *Ctx) rejectsCrossSlot(pattern []byte) bool {
 	if !c.Cfg.ClusterEnabled && !c.SampleClusterCheck() || patternSlot(pattern) == crc.Slot(c.Args[1]) {
 		return false
@@ -187,8 +187,8 @@ func (c *Ctx) sortSource() (src sortSource, ok bool) {
 
 func (src *sortSource) isSet() bool { return !src.set.IsNil() }
 
-// each calls visit for the elements at positions [from, to), counted from the end if reverse is true. For a set it
-// visits all members.
+// each calls visit for the elements at positions [from, to), counted from the end if reverse is true. A set has no
+// positions, so for a set it visits all members.
 func (src *sortSource) each(from, to int, reverse bool, visit func(element []byte)) {
 	switch {
 	case from == to:

@@ -14,7 +14,7 @@ import (
 
 // sorter sorts the elements of a SORT command. It copies them into one buffer, text, where each element is preceded by
 // its length and its original index. It then sorts an array of small items, each of which holds a 64-bit sort key and
-// an offset into text. The keys decide most comparisons without touching the buffer. For example:
+// an offset into text. Most comparisons need only the sort keys and do not read the buffer. For example:
 //
 //	text   [3][0]foo[6][1]barbaz[4][2]quux
 //	items  {"foo", 0} {"barbaz", 11} {"quux", 25}
@@ -28,8 +28,8 @@ type sorter struct {
 }
 
 // sortItem represents one element. N is the element's offset in sorter.text. In a numeric sort, Key is an
-// order-preserving encoding of the number. With ALPHA, Key holds the first eight bytes of the sort string that follow
-// the prefix shared by all sort strings. For DESC, the bits of Key are inverted.
+// order-preserving encoding of the number. With ALPHA, the prefix that all sort strings share is skipped, and Key holds
+// the next eight bytes of the element's sort string. For DESC, the bits of Key are inverted.
 type sortItem = radix.Item
 
 const sortHeader = 8 // size of the header before each element, in bytes
@@ -198,8 +198,8 @@ func (s *sorter) compareTexts(x, y sortItem) int {
 	return bytes.Compare(a, b)
 }
 
-// sort puts the elements that belong at positions [from, to) into those positions, in sorted order. The elements before
-// from and the elements from to onward are left in no particular order.
+// sort orders the items just enough that positions [from, to) hold the same elements as after a full sort. The elements
+// outside that range are left in no particular order.
 func (s *sorter) sort(from, to int) {
 	if from == 0 && to == len(s.items) {
 		s.sortAll()

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// sortPattern is a BY or GET pattern. In "weight_*", the element replaces the * to form a key name. "object_*->name"
-// refers to a hash field, and "#" refers to the element itself.
+// sortPattern is a BY or GET pattern of SORT. In a pattern such as "weight_*", the element being sorted replaces the *
+// to form a key name. A pattern such as "object_*->name" refers to a hash field, and "#" refers to the element itself.
 type sortPattern struct {
 	text  []byte // the key part of the pattern
 	field []byte // the hash field, or nil for a string value
@@ -30,8 +30,8 @@ func newSortPattern(text []byte) sortPattern {
 	return p
 }
 
-// patternSlot returns the hash slot of all keys that a glob pattern can match, or -1 if the keys can be in different
-// slots.
+// patternSlot returns the hash slot shared by all keys that match a glob pattern, or -1 if the matching keys can be in
+// different slots.
 func patternSlot(pattern []byte) int {
 	wild := bytes.IndexAny(pattern, `*?[\`)
 	if wild < 0 {

@@ -9,9 +9,12 @@ import (
 	"vermilion/internal/types"
 )
 
-// The stream commands are in stream.go, stream_add.go and stream_delete.go (entries), stream_idempotency.go,
-// stream_read.go (XREAD and XREADGROUP), stream_group.go, stream_pending.go and stream_claim.go (consumer groups and
-// their pending entries), and stream_info.go.
+// The stream commands are in these files:
+//   - stream.go, stream_add.go and stream_delete.go: reading ranges, adding and deleting entries
+//   - stream_idempotency.go: duplicate detection for XADD
+//   - stream_read.go: XREAD and XREADGROUP
+//   - stream_group.go, stream_pending.go and stream_claim.go: consumer groups and their pending entries
+//   - stream_info.go: XINFO
 var streamHandlers = Handlers{
 	"xack":                  xack,
 	"xackdel":               xackdel,
@@ -165,8 +168,8 @@ func (c *Ctx) replyEntry(e *streampack.Entry) {
 func (c *Ctx) replyIDAndFields(e *streampack.Entry) {
 	c.replyID(e.ID)
 	c.Array(2 * e.Fields)
-	// Use c.Writer.Bulk, which always copies. A zero-copy reply (c.Bulk) would be unsafe, because deleting other
-	// entries modifies the same listpack in place.
+	// Use c.Writer.Bulk, which always copies. A zero-copy reply (c.Bulk) would be unsafe, because deleting another
+	// entry modifies the same listpack in place, possibly before the reply has been sent.
 	for p := e.Pairs(); p.Next(); {
 		c.Writer.Bulk(p.Name())
 		c.Writer.Bulk(p.Value())

@@ -68,7 +68,7 @@ func (c *Ctx) parseTrimArgs(isXadd bool) (o trimArgs, idIndex int, ok bool) {
 	return o, i, c.checkTrim(&o, isXadd)
 }
 
-// thresholdArg parses the MAXLEN or MINID option at argument i and returns the index of its last operand.
+// thresholdArg parses the MAXLEN or MINID option at argument i and returns the argument index of its threshold.
 func (c *Ctx) thresholdArg(o *trimArgs, i int) (last int, ok bool) {
 	if o.hasThreshold {
 		c.Error("ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
@@ -107,7 +107,7 @@ func (c *Ctx) checkTrim(o *trimArgs, isXadd bool) bool {
 	case o.hasLimit && !o.Approx:
 		c.Error("ERR syntax error, LIMIT cannot be used without the special ~ option")
 	default:
-		if !o.hasLimit && o.Approx { // bound the work of one command
+		if !o.hasLimit && o.Approx { // apply a default LIMIT, which bounds the work of one command
 			const packs, defaultLimit, maxLimit = 100, 10_000, 1_000_000
 			o.Limit = packs * min(c.Cfg.StreamNodeMaxEntries, maxLimit)
 			if o.Limit <= 0 {
@@ -129,8 +129,9 @@ func (o *trimArgs) trim(s types.Stream) (removed int64) {
 // rewriteExact makes an approximate (~) trim deterministic for replicas. argv is a copy of the command's arguments.
 // rewriteExact replaces the threshold in argv with the exact threshold to which s was trimmed.
 //
-// With DELREF or ACKED, the trim may have skipped entries that are older than the last removed entry, so the stream's
-// length or first ID does not describe the trim. The threshold then becomes a MINID just after the last removed entry.
+// The exact threshold is normally the stream's new length or first ID. With DELREF or ACKED, however, the trim may have
+// kept some entries and removed newer ones, so neither value shows how far the trim went. The threshold then becomes a
+// MINID just after the last removed entry.
 func (o *trimArgs) rewriteExact(argv [][]byte, s types.Stream) {
 	argv[o.thresholdIndex-1] = []byte("=")
 	switch {

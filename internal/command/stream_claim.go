@@ -47,7 +47,8 @@ func (c *Ctx) parseClaimOptions(i int) (o claimOptions, ok bool) {
 		}
 		i++
 	}
-	// Do not treat an impossible delivery time as an error, because the client's clock may differ from the server's.
+	// Replace a negative or future delivery time with the current time. It is not an error, because the client's clock
+	// may differ from the server's.
 	if o.deliveryTime < 0 || o.deliveryTime > c.Now() {
 		o.deliveryTime = c.Now()
 	}
@@ -140,9 +141,9 @@ func (c *Ctx) claim(
 }
 
 // dropDeletedPending removes p from the group's pending entries list, because the stream entry that p refers to has
-// been deleted. It propagates an XCLAIM, which makes a replica remove p in the same way. If p has no consumer, it
-// propagates an XACK instead. sentLastID reports whether the propagated command includes the group's last delivered ID,
-// which only XCLAIM does.
+// been deleted. It propagates an XCLAIM for the deleted entry, which makes a replica remove p in the same way. XCLAIM
+// needs a consumer name, so if p has no consumer (after XNACK), it propagates an XACK instead. sentLastID reports
+// whether the propagated command includes the group's last delivered ID, which only XCLAIM does.
 func (c *Ctx) dropDeletedPending(g types.Group, p types.Pending) (sentLastID bool) {
 	sentLastID = !p.Consumer().IsNil()
 	if sentLastID {
@@ -167,13 +168,13 @@ func xautoclaim(c *Ctx) {
 	if !ok {
 		return
 	}
-	const attemptsPerEntry = 10 // entries examined per requested entry
+	const attemptsPerEntry = 10 // at most COUNT times this many pending entries are examined
 	count, o := int64(100), claimOptions{deliveryTime: c.Now(), deliveryCount: -1}
 	for i := 6; i < len(c.Args); i++ {
 		switch {
 		case c.Is(i, "count") && i+1 < len(c.Args):
 			i++
-			// limits COUNT so that an array of that many 16-byte IDs has a size that fits in an int64
+			// maxCount limits COUNT so that COUNT times the size of an ID (16 bytes) cannot overflow an int64.
 			const maxCount = math.MaxInt64 / 16
 			const errCount = "ERR COUNT must be > 0"
 			if count, ok = c.IntArgOr(i, errCount); !ok {

@@ -102,7 +102,7 @@ func (c *Ctx) checkIDs(texts [][]byte) bool {
 const (
 	entryMissing = -1
 	entryDeleted = 1
-	entryKept    = 2 // a consumer group still refers to the entry
+	entryKept    = 2 // not deleted, because a consumer group still refers to the entry
 )
 
 // replyAllMissing replies with entryMissing for every ID.

@@ -110,7 +110,7 @@ func xgroupCreate(c *Ctx) {
 	} else {
 		entriesRead = min(entriesRead, 0)
 	}
-	if len(c.Args) > 8 { // more arguments are possible only if an option is repeated
+	if len(c.Args) > 8 { // a command with more than 8 arguments must have repeated an option
 		c.WrongSubcommandArity()
 		return
 	}
@@ -149,9 +149,9 @@ func xgroupSetid(c *Ctx) {
 	if !ok {
 		return
 	}
-	// Clamp entries-read to the number of entries ever added, but only for commands from clients. On a master, the
-	// counter can exceed that number after an earlier incorrect ENTRIESREAD. A replica must match its master, so it
-	// accepts the value unchanged.
+	// Clamp entries-read to the number of entries ever added, but only for commands from clients. A master's counter
+	// can exceed that number, as a result of an earlier incorrect ENTRIESREAD. A replica must match its
+	// master, so it accepts the master's value unchanged.
 	if added := int64(s.Info().Added); entriesRead > added && !c.MustObey {
 		g.SetLast(last, added)
 		c.propagateGroupPosition(0, g)
@@ -175,7 +175,8 @@ func xgroupDestroy(c *Ctx) {
 	s.DropGroup(g)
 	c.Int(1)
 	c.streamMetadataChanged(0, "xgroup-destroy", 1)
-	c.DB.Signal(c.W, c.Keys[0]) // unblock the group's consumers
+	// wake the clients that are blocked in XREADGROUP on this group, so that they get an error
+	c.DB.Signal(c.W, c.Keys[0])
 }
 
 func xgroupCreateconsumer(c *Ctx) {

@@ -77,8 +77,9 @@ func contentID(pairs [][]byte) []byte {
 // replyIfDuplicate reports whether the entry is a duplicate, and if so replies with the ID of the original entry. hasID
 // is true if the command has an explicit entry ID.
 //
-// A propagated XADD has an explicit ID if the entry was added, and no ID if the entry was a duplicate. Replicas and AOF
-// loading rely on this distinction instead of their own IID records, which may expire at different times.
+// A master propagates XADD with an explicit entry ID if it added the entry, and with "*" if the entry was a duplicate.
+// When a replica or an AOF load replays the command, the ID argument alone decides whether the entry is a duplicate.
+// The local IID records cannot decide this, because they may expire at other times than the master's.
 func (c *Ctx) replyIfDuplicate(s types.Stream, o *idempotence, iid []byte, hasID bool) bool {
 	if s.IsNil() || c.MustObey && hasID {
 		return false

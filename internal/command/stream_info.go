@@ -71,6 +71,7 @@ func xinfoStream(c *Ctx) {
 	c.replyEdgeEntry(s, true)
 }
 
+// idempotencyPairs is the number of name-value pairs that replyIdempotency writes.
 const idempotencyPairs = 6
 
 // replyIdempotency writes the idempotency fields of XINFO STREAM, except in Valkey mode.
@@ -242,9 +243,10 @@ func xinfoHelp(c *Ctx) {
 	)
 }
 
-// radixNodes returns the radix-tree-nodes field of XINFO STREAM: the number of nodes in the radix tree (rax) in which
-// Redis would store s. The tree has one key per listpack, namely the listpack's master ID (the ID of its first entry).
-// radixNodes examines up to 4096 keys in order and extrapolates.
+// radixNodes returns the radix-tree-nodes field of XINFO STREAM. This server does not store streams in a radix tree
+// (rax), so radixNodes computes how many nodes Redis's tree would have for s. That tree has one key per listpack,
+// namely the ID of the listpack's first entry, which Redis calls the master ID. radixNodes counts the nodes for the
+// first 4096 keys and extrapolates to the rest.
 //
 // The tree has one node per branching point, one per compressed path, and one leaf per key.
 func radixNodes(s types.Stream) int64 {

@@ -157,7 +157,7 @@ func (c *Ctx) pendingSummary(g types.Group) {
 type releaseOptions struct {
 	mode  releaseMode
 	count int64 // new delivery count; -1 derives the count from mode
-	force bool  // also release entries that are not pending
+	force bool  // FORCE: also accept entries that are not pending, and add them as pending entries without a consumer
 	ids   [][]byte
 }
 

@@ -17,15 +17,15 @@ type readArgs struct {
 	noAck   bool
 	claims  bool  // CLAIM: also deliver idle pending entries
 	idle    int64 // minimum idle time for CLAIM, in ms
-	// oldest is the earliest delivery time, in Unix ms, among the pending entries that have not been idle long enough
-	// to be claimed. It is 0 if no such entry was found.
+	// oldest is used with CLAIM when pending entries exist but none has been idle long enough. It is the earliest
+	// delivery time of those entries, in Unix ms, or 0 if no such entry was found.
 	oldest int64
 	count  int64 // maximum entries per stream; 0 means no limit
 	replyLimits
 	blocks   bool
 	deadline int64
 	streams  int              // argument index of the first key
-	afterIDs []types.StreamID // for each stream, the ID after which reading starts, or newEntries
+	afterIDs []types.StreamID // for each stream, the ID after which reading starts; newEntries stands for ">"
 }
 
 // replyLimits holds the MAXCOUNT and MAXSIZE limits, which apply to all streams together, and tracks the reply against
@@ -230,7 +230,8 @@ func readStreams(c *Ctx, o readArgs, resumed bool) {
 	}
 }
 
-// canAddEntry reports whether the limits allow another entry, given that the reply has n entries of the current stream.
+// canAddEntry reports whether COUNT, MAXCOUNT and MAXSIZE allow another entry in the reply. n is the number of entries
+// that the reply already has from the current stream.
 func (o *readArgs) canAddEntry(c *Ctx, n int) bool {
 	return (o.count == 0 || int64(n) < o.count) && (o.maxCount == 0 || o.sent < o.maxCount) &&
 		(o.maxSize == 0 || o.sent == 0 || int64(c.ReplySize(o.begin)) < o.maxSize)
@@ -360,8 +361,8 @@ func (o *readArgs) claimableAt(c *Ctx) int64 {
 	return oldest + min(o.idle, math.MaxInt64-oldest)
 }
 
-// claim transfers pending entries to a consumer and replies with each entry, its idle time and its previous delivery
-// count. It returns the number of entries.
+// claim transfers the pending entries with the given IDs to a consumer. For each one, it replies with the entry, its
+// idle time and its previous delivery count. It returns the number of entries claimed.
 func (o *readArgs) claim(
 	c *Ctx, i int, s types.Stream, g types.Group, consumer types.Consumer, ids []types.StreamID,
 ) (n int) {
@@ -407,8 +408,9 @@ func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, consume
 	return n
 }
 
-// block blocks the client on all streams. When one of them changes, the whole command runs again. By then "$" would
-// refer to the newly added entry and skip it, so block replaces each "$" with the stream's current last ID.
+// block blocks the client on all streams. When one of them gets a new entry, the whole command runs again. An ID of "$"
+// would then resolve to that new entry's ID, and the command would miss the entry. block therefore replaces each "$"
+// with the stream's current last ID.
 func (o *readArgs) block(c *Ctx) {
 	serve := xreadServe
 	if o.grouped {
@@ -426,7 +428,7 @@ func (o *readArgs) block(c *Ctx) {
 	}
 }
 
-// Words for the commands that are propagated in place of XREADGROUP, XCLAIM and XAUTOCLAIM.
+// Command names and keywords for the commands that are propagated in place of XREADGROUP, XCLAIM and XAUTOCLAIM.
 var (
 	xackWord           = []byte("XACK")
 	xclaimWord         = []byte("XCLAIM")

@@ -40,7 +40,7 @@ var stringHandlers = Handlers{
 	"substr":      getrange,
 }
 
-// Words for propagated commands.
+// Command names and keywords for the commands that are propagated to the AOF and replicas.
 var (
 	setWord       = []byte("SET")
 	pxatWord      = []byte("PXAT")
@@ -71,9 +71,9 @@ func storeString(c *Ctx, i int, val []byte, expiry int64) {
 	c.Changed(i, config.NotifyString, "set", 1)
 }
 
-// writableString returns the string at c.Keys[i] for modification in place. The string is raw-encoded and padded with
-// zeros to at least n bytes. The caller may modify only bytes [start, n). e is the key's entry as returned by
-// Ctx.Write; if e is nil, the key is created.
+// writableString returns the string at c.Keys[i] for modification in place. It converts the string to the raw encoding
+// and pads it with zeros to at least n bytes. The caller may modify only bytes [start, n). e is the key's entry as
+// returned by Ctx.Write; if e is nil, the key is created.
 func writableString(c *Ctx, i int, e entry.Entry, start, n int) []byte {
 	k := c.Keys[i]
 	if e.IsNil() {
@@ -106,9 +106,9 @@ func fitsString(c *Ctx, size, extra int64) bool {
 	return true
 }
 
-// checkStringCapacity reports whether the key's shard has enough memory for a write to the first n bytes of the string
-// at c.Keys[0]. If not, it replies with an OOM error. e is the key's entry as returned by Ctx.Write, or nil for a new
-// key.
+// checkStringCapacity reports whether the key's shard of the keyspace has enough memory to modify the first n bytes of
+// the string at c.Keys[0], extending the string if necessary. If not, it replies with an OOM error. e is the key's
+// entry as returned by Ctx.Write, or nil for a new key.
 func checkStringCapacity(c *Ctx, e entry.Entry, n int) bool {
 	if c.DB.HasCapacityToChange(c.Keys[0], e, n) || !c.ChecksCapacity() {
 		return true
@@ -138,7 +138,7 @@ func getdel(c *Ctx) {
 	deleteString(c, false)
 }
 
-// deleteString deletes c.Keys[0] and propagates a DEL or UNLINK.
+// deleteString deletes c.Keys[0], whatever its type, and propagates a DEL or UNLINK.
 func deleteString(c *Ctx, lazy bool) { deleteWithEvent(c, lazy, config.NotifyGeneric, "del") }
 
 // deleteWithEvent is like deleteString, with a custom keyspace event. It reports whether the key existed.
