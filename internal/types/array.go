@@ -26,16 +26,16 @@ type Array struct {
 	e entry.Entry
 }
 
-// arrayRoot is the root block of an array.
+// arrayRoot is the top-level block of an array. The key's entry refers to it.
 type arrayRoot struct {
-	slices      tree.Tree // ordered by slice ID and weighted by number of values
-	stringBytes uint64    // total size of the out-of-line string blocks, in bytes
+	slices      tree.Tree // ordered by slice ID; the weight of a slice is its number of values
+	stringBytes uint64    // total size in bytes of the separate blocks that hold long string values
 	last        uint64    // index of the most recent insertion, or NoIndex
 	bits        uint8     // log2 of the number of indexes per slice
 }
 
-// NewArray allocates an empty array and returns its root. The caller must add a value, because keys never hold empty
-// arrays.
+// NewArray allocates an empty array and returns a ref to its arrayRoot. The caller must add a value, because keys never
+// hold empty arrays.
 func NewArray(a *arena.Arena, l ArrayLimits) arena.Ref {
 	r := a.Alloc(int(unsafe.Sizeof(arrayRoot{})))
 	*arrayRootAt(a, r) = arrayRoot{slices: tree.New(tree.Weighted), last: NoIndex, bits: sliceBits(l.Slice)}
@@ -101,12 +101,13 @@ func (x Array) Get(i uint64) ArrayValue {
 
 func (b *arrayRoot) offsetOf(i uint64) uint32 { return uint32(i & (1<<b.bits - 1)) }
 
-// find looks up the slice with the given ID, which is the index shifted right by b.bits. If the slice does not exist,
-// the cursor marks the position at which to insert it with InsertBefore.
+// find looks up the slice with the given ID. The slice that covers array index i has the ID i>>b.bits. If the slice
+// does not exist, the cursor marks the position at which to insert it with InsertBefore.
 func (b *arrayRoot) find(a *arena.Arena, id uint64) (c tree.Cursor, ok bool) {
 	return b.slices.Find(a, id, compareSlice(id))
 }
 
+// compareSlice returns a function that compares id with the ID of a slice in the tree.
 func compareSlice(id uint64) tree.Compare {
 	return func(a *arena.Arena, r arena.Ref) int {
 		switch sliceID := sliceAt(a, r).id; {
@@ -119,6 +120,7 @@ func compareSlice(id uint64) tree.Compare {
 	}
 }
 
+// sliceHint returns the sort key that the tree caches for a slice (see tree.Hint), which is the slice's ID.
 func sliceHint(a *arena.Arena, r arena.Ref) uint64 { return sliceAt(a, r).id }
 
 // Set stores a copy of value at index i and reports whether the index was empty.

@@ -9,10 +9,11 @@ import (
 )
 
 // slice is the header of a block that holds the values of a range of consecutive array indexes. The high bits of an
-// index are the slice ID, and the low bits are the offset in the slice.
+// index are the slice ID, and the low bits are the offset in the slice. Each value occupies one slot. A block has one
+// of two layouts:
 //
-//	dense     [ slice ][ slot slot slot ... ]                   one slot per offset, starting at base; 0 means empty
-//	sparse    [ slice ][ slot slot ... ][ offset offset ... ]   one slot per value, sorted by offset
+//	dense     [ header ][ slot slot slot ... ]                   one slot per offset, starting at base; 0 means empty
+//	sparse    [ header ][ slot slot ... ][ offset offset ... ]   one slot per value, sorted by offset
 type slice struct {
 	id       uint64
 	base     uint32 // offset of the first slot of a dense slice
@@ -131,8 +132,9 @@ func (s *slice) remove(start, end int, freeFn func(v slot)) {
 	s.count -= uint32(n)
 }
 
-// reserve ensures capacity for one more value at offset off. r is the block that holds s. reserve returns r if s has
-// enough capacity, and otherwise a larger copy. size is the number of indexes per slice.
+// reserve ensures capacity for one more value at offset off. r is the block that holds s, and size is the number of
+// indexes per slice. reserve returns r if s has enough capacity. Otherwise it returns a larger copy of the block, and
+// the caller must free r.
 func (s *slice) reserve(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, size uint32) arena.Ref {
 	header := *s
 	if !s.dense {

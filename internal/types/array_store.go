@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// freeArray frees about n slices of an array and reports whether all slices are freed. It does not free the root block.
+// freeArray frees about n slices of an array and reports whether all slices are freed. It does not free the array's
+// top-level block (its arrayRoot).
 func freeArray(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	b := arrayRootAt(a, root)
 	return b.slices.FreeStep(a, n, func(it tree.Item) { b.freeSlice(a, it.Ref) })
@@ -35,7 +36,8 @@ func copyArray(c *IncrementalCopy) (done bool) {
 	})
 }
 
-// copySlice copies a slice and its out-of-line strings. The slice may belong to this array or to another array.
+// copySlice copies a slice, including the separate blocks that hold its long strings. The size of the copied strings is
+// added to b.stringBytes. The source slice need not belong to b.
 func (b *arrayRoot) copySlice(dstArena, srcArena *arena.Arena, old arena.Ref) arena.Ref {
 	size := sliceAt(srcArena, old).size()
 	r := dstArena.Alloc(size)
@@ -84,8 +86,9 @@ func visitArray(a *arena.Arena, e entry.Entry, v Visitor) {
 	})
 }
 
-// frozenArray reads an array that is frozen (held by a snapshot). If a slice is modified before the reader reaches it,
-// the slice is copied first. The reader visits the unmodified slices in order, and then the copies.
+// frozenArray reads an array that is frozen (held by a snapshot). Before a command modifies a slice that the reader has
+// not reached yet, preserveSlice saves a copy of that slice. The reader visits the unmodified slices in order, and then
+// the copies.
 type frozenArray struct {
 	last      uint64
 	sentLast  bool   // ArrayLast has been called
@@ -93,7 +96,8 @@ type frozenArray struct {
 	scanDone  bool   // the scan of the live tree is complete
 	bits      uint8
 	preserved map[uint64]arena.Ref // copies by slice ID; 0 if the slice did not exist when the snapshot began
-	// placeholder root for copySlice and freeSlice, so that the copies do not count toward the array's stringBytes
+	// copiesRoot is a dummy receiver for copySlice and freeSlice. Those methods update the receiver's stringBytes, and
+	// the preserved copies must not count toward the size of the real array.
 	copiesRoot arrayRoot
 }
 

@@ -9,16 +9,17 @@ import (
 )
 
 // operator is a node of the query plan. A plan is evaluated one segment at a time, in two phases. First, findDocs
-// computes the set of matching documents. Then the match method returns scoring details for some of those documents. It
-// accepts documents in any order, but is fastest in ascending order.
+// computes the set of matching documents. Then the match method returns scoring details for some of those documents.
+// The match method accepts documents in any order, but is fastest in ascending order.
 type operator interface {
-	// estimate returns the estimated number of matches. The estimates must equal RediSearch's: they determine the order
-	// of an intersection's children, and that order affects the slop penalty in scores.
+	// estimate returns the estimated number of matches. The estimates must equal RediSearch's, or scores would differ:
+	// an intersection sorts its children by estimate, and the slop penalty in a score depends on the distances between
+	// consecutive children.
 	estimate() float64
 	// findDocs adds the matching documents of the segment with index segIdx to dst, and makes that segment current.
 	findDocs(segIdx int, dst segment.Bitset)
 	// match returns the match tree for a document of the current segment, or nil if the document does not match. The
-	// result is valid until the next call.
+	// tree mirrors the plan and records which operators matched. It is valid until the next call.
 	match(doc uint16) *match
 }
 
@@ -58,7 +59,7 @@ func (t *termOp) findDocs(segIdx int, dst segment.Bitset) {
 	}
 }
 
-// anyField reports whether all postings match, regardless of their fields.
+// anyField reports whether every posting of the term matches, so that the postings' fields need not be checked.
 func (t *termOp) anyField() bool { return t.fields == segment.AllFields || !t.HasInfos() }
 
 // postingMatchesFields reports whether posting i occurs in one of the queried fields.
@@ -132,8 +133,8 @@ type expansionOp struct {
 	searcher *searcher
 	terms    []*termOp
 	weight   float64
-	// termOfDoc maps a document number to 1 + the index of the first of terms that the document contains, or to 0 if it
-	// contains none. The match method builds it on first use in each segment.
+	// termOfDoc holds, for each document number, k+1 if terms[k] is the first expansion that the document contains, or
+	// 0 if the document contains none. The match method builds the table on first use in each segment.
 	termOfDoc []uint16
 	maxDoc    int // length of termOfDoc for the current segment
 	result    match
@@ -259,7 +260,7 @@ func (op *intersectOp) findDocs(segIdx int, dst segment.Bitset) {
 }
 
 func (op *intersectOp) match(doc uint16) *match {
-	if op.searcher.stopped { // a stopped search may have skipped the children's findDocs, which their match requires
+	if op.searcher.stopped { // child.match requires a prior child.findDocs, which a stopped search may have skipped
 		return nil
 	}
 	op.result.reset(matchIntersection, op.weight)
@@ -343,8 +344,8 @@ func (op *matchAllOp) estimate() float64                       { return float64(
 func (op *matchAllOp) findDocs(segIdx int, dst segment.Bitset) { dst.Fill(op.views[segIdx].MaxDoc) }
 func (op *matchAllOp) match(doc uint16) *match                 { return &op.result }
 
-// filterOp matches a set of documents that a function computes without term statistics, such as a numeric range, a geo
-// query or a list of keys.
+// filterOp matches the documents that its add function selects. It serves queries that need no term statistics, such as
+// a numeric range, a geo query or a list of keys.
 type filterOp struct {
 	add       func(segIdx int, dst segment.Bitset) // adds the matches of segment segIdx
 	estimated float64
@@ -386,7 +387,7 @@ func (op *vectorOp) estimate() float64 { return op.estimated }
 func (op *vectorOp) findDocs(segIdx int, dst segment.Bitset) {
 	op.segmentHits = op.hitsBySegment[segIdx]
 	if op.child != nil && len(op.segmentHits.docs) > 0 {
-		// called only to make this segment current in the child, as child.match requires
+		// The result is unused. The call makes this segment current in the child, as child.match requires.
 		op.child.findDocs(segIdx, op.scratch[:len(dst)])
 	}
 	for _, doc := range op.segmentHits.docs {

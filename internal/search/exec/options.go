@@ -11,7 +11,7 @@ import (
 // Options are the parameters of a search other than its query.
 type Options struct {
 	Offset, Limit int // the page of hits to return; Result.Total still counts all matches
-	SortBy        int // the number of a sortable field, ByScore or ByDocID
+	SortBy        int // the schema index of a sortable field, or one of the constants ByScore and ByDocID
 	Descending    bool
 	Scorer        string   // name of the scoring function; "" for BM25STD
 	Language      string   // language for stemming the query, in lowercase; "" for the schema's default
@@ -32,7 +32,7 @@ type Options struct {
 	// For the next three options, 0 selects the default.
 	MinPrefix     int     // minimum length of a prefix, suffix or infix, in bytes
 	MaxExpansions int     // maximum number of terms that one query term expands to
-	TanhFactor    float64 // stretch factor of BM25STD.TANH
+	TanhFactor    float64 // BM25STD.TANH computes tanh(score/TanhFactor)
 
 	Deadline time.Time // when to stop and return partial results; zero for no deadline
 	// Budget is charged for the memory that the search uses while it runs. It may be nil.
@@ -63,8 +63,8 @@ type KeyFilter struct {
 	// Allows reports whether a document may match. It is called at least once for each document that is counted, and
 	// must not retain key.
 	Allows func(key []byte) bool
-	// Selective is a hint that Allows rejects most documents. A KNN query then tests all keys first, which is cheaper
-	// than traversing the HNSW graph until enough allowed documents are found.
+	// Selective indicates that Allows rejects most documents. A KNN query then calls Allows for all keys before it
+	// searches, which is cheaper than traversing the HNSW graph until enough allowed documents are found.
 	Selective bool
 }
 

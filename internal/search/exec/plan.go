@@ -16,7 +16,8 @@ import (
 // plan returns the operator for a query node, or nil if the node cannot match any document.
 func (s *searcher) plan(n query.Node) operator {
 	op := s.planNode(n)
-	// If several nested query nodes are planned as the same operator, record the innermost node as its origin.
+	// Nested query nodes can share one operator, as when a union has a single child. For FT.PROFILE, attribute such an
+	// operator to the innermost node.
 	if s.origins != nil && op != nil && s.origins[op] == nil {
 		s.origins[op] = n
 	}
@@ -80,7 +81,8 @@ func (s *searcher) planAll(nodes []query.Node) []operator {
 	return ops
 }
 
-// newIntersection returns the intersection of ops. It returns nil if one of the operators is nil.
+// newIntersection returns the intersection of ops. A nil operator matches nothing, so the result is nil if any of ops
+// is nil.
 func (s *searcher) newIntersection(ops []operator, a *query.Attributes) operator {
 	if slices.Contains(ops, nil) || len(ops) == 0 {
 		return nil
@@ -132,7 +134,8 @@ func (s *searcher) planTerm(kind int, text string, fields segment.FieldMask, wei
 	return s.newTermOp(kind, text, lists, fields, weight)
 }
 
-// planExpandedTerm is like planTerm with weight 1, for a term that scanTerms has already located.
+// planExpandedTerm is like planTerm with weight 1, but skips the dictionary lookups. refs, which comes from scanTerms,
+// gives the term's ordinal in each segment that contains it.
 func (s *searcher) planExpandedTerm(kind int, refs []termRef, fields segment.FieldMask) *termOp {
 	if !s.spend(len(s.Views), costTerm) {
 		return nil

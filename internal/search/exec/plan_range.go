@@ -32,8 +32,9 @@ func rangeOf(n *query.NumericRange) segment.Range {
 	return r
 }
 
-// planColumn returns an operator that calls findFn on the field's column in each segment. For the cost estimate,
-// countReads returns the number of entries that findFn will read, and entryCost is the cost of reading one entry.
+// planColumn returns an operator that finds its matches by calling findFn on the field's column in each segment. The
+// last two parameters are used only to estimate the cost: countReads returns the number of entries that findFn will
+// read, and entryCost is the cost of reading one entry.
 func (s *searcher) planColumn(
 	field int, findFn func(*segment.Column, segment.Bitset), countReads func(*segment.Column) int,
 	entryCost time.Duration,

@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// newVectorOp returns an empty vectorOp whose distances are returned under the given name.
+// newVectorOp returns a vectorOp without hits. distanceName is the field name under which the reply reports distances.
 func (s *searcher) newVectorOp(distanceName string) *vectorOp {
 	return &vectorOp{
 		hitsBySegment: make([]docDistances, len(s.Views)),
@@ -72,8 +72,8 @@ func (s *searcher) computeDistances(
 	return d
 }
 
-// vectorsOf returns the vectors of the candidates in column c, in document order. docs[i] is the document that owns
-// nodes[i]. n is a capacity hint.
+// vectorsOf returns the HNSW nodes that hold the candidates' vectors in column c, in document order. docs[i] is the
+// document that owns nodes[i]. n is the expected number of results, for preallocation.
 func vectorsOf(c *segment.Column, candidates segment.Bitset, n int) (docs []uint16, nodes []hnsw.Node) {
 	docs, nodes = make([]uint16, 0, n), make([]hnsw.Node, 0, n)
 	if !c.OnePerDoc {
@@ -209,7 +209,7 @@ func (s *searcher) planKNN(n *query.KNN) operator {
 		}
 	}
 	candidates, matching := s.knnCandidates(n.Field, filters)
-	// Cap ef, so that the cost estimates cannot overflow.
+	// Cap ef (the HNSW efSearch parameter), so that the cost estimates cannot overflow.
 	ef := min(max(cmp.Or(n.EFRuntime, vf.EFRuntime), n.K), math.MaxInt32)
 	if vf.Options().Flat || preferBruteForce(matching, vf.Len(), ef) ||
 		!s.searchGraph(n, ef, op, candidates, matching) {
@@ -252,9 +252,10 @@ func (s *searcher) knnCandidates(field int, filters []operator) (candidates []se
 	return candidates, n
 }
 
-// preferBruteForce reports whether scanning all matching vectors is faster than an HNSW search. An HNSW search computes
-// about distancesPerEF*ef distances. With a filter, that number is multiplied by total/matching, to make up for the
-// vectors that the filter rejects.
+// preferBruteForce reports whether scanning the vectors that pass the filter is faster than an HNSW search. matching is
+// the number of those vectors, and total is the number of all vectors. The scan computes one distance per matching
+// vector. An HNSW search computes about distancesPerEF*ef distances without a filter, and total/matching times as many
+// with one, because it also visits vectors that the filter rejects.
 func preferBruteForce(matching, total, ef int) bool {
 	return float64(matching)*float64(matching) <= distancesPerEF*float64(ef)*float64(total)
 }
@@ -296,9 +297,9 @@ func (s *searcher) recordHits(
 	return recorded
 }
 
-// nodeFilter returns a predicate that reports whether a graph node may belong to one of the candidates. It also accepts
-// the nodes of documents written after the snapshot, because such a document may have taken over the node from its
-// previous version, which may be a candidate. recordHits drops such nodes later.
+// nodeFilter returns a predicate that reports whether a graph node may belong to one of the candidates. A candidate
+// that was updated after the snapshot may have passed its node on to the new version of the document. The predicate
+// therefore also accepts the nodes of all documents written after the snapshot. recordHits drops such nodes later.
 func (s *searcher) nodeFilter(vf *index.VectorField, candidates []segment.Bitset) func(hnsw.Node) bool {
 	owners := s.Index.NodeOwners(vf)
 	last := s.lastDocID()
@@ -324,8 +325,9 @@ func keepNearest(hitsBySegment []docDistances, k int, preferLast bool) (kept int
 		return len(distances)
 	}
 	limit := nthSmallest(distances, k)
-	// Several documents may be exactly at the distance limit. After the next loop, ties is the number of them to keep,
-	// and skip is the number to pass over first if preferLast is set.
+	// Several documents may be tied at the k-th smallest distance, limit. The next loop computes how many of the tied
+	// documents to keep (ties) and how many to drop (skip). If preferLast is set, the first tied documents are dropped;
+	// otherwise the last ones are.
 	ties, skip := k, -k
 	for _, d := range hitsBySegment {
 		for _, value := range d.values {
@@ -393,8 +395,10 @@ func hasDuplicates(docs []uint16) bool {
 // with which a client could improve the recall.
 const minRangeEF = 100
 
-// searchRadius finds the vectors within a radius. It repeats an HNSW search with growing k until at least half of the
-// results are farther away than radius*(1+epsilon). usedGraph is false if a brute-force scan would be faster.
+// searchRadius finds the vectors within the radius of query n. It repeats a k-nearest-neighbor HNSW search with growing
+// k, until at least half of the results are farther away than radius*(1+epsilon). If a brute-force scan would be
+// faster, it returns no hits and sets usedGraph to false, and the caller must do that scan.
+//
 // searchRadius calls chargeFn with the cost of each search, and returns no hits if chargeFn returns false.
 func searchRadius(
 	vf *index.VectorField, n *query.VectorRange, chargeFn func(int, time.Duration) bool,

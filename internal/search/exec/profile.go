@@ -18,11 +18,11 @@ type Profile struct {
 	DocFreq   int        // number of documents that contain Term
 	Duration  time.Duration
 	Children  []Profile
-	Truncated bool // set on the root only; see Result.Truncated
+	Truncated bool // set only in the profile of the top-level operator; see Result.Truncated
 }
 
-// ProfileQuery plans a query and then runs and times each operator separately. The text of the error is meant for
-// clients.
+// ProfileQuery plans a query and then runs and times each operator separately. The text of a returned error can be sent
+// to the client as is.
 func ProfileQuery(ix *index.Index, q query.Node, o *Options) (Profile, error) {
 	s := newSearcher(ix, o)
 	defer s.close()

@@ -31,7 +31,8 @@ type Hit struct {
 	Values      segment.DocValues
 }
 
-// Distance is the distance between a query vector and a document, with the name that the query gave it.
+// Distance is the distance between a query vector and a document. Name is the field name that the query chose for the
+// distance.
 type Distance struct {
 	Name  string
 	Value float64
@@ -43,9 +44,9 @@ type Explanation struct {
 	Children []Explanation
 }
 
-// Detach copies the doc values of the given fields out of the segments and into the hits, so that long-lived hits do
-// not keep obsolete segments in memory. Afterwards, Hit.Values provides only those fields. Detach returns the size of
-// the copy in bytes.
+// Detach copies the doc values of the given fields out of the segments and into the hits. Otherwise each hit refers to
+// its segment, so long-lived hits would keep obsolete segments in memory. Afterwards, Hit.Values provides only the
+// given fields. Detach returns the size of the copy in bytes.
 func Detach(ix *index.Index, hits []Hit, fields []int) (size int) {
 	for chunk := range slices.Chunk(hits, segment.MaxDocs) {
 		handle := func(i int) *segment.DocValues { return &chunk[i].Values }

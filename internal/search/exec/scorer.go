@@ -15,7 +15,7 @@ type scorer struct {
 	avgLength  float64 // average document length in words, where each word counts with the weight of its field
 	payload    []byte
 	normalize  bool    // divide scores by the highest score (BM25STD.NORM)
-	tanhFactor float64 // stretch factor of BM25STD.TANH
+	tanhFactor float64 // BM25STD.TANH computes tanh(score/tanhFactor)
 }
 
 func (s *searcher) newScorer() *scorer {
@@ -29,7 +29,7 @@ func (s *scorer) usesPositions() bool {
 	return s.name == "TFIDF" || s.name == "TFIDF.DOCNORM" || s.name == "BM25"
 }
 
-// score returns the score of a document with match tree m.
+// score returns the score of a document. m describes which parts of the query matched the document.
 func (s *scorer) score(m *match, view *index.SegmentView, doc uint16) float64 {
 	score := float64(view.Score(doc))
 	switch s.name {
@@ -52,6 +52,7 @@ func (s *scorer) score(m *match, view *index.SegmentView, doc uint16) float64 {
 }
 
 // tfidf returns the document score times the sum of TF * IDF over all terms, divided by norm and by the slop penalty.
+// norm is the document's highest term frequency (TFIDF) or its length (TFIDF.DOCNORM).
 func tfidf(m *match, score float64, norm uint32) float64 {
 	if score == 0 || norm == 0 {
 		return 0
@@ -70,7 +71,7 @@ func tfidfSum(m *match) float64 {
 	return m.weight * float64(m.freq) * m.idf()
 }
 
-// idf returns the legacy IDF of a term match, and 1 for other kinds.
+// idf returns the IDF that the TFIDF and legacy BM25 scorers use. It returns 1 if m is not a match of a term.
 func (m *match) idf() float64 {
 	if m.kind == matchTerm {
 		return m.term.idf
@@ -106,7 +107,7 @@ func (s *scorer) bm25Std(m *match, length uint32) float64 {
 		}
 		return m.weight * sum
 	}
-	idf, f := 1.0, 1.0 // the query * has no term, and is scored with these values
+	idf, f := 1.0, 1.0 // the match-all query (*) has no term, so it is scored with these values
 	switch {
 	case m.kind == matchTerm:
 		idf, f = m.term.idfStd, float64(m.freq)

@@ -21,15 +21,18 @@ type searcher struct {
 	timedOut     bool // the deadline or the budget was exceeded
 	truncated    bool // see Result.Truncated
 
-	// budget is the time budget, or 0 for no limit. spent is the estimated work so far. See cost.go.
+	// budget is the limit on spent, or 0 for no limit. spent is the estimated running time so far, according to the
+	// cost model in cost.go.
 	budget, spent time.Duration
 
 	// Resource limits; see limits.go.
-	maxWork   time.Duration // the search fails if s.spent exceeds this; 0 for no limit
-	checkAt   time.Duration // value of s.spent at which checkLimits runs next
-	stopped   bool          // a step was aborted, so operators and matches are incomplete
-	allocated int           // bytes charged to Options.Budget
-	// number of query nodes and terms in the plan; it bounds the cost of building one match tree
+	maxWork time.Duration // the search fails if s.spent exceeds this; 0 for no limit
+	checkAt time.Duration // value of s.spent at which checkLimits runs next
+	// the search was aborted in the middle of a step, so its operators may give incomplete results
+	stopped   bool
+	allocated int // bytes charged to Options.Budget
+	// planSize is the number of query nodes and terms in the plan. The cost of matching one document against the plan
+	// grows with it.
 	planSize int
 
 	positions     []uint32   // scratch space for withinSlop
@@ -55,7 +58,8 @@ var bitsetPool = sync.Pool{New: func() any { return new([segment.MaxDocs / 64]ui
 
 // newBitset returns an empty bitset for the given number of documents. It is valid until the searcher is closed.
 func (s *searcher) newBitset(documents int) segment.Bitset {
-	// The result is ignored: exceeding the memory budget stops the search, so it will not allocate much more.
+	// Allocate the bitset even if that exceeds the memory budget. In that case alloc stops the search, so little more
+	// will be allocated.
 	s.alloc(documents / 8)
 	if documents < segment.MaxDocs/8 {
 		return segment.NewBitset(documents)

@@ -17,9 +17,9 @@ type Correction struct {
 	Score float64 // fraction of the documents that contain the word
 }
 
-// Spellcheck returns the words that are at most distance edits (Levenshtein) away from word, best first. The candidates
-// are the terms of the given fields (of all TEXT fields if fields is nil) and the words of the dictionaries. If the
-// word itself is indexed in any field, isIndexed is true and there are no suggestions.
+// Spellcheck returns the words whose Levenshtein distance from word is at most the given distance, best first. The
+// candidates are the terms of the given fields (of all TEXT fields if fields is nil) and the words of the dictionaries.
+// If the word itself is indexed in any field, isIndexed is true and there are no suggestions.
 func Spellcheck(ix *index.Index, word string, fields []int, distance int, dictionaries [][]string) (
 	corrections []Correction, isIndexed bool) {
 
@@ -68,9 +68,9 @@ func appendFromDictionaries(corrections []Correction, fuzzy *fuzzyMatcher, dicti
 // prefixes would take time quadratic in the length of a word.
 const maxTieBreakPrefix = 64
 
-// sortCorrections sorts by descending score. Ties are broken as in Redis. Each of the two words is reduced to the
-// prefix that ends with the first byte in which they differ. A prefix is rated by the highest score of any correction
-// that starts with it, and the word with the better prefix comes first.
+// sortCorrections sorts by descending score. Ties are broken as in Redis: each of the two words is cut off after the
+// first byte in which they differ, so "cart" and "case" become "car" and "cas". Each of these prefixes is rated by the
+// highest score of any correction that starts with it. The word with the higher-rated prefix comes first.
 func sortCorrections(corrections []Correction) {
 	maxScore := map[string]float64{} // by prefix: the highest score of any word with that prefix
 	for _, c := range corrections {

@@ -9,8 +9,7 @@ import "unicode/utf8"
 func matchWildcard(pattern []rune, word []byte, shouldContinue func(runes int) bool) bool {
 	const reportInterval = 1 << 14
 	backtracked := 0
-	// star is the index of the last * seen in pattern. from is the offset in word at which the text matched by that *
-	// ends.
+	// star is the index of the last * seen in pattern. The text that this * currently matches ends at word[from].
 	star, from := -1, 0
 	p := 0
 	for i := 0; i < len(word); {

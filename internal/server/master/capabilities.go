@@ -11,9 +11,12 @@ import (
 	"vermilion/internal/replication"
 )
 
-// The master infers which RDB version a replica can read from the replica's REPLCONF options. Redis replicas do not
-// send their version, but Redis 8.0 and later announce a capability that older versions lack. Replicas running Valkey
-// 8.1 or later send their server version.
+// The master infers which RDB version a replica can read from the replica's REPLCONF options:
+//
+//   - A Vermilion replica announces the newest RDB version that it can read.
+//   - A Redis replica sends no version. But Redis 8.0 and later announce a capability that older releases lack, so that
+//     capability implies support for redis8RDBVersion.
+//   - A replica running Valkey 8.1 or later sends its server version, which determines the RDB version.
 const (
 	capaVersion      = "rdb-" // capability prefix, followed by the newest RDB version that a Vermilion replica can read
 	redis8RDBVersion = 12     // the RDB version of Redis 8.0
@@ -79,7 +82,8 @@ func (r *Replica) noteValkeyVersion(version string) bool {
 // older version if the replica needs one.
 //
 // A replica that announces no version gets the oldest supported version. If that version cannot represent the data, the
-// snapshot fails. The replica may be newer than assumed, so the next attempt uses the version that the data requires.
+// snapshot fails. The replica may in fact be able to read newer versions, so the next attempt uses the version that the
+// data requires.
 func (r *Replica) rdbVersion() int {
 	configured := r.master.Cfg.RdbVersion
 	switch {
@@ -95,7 +99,7 @@ func (r *Replica) rdbVersion() int {
 	return min(configured, max(r.maxRDBVersion, r.master.requiredVersion, rdb.VersionMin))
 }
 
-// snapshotKind holds the options that replicas must agree on to share a snapshot.
+// snapshotKind holds the options of a snapshot. Replicas can share a snapshot only if they need the same options.
 type snapshotKind struct {
 	version                int
 	dualChannel            bool // the snapshot is sent over a second connection (dual-channel replication)
@@ -107,8 +111,8 @@ func (r *Replica) requiredKind() snapshotKind {
 	return snapshotKind{r.rdbVersion(), r.rdbChannel, r.noCompress, r.noChecksum}
 }
 
-// noteVersionError records the RDB version that the data requires, if a snapshot failed because its version was too
-// old.
+// noteVersionError records the RDB version that the data requires, if err shows that a snapshot used too old a version.
+// Otherwise it clears the recorded version.
 func (m *Master) noteVersionError(err error) {
 	m.requiredVersion = 0
 	var versionErr *snapshot.VersionError

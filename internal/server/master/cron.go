@@ -63,8 +63,9 @@ func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 	m.removeSyncFile()
 }
 
-// cancelUnneededSnapshot cancels a snapshot for replicas if all of those replicas have disconnected. If save rules are
-// configured, the snapshot continues, because its file is useful anyway. The gate must be held exclusively.
+// cancelUnneededSnapshot cancels a snapshot that was started for replicas, if all of those replicas have disconnected.
+// If save rules are configured, the snapshot continues, because it also serves as a regular save. The gate must be held
+// exclusively.
 func (m *Master) cancelUnneededSnapshot() {
 	b := m.persist.Saving
 	if b == nil || b != m.syncSnapshot || len(m.Cfg.Save) != 0 {
@@ -87,8 +88,8 @@ func (r *Replica) stuck(pendingBytes int, now int64, timeoutSec int) bool {
 }
 
 // expireBacklog frees the backlog after repl-backlog-ttl seconds without replicas. Later writes are not appended to the
-// stream, so a returning replica must not resume from its old offset. To prevent that, the stream gets a new
-// replication ID. The gate must be held exclusively.
+// replication stream, so a replica that resumed from its old offset would miss them. The stream therefore gets a new
+// replication ID, which forces a full synchronization. The gate must be held exclusively.
 func (m *Master) expireBacklog(now time.Time) {
 	ttl := int64(m.Cfg.ReplBacklogTtl)
 	if ttl == 0 || !m.Changes.IsMaster || now.Unix()-m.NoReplicasSince.Load() <= ttl {

@@ -11,8 +11,9 @@ import (
 )
 
 // In dual-channel replication, a replica receives its snapshot over a second connection, the RDB channel, while the
-// stream already flows over the main channel. The master therefore does not have to buffer the stream until the
-// snapshot ends. See replication.DualChannel for the protocol. Each connection is a separate session:
+// replication stream already flows over the main channel. The master therefore does not have to buffer the stream until
+// the snapshot ends. See replication.DualChannel for the protocol. Each connection is a separate session, with these
+// states:
 //
 //	main channel    waitRDBChannel ──> streamingDuringSnapshot ──> Online
 //	RDB channel     waitSnapshot ────> snapshotRunning ──────────> snapshotDelivered
@@ -93,8 +94,9 @@ func (r *Replica) inheritOptions() {
 	}
 }
 
-// attachReader gives a replica a stream reader at the offset of the snapshot that is starting. ok is false if the
-// replica's main channel has closed. The gate must be held exclusively.
+// attachReader gives a replica a stream reader at the offset of the snapshot that is starting. If r is the RDB channel
+// of a Redis replica, the reader goes to the main channel instead, and ok is false if that channel has closed. The gate
+// must be held exclusively.
 func (m *Master) attachReader(r *Replica) (ok bool) {
 	switch {
 	case r.rdbChannel && r.mainChannelID != 0:
@@ -148,9 +150,11 @@ func (r *Replica) AppendFlags(dst []byte) []byte {
 	return dst
 }
 
-// unpair is called when a replica connection closes in the state lastState. Unless the snapshot is complete, unpair
-// also closes the replica's other connection. It returns true if r is an RDB channel that has delivered its snapshot
-// before the main channel requested the stream. The caller must then leave r's stream reader open for the grace period.
+// unpair is called when a replica connection closes. lastState is the state that the connection was in. Unless the
+// snapshot is complete, unpair also closes the replica's other connection.
+//
+// It returns true if r is an RDB channel that has delivered its snapshot, but the main channel has not yet requested
+// the stream. The caller must then leave r's stream reader open for the grace period.
 func (r *Replica) unpair(lastState replicaState) (keep bool) {
 	if r.rdbChannel && lastState == snapshotDelivered && r.master.findUnpaired(r.ID) != nil {
 		r.closedAt = r.Loop.Worker.Now

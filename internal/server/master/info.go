@@ -60,8 +60,8 @@ func (m *Master) InfoReplicas(i *infotext.Writer) {
 	}
 }
 
-// valkeyStateAndType returns the state and type fields of a replica in Valkey's INFO. redisState is the name that Redis
-// uses for the replica's state.
+// valkeyStateAndType returns the values that Valkey's INFO shows in a replica's "state" and "type" fields. redisState
+// is the name that Redis uses for the replica's state.
 func (r *Replica) valkeyStateAndType(redisState string) (string, string) {
 	switch {
 	case r.rdbChannel:

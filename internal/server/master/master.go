@@ -32,15 +32,16 @@ type Master struct {
 	mu   sync.Mutex // leaf lock; guards list and unpaired
 	list []*Replica // in order of connection
 
-	// dual-channel connections that wait for the same replica's other connection, by client ID
+	// unpaired holds the connections of dual-channel replicas that are still waiting to be paired with the replica's
+	// other connection. The key is the client ID.
 	unpaired map[int64]*Replica
 
 	numGoodReplicas atomic.Int32 // number of replicas within min-replicas-max-lag
 	NoReplicasSince atomic.Int64 // Unix time in seconds since which there have been no replicas
 
-	// stallCheckDeadline is the time at which paused writes resume at the latest, in nanoseconds since server startup.
-	// Writes are paused after a process stall, until the replicas prove that they are still attached; see afterStall.
-	// It is 0 if there is no such pause.
+	// stallCheckDeadline is nonzero while writes are paused after a process stall. The pause lasts until the replicas
+	// prove that they are still attached (see afterStall), but ends at this time at the latest. The time is in
+	// nanoseconds since server startup.
 	stallCheckDeadline atomic.Int64
 
 	notifiedOffset atomic.Int64 // replication offset when the replicas' loops were last woken
@@ -56,7 +57,8 @@ type Master struct {
 	// TakeOver is called if this server is a replica and its master asks it to become the master (PSYNC ... FAILOVER).
 	// It reports whether the server was promoted.
 	TakeOver func(s *engine.Session, c *command.Ctx) bool
-	// the RDB version that the data requires, if the last snapshot failed because its version was too old; otherwise 0
+	// requiredVersion is the minimum RDB version that can represent the data. It is set when a snapshot fails because
+	// it used an older version, and is 0 otherwise.
 	requiredVersion int
 	fileIsForSync   bool  // the RDB file was written only for replicas; see rdb-del-sync-files
 	lastCron        int64 // Unix time in seconds of the last call to eachSecond
@@ -110,23 +112,27 @@ const (
 	snapshotRunning                     // its snapshot is being written to a file or to its socket
 	sendingFile
 	Online
-	snapshotDelivered // an rdb-only replica or RDB channel has received its snapshot
+	snapshotDelivered // a connection that requested only a snapshot (rdb-only, or an RDB channel) has received it
 
 	waitRDBChannel          // a main channel that waits for its RDB channel
 	streamingDuringSnapshot // a main channel that receives the stream while the RDB channel receives the snapshot
 )
 
 // Replica is the replication state of a client session. Like the session, it belongs to the session's event loop.
+//
+// In dual-channel replication, one replica server has two sessions, each with its own Replica: the RDB channel carries
+// the snapshot, and the main channel carries the replication stream. See dual_channel.go.
 type Replica struct {
 	*engine.Session
 	master *Master
 	replicaOptions
 	State      replicaState
 	legacySync bool // the replica used SYNC and sends no acknowledgments
-	// reader is the replica's cursor in the stream. It is nil if not assigned yet, or if only a snapshot was requested.
+	// reader is the replica's cursor in the replication stream. It is nil until the master has chosen the replica's
+	// starting offset, and stays nil if the replica requested only a snapshot.
 	reader         *replication.Reader
 	snapshotOffset int64     // replication offset of its snapshot
-	waitFirstAck   bool      // online, but the stream is withheld until the first REPLCONF ACK
+	waitFirstAck   bool      // the replica is online, but is sent no stream data until its first REPLCONF ACK
 	waitingSince   int64     // Unix ms at which it started to wait for a snapshot
 	file           fsys.File // the RDB file being sent
 	preamble       string    // the header line to send before the file
@@ -154,7 +160,7 @@ type replicaOptions struct {
 	psync2         bool   // accepts a new replication ID in +CONTINUE
 	rdbOnly        bool   // requested a snapshot but no stream
 	filter         bool   // requested a snapshot without keys (rdb-filter-only)
-	functions      bool   // the filtered snapshot includes functions
+	functions      bool   // requested that the snapshot without keys include function libraries
 	acceptsSetSlot bool   // accepts CLUSTER SETSLOT from its master
 	isVermilion    bool   // its capabilities identify it as a Vermilion server
 	maxRDBVersion  int    // the newest RDB version that it is known to read; 0 if unknown

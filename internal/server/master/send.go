@@ -15,8 +15,8 @@ import (
 // backlog or the RDB file.
 const sendChunkSize = 128 << 10
 
-// sendNext sends the next chunk of the RDB file or the stream, once the previous chunk has been written to the socket.
-// It runs on the replica's event loop with the gate (the global big-reader lock) held.
+// sendNext sends the next chunk of the RDB file or the replication stream, once the previous chunk has been written to
+// the socket. It runs on the replica's event loop with the gate (the global big-reader lock) held.
 func (r *Replica) sendNext() {
 	if r.IsClosed() {
 		return
@@ -85,8 +85,8 @@ func (r *Replica) finishFullSync() {
 	r.Post(r.next)
 }
 
-// DropIfTooSlow disconnects the replica if the stream data that it has yet to receive exceeds
-// client-output-buffer-limit, and reports whether it did. Below that limit, the unread data is kept for the replica
+// DropIfTooSlow disconnects the replica if its unsent part of the replication stream exceeds
+// client-output-buffer-limit, and reports whether it did. Below that limit, the unsent data is kept for the replica
 // even if it exceeds the backlog size.
 func (r *Replica) DropIfTooSlow() bool {
 	if r.reader == nil {
@@ -111,8 +111,8 @@ func (r *Replica) DropIfTooSlow() bool {
 	return true
 }
 
-// UnexpectedReply disconnects a replica whose command has produced a reply, because its connection may carry only the
-// replication stream.
+// UnexpectedReply disconnects a replica that has sent a command that produces a reply. The reply cannot be sent,
+// because the replica would take it for part of the replication stream.
 func (r *Replica) UnexpectedReply(c *command.Ctx) {
 	m := r.master
 	if c.Errors != 0 {
@@ -129,7 +129,7 @@ func (r *Replica) fullResync(id string, offset int64) {
 	switch {
 	case !r.legacySync:
 		r.WriteAsync(fmt.Sprintf("+FULLRESYNC %s %d\r\n", id, offset))
-	case r.rdbChannel: // Valkey's header; its database field is always 0, because the stream starts with a SELECT
+	case r.rdbChannel: // Valkey's format. The database is always 0, because the stream selects one anyway.
 		r.WriteAsync(fmt.Sprintf("$ENDOFF:%d %s 0 %d\r\n", offset, id, r.ID))
 	}
 }

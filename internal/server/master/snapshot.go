@@ -21,13 +21,16 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-// disklessTransfer streams one snapshot directly to the sockets of several replicas. The goroutine that writes the
-// snapshot sends a chunk only after the previous chunk has been sent to all replicas:
+// disklessTransfer sends one snapshot directly to the sockets of several replicas. For each chunk of the snapshot:
 //
-//	writer: write(chunk) ──> wait for the previous chunk ──> post to each replica's loop ──> next chunk
-//	loops:                                                   queue the chunk ... sent ──> signal the writer
+//   - The goroutine that encodes the snapshot waits until the previous chunk has been sent to all replicas.
+//   - It then posts the new chunk to the event loop of each replica.
+//   - Each loop queues the chunk on the replica's connection, and signals the goroutine once the chunk has been sent.
+//
+// The server does not fork. The log messages in this file that mention a child process, a pipe or a signal are Redis's,
+// and are kept for compatibility.
 type disklessTransfer struct {
-	// While mu is held, no locks are acquired except those needed to queue output on a connection
+	// While mu is held, no locks are acquired except those needed to queue output on a connection.
 	mu          sync.Mutex
 	progress    sync.Cond
 	b           *persistence.BackgroundSave
@@ -174,9 +177,11 @@ func (t *disklessTransfer) writerWithHeader(header string) func([]byte) error {
 	}
 }
 
-// finishDisklessSync is called for each replica when its diskless transfer ends. The stream is withheld until the
-// replica acknowledges the snapshot. The replica looks for the snapshot's end marker only in the last bytes that it has
-// read, so it would miss the marker if stream data followed immediately. w holds the gate exclusively.
+// finishDisklessSync is called for each replica when its diskless transfer ends. w holds the gate exclusively.
+//
+// The master does not start to send the replication stream until the replica acknowledges the snapshot. The replica
+// looks for the snapshot's end marker only in the last bytes that it has read, so it would miss the marker if more data
+// followed immediately.
 func (m *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
 	if err != nil {
 		m.failSync(w, r)

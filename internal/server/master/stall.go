@@ -33,8 +33,8 @@ func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 	m.PauseClients(engine.PausedByReplicas, engine.PauseWrite, w.Now, engine.NoDeadline)
 }
 
-// finishStallCheck resumes writes once enough replicas have responded, no response is outstanding, or stallCheckTimeout
-// has elapsed.
+// finishStallCheck ends the write pause that afterStall began, as soon as one of these conditions holds: enough
+// replicas have acknowledged the PING, no replica is left to wait for, or stallCheckTimeout has elapsed.
 func (m *Master) finishStallCheck(w *keyspace.Worker, _ time.Time) {
 	until := m.stallCheckDeadline.Load()
 	if until == 0 {
@@ -53,7 +53,8 @@ func (m *Master) finishStallCheck(w *keyspace.Worker, _ time.Time) {
 	m.EndPause(engine.PausedByReplicas, m.Space.Now().UnixMilli())
 }
 
-// adjustTimestamps shifts the stored wall-clock times after the system clock was set. The gate is held exclusively.
+// adjustTimestamps adds delta to the stored wall-clock times after the system clock has jumped by that amount, so that
+// the jump does not affect timeouts. The gate is held exclusively.
 func (m *Master) adjustTimestamps(delta time.Duration) {
 	ms, sec := delta.Milliseconds(), int64(delta.Seconds())
 	engine.ShiftTime(&m.Failover.Until, ms)

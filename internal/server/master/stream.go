@@ -47,13 +47,15 @@ func (m *Master) RequestAcks() {
 	m.Changes.Replicate(-1, []byte("REPLCONF"), []byte("GETACK"), []byte("*"))
 }
 
-// sendStream sends new stream data to the loop's replicas. It is called without holding the gate. The data is written
-// to the sockets immediately, so that a write goes out to these replicas before its client gets the reply, even if the
-// process stalls or exits between the two.
+// sendStream sends new stream data to the loop's replicas. It is called without holding the gate.
+//
+// The data is written to the sockets immediately instead of being queued. A write command of this loop thus goes out to
+// these replicas before the client gets its reply. Otherwise the process could stall or exit after replying, without
+// having sent the command.
 func (l *replicaLoop) sendStream() {
 	l.notified.Store(false)
 	l.Enter()
-	// iterate backward, because sendNext removes a replica that lags too far from the slice
+	// Iterate backward, because sendNext may disconnect a slow replica, which removes it from the slice.
 	for i := len(l.replicas) - 1; i >= 0; i-- {
 		r := l.replicas[i]
 		r.sendNext()

@@ -151,7 +151,7 @@ func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 		} else {
 			st := m.Changes.Stream.State()
 			if !r.rdbOnly {
-				// This cannot fail, because the other replica's reader has kept the stream data from this offset on.
+				// This cannot fail: the other replica's reader is at this offset, so the backlog still covers it.
 				r.reader, _ = m.Changes.Stream.ReaderAt(st.ID, first.snapshotOffset)
 			}
 			r.fullResync(st.ID, first.snapshotOffset)
@@ -181,9 +181,9 @@ func (m *Master) findJoinableReplica(r *Replica) (first *Replica) {
 	return first
 }
 
-// createBacklog creates the backlog if there is none. Writes made without a backlog are missing from the stream, so no
-// replica may resume from an earlier offset. To prevent that, the stream gets a new replication ID. The gate must be
-// held exclusively.
+// createBacklog creates the backlog if there is none. Writes made without a backlog are missing from the stream, so a
+// replica that resumed from an earlier offset would miss them. The stream therefore gets a new replication ID, which
+// forces a full synchronization. The gate must be held exclusively.
 func (m *Master) createBacklog() {
 	if m.Changes.Stream.State().Active {
 		return

@@ -124,9 +124,9 @@ func (m *Master) addWait(s *engine.Session, w *acksWait, timeoutReply func() []b
 	m.needAcks.Store(true)
 }
 
-// WhenAcknowledged blocks the session until all online replicas have acknowledged the session's current command, which
-// is about to be propagated. It then calls fn on a new goroutine to produce the reply. If the deadline (Unix ms) passes
-// first, the session gets an error.
+// WhenAcknowledged blocks the session until all online replicas have acknowledged the session's current command. The
+// command must not have been propagated yet. Once the acknowledgments have arrived, fn is called on a new goroutine to
+// produce the reply. If the deadline (Unix ms) passes first, the session gets an error.
 func (m *Master) WhenAcknowledged(
 	s *engine.Session, c *command.Ctx, deadline int64, fn func(sendReply func(reply []byte)),
 ) {
@@ -173,7 +173,8 @@ func (m *Master) progress(g goal) (reply []byte, reached bool) {
 	return reply, n >= g.replicas && (local == 1 || !g.needLocalFsync)
 }
 
-// countAcknowledged returns the number of replicas that have reached the offset of g.
+// countAcknowledged returns the number of replicas that have acknowledged g.target.Stream or, if g.needFsync is set,
+// have fsynced their AOF up to that offset.
 func (m *Master) countAcknowledged(g goal) (n int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -20,9 +20,11 @@ import (
 
 // aofState is the state of the append-only file (AOF). Writes are appended to the AOF as commands, in execution order:
 //
-//	handler ── keyspace.Hooks.Log ── propagate.Log ──> aof.Log   under the locks that protect the write
-//	end of an event loop iteration ── Flush ─────────> file      before replies are sent
-//	                                  wait ──────────> disk      with appendfsync always
+//   - While a command still holds the locks that protect its write, it is appended to the buffer of an aof.Log.
+//   - At the end of the event loop iteration, before replies are sent, the buffer is flushed to the operating system.
+//   - With appendfsync always, the event loop also waits for the fsync before it sends the replies.
+//
+// In the comments of this file, "the log" is the aof.Log, not the server log.
 //
 // Unless noted otherwise, reading a field requires holding the gate (the global big-reader lock), and writing one
 // requires holding it exclusively.
@@ -36,10 +38,12 @@ type aofState struct {
 
 	flushed atomic.Int64 // log offset up to which Flush has been called
 	acked   sync.Cond    // signaled when the log makes progress or fails
-	// the log could not be flushed at shutdown, so some writes whose replies are pending are not in the AOF
+	// writesLost is set if the log could not be flushed at shutdown. Some writes are then missing from the AOF, so
+	// their pending replies must not be sent.
 	writesLost atomic.Bool
 
-	closed <-chan struct{} // closed when the files of the last stopped log are complete; nil if no log was stopped
+	// closed once the last stopped log has written and closed its files; nil if no log was stopped
+	closed <-chan struct{}
 
 	waitRewrite bool // appendonly is yes, but the log will start only with the next rewrite
 	Rewriting   *rewrite
@@ -136,8 +140,8 @@ func (p *Persistence) StartAOF() error {
 	return nil
 }
 
-// recordOrigin records next to the AOF that its data came from the backup named by preload-file; see OpenAtStart. It
-// does nothing if that parameter was not set.
+// recordOrigin writes a marker next to the AOF. The marker names the backup (preload-file) that the AOF's data came
+// from; see OpenAtStart. recordOrigin does nothing if preload-file was not set.
 func (p *Persistence) recordOrigin() error {
 	if p.preloadFile == "" {
 		return nil
@@ -218,8 +222,8 @@ func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 	l.AddAOFWriteTime(l.Clock.Now() - began)
 }
 
-// awaitAck waits until the log is stopped or has acknowledged the given offset, meaning that replies to the writes up
-// to that offset may be sent. It exits the process if the log has a fatal error.
+// awaitAck waits until the replies to all writes up to the given offset may be sent (see aof.Log.Acked), or until the
+// log is stopped. It exits the process if the log has a fatal error.
 func (p *Persistence) awaitAck(log *aof.Log, offset int64) {
 	a := &p.AOF
 	if log.Acked() >= offset {
@@ -236,8 +240,8 @@ func (p *Persistence) awaitAck(log *aof.Log, offset int64) {
 	}
 }
 
-// StopAOF stops logging writes. Buffered data is written and synced in the background, and only clients whose replies
-// depend on that data wait; see logClosing. The gate must be held exclusively.
+// StopAOF stops logging writes. Buffered data is written and synced in the background; see logClosing. A client has to
+// wait for that only if its pending reply depends on the buffered data. The gate must be held exclusively.
 func (p *Persistence) StopAOF() {
 	a := &p.AOF
 	if a.Rewriting != nil {
@@ -275,8 +279,8 @@ func (a *aofState) logClosing() bool {
 	}
 }
 
-// PendingAOFCloses returns one channel each for a canceled rewrite and a stopped log that are still using their files.
-// Each channel is closed when its files are no longer in use. The caller must hold the gate.
+// PendingAOFCloses returns up to two channels: one if a canceled rewrite is still using its files, and one if a stopped
+// log is. Each channel is closed when the files are no longer in use. The caller must hold the gate.
 func (p *Persistence) PendingAOFCloses() (list []<-chan struct{}) {
 	a := &p.AOF
 	if a.Rewriting != nil && a.Rewriting.IsCanceled() {
@@ -297,7 +301,7 @@ func (p *Persistence) CloseAOF() {
 	if a.Log == nil {
 		return
 	}
-	switch err := a.Log.Close(); { // the log has already reported any error
+	switch err := a.Log.Close(); { // aof.Log has already written any error to the server log
 	case err != nil:
 		a.writesLost.Store(a.Log.Acked() < p.Changes.File.End.Load())
 	case !a.Initializing():

@@ -144,7 +144,8 @@ func (r *replayer) selectDB(args [][]byte) (err error) {
 	return err
 }
 
-// loadAOF loads an append-only file. aof.Set logs progress and errors.
+// loadAOF loads an append-only file. It writes nothing to the server log itself, because set.Load reports progress and
+// errors there.
 func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *Loading) aof.Outcome {
 	w := workers[0]
 	w.NoEvents = true
@@ -182,8 +183,9 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 	}, p.Cfg.AofLoadTruncated)
 }
 
-// embeddedCommandRunner returns a function that executes the commands embedded between the keys of an RDB file, and a
-// function to call after the file has been read. As in an AOF replay, keys do not expire in the meantime.
+// embeddedCommandRunner returns two functions. run executes a command that is embedded between the keys of an RDB file.
+// end must be called after the file has been read. As in an AOF replay, key expiration is suspended from the first
+// command until the call to end.
 func (p *Persistence) embeddedCommandRunner(w *keyspace.Worker) (run func(db int, args [][]byte) error, end func()) {
 	var r *replayer
 	mode := p.Space.ExpiryMode()

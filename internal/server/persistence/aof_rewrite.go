@@ -23,7 +23,7 @@ func (p *Persistence) rewriteHandlers() map[string]engine.Handler {
 // rewrite is a running AOF rewrite, that is, a snapshot being written as a new base file.
 type rewrite struct {
 	*BackgroundSave
-	logRewrite  *aof.Rewrite // the rewrite's state in package aof; nil if no log is open
+	logRewrite  *aof.Rewrite // the rewrite's state in package aof; nil if the rewrite runs while appendonly is off
 	initial     bool         // this is the initial rewrite of a newly enabled AOF
 	rdbPreamble bool         // aof-use-rdb-preamble
 
@@ -88,9 +88,9 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 	return nil
 }
 
-// findSet opens the AOF file set at the currently configured location. It is called while no log is open. It reports
-// whether it found foreign files, which this server neither loaded nor wrote. Such files may hold more data than the
-// server does, so they are preserved under another name.
+// findSet opens the AOF file set at the currently configured location. It is called while writes are not being logged
+// to an AOF. It reports whether it found foreign files, which this server neither loaded nor wrote. Such files may hold
+// more data than the server does, so they are preserved under another name.
 func (p *Persistence) findSet() (foreign bool, err error) {
 	a := &p.AOF
 	if !a.Owned || a.Set == nil || a.Set.Dir != p.Cfg.Dir() {
@@ -155,7 +155,7 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 		return
 	}
 	a.Owned = a.Owned && !r.foreign
-	if r.initial { // the failed initial rewrite has closed the log, so detach it and let the cron retry
+	if r.initial { // the failure has closed the new aof.Log, so detach it and let the cron retry
 		p.detachLog()
 		// If the dataset is not fully loaded, do not retry. ChangeLoading restarts the AOF when loading ends.
 		a.waitRewrite = p.Cfg.Appendonly && !p.Incomplete()
@@ -243,7 +243,7 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 			return false
 		}
 		if p.startRewrite(w) != nil {
-			// keep only an initial rewrite scheduled; any other would be retried ten times a second
+			// Retry only the initial rewrite of a newly enabled AOF, which cannot start without it.
 			a.scheduled = a.waitRewrite
 			a.Limiter.Failed()
 		}
@@ -281,8 +281,8 @@ func (p *Persistence) logRewriteBackoff(minutes int) {
 	}
 }
 
-// RemoveRewriteFile removes the temporary file of a canceled rewrite. The process may exit before the rewrite's
-// goroutine removes the file itself.
+// RemoveRewriteFile removes the temporary file of a canceled rewrite. It is needed at shutdown, because the process may
+// exit before the rewrite's goroutine removes the file itself.
 func (p *Persistence) RemoveRewriteFile() {
 	_ = p.FS.Remove(filepath.Join(p.Cfg.Dir(), tempRewrite())) // the file may already be gone
 }

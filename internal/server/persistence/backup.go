@@ -21,12 +21,12 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// backup is the state of the BACKUP command. A backup is an append-only file in its own directory, and is complete once
-// BACKUP SEAL has closed it.
+// backup is the state of the BACKUP command. A backup is an append-only file in its own directory. It consists of a
+// snapshot (the base file) and an aof.Log of the later writes, and is complete once BACKUP SEAL has closed that log.
 //
-// A backup is independent of the server's own AOF, which may be rewritten, enabled or disabled in the meantime. Clients
-// never wait for backup data to reach the disk. Reading a field requires holding the gate (the global big-reader lock),
-// and writing one requires holding it exclusively.
+// A backup is independent of the server's own AOF, which may be rewritten, enabled or disabled in the meantime. Write
+// commands never wait for backup data to reach the disk. Reading a field requires holding the gate (the global
+// big-reader lock), and writing one requires holding it exclusively.
 type backup struct {
 	backupState
 	set *aof.Set
@@ -73,7 +73,7 @@ func (p *Persistence) backupLocation() aof.Options {
 	return aof.Options{
 		FS: p.FS, Dir: p.Cfg.Dir(), DirName: p.Cfg.Backupdirname, FileName: p.Cfg.Appendfilename,
 		Logf: func(level logfile.Level, format string, args ...any) {
-			// log only warnings, because other messages would appear to describe the server's own AOF
+			// Log only warnings. Informational messages would be mistaken for messages about the server's own AOF.
 			if level == logfile.Warning {
 				p.Log.Warningf("Backup: "+format, args...)
 			}
@@ -82,10 +82,10 @@ func (p *Persistence) backupLocation() aof.Options {
 }
 
 // startBackup implements BACKUP START. It runs with the gate held exclusively, but creates the files in the background.
-// The client gets its reply once the backup has started or is queued after another snapshot.
+// The client gets its reply once the backup has started or has been queued behind another snapshot.
 //
-// Inside a transaction, or while the files of the previous backup are being removed, the reply is an immediate OK and
-// BACKUP STATUS reports the result.
+// Inside a transaction, or while the files of the previous backup are being removed, the reply is an immediate OK. The
+// client must then use BACKUP STATUS to learn whether the backup has started.
 func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 	if p.refuseBackup(c, "start") {
 		return
@@ -101,7 +101,7 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 	files, created := p.backupLocation(), p.backup.created
 	options := aof.LogOptions{
 		Settings: aof.Settings{Fsync: config.FsyncEverysec, Timestamps: p.Cfg.AofTimestampEnabled},
-		// never make clients wait; tickBackup instead aborts the backup if the disk is too slow
+		// With an unlimited buffer, clients never wait. If the disk is too slow, tickBackup aborts the backup.
 		Now: time.Now(), MaxBuffer: math.MaxInt,
 	}
 	go func() {
@@ -136,10 +136,11 @@ func (p *Persistence) createBackupFiles(files aof.Options, options aof.LogOption
 	return b, refusal
 }
 
-// finishStart completes BACKUP START after createBackupFiles has returned b and refusal, and writes the reply. On
-// success it starts the snapshot, unless another snapshot is running. If refusal is not empty, the start has failed:
-// the directory is left untouched, and BACKUP STATUS shows b.backupState from then on. The gate must be held
-// exclusively.
+// finishStart completes BACKUP START and writes the reply. b and refusal are the results of createBackupFiles, and the
+// channel created identifies the backup that was being started. The gate must be held exclusively.
+//
+// On success, finishStart starts the snapshot, unless another snapshot is running. If refusal is not empty, the start
+// has failed: the directory is left untouched, and BACKUP STATUS shows b.backupState from then on.
 func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backup, refusal string) {
 	current := &p.backup
 	switch {
@@ -188,7 +189,7 @@ func (p *Persistence) refuseBackup(c *command.Ctx, subcommand string) bool {
 }
 
 // backupDirIsLive reports whether the backup directory is the server's own AOF directory, possibly under another name.
-// BACKUP CLEANUP would then delete the AOF.
+// Such a directory must be refused, because BACKUP CLEANUP would delete the AOF.
 func (p *Persistence) backupDirIsLive(files aof.Options) bool {
 	if files.DirName == p.Cfg.Appenddirname {
 		return true
@@ -476,7 +477,7 @@ func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 }
 
 // backupIsSlow reports whether the disk fails to keep up with writes; see backupSoftLimit. A short burst above the soft
-// limit, such as a single large value, does not count.
+// limit, caused for example by a single large value, is tolerated.
 func (p *Persistence) backupIsSlow(log *aof.Log, now time.Time) bool {
 	b, unwritten := &p.backlog, log.Stats().BufferLength
 	if unwritten <= backupSoftLimit || b.log != log {

@@ -23,8 +23,8 @@ var backupPhaseNames = [...]string{
 //	idle ──START──> pending ──> snapshotting ──> incrementing ──SEAL──> sealed ──CLEANUP, backup-sealed-ttl──> idle
 //	                   └─────────────┴───ABORT, failure──┴──> failed
 //
-// From the failed state, START leads to pending and CLEANUP leads to idle. While SEAL waits for the disk, STATUS still
-// reports incrementing, because Redis has no intermediate state.
+// From the failed state, START leads to pending and CLEANUP leads to idle. While SEAL waits for the disk
+// (backupSealing), STATUS still reports incrementing, because Redis has no state between incrementing and sealed.
 type backupState struct {
 	phase      backupPhase
 	reason     string // why the backup failed

@@ -51,7 +51,7 @@ func (p *Persistence) CancelSave() {
 // may exit before the snapshot removes that file itself.
 func (p *Persistence) CancelSaveAndRemove() {
 	p.CancelSave()
-	// once the lock is acquired, the canceled snapshot has either created its file already or never will
+	// Files are created under renameMu, and never for a canceled snapshot. So none can appear after this removal.
 	p.renameMu.Lock()
 	defer p.renameMu.Unlock()
 	_ = p.FS.Remove(filepath.Join(p.Cfg.Dir(), tempBackgroundRDB())) // the file may not exist
@@ -63,15 +63,16 @@ func (p *Persistence) MarkEnded(b *BackgroundSave) {
 	if p.running == b {
 		p.running = nil
 	}
-	// FLUSHALL cancels b and starts its own save immediately, so Saving may already refer to that save
+	// FLUSHALL cancels a running save and starts its own at once, so Saving may no longer refer to b.
 	if p.Saving == b {
 		p.Saving = nil
 	}
 }
 
 // CloseGateAfterSnapshots acquires the gate exclusively at a moment when no snapshot is running, so that the caller can
-// replace the dataset or its files. If a snapshot is running, it cancels the snapshot and releases the gate while
-// waiting for it to end. If ctx is done, it stops waiting. It always returns with the gate held.
+// replace the dataset or its files. It cancels a running snapshot, and releases the gate while waiting for that
+// snapshot to end. If ctx is done, it stops waiting, so a snapshot may still be running. It always returns with the
+// gate held.
 func (p *Persistence) CloseGateAfterSnapshots(w *keyspace.Worker, ctx context.Context) {
 	for {
 		p.CloseGateBetweenScripts(w, ctx)

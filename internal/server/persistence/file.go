@@ -63,7 +63,8 @@ func (r *File) Write(b []byte) error {
 	return nil
 }
 
-// Finish stores the final format version of the completed snapshot in the file and then calls Sync.
+// Finish stores the RDB format version in the file and then calls Sync. The version can depend on the data, so it is
+// final only once the snapshot is complete.
 func (r *File) Finish(encoder snapshotEncoder) error {
 	if err := encoder.SetVersion(r.f); err != nil {
 		return r.writeError("rdbSaveRio", err)

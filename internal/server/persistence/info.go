@@ -19,7 +19,7 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer) {
 	i.Num("async_loading", infotext.Flag(state != nil && state.Async))
 	i.Num("current_cow_peak", copied)
 	i.Num("current_cow_size", copied)
-	i.Num("current_cow_size_age", 0) // always 0, because current_cow_size is never out of date
+	i.Num("current_cow_size_age", 0) // always 0, because current_cow_size is updated continuously
 	percent := 0.0
 	if total != 0 {
 		percent = 100 * float64(processed) / float64(total)

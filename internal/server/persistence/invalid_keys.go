@@ -23,7 +23,7 @@ func isInvalidKey(err error) bool {
 	return errors.As(err, &invalid) && !errors.Is(err, snapshot.ErrFull) && !errors.Is(err, rdb.ReasonEOF)
 }
 
-// invalidKeys logs and counts the keys of one file that are skipped because of rdb-skip-invalid-keys.
+// invalidKeys logs and counts the keys that are skipped because of rdb-skip-invalid-keys while one file is loaded.
 type invalidKeys struct {
 	log   *logfile.Logger
 	count atomic.Int64
@@ -40,8 +40,8 @@ func (k *invalidKeys) handler(skip bool) func(*snapshot.KeyError) {
 	}
 }
 
-// finish is called after a successful load. If keys were skipped, it logs their number and prevents partial
-// resynchronization.
+// finish is called after a successful load. If keys were skipped, it logs how many, and makes sure that replicas cannot
+// resynchronize partially with this server.
 func (k *invalidKeys) finish(state *Loading) {
 	skipped := k.count.Load()
 	if skipped == 0 {

@@ -23,15 +23,15 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// Loading is the state of a server that is loading its dataset. Clients are served but cannot access data, and files on
-// disk are not modified.
+// Loading is the state of a server that is loading its dataset. In this state, clients can connect and run commands
+// that do not access data. Files on disk are not modified.
 //
 // A server is in this state from its creation until the initial load has finished. A replica is also in this state
 // while it loads its master's snapshot. Code that reads, saves or removes data checks [engine.Engine.Loading] first.
 type Loading struct {
 	engine.LoadState
-	// expired, if not nil, is called for each key that is skipped because it has expired. If it is nil, such keys are
-	// recorded in Stream.
+	// expired, if not nil, is called for each key that is skipped because it has expired. If the function is nil, such
+	// keys are recorded in Stream, so that their deletion can be sent to replicas later.
 	expired         func(db int, name []byte)
 	savedUsedMemory atomic.Int64 // rdb_used_mem: memory usage in bytes when the file was saved
 	Stream          savedStream
@@ -167,7 +167,7 @@ func (p *Persistence) LoadFrom(
 	}
 	var guards []*keyspace.Worker
 	liveWorker := workers[0] // a worker of the live keyspace, whose gate protects the server's state
-	// the workers belong to a staging keyspace, which replaces the live one after the load
+	// The workers may belong to a staging keyspace, which replaces the live one after the load.
 	if workers[0].Space() != p.Space {
 		guards = p.Loaders
 		liveWorker = guards[0]
@@ -182,7 +182,7 @@ func (p *Persistence) LoadFrom(
 		if len(definitions) == 0 {
 			return
 		}
-		if guards != nil { // defer the new indexes, because the live keyspace keeps its own until the load completes
+		if guards != nil { // restore them later: the live keyspace keeps its old indexes until the load ends
 			state.Indexes = append(state.Indexes, definitions...)
 		} else {
 			exclusively(liveWorker, func() { p.RestoreIndexes(definitions...) })
@@ -268,7 +268,8 @@ func (p *Persistence) RestoreIndexes(definitions ...string) {
 // is called before the whole dataset is replaced. The gate must be held exclusively.
 func (p *Persistence) ForgetDefinitions() { p.indexes.ForgetDefinitions() }
 
-// maxEmptyKeysLogged limits how many empty keys are named in the log.
+// maxEmptyKeysLogged limits how many empty keys (collections without elements, which are skipped) are named in the
+// server log.
 const maxEmptyKeysLogged = 10
 
 // handleAux logs or records an auxiliary field of an RDB file.

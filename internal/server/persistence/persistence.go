@@ -42,20 +42,22 @@ type Persistence struct {
 	Starting sync.Mutex              // held during the initial load
 
 	renameMu sync.Mutex // held while a snapshot file is created or renamed, which may be slow
-	// KnownFile identifies the RDB file that this server last loaded or wrote. Changing it requires either renameMu, or
-	// exclusive access to the gate while no snapshot is running.
+	// KnownFile identifies the RDB file that this server last loaded or wrote. To change it, hold renameMu, or hold the
+	// gate exclusively while no snapshot is running.
 	KnownFile  FileIdentity
 	skippedRDB bool                   // the server loaded preload-file instead of its RDB file; guarded like KnownFile
 	tempDir    atomic.Pointer[string] // directory of the last temporary file, or nil
 	// The following hooks are set by higher-level subsystems.
 
-	// OnLogged functions are called when the AOF may have synced more data, or has been stopped.
+	// The functions in OnLogged are called when more of the AOF may have been synced, and when the AOF has been
+	// stopped.
 	OnLogged []func()
 	// OnSaved is called after BGSAVE ends. w holds the gate exclusively.
 	OnSaved func(w *keyspace.Worker, err error, path string)
 	// ReplicaPosition returns a replica's position in its master's stream. It is called with the gate held exclusively.
 	ReplicaPosition func() (p ReplPosition, ok bool)
-	// RestorePosition is called after a replica has loaded a file that was saved at the given position.
+	// RestorePosition is called after a replica has loaded its RDB file at startup. Its argument is the replication
+	// position at which the file was saved.
 	RestorePosition func(at ReplPosition)
 
 	Walker         *keyspace.Worker   // walks the keyspace for snapshots

@@ -10,15 +10,16 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// OpenAtStart opens the AOF file set at startup. It reports whether the server should instead restore the backup named
-// by the preload-file parameter. In that case the AOF is not read at all, because it may hold the damaged data that the
-// backup is meant to replace; StartAOF preserves it under another name. appendOnly is the value of the appendonly
-// parameter at startup. The gate (the global big-reader lock) must be held exclusively.
+// OpenAtStart opens the AOF file set at startup. appendOnly is the value of the appendonly parameter at startup. The
+// gate (the global big-reader lock) must be held exclusively.
 //
-// There is one exception. If the server crashes after a restore, a supervisor restarts it with the same parameters,
-// including preload-file. Restoring the backup again would lose the writes made since the first restore. An AOF that
-// was created from the same backup therefore takes precedence over preload-file, until the server has been started once
-// without the parameter.
+// OpenAtStart reports whether the server should restore the backup named by the preload-file parameter instead of
+// loading its own files. In that case the AOF is not read at all, because it may hold the damaged data that the backup
+// is meant to replace. StartAOF later preserves the unread AOF under another name.
+//
+// The backup is not restored if the AOF was created from that same backup. If the server crashes after a restore, a
+// supervisor may restart it with the same parameters, including preload-file. Restoring the backup again would lose the
+// writes made since the first restore. This exception ends once the server has been started without preload-file.
 func (p *Persistence) OpenAtStart(appendOnly bool) (preload bool, err error) {
 	if err = aof.RecoverStaged(p.aofLocation()); err != nil {
 		return false, err

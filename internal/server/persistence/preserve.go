@@ -9,12 +9,12 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// The server never replaces data on disk with much less data unless a user asks for it. That could otherwise happen in
-// two cases:
+// The server never replaces data on disk with much less data unless a user asks for it. Without a safeguard, that could
+// happen in two cases:
 //
-//   - A save would overwrite an RDB file that was put in place while the server was running, or that belongs to another
+//   - A save overwrites an RDB file that was put in place while the server was running, or that belongs to another
 //     server.
-//   - A master has restarted without its data, and its replicas would copy the empty dataset.
+//   - A master restarts without its data, and its replicas copy the empty dataset.
 //
 // In both cases the old data is first preserved in a file named by PreservedName, and the name is logged.
 // docs/reliability.md describes this for operators.
@@ -71,8 +71,8 @@ func (p *Persistence) installRDB(file *File, name string) error {
 }
 
 // preserveForeignFile keeps the existing RDB file under another name before it is replaced. This applies only to a
-// foreign file, one that this server neither loaded nor wrote. Such a file is kept if it is much larger than its
-// replacement, or if the server restored a backup (preload-file) at startup instead of loading it.
+// foreign file, one that this server neither loaded nor wrote. Such a file is kept in two cases: if it is much larger
+// than its replacement, or if the server started from a backup (preload-file) and so never read the existing file.
 func (p *Persistence) preserveForeignFile(file *File, name string) error {
 	path := filepath.Join(file.dir, name)
 	old, err := p.FS.Stat(path)

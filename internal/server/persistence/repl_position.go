@@ -28,7 +28,7 @@ type expiredKey struct {
 	name string
 }
 
-// expire records an expired key that was not loaded. It is safe for concurrent use.
+// expire records that a key was not loaded because it had expired. It is safe for concurrent use.
 func (m *savedStream) expire(db int, name []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -114,7 +114,7 @@ func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
 func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 	switch {
 	case p.Saving != nil && p.Saving == p.running:
-		// the save started by FLUSHALL is never p.running, so it cannot be canceled here
+		// The condition excludes the save that FLUSHALL starts. That save is never p.running and cannot be canceled.
 		p.Log.Noticef("Background saving will be aborted due to user request")
 		p.CancelSave()
 		c.Status("Background saving cancelled")
@@ -266,7 +266,7 @@ const (
 )
 
 // slicePause returns how long the traversal sleeps between time slices. The pause is longer if every core runs an event
-// loop, because the traversal then takes all of its CPU time away from clients.
+// loop, because the traversal then has no spare core and competes with clients for CPU time.
 func (p *Persistence) slicePause() time.Duration {
 	if len(p.Loops) >= runtime.NumCPU() {
 		return 5 * timeSlice
@@ -274,8 +274,9 @@ func (p *Persistence) slicePause() time.Duration {
 	return timeSlice * 3 / 2
 }
 
-// throttle yields or sleeps at the end of a time slice. The sleep shrinks as unwritten data accumulates, so that the
-// snapshot never has to catch up in one burst.
+// throttle yields or sleeps at the end of a time slice. Commands that modify keys keep adding encoded data while the
+// traversal sleeps. The more data is waiting to be written, the shorter the sleep, so that the snapshot never has to
+// catch up in one burst.
 func (b *BackgroundSave) throttle() {
 	if time.Since(b.sliceStart) < timeSlice {
 		return
@@ -383,7 +384,7 @@ func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSy
 		p.Log.Noticef("DB saved on disk")
 		p.Log.Noticef("Background saving terminated with success")
 	case errors.Is(err, ErrCanceled):
-		// 10 is SIGUSR1, with which Redis kills its child process.
+		// The message is Redis's. Redis cancels a save by sending signal 10 (SIGUSR1) to its child process.
 		p.Log.Warningf("Background saving terminated by signal %d", 10)
 	default:
 		p.setSaveFailed(true)

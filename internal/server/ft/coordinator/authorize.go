@@ -21,14 +21,14 @@ func (co *Coordinator) mayChange(c *command.Ctx) bool {
 		return co.indexes.MayCreate(c)
 	case cmdtable.DefinesDictionary:
 		return true
-	case cmdtable.DefinesAlias: // the command may take the alias away from another index
+	case cmdtable.DefinesAlias: // the alias may currently name another index, so check access to that index too
 		if previous := co.indexAt(c, 1); previous != nil && !registry.MayRead(c, previous) {
 			return false
 		}
 	}
 	ix := co.target(c)
 	switch {
-	case ix == nil: // the index may exist on other nodes with unknown prefixes, so require access to all keys
+	case ix == nil: // the index may exist on other nodes and cover any keys there, so require access to all keys
 		return c.MayUsePrefixes([]string{""}, acl.Read|acl.Write)
 	case co.deletesDocuments(c):
 		return registry.MayDelete(c, ix)
@@ -37,11 +37,11 @@ func (co *Coordinator) mayChange(c *command.Ctx) bool {
 }
 
 // authorize checks a client's permission for a change against the local definitions, and determines whether the change
-// deletes documents. The caller must hold the global lock (gate).
+// deletes documents. The caller must hold the gate (the global big-reader lock).
 //
-// Another master may have different definitions by the time it runs the change. So authorize attaches a precondition
-// (IFKEYS) that carries the keysChecksum of each index involved. A master runs the change only if it computes the same
-// checksums.
+// By the time another master runs the change, its indexes may cover other keys than were checked here. So authorize
+// attaches a precondition (IFKEYS) that carries the keysChecksum of each index involved. A master runs the change only
+// if it computes the same checksums.
 func (co *Coordinator) authorize(ch *change) error {
 	c := ch.client
 	changesNothing := c.Row.Defines != cmdtable.DefinesNewIndex && co.target(c) == nil
@@ -66,9 +66,9 @@ func (co *Coordinator) authorize(ch *change) error {
 	return nil
 }
 
-// keysChecksum hashes the properties of an index that affect the permission check: its prefixes, and whether it is
-// temporary. ix may be nil. The hash is cryptographic, because users choose the prefixes and must not be able to
-// construct collisions.
+// keysChecksum hashes the properties of an index that affect the permission check: its key prefixes, and whether it is
+// temporary (dropping a temporary index deletes its documents). ix may be nil. The hash is cryptographic, because a
+// user who could choose prefixes with a colliding hash could bypass the check.
 func keysChecksum(ix *registry.Index) string {
 	if ix == nil {
 		return ""

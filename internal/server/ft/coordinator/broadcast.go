@@ -23,7 +23,7 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	allowed, creates := co.mayChange(c), c.Row.Defines == cmdtable.DefinesNewIndex
 	switch {
 	case !allowed && !creates && co.target(c) == nil:
-		co.Handler(c.Row)(c) // changes nothing, and replies that the index does not exist
+		co.Handler(c.Row)(c) // the index does not exist, so the local handler only replies with that error
 		return
 	case !allowed:
 		c.Error(registry.ErrNoPermission)
@@ -36,7 +36,8 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	// Copy the command, because permissions are checked again in the background, when c may already hold another
 	// command.
 	client := &command.Ctx{Row: c.Row, Args: registry.CloneCommand(c.Row.FullName(), c.Args), User: c.User, DB: c.DB}
-	if createsIndex(c.Row) && len(argv) >= 5 { // all nodes must use this node's settings
+	// make this node's configuration explicit, so all nodes create the same index
+	if createsIndex(c.Row) && len(argv) >= 5 {
 		argv = co.indexes.WithSettings(argv)
 	}
 	ch := change{argv: argv, client: client}
@@ -83,14 +84,15 @@ type change struct {
 // maxChangeTries limits the attempts to run a change while the masters' definitions differ from this node's.
 const maxChangeTries = 20
 
-// broadcastWithRetry calls broadcast, and retries if the change was authorized against stale definitions.
+// broadcastWithRetry calls broadcast. It retries if a master refuses the change because that master's index definitions
+// differ from those against which this node checked the user's permissions.
 func (co *Coordinator) broadcastWithRetry(ch change) (resp.Value, error) {
 	for try := 1; ; try++ {
 		reply, err := co.broadcast(ch)
 		if err != nil || !reply.IsError() || reply.Str != ErrDefinitionMismatch || try == maxChangeTries {
 			return reply, err
 		}
-		// This node may be a replica that lags behind its master, so wait.
+		// This node may be a replica that lags behind its master, so give its definitions time to catch up.
 		time.Sleep(time.Duration(try) * 10 * time.Millisecond)
 	}
 }
@@ -118,8 +120,11 @@ func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 	}
 	request := append(resp.Args(registry.ApplyCommand), ch.condition...)
 	// Delete the documents (PURGE) before dropping the index. In the opposite order, a master could miss the command
-	// and later learn of the drop by reconciliation, which never deletes documents. PREPARE first checks that all
-	// masters can delete their documents, so that nothing is deleted if one of them cannot.
+	// and later learn of the drop by reconciliation. Reconciliation never deletes documents, so that master would keep
+	// them.
+	//
+	// PREPARE first checks that all masters can delete their documents, so that nothing is deleted if one of them
+	// cannot.
 	var steps []string
 	if ch.purge {
 		steps = []string{"PREPARE", "PURGE"}
@@ -145,7 +150,7 @@ func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 }
 
 // repeatOnOthers runs a change on nodes[1:], after the leader nodes[0] has run it. result is the leader's reply to
-// _FT.APPLY CHANGE. If a master ends up with other definitions than the leader, the definitions of all masters are
+// _FT.APPLY CHANGE. If a master's definitions then differ from the leader's, the definitions of all masters are
 // reconciled.
 func (co *Coordinator) repeatOnOthers(nodes []scatter.Node, result []resp.Value, argv [][]byte) error {
 	before, after := result[changeBefore].Int, result[changeAfter].Int

@@ -15,8 +15,9 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// Each node has a catalog, which holds the versions of its index definitions. Cluster nodes read each other's catalogs
-// with _FT.CATALOG and change them with _FT.APPLY. Clients can use neither command. This file handles the commands;
+// Each node has a catalog, which holds one versioned entry for each index, alias and dictionary. The entry of a dropped
+// definition is a tombstone; the other entries are called live. Cluster nodes read each other's catalogs with
+// _FT.CATALOG and change them with _FT.APPLY. Clients can use neither command. This file handles the commands;
 // broadcast.go and reconcile.go send them.
 const (
 	catalogCommand = "_FT.CATALOG"
@@ -75,17 +76,18 @@ func (co *Coordinator) replyCatalog(c *command.Ctx, encoded [][]byte) {
 // Apply handles _FT.APPLY. If the command comes from the AOF or from this node's master, it is passed to
 // Registry.Replay. Otherwise it must come from another cluster node, with one of these subcommands:
 //
-//	CHANGE clock command ...            run a command, with a new version that is greater than clock
-//	REPEAT version digest command ...   run a command with this version, if the catalog has this digest
+//	CHANGE clock command ...            run a command, and give its changes a new version greater than clock
+//	REPEAT version digest command ...   like CHANGE, but use this version; fail unless the catalog has this digest
 //	MERGE entry ...                     install the entries that are newer than the local ones
 //	HORIZON version checksum            discard tombstones up to version, if the live entries have this checksum
 //	RESET                               discard all definitions, if this node has no slots
 //	PREPARE index                       fail if PURGE would fail
 //	PURGE index                         delete the documents of an index
 //	IF index version subcommand ...     run the subcommand if the index has this version
-//	IFKEYS name checksum subcommand ... run the subcommand if the name has this keysChecksum; repeatable
+//	IFKEYS name checksum subcommand ... run the subcommand if the named index has this keysChecksum; repeatable
 func (co *Coordinator) Apply(c *command.Ctx) {
-	// Skip the assertion on key access, because the sending node has already checked the user's permissions.
+	// Disable the debug assertion that a command accesses only the keys covered by its ACL check. The sending node has
+	// already checked the user's permissions.
 	if invariants.Enabled {
 		defer c.W.SetScope(nil)()
 	}
@@ -166,7 +168,7 @@ func (co *Coordinator) applyRequest(c *command.Ctx, args [][]byte) error {
 			}
 		}
 	case name == "PURGE" && len(args) == 2:
-		c.NoPropagate = true // the deletions are propagated individually
+		c.NoPropagate = true // a deletion is propagated for each document instead
 		if ix := co.indexes.Lookup(args[1]); ix != nil {
 			return co.purge(c, ix)
 		}
@@ -179,7 +181,7 @@ func (co *Coordinator) applyRequest(c *command.Ctx, args [][]byte) error {
 
 func formatChecksum(sum uint64) string { return strconv.FormatUint(sum, 16) }
 
-// propagate sends a record to the append-only file and the replicas in place of the command.
+// propagate sends the command in record to the append-only file and the replicas, in place of the running command.
 func propagate(c *command.Ctx, record [][]byte) {
 	c.Rewrite(record...)
 	c.W.Dirty++

@@ -15,8 +15,8 @@ type Coordinator struct {
 	*engine.Engine
 	indexes *registry.Registry
 	peers   *scatter.Peers
-	// workers is the pool of keyspace workers shared with background queries. tryCutover borrows one of them to take
-	// the global lock.
+	// workers is the pool of keyspace workers shared with background queries. Taking the gate (the global big-reader
+	// lock) requires a worker, so tryCutover borrows one from this pool.
 	workers  chan *keyspace.Worker
 	handlers command.Handlers // the handlers of the commands that change definitions
 	check    catalogCheck
@@ -38,6 +38,7 @@ func New(
 	return &Coordinator{Engine: indexes.Engine, indexes: indexes, peers: peers, workers: workers, handlers: handlers}
 }
 
-// ErrDefinitionMismatch is the error reply of a node whose definition of an index differs from the sender's. Nodes,
-// including those of other releases, recognize it by its text, so the text must not change.
+// ErrDefinitionMismatch is the error reply of a node whose definition of an index differs from that of the requesting
+// node. The requesting node, which may run another release, recognizes the error by its text, so the text must not
+// change.
 const ErrDefinitionMismatch = "TRYAGAIN The nodes of the cluster know this index in different ways"

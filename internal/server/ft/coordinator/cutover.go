@@ -23,7 +23,8 @@ func (co *Coordinator) StartCutover() {
 	}()
 }
 
-// tryCutover switches each index to its replacement, if the replacement is complete on all nodes, including replicas.
+// tryCutover switches each index to its replacement, provided that all nodes, including replicas, have finished
+// building the replacement.
 func (co *Coordinator) tryCutover() error {
 	pending := map[*registry.Index]*registry.Generation{}
 	request := []string{"LIST"}

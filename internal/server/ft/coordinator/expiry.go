@@ -48,7 +48,8 @@ func (co *Coordinator) dropIfIdle(ix *registry.Index, version catalog.Version) e
 			return errors.New(reply.String())
 		}
 		idle, remaining := reply.Elems[0].Int, reply.Elems[1].Int
-		// the index is still in use on that master; record that, so that the next tick does not query the masters again
+		// If the index has not expired on that master, record when it was last used there. That postpones the local
+		// expiry, so the next cron tick does not query the masters again.
 		if remaining > 0 {
 			busy = true
 			ix.NoteRemoteUse(co.Space.Now().UnixMilli() - idle)

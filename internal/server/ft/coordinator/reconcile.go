@@ -49,9 +49,9 @@ func (co *Coordinator) reconcile(all []scatter.Node) (clock catalog.Version, err
 
 // repair merges the catalogs of the masters, and sends each master the entries that it lacks.
 func (co *Coordinator) repair(nodes []scatter.Node) error {
-	// A master without slots is reset if it has definitions that the masters with slots lack, since those must come
-	// from another cluster. Read its catalog first. In the opposite order, a change that runs between the two reads
-	// would look like such a foreign definition.
+	// If a master without slots has definitions that the masters with slots lack, those definitions must come from
+	// another cluster, so its catalog is reset. Read the catalogs of the masters without slots first. In the opposite
+	// order, a definition created between the two reads would appear only on those masters, and cause a wrong reset.
 	empty := slices.DeleteFunc(slices.Clone(nodes), func(m scatter.Node) bool { return m.HasSlots })
 	serving := slices.DeleteFunc(slices.Clone(nodes), func(m scatter.Node) bool { return !m.HasSlots })
 	first, err := co.fetchCatalogs(empty, "LIST")
@@ -147,7 +147,7 @@ const checkPeriod = time.Second
 type catalogCheck struct {
 	next    time.Time
 	masters string          // concatenated IDs of the masters at the last check
-	flushed catalog.Version // version of the catalog at its last FLUSHALL, as of the last check
+	flushed catalog.Version // Summary.Flushed at the last check; a different value reveals a new FLUSHALL
 }
 
 // Tick starts the periodic comparison of catalogs when it is due. The cron calls it without holding the gate.
@@ -164,9 +164,11 @@ func (co *Coordinator) Tick(w *keyspace.Worker, now time.Time) {
 // checkCatalogs starts a background comparison of catalogs, if one is due. Each master normally compares its catalog
 // only with that of the next master in ID order, so the total cost is linear in the size of the cluster.
 //
-// A master compares its catalog with all others in two cases. One is a change in the set of masters. The other is a
-// recent FLUSHALL on this node, which drops the definitions cluster-wide only if all masters turn out to have been
-// flushed.
+// A master compares its catalog with all others in two cases:
+//
+//   - The set of masters has changed.
+//   - This node has recently run FLUSHALL. The definitions are dropped cluster-wide only if all masters have been
+//     flushed, so every master must be checked.
 func (co *Coordinator) checkCatalogs(localSummary catalog.Summary, ownsSlotZero bool, now time.Time) {
 	due := !now.Before(co.check.next) || localSummary.Flushed != co.check.flushed
 	if !due && !ownsSlotZero { // the owner of slot 0 checks for new masters on every tick
