@@ -11,8 +11,8 @@ var clusterRows = []*Row{
 		Complexity: "See the subcommands"},
 	{Name: "cluster|addslots", Arity: -3, Syntax: "slot...",
 		Flags: Admin | Stale | NoAsyncLoading,
-		// LockWorld keeps slot ownership from changing while another command runs. The same applies to all subcommands
-		// that change ownership.
+		// LockWorld excludes all other commands, so slot ownership cannot change while one of them runs. All
+		// subcommands that change slot ownership use LockWorld for this reason.
 		Lock:  LockWorld,
 		Since: "3.0.0", Summary: "Make this node the owner of unassigned slots", Complexity: "O(N), N slots given"},
 	{Name: "cluster|addslotsrange", Arity: -4, Syntax: "<range: start-slot end-slot>...",
@@ -32,8 +32,8 @@ var clusterRows = []*Row{
 		Complexity: "O(N), N reports"},
 	{Name: "cluster|countkeysinslot", Arity: 3, Syntax: "slot",
 		Flags: Stale,
-		// In cluster mode, the keys of a slot are in one hash table, so the handler locks only the keyspace shard that
-		// holds this table.
+		// With LockSelf, the handler takes its own locks. In cluster mode, all keys of a slot are in one hash table, so
+		// the handler needs only the lock that guards this table.
 		Lock:  LockSelf,
 		DBs:   DBSelected,
 		Since: "3.0.0", Summary: "Count the keys this node holds in a slot", Complexity: "O(1)"},
@@ -49,7 +49,7 @@ var clusterRows = []*Row{
 		Since: "3.0.0", Summary: "Start a manual failover on this replica", Complexity: "O(1)"},
 	{Name: "cluster|flushslot", Arity: -3, Syntax: "slot [flush-type: ASYNC | SYNC]",
 		Flags: Write | Admin | NoAsyncLoading, Cats: CatKeyspace,
-		// Propagated as UNLINK of each key, because only Valkey replicas support this command.
+		// Redis replicas do not have this Valkey command, so it is propagated as an UNLINK of each key.
 		Lock: LockWorld, Propagate: PropagateRewrite,
 		DBs:   DBAll,
 		Since: "9.0.0", Summary: "Delete all keys of a slot", Complexity: "O(N), N keys in the slot"},
@@ -135,7 +135,7 @@ var clusterRows = []*Row{
 	{Name: "cluster|slot-stats", Arity: -4, Syntax: `<filter: SLOTSRANGE <start-slot end-slot> |
 			ORDERBY <metric [LIMIT limit] [order: ASC | DESC]>>`,
 		Flags: Loading | Stale, Tips: "nondeterministic_output request_policy:all_shards",
-		Lock:  LockWorld, // sums the counters of all event loops
+		Lock:  LockWorld, // pauses all event loops, because the command sums their counters
 		Since: "8.2.0", Summary: "Return usage statistics for the slots of this node's shard",
 		Complexity: "O(N), N slots examined; O(N*log(N)) with ORDERBY"},
 	{Name: "cluster|slots", Arity: 2, Flags: Loading | Stale, Tips: "nondeterministic_output",
@@ -149,7 +149,8 @@ var clusterRows = []*Row{
 			<sync: SYNC task-id <slot-range: start-slot end-slot>...> | RDBCHANNEL task-id | SNAPSHOT-EOF | STREAM-EOF |
 			ACK <state offset> | FAIL error |
 			CONF <option... value...>>`,
-		// Syntax shows the subcommands that Redis documents. This server's atomic slot migration uses different ones.
+		// Syntax shows the subcommands that Redis documents. This server uses a different set of SYNCSLOTS subcommands
+		// for atomic slot migration.
 		Flags: Admin | Stale | NoAsyncLoading, Tips: "nondeterministic_output", Lock: LockWorld,
 		DBs:   DBAll,
 		Since: "8.4.0", Summary: "Internal command for atomic slot migration",

@@ -37,7 +37,7 @@ var connectionRows = []*Row{
 			[IDLE@9.0.0 idle:integer] | [FLAGS@9.0.0 flags] | [LIB-NAME@9.0.0 lib-name] | [LIB-VER@9.0.0 lib-ver] |
 			[DB@9.0.0 db] | [CAPA@9.0.0 capa] | [IP@9.0.0 ip]>...>`,
 		Flags: Admin | NoScript | Loading | Stale | Sentinel,
-		// The command reads the state of connections on all event loops.
+		// The command reads the state of connections on all event loops, so it pauses the loops with LockWorld.
 		Lock:  LockWorld,
 		Since: "2.4.0", Summary: "Close the connections that match all conditions given",
 		Complexity: "O(N), N connections",
@@ -53,7 +53,7 @@ var connectionRows = []*Row{
 	{Name: "client|list", Arity: -2, Syntax: `[TYPE@5.0.0 <normal_master_replica_pubsub: NORMAL | MASTER | REPLICA |
 			PUBSUB>] [ID@6.2.0 <id: client-id...>]`,
 		Flags: Admin | NoScript | Loading | Stale | Sentinel, Tips: "nondeterministic_output",
-		// The command reads the state of connections on all event loops.
+		// The command reads the state of connections on all event loops, so it pauses the loops with LockWorld.
 		Lock:  LockWorld,
 		Since: "2.4.0", Summary: "Describe all connections, one per line", Complexity: "O(N), N connections",
 		History: []Change{
@@ -77,8 +77,8 @@ var connectionRows = []*Row{
 		Since: "7.2.0", Summary: "Stop this connection from updating the LRU and LFU data of keys", Complexity: "O(1)"},
 	{Name: "client|pause", Arity: -3, Syntax: "timeout:integer [mode@6.2.0: WRITE | ALL]",
 		Flags: Admin | NoScript | Loading | Stale | Sentinel,
-		// LockWorld waits for running commands to end, so no command that should be paused is still running after the
-		// reply.
+		// LockWorld waits for running commands to end. This guarantees that no command affected by the pause is still
+		// running when CLIENT PAUSE replies.
 		Lock:  LockWorld,
 		Since: "2.9.50", Summary: "Pause all commands, or only writes, for some milliseconds", Complexity: "O(1)",
 		History: []Change{{"6.2.0", "Mode `WRITE` pauses only writes"}}},
@@ -94,7 +94,7 @@ var connectionRows = []*Row{
 	{Name: "client|tracking", Arity: -3, Syntax: `<status: ON | OFF> [REDIRECT client-id] [PREFIX prefix]... [BCAST]
 			[OPTIN] [OPTOUT] [NOLOOP]`,
 		Flags: NoScript | Loading | Stale | Sentinel,
-		// The command accesses the client named by REDIRECT, which may be on any event loop.
+		// The client named by REDIRECT may be on another event loop, so the command pauses all loops with LockWorld.
 		Lock:  LockWorld,
 		Since: "6.0.0", Summary: "Turn on or off the messages that invalidate a client's cache",
 		Complexity: "O(1), more with some options"},
@@ -102,7 +102,8 @@ var connectionRows = []*Row{
 		Since: "6.2.0", Summary: "Return the client-side caching settings of this connection", Complexity: "O(1)"},
 	{Name: "client|unblock", Arity: -3, Syntax: "client-id [timeout_error: TIMEOUT | ERROR]",
 		Flags: Admin | NoScript | Loading | Stale | Sentinel,
-		// The blocked client may be on any event loop, and its keys in any shard.
+		// The blocked client may be on another event loop and may wait for any keys, so the command pauses all loops
+		// with LockWorld.
 		Lock:  LockWorld,
 		Since: "5.0.0", Summary: "Wake up a client that waits in a blocking command",
 		Complexity: "O(log N), N connections"},

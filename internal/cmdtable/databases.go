@@ -2,9 +2,9 @@ package cmdtable
 
 import "strconv"
 
-// DBUse says which databases a command reads or changes. The ACL rule db= is checked against it. If Row.DBs is unset,
-// it defaults to DBSelected for commands in the ACL category @keyspace, @read or @write, and to DBOfKeys for other
-// commands that lock keys.
+// DBUse specifies which databases a command reads or changes. The ACL uses it to enforce the rule db=, which restricts
+// a user to certain databases. If Row.DBs is unset, it defaults to DBSelected for commands in the ACL category
+// @keyspace, @read or @write, and to DBOfKeys for other commands that lock keys.
 type DBUse uint8
 
 // Ways in which a command accesses databases.
@@ -15,7 +15,7 @@ const (
 	DBZero   // always database 0, the only one with search indexes
 	DBArg1   // the database whose number is argument 1
 	DBArg2   // the database whose number is argument 2
-	DBOption // the databases named by DB options, from argument 3 on
+	DBOption // each database named by a "DB n" option at argument 3 or later, as in COPY
 	DBAll    // every key of every database
 )
 
@@ -59,7 +59,7 @@ func appendNamedDB(dst []DBRef, argv [][]byte, pos int) []DBRef {
 	return append(dst, DBRef{DB: n, Pos: pos})
 }
 
-// impliedDBs returns the DBUse of a row that declares none.
+// impliedDBs returns the default DBUse for a row (command table entry) that does not set DBs.
 func (r *Row) impliedDBs() DBUse {
 	switch {
 	case r.Cats&(CatKeyspace|CatRead|CatWrite) != 0:

@@ -20,17 +20,19 @@
 //		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateRewrite, // PEXPIREAT or PERSIST
 //		Since: "6.2.0", Summary: "Get a string and set or remove its expiry", Complexity: "O(1)"},
 //
-// A subcommand has its own row, such as "object|freq", which follows the row of its container. Rows omit the defaults:
-// the family's ACL category, LockKeys for commands with keys, and the categories implied by Flags.
+// A subcommand has its own row, such as "object|freq", which follows the row of its container command ("object"). A row
+// need not declare the defaults, which are the family's ACL category, LockKeys for commands with keys, and the
+// categories implied by Flags.
 //
 // Names, arities, flags and arguments must match Redis. Tests compare them with a real redis-server, and compare the
-// propagation rules with its AOF. Summaries, complexities, notes and histories are our own text.
+// propagation rules with its AOF. Summaries, complexities, notes and histories are our own text. In a complexity,
+// "O(N), N keys" means O(N), where N is the number of keys.
 //
 // # Syntax
 //
 // Row.Syntax describes the arguments in a notation based on Redis's documentation, using the names of COMMAND DOCS:
 //
-//	key count              values; wordTypes gives the types of common names, and the default is string
+//	key count              two values; a value is a string unless wordTypes gives its name another type
 //	start:string           a value with an explicit type
 //	NX                     an upper-case word is a literal token
 //	EX seconds             a token belongs to the following value or group: LIMIT <offset count>
@@ -48,34 +50,40 @@
 // # Keys
 //
 // A KeySpec describes key positions declaratively: a start, given by an index or a keyword, and a range or a key count.
-// Commands whose keys cannot be described this way also have a KeySearch, which corresponds to a getkeys function in
-// Redis. Depending on the purpose, Redis tries either the key specs or the getkeys function first, and for some command
-// lines the results differ. Two methods reproduce this:
+// Commands whose keys cannot be described this way also have a KeySearch, a function that finds the keys, like a
+// getkeys function in Redis. Depending on the purpose, Redis tries either the key specs or the function first, and for
+// some command lines the results differ. Two methods of Row reproduce this:
 //
-//	KeyIndexes    specs first, then search    COMMAND GETKEYS
-//	RoutingKeys   search first, then specs    cluster slots, tracking and locking
+//	KeyIndexes    tries the specs first       used for COMMAND GETKEYS
+//	RoutingKeys   tries the KeySearch first   used for cluster slots, tracking and locking
 //
-// For example, "GEORADIUS ... STORE a STOREDIST b" writes only b. The specs return a and b, while the search returns b.
-// In "XREADGROUP COUNT 1 GROUP g streams STREAMS k >", the specs mistake the consumer named "streams" for the STREAMS
-// keyword.
+// For example, "GEORADIUS ... STORE a STOREDIST b" writes only b. The specs return both a and b as destinations, while
+// the KeySearch returns only b. In "XREADGROUP COUNT 1 GROUP g streams STREAMS k >", the specs mistake the consumer
+// named "streams" for the STREAMS keyword.
 //
-// A command touches only its RoutingKeys, or keys that its lock class covers. The ACL checks the keys that CheckedKeys
-// returns, which are the union of KeyIndexes and RoutingKeys. It also checks the databases that Row.DBs declares.
+// A command accesses only the keys that RoutingKeys returns, unless its lock class is LockSelf or LockWorld (see
+// below). The ACL checks the keys that CheckedKeys returns, which are the union of KeyIndexes and RoutingKeys. It also
+// checks the databases that Row.DBs declares.
 //
 // # Lock classes
 //
-// LockKeys is the default for commands with keys. LockNone is for commands that do not use the keyspace. With LockSelf,
-// the handler locks one shard at a time (SCAN, KEYS, DBSIZE). LockWorld holds the gate (the global big-reader lock)
-// exclusively, for infrequent commands such as FLUSHALL, SWAPDB, CONFIG SET and INFO. A comment on the row explains the
-// choice where it is not obvious. Some arguments need a stronger class than the row declares: SORT with BY or GET reads
-// keys that are not arguments, so Row.LockFor returns LockWorld.
+// The keyspace is divided into shards, each with its own lock. A row's lock class specifies what the command locks:
+//
+//   - LockNone locks nothing. It is for commands that do not use the keyspace.
+//   - LockKeys locks the shards of the command's keys. It is the default for commands with keys.
+//   - With LockSelf, the handler itself locks one shard at a time (SCAN, KEYS, DBSIZE).
+//   - LockWorld holds the gate (the global big-reader lock) exclusively, so no other command runs. It is for infrequent
+//     commands such as FLUSHALL, SWAPDB, CONFIG SET and INFO.
+//
+// A comment on the row explains the choice where it is not obvious. Some command lines need a stronger class than the
+// row declares. SORT with BY or GET reads keys that are not arguments, so Row.LockFor returns LockWorld for it.
 //
 // # Lookup
 //
 // A name of up to 24 bytes is packed into three 64-bit words and converted to lower case eight bytes at a time, so
-// comparing names means comparing words. The words are hashed into an open-addressing table with two-byte slots, which
-// is at most a quarter full and takes 2 KiB for all commands. A Go map would need a lower-case copy of the name for
-// each lookup.
+// comparing names means comparing words. The words are hashed into an open-addressing table with two-byte slots. The
+// table is at most a quarter full and takes 2 KiB for all commands. A Go map would be slower, because it would need a
+// lower-case copy of the name for each lookup.
 //
 // Sources: the replies of redis-server 7.0.15 to COMMAND, COMMAND DOCS and COMMAND GETKEYS; and, in Redis 7.0,
 // src/commands/*.json, src/db.c (getkeys functions) and src/server.c (derived fields).

@@ -20,8 +20,8 @@ const (
 	Asking                            // acts as if ASKING had been sent before it
 	Fast                              // O(1) or O(log N), never delays others
 	NoAuth                            // needs no authentication
-	NoMandatoryKeys                   // all its keys are optional
-	NoAsyncLoading                    // refused while a replica loads with diskless swapdb
+	NoMandatoryKeys                   // the command is valid without any key arguments
+	NoAsyncLoading                    // refused while a replica loads a snapshot with repl-diskless-load swapdb
 	NoMulti                           // not allowed inside MULTI
 	// the first, last and step fields of COMMAND INFO do not cover all keys (set at initialization)
 	MovableKeys
@@ -31,10 +31,10 @@ const (
 	Sentinel         // exists in Sentinel mode
 	OnlySentinel     // exists in Sentinel mode only
 	Protected        // disabled unless enable-debug-command or enable-module-command allows it
-	TouchesArbitrary // may access keys that are not arguments, and thereby expire them
+	TouchesArbitrary // may access keys that are not arguments, which deletes any of them that have expired
 	AllowSubscribed  // allowed on a RESP2 connection that has subscriptions
 	Prepares         // has a preparation step that runs before its keys are locked
-	RunsTask         // may suspend itself while a task runs without locks
+	RunsTask         // may be suspended while its slow work runs as a background task without locks, as VSIM does
 	MayPostpone      // search command that may be postponed until its data is ready (set at initialization)
 	// in a cluster, the node that receives the command runs it on all masters (set at initialization)
 	Broadcast
@@ -75,7 +75,7 @@ const (
 	CatScripting
 	CatCMS
 	CatJSON
-	CatSearch // search commands declare all of their categories; none is implied by flags
+	CatSearch // a command in this category must declare all of its categories, because its flags imply none
 	CatNone   // the command has no categories, not even implied ones
 )
 
@@ -133,9 +133,10 @@ func impliedCategories(f Flags, declared Category) Category {
 	return c
 }
 
-// KeyFlags describes how a command uses a key. Exactly one of RO, RW, OW and RM is set; these flags describe the effect
-// on the value and its metadata. Access, Update, Insert and Delete describe the effect on the user data in the value.
-// COMMAND prints the flags in the order of their declaration.
+// KeyFlags describes how a command uses a key, as in Redis's key specs. Exactly one of RO, RW, OW and RM is set, and
+// describes the effect on the value as a whole, including metadata such as its length. Access, Update, Insert and
+// Delete describe the effect on the user data stored in the value, such as the elements of a list. COMMAND prints the
+// flags in the order of their declaration.
 type KeyFlags uint16
 
 const (
@@ -149,7 +150,7 @@ const (
 	Delete                      // user data is removed
 	// routed like a key in a cluster, but not a key, such as a sharded Pub/Sub channel
 	NotKey
-	Incomplete    // the spec may miss some keys
+	Incomplete    // the key spec may miss some keys
 	VariableFlags // the flags depend on other arguments
 )
 
@@ -158,7 +159,7 @@ var keyFlagNames = []string{
 	"variable_flags",
 }
 
-// DocFlags marks commands for the documentation.
+// DocFlags holds the doc_flags that COMMAND DOCS reports for a command.
 type DocFlags uint8
 
 const (
@@ -210,8 +211,8 @@ const (
 	Spec2
 )
 
-// LockClass specifies the keyspace locks that a handler needs. Connection state needs no lock, and subsystems such as
-// Pub/Sub and the cluster have their own.
+// LockClass specifies the keyspace locks that a handler needs. The keyspace is divided into shards, each with its own
+// lock. Connection state needs no lock, and subsystems such as Pub/Sub and the cluster have their own locks.
 type LockClass uint8
 
 const (
@@ -219,7 +220,8 @@ const (
 	LockNone LockClass = iota
 	// LockKeys locks the shards of all keys that RoutingKeys returns. It is the default for rows with keys.
 	LockKeys
-	// LockSelf lets the handler lock one shard at a time, so its result is not a point-in-time view.
+	// LockSelf leaves locking to the handler, which locks one shard at a time. The command's result is therefore not a
+	// point-in-time view.
 	LockSelf
 	// LockWorld holds the gate (the global big-reader lock) exclusively, so no other command runs.
 	LockWorld
@@ -235,7 +237,8 @@ const (
 	PropagateNone Propagation = iota
 	// PropagateVerbatim propagates the command as the client sent it.
 	PropagateVerbatim
-	// PropagateRewrite lets the handler propagate other commands instead, because the effect depends on the clock,
-	// randomness, key contents or blocking. A comment on the command's row names the commands that are propagated.
+	// PropagateRewrite lets the handler propagate other commands in place of the original. It is needed if replaying
+	// the original could have a different effect, because the effect depends on the clock, randomness, key contents or
+	// blocking. A comment on the command's table entry names the commands that are propagated.
 	PropagateRewrite
 )

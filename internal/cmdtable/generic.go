@@ -66,7 +66,7 @@ var genericRows = []*Row{
 			{Flags: RW | Access | Delete | Incomplete, Keyword: "KEYS", From: -2, Last: -1},
 		},
 		Search: SearchMigrate, Tips: "nondeterministic_output",
-		// The keys stay locked until the target has replied, so that the move is atomic.
+		// The keys stay locked until the target server has replied, so that the move is atomic.
 		Lock: LockKeys, Propagate: PropagateRewrite, // propagated as DEL of the keys that were moved
 		Since: "2.6.0", Summary: "Move keys to another server, or copy them",
 		Complexity: "DUMP and DEL here, RESTORE there, and the transfer of N bytes in between",
@@ -166,7 +166,7 @@ var genericRows = []*Row{
 			{Flags: RO | Access, Notes: "The keys that BY and GET read follow from the elements of the collection"},
 		},
 		Search: SearchSortRO,
-		// As for SORT, LockFor returns LockWorld if a BY or GET pattern has a '*'.
+		// As with SORT, Row.LockFor overrides this with LockWorld if a BY or GET pattern has a '*'.
 		Lock:  LockKeys,
 		Since: "7.0.0", Summary: "Return the elements of a collection in order",
 		Complexity: "O(N+M*log(M)), N elements, M of them returned; O(N) without sorting"},

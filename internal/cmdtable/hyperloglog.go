@@ -10,7 +10,7 @@ var hyperloglogRows = []*Row{
 			{Flags: RW | Access, Index: 1, Last: -1,
 				Notes: "Writes the cached estimate back into the value, which replicas must see"},
 		},
-		Propagate: PropagateVerbatim, // propagated only if the cached count was refreshed
+		Propagate: PropagateVerbatim, // propagated only if the command updated the estimate that is cached in the value
 		Since:     "2.8.9", Summary: "Estimate the cardinality of the union of HyperLogLogs",
 		Complexity: "O(1) for one key, mostly from a cache; O(N) and slow for N keys"},
 	{Name: "pfdebug", Arity: 3, Syntax: "subcommand key",

@@ -17,14 +17,14 @@ func searchRow(name, syntax string, flags Flags, cats Category, summary, complex
 }
 
 // DefinesIndexes reports whether a command creates, changes or drops an index, alias or dictionary. It is false for the
-// internal commands that cluster nodes send to each other, which have the Admin flag.
+// internal commands that synchronize these definitions between cluster nodes; those commands have the Admin flag.
 func (r *Row) DefinesIndexes() bool {
 	return r.Cats&CatSearch != 0 && r.Flags&Write != 0 && len(r.Keys) == 0 && r.Flags&Admin == 0
 }
 
 // LookupPropagated looks up a command name that comes from a master or an AOF, after Lookup has failed to find it.
 // Redis 8.8 propagates index definition commands under internal names with a leading underscore, so LookupPropagated
-// removes the underscore. It returns nil if the rest is not the name of such a command.
+// removes the underscore. It returns nil unless the remaining name belongs to an index definition command.
 func (t *Table) LookupPropagated(name []byte) *Row {
 	public, ok := bytes.CutPrefix(name, []byte("_"))
 	if row := t.Lookup(public); ok && row != nil && row.DefinesIndexes() {
@@ -121,12 +121,14 @@ func catalogRow(name string, flags Flags, summary string) *Row {
 	return r
 }
 
-// documentRow returns the row of a deprecated RediSearch 1.x command, which accesses documents through an index.
+// documentRow returns the row of a deprecated RediSearch 1.x command that accesses documents through an index, such as
+// FT.GET.
 func documentRow(name, syntax string, flags Flags, cats Category, keys KeySpec, replacedBy, summary string) *Row {
 	r := searchRow(name, syntax, flags, cats, summary, "O(N), N fields")
 	r.Keys, r.DeprecatedSince, r.ReplacedBy = []KeySpec{keys}, "8.0.0", replacedBy
 	r.DBs |= DBSelected
-	// commands that add documents (flagged DenyOOM) keep LockWorld, since they may change the index
+	// Commands that add documents (flagged DenyOOM) may change the index, so they keep LockWorld. The other commands
+	// lock only their keys.
 	if flags&DenyOOM == 0 {
 		r.Lock = LockKeys
 	}
@@ -144,8 +146,8 @@ func watchRow(name, syntax, summary, complexity string) *Row {
 const addSyntax = `index key score:double [REPLACE] [PARTIAL] [NOCREATE] [LANGUAGE language] [PAYLOAD payload]
 		[IF expression] <FIELDS> <fields: field value>...`
 
-// addKeySpec is the key spec of FT.ADD. It requires read permission (Access), because the reply reveals the result of
-// the IF expression, which is evaluated on the existing document.
+// addKeySpec is the key spec of FT.ADD. The command's IF expression is evaluated on the existing document, and the
+// reply reveals the result. The key therefore requires read permission (Access).
 var addKeySpec = KeySpec{Flags: RW | Access | Update, Index: 2}
 
 // configRow returns the row of FT.CONFIG or of its alias _FT.CONFIG.
@@ -156,15 +158,16 @@ func configRow(name string) *Row {
 	return r
 }
 
-// cursorRow returns the row of an FT.CURSOR subcommand. The tip request_policy:special makes a cluster client route the
-// command itself, to the node that holds the cursor.
+// cursorRow returns the row of an FT.CURSOR subcommand. A cursor exists on only one node, so the subcommands that use
+// one have the command tip request_policy:special. It signals to cluster clients that default routing does not apply.
 func cursorRow(name, syntax, tips, summary, complexity string) *Row {
 	r := searchRow(name, syntax, ReadOnly, CatRead, summary, complexity)
 	r.Arity, r.Tips = -2, tips
 	return r
 }
 
-// searchRows are the search index commands. Redis uses the commands with the prefix "ft._" for replication.
+// searchRows are the search index commands. Most commands with the prefix "ft._" are internal variants that Redis sends
+// to its replicas.
 var searchRows = []*Row{
 	catalogRow("_ft.apply", Write, "Apply index definitions sent by another cluster node"),
 	catalogRow("_ft.catalog", ReadOnly, "Return the versions of index definitions to another node"),

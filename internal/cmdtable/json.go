@@ -17,7 +17,8 @@ func jsonRow(name string, arity int, syntax string, flags Flags, summary, comple
 	return r
 }
 
-// jsonRows are the commands on JSON documents.
+// jsonRows are the commands on JSON documents. In the complexities, "small ones" are small arrays and objects, and
+// "following" elements or values are those after the removed one.
 var jsonRows = []*Row{
 	jsonRow("json.arrappend", -4, "key path json...", Write|DenyOOM, "Append values to arrays", "O(N), N values"),
 	jsonRow("json.arrindex", -4, "key path json [range: start:integer [stop:integer]]", ReadOnly,
@@ -46,7 +47,8 @@ var jsonRows = []*Row{
 		Since: "8.0.0", Summary: "Get the values at a path from several JSON documents", Complexity: "O(N), N values"},
 	{Name: "json.mset", Arity: -4, Syntax: "<documents: key path json>...",
 		Flags: Write | DenyOOM, Cats: CatJSON,
-		// The reply reveals whether a JSONPath filter matched, so the command counts as reading its keys.
+		// The reply reveals whether a JSONPath filter matched existing data, so the keys require read permission
+		// (Access).
 		Keys:      []KeySpec{{Flags: RW | Access | Update, Index: 1, Last: -1, Step: 3}},
 		Propagate: PropagateVerbatim,
 		Since:     "8.0.0", Summary: "Set values in several JSON documents atomically", Complexity: "O(N), N values"},

@@ -19,7 +19,7 @@ func (e Error) Error() string { return string(e) }
 
 // These errors are reported by KeyIndexes and by COMMAND GETKEYS. The command's reply is "ERR " followed by the text.
 const (
-	ErrInvalidCommand   Error = "Invalid command specified" // unknown command; for use when Resolve returns nil
+	ErrInvalidCommand   Error = "Invalid command specified" // for callers to report if Table.Resolve finds no command
 	ErrNoKeyArguments   Error = "The command has no key arguments"
 	ErrInvalidArity     Error = "Invalid number of arguments specified for command"
 	ErrInvalidArguments Error = "Invalid arguments specified for command"
@@ -28,9 +28,9 @@ const (
 // KeyIndexes appends the keys of a command line, with their flags, to dst. argv[0] is the command name. The result
 // matches COMMAND GETKEYS.
 //
-// There are two ways to find the keys: the row's key specs, and its command-specific KeySearch function. KeyIndexes
-// tries the specs first, unless the key flags depend on the arguments. If the command line does not match the specs, it
-// falls back to the function. The keys then have flags only if the function computes them.
+// There are two ways to find the keys: the command's key specs, and its KeySearch function. KeyIndexes tries the specs
+// first, unless the key flags depend on the arguments. If the command line does not match the specs, it falls back to
+// the function. In that case the flags are zero, unless the function computes them.
 //
 // For unusual command lines, such as GEORADIUS with several STORE options, the result can differ from the keys that the
 // command accesses. Use RoutingKeys to get the accessed keys.
@@ -59,8 +59,8 @@ func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 	if !ok {
 		dst = r.keysBySearch(argv, dst)
 		if !r.Search.determinesFlags() {
-			// Clear the flags, because they came from specs that the command line does not match. Such a line is
-			// malformed, so the command will not use its keys.
+			// This KeySearch function copies its flags from the specs, but the command line does not match the specs,
+			// so clear the flags. That is safe, because such a line is malformed and the command will not use its keys.
 			for i := base; i < len(dst); i++ {
 				dst[i].Flags = 0
 			}
@@ -97,9 +97,9 @@ func (r *Row) RoutingKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// CheckedKeys appends the keys that the ACL must check to dst. These are the keys that the handler uses (RoutingKeys)
-// and the keys that Redis checks (KeyIndexes), so every command line that Redis denies is denied here too. A key may be
-// appended twice. CheckedKeys does not allocate if dst has capacity for both lists.
+// CheckedKeys appends to dst the keys that the ACL must check. These are the keys that the handler uses (RoutingKeys)
+// and the keys that Redis checks (KeyIndexes). Including the latter ensures that every command line that Redis denies
+// is denied here too. A key may be appended twice. CheckedKeys does not allocate if dst has capacity for both lists.
 func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	base := len(dst)
 	dst, _ = r.KeyIndexes(argv, dst) // a command line without keys is not an error here
@@ -114,8 +114,9 @@ func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// FixedKeys returns the positions of the command's keys, in the form of FirstLastStep. ok is true only if these
-// positions do not depend on the argument values and locking these keys is sufficient to run the command.
+// FixedKeys returns the position of the command's first key, the position of its last key, and the distance between
+// keys. A negative last counts from the end. ok is true only if these positions do not depend on the argument values,
+// and the command needs to lock nothing but these keys.
 func (r *Row) FixedKeys() (first, last, step int, ok bool) {
 	return r.fixedRange.first, r.fixedRange.last, r.fixedRange.step, r.fixedRange.first > 0 && r.Lock == LockKeys
 }
@@ -191,9 +192,9 @@ func (r *Row) specsReliable() bool {
 	return hasRealKey
 }
 
-// keysBySpecs appends the keys that the specs find. It returns dst unchanged and false if a spec has no known position,
-// is flagged Incomplete or does not match argv. A spec that begins at a keyword, such as STORE, is skipped if argv
-// lacks that keyword.
+// keysBySpecs appends the keys that the specs find. It returns dst unchanged and false if any spec has no known
+// position, is flagged Incomplete or does not match argv. However, if a spec begins at a keyword such as STORE and argv
+// lacks that keyword, the spec is just skipped.
 func (r *Row) keysBySpecs(argv [][]byte, dst []KeyRef) (keys []KeyRef, ok bool) {
 	base := len(dst)
 	for i := range r.Keys {
@@ -209,7 +210,8 @@ func (r *Row) keysBySpecs(argv [][]byte, dst []KeyRef) (keys []KeyRef, ok bool) 
 			continue
 		}
 		first, last := s.span(argv, begin)
-		if i > 0 && first == len(argv) && last == first-1 && s.Last == -1 { // PFMERGE without sources
+		// an empty final key list is valid, as in PFMERGE without sources
+		if i > 0 && first == len(argv) && last == first-1 && s.Last == -1 {
 			continue
 		}
 		if last >= len(argv) || last < first || first >= len(argv) {
@@ -258,7 +260,7 @@ func (s *KeySpec) span(argv [][]byte, begin int) (first, last int) {
 		if !ok || n < 0 {
 			return begin, begin - 1
 		}
-		// Redis counts keys in 32 bits here; a larger number wraps around.
+		// Redis computes the last index in 32 bits, so wrap around in the same way for a larger key count.
 		first = begin + s.FirstKey
 		return first, int(int32(first) + (int32(n)-1)*int32(s.Step))
 	case s.Last >= 0:

@@ -81,7 +81,8 @@ func keysByCount(argv [][]byte, numIdx, step int, flags KeyFlags, dst []KeyRef) 
 }
 
 // sortKeys finds the keys of SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [STORE destination]. If STORE
-// is repeated, the last one wins. Keys reached through BY and GET depend on the data and are not included.
+// is repeated, the last one wins. The keys that BY and GET patterns refer to depend on the sorted elements, so they are
+// not included.
 func sortKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	dst = append(dst, KeyRef{1, RO | Access})
 	store := 0
@@ -168,8 +169,8 @@ func geoRadiusKeys(argv [][]byte, specs []KeySpec, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// xreadKeys finds the keys of XREAD and XREADGROUP. It parses the options before STREAMS, because a group or consumer
-// may also be named "streams".
+// xreadKeys finds the keys of XREAD and XREADGROUP. It cannot just search for the word STREAMS, because a group or
+// consumer may also be named "streams". It therefore parses the options that precede the keyword.
 func xreadKeys(argv [][]byte, flags KeyFlags, dst []KeyRef) []KeyRef {
 	for i := 1; i < len(argv); i++ {
 		switch a := argv[i]; {
@@ -195,7 +196,8 @@ func xreadKeys(argv [][]byte, flags KeyFlags, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// setKeyFlags returns the key flags of SET, which also reads the key if it has GET or a condition on the value.
+// setKeyFlags returns the key flags of SET. SET also reads the key if it is given the GET option or a condition on the
+// current value.
 func setKeyFlags(argv [][]byte) KeyFlags {
 	flags := OW | Update
 	for _, a := range argv[3:] {
@@ -209,7 +211,8 @@ func setKeyFlags(argv [][]byte) KeyFlags {
 	return flags
 }
 
-// delexKeyFlags returns the key flags of DELEX, which also reads the key if it has a condition.
+// delexKeyFlags returns the key flags of DELEX. DELEX also reads the key if it is given a condition on the current
+// value.
 func delexKeyFlags(argv [][]byte) KeyFlags {
 	if slices.ContainsFunc(argv[2:], comparesValue) {
 		return RW | Delete

@@ -45,27 +45,28 @@ func (s *KeySpec) known() bool { return s.Index > 0 || s.Keyword != "" }
 // hasFixedRange reports whether the key positions are independent of the argument values.
 func (s *KeySpec) hasFixedRange() bool { return s.Index > 0 && s.FirstKey == 0 }
 
-// KeySearch selects a command-specific function that finds the keys. A command needs such a function if key specs
-// cannot describe the key positions, or if the key flags depend on other arguments. It corresponds to getkeys_proc in
-// Redis. The comment on each constant says where the keys are.
+// KeySearch selects a command-specific function that finds the keys, like getkeys_proc in Redis. A command needs such a
+// function if key specs cannot describe the key positions, or if the key flags depend on other arguments. The comment
+// on each constant says where the keys are.
 type KeySearch uint8
 
 const (
 	SearchSpecs     KeySearch = iota // no function; the specs are sufficient
 	SearchNumKeys1                   // cmd numkeys key ...
 	SearchNumPairs1                  // cmd numkeys key value ...
-	SearchNumKeys2                   // cmd arg numkeys key ...: EVAL, BLMPOP
-	SearchStore                      // cmd destination numkeys key ...: ZUNIONSTORE
-	SearchInto                       // like SearchStore, but the destination is reported first: CMS.MERGE
-	SearchSort                       // first argument, and the operand of the last STORE
-	SearchSortRO                     // first argument
-	SearchMigrate                    // third argument, or all after KEYS
-	SearchGeoRadius                  // first argument, and the operand of the last STORE or STOREDIST
-	SearchXRead                      // the first half of the arguments after STREAMS
-	SearchSet                        // first argument; flagged as read if GET or a value condition is given
-	SearchDelex                      // first argument; flagged as read if a value condition is given
-	SearchBitField                   // first argument; flagged read-only if all operations are GET
-	SearchExec                       // the keys of EXEC's conditions
+	SearchNumKeys2                   // cmd arg numkeys key ..., as in EVAL and BLMPOP
+	SearchStore                      // cmd destination numkeys key ..., as in ZUNIONSTORE
+	// like SearchStore, but lists the destination before the sources; used by CMS.MERGE
+	SearchInto
+	SearchSort      // first argument, and the operand of the last STORE
+	SearchSortRO    // first argument
+	SearchMigrate   // third argument, or all arguments after KEYS
+	SearchGeoRadius // first argument, and the operand of the last STORE or STOREDIST
+	SearchXRead     // the first half of the arguments after STREAMS
+	SearchSet       // first argument; also counts as a read if GET or a value condition is given
+	SearchDelex     // first argument; also counts as a read if a value condition is given
+	SearchBitField  // first argument; flagged read-only if all operations are GET
+	SearchExec      // the keys in EXEC's optional conditions, such as IFEQ key value
 )
 
 // determinesFlags reports whether the function selected by k computes the key flags as well as the positions.

@@ -6,7 +6,8 @@ import (
 )
 
 // name24 is a command name of at most 24 bytes, converted to lower case and packed into three 64-bit words for fast
-// comparison. The words can cover overlapping bytes of the name, so the length is stored too.
+// comparison. The words can cover overlapping bytes of the name, so names of different lengths can have the same words.
+// The length n distinguishes them.
 type name24 struct {
 	first, mid, last uint64
 	n                int
@@ -16,7 +17,7 @@ type name24 struct {
 // length.
 const maxName = 24
 
-// pack returns the packed name. ok is false if it is empty or too long to be in any table.
+// pack converts the name b to a name24. ok is false if b is empty or longer than maxName.
 func pack(b []byte) (p name24, ok bool) {
 	n := len(b)
 	p.n = n

@@ -9,8 +9,8 @@ var pubsubRows = []*Row{
 		Complexity: "O(N), N patterns the client has"},
 	{Name: "publish", Arity: 3, Syntax: "channel message",
 		Flags: PubSub | Loading | Stale | Fast | MayReplicate | Sentinel, Channels: Channels{ChannelPublish, 1, 1},
-		// Propagated to replicas, but not to the AOF. In cluster mode, the message is sent over the cluster bus
-		// instead.
+		// Propagated to replicas, but not to the AOF. In cluster mode, the message is not propagated; it reaches the
+		// other nodes over the cluster bus.
 		Propagate: PropagateVerbatim,
 		Since:     "2.0.0", Summary: "Send a message to the subscribers of a channel",
 		Complexity: "O(N+M), N subscribers of the channel, M patterns of all clients"},
@@ -42,8 +42,8 @@ var pubsubRows = []*Row{
 	{Name: "spublish", Arity: 3, Syntax: "shardchannel message",
 		Flags: PubSub | Loading | Stale | Fast | MayReplicate, Keys: keysAt(1, NotKey),
 		Channels: Channels{ChannelPublish, 1, 1},
-		// Propagated to replicas, but not to the AOF. In cluster mode, the message is sent over the cluster bus
-		// instead.
+		// Propagated to replicas, but not to the AOF. In cluster mode, the message is not propagated; it reaches the
+		// replicas over the cluster bus.
 		Propagate: PropagateVerbatim,
 		Since:     "7.0.0", Summary: "Send a message to the subscribers of a shard channel",
 		Complexity: "O(N), N subscribers"},

@@ -193,8 +193,8 @@ func writeArgs(w *resp.Writer, args []Arg) {
 	}
 }
 
-// mapWriter writes a RESP map whose size is not known in advance. It counts the entries as they are appended, and its
-// end method inserts the map header.
+// mapWriter writes a RESP map whose size is not known in advance. It counts the entries as they are appended. When the
+// map is complete, the method end inserts the map header in front of the entries.
 type mapWriter struct {
 	w    *resp.Writer
 	mark int

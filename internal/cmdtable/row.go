@@ -10,9 +10,10 @@ type Row struct {
 	Arity int    // number of arguments including the name; -n means n or more
 	Flags Flags  // declared flags, plus computed ones such as MovableKeys
 	// ACL categories: the declared ones (by default, the family's category), plus those that Flags implies
-	Cats      Category
-	Keys      []KeySpec  // where the keys are; nil if the command has none
-	Search    KeySearch  // selects a function that finds the keys if Keys cannot describe them
+	Cats Category
+	Keys []KeySpec // where the keys are; nil if the command has none
+	// selects a function that finds the keys, for commands whose keys the specs in Keys cannot describe
+	Search    KeySearch
 	Channels  Channels   // which arguments are pub/sub channels
 	Lock      LockClass  // defaults to LockKeys for commands with keys
 	DBs       DBUse      // the databases that the command accesses
@@ -21,8 +22,8 @@ type Row struct {
 	Tips      string // hints for clients and proxies, as COMMAND prints them, separated by blanks
 
 	// Extension lets a command with a fixed Arity accept an option that Redis does not have. It is called with the
-	// arguments beyond Arity. If it returns false, the command gets an arity error before it runs or is queued by
-	// MULTI, as it would in Redis. Extension is nil for most rows.
+	// arguments beyond Arity and reports whether they are such an option. If not, the command gets an arity error, as
+	// in Redis, and is neither run nor queued by MULTI. Extension is nil for most rows.
 	Extension func(extra [][]byte) bool
 
 	// Documentation, for COMMAND DOCS and for the help output of the command-line tools.
@@ -36,15 +37,15 @@ type Row struct {
 	History         []Change
 
 	Group  string // group name in COMMAND DOCS, such as "sorted-set"
-	Sub    []*Row // subcommands sorted by name; nil if the command is not a container
-	Parent *Row   // the container of a subcommand, else nil
-	ID     int    // dense: 0 <= ID < Count(); indexes statistics arrays and ACL bitmaps
+	Sub    []*Row // subcommands sorted by name; nil if the command has none
+	Parent *Row   // for a subcommand, the command that it belongs to; otherwise nil
+	ID     int    // unique number in [0, Count()), used as an index into statistics arrays and ACL bitmaps
 
 	fullName        string
 	legacy          keyRange // returned by FirstLastStep
 	fixedRange      keyRange // the key positions if they form a single fixed range, otherwise zero
 	fixedRangeFlags KeyFlags
-	keysMayDiffer   bool  // keysMayDiffer is true if KeyIndexes may miss a key that RoutingKeys finds.
+	keysMayDiffer   bool  // true if KeyIndexes may miss a key that RoutingKeys finds
 	sub             index // looks up Sub by name
 }
 
@@ -67,14 +68,15 @@ type Arg struct {
 	Args            []Arg // alternatives of a OneOf, sequence of a Block
 }
 
-// EmptyToken is the Token of an argument that must be the empty string. It is spelled as a user would type it.
+// EmptyToken is the Token of an argument that must be the empty string. Its value is two quotation marks, as a user
+// would type them, because an empty Token means that there is no token.
 const EmptyToken = `""`
 
 // FullName returns the name as COMMAND, ACL and INFO commandstats write it: "get", "client|list".
 func (r *Row) FullName() string { return r.fullName }
 
-// FirstLastStep returns the legacy key positions that COMMAND reports for clients that predate key specs. A negative
-// last counts from the end. All are 0 if no key has a fixed position.
+// FirstLastStep returns the legacy key positions (first key, last key and step), which COMMAND reports for clients that
+// predate key specs. A negative last counts from the end. All are 0 if no key has a fixed position.
 func (r *Row) FirstLastStep() (first, last, step int) {
 	return r.legacy.first, r.legacy.last, r.legacy.step
 }

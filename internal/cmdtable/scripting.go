@@ -1,8 +1,8 @@
 package cmdtable
 
-// scriptingRows are the commands that run and manage scripts and functions. A script may use any key, so its row has
-// LockWorld: the script holds the gate (the global big-reader lock) exclusively. The server avoids this lock if it can
-// confine a script to the keys that the call declares.
+// scriptingRows are the commands that run and manage scripts and functions. A script may use any key, so the commands
+// that run scripts have LockWorld, which excludes all other commands. At run time, the server avoids this global lock
+// if it can confine the script to the keys that the client passed as key arguments.
 var scriptingRows = []*Row{
 	{Name: "eval", Arity: -3, Syntax: "script numkeys [key...] [arg...]",
 		Flags: NoScript | Stale | SkipMonitor | NoMandatoryKeys | ScriptRunner | MayReplicate, Keys: []KeySpec{
@@ -63,8 +63,8 @@ var scriptingRows = []*Row{
 		Since: "7.0.0", Summary: "Describe the libraries and their functions", Complexity: "O(N), N functions"},
 	{Name: "function|load", Arity: -3, Syntax: "[REPLACE] function-code",
 		Flags: Write | DenyOOM | NoScript, Tips: "request_policy:all_shards response_policy:all_succeeded",
-		// Libraries may change only while no function runs, so the command excludes all others. The same applies to
-		// DELETE, FLUSH and RESTORE.
+		// Libraries may change only while no function runs, so FUNCTION LOAD excludes all other commands (LockWorld).
+		// The same applies to FUNCTION DELETE, FLUSH and RESTORE.
 		Lock: LockWorld, Propagate: PropagateVerbatim,
 		Since: "7.0.0", Summary: "Load a library of functions from its source", Complexity: "O(1) besides compiling"},
 	{Name: "function|restore", Arity: -3, Syntax: "serialized-value [policy: FLUSH | APPEND | REPLACE]",

@@ -71,8 +71,8 @@ var serverRows = []*Row{
 		Since: "6.0.0", Summary: "List the names of all users", Complexity: "O(N), N users"},
 	{Name: "acl|whoami", Arity: 2, Flags: NoScript | Loading | Stale | Sentinel,
 		Since: "6.0.0", Summary: "Return the user of this connection", Complexity: "O(1)"},
-	// The server has only one backup at a time. All BACKUP subcommands except HELP read or change its state, so they
-	// use LockWorld.
+	// The server has only one backup at a time, and all BACKUP subcommands except HELP read or change the state of that
+	// backup. They use LockWorld, which excludes all other commands, to protect this state.
 	{Name: "backup", Arity: -2,
 		Since: "8.10.0", Summary: "Commands for online backups",
 		Complexity: "See the subcommands"},
@@ -91,12 +91,12 @@ var serverRows = []*Row{
 	{Name: "backup|status", Arity: 2, Flags: Admin | Loading | Stale, Lock: LockWorld,
 		Since: "8.10.0", Summary: "Show the progress of a backup", Complexity: "O(1)"},
 	{Name: "bgrewriteaof", Arity: 1, Flags: Admin | NoScript | NoAsyncLoading,
-		// The gate (the global big-reader lock) is held exclusively only while the snapshot starts.
+		// LockWorld blocks other commands only while the snapshot is being started, not while it is written.
 		Lock:  LockWorld,
 		Since: "1.0.0", Summary: "Compact the append-only file in the background", Complexity: "O(1)"},
 	{Name: "bgsave", Arity: -1, Syntax: "[operation: SCHEDULE@3.2.2 | CANCEL@8.1.0]",
 		Flags: Admin | NoScript | NoAsyncLoading,
-		// The gate is held exclusively only while the snapshot starts.
+		// LockWorld blocks other commands only while the snapshot is being started, not while it is written.
 		Lock:  LockWorld,
 		Since: "1.0.0", Summary: "Save all databases to disk in the background", Complexity: "O(1)",
 		History: []Change{
@@ -294,7 +294,7 @@ var serverRows = []*Row{
 	{Name: "psync", Arity: -3, Syntax: "replicationid offset",
 		Flags: Admin | NoScript | NoAsyncLoading | NoMulti,
 		// A full synchronization starts a snapshot, and a partial one attaches the replica at a replication offset. No
-		// write may run at that moment, so the command uses LockWorld.
+		// write may run during either step, so the command uses LockWorld.
 		DBs:  DBAll,
 		Lock: LockWorld, Since: "2.8.0",
 		Summary: "Request the replication stream, from an offset if possible; sent by replicas"},
@@ -320,7 +320,7 @@ var serverRows = []*Row{
 		}},
 	{Name: "role", Arity: 1,
 		Flags: NoScript | Loading | Stale | Fast | Sentinel, Cats: CatAdmin | CatDangerous,
-		Lock:       LockWorld, // reads connection state that other event loops own
+		Lock:       LockWorld, // pauses all event loops, because the command reads the state of their connections
 		Since:      "2.8.12",
 		Summary:    "Return the replication role and state of this server",
 		Complexity: "O(1)"},
@@ -361,7 +361,7 @@ var serverRows = []*Row{
 		Since: "4.0.0", Summary: "Exchange the contents of two databases",
 		Complexity: "O(N), N clients that watch or wait for keys of either"},
 	{Name: "sync", Arity: 1, Flags: Admin | NoScript | NoAsyncLoading | NoMulti,
-		// A full synchronization starts a snapshot, which requires LockWorld.
+		// A full synchronization starts a snapshot. No write may run at that moment, so the command uses LockWorld.
 		Lock:  LockWorld,
 		DBs:   DBAll,
 		Since: "1.0.0", Summary: "Request a full synchronization and the replication stream; sent by old replicas"},

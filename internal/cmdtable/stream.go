@@ -16,7 +16,7 @@ var streamRows = []*Row{
 			<id_or_auto: <auto_id: *> | id> <field_value: field value>...`,
 		Flags: Write | DenyOOM | Fast,
 		Keys:  []KeySpec{{Flags: RW | Update, Index: 1, Notes: "Trimming, if requested, removes entries as well"}},
-		// propagated with the generated ID and with exact instead of approximate trimming
+		// propagated with the generated ID, and with approximate trimming (~) converted to exact trimming
 		Tips: "nondeterministic_output", Propagate: PropagateRewrite,
 		Since: "5.0.0", Summary: "Append an entry to a stream, and optionally trim it",
 		Complexity: "O(1), and O(N) for N entries trimmed",
@@ -40,7 +40,7 @@ var streamRows = []*Row{
 	{Name: "xclaim", Arity: -6, Syntax: `key group consumer min-idle-time id... [IDLE ms:integer]
 			[TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]`,
 		Flags: Write | Fast, Keys: keysAt(1, RW|Update), Tips: "nondeterministic_output",
-		Propagate: PropagateRewrite, // propagated as one XCLAIM per entry, with absolute times, and XGROUP SETID
+		Propagate: PropagateRewrite, // propagated as one XCLAIM per entry (with absolute times), plus XGROUP SETID
 		Since:     "5.0.0", Summary: "Transfer the given pending entries to a consumer",
 		Complexity: "O(log N), N entries pending in the group"},
 	{Name: "xdel", Arity: -3, Syntax: "key id...",
@@ -131,7 +131,7 @@ var streamRows = []*Row{
 			[MAXCOUNT@8.10.0 maxcount] [MAXSIZE@8.10.0 maxsize] [BLOCK milliseconds]
 			[CLAIM@8.4.0 min-idle-time:integer] [NOACK] STREAMS <key... id...>`,
 		Flags: Write | Blocking, Keys: []KeySpec{{Flags: RO | Access, Keyword: "STREAMS", From: 4, Last: -1, Limit: 2}},
-		// propagated as one XCLAIM per entry, XGROUP SETID and XGROUP CREATECONSUMER
+		// propagated as XCLAIM (one per entry), XGROUP SETID and XGROUP CREATECONSUMER
 		Search: SearchXRead, Propagate: PropagateRewrite,
 		Since: "5.0.0", Summary: "Read streams as a consumer of a group: new entries, or its own pending ones",
 		Complexity: "O(M) per stream, M entries returned; XADD takes O(N) for N blocked clients",
@@ -150,7 +150,7 @@ var streamRows = []*Row{
 			[operator: <equal: => | <approximately: ~>] threshold [LIMIT@6.2.0 count]
 			[condition: KEEPREF | DELREF | ACKED]>`,
 		Flags: Write, Keys: keysAt(1, RW|Delete),
-		// propagated with exact instead of approximate trimming
+		// propagated with approximate trimming (~) converted to exact trimming
 		Tips: "nondeterministic_output", Propagate: PropagateRewrite,
 		Since: "5.0.0", Summary: "Remove the oldest entries of a stream, exactly or approximately",
 		Complexity: "O(N), N entries removed; cheap, because whole blocks of entries are released",

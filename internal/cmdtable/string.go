@@ -15,7 +15,7 @@ var stringRows = []*Row{
 	{Name: "delex", Arity: -2, Syntax: `key [condition: IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest |
 			IFDNE ifdne-digest]`,
 		Flags: Write | Fast, Keys: keysAt(1, RW|Delete|VariableFlags),
-		Search: SearchDelex, Propagate: PropagateRewrite, // propagated as DEL if it has a condition
+		Search: SearchDelex, Propagate: PropagateRewrite, // propagated as DEL if a condition is given
 		Since: "8.4.0", Summary: "Delete a key, optionally only if its value or digest matches a condition",
 		Complexity: "O(1), with IFDEQ and IFDNE O(N), N bytes of the string"},
 	{Name: "delifeq", Arity: 3, Syntax: "key value",

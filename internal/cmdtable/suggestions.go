@@ -1,6 +1,7 @@
 package cmdtable
 
-// suggestionRow returns the row (command table entry) of an autocomplete command. As in RediSearch, the arity is -1.
+// suggestionRow returns the row (command table entry) of an autocomplete command. As in RediSearch, the arity is -1, so
+// the handler must check the number of arguments.
 func suggestionRow(name, syntax string, flags Flags, cats Category, summary, complexity string) *Row {
 	r := &Row{
 		Name: name, Arity: -1, Syntax: syntax, Flags: flags, Keys: keysAt(1, RW|Access|Update), Cats: CatSearch | cats,

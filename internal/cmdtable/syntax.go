@@ -31,7 +31,8 @@ var typeOfWord = sync.OnceValue(func() map[string]ArgType {
 	return types
 })
 
-// args parses r.Syntax into an argument tree. The result is not cached, because only documentation commands need it.
+// args parses r.Syntax into an argument tree. The result is not cached, because it is needed only to produce
+// documentation, as in COMMAND DOCS.
 func (r *Row) args() []Arg {
 	args, err := parseSyntax(r.Syntax, len(r.Keys))
 	if err != nil {
@@ -98,7 +99,7 @@ func (p *syntaxParser) nextWord() string {
 	return word
 }
 
-// sequence parses arguments up to a bar, a closing bracket or the end.
+// sequence parses arguments up to a "|", a closing bracket or the end of the input.
 func (p *syntaxParser) sequence() (args []Arg) {
 	for strings.IndexByte("\x00|]>", p.peek()) < 0 {
 		a := p.argument()
@@ -155,14 +156,16 @@ func (p *syntaxParser) token() Arg {
 	return a
 }
 
-// cutVersions removes the suffix @since or @since-deprecated from word and stores the versions in a.
+// cutVersions removes a version suffix, such as @6.2.0 or @-2.8.12, from word and returns the rest. It stores the
+// version before the dash in a.Since, and the version after the dash in a.DeprecatedSince.
 func (a *Arg) cutVersions(word string) string {
 	word, versions, _ := strings.Cut(word, "@")
 	a.Since, a.DeprecatedSince, _ = strings.Cut(versions, "-")
 	return word
 }
 
-// value parses a value of the form name:type#spec@since.
+// value parses a value of the form name:type#spec@since, where spec is the index of a key spec. All parts except the
+// name are optional.
 func (p *syntaxParser) value() (a Arg) {
 	word := p.nextWord()
 	p.rest = p.rest[len(word):]
@@ -189,8 +192,8 @@ func (p *syntaxParser) value() (a Arg) {
 }
 
 // group parses the contents of brackets and the closing bracket. "name: a b" is a Block (a sequence), and "name: a | b"
-// is a OneOf (a choice). If the brackets enclose a single argument, group usually returns that argument itself, under
-// the group's name if there is one.
+// is a OneOf (a choice). If the brackets enclose a single argument, the result is usually that argument itself. If the
+// group has a name, the argument takes that name.
 func (p *syntaxParser) group(closing string) Arg {
 	var group Arg
 	if label, ok := strings.CutSuffix(p.nextWord(), ":"); ok {
@@ -207,15 +210,15 @@ func (p *syntaxParser) group(closing string) Arg {
 	if !p.accept(closing) {
 		p.fail(closing + " is missing")
 	}
-	// The exception is a named group whose single argument has no token: it remains a Block.
+	// Unwrap a single argument. The exception is a named group whose argument has no token, which remains a Block.
 	if len(group.Args) == 1 && (group.Name == "" || group.Args[0].Token != "") {
 		return group.Args[0].renamed(group)
 	}
 	return group
 }
 
-// renamed returns the argument a under the name of the bracketed group that encloses it. If the group has no name, the
-// argument is returned unchanged.
+// renamed returns a copy of a that has the name of the enclosing group, brackets. If that group has no name, it returns
+// a unchanged.
 func (a Arg) renamed(brackets Arg) Arg {
 	if brackets.Name == "" {
 		return a

@@ -11,8 +11,8 @@ import (
 type Table struct {
 	rows []*Row
 	idx  index
-	// renamed is used instead of idx if the rename-command directive is configured. New names can be longer than the
-	// maxName bytes that idx supports.
+	// renamed is used instead of idx if the rename-command directive is configured. It is a Go map because a new name
+	// can be longer than the maxName bytes that idx supports.
 	renamed map[string]*Row
 }
 
@@ -30,8 +30,9 @@ type family struct {
 	rows  []*Row
 }
 
-// all holds every top-level row, including the Sentinel commands, and count is the number of row IDs. Both are computed
-// by a variable initializer, so the table is complete before other packages can use it.
+// all holds the rows of all top-level commands, including the Sentinel commands. count is the number of rows including
+// subcommands. Both variables are set during package initialization, so the table is complete before other packages can
+// use it.
 var all, count = build([]family{
 	{"array", CatArray, arrayRows},
 	{"bitmap", CatBitmap, bitmapRows},
@@ -72,8 +73,8 @@ var sentinel = sync.OnceValue(func() *Table {
 	return newTable(rows, func(*Row) bool { return true })
 })
 
-// Lookup returns the server's row with the given name, ignoring case, or nil. It does not allocate. For commands that
-// exist only in Sentinel mode, see SentinelTable.
+// Lookup returns the row with the given name in ServerTable, ignoring case, or nil. It does not allocate. For commands
+// that exist only in Sentinel mode, see SentinelTable.
 func Lookup(name []byte) *Row { return server.Lookup(name) }
 
 // All returns the server's top-level rows, sorted by name. The caller must not change the slice.
@@ -203,7 +204,8 @@ func build(families []family) (rows []*Row, ids int) {
 			if r.Cats == 0 && r.Sub == nil {
 				r.Cats = f.cats
 			}
-			// Redis's vector set module (CatNone) and search module register their commands in upper case.
+			// Redis's vector set and search modules register their commands in upper case, so use upper case too.
+			// CatNone identifies the vector set commands.
 			if r.Cats&(CatNone|CatSearch) != 0 {
 				r.fullName = strings.ToUpper(r.fullName)
 			}
@@ -270,7 +272,7 @@ func (r *Row) completeKeys() {
 	r.keysMayDiffer = r.hasKeys() && r.fixedRange.first == 0 && !onlySearched
 }
 
-// forSentinel returns a copy of the row with the subcommands that a Sentinel has.
+// forSentinel returns a copy of the row that has only the subcommands that a Sentinel supports.
 func (r *Row) forSentinel() *Row {
 	c := *r
 	c.Sub = nil

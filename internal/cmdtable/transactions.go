@@ -10,9 +10,9 @@ var transactionsRows = []*Row{
 		Extension: beginsWithCondition,
 		Flags:     NoScript | Loading | Stale | SkipSlowlog | NoMandatoryKeys,
 		Keys:      []KeySpec{{Flags: RO | Access, Notes: "Each condition has its key"}}, Search: SearchExec,
-		// EXEC locks the keys of its conditions and of all queued commands before it runs the first command. If any
-		// queued command needs more than its keys (LockSelf or LockWorld), EXEC takes the global lock (LockWorld)
-		// instead.
+		// EXEC can be given conditions on keys, such as IFEQ key value. Before it runs the first command, it locks
+		// these keys and the keys of all queued commands. If any queued command needs more than the locks of its own
+		// keys (LockSelf or LockWorld), EXEC takes the global lock (LockWorld) instead.
 		Lock:  LockKeys,
 		Since: "1.2.0", Summary: "Run the queued commands, unless a watched key has changed or a condition fails",
 		Complexity: "The sum of the commands, and O(1) per condition", History: []Change{{"9.2.0", "Conditions"}}},

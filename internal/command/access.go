@@ -5,11 +5,12 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// The ACL check before a command covers only the keys that its arguments name. A handler that accesses other keys must
-// first call one of the functions in this file.
+// The ACL check before a command covers only the keys that the command's arguments name. A handler that accesses other
+// keys must first call one of the functions in this file.
 //
-// In builds with the invariants tag, these functions also add the keys to the worker's keyspace.Scope, because the
-// worker panics if a handler accesses a key outside that scope.
+// In builds with the invariants tag, a debug assertion panics if a handler accesses a key that no ACL check has
+// covered. These functions therefore also record the keys that they check in keyspace.Scope, which the assertion
+// consults.
 
 // MayUsePrefixes reports whether the user may run the command on all keys that begin with one of the prefixes.
 func (c *Ctx) MayUsePrefixes(prefixes []string, access acl.Access) bool {

@@ -78,7 +78,7 @@ func (c *Ctx) readArray() (x types.Array, found, ok bool) {
 }
 
 // getOrCreateArray returns the array at c.Keys[0] for writing, creating it if necessary. The caller must then store a
-// value.
+// value, so that no empty array remains in the keyspace. ok is false after a WRONGTYPE reply.
 func (c *Ctx) getOrCreateArray() (x types.Array, ok bool) {
 	e, ok := c.Write(0, entry.Array)
 	a := c.DB.Arena(c.Keys[0])
@@ -200,8 +200,9 @@ func ardelrange(c *Ctx) {
 	}
 }
 
-// deleteFromArray implements ARDEL and ARDELRANGE, which take one and two arguments per range respectively. It replies
-// with the number of deleted values, and deletes the key if the array becomes empty.
+// deleteFromArray implements ARDEL and ARDELRANGE. argsPerRange is 1 for ARDEL, whose arguments are single indexes, and
+// 2 for ARDELRANGE, whose arguments are start and end pairs. It replies with the number of deleted values, and deletes
+// the key if the array becomes empty.
 func deleteFromArray(c *Ctx, event string, argsPerRange int) {
 	e, ok := c.Write(0, entry.Array)
 	if !ok {
@@ -340,9 +341,10 @@ func (c *Ctx) arrayLimit(i int) (n int64, ok bool) {
 	return n, ok
 }
 
-// arinfo implements ARINFO key [FULL]. An array is stored in slices, each of which covers a fixed range of indexes.
-// Redis finds the slices through a directory table, whose size it reports as directory-size. This server uses a tree
-// instead, so it reports the size of the tree's nodes, in 8-byte units.
+// arinfo implements ARINFO key [FULL]. An array is stored in blocks that Redis calls slices, each of which covers a
+// fixed range of indexes. Redis finds the slices through a directory table, and reports the size of that table as
+// directory-size. This server uses a tree instead, so its directory-size is the total size of the tree's nodes, in
+// 8-byte units.
 func arinfo(c *Ctx) {
 	full := len(c.Args) == 3 && c.Is(2, "full")
 	if len(c.Args) > 2 && !full {

@@ -63,10 +63,10 @@ func arring(c *Ctx) {
 	c.replyUint(i)
 }
 
-// resizeRing prepares the ring buffer x for a new size. It does nothing unless the ring shrinks, or grows after having
-// wrapped around. In those cases it keeps up to size of the newest values, and moves them so that the oldest of them is
-// at index 0. It finds these values by going backward from the last insertion and stopping at the first empty index.
-// All other values are discarded.
+// resizeRing prepares the ring buffer x for a new size. It does nothing unless the ring is shrinking, or is growing and
+// has already wrapped around. In those cases it keeps the newest values, at most size of them, and moves them so that
+// the oldest kept value is at index 0. It finds these values by going backward from the last insertion and stopping at
+// the first empty index. All other values are discarded.
 func resizeRing(c *Ctx, x types.Array, size uint64) {
 	old, last := x.Len(), x.Last()
 	started := last != types.NoIndex
@@ -133,8 +133,9 @@ func arseek(c *Ctx) {
 	}
 }
 
-// arlastitems implements ARLASTITEMS key count [REV]. It replies with the values at the last count indexes, up to and
-// including the most recent insertion. If nothing was inserted, it counts back from the end of the array.
+// arlastitems implements ARLASTITEMS key count [REV]. It replies with the values at count consecutive indexes that end
+// at the most recent insertion. If ARINSERT and ARRING have not inserted anything, the indexes end at the last index of
+// the array.
 func arlastitems(c *Ctx) {
 	count, ok := c.IntArgOr(2, "ERR invalid COUNT")
 	switch {
@@ -166,7 +167,7 @@ func arlastitems(c *Ctx) {
 	c.Array(int(n))
 	for k := range uint64(n) {
 		if len(c.Args) == 3 {
-			k = uint64(n) - 1 - k // oldest first
+			k = uint64(n) - 1 - k // without REV, reply with the oldest value first
 		}
 		c.replyArrayValue(x.Get(stepBack(latest, k, length)))
 	}

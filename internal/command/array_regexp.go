@@ -24,8 +24,8 @@ type byteRegexp struct {
 	wide []byte // scratch buffer for a text that has non-ASCII bytes, after they are mapped by runeOf
 
 	program  *syntax.Prog // the same expression, compiled for the NFA simulation in matchCounting
-	prefix   []byte       // literal prefix of every match
-	anchored bool         // matches only at the start of the text
+	prefix   []byte       // literal bytes that every match starts with
+	anchored bool         // true if the expression can match only at the start of the text
 	threads  threads
 }
 
@@ -46,7 +46,7 @@ func compileByteRegexp(pattern []byte, nocase bool, b *budget.Budget) (*byteRege
 	if err != nil {
 		return nil, invalidExpression(redisRegexpError(err))
 	}
-	// doubled because the pattern is compiled twice, into x.re and x.program
+	// The factor 2 accounts for compiling the pattern twice, into x.re and x.program.
 	size := budget.Product(budget.Instructions(tree), 2*budget.InstructionBytes)
 	if !b.Alloc(size) || !b.Scan(size) {
 		return nil, b.Err()
@@ -124,8 +124,8 @@ type regexpTranslator struct {
 	open     []int // offsets in t.text of the groups that are still open
 	groups   int   // number of capturing groups, for validating backreferences
 	atom     int   // offset in t.text of the atom that a repetition operator would apply to
-	noAtom   bool  // at the start of an alternative, where there is nothing to repeat
-	repeated bool  // the current atom is itself a repetition
+	noAtom   bool  // true at the start of an alternative, where there is nothing to repeat
+	repeated bool  // true if the current atom already has a repetition operator
 }
 
 // translate translates the whole input and appends the result to t.text.
@@ -171,8 +171,8 @@ func (t *regexpTranslator) copy() {
 	t.rest = t.rest[1:]
 }
 
-// group translates an opening parenthesis. "(?" may be followed by the flags i and -i. The flags apply to the rest of
-// the enclosing group or, if a colon follows, to the new group.
+// group translates an opening parenthesis. "(?" may be followed by the flags i and -i. In the form (?i), the flags
+// apply to the rest of the enclosing group. In the form (?i:...), they apply to the new group.
 func (t *regexpTranslator) group() error {
 	t.open = append(t.open, len(t.text))
 	t.copy()
@@ -195,8 +195,8 @@ func (t *regexpTranslator) group() error {
 	return nil
 }
 
-// repeat translates a repetition operator: *, +, ? or {n,m}. A further ? after the operator requests lazy matching. It
-// is dropped, because laziness does not affect whether a text matches.
+// repeat translates a repetition operator: *, +, ? or {n,m}. A further ? after the operator requests lazy matching.
+// That ? is dropped, because laziness does not affect whether a text matches.
 func (t *regexpTranslator) repeat() error {
 	op := string(t.rest[:1])
 	if op == "{" {
@@ -300,8 +300,8 @@ func (t *regexpTranslator) emitLiteral(c byte) {
 // posixClasses lists the valid names in [[:name:]].
 var posixClasses = strings.Fields("alnum alpha ascii blank cntrl digit graph lower print punct space upper xdigit")
 
-// bracket translates a bracket expression such as [a-z]. Inside the brackets, a backslash is an ordinary character. So
-// is a "]" that comes first.
+// bracket translates a bracket expression such as [a-z]. Inside the brackets, a backslash is an ordinary character. A
+// "]" is also an ordinary character if it comes first, as in []a].
 func (t *regexpTranslator) bracket() error {
 	t.copy()
 	if len(t.rest) > 0 && t.rest[0] == '^' {

@@ -8,10 +8,11 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// ARGREP charges regular expression matching to the command's CPU budget. Package regexp cannot be interrupted and does
-// not report how much work it has done, so a match with it must be charged at its worst-case cost. That would reject
-// harmless long patterns, such as an alternation of a hundred words. Long patterns therefore run on the NFA simulation
-// in this file (Thompson's algorithm), which counts the instructions that it executes.
+// ARGREP charges regular expression matching to the command's CPU budget, and fails if the budget is exceeded. Package
+// regexp cannot be interrupted and does not report how much work it has done, so each call to it must be charged at the
+// worst-case cost. At that cost, even harmless long patterns, such as an alternation of a hundred words, would exceed
+// the budget. Long patterns therefore run on the NFA simulation in this file (Thompson's algorithm), which counts the
+// instructions that it executes.
 
 // instructionsPerStep is the number of regexp instructions that are charged as one budget step.
 const instructionsPerStep = 4
@@ -22,16 +23,17 @@ type threads struct {
 	pending []uint32 // instructions to execute at the current position
 	waiting []uint32 // instructions that were reached at the current position and need the next character
 	visited []uint64 // for each instruction, the last round in which it was executed
-	round   uint64   // incremented for each text position and never reset, so that visited need not be cleared
+	// incremented for each text position; it is never reset, so visited need not be cleared between texts
+	round uint64
 }
 
-// analyzeStart records whether the pattern is anchored at the start of the text, and its literal prefix. Both let
-// matchCounting reject most texts early.
+// analyzeStart sets x.anchored and x.prefix, the literal bytes that every match starts with. matchCounting uses these
+// fields to reject most texts early.
 func (x *byteRegexp) analyzeStart() {
 	x.anchored = x.program.StartCond()&syntax.EmptyBeginText != 0
 	prefix, _ := x.program.Prefix()
-	// Stop at the first non-ASCII character, because runeOf has remapped it and it no longer equals the byte in the
-	// text.
+	// Stop at the first non-ASCII character. The pattern stores such a byte as a private-use character (see runeOf), so
+	// it would not compare equal to the raw byte in the text.
 	for i := 0; i < len(prefix) && prefix[i] < utf8.RuneSelf; i++ {
 		x.prefix = append(x.prefix, prefix[i])
 	}

@@ -14,8 +14,8 @@ const (
 	maxRegexpLen  = 2048 // in bytes
 
 	// ARGREP runs under a CPU budget that is measured in steps and grows with the input. grepStepsPerByte is the number
-	// of steps that each byte of an examined value adds to the budget. It exceeds the usual allowance,
-	// budget.StepsPerByte, because each of the predicates reads the value again.
+	// of steps that each byte of an examined value adds to the budget. It is higher than the usual allowance
+	// (budget.StepsPerByte), because a command can have many predicates and each one scans the value.
 	grepStepsPerByte = 64
 )
 
@@ -58,7 +58,8 @@ type arrayFilter struct {
 	nocase, withValues bool
 	limit              int64 // 0 means no limit
 
-	// the regular expressions are long, so charge their actual cost (matchCounting) instead of the worst case
+	// countInstructions is true if the regular expressions are long. The budget is then charged for the instructions
+	// that they actually execute (see matchCounting), instead of for the worst case.
 	countInstructions bool
 	lowered           []byte // lower-case copy of the current value, computed on first use
 }
@@ -123,8 +124,8 @@ func (f *arrayFilter) prepare(b *budget.Budget) error {
 			instructions += len(p.re.program.Inst)
 		}
 	}
-	// Short regular expressions are simply charged their worst-case cost. Count the executed instructions only if that
-	// cost would exceed half of the steps that each value adds to the budget.
+	// In the worst case, every instruction runs for every byte of a value. Short regular expressions are simply charged
+	// that cost. Count the executed instructions only if the worst case would use more than half of grepStepsPerByte.
 	f.countInstructions = instructions > grepStepsPerByte*instructionsPerStep/2
 	return nil
 }
@@ -194,8 +195,9 @@ func lower(x byte) byte {
 	return x
 }
 
-// argrep implements ARGREP key start end predicate ... [AND | OR] [LIMIT count] [WITHVALUES] [NOCASE]. The bounds may
-// be "-" and "+". If start > end, the order is descending.
+// argrep implements ARGREP key start end predicate ... [AND | OR] [LIMIT count] [WITHVALUES] [NOCASE]. It replies with
+// the indexes of the matching values, in descending order if start > end. "-" and "+" stand for the lowest and the
+// highest index.
 func argrep(c *Ctx) {
 	start, ok := c.boundArg(2)
 	if !ok {
@@ -246,7 +248,7 @@ func (c *Ctx) boundArg(i int) (index uint64, ok bool) {
 	return c.arrayIndex(i)
 }
 
-// arop implements AROP key start end operation [value].
+// arop implements AROP key start end operation [value], which aggregates the values in a range of indexes.
 func arop(c *Ctx) {
 	start, end, ok := c.arrayRange()
 	if !ok {

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// families lists the handlers of all command families. Handlers wrapped in budgeted run under per-command CPU and
-// memory limits.
+// families lists the handlers of all command families. The function budgeted wraps handlers so that they run under
+// per-command CPU and memory limits.
 var families = []Handlers{
 	stringHandlers,
 	bitmapHandlers,
@@ -28,7 +28,7 @@ var families = []Handlers{
 }
 
 // Bind stores every handler in table, indexed by the ID of its row (command table entry). It panics if a handler has no
-// row or a name is bound twice; both are bugs that this package's tests catch.
+// row or if two handlers have the same name. Either case is a bug that this package's tests catch.
 func Bind(table []Handler) {
 	for _, family := range families {
 		for name, h := range family {
@@ -47,7 +47,7 @@ func Bind(table []Handler) {
 // Module describes a Redis module whose commands are built into this server.
 type Module struct {
 	Name    string
-	Version int64 // the version of the Redis module that has the same commands
+	Version int64 // reported version, taken from the equivalent Redis module
 }
 
 // BuiltIn lists the built-in modules.

@@ -193,7 +193,8 @@ func changeFields(c *Ctx, ops []fieldOp, lastBit int64) {
 	if changes > 0 {
 		c.Changed(0, config.NotifyString, "setbit", changes)
 	} else if grown {
-		// No bit changed, so Redis counts no change. Propagate anyway, because replicas must grow the string too.
+		// OVERFLOW FAIL rejected every write, so Redis counts no change. Propagate anyway, because the string has grown
+		// and replicas must grow it too.
 		c.forcePropagation()
 	}
 }
@@ -232,8 +233,9 @@ func (f *bitField) limits() (low, high int64) {
 
 // checkRange reports whether base + delta overflows or underflows the field.
 //
-// For INCRBY, base is the field's current value, and the result is exact. For SET, base is the new value, which may be
-// any integer, and delta is 0. Two such values are reported as overflows rather than underflows, to match Redis:
+// For INCRBY, base is the field's current value, and over and under have their arithmetic meaning. For SET, base is the
+// new value, which may be any integer, and delta is 0. To match Redis, two kinds of negative SET values are reported as
+// overflows rather than underflows:
 //   - For an unsigned field, any negative value, because Redis reads it as a large unsigned number.
 //   - For a signed field, a value so negative that subtracting it from the field's maximum overflows an int64.
 func (f *bitField) checkRange(base, delta int64) (over, under bool) {

@@ -30,9 +30,11 @@ const (
 	errBit       = "ERR bit is not an integer or out of range"
 )
 
-// bitOffset parses b as a bit offset within the maximum string length. BITFIELD passes the width of its field, and b
-// may then have the form "#n", which means the offset n*width. Other commands pass a width of 0. On failure it replies
-// with an error.
+// bitOffset parses b as a bit offset, which must lie within the maximum string length. On failure it replies with an
+// error.
+//
+// BITFIELD passes the width of its field, and b may then have the form "#n", which means the offset n*width. Other
+// commands pass a width of 0.
 func bitOffset(c *Ctx, b []byte, width int64) (offset int64, ok bool) {
 	scale := int64(1)
 	if width > 0 && len(b) > 0 && b[0] == '#' {

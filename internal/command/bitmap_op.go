@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
+// bitOp is an operation of BITOP. The comments on the constants describe which bits are set in the result.
 type bitOp uint8
 
 const (
@@ -19,10 +20,10 @@ const (
 	bitOr
 	bitXor
 	bitNot
-	bitDiff  // set in the first source and in no other source
-	bitDiff1 // set in another source but not in the first
-	bitAndOr // set in the first source and in at least one other source
-	bitOne   // set in exactly one source
+	bitDiff  // bits that are set in the first source and in no other source
+	bitDiff1 // bits that are clear in the first source and set in at least one other source
+	bitAndOr // bits that are set in the first source and in at least one other source
+	bitOne   // bits that are set in exactly one source
 )
 
 // bitOps holds the names of the operations.
@@ -52,8 +53,8 @@ func bitOpArg(c *Ctx) (op bitOp, ok bool) {
 
 // bitop implements BITOP and computes the result directly in the destination's memory.
 //
-// It differs from Redis if the destination has expired and the result is empty: this server removes the destination as
-// an expired key, whereas Redis counts it as deleted by BITOP.
+// Its behavior differs from Redis's if the destination key has already expired and the result is empty. This server
+// then removes the destination as an expired key, whereas Redis counts it as deleted by BITOP.
 func bitop(c *Ctx) {
 	op, ok := bitOpArg(c)
 	if !ok {
@@ -75,9 +76,9 @@ func bitop(c *Ctx) {
 	c.Int(int64(n))
 }
 
-// bitDestination makes c.Keys[0] a string of n bytes without an expiry and returns the bytes for the caller to fill. If
-// the key already holds a string of that length, its memory is reused, so a repeated BITOP avoids the page faults of a
-// new allocation.
+// bitDestination sets the key c.Keys[0] to a string of n bytes, removes its expiry, and returns the bytes for the
+// caller to fill. If the key already holds a string of that length, its memory is reused, so a repeated BITOP avoids
+// the page faults of a new allocation.
 func bitDestination(c *Ctx, n int) []byte {
 	k := c.Keys[0]
 	e := c.DB.Write(c.W, k)
@@ -91,8 +92,9 @@ func bitDestination(c *Ctx, n int) []byte {
 // bitSources appends the values of BITOP's source keys to dst, treating missing keys as empty, and also returns the
 // greatest length. If a key has the wrong type, it replies with an error.
 //
-// Two kinds of values are copied, because they would be overwritten: the value of the destination key, and
-// integer-encoded values, whose digits share one scratch buffer.
+// It copies two kinds of source values, which would otherwise be overwritten while they are still needed:
+//   - The value of a source key that is also the destination.
+//   - Integer-encoded values, because they are all formatted into the same scratch buffer.
 func bitSources(c *Ctx, dst [][]byte) (sources [][]byte, longest int, ok bool) {
 	for i := 1; i < len(c.Keys); i++ {
 		e, ok := c.Read(i, entry.String)
@@ -125,7 +127,7 @@ func combine(op bitOp, out []byte, sources [][]byte) {
 	case bitOne:
 		combineOne(out, sources)
 		return
-	case bitDiff1, bitAndOr: // OR the other sources together, then apply the first source
+	case bitDiff1, bitAndOr: // Move the first source to the end, because it is applied to the OR of all other sources.
 		first := sources[0]
 		copy(sources, sources[1:])
 		sources[len(sources)-1] = first

@@ -10,7 +10,7 @@ import (
 )
 
 // bitUnit parses argument i as the unit of a range, BIT or BYTE. On failure it replies with an error.
-func bitUnit(c *Ctx, i int) (bit, ok bool) {
+func bitUnit(c *Ctx, i int) (inBits, ok bool) {
 	switch {
 	case c.Is(i, "bit"):
 		return true, true
@@ -41,7 +41,7 @@ func bitcount(c *Ctx) {
 	n := len(c.Args)
 	switch {
 	case n == 2:
-	case n == 3 && c.likeValkey(): // Valkey allows omitting end
+	case n == 3 && c.likeValkey(): // Valkey accepts start without end
 		if start, ok = c.IntArg(2); !ok {
 			return
 		}
@@ -85,8 +85,8 @@ func onesBetween(b []byte, start, end int64, inBits bool) int64 {
 	return n - int64(bits.OnesCount8(last&(1<<(7-to&7)-1)))
 }
 
-// bitpos implements BITPOS key bit [start [end [BYTE | BIT]]]. The reply for a missing key does not depend on the
-// range.
+// bitpos implements BITPOS key bit [start [end [BYTE | BIT]]]. For a missing key, it ignores the range and replies with
+// 0 if bit is 0, and with -1 if bit is 1.
 func bitpos(c *Ctx) {
 	bit, ok := c.IntArg(2)
 	if !ok {
@@ -114,7 +114,8 @@ func bitpos(c *Ctx) {
 	if from <= to {
 		pos = findBit(b, from, to, bit == 1)
 		if pos < 0 && bit == 0 && len(c.Args) < 5 {
-			// Without an explicit end, the bitmap is treated as padded with zeros.
+			// Without an explicit end, the bitmap is treated as padded with zeros, so the first clear bit is the one
+			// just past the string.
 			pos = to + 1
 		}
 	}
@@ -147,9 +148,10 @@ func bitposArgs(c *Ctx) (start, end int64, inBits, ok bool) {
 }
 
 // bitrangeintarray implements BITRANGEINTARRAY key start end [BYTE | BIT] [LIMIT count] [ZEROS]. It replies with the
-// offsets of the set bits in the range, or of the clear bits with ZEROS. If the range is given in bytes, the reply can
-// exceed LIMIT: it includes the remaining matches in the last byte, so that the client can continue at the following
-// byte without missing any.
+// offsets of the set bits in the range. With ZEROS, it replies with the offsets of the clear bits instead.
+//
+// If the range is given in bytes, the reply can exceed LIMIT, because it includes all matches in the byte in which the
+// limit is reached. The client can then continue at the next byte without missing a match.
 func bitrangeintarray(c *Ctx) {
 	start, ok := c.IntArg(2)
 	if !ok {

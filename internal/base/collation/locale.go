@@ -19,7 +19,7 @@ const localesDir = "/usr/lib/locale"
 func FromEnvironment() *Order {
 	for _, variable := range []string{"LC_ALL", "LC_COLLATE", "LANG"} {
 		if name := os.Getenv(variable); name != "" {
-			o, _ := Load(name) // like the C library, ignore the reason for a failure
+			o, _ := Load(name) // like the C library, fall back to bytewise order on any error
 			return o
 		}
 	}
@@ -108,7 +108,8 @@ func fromArchive(path, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Each table entry holds a hash, the offset of the name, and the offset of the locale's category records.
+	// The archive's index is a hash table. Each entry holds a hash, the offset of a locale's name, and the offset of a
+	// list that gives the position and length of the locale's data for each category.
 	table := read(word(head[8:]), 12*word(head[16:]))
 	namesAt := word(head[20:])
 	names := read(namesAt, word(head[24:]))

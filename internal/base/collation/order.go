@@ -5,15 +5,16 @@ import (
 	"encoding/binary"
 )
 
-// Order is the collation order of a locale. A nil *Order is bytewise order. An Order is immutable and safe for
-// concurrent use.
+// Order is the collation order of a locale. It compares texts in several passes, such as letters first and accents
+// second, and each collation element has separate weights for each pass. A nil *Order is bytewise order. An Order is
+// immutable and safe for concurrent use.
 type Order struct {
 	passes int
-	rules  []byte // for each rule set, one byte of rule flags per pass
+	rules  []byte // for each rule set, one byte of rule flags per pass; every collation element uses one rule set
 
-	// first maps the first byte of a collation element to an int32. A non-negative value is the encoded element: a rule
-	// set index in the top byte and an offset in weights below it. A negative value -n means that the elements that
-	// start with this byte are listed at multiByte[n:].
+	// first maps the first byte of a collation element to an int32. A non-negative value is an encoded element: its top
+	// byte is the index of the rule set, and its low 24 bits are an offset in weights. A negative value -n means that
+	// the elements that start with this byte are listed at multiByte[n:].
 	first     []byte
 	multiByte []byte
 	indirect  []byte // encoded elements for the entries of multiByte that cover a range of byte sequences
@@ -23,7 +24,8 @@ type Order struct {
 // Rule flags.
 const (
 	ruleBackward = 2 // elements are read from the last to the first
-	rulePosition = 4 // the positions of ignored elements are significant
+	// the sort key also encodes the positions of ignored elements (elements without a weight in this pass)
+	rulePosition = 4
 )
 
 // element is a collation element: one character, or several that sort as one.
@@ -54,7 +56,7 @@ func (o *Order) AppendKey(key, text []byte) []byte {
 		text = text[n:]
 	}
 	for pass := range o.passes {
-		// the terminator 0 is less than any weight, so a shorter sequence of weights sorts first
+		// End each pass with 0, which is less than any weight, so a sequence of weights sorts before its extensions.
 		key = append(o.appendPass(key, elements, pass), 0)
 	}
 	return key
@@ -76,8 +78,8 @@ func (o *Order) next(text []byte) (e int32, n int) {
 	text = text[1:]
 	for list := o.multiByte[-e:]; ; {
 		// A list entry holds an int32, a length, and the element's bytes after the first. A non-negative int32 is the
-		// encoded element. A negative int32 marks a range of elements, and is their negated start index in o.indirect.
-		// Such an entry holds the bytes of both the first and the last element of the range.
+		// encoded element. A negative int32 -k means that the entry covers a range of elements, whose encodings start
+		// at index k of o.indirect. Such an entry holds the bytes of both the first and the last element of the range.
 		e, n = int32At(list, 0), int(list[4])
 		list = list[5:]
 		size := n
@@ -117,7 +119,7 @@ func (o *Order) appendPass(key []byte, elements []element, pass int) []byte {
 			ignored++
 		default:
 			key = appendCount(key, ignored)
-			// the separator 1 is less than any weight, so shorter weights sort first
+			// end the element's weights with 1, which is less than any weight, so a shorter sequence sorts first
 			key = append(append(key, weights...), 1)
 			ignored = 0
 		}
@@ -125,8 +127,8 @@ func (o *Order) appendPass(key []byte, elements []element, pass int) []byte {
 	}
 	// Reproduce two quirks of strcoll in the handling of a run of consecutive elements that have ruleBackward. First,
 	// strcoll skips the second-to-last element of the run, unless the run is at the end of the text. Second, it assumes
-	// that the run starts right after the last element that had a weight. The variable first holds that position.
-	first := 0
+	// that the run starts right after the last element that had a weight. runStart is this assumed start.
+	runStart := 0
 	for i := 0; i < len(elements); i++ {
 		end := i
 		for end < len(elements) && rule(end)&ruleBackward != 0 {
@@ -138,13 +140,13 @@ func (o *Order) appendPass(key []byte, elements []element, pass int) []byte {
 				n--
 			}
 			for ; n > 1; n-- {
-				weigh(first + n - 2)
+				weigh(runStart + n - 2)
 			}
-			first = end + 1
+			runStart = end + 1
 		}
 		i = end
 		if i < len(elements) && weigh(i) {
-			first = i + 1
+			runStart = i + 1
 		}
 	}
 	for i := range elements {

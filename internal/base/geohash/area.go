@@ -79,8 +79,8 @@ func (c *Center) Haversine(p Point) float64 {
 	return u*u + c.cos*math.Cos(lat)*v*v
 }
 
-// circle tests whether points lie within a radius of a center. It compares haversines, which is fast, and computes the
-// exact Distance only for points very near the boundary.
+// circle tests whether points lie within a radius of a center. It compares the haversine of a point's distance with the
+// haversine of the radius, which is fast. It computes the exact Distance only for points very near the boundary.
 type circle struct {
 	Center
 	radius float64 // meters
@@ -144,10 +144,10 @@ func (a *Area) bounds() (min, max Point) {
 	return Point{a.Center.Lon - lon, a.Center.Lat - lat}, Point{a.Center.Lon + lon, a.Center.Lat + lat}
 }
 
-// step estimates the geohash precision, in bits per axis, at which the center's cell and its eight neighbors cover the
-// area. A cell is then about as wide as the radius.
+// step estimates the highest geohash precision, in bits per axis, at which a 3x3 block of grid cells around the center
+// covers the area. At that precision, a cell is about as wide as the radius.
 func (a *Area) step() int {
-	const equator = 20037726.37 // half the equator, in meters
+	const halfEquator = 20037726.37 // in meters
 	radius := a.Radius
 	if a.Box {
 		radius = math.Sqrt(float64(a.Width/2*(a.Width/2)) + float64(a.Height/2*(a.Height/2)))
@@ -156,10 +156,10 @@ func (a *Area) step() int {
 		return steps
 	}
 	step := -1
-	for ; radius < equator; radius *= 2 {
+	for ; radius < halfEquator; radius *= 2 {
 		step++
 	}
-	if lat := math.Abs(a.Center.Lat); lat > 80 { // cells are narrower near the poles
+	if lat := math.Abs(a.Center.Lat); lat > 80 { // cells are narrower near the poles, so use larger cells
 		step -= 2
 	} else if lat > 66 {
 		step--
@@ -184,7 +184,7 @@ func (a *Area) Ranges(dst []Range) []Range {
 	for i, d := range neighborOffsets {
 		if center.step >= 2 && (d.north < 0 && sw.Lat < min.Lat || d.north > 0 && ne.Lat > max.Lat ||
 			d.east < 0 && sw.Lon < min.Lon || d.east > 0 && ne.Lon > max.Lon) {
-			continue // the center cell already extends past the area on that side
+			continue // skip this neighbor, because the center cell already extends past the area on that side
 		}
 		c := center.next(d.north, d.east)
 		if i > 0 && c == last { // neighbors coincide when the grid is only two cells wide
@@ -205,8 +205,9 @@ func (c cell) neighborsCover(min, max Point) bool {
 	return north.Lat >= max.Lat && south.Lat <= min.Lat && east.Lon >= max.Lon && west.Lon <= min.Lon
 }
 
-// Finder tests whether members of a sorted set are in an area. Most candidates are outside the area, so Finder first
-// applies a cheap bounding-box check to the bits of the score.
+// Finder tests whether members of a sorted set are in an area. Most members in the scanned ranges are outside the area,
+// so Finder first applies a cheap bounding-box check to the member's score (its geohash), without converting it to
+// degrees.
 type Finder struct {
 	inside        func(p Point) bool
 	south, west   uint32 // southwest cell of the bounding box
@@ -217,7 +218,7 @@ type Finder struct {
 func (a *Area) Finder() Finder {
 	f := Finder{inside: a.containsFunc(), height: math.MaxUint32, width: math.MaxUint32}
 	min, max := a.bounds()
-	// widen the box by 2% per side, because bounds slightly underestimates the width of a large rectangle
+	// Area.bounds slightly underestimates the width of a large rectangle, so widen the box by 2% on each side.
 	margin := (max.Lon - min.Lon) / 50
 	min.Lon, max.Lon = min.Lon-margin, max.Lon+margin
 	if !min.Valid() || !max.Valid() || max.Lon-min.Lon > 10 || max.Lat > 80 || min.Lat < -80 {

@@ -33,7 +33,7 @@ func Decode(bits uint64) Point {
 	}
 }
 
-// DecodeScore is like Decode for an arbitrary sorted-set score. Out-of-range scores, including infinities, are
+// DecodeScore is like Decode, but accepts any sorted-set score. Out-of-range scores, including infinities, are
 // converted to integers as in Redis on x86.
 func DecodeScore(score float64) Point { return Decode(scoreBits(score)) }
 
@@ -52,7 +52,8 @@ func scoreBits(score float64) uint64 {
 
 func clamp(x, limit float64) float64 { return max(-limit, min(x, limit)) }
 
-// AppendText appends the standard 11-character base-32 geohash of p, whose latitude range is ±90 degrees.
+// AppendText appends the standard 11-character base-32 geohash of p. The standard geohash covers latitudes of ±90
+// degrees instead of ±LatMax, so its bits differ from those that Encode returns.
 func AppendText(dst []byte, p Point) []byte {
 	const letters = "0123456789bcdefghjkmnpqrstuvwxyz"
 	bits := cellOf(p, steps, 90).bits()
@@ -62,7 +63,7 @@ func AppendText(dst []byte, p Point) []byte {
 	return append(dst, '0') // only two of the 52 bits remain for the last character; like Redis, write 0
 }
 
-// Distance returns the distance between two points in meters, rounded as in Redis.
+// Distance returns the distance between two points in meters, with the same floating-point rounding as in Redis.
 func Distance(a, b Point) float64 {
 	v := sin((radians(b.Lon) - radians(a.Lon)) / 2)
 	if v == 0 {
@@ -93,13 +94,14 @@ func latDistance(a, b float64) float64 { return earthRadius * math.Abs(radians(b
 func radians(degrees float64) float64 { return degrees * (math.Pi / 180) }
 func degrees(radians float64) float64 { return radians / (math.Pi / 180) }
 
-// cell is one of the 4^step rectangles of the grid at a given precision.
+// cell is a rectangle in a grid that divides the map into 2^step rows and 2^step columns. lat is its row and lon is its
+// column.
 type cell struct {
 	lat, lon uint32
 	step     int
 }
 
-// cellOf returns the cell that contains p, for a latitude range of ±latMax.
+// cellOf returns the cell that contains p, in a grid that covers the latitudes from -latMax to latMax.
 func cellOf(p Point, step int, latMax float64) cell {
 	scale := float64(uint64(1) << step)
 	return cell{

@@ -6,10 +6,11 @@ import (
 	dd "vermilion/internal/base/doubledouble"
 )
 
-// Distances must match those of Redis, which uses the C library's sin, cos and asin. Those are correctly rounded in all
-// but about one case in 700. Go's package math is off by one unit in the last place far more often, which is visible
-// when a distance is stored as a score. The functions here therefore use table lookup and double-double arithmetic with
-// about 90 bits of precision, and round only once.
+// Distances must match those of Redis, which uses the C library's sin, cos and asin. These C functions are correctly
+// rounded in all but about one case in 700. Go's package math is off by one unit in the last place far more often, and
+// clients can see the difference when a distance is stored as a score. The functions in this file therefore compute
+// about 90 bits of precision, using a lookup table (grid) and double-double arithmetic. They round to float64 only
+// once, at the end.
 
 // gridSteps is the number of table entries per radian.
 const gridSteps = 64
@@ -44,8 +45,8 @@ func smallAngle(r, dr float64) smallRotation {
 	return smallRotation{sin, cosMinus1}
 }
 
-// rotate applies the angle addition formula. Given sin(a) and cos(a), it returns sin(a+s). Given cos(a) and -sin(a), it
-// returns cos(a+s).
+// rotate adds the small angle s to an angle a, using the angle addition formula. Given sin(a) and cos(a), it returns
+// sin(a+s). Given cos(a) and -sin(a), it returns cos(a+s).
 func (s smallRotation) rotate(sin, cos dd.Float) dd.Float {
 	a, b := cos.MulUnnormalized(s.sin), sin.MulUnnormalized(s.cosMinus1)
 	ab := dd.Sum(a.Hi, b.Hi)
@@ -93,7 +94,8 @@ func asin(x float64) float64 {
 	return rest.Hi + (rest.Lo + (dd.HalfPi.Lo - 2*dr))
 }
 
-// refinedAsin returns the arcsine of x+dx as r+dr, using one step of Newton's method. x must be at most 0.75.
+// refinedAsin returns the arcsine of x+dx as the sum r+dr. r is the result of math.Asin, and dr is a correction from
+// one step of Newton's method. x must be at most 0.75.
 func refinedAsin(x, dx float64) (r, dr float64) {
 	r = math.Asin(x)
 	sin, cos, rest := nearest(r, 0)
