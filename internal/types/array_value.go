@@ -83,8 +83,9 @@ func (b *arrayRoot) makeSlot(a *arena.Arena, value []byte) slot {
 	return slot(r) << 2
 }
 
-// exactFloat parses a number with a decimal point. It succeeds only if a slot can store the number without loss: the
-// two low bits of the float64, which the tag uses, must be 0, and the number must format back to the same text.
+// exactFloat parses a number with a decimal point. It succeeds only if a slot can store the number without loss. This
+// requires that the number formats back to the same text, and that the two low bits of the float64 are 0, because the
+// tag overwrites them.
 func exactFloat(text []byte) (f float64, ok bool) {
 	const longest = 24 // maximum length of a formatted float64
 	if len(text) > longest || bytes.IndexByte(text, '.') < 0 {

@@ -8,9 +8,10 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// IncrementalCopy copies a value in bounded steps. Between steps the source may be read but must not be modified. The
-// caller must either complete the copy and call Attach, or free the unfinished copy that Partial returns. Copying
-// requires the locks of both arenas; freeing the partial copy requires only the lock of the destination arena.
+// IncrementalCopy copies a value from one arena to another in bounded steps. Between steps the source may be read but
+// must not be modified. The caller must either complete the copy and call Attach, or call Partial to get the unfinished
+// copy and free it. Copying requires the locks of both arenas; freeing the unfinished copy requires only the lock of
+// the destination arena.
 type IncrementalCopy struct {
 	dstArena, srcArena *arena.Arena
 	src, dst           Detached
@@ -52,8 +53,8 @@ func (c *IncrementalCopy) MaxOvershoot() int {
 	return c.srcArena.MaxAllocated()
 }
 
-// Step copies about n elements or blocks, stopping early after about the given number of bytes. It reports whether the
-// copy is complete.
+// Step copies about n elements or blocks. It stops early once it has copied about the given number of bytes. It reports
+// whether the copy is complete.
 func (c *IncrementalCopy) Step(n, bytes int) (done bool) {
 	if isMultiBlock(c.src.Type, c.src.Encoding) {
 		c.remaining, c.maxUsed = n, c.dstArena.Used()+int64(bytes)
@@ -101,8 +102,8 @@ func Copy(dstArena *arena.Arena, dst entry.Entry, srcArena *arena.Arena, src ent
 	c.Attach(dst)
 }
 
-// emptyRoot returns a typeOps.copyRoot function that only allocates an empty root with newRoot. It suits types whose
-// root has no metadata to copy.
+// emptyRoot returns a typeOps.copyRoot function that only calls newRoot to allocate an empty root block (the top-level
+// block of a value). It suits types that keep no metadata in that block.
 func emptyRoot(newRoot func(a *arena.Arena) arena.Ref) func(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
 	return func(dstArena, _ *arena.Arena, _ arena.Ref) arena.Ref { return newRoot(dstArena) }
 }
@@ -120,9 +121,9 @@ func (c *IncrementalCopy) currentStep() object.CopyStep {
 	}
 }
 
-// copyEntries continues copying the hash table in the root block. The callback copyOne must copy one entry and return
-// the copy and its hash, or 0 to skip the entry. step.Progress holds the current bucket and the position in that
-// bucket.
+// copyEntries continues copying the hash table that is stored in the source value's root block, and reports whether the
+// copy is complete. The callback copyOne must copy one table entry and return the copy's ref and hash; a ref of 0 skips
+// the entry. step.Progress holds the current bucket and the position in that bucket.
 func copyEntries(step object.CopyStep, hash table.Hash, copyOne func(r arena.Ref) (arena.Ref, uint64)) (done bool) {
 	src, dst := rootTable(step.From, step.Src), rootTable(step.Into, step.Dst)
 	pos := step.Progress

@@ -1,7 +1,7 @@
 // Package types implements the Redis data types: their memory layouts and the operations on them.
 //
-// A value lives in the arena of its key's shard. The key's entry holds the ref (arena address) of the value's root
-// block:
+// A value consists of one or more blocks in the arena of its key's shard. Its top-level block is called the root. The
+// key's entry holds the ref (arena address) of the root:
 //
 //	type    encoding      root block
 //	hash    listpack      a listpack of field, value, field, value ...
@@ -41,14 +41,14 @@
 //
 //	[0xFE][field length, 4 bytes][expiry in Unix ms, 8 bytes][value length][field][value]
 //
-// Expired elements remain until Expire removes them, earliest first. A replica must not remove them on its own, so it
-// reads through Hash.AsOf and Set.AsOf, which hide them.
+// Expired elements remain until Expire removes them, earliest first. A replica must leave their removal to its master,
+// so it reads through Hash.AsOf and Set.AsOf, which hide them.
 //
 // # Streams
 //
-// The pending entries list (PEL) of a consumer group is a B+tree ordered by ID. Commands that need to know which groups
-// refer to an entry (see RefPolicy) search each group's PEL, so no separate index is maintained. Two structures are
-// created on first use:
+// The pending entries list (PEL) of a consumer group is a B+tree ordered by ID. There is no index from entries to
+// groups, so commands that check which groups refer to an entry (see RefPolicy) search each group's PEL. Two structures
+// are created on first use:
 //   - a tree of the pending entries in the order in which XREADGROUP CLAIM claims them (Group.ClaimQueue);
 //   - the records with which XADD IDMP detects duplicates (Stream.RecordIID).
 //

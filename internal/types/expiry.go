@@ -17,12 +17,12 @@ import (
 // gets an expiry, so other values pay nothing for the feature:
 //
 //	listpack   -> listpackex   triples of field, value, expiry, sorted by expiry; 0 means no expiry and sorts last
-//	hashtable  -> hashtable    the root holds the table of all elements and a B+tree of the expiring elements
+//	hashtable  -> HashTableEx  a hash table of all elements, plus a B+tree of the expiring ones (the expiry tree)
 //
 // Both encodings give direct access to the elements that expire first. Package keyspace, which owns the clock, calls
 // NextExpiry to schedule the expiration and Expire to perform it.
 
-// expiringRoot is the root block of a hashtable whose elements can expire.
+// expiringRoot is the root (top-level) block of a hashtable whose elements can expire.
 type expiringRoot struct {
 	elements table.Table // must be the first field, so that rootTable works on this block
 	order    tree.Tree
@@ -63,6 +63,7 @@ func putExpiryHeader(b []byte, n int, ms int64) int {
 	return expiryHeaderSize
 }
 
+// expiryHint returns the sort key that the expiry tree caches for an element (see tree.Hint): its expiry.
 func expiryHint(a *arena.Arena, r arena.Ref) uint64 { return uint64(expiryAt(a, r)) }
 
 // findInOrder returns the position of the expiring element in block r in the expiry tree, or the position at which to
@@ -109,8 +110,8 @@ func convertToExpiring(a *arena.Arena, e entry.Entry) {
 	a.Free(old)
 }
 
-// setExpiry sets the expiry of the element that the probe p has found in e's table. An expiry of 0 makes the element
-// persistent. nameHash is the hash of the element's name.
+// setExpiry sets the expiry of an element in e's hash table. p is the result of looking up the element, and nameHash is
+// the hash of its name. An expiry of 0 makes the element persistent.
 func (k *elementOps) setExpiry(a *arena.Arena, e entry.Entry, nameHash uint64, p table.Probe, ms int64) {
 	r, t := p.Ref(), expiringRootAt(a, e.Root())
 	if e.Frozen() {

@@ -12,7 +12,8 @@ type Detached struct {
 	Root     arena.Ref
 }
 
-// isMultiBlock reports whether values with the given type and encoding may own blocks other than the root.
+// isMultiBlock reports whether values with the given type and encoding may own other blocks in addition to their root
+// (top-level) block.
 func isMultiBlock(t entry.Type, enc entry.Encoding) bool {
 	return !IsFlat(t) && !enc.Packed()
 }
@@ -26,8 +27,8 @@ func Detach(e entry.Entry) Detached {
 	return d
 }
 
-// Free frees all blocks of e's value except the entry's own block. If a snapshot is still reading the value, the
-// snapshot takes ownership instead.
+// Free frees all blocks of e's value. It does not free the entry itself. If a snapshot is still reading the value, the
+// snapshot takes ownership of the value and frees it later.
 func Free(a *arena.Arena, e entry.Entry) {
 	if e.Type() == entry.String && !e.OutOfLine() {
 		return
@@ -57,8 +58,8 @@ func FreeStep(a *arena.Arena, d *Detached, n int) (done bool) {
 	return true
 }
 
-// FreeEffort returns the approximate number of blocks that freeing e's value releases. Callers use it to decide on lazy
-// freeing.
+// FreeEffort returns the approximate number of blocks that would be released by freeing e's value. Callers use it to
+// decide whether to free the value lazily.
 func FreeEffort(a *arena.Arena, e entry.Entry) int {
 	if !isMultiBlock(e.Type(), e.Encoding()) {
 		return 1

@@ -14,12 +14,14 @@ import (
 // in steps while commands modify the value. Before a command modifies data that the snapshot has not read yet, the
 // command preserves a copy of that data for the snapshot.
 //
+// The key's entry and the Frozen both refer to the value's root (top-level) block:
+//
 //	entry --------> root <-------- Frozen      the key and the snapshot share the value
 //	                root <-------- Frozen      the key was deleted or overwritten; the snapshot frees the value
 //
-// The entry of a frozen value has its frozen flag set. A writer checks that flag first, so writes to values that are
-// not frozen cost nothing more. If the flag is set, the writer looks up the Frozen by arena and root. The flag may stay
-// set after the snapshot has finished; the next write clears it.
+// The entry of a frozen value has its frozen flag set. A writer checks that flag first, so this check is the only
+// overhead for values that are not frozen. If the flag is set, the writer looks up the Frozen by arena and root block.
+// The flag may stay set after the snapshot has finished; the next write clears it.
 //
 // See frozenTable, frozenBlocks, frozenGroup and frozenBytes for how each structure tracks unread data. All methods
 // require the arena's lock, except the accessors for metadata such as Key and Len.
@@ -45,8 +47,8 @@ type Frozen struct {
 type frozenReader interface {
 	// read passes about limit elements to v and reports whether the whole value has been read.
 	read(f *Frozen, limit int, v Visitor) (done bool)
-	// drop frees about limit blocks that the snapshot owns, excluding the root, and reports whether all of them are
-	// freed.
+	// drop is called repeatedly when reading is canceled. Each call frees about limit of the non-root blocks that the
+	// snapshot owns. It reports whether all of them are freed.
 	drop(f *Frozen, limit int) (done bool)
 }
 
@@ -69,7 +71,8 @@ type Visitor interface {
 }
 
 const (
-	// highest ReadCost of a value that is read in one step; such a step takes under a millisecond
+	// maxSingleStepCost is the highest ReadCost of a value that is read in one step. Such a step takes under a
+	// millisecond.
 	maxSingleStepCost   = 64 << 10
 	maxMeasuredElements = 1 << 10  // values with more elements are assumed to be large without being measured
 	elementCost         = 64       // fixed cost per element, in addition to its size
@@ -99,11 +102,11 @@ func ReadCost(a *arena.Arena, e entry.Entry) (cost int, tooLarge bool) {
 
 // arenaState holds the Go-heap state of the values in one arena, indexed by root block. It is stored in Arena.Attached.
 type arenaState struct {
-	frozen  map[arena.Ref]*Frozen // frozen values that still belong to their entries
+	frozen  map[arena.Ref]*Frozen // frozen values whose keys have not been deleted or overwritten
 	vectors map[arena.Ref]*vectors
 	totals  VectorTotals // totals over all vector sets
 
-	untrimmed map[*vectors]struct{} // vector sets with memory for TrimVectorSets to release
+	untrimmed map[*vectors]struct{} // vector sets that hold memory which TrimVectorSets can release
 }
 
 func stateOf(a *arena.Arena) *arenaState {
@@ -117,8 +120,8 @@ func stateOf(a *arena.Arena) *arenaState {
 }
 
 // Freeze returns a copy-on-write view of e's value, which must be large (see ReadCost). Freezing a hash, set or sorted
-// set takes constant time. Freezing a list or stream takes a few nanoseconds per listpack, and for a stream slightly
-// more than that per consumer. The caller must call Step or Cancel repeatedly until the call reports completion.
+// set takes constant time. Freezing a list or stream takes a few nanoseconds per listpack. A stream also takes slightly
+// longer than that for each consumer. The caller must call Step or Cancel repeatedly until the call reports completion.
 func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
 	f := &Frozen{a: a, value: Detach(e), enc: e.Encoding(), key: bytes.Clone(e.Key()), expiry: -1, clock: e.Clock()}
 	f.nextExpiry, _ = NextExpiry(a, e)
@@ -142,9 +145,9 @@ func frozenOf(a *arena.Arena, e entry.Entry) *Frozen {
 	return f
 }
 
-// TransferToSnapshot passes ownership of e's value to the snapshot that is reading it. It is called before the value is
-// deleted or overwritten, if e's frozen flag is set. It reports whether there is such a snapshot. If so, the caller
-// must no longer modify or free the value.
+// TransferToSnapshot passes ownership of e's value to the snapshot that is reading the value, and reports whether there
+// is such a snapshot. If there is, the caller must no longer modify or free the value. If e's frozen flag is set,
+// TransferToSnapshot must be called before the value is deleted or overwritten.
 func TransferToSnapshot(a *arena.Arena, e entry.Entry) bool {
 	f := frozenOf(a, e)
 	if f == nil {
@@ -158,8 +161,8 @@ func TransferToSnapshot(a *arena.Arena, e entry.Entry) bool {
 	return true
 }
 
-// unregister removes f from the arena's registry, after which writers no longer preserve data for f. It does nothing if
-// f owns the value.
+// unregister removes f from arenaState.frozen, so that writers no longer preserve data for f. It does nothing if f owns
+// the value, because TransferToSnapshot has then already removed f.
 func (f *Frozen) unregister() {
 	if !f.owned && f.value.Root != 0 {
 		delete(stateOf(f.a).frozen, f.value.Root)

@@ -18,14 +18,14 @@ import (
 //
 // Blocks added after the freeze are ignored, even if they reuse the ref of a recorded block.
 type frozenBlocks struct {
-	used      func(a *arena.Arena, r arena.Ref) []byte // returns the used prefix of a block
+	usedBytes func(a *arena.Arena, r arena.Ref) []byte // returns the used prefix of a block
 	refs      []arena.Ref
 	next      int            // index in refs of the next block to read
 	preserved map[int][]byte // copies, by index in refs
 	owned     []uint64       // bitset of the blocks in the owned state, by index in refs
-	// slots maps a ref to 1 + its index in refs; 0 marks an empty slot. It is a linear-probing hash table that is at
-	// most half full. It is filled during the freeze, while clients wait, and a Go map would take five times as long to
-	// fill.
+	// slots is a linear-probing hash table that maps a ref to 1 + its index in refs; 0 marks an empty slot. The table
+	// is at most half full. It is used instead of a Go map because clients wait while the freeze fills it, and a map
+	// would take five times as long to fill.
 	slots []uint32
 	shift uint8 // right shift that turns a hash into a slot index
 }
@@ -33,7 +33,7 @@ type frozenBlocks struct {
 func newFrozenBlocks(a *arena.Arena, t *tree.Tree, used func(a *arena.Arena, r arena.Ref) []byte) frozenBlocks {
 	size := bits.Len(uint(2*max(t.Len(), 1) - 1))
 	l := frozenBlocks{
-		used:      used,
+		usedBytes: used,
 		refs:      make([]arena.Ref, 0, t.Len()),
 		preserved: map[int][]byte{},
 		owned:     make([]uint64, (t.Len()+63)/64),
@@ -69,16 +69,17 @@ func (l *frozenBlocks) unchanged(r arena.Ref) (i int, ok bool) {
 	return i, !changed
 }
 
-// preserve copies block r if necessary. It must be called before the block is modified, moved or freed.
+// preserve saves a copy of block r if the block is in the unchanged state. It must be called before the block is
+// modified, moved or freed.
 func (l *frozenBlocks) preserve(a *arena.Arena, r arena.Ref) {
 	if i, ok := l.unchanged(r); ok {
-		l.preserved[i] = bytes.Clone(l.used(a, r))
+		l.preserved[i] = bytes.Clone(l.usedBytes(a, r))
 	}
 }
 
-// takeOwnership transfers block r, which has been removed from the value, to the snapshot if the snapshot still needs
-// it. It must be called before the block is freed. If it returns true, the snapshot frees the block and the caller must
-// not.
+// takeOwnership must be called when block r has been removed from the value, before the block is freed. It returns true
+// if the snapshot still needs the block. In that case the snapshot frees the block later, and the caller must not free
+// it.
 func (l *frozenBlocks) takeOwnership(r arena.Ref) bool {
 	i, ok := l.unchanged(r)
 	if ok {
@@ -93,7 +94,7 @@ func (l *frozenBlocks) readBlocks(f *Frozen, limit int, visit func(b []byte) int
 	for n, size := 0, 0; n < limit && size < stepBytes && l.next < len(l.refs); l.next++ {
 		b, isPreserved := l.preserved[l.next]
 		if !isPreserved {
-			b = l.used(f.a, l.refs[l.next])
+			b = l.usedBytes(f.a, l.refs[l.next])
 		}
 		count := visit(b)
 		f.numRead += count

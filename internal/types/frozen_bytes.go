@@ -7,8 +7,9 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// frozenBytes reads a string or single-block object that is frozen (held by a snapshot), in chunks of chunkSize bytes.
-// An unread chunk is copied before it is modified. Bytes appended after the freeze are ignored.
+// frozenBytes reads a frozen value (one that a snapshot holds) in chunks of chunkSize bytes. The value is a string or a
+// single-block object, which is a module-type value stored as one byte string. An unread chunk is copied before it is
+// modified. Bytes appended after the freeze are ignored.
 type frozenBytes struct {
 	next      int            // index of the next chunk to read
 	preserved map[int][]byte // copies, by chunk index
@@ -31,9 +32,9 @@ func PreserveBytes(a *arena.Arena, e entry.Entry, from, to int) {
 	}
 }
 
-// MoveRoot replaces the root block of e's value with r and updates any snapshot that is reading the value. The value
-// must be an out-of-line string, a single-block object or a hash table. The new block must start with the contents of
-// the old block, which may already be freed.
+// MoveRoot replaces the root (top-level) block of e's value with r, and makes any snapshot that is reading the value
+// use the new block. The value must be an out-of-line string, a single-block object or a hash table. The new block must
+// start with the contents of the old block. The caller may already have freed the old block.
 func MoveRoot(a *arena.Arena, e entry.Entry, r arena.Ref) {
 	if e.Frozen() {
 		if f := frozenOf(a, e); f != nil {

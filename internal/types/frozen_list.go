@@ -57,7 +57,8 @@ func (l List) preserveBlock(s *listCursor) {
 	}
 }
 
-// preserveEnd preserves the listpack at one end of the list. The entry's frozen flag must be set.
+// preserveEnd saves the listpack at one end of the list for a running snapshot. It is called only if the entry's frozen
+// flag is set.
 func (l List) preserveEnd(end ListEnd) {
 	if f := l.frozenOf(); f != nil {
 		f.preserve(l.a, rootOf(l.a, l.e.Root()).block(l.a, end))
@@ -77,7 +78,8 @@ func (l List) preserveRef(r arena.Ref) {
 	}
 }
 
-// dropBlock frees block r, which has been removed from the tree, or passes it to a snapshot that has not read it yet.
+// dropBlock disposes of block r, which has been removed from the list's tree of listpacks. If a snapshot has not read
+// the block yet, the snapshot takes ownership of it. Otherwise the block is freed.
 func (l List) dropBlock(r arena.Ref) {
 	if l.e.Frozen() {
 		if f := l.frozenOf(); f != nil {
@@ -90,7 +92,8 @@ func (l List) dropBlock(r arena.Ref) {
 }
 
 // preserveLastBlock saves r, the only remaining listpack, for a running snapshot. It must be called before the list's
-// tree is freed. The snapshot then needs nothing more from the list, so the list is unfrozen.
+// tree is freed. The snapshot then has copies or ownership of all the listpacks that it has not read, so the list is
+// unfrozen.
 func (l List) preserveLastBlock(r arena.Ref) {
 	if !l.e.Frozen() {
 		return

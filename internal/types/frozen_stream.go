@@ -11,7 +11,8 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// StreamVisitor receives a stream in the order of the RDB format:
+// StreamVisitor receives the contents of a stream. Its methods are called in the order of the RDB format, shown below,
+// where "..." means that the preceding item repeats:
 //
 //	StreamPack ... StreamInfo
 //	{StreamGroup StreamPending ... StreamConsumers {StreamConsumer StreamOwned ...} ... StreamReleased} ...
@@ -62,13 +63,14 @@ type frozenStream struct {
 	sentInfo bool           // StreamInfo has been called
 	groups   []*frozenGroup // unread groups, in order
 
-	idempotency *Idempotency // copy made before the first modification, or nil
-	ended       bool         // StreamIdempotency has been called
+	idempotency     *Idempotency // copy of the XADD IDMP state, made before its first modification, or nil
+	sentIdempotency bool         // StreamIdempotency has been called
 }
 
 // frozenGroup reads a consumer group of a frozen stream. It scans the PEL in ID order, so an entry's ID shows whether
-// the scan has passed the entry. As in frozenTable, an unread entry is copied before it is first modified or removed.
-// An entry that is added ahead of the scan is recorded in the excluded set, so that the scan skips it.
+// the scan has passed the entry. Before an unread entry is first modified or removed, it is copied to preserved and its
+// ID is added to excluded, so that the scan skips it. A new entry that the scan has yet to reach is also excluded, but
+// is not copied.
 type frozenGroup struct {
 	ref             arena.Ref
 	ownedBySnapshot bool // the group was deleted from the stream, so the snapshot must free it
@@ -76,15 +78,15 @@ type frozenGroup struct {
 	consumers       []frozenConsumer
 	consumerIndex   map[arena.Ref]int // index in consumers, by ref
 
-	sentInfo  bool     // StreamGroup has been called
-	next      StreamID // the scan has passed all lower IDs
-	scanDone  bool     // the scan of the PEL is complete
-	excluded  map[StreamID]struct{}
-	preserved []pendingBlock
-	sentCount bool           // StreamConsumers has been called
-	consumer  int            // index of the next consumer to report
-	released  []pendingBlock // scanned pending entries that have no consumer
-	ended     bool           // StreamReleased has been called
+	sentInfo     bool     // StreamGroup has been called
+	next         StreamID // the scan has passed all lower IDs
+	scanDone     bool     // the scan of the PEL is complete
+	excluded     map[StreamID]struct{}
+	preserved    []pendingBlock
+	sentCount    bool           // StreamConsumers has been called
+	nextConsumer int            // index of the next consumer to report
+	released     []pendingBlock // scanned pending entries that have no consumer
+	sentReleased bool           // StreamReleased has been called
 }
 
 type frozenConsumer struct {
@@ -163,7 +165,8 @@ func (s Stream) preservePack(r arena.Ref) {
 	}
 }
 
-// dropPack frees block r, which has been removed from the tree, or passes it to a snapshot that has not read it yet.
+// dropPack disposes of block r, which has been removed from the stream's tree of packs. If a snapshot has not read the
+// block yet, the snapshot takes ownership of it. Otherwise the block is freed.
 func (s Stream) dropPack(r arena.Ref) {
 	if s.e.Frozen() {
 		if f := s.frozenOf(); f != nil && f.takeOwnership(r) {
@@ -185,8 +188,8 @@ func (s Stream) frozenGroup(r arena.Ref) *frozenGroup {
 	return nil
 }
 
-// transferGroup passes a deleted group to a snapshot that has not read it yet. It reports whether there is such a
-// snapshot.
+// transferGroup passes ownership of the deleted group in block r to a snapshot that has not finished reading the group.
+// It reports whether there is such a snapshot.
 func (s Stream) transferGroup(r arena.Ref) bool {
 	g := s.frozenGroup(r)
 	if g == nil {
@@ -243,18 +246,18 @@ func (s *frozenStream) readStream(f *Frozen, limit int, v StreamVisitor) (done b
 		}
 		s.groups = s.groups[1:]
 	}
-	if !s.ended {
+	if !s.sentIdempotency {
 		s.preserveIdempotency(f.a, streamRootAt(f.a, f.value.Root))
-		s.ended = true
+		s.sentIdempotency = true
 		v.StreamIdempotency(*s.idempotency)
 	}
 	return true
 }
 
-// preserveIdempotency copies the idempotency state of the stream with the given root, unless it was already copied or
-// read.
+// preserveIdempotency copies the stream's idempotency state (the settings and records of XADD IDMP) from root, the
+// stream's top-level block. It does nothing if the state was already copied or read.
 func (s *frozenStream) preserveIdempotency(a *arena.Arena, root *streamRoot) {
-	if s.idempotency == nil && !s.ended {
+	if s.idempotency == nil && !s.sentIdempotency {
 		i := idempotencyOf(a, root)
 		s.idempotency = &i
 	}
@@ -269,8 +272,8 @@ func (s Stream) preserveIdempotency() {
 	}
 }
 
-// visitPack passes one pack to v and returns its number of live entries. b holds the 16-byte master ID followed by the
-// listpack.
+// visitPack passes one pack to v and returns its number of live entries. b holds the 16-byte master ID, to which the
+// entries' IDs are relative, followed by the listpack.
 func visitPack(b []byte, v StreamVisitor) int {
 	pack := listAt(b, masterSize)
 	v.StreamPack(StreamID{Ms: binary.NativeEndian.Uint64(b), Seq: binary.NativeEndian.Uint64(b[8:])}, pack)
@@ -293,8 +296,8 @@ func (g *frozenGroup) read(a *arena.Arena, limit int, v StreamVisitor) (done boo
 		v.StreamConsumers(len(g.consumers))
 		g.sentCount = true
 	}
-	for ; g.consumer < len(g.consumers); g.consumer++ {
-		c := &g.consumers[g.consumer]
+	for ; g.nextConsumer < len(g.consumers); g.nextConsumer++ {
+		c := &g.consumers[g.nextConsumer]
 		if !c.sent {
 			v.StreamConsumer(c.info)
 			c.sent = true
@@ -308,8 +311,8 @@ func (g *frozenGroup) read(a *arena.Arena, limit int, v StreamVisitor) (done boo
 		}
 		limit--
 	}
-	if !g.ended {
-		g.ended = true
+	if !g.sentReleased {
+		g.sentReleased = true
 		v.StreamReleased(g.releasedInOrder())
 	}
 	return !g.ownedBySnapshot || freeGroup(a, g.ref, limit+1)
@@ -348,7 +351,8 @@ func (g *frozenGroup) readPending(a *arena.Arena, limit int, v StreamVisitor) (n
 	return n
 }
 
-// visitPending passes a pending entry to v and records the entry under its consumer.
+// visitPending passes a pending entry to v. It also saves the entry in its consumer's list or in g.released, because
+// the entry is reported a second time, by StreamOwned or StreamReleased.
 func (g *frozenGroup) visitPending(p *pendingBlock, v StreamVisitor) {
 	if p.consumer == 0 {
 		g.released = append(g.released, *p)
@@ -361,8 +365,8 @@ func (g *frozenGroup) visitPending(p *pendingBlock, v StreamVisitor) {
 	c.owned = append(c.owned, d)
 }
 
-// releasedInOrder returns the entries that XNACK released from their consumers, in the order of their release. In a
-// released entry, deliveredMs holds a sequence number that records this order.
+// releasedInOrder returns the entries that XNACK released from their consumers, in the order of their release. It sorts
+// by deliveredMs, which in a released entry holds a release sequence number instead of a time.
 func (g *frozenGroup) releasedInOrder() []Delivery {
 	slices.SortFunc(g.released, func(x, y pendingBlock) int { return cmp.Compare(x.deliveredMs, y.deliveredMs) })
 	all := make([]Delivery, len(g.released))

@@ -18,13 +18,13 @@ import (
 //	                      passed: free to change    pos        unread
 //
 // An unread element is copied before it is first modified or removed, and its name is added to the excluded set. The
-// next read step delivers the copy. The scan skips excluded names, and further writes to them need no copy. A new
-// element that is added ahead of the scan is also excluded, but without a copy. As a result, the reader sees exactly
-// the elements that existed at the freeze, once each.
+// next read step delivers the copy. The scan skips excluded names, and further writes to them need no copy. If a new
+// element is added in the unread range, its name is also excluded, but no copy is made. As a result, the reader sees
+// exactly the elements that existed at the freeze, once each.
 type frozenTable struct {
 	ops       *elementOps
 	pos       uint64              // the scan has passed all lower reversed hashes
-	excluded  map[string]struct{} // names ahead of the scan that it must skip
+	excluded  map[string]struct{} // names in the unread range that the scan must skip
 	preserved [][]byte            // serialized copies of elements; see preserve
 	refs      []arena.Ref         // scratch buffer
 }
@@ -37,7 +37,7 @@ const (
 	preservedHeaderSize = 8 + 4 + 4 // size of the header of a preserved element
 )
 
-// tableReadCost implements ReadCost for a value whose root block starts with a hash table.
+// tableReadCost implements ReadCost for a value whose root (top-level) block starts with a hash table.
 func tableReadCost(a *arena.Arena, root arena.Ref) (sum int) {
 	t := rootTable(a, root)
 	if t.Len() > maxMeasuredElements {
@@ -145,7 +145,7 @@ func (t *frozenTable) read(f *Frozen, limit int, v Visitor) (done bool) {
 // of bytes passed.
 func (t *frozenTable) readOne(f *Frozen, r arena.Ref, v Visitor) int {
 	name := t.ops.name(f.a, r)
-	if t.passed(hashField(name)) { // already read; shrinking the table has merged a scanned bucket into this one
+	if t.passed(hashField(name)) { // already read; seen again because the table shrank and merged buckets
 		return 0
 	}
 	if _, ok := t.excluded[string(name)]; ok {

@@ -21,7 +21,8 @@ type Hash struct {
 	nowMs int64 // fields that expire before this Unix time in ms are hidden
 }
 
-// NewHash allocates an empty listpack-encoded hash and returns its root.
+// NewHash allocates an empty listpack-encoded hash and returns its root (top-level) block, which the caller stores in a
+// key's entry.
 func NewHash(a *arena.Arena) arena.Ref { return newListpack(a) }
 
 func newListpack(a *arena.Arena) arena.Ref {
@@ -53,9 +54,9 @@ func (h Hash) mutablePack() []byte {
 	return b[:listpack.Bytes(b)]
 }
 
-// grow ensures that the listpack b has a block of at least size bytes. The allocator rounds the size up to a size
-// class, and adjacent classes differ by about 12.5%. A listpack that grows one field at a time is therefore rarely
-// copied and wastes little space.
+// grow ensures that the block that holds the listpack b has at least size bytes. The allocator rounds the size up to a
+// size class, and adjacent classes differ by about 12.5%. This rounding leaves some spare capacity, so a listpack that
+// grows one field at a time is rarely copied, yet wastes little space.
 func (h Hash) grow(b []byte, size int) []byte {
 	if size <= cap(b) {
 		return b
@@ -89,7 +90,7 @@ type HashField struct {
 	field  int    // position of the field in lp
 	val    int    // position of the value in lp
 	pair   pair
-	expiry int64       // used only for a listpack
+	expiry int64       // in Unix ms; used only for a listpack
 	digits [2][20]byte // buffers for formatting a field and a value that lp stores as integers
 }
 

@@ -65,8 +65,8 @@ func (h Hash) numExpired() (n int) {
 	return n
 }
 
-// expiredTriples counts the leading triples of lp that expire before nowMs, up to limit. nextPos is the position of the
-// first triple that was not counted.
+// expiredTriples counts how many triples at the start of lp expire before nowMs. It stops counting at limit. nextPos is
+// the position of the first triple that was not counted.
 func expiredTriples(lp []byte, nowMs int64, limit int) (nextPos, n int) {
 	nextPos = listpack.First(lp)
 	for nextPos != listpack.End && n < limit {

@@ -23,14 +23,14 @@ const bucketBufSize = 48
 // The iterator is designed to stay on the caller's stack.
 type HashIterator struct {
 	HashField
-	h       Hash
-	triples bool // the listpack is a listpackex
-	next    int  // for a listpack, the position of the next field; for a hashtable, its index in the batch
-	buckets int  // total number of buckets to load
-	bucket  int  // index of the next bucket to load
-	batch   int  // length of the current batch; a batch is the refs of the fields in one bucket
-	refs    [bucketBufSize]arena.Ref
-	rest    []arena.Ref // the part of the batch that does not fit in refs
+	h        Hash
+	triples  bool // the listpack is a listpackex, which stores an expiry after each value
+	next     int  // the next field: its position in the listpack, or its index in the batch
+	buckets  int  // total number of buckets to load
+	bucket   int  // index of the next bucket to load
+	batchLen int  // length of the current batch, which holds the refs of the fields in one hashtable bucket
+	refs     [bucketBufSize]arena.Ref
+	overflow []arena.Ref // the part of the batch that does not fit in refs
 }
 
 // Fields returns an iterator over all fields. The order is insertion order for a listpack, expiry order for a
@@ -64,10 +64,10 @@ func (h Hash) ScanPage(p *table.Page) (it HashIterator) {
 }
 
 func (it *HashIterator) load(batch []arena.Ref) {
-	it.next, it.batch = 0, len(batch)
-	copy(it.refs[:], batch) // usually a no-op, because batch aliases refs unless the bucket was too large for it
+	it.next, it.batchLen = 0, len(batch)
+	copy(it.refs[:], batch) // needed only if the bucket did not fit in refs; otherwise batch aliases refs
 	if len(batch) > bucketBufSize {
-		it.rest = append(it.rest[:0], batch[bucketBufSize:]...)
+		it.overflow = append(it.overflow[:0], batch[bucketBufSize:]...)
 	}
 }
 
@@ -86,7 +86,7 @@ func (it *HashIterator) Next() bool {
 		return true
 	}
 	for {
-		for it.next == it.batch {
+		for it.next == it.batchLen {
 			if it.bucket == it.buckets {
 				return false
 			}
@@ -105,7 +105,7 @@ func (it *HashIterator) ref(i int) arena.Ref {
 	if i < bucketBufSize {
 		return it.refs[i]
 	}
-	return it.rest[i-bucketBufSize]
+	return it.overflow[i-bucketBufSize]
 }
 
 // Random returns a uniformly random field. The hash must not be empty.
@@ -160,7 +160,7 @@ func (h Hash) sampleLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 		}
 		return
 	}
-	// Collect the unexpired fields in one pass. A hashtable pays this cost only while it contains expired fields.
+	// Collect the unexpired fields in one pass. For a hashtable, this pass is needed only while it has expired fields.
 	live := make([]uint32, 0, h.LiveLen())
 	for it := h.Fields(); it.Next(); {
 		if it.lp != nil {

@@ -59,9 +59,9 @@ const (
 	Tail
 )
 
-// List is a handle to a list value. The root block is either a single listpack or a B+tree of listpacks. That choice is
-// internal to this package and independent of what OBJECT ENCODING reports. No listpack is empty, unless the whole list
-// is.
+// List is a handle to a list value. The value's root (top-level) block is either a single listpack or a listTree. That
+// choice is internal to this package and independent of what OBJECT ENCODING reports. No listpack is empty, unless the
+// whole list is.
 type List struct {
 	a *arena.Arena
 	e entry.Entry
@@ -80,7 +80,8 @@ type List struct {
 //
 // All other operations get the tree from syncedTree, which updates the weights and closes the gap.
 type listTree struct {
-	// always treeMark; a listpack has its size at this offset, so this field tells the two kinds of root apart
+	// mark is always treeMark. A listpack stores its size at this offset, so rootOf can use the field to distinguish a
+	// listTree from a listpack.
 	mark       uint32
 	countDelta int32        // actual element count minus the tree's total weight
 	ends       [2]arena.Ref // cached first and last blocks; 0 if not cached
@@ -88,7 +89,7 @@ type listTree struct {
 	tree       tree.Tree    // listpack blocks, weighted by element count
 }
 
-const treeMark = 0 // smaller than the size of any listpack
+const treeMark = 0 // no listpack has size 0
 
 // NewList allocates an empty list and returns its root.
 func NewList(a *arena.Arena) arena.Ref {
@@ -114,8 +115,8 @@ func rootOf(a *arena.Arena, root arena.Ref) *listTree {
 	return (*listTree)(p)
 }
 
-// syncedTree updates the weights of the cached blocks, closes the gap, and returns the tree of a listTree. The tree
-// stays accurate until the next push or pop. It returns nil if the root block is a listpack.
+// syncedTree returns the tree of the listTree in block root, or nil if that block is a listpack. It first updates the
+// weights of the cached blocks and closes the gap. The tree then stays accurate until the next push or pop.
 func syncedTree(a *arena.Arena, root arena.Ref) *tree.Tree {
 	p := rootOf(a, root)
 	if p == nil {
@@ -191,8 +192,8 @@ func (p *listTree) push(a *arena.Arena, end ListEnd, val []byte, f ListFill) boo
 	return true
 }
 
-// drop removes the element at one end. If that would empty a listpack, it removes nothing and done is false. underused
-// is true if the block is now less than half full and should be trimmed.
+// drop removes the element at one end. If that would empty a listpack, drop removes nothing and returns done == false.
+// underused is true if the block is now less than half full and should be trimmed.
 func (p *listTree) drop(a *arena.Arena, end ListEnd) (done, underused bool) {
 	b := p.pack(a, end)
 	if listpack.NumElements(b) == 1 {
@@ -290,8 +291,9 @@ func (l List) updateCount(s *listCursor, b []byte) {
 	}
 }
 
-// grow ensures that b, the listpack at s, has a block of at least size bytes. To limit copying, the block grows by at
-// least an eighth, up to the limit f. To save memory, a list that consists of one short listpack gets no such slack.
+// grow ensures that the block that holds b, the listpack at s, has at least size bytes. To limit copying, it adds an
+// eighth of size as spare capacity, as far as the limit f allows. To save memory, a list that consists of one short
+// listpack gets no spare capacity.
 func (l List) grow(s *listCursor, b []byte, size int, f ListFill) []byte {
 	if size <= cap(b) {
 		return b
@@ -321,8 +323,8 @@ func (l List) trim(s *listCursor, b []byte) []byte {
 	return l.a.Bytes(r, len(b))
 }
 
-// shrink calls trim if more than a quarter of the block is unused. The threshold exceeds the slack that grow adds, so a
-// list that alternately grows and shrinks is not copied each time.
+// shrink calls trim if more than a quarter of the block is unused. A quarter is more than the spare capacity that grow
+// adds, so a list that alternately grows and shrinks is not copied each time.
 func (l List) shrink(s *listCursor, b []byte) {
 	if 4*len(b) < 3*cap(b) {
 		l.trim(s, b)
@@ -344,7 +346,7 @@ func addTo(b []byte, end ListEnd, val []byte) []byte {
 	return listpack.Append(b, val)
 }
 
-// newBlock allocates a block of at least capacity bytes with a listpack that contains only val.
+// newBlock allocates a block of at least capacity bytes, and stores a listpack in it whose only element is val.
 func (l List) newBlock(val []byte, capacity int) tree.Item {
 	size := max(capacity, listpack.EmptySize+listpack.EncodedSize(val))
 	r := l.a.Alloc(size)
@@ -368,7 +370,7 @@ func (l List) convertToTree(s *listCursor) {
 // collapseTree replaces the tree by a single listpack if the tree is empty or holds one small listpack. It must be
 // called after elements are removed.
 func (l List) collapseTree() {
-	const small = 1 << 10 // in bytes; for a listpack up to this size, the tree would add significant memory overhead
+	const small = 1 << 10 // in bytes; a listpack up to this size is not worth the memory overhead of a tree
 	t := l.tree()
 	if t == nil || t.Len() > 1 {
 		return

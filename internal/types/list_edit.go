@@ -77,8 +77,8 @@ func (l List) insertBlock(s *listCursor, it tree.Item, side ListEnd) {
 	}
 }
 
-// split splits the listpack at s before or after the element at pos, and adds val to the half that does not contain
-// that element. It then merges small listpacks with their neighbors.
+// split splits the listpack at s before (Head) or after (Tail) the element at pos, as side specifies. It adds val to
+// the half that does not contain that element, and then merges small listpacks with their neighbors.
 func (l List) split(s *listCursor, pos int, val []byte, side ListEnd, f ListFill) {
 	b := l.pack(s)
 	if side == Tail {
@@ -168,14 +168,14 @@ func (l List) Remove(end ListEnd, val []byte, count int) (removed int) {
 	for s := l.end(end); removed < count; {
 		b := l.pack(&s)
 		l.preserveIfContains(&s, b, val)
-		skip := 0 // removeMatches works from the front, so skip the first matches to remove only the last ones
+		skip := 0 // matches to keep; removeMatches scans forward, so removing from the tail skips the early ones
 		if end == Tail {
 			skip = max(0, countMatches(b, val)-(count-removed))
 		}
 		b, n := removeMatches(b, val, skip, count-removed)
 		removed += n
-		// If afterRemove deletes the listpack, it also moves s toward the tail, so a scan from the head must not step
-		// again.
+		// If afterRemove deletes the listpack, it also moves s to the next listpack toward the tail. A scan from the
+		// head has then already advanced and must not call step.
 		deleted := n > 0 && l.afterRemove(&s, b)
 		if deleted && end == Head {
 			if s.t.AtEnd(l.a, &s.c) {

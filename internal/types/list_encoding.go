@@ -10,7 +10,8 @@ import (
 
 // Redis encodes short lists as "listpack" (here entry.ShortList) and other lists as "quicklist". This package stores
 // both in the same way, and tracks the encoding only so that OBJECT ENCODING gives the same answer as in Redis. The
-// encoding cannot be derived from the list's size, because Redis uses different thresholds for growing and shrinking.
+// encoding cannot be derived from the list's size: Redis uses different thresholds for growing and shrinking, so a list
+// whose size is between them may have either encoding.
 
 // oneListpack is the fill limit for a short list. It keeps all elements in one listpack regardless of
 // list-max-listpack-size.
@@ -36,8 +37,8 @@ func onlyPack(a *arena.Arena, root arena.Ref) []byte {
 	return p.pack(a, Head)
 }
 
-// BeforeGrow updates the encoding for the elements that a command is about to add. It must be called before Push,
-// Insert and Set, and returns the fill limit to pass to them.
+// BeforeGrow switches a short list to the quicklist encoding if adding the given elements would exceed the limit f. It
+// must be called before Push, Insert and Set, and returns the fill limit to pass to them.
 func (l List) BeforeGrow(f ListFill, elements ...[]byte) ListFill {
 	if l.e.Encoding() != entry.ShortList {
 		return f
@@ -55,7 +56,8 @@ func (l List) BeforeGrow(f ListFill, elements ...[]byte) ListFill {
 }
 
 // AfterShrink updates the encoding after elements were removed from a list that is still non-empty. A quicklist becomes
-// a short list at half the size limit, so that the encoding does not flip with every element.
+// a short list only when it has shrunk to half the size limit, so that a list near the limit does not switch encodings
+// on every push and pop.
 func (l List) AfterShrink(f ListFill) { l.shorten(f, 2) }
 
 // AfterBuild sets the encoding of a newly constructed list.
@@ -78,7 +80,7 @@ func (f ListFill) isShort(b []byte, divisor int) bool {
 	return n <= max(int(f), 1)/divisor && (n > 1 || len(b) <= maxCountedBytes)
 }
 
-// ListEncoding returns the encoding for a list that was loaded from an RDB file.
+// ListEncoding returns the encoding for a list that was loaded from an RDB file. root is the list's top-level block.
 func ListEncoding(a *arena.Arena, root arena.Ref, f ListFill) entry.Encoding {
 	if f.isShort(onlyPack(a, root), 1) {
 		return entry.ShortList

@@ -75,7 +75,7 @@ type ListIterator struct {
 	l      List
 	s      listCursor
 	toward ListEnd
-	next   int // position in lp
+	next   int // position of the next element in lp
 }
 
 // From returns an iterator that starts at element i and moves toward one end. The iterator is empty if i is out of
@@ -136,7 +136,7 @@ func (l List) Find(end ListEnd, val []byte, limit int, visit func(i int) bool) {
 		}
 		return string(str) == string(val)
 	}
-	base := 0 // number of elements in the preceding listpacks
+	base := 0 // number of elements in the listpacks searched so far
 	for s := l.end(end); base < limit; {
 		b := l.pack(&s)
 		// Most listpacks have no match, so rule them out with a fast search first.
@@ -150,8 +150,8 @@ func (l List) Find(end ListEnd, val []byte, limit int, visit func(i int) bool) {
 	}
 }
 
-// findIn implements Find for one listpack. base is the number of elements between the listpack and the end at which the
-// search started. It reports whether the search should continue.
+// findIn implements Find for the listpack b and reports whether the search should continue. base is the number of
+// elements in the listpacks that were already searched.
 func (l List) findIn(b []byte, end ListEnd, base, limit int, equal func([]byte, int) bool, visit func(int) bool) bool {
 	if end == Head {
 		for pos, i := listpack.First(b), base; pos != listpack.End && i < limit; pos, i = listpack.Next(b, pos), i+1 {

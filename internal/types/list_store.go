@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// freeList frees about n listpacks of a list and reports whether all listpacks are freed. It does not free the root
-// block.
+// freeList frees about n listpacks of a list and reports whether all listpacks are freed. It does not free root, the
+// list's top-level block.
 func freeList(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	t := syncedTree(a, root)
 	return t == nil || t.FreeStep(a, n, func(it tree.Item) { a.Free(it.Ref) })

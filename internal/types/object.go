@@ -9,8 +9,9 @@ import (
 	"vermilion/internal/types/suggest"
 )
 
-// objects registers the object types. These are the data types that Redis provides as modules, such as JSON. Each is
-// described by an object.Type.
+// objects is the registry of object types. An object is a value of a data type that Redis provides as a module, such as
+// JSON. A single-block object is stored as one byte string. A multi-block object consists of several arena blocks,
+// which its type manages through object.MultiBlock.
 var objects = [entry.NumTypes]*object.Type{
 	entry.CountMin:    &probabilistic.CountMinType,
 	entry.JSON:        &json.Type,
@@ -35,8 +36,9 @@ func ObjectNamed(name string) (t entry.Type, typ *object.Type) {
 	return 0, nil
 }
 
-// LoadObject deserializes a value of the object type t into arena a and returns its root. version must be at most
-// ObjectVersion(t). The caller must give the root to an entry or free it with FreeDetached.
+// LoadObject deserializes a value of the object type t into arena a and returns a ref to the value's root (top-level)
+// block. The caller must store that ref in a key's entry or free the value with FreeDetached. version must be at most
+// ObjectVersion(t).
 func LoadObject(
 	a *arena.Arena, t entry.Type, from object.BulkReader, version int, limits object.LoadLimits,
 ) (arena.Ref, error) {
@@ -81,7 +83,7 @@ func BeforeObjectWrite(a *arena.Arena, e entry.Entry, from, to int) {
 	}
 }
 
-// NewObject allocates a zeroed single-block object of at least size bytes and returns its root.
+// NewObject allocates a zeroed single-block object of at least size bytes and returns a ref to its block.
 func NewObject(a *arena.Arena, size int) arena.Ref {
 	r := a.Alloc(size)
 	clear(a.View(r, a.Size(r)))

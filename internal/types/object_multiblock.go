@@ -6,9 +6,9 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// multiBlockOps holds the operations for objects (module types, such as vector sets) that consist of several blocks.
-// multiBlockOps[t] forwards to the object.MultiBlock implementation of type t. It is unused for types that have no such
-// implementation.
+// multiBlockOps holds the operations for objects that consist of several blocks. An object is a value of a module type,
+// such as a vector set. multiBlockOps[t] forwards to the object.MultiBlock implementation of type t. It is unused for
+// types that have no such implementation.
 var multiBlockOps = func() (rows [entry.NumTypes]typeOps) {
 	for t, typ := range objects {
 		if typ != nil {
@@ -40,7 +40,8 @@ func newMultiBlockOps(typ *object.Type) typeOps {
 	}
 }
 
-// frozenObject reads a multi-block object that is frozen (held by a snapshot) through the type's object.Snapshot.
+// frozenObject reads a multi-block object that is frozen (held by a snapshot). It delegates to the type's
+// object.Snapshot implementation.
 type frozenObject struct{ snapshot object.Snapshot }
 
 func (o frozenObject) read(f *Frozen, limit int, v Visitor) (done bool) {

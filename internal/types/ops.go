@@ -12,11 +12,12 @@ import (
 )
 
 // typeOps is the dispatch table for the generic operations on one data type: visiting, freezing for a snapshot,
-// freeing, measuring and copying. Each built-in type has an entry in builtinOps; its RDB format is described in package
-// snapshot. The entries for objects (module types, such as JSON) dispatch through their object.Type.
+// freeing, measuring and copying. builtinOps holds the table of each built-in type. The tables for objects (values of
+// module types, such as JSON) dispatch through the object.Type. The RDB formats of the built-in types are described in
+// package snapshot.
 //
-// Listpacks and intsets (see entry.Encoding.Packed) are freed and copied as one block, without this table. Hash tables
-// with expiring elements have their own entries in expiringOps.
+// Listpacks and intsets (see entry.Encoding.Packed) are freed and copied as one block, without a typeOps. Hashes and
+// sets in the hashtable encoding with expiring elements use the tables in expiringOps.
 type typeOps struct {
 	// visit passes all elements to v. numItems returns the number of elements, or the number of blocks for a list or
 	// stream.
@@ -29,7 +30,8 @@ type typeOps struct {
 	// streams, the number of blocks.
 	freeze func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader)
 
-	// The remaining functions apply to multi-block values and take the root block. They are nil for single-block types.
+	// The remaining functions apply to multi-block values, and are nil for single-block types. root is the value's
+	// top-level block.
 	free       func(a *arena.Arena, root arena.Ref, n int) (done bool)  // frees about n non-root blocks
 	freeEffort func(a *arena.Arena, root arena.Ref) int                 // see FreeEffort
 	usage      func(a *arena.Arena, root arena.Ref, numSamples int) int // bytes in non-root blocks; see MemoryUsage
@@ -205,8 +207,8 @@ func (k *elementOps) expiry(a *arena.Arena, r arena.Ref) int64 {
 // Visit passes all elements of e's value to v.
 func Visit(a *arena.Arena, e entry.Entry, v Visitor) { opsOf(e.Type(), e.Encoding()).visit(a, e, v) }
 
-// Features is a bit set of the optional features that a value uses. The meaning of the bits depends on the type. RDB
-// versions that predate a feature cannot store values that use it.
+// Features is a bit set of the optional features that a value uses. The meaning of the bits depends on the type. A
+// value that uses a feature cannot be saved in an RDB version that predates the feature.
 type Features uint8
 
 // ExpiringElements is set for a hash or set that has at least one element with an expiry.
@@ -236,8 +238,8 @@ func visitString(a *arena.Arena, e entry.Entry, v Visitor) {
 	}
 }
 
-// visitZSet visits members in descending order, as Redis does when it saves. Redis can then load the file by inserting
-// each member at the head of its skiplist.
+// visitZSet visits members in descending order, as Redis does when it saves an RDB file. This order makes the file fast
+// to load in Redis, because each member is inserted at the head of the skiplist.
 func visitZSet(a *arena.Arena, e entry.Entry, v Visitor) {
 	z := ZSetOf(a, e)
 	for it := z.Range(0, z.Len(), true); it.Next(); {

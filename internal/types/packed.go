@@ -19,8 +19,8 @@ func Packed(a *arena.Arena, e entry.Entry) []byte {
 	return HashOf(a, e).pack()
 }
 
-// NewPacked allocates a block with a copy of b and returns it as the root of a single-block value. b must be well
-// formed.
+// NewPacked allocates a block that holds a copy of b. The result can be stored in a key's entry as a single-block
+// value. b must be well formed.
 func NewPacked(a *arena.Arena, b []byte) arena.Ref {
 	r := a.Alloc(len(b))
 	copy(a.View(r, len(b)), b)
@@ -39,8 +39,8 @@ func NewTempHash(a *arena.Arena) TempHash {
 	return TempHash{HashOf(a, t.holder), t}
 }
 
-// AppendNew adds a copy of member unless it is a duplicate, and reports whether it was added. It must not be mixed with
-// Append or Merge.
+// AppendNew adds a copy of member unless it is a duplicate, and reports whether it was added. Do not use AppendNew
+// together with Append or Merge on the same set.
 func (t *TempZSet) AppendNew(member []byte, score float64) bool {
 	sum := hashField(member)
 	for p := t.members.Find(t.a, sum); p.Next(t.a); {
@@ -54,10 +54,10 @@ func (t *TempZSet) AppendNew(member []byte, score float64) bool {
 
 // ListBuilder builds a list from whole listpacks and individual elements. The caller must call Take or Free.
 type ListBuilder struct {
-	a     *arena.Arena
-	fill  ListFill
-	packs []tree.Item
-	open  []byte // listpack that collects individually appended elements, or nil
+	a        *arena.Arena
+	fill     ListFill
+	packs    []tree.Item
+	openPack []byte // listpack that collects individually appended elements, or nil
 }
 
 // NewListBuilder returns a builder for a list in arena a.
@@ -68,8 +68,8 @@ func (t *ListBuilder) Len() (n int) {
 	for _, it := range t.packs {
 		n += int(it.Weight)
 	}
-	if t.open != nil {
-		n += listpack.NumElements(t.open)
+	if t.openPack != nil {
+		n += listpack.NumElements(t.openPack)
 	}
 	return n
 }
@@ -82,24 +82,24 @@ func (t *ListBuilder) AppendPack(pack []byte) {
 
 // Append appends a copy of an element.
 func (t *ListBuilder) Append(val []byte) {
-	if t.open != nil && !t.fill.allows(t.open, len(val)) {
+	if t.openPack != nil && !t.fill.allows(t.openPack, len(val)) {
 		t.closePack()
 	}
-	if t.open == nil {
-		t.open = listpack.New(make([]byte, 0, 64))
+	if t.openPack == nil {
+		t.openPack = listpack.New(make([]byte, 0, 64))
 	}
-	t.open = listpack.Append(t.open, val)
+	t.openPack = listpack.Append(t.openPack, val)
 }
 
 func (t *ListBuilder) closePack() {
-	if b := t.open; b != nil {
-		t.open = nil
+	if b := t.openPack; b != nil {
+		t.openPack = nil
 		t.AppendPack(b)
 	}
 }
 
-// Take returns the root of the list, for use in an entry of the same arena. The list must not be empty. t must not be
-// used afterwards.
+// Take finishes the list and returns its root (top-level) block, which the caller stores in a key's entry in the same
+// arena. The list must not be empty. t must not be used afterwards.
 func (t *ListBuilder) Take() arena.Ref {
 	t.closePack()
 	if len(t.packs) == 1 {

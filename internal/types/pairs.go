@@ -49,7 +49,8 @@ func putLength(b []byte, n int) int {
 	return 5
 }
 
-// length decodes the length at offset off. nextOff is the offset after the length and the optional expiry.
+// length decodes the length at offset off. nextOff is the offset of the first byte after the length, or after the
+// expiry if one follows the length.
 func (p pair) length(off int) (n, nextOff int) {
 	b := *(*byte)(unsafe.Add(p.p, off))
 	if b < expiryMarker {
@@ -92,7 +93,7 @@ func newPair(a *arena.Arena, field, value []byte) arena.Ref {
 	return r
 }
 
-// rootTable returns the hash table at the start of a root block.
+// rootTable returns the hash table at the start of root, the top-level block of a value.
 func rootTable(a *arena.Arena, root arena.Ref) *table.Table { return (*table.Table)(a.Ptr(root)) }
 
 func newRootTable(a *arena.Arena) arena.Ref {

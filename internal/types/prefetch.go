@@ -8,12 +8,13 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// prefetchThreshold is the number of elements at which a table no longer fits in the per-core CPU caches.
+// prefetchThreshold is the number of elements at which a hash table no longer fits in the per-core CPU caches. Smaller
+// tables are therefore not prefetched.
 const prefetchThreshold = 4096
 
 // Prefetched returns an iterator over args[0], args[step], args[2*step] and so on, with their indexes. These arguments
-// are names of elements of e's value. If the value is a large hash table, the iterator prefetches the upcoming elements
-// into the CPU cache. e may be nil.
+// name fields or members that the caller is about to look up in e's value. If the value is a large hash table, the
+// iterator prefetches the upcoming elements into the CPU cache. e may be nil.
 func Prefetched(a *arena.Arena, e entry.Entry, args [][]byte, step int) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		for i := 0; i < len(args); i += step {

@@ -7,13 +7,13 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// maxRelocateBlocks is the size limit for Relocate, which skips values that have more blocks.
+// maxRelocateBlocks is the maximum number of blocks in a value that Relocate moves. Larger values are skipped.
 const maxRelocateBlocks = 1024
 
-// Relocate defragments e's value. The arena defragments by evacuating sparsely used memory, that is, by having all
-// blocks moved out of it. If any of the value's blocks might be in such memory, Relocate copies the whole value to new
-// blocks. It returns the approximate number of bytes moved. Very large values are skipped. Relocate must not be called
-// while a snapshot is running.
+// Relocate defragments e's value. To defragment, the arena selects sparsely used memory for evacuation, which means
+// that all blocks should be moved out of it. If any of the value's blocks might be in such memory, Relocate copies the
+// whole value to new blocks. It returns the approximate number of bytes moved. Very large values are skipped. Relocate
+// must not be called while a snapshot is running.
 func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
 	if e.Type() == entry.String && !e.OutOfLine() {
 		return 0

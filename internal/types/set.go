@@ -32,8 +32,8 @@ type Set struct {
 	nowMs int64 // members that expire before this Unix time in ms are hidden; 0 if none are hidden
 }
 
-// NewSet allocates an empty set and returns its encoding and root. The encoding is chosen from the first member and
-// from n, the number of members about to be added.
+// NewSet allocates an empty set and returns its encoding and its root (top-level) block, which the caller stores in a
+// key's entry. The encoding is chosen from the first member and from n, the number of members about to be added.
 func NewSet(a *arena.Arena, first []byte, n int, l SetLimits) (entry.Encoding, arena.Ref) {
 	if _, ok := num.ParseInt(first); ok && l.fitsIntset(n) {
 		return entry.IntSet, newIntset(a)

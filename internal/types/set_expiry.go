@@ -26,8 +26,8 @@ func (s Set) isHidden(r arena.Ref) bool {
 	return ms != 0 && ms < s.nowMs
 }
 
-// nthLive returns the n-th unexpired member. It takes linear time, which is acceptable because it is used only while
-// the set contains expired members.
+// nthLive returns the block of the unexpired member with index n in iteration order. It takes linear time, which is
+// acceptable because it is used only while the set contains expired members.
 func (s Set) nthLive(n int) arena.Ref {
 	it := s.Members()
 	for ; n >= 0; n-- {

@@ -47,8 +47,8 @@ type candidate struct {
 	sum uint64 // hash of the member; set only if SetFilter.needsHashes is true
 }
 
-// Intersection returns an iterator over the members that are in all sets. sets must not be empty and is sorted by size
-// as a side effect.
+// Intersection returns an iterator over the members that are in all sets. The slice sets must not be empty.
+// Intersection sorts it in place by set size, so that the smallest set becomes the source set.
 func Intersection(sets []Set) (f SetFilter) {
 	slices.SortFunc(sets, func(x, y Set) int { return cmp.Compare(x.Len(), y.Len()) })
 	f.init(sets[0], sets[1:], true)
@@ -61,8 +61,8 @@ func (s Set) Difference(others []Set) (f SetFilter) {
 	return f
 }
 
-// init initializes f. It copies the slice of other sets, because retaining the caller's slice would make it escape to
-// the heap.
+// init initializes f. It copies the slice of other sets, because retaining the caller's slice would make that slice
+// escape to the heap.
 func (f *SetFilter) init(s Set, others []Set, intersect bool) {
 	f.source, f.numOthers, f.intersect = s.Members(), len(others), intersect
 	if n := copy(f.inline[:], others); n < len(others) {

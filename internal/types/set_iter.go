@@ -56,15 +56,15 @@ func (m *SetMember) setPacked(lp []byte, pos int) {
 // The iterator is designed to stay on the caller's stack.
 type SetIterator struct {
 	SetMember
-	s       Set
-	ints    []byte // the intset, or nil
-	pack    []byte // the listpack, or nil
-	next    int    // the next member: its index in the intset or in the batch, or its position in the listpack
-	buckets int    // total number of buckets to load
-	bucket  int    // index of the next bucket to load
-	batch   int    // length of the current batch; a batch is the refs of the members in one hashtable bucket
-	refs    [bucketBufSize]arena.Ref
-	rest    []arena.Ref // the part of the batch that does not fit in refs
+	s        Set
+	ints     []byte // the intset, or nil
+	pack     []byte // the listpack, or nil
+	next     int    // the next member: its index in the intset or in the batch, or its position in the listpack
+	buckets  int    // total number of buckets to load
+	bucket   int    // index of the next bucket to load
+	batchLen int    // length of the current batch, which holds the refs of the members in one hashtable bucket
+	refs     [bucketBufSize]arena.Ref
+	overflow []arena.Ref // the part of the batch that does not fit in refs
 }
 
 // Members returns an iterator over all members. The order is ascending for an intset, insertion order for a listpack,
@@ -106,10 +106,10 @@ func (s Set) Each(visit func(member []byte)) {
 // load starts iterating over a new batch of members. The members of a large set are scattered in memory, so load
 // prefetches the whole batch to overlap the cache misses.
 func (it *SetIterator) load(batch []arena.Ref) {
-	it.next, it.batch = 0, len(batch)
-	copy(it.refs[:], batch) // usually a no-op, because batch aliases refs unless the bucket was too large for it
+	it.next, it.batchLen = 0, len(batch)
+	copy(it.refs[:], batch) // needed only if the bucket did not fit in refs; otherwise batch aliases refs
 	if len(batch) > bucketBufSize {
-		it.rest = append(it.rest[:0], batch[bucketBufSize:]...)
+		it.overflow = append(it.overflow[:0], batch[bucketBufSize:]...)
 	}
 	for _, r := range batch {
 		prefetch.Line(it.s.a.Ptr(r))
@@ -135,7 +135,7 @@ func (it *SetIterator) Next() bool {
 		return true
 	}
 	for {
-		for it.next == it.batch {
+		for it.next == it.batchLen {
 			if it.bucket == it.buckets {
 				return false
 			}
@@ -155,7 +155,7 @@ func (it *SetIterator) ref(i int) arena.Ref {
 	if i < bucketBufSize {
 		return it.refs[i]
 	}
-	return it.rest[i-bucketBufSize]
+	return it.overflow[i-bucketBufSize]
 }
 
 // Random returns a uniformly random member. The set must not be empty.
@@ -180,14 +180,14 @@ func (s Set) randomPosition(rng *rand.Rand) uint32 {
 }
 
 // member makes m refer to the member at a location returned by randomPosition.
-func (s Set) member(m *SetMember, drawn uint32) {
+func (s Set) member(m *SetMember, location uint32) {
 	switch s.e.Encoding() {
 	case entry.IntSet:
-		m.setInt(intset.Get(s.ints(), int(drawn)))
+		m.setInt(intset.Get(s.ints(), int(location)))
 	case entry.Listpack:
-		m.setPacked(s.pack(), int(drawn))
+		m.setPacked(s.pack(), int(location))
 	default:
-		m.view = memberAt(s.a, arena.Ref(drawn))
+		m.view = memberAt(s.a, arena.Ref(location))
 	}
 }
 
@@ -237,12 +237,12 @@ func (s Set) Sample(rng *rand.Rand, n int, visit func(member []byte)) {
 func (s Set) sampleFew(rng *rand.Rand, n int, visit func(member []byte)) {
 	var m SetMember
 	for seen := make(map[uint32]struct{}, n); len(seen) < n; {
-		drawn := s.randomPosition(rng)
-		if _, ok := seen[drawn]; ok {
+		location := s.randomPosition(rng)
+		if _, ok := seen[location]; ok {
 			continue
 		}
-		seen[drawn] = struct{}{}
-		s.member(&m, drawn)
+		seen[location] = struct{}{}
+		s.member(&m, location)
 		visit(m.Bytes())
 	}
 }

@@ -12,8 +12,10 @@ import (
 // StreamID is the ID of a stream entry.
 type StreamID = streampack.ID
 
-// StreamLimits holds the size limits of one pack. A pack is a listpack of consecutive entries, which Redis calls a
-// stream node. Its master ID is the ID of the first entry that was added to it. A limit of 0 means no limit.
+// StreamLimits holds the size limits of one pack. A limit of 0 means no limit.
+//
+// A pack is a listpack of consecutive entries; Redis calls it a stream node. The master ID of a pack is the ID of the
+// first entry that was added to the pack.
 type StreamLimits struct {
 	Bytes   int   // stream-node-max-bytes
 	Entries int64 // stream-node-max-entries
@@ -46,16 +48,16 @@ type StreamInfo struct {
 	Added      uint64   // number of entries ever added
 }
 
-// streamRoot is the root block of a stream.
+// streamRoot is the root (top-level) block of a stream. The key's entry refers to it.
 type streamRoot struct {
 	packs  tree.Tree // ordered by master ID; each item is a block of [master ID: 16 bytes][pack]
 	groups tree.Tree // ordered by name
 	StreamInfo
 
-	// Idempotency settings and state.
+	// Settings and state with which XADD IDMP detects duplicate entries; see stream_idempotency.go.
 	iidSeconds uint32
 	maxIIDs    uint32
-	producers  arena.Ref // a producersBlock, or 0 if no producer has been recorded
+	producers  arena.Ref // a producersBlock, or 0 if no idempotent producer has added an entry
 }
 
 const masterSize = int(unsafe.Sizeof(StreamID{}))
@@ -97,6 +99,8 @@ func (s Stream) Masters(visit func(id StreamID) bool) {
 
 func masterAt(a *arena.Arena, r arena.Ref) *StreamID { return (*StreamID)(a.Ptr(r)) }
 
+// masterHint returns the key prefix that the tree of packs caches for a pack (see tree.Hint): the millisecond part of
+// its master ID.
 func masterHint(a *arena.Arena, r arena.Ref) uint64 { return masterAt(a, r).Ms }
 
 // packAt returns the pack in block r. The capacity of the result extends to the end of the block.
@@ -186,9 +190,9 @@ func (s Stream) resize(c *tree.Cursor, b []byte, size int) []byte {
 	return packAt(s.a, r)
 }
 
-// reserveForDelete returns the pack at c, first moving it to a larger block if necessary. Deleted entries are only
-// flagged, and the pack's counter of deleted entries may need a longer encoding, so a deletion can make the pack grow
-// slightly.
+// reserveForDelete returns the pack at c, first moving it to a larger block if a deletion might not fit. A deletion can
+// make a pack grow slightly: the entry is only flagged as deleted, and the pack's count of deleted entries may need a
+// longer encoding.
 func (s Stream) reserveForDelete(c *tree.Cursor) []byte {
 	b := packAt(s.a, s.root().packs.Ref(s.a, c))
 	if len(b)+streampack.MaxDeleteGrowth > cap(b) {

@@ -9,12 +9,13 @@ import (
 )
 
 // The claim queue of a consumer group holds its pending entries in the order in which XREADGROUP CLAIM claims them.
-// Entries that XNACK has released come first, in the order of their release. The other entries follow, ordered by
-// delivery time and then by ID. The queue is a B+tree over the same blocks as the pending entries lists. It is built
-// when XREADGROUP CLAIM first needs it.
+// Entries that XNACK has released from their consumers come first, in the order of their release. The other entries
+// follow, ordered by delivery time and then by ID. The queue is a B+tree whose items are the same blocks that the
+// group's pending entries list refers to. It is built when XREADGROUP CLAIM first needs it.
 
-// queueHint returns the primary sort key of the pending entry in block r; the entry's ID breaks ties. A released entry
-// has no consumer, and its deliveredMs holds its release sequence number.
+// queueHint returns the primary sort key of the pending entry in block r, which the tree caches as the entry's hint
+// (see tree.Hint). The entry's ID breaks ties. A released entry has no consumer, and its deliveredMs holds its release
+// sequence number. Other entries get the top bit set, so that they sort after all released entries.
 func queueHint(a *arena.Arena, r arena.Ref) uint64 {
 	const delivered = 1 << 63
 	p := pendingAt(a, r)

@@ -11,7 +11,8 @@ import (
 
 // groupBlock is the header of a consumer group's block, and is followed by the group's name. Similarly, a consumerBlock
 // is followed by the consumer's name. Each pending entry is a separate block that is referenced by two pending entries
-// lists (PELs): the group's and the consumer's.
+// lists (PELs): the group's and the consumer's. XNACK can release an entry from its consumer; the entry then remains
+// only in the group's PEL.
 
 type groupBlock struct {
 	pending   tree.Tree // the group's PEL, ordered by ID
@@ -50,8 +51,10 @@ func nameAt(a *arena.Arena, r arena.Ref, off int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(p, at)), n)
 }
 
+// groupHint returns the key prefix that a tree caches for a group (see tree.Hint): the first bytes of its name.
 func groupHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Prefix(nameAt(a, r, groupNameAt)) }
 
+// consumerHint is like groupHint, for a consumer.
 func consumerHint(a *arena.Arena, r arena.Ref) uint64 {
 	return radix.Prefix(nameAt(a, r, consumerNameAt))
 }
@@ -77,6 +80,7 @@ func newNamed(a *arena.Arena, headerSize int, name []byte) arena.Ref {
 
 func pendingAt(a *arena.Arena, r arena.Ref) *pendingBlock { return (*pendingBlock)(a.Ptr(r)) }
 
+// pendingHint returns the key prefix that a PEL caches for an entry (see tree.Hint): the millisecond part of its ID.
 func pendingHint(a *arena.Arena, r arena.Ref) uint64 { return pendingAt(a, r).id.Ms }
 
 // comparePending returns a function that compares id with the ID of a pendingBlock.
@@ -84,7 +88,7 @@ func comparePending(id StreamID) tree.Compare {
 	return func(a *arena.Arena, r arena.Ref) int { return id.Compare(pendingAt(a, r).id) }
 }
 
-// insertPending inserts a pendingBlock into a PEL. Usually the block sorts last.
+// insertPending inserts the pendingBlock r into the PEL t. The new entry usually has the greatest ID in t.
 func insertPending(a *arena.Arena, t *tree.Tree, r arena.Ref) {
 	t.Insert(a, tree.Item{Ref: r}, comparePending(pendingAt(a, r).id), pendingHint)
 }
@@ -165,7 +169,7 @@ func (g Group) Name() []byte { return nameAt(g.s.a, g.r, groupNameAt) }
 func (g Group) Last() StreamID { return g.block().lastID }
 
 // EntriesRead returns the group's entries-read counter, or -1 if it is unknown. The counter is the number of entries
-// ever added to the stream, up to and including the group's last delivered ID.
+// ever added to the stream whose IDs are at most the group's last delivered ID.
 func (g Group) EntriesRead() int64 { return g.block().entriesRead }
 
 // SetLast sets the last delivered ID and the entries-read counter.

@@ -9,10 +9,10 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// Idempotent producers tag each entry with an idempotent ID (IID) and retry with the same IID if they get no reply. The
-// stream then returns the ID of the existing entry instead of adding a duplicate. To detect duplicates, the stream
-// records the most recent IIDs of each producer for a limited time. A stream without idempotent producers stores only
-// the settings.
+// With XADD IDMP, a producer tags each entry with an idempotent ID (IID), and retries with the same IID if it gets no
+// reply. XADD then returns the ID of the existing entry instead of adding a duplicate. To detect duplicates, the stream
+// keeps a record for each of a producer's most recent IIDs, for a limited time. A record maps the IID to the entry's
+// ID. A stream without idempotent producers stores only the IdempotencySettings.
 
 // IdempotencySettings limits the IID records that a stream retains.
 type IdempotencySettings struct {
@@ -41,7 +41,7 @@ type ProducerRecord struct {
 	Deleted bool // the entry is no longer in the stream
 }
 
-// producersBlock is the root of a stream's idempotency state.
+// producersBlock is the top-level block of a stream's idempotency state.
 type producersBlock struct {
 	producers  tree.Tree // one producerBlock per producer, ordered by name
 	added      uint64
@@ -66,9 +66,12 @@ func producersAt(a *arena.Arena, r arena.Ref) *producersBlock { return (*produce
 func producerAt(a *arena.Arena, r arena.Ref) *producerBlock   { return (*producerBlock)(a.Ptr(r)) }
 func recordAt(a *arena.Arena, r arena.Ref) *recordBlock       { return (*recordBlock)(a.Ptr(r)) }
 
+// producerHint returns the key prefix that a tree caches for a producer (see tree.Hint): the first bytes of its name.
 func producerHint(a *arena.Arena, r arena.Ref) uint64 {
 	return radix.Prefix(nameAt(a, r, producerNameAt))
 }
+
+// recordHint is like producerHint, for the IID of a record.
 func recordHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Prefix(nameAt(a, r, recordIIDAt)) }
 
 // insertNamed inserts block r, whose name is at offset off, into a tree that is ordered by name.
@@ -144,8 +147,8 @@ func (s Stream) producers() *producersBlock {
 	return producersAt(s.a, root.producers)
 }
 
-// RecordIID records that the producer added the entry with the given ID and iid. It also evicts records that exceed the
-// limits at nowMs, a Unix time in milliseconds.
+// RecordIID records that the producer used iid to add the entry with the given ID. It also evicts records that exceed
+// the per-producer limit or that have expired at nowMs, a Unix time in milliseconds.
 func (s Stream) RecordIID(producer, iid []byte, id StreamID, nowMs int64) {
 	s.preserveIdempotency()
 	state := s.producers()
@@ -216,8 +219,8 @@ func dropOldest(a *arena.Arena, p *producerBlock) {
 	a.Free(r)
 }
 
-// IdempotencyCounts returns the numbers of producers and records that have not expired at nowMs. It also returns the
-// lifetime counts of added entries and of duplicates.
+// IdempotencyCounts returns the number of records that have not expired at nowMs, and the number of producers that have
+// such records. It also returns the lifetime counts of added entries and of duplicates.
 func (s Stream) IdempotencyCounts(nowMs int64) (producers, records int, added, duplicates uint64) {
 	if s.root().producers == 0 {
 		return 0, 0, 0, 0

@@ -1,12 +1,12 @@
 package types
 
 // A consumer group counts the entries that it has read, in order to compute its lag: the number of entries added minus
-// the number read. If an entry is deleted before the group has read it, the group never counts that entry, so the
-// counter becomes invalid. That case is detected by comparing the group's last delivered ID with the stream's greatest
-// deleted ID. The counter then stays unknown until the group reaches an ID for which Position has a result, such as the
-// stream's last ID.
+// the number read. If an entry is deleted before the group has read it, the group never counts that entry, so the lag
+// would be too high. That case is detected by comparing the group's last delivered ID with the stream's greatest
+// deleted ID. The counter is then treated as unknown. It becomes known again when the group reads an entry whose
+// position can be determined (see Position), such as the stream's last entry.
 
-// Position returns the number of entries ever added up to and including id, or -1 if the number cannot be determined.
+// Position returns the number of entries ever added whose IDs are at most id, or -1 if the number cannot be determined.
 func (s Stream) Position(id StreamID) int64 {
 	root, zeroID := s.root(), StreamID{}
 	switch {

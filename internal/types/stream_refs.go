@@ -7,10 +7,10 @@ import (
 
 // A consumer group refers to an entry while the entry is in the group's pending entries list (PEL). XDELEX, XACKDEL and
 // trimming have options to check or remove these references. There is no index from entries to groups, because every
-// delivery and acknowledgment would have to maintain it. Instead, each group's PEL is searched, which takes under a
-// microsecond even with a million pending entries.
+// delivery and acknowledgment would have to maintain it. Instead, each group's PEL is searched. One search takes under
+// a microsecond, even with a million pending entries.
 
-// RefPolicy specifies how deleting an entry treats the consumer groups that refer to it.
+// RefPolicy specifies what happens when an entry to be deleted is still referenced by consumer groups.
 type RefPolicy uint8
 
 // The reference policies.

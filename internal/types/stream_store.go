@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// freeStream frees about n blocks of a stream and reports whether all are freed. It does not free the root block.
+// freeStream frees about n blocks of a stream and reports whether all are freed. It does not free root, the stream's
+// top-level block.
 func freeStream(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	b := streamRootAt(a, root)
 	if !b.packs.FreeStep(a, n, func(it tree.Item) { a.Free(it.Ref) }) {
@@ -164,9 +165,9 @@ func NewTempStream(a *arena.Arena) TempStream {
 	return TempStream{Stream: StreamOf(a, t.holder), tempEntry: t}
 }
 
-// AppendPack appends a copy of a pack that has passed streampack.Valid. master is the pack's master ID, to which the
-// IDs of its entries are relative. A pack with only deleted entries is skipped. AppendPack returns false if the IDs are
-// not ascending across all packs, or if the pack's entry counts are wrong.
+// AppendPack appends a copy of a pack, which must have passed streampack.Valid. master is the pack's master ID; the
+// pack stores the IDs of its entries as offsets from that ID. A pack with only deleted entries is skipped. AppendPack
+// returns false if the IDs are not ascending across all packs, or if the pack's entry counts are wrong.
 func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	if !t.last.Less(master) {
 		return false
@@ -189,7 +190,7 @@ func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	if live != 0 || deleted != 0 {
 		return false
 	}
-	if root.Length == before { // Redis can write such packs but refuses to load them
+	if root.Length == before { // skip a pack with only deleted entries; Redis can write one but cannot load it
 		return true
 	}
 	r := t.a.Alloc(masterSize + len(pack))
@@ -225,8 +226,8 @@ func (t *TempStream) SetIdempotencyCounts(added, duplicates uint64) {
 }
 
 // AddGroup adds a consumer group and makes it the current group for the following calls.
-func (t *TempStream) AddGroup(name []byte, last StreamID, read int64) {
-	t.group = t.NewGroup(name, last, read)
+func (t *TempStream) AddGroup(name []byte, last StreamID, entriesRead int64) {
+	t.group = t.NewGroup(name, last, entriesRead)
 }
 
 // AddPending adds an entry to the current group's PEL. The entry has no consumer until AssignPending is called for it.
@@ -256,8 +257,8 @@ func (t *TempStream) Release(id StreamID) {
 
 // Optional features of streams.
 const (
-	StreamProducers Features = 1 << iota // an idempotent producer has been recorded at some time
-	StreamReleased                       // some pending entries have no consumer
+	StreamProducers Features = 1 << iota // an idempotent producer (XADD IDMP) has added an entry at some time
+	StreamReleased                       // XNACK has released some pending entries from their consumers
 	StreamConsumers                      // some group has a consumer
 	StreamSettings                       // the idempotency settings differ from the defaults
 )

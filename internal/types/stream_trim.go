@@ -70,8 +70,8 @@ func (t *StreamTrim) covers(root *streamRoot, master StreamID, b []byte) bool {
 	return root.Length-uint64(live) >= t.MaxLen
 }
 
-// trimPack marks the leading entries of the pack at c as deleted. It does not update the stream's length. Unless t.Refs
-// is KeepRefs, it sets *lastID to the ID of the last deleted entry.
+// trimPack marks entries at the start of the pack at c as deleted, as far as t requires, and returns their number. It
+// does not update the stream's length. Unless t.Refs is KeepRefs, it sets *lastID to the ID of the last deleted entry.
 func (s Stream) trimPack(c *tree.Cursor, t StreamTrim, lastID *StreamID) (removed int64) {
 	root := s.root()
 	limit, minID := int64(math.MaxInt64), t.MinID
@@ -81,11 +81,11 @@ func (s Stream) trimPack(c *tree.Cursor, t StreamTrim, lastID *StreamID) (remove
 	var canDelete func(id StreamID) bool
 	if t.Refs != KeepRefs {
 		canDelete = func(id StreamID) bool {
-			ready := s.PrepareDelete(id, t.Refs)
-			if ready {
+			allowed := s.PrepareDelete(id, t.Refs)
+			if allowed {
 				*lastID = id
 			}
-			return ready
+			return allowed
 		}
 	}
 	s.preservePack(root.packs.Ref(s.a, c))

@@ -20,8 +20,8 @@ func newTempEntry(a *arena.Arena, t entry.Type, enc entry.Encoding, root arena.R
 	return tempEntry{a, r, e}
 }
 
-// Take returns the encoding and root of the value, for use in an entry of the same arena. t must not be used
-// afterwards.
+// Take returns the value's encoding and its root (top-level) block, which the caller stores in a key's entry in the
+// same arena. t must not be used afterwards.
 func (t tempEntry) Take() (entry.Encoding, arena.Ref) {
 	enc, root := t.holder.Encoding(), t.holder.Root()
 	t.owner.Free(t.ref)

@@ -19,10 +19,10 @@ import (
 )
 
 // VectorSet is a handle to a vector set value. Each element has a name, a vector and optional JSON attributes. The
-// value has two components:
-//
-//	root     hash table of the elements by name; each is a pair of [name][4-byte HNSW node, attributes]
-//	vectors  state on the Go heap: the HNSW graph, the node-to-element map and the sorted name index
+// vector is stored in a node of an HNSW graph. The value has two components:
+//   - The root (top-level) block in the arena holds a hash table of the elements by name. Each element is stored like a
+//     hash field (see pair), whose value is the 4-byte node number followed by the attributes.
+//   - A vectors struct on the Go heap holds the graph, the node-to-element map and the sorted name index.
 //
 // Searches may run without the shard lock; see VectorSearch. All other methods require the lock.
 type VectorSet struct {
@@ -31,16 +31,17 @@ type VectorSet struct {
 	*vectors
 }
 
-// vectors is the part of a vector set that lives outside the arena. arenaState maps the value's root block to its
-// vectors.
+// vectors is the part of a vector set that lives outside the arena. It is found by looking up the value's root block in
+// arenaState.vectors.
 type vectors struct {
-	graph             *sharedGraph                    // nil while loading, and after the set has been moved or freed
+	// nil while loading, and after the set has been freed or moved to another arena
+	graph             *sharedGraph
 	names             tree.Tree                       // elements ordered by name; the tree's nodes are in the arena
 	elements          atomic.Pointer[[]atomic.Uint32] // maps a node to the block of its element, or to 0
 	projection        *Projection                     // applied to vectors from clients; nil if REDUCE was not used
 	numWithAttributes int                             // number of elements that have attributes
 	changes           int                             // incremented by every modification
-	counted           VectorTotals                    // this set's current contribution to the arena's totals
+	contribution      VectorTotals                    // this set's current contribution to arenaState.totals
 	id                int                             // unique within the process
 	added             int                             // number of nodes ever added
 	nodeLimit         int                             // greater than every node number that has ever had an element
@@ -51,7 +52,8 @@ type vectors struct {
 	attributeBytes int // total size of all attributes
 }
 
-// Link inserts all queued vectors into the HNSW graph and returns when none are left.
+// Link inserts all queued vectors into the HNSW graph and returns when none are left. A vector is queued if it has been
+// added to the set but not yet linked to its neighbors in the graph.
 func (v *vectors) Link() {
 	for v.graph.Link(math.MaxInt) != 0 {
 		runtime.Gosched() // the queue is empty, but other goroutines are still inserting the last vectors
@@ -67,13 +69,13 @@ func NewVectorSet(a *arena.Arena, o hnsw.Options, projection *Projection) arena.
 	return newVectorRoot(a, &vectors{graph: share(hnsw.New(o)), projection: projection})
 }
 
-var lastVectorSet atomic.Int64
+var lastVectorSetID atomic.Int64
 
 func newVectorRoot(a *arena.Arena, v *vectors) arena.Ref {
 	if v.elements.Load() == nil {
 		v.elements.Store(new([]atomic.Uint32))
 	}
-	v.id = int(lastVectorSet.Add(1))
+	v.id = int(lastVectorSetID.Add(1))
 	r := newRootTable(a)
 	stateOf(a).vectors[r] = v
 	v.charge(a)
@@ -159,8 +161,8 @@ func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 		for i := range all {
 			grown[i].Store(all[i].Load())
 		}
-		// Running searches may keep using the old slice. That is safe, because the elements that it refers to are freed
-		// only after those searches end.
+		// Running searches may keep using the old slice. That is safe, because an element is freed only after the
+		// searches that might read it have ended.
 		v.elements.Store(&grown)
 		all = grown
 		for _, c := range v.columns {
@@ -384,7 +386,8 @@ const maxColumns = 16
 
 // Columns returns a filter column for each of the given attribute fields. A column caches the value of one field for
 // every node, so that filters need not parse the JSON attributes. ok is false if there are more than maxColumns fields.
-// The set keeps the columns up to date until it evicts them in LRU order.
+// The set keeps each cached column up to date. When it needs more than maxColumns columns, it evicts the least recently
+// used one.
 func (s VectorSet) Columns(fields [][]byte) (all []*filter.Column, ok bool) {
 	if len(fields) > maxColumns {
 		return nil, false

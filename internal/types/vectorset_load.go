@@ -21,7 +21,7 @@ import (
 
 // A large vector set is loaded by a pipeline of two goroutines. The calling goroutine runs the elementLoader, and is
 // the only one to access the file and the arena. The second goroutine runs the nodeLoader, which builds the HNSW graph
-// from each node's vector and parameters (the integers that encode its ID, level and links).
+// from each node's vector and parameters. The parameters are the integers that encode the node's ID, level and links.
 //
 //	file ──> elementLoader ──> names and attributes into the arena ──> sort the names
 //	              └── batches of vectors and parameters ──> nodeLoader ──> graph
@@ -70,7 +70,7 @@ func loadVectorHeader(src object.Reader, b *budget.Budget) (f vectorHeader, err 
 	if f.M == 0 {
 		f.M = 16 // the first Redis version with vector sets did not store M
 	}
-	if f.Dim < 1 || f.Dim > maxDimensions || f.Type > hnsw.BIN || f.M > maxLinks ||
+	if f.Dim < 1 || f.Dim > maxDimensions || f.Type > hnsw.BIN || f.M > maxM ||
 		f.elements < 1 || n[1] > math.MaxUint32 {
 		return f, errVectorParams
 	}
@@ -108,8 +108,8 @@ type elementLoader struct {
 	nodes   *nodeLoader
 
 	name  []byte       // buffer for the current element's name
-	order []radix.Item // name prefix and ref of every element read so far
-	sums  []uint64     // hashes of the most recent elements, which are not in the table yet
+	order []radix.Item // for every element read so far, a prefix of its name (Key) and its ref (N)
+	sums  []uint64     // name hashes of the most recent elements, which are not in the hash table yet
 }
 
 func (l *elementLoader) load() error {
@@ -166,8 +166,8 @@ func (l *elementLoader) readElement(n hnsw.Node) error {
 	return l.nodes.read(l.src)
 }
 
-// flush inserts the most recently read elements into the hash table. It frees elements with duplicate names and reports
-// them as an error.
+// flush inserts the most recently read elements into the hash table. If an element has a duplicate name, flush frees
+// that element and returns an error.
 func (l *elementLoader) flush() (err error) {
 	s, first := l.dst, len(l.order)-len(l.sums)
 	for i, sum := range l.sums {
@@ -213,7 +213,7 @@ type nodeEnd struct{ vector, params int }
 
 const (
 	batchBytes = 256 << 10 // size at which a batch is full
-	batches    = 4         // number of batches that circulate between the goroutines
+	numBatches = 4         // number of batches that circulate between the goroutines
 )
 
 // nodeLoader builds the HNSW graph of a vector set. It starts its goroutine when the first batch is full.
@@ -268,8 +268,8 @@ func (l *nodeLoader) read(src object.BulkReader) error {
 // submit sends the current batch to the goroutine and waits for an empty batch.
 func (l *nodeLoader) submit() error {
 	if l.full == nil {
-		l.full, l.empty = make(chan *nodeBatch, batches), make(chan *nodeBatch, batches)
-		for range batches - 1 {
+		l.full, l.empty = make(chan *nodeBatch, numBatches), make(chan *nodeBatch, numBatches)
+		for range numBatches - 1 {
 			l.empty <- &nodeBatch{}
 		}
 		go l.run(l.full)
@@ -327,21 +327,21 @@ func (l *nodeLoader) close() {
 
 // add adds the nodes of a batch to the graph.
 func (l *nodeLoader) add(b *nodeBatch) error {
-	var src nodeEnd
-	for _, to := range b.ends {
-		l.node.Vector = b.vectors[src.vector:to.vector]
-		if err := l.parseNode(b.params[src.params:to.params]); err != nil {
+	var start nodeEnd
+	for _, end := range b.ends {
+		l.node.Vector = b.vectors[start.vector:end.vector]
+		if err := l.parseNode(b.params[start.params:end.params]); err != nil {
 			return err
 		}
-		// The graph reserves capacity for the maximum number of links, so charge the budget for that: 2*M on level 0
-		// and M on each other level.
+		// The graph reserves capacity for the maximum number of links, which is 2*M on level 0 and M on each other
+		// level. Charge the memory budget for all of them.
 		if !l.budget.Alloc(nodeSize * l.m * (len(l.node.Links) + 1)) {
 			return l.budget.Err()
 		}
 		if _, err := l.builder.Add(&l.node); err != nil {
 			return err
 		}
-		src = to
+		start = end
 	}
 	return nil
 }

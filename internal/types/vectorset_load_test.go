@@ -13,7 +13,7 @@ import (
 // TestLoadVectorSetInBatches checks that the two-goroutine loader reproduces the saved set. It also checks that an
 // error in either goroutine, at any position, stops the other goroutine and leaks nothing.
 func TestLoadVectorSetInBatches(t *testing.T) {
-	const dim, elements = batchBytes / 64, 2 * batches * 16
+	const dim, elements = batchBytes / 64, 2 * numBatches * 16
 	a := pairsArena(t)
 	temp := newTempEntry(a, entry.VectorSet, entry.Native, NewVectorSet(a, hnsw.Options{Dim: dim, Type: hnsw.FP32}, nil))
 	s, vector := VectorSetOf(a, temp.holder), make([]float32, dim)

@@ -9,7 +9,9 @@ import (
 // Projection reduces the dimensionality of vectors, for VADD REDUCE. From and To are the input and output dimensions.
 // By default it multiplies by a scaled Hadamard matrix, which is deterministic, so all servers compute the same result:
 //
-//	out[i] = sum over j of ±in[j] / sqrt(From), negative where i AND j has an odd number of set bits
+//	out[i] = sum over j of sign(i, j) * in[j] / sqrt(From)
+//
+// sign(i, j) is -1 if i&j has an odd number of set bits, and otherwise +1.
 type Projection struct {
 	From, To int
 	matrix   []float32 // row-major matrix loaded from a file; nil for the default matrix
@@ -51,8 +53,8 @@ func (r *Projection) Apply(v []float32) []float32 {
 	for ; at+4 <= r.To; at += 4 { // four independent sums can execute in parallel
 		var a, b, c, d float32
 		for j, x := range scaled {
-			// rows at+1 to at+3 differ from row at only in their two low bits, so their signs follow from the two low
-			// bits of j
+			// at is a multiple of 4, so the row numbers at+1 to at+3 differ from it only in the two low bits. The signs
+			// for those rows therefore follow from this row's sign and the two low bits of j.
 			sign := signBit(at, j)
 			bit0, bit1 := uint32(j)&1, uint32(j)>>1&1
 			a += math.Float32frombits(x ^ sign<<31)

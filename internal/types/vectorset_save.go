@@ -8,15 +8,16 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// vectorSetVersion is the encoding version of vector sets in RDB files. The format matches Redis's vector-sets module:
+// vectorSetVersion is the encoding version of vector sets in RDB files. The format matches Redis's vector-sets module.
+// Below, "|" separates fields, "+" combines values in one integer, and brackets mark optional fields:
 //
-//	header:   dimensions | element count | quantization, M << 8 | flags | [input dimensions, projection matrix]
-//	element:  name | [attributes] | vector | parameter count | ID | level, element version << 24 |
+//	header:   dimensions | element count | quantization + (M << 8) | flags | [input dimensions | projection matrix]
+//	element:  name | [attributes] | vector | parameter count | ID | level + (element version << 24) |
 //	          for each level, from 0 up: link count | link capacity | neighbor IDs | [farthest neighbor] |
-//	          norm, scale << 32
+//	          norm + (scale << 32)
 //
-// Only element version 1 stores the farthest neighbor. This server writes element version 0, for which Redis recomputes
-// the farthest neighbors when it loads the file.
+// The element version is separate from vectorSetVersion. Only element version 1 stores the farthest neighbor. This
+// server writes element version 0, so Redis recomputes the farthest neighbors when it loads the file.
 const vectorSetVersion = 0
 
 const (
@@ -24,10 +25,10 @@ const (
 	withAttributes = 1 << 1
 
 	maxDimensions = 1 << 16
-	maxLinks      = 4096
+	maxM          = 4096
 	maxLevels     = 17
-	// maximum number of parameters (the integers that follow the vector) of an element
-	maxParams = 2 + maxLevels*(3+4*maxLinks) + 1
+	// maxParams is the maximum number of parameters of an element. Parameters are the integers that follow the vector.
+	maxParams = 2 + maxLevels*(3+4*maxM) + 1
 )
 
 // vectorHeader holds the properties of a vector set that precede its elements in an RDB file.

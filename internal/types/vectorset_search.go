@@ -37,7 +37,7 @@ func (l *VectorSearch) End() { l.searches.end(l.epoch) }
 // Graph returns the HNSW graph to search.
 func (l *VectorSearch) Graph() *hnsw.Graph { return l.graph }
 
-// NodeLimit returns a number greater than the number of every node that had an element when the search began.
+// NodeLimit returns an exclusive upper bound on the node numbers that were in use when the search began.
 func (l *VectorSearch) NodeLimit() int { return l.nodeLimit }
 
 // Attributes returns a view of the attributes of the element at node n, valid until End. The result is empty if the
@@ -66,8 +66,8 @@ func (s VectorSet) ValidateSearch(l *VectorSearch) (sameSet, unchanged bool) {
 //	                remove block                    ^ the block can be freed from here on
 type searchEpochs struct {
 	active  [2]atomic.Int64
-	epoch   int            // epoch of new searches; this field and the next are protected by the shard lock
-	dropped [2][]arena.Ref // blocks waiting to be freed, by epoch
+	epoch   int            // epoch of new searches; protected by the shard lock
+	dropped [2][]arena.Ref // blocks waiting to be freed, by epoch; protected by the shard lock
 }
 
 func (s *searchEpochs) begin() (epoch int) {

@@ -62,9 +62,9 @@ func (v *vectors) charge(a *arena.Arena) {
 	v.setTotals(a, totals)
 }
 
-// TrimVectorSets releases the graph memory of removed elements. That memory is not released at removal if a search or a
-// snapshot is still using it. One call processes a few vector sets of arena a, and reports whether another call could
-// release more immediately.
+// TrimVectorSets releases the HNSW graph memory of removed elements. This memory remains allocated if a search or a
+// snapshot was still using it when the element was removed. One call processes a few vector sets of arena a, and
+// reports whether another call could release more immediately.
 func TrimVectorSets(a *arena.Arena) (more bool) {
 	const maxSets = 16
 	untrimmed, seen := stateOf(a).untrimmed, 0
@@ -86,8 +86,8 @@ func TrimVectorSets(a *arena.Arena) (more bool) {
 
 // setTotals replaces v's contribution to the arena's totals and memory accounting.
 func (v *vectors) setTotals(a *arena.Arena, totals VectorTotals) {
-	old := v.counted
-	v.counted = totals
+	old := v.contribution
+	v.contribution = totals
 	a.Charge(totals.Bytes - old.Bytes)
 	totals.Sets -= old.Sets
 	totals.Elements -= old.Elements
@@ -97,8 +97,8 @@ func (v *vectors) setTotals(a *arena.Arena, totals VectorTotals) {
 
 func vectorsAt(a *arena.Arena, root arena.Ref) *vectors { return stateOf(a).vectors[root] }
 
-// FreeStep implements object.MultiBlock. It first closes the graph, which makes running searches end soon. After they
-// have ended, each call frees about n elements.
+// FreeStep implements object.MultiBlock. It first closes the graph, which makes running searches end soon. It frees no
+// elements until those searches have ended. From then on, each call frees about n elements.
 func (vectorSetBlocks) FreeStep(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	v := vectorsAt(a, root)
 	v.close()
@@ -143,9 +143,9 @@ func (s *sharedGraph) release() {
 	}
 }
 
-// Release frees the resources that the values in the arena hold outside it. While searches are still reading the arena,
-// Release returns false; the searches end soon, and the caller must then call Release again. Afterward the caller must
-// release the arena itself.
+// Release frees the resources that the values in arena a hold outside the arena, namely the graphs of vector sets. It
+// returns false if searches are still reading the arena. Those searches end soon, and the caller must then call Release
+// again. Once Release has returned true, the caller must release the arena itself.
 func Release(a *arena.Arena) (done bool) {
 	done = true
 	for _, v := range stateOf(a).vectors {
@@ -155,8 +155,9 @@ func Release(a *arena.Arena) (done bool) {
 	return done
 }
 
-// FreeEffort implements object.MultiBlock. While searches are running, it reports a very high effort, which causes the
-// set to be freed lazily. Freeing must wait for the searches to end, and a command must not wait while it holds a lock.
+// FreeEffort implements object.MultiBlock. While searches are running, it reports a very high effort, so that the set
+// is freed lazily. Otherwise the deleting command would have to wait for the searches to end, which it must not do
+// while it holds a lock.
 func (vectorSetBlocks) FreeEffort(a *arena.Arena, root arena.Ref) int {
 	if vectorsAt(a, root).searches.busy() {
 		return hugeCost
@@ -177,8 +178,8 @@ func (vectorSetBlocks) SaveCost(a *arena.Arena, root arena.Ref) int {
 }
 
 // BeginCopy starts a copy of a vector set. The copy takes ownership of the graph, so afterward the only valid operation
-// on the source is to free it. This is safe because vector sets are copied only in order to move them: COPY rejects
-// them, as in Redis.
+// on the source is to free it. This is safe because a vector set is copied only in order to move it. The COPY command
+// rejects vector sets, as in Redis.
 func (vectorSetBlocks) BeginCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
 	old := vectorsAt(srcArena, root) // freed later, when no search is reading it
 	v := &vectors{
@@ -216,9 +217,9 @@ func (vectorSetBlocks) Freeze(a *arena.Arena, root arena.Ref) object.Snapshot {
 	}
 }
 
-// frozenVectors reads a vector set that is frozen (held by a snapshot), in node order. The graph does its own
-// copy-on-write. frozenVectors preserves the name and attributes of each element that is modified or removed before the
-// reader reaches its node.
+// frozenVectors reads a vector set that is frozen (held by a snapshot), in node order. The graph implements
+// copy-on-write for its own data. frozenVectors does the same for names and attributes: it copies them if an element is
+// modified or removed before its node has been read.
 type frozenVectors struct {
 	vectorHeader
 	shared      *sharedGraph
@@ -244,8 +245,8 @@ func (z *frozenVectors) preserve(s VectorSet, n hnsw.Node) {
 func (z *frozenVectors) SaveStep(
 	a *arena.Arena, root arena.Ref, limit int, emit func(save func(to object.Writer)),
 ) (n int, done bool) {
-	// Vectors that are still queued for insertion into the graph must be inserted before the set is saved. Insert only
-	// one per step, because other clients are waiting for the shard lock.
+	// Vectors are linked into the graph from a queue, which must be empty before the set is saved. Link only one vector
+	// per step, because other clients are waiting for the shard lock.
 	if z.graph.LinkNext() {
 		return 0, false
 	}

@@ -23,8 +23,8 @@ type ZSet struct {
 	e entry.Entry
 }
 
-// NewZSet allocates an empty sorted set and returns its encoding and root. The encoding is chosen from the first
-// member.
+// NewZSet allocates an empty sorted set and returns its encoding and its root (top-level) block, which the caller
+// stores in a key's entry. The encoding depends on the length of the first member.
 func NewZSet(a *arena.Arena, first []byte, l ZSetLimits) (entry.Encoding, arena.Ref) {
 	if l.Entries == 0 || len(first) > l.Value {
 		return entry.SkipList, newZSetRoot(a)

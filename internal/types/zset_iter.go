@@ -69,15 +69,15 @@ const zsetBatch = table.MaxPrefetch
 // The iterator is designed to stay on the caller's stack.
 type ZSetIterator struct {
 	ZSetMember
-	z       ZSet
-	left    int // number of remaining members
-	reverse bool
-	started bool        // listpack only: the member at pos has been returned
-	c       tree.Cursor // skiplist only: the first member after the current batch
-	next    int
-	batch   int // number of members in the current batch
-	refs    [zsetBatch]arena.Ref
-	rest    []arena.Ref // ScanPage only: the members of a hash bucket that do not fit in refs
+	z         ZSet
+	remaining int // number of members not yet returned
+	reverse   bool
+	started   bool        // listpack only: the member at pos has been returned
+	c         tree.Cursor // skiplist only: the first member after the current batch
+	next      int
+	batchLen  int // skiplist only: number of members in the current batch, which is held in refs
+	refs      [zsetBatch]arena.Ref
+	overflow  []arena.Ref // ScanPage only: the members of a hash bucket that do not fit in refs
 }
 
 // Members returns an iterator over all members in ascending order.
@@ -86,7 +86,7 @@ func (z ZSet) Members() ZSetIterator { return z.Range(0, z.Len(), false) }
 // Range returns an iterator over the members with ranks in [from, to), where 0 <= from <= to <= Len. If reverse is
 // true, the order is descending.
 func (z ZSet) Range(from, to int, reverse bool) (it ZSetIterator) {
-	it.z, it.left, it.reverse = z, to-from, reverse
+	it.z, it.remaining, it.reverse = z, to-from, reverse
 	if from == to {
 		return it
 	}
@@ -112,31 +112,31 @@ func (z ZSet) ScanPage(p *table.Page) (it ZSetIterator) {
 	}
 	it.z = z
 	batch := z.root().members.Page(z.a, p, hashZMember, it.refs[:0])
-	it.left, it.batch = len(batch), len(batch)
-	copy(it.refs[:], batch) // batch is a separate slice if the bucket did not fit in refs
+	it.remaining, it.batchLen = len(batch), len(batch)
+	copy(it.refs[:], batch) // needed only if the bucket did not fit in refs; otherwise batch aliases refs
 	if len(batch) > zsetBatch {
-		it.rest = append(it.rest, batch[zsetBatch:]...)
+		it.overflow = append(it.overflow, batch[zsetBatch:]...)
 	}
 	return it
 }
 
 // Next advances to the next member and reports whether there is one.
 func (it *ZSetIterator) Next() bool {
-	if it.left == 0 {
+	if it.remaining == 0 {
 		return false
 	}
-	it.left--
+	it.remaining--
 	if it.lp != nil {
 		it.set(it.lp, it.advance())
 		return true
 	}
-	if it.next == it.batch {
+	if it.next == it.batchLen {
 		it.load()
 	}
 	if it.next < zsetBatch {
 		it.block = zmemberAt(it.z.a, it.refs[it.next])
 	} else {
-		it.block = zmemberAt(it.z.a, it.rest[it.next-zsetBatch])
+		it.block = zmemberAt(it.z.a, it.overflow[it.next-zsetBatch])
 	}
 	it.next++
 	return true
@@ -157,8 +157,8 @@ func (it *ZSetIterator) advance() int {
 // load reads and prefetches the next batch from the tree. At least one member must remain.
 func (it *ZSetIterator) load() {
 	a, order := it.z.a, &it.z.root().order
-	it.next, it.batch = 0, min(it.left+1, zsetBatch)
-	for i := range it.batch {
+	it.next, it.batchLen = 0, min(it.remaining+1, zsetBatch)
+	for i := range it.batchLen {
 		r := order.Ref(a, &it.c)
 		prefetch.Line(a.Ptr(r))
 		it.refs[i] = r

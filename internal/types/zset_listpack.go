@@ -8,7 +8,7 @@ import (
 )
 
 // A listpack-encoded sorted set stores member, score, member, score ... in sorted order. A score is stored as an
-// integer if it is a whole number that fits, and otherwise as text.
+// integer if it is a whole number in the integer range, and otherwise as text.
 
 // Listpack blocks have the same layout for all types, so ZSet reuses the methods of Hash.
 

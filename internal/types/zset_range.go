@@ -49,9 +49,9 @@ func (z ZSet) rankOfScore(score float64, inclusive bool) int {
 	})
 }
 
-// rankOf returns the number of members that sort before a search key. hint is the hintOf value of the key's score,
-// which the tree compares first, and compareFn compares the key with a member. If inclusive is true, members equal to
-// the key are counted too.
+// rankOf returns the number of members that sort before a search key. If inclusive is true, members equal to the key
+// are counted too. hint is the key's score, converted by hintOf to an integer with the same sort order. The tree
+// compares hints first, and breaks ties with compareFn, which compares the key with a member.
 func (z ZSet) rankOf(hint uint64, inclusive bool, compareFn tree.Compare) int {
 	order := &z.root().order
 	var c tree.Cursor
@@ -118,8 +118,8 @@ func (r *LexRange) aboveMax(member []byte) bool {
 }
 
 // ByLex returns the rank range [from, to) of the members in r. If the members have different scores, the result is
-// unspecified, but for a listpack it still matches Redis. Redis searches a listpack from its end for a reverse range,
-// so ByLex does the same if reverse is true.
+// unspecified, but for a listpack it still matches Redis. In that case the result depends on the search direction.
+// Redis searches a listpack from its end for a reverse range, so ByLex does the same if reverse is true.
 func (z ZSet) ByLex(r LexRange, reverse bool) (from, to int) {
 	if r.isEmpty() {
 		return 0, 0

@@ -16,7 +16,7 @@ import (
 //
 //	[score: 8 bytes][length: 1 or 5 bytes][member]
 
-// zsetRoot is the root block of a skiplist-encoded sorted set.
+// zsetRoot is the root (top-level) block of a skiplist-encoded sorted set.
 type zsetRoot struct {
 	members table.Table // must be the first field, so that rootTable works on this block
 	order   tree.Tree
@@ -59,8 +59,9 @@ func newZMember(a *arena.Arena, member []byte, score float64) arena.Ref {
 
 func hashZMember(a *arena.Arena, r arena.Ref) uint64 { return hashField(zmemberAt(a, r).bytes()) }
 
-// hintOf maps a score to an integer with the same sort order. The tree stores these integers as hints, so that most
-// comparisons need not read a member's block. Negative zero maps to the same integer as zero.
+// hintOf maps a score to an integer with the same sort order. The tree caches this integer for each member and calls it
+// a hint (see tree.Hint). Most comparisons use only the hint, so they need not read the member's block. Negative zero
+// maps to the same integer as zero.
 func hintOf(score float64) uint64 {
 	b := math.Float64bits(score + 0)
 	if b>>63 != 0 {
@@ -176,8 +177,8 @@ func (z ZSet) convert() {
 	z.a.Free(old)
 }
 
-// fillZSet bulk-loads n members into an empty root. It calls nextMember n times, which must return the members in
-// sorted order.
+// fillZSet bulk-loads n members into the empty sorted set in block root. It calls nextMember n times; the calls must
+// return the members in sorted order.
 func fillZSet(a *arena.Arena, root arena.Ref, n int, nextMember func() (member []byte, score float64)) {
 	z := zsetRootAt(a, root)
 	z.order = tree.Build(a, tree.Plain, n, func() tree.Item {

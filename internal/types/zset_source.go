@@ -103,7 +103,8 @@ func (i *ZItem) setFromSet(it *SetIterator) {
 	}
 }
 
-// Prefetch loads the memory that Score will read for items into the CPU cache.
+// Prefetch prepares for calls to Score with the given items, by prefetching their hash table entries into the CPU
+// cache.
 func (s ZSource) Prefetch(items []ZItem) {
 	switch {
 	case !s.zset.IsNil() && !s.zset.isListpack():

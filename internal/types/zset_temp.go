@@ -50,8 +50,9 @@ func Weighted(score, weight float64) float64 {
 // TempZSet is a sorted set under construction that no key owns yet. Members are added in any order, sorted once and
 // then bulk-loaded into a tree. The caller must call Take or Free.
 type TempZSet struct {
-	a       *arena.Arena
-	members table.Table // index by member; filled only by Merge and AppendNew, and otherwise built by Take
+	a *arena.Arena
+	// hash table of the members; Merge and AppendNew fill it; if only Append is used, Take builds it
+	members table.Table
 	items   []tempItem
 	sorted  bool
 	longest int // length of the longest member
@@ -132,8 +133,8 @@ func (t *TempZSet) Each(visit func(member []byte, score float64)) {
 	}
 }
 
-// Take returns the encoding and root of the sorted set, for use in an entry of the same arena. The sorted set must not
-// be empty. t must not be used afterwards.
+// Take returns the sorted set's encoding and its root (top-level) block, which the caller stores in a key's entry in
+// the same arena. The sorted set must not be empty. t must not be used afterwards.
 func (t *TempZSet) Take(l ZSetLimits) (entry.Encoding, arena.Ref) {
 	t.sort()
 	if len(t.items) <= l.Entries && t.longest <= l.Value && listpack.SafeToAdd(nil, t.bytes) {
