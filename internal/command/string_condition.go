@@ -42,8 +42,9 @@ func valueConditionOf(word []byte) valueConditionKind {
 	}
 }
 
-// holds reports whether the condition is true for e, which is the entry of c.Keys[0], or nil if the key does not exist.
-// If the value is not a string or the digest is malformed, holds replies with an error and ok is false.
+// holds evaluates the condition on e, which is the entry of c.Keys[0], or nil if the key does not exist. met reports
+// whether the condition is true. If the value is not a string or the digest is malformed, holds replies with an error
+// and ok is false.
 func (d valueCondition) holds(c *Ctx, e entry.Entry) (met, ok bool) {
 	if d.kind == noValueCondition {
 		return true, true

@@ -46,7 +46,7 @@ func ttlOptionOf(word []byte) ttlOption {
 // timed reports whether the option takes a time argument.
 func (o ttlOption) timed() bool { return o >= ttlEX && o <= ttlPXAT }
 
-// optionSet selects the options that parseStringOptions accepts, which differ between commands.
+// optionSet identifies the command whose options parseStringOptions parses. Each command accepts different options.
 type optionSet uint8
 
 const (
@@ -127,8 +127,8 @@ func parseStringOptions(c *Ctx, i int, cmd optionSet) (o stringOptions, ok bool)
 	return o, true
 }
 
-// expiry returns the expiry argument for SetString: a Unix time in ms, keyspace.KeepExpiry or keyspace.NoExpiry. If the
-// time is invalid, it replies with an error.
+// expiry returns the expiry to pass to keyspace.DB.SetString: a Unix time in ms, keyspace.KeepExpiry or
+// keyspace.NoExpiry. If the command's time argument is invalid, it replies with an error.
 func (o *stringOptions) expiry(c *Ctx) (ms int64, ok bool) {
 	switch {
 	case o.ttl.timed():
@@ -174,7 +174,7 @@ func replyInvalidExpiry(c *Ctx) bool {
 func storeExpiring(c *Ctx, val []byte, ms int64) {
 	if c.isPast(ms) {
 		if c.Cfg.Compatibility == config.RedisCompatible {
-			c.W.Stats.Expired++ // counted even if the key did not exist
+			c.W.Stats.Expired++ // Redis counts an expired key even if the key did not exist
 		}
 		deletePast(c, c.Cfg.LazyfreeLazyServerDel)
 		return
@@ -238,8 +238,8 @@ func setWithOptions(c *Ctx) {
 	}
 }
 
-// allow reports whether NX, XX and the value condition permit overwriting e, which is nil for a missing key. If the
-// condition cannot be evaluated, it replies with an error.
+// allow reports whether NX, XX and the value condition (such as IFEQ) let SET write the key. e is the key's entry, or
+// nil if the key does not exist. If the condition cannot be evaluated, allow replies with an error.
 func (o *stringOptions) allow(c *Ctx, e entry.Entry) (allowed, ok bool) {
 	if found := !e.IsNil(); found && o.nx || !found && o.xx {
 		return false, true

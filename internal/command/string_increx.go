@@ -9,8 +9,10 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// increxOptions holds the options of INCREX, an increment with optional bounds and expiry. The increment and its bounds
-// are in the field named float if byFloat is true, and in the field named integer otherwise.
+// increxOptions holds the options of INCREX, which increments a number and optionally bounds the result and sets an
+// expiry.
+//
+// If byFloat is true, the increment and the bounds are stored in o.float. Otherwise they are stored in o.integer.
 type increxOptions struct {
 	byFloat  bool
 	integer  increment[int64]
@@ -22,7 +24,8 @@ type increxOptions struct {
 	expiry int64 // Unix time in ms, for EX, PX, EXAT and PXAT
 	enx    bool  // set the expiry only if the key has none
 
-	// argument indexes of the increment, the two bounds and the expiry time; 0 if not given
+	// These fields are indexes into the command's arguments, or 0 if the argument was not given. They locate the
+	// increment, the two bounds and the expiry time.
 	step, lower, upper, time int
 }
 
@@ -128,8 +131,9 @@ func (o *increxOptions) parseBound(c *Ctx, i int, name string, n *int64, x *num.
 	return ok
 }
 
-// increx implements INCREX. It replies with the new value and the applied increment. Without SATURATE, an out-of-bounds
-// sum leaves the key unchanged. The result is propagated as SET or DEL.
+// increx implements INCREX. It replies with the new value and with the increment that was actually applied. If the sum
+// is out of bounds and SATURATE was not given, the key stays unchanged. The command is propagated as SET, or as a
+// deletion if the expiry is in the past.
 func increx(c *Ctx) {
 	o, ok := parseIncrex(c)
 	if !ok {

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// mget implements MGET. A key of another type yields null instead of an error.
+// mget implements MGET. A key that does not hold a string yields null instead of an error.
 func mget(c *Ctx) {
 	c.Array(len(c.Keys))
 	for i, k := range c.eachKey() {
@@ -45,7 +45,8 @@ func msetnx(c *Ctx) {
 	c.Int(1)
 }
 
-// checkKeyValuePairs reports whether every key has a value. If not, it replies with an arity error.
+// checkKeyValuePairs reports whether every key argument is followed by a value argument. If not, it replies with an
+// arity error.
 func checkKeyValuePairs(c *Ctx) bool {
 	if len(c.Args)%2 == 0 {
 		c.wrongArity()
@@ -76,8 +77,8 @@ func msetex(c *Ctx) {
 		c.Error(fewPairs)
 		return
 	}
-	options := int(2 + 2*n)
-	o, ok := parseStringOptions(c, options, optionsOfMsetex)
+	firstOption := int(2 + 2*n)
+	o, ok := parseStringOptions(c, firstOption, optionsOfMsetex)
 	if !ok {
 		return
 	}
@@ -106,11 +107,12 @@ func msetex(c *Ctx) {
 	}
 	past := o.ttl.timed() && c.isPast(expiry)
 	if (past || o.ttl == ttlEX || o.ttl == ttlPX || o.ttl == ttlEXAT && c.likeValkey()) && c.Propagating() {
-		argv := withAbsoluteExpiry(c.Args, options, expiry)
-		// Drop NX and XX. If a key is given twice, the second write finds it expired and propagates a deletion ahead of
-		// this command, so XX would fail on a replica.
+		argv := withAbsoluteExpiry(c.Args, firstOption, expiry)
+		// The expiry is in the past, so propagate the command without NX and XX. If a key is given twice, the second
+		// write finds that the key has expired and propagates its deletion. A replica would apply that deletion before
+		// this command, so XX would fail there.
 		if past && (o.nx || o.xx) {
-			argv = append(argv[:options], pxatWord, intText(expiry))
+			argv = append(argv[:firstOption], pxatWord, intText(expiry))
 		}
 		c.Rewrite(argv...)
 	}

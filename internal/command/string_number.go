@@ -118,7 +118,8 @@ func incrbyfloat(c *Ctx) {
 	}
 }
 
-// storeFloat stores the text of a number at c.Keys[0] without using the int encoding.
+// storeFloat stores the text of a number at c.Keys[0]. It never uses the int encoding, even if the number is an
+// integer.
 func storeFloat(c *Ctx, text []byte, expiry int64) {
 	enc := entry.EmbStr
 	if len(text) > embStrMax {

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// clampRange converts inclusive indexes, which count from the end if negative, to a range within n elements. The result
-// is empty if start > end.
+// clampRange converts start and end to an inclusive range of indexes into a sequence of n elements. A negative argument
+// counts from the end. The range is empty if the returned start is greater than the returned end.
 func clampRange(start, end, n int64) (int64, int64) {
 	if start < 0 {
 		start = max(start+n, 0)
@@ -31,7 +31,8 @@ func getrange(c *Ctx) {
 	if !ok {
 		return
 	}
-	// a reversed range such as -50 -100 is empty, but clamping could turn it into 0 0
+	// A reversed range such as -50 -100 is empty. Check for it here, because clampRange could turn it into 0 0, which
+	// selects the first byte.
 	if e.IsNil() || start < 0 && end < 0 && start > end {
 		c.Bulk(nil)
 		return

@@ -36,7 +36,8 @@ const (
 	ForGate
 	// ForCopy waits until the value of Ctx.Keys[0] has been copied in the background for the key Ctx.Keys[1].
 	ForCopy
-	// ForTask waits until Suspension.Task has run. The command must have the flag cmdtable.RunsTask.
+	// ForTask waits until Suspension.Task has run. The command's entry in the command table must have the flag
+	// cmdtable.RunsTask.
 	ForTask
 
 	// ForRerun is the set of conditions after which the command runs again from the start.
@@ -47,11 +48,12 @@ const (
 type Suspension struct {
 	For Condition // exactly one condition; 0 if the command is not suspended
 
-	// For ForKeys:
+	// The following fields, through Serve, are used with ForKeys.
 	Type         entry.Type     // the type of value to wait for
 	WakeOnDelete bool           // also resume when one of Keys is deleted or changes its type
 	Keys         []keyspace.Key // the keys to wait for
-	// keys that Serve changes but that are not waited for, such as the destination of BLMOVE
+	// ExtraKeys holds the other keys that Serve changes, such as the destination of BLMOVE. The command does not wait
+	// for them.
 	ExtraKeys []keyspace.Key
 	Deadline  int64 // timeout, in Unix ms; 0 for none
 	// RetryAt, if not 0, is a Unix time in ms at which Serve runs even if no key has changed. Serve may set RetryAt
@@ -61,14 +63,15 @@ type Suspension struct {
 	// arrived. If it does not reply, the command stays suspended.
 	Serve Handler
 
-	// For ForTask:
+	// The following fields are used with ForTask.
 	Task    Task
 	Offload Offload
 }
 
 // Task is slow, read-only work that needs neither the locks of keys nor the gate.
 type Task interface {
-	// Run is called exactly once and without delay, on any goroutine. It must not wait for the gate.
+	// Run does the work. The executor calls it exactly once, promptly, on any goroutine. Run must not wait for the
+	// gate.
 	Run()
 }
 
@@ -96,8 +99,8 @@ func (c *Ctx) suspend(s Suspension) bool {
 	return true
 }
 
-// MayBlock reports whether the client can be blocked. Blocking is impossible in a transaction, in a script, and for
-// commands from a master or the AOF.
+// MayBlock reports whether the client can be blocked. A command cannot block if it runs in a transaction or a script,
+// or if it comes from a master or the AOF.
 func (c *Ctx) MayBlock() bool { return c.canSuspend(ForKeys) }
 
 // SetMayBlock sets the result of MayBlock.

@@ -136,8 +136,8 @@ func (c *Ctx) parseVector(i int) (v []float32, next int, ok bool) {
 	return v, next, c.checkFinite(v)
 }
 
-// checkFinite reports whether v contains no NaN or infinity. A command from a master cannot be rejected, so for such a
-// command checkFinite replaces these values with 0 and returns true.
+// checkFinite reports whether v contains no NaN or infinity. A command from a master cannot be rejected, so in that
+// case checkFinite replaces each NaN or infinity with 0 and returns true.
 func (c *Ctx) checkFinite(v []float32) bool {
 	for j, x := range v {
 		if x-x != 0 {
@@ -158,14 +158,16 @@ type vectorOptions struct {
 	attributes     []byte
 }
 
-// maxInlineLinkSize is the set size up to which VADD inserts an element into the HNSW graph synchronously. In larger
-// sets, background workers insert elements concurrently. For a small set, synchronous insertion is faster than waking a
-// worker. It also gives a better graph, because elements that are inserted concurrently cannot become each other's
-// neighbors.
+// maxInlineLinkSize is the set size up to which VADD links a new element, that is, inserts it into the HNSW graph,
+// before it replies. In larger sets, background workers link elements concurrently. For a small set, linking in the
+// command is faster than waking a worker. It also gives a better graph, because elements that are linked concurrently
+// cannot become each other's neighbors.
 const maxInlineLinkSize = 16
 
 // vadd implements VADD key [REDUCE dim] FP32 blob|VALUES n x ... element [CAS] [NOQUANT|Q8|BIN] [EF n] [SETATTR json]
-// [M n]. CAS, which makes Redis search for neighbors on another thread, is ignored.
+// [M n].
+//
+// The CAS option is accepted and ignored. In Redis, it moves the search for neighbors to another thread.
 func vadd(c *Ctx) {
 	v, reduce, at, ok := c.parseVectorToAdd()
 	if !ok {
@@ -223,8 +225,9 @@ func (c *Ctx) parseVectorToAdd() (v []float32, reduce, next int, ok bool) {
 
 func (c *Ctx) hasReduce() bool { return len(c.Args) > 4 && c.Is(2, "reduce") }
 
-// projectBeforeLock applies the projection of VADD ... REDUCE before the key is locked, because the projection is slow
-// and does not depend on the key. It ignores malformed arguments, which the handler reports later.
+// projectBeforeLock reduces the dimension of the vector of VADD ... REDUCE, and stores the result in c.projected for
+// vadd. It runs before the key is locked, because the projection is slow and the default projection matrix does not
+// depend on the key. It ignores malformed arguments, which vadd reports later.
 func (c *Ctx) projectBeforeLock() {
 	if !c.hasReduce() {
 		return
@@ -268,7 +271,7 @@ func (c *Ctx) parseVectorOptions(o *vectorOptions, i int) (ok bool) {
 	return true
 }
 
-// intArgInRange parses argument i as an integer from lo to hi. On failure it replies with the error text.
+// intArgInRange parses argument i as an integer from lo to hi. On failure it replies with text as the error message.
 func (c *Ctx) intArgInRange(i int, lo, hi int64, text string) (n int, ok bool) {
 	x, ok := num.ParseInt(c.Args[i])
 	if !ok || x < lo || x > hi {

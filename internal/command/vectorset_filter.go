@@ -9,12 +9,13 @@ import (
 )
 
 // The strategy for a filtered search depends on the filter's selectivity. If few elements match, a brute-force scan of
-// the matches is fast and exact. If many match, HNSW traversal is faster, because it encounters enough matches.
+// the matches is fast and exact. If many match, traversing the HNSW graph is faster, because the traversal soon finds
+// enough matches. Each element of the set is one node of that graph.
 const (
 	maxBruteForceMatches = 12000 // up to this many matches are scanned by brute force
 	maxCountedBlocks     = 1024  // matches are counted exactly if the set has at most this many blocks of 64 nodes
 	sampledBlocks        = 64    // number of blocks sampled to estimate the count in a larger set
-	// number of nodes sampled to estimate selectivity if the filter has no attribute columns (see columnMatches)
+	// sampledNodes is the number of nodes that filterPredicate samples to estimate the filter's selectivity.
 	sampledNodes = 256
 )
 
@@ -36,16 +37,18 @@ func (q *similarityQuery) search(view *types.VectorSearch) []hnsw.Hit {
 		}
 		return g.Search(nil, query, q.count, q.efSearch, m.accept)
 	}
-	accept, few := q.filterPredicate(view)
-	if q.exact || few {
+	accept, selective := q.filterPredicate(view)
+	if q.exact || selective {
 		return g.SearchExact(nil, query, q.count, accept)
 	}
 	return g.Search(nil, query, q.count, q.efSearch, accept)
 }
 
-// searchPostFilter handles a FILTER-EF that is smaller than efSearch: it finds the FILTER-EF nearest elements and then
-// filters them. Redis always limits a filtered search to FILTER-EF candidates. This server ignores a FILTER-EF of
-// efSearch or more, and uses the other strategies, which examine as many candidates as they need.
+// searchPostFilter handles a query whose FILTER-EF option is smaller than efSearch. It finds the FILTER-EF nearest
+// elements and then filters them.
+//
+// Redis always limits a filtered search to FILTER-EF candidates. This server applies the limit only here. If FILTER-EF
+// is at least efSearch, the search examines as many candidates as it needs.
 func (q *similarityQuery) searchPostFilter(view *types.VectorSearch, query []byte) (hits []hnsw.Hit) {
 	for _, h := range view.Graph().Search(nil, query, q.filterEF, q.efSearch, nil) {
 		if a := view.Attributes(h.Node); len(hits) < q.count && len(a) != 0 && q.matcher.Match(a) {
@@ -55,8 +58,8 @@ func (q *similarityQuery) searchPostFilter(view *types.VectorSearch, query []byt
 	return hits
 }
 
-// columnMatches returns the nodes that match the filter, evaluated on the attribute columns (per-field arrays of
-// attribute values). It returns nil if the query has no columns.
+// columnMatches returns the nodes that match the filter. It evaluates the filter on q.columns, which holds one array of
+// values for each attribute field that the filter reads. It returns nil if q.columns is nil.
 func (q *similarityQuery) columnMatches(view *types.VectorSearch) *matchBitset {
 	if q.columns == nil {
 		return nil

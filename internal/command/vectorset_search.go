@@ -42,8 +42,8 @@ type similarityQuery struct {
 	noThread   bool            // NOTHREAD
 	filter     *filter.Program // nil if there is no FILTER
 	matcher    *filter.Matcher // evaluator for the filter program
-	// columns holds the values of the attribute fields that the filter reads, one column per field. It is nil if there
-	// are too many fields or the filter cannot be evaluated on columns.
+	// columns holds the values of the attribute fields that the filter reads, one column per field. It is nil if the
+	// filter reads too many fields or cannot be evaluated on columns.
 	columns []*filter.Column
 }
 
@@ -51,7 +51,7 @@ type similarityQuery struct {
 func vsim(c *Ctx) {
 	flags := keyspace.LookupFlags(0)
 	task, resumed := c.Resumed.(*vectorSearch)
-	if resumed { // the access was counted before the command was suspended
+	if resumed { // the first run of the command has already counted this access to the key
 		flags = keyspace.NoStats | keyspace.NoTouch
 	}
 	s, found, ok := c.vectorSetIn(c.checkType(c.DB.Lookup(c.W, c.Keys[0], flags), entry.VectorSet))
@@ -111,7 +111,7 @@ func (c *Ctx) parseQueryVector(s types.VectorSet, q *similarityQuery) (next int,
 		}
 		q.vector = vectorOf(g, n)
 		for i, x := range q.vector {
-			if x-x != 0 { // the vector's norm overflowed to infinity
+			if x-x != 0 { // NaN or infinite, because the vector's norm overflowed
 				q.vector[i] = 0
 			}
 		}
@@ -207,7 +207,7 @@ type vectorSearch struct {
 	hits  []hnsw.Hit
 }
 
-// Run implements Task. The vector set cannot be freed until Run returns.
+// Run implements Task. The view keeps the vector set from being freed during the search.
 func (s *vectorSearch) Run() {
 	s.hits = s.query.search(&s.view)
 	s.view.End()
@@ -219,8 +219,8 @@ func (s *vectorSearch) isCurrent(vset types.VectorSet) bool {
 	return unchanged
 }
 
-// A search is expected to be slow, and so runs on a background thread, if efSearch is at least longEFSearch or if it
-// may scan at least longScan elements.
+// A search that is expected to be slow always runs on a background thread, unless NOTHREAD is given. A search counts as
+// slow if its efSearch is at least longEFSearch, or if it may scan at least longScan elements.
 const (
 	longEFSearch = 1000
 	longScan     = 50_000
@@ -237,9 +237,9 @@ func (q *similarityQuery) offload(s types.VectorSet) Offload {
 	return OffloadIfBusy
 }
 
-// findSimilar returns the hits of a query. If the search may be slow, it suspends the command instead and returns
-// false, so that other clients can use the shard in the meantime. When the command is resumed, task is the finished
-// search; otherwise task is nil.
+// findSimilar returns the hits of a query. If the search may be slow, findSimilar instead suspends the command and
+// returns false. The search then runs as a task without the lock, so that other clients can use the shard in the
+// meantime. When the command is resumed, task is that finished search. On the command's first run, task is nil.
 func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, task *vectorSearch) (hits []hnsw.Hit, ok bool) {
 	q.count = min(q.count, s.Len())
 	switch q.recall {
@@ -264,9 +264,12 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, task *vectorSea
 	return nil, false
 }
 
-// validatedHits returns the hits of a lock-free search, updated for modifications made since the search began. It
-// searches again under the lock if too few hits remain, if the key now holds another set, or if the query vector has
-// changed because the element named by ELE was updated.
+// validatedHits returns the hits of task, which searched without the lock. It updates them for any changes to the set
+// since the search began. It repeats the search under the lock in these cases:
+//
+//   - Too few hits remain.
+//   - The key now holds a different vector set.
+//   - The query vector has changed, because the element named by ELE was updated.
 func (q *similarityQuery) validatedHits(s types.VectorSet, task *vectorSearch) []hnsw.Hit {
 	switch same, unchanged := s.ValidateSearch(&task.view); {
 	case unchanged:
@@ -297,8 +300,9 @@ func (q *similarityQuery) attachColumns(s types.VectorSet) {
 	}
 }
 
-// refreshHits rechecks and rescores hits against the modified set. enough is false if hits were dropped and other
-// elements might take their place.
+// refreshHits updates hits after the set has been modified. It drops the elements that were removed or no longer pass
+// the filter, and recomputes the distances of the rest. enough is false if fewer hits remain than the query could
+// return.
 func (q *similarityQuery) refreshHits(s types.VectorSet, hits []hnsw.Hit) (current []hnsw.Hit, enough bool) {
 	current = hits[:0]
 	for _, h := range hits {

@@ -79,8 +79,8 @@ func (c *Ctx) zsetLimits() types.ZSetLimits {
 	return types.ZSetLimits{Entries: c.Cfg.ZsetMaxListpackEntries, Value: c.Cfg.ZsetMaxListpackValue}
 }
 
-// newZSet creates the missing key c.Keys[i] with an empty sorted set. firstMember only selects the encoding; the caller
-// must then add that member.
+// newZSet creates the missing key c.Keys[i] with an empty sorted set. firstMember is used only to choose the encoding.
+// The caller must add that member to the set.
 func (c *Ctx) newZSet(i int, firstMember []byte) types.ZSet {
 	enc, root := types.NewZSet(c.DB.Arena(c.Keys[i]), firstMember, c.zsetLimits())
 	return c.zset(c.Keys[i], c.DB.Add(c.W, c.Keys[i], entry.ZSet, enc, root))
@@ -153,7 +153,8 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 	replyAdded(c, flags, newScore, result, added)
 }
 
-// replyAdded writes the reply of ZADD: with INCR the new score or null, and otherwise the count n.
+// replyAdded writes the reply of ZADD. Without INCR, the reply is the count n. With INCR, it is the new score, or null
+// if an option such as NX prevented the update.
 func replyAdded(c *Ctx, flags types.ZAddFlags, newScore float64, result types.ZAddResult, n int) {
 	switch {
 	case flags&types.ZAddIncr == 0:
@@ -189,8 +190,8 @@ func zaddOptions(c *Ctx, flags types.ZAddFlags) (_ types.ZAddFlags, ch bool, fir
 	return flags, ch, firstScore
 }
 
-// validateZAdd validates the flags of ZADD and numArgs, the number of arguments after the options. It returns an error
-// text, or "" if they are valid.
+// validateZAdd checks that the flags of ZADD are compatible with each other and with numArgs, the number of arguments
+// after the options. It returns an error message, or "" if the command is valid.
 func validateZAdd(flags types.ZAddFlags, numArgs int) string {
 	nx, gt, lt := flags&types.ZAddNX != 0, flags&types.ZAddGT != 0, flags&types.ZAddLT != 0
 	switch {
@@ -230,8 +231,8 @@ func zrem(c *Ctx) {
 	c.Int(int64(removed))
 }
 
-// membersRemoved records the removal of n members from z, the sorted set at c.Keys[0], and publishes the "zrem" event.
-// It deletes the key if z is empty.
+// membersRemoved records the removal of n members from z, the sorted set at c.Keys[0], and publishes the keyspace
+// notification "zrem". It deletes the key if z is empty.
 func (c *Ctx) membersRemoved(z types.ZSet, n int) {
 	empty := z.Len() == 0
 	if empty {

@@ -82,7 +82,8 @@ func storeCombined(c *Ctx, allowed zoptions, op zoperation, event string) {
 	storeZSet(c, destination, &result, event)
 }
 
-// storeZSet stores result at c.Keys[i], or deletes the key if result is empty, and replies with the cardinality.
+// storeZSet stores result at c.Keys[i], or deletes the key if result is empty. It replies with the number of members.
+// event is the keyspace notification to publish for a stored result.
 func storeZSet(c *Ctx, i int, result *types.TempZSet, event string) {
 	n := result.Len()
 	if n == 0 {
@@ -100,8 +101,8 @@ func storeZSet(c *Ctx, i int, result *types.TempZSet, event string) {
 	c.Int(int64(n))
 }
 
-// parseCombination parses the arguments, starting with numkeys at argument i. It also looks up the operands,
-// c.Keys[:numkeys], and stores them in buf if buf is large enough. On failure it replies with an error.
+// parseCombination parses the command's arguments, starting with numkeys at argument i, and looks up the source keys.
+// The operands are stored in buf if it is large enough. On failure parseCombination replies with an error.
 func (c *Ctx) parseCombination(i int, allowed zoptions, buf []zoperand) (q zcombination, ok bool) {
 	numkeys, ok := c.IntArg(i)
 	switch {
@@ -200,8 +201,8 @@ func (q *zcombination) parseAggregate(c *Ctx, i int) bool {
 	return true
 }
 
-// sortBySize sorts the operands by ascending size. Redis adds scores in this order. Floating-point sums depend on the
-// order, so using the same order gives the same scores as Redis.
+// sortBySize sorts the operands by ascending size, which is the order in which Redis sums their scores. A
+// floating-point sum depends on the order of its terms, so a different order could give different scores than Redis.
 func (q *zcombination) sortBySize() {
 	slices.SortStableFunc(q.operands, func(x, y zoperand) int { return cmp.Compare(x.size, y.size) })
 }
@@ -285,7 +286,8 @@ func subtract(q *zcombination, dst *types.TempZSet) {
 		}
 		members += others[i].size
 	}
-	if probes > members { // it is cheaper to build the union of the other operands and look up each member only there
+	// One lookup per member in the union of the other operands is cheaper than one lookup in each operand.
+	if probes > members {
 		union := types.NewTempSet(dst.Arena(), entry.HashTable)
 		defer union.Free()
 		for i := range others {

@@ -13,7 +13,7 @@ const errNumMembers = "ERR num-members should be greater than 0"
 
 // zsetMove is a parsed ZMOVE or BZMOVE command, which moves members from c.Keys[0] to c.Keys[1].
 type zsetMove struct {
-	event   string // keyspace event for the source
+	event   string // keyspace notification to publish for the source key
 	highest bool
 	byScore bool
 	scores  types.ScoreRange
@@ -50,16 +50,16 @@ func (m *zsetMove) parseCount(c *Ctx, i int) (ok bool) {
 // zmove implements ZMOVE source destination MIN|MAX|BYSCORE min max [COUNT count].
 func zmove(c *Ctx) {
 	var m zsetMove
-	options := 4
+	firstOption := 4
 	if !m.parseMinMax(c) {
 		if !c.Is(3, "byscore") || len(c.Args) < 6 {
 			c.Error(ErrSyntax)
 			return
 		}
 		m.event, m.byScore, m.count = "zrem", true, math.MaxInt64
-		options = 6
+		firstOption = 6
 	}
-	if !m.parseCount(c, options) {
+	if !m.parseCount(c, firstOption) {
 		return
 	}
 	if m.byScore {
@@ -85,8 +85,8 @@ func (c *Ctx) zsetsForMove() (src, dst types.ZSet, ok bool) {
 	return src, dst, ok
 }
 
-// run moves the members and replies with them and their scores. If there is nothing to move, it returns false without
-// replying.
+// run moves the members, and replies with the moved members and their scores. If there is nothing to move, it returns
+// false without replying.
 func (m *zsetMove) run(c *Ctx) (replied bool) {
 	src, dst, ok := c.zsetsForMove()
 	if !ok || src.IsNil() {
@@ -160,11 +160,11 @@ func bzmoveServe(c *Ctx) {
 
 var zmoveWord = []byte("ZMOVE")
 
-// runForBZMove calls run and propagates the BZMOVE as a non-blocking ZMOVE.
+// runForBZMove calls run. If that moves any members, it propagates the BZMOVE as a non-blocking ZMOVE.
 func (m *zsetMove) runForBZMove(c *Ctx) (replied bool) {
-	errors := c.Errors
+	errorsBefore := c.Errors
 	replied = m.run(c)
-	if replied && c.Errors == errors && c.Propagating() {
+	if replied && c.Errors == errorsBefore && c.Propagating() {
 		argv := append([][]byte{zmoveWord}, c.Args[1:4]...)
 		c.Rewrite(append(argv, c.Args[5:]...)...)
 	}

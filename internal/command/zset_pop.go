@@ -19,8 +19,8 @@ func zpop(c *Ctx, highest bool) {
 		c.Error(ErrSyntax)
 		return
 	}
-	count, counted := int64(1), len(c.Args) == 3
-	if counted {
+	count, hasCount := int64(1), len(c.Args) == 3
+	if hasCount {
 		var ok bool
 		if count, ok = num.ParseInt(c.Args[2]); !ok || count < 0 {
 			c.Error(ErrNotPositive)
@@ -36,7 +36,7 @@ func zpop(c *Ctx, highest bool) {
 		return
 	}
 	n := int(min(count, int64(z.Len())))
-	nested := counted && c.Proto == 3
+	nested := hasCount && c.Proto == 3
 	if nested {
 		c.Array(n)
 	} else {
@@ -46,7 +46,7 @@ func zpop(c *Ctx, highest bool) {
 }
 
 // popMembers removes the n lowest or highest members of z, the value of c.Keys[i], and replies with each member and its
-// score. If nested is true, each pair is a separate array.
+// score. If nested is true, each member and its score form a separate two-element array.
 func (c *Ctx) popMembers(i int, z types.ZSet, n int, highest, nested bool) {
 	from, event := 0, "zpopmin"
 	if highest {
@@ -102,7 +102,8 @@ func zpopCommand(highest bool) []byte {
 	return zpopCommands[0]
 }
 
-// zmpopOptions parses numkeys at argument i and the options that follow the keys.
+// zmpopOptions parses the arguments of ZMPOP: numkeys, which is argument i, and the options after the keys. On failure
+// it replies with an error.
 func zmpopOptions(c *Ctx, i int) (highest bool, count int64, ok bool) {
 	numkeys, ok := num.ParseInt(c.Args[i])
 	if !ok || numkeys < 1 {

@@ -28,8 +28,8 @@ const (
 	byLex
 )
 
-// zrangeQuery is a parsed command of the ZRANGE family. If the command's name implies the kind and direction, as
-// ZREVRANGEBYSCORE does, the handler sets the kind and reverse fields before parsing.
+// zrangeQuery is a parsed command of the ZRANGE family. Some command names, such as ZREVRANGEBYSCORE, imply the kind of
+// range and its direction. Their handlers set q.kind and q.reverse before they call parse.
 type zrangeQuery struct {
 	kind       zrangeBy
 	reverse    bool
@@ -82,8 +82,8 @@ func (q *zrangeQuery) reply(c *Ctx) {
 	}
 }
 
-// parse parses the bounds and options that follow the source key, which is argument keyArg. If generic is true, as for
-// ZRANGE and ZRANGESTORE, it accepts BYSCORE, BYLEX and REV. On failure it replies with an error.
+// parse parses the bounds and options that follow the source key, which is argument keyArg. generic is true for ZRANGE
+// and ZRANGESTORE, the only commands that accept BYSCORE, BYLEX and REV. On failure parse replies with an error.
 func (q *zrangeQuery) parse(c *Ctx, keyArg int, generic bool) (ok bool) {
 	if !q.parseOptions(c, keyArg+3, generic, keyArg == 1) {
 		return false
@@ -176,7 +176,8 @@ func (q *zrangeQuery) ranks(z types.ZSet) (from, to int) {
 	return from, from + left
 }
 
-// rankRange converts inclusive ranks, which count from the end if negative, to a range [from, to) within n members.
+// rankRange converts the inclusive ranks start and end to a half-open range [from, to) in a sorted set of n members. A
+// negative rank counts from the end.
 func rankRange(start, end int64, n int) (from, to int) {
 	if start < 0 {
 		start = max(start+int64(n), 0)
@@ -255,8 +256,8 @@ func parseLikeStrtod(b []byte) (score float64, ok bool) {
 	return score, !math.IsNaN(score) && (err == nil || errors.Is(err, strconv.ErrRange))
 }
 
-// propagateCanonicalBounds rewrites the propagated score bounds in decimal form if they contain white space or are
-// hexadecimal, because a Valkey replica rejects those forms.
+// propagateCanonicalBounds changes the propagated command so that its score bounds are plain decimal numbers. It does
+// so only if a bound contains white space or is hexadecimal, because a Valkey replica rejects those forms.
 func (c *Ctx) propagateCanonicalBounds(minArg, maxArg int) {
 	const unusualChars = " \t\n\v\f\rxX"
 	if !c.Propagating() || !bytes.ContainsAny(c.Args[minArg], unusualChars) &&
@@ -371,8 +372,8 @@ func (c *Ctx) removeRange(q *zrangeQuery, event string) {
 	c.Int(int64(n))
 }
 
-// removeRanks removes the members with ranks in [from, to) from z, the value of c.Keys[i]. It deletes the key if no
-// members remain.
+// removeRanks removes the members with ranks in [from, to) from z, the value of c.Keys[i], and publishes the keyspace
+// notification named by event. It deletes the key if no members remain.
 func (c *Ctx) removeRanks(i int, z types.ZSet, from, to int, event string) {
 	if from == to {
 		return

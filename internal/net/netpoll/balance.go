@@ -14,7 +14,7 @@ import "time"
 //	        low load, after at least minShareTime
 type balance struct {
 	shared       bool
-	load         float64       // moving average, over about a second, of the cores used by all loops
+	load         float64       // CPU usage of all loops together, in cores, averaged over about a second
 	saturatedFor time.Duration // time for which the first loop has been continuously saturated by many connections
 	modeAge      time.Duration // time since the mode last changed
 }
@@ -28,7 +28,7 @@ const (
 	// saturatedLoad is the fraction of a core at which a loop counts as saturated.
 	saturatedLoad = 0.9
 	// maxSaturatedTime is how long the first loop may be saturated before shared mode starts. Clients that wait for
-	// their replies cause only shorter bursts of load, so they do not trigger shared mode.
+	// each reply saturate the loop only for shorter periods, so they do not trigger shared mode.
 	maxSaturatedTime = 50 * time.Millisecond
 	// manyReads is the minimum number of socket reads per sample for a load to count as coming from many connections.
 	// Saturation with fewer reads is ignored, because more loops would not help a single connection with slow commands.
@@ -41,14 +41,16 @@ const (
 	minShareTime = 3 * time.Second
 )
 
-// update records one sample: its duration, the CPU time of all loops, and the number of reads by the first loop. It
-// reports whether b.shared changed. It uses CPU time rather than wall time, because more loops do not help when other
-// processes take the CPU.
-func (b *balance) update(elapsed, cpuTime time.Duration, reads uint64) (changed bool) {
+// update records one sample of the load, and reports whether b.shared changed. elapsed is the duration of the sample.
+// During that time, all loops together used cpuTime, and the first loop made numReads socket reads.
+//
+// The load is measured in CPU time rather than in the wall-clock time for which a loop is busy. A loop also looks busy
+// when other processes take its CPU, and more loops would not help in that case.
+func (b *balance) update(elapsed, cpuTime time.Duration, numReads uint64) (changed bool) {
 	load := float64(cpuTime) / float64(elapsed)
 	b.load += (load - b.load) * min(1, elapsed.Seconds())
 	b.modeAge += elapsed
-	if load >= saturatedLoad && reads >= manyReads {
+	if load >= saturatedLoad && numReads >= manyReads {
 		b.saturatedFor += elapsed
 	} else {
 		b.saturatedFor = 0

@@ -5,13 +5,14 @@ import "sync"
 // blockSize is the size of the pooled per-connection buffers, for incomplete input and for queued output.
 const blockSize = 16 << 10
 
-// blocks is a pool of buffers, shared by all loops. The garbage collector empties it after a burst.
+// blocks is a pool of buffers of blockSize bytes, shared by all event loops. After a burst of traffic, the garbage
+// collector frees the unused ones.
 var blocks = sync.Pool{New: func() any { return new([blockSize]byte) }}
 
 // newBlock returns an empty slice of capacity blockSize.
 func newBlock() []byte { return blocks.Get().(*[blockSize]byte)[:0] }
 
-// freeBlock recycles b if it is a block. Its array must not be used afterwards.
+// freeBlock returns b to the pool if its capacity is blockSize. The array of b must not be used afterwards.
 func freeBlock(b []byte) {
 	if cap(b) == blockSize {
 		blocks.Put((*[blockSize]byte)(b[:blockSize]))
@@ -23,8 +24,9 @@ type chunk struct {
 	b []byte
 	// block is the pooled block to free with this chunk. It is nil if b is not in a pooled block, or if a later chunk
 	// uses the rest of the block and will free it.
-	block   *[blockSize]byte
-	release func() // releases b if it is a pinned (zero-copy) buffer; nil if the queue owns b
+	block *[blockSize]byte
+	// release is set if b is pinned, that is, borrowed from the caller instead of copied. Calling it gives b back.
+	release func()
 }
 
 func (c *chunk) free() {
@@ -56,9 +58,10 @@ func (q *chunks) add(p []byte) {
 	}
 }
 
-// writableTail returns a chunk with free capacity at the end of the queue, adding one if necessary. A chunk added after
-// a pinned chunk uses the remaining space of the block before the pinned chunk. Often only a few protocol bytes
-// separate two pinned values, so a new block each time would be almost entirely wasted.
+// writableTail returns a chunk with free capacity at the end of the queue, adding one if necessary.
+//
+// If the last chunk is pinned, the new chunk takes over any unused space in the block of the chunk before it. Often
+// only a few protocol bytes separate two pinned values, so a new block for those bytes would be almost entirely wasted.
 func (q *chunks) writableTail() *chunk {
 	last := len(q.list) - 1
 	if last >= q.head && len(q.list[last].b) < cap(q.list[last].b) {

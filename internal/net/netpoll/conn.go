@@ -21,7 +21,8 @@ type Conn struct {
 	loop *Loop
 	link link
 	slot int // index in loop.conns
-	// value of sharing.generation when the connection was assigned to its loop; if outdated, the connection may migrate
+	// generation is the value that Poll.sharing.generation had when the connection was assigned to its loop. If the two
+	// values differ, the load balancing has changed since then, so the connection may migrate to another loop.
 	generation uint32
 
 	// input[off:] is the unconsumed input. Both fields are zero if there is none.
@@ -32,8 +33,8 @@ type Conn struct {
 
 	releaseInput func() // releases the input buffer if the handler supplied it; see UseReceiveBuffer
 
-	// The output of this turn is a linked list of ranges in the loop's shared buffers. It is sent after backlog, which
-	// holds the unsent output of earlier turns.
+	// The output of this turn is a linked list of byte ranges in the loop's shared buffers. backlog holds the unsent
+	// output of earlier turns, and is sent first.
 	firstRange, lastRange int32 // index+1 into loop.ranges, or 0
 	turnBytes             int
 	backlog               chunks
@@ -57,7 +58,8 @@ type link interface {
 	send()
 	// updateReading is called after Conn.paused or Conn.finishing has changed.
 	updateReading()
-	// inFlight returns the number of output bytes that have left Conn.backlog but not yet reached the kernel.
+	// inFlight returns the number of output bytes that the transport has taken from Conn.backlog, but that the kernel
+	// has not accepted yet.
 	inFlight() int
 	// release closes the socket.
 	release()
@@ -101,15 +103,15 @@ func (c *Conn) HasBacklog() bool { return c.backlog.size > 0 }
 // InputLen returns the number of unconsumed input bytes.
 func (c *Conn) InputLen() int { return len(c.input) - c.off }
 
-// InputSeen returns the number of bytes at the start of the current Handler.Data input that the previous call of Data
-// already received but did not consume.
+// InputSeen returns how many leading bytes of the input to Handler.Data are not new. These bytes were passed to the
+// previous call of Data, which did not consume them.
 func (c *Conn) InputSeen() int { return c.seen }
 
 // InputCap returns the size of the connection's private input buffer, or 0 if it has none.
 func (c *Conn) InputCap() int { return cap(c.input) }
 
-// Want declares that the handler needs n unconsumed bytes in total to continue, so that the input buffer can be
-// allocated once at that size. It must be called during Data, and applies only to the next read.
+// Want declares that the handler cannot continue until the unconsumed input is n bytes long. The input buffer can then
+// be allocated once at that size. Want must be called during Handler.Data, and applies only to the next read.
 func (c *Conn) Want(n int) { c.want = n }
 
 // UseReceiveBuffer makes the connection read directly into the handler's buffer buf. It must be called during Data,
@@ -125,8 +127,8 @@ func (c *Conn) UseReceiveBuffer(buf []byte, release func()) {
 // HasReceiveBuffer reports whether the input is in a buffer passed to UseReceiveBuffer.
 func (c *Conn) HasReceiveBuffer() bool { return c.releaseInput != nil }
 
-// DetachReceiveBuffer copies the input out of the handler's buffer and schedules the release of that buffer. It must
-// not be called during Data.
+// DetachReceiveBuffer stops using the buffer passed to UseReceiveBuffer. It copies the input to a buffer of the
+// connection's own, and schedules the call of the release function. It must not be called during Data.
 func (c *Conn) DetachReceiveBuffer() {
 	c.loop.Post(c.releaseInput)
 	in := append(c.loop.newInput(cap(c.input)), c.input...)
@@ -193,10 +195,13 @@ func (c *Conn) Paused() bool { return c.paused }
 // SupportsZeroCopy reports whether WritePinned and UseReceiveBuffer may be used.
 func (c *Conn) SupportsZeroCopy() bool { return c.link.netConn() == nil }
 
-// WritePinned inserts p into the output without copying it. It must be called between Begin and End. offset is the
-// position of p in the slice that will be passed to End, and must not be less than in the previous call. p must not
-// change until release is called, which happens when the kernel has accepted p or the connection has closed. release
-// runs on the loop's goroutine, outside any Handler method.
+// WritePinned inserts p into the output without copying it. It must be called between Begin and End.
+//
+// When the reply is sent, p is inserted at index offset of the slice that was passed to End. Within one reply, offset
+// must not decrease from call to call.
+//
+// p must not change until release is called, which happens when the kernel has accepted p or the connection has closed.
+// release runs on the loop's goroutine, outside any Handler method.
 func (c *Conn) WritePinned(offset int, p []byte, release func()) {
 	t := &c.loop.turn[c.loop.depth-1]
 	t.pinned = append(t.pinned, pinnedPart{offset, p, release})
@@ -226,9 +231,9 @@ func (c *Conn) CloseAfterReply() {
 	c.markDirty()
 }
 
-// HungUp asks the kernel whether the peer has closed or reset the connection, even if the loop has not read that far.
-// It is safe to call from any goroutine until Handler.Closed returns. It always returns false on systems other than
-// Linux.
+// HungUp asks the kernel whether the peer has closed or reset the connection, so it detects a hangup that the loop has
+// not seen yet. It is safe to call from any goroutine until Handler.Closed returns. It always returns false on systems
+// other than Linux.
 func (c *Conn) HungUp() bool { return c.link.hungUp() }
 
 // Closing reports whether Close or CloseAfterReply has been called.

@@ -17,16 +17,17 @@
 //
 // With [Options.Move], the first loop serves all connections while it can keep up (balance.go). Under higher load the
 // other loops become active, and connections migrate lazily (move.go). When a connection becomes readable, its old loop
-// removes it from its epoll set without reading and posts it to the new loop, whose epoll set reports it again. No byte
-// is lost or read twice, and idle connections cost nothing. A loop without connections sleeps until it is woken.
+// stops watching the socket, without reading from it, and posts the connection to the new loop, which then reads the
+// input. No byte is lost or read twice, and idle connections cost nothing. A loop without connections sleeps until it
+// is woken.
 //
 // # Output
 //
 // The replies to all connections in one turn are appended to one buffer of the loop. At the end of the turn, output
 // that the kernel does not accept moves to the connection's own queue, and only then does the loop wait for the socket
 // to become writable. A large reply that has outgrown the shared buffer joins that queue without being copied.
-// [Conn.WritePinned] sends a large value directly from its storage (zero-copy), so a slow reader needs no memory for
-// it.
+// [Conn.WritePinned] sends a large value directly from its storage (zero-copy), so the server holds no copy of the
+// value while a slow client reads it.
 //
 // While one connection's reply is open, between Begin and End, the handler may write to another connection, as PUBLISH
 // does. Each nesting depth has its own buffer.
@@ -47,12 +48,14 @@
 //
 // While requests are frequent, a loop keeps its P (scheduler processor) even while it waits for events. GOMAXPROCS
 // should therefore exceed the number of loops, so that a P remains for other goroutines. In a test with two loops,
-// those goroutines waited up to 34 ms with GOMAXPROCS=2, and up to 3 ms with GOMAXPROCS=3. The wait does not delay a
-// stop-the-world pause, because the runtime's preemption signal interrupts it. A mostly idle loop waits in the
-// runtime's poller instead (sleep_linux.go), which at 20 requests per second cuts CPU time from 16 to 6 ms per second.
+// those goroutines waited up to 34 ms with GOMAXPROCS=2, and up to 3 ms with GOMAXPROCS=3. A waiting loop does not
+// delay a stop-the-world pause, because the runtime's preemption signal interrupts the wait.
 //
-// The portable transport is used on other systems, with [Options.Portable], and for connections passed to [Poll.Adopt]
-// that are not TCP sockets.
+// A mostly idle loop gives up its P and waits in the runtime's poller (sleep_linux.go). At 20 requests per second, this
+// cuts CPU time from 16 to 6 ms per second.
+//
+// The portable transport is used on other systems. On Linux, it is used if [Options.Portable] is set, or if a
+// connection passed to [Poll.Adopt] is not a TCP socket.
 //
 // This transport has two goroutines per connection: a reader that hands each read to the loop and waits until it is
 // consumed, and a writer that runs while there is output. It behaves differently from epoll in two ways: an idle
@@ -61,8 +64,8 @@
 // # TLS
 //
 // For [Poll.ListenSecure], the handshake runs on its own goroutine, and the connection then joins a loop. On Linux the
-// loop runs crypto/tls inline on memory buffers (tls_linux.go). With 50 clients and no pipelining, this adds 0.8 us to
-// the 3.6 us per message. Output queued for a slow reader is encrypted only when the socket has space.
+// loop runs crypto/tls inline on memory buffers (tls_linux.go). With 50 clients and no pipelining, TLS raises the
+// time per message from 3.6 us to 4.4 us. Output queued for a slow reader is encrypted only when the socket has space.
 //
 // # Accepting
 //

@@ -25,7 +25,7 @@ type epoll struct {
 	hadEvents      bool          // the last wait ended because of events or posted functions
 	events         [eventsPerWait]unix.EpollEvent
 
-	pending      []*fdConn // connections with pending work that epoll will not report again
+	pending      []*fdConn // connections with unfinished work, for which epoll will send no new event
 	pendingSpare []*fdConn // double buffer for pending
 	lowWaters    lowWaters
 
@@ -150,10 +150,11 @@ func (e *epoll) dispatch(l *Loop, n int) {
 	}
 }
 
-// fdConn is a connection whose descriptor is in its loop's epoll set. The set is edge-triggered, which saves the kernel
-// from polling the socket again after each event. Because epoll then reports each event only once, unfinished work must
-// be tracked in fdConn.unhandled and epoll.pending. A short read means that the socket is drained, so no second read is
-// needed.
+// fdConn is a connection whose descriptor is in its loop's epoll set.
+//
+// The set is edge-triggered, which saves the kernel from polling the socket again after each event. Because epoll then
+// reports each event only once, unfinished work must be tracked in fdConn.unhandled and epoll.pending. A read that does
+// not fill its buffer shows that the socket is drained, so the loop does not need to read again until it gets EAGAIN.
 type fdConn struct {
 	Conn
 	fd        int
@@ -164,7 +165,7 @@ type fdConn struct {
 	lowWater int32 // the socket's SO_RCVLOWAT, or 0 for the default; see setLowWater
 
 	cipher    *tlsTransport // nil without TLS
-	readAhead *ReadAhead    // input that was read earlier and is delivered before the socket's, or nil
+	readAhead *ReadAhead    // input that was read before the loop took over the socket; delivered first; may be nil
 }
 
 func newFdConn(l *Loop, fd int, info Info) *Conn {
@@ -173,8 +174,8 @@ func newFdConn(l *Loop, fd int, info Info) *Conn {
 	return &f.Conn
 }
 
-// start registers the descriptor and reads immediately, because a client expects a request on a new connection to be
-// handled before a later request on another connection.
+// start registers the descriptor and reads from it immediately. A client may send a request on a new connection and
+// then a request on an older one, and it expects them to run in that order.
 func (f *fdConn) start() error {
 	f.watched = f.wantedEvents()
 	if err := f.control(unix.EPOLL_CTL_ADD); err != nil {
@@ -213,7 +214,7 @@ func (f *fdConn) control(op int) error {
 	return nil
 }
 
-// updateReading schedules the handling of events that arrived during a pause.
+// updateReading schedules the handling of events that arrived while Conn.PauseRead was in force.
 func (f *fdConn) updateReading() {
 	if !f.paused && f.unhandled != 0 {
 		f.requeue()
@@ -291,7 +292,8 @@ func (f *fdConn) handleEvents(ev uint32) {
 	}
 }
 
-// hangUp closes the connection after EOF. If there are replies from this turn, it defers the close until they are sent.
+// hangUp closes the connection after EOF. If there are replies from this turn, it defers the close until the next turn,
+// so that they are sent first.
 func (f *fdConn) hangUp() {
 	if f.dirty {
 		f.unhandled |= unix.EPOLLRDHUP
@@ -352,9 +354,9 @@ func (f *fdConn) receive(buf []byte) (n int, err error) {
 	return f.readSocket(buf)
 }
 
-// receiveAhead implements receive while there is buffered read-ahead input. For every two bytes that it returns, it
-// moves up to one byte from the socket to the read-ahead buffer. The buffer therefore shrinks, while the peer can still
-// keep sending.
+// receiveAhead implements receive while f.readAhead holds input. For every two bytes that it returns, it moves up to
+// one byte from the socket to the read-ahead buffer. The buffer therefore shrinks, but the socket is still being read,
+// so the peer can keep sending.
 func (f *fdConn) receiveAhead(buf []byte) (n int, err error) {
 	a := f.readAhead
 	n = a.take(buf[:max(1, len(buf)/3*2)])
@@ -436,7 +438,8 @@ func (f *fdConn) drain() {
 	f.finishIfDone()
 }
 
-// finishIfDone completes a pending CloseAfterReply or WhenSent if all output has been written.
+// finishIfDone does nothing while output is queued. Once all output has been written, it closes the connection if
+// CloseAfterReply was called, and otherwise schedules any WhenSent callback.
 func (f *fdConn) finishIfDone() {
 	switch {
 	case f.hasQueuedOutput():

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Handler receives the events of a Poll. Its methods are called on the goroutine of the loop concerned. They must not
-// block for long, because all connections of that loop wait meanwhile.
+// Handler receives the events of a Poll. Each method is called on the goroutine of one event loop: the loop l, or the
+// loop that owns the connection c. The methods must not block for long, because all connections of that loop wait
+// meanwhile.
 type Handler interface {
 	// Open is the first call for a new connection c, which now belongs to c.Loop().
 	Open(c *Conn)
@@ -16,16 +17,20 @@ type Handler interface {
 	// more input arrives or after ResumeRead. in is valid only during the call.
 	Data(c *Conn, in []byte) (consumed int)
 
-	// Closed is the last call for c. err is io.EOF if the peer hung up; ErrClosed after CloseAfterReply, Close(nil) or
-	// Stop; the error passed to Close; or an error from the operating system.
+	// Closed is the last call for c. err is one of the following:
+	//
+	//   - io.EOF, if the peer hung up.
+	//   - ErrClosed, after CloseAfterReply, Close(nil) or Poll.Stop.
+	//   - The error passed to Close.
+	//   - An error from the operating system.
 	Closed(c *Conn, err error)
 
 	// Flush is called once per turn (event loop iteration), after the ready connections were handled and before their
 	// output is written. Output produced during Flush is sent in the same turn.
 	Flush(l *Loop)
 
-	// Tick is called once per Options.Period. If it returns true and the loop then has no events, the next call comes
-	// only after restPeriods periods, so that an idle process wakes up less often.
+	// Tick is called once per Options.Period. It returns true to allow a longer interval. If the loop then stays idle,
+	// the next call comes only after restPeriods periods, so that an idle process wakes up less often.
 	Tick(l *Loop, now time.Time) (mayRest bool)
 }
 
@@ -85,10 +90,12 @@ type Options struct {
 	// KeepAliveSec and Burst are the initial values for SetKeepAlive and SetBurst.
 	KeepAliveSec, Burst int
 
-	// Multipath enables Multipath TCP on listeners. Mark, if not 0, sets SO_MARK on their sockets, for use by packet
-	// filters. Marks require Linux and CAP_NET_ADMIN.
+	// Multipath enables Multipath TCP on listeners.
 	Multipath bool
-	Mark      int
+
+	// Mark, if not 0, is set as SO_MARK on the listening sockets, for use by packet filters. It requires Linux and
+	// CAP_NET_ADMIN.
+	Mark int
 
 	// Accept, if set, filters connections before they are added to a loop. If it returns false, msg is written without
 	// blocking and the connection is closed. It runs on the goroutine that accepts the connection.
@@ -101,8 +108,9 @@ type Options struct {
 	// Move, if set, makes the number of active loops follow the load. The first loop serves all connections while it
 	// can keep up, and under higher load connections migrate to the other loops. This applies only on Linux.
 	//
-	// The function is called on the old loop's goroutine with the connections that are about to migrate. It must update
-	// the handler's state and call the Go method of each migration that it allows.
+	// The function is called on the goroutine of the old loop, with the connections that are about to leave that loop.
+	// For each migration that it allows, it must update the handler's state and call [Move.Go]. The other connections
+	// stay where they are.
 	Move func(from *Loop, moves []Move)
 
 	// LeaveThread, if set, is called before a loop may switch to another OS thread, and when the loop ends. It releases

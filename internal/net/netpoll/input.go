@@ -11,8 +11,10 @@ const (
 
 // readBuffer returns the buffer for the next read. The buffer starts with the connection's unconsumed input, whose
 // length is numBuffered. private reports whether the buffer is the connection's own rather than the loop's shared
-// buffer. A small amount of unconsumed input is copied to the shared buffer, so that a pipeline is always read 64 KiB
-// at a time.
+// buffer.
+//
+// If there is little unconsumed input, readBuffer copies it to the shared buffer. Pipelined commands are thus read up
+// to 64 KiB at a time, even if the connection's own buffer is smaller.
 func (c *Conn) readBuffer() (buf []byte, numBuffered int, private bool) {
 	unread := c.input[c.off:]
 	numBuffered = len(unread)
@@ -39,8 +41,8 @@ func (c *Conn) readBuffer() (buf []byte, numBuffered int, private bool) {
 }
 
 // deliver passes data, which holds all unconsumed input, to the handler and saves the part that the handler does not
-// consume. If private is true, data starts at c.input[c.off]. Otherwise data is in the loop's shared buffer or, with
-// the portable transport, in the buffer of the connection's reader goroutine.
+// consume. If private is true, data starts at c.input[c.off]. Otherwise data is in a buffer that will be reused: the
+// loop's shared buffer, or the buffer of the connection's reader goroutine (see stream.go).
 func (l *Loop) deliver(c *Conn, data []byte, private bool) {
 	if private {
 		c.input = c.input[:c.off+len(data)]
@@ -115,7 +117,7 @@ func (l *Loop) freeInput(c *Conn) {
 	}
 }
 
-// deferInput queues a low-priority connection, so that deliverDeferred delivers its input later.
+// deferInput queues a connection that has Conn.LowPriority set, so that deliverDeferred delivers its input later.
 func (c *Conn) deferInput() {
 	if !c.resumed {
 		c.resumed = true
@@ -123,9 +125,9 @@ func (c *Conn) deferInput() {
 	}
 }
 
-// deliverDeferred sends the output of the normal connections, and then serves the low-priority connections. normalTime
-// is the time that the normal connections took. The low-priority connections get half of that time, but at least one of
-// them is served.
+// deliverDeferred sends the output of the normal-priority connections, and then serves the low-priority connections.
+// normalTime is the time spent on the normal-priority connections in this turn. The low-priority connections together
+// get half of that time, but at least one of them is served.
 func (l *Loop) deliverDeferred(normalTime time.Duration) {
 	if len(l.dirty) > 0 {
 		l.endTurn()
@@ -140,8 +142,8 @@ func (l *Loop) deliverDeferred(normalTime time.Duration) {
 	l.servingDeferred = false
 }
 
-// deliverResumed delivers the input of connections on which ResumeRead was called. A connection that is resumed again
-// from Data waits for the next turn, so that it cannot monopolize the loop.
+// deliverResumed delivers the input of connections on which ResumeRead was called. If Handler.Data calls ResumeRead
+// again, that connection waits for the next turn, so that it cannot monopolize the loop.
 func (l *Loop) deliverResumed() {
 	list := l.resumed
 	l.resumed = l.resumedSpare[:0]

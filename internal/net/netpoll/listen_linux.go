@@ -16,9 +16,10 @@ import (
 
 const acceptFlags = unix.SOCK_NONBLOCK | unix.SOCK_CLOEXEC
 
-// fdAcceptor is a listening socket whose connections the event loops accept as raw descriptors. The socket is in the
-// epoll set of every active loop, and the kernel wakes one sleeping loop per connection (EPOLLEXCLUSIVE). A separate
-// accept thread would add a scheduling delay under CPU contention.
+// fdAcceptor is a listening socket. The event loops accept its connections themselves, as raw descriptors, because a
+// separate accept thread would add a scheduling delay under CPU contention. The socket is in the epoll set of every
+// loop that currently serves connections (an active loop), and the kernel wakes one sleeping loop per new connection
+// (EPOLLEXCLUSIVE).
 //
 // If accept fails, the loop removes the socket from its epoll set, so that it does not spin on the error. It also
 // notifies the Listener, which adds the socket again after a backoff delay.
@@ -106,7 +107,7 @@ func (a *fdAcceptor) close() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	close(a.closed)
-	err := unix.Close(a.fd) // also removes it from the epoll sets
+	err := unix.Close(a.fd) // closing the socket also removes it from the epoll sets
 	a.fd = -1
 	return err
 }
@@ -267,8 +268,8 @@ func rawAddrPort(sa *unix.RawSockaddrAny) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// newConn returns a Conn for nc on loop l. If possible, the loop takes over the descriptor; otherwise the connection
-// uses the portable transport.
+// newConn returns a Conn for nc on loop l. If possible, the loop takes over the descriptor. Otherwise, separate
+// goroutines read from and write to nc (see stream.go).
 func newConn(l *Loop, nc net.Conn, info Info) *Conn {
 	if _, ok := l.waiter.(*epoll); ok {
 		switch t := nc.(type) {

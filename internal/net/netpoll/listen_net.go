@@ -14,8 +14,8 @@ func netListenTCP(p *Poll, ap netip.AddrPort, secure Secure) (acceptor, netip.Ad
 	if ap.Addr().Is4() {
 		network = "tcp4"
 	}
-	// Disable the default keepalive, because netAcceptor.accept applies the current keepalive setting to each
-	// connection.
+	// Disable package net's default TCP keepalive, because netAcceptor.accept applies the setting of Poll.SetKeepAlive
+	// to each connection.
 	lc := net.ListenConfig{KeepAliveConfig: net.KeepAliveConfig{Enable: false}, KeepAlive: -1}
 	lc.SetMultipathTCP(p.opts.Multipath)
 	lc.Control = func(_, _ string, c syscall.RawConn) error {

@@ -24,6 +24,6 @@ func listenUnix(_ *Poll, path string, perm os.FileMode) (acceptor, error) {
 // newConn returns a Conn for nc on loop l.
 func newConn(l *Loop, nc net.Conn, info Info) *Conn { return newStream(l, nc, info) }
 
-// TLSTransport returns the net.Conn to wrap in a tls.Conn that will be passed to Adopt. On systems other than Linux,
-// that is nc itself.
+// TLSTransport prepares nc for use with TLS. The caller wraps the result in a tls.Conn and passes that to Poll.Adopt.
+// On systems other than Linux, the result is nc itself.
 func TLSTransport(nc net.Conn) net.Conn { return nc }

@@ -59,9 +59,13 @@ func (e *ListenError) Error() string {
 // Unwrap returns the system's error.
 func (e *ListenError) Unwrap() error { return e.Err }
 
-// Listen accepts TCP connections on addr. network is "tcp4", "tcp6" or "tcp". The host is an IP address, a name, "*" or
-// empty for all IPv4 addresses, or "::*" for all IPv6 addresses. IPv6 listeners never accept IPv4, so both families can
-// use the same port. Port 0 selects a free port. Any error is a *ListenError or ErrStopped.
+// Listen accepts TCP connections on addr, which has the form host:port. network is "tcp4", "tcp6" or "tcp".
+//
+// The host is an IP address, a host name or a wildcard. The wildcards "*" and "" mean all IPv4 addresses, except that
+// "" means all IPv6 addresses for "tcp6". The wildcard "::*" means all IPv6 addresses. IPv6 listeners never accept
+// IPv4, so both families can use the same port. Port 0 selects a free port.
+//
+// Any error is a *ListenError or ErrStopped.
 func (p *Poll) Listen(network, addr string) (*Listener, error) {
 	ap, err := resolve(network, addr)
 	if err != nil {
@@ -75,12 +79,13 @@ func (p *Poll) Listen(network, addr string) (*Listener, error) {
 }
 
 // Secure performs the TLS handshake with an accepted client. It runs on its own goroutine and must return soon after
-// ctx is canceled. It returns the encrypted connection and its initial UserData, or closes nc and returns nil.
+// ctx is canceled. On success, it returns the encrypted connection and the initial value of Conn.UserData. On failure,
+// it closes nc and returns nil.
 type Secure func(ctx context.Context, nc net.Conn, info *Info) (secured net.Conn, data any)
 
 // ListenSecure is like Listen, but a connection joins a loop only after the handshake function has succeeded.
-// Options.Accept runs before the handshake. Its rejection message is not sent, because a TLS client could not read
-// plaintext. The listener uses the system's default backlog.
+// Options.Accept runs before the handshake. If it rejects the connection, its message is not sent, because a TLS client
+// could not read plaintext. The listener ignores Options.Backlog and uses the system's default.
 func (p *Poll) ListenSecure(network, addr string, handshake Secure) (*Listener, error) {
 	ap, err := resolve(network, addr)
 	if err != nil {

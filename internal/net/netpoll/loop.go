@@ -13,8 +13,8 @@ const wakeToken = -1
 // tickEvery is the default for Options.Period.
 const tickEvery = 100 * time.Millisecond
 
-// restPeriods is the number of periods between the ticks of an idle loop. These ticks are the only wakeups of an idle
-// process.
+// restPeriods is the interval between the ticks of an idle loop, as a multiple of Options.Period. A tick is a call of
+// Handler.Tick. These ticks are the only wakeups of an idle process.
 const restPeriods = 5
 
 // stopGrace is how long Stop waits for peers to read their pending output.
@@ -29,12 +29,14 @@ type Loop struct {
 	handler Handler
 	waiter  waiter
 
-	conns    []*Conn // indexed by slot; nil for a free slot
-	free     []int   // free slots
-	vacated  []int   // slots freed in this turn; not reused yet, because pending events may still refer to them
-	accepted []*Conn // accepted but not yet registered
-	open     int     // number of connections in conns
-	assigned atomic.Int64
+	conns []*Conn // indexed by slot; nil for a free slot
+	free  []int   // free slots
+	// vacated holds the slots freed in this turn. They cannot be reused until the current batch of epoll events has
+	// been handled, because those events may still refer to them.
+	vacated  []int
+	accepted []*Conn      // accepted but not yet registered
+	open     int          // number of connections in conns
+	assigned atomic.Int64 // connections assigned to this loop since the last Poll.Share; see pickLoop
 
 	shared []byte // the read buffer
 	spare  []byte // a private input buffer kept for reuse, or nil
@@ -83,7 +85,7 @@ type waiter interface {
 	wake()
 	// cpuTime returns the CPU time that the loop has used. It is safe to call from any goroutine.
 	cpuTime() time.Duration
-	// unregister undoes link.start for a connection that migrates to another loop.
+	// unregister stops watching for the events of c, which is migrating to another loop.
 	unregister(c *Conn)
 	// close releases the waiter's resources. wake must not be called afterwards.
 	close()
@@ -96,8 +98,8 @@ type inbox struct {
 	spare    []func() // double buffer for list, owned by the loop
 	closed   bool
 	nonEmpty atomic.Bool
-	asleep   atomic.Bool // the loop is sleeping, or will sleep after one more check of the inbox
-	waking   sync.WaitGroup
+	asleep   atomic.Bool    // the loop is sleeping, or will sleep after one more check of the inbox
+	waking   sync.WaitGroup // counts the calls of waiter.wake in progress
 }
 
 // CPUTime returns the CPU time that the loop has used, or 0 if the system does not report it.
@@ -164,8 +166,8 @@ func (l *Loop) run() {
 	l.nextTick = time.Now().Add(l.poll.opts.Period)
 	for {
 		var began time.Time
-		// Time the normal connections, for deliverDeferred. With deferred input, wait does not block, so the time
-		// includes no sleep.
+		// Measure the time spent on normal-priority connections, which deliverDeferred needs. wait does not block while
+		// there is deferred input, so the measurement includes no sleep.
 		if len(l.deferred) > 0 {
 			began = time.Now()
 		}
@@ -189,7 +191,7 @@ func (l *Loop) run() {
 			l.deliverDeferred(normalTime)
 		}
 		l.endTurn()
-		l.tick() // after endTurn, so that any unsent output that Tick sees is due to slow peers
+		l.tick() // after endTurn, so that Tick sees unsent output only if a peer reads slowly
 		if !l.deadline.IsZero() && l.stopped() {
 			break
 		}
@@ -241,7 +243,8 @@ func (l *Loop) tick() {
 	}
 }
 
-// needsNoTick reports whether the idle loop can sleep without a timeout.
+// needsNoTick reports whether the loop can skip its ticks and sleep without a timeout. That requires an idle loop
+// without connections. The first loop always ticks.
 func (l *Loop) needsNoTick() bool { return l.mayRest && l.quiet && l.open == 0 && l.Index > 0 }
 
 // busy reports whether there is work left for a next turn, so that the loop must not sleep.
@@ -249,7 +252,7 @@ func (l *Loop) busy() bool {
 	return len(l.resumed)+len(l.deferred)+len(l.sent)+len(l.dirty)+len(l.closing) > 0 || l.inbox.nonEmpty.Load()
 }
 
-// endTurn writes the turn's output and ends closed connections.
+// endTurn writes the turn's output and frees the connections that have been closed.
 func (l *Loop) endTurn() {
 	if !l.idle {
 		l.count.Turns++
@@ -266,9 +269,9 @@ func (l *Loop) endTurn() {
 	}
 }
 
-// afterEvent runs after each event or posted function. It completes the closing of closed connections, so that the next
-// command cannot hand data to a client that has already hung up. It also ends the turn early if a lot of output has
-// accumulated.
+// afterEvent runs after each event or posted function. It calls Handler.Closed for any connections that were just
+// closed. Otherwise the next command could, for example, hand a list element to a blocked client that has already hung
+// up. afterEvent also ends the turn early if a lot of output has accumulated.
 func (l *Loop) afterEvent() {
 	if len(l.closing) > 0 {
 		l.finishClosing()
@@ -354,7 +357,8 @@ func (l *Loop) stop() {
 	})
 }
 
-// stopped reports whether a stopping loop is done.
+// stopped reports whether the shutdown that stop began is complete. Once the deadline has passed, it closes the
+// remaining connections.
 func (l *Loop) stopped() bool {
 	if l.open > 0 && time.Now().Before(l.deadline) {
 		return false

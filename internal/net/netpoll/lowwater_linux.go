@@ -18,7 +18,7 @@ const (
 	minLowWater = 64 << 10
 
 	// lowWaterTimeout is the time after which the loop resets the mark and reads whatever has arrived. Otherwise the
-	// server would read nothing from a slow sender for a long time, and consider it idle.
+	// server would read nothing from a slow client for a long time, and would wrongly consider that client idle.
 	lowWaterTimeout = 20 * time.Millisecond
 )
 
@@ -29,7 +29,8 @@ type lowWaters struct {
 	since time.Duration // when the first mark was raised, relative to Poll.began
 }
 
-// awaitRest updates the low-water mark after input has been delivered.
+// awaitRest is called after input has been passed to the handler. It raises the low-water mark if the handler still
+// needs many more bytes (see Conn.Want), and otherwise resets the mark.
 func (f *fdConn) awaitRest() {
 	missing := f.want - f.InputLen()
 	if missing < minLowWater || f.pending || f.cipher != nil { // if f.pending is set, the socket already has more data
@@ -57,7 +58,8 @@ func (f *fdConn) setLowWater(bytes int32) {
 		uintptr(unsafe.Pointer(&bytes)), unsafe.Sizeof(bytes), 0)
 }
 
-// expire resets all marks and schedules reads on their connections, if the oldest mark has timed out.
+// expire checks whether the oldest mark has timed out. If so, it resets all marks and schedules a read on each affected
+// connection.
 func (w *lowWaters) expire(now time.Duration) {
 	if now-w.since < lowWaterTimeout {
 		return

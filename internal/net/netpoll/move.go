@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// sharing holds the state that decides whether the first event loop serves all connections or all loops share them; see
-// [Options.Move]. After a change, each connection migrates to its new loop when it next becomes readable, so idle
-// connections cause no work.
+// sharing holds the load-balancing state; see [Options.Move]. When sharing is off, all connections are on the first
+// event loop. When it is on, they are spread across all loops. After sharing is turned on or off, each connection
+// migrates (moves) to its new loop only when it next becomes readable, so idle connections cause no work.
 type sharing struct {
 	balance
 	sampled time.Duration // when the load was last sampled
@@ -15,7 +15,7 @@ type sharing struct {
 	reads   uint64
 	shared  atomic.Bool // copy of balance.shared for other goroutines
 	stalled atomic.Bool // the first loop is stalled, so the others serve new connections
-	// incremented to make every connection be assigned to a loop again when it next becomes readable
+	// Incrementing generation makes each connection choose a loop again when it next becomes readable.
 	generation atomic.Uint32
 }
 
@@ -28,8 +28,8 @@ type Move struct {
 	moved  bool
 }
 
-// Go hands the connection to its new loop, which may use it immediately. If that loop has ended, Go returns false and
-// closes the connection on its old loop.
+// Go performs the migration: it hands the connection to the loop m.To, which may use it immediately. If m.To has ended,
+// the method closes the connection on its old loop and returns false.
 func (m *Move) Go() bool {
 	c, from, to := m.Conn, m.Conn.loop, m.To
 	from.waiter.unregister(c)
@@ -69,7 +69,8 @@ func (l *Loop) tryMigrate(c *Conn, events uint32) bool {
 	return true
 }
 
-// runMigrations migrates the connections in l.migrating, and returns the migrations that the handler declined.
+// runMigrations passes l.migrating to the Options.Move callback, and returns the migrations that the callback did not
+// perform.
 func (l *Loop) runMigrations() (stay []Move) {
 	moves := l.migrating
 	l.migrating = nil
@@ -129,8 +130,8 @@ func (p *Poll) watchListeners() {
 	})
 }
 
-// stalledAfter is how long one iteration of the first loop may take before the loop counts as stalled, and the other
-// loops serve new connections.
+// stalledAfter is how long one iteration of the first loop may take before that loop counts as stalled. While it is
+// stalled, the other loops serve new connections.
 const stalledAfter = 50 * time.Millisecond
 
 // CheckStalled lets the other loops serve new connections while the first loop is stalled. It should be called a few

@@ -3,13 +3,15 @@ package netpoll
 import "slices"
 
 const (
-	turnBufSize    = 64 << 10 // initial size of a turn buffer
-	maxTurnBufSize = 1 << 20  // a larger turn buffer is released after the turn
-	// a turn ends early once it has this much output, so that the buffers stay in the CPU cache
+	turnBufSize    = 64 << 10 // initial size of a turnBuf
+	maxTurnBufSize = 1 << 20  // a turnBuf that has grown beyond this size is freed after the turn
+	// maxTurnBytes is the amount of output at which a turn (event loop iteration) ends early, so that the output
+	// buffers stay in the CPU cache.
 	maxTurnBytes = 256 << 10
 	minReplyCap  = 4 << 10 // minimum capacity that Begin returns
-	// adoptSize is the minimum size at which a reply that has outgrown the turn buffer is queued in its own allocation,
-	// instead of being copied back into the turn buffer.
+	// adoptSize applies to a reply that has outgrown its turnBuf, so that append has moved it to a new allocation. If
+	// the reply has at least adoptSize bytes, the connection queues that allocation without copying it. A smaller reply
+	// is copied back into the turnBuf.
 	adoptSize = 256 << 10
 )
 
@@ -95,8 +97,8 @@ func (c *Conn) End(buf []byte) {
 	c.addRange(start, len(t.buf))
 }
 
-// endPinned implements End for a reply with pinned parts. It queues them even if the connection is closed, because
-// finishClosing releases only the parts that are in the queue.
+// endPinned implements End for a reply with pinned parts. It adds them to c.backlog even if the connection is closed.
+// Loop.finishClosing releases only the parts in c.backlog, so any others would leak.
 func (c *Conn) endPinned(t *turnBuf, buf []byte) {
 	c.moveToBacklog()
 	prevSize, from := c.backlog.size, 0
@@ -115,7 +117,7 @@ func (c *Conn) endPinned(t *turnBuf, buf []byte) {
 // Write appends p to the connection's output. It copies p.
 func (c *Conn) Write(p []byte) { c.End(append(c.Begin(), p...)) }
 
-// addRange records bytes start to end of the current turn buffer as output of c.
+// addRange records that buf[start:end] of the current turnBuf is output of c.
 func (c *Conn) addRange(start, end int) {
 	l := c.loop
 	depth := int32(l.depth)

@@ -13,12 +13,12 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// Poll is a set of event loops and the listeners that feed them.
+// Poll is a set of event loops, together with the listeners that accept connections for them.
 type Poll struct {
 	handler Handler
 	opts    Options
 	loops   []*Loop
-	done    sync.WaitGroup  // loops, listeners, handshakes and the goroutines of adopted connections
+	done    sync.WaitGroup  // counts the goroutines of loops, listeners, TLS handshakes and connections
 	ctx     context.Context // cancels handshakes
 	stop    context.CancelFunc
 
@@ -27,7 +27,8 @@ type Poll struct {
 	keepAliveSec atomic.Int64
 	burst        atomic.Int64
 	nextLoop     atomic.Uint32
-	acceptors    sync.Map // the listening sockets (loopAcceptor), by the token that identifies them in epoll events
+	// acceptors maps the token that identifies a listening socket in epoll events to its loopAcceptor.
+	acceptors sync.Map
 
 	mu        sync.Mutex
 	lastToken int32 // token of the newest acceptor
@@ -91,11 +92,12 @@ func (p *Poll) SetKeepAlive(sec int) {
 	})
 }
 
-// SetBurst sets how many connections, at least 1, a loop accepts from a listener before it serves its existing
-// connections. It does not apply to TLS listeners or the portable transport.
+// SetBurst sets the maximum number of connections that a loop accepts from a listener in a row, before it returns to
+// serving its existing connections. A value below 1 counts as 1. The limit does not apply to TLS listeners or with
+// Options.Portable.
 func (p *Poll) SetBurst(n int) { p.burst.Store(int64(max(n, 1))) }
 
-// loopAcceptor is a listening socket whose connections the loops accept.
+// loopAcceptor is a listening socket from which the event loops accept connections directly.
 type loopAcceptor interface {
 	// watch adds the socket to the epoll sets of the active loops, and removes it from the others.
 	watch(p *Poll) error
@@ -123,8 +125,9 @@ func (p *Poll) adopt(nc net.Conn, info Info, data any) error {
 	return ErrStopped
 }
 
-// pickLoop returns the active loop with the fewest assigned connections, and increments that loop's count. The search
-// starts at index first and wraps around, and a tie goes to the loop found earlier.
+// pickLoop chooses the loop for a connection. Among the loops that currently serve connections, it returns the one with
+// the fewest assigned connections, and increments that loop's count. The search starts at index first and wraps around,
+// and a tie goes to the loop found earlier.
 func (p *Poll) pickLoop(first int) *Loop {
 	active := p.activeLoops()
 	n := len(active)

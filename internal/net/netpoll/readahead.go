@@ -5,12 +5,12 @@ import (
 	"sync/atomic"
 )
 
-// ReadAhead is a connection together with a buffer of input that was already read from it. After [Poll.Adopt], the
-// handler receives the buffered input first.
+// ReadAhead is a connection together with a buffer of input that was already read from it. If a ReadAhead is passed to
+// [Poll.Adopt], the [Handler] receives the buffered input first.
 //
-// For every two bytes delivered, up to one new byte is read from the socket and appended to the buffer. The buffer
-// therefore shrinks, but the socket is still being read, so output does not pile up at the peer. With the portable
-// (goroutine-based) transport, the socket is not read until the buffer is empty.
+// For every two bytes passed to the Handler, up to one new byte is read from the socket and appended to the buffer. The
+// buffer therefore shrinks, but the socket is still being read, so output does not pile up at the peer. With the
+// portable (goroutine-based) transport, the socket is not read until the buffer is empty.
 //
 // Only Len is safe for concurrent use.
 type ReadAhead struct {

@@ -27,12 +27,13 @@ const (
 	parkedWindow = 20 * time.Millisecond
 	rawWindow    = 50 * time.Millisecond
 
-	// burstSleeps is the number of sleeps after which the rate is evaluated even if parkedWindow has not elapsed. That
-	// many parked waits cost as much as keeping the P for rawWindow.
+	// burstSleeps is the number of sleeps after which the rate is evaluated early, before parkedWindow has elapsed. By
+	// then, the parked waits have cost as much CPU time as keeping the P for rawWindow, so switching to raw waits pays
+	// off.
 	burstSleeps = 16
 
-	// rawWaitMs is the timeout of a raw wait, during which the loop holds its P. It is not shorter because short timers
-	// are expensive: with 1 ms, serving clients that do not pipeline takes 7% more CPU.
+	// rawWaitMs is the timeout of a raw wait, during which the loop holds its P. A shorter timeout would be expensive:
+	// with 1 ms, the server uses 7% more CPU for clients that do not pipeline.
 	rawWaitMs = 10
 
 	// yieldEvery is how often a loop that keeps its P yields it to other goroutines. Otherwise the runtime preempts the
@@ -41,8 +42,9 @@ const (
 	yieldEvery = 5 * time.Millisecond
 
 	// wakeEvery is how often a loop that keeps its P also makes the runtime wake another thread. The runtime relies on
-	// one idle thread to wait for the next timer, and the loop may be running on that very thread. Unless another
-	// thread takes over that role, time.Sleep in other goroutines would not return while clients keep the loop busy.
+	// one idle thread to wait for the next timer. That thread may have started running the loop, in which case no
+	// thread is waiting for timers. Unless a woken thread takes over, time.Sleep in other goroutines does not return
+	// while clients keep the loop busy.
 	wakeEvery = 50 * time.Millisecond
 )
 
@@ -84,8 +86,8 @@ func (e *epoll) sleep(l *Loop) int {
 		}
 		return e.rawWait(l, rawWaitMs)
 	}
-	// Fall back to a raw wait if the process is out of descriptors, or if the loop must stay on its thread because a
-	// suspended script is bound to that thread.
+	// Fall back to a raw wait if the process is out of descriptors, or if the loop must stay on its OS thread (see
+	// Options.LeaveThread). A parked goroutine may wake up on a different thread.
 	if e.parked.begin(e, l) != nil || !l.leaveThread() {
 		return e.rawWait(l, rawWaitMs)
 	}
@@ -95,8 +97,8 @@ func (e *epoll) sleep(l *Loop) int {
 	return n
 }
 
-// goyield is runtime.goyield, which lets the other goroutines of this P run. Unlike runtime.Gosched it does not wake
-// another thread. The runtime keeps it available through linkname for external packages.
+// goyield is runtime.goyield, which lets the other goroutines of this P run. Unlike runtime.Gosched, it does not wake
+// another thread. The function is unexported, but the runtime allows other packages to call it through linkname.
 //
 //go:linkname goyield runtime.goyield
 func goyield()
@@ -117,8 +119,9 @@ func (e *epoll) rawWait(l *Loop, ms int) int {
 	panic("BUG: netpoll: epoll_wait: " + errno.Error())
 }
 
-// parked registers a duplicate of a loop's epoll descriptor with the runtime's poller. While it is registered, every
-// event wakes a runtime thread, so the registration exists only while wakeups are infrequent.
+// parked implements the parked wait. It registers a duplicate of a loop's epoll descriptor with the runtime's poller.
+// While the duplicate is registered, every event wakes a runtime thread, so it is registered only while wakeups are
+// infrequent.
 type parked struct {
 	file      *os.File // nil if not registered
 	conn      syscall.RawConn
@@ -167,7 +170,7 @@ func (p *parked) wait(l *Loop) int {
 	if l.needsNoTick() {
 		deadline = time.Time{}
 	}
-	if deadline != p.deadline { // set the deadline only if it changed, because that wakes another thread
+	if deadline != p.deadline { // setting a deadline wakes another thread, so do it only on a change
 		p.deadline = deadline
 		_ = p.file.SetReadDeadline(deadline)
 	}
@@ -181,7 +184,7 @@ func (p *parked) wait(l *Loop) int {
 type threadTimer struct {
 	mu     sync.Mutex
 	thread int // thread ID, or 0 while the loop sleeps
-	// base is the loop's total CPU time while thread is 0. Otherwise, the total is base plus the CPU clock of that
+	// While thread is 0, base is the loop's total CPU time. Otherwise, the total is base plus the CPU clock of that
 	// thread.
 	base time.Duration
 }

@@ -34,7 +34,8 @@ func (l *Loop) publish() {
 	p.bytesOut.Store(c.BytesOut)
 }
 
-// Stats returns the loop's counters, which are at most one tick old. It omits CPUTime, which needs a system call.
+// Stats returns the loop's counters as of its last sleep or call of Handler.Tick. It leaves CPUTime zero, because
+// reading the CPU time needs a system call.
 func (l *Loop) Stats() Stats {
 	p := &l.published
 	return Stats{

@@ -15,7 +15,9 @@ const (
 	pausedMax     = 64 << 10  // unconsumed bytes at which a paused connection is no longer read
 	streamReadMax = pausedMax // read buffer size of a busy connection
 
-	streamWriteMax = 64 << 10 // maximum bytes per Write, so that Conn.Unsent decreases steadily as the peer reads
+	// streamWriteMax is the maximum number of bytes per Write. Conn.Unsent is updated only when a Write returns, so
+	// this limit makes it decrease steadily as the peer reads.
+	streamWriteMax = 64 << 10
 )
 
 // stream is the portable transport, a connection over a net.Conn. Its reader goroutine and the loop take turns owning
@@ -137,8 +139,8 @@ func (s *stream) deliver() {
 		c.Close(s.err)
 		return
 	}
-	// Clear the flag only after the handler has returned. Otherwise, a handler that pauses and resumes would make
-	// updateReading hand buf back to the reader while the handler still uses it.
+	// Clear s.granted only after the handler has returned. Otherwise, if the handler paused and resumed the connection,
+	// updateReading would hand s.buf back to the reader while the handler is still using it.
 	s.granted = false
 	s.updateReading()
 }
@@ -167,8 +169,8 @@ func (s *stream) take(p []byte) {
 	}
 }
 
-// updateReading lets the reader continue if the handler accepts input. A paused connection is read up to pausedMax
-// bytes ahead, to detect EOF.
+// updateReading lets the reader continue if the handler accepts input. The reader also continues on a paused
+// connection, so that it can detect EOF, but only until pausedMax bytes are unconsumed.
 func (s *stream) updateReading() {
 	if s.sawEOF && !s.paused { // EOF was deferred; the earlier input is delivered first
 		s.loop.Post(s.finishIfDone)
@@ -227,7 +229,8 @@ func (s *stream) writeAll() {
 	}
 }
 
-// finishIfDone completes a deferred EOF, CloseAfterReply or WhenSent if all output has been written.
+// finishIfDone acts once all output has been written. It closes the connection if EOF was read or CloseAfterReply was
+// called, and otherwise schedules any WhenSent callback.
 func (s *stream) finishIfDone() {
 	switch {
 	case s.closed || s.resumed || s.Unsent() != 0:
@@ -240,7 +243,7 @@ func (s *stream) finishIfDone() {
 	}
 }
 
-// netAcceptor accepts through package net.
+// netAcceptor is an acceptor that uses a net.Listener.
 type netAcceptor struct {
 	ln     net.Listener
 	path   string

@@ -12,12 +12,12 @@ import (
 
 const cipherSize = 64 << 10 // bytes read or encrypted at a time
 
-// tlsTransport is the net.Conn between a tls.Conn and its socket. During the handshake it forwards all calls.
-// Afterwards a loop takes over the descriptor, and the tls.Conn reads and writes memory buffers, so that it never
-// blocks:
+// tlsTransport is the net.Conn between a tls.Conn and its socket. During the handshake it forwards all calls to the
+// socket. Afterwards an event loop takes over the descriptor, and the tls.Conn reads and writes the memory buffers in
+// and out, so that it never blocks:
 //
 //	socket ── read(2) ──> in  ── tls.Conn.Read ──> the loop's read buffer
-//	socket <─ write(2) ── out <─ tls.Conn.Write ── the output of a turn
+//	socket <─ write(2) ── out <─ tls.Conn.Write ── the connection's replies
 type tlsTransport struct {
 	net.Conn // closed once a loop has the descriptor
 
@@ -29,8 +29,9 @@ type tlsTransport struct {
 	unsent       chunks    // ciphertext that the kernel has not accepted yet
 }
 
-// TLSTransport returns the net.Conn to wrap in a tls.Conn that will be passed to Adopt. The event loop can then encrypt
-// and decrypt on its own goroutine. A tls.Conn created without TLSTransport needs a reader and a writer goroutine.
+// TLSTransport prepares nc for use with TLS. The caller wraps the result in a tls.Conn and passes that to Poll.Adopt.
+// The event loop can then encrypt and decrypt on its own goroutine. A tls.Conn created without TLSTransport needs a
+// reader and a writer goroutine.
 func TLSTransport(nc net.Conn) net.Conn {
 	if _, ok := nc.(*net.TCPConn); ok {
 		return &tlsTransport{Conn: nc}
@@ -108,7 +109,8 @@ func (c *tlsTransport) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// receive decrypts available input into buf. It has the same results as fdConn.receive.
+// receive decrypts available input into buf. If it reads nothing, it returns an error, which is EAGAIN if no data is
+// available yet.
 func (c *tlsTransport) receive(buf []byte) (n int, err error) {
 	c.readThisTurn = false
 	for n < len(buf) && err == nil {
@@ -136,7 +138,8 @@ func (c *tlsTransport) receive(buf []byte) (n int, err error) {
 	return n, err
 }
 
-// write encrypts and writes p until the socket is full. It has the same results as fdConn.write.
+// write encrypts and writes p until the socket is full, and returns the number of bytes of p that it consumed. On an
+// error it closes the connection and returns false.
 func (c *tlsTransport) write(p []byte) (n int, ok bool) {
 	e := c.conn.loop.waiter.(*epoll)
 	for n < len(p) && c.unsent.size == 0 {

@@ -21,8 +21,8 @@ import (
 // matches every document being scored. In (a b) | c, a document with only a and c would wrongly get the score of a. An
 // intersection below a union therefore rules out bulk scoring.
 
-// seekDivisor selects the strategy of accumulator.intersect. If the number of documents to score is less than
-// 1/seekDivisor of the length of a posting list, seeking to each document is faster than scanning the list.
+// seekDivisor selects the strategy of accumulator.intersect. If a posting list is more than seekDivisor times as long
+// as the list of documents to score, seeking to each document is faster than scanning the posting list.
 const seekDivisor = 16
 
 // bulkScorer is implemented by operators that may support term-at-a-time scoring.
@@ -37,19 +37,22 @@ type bulkScorer interface {
 	addBounds(acc *accumulator, weight float64)
 }
 
-// accumulator holds the state of bulk scoring in one segment. Its arrays are indexed by rank, which is a document's
-// position among the documents being scored. This keeps the arrays small enough for the CPU cache.
+// accumulator holds the state of bulk scoring in one segment. Its arrays are indexed by rank, which here means a
+// document's index in docs, not its place in the search results. Indexing by rank instead of by document number keeps
+// the arrays small enough for the CPU cache.
 type accumulator struct {
 	ranks segment.RankedBitset // the documents being scored; maps a document number to its rank
 	docs  []uint16             // the documents being scored, by rank
 	norms []float64            // k1 times the BM25 length norm, by rank
 	spare [][]float64          // recycled score arrays, for getScores
 
-	entries []postingRef   // result buffer of intersect
-	scored  segment.Bitset // ranks of the documents that a term of the current expansionOp has already scored
-	chunk   segment.Bitset // scratch space for collectBulk
+	entries []postingRef // result buffer of intersect
+	// scored holds the ranks of the documents that the current expansionOp has already scored. Only the first matching
+	// term of an expansion counts toward a document's score.
+	scored segment.Bitset
+	chunk  segment.Bitset // scratch space for collectBulk
 
-	// State of keepCompetitive:
+	// The remaining fields are the state of MaxScore pruning (see keepCompetitive).
 	competitive segment.Bitset
 	bounds      []scoreBound
 	// drift corrects the score bounds that were precomputed when the segment was built. Those bounds are too low if the
@@ -101,7 +104,7 @@ func (t *termOp) addScores(acc *accumulator, scores []float64) {
 	}
 }
 
-// postingRef pairs the rank of a document being scored with the index of its posting in a term's posting list.
+// postingRef links a document being scored to its posting. entry is the index of that posting in a term's posting list.
 type postingRef struct{ rank, entry uint16 }
 
 // intersect returns the postings of t for the documents being scored, omitting postings outside the queried fields. The

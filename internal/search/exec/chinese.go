@@ -14,7 +14,8 @@ func (s *searcher) mayBeChinese(word string) bool {
 }
 
 // orChinese lets a query find words in documents that were tokenized as Chinese. It splits words into Chinese tokens,
-// and returns the union of op and a phrase query for those tokens. It returns op itself if the tokens equal the words.
+// builds a phrase query for those tokens, and returns the union of that query and op. If splitting does not change the
+// words, it returns op itself.
 func (s *searcher) orChinese(op operator, words []string, a *query.Attributes) operator {
 	if !slices.ContainsFunc(words, s.mayBeChinese) {
 		return op
@@ -26,9 +27,10 @@ func (s *searcher) orChinese(op operator, words []string, a *query.Attributes) o
 	return s.newUnion([]operator{op, s.planPhrase(tokens, a)}, 1)
 }
 
-// orChineseSynonyms returns the union of op and the Chinese phrase queries for the synonyms of n. Synonyms are normally
-// indexed together with each token. A Chinese word that is longer than a bigram is never a single token, so its
-// synonyms must be expanded at query time instead.
+// orChineseSynonyms returns the union of op and one Chinese phrase query for each synonym of n. Normally no such query
+// is needed, because the indexer adds the synonym groups of each token to the document. However, Chinese text is
+// indexed as bigrams, so a word of more than two characters is never a single token. Its synonyms must therefore be
+// expanded at query time.
 func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 	synonyms := *s.Index.Synonyms()
 	groups := synonyms.Groups([]byte(n.Text))
@@ -59,8 +61,8 @@ func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 // tokenizeChinese splits words as the tokenizer for Chinese documents would, and returns one term per position.
 func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
 	var tokenizer analysis.Tokenizer
-	// endsInBigram means that the last token is a single character that the bigram before it already contains, so the
-	// token is redundant.
+	// endsInBigram is true if the last token is a single character and the preceding bigram already contains that
+	// character. Such a token is redundant, so it is dropped below.
 	wasBigram, endsInBigram := false, false
 	for _, word := range words {
 		// keep the word whole: tokenizing it again would split it at separators that the query escaped

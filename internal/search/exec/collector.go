@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// collector is the top-k collector of a search, where k is Options.Offset+Options.Limit. It buffers about 2k candidates
-// and then prunes them to the best k.
+// collector is the top-k collector of a search, where k is Options.Offset+Options.Limit. It buffers about 2*k
+// candidates and then prunes them to the best k.
 type collector struct {
 	searcher   *searcher
 	schema     *schema.Schema
@@ -76,7 +76,8 @@ func (c *collector) collect(view *index.SegmentView, docs segment.Bitset, root o
 	}
 }
 
-// matchDoc returns the match tree of a matching document, or nil if the search stops before the document can be scored.
+// matchDoc returns the match tree of a matching document. It returns nil if the search exceeds a limit before the
+// document can be scored.
 func (c *collector) matchDoc(root operator, doc uint16) *match {
 	s := c.searcher
 	if s.planSize > matchCostItems && !s.spendOrStop(s.planSize, costScore) {
@@ -118,7 +119,8 @@ func (c *collector) buildDetails(m *match, view *index.SegmentView, doc uint16) 
 	return &d
 }
 
-// size estimates the memory of the terms and the explanation, whose sizes grow with the query. d may be nil.
+// size estimates the memory used by d.terms and d.explanation, both of which grow with the size of the query. d may be
+// nil.
 func (d *hitDetails) size() int {
 	if d == nil {
 		return 0
@@ -182,10 +184,12 @@ func (c *collector) collectBulk(view *index.SegmentView, docs segment.Bitset, ro
 // threshold yet.
 const chunkedScoringDocs = 512
 
-// smallTopK is the largest k for which it pays to sort the candidates after each chunk to raise the pruning threshold.
+// smallTopK is the largest k for which the candidates are sorted after each chunk. Sorting finds the new k-th best
+// score, which raises the pruning threshold, but it is too slow for a large k.
 const smallTopK = 100
 
-// scoreChunk scores the documents in docs that can enter the top k, and adds the competitive ones to the candidates.
+// scoreChunk scores the documents in docs, skipping those that cannot enter the top k. It adds a document to the
+// candidates if its score beats the k-th best score so far.
 func (c *collector) scoreChunk(acc *accumulator, view *index.SegmentView, docs segment.Bitset, root bulkScorer) {
 	if c.worst != nil && view.AvgLength != 0 {
 		acc.docs = acc.keepCompetitive(acc.docs[:0], view, docs, root, c.scorer.avgLength, c.worst.score)
@@ -200,8 +204,8 @@ func (c *collector) scoreChunk(acc *accumulator, view *index.SegmentView, docs s
 	root.addScores(acc, scores)
 	for rank, doc := range acc.docs {
 		if c.worst != nil && scores[rank] >= 0 && float64(view.MaxDocScore)*scores[rank] <= c.worst.score {
-			// the document cannot enter the top k even with the segment's highest document score, so skip it before
-			// view.Score causes a cache miss
+			// The final score is scores[rank] times the document's own score (view.Score). Even the segment's highest
+			// document score would not be enough for the top k, so avoid the cache miss of calling view.Score.
 			continue
 		}
 		if !c.shouldContinue() {
@@ -251,7 +255,8 @@ func (c *collector) compare(x, y *candidate) int {
 		return -1
 	}
 	order := cmp.Compare(x.doc, y.doc)
-	// segments are in ID order, so compare them instead of the documents' IDs, which would cause cache misses
+	// Segments are in ID order, so documents in different segments can be ordered by segment. This avoids the cache
+	// misses of loading the documents' IDs.
 	if x.view != y.view {
 		order = cmp.Compare(x.view.FirstID, y.view.FirstID)
 	}

@@ -16,8 +16,9 @@ import (
 const (
 	costBitsetWord = 4 * time.Nanosecond // one 64-document word of the bitset of one query node
 	costEntry      = 2 * time.Nanosecond // adding a posting or column entry to a bitset, or skipping a term
-	costPrunedDoc  = 3 * time.Nanosecond // one matching document under MaxScore pruning, which skips most matches
-	// processing one score, position, polygon edge pair, write buffer token or sort key
+	costPrunedDoc  = 3 * time.Nanosecond // per matching document when MaxScore pruning skips most of them
+	// costScore is the cost of processing one item, such as a score, a term position, a sort key, a pair of polygon
+	// edges, or a token in the write buffer.
 	costScore  = 25 * time.Nanosecond
 	costTerm   = 100 * time.Nanosecond // comparing a term with a pattern, or opening its posting list
 	costMatch  = 200 * time.Nanosecond // building and scoring the match tree of a document
@@ -28,7 +29,7 @@ const (
 )
 
 // spend charges the cost of n operations before they are performed, and reports whether the search may perform them.
-// Once spend has returned false, the search counts as timed out.
+// When it returns false, it also sets s.timedOut, whether the cause is the time budget or another limit.
 func (s *searcher) spend(n int, cost time.Duration) bool {
 	s.spent += time.Duration(n) * cost
 	if s.spent > s.checkAt {
@@ -38,12 +39,12 @@ func (s *searcher) spend(n int, cost time.Duration) bool {
 	return !s.isOverBudget() && !s.stopped
 }
 
-// isMetered reports whether the search has a time budget or a work limit. If it has neither, callers can skip cost
-// estimates that are expensive to compute.
+// isMetered reports whether the search has a time budget or a limit on its total work (s.maxWork). If it has neither,
+// callers can skip cost estimates that are expensive to compute.
 func (s *searcher) isMetered() bool { return s.budget != 0 || s.maxWork != 0 }
 
-// metered wraps a term predicate that takes nanosPerByte nanoseconds for each byte of the term. The wrapper charges
-// that cost before each call.
+// metered returns a wrapper for the term predicate matches. Before each call, the wrapper charges nanosPerByte
+// nanoseconds for each byte of the term. If the search cannot afford that, the wrapper returns false.
 func (s *searcher) metered(nanosPerByte int, matches func(word []byte) bool) func(word []byte) bool {
 	return func(word []byte) bool { return s.spend(len(word), time.Duration(nanosPerByte)) && matches(word) }
 }

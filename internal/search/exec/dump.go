@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// Tags returns the distinct values of a TAG field in the live documents of a snapshot, sorted.
+// Tags returns, in sorted order, the distinct values that a TAG field has in the live documents of a snapshot.
 func Tags(snapshot *index.Snapshot, field int) [][]byte {
 	s := newSearcher(snapshot.Index, &Options{Snapshot: snapshot})
 	defer s.close()
@@ -33,8 +33,8 @@ type TermPostings struct {
 
 // DumpPostings returns the posting lists of a TAG field, or of all TEXT fields if field is negative, sorted by term. It
 // serves FT.DEBUG. Stems, synonym groups and phonetic codes keep their type prefix, such as + for a stem. If onlyTerm
-// is not nil, the result is restricted to that term. The lists include deleted documents that no merge has dropped yet
-// (see index.Index.ExpungeDeletes).
+// is not nil, the result is restricted to that term. Deleted documents stay in the lists until a segment merge drops
+// them (see index.Index.ExpungeDeletes).
 func DumpPostings(ix *index.Index, field int, onlyTerm []byte) []TermPostings {
 	kind := segment.KindText
 	if field >= 0 {
@@ -57,8 +57,9 @@ func DumpPostings(ix *index.Index, field int, onlyTerm []byte) []TermPostings {
 	return entries
 }
 
-// DumpColumn returns, for each segment, one document ID per value stored in the given field. The field must be neither
-// TEXT nor TAG. DumpColumn serves FT.DEBUG. The result includes deleted documents that no merge has dropped yet.
+// DumpColumn serves FT.DEBUG for a field that is neither TEXT nor TAG. For each segment that has values in the field,
+// it returns a list of document IDs, in which a document appears once for each of its values. Deleted documents stay in
+// the lists until a segment merge drops them.
 func DumpColumn(ix *index.Index, field int) (segments [][]uint64) {
 	s := newSearcher(ix, &Options{})
 	defer s.close()

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// Search runs a query on a snapshot of ix. The text of the error is meant for clients.
+// Search runs a query on a snapshot of ix. The message of any returned error is suitable for sending to clients.
 func Search(ix *index.Index, q query.Node, o *Options) (Result, error) { return Begin(ix, q).Finish(o) }
 
 // Execution is a resumable search. One goroutine may start it with RunWithin, and another may complete it with Finish.
@@ -33,7 +33,7 @@ func Begin(ix *index.Index, q query.Node) *Execution { return &Execution{ix: ix,
 func (e *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
 	resumable := false
 	defer func() {
-		if !resumable { // this also holds after a panic
+		if !resumable { // also runs after a panic, because resumable is then still false
 			e.close()
 			e.searcher = nil
 		}
@@ -47,8 +47,8 @@ func (e *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
 	return done && resumable
 }
 
-// Finish completes the search and returns its result. The options must equal those given to RunWithin, except for
-// Pause. The text of the error is meant for clients.
+// Finish completes the search and returns its result. If RunWithin was called, o must equal the options given to it,
+// except for Options.Pause. The message of any returned error is suitable for sending to clients.
 func (e *Execution) Finish(o *Options) (Result, error) {
 	defer func() { e.close() }()
 	if e.searcher == nil {

@@ -15,8 +15,9 @@ const (
 	defaultMinPrefix     = 2   // in bytes; shorter prefixes match nothing
 )
 
-// planExpansion plans a prefix, suffix, infix, wildcard or fuzzy node by expanding it to the matching terms. If only
-// one term matches, the result is a plain termOp, unless alwaysWrap is set.
+// planExpansion plans a prefix, suffix, infix, wildcard or fuzzy node by expanding it to the matching terms. It returns
+// an expansionOp for those terms, or nil if there are none. If only one term matches and alwaysWrap is false, it
+// returns that term's operator directly.
 func (s *searcher) planExpansion(
 	kind int, n query.Node, fields segment.FieldMask, weight float64, alwaysWrap bool,
 ) operator {
@@ -71,9 +72,9 @@ func (s *searcher) affixTerms(kind int, n *query.Affix, limit int) [][]termRef {
 	return s.scanTerms(kind, affix, func([]byte) bool { return true }, limit)
 }
 
-// excludeDerived wraps a term predicate for a suffix, infix or wildcard query. If any TEXT field has WITHSUFFIXTRIE,
-// the wrapper rejects derived terms: stems, synonym groups and phonetic codes. Otherwise the predicate is returned
-// unchanged, so derived terms can match, as stems do in Redis.
+// excludeDerived wraps the term predicate of a suffix, infix or wildcard query so that it rejects derived terms (stems,
+// synonym groups and phonetic codes). It does so only for text terms, and only if some TEXT field has WITHSUFFIXTRIE.
+// Otherwise it returns the predicate unchanged, so derived terms can match. Redis also matches stems in that case.
 func (s *searcher) excludeDerived(kind int, matches func(word []byte) bool) func(word []byte) bool {
 	hasSuffixTrie := func(f schema.Field) bool { return f.Kind == schema.Text && f.SuffixTrie }
 	if kind != segment.KindText || !slices.ContainsFunc(s.Index.Schema().Fields, hasSuffixTrie) {
@@ -88,9 +89,9 @@ type termRef struct {
 	segIdx, ord int // index of the segment, and ordinal of the term
 }
 
-// scanTerms scans the term dictionaries for the terms of the given kind that start with prefix and for which matchFn
-// returns true. It returns the matching terms in sorted order, cut off after limit terms unless limit is negative. Each
-// element of the result stands for one term, and has a termRef for each segment that contains the term.
+// scanTerms scans the term dictionaries of all segments. It selects a term if the term has the given kind, starts with
+// prefix, and satisfies matchFn. It returns the first limit such terms in sorted order, or all of them if limit is
+// negative. Each element of the result stands for one term, and has a termRef for each segment that contains the term.
 func (s *searcher) scanTerms(kind int, prefix []byte, matchFn func(text []byte) bool, limit int) (terms [][]termRef) {
 	begin := segment.AppendTerm(nil, kind, prefix)
 	var refs []termRef

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// explain returns the EXPLAINSCORE tree of a document. All texts in this file are RediSearch's.
+// explain returns the EXPLAINSCORE tree of a document. The explanation strings in this file must match RediSearch's.
 func (s *scorer) explain(m *match, view *index.SegmentView, doc uint16) *Explanation {
 	score, length := float64(view.Score(doc)), view.Length(doc)
 	switch s.name {
@@ -42,7 +42,7 @@ func (s *scorer) explain(m *match, view *index.SegmentView, doc uint16) *Explana
 	return e
 }
 
-// size estimates the memory that the explanation refers to.
+// size estimates the memory used by the explanation's text and children, in bytes.
 func (e *Explanation) size() int {
 	size := len(e.Text) + int(segment.BytesOf(e.Children))
 	for i := range e.Children {
@@ -61,7 +61,7 @@ func newExplanation(child *Explanation, format string, values ...any) *Explanati
 }
 
 // explainSum explains the score of a match as the weighted sum of the scores of its children. It calls explainLeaf for
-// each match that has no children. sumOf is the label of the sum in the text.
+// each match that has no children. sumOf is the name that the explanation gives to the sum, such as "children BM25".
 func explainSum(
 	m *match, sumOf string, score func(*match) float64, explainLeaf func(*match) *Explanation,
 ) *Explanation {

@@ -15,11 +15,11 @@ func newFuzzyMatcher(text string, distance int) *fuzzyMatcher {
 	return f
 }
 
-// matches reports whether word is within f.distance edits of f.text. To agree with RediSearch, it also accepts a word
-// that meets both of these conditions:
+// matches reports whether word is at most f.distance edits from f.text. To agree with RediSearch, it also accepts a
+// word that meets both of these conditions:
 //
-//   - Without its last character, the word is within the distance of f.text.
-//   - The whole word is within the distance of some prefix of f.text.
+//   - Without its last character, the word is at most f.distance edits from f.text.
+//   - The whole word is at most f.distance edits from some prefix of f.text.
 //
 // The distance between two strings is at least the difference of their lengths, so cells far from the diagonal of the
 // dynamic programming table always exceed f.distance. Only a band around the diagonal is therefore computed, and the

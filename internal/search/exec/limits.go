@@ -15,15 +15,15 @@ import (
 
 const (
 	checkInterval = 200 * time.Microsecond // estimated work between two reads of the clock
-	costStep      = costScore              // estimated time of one unit of work in package budget
+	costStep      = costScore              // estimated time of one step, the unit of work in package budget
 
-	// matchCostItems is the number of positions or operators whose processing is already included in costMatch. Only
-	// larger documents and queries are charged extra.
+	// costMatch, the estimated cost of scoring one document, covers up to matchCostItems term positions or query
+	// operators. A document or query is charged extra only if it has more.
 	matchCostItems = 256
 
-	// These constants limit the term positions that a query may read in one document. The limit is basePositions, plus
-	// positionsPerOccurrence for each occurrence of the query term that is most frequent in the document. It is needed
-	// because the positions are read and sorted without a deadline check.
+	// These constants limit the number of term positions that a query may read in one document. The limit is
+	// basePositions + positionsPerOccurrence*n, where n is the highest number of times that any one query term occurs
+	// in the document. The limit is needed because the deadline is not checked while the positions are read and sorted.
 	basePositions          = 1 << 22
 	positionsPerOccurrence = 16
 )
@@ -47,8 +47,8 @@ func (s *searcher) stop(err error) {
 	}
 }
 
-// spendOrStop is like spend, for use in the middle of a step. Such a step cannot be resumed, so the search stops if it
-// is over budget.
+// spendOrStop is like spend, for use in the middle of a step. A search cannot be suspended and resumed there, so
+// spendOrStop stops the search if it is over budget.
 func (s *searcher) spendOrStop(n int, cost time.Duration) bool {
 	if !s.spend(n, cost) {
 		s.stop(nil)
@@ -56,7 +56,8 @@ func (s *searcher) spendOrStop(n int, cost time.Duration) bool {
 	return !s.stopped
 }
 
-// alloc charges n bytes to Options.Budget until the search ends, and reports whether the search may continue.
+// alloc charges n bytes to Options.Budget, and reports whether the search may continue. The charge lasts until free
+// refunds it or the search ends.
 func (s *searcher) alloc(n int) bool {
 	s.allocated += n
 	if b := s.options.Budget; !b.Alloc(n) {
@@ -74,8 +75,8 @@ func (s *searcher) free(n int) {
 // reservePositions charges the time and memory for reading all term positions of m, and reports whether the search may
 // read them. If it returns true, s.positions has enough capacity for the positions.
 func (s *searcher) reservePositions(m *match) bool {
-	total, perTerm := m.countPositions()
-	if total > basePositions+positionsPerOccurrence*perTerm {
+	total, maxPerTerm := m.countPositions()
+	if total > basePositions+positionsPerOccurrence*maxPerTerm {
 		s.stop(budget.ErrSteps)
 		return false
 	}

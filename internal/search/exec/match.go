@@ -107,21 +107,21 @@ func (m *match) appendUnsortedPositions(dst []uint32) []uint32 {
 
 // countPositions returns the number of positions that appendPositions would append, and the largest number that a
 // single term contributes.
-func (m *match) countPositions() (total, perTerm int) {
+func (m *match) countPositions() (total, maxPerTerm int) {
 	if m.kind == matchTerm && m.term.HasPositions() {
 		n := int(m.term.Info().NumPositions)
 		return n, n
 	}
 	for _, child := range m.children {
 		n, childMax := child.countPositions()
-		total, perTerm = total+n, max(perTerm, childMax)
+		total, maxPerTerm = total+n, max(maxPerTerm, childMax)
 	}
-	return total, perTerm
+	return total, maxPerTerm
 }
 
 // slop returns the divisor by which the TFIDF and legacy BM25 scorers penalize terms that are far apart in the
-// document. As in RediSearch, it takes the minimum distance between the positions of each two consecutive children, and
-// returns the Euclidean norm of those distances.
+// document. For each pair of consecutive children of m, it finds the minimum distance between their positions. As in
+// RediSearch, the result is the Euclidean norm of those distances.
 func (m *match) slop() int {
 	if m.kind&matchAggregate == 0 || len(m.children) <= 1 {
 		return 1
@@ -140,9 +140,9 @@ func (m *match) slop() int {
 	return int(math.Sqrt(float64(sum)))
 }
 
-// minDistance returns the smallest difference between a position in a and a position in b, which must both be sorted.
-// It returns 0 if both lists are empty. If only one list is empty, as for a union of tags, that list is treated as
-// having the single position -1, as in RediSearch.
+// minDistance returns the smallest difference between a position in a and a position in b. Both lists must be sorted. A
+// list can be empty, for example if it comes from a union of tags. If both are empty, the result is 0. If only one is
+// empty, it is treated as the single position -1, as in RediSearch.
 func minDistance(a, b []uint32) int {
 	switch {
 	case len(a) == 0 && len(b) == 0:
@@ -163,8 +163,8 @@ func minDistance(a, b []uint32) int {
 	return smallest
 }
 
-// withinSlop reports whether the children of m occur with at most slop other positions between them. It returns false
-// if the search stops.
+// withinSlop reports whether the children of m occur in the document with at most slop other words between them in
+// total. It returns false if the search exceeds a limit.
 func (s *searcher) withinSlop(m *match, slop int, inOrder bool) bool {
 	if !s.reservePositions(m) {
 		return false
@@ -187,8 +187,9 @@ func (s *searcher) withinSlop(m *match, slop int, inOrder bool) bool {
 	return s.withinSlopUnordered(lists, slop)
 }
 
-// fewChildren is the number of children up to which the slop check is not charged separately. With so few children,
-// comparing the positions costs about as much as reading them.
+// fewChildren is the number of children up to which withinSlop does not charge the search's budget for comparing
+// positions. With so few children, comparing costs about as much as reading the positions, which has already been
+// charged.
 const fewChildren = 16
 
 // withinSlopOrdered implements withinSlop for children that must occur in query order. It modifies the lists.

@@ -16,18 +16,20 @@ import (
 type Matcher struct {
 	ix index.SingleDoc
 
-	// State of MatchesWithinLimits:
+	// The remaining fields are the state of MatchesWithinLimits.
 	allowance  time.Duration // work limit of one query for the current document
-	sharedLeft time.Duration // remaining work for all expensive queries together
+	sharedLeft time.Duration // work that all expensive queries together may still do on this document
 	options    Options
 	memory     budget.Budget
 }
 
 // The limits of MatchesWithinLimits. The allowance is the work that one query may do on one document.
 const (
-	matcherSteps     = 1 << 20 // allowance for an empty document, in steps; each byte adds budget.StepsPerByte
-	sharedAllowances = 4       // all expensive queries together may use this many allowances
-	cheapDivisor     = 64      // a query is expensive if it uses more than 1/cheapDivisor of its allowance
+	// matcherSteps is the allowance for an empty document, in the steps of package budget. Each byte of the document
+	// adds budget.StepsPerByte.
+	matcherSteps     = 1 << 20
+	sharedAllowances = 4  // all expensive queries together may use this many allowances
+	cheapDivisor     = 64 // a query is expensive if it uses more than 1/cheapDivisor of its allowance
 )
 
 // NewMatcher returns a Matcher for a schema. The caller must Close it.
@@ -49,12 +51,12 @@ func (m *Matcher) Matches(q query.Node, o *Options) bool {
 	return s.matchesFirstDoc(q)
 }
 
-// MatchesWithinLimits is like Matches, but limits the work. It is for standing queries, which are tested whenever a
-// document is written: without limits, one client's queries could stall another client's write.
+// MatchesWithinLimits is like Matches, but limits the work. It is for registered queries that are tested whenever a
+// document is written. Without limits, one client's queries could stall another client's write.
 //
-// Each query has a work limit proportional to the document's size. A second limit, also proportional to that size,
-// applies to the total work of all expensive queries (see cheapDivisor) since Load. If a limit is exceeded,
-// MatchesWithinLimits returns an error of package budget.
+// Each query has a work limit that grows with the document's size. A second limit applies to the total work of all
+// expensive queries (see cheapDivisor) since the last call of Load. If a limit is exceeded, MatchesWithinLimits returns
+// an error from package budget.
 func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
 	m.options, m.memory = *o, budget.Fixed()
 	m.options.Budget = &m.memory

@@ -8,8 +8,9 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// Matches iterates over all matching documents in ID order, without scoring them. It stores the matches as bitsets,
-// with one bit per document, whereas a list of hits takes over a hundred bytes per match. See Options.Unscored.
+// Matches iterates over all matching documents in ID order, without scoring them. A search returns it if
+// Options.Unscored is set. It stores the matches as bitsets to save memory: a bitset takes one bit per document,
+// whereas a list of hits takes over a hundred bytes per match.
 type Matches struct {
 	segments []segmentMatches // the remaining segments
 	word     int              // index of the first word of segments[0].docs that may be nonzero

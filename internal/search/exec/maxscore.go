@@ -13,9 +13,9 @@ import (
 // list stores its top postings in descending order of score. The remaining postings are called the tail, and the list
 // stores an upper bound for their scores (see segment.Impacts).
 //
-// The threshold is split into one threshold per query term, each at least as high as the term's tail bound. A
-// document's score is the sum of its term scores, so it can exceed the total only if it exceeds the threshold of at
-// least one term. Such a document is near the start of that term's top postings:
+// The overall threshold is split into one threshold per query term, each at least as high as the term's tail bound. A
+// document's score is the sum of its term scores, so it can exceed the overall threshold only if it exceeds the
+// threshold of at least one term. Such a document is near the start of that term's top postings:
 //
 //	threshold 5.0    fox   3.1  2.9  2.9 | 2.6  2.6 ...  tail: 2.0     term threshold: 2.7
 //	                 red   2.6  2.4 | 2.1  2.1  2.1 ...  tail: 1.8                     2.3
@@ -24,16 +24,16 @@ import (
 // changes neither the total count nor the hits.
 //
 // A short list has no tail: all of its postings are treated as top postings. If the tail bounds alone add up to more
-// than the threshold, the threshold cannot be split. Longer lists are then treated as short too, which removes their
-// tail bounds from the sum.
+// than the overall threshold, that threshold cannot be split. The length limit for short lists is then raised, so that
+// fewer lists have a tail and the sum of the tail bounds falls.
 
-// scoreBound holds the score upper bounds of one term, or of the expansions of one prefix, wildcard or fuzzy term, in
-// the current segment.
+// scoreBound holds upper bounds for the score that one query term adds to a document of the current segment. A prefix,
+// wildcard or fuzzy term has a single scoreBound for all the terms that it expands to.
 type scoreBound struct {
 	terms     []*termOp // at most one of these contributes to a document's score
 	weight    float64   // multiplies the scores of the terms
 	maxScore  float64   // upper bound for any document
-	tailScore float64   // upper bound for a document that is not a top posting of any of the terms
+	tailScore float64   // upper bound for a document that is not among the top postings of any of the terms
 }
 
 // keepCompetitive appends to dst the documents in matches that may score above minScore. If it appends any, it also
@@ -64,9 +64,9 @@ func (acc *accumulator) keepCompetitive(
 	return matches.AppendTo(dst)
 }
 
-// keepAbove is the second half of keepCompetitive. It keeps the documents that may exceed the per-term threshold of at
-// least one term. Each term's threshold is interpolated by fraction: 0 gives the term's tail bound, and 1 gives its
-// maximum score.
+// keepAbove is the second half of keepCompetitive. It keeps the documents that may exceed the threshold of at least one
+// term. Each term's threshold lies between the term's tail bound (if fraction is 0) and its maximum score (if fraction
+// is 1).
 func (acc *accumulator) keepAbove(dst []uint16, matches segment.Bitset, fraction float64) []uint16 {
 	acc.competitive = append(acc.competitive[:0], make(segment.Bitset, len(matches))...)
 	for _, b := range acc.bounds {
