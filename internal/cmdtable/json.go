@@ -25,7 +25,8 @@ var jsonRows = []*Row{
 		"Find a value in arrays", "O(N), N elements"),
 	jsonRow("json.arrinsert", -5, "key path index:integer json...", Write|DenyOOM,
 		"Insert values into arrays before an index", "O(N), N elements"),
-	jsonRow("json.arrlen", -2, "key [path]", ReadOnly, "Count the elements of arrays", "O(1), O(N) for small ones"),
+	jsonRow("json.arrlen", -2, "key [path]", ReadOnly, "Count the elements of arrays",
+		"O(1), or O(N) in the compact encoding, N elements"),
 	jsonRow("json.arrpop", -2, "key [FORMAT format] [path: path [index:integer]]", Write,
 		"Remove and return an element of arrays", "O(N), N following elements"),
 	jsonRow("json.arrtrim", -5, "key path start:integer stop:integer", Write,
@@ -56,7 +57,8 @@ var jsonRows = []*Row{
 	jsonRow("json.nummultby", -4, "key path number:double", Write, "Multiply numbers", "O(N), N numbers"),
 	jsonRow("json.numpowby", -4, "key path number:double", Write, "Raise numbers to a power", "O(N), N numbers"),
 	jsonRow("json.objkeys", -2, "key [path]", ReadOnly, "List the keys of objects", "O(N), N keys"),
-	jsonRow("json.objlen", -2, "key [path]", ReadOnly, "Count the keys of objects", "O(1), O(N) for small ones"),
+	jsonRow("json.objlen", -2, "key [path]", ReadOnly, "Count the keys of objects",
+		"O(1), or O(N) in the compact encoding, N elements"),
 	jsonRow("json.resp", -2, "key [path]", ReadOnly, "Get the values at a path in RESP form", "O(N), N values"),
 	jsonRow("json.set", -4, `key path json [condition: NX | XX] [FPHA@8.8.0 <fpha-type: FP16 | BF16 | FP32 | FP64>]
 			[expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds |

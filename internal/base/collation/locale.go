@@ -32,7 +32,7 @@ func Load(locale string) (*Order, error) {
 		return nil, nil
 	}
 	if strings.Contains(locale, "/") {
-		return nil, fmt.Errorf("locale %q: not a name", locale)
+		return nil, fmt.Errorf("invalid locale name %q", locale)
 	}
 	names := []string{locale, normalized(locale)}
 	dirs := filepath.SplitList(os.Getenv("LOCPATH"))
