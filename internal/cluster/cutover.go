@@ -185,7 +185,7 @@ func (s *State) AbortExport(id string) {
 		return
 	}
 	if s.exportPhase < ExportOffered {
-		s.keepExport()
+		s.rollBackExport()
 	} else {
 		s.exportPhase, s.exportSince = ExportUnresolved, s.Now
 	}
@@ -245,9 +245,9 @@ func (s *State) ResolveExport(id, reporterID string, o Outcome) {
 		s.recordTransfer(s.export.Slots, o.Owner, o.Epoch)
 	case reporterID != s.Arbiter():
 	case s.exportPhase == ExportUnresolved && s.mayBeReplaced():
-		// A replica may have replaced this node and own the slots, so leave the export unresolved.
+		// A replica may have been promoted and may now own the slots, so leave the export unresolved.
 	case reporterID == s.export.Target:
-		s.keepExport()
+		s.rollBackExport()
 	default:
 		s.overrideExport()
 	}
@@ -270,11 +270,11 @@ func (s *State) ForceExport(id string) bool {
 // node wins if the target comes back and claims the slots.
 func (s *State) overrideExport() {
 	s.newEpoch()
-	s.keepExport()
+	s.rollBackExport()
 }
 
-// keepExport ends an export and keeps its slots on this node.
-func (s *State) keepExport() {
+// rollBackExport ends an export and keeps its slots on this node.
+func (s *State) rollBackExport() {
 	s.endExport()
 	s.todo |= sync
 	s.broadcastPong(false)
@@ -587,8 +587,8 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, ok bool
 	claimed.intersect(&e.Slots)
 	current := true
 	if owner == s.Self {
-		// This node may itself have an older, unresolved export of the same slots. In that case it only appears to own
-		// them: the asking node could not be exporting the slots unless it had taken them from this node.
+		// This node may itself have an older, unresolved export of the same slots. This node's ownership is then stale:
+		// the requester is now exporting these slots, so the older export must have succeeded.
 		current = s.export == nil || s.export.Epoch > e.Epoch || !s.export.Slots.Overlaps(&e.Slots)
 	}
 	return Outcome{Owner: owner.ID, Epoch: owner.ConfigEpoch}, current && claimed == e.Slots

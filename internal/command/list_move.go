@@ -65,8 +65,8 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 	if m.from == types.Tail {
 		first = size - n
 	}
-	// The source and destination may be the same list, so remove the elements before pushing them. The removal frees
-	// the elements, so write them to the reply first, and later push the copies in the reply buffer.
+	// The source and destination may be the same list, so remove the elements before pushing them. Removing the
+	// elements frees them, so first copy them to the reply. Then push them onto the destination from the reply buffer.
 	c.Array(n)
 	it := src.From(first, types.Tail)
 	if m.oneByOne && m.from == m.to {

@@ -17,7 +17,7 @@ type jsonConfig struct {
 	encodeDepth, decodeDepth int
 	precision                int // significant digits of encoded numbers
 	keepBuffer               bool
-	encodeInvalid            int  // how to encode NaN and infinities; an index into invalidOptions
+	encodeInvalid            int  // how to encode NaN and infinities; an index into nonFiniteModes
 	decodeInvalid            bool // accept numbers that are not valid JSON, such as NaN and infinities
 	markArrays               bool // set arrayMetatable on decoded arrays
 }
@@ -34,13 +34,13 @@ var arrayMetatable = func() *lua.Table {
 	return t
 }()
 
-// invalidOptions holds the names of the values of jsonConfig.encodeInvalid.
-var invalidOptions = []string{"off", "on", "null"}
+// nonFiniteModes holds the names of the values of jsonConfig.encodeInvalid.
+var nonFiniteModes = []string{"off", "on", "null"}
 
 const (
-	invalidOff = iota
-	invalidOn
-	invalidNull
+	nonFiniteError = iota
+	nonFiniteAllow
+	nonFiniteNull
 )
 
 func newJSONConfig() *jsonConfig {
@@ -73,17 +73,17 @@ func (m *vm) openJSON(cfg *jsonConfig) *lua.Table {
 		{"encode_keep_buffer", jsonToggle(&cfg.keepBuffer)},
 		{"encode_invalid_numbers", func(c call) int {
 			if v := c.Arg(1); v.Type() == lua.TypeBoolean {
-				cfg.encodeInvalid = invalidOff
+				cfg.encodeInvalid = nonFiniteError
 				if v.Truth() {
-					cfg.encodeInvalid = invalidOn
+					cfg.encodeInvalid = nonFiniteAllow
 				}
 			} else if !c.IsNoneOrNil(1) {
-				cfg.encodeInvalid = c.Option(1, "", invalidOptions...)
+				cfg.encodeInvalid = c.Option(1, "", nonFiniteModes...)
 			}
-			if cfg.encodeInvalid == invalidNull {
+			if cfg.encodeInvalid == nonFiniteNull {
 				return c.Return(lua.String("null"))
 			}
-			return c.Return(lua.Bool(cfg.encodeInvalid == invalidOn))
+			return c.Return(lua.Bool(cfg.encodeInvalid == nonFiniteAllow))
 		}},
 		{"decode_invalid_numbers", jsonToggle(&cfg.decodeInvalid)},
 		{"decode_array_with_array_mt", jsonToggle(&cfg.markArrays)},
@@ -134,7 +134,7 @@ func (c call) boolSetting(i int, fallback bool) bool {
 	if c.IsNoneOrNil(i) {
 		return fallback
 	}
-	return c.Option(i, "", invalidOptions[:2]...) == invalidOn
+	return c.Option(i, "", nonFiniteModes[:2]...) == nonFiniteAllow // the first two modes are "off" and "on"
 }
 
 // jsonEncoder implements cjson.encode.
@@ -256,9 +256,9 @@ func (e *jsonEncoder) number(v lua.Value) {
 	f, _ := v.AsNumber()
 	if math.IsInf(f, 0) || math.IsNaN(f) {
 		switch {
-		case e.cfg.encodeInvalid == invalidOff:
+		case e.cfg.encodeInvalid == nonFiniteError:
 			e.fail(v, "must not be NaN or Inf")
-		case e.cfg.encodeInvalid == invalidNull:
+		case e.cfg.encodeInvalid == nonFiniteNull:
 			e.out = append(e.out, "null"...)
 			return
 		case math.IsNaN(f):

@@ -308,7 +308,8 @@ func (l *lexer) longString(level, begin int, errMsg string) string {
 		l.newline()
 	}
 	start := l.pos
-	// the content before the offset in start, with line endings converted to \n; nil until one needs converting
+	// text holds the content scanned so far, up to l.source[start], with line endings converted to \n. It stays nil
+	// until a line ending needs converting.
 	var text []byte
 	for {
 		switch c := l.char(0); c {
@@ -337,7 +338,7 @@ func (l *lexer) longString(level, begin int, errMsg string) string {
 	}
 }
 
-const escapes, escaped = "abfnrtv", "\a\b\f\n\r\t\v"
+const escapeLetters, escapeValues = "abfnrtv", "\a\b\f\n\r\t\v"
 
 // quoted scans a quoted string.
 func (l *lexer) quoted(quote int) lexeme {
@@ -404,8 +405,8 @@ func (l *lexer) escape(text []byte) []byte {
 		return append(text, byte(code))
 	}
 	l.pos++
-	if i := strings.IndexByte(escapes, byte(c)); i >= 0 {
-		return append(text, escaped[i])
+	if i := strings.IndexByte(escapeLetters, byte(c)); i >= 0 {
+		return append(text, escapeValues[i])
 	}
 	return append(text, byte(c))
 }

@@ -16,8 +16,9 @@ func AppendPhonetic(dst, word []byte) []byte {
 	for w.pos < len(w.text) && len(dst)-from < 4 {
 		length := 1
 		if letter := w.text[w.pos]; 'A' <= letter && letter <= 'Z' {
-			for i := range rulesByLetter[letter-a] {
-				if r := &rulesByLetter[letter-a][i]; w.hasAt(0, r.letters) && (r.condition == nil || r.condition(&w)) {
+			for i := range rulesByLetter[letter-'A'] {
+				if r := &rulesByLetter[letter-'A'][i]; w.hasAt(0, r.letters) &&
+					(r.condition == nil || r.condition(&w)) {
 					dst, length = append(dst, r.code...), r.length
 					break
 				}
@@ -76,17 +77,15 @@ func doubled(letter, code string) []rule {
 	return []rule{{letter + letter, nil, code, 2}, {letter, nil, code, 1}}
 }
 
-const a = 'A' // the letter at index 0 of rulesByLetter
-
 // rulesByLetter lists the rules for each letter. The first matching rule applies. If none matches, the letter is
 // silent. The comment next to a rule gives an example of a word that the rule is for.
 var rulesByLetter = [26][]rule{
-	'A' - a: vowelRules, 'E' - a: vowelRules, 'I' - a: vowelRules, 'O' - a: vowelRules, 'U' - a: vowelRules,
-	'Y' - a: vowelRules,
-	'B' - a: doubled("B", "P"), 'F' - a: doubled("F", "F"), 'K' - a: doubled("K", "K"),
-	'L' - a: doubled("L", "L"), 'N' - a: doubled("N", "N"), 'Q' - a: doubled("Q", "K"),
-	'V' - a: doubled("V", "F"),
-	'C' - a: {
+	'A' - 'A': vowelRules, 'E' - 'A': vowelRules, 'I' - 'A': vowelRules, 'O' - 'A': vowelRules, 'U' - 'A': vowelRules,
+	'Y' - 'A': vowelRules,
+	'B' - 'A': doubled("B", "P"), 'F' - 'A': doubled("F", "F"), 'K' - 'A': doubled("K", "K"),
+	'L' - 'A': doubled("L", "L"), 'N' - 'A': doubled("N", "N"), 'Q' - 'A': doubled("Q", "K"),
+	'V' - 'A': doubled("V", "F"),
+	'C' - 'A': {
 		{"C", func(w *metaphone) bool { // bacher, macher
 			return w.pos > 1 && !w.isVowel(-2) && w.hasAt(-1, "ACH") && !w.hasAt(2, "I") &&
 				(!w.hasAt(2, "E") || w.hasAt(-2, "BACHER|MACHER"))
@@ -111,8 +110,8 @@ var rulesByLetter = [26][]rule{
 		{"CC", func(w *metaphone) bool { return !w.hasAt(1, "CE|CI") }, "K", 2},
 		{"C", nil, "K", 1},
 	},
-	'D' - a: {{"DGI|DGE|DGY", nil, "J", 3}, {"DG", nil, "TK", 2}, {"DT|DD", nil, "T", 2}, {"D", nil, "T", 1}},
-	'G' - a: {
+	'D' - 'A': {{"DGI|DGE|DGY", nil, "J", 3}, {"DG", nil, "TK", 2}, {"DT|DD", nil, "T", 2}, {"D", nil, "T", 1}},
+	'G' - 'A': {
 		{"GH", func(w *metaphone) bool { return !w.isFirst() && !w.isVowel(-1) }, "K", 2},
 		{"GHI", (*metaphone).isFirst, "J", 2},
 		{"GH", (*metaphone).isFirst, "K", 2},
@@ -135,30 +134,30 @@ var rulesByLetter = [26][]rule{
 		{"GG", nil, "K", 2},
 		{"G", nil, "K", 1},
 	},
-	'H' - a: {{"H", func(w *metaphone) bool { return (w.isFirst() || w.isVowel(-1)) && w.isVowel(1) }, "H", 2}},
-	'J' - a: {
+	'H' - 'A': {{"H", func(w *metaphone) bool { return (w.isFirst() || w.isVowel(-1)) && w.isVowel(1) }, "H", 2}},
+	'J' - 'A': {
 		{"JOSE", func(w *metaphone) bool { return len(w.text) == 4 }, "H", 1},
 		{"JOSE", nil, "J", 1},
 		{"JJ", (*metaphone).audibleJ, "J", 2},
 		{"J", (*metaphone).audibleJ, "J", 1},
 		{"JJ", nil, "", 2},
 	},
-	'M' - a: {
+	'M' - 'A': {
 		{"M", func(w *metaphone) bool { // thumb
 			return w.hasAt(-1, "UMB") && (w.pos+2 == len(w.text) || w.hasAt(2, "ER"))
 		}, "M", 2},
 		{"MM", nil, "M", 2},
 		{"M", nil, "M", 1},
 	},
-	'P' - a: {{"PH", nil, "F", 2}, {"PP|PB", nil, "P", 2}, {"P", nil, "P", 1}},
-	'R' - a: {
+	'P' - 'A': {{"PH", nil, "F", 2}, {"PP|PB", nil, "P", 2}, {"P", nil, "P", 1}},
+	'R' - 'A': {
 		{"R", func(w *metaphone) bool { // rogier
 			return w.isLast() && !w.isSlavic() && w.hasAt(-2, "IE") && !w.hasAt(-4, "ME|MA")
 		}, "", 1},
 		{"RR", nil, "R", 2},
 		{"R", nil, "R", 1},
 	},
-	'S' - a: {
+	'S' - 'A': {
 		{"SL", func(w *metaphone) bool { return w.hasAt(-1, "I|Y") }, "", 1}, // island
 		{"SUGAR", (*metaphone).isFirst, "X", 1},
 		{"SHEIM|SHOEK|SHOLM|SHOLZ", nil, "S", 2},
@@ -175,26 +174,26 @@ var rulesByLetter = [26][]rule{
 		{"SS", nil, "S", 2},
 		{"S", nil, "S", 1},
 	},
-	'T' - a: {
+	'T' - 'A': {
 		{"TION|TIA|TCH", nil, "X", 3},
 		{"TH|TTH", func(w *metaphone) bool { return w.hasAt(2, "OM|AM") || w.isGermanic() }, "T", 2}, // thomas
 		{"TH|TTH", nil, "0", 2},
 		{"TT|TD", nil, "T", 2},
 		{"T", nil, "T", 1},
 	},
-	'W' - a: {
+	'W' - 'A': {
 		{"WR", nil, "R", 2},
 		{"WICZ|WITZ", (*metaphone).isFirst, "ATS", 4},
 		{"W", func(w *metaphone) bool { return w.isFirst() && (w.isVowel(1) || w.hasAt(1, "H")) }, "A", 1},
 		{"W", func(w *metaphone) bool { return w.isGermanic() || w.hasAt(-1, "EWSKI|EWSKY|OWSKI|OWSKY") }, "", 1},
 		{"WICZ|WITZ", nil, "TS", 4},
 	},
-	'X' - a: {
+	'X' - 'A': {
 		{"X", func(w *metaphone) bool { return w.isLast() && w.hasAt(-2, "AU|OU") }, "", 1}, // breaux
 		{"XC|XX", nil, "KS", 2},
 		{"X", nil, "KS", 1},
 	},
-	'Z' - a: {{"ZH", nil, "J", 2}, {"ZZ", nil, "S", 2}, {"Z", nil, "S", 1}},
+	'Z' - 'A': {{"ZH", nil, "J", 2}, {"ZZ", nil, "S", 2}, {"Z", nil, "S", 1}},
 }
 
 // hardCH reports whether CH is pronounced as K, as in architect, wechsler and McHugh.
@@ -209,7 +208,7 @@ func (w *metaphone) isScottish() bool { return w.pos == 1 && w.hasAt(-1, "M") }
 
 func (w *metaphone) softCC() bool { return !w.isScottish() && w.hasAt(2, "I|E|H") && !w.hasAt(2, "HU") }
 
-// softG reports whether G is pronounced as in biaggi.
+// softG reports whether G sounds like J, as in gem.
 func (w *metaphone) softG() bool { return w.hasAt(1, "E|I|Y") || w.hasAt(-1, "AGGI|OGGI") }
 
 // audibleJ reports whether J is pronounced.

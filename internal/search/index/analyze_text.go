@@ -35,7 +35,7 @@ type termWeight struct {
 
 // addTextField initializes the TEXT field with index i in the schema. textIndex is the number of TEXT fields that
 // precede it.
-func (ix *Index) addTextField(i, textIndex int, singles *segment.InfoTable) {
+func (ix *Index) addTextField(i, textIndex int, singleInfos *segment.InfoTable) {
 	s, f := ix.schema, &ix.schema.Fields[i]
 	t := textField{
 		mask:           segment.FieldBit(textIndex % segment.MaxTextFields),
@@ -54,7 +54,7 @@ func (ix *Index) addTextField(i, textIndex int, singles *segment.InfoTable) {
 		if s.NoFields {
 			info.Fields = segment.AllFields
 		}
-		return termWeight{freq, uint16(singles.Intern(&info))}
+		return termWeight{freq, uint16(singleInfos.Intern(&info))}
 	}
 	t.exact, t.stem = weightOf(f.Weight), weightOf(f.Weight*stemWeight)
 	if f.NoStem {

@@ -67,11 +67,12 @@ func New(s *schema.Schema) *Index {
 		segment.Bitset(ix.stopFilter[:]).Add(bit)
 	}
 	ix.SetSynonyms(s.Synonyms)
-	texts, singles := 0, segment.InfoTable{}
+	// singleInfos collects the PostingInfo values that a term can have if it occurs only once in a document.
+	texts, singleInfos := 0, segment.InfoTable{}
 	for i, f := range s.Fields {
 		switch f.Kind {
 		case schema.Text:
-			ix.addTextField(i, texts, &singles)
+			ix.addTextField(i, texts, &singleInfos)
 			texts++
 		case schema.Vectors:
 			ix.vectors[i] = newVectorField(f.Vector)
@@ -81,7 +82,7 @@ func New(s *schema.Schema) *Index {
 			}
 		}
 	}
-	ix.format = segment.PostingFormat{Singles: slices.Clip(singles.Infos), NoFrequencies: s.NoFrequencies}
+	ix.format = segment.PostingFormat{Singles: slices.Clip(singleInfos.Infos), NoFrequencies: s.NoFrequencies}
 	return ix
 }
 
@@ -122,7 +123,8 @@ func (ix *Index) NoStemFields() segment.FieldMask { return ix.noStemFields }
 // the expiry times.
 //
 // If a value is invalid, such as a vector of the wrong size, Put returns a *FieldError and deletes the previous
-// version. An invalid shape is an exception: Put returns the error, but indexes the document without the shape.
+// version. An invalid GEOSHAPE value is an exception: Put returns the error, but indexes the document without that
+// value.
 //
 // A panic during analysis is returned as a *crash.Panic. If the index has failed, now or earlier, the error is
 // ErrFailed.
@@ -149,7 +151,7 @@ func (ix *Index) put(doc *Document) error {
 	}
 	defer d.release()
 	d.Fingerprint = fingerprint
-	// Clear the fingerprint, so that a later Put of the same content is not skipped and reports the error again.
+	// Clear the fingerprint, so that a later Put of the same content reports the error again instead of being skipped.
 	if d.shapeErr != nil {
 		d.Fingerprint = 0
 	}
@@ -202,9 +204,9 @@ func (ix *Index) Delete(key []byte) bool {
 	return ix.deleteLocked(key)
 }
 
-// unlock releases the lock after a change. It then does the follow-up work that does not need the lock: it removes from
-// the graphs the vectors of deleted documents that no snapshot can read anymore, and it starts the merge goroutine if a
-// merge is due.
+// unlock releases the lock after a change. It then does the follow-up work that does not need the lock. It removes
+// vectors from the HNSW graphs once their documents are deleted and no snapshot can read them. It also starts the merge
+// goroutine if a merge is due.
 func (ix *Index) unlock() {
 	unused, startMerge := ix.pendingWork()
 	ix.report()

@@ -95,8 +95,8 @@ func (c *Column) FindPoints(ranges []Range, finder *geohash.Finder, dst Bitset) 
 	}
 }
 
-// sortShapes builds the sort order of a GEOSHAPE column. The order lists the first entry of each shape, sorted by
-// geometry.Key.
+// sortShapes builds the sort order of a GEOSHAPE column. A shape is stored as consecutive entries of c.Numbers. c.order
+// holds the start index of each shape, sorted by geometry.Key.
 func (c *Column) sortShapes(flat bool) {
 	type shape struct {
 		at  uint32

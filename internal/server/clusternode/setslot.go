@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-const errSlotOfReplica = cluster.Refusal("Please use SETSLOT only with masters.")
+const errSetSlotOnReplica = cluster.Refusal("Please use SETSLOT only with masters.")
 
 // setSlot implements CLUSTER SETSLOT slot IMPORTING id|MIGRATING id|NODE id|STABLE [TIMEOUT ms].
 //
@@ -26,7 +26,7 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 		c.Error(errNoCluster)
 		return
 	case ms.IsReplica() && s.Roles.Master == nil:
-		replyIfError(c, errSlotOfReplica)
+		replyIfError(c, errSetSlotOnReplica)
 		return
 	}
 	req, deadline, ok := parseSetSlot(c)
@@ -64,7 +64,7 @@ func parseSetSlot(c *command.Ctx) (req cluster.SetSlotRequest, deadline int64, o
 	if req.Slot, ok = slotArg(c, 2, errSlot); !ok {
 		return req, 0, false
 	}
-	options := 5
+	firstOptionIndex := 5
 	switch {
 	case c.Is(3, "migrating"):
 		req.Action = cluster.SlotMigrating
@@ -73,18 +73,18 @@ func parseSetSlot(c *command.Ctx) (req cluster.SetSlotRequest, deadline int64, o
 	case c.Is(3, "node"):
 		req.Action, req.HasKeys = cluster.SlotNode, c.W.Space().SlotLen(req.Slot) != 0
 	case c.Is(3, "stable"):
-		req.Action, options = cluster.SlotStable, 4
+		req.Action, firstOptionIndex = cluster.SlotStable, 4
 	default:
-		options = len(c.Args) + 1
+		firstOptionIndex = len(c.Args) + 1
 	}
 	switch {
-	case len(c.Args) == options+2 && c.Is(options, "timeout"):
-		if deadline, ok = c.BlockArg(options + 1); !ok {
+	case len(c.Args) == firstOptionIndex+2 && c.Is(firstOptionIndex, "timeout"):
+		if deadline, ok = c.BlockArg(firstOptionIndex + 1); !ok {
 			return req, 0, false
 		}
-	case len(c.Args) == options:
+	case len(c.Args) == firstOptionIndex:
 		deadline = -1
-	case len(c.Args) == options+1 && c.Is(options, "timeout"):
+	case len(c.Args) == firstOptionIndex+1 && c.Is(firstOptionIndex, "timeout"):
 		c.Error("ERR Missing timeout value")
 		return req, 0, false
 	default:
@@ -120,7 +120,7 @@ func (m *Node) applyAcknowledgedSetSlot(req cluster.SetSlotRequest) []byte {
 			case ms.scripts.Running != nil: // the data must not change until the script ends, so retry later
 				return
 			case ms.IsReplica(): // this node was demoted while it waited
-				err = errSlotOfReplica
+				err = errSetSlotOnReplica
 			default:
 				req.HasKeys = ms.Space.SlotLen(req.Slot) != 0
 				m.Apply(w, func(s *cluster.State) { err = s.SetSlot(req) })

@@ -42,7 +42,8 @@ type aofState struct {
 	// their pending replies must not be sent.
 	writesLost atomic.Bool
 
-	// closed once the last stopped log has written and closed its files; nil if no log was stopped
+	// This channel is closed when the most recently stopped log has finished with its files. It is nil if no log was
+	// stopped.
 	closed <-chan struct{}
 
 	waitRewrite bool // appendonly is yes, but the log will start only with the next rewrite
@@ -168,7 +169,8 @@ func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 	var b *BackgroundSave
 	w.Exclusively(func() {
 		b = p.BeginSnapshot(p.newBaseEncoder(w))
-		p.Snapshots-- // Redis does not fork for this snapshot, so INFO does not count it
+		// INFO reports Snapshots as the number of forks. Redis does not fork here, so undo BeginSnapshot's increment.
+		p.Snapshots--
 	})
 	err := p.WriteSnapshot(b, func(chunk []byte) error {
 		if p.Lifecycle.Exiting.Load() {
@@ -279,8 +281,8 @@ func (a *aofState) logClosing() bool {
 	}
 }
 
-// PendingAOFCloses returns up to two channels: one if a canceled rewrite is still using its files, and one if a stopped
-// log is. Each channel is closed when the files are no longer in use. The caller must hold the gate.
+// PendingAOFCloses returns a channel for each canceled rewrite or stopped log that is still using its files. Each
+// channel is closed when the files are no longer in use. The caller must hold the gate.
 func (p *Persistence) PendingAOFCloses() (list []<-chan struct{}) {
 	a := &p.AOF
 	if a.Rewriting != nil && a.Rewriting.IsCanceled() {

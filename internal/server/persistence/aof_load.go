@@ -20,7 +20,7 @@ import (
 type replayer struct {
 	persist   *Persistence
 	w         *keyspace.Worker
-	exclusive bool // w holds the gate exclusively for the whole load
+	exclusive bool // w holds the global lock (the gate) exclusively for the whole load
 	ctx       command.Ctx
 	multi     bool
 	queue     [][][]byte // copies of the commands queued since MULTI

@@ -123,7 +123,8 @@ func (f *connector) loadMode() (mode config.DisklessLoad, dir string) {
 type snapshotLoad struct {
 	*connector
 	origin replication.Outcome
-	// async is set if the current data has the snapshot's replication ID, so clients may read it during a swapdb load.
+	// async is set if the old dataset has the same replication ID as the snapshot. Clients may then keep reading the
+	// old dataset during a swapdb load.
 	async  bool
 	size   int64
 	loaded snapshot.Loaded
@@ -165,16 +166,16 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 	return c.finish(nil)
 }
 
-// installFile makes the received file this server's RDB file, unless rdb-del-sync-files applies. It need not hold the
-// gate while doing so, because no snapshot can start until finish is called.
+// installFile makes the received file this server's RDB file, unless rdb-del-sync-files applies. It does not need the
+// global lock (the gate) while doing so, because no snapshot can start until finish is called.
 func (c *snapshotLoad) installFile(file *persistence.File) {
 	rp, w := c.replicator, c.replicator.w
 	w.Enter()
 	name, persistent := rp.Cfg.Dbfilename, rp.persist.PersistenceEnabled()
 	drop := rp.Cfg.RdbDelSyncFiles && !persistent
 	w.Leave()
-	// Without persistence, preserveDataset has not saved the old data. Treat any existing RDB file as unknown, so that
-	// InstallRDB preserves it if it is much larger than the new file.
+	// Without persistence, preserveDataset has not saved the old data. Treat any existing RDB file as one that this
+	// server neither loaded nor wrote, so that InstallRDB preserves it if it is much larger than the new file.
 	if !persistent {
 		rp.persist.KnownFile = persistence.FileIdentity{}
 	}

@@ -15,7 +15,7 @@ type file struct {
 	node   *node
 	name   string
 	flag   int
-	epoch  int
+	epoch  int // FS.epoch when the file was opened; a restart increments FS.epoch and so invalidates the handle
 	pos    int64
 	closed bool
 }
@@ -121,7 +121,7 @@ func (f *FS) free() int64 {
 	return max(f.capacity-f.root.size(), 0)
 }
 
-// size returns the total visible size of the files in the tree rooted at n.
+// size returns the total size of the files in the tree rooted at n, including data that has not been synced.
 func (n *node) size() int64 {
 	size := int64(len(n.data))
 	for _, child := range n.names[visible] {

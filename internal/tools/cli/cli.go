@@ -28,7 +28,7 @@ type CLI struct {
 	out    *bufio.Writer // buffers standard output
 	stderr io.Writer
 	bar    progress.Bar // progress of long operations, on standard error
-	// output defaults to human-readable, because standard output is a terminal or the variable FAKETTY is set
+	// humanReadable is set if standard output is a terminal or $FAKETTY is set. It selects the default output format.
 	humanReadable bool
 	atTerminal    bool // standard input and output are terminals
 
@@ -59,7 +59,8 @@ type CLI struct {
 	// either mode, and RESET also ends subscribed mode.
 	monitor, pubsub bool
 
-	// while a stream of messages is being read, the connection that Ctrl-C closes; otherwise nil
+	// streaming is the connection that Ctrl-C closes during a command such as MONITOR or SUBSCRIBE. It is nil at other
+	// times.
 	streaming atomic.Pointer[conn]
 	aborted   atomic.Bool // Ctrl-C closed the streaming connection
 	cancelled atomic.Bool // Ctrl-C was pressed to stop a scan or measurement

@@ -7,13 +7,14 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// Memory is released by epoch-based reclamation. A deleted node, or the old block of a reallocated array chunk, is
-// retired with the current epoch and freed when all searches that started in an earlier epoch have ended. See searcher.
+// Memory is released by epoch-based reclamation. The graph's arrays are split into chunks, each stored in one
+// allocation (a block). When a node is deleted or a chunk is reallocated, the old memory is retired with the current
+// epoch. It is freed when all searches that started in an earlier epoch have ended. See searcher.
 
 // heap accounts for the blocks of one graph. Its methods require Graph.mu.
 type heap struct {
 	bytes        atomic.Int64 // total size of all blocks
-	permanent    []block      // blocks that are not chunks
+	permanent    []block      // allocations that last as long as the graph
 	retired      []retiredBlock
 	retiredBytes int
 }
@@ -49,7 +50,8 @@ func (h *heap) retire(b block) {
 	h.retiredBytes += b.size
 }
 
-// freeRetired frees the blocks that are unreachable for searches that started in epoch oldest or later.
+// freeRetired frees the retired blocks that no running search can reach. oldest is the epoch of the oldest running
+// search.
 func (h *heap) freeRetired(oldest uint64) {
 	for len(h.retired) > 0 && h.retired[0].epoch <= oldest {
 		b := h.retired[0].block
@@ -80,7 +82,8 @@ func (g *Graph) Trim() (more bool) {
 	return true
 }
 
-// trimStep frees retired memory and packs at most one chunk of each array. It reports whether it packed a chunk.
+// trimStep frees retired memory and compacts at most one chunk of the node array and one of the run array. (A run is a
+// node's neighbor list on one upper level.) It reports whether it compacted a chunk.
 func (g *Graph) trimStep() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -88,11 +91,11 @@ func (g *Graph) trimStep() bool {
 		return false
 	}
 	g.reclaim()
-	packedNodes := g.store.nodes.compact()
-	packedRuns := g.store.runs.compact()
+	compactedNodes := g.store.nodes.compact()
+	compactedRuns := g.store.runs.compact()
 	g.reclaim()
 	g.noteReclaimable()
-	return packedNodes || packedRuns
+	return compactedNodes || compactedRuns
 }
 
 // reclaim frees the retired nodes and blocks that no search or snapshot can reach.
