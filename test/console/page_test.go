@@ -180,11 +180,12 @@ func (p *page) sees(text string) {
 	}
 }
 
-// click waits for a button, link or tree row whose label begins with text, and clicks it.
+// click waits for a button, link or tree row whose label begins with text, and clicks it. It also waits until a button
+// is enabled, because a disabled button ignores the click.
 func (p *page) click(text string) {
 	p.t.Helper()
 	p.await(fmt.Sprintf(`[...document.querySelectorAll('button, a, [role=treeitem]')].find((el) =>
-		el.checkVisibility() && el.textContent.startsWith(%q))`, text), "el.click()")
+		el.checkVisibility() && el.textContent.startsWith(%q))`, text), "if (el.disabled) return ''; el.click()")
 }
 
 // press waits for the element that matches selector and clicks it.
