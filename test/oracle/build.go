@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -125,5 +126,7 @@ func RemoveBuild() {
 // Main is the body of a TestMain: it runs the tests, then deletes the server binary built for them.
 func Main(m *testing.M) int {
 	defer RemoveBuild()
+	// The test process has a small heap and allocates for every reply, so the default setting collects very often.
+	debug.SetGCPercent(400)
 	return m.Run()
 }

@@ -20,14 +20,12 @@ var (
 	// concurrentPackages share memory between goroutines throughout. The standard run repeats their short tests under
 	// the race detector. The tests in internal/server start whole servers, so they also cover the lower-level packages.
 	concurrentPackages = []string{
-		"internal/server/engine", "internal/server", "internal/net/netpoll", "internal/persist/aof", "redistest",
+		"internal/server", "internal/net/netpoll", "internal/persist/aof",
 	}
 
 	// slowUnderRace are the slowest of the concurrentPackages. They start first, because their phase is the last to
 	// finish.
-	slowUnderRace = []string{
-		"internal/server/ft", "internal/server/engine", "internal/server/slotmigration", "internal/server/persistence",
-	}
+	slowUnderRace = []string{"internal/server/engine", "internal/server/slotmigration", "internal/server/persistence"}
 
 	// serialPackages are inside the concurrentPackages trees, but use little concurrency. Only the full run tests them
 	// under the race detector.
@@ -36,10 +34,11 @@ var (
 		"internal/server/keymigration", "internal/server/info", "internal/server/listen", "internal/server/node",
 	}
 
-	// sharedStructures are concurrent data structures whose tests are mostly single-threaded. The standard run repeats
-	// only the tests that match concurrentTests under the race detector.
+	// sharedStructures are concurrent packages whose tests are mostly single-threaded. The standard run repeats only
+	// the tests that match concurrentTests under the race detector.
 	sharedStructures = []string{
-		"internal/keyspace", "internal/search/exec", "internal/vector/hnsw", "internal/base/logfile",
+		"internal/server/ft", "internal/keyspace", "internal/search/exec", "internal/vector/hnsw",
+		"internal/base/logfile",
 	}
 
 	// harnessPackages are under test/ but are not black-box suites.
@@ -69,11 +68,10 @@ const (
 	// concurrentTests matches the multi-goroutine tests in sharedStructures. TestBigSnapshotIsPointInTime is left to
 	// the full run, because it takes up to 30 s under the race detector and would lengthen the last phase.
 	concurrentTests = "Concurrent|GateExcludes|LocksConserve|ScanGuarantee|TestSnapshotIsPointInTime|" +
-		"FreeInBackground|WhileDocumentsChange|LinkMoved"
+		"FreeInBackground|WhileDocumentsChange|LinkMoved|HitsThatKeepChanging|SearchesSeeWhole|ScatterGather$"
 	// bulkTests matches the tests that move so much data that each takes 20 s or more under the race detector. Only the
 	// full run executes them with the race detector.
-	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestVectorBackpressure|TestCacheReachesSteadyState|" +
-		"TestBackfillOfReplicaIgnoresLimit"
+	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestVectorBackpressure"
 )
 
 func (p *project) unitPackages() packageSet {
@@ -156,7 +154,8 @@ var setupPhases = []string{"install", "build"}
 func standardRun(p *project) []phase {
 	c := campaigns{scale: campaign.DefaultScale}
 	units := p.unitPackages()
-	concurrent := units.within(concurrentPackages...).except(serialPackages...).prioritize(slowUnderRace...)
+	concurrent := units.within(concurrentPackages...).except(serialPackages...).except(sharedStructures...)
+	concurrent = concurrent.prioritize(slowUnderRace...)
 	suites := p.blackBoxSuites()
 	checked := p.server("checked", checkedBuild)
 	raceBuilt := []string{"build, race"}

@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/search/index"
 	"vermilion/internal/search/query"
+	"vermilion/internal/testutil/campaign"
 )
 
 // putText puts a document with only a text into an index with benchmarkSchema.
@@ -35,7 +36,8 @@ func find(t testing.TB, ix *index.Index, n query.Node, o Options) Result {
 
 // Each search finds exactly one version of every document while writers replace the documents.
 func TestSnapshotIsolationWhileDocumentsChange(t *testing.T) {
-	const keys, changes = 200, 3000
+	const keys = 200
+	changes := campaign.Size(t, 3000)
 	ix := index.New(modelSchema())
 	defer ix.Close()
 	r := rand.New(rand.NewPCG(1, 1))
