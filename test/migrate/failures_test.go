@@ -111,8 +111,12 @@ func TestTargetLosesChanges(t *testing.T) {
 	c := old.Client(t)
 	c.Must(t, "SAVE")
 	place := func() string { return string(c.Must(t, "GET", "redis-migrate:"+source.address()).Text) }
-	saved := place()
-	oracle.Eventually(t, "a change after the snapshot", func() bool { return place() != saved })
+	// The tool notices a loss only if it has received the reply to a lost transaction. It sends one transaction at a
+	// time, so the second change of the checkpoint proves that the first one was acknowledged.
+	for range 2 {
+		last := place()
+		oracle.Eventually(t, "a change after the snapshot", func() bool { return place() != last })
+	}
 	if err := old.Abort(); err != nil {
 		t.Fatal(err)
 	}
