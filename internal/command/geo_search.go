@@ -341,7 +341,8 @@ func (q *geoQuery) find(z types.ZSet) {
 	finder, center := q.area.Finder(), geohash.NewCenter(q.area.Center)
 	for _, r := range q.area.Ranges(buf[:0]) {
 		from, to := z.ByScore(types.ScoreRange{Min: float64(r.Min), Max: float64(r.Max), MaxEx: true})
-		for it := z.Range(from, to, false); it.Next(); {
+		it := z.Range(from, to, false)
+		for it.Next() {
 			m := geoHit{from: len(q.names), score: it.Score()}
 			at, inside := finder.Find(m.score)
 			if !inside {

@@ -213,7 +213,8 @@ func hgetall(c *Ctx) {
 		return
 	}
 	c.Map(h.LiveLen())
-	for it := h.Fields(); it.Next(); {
+	it := h.Fields()
+	for it.Next() {
 		c.Bulk(it.Field())
 		c.Bulk(it.Value())
 	}
@@ -229,7 +230,8 @@ func hkeys(c *Ctx) {
 		return
 	}
 	c.Array(h.LiveLen())
-	for it := h.Fields(); it.Next(); {
+	it := h.Fields()
+	for it.Next() {
 		c.Bulk(it.Field())
 	}
 }
@@ -244,7 +246,8 @@ func hvals(c *Ctx) {
 		return
 	}
 	c.Array(h.LiveLen())
-	for it := h.Fields(); it.Next(); {
+	it := h.Fields()
+	for it.Next() {
 		c.Bulk(it.Value())
 	}
 }

@@ -13,7 +13,8 @@ func hscan(c *Ctx) {
 		h, found, ok = c.hashToRead(nil)
 		return found, ok
 	}, func() (replied int) {
-		for it := h.ScanPage(&c.scanned.page); it.Next(); {
+		it := h.ScanPage(&c.scanned.page)
+		for it.Next() {
 			if name := it.Field(); c.scanned.matches(name) {
 				c.Bulk(name)
 				replied++

@@ -328,12 +328,14 @@ func (c *Ctx) replyNative(v json.Value, deep bool) {
 		c.Bulk(v.AppendText(nil, &json.Layout{}))
 	case k == json.Array:
 		c.Array(v.Len())
-		for it := v.Elements(); it.Next(); {
+		it := v.Elements()
+		for it.Next() {
 			c.replyNative(it.Value, true)
 		}
 	default:
 		c.Map(v.Len())
-		for it := v.Elements(); it.Next(); {
+		it := v.Elements()
+		for it.Next() {
 			c.Bulk(it.Key)
 			c.replyNative(it.Value, true)
 		}

@@ -114,7 +114,8 @@ func jsonObjKeys(c *Ctx) {
 		kind: json.Object,
 		reply: func(c *Ctx, v json.Value) {
 			c.Array(v.Len())
-			for it := v.Elements(); it.Next(); {
+			it := v.Elements()
+			for it.Next() {
 				c.Bulk(it.Key)
 			}
 		},
@@ -198,7 +199,8 @@ func (c *Ctx) indexIn(array, v json.Value, start, stop int64) int64 {
 		stop = max(stop+n, 0)
 	}
 	i := int64(0)
-	for it := array.Elements(); i < stop && it.Next(); i++ {
+	it := array.Elements()
+	for ; i < stop && it.Next(); i++ {
 		if !c.budget.Step(json.CompareSteps(it.Value, v)) {
 			break
 		}
@@ -256,13 +258,15 @@ func (c *Ctx) replyRESP(v json.Value) {
 	case json.Array:
 		c.Array(1 + v.Len())
 		c.Status("[")
-		for it := v.Elements(); it.Next(); {
+		it := v.Elements()
+		for it.Next() {
 			c.replyRESP(it.Value)
 		}
 	default:
 		c.Array(1 + 2*v.Len())
 		c.Status("{")
-		for it := v.Elements(); it.Next(); {
+		it := v.Elements()
+		for it.Next() {
 			c.Bulk(it.Key)
 			c.replyRESP(it.Value)
 		}

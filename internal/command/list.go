@@ -231,7 +231,8 @@ func replyElements(c *Ctx, l types.List, start, count int, toward types.ListEnd)
 		c.reserve(count, l.ElementSize()+replyOverhead)
 	}
 	buf := c.Buf // append to a local variable, because storing to c.Buf for every element would incur GC write barriers
-	for it := l.From(start, toward); count > 0 && it.Next(); count-- {
+	it := l.From(start, toward)
+	for ; count > 0 && it.Next(); count-- {
 		if b := it.Bytes(); len(b) < keyspace.PinThreshold {
 			buf = resp.AppendBulk(buf, b)
 		} else {

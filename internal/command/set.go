@@ -255,7 +255,8 @@ func replyMembers(c *Ctx, s types.Set) {
 	left := s.Len()
 	c.Set(left)
 	from, rest := len(c.Buf), left-sample
-	for it := s.Members(); it.Next(); left-- {
+	it := s.Members()
+	for ; it.Next(); left-- {
 		if left == rest && rest > reserveThreshold { // estimate the reply size from the first members
 			c.reserve(rest, (len(c.Buf)-from)/sample)
 		}
@@ -269,7 +270,8 @@ func sscan(c *Ctx) {
 		s, ok = c.setToRead()
 		return !s.IsNil(), ok
 	}, func() (replied int) {
-		for it := s.ScanPage(&c.scanned.page); it.Next(); {
+		it := s.ScanPage(&c.scanned.page)
+		for it.Next() {
 			if member := it.Bytes(); c.scanned.matches(member) {
 				c.Bulk(member)
 				replied++

@@ -118,7 +118,8 @@ func estimateUnion(sets []types.Set, limit int) int {
 	const checkInterval = 1024
 	seen, next, all := 0, limit, new(hll.Set)
 	for _, s := range sets {
-		for it := s.Members(); it.Next(); {
+		it := s.Members()
+		for it.Next() {
 			all.Add(it.Bytes())
 			seen++
 			if seen < next {

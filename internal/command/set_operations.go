@@ -94,7 +94,8 @@ func addFiltered(c *Ctx, into types.TempSet, f *types.SetFilter) {
 
 func addMembers(c *Ctx, into types.TempSet, s types.Set) {
 	limits := c.setLimits()
-	for it := s.Members(); it.Next(); {
+	it := s.Members()
+	for it.Next() {
 		into.Add(it.Bytes(), limits)
 	}
 }
@@ -173,7 +174,8 @@ func sunionProbed(c *Ctx, sets []types.Set) {
 	slices.SortFunc(sets, largerFirst)
 	mark, n := c.Mark(), 0
 	for i, s := range sets {
-		for f := s.Difference(sets[:i]); f.Next(); n++ {
+		f := s.Difference(sets[:i])
+		for ; f.Next(); n++ {
 			c.Bulk(f.Bytes())
 		}
 	}
@@ -229,7 +231,8 @@ func difference(c *Ctx, base types.Set, subtrahends []types.Set) types.TempSet {
 	result := c.newTempSet(entry.IntSet)
 	addMembers(c, result, base)
 	for _, s := range subtrahends {
-		for it := s.Members(); it.Next() && result.Len() > 0; {
+		it := s.Members()
+		for it.Next() && result.Len() > 0 {
 			result.Remove(it.Bytes())
 		}
 	}

@@ -121,7 +121,8 @@ func popAllBut(c *Ctx, s types.Set, numKept int) {
 	limits := c.setLimits()
 	s.Sample(c.W.Rng, numKept, func(member []byte) { remaining.Add(member, limits) })
 	only := [...]types.Set{remaining.Set}
-	for f := s.Difference(only[:]); f.Next(); {
+	f := s.Difference(only[:])
+	for f.Next() {
 		c.replyPopped(f.Bytes())
 	}
 	s.Replace(remaining)

@@ -208,7 +208,8 @@ func (src *sortSource) each(from, to int, reverse bool, visit func(element []byt
 		if reverse {
 			from, to = src.n-to, src.n-from
 		}
-		for it := src.zset.Range(from, to, reverse); it.Next(); {
+		it := src.zset.Range(from, to, reverse)
+		for it.Next() {
 			visit(it.Member())
 		}
 	}

@@ -170,7 +170,8 @@ func (c *Ctx) replyIDAndFields(e *streampack.Entry) {
 	c.Array(2 * e.Fields)
 	// Use c.Writer.Bulk, which always copies. A zero-copy reply (c.Bulk) would be unsafe, because deleting another
 	// entry modifies the same listpack in place, possibly before the reply has been sent.
-	for p := e.Pairs(); p.Next(); {
+	p := e.Pairs()
+	for p.Next() {
 		c.Writer.Bulk(p.Name())
 		c.Writer.Bulk(p.Value())
 	}
@@ -226,7 +227,8 @@ func streamRange(c *Ctx, minArg, maxArg int, reverse bool) {
 // replyEntries replies with up to count entries whose IDs are in the range [first, last], and returns their number.
 func (c *Ctx) replyEntries(s types.Stream, first, last types.StreamID, reverse bool, count int64) (n int) {
 	mark := c.Mark()
-	for it := s.Range(first, last, reverse); int64(n) < count && !c.replyOverLimit() && it.Next(); n++ {
+	it := s.Range(first, last, reverse)
+	for ; int64(n) < count && !c.replyOverLimit() && it.Next(); n++ {
 		c.replyEntry(&it.Entry)
 	}
 	c.SetArray(mark, n)

@@ -255,7 +255,8 @@ func (o *readArgs) read(c *Ctx, i int) (replied bool) {
 	c.beginStreamReply(i)
 	first, _ := o.afterIDs[i].Next()
 	mark, n := c.Mark(), 0
-	for it := s.Range(first, streampack.MaxID, false); o.canAddEntry(c, n) && !c.replyOverLimit() && it.Next(); n++ {
+	it := s.Range(first, streampack.MaxID, false)
+	for ; o.canAddEntry(c, n) && !c.replyOverLimit() && it.Next(); n++ {
 		c.replyEntry(&it.Entry)
 		o.sent++
 	}
@@ -301,7 +302,8 @@ func (o *readArgs) replyHistory(
 	c *Ctx, s types.Stream, g types.Group, consumer types.Consumer, firstID types.StreamID,
 ) {
 	mark, n := c.Mark(), 0
-	for it := consumer.PendingFrom(firstID); o.canAddEntry(c, n) && it.Next(); n++ {
+	it := consumer.PendingFrom(firstID)
+	for ; o.canAddEntry(c, n) && it.Next(); n++ {
 		o.sent++
 		if e := s.Range(it.ID(), it.ID(), false); e.Next() {
 			c.replyEntry(&e.Entry)
@@ -333,7 +335,8 @@ func (o *readArgs) claimable(c *Ctx, s types.Stream, g types.Group) (ids []types
 	wantsMore := func() bool {
 		return o.canAddEntry(c, len(ids)) && (o.maxCount == 0 || int64(len(ids)) < o.maxCount-o.sent)
 	}
-	for it := g.ClaimQueue(); wantsMore() && it.Next(); {
+	it := g.ClaimQueue()
+	for wantsMore() && it.Next() {
 		idle := uint64(c.Now() - it.Delivered()) // a delivery time in the future wraps around and counts as idle
 		switch enough := idle >= uint64(o.idle); {
 		case enough && s.Has(it.ID()):
@@ -386,7 +389,8 @@ func (o *readArgs) claim(
 func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, consumer types.Consumer, n int) int {
 	prevLastID := g.Last()
 	first, _ := prevLastID.Next()
-	for it := s.Range(first, streampack.MaxID, false); o.canAddEntry(c, n) && it.Next(); n++ {
+	it := s.Range(first, streampack.MaxID, false)
+	for ; o.canAddEntry(c, n) && it.Next(); n++ {
 		o.sent++
 		g.Advance(it.ID)
 		if o.claims {

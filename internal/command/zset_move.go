@@ -106,7 +106,8 @@ func (m *zsetMove) run(c *Ctx) (replied bool) {
 	}
 	c.Array(last - first)
 	changed := 0
-	for it := src.Range(first, last, m.highest); it.Next(); {
+	it := src.Range(first, last, m.highest)
+	for it.Next() {
 		if c.moveMember(&dst, it.Member(), it.Score()) {
 			changed++
 		}

@@ -52,7 +52,8 @@ func (c *Ctx) popMembers(i int, z types.ZSet, n int, highest, nested bool) {
 	if highest {
 		from, event = z.Len()-n, "zpopmax"
 	}
-	for it := z.Range(from, from+n, highest); it.Next(); {
+	it := z.Range(from, from+n, highest)
+	for it.Next() {
 		if nested {
 			c.Array(2)
 		}

@@ -59,7 +59,8 @@ func zscan(c *Ctx) {
 		z, ok = c.zsetToRead(0)
 		return !z.IsNil(), ok
 	}, func() (replied int) {
-		for it := z.ScanPage(&c.scanned.page); it.Next(); {
+		it := z.ScanPage(&c.scanned.page)
+		for it.Next() {
 			if member := it.Member(); c.scanned.matches(member) {
 				c.Bulk(member)
 				replied++

@@ -77,7 +77,8 @@ func (q *zrangeQuery) reply(c *Ctx) {
 	}
 	from, to := q.ranks(z)
 	c.scoredArray(to-from, q.withScores)
-	for it := z.Range(from, to, q.reverse); it.Next(); {
+	it := z.Range(from, to, q.reverse)
+	for it.Next() {
 		c.scoredMember(&it.ZSetMember, q.withScores)
 	}
 }
@@ -409,7 +410,8 @@ func zrangestore(c *Ctx) {
 	}
 	result := types.NewTempZSet(c.DB.Arena(c.Keys[0]))
 	if from < to {
-		for it := z.Range(from, to, false); it.Next(); {
+		it := z.Range(from, to, false)
+		for it.Next() {
 			result.Append(it.Member(), it.Score())
 		}
 	}

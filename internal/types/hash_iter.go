@@ -16,7 +16,8 @@ const bucketBufSize = 48
 
 // HashIterator iterates over the fields of a hash. The hash must not be modified during the iteration.
 //
-//	for it := h.Fields(); it.Next(); {
+//	it := h.Fields()
+//	for it.Next() {
 //		... it.Field() ... it.Value() ...
 //	}
 //
@@ -162,7 +163,8 @@ func (h Hash) sampleLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 	}
 	// Collect the unexpired fields in one pass. For a hashtable, this pass is needed only while it has expired fields.
 	live := make([]uint32, 0, h.LiveLen())
-	for it := h.Fields(); it.Next(); {
+	it := h.Fields()
+	for it.Next() {
 		if it.lp != nil {
 			live = append(live, uint32(it.field))
 		} else {
@@ -189,7 +191,8 @@ func (h Hash) Sample(rng *rand.Rand, n int, visit func(f *HashField)) {
 	}
 	// Selection sampling (Knuth, The Art of Computer Programming, vol. 2, 3.4.2, Algorithm S): select each field with
 	// probability n/remaining.
-	for it := h.Fields(); n > 0 && it.Next(); remaining-- {
+	it := h.Fields()
+	for ; n > 0 && it.Next(); remaining-- {
 		if rng.IntN(remaining) < n {
 			visit(&it.HashField)
 			n--

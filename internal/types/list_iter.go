@@ -65,7 +65,8 @@ func (l List) ElementSize() int {
 
 // ListIterator iterates over the elements of a list. The list must not be modified during the iteration.
 //
-//	for it := l.From(0, types.Tail); it.Next(); {
+//	it := l.From(0, types.Tail)
+//	for it.Next() {
 //		... it.Bytes() ...
 //	}
 //

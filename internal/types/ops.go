@@ -242,7 +242,8 @@ func visitString(a *arena.Arena, e entry.Entry, v Visitor) {
 // to load in Redis, because each member is inserted at the head of the skiplist.
 func visitZSet(a *arena.Arena, e entry.Entry, v Visitor) {
 	z := ZSetOf(a, e)
-	for it := z.Range(0, z.Len(), true); it.Next(); {
+	it := z.Range(0, z.Len(), true)
+	for it.Next() {
 		v.Member(it.Member(), it.Score())
 	}
 }
@@ -252,7 +253,8 @@ func visitSet(a *arena.Arena, e entry.Entry, v Visitor) {
 }
 
 func visitHash(a *arena.Arena, e entry.Entry, v Visitor) {
-	for it := HashOf(a, e).Fields(); it.Next(); {
+	it := HashOf(a, e).Fields()
+	for it.Next() {
 		v.Field(it.Field(), it.Value(), it.Expiry())
 	}
 }

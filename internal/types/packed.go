@@ -43,7 +43,8 @@ func NewTempHash(a *arena.Arena) TempHash {
 // together with Append or Merge on the same set.
 func (t *TempZSet) AppendNew(member []byte, score float64) bool {
 	sum := hashField(member)
-	for p := t.members.Find(t.a, sum); p.Next(t.a); {
+	p := t.members.Find(t.a, sum)
+	for p.Next(t.a) {
 		if string(zmemberAt(t.a, p.Ref()).bytes()) == string(member) {
 			return false
 		}

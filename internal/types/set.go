@@ -340,13 +340,15 @@ func (t TempSet) PreferInts(l SetLimits) {
 	if t.IsIntset() || !l.fitsIntset(t.Len()) {
 		return
 	}
-	for it := t.Members(); it.Next(); {
+	it := t.Members()
+	for it.Next() {
 		if _, ok := it.integer(); !ok {
 			return
 		}
 	}
 	ints := NewTempSet(t.a, entry.IntSet)
-	for it := t.Members(); it.Next(); {
+	it = t.Members()
+	for it.Next() {
 		n, _ := it.integer()
 		ints.addInt(n, l)
 	}

@@ -23,7 +23,8 @@ const (
 // are in all of the other sets (intersection) or in none of them (difference). No set may be modified during the
 // iteration. The filter is designed to stay on the caller's stack:
 //
-//	for f := Intersection(sets); f.Next(); {
+//	f := Intersection(sets)
+//	for f.Next() {
 //		... f.Bytes() ...
 //	}
 //

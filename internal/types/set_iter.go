@@ -49,7 +49,8 @@ func (m *SetMember) setPacked(lp []byte, pos int) {
 
 // SetIterator iterates over the members of a set. The set must not be modified during the iteration.
 //
-//	for it := s.Members(); it.Next(); {
+//	it := s.Members()
+//	for it.Next() {
 //		... it.Bytes() ...
 //	}
 //
@@ -98,7 +99,8 @@ func (s Set) ScanPage(p *table.Page) (it SetIterator) {
 
 // Each calls visit for each member. The member is valid only during the call.
 func (s Set) Each(visit func(member []byte)) {
-	for it := s.Members(); it.Next(); {
+	it := s.Members()
+	for it.Next() {
 		visit(it.Bytes())
 	}
 }
@@ -225,7 +227,8 @@ func (s Set) Sample(rng *rand.Rand, n int, visit func(member []byte)) {
 	}
 	// Selection sampling (Knuth, The Art of Computer Programming, vol. 2, 3.4.2, Algorithm S): select each member with
 	// probability n/remaining.
-	for it := s.Members(); n > 0 && it.Next(); remaining-- {
+	it := s.Members()
+	for ; n > 0 && it.Next(); remaining-- {
 		if rng.IntN(remaining) < n {
 			visit(it.Bytes())
 			n--

@@ -256,7 +256,8 @@ func (s Stream) updateFirst() {
 
 // StreamIterator iterates over the entries of a stream. The stream must not be modified during the iteration.
 //
-//	for it := s.Range(first, last, false); it.Next(); {
+//	it := s.Range(first, last, false)
+//	for it.Next() {
 //		... it.ID, it.Pairs() ...
 //	}
 //

@@ -220,7 +220,8 @@ func (g Group) NewConsumer(name []byte, seenMs int64) Consumer {
 
 // DropConsumer deletes a consumer and its pending entries.
 func (g Group) DropConsumer(c Consumer) {
-	for it := c.PendingFrom(StreamID{}); it.Next(); {
+	it := c.PendingFrom(StreamID{})
+	for it.Next() {
 		if g.s.e.Frozen() {
 			g.preservePending(it.r)
 		}
@@ -360,7 +361,8 @@ func (g Group) Acknowledge(p Pending) {
 // PendingIterator iterates over the PEL of a group or consumer. Entries must not be added or removed during the
 // iteration.
 //
-//	for it := g.PendingFrom(id); it.Next(); {
+//	it := g.PendingFrom(id)
+//	for it.Next() {
 //		... it.ID() ...
 //	}
 type PendingIterator struct {

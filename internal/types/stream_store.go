@@ -175,7 +175,8 @@ func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	root := t.root()
 	live, deleted := streampack.Counts(pack)
 	before := root.Length
-	for it := streampack.Entries(pack, master); it.Next(); {
+	it := streampack.Entries(pack, master)
+	for it.Next() {
 		if it.ID.Less(master) || !t.last.Less(it.ID) {
 			return false
 		}

@@ -62,7 +62,8 @@ const zsetBatch = table.MaxPrefetch
 
 // ZSetIterator iterates over the members of a sorted set. The sorted set must not be modified during the iteration.
 //
-//	for it := z.Range(0, 10, false); it.Next(); {
+//	it := z.Range(0, 10, false)
+//	for it.Next() {
 //		... it.Member() ... it.Score() ...
 //	}
 //
@@ -214,7 +215,8 @@ func (z ZSet) Sample(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
 	}
 	// Selection sampling (Knuth, The Art of Computer Programming, vol. 2, 3.4.2, Algorithm S): select each member with
 	// probability n/remaining.
-	for it := z.Range(0, remaining, true); n > 0 && it.Next(); remaining-- {
+	it := z.Range(0, remaining, true)
+	for ; n > 0 && it.Next(); remaining-- {
 		if rng.IntN(remaining) < n {
 			visit(&it.ZSetMember)
 			n--

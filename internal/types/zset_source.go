@@ -63,7 +63,8 @@ func (s ZSource) Each(visit func(items []ZItem) bool) {
 	}
 	switch {
 	case !s.zset.IsNil():
-		for it := s.zset.Members(); it.Next(); {
+		it := s.zset.Members()
+		for it.Next() {
 			batch = batch[:len(batch)+1]
 			batch[len(batch)-1].setFromZSet(&it.ZSetMember)
 			if s.unitScores {
@@ -74,7 +75,8 @@ func (s ZSource) Each(visit func(items []ZItem) bool) {
 			}
 		}
 	case !s.set.IsNil():
-		for it := s.set.Members(); it.Next(); {
+		it := s.set.Members()
+		for it.Next() {
 			batch = batch[:len(batch)+1]
 			batch[len(batch)-1].setFromSet(&it)
 			if len(batch) == cap(batch) && !flush() {

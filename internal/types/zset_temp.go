@@ -97,7 +97,8 @@ func (t *TempZSet) Merge(items []ZItem, weight float64, g Aggregate) {
 }
 
 func (t *TempZSet) merge(item *ZItem, score float64, g Aggregate) {
-	for p := t.members.Find(t.a, item.sum); p.Next(t.a); {
+	p := t.members.Find(t.a, item.sum)
+	for p.Next(t.a) {
 		m := zmemberAt(t.a, p.Ref())
 		if string(m.bytes()) == string(item.Member) {
 			*m.score() = g.Of(*m.score(), score)

@@ -125,12 +125,14 @@ func pairOf(name, value []byte) (pair digest) {
 
 // StreamPack adds the next entries of a stream.
 func (e elements) StreamPack(master types.StreamID, pack []byte) {
-	for it := streampack.Entries(pack, master); it.Next(); {
+	it := streampack.Entries(pack, master)
+	for it.Next() {
 		if it.Deleted {
 			continue
 		}
 		e.mix(fmt.Appendf(nil, "%d.%d", it.ID.Ms, it.ID.Seq))
-		for p := it.Pairs(); p.Next(); {
+		p := it.Pairs()
+		for p.Next() {
 			e.mix(p.Name())
 			e.mix(p.Value())
 		}

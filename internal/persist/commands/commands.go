@@ -162,12 +162,14 @@ func idText(id rdb.StreamID) []byte { return id.AppendText(nil) }
 
 // Entries adds the entries of a stream listpack.
 func (v *Value) Entries(master rdb.StreamID, pack []byte) {
-	for it := streampack.Entries(pack, master); it.Next(); {
+	it := streampack.Entries(pack, master)
+	for it.Next() {
 		if it.Deleted {
 			continue
 		}
 		v.args = append(v.args[:0], v.key, idText(it.ID))
-		for p := it.Pairs(); p.Next(); {
+		p := it.Pairs()
+		for p.Next() {
 			v.args = append(v.args, append([]byte(nil), p.Name()...), append([]byte(nil), p.Value()...))
 		}
 		v.dst.Add("XADD", v.args...)

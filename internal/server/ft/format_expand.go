@@ -117,12 +117,14 @@ func writeJSON(out *resp.Writer, v json.Value) {
 		out.Bulk(v.Text())
 	case json.Array:
 		out.Array(v.Len())
-		for it := v.Elements(); it.Next(); {
+		it := v.Elements()
+		for it.Next() {
 			writeJSON(out, it.Value)
 		}
 	case json.Object:
 		out.Map(v.Len())
-		for it := v.Elements(); it.Next(); {
+		it := v.Elements()
+		for it.Next() {
 			out.Bulk(it.Key)
 			writeJSON(out, it.Value)
 		}

@@ -17,7 +17,8 @@ type Entry struct {
 
 // Iterator iterates over the entries of a pack, including deleted ones. The pack must not change meanwhile.
 //
-//	for it := streampack.Entries(b, master); it.Next(); {
+//	it := streampack.Entries(b, master)
+//	for it.Next() {
 //		... it.ID, it.Pairs() ...
 //	}
 //
@@ -109,7 +110,8 @@ func (it *Iterator) Next() bool {
 
 // Pairs iterates over the field names and values of an entry:
 //
-//	for p := e.Pairs(); p.Next(); {
+//	p := e.Pairs()
+//	for p.Next() {
 //		... p.Name(), p.Value() ...
 //	}
 type Pairs struct {

@@ -105,7 +105,8 @@ func Delete(b []byte, e *Entry) []byte { return countDeleted(markDeleted(b, e), 
 // Trim deletes up to limit entries with IDs less than minID, oldest first, and returns their number. If canDelete is
 // not nil, it skips entries for which canDelete returns false. The pack may grow by up to MaxDeleteGrowth bytes.
 func Trim(b []byte, master ID, limit int64, minID ID, canDelete func(id ID) bool) (_ []byte, n int64) {
-	for it := Entries(b, master); n < limit && it.Next() && it.ID.Less(minID); {
+	it := Entries(b, master)
+	for n < limit && it.Next() && it.ID.Less(minID) {
 		if !it.Deleted && (canDelete == nil || canDelete(it.ID)) {
 			markDeleted(b, &it.Entry)
 			n++

@@ -121,7 +121,8 @@ type Probe struct {
 
 // Find starts a probe for hash h in a table whose tags come from TagOf. The caller compares the keys:
 //
-//	for p := t.Find(a, h); p.Next(a); {
+//	p := t.Find(a, h)
+//	for p.Next(a) {
 //		// compare the key of p.Ref()
 //	}
 func (t *Table) Find(a *arena.Arena, h uint64) Probe { return t.FindTag(a, h, TagOf(h)) }

@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path"
 	"regexp"
 	"slices"
@@ -152,6 +153,54 @@ func TestHasSideEffect(t *testing.T) {
 		stmt := e.(*ast.FuncLit).Body.List[0].(*ast.IfStmt)
 		if got := hasSideEffect(stmt.Init); got != want {
 			t.Errorf("hasSideEffect(%q) = %v, want %v", header, got, want)
+		}
+	}
+}
+
+// declaresIterator reports whether a loop declares a variable in its header and calls that variable's Next method in
+// its condition.
+func declaresIterator(loop *ast.ForStmt) (found bool) {
+	init, ok := loop.Init.(*ast.AssignStmt)
+	if !ok || init.Tok != token.DEFINE || loop.Cond == nil {
+		return false
+	}
+	ast.Inspect(loop.Cond, func(n ast.Node) bool {
+		if method, ok := n.(*ast.SelectorExpr); ok && method.Sel.Name == "Next" {
+			isReceiver := func(e ast.Expr) bool { return types.ExprString(e) == types.ExprString(method.X) }
+			found = found || slices.ContainsFunc(init.Lhs, isReceiver)
+		}
+		return !found
+	})
+	return found
+}
+
+// TestIteratorsAreDeclaredBeforeLoops bans `for it := x.Members(); it.Next(); {`. Each iteration of such a loop has its
+// own variable, so the compiler copies the iterator, which can have hundreds of bytes, for every element. If the
+// iterator escapes, each copy is also a heap allocation.
+func TestIteratorsAreDeclaredBeforeLoops(t *testing.T) {
+	s := readSource(t)
+	for _, f := range s.files {
+		ast.Inspect(f, func(n ast.Node) bool {
+			if loop, ok := n.(*ast.ForStmt); ok && declaresIterator(loop) {
+				t.Errorf("%s: declare the iterator before the loop, or it is copied for each element",
+					s.set.Position(n.Pos()))
+			}
+			return true
+		})
+	}
+}
+
+func TestDeclaresIterator(t *testing.T) {
+	for header, want := range map[string]bool{
+		"it := f(); it.Next();": true, "n, it := 0, f(); n < 9 && it.Next(a); n++": true,
+		"it.Next()": false, "n := 0; it.Next(); n++": false, "it = f(); it.Next();": false, "it := f(); ;": false,
+	} {
+		e, err := parser.ParseExpr("func() { for " + header + " {} }")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := declaresIterator(e.(*ast.FuncLit).Body.List[0].(*ast.ForStmt)); got != want {
+			t.Errorf("declaresIterator(%q) = %v, want %v", header, got, want)
 		}
 	}
 }

@@ -142,12 +142,14 @@ func (d *digest) ArrayValue(i uint64, value []byte) error {
 
 // StreamPack implements rdb.Visitor.
 func (d *digest) StreamPack(master rdb.StreamID, pack []byte) error {
-	for it := streampack.Entries(pack, master); it.Next(); {
+	it := streampack.Entries(pack, master)
+	for it.Next() {
 		if it.Deleted {
 			continue
 		}
 		d.addOrdered(it.ID.AppendText(nil))
-		for p := it.Pairs(); p.Next(); {
+		p := it.Pairs()
+		for p.Next() {
 			d.addOrdered(p.Name(), p.Value())
 		}
 	}

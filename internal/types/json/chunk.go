@@ -111,7 +111,8 @@ func (r chunk) addKeys(members []byte) {
 	if len(filter) == 0 {
 		return
 	}
-	for it := (Elements{object: true, rest: members}); it.Next(); {
+	it := Elements{object: true, rest: members}
+	for it.Next() {
 		hash := hashOf(it.Key)
 		for i := range keyBits {
 			at, mask := bloomBit(hash, i, filter)
@@ -157,7 +158,8 @@ func (v Value) compact(b []byte) []byte {
 	}
 	from := len(b)
 	b = append(b, 0, 0)
-	for it := v.Elements(); it.Next(); {
+	it := v.Elements()
+	for it.Next() {
 		if it.object {
 			b = appendText(b, it.Key)
 		}

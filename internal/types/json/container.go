@@ -52,7 +52,8 @@ func (v Value) Len() (n int) {
 	if v.width() >= width32 {
 		return int(binary.LittleEndian.Uint32(v[5:]))
 	}
-	for it := v.Elements(); it.Next(); {
+	it := v.Elements()
+	for it.Next() {
 		n++
 	}
 	return n
@@ -75,7 +76,8 @@ func (v Value) IsEmpty() bool {
 
 // Elements is an iterator over an Array or an Object.
 //
-//	for it := v.Elements(); it.Next(); { ... }
+//	it := v.Elements()
+//	for it.Next() { ... }
 type Elements struct {
 	Key   []byte // set only for the members of an object
 	Value Value
@@ -173,7 +175,8 @@ func (v Value) members() func(key []byte) (member Value, ok bool) {
 		return v.Member
 	}
 	all := make(map[string]Value, v.Len())
-	for it := v.Elements(); it.Next(); {
+	it := v.Elements()
+	for it.Next() {
 		all[string(it.Key)] = it.Value
 	}
 	return func(key []byte) (member Value, ok bool) {

@@ -131,7 +131,8 @@ func (r result) elements() (elements []Value, ok bool) {
 	if len(r.values) == 0 || r.values[0].Kind() != Array {
 		return nil, false
 	}
-	for it := r.values[0].Elements(); it.Next(); {
+	it := r.values[0].Elements()
+	for it.Next() {
 		elements = append(elements, it.Value)
 	}
 	return elements, true
@@ -374,7 +375,8 @@ func keys(arguments []result) result {
 			continue
 		}
 		objects++
-		for it := v.Elements(); it.Next(); {
+		it := v.Elements()
+		for it.Next() {
 			r.values = append(r.values, StringValue(it.Key))
 		}
 	}

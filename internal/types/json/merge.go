@@ -26,14 +26,16 @@ func (v Value) Merge(b []byte, patch Value) []byte {
 		v = Value{tagObject8, 0}
 	}
 	patchMember, originalMember := patch.members(), v.members()
-	for it := v.Elements(); it.Next(); {
+	it := v.Elements()
+	for it.Next() {
 		if memberPatch, ok := patchMember(it.Key); !ok {
 			add(it.Key, it.Value, nil)
 		} else if memberPatch.Kind() != Null {
 			add(it.Key, it.Value, memberPatch)
 		}
 	}
-	for it := patch.Elements(); it.Next(); {
+	it = patch.Elements()
+	for it.Next() {
 		if _, ok := originalMember(it.Key); !ok && it.Value.Kind() != Null {
 			add(it.Key, Value{tagNull}, it.Value)
 		}
@@ -53,7 +55,8 @@ func (e *Editor) Merge(i int, patch Value) {
 		return
 	}
 	var existing []Elements // members of the patch that also exist in the object
-	for it := patch.Elements(); it.Next(); {
+	it := patch.Elements()
+	for it.Next() {
 		if _, ok := e.Node(i).Member(it.Key); ok {
 			existing = append(existing, it)
 		} else if it.Value.Kind() != Null {

@@ -248,7 +248,8 @@ func (s *keySet) add(key, members []byte) (duplicate bool) {
 	}
 	if s.index == nil {
 		s.index = map[string]struct{}{}
-		for it := (Elements{object: true, rest: members}); it.Next(); {
+		it := Elements{object: true, rest: members}
+		for it.Next() {
 			s.index[string(it.Key)] = struct{}{}
 		}
 	}
@@ -262,11 +263,13 @@ func (s *keySet) add(key, members []byte) (duplicate bool) {
 func (p *parser) dropDuplicates(start int) (n int) {
 	members := append([]byte(nil), p.b[start+headerSize[0]:]...)
 	last := map[string]Value{}
-	for it := (Elements{object: true, rest: members}); it.Next(); {
+	it := Elements{object: true, rest: members}
+	for it.Next() {
 		last[string(it.Key)] = it.Value[:it.Value.Size()]
 	}
 	p.b = p.b[:start+headerSize[0]]
-	for it := (Elements{object: true, rest: members}); it.Next(); {
+	it = Elements{object: true, rest: members}
+	for it.Next() {
 		if v, ok := last[string(it.Key)]; ok {
 			p.b = append(appendText(p.b, it.Key), v...)
 			delete(last, string(it.Key))

@@ -41,12 +41,14 @@ func (v Value) InPrecision(b []byte, p *Precision) (result Value, ok bool) {
 	if v[0] >= tagObject8 {
 		numbers, baseTag = false, tagObject8
 	}
-	for it := v.Elements(); it.Next(); n++ {
+	it := v.Elements()
+	for ; it.Next(); n++ {
 		k := it.Value.Kind()
 		numbers = numbers && (k == Integer || k == Number)
 	}
 	b = append(b, 0, 0)
-	for it := v.Elements(); it.Next(); {
+	it = v.Elements()
+	for it.Next() {
 		if it.object {
 			b = appendText(b, it.Key)
 		}

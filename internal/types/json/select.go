@@ -126,11 +126,13 @@ func (s *Selection) follow(steps []pathStep, v Value, loc location) {
 	cur, prevMatches := s.enter(loc), len(s.found)
 	switch step.kind {
 	case wildcard:
-		for it := v.Elements(); !s.query.stopped() && it.Next(); {
+		it := v.Elements()
+		for !s.query.stopped() && it.Next() {
 			s.walk(rest, it.Value, s.locate(&cur, &it))
 		}
 	case filter:
-		for it := v.Elements(); !s.query.stopped() && it.Next(); {
+		it := v.Elements()
+		for !s.query.stopped() && it.Next() {
 			if s.query.passes(step.condition, it.Value) {
 				s.walk(rest, it.Value, s.locate(&cur, &it))
 			}
@@ -199,7 +201,8 @@ func (s *Selection) descend(steps []pathStep, v Value, loc location) {
 	}
 	defer s.query.budget.Leave()
 	cur, prevMatches := s.enter(loc), len(s.found)
-	for it := v.Elements(); !s.query.stopped() && it.Next(); {
+	it := v.Elements()
+	for !s.query.stopped() && it.Next() {
 		loc := s.locate(&cur, &it)
 		s.walk(steps, it.Value, loc)
 		s.descend(steps, it.Value, loc)

@@ -177,7 +177,8 @@ func (v Value) Equal(other Value) bool {
 		return !b.Next()
 	}
 	n, member := 0, other.members()
-	for it := v.Elements(); it.Next(); n++ {
+	it := v.Elements()
+	for ; it.Next(); n++ {
 		if otherMember, ok := member(it.Key); !ok || !it.Value.Equal(otherMember) {
 			return false
 		}

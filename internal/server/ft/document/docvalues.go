@@ -80,7 +80,8 @@ func (d *View) jsonDocValue(field int) (matches []json.Match) {
 	if err != nil || list.Kind() != json.Array { // possible only with a corrupt file
 		return nil
 	}
-	for it := list.Elements(); it.Next(); {
+	it := list.Elements()
+	for it.Next() {
 		matches = append(matches, json.Match{Value: it.Value})
 	}
 	return matches

@@ -79,7 +79,8 @@ func (d *Buffer) addJSON(v *index.Value, f *schema.Field, matches []json.Match) 
 	if f.Kind == schema.GeoShape {
 		return errors.New(errArrayAsShape)
 	}
-	for it := matches[0].Elements(); it.Next(); {
+	it := matches[0].Elements()
+	for it.Next() {
 		if err := d.addElement(v, f, it.Value); err != nil {
 			return err
 		}
@@ -161,7 +162,8 @@ func (d *Buffer) addVectors(v *index.Value, kind *schema.Vector, matches []json.
 			single = append(single, m.Float())
 		case json.Array:
 			if it := m.Elements(); it.Next() && it.Value.Kind() == json.Array {
-				for it := m.Elements(); it.Next() && err == nil; {
+				it := m.Elements()
+				for it.Next() && err == nil {
 					err = d.addVector(v, kind, it.Value)
 				}
 			} else {
@@ -189,7 +191,8 @@ func (d *Buffer) addVector(v *index.Value, kind *schema.Vector, array json.Value
 		return fmt.Errorf("SEARCH_VECTOR_LEN_BAD Invalid vector length. Expected %d, got %d", kind.Dim, n)
 	}
 	numbers := make([]float64, 0, kind.Dim)
-	for it := array.Elements(); it.Next(); {
+	it := array.Elements()
+	for it.Next() {
 		if err := checkComponent(kind, it.Value); err != nil {
 			return err
 		}

@@ -48,7 +48,8 @@ func (q *quota) charge(numValues, textBytes int) error {
 // jsonSize returns the size of a JSON value for the purposes of a quota.
 func jsonSize(v json.Value) int {
 	size := valueWeight + textLen(v)
-	for it := v.Elements(); it.Next(); {
+	it := v.Elements()
+	for it.Next() {
 		size += len(it.Key) + jsonSize(it.Value)
 	}
 	return size

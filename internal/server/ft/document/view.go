@@ -98,7 +98,8 @@ func (d *View) VisitFields(visit func(name string, value []byte)) {
 	if !d.isHash {
 		return
 	}
-	for it := d.hash.Fields(); it.Next(); {
+	it := d.hash.Fields()
+	for it.Next() {
 		name := it.Field()
 		if r := d.reader; !r.language.isField(name) && !r.score.isField(name) && !r.payload.isField(name) {
 			visit(string(name), it.Value())
