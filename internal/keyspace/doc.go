@@ -31,7 +31,8 @@
 // key (Watcher) or are blocked on it (Waiter). Snapshots are notified before the change.
 //
 // The records that one command or transaction propagates form a unit (BeginUnit, Log, EndUnit). A unit of several
-// records, such as the deletion of an expired key followed by the command itself, is wrapped in MULTI and EXEC.
+// records, such as the deletion of an expired key followed by the command itself, is wrapped in MULTI and EXEC. A
+// worker commits its units to the log once per batch of commands (write_buffer.go).
 //
 // # Snapshots
 //

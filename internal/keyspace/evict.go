@@ -60,7 +60,7 @@ func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 // evict deletes the victim k if it still exists and is still eligible. The checks are needed because k's shard was
 // unlocked after k was selected.
 func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
-	w.LockShard(db.shardOf(k).index)
+	w.Lock(db, []Key{k})
 	defer w.Unlock()
 	e, p := db.find(k)
 	if e.IsNil() || policy&config.EvictAllKeys == 0 && !e.HasExpiry() || db.Blessed(k) {

@@ -13,7 +13,11 @@ import (
 type Hooks struct {
 	// Log receives, in order, the commands to propagate to the AOF and the replicas: the commands of clients, and the
 	// deletions caused by expiry and eviction. Worker.LogTo selects the AOF, the replicas or both.
+	// Log serializes the command into Worker.Record.
 	Log func(w *Worker, db int, argv ...[]byte)
+	// Commit receives the units that Log has serialized for one worker, in the order in which the AOF and the replicas
+	// must get them; see write_buffer.go. It may be called by another worker, and must not retain r.
+	Commit func(r *Record)
 	// Notify receives keyspace events (notify-keyspace-events), including "new" for each created key.
 	Notify func(w *Worker, class config.NotifyFlags, event string, db int, key []byte)
 	// NotifyElements receives the keyspace events that concern elements of a value, with the names of the elements. The

@@ -41,7 +41,8 @@ var (
 // BeginUnit starts a unit. Until EndUnit, the worker must hold the locks of everything that the unit changes.
 func (w *Worker) BeginUnit() { w.unit.open = true }
 
-// Log propagates a record: as part of the open unit if there is one, and otherwise immediately. argv is not retained.
+// Log propagates a record: as part of the open unit if there is one, and otherwise as a unit of its own. argv is not
+// retained.
 func (w *Worker) Log(db int, argv ...[]byte) {
 	log := w.s.Hooks.Log
 	if log == nil {
@@ -49,7 +50,9 @@ func (w *Worker) Log(db int, argv ...[]byte) {
 	}
 	u := &w.unit
 	if !u.open {
+		w.beginRecord()
 		log(w, db, argv...)
+		w.endRecord()
 		return
 	}
 	for _, a := range argv {
@@ -87,27 +90,13 @@ func (w *Worker) SplitUnit() {
 	}
 }
 
-// Record is the buffer in which Hooks.Log serializes a whole unit, which may consist of several commands.
-type Record struct {
-	Text            []byte // the serialized commands, back to back
-	Commands        []RecordEntry
-	Open            bool  // the unit's EXEC has not been added yet
-	ReplicatedBytes int64 // total bytes that the worker has propagated to replicas, excluding SELECT
-}
-
-// RecordEntry describes one command in a Record.
-type RecordEntry struct {
-	End int // its end offset in Text
-	DB  int // the database in which it runs
-	To  LogTarget
-}
-
 func (w *Worker) flushUnit(u *unit) {
 	log := w.s.Hooks.Log
 	if log == nil { // the transaction itself has disabled propagation, for example with REPLICAOF
 		u.reset()
 		return
 	}
+	w.beginRecord()
 	framed := len(u.records) > 1
 	if framed {
 		log(w, u.records[0].db, multiRecord...)
@@ -127,6 +116,7 @@ func (w *Worker) flushUnit(u *unit) {
 	if framed {
 		log(w, u.records[len(u.records)-1].db, execRecord...)
 	}
+	w.endRecord()
 	u.reset()
 }
 

@@ -54,6 +54,6 @@ func (w *Worker) LockAll() {
 		return
 	}
 	for i := range w.s.shards {
-		w.lock(i)
+		w.lockWhole(i)
 	}
 }

@@ -84,6 +84,7 @@ type Shard struct {
 	mu        sync.Mutex
 	a         *arena.Arena
 	index     int
+	marks     shardMarks
 	freeQueue []freeJob // values queued for background freeing
 	// waiting holds the queues of blocked commands, by key name.
 	waiting      map[string]*waitList
@@ -250,18 +251,23 @@ func (db *DB) arena(k Key) *arena.Arena { return db.shardOf(k).a }
 // Arena returns the arena that holds k's value.
 func (db *DB) Arena(k Key) *arena.Arena { return db.shardOf(k).a }
 
-// publish makes the arena's memory use visible to other workers.
-func (sh *Shard) publish() {
-	if u := sh.a.Used(); u != sh.lastUsed {
-		sh.lastUsed = u
-		sh.used.Store(u)
+// publish makes the arena's memory use visible to other workers, and returns its growth in bytes since the last call.
+func (sh *Shard) publish() (growth int64) {
+	used := sh.a.Used()
+	growth = used - sh.lastUsed
+	if growth != 0 {
+		sh.lastUsed = used
+		sh.used.Store(used)
 	}
+	return growth
 }
 
-func (s *Space) publishUsed() {
+// publishUsed calls publish for all shards and returns their total growth.
+func (s *Space) publishUsed() (growth int64) {
 	for _, sh := range s.shards {
-		sh.publish()
+		growth += sh.publish()
 	}
+	return growth
 }
 
 // UsedMemory returns the number of bytes allocated in all arenas, for keys, values and tables.

@@ -180,6 +180,7 @@ func (s *Space) signalAll(w *Worker, dbs ...*DB) {
 // ServeReady serves the waiters of all keys in w.Ready, oldest first, including keys that become ready in the process.
 // The worker must still hold the locks that it took with LockServing.
 func (w *Worker) ServeReady() {
+	w.widenToShards() // waiters access keys of their own, and other threads may send their replies at once
 	for w.served < len(w.Ready) {
 		r := w.Ready[w.served]
 		w.served++

@@ -17,11 +17,14 @@ import (
 // The gate is the global big-reader lock. A worker that is inside the gate holds it in shared mode, and a worker that
 // has closed the gate holds it exclusively. See the package comment.
 type Worker struct {
-	Now      int64 // the current command's Unix time in ms; set by the owner
-	Dirty    int64 // number of changes, for rdb_changes_since_last_save
-	Stats    Stats
-	Rng      *rand.Rand
-	NoEvents bool // publish no keyspace events, as during loading
+	Now   int64 // the current command's Unix time in ms; set by the owner
+	Dirty int64 // number of changes, for rdb_changes_since_last_save
+	// Allocated is the number of bytes that the worker has allocated in arenas, less those it has freed. It is updated
+	// by Unlock, and may be negative.
+	Allocated int64
+	Stats     Stats
+	Rng       *rand.Rand
+	NoEvents  bool // publish no keyspace events, as during loading
 	// the worker runs commands replicated from a master; these commands see expired keys as live
 	FromMaster   bool
 	NoTouch      bool              // do not update the LRU or LFU clocks of accessed keys
@@ -45,6 +48,7 @@ type Worker struct {
 	name   []byte      // scratch for a key name
 	pool   evictionPool
 	unit   unit
+	buffer writeBuffer
 	scope  *Scope // the keys that the command's ACL check covered; set only in builds with the invariants tag
 
 	compound bool       // the command may make several changes before it unlocks; see MarkCompound
@@ -71,6 +75,11 @@ type Stats struct {
 	ExpiredElementsActive int64 // the part of ExpiredElements that the active expire cycle removed
 
 	ClusterIncompatible int64 // sampled commands that a cluster would refuse
+
+	// These counters show how often a worker synchronizes with others; see DEBUG SYNC-COUNTS.
+	ShardLocks         int64 // acquisitions of a shard's lock
+	Commits            int64 // write buffers passed to the propagation log
+	MemoryMeasurements int64 // times that the owner has added up the memory counters of all shards
 }
 
 // Add adds o to s.
@@ -86,6 +95,9 @@ func (s *Stats) Add(o *Stats) {
 	s.ExpiredElements += o.ExpiredElements
 	s.ExpiredElementsActive += o.ExpiredElementsActive
 	s.ClusterIncompatible += o.ClusterIncompatible
+	s.ShardLocks += o.ShardLocks
+	s.Commits += o.Commits
+	s.MemoryMeasurements += o.MemoryMeasurements
 }
 
 // NewWorker registers and returns a new worker. The caller must be outside the gate.
@@ -113,11 +125,12 @@ func (w *Worker) Enter() {
 	w.inside = true
 }
 
-// Leave leaves the gate. The worker must hold no shard locks.
+// Leave commits the write buffer and leaves the gate. The worker must hold no shard locks.
 func (w *Worker) Leave() {
 	if invariants.Enabled {
 		w.mustHoldNone("leaves the gate")
 	}
+	w.Commit()
 	w.inside = false
 	w.gate.Unlock()
 }
@@ -171,22 +184,26 @@ func (s *Space) GateHolder() *Worker { return s.gateHolder }
 // GateClosed reports whether this worker holds the gate exclusively. If so, it needs no shard locks.
 func (w *Worker) GateClosed() bool { return w.closed }
 
-// Lock locks the shards of the given keys in ascending order.
+// Lock locks the shards of the given keys in ascending order. The worker may then access those keys, in any database.
+// To access other keys of the same shards, it must call widenToShards.
 func (w *Worker) Lock(db *DB, keys []Key) {
 	if w.closed {
 		return
 	}
 	if len(keys) == 1 {
 		w.lock(db.shardOf(keys[0]).index)
-		return
+	} else {
+		w.compound = true
+		var set [maxShards / 64]uint64
+		for _, k := range keys {
+			i := db.shardOf(k).index
+			set[i/64] |= 1 << (i % 64)
+		}
+		forEachShard(&set, w.lock)
 	}
-	w.compound = true
-	var set [maxShards / 64]uint64
-	for _, k := range keys {
-		i := db.shardOf(k).index
-		set[i/64] |= 1 << (i % 64)
+	if w.s.Hooks.Log != nil {
+		w.orderAfterWriters(db, keys)
 	}
-	w.lockSet(&set)
 }
 
 // LockShard locks shard i. The worker must hold no shard locks.
@@ -197,15 +214,25 @@ func (w *Worker) LockShard(i int) {
 	if invariants.Enabled {
 		w.mustHoldNone("locks a shard out of order")
 	}
-	w.lock(i)
+	w.lockWhole(i)
 }
 
-func (w *Worker) lockSet(set *[maxShards / 64]uint64) {
+// lockSet locks a set of shards, for access to all their keys.
+func (w *Worker) lockSet(set *[maxShards / 64]uint64) { forEachShard(set, w.lockWhole) }
+
+// forEachShard calls f with the members of a bit set of shards, in ascending order.
+func forEachShard(set *[maxShards / 64]uint64, f func(i int)) {
 	for word, b := range set {
 		for ; b != 0; b &= b - 1 {
-			w.lock(word*64 + bits.TrailingZeros64(b))
+			f(word*64 + bits.TrailingZeros64(b))
 		}
 	}
+}
+
+// lockWhole locks shard i, for access to all its keys.
+func (w *Worker) lockWhole(i int) {
+	w.lock(i)
+	w.commitWriters(&w.s.shards[i].marks, allMarks)
 }
 
 func (w *Worker) lock(i int) {
@@ -221,6 +248,7 @@ func (w *Worker) lock(i int) {
 	}
 	w.s.shards[i].mu.Lock()
 	w.held[i/64] |= 1 << (i % 64)
+	w.Stats.ShardLocks++
 	if invariants.Enabled {
 		w.s.shards[i].holder = w
 	}
@@ -230,16 +258,17 @@ func (w *Worker) lock(i int) {
 // goroutines read without the lock.
 func (w *Worker) Unlock() {
 	if w.closed {
-		w.s.publishUsed()
+		w.Allocated += w.s.publishUsed()
 		return
 	}
+	w.buffer.forgetLockedKeys()
 	if w.compound {
 		w.endWrites()
 	}
 	for word, b := range w.held[:w.s.heldWords] {
 		for ; b != 0; b &= b - 1 {
 			sh := w.s.shards[word*64+bits.TrailingZeros64(b)]
-			sh.publish()
+			w.Allocated += sh.publish()
 			if invariants.Enabled {
 				sh.holder = nil
 			}

@@ -12,6 +12,7 @@ func (e *Engine) watchConfig() {
 	cfg := e.Cfg
 	cfg.OnChange(func() error {
 		e.Space.ConfigChanged()
+		e.resetMemoryBudgets()
 		return nil
 	}, "maxmemory-policy")
 	cfg.OnChange(func() error {
@@ -37,6 +38,7 @@ func (e *Engine) watchConfig() {
 	}, "slowlog-max-len", "commandlog-large-request-max-len", "commandlog-large-reply-max-len")
 	cfg.OnChange(func() error {
 		e.Conditions.Set(HasMaxmemory, cfg.Maxmemory != 0)
+		e.resetMemoryBudgets()
 		e.Cron.EvictPending.Store(true)
 		return nil
 	}, "maxmemory")

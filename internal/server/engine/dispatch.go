@@ -261,6 +261,9 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 	case cmdtable.LockWorld:
 		l.callExclusive(s, c, row)
 	default:
+		if row != MultiRow { // commands such as ROLE and WAIT read the offsets of the log
+			l.Worker.Commit()
+		}
 		l.Handle(s, c, row)
 	}
 	l.checkCapacity = false

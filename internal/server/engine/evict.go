@@ -19,8 +19,15 @@ func (l *Loop) PerformEvictions() bool {
 	if l.Engine.IsReplica() && l.Engine.Cfg.ReplicaIgnoreMaxmemory { // eviction is up to the master
 		return true
 	}
-	excessBytes := l.Engine.MemoryOverLimit
-	if excessBytes() <= 0 {
+	if l.budgetIsCurrent() {
+		if l.overBudget() <= 0 {
+			return true
+		}
+		if l.budget.evicting && !l.Engine.Importing() && l.evict(l.overBudget) {
+			return true
+		}
+	}
+	if l.measureExcess() <= 0 {
 		l.Engine.Counters.OverLimit.record(false)
 		return true
 	}
@@ -28,6 +35,13 @@ func (l *Loop) PerformEvictions() bool {
 		l.Engine.Counters.OverLimit.record(true)
 		return false
 	}
+	fits := l.evict(l.measureExcess)
+	l.budget.evicting = fits
+	return fits
+}
+
+// evict evicts until excessBytes returns 0 or less, and reports whether it succeeded or has left the rest to the cron.
+func (l *Loop) evict(excessBytes func() int64) bool {
 	l.Clock.Flush(l)
 	began := l.Clock.Now()
 	l.evictClients() // evict clients before keys

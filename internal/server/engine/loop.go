@@ -66,6 +66,8 @@ type Loop struct {
 	checkCapacity   bool // the command needs the check in shard_capacity.go
 	PushBeforeReply bool // messages for the Running session go before its next reply; set only between replies
 
+	budget memoryBudget // see memory_budget.go
+
 	// Scripts.
 	ScriptCaller *command.Ctx // the context of the command whose script is running, or nil
 	// the next command also runs a script, so keep holding the gate (the global big-reader lock) exclusively
@@ -383,6 +385,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		l.prefetch()
 		l.BatchOffsets = l.Engine.Changes.Offsets()
 		end, loggedOut := l.runBatch(s, in, consumed)
+		l.Worker.Commit()
 		switch {
 		case s.halted():
 			consumed = end

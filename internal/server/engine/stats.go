@@ -148,6 +148,9 @@ type overLimit struct {
 	total atomic.Int64 // total duration of the finished periods, in ns
 }
 
+// isOver reports whether the last eviction left memory use over the limit.
+func (o *overLimit) isOver() bool { return o.since.Load() != 0 }
+
 // record is called after each eviction. isOver is true if memory use is still over the limit. Any goroutine may call
 // record.
 func (o *overLimit) record(isOver bool) {

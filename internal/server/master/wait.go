@@ -84,6 +84,7 @@ func (m *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 
 // lastWriteOffsets returns the AOF and replication offsets as of the session's last write.
 func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
+	c.W.Commit()
 	now := s.Loop.Engine.Changes.Offsets()
 	// s.LastWrite is updated only after a whole batch of pipelined commands. It is therefore up to date if nothing has
 	// been written since this batch began, or if this is the batch's first command. Otherwise an earlier command of the

@@ -13,8 +13,8 @@ import (
 )
 
 // Log is the propagation log: the sequence of all writes as commands, in execution order. It is made of units, each
-// holding the changes of one command or transaction. A unit is encoded once and passed to every sink, which selects the
-// commands that it needs.
+// holding the changes of one command or transaction. A unit is encoded once, into the write buffer of its worker. When
+// the worker commits the buffer, it is passed to every sink, which selects the commands that it needs.
 //
 //	handler ── keyspace.Hooks.Log ── Worker.Record ──┬──> aof.Log              the append-only file
 //	                                                 ├──> aof.Log              a backup in progress
@@ -24,10 +24,10 @@ import (
 // requires holding it exclusively.
 type Log struct {
 	space *keyspace.Space
-	// serializes units from different shards; while it is held, only the sinks' own locks are acquired
+	// serializes the commits of different workers; while it is held, only the sinks' own locks are acquired
 	mu       sync.Mutex
 	sinks    []*Sink // the attached sinks
-	filtered []byte  // scratch buffer for a filtered unit; guarded by mu
+	filtered []byte  // scratch buffer for filtered units; guarded by mu
 
 	tap Tap // see SetTap
 
@@ -48,12 +48,13 @@ type Sink struct {
 	DB      int          // the sink's selected database, or -1; guarded by Log.mu
 	End     atomic.Int64 // offset of the end of the last unit
 
-	dst         appender
-	selectBytes int64 // total size of the SELECT commands inserted for this sink; guarded by Log.mu
+	dst appender
 }
 
-// appender stores a unit and returns the offset of its end.
-type appender interface{ Append(unit []byte) (end int64) }
+// appender stores whole units and returns the offset of their end.
+type appender interface {
+	Append(units []byte) (end int64)
+}
 
 // ForFile is the Sink.Accepts filter for the append-only file and for backups.
 func ForFile(target keyspace.LogTarget, _ []byte) bool { return target != keyspace.ToReplicas }
@@ -63,19 +64,21 @@ func forReplicas(target keyspace.LogTarget, _ []byte) bool { return target != ke
 // Offsets holds an AOF offset (File) and a replication offset (Stream).
 type Offsets struct{ File, Stream int64 }
 
-// Offsets returns the current offsets, which cover all earlier writes. Any goroutine may call it.
+// Offsets returns the current offsets, which cover all committed writes; see keyspace.Worker.Commit. Any goroutine may
+// call it.
 func (c *Log) Offsets() Offsets { return Offsets{c.File.End.Load(), c.Replicas.End.Load()} }
 
 // New returns the propagation log for a keyspace. backlog is repl-backlog-size, in bytes.
 func New(space *keyspace.Space, backlog int64) *Log {
-	return &Log{
+	c := &Log{
 		space: space, Stream: replication.NewStream(backlog), IsMaster: true,
 		File: Sink{Accepts: ForFile, DB: -1}, Replicas: Sink{Accepts: forReplicas, DB: -1},
 	}
+	space.Hooks.Commit = c.commit
+	return c
 }
 
-// record implements keyspace.Hooks.Log. It adds a command to the unit that the worker is building, and dispatches the
-// unit once it is complete. A unit that starts with MULTI is complete at EXEC.
+// record implements keyspace.Hooks.Log. It adds a command to the worker's write buffer.
 func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
 	if c.tap != nil {
 		c.tap(db, argv)
@@ -84,84 +87,78 @@ func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
 		}
 	}
 	r := &w.Record
-	if !r.Open {
-		r.Text, r.Commands = r.Text[:0], r.Commands[:0]
-	}
-	if len(argv) == 1 {
-		r.Open = string(argv[0]) == "MULTI" || r.Open && string(argv[0]) != "EXEC"
-	}
+	start := len(r.Text)
 	r.Text = resp.AppendCommandArgs(r.Text, argv)
-	r.Commands = append(r.Commands, keyspace.RecordEntry{End: len(r.Text), DB: db, To: w.LogTo})
-	if r.Open {
-		return
+	entry := keyspace.RecordEntry{End: len(r.Text), DB: db, To: w.LogTo}
+	if len(argv) == 1 {
+		entry.IsMulti = string(argv[0]) == "MULTI"
+		entry.IsExec = string(argv[0]) == "EXEC"
 	}
-	c.dispatch(r)
-	if cap(r.Text) > maxRetainedBuffer {
-		r.Text, r.Commands = nil, nil
+	r.Commands = append(r.Commands, entry)
+	if c.Replicating && entry.To != keyspace.ToAOF {
+		r.ReplicatedBytes += int64(entry.End - start)
 	}
 }
 
-// maxRetainedBuffer is the capacity in bytes above which a buffer is released instead of being reused for the next
-// unit.
+// maxRetainedBuffer is the capacity in bytes above which a buffer is released instead of being reused.
 const maxRetainedBuffer = 64 << 10
 
-// dispatch passes a unit to all sinks.
-func (c *Log) dispatch(r *keyspace.Record) {
+// commit implements keyspace.Hooks.Commit. It passes the units in a worker's write buffer to all sinks.
+func (c *Log) commit(r *keyspace.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	prevOffset := c.Replicas.End.Load() - c.Replicas.selectBytes
 	for _, sink := range c.sinks {
 		c.deliver(sink, r)
 	}
-	if c.Replicating {
-		r.ReplicatedBytes += c.Replicas.End.Load() - c.Replicas.selectBytes - prevOffset
-	} else if c.IsMaster {
+	if c.IsMaster && !c.Replicating {
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
 	}
 }
 
-// deliver appends the accepted commands of a unit to a sink. The caller must hold mu.
+// deliver appends the accepted commands of r to a sink. The caller must hold mu.
 func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
-	unit, start := r.Text, 0
+	units, start := r.Text, 0
 	for _, cmd := range r.Commands {
 		if cmd.DB != sink.DB || !sink.Accepts(cmd.To, r.Text[start:cmd.End]) {
-			unit = c.filterUnit(sink, r)
+			units = c.filter(sink, r)
 			break
 		}
 		start = cmd.End
 	}
-	if len(unit) != 0 {
-		sink.End.Store(sink.dst.Append(unit))
+	if len(units) != 0 {
+		sink.End.Store(sink.dst.Append(units))
 	}
 }
 
-// filterUnit returns those commands of a unit that the sink accepts, with SELECT commands inserted as needed. As in
-// Redis, the SELECT for a transaction comes after MULTI. The result is valid until the next call.
-func (c *Log) filterUnit(sink *Sink, r *keyspace.Record) []byte {
-	out, start, accepted := c.filtered[:0], 0, false
-	for i, cmd := range r.Commands {
+// filter returns those commands of r that the sink accepts, with SELECT commands inserted as needed. As in Redis, the
+// SELECT for a transaction comes after MULTI. Transactions that become empty are left out. The result is valid until
+// the next call.
+func (c *Log) filter(sink *Sink, r *keyspace.Record) []byte {
+	out, start := c.filtered[:0], 0
+	var beforeMulti, afterMulti int // offsets in out
+	for _, cmd := range r.Commands {
 		command := r.Text[start:cmd.End]
 		start = cmd.End
-		if isMultiOrExec := len(r.Commands) > 1 && (i == 0 || i == len(r.Commands)-1); !isMultiOrExec {
-			if !sink.Accepts(cmd.To, command) {
-				continue
-			}
+		switch {
+		case cmd.IsMulti:
+			beforeMulti = len(out)
+			out = append(out, command...)
+			afterMulti = len(out)
+		case cmd.IsExec && len(out) == afterMulti:
+			out = out[:beforeMulti]
+		case cmd.IsExec:
+			out = append(out, command...)
+		case sink.Accepts(cmd.To, command):
 			if cmd.DB != sink.DB {
 				sink.DB = cmd.DB
-				start := len(out)
 				out = appendSelect(out, cmd.DB)
-				sink.selectBytes += int64(len(out) - start)
 			}
-			accepted = true
+			out = append(out, command...)
 		}
-		out = append(out, command...)
 	}
 	c.filtered = out
 	if cap(out) > maxRetainedBuffer {
 		c.filtered = nil
-	}
-	if !accepted {
-		return nil
 	}
 	return out
 }

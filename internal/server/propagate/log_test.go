@@ -172,12 +172,12 @@ func TestFilterBySomeKeys(t *testing.T) {
 
 // CLUSTER SLOT-STATS charges a slot for the bytes that replicas get. A SELECT belongs to no slot.
 func TestFedBytesExcludeSelect(t *testing.T) {
-	l, w, _ := begin(t)
+	_, w, _ := begin(t)
 	w.Enter()
 	defer w.Leave()
 	argv := words("SET k v")
-	l.record(w, 0, argv...)
-	l.record(w, 1, argv...)
+	w.Log(0, argv...)
+	w.Log(1, argv...)
 	if want := int64(2 * len(resp.AppendCommandArgs(nil, argv))); w.Record.ReplicatedBytes != want {
 		t.Errorf("%d bytes, want %d", w.Record.ReplicatedBytes, want)
 	}

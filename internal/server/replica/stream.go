@@ -53,6 +53,7 @@ func (m *masterStream) syncedOffset() int64 {
 		m.checkpoint, m.syncedUpTo = propagate.Offsets{}, 0
 		return -1
 	}
+	m.Loop.Worker.Commit()
 	for range 2 {
 		if !p.Synced(m.checkpoint.File) {
 			break

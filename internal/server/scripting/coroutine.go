@@ -229,6 +229,7 @@ func (l *scriptLoop) resume() {
 // finishSuspended sends the reply of a command that was suspended, and resumes reading from its session.
 func (l *scriptLoop) finishSuspended(s *engine.Session, mark int) {
 	l.ReplyMark = mark
+	l.Worker.Commit()
 	s.LastWrite = l.scripts.Changes.Offsets()
 	s.AfterCommand(&l.Ctx)
 	reply := l.Ctx.Buf[min(mark, len(l.Ctx.Buf)):]

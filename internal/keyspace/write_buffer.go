@@ -1,0 +1,174 @@
+package keyspace
+
+import (
+	"math/bits"
+	"sync"
+	"sync/atomic"
+)
+
+// The AOF and the replication stream are sequential, so appending to them needs a lock that all workers share. To take
+// that lock once per batch of commands instead of once per command, each worker collects its units in a write buffer
+// and commits them together (group commit).
+//
+// The log must still order any two commands that share a key in the order in which they ran. A worker that buffers a
+// unit therefore marks the keys that it has locked. Any other worker that locks a marked key first commits the buffer
+// of the worker that set the mark. A reader thus never sees a change that the log does not have yet, which appendfsync
+// always depends on.
+//
+// A unit is committed at once if the worker has locked anything other than individual keys: whole shards, the whole
+// keyspace, or nothing at all. Such a lock does not say which keys to mark.
+//
+// The lock order is shards, then one write buffer, then the locks of Hooks.Commit.
+
+// writeBuffer holds the units that a worker has logged but not committed.
+type writeBuffer struct {
+	mu    sync.Mutex                // guards marks and Worker.Record
+	marks []*atomic.Pointer[Worker] // the marks that name this worker
+
+	// Only the worker's owner uses these fields.
+	pending bool      // the buffer may be nonempty
+	locked  []keyMark // the keys that the worker has locked individually; empty while nothing is propagated
+}
+
+// Record is the buffer in which Hooks.Log serializes commands until they are committed. It holds only whole units.
+type Record struct {
+	Text     []byte // the serialized commands, back to back
+	Commands []RecordEntry
+	// ReplicatedBytes is the total size of the commands that the worker has logged for replicas, excluding SELECT. Only
+	// the worker's owner uses it.
+	ReplicatedBytes int64
+}
+
+// RecordEntry describes one command in a Record.
+type RecordEntry struct {
+	End     int // its end offset in Text
+	DB      int // the database in which it runs
+	To      LogTarget
+	IsMulti bool // it is the MULTI that opens a unit of several commands
+	IsExec  bool // it is the EXEC that closes such a unit
+}
+
+// maxBufferedBytes is the size at which a write buffer is committed without waiting for the end of the batch.
+const maxBufferedBytes = 16 << 10
+
+// marksPerShard is the number of marks of a shard. Keys share marks by hash; a collision only causes an early commit.
+const marksPerShard = 64
+
+// shardMarks records which workers have uncommitted units for the keys of a shard.
+type shardMarks struct {
+	// inUse is the bit set of the writers that may be non-nil. It is guarded by the shard's lock.
+	inUse uint64
+	// A worker sets a writer under the shard's lock. It is cleared, without that lock, when the buffer is committed.
+	writers [marksPerShard]atomic.Pointer[Worker]
+}
+
+// allMarks is the bit set of all marks of a shard.
+const allMarks = 1<<marksPerShard - 1
+
+// keyMark identifies the mark of a key.
+type keyMark struct {
+	shard *shardMarks
+	index uint8
+}
+
+// orderAfterWriters makes sure that the earlier changes to the locked keys precede this worker's next unit in the log.
+func (w *Worker) orderAfterWriters(db *DB, keys []Key) {
+	for _, k := range keys {
+		m := keyMark{&db.shardOf(k).marks, uint8(k.Hash % marksPerShard)}
+		w.commitWriters(m.shard, 1<<m.index)
+		w.buffer.locked = append(w.buffer.locked, m)
+	}
+}
+
+// commitWriters commits the buffers of the other workers that have set one of the selected marks of a locked shard.
+func (w *Worker) commitWriters(m *shardMarks, selected uint64) {
+	for b := m.inUse & selected; b != 0; b &= b - 1 {
+		i := bits.TrailingZeros64(b)
+		writer := m.writers[i].Load()
+		if writer == w {
+			continue
+		}
+		if writer != nil {
+			writer.commitFor(w)
+		}
+		m.inUse &^= 1 << i
+	}
+}
+
+// widenToShards lets the worker access all keys in the shards that it holds, not only the keys that it has passed to
+// Lock. Until it unlocks, its units are committed immediately.
+func (w *Worker) widenToShards() {
+	for _, m := range w.buffer.locked {
+		w.commitWriters(m.shard, allMarks)
+	}
+	w.buffer.locked = w.buffer.locked[:0]
+	w.Commit()
+}
+
+// beginRecord locks the write buffer, so that Hooks.Log can add the commands of one unit.
+func (w *Worker) beginRecord() { w.buffer.mu.Lock() }
+
+// endRecord marks the keys of the unit that was just added or, if that is not possible, commits the buffer.
+func (w *Worker) endRecord() {
+	b := &w.buffer
+	b.pending = len(b.locked) != 0 && len(w.Record.Text) < maxBufferedBytes
+	if b.pending {
+		w.markLockedKeys()
+	} else {
+		w.commitLocked(w)
+	}
+	b.mu.Unlock()
+}
+
+func (w *Worker) markLockedKeys() {
+	b := &w.buffer
+	for _, m := range b.locked {
+		mark := &m.shard.writers[m.index]
+		if mark.Load() != w {
+			mark.Store(w)
+			m.shard.inUse |= 1 << m.index
+			b.marks = append(b.marks, mark)
+		}
+	}
+}
+
+// Commit passes the worker's buffered units to Hooks.Commit. Leave calls it. The worker's owner must also call it
+// before it reads an AOF or replication offset that has to cover the worker's writes.
+func (w *Worker) Commit() {
+	if w.buffer.pending {
+		w.buffer.pending = false
+		w.commitFor(w)
+	}
+}
+
+// commitFor commits w's buffer on the goroutine of the worker caller, which may be w itself.
+func (w *Worker) commitFor(caller *Worker) {
+	w.buffer.mu.Lock()
+	w.commitLocked(caller)
+	w.buffer.mu.Unlock()
+}
+
+func (w *Worker) commitLocked(caller *Worker) {
+	r := &w.Record
+	if len(r.Commands) != 0 {
+		caller.Stats.Commits++
+		w.s.Hooks.Commit(r)
+		r.Text, r.Commands = r.Text[:0], r.Commands[:0]
+	}
+	if cap(r.Text) > maxRetainedUnitBytes {
+		r.Text, r.Commands = nil, nil
+	}
+	for _, mark := range w.buffer.marks {
+		mark.Store(nil)
+	}
+	w.buffer.marks = w.buffer.marks[:0]
+}
+
+// forgetLockedKeys is called when the worker unlocks its shards.
+func (b *writeBuffer) forgetLockedKeys() {
+	const maxRetainedKeys = 4096
+	b.locked = b.locked[:0]
+	if cap(b.locked) > maxRetainedKeys {
+		b.locked = nil
+	}
+}
