@@ -2,11 +2,11 @@ package command
 
 import (
 	"bytes"
-	"crypto/subtle"
 	"encoding/binary"
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/bitwise"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
@@ -147,14 +147,14 @@ func combine(op bitOp, out []byte, sources [][]byte) {
 			}
 			switch step {
 			case bitAnd, bitAndOr:
-				andBytes(block, s)
+				bitwise.And(block, s)
 				clear(block[len(s):])
 			case bitOr:
-				orBytes(block, s)
+				bitwise.Or(block, s)
 			case bitDiff, bitDiff1:
-				andNotBytes(block, s)
+				bitwise.AndNot(block, s)
 			default:
-				subtle.XORBytes(block, block, s)
+				bitwise.Xor(block, s)
 			}
 		}
 	}
@@ -182,59 +182,12 @@ func combineOne(out []byte, sources [][]byte) {
 				seenOnce[i] |= s[i]
 			}
 		}
-		andNotBytes(seenOnce, seenTwice)
+		bitwise.AndNot(seenOnce, seenTwice)
 	}
 }
 
 // bytesFrom returns b[offset:], or an empty slice if offset is past the end.
 func bytesFrom(b []byte, offset int) []byte { return b[min(offset, len(b)):] }
-
-// andBytes computes dst &= src over the length of src.
-func andBytes(dst, src []byte) {
-	for ; len(src) >= 64 && len(dst) >= 64; dst, src = dst[64:], src[64:] {
-		storeWord(dst, loadWord(dst)&loadWord(src))
-		storeWord(dst[8:], loadWord(dst[8:])&loadWord(src[8:]))
-		storeWord(dst[16:], loadWord(dst[16:])&loadWord(src[16:]))
-		storeWord(dst[24:], loadWord(dst[24:])&loadWord(src[24:]))
-		storeWord(dst[32:], loadWord(dst[32:])&loadWord(src[32:]))
-		storeWord(dst[40:], loadWord(dst[40:])&loadWord(src[40:]))
-		storeWord(dst[48:], loadWord(dst[48:])&loadWord(src[48:]))
-		storeWord(dst[56:], loadWord(dst[56:])&loadWord(src[56:]))
-	}
-	for i, x := range src {
-		dst[i] &= x
-	}
-}
-
-// orBytes computes dst |= src over the length of src.
-func orBytes(dst, src []byte) {
-	for ; len(src) >= 64 && len(dst) >= 64; dst, src = dst[64:], src[64:] {
-		storeWord(dst, loadWord(dst)|loadWord(src))
-		storeWord(dst[8:], loadWord(dst[8:])|loadWord(src[8:]))
-		storeWord(dst[16:], loadWord(dst[16:])|loadWord(src[16:]))
-		storeWord(dst[24:], loadWord(dst[24:])|loadWord(src[24:]))
-		storeWord(dst[32:], loadWord(dst[32:])|loadWord(src[32:]))
-		storeWord(dst[40:], loadWord(dst[40:])|loadWord(src[40:]))
-		storeWord(dst[48:], loadWord(dst[48:])|loadWord(src[48:]))
-		storeWord(dst[56:], loadWord(dst[56:])|loadWord(src[56:]))
-	}
-	for i, x := range src {
-		dst[i] |= x
-	}
-}
-
-// andNotBytes computes dst &^= src over the length of src.
-func andNotBytes(dst, src []byte) {
-	for ; len(src) >= 32 && len(dst) >= 32; dst, src = dst[32:], src[32:] {
-		storeWord(dst, loadWord(dst)&^loadWord(src))
-		storeWord(dst[8:], loadWord(dst[8:])&^loadWord(src[8:]))
-		storeWord(dst[16:], loadWord(dst[16:])&^loadWord(src[16:]))
-		storeWord(dst[24:], loadWord(dst[24:])&^loadWord(src[24:]))
-	}
-	for i, x := range src {
-		dst[i] &^= x
-	}
-}
 
 func invertBytes(b []byte) {
 	for ; len(b) >= 32; b = b[32:] {

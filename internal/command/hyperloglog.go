@@ -113,18 +113,17 @@ func pfadd(c *Ctx) {
 	c.Int(1)
 }
 
-// mergeHLLs returns the union of the HyperLogLogs at c.Keys. dense reports whether any of them is dense. If a key holds
-// an invalid value, it replies with an error.
-func mergeHLLs(c *Ctx) (all *hll.Set, dense, ok bool) {
-	all = new(hll.Set)
+// mergeHLLs merges the HyperLogLogs at c.Keys into all. dense reports whether any of them is dense. If a key holds an
+// invalid value, it replies with an error.
+func mergeHLLs(c *Ctx, all *hll.Set) (dense, ok bool) {
 	for i := range c.Keys {
 		e, ok := c.Read(i, entry.String)
 		if !ok {
-			return nil, false, false
+			return false, false
 		}
 		b, ok := hllValue(c, i, e)
 		if !ok {
-			return nil, false, false
+			return false, false
 		}
 		if b == nil {
 			continue
@@ -132,15 +131,16 @@ func mergeHLLs(c *Ctx) (all *hll.Set, dense, ok bool) {
 		dense = dense || hll.Dense(b)
 		if all.Merge(b) != nil {
 			c.Error(errCorruptHLL)
-			return nil, false, false
+			return false, false
 		}
 	}
-	return all, dense, true
+	return dense, true
 }
 
 func pfcount(c *Ctx) {
 	if len(c.Keys) > 1 {
-		if all, _, ok := mergeHLLs(c); ok {
+		var all hll.Set
+		if _, ok := mergeHLLs(c, &all); ok {
 			c.Int(int64(all.Count()))
 		}
 		return
@@ -179,7 +179,8 @@ func cacheCount(c *Ctx, n uint64) {
 }
 
 func pfmerge(c *Ctx) {
-	all, dense, ok := mergeHLLs(c)
+	var all hll.Set
+	dense, ok := mergeHLLs(c, &all)
 	if !ok {
 		return
 	}

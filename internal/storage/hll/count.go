@@ -1,23 +1,9 @@
 package hll
 
 import (
-	"iter"
 	"math"
 	"strconv"
 )
-
-// registerQuads yields the registers of a dense sketch in groups of four (three bytes), each with the index of its
-// first register.
-func registerQuads(b []byte) iter.Seq2[int, [4]uint8] {
-	return func(yield func(int, [4]uint8) bool) {
-		for i, p := 0, b[headerSize:denseSize]; len(p) >= 3; i, p = i+4, p[3:] {
-			v := uint32(p[0]) | uint32(p[1])<<8 | uint32(p[2])<<16
-			if !yield(i, [4]uint8{uint8(v & 0x3f), uint8(v >> 6 & 0x3f), uint8(v >> 12 & 0x3f), uint8(v >> 18)}) {
-				return
-			}
-		}
-	}
-}
 
 // Set is an unpacked array of registers, used to compute the union of several sketches.
 type Set [registers]uint8
@@ -31,12 +17,7 @@ func (s *Set) Add(element []byte) {
 // Merge merges the sketch b into the set.
 func (s *Set) Merge(b []byte) error {
 	if Dense(b) {
-		for i, quad := range registerQuads(b) {
-			s[i] = max(s[i], quad[0])
-			s[i+1] = max(s[i+1], quad[1])
-			s[i+2] = max(s[i+2], quad[2])
-			s[i+3] = max(s[i+3], quad[3])
-		}
+		mergeDense(s, registersOf(b))
 		return nil
 	}
 	return eachRun(b, func(first int, r run) {
@@ -49,8 +30,13 @@ func (s *Set) Merge(b []byte) error {
 }
 
 // MergeInto merges the set into the sketch b and returns the updated sketch. A sparse sketch becomes dense if it would
-// exceed sparseMax bytes.
+// exceed sparseMax bytes. MergeInto may also merge b into the set.
 func (s *Set) MergeInto(b []byte, sparseMax int) (out []byte, err error) {
+	if Dense(b) {
+		mergeDense(s, registersOf(b))
+		packDense(registersOf(b), s)
+		return b, nil
+	}
 	for i, rank := range s {
 		if rank != 0 {
 			if b, _, err = raise(b, i, rank, sparseMax); err != nil {
@@ -65,7 +51,10 @@ func (s *Set) MergeInto(b []byte, sparseMax int) (out []byte, err error) {
 func (s *Set) Count() uint64 {
 	var h histograms
 	for i := 0; i < len(s); i += 4 {
-		h.add([4]uint8(s[i:]))
+		h[0][s[i]&0x3f]++
+		h[1][s[i+1]&0x3f]++
+		h[2][s[i+2]&0x3f]++
+		h[3][s[i+3]&0x3f]++
 	}
 	return h.estimate()
 }
@@ -73,11 +62,9 @@ func (s *Set) Count() uint64 {
 // Count returns the estimated cardinality of the sketch b.
 func Count(b []byte) (uint64, error) {
 	if Dense(b) {
-		var h histograms
-		for _, quad := range registerQuads(b) {
-			h.add(quad)
-		}
-		return h.estimate(), nil
+		var s Set
+		mergeDense(&s, registersOf(b))
+		return s.Count(), nil
 	}
 	var h histogram
 	err := eachRun(b, func(_ int, r run) { h[r.value] += r.n })
@@ -88,13 +75,6 @@ func Count(b []byte) (uint64, error) {
 // same value. With a single histogram they would increment the same counter, and each increment would have to wait for
 // the previous one.
 type histograms [4]histogram
-
-func (h *histograms) add(quad [4]uint8) {
-	h[0][quad[0]&0x3f]++
-	h[1][quad[1]&0x3f]++
-	h[2][quad[2]&0x3f]++
-	h[3][quad[3]&0x3f]++
-}
 
 func (h *histograms) estimate() uint64 {
 	for i := range h[0] {

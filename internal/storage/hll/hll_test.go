@@ -113,3 +113,24 @@ func BenchmarkCount(b *testing.B) {
 		Count(v)
 	}
 }
+
+// TestFindRun compares findRun with a walk over all runs, for each register of sketches of various densities.
+func TestFindRun(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, n := range []int{0, 5, 100, 400} {
+		b := New()
+		for range n {
+			b, _, _ = raise(b, r.IntN(registers), uint8(1+r.IntN(3)), 3000)
+		}
+		wantPrev, wantAt := headerSize, headerSize
+		for wantFirst, run := range runs(b) {
+			for i := wantFirst; i < wantFirst+run.n; i++ {
+				if prev, at, first := findRun(b, i); prev != wantPrev || at != wantAt || first != wantFirst {
+					t.Fatalf("%d elements, register %d: %d, %d, %d, want %d, %d, %d",
+						n, i, prev, at, first, wantPrev, wantAt, wantFirst)
+				}
+			}
+			wantPrev, wantAt = wantAt, wantAt+run.size
+		}
+	}
+}

@@ -91,28 +91,28 @@ func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, change
 func findRun(b []byte, i int) (prevOffset, at, first int) {
 	prevOffset = headerSize
 	for at = headerSize; at < len(b); {
-		n, size := int(shortRuns[b[at]]), 1
-		if n == 0 {
-			r := runAt(b[at:])
-			n, size = r.n, r.size
+		c := b[at]
+		end, next := first+int(runLengths[c]), at+1
+		if c&0xc0 == 0x40 { // a two-byte run; decoded here because a call to runAt would dominate the loop
+			if next < len(b) {
+				end += int(b[next])
+			}
+			next++
 		}
-		if i < first+n {
+		if i < end {
 			break
 		}
-		first += n
-		prevOffset, at = at, at+size
+		prevOffset, at, first = at, next, end
 	}
 	return prevOffset, at, first
 }
 
-// shortRuns maps the first byte of a run to its number of registers, or to 0 if the run has a second byte.
-var shortRuns = func() (registers [256]uint8) {
-	for c := range registers {
-		if r := runAt([]byte{byte(c)}); r.size == 1 {
-			registers[c] = uint8(r.n)
-		}
+// runLengths maps the first byte of a run to its number of registers. A second byte must be added to that number.
+var runLengths = func() (lengths [256]uint16) {
+	for c := range lengths {
+		lengths[c] = uint16(runAt([]byte{byte(c)}).n)
 	}
-	return registers
+	return lengths
 }()
 
 // raiseDense converts a sparse sketch to dense and then calls raise.
