@@ -1,6 +1,8 @@
 package command
 
 import (
+	"slices"
+
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
@@ -106,7 +108,7 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 		return
 	}
 	var buf [inlineScores]float64
-	scores := buf[:0]
+	scores := slices.Grow(buf[:0], len(pairs)/2)
 	for i := 0; i < len(pairs); i += 2 {
 		score, ok := c.scoreArg(first + i)
 		if !ok {
@@ -128,6 +130,7 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 	var newScore float64
 	var result types.ZAddResult
 	added, updated, limits := 0, 0, c.zsetLimits()
+	z.Prepare(len(scores), limits)
 	for i, member := range z.Prefetched(pairs[1:], 2) {
 		newScore, result = z.Add(member, scores[i/2], flags, limits)
 		switch result {

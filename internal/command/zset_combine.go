@@ -50,8 +50,7 @@ func zinterstore(c *Ctx) { storeCombined(c, allowWeights, intersect, "zinterstor
 func zdiffstore(c *Ctx)  { storeCombined(c, 0, subtract, "zdiffstore") }
 
 func replyCombined(c *Ctx, allowed zoptions, op zoperation) {
-	var buf [inlineOperands]zoperand
-	q, ok := c.parseCombination(1, allowed, buf[:0])
+	q, ok := c.parseCombination(1, allowed)
 	if !ok {
 		return
 	}
@@ -71,8 +70,7 @@ func replyCombined(c *Ctx, allowed zoptions, op zoperation) {
 }
 
 func storeCombined(c *Ctx, allowed zoptions, op zoperation, event string) {
-	var buf [inlineOperands]zoperand
-	q, ok := c.parseCombination(2, allowed, buf[:0])
+	q, ok := c.parseCombination(2, allowed)
 	if !ok {
 		return
 	}
@@ -102,8 +100,8 @@ func storeZSet(c *Ctx, i int, result *types.TempZSet, event string) {
 }
 
 // parseCombination parses the command's arguments, starting with numkeys at argument i, and looks up the source keys.
-// The operands are stored in buf if it is large enough. On failure parseCombination replies with an error.
-func (c *Ctx) parseCombination(i int, allowed zoptions, buf []zoperand) (q zcombination, ok bool) {
+// On failure it replies with an error.
+func (c *Ctx) parseCombination(i int, allowed zoptions) (q zcombination, ok bool) {
 	numkeys, ok := c.IntArg(i)
 	switch {
 	case !ok:
@@ -115,7 +113,7 @@ func (c *Ctx) parseCombination(i int, allowed zoptions, buf []zoperand) (q zcomb
 		c.Error(ErrSyntax)
 		return q, false
 	}
-	q.operands = slices.Grow(buf, int(numkeys))
+	q.operands = make([]zoperand, 0, numkeys)
 	for _, k := range c.Keys[:numkeys] {
 		source, ok := c.zsource(k)
 		if !ok {
@@ -212,6 +210,9 @@ func unite(q *zcombination, dst *types.TempZSet) {
 	q.operands = slices.DeleteFunc(q.operands, func(o zoperand) bool { return o.size == 0 })
 	q.sortBySize()
 	last := len(q.operands) - 1
+	if last >= 0 {
+		dst.Reserve(q.operands[last].size)
+	}
 	for i := range q.operands {
 		o := &q.operands[i]
 		if i == last && dst.Len() == 0 { // a single operand needs no merging
@@ -319,8 +320,7 @@ func subtract(q *zcombination, dst *types.TempZSet) {
 
 // zintercard implements ZINTERCARD numkeys key [key ...] [LIMIT limit]. A limit of 0 means no limit.
 func zintercard(c *Ctx) {
-	var buf [inlineOperands]zoperand
-	q, ok := c.parseCombination(1, allowLimit, buf[:0])
+	q, ok := c.parseCombination(1, allowLimit)
 	if !ok {
 		return
 	}

@@ -103,6 +103,14 @@ const (
 	ZAddNaN                       // nothing was changed, because the score would be NaN
 )
 
+// Prepare must be called before a command passes n members to Add. It converts a listpack to the skiplist encoding if n
+// exceeds the limit, even if some of the members already exist.
+func (z ZSet) Prepare(n int, l ZSetLimits) {
+	if n > l.Entries {
+		z.Unpack()
+	}
+}
+
 // Add adds a copy of member or updates its score, subject to flags. newScore is the resulting score; it is meaningless
 // if the result is ZAddNothing or ZAddNaN. member must not point into the sorted set.
 func (z ZSet) Add(member []byte, score float64, flags ZAddFlags, l ZSetLimits) (newScore float64, result ZAddResult) {
@@ -114,10 +122,14 @@ func (z ZSet) Add(member []byte, score float64, flags ZAddFlags, l ZSetLimits) (
 	}
 	b := z.mutablePack()
 	if pos := findField(b, member); pos != listpack.End {
-		newScore, result = flags.update(packedScore(b, listpack.Next(b, pos)), score)
+		oldScore := packedScore(b, listpack.Next(b, pos))
+		newScore, result = flags.update(oldScore, score)
 		if result == ZAddUpdated {
-			b, _ = listpack.DeleteFrom(b, pos, 2)
-			z.insertPacked(b, member, newScore)
+			b, pos = listpack.DeleteFrom(b, pos, 2)
+			if newScore < oldScore {
+				pos = listpack.First(b)
+			}
+			z.insertPacked(b, pos, member, newScore)
 		}
 		return newScore, result
 	}
@@ -128,7 +140,7 @@ func (z ZSet) Add(member []byte, score float64, flags ZAddFlags, l ZSetLimits) (
 		z.convert()
 		z.insertMember(hashField(member), member, score)
 	} else {
-		z.insertPacked(b, member, score)
+		z.insertPacked(b, listpack.First(b), member, score)
 	}
 	return score, ZAddAdded
 }

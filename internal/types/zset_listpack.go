@@ -2,6 +2,7 @@ package types
 
 import (
 	"bytes"
+	"sort"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/storage/listpack"
@@ -65,9 +66,13 @@ func (s *scoreElement) appendTo(b []byte) []byte {
 	return listpack.Append(b, s.text[:s.size])
 }
 
-// insertPacked inserts a new member into the listpack b, growing the block if necessary.
-func (z ZSet) insertPacked(b, member []byte, score float64) {
-	pos := packedInsertPos(b, member, score)
+// insertPacked inserts a new member into the listpack b, growing the block if necessary. The search for its place
+// begins at position start, so all members before that position must sort before the new one.
+func (z ZSet) insertPacked(b []byte, start int, member []byte, score float64) {
+	pos, _ := searchPacked(b, start, func(pos, scorePos int) bool {
+		s := packedScore(b, scorePos)
+		return s > score || s == score && comparePacked(b, pos, member) > 0
+	})
 	s := newScoreElement(score)
 	b = z.grow(b, len(b)+listpack.EncodedSize(member)+s.encodedSize())
 	if pos == listpack.End {
@@ -78,16 +83,28 @@ func (z ZSet) insertPacked(b, member []byte, score float64) {
 	z.shrink(b) // an update may have replaced a longer score, leaving the block too large
 }
 
-// packedInsertPos returns the position before which to insert a member with the given score, or listpack.End to append.
-func packedInsertPos(lp, member []byte, score float64) int {
-	for pos := listpack.First(lp); pos != listpack.End; {
-		at := listpack.Next(lp, pos)
-		if s := packedScore(lp, at); s > score || s == score && comparePacked(lp, pos, member) > 0 {
-			return pos
+// searchPacked finds the first member, at position start or later, for which reached is true. reached receives the
+// positions of a member and its score, and must also be true for all later members. searchPacked returns the member's
+// position, or listpack.End, and the number of members that it passed.
+//
+// Parsing a score costs more than skipping several members. The search therefore tests only the last member of each
+// group, and then bisects the group that contains the result.
+func searchPacked(lp []byte, start int, reached func(pos, scorePos int) bool) (pos, passed int) {
+	const groupSize = 16
+	var positions, scorePositions [groupSize]int
+	for pos = start; pos != listpack.End; {
+		n := 0
+		for ; n < groupSize && pos != listpack.End; n++ {
+			positions[n], scorePositions[n] = pos, listpack.Next(lp, pos)
+			pos = listpack.Next(lp, scorePositions[n])
 		}
-		pos = listpack.Next(lp, at)
+		if reached(positions[n-1], scorePositions[n-1]) {
+			i := sort.Search(n-1, func(i int) bool { return reached(positions[i], scorePositions[i]) })
+			return positions[i], passed + i
+		}
+		passed += n
 	}
-	return listpack.End
+	return listpack.End, passed
 }
 
 // comparePacked compares the listpack element at pos with member.

@@ -64,22 +64,9 @@ func (z ZSet) rankOf(hint uint64, inclusive bool, compareFn tree.Compare) int {
 }
 
 func packedByScore(lp []byte, r *ScoreRange) (from, to int) {
-	pos := listpack.First(lp)
-	for ; pos != listpack.End; from++ {
-		at := listpack.Next(lp, pos)
-		if !r.belowMin(packedScore(lp, at)) {
-			break
-		}
-		pos = listpack.Next(lp, at)
-	}
-	for to = from; pos != listpack.End; to++ {
-		at := listpack.Next(lp, pos)
-		if r.aboveMax(packedScore(lp, at)) {
-			break
-		}
-		pos = listpack.Next(lp, at)
-	}
-	return from, to
+	pos, from := searchPacked(lp, listpack.First(lp), func(_, at int) bool { return !r.belowMin(packedScore(lp, at)) })
+	_, n := searchPacked(lp, pos, func(_, at int) bool { return r.aboveMax(packedScore(lp, at)) })
+	return from, from + n
 }
 
 // LexBound is one bound of a lexicographic range.

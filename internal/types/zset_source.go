@@ -1,6 +1,8 @@
 package types
 
 import (
+	"sync"
+
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/listpack"
 	"vermilion/internal/storage/table"
@@ -46,13 +48,18 @@ type ZItem struct {
 	digits [20]byte
 }
 
+// zitemBatches holds the buffers of ZSource.Each, which would otherwise be allocated for each operand.
+var zitemBatches = sync.Pool{New: func() any { return new([zsetBatch]ZItem) }}
+
 // Each calls visit with batches of members until visit returns false. Batching lets the caller overlap the cache misses
 // of its lookups; see Prefetch. The items are valid only during the call.
 func (s ZSource) Each(visit func(items []ZItem) bool) {
 	if s.Len() == 0 {
 		return
 	}
-	batch := make([]ZItem, 0, zsetBatch)
+	buf := zitemBatches.Get().(*[zsetBatch]ZItem)
+	defer zitemBatches.Put(buf)
+	batch := buf[:0]
 	flush := func() bool {
 		for i := range batch {
 			batch[i].sum = hashField(batch[i].Member)
@@ -117,7 +124,7 @@ func (s ZSource) Prefetch(items []ZItem) {
 }
 
 func prefetchItems(a *arena.Arena, t *table.Table, items []ZItem) {
-	if !arena.CanPeek {
+	if !arena.CanPeek || t.Len() < prefetchThreshold {
 		return
 	}
 	var buf [zsetBatch]uint64

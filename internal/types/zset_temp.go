@@ -74,6 +74,9 @@ func (t *TempZSet) Arena() *arena.Arena { return t.a }
 // Len returns the number of members.
 func (t *TempZSet) Len() int { return len(t.items) }
 
+// Reserve allocates capacity for n more members.
+func (t *TempZSet) Reserve(n int) { t.items = slices.Grow(t.items, n) }
+
 // Append adds a copy of member, which must not be a duplicate.
 func (t *TempZSet) Append(member []byte, score float64) { t.add(member, score) }
 
@@ -161,18 +164,14 @@ func (t *TempZSet) Take(l ZSetLimits) (entry.Encoding, arena.Ref) {
 
 // listpack allocates a listpack block that contains all members.
 func (t *TempZSet) listpack() arena.Ref {
-	size := listpack.EmptySize
-	t.Each(func(member []byte, score float64) {
-		s := newScoreElement(score)
-		size += listpack.EncodedSize(member) + s.encodedSize()
-	})
-	r := t.a.Alloc(size)
-	b := listpack.New(t.a.Bytes(r, 0))
+	var buf [1024]byte     // a longer listpack moves to the heap
+	const maxOverhead = 40 // per member: its score, and the encoding of both elements
+	b := listpack.New(slices.Grow(buf[:0], listpack.EmptySize+t.bytes+maxOverhead*len(t.items)))
 	t.Each(func(member []byte, score float64) {
 		s := newScoreElement(score)
 		b = s.appendTo(listpack.Append(b, member))
 	})
-	return r
+	return NewPacked(t.a, b)
 }
 
 // Free frees the sorted set. t must not be used afterwards.

@@ -3,6 +3,7 @@ package num
 import (
 	"bytes"
 	"math"
+	"math/bits"
 	"strconv"
 	"unsafe"
 )
@@ -37,14 +38,13 @@ func ParseFloat(b []byte) (f float64, ok bool) {
 	return f, true
 }
 
-// parseShort is the fast path for up to 15 digits with an optional decimal point (Clinger's fast path). The digits and
-// the power of ten are both exact doubles, so their quotient is correctly rounded.
+// parseShort is the fast path for up to 19 digits with an optional decimal point. Such digits fit in a uint64.
 func parseShort(b []byte) (f float64, ok bool) {
 	digits := b
 	if len(b) > 0 && b[0] == '-' {
 		digits = b[1:]
 	}
-	const maxDigits = 15
+	const maxDigits = 19
 	if len(digits) > maxDigits+1 {
 		return 0, false
 	}
@@ -64,14 +64,33 @@ func parseShort(b []byte) (f float64, ok bool) {
 	if n == 0 || n > maxDigits {
 		return 0, false
 	}
-	f = float64(u)
 	if point >= 0 {
-		f /= float64(pow10[n-point])
+		f = quotient(u, pow10[n-point])
+	} else {
+		f = float64(u)
 	}
 	if len(digits) != len(b) {
 		f = -f // negate the float, so that "-0" gives negative zero
 	}
 	return f, true
+}
+
+// quotient returns the double nearest to u/d, where d is a power of ten.
+func quotient(u, d uint64) float64 {
+	if u <= 1<<53 { // both operands are exact doubles, so their quotient is correctly rounded (Clinger's fast path)
+		return float64(u) / float64(d)
+	}
+	// Scale the operands so that the integer quotient has 62 or 63 bits. A remainder sets the lowest bit, so that the
+	// conversion to 53 bits does not mistake an inexact quotient for a tie.
+	uShift, dShift := bits.LeadingZeros64(u), bits.LeadingZeros64(d)
+	u, d = u<<uShift, d<<dShift
+	q, remainder := bits.Div64(u>>2, u<<62, d)
+	if remainder != 0 {
+		q |= 1
+	}
+	const exponentBias, mantissaBits = 1023, 52
+	scale := math.Float64frombits(uint64(exponentBias+dShift-uShift-62) << mantissaBits)
+	return float64(int64(q)) * scale
 }
 
 // floatText holds the components of a floating-point literal.

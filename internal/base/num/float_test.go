@@ -3,6 +3,7 @@ package num
 import (
 	"math"
 	"math/big"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -159,5 +160,27 @@ func BenchmarkAppendDouble(b *testing.B) {
 				AppendDouble(buf[:0], f)
 			}
 		})
+	}
+}
+
+// TestParseShortRounding compares the fast path with strconv, on random digits and on numbers at or next to the
+// midpoint between two doubles.
+func TestParseShortRounding(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	check := func(text string) {
+		want, _ := strconv.ParseFloat(text, 64)
+		if got, ok := parseShort([]byte(text)); !ok || got != want {
+			t.Fatalf("parseShort(%s) = %v, %v, want %v", text, got, ok, want)
+		}
+	}
+	for range 50_000 {
+		digits := strconv.FormatUint(r.Uint64N(pow10[15+r.IntN(5)]), 10)
+		point := r.IntN(len(digits) + 1)
+		check(digits)
+		check(digits[:point] + "." + digits[point:])
+		whole := strconv.FormatUint(1<<52+r.Uint64N(1<<52), 10) // doubles of this size are 1 apart
+		for _, fraction := range []string{".499", ".5", ".500", ".501"} {
+			check(whole + fraction)
+		}
 	}
 }

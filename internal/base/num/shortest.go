@@ -34,10 +34,9 @@ func shortestDigits(dst []byte, f float64) (digits []byte, scale int) {
 
 	exactDist, delta := upper-w, upper-lower
 	whole, rest := upper>>fracBits, upper&(1<<fracBits-1)
-	for unit, digitExp := uint64(1e9), 9; digitExp >= 0; unit, digitExp = unit/10, digitExp-1 {
-		if digit := whole / unit; digit > 0 || len(dst) > 0 {
-			dst = append(dst, byte('0'+digit))
-		}
+	for digitExp := Len(int64(whole)) - 1; digitExp >= 0; digitExp-- { // whole is at least 4
+		unit := pow10[digitExp]
+		dst = append(dst, byte('0'+whole/unit))
 		whole %= unit
 		if digitsDist := whole<<fracBits + rest; digitsDist <= delta {
 			roundLastDigit(dst, digitsDist, delta, exactDist, unit<<fracBits)
@@ -46,9 +45,7 @@ func shortestDigits(dst []byte, f float64) (digits []byte, scale int) {
 	}
 	for digitExp := -1; ; digitExp-- {
 		rest, delta, exactDist = rest*10, delta*10, exactDist*10
-		if digit := rest >> fracBits; digit > 0 || len(dst) > 0 {
-			dst = append(dst, byte('0'+digit))
-		}
+		dst = append(dst, byte('0'+rest>>fracBits))
 		rest &= 1<<fracBits - 1
 		if rest < delta {
 			roundLastDigit(dst, rest, delta, exactDist, 1<<fracBits)
