@@ -202,6 +202,7 @@ func (k *elementKind) setExpiry(c *Ctx, baseMs, unitMs int64) {
 		return
 	}
 	w := k.beginChange(c, e)
+	w.prepare(len(el.names), ms)
 	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, el.names, 1) {
 		c.Int(w.setExpiry(name, ms, cond))
 	}
@@ -219,6 +220,8 @@ type elementChange struct {
 	*elementKind
 	c *Ctx
 	e entry.Entry
+	// batch, if not nil, holds the changes until finish; see prepare
+	batch *types.ExpiryBatch
 
 	updated   [][]byte // elements that got a new expiry
 	persisted [][]byte // elements whose expiry was removed
@@ -235,9 +238,34 @@ func (k *elementKind) beginChange(c *Ctx, e entry.Entry) elementChange {
 	return elementChange{elementKind: k, c: c, e: e}
 }
 
+// prepare speeds up giving n elements the expiry ms, a Unix time in ms. An expiry of 0 stands for removing or only
+// reading their expiries. Until finish, the value must be accessed only through w.
+func (w *elementChange) prepare(n int, ms int64) {
+	if ms != 0 && w.c.isPast(ms) { // the elements will be deleted, which a batch does not support
+		return
+	}
+	w.batch = types.BeginExpiryBatch(w.c.DB.Arena(w.c.Keys[0]), w.e, n)
+	if ms != 0 {
+		w.updated = make([][]byte, 0, n)
+	}
+}
+
 // expiry returns an element's expiry, or 0 if the element does not expire. ok is false if the element does not exist.
 func (w *elementChange) expiry(name []byte) (ms int64, ok bool) {
+	if w.batch != nil {
+		return w.batch.Expiry(name, w.c.W.ElementExpiryTime())
+	}
 	return types.ElementExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e, name, w.c.W.ElementExpiryTime())
+}
+
+// storeExpiry changes the expiry of an existing element to ms, a Unix time in ms, or removes it if ms is 0.
+func (w *elementChange) storeExpiry(name []byte, ms int64) {
+	if w.batch != nil {
+		w.batch.SetExpiry(name, ms)
+		return
+	}
+	types.AllowExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e)
+	types.SetElementExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e, name, ms)
 }
 
 // setExpiry sets an element's expiry to ms, a Unix time in ms, if the conditions in cond are met. It returns the
@@ -254,8 +282,7 @@ func (w *elementChange) setExpiry(name []byte, ms int64, cond expireOptions) (re
 		return elementDeleted
 	}
 	if old != ms {
-		types.AllowExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e)
-		types.SetElementExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e, name, ms)
+		w.storeExpiry(name, ms)
 	}
 	w.updated = append(w.updated, name)
 	return expirySet
@@ -277,7 +304,7 @@ func (w *elementChange) removeExpiry(name []byte) (reply int64) {
 	case old == 0:
 		return elementNoExpiry
 	}
-	types.SetElementExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e, name, 0)
+	w.storeExpiry(name, 0)
 	w.persisted = append(w.persisted, name)
 	return 1
 }
@@ -285,6 +312,9 @@ func (w *elementChange) removeExpiry(name []byte) (reply int64) {
 // finish signals the key as modified and publishes the keyspace events for the accumulated changes. It deletes the key
 // if no elements remain.
 func (w *elementChange) finish() {
+	if w.batch != nil {
+		w.batch.Commit()
+	}
 	c, k, n := w.c, w.c.Keys[0], len(w.deleted)+len(w.updated)+len(w.persisted)
 	if n == 0 {
 		return
@@ -362,19 +392,25 @@ func (k *elementKind) replyExpiry(c *Ctx, baseMs, unitMs int64) {
 		rounding = unitMs / 2
 	}
 	c.Array(len(names))
-	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, names, 1) {
-		reply := int64(elementMissing)
-		if !e.IsNil() {
-			ms, ok := types.ElementExpiry(c.DB.Arena(c.Keys[0]), e, name, c.W.ElementExpiryTime())
-			switch {
-			case ok && ms == 0:
-				reply = elementNoExpiry
-			case ok:
-				reply = (ms - baseMs + rounding) / unitMs
-			}
+	if e.IsNil() {
+		for range names {
+			c.Int(elementMissing)
 		}
-		c.Int(reply)
+		return
 	}
+	w := elementChange{elementKind: k, c: c, e: e}
+	w.prepare(len(names), 0)
+	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, names, 1) {
+		switch ms, ok := w.expiry(name); {
+		case !ok:
+			c.Int(elementMissing)
+		case ms == 0:
+			c.Int(elementNoExpiry)
+		default:
+			c.Int((ms - baseMs + rounding) / unitMs)
+		}
+	}
+	w.finish()
 }
 
 // removeExpiry implements HPERSIST. If any of the named elements has already expired, it first deletes that element and
@@ -397,6 +433,7 @@ func (k *elementKind) removeExpiry(c *Ctx) {
 		return
 	}
 	w := elementChange{elementKind: k, c: c, e: e}
+	w.prepare(len(names), 0)
 	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, names, 1) {
 		c.Int(w.removeExpiry(name))
 	}

@@ -61,8 +61,9 @@ func hgetex(c *Ctx) {
 	if o.ttl != ttlDefault {
 		w = hashFields.beginChange(c, e)
 	}
+	w.prepare(len(o.elements), o.ms)
 	for _, name := range o.elements {
-		replyValue(c, c.hash(e), name)
+		w.replyValue(name)
 		switch {
 		case o.ttl == ttlPersist:
 			w.removeExpiry(name)
@@ -79,6 +80,17 @@ func hgetex(c *Ctx) {
 	case len(w.persisted) > 0:
 		argv := [][]byte{hpersistWord, c.Args[1], fieldsWord, intText(int64(len(o.elements)))}
 		c.Rewrite(append(argv, o.elements...)...)
+	}
+}
+
+// replyValue replies with the value of a hash field, or with null if the field does not exist.
+func (w *elementChange) replyValue(name []byte) {
+	if w.batch == nil {
+		replyValue(w.c, w.c.hash(w.e), name)
+	} else if _, ok := w.expiry(name); ok {
+		w.c.Bulk(w.batch.Value(name))
+	} else {
+		w.c.Null()
 	}
 }
 

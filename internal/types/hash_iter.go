@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 
+	"vermilion/internal/base/prefetch"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
@@ -64,11 +65,15 @@ func (h Hash) ScanPage(p *table.Page) (it HashIterator) {
 	return it
 }
 
+// load starts iterating over a new batch of fields, and prefetches them to overlap their cache misses.
 func (it *HashIterator) load(batch []arena.Ref) {
 	it.next, it.batchLen = 0, len(batch)
 	copy(it.refs[:], batch) // needed only if the bucket did not fit in refs; otherwise batch aliases refs
 	if len(batch) > bucketBufSize {
 		it.overflow = append(it.overflow[:0], batch[bucketBufSize:]...)
+	}
+	for _, r := range batch {
+		prefetch.Line(it.h.a.Ptr(r))
 	}
 }
 

@@ -45,6 +45,16 @@ func Append(b, val []byte) []byte {
 // AppendInt adds the integer n as the last element.
 func AppendInt(b []byte, n int64) []byte { return insert(b, len(b)-1, intElement(n)) }
 
+// AppendEntries appends n elements that are already encoded. entries must be the bytes between the positions of two
+// elements of another listpack.
+func AppendEntries(b, entries []byte, n int) []byte {
+	end := len(b) - 1
+	b = splice(b, end, 0, len(entries))
+	copy(b[end:], entries)
+	setHeaderCount(b, min(headerCount(b)+n, countUnknown))
+	return b
+}
+
 // Prepend adds val as the first element.
 func Prepend(b, val []byte) []byte { return insert(b, headerSize, newElement(val)) }
 
