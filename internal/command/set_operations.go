@@ -75,7 +75,7 @@ func sinterstore(c *Ctx) {
 	}
 	f := types.Intersection(sets)
 	result := c.newTempSet(smallEncoding(sets[0]))
-	addFiltered(c, result, &f)
+	result.AddAll(&f, c.setLimits())
 	result.PreferInts(c.setLimits())
 	storeSet(c, result, "sinterstore")
 }
@@ -84,12 +84,6 @@ func sinterstore(c *Ctx) {
 // key's value without being copied.
 func (c *Ctx) newTempSet(enc entry.Encoding) types.TempSet {
 	return types.NewTempSet(c.DB.Arena(c.Keys[0]), enc)
-}
-
-func addFiltered(c *Ctx, into types.TempSet, f *types.SetFilter) {
-	for limits := c.setLimits(); f.Next(); {
-		into.Add(f.Bytes(), limits)
-	}
 }
 
 func addMembers(c *Ctx, into types.TempSet, s types.Set) {
@@ -266,7 +260,7 @@ func sdiffstore(c *Ctx) {
 	case diffByProbing(base, subtrahends):
 		result := c.newTempSet(entry.IntSet)
 		f := base.Difference(subtrahends)
-		addFiltered(c, result, &f)
+		result.AddAll(&f, c.setLimits())
 		storeSet(c, result, "sdiffstore")
 	default:
 		storeSet(c, difference(c, base, subtrahends), "sdiffstore")

@@ -112,6 +112,10 @@ func (f *SetFilter) load() bool {
 
 // filterBatch keeps the members of the batch that are in o (intersection) or not in o (difference).
 func (f *SetFilter) filterBatch(o Set) {
+	if f.source.ints != nil && o.IsIntset() {
+		f.filterAscending(o.ints())
+		return
+	}
 	if arena.CanPeek && o.IsHashtable() && o.Len() > maxCachedMembers {
 		var sums [filterBatchSize]uint64
 		for i := range f.n {
@@ -130,6 +134,33 @@ func (f *SetFilter) filterBatch(o Set) {
 		kept++
 	}
 	f.n = kept
+}
+
+// filterAscending implements filterBatch if the source and the other set are both intsets. The batch is then in
+// ascending order, so each search can continue where the previous one ended.
+func (f *SetFilter) filterAscending(ints []byte) {
+	at, _ := intset.Search(ints, f.batch[0].n)
+	kept := 0
+	for i := range f.n {
+		var found bool
+		at, found = intset.SearchFrom(ints, at, f.batch[i].n)
+		if found == f.intersect {
+			f.batch[kept] = f.batch[i]
+			kept++
+		}
+	}
+	f.n = kept
+}
+
+// AddAll adds the remaining members of f to the set.
+func (t TempSet) AddAll(f *SetFilter, l SetLimits) {
+	for f.Next() {
+		if m := &f.batch[f.next-1]; m.view == nil && t.IsIntset() {
+			t.addInt(m.n, l)
+		} else {
+			t.Add(m.Bytes(), l)
+		}
+	}
 }
 
 func (s Set) hasCandidate(c *candidate) bool {

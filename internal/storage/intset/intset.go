@@ -77,7 +77,25 @@ func Search(b []byte, n int64) (i int, found bool) {
 	if size == 0 || n > value(b, size-1, w) {
 		return size, false // fast path, because sets are often filled in ascending order
 	}
-	low, high := 0, size-1 // the first value >= n is in this range
+	i = lowerBound(b, 0, size-1, n)
+	return i, value(b, i, w) == n
+}
+
+// SearchFrom is like Search, for an n that is greater than all members before the index start. Its cost is logarithmic
+// in the distance from start (exponential search), which suits a series of searches in ascending order.
+func SearchFrom(b []byte, start int, n int64) (i int, found bool) {
+	size, w := Len(b), width(b)
+	low, high := start, start
+	for step := 1; high < size && value(b, high, w) < n; step *= 2 {
+		low, high = high+1, high+step
+	}
+	low = lowerBound(b, low, min(high, size), n)
+	return low, low < size && value(b, low, w) == n
+}
+
+// lowerBound returns the index of the first member in [low, high) that is at least n, or high if there is none.
+func lowerBound(b []byte, low, high int, n int64) int {
+	w := width(b)
 	for low < high {
 		middle := int(uint(low+high) / 2)
 		if value(b, middle, w) < n {
@@ -86,7 +104,7 @@ func Search(b []byte, n int64) (i int, found bool) {
 			high = middle
 		}
 	}
-	return low, value(b, low, w) == n
+	return low
 }
 
 // InsertSize returns the total size of b after inserting n.

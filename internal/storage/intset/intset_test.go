@@ -186,3 +186,18 @@ func BenchmarkAddRemove(b *testing.B) {
 		set, _ = Remove(set, 700)
 	}
 }
+
+func TestSearchFrom(t *testing.T) {
+	b := New(nil)
+	for size := range int64(40) {
+		for n := int64(-1); n <= 2*size; n++ {
+			want, wantFound := Search(b, n)
+			for start := range want + 1 {
+				if i, found := SearchFrom(b, start, n); i != want || found != wantFound {
+					t.Fatalf("%d in %d members from index %d: %d, %v, want %d, %v", n, size, start, i, found, want, wantFound)
+				}
+			}
+		}
+		b, _ = Add(b, 2*size)
+	}
+}
