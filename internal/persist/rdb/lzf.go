@@ -17,6 +17,10 @@ const (
 	lzfRatioMax = lzfMatchMax / 3
 )
 
+// shortCopy is the number of bytes that decompress copies for any shorter run, because a copy of a fixed size needs no
+// call. Later runs overwrite the excess.
+const shortCopy = 16
+
 // decompress decompresses src into dst and returns dst. ok is false unless the result is exactly len(dst) bytes long.
 // After a failure, the content of dst is undefined.
 func decompress(dst, src []byte) (_ []byte, ok bool) {
@@ -29,7 +33,11 @@ func decompress(dst, src []byte) (_ []byte, ok bool) {
 			if n > len(src)-i || n > len(dst)-o {
 				return dst, false
 			}
-			copy(dst[o:o+n], src[i:])
+			if n <= shortCopy && len(src)-i >= shortCopy && len(dst)-o >= shortCopy {
+				*(*[shortCopy]byte)(dst[o:]) = [shortCopy]byte(src[i:])
+			} else {
+				copy(dst[o:o+n], src[i:])
+			}
 			i += n
 			o += n
 			continue
@@ -51,7 +59,11 @@ func decompress(dst, src []byte) (_ []byte, ok bool) {
 		if back > o || n > len(dst)-o {
 			return dst, false
 		}
-		copyBack(dst, o, back, n)
+		if n <= shortCopy && back >= shortCopy && len(dst)-o >= shortCopy {
+			*(*[shortCopy]byte)(dst[o:]) = [shortCopy]byte(dst[o-back:])
+		} else {
+			copyBack(dst, o, back, n)
+		}
 		o += n
 	}
 	return dst, o == len(dst)

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"errors"
+	"sync"
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
@@ -337,23 +338,31 @@ func Restore(
 	if err != nil {
 		return nil, err
 	}
-	r := &Restored{decoder: rdb.Decoder{Deep: true, MaxBitmapLen: longestBitmap}, build: builder{cfg: cfg}}
+	r := restoredPool.Get().(*Restored)
+	r.decoder.MaxBitmapLen, r.decoder.Sanitized, r.build = longestBitmap, 0, builder{cfg: cfg}
 	r.build.begin(a, t.Kind())
 	r.build.budget = b
 	if err := r.decoder.Payload(value, version, &r.build); err != nil {
-		r.build.drop()
+		r.Drop()
 		return nil, err
 	}
 	return r, nil
 }
 
-// Add stores the value under k, which must not exist, and returns the entry.
+// Add stores the value under k, which must not exist, and returns the entry. r must not be used afterwards.
 func (r *Restored) Add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry.Entry {
+	defer restoredPool.Put(r)
 	return r.build.add(w, db, k)
 }
 
-// Drop frees the value.
-func (r *Restored) Drop() { r.build.drop() }
+// Drop frees the value. r must not be used afterwards.
+func (r *Restored) Drop() {
+	r.build.drop()
+	restoredPool.Put(r)
+}
+
+// restoredPool lets RESTORE commands reuse the scratch buffers of a decoder.
+var restoredPool = sync.Pool{New: func() any { return &Restored{decoder: rdb.Decoder{Deep: true}} }}
 
 // Sanitized returns the number of blobs (listpacks and intsets) in the value that were fully validated.
 func (r *Restored) Sanitized() int64 { return r.decoder.Sanitized }
