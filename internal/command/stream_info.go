@@ -1,7 +1,7 @@
 package command
 
 import (
-	"encoding/binary"
+	"math/bits"
 
 	"vermilion/internal/types"
 )
@@ -251,8 +251,10 @@ func xinfoHelp(c *Ctx) {
 // The tree has one node per branching point, one per compressed path, and one leaf per key.
 func radixNodes(s types.Stream) int64 {
 	const maxSampled = 4096
-	var last, key [16]byte
-	var forks []int // depths, in ascending order, of the branching points on the path to the previous key
+	const keyLen = 16
+	var last types.StreamID
+	// forks holds the depths, in ascending order, of the branching points on the path to the previous key.
+	forks := make([]int, 0, keyLen)
 	nodes, keys := int64(0), 0
 	countPath := func(from, to int) { // counts the compressed path over depths [from, to), if any
 		if from < to {
@@ -262,7 +264,7 @@ func radixNodes(s types.Stream) int64 {
 	// branchAt records that the next key differs from the previous key at the given depth. Keys arrive in order, so the
 	// previous key's path below that depth cannot branch any more, and its nodes are counted now.
 	branchAt := func(depth int) {
-		below := len(key)
+		below := keyLen
 		for len(forks) > 0 && forks[len(forks)-1] > depth {
 			fork := forks[len(forks)-1]
 			countPath(fork+1, below)
@@ -275,23 +277,21 @@ func radixNodes(s types.Stream) int64 {
 		countPath(depth+1, below)
 	}
 	s.Masters(func(id types.StreamID) bool {
-		binary.BigEndian.PutUint64(key[:], id.Ms)
-		binary.BigEndian.PutUint64(key[8:], id.Seq)
 		if keys > 0 {
-			depth := 0
-			for last[depth] == key[depth] {
-				depth++
+			equalBits := bits.LeadingZeros64(id.Ms ^ last.Ms)
+			if id.Ms == last.Ms {
+				equalBits += bits.LeadingZeros64(id.Seq ^ last.Seq)
 			}
-			branchAt(depth)
+			branchAt(equalBits / 8)
 		}
-		last = key
+		last = id
 		keys++
 		return keys < maxSampled
 	})
 	if keys == 0 {
 		return 1
 	}
-	below := len(key)
+	below := keyLen
 	for i := len(forks) - 1; i >= 0; i-- {
 		countPath(forks[i]+1, below)
 		below = forks[i]
