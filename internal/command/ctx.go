@@ -64,6 +64,7 @@ type Ctx struct {
 	// suspend.go.
 	MaySuspend Condition  // the kinds of suspension that the executor supports for this command
 	Suspension Suspension // set by suspend
+	SoleLoop   bool       // no other event loop serves clients, so a suspension with ForGate is cheap
 	// Resumed is the background task that the command was waiting for (see ForTask). It is nil unless the command is
 	// being resumed after such a wait.
 	Resumed Task

@@ -48,7 +48,7 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	if string(src.Name) == string(dst.Name) {
 		return false, true
 	}
-	costly := c.DB.CostlyToMove(src, dst)
+	costly := c.DB.CostlyToMove(src, dst, c.SoleLoop)
 	if costly && c.suspend(Suspension{For: ForGate}) {
 		return false, false
 	}

@@ -155,6 +155,28 @@ func TestRenameValues(t *testing.T) {
 	}
 }
 
+// TestRenameMediumValue checks when a value that is not large stays in its shard instead of being copied.
+func TestRenameMediumValue(t *testing.T) {
+	for _, tc := range []struct {
+		fields                          int
+		soleLoop, overwrites, wantStays bool
+	}{{100, true, false, true}, {100, false, false, false}, {100, true, true, false}, {5, true, false, false}} {
+		r := newRunner(t)
+		s := r.c.W.Space()
+		src, dst := s.Key([]byte("from")), s.Key([]byte("from"))
+		for i := 0; s.ShardOf(dst) == s.ShardOf(src); i++ {
+			dst = s.Key(fmt.Append(nil, "to", i))
+		}
+		r.fillBig("from", tc.fields)
+		if tc.overwrites {
+			r.do("SET", string(dst.Name), "old")
+		}
+		if got := r.c.DB.CostlyToMove(src, dst, tc.soleLoop); got != tc.wantStays {
+			t.Errorf("%+v: CostlyToMove = %v", tc, got)
+		}
+	}
+}
+
 func TestMove(t *testing.T) {
 	r := newRunner(t).logged()
 	r.do("SET", "a", "1", "EX", "100")

@@ -29,6 +29,14 @@ type partitionOverride struct {
 // override is removed if no key or client uses its name.
 const overrideGCSample = 4
 
+const (
+	// minOverrideBlocks is the number of blocks at which copying a value costs more than adding an override.
+	minOverrideBlocks = 32
+	// maxOptionalOverrides is the number of overrides at which medium-sized values are copied again. Every key lookup
+	// searches the overrides, so they should fit in the CPU cache.
+	maxOptionalOverrides = 1024
+)
+
 // applyOverride returns the effective hash for a name whose plain hash is h.
 func (s *Space) applyOverride(h uint64) uint64 {
 	if at, ok := s.overrides[h]; ok {
@@ -41,11 +49,20 @@ func (s *Space) applyOverride(h uint64) uint64 {
 // be computed again.
 func (s *Space) OverrideEpoch() int64 { return s.overrideEpoch }
 
-// CostlyToMove reports whether renaming k to dstKey would copy a large value between shards.
-func (db *DB) CostlyToMove(k, dstKey Key) bool {
+// CostlyToMove reports whether renaming k to dstKey would copy so much between shards that an override is better.
+// cheapGate reports whether the caller can hold the gate exclusively without stalling other event loops.
+//
+// A large value always gets an override. A medium-sized one gets it only as an optimization, so only if there are no
+// drawbacks: the gate is cheap, there are few overrides, and dstKey does not exist. A name that changes its partition
+// while it exists can be missed by a SCAN in progress.
+func (db *DB) CostlyToMove(k, dstKey Key, cheapGate bool) bool {
 	e := db.Peek(k)
 	if e.IsNil() || db.arena(k) == db.arena(dstKey) {
 		return false
+	}
+	if cheapGate && len(db.s.overrides) < maxOptionalOverrides &&
+		types.FreeEffort(db.arena(k), e) >= minOverrideBlocks && !db.s.existsInAnyDB(dstKey) {
+		return true
 	}
 	_, large := types.ReadCost(db.arena(k), e)
 	return large

@@ -77,6 +77,7 @@ func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (d
 	default:
 		c.MaySuspend |= command.ForRerun
 	}
+	c.SoleLoop = l.Engine.Poll != nil && !l.Engine.Poll.Sharing()
 	l.callOnKeys(s, c, row)
 	c.MaySuspend &^= command.ForRerun
 	c.Resumed = nil
