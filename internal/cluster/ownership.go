@@ -8,6 +8,16 @@ import (
 // Owner returns the node that serves a slot, or nil.
 func (s *State) Owner(slot int) *Node { return s.slots[slot] }
 
+// OwnerRangeEnd returns the last of the consecutive slots that start at the given slot and have the same owner. If that
+// slot has no owner, it returns the slot itself.
+func (s *State) OwnerRangeEnd(slot int) int {
+	owner := s.slots[slot]
+	if owner == nil {
+		return slot
+	}
+	return owner.Slots.next(slot, false) - 1
+}
+
 // Migrating returns the node to which a slot is migrating from this node, or nil.
 func (s *State) Migrating(slot int) *Node { return s.migrating[slot] }
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/binary"
 	"iter"
 	"math/bits"
 	"strconv"
@@ -82,22 +83,28 @@ type Range struct{ From, To int }
 
 // Ranges returns the slots of the set as ranges, in order.
 func (s *SlotSet) Ranges() (list []Range) {
-	from := -1
-	for slot := 0; slot <= Slots; slot++ {
-		if slot%8 == 0 && slot < Slots && (from < 0 && s[slot/8] == 0 || from >= 0 && s[slot/8] == 0xff) {
-			slot += 7 // skip the whole byte, because no range begins or ends in it
-			continue
-		}
-		in := slot < Slots && s.Has(slot)
-		switch {
-		case in && from < 0:
-			from = slot
-		case !in && from >= 0:
-			list = append(list, Range{from, slot - 1})
-			from = -1
-		}
+	for from := s.next(0, true); from < Slots; {
+		end := s.next(from, false)
+		list = append(list, Range{from, end - 1})
+		from = s.next(end, true)
 	}
 	return list
+}
+
+// next returns the first slot at or after from that is in the set (if member is true) or is not in it (if member is
+// false). It returns Slots if there is none. It examines 64 slots at a time.
+func (s *SlotSet) next(from int, member bool) int {
+	for slot := from; slot < Slots; slot += 64 - slot%64 {
+		word := binary.LittleEndian.Uint64(s[slot/64*8:])
+		if !member {
+			word = ^word
+		}
+		word >>= slot % 64
+		if word != 0 {
+			return slot + bits.TrailingZeros64(word)
+		}
+	}
+	return Slots
 }
 
 // String formats the range as in nodes.conf: "5" or "5-10".

@@ -27,7 +27,9 @@ func (c *Config) Get(patterns ...string) (found []Pair) {
 func (c *Config) find(patterns []string, visit func(name string, e *entry)) {
 	seen := map[string]bool{}
 	add := func(name string, e *entry) {
-		if !seen[e.name] {
+		if len(patterns) == 1 { // a single pattern cannot match a name twice
+			visit(name, e)
+		} else if !seen[e.name] {
 			seen[e.name] = true
 			visit(name, e)
 		}

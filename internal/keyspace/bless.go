@@ -17,12 +17,14 @@ func (db *DB) Bless(w *Worker, k Key, on bool) (changed bool) {
 		return false
 	case !on:
 		delete(p.blessed, string(k.Name))
+		db.counts[db.s.ShardOf(k)].blessed--
 		return true
 	case p.blessed == nil:
 		p.blessed = map[string]struct{}{}
 		db.s.anyBlessed.Store(true)
 	}
 	p.blessed[string(k.Name)] = struct{}{}
+	db.counts[db.s.ShardOf(k)].blessed++
 	return true
 }
 
@@ -69,20 +71,19 @@ func (b BlessedKeys) Has(db int, name []byte) bool {
 	return ok
 }
 
-// CountBlessed returns the number of blessed keys. The gate (the global big-reader lock) must be held exclusively.
-func (s *Space) CountBlessed() (n int) {
+// CountBlessed returns the number of blessed keys. It locks the shards one at a time.
+func (s *Space) CountBlessed(w *Worker) (n int) {
 	if !s.anyBlessed.Load() {
 		return 0
 	}
 	for _, db := range s.dbs {
-		for i := range db.partitions {
-			n += len(db.partitions[i].blessed)
-		}
+		db.readShards(w, func(i int) { n += db.counts[i].blessed })
 	}
 	return n
 }
 
-// BlessedKeys returns a copy of the names of all blessed keys. The gate must be held exclusively.
+// BlessedKeys returns a copy of the names of all blessed keys. The gate (the global big-reader lock) must be held
+// exclusively.
 func (s *Space) BlessedKeys() BlessedKeys {
 	if !s.anyBlessed.Load() {
 		return nil

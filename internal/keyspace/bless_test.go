@@ -26,7 +26,7 @@ func TestBlessedKeysStay(t *testing.T) {
 				return true
 			})
 			w.Leave()
-			blessed := s.CountBlessed()
+			blessed := s.CountBlessed(w)
 			victims := 0
 			s.Hooks.Notify = func(_ *Worker, _ config.NotifyFlags, _ string, _ int, key []byte) {
 				if !strings.HasSuffix(string(key), "5") {
@@ -39,8 +39,8 @@ func TestBlessedKeysStay(t *testing.T) {
 			if !s.Evict(w, func() int64 { return 250 }) || victims < n/20 {
 				t.Errorf("%d victims; exceeding maxmemory by a quarter should be allowed", victims)
 			}
-			if s.Evict(w, func() int64 { return 251 }) || s.CountBlessed() != blessed {
-				t.Errorf("the overshoot limit was not enforced; %d keys are blessed, previously %d", s.CountBlessed(), blessed)
+			if s.Evict(w, func() int64 { return 251 }) || s.CountBlessed(w) != blessed {
+				t.Errorf("the overshoot limit was not enforced; %d keys are blessed, previously %d", s.CountBlessed(w), blessed)
 			}
 		})
 	}
@@ -53,8 +53,8 @@ func TestBlessingFollowsTheKey(t *testing.T) {
 	a, b := s.DB(0), s.DB(1)
 	want := func(what string, db *DB, k Key, blessed bool, all int) {
 		t.Helper()
-		if db.Blessed(k) != blessed || s.CountBlessed() != all {
-			t.Errorf("%s: blessed: %t, in all %d", what, db.Blessed(k), s.CountBlessed())
+		if db.Blessed(k) != blessed || countBlessedUnlocked(s) != all {
+			t.Errorf("%s: blessed: %t, in all %d", what, db.Blessed(k), countBlessedUnlocked(s))
 		}
 	}
 	on(w, a, func() {
@@ -86,4 +86,14 @@ func TestBlessingFollowsTheKey(t *testing.T) {
 	if next := a.ScanBlessed(w, 0, 10, func(name string) { seen += name }); next != 0 || seen != "other" {
 		t.Errorf("scanned %q, then %d", seen, next)
 	}
+}
+
+// countBlessedUnlocked is like Space.CountBlessed, for a test that may hold shard locks.
+func countBlessedUnlocked(s *Space) (n int) {
+	for _, db := range s.dbs {
+		for i := range db.counts {
+			n += db.counts[i].blessed
+		}
+	}
+	return n
 }

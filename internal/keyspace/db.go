@@ -123,7 +123,10 @@ func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
 	r := a.Alloc(s.Size())
 	e := s.Init(a, r, k.Name)
 	w.initMetadata(e)
-	db.partition(k).keys.Insert(a, k.Hash, table.TagOf(k.Hash), r, w.s.hash)
+	keys := &db.partition(k).keys
+	oldBytes := keys.BucketBytes()
+	keys.Insert(a, k.Hash, table.TagOf(k.Hash), r, w.s.hash)
+	db.countKey(w, k, 1, oldBytes)
 	w.Notify(config.NotifyNew, "new", db, k.Name)
 	return e
 }
@@ -194,9 +197,11 @@ func (db *DB) unlink(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	}
 	db.unscheduleElements(w, k, e, r)
 	partition := db.partition(k)
+	oldBytes := partition.keys.BucketBytes()
 	partition.keys.Delete(a, k.Hash, p, w.s.hash)
+	db.countKey(w, k, -1, oldBytes)
 	if partition.blessed != nil {
-		delete(partition.blessed, string(k.Name))
+		db.Bless(w, k, false)
 	}
 	a.Free(r)
 }
@@ -263,43 +268,6 @@ func (db *DB) Copy(w *Worker, k Key, dst *DB, dstKey Key) {
 		dst.indexExpiry(w, dstKey, ms)
 	}
 	dst.scheduleNew(w, dstKey, n)
-}
-
-// Len returns the number of keys, including expired keys that have not been deleted yet. It locks the shards one at a
-// time.
-func (db *DB) Len(w *Worker) (n int) {
-	db.eachPartition(w, func(p *partition, _ *arena.Arena) { n += p.keys.Len() })
-	return n
-}
-
-// Volatile returns the number of keys with an expiry.
-func (db *DB) Volatile(w *Worker) (n int) {
-	db.eachPartition(w, func(p *partition, _ *arena.Arena) { n += p.expires.Len() })
-	return n
-}
-
-// eachPartition calls f for each partition, under its shard's lock. f must not change anything.
-func (db *DB) eachPartition(w *Worker, f func(p *partition, a *arena.Arena)) {
-	db.readShards(w, func(i int) {
-		for j := i; j < len(db.partitions); j += len(db.s.shards) {
-			f(&db.partitions[j], db.s.shards[i].a)
-		}
-	})
-}
-
-// readShards calls f with the index of each shard, under the shard's lock. f must not change anything.
-func (db *DB) readShards(w *Worker, f func(i int)) {
-	for i := range db.s.shards {
-		// With the gate (the global big-reader lock) held exclusively, no shard lock is needed. Unlock is avoided
-		// because it would then update the memory totals of all shards on every iteration.
-		if w.closed {
-			f(i)
-			continue
-		}
-		w.LockShard(i)
-		f(i)
-		w.Unlock()
-	}
 }
 
 // Tables calls visit with the key table, the expiry index and the arena of each partition, for statistics. The gate

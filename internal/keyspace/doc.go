@@ -18,8 +18,8 @@
 //
 // The gate is a big-reader lock: each worker has its own mutex on its own cache line, so entering is one uncontended
 // lock operation. CloseGate takes all the mutexes and so holds the gate exclusively. The holder may then access,
-// without further locks, all data and any other state that is only used inside the gate. FLUSHALL, SWAPDB, CONFIG SET,
-// INFO and CLIENT LIST run this way.
+// without further locks, all data and any other state that is only used inside the gate. FLUSHALL, SWAPDB, CONFIG SET
+// and CLIENT LIST run this way. INFO instead runs a survey, which takes the mutexes one at a time (survey.go).
 //
 // The lock order is the gate, then shards in ascending order. No worker waits for the gate while it holds a shard, so
 // there can be no deadlock. The build tag invariants checks both rules.

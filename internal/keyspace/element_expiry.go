@@ -71,12 +71,6 @@ func (db *DB) unscheduleElements(w *Worker, k Key, e entry.Entry, r arena.Ref) {
 	}
 }
 
-// NumKeysWithExpiringElements returns the number of keys that have at least one element with an expiry.
-func (db *DB) NumKeysWithExpiringElements(w *Worker) (n int) {
-	db.readShards(w, func(i int) { n += db.elements[i].Len() })
-	return n
-}
-
 // hasExpiredElements reports whether k's value has expired elements that this worker should remove.
 func (db *DB) hasExpiredElements(w *Worker, k Key, e entry.Entry) bool {
 	if !e.Volatile() || w.FromMaster || !db.s.deletesExpired(k) {

@@ -118,9 +118,7 @@ func (s *Space) nonEmptyDBs(w *Worker, policy config.EvictionPolicy, refresh boo
 	}
 	p.dbs, p.rounds = p.dbs[:0], rounds
 	for _, db := range s.dbs {
-		n := 0
-		db.eachPartition(w, func(p *partition, _ *arena.Arena) { n += p.evictionTable(policy).Len() })
-		if n > 0 {
+		if db.Len() > 0 && (policy&config.EvictAllKeys != 0 || db.Volatile(w) > 0) {
 			p.dbs = append(p.dbs, db)
 		}
 	}

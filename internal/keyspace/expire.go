@@ -192,7 +192,10 @@ func (d *expiryIndex) removeAll(sh *Shard) {
 
 func (db *DB) indexExpiry(w *Worker, k Key, ms int64) {
 	_, p := db.find(k)
-	db.partition(k).expires.add(w, db.shardOf(k), k, p.Ref(), ms)
+	d := &db.partition(k).expires
+	oldBytes := d.BucketBytes()
+	d.add(w, db.shardOf(k), k, p.Ref(), ms)
+	db.countEntry(k, expiryTable, 1, oldBytes)
 	db.trackLocalExpiry(w, k)
 }
 
@@ -208,7 +211,10 @@ func (db *DB) retagExpiry(w *Worker, k Key, r arena.Ref, ms int64) {
 }
 
 func (db *DB) unindexExpiry(k Key, r arena.Ref) {
-	db.partition(k).expires.remove(db.shardOf(k), k, r, db.s.hash)
+	d := &db.partition(k).expires
+	oldBytes := d.BucketBytes()
+	d.remove(db.shardOf(k), k, r, db.s.hash)
+	db.countEntry(k, expiryTable, -1, oldBytes)
 }
 
 // expiryPass is the state of the active expire cycle in one index. A pass scans the buckets from the last to the first,

@@ -176,9 +176,9 @@ const minReplaceBytes = 1 << 20
 // flush empties the given databases. If all other databases are empty, it takes constant time, because it swaps in a
 // new, empty keyspace. Otherwise, or if there is no address space for a new keyspace, it deletes key by key.
 func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
-	removed = s.countKeys(dbs)
+	removed = countKeys(dbs)
 	s.publishUsed()
-	if s.UsedMemory() > minReplaceBytes && removed == s.countKeys(s.dbs) {
+	if s.UsedMemory() > minReplaceBytes && removed == countKeys(s.dbs) {
 		if empty, err := s.NewStaging(); err == nil {
 			s.replaceWith(w, empty, dbs)
 			if lazy {
@@ -196,17 +196,10 @@ func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
 	return removed
 }
 
-// countKeys returns the number of keys in the given databases. The gate must be held exclusively.
-func (s *Space) countKeys(dbs []*DB) (n int64) {
-	for i, sh := range s.shards {
-		if sh.a.Used() == 0 {
-			continue // an empty shard has no keys; in cluster mode, this avoids checking hundreds of partitions
-		}
-		for _, db := range dbs {
-			for j := i; j < s.partitions; j += len(s.shards) {
-				n += int64(db.partitions[j].keys.Len())
-			}
-		}
+// countKeys returns the number of keys in the given databases.
+func countKeys(dbs []*DB) (n int64) {
+	for _, db := range dbs {
+		n += int64(db.Len())
 	}
 	return n
 }
@@ -218,7 +211,7 @@ func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 		db.elements[i].removeAll(sh)
 	}
 	old := db.partitions
-	db.partitions = make([]partition, len(old))
+	db.partitions, db.counts = make([]partition, len(old)), s.newCounts()
 	for i := range old {
 		p, sh := &old[i], s.shard(i)
 		n := int64(p.keys.Len())
@@ -254,6 +247,7 @@ func (s *Space) Swap(w *Worker, a, b *DB) {
 	a.touchAllWatched(w, b)
 	b.touchAllWatched(w, a)
 	a.partitions, b.partitions = b.partitions, a.partitions
+	a.counts, b.counts = b.counts, a.counts
 	a.elements, b.elements = b.elements, a.elements
 	a.origin, b.origin = b.origin, a.origin
 	s.signalAll(w, a, b)

@@ -35,11 +35,9 @@ func (db *DB) trackLocalExpiry(w *Worker, k Key) {
 	}
 }
 
-// LocalExpiries returns the number of tracked keys. The gate must be held exclusively.
-func (s *Space) LocalExpiries() (n int) {
-	for _, sh := range s.shards {
-		n += len(sh.localExpiries)
-	}
+// LocalExpiries returns the number of tracked keys. It locks the shards one at a time.
+func (s *Space) LocalExpiries(w *Worker) (n int) {
+	s.readShards(w, func(i int) { n += len(s.shards[i].localExpiries) })
 	return n
 }
 

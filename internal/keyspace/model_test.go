@@ -666,9 +666,10 @@ func (m *model) check() {
 				volatile++
 			}
 		}
-		if n, v := db.Len(m.w), db.Volatile(m.w); n != len(keys) || v != volatile {
+		if n, v := db.Len(), db.Volatile(m.w); n != len(keys) || v != volatile {
 			m.t.Fatalf("database %d: %d keys, %d volatile, want %d and %d", i, n, v, len(keys), volatile)
 		}
+		checkCounts(m.t, m.w, db)
 	}
 }
 

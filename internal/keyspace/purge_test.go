@@ -41,6 +41,6 @@ func purgeUntilDone(s *Space, w *Worker, budget time.Duration) {
 }
 
 func (s *Space) mappedNow(w *Worker) (n int64) {
-	exclusively(w, func() { n = s.MappedMemory() })
+	exclusively(w, func() { n = s.MappedMemory(w) })
 	return n
 }

@@ -134,17 +134,12 @@ func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 		w.mustCoverDB(db)
 	}
 	for tries := 0; ; tries++ {
-		i, n := db.randomPartition(w)
-		if n == 0 {
+		i, found := db.lockRandomPartition(w)
+		if !found {
 			return dst, false
 		}
-		w.LockShard(i & (len(db.s.shards) - 1))
 		a := db.s.shard(i).a
 		r := db.partitions[i].keys.Random(a, w.Rng)
-		if r == 0 || db.s.isHiddenSlot(i) {
-			w.Unlock()
-			continue
-		}
 		e := entry.At(a, r)
 		absent := db.Expired(w, e)
 		name = append(dst, e.Key()...)
@@ -161,21 +156,51 @@ func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 	}
 }
 
-// randomPartition selects a partition with a probability proportional to its size. It also returns the number of keys
-// in the database, excluding the keys that are hidden because of a slot migration (see Space.Hidden).
-func (db *DB) randomPartition(w *Worker) (index, keys int) {
-	keys = db.VisibleLen(w)
-	if keys == 0 {
-		return 0, 0
-	}
-	n := w.Rng.IntN(keys)
-	for i := db.lockNextNonEmpty(w, 0); i < len(db.partitions); i = db.lockNextNonEmpty(w, i+len(db.s.shards)) {
-		have := db.VisibleSlotLen(i)
-		w.Unlock()
-		if n < have {
-			return i, keys
+// lockRandomPartition selects a partition with a probability proportional to its size, and locks its shard. It does not
+// select a slot that is hidden because of a migration (see Space.Hidden). If there are no visible keys, ok is false and
+// nothing is locked.
+func (db *DB) lockRandomPartition(w *Worker) (index int, ok bool) {
+	for keys := db.Len(); keys != 0; keys = db.Len() { // repeats only if keys are deleted concurrently
+		shard, n := db.shardOfKey(w.Rng.IntN(keys))
+		w.LockShard(shard)
+		if n >= db.counts[shard].tables[keyTable].entries {
+			w.Unlock()
+			continue
 		}
-		n -= have
+		index = db.partitionOfEntry(shard, keyTable, n)
+		if !db.s.isHiddenSlot(index) {
+			return index, true
+		}
+		w.Unlock()
+		return db.lockRandomVisibleSlot(w)
 	}
-	return w.Rng.IntN(len(db.partitions)), keys // keys were deleted concurrently
+	return 0, false
+}
+
+// shardOfKey returns the shard that holds the nth key of the database, and the key's number within that shard.
+func (db *DB) shardOfKey(n int) (shard, rest int) {
+	for ; shard < len(db.counts)-1; shard++ {
+		keys := int(db.counts[shard].published.Load())
+		if n < keys {
+			break
+		}
+		n -= keys
+	}
+	return shard, n
+}
+
+// lockRandomVisibleSlot is like lockRandomPartition, but examines every slot. Unlike repeated random choices, that ends
+// even if all keys are hidden.
+func (db *DB) lockRandomVisibleSlot(w *Worker) (slot int, ok bool) {
+	for keys := db.VisibleLen(w); keys != 0; keys = db.VisibleLen(w) { // repeats only if keys are deleted concurrently
+		n := w.Rng.IntN(keys)
+		for i := db.lockNextNonEmpty(w, 0); i < len(db.partitions); i = db.lockNextNonEmpty(w, i+len(db.s.shards)) {
+			n -= db.VisibleSlotLen(i)
+			if n < 0 {
+				return i, true
+			}
+			w.Unlock()
+		}
+	}
+	return 0, false
 }

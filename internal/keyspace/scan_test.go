@@ -18,7 +18,7 @@ func countTies(w *Worker, db *DB) int {
 		positions[(h<<db.s.partitionBits()|uint64(db.s.partitionOf(h)))%(1<<table.CursorBits)] = true
 		return true
 	})
-	return db.Len(w) - len(positions)
+	return db.Len() - len(positions)
 }
 
 func TestScanCursorFitsInt32(t *testing.T) {

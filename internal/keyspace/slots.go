@@ -49,7 +49,7 @@ func (db *DB) VisibleLen(w *Worker) int {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
 	}
-	n := db.Len(w)
+	n := db.Len()
 	for slot := 0; db.s.Hidden != nil && slot < len(db.partitions); slot++ {
 		if db.s.Hidden(slot) {
 			w.LockSlot(slot)

@@ -53,7 +53,7 @@ func TestSlots(t *testing.T) {
 		t.Errorf("got %d keys left, %d deletions logged, %d notified, want %d", db.SlotLen(slot), logged, len(l.heard), was)
 	}
 	w.Unlock()
-	if n := db.Len(w); n < keys-10 || n > keys {
+	if n := db.Len(); n < keys-10 || n > keys {
 		t.Errorf("%d other keys are left", n)
 	}
 	w.Leave()

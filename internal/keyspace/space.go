@@ -43,10 +43,11 @@ type Space struct {
 	overrides     map[uint64]partitionOverride
 	overrideEpoch int64
 
-	heldWords  int // number of words that the bitset Worker.held needs for all shards
-	gateMu     sync.Mutex
-	workers    []*Worker // protected by gateMu
-	gateHolder *Worker   // the worker that holds the gate exclusively, or nil
+	heldWords    int        // number of words that the bitset Worker.held needs for all shards
+	gateMu       sync.Mutex // held by the worker that holds the gate exclusively or runs a survey
+	workers      []*Worker  // protected by gateMu
+	gateHolder   *Worker    // the worker that holds the gate exclusively, or nil
+	gateClosures atomic.Int64
 
 	clockOffset atomic.Int64 // in ns; see Now
 	expiry      ExpiryMode
@@ -113,6 +114,7 @@ type DB struct {
 
 	s          *Space
 	partitions []partition
+	counts     []shardCounts // the sizes of the partitions, added up by shard
 	elements   []expiryIndex // the element expiry indexes, by shard
 	origin     int           // the index of the database that held this data when the running snapshot began
 }
@@ -173,7 +175,8 @@ func open(o Options) (*Space, error) {
 	}
 	for i := range o.Databases {
 		s.dbs = append(s.dbs, &DB{
-			Index: i, s: s, partitions: make([]partition, s.partitions), elements: make([]expiryIndex, o.Shards),
+			Index: i, s: s, partitions: make([]partition, s.partitions), counts: s.newCounts(),
+			elements: make([]expiryIndex, o.Shards),
 		})
 	}
 	s.lazy.wake = make(chan struct{}, 1)
@@ -279,29 +282,16 @@ func (s *Space) UsedMemory() int64 {
 	return n
 }
 
-// MappedMemory returns the number of bytes that the arenas have obtained from the operating system. The gate must be
-// held exclusively.
-func (s *Space) MappedMemory() int64 {
-	n := int64(0)
-	for _, sh := range s.shards {
-		n += sh.a.Mapped()
-	}
+// MappedMemory returns the number of bytes that the arenas have obtained from the operating system. It locks the shards
+// one at a time.
+func (s *Space) MappedMemory(w *Worker) (n int64) {
+	s.EachArena(w, func(a *arena.Arena) { n += a.Mapped() })
 	return n
 }
 
-// EachArena calls f with the arena of each shard. The gate must be held exclusively.
-func (s *Space) EachArena(f func(a *arena.Arena)) {
-	for _, sh := range s.shards {
-		f(sh.a)
-	}
-}
-
-// Totals returns the sum of all workers' statistics. The gate must be held exclusively.
-func (s *Space) Totals() (t Stats) {
-	for _, w := range s.workers {
-		t.Add(&w.Stats)
-	}
-	return t
+// EachArena calls f with the arena of each shard, under the shard's lock. f must not change anything.
+func (s *Space) EachArena(w *Worker, f func(a *arena.Arena)) {
+	s.readShards(w, func(i int) { f(s.shards[i].a) })
 }
 
 // ResetStats clears the statistics of all workers. The gate must be held exclusively.

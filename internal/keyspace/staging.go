@@ -36,7 +36,7 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 		sh.a, sh.freeQueue, sh.tags = t.shards[i].a, t.shards[i].freeQueue, t.shards[i].tags
 	}
 	for i, db := range s.dbs {
-		db.partitions, db.elements = t.dbs[i].partitions, t.dbs[i].elements
+		db.partitions, db.counts, db.elements = t.dbs[i].partitions, t.dbs[i].counts, t.dbs[i].elements
 	}
 	s.anyBlessed.Store(t.anyBlessed.Load())
 	s.lazy.pending.Store(t.lazy.pending.Load())
@@ -49,7 +49,7 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 		go releaseArenas(old)
 	}
 	s.notifyFlushed(w, dbs)
-	if s.countKeys(s.dbs) != 0 {
+	if countKeys(s.dbs) != 0 {
 		s.Loaded(w)
 	}
 }

@@ -32,7 +32,7 @@ func TestStaging(t *testing.T) {
 			staging.Discard()
 		}
 		w.Enter()
-		if n, m := s.DB(1).Len(w), s.DB(1).Volatile(w); n != want || m != want {
+		if n, m := s.DB(1).Len(), s.DB(1).Volatile(w); n != want || m != want {
 			t.Errorf("%d keys, %d of them with an expiry, want %d", n, m, want)
 		}
 		w.Leave()
@@ -93,7 +93,7 @@ func TestLocalExpiry(t *testing.T) {
 		}
 	}
 	exclusively(w, func() {
-		if n := s.LocalExpiries(); n != 1 {
+		if n := s.LocalExpiries(w); n != 1 {
 			t.Errorf("got %d tracked keys, want 1", n)
 		}
 		s.SetLocalExpiry(false)

@@ -286,9 +286,9 @@ func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 }
 
 // CountAwaitedKeys returns three counts: the keys that have waiters, the keys that have waiters with WakeOnDelete, and
-// the watched keys. The gate must be held exclusively.
-func (s *Space) CountAwaitedKeys() (awaited, awaitedOnDelete, watched int) {
-	for i := range s.shards {
+// the watched keys. It locks the shards one at a time.
+func (s *Space) CountAwaitedKeys(w *Worker) (awaited, awaitedOnDelete, watched int) {
+	s.readShards(w, func(i int) {
 		sh := s.shards[i]
 		awaited += len(sh.waiting)
 		for _, list := range sh.waiting {
@@ -297,6 +297,6 @@ func (s *Space) CountAwaitedKeys() (awaited, awaitedOnDelete, watched int) {
 			}
 		}
 		watched += len(sh.watched)
-	}
+	})
 	return awaited, awaitedOnDelete, watched
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Worker is the handle through which a thread accesses the keyspace. It must be used by one goroutine at a time, its
-// owner. Other goroutines may read its fields only while they hold the gate exclusively.
+// owner. Other goroutines may read its fields only while they hold the gate exclusively or visit it (see Visit).
 //
 // The gate is the global big-reader lock. A worker that is inside the gate holds it in shared mode, and a worker that
 // has closed the gate holds it exclusively. See the package comment.
@@ -53,6 +53,9 @@ type Worker struct {
 
 	compound bool       // the command may make several changes before it unlocks; see MarkCompound
 	writing  []*SeqLock // sequence locks that the worker is writing; see BeginWrite
+
+	recounted []*shardCounts // counts to publish at Unlock
+	surveying bool           // see Survey
 
 	visitedLists []*waitList // scratch for LockServing
 
@@ -150,6 +153,7 @@ func (w *Worker) CloseGate() {
 	}
 	w.inside, w.closed = true, true
 	w.s.gateHolder = w
+	w.s.gateClosures.Add(1)
 }
 
 // OpenGate gives up exclusive access. The worker stays inside the gate.
@@ -180,6 +184,9 @@ func (w *Worker) Exclusively(f func()) {
 
 // GateHolder returns the worker that holds the gate exclusively. It may be called only while there is such a worker.
 func (s *Space) GateHolder() *Worker { return s.gateHolder }
+
+// GateClosures returns how often the gate has been held exclusively. Any goroutine may call it.
+func (s *Space) GateClosures() int64 { return s.gateClosures.Load() }
 
 // GateClosed reports whether this worker holds the gate exclusively. If so, it needs no shard locks.
 func (w *Worker) GateClosed() bool { return w.closed }
@@ -265,6 +272,9 @@ func (w *Worker) Unlock() {
 	if w.compound {
 		w.endWrites()
 	}
+	if len(w.recounted) != 0 {
+		w.publishCounts()
+	}
 	for word, b := range w.held[:w.s.heldWords] {
 		for ; b != 0; b &= b - 1 {
 			sh := w.s.shards[word*64+bits.TrailingZeros64(b)]
@@ -279,9 +289,10 @@ func (w *Worker) Unlock() {
 }
 
 // holds reports whether the worker may access the shard.
-func (w *Worker) holds(sh *Shard) bool {
-	return w.closed || w.held[sh.index/64]>>(sh.index%64)&1 != 0
-}
+func (w *Worker) holds(sh *Shard) bool { return w.closed || w.hasLocked(sh.index) }
+
+// hasLocked reports whether the worker holds the lock of shard i.
+func (w *Worker) hasLocked(i int) bool { return w.held[i/64]>>(i%64)&1 != 0 }
 
 // mustHold panics unless the worker may access the shard. It is used in the invariants build.
 func (w *Worker) mustHold(sh *Shard) {

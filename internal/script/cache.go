@@ -68,8 +68,12 @@ func (e *Engine) Flush() {
 	}
 }
 
-// Count returns the number of cached scripts.
-func (e *Engine) Count() int { return len(e.scripts) }
+// Count returns the number of cached scripts. Any goroutine may call it.
+func (e *Engine) Count() int {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.scripts)
+}
 
 // Evicted returns the number of scripts evicted since the last ResetStats.
 func (e *Engine) Evicted() int64 { return e.evicted.Load() }

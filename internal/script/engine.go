@@ -124,17 +124,31 @@ type Memory struct {
 // entryBytes is the estimated overhead of a script, library or function, excluding its source.
 const entryBytes = 200
 
-// Memory returns the engine's memory usage.
+// Add adds other to m.
+func (m *Memory) Add(other Memory) {
+	m.Scripts += other.Scripts
+	m.ScriptsVM += other.ScriptsVM
+	m.Functions += other.Functions
+	m.FunctionsVM += other.FunctionsVM
+}
+
+// Memory returns the engine's memory usage, excluding that of its interpreters, which may be running meanwhile. Calls
+// must not overlap.
 func (e *Engine) Memory() Memory {
-	m := Memory{
-		Scripts:     e.sourceBytes + entryBytes*int64(len(e.scripts)),
+	e.mu.Lock()
+	scripts := e.sourceBytes + entryBytes*int64(len(e.scripts))
+	e.mu.Unlock()
+	return Memory{
+		Scripts:     scripts,
 		Functions:   e.Libraries.bytes + entryBytes*int64(len(e.Libraries.libraries)+len(e.Libraries.functions)),
 		FunctionsVM: int64(e.functions.Memory()),
 	}
-	for _, i := range e.interpreters {
-		if i.vm != nil {
-			m.ScriptsVM += int64(i.vm.Memory())
-		}
+}
+
+// Memory returns the interpreter's memory usage. The interpreter must not be in use.
+func (i *Interpreter) Memory() (m Memory) {
+	if i.vm != nil {
+		m.ScriptsVM = int64(i.vm.Memory())
 	}
 	return m
 }

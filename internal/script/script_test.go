@@ -246,9 +246,9 @@ func TestMemoryIsCounted(t *testing.T) {
 	}
 	i := e.NewInterpreter()
 	eval(t, i, &fakeHost{}, "return 1")
-	before = e.Memory().ScriptsVM
+	before = i.Memory().ScriptsVM
 	eval(t, i, &fakeHost{}, "local t = {} for i = 1, 1e5 do t[i] = i end")
-	if got := e.Memory().ScriptsVM; before < 10e3 || got > 2*before {
+	if got := i.Memory().ScriptsVM; before < 10e3 || got > 2*before {
 		t.Errorf("%d bytes before a script, %d after it", before, got)
 	}
 }

@@ -67,8 +67,8 @@ func (srv *Server) cancelShutdown(w *keyspace.Worker) (unblocked int) {
 	reply := resp.Writer{Proto: 2}
 	reply.Error(shutdownFailed)
 	for _, b := range srv.pending.clients {
-		if !b.Done {
-			b.Done = true
+		if !b.Done.Load() {
+			b.Done.Store(true)
 			unblocked++
 			b.Session.Loop.CountError(shutdownFailed, 1)
 			b.Session.Loop.MailReply(b, reply.Buf)

@@ -206,7 +206,7 @@ func Sum(w *keyspace.Worker) string {
 	space := w.Space()
 	for i := range space.Databases() {
 		db := space.DB(i)
-		if db.Len(w) == 0 {
+		if db.Len() == 0 {
 			continue
 		}
 		all.mixNumber(uint32(i))

@@ -121,14 +121,6 @@ type Key struct {
 	Cost int64
 }
 
-// OverheadNs returns the time spent on tracking. The event loops must be paused.
-func (s *Session) OverheadNs() (ns int64) {
-	for _, t := range s.Tallies {
-		ns += t.OverheadNs
-	}
-	return ns
-}
-
 // Total returns the sum of all tallies. The event loops must be paused.
 func (s *Session) Total() (all, selected, sampled Cost) {
 	for _, t := range s.Tallies {

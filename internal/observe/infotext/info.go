@@ -8,10 +8,21 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// Writer builds the text of INFO. It is used while the gate (the global big-reader lock) is held exclusively.
+// Writer builds the text of INFO.
 type Writer struct {
+	// Worker runs a survey (see keyspace.Worker.Survey) or holds the gate (the global big-reader lock) exclusively. It
+	// is nil in the crash report of a server whose event loops are stuck.
 	Worker *keyspace.Worker
 	Text   []byte
+}
+
+// Visit calls f, which may read the state of the event loop that owns the given worker.
+func (i *Writer) Visit(owner *keyspace.Worker, f func()) {
+	if i.Worker == nil { // a crash report must not wait for a stuck loop
+		f()
+		return
+	}
+	i.Worker.Visit(owner, f)
 }
 
 // begin returns the text with "name:" appended.

@@ -76,7 +76,7 @@ func NewCommandSaver(
 		s.main.Buf = append(s.main.Buf, commands...)
 	}
 	for i := range space.Databases() {
-		s.total += int64(space.DB(i).Len(w))
+		s.total += int64(space.DB(i).Len())
 	}
 	return s
 }

@@ -141,7 +141,7 @@ func NewSaver(
 	s.main.Header(info)
 	for i := range space.Databases() {
 		db := space.DB(i)
-		if keys := db.Len(w); keys != 0 {
+		if keys := db.Len(); keys != 0 {
 			s.main.SelectDB(i, uint64(keys), uint64(db.Volatile(w)))
 			s.db = i
 			s.total += int64(keys)

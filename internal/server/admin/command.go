@@ -4,6 +4,7 @@ import (
 	"vermilion/internal/base/glob"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
 )
 
@@ -56,15 +57,17 @@ func (a *Admin) find(name []byte) *cmdtable.Row {
 }
 
 func (a *Admin) cmdAll(s *engine.Session, c *command.Ctx) {
-	rows := a.implementedCommands()
-	c.Array(len(rows))
-	for _, row := range rows {
-		row.WriteInfo(&c.Writer)
-	}
+	a.allInfo.reply(c, func(w *resp.Writer) {
+		rows := a.implementedCommands()
+		w.Array(len(rows))
+		for _, row := range rows {
+			row.WriteInfo(w)
+		}
+	})
 }
 
 func (a *Admin) cmdCount(s *engine.Session, c *command.Ctx) {
-	c.Int(int64(len(a.implementedCommands())))
+	a.count.reply(c, func(w *resp.Writer) { w.Int(int64(len(a.implementedCommands()))) })
 }
 
 func (a *Admin) cmdInfo(s *engine.Session, c *command.Ctx) {
@@ -83,19 +86,24 @@ func (a *Admin) cmdInfo(s *engine.Session, c *command.Ctx) {
 }
 
 func (a *Admin) cmdDocs(s *engine.Session, c *command.Ctx) {
-	rows := []*cmdtable.Row{}
 	if len(c.Args) == 2 {
-		rows = a.implementedCommands()
+		a.allDocs.reply(c, func(w *resp.Writer) { writeDocs(w, a.implementedCommands()) })
+		return
 	}
+	var rows []*cmdtable.Row
 	for _, name := range c.Args[2:] {
 		if row := a.find(name); row != nil {
 			rows = append(rows, row)
 		}
 	}
-	c.Map(len(rows))
+	writeDocs(&c.Writer, rows)
+}
+
+func writeDocs(w *resp.Writer, rows []*cmdtable.Row) {
+	w.Map(len(rows))
 	for _, row := range rows {
-		c.BulkString(row.FullName())
-		row.WriteDocs(&c.Writer)
+		w.BulkString(row.FullName())
+		row.WriteDocs(w)
 	}
 }
 

@@ -30,6 +30,8 @@ type Admin struct {
 	Subsystems
 	// serializes rewrites of the configuration and ACL files, so that older contents cannot overwrite newer ones
 	fileMu sync.Mutex
+
+	allInfo, allDocs, count cachedReply // COMMAND, COMMAND DOCS and COMMAND COUNT
 }
 
 // New returns an Admin and registers its command handlers.

@@ -226,7 +226,7 @@ func (m *Node) failover(c *command.Ctx) {
 func (m *Node) hasData(c *command.Ctx) bool {
 	space := c.W.Space()
 	for i := range space.Databases() {
-		if space.DB(i).Len(c.W) != 0 {
+		if space.DB(i).Len() != 0 {
 			return true
 		}
 	}

@@ -70,19 +70,15 @@ func showNodes(s *cluster.State, c *command.Ctx, transport cluster.ClientTranspo
 
 func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 	assigned, ok, pfail, fail := 0, 0, 0, 0
-	for slot := range cluster.Slots {
-		n := s.Owner(slot)
-		if n == nil {
-			continue
-		}
-		assigned++
+	for _, n := range s.Nodes() {
+		assigned += n.NumSlots
 		switch {
 		case n.Is(cluster.Fail):
-			fail++
+			fail += n.NumSlots
 		case n.Is(cluster.PFail):
-			pfail++
+			pfail += n.NumSlots
 		default:
-			ok++
+			ok += n.NumSlots
 		}
 	}
 	state := "ok"
@@ -222,10 +218,7 @@ func offsetOf(s *cluster.State, n *cluster.Node) int64 {
 func showSlots(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport) {
 	ranges, mark := 0, c.Mark()
 	for from := 0; from < cluster.Slots; {
-		n, to := s.Owner(from), from
-		for to+1 < cluster.Slots && s.Owner(to+1) == n {
-			to++
-		}
+		n, to := s.Owner(from), s.OwnerRangeEnd(from)
 		if n != nil {
 			ranges++
 			showRange(s, c, n, from, to, transport)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/crash"
@@ -44,7 +45,8 @@ type Blocked struct {
 	OnEnd     func()        // if not nil, called on the session's loop when the wait ends
 	NoUnblock bool          // CLIENT UNBLOCK does not apply
 
-	Done      bool
+	// Done is set when the wait has ended. It is atomic because INFO reads it without the locks of the keys.
+	Done      atomic.Bool
 	heapIndex int // index in Loop.timeouts, or -1; owned by the session's loop
 
 	// The outcome, for statistics.
@@ -148,7 +150,7 @@ func (l *Loop) serve(b *Blocked) bool {
 	if len(c.Buf) == 0 {
 		return false
 	}
-	b.Done = true
+	b.Done.Store(true)
 	if c.Errors != 0 {
 		l.CountErrors(c)
 	}
@@ -262,10 +264,10 @@ func (l *Loop) cancelBlocked(b *Blocked) bool {
 // Cancel marks b as done and removes it from the queues of its keys. It returns false if b was already done. w must
 // hold the locks of all the keys, or the gate exclusively.
 func (b *Blocked) Cancel(w *keyspace.Worker) bool {
-	if b.Done {
+	if b.Done.Load() {
 		return false
 	}
-	b.Done = true
+	b.Done.Store(true)
 	w.Space().RemoveWaiter(w, &b.Waiter)
 	return true
 }
@@ -363,8 +365,8 @@ func (s *Session) AwaitReplyFunc(c *command.Ctx) (sendReply func(reply func() []
 		s.Post(func() {
 			l.Enter()
 			defer l.Leave()
-			if !b.Done {
-				b.Done = true
+			if !b.Done.Load() {
+				b.Done.Store(true)
 				l.FinishBlocked(b, reply())
 			}
 		})

@@ -11,12 +11,12 @@ import (
 
 // Clients returns all sessions, ordered by ID. The gate (the global big-reader lock) must be held exclusively.
 func (e *Engine) Clients() []*Session {
-	return slices.SortedFunc(e.AllClients, func(a, b *Session) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.SortedFunc(e.allClients, func(a, b *Session) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// AllClients iterates over all sessions in no particular order, without making a copy. No session may be added or
+// allClients iterates over all sessions in no particular order, without making a copy. No session may be added or
 // removed during the iteration.
-func (e *Engine) AllClients(yield func(*Session) bool) {
+func (e *Engine) allClients(yield func(*Session) bool) {
 	for _, l := range e.Loops {
 		for _, s := range l.Sessions {
 			if !yield(s) {

@@ -156,7 +156,7 @@ func (c *cron) mayIdle() bool {
 	c.Worker.Enter()
 	defer c.Worker.Leave()
 	for i := range c.engine.Space.Databases() {
-		if db := c.engine.Space.DB(i); db.Volatile(c.Worker) != 0 || db.NumKeysWithExpiringElements(c.Worker) != 0 {
+		if size := c.engine.Space.DB(i).Size(c.Worker); size.Volatile != 0 || size.VolatileElements != 0 {
 			return false
 		}
 	}

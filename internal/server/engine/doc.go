@@ -16,6 +16,7 @@
 // may access the state of all loops and sessions.
 //
 //   - A [Session] is accessed by its own loop inside the gate, and by other goroutines with the gate held exclusively.
+//   - INFO reads the state of the loops in a survey, which pauses one loop at a time (keyspace.Worker.Survey).
 //   - A netpoll.Conn is used only on its loop. Other goroutines post a function to the loop.
 //   - The configuration is written with the gate held exclusively and read inside the gate. Values that are needed
 //     outside are copied into atomics.

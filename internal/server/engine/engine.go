@@ -254,10 +254,10 @@ func (e *Engine) ApplyExpiryMode() {
 	e.Space.SetLocalExpiry(e.IsReplica() && !e.Cfg.ReplicaReadOnly)
 }
 
-// Keys returns the number of keys in all databases. w must be inside the gate.
-func (e *Engine) Keys(w *keyspace.Worker) (n int64) {
+// Keys returns the number of keys in all databases. The caller must be inside the gate.
+func (e *Engine) Keys() (n int64) {
 	for i := range e.Space.Databases() {
-		n += int64(e.Space.DB(i).Len(w))
+		n += int64(e.Space.DB(i).Len())
 	}
 	return n
 }

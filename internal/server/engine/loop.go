@@ -85,7 +85,7 @@ type Loop struct {
 
 	Stats      []RowStats
 	ErrorStats map[string]int64 // INFO errorstats, by error code
-	Count      loopCounters
+	Count      LoopCounters
 	turn       turn
 
 	clientMemory   atomic.Int64  // bytes used by the loop's sessions and their buffers
@@ -96,11 +96,13 @@ type Loop struct {
 	slowRead       bool          // the last command was a read that took slowReadNs or more
 	recent         recentClients // the latest clients whose last command was not a slow read
 	wakeCron       bool          // a client sent input while the cron was idle; the next tick wakes the cron
-	published      publishedCounters
+
+	published        publishedCounters
+	publishedChanges atomic.Int64 // see RecentChanges
 }
 
-// loopCounters are one loop's share of the counters in INFO stats.
-type loopCounters struct {
+// LoopCounters are one loop's share of the counters in INFO stats.
+type LoopCounters struct {
 	Commands          int64
 	CommandNs         int64 // total duration of the commands
 	NetInput          int64

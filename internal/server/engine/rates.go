@@ -35,6 +35,16 @@ func (l *Loop) publish() {
 	l.published[RateInput].Store(l.Count.NetInput)
 	l.published[RateOutput].Store(l.Count.NetOutput)
 	l.published[RateReplOutput].Store(l.Count.ReplOutput)
+	l.publishedChanges.Store(l.Worker.Dirty)
+}
+
+// RecentChanges returns the number of changes that the loops have made to the dataset since startup, as of their last
+// ticks. Any goroutine may call it.
+func (e *Engine) RecentChanges() (n int64) {
+	for _, l := range e.Loops {
+		n += l.publishedChanges.Load()
+	}
+	return n
 }
 
 // sample records the rate of each counter since the previous call.

@@ -12,6 +12,7 @@ import (
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/net/netpoll"
 )
 
@@ -137,7 +138,7 @@ type counters struct {
 	peakMemory       atomic.Int64
 	PeakTime         atomic.Int64 // Unix seconds
 	StartMemory      int64
-	// the netpoll counters at the last CONFIG RESETSTAT; accessed with the gate (the global big-reader lock) held
+	// the netpoll counters at the last CONFIG RESETSTAT; written with the gate (the global big-reader lock) held
 	// exclusively
 	pollAtReset netpoll.Stats
 }
@@ -182,26 +183,31 @@ func (o *overLimit) reset() {
 // CommandStats holds command statistics, indexed by event loop and then by command ID.
 type CommandStats [][]RowStats
 
-// CommandStats returns the loops' live statistics. The gate must be held exclusively while they are used.
-func (e *Engine) CommandStats() (all CommandStats) {
-	for _, l := range e.Loops {
-		all = append(all, l.Stats)
+// CommandStats returns the statistics of all loops, with or without their latency histograms. w must run a survey or
+// hold the gate exclusively. Histograms are large, so they are not copied if they cannot change before w's next
+// command: those of w's own loop, and all of them if w holds the gate exclusively.
+func (e *Engine) CommandStats(w *keyspace.Worker, withHistograms bool) CommandStats {
+	all := make(CommandStats, len(e.Loops))
+	for i, l := range e.Loops {
+		if withHistograms && (w == l.Worker || w.GateClosed()) {
+			all[i] = l.Stats
+			continue
+		}
+		w.Visit(l.Worker, func() { all[i] = cloneStats(l.Stats, withHistograms) })
 	}
 	return all
 }
 
-// Clone returns a deep copy.
-func (all CommandStats) Clone() (copies CommandStats) {
-	for _, stats := range all {
-		stats = slices.Clone(stats)
-		for i := range stats {
-			if h := stats[i].Hist; h != nil {
-				stats[i].Hist = h.Clone()
-			}
+func cloneStats(stats []RowStats, withHistograms bool) []RowStats {
+	stats = slices.Clone(stats)
+	for i := range stats {
+		if h := stats[i].Hist; h != nil && withHistograms {
+			stats[i].Hist = h.Clone()
+		} else {
+			stats[i].Hist = nil
 		}
-		copies = append(copies, stats)
 	}
-	return copies
+	return stats
 }
 
 // Total returns the sum of one command's statistics over all loops. The returned histogram may be shared with a loop.
@@ -240,35 +246,31 @@ func (all CommandStats) Each(visit func(row *cmdtable.Row, t *RowStats)) {
 	}
 }
 
-// Totals returns the sum of the loops' counters. The gate must be held exclusively.
-func (e *Engine) Totals() (t loopCounters) {
-	for _, l := range e.Loops {
-		c := &l.Count
-		t.Commands += c.Commands
-		t.CommandNs += c.CommandNs
-		t.Slow.Add(c.Slow)
-		t.NetInput += c.NetInput
-		t.NetOutput += c.NetOutput
-		t.ReplOutput += c.ReplOutput
-		t.Errors += c.Errors
-		t.Reads += c.Reads
-		t.Parsed += c.Parsed
-		t.Batches += c.Batches
-		t.Prefetches += c.Prefetches
-		t.Prefetched += c.Prefetched
-		t.BusyTurns += c.BusyTurns
-		t.MaxTurnNs = max(t.MaxTurnNs, c.MaxTurnNs)
-		t.MaxTurnCommands = max(t.MaxTurnCommands, c.MaxTurnCommands)
-		t.AOFWriteNs += c.AOFWriteNs
-		t.protocolErrors += c.protocolErrors
-		t.OutputBufferKills += c.OutputBufferKills
-		t.ReplyShrinks += c.ReplyShrinks
-		t.ReplyExpands += c.ReplyExpands
-	}
-	return t
+// Add adds the counters of another loop to t.
+func (t *LoopCounters) Add(other *LoopCounters) {
+	t.Commands += other.Commands
+	t.CommandNs += other.CommandNs
+	t.Slow.Add(other.Slow)
+	t.NetInput += other.NetInput
+	t.NetOutput += other.NetOutput
+	t.ReplOutput += other.ReplOutput
+	t.Errors += other.Errors
+	t.Reads += other.Reads
+	t.Parsed += other.Parsed
+	t.Batches += other.Batches
+	t.Prefetches += other.Prefetches
+	t.Prefetched += other.Prefetched
+	t.BusyTurns += other.BusyTurns
+	t.MaxTurnNs = max(t.MaxTurnNs, other.MaxTurnNs)
+	t.MaxTurnCommands = max(t.MaxTurnCommands, other.MaxTurnCommands)
+	t.AOFWriteNs += other.AOFWriteNs
+	t.protocolErrors += other.protocolErrors
+	t.OutputBufferKills += other.OutputBufferKills
+	t.ReplyShrinks += other.ReplyShrinks
+	t.ReplyExpands += other.ReplyExpands
 }
 
-// PollStats returns the event loops' statistics since the last reset. The gate must be held exclusively.
+// PollStats returns the event loops' statistics since the last reset. The caller must be inside the gate.
 func (e *Engine) PollStats() netpoll.Stats {
 	now, before := e.Poll.Stats(), &e.Counters.pollAtReset
 	return netpoll.Stats{
@@ -281,7 +283,7 @@ func (e *Engine) ResetStats() {
 	for _, l := range e.Loops {
 		clear(l.Stats)
 		clear(l.ErrorStats)
-		l.Count = loopCounters{}
+		l.Count = LoopCounters{}
 		l.slots = newSlotCounter(e.Cfg)
 		l.publish() // otherwise the next rate sample would use the old counts
 	}

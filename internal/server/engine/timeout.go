@@ -87,7 +87,7 @@ func (l *Loop) retryBlocked(b *Blocked) {
 	w := l.Worker
 	w.LockServing(b.DB, b.Keys)
 	defer w.Unlock()
-	if b.Done { // another loop has served the command, and its reply is in this loop's mailbox
+	if b.Done.Load() { // another loop has served the command, and its reply is in this loop's mailbox
 		return
 	}
 	if l.Engine.writesPaused(b.Keys[0]) {

@@ -79,16 +79,15 @@ func (s *Session) pinnedBytes() (shared, retained int64) {
 	return shared, retained
 }
 
-// PinnedBytes returns the sums of Session.pinnedBytes over all sessions. The gate must be held exclusively.
-func (e *Engine) PinnedBytes() (shared, retained int64) {
-	for _, l := range e.Loops {
-		if l.pinCount+len(l.Ctx.Pinned) == 0 {
-			continue
-		}
-		for _, s := range l.Sessions {
-			n, m := s.pinnedBytes()
-			shared, retained = shared+n, retained+m
-		}
+// PinnedBytes returns the sums of Session.pinnedBytes over the loop's sessions. The caller must be visiting the loop;
+// see keyspace.Worker.Visit.
+func (l *Loop) PinnedBytes() (shared, retained int64) {
+	if l.pinCount+len(l.Ctx.Pinned) == 0 {
+		return 0, 0
+	}
+	for _, s := range l.Sessions {
+		n, m := s.pinnedBytes()
+		shared, retained = shared+n, retained+m
 	}
 	return shared, retained
 }

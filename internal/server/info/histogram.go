@@ -12,7 +12,7 @@ import (
 
 // latencyHistogram implements LATENCY HISTOGRAM. It runs with the gate (the global big-reader lock) held exclusively.
 func (o *Observer) latencyHistogram(s *engine.Session, c *command.Ctx) {
-	stats := o.CommandStats()
+	stats := o.CommandStats(c.W, true)
 	n, mark := 0, c.Mark()
 	show := func(id int, name string) {
 		if t := stats.Total(id); t.Hist != nil {

@@ -258,7 +258,7 @@ func (o *Observer) getHotKeys(c *command.Ctx) {
 func (o *Observer) infoHotKeys(i *infotext.Writer) {
 	if o.Diagnostics.HotKeys != nil {
 		i.Num("hotkeys-tracking-active", infotext.Flag(o.Diagnostics.HotKeys.Active(i.Worker.Now)))
-		i.Num("hotkeys-cmd-cpu-time", o.Diagnostics.HotKeys.OverheadNs()/1e6)
+		i.Num("hotkeys-cmd-cpu-time", o.census.hotKeysOverheadNs/1e6)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"vermilion/internal/command"
@@ -46,11 +47,16 @@ type Observer struct {
 	system          string // operating system name
 	memory          int64  // physical memory of the machine, in bytes; 0 if unknown
 	sections        []Section
-	text            []byte // buffer reused by each INFO
 	metrics         metricsEndpoint
-	hotKeysStartCPU cpuTime    // CPU time at the start of the hot key session
-	keysizesCache   []estimate // cached INFO keysizes text, by database
-	process         processMemory
+	hotKeysStartCPU cpuTime // CPU time at the start of the hot key session
+
+	// These fields are accessed during a survey, or with the gate (the global big-reader lock) held exclusively.
+	text          []byte // buffer reused by each INFO
+	census        census
+	recentClients []recentClientCounts // by event loop
+	recentTTLs    []ttlEstimate        // by database
+	keysizesCache []estimate           // cached INFO keysizes text, by database
+	process       processMemory
 }
 
 // New returns an Observer and registers its command handlers.
@@ -60,6 +66,9 @@ func New(subsystems Subsystems) *Observer {
 		keysizesCache: make([]estimate, subsystems.Space.Databases()),
 		pid:           os.Getpid(), execPath: executable(), system: systemName(), memory: systemMemory(),
 	}
+	o.census = census{loops: make([]loopLoad, len(o.Loops)), errors: map[string]int64{}}
+	o.recentClients = make([]recentClientCounts, len(o.Loops))
+	o.recentTTLs = make([]ttlEstimate, o.Space.Databases())
 	o.sections = o.infoSections()
 	o.Hooks.CrashInfo = o.infoAtCrash
 	subsystems.Cfg.OnChange(func() error {
@@ -78,9 +87,11 @@ func (o *Observer) infoHandlers() map[string]engine.Handler {
 
 // Section is a section of INFO.
 type Section struct {
-	Title        string // the section heading; its lower-case form is the INFO argument that selects the section
+	Title        string // the section heading
+	name         string // Title in lower case: the INFO argument that selects the section
 	standard     bool   // included in INFO without arguments
 	write        func(i *infotext.Writer)
+	usesCensus   bool // write reads Observer.census
 	valkey       bool // exists only in Valkey mode
 	explicitOnly bool // shown only if INFO names it
 	search       bool // belongs to the search module in Redis
@@ -96,36 +107,42 @@ func (o *Observer) infoSections() []Section {
 	sections := []Section{
 		{Title: "Server", standard: true, write: o.infoServer},
 		{Title: "TLS", write: o.infoTLS, valkey: true},
-		{Title: "Clients", standard: true, write: o.infoClients},
-		{Title: "Memory", standard: true, write: o.infoMemory},
-		{Title: "Persistence", standard: true, write: o.Persist.InfoPersistence},
-		{Title: "Threads", standard: true, write: o.infoThreads},
-		{Title: "Stats", standard: true, write: o.infoStats},
+		{Title: "Clients", standard: true, usesCensus: true, write: o.infoClients},
+		{Title: "Memory", standard: true, usesCensus: true, write: o.infoMemory},
+		{Title: "Persistence", standard: true, usesCensus: true, write: o.infoPersistence},
+		{Title: "Threads", standard: true, usesCensus: true, write: o.infoThreads},
+		{Title: "Stats", standard: true, usesCensus: true, write: o.infoStats},
 		{Title: "Replication", standard: true, write: o.infoReplication},
 		{Title: "CPU", standard: true, write: o.infoCPU},
-		{Title: "Hotkeys", standard: true, write: o.infoHotKeys},
+		{Title: "Hotkeys", standard: true, usesCensus: true, write: o.infoHotKeys},
 		{Title: "Modules", standard: true, write: func(i *infotext.Writer) {
 			i.Text = append(i.Text, modules.Text...)
 		}},
 		{Title: "Commandstats", write: o.infoCommandStats},
-		{Title: "Errorstats", standard: true, write: o.infoErrorStats},
+		{Title: "Errorstats", standard: true, usesCensus: true, write: o.infoErrorStats},
 		{Title: "Latencystats", write: o.infoLatencyStats},
 		{Title: "Cluster", standard: true, write: o.infoCluster},
 		{Title: "Keyspace", standard: true, write: o.infoKeyspace},
-		{Title: "Keysizes", standard: true, write: o.infoKeysizes},
+		{Title: "Keysizes", standard: true, usesCensus: true, write: o.infoKeysizes},
 		{Title: "Streams", write: o.infoStreams},
-		{Title: "Debug", write: o.infoDebug, explicitOnly: true},
+		{Title: "Debug", usesCensus: true, write: o.infoDebug, explicitOnly: true},
 	}
 	for _, s := range o.Search.Sections() {
 		sections = append(sections, Section{Title: s.Title, write: s.Write, search: true})
 	}
+	for i := range sections {
+		sections[i].name = strings.ToLower(sections[i].Title)
+	}
 	return sections
 }
 
-// infoCommand implements INFO [section ...]. It runs with the gate (the global big-reader lock) held exclusively.
+// infoCommand implements INFO [section ...].
 func (o *Observer) infoCommand(s *engine.Session, c *command.Ctx) {
-	o.text = o.appendInfo(o.text[:0], c.W, wantedSections(c.Args[1:]))
-	c.Verbatim("txt", o.text)
+	wanted := wantedSections(c.Args[1:])
+	c.W.Survey(func() {
+		o.text = o.appendInfo(o.text[:0], c.W, wanted)
+		c.Verbatim("txt", o.text)
+	})
 }
 
 // wantedSections returns a predicate for the sections that INFO's arguments select.
@@ -134,7 +151,7 @@ func wantedSections(words [][]byte) func(*Section) bool {
 		return func(s *Section) bool { return s.standard }
 	}
 	all, standard, modules := false, false, false
-	named := map[string]bool{}
+	var named []string
 	for _, word := range words {
 		switch name := strings.ToLower(string(word)); name {
 		case "all":
@@ -142,36 +159,47 @@ func wantedSections(words [][]byte) func(*Section) bool {
 		case "everything":
 			all, modules = true, true
 		case "modules":
-			named[name], modules = true, true
+			named, modules = append(named, name), true
 		case "default":
 			standard = true
 		case "module_list":
-			named["modules"] = true
+			named = append(named, "modules")
 		case "search": // in Redis, the name of the search module
 			modules = true
 		default:
-			named[name] = true
+			named = append(named, name)
 		}
 	}
 	return func(s *Section) bool {
-		if s.search {
-			return modules || named[s.Title]
+		if slices.Contains(named, s.name) {
+			return true
 		}
-		return all && !s.explicitOnly || standard && s.standard || named[strings.ToLower(s.Title)]
+		if s.search {
+			return modules
+		}
+		return all && !s.explicitOnly || standard && s.standard
 	}
 }
 
-// Info returns the text of the sections for which filter returns true. w must hold the gate exclusively.
-func (o *Observer) Info(w *keyspace.Worker, filter func(*Section) bool) []byte {
-	return o.appendInfo(nil, w, filter)
+// Info returns the text of the sections for which filter returns true. w must be inside the gate and hold no shard
+// locks.
+func (o *Observer) Info(w *keyspace.Worker, filter func(*Section) bool) (text []byte) {
+	w.Survey(func() { text = o.appendInfo(nil, w, filter) })
+	return text
 }
 
+// appendInfo appends the sections for which filter returns true. For w, see infotext.Writer.
 func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, filter func(*Section) bool) []byte {
 	i := &infotext.Writer{Worker: w, Text: text}
+	hasCensus := false
 	for n := range o.sections {
 		s := &o.sections[n]
 		if !filter(s) || s.valkey && o.Cfg.Compatibility != config.ValkeyCompatible {
 			continue
+		}
+		if s.usesCensus && !hasCensus {
+			o.takeCensus(w)
+			hasCensus = true
 		}
 		if len(i.Text) != 0 {
 			i.Text = append(i.Text, "\r\n"...)
@@ -185,8 +213,10 @@ func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, filter func(*Sect
 // infoAtCrash returns INFO for a crash report. Unless w holds the gate exclusively, other event loops are still
 // running, so only the sections that are safe to read concurrently are included.
 func (o *Observer) infoAtCrash(w *keyspace.Worker) string {
-	exclusive := w != nil && w.GateClosed()
-	return string(o.Info(w, func(s *Section) bool { return exclusive || needsNoGate(s) }))
+	if w == nil || !w.GateClosed() {
+		return string(o.appendInfo(nil, nil, needsNoGate))
+	}
+	return string(o.appendInfo(nil, w, func(*Section) bool { return true }))
 }
 
 // needsNoGate reports whether a section reads no state owned by the event loops.

@@ -59,48 +59,68 @@ var sizedTypes = []struct {
 	}},
 }
 
-// maxSampledKeys limits the keys examined per database. Larger databases are sampled, because the scan blocks all
+// maxSampledKeys limits the keys examined per database. Larger databases are sampled, because the scan delays other
 // clients.
 const maxSampledKeys = 1 << 12
 
 // usageSamples is the number of elements sampled to estimate a value's memory use.
 const usageSamples = 5
 
-// estimateTTL is how long INFO reuses the sampled histograms of a database, unless the number of keys changes by more
-// than 10%. They are cached because sampling reads thousands of keys that are not in the CPU cache, which blocks all
-// clients for milliseconds.
-const estimateTTL = 10 * time.Second
+// The histograms of a database are cached, because they take up to a millisecond to compute.
+const (
+	// sampledTTL is how long INFO reuses sampled histograms, unless the number of keys changes by more than 10%.
+	sampledTTL = 10 * time.Second
+	// exactTTL is how long INFO reuses exact histograms, unless the dataset changes.
+	exactTTL = 100 * time.Millisecond
+)
 
-// estimate is the cached INFO keysizes text of a database with more than maxSampledKeys keys.
+// estimate is the cached INFO keysizes text of a database.
 type estimate struct {
-	text  []byte
-	keys  int
-	until time.Time
+	text     []byte
+	version  dataVersion
+	computed time.Time
 }
 
-func (e *estimate) valid(keys int) bool {
-	return keys > maxSampledKeys && time.Now().Before(e.until) && keys <= e.keys+e.keys/10 && keys >= e.keys-e.keys/10
+// dataVersion holds the values that indicate a change to the histograms of a database.
+type dataVersion struct {
+	keys            int
+	changes         int64
+	expiredElements int64
+	tracksMemory    bool
+}
+
+// valid reports whether the text may be reused for a database with the given version.
+func (e *estimate) valid(current dataVersion) bool {
+	age, was := time.Since(e.computed), e.version.keys
+	if current.keys <= maxSampledKeys {
+		return age < exactTTL && current == e.version
+	}
+	return age < sampledTTL && current.keys <= was+was/10 && current.keys >= was-was/10
 }
 
 // infoKeysizes writes histograms of value lengths and, if key memory is tracked, of memory use.
 func (o *Observer) infoKeysizes(i *infotext.Writer) {
+	version := dataVersion{
+		changes: o.census.changes, expiredElements: o.census.keys.ExpiredElements,
+		tracksMemory: engine.TracksKeyMemory(o.Cfg),
+	}
 	for n := range o.Space.Databases() {
-		e, keys := &o.keysizesCache[n], o.Space.DB(n).Len(i.Worker)
-		switch {
-		case keys == 0:
-		case e.valid(keys):
+		version.keys = o.Space.DB(n).Len()
+		switch e := &o.keysizesCache[n]; {
+		case version.keys == 0:
+		case e.valid(version):
 			i.Text = append(i.Text, e.text...)
 		default:
 			mark := len(i.Text)
 			o.writeSizes(i, n)
-			*e = estimate{append(e.text[:0], i.Text[mark:]...), keys, time.Now().Add(estimateTTL)}
+			*e = estimate{append(e.text[:0], i.Text[mark:]...), version, time.Now()}
 		}
 	}
 }
 
 // writeSizes writes the INFO keysizes lines for database n.
 func (o *Observer) writeSizes(i *infotext.Writer, n int) {
-	lengths, memory := o.valueSizes(o.Space.DB(n))
+	lengths, memory := o.valueSizes(i.Worker, o.Space.DB(n))
 	for t, sized := range sizedTypes {
 		if text := lengths[t].String(); text != "" {
 			i.Word(fmt.Sprintf("db%d_distrib_%s_%s", n, sized.plural, sized.unit), text)
@@ -114,10 +134,10 @@ func (o *Observer) writeSizes(i *infotext.Writer, n int) {
 }
 
 // valueSizes returns histograms of length and memory use for each of sizedTypes.
-func (o *Observer) valueSizes(db *keyspace.DB) (lengths, memory []sizeHistogram) {
+func (o *Observer) valueSizes(w *keyspace.Worker, db *keyspace.DB) (lengths, memory []sizeHistogram) {
 	lengths, memory = make([]sizeHistogram, len(sizedTypes)), make([]sizeHistogram, len(sizedTypes))
 	measured := engine.TracksKeyMemory(o.Cfg)
-	sampleValues(db, func(a *arena.Arena, r arena.Ref, e entry.Entry, weight int) {
+	sampleValues(w, db, func(a *arena.Arena, r arena.Ref, e entry.Entry, weight int) {
 		for t, sized := range sizedTypes {
 			if sized.Type != e.Type() {
 				continue
@@ -132,13 +152,13 @@ func (o *Observer) valueSizes(db *keyspace.DB) (lengths, memory []sizeHistogram)
 }
 
 // sampleValues calls fn for each key of a database, or for a sample if there are more than maxSampledKeys. weight is
-// the number of keys that each visited key represents.
-func sampleValues(db *keyspace.DB, fn func(a *arena.Arena, r arena.Ref, e entry.Entry, weight int)) {
-	all := 0
-	db.Tables(func(keys, _ *table.Table, _ *arena.Arena) { all += keys.Len() })
-	step, next := 1+all/maxSampledKeys, 0 // next is a bucket index in the current table
+// the number of keys that each visited key represents. fn is called under the lock of the key's shard.
+func sampleValues(
+	w *keyspace.Worker, db *keyspace.DB, fn func(a *arena.Arena, r arena.Ref, e entry.Entry, weight int),
+) {
+	step, next := 1+db.Len()/maxSampledKeys, 0 // next is a bucket index in the current table
 	var refs []arena.Ref
-	db.Tables(func(keys, _ *table.Table, a *arena.Arena) {
+	db.EachKeyTable(w, func(keys *table.Table, a *arena.Arena) {
 		for ; next < keys.Buckets(); next += step {
 			refs = keys.Bucket(a, next, refs[:0])
 			for _, r := range refs {

@@ -37,6 +37,7 @@ func memoryPurge(s *engine.Session, c *command.Ctx) {
 
 // memoryStats implements MEMORY STATS. It runs with the gate (the global big-reader lock) held exclusively.
 func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
+	o.takeCensus(c.W)
 	m := o.collectMemory(c.W)
 	fields, mark := 0, c.Mark()
 	num := func(name string, n int64) {
@@ -61,28 +62,29 @@ func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 	num("clients.slaves", m.replicas)
 	num("clients.normal", m.clients)
 	if o.Cfg.Compatibility != config.ValkeyCompatible {
-		num("clients.normal.shared", m.pinned)
-		num("clients.normal.unshared", m.pinnedOnly)
+		num("clients.normal.shared", o.census.pinned)
+		num("clients.normal.unshared", o.census.pinnedOnly)
 	}
 	num("cluster.links", o.Membership.ClusterMemory())
 	num("aof.buffer", m.aofBuffer)
-	code := o.Scripts.Lua.Memory()
+	code := o.census.lua
 	num("lua.caches", code.Scripts)
 	num("functions.caches", code.Functions)
 	num("script.VMs", code.ScriptsVM+code.FunctionsVM)
 	tables := 0
-	for n, d := range m.dbs {
-		if d.keys == 0 {
+	for n := range o.Space.Databases() {
+		size := o.Space.DB(n).Size(c.W)
+		if size.Keys == 0 {
 			continue
 		}
 		c.BulkString(fmt.Sprintf("db.%d", n))
 		fields++
-		tables += d.keyTables + d.expiryTables
+		tables += size.KeyTableBytes + size.ExpiryTableBytes
 		c.Map(2)
 		c.BulkString("overhead.hashtable.main")
-		c.Int(int64(d.keyTables))
+		c.Int(int64(size.KeyTableBytes))
 		c.BulkString("overhead.hashtable.expires")
-		c.Int(int64(d.expiryTables))
+		c.Int(int64(size.ExpiryTableBytes))
 	}
 	num("overhead.db.hashtable.lut", int64(tables))
 	num("overhead.db.hashtable.rehashing", 0) // hash tables grow one bucket at a time, without a rehashing phase
@@ -113,7 +115,7 @@ func memoryMallocStats(s *engine.Session, c *command.Ctx) {
 	space, h := s.Loop.Engine.Space, engine.ReadHeap()
 	c.Verbatim("txt", fmt.Appendf(nil, "___ Arenas ___\nshards: %d\nblocks: %d bytes\nslabs: %d bytes\n"+
 		"___ Go heap ___\nobjects: %d bytes\nspans: %d bytes\nobtained from the OS: %d bytes\n",
-		space.Shards(), space.UsedMemory(), space.MappedMemory(), h.Objects, h.Spans, h.Held))
+		space.Shards(), space.UsedMemory(), space.MappedMemory(c.W), h.Objects, h.Spans, h.Held))
 }
 
 // finding is a problem that MEMORY DOCTOR can detect.

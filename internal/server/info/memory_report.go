@@ -13,35 +13,31 @@ import (
 // memoryReport is a breakdown of memory use. Sizes are in bytes.
 type memoryReport struct {
 	processMemory
-	used, peak, startup int64 // used_memory, its peak, and its value at startup
-	clients             int64
-	// pinned is the size of the values that unsent zero-copy replies point to. pinnedOnly is the part of it that no key
-	// references any more.
-	pinned, pinnedOnly    int64
+	used, peak, startup   int64 // used_memory, its peak, and its value at startup
+	clients               int64
 	backlog, replicas     int64 // backlog is the replication backlog, and replicas is the memory of replica connections
 	syncBuffer            int64 // replication stream buffered during a full synchronization
 	overhead, dataset     int64 // used_memory, split into server overhead and data
 	notEvictable          int64 // not counted toward maxmemory
 	aofBuffer             int64 // not yet written to the AOF
 	keys                  int
-	dbs                   []dbSize // by database index
 	datasetPerc, peakPerc float64
 	bytesPerKey           int64
 }
 
-// collectMemory builds a memory report. The gate (the global big-reader lock) must be held exclusively.
+// collectMemory builds a memory report. w must run a survey or hold the gate (the global big-reader lock)
+// exclusively.
 func (o *Observer) collectMemory(w *keyspace.Worker) (m memoryReport) {
 	m.used = o.UsedMemory()
 	m.peak, m.startup = o.PeakMemory(m.used), o.Counters.StartMemory
 	m.overhead = m.startup
 	m.clients, _ = o.ClientMemory()
-	m.pinned, m.pinnedOnly = o.PinnedBytes()
 	m.notEvictable = o.NotCountedMemory()
 	if o.Replicas.Count() != 0 {
 		m.replicas = o.ReplicaBufferMemory()
 	}
 	m.backlog = o.Changes.Stream.Memory() - m.replicas
-	o.Replicas.Each(func(r *master.Replica) { // move replicas out of the client total
+	o.Replicas.Visit(w, func(r *master.Replica) { // move replicas out of the client total
 		m.clients -= r.MemoryUsage()
 		m.replicas += r.MemoryUsage()
 	})
@@ -50,12 +46,10 @@ func (o *Observer) collectMemory(w *keyspace.Worker) (m memoryReport) {
 	if log := o.Persist.AOF.Log; log != nil {
 		m.aofBuffer = int64(log.Stats().BufferLength)
 	}
-	m.dbs = make([]dbSize, 0, o.Space.Databases())
 	for n := range o.Space.Databases() {
-		d := measureDB(w, o.Space.DB(n))
-		m.keys += d.keys
-		m.overhead += int64(d.keyTables + d.expiryTables)
-		m.dbs = append(m.dbs, d)
+		size := o.Space.DB(n).Size(w)
+		m.keys += size.Keys
+		m.overhead += int64(size.KeyTableBytes + size.ExpiryTableBytes)
 	}
 	m.dataset = max(0, m.used-m.overhead)
 	net := max(1, m.used-m.startup)
@@ -65,7 +59,7 @@ func (o *Observer) collectMemory(w *keyspace.Worker) (m memoryReport) {
 		m.bytesPerKey = net / int64(m.keys)
 	}
 	if time.Since(o.process.measured) >= processMemoryTTL {
-		o.process = measureProcessMemory(o.Space)
+		o.process = measureProcessMemory(w)
 	}
 	m.processMemory = o.process
 	return m
@@ -84,16 +78,18 @@ type processMemory struct {
 // INFO must be cheap. Redis also samples these values every 100 ms.
 const processMemoryTTL = 100 * time.Millisecond
 
-func measureProcessMemory(space *keyspace.Space) processMemory {
+func measureProcessMemory(w *keyspace.Worker) processMemory {
+	space := w.Space()
+	mapped := space.MappedMemory(w)
 	m, h := processMemory{measured: time.Now()}, engine.ReadHeap()
 	m.rss, m.resident = residentMemory()
 	if m.rss == 0 {
-		m.resident = space.MappedMemory() + h.Held
+		m.resident = mapped + h.Held
 		m.rss = m.resident
 	}
 	// Pages become resident only when first written, so the allocators can report more memory than is resident. Cap
 	// their figures, so that allocated <= active <= resident.
-	m.active = min(space.MappedMemory()+h.Spans, m.resident)
+	m.active = min(mapped+h.Spans, m.resident)
 	m.allocated = min(space.UsedMemory()+h.Objects, m.active)
 	return m
 }
@@ -127,7 +123,7 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	i.Num("allocator_muzzy", 0) // specific to jemalloc
 	writeSize("total_system_memory", o.memory)
 	engine := o.Scripts.Lua
-	code := engine.Memory()
+	code := o.census.lua
 	i.Nums(code.ScriptsVM, "used_memory_lua", "used_memory_vm_eval")
 	i.Human("used_memory_lua_human", code.ScriptsVM)
 	i.Num("used_memory_scripts_eval", code.Scripts)
@@ -158,13 +154,13 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	}
 	i.Num("mem_clients_slaves", m.replicas)
 	i.Num("mem_clients_normal", m.clients)
-	i.Num("mem_clients_normal_shared", m.pinned)
-	i.Num("mem_clients_normal_unshared", m.pinnedOnly)
+	i.Num("mem_clients_normal_shared", o.census.pinned)
+	i.Num("mem_clients_normal_unshared", o.census.pinnedOnly)
 	i.Num("mem_cluster_links", o.Membership.ClusterMemory())
 	i.Num("mem_aof_buffer", m.aofBuffer)
 	i.Word("mem_allocator", config.Allocator)
 	i.Num("mem_overhead_db_hashtable_rehashing", 0) // hash tables grow one bucket at a time, without a rehashing phase
 	i.Num("active_defrag_running", 0)
 	i.Num("lazyfree_pending_objects", o.Space.LazyFreePending())
-	i.Num("lazyfreed_objects", o.Space.Totals().LazyFreed)
+	i.Num("lazyfreed_objects", o.census.keys.LazyFreed)
 }

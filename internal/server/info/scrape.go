@@ -133,7 +133,7 @@ func (o *Observer) page(path string) (status string, body []byte) {
 	return "404 Not Found", []byte("see /metrics and /healthz\n")
 }
 
-// metricsSnapshot is the data that a scrape copies while it holds the gate exclusively. It is formatted afterwards.
+// metricsSnapshot is the data that a scrape copies during its survey. It is formatted afterwards.
 type metricsSnapshot struct {
 	started        time.Time
 	databases      int
@@ -148,48 +148,29 @@ type metricsSnapshot struct {
 	loops          []loopLoad
 	indexes        []registry.Metrics
 	vectors        types.VectorTotals
-	recallFound    int64         // true nearest neighbors that vector searches found; the numerator of the recall
-	recallExpected int64         // true nearest neighbors that those searches should have found; the denominator
-	pause          time.Duration // how long the gate was held exclusively
+	recallFound    int64 // true nearest neighbors that vector searches found; the numerator of the recall
+	recallExpected int64 // true nearest neighbors that those searches should have found; the denominator
+	gateClosures   int64
+	duration       time.Duration // of the survey
 }
 
-// loopLoad is the load of one event loop.
-type loopLoad struct{ clients, commands int64 }
-
-// scrape takes a snapshot of the metrics. Snapshots pause the event loops, so they are rate-limited.
+// scrape takes a snapshot of the metrics. Snapshots pause each event loop in turn, so they are rate-limited.
 func (o *Observer) scrape() (metricsSnapshot, error) {
 	m := &o.metrics
 	m.scraping.Lock()
 	defer m.scraping.Unlock()
 	time.Sleep(time.Until(m.nextScrape))
 	f, err := o.takeSnapshot()
-	m.nextScrape = time.Now().Add(scrapeGapFactor * f.pause)
+	m.nextScrape = time.Now().Add(scrapeGapFactor * f.duration)
 	return f, err
 }
 
 func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
 	f.started, f.databases = o.Lifecycle.Started, o.Space.Databases()
 	err = o.WithGate(func(w *keyspace.Worker) {
-		w.CloseGate()
-		defer w.OpenGate()
-		began := time.Now()
-		w.Now = o.Space.Now().UnixMilli()
-		f.info.Text = o.Info(w, func(i *Section) bool {
-			return i.Title != "Commandstats" && i.Title != "Latencystats" && i.Title != "Keysizes"
-		})
-		f.commands = o.CommandStats().Clone()
-		if o.Cfg.LatencyTracking {
-			f.percentiles = slices.Clone(o.Cfg.LatencyTrackingInfoPercentiles)
-		}
-		f.config = o.Cfg.Get("io-threads", "maxclients", "maxmemory", "repl-backlog-size")
-		f.limits = o.Cfg.Get("client-output-buffer-limit")[0].Value
-		for _, l := range o.Loops {
-			f.loops = append(f.loops, loopLoad{int64(len(l.Sessions)), l.Count.Commands})
-		}
-		f.indexes = o.Search.Indexes.Metrics()
-		o.Space.EachArena(func(a *arena.Arena) { f.vectors.Add(types.VectorTotalsOf(a)) })
-		f.pause = time.Since(began)
+		w.Survey(func() { o.collectMetrics(w, &f) })
 	})
+	f.gateClosures = o.Space.GateClosures()
 	f.recallFound, f.recallExpected = o.Vectors.Recall()
 	f.events = o.Diagnostics.Latency.All()
 	f.slowCount = o.Diagnostics.SlowLog.Len()
@@ -197,6 +178,25 @@ func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
 		f.slow = last[0]
 	}
 	return f, err
+}
+
+// collectMetrics fills in the parts of f that need a survey, which w must be running.
+func (o *Observer) collectMetrics(w *keyspace.Worker, f *metricsSnapshot) {
+	began := time.Now()
+	w.Now = o.Space.Now().UnixMilli()
+	f.info.Text = o.appendInfo(nil, w, func(i *Section) bool {
+		return i.Title != "Commandstats" && i.Title != "Latencystats" && i.Title != "Keysizes"
+	})
+	f.loops = slices.Clone(o.census.loops)
+	f.commands = o.CommandStats(w, true)
+	if o.Cfg.LatencyTracking {
+		f.percentiles = slices.Clone(o.Cfg.LatencyTrackingInfoPercentiles)
+	}
+	f.config = o.Cfg.Get("io-threads", "maxclients", "maxmemory", "repl-backlog-size")
+	f.limits = o.Cfg.Get("client-output-buffer-limit")[0].Value
+	f.indexes = o.Search.Indexes.Metrics()
+	o.Space.EachArena(w, func(a *arena.Arena) { f.vectors.Add(types.VectorTotalsOf(a)) })
+	f.duration = time.Since(began)
 }
 
 // text returns the snapshot in the Prometheus text format.
@@ -260,7 +260,8 @@ func (f *metricsSnapshot) text() []byte {
 	gauge("vermilion_vectors_waiting", int64(hnsw.TotalPending()))
 	set.Add("vermilion_vector_hits_expected_total", metrics.Counter, strconv.FormatInt(f.recallExpected, 10))
 	set.Add("vermilion_vector_hits_found_total", metrics.Counter, strconv.FormatInt(f.recallFound, 10))
-	seconds("vermilion_scrape_pause_seconds", f.pause)
+	set.Add("vermilion_global_pauses_total", metrics.Counter, strconv.FormatInt(f.gateClosures, 10))
+	seconds("vermilion_scrape_pause_seconds", f.duration)
 	return set.Text()
 }
 
@@ -278,6 +279,6 @@ const (
 	httpMaxHead = 16 << 10         // maximum request size in bytes
 	// Concurrent connections; few enough for the file descriptors that the server reserves beyond maxclients.
 	httpMaxConns = 8
-	// The next scrape waits for this multiple of the time that the last one paused the event loops.
+	// The next scrape waits for this multiple of the time that the survey of the last one took.
 	scrapeGapFactor = 20
 )

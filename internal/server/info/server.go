@@ -98,67 +98,42 @@ func (o *Observer) supervisor() string {
 
 // infoThreads writes the load of each event loop.
 func (o *Observer) infoThreads(i *infotext.Writer) {
-	for n, l := range o.Loops {
+	for n, l := range o.census.loops {
 		i.Row("io_thread_", n, []string{"clients", "reads", "writes"},
-			int64(len(l.Sessions)), l.Count.Reads, int64(o.Poll.Loops()[n].Stats().Writes))
+			l.clients, l.reads, int64(o.Poll.Loops()[n].Stats().Writes))
 	}
 }
 
-// activeTime is how long a client counts as active after sending data, in ms.
-const activeTime = 512
-
 func (o *Observer) infoClients(i *infotext.Writer) {
-	var clients, maxInput, maxOutput, blocked, timed, subscribers, watchers, active, internal int
-	now := time.Now().UnixMilli()
-	for c := range o.AllClients {
-		if c.Auth.ViaBusPort {
-			internal++
-			continue
-		}
-		clients++
-		maxInput = max(maxInput, c.Buffers.InputCap)
-		maxOutput = max(maxOutput, c.Buffers.Backlog)
-		waits := c.Blocked != nil && !c.Blocked.Done // if Done, the reply is already on its way
-		if c.IsPostponed() || waits {
-			blocked++
-		}
-		if waits && c.Blocked.Deadline != 0 {
-			timed++
-		}
-		if c.Roles.Subscriber != nil {
-			subscribers++
-		}
-		if c.WatchedKeys() != 0 {
-			watchers++
-		}
-		if now-c.LastActive() < activeTime {
-			active++
-		}
-	}
-	awaited, awaitedOnDelete, watched := o.Space.CountAwaitedKeys()
-	i.Num("connected_clients", int64(clients-o.Replicas.Count()))
+	counts := &o.census.clients
+	awaited, awaitedOnDelete, watched := o.Space.CountAwaitedKeys(i.Worker)
+	i.Num("connected_clients", int64(o.census.sessions-counts.internal-o.Replicas.Count()))
 	if o.Cfg.PrioritySubnets != "" {
 		i.Num("connected_priority_clients", o.Ports.Preferred.Load())
 	}
-	i.Num("cluster_connections", o.Membership.ClusterConnections()+int64(internal))
+	i.Num("cluster_connections", o.Membership.ClusterConnections()+int64(counts.internal))
 	i.Num("maxclients", int64(o.Cfg.Maxclients))
-	i.Num("client_recent_max_input_buffer", int64(maxInput))
-	i.Num("client_recent_max_output_buffer", int64(maxOutput))
-	i.Num("blocked_clients", int64(blocked))
+	i.Num("client_recent_max_input_buffer", int64(counts.maxInput))
+	i.Num("client_recent_max_output_buffer", int64(counts.maxOutput))
+	i.Num("blocked_clients", int64(counts.blocked))
 	i.Num("tracking_clients", o.Tracking.Clients.Load())
-	i.Num("pubsub_clients", int64(subscribers))
-	i.Num("watching_clients", int64(watchers))
-	i.Num("clients_in_timeout_table", int64(timed))
-	i.Num("active_clients", int64(active))
+	i.Num("pubsub_clients", int64(counts.subscribers))
+	i.Num("watching_clients", int64(counts.watchers))
+	i.Num("clients_in_timeout_table", int64(counts.timed))
+	i.Num("active_clients", int64(counts.active))
 	i.Num("total_watched_keys", int64(watched))
 	i.Num("total_blocking_keys", int64(awaited))
 	i.Num("total_blocking_keys_on_nokey", int64(awaitedOnDelete))
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
-		why, what, ms := o.DescribePause(now)
+		why, what, ms := o.DescribePause(time.Now().UnixMilli())
 		i.Word("paused_reason", why)
 		i.Word("paused_actions", what)
 		i.Num("paused_timeout_milliseconds", ms)
 	}
+}
+
+func (o *Observer) infoPersistence(i *infotext.Writer) {
+	o.Persist.InfoPersistence(i, o.census.changes)
 }
 
 func (o *Observer) infoReplication(i *infotext.Writer) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/cmdtable"
@@ -14,13 +15,10 @@ import (
 	"vermilion/internal/observe/infotext"
 	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/storage/arena"
-	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/table"
 )
 
 func (o *Observer) infoStats(i *infotext.Writer) {
-	sum, keys := o.Totals(), o.Space.Totals()
+	sum, keys := &o.census.counters, &o.census.keys
 	i.Num("total_connections_received", o.Ports.Received.Load())
 	i.Num("total_commands_processed", sum.Commands)
 	i.Num("instantaneous_ops_per_sec", o.Cron.Rates.Get(engine.RateCommands))
@@ -49,7 +47,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("expired_time_cap_reached_count", keys.ExpireTimeCapReached)
 	i.Num("expire_cycle_cpu_milliseconds", keys.ActiveExpireNs/1e6)
 	i.Num("evicted_keys", keys.Evicted)
-	i.Num("blessed_keys", int64(o.Space.CountBlessed()))
+	i.Num("blessed_keys", int64(o.Space.CountBlessed(i.Worker)))
 	i.Num("evicted_clients", o.Counters.EvictedClients.Load())
 	i.Num("evicted_scripts", o.Scripts.Lua.Evicted())
 	total, current := o.Counters.OverLimit.Times(o.Cfg.Maxmemory > 0 && o.MemoryOverLimit() > 0)
@@ -63,7 +61,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("latest_fork_usec", o.Persist.StartPause.Microseconds()) // no fork: the pause to start a snapshot
 	i.Num("total_forks", o.Persist.Snapshots)                      // Redis forks once per snapshot
 	i.Num("migrate_cached_sockets", o.MigrateSockets.Count())
-	i.Num("slave_expires_tracked_keys", int64(o.Space.LocalExpiries()))
+	i.Num("slave_expires_tracked_keys", int64(o.Space.LocalExpiries(i.Worker)))
 	i.Nums(0, "active_defrag_hits", "active_defrag_misses",
 		"active_defrag_key_hits", "active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time")
 	i.Num("tracking_total_keys", o.Tracking.Table.Keys.Load())
@@ -139,7 +137,7 @@ func (o *Observer) infoLoops(i *infotext.Writer, loops *netpoll.Stats, commandNs
 }
 
 func (o *Observer) infoDebug(i *infotext.Writer) {
-	sum, lua := o.Totals(), o.Scripts.Lua.Memory()
+	sum, lua := &o.census.counters, &o.census.lua
 	i.Num("eventloop_duration_aof_sum", sum.AOFWriteNs/1000)
 	i.Num("eventloop_duration_cron_sum", o.Counters.CronNs.Load()/1000)
 	i.Num("eventloop_duration_max", sum.MaxTurnNs/1000)
@@ -158,15 +156,16 @@ func (o *Observer) stalePercent(w *keyspace.Worker) float64 {
 	}
 	volatile, stale := 0, 0.0
 	for n := range o.Space.Databases() {
-		d := measureDB(w, o.Space.DB(n))
-		volatile += d.volatile
-		stale += d.stale
+		db := o.Space.DB(n)
+		_, staleInDB := db.EstimateTTL(w)
+		volatile += db.Volatile(w)
+		stale += staleInDB
 	}
 	return 100 * stale / float64(max(1, volatile))
 }
 
 func (o *Observer) infoCommandStats(i *infotext.Writer) {
-	infoCommands(i, o.CommandStats(), o.Cfg.Compatibility == config.RedisCompatible)
+	infoCommands(i, o.CommandStats(i.Worker, false), o.Cfg.Compatibility == config.RedisCompatible)
 }
 
 // infoCommands writes the per-command statistics. If withSlowlog is set, it includes the slow log statistics.
@@ -193,12 +192,7 @@ func infoCommands(i *infotext.Writer, stats engine.CommandStats, withSlowlog boo
 var safeInfoName = strings.NewReplacer("#", "_", ":", "_", "\n", "_", "\r", "_")
 
 func (o *Observer) infoErrorStats(i *infotext.Writer) {
-	sum := map[string]int64{}
-	for _, l := range o.Loops {
-		for word, n := range l.ErrorStats {
-			sum[word] += n
-		}
-	}
+	sum := o.census.errors
 	for _, word := range slices.Sorted(maps.Keys(sum)) {
 		i.Word("errorstat_"+safeInfoName.Replace(word), fmt.Sprintf("count=%d", sum[word]))
 	}
@@ -206,7 +200,7 @@ func (o *Observer) infoErrorStats(i *infotext.Writer) {
 
 func (o *Observer) infoLatencyStats(i *infotext.Writer) {
 	if o.Cfg.LatencyTracking {
-		infoLatencies(i, o.CommandStats(), o.Cfg.LatencyTrackingInfoPercentiles)
+		infoLatencies(i, o.CommandStats(i.Worker, true), o.Cfg.LatencyTrackingInfoPercentiles)
 	}
 }
 
@@ -230,65 +224,35 @@ func (o *Observer) infoKeyspace(i *infotext.Writer) {
 		subexpiry = "keys_with_volatile_items"
 	}
 	for n := range o.Space.Databases() {
-		if d := measureDB(i.Worker, o.Space.DB(n)); d.keys != 0 {
-			i.Row("db", n, []string{"keys", "expires", "avg_ttl", subexpiry},
-				int64(d.keys), int64(d.volatile), d.averageTTL,
-				int64(o.Space.DB(n).NumKeysWithExpiringElements(i.Worker)))
+		if size := o.Space.DB(n).Size(i.Worker); size.Keys != 0 {
+			i.Row("db", n, []string{"keys", "expires", "avg_ttl", subexpiry}, int64(size.Keys), int64(size.Volatile),
+				o.averageTTL(i.Worker, n, size.Volatile), int64(size.VolatileElements))
 		}
 	}
 }
 
-// dbSize holds the key counts and hash table sizes of a database.
-type dbSize struct {
-	keys, volatile          int
-	keyTables, expiryTables int     // bytes
-	averageTTL              int64   // ms, estimated from a sample of the keys with an expiry if there are many
-	stale                   float64 // estimated number of keys that have expired but are not yet deleted
+// Sampling TTLs reads keys that are rarely in the CPU cache. In a database that has at least minKeysToReuseTTL keys
+// with an expiry, the average changes slowly, so an estimate is reused for ttlEstimateLifetime.
+const (
+	minKeysToReuseTTL   = 1000
+	ttlEstimateLifetime = 100 * time.Millisecond
+)
+
+// ttlEstimate is a recent value of avg_ttl.
+type ttlEstimate struct {
+	average int64 // ms
+	until   time.Time
 }
 
-// ttlSamples is the number of keys sampled for averageTTL from each partition (hash table) of a database.
-const ttlSamples = 8
-
-// measureDB collects the statistics of a database. The gate (the global big-reader lock) must be held exclusively.
-func measureDB(w *keyspace.Worker, db *keyspace.DB) (d dbSize) {
-	// Partitions differ in size, so their samples are weighted.
-	weighted := 0.0
-	db.Tables(func(keys, expires *table.Table, a *arena.Arena) {
-		if keys.Len() == 0 {
-			return
-		}
-		d.keys += keys.Len()
-		d.volatile += expires.Len()
-		d.keyTables += keys.Bytes(a)
-		d.expiryTables += expires.Bytes(a)
-		sum, stale := int64(0), 0
-		add := func(r arena.Ref) {
-			ms, _ := entry.At(a, r).Expiry()
-			sum += max(0, ms-w.Now)
-			if ms < w.Now {
-				stale++
-			}
-		}
-		if expires.Len() > ttlSamples {
-			for range ttlSamples {
-				add(expires.Random(a, w.Rng))
-			}
-			share := float64(expires.Len()) / ttlSamples
-			weighted += float64(sum) * share
-			d.stale += float64(stale) * share
-			return
-		}
-		var refs [ttlSamples]arena.Ref
-		for b := range expires.Buckets() { // there are few keys, so visit them all; sampling could pick one twice
-			for _, r := range expires.Bucket(a, b, refs[:0]) {
-				add(r)
-			}
-		}
-		weighted += float64(sum)
-		d.stale += float64(stale)
-	})
-	if d.volatile > 0 {
-		d.averageTTL = int64(weighted / float64(d.volatile))
+// averageTTL estimates the average TTL in ms of database n, which has the given number of keys with an expiry.
+func (o *Observer) averageTTL(w *keyspace.Worker, n, volatile int) int64 {
+	if volatile == 0 {
+		return 0
 	}
-	return d
+	recent, now := &o.recentTTLs[n], time.Now()
+	if volatile < minKeysToReuseTTL || now.After(recent.until) {
+		recent.average, _ = o.Space.DB(n).EstimateTTL(w)
+		recent.until = now.Add(ttlEstimateLifetime)
+	}
+	return recent.average
 }

@@ -24,7 +24,7 @@ func (o *Observer) infoStreams(i *infotext.Writer) {
 	}
 	for n := range o.Space.Databases() {
 		var all streamSizes
-		sampleValues(o.Space.DB(n), func(a *arena.Arena, _ arena.Ref, e entry.Entry, weight int) {
+		sampleValues(i.Worker, o.Space.DB(n), func(a *arena.Arena, _ arena.Ref, e entry.Entry, weight int) {
 			if e.Type() == entry.Stream {
 				all.add(types.StreamOf(a, e), weight)
 			}

@@ -8,44 +8,101 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// tickReplicas runs the periodic work of the master side of replication.
+// tickReplicas runs the periodic work of the master side of replication. While all replicas are online, that work is
+// only a ping, which does not stop the event loops.
 func (m *Master) tickReplicas(w *keyspace.Worker, now time.Time) {
 	if !m.Changes.Stream.State().Active {
 		return
 	}
-	w.CloseGate()
-	w.Now = m.Space.Now().UnixMilli()
-	if m.persist.Quiescent() {
-		m.cancelUnneededSnapshot()
-		if m.syncIsDue(w.Now) {
-			m.startSync(w)
+	newSecond, exclusive := m.lastCron != now.Unix(), false
+	w.Enter()
+	w.Survey(func() {
+		if !m.persist.Quiescent() {
+			return
 		}
-		if m.lastCron != now.Unix() {
+		exclusive = m.needsExclusiveTick(w, now, newSecond)
+		if newSecond && !exclusive {
 			m.lastCron = now.Unix()
-			m.eachSecond(w, now)
+			m.pingReplicas(now)
+			m.CountGoodReplicas()
 		}
+	})
+	w.Leave()
+	if exclusive {
+		w.Exclusively(func() { m.tickExclusively(w, now) })
 	}
-	w.OpenAndLeave()
 	m.notifyLoops(nil)
 }
 
-// eachSecond pings replicas, enforces their timeouts and frees unused resources. w holds the gate (the global
-// big-reader lock) exclusively.
-func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
-	cfg, age := m.Cfg, now.Unix()-m.Lifecycle.Started.Unix()
-	m.expireRetainedReaders(w)
-	pingDue := age != 0 && age%int64(cfg.ReplPingReplicaPeriod) == 0
-	if m.Count() == 0 && len(m.unpaired) == 0 {
-		m.expireBacklog(now)
-	} else if pingDue && m.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
+// needsExclusiveTick reports whether tickExclusively may have more to do than to ping and count the replicas. newSecond
+// is true if the once-a-second work is due. w must run a survey.
+func (m *Master) needsExclusiveTick(w *keyspace.Worker, now time.Time, newSecond bool) bool {
+	var waiting, receiving, unsettled bool
+	m.Visit(w, func(r *Replica) {
+		r.countInputAsAck()
+		waiting = waiting || r.State == waitSnapshot
+		receiving = receiving || r.State == snapshotRunning
+		unsettled = unsettled || r.State != Online || r.ackTimedOut(now)
+	})
+	if waiting && !m.persist.SnapshotRunning() || m.savesOnlyForReplicas() && !receiving {
+		return true
+	}
+	if !newSecond {
+		return false
+	}
+	syncFileMayGo := m.fileIsForSync && (!m.Cfg.RdbDelSyncFiles || len(m.Cfg.Save) == 0 && !m.Cfg.Appendonly)
+	return unsettled || syncFileMayGo || m.countUnpaired() != 0 || m.Count() == 0 && m.backlogExpired(now)
+}
+
+// tickExclusively does all the periodic work. w holds the gate (the global big-reader lock) exclusively.
+func (m *Master) tickExclusively(w *keyspace.Worker, now time.Time) {
+	if !m.persist.Quiescent() {
+		return
+	}
+	m.cancelUnneededSnapshot()
+	if m.syncIsDue(w.Now) {
+		m.startSync(w)
+	}
+	if m.lastCron != now.Unix() {
+		m.lastCron = now.Unix()
+		m.eachSecond(w, now)
+	}
+}
+
+// pingReplicas sends a PING to the replicas if one is due in this second. The caller must hold the gate.
+func (m *Master) pingReplicas(now time.Time) {
+	age := now.Unix() - m.Lifecycle.Started.Unix()
+	due := age != 0 && age%int64(m.Cfg.ReplPingReplicaPeriod) == 0
+	if due && m.Count()+m.countUnpaired() != 0 && m.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
 		m.Changes.Replicate(-1, []byte("ping"))
 	}
-	toSockets, deadline := m.diskless != nil, now.Unix()-int64(cfg.ReplTimeout)
+}
+
+// countInputAsAck treats any input from an online replica as an acknowledgment, because a replica sends empty lines
+// instead of ACKs while it loads its snapshot.
+func (r *Replica) countInputAsAck() {
+	if r.State == Online && !r.legacySync {
+		r.ackedAt.Store(max(r.ackedAt.Load(), r.LastActive()/1000))
+	}
+}
+
+// ackTimedOut reports whether the replica is online and has sent no acknowledgment for repl-timeout seconds.
+func (r *Replica) ackTimedOut(now time.Time) bool {
+	m := r.master
+	lastHeard := max(r.ackedAt.Load(), m.LastStallEnd()/1000)
+	return r.State == Online && !r.legacySync && lastHeard < now.Unix()-int64(m.Cfg.ReplTimeout)
+}
+
+// eachSecond pings replicas, enforces their timeouts and frees unused resources. w holds the gate exclusively.
+func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
+	m.expireRetainedReaders(w)
+	if m.Count()+m.countUnpaired() == 0 && m.backlogExpired(now) {
+		m.freeBacklog()
+	}
+	m.pingReplicas(now)
+	cfg, toSockets := m.Cfg, m.diskless != nil
 	m.Each(func(r *Replica) {
-		// while loading its snapshot, a replica sends empty lines instead of ACKs, so count any input as an ACK
-		if r.State == Online && !r.legacySync {
-			r.ackedAt.Store(max(r.ackedAt.Load(), r.LastActive()/1000))
-		}
+		r.countInputAsAck()
 		switch {
 		case r.State == snapshotRunning && toSockets:
 			if r.stuck(r.Buffers.Unsent, w.Now, cfg.ReplTimeout) {
@@ -54,7 +111,7 @@ func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 			}
 		case r.State == waitSnapshot || r.State == snapshotRunning:
 			r.WriteAsync("\n") // keepalive, so that the replica does not time out while it waits for the snapshot
-		case r.State == Online && !r.legacySync && max(r.ackedAt.Load(), m.LastStallEnd()/1000) < deadline:
+		case r.ackTimedOut(now):
 			m.Log.Warningf("Disconnecting timedout replica (streaming sync): %s", r.Label())
 			r.KillAsync(w, netpoll.ErrTimeout)
 		}
@@ -67,15 +124,19 @@ func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 // If save rules are configured, the snapshot continues, because it also serves as a regular save. The gate must be held
 // exclusively.
 func (m *Master) cancelUnneededSnapshot() {
-	b := m.persist.Saving
-	if b == nil || b != m.syncSnapshot || len(m.Cfg.Save) != 0 {
+	if !m.savesOnlyForReplicas() {
 		return
 	}
 	wanted := false
 	m.Each(func(r *Replica) { wanted = wanted || r.State == snapshotRunning })
 	if !wanted {
-		b.Cancel()
+		m.syncSnapshot.Cancel()
 	}
+}
+
+// savesOnlyForReplicas reports whether a snapshot is running that is of no use without replicas.
+func (m *Master) savesOnlyForReplicas() bool {
+	return m.persist.Saving != nil && m.persist.Saving == m.syncSnapshot && len(m.Cfg.Save) == 0
 }
 
 // stuck reports whether the size of the replica's pending output has stayed the same for more than timeoutSec seconds.
@@ -87,18 +148,20 @@ func (r *Replica) stuck(pendingBytes int, now int64, timeoutSec int) bool {
 	return now-r.stuckSince > int64(timeoutSec)*1000
 }
 
-// expireBacklog frees the backlog after repl-backlog-ttl seconds without replicas. Later writes are not appended to the
-// replication stream, so a replica that resumed from its old offset would miss them. The stream therefore gets a new
-// replication ID, which forces a full synchronization. The gate must be held exclusively.
-func (m *Master) expireBacklog(now time.Time) {
+// backlogExpired reports whether the last replica disconnected more than repl-backlog-ttl seconds ago.
+func (m *Master) backlogExpired(now time.Time) bool {
 	ttl := int64(m.Cfg.ReplBacklogTtl)
-	if ttl == 0 || !m.Changes.IsMaster || now.Unix()-m.NoReplicasSince.Load() <= ttl {
-		return
-	}
+	return ttl != 0 && m.Changes.IsMaster && now.Unix()-m.NoReplicasSince.Load() > ttl
+}
+
+// freeBacklog frees an expired backlog. Later writes are not appended to the replication stream, so a replica that
+// resumed from its old offset would miss them. The stream therefore gets a new replication ID, which forces a full
+// synchronization. The gate must be held exclusively.
+func (m *Master) freeBacklog() {
 	m.Changes.Stream.FreeBacklog()
 	m.Changes.Stream.ResetHistory()
 	m.Changes.UpdateReplicaSink()
-	m.Log.Noticef("Replication backlog freed after %d seconds without connected replicas.", ttl)
+	m.Log.Noticef("Replication backlog freed after %d seconds without connected replicas.", m.Cfg.ReplBacklogTtl)
 }
 
 // CountGoodReplicas recounts the replicas that have sent an acknowledgment within min-replicas-max-lag. Any goroutine

@@ -207,6 +207,12 @@ func (m *Master) expireRetainedReaders(w *keyspace.Worker) {
 	}
 }
 
+func (m *Master) countUnpaired() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.unpaired)
+}
+
 // retained returns the closed RDB channels whose stream readers are still retained.
 func (m *Master) retained() (list []*Replica) {
 	m.mu.Lock()

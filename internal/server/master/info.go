@@ -2,6 +2,7 @@ package master
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 
 	"vermilion/internal/config"
@@ -30,34 +31,40 @@ func (r *Replica) LagSec(now time.Time) int64 {
 // InfoReplicas writes the INFO fields that describe this server's replicas.
 func (m *Master) InfoReplicas(i *infotext.Writer) {
 	cfg, valkey := m.Cfg, m.Cfg.Compatibility == config.ValkeyCompatible
-	var list []*Replica
+	connected, now := 0, time.Now()
+	var lines []string
 	m.Each(func(r *Replica) {
-		if valkey || r.peer == nil || !r.rdbChannel { // Redis shows only the main channel of a dual-channel replica
-			list = append(list, r)
-		}
+		i.Visit(r.Loop.Worker, func() {
+			// Redis shows only the main channel of a dual-channel replica.
+			if !r.IsReplicating() || !valkey && r.peer != nil && r.rdbChannel {
+				return
+			}
+			connected++
+			if ReplicaStateNames[r.State] != "" {
+				lines = append(lines, r.infoLine(now, valkey))
+			}
+		})
 	})
-	i.Num("connected_slaves", int64(len(list)))
+	i.Num("connected_slaves", int64(connected))
 	if cfg.MinReplicasToWrite > 0 && cfg.MinReplicasMaxLag > 0 {
 		i.Num("min_slaves_good_slaves", int64(m.numGoodReplicas.Load()))
 	}
-	n, now := 0, time.Now()
-	for _, r := range list {
-		state, last := ReplicaStateNames[r.State], fmt.Sprintf("io-thread=%d", r.Loop.Index)
-		if state == "" {
-			continue
-		}
-		if valkey {
-			state, last = r.valkeyStateAndType(state)
-		}
-		i.Word(fmt.Sprintf("slave%d", n), fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d,%s",
-			r.Host(), r.Port, state, max(r.Acked.Load(), 0), r.LagSec(now), last))
-		n++
+	for n, line := range lines {
+		i.Word("slave"+strconv.Itoa(n), line)
 	}
 	if valkey {
-		m.mu.Lock()
-		i.Num("replicas_waiting_psync", int64(len(m.unpaired)))
-		m.mu.Unlock()
+		i.Num("replicas_waiting_psync", int64(m.countUnpaired()))
 	}
+}
+
+// infoLine returns the value of the replica's INFO field, in the format of Valkey or of Redis.
+func (r *Replica) infoLine(now time.Time, valkey bool) string {
+	state, last := ReplicaStateNames[r.State], "io-thread="+strconv.Itoa(r.Loop.Index)
+	if valkey {
+		state, last = r.valkeyStateAndType(state)
+	}
+	return fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d,%s",
+		r.Host(), r.Port, state, max(r.Acked.Load(), 0), r.LagSec(now), last)
 }
 
 // valkeyStateAndType returns the values that Valkey's INFO shows in a replica's "state" and "type" fields. redisState

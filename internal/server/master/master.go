@@ -11,6 +11,7 @@ import (
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
@@ -61,7 +62,7 @@ type Master struct {
 	// it used an older version, and is 0 otherwise.
 	requiredVersion int
 	fileIsForSync   bool  // the RDB file was written only for replicas; see rdb-del-sync-files
-	lastCron        int64 // Unix time in seconds of the last call to eachSecond
+	lastCron        int64 // Unix time in seconds of the last once-a-second work; used only by the cron
 }
 
 // New creates the master subsystem and registers its commands with e.
@@ -260,6 +261,18 @@ func (m *Master) Each(fn func(r *Replica)) {
 	for _, r := range list {
 		fn(r)
 	}
+}
+
+// Visit is like Each, but calls fn during a visit to the replica's event loop, so fn may read all fields. It skips a
+// replica that has just disconnected. w must run a survey (see keyspace.Worker.Survey) or hold the gate exclusively.
+func (m *Master) Visit(w *keyspace.Worker, fn func(r *Replica)) {
+	m.Each(func(r *Replica) {
+		w.Visit(r.Loop.Worker, func() {
+			if r.IsReplicating() {
+				fn(r)
+			}
+		})
+	})
 }
 
 // Count returns the number of replicas.

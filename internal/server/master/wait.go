@@ -206,7 +206,7 @@ func (m *Master) wakeWaiters() {
 func (l *replicaLoop) serveAcked() {
 	l.Enter()
 	for _, w := range slices.Clone(l.awaiting) {
-		if w.Done {
+		if w.Done.Load() {
 			continue
 		}
 		reply, reached := l.master.progress(w.goal)
@@ -217,7 +217,7 @@ func (l *replicaLoop) serveAcked() {
 		if !reached {
 			continue
 		}
-		w.Done = true
+		w.Done.Store(true)
 		if w.onReached == nil {
 			l.FinishBlocked(w.Blocked, reply)
 			continue

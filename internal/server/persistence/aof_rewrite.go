@@ -236,7 +236,7 @@ func (p *Persistence) CancelRewrite() {
 // maybeStartRewrite starts a scheduled or automatic rewrite if one is due, and reports whether it made an attempt. w
 // must hold the gate exclusively, and no snapshot may be running.
 func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool {
-	a, cfg := &p.AOF, p.Cfg
+	a := &p.AOF
 	if a.scheduled {
 		if limited, minutes := a.Limiter.Limited(now.Unix()); limited {
 			p.logRewriteBackoff(minutes)
@@ -257,12 +257,8 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 		a.scheduled = true
 		return false
 	}
-	if cfg.AutoAofRewritePercentage == 0 {
-		return false
-	}
-	stats := a.Log.Stats()
-	growth := growthPercent(&stats)
-	if stats.CurrentSize <= int64(cfg.AutoAofRewriteMinSize) || growth < int64(cfg.AutoAofRewritePercentage) {
+	growth, outgrown := p.aofGrowth()
+	if !outgrown {
 		return false
 	}
 	if limited, minutes := a.Limiter.Limited(now.Unix()); limited {
@@ -272,6 +268,23 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 	p.Log.Noticef("Starting automatic rewriting of AOF on %d%% growth", growth)
 	_ = p.startRewrite(w) // the error has been logged
 	return true
+}
+
+// rewriteMayBeDue reports whether maybeStartRewrite may have something to do. The caller must hold the gate.
+func (p *Persistence) rewriteMayBeDue() bool {
+	a := &p.AOF
+	if a.scheduled || a.Log == nil {
+		return a.scheduled
+	}
+	_, outgrown := p.aofGrowth()
+	return outgrown || a.Log.MissingFile() != ""
+}
+
+// aofGrowth returns the growth of the open AOF since the last rewrite, and whether it requires an automatic rewrite.
+func (p *Persistence) aofGrowth() (percent int64, outgrown bool) {
+	stats, limit := p.AOF.Log.Stats(), int64(p.Cfg.AutoAofRewritePercentage)
+	percent = growthPercent(&stats)
+	return percent, limit != 0 && percent >= limit && stats.CurrentSize > int64(p.Cfg.AutoAofRewriteMinSize)
 }
 
 func (p *Persistence) logRewriteBackoff(minutes int) {

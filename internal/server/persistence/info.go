@@ -8,8 +8,9 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// InfoPersistence writes the Persistence section of INFO.
-func (p *Persistence) InfoPersistence(i *infotext.Writer) {
+// InfoPersistence writes the Persistence section of INFO. changes is the number of changes to the dataset since
+// startup.
+func (p *Persistence) InfoPersistence(i *infotext.Writer, changes int64) {
 	state := p.Load.Load()
 	i.Num("loading", infotext.Flag(state != nil && !state.Async))
 	processed, total, copied := int64(0), int64(0), int64(0)
@@ -27,7 +28,7 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer) {
 	i.Float("current_fork_perc", percent, "")
 	i.Num("current_save_keys_processed", processed)
 	i.Num("current_save_keys_total", total)
-	i.Num("rdb_changes_since_last_save", p.dirty()-p.savedDirty)
+	i.Num("rdb_changes_since_last_save", changes-p.savedDirty)
 	i.Num("rdb_bgsave_in_progress", infotext.Flag(p.Saving != nil))
 	i.Num("rdb_last_save_time", p.lastSave.Load())
 	i.Word("rdb_last_bgsave_status", infotext.OkOrErr(!p.saveFailed))

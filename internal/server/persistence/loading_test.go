@@ -19,7 +19,7 @@ func (l *listener) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {
 }
 
 func (l *listener) Loaded(w *keyspace.Worker) {
-	n := w.Space().DB(0).Len(w)
+	n := w.Space().DB(0).Len()
 	l.events = append(l.events, strings.Repeat("key ", n)+"loaded")
 }
 

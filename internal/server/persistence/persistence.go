@@ -133,7 +133,7 @@ func (p *Persistence) dirty() (n int64) {
 // maybeStartSnapshot starts at most one of the following: a pending backup, an AOF rewrite that is due, or a BGSAVE
 // that a save rule or BGSAVE SCHEDULE requires. The cron calls it without holding the gate.
 func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
-	if p.Loading() {
+	if p.Loading() || !p.snapshotMayBeDue(w, now) {
 		return
 	}
 	w.CloseGate()
@@ -142,25 +142,52 @@ func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 		return
 	}
 	w.Now = p.Space.Now().UnixMilli()
-	changes, elapsed := p.dirty()-p.savedDirty, now.Unix()-p.lastSave.Load()
-	backingOff := p.saveFailed && now.Unix()-p.lastSaveAttempt <= retryDelay
-	if p.backup.phase == backupPending && p.backup.log != nil {
+	if p.backupIsDue() {
 		p.beginBackup(w)
 		return
 	}
-	if p.maybeStartRewrite(w, now) {
+	if p.maybeStartRewrite(w, now) || p.saveIsBackingOff(now) {
 		return
 	}
-	for _, rule := range p.Cfg.Save {
-		if changes >= int64(rule.Changes) && elapsed > int64(rule.Seconds) && !backingOff {
-			p.Log.Noticef("%d changes in %d seconds. Saving...", rule.Changes, rule.Seconds)
-			p.StartSave(w)
-			return
-		}
-	}
-	if p.scheduled && !backingOff {
+	if i := p.dueSaveRule(p.dirty(), now); i >= 0 {
+		p.Log.Noticef("%d changes in %d seconds. Saving...", p.Cfg.Save[i].Changes, p.Cfg.Save[i].Seconds)
+		p.StartSave(w)
+	} else if p.scheduled {
 		p.StartSave(w)
 	}
+}
+
+// snapshotMayBeDue reports whether maybeStartSnapshot may have something to do. It holds the gate only in shared mode,
+// so that an ordinary cycle of the cron does not stop the event loops.
+func (p *Persistence) snapshotMayBeDue(w *keyspace.Worker, now time.Time) bool {
+	w.Enter()
+	defer w.Leave()
+	if p.SnapshotRunning() || p.Conditions.Any(engine.DataDiscarded) {
+		return false
+	}
+	saveIsDue := p.scheduled || p.dueSaveRule(p.RecentChanges(), now) >= 0
+	return saveIsDue && !p.saveIsBackingOff(now) || p.backupIsDue() || p.rewriteMayBeDue()
+}
+
+func (p *Persistence) backupIsDue() bool {
+	return p.backup.phase == backupPending && p.backup.log != nil
+}
+
+// saveIsBackingOff reports whether the last BGSAVE failed too recently for the cron to start another.
+func (p *Persistence) saveIsBackingOff(now time.Time) bool {
+	return p.saveFailed && now.Unix()-p.lastSaveAttempt <= retryDelay
+}
+
+// dueSaveRule returns the index of the first save rule that requires a BGSAVE, or -1. dirty is the number of changes to
+// the dataset since startup.
+func (p *Persistence) dueSaveRule(dirty int64, now time.Time) int {
+	changes, elapsed := max(0, dirty-p.savedDirty), now.Unix()-p.lastSave.Load()
+	for i, rule := range p.Cfg.Save {
+		if changes >= int64(rule.Changes) && elapsed > int64(rule.Seconds) {
+			return i
+		}
+	}
+	return -1
 }
 
 // Incomplete reports whether the keyspace lacks some or all of the dataset, in which case it must not be saved. The
@@ -170,7 +197,7 @@ func (p *Persistence) Incomplete() bool {
 }
 
 // Quiescent reports whether the dataset is fully loaded, no script is suspended partway through its writes, and the
-// server is not shutting down. The gate must be held exclusively.
+// server is not shutting down. The caller must hold the gate.
 func (p *Persistence) Quiescent() bool {
 	return !p.Lifecycle.Exiting.Load() && p.scripts.Running == nil && !p.Loading()
 }

@@ -113,7 +113,7 @@ func (f *connector) loadMode() (mode config.DisklessLoad, dir string) {
 	if mode != config.DisklessLoadOnEmptyDB {
 		return mode, dir
 	}
-	if f.replicator.Keys(w) != 0 {
+	if f.replicator.Keys() != 0 {
 		mode = config.DisklessLoadDisabled
 	}
 	return mode, dir

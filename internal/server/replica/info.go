@@ -57,18 +57,29 @@ func (r *linkStats) writeInfo(i *infotext.Writer, now int64, s *masterStream) {
 	i.Num("total_disconnect_time_sec", down)
 }
 
-// InfoReplica writes the INFO fields that only a replica has. The gate (the global big-reader lock) must be held
-// exclusively.
+// InfoReplica writes the INFO fields that only a replica has.
 func (rp *Replicator) InfoReplica(i *infotext.Writer) {
+	rp.Mu.Lock()
+	s := rp.Session
+	rp.Mu.Unlock()
+	if s == nil {
+		rp.infoLink(i, nil)
+		return
+	}
+	i.Visit(s.Loop.Worker, func() { rp.infoLink(i, s) })
+}
+
+// infoLink writes the fields of InfoReplica. s is the master's session, whose event loop is being visited, or nil.
+func (rp *Replicator) infoLink(i *infotext.Writer, s *masterStream) {
 	cfg, now := rp.Cfg, time.Now().Unix()
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	applied, read, idleSecs := int64(1), int64(1), int64(-1)
-	if rp.Session != nil || rp.CanResume {
+	if s != nil || rp.CanResume {
 		applied = rp.Changes.Stream.State().Offset
 		read = applied
 	}
-	if s := rp.Session; s != nil {
+	if s != nil {
 		read += int64(s.Buffers.Unread + len(s.transaction))
 		read += rp.BufferedBytes()
 		idleSecs = max(now-s.LastActive()/1000, 0)
@@ -105,7 +116,7 @@ func (rp *Replicator) InfoReplica(i *infotext.Writer) {
 		i.Num("master_link_down_since_seconds", down)
 	}
 	if cfg.Compatibility == config.RedisCompatible {
-		rp.stats.writeInfo(i, now, rp.Session)
+		rp.stats.writeInfo(i, now, s)
 	}
 	i.Num("slave_priority", int64(cfg.ReplicaPriority))
 	i.Num("slave_read_only", infotext.Flag(cfg.ReplicaReadOnly))

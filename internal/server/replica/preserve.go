@@ -13,7 +13,7 @@ import (
 func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
 	w := c.replicator.w
 	w.Enter()
-	ownKeys := c.replicator.Keys(w)
+	ownKeys := c.replicator.Keys()
 	w.Leave()
 	masterKeys, err := countKeys(c.replicator.FS, path, ownKeys/persistence.ShrinkFactor+1)
 	if err != nil {
@@ -29,7 +29,7 @@ func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
 	defer c.startKeepalive()()
 	rp, w := c.replicator, c.replicator.w
 	w.Enter()
-	ownKeys := rp.Keys(w)
+	ownKeys := rp.Keys()
 	needed := ownKeys != 0 && ownKeys >= persistence.ShrinkFactor*masterKeys && rp.persist.PersistenceEnabled()
 	dir, dbfilename := rp.Cfg.Dir(), rp.Cfg.Dbfilename
 	w.Leave()

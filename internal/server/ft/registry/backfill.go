@@ -102,7 +102,7 @@ func (r *Registry) runBackfill() {
 	}
 	db := r.Space.DB(0)
 	w.Enter()
-	b.total.Store(int64(db.Len(w)))
+	b.total.Store(int64(db.Len()))
 	w.Leave()
 	var names [keysPerStep][]byte
 	pace := keyspace.NewPacer()

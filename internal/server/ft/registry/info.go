@@ -76,7 +76,7 @@ type Metrics struct {
 	Panics           int64   // number of panics recovered during indexing
 }
 
-// Metrics returns the metrics of all indexes. The caller must hold the gate exclusively.
+// Metrics returns the metrics of all indexes. The caller must hold the gate.
 func (r *Registry) Metrics() []Metrics {
 	all := make([]Metrics, len(r.indexes))
 	for i, ix := range r.indexes {
