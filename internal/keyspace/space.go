@@ -294,14 +294,6 @@ func (s *Space) EachArena(w *Worker, f func(a *arena.Arena)) {
 	s.readShards(w, func(i int) { f(s.shards[i].a) })
 }
 
-// Totals returns the sum of all workers' statistics. The gate must be held exclusively.
-func (s *Space) Totals() (t Stats) {
-	for _, w := range s.workers {
-		t.Add(&w.Stats)
-	}
-	return t
-}
-
 // ResetStats clears the statistics of all workers. The gate must be held exclusively.
 func (s *Space) ResetStats() {
 	for _, w := range s.workers {

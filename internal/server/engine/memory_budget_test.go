@@ -15,7 +15,8 @@ import (
 
 // workerTotals returns the sum of the counters of all workers.
 func workerTotals(ts *servertest.Server) (totals keyspace.Stats) {
-	ts.Space.NewWorker().Exclusively(func() { totals = ts.Space.Totals() })
+	w := ts.Space.NewWorker()
+	w.Exclusively(func() { w.VisitAll(func(other *keyspace.Worker) { totals.Add(&other.Stats) }) })
 	return totals
 }
 
