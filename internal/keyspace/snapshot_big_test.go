@@ -181,8 +181,9 @@ func (r *streamReader) StreamConsumer(c types.ConsumerInfo) {
 func (r *streamReader) StreamOwned(p types.Delivery) {
 	r.v.elements[fmt.Sprint(r.group, "/", r.consumer, " ", p.ID)] = fmt.Sprint(p)
 }
-func (r *streamReader) StreamReleased(all []types.Delivery) {
-	r.v.elements["released "+r.group] = fmt.Sprint(all)
+func (r *streamReader) StreamReleasedCount(n int) { r.v.elements["released "+r.group] = fmt.Sprint(n) }
+func (r *streamReader) StreamReleased(p types.Delivery) {
+	r.v.elements["released "+r.group] += fmt.Sprint(p)
 }
 func (r *streamReader) StreamIdempotency(i types.Idempotency) {
 	r.v.elements["idempotency"] = fmt.Sprint(i)

@@ -1,10 +1,7 @@
 package types
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/binary"
-	"slices"
 
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/streampack"
@@ -15,7 +12,8 @@ import (
 // where "..." means that the preceding item repeats:
 //
 //	StreamPack ... StreamInfo
-//	{StreamGroup StreamPending ... StreamConsumers {StreamConsumer StreamOwned ...} ... StreamReleased} ...
+//	{StreamGroup StreamPending ... StreamConsumers {StreamConsumer StreamOwned ...} ...
+//	 StreamReleasedCount StreamReleased ...} ...
 //	StreamIdempotency
 //
 // Arguments are valid only during the call.
@@ -27,9 +25,9 @@ type StreamVisitor interface {
 	StreamConsumers(n int)
 	StreamConsumer(c ConsumerInfo)
 	StreamOwned(p Delivery) // an entry of the consumer's PEL, in unspecified order
-	// StreamReleased receives the group's pending entries that XNACK has released from their consumers, in the order of
-	// their release.
-	StreamReleased(all []Delivery)
+	StreamReleasedCount(n int)
+	// StreamReleased receives a pending entry that XNACK has released from its consumer, in the order of release.
+	StreamReleased(p Delivery)
 	StreamIdempotency(i Idempotency)
 }
 
@@ -67,34 +65,6 @@ type frozenStream struct {
 	sentIdempotency bool         // StreamIdempotency has been called
 }
 
-// frozenGroup reads a consumer group of a frozen stream. It scans the PEL in ID order, so an entry's ID shows whether
-// the scan has passed the entry. Before an unread entry is first modified or removed, it is copied to preserved and its
-// ID is added to excluded, so that the scan skips it. A new entry that the scan has yet to reach is also excluded, but
-// is not copied.
-type frozenGroup struct {
-	ref             arena.Ref
-	ownedBySnapshot bool // the group was deleted from the stream, so the snapshot must free it
-	info            GroupInfo
-	consumers       []frozenConsumer
-	consumerIndex   map[arena.Ref]int // index in consumers, by ref
-
-	sentInfo     bool     // StreamGroup has been called
-	next         StreamID // the scan has passed all lower IDs
-	scanDone     bool     // the scan of the PEL is complete
-	excluded     map[StreamID]struct{}
-	preserved    []pendingBlock
-	sentCount    bool           // StreamConsumers has been called
-	nextConsumer int            // index of the next consumer to report
-	released     []pendingBlock // scanned pending entries that have no consumer
-	sentReleased bool           // StreamReleased has been called
-}
-
-type frozenConsumer struct {
-	info  ConsumerInfo
-	sent  bool
-	owned []Delivery // the consumer's pending entries that were scanned but not yet reported
-}
-
 func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
 	b := streamRootAt(a, root)
 	s := &frozenStream{frozenBlocks: newFrozenBlocks(a, &b.packs, packBlock), info: b.StreamInfo}
@@ -107,20 +77,6 @@ func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
 		return true
 	})
 	return s
-}
-
-func newFrozenGroup(a *arena.Arena, r arena.Ref) *frozenGroup {
-	b := groupAt(a, r)
-	g := &frozenGroup{ref: r, consumerIndex: map[arena.Ref]int{}, excluded: map[StreamID]struct{}{}}
-	g.info = GroupInfo{append([]byte(nil), nameAt(a, r, groupNameAt)...), b.lastID, b.entriesRead, b.pending.Len()}
-	b.consumers.Walk(a, func(it tree.Item) bool {
-		c := consumerAt(a, it.Ref)
-		g.consumerIndex[it.Ref] = len(g.consumers)
-		info := ConsumerInfo{bytes.Clone(nameAt(a, it.Ref, consumerNameAt)), c.seenMs, c.activeMs, c.pending.Len()}
-		g.consumers = append(g.consumers, frozenConsumer{info: info})
-		return true
-	})
-	return g
 }
 
 // Visit passes the whole stream to v.
@@ -199,31 +155,6 @@ func (s Stream) transferGroup(r arena.Ref) bool {
 	return true
 }
 
-// preservePending must be called before the pending entry in block r is modified or removed, if the stream's frozen
-// flag is set.
-func (g Group) preservePending(r arena.Ref) {
-	f, p := g.s.frozenGroup(g.r), pendingAt(g.s.a, r)
-	if f != nil && f.exclude(p.id) {
-		f.preserved = append(f.preserved, *p)
-	}
-}
-
-// excludePending must be called when a pending entry is added, if the stream's frozen flag is set.
-func (g Group) excludePending(id StreamID) {
-	if f := g.s.frozenGroup(g.r); f != nil {
-		f.exclude(id)
-	}
-}
-
-// exclude makes the scan skip id. It reports whether the scan would otherwise have visited id.
-func (g *frozenGroup) exclude(id StreamID) bool {
-	if _, ok := g.excluded[id]; ok || g.scanDone || id.Less(g.next) {
-		return false
-	}
-	g.excluded[id] = struct{}{}
-	return true
-}
-
 func (s *frozenStream) read(f *Frozen, limit int, v Visitor) (done bool) {
 	return s.readStream(f, limit, v)
 }
@@ -279,101 +210,6 @@ func visitPack(b []byte, v StreamVisitor) int {
 	v.StreamPack(StreamID{Ms: binary.NativeEndian.Uint64(b), Seq: binary.NativeEndian.Uint64(b[8:])}, pack)
 	live, _ := streampack.Counts(pack)
 	return int(live)
-}
-
-// read passes about limit items to v and reports whether the group is finished. If the group was deleted during the
-// snapshot, this method also frees its consumers and PEL. The caller frees the group's own block.
-func (g *frozenGroup) read(a *arena.Arena, limit int, v StreamVisitor) (done bool) {
-	if !g.sentInfo {
-		v.StreamGroup(g.info)
-		g.sentInfo = true
-	}
-	limit -= g.readPending(a, limit, v)
-	if !g.scanDone || len(g.preserved) > 0 {
-		return false
-	}
-	if !g.sentCount {
-		v.StreamConsumers(len(g.consumers))
-		g.sentCount = true
-	}
-	for ; g.nextConsumer < len(g.consumers); g.nextConsumer++ {
-		c := &g.consumers[g.nextConsumer]
-		if !c.sent {
-			v.StreamConsumer(c.info)
-			c.sent = true
-		}
-		for ; len(c.owned) > 0; c.owned = c.owned[1:] {
-			if limit <= 0 {
-				return false
-			}
-			limit--
-			v.StreamOwned(c.owned[0])
-		}
-		limit--
-	}
-	if !g.sentReleased {
-		g.sentReleased = true
-		v.StreamReleased(g.releasedInOrder())
-	}
-	return !g.ownedBySnapshot || freeGroup(a, g.ref, limit+1)
-}
-
-// readPending passes up to limit pending entries to v and returns the number processed.
-func (g *frozenGroup) readPending(a *arena.Arena, limit int, v StreamVisitor) (n int) {
-	for ; n < limit && len(g.preserved) > 0; n++ {
-		last := len(g.preserved) - 1
-		g.visitPending(&g.preserved[last], v)
-		g.preserved = g.preserved[:last]
-	}
-	if g.scanDone || n >= limit {
-		return n
-	}
-	it := pendingFrom(a, &groupAt(a, g.ref).pending, g.next)
-	for n < limit {
-		g.scanDone = !it.Next()
-		if g.scanDone {
-			return n
-		}
-		n++
-		p := pendingAt(a, it.r)
-		if _, ok := g.excluded[p.id]; ok {
-			delete(g.excluded, p.id)
-		} else {
-			g.visitPending(p, v)
-		}
-		if next, ok := p.id.Next(); ok {
-			g.next = next
-		} else {
-			g.scanDone = true
-			return n
-		}
-	}
-	return n
-}
-
-// visitPending passes a pending entry to v. It also saves the entry in its consumer's list or in g.released, because
-// the entry is reported a second time, by StreamOwned or StreamReleased.
-func (g *frozenGroup) visitPending(p *pendingBlock, v StreamVisitor) {
-	if p.consumer == 0 {
-		g.released = append(g.released, *p)
-		v.StreamPending(Delivery{ID: p.id, Count: p.count})
-		return
-	}
-	d := Delivery{p.id, p.deliveredMs, p.count}
-	v.StreamPending(d)
-	c := &g.consumers[g.consumerIndex[p.consumer]]
-	c.owned = append(c.owned, d)
-}
-
-// releasedInOrder returns the entries that XNACK released from their consumers, in the order of their release. It sorts
-// by deliveredMs, which in a released entry holds a release sequence number instead of a time.
-func (g *frozenGroup) releasedInOrder() []Delivery {
-	slices.SortFunc(g.released, func(x, y pendingBlock) int { return cmp.Compare(x.deliveredMs, y.deliveredMs) })
-	all := make([]Delivery, len(g.released))
-	for i, p := range g.released {
-		all[i] = Delivery{ID: p.id, Count: p.count}
-	}
-	return all
 }
 
 func (s *frozenStream) drop(f *Frozen, limit int) (done bool) {

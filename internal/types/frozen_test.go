@@ -18,8 +18,9 @@ import (
 
 // reader is a Visitor that records what it receives.
 type reader struct {
-	content []string
-	text    []byte
+	released int // number of released entries of the current group so far
+	content  []string
+	text     []byte
 
 	group, consumer string // current group and consumer of a stream
 }
@@ -72,7 +73,14 @@ func (r *reader) StreamIdempotency(i Idempotency) {
 	}
 	r.note("idempotency %v", i)
 }
-func (r *reader) StreamReleased(all []Delivery) { r.note("released %s %v", r.group, all) }
+func (r *reader) StreamReleasedCount(n int) {
+	r.released = 0
+	r.note("released %s %d", r.group, n)
+}
+func (r *reader) StreamReleased(p Delivery) {
+	r.released++
+	r.note("released %s #%d %v", r.group, r.released, p)
+}
 
 func (r *reader) Object(t entry.Type, _ func(object.Writer)) { r.note("%s", t) }
 func (r *reader) ObjectPart(func(object.Writer))             { r.note("part") }

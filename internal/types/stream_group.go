@@ -229,6 +229,9 @@ func (g Group) DropConsumer(c Consumer) {
 		deletePending(g.s.a, &g.block().pending, it.ID())
 		g.s.a.Free(it.r)
 	}
+	if g.s.e.Frozen() {
+		g.forgetConsumer(c.r)
+	}
 	c.block().pending.Clear(g.s.a, nil)
 	consumers := &g.block().consumers
 	at, _ := findName(g.s.a, consumers, consumerNameAt, c.Name())

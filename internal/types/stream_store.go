@@ -64,14 +64,69 @@ func newStreamCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
 	return r
 }
 
-// copyStream copies the entries and then the groups. Each group is copied in one step, including its pending entries
-// list (PEL).
+// copyStream copies the entries and then the groups.
 func copyStream(c *IncrementalCopy) (done bool) {
 	src, dst := streamRootAt(c.srcArena, c.src.Root), streamRootAt(c.dstArena, c.dst.Root)
 	return c.copyItems(&src.packs, &dst.packs, masterHint, func(r arena.Ref) arena.Ref {
 		return NewPacked(c.dstArena, packBlock(c.srcArena, r))
-	}) && c.copyItems(&src.groups, &dst.groups, groupHint, func(r arena.Ref) arena.Ref {
-		return copyGroup(c.dstArena, c.srcArena, r)
+	}) && c.copyGroups(&src.groups, &dst.groups)
+}
+
+// copyGroups continues copying the consumer groups in src to dst, and reports whether the copy is complete. Only the
+// last group in dst can be incomplete.
+func (c *IncrementalCopy) copyGroups(src, dst *tree.Tree) (done bool) {
+	for i := max(dst.Len()-1, 0); i < src.Len(); i++ {
+		srcAt := src.AtIndex(c.srcArena, i)
+		original := src.Ref(c.srcArena, &srcAt)
+		from := groupAt(c.srcArena, original)
+		if i == dst.Len() {
+			if !c.takeBudget() {
+				return false
+			}
+			r := newNamed(c.dstArena, groupNameAt, nameAt(c.srcArena, original, groupNameAt))
+			*groupAt(c.dstArena, r) = groupBlock{
+				lastID: from.lastID, entriesRead: from.entriesRead, releaseSeq: from.releaseSeq,
+			}
+			dst.Append(c.dstArena, tree.Item{Ref: r}, groupHint)
+		}
+		dstAt := dst.Last(c.dstArena)
+		to := groupAt(c.dstArena, dst.Ref(c.dstArena, &dstAt))
+		if !c.copyConsumers(from, to) || !c.copyPending(from, to) {
+			return false
+		}
+	}
+	return true
+}
+
+// copyConsumers continues copying the consumers of a group, without their pending entries.
+func (c *IncrementalCopy) copyConsumers(src, dst *groupBlock) (done bool) {
+	return c.copyItems(&src.consumers, &dst.consumers, consumerHint, func(original arena.Ref) arena.Ref {
+		r := newNamed(c.dstArena, consumerNameAt, nameAt(c.srcArena, original, consumerNameAt))
+		from := consumerAt(c.srcArena, original)
+		*consumerAt(c.dstArena, r) = consumerBlock{seenMs: from.seenMs, activeMs: from.activeMs}
+		return r
+	})
+}
+
+// copyPending continues copying the pending entries of a group whose consumers have been copied.
+func (c *IncrementalCopy) copyPending(src, dst *groupBlock) (done bool) {
+	// Consecutive entries usually have the same consumer, so the last lookup is cached.
+	var srcConsumer, dstConsumer arena.Ref
+	return c.copyItems(&src.pending, &dst.pending, pendingHint, func(original arena.Ref) arena.Ref {
+		r := c.dstArena.Alloc(int(unsafe.Sizeof(pendingBlock{})))
+		p := pendingAt(c.dstArena, r)
+		*p = *pendingAt(c.srcArena, original)
+		if p.consumer == 0 { // released by XNACK
+			return r
+		}
+		if p.consumer != srcConsumer {
+			name := nameAt(c.srcArena, p.consumer, consumerNameAt)
+			at, _ := findName(c.dstArena, &dst.consumers, consumerNameAt, name)
+			srcConsumer, dstConsumer = p.consumer, dst.consumers.Ref(c.dstArena, &at)
+		}
+		p.consumer = dstConsumer
+		consumerAt(c.dstArena, dstConsumer).pending.Append(c.dstArena, tree.Item{Ref: r}, pendingHint)
+		return r
 	})
 }
 
@@ -98,36 +153,6 @@ func copyProducers(dstArena, srcArena *arena.Arena, r arena.Ref) arena.Ref {
 		*producerAt(dstArena, r) = p
 		return tree.Item{Ref: r}
 	}, producerHint)
-	return n
-}
-
-func copyGroup(dstArena, srcArena *arena.Arena, r arena.Ref) arena.Ref {
-	src, n := groupAt(srcArena, r), newNamed(dstArena, groupNameAt, nameAt(srcArena, r, groupNameAt))
-	dst := groupAt(dstArena, n)
-	*dst = groupBlock{lastID: src.lastID, entriesRead: src.entriesRead, releaseSeq: src.releaseSeq}
-	copies := make(map[arena.Ref]arena.Ref, src.consumers.Len())
-	c := src.consumers.First(srcArena)
-	dst.consumers = tree.Build(dstArena, tree.Plain, src.consumers.Len(), func() tree.Item {
-		old := src.consumers.Ref(srcArena, &c)
-		src.consumers.Next(srcArena, &c)
-		r := newNamed(dstArena, consumerNameAt, nameAt(srcArena, old, consumerNameAt))
-		srcConsumer := consumerAt(srcArena, old)
-		*consumerAt(dstArena, r) = consumerBlock{seenMs: srcConsumer.seenMs, activeMs: srcConsumer.activeMs}
-		copies[old] = r
-		return tree.Item{Ref: r}
-	}, consumerHint)
-	c = src.pending.First(srcArena)
-	dst.pending = tree.Build(dstArena, tree.Plain, src.pending.Len(), func() tree.Item {
-		p := *pendingAt(srcArena, src.pending.Ref(srcArena, &c))
-		src.pending.Next(srcArena, &c)
-		p.consumer = copies[p.consumer] // an entry released by XNACK has consumer 0, which maps to 0
-		r := dstArena.Alloc(int(unsafe.Sizeof(p)))
-		*pendingAt(dstArena, r) = p
-		if p.consumer != 0 {
-			consumerAt(dstArena, p.consumer).pending.Append(dstArena, tree.Item{Ref: r}, pendingHint)
-		}
-		return tree.Item{Ref: r}
-	}, pendingHint)
 	return n
 }
 

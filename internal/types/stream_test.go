@@ -40,11 +40,10 @@ func visitViaAccessors(s Stream, r *reader) {
 				r.StreamOwned(Delivery{it.ID(), it.Delivered(), it.Count()})
 			}
 		})
-		var released []Delivery
+		r.StreamReleasedCount(g.Released())
 		for it := g.ClaimQueue(); it.Next() && it.Consumer().IsNil(); {
-			released = append(released, Delivery{it.ID(), 0, it.Count()})
+			r.StreamReleased(Delivery{it.ID(), 0, it.Count()})
 		}
-		r.StreamReleased(released)
 	})
 	r.StreamIdempotency(idempotencyOf(s.a, s.root()))
 }
@@ -259,11 +258,8 @@ func (b *streamBuilder) StreamIdempotency(i Idempotency) {
 	}
 	b.to.SetIdempotencyCounts(i.Added, i.Duplicates)
 }
-func (b *streamBuilder) StreamReleased(all []Delivery) {
-	for _, p := range all {
-		b.to.Release(p.ID)
-	}
-}
+func (b *streamBuilder) StreamReleasedCount(int)   {}
+func (b *streamBuilder) StreamReleased(p Delivery) { b.to.Release(p.ID) }
 
 // TestMalformedStreamPacks checks that packs with inconsistent IDs or counts are rejected.
 func TestMalformedStreamPacks(t *testing.T) {

@@ -198,7 +198,8 @@ func (elements) StreamConsumers(int)                 {}
 func (elements) StreamConsumer(types.ConsumerInfo)   {}
 func (elements) StreamOwned(types.Delivery)          {}
 func (elements) StreamIdempotency(types.Idempotency) {}
-func (elements) StreamReleased([]types.Delivery)     {}
+func (elements) StreamReleasedCount(int)             {}
+func (elements) StreamReleased(types.Delivery)       {}
 
 // Sum returns the digest of all databases in hexadecimal. The caller must hold the global lock (gate) exclusively.
 func Sum(w *keyspace.Worker) string {

@@ -418,6 +418,7 @@ func (w *Writer) PackedEntries(master StreamID, pack []byte) {
 // ID writes a stream ID.
 func (w *Writer) ID(id StreamID) {
 	w.buf = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(w.buf, id.Ms), id.Seq)
+	w.flushIfFull()
 }
 
 // TimeMs writes a Unix time in milliseconds.

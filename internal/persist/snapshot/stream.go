@@ -57,18 +57,17 @@ func (v valueWriter) StreamConsumer(c types.ConsumerInfo) {
 // StreamOwned writes a pending entry of the consumer.
 func (v valueWriter) StreamOwned(p types.Delivery) { v.w.ID(p.ID) }
 
-// StreamReleased writes the pending entries that were released with XNACK and so belong to no consumer. It writes
-// nothing for RDB types before TypeStream5, which cannot store such entries. No data is lost, because those types are
-// chosen only for streams without released entries.
-func (v valueWriter) StreamReleased(all []types.Delivery) {
-	if v.rdbType != rdb.TypeStream5 {
-		return
-	}
-	v.w.Len(uint64(len(all)))
-	for _, p := range all {
-		v.w.ID(p.ID)
+// StreamReleasedCount writes the number of pending entries that were released with XNACK and so belong to no consumer.
+// It writes nothing for RDB types before TypeStream5, which cannot store such entries. No data is lost, because those
+// types are chosen only for streams without released entries.
+func (v valueWriter) StreamReleasedCount(n int) {
+	if v.rdbType == rdb.TypeStream5 {
+		v.w.Len(uint64(n))
 	}
 }
+
+// StreamReleased writes a released entry.
+func (v valueWriter) StreamReleased(p types.Delivery) { v.w.ID(p.ID) }
 
 // StreamIdempotency writes the stream's idempotent producer state. It writes nothing for RDB types before TypeStream4,
 // which cannot store that state. Those types are chosen only for streams without producers.
@@ -123,12 +122,11 @@ func (v valueCommands) StreamConsumer(c types.ConsumerInfo) { v.Consumer(c.Name,
 // StreamOwned assigns a pending entry to the current consumer.
 func (v valueCommands) StreamOwned(p types.Delivery) { v.Owned(p.ID, p.DeliveredMs, p.Count) }
 
-// StreamReleased adds the commands that recreate the pending entries that belong to no consumer (XNACK).
-func (v valueCommands) StreamReleased(all []types.Delivery) {
-	for _, p := range all {
-		v.Released(p.ID, p.Count)
-	}
-}
+// StreamReleasedCount does nothing.
+func (v valueCommands) StreamReleasedCount(int) {}
+
+// StreamReleased recreates a pending entry that belongs to no consumer (XNACK).
+func (v valueCommands) StreamReleased(p types.Delivery) { v.Released(p.ID, p.Count) }
 
 // StreamIdempotency adds the commands that restore the stream's idempotent producer state. That state consists of
 // records, each of which maps a producer's idempotent ID to a stream entry. A record whose entry has been deleted is
