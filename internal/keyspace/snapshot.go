@@ -51,8 +51,11 @@ type SnapshotSink interface {
 	// BeginLarge starts a key of database db with a large value. Its f.Len elements follow, several per lock
 	// acquisition. BeginLarge and EndLarge are called without locks.
 	BeginLarge(db int, f *types.Frozen)
-	types.Visitor
-	// EndLarge ends the large value. It is not called if BetweenSteps aborts the walk.
+	types.LongVisitor
+	// Direct calls visit, which passes long strings to the sink. Both run outside the gate and without locks, so the
+	// sink can write the strings out instead of copying them. Direct returns false to abort the walk.
+	Direct(visit func()) bool
+	// EndLarge ends the large value. It is not called if the sink aborts the walk.
 	EndLarge()
 	// BetweenSteps is called outside the gate and without locks, so it may do I/O. It returns false to abort the walk.
 	BetweenSteps() bool
@@ -135,6 +138,9 @@ func (sn *Snapshot) readFrozen(w *Worker) bool {
 		}
 		sn.sink.BeginLarge(k.db, k.Frozen)
 		for !k.step(w, func() bool { return k.Step(snapshotElements, sn.sink) }) {
+			if k.HasLong() && !sn.sink.Direct(func() { k.VisitLong(sn.sink, shardLock{w, k.shard}) }) {
+				return false
+			}
 			if !sn.sink.BetweenSteps() {
 				return false
 			}
@@ -149,11 +155,26 @@ func (sn *Snapshot) readFrozen(w *Worker) bool {
 
 // step calls f under the lock of the frozen value's shard and returns its result.
 func (k frozenKey) step(w *Worker, f func() bool) bool {
-	w.Enter()
-	defer w.Leave()
-	w.LockShard(k.shard)
-	defer w.Unlock()
+	lock := shardLock{w, k.shard}
+	lock.Lock()
+	defer lock.Unlock()
 	return f()
+}
+
+// shardLock is a sync.Locker with which a worker that is outside the gate locks one shard.
+type shardLock struct {
+	w     *Worker
+	shard int
+}
+
+func (l shardLock) Lock() {
+	l.w.Enter()
+	l.w.LockShard(l.shard)
+}
+
+func (l shardLock) Unlock() {
+	l.w.Unlock()
+	l.w.Leave()
 }
 
 // nextFrozen returns the head of the queue.

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -48,6 +49,22 @@ func (k *stopwatch) Block(pack []byte)                      { k.buf = append(k.b
 func (k *stopwatch) Text(chunk []byte)                      { k.buf = append(k.buf, chunk...) }
 func (k *stopwatch) Object(entry.Type, func(object.Writer)) {}
 func (k *stopwatch) ObjectPart(func(object.Writer))         {}
+
+func (k *stopwatch) ListElement([]byte)       {}
+func (k *stopwatch) ArrayText(uint64, []byte) {}
+
+func (k *stopwatch) Direct(visit func()) bool {
+	visit()
+	return true
+}
+
+func (k *stopwatch) Flat(_ entry.Type, content *io.SectionReader) {
+	for part := make([]byte, 32<<10); ; k.BetweenSteps() {
+		if _, err := content.Read(part); err != nil {
+			return
+		}
+	}
+}
 
 func (k *stopwatch) BetweenSteps() bool {
 	k.steps = append(k.steps, threadTime()-k.last)

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"runtime"
 	"strconv"
@@ -37,8 +38,9 @@ func dump(s *Space) map[string]value {
 
 // recordingSink records what a snapshot delivers.
 type recordingSink struct {
-	streamReader       // for the current large stream
-	types.ArrayVisitor // unused
+	aborted            bool // pace returned false within Direct
+	streamReader            // for the current large stream
+	types.ArrayVisitor      // unused
 
 	mu    sync.Mutex
 	t     *testing.T
@@ -91,7 +93,27 @@ func (k *recordingSink) element(name, value string) {
 func (k *recordingSink) Element(member []byte, _ int64)    { k.element(string(member), "") }
 func (k *recordingSink) Field(name, value []byte, _ int64) { k.element(string(name), string(value)) }
 func (k *recordingSink) Member(m []byte, s float64)        { k.element(string(m), fmt.Sprint(s)) }
-func (k *recordingSink) Text(chunk []byte)                 { k.big.str = append(k.big.str, chunk...) }
+func (k *recordingSink) Text([]byte)                       { k.t.Error("a large string was passed under the lock") }
+func (k *recordingSink) ListElement(text []byte)           { k.big.list = append(k.big.list, string(text)) }
+func (k *recordingSink) ArrayText(uint64, []byte)          { k.t.Error("saw an array that no step created") }
+
+func (k *recordingSink) Direct(visit func()) bool {
+	k.aborted = !k.BetweenSteps()
+	visit()
+	return !k.aborted
+}
+
+// Flat reads a string in parts, and lets the test change the data between them.
+func (k *recordingSink) Flat(_ entry.Type, content *io.SectionReader) {
+	for part := make([]byte, 30_000); !k.aborted; k.aborted = !k.BetweenSteps() {
+		n, err := content.Read(part)
+		k.big.str = append(k.big.str, part[:n]...)
+		if err != nil {
+			return
+		}
+	}
+}
+
 func (k *recordingSink) Object(entry.Type, func(object.Writer)) {
 	k.t.Error("saw an object that no step created")
 }

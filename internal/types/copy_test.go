@@ -95,3 +95,34 @@ func TestCopyStepRespectsMemoryLimit(t *testing.T) {
 		t.Errorf("%d fields were copied", copied)
 	}
 }
+
+// TestPendingEntriesInSteps checks that neither a copy nor a snapshot handles a long pending entries list at once.
+func TestPendingEntriesInSteps(t *testing.T) {
+	const entries, step = 3000, 10
+	a := pairsArena(t)
+	temp := NewTempStream(a)
+	defer temp.Free()
+	g := temp.NewGroup([]byte("group"), StreamID{}, -1)
+	consumer := g.NewConsumer([]byte("consumer"), 1)
+	for i := range uint64(entries / 2) {
+		g.Deliver(StreamID{Ms: i + 1}, consumer, 1, 1)
+		g.AddReleased(StreamID{Ms: entries - i}, 1)
+	}
+
+	c, steps := BeginCopy(a, a, temp.holder), 1
+	for ; !c.Step(step, 1<<30); steps++ {
+	}
+	FreeDetached(a, c.Partial())
+	if steps < entries/step {
+		t.Errorf("%d entries were copied in %d steps", entries, steps)
+	}
+
+	f := Freeze(a, temp.holder)
+	for done := false; !done; {
+		var r reader
+		done = f.Step(step, &r)
+		if len(r.content) > 4*step {
+			t.Fatalf("a step of %d read %d items", step, len(r.content))
+		}
+	}
+}

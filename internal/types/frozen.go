@@ -24,7 +24,7 @@ import (
 // The flag may stay set after the snapshot has finished; the next write clears it.
 //
 // See frozenTable, frozenBlocks, frozenGroup and frozenBytes for how each structure tracks unread data. All methods
-// require the arena's lock, except the accessors for metadata such as Key and Len.
+// require the arena's lock, except VisitLong and the accessors for metadata such as Key and Len.
 type Frozen struct {
 	a          *arena.Arena
 	value      Detached // Root is 0 once the snapshot no longer refers to the value
@@ -41,6 +41,8 @@ type Frozen struct {
 	numRead  int // elements read so far; bytes for a string
 
 	reader frozenReader // nil after everything has been read
+	long   []longPart   // set aside for VisitLong; used only by the goroutine that reads the value
+	pins   []*arena.Pin // of the elements in long
 }
 
 // frozenReader is the type-specific part of a Frozen.
@@ -60,7 +62,7 @@ type Visitor interface {
 	Field(name, value []byte, expiry int64)
 	Member(member []byte, score float64) // a sorted set member, in unspecified order
 	Block(pack []byte)                   // the next elements of a list, as a listpack
-	Text(chunk []byte)                   // the next bytes of a string or of a large single-block object
+	Text(text []byte)                    // a whole string
 	// Object receives a whole value of a module type, such as JSON (see ObjectType). Calling saveFn serializes the
 	// value.
 	Object(t entry.Type, saveFn func(to object.Writer))
@@ -129,6 +131,12 @@ func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
 	if ms, ok := e.Expiry(); ok {
 		f.expiry = ms
 	}
+	if e.Type() == entry.List && rootOf(a, e.Root()) == nil {
+		// The list is one long element. Pinning that element is enough, so writers need not know of the snapshot.
+		f.len, f.value.Root = 1, 0
+		longFilter{f: f}.Block(listBlock(a, e.Root()))
+		return f
+	}
 	f.len, f.blocks, f.reader = opsOf(e.Type(), e.Encoding()).freeze(a, e)
 	stateOf(a).frozen[f.value.Root] = f
 	e.SetFrozen(true)
@@ -170,12 +178,17 @@ func (f *Frozen) unregister() {
 	}
 }
 
-// Step passes about limit elements to v. After the last element, if the snapshot owns the value, each call frees about
-// limit blocks. Step reports whether all work is done.
+// Step passes about limit elements to v, except for the long ones, which it leaves to VisitLong. After the last
+// element, if the snapshot owns the value, each call frees about limit blocks. Step reports whether all work is done.
+// It makes no progress while HasLong is true.
 func (f *Frozen) Step(limit int, v Visitor) (done bool) {
 	defer crash.GuardKey(f.key)
+	if f.HasLong() {
+		return false
+	}
+	f.releaseLong()
 	if f.reader != nil {
-		if !f.reader.read(f, limit, v) {
+		if !f.reader.read(f, limit, longFilter{v, f}) {
 			return false
 		}
 		if f.numRead != f.len {
@@ -185,11 +198,12 @@ func (f *Frozen) Step(limit int, v Visitor) (done bool) {
 		f.reader = nil
 		f.unregister()
 	}
-	return FreeStep(f.a, &f.value, limit)
+	return !f.HasLong() && FreeStep(f.a, &f.value, limit)
 }
 
 // Cancel stops reading early. It frees about limit blocks that the snapshot owns and reports whether all work is done.
 func (f *Frozen) Cancel(limit int) (done bool) {
+	f.releaseLong()
 	if f.reader != nil {
 		f.unregister()
 		if !f.reader.drop(f, limit) {
@@ -200,8 +214,9 @@ func (f *Frozen) Cancel(limit int) (done bool) {
 	return FreeStep(f.a, &f.value, limit)
 }
 
-// Abandon stops reading a value whose arena is about to be released. It frees no blocks and returns immediately.
+// Abandon stops reading a value whose arena is about to be released. It returns at once, without freeing the value.
 func (f *Frozen) Abandon() {
+	f.releaseLong()
 	if o, ok := f.reader.(frozenObject); ok {
 		o.snapshot.Close()
 	}

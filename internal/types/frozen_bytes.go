@@ -2,16 +2,18 @@ package types
 
 import (
 	"bytes"
+	"io"
+	"sync"
 
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 )
 
-// frozenBytes reads a frozen value (one that a snapshot holds) in chunks of chunkSize bytes. The value is a string or a
-// single-block object, which is a module-type value stored as one byte string. An unread chunk is copied before it is
-// modified. Bytes appended after the freeze are ignored.
+// frozenBytes reads a frozen value (one that a snapshot holds) that is a string or a single-block object, which is a
+// module-type value stored as one byte string. The value is divided into chunks of chunkSize bytes, and a chunk is
+// copied before it is first modified. The copies are kept until the end, because the value may be read more than once.
+// Bytes appended after the freeze are ignored.
 type frozenBytes struct {
-	next      int            // index of the next chunk to read
 	preserved map[int][]byte // copies, by chunk index
 }
 
@@ -25,7 +27,7 @@ func PreserveBytes(a *arena.Arena, e entry.Entry, from, to int) {
 		return
 	}
 	t := f.reader.(*frozenBytes)
-	for i := max(t.next, from/chunkSize); i*chunkSize < min(to, f.len); i++ {
+	for i := from / chunkSize; i*chunkSize < min(to, f.len); i++ {
 		if _, ok := t.preserved[i]; !ok {
 			t.preserved[i] = bytes.Clone(f.chunk(i))
 		}
@@ -52,17 +54,38 @@ func (f *Frozen) chunk(i int) []byte {
 	return f.a.View(f.value.Root, f.len)[i*chunkSize : min((i+1)*chunkSize, f.len)]
 }
 
-// read passes one chunk to v.
-func (t *frozenBytes) read(f *Frozen, _ int, v Visitor) (done bool) {
-	b, isPreserved := t.preserved[t.next]
-	if !isPreserved {
-		b = f.chunk(t.next)
+// read leaves the whole value to Frozen.VisitLong. The value stays frozen until the call after that.
+func (t *frozenBytes) read(f *Frozen, _ int, _ Visitor) (done bool) {
+	if f.numRead == f.len {
+		return true
 	}
-	v.Text(b)
-	f.numRead += len(b)
-	delete(t.preserved, t.next)
-	t.next++
-	return f.numRead == f.len
+	f.numRead = f.len
+	f.long = append(f.long, func(v LongVisitor, arenaLock sync.Locker) {
+		v.Flat(f.Type(), io.NewSectionReader(frozenContent{f, t, arenaLock}, 0, int64(f.len)))
+	})
+	return false
+}
+
+// frozenContent provides random access to the bytes that a value had when it was frozen.
+type frozenContent struct {
+	f         *Frozen
+	chunks    *frozenBytes
+	arenaLock sync.Locker
+}
+
+// ReadAt implements io.ReaderAt for a range that lies within the value. It holds the lock for one chunk at a time.
+func (c frozenContent) ReadAt(p []byte, offset int64) (n int, err error) {
+	for n < len(p) {
+		at := int(offset) + n
+		c.arenaLock.Lock()
+		b, isPreserved := c.chunks.preserved[at/chunkSize]
+		if !isPreserved {
+			b = c.f.chunk(at / chunkSize)
+		}
+		n += copy(p[n:], b[at%chunkSize:])
+		c.arenaLock.Unlock()
+	}
+	return n, nil
 }
 
 func (t *frozenBytes) drop(*Frozen, int) (done bool) { return true }

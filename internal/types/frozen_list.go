@@ -24,12 +24,12 @@ func (l *frozenList) read(f *Frozen, limit int, v Visitor) (done bool) {
 	})
 }
 
-// listReadCost implements ReadCost for a list. It returns 0 for a list with a single listpack, which is always read in
-// one step.
+// listReadCost implements ReadCost for a list. It returns 0 for a list with a single listpack, which is read in one
+// step, unless that listpack consists of one long element.
 func listReadCost(a *arena.Arena, root arena.Ref) (sum int) {
 	t := syncedTree(a, root)
 	if t == nil {
-		return 0
+		return len(soleLongElement(listBlock(a, root)))
 	}
 	if t.Len() > maxMeasuredElements {
 		return hugeCost

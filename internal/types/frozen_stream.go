@@ -161,7 +161,7 @@ func (s *frozenStream) read(f *Frozen, limit int, v Visitor) (done bool) {
 
 func (s *frozenStream) readStream(f *Frozen, limit int, v StreamVisitor) (done bool) {
 	if !s.sentInfo {
-		if !s.readBlocks(f, limit, func(b []byte) int { return visitPack(b, v) }) {
+		if !s.readBlocks(f, limit, func(b []byte) int { return visitPack(b, v) }) || f.HasLong() {
 			return false
 		}
 		v.StreamInfo(s.info, len(s.groups))

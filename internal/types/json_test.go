@@ -35,9 +35,9 @@ func TestFrozenDocument(t *testing.T) {
 		}
 		e.Done()
 	}
-	f, got := Freeze(a, temp.holder), &objectReader{}
+	f := Freeze(a, temp.holder)
 	long := json.StringValue([]byte(strings.Repeat("long", 10_000)))
-	for i := 0; !f.Step(1, got); i++ {
+	got := readObject(f, func(i int) {
 		switch i % 4 {
 		case 0:
 			edit(fmt.Sprintf(`$["key %d"].a[0]`, 19_999-i*1000), func(e *json.Editor, i int) { e.Replace(i, long) })
@@ -46,8 +46,8 @@ func TestFrozenDocument(t *testing.T) {
 		case 2:
 			edit("$", func(e *json.Editor, at int) { e.Add(at, fmt.Appendf(nil, "new %d", i), long) })
 		}
-	}
-	if out := string(json.Value(got.text).AppendText(nil, &json.Layout{})); out != want {
+	})
+	if out := string(json.Value(got).AppendText(nil, &json.Layout{})); out != want {
 		t.Error("the snapshot's document differs")
 	}
 	temp.Free()

@@ -1,6 +1,8 @@
 package types
 
 import (
+	"io"
+
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/object"
@@ -59,17 +61,22 @@ func LoadObject(
 func isSingleBlockObject(t entry.Type) bool { return objects[t] != nil && objects[t].MultiBlock == nil }
 
 // IsFlat reports whether values of type t are stored as one contiguous byte string. A snapshot passes a large value of
-// such a type to Visitor.Text in chunks.
+// such a type to LongVisitor.Flat.
 func IsFlat(t entry.Type) bool { return t == entry.String || isSingleBlockObject(t) }
 
-// VisitFlat passes a whole value of type t to v. IsFlat(t) must be true. If a snapshot delivered the value in chunks,
-// the caller must first join them.
-func VisitFlat(t entry.Type, value []byte, v Visitor) {
-	if t == entry.String {
-		v.Text(value)
-	} else {
-		v.Object(t, func(to object.Writer) { objects[t].Save(value, to) })
+// SaveLargeObject serializes a single-block object of type t. If the type cannot be saved in parts, SaveLargeObject
+// reads the whole value into memory first. It returns the first error from value or to.
+func SaveLargeObject(t entry.Type, value *io.SectionReader, to object.LongWriter) error {
+	typ := objects[t]
+	if typ.SaveLarge != nil {
+		return typ.SaveLarge(value, to)
 	}
+	whole := make([]byte, value.Size())
+	if _, err := value.ReadAt(whole, 0); err != nil {
+		return err
+	}
+	typ.Save(whole, to)
+	return nil
 }
 
 // Object returns the bytes of a single-block object. Call BeforeObjectWrite before modifying them.
@@ -103,7 +110,9 @@ func ResizeObject(a *arena.Arena, e entry.Entry, size int) []byte {
 // singleBlockOps holds the operations for all objects that are stored in one block. A snapshot reads large ones in the
 // same way as long strings.
 var singleBlockOps = typeOps{
-	visit:    func(a *arena.Arena, e entry.Entry, v Visitor) { VisitFlat(e.Type(), Object(a, e), v) },
+	visit: func(a *arena.Arena, e entry.Entry, v Visitor) {
+		v.Object(e.Type(), func(to object.Writer) { objects[e.Type()].Save(Object(a, e), to) })
+	},
 	numItems: func(*arena.Arena, entry.Entry) int { return 1 },
 	freeze: func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
 		return a.Size(e.Root()), 0, &frozenBytes{preserved: map[int][]byte{}}

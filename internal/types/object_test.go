@@ -2,18 +2,43 @@ package types
 
 import (
 	"bytes"
+	"io"
+	"sync"
 	"testing"
 
 	"vermilion/internal/storage/entry"
 )
 
-// objectReader reassembles the chunks of a large object.
+// objectReader reads a large object chunk by chunk.
 type objectReader struct {
 	reader
-	text []byte
+	afterChunk func(i int)
+	text       []byte
 }
 
-func (r *objectReader) Text(chunk []byte) { r.text = append(r.text, chunk...) }
+func (r *objectReader) ListElement([]byte)       {}
+func (r *objectReader) ArrayText(uint64, []byte) {}
+
+func (r *objectReader) Flat(_ entry.Type, content *io.SectionReader) {
+	chunk := make([]byte, chunkSize)
+	for i := 0; ; i++ {
+		n, _ := content.Read(chunk)
+		r.text = append(r.text, chunk[:n]...)
+		if len(r.text) == int(content.Size()) {
+			return
+		}
+		r.afterChunk(i)
+	}
+}
+
+// readObject returns the bytes of a frozen object. It calls afterChunk after each chunk except the last.
+func readObject(f *Frozen, afterChunk func(i int)) []byte {
+	r := &objectReader{afterChunk: afterChunk}
+	for !f.Step(1, r) {
+		f.VisitLong(r, &sync.Mutex{})
+	}
+	return r.text
+}
 
 // TestFrozenObject checks that a snapshot sees a large object's original bytes despite writes, and that nothing leaks.
 func TestFrozenObject(t *testing.T) {
@@ -32,12 +57,11 @@ func TestFrozenObject(t *testing.T) {
 		t.Fatal("the object is not large")
 	}
 	want, f := bytes.Clone(value), Freeze(a, temp.holder)
-	got := &objectReader{}
-	for i := 0; !f.Step(1, got); i++ {
+	got := readObject(f, func(i int) {
 		set(i*chunkSize, 'a') // in the chunk that was just read
 		set(len(value)-1-i*chunkSize, 'b')
-	}
-	if !bytes.Equal(got.text, want) {
+	})
+	if !bytes.Equal(got, want) {
 		t.Error("the snapshot saw a later modification")
 	}
 	temp.Free()

@@ -11,30 +11,16 @@
 package commands
 
 import (
+	"slices"
+
 	"vermilion/internal/base/num"
-	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/storage/object"
 	"vermilion/internal/storage/streampack"
 )
 
 // maxElementsPerCommand is the maximum number of elements that one command adds, as in Redis.
 const maxElementsPerCommand = 64
-
-// Buffer is a sequence of RESP-encoded commands.
-type Buffer struct {
-	Buf []byte
-	N   int // number of commands added
-}
-
-// Add appends a command.
-func (s *Buffer) Add(name string, args ...[]byte) {
-	s.Buf = resp.AppendArray(s.Buf, 1+len(args))
-	s.Buf = resp.AppendBulkString(s.Buf, name)
-	for _, a := range args {
-		s.Buf = resp.AppendBulk(s.Buf, a)
-	}
-	s.N++
-}
 
 // Value encodes values into a Buffer, one at a time. For a collection, call Begin, AddElement for each element, and
 // End.
@@ -87,9 +73,28 @@ func (v *Value) Set(text []byte) { v.dst.Add("SET", v.key, text) }
 // Restore adds a RESTORE command for a DUMP payload.
 func (v *Value) Restore(payload []byte) { v.dst.Add("RESTORE", v.key, []byte("0"), payload) }
 
+// SetLong is like Set for a long string, whose size must be known.
+func (v *Value) SetLong(text object.LongText) {
+	v.dst.begin("SET", 2)
+	v.dst.addArg(v.key)
+	v.dst.addLongArg(text)
+}
+
+// RestoreLong is like Restore for a long payload, whose size must be known.
+func (v *Value) RestoreLong(payload object.LongText) {
+	v.dst.begin("RESTORE", 3)
+	v.dst.addArg(v.key)
+	v.dst.addArg([]byte("0"))
+	v.dst.addLongArg(payload)
+}
+
 // AddElement adds one element, given as its command arguments: a list or set element, a score and a member, or a field
 // and a value.
 func (v *Value) AddElement(parts ...[]byte) {
+	if v.dst.Out != nil && slices.ContainsFunc(parts, isLong) {
+		v.addLongElement(parts)
+		return
+	}
 	for _, p := range parts {
 		v.text = append(v.text, p...)
 		v.ends = append(v.ends, len(v.text))
@@ -97,6 +102,17 @@ func (v *Value) AddElement(parts ...[]byte) {
 	if len(v.ends) == maxElementsPerCommand*v.argsPerElement {
 		v.End()
 	}
+}
+
+// addLongElement adds an element with a command of its own, so that it does not have to be buffered.
+func (v *Value) addLongElement(parts [][]byte) {
+	v.End()
+	v.dst.begin(v.command, 1+len(parts))
+	v.dst.addArg(v.key)
+	for _, p := range parts {
+		v.dst.addArg(p)
+	}
+	v.seek()
 }
 
 // Field adds a hash field. expiry is in Unix ms, or 0 for none.
@@ -138,6 +154,11 @@ func (v *Value) End() {
 	}
 	v.dst.Add(v.command, v.args...)
 	v.text, v.ends = v.text[:0], v.ends[:0]
+	v.seek()
+}
+
+// seek adds the deferred ARSEEK command, if there is one.
+func (v *Value) seek() {
 	if v.seekIndex != nil {
 		v.dst.Add("ARSEEK", v.key, v.seekIndex)
 		v.seekIndex = nil
@@ -170,10 +191,19 @@ func (v *Value) Entries(master rdb.StreamID, pack []byte) {
 		v.args = append(v.args[:0], v.key, idText(it.ID))
 		p := it.Pairs()
 		for p.Next() {
-			v.args = append(v.args, append([]byte(nil), p.Name()...), append([]byte(nil), p.Value()...))
+			v.args = append(v.args, stable(p.Name()), stable(p.Value()))
 		}
 		v.dst.Add("XADD", v.args...)
 	}
+}
+
+// stable returns a field name or value of a stream entry in a form that outlives the iterator, which formats integers
+// into a buffer of its own.
+func stable(b []byte) []byte {
+	if isLong(b) {
+		return b
+	}
+	return slices.Clone(b)
 }
 
 // Info sets the stream's metadata. It first creates the stream if it has no entries.

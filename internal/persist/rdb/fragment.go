@@ -1,11 +1,18 @@
 package rdb
 
+import "unsafe"
+
 // Fragment is a section of an RDB file whose strings have not been compressed yet. Compression accounts for most of the
 // encoding cost. Values are therefore encoded as fragments while their shard is locked, and another Writer compresses
 // the fragments after the lock is released.
 type Fragment struct {
 	Text        []byte
 	longStrings []longString
+}
+
+// Memory returns the size of the Fragment's buffers in bytes.
+func (f Fragment) Memory() int {
+	return cap(f.Text) + cap(f.longStrings)*int(unsafe.Sizeof(longString{}))
 }
 
 // longString locates a string that is to be compressed. In the Fragment, its length prefix is Text[prefix:start], and

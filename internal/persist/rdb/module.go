@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"strings"
@@ -45,6 +46,13 @@ func (w *Writer) BeginModule(name string, version int) { w.Len(moduleID(name, ve
 // ModulePart writes the next fields of a module value.
 func (w *Writer) ModulePart(writeFields func(to object.Writer)) { writeFields(moduleWriter{w}) }
 
+// LongModulePart is like ModulePart for fields that may include long strings. An error from writeFields is sticky, like
+// an output error.
+func (w *Writer) LongModulePart(writeFields func(to object.LongWriter) error) {
+	err := writeFields(moduleWriter{w})
+	w.err = cmp.Or(w.err, err)
+}
+
 // EndModule ends a module value.
 func (w *Writer) EndModule() { w.Len(moduleEOF) }
 
@@ -67,6 +75,12 @@ func (m moduleWriter) Float(f float64) {
 func (m moduleWriter) Text(b []byte) {
 	m.w.Len(moduleString)
 	m.w.String(b)
+}
+
+// LongText implements object.LongWriter.
+func (m moduleWriter) LongText(text object.LongText) error {
+	m.w.Len(moduleString)
+	return m.w.LongString(text)
 }
 
 // Module reads the fields of a module value. It implements object.Reader.

@@ -18,6 +18,13 @@ func AppendFooter(b []byte, start, version int) []byte {
 	return binary.LittleEndian.AppendUint64(b, crc.CRC64(0, b[start:]))
 }
 
+// EndPayload is like AppendFooter for a Writer that has written a type byte and a value to its output. It flushes the
+// buffer and returns the first output error.
+func (w *Writer) EndPayload(version int) error {
+	w.buf = binary.LittleEndian.AppendUint16(w.buf, uint16(version))
+	return w.endWithChecksum()
+}
+
 // VerifyPayload checks the footer of a DUMP payload. It returns the format version and the payload without its footer.
 // It returns ErrPayload if the version is unknown or the checksum is wrong. If noChecksum is true, the checksum is not
 // verified.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"math"
+	"slices"
 	"strconv"
 
 	"vermilion/internal/base/crc"
@@ -57,6 +58,7 @@ type Writer struct {
 	err     error
 	lzf     compressor
 	packed  []byte
+	long    longBuffers
 
 	deferCompression bool
 	longStrings      []longString // strings in buf whose compression is deferred
@@ -343,6 +345,10 @@ func (w *Writer) encodeInt(n int64) bool {
 // Blob writes a string, such as a listpack, without trying the integer encoding. It uses compression if that saves
 // space.
 func (w *Writer) Blob(b []byte) {
+	if len(b) > longBlockSize && w.out != nil {
+		w.longBlob(b)
+		return
+	}
 	compress := w.opt.Compress && len(b) > compressMin && len(b) <= math.MaxInt32
 	if compress && !w.deferCompression && w.compressed(b) {
 		w.flushIfFull()
@@ -353,18 +359,16 @@ func (w *Writer) Blob(b []byte) {
 	if compress && w.deferCompression {
 		w.longStrings = append(w.longStrings, longString{at, len(w.buf), len(w.buf) + len(b)})
 	}
-	if len(b) > flushSize && w.out != nil {
-		w.writeDirect(b)
-		return
-	}
 	w.buf = append(w.buf, b...)
 	w.flushIfFull()
 }
 
 // compressed writes b as an LZF-compressed string if that saves space, and reports whether it did.
 func (w *Writer) compressed(b []byte) bool {
-	packed, ok := w.lzf.compress(w.packed[:0], b, len(b)-compressMinSaving)
-	w.packed = packed
+	packed, ok := w.lzf.compress(slices.Grow(w.packed[:0], len(b)), b, len(b)-compressMinSaving)
+	if cap(packed) <= scratchMax {
+		w.packed = packed
+	}
 	if !ok {
 		return false
 	}
@@ -372,22 +376,7 @@ func (w *Writer) compressed(b []byte) bool {
 	w.buf = appendLen(w.buf, uint64(len(packed)))
 	w.buf = appendLen(w.buf, uint64(len(b)))
 	w.buf = append(w.buf, packed...)
-	if cap(w.packed) > scratchMax {
-		w.packed = nil
-	}
 	return true
-}
-
-// writeDirect writes a long string to the output, bypassing the buffer.
-func (w *Writer) writeDirect(b []byte) {
-	if w.Flush() != nil {
-		return
-	}
-	if !w.opt.NoChecksum {
-		w.sum = crc.CRC64(w.sum, b)
-	}
-	_, w.err = w.out.Write(b)
-	w.flushed += int64(len(b))
 }
 
 // Score writes a sorted set score as a binary double.
@@ -430,6 +419,11 @@ func (w *Writer) TimeMs(ms int64) {
 // End writes the EOF opcode and the checksum, and flushes the buffer.
 func (w *Writer) End() error {
 	w.buf = append(w.buf, opEOF)
+	return w.endWithChecksum()
+}
+
+// endWithChecksum writes the checksum of all preceding data, and flushes the buffer.
+func (w *Writer) endWithChecksum() error {
 	sum := w.sum
 	if !w.opt.NoChecksum {
 		sum = crc.CRC64(sum, w.buf)

@@ -27,6 +27,8 @@ func (p *pacedSaver) BetweenSteps() bool {
 	return p.Drain(p.write) == nil
 }
 
+func (p *pacedSaver) Direct(visit func()) bool { return p.WriteDirect(p.write, visit) == nil }
+
 func (p *pacedSaver) write(b []byte) error {
 	p.file = append(p.file, b...)
 	return nil

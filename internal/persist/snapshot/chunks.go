@@ -50,6 +50,8 @@ type chunkQueue struct {
 	mu    sync.Mutex
 	full  []chunk
 	spare []rdb.Fragment // buffers of written chunks, for reuse
+
+	pushed, popped atomic.Int64 // total memory of the chunks that have entered and left the queue, in bytes
 }
 
 // maxSpareChunks is the maximum number of buffers kept for reuse.
@@ -60,6 +62,7 @@ func (p *chunkQueue) push(c chunk) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.full = append(p.full, c)
+	p.pushed.Add(int64(c.Memory()))
 }
 
 // spareFragment returns a recycled buffer for a new chunk, or the zero Fragment if there is none.
@@ -72,12 +75,11 @@ func (p *chunkQueue) spareFragment() (d rdb.Fragment) {
 	return d
 }
 
-// QueuedBytes returns the approximate number of bytes in queued chunks.
-func (p *chunkQueue) QueuedBytes() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return len(p.full) * chunkSize
-}
+// QueuedBytes returns the approximate memory of the queued chunks, in bytes.
+func (p *chunkQueue) QueuedBytes() int { return int(p.pushed.Load() - p.popped.Load()) }
+
+// totalQueued returns the memory of all chunks queued so far, in bytes.
+func (p *chunkQueue) totalQueued() int64 { return p.pushed.Load() }
 
 // pop removes and returns a queued chunk. The order is unspecified.
 func (p *chunkQueue) pop() (c chunk, ok bool) {
@@ -90,6 +92,7 @@ func (p *chunkQueue) pop() (c chunk, ok bool) {
 	c = p.full[n-1]
 	p.full[n-1] = chunk{}
 	p.full = p.full[:n-1]
+	p.popped.Add(int64(c.Memory()))
 	return c, true
 }
 

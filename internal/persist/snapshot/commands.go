@@ -35,8 +35,6 @@ type CommandSaver struct {
 	inLargeValue bool   // a large value is being written
 	key          []byte // key of the large value
 	expiry       int64
-	largeBuf     []byte // bytes collected so far, if the large value is stored as one contiguous byte string
-	largeType    entry.Type
 
 	payload *rdb.Writer // DUMP payload built so far, if the large value has a module type and arrives in parts
 }
@@ -109,19 +107,37 @@ func (s *CommandSaver) Key(_ *keyspace.Worker, db int, a *arena.Arena, e entry.E
 	if to.add(db) {
 		selectDB(&to.Buffer, db)
 	}
-	key := k.Name
-	to.value.Begin(&to.Buffer, key, formatOf(e.Type()).kind)
+	to.value.Begin(&to.Buffer, k.Name, formatOf(e.Type()).kind)
 	types.Visit(a, e, to.value)
 	to.value.End()
-	if ms, ok := e.Expiry(); ok {
-		expire(&to.Buffer, key, ms)
-	}
-	if s.blessed.Has(db, key) {
-		bless(&to.Buffer, key)
-	}
+	s.addAttributes(&to.Buffer, db, e)
 	if len(to.Buf) >= chunkSize {
 		s.chunkQueue.push(to.finish(rdb.Fragment{Text: to.Buf}))
 		to.Buf = s.chunkQueue.spareFragment().Text[:0]
+	}
+}
+
+func (s *CommandSaver) directKey(_ *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
+	defer crash.GuardKey(e.Key())
+	s.selectDB(db)
+	s.Begin(&s.main, e.Key(), formatOf(e.Type()).kind)
+	if content := objectContent(a, e); content != nil {
+		s.Flat(e.Type(), content)
+	} else {
+		types.Visit(a, e, s.valueCommands)
+	}
+	s.Value.End()
+	s.addAttributes(&s.main, db, e)
+	s.largeValues.Add(1)
+}
+
+// addAttributes adds the commands that restore a key's expiry and its exemption from eviction.
+func (s *CommandSaver) addAttributes(to *commands.Buffer, db int, e entry.Entry) {
+	if ms, ok := e.Expiry(); ok {
+		expire(to, e.Key(), ms)
+	}
+	if s.blessed.Has(db, e.Key()) {
+		bless(to, e.Key())
 	}
 }
 
@@ -137,7 +153,7 @@ func AppendCommands(dst []byte, cfg *config.Config, a *arena.Arena, e entry.Entr
 }
 
 // BeginLarge starts a value that is too large to encode under a single acquisition of its shard's lock. The content
-// arrives in parts, through the types.Visitor methods.
+// arrives in parts, through the types.LongVisitor methods.
 func (s *CommandSaver) BeginLarge(db int, f *types.Frozen) {
 	s.inLargeValue = true
 	s.selectDB(db)
@@ -146,24 +162,15 @@ func (s *CommandSaver) BeginLarge(db int, f *types.Frozen) {
 	if ms, ok := f.Expiry(); ok {
 		s.expiry = ms
 	}
-	s.largeType = f.Type()
-	if types.IsFlat(s.largeType) {
-		s.largeBuf = make([]byte, 0, f.Len())
-	} else if formatOf(f.Type()).kind == rdb.KindModule {
+	if formatOf(f.Type()).kind == rdb.KindModule && !types.IsFlat(f.Type()) {
 		s.beginPayload(f.Type())
 	}
 	s.Begin(&s.main, s.key, formatOf(f.Type()).kind)
 }
 
-// Text receives the next part of a large value that is stored as one contiguous byte string.
-func (s *CommandSaver) Text(data []byte) { s.largeBuf = append(s.largeBuf, data...) }
-
 // EndLarge ends a large value.
 func (s *CommandSaver) EndLarge() {
-	if s.largeBuf != nil {
-		types.VisitFlat(s.largeType, s.largeBuf, s.valueCommands)
-		s.largeBuf = nil
-	} else if s.payload != nil {
+	if s.payload != nil {
 		s.endPayload()
 	}
 	s.Value.End()

@@ -11,11 +11,10 @@ import (
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/table"
 	"vermilion/internal/types"
 )
 
-// Saver encodes a snapshot as an RDB stream. It implements all methods of keyspace.SnapshotSink except BetweenSteps.
+// Saver encodes a snapshot as an RDB stream. It implements keyspace.SnapshotSink, except for the methods that do I/O.
 //
 // A goroutine called the walker traverses the keyspace and passes each key to the Saver. If an event loop is about to
 // modify a key that has not been saved yet, it passes that key to the Saver first. Keys are collected in one buffer per
@@ -28,7 +27,7 @@ import (
 //
 // The only work done under a shard's lock is copying a key and its value into a chunk. The walker compresses and writes
 // the chunks without holding any lock. A value must be contiguous in the stream, so chunks stay queued while a large
-// value is being written.
+// value is being written. The walker writes long strings without a lock or a copy; see WriteDirect.
 type Saver struct {
 	valueWriter // encodes the elements of the current large value; used only by the walker
 
@@ -49,9 +48,7 @@ type Saver struct {
 	main         *rdb.Writer
 	db           int // the database selected in main
 	out          output
-	inLargeValue bool   // a large value is being written
-	largeBuf     []byte // bytes collected so far, if the large value is stored as one contiguous byte string
-	largeType    entry.Type
+	inLargeValue bool // a large value is being written
 }
 
 // shardSaver encodes the keys of one shard.
@@ -174,7 +171,32 @@ func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	if to.add(db) {
 		to.w.ReselectDB(db)
 	}
-	k := rdb.NewKey(key.Name, re.rdbType)
+	to.w.Key(s.keyHeader(w, db, e, re.rdbType))
+	re.writeValue(to.w, a, e)
+	if to.w.Size() >= chunkSize {
+		s.chunkQueue.push(to.finish(to.w.TakeFragment(s.chunkQueue.spareFragment())))
+	}
+}
+
+func (s *Saver) directKey(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
+	defer crash.GuardKey(e.Key())
+	re, ok := s.chooseEncoding(e.Key(), e.Type(), e.Encoding(), types.FeaturesOf(a, e))
+	if !ok {
+		return
+	}
+	s.selectDB(db)
+	s.main.Key(s.keyHeader(w, db, e, re.rdbType))
+	if content := objectContent(a, e); content != nil {
+		s.flatObject(e.Type(), content)
+	} else {
+		re.writeValue(s.main, a, e)
+	}
+	s.largeValues.Add(1)
+}
+
+// keyHeader returns the name and attributes that precede the value of e.
+func (s *Saver) keyHeader(w *keyspace.Worker, db int, e entry.Entry, t rdb.Type) rdb.Key {
+	k := rdb.NewKey(e.Key(), t)
 	if ms, ok := e.Expiry(); ok {
 		k.Expire = ms
 	}
@@ -184,12 +206,8 @@ func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	case s.policy&config.EvictLRU != 0:
 		k.Idle = w.IdleSeconds(e)
 	}
-	k.NoEvict = s.isBlessed(db, key.Name)
-	to.w.Key(k)
-	re.writeValue(to.w, a, e)
-	if to.w.Size() >= chunkSize {
-		s.chunkQueue.push(to.finish(to.w.TakeFragment(s.chunkQueue.spareFragment())))
-	}
+	k.NoEvict = s.isBlessed(db, k.Name)
+	return k
 }
 
 // isBlessed reports whether a key is exempt from eviction (BLESS). Only the newest format version can store the
@@ -209,7 +227,7 @@ func (s *Saver) selectDB(db int) {
 	}
 }
 
-// BeginLarge starts a large value, whose content arrives through the types.Visitor methods.
+// BeginLarge starts a large value, whose content arrives through the types.LongVisitor methods.
 func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	s.inLargeValue = true
 	s.selectDB(db)
@@ -233,25 +251,16 @@ func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	if re.hasMinExpiry() {
 		s.main.TimeMs(s.minExpiry)
 	}
-	s.largeType = f.Type()
-	if types.IsFlat(s.largeType) {
-		s.largeBuf = make([]byte, 0, f.Len())
-	} else if re.rdbType == rdb.TypeModule2 {
+	if re.rdbType == rdb.TypeModule2 {
 		s.main.BeginModule(f.Type().String(), types.ObjectVersion(f.Type()))
-	} else {
+	} else if f.Type() != entry.String {
 		s.main.Len(uint64(f.NumItems()))
 	}
 }
 
-// Text receives the next part of a large value that is stored as one contiguous byte string.
-func (s *Saver) Text(data []byte) { s.largeBuf = append(s.largeBuf, data...) }
-
 // EndLarge ends a large value.
 func (s *Saver) EndLarge() {
-	if s.largeBuf != nil {
-		types.VisitFlat(s.largeType, s.largeBuf, s.valueWriter)
-		s.largeBuf = nil
-	} else if s.rdbType == rdb.TypeModule2 {
+	if s.rdbType == rdb.TypeModule2 {
 		s.main.EndModule()
 	}
 	s.inLargeValue = false
@@ -261,72 +270,6 @@ func (s *Saver) EndLarge() {
 // All writes all keys and ends the stream. It calls throttle after each hash bucket. w must hold the gate exclusively.
 func (s *Saver) All(w *keyspace.Worker, write func([]byte) error, throttle func()) error {
 	return writeAll(s, s.space, w, write, throttle)
-}
-
-// encoder is implemented by Saver and CommandSaver.
-type encoder interface {
-	Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry)
-	Drain(write func([]byte) error) error
-	End(write func([]byte) error) error
-}
-
-// drainEvery is the number of hash buckets read between calls to Drain. That many buckets fill several chunks, so the
-// two goroutines of writeAll rarely wait for each other.
-const drainEvery = 512
-
-// writeAll implements the All method for any encoder. The calling goroutine reads the keys, while a second goroutine
-// compresses and writes the chunks.
-func writeAll(enc encoder, space *keyspace.Space, w *keyspace.Worker, write func([]byte) error, throttle func()) error {
-	more, done := make(chan struct{}, 1), make(chan error, 1)
-	go func() {
-		defer crash.Guard()
-		for range more {
-			if err := enc.Drain(write); err != nil {
-				done <- err
-				return
-			}
-		}
-		done <- nil
-	}()
-	buckets := 0
-	err := eachKey(space, w, enc, func() error {
-		throttle()
-		buckets++
-		if buckets%drainEvery != 0 {
-			return nil
-		}
-		select {
-		case more <- struct{}{}:
-			return nil
-		case err := <-done:
-			return err
-		}
-	})
-	if err != nil {
-		return err
-	}
-	close(more)
-	if err := <-done; err != nil {
-		return err
-	}
-	return enc.End(write)
-}
-
-// eachKey passes all keys to an encoder and calls afterBucket after each hash bucket. w must hold the gate exclusively.
-func eachKey(space *keyspace.Space, w *keyspace.Worker, enc encoder, afterBucket func() error) (err error) {
-	var refs []arena.Ref
-	for i := range space.Databases() {
-		space.DB(i).Tables(func(keys, _ *table.Table, a *arena.Arena) {
-			for b := 0; b < keys.Buckets() && err == nil; b++ {
-				refs = keys.Bucket(a, b, refs[:0])
-				for _, r := range refs {
-					enc.Key(w, i, a, entry.At(a, r))
-				}
-				err = afterBucket()
-			}
-		})
-	}
-	return err
 }
 
 // End writes all remaining data and the end of the stream. Key must not be called afterward.

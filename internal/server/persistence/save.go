@@ -61,7 +61,8 @@ type BackgroundSave struct {
 type snapshotEncoder interface {
 	Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry)
 	BeginLarge(db int, f *types.Frozen)
-	types.Visitor
+	types.LongVisitor
+	WriteDirect(write func([]byte) error, visit func()) error
 	EndLarge()
 	Drain(write func([]byte) error) error
 	End(write func([]byte) error) error
@@ -234,6 +235,19 @@ func (b *BackgroundSave) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry
 	b.snapshotEncoder.Key(w, db, a, e)
 }
 
+// Direct implements keyspace.SnapshotSink.
+func (b *BackgroundSave) Direct(visit func()) bool {
+	b.err = b.WriteDirect(b.writeUnlessCanceled, visit)
+	return b.err == nil
+}
+
+func (b *BackgroundSave) writeUnlessCanceled(chunk []byte) error {
+	if b.IsCanceled() {
+		return ErrCanceled
+	}
+	return b.write(chunk)
+}
+
 // BetweenSteps implements keyspace.SnapshotSink. It writes the data encoded so far and throttles the keyspace
 // traversal.
 func (b *BackgroundSave) BetweenSteps() bool {
@@ -292,8 +306,10 @@ func (b *BackgroundSave) throttle() {
 
 // WriteSnapshot traverses the dataset and calls writeFn with the encoded bytes. It always ends the keyspace snapshot.
 func (p *Persistence) WriteSnapshot(b *BackgroundSave, writeFn func([]byte) error) error {
-	b.write = func(chunk []byte) error {
-		err := writeFn(chunk)
+	b.write = func(chunk []byte) (err error) {
+		if len(chunk) != 0 {
+			err = writeFn(chunk)
+		}
 		b.throttle()
 		return err
 	}

@@ -12,6 +12,8 @@
 // writer therefore need no knowledge of individual types, and a Redis server with the module can load the values.
 package object
 
+import "io"
+
 // Type describes an object type. Its name, as used by TYPE and in RDB files, is defined by its entry.Type.
 type Type struct {
 	// Version is the encoding version that the type writes, from 0 to 1023.
@@ -20,6 +22,9 @@ type Type struct {
 	// Save serializes a single-block value. value may be longer than the slice that Load returned, because block sizes
 	// are rounded up.
 	Save func(value []byte, w Writer)
+	// SaveLarge is optional. It has the same output as Save, but reads the value in parts and uses a bounded amount of
+	// memory. It returns the first error from value or w.
+	SaveLarge func(value *io.SectionReader, w LongWriter) error
 	// Load deserializes a single-block value that was saved with an encoding version of at most Version. It must
 	// validate its input.
 	Load func(src Reader, version int) (value []byte, err error)
@@ -33,6 +38,32 @@ type Writer interface {
 	Uint(n uint64)
 	Float(f float64)
 	Text(b []byte)
+}
+
+// LongWriter is a Writer that also accepts strings that are too long to build in memory.
+type LongWriter interface {
+	Writer
+	// LongText is like Text. It returns the first error from text or from the output.
+	LongText(text LongText) error
+}
+
+// LongText is a string that is produced in parts.
+type LongText struct {
+	Size int64 // in bytes, or UnknownSize
+	// Produce writes the string to w and returns the first error. It may be called more than once, and must make the
+	// same writes each time.
+	Produce func(w io.Writer) error
+}
+
+// UnknownSize is the Size of a LongText that can be measured only by producing it.
+const UnknownSize = -1
+
+// Section returns the size bytes at the given offset of r as a LongText.
+func Section(r io.ReaderAt, offset, size int64) LongText {
+	return LongText{size, func(w io.Writer) error {
+		_, err := io.Copy(w, io.NewSectionReader(r, offset, size))
+		return err
+	}}
 }
 
 // Reader returns the fields of a serialized value in the order in which they were written. Reading a field of the wrong

@@ -108,9 +108,11 @@ func (l *Layout) line(b []byte, depth int) []byte {
 }
 
 // AppendQuoted appends text to b as a JSON string.
-func AppendQuoted(b, text []byte) []byte {
+func AppendQuoted(b, text []byte) []byte { return append(appendEscaped(append(b, '"'), text), '"') }
+
+// appendEscaped appends text to b as the content of a JSON string.
+func appendEscaped(b, text []byte) []byte {
 	const digits = "0123456789abcdef"
-	b = append(b, '"')
 	from := 0
 	for i, c := range text {
 		if c >= ' ' && c != '"' && c != '\\' {
@@ -135,7 +137,7 @@ func AppendQuoted(b, text []byte) []byte {
 			b = append(b, '\\', 'u', '0', '0', digits[c>>4], digits[c&15])
 		}
 	}
-	return append(append(b, text[from:]...), '"')
+	return append(b, text[from:]...)
 }
 
 // AppendFloat appends the shortest decimal representation of f that round-trips. It always has a decimal point or an

@@ -6,9 +6,10 @@ import (
 
 // Type is the data type of JSON documents. In RDB files a document is stored as JSON text, as in RedisJSON 2 and later.
 var Type = object.Type{
-	Version: 3,
-	Save:    func(value []byte, to object.Writer) { to.Text(Value(value).AppendText(nil, &Layout{})) },
-	Load:    load,
+	Version:   3,
+	Save:      func(value []byte, to object.Writer) { to.Text(Value(value).AppendText(nil, &Layout{})) },
+	SaveLarge: saveLarge,
+	Load:      load,
 }
 
 func load(from object.Reader, version int) ([]byte, error) {

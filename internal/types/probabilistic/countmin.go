@@ -3,6 +3,7 @@ package probabilistic
 import (
 	"encoding/binary"
 	"errors"
+	"io"
 	"math"
 	"math/bits"
 
@@ -24,7 +25,7 @@ const (
 )
 
 // CountMinType is the data type of count-min sketches. Its RDB encoding is compatible with RedisBloom.
-var CountMinType = object.Type{Save: saveCountMin, Load: loadCountMin}
+var CountMinType = object.Type{Save: saveCountMin, SaveLarge: saveLargeCountMin, Load: loadCountMin}
 
 // CountMinSize returns the size in bytes of a sketch with depth rows of width counters. ok is false if the size would
 // not fit in 32 bits.
@@ -135,10 +136,23 @@ func weightedSum(sources []CountMin, weights []int64, valueOf func(CountMin) uin
 
 func saveCountMin(value []byte, to object.Writer) {
 	s := CountMin(value)
+	s.saveHeader(to)
+	to.Text(s.counters())
+}
+
+func saveLargeCountMin(value *io.SectionReader, to object.LongWriter) error {
+	header := make(CountMin, countMinHeader)
+	if _, err := value.ReadAt(header, 0); err != nil {
+		return err
+	}
+	header.saveHeader(to)
+	return to.LongText(object.Section(value, countMinHeader, int64(header.Width()*header.Depth())*counterSize))
+}
+
+func (s CountMin) saveHeader(to object.Writer) {
 	to.Uint(s.Width())
 	to.Uint(s.Depth())
 	to.Uint(s.Count())
-	to.Text(s.counters())
 }
 
 var errCountMin = errors.New("count-min sketch data does not match its width and depth")
