@@ -49,12 +49,13 @@ type BackgroundSave struct {
 	Copied atomic.Int64 // bytes that were encoded early because their keys were about to be modified (copy-on-write)
 
 	// Used only by the goroutine that traverses the keyspace.
-	write      func([]byte) error
-	err        error
-	pace       pacer
-	rates      *engine.Rates // client request rates
-	sliceStart time.Time     // start of the current time slice; see throttle
-	pause      time.Duration
+	write        func([]byte) error
+	err          error
+	pace         pacer
+	rates        *engine.Rates // client request rates
+	sliceStart   time.Time     // start of the current time slice; see throttle
+	pause        time.Duration
+	maxUnwritten int // the traversal does not sleep if more bytes than this are encoded but not yet written
 }
 
 // snapshotEncoder encodes a snapshot, either in RDB format or as commands.
@@ -215,6 +216,7 @@ func (p *Persistence) BeginSnapshot(enc snapshotEncoder) *BackgroundSave {
 		snapshotEncoder: enc, cfg: p.Cfg,
 		Began: time.Now(), dirty: p.dirty(), walker: p.Walker, Done: make(chan struct{}),
 		rates: &p.Cron.Rates, pause: p.slicePause(), pace: pacer{enabled: p.Cfg.RdbKeySaveDelay != 0},
+		maxUnwritten: unwrittenLimit(p.UsedMemory()),
 	}
 	p.running = b
 	p.Snapshots++
@@ -275,9 +277,11 @@ func (b *BackgroundSave) keyDelay() int {
 const (
 	timeSlice = 250 * time.Microsecond
 	busyRate  = 10_000 // commands per second at which the server counts as busy
-
-	maxUnwritten = 16 << 20 // if more bytes than this are encoded but not yet written, the traversal does not sleep
 )
+
+// unwrittenLimit returns BackgroundSave.maxUnwritten for a server that uses the given number of bytes. Unwritten data
+// is most of the memory that a snapshot adds, so the limit is proportional to the size of the dataset.
+func unwrittenLimit(usedMemory int64) int { return int(min(max(usedMemory/100, 512<<10), 16<<20)) }
 
 // slicePause returns how long the traversal sleeps between time slices. The pause is longer if every core runs an event
 // loop, because the traversal then has no spare core and competes with clients for CPU time.
@@ -295,8 +299,8 @@ func (b *BackgroundSave) throttle() {
 	if time.Since(b.sliceStart) < timeSlice {
 		return
 	}
-	if headroom := maxUnwritten - b.QueuedBytes(); headroom > 0 && b.rates.Get(engine.RateCommands) >= busyRate {
-		time.Sleep(b.pause * time.Duration(headroom) / maxUnwritten)
+	if headroom := b.maxUnwritten - b.QueuedBytes(); headroom > 0 && b.rates.Get(engine.RateCommands) >= busyRate {
+		time.Sleep(b.pause * time.Duration(headroom) / time.Duration(b.maxUnwritten))
 		cores.Throttle()
 	} else {
 		cores.Yield()
