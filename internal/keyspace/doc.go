@@ -22,7 +22,8 @@
 // and CLIENT LIST run this way. INFO instead runs a survey, which takes the mutexes one at a time (survey.go).
 //
 // The lock order is the gate, then shards in ascending order. No worker waits for the gate while it holds a shard, so
-// there can be no deadlock. The build tag invariants checks both rules.
+// there can be no deadlock. The build tag invariants checks both rules. DB.Acquire may take a shard out of order, but
+// never waits for it.
 //
 // # Effects of changes
 //
@@ -33,6 +34,9 @@
 // The records that one command or transaction propagates form a unit (BeginUnit, Log, EndUnit). A unit of several
 // records, such as the deletion of an expired key followed by the command itself, is wrapped in MULTI and EXEC. A
 // worker commits its units to the log once per batch of commands (write_buffer.go).
+//
+// A worker can run commands tentatively and roll them back (BeginUndo), provided that the values that they change are
+// small. Their changes are reported only when the worker decides to keep them.
 //
 // # Snapshots
 //

@@ -68,7 +68,11 @@ var (
 
 // Notify publishes a keyspace event.
 func (w *Worker) Notify(class config.NotifyFlags, event string, db *DB, key []byte) {
-	if f := w.s.Hooks.Notify; f != nil && !w.NoEvents {
+	switch f := w.s.Hooks.Notify; {
+	case f == nil || w.NoEvents:
+	case w.undo.active:
+		w.undo.postpone(notification{db: db, key: Key{Name: key}, event: event, class: class})
+	default:
 		f(w, class, event, db.Index, key)
 	}
 }
@@ -91,10 +95,16 @@ func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 	if invariants.Enabled && !byCommand { // expiry and eviction are outside the command's ACL scope
 		defer w.SetScope(nil)()
 	}
+	sh := db.shardOf(k)
+	if w.undo.active {
+		if len(w.s.Listeners) != 0 || len(sh.watched) != 0 || len(sh.waiting) != 0 {
+			w.undo.postpone(notification{db: db, key: k, byCommand: byCommand})
+		}
+		return
+	}
 	for _, l := range w.s.Listeners {
 		l.Changed(w, db, k, byCommand)
 	}
-	sh := db.shardOf(k)
 	if len(sh.watched) != 0 {
 		db.touchWatched(sh, k)
 	}

@@ -231,14 +231,7 @@ func (w *Worker) LockServing(db *DB, keys []Key) {
 		return
 	}
 	for w.anyWaiting(db, keys) {
-		set := w.held
-		for _, k := range keys {
-			w.addServingShards(&set, k)
-		}
-		for i, l := range w.visitedLists {
-			l.visited, w.visitedLists[i] = false, nil
-		}
-		w.visitedLists = w.visitedLists[:0]
+		set := w.servingShards(keys...)
 		if set == w.held {
 			return
 		}
@@ -248,6 +241,24 @@ func (w *Worker) LockServing(db *DB, keys []Key) {
 		w.lockSet(&set)
 		w.compound = len(keys) > 1
 	}
+}
+
+// servingShards returns the set of the shards that the worker holds, plus those that addServingShards finds for keys.
+func (w *Worker) servingShards(keys ...Key) [maxShards / 64]uint64 {
+	set := w.held
+	for _, k := range keys {
+		w.addServingShards(&set, k)
+	}
+	for i, l := range w.visitedLists {
+		l.visited, w.visitedLists[i] = false, nil
+	}
+	w.visitedLists = w.visitedLists[:0]
+	return set
+}
+
+// canServe reports whether the worker holds all the locks that it needs to serve the waiters of k, which is locked.
+func (w *Worker) canServe(db *DB, k Key) bool {
+	return len(db.shardOf(k).waiting) == 0 || w.servingShards(k) == w.held
 }
 
 func (w *Worker) anyWaiting(db *DB, keys []Key) bool {

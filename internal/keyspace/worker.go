@@ -49,6 +49,7 @@ type Worker struct {
 	pool   evictionPool
 	unit   unit
 	buffer writeBuffer
+	undo   undoLog
 	scope  *Scope // the keys that the command's ACL check covered; set only in builds with the invariants tag
 
 	compound bool       // the command may make several changes before it unlocks; see MarkCompound
@@ -259,6 +260,42 @@ func (w *Worker) lock(i int) {
 	if invariants.Enabled {
 		w.s.shards[i].holder = w
 	}
+}
+
+// lockAttempts is how often tryLock tries to take a lock for which it must not wait. Most locks are held for less than
+// a microsecond.
+const lockAttempts = 2000
+
+// tryLock locks sh in addition to the shards that the worker holds, and reports whether it did. If the lock order does
+// not allow the worker to wait for sh, tryLock fails unless sh becomes free at once.
+func (w *Worker) tryLock(sh *Shard) bool {
+	if w.holds(sh) {
+		return true
+	}
+	if !w.holdsAbove(sh.index) {
+		w.lock(sh.index)
+		return true
+	}
+	for range lockAttempts {
+		if sh.mu.TryLock() {
+			w.held[sh.index/64] |= 1 << (sh.index % 64)
+			w.Stats.ShardLocks++
+			if invariants.Enabled {
+				sh.holder = w
+			}
+			return true
+		}
+	}
+	return false
+}
+
+// holdsAbove reports whether the worker has locked a shard with an index of i or higher.
+func (w *Worker) holdsAbove(i int) bool {
+	higher := w.held[i/64] >> (i % 64)
+	for _, word := range w.held[i/64+1:] {
+		higher |= word
+	}
+	return higher != 0
 }
 
 // Unlock unlocks all shards that the worker holds. It first updates each shard's atomic memory counter, which other

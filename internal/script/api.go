@@ -195,6 +195,9 @@ func redisCall(c call, raiseErrors bool) int {
 	reply := m.run.Host.Call(args, m.run.proto)
 	m.InHost = false
 	m.trimScratch()
+	if reply == nil {
+		c.Abort(errAbandoned)
+	}
 	p := replyParser{m: m, in: reply}
 	v := p.value()
 	if debugger != nil && debugger.step {
@@ -280,6 +283,7 @@ func log(c call) int {
 			words = append(words, text)
 		}
 	}
+	c.requireExclusive()
 	c.m.log(int(level), strings.Join(words, " "))
 	return 0
 }

@@ -28,7 +28,10 @@ type Script struct {
 	lastUsed atomic.Int64
 }
 
-// bytes returns the memory accounted to the script.
+// size returns the memory that the script uses, in bytes.
+func (s *Script) size() int64 { return s.bytes() + int64(s.proto.Size()) }
+
+// bytes returns the part of size that counts toward maxmemory-scripts.
 func (s *Script) bytes() int64 { return entryBytes + int64(len(s.Body)) }
 
 func (s *Script) wasEvicted() bool { return s.lastUsed.Load() == wasEvicted }
@@ -50,9 +53,10 @@ type cache struct {
 	mu           sync.Mutex // guards the following fields
 	scripts      map[string]*Script
 	evictable    []*Script // scripts loaded only by EVAL, unordered
-	sourceBytes  int64     // total source length of all scripts
 	evalBytes    int64     // memory accounted to the evictable scripts
 	maxEvalBytes int64     // limit for evalBytes; 0 means unlimited
+
+	scriptBytes atomic.Int64 // total size of all scripts
 
 	// logical clock for LRU; advances when a script other than the most recently used one runs
 	lruClock     atomic.Int64
@@ -62,7 +66,8 @@ type cache struct {
 
 // Flush removes all scripts from the cache and resets all interpreters.
 func (e *Engine) Flush() {
-	e.scripts, e.evictable, e.sourceBytes, e.evalBytes, e.json = map[string]*Script{}, nil, 0, 0, newJSONConfig()
+	e.scripts, e.evictable, e.evalBytes, e.json = map[string]*Script{}, nil, 0, newJSONConfig()
+	e.scriptBytes.Store(0)
 	for _, i := range e.interpreters {
 		i.vm, i.local, i.last = nil, nil, nil
 	}
@@ -150,7 +155,7 @@ func (c *cache) insert(s *Script, pin bool) *Script {
 		c.evalBytes += s.bytes()
 	}
 	c.scripts[s.SHA1] = s
-	c.sourceBytes += int64(len(s.Body))
+	c.scriptBytes.Add(s.size())
 	return s
 }
 
@@ -179,7 +184,7 @@ func (c *cache) evict() {
 	oldest.lastUsed.Store(wasEvicted)
 	c.removeEvictable(oldest)
 	delete(c.scripts, oldest.SHA1)
-	c.sourceBytes -= int64(len(oldest.Body))
+	c.scriptBytes.Add(-oldest.size())
 	c.evicted.Add(1)
 	c.evictedBytes.Add(oldest.bytes())
 }

@@ -8,7 +8,8 @@ import (
 // Host is the interface through which a running script accesses the server.
 type Host interface {
 	// Call executes a command and returns its reply, encoded in RESP version proto. A rejected command yields an error
-	// reply. args is valid only until Call returns, and reply is valid until the next call.
+	// reply. args is valid only until Call returns, and reply is valid until the next call. A nil reply abandons a
+	// speculative run.
 	Call(args [][]byte, proto int) (reply []byte)
 	// Allowed reports whether the command exists, whether its argument count is valid, and whether the client's ACL
 	// user may run it.
@@ -17,7 +18,8 @@ type Host interface {
 	SetRepl(to Repl)
 	// Log writes a line to the server log at the given level: 0 debug, 1 verbose, 2 notice, 3 warning.
 	Log(level int, text string)
-	// Interrupt is called several times per millisecond. It reports whether the script has been killed.
+	// Interrupt is called several times per millisecond. It reports whether the script has been killed or, in a
+	// speculative run, must be abandoned.
 	Interrupt() (killed bool)
 	// Error sends an error reply. text consists of an error code, a space and a message. counted is true if the error
 	// came from a command and is already included in INFO errorstats, so it must not be counted again.
@@ -37,11 +39,12 @@ const (
 // Run is one invocation of a script or function.
 type Run struct {
 	Host Host
-	// Keys and Args must stay valid until the run ends. An EVAL script uses them in place. A function gets copies,
-	// because it may retain them.
+	// Keys and Args must stay valid until the run ends. They are used in place, except by Engine.CallFunction.
 	Keys [][]byte
 	Args [][]byte
 	Out  *resp.Writer // receives the reply
+
+	Speculative bool // the run may be abandoned; see speculate.go
 
 	Debug *Debugger // nil unless the script is being debugged
 
@@ -61,7 +64,9 @@ type Engine struct {
 	interpreters []*Interpreter
 
 	*Libraries
-	functions *vm
+	functions      *vm      // holds the variables of the libraries
+	functionServer Server   // the description of the server that functions see
+	running        *Library // the library of the function that CallFunction is running, or nil
 }
 
 // New returns an empty engine. It takes three callbacks:
@@ -80,7 +85,16 @@ func New(server func() Server, keyRange KeyRangeFunc, collate func(a, b string) 
 // resetFunctionVM creates a new VM for functions.
 func (e *Engine) resetFunctionVM() {
 	e.functions = newVM(&e.random, newJSONConfig(), e.collate)
-	e.functions.openFunctions(e.server())
+	e.functionServer = e.server()
+	e.functions.openFunctions(e.functionServer)
+	e.functions.BeforeThaw = func() error {
+		e.running.stateless = false
+		clear(e.running.copies)
+		return nil
+	}
+	for _, i := range e.interpreters {
+		i.functions = nil
+	}
 	e.functions.Roots = func(yield func(*lua.Function) bool) {
 		for _, f := range e.Libraries.functions {
 			if !yield(f.fn) {
@@ -98,24 +112,29 @@ func (e *Engine) Clear() {
 	}
 }
 
-// execute calls fn and writes its result or error as the reply.
-func (m *vm) execute(r *Run, fn *lua.Function, args ...lua.Value) {
+// execute calls fn and writes its result or error as the reply. If a speculative run is abandoned, execute writes
+// nothing and returns false.
+func (m *vm) execute(r *Run, fn *lua.Function, args ...lua.Value) (completed bool) {
 	r.proto = 2
 	m.run = r
 	if r.Debug != nil {
 		m.Trace = m.onLine
 	}
 	result, err := m.call(fn, args...)
-	if err != nil {
+	m.run, m.Trace = nil, nil
+	switch {
+	case r.Speculative && m.AbortReason() != nil:
+		return false
+	case err != nil:
 		r.replyError(err.Value, m.errorPos, m.AbortReason())
-	} else {
+	default:
 		r.reply(result, 0)
 	}
-	m.run, m.Trace = nil, nil
+	return true
 }
 
-// Memory is the engine's memory usage in bytes. Scripts and Functions count the source code, plus a fixed overhead for
-// each script, library and function. ScriptsVM and FunctionsVM count the Lua values in the VMs.
+// Memory is the engine's memory usage in bytes. Scripts and Functions count the source code and the bytecode, plus a
+// fixed overhead for each script, library and function. ScriptsVM and FunctionsVM count the Lua values in the VMs.
 type Memory struct {
 	Scripts, ScriptsVM     int64
 	Functions, FunctionsVM int64
@@ -132,15 +151,15 @@ func (m *Memory) Add(other Memory) {
 	m.FunctionsVM += other.FunctionsVM
 }
 
+// CodeBytes returns the sum of Memory.Scripts and Memory.Functions. It may be called at any time, without locks.
+func (e *Engine) CodeBytes() int64 { return e.scriptBytes.Load() + e.Libraries.bytes.Load() }
+
 // Memory returns the engine's memory usage, excluding that of its interpreters, which may be running meanwhile. Calls
 // must not overlap.
 func (e *Engine) Memory() Memory {
-	e.mu.Lock()
-	scripts := e.sourceBytes + entryBytes*int64(len(e.scripts))
-	e.mu.Unlock()
 	return Memory{
-		Scripts:     scripts,
-		Functions:   e.Libraries.bytes + entryBytes*int64(len(e.Libraries.libraries)+len(e.Libraries.functions)),
+		Scripts:     e.scriptBytes.Load(),
+		Functions:   e.Libraries.bytes.Load(),
 		FunctionsVM: int64(e.functions.Memory()),
 	}
 }
@@ -149,6 +168,9 @@ func (e *Engine) Memory() Memory {
 func (i *Interpreter) Memory() (m Memory) {
 	if i.vm != nil {
 		m.ScriptsVM = int64(i.vm.Memory())
+	}
+	if i.functions != nil {
+		m.FunctionsVM = int64(i.functions.Memory())
 	}
 	return m
 }

@@ -7,10 +7,12 @@ import (
 )
 
 // Interpreter runs an engine's scripts, one at a time. Different interpreters may load scripts concurrently. They may
-// also run scripts concurrently if those scripts access only their declared keys; see [Script.KeyScoped].
+// also run scripts concurrently if those scripts are key-scoped or the runs are speculative.
 type Interpreter struct {
-	engine *Engine
-	vm     *vm // created on first use and discarded by Flush
+	engine    *Engine
+	index     int // position in Engine.interpreters
+	vm        *vm // runs scripts; created on first use and discarded by Flush
+	functions *vm // runs stateless functions; created on first use and discarded by Clear
 	// private cache of the engine's scripts by SHA1, which needs no lock; may contain evicted scripts
 	local               map[string]*boundScript
 	pruneAt             int          // when the local map has this many entries, evicted scripts are removed from it
@@ -22,11 +24,12 @@ type Interpreter struct {
 type boundScript struct {
 	*Script
 	fn *lua.Function // nil until the script first runs
+	backoff
 }
 
-// NewInterpreter returns an interpreter for the engine's scripts.
+// NewInterpreter returns an interpreter for the engine's scripts. It must be called before any library is loaded.
 func (e *Engine) NewInterpreter() *Interpreter {
-	i := &Interpreter{engine: e}
+	i := &Interpreter{engine: e, index: len(e.interpreters)}
 	e.interpreters = append(e.interpreters, i)
 	return i
 }
@@ -83,17 +86,23 @@ func (i *Interpreter) addLocal(s *Script) *Script {
 	return s
 }
 
-// Eval runs a script and writes its reply to r.Out.
+// bind returns the entry for s in the local cache, and creates it if necessary.
+func (i *Interpreter) bind(s *Script) *boundScript {
+	if i.last == nil || i.last.Script != s {
+		i.addLocal(s)
+	}
+	return i.last
+}
+
+// Eval runs a script and writes its reply to r.Out. If a speculative run is abandoned, Eval writes nothing and returns
+// false.
 //
 // The globals and the library tables are read-only, so a script has nowhere to store a value that would outlive the
 // run. The next script can therefore reuse the same memory, and the strings in KEYS and ARGV can point directly at the
 // command's arguments.
-func (i *Interpreter) Eval(s *Script, r *Run) {
-	if i.last == nil || i.last.Script != s {
-		i.addLocal(s)
-	}
+func (i *Interpreter) Eval(s *Script, r *Run) (completed bool) {
 	i.engine.touch(s)
-	b, m := i.last, i.vm
+	b, m := i.bind(s), i.vm
 	if m == nil {
 		m = newVM(&i.engine.random, i.engine.json, i.engine.collate)
 		m.openScripts(i.engine.server())
@@ -107,5 +116,9 @@ func (i *Interpreter) Eval(s *Script, r *Run) {
 	m.Recycle()
 	m.Globals.SetField("KEYS", m.StringList(r.Keys).Value())
 	m.Globals.SetField("ARGV", m.StringList(r.Args).Value())
-	m.execute(r, b.fn)
+	completed = m.execute(r, b.fn)
+	if r.Speculative {
+		b.record(completed)
+	}
+	return completed
 }

@@ -61,6 +61,7 @@ func (m *vm) openJSON(cfg *jsonConfig) *lua.Table {
 		}},
 		{"decode", func(c call) int { return c.Return(decodeJSON(c, cfg)) }},
 		{"encode_sparse_array", func(c call) int {
+			c.requireExclusive()
 			cfg.sparseConvert = c.boolSetting(1, cfg.sparseConvert)
 			cfg.sparseRatio = c.intSetting(2, cfg.sparseRatio, 0, math.MaxInt32)
 			cfg.sparseSafe = c.intSetting(3, cfg.sparseSafe, 0, math.MaxInt32)
@@ -72,6 +73,7 @@ func (m *vm) openJSON(cfg *jsonConfig) *lua.Table {
 		{"encode_number_precision", jsonSetting(&cfg.precision, 14)},
 		{"encode_keep_buffer", jsonToggle(&cfg.keepBuffer)},
 		{"encode_invalid_numbers", func(c call) int {
+			c.requireExclusive()
 			if v := c.Arg(1); v.Type() == lua.TypeBoolean {
 				cfg.encodeInvalid = nonFiniteError
 				if v.Truth() {
@@ -99,6 +101,7 @@ func (m *vm) openJSON(cfg *jsonConfig) *lua.Table {
 // argument, which must be between 1 and high, it stores the argument in *n. It always returns *n.
 func jsonSetting(n *int, high int) function {
 	return func(c call) int {
+		c.requireExclusive()
 		*n = c.intSetting(1, *n, 1, high)
 		return c.ReturnNumber(float64(*n))
 	}
@@ -107,6 +110,7 @@ func jsonSetting(n *int, high int) function {
 // jsonToggle is like jsonSetting, for a boolean setting.
 func jsonToggle(on *bool) function {
 	return func(c call) int {
+		c.requireExclusive()
 		*on = c.boolSetting(1, *on)
 		return c.Return(lua.Bool(*on))
 	}

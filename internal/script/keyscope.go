@@ -12,10 +12,9 @@ import (
 type KeyRangeFunc func(command string) (first, last, step int, ok bool)
 
 // keyAnalyzer decides whether a script is key-scoped. A script is key-scoped if, whatever its arguments, it accesses
-// only the keys in KEYS and finishes quickly. Such a script can run concurrently with other commands. A script's
-// effects cannot be rolled back, so it would be too late to detect an access to another key at run time; the decision
-// must be made before the script runs. Most scripts qualify, since they are short and pass all their keys in KEYS, as
-// Redis Cluster requires:
+// only the keys in KEYS and finishes quickly. Such a script can run concurrently with other commands and, unlike a
+// speculative run, never has to be rolled back, so it may change values of any size. Many scripts qualify, since they
+// are short and pass all their keys in KEYS, as Redis Cluster requires:
 //
 //	if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end
 //
@@ -72,13 +71,16 @@ const (
 	maxIterations           = 1000 // maximum constant bound of a loop
 )
 
-// isKeyScoped reports whether the script p is key-scoped; see keyAnalyzer.
+// isKeyScoped reports whether p is key-scoped; see keyAnalyzer. p is a script, or a function that FCALL calls with the
+// keys and the other arguments.
 func isKeyScoped(p *lua.Proto, keyRange KeyRangeFunc) bool {
 	if keyRange == nil || len(p.Protos) > 0 || len(p.Code) > maxAnalyzedInstructions || !hasOnlyFlatForLoops(p) {
 		return false
 	}
 	c := keyAnalyzer{Proto: p, keyRange: keyRange, states: make([][]abstractValue, len(p.Code)), worklist: []int{0}}
 	c.states[0] = make([]abstractValue, p.Registers()+1)
+	params := []abstractValue{{role: keysTable}, {role: argvTable}}
+	copy(c.states[0][:p.Params()], params)
 	for len(c.worklist) > 0 {
 		pc := c.worklist[len(c.worklist)-1]
 		c.worklist = c.worklist[:len(c.worklist)-1]

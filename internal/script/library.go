@@ -1,24 +1,24 @@
 package script
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"vermilion/internal/base/words"
 	"vermilion/internal/script/lua"
 )
 
-// Libraries is a set of function libraries, with an index of their functions by name. A Library is immutable once
-// added, so a shallow clone of the two maps is an independent copy of the set.
+// Libraries is a set of function libraries, with an index of their functions by name. The functions of a Library
+// never change, so a shallow clone of the two maps is an independent copy of the set.
 type Libraries struct {
 	libraries map[string]*Library
 	functions map[string]*Function // keyed by lowercase name
-	bytes     int64                // total length of the libraries' source code
+	bytes     atomic.Int64         // total size of the libraries
 }
 
 // Library is a function library, as loaded by FUNCTION LOAD.
@@ -26,6 +26,10 @@ type Library struct {
 	Name      string
 	Code      string // source code, including the shebang line
 	Functions []*Function
+
+	size      int64         // memory of the source code and the bytecode, plus overhead, in bytes
+	stateless bool          // the library's variables are frozen and unmodified; see lua.Freeze
+	copies    []libraryCopy // indexed by Interpreter.index
 }
 
 // Function is a function that FCALL can call.
@@ -35,7 +39,11 @@ type Function struct {
 	HasDescription bool // distinguishes an empty description from none
 	Flags          Flags
 
-	fn *lua.Function
+	KeyScoped bool // see Script.KeyScoped; meaningful only while the function is stateless
+
+	fn      *lua.Function
+	library *Library
+	index   int // position in Library.Functions
 }
 
 func newLibraries() *Libraries {
@@ -59,14 +67,26 @@ func (l *Libraries) LibraryCount() int { return len(l.libraries) }
 func (l *Libraries) FunctionCount() int { return len(l.functions) }
 
 // Function returns the function with the given name, ignoring case, or nil.
-func (l *Libraries) Function(name []byte) *Function { return l.functions[string(bytes.ToLower(name))] }
+func (l *Libraries) Function(name []byte) *Function {
+	if f := l.functions[string(name)]; f != nil {
+		return f
+	}
+	var buf [64]byte // avoids an allocation for most names
+	lower := append(buf[:0], name...)
+	for n, b := range lower {
+		if b >= 'A' && b <= 'Z' {
+			lower[n] = b | 0x20
+		}
+	}
+	return l.functions[string(lower)]
+}
 
 func (l *Libraries) link(lib *Library) {
 	l.libraries[lib.Name] = lib
 	for _, f := range lib.Functions {
 		l.functions[strings.ToLower(f.Name)] = f
 	}
-	l.bytes += int64(len(lib.Code))
+	l.bytes.Add(lib.size)
 }
 
 func (l *Libraries) unlink(lib *Library) {
@@ -74,7 +94,7 @@ func (l *Libraries) unlink(lib *Library) {
 	for _, f := range lib.Functions {
 		delete(l.functions, strings.ToLower(f.Name))
 	}
-	l.bytes -= int64(len(lib.Code))
+	l.bytes.Add(-lib.size)
 }
 
 // Delete removes a library and reports whether it existed.
@@ -88,15 +108,19 @@ func (l *Libraries) Delete(name string) bool {
 }
 
 // Clear removes all libraries.
-func (l *Libraries) Clear() { *l = *newLibraries() }
+func (l *Libraries) Clear() { l.Replace(newLibraries()) }
 
 // Replace replaces the contents of l with the libraries in src.
-func (l *Libraries) Replace(src *Libraries) { *l = *src }
+func (l *Libraries) Replace(src *Libraries) {
+	l.libraries, l.functions = src.libraries, src.functions
+	l.bytes.Store(src.bytes.Load())
+}
 
 // Merge adds the libraries in src to l. If a library already exists, Merge overwrites it if replace is true and fails
 // otherwise. On error, l is unchanged.
 func (l *Libraries) Merge(src *Libraries, replace bool) error {
-	joined := Libraries{maps.Clone(l.libraries), maps.Clone(l.functions), l.bytes}
+	joined := &Libraries{libraries: maps.Clone(l.libraries), functions: maps.Clone(l.functions)}
+	joined.bytes.Store(l.bytes.Load())
 	for _, lib := range src.All() {
 		if old := joined.libraries[lib.Name]; old != nil {
 			if !replace {
@@ -110,7 +134,7 @@ func (l *Libraries) Merge(src *Libraries, replace bool) error {
 			return err
 		}
 	}
-	*l = joined
+	l.Replace(joined)
 	return nil
 }
 
@@ -165,6 +189,8 @@ func (e *Engine) LoadLibrary(libs *Libraries, code string, o LoadOptions) (name 
 	if len(lib.Functions) == 0 {
 		return "", errors.New("ERR No functions registered")
 	}
+	lib.size += int64(len(code) + entryBytes*(1+len(lib.Functions)))
+	e.prepareCopies(lib)
 	if old != nil {
 		libs.unlink(old)
 	}
@@ -254,6 +280,7 @@ func (m *vm) load(l *loadContext, body string) error {
 	if err != nil {
 		return fmt.Errorf("ERR Error compiling function: %w", err)
 	}
+	l.lib.size = int64(p.Size())
 	m.setVisibleGlobals(m.loadGlobals)
 	m.loading = l
 	defer func() {
@@ -383,10 +410,12 @@ func cloneString(v lua.Value) (text string, ok bool) {
 	return strings.Clone(text), ok
 }
 
-// CallFunction runs f and writes its reply to r.Out.
+// CallFunction runs f on the original variables of its library, and writes its reply to r.Out. The caller must have
+// exclusive access to the engine.
 func (e *Engine) CallFunction(f *Function, r *Run) {
-	r.name = f.Name
+	r.name, e.running = f.Name, f.library
 	e.functions.execute(r, f.fn, e.functions.copyList(r.Keys), e.functions.copyList(r.Args))
+	e.running = nil
 }
 
 // copyList returns a Lua array with a copy of each string in texts. The copies are needed because a function may retain

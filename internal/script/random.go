@@ -26,6 +26,7 @@ var randomFunctions = []libraryFunc{
 		if c.m.run == nil {
 			c.Fail("math.randomseed can only be called inside a script invocation")
 		}
+		c.requireExclusive()
 		c.m.random.seed(int32(c.Int32(1)))
 		return 0
 	}},
@@ -36,6 +37,7 @@ func mathRandom(c call) int {
 	if c.m.run == nil {
 		c.Fail("math.random can only be called inside a script invocation")
 	}
+	c.requireExclusive()
 	const limit = 1<<31 - 1
 	fraction := float64(c.m.random.next()%limit) / limit
 	low, high := 1, 0

@@ -162,6 +162,23 @@ type localVariable struct {
 // Registers returns the number of registers that the function needs.
 func (p *Proto) Registers() int { return p.registers }
 
+// Params returns the number of named parameters, which occupy the first registers.
+func (p *Proto) Params() int { return p.params }
+
+// Size returns the approximate memory in bytes of the prototype and all prototypes nested in it.
+func (p *Proto) Size() int {
+	n := int(unsafe.Sizeof(*p)) + p.bytes()
+	for _, k := range p.Constants {
+		if k.isString() {
+			n += len(k.text())
+		}
+	}
+	for _, inner := range p.Protos {
+		n += inner.Size()
+	}
+	return n
+}
+
 // localName returns the name of the local variable held in register at instruction pc, or "".
 func (p *Proto) localName(pc, register int) string {
 	for _, l := range p.locals {

@@ -82,6 +82,9 @@ func (c Call) Protect(handler *Function) (n int, err *Error) {
 // Throw raises v as an error.
 func (c Call) Throw(v Value) { c.t.throw(v) }
 
+// Abort ends the whole call into Lua, as if State.Interrupt had returned err.
+func (c Call) Abort(err error) { c.t.abort(err) }
+
 // Fail raises an error whose message starts with the caller's source position.
 func (c Call) Fail(format string, args ...any) {
 	c.t.throw(String(c.t.position(1) + formatMessage(format, args)))
@@ -237,7 +240,7 @@ func (c Call) Option(i int, fallback string, choices ...string) int {
 
 // Set sets t[key] to v without invoking metamethods, like rawset.
 func (c Call) Set(t *Table, key, v Value) {
-	if t.readonly {
+	if t.readonly && !c.t.thaw(t) {
 		c.t.fail(errReadOnly)
 	}
 	c.t.checkKey(key)
@@ -247,7 +250,7 @@ func (c Call) Set(t *Table, key, v Value) {
 // writable returns argument i, which must be a table that is not read-only.
 func (c Call) writable(i int) *Table {
 	t := c.Table(i)
-	if t.readonly {
+	if t.readonly && !c.t.thaw(t) {
 		c.t.fail(errReadOnly)
 	}
 	return t

@@ -61,8 +61,10 @@ frames:
 				r[i.A()] = *fn.upvalues[i.B()].ptr
 				continue
 			case OpSetUpvalue:
-				*fn.upvalues[i.B()].ptr = r[i.A()]
-				continue
+				if u := fn.upvalues[i.B()]; !u.frozen {
+					*u.ptr = r[i.A()]
+					continue
+				}
 
 			case OpGetTable:
 				if v := r[i.B()].element(&r[i.C()]); v != nil && v.p != nil {

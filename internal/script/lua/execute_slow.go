@@ -169,6 +169,8 @@ func (t *Thread) executeSlow(f *frame, i Instruction, r *[window]Value) (valid b
 	case OpSetGlobal:
 		t.setIndex(f.fn.env.Value(), f.fn.proto.Constants[i.D()], r[i.A()], -1)
 		return false
+	case OpSetUpvalue:
+		t.setFrozenUpvalue(f.fn.upvalues[i.B()], r[i.A()])
 	case OpNewTable:
 		r[i.A()] = t.state.NewTable(decodeSize(i.B()), decodeSize(i.C())).Value()
 	case OpAdd, OpSub, OpMul, OpDiv, OpMod, OpPow, OpAddK, OpSubK, OpMulK, OpDivK, OpModK, OpArith:

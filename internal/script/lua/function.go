@@ -31,6 +31,7 @@ type upvalue struct {
 	closed Value
 	index  int      // stack index while open
 	next   *upvalue // the open upvalue with the next lower index
+	frozen bool     // see Freeze
 }
 
 const functionBytes = int(unsafe.Sizeof(Function{}) + unsafe.Sizeof(upvalue{}))

@@ -117,7 +117,7 @@ func tableInsert(c Call) int {
 }
 
 func (c Call) setIndex(t *Table, i int, v Value) {
-	if t.readonly {
+	if t.readonly && !c.t.thaw(t) {
 		c.FailPlain("%s", errReadOnly)
 	}
 	t.SetIndex(i, v)

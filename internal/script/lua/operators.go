@@ -74,7 +74,7 @@ func (t *Thread) setIndex(v, key, val Value, stackIndex int) {
 	for range maxMetaChain {
 		var handler Value
 		if table := v.AsTable(); table != nil {
-			if table.readonly {
+			if table.readonly && !t.thaw(table) {
 				t.fail(errReadOnly)
 			}
 			// As in PUC-Rio's Lua, the key gets a slot even if __newindex handles the assignment. The slot influences

@@ -11,6 +11,9 @@ type State struct {
 	// Interrupt is called several times per millisecond while code runs. If it returns an error, the call is aborted;
 	// pcall cannot catch the error.
 	Interrupt func() error
+	// BeforeThaw is called before code modifies a frozen table or upvalue; see Freeze. If it returns an error, the call
+	// is aborted instead. It must be set if the state has frozen values.
+	BeforeThaw func() error
 	// Trace, if not nil, is called before the first instruction of each line. It is the debugger's hook.
 	Trace func(t *Thread, source string, line int)
 	// Roots, if not nil, yields the Lua functions that the embedding program keeps. The measurement of the state's
@@ -109,6 +112,14 @@ func (t *Thread) poll() {
 		}
 		panic(&Error{Value: why})
 	}
+}
+
+// abort aborts execution for the reason err, unless it is already being aborted.
+func (t *Thread) abort(err error) {
+	if t.state.abortErr == nil {
+		t.state.abortErr = err
+	}
+	t.poll()
 }
 
 // work charges n steps to the step budget and polls if the budget is exhausted.

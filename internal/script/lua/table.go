@@ -21,7 +21,8 @@ type Table struct {
 	free              int32  // the search for a free node continues downward from this index
 	markEpoch         uint32 // number of the last memory measurement that visited this table; see marker
 	absentMetamethods uint8  // bitmask of the metamethods that this table, used as a metatable, is known to lack
-	readonly          bool
+	readonly          bool   // the table is sealed or frozen
+	frozen            bool   // see Freeze
 }
 
 // node is an entry in the hash part. A node whose value is set to nil keeps its key, so that Lua's next function can
@@ -450,7 +451,7 @@ func (t *Table) All(yield func(k, v Value) bool) {
 // Seal makes the table read-only for Lua code.
 func (t *Table) Seal() { t.readonly = true }
 
-// Readonly reports whether the table is sealed.
+// Readonly reports whether the table is sealed or frozen.
 func (t *Table) Readonly() bool { return t.readonly }
 
 // Metatable returns the metatable, or nil.

@@ -28,14 +28,14 @@ func (l *Loop) shrinkArgv() {
 
 // ParsedCommand is a command in a batch.
 type ParsedCommand struct {
-	from, to  int // the range of its arguments in Loop.Argv
-	end       int // input offset just after the command
-	Size      int // its length in bytes
-	row       *cmdtable.Row
-	key       int  // 1 + the index of its only key in Loop.keys; 0 if the key has not been hashed
-	fast      bool // it qualifies for the fast path
-	routed    bool // Ctx.Keys already holds all its keys; see Redirect
-	keyScoped bool // it runs a script that needs only the locks of its declared keys
+	from, to   int // the range of its arguments in Loop.Argv
+	end        int // input offset just after the command
+	Size       int // its length in bytes
+	row        *cmdtable.Row
+	key        int  // 1 + the index of its only key in Loop.keys; 0 if the key has not been hashed
+	fast       bool // it qualifies for the fast path
+	routed     bool // Ctx.Keys already holds all its keys; see Redirect
+	sharesGate bool // it runs a script that starts with only the locks of its declared keys
 }
 
 // keyPositions returns a table indexed by command ID. An element is the argument index of the command's key if the

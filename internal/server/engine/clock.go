@@ -168,6 +168,10 @@ func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 	}
 }
 
+// CountsArguments reports whether CountCalls needs the arguments of a command that a script called and that took ns
+// nanoseconds.
+func (l *Loop) CountsArguments(ns int64) bool { return ns >= l.Clock.slowThreshold || l.hot != nil }
+
 // Flush ends the current group and updates the statistics.
 func (k *clock) Flush(l *Loop) {
 	if k.n == 0 {

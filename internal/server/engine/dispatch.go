@@ -57,11 +57,8 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 				l.beginSlotStats(s, c)
 			}
 			s.enqueue(c, row, effective.Flags)
-		} else if s.mayRunScript(row) && !s.isKeyScoped(row, c.Args, p) {
-			if l.Engine.Conditions.Any(IsCopying) && s.postponeScriptForCopy(c, row) {
-				return
-			}
-			if !l.Engine.Hooks.Scripts.Run(s, c, row) {
+		} else if s.mayRunScript(row) {
+			if !s.callScript(c, row, p) {
 				return
 			}
 		} else if s.importsData(row) {
@@ -97,11 +94,23 @@ func (s *Session) mayRunScript(row *cmdtable.Row) bool {
 
 var debugRow = cmdtable.Lookup([]byte("debug"))
 
-// isKeyScoped reports whether the command runs a script that needs only the locks of its declared keys. It records the
-// result in p.
-func (s *Session) isKeyScoped(row *cmdtable.Row, argv [][]byte, p *ParsedCommand) bool {
-	p.keyScoped = runsScript(row) && s.Loop.Engine.Hooks.Scripts.KeyScoped(s, row, argv)
-	return p.keyScoped
+// callScript is like Loop.Call, for a command that may run a script. If possible, the script runs under the locks of
+// its keys. Otherwise, or if that attempt is abandoned, it runs with the gate held exclusively. callScript returns
+// false if the script is suspended or has to wait for a copy.
+func (s *Session) callScript(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) (done bool) {
+	l, scripts := s.Loop, s.Loop.Engine.Hooks.Scripts
+	p.sharesGate = runsScript(row) && scripts.SharesGate(s, row, c.Args)
+	if p.sharesGate {
+		l.scriptNeedsGate = false
+		l.Call(s, c, row, p)
+		if !l.scriptNeedsGate {
+			return true
+		}
+	}
+	if l.Engine.Conditions.Any(IsCopying) && s.postponeScriptForCopy(c, row) {
+		return false
+	}
+	return scripts.Run(s, c, row)
 }
 
 // AfterCommand does the bookkeeping that follows every command, whether it ran or was refused.
@@ -245,7 +254,7 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 		lock = s.execLocks(c)
 	} else if row.Lock == cmdtable.LockKeys {
 		l.hashKeys(c, row, p)
-	} else if p.keyScoped {
+	} else if p.sharesGate {
 		lock = cmdtable.LockKeys
 		l.hashKeys(c, row, p)
 	}

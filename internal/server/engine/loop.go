@@ -71,7 +71,8 @@ type Loop struct {
 	// Scripts.
 	ScriptCaller *command.Ctx // the context of the command whose script is running, or nil
 	// the next command also runs a script, so keep holding the gate (the global big-reader lock) exclusively
-	KeepGate bool
+	KeepGate        bool
+	scriptNeedsGate bool // the script was rolled back, and must run again with the gate held exclusively
 
 	Clock        clock
 	clockStepped bool // the system clock has jumped; written with the gate held exclusively

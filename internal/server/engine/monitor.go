@@ -67,6 +67,9 @@ func (l *Loop) feedMonitors(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	}
 }
 
+// HasMonitors reports whether any client has sent MONITOR.
+func (e *Engine) HasMonitors() bool { return e.monitors.total.Load() != 0 }
+
 // FeedMonitorsScript sends a command that runs a script, such as EVAL, to all MONITOR clients. It is called before the
 // script runs, so that the command appears before the commands that the script calls.
 func (l *Loop) FeedMonitorsScript(s *Session, c *command.Ctx) {

@@ -13,8 +13,9 @@ type Scripts interface {
 	// EffectiveRow returns the command table entry that decides whether the command is refused or postponed. The entry
 	// has the flags that the script declares.
 	EffectiveRow(l *Loop, row *cmdtable.Row, argv [][]byte) *cmdtable.Row
-	// KeyScoped reports whether the script needs only the locks of its declared keys.
-	KeyScoped(s *Session, row *cmdtable.Row, argv [][]byte) bool
+	// SharesGate reports whether the script should start with only the locks of its declared keys. If it then needs
+	// more, its handler rolls back the changes and suspends the command with command.ForGate.
+	SharesGate(s *Session, row *cmdtable.Row, argv [][]byte) bool
 	// Run runs a command that may run a script. It returns false if the script was slow and has been suspended so that
 	// the event loop can answer other clients. The session then waits for the script to end.
 	Run(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool)

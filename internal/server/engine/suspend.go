@@ -65,7 +65,7 @@ func (s *Session) WouldDelayOthers() bool {
 }
 
 // callSuspendable is like callOnKeys, for a command that may suspend itself in order to run again. It reports whether
-// the command is done; if not, the session has been postponed or closed.
+// the command is done; if not, the session has been postponed or closed, or a script needs the gate.
 func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool) {
 	switch t := s.offloaded; {
 	case t != nil:
@@ -89,6 +89,9 @@ func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (d
 	switch {
 	case request.For == command.ForCopy:
 		l.startBackgroundCopy(s, c)
+		return false
+	case request.For == command.ForGate && runsScript(row):
+		l.scriptNeedsGate = true
 		return false
 	case request.For == command.ForGate:
 		l.callExclusive(s, c, row)

@@ -42,7 +42,7 @@ func (o *Observer) collectMemory(w *keyspace.Worker) (m memoryReport) {
 		m.replicas += r.MemoryUsage()
 	})
 	m.syncBuffer = o.Master.BufferedBytes()
-	m.overhead += m.clients + m.backlog + m.replicas + m.syncBuffer
+	m.overhead += m.clients + m.backlog + m.replicas + m.syncBuffer + o.Scripts.Lua.CodeBytes()
 	if log := o.Persist.AOF.Log; log != nil {
 		m.aofBuffer = int64(log.Stats().BufferLength)
 	}

@@ -3,8 +3,9 @@
 // scripts. It corresponds to script.c, eval.c and functions.c in Redis.
 //
 // A script is key-scoped if static analysis shows that it accesses only its declared keys. Such a script locks those
-// keys like an ordinary command and runs in the event loop's own interpreter. All other scripts, and all functions,
-// hold the gate (the global big-reader lock) exclusively and run on a coroutine:
+// keys like an ordinary command and runs in the event loop's own interpreter. Other scripts start in the same way, but
+// speculatively: if one needs more than key locks, or runs for long, its changes are rolled back (speculate.go). It
+// then runs again on a coroutine, with the gate (the global big-reader lock) held exclusively:
 //
 //	event loop:  command ── run coroutine ── finished? ── reply
 //	                           │                └ no: release the gate, serve others (BUSY), reacquire, resume

@@ -31,9 +31,8 @@ func (g *Scripting) scriptHandlers() map[string]engine.Handler {
 	}
 }
 
-// Scripting is the server subsystem for scripts and functions. A key-scoped script, one that provably accesses only its
-// declared keys, locks just those keys. Any other script holds the gate (the global big-reader lock) exclusively.
-// Writing the fields requires the gate in exclusive mode; reading them requires it in either mode.
+// Scripting is the server subsystem for scripts and functions. Writing its fields requires the gate (the global
+// big-reader lock) in exclusive mode; reading them requires it in either mode.
 type Scripting struct {
 	*engine.Engine
 
@@ -44,6 +43,7 @@ type Scripting struct {
 	// AllowAll lets scripts run any command. It is set by DEBUG SET-DISABLE-DENY-SCRIPTS.
 	AllowAll  bool
 	replayRun scriptRun // runs the scripts found in an AOF
+	undoable  []bool    // see undoableCommands
 
 	// debugging is set while a script is debugged and its client is connected. All event loops read it.
 	debugging atomic.Bool
@@ -62,12 +62,14 @@ func New(e *engine.Engine) *Scripting {
 	for _, l := range e.Loops {
 		g.loops = append(g.loops, g.newScriptLoop(l))
 	}
+	g.undoable = g.undoableCommands()
 	g.limitEval()
 	e.Cfg.OnChange(func() error {
 		g.limitEval()
 		return nil
 	}, "maxmemory-scripts", "maxmemory")
 	e.Hooks.Scripts = g
+	e.Hooks.Memory = append(e.Hooks.Memory, g.Lua.CodeBytes)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, g.Lua.ResetStats)
 	e.Bind(g.scriptHandlers(), g.functionHandlers())
 	return g
@@ -119,25 +121,28 @@ func (g *Scripting) keyRange(command string) (first, last, step int, ok bool) {
 // its keys.
 const maxKeyScopedArgs = 1000
 
-// KeyScoped implements engine.Scripts. It reports whether the command can run with only its keys locked; see
-// [script.Script].
-func (g *Scripting) KeyScoped(s *engine.Session, row *cmdtable.Row, argv [][]byte) bool {
+// SharesGate implements engine.Scripts. It is true for a key-scoped script, and for one that should run speculatively.
+func (g *Scripting) SharesGate(s *engine.Session, row *cmdtable.Row, argv [][]byte) bool {
 	l := g.forLoop(s.Loop)
-	if l.Worker.GateClosed() || s.Roles.Master != nil || s.Settings.ScriptDebug != engine.ScriptDebugOff ||
-		len(argv) > maxKeyScopedArgs {
+	if l.Worker.GateClosed() || s.Roles.Master != nil || s.Roles.Importer != nil ||
+		s.Settings.ScriptDebug != engine.ScriptDebugOff || len(argv) > maxKeyScopedArgs {
 		return false
 	}
+	if n, ok := num.ParseInt(argv[2]); !ok || n < 0 || n > int64(len(argv)-3) {
+		return false
+	}
+	interpreter := l.script.interpreter
 	var code *script.Script
 	switch row {
 	case evalRow, evalRoRow:
-		if n, ok := num.ParseInt(argv[2]); !ok || n < 0 || n > int64(len(argv)-3) {
-			return false
-		}
-		code, _ = l.script.interpreter.Load(argv[1])
+		code, _ = interpreter.Load(argv[1])
 	case evalshaRow, evalshaRoRow:
-		code = l.script.interpreter.Find(argv[1])
+		code = interpreter.Find(argv[1])
+	case fcallRow, fcallRoRow:
+		f := g.Lua.Function(argv[1])
+		return f != nil && f.Stateless() && (f.KeyScoped || maySpeculate(s) && interpreter.ShouldSpeculateFunction(f))
 	}
-	return code != nil && code.KeyScoped
+	return code != nil && (code.KeyScoped || maySpeculate(s) && interpreter.ShouldSpeculate(code))
 }
 
 const (
@@ -204,10 +209,13 @@ func (r *scriptRun) eval(s *engine.Session, c *command.Ctx, debugger *script.Deb
 			return
 		}
 	}
-	if r.begin(s, c, code.SHA1, code.Flags, false) {
-		r.interpreter.Eval(code, &script.Run{Host: r, Keys: keys, Args: args, Out: &c.Writer, Debug: debugger})
-		r.end()
+	if !r.begin(s, c, code.SHA1, code.Flags, false) {
+		return
 	}
+	run := r.prepare(keys, args, code.KeyScoped)
+	run.Debug = debugger
+	completed := r.interpreter.Eval(code, run)
+	r.end(completed)
 }
 
 // callFunction implements FCALL function numkeys [key ...] [arg ...] and FCALL_RO.
@@ -217,8 +225,7 @@ func (g *Scripting) callFunction(s *engine.Session, c *command.Ctx) {
 }
 
 func (r *scriptRun) fcall(s *engine.Session, c *command.Ctx) {
-	engine := r.scripts.Lua
-	f := engine.Function(c.Args[1])
+	f := r.scripts.Lua.Function(c.Args[1])
 	if f == nil {
 		c.Error("ERR Function not found")
 		return
@@ -227,10 +234,16 @@ func (r *scriptRun) fcall(s *engine.Session, c *command.Ctx) {
 	if !ok {
 		return
 	}
-	if r.begin(s, c, f.Name, f.Flags, true) {
-		engine.CallFunction(f, &script.Run{Host: r, Keys: keys, Args: args, Out: &c.Writer})
-		r.end()
+	if !r.begin(s, c, f.Name, f.Flags, true) {
+		return
 	}
+	run, completed := r.prepare(keys, args, f.KeyScoped), true
+	if r.sharesGate() {
+		completed = r.interpreter.CallFunction(f, run)
+	} else {
+		r.scripts.Lua.CallFunction(f, run)
+	}
+	r.end(completed)
 }
 
 var (

@@ -27,6 +27,9 @@ type scriptRun struct {
 	callerCtx *command.Ctx    // context of the EVAL or FCALL command
 	c         command.Ctx     // context of the commands that the script calls
 
+	run         script.Run
+	speculation speculation
+
 	// the field sets that the script has prepared with the HIMPORT command, separate from the session's
 	fieldsets command.Fieldsets
 
@@ -85,8 +88,24 @@ func (r *scriptRun) begin(
 	return true
 }
 
-// end finishes the run.
-func (r *scriptRun) end() {
+// sharesGate reports whether other commands may run at the same time as the script.
+func (r *scriptRun) sharesGate() bool { return r.s != nil && !r.callerCtx.W.GateClosed() }
+
+// prepare returns the invocation for the interpreter, and makes the run speculative if necessary. It must follow begin.
+func (r *scriptRun) prepare(keys, args [][]byte, keyScoped bool) *script.Run {
+	if r.sharesGate() && !keyScoped {
+		r.beginSpeculation()
+	}
+	r.run = script.Run{Host: r, Keys: keys, Args: args, Out: &r.callerCtx.Writer, Speculative: r.speculation.active}
+	return &r.run
+}
+
+// end finishes the run. completed is false if the run was speculative and has been abandoned.
+func (r *scriptRun) end(completed bool) {
+	if r.speculation.active {
+		r.endSpeculation(completed)
+	}
+	r.run = script.Run{}
 	if r.callerCtx.W.GateClosed() {
 		r.scripts.Running = nil
 	}
@@ -158,6 +177,12 @@ func (r *scriptRun) Call(args [][]byte, proto int) []byte {
 	c.Reset()
 	c.Buf, c.Args, c.Proto = c.Buf[:0], args, proto
 	row := r.scripts.Commands.Resolve(args)
+	if r.speculation.active {
+		if !r.callSpeculatively(row) {
+			return nil
+		}
+		return c.Buf
+	}
 	text := r.checkCommand(row)
 	if text == "" {
 		text = r.checkCluster(row)
@@ -176,9 +201,11 @@ func (r *scriptRun) Call(args [][]byte, proto int) []byte {
 	c.Row = row
 	if r.l == nil {
 		r.replay(row)
-	} else {
-		r.l.callForScript(r, row)
+		return c.Buf
 	}
+	r.setKeys(row)
+	call := r.l.callForScript(r, row)
+	r.l.countCall(r.s, &call)
 	return c.Buf
 }
 
@@ -236,14 +263,19 @@ func (r *scriptRun) checkCommand(row *cmdtable.Row) string {
 	return ""
 }
 
-// callForScript executes a command called by a script. It is like Loop.Call but omits the work that is done once for
-// the whole script.
-func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) {
+// setKeys sets the keys of the command that the script calls.
+func (r *scriptRun) setKeys(row *cmdtable.Row) {
 	c := &r.c
 	c.Keys = c.Keys[:0]
 	if row.Lock == cmdtable.LockKeys {
-		c.Keys = l.AppendKeys(c.Keys, row, c.Args)
+		c.Keys = r.l.AppendKeys(c.Keys, row, c.Args)
 	}
+}
+
+// callForScript executes a command called by a script. It is like Loop.Call but omits the work that is done once for
+// the whole script. The caller must pass the result to countCall.
+func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) finishedCall {
+	c := &r.c
 	if r.allowCrossSlot {
 		l.ChargeNoSlot()
 	}
@@ -258,12 +290,18 @@ func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) {
 		l.Propagate(c, row, false)
 		l.Worker.LogTo = keyspace.ToAll
 	}
-	if c.Errors != 0 {
-		l.Stats[row.ID].Failed++
-		l.CountErrors(c)
-	}
-	l.CountCalls(r.s, row, c.Args, 1, max(l.Clock.Now()-began, 0))
+	ns := max(l.Clock.Now()-began, 0)
 	l.CountKeyUses(r.s, c.DB.Index, row, c.Args)
+	return finishedCall{row: row, args: c.Args, ns: ns, errors: c.Errors, lastError: c.LastError}
+}
+
+// countCall adds a command that a script has run to the statistics.
+func (l *scriptLoop) countCall(s *engine.Session, call *finishedCall) {
+	if call.errors != 0 {
+		l.Stats[call.row.ID].Failed++
+		l.CountError(call.lastError, int64(call.errors))
+	}
+	l.CountCalls(s, call.row, call.args, 1, call.ns)
 }
 
 // propagationTargets maps the argument of redis.set_repl to the targets of the script's writes.
@@ -312,7 +350,10 @@ func (r *scriptRun) Error(text string, counted bool) {
 // Interrupt implements script.Host. The interpreter calls it periodically. Once the script has exceeded
 // busy-reply-threshold, Interrupt yields to other clients. It reports whether the script has been killed.
 func (r *scriptRun) Interrupt() (killed bool) {
-	if !r.callerCtx.W.GateClosed() { // a script that locks only its declared keys finishes quickly, so it never yields
+	if r.speculation.active {
+		return r.speculatedTooLong()
+	}
+	if !r.callerCtx.W.GateClosed() { // a key-scoped script finishes quickly, so it never yields
 		return false
 	}
 	threshold := time.Duration(r.callerCtx.Cfg.BusyReplyThreshold) * time.Millisecond

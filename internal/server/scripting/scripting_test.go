@@ -83,11 +83,11 @@ func TestSlowScriptsAreKilled(t *testing.T) {
 	}
 }
 
-// TestWhichScriptsRunExclusively checks that a script runs exclusively if it may access undeclared keys or run for
-// long.
+// TestWhichScriptsRunExclusively checks that a script that cannot run speculatively runs exclusively if it may access
+// undeclared keys or run for long.
 func TestWhichScriptsRunExclusively(t *testing.T) {
 	ts := servertest.Start(t, 1)
-	ts.Dial().Want("PING", "PONG")
+	ts.Dial().Want("CLIENT TRACKING ON", "OK") // rules out speculative runs
 	get, publish := "return redis.call('GET', KEYS[1])", "return redis.call('PUBLISH', KEYS[1], redis.call('TIME')[1])"
 	for _, test := range []struct {
 		argv  []string
@@ -111,7 +111,7 @@ func TestWhichScriptsRunExclusively(t *testing.T) {
 		}
 		w := ts.Space.NewWorker()
 		w.CloseGate()
-		got := !ts.Hooks.Scripts.KeyScoped(ts.Clients()[0], cmdtable.Lookup(argv[0]), argv)
+		got := !ts.Hooks.Scripts.SharesGate(ts.Clients()[0], cmdtable.Lookup(argv[0]), argv)
 		w.OpenAndLeave()
 		if got != test.alone {
 			t.Errorf("%.100q: alone: %v", argv, got)
