@@ -1,7 +1,6 @@
 package script
 
 import (
-	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
@@ -26,6 +25,7 @@ type Script struct {
 
 	// the value of cache.lruClock when the script last ran; or one of the constants pinned and wasEvicted
 	lastUsed atomic.Int64
+	added    int64 // the value of cache.lruClock when an evictable script was added
 }
 
 // size returns the memory that the script uses, in bytes.
@@ -52,7 +52,7 @@ const maxEvalScripts = 500
 type cache struct {
 	mu           sync.Mutex // guards the following fields
 	scripts      map[string]*Script
-	evictable    []*Script // scripts loaded only by EVAL, unordered
+	evictable    []*Script // scripts loaded only by EVAL, in the order in which they were added
 	evalBytes    int64     // memory accounted to the evictable scripts
 	maxEvalBytes int64     // limit for evalBytes; 0 means unlimited
 
@@ -106,15 +106,18 @@ func (c *cache) Find(sha []byte) *Script {
 
 // Load implements SCRIPT LOAD. It returns the script for body, compiling it if necessary, and pins it in the cache
 // until Flush. The text of a returned error is sent to the client unchanged.
-func (e *Engine) Load(body []byte) (*Script, error) { return e.load(body, true) }
-
-// load returns the script for body, compiling it if necessary. Unless pin is true, the script may be evicted.
-func (e *Engine) load(body []byte, pin bool) (*Script, error) {
+func (e *Engine) Load(body []byte) (*Script, error) {
 	sum := hash(body)
-	s := e.Find(sum[:])
+	return e.load(sum[:], body, true)
+}
+
+// load returns the script for body, whose SHA1 is sha, compiling it if necessary. Unless pin is true, the script may be
+// evicted.
+func (e *Engine) load(sha, body []byte, pin bool) (*Script, error) {
+	s := e.Find(sha)
 	if s == nil {
 		var err error
-		if s, err = e.compile(string(sum[:]), string(body)); err != nil {
+		if s, err = e.compile(string(sha), string(body)); err != nil {
 			return nil, err
 		}
 	}
@@ -150,7 +153,8 @@ func (c *cache) insert(s *Script, pin bool) *Script {
 		s.lastUsed.Store(pinned)
 	} else {
 		c.reserve(1, s.bytes())
-		s.lastUsed.Store(c.lruClock.Add(1))
+		s.added = c.lruClock.Add(1)
+		s.lastUsed.Store(s.added)
 		c.evictable = append(c.evictable, s)
 		c.evalBytes += s.bytes()
 	}
@@ -178,9 +182,18 @@ func (c *cache) reserve(n int, bytes int64) {
 
 // evict evicts the least recently used evictable script.
 func (c *cache) evict() {
-	oldest := slices.MinFunc(c.evictable, func(a, b *Script) int {
-		return cmp.Compare(a.lastUsed.Load(), b.lastUsed.Load())
-	})
+	// Scripts that have run only once are in LRU order, and no script that was added later can be older. The search
+	// therefore ends at the first of them.
+	oldest := c.evictable[0]
+	for _, s := range c.evictable {
+		used := s.lastUsed.Load()
+		if used < oldest.lastUsed.Load() {
+			oldest = s
+		}
+		if used == s.added {
+			break
+		}
+	}
 	oldest.lastUsed.Store(wasEvicted)
 	c.removeEvictable(oldest)
 	delete(c.scripts, oldest.SHA1)

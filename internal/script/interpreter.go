@@ -60,7 +60,7 @@ func (i *Interpreter) Load(body []byte) (*Script, error) {
 	if s := i.Find(sum[:]); s != nil {
 		return s, nil
 	}
-	s, err := i.engine.load(body, false)
+	s, err := i.engine.load(sum[:], body, false)
 	return i.addLocal(s), err
 }
 

@@ -30,7 +30,9 @@ type KeyRangeFunc func(command string) (first, last, step int, ok bool)
 type keyAnalyzer struct {
 	*lua.Proto
 	keyRange KeyRangeFunc
+	spare    []abstractValue   // unused storage for states
 	states   [][]abstractValue // register state before each instruction; nil if not reached
+	current  []abstractValue   // scratch: the register state that step updates
 	worklist []int             // instructions whose input state has changed
 }
 
@@ -38,7 +40,7 @@ type keyAnalyzer struct {
 type abstractValue struct {
 	role
 	// for stringConst and numberConst, an index into Proto.Constants; for libraryTable, an index into libraries
-	constant int
+	constant int32
 }
 
 // role classifies an abstract value.
@@ -106,12 +108,22 @@ func hasOnlyFlatForLoops(p *lua.Proto) bool {
 	return true
 }
 
+// clone returns a copy of a register state. It allocates the storage for several states at a time.
+func (c *keyAnalyzer) clone(state []abstractValue) []abstractValue {
+	if len(c.spare) < len(state) {
+		c.spare = make([]abstractValue, min(len(c.Code), 32)*len(state))
+	}
+	dst := c.spare[:len(state)]
+	c.spare = c.spare[copy(dst, state):]
+	return dst
+}
+
 // merge joins the register state src into the state recorded for instruction pc, and queues pc if the recorded state
 // changed.
 func (c *keyAnalyzer) merge(pc int, src []abstractValue) {
 	dst := c.states[pc]
 	if dst == nil {
-		c.states[pc] = slices.Clone(src)
+		c.states[pc] = c.clone(src)
 		c.worklist = append(c.worklist, pc)
 		return
 	}
@@ -134,7 +146,8 @@ func (c *keyAnalyzer) merge(pc int, src []abstractValue) {
 
 // step interprets the instruction at pc and reports whether it is allowed.
 func (c *keyAnalyzer) step(pc int) bool {
-	r := slices.Clone(c.states[pc])
+	c.current = append(c.current[:0], c.states[pc]...)
+	r := c.current
 	i := c.Code[pc]
 	a := int(i.A())
 	next := pc + 1
@@ -194,7 +207,7 @@ func (c *keyAnalyzer) compute(r []abstractValue, i lua.Instruction) bool {
 	case lua.OpMove:
 		result = r[b]
 	case lua.OpLoadK:
-		result = abstractValue{stringConst, i.D()}
+		result = abstractValue{stringConst, int32(i.D())}
 		if c.Constants[i.D()].Type() == lua.TypeNumber {
 			result.role = numberConst
 		}
@@ -366,7 +379,7 @@ func globalValue(name string) abstractValue {
 		name = "redis"
 	}
 	if i := slices.Index(libraries, name); i >= 0 {
-		return abstractValue{libraryTable, i}
+		return abstractValue{libraryTable, int32(i)}
 	}
 	if safeFunctions[name] {
 		return abstractValue{role: safeFunction}

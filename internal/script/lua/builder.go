@@ -61,6 +61,14 @@ func newBuilder(c *compiler, outer *builder, line int) *builder {
 	return &builder{Proto: p, outer: outer, compiler: c, pendingJumps: noJump}
 }
 
+// preallocate sizes the slices of a main chunk from the length of its source, so that a short script is compiled
+// without growing them.
+func (b *builder) preallocate(sourceBytes int) {
+	instructions := min(sourceBytes/4+2, 64)
+	b.Code, b.lines = make([]Instruction, 0, instructions), make([]int32, 0, instructions)
+	b.Constants, b.hashes = make([]Value, 0, instructions/3), make([]uint32, 0, instructions/3)
+}
+
 // emit appends an instruction, makes it the target of the pending jumps, and returns its index. x and y are the
 // operands b and c.
 func (b *builder) emit(op Op, a, x, y, d int) (pc int) {

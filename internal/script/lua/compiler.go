@@ -31,7 +31,8 @@ func init() {
 		}
 	}
 	for _, name := range []string{"string", "table", "math", "pairs", "ipairs", "redis", "call", "KEYS", "ARGV",
-		"cjson", "encode", "decode"} {
+		"cjson", "encode", "decode", "cmsgpack", "struct", "pack", "server", "bit", "band", "bor", "bxor", "bnot",
+		"lshift", "rshift", "arshift", "rol", "ror", "tobit"} {
 		libraryNames[name] = name
 	}
 }
@@ -71,6 +72,7 @@ func compile(code, source string, levels int, chargeSteps func(steps int)) (p *P
 		ahead: lexeme{token: tokenEOF}, work: chargeSteps}
 	c.builder = newBuilder(c, nil, 0)
 	c.varargs = true
+	c.preallocate(len(code))
 	c.next()
 	c.chunk()
 	c.check(tokenEOF)

@@ -71,18 +71,17 @@ frames:
 					r[i.A()] = *v
 					continue
 				}
-			case OpGetField: // fast path: the key is in its main position, the node that it hashes to
+			case OpGetField: // fast path: the table holds the same string, not just an equal one
 				if table := r[i.B()].AsTable(); table != nil && len(table.nodes) > 0 {
-					n := &table.nodes[i.D()&(len(table.nodes)-1)]
+					n := table.findSame(constants[i.C()], uint32(i.D()))
 					if n.key == constants[i.C()] && n.val.p != nil {
 						r[i.A()] = n.val
 						continue
 					}
 				}
 			case OpGetGlobal:
-				k, nodes := i.D(), fn.env.nodes
-				if len(nodes) > 0 {
-					n := &nodes[int(fn.proto.hashes[k])&(len(nodes)-1)]
+				if k := i.D(); len(fn.env.nodes) > 0 {
+					n := fn.env.findSame(constants[k], fn.proto.hashes[k])
 					if n.key == constants[k] && n.val.p != nil {
 						r[i.A()] = n.val
 						continue

@@ -74,7 +74,7 @@ func (t *Thread) getField(f *frame, i Instruction, r *[window]Value) (valid bool
 		if object.isString() { // most method calls are on strings, such as s:sub()
 			methods := t.state.StringMetatable.metamethod(eventIndex).AsTable()
 			if methods != nil && len(methods.nodes) > 0 {
-				n := &methods.nodes[int(p.hashes[k])&(len(methods.nodes)-1)]
+				n := methods.findSame(p.Constants[k], p.hashes[k])
 				if n.key == p.Constants[k] && n.val.p != nil {
 					r[i.A()] = n.val
 					return true

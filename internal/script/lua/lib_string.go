@@ -62,6 +62,9 @@ func (c Call) slice(text string, from, to int) Value {
 func stringByte(c Call) int {
 	text := c.Text(1)
 	from := absolutePosition(c.intOr(2, 1), len(text))
+	if c.n < 3 && from >= 1 && from <= len(text) { // the common case of a single byte
+		return c.ReturnNumber(float64(text[from-1]))
+	}
 	to := min(absolutePosition(c.intOr(3, from), len(text)), len(text))
 	from = max(from, 1)
 	if from > to {

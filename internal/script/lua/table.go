@@ -127,6 +127,16 @@ func (t *Table) getString(key Value, hash uint32) Value {
 	}
 }
 
+// findSame returns the node whose key has the same address and length as the string key, or else the last node of the
+// key's chain. It is small enough to be inlined. The hash part must not be empty.
+func (t *Table) findSame(key Value, hash uint32) *node {
+	n := &t.nodes[int(hash)&(len(t.nodes)-1)]
+	for n.key != key && n.next != 0 {
+		n = &t.nodes[n.next-1]
+	}
+	return n
+}
+
 // find returns a pointer to the value for key, or nil if the table has no slot for key.
 func (t *Table) find(key Value, hash uint32) *Value {
 	if i := arrayIndex(key); uint(i) < uint(len(t.array)) {
