@@ -10,7 +10,7 @@ import (
 
 // undoLog lets a worker roll back a sequence of commands. It holds a before-image, a copy of the value, for each key
 // that the commands may change. It also holds back the notifications of the changes until EndUndo. The changed keys
-// stay locked until EndUndo or Rollback, so nobody can observe a change that is rolled back.
+// stay locked until EndUndo or Rollback, so no client can observe a change that is rolled back.
 type undoLog struct {
 	active  bool
 	images  []beforeImage

@@ -65,7 +65,6 @@ frames:
 					*u.ptr = r[i.A()]
 					continue
 				}
-
 			case OpGetTable:
 				if v := r[i.B()].element(&r[i.C()]); v != nil && v.p != nil {
 					r[i.A()] = *v

@@ -16,7 +16,7 @@ import (
 // script starts again with the gate (the global big-reader lock) held exclusively.
 type speculation struct {
 	active bool
-	slot   int            // the hash slot of the EVAL or FCALL command; the commands that the script calls overwrite Loop.Slot
+	slot   int            // Loop.Slot at the start; the commands that the script calls overwrite it
 	polls  int            // calls of Interrupt
 	calls  []finishedCall // counted in the statistics only if the run completes
 }
