@@ -98,6 +98,17 @@ func (q *chunks) addPinned(p []byte, release func()) {
 // front returns the first chunk's bytes, which are valid until advance. The queue must not be empty.
 func (q *chunks) front() []byte { return q.list[q.head].b[q.off:] }
 
+// peek stores the bytes of the first chunks in dst, and returns the part of dst that it has filled. The bytes are valid
+// until advance. The queue must not be empty.
+func (q *chunks) peek(dst [][]byte) [][]byte {
+	dst = dst[:min(len(dst), len(q.list)-q.head)]
+	for i := range dst {
+		dst[i] = q.list[q.head+i].b
+	}
+	dst[0] = q.front()
+	return dst
+}
+
 // advance drops the first n bytes.
 func (q *chunks) advance(n int) {
 	q.size -= n

@@ -25,7 +25,8 @@
 //
 // The replies to all connections in one turn are appended to one buffer of the loop. At the end of the turn, output
 // that the kernel does not accept moves to the connection's own queue, and only then does the loop wait for the socket
-// to become writable. A large reply that has outgrown the shared buffer joins that queue without being copied.
+// to become writable. The shared buffer grows for long replies, and shrinks again when a tick passes without one. A
+// reply of more than 16 MiB joins the connection's queue without being copied.
 // [Conn.WritePinned] sends a large value directly from its storage (zero-copy), so the server holds no copy of the
 // value while a slow client reads it.
 //

@@ -462,28 +462,41 @@ func (f *fdConn) write(p []byte) (n int, ok bool) {
 	return n, ok
 }
 
-// writeBacklog writes the first chunks of f.backlog without removing them. complete reports whether the kernel accepted
-// these chunks in full.
+// maxWritePieces is the maximum number of chunks per write system call.
+const maxWritePieces = 16
+
+// writeBacklog writes the first chunks of f.backlog without removing them. complete is false if the socket is full.
 func (f *fdConn) writeBacklog() (n int, complete, ok bool) {
-	list := f.backlog.list[f.backlog.head:]
-	first := f.backlog.front()
-	if f.cipher != nil || len(list) == 1 {
-		n, ok = f.write(first)
-		return n, n == len(first), ok
+	var buf [maxWritePieces][]byte
+	pieces := f.backlog.peek(buf[:])
+	switch {
+	case f.cipher == nil:
+		n, complete, ok = f.writePieces(pieces)
+	case f.cipher.unsent.size > 0:
+		return 0, false, true
+	default:
+		n, ok = f.cipher.writePieces(pieces)
+		complete = f.cipher.unsent.size == 0
 	}
-	var buf [16]syscall.Iovec
-	pieces, total := buf[:min(len(list), len(buf))], 0
-	for i := range pieces {
-		b := list[i].b
-		if i == 0 {
-			b = first
-		}
-		pieces[i].Base = unsafe.SliceData(b)
-		pieces[i].SetLen(len(b))
-		total += len(b)
-	}
-	n, ok = f.checkWrite(rawWritev(f.fd, pieces))
 	f.loop.count.BytesOut += uint64(n)
+	return n, complete, ok
+}
+
+// writePieces writes at most maxWritePieces pieces with one system call, without encryption. complete reports whether
+// the kernel accepted all of them.
+func (f *fdConn) writePieces(pieces [][]byte) (n int, complete, ok bool) {
+	if len(pieces) == 1 {
+		n, ok = f.writeSocket(pieces[0])
+		return n, n == len(pieces[0]), ok
+	}
+	var vectors [maxWritePieces]syscall.Iovec
+	total := 0
+	for i, p := range pieces {
+		vectors[i].Base = unsafe.SliceData(p)
+		vectors[i].SetLen(len(p))
+		total += len(p)
+	}
+	n, ok = f.checkWrite(rawWritev(f.fd, vectors[:len(pieces)]))
 	return n, n == total, ok
 }
 

@@ -5,8 +5,8 @@ import "time"
 const (
 	sharedSize        = 64 << 10 // size of a loop's shared read buffer
 	maxSharedLeftover = sharedSize / 2
-	maxRead           = 1 << 20 // maximum bytes read from one connection per turn (event loop iteration)
-	maxSpareInput     = 1 << 20 // largest private buffer that a loop keeps for reuse
+	maxRead           = 1 << 20  // maximum bytes read from one connection per turn (event loop iteration)
+	maxSpareInput     = 16 << 20 // largest private buffer that a loop keeps for reuse until its next tick
 )
 
 // readBuffer returns the buffer for the next read. The buffer starts with the connection's unconsumed input, whose

@@ -236,7 +236,9 @@ func (l *Loop) tick() {
 		l.count.Turns++
 	}
 	l.publish()
-	l.mayRest, l.quiet = l.handler.Tick(l, now), true
+	enlarged := l.trimBuffers()
+	l.mayRest = l.handler.Tick(l, now) && !enlarged // a later tick must free the enlarged buffers
+	l.quiet = true
 	l.nextTick = now.Add(l.poll.opts.Period)
 	if l.mayRest {
 		l.nextTick = now.Add(restPeriods * l.poll.opts.Period)

@@ -1,18 +1,25 @@
 package netpoll
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+)
 
 const (
-	turnBufSize    = 64 << 10 // initial size of a turnBuf
-	maxTurnBufSize = 1 << 20  // a turnBuf that has grown beyond this size is freed after the turn
+	turnBufSize = 64 << 10 // initial size of a turnBuf
+	// maxTurnBufSize is the largest turnBuf that is kept for the next turn. Building a long reply in a new buffer costs
+	// about three times as much as building it in a reused one.
+	maxTurnBufSize = 16 << 20
 	// maxTurnBytes is the amount of output at which a turn (event loop iteration) ends early, so that the output
 	// buffers stay in the CPU cache.
 	maxTurnBytes = 256 << 10
 	minReplyCap  = 4 << 10 // minimum capacity that Begin returns
 	// adoptSize applies to a reply that has outgrown its turnBuf, so that append has moved it to a new allocation. If
-	// the reply has at least adoptSize bytes, the connection queues that allocation without copying it. A smaller reply
-	// is copied back into the turnBuf.
+	// the reply has at least adoptSize bytes, and would make the turnBuf too large to keep, the connection queues that
+	// allocation without copying it. Otherwise the turnBuf grows, so that the next such reply fits.
 	adoptSize = 256 << 10
+	// minSharedWrite is the length from which Write looks for a copy of its argument in the turnBuf.
+	minSharedWrite = 1 << 10
 )
 
 // turnBuf is one of a loop's shared output buffers, which collect the replies of one turn (event loop iteration). There
@@ -22,6 +29,7 @@ type turnBuf struct {
 	conn    *Conn // connection whose reply is open in this buffer
 	discard bool  // discard the reply, because the connection was closing when it began
 	pinned  []pinnedPart
+	peak    int // the largest len(buf) since the last call of Loop.trimBuffers
 }
 
 // pinnedPart is a zero-copy part of an open reply; see Conn.WritePinned.
@@ -85,7 +93,9 @@ func (c *Conn) End(buf []byte) {
 	switch {
 	case &buf[0] == &t.buf[:start+1][start]:
 		t.buf = t.buf[:start+len(buf)]
-	case len(buf) >= adoptSize:
+	case start == 0 && cap(buf) > cap(t.buf) && cap(buf) <= maxTurnBufSize:
+		t.buf = buf
+	case len(buf) >= adoptSize && start+cap(buf) > maxTurnBufSize:
 		c.moveToBacklog()
 		c.backlog.adopt(buf)
 		l.turnBytes += len(buf)
@@ -114,8 +124,21 @@ func (c *Conn) endPinned(t *turnBuf, buf []byte) {
 	c.markDirty()
 }
 
-// Write appends p to the connection's output. It copies p.
-func (c *Conn) Write(p []byte) { c.End(append(c.Begin(), p...)) }
+// Write appends p to the connection's output. It copies p. If a long message is written to several connections in a
+// row, as PUBLISH does, they share one copy.
+func (c *Conn) Write(p []byte) {
+	buf := c.Begin()
+	t := &c.loop.turn[c.loop.depth-1]
+	if len(p) < minSharedWrite || len(p) > maxTurnBufSize || t.discard {
+		c.End(append(buf, p...))
+		return
+	}
+	c.End(buf)
+	if !bytes.HasSuffix(t.buf, p) {
+		t.buf = append(t.buf, p...)
+	}
+	c.addRange(len(t.buf)-len(p), len(t.buf))
+}
 
 // addRange records that buf[start:end] of the current turnBuf is output of c.
 func (c *Conn) addRange(start, end int) {
@@ -182,9 +205,25 @@ func (l *Loop) sendTurn() {
 	l.turnBytes = 0
 	for i := range l.turn {
 		t := &l.turn[i]
+		t.peak = max(t.peak, len(t.buf))
 		if cap(t.buf) > maxTurnBufSize {
 			t.buf = make([]byte, 0, turnBufSize)
 		}
 		t.buf = t.buf[:0]
 	}
+}
+
+// trimBuffers frees the spare input buffer, and the enlarged turn buffers that have been mostly unused since the last
+// call. It reports whether an enlarged buffer remains. It is called on every tick.
+func (l *Loop) trimBuffers() (enlarged bool) {
+	l.spare = nil
+	for i := range l.turn {
+		t := &l.turn[i]
+		if cap(t.buf) > turnBufSize && t.peak < cap(t.buf)/4 && len(t.buf) == 0 && t.conn == nil {
+			t.buf = make([]byte, 0, turnBufSize)
+		}
+		t.peak = 0
+		enlarged = enlarged || cap(t.buf) > turnBufSize
+	}
+	return enlarged
 }

@@ -10,7 +10,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const cipherSize = 64 << 10 // bytes read or encrypted at a time
+const (
+	cipherReadSize  = 64 << 10  // bytes of ciphertext read at a time
+	cipherWriteSize = 128 << 10 // bytes encrypted for one write system call
+)
 
 // tlsTransport is the net.Conn between a tls.Conn and its socket. During the handshake it forwards all calls to the
 // socket. Afterwards an event loop takes over the descriptor, and the tls.Conn reads and writes the memory buffers in
@@ -74,7 +77,7 @@ func (c *tlsTransport) Read(p []byte) (int, error) {
 		}
 		e := c.conn.loop.waiter.(*epoll)
 		if e.cipherIn == nil {
-			e.cipherIn = make([]byte, cipherSize)
+			e.cipherIn = make([]byte, cipherReadSize)
 		}
 		n, errno := rawRead(c.conn.fd, e.cipherIn)
 		// Read the socket only once per turn. Tiny TLS records are expensive to process, so a peer that keeps sending
@@ -141,21 +144,35 @@ func (c *tlsTransport) receive(buf []byte) (n int, err error) {
 // write encrypts and writes p until the socket is full, and returns the number of bytes of p that it consumed. On an
 // error it closes the connection and returns false.
 func (c *tlsTransport) write(p []byte) (n int, ok bool) {
-	e := c.conn.loop.waiter.(*epoll)
 	for n < len(p) && c.unsent.size == 0 {
-		chunk := p[n:min(len(p), n+cipherSize)]
-		c.out = e.cipherOut[:0]
-		if _, err := c.secured.Write(chunk); err != nil {
+		m, ok := c.writePieces([][]byte{p[n:]})
+		if !ok {
+			return 0, false
+		}
+		n += m
+	}
+	return n, true
+}
+
+// writePieces encrypts the first cipherWriteSize bytes of pieces and writes them with one system call. It returns the
+// number of bytes that it consumed. On an error it closes the connection and returns false.
+func (c *tlsTransport) writePieces(pieces [][]byte) (n int, ok bool) {
+	e := c.conn.loop.waiter.(*epoll)
+	c.out = e.cipherOut[:0]
+	for _, p := range pieces {
+		p = p[:min(len(p), cipherWriteSize-n)]
+		if _, err := c.secured.Write(p); err != nil {
+			c.out = nil
 			c.conn.Close(err)
 			return 0, false
 		}
-		e.cipherOut = c.out
-		if !c.flush() {
-			return 0, false
+		n += len(p)
+		if n == cipherWriteSize {
+			break
 		}
-		n += len(chunk)
 	}
-	return n, true
+	e.cipherOut = c.out
+	return n, c.flush()
 }
 
 // flush writes c.out and queues the unwritten rest in c.unsent. It returns false if the connection is closed.
