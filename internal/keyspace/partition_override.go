@@ -165,6 +165,7 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 					}
 				}
 			}
+			s.summarize(l)
 		}
 	}
 	for i := range w.Ready {

@@ -1,6 +1,9 @@
 package keyspace
 
 import (
+	"bytes"
+	"math/bits"
+	"slices"
 	"unsafe"
 
 	"vermilion/internal/base/invariants"
@@ -32,6 +35,12 @@ type waitList struct {
 	backing       []*Waiter
 	queue         []*Waiter // the subslice of the backing array that is in use
 	deleteWaiters int       // number of waiters with WakeOnDelete
+
+	// The next fields summarize the queue, so that LockServing need not scan it. They may still reflect waiters that
+	// have left, which causes only unnecessary locking. See summarize.
+	shards         [maxShards / 64]uint64 // bit set of the shards of the waiters' Keys and ExtraKeys
+	mixedExtraKeys bool                   // the waiters do not all have the same ExtraKeys
+	departed       int                    // number of waiters removed since the summary was computed
 
 	visited bool // the list is in Worker.visitedLists
 }
@@ -66,6 +75,7 @@ func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 			}
 			name := append(l.key.Name[:0], k.Name...)
 			l.key, l.queue, l.deleteWaiters = Key{name, k.Hash}, l.backing[:0], 0
+			s.summarize(l)
 			sh.addWaiting(l)
 		}
 		if n := len(l.queue); n > 0 && l.queue[n-1] == waiter {
@@ -78,6 +88,30 @@ func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 		if waiter.WakeOnDelete {
 			l.deleteWaiters++
 		}
+		s.addToSummary(l, waiter)
+	}
+}
+
+// summarize recomputes the summary of l from its queue.
+func (s *Space) summarize(l *waitList) {
+	clear(l.shards[:])
+	l.mixedExtraKeys, l.departed = false, 0
+	for _, waiter := range l.queue {
+		s.addToSummary(l, waiter)
+	}
+}
+
+// addToSummary updates the summary of l for a waiter in its queue.
+func (s *Space) addToSummary(l *waitList, waiter *Waiter) {
+	for _, keys := range [...][]Key{waiter.Keys, waiter.ExtraKeys} {
+		for _, k := range keys {
+			i := s.ShardOf(k)
+			l.shards[i/64] |= 1 << (i % 64)
+		}
+	}
+	sameName := func(a, b Key) bool { return bytes.Equal(a.Name, b.Name) }
+	if !slices.EqualFunc(waiter.ExtraKeys, l.queue[0].ExtraKeys, sameName) {
+		l.mixedExtraKeys = true
 	}
 }
 
@@ -96,13 +130,23 @@ func (s *Space) RemoveWaiter(w *Worker, waiter *Waiter) {
 		if invariants.Enabled {
 			w.mustHold(sh)
 		}
-		if l := sh.waiting[string(k.Name)]; l != nil && l.remove(waiter) {
-			delete(sh.waiting, string(k.Name))
-			small := cap(l.backing) <= maxSpareQueueCap && cap(l.key.Name) <= maxSpareNameCap
-			if small && len(sh.spareWaiting) < maxSpareWaitLists {
-				sh.spareWaiting = append(sh.spareWaiting, l)
-			}
+		l := sh.waiting[string(k.Name)]
+		switch {
+		case l == nil:
+		case l.remove(waiter):
+			sh.removeWaiting(l)
+		case l.departed > len(l.queue): // recomputing this rarely costs amortized constant time per removal
+			s.summarize(l)
 		}
+	}
+}
+
+// removeWaiting unregisters an empty wait list, and keeps it for reuse if it is small.
+func (sh *Shard) removeWaiting(l *waitList) {
+	delete(sh.waiting, string(l.key.Name))
+	small := cap(l.backing) <= maxSpareQueueCap && cap(l.key.Name) <= maxSpareNameCap
+	if small && len(sh.spareWaiting) < maxSpareWaitLists {
+		sh.spareWaiting = append(sh.spareWaiting, l)
 	}
 }
 
@@ -124,6 +168,7 @@ func (l *waitList) remove(waiter *Waiter) (empty bool) {
 		if waiter.WakeOnDelete {
 			l.deleteWaiters--
 		}
+		l.departed++
 		break
 	}
 	return len(l.queue) == 0
@@ -285,11 +330,20 @@ func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 	}
 	l.visited = true
 	w.visitedLists = append(w.visitedLists, l)
-	for _, waiter := range l.queue {
-		for _, other := range waiter.Keys {
-			i := w.s.partitionOf(other.Hash) & (len(w.s.shards) - 1)
-			set[i/64] |= 1 << (i % 64) // the waiter must also be removed from the queue of the other key
-		}
+	numShards := 0
+	for word := range set {
+		set[word] |= l.shards[word]
+		numShards += bits.OnesCount64(set[word])
+	}
+	if numShards == len(w.s.shards) {
+		return
+	}
+	// Serving a waiter changes its ExtraKeys, which may have waiters of their own.
+	waiters := l.queue[:1]
+	if l.mixedExtraKeys {
+		waiters = l.queue
+	}
+	for _, waiter := range waiters {
 		for _, other := range waiter.ExtraKeys {
 			w.addServingShards(set, other)
 		}

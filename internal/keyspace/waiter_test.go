@@ -206,6 +206,37 @@ func TestLockServingLocksNoMore(t *testing.T) {
 	x.w.Leave()
 }
 
+// TestLockServingFollowsTheQueue checks that the locks cover a waiter whose ExtraKeys differ from those of the oldest
+// waiter, and that they stop covering waiters that have left.
+func TestLockServingFollowsTheQueue(t *testing.T) {
+	s, w := newSpace(t, maxShards, 2)
+	x := &waiters{s: s, w: w, db: s.DB(0), available: 1 << 30}
+	x.wait("1", "a", "b")
+	x.wait("2", "a", "c")
+	x.wait("3", "c d", "e")
+	x.wait("4", "e f", "")
+	wantLocked := func(names string) {
+		t.Helper()
+		var want [maxShards / 64]uint64
+		for _, k := range x.keys(names) {
+			i := s.ShardOf(k)
+			want[i/64] |= 1 << (i % 64)
+		}
+		w.Enter()
+		defer w.Leave()
+		w.LockServing(x.db, x.keys("a"))
+		defer w.Unlock()
+		if w.held != want {
+			t.Errorf("locked %b, want the shards of %s: %b", w.held, names, want)
+		}
+	}
+	wantLocked("a b c d e f")
+	x.wait("5", "a", "")
+	x.available = 2
+	x.expect(t, x.change("a"), "1<a 2<a")
+	wantLocked("a")
+}
+
 // A waiter with WakeOnDelete is served however its key is removed. The other waiters keep waiting.
 func TestWakeOnDelete(t *testing.T) {
 	x := newWaiters(t)
