@@ -5,8 +5,8 @@
 //	channel "news"   2 subscribers on loop 0, 1 on loop 1
 //	pattern "n*"     1 subscriber on loop 1
 //
-// Channels are hashed to one of 64 lock stripes. Patterns are kept in one list, and are matched against every message.
-// A channel or pattern is removed when its last subscriber leaves.
+// Channels are hashed to one of 64 lock stripes. Patterns are kept in one [PatternIndex]. A channel or pattern is
+// removed when its last subscriber leaves.
 //
 // A Registry is safe for concurrent use. It takes no other lock while it holds one of its own, so a command handler may
 // publish while it holds locks of the keyspace. If there are no subscribers of a [Kind], publishing costs one atomic

@@ -41,13 +41,7 @@ type stripe struct {
 
 type patternSet struct {
 	mu    sync.RWMutex
-	list  []*pattern
-	index map[string]int // position in list, by pattern
-}
-
-type pattern struct {
-	name []byte
-	loopCounts
+	index PatternIndex[*loopCounts]
 }
 
 // loopCounts counts the subscribers of a channel or pattern per event loop. The common case of a single loop needs no
@@ -99,7 +93,7 @@ func (set *LoopSet) Each(fn func(index int)) {
 
 // New returns a registry for the given number of event loops, which must be at most 128.
 func New(loops int) *Registry {
-	return &Registry{numLoops: loops, seed: maphash.MakeSeed(), patterns: patternSet{index: map[string]int{}}}
+	return &Registry{numLoops: loops, seed: maphash.MakeSeed()}
 }
 
 // addOtherLoops adds all loops with subscribers, except callerLoop, to set. It returns the number of subscribers on the
@@ -151,22 +145,15 @@ func (r *Registry) addPattern(name []byte, loop int, delta int32) {
 	ps := &r.patterns
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	i, ok := ps.index[string(name)]
-	if !ok {
-		i = len(ps.list)
-		ps.index[string(name)] = i
-		ps.list = append(ps.list, &pattern{name: name})
+	subs, known := ps.index.Get(name)
+	if !known {
+		subs = &loopCounts{}
+		ps.index.Add(name, subs)
 		r.counts[Pattern].Add(1)
 	}
-	subs := ps.list[i]
 	subs.add(loop, delta, r.numLoops)
 	if subs.total == 0 {
-		last := len(ps.list) - 1
-		ps.list[i] = ps.list[last]
-		ps.index[string(ps.list[i].name)] = i
-		ps.list[last] = nil
-		ps.list = ps.list[:last]
-		delete(ps.index, string(name))
+		ps.index.Remove(name)
 		r.counts[Pattern].Add(-1)
 	}
 }
@@ -185,12 +172,7 @@ func (r *Registry) Others(callerLoop int, kind Kind, channel []byte) (set LoopSe
 	}
 	if kind == Channel && r.counts[Pattern].Load() != 0 {
 		r.patterns.mu.RLock()
-		for _, subs := range r.patterns.list {
-			if subs.total == subs.countOn(callerLoop) || !glob.Match(subs.name, channel, false) {
-				continue
-			}
-			receivers += subs.addOtherLoops(callerLoop, &set)
-		}
+		r.patterns.index.Match(channel, func(subs *loopCounts) { receivers += subs.addOtherLoops(callerLoop, &set) })
 		r.patterns.mu.RUnlock()
 	}
 	return set, receivers

@@ -1,7 +1,6 @@
 package pubsub
 
 import (
-	"vermilion/internal/base/glob"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
@@ -60,14 +59,12 @@ func (ts *topics) deliver(kind channels.Kind, channel, payload []byte) (receiver
 	if kind != channels.Channel {
 		return receivers
 	}
-	for _, t := range ts.patterns {
-		if glob.Match(t.Name, channel, false) {
-			ts.message = append(ts.message[:0], "*4\r\n$8\r\npmessage\r\n"...)
-			ts.message = resp.AppendBulk(ts.message, t.Name)
-			ts.fanOut(t, channel, payload)
-			receivers += len(t.members)
-		}
-	}
+	ts.patterns.Match(channel, func(t *topic) {
+		ts.message = append(ts.message[:0], "*4\r\n$8\r\npmessage\r\n"...)
+		ts.message = resp.AppendBulk(ts.message, t.Name)
+		ts.fanOut(t, channel, payload)
+		receivers += len(t.members)
+	})
 	return receivers
 }
 
@@ -75,19 +72,18 @@ func (ts *topics) deliver(kind channels.Kind, channel, payload []byte) (receiver
 // subscribers. The RESP3 form differs only in its first byte.
 func (ts *topics) fanOut(t *topic, channel, payload []byte) {
 	ts.message = resp.AppendBulk(resp.AppendBulk(ts.message, channel), payload)
-	ts.message3 = append(ts.message3[:0], ts.message...)
-	ts.message3[0] = '>'
 	for _, sub := range t.members {
-		if s := sub.subscriber; s.Proto == 3 {
-			s.Push(ts.message3)
-		} else {
-			s.Push(ts.message)
+		s := sub.subscriber
+		ts.message[0] = '*'
+		if s.Proto == 3 {
+			ts.message[0] = '>'
 		}
+		s.Push(ts.message)
 	}
 	if t.kind == channels.ShardChannel {
 		ts.ChargeShardMessage(channel, len(t.members)*len(ts.message))
 	}
 	if cap(ts.message) > engine.MaxRetainedBuffer {
-		ts.message, ts.message3 = nil, nil
+		ts.message = nil
 	}
 }

@@ -84,17 +84,15 @@ type topics struct {
 	*engine.Loop
 	broker   *Broker
 	byName   [channels.Kinds]map[string]*topic
-	patterns []*topic
+	patterns channels.PatternIndex[*topic]
 
-	message  []byte // scratch buffer for a RESP2 message
-	message3 []byte // scratch buffer for a RESP3 message
+	message []byte // scratch buffer for encoding a message
 }
 
 // topic is a channel or pattern with its subscribers on one loop.
 type topic struct {
 	Name    []byte
 	members []*subscription
-	index   int32 // index in topics.patterns
 	// lossCount is used only for shard channels. It is the value of [engine.SlotMap].LossCount for the channel's slot
 	// when the topic was created. If the values differ later, this node has lost the slot in between, even if it owns
 	// the slot again.
@@ -337,13 +335,13 @@ func (ts *topics) findOrCreate(kind channels.Kind, name []byte) *topic {
 	if t := ts.byName[kind][string(name)]; t != nil {
 		return t
 	}
-	t := &topic{kind: kind, Name: slices.Clone(name), index: int32(len(ts.patterns))}
+	t := &topic{kind: kind, Name: slices.Clone(name)}
 	if ts.byName[kind] == nil {
 		ts.byName[kind] = map[string]*topic{}
 	}
 	ts.byName[kind][t.key()] = t
 	if kind == channels.Pattern {
-		ts.patterns = append(ts.patterns, t)
+		ts.patterns.Add(t.Name, t)
 	} else if m := ts.broker.Slots; m != nil && kind == channels.ShardChannel {
 		t.lossCount = m.LossCount[crc.Slot(name)]
 	}
@@ -353,11 +351,7 @@ func (ts *topics) findOrCreate(kind channels.Kind, name []byte) *topic {
 func (ts *topics) drop(t *topic) {
 	delete(ts.byName[t.kind], string(t.Name))
 	if t.kind == channels.Pattern {
-		last := len(ts.patterns) - 1
-		ts.patterns[t.index] = ts.patterns[last]
-		ts.patterns[t.index].index = t.index
-		ts.patterns[last] = nil
-		ts.patterns = ts.patterns[:last]
+		ts.patterns.Remove(t.Name)
 	}
 }
 
