@@ -68,6 +68,8 @@ type Ctx struct {
 	// Resumed is the background task that the command was waiting for (see ForTask). It is nil unless the command is
 	// being resumed after such a wait.
 	Resumed Task
+	// WaitingClient is the connection of a command that is resumed with Suspension.ChecksHangup, and otherwise nil.
+	WaitingClient interface{ HungUp() bool }
 
 	// If the executor sets ZeroCopy, Bulk does not copy a large string into the reply. Instead, it leaves a gap in the
 	// reply and pins the string's memory, which keeps the bytes unchanged. Pinned has one buffer for each gap. The
@@ -129,8 +131,24 @@ func (c *Ctx) likeValkey() bool { return c.Cfg.Compatibility == config.ValkeyCom
 
 // Bulk replies with b as a bulk string. If b is large and points into the keyspace, the reply may be zero-copy.
 func (c *Ctx) Bulk(b []byte) {
-	if len(b) <= keyspace.PinThreshold || !c.ZeroCopy || !c.pin(b) {
-		c.Buf = resp.AppendBulk(c.Buf, b)
+	if len(b) > keyspace.PinThreshold && c.ZeroCopy && c.pin(b) {
+		return
+	}
+	if len(c.Buf) >= longReply {
+		c.growLongReply(len(b))
+	}
+	c.Buf = resp.AppendBulk(c.Buf, b)
+}
+
+// longReply is the length in bytes from which Bulk doubles a full reply buffer. append would add only a quarter, and so
+// copy a long reply about four times.
+const longReply = 1 << 20
+
+// growLongReply doubles the reply buffer unless it has room for a bulk string of n bytes.
+func (c *Ctx) growLongReply(n int) {
+	const maxFraming = 32
+	if cap(c.Buf)-len(c.Buf) < n+maxFraming {
+		c.Buf = append(make([]byte, 0, len(c.Buf)+max(len(c.Buf), n+maxFraming)), c.Buf...)
 	}
 }
 

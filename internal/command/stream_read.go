@@ -278,7 +278,7 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 		replied = true
 	default:
 		claimed, fresh := o.claimable(c, s, g), s.Info().Length > 0 && g.Last().Less(s.End())
-		replied = len(claimed) > 0 || fresh
+		replied = (len(claimed) > 0 || fresh) && !c.clientHungUp()
 		if !replied {
 			break
 		}
@@ -425,6 +425,7 @@ func (o *readArgs) block(c *Ctx) {
 		return
 	}
 	c.Suspension.WakeOnDelete, c.Suspension.RetryAt = o.grouped, o.claimableAt(c)
+	c.Suspension.ChecksHangup = true // a new entry wakes all consumers of a group, but only one of them receives it
 	for i, id := range o.afterIDs {
 		if at := o.idAt(c, i); string(c.Args[at]) == "$" {
 			c.Args[at] = idText(id)

@@ -48,7 +48,7 @@ const (
 type Suspension struct {
 	For Condition // exactly one condition; 0 if the command is not suspended
 
-	// The following fields, through Serve, are used with ForKeys.
+	// The following fields, through ChecksHangup, are used with ForKeys.
 	Type         entry.Type     // the type of value to wait for
 	WakeOnDelete bool           // also resume when one of Keys is deleted or changes its type
 	Keys         []keyspace.Key // the keys to wait for
@@ -62,6 +62,9 @@ type Suspension struct {
 	// Serve resumes the command, with Ctx.Keys set to Keys followed by ExtraKeys. It replies as if the command had just
 	// arrived. If it does not reply, the command stays suspended.
 	Serve Handler
+	// ChecksHangup is set if Serve calls Ctx.clientHungUp before it consumes data. Otherwise the executor makes that
+	// check, a system call, before each call of Serve. That is wasteful if Serve often finds nothing to consume.
+	ChecksHangup bool
 
 	// The following fields are used with ForTask.
 	Task    Task
@@ -98,6 +101,9 @@ func (c *Ctx) suspend(s Suspension) bool {
 	c.Suspension = s
 	return true
 }
+
+// clientHungUp reports whether the client of a resumed command has disconnected; see Suspension.ChecksHangup.
+func (c *Ctx) clientHungUp() bool { return c.WaitingClient != nil && c.WaitingClient.HungUp() }
 
 // MayBlock reports whether the client can be blocked. A command cannot block if it runs in a transaction or a script,
 // or if it comes from a master or the AOF.

@@ -62,11 +62,9 @@ func (a *Admin) LoadACLFile(caller *engine.Session) error {
 // disconnectUser closes the connections of a deleted user. The calling session still receives its reply. The gate (the
 // global big-reader lock) must be held exclusively.
 func (a *Admin) disconnectUser(caller *engine.Session, u *acl.User) {
-	for _, client := range a.Clients() {
-		if client.User == u {
-			client.User, client.Auth.Authenticated = a.Users.Default(), false
-			client.KillOnBehalfOf(caller, errUserDeleted)
-		}
+	for _, client := range a.ClientsWhere(func(s *engine.Session) bool { return s.User == u }) {
+		client.User, client.Auth.Authenticated = a.Users.Default(), false
+		client.KillOnBehalfOf(caller, errUserDeleted)
 	}
 }
 
@@ -93,10 +91,11 @@ func (a *Admin) aclSetUser(s *engine.Session, c *command.Ctx) {
 // disconnectDeniedSubscribers closes the connections that have a subscription which the ACL no longer allows. It checks
 // the connections of user u, or all connections if u is nil. The gate must be held exclusively.
 func (a *Admin) disconnectDeniedSubscribers(caller *engine.Session, u *acl.User) {
-	for _, client := range a.Clients() {
-		if (u == nil || client.User == u) && client.Class == config.ClientPubsub && !a.subscriptionsAllowed(client) {
-			client.KillOnBehalfOf(caller, errSubscriptionDenied)
-		}
+	denied := func(s *engine.Session) bool {
+		return (u == nil || s.User == u) && s.Class == config.ClientPubsub && !a.subscriptionsAllowed(s)
+	}
+	for _, client := range a.ClientsWhere(denied) {
+		client.KillOnBehalfOf(caller, errSubscriptionDenied)
 	}
 }
 

@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,6 +74,44 @@ func TestClientListOrderAndSelection(t *testing.T) {
 	}
 	if got, want := list("ID", ids[4], "999", ids[1], ids[4]), []string{ids[4], ids[1], ids[4]}; !slices.Equal(got, want) {
 		t.Errorf("by ID: got %v, want %v", got, want)
+	}
+}
+
+// TestClientsAreFoundByAddress checks the address filters over TCP, while other clients leave.
+func TestClientsAreFoundByAddress(t *testing.T) {
+	ts := servertest.Start(t, 2)
+	ln, err := ts.Poll.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var clients []*servertest.Client
+	for range 6 {
+		conn, err := net.Dial("tcp", ln.Addr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		c := servertest.NewClient(t, conn)
+		c.Want("ping", "PONG")
+		clients = append(clients, c)
+	}
+	admin := ts.Dial()
+	for i, c := range clients {
+		address := c.Conn.LocalAddr().String()
+		_, port, _ := net.SplitHostPort(address)
+		for filter, want := range map[string]int{
+			"addr " + address: 1, "addr 127.0.0.2:" + port: 0, "addr 127.0.0.1:0" + port: 0, "addr nonsense": 0,
+			"addr " + ts.Socket + ":0": 1, "not-addr " + address: len(clients) - i,
+			"laddr " + ln.Addr(): len(clients) - i, "ip 127.0.0.1": len(clients) - i, "ip 127.0.0.2": 0,
+		} {
+			if got := strings.Count(admin.Line("client list "+filter).Str, "\n"); got != want {
+				t.Errorf("CLIENT LIST %s: %d clients, want %d", filter, got, want)
+			}
+		}
+		admin.Want("client kill "+address, "OK")
+		if !c.Closed() {
+			t.Errorf("client %d is still connected", i)
+		}
 	}
 }
 

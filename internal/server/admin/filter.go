@@ -1,14 +1,16 @@
 package admin
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
+	"vermilion/internal/net/netpoll"
 	"vermilion/internal/server/engine"
 )
 
@@ -16,6 +18,7 @@ import (
 type clientFilter struct {
 	ids, notIDs []int64              // the values of ID and NOT-ID; nil if that filter was not given
 	conditions  map[string]condition // by lower-case filter name; if a filter is repeated, the last one wins
+	address     string               // the value of ADDR, which also has a condition; "" if that filter was not given
 	skipMe      bool
 
 	forKill bool // CLIENT KILL requires positive IDs; CLIENT LIST accepts any number
@@ -48,6 +51,9 @@ func (f *clientFilter) parse(s *engine.Session, c *command.Ctx, i int) (ok bool)
 				return false
 			}
 			f.conditions[word] = matches
+			if word == "addr" {
+				f.address = string(c.Args[i])
+			}
 			i++
 		}
 		if c.Errors != 0 {
@@ -104,13 +110,13 @@ func parseCondition(caller *engine.Session, word string, arg []byte) (matches co
 	}
 	switch kind {
 	case "addr":
-		matches = fieldEquals(func(s *engine.Session) string { return s.Conn.RemoteAddr() })
+		matches = addressCondition(value, remoteAddress)
 	case "laddr":
-		matches = fieldEquals(func(s *engine.Session) string { return s.Conn.LocalAddr() })
+		matches = addressCondition(value, localAddress)
 	case "ip":
-		matches = fieldEquals(func(s *engine.Session) string { return s.Conn.Remote.Addr().String() })
+		matches = ipCondition(value)
 	case "name":
-		matches = fieldEquals(func(s *engine.Session) string { return string(s.Settings.Name) })
+		matches = func(s *engine.Session) bool { return value != "" && string(s.Settings.Name) == value }
 	case "lib-name":
 		matches = fieldEquals(func(s *engine.Session) string { return s.Settings.Lib.Name })
 	case "lib-ver":
@@ -135,6 +141,31 @@ func parseCondition(caller *engine.Session, word string, arg []byte) (matches co
 		matches = func(s *engine.Session) bool { return !positive(s) }
 	}
 	return matches, errText
+}
+
+func remoteAddress(c *netpoll.Conn) netip.AddrPort { return c.Remote }
+
+func localAddress(c *netpoll.Conn) netip.AddrPort { return c.Local }
+
+// addressCondition matches clients whose address, as CLIENT LIST prints it, equals text. It parses text once, which is
+// much cheaper than formatting the address of every client.
+func addressCondition(text string, addressOf func(*netpoll.Conn) netip.AddrPort) condition {
+	address, err := netip.ParseAddrPort(text)
+	isTCP := err == nil && address.String() == text
+	path, isUnix := strings.CutSuffix(text, ":0")
+	return func(s *engine.Session) bool {
+		if s.Conn.Kind == netpoll.Unix {
+			return isUnix && s.Conn.Path == path
+		}
+		return isTCP && addressOf(s.Conn) == address
+	}
+}
+
+// ipCondition matches clients whose IP address, as CLIENT LIST prints it, equals text.
+func ipCondition(text string) condition {
+	ip, err := netip.ParseAddr(text)
+	valid := err == nil && ip.String() == text
+	return func(s *engine.Session) bool { return valid && s.Conn.Remote.Addr() == ip }
 }
 
 func typeCondition(arg []byte) (condition, string) {
@@ -203,27 +234,31 @@ func lettersCondition(
 // clients returns the matching clients. They are in the order of the ID filter if there is one, and otherwise in the
 // order in which they connected. The gate (the global big-reader lock) must be held exclusively.
 func (f *clientFilter) clients(caller *engine.Session) []*engine.Session {
-	list := caller.Loop.Engine.Clients()
 	slices.Sort(f.notIDs)
-	if f.ids != nil {
-		all := list
-		list = nil
-		byID := func(s *engine.Session, id int64) int { return cmp.Compare(s.ID, id) }
-		for _, id := range f.ids {
-			if at, ok := slices.BinarySearchFunc(all, id, byID); ok {
-				list = append(list, all[at])
-			}
-		}
-	}
-	return slices.DeleteFunc(list, func(s *engine.Session) bool {
-		if _, denied := slices.BinarySearch(f.notIDs, s.ID); denied || s == caller && f.skipMe {
-			return true
-		}
-		for _, matches := range f.conditions {
+	conditions := slices.Collect(maps.Values(f.conditions))
+	matchesAll := func(s *engine.Session) bool {
+		for _, matches := range conditions {
 			if !matches(s) {
-				return true
+				return false
 			}
 		}
-		return false
-	})
+		_, excluded := slices.BinarySearch(f.notIDs, s.ID)
+		return !excluded && (s != caller || !f.skipMe)
+	}
+	e := caller.Loop.Engine
+	var candidates []*engine.Session
+	switch {
+	case f.ids != nil:
+		for _, id := range f.ids {
+			if s := e.ClientByID(id); s != nil {
+				candidates = append(candidates, s)
+			}
+		}
+	case f.address != "":
+		address, _ := netip.ParseAddrPort(f.address) // on an error the port is 0, which selects Unix socket clients
+		candidates = e.ClientsFromPort(address.Port())
+	default:
+		return e.ClientsWhere(matchesAll)
+	}
+	return slices.DeleteFunc(candidates, func(s *engine.Session) bool { return !matchesAll(s) })
 }

@@ -14,10 +14,8 @@ func clientKill(s *engine.Session, c *command.Ctx) {
 		}
 		return
 	}
-	addr := string(c.Args[2])
-	f := clientFilter{conditions: map[string]condition{
-		"addr": func(s *engine.Session) bool { return s.Conn.RemoteAddr() == addr },
-	}}
+	f := clientFilter{address: string(c.Args[2])}
+	f.conditions = map[string]condition{"addr": addressCondition(f.address, remoteAddress)}
 	if kill(s, f.clients(s)) == 0 {
 		c.Error("ERR No such client")
 		return

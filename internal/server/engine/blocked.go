@@ -45,6 +45,8 @@ type Blocked struct {
 	OnEnd     func()        // if not nil, called on the session's loop when the wait ends
 	NoUnblock bool          // CLIENT UNBLOCK does not apply
 
+	checksHangup bool // see command.Suspension.ChecksHangup
+
 	// Done is set when the wait has ended. It is atomic because INFO reads it without the locks of the keys.
 	Done      atomic.Bool
 	heapIndex int // index in Loop.timeouts, or -1; owned by the session's loop
@@ -81,6 +83,7 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 	*b = Blocked{
 		Session: s, Tracking: s.Roles.Tracking, user: s.User, row: row, serve: c.Suspension.Serve, proto: c.Proto,
 		muted: s.Muted(), Deadline: c.Suspension.Deadline, retryAt: c.Suspension.RetryAt, heapIndex: -1,
+		checksHangup: c.Suspension.ChecksHangup,
 	}
 	b.text, b.args = b.inline.text[:0], b.inline.args[:0]
 	for _, a := range c.Args {
@@ -108,7 +111,14 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 // client's loop has not noticed yet. Otherwise a command such as BLPOP would pop an element that is then lost.
 func serveWaiter(waiter *keyspace.Waiter, w *keyspace.Worker, _ keyspace.Key) bool {
 	b := waiter.Owner.(*Blocked)
-	return !b.Session.Conn.HungUp() && b.Session.Loop.Engine.LoopOf(w).serve(b)
+	l := b.Session.Loop.Engine.LoopOf(w)
+	if !b.checksHangup {
+		return !b.Session.Conn.HungUp() && l.serve(b)
+	}
+	l.serving.WaitingClient = b.Session.Conn
+	served := l.serve(b)
+	l.serving.WaitingClient = nil
+	return served
 }
 
 // copyBytes returns a copy of p in b.text.
@@ -295,21 +305,21 @@ func clientUnblock(s *Session, c *command.Ctx) {
 		c.Error(command.ErrNotInteger)
 		return
 	}
-	for _, client := range s.Loop.Engine.Clients() {
-		if b := client.Blocked; client.ID == id && b != nil && !b.NoUnblock && b.Cancel(c.W) {
-			reply := b.timeoutReply()
-			if failed {
-				b.failed = true
-				reply = []byte("-" + errUnblocked + "\r\n")
-				s.Loop.CountError(errUnblocked, 1)
-				s.Loop.CountErrorsSentToOthers(c, 1)
-			}
-			s.Loop.FinishBlocked(b, reply)
-			c.Int(1)
-			return
-		}
+	client := s.Loop.Engine.ClientByID(id)
+	if client == nil || client.Blocked == nil || client.Blocked.NoUnblock || !client.Blocked.Cancel(c.W) {
+		c.Int(0)
+		return
 	}
-	c.Int(0)
+	b := client.Blocked
+	reply := b.timeoutReply()
+	if failed {
+		b.failed = true
+		reply = []byte("-" + errUnblocked + "\r\n")
+		s.Loop.CountError(errUnblocked, 1)
+		s.Loop.CountErrorsSentToOthers(c, 1)
+	}
+	s.Loop.FinishBlocked(b, reply)
+	c.Int(1)
 }
 
 // timeoutReply returns the reply for a timeout.

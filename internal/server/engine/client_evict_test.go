@@ -33,6 +33,28 @@ func sendPartial(ts *servertest.Server, admin *servertest.Client, size int) (c *
 	return c, id
 }
 
+// TestFreedInputIsNotCounted checks that a client's input buffer stops counting as its memory when it is freed.
+func TestFreedInputIsNotCounted(t *testing.T) {
+	ts := servertest.Start(t, 2)
+	admin := ts.Dial()
+	for _, size := range []int{5 << 10, 100 << 10} {
+		c, id := sendPartial(ts, admin, size)
+		memory := func() int {
+			n, _ := strconv.Atoi(servertest.ClientFields(admin.Do("CLIENT", "LIST", "ID", id).Str)["tot-mem"])
+			return n
+		}
+		if n := memory(); n < size {
+			t.Errorf("tot-mem=%d with %d bytes of input", n, size)
+		}
+		if _, err := c.Conn.Write([]byte("\r\n")); err != nil || !c.Receive().Null {
+			t.Fatalf("completing the command: %v", err)
+		}
+		if n := memory(); n > 4<<10 {
+			t.Errorf("tot-mem=%d after a command of %d bytes", n, size)
+		}
+	}
+}
+
 func TestLargestClientsAreEvicted(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	admin := ts.Dial()

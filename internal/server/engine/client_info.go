@@ -10,8 +10,50 @@ import (
 )
 
 // Clients returns all sessions, ordered by ID. The gate (the global big-reader lock) must be held exclusively.
-func (e *Engine) Clients() []*Session {
-	return slices.SortedFunc(e.allClients, func(a, b *Session) int { return cmp.Compare(a.ID, b.ID) })
+func (e *Engine) Clients() []*Session { return e.ClientsWhere(func(*Session) bool { return true }) }
+
+// ClientsWhere returns the sessions for which matches returns true, ordered by ID. The gate must be held exclusively.
+func (e *Engine) ClientsWhere(matches func(*Session) bool) []*Session {
+	var list []*Session
+	for s := range e.allClients {
+		if matches(s) {
+			list = append(list, s)
+		}
+	}
+	slices.SortFunc(list, compareIDs)
+	return list
+}
+
+func compareIDs(a, b *Session) int { return cmp.Compare(a.ID, b.ID) }
+
+// ClientsFromPort returns the sessions whose peer uses the given TCP port, ordered by ID. Port 0 selects the clients of
+// the Unix socket. The gate must be held exclusively.
+func (e *Engine) ClientsFromPort(port uint16) []*Session {
+	var list []*Session
+	for _, l := range e.Loops {
+		for i, p := range l.remotePorts {
+			if p == port {
+				list = append(list, l.Sessions[i])
+			}
+		}
+	}
+	slices.SortFunc(list, compareIDs)
+	return list
+}
+
+// BlockedClients returns the sessions that have a blocked command, ordered by ID. The gate must be held exclusively.
+func (e *Engine) BlockedClients() []*Session {
+	return e.ClientsWhere(func(s *Session) bool { return s.Blocked != nil })
+}
+
+// ClientByID returns the session with the given ID, or nil. The gate must be held exclusively.
+func (e *Engine) ClientByID(id int64) *Session {
+	for _, l := range e.Loops {
+		if s := l.sessionsByID[id]; s != nil {
+			return s
+		}
+	}
+	return nil
 }
 
 // allClients iterates over all sessions in no particular order, without making a copy. No session may be added or

@@ -50,7 +50,7 @@ func (s *Session) setMemory(memory, retained int64) {
 // replies (see pinnedBytes).
 func (s *Session) totalMemory() int64 {
 	return sessionMemory + int64(s.Buffers.InputCap) + int64(s.Buffers.Backlog) + s.multiMemory() + s.roleMemory() +
-		int64(s.Fieldsets.Memory) + int64(len(s.pinned))*pinOverhead
+		s.Settings.memory() + int64(s.Fieldsets.Memory) + int64(len(s.pinned))*pinOverhead
 }
 
 // SetNoEvict implements CLIENT NO-EVICT.

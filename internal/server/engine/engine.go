@@ -226,18 +226,6 @@ func (e *Engine) Mode() string {
 // Loading reports whether data is being loaded.
 func (e *Engine) Loading() bool { return e.Lifecycle.Loading.Load() != nil }
 
-// ClientByID returns the session with the given ID, or nil. The gate must be held exclusively.
-func (e *Engine) ClientByID(id int64) *Session {
-	for _, l := range e.Loops {
-		for _, s := range l.Sessions {
-			if s.ID == id {
-				return s
-			}
-		}
-	}
-	return nil
-}
-
 // IsReplica reports whether this server is configured as a replica. The caller must be inside the gate.
 func (e *Engine) IsReplica() bool { return e.Cfg.Replicaof.Host != "" }
 

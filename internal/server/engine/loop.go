@@ -25,6 +25,9 @@ type Loop struct {
 	Limits   resp.Limits
 	refs     []cmdtable.KeyRef
 
+	sessionsByID map[int64]*Session // an index of Sessions
+	remotePorts  []uint16           // the peer port of each element of Sessions; scanning it causes few cache misses
+
 	batch        []ParsedCommand   // see parseBatch
 	keys         []keyspace.Key    // the hashed keys of the batch; see prefetch
 	hashEpoch    int64             // the value of keyspace.Space.OverrideEpoch when the keys were hashed; see rehash
@@ -162,6 +165,8 @@ func newLoop(s *Engine) *Loop {
 		Limits:     resp.DefaultLimits(),
 		Stats:      make([]RowStats, cmdtable.Count()),
 		ErrorStats: map[string]int64{},
+
+		sessionsByID: map[int64]*Session{},
 	}
 	l.Clock = newClock()
 	l.mailWakeup = l.onMailWakeup

@@ -154,10 +154,8 @@ func (e *Engine) updatePause(now int64) {
 
 // ResumePostponed makes all postponed sessions retry their commands. The gate must be held exclusively.
 func (e *Engine) ResumePostponed() {
-	for _, s := range e.Clients() {
-		if s.postponed {
-			s.resume()
-		}
+	for _, s := range e.ClientsWhere((*Session).IsPostponed) {
+		s.resume()
 	}
 }
 

@@ -45,6 +45,8 @@ func (s *Session) moveTo(to *Loop) {
 func (l *Loop) add(s *Session) {
 	s.index = len(l.Sessions)
 	l.Sessions = append(l.Sessions, s)
+	l.remotePorts = append(l.remotePorts, s.Conn.Remote.Port())
+	l.sessionsByID[s.ID] = s
 }
 
 // remove removes a session from the loop's list.
@@ -54,4 +56,7 @@ func (l *Loop) remove(s *Session) {
 	l.Sessions[s.index].index = s.index
 	l.Sessions[last] = nil
 	l.Sessions = l.Sessions[:last]
+	l.remotePorts[s.index] = l.remotePorts[last]
+	l.remotePorts = l.remotePorts[:last]
+	delete(l.sessionsByID, s.ID)
 }

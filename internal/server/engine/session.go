@@ -92,10 +92,15 @@ type clientSettings struct {
 	ScriptDebug  scriptDebugMode // SCRIPT DEBUG
 }
 
+// memory returns the number of bytes that the settings use outside the struct.
+func (s *clientSettings) memory() int64 {
+	return int64(len(s.Name) + len(s.Lib.Name) + len(s.Lib.Version))
+}
+
 // bufferSizes are the sizes of a connection's buffers in bytes, as of the end of the last batch of pipelined commands.
 type bufferSizes struct {
 	Unread   int // input that has not been parsed
-	InputCap int // capacity of the input buffer
+	InputCap int // capacity of the input buffer; also updated on each tick
 	Unsent   int // output that has not been written
 	Backlog  int // output that the kernel had not yet accepted; updated at the start of a batch and on each tick
 }
@@ -222,8 +227,9 @@ func (s *Session) updateBufferStats(c *netpoll.Conn, unread int) {
 	s.lastActive = l.Worker.Now
 	s.Buffers.Unread = unread - s.Parser.Parsed()
 	needed := max(unread, s.Parser.Want()) // the buffer is about to grow for a large argument
-	s.Buffers.InputCap = max(c.InputCap(), needed)
+	s.Buffers.InputCap = 0                 // the connection frees its buffer if all input has been consumed
 	if needed > 0 {
+		s.Buffers.InputCap = max(c.InputCap(), needed)
 		s.queryBuffer.record(needed)
 	}
 	s.Buffers.Unsent = c.Unsent()
@@ -324,6 +330,7 @@ func (s *Session) tick() {
 		return
 	}
 	s.Buffers.Backlog = s.Buffers.Unsent - s.Conn.PinnedBytes()
+	s.Buffers.InputCap = s.Conn.InputCap()
 	s.CountMemory()
 	s.Parser.Release()
 	if s.Conn.HasReceiveBuffer() && now-s.receiveStart > receiveTimeoutMs {

@@ -416,7 +416,7 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, update func(*SlotMap)) {
 // redirectBlocked sends a cluster error to each blocked client whose keys this node no longer serves, and unblocks the
 // client. w must hold the gate exclusively.
 func (e *Engine) redirectBlocked(w *keyspace.Worker) {
-	for _, s := range e.Clients() {
+	for _, s := range e.BlockedClients() {
 		b := s.Blocked
 		if b == nil || len(b.Keys) == 0 {
 			continue

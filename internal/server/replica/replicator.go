@@ -230,7 +230,7 @@ func (rp *Replicator) discardCachedMaster() {
 // them. Clients that only read may stay blocked. It returns the number of unblocked clients. w must hold the gate
 // exclusively.
 func (rp *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (unblocked int) {
-	for _, s := range rp.Clients() {
+	for _, s := range rp.BlockedClients() {
 		b := s.Blocked
 		if b == nil || rp.mayStayBlocked(s) || !b.Cancel(w) {
 			continue

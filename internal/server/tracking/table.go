@@ -232,11 +232,8 @@ func (k *Tracking) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
 }
 
 func (k *Tracking) invalidateAll(l *engine.Loop) {
-	for _, s := range k.Engine.Clients() {
-		t, ok := s.Roles.Tracking.(*tracker)
-		if !ok {
-			continue
-		}
+	for _, s := range k.ClientsWhere(func(s *engine.Session) bool { return s.Roles.Tracking != nil }) {
+		t := k.asTracker(s)
 		m := t.mode.Load()
 		if m == nil {
 			continue
