@@ -29,6 +29,9 @@
 //   - app/: application workloads such as job queues, sessions and chat, with default settings and all cores
 //   - quiet/: idle and lightly loaded servers
 //   - loops/: the cost of sharing a keyspace between two event loops
+//   - sync/: how often the event loops synchronize with each other, at 1, 8 and 32 loops
+//   - corner/: one workload for each class of worst case, compared with Redis 8.8 and Valkey 9.1 if
+//     test/install-servers has installed them
 //   - time/: long-running commands from a single client
 //   - values/: large values, eviction and many keys
 //   - memory/: bytes per element

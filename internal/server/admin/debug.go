@@ -10,6 +10,7 @@ import (
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/command/debug"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/storage/table"
@@ -98,6 +99,7 @@ func (a *Admin) debugCommands() []debugSubcommand {
 			c.OK()
 		}},
 		{"structsize", 0, 0, debugStructSize},
+		{"sync-counts", 0, 0, debugSyncCounts},
 	}
 }
 
@@ -190,7 +192,28 @@ func debugHelp(_ *engine.Session, c *command.Ctx) {
 		"Hold outgoing slot migrations during the write pause, until it times out.",
 		"SPREAD-CLIENTS <0|1>",
 		"Serve clients on all event loops (1) or only on the first (0), until the load balancer changes this.",
-		"STRUCTSIZE", "Return the sizes of some internal structures.")
+		"STRUCTSIZE", "Return the sizes of some internal structures.",
+		"SYNC-COUNTS", "Return how often the threads have synchronized with each other.")
+}
+
+// debugSyncCounts implements DEBUG SYNC-COUNTS. CONFIG RESETSTAT resets all counts except gate-closures.
+func debugSyncCounts(_ *engine.Session, c *command.Ctx) {
+	var totals keyspace.Stats
+	c.W.VisitAll(func(w *keyspace.Worker) { totals.Add(&w.Stats) })
+	counts := []struct {
+		name  string
+		value int64
+	}{
+		{"shard-locks", totals.ShardLocks},
+		{"log-commits", totals.Commits},
+		{"memory-measurements", totals.MemoryMeasurements},
+		{"gate-closures", c.W.Space().GateClosures()},
+	}
+	c.Map(len(counts))
+	for _, count := range counts {
+		c.BulkString(count.name)
+		c.Int(count.value)
+	}
 }
 
 // debugReload implements DEBUG RELOAD [MERGE] [NOFLUSH] [NOSAVE].
