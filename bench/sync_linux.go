@@ -77,26 +77,39 @@ func (row syncRow) measure(ours oracle.Binary, loops int) (cells string, err err
 		return "", err
 	}
 	defer stopAll([]*server{srv})
-	for _, argv := range append(row.setup, []string{"CONFIG", "RESETSTAT"}) {
+	for _, argv := range row.setup {
 		if _, err := srv.do(argv...); err != nil {
 			return "", err
 		}
+	}
+	before, err := syncCounts(srv)
+	if err != nil {
+		return "", err
 	}
 	l := load{args: row.command, n: 1 << 20, pipeline: 32, conns: 64}
 	result, err := l.drive(srv)
 	if err != nil {
 		return "", err
 	}
-	reply, err := srv.do("DEBUG", "SYNC-COUNTS")
+	after, err := syncCounts(srv)
 	if err != nil {
 		return "", err
+	}
+	for _, name := range syncCounters {
+		cells += fmt.Sprintf(" %.2f |", 1000*float64(after[name]-before[name])/float64(l.n))
+	}
+	return cells + fmt.Sprintf(" %.2f |", result.cpu), nil
+}
+
+// syncCounts returns the server's synchronization counters by name.
+func syncCounts(srv *server) (map[string]int64, error) {
+	reply, err := srv.do("DEBUG", "SYNC-COUNTS")
+	if err != nil {
+		return nil, err
 	}
 	counts := map[string]int64{}
 	for i := 0; i+1 < len(reply.Elems); i += 2 {
 		counts[string(reply.Elems[i].Text)], _ = reply.Elems[i+1].Int()
 	}
-	for _, name := range syncCounters {
-		cells += fmt.Sprintf(" %.1f |", 1000*float64(counts[name])/float64(l.n))
-	}
-	return cells + fmt.Sprintf(" %.2f |", result.cpu), nil
+	return counts, nil
 }

@@ -25,8 +25,8 @@ func TestBlessedKeysStay(t *testing.T) {
 				}
 				return true
 			})
-			w.Leave()
 			blessed := s.CountBlessed(w)
+			w.Leave()
 			victims := 0
 			s.Hooks.Notify = func(_ *Worker, _ config.NotifyFlags, _ string, _ int, key []byte) {
 				if !strings.HasSuffix(string(key), "5") {

@@ -166,7 +166,7 @@ func TestLoadRunsCommands(t *testing.T) {
 		space, list := newSpace(t, cfg, 4, workers)
 		var sizes []int
 		run := func(db int, args [][]byte) error {
-			w, count := list[0], func() { sizes = append(sizes, space.DB(db).Len(list[0])) }
+			w, count := list[0], func() { sizes = append(sizes, space.DB(db).Len()) }
 			if w.GateClosed() {
 				count()
 			} else {
