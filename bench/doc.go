@@ -1,5 +1,5 @@
-// Bench compares Vermilion with a baseline server on the same machine in the same run, and writes a Markdown report. A
-// complete run writes the report to docs/benchmarks.md.
+// Bench compares Vermilion with a baseline server on the same machine in the same run, and prints a Markdown report.
+// The tables in docs/benchmarks.md come from such reports.
 //
 //	go run ./bench                        all rows, about an hour
 //	go run ./bench -quick                 fewer rows and rounds, about two minutes

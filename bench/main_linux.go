@@ -89,7 +89,7 @@ func main() {
 		"dialogs/, app/, quiet/, time/, values/, memory/, loops/, latency/, pause/, large/, vectors/, search/, save/, "+
 		"corner/, sync/")
 	rounds := flag.Int("rounds", 0, "rounds per row (default 5, with -quick 2)")
-	out := flag.String("out", "", "`file` for the report (default docs/benchmarks.md, only for a complete run)")
+	out := flag.String("out", "", "`file` for a copy of the report")
 	var s settings
 	flag.Func("against", "`name=path` of the server to compare with in all rows "+
 		"(default: Redis 7.0, found as redis-server in PATH)", s.setAgainst)
@@ -107,9 +107,6 @@ func main() {
 		if s.quick {
 			s.rounds = 2
 		}
-	}
-	if s.out == "" && !s.quick && *only == "" {
-		s.out = "docs/benchmarks.md"
 	}
 	if err := run(s); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
