@@ -121,13 +121,13 @@ func (l longFilter) Block(pack []byte) {
 	}
 }
 
-// StreamPack copies a long listpack, for the same reason as Block.
+// StreamPack pins a long listpack. Unlike a list, a stream never changes a pinned block; see Stream.preservePack.
 func (l longFilter) StreamPack(master StreamID, pack []byte) {
 	if len(pack) <= maxShortElement {
 		l.Visitor.StreamPack(master, pack)
 		return
 	}
-	kept := bytes.Clone(pack)
+	kept := l.f.retain(pack)
 	l.postpone(func(v LongVisitor) { v.StreamPack(master, kept) })
 }
 

@@ -112,12 +112,18 @@ func (s Stream) frozenOf() *frozenStream {
 	return nil
 }
 
-// preservePack must be called before the pack in block r is modified or moved.
-func (s Stream) preservePack(r arena.Ref) {
+// preservePack must be called before the pack at c is modified or moved. It moves a pack that a snapshot is writing to
+// another block.
+func (s Stream) preservePack(c *tree.Cursor) {
+	packs := &s.root().packs
+	r := packs.Ref(s.a, c)
 	if s.e.Frozen() {
 		if f := s.frozenOf(); f != nil {
 			f.preserve(s.a, r)
 		}
+	}
+	if s.a.IsPinned(r) {
+		packs.Replace(s.a, c, s.a.Unshare(r), masterHint)
 	}
 }
 

@@ -143,9 +143,8 @@ func (s Stream) appendToLastPack(id StreamID, pairs [][]byte, l StreamLimits) bo
 		return false
 	}
 	c := packs.Last(s.a)
-	r := packs.Ref(s.a, &c)
-	b := packAt(s.a, r)
-	s.preservePack(r)
+	s.preservePack(&c)
+	b := packAt(s.a, packs.Ref(s.a, &c))
 	if l.full(b, streampack.TextSize(pairs)) {
 		s.resize(&c, b, len(b)) // release the spare capacity of the full pack
 		return false
@@ -228,7 +227,7 @@ func (s Stream) Delete(id StreamID) bool {
 		root.packs.Delete(s.a, &c, masterHint)
 		s.dropPack(r)
 	} else {
-		s.preservePack(r)
+		s.preservePack(&c)
 		b := s.reserveForDelete(&c)
 		it := streampack.Entries(b, *masterAt(s.a, root.packs.Ref(s.a, &c)))
 		for it.Next() && it.ID != id {

@@ -88,7 +88,7 @@ func (s Stream) trimPack(c *tree.Cursor, t StreamTrim, lastID *StreamID) (remove
 			return allowed
 		}
 	}
-	s.preservePack(root.packs.Ref(s.a, c))
+	s.preservePack(c)
 	b := s.reserveForDelete(c)
 	_, removed = streampack.Trim(b, *masterAt(s.a, root.packs.Ref(s.a, c)), limit, minID, canDelete)
 	return removed

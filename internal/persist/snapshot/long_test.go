@@ -15,6 +15,7 @@ import (
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/object"
+	"vermilion/internal/storage/streampack"
 	"vermilion/internal/types"
 )
 
@@ -60,6 +61,17 @@ var longValues = map[string]func(w *rdb.Writer, key func(rdb.Type), long []byte)
 		w.Len(1)
 		w.ArrayLast(7)
 		w.ArrayText(7, long)
+	},
+	"stream": func(w *rdb.Writer, key func(rdb.Type), long []byte) {
+		key(rdb.TypeStream)
+		short, pairs := [][]byte{[]byte("f"), []byte("v")}, [][]byte{[]byte("f"), long}
+		first, last := streampack.ID{Ms: 1}, streampack.ID{Ms: 2}
+		pack := streampack.New(make([]byte, 0, len(long)+1000), short)
+		w.Len(1)
+		w.PackedEntries(first, streampack.Append(pack, first, last, pairs))
+		for _, n := range []uint64{2, last.Ms, last.Seq, 0} { // length, last ID, number of groups
+			w.Len(n)
+		}
 	},
 	"sketch": func(w *rdb.Writer, key func(rdb.Type), long []byte) {
 		key(rdb.TypeModule2)
@@ -233,6 +245,26 @@ func TestLongValuesSurviveWrites(t *testing.T) {
 				t.Errorf("%s, %+v: the commands differ", kind, mode)
 			}
 		}
+	}
+}
+
+// TestLongStreamPackSurvivesDelete deletes an entry from a listpack while that listpack is being written.
+func TestLongStreamPackSurvivesDelete(t *testing.T) {
+	f := newLongFixture(t, "stream", longText(1200<<10))
+	want := f.dump()
+	var file []byte
+	f.save(saveMode{background: true}, func(b []byte) error {
+		file = append(file, b...)
+		if len(file) > 1000 {
+			f.locked(func(db *keyspace.DB, a *arena.Arena, _ entry.Entry) {
+				types.StreamOf(a, db.Write(f.other, f.key)).Delete(streampack.ID{Ms: 2})
+			})
+		}
+		return nil
+	})
+	f.expectNoPins()
+	if bytes.Equal(f.dump(), want) || !bytes.Equal(loadLongFixture(t, file).dump(), want) {
+		t.Error("the deletion must change the stream, but not the file")
 	}
 }
 
