@@ -48,7 +48,8 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	if string(src.Name) == string(dst.Name) {
 		return false, true
 	}
-	costly := c.DB.CostlyToMove(src, dst, c.SoleLoop)
+	cheapOverride := c.SoleLoop && !(c.W.GateClosed() && c.W.Space().HasManyWaiters())
+	costly := c.DB.CostlyToMove(src, dst, cheapOverride)
 	if costly && c.suspend(Suspension{For: ForGate}) {
 		return false, false
 	}

@@ -68,6 +68,25 @@ func (db *DB) CostlyToMove(k, dstKey Key, cheapGate bool) bool {
 	return large
 }
 
+// HasManyWaiters reports whether so many clients are blocked that an override costs more than copying a medium-sized
+// value, because moveName visits every waiter. The gate must be held exclusively.
+func (s *Space) HasManyWaiters() bool {
+	const many = 32
+	n := 0
+	for _, sh := range s.shards {
+		if len(sh.waiting) == 0 {
+			continue
+		}
+		for _, l := range sh.waiting {
+			n += len(l.queue)
+			if n >= many {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // OverridePartition maps dstKey's name to the partition of k, and returns dstKey with its new hash. It does nothing if
 // any database has a key with that name. The gate (the global big-reader lock) must be held exclusively.
 func (s *Space) OverridePartition(w *Worker, dstKey, k Key) Key {

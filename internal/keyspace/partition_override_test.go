@@ -47,6 +47,20 @@ func TestOverridePartition(t *testing.T) {
 	})
 }
 
+func TestHasManyWaiters(t *testing.T) {
+	x := newWaiters(t)
+	for _, want := range []bool{false, true} {
+		for range 20 {
+			x.wait("w", "queue", "")
+		}
+		exclusively(x.w, func() {
+			if got := x.s.HasManyWaiters(); got != want {
+				t.Errorf("HasManyWaiters = %v, want %v", got, want)
+			}
+		})
+	}
+}
+
 // TestUnusedOverridesAreRemoved checks that unused overrides do not accumulate.
 func TestUnusedOverridesAreRemoved(t *testing.T) {
 	s, w := newSpace(t, 4, 1)
