@@ -140,6 +140,11 @@ func (o *Observer) infoSections() []Section {
 func (o *Observer) infoCommand(s *engine.Session, c *command.Ctx) {
 	wanted := wantedSections(c.Args[1:])
 	c.W.Survey(func() {
+		// While the survey waited for its turn, a slow script may have started and been suspended halfway.
+		if !c.W.GateClosed() && o.Conditions.Any(engine.ScriptBusy) {
+			c.Error(o.Hooks.Scripts.BusyError())
+			return
+		}
 		o.text = o.appendInfo(o.text[:0], c.W, wanted)
 		c.Verbatim("txt", o.text)
 	})

@@ -15,10 +15,11 @@ import (
 // keyspace.Worker.BeginUndo. If the script needs more than that, the run is abandoned and leaves no trace, and the
 // script starts again with the gate (the global big-reader lock) held exclusively.
 type speculation struct {
-	active bool
-	slot   int            // Loop.Slot at the start; the commands that the script calls overwrite it
-	polls  int            // calls of Interrupt
-	calls  []finishedCall // counted in the statistics only if the run completes
+	active  bool
+	slot    int            // Loop.Slot at the start; the commands that the script calls overwrite it
+	polls   int            // calls of Interrupt
+	inCalls time.Duration  // total time of the commands that the script has called
+	calls   []finishedCall // counted in the statistics only if the run completes
 }
 
 // finishedCall holds the statistics of a command that a script has run.
@@ -69,6 +70,7 @@ func (g *Scripting) undoableCommands() []bool {
 // beginSpeculation makes the run speculative. It must follow begin.
 func (r *scriptRun) beginSpeculation() {
 	r.speculation.active, r.speculation.slot, r.speculation.polls = true, r.l.Slot, 0
+	r.speculation.inCalls = 0
 	r.c.W.BeginUndo()
 }
 
@@ -123,7 +125,9 @@ func (r *scriptRun) callSpeculatively(row *cmdtable.Row) bool {
 		}
 	}
 	r.speculation.calls = append(r.speculation.calls, call)
-	return true
+	// The interpreter polls after a number of instructions, which is too rarely if the commands are slow.
+	r.speculation.inCalls += time.Duration(call.ns)
+	return r.speculation.inCalls <= r.speculationTimeLimit()
 }
 
 // speculatedTooLong is Interrupt for a speculative run.
@@ -133,9 +137,12 @@ func (r *scriptRun) speculatedTooLong() bool {
 		r.began = time.Now()
 		return false
 	}
-	limit := maxSpeculativeTime
-	if ms := r.callerCtx.Cfg.BusyReplyThreshold; ms != 0 && int64(ms) < limit.Milliseconds() {
-		limit = time.Duration(ms) * time.Millisecond
+	return r.speculation.polls > maxSpeculativePolls || time.Since(r.began) > r.speculationTimeLimit()
+}
+
+func (r *scriptRun) speculationTimeLimit() time.Duration {
+	if ms := r.callerCtx.Cfg.BusyReplyThreshold; ms != 0 && int64(ms) < maxSpeculativeTime.Milliseconds() {
+		return time.Duration(ms) * time.Millisecond
 	}
-	return r.speculation.polls > maxSpeculativePolls || time.Since(r.began) > limit
+	return maxSpeculativeTime
 }

@@ -325,3 +325,37 @@ func TestCodeCountsAsUsedMemory(t *testing.T) {
 		t.Errorf("%d bytes are still counted", n)
 	}
 }
+
+// TestSlowCommandsEndSpeculation checks that the time limit applies to a script with few instructions.
+func TestSlowCommandsEndSpeculation(t *testing.T) {
+	var gate gateCounter
+	c := servertest.Start(t, 2, gate.install, quickBusy).Dial()
+	c.Do("SETRANGE", "k", "16000000", "x")
+	loadFunction(c, "", "local n = 0 while n < 50 do redis.call('bitcount', KEYS[1]) n = n + 1 end return n")
+	before := gate.closures.Load()
+	c.Want("FCALL f 1 k", "50")
+	if gate.closures.Load() == before {
+		t.Error("the function ran speculatively to its end")
+	}
+}
+
+// TestInfoDuringSlowScript checks that INFO does not show the intermediate state of a suspended script.
+func TestInfoDuringSlowScript(t *testing.T) {
+	clients := onEachLoop(servertest.Start(t, 2, quickBusy))
+	const script = "redis.call('dbsize') redis.call('set', 't', 1) for i = 1, 5e5 do end redis.call('del', 't')"
+	var done atomic.Bool
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for !done.Load() {
+			if v := clients[1].Do("INFO", "keyspace"); strings.Contains(v.Str, "db0") {
+				t.Errorf("INFO shows the script's temporary key: %s", v)
+				return
+			}
+		}
+	})
+	for range 50 {
+		clients[0].Do("EVAL", script, "0")
+	}
+	done.Store(true)
+	wg.Wait()
+}
