@@ -68,8 +68,8 @@ func (db *DB) CostlyToMove(k, dstKey Key, cheapGate bool) bool {
 	return large
 }
 
-// HasManyWaiters reports whether so many clients are blocked that an override costs more than copying a medium-sized
-// value, because moveName visits every waiter. The gate must be held exclusively.
+// HasManyWaiters reports whether enough clients are blocked to make an override cost more than copying a medium-sized
+// value. An override visits every waiter. The gate must be held exclusively.
 func (s *Space) HasManyWaiters() bool {
 	const many = 32
 	n := 0
