@@ -73,7 +73,12 @@ const (
 	CatConnection
 	CatTransaction
 	CatScripting
+	CatBloom
+	CatCuckoo
 	CatCMS
+	CatTopK
+	CatTDigest
+	CatTimeSeries
 	CatJSON
 	CatSearch // a command in this category must declare all of its categories, because its flags imply none
 	CatNone   // the command has no categories, not even implied ones
@@ -82,7 +87,7 @@ const (
 var categoryNames = []string{
 	"keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "array", "bitmap", "hyperloglog",
 	"geo", "stream", "pubsub", "admin", "fast", "slow", "blocking", "dangerous", "connection",
-	"transaction", "scripting", "cms", "json", "search",
+	"transaction", "scripting", "bloom", "cuckoo", "cms", "topk", "tdigest", "timeseries", "json", "search",
 }
 
 // CategoryNames returns the names of all ACL categories; element i is the name of Category 1<<i. The caller must not

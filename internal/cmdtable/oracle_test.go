@@ -288,7 +288,7 @@ func TestOracleCategories(t *testing.T) {
 	}
 	// Redis has arrays since 8.8, and the others with modules.
 	got := slices.DeleteFunc(slices.Clone(CategoryNames()), func(name string) bool {
-		return name == "array" || name == "cms" || name == "json" || name == "search"
+		return name == "array" || LookupCategory([]byte(name)) > CatScripting
 	})
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
