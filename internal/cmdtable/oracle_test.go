@@ -197,6 +197,9 @@ zmovemember cms.incrby cms.info cms.initbydim cms.initbyprob cms.merge cms.query
 json.arrappend json.arrindex json.arrinsert json.arrlen json.arrpop json.arrtrim json.clear json.debug json.del
 json.forget json.get json.merge json.mget json.mset json.numincrby json.nummultby json.numpowby json.objkeys json.objlen
 json.resp json.set json.strappend json.strlen json.toggle json.type
+bf.add bf.card bf.debug bf.exists bf.info bf.insert bf.loadchunk bf.madd bf.mexists bf.reserve bf.scandump
+cf.add cf.addnx cf.compact cf.count cf.debug cf.del cf.exists cf.info cf.insert cf.insertnx cf.loadchunk cf.mexists
+cf.reserve cf.scandump
 `)
 
 // extended reports whether a row is in that list, or was added or changed in a later Redis version.

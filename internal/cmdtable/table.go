@@ -38,6 +38,8 @@ var all, count = build([]family{
 	{"bitmap", CatBitmap, bitmapRows},
 	{"cluster", 0, clusterRows},
 	{"connection", CatConnection, connectionRows},
+	{"module", CatBloom, bloomRows},
+	{"module", CatCuckoo, cuckooRows},
 	{"module", 0, probabilisticRows},
 	{"module", 0, jsonRows},
 	{"module", CatNone, vectorSetRows},

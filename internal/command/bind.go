@@ -21,6 +21,8 @@ var families = []Handlers{
 	listHandlers,
 	streamHandlers,
 	blockingHandlers,
+	bloomHandlers, budgeted(budgetedBloomHandlers),
+	cuckooHandlers, budgeted(budgetedCuckooHandlers),
 	arrayHandlers, budgeted(arraySearchHandlers),
 	budgeted(countMinHandlers), budgeted(jsonHandlers), budgeted(vectorSetHandlers), budgeted(suggestionHandlers),
 	genericHandlers,

@@ -233,6 +233,14 @@ type Config struct {
 	BitmapDefaultRoaring             bool      // new bitmaps are compressed
 	ShardMaxSize                     int64     // maximum bytes of data in a shard; see package keyspace
 	VsetForceSingleThreadedExecution bool      // vector sets use one thread only
+	BfErrorRate                      float64   // default error rate of a Bloom filter
+	BfInitialSize                    int64     // default capacity of a Bloom filter
+	BfExpansionFactor                int64     // default expansion of a Bloom filter; 0 for one that does not grow
+	CfBucketSize                     int64     // default slots per bucket of a cuckoo filter
+	CfInitialSize                    int64     // default capacity of a cuckoo filter
+	CfMaxIterations                  int64     // default number of fingerprints that an insertion may move
+	CfExpansionFactor                int64     // default expansion of a cuckoo filter; 0 for one that does not grow
+	CfMaxExpansions                  int64     // sub-filters at which a cuckoo filter refuses further items
 	SearchDefaultDialect             int       // dialect of queries without DIALECT
 	SearchPrintProfileClock          bool      // FT.PROFILE reports timings
 	SearchDefaultScorer              Scorer    // scorer of queries without SCORER

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -23,6 +24,8 @@ type numberValue struct {
 	kind     Kind
 	unsigned bool
 	check    func(int64) error // additional validation after the bounds check; may be nil
+
+	errSyntax, errBounds error // if not nil, they replace the standard errors
 }
 
 // number declares a numeric parameter with the bounds lo and hi and the default def.
@@ -120,7 +123,7 @@ func (v *numberValue) parse(s string) (int64, error) {
 			return n, nil
 		}
 	}
-	return 0, numberErrors[v.kind]
+	return 0, cmp.Or(v.errSyntax, numberErrors[v.kind])
 }
 
 func (v *numberValue) checkBounds(n int64) error {
@@ -138,7 +141,7 @@ func (v *numberValue) checkBounds(n int64) error {
 			return fmt.Errorf("percentage argument must be less or equal to %d", -v.lo)
 		}
 	case n > v.hi || n < v.lo:
-		return fmt.Errorf("argument must be between %d and %d inclusive", v.lo, v.hi)
+		return cmp.Or(v.errBounds, fmt.Errorf("argument must be between %d and %d inclusive", v.lo, v.hi))
 	}
 	return nil
 }

@@ -135,6 +135,7 @@ func (c *Config) declare() {
 		c.networkParams(), c.tlsParams(), c.processParams(), c.loggingParams(), c.commandLogParams(),
 		c.securityParams(), c.clientsParams(), c.memoryParams(), c.encodingsParams(), c.searchParams(),
 		c.snapshotsParams(), c.aofParams(), c.replicationParams(), c.clusterParams(), c.slotMigrationParams(),
+		c.filterParams(),
 	} {
 		c.params = append(c.params, group...)
 	}
@@ -146,7 +147,8 @@ func (c *Config) declare() {
 	}
 }
 
-// addBuiltinHooks registers the hooks that clamp out-of-range values, as Redis does, and reload the collation.
+// addBuiltinHooks registers the hooks that clamp out-of-range values, as Redis does, reload the collation, and check
+// parameters that depend on each other.
 func (c *Config) addBuiltinHooks() {
 	c.OnChange(func() error {
 		c.clampHz()
@@ -161,6 +163,7 @@ func (c *Config) addBuiltinHooks() {
 		c.ReplBacklogSize = max(c.ReplBacklogSize, minBacklog)
 		return nil
 	}, "repl-backlog-size")
+	c.OnChange(c.checkCuckooDefaults, "cf-bucket-size", "cf-initial-size")
 }
 
 // LoadCollation sets Collation from locale-collate or, if that is empty, from the environment.

@@ -15,6 +15,8 @@ import (
 // JSON. A single-block object is stored as one byte string. A multi-block object consists of several arena blocks,
 // which its type manages through object.MultiBlock.
 var objects = [entry.NumTypes]*object.Type{
+	entry.Bloom:       &probabilistic.BloomType,
+	entry.Cuckoo:      &probabilistic.CuckooType,
 	entry.CountMin:    &probabilistic.CountMinType,
 	entry.JSON:        &json.Type,
 	entry.VectorSet:   &vectorSetType,
@@ -105,6 +107,24 @@ func ResizeObject(a *arena.Arena, e entry.Entry, size int) []byte {
 		MoveRoot(a, e, r)
 	}
 	return Object(a, e)
+}
+
+// ExtendObject appends zero bytes to the single-block object in e, which uses the first oldSize bytes of its block, so
+// that it has newSize bytes. The block may move.
+func ExtendObject(a *arena.Arena, e entry.Entry, oldSize, newSize int) {
+	if newSize > a.Size(e.Root()) {
+		ResizeObject(a, e, newSize)
+	}
+	BeforeObjectWrite(a, e, oldSize, newSize)
+	clear(Object(a, e)[oldSize:newSize])
+}
+
+// TrimObject releases memory of the single-block object in e, which uses only the first size bytes of its block. It
+// does nothing while a snapshot is reading the object. The block may move.
+func TrimObject(a *arena.Arena, e entry.Entry, size int) {
+	if !e.Frozen() || frozenOf(a, e) == nil {
+		ResizeObject(a, e, size)
+	}
 }
 
 // singleBlockOps holds the operations for all objects that are stored in one block. A snapshot reads large ones in the

@@ -36,6 +36,8 @@ var fixtures = map[string][]string{
 	"list":       {"RPUSH KEY a b 1"},
 	"set":        {"SADD KEY a b 1"},
 	"sorted-set": {"ZADD KEY 1 a 2 b"},
+	"bf":         {"DEL KEY", "BF.RESERVE KEY 0.01 2", "BF.MADD KEY a fox"},
+	"cf":         {"DEL KEY", "CF.RESERVE KEY 4", "CF.INSERT KEY ITEMS a b fox the 1"},
 	"geo":        {"GEOADD KEY 1 1 a 1 2 b"},
 	"cms":        {"DEL KEY", "CMS.INITBYDIM KEY 5 2"},
 	"vectorset":  {"DEL KEY"},

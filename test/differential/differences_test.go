@@ -172,7 +172,8 @@ func TestDiffDocs(t *testing.T) {
 // docs/differences.md names every TestDiff function, and no test that does not exist.
 func TestDifferencesAreDocumented(t *testing.T) {
 	var source []byte
-	for _, name := range []string{"differences_test.go", "search_differences_test.go"} {
+	files, _ := filepath.Glob("*differences_test.go") // the pattern is valid
+	for _, name := range files {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

@@ -257,7 +257,9 @@ func TestConfigDefaults(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(params[ours])) {
-		ofModule := strings.HasPrefix(name, "search-") // the reference server runs without its modules
+		// The reference server runs without its modules.
+		prefix, _, _ := strings.Cut(name, "-")
+		ofModule := slices.Contains([]string{"search", "bf", "cf", "ts"}, prefix)
 		if _, ok := params[real][name]; !ok && !ofModule && !slices.Contains(newerNames, name) {
 			t.Errorf("CONFIG GET %s: only our server has this parameter", name)
 		}

@@ -130,6 +130,7 @@ func TestWriteOnlyUserCannotRead(t *testing.T) {
 		"cms.incrby secret:cms x 0", "json.mset secret:json $[?(@.pin>5)].pin 1", "json.numincrby secret:json $..pin 0",
 		"ft.add own secret:1 1 replace partial if @pw>'h' fields a b",
 		"ft.safeadd own secret:1 1 replace partial if @pw>'h' fields a b",
+		"bf.add secret:bloom x", "cf.addnx secret:cuckoo x", "cf.del secret:cuckoo x",
 		"ft.sugadd secret:words w 0 incr", "vrem secret:vectors a",
 	} {
 		if got := c.Do(strings.Fields(line)...); !strings.HasPrefix(got.Str, "NOPERM") {

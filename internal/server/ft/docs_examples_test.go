@@ -8,9 +8,15 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestDocsExamples runs the redis-cli examples of docs/search.md in order, and checks their output.
+// TestDocsExamples runs the redis-cli examples of each documentation page in order, and checks their output.
 func TestDocsExamples(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/search.md")
+	for _, name := range []string{"search.md", "probabilistic.md"} {
+		t.Run(name, func(t *testing.T) { runDocsExamples(t, name) })
+	}
+}
+
+func runDocsExamples(t *testing.T, name string) {
+	page, err := os.ReadFile("../../../docs/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,6 +24,8 @@ var fixtures = map[string][]string{
 	"zset":    {"zadd KEY 1 a 2 b"},
 	"geo":     {"geoadd KEY 1 1 a 2 2 b"},
 	"array":   {"arinsert KEY a b c"},
+	"bloom":   {"bf.add KEY a"},
+	"cuckoo":  {"cf.reserve KEY 4", "cf.insert KEY items a b c d e f"},
 	"counter": {"pfadd KEY a"},
 	"json":    {`json.set KEY $ {"a":[1,2],"n":3,"s":"s","b":true}`},
 	"sketch":  {"cms.initbydim KEY 5 2", "cms.incrby KEY a 1"},

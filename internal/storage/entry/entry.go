@@ -21,6 +21,8 @@ const (
 	Stream
 	Array
 	CountMin
+	Bloom
+	Cuckoo
 	JSON
 	VectorSet
 	Suggestions
@@ -31,6 +33,7 @@ const (
 // which also appears in RDB files.
 var typeNames = [NumTypes]string{
 	"string", "list", "set", "zset", "hash", "stream", "array",
+	Bloom: "MBbloom--", Cuckoo: "MBbloomCF",
 	CountMin: "CMSk-TYPE", JSON: "ReJSON-RL", VectorSet: "vectorset", Suggestions: "trietype0",
 }
 

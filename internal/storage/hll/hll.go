@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math/bits"
+
+	"vermilion/internal/base/murmur"
 )
 
 const (
@@ -98,29 +100,9 @@ func setRegister(b []byte, i int, v uint8) {
 
 // registerAndRank hashes an element to a register index and a rank.
 func registerAndRank(element []byte) (i int, rank uint8) {
-	h := murmur(element)
+	h := murmur.Sum64(element, hashSeed)
 	return int(h & (registers - 1)), uint8(bits.TrailingZeros64(h>>registerBits|1<<(rankMax-1)) + 1)
 }
 
-// murmur is Austin Appleby's MurmurHash64A, with the seed that Redis uses.
-func murmur(p []byte) uint64 {
-	const (
-		m    = 0xc6a4a7935bd1e995
-		r    = 47
-		seed = 0xadc83b19
-	)
-	h := seed ^ uint64(len(p))*m
-	for ; len(p) >= 8; p = p[8:] {
-		k := binary.LittleEndian.Uint64(p) * m
-		h = (h ^ (k^k>>r)*m) * m
-	}
-	if len(p) > 0 {
-		var rest uint64
-		for i, c := range p {
-			rest |= uint64(c) << (8 * i)
-		}
-		h = (h ^ rest) * m
-	}
-	h = (h ^ h>>r) * m
-	return h ^ h>>r
-}
+// hashSeed is the seed with which Redis hashes the elements of a HyperLogLog.
+const hashSeed = 0xadc83b19

@@ -1,6 +1,7 @@
-// Package probabilistic implements the probabilistic data types of RedisBloom. Currently this is the count-min sketch
-// of the CMS.* commands (Cormode and Muthukrishnan 2005).
+// Package probabilistic implements the probabilistic data types of RedisBloom:
+//   - [Bloom] and [Cuckoo], the filters of the BF.* and CF.* commands, test whether an item was added.
+//   - [CountMin], the sketch of the CMS.* commands, estimates how often an item was added.
 //
-// Each value is one block of bytes; see package object. The hash function and the counter layout match RedisBloom, so
+// Each value is one block of bytes; see package object. The hash functions and the data layouts match RedisBloom, so
 // that values can be exchanged with Redis.
 package probabilistic
