@@ -56,7 +56,7 @@ const (
 	SearchNumPairs1                  // cmd numkeys key value ...
 	SearchNumKeys2                   // cmd arg numkeys key ..., as in EVAL and BLMPOP
 	SearchStore                      // cmd destination numkeys key ..., as in ZUNIONSTORE
-	// like SearchStore, but lists the destination before the sources; used by CMS.MERGE
+	// like SearchStore, but lists the destination before the sources; used by CMS.MERGE and TDIGEST.MERGE
 	SearchInto
 	SearchSort      // first argument, and the operand of the last STORE
 	SearchSortRO    // first argument

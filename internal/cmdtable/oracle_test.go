@@ -194,6 +194,9 @@ vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vse
 var extended = strings.Fields(`
 acl bgsave bitrangeintarray bless blmovem bzmove commandlog config delifeq himport lmovem script sentinel zmove
 zmovemember cms.incrby cms.info cms.initbydim cms.initbyprob cms.merge cms.query
+tdigest.add tdigest.byrank tdigest.byrevrank tdigest.cdf tdigest.create tdigest.info tdigest.max tdigest.merge
+tdigest.min tdigest.quantile tdigest.rank tdigest.reset tdigest.revrank tdigest.trimmed_mean
+topk.add topk.count topk.incrby topk.info topk.list topk.query topk.reserve
 json.arrappend json.arrindex json.arrinsert json.arrlen json.arrpop json.arrtrim json.clear json.debug json.del
 json.forget json.get json.merge json.mget json.mset json.numincrby json.nummultby json.numpowby json.objkeys json.objlen
 json.resp json.set json.strappend json.strlen json.toggle json.type

@@ -42,6 +42,8 @@ var all, count = build([]family{
 	{"module", CatCuckoo, cuckooRows},
 	{"module", 0, probabilisticRows},
 	{"module", 0, jsonRows},
+	{"module", 0, topKRows},
+	{"module", 0, tDigestRows},
 	{"module", CatNone, vectorSetRows},
 	{"module", CatSearch, searchRows},
 	{"module", CatSearch, suggestionRows},

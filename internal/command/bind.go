@@ -25,6 +25,7 @@ var families = []Handlers{
 	cuckooHandlers, budgeted(budgetedCuckooHandlers),
 	arrayHandlers, budgeted(arraySearchHandlers),
 	budgeted(countMinHandlers), budgeted(jsonHandlers), budgeted(vectorSetHandlers), budgeted(suggestionHandlers),
+	budgeted(topKHandlers), budgeted(tDigestHandlers),
 	genericHandlers,
 	budgeted(dumpHandlers),
 }

@@ -48,7 +48,7 @@ func dump(c *Ctx) {
 
 // Payload returns the value of key k, whose entry is e, in the format of DUMP and RESTORE.
 func (c *Ctx) Payload(k keyspace.Key, e entry.Entry) []byte {
-	return snapshot.Dump(c.DB.Arena(k), e, rdb.WriteOptions{Compress: c.Cfg.Rdbcompression})
+	return snapshot.DumpCanonical(c.DB.Arena(k), e, rdb.WriteOptions{Compress: c.Cfg.Rdbcompression})
 }
 
 // restoreOptions holds the options of RESTORE.

@@ -21,6 +21,8 @@ var objects = [entry.NumTypes]*object.Type{
 	entry.JSON:        &json.Type,
 	entry.VectorSet:   &vectorSetType,
 	entry.Suggestions: &suggest.Type,
+	entry.TopK:        &probabilistic.TopKType,
+	entry.TDigest:     &probabilistic.TDigestType,
 }
 
 // ObjectType returns the description of an object type, or nil if t is a built-in type.
@@ -61,6 +63,15 @@ func LoadObject(
 }
 
 func isSingleBlockObject(t entry.Type) bool { return objects[t] != nil && objects[t].MultiBlock == nil }
+
+// VisitCanonical is like Visit, but passes an object in its canonical form; see object.Type.SaveCanonical.
+func VisitCanonical(a *arena.Arena, e entry.Entry, v Visitor) {
+	if typ := objects[e.Type()]; typ != nil && typ.SaveCanonical != nil {
+		v.Object(e.Type(), func(to object.Writer) { typ.SaveCanonical(Object(a, e), to) })
+		return
+	}
+	Visit(a, e, v)
+}
 
 // IsFlat reports whether values of type t are stored as one contiguous byte string. A snapshot passes a large value of
 // such a type to LongVisitor.Flat.

@@ -40,6 +40,8 @@ var fixtures = map[string][]string{
 	"cf":         {"DEL KEY", "CF.RESERVE KEY 4", "CF.INSERT KEY ITEMS a b fox the 1"},
 	"geo":        {"GEOADD KEY 1 1 a 1 2 b"},
 	"cms":        {"DEL KEY", "CMS.INITBYDIM KEY 5 2"},
+	"topk":       {"DEL KEY", "TOPK.RESERVE KEY 2 2 2 0.9", "TOPK.ADD KEY a b 1 a"},
+	"tdigest":    {"DEL KEY", "TDIGEST.CREATE KEY COMPRESSION 2", "TDIGEST.ADD KEY 5 1 1 2 8 0.5 1 3 2 7 1 4"},
 	"vectorset":  {"DEL KEY"},
 	"stream": {
 		"XADD KEY 1-1 t a", "XADD KEY 2-1 t b", "XGROUP CREATE KEY a 0", "XREADGROUP GROUP a a COUNT 1 STREAMS KEY >",

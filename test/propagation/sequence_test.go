@@ -43,7 +43,7 @@ var keys = map[string][]string{
 	"string": {"str", "num", "none1"}, "bitmap": {"str", "none1"}, "hash": {"hash", "hash", "none1"},
 	"list": {"list", "list", "none1"}, "set": {"set", "set", "intset", "none1"}, "geo": {"geo", "geo", "zset"},
 	"sorted-set": {"zset", "zset", "set", "none1"}, "stream": {"stream"}, "array": {"array", "none1"},
-	"module": {"doc", "doc", "doc", "sketch", "none1"},
+	"module": {"doc", "doc", "doc", "sketch", "topk", "digest", "none1"},
 }
 
 // prelude creates the keys.
@@ -61,6 +61,8 @@ XGROUP CREATE stream g1 0
 ARSET array 0 a b c
 JSON.SET doc $ "{\"a\":1,\"b\":[1,2.5,true],\"c\":{\"a\":\"x\"}}"
 CMS.INITBYDIM sketch 10 3
+TOPK.RESERVE topk 2 2 2 0.9
+TDIGEST.CREATE digest COMPRESSION 2
 `
 
 // sequence generates the steps for a seed. Most commands come from one group, so that they interact.

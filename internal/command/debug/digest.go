@@ -63,7 +63,7 @@ func (d *digest) mixValue(db *keyspace.DB, k keyspace.Key, e entry.Entry) {
 	case entry.VectorSet:
 		d.addVectorSet(types.VectorSetOf(a, e))
 	default:
-		types.Visit(a, e, elements{d})
+		types.VisitCanonical(a, e, elements{d})
 	}
 	if e.HasExpiry() {
 		d.add([]byte("!!expire!!"))

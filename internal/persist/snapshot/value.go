@@ -204,7 +204,14 @@ var compressors = sync.Pool{New: func() any { return rdb.NewWriter(nil, rdb.Writ
 
 // Dump returns the DUMP payload for the value of e. It uses the oldest format version that can represent the value, so
 // that older servers can restore it.
-func Dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte {
+func Dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte { return dump(a, e, o, false) }
+
+// DumpCanonical is like Dump, but writes an object in its canonical form; see object.Type.SaveCanonical.
+func DumpCanonical(a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte {
+	return dump(a, e, o, true)
+}
+
+func dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions, canonical bool) []byte {
 	w := rdb.NewWriter(nil, o)
 	if o.Compress {
 		w = compressors.Get().(*rdb.Writer)
@@ -212,6 +219,10 @@ func Dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte {
 	}
 	re, version := oldestEncoding(e.Type(), e.Encoding(), types.FeaturesOf(a, e), rdb.VersionMin)
 	w.Type(re.rdbType)
-	re.writeValue(w, a, e)
+	if canonical && re.rdbType == rdb.TypeModule2 {
+		types.VisitCanonical(a, e, valueWriter{w: w, rdbType: re.rdbType})
+	} else {
+		re.writeValue(w, a, e)
+	}
 	return rdb.AppendFooter(w.Take(), 0, version)
 }

@@ -30,7 +30,7 @@ func (s *Session) isReplicationSource() bool { return s.Roles.Master != nil || s
 
 // importsData reports whether the command is a write from the source of a slot migration.
 func (s *Session) importsData(row *cmdtable.Row) bool {
-	return s.Roles.Importer != nil && row.Flags&cmdtable.Write != 0 && s.Loop.Engine.routed[row.ID]
+	return s.Roles.Importer != nil && row.WritesWhenReplayed() && s.Loop.Engine.routed[row.ID]
 }
 
 // importRow looks up a command from the migration source by its original name, in case rename-command has hidden that

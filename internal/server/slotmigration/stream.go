@@ -128,7 +128,7 @@ func (st *slotStream) writtenSlot(argv [][]byte) int {
 	if row != nil && row.Sub != nil && len(argv) > 1 {
 		row = row.LookupSub(argv[1])
 	}
-	if row == nil || row.Flags&cmdtable.Write == 0 {
+	if row == nil || !row.WritesWhenReplayed() {
 		return -1
 	}
 	var buf [8]cmdtable.KeyRef

@@ -29,6 +29,8 @@ var fixtures = map[string][]string{
 	"counter": {"pfadd KEY a"},
 	"json":    {`json.set KEY $ {"a":[1,2],"n":3,"s":"s","b":true}`},
 	"sketch":  {"cms.initbydim KEY 5 2", "cms.incrby KEY a 1"},
+	"topk":    {"topk.reserve KEY 2", "topk.add KEY a b"},
+	"digest":  {"tdigest.create KEY", "tdigest.add KEY 1 2 3"},
 	"vectors": {"vadd KEY values 2 1 1 a", "vadd KEY values 2 1 2 b"},
 	"stream": {
 		"xadd KEY 1-1 f v", "xadd KEY 2-1 f v", "xgroup create KEY group 0",

@@ -26,6 +26,8 @@ const (
 	JSON
 	VectorSet
 	Suggestions
+	TopK
+	TDigest
 	NumTypes // number of types
 )
 
@@ -35,6 +37,7 @@ var typeNames = [NumTypes]string{
 	"string", "list", "set", "zset", "hash", "stream", "array",
 	Bloom: "MBbloom--", Cuckoo: "MBbloomCF",
 	CountMin: "CMSk-TYPE", JSON: "ReJSON-RL", VectorSet: "vectorset", Suggestions: "trietype0",
+	TopK: "TopK-TYPE", TDigest: "TDIS-TYPE",
 }
 
 // String returns the name that the TYPE command reports.

@@ -25,6 +25,10 @@ type Type struct {
 	// SaveLarge is optional. It has the same output as Save, but reads the value in parts and uses a bounded amount of
 	// memory. It returns the first error from value or w.
 	SaveLarge func(value *io.SectionReader, w LongWriter) error
+	// SaveCanonical is optional. It is for a type whose Save includes work that the value has postponed, because a
+	// replica must continue from the same state. SaveCanonical writes the value as if that work were done. DUMP and
+	// digests use it.
+	SaveCanonical func(value []byte, w Writer)
 	// Load deserializes a single-block value that was saved with an encoding version of at most Version. It must
 	// validate its input.
 	Load func(src Reader, version int) (value []byte, err error)

@@ -1,0 +1,31 @@
+package cmdtable
+
+// topKRows are the commands on Top-K sketches.
+var topKRows = []*Row{
+	{Name: "topk.add", Arity: -3, Syntax: "key item...",
+		Flags: Write | DenyOOM, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateVerbatim, Cats: CatTopK,
+		Since: "8.0.0", Summary: "Count items in a Top-K sketch, and return the items that leave the top k",
+		Complexity: "O(N*(K+D)), N items, K top items and depth D"},
+	{Name: "topk.count", Arity: -3, Syntax: "key item...",
+		Flags: ReadOnly, Keys: keysAt(1, RO|Access), Cats: CatTopK,
+		Since: "8.0.0", Summary: "Return the estimated counts of items in a Top-K sketch",
+		Complexity: "O(N*(K+D)), N items, K top items and depth D"},
+	{Name: "topk.incrby", Arity: -4, Syntax: "key <items: item increment>...",
+		Flags: Write | DenyOOM, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateVerbatim, Cats: CatTopK,
+		Since: "8.0.0", Summary: "Increase the counts of items in a Top-K sketch",
+		Complexity: "O(N*(K+D*I)), N items, K top items, depth D and increment I"},
+	{Name: "topk.info", Arity: 2, Syntax: "key",
+		Flags: ReadOnly | Fast, Keys: keysAt(1, RO|Access), Cats: CatTopK,
+		Since: "8.0.0", Summary: "Return the parameters of a Top-K sketch", Complexity: "O(1)"},
+	{Name: "topk.list", Arity: -2, Syntax: "key [WITHCOUNT]",
+		Flags: ReadOnly, Keys: keysAt(1, RO|Access), Cats: CatTopK,
+		Since: "8.0.0", Summary: "List the most frequent items of a Top-K sketch",
+		Complexity: "O(K*log(K)), K top items"},
+	{Name: "topk.query", Arity: -3, Syntax: "key item...",
+		Flags: ReadOnly, Keys: keysAt(1, RO|Access), Cats: CatTopK,
+		Since: "8.0.0", Summary: "Check whether items are among the most frequent ones of a Top-K sketch",
+		Complexity: "O(N*K), N items and K top items"},
+	{Name: "topk.reserve", Arity: -3, Syntax: "key topk:integer [params: width:integer depth:integer decay:double]",
+		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Insert), Propagate: PropagateVerbatim, Cats: CatTopK,
+		Since: "8.0.0", Summary: "Create a Top-K sketch", Complexity: "O(K+N), K top items and N buckets"},
+}
