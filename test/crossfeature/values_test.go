@@ -67,8 +67,7 @@ var valuesByName = map[string][]string{
 	"vectorset:dim": {"1", "2"}, "numlinks": {"4", "16"}, "cursor": {"0"}, "db": {"0", "1"}, "index1": {"0"}, "index2": {"1"},
 	"decay": {"0.9", "0.5", "1"}, "quantile": {"0", "0.5", "0.99", "1"}, "low_cut_quantile": {"0", "0.2"},
 	"high_cut_quantile": {"0.7", "1"},
-	"vectorset:dim":     {"1", "2"}, "numlinks": {"4", "16"}, "cursor": {"0"}, "db": {"0", "1"}, "index1": {"0"}, "index2": {"1"},
-	"destination-db": {"0", "1"}, "seconds": {"0", "1000", "5000"}, "milliseconds": {"0", "1", "5000000"},
+	"destination-db":    {"0", "1"}, "seconds": {"0", "1000", "5000"}, "milliseconds": {"0", "1", "5000000"},
 	"unix-time-seconds": {"1", "4000000000"}, "unix-time-milliseconds": {"1", "4000000000000"},
 }
 
