@@ -151,6 +151,11 @@ func (u *User) AllowsPrefixes(row *cmdtable.Row, argv [][]byte, db int, prefixes
 	})
 }
 
+// AllowsKey reports whether the user may run the command line and, with the same selector, access one more key.
+func (u *User) AllowsKey(row *cmdtable.Row, argv [][]byte, db int, key []byte, wanted Access) bool {
+	return u.allowsWith(row, argv, db, func(s *selector) bool { return s.allowsKey(key, wanted) })
+}
+
 // allowsWith reports whether a single selector both allows the command line and satisfies condition.
 func (u *User) allowsWith(row *cmdtable.Row, argv [][]byte, db int, condition func(s *selector) bool) bool {
 	if u.unrestricted {

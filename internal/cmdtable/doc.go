@@ -63,7 +63,7 @@
 //
 // A command accesses only the keys that RoutingKeys returns, unless its lock class is LockSelf or LockWorld (see
 // below). The ACL checks the keys that CheckedKeys returns, which are the union of KeyIndexes and RoutingKeys. It also
-// checks the databases that Row.DBs declares.
+// checks the databases that Row.DBs declares. The flag FollowsLinks marks the exceptions.
 //
 // # Lock classes
 //

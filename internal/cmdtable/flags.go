@@ -38,6 +38,10 @@ const (
 	MayPostpone      // search command that may be postponed until its data is ready (set at initialization)
 	// in a cluster, the node that receives the command runs it on all masters (set at initialization)
 	Broadcast
+	// may access keys that the values of its keys name, such as the destination of a compaction rule. The handler locks
+	// them and checks the ACL. If it cannot get a lock, it suspends the command until the gate is held exclusively. An
+	// executor that cannot suspend commands must hold the gate exclusively from the start.
+	FollowsLinks
 )
 
 var flagNames = []string{

@@ -123,10 +123,10 @@ var genericRows = []*Row{
 		Tips: "request_policy:all_shards response_policy:special nondeterministic_output", Lock: LockSelf,
 		Since: "1.0.0", Summary: "Return a random key", Complexity: "O(1)"},
 	{Name: "rename", Arity: 3, Syntax: "key newkey",
-		Flags: Write, Keys: keysAt(1, RW|Access|Delete, OW|Update), Propagate: PropagateVerbatim,
+		Flags: Write | FollowsLinks, Keys: keysAt(1, RW|Access|Delete, OW|Update), Propagate: PropagateVerbatim,
 		Since: "1.0.0", Summary: "Rename a key, overwriting the destination", Complexity: "O(1)"},
 	{Name: "renamenx", Arity: 3, Syntax: "key newkey",
-		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Delete, OW|Insert), Propagate: PropagateVerbatim,
+		Flags: Write | Fast | FollowsLinks, Keys: keysAt(1, RW|Access|Delete, OW|Insert), Propagate: PropagateVerbatim,
 		Since: "1.0.0", Summary: "Rename a key, unless the destination exists", Complexity: "O(1)",
 		History: []Change{{"3.2.0", "Renaming a key to itself is no error any more"}}},
 	{Name: "restore", Arity: -4, Syntax: `key ttl serialized-value [REPLACE@3.0.0] [ABSTTL@5.0.0]

@@ -118,7 +118,8 @@ func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 // keys. A negative last counts from the end. ok is true only if these positions do not depend on the argument values,
 // and the command needs to lock nothing but these keys.
 func (r *Row) FixedKeys() (first, last, step int, ok bool) {
-	return r.fixedRange.first, r.fixedRange.last, r.fixedRange.step, r.fixedRange.first > 0 && r.Lock == LockKeys
+	ok = r.fixedRange.first > 0 && r.Lock == LockKeys && r.Flags&FollowsLinks == 0
+	return r.fixedRange.first, r.fixedRange.last, r.fixedRange.step, ok
 }
 
 // fixedRangeKeys appends the keys of a command whose keys form a single fixed range. It appends nothing if the range

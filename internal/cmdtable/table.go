@@ -44,6 +44,7 @@ var all, count = build([]family{
 	{"module", 0, jsonRows},
 	{"module", 0, topKRows},
 	{"module", 0, tDigestRows},
+	{"module", CatTimeSeries, timeSeriesRows},
 	{"module", CatNone, vectorSetRows},
 	{"module", CatSearch, searchRows},
 	{"module", CatSearch, suggestionRows},

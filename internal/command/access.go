@@ -21,6 +21,14 @@ func (c *Ctx) MayUsePrefixes(prefixes []string, access acl.Access) bool {
 	return c.User == nil || c.User.AllowsPrefixes(c.Row, c.Args, c.DB.Index, prefixes, access)
 }
 
+// MayUseKey reports whether the user may run the command on one more key.
+func (c *Ctx) MayUseKey(name []byte, access acl.Access) bool {
+	if invariants.Enabled && c.W.Scope() != nil {
+		c.W.Scope().AddKey(name)
+	}
+	return c.User == nil || c.User.AllowsKey(c.Row, c.Args, c.DB.Index, name, access)
+}
+
 // mayReadAllKeys reports whether the user may read every key, as required by commands such as SORT with a BY pattern.
 func (c *Ctx) mayReadAllKeys() bool {
 	if invariants.Enabled && c.W.Scope() != nil {

@@ -26,6 +26,7 @@ var families = []Handlers{
 	arrayHandlers, budgeted(arraySearchHandlers),
 	budgeted(countMinHandlers), budgeted(jsonHandlers), budgeted(vectorSetHandlers), budgeted(suggestionHandlers),
 	budgeted(topKHandlers), budgeted(tDigestHandlers),
+	timeSeriesHandlers,
 	genericHandlers,
 	budgeted(dumpHandlers),
 }

@@ -68,6 +68,7 @@ type Ctx struct {
 	// Resumed is the background task that the command was waiting for (see ForTask). It is nil unless the command is
 	// being resumed after such a wait.
 	Resumed Task
+	Tracked bool // the client of the resumed command caches replies (CLIENT TRACKING)
 	// WaitingClient is the connection of a command that is resumed with Suspension.ChecksHangup, and otherwise nil.
 	WaitingClient interface{ HungUp() bool }
 
@@ -77,6 +78,7 @@ type Ctx struct {
 	ZeroCopy bool
 	Pinned   []keyspace.PinnedBuffer
 
+	shortArgv [6][]byte // arguments for Rewrite, kept here to save an allocation
 	projected []float32 // VADD's vector after dimension reduction; see projectBeforeLock
 
 	// These fields are used by handlers whose CPU and memory use is limited; see budget.go.
@@ -97,6 +99,9 @@ type Ctx struct {
 type Shared struct {
 	Payloads Payloads            // settings and statistics of RESTORE
 	Vectors  *background.Workers // background work on HNSW graphs
+	// SlotIsOpen reports whether a hash slot is being migrated to or from this node key by key. It is required in
+	// cluster mode, and is called inside the gate.
+	SlotIsOpen func(slot int) bool
 }
 
 // NewShared returns the shared state for a new server. The server must also run the functions that Shared.Background

@@ -10,6 +10,7 @@ import (
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/object"
 )
 
 var dumpHandlers = Handlers{
@@ -43,7 +44,15 @@ func dump(c *Ctx) {
 		c.Null()
 		return
 	}
-	c.Bulk(c.Payload(c.Keys[0], e))
+	k := c.Keys[0]
+	s, isSeries := c.asSeries(k, e)
+	if !isSeries {
+		c.Bulk(c.Payload(k, e))
+		return
+	}
+	// As in Redis, a time series is dumped without its compaction rules. MIGRATE keeps them.
+	save := func(w object.Writer) { s.SaveUnlinked(k.Name, w) }
+	c.Bulk(snapshot.DumpObject(entry.TimeSeries, save, rdb.WriteOptions{Compress: c.Cfg.Rdbcompression}))
 }
 
 // Payload returns the value of key k, whose entry is e, in the format of DUMP and RESTORE.

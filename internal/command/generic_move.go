@@ -7,6 +7,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/types"
 )
 
 const (
@@ -41,7 +42,8 @@ func renamenx(c *Ctx) {
 // The command therefore suspends itself, and the server runs it again after acquiring the gate.
 func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	src, dst := c.Keys[0], c.Keys[1]
-	if c.DB.Write(c.W, src).IsNil() {
+	e := c.DB.Write(c.W, src)
+	if e.IsNil() {
 		c.Error(ErrNoSuchKey)
 		return false, false
 	}
@@ -53,9 +55,16 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	if costly && c.suspend(Suspension{For: ForGate}) {
 		return false, false
 	}
+	series, isSeries := c.asSeries(src, e)
+	if isSeries && !c.prepareRename(src, series) {
+		return false, false
+	}
 	oldType, absent := clearDestination(c, c.DB, dst, replace)
 	if !absent {
 		return false, true
+	}
+	if isSeries {
+		c.renameLinks(src, series, dst.Name)
 	}
 	if costly && c.W.GateClosed() {
 		dst = c.W.Space().OverridePartition(c.W, dst, src)
@@ -192,6 +201,9 @@ func copyKey(c *Ctx) {
 			return
 		}
 		c.DB.Copy(c.W, src, db, dst)
+		if e := db.Peek(dst); e.Type() == entry.TimeSeries {
+			types.TimeSeries(db.Arena(dst), e).Unlink()
+		}
 		c.ChangedKey(db, dst, config.NotifyGeneric, "copy_to", 1)
 		c.notifyOverwritten(db, dst, oldType, db.Peek(dst).Type())
 		c.Int(1)

@@ -24,6 +24,8 @@ import (
 //	ForCopy    COPY        a keyspace.Copier has made the copy  the command's handler
 //	ForTask    VSIM        Suspension.Task has finished         the command's handler, with the task in Ctx.Resumed
 //
+// A command that cannot lock a key that a compaction rule names also waits for the gate. A long TS.RANGE is a task.
+//
 // Only ForKeys can suspend a command repeatedly. Any key may have changed while a command was suspended.
 
 // Condition is a set of conditions for which a command can be suspended.

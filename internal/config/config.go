@@ -264,6 +264,18 @@ type Config struct {
 	SearchUnused         [len(unusedNumbers)]int
 	SearchUnusedSwitches [len(unusedSwitches)]bool
 
+	// Time series.
+
+	TsCompactionPolicy  []Compaction // rules for a series that TS.ADD, TS.INCRBY or TS.DECRBY creates
+	TsRetentionPolicy   int64        // default RETENTION of a new series, in ms
+	TsChunkSizeBytes    int          // default CHUNK_SIZE of a new series
+	TsDuplicatePolicy   string       // default DUPLICATE_POLICY of a new series
+	TsEncoding          string       // ENCODING of the series that ts-compaction-policy creates
+	TsIgnoreMaxTimeDiff int64        // default first argument of IGNORE for a new series, in ms
+	TsIgnoreMaxValDiff  float64      // default second argument of IGNORE for a new series
+	TsNumThreads        int          // no effect
+	TsLibmrProtocol     string       // no effect
+
 	// Snapshots.
 
 	Save                    []SavePoint     // conditions for automatic background saves; empty for none

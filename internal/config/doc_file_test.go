@@ -128,7 +128,9 @@ func TestDefaultFileComplete(t *testing.T) {
 			notSet.WriteString(s.line + "\n")
 		}
 	}
-	leftOut := map[string]bool{"search-_print-profile-clock": true} // for tests, or without effect
+	leftOut := map[string]bool{ // for tests, or without effect
+		"search-_print-profile-clock": true, "ts-num-threads": true, "ts-libmr-protocol": true,
+	}
 	for _, u := range unusedNumbers {
 		leftOut["search-"+u.name] = true
 	}

@@ -289,6 +289,26 @@ func (w *Worker) tryLock(sh *Shard) bool {
 	return false
 }
 
+// TryLock locks k in addition to the keys that the worker has locked, and reports whether it did. It fails if that
+// could deadlock, or if serving the clients that are blocked on k needs further locks. The caller is responsible for
+// the ACL check.
+func (db *DB) TryLock(w *Worker, k Key) bool {
+	if invariants.Enabled && w.scope != nil {
+		w.scope.AddKey(k.Name)
+	}
+	if w.closed {
+		return true
+	}
+	if !w.tryLock(db.shardOf(k)) {
+		return false
+	}
+	w.compound = true
+	if w.s.Hooks.Log != nil {
+		w.orderAfterLateLock(db, k)
+	}
+	return w.canServe(db, k)
+}
+
 // holdsAbove reports whether the worker has locked a shard with an index of i or higher.
 func (w *Worker) holdsAbove(i int) bool {
 	higher := w.held[i/64] >> (i % 64)

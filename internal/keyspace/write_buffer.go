@@ -80,6 +80,16 @@ func (w *Worker) orderAfterWriters(db *DB, keys []Key) {
 	}
 }
 
+// orderAfterLateLock is like orderAfterWriters, for a key that the worker has locked after others. If those were whole
+// shards, the next unit must still be committed at once, so the key gets no mark.
+func (w *Worker) orderAfterLateLock(db *DB, k Key) {
+	hadKeys := len(w.buffer.locked) != 0
+	w.orderAfterWriters(db, []Key{k})
+	if !hadKeys {
+		w.buffer.locked = w.buffer.locked[:0]
+	}
+}
+
 // commitWriters commits the buffers of the other workers that have set one of the selected marks of a locked shard.
 func (w *Worker) commitWriters(m *shardMarks, selected uint64) {
 	for b := m.inUse & selected; b != 0; b &= b - 1 {

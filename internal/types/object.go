@@ -9,6 +9,7 @@ import (
 	"vermilion/internal/types/json"
 	"vermilion/internal/types/probabilistic"
 	"vermilion/internal/types/suggest"
+	"vermilion/internal/types/timeseries"
 )
 
 // objects is the registry of object types. An object is a value of a data type that Redis provides as a module, such as
@@ -23,6 +24,7 @@ var objects = [entry.NumTypes]*object.Type{
 	entry.Suggestions: &suggest.Type,
 	entry.TopK:        &probabilistic.TopKType,
 	entry.TDigest:     &probabilistic.TDigestType,
+	entry.TimeSeries:  &timeseries.Type,
 }
 
 // ObjectType returns the description of an object type, or nil if t is a built-in type.

@@ -4,6 +4,7 @@ import (
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/object"
+	"vermilion/internal/types/timeseries"
 )
 
 // multiBlockOps holds the operations for objects that consist of several blocks. An object is a value of a module type,
@@ -21,7 +22,12 @@ var multiBlockOps = func() (rows [entry.NumTypes]typeOps) {
 func newMultiBlockOps(typ *object.Type) typeOps {
 	return typeOps{
 		visit: func(a *arena.Arena, e entry.Entry, v Visitor) {
-			v.Object(e.Type(), func(to object.Writer) { typ.MultiBlock.Save(a, e.Root(), to) })
+			v.Object(e.Type(), func(to object.Writer) {
+				if typ.StartsWithKey {
+					to.Text(e.Key())
+				}
+				typ.MultiBlock.Save(a, e.Root(), to)
+			})
 		},
 		numItems: func(a *arena.Arena, e entry.Entry) int { return typ.MultiBlock.Len(a, e.Root()) },
 		freeze: func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
@@ -45,6 +51,9 @@ func newMultiBlockOps(typ *object.Type) typeOps {
 type frozenObject struct{ snapshot object.Snapshot }
 
 func (o frozenObject) read(f *Frozen, limit int, v Visitor) (done bool) {
+	if f.numRead == 0 && objects[f.value.Type].StartsWithKey {
+		v.ObjectPart(func(to object.Writer) { to.Text(f.key) })
+	}
 	n, done := o.snapshot.SaveStep(f.a, f.value.Root, limit, v.ObjectPart)
 	f.numRead += n
 	if done {
@@ -69,4 +78,9 @@ func ObjectSnapshot(a *arena.Arena, e entry.Entry) object.Snapshot {
 		return nil
 	}
 	return f.reader.(frozenObject).snapshot
+}
+
+// TimeSeries returns a view of the time series in e.
+func TimeSeries(a *arena.Arena, e entry.Entry) timeseries.Series {
+	return timeseries.Open(a, e.Root(), ObjectSnapshot(a, e))
 }

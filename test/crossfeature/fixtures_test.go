@@ -43,6 +43,10 @@ var fixtures = map[string][]string{
 	"topk":       {"DEL KEY", "TOPK.RESERVE KEY 2 2 2 0.9", "TOPK.ADD KEY a b 1 a"},
 	"tdigest":    {"DEL KEY", "TDIGEST.CREATE KEY COMPRESSION 2", "TDIGEST.ADD KEY 5 1 1 2 8 0.5 1 3 2 7 1 4"},
 	"vectorset":  {"DEL KEY"},
+	"ts": {
+		"DEL KEY KEY:avg", "TS.CREATE KEY CHUNK_SIZE 48 DUPLICATE_POLICY LAST LABELS a b", "TS.CREATE KEY:avg",
+		"TS.CREATERULE KEY KEY:avg AGGREGATION avg 2", "TS.MADD KEY 1 1 KEY 2 2.5 KEY 5 nan KEY 7 3",
+	},
 	"stream": {
 		"XADD KEY 1-1 t a", "XADD KEY 2-1 t b", "XGROUP CREATE KEY a 0", "XREADGROUP GROUP a a COUNT 1 STREAMS KEY >",
 	},

@@ -44,6 +44,7 @@ var (
 	}
 	indexNames   = []string{"i0", "i0", "i1", "i1", "i2", "i3", "i3", "a0"}
 	aliases      = []string{"a0", "a1"}
+	sampleTimes  = strings.Fields("0 1 2 3 4 6 7 8 9 12 20 50 1000")
 	dictionaries = []string{"d0", "d1"}
 )
 
@@ -64,6 +65,12 @@ var valuesByName = map[string][]string{
 	"error_rate": {"0.1", "0.001"}, "bf:capacity": {"1", "10", "100000"}, "cf:capacity": {"4", "16", "100000"},
 	"bucketsize": {"1", "2"}, "maxiterations": {"1", "20"}, "bf:expansion": {"0", "1", "2"}, "cf:expansion": {"0", "1"},
 	"bf:iterator": {"0", "1", "5", "9"}, "cf:iterator": {"0", "1", "3", "5"},
+	"ts:timestamp": sampleTimes, "ts:from": {"0", "0", "1", "3", "6"}, "ts:to": {"2", "5", "9", "100000"},
+	"ts:size": {"48", "64", "4096"}, "ts:retention": {"0", "0", "5", "1000"}, "ts:bucket-duration": {"1", "2", "10"},
+	"ts:aggregator": strings.Fields("avg twa last first range std.s countnan"), "ts:align": {"0", "1", "3"},
+	"ts:bucket-timestamp": {"-", "+", "~"}, "ts:label": {"a", "b"}, "ts:value": {"1", "2.5", "-3", "1e10"},
+	"ts:milliseconds": {"1"}, "ts:min-count": {"1", "2"}, "ts:max-count": {"2", "100"}, "ts:count": {"1", "3"},
+	"max-time-diff": {"0", "2"}, "max-value-diff": {"0", "1"}, "ts:alignment": {"0", "1"},
 	"vectorset:dim": {"1", "2"}, "numlinks": {"4", "16"}, "cursor": {"0"}, "db": {"0", "1"}, "index1": {"0"}, "index2": {"1"},
 	"decay": {"0.9", "0.5", "1"}, "quantile": {"0", "0.5", "0.99", "1"}, "low_cut_quantile": {"0", "0.2"},
 	"high_cut_quantile": {"0.7", "1"},

@@ -77,7 +77,27 @@ type elements struct{ *digest }
 func (e elements) Text(text []byte) { e.mix(text) }
 
 // Object adds the serialized fields of a value that is a module type in Redis.
-func (e elements) Object(_ entry.Type, save func(to object.Writer)) { save(e) }
+func (e elements) Object(t entry.Type, save func(to object.Writer)) {
+	if types.ObjectType(t).StartsWithKey {
+		save(&withoutKey{Writer: e})
+	} else {
+		save(e)
+	}
+}
+
+// withoutKey drops the first string of a serialized value, so that the value's digest does not depend on its key.
+type withoutKey struct {
+	object.Writer
+	dropped bool
+}
+
+// Text implements object.Writer.
+func (w *withoutKey) Text(text []byte) {
+	if w.dropped {
+		w.Writer.Text(text)
+	}
+	w.dropped = true
+}
 
 // Uint implements object.Writer.
 func (e elements) Uint(n uint64) { e.mix(num.AppendUint(nil, n)) }

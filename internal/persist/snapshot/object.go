@@ -43,10 +43,19 @@ func (v valueCommands) ObjectPart(func(to object.Writer)) {
 // Object adds a RESTORE command for an object. RESTORE works for every object type, so the types need no code of their
 // own to generate commands.
 func (v valueCommands) Object(t entry.Type, save func(to object.Writer)) {
-	w := rdb.NewWriter(nil, rdb.WriteOptions{})
+	v.Restore(DumpObject(t, save, rdb.WriteOptions{}))
+}
+
+// DumpObject returns the DUMP payload of an object of type t whose fields save writes.
+func DumpObject(t entry.Type, save func(to object.Writer), o rdb.WriteOptions) []byte {
+	w := rdb.NewWriter(nil, o)
+	if o.Compress {
+		w = compressors.Get().(*rdb.Writer)
+		defer compressors.Put(w)
+	}
 	w.Type(rdb.TypeModule2)
 	valueWriter{w: w}.Object(t, save)
-	v.Restore(rdb.AppendFooter(w.Take(), 0, rdb.VersionMin))
+	return rdb.AppendFooter(w.Take(), 0, rdb.VersionMin)
 }
 
 // Module implements rdb.Visitor.

@@ -165,6 +165,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 
 		Shared: command.NewShared(),
 	}
+	e.SlotIsOpen = e.slotIsOpen
 	e.Lifecycle.Started = time.Now()
 	e.Process.NotifySupervisor = func(string) {}
 	e.Ports.Cfg, e.Ports.Log = cfg, log

@@ -56,11 +56,24 @@ func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 	}
 	l.Clock.Begin(l, s, row, c.Args)
 	c.ZeroCopy = s.zeroCopy
-	l.callOnKeys(s, c, row)
+	if row.Flags&cmdtable.FollowsLinks == 0 {
+		l.callOnKeys(s, c, row)
+	} else if !l.tryWithLinks(s, c, row) {
+		return false
+	}
 	l.account(s, c, row, p.Size, 0)
 	if c.Errors != 0 {
 		l.CountErrors(c)
 	}
 	s.appendPendingPush(c)
 	return true
+}
+
+// tryWithLinks is like callOnKeys, for a command with the flag cmdtable.FollowsLinks. It returns false if the command
+// has changed nothing because it could not lock a linked key. The command must then take the slow path.
+func (l *Loop) tryWithLinks(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool) {
+	c.MaySuspend |= command.ForGate
+	l.callOnKeys(s, c, row)
+	c.MaySuspend &^= command.ForGate
+	return c.Suspension.For != command.ForGate
 }

@@ -26,9 +26,6 @@ var (
 	selectRow  = cmdtable.Lookup([]byte("select"))
 	ResetRow   = cmdtable.Lookup([]byte("reset"))
 
-	renameRow   = cmdtable.Lookup([]byte("rename"))
-	renamenxRow = cmdtable.Lookup([]byte("renamenx"))
-
 	clientReplyRow = cmdtable.Lookup([]byte("client")).LookupSub([]byte("reply"))
 )
 
@@ -108,7 +105,7 @@ func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, 
 		case cmdtable.LockWorld, cmdtable.LockSelf:
 			exclusive = true
 		}
-		if q.row == renameRow || q.row == renamenxRow { // with exclusive access, RENAME need not copy a large value
+		if q.row.Flags&cmdtable.FollowsLinks != 0 { // this also spares RENAME from copying a large value
 			exclusive = true
 		}
 		q.keys, from = len(keys), q.args

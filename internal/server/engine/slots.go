@@ -485,3 +485,12 @@ var (
 	clusterscanRow  = cmdtable.Lookup([]byte("clusterscan"))
 	askingRow       = cmdtable.Lookup([]byte("asking"))
 )
+
+// slotIsOpen implements command.Shared.SlotIsOpen.
+func (e *Engine) slotIsOpen(slot int) bool {
+	if e.Slots == nil {
+		return false
+	}
+	_, open := e.Slots.Moves[slot]
+	return open
+}

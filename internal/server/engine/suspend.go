@@ -69,7 +69,7 @@ func (s *Session) WouldDelayOthers() bool {
 func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool) {
 	switch t := s.offloaded; {
 	case t != nil:
-		c.Resumed = t.task
+		c.Resumed, c.Tracked = t.task, s.Roles.Tracking != nil
 		l.Clock.Began -= int64(t.took) // include the task's duration in the statistics and the slow log
 	case l.Worker.GateClosed():
 	case s.ownCopy() != nil:
@@ -150,7 +150,7 @@ func (l *Loop) runTaskInline(s *Session, c *command.Ctx, row *cmdtable.Row, task
 	case text != "":
 		s.reject(c, row, text)
 	default:
-		c.Resumed = task
+		c.Resumed, c.Tracked = task, s.Roles.Tracking != nil
 		l.runAndPropagate(s, c, row)
 		c.Resumed = nil
 	}

@@ -96,20 +96,38 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	for _, ref := range r.refs {
 		c.Keys = append(c.Keys, r.persist.Space.Key(args[ref.Pos]))
 	}
-	r.enter(row.LockFor(args))
-	h(c)
+	lock := r.call(h, row.LockFor(args))
 	if c.Errors != 0 {
 		fatal := r.persist.Cfg.PropagationErrorBehavior == config.PropagationPanic
 		r.persist.UnexpectedError("server", "AOF-loading-client", c, row, fatal)
 	}
 	clear(r.w.Ready) // discard the keys signaled as ready, because no client is blocked on keys yet
 	r.w.Ready = r.w.Ready[:0]
-	r.leave(row.LockFor(args))
+	r.leave(lock)
 	r.w.Debt.WorkOff()
 	if cap(c.Buf) > engine.MaxRetainedBuffer {
 		c.Buf = nil
 	}
 	return nil
+}
+
+// call acquires locks of the given class and runs a handler. If the command cannot lock a linked key (see
+// cmdtable.FollowsLinks), it runs again with the gate held exclusively. call returns the class of the locks it holds.
+func (r *replayer) call(h command.Handler, lock cmdtable.LockClass) cmdtable.LockClass {
+	c := &r.ctx
+	r.enter(lock)
+	if c.Row.Flags&cmdtable.FollowsLinks != 0 && !r.w.GateClosed() {
+		c.MaySuspend = command.ForGate
+	}
+	h(c)
+	c.MaySuspend = 0
+	if c.Suspension.For != command.ForGate {
+		return lock
+	}
+	r.leave(lock)
+	r.enter(cmdtable.LockWorld)
+	h(c)
+	return cmdtable.LockWorld
 }
 
 // enter acquires the locks that a command needs. It acquires none if the gate (the global big-reader lock) is held

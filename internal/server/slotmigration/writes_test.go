@@ -31,6 +31,7 @@ var fixtures = map[string][]string{
 	"sketch":  {"cms.initbydim KEY 5 2", "cms.incrby KEY a 1"},
 	"topk":    {"topk.reserve KEY 2", "topk.add KEY a b"},
 	"digest":  {"tdigest.create KEY", "tdigest.add KEY 1 2 3"},
+	"series":  {"ts.add KEY 10 1"},
 	"vectors": {"vadd KEY values 2 1 1 a", "vadd KEY values 2 1 2 b"},
 	"stream": {
 		"xadd KEY 1-1 f v", "xadd KEY 2-1 f v", "xgroup create KEY group 0",

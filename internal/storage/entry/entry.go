@@ -28,6 +28,7 @@ const (
 	Suggestions
 	TopK
 	TDigest
+	TimeSeries
 	NumTypes // number of types
 )
 
@@ -38,6 +39,7 @@ var typeNames = [NumTypes]string{
 	Bloom: "MBbloom--", Cuckoo: "MBbloomCF",
 	CountMin: "CMSk-TYPE", JSON: "ReJSON-RL", VectorSet: "vectorset", Suggestions: "trietype0",
 	TopK: "TopK-TYPE", TDigest: "TDIS-TYPE",
+	TimeSeries: "TSDB-TYPE",
 }
 
 // String returns the name that the TYPE command reports.

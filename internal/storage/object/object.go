@@ -35,6 +35,9 @@ type Type struct {
 
 	// MultiBlock is set instead of Save and Load by types whose values own further blocks.
 	MultiBlock MultiBlock
+	// StartsWithKey is set by a MultiBlock type whose serialized values start with the name of their key. The server
+	// writes that field, and Load must skip it. Each step of the type's Snapshot must save at least one element.
+	StartsWithKey bool
 }
 
 // Writer receives the fields of a serialized value.
