@@ -24,6 +24,7 @@ const (
 	errCMSMissing  = "CMS: key does not exist"
 	errCMSWidth    = "CMS: invalid width"
 	errCMSDepth    = "CMS: invalid depth"
+	errCMSInit     = "CMS: invalid init arguments"
 	errCMSError    = "CMS: invalid overestimation value"
 	errCMSProb     = "CMS: invalid prob value"
 	errCMSSize     = "CMS: Insufficient memory to create the key"
@@ -48,9 +49,15 @@ func cmsInitByDim(c *Ctx) {
 	if !ok {
 		return
 	}
-	if depth, ok := c.cmsSize(3, errCMSDepth); ok {
-		c.makeCMS(width, depth)
+	depth, ok := c.cmsSize(3, errCMSDepth)
+	if !ok {
+		return
 	}
+	if width > math.MaxInt64/depth {
+		c.Error(errCMSInit)
+		return
+	}
+	c.makeCMS(width, depth)
 }
 
 // cmsSize parses argument i as a positive integer. On failure it replies with errText.

@@ -29,6 +29,7 @@ func TestCountMinAnswers(t *testing.T) {
 		{"CMS.INFO by", "*6|+width|:20|+depth|:10|+count|:0|"},
 		{"CMS.INITBYPROB p 2 0.1", "-CMS: invalid overestimation value|"},
 		{"CMS.INITBYDIM p 0 3", "-CMS: invalid width|"},
+		{"CMS.INITBYDIM p 100000000000000 100000000000000", "-CMS: invalid init arguments|"},
 		{"CMS.INCRBY m a -1", "-CMS: Number cannot be negative|"},
 		{"CMS.INCRBY m a 1 b", "-ERR wrong number of arguments for 'cms.incrby' command|"},
 		{"CMS.INCRBY m a 4294967295 a 4294967295", "*2|-CMS: INCRBY overflow|-CMS: INCRBY overflow|"},
