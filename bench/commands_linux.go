@@ -168,18 +168,8 @@ func measurePair(servers [2]*server, b benchmark, l load, rounds int) ([][2]samp
 	for round := range rounds {
 		for slot := range 2 {
 			which := (round + slot) % 2
-			srv := servers[which]
-			if _, err := srv.do("FLUSHALL"); err != nil {
-				return nil, err
-			}
-			if b.prefill != nil {
-				fill := load{args: b.prefill, n: max(l.n, 3*keySpace), pipeline: 64, conns: 20, serverCPUs: serverCPU}
-				if _, err := fill.drive(srv); err != nil {
-					return nil, err
-				}
-			}
 			var err error
-			if all[round][which], err = l.drive(srv); err != nil {
+			if all[round][which], err = measureOnce(servers[which], b, l); err != nil {
 				return nil, err
 			}
 		}
@@ -190,6 +180,20 @@ func measurePair(servers [2]*server, b benchmark, l load, rounds int) ([][2]samp
 		}
 	}
 	return all, nil
+}
+
+// measureOnce empties srv, runs the prefill of b, and then measures l.
+func measureOnce(srv *server, b benchmark, l load) (sample, error) {
+	if _, err := srv.do("FLUSHALL"); err != nil {
+		return sample{}, err
+	}
+	if b.prefill != nil {
+		fill := load{args: b.prefill, n: max(l.n, 3*keySpace), pipeline: 64, conns: 20, serverCPUs: serverCPU}
+		if _, err := fill.drive(srv); err != nil {
+			return sample{}, err
+		}
+	}
+	return l.drive(srv)
 }
 
 func hasAll(supported map[string]bool, names []string) bool {

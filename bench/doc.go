@@ -37,5 +37,6 @@
 //   - memory/: bytes per element
 //   - latency/, pause/, large/: the latency of a second client while the server loads or processes much data
 //   - vectors/, search/: vector sets and FT.SEARCH; Redis 7.0 has neither, so use -against or -server to compare
+//   - relative/: commands that Redis has only with modules, compared with our own SET
 //   - save/: the cost of writing and loading RDB and AOF files
 package main

@@ -133,7 +133,7 @@ func run(s settings) error {
 	for _, measure := range []func(*bytes.Buffer, settings, [2]oracle.Binary) error{
 		measureCommands, measureFloor, measureDialogs, measureApps, measureQuiet, measureLoops, measureSync,
 		measureCorners, measureTimes, measureValues, measureMemory, measureLatency, measurePauses, measureLarge,
-		measureVectors, measureSearch, measureBackgroundFiles, measureFileSpeed,
+		measureRelative, measureVectors, measureSearch, measureBackgroundFiles, measureFileSpeed,
 	} {
 		if err := measure(&report, s, pair); err != nil {
 			return err
