@@ -108,7 +108,7 @@ func BeforeObjectWrite(a *arena.Arena, e entry.Entry, from, to int) {
 // NewObject allocates a zeroed single-block object of at least size bytes and returns a ref to its block.
 func NewObject(a *arena.Arena, size int) arena.Ref {
 	r := a.Alloc(size)
-	clear(a.View(r, a.Size(r)))
+	arena.Zero(a.View(r, a.Size(r)))
 	return r
 }
 
@@ -129,7 +129,7 @@ func ExtendObject(a *arena.Arena, e entry.Entry, oldSize, newSize int) {
 		ResizeObject(a, e, newSize)
 	}
 	BeforeObjectWrite(a, e, oldSize, newSize)
-	clear(Object(a, e)[oldSize:newSize])
+	arena.Zero(Object(a, e)[oldSize:newSize])
 }
 
 // TrimObject releases memory of the single-block object in e, which uses only the first size bytes of its block. It

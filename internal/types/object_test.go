@@ -69,3 +69,34 @@ func TestFrozenObject(t *testing.T) {
 		t.Errorf("leaked %d bytes", a.Used()-before)
 	}
 }
+
+// A snapshot sees the original bytes of an object that is trimmed and extended while it is read.
+func TestFrozenObjectResized(t *testing.T) {
+	a := pairsArena(t)
+	before := a.Used()
+	const size = 10 * chunkSize
+	temp := newTempEntry(a, entry.CountMin, entry.Native, NewObject(a, size))
+	e := temp.holder
+	for i := range Object(a, e) {
+		Object(a, e)[i] = byte(1 + i%200)
+	}
+	want, f := bytes.Clone(Object(a, e)), Freeze(a, e)
+	got := readObject(f, func(i int) {
+		TrimObject(a, e, chunkSize)
+		ExtendObject(a, e, chunkSize, (i+1)*size)
+		if added := Object(a, e)[chunkSize : (i+1)*size]; bytes.Count(added, []byte{0}) != len(added) {
+			t.Error("ExtendObject has appended bytes that are not zero")
+		}
+	})
+	if !bytes.Equal(got, want) {
+		t.Error("the snapshot saw a later modification")
+	}
+	TrimObject(a, e, chunkSize)
+	if !bytes.Equal(Object(a, e), want[:chunkSize]) {
+		t.Errorf("after the snapshot, the trimmed object has %d bytes or other contents", len(Object(a, e)))
+	}
+	temp.Free()
+	if a.Used() != before {
+		t.Errorf("leaked %d bytes", a.Used()-before)
+	}
+}
