@@ -47,12 +47,3 @@ func Bind(table []Handler) {
 		}
 	}
 }
-
-// Module describes a Redis module whose commands are built into this server.
-type Module struct {
-	Name    string
-	Version int64 // reported version, taken from the equivalent Redis module
-}
-
-// BuiltIn lists the built-in modules.
-var BuiltIn = []Module{{"ReJSON", 80800}, {"search", 80800}, {"vectorset", 1}}

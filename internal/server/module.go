@@ -21,20 +21,7 @@ func (srv *Server) moduleHandlers() map[string]engine.Handler {
 
 // moduleList implements MODULE LIST. It lists the built-in equivalents of Redis modules, because clients use MODULE
 // LIST to detect whether module commands are available.
-func moduleList(_ *engine.Session, c *command.Ctx) {
-	c.Array(len(command.BuiltIn))
-	for _, m := range command.BuiltIn {
-		c.Map(4)
-		c.BulkString("name")
-		c.BulkString(m.Name)
-		c.BulkString("ver")
-		c.Int(m.Version)
-		c.BulkString("path")
-		c.BulkString("")
-		c.BulkString("args")
-		c.Array(0)
-	}
-}
+func moduleList(_ *engine.Session, c *command.Ctx) { c.ReplyModules(command.BuiltIn) }
 
 func (srv *Server) loadModule(s *engine.Session, c *command.Ctx) {
 	srv.refuseModule(string(c.Args[2]))

@@ -83,7 +83,17 @@ func near(a, b oracle.Reply, tolerance int64) bool {
 }
 
 func sameShape(a, b oracle.Reply) bool {
-	return a.Type == b.Type && a.Null == b.Null && slices.EqualFunc(a.Elems, b.Elems, sameShape)
+	return a.Type == b.Type && a.Null == b.Null && slices.EqualFunc(withoutModules(a), withoutModules(b), sameShape)
+}
+
+// withoutModules returns the elements of r. If r is a reply to HELLO, its list of modules is emptied, because the
+// reference servers run without the modules that Vermilion has built in.
+func withoutModules(r oracle.Reply) []oracle.Reply {
+	elems := slices.Clone(r.Elems)
+	if last := len(elems) - 1; last > 0 && string(elems[last-1].Text) == "modules" {
+		elems[last].Elems = nil
+	}
+	return elems
 }
 
 // newerStats lists the MEMORY STATS fields that were added after Redis 8.0.

@@ -280,7 +280,11 @@ func replyHello(s *engine.Session, c *command.Ctx) {
 		}
 	}
 	c.BulkString("modules")
-	c.Array(0)
+	if sentinel {
+		c.ReplyModules(nil)
+	} else {
+		c.ReplyModules(command.BuiltIn)
+	}
 	if zone != "" {
 		c.BulkString("availability_zone")
 		c.BulkString(zone)

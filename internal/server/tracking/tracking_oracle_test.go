@@ -159,7 +159,8 @@ func (c *wireClient) play(t *testing.T, lines []string, word string) {
 }
 
 // hello is what differs between servers in the reply of HELLO: the version, and the modules.
-var hello = regexp.MustCompile(`(?s)\$7\r\nversion\r\n\$\d+\r\n[\d.]+\r\n|\$7\r\nmodules\r\n\*(0|1\r\n.*?args\r\n\*0)\r\n`)
+var hello = regexp.MustCompile(`(?s)\$7\r\nversion\r\n\$\d+\r\n[\d.]+\r\n|` +
+	`\$7\r\nmodules\r\n\*\d\r\n((%4|\*8)\r\n\$4\r\nname\r\n.*?args\r\n\*0\r\n)*`)
 
 // playScene returns what each connection has received, by name, with IDs as names.
 func playScene(t *testing.T, socket, scene string) map[string]string {
