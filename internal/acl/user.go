@@ -34,8 +34,8 @@ type User struct {
 var Superuser = &User{Name: "(superuser)", unrestricted: true}
 
 // ClusterNode is the user of connections from other cluster nodes, which authenticate with the cluster secret to run
-// distributed searches. It may only define and query search indexes. Its name is "(superuser)", which is what Redis
-// shows for such connections.
+// distributed queries. It may only define and query search indexes, and query time series by their labels. Its name is
+// "(superuser)", which is what Redis shows for such connections.
 var ClusterNode = newClusterNode()
 
 func newClusterNode() *User {
@@ -44,6 +44,9 @@ func newClusterNode() *User {
 		// This condition excludes FT.CONFIG, _FT.DEBUG and the search commands that operate on keys, because nodes
 		// never send those to each other.
 		s.setCommand(row, row.DBs == cmdtable.DBZero && row.Flags&cmdtable.Protected == 0)
+	}
+	for row := range Commands(s.table, cmdtable.CatTimeSeries) {
+		s.setCommand(row, row.Lock == cmdtable.LockSelf)
 	}
 	u := &User{Name: Superuser.Name, ownPermissions: permissions{s}}
 	u.rebuildSelectors()

@@ -45,6 +45,7 @@ var all, count = build([]family{
 	{"module", 0, topKRows},
 	{"module", 0, tDigestRows},
 	{"module", CatTimeSeries, timeSeriesRows},
+	{"module", CatTimeSeries, labelQueryRows},
 	{"module", CatNone, vectorSetRows},
 	{"module", CatSearch, searchRows},
 	{"module", CatSearch, suggestionRows},

@@ -93,6 +93,8 @@ var arityDiffers = map[string]int{
 	"geosearchstore":            6,
 	"hotkeys|start":             4,
 	"sentinel|simulate-failure": 2,
+	"ts.mrange":                 5, // the handler has its own error for a FILTER without expressions
+	"ts.mrevrange":              5,
 }
 
 func TestArityMatchesArguments(t *testing.T) {

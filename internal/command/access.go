@@ -23,7 +23,7 @@ func (c *Ctx) MayUsePrefixes(prefixes []string, access acl.Access) bool {
 
 // MayUseKey reports whether the user may run the command on one more key.
 func (c *Ctx) MayUseKey(name []byte, access acl.Access) bool {
-	if invariants.Enabled && c.W.Scope() != nil {
+	if invariants.Enabled && c.W != nil && c.W.Scope() != nil {
 		c.W.Scope().AddKey(name)
 	}
 	return c.User == nil || c.User.AllowsKey(c.Row, c.Args, c.DB.Index, name, access)

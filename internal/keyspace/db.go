@@ -99,7 +99,7 @@ func (db *DB) Add(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena
 	s := entry.Shape{Type: t, Encoding: enc, KeyLen: len(k.Name)}
 	e := db.insert(w, k, &s)
 	e.SetRoot(root)
-	db.scheduleNew(w, k, e)
+	db.indexValue(w, k, e)
 	return e
 }
 
@@ -108,7 +108,7 @@ func (db *DB) Put(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena
 	s := entry.Shape{Type: t, Encoding: enc, KeyLen: len(k.Name)}
 	e := db.overwrite(w, k, &s, NoExpiry)
 	e.SetRoot(root)
-	db.scheduleNew(w, k, e)
+	db.indexValue(w, k, e)
 }
 
 // insert creates an entry for a key that does not exist, and publishes the "new" event.
@@ -195,7 +195,7 @@ func (db *DB) unlink(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	if e.HasExpiry() {
 		db.unindexExpiry(k, r)
 	}
-	db.unscheduleElements(w, k, e, r)
+	db.unindexValue(w, k, e, r)
 	partition := db.partition(k)
 	oldBytes := partition.keys.BucketBytes()
 	partition.keys.Delete(a, k.Hash, p, w.s.hash)
@@ -247,7 +247,7 @@ func (db *DB) Transfer(w *Worker, k Key, dst *DB, dstKey Key) {
 	if db.Blessed(k) {
 		dst.Bless(w, dstKey, true)
 	}
-	dst.scheduleNew(w, dstKey, n)
+	dst.indexValue(w, dstKey, n)
 	db.unlink(w, k, e, p)
 }
 
@@ -267,7 +267,7 @@ func (db *DB) Copy(w *Worker, k Key, dst *DB, dstKey Key) {
 		n.SetExpiry(ms)
 		dst.indexExpiry(w, dstKey, ms)
 	}
-	dst.scheduleNew(w, dstKey, n)
+	dst.indexValue(w, dstKey, n)
 }
 
 // Tables calls visit with the key table, the expiry index and the arena of each partition, for statistics. The gate

@@ -6,6 +6,7 @@ import (
 
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/labelindex"
 	"vermilion/internal/storage/table"
 	"vermilion/internal/types"
 )
@@ -209,6 +210,7 @@ func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 	db.touchAllWatched(w, nil)
 	for i, sh := range s.shards {
 		db.elements[i].removeAll(sh)
+		db.changeLabels(sh, (*labelindex.Index).Clear)
 	}
 	old := db.partitions
 	db.partitions, db.counts = make([]partition, len(old)), s.newCounts()
@@ -249,6 +251,7 @@ func (s *Space) Swap(w *Worker, a, b *DB) {
 	a.partitions, b.partitions = b.partitions, a.partitions
 	a.counts, b.counts = b.counts, a.counts
 	a.elements, b.elements = b.elements, a.elements
+	a.labels, b.labels = b.labels, a.labels
 	a.origin, b.origin = b.origin, a.origin
 	s.signalAll(w, a, b)
 	for _, l := range s.Listeners {

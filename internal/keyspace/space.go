@@ -11,6 +11,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/labelindex"
 	"vermilion/internal/storage/table"
 )
 
@@ -95,6 +96,7 @@ type Shard struct {
 	localExpiries map[localKey]struct{} // see SetLocalExpiry
 	used          atomic.Int64
 	lastUsed      int64
+	labelBytes    int64 // size of the shard's label indexes in all databases
 	// counts the entries of the shard's expiry indexes by timing wheel tag; its size also prevents false sharing
 	// between shards
 	tags   tagCount
@@ -114,9 +116,10 @@ type DB struct {
 
 	s          *Space
 	partitions []partition
-	counts     []shardCounts // the sizes of the partitions, added up by shard
-	elements   []expiryIndex // the element expiry indexes, by shard
-	origin     int           // the index of the database that held this data when the running snapshot began
+	counts     []shardCounts      // the sizes of the partitions, added up by shard
+	elements   []expiryIndex      // the element expiry indexes, by shard
+	labels     []labelindex.Index // the label indexes of time series, by shard
+	origin     int                // the index of the database that held this data when the running snapshot began
 }
 
 // Options configure a new Space.
@@ -176,7 +179,7 @@ func open(o Options) (*Space, error) {
 	for i := range o.Databases {
 		s.dbs = append(s.dbs, &DB{
 			Index: i, s: s, partitions: make([]partition, s.partitions), counts: s.newCounts(),
-			elements: make([]expiryIndex, o.Shards),
+			elements: make([]expiryIndex, o.Shards), labels: make([]labelindex.Index, o.Shards),
 		})
 	}
 	s.lazy.wake = make(chan struct{}, 1)
@@ -256,7 +259,7 @@ func (db *DB) Arena(k Key) *arena.Arena { return db.shardOf(k).a }
 
 // publish makes the arena's memory use visible to other workers, and returns its growth in bytes since the last call.
 func (sh *Shard) publish() (growth int64) {
-	used := sh.a.Used()
+	used := sh.a.Used() + sh.labelBytes
 	growth = used - sh.lastUsed
 	if growth != 0 {
 		sh.lastUsed = used

@@ -202,7 +202,7 @@ func (db *DB) restore(w *Worker, k Key, saved arena.Ref) {
 		e.SetExpiry(ms)
 		db.indexExpiry(w, k, ms)
 	}
-	db.scheduleNew(w, k, e)
+	db.indexValue(w, k, e)
 	a.Free(saved)
 }
 

@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/server/ft"
 	"vermilion/internal/server/info"
 	"vermilion/internal/server/keymigration"
+	"vermilion/internal/server/labelquery"
 	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
@@ -73,6 +74,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.migrateSockets = keymigration.New(e)
 	s.scripts = scripting.New(e)
 	s.search = ft.New(e, s.broker)
+	labelquery.Bind(e, s.search.Peers())
 	s.persist = persistence.New(e, s.scripts, s.search.Indexes)
 	s.masterRole = master.New(e, s.scripts, s.persist)
 	s.replicaRole = replica.New(e, s.scripts, s.persist, s.masterRole)

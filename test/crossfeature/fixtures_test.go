@@ -18,6 +18,7 @@ const secrets = `
 admin direct SET secret:string ` + secret + `
 admin direct HSET secret:hash t "fox ` + secret + `" g ` + secret + `
 admin direct JSON.SET secret:json $ "{\"t\":\"fox ` + secret + `\"}"
+admin direct TS.ADD secret:series 1 1 LABELS a b b ` + secret + `
 admin direct GEOADD secret:zset 1 1 ` + secret + `
 `
 

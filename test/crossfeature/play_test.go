@@ -28,7 +28,7 @@ const (
 )
 
 // secretKeys are the keys that the restricted user may not access.
-var secretKeys = []string{"secret:string", "secret:hash", "secret:json", "secret:zset"}
+var secretKeys = []string{"secret:string", "secret:hash", "secret:json", "secret:zset", "secret:series"}
 
 var (
 	serverArgs = []string{"--databases", "2", "--proto-max-bulk-len", "1mb", "--io-threads", "2"}

@@ -70,6 +70,7 @@ var valuesByName = map[string][]string{
 	"ts:aggregator": strings.Fields("avg twa last first range std.s countnan"), "ts:align": {"0", "1", "3"},
 	"ts:bucket-timestamp": {"-", "+", "~"}, "ts:label": {"a", "b"}, "ts:value": {"1", "2.5", "-3", "1e10"},
 	"ts:milliseconds": {"1"}, "ts:min-count": {"1", "2"}, "ts:max-count": {"2", "100"}, "ts:count": {"1", "3"},
+	"ts:filter": strings.Fields("a=b a=b a=b a=(b,1) b=1 b= b!= b!=(1,-3)"), "ts:reducer": {"sum", "max", "count", "std.p"},
 	"max-time-diff": {"0", "2"}, "max-value-diff": {"0", "1"}, "ts:alignment": {"0", "1"},
 	"vectorset:dim": {"1", "2"}, "numlinks": {"4", "16"}, "cursor": {"0"}, "db": {"0", "1"}, "index1": {"0"}, "index2": {"1"},
 	"decay": {"0.9", "0.5", "1"}, "quantile": {"0", "0.5", "0.99", "1"}, "low_cut_quantile": {"0", "0.2"},

@@ -316,6 +316,11 @@ func readState(c *oracle.Client) (state, error) {
 			s[fmt.Sprintf("synonyms of %q in index %q", pair[0].Text, name)] = sortedTexts(pair[1])
 		}
 	}
+	series, err := exchangeOK(c, []string{"SELECT", "0"}, []string{"TS.QUERYINDEX", "a=(b,1,2.5)"})
+	if err != nil {
+		return nil, err
+	}
+	s["label index"] = sortedTexts(series[1])
 	for _, name := range dictionaries {
 		replies, err := exchange(c, []string{"FT.DICTDUMP", name})
 		if err != nil {

@@ -146,6 +146,9 @@ func (b *Budget) AllowSteps(n int) {
 	}
 }
 
+// LimitSteps lowers the number of remaining steps to at most n.
+func (b *Budget) LimitSteps(n int) { b.steps = min(b.steps, n) }
+
 // AllowMemory raises the memory limit by n bytes. The reply limit rises too, up to the output buffer limit.
 func (b *Budget) AllowMemory(n int) {
 	if b != nil {

@@ -82,6 +82,9 @@ func (s *Search) tick(w *keyspace.Worker, now time.Time) {
 	}
 }
 
+// Peers returns the connections to the other nodes of a cluster, which other subsystems may share.
+func (s *Search) Peers() *scatter.Peers { return s.peers }
+
 // CloseLinks closes the idle connections to other nodes, and cancels the commands that wait for a connection.
 func (s *Search) CloseLinks() { s.peers.Close() }
 

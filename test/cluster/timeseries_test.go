@@ -1,0 +1,40 @@
+package cluster
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+var labelQueries = []string{
+	"TS.QUERYINDEX kind=cpu host!=1",
+	"TS.QUERYLABELS LABELS",
+	"TS.QUERYLABELS VALUES id FILTER host=(0,2)",
+	"TS.MGET SELECTED_LABELS host absent FILTER kind=cpu",
+	"TS.MRANGE - + WITHLABELS AGGREGATION min,max 20 FILTER host=1",
+	"TS.MREVRANGE - + COUNT 3 WITHLABELS FILTER kind=cpu GROUPBY host REDUCE avg",
+	"TS.MRANGE - + FILTER kind=absent",
+	"TS.MRANGE - + FILTER kind",
+}
+
+// On any node, a label query finds the series of all masters, and replies like a standalone server with the same series.
+func TestDistributedLabelQueries(t *testing.T) {
+	s := startSearching(t)
+	for i := range 120 {
+		key, id := fmt.Sprint("series:", i%30), strconv.Itoa(i%30)
+		s.set("TS.ADD", key, strconv.Itoa(i), fmt.Sprint(float64(i)/3),
+			"LABELS", "kind", "cpu", "host", strconv.Itoa(i%3), "id", id)
+	}
+	for _, setup := range []string{"HELLO 2", "HELLO 3", "ACL SETUSER default resetkeys ~series:1*"} {
+		for _, n := range append(s.all, s.standalone) {
+			n.c.Must(t, strings.Fields(setup)...)
+		}
+		for _, line := range labelQueries {
+			s.checkSameReply(line)
+		}
+	}
+	if found := s.all[0].c.Must(t, "TS.QUERYINDEX", "kind=cpu"); len(found.Elems) != 11 {
+		t.Errorf("the user may read 11 series, but found %s", found)
+	}
+}
