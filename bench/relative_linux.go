@@ -16,6 +16,9 @@ var relativeBenchmarks = []benchmark{
 	// Nearly all items are present, so all of their bits are tested.
 	{name: "BF.EXISTS", args: strings.Fields("BF.EXISTS filter item:__rand_int__"),
 		prefill: strings.Fields("BF.INSERT filter CAPACITY 1000000 ITEMS item:__rand_int__")},
+	// Each series gets a sample every few milliseconds, so nearly all samples are appended.
+	{name: "TS.ADD", args: strings.Fields("TS.ADD series:__rand_int__ * 21.5 DUPLICATE_POLICY LAST"),
+		prefill: strings.Fields("TS.ADD series:__rand_int__ * 20 DUPLICATE_POLICY LAST")},
 }
 
 // measureRelative writes the table that compares relativeBenchmarks with SET on the same server.

@@ -33,6 +33,7 @@ const (
 	errRuleFromTarget = "ERR TSDB: the source key already has a source rule"
 	errRuleToSource   = "ERR TSDB: the destination key already has a dst rule"
 	errRuleToTarget   = "ERR TSDB: the destination key already has a src rule"
+	errRuleLimit      = "ERR TSDB: the source key has too many rules"
 	errRuleMissing    = "ERR TSDB: compaction rule does not exist"
 )
 
@@ -180,14 +181,14 @@ func (c *Ctx) eachDestination(k keyspace.Key, s timeseries.Series, f func(timese
 	}
 }
 
-// hasDestination reports whether the series s at k has a rule that is not stale.
-func (c *Ctx) hasDestination(k keyspace.Key, s timeseries.Series) bool {
+// countDestinations returns how many rules of the series s at k are not stale.
+func (c *Ctx) countDestinations(k keyspace.Key, s timeseries.Series) (n int) {
 	for i := range s.NumRules() {
 		if _, ok := c.destinationOf(k, s.Rule(i), c.write); ok {
-			return true
+			n++
 		}
 	}
-	return false
+	return n
 }
 
 // openBucket returns the sample that LATEST adds to the series s at k, or nil if there is none or the user may not read
@@ -232,12 +233,16 @@ func tsCreateRule(c *Ctx) {
 	if !ok || !c.prepareLinks(dstKey, dst) {
 		return
 	}
-	if c.hasDestination(dstKey, dst) {
+	if c.countDestinations(dstKey, dst) != 0 {
 		c.Error(errRuleToSource)
 		return
 	}
 	if _, ok := c.sourceOf(dstKey, dst, c.write); ok {
 		c.Error(errRuleToTarget)
+		return
+	}
+	if c.countDestinations(srcKey, src) == timeseries.MaxRules {
+		c.Error(errRuleLimit)
 		return
 	}
 	src.ClearSource()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -176,38 +177,46 @@ func tsAdd(c *Ctx) {
 	}
 }
 
+// A sample that arrives out of order costs as much as decoding its chunk and the buckets of its rules. One TS.MADD may
+// decode maddBaseCost samples, plus maddSampleCost for each of its own. That is enough for chunks of the default size.
+const (
+	maddBaseCost   = 16 << 20
+	maddSampleCost = 64 << 10
+)
+
+// prepareMAdd calls prepareRules for all series of a TS.MADD. usesDefault is true if one of them has no duplicate
+// policy of its own. If ok is false, the handler must return, as after lockLinked.
+func (c *Ctx) prepareMAdd() (usesDefault, ok bool) {
+	for _, k := range c.eachKey() {
+		if s, ok := c.asSeries(k, c.peek(k)); ok {
+			if !c.prepareRules(k, s, anyTime) {
+				return false, false
+			}
+			usesDefault = usesDefault || s.Settings().Duplicates == timeseries.NoPolicy
+		}
+	}
+	return usesDefault, true
+}
+
 // tsMAdd implements TS.MADD key timestamp value [key timestamp value ...]. Each sample succeeds or fails on its own.
 func tsMAdd(c *Ctx) {
 	if len(c.Args)%3 != 1 {
 		c.wrongArity()
 		return
 	}
-	usesDefault := false // a series has no duplicate policy of its own, which TS.MADD cannot tell a replica
-	for _, k := range c.eachKey() {
-		if s, ok := c.asSeries(k, c.peek(k)); ok {
-			if !c.prepareRules(k, s, anyTime) {
-				return
-			}
-			usesDefault = usesDefault || s.Settings().Duplicates == timeseries.NoPolicy
-		}
+	usesDefault, ok := c.prepareMAdd()
+	if !ok {
+		return
 	}
 	var accepted [][]byte
-	if c.Propagating() && !usesDefault {
+	if c.Propagating() && !usesDefault { // TS.MADD has no option to tell a replica the policy
 		accepted = append(make([][]byte, 0, len(c.Args)), wordTSMAdd)
 	}
+	allowance := maddBaseCost + budget.Product(maddSampleCost, len(c.Keys))
 	c.Array(len(c.Keys))
 	for i, k := range c.Keys {
-		sample, ok := c.sampleArgs(3*i + 2)
-		if !ok {
-			continue
-		}
-		s, ok := c.asSeries(k, c.DB.Write(c.W, k))
-		if !ok {
-			c.Error(errSampleKey)
-			continue
-		}
-		policy := c.policyOf(s)
-		if !c.checkSampleCapacity(k, s) || !c.addSample(k, s, sample, policy) {
+		policy, changed := c.maddSample(i, &allowance)
+		if !changed {
 			continue
 		}
 		c.Changed(i, config.NotifyModule, "ts.add", 1)
@@ -220,6 +229,27 @@ func tsMAdd(c *Ctx) {
 	if accepted != nil {
 		c.Rewrite(accepted...)
 	}
+}
+
+// maddSample is addSample for sample i of a TS.MADD. It subtracts the cost from allowance, and returns the policy used.
+func (c *Ctx) maddSample(i int, allowance *int) (policy timeseries.DuplicatePolicy, changed bool) {
+	sample, ok := c.sampleArgs(3*i + 2)
+	if !ok {
+		return policy, false
+	}
+	k := c.Keys[i]
+	s, ok := c.asSeries(k, c.DB.Write(c.W, k))
+	if !ok {
+		c.Error(errSampleKey)
+		return policy, false
+	}
+	if last, _ := s.Last(); *allowance < 0 && sample.Time <= last.Time && !c.MustObey {
+		c.Error(budget.ErrSteps.Error())
+		return policy, false
+	}
+	*allowance -= s.Cost(sample.Time)
+	policy = c.policyOf(s)
+	return policy, c.checkSampleCapacity(k, s) && c.addSample(k, s, sample, policy)
 }
 
 func tsIncrBy(c *Ctx) { increaseSeries(c, 1, wordTSIncrBy, "ts.incrby") }

@@ -113,11 +113,14 @@ var durationUnits = [...]struct {
 	ms     int64
 }{{"d", 24 * 3600_000}, {"h", 3600_000}, {"M", 60_000}, {"s", 1000}, {"m", 1}}
 
+// maxCompactions is the maximum number of rules of a series.
+const maxCompactions = 1024
+
 // parseCompactions parses rules of the form aggregator:bucket:retention[:alignment], separated by semicolons.
 func parseCompactions(policy string) (rules []Compaction, err error) {
 	for text := range strings.FieldsFuncSeq(policy, func(r rune) bool { return r == ';' }) {
 		rule, ok := parseCompaction(strings.Split(text, ":"))
-		if !ok {
+		if !ok || len(rules) == maxCompactions {
 			return nil, errors.New("Invalid compaction policy: " + policy)
 		}
 		rules = append(rules, rule)

@@ -62,7 +62,7 @@ func (p *testbed) verify() error {
 	if err != nil {
 		return &finding{kind: "RESTORE refuses a DUMP", detail: err.Error()}
 	}
-	return p.compare(p.probe, readKeys)
+	return p.compare(p.probe, readDumpedKeys)
 }
 
 // quiesce stops the master's automatic data changes, waits for its background work, and saves.
@@ -258,13 +258,24 @@ func eachKey(c *oracle.Client, visit func(db, key string) error) error {
 }
 
 // readKeys returns the type, the expiry time and the digest of the value of each key.
-func readKeys(c *oracle.Client) (state, error) {
+func readKeys(c *oracle.Client) (state, error) { return readKeysWith(c, "DEBUG", "DIGEST-VALUE") }
+
+// readDumpedKeys is like readKeys, but leaves out the compaction rules of time series, as DUMP does.
+func readDumpedKeys(c *oracle.Client) (state, error) { return readKeysWith(c, "DUMP") }
+
+// readKeysWith implements readKeys. seriesCommand is the command that reads a time series.
+func readKeysWith(c *oracle.Client, seriesCommand ...string) (state, error) {
 	s := state{}
 	return s, eachKey(c, func(db, key string) error {
 		replies, err := exchangeOK(c, []string{"TYPE", key}, []string{"PEXPIRETIME", key},
 			[]string{"DEBUG", "DIGEST-VALUE", key})
 		if err == nil && string(replies[0].Text) == "zset" {
 			replies[2], err = readSortedSet(c, key)
+		}
+		if err == nil && string(replies[0].Text) == "TSDB-TYPE" {
+			var value []oracle.Reply
+			value, err = exchangeOK(c, slices.Concat(seriesCommand, []string{key}))
+			replies = append(replies[:2], value...)
 		}
 		s[fmt.Sprintf("key %q in database %s", key, db)] = flatten(replies...)
 		return err

@@ -10,7 +10,7 @@ import (
 
 // TestDocsExamples runs the redis-cli examples of each documentation page in order, and checks their output.
 func TestDocsExamples(t *testing.T) {
-	for _, name := range []string{"search.md", "probabilistic.md"} {
+	for _, name := range []string{"search.md", "probabilistic.md", "timeseries.md"} {
 		t.Run(name, func(t *testing.T) { runDocsExamples(t, name) })
 	}
 }

@@ -133,18 +133,42 @@ func (h *chunkHeader) appendCompressed(a *arena.Arena, s Sample) bool {
 	return true
 }
 
+// compressedGrowth is the number of bytes by which forceAppend raises the size of a compressed chunk.
+const compressedGrowth = 32
+
+// forceAppend is like tryAppend, but raises the size of a full chunk.
+func (h *chunkHeader) forceAppend(a *arena.Arena, s Sample) {
+	for !h.tryAppend(a, s) {
+		if h.compressed {
+			h.size += compressedGrowth
+		} else {
+			h.size += sampleBytes
+		}
+	}
+}
+
+// removeLast takes back the last of at least two samples.
+func (h *chunkHeader) removeLast(a *arena.Arena, u undo) {
+	if math.IsNaN(h.lastSample().Value) {
+		h.nans--
+	}
+	clearFrom(a.View(h.block, h.usedBytes()), u.bits)
+	h.last, h.bits = u.last, u.bits
+	h.count--
+}
+
+// clearFrom sets the bits of data from the given position on to zero. The position must be within data.
+func clearFrom(data []byte, pos uint32) {
+	data[pos/8] &= 1<<(pos%8) - 1
+	clear(data[pos/8+1:])
+}
+
 // fill replaces the chunk's samples, and raises its size as far as they require.
 func (h *chunkHeader) fill(a *arena.Arena, samples []Sample) {
-	growth := uint32(sampleBytes)
-	if h.compressed {
-		growth = 32
-	}
 	clear(a.View(h.block, h.usedBytes()))
 	*h = chunkHeader{size: h.size, block: h.block, blockSize: h.blockSize, compressed: h.compressed}
 	for _, s := range samples {
-		for !h.tryAppend(a, s) {
-			h.size += growth
-		}
+		h.forceAppend(a, s)
 	}
 	if 2*max(h.usedBytes(), minDataBytes) < int(h.blockSize) {
 		h.resizeBlock(a, h.usedBytes())

@@ -139,11 +139,9 @@ func (l *loader) loadLabels(s Series) {
 }
 
 func (l *loader) loadRules(s Series) {
-	destinations := map[string]bool{}
-	for n := l.uint(); n > 0 && l.err == nil; n-- {
+	for n := l.upTo(MaxRules); n > 0 && l.err == nil; n-- {
 		destination := bytes.Clone(l.text())
-		l.require(!destinations[string(destination)])
-		destinations[string(destination)] = true
+		l.require(s.FindRule(destination) < 0)
 		state := l.rule()
 		if l.reserve(len(destination) + (s.numRules+1)*ruleBytes) {
 			s.addRule(destination, state)
@@ -285,6 +283,6 @@ func (c *chunk) completeHeader() bool {
 		return false
 	}
 	c.last, c.bits = r.coderState, uint32(r.pos)
-	c.data[c.bits/8] &= 1<<(c.bits%8) - 1 // appending requires the unused bits to be zero
+	clearFrom(c.data, c.bits) // appending requires the unused bits to be zero
 	return true
 }

@@ -5,6 +5,9 @@ import (
 	"unsafe"
 )
 
+// MaxRules is the maximum number of rules of a series.
+const MaxRules = 1024
+
 // noBucket is the value of ruleState.open until the rule has seen a sample.
 const noBucket = -1
 
@@ -56,7 +59,8 @@ func (s Series) FindRule(destination []byte) int {
 	return -1
 }
 
-// AddRule adds a rule for the given destination key. The rule covers only samples that are added from now on.
+// AddRule adds a rule for the given destination key. The rule covers only samples that are added from now on. The
+// series must have fewer than MaxRules rules.
 func (s Series) AddRule(destination []byte, settings RuleSettings) {
 	s.addRule(destination, ruleState{
 		grid: grid{settings.Bucket, settings.Alignment}, open: noBucket,

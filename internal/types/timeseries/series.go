@@ -42,6 +42,15 @@ type root struct {
 	version  uint64
 	labels   text
 	source   text
+	undo     undo
+}
+
+// undo is the state of the last chunk before its last sample was appended. It lets a counter that is updated several
+// times per millisecond replace that sample without encoding the whole chunk again.
+type undo struct {
+	last    coderState
+	bits    uint32
+	version uint64 // the state is valid while the series has this version
 }
 
 // text is an optional byte string in an arena.

@@ -80,6 +80,8 @@ func (s Series) put(sample Sample, policy DuplicatePolicy) Outcome {
 		return Appended
 	case sample.Time < s.retainedFrom():
 		return TooOld
+	case s.canReplaceLast(sample.Time):
+		return s.replaceLast(sample, policy)
 	}
 	return s.upsert(sample, policy)
 }
@@ -99,7 +101,9 @@ func (s Series) change(r arena.Ref) *chunkHeader {
 }
 
 func (s Series) append(sample Sample) {
-	if !s.change(s.tail).tryAppend(s.a, sample) {
+	h := s.change(s.tail)
+	s.undo = undo{h.last, h.bits, s.version}
+	if !h.tryAppend(s.a, sample) {
 		s.dropExpiredChunks()
 		r := newChunk(s.a, s.settings.ChunkSize, !s.settings.Uncompressed)
 		headerAt(s.a, r).fill(s.a, []Sample{sample})
@@ -132,6 +136,49 @@ func (s Series) dropChunk(at *tree.Cursor) {
 // splitFactor is how far beyond Settings.ChunkSize insertions may grow a chunk before it is split.
 const splitFactor = 1.2
 
+func (s Series) needsSplit(h *chunkHeader) bool {
+	return h.count > 1 && float64(h.size) > splitFactor*float64(s.settings.ChunkSize)
+}
+
+// canReplaceLast reports whether replaceLast has the same effect as upsert for a sample at time t.
+func (s Series) canReplaceLast(t int64) bool {
+	h := headerAt(s.a, s.tail)
+	return t == h.last.time && h.count > 1 && s.undo.version == s.version && !s.needsSplit(h)
+}
+
+func (s Series) replaceLast(sample Sample, policy DuplicatePolicy) Outcome {
+	last, _ := s.Last()
+	var ok bool
+	if sample.Value, ok = policy.resolve(last.Value, sample.Value); !ok {
+		return Refused
+	}
+	h := s.change(s.tail)
+	h.removeLast(s.a, s.undo)
+	h.forceAppend(s.a, sample)
+	s.undo.version = s.version
+	return Upserted
+}
+
+// Cost estimates the work of adding a sample at time t and updating the rules, as a number of samples to decode.
+func (s Series) Cost(t int64) (n int) {
+	if t > s.lastTime() {
+		return 0
+	}
+	if at := s.seek(t); !s.canReplaceLast(t) {
+		n = int(headerAt(s.a, s.chunks.Ref(s.a, &at)).count)
+	}
+	for i := range s.numRules {
+		b := s.Rule(i).bucketOf(t)
+		for c := range s.chunksFrom(b.first()) {
+			n += int(c.count)
+			if c.last.time > b.last {
+				break
+			}
+		}
+	}
+	return n
+}
+
 func (s Series) upsert(sample Sample, policy DuplicatePolicy) Outcome {
 	at := s.seek(sample.Time)
 	c := chunkAt(s.a, s.chunks.Ref(s.a, &at))
@@ -146,7 +193,7 @@ func (s Series) upsert(sample Sample, policy DuplicatePolicy) Outcome {
 			return Refused
 		}
 	}
-	if c.count > 1 && float64(c.size) > splitFactor*float64(s.settings.ChunkSize) {
+	if s.needsSplit(&c.chunkHeader) {
 		left, right := s.split(&at, samples)
 		samples = left
 		if sample.Time >= right[0].Time {

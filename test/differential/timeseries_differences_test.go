@@ -1,0 +1,75 @@
+package differential
+
+import (
+	"strings"
+	"testing"
+)
+
+// This file has the tests of the intentional differences in time series; see differences_test.go.
+
+// wantLastReply runs commands on Vermilion, and checks the text of the last one's reply, without white space.
+func wantLastReply(t *testing.T, want string, lines ...string) {
+	t.Helper()
+	c := dialOurs(t)
+	c.Must(t, "FLUSHALL")
+	var got string
+	for _, line := range lines {
+		r, err := c.Do(strings.Fields(line)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = strings.Join(strings.Fields(r.String()), "")
+	}
+	if !strings.Contains(got, want) {
+		t.Errorf("%s: got %s, want %s", lines[len(lines)-1], got, want)
+	}
+}
+
+// The open bucket of a rule is recomputed like any other.
+func TestDiffSeriesOpenBucket(t *testing.T) {
+	wantLastReply(t, "+7", "TS.ADD s 1 1", "TS.CREATE d", "TS.CREATERULE s d AGGREGATION sum 10",
+		"TS.ADD s 2 nan", "TS.ADD s 0 6", "TS.ADD s 10 1", "TS.GET d")
+}
+
+// A time-weighted average stays on the line through two samples, even if a filter excludes one of them.
+func TestDiffSeriesFilteredAverage(t *testing.T) {
+	wantLastReply(t, "+2]", "TS.ADD s 1 1", "TS.ADD s 4 4", "TS.RANGE s - + FILTER_BY_TS 4 AGGREGATION twa 10")
+}
+
+// Only a sample that changes a series causes a keyspace event.
+func TestDiffSeriesEvents(t *testing.T) {
+	c := dialOurs(t)
+	c.Must(t, "CONFIG", "SET", "notify-keyspace-events", "Ed")
+	c.Must(t, "HELLO", "3")
+	c.Must(t, "TS.CREATE", "s")
+	c.Must(t, "SUBSCRIBE", "__keyevent@0__:ts.add")
+	c.Must(t, "TS.MADD", "none", "1", "1")
+	if r := c.Must(t, "PING"); r.String() != "+PONG" {
+		t.Errorf("got %s", r)
+	}
+}
+
+// A key is never taken for an option.
+func TestDiffSeriesKeyNames(t *testing.T) {
+	wantPrefixes(t, "TS.CREATE retention", "+OK", "TS.INCRBY timestamp 1 TIMESTAMP -1", "-ERR TSDB: invalid timestamp")
+}
+
+// The rows that EMPTY adds are limited.
+func TestDiffSeriesLimits(t *testing.T) {
+	wantLastReply(t, "toomanyemptybuckets", "TS.ADD s 0 1", "TS.ADD s * 1", "TS.RANGE s - + AGGREGATION sum 1 EMPTY")
+}
+
+// Writing to a source needs the right to write to its destinations, and reading needs read access.
+func TestDiffSeriesPermissions(t *testing.T) {
+	wantPrefixes(t,
+		"TS.CREATE s", "+OK", "TS.CREATE d", "+OK", "TS.CREATERULE s d AGGREGATION sum 10", "+OK",
+		"ACL SETUSER writer on nopass +@fast +@slow %W~s", "+OK",
+		"AUTH writer any", "+OK",
+		"TS.ADD s 1 1", "-NOPERM",
+		"TS.GET s", "-NOPERM")
+}
+
+// A destination that ts-compaction-policy creates has a duplicate policy of its own.
+func TestDiffSeriesDefaults(t *testing.T) {
+	wantLastReply(t, "+block", "CONFIG SET ts-compaction-policy avg:1s:0", "TS.ADD s 1 1", "TS.INFO s_AVG_1000")
+}
