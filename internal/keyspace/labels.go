@@ -43,20 +43,13 @@ func (db *DB) changeLabels(sh *Shard, change func(ix *labelindex.Index)) {
 	sh.labelBytes += int64(ix.Bytes() - before)
 }
 
-// SearchLabels locks a shard and calls visit for each of its time series that satisfies the filter and has not expired.
-// A key may be visited more than once. The work is charged to b. The worker must hold no shard locks.
-func (db *DB) SearchLabels(w *Worker, shard int, f labelindex.Filter, b *budget.Budget, visit func(k Key)) {
+// SearchLabels locks a shard and calls visit with the name of each of its time series that satisfies the filter. A key
+// may have expired, or be visited more than once. The work is charged to b. The worker must hold no shard locks.
+func (db *DB) SearchLabels(w *Worker, shard int, f labelindex.Filter, b *budget.Budget, visit func(name string)) {
 	if db.counts[shard].published.Load() == 0 && !w.closed {
 		return
 	}
-	w.readShard(shard, func(int) {
-		db.labels[shard].Search(f, b, func(name string) {
-			k := db.s.Key([]byte(name))
-			if e, _ := db.find(k); !db.Expired(w, e) {
-				visit(k)
-			}
-		})
-	})
+	w.readShard(shard, func(int) { db.labels[shard].Search(f, b, visit) })
 }
 
 // HasLabels reports whether k is a time series that satisfies the filter. k must be locked.

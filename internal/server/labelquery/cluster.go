@@ -1,6 +1,7 @@
 package labelquery
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -71,7 +72,7 @@ func (q *query) gatherSeries(ctx context.Context, req scatter.Request) (found []
 			found = append(found, s)
 		}
 	}
-	sortByKey(found)
+	slices.SortFunc(found, func(a, b series) int { return bytes.Compare(a.key, b.key) })
 	return found, nil
 }
 
@@ -85,7 +86,7 @@ func (q *query) removeForbidden(found []series) []series {
 			}
 		})
 	}
-	return slices.DeleteFunc(found, func(s series) bool { return s.dropped })
+	return removeDropped(found)
 }
 
 // answerPeer handles a query from a coordinator.

@@ -5,7 +5,7 @@
 // and builds the reply from what it has read. Keys that the user may not read are left out.
 //
 // A query first runs on the event loop, with a small budget of steps. There it locks all its keys together, so it sees
-// all series at one instant. If the budget runs out, the query starts again on a background thread, which locks one
+// all series at one instant. If the budget runs out, the query starts again on a background thread, which locks a few
 // series at a time.
 //
 // In a cluster, each master runs the first two stages and sends the series to the node that has received the command;

@@ -71,29 +71,45 @@ func (q *query) runOnLoop(w *keyspace.Worker) ([]series, error) {
 	return q.run()
 }
 
+// backgroundBatch is the number of series that a background query locks together.
+const backgroundBatch = 8
+
 // run returns this node's matching series, sorted by key.
-func (q *query) run() ([]series, error) {
-	found, err := q.search()
-	if err != nil || q.subject == keyNames || len(found) == 0 {
-		return found, err
+func (q *query) run() (found []series, err error) {
+	names, err := q.search()
+	if err != nil || len(names) == 0 {
+		return nil, err
 	}
-	batchSize := len(found)
+	batchSize := len(names)
 	if q.background {
-		batchSize = 1
+		batchSize = backgroundBatch
 	}
-	for batch := range slices.Chunk(found, batchSize) {
-		if err := q.read(batch); err != nil {
+	if q.subject != labelNames && q.subject != labelValues {
+		found = make([]series, 0, len(names))
+	}
+	for batch := range slices.Chunk(names, batchSize) {
+		start := len(found)
+		for _, name := range batch {
+			found = append(found, series{key: []byte(name)})
+		}
+		if err := q.read(found[start:]); err != nil {
 			return nil, err
 		}
+		found = found[:start+len(removeDropped(found[start:]))]
 	}
-	return slices.DeleteFunc(found, func(s series) bool { return s.dropped }), nil
+	return found, nil
 }
 
-// search returns a series, with only the key set, for each key that the label indexes find.
-func (q *query) search() (found []series, err error) {
-	visit := func(k keyspace.Key) {
-		if q.spend(stepsPerSeries) && q.isVisible(k) && q.budget.Alloc(seriesBytes+len(k.Name)) {
-			found = append(found, series{key: k.Name})
+func removeDropped(all []series) []series {
+	return slices.DeleteFunc(all, func(s series) bool { return s.dropped })
+}
+
+// search returns the sorted names of the keys that the label indexes find. It does as little as possible per key,
+// because it holds the lock of a shard while it visits all matches in that shard.
+func (q *query) search() (names []string, err error) {
+	visit := func(name string) {
+		if q.spend(stepsPerSeries) && q.budget.Alloc(seriesBytes) {
+			names = append(names, name)
 		}
 	}
 	for shard := range q.Space.Shards() {
@@ -107,12 +123,8 @@ func (q *query) search() (found []series, err error) {
 			return nil, err
 		}
 	}
-	sortByKey(found)
-	return slices.CompactFunc(found, func(a, b series) bool { return bytes.Equal(a.key, b.key) }), nil
-}
-
-func sortByKey(all []series) {
-	slices.SortFunc(all, func(a, b series) int { return bytes.Compare(a.key, b.key) })
+	slices.Sort(names)
+	return slices.Compact(names), nil
 }
 
 // isVisible reports whether a key belongs in this node's result. The caller must hold the gate.
@@ -198,8 +210,9 @@ func (q *query) openBucket(k keyspace.Key) (open *timeseries.Sample) {
 // readLocked fills in s from its locked key k. In the background, it may leave a range query for finishRange.
 func (q *query) readLocked(s *series, k keyspace.Key) {
 	value, ok := q.peek(k)
-	if !ok || !q.client.DB.HasLabels(k, q.filter) { // the key has changed since the search
-		s.dropped = true
+	// The key may have changed since the search.
+	s.dropped = !ok || !q.client.DB.HasLabels(k, q.filter) || !q.isVisible(k)
+	if s.dropped || !q.budget.Alloc(len(s.key)) || q.subject == keyNames {
 		return
 	}
 	labels := value.Labels()
