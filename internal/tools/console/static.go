@@ -11,6 +11,7 @@ import (
 	"mime"
 	"net/http"
 	"path"
+	"regexp"
 	"strings"
 )
 
@@ -19,10 +20,10 @@ var page embed.FS
 
 // staticFiles serves the console's web page from the embedded files.
 //
-// The style sheets are inlined in index.html, so the first paint needs only one request. The JavaScript files are
-// served unchanged as ES modules. index.html preloads all of them, which saves one round trip per level of imports. The
-// modules' URLs contain a hash of their combined content. Any change thus produces new URLs, so browsers can cache the
-// modules without revalidation.
+// The style sheets are minified and inlined in index.html, so the first paint needs only one request. The JavaScript
+// files are served unchanged as ES modules. index.html preloads all of them, which saves one round trip per level of
+// imports. The modules' URLs contain a hash of their combined content. Any change thus produces new URLs, so browsers
+// can cache the modules without revalidation.
 type staticFiles struct {
 	byPath map[string]staticFile
 	policy string // Content-Security-Policy: allows only these files and requests to the same origin
@@ -70,7 +71,7 @@ func newStaticFiles() *staticFiles {
 	for _, name := range modules {
 		f.byPath[dir+name] = newStaticFile(name, readPage(name), immutable)
 		if name != "app.js" {
-			scripts += fmt.Sprintf("\n"+`<link rel="modulepreload" href="%s" />`, dir+name)
+			scripts += fmt.Sprintf(`<link rel="modulepreload" href="%s">`, dir+name)
 		}
 	}
 
@@ -79,6 +80,7 @@ func newStaticFiles() *staticFiles {
 	for _, name := range listPage(".css") {
 		styles = append(styles, readPage(name)...)
 	}
+	styles = minifyCSS(styles)
 	index := strings.NewReplacer(
 		"<!-- styles -->", "<style>"+string(styles)+"</style>",
 		"<!-- scripts -->", scripts,
@@ -89,6 +91,19 @@ func newStaticFiles() *staticFiles {
 	f.policy = "default-src 'none'; script-src 'self'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) +
 		"'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 	return f
+}
+
+var (
+	cssComment = regexp.MustCompile(`(?s)/\*.*?\*/`)
+	// A space before a colon is significant in a selector.
+	cssSpace = regexp.MustCompile(`\s*([{};,>])\s*|(:)\s+`)
+)
+
+// minifyCSS removes comments and optional spaces. It does not recognize strings, so those in the style sheets must not
+// contain punctuation.
+func minifyCSS(css []byte) []byte {
+	css = cssSpace.ReplaceAll(cssComment.ReplaceAll(css, nil), []byte("$1$2"))
+	return bytes.TrimSpace(bytes.ReplaceAll(css, []byte(";}"), []byte("}")))
 }
 
 // listPage returns the embedded files with the given extension in lexical order, relative to the page folder.

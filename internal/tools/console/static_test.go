@@ -40,6 +40,20 @@ func TestModuleImports(t *testing.T) {
 	}
 }
 
+func TestMinifyCSS(t *testing.T) {
+	const css = "/* a, b */\na :is(b, c) > d {\n\twidth: calc(1px + 2px);\n\t&:hover {\n\t\tcolor: red;\n\t}\n}\n"
+	if got, want := string(minifyCSS([]byte(css))), "a :is(b,c)>d{width:calc(1px + 2px);&:hover{color:red}}"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	for _, name := range listPage(".css") {
+		for _, text := range regexp.MustCompile(`'.*?'`).FindAll(cssComment.ReplaceAll(readPage(name), nil), -1) {
+			if !bytes.Equal(minifyCSS(text), text) {
+				t.Errorf("%s: minifying changes the string %s", name, text)
+			}
+		}
+	}
+}
+
 // index.html links to every module. Modules are served unchanged and cached for good; index.html is revalidated.
 func TestStaticFiles(t *testing.T) {
 	files := newStaticFiles()
