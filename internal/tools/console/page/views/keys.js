@@ -7,7 +7,7 @@ import { showBulkActions } from './keys/bulk.js';
 import { Scan, memoryUsage } from './keys/scan.js';
 import { Tree } from './keys/tree.js';
 import { showKey } from './keys/key.js';
-import { values } from './values/index.js';
+import { typeTitle, values } from './values/index.js';
 
 const batchSize = 5000; // keys loaded before the user must ask for more
 
@@ -263,6 +263,6 @@ function describe(found) {
 	return [
 		ttl > 0 && h('span.ttl', { title: 'Time to live' }, duration(ttl / 1000)),
 		memory !== null && memory !== undefined && h('span.size', bytes(memory)),
-		h('span.type.' + (type ?? 'none'), type === 'ReJSON-RL' ? 'JSON' : (type ?? '?')),
+		h('span.type.' + (type ?? 'none'), typeTitle(type) ?? '?'),
 	];
 }

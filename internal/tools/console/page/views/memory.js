@@ -7,6 +7,7 @@ import { summaryCommands } from './keys/key.js';
 import { samples, scan } from './keys/scan.js';
 import { hotKeys, hotKeyCommands } from './memory/hotkeys.js';
 import { Prefixes } from './memory/prefixes.js';
+import { typeTitle } from './values/index.js';
 
 const topCount = 20; // rows in the tables of biggest and hot keys
 const redrawInterval = 1000; // in milliseconds
@@ -49,7 +50,7 @@ export default {
 					cell: ({ key }) =>
 						h('button.plain', { type: 'button', onclick: () => ctx.go('keys', key) }, displayName(key)),
 				},
-				{ title: 'Type', cell: ({ type }) => type ?? '' },
+				{ title: 'Type', cell: ({ type }) => typeTitle(type) ?? '' },
 				{
 					title: 'Memory',
 					number: true,

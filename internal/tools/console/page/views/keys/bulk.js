@@ -4,6 +4,7 @@
 import { exportKeys, importFile, displayName } from '../../api.js';
 import { bytes, count, field, h, icon, notice, plural } from '../../ui.js';
 import { resetPanel } from './key.js';
+import { typeTitle } from '../values/index.js';
 import { scan } from './scan.js';
 
 const maxExamples = 10;
@@ -28,7 +29,7 @@ export function showBulkActions(panel, view, filter, { changed, close }) {
 		h(
 			'form.filter',
 			{ onsubmit: submit },
-			field(filter.type ? `Pattern, for keys of type ${filter.type}` : 'Pattern', {}, pattern),
+			field(filter.type ? `Pattern, for keys of type ${typeTitle(filter.type)}` : 'Pattern', {}, pattern),
 			h('button.primary', 'Count'),
 		),
 		output,

@@ -30,7 +30,7 @@ export async function createKey(ctx, prefix) {
 				throw new Error(`The key ${key} already exists.`);
 			}
 			const seen = [[['TYPE', key], 'none']];
-			await checkedWrite(ctx, { key, seen }, [create.command, key, ...create.args(content)]);
+			await checkedWrite(ctx, { key, seen }, [create.command, key, ...(create.args ?? Object.values)(content)]);
 		}));
 	return created ? key : null;
 }

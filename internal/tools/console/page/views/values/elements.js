@@ -9,7 +9,7 @@ export const pageSize = 200; // elements per request
 const maxCellChars = 2000; // characters of an element shown in the table
 const previewBytes = 8192; // bytes of an element fetched for the table
 const maxEditableBytes = 1 << 20; // size limit in bytes for editing an element
-const refreshInterval = 3000; // in milliseconds
+export const refreshInterval = 3000; // in milliseconds
 
 // pagedTable returns a table that loads its rows page by page: {el, show}. columns are as for table. buttons(row)
 // returns a row's actions. id(row) identifies a row, because scans may return duplicates.

@@ -4,7 +4,8 @@
 //	title    display name, if it differs from type
 //	read     the command required to read a value
 //	uses     optional commands, offered if the user may run them
-//	create   {command, fields for promptValues, args(answer) returning the arguments after the key}
+//	create   {command, fields for promptValues, args(answer) returning the arguments after the key}; without args,
+//	         the fields are the arguments
 //	mount    (el, ctx, key, reload) renders a value; reload renders it again after a write
 
 import string from './string.js';
@@ -16,5 +17,13 @@ import stream from './stream.js';
 import array from './array.js';
 import vectorset from './vectorset.js';
 import json from './json.js';
+import timeseries from './timeseries.js';
+import { bloom, cuckoo } from './filters.js';
+import { countMin, topK, tDigest } from './sketches.js';
 
-export const values = [string, hash, list, set, zset, stream, array, vectorset, json];
+const builtIn = [string, hash, list, set, zset, stream, array];
+
+export const values = [...builtIn, vectorset, json, timeseries, bloom, cuckoo, countMin, topK, tDigest];
+
+// typeTitle returns the display name for a reply of TYPE.
+export const typeTitle = (type) => values.find((value) => value.type === type)?.title ?? type;

@@ -1,0 +1,66 @@
+// Shared parts of the editors for types that summarize their input, such as filters and sketches.
+
+import { pairs } from '../../api.js';
+import { h, isInteracting } from '../../ui.js';
+import { refreshInterval } from './elements.js';
+
+// readInfo returns the reply of a command such as BF.INFO as an object.
+export const readInfo = async (ctx, ...command) => Object.fromEntries(pairs(await ctx.run(...command)));
+
+// decimal formats a number with at most the given number of significant digits.
+export function decimal(n, digits = 6) {
+	const isExtreme = n !== 0 && (Math.abs(n) < 1e-4 || Math.abs(n) >= 1e15);
+	return n.toLocaleString('en', { maximumSignificantDigits: digits, notation: isExtreme ? 'scientific' : undefined });
+}
+
+export const percent = (fraction) => decimal(fraction * 100, 3) + '%';
+
+// toNumber converts a double, which is a string in RESP2.
+export const toNumber = (reply) => Number(String(reply).replace('inf', 'Infinity'));
+
+// facts renders {name: content} as a list. It omits the names whose content is false.
+export const facts = (all) =>
+	h(
+		'dl.facts',
+		Object.entries(all).map(([name, content]) => content !== false && h('div', h('dt', name), h('dd', content))),
+	);
+
+// numberField describes a required numeric field for promptValues.
+export const numberField = (label, value) => [label, value, { required: true, inputmode: 'decimal' }];
+
+// showSummary shows the element or elements that render returns and keeps them up to date, below a form that runs commands on one
+// item. An action is [command, button text, describe, ...arguments after the item]. describe(reply, item) returns the
+// text to show.
+export async function showSummary(el, ctx, key, { noun = 'Item', actions, render }) {
+	const summary = h('div.elements');
+	const refresh = async () => summary.replaceChildren(...[await render()].flat());
+	const input = h('input', { type: 'search', name: 'item', placeholder: noun, 'aria-label': noun, required: true });
+	const result = h('p', { role: 'status' });
+	const allowed = actions.filter(([command]) => ctx.may(command));
+
+	async function run([command, , describe, ...rest]) {
+		const item = input.value;
+		result.textContent = '';
+		const reply = await ctx.run(command, key, item, ...rest);
+		const first = Array.isArray(reply) ? reply[0] : reply;
+		if (first instanceof Error) {
+			throw first;
+		}
+		result.textContent = describe(first, item);
+		await refresh();
+	}
+
+	const submit = (event) => {
+		event.preventDefault();
+		ctx.try(() => run(allowed[event.submitter.value]));
+	};
+	const buttons = allowed.map(([, text], i) => h('button', { value: i }, text));
+	if (allowed.length > 0) {
+		el.append(h('form.filter', { onsubmit: submit, autocomplete: 'off' }, input, buttons), result);
+	}
+	el.append(summary);
+	await refresh();
+	await ctx.sleep(refreshInterval);
+	// A failure is not reported, because the key panel notices when the key is deleted.
+	ctx.every(refreshInterval, () => isInteracting() || refresh().catch(() => {}));
+}
