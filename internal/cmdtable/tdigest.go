@@ -12,7 +12,7 @@ func tDigestQueryRow(name, syntax, summary string) *Row {
 var tDigestRows = []*Row{
 	// Propagated as itself, after a TDIGEST.CDF if a query has made the master compress the digest first.
 	{Name: "tdigest.add", Arity: -3, Syntax: "key value:double...",
-		Flags: Write | DenyOOM, Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite, Cats: CatTDigest,
+		Flags: Write | DenyOOM, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateRewrite, Cats: CatTDigest,
 		Since: "8.0.0", Summary: "Add observations to a t-digest",
 		Complexity: "O(N*log(C)) amortized, N observations and compression C"},
 	tDigestQueryRow("tdigest.byrank", "key rank:integer...", "Estimate the values at ranks, counted from the smallest"),

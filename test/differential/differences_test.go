@@ -761,12 +761,16 @@ func TestDiffRewrittenFilesStay(t *testing.T) {
 	}
 }
 
-// COPY works on count-min sketches. In Redis it fails, because the module does not implement the copy callback.
+// COPY works on sketches. In Redis it fails, because the module does not implement the copy callback.
 func TestDiffSketchCopy(t *testing.T) {
 	c := dialOurs(t)
-	c.Must(t, "CMS.INITBYDIM", "a", "10", "2")
-	if r := c.Must(t, "COPY", "a", "b"); r.String() != ":1" {
-		t.Errorf("COPY: %s", r)
+	c.Must(t, "CMS.INITBYDIM", "cms", "10", "2")
+	c.Must(t, "TOPK.RESERVE", "topk", "10")
+	c.Must(t, "TDIGEST.CREATE", "digest")
+	for _, key := range []string{"cms", "topk", "digest"} {
+		if r := c.Must(t, "COPY", key, key+":copy"); r.String() != ":1" {
+			t.Errorf("COPY %s: %s", key, r)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package ft_test
 
 import (
+	"cmp"
 	"os"
 	"strings"
 	"testing"
@@ -34,7 +35,7 @@ func runDocsExamples(t *testing.T, name string) {
 			if strings.HasPrefix(l, "$ ") || strings.HasPrefix(l, "```") {
 				break
 			}
-			shown = append(shown, l)
+			shown = append(shown, cmp.Or(l, "null")) // redis-cli prints a null as an empty line
 		}
 		var args []string
 		for k, partial := range strings.Split(command, "'") {
