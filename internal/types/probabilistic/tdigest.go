@@ -35,7 +35,8 @@ type digestState struct {
 type digestHeader struct {
 	digestState
 	cached  int32 // number of centroids in the cache, or 0 if it is not valid
-	queried bool  // RedisBloom would have compressed the digest since the last write
+	queried bool  // the digest has been queried since the last write
+	loaded  bool  // the digest has not been written since it was loaded
 	ordered bool  // the master has compressed its digest before the write that follows
 }
 
@@ -134,7 +135,7 @@ func (d TDigest) CompressIfDue(fromMaster bool, beforeWrite func(from, to int)) 
 	if fromMaster {
 		due = h.ordered
 	}
-	h.queried, h.ordered = false, false
+	h.queried, h.loaded, h.ordered = false, false, false
 	if !due || !h.compressible() {
 		return false
 	}
@@ -218,10 +219,15 @@ func (d TDigest) compressed() (digestState, []centroid) {
 	return state, centroids
 }
 
-// query is like compressed, but uses the cache and marks the digest as queried.
+// query is like cachedCompressed, but marks the digest as queried.
 func (d TDigest) query() (digestState, []centroid) {
+	d.header().queried = true
+	return d.cachedCompressed()
+}
+
+// cachedCompressed is like compressed, but uses and fills the cache.
+func (d TDigest) cachedCompressed() (digestState, []centroid) {
 	h := d.header()
-	h.queried = true
 	if !h.compressible() {
 		return h.digestState, d.centroids()
 	}
@@ -242,11 +248,11 @@ type TDigestInfo struct {
 	Compressions                 int64
 }
 
-// Info describes the digest as if queries had compressed it.
+// Info describes the digest as if queries and saving had compressed it, as they do in RedisBloom.
 func (d TDigest) Info() TDigestInfo {
 	s := d.header().digestState
-	if d.header().queried {
-		s, _ = d.query()
+	if d.header().queried || d.header().loaded {
+		s, _ = d.cachedCompressed()
 	}
 	return TDigestInfo{
 		int64(digestCapacity(s.compression)), s.merged, s.unmerged,

@@ -94,7 +94,7 @@ func loadTDigest(from object.Reader, _ int) ([]byte, error) {
 	h.merged, h.unmerged = int64(len(merged)), int64(len(unmerged))
 	h.mergedWeight, h.unmergedWeight = totalWeight(merged), totalWeight(unmerged)
 	h.compressions = saved.compressions
-	h.queried = true // RedisBloom would have loaded a compressed digest
+	h.loaded = true
 	copy(d.centroids(), merged)
 	copy(d.centroids()[len(merged):], unmerged)
 	return d, nil

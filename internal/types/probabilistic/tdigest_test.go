@@ -165,3 +165,16 @@ func FuzzLoadTDigest(f *testing.F) {
 		}
 	})
 }
+
+// A client that replays a master's commands on a loaded copy, as redis-migrate does, must get the master's digest.
+func TestTDigestLoadingIsNoQuery(t *testing.T) {
+	d := newTDigest(10)
+	d.Add([]float64{3, 1, 2}, noSnapshot)
+	loaded := reloadTDigest(t, d)
+	if info := loaded.Info(); info.MergedWeight != 3 {
+		t.Errorf("after loading: %+v, want all weight merged", info)
+	}
+	if loaded.CompressIfDue(false, noSnapshot) {
+		t.Error("the first write after loading compresses the digest")
+	}
+}
