@@ -122,12 +122,28 @@ func (d *digest) Field(name, value []byte, _ int64) error {
 func (d *digest) Module(m *rdb.Module) error {
 	name, _ := m.Type()
 	d.addOrdered([]byte(name))
-	for {
+	for i := 0; ; i++ {
 		part, ok, err := m.Next()
 		if !ok {
 			return err
 		}
-		d.addOrdered(part)
+		if name == "TopK-TYPE" && i == topKHeapField {
+			d.addTopKHeap(part)
+		} else {
+			d.addOrdered(part)
+		}
+	}
+}
+
+// topKHeapField is the index of the heap among the fields of a Top-K sketch.
+const topKHeapField = 5
+
+// addTopKHeap adds the fingerprint and the count of each slot. The rest of a slot includes a memory address, which
+// differs between servers.
+func (d *digest) addTopKHeap(heap []byte) {
+	const slotSize, countOffset = 24, 16
+	for ; len(heap) >= slotSize; heap = heap[slotSize:] {
+		d.addOrdered(heap[:4], heap[countOffset:countOffset+4])
 	}
 }
 
