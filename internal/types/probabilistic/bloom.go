@@ -3,9 +3,11 @@ package probabilistic
 import (
 	"encoding/binary"
 	"iter"
+	"unsafe"
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/murmur"
+	"vermilion/internal/base/prefetch"
 )
 
 // Bloom is a scalable Bloom filter (Almeida et al. 2007), which tests set membership without storing the items. It is a
@@ -118,8 +120,7 @@ func (b Bloom) Size() int {
 	return offset + shapeSize + s.numBytes()
 }
 
-// bloomHash generates the bit positions of an item by double hashing (Kirsch and Mitzenmacher 2006): position i is
-// first + i*stride, modulo the size of the sub-filter.
+// bloomHash generates the bit positions of an item by double hashing (Kirsch and Mitzenmacher 2006).
 type bloomHash struct{ first, stride uint64 }
 
 func (b Bloom) hash(item []byte) bloomHash {
@@ -132,29 +133,30 @@ func (b Bloom) hash(item []byte) bloomHash {
 	return bloomHash{first, murmur.Sum64(item, first)}
 }
 
-// contains reports whether all bits of an item are set, and returns the number of bits that it has tested.
-func (s subFilter) contains(h bloomHash) (found bool, tested int) {
+func (h bloomHash) position(i int, modulus uint64) uint64 {
+	return (h.first + uint64(i)*h.stride) % modulus
+}
+
+// contains reports whether all bits of an item are set, and charges its work to steps.
+func (s subFilter) contains(h bloomHash, steps *budget.Budget) bool {
+	const bitsPerStep = 4
 	bits, modulus, hashes := s.bits(), s.modulus(), s.hashes()
-	for i := range hashes {
-		position := (h.first + uint64(i)*h.stride) % modulus
+	numSet := 0
+	for ; numSet < hashes; numSet++ {
+		position := h.position(numSet, modulus)
 		if bits[position/8]&(1<<(position%8)) == 0 {
-			return false, i + 1
+			break
 		}
 	}
-	return true, hashes
+	steps.Step(1 + numSet/bitsPerStep)
+	return numSet == hashes
 }
 
 // Contains reports whether the item may have been added. It charges its work to steps, but always completes.
 func (b Bloom) Contains(item []byte, steps *budget.Budget) bool {
-	return b.contains(b.hash(item), steps)
-}
-
-func (b Bloom) contains(h bloomHash, steps *budget.Budget) bool {
-	const bitsPerStep = 4
+	h := b.hash(item)
 	for _, s := range b.subFilters() {
-		found, tested := s.contains(h)
-		steps.Step(1 + tested/bitsPerStep)
-		if found {
+		if s.contains(h, steps) {
 			return true
 		}
 	}
@@ -165,26 +167,49 @@ func (b Bloom) contains(h bloomHash, steps *budget.Budget) bool {
 // beforeWrite is called before the bytes in [from, to) are modified.
 func (b Bloom) Add(item []byte, steps *budget.Budget, beforeWrite func(from, to int)) Outcome {
 	h := b.hash(item)
-	if b.contains(h, steps) {
-		return Present
+	offset, last := b.last()
+	for at, s := range b.subFilters() {
+		// If the last sub-filter has space, setBits tests it.
+		if (at != offset || last.isFull()) && s.contains(h, steps) {
+			return Present
+		}
 	}
-	offset, s := b.last()
 	switch {
-	case s.isFull() && b.Scales():
+	case last.isFull() && b.Scales():
 		return NeedsGrowth
-	case s.isFull():
+	case last.isFull():
 		return Full
-	}
-	modulus := s.modulus()
-	for i := range s.hashes() {
-		position := (h.first + uint64(i)*h.stride) % modulus
-		at := offset + shapeSize + int(position/8)
-		beforeWrite(at, at+1)
-		b[at] |= 1 << (position % 8)
+	case !b.setBits(offset, h, beforeWrite):
+		return Present
 	}
 	addToCount(b, offset+shapeItemsAt, 1, beforeWrite)
 	addToCount(b, bloomItemsAt, 1, beforeWrite)
 	return Added
+}
+
+// setBits sets the bits of an item in the sub-filter at offset, and reports whether any of them was not set yet. Each
+// bit is likely to be a cache miss, so the bits are prefetched in batches.
+func (b Bloom) setBits(offset int, h bloomHash, beforeWrite func(from, to int)) (changed bool) {
+	const batchSize = 16
+	var positions [batchSize]uint64
+	var addresses [batchSize]unsafe.Pointer
+	s := subFilter(b[offset:])
+	bits, modulus, newBits := s.bits(), s.modulus(), byte(0)
+	for first := 0; first < s.hashes(); first += batchSize {
+		n := min(batchSize, s.hashes()-first)
+		for i := range n {
+			positions[i] = h.position(first+i, modulus)
+			addresses[i] = unsafe.Pointer(&bits[positions[i]/8])
+		}
+		prefetch.Lines(addresses[:n])
+		for _, position := range positions[:n] {
+			at, bit := offset+shapeSize+int(position/8), byte(1)<<(position%8)
+			beforeWrite(at, at+1)
+			newBits |= bit &^ b[at]
+			b[at] |= bit
+		}
+	}
+	return newBits != 0
 }
 
 // nextShape returns the shape of the sub-filter that Grow appends.
