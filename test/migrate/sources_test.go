@@ -142,3 +142,18 @@ func TestSentinel(t *testing.T) {
 	r.cutOver()
 	same(t, replica, target)
 }
+
+// A module value has no commands that could recreate it in parts, so it is restored in one piece even if it is large.
+func TestLargeModuleValue(t *testing.T) {
+	t.Parallel()
+	source := serve(t, oracle.Ours(t), "--rdbcompression", "no")
+	fill(t, source[0], 2000)
+	c := source[0].Client(t)
+	c.Must(t, "BF.INSERT", "filter", "CAPACITY", "3000000", "ITEMS", "a", "b")
+	c.Must(t, "SAVE")
+	for _, from := range []string{source.address(), filepath.Join(source[0].Dir, "dump.rdb")} {
+		target := serve(t, oracle.Ours(t))
+		start(t, "--once", from, target.address()).awaitExit(0)
+		same(t, source, target)
+	}
+}

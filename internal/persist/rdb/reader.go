@@ -22,6 +22,8 @@ type ReadOptions struct {
 	// instead (see Record.Streamed). 0 means 1 MiB. If MaxBuffered is negative, all values are streamed. Next then
 	// returns a key without scanning its value, so it is Reader.Value that reports any defect in the value.
 	MaxBuffered int
+	// MaxBufferedModule replaces a positive MaxBuffered for the values of module types, if it is larger.
+	MaxBufferedModule int
 }
 
 // Reader splits an RDB file into records. It is not safe for concurrent use.
@@ -442,7 +444,10 @@ func (r *Reader) key(c byte, start int64) error {
 		r.rec.Streamed, r.pending = true, true
 		return nil
 	}
-	s.keepFrom = s.pos
+	s.keepFrom, s.limit = s.pos, r.opt.MaxBuffered
+	if t == TypeModule2 {
+		s.limit = max(s.limit, r.opt.MaxBufferedModule)
+	}
 	err := s.skipValue(t)
 	from := s.keepFrom
 	s.keepFrom = -1

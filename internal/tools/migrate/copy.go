@@ -224,6 +224,10 @@ func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) er
 	return to.remove(db, []string{markerKey})
 }
 
+// copyOptions are the options for reading an RDB file whose keys are copied. A module value can be written only with
+// RESTORE, so it is buffered up to the default of proto-max-bulk-len, the size of the largest payload.
+var copyOptions = rdb.ReadOptions{MaxBufferedModule: 512 << 20}
+
 // errCommandAmongKeys rejects an RDB file that contains commands. A Valkey 9.2 replica receives such a file from a
 // master that saves without forking.
 var errCommandAmongKeys = errors.New("the RDB file contains commands: load it into a server and save it again")

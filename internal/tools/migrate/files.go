@@ -116,7 +116,7 @@ func (m *migration) migrateFiles() error {
 func (m *migration) migrateFile(s *stream, f *follower, in input) error {
 	var rest io.Reader = in
 	if isRDB(in.Reader) {
-		r := rdb.NewReader(in, rdb.ReadOptions{})
+		r := rdb.NewReader(in, copyOptions)
 		if err := m.copy(s, r); err != nil {
 			return err
 		}

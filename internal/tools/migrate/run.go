@@ -277,7 +277,7 @@ func (m *migration) newFollower(s *stream) *follower {
 func (m *migration) run(s *stream) error {
 	var changes io.Reader = s.link.spool
 	if !s.checkpoint.Copied {
-		in := rdb.NewReader(s.link.spool, rdb.ReadOptions{})
+		in := rdb.NewReader(s.link.spool, copyOptions)
 		if err := m.copy(s, in); err != nil {
 			return err
 		}
