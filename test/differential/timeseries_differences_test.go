@@ -73,3 +73,13 @@ func TestDiffSeriesPermissions(t *testing.T) {
 func TestDiffSeriesDefaults(t *testing.T) {
 	wantLastReply(t, "+block", "CONFIG SET ts-compaction-policy avg:1s:0", "TS.ADD s 1 1", "TS.INFO s_AVG_1000")
 }
+
+// A label query leaves out the series that the user may not read, instead of failing.
+func TestDiffSeriesLabelPermissions(t *testing.T) {
+	wantPrefixes(t,
+		"TS.CREATE mine LABELS a b", "+OK", "TS.CREATE other LABELS a b", "+OK",
+		"ACL SETUSER reader on nopass +@all ~mine", "+OK",
+		"AUTH reader any", "+OK",
+		"TS.QUERYINDEX a=b", `*[$"mine"]`,
+		"TS.MGET FILTER a=b", `*[*[$"mine" *[] *[]]]`)
+}
