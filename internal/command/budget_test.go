@@ -117,8 +117,10 @@ func TestSketchBudget(t *testing.T) {
 	r := smallRunner(t)
 	r.refuses(budget.ErrMemory, "CMS.INITBYDIM", "c", "1000000000", "1")
 	r.refuses(budget.ErrMemory, "CMS.INITBYPROB", "c", "0.00000001", "0.5")
-	r.want("CMS.INITBYPROB c 1e-300 1e-300", "-"+errCMSSize+"|")
-	r.want("CMS.INITBYPROB flat 0.5 0.99999999999", "+OK|")
+	r.want("CMS.INITBYPROB c 1e-16 1e-16", "-"+errCMSSize+"|")
+	r.want("CMS.INITBYPROB c 1e-300 1e-300", "-"+errCMSInit+"|")
+	r.want("CMS.INITBYPROB flat 0.5 0.99999999999", "-"+errCMSInit+"|") // the depth would be 0
+	r.want("CMS.INITBYPROB flat 0.5 0.9999", "+OK|")
 	r.want("CMS.INFO flat", "*6|+width|:4|+depth|:1|+count|:0|")
 	r.accepts("CMS.INITBYDIM", "deep", "1", "100000")
 	r.refuses(budget.ErrSteps, line("CMS.INCRBY deep", "item 1", 100, "")...)

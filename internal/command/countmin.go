@@ -49,15 +49,9 @@ func cmsInitByDim(c *Ctx) {
 	if !ok {
 		return
 	}
-	depth, ok := c.cmsSize(3, errCMSDepth)
-	if !ok {
-		return
+	if depth, ok := c.cmsSize(3, errCMSDepth); ok {
+		c.makeCMS(width, depth)
 	}
-	if width > math.MaxInt64/depth {
-		c.Error(errCMSInit)
-		return
-	}
-	c.makeCMS(width, depth)
 }
 
 // cmsSize parses argument i as a positive integer. On failure it replies with errText.
@@ -92,8 +86,13 @@ func cmsInitByProb(c *Ctx) {
 	c.makeCMS(cmsDimension(2/errorRate), cmsDimension(float64(depth)))
 }
 
-// cmsDimension rounds a width or depth up and clamps it to [1, MaxUint32].
-func cmsDimension(f float64) uint64 { return uint64(min(max(math.Ceil(f), 1), math.MaxUint32)) }
+// cmsDimension rounds a width or depth up. It returns 0 unless the result is a positive int64.
+func cmsDimension(f float64) uint64 {
+	if f <= 0 || f >= math.MaxInt64 {
+		return 0
+	}
+	return uint64(math.Ceil(f))
+}
 
 // cmsIsNew reports whether the key does not exist yet. If the key exists, it replies with an error.
 func (c *Ctx) cmsIsNew() bool {
@@ -106,6 +105,10 @@ func (c *Ctx) cmsIsNew() bool {
 
 // makeCMS creates an empty sketch at c.Keys[0] and replies.
 func (c *Ctx) makeCMS(width, depth uint64) {
+	if width == 0 || depth == 0 || width > math.MaxInt64/depth {
+		c.Error(errCMSInit)
+		return
+	}
 	size, ok := probabilistic.CountMinSize(width, depth)
 	if !ok || c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], size) {
 		c.Error(errCMSSize)
