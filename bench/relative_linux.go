@@ -17,8 +17,8 @@ var relativeBenchmarks = []benchmark{
 	{name: "BF.EXISTS", args: strings.Fields("BF.EXISTS filter item:__rand_int__"),
 		prefill: strings.Fields("BF.INSERT filter CAPACITY 1000000 ITEMS item:__rand_int__")},
 	// Each series gets a sample every few milliseconds, so nearly all samples are appended.
-	{name: "TS.ADD", args: strings.Fields("TS.ADD series:__rand_int__ * 21.5 DUPLICATE_POLICY LAST"),
-		prefill: strings.Fields("TS.ADD series:__rand_int__ * 20 DUPLICATE_POLICY LAST")},
+	{name: "TS.ADD", args: strings.Fields("TS.ADD series:__rand_int__ * 21.5"),
+		prefill: strings.Fields("TS.ADD series:__rand_int__ * 20")},
 }
 
 // measureRelative writes the table that compares relativeBenchmarks with SET on the same server.
@@ -47,7 +47,7 @@ func measureRelative(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 
 // compareWithSet runs the rounds of one row, alternating between b and SET.
 func compareWithSet(bin oracle.Binary, b benchmark, pipeline int, s settings) ([][2]sample, error) {
-	srv, err := start(bin, serverCPU, "--io-threads", "1")
+	srv, err := start(bin, serverCPU, "--io-threads", "1", "--ts-duplicate-policy", "last")
 	if err != nil {
 		return nil, err
 	}

@@ -204,3 +204,26 @@ func TestTSMAddWorkIsLimited(t *testing.T) {
 		t.Errorf("got %s", reply)
 	}
 }
+
+// A long query replies with the series as it was at the start, unless the client would cache that reply.
+func TestLongRangeIsTask(t *testing.T) {
+	const query = "TS.RANGE s - + FILTER_BY_VALUE 1 9 AGGREGATION sum 1000000"
+	r := newSeriesRunner(t, "TS.CREATE s")
+	r.c.W.Lock(r.c.DB, r.c.Keys)
+	s, _ := r.c.writeSeries(0)
+	for i := range int64(2_000_000) {
+		s.Add(timeseries.Sample{Time: i, Value: 1}, timeseries.Block)
+	}
+	r.c.W.Unlock()
+	r.c.W.Space().Hooks.Notify = nil
+	r.c.MaySuspend = ForTask
+	r.want(query, "")
+	task := r.c.Suspension.Task
+	r.c.MaySuspend = 0
+	r.all("TS.DEL s 1000000 +")
+	task.Run()
+	r.c.Resumed = task
+	r.want(query, "*2|*2|:0|+1000000|*2|:1000000|+1000000|")
+	r.c.Tracked = true
+	r.want(query, "*1|*2|:0|+1000000|")
+}

@@ -5,7 +5,9 @@ import (
 
 	"vermilion/internal/base/prefetch"
 	"vermilion/internal/storage/arena"
+	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/table"
+	"vermilion/internal/types/timeseries"
 )
 
 const (
@@ -56,6 +58,24 @@ func prefetchEnds(entries []unsafe.Pointer) {
 		}
 	}
 	prefetch.Lines(ends)
+}
+
+// PrefetchSeries loads the ends of the time series at the keys into the CPU cache. It must follow Prefetch for the same
+// keys, and has the same requirements.
+func (db *DB) PrefetchSeries(keys []Key) {
+	var buf [MaxPrefetch]timeseries.Location
+	series := buf[:0]
+	for _, k := range keys {
+		a := db.arena(k)
+		line, overflow := table.NextLine(a, db.partition(k).keys.BucketLine(a, k.Hash), k.Hash)
+		if overflow {
+			line, _ = table.NextLine(a, line, k.Hash)
+		}
+		if root := entry.PeekRoot(line, entry.TimeSeries, len(k.Name)); root != 0 {
+			series = append(series, timeseries.Location{Arena: a, Root: root})
+		}
+	}
+	timeseries.Prefetch(series)
 }
 
 // PrefetchBucket loads k's bucket into the CPU cache.

@@ -155,6 +155,9 @@ func (l *Loop) prefetch() {
 		return
 	}
 	l.Ctx.DB.Prefetch(l.keys)
+	if row := l.batch[0].row; row != nil && row.Cats&cmdtable.CatTimeSeries != 0 {
+		l.Ctx.DB.PrefetchSeries(l.keys)
+	}
 	l.Count.Prefetches++
 	l.Count.Prefetched += int64(len(l.keys))
 }

@@ -233,6 +233,22 @@ func (e Entry) SetFrozen(on bool) {
 // Key returns a view of the key.
 func (e Entry) Key() []byte { return e.bytes(e.header(), e.keyLen()) }
 
+// PeekRoot returns the root block of the entry at the address p, which comes from Arena.Peek and may be nil. The entry
+// is read without its lock, so the result is only a guess that is good for prefetching. It is 0 if the entry does not
+// have type t, or if its key is too long for the bytes that Peek covers.
+func PeekRoot(p unsafe.Pointer, t Type, keyLen int) arena.Ref {
+	const peekBytes, refBytes = 64, 4
+	e := Entry{p}
+	if e.IsNil() || e.Type() != t {
+		return 0
+	}
+	offset := e.header() + keyLen
+	if offset+refBytes > peekBytes {
+		return 0
+	}
+	return arena.Ref(e.u32(offset))
+}
+
 // HasExpiry reports whether the key has a time to live.
 func (e Entry) HasExpiry() bool { return e.flags()&flagExpire != 0 }
 

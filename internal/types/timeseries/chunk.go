@@ -36,7 +36,6 @@ const (
 
 // chunkHeader describes a chunk. It is stored in an arena block of its own, which never moves.
 type chunkHeader struct {
-	first Sample
 	last  coderState
 	count uint32 // samples; 0 only in the sole chunk of an empty series
 	nans  uint32 // samples whose value is NaN
@@ -46,6 +45,8 @@ type chunkHeader struct {
 	block      arena.Ref // the data, followed by zeros
 	blockSize  uint32    // usable bytes of block
 	compressed bool
+
+	first Sample // last in the header, because appending does not access it
 }
 
 func headerAt(a *arena.Arena, r arena.Ref) *chunkHeader { return (*chunkHeader)(a.Ptr(r)) }

@@ -31,19 +31,23 @@ type Settings struct {
 	Uncompressed bool
 }
 
-// root is the root block of a series.
+// root is the root block of a series. The fields that appending a sample accesses fill its first two cache lines.
 type root struct {
 	settings Settings
-	chunks   tree.Tree // never empty
 	tail     arena.Ref // the last chunk
 	rules    arena.Ref // an array of numRules ruleStates
 	numRules int
 	samples  int64 // including those that are stored but beyond the retention period
 	version  uint64
-	labels   text
-	source   text
 	undo     undo
+
+	chunks tree.Tree // never empty
+	labels text
+	source text
 }
+
+// rootBytes is the size of a root block. Blocks of a multiple of the cache line size start at a line.
+const rootBytes = (int(unsafe.Sizeof(root{})) + cacheLine - 1) / cacheLine * cacheLine
 
 // undo is the state of the last chunk before its last sample was appended. It lets a counter that is updated several
 // times per millisecond replace that sample without encoding the whole chunk again.
@@ -104,7 +108,7 @@ func New(a *arena.Arena, settings Settings, labels Labels) arena.Ref {
 
 // newRoot allocates a series that has no chunk yet.
 func newRoot(a *arena.Arena, settings Settings) (arena.Ref, Series) {
-	r := a.Alloc(int(unsafe.Sizeof(root{})))
+	r := a.Alloc(rootBytes)
 	s := Open(a, r, nil)
 	*s.root = root{settings: settings, version: rand.Uint64()}
 	return r, s
