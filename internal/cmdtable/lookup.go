@@ -13,8 +13,7 @@ type name24 struct {
 	n                int
 }
 
-// maxName is the maximum length of a packed name. The longest name in the table, get-primary-addr-by-name, has this
-// length.
+// maxName is the maximum length of a packed name.
 const maxName = 24
 
 // pack converts the name b to a name24. ok is false if b is empty or longer than maxName.
@@ -62,6 +61,7 @@ func (p *name24) hash() uint64 {
 type index struct {
 	slots   []uint16 // position in entries plus one; 0 is an empty slot; length is a power of two
 	entries []indexEntry
+	long    []*Row // the rare rows whose names are too long to pack
 }
 
 type indexEntry struct {
@@ -69,7 +69,7 @@ type indexEntry struct {
 	row  *Row
 }
 
-// newIndex builds an index that maps names[i] to rows[i]. It panics if a name is duplicated or cannot be packed.
+// newIndex builds an index that maps names[i] to rows[i]. It panics if a name is empty or duplicated.
 func newIndex(names []string, rows []*Row) index {
 	size := 4
 	for size < 4*len(names) {
@@ -77,6 +77,10 @@ func newIndex(names []string, rows []*Row) index {
 	}
 	x := index{slots: make([]uint16, size), entries: make([]indexEntry, 0, len(names))}
 	for i, name := range names {
+		if len(name) > maxName {
+			x.long = append(x.long, rows[i])
+			continue
+		}
 		p, ok := pack([]byte(name))
 		if !ok || x.lookup([]byte(name)) != nil {
 			panic("BUG: command name " + name + " is unusable or not unique")
@@ -95,7 +99,7 @@ func newIndex(names []string, rows []*Row) index {
 func (x *index) lookup(name []byte) *Row {
 	p, ok := pack(name)
 	if !ok || len(x.slots) == 0 {
-		return nil
+		return x.lookupLong(name)
 	}
 	mask := uint64(len(x.slots) - 1)
 	for slot := p.hash(); ; slot++ {
@@ -107,6 +111,15 @@ func (x *index) lookup(name []byte) *Row {
 			return e.row
 		}
 	}
+}
+
+func (x *index) lookupLong(name []byte) *Row {
+	for _, r := range x.long {
+		if equalFold(name, r.Name) {
+			return r
+		}
+	}
+	return nil
 }
 
 // equalFold reports whether b and s are equal, ignoring ASCII case.

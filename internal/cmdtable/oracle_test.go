@@ -204,7 +204,7 @@ bf.add bf.card bf.debug bf.exists bf.info bf.insert bf.loadchunk bf.madd bf.mexi
 cf.add cf.addnx cf.compact cf.count cf.debug cf.del cf.exists cf.info cf.insert cf.insertnx cf.loadchunk cf.mexists
 cf.reserve cf.scandump
 ts.add ts.alter ts.create ts.createrule ts.decrby ts.del ts.deleterule ts.get ts.incrby ts.info ts.madd ts.range
-ts.revrange ts.mget ts.mrange ts.mrevrange ts.queryindex
+timeseries.refreshcluster ts.revrange ts.mget ts.mrange ts.mrevrange ts.queryindex
 `)
 
 // extended reports whether a row is in that list, or was added or changed in a later Redis version.

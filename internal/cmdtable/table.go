@@ -12,7 +12,7 @@ type Table struct {
 	rows []*Row
 	idx  index
 	// renamed is used instead of idx if the rename-command directive is configured. It is a Go map because a new name
-	// can be longer than the maxName bytes that idx supports.
+	// can be longer than the maxName bytes that idx looks up quickly.
 	renamed map[string]*Row
 }
 

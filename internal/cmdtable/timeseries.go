@@ -20,6 +20,9 @@ const (
 // A command that creates a series propagates TS.CREATE with all settings, so that the defaults of a replica do not
 // matter. A command that adds samples propagates those that were accepted, with explicit timestamps.
 var timeSeriesRows = []*Row{
+	{Name: "timeseries.refreshcluster", Arity: 1, Flags: Admin | NoScript,
+		Since: "8.0.0", Summary: "Do nothing, because label queries always know the nodes of the cluster",
+		Complexity: "O(1)"},
 	{Name: "ts.add", Arity: -4, Syntax: "key timestamp:string value:double" + seriesEncoding + seriesSettings +
 		" [ON_DUPLICATE " + seriesPolicies + "]" + seriesLabels,
 		Flags: Write | DenyOOM | FollowsLinks, Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,

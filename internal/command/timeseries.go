@@ -29,6 +29,9 @@ var timeSeriesHandlers = Handlers{
 	"ts.range":      tsRange,
 	"ts.read":       tsRead,
 	"ts.revrange":   tsRevRange,
+
+	// Scripts that set up a Redis cluster send this command to each node that reports the module.
+	"timeseries.refreshcluster": (*Ctx).OK,
 }
 
 const (

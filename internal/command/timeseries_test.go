@@ -73,6 +73,7 @@ func TestSeriesPayloads(t *testing.T) {
 
 func TestSeriesWrites(t *testing.T) {
 	r := newSeriesRunner(t, "TS.CREATE t RETENTION 100 IGNORE 5 0.5", "SET s x")
+	r.want("TIMESERIES.REFRESHCLUSTER", "+OK|")
 	r.want("TS.GET t", "*0|")
 	r.want("TS.ADD t 200 1", ":200|")
 	r.want("TS.ADD t 200 2", "-"+errSampleRefused+"|")
