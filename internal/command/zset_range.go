@@ -368,9 +368,30 @@ func (c *Ctx) removeRange(q *zrangeQuery, event string) {
 	if !z.IsNil() {
 		from, to := q.ranks(z)
 		n = to - from
+		if c.mustPropagateRanks(q, z) {
+			c.Rewrite(withRanks(from, to, []byte("ZREMRANGEBYRANK"), c.Args[1])...)
+		}
 		c.removeRanks(0, z, from, to, event)
 	}
 	c.Int(int64(n))
+}
+
+// mustPropagateRanks reports whether q could select other members of z on a replica. That is so for a lexicographic
+// range if the scores differ. The result then depends on the encoding, and a replica may use another one.
+func (c *Ctx) mustPropagateRanks(q *zrangeQuery, z types.ZSet) bool {
+	if q.kind != byLex || !c.Propagating() {
+		return false
+	}
+	first, last := z.Range(0, 1, false), z.Range(z.Len()-1, z.Len(), false)
+	return first.Next() && last.Next() && first.Score() != last.Score()
+}
+
+// withRanks returns a command that consists of words and the inclusive bounds of the ranks [from, to).
+func withRanks(from, to int, words ...[]byte) [][]byte {
+	if from == to { // a last rank of -1 would mean the end
+		from, to = 1, 1
+	}
+	return append(words, num.AppendInt(nil, int64(from)), num.AppendInt(nil, int64(to-1)))
 }
 
 // removeRanks removes the members with ranks in [from, to) from z, the value of c.Keys[i], and publishes the keyspace
@@ -407,6 +428,9 @@ func zrangestore(c *Ctx) {
 	from, to := 0, 0
 	if !z.IsNil() {
 		from, to = q.ranks(z)
+		if c.mustPropagateRanks(&q, z) {
+			c.Rewrite(withRanks(from, to, c.Args[0], c.Args[1], c.Args[2])...)
+		}
 	}
 	result := types.NewTempZSet(c.DB.Arena(c.Keys[0]))
 	if from < to {
