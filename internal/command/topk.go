@@ -99,7 +99,10 @@ func (c *Ctx) topK(e entry.Entry) (t probabilistic.TopK, ok bool) {
 		return nil, false
 	}
 	t = types.Object(c.DB.Arena(c.Keys[0]), e)
-	c.budget.AllowInput(len(t))
+	// Each item may search the whole heap, so a large sketch must not raise the steps as much as other values do.
+	const memoryPerByte, bytesPerStep = 4, 16
+	c.budget.AllowMemory(budget.Product(len(t), memoryPerByte))
+	c.budget.AllowSteps(len(t) / bytesPerStep)
 	return t, true
 }
 

@@ -75,3 +75,13 @@ func TestTopKBudget(t *testing.T) {
 	r.want("TOPK.RESERVE usual 100", "+OK|")
 	r.accepts(line("TOPK.INCRBY usual", "item 100000", 10_000, "")...)
 }
+
+// TestTopKSearchesAreLimited checks that the size of a heap does not buy the steps to search it many times.
+func TestTopKSearchesAreLimited(t *testing.T) {
+	r := newRunner(t)
+	r.do("TOPK.RESERVE", "k", "2000000", "8", "7", "0.9")
+	got := r.do(append([]string{"TOPK.ADD", "k"}, strings.Fields(strings.Repeat("item ", 1000))...)...)
+	if !strings.Contains(got, "too many steps") {
+		t.Errorf("got %.100s, want an error", got)
+	}
+}
