@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -227,4 +228,21 @@ func TestLongRangeIsTask(t *testing.T) {
 	r.want(query, "*2|*2|:0|+1000000|*2|:1000000|+1000000|")
 	r.c.Tracked = true
 	r.want(query, "*1|*2|:0|+1000000|")
+}
+
+// TestRuleWorkIsLimited checks that one write cannot make many rules recompute a large bucket.
+func TestRuleWorkIsLimited(t *testing.T) {
+	r := newSeriesRunner(t)
+	for i := range 40_000 {
+		r.do("TS.ADD", "big", strconv.Itoa(i), "1")
+	}
+	for i := range 500 {
+		r.all(fmt.Sprint("TS.CREATE d", i), fmt.Sprintf("TS.CREATERULE big d%d AGGREGATION sum 1000000", i))
+	}
+	for _, line := range []string{"TS.ADD big 5 2 ON_DUPLICATE LAST", "TS.INCRBY big 1 TIMESTAMP 39999", "TS.DEL big 5 5"} {
+		if got := r.do(strings.Fields(line)...); !strings.Contains(got, "too many steps") {
+			t.Errorf("%s: got %s, want an error", line, got)
+		}
+	}
+	r.all("TS.ADD big 40000 1")
 }

@@ -90,7 +90,17 @@ func (c *Ctx) checkSampleCapacity(k keyspace.Key, s timeseries.Series) bool {
 // prepareSample does what must precede addSample at time t on the existing series s at k. If it returns false, the
 // handler must return, as after lockLinked.
 func (c *Ctx) prepareSample(k keyspace.Key, s timeseries.Series, t int64) bool {
-	return c.prepareRules(k, s, t) && c.checkSampleCapacity(k, s)
+	return c.prepareRules(k, s, t) && c.checkRuleCost(s, t) && c.checkSampleCapacity(k, s)
+}
+
+// checkRuleCost reports whether the rules of s can afford to follow a change at time t. If not, it replies with an
+// error.
+func (c *Ctx) checkRuleCost(s timeseries.Series, t int64) bool {
+	if !c.MustObey && s.IsTooCostly(t, maddBaseCost) {
+		c.Error(budget.ErrSteps.Error())
+		return false
+	}
+	return true
 }
 
 // policyOf returns the duplicate policy that applies to a series.
@@ -249,7 +259,7 @@ func (c *Ctx) maddSample(i int, allowance *int) (policy timeseries.DuplicatePoli
 	}
 	*allowance -= s.Cost(sample.Time)
 	policy = c.policyOf(s)
-	return policy, c.checkSampleCapacity(k, s) && c.addSample(k, s, sample, policy)
+	return policy, c.checkRuleCost(s, sample.Time) && c.checkSampleCapacity(k, s) && c.addSample(k, s, sample, policy)
 }
 
 func tsIncrBy(c *Ctx) { increaseSeries(c, 1, wordTSIncrBy, "ts.incrby") }
@@ -392,6 +402,9 @@ func tsDel(c *Ctx) {
 		return
 	}
 	last, _ := s.Last()
+	if !c.checkRuleCost(s, r.From) || !c.checkRuleCost(s, min(r.To, last.Time)) {
+		return
+	}
 	n := s.Delete(r.From, r.To)
 	c.eachDestination(k, s, func(rule timeseries.Rule, dst linkedSeries) {
 		if rule.Deleted(r.From, r.To, last.Time, dst.Series) {

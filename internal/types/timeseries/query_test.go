@@ -100,6 +100,38 @@ func TestRuleMatchesQuery(t *testing.T) {
 	})
 }
 
+// TestPrefixCacheChangesNothing compares a rule with one that loses its cache all the time, as a replica may.
+func TestPrefixCacheChangesNothing(t *testing.T) {
+	a := newArena(t)
+	rapid.Check(t, func(t *rapid.T) {
+		settings := drawSettings(t)
+		settings.Retention = rapid.SampledFrom([]int64{0, 5, 30}).Draw(t, "retention")
+		kind := rapid.SampledFrom([]Aggregator{Sum, Avg, First, Last, VarS, TWA}).Draw(t, "aggregator")
+		var sources, destinations [2]Series
+		for i := range sources {
+			source, destination := New(a, settings, nil), New(a, Settings{ChunkSize: 48}, nil)
+			defer free(a, source)
+			defer free(a, destination)
+			sources[i], destinations[i] = Open(a, source, nil), Open(a, destination, nil)
+			sources[i].AddRule(nil, RuleSettings{kind, 20, 0})
+		}
+		for range 60 {
+			step := rapid.SampledFrom([]int64{0, 0, 0, 1, 1, 3, -1, -9}).Draw(t, "step")
+			sample := Sample{max(0, sources[0].lastTime()+step), rapid.Float64Range(-9, 9).Draw(t, "value")}
+			sources[1].Rule(0).prefix.valid = false
+			for i, s := range sources {
+				if outcome := s.Add(sample, KeepLast); outcome == Appended || outcome == Upserted {
+					s.Rule(0).Added(sample, outcome, destinations[i])
+				}
+			}
+			cached, fresh := sources[0].Rule(0).accumulator.Value(), sources[1].Rule(0).accumulator.Value()
+			if !sameValue(cached, fresh) {
+				t.Fatalf("the open bucket is %v with the cache, and %v without", cached, fresh)
+			}
+		}
+	})
+}
+
 func TestEmptyBucketsAreLimited(t *testing.T) {
 	a := newArena(t)
 	s := Open(a, New(a, Settings{ChunkSize: 4096}, nil), nil)

@@ -17,6 +17,18 @@ type ruleState struct {
 	grid
 	open        int64       // the first time of the open bucket, the one that new samples still fall into
 	accumulator Accumulator // the samples of the open bucket
+	prefix      bucketPrefix
+}
+
+// bucketPrefix caches the aggregation of the open bucket without its last sample. A counter replaces that sample many
+// times, and would otherwise make the rule read the whole bucket each time. The cache is not saved, so it must never
+// change a result.
+type bucketPrefix struct {
+	valid       bool
+	start       int64 // of the bucket
+	floor       int64 // the start of the retention period, if that affects the result
+	end         int64 // accumulator has the samples before this time
+	accumulator Accumulator
 }
 
 const ruleBytes = int(unsafe.Sizeof(ruleState{}))
@@ -152,6 +164,9 @@ func (r Rule) NeedsDestination(t int64) bool {
 // The destination is used only if NeedsDestination is true for the sample.
 func (r Rule) Added(sample Sample, outcome Outcome, destination Series) (changed bool) {
 	b := r.bucketOf(sample.Time)
+	if sample.Time < r.prefix.end {
+		r.prefix.valid = false
+	}
 	switch {
 	case outcome == Appended:
 		return r.appended(sample, b, destination)
@@ -176,28 +191,42 @@ func (r Rule) appended(sample Sample, b bucket, destination Series) (changed boo
 	return changed
 }
 
-// recompute aggregates the samples of the source in a bucket.
-func (r Rule) recompute(b bucket) Accumulator {
-	s, a := r.source, NewAccumulator(r.accumulator.kind)
+// begin returns the accumulator for a bucket, before any of its samples.
+func (r Rule) begin(b bucket) Accumulator {
+	a := NewAccumulator(r.accumulator.kind)
 	a.advance(b.first(), b.end())
-	var finder neighborFinder
 	if a.kind == TWA {
-		finder = neighborFinder{chunks: s, floor: s.retainedFrom()}
+		finder := neighborFinder{chunks: r.source, floor: r.source.retainedFrom()}
 		if previous, ok := finder.before(b.first()); ok {
 			a.area.enterFrom(previous)
 		}
 	}
+	return a
+}
+
+// aggregate adds the retained samples with times in [from, to] to a.
+func (s Series) aggregate(a *Accumulator, from, to int64) {
+	from = max(from, s.retainedFrom())
+	if from > to {
+		return
+	}
 	buffer := sampleBuffers.Get().(*[]Sample)
 	defer sampleBuffers.Put(buffer)
-	from := max(b.first(), s.retainedFrom())
 	for c := range s.chunksFrom(from) {
-		if c.first.Time > b.last {
+		if c.first.Time > to {
 			break
 		}
-		*buffer = c.appendRange((*buffer)[:0], from, b.last)
+		*buffer = c.appendRange((*buffer)[:0], from, to)
 		a.addAll(*buffer)
 	}
+}
+
+// recompute aggregates the samples of the source in a closed bucket.
+func (r Rule) recompute(b bucket) Accumulator {
+	s, a := r.source, r.begin(b)
+	s.aggregate(&a, b.first(), b.last)
 	if a.kind == TWA && b.last < s.lastTime() {
+		finder := neighborFinder{chunks: s, floor: s.retainedFrom()}
 		if next, ok := finder.after(b.end()); ok {
 			a.leaveTo(next)
 		}
@@ -205,8 +234,21 @@ func (r Rule) recompute(b bucket) Accumulator {
 	return a
 }
 
-// reopen makes b the open bucket, with the samples that the source has in it.
-func (r Rule) reopen(b bucket) { r.open, r.accumulator = b.first(), r.recompute(b) }
+// reopen makes b, the bucket of the source's last sample, the open bucket, with the samples that the source has in it.
+func (r Rule) reopen(b bucket) {
+	p, floor := &r.prefix, r.source.retainedFrom()
+	if floor <= b.first() && r.accumulator.kind != TWA {
+		floor = 0
+	}
+	if !p.valid || p.start != b.first() || p.floor != floor {
+		*p = bucketPrefix{valid: true, start: b.first(), floor: floor, end: b.first(), accumulator: r.begin(b)}
+	}
+	last, _ := r.source.Last()
+	r.source.aggregate(&p.accumulator, p.end, last.Time-1)
+	p.end = last.Time
+	r.open, r.accumulator = b.first(), p.accumulator
+	r.accumulator.Add(last)
+}
 
 // rewriteBucket updates the destination's sample for a closed bucket, and reports whether the destination has changed.
 func (r Rule) rewriteBucket(b bucket, destination Series) (changed bool) {
@@ -224,6 +266,7 @@ func (r Rule) CanDeleteFrom(t int64) bool { return r.bucketOf(t).first() >= r.so
 // Deleted updates the rule after Series.Delete(from, to) on the source, and reports whether it has changed the
 // destination. oldLast is the time of the source's last sample before the deletion.
 func (r Rule) Deleted(from, to, oldLast int64, destination Series) (changed bool) {
+	r.prefix.valid = false
 	version := destination.version
 	open, first, last := r.bucketOf(oldLast), r.bucketOf(from), r.bucketOf(to)
 	if first.start < open.start {
@@ -252,4 +295,13 @@ func (r Rule) reopenLast(open bucket, destination Series) {
 		destination.Delete(b.first(), b.first())
 	}
 	r.reopen(b)
+}
+
+// IsTooCostly reports whether Cost(t) exceeds base by more than a few passes over the whole series.
+func (s Series) IsTooCostly(t int64, base int) bool {
+	const passes = 4
+	if int64(s.numRules-passes)*s.samples <= int64(base) { // this spares most series the walk over the buckets
+		return false
+	}
+	return int64(s.Cost(t)) > int64(base)+passes*s.samples
 }

@@ -128,6 +128,9 @@ func (s Series) Settings() Settings { return s.settings }
 
 // Configure changes the options of the series, except for its encoding.
 func (s Series) Configure(settings Settings) {
+	for i := range s.numRules { // a shorter retention drops samples, even if it is raised again later
+		s.Rule(i).prefix.valid = false
+	}
 	settings.Uncompressed = s.settings.Uncompressed
 	s.settings = settings
 	s.version++
