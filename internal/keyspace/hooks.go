@@ -16,8 +16,9 @@ type Hooks struct {
 	// Log serializes the command into Worker.Record.
 	Log func(w *Worker, db int, argv ...[]byte)
 	// Commit receives the units that Log has serialized for one worker, in the order in which the AOF and the replicas
-	// must get them; see write_buffer.go. It may be called by another worker, and must not retain r.
-	Commit func(r *Record)
+	// must get them; see write_buffer.go. It may be called by another worker, and must not retain r. It returns
+	// the log offset that must be durable for the units to survive a crash, or 0 if there is none.
+	Commit func(r *Record) (offset int64)
 	// Notify receives keyspace events (notify-keyspace-events), including "new" for each created key.
 	Notify func(w *Worker, class config.NotifyFlags, event string, db int, key []byte)
 	// NotifyElements receives the keyspace events that concern elements of a value, with the names of the elements. The
@@ -73,6 +74,7 @@ func (w *Worker) Notify(class config.NotifyFlags, event string, db *DB, key []by
 	case w.undo.active:
 		w.undo.postpone(notification{db: db, key: Key{Name: key}, event: event, class: class})
 	default:
+		w.beginChange()
 		f(w, class, event, db.Index, key)
 	}
 }
@@ -84,6 +86,7 @@ func (w *Worker) NeedsElementNames() bool { return w.s.Hooks.NotifyElements != n
 func (w *Worker) NotifyElements(class config.NotifyFlags, event string, db *DB, key []byte, names [][]byte) {
 	w.Notify(class, event, db, key)
 	if len(names) > 0 && w.NeedsElementNames() {
+		w.beginChange()
 		w.s.Hooks.NotifyElements(w, class, event, db.Index, key, names)
 	}
 }
@@ -102,6 +105,7 @@ func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 		}
 		return
 	}
+	w.beginChange()
 	for _, l := range w.s.Listeners {
 		l.Changed(w, db, k, byCommand)
 	}

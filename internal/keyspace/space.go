@@ -44,11 +44,13 @@ type Space struct {
 	overrides     map[uint64]partitionOverride
 	overrideEpoch int64
 
-	heldWords    int        // number of words that the bitset Worker.held needs for all shards
-	gateMu       sync.Mutex // held by the worker that holds the gate exclusively or runs a survey
-	workers      []*Worker  // protected by gateMu
-	gateHolder   *Worker    // the worker that holds the gate exclusively, or nil
-	gateClosures atomic.Int64
+	heldWords        int                       // number of words that the bitset Worker.held needs for all shards
+	gateMu           sync.Mutex                // held by the worker that holds the gate exclusively or runs a survey
+	workers          []*Worker                 // protected by gateMu
+	publishedWorkers atomic.Pointer[[]*Worker] // a copy of workers that can be read without gateMu
+	changeOffsets    *changeOffsets            // nil unless dependencies are tracked
+	gateHolder       *Worker                   // the worker that holds the gate exclusively, or nil
+	gateClosures     atomic.Int64
 
 	clockOffset atomic.Int64 // in ns; see Now
 	expiry      ExpiryMode

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 
 	"vermilion/internal/base/backpressure"
 	"vermilion/internal/base/invariants"
@@ -22,9 +23,11 @@ type Worker struct {
 	// Allocated is the number of bytes that the worker has allocated in arenas, less those it has freed. It is updated
 	// by Unlock, and may be negative.
 	Allocated int64
-	Stats     Stats
-	Rng       *rand.Rand
-	NoEvents  bool // publish no keyspace events, as during loading
+	// Observed is the log offset of the latest change that the worker may have seen; see TakeDependency.
+	Observed int64
+	Stats    Stats
+	Rng      *rand.Rand
+	NoEvents bool // publish no keyspace events, as during loading
 	// the worker runs commands replicated from a master; these commands see expired keys as live
 	FromMaster   bool
 	NoTouch      bool              // do not update the LRU or LFU clocks of accessed keys
@@ -57,6 +60,9 @@ type Worker struct {
 
 	recounted []*shardCounts // counts to publish at Unlock
 	surveying bool           // see Survey
+
+	changing bool          // between beginChange and endChange
+	changes  atomic.Uint64 // odd while changing is set
 
 	visitedLists []*waitList // scratch for LockServing
 
@@ -109,6 +115,7 @@ func (s *Space) NewWorker() *Worker {
 	w := &Worker{s: s, Rng: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
 	s.gateMu.Lock()
 	s.workers = append(s.workers, w)
+	s.publishedWorkers.Store(new(s.workers))
 	s.gateMu.Unlock()
 	return w
 }
@@ -135,6 +142,7 @@ func (w *Worker) Leave() {
 		w.mustHoldNone("leaves the gate")
 	}
 	w.Commit()
+	w.endChange()
 	w.inside = false
 	w.gate.Unlock()
 }
@@ -153,6 +161,7 @@ func (w *Worker) CloseGate() {
 		other.gate.Lock()
 	}
 	w.inside, w.closed = true, true
+	w.Observed = EndOfLog
 	w.s.gateHolder = w
 	w.s.gateClosures.Add(1)
 }
@@ -240,6 +249,7 @@ func forEachShard(set *[maxShards / 64]uint64, f func(i int)) {
 // lockWhole locks shard i, for access to all its keys.
 func (w *Worker) lockWhole(i int) {
 	w.lock(i)
+	w.Observed = EndOfLog
 	w.commitWriters(&w.s.shards[i].marks, allMarks)
 }
 
@@ -321,6 +331,7 @@ func (w *Worker) holdsAbove(i int) bool {
 // Unlock unlocks all shards that the worker holds. It first updates each shard's atomic memory counter, which other
 // goroutines read without the lock.
 func (w *Worker) Unlock() {
+	w.endChange()
 	if w.closed {
 		w.Allocated += w.s.publishUsed()
 		return

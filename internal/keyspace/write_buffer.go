@@ -22,8 +22,11 @@ import (
 
 // writeBuffer holds the units that a worker has logged but not committed.
 type writeBuffer struct {
-	mu    sync.Mutex                // guards marks and Worker.Record
-	marks []*atomic.Pointer[Worker] // the marks that name this worker
+	mu     sync.Mutex                // guards marks, hashes and Worker.Record
+	marks  []*atomic.Pointer[Worker] // the marks that name this worker
+	hashes []uint64                  // the keys of the buffered units, if dependencies are tracked
+	// committed is the offset of the latest commit. The owner may access it without mu unless pending is set.
+	committed int64
 
 	// Only the worker's owner uses these fields.
 	pending bool      // the buffer may be nonempty
@@ -68,14 +71,17 @@ const allMarks = 1<<marksPerShard - 1
 // keyMark identifies the mark of a key.
 type keyMark struct {
 	shard *shardMarks
-	index uint8
+	hash  uint64
 }
+
+func (m keyMark) index() uint64 { return m.hash % marksPerShard }
 
 // orderAfterWriters makes sure that the earlier changes to the locked keys precede this worker's next unit in the log.
 func (w *Worker) orderAfterWriters(db *DB, keys []Key) {
 	for _, k := range keys {
-		m := keyMark{&db.shardOf(k).marks, uint8(k.Hash % marksPerShard)}
-		w.commitWriters(m.shard, 1<<m.index)
+		m := keyMark{&db.shardOf(k).marks, k.Hash}
+		w.commitWriters(m.shard, 1<<m.index())
+		w.observe(db, k)
 		w.buffer.locked = append(w.buffer.locked, m)
 	}
 }
@@ -112,6 +118,7 @@ func (w *Worker) widenToShards() {
 		w.commitWriters(m.shard, allMarks)
 	}
 	w.buffer.locked = w.buffer.locked[:0]
+	w.Observed = EndOfLog
 	w.Commit()
 }
 
@@ -122,10 +129,18 @@ func (w *Worker) beginRecord() { w.buffer.mu.Lock() }
 func (w *Worker) endRecord() {
 	b := &w.buffer
 	b.pending = len(b.locked) != 0 && len(w.Record.Text) < maxBufferedBytes
-	if b.pending {
+	if w.s.changeOffsets != nil {
+		for _, m := range b.locked {
+			b.hashes = append(b.hashes, m.hash)
+		}
+	}
+	switch {
+	case b.pending:
 		w.markLockedKeys()
-	} else {
+	case len(b.locked) != 0:
 		w.commitLocked(w)
+	default:
+		w.recordUnkeyedChange(w.commitLocked(w))
 	}
 	b.mu.Unlock()
 }
@@ -133,10 +148,10 @@ func (w *Worker) endRecord() {
 func (w *Worker) markLockedKeys() {
 	b := &w.buffer
 	for _, m := range b.locked {
-		mark := &m.shard.writers[m.index]
+		mark := &m.shard.writers[m.index()]
 		if mark.Load() != w {
 			mark.Store(w)
-			m.shard.inUse |= 1 << m.index
+			m.shard.inUse |= 1 << m.index()
 			b.marks = append(b.marks, mark)
 		}
 	}
@@ -158,25 +173,37 @@ func (w *Worker) commitFor(caller *Worker) {
 	w.buffer.mu.Unlock()
 }
 
-func (w *Worker) commitLocked(caller *Worker) {
-	r := &w.Record
+// commitLocked is commitFor with the buffer locked. It returns the result of Hooks.Commit, or 0.
+func (w *Worker) commitLocked(caller *Worker) (offset int64) {
+	r, b := &w.Record, &w.buffer
 	if len(r.Commands) != 0 {
 		caller.Stats.Commits++
-		w.s.Hooks.Commit(r)
+		offset = w.s.Hooks.Commit(r)
+		b.committed = max(b.committed, offset)
 		r.Text, r.Commands = r.Text[:0], r.Commands[:0]
+	}
+	for _, hash := range b.hashes {
+		raise(w.s.changeOffsets.ofKey(hash), offset)
+	}
+	b.hashes = b.hashes[:0]
+	if cap(b.hashes) > maxRetainedKeys {
+		b.hashes = nil
 	}
 	if cap(r.Text) > maxRetainedUnitBytes {
 		r.Text, r.Commands = nil, nil
 	}
-	for _, mark := range w.buffer.marks {
+	for _, mark := range b.marks {
 		mark.Store(nil)
 	}
-	w.buffer.marks = w.buffer.marks[:0]
+	b.marks = b.marks[:0]
+	return offset
 }
+
+// maxRetainedKeys is the capacity above which a list of keys is released instead of being reused.
+const maxRetainedKeys = 4096
 
 // forgetLockedKeys is called when the worker unlocks its shards.
 func (b *writeBuffer) forgetLockedKeys() {
-	const maxRetainedKeys = 4096
 	b.locked = b.locked[:0]
 	if cap(b.locked) > maxRetainedKeys {
 		b.locked = nil

@@ -149,6 +149,18 @@ func (q *chunks) moveTo(dst *chunks) {
 	*q = chunks{}
 }
 
+// appendQueue is like src.moveTo(q), but copies a short src, so that many short queues do not keep a block each.
+func (q *chunks) appendQueue(src *chunks) {
+	if q.size == 0 || src.size > blockSize || src.pinned != 0 {
+		src.moveTo(q)
+		return
+	}
+	for _, c := range src.list[src.head:] {
+		q.add(c.b)
+	}
+	src.drop()
+}
+
 // drop empties the queue.
 func (q *chunks) drop() {
 	list := q.list[q.head:]

@@ -38,6 +38,8 @@ type Conn struct {
 	firstRange, lastRange int32 // index+1 into loop.ranges, or 0
 	turnBytes             int
 	backlog               chunks
+	offset                int64       // the log offset for which the output of this turn must wait; see hold.go
+	held                  *heldOutput // usually nil
 
 	whenSent     func()
 	err          error // reason for closing, once closed
@@ -91,14 +93,14 @@ func (c *Conn) SetNoDelay(on bool) {
 
 // Unsent returns the number of output bytes that the kernel has not accepted yet. It includes the output of this turn,
 // except for a reply that is still open (between Begin and End).
-func (c *Conn) Unsent() int { return c.turnBytes + c.backlog.size + c.link.inFlight() }
+func (c *Conn) Unsent() int { return c.turnBytes + c.backlog.size + c.held.size() + c.link.inFlight() }
 
 // PinnedBytes returns how many of the Unsent bytes were added by WritePinned. These bytes were not copied, so they do
 // not count as memory of the connection.
-func (c *Conn) PinnedBytes() int { return c.backlog.pinned }
+func (c *Conn) PinnedBytes() int { return c.backlog.pinned + c.held.pinned() }
 
-// HasBacklog reports whether output is queued because the kernel did not accept it in an earlier turn.
-func (c *Conn) HasBacklog() bool { return c.backlog.size > 0 }
+// HasBacklog reports whether output is queued because it was held, or not accepted by the kernel, in an earlier turn.
+func (c *Conn) HasBacklog() bool { return c.backlog.size > 0 || c.held.size() > 0 }
 
 // InputLen returns the number of unconsumed input bytes.
 func (c *Conn) InputLen() int { return len(c.input) - c.off }
@@ -135,11 +137,11 @@ func (c *Conn) DetachReceiveBuffer() {
 	c.input, c.releaseInput = in, nil
 }
 
-// SendNow sends the connection's output immediately, ahead of the other connections in this turn.
+// SendNow sends the connection's output immediately, ahead of the other connections in this turn. It does nothing if
+// the output may have to be held.
 func (c *Conn) SendNow() {
-	if c.dirty && !c.closed {
-		c.link.send()
-		c.clearRanges()
+	if c.dirty && !c.closed && (!c.loop.holds.enabled || c.offset == 0) {
+		c.send()
 	}
 }
 

@@ -33,6 +33,9 @@
 // While one connection's reply is open, between Begin and End, the handler may write to another connection, as PUBLISH
 // does. Each nesting depth has its own buffer.
 //
+// A handler can make a connection's output wait until a log has become durable, without blocking the loop; see
+// [Loop.HoldOutput].
+//
 // # Input
 //
 // Before each read, a connection's unconsumed input is copied to the start of the loop's shared 64 KiB buffer, and the

@@ -293,14 +293,17 @@ func (f *fdConn) handleEvents(ev uint32) {
 }
 
 // hangUp closes the connection after EOF. If there are replies from this turn, it defers the close until the next turn,
-// so that they are sent first.
+// so that they are sent first. It also waits for held replies.
 func (f *fdConn) hangUp() {
-	if f.dirty {
+	switch {
+	case f.dirty:
 		f.unhandled |= unix.EPOLLRDHUP
 		f.requeue()
-		return
+	case f.held.size() != 0:
+		f.CloseAfterReply()
+	default:
+		f.Close(io.EOF)
 	}
-	f.Close(io.EOF)
 }
 
 func (f *fdConn) socketError() error {
@@ -442,7 +445,7 @@ func (f *fdConn) drain() {
 // CloseAfterReply was called, and otherwise schedules any WhenSent callback.
 func (f *fdConn) finishIfDone() {
 	switch {
-	case f.hasQueuedOutput():
+	case f.hasQueuedOutput() || f.held.size() != 0:
 	case f.finishing:
 		f.Close(nil)
 	default:

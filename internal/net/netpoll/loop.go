@@ -54,6 +54,8 @@ type Loop struct {
 	deferred        []*Conn // low-priority connections whose input is due for delivery
 	servingDeferred bool    // deliverDeferred is running
 
+	holds holds
+
 	sent []*Conn // connections whose WhenSent callback is due
 
 	migrating []Move // readable connections that are about to migrate to another loop
@@ -290,6 +292,7 @@ func (l *Loop) finishClosing() {
 		l.closing[i] = nil
 		l.freeInput(c)
 		c.backlog.drop()
+		c.held.drop()
 		l.vacate(c.slot)
 		if c.generation == l.poll.sharing.generation.Load() {
 			l.assigned.Add(-1)

@@ -57,7 +57,7 @@ func (l *Loop) attach(c *Conn) {
 // tryMigrate chooses a loop for a readable connection, and reports whether it queued a migration. It returns false if
 // the connection stays on this loop or has unfinished work here.
 func (l *Loop) tryMigrate(c *Conn, events uint32) bool {
-	if c.paused || c.finishing || c.dirty || c.resumed || c.whenSent != nil || c.Unsent() != 0 {
+	if c.paused || c.finishing || c.dirty || c.resumed || c.whenSent != nil || c.held != nil || c.Unsent() != 0 {
 		return false
 	}
 	c.generation = l.poll.sharing.generation.Load()

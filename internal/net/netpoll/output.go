@@ -74,7 +74,10 @@ func (c *Conn) Begin() []byte {
 
 // End closes the reply opened by Begin. buf is the slice from Begin with the output appended. The caller must not use
 // buf or its underlying array afterwards.
-func (c *Conn) End(buf []byte) {
+func (c *Conn) End(buf []byte) { c.EndAt(buf, Latest) }
+
+// EndAt is like End, for a reply that reveals nothing beyond the given offset of the log; see HoldOutput.
+func (c *Conn) EndAt(buf []byte, offset int64) {
 	l := c.loop
 	if l.depth == 0 || l.turn[l.depth-1].conn != c {
 		panic("BUG: netpoll: End without Begin")
@@ -83,12 +86,14 @@ func (c *Conn) End(buf []byte) {
 	t := &l.turn[l.depth]
 	t.conn = nil
 	if len(t.pinned) != 0 {
+		c.offset = max(c.offset, offset)
 		c.endPinned(t, buf)
 		return
 	}
 	if len(buf) == 0 || t.discard || c.closed {
 		return
 	}
+	c.offset = max(c.offset, offset)
 	start := len(t.buf)
 	switch {
 	case &buf[0] == &t.buf[:start+1][start]:
@@ -96,8 +101,9 @@ func (c *Conn) End(buf []byte) {
 	case start == 0 && cap(buf) > cap(t.buf) && cap(buf) <= maxTurnBufSize:
 		t.buf = buf
 	case len(buf) >= adoptSize && start+cap(buf) > maxTurnBufSize:
-		c.moveToBacklog()
-		c.backlog.adopt(buf)
+		q := c.queue()
+		c.moveRangesTo(q)
+		q.adopt(buf)
 		l.turnBytes += len(buf)
 		c.markDirty()
 		return
@@ -107,20 +113,21 @@ func (c *Conn) End(buf []byte) {
 	c.addRange(start, len(t.buf))
 }
 
-// endPinned implements End for a reply with pinned parts. It adds them to c.backlog even if the connection is closed.
-// Loop.finishClosing releases only the parts in c.backlog, so any others would leak.
+// endPinned implements End for a reply with pinned parts. It queues them even if the connection is closed.
+// Loop.finishClosing releases only the queued parts, so any others would leak.
 func (c *Conn) endPinned(t *turnBuf, buf []byte) {
-	c.moveToBacklog()
-	prevSize, from := c.backlog.size, 0
-	c.backlog.list = slices.Grow(c.backlog.list, 2*len(t.pinned)+1)
+	q := c.queue()
+	c.moveRangesTo(q)
+	prevSize, from := q.size, 0
+	q.list = slices.Grow(q.list, 2*len(t.pinned)+1)
 	for i, l := range t.pinned {
-		c.backlog.add(buf[from:l.offset])
-		c.backlog.addPinned(l.p, l.release)
+		q.add(buf[from:l.offset])
+		q.addPinned(l.p, l.release)
 		from, t.pinned[i] = l.offset, pinnedPart{}
 	}
-	c.backlog.add(buf[from:])
+	q.add(buf[from:])
 	t.pinned = t.pinned[:0]
-	c.loop.turnBytes += c.backlog.size - prevSize
+	c.loop.turnBytes += q.size - prevSize
 	c.markDirty()
 }
 
@@ -134,6 +141,7 @@ func (c *Conn) Write(p []byte) {
 		return
 	}
 	c.End(buf)
+	c.offset = Latest
 	if !bytes.HasSuffix(t.buf, p) {
 		t.buf = append(t.buf, p...)
 	}
@@ -165,11 +173,13 @@ func (c *Conn) addRange(start, end int) {
 }
 
 // moveToBacklog copies the output of this turn from the turn buffers to c.backlog, the connection's own output queue.
-func (c *Conn) moveToBacklog() {
+func (c *Conn) moveToBacklog() { c.moveRangesTo(&c.backlog) }
+
+func (c *Conn) moveRangesTo(q *chunks) {
 	l := c.loop
 	for id := c.firstRange; id != 0; {
 		r := &l.ranges[id-1]
-		c.backlog.add(l.turn[r.depth].buf[r.start:r.end])
+		q.add(l.turn[r.depth].buf[r.start:r.end])
 		id = r.next
 	}
 	c.clearRanges()
@@ -196,7 +206,7 @@ func (l *Loop) sendTurn() {
 		l.dirty[i] = nil
 		c.dirty = false
 		if !c.closed {
-			c.link.send()
+			c.send()
 		}
 		c.clearRanges()
 	}

@@ -262,6 +262,7 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 		s.postponeForCopy(c, row) {
 		return
 	}
+	observed := l.Worker.Observed
 	switch lock {
 	case cmdtable.LockKeys:
 		if !l.callSuspendable(s, c, row) {
@@ -274,6 +275,9 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 			l.Worker.Commit()
 		}
 		l.Handle(s, c, row)
+	}
+	if lock == cmdtable.LockSelf || lock == cmdtable.LockWorld {
+		l.Worker.Observed = dependencyAfter(row, observed)
 	}
 	l.checkCapacity = false
 	l.account(s, c, row, p.Size, prevErrors)

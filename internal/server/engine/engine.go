@@ -71,7 +71,9 @@ type Engine struct {
 	shared     sharedWorker
 	monitors   monitors
 
-	lastClientID   atomic.Int64
+	lastClientID atomic.Int64
+	holdsReplies atomic.Bool // see HoldReplies
+
 	lastStallCheck atomic.Int64 // time of the last DetectStall, in ns since Lifecycle.Started
 
 	// These fields are written with the gate held exclusively.

@@ -70,6 +70,7 @@ type Loop struct {
 	PushBeforeReply bool // messages for the Running session go before its next reply; set only between replies
 
 	budget memoryBudget // see memory_budget.go
+	holds  replyHolds   // see hold.go
 
 	// Scripts.
 	ScriptCaller *command.Ctx // the context of the command whose script is running, or nil
@@ -346,6 +347,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 func (l *Loop) begin(s *Session, in []byte) {
 	l.DrainMailbox()
 	l.EnforceClientLimits()
+	l.Worker.TakeDependency() // the session does not depend on what the loop has done before
 	l.pushedBytes, l.slowRead = 0, false
 	s.Buffers.Unread, s.Buffers.InputCap = len(in), s.Conn.InputCap()
 	s.Buffers.Backlog = s.Conn.Unsent() - s.Conn.PinnedBytes()
@@ -375,7 +377,7 @@ func (l *Loop) endReplies(s *Session) {
 	if len(l.Ctx.Pinned) != 0 {
 		l.sendPinned(s, &l.Ctx)
 	}
-	s.Conn.End(l.Ctx.Buf)
+	s.Conn.EndAt(l.Ctx.Buf, l.Worker.TakeDependency())
 }
 
 // runAll runs the session's commands batch by batch and returns the number of bytes consumed.
@@ -530,9 +532,10 @@ func (e *Engine) Flush(nl *netpoll.Loop) {
 	if l.turn.active {
 		l.turn.active, l.turn.took = false, l.Clock.Now()-l.turn.began
 		if l.turn.took >= int64(stallThreshold) {
-			l.confirmReplies()
+			l.confirmReplies(l.turn.began)
 		}
 	}
+	l.updateHolds(nl)
 }
 
 // Tick implements netpoll.Handler. It does the loop's periodic work, like clientsCron in Redis.

@@ -1,5 +1,7 @@
 package engine
 
+import "vermilion/internal/keyspace"
+
 // maxPushPerTurn is the number of bytes that an event loop pushes to its sessions before it writes the output to the
 // sockets. Without a limit, one pipeline of PUBLISH commands to many subscribers could exhaust memory.
 const maxPushPerTurn = 1 << 20
@@ -14,6 +16,7 @@ func (s *Session) Push(msg []byte) {
 	l.pushedBytes += len(msg)
 	if s == l.Running {
 		l.PendingPush = append(l.PendingPush, msg...)
+		l.Worker.Observed = keyspace.EndOfLog
 		return
 	}
 	s.Conn.Write(msg)

@@ -109,19 +109,19 @@ func ShiftTimeAtomic(t *atomic.Int64, delta int64) {
 
 // confirmReplies prevents a master from acknowledging writes that may have been lost in a failover. It is called at the
 // end of a turn (event loop iteration) that was long enough to contain a stall. It runs outside the gate, before the
-// replies are sent.
+// replies are sent. It is also called if replies were held for that long. since is the start of that time.
 //
 // A cluster node waits here until it has learned whether a replica has replaced it. If so, the new master may lack the
 // latest writes, so the writers' connections are closed without a reply. A master with min-replicas-to-write cannot
 // wait for its replicas in the same way, because their acknowledgments may arrive on this loop, which reads no input
 // while it waits.
-func (l *Loop) confirmReplies() {
+func (l *Loop) confirmReplies(since int64) {
 	e := l.Engine
 	for l.Enter(); e.Pause.By[PausedByCluster].Kind != NotPaused; l.Enter() {
 		l.Leave()
 		time.Sleep(time.Millisecond)
 	}
-	stalled := e.lastStallEnd >= l.Clock.wall(l.turn.began)
+	stalled := e.lastStallEnd >= l.Clock.wall(since)
 	replaced := stalled && e.Slots != nil && (e.IsReplica() || e.Slots.Down)
 	l.Leave()
 	if replaced {

@@ -42,6 +42,8 @@ type hooks struct {
 	// gate, and again at every tick while the command is postponed.
 	MustPostpone func(row *cmdtable.Row, argv [][]byte) bool
 
+	// DurableLog is the log for which replies wait after Engine.HoldReplies.
+	DurableLog DurableLog
 	// DiskError returns the error for writes while the data cannot be persisted, or "". It is called inside the gate.
 	DiskError func() string
 	// CrashInfo returns as much of INFO as is available for a crash report. w may be nil or outside the gate.

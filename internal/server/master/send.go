@@ -38,11 +38,13 @@ func (r *Replica) sendNext() {
 	}
 }
 
-// send queues buf, which must have been obtained from Conn.Begin, and updates the traffic counters.
+// send queues buf, which must have been obtained from Conn.Begin, and updates the traffic counters. The data
+// does not wait for the append-only file, so that a write reaches the replicas no later than its reply reaches the
+// client.
 func (r *Replica) send(buf []byte) {
 	r.Loop.Count.ReplOutput += int64(len(buf))
 	r.CountOutput(len(buf))
-	r.Conn.End(buf)
+	r.Conn.EndAt(buf, 0)
 }
 
 // sendFile sends the next chunk of the RDB file. At the end of the file it switches the replica to the stream.

@@ -22,7 +22,7 @@ import (
 //
 //   - While a command still holds the locks that protect its write, it is appended to the buffer of an aof.Log.
 //   - At the end of the event loop iteration, before replies are sent, the buffer is flushed to the operating system.
-//   - With appendfsync always, the event loop also waits for the fsync before it sends the replies.
+//   - With appendfsync always, the replies are held until the fsync; see engine/hold.go.
 //
 // In the comments of this file, "the log" is the aof.Log, not the server log.
 //
@@ -36,8 +36,10 @@ type aofState struct {
 	// refers to the stopped log until that log's files have been written and closed.
 	liveLog atomic.Pointer[aof.Log]
 
-	flushed atomic.Int64 // log offset up to which Flush has been called
-	acked   sync.Cond    // signaled when the log makes progress or fails
+	flushed      atomic.Int64 // log offset up to which Flush has been called
+	lastLog      *aof.Log     // the current log or, if there is none, the previous one
+	lastLogStart int64        // the value of propagate.Log.DurableEnd at the start of lastLog
+	acked        sync.Cond    // signaled when the log makes progress or fails
 	// writesLost is set if the log could not be flushed at shutdown. Some writes are then missing from the AOF, so
 	// their pending replies must not be sent.
 	writesLost atomic.Bool
@@ -102,6 +104,7 @@ func (p *Persistence) notifyLogProgress() {
 	a.acked.L.Lock()
 	a.acked.Broadcast()
 	a.acked.L.Unlock()
+	p.ReleaseReplies()
 	for _, notify := range p.OnLogged {
 		notify()
 	}
@@ -161,6 +164,47 @@ func (p *Persistence) attachLog(w *keyspace.Worker, log *aof.Log) {
 	p.Changes.SetAOF(log) // must precede the store to liveLog; see awaitLoggedWrites
 	a.flushed.Store(0)
 	a.liveLog.Store(log)
+	a.lastLog, a.lastLogStart = log, p.Changes.DurableEnd()
+	p.updateReplyHolds()
+}
+
+// updateReplyHolds is called after the log or appendfsync has changed. The gate must be held exclusively.
+func (p *Persistence) updateReplyHolds() {
+	p.HoldReplies(p.AOF.Log != nil && p.Cfg.Appendfsync == config.FsyncAlways)
+}
+
+// Progress implements engine.DurableLog. It exits the process if the log has a fatal error.
+func (p *Persistence) Progress() (end, durable int64) {
+	a, log := &p.AOF, p.AOF.lastLog
+	end = p.Changes.DurableEnd()
+	position := end - a.lastLogStart
+	if a.Log != nil && a.flushed.Load() != position {
+		p.flushLog(position)
+	}
+	stopped := a.liveLog.Load() == nil // read first, because a log can fail while it stops
+	acked := min(log.Acked(), position)
+	if acked < position {
+		p.exitIfFatal(log)
+	}
+	if stopped && !a.writesLost.Load() {
+		return end, end
+	}
+	return end, a.lastLogStart + acked
+}
+
+// flushLog passes the log to the operating system. position is the end of the log before the call. The caller must hold
+// the gate.
+func (p *Persistence) flushLog(position int64) {
+	time.Sleep(time.Duration(p.Debug.AOFFlushSleep) * time.Microsecond)
+	p.AOF.Log.Flush()
+	p.AOF.flushed.Store(position) // must follow Flush: other loops send replies once they see this position
+}
+
+func (p *Persistence) exitIfFatal(log *aof.Log) {
+	if fatal := log.Fatal(); fatal != nil {
+		p.Log.Warningf("%s", fatal.Text)
+		os.Exit(1) // the durability of pending replies cannot be guaranteed; see aof.FatalError
+	}
 }
 
 // writeBase writes the whole dataset as the base file of a new AOF. Meanwhile, clients get LOADING errors and the
@@ -189,7 +233,9 @@ func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 // flushBeforeReplies flushes the AOF before the replies of an event loop iteration are sent. It runs without holding
 // the gate.
 func (p *Persistence) flushBeforeReplies(l *engine.Loop) {
-	p.awaitLoggedWrites(l)
+	if !l.HoldsReplies() {
+		p.awaitLoggedWrites(l)
+	}
 	if p.AOF.writesLost.Load() {
 		l.CloseWriters(errNotLogged)
 	}
@@ -199,8 +245,8 @@ func (p *Persistence) flushBeforeReplies(l *engine.Loop) {
 // FORCE, which exits even if the disk is full.
 var errNotLogged = errors.New("shutting down before this client's writes reached the append-only file")
 
-// awaitLoggedWrites flushes the logged writes of all event loops to the operating system. With appendfsync always, it
-// then waits for the fsync. Otherwise it waits only if a large amount of data has yet to be written.
+// awaitLoggedWrites flushes the logged writes of all event loops to the operating system. It waits if a large amount of
+// data has yet to be written. In a loop's first iteration with appendfsync always, it also waits for the fsync.
 func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 	a := &p.AOF
 	// Read liveLog before reading the offset. In the opposite order, the offset could belong to an earlier log, and the
@@ -214,9 +260,7 @@ func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 	if a.flushed.Load() != offset {
 		l.Worker.Enter()
 		if a.Log == log {
-			time.Sleep(time.Duration(p.Debug.AOFFlushSleep) * time.Microsecond)
-			log.Flush()
-			a.flushed.Store(offset) // must follow Flush: other loops send replies once they see this offset
+			p.flushLog(offset)
 		}
 		l.Worker.Leave()
 	}
@@ -236,10 +280,7 @@ func (p *Persistence) awaitAck(log *aof.Log, offset int64) {
 		a.acked.Wait()
 	}
 	a.acked.L.Unlock()
-	if fatal := log.Fatal(); fatal != nil {
-		p.Log.Warningf("%s", fatal.Text)
-		os.Exit(1) // the durability of pending replies cannot be guaranteed; see aof.FatalError
-	}
+	p.exitIfFatal(log)
 }
 
 // StopAOF stops logging writes. Buffered data is written and synced in the background; see logClosing. A client has to
@@ -257,6 +298,7 @@ func (p *Persistence) StopAOF() {
 	log, set, complete, end := a.Log, a.Set, !a.Initializing(), p.Changes.Replicas.End.Load()
 	a.Log = nil
 	p.Changes.SetAOF(nil)
+	p.updateReplyHolds()
 	closed := make(chan struct{})
 	a.closed = closed
 	go func() {
@@ -316,6 +358,7 @@ func (p *Persistence) CloseAOF() {
 func (p *Persistence) detachLog() {
 	p.AOF.Log = nil
 	p.Changes.SetAOF(nil)
+	p.updateReplyHolds()
 	p.clearLiveLog()
 }
 
@@ -404,6 +447,8 @@ func (p *Persistence) watchAOFConfig() {
 		if log := p.AOF.Log; log != nil {
 			log.Configure(p.logSettings())
 		}
+		p.updateReplyHolds()
+		p.ReleaseReplies()
 		return nil
 	}, "appendfsync", "no-appendfsync-on-rewrite", "aof-timestamp-enabled")
 	cfg.OnChange(func() error {

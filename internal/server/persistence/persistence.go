@@ -84,6 +84,7 @@ func New(e *engine.Engine, scripts *scripting.Scripting, indexes *registry.Regis
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, p.flushBeforeReplies)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.maybeStartSnapshot, p.tickAOF, p.tickBackup)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, p.resetPersistenceStats)
+	e.Hooks.DurableLog = p
 	e.Hooks.DiskError = p.DiskErrorReply
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(delta time.Duration) {
 		sec := int64(delta.Seconds())

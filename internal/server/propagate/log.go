@@ -29,7 +29,8 @@ type Log struct {
 	sinks    []*Sink // the attached sinks
 	filtered []byte  // scratch buffer for filtered units; guarded by mu
 
-	tap Tap // see SetTap
+	tap          Tap   // see SetTap
+	earlierFiles int64 // see DurableEnd
 
 	File     Sink // the append-only file
 	Replicas Sink // the replicas, through Stream
@@ -104,16 +105,25 @@ func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
 const maxRetainedBuffer = 64 << 10
 
 // commit implements keyspace.Hooks.Commit. It passes the units in a worker's write buffer to all sinks.
-func (c *Log) commit(r *keyspace.Record) {
+func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	before := c.File.End.Load()
 	for _, sink := range c.sinks {
 		c.deliver(sink, r)
 	}
 	if c.IsMaster && !c.Replicating {
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
 	}
+	if c.File.End.Load() == before {
+		return 0
+	}
+	return c.DurableEnd()
 }
+
+// DurableEnd returns the number of bytes appended to the append-only file. Unlike File.End, it keeps counting when the
+// file is turned off and on, so it never decreases.
+func (c *Log) DurableEnd() int64 { return c.earlierFiles + c.File.End.Load() }
 
 // deliver appends the accepted commands of r to a sink. The caller must hold mu.
 func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
@@ -214,7 +224,7 @@ func (c *Log) UpdateReplicaSink() {
 // SetAOF attaches f as the append-only file, or detaches the current file if f is nil. The gate must be held
 // exclusively.
 func (c *Log) SetAOF(f *aof.Log) {
-	c.File.End.Store(0)
+	c.earlierFiles += c.File.End.Swap(0)
 	if f == nil {
 		c.Attach(&c.File, nil)
 	} else {

@@ -1,0 +1,110 @@
+package engine
+
+import (
+	"sync/atomic"
+
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/netpoll"
+)
+
+// Held replies
+//
+// With appendfsync always, commands do not wait for the disk. Their replies do, each for the changes that it reveals:
+//
+//	reply to                                           waits for
+//	a command on keys                                  its own changes, and the last change of each of its keys
+//	PING, INFO, CLIENT and other connection commands   nothing
+//	anything else, such as SCAN or a pub/sub message   the end of the log
+//
+// The keyspace tracks the dependencies (keyspace/dependencies.go), and netpoll holds the output (netpoll/hold.go).
+
+// DurableLog is a log of changes for which replies have to wait. keyspace.Hooks.Commit returns its offsets.
+type DurableLog interface {
+	// Progress starts to make the whole log durable. It returns the end of the log, and the offset up to which replies
+	// may be sent. The caller is inside the gate (the global big-reader lock). When the second result has grown, the
+	// log must call Engine.ReleaseReplies.
+	Progress() (end, durable int64)
+}
+
+// replyHolds is a loop's state for holding replies.
+type replyHolds struct {
+	enabled   bool        // the loop has begun this turn with netpoll holding its output
+	awaitsLog atomic.Bool // ReleaseReplies must wake the loop
+	checkedAt int64       // time of the last call of DurableLog.Progress, from Loop.Clock
+}
+
+// HoldReplies sets whether replies wait for Hooks.DurableLog. Replies that are held already keep waiting. The gate must
+// be held exclusively.
+func (e *Engine) HoldReplies(on bool) {
+	switch {
+	case e.holdsReplies.Swap(on) == on:
+	case on:
+		e.Space.TrackDependencies(e.Changes.DurableEnd())
+	default:
+		e.Space.StopTrackingDependencies()
+	}
+}
+
+// HoldsReplies reports whether the replies of the current turn (event loop iteration) will wait for Hooks.DurableLog.
+// After a call of Engine.HoldReplies, a loop finishes its turn in the previous mode.
+func (l *Loop) HoldsReplies() bool { return l.holds.enabled }
+
+// ReleaseReplies wakes the loops that hold replies. Any goroutine may call it.
+func (e *Engine) ReleaseReplies() {
+	for _, l := range e.Loops {
+		if l.holds.awaitsLog.Load() && l.holds.awaitsLog.Swap(false) {
+			l.Post(func() {}) // the end of the turn does the work
+		}
+	}
+}
+
+// updateHolds runs at the end of a turn, outside the gate. It tells netpoll which output may be sent.
+func (l *Loop) updateHolds(nl *netpoll.Loop) {
+	h, wanted := &l.holds, l.Engine.holdsReplies.Load()
+	if !h.enabled {
+		if wanted {
+			nl.HoldOutput(0, 0) // releases the replies of this turn, for which the loop has waited already
+			h.enabled = true
+		}
+		return
+	}
+	end, durable := l.logProgress(nl)
+	now := l.Clock.Now()
+	if nl.HasHeldOutput() && now-h.checkedAt >= int64(stallThreshold) {
+		l.confirmReplies(h.checkedAt)
+	}
+	h.checkedAt = now
+	nl.HoldOutput(end, durable)
+	if !wanted && nl.StopHolding() {
+		h.enabled = false
+	}
+}
+
+// logProgress returns the result of DurableLog.Progress, and makes sure that the loop is woken if output has to wait.
+func (l *Loop) logProgress(nl *netpoll.Loop) (end, durable int64) {
+	l.Worker.Enter()
+	defer l.Worker.Leave()
+	offset := nl.TurnOffset()
+	if offset == netpoll.Latest {
+		l.Worker.CommitAll()
+	}
+	// Ask for the wakeup before reading the progress, or it could be lost.
+	l.holds.awaitsLog.Store(true)
+	end, durable = l.Engine.Hooks.DurableLog.Progress()
+	if durable >= end || durable >= offset && !nl.HasHeldOutput() {
+		l.holds.awaitsLog.Store(false)
+	}
+	return end, durable
+}
+
+var infoRow = cmdtable.Lookup([]byte("info"))
+
+// dependencyAfter returns the value for Worker.Observed after a command that may read any key. before is the value
+// before the command. Diagnostic commands depend on nothing, so that they still work if the disk hangs.
+func dependencyAfter(row *cmdtable.Row, before int64) int64 {
+	if row == infoRow || row.Cats&cmdtable.CatConnection != 0 {
+		return before
+	}
+	return keyspace.EndOfLog
+}
