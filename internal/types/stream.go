@@ -1,6 +1,7 @@
 package types
 
 import (
+	"math"
 	"unsafe"
 
 	"vermilion/internal/storage/arena"
@@ -129,7 +130,7 @@ func (s Stream) Append(id StreamID, pairs [][]byte, l StreamLimits) {
 	}
 	root := s.root()
 	root.Length++
-	root.Added++
+	root.Added = min(root.Added+1, math.MaxInt64) // XSETID can set it that high, and the RDB format allows no more
 	root.Last = id
 	if root.Length == 1 {
 		root.First = id

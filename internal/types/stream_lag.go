@@ -1,5 +1,7 @@
 package types
 
+import "math"
+
 // A consumer group counts the entries that it has read, in order to compute its lag: the number of entries added minus
 // the number read. If an entry is deleted before the group has read it, the group never counts that entry, so the lag
 // would be too high. That case is detected by comparing the group's last delivered ID with the stream's greatest
@@ -39,7 +41,7 @@ func (s Stream) hasTombstones(minID StreamID) bool {
 func (g Group) Advance(id StreamID) {
 	b, root := g.block(), g.s.root()
 	if b.entriesRead >= 0 && !b.lastID.Less(root.First) && !g.s.hasTombstones(b.lastID) {
-		b.entriesRead++
+		b.entriesRead = min(b.entriesRead, math.MaxInt64-1) + 1
 	} else if root.Added != 0 {
 		b.entriesRead = g.s.Position(id)
 	}

@@ -1,6 +1,7 @@
 package crossfeature
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"os"
@@ -217,6 +218,9 @@ func (p *testbed) hasCaughtUp(c *oracle.Client) error {
 		}
 	}
 	for _, index := range replies[1].Elems {
+		if bytes.Contains(index.Text, []byte(`\`)) { // FT._LIST escapes line breaks, so this may not be the name
+			continue
+		}
 		info, err := exchangeOK(c, []string{"FT.INFO", string(index.Text)})
 		if err != nil {
 			return err
