@@ -89,9 +89,9 @@ func (c *Ctx) lockLinks(k keyspace.Key, s timeseries.Series) bool {
 	return !ok || c.lockLinked(k, source)
 }
 
-// lockForWrite is like lockLinked, for a write whose effect depends on the linked key. While a slot is migrated key by
-// key, a missing key may just be on the other node, so the command is refused rather than taking the link for stale.
-func (c *Ctx) lockForWrite(k keyspace.Key, name []byte) bool {
+// requireLinked is like lockLinked, for a command whose result depends on the linked key. While a slot is migrated key
+// by key, a missing key may just be on the other node, so the command is refused rather than taking the link for stale.
+func (c *Ctx) requireLinked(k keyspace.Key, name []byte) bool {
 	if !c.lockLinked(k, name) {
 		return false
 	}
@@ -139,7 +139,7 @@ func (c *Ctx) prepareRules(k keyspace.Key, s timeseries.Series, t int64) bool {
 		if allowed && t != anyTime && !rule.NeedsDestination(t) {
 			continue
 		}
-		if !c.lockForWrite(k, rule.Destination()) {
+		if !c.requireLinked(k, rule.Destination()) {
 			return false
 		}
 		switch dst, ok := c.destinationOf(k, rule, c.peek); {
@@ -158,12 +158,12 @@ func (c *Ctx) prepareRules(k keyspace.Key, s timeseries.Series, t int64) bool {
 // return, as after lockLinked.
 func (c *Ctx) prepareLinks(k keyspace.Key, s timeseries.Series) bool {
 	for i := range s.NumRules() {
-		if !c.lockForWrite(k, s.Rule(i).Destination()) {
+		if !c.requireLinked(k, s.Rule(i).Destination()) {
 			return false
 		}
 	}
 	source, ok := s.Source()
-	return !ok || c.lockForWrite(k, source)
+	return !ok || c.requireLinked(k, source)
 }
 
 // eachDestination calls f for each rule of the series s at k, and deletes the rules that are stale. f may be nil.
@@ -198,7 +198,7 @@ func (c *Ctx) openBucket(k keyspace.Key, s timeseries.Series) (open *timeseries.
 	if !ok || !c.MayUseKey(name, acl.Read) {
 		return nil, true
 	}
-	if !c.lockLinked(k, name) {
+	if !c.requireLinked(k, name) {
 		return nil, false
 	}
 	if source, ok := c.follow(k, name, c.peek); ok {

@@ -346,7 +346,7 @@ func (c *Ctx) prepareCompaction(k keyspace.Key, name []byte, size int) bool {
 	case !c.MayUseKey(name, acl.Write):
 		c.Error(errLinkDenied)
 		return false
-	case !c.lockLinked(k, name):
+	case !c.requireLinked(k, name):
 		return false
 	case c.ChecksCapacity() && !c.DB.HasCapacity(dst, size) || len(name) > entry.MaxLen:
 		c.Error(ErrOOM)

@@ -125,6 +125,9 @@ func (s *Space) notifyFlushed(w *Worker, dbs []*DB) {
 		}
 	}
 	s.Flushes++
+	for _, db := range dbs {
+		db.replaced++
+	}
 	s.signalAll(w, s.dbs...)
 	for _, l := range s.Listeners {
 		l.Flushed(w, dbs)

@@ -252,6 +252,8 @@ func (s *Space) Swap(w *Worker, a, b *DB) {
 	a.counts, b.counts = b.counts, a.counts
 	a.elements, b.elements = b.elements, a.elements
 	a.labels, b.labels = b.labels, a.labels
+	a.replaced++
+	b.replaced++
 	a.origin, b.origin = b.origin, a.origin
 	s.signalAll(w, a, b)
 	for _, l := range s.Listeners {

@@ -121,6 +121,7 @@ type DB struct {
 	counts     []shardCounts      // the sizes of the partitions, added up by shard
 	elements   []expiryIndex      // the element expiry indexes, by shard
 	labels     []labelindex.Index // the label indexes of time series, by shard
+	replaced   int                // see Replacements
 	origin     int                // the index of the database that held this data when the running snapshot began
 }
 
@@ -211,6 +212,10 @@ func (s *Space) ConfigChanged() {
 	s.lfu = s.cfg.MaxmemoryPolicy&config.EvictLFU != 0
 	s.lrm = s.cfg.MaxmemoryPolicy&config.EvictLRM != 0
 }
+
+// Replacements returns how often the whole content of the database has been flushed, swapped or reloaded. The caller
+// must be inside the gate.
+func (db *DB) Replacements() int { return db.replaced }
 
 // Databases returns the number of databases.
 func (s *Space) Databases() int { return len(s.dbs) }

@@ -38,3 +38,24 @@ func TestDistributedLabelQueries(t *testing.T) {
 		t.Errorf("the user may read 11 series, but found %s", found)
 	}
 }
+
+// While a slot is migrated key by key, a missing key at the other end of a rule may be on the other node. Regression:
+// LATEST ignored the open bucket, and ts-compaction-policy created a second destination with the same name.
+func TestRulesInMigratingSlot(t *testing.T) {
+	s := startSearching(t)
+	from, to := s.masters[0], s.masters[1]
+	const slot = "3300" // of the hash tag {b}
+	for _, n := range s.masters {
+		n.c.Must(t, "CONFIG", "SET", "ts-compaction-policy", "sum:10m:0")
+	}
+	from.c.Must(t, "TS.ADD", "{b}", "1", "1")
+	from.c.Must(t, "DEL", "{b}")
+	to.c.Must(t, "CLUSTER", "SETSLOT", slot, "IMPORTING", string(from.c.Must(t, "CLUSTER", "MYID").Text))
+	from.c.Must(t, "CLUSTER", "SETSLOT", slot, "MIGRATING", string(to.c.Must(t, "CLUSTER", "MYID").Text))
+	to.c.Must(t, "ASKING")
+	for n, line := range map[*node]string{to: "TS.ADD {b} 2 1", from: "TS.GET {b}_SUM_10 LATEST"} {
+		if got, _ := n.c.Do(strings.Fields(line)...); !strings.Contains(got.String(), "TRYAGAIN") {
+			t.Errorf("%s: got %s, want TRYAGAIN", line, got)
+		}
+	}
+}

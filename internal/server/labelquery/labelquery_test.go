@@ -163,6 +163,26 @@ func TestLargeQueries(t *testing.T) {
 	}
 }
 
+// TestSwapDuringQuery checks that a background query never combines the series of two databases.
+func TestSwapDuringQuery(t *testing.T) {
+	ts, c := start(t)
+	for db := range 2 {
+		c.Line(fmt.Sprint("SELECT ", db))
+		const fill = "for i = 1, 1000 do redis.call('TS.ADD', 's' .. i, 1, ARGV[1], 'LABELS', 'g', 'h') end"
+		c.Do("EVAL", fill, "0", fmt.Sprint(db))
+	}
+	swapper := ts.Dial()
+	for range 20 {
+		c.Send(servertest.Words("TS.MRANGE - + FILTER g=h GROUPBY g REDUCE range")...)
+		for range 5 {
+			want(swapper, "SWAPDB 0 1", "OK")
+		}
+		if got := format(c.Receive()); got != "[[g=h [] [[1 0]]]]" && !strings.HasPrefix(got, "TRYAGAIN") {
+			t.Fatalf("got %s", got)
+		}
+	}
+}
+
 func TestReplyLimit(t *testing.T) {
 	_, c := start(t)
 	c.Do("CONFIG", "SET", "client-output-buffer-limit", "normal 100kb 0 0")

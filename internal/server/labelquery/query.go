@@ -32,6 +32,9 @@ type query struct {
 	background bool // w enters the gate (the global big-reader lock) only for each access
 	tentative  bool // the query gives up as soon as it has used its initial steps
 
+	replacements int  // the database's count at the start; see keyspace.DB.Replacements
+	replaced     bool // the count has changed since then
+
 	covered *scatter.KeyFilter // the keys that a peer has asked for; nil for all
 	// keepsAllSeries is set if a peer has yet to apply the user's permissions. Otherwise TS.QUERYLABELS drops the
 	// series that add nothing to the result.
@@ -59,6 +62,7 @@ const (
 
 var (
 	errLoading  = errors.New(engine.ErrLoading)
+	errReplaced = errors.New("TRYAGAIN The database was flushed or swapped during the query")
 	errKeysLeft = errors.New("TRYAGAIN Series have moved to another node during the query")
 )
 
@@ -309,6 +313,9 @@ func (q *query) interruption() error {
 		if q.Conditions.Any(engine.IsLoading) { // a replica's data is being replaced
 			return errLoading
 		}
+		if q.replaced {
+			return errReplaced
+		}
 	}
 	return q.budget.Err()
 }
@@ -331,5 +338,6 @@ func (q *query) WithGate(f func()) {
 	}
 	defer q.w.Leave()
 	q.w.Now = q.Space.Now().UnixMilli()
+	q.replaced = q.client.DB.Replacements() != q.replacements
 	f()
 }
