@@ -48,7 +48,14 @@ func (s *Space) StopTrackingDependencies() { s.changeOffsets = nil }
 // observe records that the worker has locked k.
 func (w *Worker) observe(db *DB, k Key) {
 	if c := w.s.changeOffsets; c != nil {
-		w.Observed = max(w.Observed, c.ofKey(k.Hash).Load(), c.byShard[db.shardOf(k).index].Load(), c.global.Load())
+		w.Observed = max(w.Observed, c.ofKey(k.Hash).Load(), c.byShard[db.shardOf(k).index].Load())
+	}
+}
+
+// observeGlobal records that the worker runs a command on data. Even a function without keys reveals its library.
+func (w *Worker) observeGlobal() {
+	if c := w.s.changeOffsets; c != nil {
+		w.Observed = max(w.Observed, c.global.Load())
 	}
 }
 

@@ -78,6 +78,7 @@ func (m keyMark) index() uint64 { return m.hash % marksPerShard }
 
 // orderAfterWriters makes sure that the earlier changes to the locked keys precede this worker's next unit in the log.
 func (w *Worker) orderAfterWriters(db *DB, keys []Key) {
+	w.observeGlobal()
 	for _, k := range keys {
 		m := keyMark{&db.shardOf(k).marks, k.Hash}
 		w.commitWriters(m.shard, 1<<m.index())

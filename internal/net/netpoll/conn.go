@@ -100,7 +100,7 @@ func (c *Conn) Unsent() int { return c.turnBytes + c.backlog.size + c.held.size(
 func (c *Conn) PinnedBytes() int { return c.backlog.pinned + c.held.pinned() }
 
 // HasBacklog reports whether output is queued because it was held, or not accepted by the kernel, in an earlier turn.
-func (c *Conn) HasBacklog() bool { return c.backlog.size > 0 || c.held.size() > 0 }
+func (c *Conn) HasBacklog() bool { return c.backlog.size > 0 || c.IsHeld() }
 
 // InputLen returns the number of unconsumed input bytes.
 func (c *Conn) InputLen() int { return len(c.input) - c.off }

@@ -299,7 +299,7 @@ func (f *fdConn) hangUp() {
 	case f.dirty:
 		f.unhandled |= unix.EPOLLRDHUP
 		f.requeue()
-	case f.held.size() != 0:
+	case f.IsHeld():
 		f.CloseAfterReply()
 	default:
 		f.Close(io.EOF)
@@ -445,7 +445,7 @@ func (f *fdConn) drain() {
 // CloseAfterReply was called, and otherwise schedules any WhenSent callback.
 func (f *fdConn) finishIfDone() {
 	switch {
-	case f.hasQueuedOutput() || f.held.size() != 0:
+	case f.hasQueuedOutput() || f.IsHeld():
 	case f.finishing:
 		f.Close(nil)
 	default:

@@ -96,6 +96,9 @@ func (l *Loop) StopHolding() bool {
 // HasHeldOutput reports whether output of earlier turns may be waiting for the log.
 func (l *Loop) HasHeldOutput() bool { return len(l.holds.conns) != 0 }
 
+// IsHeld reports whether some of the connection's output is waiting for the log.
+func (c *Conn) IsHeld() bool { return c.held.size() != 0 }
+
 // TurnOffset returns the highest offset of this turn's output so far, which may be Latest.
 func (l *Loop) TurnOffset() (offset int64) {
 	if len(l.closing) != 0 { // Handler.Closed may produce more output

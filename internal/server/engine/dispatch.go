@@ -276,7 +276,7 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 		}
 		l.Handle(s, c, row)
 	}
-	if lock == cmdtable.LockSelf || lock == cmdtable.LockWorld {
+	if lock != cmdtable.LockKeys {
 		l.Worker.Observed = dependencyAfter(row, observed)
 	}
 	l.checkCapacity = false

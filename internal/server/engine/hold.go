@@ -41,8 +41,18 @@ func (e *Engine) HoldReplies(on bool) {
 	case e.holdsReplies.Swap(on) == on:
 	case on:
 		e.Space.TrackDependencies(e.Changes.DurableEnd())
+		e.wakeLoops() // an idle loop would otherwise begin its next turn in the previous mode
 	default:
 		e.Space.StopTrackingDependencies()
+	}
+}
+
+func (e *Engine) wakeLoops() {
+	if e.Poll == nil {
+		return
+	}
+	for _, l := range e.Loops {
+		l.Post(func() {})
 	}
 }
 
@@ -100,10 +110,11 @@ func (l *Loop) logProgress(nl *netpoll.Loop) (end, durable int64) {
 
 var infoRow = cmdtable.Lookup([]byte("info"))
 
-// dependencyAfter returns the value for Worker.Observed after a command that may read any key. before is the value
-// before the command. Diagnostic commands depend on nothing, so that they still work if the disk hangs.
+// dependencyAfter returns the value for Worker.Observed after a command that locks no keys. before is the value
+// before the command. Diagnostic commands depend on nothing, so that they still work if the disk hangs. Because PUBLISH
+// waits for the end of the log, a publisher is slowed down as much as its messages are.
 func dependencyAfter(row *cmdtable.Row, before int64) int64 {
-	if row == infoRow || row.Cats&cmdtable.CatConnection != 0 {
+	if row == infoRow || row == MultiRow || row.Cats&cmdtable.CatConnection != 0 {
 		return before
 	}
 	return keyspace.EndOfLog

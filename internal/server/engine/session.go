@@ -348,7 +348,8 @@ func (s *Session) tick() {
 	s.replyBuffer.resize(s.Loop, now, s.Buffers.Backlog)
 	s.queryBuffer.resize(now-s.lastActive, s.Buffers.Unread, s.Parser.Want())
 	limit := int64(s.Loop.Engine.Cfg.Timeout) * 1000
-	if limit > 0 && s.SilentFor(now) > limit && s.Class == config.ClientNormal && !s.monitoring && !s.halted() {
+	waits := s.monitoring || s.halted() || s.Conn.IsHeld()
+	if limit > 0 && s.SilentFor(now) > limit && s.Class == config.ClientNormal && !waits {
 		s.Loop.Engine.Log.Verbosef("Closing idle client")
 		s.Kill(netpoll.ErrTimeout)
 	}

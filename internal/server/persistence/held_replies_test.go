@@ -70,6 +70,7 @@ func awaitText(c *servertest.Client, text string) {
 // TestRepliesWaitForWhatTheyReveal stalls the disk during a write. A command that reveals the write must get its reply
 // only when the disk continues. The commands in before are sent before the write.
 func TestRepliesWaitForWhatTheyReveal(t *testing.T) {
+	const loadFunction = "FUNCTION LOAD \"#!lua name=l\nredis.register_function('f', function() return 'new' end)\""
 	for _, test := range []struct{ before, write, after, reply string }{
 		{"", "SET k new", "SET other x", "+OK"},
 		{"", "SET k new", "GET k", "new"},
@@ -85,6 +86,9 @@ func TestRepliesWaitForWhatTheyReveal(t *testing.T) {
 		{"", "SWAPDB 0 1", "EXISTS k", ":0"},
 		{"", `EVAL "redis.call('set', 'k', 'new')" 0`, "GET k", "new"},
 		{"", "XGROUP CREATE s new 0 MKSTREAM", "XPENDING s new", ":0"},
+		{"", loadFunction, "FCALL f 0", "new"},
+		{"", loadFunction, "FUNCTION LIST WITHCODE", "new"},
+		{"", "SET k new", "PUBLISH channel x", ":0"},
 		{"BLPOP list 0", "RPUSH list new", "", "new"},
 		{"BLMOVE list moved LEFT LEFT 0", "RPUSH list new", "LRANGE moved 0 -1", "new"},
 		{"SUBSCRIBE __keyevent@0__:set", "SET new x", "", "new"},
@@ -140,15 +144,25 @@ func TestStalledSyncDoesNotDelayOtherKeys(t *testing.T) {
 
 // TestHeldRepliesSurviveChanges checks that a held reply still waits, and still arrives, after each event.
 func TestHeldRepliesSurviveChanges(t *testing.T) {
-	for _, event := range []string{"CONFIG SET appendonly no", "BGREWRITEAOF", "half-close"} {
+	for _, event := range []string{"CONFIG SET appendonly no", "BGREWRITEAOF", "half-close", "idle timeout"} {
 		t.Run(event, func(t *testing.T) {
 			disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
 			ts, monitor := startSyncingAlways(t, disk.FS)
 			disk.stall(t)
 			writer := sendAndAwait(ts, monitor, "INCR k")
-			if event == "half-close" {
+			switch event {
+			case "half-close":
 				_ = writer.Conn.(*net.UnixConn).CloseWrite()
-			} else {
+			case "idle timeout":
+				var later []*servertest.Client // one on each loop
+				for range ts.Loops {
+					later = append(later, ts.Dial())
+				}
+				monitor.Send("CONFIG", "SET", "timeout", "1")
+				for _, c := range later {
+					c.Closed()
+				}
+			default:
 				ts.Dial().Send(servertest.Words(event)...)
 			}
 			if hasReceived(writer, ":1") {
