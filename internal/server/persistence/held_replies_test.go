@@ -105,7 +105,8 @@ func TestRepliesWaitForWhatTheyReveal(t *testing.T) {
 				reader = sendAndAwait(ts, monitor, test.before)
 			}
 			disk.stall(t)
-			sendAndAwait(ts, monitor, test.write)
+			ts.Dial().Send(servertest.Words(test.write)...)
+			servertest.Await(t, "the sync of the write", disk.stalled)
 			if test.after != "" {
 				reader = sendAndAwait(ts, monitor, test.after)
 			}
