@@ -8,6 +8,18 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
+// TestDistanceOfInvalidPoints checks that the coordinates from a search expression cannot cause a panic.
+func TestDistanceOfInvalidPoints(t *testing.T) {
+	values := []float64{0, 2, 91, -500, 1e9, 1e308, math.Inf(1), math.NaN()}
+	for _, lon := range values {
+		for _, lat := range values {
+			if d := Distance(Point{Lon: lon, Lat: lat}, Point{Lon: 1, Lat: 2}); d < 0 {
+				t.Errorf("the distance of (%v, %v) is %v", lon, lat, d)
+			}
+		}
+	}
+}
+
 // TestEncode checks that a point round-trips to within one cell.
 func TestEncode(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))

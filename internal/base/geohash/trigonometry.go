@@ -61,8 +61,12 @@ func nearest(r, dr float64) (sin, cos dd.Float, rest smallRotation) {
 	return grid[i].sin, grid[i].cos, smallAngle(r-float64(i)/gridSteps, dr)
 }
 
-// sin returns the sine of r, for |r| <= π.
+// sin returns the sine of r. Search expressions can pass any number; outside |r| <= π, package math computes the
+// result.
 func sin(r float64) float64 {
+	if !(math.Abs(r) <= math.Pi) {
+		return math.Sin(r)
+	}
 	a, da := math.Abs(r), 0.0
 	if a > dd.HalfPi.Hi {
 		a, da = 2*dd.HalfPi.Hi-a, 2*dd.HalfPi.Lo
@@ -71,14 +75,20 @@ func sin(r float64) float64 {
 	return math.Copysign(rest.rotate(sin, cos).Hi, r)
 }
 
-// cos returns the cosine of r, for |r| <= π/2.
+// cos returns the cosine of r. Outside |r| <= π/2, package math computes the result.
 func cos(r float64) float64 {
+	if !(math.Abs(r) <= math.Pi/2) {
+		return math.Cos(r)
+	}
 	sin, cos, rest := nearest(math.Abs(r), 0)
 	return rest.rotate(cos, sin.Neg()).Hi
 }
 
-// asin returns the arcsine of x in radians, for 0 <= x <= 1.
+// asin returns the arcsine of x in radians. Outside 0 <= x <= 1, package math computes the result.
 func asin(x float64) float64 {
+	if !(0 <= x && x <= 1) {
+		return math.Asin(x)
+	}
 	if x <= 0.75 {
 		r, dr := refinedAsin(x, 0)
 		return r + dr
