@@ -45,7 +45,7 @@ func TestTDigestReplicaAndSnapshot(t *testing.T) {
 			},
 			"merge": func(t *rapid.T) {
 				if master.Observations() > 1<<40 {
-					t.Skip()
+					t.Skip("another merge could overflow the weights") // rapid then chooses another action
 				}
 				master, _ = MergeTDigests(compression, []TDigest{master, master})
 				replica, _ = MergeTDigests(compression, []TDigest{replica, replica})
