@@ -395,6 +395,16 @@ type Config struct {
 	ClusterSlotMigrationLogMaxLen              int   // the same limit for Valkey's migration commands
 	SlotMigrationMaxFailoverReplBytes          int64 // maximum lag in bytes, for Valkey's commands; -1 for no limit
 
+	// Raft group.
+
+	RaftGroup           string   // name of the group; empty if the server is not in one
+	RaftNodes           []string // addresses of the nodes that found the group, as RaftAddress.String returns them
+	RaftPort            int      // port of the bus; 0 for the default, see RaftBusPort
+	RaftDir             string   // directory of the log and the snapshots, in dir
+	RaftElectionTimeout int      // ms without a leader after which a node starts an election
+	RaftSnapshotLogSize int64    // minimum bytes of log since the last snapshot before the next one is written
+	RaftLeaseReads      bool     // the leader serves reads under a lease instead of asking a majority each time
+
 	startDir string            // the working directory before the configuration was loaded
 	includes map[string]string // maps the path of each include line to its absolute path
 

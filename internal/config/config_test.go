@@ -35,7 +35,7 @@ func TestFields(t *testing.T) {
 			"absolute", "allchannels", "local", "nosave", "lru", "allkeys-lru", "swapdb", "optional", "clients", "hostname", "panic", "K",
 			"CN", "valkey", "json", "iso8601", "relaxed", "best-effort", "C", "512", "11", "1.2.3.4", "::1",
 			"1 2", "1 2 3", "normal 1 2 3", "{title}", "rdb:/x.rdb", "16mb", "0.1",
-			"64", "avg:1s:0", "last", "uncompressed", "GEARS"} {
+			"64", "avg:1s:0", "last", "uncompressed", "GEARS", "host:1"} {
 			e.set(e.words(v))
 			if !reflect.DeepEqual(field(c, p.Name), field(untouched, p.Name)) {
 				break
@@ -308,7 +308,7 @@ func TestRewriteAll(t *testing.T) {
 		for _, v := range append(append([]string(nil), commonValues...), wordValues[p.Name]...) {
 			switch p.Name {
 			case "dir", "logfile": // these depend on the file system
-			case "cluster-enabled", "replicaof": // exclude each other
+			case "cluster-enabled", "replicaof", "raft-group", "raft-nodes": // exclude each other
 			case "aclfile": // would drop the users
 			default:
 				p.set(p.words(v)) // many are refused; the last good one stays

@@ -124,7 +124,7 @@ func TestDefaultFileComplete(t *testing.T) {
 			}
 			blocks[s.name] = s.block
 		}
-		if !s.active {
+		if !s.active && s.name != "raft-group" && s.name != "raft-nodes" { // they exclude the example of replicaof
 			notSet.WriteString(s.line + "\n")
 		}
 	}

@@ -164,6 +164,7 @@ var effectHere = []string{
 	"locale-collate",           // used by LoadCollation
 	"enable-protected-configs", // used by Set
 	"proc-title-template",      // Title expands it
+	"raft-port",                // used by RaftBusPort
 }
 
 // readWithoutEffect lists the parameters that other packages read only to report them.

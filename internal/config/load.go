@@ -224,6 +224,11 @@ func (l *loader) check() error {
 	if c.ClusterEnabled && c.Replicaof.Host != "" {
 		return &FileError{Reason: "replicaof directive not allowed in cluster mode"}
 	}
+	if l.depth == 0 { // an included file may have only some of the raft parameters
+		if err := c.checkRaft(); err != nil {
+			return &FileError{Reason: err.Error()}
+		}
+	}
 	c.clampHz()
 	return nil
 }

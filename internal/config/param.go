@@ -135,7 +135,7 @@ func (c *Config) declare() {
 		c.networkParams(), c.tlsParams(), c.processParams(), c.loggingParams(), c.commandLogParams(),
 		c.securityParams(), c.clientsParams(), c.memoryParams(), c.encodingsParams(), c.searchParams(),
 		c.snapshotsParams(), c.aofParams(), c.replicationParams(), c.clusterParams(), c.slotMigrationParams(),
-		c.filterParams(), c.timeSeriesParams(),
+		c.raftParams(), c.filterParams(), c.timeSeriesParams(),
 	} {
 		c.params = append(c.params, group...)
 	}

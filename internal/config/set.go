@@ -97,6 +97,9 @@ func (c *Config) settable(pairs []Pair, o SetOptions) ([]*entry, error) {
 		case slices.Contains(entries[:i], e): // a name and its alias do not count as duplicates
 			return nil, setError(p.Name, reason("duplicate parameter"))
 		}
+		if err := c.checkRaftChange(e.Param, p.Value); err != nil {
+			return nil, setError(p.Name, err)
+		}
 		entries[i] = e
 	}
 	return entries, nil

@@ -1,0 +1,157 @@
+package config
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"unicode"
+
+	"vermilion/internal/base/words"
+)
+
+const (
+	maxRaftNodes     = 7
+	maxRaftGroupName = 64 // bytes
+)
+
+func (c *Config) raftParams() []*Param {
+	const flags = Extra | Immutable
+	return []*Param{
+		optional("raft-group", flags, &c.RaftGroup, checkRaftGroup),
+		special("raft-nodes", flags|MultiArg, raftNodesValue{c}),
+		integer("raft-port", flags, &c.RaftPort, 0, maxPort, 0),
+		text("raft-dir", flags, &c.RaftDir, "raft", checkRaftDir),
+		integer("raft-election-timeout", flags, &c.RaftElectionTimeout, 100, 60000, 1000),
+		memory("raft-snapshot-log-size", flags, &c.RaftSnapshotLogSize, 16<<10, math.MaxInt64, 64<<20),
+		yesNo("raft-lease-reads", flags, &c.RaftLeaseReads, true),
+	}
+}
+
+// RaftBusPort returns the port on which this node listens for the other nodes of its Raft group.
+func (c *Config) RaftBusPort() int {
+	if c.RaftPort != 0 {
+		return c.RaftPort
+	}
+	return c.PeerPort() + raftBusOffset
+}
+
+func checkRaftGroup(name string) error {
+	if len(name) > maxRaftGroupName {
+		return fmt.Errorf("raft-group can't be longer than %d bytes", maxRaftGroupName)
+	}
+	// Sentinel events separate the name from the other fields with spaces.
+	if strings.ContainsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
+		return reason("raft-group can't contain spaces or control characters")
+	}
+	return nil
+}
+
+func checkRaftDir(name string) error {
+	if name == "." || name == ".." { // the node deletes files in this directory
+		return reason("raft-dir can't be a path, just a dirname")
+	}
+	return checkDirname("raft-dir", name)
+}
+
+// raftNodesValue implements raft-nodes, a list of addresses separated by spaces or commas.
+type raftNodesValue struct{ c *Config }
+
+func (v raftNodesValue) set(args []string) (bool, error) {
+	list := strings.Fields(strings.ReplaceAll(strings.Join(args, " "), ",", " "))
+	if len(list) > maxRaftNodes {
+		return false, fmt.Errorf("raft-nodes can't name more than %d nodes", maxRaftNodes)
+	}
+	var nodes, endpoints []string
+	for _, text := range list {
+		address, err := ParseRaftAddress(text)
+		if err != nil {
+			return false, err
+		}
+		for _, endpoint := range []string{address.Client(), address.Bus()} {
+			if slices.Contains(endpoints, endpoint) {
+				return false, fmt.Errorf("raft-nodes uses %s twice", endpoint)
+			}
+			endpoints = append(endpoints, endpoint)
+		}
+		nodes = append(nodes, address.String())
+	}
+	v.c.RaftNodes = nodes
+	return true, nil
+}
+
+func (v raftNodesValue) get() string            { return strings.Join(v.c.RaftNodes, " ") }
+func (v raftNodesValue) reset()                 { v.c.RaftNodes = nil }
+func (v raftNodesValue) snapshot() func() error { return snapshotField(&v.c.RaftNodes) }
+
+func (v raftNodesValue) rewrite(w *Rewriter, name string) {
+	if len(v.c.RaftNodes) == 0 {
+		w.Processed(name)
+		return
+	}
+	w.Line(name, string(words.AppendQuoted([]byte(name+" "), v.get())), true)
+}
+
+// refusedInRaftGroup lists the settings under which the data of a node could differ from the group's log.
+var refusedInRaftGroup = []Pair{{"replica-read-only", "no"}, {"replica-ignore-maxmemory", "no"}, {"import-mode", "yes"}}
+
+// checkRaft checks the raft parameters against each other and against the rest of a complete configuration.
+func (c *Config) checkRaft() error {
+	switch {
+	case c.RaftGroup == "" && len(c.RaftNodes) == 0:
+		return nil
+	case c.RaftGroup == "":
+		return reason("raft-nodes requires raft-group, the name of the group")
+	case len(c.RaftNodes) == 0:
+		return reason("raft-group requires raft-nodes, the addresses of all nodes of the group")
+	case c.Sentinel:
+		return reason("raft-group is not allowed in Sentinel mode")
+	case c.ClusterEnabled:
+		return reason("raft-group is not allowed in cluster mode")
+	case c.Replicaof.Host != "":
+		return reason("replicaof is not allowed in a Raft group, which elects its own leader")
+	case c.RaftDir == c.Appenddirname || c.RaftDir == c.Backupdirname:
+		return reason("raft-dir must differ from appenddirname and backupdirname")
+	}
+	for _, refused := range refusedInRaftGroup {
+		if c.lookup(refused.Name).val.get() == refused.Value {
+			return errRefusedInRaftGroup(refused)
+		}
+	}
+	return c.checkRaftPorts()
+}
+
+func (c *Config) checkRaftPorts() error {
+	switch bus := c.RaftBusPort(); {
+	case c.PeerPort() == 0:
+		return reason("raft-group requires a TCP port: set port, or tls-port together with tls-replication")
+	case bus > maxPort:
+		return fmt.Errorf("the Raft bus port would be %d (the client port + %d): set raft-port or use a lower port",
+			bus, raftBusOffset)
+	case bus == c.Port || bus == c.TlsPort || bus == c.MetricsPort:
+		return fmt.Errorf("the Raft bus port %d must differ from port, tls-port and metrics-port", bus)
+	}
+	return nil
+}
+
+// checkRaftChange returns an error if a node of a Raft group may not set the parameter to value at run time. It runs
+// before anything is stored, because even a change of dir that is undone would misdirect the writes to the log.
+func (c *Config) checkRaftChange(p *Param, value string) error {
+	if c.RaftGroup == "" {
+		return nil
+	}
+	setting := Pair{p.Name, lower(cstr(value))}
+	switch {
+	case p.Name == "dir" && value != c.Dir():
+		return reason("dir can't be changed in a Raft group")
+	case setting == Pair{"appendonly", "yes"}: // allowed at startup, where the AOF provides the group's first data
+		return reason("a Raft group has its own log and does not use the append only file")
+	case slices.Contains(refusedInRaftGroup, setting):
+		return errRefusedInRaftGroup(setting)
+	}
+	return nil
+}
+
+func errRefusedInRaftGroup(setting Pair) error {
+	return fmt.Errorf("'%s %s' is not allowed in a Raft group", setting.Name, setting.Value)
+}
