@@ -12,7 +12,6 @@ import (
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/logfile"
-	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/server"
 )
@@ -99,7 +98,7 @@ func applyDirectives(srv *server.Server, lines []config.Directive) error {
 			renames = append(renames, [2]string{line.Words[1], line.Words[2]})
 		}
 	}
-	table, err := cmdtable.ServerTable().Renamed(renames)
+	table, err := srv.BuiltinCommands().Renamed(renames)
 	if err != nil {
 		return err
 	}

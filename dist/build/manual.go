@@ -78,7 +78,7 @@ var roff = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`).R
 // completion returns a bash completion script for the options of all programs and the commands of redis-cli.
 func completion(programs []string) []byte {
 	var commands []string
-	for _, row := range cmdtable.All() {
+	for _, row := range cmdtable.GroupTable().All() {
 		if !strings.Contains(row.FullName(), "|") {
 			commands = append(commands, row.FullName())
 		}

@@ -2,7 +2,7 @@ package cmdtable
 
 // Flags specifies how the server treats a command. COMMAND prints the flags from Write through ScriptRunner, in the
 // order of their declaration. It never prints the flags declared after ScriptRunner.
-type Flags uint32
+type Flags uint64
 
 const (
 	Write           Flags = 1 << iota // may change the keyspace
@@ -42,6 +42,9 @@ const (
 	// them and checks the ACL. If it cannot get a lock, it suspends the command until the gate is held exclusively. An
 	// executor that cannot suspend commands must hold the gate exclusively from the start.
 	FollowsLinks
+	OnlyGroup  // exists in a Raft group only
+	Discovery  // subcommand of SENTINEL that also exists in a Raft group
+	Diagnostic // its reply does not wait until earlier writes are durable
 )
 
 var flagNames = []string{

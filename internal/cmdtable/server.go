@@ -215,7 +215,7 @@ var serverRows = []*Row{
 	{Name: "hotkeys|stop", Arity: 2, Flags: Admin | NoScript, Tips: "request_policy:special", Lock: LockWorld,
 		Since: "8.6.0", Summary: "Stop tracking hot keys and keep the results", Complexity: "O(1)"},
 	{Name: "info", Arity: -1, Syntax: "[section...]",
-		Flags: Loading | Stale | Sentinel, Cats: CatDangerous,
+		Flags: Loading | Stale | Sentinel | Diagnostic, Cats: CatDangerous,
 		Tips:  "nondeterministic_output request_policy:all_shards response_policy:special",
 		Lock:  LockSelf,
 		Since: "1.0.0", Summary: "Report state and statistics of the server", Complexity: "O(1)",
@@ -318,7 +318,7 @@ var serverRows = []*Row{
 			{"5.0.0", "`IDLETIME` and `FREQ` set the eviction metadata"},
 		}},
 	{Name: "role", Arity: 1,
-		Flags: NoScript | Loading | Stale | Fast | Sentinel, Cats: CatAdmin | CatDangerous,
+		Flags: NoScript | Loading | Stale | Fast | Sentinel | Diagnostic, Cats: CatAdmin | CatDangerous,
 		Lock:       LockWorld, // pauses all event loops, because the command reads the state of their connections
 		Since:      "2.8.12",
 		Summary:    "Return the replication role and state of this server",

@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// Table maps names to the commands of a server or of a Sentinel.
+// Table maps names to the commands of a server, a Sentinel or a node of a Raft group.
 type Table struct {
 	rows []*Row
 	idx  index
@@ -55,6 +55,7 @@ var all, count = build([]family{
 	{"hyperloglog", CatHyperLogLog, hyperloglogRows},
 	{"list", CatList, listRows},
 	{"pubsub", 0, pubsubRows},
+	{"server", 0, raftRows},
 	{"scripting", CatScripting, scriptingRows},
 	{"sentinel", 0, sentinelRows},
 	{"server", 0, serverRows},
@@ -65,7 +66,7 @@ var all, count = build([]family{
 	{"transactions", CatTransaction, transactionsRows},
 })
 
-var server = newTable(all, func(r *Row) bool { return r.Flags&OnlySentinel == 0 })
+var server = newTable(all, func(r *Row) bool { return r.Flags&(OnlySentinel|OnlyGroup) == 0 })
 
 // sentinel returns the command table of a Sentinel. A Sentinel supports only some subcommands of commands such as
 // CLIENT, so its rows are copies with shorter subcommand lists.
@@ -73,14 +74,14 @@ var sentinel = sync.OnceValue(func() *Table {
 	var rows []*Row
 	for _, r := range all {
 		if r.Flags&Sentinel != 0 {
-			rows = append(rows, r.forSentinel())
+			rows = append(rows, r.withSubcommands(Sentinel))
 		}
 	}
 	return newTable(rows, func(*Row) bool { return true })
 })
 
 // Lookup returns the row with the given name in ServerTable, ignoring case, or nil. It does not allocate. For commands
-// that exist only in Sentinel mode, see SentinelTable.
+// that exist only in Sentinel mode or in a Raft group, see SentinelTable and GroupTable.
 func Lookup(name []byte) *Row { return server.Lookup(name) }
 
 // All returns the server's top-level rows, sorted by name. The caller must not change the slice.
@@ -278,13 +279,13 @@ func (r *Row) completeKeys() {
 	r.keysMayDiffer = r.hasKeys() && r.fixedRange.first == 0 && !onlySearched
 }
 
-// forSentinel returns a copy of the row that has only the subcommands that a Sentinel supports.
-func (r *Row) forSentinel() *Row {
+// withSubcommands returns a copy of the row that has copies of only those subcommands that have the flag.
+func (r *Row) withSubcommands(flag Flags) *Row {
 	c := *r
 	c.Sub = nil
 	var names []string
 	for _, s := range r.Sub {
-		if s.Flags&Sentinel != 0 {
+		if s.Flags&flag != 0 {
 			sc := *s
 			sc.Parent = &c
 			c.Sub = append(c.Sub, &sc)

@@ -391,3 +391,28 @@ func TestCategories(t *testing.T) {
 		}
 	})
 }
+
+func TestGroupTable(t *testing.T) {
+	g := GroupTable()
+	if Lookup([]byte("raft")) != nil || SentinelTable().Lookup([]byte("raft")) != nil {
+		t.Error("RAFT exists outside a group")
+	}
+	for _, r := range All() {
+		if g.Lookup([]byte(r.Name)) != r {
+			t.Errorf("%s: a group must use the server's row", r.Name)
+		}
+	}
+	if g.LookupFullName([]byte("sentinel|failover")) != nil {
+		t.Error("SENTINEL FAILOVER exists in a group")
+	}
+	const always = Loading | Stale | AllowBusy | Diagnostic
+	for _, name := range []string{"raft|status", "sentinel|masters", "sentinel|get-master-addr-by-name"} {
+		r := g.LookupFullName([]byte(name))
+		if r.Flags&always != always || (r.Cats|r.Parent.Cats)&(CatAdmin|CatDangerous) != 0 {
+			t.Errorf("%s must work for every user in every state", name)
+		}
+	}
+	if SentinelTable().LookupFullName([]byte("sentinel|masters")).Cats&CatAdmin == 0 {
+		t.Error("SENTINEL MASTERS is not an administrative command of a Sentinel")
+	}
+}

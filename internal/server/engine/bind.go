@@ -13,7 +13,7 @@ type Handler func(s *Session, c *command.Ctx)
 // BindSessionless is like Bind, for handlers that need no session. Such commands can also be replayed from an AOF.
 func (e *Engine) BindSessionless(family command.Handlers) {
 	for name, h := range family {
-		row := cmdtable.ServerTable().LookupFullName([]byte(name))
+		row := cmdtable.GroupTable().LookupFullName([]byte(name))
 		if row == nil || e.bound[row.ID] {
 			panic(fmt.Sprintf("BUG: server: handler %q has no row in cmdtable or is bound twice", name))
 		}
@@ -26,7 +26,7 @@ func (e *Engine) BindSessionless(family command.Handlers) {
 func (e *Engine) Bind(families ...map[string]Handler) {
 	for _, family := range families {
 		for name, h := range family {
-			row := cmdtable.ServerTable().LookupFullName([]byte(name))
+			row := cmdtable.GroupTable().LookupFullName([]byte(name))
 			if row == nil || e.sessionHandlers[row.ID] != nil {
 				panic(fmt.Sprintf("BUG: server: handler %q has no row in cmdtable or is bound twice", name))
 			}

@@ -150,7 +150,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	table := tableOf(cfg)
+	table := CommandsFor(cfg)
 	e = &Engine{
 		Cfg: cfg, Log: log, Space: space, FS: fsys.OS, Commands: table, builtin: table,
 		handlers:        make([]command.Handler, cmdtable.Count()),
@@ -253,7 +253,7 @@ func (e *Engine) Keys() (n int64) {
 	return n
 }
 
-// BuiltinCommands returns the commands of a server or a Sentinel under their original names.
+// BuiltinCommands returns the commands for the server's mode under their original names.
 func (e *Engine) BuiltinCommands() *cmdtable.Table { return e.builtin }
 
 // NewClientID returns the next unused client ID. Any goroutine may call it.

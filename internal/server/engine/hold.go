@@ -108,13 +108,11 @@ func (l *Loop) logProgress(nl *netpoll.Loop) (end, durable int64) {
 	return end, durable
 }
 
-var infoRow = cmdtable.Lookup([]byte("info"))
-
 // dependencyAfter returns the value for Worker.Observed after a command that locks no keys. before is the value
 // before the command. Diagnostic commands depend on nothing, so that they still work if the disk hangs. Because PUBLISH
 // waits for the end of the log, a publisher is slowed down as much as its messages are.
 func dependencyAfter(row *cmdtable.Row, before int64) int64 {
-	if row == infoRow || row == MultiRow || row.Cats&cmdtable.CatConnection != 0 {
+	if row.Flags&cmdtable.Diagnostic != 0 || row == MultiRow || row.Cats&cmdtable.CatConnection != 0 {
 		return before
 	}
 	return keyspace.EndOfLog

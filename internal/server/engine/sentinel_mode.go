@@ -89,10 +89,13 @@ func (e *Engine) ReplyLater(c *command.Ctx, mark int, buildReply func(reply []by
 	client.ReplyLater(c, func() []byte { return buildReply(reply) })
 }
 
-// tableOf returns the command table for the server's mode.
-func tableOf(cfg *config.Config) *cmdtable.Table {
-	if cfg.Sentinel {
+// CommandsFor returns the command table for the server's mode, before rename-command is applied.
+func CommandsFor(cfg *config.Config) *cmdtable.Table {
+	switch {
+	case cfg.Sentinel:
 		return cmdtable.SentinelTable()
+	case cfg.RaftGroup != "":
+		return cmdtable.GroupTable()
 	}
 	return cmdtable.ServerTable()
 }

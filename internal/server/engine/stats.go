@@ -236,7 +236,7 @@ func (all CommandStats) Total(id int) (t RowStats) {
 
 // Each calls visit for each command and subcommand with the sum of its statistics.
 func (all CommandStats) Each(visit func(row *cmdtable.Row, t *RowStats)) {
-	for _, top := range cmdtable.All() {
+	for _, top := range cmdtable.GroupTable().All() {
 		t := all.Total(top.ID)
 		visit(top, &t)
 		for _, sub := range top.Sub {

@@ -33,7 +33,7 @@ func (o *Observer) latencyHistogram(s *engine.Session, c *command.Ctx) {
 // histogramRows returns the rows (command table entries) of the named commands, or of all commands if names is empty.
 func (o *Observer) histogramRows(names [][]byte) (rows []*cmdtable.Row) {
 	if len(names) == 0 {
-		return cmdtable.All()
+		return o.BuiltinCommands().All()
 	}
 	for _, name := range names {
 		if row := o.Commands.LookupFullName(name); row != nil {

@@ -13,7 +13,6 @@ import (
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/process"
 	"vermilion/internal/base/version"
-	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/server/sentinelserver"
 )
@@ -30,11 +29,7 @@ func Main(args []string) int {
 	stdin := &recorder{src: os.Stdin}
 	dir, _ := os.Getwd() // used only to daemonize; on error the daemon starts in the root directory
 	detached := process.Detached()
-	names := renames{all: cmdtable.ServerTable()}
-	if config.IsSentinel(args) {
-		names.all = cmdtable.SentinelTable()
-	}
-	names.table = names.all
+	names := newRenames(config.IsSentinel(args))
 	var declared []acl.Declaration
 	cfg, err := config.Load(args, config.Host{
 		Stdin:         stdin,
@@ -55,8 +50,12 @@ func Main(args []string) int {
 	if err != nil {
 		return reportConfigError(log, err)
 	}
+	commands, err := renamedCommands(cfg)
+	if err != nil {
+		return reportConfigError(log, err)
+	}
 	useLog(log, cfg)
-	n := &node{cfg: cfg, log: log, name: filepath.Base(args[0]), commands: names.table, users: declared}
+	n := &node{cfg: cfg, log: log, name: filepath.Base(args[0]), commands: commands, users: declared}
 	if cfg.Sentinel {
 		log.SetRole(cfg.LogRole())
 		if n.sentinel, err = sentinelserver.New(cfg, log); err != nil {
@@ -74,27 +73,6 @@ func Main(args []string) int {
 	log.CatchStderr()
 	n.logStartup(len(args) == 1)
 	return n.run()
-}
-
-// renames collects the rename-command directives of the configuration and applies them to the command table.
-type renames struct {
-	all   *cmdtable.Table // the commands under their original names
-	pairs [][2]string
-	table *cmdtable.Table
-}
-
-func (r *renames) add(from, to string) error {
-	r.pairs = append(r.pairs, [2]string{from, to})
-	table, err := r.all.Renamed(r.pairs)
-	switch err {
-	case nil:
-		r.table = table
-		return nil
-	case cmdtable.ErrRenameUnknown:
-		return config.ErrNoSuchCommand
-	default:
-		return config.ErrCommandExists
-	}
 }
 
 var supervisors = map[config.Supervised]process.Supervisor{

@@ -44,7 +44,7 @@ func (e *Entry) startsWith(argv []string) bool {
 // builtinDocs returns Vermilion's reply to COMMAND DOCS, generated from the command table.
 func builtinDocs() resp.Value {
 	w := resp.Writer{Proto: 3}
-	rows := cmdtable.All()
+	rows := cmdtable.GroupTable().All()
 	w.Map(len(rows))
 	for _, row := range rows {
 		w.BulkString(row.FullName())

@@ -1,0 +1,55 @@
+package cmdtable
+
+import "sync"
+
+// raftFlags lets the RAFT command work in every state of a node, because operators need it most when the node is not
+// serving.
+const raftFlags = OnlyGroup | Diagnostic | NoScript | Loading | Stale | AllowBusy
+
+// raftRows are the commands that administer a Raft group.
+var raftRows = []*Row{
+	{Name: "raft", Arity: -2, Flags: OnlyGroup,
+		Since: "8.8.0", Summary: "Commands for the Raft group of this server", Complexity: "See the subcommands"},
+	{Name: "raft|add", Arity: 3, Syntax: "address", Flags: raftFlags | Admin | NoMulti,
+		Since: "8.8.0", Summary: "Add the node at host:port[@busport] to the group", Complexity: "O(1)"},
+	{Name: "raft|help", Arity: 2, Flags: raftFlags,
+		Since: "8.8.0", Summary: "List the subcommands of RAFT", Complexity: "O(1)"},
+	{Name: "raft|recover", Arity: -2, Syntax: "[group-name]", Flags: raftFlags | Admin | NoMulti,
+		Since: "8.8.0", Summary: "Rebuild a group that has lost its majority from this node, which may lose writes",
+		Complexity: "O(1)"},
+	{Name: "raft|remove", Arity: 3, Syntax: "address", Flags: raftFlags | Admin | NoMulti,
+		Since: "8.8.0", Summary: "Remove the node at host:port from the group", Complexity: "O(1)"},
+	{Name: "raft|snapshot", Arity: 2, Flags: raftFlags | Admin | NoMulti,
+		Since: "8.8.0", Summary: "Write a snapshot and compact the log of this node", Complexity: "O(N), N keys"},
+	{Name: "raft|status", Arity: 2, Flags: raftFlags, Tips: "nondeterministic_output",
+		Since: "8.8.0", Summary: "Describe this node and the members of its group", Complexity: "O(N), N nodes"},
+	{Name: "raft|transfer", Arity: -2, Syntax: "[address]", Flags: raftFlags | Admin | NoMulti,
+		Since: "8.8.0", Summary: "Transfer the leadership to another node", Complexity: "O(1)"},
+}
+
+// GroupTable returns the commands of a node in a Raft group: those of ServerTable, RAFT, and the subcommands of
+// SENTINEL with which clients find the leader.
+func GroupTable() *Table { return group() }
+
+var group = sync.OnceValue(func() *Table {
+	rows := make([]*Row, len(all))
+	for i, r := range all {
+		rows[i] = r
+		if r.Flags&OnlySentinel != 0 {
+			rows[i] = r.forDiscovery()
+		}
+	}
+	return newTable(rows, func(*Row) bool { return true })
+})
+
+// forDiscovery returns a copy of the SENTINEL row for a Raft group. Applications send these subcommands to the data
+// port, as the user that they otherwise are, so the copies are connection commands instead of administrative ones.
+func (r *Row) forDiscovery() *Row {
+	c := r.withSubcommands(Discovery)
+	c.Summary = "Commands with which Sentinel clients find the leader of the Raft group"
+	c.Flags, c.Cats = OnlyGroup, CatSlow
+	for _, sub := range c.Sub {
+		sub.Flags, sub.Cats = raftFlags|Discovery, CatConnection|CatSlow
+	}
+	return c
+}
