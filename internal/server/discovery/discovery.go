@@ -1,0 +1,79 @@
+package discovery
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"vermilion/internal/server/channels"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/pubsub"
+)
+
+// A Node is a member of the group.
+type Node struct {
+	ID        string // 40 hexadecimal digits, like the run ID of a Sentinel
+	Host      string // a host name, or an IP address without brackets
+	Port      int    // for clients
+	Reachable bool   // this node is in contact with it; ignored for this node itself
+	Voter     bool   // it counts towards the majority
+	Offset    int64  // its replication offset
+}
+
+// Topology is what one node knows about its group.
+type Topology struct {
+	Name  string // the group's name, which clients use as the master name
+	Term  uint64 // the Raft term, shown as the configuration epoch
+	Nodes []Node
+	// Self and Leader are indexes into Nodes, or -1 if unknown. Clients are sent to the leader whether or not it is
+	// Reachable.
+	Self, Leader int
+}
+
+// reachable reports whether the node with index i is this node or in contact with it.
+func (t *Topology) reachable(i int) bool { return i == t.Self || t.Nodes[i].Reachable }
+
+// others returns the number of nodes other than this one.
+func (t *Topology) others() int {
+	if t.Self < 0 {
+		return len(t.Nodes)
+	}
+	return len(t.Nodes) - 1
+}
+
+// quorum returns the number of voters that make a majority, and the number that are reachable.
+func (t *Topology) quorum() (needed, reachable int) {
+	voters := 0
+	for i, node := range t.Nodes {
+		if !node.Voter {
+			continue
+		}
+		voters++
+		if t.reachable(i) {
+			reachable++
+		}
+	}
+	return voters/2 + 1, reachable
+}
+
+// Service answers the SENTINEL commands of one node and publishes its events.
+type Service struct {
+	// deliver sends a message to the subscribers of this node only, because each node reports its own view.
+	deliver         func(channel, payload []byte)
+	topology        func() Topology
+	electionTimeout int64 // ms
+
+	changePending atomic.Bool // a goroutine is about to read the topology and publish the changes
+
+	mu         sync.Mutex // orders the events, and guards the fields below
+	leader     endpoint   // the last leader that was known; zero before the first one
+	leaderLost bool       // +sdown has been published for it
+}
+
+// New returns a Service and registers its command handlers. topology is called for each command, on any goroutine. The
+// Service does not modify its result.
+func New(e *engine.Engine, broker *pubsub.Broker, topology func() Topology) *Service {
+	s := &Service{topology: topology, electionTimeout: int64(e.Cfg.RaftElectionTimeout)}
+	s.deliver = func(channel, payload []byte) { broker.Publish(nil, channels.Channel, channel, payload) }
+	e.Bind(s.handlers())
+	return s
+}

@@ -1,0 +1,29 @@
+// Package discovery lets clients in Sentinel mode find the leader of a Raft group. Every node answers the read-only
+// SENTINEL commands on its data port as if it were a Sentinel that monitors one master, the leader, and whose fellow
+// Sentinels are the other nodes. It also publishes a Sentinel's events to its own subscribers.
+//
+// # What clients use
+//
+//	client       asks for the leader with    subscribes to
+//	go-redis     GET-MASTER-ADDR-BY-NAME     +switch-master
+//	ioredis      GET-MASTER-ADDR-BY-NAME     +switch-master, with the option failoverDetector
+//	node-redis   MASTER                      +slave, +sdown and -sdown, but not +switch-master
+//	redis-py     MASTERS                     nothing
+//
+// # Without a leader
+//
+// A Sentinel goes on naming a master that it considers down. A node that knows no leader names none, because it may be
+// cut off from a majority that has elected another one. Its replies are those that make each client try the next node:
+//
+//   - GET-MASTER-ADDR-BY-NAME fails with MASTERDOWN. go-redis would pass a null reply on to the application in an error
+//     that matches redis.Nil, which means that a key does not exist.
+//   - MASTER fails with MASTERDOWN. If it described a master with the flag s_down, node-redis would ask the same node
+//     again and again.
+//   - MASTERS returns an empty list. On an error, redis-py would not ask the other nodes.
+//
+// # Replicas
+//
+// REPLICAS returns an empty list, as a Sentinel does for replicas with replica-announced no. Clients do not send
+// READONLY to the replicas that they discover, so a follower would refuse their reads. Given no replicas, go-redis and
+// redis-py read from the leader.
+package discovery

@@ -1,0 +1,61 @@
+package discovery
+
+import (
+	"fmt"
+	"net"
+	"strconv"
+
+	"vermilion/internal/base/crash"
+)
+
+// endpoint is the address at which a node serves clients.
+type endpoint struct {
+	host string
+	port int
+}
+
+func (n Node) endpoint() endpoint { return endpoint{n.Host, n.Port} }
+
+// name returns host:port, by which a Sentinel names a replica.
+func (e endpoint) name() string { return net.JoinHostPort(e.host, strconv.Itoa(e.port)) }
+
+// String returns the host and the port as two words, as they appear in events.
+func (e endpoint) String() string { return e.host + " " + strconv.Itoa(e.port) }
+
+// Changed tells the subscribers of this node about a new or lost leader, if there is one. Any goroutine may call it. It
+// does not block, and it reads the topology on another goroutine, so the caller may hold locks that reading it needs.
+func (s *Service) Changed() {
+	if !s.changePending.Swap(true) {
+		go s.publishChanges()
+	}
+}
+
+// publishChanges publishes the events that lead from the last published state to the current topology.
+func (s *Service) publishChanges() {
+	defer crash.Guard()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.changePending.Store(false) // before the topology is read, or a change could be missed
+	t := s.topology()
+	previous, wasLost := s.leader, s.leaderLost
+	s.leaderLost = t.Leader < 0
+	if !s.leaderLost {
+		s.leader = t.Nodes[t.Leader].endpoint()
+	}
+	switch {
+	case previous == endpoint{}:
+		// The first leader that a node learns of after its start is no news, and +switch-master would make ioredis
+		// drop a working connection.
+	case s.leader != previous:
+		s.publish("+switch-master", "%s %s %s", t.Name, previous, s.leader)
+		s.publish("+slave", "slave %s %s @ %s %s", previous.name(), previous, t.Name, s.leader)
+	case s.leaderLost && !wasLost:
+		s.publish("+sdown", "master %s %s", t.Name, s.leader)
+	case wasLost && !s.leaderLost:
+		s.publish("-sdown", "master %s %s", t.Name, s.leader)
+	}
+}
+
+func (s *Service) publish(channel, format string, args ...any) {
+	s.deliver([]byte(channel), fmt.Appendf(nil, format, args...))
+}
