@@ -62,6 +62,26 @@ func TestDiffFilterPermissions(t *testing.T) {
 		"CF.COMPACT a", "-NOPERM")
 }
 
+// The source keys of CMS.MERGE need read access.
+func TestDiffSketchMergePermissions(t *testing.T) {
+	wantPrefixes(t,
+		"ACL SETUSER merger on nopass +@all ~a:*", "+OK",
+		"AUTH merger any", "+OK",
+		"CMS.MERGE a:1 2 a:2 b:1", "-NOPERM")
+}
+
+// The flags of a module's command describe it as they would describe a core command.
+func TestDiffModuleCommandInfo(t *testing.T) {
+	c := dialOurs(t)
+	for name, want := range map[string]string{
+		"bf.exists": "+access", "ts.add": "+update", "ts.get": "+fast", "ts.createrule": ":-6", "cms.initbydim": "+@slow",
+	} {
+		if got := c.Must(t, "COMMAND", "INFO", name).String(); !strings.Contains(got, want) {
+			t.Errorf("COMMAND INFO %s: got %s, want it to contain %s", name, got, want)
+		}
+	}
+}
+
 // Only the arguments after the capacity are options.
 func TestDiffFilterKeyNames(t *testing.T) {
 	wantPrefixes(t, "BF.RESERVE expansion 0.1 10", "+OK", "CF.RESERVE bucketsize 10", "+OK")

@@ -54,6 +54,21 @@ func TestDiffSeriesKeyNames(t *testing.T) {
 	wantPrefixes(t, "TS.CREATE retention", "+OK", "TS.INCRBY timestamp 1 TIMESTAMP -1", "-ERR TSDB: invalid timestamp")
 }
 
+// TIMESTAMP without a value is an invalid timestamp.
+func TestDiffSeriesMissingTimestamp(t *testing.T) {
+	wantPrefixes(t,
+		"TS.ADD s 10 1", ":10",
+		"TS.INCRBY s 1 TIMESTAMP", "-ERR TSDB: invalid timestamp",
+		"TS.DECRBY s 1 TIMESTAMP", "-ERR TSDB: invalid timestamp")
+}
+
+// Creating a rule writes to the source, so the source is the first key that a reader is denied.
+func TestDiffSeriesRulePermissions(t *testing.T) {
+	wantPrefixes(t,
+		"ACL SETUSER reader on nopass +@all %R~s", "+OK",
+		"ACL DRYRUN reader TS.CREATERULE s d AGGREGATION avg 5", `$"User reader has no permissions to access the 's' key`)
+}
+
 // The rows that EMPTY adds are limited.
 func TestDiffSeriesLimits(t *testing.T) {
 	wantLastReply(t, "toomanyemptybuckets", "TS.ADD s 0 1", "TS.ADD s * 1", "TS.RANGE s - + AGGREGATION sum 1 EMPTY")
