@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,7 @@ type Stream struct {
 	spare       []byte // a block to reuse, or nil
 	memory      atomic.Int64
 	readers     []*Reader
+	limit       atomic.Int64 // see SetReadLimit
 }
 
 // A Reader is a cursor in the stream. The stream retains all data after the cursor until the Reader is closed.
@@ -33,8 +35,23 @@ type Reader struct {
 
 // NewStream returns an empty stream that has no backlog until CreateBacklog is called.
 func NewStream(backlogSize int64) *Stream {
-	return &Stream{history: NewHistory(), backlogSize: backlogSize}
+	s := &Stream{history: NewHistory(), backlogSize: backlogSize}
+	s.SetReadLimit(NoReadLimit)
+	return s
 }
+
+// NoReadLimit is the argument of SetReadLimit that lets readers read the whole stream.
+const NoReadLimit = math.MaxInt64
+
+// SetReadLimit keeps readers from reading beyond an offset. The leader of a Raft group withholds the part of its stream
+// that has not committed.
+func (s *Stream) SetReadLimit(offset int64) { s.limit.Store(offset) }
+
+// ReadLimit returns the argument of the last call of SetReadLimit.
+func (s *Stream) ReadLimit() int64 { return s.limit.Load() }
+
+// readableEnd returns the offset up to which readers may read. The caller must hold mu.
+func (s *Stream) readableEnd() int64 { return min(s.offset, s.ReadLimit()) }
 
 // State is a point-in-time view of a Stream.
 type State struct {
@@ -222,7 +239,7 @@ func (r *Reader) Offset() int64 {
 func (r *Reader) Unread() int64 {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
-	return r.s.offset - r.pos
+	return max(0, r.s.readableEnd()-r.pos)
 }
 
 // AppendTo reads up to limit bytes of the stream and appends them to dst.
@@ -230,10 +247,11 @@ func (r *Reader) AppendTo(dst []byte, limit int) []byte {
 	s := r.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for limit > 0 && r.pos < s.offset {
+	end := s.readableEnd()
+	for limit > 0 && r.pos < end {
 		at := r.pos - s.base
 		block, from := s.blocks[at/blockSize], int(at%blockSize)
-		n := int(min(int64(limit), int64(blockSize-from), s.offset-r.pos))
+		n := int(min(int64(limit), int64(blockSize-from), end-r.pos))
 		dst = append(dst, block[from:from+n]...)
 		r.pos += int64(n)
 		limit -= n

@@ -308,7 +308,9 @@ func setRepl(c call) int {
 	if to&^ReplAll != 0 {
 		return c.raise("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
-	c.m.run.Host.SetRepl(to)
+	if err := c.m.run.Host.SetRepl(to); err != nil {
+		return c.raise(err.Error())
+	}
 	return 0
 }
 

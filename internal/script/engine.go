@@ -14,8 +14,8 @@ type Host interface {
 	// Allowed reports whether the command exists, whether its argument count is valid, and whether the client's ACL
 	// user may run it.
 	Allowed(args [][]byte) (exists, validArity, allowed bool)
-	// SetRepl sets the propagation targets of subsequent writes.
-	SetRepl(to Repl)
+	// SetRepl sets the propagation targets of subsequent writes. An error is raised in the script.
+	SetRepl(to Repl) error
 	// Log writes a line to the server log at the given level: 0 debug, 1 verbose, 2 notice, 3 warning.
 	Log(level int, text string)
 	// Interrupt is called several times per millisecond. It reports whether the script has been killed or, in a

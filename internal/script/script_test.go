@@ -35,7 +35,6 @@ func (h *fakeHost) Call(args [][]byte, proto int) []byte {
 }
 
 func (h *fakeHost) Allowed([][]byte) (known, complete, allowed bool) { return true, true, true }
-func (h *fakeHost) SetRepl(to Repl)                                  { h.repl = to }
 func (h *fakeHost) Log(int, string)                                  {}
 func (h *fakeHost) Error(text string, _ bool)                        { h.out.Error(text) }
 func (h *fakeHost) Interrupt() bool {
@@ -276,4 +275,9 @@ func BenchmarkEval(b *testing.B) {
 			}
 		})
 	}
+}
+
+func (h *fakeHost) SetRepl(to Repl) error {
+	h.repl = to
+	return nil
 }

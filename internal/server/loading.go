@@ -7,17 +7,22 @@ import (
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
+	"vermilion/internal/server/raftnode"
 )
 
 // dataSource records which files to load at startup. The server accepts clients before it loads its data. Without this
 // record, a client that changes appendonly or dbfilename could make the server load the wrong files, or none.
 type dataSource struct {
-	rdb    string // path of the RDB file
-	useAOF bool   // load the AOF instead, if it exists
+	rdb     string // path of the RDB file
+	useAOF  bool   // load the AOF instead, if it exists
+	raftDir string // path of raft-dir
 }
 
 func (srv *Server) recordDataSource() {
-	srv.source = dataSource{rdb: filepath.Join(srv.Cfg.Dir(), srv.Cfg.Dbfilename), useAOF: srv.Cfg.Appendonly}
+	srv.source = dataSource{
+		rdb: filepath.Join(srv.Cfg.Dir(), srv.Cfg.Dbfilename), useAOF: srv.Cfg.Appendonly,
+		raftDir: filepath.Join(srv.Cfg.Dir(), srv.Cfg.RaftDir),
+	}
 }
 
 // LoadData loads the data and opens the AOF. It must be called after Start. Until it succeeds, clients get the LOADING
@@ -25,11 +30,46 @@ func (srv *Server) recordDataSource() {
 func (srv *Server) LoadData() error {
 	srv.persist.Starting.Lock()
 	defer srv.persist.Starting.Unlock()
+	if srv.group != nil {
+		return srv.joinGroup()
+	}
+	if err := raftnode.CheckStandalone(srv.FS, srv.source.raftDir); err != nil {
+		srv.Log.Warningf("Can't start: %v.", err)
+		return err
+	}
+	err := srv.loadFiles()
+	srv.persist.AOF.Owned = srv.source.useAOF
+	if err == nil && srv.source.useAOF {
+		err = srv.persist.StartAOF()
+		if srv.Lifecycle.Exiting.Load() { // a shutdown may have aborted writing the AOF, which is not a startup error
+			err = nil
+		} else if err != nil {
+			srv.Log.Warningf("Can't open the append-only file: %s", logfile.Strerror(err))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	w := srv.persist.Loaders[0]
+	w.Exclusively(func() {
+		if srv.Lifecycle.Exiting.Load() { // a shutdown began during loading
+			return
+		}
+		srv.persist.ChangeLoading(nil)
+		srv.startReplication()
+		if srv.membership.Node != nil {
+			srv.membership.Node.Join(w)
+		}
+	})
+	return nil
+}
+
+// loadFiles loads the AOF or the RDB file.
+func (srv *Server) loadFiles() (err error) {
 	w := srv.persist.Loaders[0]
 	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now()}, Functions: srv.scripts.Lua.Libraries}
 	path, useAOF := srv.source.rdb, srv.source.useAOF
 	var preload bool
-	var err error
 	w.Exclusively(func() {
 		srv.persist.ChangeLoading(state)
 		preload, err = srv.persist.OpenAtStart(useAOF)
@@ -44,33 +84,43 @@ func (srv *Server) LoadData() error {
 		err = srv.persist.LoadAOFAtStart(state)
 	default:
 		err = srv.persist.LoadRDBAtStart(state, path)
-		if srv.persist.Loaded.Keys != 0 && useAOF {
+		if srv.persist.Loaded.Keys != 0 && useAOF && srv.group == nil {
 			srv.Log.Warningf("No append-only file found. Creating one from the data in the RDB file.")
 		}
 	}
-	srv.persist.AOF.Owned = useAOF
-	if err == nil && useAOF {
-		err = srv.persist.StartAOF()
-		if srv.Lifecycle.Exiting.Load() { // a shutdown may have aborted writing the AOF, which is not a startup error
-			err = nil
-		} else if err != nil {
-			srv.Log.Warningf("Can't open the append-only file: %s", logfile.Strerror(err))
-		}
-	}
+	return err
+}
+
+// joinGroup is LoadData for a node of a Raft group. Its data comes from the group. The RDB file or AOF is loaded only
+// by a new node, which may found the group with it.
+func (srv *Server) joinGroup() error {
+	mayFound, err := srv.group.Open(srv.source.raftDir)
 	if err != nil {
+		srv.Log.Warningf("Can't open the files of the Raft node: %v", err)
 		return err
 	}
-	w.Exclusively(func() {
-		if srv.Lifecycle.Exiting.Load() { // a shutdown began during loading
+	if mayFound {
+		if err := srv.loadFiles(); err != nil {
+			return err
+		}
+	}
+	srv.persist.Loaders[0].Exclusively(func() {
+		if srv.Lifecycle.Exiting.Load() {
 			return
 		}
-		srv.persist.ChangeLoading(nil)
-		srv.startReplication()
-		if srv.membership.Node != nil {
-			srv.membership.Node.Join(w)
+		if srv.Cfg.Appendonly {
+			srv.Log.Noticef("appendonly has no further effect, because the Raft log replaces the append-only file")
+			srv.Cfg.Appendonly = false
 		}
+		srv.persist.ChangeLoading(nil)
+		hasData := srv.Keys() != 0 || len(srv.scripts.LibraryCodes()) != 0 || len(srv.search.Indexes.Definitions()) != 0
+		if err = srv.group.Start(hasData); err != nil {
+			srv.Log.Warningf("Can't start the Raft node: %v", err)
+			return
+		}
+		srv.NotifyReady()
 	})
-	return nil
+	return err
 }
 
 // startReplication connects to the configured master, if any, once the data is loaded. The gate (the global big-reader
@@ -89,7 +139,7 @@ func (srv *Server) startReplication() {
 // loads no data, calls it directly.
 func (srv *Server) NotifyReady() {
 	status := "STATUS=Ready to accept connections"
-	if srv.IsReplica() {
+	if srv.IsReplica() && srv.group == nil {
 		status += " in read-only mode. Waiting for MASTER <-> REPLICA sync"
 	}
 	srv.Process.NotifySupervisor(status)

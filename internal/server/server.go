@@ -20,6 +20,7 @@ import (
 	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/raftnode"
 	"vermilion/internal/server/replica"
 	"vermilion/internal/server/scripting"
 	"vermilion/internal/server/slotmigration"
@@ -54,6 +55,7 @@ type Server struct {
 	replicaRole    *replica.Replicator // replicates from this server's master
 	membership     *clusternode.Membership
 	slotMigration  *slotmigration.Manager
+	group          *raftnode.Group // nil unless raft-group is set
 	admin          *admin.Admin
 	observer       *info.Observer
 	source         dataSource
@@ -84,9 +86,16 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 		Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 		Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
 	})
+	if cfg.RaftGroup != "" {
+		s.group = raftnode.New(raftnode.Subsystems{
+			Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
+			Replicas: s.masterRole, Master: s.replicaRole,
+		})
+	}
 	s.observer = info.New(info.Subsystems{
 		Engine: e, Broker: s.broker, Tracking: s.tracking, MigrateSockets: s.migrateSockets, Scripts: s.scripts,
 		Search: s.search, Persist: s.persist, Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
+		Group: s.group,
 	})
 	e.Bind(s.shutdownHandlers(), s.moduleHandlers())
 	s.scripts.DebugInCopy = s.debugInCopy
@@ -105,6 +114,12 @@ func (srv *Server) Start() error {
 	}
 	if srv.Cfg.ClusterEnabled {
 		if err := srv.membership.OpenCluster(); err != nil {
+			srv.Poll.Stop()
+			return err
+		}
+	}
+	if srv.group != nil {
+		if err := srv.group.Listen(); err != nil {
 			srv.Poll.Stop()
 			return err
 		}
@@ -167,6 +182,9 @@ func (srv *Server) startLoops() (err error) {
 // Stop closes all listeners and connections and stops the background work.
 func (srv *Server) Stop() {
 	srv.observer.StopMetrics()
+	if srv.group != nil {
+		srv.group.Stop()
+	}
 	srv.Cron.Stop()
 	srv.slotMigration.Stop()
 	if srv.membership.Node != nil {

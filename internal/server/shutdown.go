@@ -242,7 +242,7 @@ func (srv *Server) persistBeforeExit(w *keyspace.Worker, f config.ShutdownFlags)
 	}
 	srv.Log.Noticef("Saving the final RDB snapshot before exiting.")
 	srv.Process.NotifySupervisor("STATUS=Saving the final RDB snapshot")
-	if srv.persist.SaveNow(w) == nil {
+	if srv.persist.SaveNow(w) == nil || srv.group != nil { // a Raft node restarts from its log, not from this file
 		return true
 	}
 	if f&config.ShutdownForce != 0 {

@@ -25,17 +25,29 @@ const shutdownFailed = "ERR Errors trying to SHUTDOWN. Check logs."
 // awaitReplicas starts waiting for replicas if any of them lags, and reports whether it did. w must hold the gate
 // exclusively.
 func (srv *Server) awaitReplicas(w *keyspace.Worker, f config.ShutdownFlags) bool {
-	if f&config.ShutdownNow != 0 || srv.Cfg.ShutdownTimeout == 0 || srv.laggingReplicas(false) == 0 {
+	if f&config.ShutdownNow != 0 || srv.Cfg.ShutdownTimeout == 0 || !srv.mustDelayShutdown() {
 		return false
 	}
 	srv.pending.flags = f
 	srv.Lifecycle.ShutdownDeadline.Store(w.Now + int64(srv.Cfg.ShutdownTimeout)*1000)
+	if srv.group != nil {
+		return true
+	}
 	if srv.Pause.Kind == engine.NotPaused {
 		srv.masterRole.RequestAcks()
 	}
 	srv.PauseClients(engine.PausedByShutdown, engine.PauseWrite, w.Now, engine.NoDeadline)
 	srv.Log.Noticef("Waiting for replicas before shutting down.")
 	return true
+}
+
+// mustDelayShutdown reports whether a replica lags or, in a Raft group, this node is transferring the leadership. The
+// replicas of a group can continue from another node. The gate must be held exclusively.
+func (srv *Server) mustDelayShutdown() bool {
+	if srv.group != nil {
+		return srv.group.Leave()
+	}
+	return srv.laggingReplicas(false) != 0
 }
 
 // blockForShutdown blocks the session until the shutdown fails or the process exits.
@@ -48,7 +60,7 @@ func (srv *Server) blockForShutdown(s *engine.Session, c *command.Ctx) {
 // pollReplicaWait continues the shutdown once all replicas have caught up or the timeout has passed. w must hold the
 // gate exclusively.
 func (srv *Server) pollReplicaWait(w *keyspace.Worker) {
-	if w.Now < srv.Lifecycle.ShutdownDeadline.Load() && srv.laggingReplicas(false) != 0 {
+	if w.Now < srv.Lifecycle.ShutdownDeadline.Load() && srv.mustDelayShutdown() {
 		return
 	}
 	if srv.persist.ShutdownSignal.Load() != 0 && srv.awaitsInitialAOF(srv.pending.flags) {
@@ -64,6 +76,9 @@ func (srv *Server) pollReplicaWait(w *keyspace.Worker) {
 func (srv *Server) cancelShutdown(w *keyspace.Worker) (unblocked int) {
 	srv.persist.ShutdownSignal.Store(0)
 	srv.Lifecycle.ShutdownDeadline.Store(0)
+	if srv.group != nil {
+		srv.group.Stay()
+	}
 	reply := resp.Writer{Proto: 2}
 	reply.Error(shutdownFailed)
 	for _, b := range srv.pending.clients {

@@ -65,7 +65,8 @@ func (h *heldOutput) drop() {
 }
 
 // HoldOutput makes the loop hold output from now on, and releases the output whose offset is at most durable. end is
-// the current end of the log. Offsets must never decrease.
+// the current end of the log. It must never decrease. durable may: the handler passes 0 while it must not send
+// anything that depends on the log.
 //
 // The handler must call HoldOutput at the end of each Handler.Flush, until StopHolding succeeds. While output is held,
 // it must also cause a turn whenever more of the log has become durable, for example with Post.
@@ -91,6 +92,21 @@ func (l *Loop) StopHolding() bool {
 		h.enabled = false
 	}
 	return !l.holds.enabled
+}
+
+// CloseHeld closes the connections that have held output, or output of this turn that depends on the log. The handler
+// calls it when the end of the log may never become durable.
+func (l *Loop) CloseHeld(err error) {
+	for _, c := range l.holds.conns {
+		if c.IsHeld() {
+			c.Close(err)
+		}
+	}
+	for _, c := range l.dirty {
+		if c.offset != 0 {
+			c.Close(err)
+		}
+	}
 }
 
 // HasHeldOutput reports whether output of earlier turns may be waiting for the log.

@@ -27,7 +27,8 @@ const errNoCluster = "ERR This instance has cluster support disabled"
 // allowsStandaloneReadOnly reports whether the session may use READONLY outside cluster mode. There, as in Valkey,
 // READONLY makes a replica serve reads instead of redirecting them to its master.
 func allowsStandaloneReadOnly(s *engine.Session) bool {
-	return s.Settings.Redirectable || s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible
+	e := s.Loop.Engine
+	return s.Settings.Redirectable || e.Cfg.Compatibility == config.ValkeyCompatible || e.InGroup()
 }
 
 // setFlag sets a session flag. Outside cluster mode it replies with an error, unless allowStandalone is true.

@@ -16,7 +16,6 @@ type Node struct {
 	Port      int    // for clients
 	Reachable bool   // this node is in contact with it; ignored for this node itself
 	Voter     bool   // it counts towards the majority
-	Offset    int64  // its replication offset
 }
 
 // Topology is what one node knows about its group.

@@ -36,6 +36,12 @@ const (
 	ShardNearlyFull      // a keyspace shard is almost out of memory; set under that shard's lock
 	IsCopying            // a large COPY is running in the background; see backgroundCopy
 	SamplesClusterChecks // commands are sampled for cluster compatibility; see cluster_check.go
+
+	// The remaining conditions occur only in a Raft group; see group.go.
+
+	NotLeader       // this node does not execute the group's commands
+	DataUnconfirmed // the data may be incomplete or uncommitted, so it is not served or saved; set by any goroutine
+	LogFull         // writes wait until more of the earlier ones have committed; set by any goroutine
 )
 
 // Set sets or clears the given conditions.
@@ -53,7 +59,7 @@ func (c *conditions) Any(mask condition) bool { return c.word.Load()&uint32(mask
 // postponingConditions is the set of conditions under which commands may be postponed. Postponed commands are retried
 // on the periodic tick of their event loop, so the loops do not lower their tick rate while any of these conditions
 // holds.
-const postponingConditions = DataDiscarded | IsLoading | ScriptBusy | isPaused | pausesSlots | IsCopying
+const postponingConditions = DataDiscarded | IsLoading | ScriptBusy | isPaused | pausesSlots | IsCopying | LogFull
 
 // refuse runs the admission checks, in the same order as processCommand in Redis. It returns the error reply if the
 // command is refused, and "" otherwise.
@@ -116,6 +122,9 @@ func (s *Session) refuseByConditions(active condition, c *command.Ctx, row *cmdt
 	}
 	if active&SamplesClusterChecks != 0 {
 		s.sampleClusterCheck(c, row, p)
+	}
+	if text := s.refuseIfNotLeader(row); text != "" {
+		return text
 	}
 	if active&HasMaster != 0 && s.mustRedirectToMaster(row) {
 		if s.awaitsFailover(row) {
@@ -241,7 +250,7 @@ func (s *Session) RefuseIfStale(row *cmdtable.Row) string {
 	e := s.Loop.Engine
 	discarded := e.Conditions.Any(DataDiscarded)
 	switch {
-	case !e.IsReplica() || e.Cfg.ReplicaServeStaleData && !discarded:
+	case !e.IsReplica() || e.InGroup() || e.Cfg.ReplicaServeStaleData && !discarded:
 		return ""
 	case !e.Conditions.Any(MasterLinkDown) || !s.lacksFlag(row, cmdtable.Stale):
 		return ""

@@ -43,3 +43,10 @@ func (e *Engine) SessionHandler(row *cmdtable.Row) Handler { return e.sessionHan
 
 // IsBound reports whether the command has a handler, with or without a session.
 func (e *Engine) IsBound(row *cmdtable.Row) bool { return e.bound[row.ID] }
+
+// Wrap replaces the handler of a command that needs a session with the result of wrap, which receives the old handler.
+// It must be called before the server starts.
+func (e *Engine) Wrap(name string, wrap func(old Handler) Handler) {
+	id := e.builtin.LookupFullName([]byte(name)).ID
+	e.sessionHandlers[id] = wrap(e.sessionHandlers[id])
+}

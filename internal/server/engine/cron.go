@@ -120,7 +120,7 @@ func (c *cron) run() {
 				continue
 			}
 			c.evictPending()
-			if !now.Before(nextExpire) {
+			if !now.Before(nextExpire) && c.engine.mayExpireActively() {
 				nextExpire = now.Add(c.expire())
 			}
 			c.serveDeleted()

@@ -40,7 +40,8 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		if runsScript(row) {
 			effective = l.Engine.Hooks.Scripts.EffectiveRow(l, row, c.Args)
 		}
-		if l.Engine.Conditions.Any(IsLoading) && s.awaitsLoading(effective) {
+		if l.Engine.Conditions.Any(IsLoading|NotLeader|LogFull) &&
+			(s.awaitsLoading(effective) || s.awaitsGroup(effective)) {
 			s.postpone()
 			return
 		} else if text := s.refuse(c, effective, p); text != "" {
@@ -381,6 +382,10 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 		return ""
 	}
 	w.CloseGate()
+	if s.awaitsGroup(row) {
+		s.postpone()
+		return ""
+	}
 	if text := s.recheck(c, row); text != "" {
 		return text
 	}
@@ -408,6 +413,9 @@ func (s *Session) recheck(c *command.Ctx, row *cmdtable.Row) string {
 		if text := s.recheckSlot(c, row); text != "" {
 			return text
 		}
+	}
+	if text := s.refuseIfNotLeader(row); text != "" {
+		return text
 	}
 	return s.RefuseIfReadOnly(row)
 }

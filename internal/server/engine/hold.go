@@ -10,7 +10,8 @@ import (
 
 // Held replies
 //
-// With appendfsync always, commands do not wait for the disk. Their replies do, each for the changes that it reveals:
+// With appendfsync always or in a Raft group, commands do not wait for the disk. Their replies do, each for the changes
+// that it reveals:
 //
 //	reply to                                           waits for
 //	a command on keys                                  its own changes, and the last change of each of its keys
@@ -23,8 +24,9 @@ import (
 type DurableLog interface {
 	// Progress starts to make the whole log durable. It returns the end of the log, and the offset up to which replies
 	// may be sent. The caller is inside the gate (the global big-reader lock). When the second result has grown, the
-	// log must call Engine.ReleaseReplies.
-	Progress() (end, durable int64)
+	// log must call Engine.ReleaseReplies. turnOffset is the highest offset of the replies that the caller has produced
+	// since its previous call, and may be netpoll.Latest.
+	Progress(turnOffset int64) (end, durable int64)
 }
 
 // replyHolds is a loop's state for holding replies.
@@ -101,7 +103,7 @@ func (l *Loop) logProgress(nl *netpoll.Loop) (end, durable int64) {
 	}
 	// Ask for the wakeup before reading the progress, or it could be lost.
 	l.holds.awaitsLog.Store(true)
-	end, durable = l.Engine.Hooks.DurableLog.Progress()
+	end, durable = l.Engine.Hooks.DurableLog.Progress(offset)
 	if durable >= end || durable >= offset && !nl.HasHeldOutput() {
 		l.holds.awaitsLog.Store(false)
 	}

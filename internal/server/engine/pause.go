@@ -214,6 +214,16 @@ func (s *Session) resumeOnLoop() {
 	s.Conn.ResumeRead()
 }
 
+// retryPostponed makes the session retry a postponed command, unless that still has to wait for a pause, a script or
+// the session's own background COPY. It is called on the session's loop, inside the gate.
+func (s *Session) retryPostponed() {
+	e := s.Loop.Engine
+	mustWait := e.Pause.Kind != NotPaused || e.Conditions.Any(ScriptBusy) && !e.Loading()
+	if s.postponed && !mustWait && s.ownCopy() == nil {
+		s.resumeOnLoop()
+	}
+}
+
 // awaitWork postpones the session until the returned function is called. Any goroutine may call that function.
 func (s *Session) awaitWork() (done func()) {
 	l := s.Loop

@@ -336,11 +336,7 @@ func (s *Session) tick() {
 	if s.Conn.HasReceiveBuffer() && now-s.receiveStart > receiveTimeoutMs {
 		s.Conn.DetachReceiveBuffer()
 	}
-	// Retry a postponed command, unless it still has to wait for a pause, a script or its own background COPY.
-	if e := s.Loop.Engine; s.postponed && e.Pause.Kind == NotPaused && (!e.Conditions.Any(ScriptBusy) || e.Loading()) &&
-		s.ownCopy() == nil {
-		s.resumeOnLoop()
-	}
+	s.retryPostponed()
 	if s.Roles.Master != nil {
 		s.Roles.Master.Tick(now)
 		return

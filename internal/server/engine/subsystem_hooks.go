@@ -42,6 +42,8 @@ type hooks struct {
 	// gate, and again at every tick while the command is postponed.
 	MustPostpone func(row *cmdtable.Row, argv [][]byte) bool
 
+	// Group is nil unless the server is a node of a Raft group.
+	Group Group
 	// DurableLog is the log for which replies wait after Engine.HoldReplies.
 	DurableLog DurableLog
 	// DiskError returns the error for writes while the data cannot be persisted, or "". It is called inside the gate.

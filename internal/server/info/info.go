@@ -19,6 +19,7 @@ import (
 	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/raftnode"
 	"vermilion/internal/server/replica"
 	"vermilion/internal/server/scripting"
 	"vermilion/internal/server/tracking"
@@ -36,6 +37,7 @@ type Subsystems struct {
 	Replicas       *master.Master      // this server in the role of master, with its replicas
 	Master         *replica.Replicator // this server in the role of replica, with the link to its master
 	Membership     *clusternode.Membership
+	Group          *raftnode.Group // nil outside a Raft group
 }
 
 // Observer implements the monitoring commands and the metrics endpoint.
@@ -126,6 +128,9 @@ func (o *Observer) infoSections() []Section {
 		{Title: "Keysizes", standard: true, usesCensus: true, write: o.infoKeysizes},
 		{Title: "Streams", write: o.infoStreams},
 		{Title: "Debug", usesCensus: true, write: o.infoDebug, explicitOnly: true},
+	}
+	if o.Group != nil {
+		sections = append(sections, Section{Title: "Raft", standard: true, write: o.Group.Info})
 	}
 	for _, s := range o.Search.Sections() {
 		sections = append(sections, Section{Title: s.Title, write: s.Write, search: true})

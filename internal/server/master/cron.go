@@ -73,7 +73,8 @@ func (m *Master) tickExclusively(w *keyspace.Worker, now time.Time) {
 func (m *Master) pingReplicas(now time.Time) {
 	age := now.Unix() - m.Lifecycle.Started.Unix()
 	due := age != 0 && age%int64(m.Cfg.ReplPingReplicaPeriod) == 0
-	if due && m.Count()+m.countUnpaired() != 0 && m.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
+	mayHaveReplicas := m.Count()+m.countUnpaired() != 0 || m.InGroup() // they may be attached to a follower
+	if due && mayHaveReplicas && m.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
 		m.Changes.Replicate(-1, []byte("ping"))
 	}
 }
@@ -151,7 +152,7 @@ func (r *Replica) stuck(pendingBytes int, now int64, timeoutSec int) bool {
 // backlogExpired reports whether the last replica disconnected more than repl-backlog-ttl seconds ago.
 func (m *Master) backlogExpired(now time.Time) bool {
 	ttl := int64(m.Cfg.ReplBacklogTtl)
-	return ttl != 0 && m.Changes.IsMaster && now.Unix()-m.NoReplicasSince.Load() > ttl
+	return ttl != 0 && m.Changes.IsMaster && !m.InGroup() && now.Unix()-m.NoReplicasSince.Load() > ttl
 }
 
 // freeBacklog frees an expired backlog. Later writes are not appended to the replication stream, so a replica that
@@ -182,7 +183,10 @@ func (m *Master) CountGoodReplicas() {
 
 // tooFewReplicas reports whether min-replicas-to-write forbids writes.
 func (m *Master) tooFewReplicas() bool {
-	cfg := m.Cfg
-	return cfg.MinReplicasToWrite > 0 && cfg.MinReplicasMaxLag > 0 && m.Changes.IsMaster &&
-		int(m.numGoodReplicas.Load()) < cfg.MinReplicasToWrite
+	return m.needsReplicas() && int(m.numGoodReplicas.Load()) < m.Cfg.MinReplicasToWrite
+}
+
+// needsReplicas reports whether min-replicas-to-write applies. A Raft group has a stronger guarantee of its own.
+func (m *Master) needsReplicas() bool {
+	return m.Cfg.MinReplicasToWrite > 0 && m.Cfg.MinReplicasMaxLag > 0 && m.Changes.IsMaster && !m.InGroup()
 }

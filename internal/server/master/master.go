@@ -58,6 +58,9 @@ type Master struct {
 	// TakeOver is called if this server is a replica and its master asks it to become the master (PSYNC ... FAILOVER).
 	// It reports whether the server was promoted.
 	TakeOver func(s *engine.Session, c *command.Ctx) bool
+	// CountFollowers, in a Raft group, returns the number of followers that will have stored the stream up to an offset
+	// when a reply that is written now is released. WAIT and WAITAOF count them as replicas.
+	CountFollowers func(offset int64) int64
 	// requiredVersion is the minimum RDB version that can represent the data. It is set when a snapshot fails because
 	// it used an older version, and is 0 otherwise.
 	requiredVersion int
@@ -74,7 +77,7 @@ func New(e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Pe
 	m.NoReplicasSince.Store(e.Lifecycle.Started.Unix())
 	m.CountGoodReplicas()
 	persist.OnSaved = m.sendFiles
-	persist.OnLogged = append(persist.OnLogged, m.wakeWaiters)
+	persist.OnLogged = append(persist.OnLogged, m.WakeWaiters)
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, m.sendPendingGetAck, m.notifyLoops)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, m.tickReplicas)
 	e.Hooks.AfterStall = append(e.Hooks.AfterStall, m.afterStall)

@@ -153,5 +153,5 @@ func (r *Replica) acknowledge(value []byte) {
 		r.waitFirstAck = false
 		r.Conn.WhenSent(r.next)
 	}
-	r.master.wakeWaiters()
+	r.master.WakeWaiters()
 }

@@ -16,8 +16,7 @@ const stallCheckTimeout = time.Second
 // acknowledged a new PING. w holds the gate (the global big-reader lock) exclusively.
 func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 	m.Each(func(r *Replica) { r.stuckSince = w.Now })
-	needed := m.Cfg.MinReplicasToWrite > 0 && m.Cfg.MinReplicasMaxLag > 0 && m.Changes.IsMaster
-	if !needed || m.tooFewReplicas() || m.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
+	if !m.needsReplicas() || m.tooFewReplicas() || m.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
 		return
 	}
 	m.Changes.Replicate(-1, []byte("PING"))

@@ -12,7 +12,7 @@ import (
 // loop at the end of an iteration. The caller does not hold the gate (the global big-reader lock). callerLoop is the
 // calling event loop, or nil.
 func (m *Master) notifyLoops(callerLoop *engine.Loop) {
-	end := m.Changes.Replicas.End.Load()
+	end := min(m.Changes.Replicas.End.Load(), m.Changes.Stream.ReadLimit())
 	if m.notifiedOffset.Load() == end {
 		return
 	}
@@ -27,6 +27,13 @@ func (m *Master) notifyLoops(callerLoop *engine.Loop) {
 			other.Post(other.sendStream)
 		}
 	}
+}
+
+// ReleaseStream lets the replicas receive the stream up to an offset; see replication.Stream.SetReadLimit. Any
+// goroutine may call it.
+func (m *Master) ReleaseStream(offset int64) {
+	m.Changes.Stream.SetReadLimit(offset)
+	m.notifyLoops(nil)
 }
 
 // sendPendingGetAck requests acknowledgments from all replicas if a blocked command needs them.

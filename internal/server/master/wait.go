@@ -74,7 +74,7 @@ func (m *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 	case !ok:
 	case m.IsReplica():
 		c.Error(errWaitAOFReplica)
-	case local != 0 && !m.persist.AOF.Enabled():
+	case local != 0 && !m.hasLocalLog():
 		c.Error(errWaitNoAOF)
 	default:
 		m.await(s, c, deadline, goal{target: lastWriteOffsets(s, c), replicas: numReplicas, needFsync: true,
@@ -163,16 +163,22 @@ func (m *Master) AllVermilion() bool {
 // loop with the gate (the global big-reader lock) held.
 func (m *Master) progress(g goal) (reply []byte, reached bool) {
 	n := m.countAcknowledged(g)
+	if m.InGroup() {
+		n += m.CountFollowers(g.target.Stream)
+	}
 	if !g.needFsync {
 		return resp.AppendInt(nil, n), n >= g.replicas
 	}
 	local := int64(0)
-	if m.persist.Synced(g.target.File) {
+	if m.InGroup() || m.persist.Synced(g.target.File) {
 		local = 1
 	}
 	reply = resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), local), n)
 	return reply, n >= g.replicas && (local == 1 || !g.needLocalFsync)
 }
+
+// hasLocalLog reports whether WAITAOF can wait for this server's own disk. In a Raft group, every reply does.
+func (m *Master) hasLocalLog() bool { return m.persist.AOF.Enabled() || m.InGroup() }
 
 // countAcknowledged returns the number of replicas that have acknowledged g.target.Stream or, if g.needFsync is set,
 // have fsynced their AOF up to that offset.
@@ -191,9 +197,9 @@ func (m *Master) countAcknowledged(g goal) (n int64) {
 	return n
 }
 
-// wakeWaiters makes all event loops recheck their commands that wait for replicas or for the AOF. Any goroutine may
+// WakeWaiters makes all event loops recheck their commands that wait for replicas or for the AOF. Any goroutine may
 // call it.
-func (m *Master) wakeWaiters() {
+func (m *Master) WakeWaiters() {
 	m.progressed.broadcast()
 	for _, l := range m.loops {
 		if l.numAwaiting.Load() != 0 {
@@ -210,7 +216,7 @@ func (l *replicaLoop) serveAcked() {
 			continue
 		}
 		reply, reached := l.master.progress(w.goal)
-		if w.needLocalFsync && !l.master.persist.AOF.Enabled() {
+		if w.needLocalFsync && !l.master.hasLocalLog() {
 			reply, reached = []byte("-"+errWaitNoAOF+"\r\n"), true
 			l.CountError(errWaitNoAOF, 1)
 		}

@@ -170,11 +170,11 @@ func (p *Persistence) attachLog(w *keyspace.Worker, log *aof.Log) {
 
 // updateReplyHolds is called after the log or appendfsync has changed. The gate must be held exclusively.
 func (p *Persistence) updateReplyHolds() {
-	p.HoldReplies(p.AOF.Log != nil && p.Cfg.Appendfsync == config.FsyncAlways)
+	p.HoldReplies(p.InGroup() || p.AOF.Log != nil && p.Cfg.Appendfsync == config.FsyncAlways)
 }
 
 // Progress implements engine.DurableLog. It exits the process if the log has a fatal error.
-func (p *Persistence) Progress() (end, durable int64) {
+func (p *Persistence) Progress(int64) (end, durable int64) {
 	a, log := &p.AOF, p.AOF.lastLog
 	end = p.Changes.DurableEnd()
 	position := end - a.lastLogStart

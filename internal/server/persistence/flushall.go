@@ -14,7 +14,8 @@ import (
 func (p *Persistence) flushAll(l *engine.Loop, w *keyspace.Worker, lazy bool) {
 	p.CancelSave()
 	w.Dirty += p.Space.FlushAll(w, lazy)
-	if len(p.Cfg.Save) != 0 {
+	// A Raft group does not restart from the RDB file, and may yet discard this command.
+	if len(p.Cfg.Save) != 0 && !p.InGroup() {
 		l.DeferReplyUntil(p.saveAfterFlush(w))
 	}
 }

@@ -54,6 +54,9 @@ type Persistence struct {
 	OnLogged []func()
 	// OnSaved is called after BGSAVE ends. w holds the gate exclusively.
 	OnSaved func(w *keyspace.Worker, err error, path string)
+	// CommitWaiter, in a Raft group, returns a function that waits until the current dataset has committed, and reports
+	// whether it has. It is called with the gate held exclusively. The function does not need the gate.
+	CommitWaiter func() (wait func() bool)
 	// ReplicaPosition returns a replica's position in its master's stream. It is called with the gate held exclusively.
 	ReplicaPosition func() (p ReplPosition, ok bool)
 	// RestorePosition is called after a replica has loaded its RDB file at startup. Its argument is the replication
@@ -75,6 +78,7 @@ type Persistence struct {
 func New(e *engine.Engine, scripts *scripting.Scripting, indexes *registry.Registry) *Persistence {
 	p := &Persistence{
 		Engine: e, scripts: scripts, indexes: indexes, backupSink: propagate.Sink{Accepts: propagate.ForFile},
+		CommitWaiter: func() func() bool { return func() bool { return true } },
 	}
 	p.initPersistence()
 	p.watchAOFConfig()
@@ -139,7 +143,7 @@ func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	if p.SnapshotRunning() || p.Conditions.Any(engine.DataDiscarded) || !p.Quiescent() {
+	if p.SnapshotRunning() || p.Incomplete() || !p.Quiescent() {
 		return
 	}
 	w.Now = p.Space.Now().UnixMilli()
@@ -163,7 +167,7 @@ func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 func (p *Persistence) snapshotMayBeDue(w *keyspace.Worker, now time.Time) bool {
 	w.Enter()
 	defer w.Leave()
-	if p.SnapshotRunning() || p.Conditions.Any(engine.DataDiscarded) {
+	if p.SnapshotRunning() || p.Incomplete() {
 		return false
 	}
 	saveIsDue := p.scheduled || p.dueSaveRule(p.RecentChanges(), now) >= 0
@@ -194,7 +198,7 @@ func (p *Persistence) dueSaveRule(dirty int64, now time.Time) int {
 // Incomplete reports whether the keyspace lacks some or all of the dataset, in which case it must not be saved. The
 // caller must hold the gate.
 func (p *Persistence) Incomplete() bool {
-	return p.Conditions.Any(engine.IsLoading | engine.DataDiscarded)
+	return p.Conditions.Any(engine.IsLoading | engine.DataDiscarded | engine.DataUnconfirmed)
 }
 
 // Quiescent reports whether the dataset is fully loaded, no script is suspended partway through its writes, and the

@@ -46,6 +46,8 @@ type BackgroundSave struct {
 
 	OnCancel func() // called on cancellation; may be nil
 
+	awaitCommit func() bool // see Persistence.CommitWaiter
+
 	Copied atomic.Int64 // bytes that were encoded early because their keys were about to be modified (copy-on-write)
 
 	// Used only by the goroutine that traverses the keyspace.
@@ -149,6 +151,11 @@ func (p *Persistence) FileInfo() rdb.Info {
 
 // SaveNow writes the dataset to the configured RDB file and logs any error. w must hold the gate exclusively.
 func (p *Persistence) SaveNow(w *keyspace.Worker) error {
+	w.Commit()
+	if awaitCommit := p.CommitWaiter(); !awaitCommit() {
+		p.Log.Warningf("Not saving the DB: %v", errUncommitted)
+		return errUncommitted
+	}
 	file, err := p.CreateRDB(p.Cfg.Dir(), tempRDB(), p.Cfg.RdbSaveIncrementalFsync)
 	if err == nil {
 		saver := snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), snapshot.Options(p.Cfg, p.Cfg.RdbVersion))
@@ -173,6 +180,8 @@ func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 	p.recordSave(p.dirty(), time.Now())
 	return nil
 }
+
+var errUncommitted = errors.New("the Raft group has not committed the dataset")
 
 // recordSave records a successful save. changeCount is the dataset's change count (see dirty) when the save began.
 func (p *Persistence) recordSave(changeCount int64, at time.Time) {
@@ -216,7 +225,7 @@ func (p *Persistence) BeginSnapshot(enc snapshotEncoder) *BackgroundSave {
 		snapshotEncoder: enc, cfg: p.Cfg,
 		Began: time.Now(), dirty: p.dirty(), walker: p.Walker, Done: make(chan struct{}),
 		rates: &p.Cron.Rates, pause: p.slicePause(), pace: pacer{enabled: p.Cfg.RdbKeySaveDelay != 0},
-		maxUnwritten: unwrittenLimit(p.UsedMemory()),
+		maxUnwritten: unwrittenLimit(p.UsedMemory()), awaitCommit: p.CommitWaiter(),
 	}
 	p.running = b
 	p.Snapshots++
@@ -316,6 +325,9 @@ func (p *Persistence) WriteSnapshot(b *BackgroundSave, writeFn func([]byte) erro
 		}
 		b.throttle()
 		return err
+	}
+	if !b.awaitCommit() { // no file or replica may get changes that a Raft group then discards
+		b.Cancel()
 	}
 	b.data.Walk(p.Walker)
 	if b.err != nil {

@@ -35,6 +35,10 @@ type Log struct {
 	File     Sink // the append-only file
 	Replicas Sink // the replicas, through Stream
 
+	// Group, if not nil, is the log of a Raft group. It takes the place of the append-only file in DurableEnd. It must
+	// be set before the server starts.
+	Group GroupLog
+
 	Stream *replication.Stream
 	// IsMaster is true if the replication stream consists of this server's own writes. On a replica, the stream instead
 	// consists of the bytes received from the master, which are passed to AppendStream unchanged.
@@ -50,6 +54,14 @@ type Sink struct {
 	End     atomic.Int64 // offset of the end of the last unit
 
 	dst appender
+}
+
+// GroupLog receives the writes of a Raft leader.
+type GroupLog interface {
+	// Append is called instead of Stream.Append, which it must call in turn.
+	appender
+	// End returns the offset that is durable once all appended writes are. It never decreases.
+	End() int64
 }
 
 // appender stores whole units and returns the offset of their end.
@@ -108,22 +120,27 @@ const maxRetainedBuffer = 64 << 10
 func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before := c.File.End.Load()
+	before := c.DurableEnd()
 	for _, sink := range c.sinks {
 		c.deliver(sink, r)
 	}
 	if c.IsMaster && !c.Replicating {
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
 	}
-	if c.File.End.Load() == before {
-		return 0
+	if end := c.DurableEnd(); end != before {
+		return end
 	}
-	return c.DurableEnd()
+	return 0
 }
 
 // DurableEnd returns the number of bytes appended to the append-only file. Unlike File.End, it keeps counting when the
-// file is turned off and on, so it never decreases.
-func (c *Log) DurableEnd() int64 { return c.earlierFiles + c.File.End.Load() }
+// file is turned off and on, so it never decreases. In a Raft group, it returns GroupLog.End.
+func (c *Log) DurableEnd() int64 {
+	if c.Group != nil {
+		return c.Group.End()
+	}
+	return c.earlierFiles + c.File.End.Load()
+}
 
 // deliver appends the accepted commands of r to a sink. The caller must hold mu.
 func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
@@ -214,10 +231,13 @@ func (c *Log) updateHook() {
 // otherwise. The gate must be held exclusively.
 func (c *Log) UpdateReplicaSink() {
 	c.Replicating = c.IsMaster && c.Stream.State().Active
-	if c.Replicating {
-		c.Attach(&c.Replicas, c.Stream)
-	} else {
+	switch {
+	case !c.Replicating:
 		c.Attach(&c.Replicas, nil)
+	case c.Group != nil:
+		c.Attach(&c.Replicas, c.Group)
+	default:
+		c.Attach(&c.Replicas, c.Stream)
 	}
 }
 

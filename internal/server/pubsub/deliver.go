@@ -12,6 +12,9 @@ import (
 func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []byte) (receivers int64) {
 	callerLoop := -1
 	if l != nil {
+		if l.Worker.FromMaster && b.Conditions.Any(engine.DataUnconfirmed) { // a Raft node replays old messages
+			return 0
+		}
 		callerLoop = l.Index
 		l.DrainMailbox() // first deliver the messages that other loops have posted to this one, to preserve the order
 		receivers = int64(b.topicsOf(l).deliver(kind, channel, payload))

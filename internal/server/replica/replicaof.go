@@ -92,7 +92,7 @@ func (rp *Replicator) replicaRole(c *command.Ctx) {
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	offset := int64(-1)
-	if rp.Session != nil {
+	if rp.Session != nil || rp.InGroup() {
 		offset = rp.Changes.Stream.State().Offset
 	}
 	c.Array(5)

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -328,7 +329,13 @@ func (r *scriptRun) Allowed(args [][]byte) (exists, validArity, allowed bool) {
 }
 
 // SetRepl implements script.Host.
-func (r *scriptRun) SetRepl(to script.Repl) { r.repl = to }
+func (r *scriptRun) SetRepl(to script.Repl) error {
+	if to != script.ReplAll && r.c.Cfg.RaftGroup != "" {
+		return errors.New("redis.set_repl() is not allowed in a Raft group, because all nodes must apply every write.")
+	}
+	r.repl = to
+	return nil
+}
 
 // Log implements script.Host.
 func (r *scriptRun) Log(level int, text string) { r.scripts.logFromScript(level, text) }

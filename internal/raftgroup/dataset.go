@@ -1,0 +1,209 @@
+package raftgroup
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"vermilion/internal/base/logfile"
+)
+
+// dataset tracks how the host's data relates to the log.
+//
+//	            TaskLoad              TaskLead             TaskFollow
+//	not loaded ─────────> following ──────────> leading ─────────────> ahead of the log
+//	    ^                     ^                                          │   │
+//	    │                     └────── all that it executed commits ──────┘   │
+//	    └──────────────────────────── a later term begins without all of it ─┘
+type dataset struct {
+	task      Task // the running task, or the zero value
+	taskBegan time.Duration
+
+	loaded bool
+	// at is the position up to which the log has been read. The dataset has the effects of the entries up to there.
+	at position
+	// midBatch is set if the entry at that position does not end its batch. parts then holds the batch so far.
+	midBatch bool
+	parts    []byte
+	// replaying is set until the dataset has applied the entries up to replayEnd, which had committed before it was
+	// loaded. It is then older than what this node may have served before.
+	replaying bool
+	replayEnd uint64
+
+	leading bool // TaskLead has begun, and TaskFollow has not ended
+	// executed describes the commands that the dataset has executed as the leader. The entries of that term are
+	// therefore not applied. offset is valid once leading is false.
+	executed struct {
+		term   uint64
+		offset int64
+	}
+}
+
+// isAhead reports whether the dataset may have changes that have not committed.
+func (d *dataset) isAhead() bool {
+	return d.leading || d.executed.term != 0 && d.executed.offset != d.at.Offset
+}
+
+// isReadable reports whether the dataset holds committed data only, and has recovered all of it.
+func (d *dataset) isReadable() bool { return d.loaded && !d.isAhead() && !d.replaying }
+
+// nextTask reads the log as far as the dataset allows, and returns the next task or the zero value.
+func (n *Node) nextTask() Task {
+	d, t := &n.dataset, n.tenure
+	switch {
+	case d.task.Kind != noTask:
+		return Task{}
+	case d.leading && (!n.serving() || t.successor != 0):
+		return Task{Kind: TaskFollow, Planned: n.serving()}
+	case n.founding == foundingGroup && !n.snapshots.running:
+		return n.beginSnapshot()
+	case n.snapshots.stored.Index == 0 || n.founding == storingFounder:
+		return Task{}
+	}
+	data := n.readLog()
+	switch {
+	case !d.loaded && n.snapshots.latest != n.snapshots.stored.Index: // a newer snapshot is being stored
+		return Task{}
+	case !d.loaded:
+		return n.beginLoad()
+	case len(data) != 0:
+		return Task{Kind: TaskApply, Data: data, Offset: d.at.Offset}
+	}
+	d.replaying = d.replaying && d.at.Index < d.replayEnd
+	switch {
+	case t != nil && d.at.Term == t.term && d.executed.term != t.term && t.successor == 0:
+		d.leading, d.executed.term = true, t.term
+		t.confirmed.Offset = d.at.Offset
+		n.renewLease()
+		n.drainRaft()
+		return Task{Kind: TaskLead, Term: t.term, Clock: d.at.Clock}
+	case n.snapshotIsDue() && !d.midBatch:
+		return n.beginSnapshot()
+	}
+	return Task{}
+}
+
+func (n *Node) beginLoad() Task {
+	s := &n.snapshots.stored
+	n.abandonSnapshot()
+	n.dataset = dataset{at: s.position, replaying: true, replayEnd: n.disk.state.GetCommit()}
+	n.snapshots.logBytes = 0
+	return Task{Kind: TaskLoad, File: s.File, History: s.Membership.History, Offset: s.Offset}
+}
+
+// ErrSnapshotDamaged is the error of a task or transfer whose snapshot file is missing or differs from its description.
+var ErrSnapshotDamaged = errors.New("the snapshot file is missing or damaged")
+
+// TaskDone reports the end of the task of the last call of Host.Run. offset is the result of TaskFollow or
+// TaskSnapshot. TaskSnapshot may fail with any error, TaskLoad only with ErrSnapshotDamaged, and other tasks not at
+// all.
+func (n *Node) TaskDone(offset int64, err error) {
+	d := &n.dataset
+	task := d.task
+	d.task = Task{}
+	switch task.Kind {
+	case TaskLoad:
+		d.loaded = err == nil
+		if err != nil && task.File.Name == n.snapshots.stored.File.Name { // otherwise it has been replaced meanwhile
+			n.fail(err)
+		}
+	case TaskFollow:
+		d.leading, d.executed.offset = false, offset
+	case TaskSnapshot:
+		n.snapshotBegun(offset, err)
+	}
+	n.advance()
+}
+
+// maxApplySize is the number of bytes after which readLog stops at the end of a batch.
+const maxApplySize = 1 << 20
+
+// readLog advances the dataset's position, and returns the bytes that the dataset has to apply. It clears
+// dataset.loaded if the dataset cannot continue from its position.
+func (n *Node) readLog() (data []byte) {
+	d := &n.dataset
+	end := n.decided
+	if n.founding == recoveringGroup && n.disk.idle() {
+		end = n.disk.lastIndex
+	}
+	for d.loaded && d.at.Index < end && len(data) < maxApplySize {
+		entries, err := n.log.Entries(d.at.Index+1, end+1, maxApplySize)
+		if errors.Is(err, raft.ErrCompacted) { // the leader has sent a snapshot
+			d.loaded = false
+			return nil
+		}
+		for i := 0; err == nil && d.loaded && i < len(entries); i++ {
+			data, err = n.readEntry(entries[i], data)
+			if len(data) != 0 && !d.midBatch && n.snapshotIsDue() {
+				return data // stop where a snapshot is possible
+			}
+		}
+		if err != nil {
+			n.fail(fmt.Errorf("reading the log after entry %d: %w", d.at.Index, err))
+			return nil
+		}
+	}
+	if n.founding == recoveringGroup && d.at.Index == n.disk.lastIndex {
+		d.midBatch, d.parts = false, nil // the rest of the batch will never arrive
+	}
+	return data
+}
+
+// entryOverhead is the number of bytes that an entry counts for in addition to its data.
+const entryOverhead = 64
+
+// readEntry advances the dataset's position by one entry, and appends to data what the dataset has to apply.
+func (n *Node) readEntry(e *pb.Entry, data []byte) ([]byte, error) {
+	d := &n.dataset
+	if e.GetTerm() != d.at.Term {
+		d.midBatch, d.parts = false, nil // the previous leader did not finish this batch, so it was never confirmed
+		if d.isAhead() && e.GetTerm() > d.executed.term {
+			n.host.Logf(logfile.Notice, "The Raft group has not committed the last %d bytes that this node executed "+
+				"as its leader. No client has seen their effects. Reloading the dataset.",
+				d.executed.offset-d.at.Offset)
+			d.loaded = false
+			return nil, nil
+		}
+		if e.GetTerm() > d.executed.term {
+			d.executed.term = 0
+		}
+	}
+	var err error
+	switch {
+	case e.GetType() == pb.EntryConfChange:
+		_, d.at.Membership, err = decodeChange(e.GetData())
+	case len(e.GetData()) != 0:
+		data, err = d.readStream(e, data)
+	}
+	d.at.Index, d.at.Term = e.GetIndex(), e.GetTerm()
+	n.snapshots.logBytes += int64(len(e.GetData())) + entryOverhead
+	n.locateSnapshot()
+	return data, err
+}
+
+// readStream is the part of readEntry for an entry with a range of the replication stream.
+func (d *dataset) readStream(e *pb.Entry, data []byte) ([]byte, error) {
+	s, err := decodeStreamEntry(e.GetData())
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case e.GetTerm() == d.executed.term:
+	case s.continues:
+		d.parts = append(d.parts, s.data...)
+	case d.at.Offset+int64(len(d.parts)+len(s.data)) != s.offset:
+		return nil, fmt.Errorf("entry %d does not continue the stream at offset %d", e.GetIndex(), d.at.Offset)
+	case len(data) == 0 && d.parts != nil: // do not copy a large batch again
+		data = append(d.parts, s.data...)
+	default:
+		data = append(append(data, d.parts...), s.data...)
+	}
+	d.midBatch = s.continues
+	if !s.continues {
+		d.parts, d.at.Offset, d.at.Clock = nil, s.offset, s.clock
+	}
+	return data, nil
+}

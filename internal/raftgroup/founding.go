@@ -1,0 +1,156 @@
+package raftgroup
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/raftgroup/wal"
+)
+
+// Founding a group
+//
+// One node, the founder, takes a snapshot of its dataset and makes it the start of a new log in which all nodes are
+// voters. The others receive that snapshot from the first leader, like any follower that lags.
+//
+// A group is founded only while the nodes at all addresses are present and none has a log. A majority would not do: two
+// nodes that have lost their disks would found an empty group while the third, which has the data, is unreachable.
+//
+// Recovering a group that has lost its majority is founding a new one from the data of a survivor.
+
+// foundingKind reports whether a node is founding a group. It ignores Raft meanwhile.
+type foundingKind uint8
+
+const (
+	notFounding     foundingKind = iota
+	foundingGroup                // taking the first snapshot
+	recoveringGroup              // applying the whole log, and then taking a snapshot
+	storingFounder               // storing the new log
+)
+
+// maybeFound begins to found the group if this node is its founder.
+func (n *Node) maybeFound() {
+	if n.membership.History != "" || n.founding != notFounding {
+		return
+	}
+	members, founder, obstacle := n.planFounding()
+	if obstacle != "" || founder != n.peers.self {
+		return
+	}
+	n.founding = foundingGroup
+	n.founders = members
+}
+
+const awaitingGroup = "waiting for the leader of the existing group to add this node; that needs a majority of the " +
+	"group's voters"
+
+// planFounding returns the members of a new group and the address of its founder. If no group can be founded now, it
+// returns the reason instead.
+func (n *Node) planFounding() (members []Member, founder, obstacle string) {
+	addresses := slices.Sorted(slices.Values(n.cfg.Addresses))
+	if slices.ContainsFunc(n.peers.list, func(p *peer) bool { return n.isRecent(p) && p.history != "" }) {
+		return nil, "", awaitingGroup
+	}
+	var missing, withData []string
+	for _, address := range addresses {
+		p := n.peerAt(address)
+		if address == n.peers.self {
+			p = &peer{id: n.cfg.ID, Hello: Hello{
+				Addresses: addresses, Hears: []uint64{n.cfg.ID}, MayFound: n.cfg.MayFound, HasData: n.cfg.HasData,
+			}}
+		}
+		switch {
+		// A Hello that names this node was sent after this node got its ID. An older one might predate a group of which
+		// this node's predecessor was a member.
+		case p == nil || !slices.Contains(p.Hears, n.cfg.ID):
+			missing = append(missing, address)
+			continue
+		case !p.MayFound:
+			return nil, "", awaitingGroup
+		case !slices.Equal(addresses, slices.Sorted(slices.Values(p.Addresses))):
+			return nil, "", fmt.Sprintf("raft-nodes must be the same on all nodes, but is \"%s\" here and \"%s\" on %s",
+				strings.Join(n.cfg.Addresses, " "), strings.Join(p.Addresses, " "), address)
+		case slices.ContainsFunc(members, func(m Member) bool { return m.ID == p.id }):
+			return nil, "", fmt.Sprintf("two addresses in raft-nodes lead to the same node; one is %s", address)
+		case p.HasData:
+			withData = append(withData, address)
+		}
+		members = append(members, Member{ID: p.id, Address: address, Voter: true})
+	}
+	switch {
+	case !slices.Contains(addresses, n.peers.self):
+		return nil, "", "none of the addresses in raft-nodes is known to lead to this node"
+	case len(missing) != 0:
+		return nil, "", "a group is founded only when all its nodes are present; waiting for " +
+			strings.Join(missing, ", ")
+	case len(withData) > 1:
+		return nil, "", "only one node may have data when a group is founded, but these have an RDB file or an AOF: " +
+			strings.Join(withData, ", ")
+	case len(withData) == 1:
+		return members, withData[0], ""
+	}
+	return members, addresses[0], ""
+}
+
+// CheckRecover returns the error that Recover would return.
+func (n *Node) CheckRecover() error {
+	switch {
+	case n.snapshots.stored.Index == 0:
+		return errors.New("this node has none of the group's data")
+	case n.founding != notFounding:
+		return errors.New("the recovery is in progress")
+	case n.leader != 0:
+		return errors.New("the group has a leader")
+	case n.membership.member(n.cfg.ID).Voter && n.reachesMajority(n.membership):
+		return errors.New("a majority of the voters is reachable, so the group can elect a leader")
+	case n.peers.self == "" || n.ticks < 2*TicksPerElection:
+		return errors.New("this node has not had time to look for the other nodes")
+	}
+	return nil
+}
+
+// Recover makes this node the only voter of a new group, with the effects of all entries in its log. Nodes without a
+// log at the other addresses then join that group. The entries that only the other nodes of the old group had are lost.
+func (n *Node) Recover() error {
+	if err := n.CheckRecover(); err != nil {
+		return err
+	}
+	n.host.Logf(logfile.Warning, "Recovering the Raft group from the log of this node alone, which ends at entry %d",
+		n.disk.lastIndex)
+	n.founding = recoveringGroup
+	n.founders = []Member{{ID: n.cfg.ID, Address: n.peers.self, Voter: true}}
+	// Take the data from the log, so that it does not depend on what the dataset has executed as the leader.
+	n.dataset.loaded = n.dataset.loaded && !n.dataset.isAhead()
+	n.advance()
+	return nil
+}
+
+// storeFounder replaces the log with one that starts with a snapshot of this node's dataset.
+func (n *Node) storeFounder(s snapshot) {
+	addresses := n.addresses()
+	if !slices.Contains(addresses, n.peers.self) {
+		addresses = append(slices.Clone(addresses), n.peers.self)
+	}
+	s.Index, s.Term = n.disk.lastIndex+1, n.term()+1
+	s.Membership = Membership{History: n.cfg.NewHistory(), Format: Format, Addresses: addresses, Members: n.founders}
+	state := &pb.HardState{Term: new(s.Term), Commit: new(s.Index)}
+	n.queueSnapshot(s)
+	n.disk.queued.updates = append(n.disk.queued.updates, wal.Update{State: state, Restore: s.encode()})
+	n.founding = storingFounder
+}
+
+// finishFounding starts Raft on the new log.
+func (n *Node) finishFounding() {
+	n.founding, n.founders = notFounding, nil
+	n.dataset.loaded = false // loading the snapshot gives the dataset the group's replication ID
+	if err := n.startRaft(); err != nil {
+		n.fail(err)
+		return
+	}
+	n.host.Logf(logfile.Notice, "Founded the Raft group. Membership: %v", n.membership)
+	_ = n.raft.Campaign() // cannot fail; otherwise the first election would wait for a timeout
+}

@@ -1,0 +1,325 @@
+package raftgroup
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+
+	"vermilion/internal/base/logfile"
+)
+
+// The lease
+//
+// A reply must not leave a leader that may have been replaced, because the new leader may have newer data. The rules:
+//
+//   - A node that hears from a leader, or starts, takes no part in elections for one election timeout.
+//   - When a majority has answered a heartbeat, the leader holds a lease. The lease runs from the moment at which the
+//     heartbeat was sent, and ends 20 % before the election timeout, to allow for clocks that run at different rates.
+//   - A leader gives up its lease before it votes or transfers the leadership.
+//
+// The library's own lease (ReadOnlyLeaseBased) counts ticks, so it outlasts a pause of the process. This one uses
+// Host.Now, and takes only the counting of answers from the library, through ReadIndex.
+
+const (
+	renewalTicks = 2  // interval between lease renewals
+	leasePercent = 80 // length of the lease, relative to the election timeout
+)
+
+// tenure is the state of a node while it is the leader of one term.
+type tenure struct {
+	term       uint64
+	firstIndex uint64 // index of the empty entry that begins the term
+
+	confirmed Confirmation // what the dataset has to be told
+	reported  Confirmation // what it has been told
+
+	unsent   Batch // the rest of a batch that spans several entries
+	inflight []proposal
+	// waitingSince is the time of the last commit or, if that is later, of the oldest proposal in flight.
+	waitingSince time.Duration
+
+	changeIndex uint64 // index of the last proposed membership change
+	followers   map[uint64]*followerOffset
+
+	successor     uint64 // ID of the node to which the leadership is being transferred, or 0
+	transferBegan time.Duration
+	handedOver    bool // Raft has been told to transfer the leadership
+}
+
+// proposal is an entry that has not committed yet.
+type proposal struct {
+	index     uint64
+	endsBatch bool
+	mark      int64 // see Batch
+	offset    int64
+}
+
+// followerOffset translates a follower's progress from log indexes to replication offsets, by sampling.
+type followerOffset struct {
+	stored int64 // the follower has stored the stream up to this offset
+	// The commit index and its offset at an earlier tick. The follower has not been seen to reach them yet.
+	goalIndex  uint64
+	goalOffset int64
+	caughtUp   bool // at the last tick, it had reached the previous goal
+}
+
+func (n *Node) beginTenure() {
+	n.tenure = &tenure{
+		term: n.term(), firstIndex: n.disk.lastIndex + 1, followers: map[uint64]*followerOffset{},
+		confirmed: Confirmation{Term: n.term()},
+	}
+}
+
+func (n *Node) endTenure() {
+	n.tenure.confirmed.Lease, n.tenure.confirmed.Ended = 0, true
+	n.host.Confirm(n.tenure.confirmed)
+	n.tenure = nil
+}
+
+// established reports whether the leader has committed an entry in its term, and so knows all committed entries.
+func (n *Node) established() bool { return n.tenure != nil && n.decided >= n.tenure.firstIndex }
+
+// serving reports whether the dataset executes commands for the current tenure.
+func (n *Node) serving() bool {
+	return n.tenure != nil && n.dataset.leading && n.dataset.executed.term == n.tenure.term
+}
+
+// Propose must be called when the host has new batches.
+func (n *Node) Propose() { n.advance() }
+
+// Few entries are in flight at a time, so that the commands that arrive meanwhile share one entry and one fsync. The
+// parts of a large batch gain nothing from waiting.
+const (
+	maxInflightBatches = 2
+	maxInflightParts   = 8
+)
+
+// propose appends the next batch, or the next part of one, to the log. It reports whether it gave Raft anything to do.
+func (n *Node) propose() bool {
+	t := n.tenure
+	if t == nil || t.handedOver {
+		return false
+	}
+	if t.term != n.dataset.executed.term {
+		return n.handOver()
+	}
+	n.noteCommits()
+	if len(t.unsent.Data) == 0 {
+		if len(t.inflight) >= maxInflightBatches {
+			return false
+		}
+		batch, ok := n.host.NextBatch(t.term)
+		if !ok {
+			return n.handOver()
+		}
+		t.unsent = batch
+	} else if len(t.inflight) >= maxInflightParts {
+		return false
+	}
+	b := &t.unsent
+	size := min(len(b.Data), n.cfg.MaxEntrySize)
+	e := streamEntry{continues: size < len(b.Data), offset: b.Offset, clock: b.Clock, data: b.Data[:size]}
+	if err := n.raft.Propose(e.encode()); err != nil {
+		n.stepDown(err.Error())
+		return true
+	}
+	if len(t.inflight) == 0 {
+		t.waitingSince = n.host.Now()
+	}
+	t.inflight = append(t.inflight, proposal{n.disk.lastIndex + 1, !e.continues, b.Mark, b.Offset})
+	b.Data = b.Data[size:]
+	if !e.continues {
+		b.Data = nil // release the memory
+	}
+	return true
+}
+
+// noteCommits removes the committed proposals.
+func (n *Node) noteCommits() {
+	t := n.tenure
+	done := 0
+	for _, p := range t.inflight {
+		if p.index > n.disk.state.GetCommit() {
+			break
+		}
+		if p.endsBatch {
+			t.confirmed.Mark, t.confirmed.Offset = p.mark, p.offset
+		}
+		done++
+	}
+	if done != 0 {
+		t.inflight = append(t.inflight[:0], t.inflight[done:]...)
+		t.waitingSince = n.host.Now()
+	}
+}
+
+// confirm tells the dataset about new commits and a longer lease.
+func (n *Node) confirm() {
+	t := n.tenure
+	if t == nil || t.term != n.dataset.executed.term || t.confirmed == t.reported {
+		return
+	}
+	t.reported = t.confirmed
+	n.host.Confirm(t.confirmed)
+}
+
+// renewLease sends a heartbeat whose confirmation extends the lease.
+func (n *Node) renewLease() {
+	request := binary.LittleEndian.AppendUint64(nil, n.tenure.term)
+	n.raft.ReadIndex(binary.LittleEndian.AppendUint64(request, uint64(n.host.Now())))
+}
+
+// extendLease handles the heartbeats that a majority has answered.
+func (n *Node) extendLease(answered []raft.ReadState) {
+	t := n.tenure
+	for _, a := range answered {
+		term := binary.LittleEndian.Uint64(a.RequestCtx)
+		sentAt := time.Duration(binary.LittleEndian.Uint64(a.RequestCtx[8:]))
+		if term == t.term && !t.handedOver {
+			t.confirmed.Lease = sentAt + n.shortestElectionTimeout()*leasePercent/100
+		}
+	}
+}
+
+// datasetStallTimeouts is the number of election timeouts after which a leader whose dataset does not respond steps
+// down. It is high, because commands such as SAVE are expected to take a while.
+const datasetStallTimeouts = 30
+
+// tickLeader does the leader's periodic work.
+func (n *Node) tickLeader() {
+	t, now, timeout := n.tenure, n.host.Now(), n.cfg.ElectionTimeout
+	switch {
+	case n.diskIsStuck():
+		n.stepDown("its disk does not complete a write")
+	case len(t.inflight) != 0 && now-t.waitingSince > stallTimeouts*timeout:
+		n.stepDown("no majority stores its entries")
+	case n.dataset.task.Kind != noTask && now-n.dataset.taskBegan > datasetStallTimeouts*timeout &&
+		n.bestSuccessor() != 0:
+		n.stepDown("its event loops do not respond")
+	case t.successor != 0 && now-t.transferBegan > 2*timeout:
+		// The successor may still receive its order and call an election, so this term can have no further lease.
+		n.stepDown("the transfer of the leadership has timed out")
+	case n.established():
+		if n.ticks%renewalTicks == 0 {
+			n.renewLease()
+		}
+		n.sampleFollowers()
+		n.reconcile()
+	}
+}
+
+// stepDown makes the leader a follower. The library has no call for that, so it is shown a message from a later term.
+// That is safe, because any node may advance its term at any time.
+func (n *Node) stepDown(reason string) {
+	n.host.Logf(logfile.Warning, "This node gives up the leadership of the Raft group: %s", reason)
+	_ = n.raft.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: new(n.cfg.ID), Term: new(n.term() + 1)})
+	n.drainRaft()
+}
+
+// sampleFollowers updates tenure.followers.
+func (n *Node) sampleFollowers() {
+	t := n.tenure
+	n.noteCommits()
+	n.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
+		f := t.followers[id]
+		if f == nil {
+			f = &followerOffset{goalIndex: n.decided}
+			t.followers[id] = f
+		}
+		f.caughtUp = p.Match >= f.goalIndex
+		if !f.caughtUp {
+			return
+		}
+		f.stored = f.goalOffset
+		f.goalIndex, f.goalOffset = n.disk.state.GetCommit(), t.confirmed.Offset
+		if p.Match >= f.goalIndex {
+			f.stored = f.goalOffset
+		}
+	})
+}
+
+// Errors of the operator's requests.
+var (
+	ErrNotLeader = errors.New("this node is not the leader")
+	ErrChanging  = errors.New("a change of the membership or the leadership is in progress")
+)
+
+// Transfer begins to transfer the leadership to the voter at an address or, if the address is "", to the most suitable
+// one. The leader first lets its dataset finish, so no command is left with an unknown outcome.
+func (n *Node) Transfer(address string) error {
+	if !n.established() {
+		return ErrNotLeader
+	}
+	if n.tenure.successor != 0 {
+		return ErrChanging
+	}
+	id := n.bestSuccessor()
+	if address != "" {
+		id = n.membership.voterAt(address)
+	}
+	switch {
+	case id == 0 && address == "":
+		return errors.New("no other voter is ready to take over")
+	case id == 0:
+		return fmt.Errorf("the group has no voter at %s", address)
+	case id == n.cfg.ID:
+		return fmt.Errorf("%s is the leader already", address)
+	case !n.isReady(id):
+		return fmt.Errorf("%s is not ready to take over", address)
+	}
+	n.beginTransfer(id)
+	n.advance()
+	return nil
+}
+
+func (n *Node) beginTransfer(id uint64) {
+	n.host.Logf(logfile.Notice, "Transferring the leadership of the Raft group to %s", n.addressOf(id))
+	n.tenure.successor, n.tenure.transferBegan = id, n.host.Now()
+}
+
+// Leave prepares the node for a shutdown. The node stops running for leader and, if it is the leader, begins a
+// transfer. Leave reports whether a transfer is in progress. Leave(false) cancels the former.
+func (n *Node) Leave(leaving bool) (transferring bool) {
+	n.leaving = leaving
+	n.greetPeers()
+	if leaving {
+		_ = n.Transfer("") // the result below tells whether it has begun
+	}
+	return n.tenure != nil && n.tenure.successor != 0
+}
+
+// handOver tells Raft to transfer the leadership, once the dataset has stopped and all its batches have committed. It
+// reports whether it did.
+func (n *Node) handOver() bool {
+	t := n.tenure
+	if t.successor == 0 || n.dataset.leading || len(t.inflight) != 0 {
+		return false
+	}
+	t.handedOver, t.confirmed.Lease = true, 0
+	n.confirm()
+	n.raft.TransferLeader(t.successor)
+	return true
+}
+
+// bestSuccessor returns the ready voter with the longest log, or 0 if there is none.
+func (n *Node) bestSuccessor() (best uint64) {
+	var longest uint64
+	n.raft.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
+		staying := n.membership.hasAddress(n.membership.member(id).Address)
+		if id != n.cfg.ID && kind == raft.ProgressTypePeer && staying && n.isReady(id) && p.Match > longest {
+			best, longest = id, p.Match
+		}
+	})
+	return best
+}
+
+// isReady reports whether a follower is reachable, keeps up with the log, and has loaded its dataset.
+func (n *Node) isReady(id uint64) bool {
+	p, f := n.peerByID(id), n.tenure.followers[id]
+	return p != nil && p.Ready && f != nil && f.caughtUp
+}

@@ -1,0 +1,155 @@
+package raftgroup
+
+import (
+	"slices"
+	"time"
+)
+
+// Hello is sent periodically by every node to every address of the group, outside Raft. Through it, the nodes learn
+// which node is at which address, including their own.
+type Hello struct {
+	To   string `json:"to"`   // the address to which it was sent
+	From string `json:"from"` // the sender's address; "" if the sender does not know it yet
+	// Addresses is Membership.Addresses of the sender or, if it has not joined a group, Config.Addresses.
+	Addresses []string `json:"addresses"`
+	Hears     []uint64 `json:"hears"` // the IDs of the nodes that the sender has recently heard from
+
+	Format          int           `json:"format"` // the sender's constant Format
+	ElectionTimeout time.Duration `json:"electionTimeout"`
+	MayFound        bool          `json:"mayFound"`
+	HasData         bool          `json:"hasData"`
+	Ready           bool          `json:"ready"` // the sender could serve as the leader at once
+}
+
+// helloTicks is the interval between the Hello messages of a node.
+const helloTicks = 5
+
+// peer is the latest Hello from an address.
+type peer struct {
+	Hello
+	id      uint64
+	history string
+	heardAt time.Duration
+}
+
+// peers is what a node knows about the addresses of its group.
+type peers struct {
+	self      string // this node's address; "" until a Hello has revealed it
+	byAddress map[string]*peer
+	list      []*peer // the values of byAddress, in order of appearance
+}
+
+// maxPeers limits the number of addresses that a node remembers.
+const maxPeers = 4 * MaxNodes
+
+// addresses returns the addresses of the group, as far as this node knows.
+func (n *Node) addresses() []string {
+	if n.membership.History == "" {
+		return n.cfg.Addresses
+	}
+	return n.membership.Addresses
+}
+
+// greetPeers sends a Hello to the addresses of the group, to members that are being removed, and to any other node that
+// has recently sent one. The last kind thus learns that it does not belong to the group.
+func (n *Node) greetPeers() {
+	hello := Hello{
+		From: n.peers.self, Addresses: n.addresses(), Format: Format, ElectionTimeout: n.cfg.ElectionTimeout,
+		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData, Ready: n.dataset.isReadable() && !n.leaving,
+	}
+	targets := slices.Clone(hello.Addresses)
+	for _, member := range n.membership.Members {
+		targets = append(targets, member.Address)
+	}
+	for _, p := range n.peers.list {
+		if n.isRecent(p) {
+			hello.Hears = append(hello.Hears, p.id)
+			targets = append(targets, p.From)
+		}
+	}
+	slices.Sort(targets)
+	for _, address := range slices.Compact(targets) {
+		if address != n.peers.self {
+			addressed := hello
+			addressed.To = address
+			n.host.Send(address, Message{From: n.cfg.ID, History: n.membership.History, Hello: &addressed})
+		}
+	}
+}
+
+func (n *Node) receiveHello(m Message) {
+	// Another node's list may name this node differently. The membership of an existing group has the last word.
+	namedByGroup := m.History != "" && !n.isForeign(m.History) && slices.Contains(m.Hello.Addresses, m.Hello.To)
+	if n.peers.self == "" || namedByGroup || slices.Contains(n.addresses(), m.Hello.To) {
+		n.peers.self = m.Hello.To
+	}
+	if m.From == n.cfg.ID || m.Hello.From == "" || !validID(m.From) || m.Hello.ElectionTimeout <= 0 {
+		return
+	}
+	p := n.peers.byAddress[m.Hello.From]
+	if p == nil {
+		n.forgetSilentPeers()
+		if len(n.peers.list) >= maxPeers {
+			return
+		}
+		p = new(peer)
+		n.peers.byAddress[m.Hello.From] = p
+		n.peers.list = append(n.peers.list, p)
+	}
+	*p = peer{Hello: *m.Hello, id: m.From, history: m.History, heardAt: n.host.Now()}
+}
+
+// forgetSilentPeers forgets the nodes that are not members and have not been heard recently.
+func (n *Node) forgetSilentPeers() {
+	n.peers.list = slices.DeleteFunc(n.peers.list, func(p *peer) bool {
+		forget := !n.isRecent(p) && n.membership.indexOf(p.id) < 0
+		if forget {
+			delete(n.peers.byAddress, p.From)
+		}
+		return forget
+	})
+}
+
+func (n *Node) isRecent(p *peer) bool {
+	return n.host.Now()-p.heardAt < max(n.cfg.ElectionTimeout, p.ElectionTimeout)
+}
+
+// peerAt returns the node that has recently been heard from an address, or nil.
+func (n *Node) peerAt(address string) *peer {
+	if p := n.peers.byAddress[address]; p != nil && n.isRecent(p) {
+		return p
+	}
+	return nil
+}
+
+// peerByID returns another node if it has recently been heard, or nil.
+func (n *Node) peerByID(id uint64) *peer {
+	for _, p := range n.peers.list {
+		if p.id == id && n.isRecent(p) {
+			return p
+		}
+	}
+	return nil
+}
+
+// addressOf returns the address of a node, or "" if it is unknown. What a node says about itself takes precedence over
+// the membership, which may be out of date here.
+func (n *Node) addressOf(id uint64) string {
+	if id == n.cfg.ID && n.peers.self != "" {
+		return n.peers.self
+	}
+	if p := n.peerByID(id); p != nil {
+		return p.From
+	}
+	return n.membership.member(id).Address
+}
+
+// shortestElectionTimeout returns the shortest election timeout among this node and its peers. The timeouts differ
+// while the operator changes them one node at a time.
+func (n *Node) shortestElectionTimeout() time.Duration {
+	timeout := n.cfg.ElectionTimeout
+	for _, p := range n.peers.list {
+		timeout = min(timeout, p.ElectionTimeout)
+	}
+	return timeout
+}

@@ -1,0 +1,173 @@
+package raftgroup
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+// Role is the part that a node plays in its group.
+type Role string
+
+// The roles.
+const (
+	Joining   Role = "joining" // it has not received the group's data yet
+	Learner   Role = "learner"
+	Follower  Role = "follower"
+	Candidate Role = "candidate"
+	Leader    Role = "leader"
+	Removed   Role = "removed"
+)
+
+// State is what a host must know to answer clients. It changes rarely.
+type State struct {
+	Role   Role
+	Term   uint64
+	Leader string // the leader's address; "" if there is no known leader
+	// Readable is set if the dataset holds committed data only, and is not being recovered. It is not set while the
+	// dataset executes commands as the leader.
+	Readable bool
+}
+
+func (n *Node) state() State {
+	s := State{Term: n.term(), Readable: n.dataset.isReadable()}
+	if n.leader != 0 {
+		s.Leader = n.addressOf(n.leader)
+	}
+	switch self := n.membership.member(n.cfg.ID); {
+	case n.membership.History == "":
+		s.Role = Joining
+	case n.role == raft.StateLeader:
+		s.Role = Leader
+	case self.ID == 0 || n.leader == 0 && n.excludedBy() != nil:
+		s.Role, s.Readable = Removed, false
+	case !self.Voter:
+		s.Role = Learner
+	case n.role == raft.StateFollower:
+		s.Role = Follower
+	default:
+		s.Role = Candidate
+	}
+	return s
+}
+
+func (n *Node) reportState() {
+	if s := n.state(); s != n.reported {
+		n.reported = s
+		n.host.Changed(s)
+	}
+}
+
+// excludedBy returns a member of the group in whose opinion this node's address does not belong to it, or nil.
+func (n *Node) excludedBy() *peer {
+	for _, p := range n.peers.list {
+		if n.isRecent(p) && p.history != "" && !n.isForeign(p.history) && !slices.Contains(p.Addresses, n.peers.self) {
+			return p
+		}
+	}
+	return nil
+}
+
+// Status describes a node and its view of the group, for operators.
+type Status struct {
+	State
+	ID      uint64
+	Address string // "" if the node does not know its address yet
+
+	CommitIndex, AppliedIndex, LastIndex, SnapshotIndex uint64
+
+	Offset        int64 // the replication offset at AppliedIndex
+	Clock         int64 // the leader's time at AppliedIndex, in Unix ms; 0 if there has been no write
+	LeaderChanges int64 // since the node started
+	HasQuorum     bool  // there is a leader, and this node hears from a majority of the voters
+	Addresses     []string
+	Members       []MemberStatus // one for each member, and one with the ID 0 for each address without a member
+	Problem       string         // what keeps the group from working as it should, or ""
+}
+
+// MemberStatus describes a member as another node sees it.
+type MemberStatus struct {
+	Member
+	Leader    bool
+	Reachable bool
+	// Only the leader knows the remaining fields.
+	MatchIndex uint64 // it has stored the log up to this index
+	Offset     int64  // and the replication stream at least up to this offset
+}
+
+// Status returns the node's status.
+func (n *Node) Status() Status {
+	s := Status{
+		State: n.state(), ID: n.cfg.ID, Address: n.peers.self, Addresses: n.addresses(),
+		CommitIndex: n.disk.state.GetCommit(), AppliedIndex: n.dataset.at.Index, LastIndex: n.disk.lastIndex,
+		SnapshotIndex: n.snapshots.stored.Index, Offset: n.dataset.at.Offset, LeaderChanges: n.leaderChanges,
+		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
+	}
+	for _, member := range n.membership.Members {
+		s.Members = append(s.Members, n.memberStatus(member))
+	}
+	for _, address := range s.Addresses {
+		if !slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.Address == address }) {
+			reachable := address == n.peers.self || n.peerAt(address) != nil
+			s.Members = append(s.Members, MemberStatus{Member: Member{Address: address}, Reachable: reachable})
+		}
+	}
+	slices.SortStableFunc(s.Members, func(a, b MemberStatus) int { return strings.Compare(a.Address, b.Address) })
+	s.Problem = n.problem(&s)
+	return s
+}
+
+func (n *Node) memberStatus(member Member) MemberStatus {
+	s := MemberStatus{
+		Member: member, Leader: member.ID == n.leader, Reachable: member.ID == n.cfg.ID || n.peerByID(member.ID) != nil,
+	}
+	if n.tenure == nil {
+		return s
+	}
+	n.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
+		if id == member.ID {
+			s.MatchIndex = p.Match
+		}
+	})
+	if f := n.tenure.followers[member.ID]; f != nil {
+		s.Offset = f.stored
+	}
+	return s
+}
+
+// problem returns the text for Status.Problem.
+func (n *Node) problem(s *Status) string {
+	if p := n.excludedBy(); p != nil && n.leader == 0 {
+		return fmt.Sprintf("this node (%s) does not belong to the group, whose nodes are \"%s\"; to add it, send "+
+			"RAFT ADD to the leader", n.peers.self, strings.Join(p.Addresses, " "))
+	}
+	if s.Role == Joining {
+		_, _, obstacle := n.planFounding()
+		return obstacle
+	}
+	for _, address := range s.Addresses {
+		if p := n.peerAt(address); p != nil && n.isForeign(p.history) {
+			return fmt.Sprintf("%s belongs to a group of the same name that was founded or recovered separately; "+
+				"on the node whose data is obsolete, move raft-dir away and restart", address)
+		}
+	}
+	var absent []string
+	for _, m := range s.Members {
+		if !m.Reachable || m.ID == 0 {
+			absent = append(absent, m.Address)
+		}
+	}
+	list := strings.Join(absent, ", ")
+	switch {
+	case n.diskIsStuck():
+		return "the disk of this node does not complete a write"
+	case !n.reachesMajority(n.membership):
+		return "no majority of the voters is reachable; missing: " + list
+	case len(absent) != 0:
+		return "the group tolerates fewer failures than it should; missing: " + list
+	}
+	return ""
+}

@@ -1,0 +1,136 @@
+package engine
+
+import (
+	"errors"
+	"sync"
+
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/keyspace"
+)
+
+// Group is the engine's interface to the durable mode, in which the server is a node of a Raft group. The leader holds
+// its replies (hold.go). To the rest of the server, every other node is a replica.
+type Group interface {
+	// Refuse returns the error for a command while the condition NotLeader holds, or "".
+	Refuse(s *Session, needs DataAccess) string
+	// IsChangingRole reports whether the node is about to begin or finish leading. Commands then wait, instead of being
+	// refused.
+	IsChangingRole() bool
+	// HasLease reports whether the node can be sure that it is still the leader. Any goroutine may call it.
+	HasLease() bool
+}
+
+// DataAccess says what a command does with the data.
+type DataAccess uint8
+
+// The kinds of DataAccess.
+const (
+	NoData     DataAccess = iota
+	CopiesData            // it saves the data or sends it to a replica, which any node may do
+	ReadsData
+	WritesData
+)
+
+var (
+	functionRow = cmdtable.Lookup([]byte("function"))
+	backupRow   = cmdtable.Lookup([]byte("backup"))
+	saveRow     = cmdtable.Lookup([]byte("save"))
+	bgsaveRow   = cmdtable.Lookup([]byte("bgsave"))
+)
+
+// dataAccess returns what a command, or the transaction of EXEC, does with the data. A script that does not declare
+// whether it writes counts as a read, because its writes are refused one by one.
+func (s *Session) dataAccess(row *cmdtable.Row) DataAccess {
+	switch {
+	case s.Writes(row):
+		return WritesData
+	case s.hasFlag(row, cmdtable.ReadOnly) || row != debugRow && s.mayRunScript(row):
+		return ReadsData
+	case s.hasFlag(row, cmdtable.MayReplicate):
+		return WritesData
+	case row.Parent == functionRow && row.Flags&cmdtable.AllowBusy == 0:
+		return ReadsData
+	case row == saveRow || row == bgsaveRow || row.Parent == backupRow:
+		return CopiesData
+	}
+	return NoData
+}
+
+// InGroup reports whether the server is a node of a Raft group. Any goroutine may call it.
+func (e *Engine) InGroup() bool { return e.Hooks.Group != nil }
+
+// refuseIfNotLeader returns the error for a command that this node of a Raft group must not run, or "".
+func (s *Session) refuseIfNotLeader(row *cmdtable.Row) string {
+	e := s.Loop.Engine
+	if !e.Conditions.Any(NotLeader) {
+		return ""
+	}
+	return e.Hooks.Group.Refuse(s, s.dataAccess(row))
+}
+
+// awaitsGroup reports whether a command has to be postponed because of the state of the Raft group.
+func (s *Session) awaitsGroup(row *cmdtable.Row) bool {
+	e := s.Loop.Engine
+	switch {
+	case s.Roles.Master != nil:
+		return false
+	case e.Conditions.Any(NotLeader):
+		return s.dataAccess(row) >= ReadsData && e.Hooks.Group.IsChangingRole()
+	}
+	return e.Conditions.Any(LogFull) && (s.hasFlag(row, cmdtable.Write|cmdtable.MayReplicate) || s.mayRunScript(row))
+}
+
+// mayExpireActively reports whether the cron may delete expired keys. A leader without a lease does not, because its
+// deletions would probably not commit, and it would then have to reload its data.
+func (e *Engine) mayExpireActively() bool {
+	return !e.InGroup() || e.Conditions.Any(NotLeader) || e.Hooks.Group.HasLease()
+}
+
+// RetryPostponed makes the postponed sessions retry their commands soon. Any goroutine may call it.
+func (e *Engine) RetryPostponed() {
+	for _, l := range e.Loops {
+		l.Post(func() {
+			l.runInGate(func() {
+				for _, s := range l.Sessions {
+					s.retryPostponed()
+				}
+			})
+		})
+	}
+}
+
+// HoldEveryReply makes all replies to commands on data wait for the end of the log, whichever keys they use. It must be
+// called after HoldReplies, with the gate (the global big-reader lock) held exclusively.
+func (e *Engine) HoldEveryReply() { e.Space.TrackDependencies(keyspace.EndOfLog) }
+
+// OnEachLoop runs f on every event loop, outside the gate, and waits for it. The caller must not hold the gate.
+func (e *Engine) OnEachLoop(f func(l *Loop)) {
+	var running sync.WaitGroup
+	for _, l := range e.Loops {
+		running.Add(1)
+		posted := l.Post(func() {
+			defer running.Done()
+			f(l)
+		})
+		if !posted {
+			running.Done()
+		}
+	}
+	running.Wait()
+}
+
+var errDeposed = errors.New("this node is no longer the leader of its Raft group")
+
+// DisconnectClients closes the connections of a deposed leader. When it returns, none of the held replies can be sent
+// any more. An error reply would be wrong, because the next leader may still commit the commands. Clients for which
+// keep returns true stay connected, unless they have held replies. w must be outside the gate.
+func (e *Engine) DisconnectClients(w *keyspace.Worker, keep func(*Session) bool) {
+	w.Exclusively(func() {
+		for _, s := range e.Clients() {
+			if !keep(s) {
+				s.KillAsync(w, errDeposed)
+			}
+		}
+	})
+	e.OnEachLoop(func(l *Loop) { e.Poll.Loops()[l.Index].CloseHeld(errDeposed) })
+}

@@ -1,0 +1,81 @@
+package raftnode
+
+import (
+	"slices"
+
+	"vermilion/internal/command"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/engine"
+)
+
+// Refuse implements engine.Group. Each error has a prefix that client libraries already handle, and means that the
+// command has not run.
+func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
+	state := g.state.Load()
+	mayBeStale := needs == engine.CopiesData || needs == engine.ReadsData && s.Settings.ReadOnly
+	switch {
+	case needs == engine.NoData, mayBeStale && state.Readable:
+		return ""
+	case state.Role == raftgroup.Removed:
+		return "MASTERDOWN This node has been removed from the Raft group '" + g.Cfg.RaftGroup + "'."
+	case state.Leader == "":
+		return "MASTERDOWN The Raft group '" + g.Cfg.RaftGroup + "' has no leader that this node can reach. " +
+			"The command was not executed. See RAFT STATUS."
+	case mayBeStale, state.Role == raftgroup.Leader:
+		return engine.ErrLoading
+	case s.Settings.Redirectable:
+		return "REDIRECT " + clientAddress(state.Leader)
+	case needs == engine.WritesData:
+		return "READONLY You can't write against a read only replica."
+	}
+	return "READONLY This node is a follower, and the leader is " + clientAddress(state.Leader) + ". " +
+		"To read data that may be stale, send READONLY first."
+}
+
+// IsChangingRole implements engine.Group.
+func (g *Group) IsChangingRole() bool {
+	state := g.state.Load()
+	return g.log.current.Load() != nil || state.Role == raftgroup.Leader && now()-state.since < g.timeout
+}
+
+// HasLease implements engine.Group.
+func (g *Group) HasLease() bool {
+	t := g.log.current.Load()
+	return t != nil && t.hasLease()
+}
+
+// localDebugCommands are the DEBUG subcommands that change the data or the replication stream outside the log.
+var localDebugCommands = []string{"change-repl-id", "loadaof", "populate", "reload", "replicate"}
+
+// refuseLocalChanges disables the commands that would change one node alone, or act on other servers before their
+// effects have committed.
+func (g *Group) refuseLocalChanges() {
+	for name, reason := range map[string]string{
+		"bgrewriteaof": "the Raft log replaces the append-only file",
+		"failover":     "use RAFT TRANSFER",
+		"migrate":      "use DUMP and RESTORE",
+		"replicaof":    "the nodes elect their leader",
+		"slaveof":      "the nodes elect their leader",
+	} {
+		g.Wrap(name, func(engine.Handler) engine.Handler {
+			return func(_ *engine.Session, c *command.Ctx) { refuseInGroup(c, c.CalledAs(), reason) }
+		})
+	}
+	g.Wrap("debug", func(debug engine.Handler) engine.Handler {
+		return func(s *engine.Session, c *command.Ctx) {
+			if slices.ContainsFunc(localDebugCommands, func(name string) bool { return c.Is(1, name) }) {
+				refuseInGroup(c, "This DEBUG subcommand", "it would change one node alone")
+			} else {
+				debug(s, c)
+			}
+		}
+	})
+	g.Replicas.TakeOver = func(_ *engine.Session, c *command.Ctx) bool {
+		refuseInGroup(c, "PSYNC FAILOVER", "the nodes elect their leader")
+		return false
+	}
+}
+
+func refuseInGroup(c *command.Ctx, what, reason string) {
+	c.Error("ERR " + what + " is not allowed in a Raft group: " + reason)
+}

@@ -1,0 +1,236 @@
+package raftnode
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/config"
+	"vermilion/internal/raftgroup"
+)
+
+// bus carries the messages between the nodes. Each node dials each other node, so every message arrives on a connection
+// on which its sender has authenticated.
+type bus struct {
+	group *Group
+	// timeout is the time after which a silent connection counts as lost. It is long, because Raft has its own timers.
+	timeout  time.Duration
+	settings atomic.Pointer[busSettings]
+
+	listeners []net.Listener
+	strangers strangers
+
+	mu      sync.Mutex // leaf lock
+	senders map[string]*sender
+}
+
+// busSettings is a copy of the parameters for the bus, which must work while a command holds the gate (the global
+// big-reader lock).
+type busSettings struct {
+	user, password string
+	source         string // bind-source-addr
+	encrypted      bool
+}
+
+// sender maintains the connection to one address.
+type sender struct {
+	address string
+	queue   chan raftgroup.Message
+	problem atomic.Pointer[error] // why there is no connection; nil if there is one
+}
+
+func newBus(g *Group) *bus {
+	b := &bus{group: g, timeout: max(5*g.timeout, 5*time.Second), senders: map[string]*sender{}}
+	copySettings := func() error {
+		cfg := g.Cfg
+		b.settings.Store(&busSettings{
+			user: cfg.Masteruser, password: cmp.Or(cfg.Masterauth, cfg.Requirepass),
+			source: cfg.BindSourceAddr, encrypted: cfg.TlsReplication,
+		})
+		return nil
+	}
+	_ = copySettings() // cannot fail
+	g.Cfg.OnChange(copySettings, "masteruser", "masterauth", "requirepass", "bind-source-addr", "tls-replication")
+	return b
+}
+
+// send queues a message. If the queue is full, the message is dropped, and Raft sends it again.
+func (b *bus) send(address string, m raftgroup.Message) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s := b.senders[address]
+	if s == nil {
+		s = &sender{address: address, queue: make(chan raftgroup.Message, 1024)}
+		b.senders[address] = s
+		b.group.spawn(func() { b.runSender(s) })
+	}
+	select {
+	case s.queue <- m:
+	default:
+	}
+}
+
+// runSender connects whenever there is a message and no connection. It ends when there has been no message for a while.
+func (b *bus) runSender(s *sender) {
+	g := b.group
+	defer func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		delete(b.senders, s.address)
+	}()
+	for {
+		var first raftgroup.Message
+		select {
+		case <-g.ctx.Done():
+			return
+		case <-time.After(b.timeout):
+			return
+		case first = <-s.queue:
+		}
+		w, err := b.dial(g.ctx, s.address, nil)
+		b.noteProblem(s, err)
+		if err == nil {
+			b.stream(s, w, first)
+			continue
+		}
+		time.Sleep(g.timeout / raftgroup.TicksPerElection)
+		for len(s.queue) != 0 { // they are obsolete by now
+			<-s.queue
+		}
+	}
+}
+
+// noteProblem records the outcome of an attempt to connect, and logs it if it differs from the previous one.
+func (b *bus) noteProblem(s *sender, err error) {
+	log := b.group.Log
+	if err == nil {
+		if s.problem.Swap(nil) != nil {
+			log.Noticef("Connected to the Raft node %s", s.address)
+		}
+		return
+	}
+	if operation, ok := errors.AsType[*net.OpError](err); ok && operation.Source != nil {
+		err = operation.Err // without the local port, which changes with each attempt
+	}
+	old := s.problem.Swap(&err)
+	if b.group.ctx.Err() == nil && (old == nil || (*old).Error() != err.Error()) {
+		log.Warningf("Can't connect to the Raft node %s: %v", s.address, err)
+	}
+}
+
+// problemWith returns the reason why there is no connection to an address, or nil.
+func (b *bus) problemWith(address string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s := b.senders[address]; s != nil {
+		if err := s.problem.Load(); err != nil {
+			return *err
+		}
+	}
+	return nil
+}
+
+// dial connects to a node and authenticates.
+func (b *bus) dial(ctx context.Context, address string, snapshot *raftgroup.SnapshotFile) (*wire, error) {
+	g, settings := b.group, b.settings.Load()
+	a, err := config.ParseRaftAddress(address)
+	if err != nil {
+		return nil, err
+	}
+	link, err := g.Ports.Dial(ctx, settings.source, a.Bus(), settings.encrypted, max(g.timeout, time.Second))
+	if err != nil {
+		return nil, err
+	}
+	w := newWire(link.Conn, b.timeout)
+	w.close = link.Close
+	err = w.writeJSON(busMagic, handshake{
+		Group: g.Cfg.RaftGroup, Databases: g.Space.Databases(), User: settings.user, Password: settings.password,
+		Snapshot: snapshot,
+	})
+	if err == nil {
+		err = w.readVerdict()
+	}
+	if _, refused := errors.AsType[refusal](err); err != nil && !refused {
+		err = fmt.Errorf("no answer to the handshake on %s; check the port and tls-replication", a.Bus())
+	}
+	if err != nil {
+		w.close()
+		return nil, err
+	}
+	return w, nil
+}
+
+// stream writes messages to a connection until it fails or falls idle, and then closes it.
+func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
+	lost := make(chan struct{})
+	go func() {
+		defer crash.Guard()
+		defer close(lost)
+		_, _ = io.Copy(io.Discard, w.in) // ends with the connection, or when the signs of life stop
+	}()
+	defer func() {
+		w.close()
+		<-lost
+	}()
+	const maxWrite = 256 << 10
+	var out []byte
+	for {
+		var err error
+		if out, err = appendMessage(out, m); err != nil {
+			return
+		}
+		if len(s.queue) == 0 || len(out) > maxWrite {
+			if _, err := w.Write(out); err != nil {
+				return
+			}
+			out = out[:0]
+		}
+		select {
+		case <-lost:
+			return
+		case m = <-s.queue:
+		}
+	}
+}
+
+// sendSnapshot sends a snapshot over a connection of its own, so that it does not delay the heartbeats.
+func (m *member) sendSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
+	g := m.group
+	g.Log.Noticef("Sending a Raft snapshot of %d bytes to %s", file.Size, address)
+	err := m.transferSnapshot(address, message, file)
+	if err != nil && m.ctx.Err() == nil {
+		g.Log.Warningf("Can't send the Raft snapshot to %s: %v", address, err)
+		time.Sleep(g.timeout) // Raft would try again at the next heartbeat
+	}
+	return err
+}
+
+func (m *member) transferSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
+	w, err := m.group.bus.dial(m.ctx, address, &file)
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	frame, err := appendMessage(nil, message)
+	if err != nil {
+		return err
+	}
+	if _, err := w.Write(frame); err != nil {
+		return err
+	}
+	err = m.group.dir.readSnapshot(m.ctx, file, func(in io.Reader) error {
+		_, err := io.CopyN(w, in, file.Size)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return w.readVerdict()
+}

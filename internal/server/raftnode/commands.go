@@ -1,0 +1,197 @@
+package raftnode
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/engine"
+)
+
+func (g *Group) raftHandlers() map[string]engine.Handler {
+	return map[string]engine.Handler{
+		"raft|add":      g.raftAdd,
+		"raft|help":     raftHelp,
+		"raft|recover":  g.raftRecover,
+		"raft|remove":   g.raftRemove,
+		"raft|snapshot": g.raftSnapshot,
+		"raft|status":   g.raftStatus,
+		"raft|transfer": g.raftTransfer,
+	}
+}
+
+func raftHelp(_ *engine.Session, c *command.Ctx) {
+	c.Help(
+		"STATUS", "Describe this node and the members of its group.",
+		"ADD <host:port[@busport]>", "Add the node at that address. It joins as soon as it is reachable.",
+		"REMOVE <host:port>", "Remove the node at that address.",
+		"TRANSFER [<host:port>]", "Transfer the leadership to that node, or to the most suitable one.",
+		"SNAPSHOT", "Write a snapshot and compact the log of this node.",
+		"RECOVER [<group-name>]", "Rebuild a group that has lost its majority for good. Without the name, only say "+
+			"what may be lost.",
+	)
+}
+
+// replyLater runs an operation off the event loop, and replies with its error or OK.
+func (g *Group) replyLater(s *engine.Session, c *command.Ctx, operation func() error) {
+	s.ReplyLater(c, func() []byte {
+		err := operation()
+		if leader := clientAddress(g.state.Load().Leader); errors.Is(err, raftgroup.ErrNotLeader) && leader != "" {
+			err = fmt.Errorf("%w; send the command to %s", err, leader)
+		}
+		var reply resp.Writer
+		if err != nil {
+			reply.Error("ERR " + err.Error())
+		} else {
+			reply.OK()
+		}
+		return reply.Buf
+	})
+}
+
+// request passes an operator's request to the node. While another change is in progress, it waits for a while.
+func (g *Group) request(f func(n *raftgroup.Node) error) (err error) {
+	g.await(g.operationTimeout(), func() bool {
+		err = errors.New("this node is starting")
+		g.withNode(func(n *raftgroup.Node) { err = f(n) })
+		return !errors.Is(err, raftgroup.ErrChanging)
+	})
+	return err
+}
+
+// operationTimeout returns how long a command waits for the group to carry out a change.
+func (g *Group) operationTimeout() time.Duration { return max(5*g.timeout, 5*time.Second) }
+
+// awaitStatus waits for the outcome of a request.
+func (g *Group) awaitStatus(done func(s *raftgroup.Status) bool) error {
+	if g.await(g.operationTimeout(), func() bool { return done(g.status.Load()) && !g.log.isHandingOver() }) {
+		return nil
+	}
+	return errors.New("the change has not completed in time, but still may; see RAFT STATUS")
+}
+
+// addressArg parses the address in an argument. If the group has a node with that host and client port, it returns that
+// node's address, so that the bus port need not be repeated.
+func (g *Group) addressArg(c *command.Ctx, i int) (address string, ok bool) {
+	a, err := config.ParseRaftAddress(string(c.Args[i]))
+	for _, known := range g.status.Load().Addresses {
+		if err == nil && clientAddress(known) == a.Client() || clientAddress(known) == string(c.Args[i]) {
+			return known, true
+		}
+	}
+	if err != nil {
+		c.Error("ERR " + printable(err.Error()))
+		return "", false
+	}
+	return a.String(), true
+}
+
+// raftAdd implements RAFT ADD host:port. It replies once the group expects the node, which then joins by itself.
+func (g *Group) raftAdd(s *engine.Session, c *command.Ctx) {
+	address, ok := g.addressArg(c, 2)
+	if !ok {
+		return
+	}
+	g.replyLater(s, c, func() error {
+		if err := g.request(func(n *raftgroup.Node) error { return n.Add(address) }); err != nil {
+			return err
+		}
+		return g.awaitStatus(func(s *raftgroup.Status) bool { return slices.Contains(s.Addresses, address) })
+	})
+}
+
+// raftRemove implements RAFT REMOVE host:port. It replies once the node can be stopped without an election.
+func (g *Group) raftRemove(s *engine.Session, c *command.Ctx) {
+	address, ok := g.addressArg(c, 2)
+	if !ok {
+		return
+	}
+	g.replyLater(s, c, func() error {
+		if err := g.request(func(n *raftgroup.Node) error { return n.Remove(address) }); err != nil {
+			return err
+		}
+		return g.awaitStatus(func(s *raftgroup.Status) bool {
+			if s.Address == address { // this node may never learn that the next leader has removed it
+				return !slices.Contains(s.Addresses, address) && s.Role != raftgroup.Leader
+			}
+			return !slices.ContainsFunc(s.Members, func(m raftgroup.MemberStatus) bool { return m.Address == address })
+		})
+	})
+}
+
+// raftTransfer implements RAFT TRANSFER [host:port].
+func (g *Group) raftTransfer(s *engine.Session, c *command.Ctx) {
+	address, ok := "", true
+	switch {
+	case len(c.Args) > 3:
+		c.WrongSubcommandArity()
+		return
+	case len(c.Args) == 3:
+		address, ok = g.addressArg(c, 2)
+	}
+	if !ok {
+		return
+	}
+	g.replyLater(s, c, func() error {
+		term := g.state.Load().Term
+		if err := g.request(func(n *raftgroup.Node) error { return n.Transfer(address) }); err != nil {
+			return err
+		}
+		if err := g.awaitStatus(func(s *raftgroup.Status) bool { return s.Term > term && s.Leader != "" }); err != nil {
+			return err
+		}
+		if s := g.status.Load(); s.Role == raftgroup.Leader || address != "" && s.Leader != address {
+			return fmt.Errorf("the transfer has failed, and %s is the leader", clientAddress(s.Leader))
+		}
+		return nil
+	})
+}
+
+// raftSnapshot implements RAFT SNAPSHOT. It replies at once; RAFT STATUS shows the new snapshot-index.
+func (g *Group) raftSnapshot(s *engine.Session, c *command.Ctx) {
+	g.replyLater(s, c, func() error {
+		return g.request(func(n *raftgroup.Node) error {
+			n.Snapshot()
+			return nil
+		})
+	})
+}
+
+// raftRecover implements RAFT RECOVER [group-name]. Without the name, it only describes the consequences.
+func (g *Group) raftRecover(s *engine.Session, c *command.Ctx) {
+	if len(c.Args) > 3 {
+		c.WrongSubcommandArity()
+		return
+	}
+	confirmed := len(c.Args) == 3 && string(c.Args[2]) == g.Cfg.RaftGroup
+	g.replyLater(s, c, func() error {
+		if err := g.request((*raftgroup.Node).CheckRecover); err != nil {
+			return fmt.Errorf("not recovering: %w", err)
+		}
+		if !confirmed {
+			return errors.New(g.describeRecovery())
+		}
+		if err := g.request((*raftgroup.Node).Recover); err != nil {
+			return fmt.Errorf("not recovering: %w", err)
+		}
+		return g.awaitStatus(func(*raftgroup.Status) bool { return !g.Conditions.Any(engine.NotLeader) })
+	})
+}
+
+func (g *Group) describeRecovery() string {
+	s := g.status.Load()
+	written := "an unknown time"
+	if s.Clock != 0 {
+		written = time.UnixMilli(s.Clock).UTC().Format(time.RFC3339)
+	}
+	return fmt.Sprintf("Recovery makes this node the only voter of a new group. Its log ends at entry %d, and its "+
+		"last committed write is from %s. Acknowledged writes that reached only the other nodes are lost for good, "+
+		"and writes that were never acknowledged may take effect. Make sure that the other voters cannot return, and "+
+		"choose the survivor with the highest last-index. To go ahead, send: RAFT RECOVER %s",
+		s.LastIndex, written, g.Cfg.RaftGroup)
+}

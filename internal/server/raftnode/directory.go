@@ -1,0 +1,204 @@
+package raftnode
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/raftgroup/wal"
+)
+
+// directory is raft-dir, which holds all that a node has to remember:
+//
+//	node.json          the node's identity
+//	wal/*.wal          the write-ahead log
+//	snapshot-*.rdb     the snapshot that the log refers to, and any that is being written or received
+type directory struct {
+	fs    fsys.FS
+	path  string
+	group string
+}
+
+const (
+	identityFile   = "node.json"
+	logDirectory   = "wal"
+	snapshotPrefix = "snapshot-"
+)
+
+// identity is the content of identityFile.
+type identity struct {
+	Group string `json:"group"`
+	ID    uint64 `json:"id"`
+	// MayFound is false if the directory has replaced a damaged one. If all nodes were damaged, they would otherwise
+	// found an empty group.
+	MayFound bool `json:"mayFound"`
+}
+
+// damageError reports that the files of a node have lost data.
+type damageError struct{ error }
+
+func (d directory) join(name string) string { return filepath.Join(d.path, name) }
+
+// open returns the node's identity and log. It creates them if the directory is new.
+func (d directory) open() (self identity, log *wal.Log, err error) {
+	self, err = d.readIdentity()
+	if errors.Is(err, fs.ErrNotExist) {
+		self, err = d.create()
+	}
+	switch {
+	case err != nil:
+		return self, nil, err
+	case self.Group != d.group:
+		return self, nil, fmt.Errorf("%s belongs to the Raft group '%s', but raft-group is '%s'",
+			d.path, self.Group, d.group)
+	}
+	log, err = wal.Open(d.fs, d.join(logDirectory), wal.Options{Salt: self.ID})
+	if _, corrupt := errors.AsType[*wal.CorruptionError](err); corrupt || errors.Is(err, fs.ErrNotExist) {
+		return self, nil, damageError{err}
+	}
+	return self, log, err
+}
+
+func (d directory) readIdentity() (self identity, err error) {
+	f, err := d.fs.OpenFile(d.join(identityFile), os.O_RDONLY, 0)
+	if err != nil {
+		return self, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, 1<<10))
+	if err != nil {
+		return self, err
+	}
+	if json.Unmarshal(text, &self) != nil || self.ID == 0 || self.ID >= 1<<63 || self.Group == "" {
+		return self, damageError{fmt.Errorf("%s is not valid", d.join(identityFile))}
+	}
+	return self, nil
+}
+
+// create initializes the directory for a new node.
+func (d directory) create() (identity, error) {
+	if entries, _ := d.fs.ReadDir(d.join(logDirectory)); len(entries) != 0 {
+		return identity{}, damageError{fmt.Errorf("%s is missing", d.join(identityFile))}
+	}
+	self := identity{Group: d.group, ID: randomID(), MayFound: len(d.damagedCopies()) == 0}
+	for _, path := range []string{d.path, d.join(logDirectory)} {
+		if err := fsys.MkdirIfMissing(d.fs, path, 0o755); err != nil {
+			return self, err
+		}
+		if err := d.fs.SyncDir(filepath.Dir(path)); err != nil {
+			return self, err
+		}
+	}
+	text, _ := json.Marshal(self) // cannot fail
+	return self, d.writeFile(identityFile, func(w io.Writer) error {
+		_, err := w.Write(append(text, '\n'))
+		return err
+	})
+}
+
+func randomID() uint64 {
+	var b [8]byte
+	rand.Read(b[:])
+	return binary.LittleEndian.Uint64(b[:])>>1 | 1
+}
+
+// writeFile creates a file with the output of fill, atomically and durably.
+func (d directory) writeFile(name string, fill func(io.Writer) error) error {
+	temp := d.join(name + ".tmp")
+	f, err := d.fs.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	if err = fill(&syncingWriter{file: f}); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = d.fs.Rename(temp, d.join(name))
+	}
+	if err != nil {
+		_ = d.fs.Remove(temp) // otherwise it is removed at the next start
+		return err
+	}
+	return d.fs.SyncDir(d.path)
+}
+
+// syncingWriter syncs a file at intervals. One long fsync at the end would also delay those of the log.
+type syncingWriter struct {
+	file     fsys.File
+	unsynced int
+}
+
+func (w *syncingWriter) Write(p []byte) (int, error) {
+	const interval = 4 << 20
+	n, err := w.file.Write(p)
+	w.unsynced += n
+	if err != nil || w.unsynced < interval {
+		return n, err
+	}
+	w.unsynced = 0
+	return n, w.file.Sync()
+}
+
+// removeSnapshotsExcept removes the snapshot files that the log does not refer to.
+func (d directory) removeSnapshotsExcept(keep string) {
+	entries, _ := d.fs.ReadDir(d.path) // leftover files only waste space
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), snapshotPrefix) && e.Name() != keep {
+			_ = d.fs.Remove(d.join(e.Name()))
+		}
+	}
+}
+
+const damagedPrefix = "damaged-"
+
+// damagedCopies returns the names of the directories that quarantine has created.
+func (d directory) damagedCopies() (names []string) {
+	entries, _ := d.fs.ReadDir(d.path) // the directory may not exist yet
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), damagedPrefix) {
+			names = append(names, e.Name())
+		}
+	}
+	return names
+}
+
+// quarantine moves the node's files into a new subdirectory, whose path it returns, so that the next open creates a new
+// node. raft-dir itself stays, because it may be a mount point.
+func (d directory) quarantine() (string, error) {
+	target := d.join(damagedPrefix + time.Now().UTC().Format("20060102T150405.000"))
+	if err := d.fs.Mkdir(target, 0o755); err != nil {
+		return "", err
+	}
+	entries, err := d.fs.ReadDir(d.path)
+	if err != nil {
+		return "", err
+	}
+	// After a crash halfway, the identity without the log, or the log without the identity, counts as damaged again.
+	for _, e := range entries {
+		if name := e.Name(); name == identityFile || name == logDirectory || strings.HasPrefix(name, snapshotPrefix) {
+			if err := d.fs.Rename(d.join(name), filepath.Join(target, name)); err != nil {
+				return "", err
+			}
+		}
+	}
+	return target, errors.Join(d.fs.SyncDir(target), d.fs.SyncDir(d.path))
+}
+
+// CheckStandalone returns an error if a server without raft-group is about to start in the directory of a Raft node.
+// path is raft-dir. The node's RDB file and AOF lack the group's latest writes.
+func CheckStandalone(files fsys.FS, path string) error {
+	if !fsys.IsRegular(files, filepath.Join(path, identityFile)) {
+		return nil
+	}
+	return fmt.Errorf("%s holds the data of a Raft node, but raft-group is not set. To run this server alone, on the "+
+		"data of its RDB file or AOF, move that directory away", path)
+}

@@ -1,0 +1,308 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/discovery"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/master"
+	"vermilion/internal/server/persistence"
+	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/replica"
+	"vermilion/internal/server/scripting"
+)
+
+// Subsystems lists the subsystems that a Group builds on.
+type Subsystems struct {
+	*engine.Engine
+	Broker   *pubsub.Broker
+	Scripts  *scripting.Scripting
+	Persist  *persistence.Persistence
+	Replicas *master.Master
+	Master   *replica.Replicator
+}
+
+// Group is the subsystem that makes the server a node of a Raft group.
+type Group struct {
+	Subsystems
+	dir     directory
+	timeout time.Duration // raft-election-timeout
+
+	ctx        context.Context
+	stop       context.CancelFunc
+	goroutines sync.WaitGroup
+
+	bus       *bus
+	log       leaderLog
+	applier   applier
+	discovery *discovery.Service
+	worker    *keyspace.Worker // used by the tasks
+
+	member   atomic.Pointer[member]           // nil before Open
+	state    atomic.Pointer[timedState]       // the latest state of the member
+	status   atomic.Pointer[raftgroup.Status] // its status, at most one tick old
+	announce chan struct{}                    // signals announceChanges
+
+	diskError atomic.Pointer[error] // why the log cannot be written; nil if it can
+}
+
+// timedState is a state of the node, and the time at which it began.
+type timedState struct {
+	raftgroup.State
+	since time.Duration
+}
+
+// unknownLeader is the master of a node that knows no leader. Sentinel uses the same host name for an unknown master.
+var unknownLeader = config.Master{Host: "?"}
+
+// New creates the subsystem and registers its commands. It must be called only if raft-group is set.
+func New(s Subsystems) *Group {
+	g := &Group{
+		Subsystems: s, timeout: time.Duration(s.Cfg.RaftElectionTimeout) * time.Millisecond,
+		worker: s.Space.NewWorker(), announce: make(chan struct{}, 1),
+	}
+	g.ctx, g.stop = context.WithCancel(context.Background())
+	g.bus, g.log.group, g.applier.group = newBus(g), g, g
+	g.log.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
+	g.log.wake = make(chan struct{}, 1)
+	g.state.Store(&timedState{State: raftgroup.State{Role: raftgroup.Joining}})
+	g.status.Store(&raftgroup.Status{State: g.state.Load().State})
+
+	g.Hooks.Group, g.Hooks.DurableLog, g.Changes.Group = g, &g.log, &g.log
+	g.Persist.CommitWaiter, g.Persist.ReplicaPosition = g.log.commitWaiter, g.applier.position
+	g.Replicas.CountFollowers = g.countFollowers
+	g.Conditions.Set(engine.NotLeader|engine.DataUnconfirmed, true)
+	g.Master.SetLeader(unknownLeader)
+	g.HoldReplies(true)
+	if !g.Cfg.RaftLeaseReads {
+		g.HoldEveryReply()
+	}
+	g.discovery = discovery.New(g.Engine, g.Broker, g.topology)
+	g.Bind(g.raftHandlers())
+	g.refuseLocalChanges()
+	return g
+}
+
+// Listen opens the bus port.
+func (g *Group) Listen() error { return g.bus.listen() }
+
+// Open opens raft-dir, which has the given path. It reports whether the node might found a group, in which case the
+// caller should load the server's RDB file or AOF before it calls Start.
+func (g *Group) Open(path string) (mayFound bool, err error) {
+	g.dir = directory{fs: g.FS, path: path, group: g.Cfg.RaftGroup}
+	m, err := g.openMember()
+	if err != nil {
+		return false, err
+	}
+	g.member.Store(m)
+	last, _ := m.wal.LastIndex() // cannot fail
+	return last == 0 && m.identity.MayFound, nil
+}
+
+// openMember opens the node's files. If they are damaged, it replaces them with those of a new node.
+func (g *Group) openMember() (*member, error) {
+	self, log, err := g.dir.open()
+	if damage, ok := errors.AsType[damageError](err); ok {
+		if err := g.quarantine(damage); err != nil {
+			return nil, err
+		}
+		self, log, err = g.dir.open()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return newMember(g, self, log), nil
+}
+
+func (g *Group) quarantine(damage error) error {
+	g.Log.Warningf("The files of this Raft node are damaged: %v", damage)
+	path, err := g.dir.quarantine()
+	if err == nil {
+		g.Log.Warningf("They have been moved to %s. The node will rejoin the group as a new member, and receive the "+
+			"data from the leader.", path)
+	}
+	return err
+}
+
+// Start makes the node take part in the group. hasData reports whether the server has loaded any data.
+func (g *Group) Start(hasData bool) error {
+	if g.ctx.Err() != nil {
+		return nil
+	}
+	m := g.member.Load()
+	if err := m.start(hasData); err != nil {
+		return err
+	}
+	g.bus.accept()
+	g.spawn(g.announceChanges)
+	g.spawn(func() { g.supervise(m) })
+	return nil
+}
+
+func (g *Group) spawn(f func()) { g.goroutines.Go(crash.Guarded(f)) }
+
+// supervise replaces the member whenever it has to stop.
+func (g *Group) supervise(m *member) {
+	for {
+		cause := m.wait()
+		if g.ctx.Err() != nil {
+			return
+		}
+		g.setState(raftgroup.State{Role: raftgroup.Joining})
+		var err error
+		if damage, ok := errors.AsType[damageError](cause); ok {
+			err = g.quarantine(damage)
+		} else {
+			g.Log.Warningf("Restarting Raft from the files of this node: %v", cause)
+		}
+		if err == nil {
+			m, err = g.openMember()
+		}
+		if err == nil {
+			err = m.start(false)
+		}
+		if err != nil {
+			g.exit(err)
+		}
+		g.member.Store(m)
+	}
+}
+
+// exit ends the process after an error that the node cannot recover from. The other nodes take over.
+func (g *Group) exit(err error) {
+	g.Log.Warningf("This Raft node cannot continue: %v. Exiting.", err)
+	os.Exit(1)
+}
+
+// Stop ends the node's part in the group. The event loops must still be running.
+func (g *Group) Stop() {
+	g.stop()
+	g.bus.close()
+	g.goroutines.Wait()
+}
+
+// setState records a new state of the member. It does not block.
+func (g *Group) setState(s raftgroup.State) {
+	g.state.Store(&timedState{s, now()})
+	g.updateConditions()
+	signal(g.announce)
+}
+
+// signal sends on a channel with a buffer of one, unless a signal is pending already.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// updateConditions derives the engine's view of the data from the node's state. Any goroutine may call it.
+func (g *Group) updateConditions() {
+	g.log.mu.Lock() // orders concurrent calls
+	defer g.log.mu.Unlock()
+	s := g.state.Load()
+	g.Conditions.Set(engine.DataUnconfirmed, !s.Readable && g.Conditions.Any(engine.NotLeader))
+	g.Master.SetLeaderLink(s.Readable && s.Leader != "")
+}
+
+// announceChanges reports changes of the node's state to the log, to clients, and to INFO and ROLE. It also logs the
+// problems that last.
+func (g *Group) announceChanges() {
+	w := g.Space.NewWorker()
+	tick := time.NewTicker(max(2*g.timeout, time.Second))
+	defer tick.Stop()
+	var leader, problem, loggedProblem string
+	for {
+		select {
+		case <-g.ctx.Done():
+			return
+		case <-tick.C:
+			current := g.problem()
+			if current == problem && current != loggedProblem && current != "" {
+				g.Log.Warningf("Raft group '%s': %s", g.dir.group, current)
+			}
+			if current == problem {
+				loggedProblem = current
+			}
+			problem = current
+			g.discovery.Changed()
+		case <-g.announce:
+			g.discovery.Changed()
+			if s := g.state.Load(); s.Leader != leader {
+				leader = s.Leader
+				g.logLeader(s.State)
+				w.Exclusively(g.updateMaster)
+			}
+		}
+	}
+}
+
+func (g *Group) logLeader(s raftgroup.State) {
+	if s.Leader == "" {
+		g.Log.Noticef("The Raft group '%s' has no leader that this node knows of", g.dir.group)
+	} else {
+		g.Log.Noticef("%s is the leader of the Raft group '%s' in term %d",
+			clientAddress(s.Leader), g.dir.group, s.Term)
+	}
+}
+
+// updateMaster makes the leader the master of a node that is not leading. The gate (the global big-reader lock) must be
+// held exclusively.
+func (g *Group) updateMaster() {
+	if !g.Conditions.Any(engine.NotLeader) {
+		return
+	}
+	leader := unknownLeader
+	if s := g.state.Load(); s.Role != raftgroup.Leader {
+		if a, err := config.ParseRaftAddress(s.Leader); err == nil {
+			leader = config.Master{Host: a.Host, Port: a.Port}
+		}
+	}
+	g.Master.SetLeader(leader)
+}
+
+// clientAddress returns the host and the client port of a node's address, or "" for an empty one.
+func clientAddress(address string) string {
+	a, err := config.ParseRaftAddress(address)
+	if err != nil {
+		return ""
+	}
+	return a.Client()
+}
+
+// await waits until done returns true, and reports whether it has before the time limit. It is for the rare events
+// whose waiters are not worth a notification.
+func (g *Group) await(limit time.Duration, done func() bool) bool {
+	for deadline := now() + limit; !done(); time.Sleep(time.Millisecond) {
+		if now() > deadline || g.ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// Leave transfers the leadership, if this node has it, in preparation for a shutdown. It reports whether the shutdown
+// should wait, and must be called until it returns false. Any goroutine may call it.
+func (g *Group) Leave() (wait bool) {
+	transferring := false
+	g.withNode(func(n *raftgroup.Node) { transferring = n.Leave(true) })
+	return transferring || g.log.isHandingOver()
+}
+
+// Stay reverses Leave, when the shutdown has been canceled.
+func (g *Group) Stay() { g.withNode(func(n *raftgroup.Node) { n.Leave(false) }) }
+
+// withNode calls f with the node locked, and reports whether the node is running.
+func (g *Group) withNode(f func(n *raftgroup.Node)) bool {
+	m := g.member.Load()
+	return m != nil && m.do(f)
+}

@@ -1,0 +1,194 @@
+package raftnode
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/net/netpoll"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/engine"
+)
+
+// leaderLog connects the leader's event loops to Raft. It collects their writes into batches, and tells them which
+// replies may be sent. It implements propagate.GroupLog and engine.DurableLog.
+//
+// Its offsets, called marks, are not replication offsets, which go back when a deposed leader reloads its data. They
+// count all bytes that this process has ever appended.
+type leaderLog struct {
+	group *Group
+	wake  chan struct{} // tells the member that there are batches
+
+	end atomic.Int64 // the mark of the last write; written under mu
+	// current is the tenure whose replies the loops hold. It outlasts the leadership until those connections are
+	// closed.
+	current atomic.Pointer[tenure]
+
+	mu     sync.Mutex // leaf lock, except for those of the replication stream and link
+	latest *tenure    // the tenure of the last TaskLead, which may not have run yet
+}
+
+// tenure is the time for which the dataset executes commands in one term.
+type tenure struct {
+	term       uint64
+	batches    []raftgroup.Batch // not yet proposed; guarded by leaderLog.mu
+	batchEnded bool              // the last of them takes no more writes; guarded likewise
+	pending    atomic.Bool       // batches is not empty
+
+	committed atomic.Int64 // the mark up to which writes have committed
+	lease     atomic.Int64 // the end of the lease, on the clock of now
+	ended     atomic.Bool  // the node no longer leads in this term
+	planned   atomic.Bool  // the node is transferring the leadership
+}
+
+const (
+	// fullBatchSize is the size in bytes at which a batch takes no more writes.
+	fullBatchSize = 512 << 10
+	// maxUncommitted is the number of uncommitted bytes above which writers wait, until half of them have committed.
+	maxUncommitted = 32 << 20
+)
+
+// expect creates the tenure for a term, which receives the confirmations from then on.
+func (l *leaderLog) expect(term uint64) *tenure {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.latest = &tenure{term: term}
+	l.latest.committed.Store(l.end.Load())
+	return l.latest
+}
+
+// End implements propagate.GroupLog.
+func (l *leaderLog) End() int64 { return l.end.Load() }
+
+// Append implements propagate.GroupLog.
+func (l *leaderLog) Append(units []byte) (offset int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.current.Load()
+	offset = l.group.Changes.Stream.Append(units)
+	b := t.openBatch()
+	b.Data = append(b.Data, units...)
+	b.Offset, b.Mark = offset, l.end.Add(int64(len(units)))
+	if b.Mark-t.committed.Load() > maxUncommitted {
+		l.group.Conditions.Set(engine.LogFull, true)
+	}
+	return offset
+}
+
+// openBatch returns the batch that takes the next write. The caller must hold leaderLog.mu.
+func (t *tenure) openBatch() *raftgroup.Batch {
+	if n := len(t.batches); n == 0 || t.batchEnded || len(t.batches[n-1].Data) >= fullBatchSize {
+		t.batches, t.batchEnded = append(t.batches, raftgroup.Batch{}), false
+		t.pending.Store(true)
+	}
+	return &t.batches[len(t.batches)-1]
+}
+
+// addBarrier advances the end of the log without a write. When the new end has committed, a majority has confirmed the
+// leadership since this call.
+func (l *leaderLog) addBarrier(t *tenure) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	b := t.openBatch()
+	b.Offset, b.Mark = l.group.Changes.Stream.State().Offset, l.end.Add(1)
+}
+
+// endBatch makes a batch end at the current replication offset.
+func (l *leaderLog) endBatch() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if t := l.current.Load(); t != nil {
+		t.batchEnded = true
+	}
+}
+
+// nextBatch implements raftgroup.Host.NextBatch.
+func (l *leaderLog) nextBatch(term uint64) (b raftgroup.Batch, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.latest
+	if t == nil || t.term != term || len(t.batches) == 0 {
+		return b, false
+	}
+	b, t.batches[0] = t.batches[0], raftgroup.Batch{}
+	t.batches = t.batches[1:]
+	t.pending.Store(len(t.batches) != 0)
+	b.Clock = l.group.Space.Now().UnixMilli()
+	return b, true
+}
+
+// confirm implements raftgroup.Host.Confirm.
+func (l *leaderLog) confirm(c raftgroup.Confirmation) {
+	g := l.group
+	l.mu.Lock()
+	t := l.latest
+	l.mu.Unlock()
+	if t == nil || t.term != c.Term {
+		return
+	}
+	if c.Mark != 0 {
+		t.committed.Store(c.Mark)
+	}
+	t.lease.Store(int64(c.Lease))
+	t.ended.Store(c.Ended)
+	g.ReleaseReplies()
+	g.Replicas.ReleaseStream(c.Offset)
+	if g.Conditions.Any(engine.LogFull) && l.uncommitted() <= maxUncommitted/2 {
+		g.Conditions.Set(engine.LogFull, false)
+		g.RetryPostponed()
+	}
+}
+
+// uncommitted returns the number of bytes that have been executed but have not committed.
+func (l *leaderLog) uncommitted() int64 {
+	t := l.current.Load()
+	if t == nil {
+		return 0
+	}
+	committed := t.committed.Load()
+	return l.end.Load() - committed
+}
+
+// Progress implements engine.DurableLog. It is called after the commands of a turn have run, so a lease that is valid
+// now proves that they ran on the only leader.
+func (l *leaderLog) Progress(turnOffset int64) (end, durable int64) {
+	t := l.current.Load()
+	if t == nil { // the data of a follower has committed
+		end = l.end.Load()
+		return end, end
+	}
+	useLease := l.group.Cfg.RaftLeaseReads
+	if !useLease && turnOffset == netpoll.Latest {
+		l.addBarrier(t)
+	}
+	end = l.end.Load()
+	if t.pending.Load() {
+		signal(l.wake)
+	}
+	if useLease && !t.hasLease() {
+		return end, 0
+	}
+	return end, t.committed.Load()
+}
+
+func (t *tenure) hasLease() bool { return now() < time.Duration(t.lease.Load()) }
+
+// commitWaiter implements persistence.Persistence.CommitWaiter. The wait is bounded, because a leader whose writes do
+// not commit steps down.
+func (l *leaderLog) commitWaiter() (wait func() bool) {
+	g, t, mark := l.group, l.current.Load(), l.end.Load()
+	if t == nil {
+		return func() bool { return true }
+	}
+	return func() bool {
+		signal(l.wake)
+		g.await(time.Hour, func() bool { return t.committed.Load() >= mark || t.ended.Load() })
+		return t.committed.Load() >= mark
+	}
+}
+
+// isHandingOver reports whether the node is in the middle of a planned transfer of the leadership.
+func (l *leaderLog) isHandingOver() bool {
+	t := l.current.Load()
+	return t != nil && t.planned.Load()
+}

@@ -1,0 +1,226 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/raftgroup/wal"
+	"vermilion/internal/replication"
+)
+
+// member runs a raftgroup.Node on one write-ahead log, and is its raftgroup.Host. When the log turns out to be damaged,
+// the Group replaces its member.
+type member struct {
+	group    *Group
+	identity identity
+	wal      *wal.Log
+
+	ctx        context.Context
+	stop       context.CancelCauseFunc
+	goroutines sync.WaitGroup
+
+	// The Node has at most one write and one task outstanding, so sending never blocks.
+	writes chan []wal.Update
+	tasks  chan task
+
+	mu   sync.Mutex
+	node *raftgroup.Node // nil before start
+}
+
+// task is a raftgroup.Task, with the tenure that it begins, if any.
+type task struct {
+	raftgroup.Task
+	tenure *tenure
+}
+
+func newMember(g *Group, self identity, log *wal.Log) *member {
+	m := &member{group: g, identity: self, wal: log, writes: make(chan []wal.Update, 1), tasks: make(chan task, 1)}
+	m.ctx, m.stop = context.WithCancelCause(g.ctx)
+	return m
+}
+
+func (m *member) start(hasData bool) error {
+	g := m.group
+	node, err := raftgroup.New(raftgroup.Config{
+		ID: m.identity.ID, Addresses: g.Cfg.RaftNodes, ElectionTimeout: g.timeout,
+		SnapshotLogSize: g.Cfg.RaftSnapshotLogSize, MaxEntrySize: maxEntrySize,
+		MayFound: m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
+	}, m.wal, m)
+	if err != nil {
+		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.path, err)
+	}
+	g.dir.removeSnapshotsExcept(node.SnapshotName())
+	g.Log.Noticef("This is node %016x of the Raft group '%s'", m.identity.ID, g.dir.group)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.node = node
+	m.spawn(m.tickAndPropose)
+	m.spawn(m.writeLog)
+	m.spawn(m.runTasks)
+	return nil
+}
+
+// spawn starts a goroutine that ends with the member. The caller must hold mu, or be such a goroutine.
+func (m *member) spawn(f func()) { m.goroutines.Go(crash.Guarded(f)) }
+
+// wait waits until the member has been stopped and has released its files. It returns the reason.
+func (m *member) wait() error {
+	<-m.ctx.Done()
+	m.do(nil) // waits for a call that is in progress; later ones do nothing
+	m.goroutines.Wait()
+	_ = m.wal.Close() // all that was acknowledged has been synced
+	return context.Cause(m.ctx)
+}
+
+// do calls f with the node locked, unless the member is not running. It reports whether it did.
+func (m *member) do(f func(n *raftgroup.Node)) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.node == nil || m.ctx.Err() != nil {
+		return false
+	}
+	f(m.node)
+	return true
+}
+
+// receive is like do, for input from another node. The Raft library panics on some messages that no correct node sends.
+// Its state is then unknown, so the member restarts from its files.
+func (m *member) receive(f func(n *raftgroup.Node) error) (err error) {
+	m.do(func(n *raftgroup.Node) {
+		defer func() {
+			if cause := recover(); cause != nil {
+				err = fmt.Errorf("a message from another node contradicts the protocol: %v", cause)
+				m.stop(err)
+			}
+		}()
+		err = f(n)
+	})
+	return err
+}
+
+// tickAndPropose passes the ticks of the clock and the leader's new batches to the node.
+func (m *member) tickAndPropose() {
+	g := m.group
+	interval := g.timeout / raftgroup.TicksPerElection
+	timer := time.NewTimer(0) // not a Ticker, whose next tick after a pause would come early
+	defer timer.Stop()
+	for {
+		select {
+		case <-m.ctx.Done():
+			return
+		case <-g.log.wake:
+			m.do((*raftgroup.Node).Propose)
+		case <-timer.C:
+			m.do(func(n *raftgroup.Node) {
+				n.Tick()
+				g.status.Store(new(n.Status()))
+			})
+			g.Replicas.WakeWaiters()
+			timer.Reset(interval)
+		}
+	}
+}
+
+// writeLog performs the node's writes.
+func (m *member) writeLog() {
+	for {
+		select {
+		case <-m.ctx.Done():
+			return
+		case updates := <-m.writes:
+			if m.save(updates) {
+				m.do((*raftgroup.Node).Stored)
+			}
+		}
+	}
+}
+
+// save writes to the log, and reports whether it did before the member was stopped. A write that fails, for example on
+// a full disk, is retried. The node acknowledges nothing meanwhile, and does not stay the leader.
+func (m *member) save(updates []wal.Update) bool {
+	g := m.group
+	for {
+		err := m.wal.Save(updates)
+		switch {
+		case errors.Is(err, wal.ErrSyncFailed): // the kernel may have dropped the data, so a retry proves nothing
+			g.exit(err)
+		case err == nil && g.diskError.Swap(nil) != nil:
+			g.Log.Warningf("The Raft log can be written again")
+			return true
+		case err == nil:
+			return true
+		case g.diskError.Swap(&err) == nil:
+			g.Log.Warningf("Can't write the Raft log: %v. This node acknowledges nothing until it can.", err)
+		}
+		select {
+		case <-m.ctx.Done():
+			return false
+		case <-time.After(g.timeout / 2):
+		}
+	}
+}
+
+// Now implements raftgroup.Host.
+func (m *member) Now() time.Duration { return now() }
+
+// Logf implements raftgroup.Host.
+func (m *member) Logf(level logfile.Level, format string, args ...any) {
+	m.group.Log.Logf(level, format, args...)
+}
+
+// Send implements raftgroup.Host.
+func (m *member) Send(address string, message raftgroup.Message) { m.group.bus.send(address, message) }
+
+// SendSnapshot implements raftgroup.Host.
+func (m *member) SendSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) {
+	m.spawn(func() {
+		err := m.sendSnapshot(address, message, file)
+		m.do(func(n *raftgroup.Node) { n.SnapshotSent(message, file, err) })
+	})
+}
+
+// Store implements raftgroup.Host.
+func (m *member) Store(updates []wal.Update) { m.writes <- updates }
+
+// RemoveSnapshot implements raftgroup.Host. A load or a transfer that has opened the file can still finish.
+func (m *member) RemoveSnapshot(name string) {
+	dir := m.group.dir
+	m.spawn(func() { _ = dir.fs.Remove(dir.join(name)) }) // a file that remains is removed at the next start
+}
+
+// Run implements raftgroup.Host.
+func (m *member) Run(t raftgroup.Task) {
+	queued := task{Task: t}
+	if t.Kind == raftgroup.TaskLead {
+		queued.tenure = m.group.log.expect(t.Term)
+	}
+	m.tasks <- queued
+}
+
+// NextBatch implements raftgroup.Host.
+func (m *member) NextBatch(term uint64) (raftgroup.Batch, bool) { return m.group.log.nextBatch(term) }
+
+// Confirm implements raftgroup.Host.
+func (m *member) Confirm(c raftgroup.Confirmation) { m.group.log.confirm(c) }
+
+// Changed implements raftgroup.Host.
+func (m *member) Changed(s raftgroup.State) {
+	m.group.status.Store(new(m.node.Status()))
+	m.group.setState(s)
+}
+
+// Damaged implements raftgroup.Host.
+func (m *member) Damaged(err error) {
+	// A failed system call, for example for lack of file descriptors, says nothing about the content of the files.
+	if _, transient := errors.AsType[*fs.PathError](err); !transient {
+		err = damageError{err}
+	}
+	m.stop(err)
+}

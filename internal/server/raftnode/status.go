@@ -1,0 +1,177 @@
+package raftnode
+
+import (
+	"errors"
+	"fmt"
+
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/discovery"
+	"vermilion/internal/server/engine"
+)
+
+// The functions in this file read Group.status instead of locking the node, which may be waiting for its disk.
+
+// isReady reports whether the node serves: all commands as the leader, or reads after READONLY as a follower that is in
+// touch with its leader. Any goroutine may call it.
+func (g *Group) isReady() bool {
+	if !g.Conditions.Any(engine.NotLeader) {
+		return g.HasLease()
+	}
+	s := g.state.Load()
+	return s.Readable && s.Leader != "" && s.Role != raftgroup.Leader
+}
+
+// problem returns what keeps the group from working as it should, or "".
+func (g *Group) problem() string {
+	if err := g.diskError.Load(); err != nil {
+		return fmt.Sprintf("this node cannot write its log: %v", *err)
+	}
+	s := g.status.Load()
+	if s.Problem == "" {
+		return ""
+	}
+	for _, address := range s.Addresses {
+		err := g.bus.problemWith(address)
+		if _, refused := errors.AsType[refusal](err); refused {
+			return fmt.Sprintf("%s (%s %v)", s.Problem, address, err)
+		}
+	}
+	return s.Problem
+}
+
+func formatID(id uint64) string {
+	if id == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%016x", id)
+}
+
+// roleOf returns the role of a member in RAFT STATUS and INFO.
+func roleOf(m *raftgroup.MemberStatus) string {
+	switch {
+	case m.ID == 0:
+		return "vacant"
+	case m.Leader:
+		return "leader"
+	case m.Voter:
+		return "voter"
+	}
+	return "learner"
+}
+
+// lagOf returns the number of committed entries that a member has not stored, or -1 if this node does not know it.
+func lagOf(s *raftgroup.Status, m *raftgroup.MemberStatus) int64 {
+	if s.Role != raftgroup.Leader || m.ID == 0 {
+		return -1
+	}
+	return int64(s.CommitIndex - min(m.MatchIndex, s.CommitIndex))
+}
+
+// raftStatus implements RAFT STATUS.
+func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
+	s := g.status.Load()
+	text := func(name, value string) {
+		c.BulkString(name)
+		c.BulkString(value)
+	}
+	number := func(name string, value int64) {
+		c.BulkString(name)
+		c.Int(value)
+	}
+	c.Map(15)
+	text("group", g.Cfg.RaftGroup)
+	text("id", formatID(s.ID))
+	text("address", clientAddress(s.Address))
+	text("role", string(s.Role))
+	number("term", int64(s.Term))
+	text("leader", clientAddress(s.Leader))
+	number("ready", infotext.Flag(g.isReady()))
+	number("commit-index", int64(s.CommitIndex))
+	number("applied-index", int64(s.AppliedIndex))
+	number("last-index", int64(s.LastIndex))
+	number("snapshot-index", int64(s.SnapshotIndex))
+	number("offset", s.Offset)
+	number("quorum", infotext.Flag(s.HasQuorum))
+	text("problem", g.problem())
+	c.BulkString("members")
+	c.Array(len(s.Members))
+	for _, m := range s.Members {
+		c.Map(6)
+		text("address", clientAddress(m.Address))
+		text("id", formatID(m.ID))
+		text("role", roleOf(&m))
+		number("reachable", infotext.Flag(m.Reachable))
+		number("match-index", int64(m.MatchIndex))
+		number("lag", lagOf(s, &m))
+	}
+}
+
+// Info writes the Raft section of INFO.
+func (g *Group) Info(i *infotext.Writer) {
+	s := g.status.Load()
+	var voters, reachable, learners, maxLag, logBytes int64
+	for _, m := range s.Members {
+		voters += infotext.Flag(m.Voter)
+		reachable += infotext.Flag(m.Voter && m.Reachable)
+		learners += infotext.Flag(!m.Voter && m.ID != 0)
+		maxLag = max(maxLag, lagOf(s, &m))
+	}
+	if m := g.member.Load(); m != nil {
+		logBytes = m.wal.Size()
+	}
+	i.Word("raft_group", g.Cfg.RaftGroup)
+	i.Word("raft_node_id", formatID(s.ID))
+	i.Word("raft_role", string(s.Role))
+	i.Num("raft_is_leader", infotext.Flag(s.Role == raftgroup.Leader))
+	i.Num("raft_ready", infotext.Flag(g.isReady()))
+	i.Num("raft_term", int64(s.Term))
+	i.Word("raft_leader", clientAddress(s.Leader))
+	i.Num("raft_leader_changes", s.LeaderChanges)
+	i.Num("raft_has_quorum", infotext.Flag(s.HasQuorum))
+	i.Num("raft_nodes", int64(len(s.Addresses)))
+	i.Num("raft_voters", voters)
+	i.Num("raft_voters_reachable", reachable)
+	i.Num("raft_learners", learners)
+	i.Num("raft_commit_index", int64(s.CommitIndex))
+	i.Num("raft_applied_index", int64(s.AppliedIndex))
+	i.Num("raft_snapshot_index", int64(s.SnapshotIndex))
+	i.Num("raft_max_follower_lag", maxLag)
+	i.Num("raft_uncommitted_bytes", g.log.uncommitted())
+	i.Num("raft_log_bytes", logBytes)
+	i.Word("raft_log_write_status", infotext.OkOrErr(g.diskError.Load() == nil))
+}
+
+// topology returns the group as Sentinel's commands describe it.
+func (g *Group) topology() discovery.Topology {
+	s := g.status.Load()
+	t := discovery.Topology{Name: g.Cfg.RaftGroup, Term: s.Term, Self: -1, Leader: -1}
+	for _, m := range s.Members {
+		a, err := config.ParseRaftAddress(m.Address)
+		if err != nil || m.ID == 0 {
+			continue
+		}
+		if m.ID == s.ID {
+			t.Self = len(t.Nodes)
+		}
+		if m.Leader {
+			t.Leader = len(t.Nodes)
+		}
+		t.Nodes = append(t.Nodes, discovery.Node{
+			ID: fmt.Sprintf("%040x", m.ID), Host: a.Host, Port: a.Port, Reachable: m.Reachable, Voter: m.Voter,
+		})
+	}
+	return t
+}
+
+// countFollowers implements master.Master.CountFollowers.
+func (g *Group) countFollowers(offset int64) int64 {
+	var voters, stored int64
+	for _, m := range g.status.Load().Members {
+		voters += infotext.Flag(m.Voter)
+		stored += infotext.Flag(m.ID != 0 && !m.Leader && m.Offset >= offset)
+	}
+	return max(stored, voters/2) // a reply waits for a majority, which has at least this many followers
+}

@@ -1,0 +1,162 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/config"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/replication"
+	"vermilion/internal/server/engine"
+)
+
+// runTasks performs the node's tasks on the dataset.
+func (m *member) runTasks() {
+	g := m.group
+	for {
+		select {
+		case t := <-m.tasks:
+			m.runTask(t)
+		case <-m.ctx.Done():
+			if t := g.log.current.Load(); t != nil && g.ctx.Err() == nil { // another member will take over
+				t.lease.Store(0)
+				t.ended.Store(true)
+				g.stopExecuting(true)
+				g.endTenure()
+			}
+			return
+		}
+	}
+}
+
+func (m *member) runTask(t task) {
+	g := m.group
+	done := func(offset int64, err error) { m.do(func(n *raftgroup.Node) { n.TaskDone(offset, err) }) }
+	switch t.Kind {
+	case raftgroup.TaskLoad:
+		err := g.load(m.ctx, t.Task)
+		if err != nil && !errors.Is(err, raftgroup.ErrSnapshotDamaged) && m.ctx.Err() == nil {
+			g.exit(err)
+		}
+		done(0, err)
+	case raftgroup.TaskApply:
+		g.applier.apply(m.ctx, t.Data)
+		done(0, nil)
+	case raftgroup.TaskLead:
+		g.lead(m.ctx, t.tenure, t.Clock)
+		done(0, nil)
+	case raftgroup.TaskFollow:
+		m.follow(t.Planned, done)
+	case raftgroup.TaskSnapshot:
+		offset, write, err := g.beginSnapshot()
+		done(offset, err)
+		if err == nil {
+			m.spawn(func() {
+				file, err := write(m.ctx)
+				m.do(func(n *raftgroup.Node) { n.SnapshotWritten(file, err) })
+			})
+		}
+	}
+}
+
+// maxClockWait is the longest time for which a new leader waits until its clock has reached that of the old one.
+const maxClockWait = 2 * time.Second
+
+// lead makes the server execute the commands of clients. clock is the latest time in the log, in Unix ms.
+func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
+	// Clients should not see time go back. Following a clock that is far ahead would expire keys early for good.
+	if behind := time.UnixMilli(clock).Sub(g.Space.Now()); behind > maxClockWait {
+		g.Log.Warningf("The clock of this node is %v behind that of the previous leader. Keys will expire that much "+
+			"later. Synchronize the clocks of all nodes.", behind.Round(time.Millisecond))
+	} else {
+		time.Sleep(behind)
+	}
+	w := g.worker
+	g.CloseGateBetweenScripts(w, ctx)
+	defer w.OpenAndLeave()
+	if ctx.Err() != nil {
+		return
+	}
+	g.applier.close(w)
+	g.Changes.Stream.SetReadLimit(g.Changes.Stream.State().Offset)
+	g.log.current.Store(t)
+	g.Master.SetLeader(config.Master{})
+	g.Conditions.Set(engine.NotLeader, false)
+	g.updateConditions()
+	g.ResumePostponed()
+	g.Log.Noticef("This node now serves clients as the leader")
+}
+
+// follow performs TaskFollow, and calls done with its result.
+//
+// In a planned transfer, the commands that have run get their replies, and later ones wait. Their connections are
+// closed only when the next leader is known, so that the clients find it at the first attempt.
+func (m *member) follow(planned bool, done func(offset int64, err error)) {
+	g := m.group
+	t := g.log.current.Load()
+	t.planned.Store(planned)
+	offset := g.stopExecuting(!planned)
+	if !planned {
+		g.endTenure()
+		done(offset, nil)
+		return
+	}
+	awaitCommit := g.log.commitWaiter()
+	awaitCommit()
+	for range 2 { // a loop sends the replies at the end of the first turn
+		g.OnEachLoop(func(*engine.Loop) {})
+	}
+	done(offset, nil)
+	g.await(time.Hour, func() bool { return t.ended.Load() || m.ctx.Err() != nil })
+	g.await(g.timeout, func() bool { return g.state.Load().Leader != "" })
+	g.endTenure()
+}
+
+// stopExecuting turns the server into a follower, and returns its replication offset. A slow script is waited for as
+// long as the node leads, unless abort is true. Otherwise it is killed; its writes will not commit.
+func (g *Group) stopExecuting(abort bool) (offset int64) {
+	w, t := g.worker, g.log.current.Load()
+	for w.CloseGate(); g.Scripts.Running != nil && g.ctx.Err() == nil; w.CloseGate() {
+		if abort || t.ended.Load() {
+			g.Scripts.Running.Killed.Store(true)
+		}
+		w.OpenAndLeave()
+		time.Sleep(time.Millisecond)
+	}
+	defer w.OpenAndLeave()
+	g.applier.db = max(g.Changes.Replicas.DB, 0)
+	g.Conditions.Set(engine.NotLeader, true)
+	g.Conditions.Set(engine.LogFull, false)
+	g.updateMaster()
+	g.updateConditions()
+	return g.Changes.Stream.State().Offset
+}
+
+// endTenure discards the replies that the last tenure has not confirmed, and stops holding replies.
+//
+// Like Sentinel, it disconnects all clients, so that they look for the new leader.
+func (g *Group) endTenure() {
+	g.DisconnectClients(g.worker, isAskingAboutGroup)
+	g.worker.Exclusively(func() {
+		if g.log.uncommitted() != 0 {
+			g.Persist.CancelBackup("the leader of the Raft group has changed")
+		}
+		g.Replicas.DisconnectAll(g.worker)
+		g.Changes.Stream.SetReadLimit(replication.NoReadLimit)
+		g.log.current.Store(nil)
+	})
+	g.log.mu.Lock()
+	defer g.log.mu.Unlock()
+	if t := g.log.latest; t.ended.Load() {
+		t.batches = nil // release the memory
+	}
+	g.ReleaseReplies()
+}
+
+// isAskingAboutGroup reports whether a client's last command was RAFT or SENTINEL.
+func isAskingAboutGroup(s *engine.Session) bool {
+	row := s.LastRow()
+	return row != nil && row.Flags&cmdtable.OnlyGroup != 0
+}
