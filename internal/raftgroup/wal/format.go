@@ -61,8 +61,8 @@ func (h header) append(b []byte) []byte {
 	return le.AppendUint32(b, checksum(b[start:]))
 }
 
-// parseHeader decodes the header of the segment file at path.
-func parseHeader(path string, b []byte) (header, error) {
+// parseHeader decodes the header of the segment file at path, whose name has the given number.
+func parseHeader(path string, number uint64, b []byte) (header, error) {
 	if len(b) < segmentHeaderSize || string(b[:8]) != magic || le.Uint32(b[32:]) != checksum(b[:32]) {
 		return header{}, corrupt(path, 0, "invalid segment header")
 	}
@@ -70,7 +70,10 @@ func parseHeader(path string, b []byte) (header, error) {
 		return header{}, fmt.Errorf("%s has format version %d, but only version %d is supported",
 			path, version, formatVersion)
 	}
-	return header{salt: le.Uint64(b[12:]), number: le.Uint64(b[20:]), previousEnd: int(le.Uint32(b[28:]))}, nil
+	if stored := le.Uint64(b[20:]); stored != number {
+		return header{}, corrupt(path, 0, "the header is that of "+segmentName(stored))
+	}
+	return header{salt: le.Uint64(b[12:]), number: number, previousEnd: int(le.Uint32(b[28:]))}, nil
 }
 
 // marker returns a value that identifies an offset in this segment of this log.

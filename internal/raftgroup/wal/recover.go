@@ -91,7 +91,7 @@ func (l *Log) loadObsolete(numbers []uint64) error {
 		if err != nil {
 			return err
 		}
-		h, err := parseHeader(l.path(number), data)
+		h, err := parseHeader(l.path(number), number, data)
 		if err != nil {
 			return err
 		}
@@ -202,12 +202,9 @@ func (l *Log) readSegment(number uint64) (*segmentFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.header, err = parseHeader(f.path, f.data)
+	f.header, err = parseHeader(f.path, number, f.data)
 	if err != nil {
 		return nil, err
-	}
-	if f.number != number {
-		return nil, corrupt(f.path, 0, "the header is that of "+segmentName(f.number))
 	}
 	return f, f.parseRecords()
 }
