@@ -1,0 +1,225 @@
+// Package grouptest runs the nodes of a Raft group (the durable mode) as real processes, for black-box tests.
+//
+//	g := grouptest.Start(t, grouptest.Options{})
+//	leader := g.AwaitLeader(t)
+//	leader.Kill(t)
+//	g.Must(t, "SET", "k", "v") // finds the new leader
+//	leader.Start(t)
+//	g.AwaitSameDigest(t)
+//
+// On a busy machine, an election can happen at any time. A test must therefore not assume that a node remains the
+// leader, unless it has checked afterwards that the term is still the same.
+//
+// Functions that take a testing.TB fail the test if something goes wrong. A few have a variant that returns an error
+// instead, for tests that shrink their failures. Only one goroutine may control a group.
+package grouptest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/test/oracle"
+)
+
+// Name is the value of raft-group.
+const Name = "orders"
+
+// Variable names the environment variable that makes the differential and cross-feature suites test the leader of a
+// group instead of a single server.
+const Variable = "VERMILION_GROUP"
+
+// Requested reports whether Variable is set.
+func Requested() bool { return os.Getenv(Variable) != "" }
+
+// Options configure a group. The zero value describes three nodes that connect to each other directly.
+type Options struct {
+	// Binary is the server program. New and Start use oracle.Ours by default.
+	Binary oracle.Binary
+	// Args are additional options for every node.
+	Args []string
+	// ElectionTimeout is the value of raft-election-timeout. The default is 200 ms.
+	ElectionTimeout time.Duration
+	// Password, if not empty, is the value of requirepass.
+	Password string
+	// Relayed passes the bus connections through relays, so that Block and Isolate work. It requires Linux.
+	Relayed bool
+}
+
+// A Group is a set of nodes with the same raft-group.
+type Group struct {
+	// Nodes are the intended members, whether they are running or not.
+	Nodes []*Node
+
+	options Options
+	dir     string // parent of the nodes' directories
+	network network
+}
+
+// Start founds a group of three nodes, waits until it is healthy, and stops it at the end of the test.
+func Start(t testing.TB, options Options) *Group {
+	t.Helper()
+	g := New(t, options)
+	for _, n := range g.Nodes {
+		n.Start(t)
+	}
+	g.AwaitHealthy(t)
+	return g
+}
+
+// New is like Start, but does not start the nodes, so that the test can prepare their arguments and directories.
+func New(t testing.TB, options Options) *Group {
+	t.Helper()
+	if options.Binary.Path == "" {
+		options.Binary = oracle.Ours(t)
+	}
+	g, err := Create(t.TempDir(), options)
+	check(t, err)
+	t.Cleanup(func() {
+		if err := g.Close(); err != nil {
+			t.Error(err)
+		}
+		if t.Failed() {
+			t.Log(g.Logs())
+		}
+	})
+	return g
+}
+
+// Create is like New, but keeps the nodes' files in dir. The caller must call Close.
+func Create(dir string, options Options) (*Group, error) {
+	const size = 3
+	options.ElectionTimeout = cmp.Or(options.ElectionTimeout, 200*time.Millisecond)
+	g := &Group{options: options, dir: dir}
+	for range size {
+		if _, err := g.newNode(); err != nil {
+			return nil, errors.Join(err, g.Close())
+		}
+	}
+	return g, nil
+}
+
+// Launch starts the nodes that are not running, waits until the group is healthy, and returns the leader.
+func (g *Group) Launch() (*Node, error) {
+	for _, n := range g.Nodes {
+		if n.running {
+			continue
+		}
+		if err := n.launch(); err != nil {
+			return nil, err
+		}
+	}
+	return g.await(g.healthyLeader)
+}
+
+// Close kills all nodes. It returns an error if one of them has crashed.
+func (g *Group) Close() error {
+	var errs []error
+	for _, n := range g.Nodes {
+		errs = append(errs, n.Abort())
+		n.closeRelay()
+	}
+	g.Heal()
+	return errors.Join(errs...)
+}
+
+// Others returns all nodes except the given ones.
+func (g *Group) Others(except ...*Node) []*Node {
+	return slices.DeleteFunc(slices.Clone(g.Nodes), func(n *Node) bool { return slices.Contains(except, n) })
+}
+
+// NodeList returns the value of raft-nodes for the current Nodes.
+func (g *Group) NodeList() string {
+	var entries []string
+	for _, n := range g.Nodes {
+		entries = append(entries, n.Entry)
+	}
+	return strings.Join(entries, " ")
+}
+
+// Add starts a new node and adds it with RAFT ADD. The node may still be a learner when Add returns.
+func (g *Group) Add(t testing.TB) *Node {
+	t.Helper()
+	n, err := g.newNode()
+	check(t, err)
+	n.Start(t)
+	g.changeMembers(t, func(s Status) bool { return s.member(n) != nil }, "RAFT", "ADD", n.Entry)
+	return n
+}
+
+// Remove removes a node with RAFT REMOVE, kills it and deletes its files.
+func (g *Group) Remove(t testing.TB, n *Node) {
+	t.Helper()
+	g.changeMembers(t, func(s Status) bool { return s.member(n) == nil }, "RAFT", "REMOVE", n.Addr)
+	n.Kill(t)
+	n.closeRelay()
+	check(t, os.RemoveAll(n.Dir))
+	g.Nodes = g.Others(n)
+}
+
+// changeMembers repeats a command on the leader until the leader's status shows its effect.
+func (g *Group) changeMembers(t testing.TB, done func(Status) bool, argv ...string) {
+	t.Helper()
+	_, err := g.await(func() (*Node, error) {
+		leader, status, err := g.leader()
+		if err != nil || done(status) {
+			return leader, err
+		}
+		reply, err := leader.Do(argv...)
+		return nil, fmt.Errorf("%q has no effect; the last result was %s, %v", argv, reply, err)
+	})
+	check(t, err)
+}
+
+// Must runs a command on the leader and returns its reply, which must not be an error. If the leader changes, the
+// command is repeated, so it must be idempotent.
+func (g *Group) Must(t testing.TB, argv ...string) oracle.Reply {
+	t.Helper()
+	var reply oracle.Reply
+	_, err := g.await(func() (*Node, error) {
+		leader, _, err := g.leader()
+		if err != nil {
+			return nil, err
+		}
+		reply, err = leader.Do(argv...)
+		if IsRefusal(reply) {
+			return nil, fmt.Errorf("%.40q: %s", argv, reply)
+		}
+		return leader, err
+	})
+	check(t, err)
+	if reply.IsError() {
+		t.Fatalf("%.40q: %s", argv, reply)
+	}
+	return reply
+}
+
+// IsRefusal reports whether a reply says that the node has not executed the command because it is not a ready leader.
+func IsRefusal(reply oracle.Reply) bool {
+	code, _, _ := strings.Cut(string(reply.Text), " ")
+	return reply.IsError() && slices.Contains([]string{"READONLY", "MASTERDOWN", "LOADING"}, code)
+}
+
+// Logs returns the last lines that each node has logged.
+func (g *Group) Logs() string {
+	var text strings.Builder
+	for _, n := range g.Nodes {
+		fmt.Fprintf(&text, "log of %s:\n%s", n, n.previousLog)
+		if n.Process != nil {
+			text.WriteString(n.Process.Log.Tail())
+		}
+	}
+	return text.String()
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

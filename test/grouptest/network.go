@@ -1,0 +1,128 @@
+package grouptest
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"sync"
+)
+
+// A network partitions the bus without privileges. Each node's bus address leads to a relay, which identifies the
+// sender by its source address. Clients are not affected.
+type network struct {
+	mu      sync.Mutex
+	blocked map[link]chan struct{} // each channel is closed when the network heals
+	created int                    // number of relays so far
+}
+
+// A link is one direction between two nodes, which are given by their source addresses.
+type link struct{ from, to string }
+
+// Block delays all messages from one node to another until Heal, as TCP does while a network drops its packets. The
+// other direction is not affected. Block requires Options.Relayed.
+func (g *Group) Block(from, to *Node) {
+	if !g.options.Relayed {
+		panic("grouptest: Block requires Options.Relayed")
+	}
+	nw := &g.network
+	nw.mu.Lock()
+	defer nw.mu.Unlock()
+	if nw.blocked == nil {
+		nw.blocked = map[link]chan struct{}{}
+	}
+	l := link{from.source, to.source}
+	if nw.blocked[l] == nil {
+		nw.blocked[l] = make(chan struct{})
+	}
+}
+
+// Isolate blocks all messages from and to a node.
+func (g *Group) Isolate(n *Node) {
+	for _, other := range g.Others(n) {
+		g.Block(n, other)
+		g.Block(other, n)
+	}
+}
+
+// Heal ends all partitions, and delivers the delayed messages.
+func (g *Group) Heal() {
+	nw := &g.network
+	nw.mu.Lock()
+	defer nw.mu.Unlock()
+	for _, healed := range nw.blocked {
+		close(healed)
+	}
+	nw.blocked = nil
+}
+
+// awaitOpen waits until a link is not blocked.
+func (nw *network) awaitOpen(l link) {
+	nw.mu.Lock()
+	healed := nw.blocked[l]
+	nw.mu.Unlock()
+	if healed != nil {
+		<-healed
+	}
+}
+
+// openRelay gives the node a source address, and starts the relay in front of its bus port.
+func (n *Node) openRelay() (err error) {
+	nw := &n.group.network
+	const hostsPerSubnet = 250
+	n.source = fmt.Sprintf("127.0.%d.%d", 1+nw.created/hostsPerSubnet, 1+nw.created%hostsPerSubnet)
+	nw.created++
+	n.busPort, err = freePort()
+	if err != nil {
+		return err
+	}
+	relayPort, err := freePort()
+	if err != nil {
+		return err
+	}
+	n.Entry += "@" + relayPort
+	n.relay, err = net.Listen("tcp", "127.0.0.1:"+relayPort)
+	if err != nil {
+		return err
+	}
+	go func() {
+		for {
+			conn, err := n.relay.Accept()
+			if err != nil {
+				return
+			}
+			go nw.forward(conn, n)
+		}
+	}()
+	return nil
+}
+
+func (n *Node) closeRelay() {
+	if n.relay != nil {
+		n.relay.Close()
+	}
+}
+
+// forward relays a connection to a node's bus port. Only the side that has dialed sends Raft messages, so the other
+// direction is never blocked.
+func (nw *network) forward(in net.Conn, to *Node) {
+	defer in.Close()
+	l := link{from: in.RemoteAddr().(*net.TCPAddr).IP.String(), to: to.source}
+	nw.awaitOpen(l)
+	out, err := net.Dial("tcp", "127.0.0.1:"+to.busPort)
+	if err != nil {
+		return
+	}
+	defer out.Close()
+	go func() {
+		io.Copy(in, out)
+		in.Close()
+	}()
+	buf := make([]byte, 32<<10)
+	for {
+		n, readErr := in.Read(buf)
+		nw.awaitOpen(l)
+		if _, err := out.Write(buf[:n]); err != nil || readErr != nil {
+			return
+		}
+	}
+}

@@ -1,0 +1,214 @@
+package grouptest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"vermilion/test/oracle"
+)
+
+// Status is a node's reply to RAFT STATUS.
+type Status struct {
+	ID            string
+	Role          string // joining, learner, follower, candidate, leader or removed
+	Term          int64
+	Leader        string // address of the leader, or ""
+	Ready         bool
+	CommitIndex   int64
+	AppliedIndex  int64
+	LastIndex     int64
+	SnapshotIndex int64
+	Problem       string
+	Members       []Member
+}
+
+// Member describes a member of the group in a Status.
+type Member struct {
+	Addr string
+	ID   string
+	Role string // leader, voter, learner or vacant
+}
+
+// Status asks the node for its status.
+func (n *Node) Status() (Status, error) {
+	reply, err := n.Do("RAFT", "STATUS")
+	if err != nil {
+		return Status{}, fmt.Errorf("RAFT STATUS on %s: %w", n, err)
+	}
+	if reply.IsError() {
+		return Status{}, fmt.Errorf("RAFT STATUS on %s: %s", n, reply)
+	}
+	f := fieldsOf(reply)
+	s := Status{
+		ID: f.text("id"), Role: f.text("role"), Term: f.number("term"), Leader: f.text("leader"),
+		Ready: f.number("ready") == 1, CommitIndex: f.number("commit-index"), AppliedIndex: f.number("applied-index"),
+		LastIndex: f.number("last-index"), SnapshotIndex: f.number("snapshot-index"), Problem: f.text("problem"),
+	}
+	for _, member := range f["members"].Elems {
+		m := fieldsOf(member)
+		s.Members = append(s.Members, Member{Addr: m.text("address"), ID: m.text("id"), Role: m.text("role")})
+	}
+	return s, nil
+}
+
+// fields holds the values of a map reply by name.
+type fields map[string]oracle.Reply
+
+func fieldsOf(reply oracle.Reply) fields {
+	f := fields{}
+	for pair := range slices.Chunk(reply.Elems, 2) {
+		f[string(pair[0].Text)] = pair[1]
+	}
+	return f
+}
+
+func (f fields) text(name string) string { return string(f[name].Text) }
+
+func (f fields) number(name string) int64 {
+	n, _ := f[name].Int()
+	return n
+}
+
+// member returns the member with the address of n, or nil.
+func (s Status) member(n *Node) *Member {
+	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Addr == n.Addr })
+	if i < 0 {
+		return nil
+	}
+	return &s.Members[i]
+}
+
+// HasLedSince reports whether the node is the leader, and has been since it returned the given status.
+func (n *Node) HasLedSince(earlier Status) bool {
+	s, err := n.Status()
+	return err == nil && s.Role == "leader" && earlier.Role == "leader" && s.Term == earlier.Term
+}
+
+// AwaitLeader waits until a node that is not paused is the leader and accepts writes, and returns it.
+func (g *Group) AwaitLeader(t testing.TB) *Node {
+	t.Helper()
+	leader, err := g.await(func() (*Node, error) {
+		leader, _, err := g.leader()
+		return leader, err
+	})
+	check(t, err)
+	return leader
+}
+
+// AwaitHealthy waits until all Nodes are voters and have applied what was committed before the call. It returns the
+// leader. Afterwards, the group can lose another disk.
+func (g *Group) AwaitHealthy(t testing.TB) *Node {
+	t.Helper()
+	leader, err := g.await(g.healthyLeader)
+	check(t, err)
+	return leader
+}
+
+// AwaitSameDigest waits until the group is healthy and DEBUG DIGEST is the same on all nodes, and returns that digest.
+// No client may be writing.
+func (g *Group) AwaitSameDigest(t testing.TB) string {
+	t.Helper()
+	var digests []string
+	_, err := g.await(func() (*Node, error) {
+		leader, err := g.healthyLeader()
+		if err != nil {
+			return nil, err
+		}
+		digests = nil
+		for _, n := range g.Nodes {
+			reply, err := n.Do("DEBUG", "DIGEST")
+			if err != nil || reply.IsError() {
+				return nil, fmt.Errorf("DEBUG DIGEST on %s: %s, %v", n, reply, err)
+			}
+			digests = append(digests, string(reply.Text))
+		}
+		if slices.Min(digests) != slices.Max(digests) {
+			return nil, fmt.Errorf("the digests of %s differ: %s", g.Nodes, digests)
+		}
+		return leader, nil
+	})
+	check(t, err)
+	return digests[0]
+}
+
+// await calls find until it succeeds, a node crashes, or so much time has passed that the test has failed.
+func (g *Group) await(find func() (*Node, error)) (*Node, error) {
+	const limit = time.Minute
+	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+		n, err := find()
+		if err == nil {
+			return n, nil
+		}
+		if crash := g.Crashed(); crash != nil {
+			return nil, crash
+		}
+		if time.Since(start) > limit {
+			return nil, fmt.Errorf("timed out after %v: %w", limit, err)
+		}
+	}
+}
+
+// Crashed returns an error if a node has exited although the test has not stopped it.
+func (g *Group) Crashed() error {
+	for _, n := range g.Nodes {
+		if !n.running {
+			continue
+		}
+		select {
+		case <-n.Process.Exited():
+			return fmt.Errorf("%s: %w", n, n.Abort())
+		default:
+		}
+	}
+	return nil
+}
+
+// leader returns the ready leader with the highest term, and its status.
+func (g *Group) leader() (leader *Node, status Status, err error) {
+	errs := []error{errors.New("no leader is ready")}
+	for _, n := range g.Nodes {
+		if !n.running || n.paused {
+			continue
+		}
+		s, err := n.Status()
+		switch {
+		case err != nil:
+			errs = append(errs, err)
+		case s.Role == "leader" && s.Ready && s.Term > status.Term:
+			leader, status = n, s
+		default:
+			errs = append(errs, fmt.Errorf("%s: %+v", n, s))
+		}
+	}
+	if leader == nil {
+		return nil, Status{}, errors.Join(errs...)
+	}
+	return leader, status, nil
+}
+
+// healthyLeader returns the leader if the condition of AwaitHealthy holds.
+func (g *Group) healthyLeader() (*Node, error) {
+	leader, status, err := g.leader()
+	if err != nil {
+		return nil, err
+	}
+	if len(status.Members) != len(g.Nodes) {
+		return nil, fmt.Errorf("the members are %+v, want %s", status.Members, g.Nodes)
+	}
+	for _, n := range g.Others(leader) {
+		s, err := n.Status()
+		if err != nil {
+			return nil, err
+		}
+		member := status.member(n)
+		isVoter := member != nil && member.ID == s.ID && member.Role == "voter"
+		follows := s.Role == "follower" && s.Ready && s.Term == status.Term
+		if !isVoter || !follows || s.AppliedIndex < status.CommitIndex {
+			return nil, fmt.Errorf("%s has not caught up: %+v\nleader: %+v", n, s, status)
+		}
+	}
+	return leader, nil
+}
