@@ -13,7 +13,8 @@
 //	header  count  used  garbage  0                      4 bytes each; garbage counts unreachable bytes
 //	node    next  child  score  maxScore  payload  labelLen  label...
 //
-// next and child are the offsets of the next sibling and the first child, or 0 for none. Siblings are sorted by label.
+// next and child are the offsets of the next sibling and the first child, or 0 for none. Siblings are sorted by the first
+// character of their labels.
 package suggest
 
 import (
@@ -179,7 +180,7 @@ func (e *Editor) findOrInsert(text []byte) uint32 {
 		for ; e.uint32At(link) != 0; link = e.uint32At(link) + nodeNext {
 			label := e.label(e.uint32At(link))
 			shared = sharedLen(label, text)
-			if shared > 0 || bytes.Compare(label, text) > 0 {
+			if shared > 0 || bytes.Compare(firstCharacter(label), firstCharacter(text)) > 0 {
 				break
 			}
 		}
@@ -225,6 +226,15 @@ func sharedLen(a, b []byte) int {
 // isBoundary reports whether offset i is the start of a character or the end of s.
 func isBoundary(s []byte, i int) bool { return i == len(s) || utf8.RuneStart(s[i]) }
 
+// firstCharacter returns the first byte of s, which must not be empty, and the continuation bytes that follow it.
+func firstCharacter(s []byte) []byte {
+	n := 1
+	for !isBoundary(s, n) {
+		n++
+	}
+	return s[:n]
+}
+
 // updateMaxScores recomputes the maximum subtree score of each node in e.path.
 func (e *Editor) updateMaxScores() {
 	for i := len(e.path) - 1; i >= 0; i-- {
@@ -268,7 +278,7 @@ func (e *Editor) find(text []byte) bool {
 	e.path = append(e.path[:0], node)
 	for len(text) > 0 {
 		child := e.uint32At(node + nodeChild)
-		for child != 0 && !bytes.HasPrefix(text, e.label(child)) {
+		for child != 0 && sharedLen(text, e.label(child)) != len(e.label(child)) {
 			child = e.uint32At(child + nodeNext)
 		}
 		if child == 0 {

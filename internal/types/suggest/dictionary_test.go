@@ -162,3 +162,34 @@ func TestAgainstLinearScan(t *testing.T) {
 		t.Errorf("%d texts take %d bytes", len(scores), size)
 	}
 }
+
+// A stray continuation byte extends the character before it, so two siblings can begin with the same byte.
+func TestInvalidUTF8DoesNotDependOnInsertionOrder(t *testing.T) {
+	alphabet := []byte{0, 'a', 0x80, 0xbf, 0xc0}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 500 {
+		texts := make([][]byte, 6)
+		for i := range texts {
+			for range 1 + random.IntN(4) {
+				texts[i] = append(texts[i], alphabet[random.IntN(len(alphabet))])
+			}
+		}
+		forward, backward := newEditor(0), newEditor(0)
+		for i := range texts {
+			forward.Add(texts[i], 1, false, nil)
+			backward.Add(texts[len(texts)-1-i], 1, false, nil)
+		}
+		var lists [2][]string
+		for i, e := range []*Editor{forward, backward} {
+			e.all(func(s Suggestion) { lists[i] = append(lists[i], string(s.Text)) })
+		}
+		if !slices.Equal(lists[0], lists[1]) {
+			t.Fatalf("%q, but in the reverse order of insertion %q", lists[0], lists[1])
+		}
+		for _, text := range lists[0] {
+			if !forward.Delete([]byte(text)) {
+				t.Fatalf("%q cannot be deleted from %q", text, lists[0])
+			}
+		}
+	}
+}
