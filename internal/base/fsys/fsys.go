@@ -143,3 +143,6 @@ func SyncFile(fsys FS, name string) error {
 	}
 	return err
 }
+
+// ErrLocked is returned by Lock if another process has locked the file.
+var ErrLocked = errors.New("locked by another process")

@@ -126,8 +126,8 @@ func (l *Log) Size() int64 {
 	return size
 }
 
-// InitialState returns the hard state and the configuration of the latest snapshot. The commit index is adjusted to lie
-// between the snapshot's index and the last index, as Raft requires.
+// InitialState implements raft.Storage. It returns the hard state and the configuration of the latest snapshot. The
+// commit index is adjusted to lie between the snapshot's index and the last index, as Raft requires.
 func (l *Log) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -143,7 +143,8 @@ func (l *Log) Snapshot() (*pb.Snapshot, error) {
 	return proto.CloneOf(l.snapshot), nil
 }
 
-// FirstIndex returns the index of the first entry that can be read, which may precede the latest snapshot.
+// FirstIndex implements raft.Storage. It returns the index of the first entry that can be read, which may precede the
+// latest snapshot.
 func (l *Log) FirstIndex() (uint64, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()

@@ -119,9 +119,9 @@ func (m *Node) openFile() error {
 	if err != nil {
 		return &listen.ListenError{Text: "Can't open " + name + " in order to acquire a lock: " + logfile.Strerror(err)}
 	}
-	if err := lockFile(f); err != nil {
+	if err := fsys.Lock(f); err != nil {
 		f.Close()
-		if errors.Is(err, errLocked) {
+		if errors.Is(err, fsys.ErrLocked) {
 			return &listen.ListenError{Text: "Sorry, the cluster configuration file " + name +
 				" is already used by a different Redis Cluster node. " +
 				"Please make sure that different nodes use different cluster configuration files."}
@@ -217,7 +217,7 @@ func (f *nodesFile) replace(content []byte) error {
 		err = fsys.Inherit(file, old)
 	}
 	if err == nil {
-		err = lockFile(file)
+		err = fsys.Lock(file)
 	}
 	if err == nil {
 		_, err = file.Write(content)

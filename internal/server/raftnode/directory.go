@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/raftgroup/wal"
 )
@@ -38,6 +40,7 @@ const (
 type identity struct {
 	Group string `json:"group"`
 	ID    uint64 `json:"id"`
+	Salt  uint64 `json:"salt"` // see wal.Options; unlike the ID, it is never shown to clients
 	// MayFound is false if the directory has replaced a damaged one. If all nodes were damaged, they would otherwise
 	// found an empty group.
 	MayFound bool `json:"mayFound"`
@@ -47,6 +50,22 @@ type identity struct {
 type damageError struct{ error }
 
 func (d directory) join(name string) string { return filepath.Join(d.path, name) }
+
+// lock creates the directory if necessary, and keeps other processes from using it until the result is closed.
+func (d directory) lock() (*os.File, error) {
+	if err := fsys.MkdirIfMissing(d.fs, d.path, 0o755); err != nil {
+		return nil, err
+	}
+	f, err := os.Open(d.path)
+	if err != nil {
+		return nil, err
+	}
+	if err := fsys.Lock(f); err != nil {
+		f.Close()
+		return nil, fmt.Errorf("%s: %w; each node needs its own dir", d.path, err)
+	}
+	return f, nil
+}
 
 // open returns the node's identity and log. It creates them if the directory is new.
 func (d directory) open() (self identity, log *wal.Log, err error) {
@@ -61,11 +80,20 @@ func (d directory) open() (self identity, log *wal.Log, err error) {
 		return self, nil, fmt.Errorf("%s belongs to the Raft group '%s', but raft-group is '%s'",
 			d.path, self.Group, d.group)
 	}
-	log, err = wal.Open(d.fs, d.join(logDirectory), wal.Options{Salt: self.ID})
-	if _, corrupt := errors.AsType[*wal.CorruptionError](err); corrupt || errors.Is(err, fs.ErrNotExist) {
-		return self, nil, damageError{err}
+	log, err = d.openLog(self)
+	if err == nil && log.Size() == 0 { // create has written a record
+		_ = log.Close()
+		return self, nil, damageError{fmt.Errorf("%s is empty", d.join(logDirectory))}
 	}
 	return self, log, err
+}
+
+func (d directory) openLog(self identity) (*wal.Log, error) {
+	log, err := wal.Open(d.fs, d.join(logDirectory), wal.Options{Salt: self.Salt})
+	if _, corrupt := errors.AsType[*wal.CorruptionError](err); corrupt || errors.Is(err, fs.ErrNotExist) {
+		return nil, damageError{err}
+	}
+	return log, err
 }
 
 func (d directory) readIdentity() (self identity, err error) {
@@ -86,10 +114,7 @@ func (d directory) readIdentity() (self identity, err error) {
 
 // create initializes the directory for a new node.
 func (d directory) create() (identity, error) {
-	if entries, _ := d.fs.ReadDir(d.join(logDirectory)); len(entries) != 0 {
-		return identity{}, damageError{fmt.Errorf("%s is missing", d.join(identityFile))}
-	}
-	self := identity{Group: d.group, ID: randomID(), MayFound: len(d.damagedCopies()) == 0}
+	self := identity{Group: d.group, ID: randomID(), Salt: randomID(), MayFound: len(d.damagedCopies()) == 0}
 	for _, path := range []string{d.path, d.join(logDirectory)} {
 		if err := fsys.MkdirIfMissing(d.fs, path, 0o755); err != nil {
 			return self, err
@@ -98,11 +123,27 @@ func (d directory) create() (identity, error) {
 			return self, err
 		}
 	}
+	if err := d.createLog(self); err != nil {
+		return self, err
+	}
 	text, _ := json.Marshal(self) // cannot fail
 	return self, d.writeFile(identityFile, func(w io.Writer) error {
 		_, err := w.Write(append(text, '\n'))
 		return err
 	})
+}
+
+// createLog writes the first record of the log, so that the loss of all its files can be told from an empty log.
+func (d directory) createLog(self identity) error {
+	log, err := d.openLog(self)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	if state, _, _ := log.InitialState(); state.GetTerm() != 0 { // otherwise an earlier attempt was interrupted
+		return damageError{fmt.Errorf("%s is missing", d.join(identityFile))}
+	}
+	return log.Save([]wal.Update{{State: new(pb.HardState)}})
 }
 
 func randomID() uint64 {

@@ -52,7 +52,8 @@ type Group struct {
 	status   atomic.Pointer[raftgroup.Status] // its status, at most one tick old
 	announce chan struct{}                    // signals announceChanges
 
-	diskError atomic.Pointer[error] // why the log cannot be written; nil if it can
+	dirLock   atomic.Pointer[os.File] // see directory.lock; nil before Open
+	diskError atomic.Pointer[error]   // why the log cannot be written; nil if it can
 }
 
 // timedState is a state of the node, and the time at which it began.
@@ -99,6 +100,11 @@ func (g *Group) Listen() error { return g.bus.listen() }
 // caller should load the server's RDB file or AOF before it calls Start.
 func (g *Group) Open(path string) (mayFound bool, err error) {
 	g.dir = directory{fs: g.FS, path: path, group: g.Cfg.RaftGroup}
+	lock, err := g.dir.lock()
+	if err != nil {
+		return false, err
+	}
+	g.dirLock.Store(lock)
 	m, err := g.openMember()
 	if err != nil {
 		return false, err
@@ -188,6 +194,9 @@ func (g *Group) Stop() {
 	g.stop()
 	g.bus.close()
 	g.goroutines.Wait()
+	if lock := g.dirLock.Swap(nil); lock != nil {
+		lock.Close()
+	}
 }
 
 // setState records a new state of the member. It does not block.

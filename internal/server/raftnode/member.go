@@ -130,10 +130,15 @@ func (m *member) tickAndPropose() {
 
 // writeLog performs the node's writes.
 func (m *member) writeLog() {
+	// Each write deletes one obsolete segment. An idle node has to delete them too.
+	cleanup := time.NewTicker(time.Second)
+	defer cleanup.Stop()
 	for {
 		select {
 		case <-m.ctx.Done():
 			return
+		case <-cleanup.C:
+			_ = m.wal.Save(nil) // the next real write reports any error
 		case updates := <-m.writes:
 			if m.save(updates) {
 				m.do((*raftgroup.Node).Stored)
