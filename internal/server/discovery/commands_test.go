@@ -112,3 +112,12 @@ func TestEverySubcommandIsBound(t *testing.T) {
 		}
 	}
 }
+
+func TestEventsCannotBeForged(t *testing.T) {
+	c := dial(t, group())
+	for _, channel := range []string{"+switch-master", "+slave", "+sdown", "-sdown"} {
+		if reply := c.Do("PUBLISH", channel, "g b 2 attacker 1"); !strings.Contains(reply.Str, "is reserved") {
+			t.Errorf("PUBLISH %s: %v", channel, reply)
+		}
+	}
+}

@@ -74,5 +74,6 @@ func New(e *engine.Engine, broker *pubsub.Broker, topology func() Topology) *Ser
 	s := &Service{topology: topology, electionTimeout: int64(e.Cfg.RaftElectionTimeout)}
 	s.deliver = func(channel, payload []byte) { broker.Publish(nil, channels.Channel, channel, payload) }
 	e.Bind(s.handlers())
+	e.Wrap("publish", refuseForgedEvents)
 	return s
 }

@@ -1,0 +1,188 @@
+//go:build unix
+
+package interop
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"vermilion/internal/testutil/oracletest"
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+const groupPassword = "secret"
+
+// TestSentinelClients runs four libraries in Sentinel mode through failovers of a Raft group. Each of them appends
+// numbers to a list. Every number that was acknowledged must be in the list, and may be there twice after a retry.
+func TestSentinelClients(t *testing.T) {
+	dir := installModules(t, "node")
+	g := grouptest.Start(t, grouptest.Options{Password: groupPassword})
+	// The worst case for a client is that the first Sentinel in its list stops answering.
+	first := g.AwaitLeader(t)
+	sentinels := []string{first.Addr}
+	for _, n := range g.Others(first) {
+		sentinels = append(sentinels, n.Addr)
+	}
+	writers := startSentinelWriters(t, dir, sentinels)
+	awaitProgress(t, "the start", writers)
+
+	first.Pause(t)
+	g.AwaitLeader(t)
+	awaitProgress(t, "SIGSTOP", writers)
+	first.Resume(t)
+
+	leader := g.AwaitHealthy(t)
+	leader.Kill(t)
+	g.AwaitLeader(t)
+	awaitProgress(t, "SIGKILL", writers)
+	leader.Start(t)
+
+	transferLeadership(t, g)
+	awaitProgress(t, "RAFT TRANSFER", writers)
+
+	for _, w := range writers {
+		acknowledged := w.lines()
+		var stored []string
+		for _, element := range g.Must(t, "LRANGE", w.name, "0", "-1").Elems {
+			stored = append(stored, string(element.Text))
+		}
+		if lost := missing(acknowledged, stored); len(lost) != 0 {
+			t.Errorf("%s has lost %d of %d acknowledged writes: %.20s", w.name, len(lost), len(acknowledged), lost)
+		}
+	}
+}
+
+// transferLeadership repeats RAFT TRANSFER until it succeeds, because an election may interfere.
+func transferLeadership(t *testing.T, g *grouptest.Group) {
+	t.Helper()
+	oracle.Eventually(t, "a transfer of the leadership", func() bool {
+		reply, err := g.AwaitHealthy(t).Do("RAFT", "TRANSFER")
+		return err == nil && !reply.IsError()
+	})
+}
+
+// startSentinelWriters starts one writer for each library. dir holds the programs for Node.js.
+func startSentinelWriters(t *testing.T, dir string, sentinels []string) []*report {
+	node, script := oracletest.Program(t, "node"), filepath.Join(dir, "sentinel.js")
+	args := append([]string{grouptest.Name, groupPassword}, sentinels...)
+	command := func(words ...string) *exec.Cmd { return exec.Command(words[0], slices.Concat(words[1:], args)...) }
+	return []*report{
+		startGoRedisWriter(t, sentinels),
+		startProgram(t, "ioredis", command(node, script, "ioredis")),
+		startProgram(t, "node-redis", command(node, script, "node-redis")),
+		startProgram(t, "redis-py", command(python(t), "python/sentinel.py")),
+	}
+}
+
+func startGoRedisWriter(t *testing.T, sentinels []string) *report {
+	r := &report{name: "go-redis"}
+	client := redis.NewFailoverClient(&redis.FailoverOptions{
+		MasterName: grouptest.Name, SentinelAddrs: sentinels, Password: groupPassword, SentinelPassword: groupPassword,
+		ReadTimeout: 500 * time.Millisecond,
+	})
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		for n := 0; t.Context().Err() == nil; n++ {
+			if client.RPush(context.Background(), r.name, n).Err() == nil {
+				r.add(strconv.Itoa(n))
+			}
+			time.Sleep(5 * time.Millisecond)
+		}
+	})
+	t.Cleanup(func() {
+		client.Close()
+		writing.Wait()
+	})
+	return r
+}
+
+// A report collects the lines that a client prints, one for each operation that has succeeded.
+type report struct {
+	name string
+
+	mu    sync.Mutex
+	added []string
+}
+
+func (r *report) add(line string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.added = append(r.added, line)
+}
+
+// lines returns the lines so far.
+func (r *report) lines() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clip(r.added)
+}
+
+// startProgram runs a client program until the end of the test, and collects its standard output.
+func startProgram(t *testing.T, name string, cmd *exec.Cmd) *report {
+	t.Helper()
+	errorLog, err := os.Create(filepath.Join(t.TempDir(), name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer errorLog.Close()
+	cmd.Stderr = errorLog
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &report{name: name}
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for lines := bufio.NewScanner(out); lines.Scan(); {
+			r.add(lines.Text())
+		}
+	})
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill() // fails if the program has ended, which the test notices as a lack of progress
+		reading.Wait()
+		_ = cmd.Wait() // reports the signal
+		if t.Failed() {
+			text, _ := os.ReadFile(errorLog.Name())
+			t.Logf("errors of %s:\n%s", name, text[max(0, len(text)-4000):])
+		}
+	})
+	return r
+}
+
+// awaitProgress waits until each client has completed some more operations.
+func awaitProgress(t *testing.T, after string, clients []*report) {
+	t.Helper()
+	const operations = 20
+	var goals []int
+	for _, c := range clients {
+		goals = append(goals, len(c.lines())+operations)
+	}
+	for i, c := range clients {
+		description := fmt.Sprintf("progress of %s after %s", c.name, after)
+		oracle.Eventually(t, description, func() bool { return len(c.lines()) >= goals[i] })
+	}
+}
+
+// missing returns the elements of want that are not in got.
+func missing(want, got []string) []string {
+	got = slices.Sorted(slices.Values(got))
+	return slices.DeleteFunc(slices.Clone(want), func(element string) bool {
+		_, found := slices.BinarySearch(got, element)
+		return found
+	})
+}
