@@ -73,12 +73,11 @@ func (d directory) open() (self identity, log *wal.Log, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		self, err = d.create()
 	}
-	switch {
-	case err != nil:
+	if err == nil && self.Group != d.group {
+		self, err = d.changeGroup(self)
+	}
+	if err != nil {
 		return self, nil, err
-	case self.Group != d.group:
-		return self, nil, fmt.Errorf("%s belongs to the Raft group '%s', but raft-group is '%s'",
-			d.path, self.Group, d.group)
 	}
 	log, err = d.openLog(self)
 	if err == nil && log.Size() == 0 { // create has written a record
@@ -94,6 +93,28 @@ func (d directory) openLog(self identity) (*wal.Log, error) {
 		return nil, damageError{err}
 	}
 	return log, err
+}
+
+// changeGroup gives a node the configured group name, unless it has taken part in a group under its previous name. The
+// operator can thus correct a mistyped raft-group.
+func (d directory) changeGroup(self identity) (identity, error) {
+	if !d.hasUnusedLog(self) {
+		return self, fmt.Errorf("%s belongs to the Raft group '%s', but raft-group is '%s'",
+			d.path, self.Group, d.group)
+	}
+	self.Group = d.group
+	return self, d.writeIdentity(self)
+}
+
+// hasUnusedLog reports whether the log is intact and has never seen a term. It then has no entries either.
+func (d directory) hasUnusedLog(self identity) bool {
+	log, err := d.openLog(self)
+	if err != nil {
+		return false
+	}
+	defer log.Close()
+	state, _, err := log.InitialState()
+	return err == nil && log.Size() != 0 && state.GetTerm() == 0
 }
 
 func (d directory) readIdentity() (self identity, err error) {
@@ -126,8 +147,12 @@ func (d directory) create() (identity, error) {
 	if err := d.createLog(self); err != nil {
 		return self, err
 	}
+	return self, d.writeIdentity(self)
+}
+
+func (d directory) writeIdentity(self identity) error {
 	text, _ := json.Marshal(self) // cannot fail
-	return self, d.writeFile(identityFile, func(w io.Writer) error {
+	return d.writeFile(identityFile, func(w io.Writer) error {
 		_, err := w.Write(append(text, '\n'))
 		return err
 	})
