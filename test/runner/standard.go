@@ -44,10 +44,10 @@ var (
 	// harnessPackages are under test/ but are not black-box suites.
 	harnessPackages = []string{"test/oracle", "test/runner"}
 
-	// waitingSuites spend most of their time waiting for the timeouts of clusters, Sentinels and replicas.
+	// waitingSuites spend most of their time waiting for the timeouts of clusters, Sentinels, replicas and Raft.
 	waitingSuites = []string{
 		"test/cluster", "test/scenarios/sentinel", "test/stall", "test/clustermanager", "test/replication",
-		"test/migrate", "test/soak", "test/encryption",
+		"test/migrate", "test/soak", "test/encryption", durableSuite,
 	}
 
 	// slowSuites are the slowest of the remaining suites, so they start first.
@@ -61,6 +61,7 @@ const (
 	// packagingSuite installs OS packages in a container, which requires root. It is part of the full run only.
 	packagingSuite = "test/scenarios/packages"
 	soakSuite      = "test/soak"
+	durableSuite   = "test/durable"
 
 	// loadTests matches the tests that send commands from many clients at once. The standard run repeats them against a
 	// server built with the race detector.

@@ -1,0 +1,20 @@
+// Package durable tests the durable mode with real processes: a Raft group must never lose an acknowledged write, serve
+// a stale read, or reveal a write that is not committed.
+//
+// TestFailovers works in rounds, in the manner of Jepsen. In each round, clients on all nodes read and write a few new
+// keys while one fault is injected and repaired. Porcupine then checks that the history is linearizable (Herlihy and
+// Wing, 1990), and all nodes must have the same digest.
+//
+//	fault --> group <-- clients of each node --> history --> porcupine
+//
+// The clients never look for the leader. Each stays with its node, so a deposed leader keeps receiving requests, and a
+// new leader receives them at once. A command that gets no reply may take effect at any later time, or never. A command
+// that is refused with READONLY, MASTERDOWN or LOADING must have no effect.
+//
+// The other tests each set up one situation, such as a lost quorum, a damaged log or a wrong configuration.
+//
+//	go test ./test/durable -run TestFailovers -failovers 500 -timeout 1h    the size of the full run
+//	go test ./test/durable -run TestFailovers -faults 'pause|wipe'          only some faults
+//
+// A seed determines the order of the faults, but not the schedule of the processes. The tests require Linux.
+package durable

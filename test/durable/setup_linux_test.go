@@ -1,0 +1,282 @@
+package durable
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"vermilion/internal/testutil/certtest"
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+func startAll(t *testing.T, g *grouptest.Group) {
+	t.Helper()
+	for _, n := range g.Nodes {
+		n.Start(t)
+	}
+}
+
+// restart restarts a node with other options.
+func restart(t *testing.T, n *grouptest.Node, args ...string) {
+	t.Helper()
+	n.Kill(t)
+	n.Args = args
+	n.Start(t)
+}
+
+// awaitLog waits until a node's current process has logged a text.
+func awaitLog(t *testing.T, n *grouptest.Node, text string) {
+	t.Helper()
+	oracle.Eventually(t, "the node logs: "+text, func() bool { return strings.Contains(n.Process.Log.String(), text) })
+}
+
+// wantJoining expects that the nodes belong to no group, and serve neither reads nor writes.
+func wantJoining(t *testing.T, nodes ...*grouptest.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		if s := status(t, n); s.Role != "joining" || s.Ready {
+			t.Errorf("%s has joined a group: %+v", n, s)
+		}
+		c := n.Client(t)
+		c.Do("READONLY")
+		for _, argv := range [][]string{{"GET", "k"}, {"SET", "k", "refused"}} {
+			if reply, err := c.Do(argv...); !grouptest.IsRefusal(reply) {
+				t.Errorf("%q on %s: %s, %v", argv, n, reply, err)
+			}
+		}
+	}
+}
+
+// A node with a different setting keeps the group from being founded, and says why. Correcting the setting is enough.
+func TestMisconfiguredNode(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name    string
+		args    func(g *grouptest.Group) []string
+		problem string
+	}{
+		{"group name", func(*grouptest.Group) []string { return []string{"--raft-group", "invoices"} }, "raft-group"},
+		{"password", func(*grouptest.Group) []string { return []string{"--masterauth", "wrong"} }, "wrong password"},
+		{"node list", func(g *grouptest.Group) []string {
+			return []string{"--raft-nodes", g.Nodes[0].Entry + " " + g.Nodes[1].Entry}
+		}, "raft-nodes must be the same"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			g := grouptest.New(t, grouptest.Options{Password: "secret"})
+			odd := g.Nodes[0]
+			odd.Args = c.args(g)
+			startAll(t, g)
+			awaitProblem(t, odd, c.problem)
+			wantJoining(t, g.Nodes...)
+			restart(t, odd)
+			g.Must(t, "SET", "k", "v")
+			g.AwaitSameDigest(t)
+		})
+	}
+}
+
+// A node refuses to start on the files of another group, and leaves them as they are.
+func TestDirectoryOfAnotherGroup(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	g.Must(t, "SET", "k", "v")
+	n := g.Nodes[0]
+	id := status(t, n).ID
+	n.Kill(t)
+	n.Args = []string{"--raft-group", "invoices"}
+	_, err := g.Launch()
+	if err == nil || !strings.Contains(err.Error(), grouptest.Name) || !strings.Contains(err.Error(), "invoices") {
+		t.Fatalf("got %v, want a failed start whose message names both groups", err)
+	}
+	restart(t, n)
+	g.AwaitSameDigest(t)
+	if got := status(t, n).ID; got != id {
+		t.Errorf("the node's ID has changed from %s to %s", id, got)
+	}
+}
+
+// The bus uses TLS with tls-replication, and a node whose certificate is not trusted gets no data.
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	authority := certtest.NewAuthority(t)
+	tlsArgs := func(n *grouptest.Node, pair certtest.Pair) []string {
+		return []string{
+			"--port", "0", "--tls-port", n.Port, "--tls-replication", "yes",
+			"--tls-ca-cert-file", authority.File, "--tls-cert-file", pair.Cert, "--tls-key-file", pair.Key,
+		}
+	}
+	g := grouptest.New(t, grouptest.Options{Password: "secret"})
+	for _, n := range g.Nodes {
+		n.Args = tlsArgs(n, authority.Issue("node"))
+	}
+	startAll(t, g)
+	g.Must(t, "SET", "k", "v")
+
+	n := g.AwaitHealthy(t)
+	n.Wipe(t)
+	restart(t, n, tlsArgs(n, certtest.NewAuthority(t).Issue("stranger"))...)
+	wantValue(t, g, "k", "v")
+	awaitLog(t, n, "certificate")
+	wantJoining(t, n)
+
+	restart(t, n, tlsArgs(n, authority.Issue("node"))...)
+	g.AwaitSameDigest(t)
+}
+
+// saveData leaves the files of a single server with some keys in a node's directory, and returns their digest.
+func saveData(t *testing.T, n *grouptest.Node, args ...string) string {
+	t.Helper()
+	s, err := oracle.Launch(oracle.Ours(t), n.Dir, oracle.Options{Args: append(args, "--save", "3600 1")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := s.Client(t)
+	c.Must(t, "SET", "k", "saved", "EX", "3600")
+	c.Must(t, "HSET", "hash", "field", "value")
+	digest := c.Must(t, "DEBUG", "DIGEST")
+	if err := s.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	return string(digest.Text)
+}
+
+// The data of one node becomes that of the group. Its file does not come back when the node restarts.
+func TestFoundingFromFile(t *testing.T) {
+	t.Parallel()
+	for format, args := range map[string][]string{"RDB": nil, "AOF": {"--appendonly", "yes"}} {
+		t.Run(format, func(t *testing.T) {
+			t.Parallel()
+			g := grouptest.New(t, grouptest.Options{Args: args})
+			founder := g.Nodes[2]
+			want := saveData(t, founder, args...)
+			if format == "AOF" {
+				os.Remove(filepath.Join(founder.Dir, "dump.rdb"))
+			}
+			startAll(t, g)
+			if got := g.AwaitSameDigest(t); got != want {
+				t.Errorf("the digest is %s, want %s", got, want)
+			}
+			g.Must(t, "DEL", "k")
+			restart(t, founder)
+			g.AwaitSameDigest(t)
+			wantValue(t, g, "k", "")
+		})
+	}
+}
+
+func TestNoFoundingFromTwoFiles(t *testing.T) {
+	t.Parallel()
+	g := grouptest.New(t, grouptest.Options{})
+	saveData(t, g.Nodes[0])
+	saveData(t, g.Nodes[1])
+	startAll(t, g)
+	for _, n := range g.Nodes {
+		awaitProblem(t, n, "only one node may have data")
+	}
+	wantJoining(t, g.Nodes...)
+}
+
+// Two nodes with empty disks are a majority, but must not found an empty group, with or without the third node. The
+// operator can recover the group from that node.
+func TestTwoWipedNodes(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	g.Must(t, "SET", "k", "v")
+	survivor := g.AwaitHealthy(t)
+	wiped := g.Others(survivor)
+	survivor.Kill(t)
+	for _, n := range wiped {
+		n.Wipe(t)
+	}
+	for _, n := range wiped {
+		n.Start(t)
+	}
+	for _, n := range wiped {
+		oracle.Eventually(t, "the node waits only for the survivor", func() bool {
+			problem := status(t, n).Problem
+			return strings.Contains(problem, "waiting for "+survivor.Addr) && !strings.Contains(problem, ", 127.")
+		})
+	}
+	wantJoining(t, wiped...)
+
+	survivor.Start(t)
+	for _, n := range wiped {
+		awaitProblem(t, n, "existing group")
+	}
+	wantJoining(t, wiped...)
+
+	oracle.Eventually(t, "RAFT RECOVER succeeds", func() bool {
+		reply, err := survivor.Do("RAFT", "RECOVER", grouptest.Name)
+		return err == nil && !reply.IsError()
+	})
+	g.AwaitSameDigest(t)
+	wantValue(t, g, "k", "v")
+}
+
+// A node with a damaged file says so, and rejoins as a new member, because it may have forgotten what it has promised.
+func TestDamagedFiles(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, pattern, text string }{
+		{"log", "wal/*.wal", "in-the-log"},
+		{"snapshot", "snapshot-*.rdb", "in-the-snapshot"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			g := grouptest.Start(t, grouptest.Options{})
+			n := g.Nodes[0]
+			g.Must(t, "SET", "first", "in-the-snapshot")
+			g.AwaitHealthy(t)
+			applied := status(t, n).AppliedIndex
+			oracle.Eventually(t, "the node has a snapshot", func() bool {
+				n.Do("RAFT", "SNAPSHOT")
+				return status(t, n).SnapshotIndex >= applied
+			})
+			// Damage in the last record would pass for a torn write, so other records must follow.
+			for i := range 3 {
+				g.Must(t, "SET", strconv.Itoa(i), "in-the-log")
+				g.AwaitHealthy(t)
+			}
+			digest, id := g.AwaitSameDigest(t), status(t, n).ID
+			n.Kill(t)
+			damage(t, filepath.Join(n.Dir, "raft", c.pattern), c.text)
+			n.Start(t)
+			awaitLog(t, n, "damaged")
+			if got := g.AwaitSameDigest(t); got != digest {
+				t.Errorf("the digest is %s, want %s", got, digest)
+			}
+			if status(t, n).ID == id {
+				t.Error("the node has kept its ID")
+			}
+		})
+	}
+}
+
+// damage flips a bit in the first occurrence of a text in each file that matches a pattern.
+func damage(t *testing.T, pattern, text string) {
+	t.Helper()
+	files, _ := filepath.Glob(pattern)
+	found := false
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		at := bytes.Index(data, []byte(text))
+		if at < 0 {
+			continue
+		}
+		found = true
+		data[at] ^= 1
+		if err := os.WriteFile(file, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !found {
+		t.Fatalf("%q is not in %s", text, pattern)
+	}
+}

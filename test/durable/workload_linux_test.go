@@ -1,0 +1,322 @@
+package durable
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+const (
+	// There are more keys than writers, so that a leader without a quorum still has keys without an uncommitted write.
+	// Only its lease keeps it from serving stale values of those.
+	keysPerRound   = 6
+	writersPerNode = 4
+	// A writer on a leader without a quorum soon waits for a reply. Readers go on, and would see its uncommitted write.
+	readersPerNode = 3
+
+	maxThinkTime = 6 * time.Millisecond
+	retryDelay   = 20 * time.Millisecond
+)
+
+const compareAndSwapScript = `
+local current = redis.call('GET', KEYS[1]) or '0'
+if current == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end
+return current`
+
+// padding makes a transaction so large that it spans several entries of the Raft log.
+var padding = strings.Repeat("x", 1200<<10)
+
+// A workload runs the clients of one round and records their history.
+type workload struct {
+	t       *testing.T
+	keys    []string
+	clock   atomic.Int64 // logical time
+	values  atomic.Int64 // number of values handed out
+	stopped atomic.Bool
+	clients sync.WaitGroup
+
+	mu      sync.Mutex
+	history []operation
+	writes  map[string]int // acknowledged writes by node address
+}
+
+func newWorkload(t *testing.T, round int) *workload {
+	w := &workload{t: t, writes: map[string]int{}}
+	for i := range keysPerRound {
+		w.keys = append(w.keys, fmt.Sprintf("round%d:%d", round, i))
+	}
+	return w
+}
+
+// attach starts the clients of a node.
+func (w *workload) attach(n *grouptest.Node, seeds *rand.Rand) {
+	for i := range writersPerNode + readersPerNode {
+		c := &client{workload: w, addr: n.Addr, rng: rand.New(rand.NewPCG(seeds.Uint64(), 0))}
+		step := c.write
+		if i >= writersPerNode {
+			step = c.read
+		}
+		w.clients.Go(func() { c.run(step) })
+	}
+}
+
+// stop waits until each client has finished its current operation.
+func (w *workload) stop() {
+	w.stopped.Store(true)
+	w.clients.Wait()
+}
+
+// acknowledgedWrites returns the number of writes that the given nodes have acknowledged so far.
+func (w *workload) acknowledgedWrites(nodes []*grouptest.Node) (total int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, n := range nodes {
+		total += w.writes[n.Addr]
+	}
+	return total
+}
+
+func (w *workload) record(op operation) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.history = append(w.history, op)
+	if op.action != get && op.end != noReply {
+		w.writes[op.node]++
+	}
+}
+
+// prepareReads opens one connection to a node for each key. The returned function sends a GET on each of them, and
+// does not wait for the replies.
+func (w *workload) prepareReads(n *grouptest.Node) (send func()) {
+	var clients []*client
+	for range w.keys {
+		c := &client{workload: w, addr: n.Addr}
+		if err := c.connect(); err != nil {
+			w.t.Fatal(err)
+		}
+		clients = append(clients, c)
+	}
+	return func() {
+		for i, c := range clients {
+			op := operation{key: w.keys[i], action: get}
+			err := c.send(&op, []string{"GET", op.key})
+			w.clients.Go(func() {
+				defer c.disconnect()
+				if err == nil {
+					c.receive(&op, 1)
+				}
+			})
+		}
+	}
+}
+
+// readAll reads every key on the leader, so that the history shows whether the last writes have survived.
+func (w *workload) readAll(g *grouptest.Group) {
+	for _, key := range w.keys {
+		op := operation{node: "leader", key: key, action: get, start: w.clock.Add(1)}
+		op.result, _ = g.Must(w.t, "GET", key).Int()
+		op.end = w.clock.Add(1)
+		w.record(op)
+	}
+}
+
+// errNotExecuted means that a command was refused, or that a transaction was aborted.
+var errNotExecuted = errors.New("not executed")
+
+// A client sends operations to one node, one at a time.
+type client struct {
+	*workload
+	addr string
+	rng  *rand.Rand
+	conn *oracle.Client // nil while disconnected
+}
+
+// run calls step with random keys until the workload stops.
+func (c *client) run(step func(key string) error) {
+	defer c.disconnect()
+	for !c.stopped.Load() {
+		err := c.connect()
+		if err == nil {
+			err = step(c.keys[c.rng.IntN(len(c.keys))])
+		}
+		if err == nil {
+			time.Sleep(time.Duration(c.rng.Int64N(int64(maxThinkTime))))
+			continue
+		}
+		if !errors.Is(err, errNotExecuted) {
+			c.disconnect()
+		}
+		time.Sleep(retryDelay)
+	}
+}
+
+func (c *client) connect() error {
+	if c.conn != nil {
+		return nil
+	}
+	conn, err := net.Dial("tcp", c.addr)
+	if err == nil {
+		c.conn = oracle.NewClient(conn)
+	}
+	return err
+}
+
+func (c *client) disconnect() {
+	if c.conn != nil {
+		c.conn.Close()
+		c.conn = nil
+	}
+}
+
+// read reads a key in one of several ways, which differ in how the server decides what the reply depends on.
+func (c *client) read(key string) error {
+	op := &operation{key: key, action: get}
+	switch c.rng.IntN(8) {
+	case 0:
+		return c.do(op, []string{"MGET", key})
+	case 1:
+		return c.do(op, []string{"MULTI"}, []string{"GET", key}, []string{"EXEC"})
+	case 2:
+		return c.do(op, []string{"EVAL_RO", "return redis.call('GET', KEYS[1])", "1", key})
+	case 3:
+		return c.do(op, []string{"EVAL", "return redis.call('GET', ARGV[1])", "0", key}) // an undeclared key
+	}
+	return c.do(op, []string{"GET", key})
+}
+
+// write changes a key in one of several ways.
+func (c *client) write(key string) error {
+	op := &operation{key: key, action: increment}
+	switch n := c.rng.IntN(400); {
+	case n == 0:
+		return c.do(op, []string{"MULTI"}, []string{"SET", "padding", padding}, []string{"DEL", "padding"},
+			[]string{"INCR", key}, []string{"EXEC"})
+	case n < 120:
+		return c.do(op, []string{"INCR", key})
+	}
+	op.value = c.values.Add(1) * valueStep
+	value := strconv.FormatInt(op.value, 10)
+	switch c.rng.IntN(4) {
+	case 0:
+		op.action = set
+		return c.do(op, []string{"SET", key, value})
+	case 1:
+		op.action = swap
+		return c.do(op, []string{"SET", key, value, "GET"})
+	case 2:
+		if err := c.prepareSwap(op); err != nil {
+			return err
+		}
+		return c.do(op, []string{"EVAL", compareAndSwapScript, "1", key, strconv.FormatInt(op.expected, 10), value})
+	}
+	return c.swapWithWatch(op)
+}
+
+// prepareSwap reads the key of op, and makes op a compareAndSwap that expects the value read.
+func (c *client) prepareSwap(op *operation) error {
+	current := &operation{key: op.key, action: get}
+	err := c.do(current, []string{"GET", op.key})
+	op.action, op.expected = compareAndSwap, current.result
+	return err
+}
+
+// swapWithWatch performs a compareAndSwap with optimistic locking. A transaction that is not aborted must find the
+// expected value.
+func (c *client) swapWithWatch(op *operation) error {
+	reply, err := c.conn.Do("WATCH", op.key)
+	if err != nil {
+		return err
+	}
+	if reply.IsError() {
+		return c.checkRefusal(reply)
+	}
+	if err := c.prepareSwap(op); err != nil {
+		c.disconnect() // ends the WATCH
+		return err
+	}
+	err = c.do(op, []string{"MULTI"}, []string{"SET", op.key, strconv.FormatInt(op.value, 10), "GET"}, []string{"EXEC"})
+	if err == nil && op.result != op.expected {
+		c.t.Errorf("EXEC succeeded although the watched key had changed: %s", op)
+	}
+	return err
+}
+
+// do sends the commands of an operation and records the outcome.
+func (c *client) do(op *operation, commands ...[]string) error {
+	if err := c.send(op, commands...); err != nil {
+		return err
+	}
+	return c.receive(op, len(commands))
+}
+
+// send starts an operation.
+func (c *client) send(op *operation, commands ...[]string) error {
+	var request []byte
+	for _, argv := range commands {
+		request = oracle.AppendCommand(request, argv...)
+	}
+	op.node, op.start = c.addr, c.clock.Add(1)
+	err := c.conn.Write(request)
+	if err != nil {
+		c.recordNoReply(op, err)
+	}
+	return err
+}
+
+// receive reads the replies to the n commands of an operation. The result is the last reply, or its last element.
+func (c *client) receive(op *operation, n int) error {
+	var reply oracle.Reply
+	for range n {
+		var err error
+		reply, err = c.conn.Read()
+		if err != nil {
+			c.recordNoReply(op, err)
+			return err
+		}
+		if reply.IsError() {
+			c.checkRefusal(reply)
+		}
+	}
+	if reply.IsError() || reply.Type == '*' && reply.Null {
+		return errNotExecuted
+	}
+	if len(reply.Elems) > 0 {
+		reply = reply.Elems[len(reply.Elems)-1]
+	}
+	result, isNumber := reply.Int()
+	if !isNumber && !reply.Null && string(reply.Text) != "OK" {
+		c.t.Errorf("%s %s on %s: unexpected reply %s", op.action, op.key, c.addr, reply)
+	}
+	op.result, op.end = result, c.clock.Add(1)
+	c.record(*op)
+	return nil
+}
+
+// checkRefusal fails the test unless an error reply is one that clients are told to expect. It returns errNotExecuted.
+func (c *client) checkRefusal(reply oracle.Reply) error {
+	if !grouptest.IsRefusal(reply) && !strings.HasPrefix(string(reply.Text), "EXECABORT") {
+		c.t.Errorf("%s: unexpected error %s", c.addr, reply)
+	}
+	return errNotExecuted
+}
+
+func (c *client) recordNoReply(op *operation, err error) {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		c.t.Errorf("%s has neither replied to %s %s nor closed the connection", c.addr, op.action, op.key)
+	}
+	op.end = noReply
+	if op.action != get {
+		c.record(*op)
+	}
+}
