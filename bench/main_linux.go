@@ -134,6 +134,7 @@ func run(s settings) error {
 		measureCommands, measureFloor, measureDialogs, measureApps, measureQuiet, measureLoops, measureSync,
 		measureCorners, measureTimes, measureValues, measureMemory, measureLatency, measurePauses, measureLarge,
 		measureRelative, measureSeries, measureVectors, measureSearch, measureBackgroundFiles, measureFileSpeed,
+		measureDurable,
 	} {
 		if err := measure(&report, s, pair); err != nil {
 			return err
