@@ -126,7 +126,8 @@ func restore(c *Ctx) {
 	case expiry != 0 && !o.absolute:
 		expiry += c.Now()
 	}
-	value, version, err := rdb.VerifyPayload(c.Args[3], c.Payloads.SkipChecksum)
+	fromRaftLog := c.MustObey && c.Cfg.RaftGroup != "" // the leader has accepted the payload
+	value, version, err := rdb.VerifyPayload(c.Args[3], c.Payloads.SkipChecksum || fromRaftLog)
 	if err != nil {
 		c.Error(errPayload)
 		return

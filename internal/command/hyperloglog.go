@@ -172,6 +172,9 @@ func pfcount(c *Ctx) {
 // cacheCount stores the cardinality estimate in the HyperLogLog at c.Keys[0]. This modifies the value, so PFCOUNT is
 // then propagated like a write command.
 func cacheCount(c *Ctx, n uint64) {
+	if c.Cfg.RaftGroup != "" && !c.Propagating() && !c.MustObey { // a follower's value must stay that of the leader
+		return
+	}
 	e := c.DB.Write(c.W, c.Keys[0])
 	hll.SetCached(writableString(c, 0, e, 0, keyspace.StringLen(e)), n)
 	c.DB.Modified(c.W, c.Keys[0])

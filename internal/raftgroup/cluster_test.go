@@ -3,6 +3,7 @@ package raftgroup
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -73,7 +74,9 @@ func foundedCluster(t *testing.T, seed uint64) *cluster {
 	return c
 }
 
+// at returns the machine at an address, or nil. An address in upper case is an alias.
 func (c *cluster) at(address string) *machine {
+	address = strings.ToLower(address)
 	if i := slices.IndexFunc(c.machines, func(m *machine) bool { return m.address == address }); i >= 0 {
 		return c.machines[i]
 	}

@@ -50,6 +50,14 @@ func (d *dataset) isAhead() bool {
 // isReadable reports whether the dataset holds committed data only, and has recovered all of it.
 func (d *dataset) isReadable() bool { return d.loaded && !d.isAhead() && !d.replaying }
 
+// taskDuration returns the time for which the current task has been running, or 0 if there is none.
+func (n *Node) taskDuration() time.Duration {
+	if n.dataset.task.Kind == noTask {
+		return 0
+	}
+	return n.host.Now() - n.dataset.taskBegan
+}
+
 // nextTask reads the log as far as the dataset allows, and returns the next task or the zero value.
 func (n *Node) nextTask() Task {
 	d, t := &n.dataset, n.tenure
@@ -82,6 +90,8 @@ func (n *Node) nextTask() Task {
 		return Task{Kind: TaskLead, Term: t.term, Clock: d.at.Clock}
 	case n.snapshotIsDue() && !d.midBatch:
 		return n.beginSnapshot()
+	case d.leading && n.host.Now()-d.taskBegan > n.cfg.ElectionTimeout:
+		return Task{Kind: TaskProbe}
 	}
 	return Task{}
 }

@@ -1,6 +1,7 @@
 package raftgroup
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -166,4 +167,33 @@ func TestTransferNeedsNoReload(t *testing.T) {
 	if c.loads != loads {
 		t.Errorf("%d snapshots were loaded", c.loads-loads)
 	}
+}
+
+func TestAliasOfAMemberChangesNothing(t *testing.T) {
+	c := foundedCluster(t, 1)
+	leader := c.leader()
+	members := leader.node.membership.Members
+	if err := leader.node.Add(strings.ToUpper(leader.address)); err != nil {
+		t.Fatal(err)
+	}
+	for range 100 {
+		c.Run(electionTimeout / 10)
+		if !slices.Equal(leader.node.membership.Members, members) {
+			t.Fatalf("the members have changed\n%s", c.describe())
+		}
+	}
+}
+
+func TestStuckDatasetDoesNotKeepTheLeadership(t *testing.T) {
+	c := foundedCluster(t, 1)
+	old := c.leader()
+	old.stuck, c.idle = true, true
+	if !c.runUntil(40, func() bool { return c.leader() != nil && c.leader() != old }) {
+		t.Fatalf("the leader has not stepped down\n%s", c.describe())
+	}
+	c.Run(electionTimeout)
+	if err := c.leader().node.Transfer(old.address); err == nil {
+		t.Error("the leadership is transferred to a node whose dataset is stuck")
+	}
+	c.verify()
 }

@@ -81,6 +81,8 @@ const (
 	// replication offset of the snapshot, at which a batch must end. If the task succeeds, the host later calls
 	// Node.SnapshotWritten.
 	TaskSnapshot
+	// TaskProbe checks that the leader's dataset responds.
+	TaskProbe
 )
 
 // Task is a piece of work for the dataset.

@@ -186,9 +186,15 @@ func (n *Node) extendLease(answered []raft.ReadState) {
 	}
 }
 
-// datasetStallTimeouts is the number of election timeouts after which a leader whose dataset does not respond steps
-// down. It is high, because commands such as SAVE are expected to take a while.
-const datasetStallTimeouts = 30
+// datasetIsStuck reports whether the leader's dataset has not responded for too long. Once it serves clients, the limit
+// is high, because commands such as SAVE are expected to take a while.
+func (n *Node) datasetIsStuck() bool {
+	timeouts := time.Duration(30)
+	if !n.serving() || n.dataset.task.Kind == TaskLead {
+		timeouts = 3
+	}
+	return n.taskDuration() > timeouts*n.cfg.ElectionTimeout
+}
 
 // tickLeader does the leader's periodic work.
 func (n *Node) tickLeader() {
@@ -198,8 +204,7 @@ func (n *Node) tickLeader() {
 		n.stepDown("its disk does not complete a write")
 	case len(t.inflight) != 0 && now-t.waitingSince > stallTimeouts*timeout:
 		n.stepDown("no majority stores its entries")
-	case n.dataset.task.Kind != noTask && now-n.dataset.taskBegan > datasetStallTimeouts*timeout &&
-		n.bestSuccessor() != 0:
+	case n.datasetIsStuck() && n.bestSuccessor() != 0:
 		n.stepDown("its event loops do not respond")
 	case t.successor != 0 && now-t.transferBegan > 2*timeout:
 		// The successor may still receive its order and call an election, so this term can have no further lease.

@@ -55,6 +55,7 @@ type process struct {
 	log   *wal.Log
 	data  data
 	state State
+	stuck bool // its tasks never end
 
 	leading   bool
 	term      uint64
@@ -234,7 +235,9 @@ func (m *machine) Run(t Task) {
 	if t.Kind == TaskLead {
 		m.term, m.batches, m.mark, m.confirmed = t.Term, nil, 0, Confirmation{}
 	}
-	m.soon(func() { m.node.TaskDone(m.perform(t)) })
+	if !m.stuck {
+		m.soon(func() { m.node.TaskDone(m.perform(t)) })
+	}
 }
 
 func (m *machine) perform(t Task) (offset int64, err error) {

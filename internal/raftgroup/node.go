@@ -342,9 +342,8 @@ func (n *Node) send(m *pb.Message) {
 // mayCampaign reports whether this node should try to become the leader. A node whose dataset or disk is not responding
 // leaves that to the others, because it could not serve clients.
 func (n *Node) mayCampaign() bool {
-	now := n.host.Now()
-	busy := n.dataset.task.Kind != noTask && now-n.dataset.taskBegan > n.cfg.ElectionTimeout
-	return now >= n.noVoteBefore && !n.leaving && !busy && !n.diskIsStuck()
+	busy := n.taskDuration() > n.cfg.ElectionTimeout
+	return n.host.Now() >= n.noVoteBefore && !n.leaving && !busy && !n.diskIsStuck()
 }
 
 // fail stops the node because its files are damaged.

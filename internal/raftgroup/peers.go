@@ -55,7 +55,8 @@ func (n *Node) addresses() []string {
 func (n *Node) greetPeers() {
 	hello := Hello{
 		From: n.peers.self, Addresses: n.addresses(), Format: Format, ElectionTimeout: n.cfg.ElectionTimeout,
-		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData, Ready: n.dataset.isReadable() && !n.leaving,
+		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData,
+		Ready: n.dataset.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
 	}
 	targets := slices.Clone(hello.Addresses)
 	for _, member := range n.membership.Members {
@@ -78,11 +79,7 @@ func (n *Node) greetPeers() {
 }
 
 func (n *Node) receiveHello(m Message) {
-	// Another node's list may name this node differently. The membership of an existing group has the last word.
-	namedByGroup := m.History != "" && !n.isForeign(m.History) && slices.Contains(m.Hello.Addresses, m.Hello.To)
-	if n.peers.self == "" || namedByGroup || slices.Contains(n.addresses(), m.Hello.To) {
-		n.peers.self = m.Hello.To
-	}
+	n.learnOwnAddress(m)
 	if m.From == n.cfg.ID || m.Hello.From == "" || !validID(m.From) || m.Hello.ElectionTimeout <= 0 {
 		return
 	}
@@ -97,6 +94,23 @@ func (n *Node) receiveHello(m Message) {
 		n.peers.list = append(n.peers.list, p)
 	}
 	*p = peer{Hello: *m.Hello, id: m.From, history: m.History, heardAt: n.host.Now()}
+}
+
+// learnOwnAddress updates this node's address from a Hello. Several addresses may lead to one node, so it changes only
+// for a better one: the address in the membership, or else one of the group's addresses.
+func (n *Node) learnOwnAddress(m Message) {
+	addresses, to := n.addresses(), m.Hello.To
+	if n.membership.History == "" && m.History != "" {
+		addresses = m.Hello.Addresses
+	}
+	switch {
+	case n.peers.self == "":
+	case !slices.Contains(addresses, to):
+		return
+	case to != n.membership.member(n.cfg.ID).Address && slices.Contains(addresses, n.peers.self):
+		return
+	}
+	n.peers.self = to
 }
 
 // forgetSilentPeers forgets the nodes that are not members and have not been heard recently.
@@ -144,12 +158,14 @@ func (n *Node) addressOf(id uint64) string {
 	return n.membership.member(id).Address
 }
 
-// shortestElectionTimeout returns the shortest election timeout among this node and its peers. The timeouts differ
+// shortestElectionTimeout returns the shortest election timeout among this node and the voters. The timeouts differ
 // while the operator changes them one node at a time.
 func (n *Node) shortestElectionTimeout() time.Duration {
 	timeout := n.cfg.ElectionTimeout
 	for _, p := range n.peers.list {
-		timeout = min(timeout, p.ElectionTimeout)
+		if n.membership.member(p.id).Voter {
+			timeout = min(timeout, p.ElectionTimeout)
+		}
 	}
 	return timeout
 }

@@ -230,6 +230,9 @@ func (d *copyDebugger) beginSnapshot() (b *persistence.BackgroundSave, cfg *conf
 		cfg.IoThreads, cfg.Save, cfg.Appendonly, cfg.ClusterEnabled = 1, nil, false, false
 		// the clone is standalone, so give it the number of databases that cluster-databases may have set
 		cfg.Databases = srv.Space.Databases()
+		if srv.InGroup() { // the copy is a single server
+			cfg.RaftGroup, cfg.RaftNodes, cfg.Replicaof = "", nil, config.Master{}
+		}
 	}
 	return b, cfg, users, err
 }

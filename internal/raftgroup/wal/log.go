@@ -66,14 +66,15 @@ type Log struct {
 	contents
 
 	// The remaining fields belong to Save.
-	file     fsys.File // the last segment; nil before the first Save to a new log
-	fileSize int       // durable size of file
-	torn     bool      // file may contain part of a record after its last complete one
-	unsealed bool      // the segment before the last may lack a durable seal
-	obsolete []segment // segments that are still to be deleted
-	changes  []change  // reused by each Save
-	buffer   []byte    // reused by each Save
-	failure  error     // makes every Save fail
+	file      fsys.File // the last segment; nil before the first Save to a new log
+	fileSize  int       // durable size of file
+	torn      bool      // file may contain part of a record after its last complete one
+	foundTorn bool      // see HadTornRecord
+	unsealed  bool      // the segment before the last may lack a durable seal
+	obsolete  []segment // segments that are still to be deleted
+	changes   []change  // reused by each Save
+	buffer    []byte    // reused by each Save
+	failure   error     // makes every Save fail
 }
 
 var _ raft.Storage = (*Log)(nil)
@@ -142,6 +143,9 @@ func (l *Log) Snapshot() (*pb.Snapshot, error) {
 	defer l.mu.RUnlock()
 	return proto.CloneOf(l.snapshot), nil
 }
+
+// HadTornRecord reports whether Open has discarded a torn last record.
+func (l *Log) HadTornRecord() bool { return l.foundTorn }
 
 // FirstIndex implements raft.Storage. It returns the index of the first entry that can be read, which may precede the
 // latest snapshot.

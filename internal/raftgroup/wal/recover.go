@@ -172,6 +172,7 @@ func (l *Log) resume(tail *segmentFile) error {
 	}
 	l.file, l.fileSize = f, len(tail.data)
 	l.torn = slices.ContainsFunc(tail.data[tail.end:], func(b byte) bool { return b != 0 })
+	l.foundTorn = l.torn
 	l.unsealed = tail.isNew() && len(l.segments) > 1
 	// After a failed fsync, Linux keeps the record in its cache, but does not try to store it again unless it is
 	// rewritten. The error is ignored so that the log can be opened on a full copy-on-write file system.

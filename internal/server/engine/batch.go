@@ -71,10 +71,14 @@ func (l *Loop) parseBatch(s *Session, input []byte) (parsed int, more bool) {
 	if s.isReplicationSource() || s.Auth.Peer { // other servers may send arguments of any size
 		limits = &masterLimits
 	}
+	table := l.Engine.Commands
+	if s.Roles.Master != nil && l.Engine.InGroup() { // the Raft log does not depend on rename-command
+		table = l.Engine.builtin
+	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]
 	for more = true; more && len(l.batch) < limit; {
 		if limit > 1 && s.Parser.BetweenCommands() {
-			parsed += l.parseComplete(input, parsed, limits)
+			parsed += l.parseComplete(input, parsed, limits, table)
 			if len(l.batch) == maxBatch {
 				break
 			}
@@ -99,7 +103,7 @@ func (l *Loop) parseBatch(s *Session, input []byte) (parsed int, more bool) {
 		if len(argv) == from {
 			continue
 		}
-		row := l.Engine.Commands.Lookup(argv[from])
+		row := table.Lookup(argv[from])
 		l.batch = append(l.batch, ParsedCommand{from: from, to: len(argv), end: parsed, Size: n, row: row})
 		if s.Parser.Inline {
 			break // end the batch, because an inline command's arguments may point into a buffer that the parser reuses
@@ -118,7 +122,7 @@ func (l *Loop) discardLookahead(s *Session) {
 
 // parseComplete appends as many complete commands from input[offset:] to the batch as fit. It returns their total
 // length in bytes.
-func (l *Loop) parseComplete(input []byte, offset int, limits *resp.Limits) (length int) {
+func (l *Loop) parseComplete(input []byte, offset int, limits *resp.Limits, table *cmdtable.Table) (length int) {
 	var lines [maxBatch]resp.ParsedCommand
 	first := len(l.Argv)
 	n, argv := resp.ParseBatch(lines[len(l.batch):], l.Argv, input[offset:], limits)
@@ -126,7 +130,7 @@ func (l *Loop) parseComplete(input []byte, offset int, limits *resp.Limits) (len
 	var row *cmdtable.Row
 	for _, line := range lines[len(l.batch):][:n] {
 		if !line.SameName {
-			row = l.Engine.Commands.Lookup(argv[first])
+			row = table.Lookup(argv[first])
 		}
 		l.batch = append(l.batch, ParsedCommand{
 			from: first, to: line.ArgsEnd, end: offset + line.End, Size: line.End - length, row: row,

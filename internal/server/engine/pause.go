@@ -188,7 +188,8 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 	}
 	// Replicas are exempt, because a failover or shutdown pauses clients while it waits for the replicas'
 	// acknowledgments.
-	if e.Pause.Kind == NotPaused || s.IsReplica() {
+	// A Raft follower keeps applying its log, because it may have to take over.
+	if e.Pause.Kind == NotPaused || s.IsReplica() || s.Roles.Master != nil && e.InGroup() {
 		return false
 	}
 	if e.Pause.Kind == PauseAll || s.awaitsFailover(row) {

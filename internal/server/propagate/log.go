@@ -38,6 +38,9 @@ type Log struct {
 	// Group, if not nil, is the log of a Raft group. It takes the place of the append-only file in DurableEnd. It must
 	// be set before the server starts.
 	Group GroupLog
+	// OriginalName, if not nil, returns the name under which to log a command that rename-command has renamed, and nil
+	// for any other command. The gate must be held exclusively to set it.
+	OriginalName func(name []byte) []byte
 
 	Stream *replication.Stream
 	// IsMaster is true if the replication stream consists of this server's own writes. On a replica, the stream instead
@@ -97,6 +100,11 @@ func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
 		c.tap(db, argv)
 		if len(c.sinks) == 0 {
 			return
+		}
+	}
+	if c.OriginalName != nil {
+		if name := c.OriginalName(argv[0]); name != nil {
+			argv = append([][]byte{name}, argv[1:]...)
 		}
 	}
 	r := &w.Record

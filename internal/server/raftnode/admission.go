@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"fmt"
 	"slices"
 
 	"vermilion/internal/command"
@@ -78,4 +79,29 @@ func (g *Group) refuseLocalChanges() {
 
 func refuseInGroup(c *command.Ctx, what, reason string) {
 	c.Error("ERR " + what + " is not allowed in a Raft group: " + reason)
+}
+
+// logOriginalNames makes the leader log renamed commands under their original names, so that rename-command may differ
+// between nodes and over time. The gate (the global big-reader lock) must be held exclusively.
+func (g *Group) logOriginalNames() error {
+	visible, builtin := g.Commands, g.BuiltinCommands()
+	if visible == builtin {
+		return nil
+	}
+	for _, row := range builtin.All() {
+		if other := visible.Lookup([]byte(row.Name)); other != nil && other != row {
+			return fmt.Errorf("in a Raft group, rename-command cannot give %s the name of the command %s",
+				other.Name, row.Name)
+		}
+	}
+	g.Changes.OriginalName = func(name []byte) []byte {
+		if builtin.Lookup(name) != nil {
+			return nil
+		}
+		if row := visible.Lookup(name); row != nil {
+			return []byte(row.Name)
+		}
+		return nil
+	}
+	return nil
 }

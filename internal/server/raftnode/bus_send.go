@@ -158,7 +158,7 @@ func (b *bus) dial(ctx context.Context, address string, snapshot *raftgroup.Snap
 		err = w.readVerdict()
 	}
 	if _, refused := errors.AsType[refusal](err); err != nil && !refused {
-		err = fmt.Errorf("no answer to the handshake on %s; check the port and tls-replication", a.Bus())
+		err = fmt.Errorf("no answer to the handshake on %s; check the port, tls-replication and the certificates", a.Bus())
 	}
 	if err != nil {
 		w.close()

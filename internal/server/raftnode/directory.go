@@ -214,6 +214,16 @@ func (w *syncingWriter) Write(p []byte) (int, error) {
 	return n, w.file.Sync()
 }
 
+// checkPresent returns an error if the node's files have been deleted. Writes to the open log would still succeed.
+func (d directory) checkPresent() error {
+	for _, name := range []string{identityFile, logDirectory} {
+		if _, err := d.fs.Stat(d.join(name)); errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%s has been deleted; restart this node so that it rejoins", d.join(name))
+		}
+	}
+	return nil
+}
+
 // removeSnapshotsExcept removes the snapshot files that the log does not refer to.
 func (d directory) removeSnapshotsExcept(keep string) {
 	entries, _ := d.fs.ReadDir(d.path) // leftover files only waste space

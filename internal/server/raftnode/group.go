@@ -126,6 +126,9 @@ func (g *Group) openMember() (*member, error) {
 	if err != nil {
 		return nil, err
 	}
+	if log.HadTornRecord() {
+		g.Log.Warningf("The last record of the Raft log is incomplete, as after a crash, and has been discarded")
+	}
 	return newMember(g, self, log), nil
 }
 
@@ -139,10 +142,14 @@ func (g *Group) quarantine(damage error) error {
 	return err
 }
 
-// Start makes the node take part in the group. hasData reports whether the server has loaded any data.
+// Start makes the node take part in the group. hasData reports whether the server has loaded any data. The gate (the
+// global big-reader lock) must be held exclusively.
 func (g *Group) Start(hasData bool) error {
 	if g.ctx.Err() != nil {
 		return nil
+	}
+	if err := g.logOriginalNames(); err != nil {
+		return err
 	}
 	m := g.member.Load()
 	if err := m.start(hasData); err != nil {

@@ -30,6 +30,8 @@ type member struct {
 	writes chan []wal.Update
 	tasks  chan task
 
+	filesDeleted error // the last result of directory.checkPresent; used only by writeLog
+
 	mu   sync.Mutex
 	node *raftgroup.Node // nil before start
 }
@@ -130,7 +132,7 @@ func (m *member) tickAndPropose() {
 
 // writeLog performs the node's writes.
 func (m *member) writeLog() {
-	// Each write deletes one obsolete segment. An idle node has to delete them too.
+	// Each write deletes one obsolete segment. An idle node has to delete them too, with an empty write.
 	cleanup := time.NewTicker(time.Second)
 	defer cleanup.Stop()
 	for {
@@ -138,7 +140,8 @@ func (m *member) writeLog() {
 		case <-m.ctx.Done():
 			return
 		case <-cleanup.C:
-			_ = m.wal.Save(nil) // the next real write reports any error
+			m.filesDeleted = m.group.dir.checkPresent()
+			m.save(nil)
 		case updates := <-m.writes:
 			if m.save(updates) {
 				m.do((*raftgroup.Node).Stored)
@@ -152,7 +155,10 @@ func (m *member) writeLog() {
 func (m *member) save(updates []wal.Update) bool {
 	g := m.group
 	for {
-		err := m.wal.Save(updates)
+		err := m.filesDeleted
+		if err == nil {
+			err = m.wal.Save(updates)
+		}
 		switch {
 		case errors.Is(err, wal.ErrSyncFailed): // the kernel may have dropped the data, so a retry proves nothing
 			g.exit(err)
@@ -168,6 +174,7 @@ func (m *member) save(updates []wal.Update) bool {
 		case <-m.ctx.Done():
 			return false
 		case <-time.After(g.timeout / 2):
+			m.filesDeleted = g.dir.checkPresent()
 		}
 	}
 }

@@ -151,6 +151,11 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 	return nil
 }
 
+// waitsForChanges reports whether a client watches keys, is blocked on keys, or caches values.
+func waitsForChanges(s *engine.Session) bool {
+	return s.WatchedKeys() != 0 || s.Blocked != nil && len(s.Blocked.Keys) != 0 || s.Roles.Tracking != nil
+}
+
 // beginLoad empties the dataset and enters the loading state.
 func (g *Group) beginLoad(ctx context.Context, state *persistence.Loading) error {
 	w, p := g.worker, g.Persist
@@ -162,6 +167,10 @@ func (g *Group) beginLoad(ctx context.Context, state *persistence.Loading) error
 	}
 	g.applier.close(w)
 	g.Replicas.DisconnectAll(w)
+	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.
+	for _, s := range g.ClientsWhere(waitsForChanges) {
+		s.KillAsync(w, engine.ErrKilled)
+	}
 	g.Space.FlushAll(w, g.Cfg.ReplicaLazyFlush)
 	p.ForgetDefinitions()
 	// An RDB file from before the node joined is preserved, instead of being overwritten by a much smaller one.

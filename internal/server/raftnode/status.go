@@ -3,6 +3,7 @@ package raftnode
 import (
 	"errors"
 	"fmt"
+"net"
 
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -35,7 +36,8 @@ func (g *Group) problem() string {
 	}
 	for _, address := range s.Addresses {
 		err := g.bus.problemWith(address)
-		if _, refused := errors.AsType[refusal](err); refused {
+		// That a node cannot be reached is in the text already. A failed handshake needs explaining.
+		if operation, ok := errors.AsType[*net.OpError](err); err != nil && (!ok || operation.Op != "dial") {
 			return fmt.Sprintf("%s (%s %v)", s.Problem, address, err)
 		}
 	}

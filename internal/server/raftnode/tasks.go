@@ -49,6 +49,9 @@ func (m *member) runTask(t task) {
 		done(0, nil)
 	case raftgroup.TaskFollow:
 		m.follow(t.Planned, done)
+	case raftgroup.TaskProbe:
+		g.OnEachLoop(func(*engine.Loop) {})
+		done(0, nil)
 	case raftgroup.TaskSnapshot:
 		offset, write, err := g.beginSnapshot()
 		done(offset, err)

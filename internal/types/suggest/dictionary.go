@@ -13,8 +13,8 @@
 //	header  count  used  garbage  0                      4 bytes each; garbage counts unreachable bytes
 //	node    next  child  score  maxScore  payload  labelLen  label...
 //
-// next and child are the offsets of the next sibling and the first child, or 0 for none. Siblings are sorted by the first
-// character of their labels.
+// next and child are the offsets of the next sibling and the first child, or 0 for none. Siblings are sorted by the
+// first character of their labels.
 package suggest
 
 import (
