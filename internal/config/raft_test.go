@@ -83,13 +83,13 @@ func TestSetInRaftGroup(t *testing.T) {
 	c := load(t, dir, write(t, dir, "redis.conf", raftLines+"appendonly yes\nenable-protected-configs yes"))
 	for _, p := range []Pair{
 		{"slave-read-only", "NO"}, {"replica-ignore-maxmemory", "no\x00"}, {"import-mode", "yes"}, {"appendonly", "yes"},
-		{"dir", t.TempDir()},
+		{"dir", t.TempDir()}, {"port", "6380"}, {"tls-port", "6380"},
 	} {
 		if got := setText(c, "timeout", "5", p.Name, p.Value); !strings.Contains(got, "Raft group") || c.Timeout != 0 {
 			t.Errorf("%v: got %q and timeout %d, want a refusal of both", p, got, c.Timeout)
 		}
 	}
-	if got := setText(c, "replica-read-only", "yes", "appendonly", "no", "dir", c.Dir()); got != "" {
+	if got := setText(c, "replica-read-only", "yes", "appendonly", "no", "dir", c.Dir(), "port", "6379"); got != "" {
 		t.Errorf("harmless settings: %s", got)
 	}
 }

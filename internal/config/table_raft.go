@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -144,6 +145,8 @@ func (c *Config) checkRaftChange(p *Param, value string) error {
 	switch {
 	case p.Name == "dir" && value != c.Dir():
 		return reason("dir can't be changed in a Raft group")
+	case p.Name == "port" && value != strconv.Itoa(c.Port), p.Name == "tls-port" && value != strconv.Itoa(c.TlsPort):
+		return fmt.Errorf("%s can't be changed in a Raft group, which knows its nodes by their addresses", p.Name)
 	case setting == Pair{"appendonly", "yes"}: // allowed at startup, where the AOF provides the group's first data
 		return reason("a Raft group has its own log and does not use the append only file")
 	case slices.Contains(refusedInRaftGroup, setting):
