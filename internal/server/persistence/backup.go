@@ -372,13 +372,19 @@ func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 	} else {
 		c.OK()
 	}
-	go p.closeBackup(*b, p.Changes.Replicas.End.Load(), sendReply)
+	go p.closeBackup(*b, p.Changes.Replicas.End.Load(), p.CommitWaiter(), sendReply)
 }
 
 // closeBackup completes the files of a backup that ends at the given replication offset. It runs on its own goroutine.
-func (p *Persistence) closeBackup(b backup, endOffset int64, sendReply func(reply []byte)) {
+//
+// On the leader of a Raft group, the log receives writes before they commit. The backup is therefore sealed only once
+// awaitCommit has confirmed them.
+func (p *Persistence) closeBackup(b backup, endOffset int64, awaitCommit func() bool, sendReply func(reply []byte)) {
 	defer crash.Guard()
 	err := b.log.Close()
+	if err == nil && !awaitCommit() {
+		err = errUncommitted
+	}
 	if err == nil {
 		b.set.RecordEnd(endOffset)
 	}
