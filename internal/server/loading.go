@@ -112,6 +112,10 @@ func (srv *Server) joinGroup() error {
 			srv.Log.Noticef("appendonly has no further effect, because the Raft log replaces the append-only file")
 			srv.Cfg.Appendonly = false
 		}
+		if !mayFound && srv.Cfg.PreloadFile != "" {
+			srv.Log.Warningf("Ignoring preload-file, because this node gets its data from its Raft group. To " +
+				"restore a backup, found a new group with it.")
+		}
 		srv.persist.ChangeLoading(nil)
 		hasData := srv.Keys() != 0 || len(srv.scripts.LibraryCodes()) != 0 || len(srv.search.Indexes.Definitions()) != 0
 		if err = srv.group.Start(hasData); err != nil {

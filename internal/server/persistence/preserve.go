@@ -7,6 +7,7 @@ import (
 
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/keyspace"
 )
 
 // The server never replaces data on disk with much less data unless a user asks for it. Without a safeguard, that could
@@ -97,6 +98,37 @@ func (p *Persistence) preserveForeignFile(file *File, name string) error {
 	return nil
 }
 
-// PersistenceEnabled reports whether save rules or the AOF are configured. The caller must hold the gate (the global
-// big-reader lock).
+// RetireFiles renames the files from the time before this server joined a Raft group: its AOF and, if withRDB is set,
+// its RDB file. The group's data supersedes them, but a server that leaves the group would load them, and would even
+// prefer the AOF to a newer RDB file. w must be outside the gate (the global big-reader lock), and no save may be
+// running.
+func (p *Persistence) RetireFiles(w *keyspace.Worker, withRDB bool) {
+	var dir string
+	var names []string
+	w.Exclusively(func() {
+		p.clearPreloadFile()
+		dir, names = p.Cfg.Dir(), []string{p.Cfg.Appenddirname, p.Cfg.Appendfilename}
+		if withRDB {
+			names = append(names, p.Cfg.Dbfilename)
+		}
+	})
+	for _, name := range names {
+		if _, err := p.FS.Stat(filepath.Join(dir, name)); err != nil {
+			continue
+		}
+		newName := p.PreservedName(dir, name)
+		err := p.FS.Rename(filepath.Join(dir, name), filepath.Join(dir, newName))
+		if err == nil {
+			err = p.FS.SyncDir(dir)
+		}
+		if err != nil {
+			p.Log.Warningf("Can't rename %s, which the data of the Raft group supersedes: %s. Remove it before this "+
+				"server runs alone again.", name, logfile.Strerror(err))
+		} else {
+			p.Log.Warningf("The data of the Raft group supersedes %s. It is kept as %s", name, newName)
+		}
+	}
+}
+
+// PersistenceEnabled reports whether save rules or the AOF are configured. The caller must hold the gate.
 func (p *Persistence) PersistenceEnabled() bool { return len(p.Cfg.Save) != 0 || p.Cfg.Appendonly }

@@ -270,11 +270,12 @@ func (d directory) quarantine() (string, error) {
 }
 
 // CheckStandalone returns an error if a server without raft-group is about to start in the directory of a Raft node.
-// path is raft-dir. The node's RDB file and AOF lack the group's latest writes.
+// path is raft-dir. The node's RDB file may lack the group's latest writes.
 func CheckStandalone(files fsys.FS, path string) error {
 	if !fsys.IsRegular(files, filepath.Join(path, identityFile)) {
 		return nil
 	}
-	return fmt.Errorf("%s holds the data of a Raft node, but raft-group is not set. To run this server alone, on the "+
-		"data of its RDB file or AOF, move that directory away", path)
+	return fmt.Errorf("%s holds the data of a Raft node, but raft-group is not set. A single server would "+
+		"load only the RDB file, which lacks all writes since the last save. If you have saved the group's final "+
+		"data with SAVE on its leader, move that directory away", path)
 }

@@ -46,6 +46,7 @@ type Group struct {
 	applier   applier
 	discovery *discovery.Service
 	worker    *keyspace.Worker // used by the tasks
+	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
 
 	member   atomic.Pointer[member]           // nil before Open
 	state    atomic.Pointer[timedState]       // the latest state of the member
@@ -111,7 +112,8 @@ func (g *Group) Open(path string) (mayFound bool, err error) {
 	}
 	g.member.Store(m)
 	last, _ := m.wal.LastIndex() // cannot fail
-	return last == 0 && m.identity.MayFound, nil
+	g.isNew = last == 0 && m.identity.MayFound
+	return g.isNew, nil
 }
 
 // openMember opens the node's files. If they are damaged, it replaces them with those of a new node.

@@ -134,6 +134,10 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 		loaded, err = p.LoadFrom(in, state, p.Loaders, persistence.LoadReplica)
 		return err
 	})
+	if err == nil {
+		p.RetireFiles(w, g.isNew)
+		g.isNew = false
+	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
 	defer p.ChangeLoading(nil) // after a failure, engine.DataUnconfirmed keeps clients away from the data
@@ -173,7 +177,7 @@ func (g *Group) beginLoad(ctx context.Context, state *persistence.Loading) error
 	}
 	g.Space.FlushAll(w, g.Cfg.ReplicaLazyFlush)
 	p.ForgetDefinitions()
-	// An RDB file from before the node joined is preserved, instead of being overwritten by a much smaller one.
+	// The RDB file is preserved, instead of being overwritten by a much smaller one.
 	p.KnownFile = persistence.FileIdentity{}
 	p.ChangeLoading(state)
 	return nil
