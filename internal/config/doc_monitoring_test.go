@@ -46,8 +46,9 @@ var (
 // fieldsNamed returns the INFO fields (quoted, as in the code) and the log texts that a page mentions.
 func fieldsNamed(page string) (names []string) {
 	for _, m := range infoName.FindAllStringSubmatch(page, -1) {
-		switch prefix := m[1]; prefix {
-		case "errorstat_": // what follows is an error's first word
+		switch prefix := m[1]; {
+		case strings.HasPrefix(prefix, "vermilion_raft_"): // test/scenarios/durable checks these against a real group
+		case prefix == "errorstat_": // what follows is an error's first word
 			names = append(names, `"`+prefix+`"`)
 		default:
 			names = append(names, `"`+prefix+m[2]+`"`)

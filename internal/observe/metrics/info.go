@@ -53,7 +53,7 @@ func (r *infoParser) addField(name, value string) {
 	if m.hasMasterLabels {
 		labels = []string{"master_host", r.fields["master_host"], "master_port", r.fields["master_port"]}
 	}
-	r.Add("redis_"+m.metric, m.kind, value, labels...)
+	r.Add(m.metric, m.kind, value, labels...)
 }
 
 // prefixedFields lists the INFO fields that are matched by a prefix of their name. Each add function receives the rest
@@ -147,6 +147,9 @@ func (r *infoParser) addInstanceInfo() {
 		labels := texts("master_host", "master_port", "slave_read_only")
 		labels[4] = "read_only"
 		r.Add("redis_slave_info", Gauge, "1", labels...)
+	}
+	if r.fields["raft_group"] != "" {
+		r.Add("vermilion_raft_info", Gauge, "1", texts("raft_group", "raft_node_id", "raft_role", "raft_leader")...)
 	}
 }
 

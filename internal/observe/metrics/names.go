@@ -7,7 +7,7 @@ import (
 
 // metricSpec describes the metric for an INFO field.
 type metricSpec struct {
-	metric          string
+	metric          string // the full name
 	kind            Kind
 	hasMasterLabels bool // the metric has labels for the host and port of this replica's master
 }
@@ -20,13 +20,18 @@ type metricSpec struct {
 var specs = sync.OnceValue(func() map[string]metricSpec {
 	all := map[string]metricSpec{}
 	for _, t := range []struct {
-		table string
+		table, prefix string
 		metricSpec
-	}{{gauges, metricSpec{kind: Gauge}}, {counters, metricSpec{kind: Counter}},
-		{masterLinkGauges, metricSpec{kind: Gauge, hasMasterLabels: true}}} {
+	}{
+		{gauges, "redis_", metricSpec{kind: Gauge}},
+		{counters, "redis_", metricSpec{kind: Counter}},
+		{masterLinkGauges, "redis_", metricSpec{kind: Gauge, hasMasterLabels: true}},
+		{raftGauges, "vermilion_", metricSpec{kind: Gauge}},
+		{raftCounters, "vermilion_", metricSpec{kind: Counter}},
+	} {
 		for line := range strings.Lines(t.table) {
 			if words := strings.Fields(line); len(words) != 0 {
-				all[words[0]] = metricSpec{words[len(words)-1], t.kind, t.hasMasterLabels}
+				all[words[0]] = metricSpec{t.prefix + words[len(words)-1], t.kind, t.hasMasterLabels}
 			}
 		}
 	}
@@ -34,7 +39,29 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 })
 
 // In the following tables, each line starts with an INFO field. If the metric has a different name, that name follows,
-// without its "redis_" prefix.
+// without its prefix.
+
+const raftCounters = `
+raft_leader_changes raft_leader_changes_total
+`
+
+const raftGauges = `
+raft_is_leader
+raft_ready
+raft_term
+raft_has_quorum
+raft_nodes
+raft_voters
+raft_voters_reachable
+raft_learners
+raft_commit_index
+raft_applied_index
+raft_snapshot_index
+raft_max_follower_lag
+raft_uncommitted_bytes
+raft_log_bytes
+raft_log_write_status
+`
 
 const masterLinkGauges = `
 master_link_status master_link_up
