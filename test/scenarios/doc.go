@@ -5,8 +5,10 @@
 //	backup    restore an RDB file on another server
 //	sentinel  fail over from a killed master to a replica
 //	types     use the data types in a redis-cli session
+//	durable   move data into a Raft group and out of it
 //	packages  replace Debian's Redis package with Vermilion's, and switch back
 //
-// Every scenario except packages runs against both Vermilion and Redis with the same assertions, which shows that the
-// expected behavior is Redis's. The scenarios require Linux, because they inspect processes through /proc.
+// Every scenario except durable and packages runs against both Vermilion and Redis with the same assertions, which
+// shows that the expected behavior is Redis's. The scenarios require Linux, because they inspect processes through
+// /proc.
 package scenarios
