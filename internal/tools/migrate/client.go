@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -32,6 +33,7 @@ type client struct {
 	host         string            // the server's address outside a cluster
 	capabilities                   // the features that all servers support
 	runIDs       map[string]string // the run_id of each server, by address; it changes when the server restarts
+	histories    map[string]string // see checkHistory
 }
 
 // retryAfter is the delay between attempts.
@@ -66,16 +68,31 @@ func newClient(
 	endpoint *Endpoint, name string, retryTimeout time.Duration, logf func(string, ...any),
 ) (*client, error) {
 	c := &client{endpoint: endpoint, name: name, retryTimeout: retryTimeout, logf: logf, conns: map[string]*conn{},
-		runIDs: map[string]string{}}
-	if err := c.refreshTopology(); err != nil {
+		runIDs: map[string]string{}, histories: map[string]string{}}
+	err := c.connect()
+	for began := time.Now(); err != nil && endpoint.isGroup() && time.Since(began) < retryTimeout; err = c.connect() {
+		if reply, answered := errors.AsType[replyError](err); answered && !reply.isTransient() {
+			break
+		}
+		time.Sleep(retryAfter) // an election may be in progress
+	}
+	if err != nil {
 		return nil, err
+	}
+	return c, nil
+}
+
+// connect finds all masters and connects to them.
+func (c *client) connect() error {
+	if err := c.refreshTopology(); err != nil {
+		return err
 	}
 	for _, host := range c.masters() {
 		if _, err := c.conn(host, 0); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return c, nil
+	return nil
 }
 
 // refreshTopology fetches the slot map, or resolves the server's address outside a cluster.
@@ -85,7 +102,10 @@ func (c *client) refreshTopology() error {
 		return err
 	}
 	if ranges == nil {
-		c.host, err = c.endpoint.Resolve()
+		host, err := c.endpoint.findMaster()
+		if err == nil {
+			c.host = host
+		}
 		return err
 	}
 	c.slots = make([]string, crc.Slots)
@@ -170,8 +190,8 @@ func (c *client) initConn(host string, cn *conn) error {
 	if err != nil {
 		return err
 	}
-	if c.failOnRestart && c.runIDs[host] != info["run_id"] {
-		return fmt.Errorf("%w: %s", errRestarted, host)
+	if err := c.checkHistory(host, cn, info["run_id"]); err != nil {
+		return err
 	}
 	c.runIDs[host] = info["run_id"]
 	// Probe for the command, because the version number does not show whether set members can expire.
@@ -186,6 +206,40 @@ func (c *client) initConn(host string, cn *conn) error {
 		c.capabilities = capabilities{min(c.rdbVersion, rdbVersionOf(info)), c.memberTTLs && members}
 	}
 	return nil
+}
+
+// checkHistory returns errRestarted if failOnRestart is set and the server may lack writes that it or its predecessor
+// has acknowledged. That is the case if its run_id has changed. A Raft group keeps all writes through restarts and
+// elections, unless it is founded or recovered again, which changes its replication ID.
+func (c *client) checkHistory(host string, cn *conn, runID string) error {
+	raft, err := cn.raftInfo()
+	if err != nil {
+		return err
+	}
+	owner, history := host, runID
+	if raft["raft_group"] != "" {
+		if !raft.isReadyLeader() {
+			return fmt.Errorf("%s is not the leader of its Raft group", host)
+		}
+		replication, err := cn.info("replication")
+		if err != nil {
+			return err
+		}
+		owner, history = raft["raft_group"], replication["master_replid"]
+	}
+	if c.failOnRestart && c.histories[owner] != history {
+		return fmt.Errorf("%w: %s", errRestarted, host)
+	}
+	c.histories[owner] = history
+	return nil
+}
+
+// processes identifies the processes of all masters, as of the latest connections to them.
+func (c *client) processes() (runIDs []string) {
+	for _, host := range c.masters() {
+		runIDs = append(runIDs, c.runIDs[host])
+	}
+	return runIDs
 }
 
 // takeOverName kills the connections whose client name is the given name, optionally followed by "/" and a suffix. It
@@ -237,7 +291,7 @@ func (c *client) do(db int, reqs ...*request) error {
 		redirected := answered && reply.is("MOVED", "ASK")
 		switch {
 		case errors.Is(cause, errRestarted) ||
-			answered && !reply.isTransient() && !(reply.is("READONLY") && c.endpoint.Master != ""):
+			answered && !reply.isTransient() && !(reply.is("READONLY") && c.endpoint.failsOver()):
 			return cause
 		case time.Since(progress) > c.retryTimeout:
 			return fmt.Errorf("gave up after %v: %w", c.retryTimeout, cause)
@@ -250,15 +304,31 @@ func (c *client) do(db int, reqs ...*request) error {
 		case reply.is("MOVED"):
 			time.Sleep(retryAfter / 20) // give all nodes a moment to learn the slot's new owner
 		}
-		if !reply.is("ASK") {
-			c.refreshTopology() // on failure, keep the old slot map
-		}
-		if c.verify != nil && slices.ContainsFunc(reqs, func(req *request) bool { return req.mayHaveRun }) {
+		failedOver := !reply.is("ASK") && c.reroute(reqs)
+		mayHaveRun := slices.ContainsFunc(reqs, func(req *request) bool { return req.mayHaveRun })
+		if c.verify != nil && (failedOver || mayHaveRun) {
 			if err := c.verify(); err != nil {
 				return err
 			}
 		}
 	}
+}
+
+// reroute refreshes the topology before requests are retried. Outside a cluster, it directs them to the current master,
+// and reports whether that has changed.
+func (c *client) reroute(reqs []*request) (failedOver bool) {
+	old := c.host
+	if c.refreshTopology() != nil || c.isCluster() { // on failure, the old topology stays
+		return false
+	}
+	for _, req := range reqs {
+		req.host = ""
+	}
+	if c.host == old {
+		return false
+	}
+	c.dropConn(old)
+	return true
 }
 
 // isTransient reports whether a retry may succeed, either later or on another node.
@@ -437,35 +507,47 @@ func (c *client) broadcast(db int, args ...string) error {
 
 // scan calls fn with batches of the keys in database db that match pattern. A key may appear more than once.
 func (c *client) scan(db int, pattern string, fn func(keys []string) error) error {
-	args := []string{"SCAN", "0", "COUNT", "1000"}
-	if pattern != "" {
-		args = append(args, "MATCH", pattern)
-	}
 	for _, host := range c.masters() {
-		for args[1] = "0"; ; {
-			req := c.command("", args...)
-			req.host = host
-			if err := c.do(db, req); err != nil {
-				return err
-			}
-			v := req.replies[0]
-			if v.IsError() {
-				return replyError(v.Str)
-			}
-			keys := make([]string, len(v.Elems[1].Elems))
-			for i, e := range v.Elems[1].Elems {
-				keys[i] = e.Str
-			}
-			if err := fn(keys); err != nil {
-				return err
-			}
-			args[1] = v.Elems[0].Str
-			if args[1] == "0" {
-				break
-			}
+		if err := c.scanMaster(host, db, pattern, fn); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// scanMaster is scan for one master. A cursor is valid only in the process that has returned it, so the scan starts
+// over after a restart or a failover.
+func (c *client) scanMaster(host string, db int, pattern string, fn func(keys []string) error) error {
+	options := []string{"COUNT", "1000"}
+	if pattern != "" {
+		options = append(options, "MATCH", pattern)
+	}
+	for cursor, process := "0", ""; ; {
+		req := c.command("", append([]string{"SCAN", cursor}, options...)...)
+		if c.isCluster() {
+			req.host = host
+		}
+		if err := c.do(db, req); err != nil {
+			return err
+		}
+		v := req.replies[0]
+		if v.IsError() {
+			return replyError(v.Str)
+		}
+		current := c.runIDs[cmp.Or(req.host, c.host)]
+		if cursor != "0" && current != process {
+			cursor = "0"
+			continue
+		}
+		cursor, process = v.Elems[0].Str, current
+		keys := make([]string, len(v.Elems[1].Elems))
+		for i, e := range v.Elems[1].Elems {
+			keys[i] = e.Str
+		}
+		if err := fn(keys); err != nil || cursor == "0" {
+			return err
+		}
+	}
 }
 
 // dbSize holds the number of keys in a database, and the number of those that have a TTL.

@@ -13,10 +13,11 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// Endpoint is a source or target: a server, a Sentinel-managed master, a cluster, or files.
+// Endpoint is a source or target: a server, a Sentinel-managed master, a Raft group, a cluster, or files.
 type Endpoint struct {
 	Path string // an RDB file, an AOF or an AOF directory; "" for a server
 	remote.Server
+	group group
 }
 
 // parseEndpoint parses a file path or a server address. The address has the syntax of remote.Parse, but must not select
@@ -54,7 +55,7 @@ type slotRange struct {
 
 // slotMap returns the slot ranges from the first reachable host, or nil if the endpoint is not a cluster.
 func (s *Endpoint) slotMap() (ranges []slotRange, err error) {
-	if s.Master != "" {
+	if s.Master != "" || s.isGroup() {
 		return nil, nil
 	}
 	for _, host := range s.Hosts {
@@ -133,7 +134,7 @@ var errMoved = errors.New("slots of the source have moved to other masters: fini
 // masterAddr returns the address of the shard's current master.
 func (s shard) masterAddr() (string, error) {
 	if s.slots == "" {
-		return s.endpoint.Resolve()
+		return s.endpoint.findMaster()
 	}
 	ranges, err := s.endpoint.slotMap()
 	if err != nil {

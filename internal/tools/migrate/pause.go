@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -17,6 +18,7 @@ type pause struct {
 	report *report
 
 	until   time.Time // the source is paused at least until this time
+	paused  []string  // the run_id of each paused server
 	stop    chan struct{}
 	renewal sync.WaitGroup
 }
@@ -52,6 +54,12 @@ func (p *pause) extend() error {
 		p.report.problem("the source accepted writes for %v during the cutover: check the target with --compare",
 			late.Round(time.Millisecond))
 	}
+	paused := p.source.processes()
+	if p.paused != nil && !slices.Equal(paused, p.paused) {
+		p.report.problem("the source restarted or failed over during the cutover, which ended the pause: check the " +
+			"target with --compare")
+	}
+	p.paused = paused
 	p.until = requested.Add(p.length)
 	return nil
 }

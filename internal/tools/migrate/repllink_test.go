@@ -19,6 +19,7 @@ func TestLinkClosedWhileDisconnected(t *testing.T) {
 	}
 	defer master.Close()
 	l := &replLink{shard: shard{endpoint: &Endpoint{Server: remote.Server{Hosts: []string{master.Addr().String()}}}}, id: "id", retryTimeout: time.Minute, logf: t.Logf}
+	l.shard.endpoint.group.isSingle = true // as after the first connection
 	ended := make(chan struct{})
 	go func() {
 		conn, err := master.Accept()

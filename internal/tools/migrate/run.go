@@ -239,6 +239,9 @@ func (m *migration) begin(replicate bool) error {
 	if err != nil {
 		return err
 	}
+	if err := m.warnOfEviction(to); err != nil {
+		return err
+	}
 	for _, s := range m.streams {
 		if !replicate {
 			continue

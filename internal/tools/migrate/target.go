@@ -143,6 +143,20 @@ func (s *stream) checkEvictions() error {
 	return err
 }
 
+// warnOfEviction warns if the target may evict keys without checkEvictions noticing it. Each server counts only its own
+// evictions, so those before a failover are missed.
+func (m *migration) warnOfEviction(to *client) error {
+	if !m.To.failsOver() {
+		return nil
+	}
+	info, err := to.info(to.host, "memory")
+	if err == nil && info["maxmemory"] != "0" && info["maxmemory_policy"] != "noeviction" {
+		m.report.logf("the target may evict keys, and evictions before a failover are not detected: set " +
+			"maxmemory-policy to noeviction during the migration, or use --verify 100")
+	}
+	return err
+}
+
 // evicted returns the sum of evicted_keys over all masters.
 func (c *client) evicted() (n int64, err error) {
 	for _, host := range c.masters() {

@@ -1,0 +1,83 @@
+package migrate
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+func startGroup(t *testing.T) *grouptest.Group {
+	t.Helper()
+	return grouptest.Start(t, grouptest.Options{Args: []string{"--repl-diskless-sync-delay", "0"}})
+}
+
+// The tool is pointed at a follower. The leader changes during the copy and during streaming, and the given node goes
+// away for good. No write is lost or duplicated, and the copy does not start over.
+func TestIntoRaftGroup(t *testing.T) {
+	t.Parallel()
+	source, g := serve(t, oracle.Real(t)), startGroup(t)
+	source[0].Client(t).Must(t, "DEBUG", "POPULATE", "3000")
+	given := g.Others(g.AwaitLeader(t))[0]
+	r := start(t, "--max-keys", "2000", source.address(), given.Addr)
+	oracle.Eventually(t, "copying", func() bool {
+		keys, _ := g.Must(t, "DBSIZE").Int()
+		return keys > 1
+	})
+	leader := g.AwaitLeader(t)
+	leader.Kill(t)
+	leader.Start(t)
+
+	r.awaitOutput("replicating changes")
+	leader = g.AwaitHealthy(t)
+	w := write(t, source[0], "")
+	awaitChange := func() {
+		checkpoint := func() string { return string(g.Must(t, "GET", "redis-migrate:"+source.address()).Text) }
+		last := checkpoint()
+		oracle.Eventually(t, "a change in the target", func() bool { return checkpoint() != last })
+	}
+	awaitChange()
+	leader.Do("RAFT", "TRANSFER", given.Addr) // fails if that node leads already
+	awaitChange()
+	given.Kill(t)
+	w.end()
+	r.cutOver()
+	if strings.Contains(r.output(), "starting over") {
+		t.Error("the copy has started over")
+	}
+	same(t, source, copyOf(t, g))
+}
+
+// The group is the source, and its leader is killed. The tool continues from the next leader without a new copy.
+func TestOutOfRaftGroup(t *testing.T) {
+	t.Parallel()
+	g, target := startGroup(t), serve(t, oracle.Real(t))
+	addKeys := func(prefix string) {
+		argv := []string{"MSET"}
+		for i := range 100 {
+			argv = append(argv, prefix+strconv.Itoa(i), "value")
+		}
+		g.Must(t, argv...)
+	}
+	addKeys("before")
+	leader := g.AwaitHealthy(t)
+	r := start(t, leader.Addr, target.address())
+	r.awaitOutput("replicating changes")
+	leader.Kill(t)
+	addKeys("after")
+	r.cutOver()
+	same(t, copyOf(t, g), target)
+}
+
+// copyOf returns a single server with the data of a group. Unlike the leader, it cannot be deposed while the test reads
+// from it.
+func copyOf(t *testing.T, g *grouptest.Group) site {
+	t.Helper()
+	s := serve(t, oracle.Ours(t), "--replicaof", "127.0.0.1 "+g.AwaitLeader(t).Port)
+	c := s[0].Client(t)
+	oracle.Eventually(t, "the replica has the data", func() bool { return c.Info(t, "master_link_status") == "up" })
+	c.Must(t, "REPLICAOF", "NO", "ONE")
+	return s
+}
