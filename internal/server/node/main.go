@@ -15,10 +15,14 @@ import (
 	"vermilion/internal/base/version"
 	"vermilion/internal/config"
 	"vermilion/internal/server/sentinelserver"
+	"vermilion/internal/tools/localgroup"
 )
 
 // Main runs redis-server and returns the exit status. args is the command line, including the program name.
 func Main(args []string) int {
+	if len(args) >= 2 && args[1] == "--local-group" {
+		return localgroup.Main(args[2:], os.Stdout, os.Stderr)
+	}
 	if len(args) == 2 {
 		if status, done := runInfoOption(args); done {
 			return status
@@ -108,6 +112,8 @@ const usage = `Usage: ./redis-server [/path/to/redis.conf] [options] [-]
        ./redis-server -v or --version
        ./redis-server -h or --help
        ./redis-server --check-system
+       ./redis-server --local-group [--port 6379] [--dir path]
+                                     runs a Raft group of three nodes, to try out the durable mode
 
 Every configuration parameter can also be given as an option, which overrides the file:
        ./redis-server --port 7777

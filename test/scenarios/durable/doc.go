@@ -4,5 +4,6 @@
 //	                                   ├─────> backups
 //	                                   └─────> a single server
 //
-// test/migrate does the same with redis-migrate, and test/durable tests failovers.
+// It also tests redis-server --local-group and the metrics of a group. test/migrate tests redis-migrate with a group,
+// and test/durable tests failovers.
 package durable

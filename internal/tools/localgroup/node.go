@@ -1,0 +1,113 @@
+package localgroup
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/net/resp"
+)
+
+// node is a server of the group.
+type node struct {
+	port int
+	dir  string
+	pid  atomic.Int64 // of the latest process
+}
+
+func newNode(port int, parentDir string) *node {
+	return &node{port: port, dir: filepath.Join(parentDir, strconv.Itoa(port))}
+}
+
+func (n *node) logPath() string { return filepath.Join(n.dir, "redis.log") }
+
+// restartDelay is long enough for the other nodes to elect a leader, and for the user to see that they carry on alone.
+const restartDelay = 5 * time.Second
+
+// supervise keeps a node running until ctx is canceled, and then kills it, which loses no acknowledged write. It
+// returns an error if the node cannot start or exits with an error, because a restart would probably fail as well.
+func (g *group) supervise(ctx context.Context, n *node) error {
+	for ; ctx.Err() == nil; sleep(ctx, restartDelay) {
+		cmd, err := g.start(ctx, n)
+		if ctx.Err() != nil && err != nil {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		g.out.Printf("Started a node on port %d, PID %d.", n.port, cmd.Process.Pid)
+		_ = cmd.Wait() // ProcessState has the details
+		switch {
+		case ctx.Err() != nil:
+		case cmd.ProcessState.ExitCode() > 0 && runtime.GOOS != "windows": // there, a kill has an exit code too
+			return fmt.Errorf("the node on port %d has failed. Its log ends with:\n%s", n.port, n.logTail())
+		default:
+			g.out.Printf("The node on port %d has ended (%v). It restarts in %v.",
+				n.port, cmd.ProcessState, restartDelay)
+		}
+	}
+	return nil
+}
+
+// start starts a process for a node. The process is killed when ctx is canceled.
+func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(n.dir, 0o755); err != nil {
+		return nil, err
+	}
+	logFile, err := os.OpenFile(n.logPath(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	defer logFile.Close()
+	var addresses []string
+	for _, member := range g.nodes {
+		addresses = append(addresses, address(member.port))
+	}
+	cmd := exec.CommandContext(ctx, program, "--bind", host, "--port", strconv.Itoa(n.port), "--save", "",
+		"--raft-group", groupName, "--raft-nodes", strings.Join(addresses, " "))
+	cmd.Dir, cmd.Stdout, cmd.Stderr = n.dir, logFile, logFile
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	n.pid.Store(int64(cmd.Process.Pid))
+	return cmd, nil
+}
+
+// logTail returns the last lines of the node's log.
+func (n *node) logTail() string {
+	const count = 5
+	text, err := os.ReadFile(n.logPath())
+	if err != nil {
+		return err.Error()
+	}
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	return strings.Join(lines[max(0, len(lines)-count):], "\n")
+}
+
+// isLeader reports whether the node serves clients as the leader.
+func (n *node) isLeader() bool {
+	const timeout = time.Second // the user may have suspended the process
+	conn, err := net.DialTimeout("tcp", address(n.port), timeout)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(timeout))
+	if _, err := conn.Write(resp.AppendCommand(nil, "INFO", "raft")); err != nil {
+		return false
+	}
+	info, err := resp.NewReader(conn).Read()
+	return err == nil && strings.Contains(info.Str, "raft_is_leader:1") && strings.Contains(info.Str, "raft_ready:1")
+}

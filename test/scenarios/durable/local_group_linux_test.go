@@ -1,0 +1,138 @@
+package durable
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"syscall"
+	"testing"
+
+	"vermilion/internal/testutil/oracletest"
+	"vermilion/test/oracle"
+)
+
+// localGroup is a running redis-server --local-group.
+type localGroup struct {
+	cmd     *exec.Cmd
+	port    int
+	tempDir string
+	output  string // path of the file with its output
+}
+
+// consecutivePorts returns the first of four free ports.
+func consecutivePorts(t *testing.T) int {
+	t.Helper()
+	first, count := 0, 0
+	for count < 4 {
+		port, err := oracletest.FreePort()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if port != first+count {
+			first, count = port, 0
+		}
+		count++
+	}
+	return first
+}
+
+func startLocalGroup(t *testing.T, port int) *localGroup {
+	t.Helper()
+	g := &localGroup{port: port, tempDir: t.TempDir(), output: filepath.Join(t.TempDir(), "output")}
+	output, err := os.Create(g.output)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer output.Close()
+	g.cmd = exec.Command(oracle.Ours(t).Path, "--local-group", "--port", strconv.Itoa(port))
+	g.cmd.Env = append(os.Environ(), "TMPDIR="+g.tempDir)
+	g.cmd.Stdout, g.cmd.Stderr = output, output
+	if err := g.cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		g.cmd.Process.Signal(syscall.SIGTERM)
+		g.cmd.Wait()
+		if text, _ := os.ReadFile(g.output); t.Failed() {
+			t.Logf("output:\n%s", text)
+		}
+	})
+	return g
+}
+
+// awaitNumbers waits until a text has been printed at least n times, and returns the numbers that follow it.
+func (g *localGroup) awaitNumbers(t *testing.T, text string, n int) (numbers []int) {
+	t.Helper()
+	oracle.Eventually(t, fmt.Sprintf("%q is printed %d times", text, n), func() bool {
+		output, _ := os.ReadFile(g.output)
+		numbers = nil
+		for _, match := range regexp.MustCompile(text+` (\d+)`).FindAllSubmatch(output, -1) {
+			number, _ := strconv.Atoi(string(match[1]))
+			numbers = append(numbers, number)
+		}
+		return len(numbers) >= n
+	})
+	return numbers
+}
+
+// awaitReply repeats a command on the group's port until it has the wanted reply.
+func (g *localGroup) awaitReply(t *testing.T, want string, argv ...string) {
+	t.Helper()
+	oracle.Eventually(t, fmt.Sprintf("%q returns %s", argv, want), func() bool {
+		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", g.port))
+		if err != nil {
+			return false
+		}
+		defer conn.Close()
+		reply, _ := oracle.NewClient(conn).Do(argv...)
+		return string(reply.Text) == want
+	})
+}
+
+// wantNothingLeft waits for the exit, and expects that no process or file remains.
+func (g *localGroup) wantNothingLeft(t *testing.T, exitCode int) {
+	t.Helper()
+	g.cmd.Wait()
+	if got := g.cmd.ProcessState.ExitCode(); got != exitCode {
+		t.Errorf("exit code %d, want %d", got, exitCode)
+	}
+	for _, pid := range g.awaitNumbers(t, "PID", 1) {
+		if syscall.Kill(pid, 0) == nil {
+			t.Errorf("process %d is still running", pid)
+		}
+	}
+	if files := matches(g.tempDir, "*"); len(files) != 0 {
+		t.Errorf("files remain: %q", files)
+	}
+}
+
+// The example of README: a write survives the leader, which comes back.
+func TestLocalGroup(t *testing.T) {
+	g := startLocalGroup(t, consecutivePorts(t))
+	t.Parallel() // only now, so that no other test takes a port in between
+	g.awaitReply(t, "OK", "SET", "k", "v")
+	if err := syscall.Kill(g.awaitNumbers(t, "kill -9", 1)[0], syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	g.awaitReply(t, "v", "GET", "k")
+	g.awaitNumbers(t, "kill -9", 2)
+	g.awaitNumbers(t, "PID", 4)
+	g.cmd.Process.Signal(os.Interrupt)
+	g.wantNothingLeft(t, 0)
+}
+
+func TestLocalGroupWithPortInUse(t *testing.T) {
+	port := consecutivePorts(t)
+	occupant, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+2))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer occupant.Close()
+	g := startLocalGroup(t, port)
+	g.wantNothingLeft(t, 1)
+	g.awaitNumbers(t, "Failed listening on port", 1)
+}
