@@ -69,6 +69,9 @@ type testbed struct {
 	control         *oracle.Client            // connection to the master for commands that are not steps
 	clients         map[string]*oracle.Client // keyed by the client names used in steps
 	detached        []*oracle.Client
+
+	// secretsMayExpire is set once another user may have created an index that deletes secret keys when it expires.
+	secretsMayExpire bool
 }
 
 // play runs steps on new servers and returns the first finding, or nil.
@@ -227,6 +230,7 @@ func (p *testbed) close(failed bool) *finding {
 // step sends a step. For the restricted user, it also checks that the secret keys are unchanged.
 func (p *testbed) step(s step) *finding {
 	if s.client != restricted {
+		p.secretsMayExpire = p.secretsMayExpire || s.createsShortLivedIndex()
 		_, f := p.send(s)
 		return f
 	}
@@ -247,7 +251,7 @@ func (p *testbed) step(s step) *finding {
 	if err != nil {
 		return &finding{kind: "no reply", detail: err.Error()}
 	}
-	if before != after && evictedBefore == evictedAfter {
+	if before != after && evictedBefore == evictedAfter && !p.secretsMayExpire {
 		return &finding{kind: "the restricted user changes a secret", detail: before + " became " + after}
 	}
 	return nil

@@ -91,3 +91,13 @@ func splitWords(line string) ([]string, error) {
 	}
 	return words, nil
 }
+
+// createsShortLivedIndex reports whether the step has the option TEMPORARY, with a time that a test can reach.
+func (s step) createsShortLivedIndex() bool {
+	i := slices.Index(s.argv, "TEMPORARY")
+	if i < 0 || i+1 == len(s.argv) {
+		return false
+	}
+	seconds, err := strconv.Atoi(s.argv[i+1])
+	return err == nil && seconds < 3600
+}
