@@ -26,8 +26,9 @@ type dataset struct {
 	// at is the position up to which the log has been read. The dataset has the effects of the entries up to there.
 	at position
 	// midBatch is set if the entry at that position does not end its batch. parts then holds the batch so far.
-	midBatch bool
-	parts    []byte
+	midBatch  bool
+	parts     [][]byte
+	partsSize int // in bytes
 	// replaying is set until the dataset has applied the entries up to replayEnd, which had committed before it was
 	// loaded. It is then older than what this node may have served before.
 	replaying bool
@@ -133,13 +134,14 @@ const maxApplySize = 1 << 20
 
 // readLog advances the dataset's position, and returns the bytes that the dataset has to apply. It clears
 // dataset.loaded if the dataset cannot continue from its position.
-func (n *Node) readLog() (data []byte) {
+func (n *Node) readLog() (data [][]byte) {
 	d := &n.dataset
+	start := d.at.Offset
 	end := n.decided
 	if n.founding == recoveringGroup && n.disk.idle() {
 		end = n.disk.lastIndex
 	}
-	for d.loaded && d.at.Index < end && len(data) < maxApplySize {
+	for d.loaded && d.at.Index < end && (len(data) == 0 || d.at.Offset-start < maxApplySize) {
 		entries, err := n.log.Entries(d.at.Index+1, end+1, maxApplySize)
 		if errors.Is(err, raft.ErrCompacted) { // the leader has sent a snapshot
 			d.loaded = false
@@ -157,7 +159,7 @@ func (n *Node) readLog() (data []byte) {
 		}
 	}
 	if n.founding == recoveringGroup && d.at.Index == n.disk.lastIndex {
-		d.midBatch, d.parts = false, nil // the rest of the batch will never arrive
+		d.resetBatch() // the rest of the batch will never arrive
 	}
 	return data
 }
@@ -166,10 +168,10 @@ func (n *Node) readLog() (data []byte) {
 const entryOverhead = 64
 
 // readEntry advances the dataset's position by one entry, and appends to data what the dataset has to apply.
-func (n *Node) readEntry(e *pb.Entry, data []byte) ([]byte, error) {
+func (n *Node) readEntry(e *pb.Entry, data [][]byte) ([][]byte, error) {
 	d := &n.dataset
 	if e.GetTerm() != d.at.Term {
-		d.midBatch, d.parts = false, nil // the previous leader did not finish this batch, so it was never confirmed
+		d.resetBatch() // the previous leader did not finish this batch, so it was never confirmed
 		if d.isAhead() && e.GetTerm() > d.executed.term {
 			n.host.Logf(logfile.Notice, "The Raft group has not committed the last %d bytes that this node executed "+
 				"as its leader. No client has seen their effects. Reloading the dataset.",
@@ -195,7 +197,7 @@ func (n *Node) readEntry(e *pb.Entry, data []byte) ([]byte, error) {
 }
 
 // readStream is the part of readEntry for an entry with a range of the replication stream.
-func (d *dataset) readStream(e *pb.Entry, data []byte) ([]byte, error) {
+func (d *dataset) readStream(e *pb.Entry, data [][]byte) ([][]byte, error) {
 	s, err := decodeStreamEntry(e.GetData())
 	if err != nil {
 		return nil, err
@@ -203,17 +205,19 @@ func (d *dataset) readStream(e *pb.Entry, data []byte) ([]byte, error) {
 	switch {
 	case e.GetTerm() == d.executed.term:
 	case s.continues:
-		d.parts = append(d.parts, s.data...)
-	case d.at.Offset+int64(len(d.parts)+len(s.data)) != s.offset:
+		d.parts = append(d.parts, s.data)
+		d.partsSize += len(s.data)
+	case d.at.Offset+int64(d.partsSize+len(s.data)) != s.offset:
 		return nil, fmt.Errorf("entry %d does not continue the stream at offset %d", e.GetIndex(), d.at.Offset)
-	case len(data) == 0 && d.parts != nil: // do not copy a large batch again
-		data = append(d.parts, s.data...)
-	default:
-		data = append(append(data, d.parts...), s.data...)
+	case len(s.data) != 0:
+		data = append(append(data, d.parts...), s.data)
 	}
 	d.midBatch = s.continues
 	if !s.continues {
-		d.parts, d.at.Offset, d.at.Clock = nil, s.offset, s.clock
+		d.resetBatch()
+		d.at.Offset, d.at.Clock = s.offset, s.clock
 	}
 	return data, nil
 }
+
+func (d *dataset) resetBatch() { d.midBatch, d.parts, d.partsSize = false, nil, 0 }

@@ -1,9 +1,12 @@
 package raftgroup
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
+
+	pb "go.etcd.io/raft/v3/raftpb"
 
 	"vermilion/internal/testutil/faulty"
 )
@@ -195,5 +198,18 @@ func TestStuckDatasetDoesNotKeepTheLeadership(t *testing.T) {
 	if err := c.leader().node.Transfer(old.address); err == nil {
 		t.Error("the leadership is transferred to a node whose dataset is stuck")
 	}
+	c.verify()
+}
+
+func TestFalseHeartbeatsDoNoHarm(t *testing.T) {
+	c := foundedCluster(t, 1)
+	for _, m := range c.machines[:3] {
+		for _, term := range []uint64{m.node.term(), math.MaxUint64} {
+			_ = m.node.Receive(Message{From: 5, History: m.node.membership.History, Raft: &pb.Message{
+				Type: pb.MsgHeartbeat.Enum(), From: new(uint64(5)), To: &m.id, Term: &term, Commit: new(uint64(1e6)),
+			}})
+		}
+	}
+	c.settle()
 	c.verify()
 }

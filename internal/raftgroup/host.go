@@ -91,7 +91,7 @@ type Task struct {
 
 	File    SnapshotFile // TaskLoad: the snapshot
 	History string       // TaskLoad: the replication ID of the group
-	Data    []byte       // TaskApply: whole commands and transactions
+	Data    [][]byte     // TaskApply: consecutive pieces of whole commands and transactions; must not be modified
 	Offset  int64        // TaskLoad, TaskApply: the replication offset of the dataset after the task
 	Term    uint64       // TaskLead: the term for Host.NextBatch and Confirmation
 	Clock   int64        // TaskLead: the latest Batch.Clock in the log

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -251,7 +252,7 @@ func (m *machine) perform(t Task) (offset int64, err error) {
 		m.c.loads++
 		m.c.checkCommitted(m, m.data, t.Offset)
 	case TaskApply:
-		for rest := t.Data; len(rest) != 0; rest = rest[writeSize:] {
+		for rest := slices.Concat(t.Data...); len(rest) != 0; rest = rest[writeSize:] {
 			m.data = m.data.with(binary.LittleEndian.Uint64(rest))
 			m.c.checkCommitted(m, m.data, m.data.offset())
 		}

@@ -150,11 +150,17 @@ func (n *Node) Receive(m Message) error {
 	return nil
 }
 
+// maxTermJump is more elections than a node can miss. It keeps a false message from making the term overflow.
+const maxTermJump = 1 << 32
+
 // step passes a message to Raft, unless it has to be ignored.
 func (n *Node) step(envelope Message) error {
 	m := envelope.Raft
 	if err := validateMessage(m, envelope.From); err != nil {
 		return err
+	}
+	if m.GetTerm() > n.term()+maxTermJump {
+		return fmt.Errorf("a message of term %d in term %d", m.GetTerm(), n.term())
 	}
 	// A message for another ID is meant for a node that had this address before.
 	if m.GetTo() != n.cfg.ID || n.isForeign(envelope.History) || n.founding != notFounding || n.damaged {
@@ -166,8 +172,7 @@ func (n *Node) step(envelope Message) error {
 			break
 		}
 		if m.GetType() == pb.MsgHeartbeat && m.GetCommit() > n.disk.lastIndex {
-			n.fail(fmt.Errorf("the log ends at entry %d, but this node has acknowledged entry %d",
-				n.disk.lastIndex, m.GetCommit()))
+			n.checkLostEntries(envelope)
 			return nil
 		}
 		n.noVoteBefore = n.host.Now() + n.cfg.ElectionTimeout
@@ -182,6 +187,16 @@ func (n *Node) step(envelope Message) error {
 	}
 	_ = n.raft.Step(m) // fails only for a response from a node that is no longer a member
 	return nil
+}
+
+// checkLostEntries handles a heartbeat that commits entries that this node does not have. A leader commits only what a
+// follower has acknowledged.
+func (n *Node) checkLostEntries(heartbeat Message) {
+	fromGroup := heartbeat.History != "" && (n.membership.History == "" || n.membership.indexOf(heartbeat.From) >= 0)
+	if fromGroup {
+		n.fail(fmt.Errorf("the log ends at entry %d, but this node has acknowledged entry %d",
+			n.disk.lastIndex, heartbeat.Raft.GetCommit()))
+	}
 }
 
 // isTransferVote reports whether a vote was requested on the orders of the previous leader, which has given up its

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -146,11 +147,39 @@ func (b *bus) admit(h *handshake, remote netip.Addr) error {
 var psyncRow = cmdtable.Lookup([]byte("psync"))
 
 // authenticate reports whether a handshake has the credentials that a replica would need.
-func (b *bus) authenticate(h *handshake) (ok bool) {
+//
+// Reading the users takes the gate (the global big-reader lock). While a slow command holds it, the credentials that
+// were last found valid are accepted, so that a follower can still reconnect.
+func (b *bus) authenticate(h *handshake) bool {
+	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q", h.User, h.Password))
+	known := b.accepted.Load()
+	wasValid := known != nil && *known == digest
+	result := make(chan bool, 1)
+	go crash.Guarded(func() {
+		ok := b.checkUser(cmp.Or(h.User, "default"), h.Password)
+		if ok {
+			b.accepted.Store(&digest)
+		} else if wasValid {
+			b.accepted.CompareAndSwap(known, nil)
+		}
+		result <- ok
+	})()
+	if !wasValid {
+		return <-result
+	}
+	select {
+	case ok := <-result:
+		return ok
+	case <-time.After(max(b.group.timeout/2, 500*time.Millisecond)):
+		return true
+	}
+}
+
+func (b *bus) checkUser(name, password string) (ok bool) {
 	g := b.group
 	_ = g.WithGate(func(*keyspace.Worker) { // if the server has stopped, ok stays false
-		user := g.Users.Get(cmp.Or(h.User, "default"))
-		if user == nil || !user.Enabled() || !user.Accepts([]byte(h.Password)) {
+		user := g.Users.Get(name)
+		if user == nil || !user.Enabled() || !user.Accepts([]byte(password)) {
 			return
 		}
 		verdict, _ := user.Check(psyncRow, [][]byte{[]byte("psync"), []byte("?"), []byte("-1")}, 0)

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -26,6 +27,7 @@ type bus struct {
 
 	listeners []net.Listener
 	strangers strangers
+	accepted  atomic.Pointer[[sha256.Size]byte] // a digest of the last valid credentials; see authenticate
 
 	mu      sync.Mutex // leaf lock
 	senders map[string]*sender

@@ -1,6 +1,8 @@
 package raftnode
 
 import (
+	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,7 +26,7 @@ type leaderLog struct {
 	// closed.
 	current atomic.Pointer[tenure]
 
-	mu     sync.Mutex // leaf lock, except for those of the replication stream and link
+	mu     sync.Mutex // leaf lock, except for that of the replication link
 	latest *tenure    // the tenure of the last TaskLead, which may not have run yet
 }
 
@@ -32,6 +34,7 @@ type leaderLog struct {
 type tenure struct {
 	term       uint64
 	batches    []raftgroup.Batch // not yet proposed; guarded by leaderLog.mu
+	offset     int64             // the replication offset of the last write; guarded likewise
 	batchEnded bool              // the last of them takes no more writes; guarded likewise
 	pending    atomic.Bool       // batches is not empty
 
@@ -60,19 +63,46 @@ func (l *leaderLog) expect(term uint64) *tenure {
 // End implements propagate.GroupLog.
 func (l *leaderLog) End() int64 { return l.end.Load() }
 
-// Append implements propagate.GroupLog.
+// Append implements propagate.GroupLog. Raft needs mu for each heartbeat, so a large write is copied without it.
 func (l *leaderLog) Append(units []byte) (offset int64) {
+	offset = l.group.Changes.Stream.Append(units)
+	var large []byte
+	if len(units) >= fullBatchSize {
+		large = concat(slices.Collect(slices.Chunk(units, fullBatchSize)))
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t := l.current.Load()
-	offset = l.group.Changes.Stream.Append(units)
+	t.batchEnded = t.batchEnded || large != nil
 	b := t.openBatch()
-	b.Data = append(b.Data, units...)
+	if large != nil {
+		b.Data = large
+	} else {
+		b.Data = append(b.Data, units...)
+	}
+	t.offset = offset
 	b.Offset, b.Mark = offset, l.end.Add(int64(len(units)))
 	if b.Mark-t.committed.Load() > maxUncommitted {
 		l.group.Conditions.Set(engine.LogFull, true)
 	}
 	return offset
+}
+
+// concat joins slices. Copying a huge slice in one piece could not be preempted, so a garbage collection that begins
+// meanwhile would stop the heartbeats.
+func concat(pieces [][]byte) []byte {
+	size := 0
+	for _, p := range pieces {
+		size += len(p)
+	}
+	joined := make([]byte, 0, size)
+	for _, p := range pieces {
+		joined = append(joined, p...)
+		if len(p) >= fullBatchSize {
+			runtime.Gosched()
+		}
+	}
+	return joined
 }
 
 // openBatch returns the batch that takes the next write. The caller must hold leaderLog.mu.
@@ -90,7 +120,7 @@ func (l *leaderLog) addBarrier(t *tenure) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := t.openBatch()
-	b.Offset, b.Mark = l.group.Changes.Stream.State().Offset, l.end.Add(1)
+	b.Offset, b.Mark = t.offset, l.end.Add(1)
 }
 
 // endBatch makes a batch end at the current replication offset.

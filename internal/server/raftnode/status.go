@@ -3,7 +3,7 @@ package raftnode
 import (
 	"errors"
 	"fmt"
-"net"
+	"net"
 
 	"vermilion/internal/command"
 	"vermilion/internal/config"

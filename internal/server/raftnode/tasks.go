@@ -42,7 +42,7 @@ func (m *member) runTask(t task) {
 		}
 		done(0, err)
 	case raftgroup.TaskApply:
-		g.applier.apply(m.ctx, t.Data)
+		g.applier.apply(m.ctx, concat(t.Data))
 		done(0, nil)
 	case raftgroup.TaskLead:
 		g.lead(m.ctx, t.tenure, t.Clock)
@@ -83,7 +83,8 @@ func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 		return
 	}
 	g.applier.close(w)
-	g.Changes.Stream.SetReadLimit(g.Changes.Stream.State().Offset)
+	t.offset = g.Changes.Stream.State().Offset
+	g.Changes.Stream.SetReadLimit(t.offset)
 	g.log.current.Store(t)
 	g.Master.SetLeader(config.Master{})
 	g.Conditions.Set(engine.NotLeader, false)
