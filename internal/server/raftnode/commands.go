@@ -37,6 +37,17 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 	)
 }
 
+// withCurrentNodes wraps CONFIG REWRITE, which runs with the gate (the global big-reader lock) held exclusively. It
+// brings raft-nodes up to date first, so that the node can still find the group if it loses its disk.
+func (g *Group) withCurrentNodes(rewrite engine.Handler) engine.Handler {
+	return func(s *engine.Session, c *command.Ctx) {
+		if addresses := g.status.Load().Addresses; len(addresses) != 0 {
+			g.Cfg.RaftNodes = addresses
+		}
+		rewrite(s, c)
+	}
+}
+
 // replyLater runs an operation off the event loop, and replies with its error or OK.
 func (g *Group) replyLater(s *engine.Session, c *command.Ctx, operation func() error) {
 	s.ReplyLater(c, func() []byte {

@@ -36,6 +36,7 @@ type Group struct {
 	Subsystems
 	dir     directory
 	timeout time.Duration // raft-election-timeout
+	seeds   []string      // raft-nodes at startup
 
 	ctx        context.Context
 	stop       context.CancelFunc
@@ -70,7 +71,7 @@ var unknownLeader = config.Master{Host: "?"}
 func New(s Subsystems) *Group {
 	g := &Group{
 		Subsystems: s, timeout: time.Duration(s.Cfg.RaftElectionTimeout) * time.Millisecond,
-		worker: s.Space.NewWorker(), announce: make(chan struct{}, 1),
+		seeds: s.Cfg.RaftNodes, worker: s.Space.NewWorker(), announce: make(chan struct{}, 1),
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.bus, g.log.group, g.applier.group = newBus(g), g, g
@@ -91,6 +92,7 @@ func New(s Subsystems) *Group {
 	g.discovery = discovery.New(g.Engine, g.Broker, g.topology)
 	g.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
+	g.Wrap("config|rewrite", g.withCurrentNodes)
 	return g
 }
 

@@ -51,7 +51,7 @@ func newMember(g *Group, self identity, log *wal.Log) *member {
 func (m *member) start(hasData bool) error {
 	g := m.group
 	node, err := raftgroup.New(raftgroup.Config{
-		ID: m.identity.ID, Addresses: g.Cfg.RaftNodes, ElectionTimeout: g.timeout,
+		ID: m.identity.ID, Addresses: g.seeds, ElectionTimeout: g.timeout,
 		SnapshotLogSize: g.Cfg.RaftSnapshotLogSize, MaxEntrySize: maxEntrySize,
 		MayFound: m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
 	}, m.wal, m)

@@ -110,7 +110,8 @@ func TestReturnToSingleServer(t *testing.T) {
 	}
 }
 
-// A follower counts as a replica of the leader, but CONFIG REWRITE must not make it one.
+// A follower counts as a replica of the leader, but CONFIG REWRITE must not make it one. The file gets the current nodes
+// of the group.
 func TestConfigRewrite(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{})
@@ -126,6 +127,14 @@ func TestConfigRewrite(t *testing.T) {
 	t.Cleanup(s.Kill)
 	c := s.Client(t)
 	oracle.Eventually(t, "the node follows", func() bool { return c.Info(t, "master_link_status") == "up" })
+	const added = "127.0.0.1:1"
+	oracle.Eventually(t, "the node knows of another address", func() bool {
+		for _, other := range g.Others(n) {
+			other.Do("RAFT", "ADD", added)
+		}
+		c.Do("RAFT", "ADD", added) // one of the three is the leader
+		return c.Info(t, "raft_nodes") == "4"
+	})
 	c.Must(t, "CONFIG", "SET", "maxclients", "123")
 	c.Must(t, "CONFIG", "REWRITE")
 	file := c.Info(t, "config_file")
@@ -138,4 +147,18 @@ func TestConfigRewrite(t *testing.T) {
 	if got := c.Info(t, "maxclients"); got != "123" {
 		t.Errorf("maxclients is %s", got)
 	}
+	if got := c.Must(t, "CONFIG", "GET", "raft-nodes"); !strings.Contains(string(got.Raw), added+"\r\n") {
+		t.Errorf("raft-nodes lacks %s: %s", added, got.Raw)
+	}
+}
+
+func TestRemovedNodeSaysSo(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	n := g.Others(g.AwaitLeader(t))[0]
+	oracle.Eventually(t, "the node reports its removal", func() bool {
+		g.AwaitLeader(t).Do("RAFT", "REMOVE", n.Addr)
+		status, err := n.Status()
+		return err == nil && strings.Contains(status.Problem, "does not belong to the group")
+	})
 }
