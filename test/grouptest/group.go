@@ -142,11 +142,18 @@ func (g *Group) NodeList() string {
 	return strings.Join(entries, " ")
 }
 
-// Add starts a new node and adds it with RAFT ADD. The node may still be a learner when Add returns.
-func (g *Group) Add(t testing.TB) *Node {
+// Prepare appends a node to Nodes, but neither starts it nor adds it to the group.
+func (g *Group) Prepare(t testing.TB) *Node {
 	t.Helper()
 	n, err := g.newNode()
 	check(t, err)
+	return n
+}
+
+// Add starts a new node and adds it with RAFT ADD. The node may still be a learner when Add returns.
+func (g *Group) Add(t testing.TB) *Node {
+	t.Helper()
+	n := g.Prepare(t)
 	n.Start(t)
 	g.changeMembers(t, func(s Status) bool { return s.member(n) != nil }, "RAFT", "ADD", n.Entry)
 	return n

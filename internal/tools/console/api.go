@@ -134,7 +134,10 @@ func writeSession(w http.ResponseWriter, r *http.Request, v *session, commands [
 	response := map[string]any{
 		"token": v.token, "user": v.user, "server": v.server.String(), "db": v.server.DB, "may": permitted,
 		"open": v.server.User+v.server.Password == "", "reading": v.readOnly.Load(), "fixed": v.target.readOnly}
-	if v.server.Master != "" {
+	switch {
+	case v.group != nil:
+		response["raft"] = v.group.name
+	case v.server.Master != "":
 		response["master"], response["sentinels"] = v.server.Master, v.server.Hosts
 	}
 	writeJSON(w, http.StatusOK, response)
@@ -305,7 +308,12 @@ func (a *api) stream(w http.ResponseWriter, r *http.Request, v *session) {
 		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	c, release, err := v.acquire(r.Context(), q.Node, q.DB)
+	node, noLeader := v.route(r.Context(), q.Node)
+	if noLeader != nil {
+		writeError(w, http.StatusBadGateway, noLeader.Error())
+		return
+	}
+	c, release, err := v.acquire(r.Context(), node, q.DB)
 	if err != nil {
 		writeError(w, http.StatusBadGateway, err.Error())
 		return

@@ -158,6 +158,10 @@ func (a *api) line(w http.ResponseWriter, r *http.Request, v *session) {
 		l := v.commandLine(q.ID, q.DB)
 		l.busy.Lock()
 		defer l.busy.Unlock()
+		hasMoved := l.followLeader(ctx)
+		if hasMoved {
+			emit(output{Text: "-> The leader is now " + l.host + "\n"})
+		}
 		args, ok := words.Strings(q.Line)
 		warning := v.warningFor(ctx, args, l.db)
 		var err error
@@ -173,12 +177,17 @@ func (a *api) line(w http.ResponseWriter, r *http.Request, v *session) {
 		case len(args) == 0:
 		case err != nil:
 			emit(output{Text: "(error) " + err.Error() + "\n"})
+		case hasMoved && command(args).isWrite(): // the user may have meant the node in the prompt, as with SHUTDOWN
+			emit(output{Text: "The command was not run. Repeat it to run it on the new leader.\n"})
 		case warning != "" && !q.Sure:
 			emit(output{Ask: warning})
 		case strings.EqualFold(args[0], "help"):
 			emit(output{Text: helpText(v.commandHelp(), args[1:])})
 		default:
 			l.run(ctx, args, func(text string) { emit(output{Text: text}) })
+		}
+		if l.host == "" {
+			l.followLeader(ctx) // the node is gone, and the prompt must name the one that runs the next command
 		}
 		last, _ := json.Marshal(output{Text: overflow, Prompt: l.prompt(), DB: l.db})
 		box.end(last)
@@ -367,6 +376,8 @@ var dangerousCommands = map[string]string{
 	"FAILOVER":       "promotes a replica to master",
 	"CLUSTER RESET":  "removes this node from its cluster",
 	"FUNCTION FLUSH": "deletes all functions",
+	"RAFT REMOVE":    "removes a node from the Raft group",
+	"RAFT RECOVER":   "with the group's name rebuilds the group from this node, which can lose acknowledged writes",
 }
 
 // warningFor returns the warning that the user must confirm before the command runs in database db, or "" if there is

@@ -25,6 +25,10 @@ type condition struct {
 // that evaluate the condition. It returns the JSON response.
 func (v *session) runIf(ctx context.Context, host string, db int, cond *condition, checks, writes []command) (
 	[]byte, error) {
+	host, noLeader := v.route(ctx, host)
+	if noLeader != nil {
+		return nil, noLeader
+	}
 	dest := redirection{host: host}
 	for range maxRedirects {
 		result, to, err := v.runIfAt(ctx, dest, db, cond, checks, writes)

@@ -22,11 +22,11 @@ import (
 
 const usage = `Usage: redis-console [options] [SERVER ...]
 
-Serves a web UI for Vermilion, Redis and Valkey: standalone, in a cluster or with Sentinel.
+Serves a web UI for Vermilion, Redis and Valkey: standalone, in a cluster, in a Raft group or with Sentinel.
 Users log in with their user name and password for the server.
 
 SERVER is one of:
-  host[:port]                       a server, or any node of a cluster (default: 127.0.0.1:6379)
+  host[:port]                       a server, or any node of a cluster or Raft group (default: 127.0.0.1:6379)
   /path/of/redis.sock               a server's unix socket
   redis://host[:port][/db]          the same; rediss:// with TLS
   sentinel://host:port[,...]/master

@@ -1,5 +1,6 @@
 // Package console implements redis-console, a web UI for monitoring and managing Redis-compatible servers. It is an
-// ordinary client of a standalone server, a Sentinel deployment or a cluster, and needs no support from the server.
+// ordinary client of a standalone server, a Sentinel deployment, a Raft group or a cluster, and needs no support from
+// the server.
 //
 //	 browser                            redis-console                                 server
 //	page/app.js   ── GET / ──▶          embedded static files
@@ -17,7 +18,8 @@
 //
 //	/api/servers     -> the list of servers; see target
 //	/api/session     {commands: ["DEL", "CONFIG SET", ...], begin} -> {token, user, server, db, may, open, reading,
-//	                 fixed}, plus {master, sentinels} with Sentinels. "may" holds one boolean for each command.
+//	                 fixed}, plus {master, sentinels} with Sentinels, or {raft} with the name of a Raft group.
+//	                 "may" holds one boolean for each command.
 //	                 "open" is true if no password was needed. "reading" is true in read-only mode, and "fixed" is
 //	                 true if that mode cannot be turned off. Without a session the status is 401, unless "begin" is
 //	                 set and the server needs no password.
@@ -39,6 +41,7 @@
 //	/api/cluster     {action, ...} runs redis-cli --cluster as the user; see clusterRequest
 //
 // "node" is the host:port of another node in the same cluster or replication group, or "" for the configured server.
+// In a Raft group, "" is the current leader; see session.route.
 // A failed request returns {error: "..."} with a status of 400 or above; an error reply to a command is an ordinary
 // reply. If a server has the option "production", a write to it returns a confirmation question as {ask: "..."}, and
 // runs only when the request is repeated with {sure: true}.

@@ -17,7 +17,7 @@ import (
 // a proxy into its network (server-side request forgery).
 //
 // Allowed nodes are those that the configured server reports as its cluster peers, master or replicas, and transitively
-// the nodes that those report.
+// the nodes that those report. The members of a Raft group are allowed too; see raftHosts.
 //
 // Sentinels often have no ACL users of their own, so they cannot restrict what a console user does. Access to a
 // Sentinel lets the user trigger a failover, so it is allowed only if the user may run REPLICAOF on the master.
@@ -25,7 +25,7 @@ func (v *session) checkHost(ctx context.Context, addr string) error {
 	if addr == "" || v.isKnownHost(addr) {
 		return nil
 	}
-	if v.server.Master != "" && slices.Contains(v.server.Hosts, addr) {
+	if v.isSentinel(addr) {
 		permitted, err := v.checkPermissions(ctx, "", []string{"REPLICAOF"}, nil)
 		if err == nil && !permitted[0] {
 			err = errors.New("access to the Sentinels requires permission to run REPLICAOF")

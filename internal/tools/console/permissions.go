@@ -68,7 +68,7 @@ func changesConnState(commands []command) bool {
 // be executed to test a user's permissions.
 var safeCommands = []string{"INFO", "SELECT", "CONFIG GET", "CLIENT LIST", "SLOWLOG GET", "COMMANDLOG GET", "ACL LIST",
 	"LATENCY LATEST", "LATENCY HISTORY", "LATENCY HISTOGRAM", "JSON.GET", "VINFO", "VRANGE", "VSIM", "VGETATTR",
-	"VRANDMEMBER", "VEMB"}
+	"VRANDMEMBER", "VEMB", "RAFT STATUS"}
 
 func (c command) isSafe() bool {
 	row := lookup(c)
@@ -87,7 +87,7 @@ var nonWriteCommands = []string{
 	"COMMANDLOG LEN", "SLOWLOG LEN", "FUNCTION LIST", "FUNCTION DUMP", "FUNCTION STATS", "LASTSAVE", "LATENCY DOCTOR",
 	"LATENCY GRAPH", "MEMORY STATS", "MEMORY DOCTOR", "SCRIPT EXISTS", "SENTINEL MASTER", "SENTINEL MASTERS",
 	"SENTINEL SENTINELS", "SENTINEL REPLICAS", "SENTINEL CKQUORUM", "SENTINEL GET-MASTER-ADDR-BY-NAME",
-	"CLUSTER GETSLOTMIGRATIONS"}
+	"CLUSTER GETSLOTMIGRATIONS", "RAFT HELP"}
 
 // isWrite reports whether the command may change data or server state that other clients can observe.
 func (c command) isWrite() bool {
@@ -119,6 +119,7 @@ func lookup(args []string) *cmdtable.Row {
 // the user may not run MULTI, it executes the side-effect-free commands instead, and reports all others as denied.
 func (v *session) checkPermissions(ctx context.Context, host string, names []string, key *string) (
 	permitted []bool, err error) {
+	host, _ = v.route(ctx, host) // any node of a Raft group can check permissions
 	c, release, err := v.acquire(ctx, host, 0)
 	if err != nil {
 		return nil, err
@@ -154,7 +155,8 @@ func (v *session) checkPermissions(ctx context.Context, host string, names []str
 		if err != nil {
 			return nil, err
 		}
-		denied := r.IsError() && isDenial(r.Str, key != nil)
+		isFollower := v.group != nil && strings.HasPrefix(r.Str, "READONLY ") // the leader would accept the command
+		denied := r.IsError() && isDenial(r.Str, key != nil) && !isFollower
 		blocked := v.readOnly.Load() && probe(name, key).isWrite()
 		permitted[i] = !denied && !blocked
 	}
@@ -164,6 +166,10 @@ func (v *session) checkPermissions(ctx context.Context, host string, names []str
 	}
 	if errors.As(err, &replyErr) {
 		err = nil
+	}
+	if err == nil && v.group != nil && !v.readOnly.Load() {
+		err = probeRaftChanges(c, names, permitted)
+		isClean = isClean && err == nil
 	}
 	return permitted, err
 }

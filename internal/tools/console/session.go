@@ -34,6 +34,7 @@ type sessions struct {
 	idle    time.Duration // idle time after which a session expires
 	jobs    clusterJobs   // a job outlives the session that started it
 	limiter loginLimiter
+	members raftMembers
 
 	mu  sync.Mutex
 	all map[string]*session // by cookie value
@@ -48,6 +49,7 @@ type session struct {
 	ctx    context.Context
 	end    context.CancelFunc
 	lines  commandLines
+	group  *raftGroup // nil unless the server belongs to a Raft group
 
 	readOnly atomic.Bool // set by the user, or by the server's readonly option
 
@@ -79,8 +81,12 @@ func (s *sessions) login(user, password string) (cookie string, _ *session, err 
 		semaphores: map[string]chan struct{}{}, conns: map[string][]idleConn{},
 		nodes: map[string]bool{}, stalled: map[string]bool{}}
 	v.readOnly.Store(s.target.readOnly)
-	first, err := v.dial("")
+	first, err := v.dialAnyNode(&s.members)
 	if err != nil {
+		return "", nil, err
+	}
+	if err := v.detectGroup(first, &s.members); err != nil {
+		first.Close()
 		return "", nil, err
 	}
 	if user == "" {
@@ -91,7 +97,11 @@ func (s *sessions) login(user, password string) (cookie string, _ *session, err 
 	}
 	v.ctx, v.end = context.WithCancel(context.Background())
 	context.AfterFunc(v.ctx, v.closeIdle)
-	v.putIdle("", first)
+	if v.group == nil {
+		v.putIdle("", first)
+	} else {
+		first.Close() // requests go to the leader; see route
+	}
 	return s.add(v), v, nil
 }
 
@@ -223,7 +233,7 @@ func (v *session) dial(host string) (c *remote.Conn, err error) {
 		if host, err = v.server.Resolve(); err == nil {
 			c, err = v.server.Dial(host)
 		}
-	case v.server.Master != "" && slices.Contains(v.server.Hosts, host):
+	case v.isSentinel(host):
 		c, err = v.server.DialSentinel(host)
 	default:
 		c, err = v.server.Dial(host)
@@ -234,6 +244,12 @@ func (v *session) dial(host string) (c *remote.Conn, err error) {
 		c.Limits.MaxLine = maxReplyBytes
 	}
 	return c, err
+}
+
+// isSentinel reports whether host is one of the configured Sentinels. The nodes of a Raft group can stand in for
+// Sentinels, but they hold data, so the console must log in to them as the user.
+func (v *session) isSentinel(host string) bool {
+	return v.server.Master != "" && v.group == nil && slices.Contains(v.server.Hosts, host)
 }
 
 var errEnded = errors.New("the session has ended")
@@ -296,6 +312,10 @@ func (v *session) closeIdle() {
 
 // run pipelines commands and returns their replies. Canceling ctx closes the connection, even while a command blocks.
 func (v *session) run(ctx context.Context, host string, db int, commands []command) ([]resp.Value, error) {
+	host, noLeader := v.route(ctx, host)
+	if noLeader != nil && slices.ContainsFunc(commands, command.isWrite) {
+		return nil, noLeader // another node would accept CONFIG SET, for example, which was meant for the leader
+	}
 	c, release, err := v.acquire(ctx, host, db)
 	if err != nil {
 		return nil, v.cause(ctx, err)
@@ -312,6 +332,9 @@ func (v *session) run(ctx context.Context, host string, db int, commands []comma
 		c.Close()
 	} else {
 		v.putIdle(host, c)
+	}
+	if noLeader != nil {
+		explainRefusals(replies, noLeader)
 	}
 	return replies, v.cause(ctx, err)
 }

@@ -126,9 +126,12 @@ function serverSelector() {
 		{ 'aria-label': 'Server', onchange: go },
 		[...groups].map(([group, all]) => (group ? h('optgroup', { label: group }, all.map(option)) : all.map(option))),
 	);
+	// The views show a Raft group's current leader, so the configured node's address would be a misleading title.
+	const isUnnamedGroup = app.session?.raft && thisServer.name === app.session.server;
+	const title = isUnnamedGroup ? `Raft group ${app.session.raft}` : thisServer.name;
 	const el = h(
 		'div.server',
-		servers.length > 1 ? choice : h('strong', thisServer.name),
+		servers.length > 1 ? choice : h('strong', title),
 		thisServer.production && h('span.production', 'production'),
 		app.session && h('span.muted', app.session.user),
 	);
@@ -276,6 +279,14 @@ function route() {
 	}
 	document.title = `${view.title} – ${document.querySelector('.server :is(strong, :checked)').textContent}`;
 	const el = h('div.view.' + view.name, h('h1', view.title));
+	if (view.perNode && app.session.raft) {
+		el.append(
+			h(
+				'p.tools.muted',
+				'This view shows and changes only the current leader. Each node of the Raft group has its own settings.',
+			),
+		);
+	}
 	main.replaceChildren(el);
 	view.mount(el, current.context);
 }

@@ -15,6 +15,7 @@ export default {
 	name: 'config',
 	title: 'Configuration',
 	icon: 'settings',
+	perNode: true, // a Raft group does not replicate the configuration
 	needs: ['CONFIG GET'],
 	uses: ['CONFIG SET', 'CONFIG REWRITE'],
 

@@ -25,8 +25,42 @@ const rules = [
 	},
 	{
 		bad: true,
+		find: (info) =>
+			info.raft_has_quorum === 0 && [
+				'The Raft group has no leader, so it serves neither reads nor writes.',
+				'Topology shows which nodes are missing.',
+			],
+	},
+	{
+		bad: true,
+		find: (info) =>
+			info.raft_has_quorum === 1 &&
+			info.raft_is_leader === 0 && [
+				`The console cannot reach or log in to the leader ${info.raft_leader}.`,
+				'These are the figures of another node. Keys are available only on the leader.',
+			],
+	},
+	{
+		bad: true,
+		find: (info) =>
+			info.raft_log_write_status === 'err' && [
+				'The Raft log cannot be written.',
+				'Check the disk and its free space.',
+			],
+	},
+	{
+		find: (info) =>
+			info.raft_has_quorum === 1 &&
+			info.raft_voters_reachable < info.raft_voters && [
+				`Only ${info.raft_voters_reachable} of the ${info.raft_voters} voters of the Raft group are reachable.`,
+				'Topology shows which nodes are missing.',
+			],
+	},
+	{
+		bad: true,
 		link: true,
 		find: (info) =>
+			!info.raft_group &&
 			info.master_link_status === 'down' && [
 				`This replica is disconnected from its master ${info.master_host}:${info.master_port}.`,
 				'Check that the master is running and reachable, and that masterauth is correct.',
@@ -114,6 +148,7 @@ const rules = [
 		find: (info) =>
 			info.rdb_changes_since_last_save > 0 &&
 			info.aof_enabled === 0 &&
+			!info.raft_group &&
 			Date.now() / 1000 - info.rdb_last_save_time > 86400 && [
 				`Changes since the last save, ${duration(Date.now() / 1000 - info.rdb_last_save_time)} ago, would be lost in a crash.`,
 				'To keep the data, configure save or appendonly.',

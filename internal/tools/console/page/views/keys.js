@@ -153,8 +153,14 @@ export default {
 					showStatus(!last);
 				}
 			};
-			await current.ctx.try(() => current.more(batchSize, started.signal, () => progress(false)));
+			const isLoaded = await current.ctx.try(() =>
+				current.more(batchSize, started.signal, () => progress(false)),
+			);
 			progress(true);
+			if (!isLoaded && current === scan) {
+				state.textContent = 'Loading the keys failed.'; // a count would suggest that there are no others
+				more.hidden = true;
+			}
 		}
 
 		// show renders the tree of names. Other orders are rendered only when loading has finished.

@@ -1,10 +1,11 @@
-// Support for views that combine all nodes of a cluster, or a master and its replicas, in one table.
+// Support for views that combine all nodes of a cluster or a Raft group, or a master and its replicas, in one table.
 
 import { pairs, ReplyError } from '../api.js';
 import { checkedWrite } from '../checked-write.js';
 import { count, h } from '../ui.js';
 import { health } from './health.js';
 import { Group } from './topology/group.js';
+import { RaftGroup } from './topology/raft-group.js';
 
 const discoveryInterval = 10_000; // milliseconds between node discoveries
 
@@ -14,7 +15,7 @@ const discoveryInterval = 10_000; // milliseconds between node discoveries
 export class Nodes {
 	constructor(ctx, changed) {
 		this.ctx = ctx;
-		this.group = new Group(ctx);
+		this.group = ctx.may('RAFT STATUS') ? new RaftGroup(ctx) : new Group(ctx);
 		this.refreshedAt = -Infinity;
 		this.all = [{ name: ctx.app.session.server, host: '' }];
 		this.selector = h('select', { 'aria-label': 'Node', hidden: true, onchange: changed });

@@ -21,8 +21,9 @@ function growth(now, before, ...fields) {
 	let all = 0;
 	for (const [name, info] of now.infos) {
 		const old = before?.infos.get(name);
-		const grown = old && fields.reduce((more, field) => more + info[field] - old[field], 0);
-		all += Math.max(0, grown ?? 0); // a restart resets the counters
+		const isOtherServer = old?.run_id && old.run_id !== info.run_id; // as after a failover
+		const grown = old && !isOtherServer ? fields.reduce((more, field) => more + info[field] - old[field], 0) : 0;
+		all += Math.max(0, grown); // CONFIG RESETSTAT resets the counters
 	}
 	return all;
 }
@@ -89,6 +90,14 @@ const charts = [
 	{ title: 'Replication lag', format: bytes, value: maxLagBytes, options: (infos) => ({ text: replication(infos) }) },
 ];
 
+// followerLag replaces the chart of the replication lag in a Raft group.
+const followerLag = {
+	title: 'Follower lag',
+	format: count,
+	value: ({ infos }) => (infos.get('').raft_is_leader ? infos.get('').raft_max_follower_lag : null),
+	options: () => ({ text: 'log entries' }),
+};
+
 function replication(infos) {
 	if (infos.length === 1 && infos[0].role === 'slave') {
 		return `replica of ${infos[0].master_host}:${infos[0].master_port}`;
@@ -107,14 +116,15 @@ function facts(infos) {
 		standalone: replicas ? 'replica' : 'standalone',
 		cluster: `cluster: ${plural(infos.length - replicas, 'master')}, ${plural(replicas, 'replica')}`,
 	};
+	const raftMode = `Raft group ${info.raft_group}, ${info.raft_leader ? 'led by ' + info.raft_leader : 'no leader'}`;
 	return [
 		['Version', [...new Set(infos.map(productVersion))].join(', ')],
-		['Mode', modes[modeOf(info)] ?? modeOf(info)],
+		['Mode', info.raft_group ? raftMode : (modes[modeOf(info)] ?? modeOf(info))],
 		['Uptime', duration(Math.min(...infos.map((item) => item.uptime_in_seconds)))],
 		['System', info.os],
 		['Eviction policy', info.maxmemory_policy],
 		['Last save', saved],
-		['Append-only file', info.aof_enabled ? 'on' : 'off'],
+		['Append-only file', info.raft_group ? 'replaced by the Raft log' : info.aof_enabled ? 'on' : 'off'],
 		['CPU', cpu()],
 	];
 }
@@ -228,7 +238,8 @@ export default {
 	mount(el, ctx) {
 		const group = new Group(ctx);
 		const state = health();
-		const cards = charts.map((c) => ({ ...c, card: chart(c.title, c.format) }));
+		const shown = ctx.app.session.raft ? charts.with(-1, followerLag) : charts;
+		const cards = shown.map((c) => ({ ...c, card: chart(c.title, c.format) }));
 		const databaseTable = table(
 			[
 				{ title: 'Database', cell: ([number]) => number },

@@ -1,4 +1,5 @@
-// The topology view: a master with its replicas and Sentinels, or a cluster. Every change shows a plan first.
+// The topology view: a master with its replicas and Sentinels, a Raft group, or a cluster. Every change shows a plan
+// first.
 
 import { bytes, count, duration, h, table } from '../ui.js';
 import { health } from './health.js';
@@ -11,10 +12,11 @@ import {
 	removeNode,
 	reshard,
 } from './topology/cluster.js';
-import { describe, draw, linkText, slotBar } from './topology/diagram.js';
+import { describe, diagramCard, linkText } from './topology/diagram.js';
 import { Group } from './topology/group.js';
 import { Migrations, statusCommands } from './topology/migrations.js';
 import { problems } from './topology/problems.js';
+import { mountRaft, raftCommands } from './topology/raft.js';
 import { candidates, failOver, changeMaster } from './topology/replication.js';
 import { Sentinels } from './topology/sentinel.js';
 import { OperationCard } from './topology/operation.js';
@@ -27,9 +29,13 @@ export default {
 	title: 'Topology',
 	icon: 'nodes',
 	needs: ['INFO'],
-	uses: ['FAILOVER', 'REPLICAOF', 'CLUSTER FAILOVER', 'CLUSTER FORGET', ...statusCommands],
+	uses: ['FAILOVER', 'REPLICAOF', 'CLUSTER FAILOVER', 'CLUSTER FORGET', ...statusCommands, ...raftCommands],
 
 	mount(el, ctx) {
+		if (ctx.app.session.raft) {
+			mountRaft(el, ctx);
+			return;
+		}
 		const group = new Group(ctx);
 		const operation = new OperationCard();
 		const manager = new Manager(ctx, operation, group);
@@ -37,19 +43,14 @@ export default {
 		const sentinels = new Sentinels(ctx);
 		const healthList = health();
 		const toolbar = new Toolbar(ctx, group, operation, manager, sentinels);
-		const diagram = h('section.card.map', { 'aria-label': 'Diagram' });
+		const diagram = diagramCard(group);
 		const list = h('section.card', h('h2', 'Servers'));
 		let servers = null;
-		el.append(toolbar.el, operation.el, migrations.el, healthList.el, diagram, list, sentinels.el);
-
-		function drawDiagram() {
-			const width = diagram.clientWidth - 2 * parseFloat(getComputedStyle(diagram).paddingLeft);
-			diagram.replaceChildren(...(group.isCluster ? [slotBar(group)] : []), draw(group, width));
-		}
+		el.append(toolbar.el, operation.el, migrations.el, healthList.el, diagram.el, list, sentinels.el);
 
 		function show() {
 			healthList.show([...sentinels.problems(), ...problems(group, manager.busy)]);
-			drawDiagram();
+			diagram.show();
 			if (!servers) {
 				servers = table(columns(group.isCluster), { label: 'Servers' });
 				list.append(servers.el);
@@ -91,7 +92,6 @@ export default {
 				show();
 			}
 		});
-		new ResizeObserver(() => el.isConnected && group.servers.length > 0 && drawDiagram()).observe(el);
 	},
 };
 

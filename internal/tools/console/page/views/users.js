@@ -36,6 +36,7 @@ export default {
 	name: 'users',
 	title: 'Users',
 	icon: 'lock',
+	perNode: true, // a Raft group does not replicate the users
 	needs: ['ACL LIST'],
 
 	mount(el, ctx) {

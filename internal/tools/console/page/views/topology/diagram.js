@@ -1,14 +1,19 @@
-// The topology diagram: each master with its replicas to the right, or below it on narrow screens.
+// The topology diagram: each master or Raft leader with its replicas to the right, or below it on narrow screens.
 
 import { bytes, h, plural, svg } from '../../ui.js';
 
 const box = { width: 232, height: 58 };
 const gap = { x: 56, y: 14 };
 const indent = 22; // for replicas drawn below their master
+const namePadding = 42; // the part of a box's width that its name cannot use
+const charWidth = 9; // in a name, on average
 const colors = 8; // .shard-0 to .shard-7 in topology.css
 
 // state returns the health of a server: good, warn or bad.
 export function state(server) {
+	if (server.member) {
+		return server.health;
+	}
 	if (!server.info || server.link === 'down' || server.flags.includes('fail')) {
 		return 'bad';
 	}
@@ -17,6 +22,9 @@ export function state(server) {
 
 // describe returns a one-line summary of a server.
 export function describe(server) {
+	if (server.member) {
+		return `${server.role} · ${server.condition}`;
+	}
 	if (!server.info) {
 		return 'not responding';
 	}
@@ -36,8 +44,23 @@ export function linkText(server) {
 	return server.lagBytes ? bytes(server.lagBytes) + ' behind' : 'up to date';
 }
 
+// diagramCard returns the card with the diagram, {el, show}. It redraws itself when its width changes.
+export function diagramCard(group) {
+	const el = h('section.card.map', { 'aria-label': 'Diagram' });
+	let drawnWidth = 0;
+	function show() {
+		drawnWidth = el.clientWidth;
+		const width = drawnWidth - 2 * parseFloat(getComputedStyle(el).paddingLeft);
+		el.replaceChildren(...(group.isCluster ? [slotBar(group)] : []), draw(group, width));
+	}
+	// Drawing changes the card's height, which an observer must not do before the next frame.
+	const redraw = () => el.isConnected && group.servers.length > 0 && el.clientWidth !== drawnWidth && show();
+	new ResizeObserver(() => requestAnimationFrame(redraw)).observe(el);
+	return { el, show };
+}
+
 // draw returns the diagram for a width in pixels.
-export function draw(group, width) {
+function draw(group, width) {
 	const drawn = new Set();
 	const tops = group.servers.filter((server) => !group.find(server.masterHost));
 	const trees = [...tops, ...group.servers].flatMap((top) => (drawn.has(top) ? [] : [tree(group, top, drawn)]));
@@ -116,6 +139,12 @@ function drawVertical({ server, children }, x, top, width, color, shapes) {
 
 const link = (replica, d) => svg('path.link.' + state(replica), { d });
 
+// shorten fits a long host name into a box of the given width. It keeps the end, which has the port.
+function shorten(name, width) {
+	const fitting = Math.floor((width - namePadding) / charWidth);
+	return name.length > fitting ? name.slice(0, fitting - 7) + '…' + name.slice(-6) : name;
+}
+
 function card(server, x, y, width, color) {
 	return svg(
 		'g.server.' + state(server),
@@ -123,13 +152,14 @@ function card(server, x, y, width, color) {
 		svg('rect.box', { width, height: box.height, rx: 8 }),
 		color && svg('rect.shard' + color, { x: 6, y: 8, width: 4, height: box.height - 16, rx: 2 }),
 		svg('circle', { cx: width - 16, cy: 20, r: 4.5 }),
-		svg('text.name', { x: 20, y: 25 }, server.name),
+		svg('text.name', { x: 20, y: 25 }, shorten(server.name, width)),
+		svg('title', server.name),
 		svg('text.about', { x: 20, y: 44 }, describe(server)),
 	);
 }
 
 // slotBar shows the owner of each of the 16384 slots. Unassigned slots appear as gaps.
-export function slotBar(group) {
+function slotBar(group) {
 	const ranges = group.servers.flatMap((master) => master.slots.map(([first, last]) => ({ master, first, last })));
 	return h(
 		'div.slots',

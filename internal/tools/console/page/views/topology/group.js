@@ -12,11 +12,11 @@ import { numbered, parseInfo } from '../../info.js';
 //	link        state of a replica's link: up, syncing or down
 //
 // Cluster nodes also have id, flags, slots [[first, last], ...], open [{slot, to}] and importing [slot, ...].
-class Server {
+export class Server {
 	constructor(host, info) {
 		this.host = host;
 		this.info = info;
-		this.masterHost = info?.role === 'slave' ? address(info.master_host, info.master_port) : '';
+		this.masterHost = masterOf(info);
 		this.lagBytes = null;
 		this.lag = null;
 		this.slots = [];
@@ -49,6 +49,10 @@ class Server {
 }
 
 export const address = (host, port) => (String(host).includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
+
+// masterOf returns the host of a server's master, or '' for a master and for a node of a Raft group without a leader.
+const masterOf = (info) =>
+	info?.role === 'slave' && info.raft_leader !== '' ? address(info.master_host, info.master_port) : '';
 
 // Group is the set of servers. Each refresh discovers it again, starting from the known hosts.
 export class Group {
@@ -137,7 +141,7 @@ function neighbors(host, { info, nodes }) {
 		return [];
 	}
 	const replicas = numbered(info, 'slave').map(([, replica]) => address(replica.ip, replica.port));
-	return info.role === 'slave' ? [address(info.master_host, info.master_port), ...replicas] : replicas;
+	return masterOf(info) ? [masterOf(info), ...replicas] : replicas;
 }
 
 // parseNodes parses CLUSTER NODES: ID host:port@bus,name flags master ping pong epoch link slot slot ...
@@ -194,7 +198,7 @@ function members(nodes, answers) {
 }
 
 // withLag adds the replication lag that each master reports. names maps alternative addresses to hosts.
-function withLag(servers, names = new Map()) {
+export function withLag(servers, names = new Map()) {
 	for (const master of servers) {
 		for (const [, seen] of master.info ? numbered(master.info, 'slave') : []) {
 			const name = address(seen.ip, seen.port);

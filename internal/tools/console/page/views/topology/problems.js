@@ -12,7 +12,8 @@ export function problems(group, changing = false) {
 	return found.sort((a, b) => b.bad - a.bad);
 }
 
-function serverProblems(group, server) {
+// serverProblems returns the problems of one master or replica.
+export function serverProblems(group, server) {
 	const { name, info } = server;
 	if (!info) {
 		return [unreachable(group, server)];

@@ -1,0 +1,186 @@
+// Discovery of the nodes of a Raft group, from their RAFT STATUS and INFO, and the group's health checks.
+
+import { pairs } from '../../api.js';
+import { numbered, parseInfo } from '../../info.js';
+import { plural } from '../../ui.js';
+import { address, Group, Server, withLag } from './group.js';
+import { serverProblems } from './problems.js';
+
+const maxNormalLag = 1000; // log entries
+
+// hasConnected reports whether a node has ever connected to the group at a member's address. The console refuses to
+// contact other addresses.
+const hasConnected = ({ role, reachable }) => role !== 'vacant' || reachable;
+
+// RaftNode is a member of the group at the last refresh.
+//
+//	member   its entry in the RAFT STATUS of the leader, or of another node if there is no leader
+//	status   its own RAFT STATUS; null if it did not respond to the console
+class RaftNode extends Server {
+	constructor(member, { info = null, status = null }, leader) {
+		super(member.address, info);
+		this.member = member;
+		this.status = status;
+		this.masterHost = member.address === leader ? '' : leader;
+	}
+
+	get isVoter() {
+		return this.member.role === 'leader' || this.member.role === 'voter';
+	}
+
+	get role() {
+		const { role, reachable } = this.member;
+		if (role === 'voter' && reachable) {
+			return this.status?.role === 'candidate' ? 'candidate' : 'follower';
+		}
+		return role === 'vacant' ? 'new node' : role;
+	}
+
+	get condition() {
+		const { role, reachable, lag } = this.member;
+		if (role === 'vacant') {
+			return reachable ? 'joining' : 'not connected';
+		}
+		if (!reachable) {
+			return this.status ? 'cut off' : 'not responding';
+		}
+		if (this.status?.leader === '') {
+			return 'no leader';
+		}
+		return role === 'learner' || lag > maxNormalLag ? 'catching up' : 'online';
+	}
+
+	get health() {
+		if (this.condition === 'online') {
+			return 'good';
+		}
+		return this.member.reachable || this.member.role === 'vacant' ? 'warn' : 'bad';
+	}
+}
+
+// tolerance returns how many more voters may fail. It is negative if no majority is reachable.
+export function tolerance(voters) {
+	const majority = Math.floor(voters.length / 2) + 1;
+	return voters.filter(({ member }) => member.reachable).length - majority;
+}
+
+// RaftGroup is the set of nodes. Its servers also include the ordinary replicas of those nodes.
+export class RaftGroup extends Group {
+	nodes = [];
+	status = null; // RAFT STATUS of the leader, or of another node if the console cannot reach a leader
+
+	// refresh queries the servers and returns those that the console may connect to.
+	async refresh() {
+		const [first] = await this.query(['']);
+		if (!first.status) {
+			throw first.error;
+		}
+		const { id, leader, members } = first.status;
+		const others = members.filter((m) => m.id !== id && hasConnected(m)).map((m) => m.address);
+		const answers = [first, ...(await this.query(others))];
+		const nodes = members.map((member) => {
+			// A node that has lost its disk returns with a new ID, so for a while its address has two members.
+			const isOwn = ({ status }) => (member.id ? status?.id === member.id : status?.address === member.address);
+			return new RaftNode(member, answers.find(isOwn) ?? {}, leader);
+		});
+		this.servers = withLag([...nodes, ...(await this.findReplicas(nodes))]);
+		this.nodes = nodes;
+		this.status = first.status;
+		return this.servers.filter(({ member }) => !member || hasConnected(member));
+	}
+
+	// query returns {info, status} or {error} for each host. status is absent for a server outside the group.
+	async query(hosts) {
+		const answers = hosts.length > 0 ? await this.ctx.runEach([['INFO'], ['RAFT', 'STATUS']], hosts) : [];
+		return answers.map((answer) => {
+			const [info, status] = [answer].flat();
+			if (info instanceof Error) {
+				return { error: info };
+			}
+			return status instanceof Error
+				? { info: parseInfo(info), error: status }
+				: { info: parseInfo(info), status: parseStatus(status) };
+		});
+	}
+
+	async findReplicas(nodes) {
+		const links = nodes.flatMap(({ host, info }) =>
+			numbered(info ?? {}, 'slave').map(([, { ip, port }]) => ({ host: address(ip, port), masterHost: host })),
+		);
+		const answers = await this.query(links.map(({ host }) => host));
+		return links.map((link, i) => Object.assign(new Server(link.host, answers[i].info ?? null), link));
+	}
+
+	get voters() {
+		return this.nodes.filter(({ isVoter }) => isVoter);
+	}
+
+	// isLed reports whether the console reaches a leader, which alone accepts changes.
+	get isLed() {
+		return this.status.role === 'leader';
+	}
+
+	// problems returns [{bad, text, advice}].
+	problems() {
+		const { leader, problem } = this.status;
+		const found = [];
+		if (!leader) {
+			found.push({
+				bad: true,
+				text: 'The group has no leader, so it serves neither reads nor writes.',
+				advice: this.electionAdvice(),
+			});
+		} else if (!this.isLed) {
+			found.push({
+				bad: true,
+				text: `The console cannot reach or log in to the leader ${leader}.`,
+				advice: 'Check the network, and that your user exists on every node.',
+			});
+		}
+		if (problem) {
+			found.push({
+				bad: !leader,
+				text: problem[0].toUpperCase() + problem.slice(1) + '.',
+				advice: leader ? this.toleranceAdvice() : '',
+			});
+		}
+		for (const { name, status } of this.nodes) {
+			if (status?.problem && status.problem !== problem) {
+				found.push({ text: `${name} reports:`, advice: status.problem + '.' });
+			}
+		}
+		for (const { name, member } of this.nodes.filter(({ condition }) => condition === 'catching up')) {
+			found.push({
+				text: `${name} is catching up.`,
+				advice:
+					member.role === 'learner'
+						? 'It becomes a voter when it has the data.'
+						: 'If this lasts, check its disk and the network.',
+			});
+		}
+		const replicas = this.servers.filter(({ member }) => !member);
+		return [...found, ...replicas.flatMap((replica) => serverProblems(this, replica))];
+	}
+
+	electionAdvice() {
+		if (this.voters.length === 0) {
+			return 'Start all nodes that raft-nodes lists.';
+		}
+		const needed = -tolerance(this.voters);
+		return needed > 0
+			? `Restart or reconnect at least ${plural(needed, 'voter')}. If a majority is lost for good, see RAFT RECOVER.`
+			: 'An election is in progress.';
+	}
+
+	toleranceAdvice() {
+		const risk = tolerance(this.voters) > 0 ? '' : 'One more failure stops the group. ';
+		const isComplete = this.nodes.every(({ member }) => member.reachable);
+		return isComplete ? '' : risk + 'Start the missing nodes, or remove them.';
+	}
+}
+
+function parseStatus(reply) {
+	const toObject = (map) => Object.fromEntries(pairs(map));
+	const status = toObject(reply);
+	return { ...status, members: status.members.map(toObject) };
+}

@@ -1,0 +1,218 @@
+// The topology view of a Raft group, with leadership transfer and membership changes.
+
+import { bytes, count, dialog, field, h, plural, table } from '../../ui.js';
+import { health } from '../health.js';
+import { diagramCard } from './diagram.js';
+import { OperationCard } from './operation.js';
+import { RaftGroup, tolerance } from './raft-group.js';
+import { serverSelect, steps } from './replication.js';
+
+const period = 1000; // milliseconds between refreshes
+
+export const raftCommands = ['RAFT STATUS', 'RAFT TRANSFER', 'RAFT ADD', 'RAFT REMOVE'];
+
+export function mountRaft(el, ctx) {
+	if (!ctx.may('RAFT STATUS')) {
+		el.append(h('p.empty', `This view requires RAFT STATUS, which ${ctx.app.session.user} may not run.`));
+		return;
+	}
+	const group = new RaftGroup(ctx);
+	const changes = new Changes(ctx, group);
+	const healthList = health();
+	const figures = h('dl.figures');
+	const diagram = diagramCard(group);
+	const nodes = table(columns, { label: 'Nodes' });
+	const cards = [
+		h('section.card', { 'aria-label': 'Summary' }, figures),
+		diagram.el,
+		h('section.card', h('h2', 'Nodes'), nodes.el),
+	];
+	const showCards = (isShown) => cards.forEach((card) => (card.hidden = !isShown));
+	showCards(false);
+	el.append(changes.toolbar, changes.operation.el, healthList.el, ...cards);
+
+	ctx.every(period, async () => {
+		try {
+			await group.refresh();
+		} catch (error) {
+			const text = error.status === 0 ? 'The console is not responding.' : 'The group is not responding.';
+			healthList.show([{ bad: true, text, advice: error.message }]);
+			showCards(false); // hide stale data
+			changes.show(false);
+			return;
+		}
+		if (!ctx.signal.aborted) {
+			showCards(true);
+			healthList.show(group.problems());
+			figures.replaceChildren(...summary(group));
+			diagram.show();
+			nodes.show(group.nodes);
+			changes.show(group.isLed);
+		}
+	});
+}
+
+function summary({ status, voters }) {
+	const figure = (name, value, kind = '') => h('div', h('dt.muted', name), h('dd' + kind, value));
+	const spare = tolerance(voters);
+	const kind = spare > 0 ? '' : spare === 0 ? '.warn' : '.bad';
+	const reachable = voters.filter(({ member }) => member.reachable);
+	return [
+		figure('Leader', status.leader || 'none', status.leader ? '' : '.bad'),
+		figure('Voters reachable', `${reachable.length} of ${voters.length}`, kind),
+		figure('Quorum', spare < 0 ? 'lost' : 'tolerates ' + failures(spare), kind),
+		figure('Term', count(status.term)),
+		figure('Commit index', count(status['commit-index'])),
+	];
+}
+
+const failures = (n) => (n > 0 ? plural(n, 'failure') : 'no failure');
+
+// statusColumn shows a number that each node reports about itself.
+const statusColumn = (title, name) => ({
+	title,
+	number: true,
+	cell: ({ status }) => (status ? count(status[name]) : ''),
+});
+
+const columns = [
+	{ title: 'Node', cell: ({ name }) => name },
+	{ title: 'Role', cell: ({ role }) => role },
+	{ title: 'State', cell: (node) => h('span.' + node.health, node.condition) },
+	{
+		title: 'Lag',
+		number: true,
+		cell: ({ member: { role, lag } }) => (lag < 0 || role === 'leader' ? '' : plural(lag, 'entry')),
+	},
+	statusColumn('Term', 'term'),
+	statusColumn('Commit index', 'commit-index'),
+	statusColumn('Last index', 'last-index'),
+	{ title: 'Keys', number: true, cell: ({ info, keys }) => (info ? count(keys) : '') },
+	{ title: 'Memory', number: true, cell: ({ info }) => (info ? bytes(info.used_memory) : '') },
+];
+
+// Changes has a button for each change that the user may make, and a card that shows its result.
+class Changes {
+	constructor(ctx, group) {
+		this.ctx = ctx;
+		this.group = group;
+		this.operation = new OperationCard();
+		this.isRunning = false;
+		const button = (command, name, onclick) =>
+			ctx.may(command) && h('button', { type: 'button', disabled: true, onclick }, name);
+		this.transferButton = button('RAFT TRANSFER', 'Transfer leadership', () => this.transfer());
+		this.toolbar = h(
+			'div.actions.tools',
+			{ role: 'group', 'aria-label': 'Operations' },
+			this.transferButton,
+			button('RAFT ADD', 'Add a node', () => this.add()),
+			button('RAFT REMOVE', 'Remove a node', () => this.remove()),
+		);
+	}
+
+	// show enables the buttons of the changes that are possible, and updates the card.
+	show(isLed) {
+		for (const button of this.toolbar.children) {
+			button.disabled =
+				!isLed || this.isRunning || (button === this.transferButton && this.successors.length === 0);
+		}
+		this.operation.afterRefresh();
+	}
+
+	get successors() {
+		return this.group.voters.filter(({ member }) => member.role === 'voter' && member.reachable);
+	}
+
+	// run sends a subcommand of RAFT to the leader and reports whether it succeeded. A failure is shown in the card.
+	async run(title, ...args) {
+		this.isRunning = true;
+		this.operation.hide();
+		this.show(false);
+		this.operation.show({ stage: 'running', title, text: 'Waiting for the group.' });
+		try {
+			await this.ctx.run('RAFT', ...args);
+			return true;
+		} catch (error) {
+			this.operation.end(title, error.message.replace(/^ERR /, 'The leader reports: '));
+			return false;
+		} finally {
+			this.isRunning = false;
+		}
+	}
+
+	async transfer() {
+		const plan = steps(
+			'The leader pauses writes until the new leader has caught up, usually for a few milliseconds.',
+			'It then disconnects its clients, which must reconnect to the new leader. No acknowledged write is lost.',
+		);
+		const chosen = await dialog('Transfer leadership', [serverSelect('New leader', 'to', this.successors), plan], {
+			action: 'Transfer',
+		});
+		const title = `Transferring the leadership to ${chosen?.to}`;
+		if (chosen && (await this.run(title, 'TRANSFER', chosen.to))) {
+			this.operation.end(title, `Done: ${chosen.to} is the leader.`);
+		}
+	}
+
+	async add() {
+		const { group, operation } = this;
+		const input = field('Address of the new node', {
+			name: 'node',
+			placeholder: 'host:port or host:port@busport',
+			pattern: '\\S+:\\d+(@\\d+)?',
+			required: true,
+		});
+		const plan = steps(
+			`Start the node with an empty directory and “raft-group ${group.status.group}”. Its raft-nodes must list the current nodes and itself.`,
+			'It receives a copy of all data as a learner, which does not vote.',
+			'When it has caught up, it becomes a voter.',
+		);
+		const chosen = await dialog('Add a node', [input, plan], { action: 'Add' });
+		const [host] = chosen?.node.toLowerCase().split('@') ?? [];
+		const title = `Adding ${host}`;
+		if (!chosen || !(await this.run(title, 'ADD', chosen.node))) {
+			return;
+		}
+		operation.watch(() => {
+			const node = group.find(host);
+			if (node?.isVoter) {
+				return operation.end(title, `Done: ${host} is a voter.`);
+			}
+			const text = node?.member.reachable
+				? 'The node is receiving the data.'
+				: 'Waiting for the node to connect.';
+			operation.show({ stage: 'joining', title, text, buttons: () => [['Hide', () => operation.hide()]] });
+			return false;
+		});
+	}
+
+	async remove() {
+		const { group } = this;
+		// The likeliest choice is first: a node that is down, and the leader last.
+		const rank = ({ member }) => member.reachable + (member.role === 'leader');
+		const nodes = group.nodes.toSorted((a, b) => rank(a) - rank(b));
+		const plan = h('div');
+		const showPlan = (host) => plan.replaceChildren(steps(removalPlan(group, host)));
+		showPlan(nodes[0].host);
+		const describe = ({ name, role, condition }) => `${name} · ${role} · ${condition}`;
+		const select = serverSelect('Node', 'node', nodes, describe, (event) => showPlan(event.target.value));
+		const chosen = await dialog('Remove a node', [select, plan], { action: 'Remove', danger: true });
+		const title = `Removing ${chosen?.node}`;
+		if (chosen && (await this.run(title, 'REMOVE', chosen.node))) {
+			this.operation.end(title, `Done: ${chosen.node} has left the group and can be stopped.`);
+		}
+	}
+}
+
+function removalPlan({ status, voters }, host) {
+	const remaining = voters.filter((voter) => voter.host !== host);
+	const spare = tolerance(remaining);
+	if (remaining.length < 2 || spare < 0) {
+		return ['The group will refuse this, because too few voters would remain. Add or restart a node first.'];
+	}
+	return [
+		host === status.leader && `${host} transfers the leadership and disconnects its clients.`,
+		`${host} leaves the group and stops serving data. Its process keeps running.`,
+		`The group then has ${plural(remaining.length, 'voter')} and tolerates ${failures(spare)}.`,
+	].filter(Boolean);
+}

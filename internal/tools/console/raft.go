@@ -1,0 +1,331 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
+)
+
+const (
+	// statusTimeout limits the wait for a node's status. It is shorter than nodeTimeout, so that a request which has
+	// waited for a dead node still has time to run on another one.
+	statusTimeout = 2 * time.Second
+	electionWait  = 2 * time.Second       // after the leader is lost, requests wait this long for the next one
+	electionPoll  = 50 * time.Millisecond // pause between two searches for the leader
+)
+
+// raftMembers holds the addresses of the nodes of a Raft group. The sessions of a server share it, so that users can
+// log in while the configured node is down.
+type raftMembers struct{ addresses atomic.Pointer[[]string] }
+
+func (m *raftMembers) load() []string {
+	if addresses := m.addresses.Load(); addresses != nil {
+		return *addresses
+	}
+	return nil
+}
+
+// raftGroup is a session's view of the Raft group to which the configured server belongs.
+type raftGroup struct {
+	name    string
+	query   command // RAFT STATUS, or INFO raft if the user may not run that
+	members *raftMembers
+
+	mu     sync.Mutex
+	leader string    // where the leader was last reached; "" if the last search found none
+	term   int64     // of that leader
+	lostAt time.Time // when the leader stopped responding or stepped down
+}
+
+// raftStatus is what a node reports about itself and its group.
+type raftStatus struct {
+	host     string // where the console reached the node
+	group    string // "" if the node did not respond or is not in a group
+	isLeader bool
+	term     int64
+	leader   string // the leader's address; "" if the node knows of none
+	// members omits an address at which no node has ever authenticated to the group. It may be a typing error in
+	// RAFT ADD, and connecting to it would reveal the user's password.
+	members []string
+}
+
+// parseRaftStatus parses a reply to RAFT STATUS or INFO raft. It returns the zero value for any other reply.
+func parseRaftStatus(r resp.Value) raftStatus {
+	if len(r.Elems) == 0 {
+		return parseRaftInfo(r.Str)
+	}
+	fields := fieldsOf(r)
+	s := raftStatus{group: fields["group"].Str, isLeader: fields["role"].Str == "leader", term: fields["term"].Int,
+		leader: fields["leader"].Str}
+	for _, element := range fields["members"].Elems {
+		member := fieldsOf(element)
+		if member["role"].Str != "vacant" || member["reachable"].Int == 1 {
+			s.members = append(s.members, member["address"].Str)
+		}
+	}
+	return s
+}
+
+func parseRaftInfo(text string) raftStatus {
+	fields := map[string]string{}
+	for line := range strings.Lines(text) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+		fields[name] = value
+	}
+	term, _ := strconv.ParseInt(fields["raft_term"], 10, 64)
+	return raftStatus{group: fields["raft_group"], isLeader: fields["raft_role"] == "leader", term: term,
+		leader: fields["raft_leader"]}
+}
+
+// fieldsOf returns the values of a map reply by name.
+func fieldsOf(r resp.Value) map[string]resp.Value {
+	fields := map[string]resp.Value{}
+	for i := 0; i+1 < len(r.Elems); i += 2 {
+		fields[r.Elems[i].Str] = r.Elems[i+1]
+	}
+	return fields
+}
+
+// dialAnyNode connects to the configured server or, if that is down, to another known node of its Raft group.
+func (v *session) dialAnyNode(members *raftMembers) (*remote.Conn, error) {
+	c, err := v.dial("")
+	for _, host := range members.load() {
+		if _, isRefused := errors.AsType[remote.ReplyError](err); isRefused || err == nil {
+			break
+		}
+		c, err = v.server.Dial(host)
+	}
+	return c, err
+}
+
+// detectGroup sets v.group if c is connected to a node of a Raft group.
+func (v *session) detectGroup(c *remote.Conn, members *raftMembers) error {
+	defer time.AfterFunc(commandTimeout, func() { c.Close() }).Stop()
+	query := command{"RAFT", "STATUS"}
+	replies, err := pipeline(c, []command{query})
+	if err == nil && strings.HasPrefix(replies[0].Str, "NOPERM ") {
+		query = command{"INFO", "raft"}
+		replies, err = pipeline(c, []command{query})
+	}
+	if err != nil {
+		return err
+	}
+	if status := parseRaftStatus(replies[0]); status.group != "" {
+		v.group = &raftGroup{name: status.group, query: query, members: members}
+		v.group.learn(status)
+	}
+	return nil
+}
+
+// learn records the nodes that a status names. Only the leader's list is certain to be current, so only that list makes
+// the console forget a node.
+func (g *raftGroup) learn(s raftStatus) {
+	addresses := slices.Clone(s.members)
+	if !s.isLeader || len(addresses) == 0 {
+		addresses = append(addresses, g.members.load()...)
+	}
+	if s.leader != "" {
+		addresses = append(addresses, s.leader)
+	}
+	slices.Sort(addresses)
+	addresses = slices.Compact(addresses)
+	g.members.addresses.Store(&addresses)
+}
+
+// raftHosts returns the known nodes of the group, beginning with the configured one, and allows the user to connect to
+// them.
+func (v *session) raftHosts() (hosts []string) {
+	if v.server.Master == "" {
+		hosts = append(hosts, v.server.Hosts[0])
+	}
+	hosts = append(hosts, v.group.members.load()...)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, host := range hosts {
+		v.nodes[host] = true
+	}
+	return hosts
+}
+
+// askStatus returns the status of a node. Its group is "" if the node does not respond as a node of v.group.
+func (v *session) askStatus(host string) raftStatus {
+	ctx, cancel := context.WithTimeout(v.ctx, statusTimeout)
+	defer cancel()
+	replies, err := v.runOnNode(ctx, host, 0, []command{v.group.query})
+	if err != nil {
+		return raftStatus{host: host}
+	}
+	status := parseRaftStatus(replies[0])
+	if status.group != v.group.name {
+		return raftStatus{host: host}
+	}
+	status.host = host
+	v.group.learn(status)
+	v.raftHosts()
+	return status
+}
+
+// route returns the node that should run a request for host. That is host itself, except that "" stands for the leader
+// in a Raft group. If the leader cannot be reached, route returns another node, which can still run INFO and the like,
+// and noLeader explains to the user why the data is unavailable.
+//
+// The leader is confirmed before every request, because a command that fails on a deposed leader cannot be retried.
+func (v *session) route(ctx context.Context, host string) (node string, noLeader error) {
+	g := v.group
+	if g == nil || host != "" {
+		return host, nil
+	}
+	var status raftStatus
+	if leader := g.lastLeader(); leader != "" {
+		status = v.askStatus(leader)
+	}
+	for !status.isLeader {
+		isElecting := g.noteLoss()
+		status = v.searchLeader()
+		if status.isLeader {
+			break
+		}
+		if !isElecting || ctx.Err() != nil {
+			return status.host, g.explain(status)
+		}
+		time.Sleep(electionPoll)
+	}
+	if g.noteLeader(status) {
+		v.closeIdle() // a deposed leader has closed its connections
+	}
+	return status.host, nil
+}
+
+func (g *raftGroup) lastLeader() string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.leader
+}
+
+// noteLeader records the leader and reports whether its term is new.
+func (g *raftGroup) noteLeader(s raftStatus) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	isNew := s.term != g.term
+	g.leader, g.term = s.host, s.term
+	return isNew
+}
+
+// noteLoss records that there is no leader, and reports whether the loss is so recent that the next leader is worth
+// waiting for.
+func (g *raftGroup) noteLoss() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.leader != "" {
+		g.leader, g.lostAt = "", time.Now()
+	}
+	return time.Since(g.lostAt) < electionWait
+}
+
+// searchLeader asks all known nodes concurrently, and then the nodes that those name. It returns the status of the
+// leader, or else that of the first node in raftHosts that responds.
+func (v *session) searchLeader() raftStatus {
+	statuses := map[string]raftStatus{} // has an entry for each node that has been asked
+	results := make(chan raftStatus)
+	done := make(chan struct{})
+	defer close(done)
+	for received := 0; ; received++ {
+		hosts := v.raftHosts()
+		for _, host := range hosts {
+			if _, isAsked := statuses[host]; isAsked {
+				continue
+			}
+			statuses[host] = raftStatus{}
+			go func() {
+				select {
+				case results <- v.askStatus(host):
+				case <-done:
+				}
+			}()
+		}
+		if received == len(statuses) {
+			return firstResponding(hosts, statuses)
+		}
+		status := <-results
+		if status.isLeader {
+			return status
+		}
+		statuses[status.host] = status
+	}
+}
+
+func firstResponding(hosts []string, statuses map[string]raftStatus) raftStatus {
+	for _, host := range hosts {
+		if statuses[host].group != "" {
+			return statuses[host]
+		}
+	}
+	return raftStatus{}
+}
+
+// explain returns the error that tells the user why the data is unavailable. s is the status of a node other than the
+// leader.
+func (g *raftGroup) explain(s raftStatus) error {
+	if s.leader != "" {
+		return fmt.Errorf("the console cannot reach or log in to %s, the leader of the Raft group %s, "+
+			"so the data is unavailable", s.leader, g.name)
+	}
+	return fmt.Errorf("the Raft group %s has no leader, so its data is unavailable; see Topology", g.name)
+}
+
+// explainRefusals replaces the errors with which a node refuses a command because it is not the leader.
+func explainRefusals(replies []resp.Value, noLeader error) {
+	for i, r := range replies {
+		if code := remote.ReplyError(r.Str).Code(); r.IsError() && (code == "READONLY" || code == "MASTERDOWN") {
+			replies[i].Str = noLeader.Error()
+		}
+	}
+}
+
+// raftChanges are the commands that change a Raft group. A server refuses them in a transaction before it checks the
+// ACL, so they cannot be probed like other commands.
+var raftChanges = []string{"RAFT ADD", "RAFT REMOVE", "RAFT TRANSFER"}
+
+// probeRaftChanges corrects the elements of permitted whose names are in raftChanges. It runs those commands with an
+// invalid address, which the server rejects after it has checked the ACL.
+func probeRaftChanges(c *remote.Conn, names []string, permitted []bool) error {
+	for i, name := range names {
+		if !slices.Contains(raftChanges, name) {
+			continue
+		}
+		replies, err := pipeline(c, []command{append(strings.Fields(name), "not an address")})
+		if err != nil {
+			return err
+		}
+		permitted[i] = !isDenied(replies[0])
+	}
+	return nil
+}
+
+// followLeader moves the command line to the current leader of a Raft group, and reports whether it has left another
+// node. Without a leader, it stays where it is, so that commands such as RAFT RECOVER reach the node in the prompt.
+func (l *commandLine) followLeader(ctx context.Context) (hasMoved bool) {
+	if l.session.group == nil || l.inMulti {
+		return false
+	}
+	node, noLeader := l.session.route(ctx, "")
+	previous := l.host
+	if noLeader != nil {
+		node = cmp.Or(previous, node)
+	}
+	if node != previous && l.conn != nil {
+		l.disconnect()
+	}
+	l.host = node
+	return previous != "" && node != previous
+}
