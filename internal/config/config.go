@@ -400,6 +400,8 @@ type Config struct {
 	RaftGroup           string   // name of the group; empty if the server is not in one
 	RaftNodes           []string // addresses of the nodes that found the group, as RaftAddress.String returns them
 	RaftPort            int      // port of the bus; 0 for the default, see RaftBusPort
+	RaftProxyPort       int      // port that relays clients to the leader; 0 for none
+	RaftSentinelPort    int      // port that behaves like a Sentinel; 0 for none
 	RaftDir             string   // directory of the log and the snapshots, in dir
 	RaftElectionTimeout int      // ms without a leader after which a node starts an election
 	RaftSnapshotLogSize int64    // minimum bytes of log since the last snapshot before the next one is written

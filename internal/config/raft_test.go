@@ -57,6 +57,8 @@ func TestRaftStartupErrors(t *testing.T) {
 		"raft-dir ..":                                "can't be a path",
 		raftLines + "raft-dir appendonlydir":         "must differ",
 		raftLines + "port 60000":                     "70000",
+		raftLines + "raft-proxy-port 16379":          "used twice",
+		raftLines + "raft-sentinel-port 6379":        "used twice",
 		raftLines + "raft-port 6379":                 "must differ",
 		raftLines + "port 0\ntls-port 1":             "requires a TCP port",
 		raftLines + "cluster-enabled yes":            "cluster mode",

@@ -22,6 +22,8 @@ func (c *Config) raftParams() []*Param {
 		optional("raft-group", flags, &c.RaftGroup, checkRaftGroup),
 		special("raft-nodes", flags|MultiArg, raftNodesValue{c}),
 		integer("raft-port", flags, &c.RaftPort, 0, maxPort, 0),
+		integer("raft-proxy-port", flags, &c.RaftProxyPort, 0, maxPort, 0),
+		integer("raft-sentinel-port", flags, &c.RaftSentinelPort, 0, maxPort, 0),
 		text("raft-dir", flags, &c.RaftDir, "raft", checkRaftDir),
 		integer("raft-election-timeout", flags, &c.RaftElectionTimeout, 100, 60000, 1000),
 		memory("raft-snapshot-log-size", flags, &c.RaftSnapshotLogSize, 16<<10, math.MaxInt64, 64<<20),
@@ -131,6 +133,14 @@ func (c *Config) checkRaftPorts() error {
 			bus, raftBusOffset)
 	case bus == c.Port || bus == c.TlsPort || bus == c.MetricsPort:
 		return fmt.Errorf("the Raft bus port %d must differ from port, tls-port and metrics-port", bus)
+	}
+	taken := []int{c.Port, c.TlsPort, c.MetricsPort, c.RaftBusPort()}
+	for _, port := range []int{c.RaftProxyPort, c.RaftSentinelPort} {
+		if port != 0 && slices.Contains(taken, port) {
+			return fmt.Errorf("raft-proxy-port and raft-sentinel-port must differ from all other ports, but %d is "+
+				"used twice", port)
+		}
+		taken = append(taken, port)
 	}
 	return nil
 }

@@ -62,6 +62,7 @@ type Node struct {
 	dataset   dataset
 	snapshots snapshotState
 	peers     peers
+	catchUp   catchUp
 	founding  foundingKind
 	founders  []Member // the members of the group that this node is founding
 
@@ -128,6 +129,7 @@ func (n *Node) Tick() {
 		n.greetPeers()
 	}
 	n.maybeFound()
+	n.tickCatchUp()
 	if n.tenure != nil {
 		n.tickLeader()
 	}

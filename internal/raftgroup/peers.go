@@ -18,7 +18,8 @@ type Hello struct {
 	ElectionTimeout time.Duration `json:"electionTimeout"`
 	MayFound        bool          `json:"mayFound"`
 	HasData         bool          `json:"hasData"`
-	Ready           bool          `json:"ready"` // the sender could serve as the leader at once
+	Ready           bool          `json:"ready"`  // the sender could serve as the leader at once
+	Commit          uint64        `json:"commit"` // the sender's commit index
 }
 
 // helloTicks is the interval between the Hello messages of a node.
@@ -55,7 +56,7 @@ func (n *Node) addresses() []string {
 func (n *Node) greetPeers() {
 	hello := Hello{
 		From: n.peers.self, Addresses: n.addresses(), Format: Format, ElectionTimeout: n.cfg.ElectionTimeout,
-		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData,
+		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(),
 		Ready: n.dataset.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
 	}
 	targets := slices.Clone(hello.Addresses)

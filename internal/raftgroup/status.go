@@ -83,6 +83,7 @@ type Status struct {
 	Clock         int64 // the leader's time at AppliedIndex, in Unix ms; 0 if there has been no write
 	LeaderChanges int64 // since the node started
 	HasQuorum     bool  // there is a leader, and this node hears from a majority of the voters
+	CaughtUp      bool  // this follower lags by less than two election timeouts
 	Addresses     []string
 	Members       []MemberStatus // one for each member, and one with the ID 0 for each address without a member
 	Problem       string         // what keeps the group from working as it should, or ""
@@ -105,6 +106,7 @@ func (n *Node) Status() Status {
 		CommitIndex: n.disk.state.GetCommit(), AppliedIndex: n.dataset.at.Index, LastIndex: n.disk.lastIndex,
 		SnapshotIndex: n.snapshots.stored.Index, Offset: n.dataset.at.Offset, LeaderChanges: n.leaderChanges,
 		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
+		CaughtUp: n.isCaughtUp(),
 	}
 	for _, member := range n.membership.Members {
 		s.Members = append(s.Members, n.memberStatus(member))

@@ -132,6 +132,9 @@ func (srv *Server) Start() error {
 	// take the gate exclusively, because a client that is already connected could change the configuration
 	srv.Cron.Worker.CloseGate()
 	err := srv.observer.ListenMetrics()
+	if err == nil && srv.group != nil {
+		err = srv.group.ListenForClients()
+	}
 	if err == nil {
 		srv.ApplyWatchdog()
 	}

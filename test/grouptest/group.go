@@ -47,6 +47,8 @@ type Options struct {
 	ElectionTimeout time.Duration
 	// Password, if not empty, is the value of requirepass.
 	Password string
+	// ClientPorts opens the proxy port, the Sentinel port and the metrics port of each node.
+	ClientPorts bool
 	// Relayed passes the bus connections through relays, so that Block and Isolate work. It requires Linux.
 	Relayed bool
 }
@@ -167,6 +169,14 @@ func (g *Group) Remove(t testing.TB, n *Node) {
 	n.closeRelay()
 	check(t, os.RemoveAll(n.Dir))
 	g.Nodes = g.Others(n)
+}
+
+// Retire is like Remove, but stops the node with SIGTERM, as an operator would.
+func (g *Group) Retire(t testing.TB, n *Node) {
+	t.Helper()
+	g.changeMembers(t, func(s Status) bool { return s.member(n) == nil }, "RAFT", "REMOVE", n.Addr)
+	n.Stop(t)
+	g.Remove(t, n)
 }
 
 // changeMembers repeats a command on the leader until the leader's status shows its effect.

@@ -18,6 +18,8 @@ type Node struct {
 	Addr  string // host and client port
 	Entry string // the node's entry in raft-nodes
 	Dir   string // working directory
+	// ProxyAddr, SentinelAddr and MetricsAddr are set only with Options.ClientPorts.
+	ProxyAddr, SentinelAddr, MetricsAddr string
 	// Args are options for the next start of this node. They override all others.
 	Args []string
 	// Process is the latest process, or nil before the first start.
@@ -26,7 +28,8 @@ type Node struct {
 	group       *Group
 	running     bool // started and not stopped by the test
 	paused      bool
-	previousLog string // end of the log of the process before Process
+	portArgs    []string // the options for Options.ClientPorts
+	previousLog string   // end of the log of the process before Process
 
 	// Only for Options.Relayed:
 	source  string // IP address from which the node connects
@@ -50,8 +53,27 @@ func (g *Group) newNode() (*Node, error) {
 			return nil, err
 		}
 	}
+	if g.options.ClientPorts {
+		if err := n.chooseClientPorts(); err != nil {
+			return nil, err
+		}
+	}
 	g.Nodes = append(g.Nodes, n)
 	return n, nil
+}
+
+func (n *Node) chooseClientPorts() error {
+	for option, address := range map[string]*string{
+		"--raft-proxy-port": &n.ProxyAddr, "--raft-sentinel-port": &n.SentinelAddr, "--metrics-port": &n.MetricsAddr,
+	} {
+		port, err := freePort()
+		if err != nil {
+			return err
+		}
+		*address = "127.0.0.1:" + port
+		n.portArgs = append(n.portArgs, option, port)
+	}
+	return nil
 }
 
 func freePort() (string, error) {
@@ -80,7 +102,7 @@ func (n *Node) launch() error {
 	if options.Relayed {
 		args = append(args, "--raft-port", n.busPort, "--bind-source-addr", n.source)
 	}
-	args = slices.Concat(args, options.Args, n.Args)
+	args = slices.Concat(args, n.portArgs, options.Args, n.Args)
 	process, err := oracle.Launch(options.Binary, n.Dir, oracle.Options{Args: args})
 	if err != nil {
 		return err

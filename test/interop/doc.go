@@ -7,7 +7,8 @@
 // Each client program also runs against Redis, which validates its expectations: Redis 7.0, or Redis 8 for newer
 // commands. The expected output of redis-cli is not stored; it must be the same for both servers.
 //
-// Other tests run the clients in Sentinel mode through the failovers of a Raft group.
+// Other tests run the clients in Sentinel mode through the failovers of a Raft group, and BullMQ and Sidekiq through
+// the restart and the replacement of all its nodes.
 //
 // LangChain, LangGraph and redis-om exercise search. Their programs are in a separate directory, frameworks/, because
 // they require an older node-redis.

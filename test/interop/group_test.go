@@ -24,16 +24,29 @@ import (
 
 const groupPassword = "secret"
 
-// TestSentinelClients runs four libraries in Sentinel mode through failovers of a Raft group. Each of them appends
-// numbers to a list. Every number that was acknowledged must be in the list, and may be there twice after a retry.
-func TestSentinelClients(t *testing.T) {
+func TestRaftGroup(t *testing.T) {
 	dir := installModules(t, "node")
-	g := grouptest.Start(t, grouptest.Options{Password: groupPassword})
+	t.Run("queues", func(t *testing.T) { testQueuesThroughMaintenance(t, dir) })
+	for name, address := range map[string]func(*grouptest.Node) string{
+		"data ports":     func(n *grouptest.Node) string { return n.Addr },
+		"Sentinel ports": func(n *grouptest.Node) string { return n.SentinelAddr },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testSentinelClients(t, dir, address)
+		})
+	}
+}
+
+// testSentinelClients runs four libraries in Sentinel mode through failovers of a Raft group. Each of them appends
+// numbers to a list. Every number that was acknowledged must be in the list, and may be there twice after a retry.
+func testSentinelClients(t *testing.T, dir string, sentinelAddress func(*grouptest.Node) string) {
+	g := grouptest.Start(t, grouptest.Options{Password: groupPassword, ClientPorts: true})
 	// The worst case for a client is that the first Sentinel in its list stops answering.
 	first := g.AwaitLeader(t)
-	sentinels := []string{first.Addr}
+	sentinels := []string{sentinelAddress(first)}
 	for _, n := range g.Others(first) {
-		sentinels = append(sentinels, n.Addr)
+		sentinels = append(sentinels, sentinelAddress(n))
 	}
 	writers := startSentinelWriters(t, dir, sentinels)
 	awaitProgress(t, "the start", writers)
@@ -176,6 +189,7 @@ func awaitProgress(t *testing.T, after string, clients []*report) {
 		description := fmt.Sprintf("progress of %s after %s", c.name, after)
 		oracle.Eventually(t, description, func() bool { return len(c.lines()) >= goals[i] })
 	}
+	t.Logf("%s: all clients work after %s", time.Now().Format(time.StampMilli), after)
 }
 
 // missing returns the elements of want that are not in got.

@@ -47,7 +47,7 @@ var (
 	// waitingSuites spend most of their time waiting for the timeouts of clusters, Sentinels, replicas and Raft.
 	waitingSuites = []string{
 		"test/cluster", "test/scenarios/sentinel", "test/stall", "test/clustermanager", "test/replication",
-		"test/migrate", "test/soak", "test/encryption", durableSuite, "test/scenarios/durable",
+		"test/migrate", "test/soak", "test/encryption", durableSuite, "test/scenarios/durable", "test/groupports",
 	}
 
 	// slowSuites are the slowest of the remaining suites, so they start first.

@@ -18,6 +18,9 @@ type Conn struct {
 	// served per turn.
 	LowPriority bool
 
+	// NeverHold exempts the connection's output from Loop.HoldOutput. The handler may set it in Open.
+	NeverHold bool
+
 	loop *Loop
 	link link
 	slot int // index in loop.conns

@@ -103,7 +103,7 @@ func (l *Loop) CloseHeld(err error) {
 		}
 	}
 	for _, c := range l.dirty {
-		if c.offset != 0 {
+		if c.awaitedOffset() != 0 {
 			c.Close(err)
 		}
 	}
@@ -121,9 +121,17 @@ func (l *Loop) TurnOffset() (offset int64) {
 		return Latest
 	}
 	for _, c := range l.dirty {
-		offset = max(offset, c.offset)
+		offset = max(offset, c.awaitedOffset())
 	}
 	return offset
+}
+
+// awaitedOffset returns the offset for which the output of this turn has to wait.
+func (c *Conn) awaitedOffset() int64 {
+	if c.NeverHold {
+		return 0
+	}
+	return c.offset
 }
 
 // queue returns the queue for output that does not stay in the turn buffers.
@@ -142,7 +150,7 @@ func (c *Conn) queue() *chunks {
 // send passes the output of the turn to the transport, unless it has to be held.
 func (c *Conn) send() {
 	if holds := &c.loop.holds; holds.enabled {
-		if offset := min(c.offset, holds.end); c.held != nil || offset > holds.durable {
+		if offset := min(c.awaitedOffset(), holds.end); c.held != nil || offset > holds.durable {
 			c.hold(offset)
 		}
 	}

@@ -108,10 +108,11 @@ type loopAcceptor interface {
 // Adopt adds nc to one of the loops and takes ownership of it, even on failure. Handler.Open is called later on the
 // loop's goroutine, with UserData set to data.
 func (p *Poll) Adopt(nc net.Conn, data any) error {
-	return p.adopt(nc, infoOf(nc, ""), data)
+	return p.AdoptAs(nc, InfoOf(nc), data)
 }
 
-func (p *Poll) adopt(nc net.Conn, info Info, data any) error {
+// AdoptAs is like Adopt, but the caller describes the connection, for example because it comes through a proxy.
+func (p *Poll) AdoptAs(nc net.Conn, info Info, data any) error {
 	l := p.pickLoop(int(p.nextLoop.Add(1) % uint32(len(p.loops))))
 	if l.Post(func() {
 		c := newConn(l, nc, info)
@@ -162,6 +163,9 @@ func (p *Poll) Stop() {
 	})
 	p.done.Wait()
 }
+
+// InfoOf returns the addresses of nc, and whether it is encrypted.
+func InfoOf(nc net.Conn) Info { return infoOf(nc, "") }
 
 // infoOf returns the Info for nc. path is the listener's path for a Unix socket.
 func infoOf(nc net.Conn, path string) Info {

@@ -274,11 +274,11 @@ func (a *netAcceptor) accept(p *Poll) error {
 		p.done.Go(func() {
 			defer crash.Guard()
 			if secured, data := a.secure(p.ctx, TLSTransport(nc), &info); secured != nil {
-				p.adopt(secured, info, data)
+				p.AdoptAs(secured, info, data)
 			}
 		})
 	default:
-		p.adopt(nc, info, nil) // fails only after Stop, and then closes nc
+		p.AdoptAs(nc, info, nil) // fails only after Stop, and then closes nc
 	}
 	return nil
 }

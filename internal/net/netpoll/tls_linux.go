@@ -112,6 +112,9 @@ func (c *tlsTransport) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// CloseWrite half-closes the socket. It fails once a loop has the descriptor.
+func (c *tlsTransport) CloseWrite() error { return c.Conn.(*net.TCPConn).CloseWrite() }
+
 // receive decrypts available input into buf. If it reads nothing, it returns an error, which is EAGAIN if no data is
 // available yet.
 func (c *tlsTransport) receive(buf []byte) (n int, err error) {

@@ -251,7 +251,7 @@ func hello(s *engine.Session, c *command.Ctx) {
 
 func replyHello(s *engine.Session, c *command.Ctx) {
 	cfg := s.Loop.Engine.Cfg
-	sentinel, zone := cfg.Sentinel, cfg.AvailabilityZone
+	sentinel, zone := cfg.Sentinel || s.Via() == engine.SentinelPort, cfg.AvailabilityZone
 	fields := 7
 	if sentinel { // a Sentinel reports no role
 		fields--
@@ -270,7 +270,7 @@ func replyHello(s *engine.Session, c *command.Ctx) {
 	c.BulkString("id")
 	c.Int(s.ID)
 	c.BulkString("mode")
-	c.BulkString(s.Loop.Engine.Mode())
+	c.BulkString(s.Mode())
 	if !sentinel {
 		c.BulkString("role")
 		if s.Loop.Engine.IsReplica() {

@@ -22,9 +22,9 @@ func (s *Service) handlers() map[string]engine.Handler {
 		"sentinel|primary":   s.withGroup(s.master),
 		"sentinel|masters":   s.masters,
 		"sentinel|primaries": s.masters,
-		"sentinel|replicas":  s.withGroup(replicas),
-		"sentinel|slaves":    s.withGroup(replicas),
-		"sentinel|sentinels": s.withGroup(s.sentinels),
+		"sentinel|replicas":  s.withGroup(emptyList),
+		"sentinel|slaves":    s.withGroup(emptyList),
+		"sentinel|sentinels": onSentinelPort(s.withGroup(emptyList), s.withGroup(s.sentinels)),
 		"sentinel|ckquorum":  s.withGroup(checkQuorum),
 		"sentinel|myid":      s.myID,
 		"sentinel|help":      help,
@@ -78,8 +78,9 @@ func (s *Service) masters(_ *engine.Session, c *command.Ctx) {
 	s.describeLeader(c, &t)
 }
 
-// replicas implements SENTINEL REPLICAS name. The package comment explains why the list is empty.
-func replicas(c *command.Ctx, _ *Topology) { c.Array(0) }
+// emptyList implements SENTINEL REPLICAS name and, on the Sentinel port, SENTINEL SENTINELS name. The package comment
+// explains why these lists are empty.
+func emptyList(c *command.Ctx, _ *Topology) { c.Array(0) }
 
 // sentinels implements SENTINEL SENTINELS name, which lists the other nodes.
 func (s *Service) sentinels(c *command.Ctx, t *Topology) {

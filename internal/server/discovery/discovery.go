@@ -6,6 +6,7 @@ import (
 
 	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/listen"
 	"vermilion/internal/server/pubsub"
 )
 
@@ -56,6 +57,9 @@ func (t *Topology) quorum() (needed, reachable int) {
 
 // Service answers the SENTINEL commands of one node and publishes its events.
 type Service struct {
+	engine *engine.Engine
+	port   listen.ExtraPort // raft-sentinel-port
+
 	// deliver sends a message to the subscribers of this node only, because each node reports its own view.
 	deliver         func(channel, payload []byte)
 	topology        func() Topology
@@ -71,9 +75,10 @@ type Service struct {
 // New returns a Service and registers its command handlers. topology is called for each command, on any goroutine. The
 // Service does not modify its result.
 func New(e *engine.Engine, broker *pubsub.Broker, topology func() Topology) *Service {
-	s := &Service{topology: topology, electionTimeout: int64(e.Cfg.RaftElectionTimeout)}
+	s := &Service{engine: e, topology: topology, electionTimeout: int64(e.Cfg.RaftElectionTimeout)}
 	s.deliver = func(channel, payload []byte) { broker.Publish(nil, channels.Channel, channel, payload) }
 	e.Bind(s.handlers())
 	e.Wrap("publish", refuseForgedEvents)
+	e.Wrap("role", func(ordinary engine.Handler) engine.Handler { return onSentinelPort(s.role, ordinary) })
 	return s
 }

@@ -26,4 +26,11 @@
 // REPLICAS returns an empty list, as a Sentinel does for replicas with replica-announced no. Clients do not send
 // READONLY to the replicas that they discover, so a follower would refuse their reads. Given no replicas, go-redis and
 // redis-py read from the leader.
+//
+// # The Sentinel port
+//
+// Some clients insist on a server whose INFO, HELLO and ROLE say that it is a Sentinel. They use raft-sentinel-port.
+// Its sessions have no access to the data (engine/group_ports.go), and receive no messages but the events. Their
+// output is therefore never held, and they stay connected when the leader changes. SENTINELS returns an empty list
+// there, because a node does not know the Sentinel ports of the others.
 package discovery

@@ -7,23 +7,15 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
+	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
 )
-
-// isEventChannel reports whether the Service publishes on a channel.
-func isEventChannel(channel []byte) bool {
-	switch string(channel) {
-	case "+switch-master", "+slave", "+sdown", "-sdown":
-		return true
-	}
-	return false
-}
 
 // refuseForgedEvents wraps PUBLISH. Clients trust the address in an event, so a user who could publish one could make
 // them send their commands and passwords to any server.
 func refuseForgedEvents(publish engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		if isEventChannel(c.Args[1]) {
+		if channels.IsGroupEvent(c.Args[1]) {
 			c.Error("ERR The channel '" + string(c.Args[1]) + "' is reserved for the events of the Raft group")
 		} else {
 			publish(s, c)

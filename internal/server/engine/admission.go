@@ -266,7 +266,7 @@ const ErrDataDiscarded = "MASTERDOWN This replica has discarded its old data and
 // refuseIfLoading returns the LOADING error if the command needs data that is still being loaded, or "".
 func (s *Session) refuseIfLoading(row *cmdtable.Row) string {
 	state := s.Loop.Engine.Lifecycle.Loading.Load()
-	if state == nil || state.Async && !s.hasFlag(row, cmdtable.NoAsyncLoading) ||
+	if state == nil || s.via == SentinelPort || state.Async && !s.hasFlag(row, cmdtable.NoAsyncLoading) ||
 		!state.Async && !s.lacksFlag(row, cmdtable.Loading) {
 		return ""
 	}
@@ -304,7 +304,7 @@ func (s *Session) awaitsLoading(row *cmdtable.Row) bool {
 
 // RefuseOnDiskError returns the error for a write or PING while the data cannot be persisted, or "".
 func (s *Session) RefuseOnDiskError(row *cmdtable.Row) string {
-	if !s.Writes(row) && row != pingRow {
+	if !s.Writes(row) && row != pingRow || s.via == SentinelPort {
 		return ""
 	}
 	return s.Loop.Engine.Hooks.DiskError()

@@ -186,6 +186,10 @@ func (l *Loop) resolve(s *Session, c *command.Ctx, row *cmdtable.Row) *cmdtable.
 		l.rejectUnknown(s, c)
 		return nil
 	}
+	if s.via == SentinelPort && !existsOnSentinelPort(row) {
+		l.rejectUnknown(s, c)
+		return nil
+	}
 	s.lastRow = row
 	if !row.Accepts(c.Args) {
 		l.Stats[row.ID].Rejected++

@@ -53,6 +53,7 @@ type Session struct {
 	noTouch      bool // CLIENT NO-TOUCH
 	importSource bool // CLIENT IMPORT-SOURCE
 	zeroCopy     bool // the connection supports zero-copy replies
+	via          Port // see Via
 
 	multi    *transaction      // the commands queued since MULTI; nil outside a transaction
 	watcher  *keyspace.Watcher // nil before the first WATCH

@@ -143,6 +143,10 @@ func (o *Observer) infoSections() []Section {
 
 // infoCommand implements INFO [section ...].
 func (o *Observer) infoCommand(s *engine.Session, c *command.Ctx) {
+	if s.Via() == engine.SentinelPort {
+		o.infoOnSentinelPort(s, c)
+		return
+	}
 	wanted := wantedSections(c.Args[1:])
 	c.W.Survey(func() {
 		// While the survey waited for its turn, a slow script may have started and been suspended halfway.
@@ -211,13 +215,18 @@ func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, filter func(*Sect
 			o.takeCensus(w)
 			hasCensus = true
 		}
-		if len(i.Text) != 0 {
-			i.Text = append(i.Text, "\r\n"...)
-		}
-		i.Text = append(append(append(i.Text, "# "...), s.Title...), "\r\n"...)
-		s.write(i)
+		s.appendTo(i)
 	}
 	return i.Text
+}
+
+// appendTo writes the section with its heading.
+func (s *Section) appendTo(i *infotext.Writer) {
+	if len(i.Text) != 0 {
+		i.Text = append(i.Text, "\r\n"...)
+	}
+	i.Text = append(append(append(i.Text, "# "...), s.Title...), "\r\n"...)
+	s.write(i)
 }
 
 // infoAtCrash returns INFO for a crash report. Unless w holds the gate exclusively, other event loops are still

@@ -64,8 +64,8 @@ func (o *Observer) StopMetrics() {
 	})
 }
 
-// serveMetrics answers HTTP requests until the listener is closed. It needs to support only /metrics and /healthz, with
-// one request per connection. So it does not use net/http, which would add a megabyte of memory to every server.
+// serveMetrics answers HTTP requests until the listener is closed. It needs to support only a few paths, with one
+// request per connection. So it does not use net/http, which would add a megabyte of memory to every server.
 func (o *Observer) serveMetrics(ln net.Listener) {
 	defer crash.Guard()
 	slots := newHTTPSlots(httpMaxConns)
@@ -127,6 +127,18 @@ func (o *Observer) page(path string) (status string, body []byte) {
 			return unavailable, []byte(err.Error() + "\n")
 		case o.Loading():
 			return unavailable, []byte("loading the dataset in memory\n")
+		}
+		return ok, []byte("ok\n")
+	case "/ready", "/leader": // do not take the gate, because a slow command is no reason to look for another node
+		if o.Group == nil {
+			break
+		}
+		check := o.Group.CheckReady
+		if path == "/leader" {
+			check = o.Group.CheckLeader
+		}
+		if err := check(); err != nil {
+			return unavailable, []byte(err.Error() + "\n")
 		}
 		return ok, []byte("ok\n")
 	}

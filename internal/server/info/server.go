@@ -12,12 +12,15 @@ import (
 	"vermilion/internal/observe/infotext"
 )
 
-func (o *Observer) infoServer(i *infotext.Writer) {
+func (o *Observer) infoServer(i *infotext.Writer) { o.describeServer(i, o.Mode(), o.Cfg.MainPort()) }
+
+// describeServer writes the Server section.
+func (o *Observer) describeServer(i *infotext.Writer, mode string, port int) {
 	now := time.Now()
 	uptime := int64(now.Sub(o.Lifecycle.Started) / time.Second)
-	mode := "redis_mode"
+	modeField := "redis_mode"
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
-		mode = o.infoValkey(i)
+		modeField = o.infoValkey(i)
 	} else {
 		i.Word("redis_version", version.Redis)
 	}
@@ -26,7 +29,7 @@ func (o *Observer) infoServer(i *infotext.Writer) {
 	i.Word("redis_git_sha1", build.Commit)
 	i.Word("redis_git_dirty", build.Modified)
 	i.Word("redis_build_id", build.Time)
-	i.Word(mode, o.Mode())
+	i.Word(modeField, mode)
 	i.Word("os", o.system)
 	i.Num("arch_bits", strconv.IntSize)
 	i.Word("monotonic_clock", "Go runtime")
@@ -36,7 +39,7 @@ func (o *Observer) infoServer(i *infotext.Writer) {
 	i.Num("process_id", int64(o.pid))
 	i.Word("process_supervised", o.supervisor())
 	i.Word("run_id", o.runID)
-	i.Num("tcp_port", int64(o.Cfg.MainPort()))
+	i.Num("tcp_port", int64(port))
 	i.Num("server_time_usec", now.UnixMicro())
 	i.Num("uptime_in_seconds", uptime)
 	i.Num("uptime_in_days", uptime/(24*3600))

@@ -49,20 +49,27 @@ func (p *Ports) ApplyLimits(noPassword bool) {
 // Admit decides whether to accept a new connection. If it is rejected, msg is the error reply. Admit runs on the
 // accepting goroutine.
 func (p *Ports) Admit(info *netpoll.Info) (ok bool, msg []byte) {
-	lim := p.limits.Load()
-	if !p.reserveSlot(lim, info) {
-		p.Release(info)
-		p.Rejected.Add(1)
-		if info.Preferred {
-			p.RejectedPreferred.Add(1)
-		}
+	if !p.Reserve(info) {
 		return false, []byte("-ERR max number of clients reached\r\n")
 	}
-	if !info.TLS && !p.checkProtectedMode(lim, info) {
+	if !info.TLS && !p.checkProtectedMode(p.limits.Load(), info) {
 		return false, []byte(protectedModeReply)
 	}
 	p.Received.Add(1)
 	return true, nil
+}
+
+// Reserve is the part of Admit that enforces maxclients. If it returns true, Release must be called later.
+func (p *Ports) Reserve(info *netpoll.Info) bool {
+	if p.reserveSlot(p.limits.Load(), info) {
+		return true
+	}
+	p.Release(info)
+	p.Rejected.Add(1)
+	if info.Preferred {
+		p.RejectedPreferred.Add(1)
+	}
+	return false
 }
 
 // reserveSlot counts a new client and reports whether it is within the limits. Clients from priority-subnets are

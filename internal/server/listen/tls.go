@@ -143,9 +143,7 @@ func (p *Ports) acceptTLS(ctx context.Context, nc net.Conn, info *netpoll.Info) 
 		return nil, nil
 	}
 	if !p.checkProtectedMode(lim, info) {
-		c.SetWriteDeadline(time.Now().Add(time.Second))
-		c.Write([]byte(protectedModeReply))
-		c.Close()
+		reject(c, []byte(protectedModeReply))
 		return nil, nil
 	}
 	return c, certifiedNames(c, lim.userField)

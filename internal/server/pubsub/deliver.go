@@ -77,6 +77,9 @@ func (ts *topics) fanOut(t *topic, channel, payload []byte) {
 	ts.message = resp.AppendBulk(resp.AppendBulk(ts.message, channel), payload)
 	for _, sub := range t.members {
 		s := sub.subscriber
+		if s.Via() == engine.SentinelPort && !channels.IsGroupEvent(channel) { // the message may not have committed
+			continue
+		}
 		ts.message[0] = '*'
 		if s.Proto == 3 {
 			ts.message[0] = '>'

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -11,7 +12,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -19,22 +19,14 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/net/netpoll"
 	"vermilion/internal/raftgroup"
-	"vermilion/internal/server/listen"
 )
 
 // listen opens the bus port on the addresses of the parameter bind.
 func (b *bus) listen() (err error) {
-	cfg := b.group.Cfg
-	bind := func(network, address string) (net.Listener, error) {
-		return net.Listen(network, strings.Replace(address, "*", "", 1))
-	}
-	port := cfg.RaftBusPort()
-	b.listeners, err = listen.BindAll(b.group.Log, cfg.Bind, port, bind)
-	if err != nil || len(b.listeners) == 0 {
-		return &listen.ListenError{Text: fmt.Sprintf("Failed listening on port %d (Raft), aborting.", port)}
-	}
-	return nil
+	b.listeners, err = b.group.Ports.ListenTCP(b.group.Cfg.RaftBusPort(), "Raft")
+	return err
 }
 
 // close closes the listeners.
@@ -65,9 +57,13 @@ func (b *bus) acceptOn(ln net.Listener) {
 		}
 		endHandshake := b.strangers.add(conn)
 		g.spawn(func() {
-			defer conn.Close()
 			defer context.AfterFunc(g.ctx, crash.Guarded(func() { conn.Close() }))()
-			if err := b.serve(conn, endHandshake); err != nil && g.ctx.Err() == nil {
+			err := b.serve(conn, endHandshake)
+			if errors.Is(err, errAdopted) {
+				return
+			}
+			conn.Close()
+			if err != nil && g.ctx.Err() == nil {
 				g.Log.Verbosef("Closing the Raft connection from %s: %v", conn.RemoteAddr(), err)
 			}
 		})
@@ -80,6 +76,9 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 	endHandshake()
 	if err != nil {
 		return err
+	}
+	if h.Client != nil {
+		return b.adoptRelay(&h, w)
 	}
 	if h.Snapshot != nil {
 		err := b.group.member.Load().receiveSnapshot(w, *h.Snapshot)
@@ -110,7 +109,8 @@ func (b *bus) greet(conn net.Conn) (w *wire, h handshake, err error) {
 	if b.settings.Load().encrypted {
 		ctx, cancel := context.WithTimeout(g.ctx, b.timeout)
 		defer cancel()
-		if conn, err = g.Ports.Accept(ctx, conn, tls.RequireAndVerifyClientCert); err != nil {
+		conn, err = g.Ports.Accept(ctx, netpoll.TLSTransport(conn), tls.RequireAndVerifyClientCert)
+		if err != nil {
 			return nil, h, err
 		}
 	}
@@ -123,6 +123,9 @@ func (b *bus) greet(conn net.Conn) (w *wire, h handshake, err error) {
 		return nil, h, err
 	}
 	err = b.admit(&h, remote.Addr())
+	if err == nil && h.Client != nil {
+		err = b.admitRelay(&h, w)
+	}
 	return w, h, errors.Join(err, w.writeVerdict(err))
 }
 
@@ -156,7 +159,7 @@ func (b *bus) authenticate(h *handshake) bool {
 	wasValid := known != nil && *known == digest
 	result := make(chan bool, 1)
 	go crash.Guarded(func() {
-		ok := b.checkUser(cmp.Or(h.User, "default"), h.Password)
+		ok := b.mayRun(h, psyncRow, "psync ? -1")
 		if ok {
 			b.accepted.Store(&digest)
 		} else if wasValid {
@@ -175,14 +178,15 @@ func (b *bus) authenticate(h *handshake) bool {
 	}
 }
 
-func (b *bus) checkUser(name, password string) (ok bool) {
+// mayRun reports whether a handshake has the credentials of a user who may run a command.
+func (b *bus) mayRun(h *handshake, row *cmdtable.Row, commandLine string) (ok bool) {
 	g := b.group
 	_ = g.WithGate(func(*keyspace.Worker) { // if the server has stopped, ok stays false
-		user := g.Users.Get(name)
-		if user == nil || !user.Enabled() || !user.Accepts([]byte(password)) {
+		user := g.Users.Get(cmp.Or(h.User, "default"))
+		if user == nil || !user.Enabled() || !user.Accepts([]byte(h.Password)) {
 			return
 		}
-		verdict, _ := user.Check(psyncRow, [][]byte{[]byte("psync"), []byte("?"), []byte("-1")}, 0)
+		verdict, _ := user.Check(row, bytes.Fields([]byte(commandLine)), 0)
 		ok = verdict == acl.Allowed
 	})
 	return ok

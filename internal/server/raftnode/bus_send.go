@@ -96,7 +96,7 @@ func (b *bus) runSender(s *sender) {
 			return
 		case first = <-s.queue:
 		}
-		w, err := b.dial(g.ctx, s.address, nil)
+		w, err := b.dial(g.ctx, s.address, handshake{})
 		b.noteProblem(s, err)
 		if err == nil {
 			b.stream(s, w, first)
@@ -139,12 +139,15 @@ func (b *bus) problemWith(address string) error {
 	return nil
 }
 
-// dial connects to a node and authenticates.
-func (b *bus) dial(ctx context.Context, address string, snapshot *raftgroup.SnapshotFile) (*wire, error) {
+// dial connects to a node and authenticates. h holds the purpose of the connection, and dial adds the other fields.
+func (b *bus) dial(ctx context.Context, address string, h handshake) (*wire, error) {
 	g, settings := b.group, b.settings.Load()
 	a, err := config.ParseRaftAddress(address)
 	if err != nil {
 		return nil, err
+	}
+	if h.Client != nil && h.Client.TLS && !settings.encrypted { // the client must not travel in plaintext
+		return nil, errors.New("tls-replication has been turned off since the client connected")
 	}
 	link, err := g.Ports.Dial(ctx, settings.source, a.Bus(), settings.encrypted, max(g.timeout, time.Second))
 	if err != nil {
@@ -152,10 +155,8 @@ func (b *bus) dial(ctx context.Context, address string, snapshot *raftgroup.Snap
 	}
 	w := newWire(link.Conn, b.timeout)
 	w.close = link.Close
-	err = w.writeJSON(busMagic, handshake{
-		Group: g.Cfg.RaftGroup, Databases: g.Space.Databases(), User: settings.user, Password: settings.password,
-		Snapshot: snapshot,
-	})
+	h.Group, h.Databases, h.User, h.Password = g.Cfg.RaftGroup, g.Space.Databases(), settings.user, settings.password
+	err = w.writeJSON(busMagic, h)
 	if err == nil {
 		err = w.readVerdict()
 	}
@@ -215,7 +216,7 @@ func (m *member) sendSnapshot(address string, message raftgroup.Message, file ra
 }
 
 func (m *member) transferSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
-	w, err := m.group.bus.dial(m.ctx, address, &file)
+	w, err := m.group.bus.dial(m.ctx, address, handshake{Snapshot: &file})
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/discovery"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/leaderproxy"
 	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
@@ -34,6 +35,8 @@ type Subsystems struct {
 // Group is the subsystem that makes the server a node of a Raft group.
 type Group struct {
 	Subsystems
+	Discovery *discovery.Service
+
 	dir     directory
 	timeout time.Duration // raft-election-timeout
 	seeds   []string      // raft-nodes at startup
@@ -42,12 +45,12 @@ type Group struct {
 	stop       context.CancelFunc
 	goroutines sync.WaitGroup
 
-	bus       *bus
-	log       leaderLog
-	applier   applier
-	discovery *discovery.Service
-	worker    *keyspace.Worker // used by the tasks
-	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
+	bus     *bus
+	log     leaderLog
+	applier applier
+	proxy   *leaderproxy.Proxy
+	worker  *keyspace.Worker // used by the tasks
+	isNew   bool             // the node has never loaded the group's data; used by the tasks after Open
 
 	member   atomic.Pointer[member]           // nil before Open
 	state    atomic.Pointer[timedState]       // the latest state of the member
@@ -75,6 +78,7 @@ func New(s Subsystems) *Group {
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.bus, g.log.group, g.applier.group = newBus(g), g, g
+	g.proxy = leaderproxy.New(g.Engine, g.bus)
 	g.log.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
 	g.log.wake = make(chan struct{}, 1)
 	g.state.Store(&timedState{State: raftgroup.State{Role: raftgroup.Joining}})
@@ -89,7 +93,7 @@ func New(s Subsystems) *Group {
 	if !g.Cfg.RaftLeaseReads {
 		g.HoldEveryReply()
 	}
-	g.discovery = discovery.New(g.Engine, g.Broker, g.topology)
+	g.Discovery = discovery.New(g.Engine, g.Broker, g.topology)
 	g.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
 	g.Wrap("config|rewrite", g.withCurrentNodes)
@@ -202,6 +206,8 @@ func (g *Group) exit(err error) {
 
 // Stop ends the node's part in the group. The event loops must still be running.
 func (g *Group) Stop() {
+	g.Discovery.Close()
+	g.proxy.Close()
 	g.stop()
 	g.bus.close()
 	g.goroutines.Wait()
@@ -232,6 +238,7 @@ func (g *Group) updateConditions() {
 	s := g.state.Load()
 	g.Conditions.Set(engine.DataUnconfirmed, !s.Readable && g.Conditions.Any(engine.NotLeader))
 	g.Master.SetLeaderLink(s.Readable && s.Leader != "")
+	g.proxy.SetLeader(g.proxyTarget(s))
 }
 
 // announceChanges reports changes of the node's state to the log, to clients, and to INFO and ROLE. It also logs the
@@ -254,9 +261,9 @@ func (g *Group) announceChanges() {
 				loggedProblem = current
 			}
 			problem = current
-			g.discovery.Changed()
+			g.Discovery.Changed()
 		case <-g.announce:
-			g.discovery.Changed()
+			g.Discovery.Changed()
 			if s := g.state.Load(); s.Leader != leader {
 				leader = s.Leader
 				g.logLeader(s.State)

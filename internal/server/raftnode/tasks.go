@@ -159,8 +159,9 @@ func (g *Group) endTenure() {
 	g.ReleaseReplies()
 }
 
-// isAskingAboutGroup reports whether a client's last command was RAFT or SENTINEL.
+// isAskingAboutGroup reports whether a client's last command was RAFT or SENTINEL, or it uses the
+// Sentinel port.
 func isAskingAboutGroup(s *engine.Session) bool {
 	row := s.LastRow()
-	return row != nil && row.Flags&cmdtable.OnlyGroup != 0
+	return s.Via() == engine.SentinelPort || row != nil && row.Flags&cmdtable.OnlyGroup != 0
 }

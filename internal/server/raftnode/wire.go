@@ -17,6 +17,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/replication"
+	"vermilion/internal/server/leaderproxy"
 )
 
 // The bus protocol
@@ -27,6 +28,9 @@ import (
 // of the snapshot follow, and the receiver ends with a second verdict. A message is
 //
 //	kind (1 byte) | sender ID (8) | length of the history (1) | history | Raft message in protobuf, or Hello in JSON
+//
+// If the handshake names a client, the bytes of that client's connection follow the verdict instead, in both directions
+// and without frames; see package leaderproxy.
 
 // busMagic identifies the protocol and its version.
 const busMagic = "VRMLRAFT1\r\n"
@@ -44,6 +48,7 @@ type handshake struct {
 	User      string                  `json:"user"`
 	Password  string                  `json:"password"`
 	Snapshot  *raftgroup.SnapshotFile `json:"snapshot,omitempty"`
+	Client    *leaderproxy.Origin     `json:"client,omitempty"`
 }
 
 // verdict is the answer to a handshake or a snapshot, in JSON.

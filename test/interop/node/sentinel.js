@@ -24,9 +24,10 @@ const libraries = {
     const client = createSentinel({
       name, sentinelRootNodes: sentinels,
       nodeClientOptions: { password },
-      sentinelClientOptions: { password, pingInterval: 200, socket: { socketTimeout: 1000 } },
+      sentinelClientOptions: { password, pingInterval: 200, socket: { socketTimeout: 3000 } },
     });
     client.on('error', logError);
+    client.on('client-error', ({ error }) => logError(error));
     await client.connect();
     return (n) => client.rPush(library, String(n));
   },

@@ -1,0 +1,28 @@
+package raftgroup
+
+import "time"
+
+// catchUp measures how far the dataset of a follower is behind the leader. Raft does not tell a follower that: its
+// commit index never exceeds the entries that it has received. The leader's Hello does.
+type catchUp struct {
+	goal   uint64        // a commit index of the leader
+	goalAt time.Duration // when it was reported; 0 if there is no goal
+	// currentAt is the goalAt of the last goal that was reached, or 0. The dataset has all that had committed then.
+	currentAt time.Duration
+}
+
+// tickCatchUp sets the next goal when the dataset has reached the previous one.
+func (n *Node) tickCatchUp() {
+	c := &n.catchUp
+	if c.goalAt != 0 && n.dataset.isReadable() && n.dataset.at.Index >= c.goal {
+		c.currentAt, c.goalAt = c.goalAt, 0
+	}
+	if leader := n.peerByID(n.leader); c.goalAt == 0 && leader != nil {
+		c.goal, c.goalAt = leader.Commit, leader.heardAt
+	}
+}
+
+// isCaughtUp returns the value of Status.CaughtUp.
+func (n *Node) isCaughtUp() bool {
+	return n.catchUp.currentAt != 0 && n.host.Now()-n.catchUp.currentAt < 2*n.cfg.ElectionTimeout
+}

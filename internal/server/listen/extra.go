@@ -1,0 +1,141 @@
+package listen
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/net/netpoll"
+)
+
+// ListenTCP opens a port on the addresses of the parameter bind, for a subsystem that accepts the connections itself.
+// purpose names the port in the error, which is a *ListenError.
+func (p *Ports) ListenTCP(port int, purpose string) ([]net.Listener, error) {
+	listeners, err := BindAll(p.Log, p.Cfg.Bind, port, func(network, address string) (net.Listener, error) {
+		return net.Listen(network, strings.Replace(address, "*", "", 1))
+	})
+	if err != nil || len(listeners) == 0 {
+		return nil, &ListenError{fmt.Sprintf("Failed listening on port %d (%s), aborting.", port, purpose)}
+	}
+	return listeners, nil
+}
+
+// A Client is a connection that has been admitted, and has completed its TLS handshake, but does not belong to an event
+// loop yet. Its owner must either pass it to a loop, or close it and call Ports.Release.
+type Client struct {
+	Conn  net.Conn
+	Info  netpoll.Info
+	Names CertifiedNames
+}
+
+// AdmitRelayed applies admission control to a client whose connection another server has accepted and secured. If the
+// client is rejected, it gets an error and is disconnected.
+func (p *Ports) AdmitRelayed(c *Client) bool {
+	ok, msg := p.Admit(&c.Info)
+	if ok && !p.checkProtectedMode(p.limits.Load(), &c.Info) { // Admit does not check TLS clients
+		ok, msg = false, []byte(protectedModeReply)
+	}
+	if !ok {
+		reject(c.Conn, msg)
+	}
+	return ok
+}
+
+// reject sends an error reply and closes the connection.
+func reject(conn net.Conn, msg []byte) {
+	conn.SetWriteDeadline(time.Now().Add(time.Second))
+	conn.Write(msg)
+	conn.Close()
+}
+
+// An ExtraPort is a port for clients besides port and tls-port, with the same admission control. Its exported fields
+// must be set before Open.
+type ExtraPort struct {
+	Ports   *Ports
+	Purpose string // names the port in the log
+	// Encrypted reports whether the next client must use TLS. It is called on any goroutine.
+	Encrypted func() bool
+	// Serve becomes the owner of a client. It runs on a goroutine of its own, and must return soon after ctx is
+	// canceled.
+	Serve func(ctx context.Context, c Client)
+
+	listeners  []net.Listener
+	stop       context.CancelFunc // nil unless the port is open
+	goroutines sync.WaitGroup
+}
+
+// Open starts to accept clients, unless number is 0. It must be called after Ports.Listen.
+func (x *ExtraPort) Open(number int) (err error) {
+	if number == 0 {
+		return nil
+	}
+	x.listeners, err = x.Ports.ListenTCP(number, x.Purpose)
+	if err != nil {
+		return err
+	}
+	var ctx context.Context
+	ctx, x.stop = context.WithCancel(context.Background())
+	for _, ln := range x.listeners {
+		x.goroutines.Go(crash.Guarded(func() { x.acceptOn(ctx, ln) }))
+	}
+	return nil
+}
+
+// Close closes the port, if it is open, and waits for the calls of Serve.
+func (x *ExtraPort) Close() {
+	if x.stop == nil {
+		return
+	}
+	for _, ln := range x.listeners {
+		ln.Close()
+	}
+	x.stop()
+	x.goroutines.Wait()
+}
+
+func (x *ExtraPort) acceptOn(ctx context.Context, ln net.Listener) {
+	for {
+		conn, err := ln.Accept()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil: // usually for lack of file descriptors
+			x.Ports.Log.Warningf("Error accepting a client connection: %v", err)
+			time.Sleep(time.Second)
+		default:
+			x.admit(ctx, conn)
+		}
+	}
+}
+
+// admit starts the goroutine of a connection, or rejects the connection. It does not block.
+func (x *ExtraPort) admit(ctx context.Context, conn net.Conn) {
+	c := Client{Conn: conn, Info: netpoll.InfoOf(conn)}
+	c.Info.TLS = x.Encrypted()
+	ok, msg := x.Ports.Admit(&c.Info)
+	switch {
+	case !ok && c.Info.TLS:
+		conn.Close() // the client could not read a plaintext message
+	case !ok:
+		reject(conn, msg)
+	default:
+		x.goroutines.Go(crash.Guarded(func() { x.secureAndServe(ctx, c) }))
+	}
+}
+
+func (x *ExtraPort) secureAndServe(ctx context.Context, c Client) {
+	if c.Info.TLS {
+		secured, data := x.Ports.acceptTLS(ctx, netpoll.TLSTransport(c.Conn), &c.Info)
+		if secured == nil {
+			return
+		}
+		c.Conn = secured
+		c.Names, _ = data.(CertifiedNames)
+	}
+	x.Serve(ctx, c)
+}

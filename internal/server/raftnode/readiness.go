@@ -1,0 +1,45 @@
+package raftnode
+
+import (
+	"errors"
+	"fmt"
+
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/engine"
+)
+
+// CheckLeader returns nil if the node serves as the leader, and otherwise the reason why it does not. Any goroutine may
+// call it, and it does not block.
+func (g *Group) CheckLeader() error {
+	switch s := g.state.Load(); {
+	case g.Lifecycle.Exiting.Load():
+		return errors.New("this node is shutting down")
+	case s.Role == raftgroup.Removed:
+		return errors.New("this node has been removed from the group")
+	case s.Leader == "":
+		return errors.New("this node knows no leader")
+	case s.Role != raftgroup.Leader:
+		return fmt.Errorf("the leader is %s", clientAddress(s.Leader))
+	case g.Conditions.Any(engine.NotLeader):
+		return errors.New("this node is taking over or handing over the leadership")
+	case !g.HasLease():
+		return errors.New("a majority has not confirmed this node's leadership recently")
+	}
+	return nil
+}
+
+// CheckReady is like CheckLeader, but also accepts a follower that votes and has caught up with the leader. When a
+// restarted node passes this check, the next one can be restarted.
+func (g *Group) CheckReady() error {
+	switch s := g.status.Load(); {
+	case g.Lifecycle.Exiting.Load(), s.Leader == "", s.Role == raftgroup.Leader, s.Role == raftgroup.Removed:
+		return g.CheckLeader()
+	case s.Role != raftgroup.Follower:
+		return errors.New("this node is not a voter yet")
+	case !s.Readable:
+		return errors.New("this node is loading its data")
+	case !s.CaughtUp:
+		return errors.New("this node lags behind the leader")
+	}
+	return nil
+}
