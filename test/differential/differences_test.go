@@ -499,6 +499,7 @@ func TestDiffExpiredField(t *testing.T) {
 
 // MIGRATE keeps the key if the target does not speak RESP, whatever the target replies.
 func TestDiffMigrateToStranger(t *testing.T) {
+	skipInGroup(t, "it refuses MIGRATE")
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {

@@ -19,6 +19,10 @@
 //
 // Use -count=1 to disable test caching, because go test does not notice changes to the servers.
 //
+// With VERMILION_GROUP=1, every Harness uses the leader of a three-node Raft group as our server, and also expects the
+// followers to have the leader's data. group.go lists the commands that are then skipped. Founding a group is mostly
+// waiting, so add -parallel 8.
+//
 // # Scripts
 //
 // A script has one command per line, quoted as for redis-cli. Empty lines and lines that start with "# " are ignored.

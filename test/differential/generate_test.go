@@ -31,7 +31,11 @@ func TestGeneratedForValkey(t *testing.T) {
 // playGenerated compares Vermilion with a server on sequences of the commands whose names match the pattern only. The
 // full campaign has fullSize sequences.
 func playGenerated(t *testing.T, server, only string, fullSize int) {
-	w := generatedHarness(t, server)
+	playGeneratedOn(t, generatedHarness(t, server), server, only, fullSize)
+}
+
+// playGeneratedOn is like playGenerated, with a harness whose reference server is the given one.
+func playGeneratedOn(t *testing.T, w *Harness, server, only string, fullSize int) {
 	specs, err := Generable(w.sides[real])
 	if err != nil {
 		t.Fatal(err)

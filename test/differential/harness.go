@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
 
@@ -45,7 +46,8 @@ type Side interface {
 // Harness runs the same steps on a pair of servers.
 type Harness struct {
 	sides   [sides]Side
-	proto   int // RESP version: 2 or 3
+	group   *groupSide // sides[ours] if that is a Raft group, and otherwise nil
+	proto   int        // RESP version: 2 or 3
 	conns   map[string]*[sides]*oracle.Client
 	tainted bool // a step had effects that FLUSHALL does not undo
 	broken  bool // a server is unresponsive; no steps can run until Reset
@@ -165,25 +167,35 @@ func (s *Script) nodes(t testing.TB) []byte {
 
 func newProcesses(t testing.TB, proto int, ourServer, realServer oracle.Binary, nodes []byte, logs bool) *Harness {
 	t.Helper()
-	var both [sides]Side
-	for i, bin := range [sides]oracle.Binary{ours: ourServer, real: realServer} {
-		p := &process{t: t, bin: bin, nodes: nodes, appendOnly: logs}
-		if err := p.Restart(); err != nil {
-			t.Fatal(err)
+	if grouptest.Requested() {
+		if nodes != nil {
+			t.Skip("a node of a Raft group cannot be a cluster node")
 		}
-		t.Cleanup(func() {
-			if p.Server == nil {
-				return // the restart failed
-			}
-			if err := p.Stop(); err != nil && !p.crashReported {
-				t.Error(err)
-			}
-		})
-		both[i] = p
+		return newGroupHarness(t, proto, ourServer, realServer)
 	}
-	h := newHarness(both, proto)
+	h := newHarness([sides]Side{
+		ours: startProcess(t, ourServer, nodes, logs), real: startProcess(t, realServer, nodes, logs),
+	}, proto)
 	t.Cleanup(h.closeConns)
 	return h
+}
+
+// startProcess starts a server and stops it at the end of the test.
+func startProcess(t testing.TB, bin oracle.Binary, nodes []byte, logs bool) *process {
+	t.Helper()
+	p := &process{t: t, bin: bin, nodes: nodes, appendOnly: logs}
+	if err := p.Restart(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if p.Server == nil {
+			return // the restart failed
+		}
+		if err := p.Stop(); err != nil && !p.crashReported {
+			t.Error(err)
+		}
+	})
+	return p
 }
 
 func newHarness(both [sides]Side, proto int) *Harness {
@@ -283,6 +295,13 @@ type Difference struct {
 // Play runs the steps and returns the differences in the replies. An error indicates a failure of the harness, never a
 // wrong reply.
 func (h *Harness) Play(steps []Step) ([]Difference, error) {
+	if h.group != nil {
+		return h.playInGroup(steps)
+	}
+	return h.play(steps)
+}
+
+func (h *Harness) play(steps []Step) ([]Difference, error) {
 	var found []Difference
 	for i, s := range steps {
 		replies, err := h.step(s)
@@ -303,6 +322,9 @@ func (h *Harness) Play(steps []Step) ([]Difference, error) {
 
 // step performs one step on both servers.
 func (h *Harness) step(s Step) (replies [sides]oracle.Reply, err error) {
+	if h.skips(s) {
+		return replies, nil
+	}
 	switch s.Action {
 	case Flush:
 		return replies, h.flush()
@@ -311,7 +333,10 @@ func (h *Harness) step(s Step) (replies [sides]oracle.Reply, err error) {
 	case Logged:
 		return h.logged()
 	}
-	h.tainted = h.tainted || s.Action != ReadReply && taint(s.Argv)
+	h.tainted = h.tainted || s.Action != ReadReply && taint(s.Argv) && !h.keepsGroup(s.Argv)
+	if h.group != nil {
+		h.group.configureFollowers(s.Argv)
+	}
 	pair, err := h.conn(s.Conn)
 	if err != nil {
 		return replies, err

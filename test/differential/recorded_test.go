@@ -31,6 +31,9 @@ func playRecorded(t *testing.T, file string, proto int, script Script) {
 	// The reference server is unavailable, so Vermilion runs on both sides and one side is ignored.
 	w := newProcesses(t, proto, oracle.Ours(t), oracle.Ours(t), script.nodes(t), script.Logs)
 	for i, s := range script.Steps {
+		if w.skips(s) {
+			continue
+		}
 		replies, err := w.step(s)
 		if err != nil {
 			t.Fatalf("line %d: %s: %v", s.Line, s, err)
@@ -42,6 +45,9 @@ func playRecorded(t *testing.T, file string, proto int, script Script) {
 		if got := replies[ours]; !s.Same(got, want) {
 			t.Errorf("line %d: %s\nours:     %s\nrecorded: %s", s.Line, s, got, want)
 		}
+	}
+	if w.group != nil {
+		w.group.AwaitSameDigest(t)
 	}
 }
 

@@ -22,6 +22,13 @@ type State map[string]string
 // CompareState reads all data from both servers and describes the differences. Both texts are empty if the data is
 // equal.
 func (h *Harness) CompareState() (oursText, realText string, err error) {
+	if h.group != nil {
+		return h.compareGroupState()
+	}
+	return h.compareState()
+}
+
+func (h *Harness) compareState() (oursText, realText string, err error) {
 	var states [sides]State
 	for i, side := range h.sides {
 		c, err := side.Dial()

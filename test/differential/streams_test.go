@@ -143,6 +143,9 @@ func playStreams(t *testing.T, server string, choices []string) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if w.group != nil {
+			w.tainted = false // founding a group is slow, and each script overrides the configuration of the last
+		}
 		if err := w.Reset(); err != nil {
 			t.Fatal(err)
 		}

@@ -152,6 +152,7 @@ func hasKey(a ArgSpec) bool { return a.Type == "key" || slices.ContainsFunc(a.Ar
 
 // TestInfoFields compares the names and the order of the fields in each INFO section.
 func TestInfoFields(t *testing.T) {
+	skipInGroup(t, "it has a section of its own")
 	w := NewHarness(t, 2)
 	var steps []Step
 	for _, section := range []string{
@@ -235,6 +236,7 @@ vset-force-single-threaded-execution
 
 // TestConfigDefaults compares the names and default values of all parameters.
 func TestConfigDefaults(t *testing.T) {
+	skipInGroup(t, "its nodes need an address")
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {

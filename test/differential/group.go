@@ -1,0 +1,146 @@
+package differential
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+// skippedInGroup matches the commands that a Raft group refuses or answers differently by design. They are sent to
+// neither server.
+var skippedInGroup = regexp.MustCompile(`(?is)^(` + strings.Join([]string{
+	// The group decides which node is the master.
+	`(replicaof|slaveof|failover|role|readonly|readwrite)\b`,
+	// These would change one node alone, or act outside the group before the commit.
+	`migrate\b`, `debug (reload|loadaof|populate|change-repl-id)\b`, `eval .*\bset_repl\b`,
+	`config set (slave|replica)-read-only no`, `config set dir\b`,
+	// The Raft log replaces the AOF.
+	`bgrewriteaof\b`, `config set .*\bappendonly yes`,
+	// The followers count as replicas.
+	`(wait|waitaof)\b`, `eval .*['"]wait(aof)?['"]`,
+	// A node has a TCP listener, and the reference server has none.
+	`info server\b`, `config set bind\b`,
+	// The connections that look for the leader use up client IDs.
+	`client id$`,
+}, "|") + `)`)
+
+// skipsScriptInGroup matches the commands on which the rest of a script depends, so that the whole script is skipped. A
+// group refuses import mode, and its followers satisfy min-replicas-to-write.
+var skipsScriptInGroup = regexp.MustCompile(`(?i)^config set (import-mode yes|min-replicas-to-write 1)`)
+
+// maxElections is how many elections a comparison tolerates. An election closes the leader's connections. It can happen
+// at any time on a busy machine, but one that recurs is probably caused by the commands.
+const maxElections = 4
+
+// groupSide implements Side with the leader of a Raft group.
+type groupSide struct {
+	*grouptest.Group
+	t       testing.TB
+	leader  *grouptest.Node
+	elected grouptest.Status // the leader's status when it was found
+}
+
+// newGroupHarness is like NewHarness, but our server is the leader of a Raft group.
+func newGroupHarness(t testing.TB, proto int, ourServer, realServer oracle.Binary) *Harness {
+	t.Helper()
+	options := grouptest.Options{Binary: ourServer, Args: baseArgs, ElectionTimeout: time.Second}
+	g := &groupSide{Group: grouptest.New(t, options), t: t}
+	if err := g.findLeader(); err != nil {
+		t.Fatal(err)
+	}
+	h := newHarness([sides]Side{ours: g, real: startProcess(t, realServer, nil, false)}, proto)
+	h.group = g
+	t.Cleanup(h.closeConns)
+	return h
+}
+
+// findLeader starts the nodes that are not running, and waits for their leader.
+func (g *groupSide) findLeader() error {
+	leader, err := g.Launch()
+	if err != nil {
+		return err
+	}
+	g.leader = leader
+	g.elected, _ = leader.Status() // a failure counts as an election
+	return nil
+}
+
+func (g *groupSide) hadElection() bool { return !g.leader.HasLedSince(g.elected) }
+
+// Dial implements Dialer.
+func (g *groupSide) Dial() (*oracle.Client, error) { return g.leader.Dial() }
+
+// Restart implements Side by founding a new group.
+func (g *groupSide) Restart() error {
+	for _, n := range g.Nodes {
+		n.Wipe(g.t)
+	}
+	return g.findLeader()
+}
+
+// Dead implements Side.
+func (g *groupSide) Dead() bool { return g.Crashed() != nil }
+
+// setsVisibleEncoding matches a CONFIG SET that chooses between encodings whose digests can differ. A HyperLogLog is a
+// string, and only one encoding of a sorted set preserves a score of -0.
+var setsVisibleEncoding = regexp.MustCompile(`(?i)^config set (hll-sparse-max-bytes|zset-max-listpack-entries) `)
+
+// configureFollowers repeats such a command on the followers, because CONFIG SET is not replicated.
+func (g *groupSide) configureFollowers(argv []string) {
+	if !setsVisibleEncoding.MatchString(strings.Join(argv, " ")) {
+		return
+	}
+	g.AwaitHealthy(g.t)
+	for _, n := range g.Others(g.leader) {
+		n.Do(argv...) // a failure shows in the digests
+	}
+}
+
+// skips reports whether a step is left out because our server is a group.
+func (h *Harness) skips(s Step) bool {
+	return h.group != nil && (s.Action == Logged || skippedInGroup.MatchString(strings.Join(s.Argv, " ")))
+}
+
+// keepsGroup reports whether our server is a group that need not be restarted after a command in taints. Founding a
+// group takes seconds, and most generated sequences contain one of these commands, none of which changes later replies.
+func (h *Harness) keepsGroup(argv []string) bool {
+	return h.group != nil && slices.Contains([]string{"cluster", "latency", "slowlog"}, strings.ToLower(argv[0]))
+}
+
+// playInGroup implements Play. If an election may have disturbed the steps, it plays them again on new servers.
+func (h *Harness) playInGroup(steps []Step) ([]Difference, error) {
+	for _, s := range steps {
+		if skipsScriptInGroup.MatchString(strings.Join(s.Argv, " ")) {
+			h.group.t.Skipf("skipped for a Raft group: %s", s)
+		}
+	}
+	for elections := 0; ; elections++ {
+		found, err := h.play(steps)
+		if len(found) == 0 && err == nil || elections == maxElections || !h.group.hadElection() {
+			return found, err
+		}
+		h.tainted = true
+		if err := h.Reset(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// compareGroupState implements CompareState. The test fails if a follower's data differs from the leader's.
+func (h *Harness) compareGroupState() (oursText, realText string, err error) {
+	h.group.AwaitSameDigest(h.group.t)
+	for elections := 0; ; elections++ {
+		oursText, realText, err = h.compareState()
+		if elections == maxElections || !h.group.hadElection() {
+			return oursText, realText, err
+		}
+		if err := h.group.findLeader(); err != nil {
+			return "", "", err
+		}
+	}
+}
