@@ -10,6 +10,7 @@ import (
 
 	"vermilion/internal/testutil/campaign"
 	"vermilion/test/differential"
+	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
 
@@ -27,30 +28,40 @@ func TestNegativeZero(t *testing.T) { campaign.Replay(t, 100, TestGenerated) }
 func TestLongRequest(t *testing.T)    { campaign.Replay(t, 727985248, TestGenerated) }
 func TestTemporaryIndex(t *testing.T) { campaign.Replay(t, 727985265, TestGenerated) }
 
-func TestGenerated(t *testing.T) {
-	binary := oracle.Ours(t)
-	specs, err := differential.ReadAllSpecs(oracle.Start(t, binary, oracle.Options{}))
+func TestGenerated(t *testing.T) { playGenerated(t, defaultTarget(t), 100) }
+
+// TestGeneratedInGroup is a sample of what TestGenerated does with VERMILION_GROUP=1.
+func TestGeneratedInGroup(t *testing.T) {
+	playGenerated(t, target{binary: oracle.Ours(t), inGroup: true}, 10)
+}
+
+func defaultTarget(t *testing.T) target {
+	return target{binary: oracle.Ours(t), inGroup: grouptest.Requested()}
+}
+
+func playGenerated(t *testing.T, server target, fullSize int) {
+	specs, err := differential.ReadAllSpecs(oracle.Start(t, server.binary, oracle.Options{}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for seed := range campaign.Seeds(t, 100) {
+	for seed := range campaign.Seeds(t, fullSize) {
 		steps := newGenerator(specs, seed).sequence()
-		f := play(binary, steps)
+		f := play(server, steps)
 		if f != nil {
-			steps, f = shrink(binary, steps, f)
+			steps, f = shrink(server, steps, f)
 			t.Errorf("seed %d: %v\nscript:\n%s", seed, f, formatScript(steps))
 		}
 	}
 }
 
 // shrink returns a shorter sequence that produces a finding of the same kind, together with that finding.
-func shrink(binary oracle.Binary, steps []step, f *finding) ([]step, *finding) {
+func shrink(server target, steps []step, f *finding) ([]step, *finding) {
 	const maxPlays = 1000
 	if f.steps > 0 {
 		steps = steps[:f.steps]
 	}
 	steps = differential.ShrinkWithin(maxPlays, *shrinkFlag, steps, 0, func(fewer []step) bool {
-		again := play(binary, fewer)
+		again := play(server, fewer)
 		if again == nil || again.kind != f.kind {
 			return false
 		}
@@ -76,7 +87,7 @@ func TestScripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			f := play(oracle.Ours(t), steps)
+			f := play(defaultTarget(t), steps)
 			if f != nil {
 				t.Error(f)
 			}

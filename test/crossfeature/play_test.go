@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/race"
+	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
 
@@ -32,8 +33,8 @@ var secretKeys = []string{"secret:string", "secret:hash", "secret:json", "secret
 
 var (
 	serverArgs = []string{"--databases", "2", "--proto-max-bulk-len", "1mb", "--io-threads", "2"}
+	aofArgs    = []string{"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0"}
 	masterArgs = []string{
-		"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0",
 		"--maxmemory", maxMemory, "--maxmemory-policy", "volatile-random", "--repl-diskless-sync-delay", "0",
 		"--client-output-buffer-limit", "normal 64mb 0 0",
 	}
@@ -53,6 +54,7 @@ func (f *finding) Error() string { return f.kind + ": " + f.detail }
 type process struct {
 	*oracle.Server
 	role     string
+	member   bool // a node of the testbed's Raft group, which stops it
 	mu       sync.Mutex
 	exceeded int64 // resident bytes at which it was killed, or 0
 }
@@ -60,7 +62,7 @@ type process struct {
 // A testbed holds the servers and connections for one sequence. Each sequence gets a new testbed, so that it is
 // reproducible.
 type testbed struct {
-	binary          oracle.Binary
+	target
 	root            string // parent directory of all servers
 	processes       []*process
 	master, replica *process
@@ -72,20 +74,46 @@ type testbed struct {
 
 	// secretsMayExpire is set once another user may have created an index that deletes secret keys when it expires.
 	secretsMayExpire bool
+
+	// Only if the target is a group:
+	group     *grouptest.Group
+	leader    *grouptest.Node  // the node of master
+	elected   grouptest.Status // the leader's status when it became master
+	followers []*process
+}
+
+// A target is the server under test.
+type target struct {
+	binary  oracle.Binary
+	inGroup bool // the master is the leader of a Raft group
 }
 
 // play runs steps on new servers and returns the first finding, or nil.
-func play(binary oracle.Binary, steps []step) *finding {
+func play(server target, steps []step) *finding {
+	// On a busy machine, an election may close the connections. One that recurs is probably caused by the steps.
+	const maxAttempts = 5
+	for attempt := 1; ; attempt++ {
+		f := playOnce(server, steps)
+		if f == nil || f.kind != leaderChanges || attempt == maxAttempts {
+			return f
+		}
+	}
+}
+
+func playOnce(server target, steps []step) *finding {
 	root, err := os.MkdirTemp("", "crossfeature")
 	if err != nil {
 		return &finding{kind: "setup", detail: err.Error()}
 	}
 	defer os.RemoveAll(root)
-	p := &testbed{binary: binary, root: root, clients: map[string]*oracle.Client{}}
+	p := &testbed{target: server, root: root, clients: map[string]*oracle.Client{}}
 	err = p.run(steps)
 	var f *finding
 	if err != nil && !errors.As(err, &f) {
 		f = &finding{kind: "setup", detail: err.Error()}
+	}
+	if f != nil && p.leader != nil && !p.leader.HasLedSince(p.elected) {
+		f = &finding{kind: leaderChanges, detail: f.Error() + "\n" + p.group.Logs(), steps: f.steps}
 	}
 	crash := p.close(f != nil)
 	if crash != nil && f != nil {
@@ -103,6 +131,9 @@ func (p *testbed) run(steps []step) error {
 		return err
 	}
 	for i, s := range steps {
+		if p.inGroup {
+			s = stepForGroup(s)
+		}
 		f := p.step(s)
 		if f == nil {
 			f = p.checkDumps(s)
@@ -116,11 +147,11 @@ func (p *testbed) run(steps []step) error {
 }
 
 func (p *testbed) open() (err error) {
-	p.master, err = p.start("master", nil, oracle.Options{TCP: true, Args: masterArgs})
-	if err != nil {
-		return err
+	if p.inGroup {
+		err = p.openGroup()
+	} else {
+		err = p.openMaster()
 	}
-	p.control, err = p.master.connect()
 	if err != nil {
 		return err
 	}
@@ -128,7 +159,11 @@ func (p *testbed) open() (err error) {
 	if err != nil {
 		return err
 	}
-	p.replica, err = p.start("replica", nil, oracle.Options{Args: []string{"--replicaof", p.master.HostPort()}})
+	address := p.master.HostPort()
+	if p.inGroup {
+		address = "127.0.0.1 " + p.leader.Port
+	}
+	p.replica, err = p.start("replica", nil, oracle.Options{Args: []string{"--replicaof", address}})
 	if err != nil {
 		return err
 	}
@@ -137,6 +172,15 @@ func (p *testbed) open() (err error) {
 		return err
 	}
 	p.toProbe, err = p.probe.connect()
+	return err
+}
+
+func (p *testbed) openMaster() (err error) {
+	p.master, err = p.start("master", nil, oracle.Options{TCP: true, Args: slices.Concat(aofArgs, masterArgs)})
+	if err != nil {
+		return err
+	}
+	p.control, err = p.master.connect()
 	return err
 }
 
@@ -154,10 +198,15 @@ func (p *testbed) start(role string, prepare func(dir string) error, o oracle.Op
 	if err != nil {
 		return nil, &finding{kind: role + " does not start", detail: err.Error()}
 	}
+	return p.monitor(server, role), nil
+}
+
+// monitor adds a server to the processes whose memory use and log are checked.
+func (p *testbed) monitor(server *oracle.Server, role string) *process {
 	s := &process{Server: server, role: role}
 	p.processes = append(p.processes, s)
 	go s.watchMemory()
-	return s, nil
+	return s
 }
 
 // watchMemory kills the process if its resident memory exceeds the limit, to protect the machine.
@@ -188,7 +237,10 @@ func (s *process) connect() (*oracle.Client, error) {
 		return nil, fmt.Errorf("connect to the %s: %w", s.role, err)
 	}
 	c.Timeout = hangTimeout
-	return c, nil
+	if s.member && s.role != "leader" {
+		_, err = exchangeOK(c, []string{"READONLY"})
+	}
+	return c, err
 }
 
 // close stops all servers and reports any that crashed or used too much memory. After a failure, it gives a crashing
@@ -202,7 +254,10 @@ func (p *testbed) close(failed bool) *finding {
 	}
 	var crash *finding
 	for _, s := range p.processes {
-		err := s.Abort()
+		var err error
+		if !s.member {
+			err = s.Abort()
+		}
 		s.mu.Lock()
 		exceeded := s.exceeded
 		s.mu.Unlock()
@@ -214,6 +269,11 @@ func (p *testbed) close(failed bool) *finding {
 			crash = &finding{kind: s.role + " crashes", detail: err.Error()}
 		case strings.Contains(s.Log.String(), "\ngoroutine "): // the stack trace of a panic that the server survived
 			crash = &finding{kind: s.role + " panics", detail: s.Log.String()}
+		}
+	}
+	if p.group != nil {
+		if err := p.group.Close(); err != nil && crash == nil {
+			crash = &finding{kind: "a node crashes", detail: err.Error()}
 		}
 	}
 	for _, c := range p.clients {

@@ -43,11 +43,11 @@ func (p *testbed) verify() error {
 	if err != nil {
 		return err
 	}
-	fromAOF, err := p.start("server from the AOF", p.copyAOF, oracle.Options{Args: []string{"--appendonly", "yes"}})
-	if err != nil {
-		return err
+	if p.inGroup {
+		err = p.compareFollowers()
+	} else {
+		err = p.compareAOF()
 	}
-	err = p.compare(fromAOF, readState)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,19 @@ func (p *testbed) verify() error {
 	if err != nil {
 		return &finding{kind: "RESTORE refuses a DUMP", detail: err.Error()}
 	}
-	return p.compare(p.probe, readDumpedKeys)
+	err = p.compare(p.probe, readDumpedKeys)
+	if err != nil || !p.inGroup {
+		return err
+	}
+	return p.verifyRestarts(fromRDB)
+}
+
+func (p *testbed) compareAOF() error {
+	fromAOF, err := p.start("server from the AOF", p.copyAOF, oracle.Options{Args: []string{"--appendonly", "yes"}})
+	if err != nil {
+		return err
+	}
+	return p.compare(fromAOF, readState)
 }
 
 // quiesce stops the master's automatic data changes, waits for its background work, and saves.
