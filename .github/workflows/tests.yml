@@ -35,7 +35,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [units, suites, race-server, race-units, race-nodes, race-commands, race-suites, soak, systems, packages, fuzz]
+        part: [units, suites, race-server, race-units, race-nodes, race-commands, race-suites, failovers, group, soak,
+          systems, packages, fuzz]
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"vermilion/internal/testutil/campaign"
+	"vermilion/test/grouptest"
 )
 
 // A part is a section of the full test run that can be run on its own. Split any part that takes more than 20 minutes
@@ -29,6 +30,8 @@ var parts = []part{
 	{"race-nodes", "black-box suites with several nodes, against a server under the race detector", raceNodes},
 	{"race-commands", "the black-box suites of commands, against a server under the race detector", raceCommands},
 	{"race-suites", "all other black-box suites against a server under the race detector", raceSuites},
+	{"failovers", "500 failovers of a Raft group under load, checked for linearizability", failovers},
+	{"group", "the black-box suites of commands, against the leader of a Raft group", commandsInGroup},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
 	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
 	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
@@ -164,6 +167,33 @@ func raceSuitePhases(p *project, suites packageSet, c campaigns) []phase {
 		{name: "install", run: install},
 		{name: "build", run: checked.build},
 		{name: "suites, race", needs: setupPhases, run: c.scaled(raceFactor).suites(checked, suites, "-p=2")},
+	}
+}
+
+func failovers(p *project, c campaigns) []phase {
+	const fullSize = 500
+	s := p.server("plain", plainBuild)
+	r := testRun{
+		server: s, env: c.settings(), flags: []string{"-run=TestFailovers"}, packages: []string{"./" + durableSuite},
+		args: []string{"-failovers=" + strconv.Itoa(max(1, int(fullSize*c.scale)))},
+	}
+	return []phase{
+		{name: "build", run: s.build},
+		{name: "failovers", needs: []string{"build"}, run: r.run},
+	}
+}
+
+// commandsInGroup runs many tests in parallel, because each of them first waits for the election in its group.
+func commandsInGroup(p *project, c campaigns) []phase {
+	s := p.server("plain", plainBuild)
+	r := testRun{
+		server: s, env: append(c.env(), grouptest.Variable+"=1"), flags: []string{"-p=2", "-parallel=8"},
+		packages: p.blackBoxSuites().within(commandSuites...).patterns(),
+	}
+	return []phase{
+		{name: "install", run: install},
+		{name: "build", run: s.build},
+		{name: "suites in a group", needs: setupPhases, run: r.run},
 	}
 }
 
