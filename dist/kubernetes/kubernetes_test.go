@@ -26,21 +26,41 @@ type object struct {
 	Metadata struct{ Name string }
 	Data     map[string]string // for a ConfigMap
 	Spec     struct {
-		Template struct{ Spec pod }
+		// For a StatefulSet:
+		Template            struct{ Spec pod }
+		Replicas            int
+		ServiceName         string `yaml:"serviceName"`
+		PodManagementPolicy string `yaml:"podManagementPolicy"`
+		// For a Service:
+		PublishNotReadyAddresses bool `yaml:"publishNotReadyAddresses"`
+		Ports                    []port
 	}
 }
 
 type pod struct {
-	InitContainers, Containers []container
+	InitContainers []container `yaml:"initContainers"`
+	Containers     []container
 }
 
 type container struct {
-	Image                                       string
-	Command                                     []string
-	StartupProbe, ReadinessProbe, LivenessProbe *probe
+	Image          string
+	Command        []string
+	Ports          []port
+	StartupProbe   *probe `yaml:"startupProbe"`
+	ReadinessProbe *probe `yaml:"readinessProbe"`
+	LivenessProbe  *probe `yaml:"livenessProbe"`
 }
 
-type probe struct{ Exec struct{ Command []string } }
+type port struct {
+	Name          string
+	ContainerPort int    `yaml:"containerPort"`
+	TargetPort    string `yaml:"targetPort"`
+}
+
+type probe struct {
+	Exec    struct{ Command []string }
+	HTTPGet struct{ Path, Port string } `yaml:"httpGet"`
+}
 
 func readObjects(t *testing.T, file string) (objects []object) {
 	t.Helper()
@@ -73,6 +93,10 @@ func TestExamples(t *testing.T) {
 		t.Fatalf("no examples: %v", err)
 	}
 	for _, file := range files {
+		if file == groupFile {
+			t.Run(file, func(t *testing.T) { runGroup(t, bin) })
+			continue
+		}
 		config := map[string]string{}
 		for _, o := range readObjects(t, file) {
 			switch o.Kind {
@@ -118,22 +142,8 @@ func runPod(t *testing.T, bin, host string, config map[string]string, p pod) {
 		}
 	}
 	c := p.Containers[0]
-	if want := "vermilion:" + version.Vermilion; c.Image != want {
-		t.Errorf("image is %s, want %s", c.Image, want)
-	}
-	server := command(c.Command, "--port", port)
-	var log bytes.Buffer
-	server.Stdout, server.Stderr = &log, &log
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		server.Process.Kill()
-		server.Wait()
-		if t.Failed() {
-			t.Logf("log of %s:\n%s", host, &log)
-		}
-	}()
+	checkImage(t, c)
+	startServer(t, command(c.Command, "--port", port))
 	for _, p := range []*probe{c.ReadinessProbe, c.StartupProbe, c.LivenessProbe} {
 		if p == nil {
 			continue
@@ -154,6 +164,30 @@ func runPod(t *testing.T, bin, host string, config map[string]string, p pod) {
 			t.Errorf("%q: %v, %q", probeCmd, err, out)
 		}
 	}
+}
+
+func checkImage(t *testing.T, c container) {
+	t.Helper()
+	if want := "vermilion:" + version.Vermilion; c.Image != want {
+		t.Errorf("image is %s, want %s", c.Image, want)
+	}
+}
+
+// startServer starts a server, and kills it at the end of the test.
+func startServer(t *testing.T, server *exec.Cmd) {
+	t.Helper()
+	var log bytes.Buffer
+	server.Stdout, server.Stderr = &log, &log
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		server.Process.Kill()
+		server.Wait()
+		if t.Failed() {
+			t.Logf("log of %q:\n%s", server.Args, &log)
+		}
+	})
 }
 
 func write(t *testing.T, file, text string) {
