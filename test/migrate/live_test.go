@@ -23,7 +23,7 @@ func TestLive(t *testing.T) {
 			w := write(t, source[0], "")
 			w.more(t, 1000)
 
-			r := start(t, "--max-keys", "20000", source.address(), target.address())
+			r := start(t, "--max-keys", "5000", source.address(), target.address())
 			oracle.Eventually(t, "copying", func() bool { return strings.Contains(target[0].Client(t).Info(t, "db0"), "keys=") })
 			r.kill()
 			for range 3 {

@@ -19,15 +19,23 @@ func (l *limiter) wait(n int) {
 	if l.perSecond == 0 || n == 0 {
 		return
 	}
+	time.Sleep(l.reserve(time.Now(), n))
+}
+
+// maxCredit is how much unused time a limiter makes up for. A short sleep lasts much longer than requested, so without
+// credit a high limit would never be reached.
+const maxCredit = 50 * time.Millisecond
+
+// reserve schedules n units of work, and returns how long they must wait. The result may be negative.
+func (l *limiter) reserve(now time.Time, n int) time.Duration {
 	l.mu.Lock()
-	now := time.Now()
-	if l.next.Before(now) {
-		l.next = now
+	defer l.mu.Unlock()
+	if earliest := now.Add(-maxCredit); l.next.Before(earliest) {
+		l.next = earliest
 	}
-	until := l.next
+	delay := l.next.Sub(now)
 	l.next = l.next.Add(time.Duration(float64(n) / float64(l.perSecond) * float64(time.Second)))
-	l.mu.Unlock()
-	time.Sleep(until.Sub(now))
+	return delay
 }
 
 // limitedReader is a reader that is limited to a number of bytes per second.
