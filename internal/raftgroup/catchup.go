@@ -5,6 +5,7 @@ import "time"
 // catchUp measures how far the dataset of a follower is behind the leader. Raft does not tell a follower that: its
 // commit index never exceeds the entries that it has received. The leader's Hello does.
 type catchUp struct {
+	term   uint64        // the term in which the goal was set
 	goal   uint64        // a commit index of the leader
 	goalAt time.Duration // when it was reported; 0 if there is no goal
 	// currentAt is the goalAt of the last goal that was reached, or 0. The dataset has all that had committed then.
@@ -14,6 +15,9 @@ type catchUp struct {
 // tickCatchUp sets the next goal when the dataset has reached the previous one.
 func (n *Node) tickCatchUp() {
 	c := &n.catchUp
+	if c.term != n.term() { // after a recovery, the log may end before the goal
+		c.term, c.goalAt = n.term(), 0
+	}
 	if c.goalAt != 0 && n.dataset.isReadable() && n.dataset.at.Index >= c.goal {
 		c.currentAt, c.goalAt = c.goalAt, 0
 	}

@@ -181,6 +181,7 @@ func startProgram(t *testing.T, name string, cmd *exec.Cmd) *report {
 func awaitProgress(t *testing.T, after string, clients []*report) {
 	t.Helper()
 	const operations = 20
+	start := time.Now()
 	var goals []int
 	for _, c := range clients {
 		goals = append(goals, len(c.lines())+operations)
@@ -188,8 +189,8 @@ func awaitProgress(t *testing.T, after string, clients []*report) {
 	for i, c := range clients {
 		description := fmt.Sprintf("progress of %s after %s", c.name, after)
 		oracle.Eventually(t, description, func() bool { return len(c.lines()) >= goals[i] })
+		t.Logf("%s: %v", description, time.Since(start).Round(time.Millisecond))
 	}
-	t.Logf("%s: all clients work after %s", time.Now().Format(time.StampMilli), after)
 }
 
 // missing returns the elements of want that are not in got.
