@@ -41,4 +41,5 @@
 //   - relative/: commands that Redis has only with modules, compared with our own SET
 //   - save/: the cost of writing and loading RDB and AOF files
 //   - durable/: the cost of a Raft group, compared with Redis 8.8 if test/install-servers has installed it
+//   - loss/: acknowledged writes that a crash or a partition loses, with one server, Sentinel, Cluster and a Raft group
 package main
