@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
@@ -112,4 +114,32 @@ func TestNodesCannotShareADirectory(t *testing.T) {
 	if err == nil || !strings.Contains(string(out), "each node needs its own dir") {
 		t.Errorf("%v\n%s", err, out)
 	}
+}
+
+// limitFileSize makes a node's writes beyond a file offset fail, as on a full disk.
+func limitFileSize(t *testing.T, n *grouptest.Node, limit uint64) {
+	t.Helper()
+	err := unix.Prlimit(n.Process.PID(), unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: limit, Max: unix.RLIM_INFINITY}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestFullDisks(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	g.Must(t, "SET", "k", "acknowledged")
+	leader := g.AwaitHealthy(t)
+	for _, n := range g.Nodes {
+		limitFileSize(t, n, 0)
+	}
+	if reply, err := leader.Do("SET", "other", "1"); err == nil && !grouptest.IsRefusal(reply) {
+		t.Fatalf("a write that no node can store gets the reply %s", reply)
+	}
+	awaitProblem(t, leader, "cannot write its log")
+	for _, n := range g.Nodes {
+		limitFileSize(t, n, unix.RLIM_INFINITY)
+	}
+	wantValue(t, g, "k", "acknowledged")
+	g.AwaitSameDigest(t)
 }

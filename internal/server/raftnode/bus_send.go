@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/raftgroup"
@@ -161,7 +163,8 @@ func (b *bus) dial(ctx context.Context, address string, h handshake) (*wire, err
 		err = w.readVerdict()
 	}
 	if _, refused := errors.AsType[refusal](err); err != nil && !refused {
-		err = fmt.Errorf("no answer to the handshake on %s; check the port, tls-replication and the certificates", a.Bus())
+		err = fmt.Errorf("no answer to the handshake on %s; check the port, tls-replication and the certificates",
+			a.Bus())
 	}
 	if err != nil {
 		w.close()
@@ -184,8 +187,13 @@ func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
 	}()
 	const maxWrite = 256 << 10
 	var out []byte
+	delay := time.NewTimer(time.Hour)
+	defer delay.Stop()
 	for {
 		var err error
+		if len(out) == 0 && carriesOnlyCommit(m) {
+			m, out = s.awaitSuccessor(m, out, delay)
+		}
 		if out, err = appendMessage(out, m); err != nil {
 			return
 		}
@@ -199,6 +207,35 @@ func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
 		case <-lost:
 			return
 		case m = <-s.queue:
+		}
+	}
+}
+
+// After each commit, Raft sends the followers the new commit index, and they answer. On a busy leader, the next entry
+// brings the same news a moment later, so waiting for it halves the number of messages.
+const commitNoticeDelay = 2 * time.Millisecond
+
+func carriesOnlyCommit(m raftgroup.Message) bool {
+	return m.Raft.GetType() == pb.MsgApp && len(m.Raft.GetEntries()) == 0
+}
+
+// awaitSuccessor waits briefly for a message that makes a commit notice redundant, and returns the next message to
+// send. If another kind of message arrives, it appends the notice to out.
+func (s *sender) awaitSuccessor(notice raftgroup.Message, out []byte, delay *time.Timer) (raftgroup.Message, []byte) {
+	delay.Reset(commitNoticeDelay)
+	for {
+		select {
+		case <-delay.C:
+			return notice, out
+		case next := <-s.queue:
+			if carriesOnlyCommit(next) {
+				notice = next
+				continue
+			}
+			if next.Raft.GetType() != pb.MsgApp {
+				out, _ = appendMessage(out, notice) // cannot fail for a message without entries
+			}
+			return next, out
 		}
 	}
 }

@@ -42,7 +42,11 @@ func (m *member) runTask(t task) {
 		}
 		done(0, err)
 	case raftgroup.TaskApply:
-		g.applier.apply(m.ctx, concat(t.Data))
+		data := concat(t.Data)
+		g.applier.apply(m.ctx, data)
+		if len(data) < smallApplySize {
+			time.Sleep(applyInterval)
+		}
 		done(0, nil)
 	case raftgroup.TaskLead:
 		g.lead(m.ctx, t.tenure, t.Clock)
@@ -63,6 +67,13 @@ func (m *member) runTask(t task) {
 		}
 	}
 }
+
+// No client waits for a follower to apply an entry. After a small task, it therefore lets more entries accumulate,
+// which leaves the CPU to the acknowledgments that clients do wait for.
+const (
+	smallApplySize = 128 << 10
+	applyInterval  = 2 * time.Millisecond
+)
 
 // maxClockWait is the longest time for which a new leader waits until its clock has reached that of the old one.
 const maxClockWait = 2 * time.Second
