@@ -37,6 +37,11 @@ func (n *Node) maybeFound() {
 	if n.membership.History != "" || n.founding != notFounding {
 		return
 	}
+	// The addresses of a node that a group has excluded are out of date. With other such nodes, it could otherwise
+	// found a second group as soon as the first one is out of reach.
+	if n.excludedBy() != nil {
+		n.cfg.MayFound = false
+	}
 	members, founder, obstacle := n.planFounding()
 	if obstacle != "" || founder != n.peers.self {
 		return
@@ -45,15 +50,16 @@ func (n *Node) maybeFound() {
 	n.founders = members
 }
 
-const awaitingGroup = "waiting for the leader of the existing group to add this node; that needs a majority of the " +
-	"group's voters"
+const awaitingGroup = "waiting for the leader of the existing group to add this node"
 
 // planFounding returns the members of a new group and the address of its founder. If no group can be founded now, it
 // returns the reason instead.
 func (n *Node) planFounding() (members []Member, founder, obstacle string) {
 	addresses := slices.Sorted(slices.Values(n.cfg.Addresses))
-	if slices.ContainsFunc(n.peers.list, func(p *peer) bool { return n.isRecent(p) && p.history != "" }) {
-		return nil, "", awaitingGroup
+	for _, p := range n.peers.list {
+		if n.isRecent(p) && p.history != "" {
+			return nil, "", awaitingGroup + " (" + p.From + " has its log)"
+		}
 	}
 	var missing, withData []string
 	for _, address := range addresses {
@@ -70,7 +76,7 @@ func (n *Node) planFounding() (members []Member, founder, obstacle string) {
 			missing = append(missing, address)
 			continue
 		case !p.MayFound:
-			return nil, "", awaitingGroup
+			return nil, "", awaitingGroup + " (" + address + " has belonged to it, or been excluded from it)"
 		case !slices.Equal(addresses, slices.Sorted(slices.Values(p.Addresses))):
 			return nil, "", fmt.Sprintf("raft-nodes must be the same on all nodes, but is \"%s\" here and \"%s\" on %s",
 				strings.Join(n.cfg.Addresses, " "), strings.Join(p.Addresses, " "), address)
@@ -109,6 +115,15 @@ func (n *Node) CheckRecover() error {
 		return errors.New("a majority of the voters is reachable, so the group can elect a leader")
 	case n.peers.self == "" || n.ticks < 2*TicksPerElection:
 		return errors.New("this node has not had time to look for the other nodes")
+	}
+	for _, p := range n.peers.list {
+		switch {
+		case !n.isRecent(p):
+		case n.isForeign(p.history):
+			return fmt.Errorf("%s has been recovered or restored already; move raft-dir away here to join it", p.From)
+		case p.history != "" && p.Last.isAfter(n.storedEnd()):
+			return fmt.Errorf("%s has a more recent log; recover that node instead", p.From)
+		}
 	}
 	return nil
 }

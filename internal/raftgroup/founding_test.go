@@ -1,12 +1,8 @@
 package raftgroup
 
 import (
-	"math"
-	"slices"
 	"strings"
 	"testing"
-
-	pb "go.etcd.io/raft/v3/raftpb"
 
 	"vermilion/internal/testutil/faulty"
 )
@@ -63,11 +59,7 @@ func TestDamagedNodesDoNotFoundAGroup(t *testing.T) {
 
 func TestNodesInContactWithAGroupDoNotFoundAnother(t *testing.T) {
 	c := foundedCluster(t, 1)
-	if err := c.leader().node.Add("d"); err != nil {
-		t.Fatal(err)
-	}
-	c.Run(electionTimeout)
-	c.settle()
+	c.grow("d")
 	for _, m := range c.machines[:3] {
 		m.stop(false)
 		m.wipe()
@@ -117,99 +109,51 @@ func TestNodeNoticesThatItsLogIsIncomplete(t *testing.T) {
 	}
 }
 
-func TestRemovalKeepsAMajority(t *testing.T) {
+func TestRecoveryConsidersOtherSurvivors(t *testing.T) {
 	c := foundedCluster(t, 1)
-	leader := c.leader()
-	var followers []*machine
-	for _, m := range c.machines[:3] {
-		if m != leader {
-			followers = append(followers, m)
-		}
-	}
-	followers[0].stop(false)
+	c.grow("d", "e")
+	ahead, followers := c.leader(), c.followers()
+	behind := followers[0]
+	c.isolate(behind, true, true)
 	c.Run(2 * electionTimeout)
-	if err := leader.node.Remove(followers[1].address); err == nil {
-		t.Error("the only reachable follower was removed")
+	for _, m := range followers[1:] {
+		m.stop(false)
 	}
-	if err := leader.node.Remove(followers[0].address); err != nil {
-		t.Error(err)
-	}
-	c.settle()
-	c.verify()
-}
-
-func TestLeaderRemovesItself(t *testing.T) {
-	c := foundedCluster(t, 1)
-	old := c.leader()
+	c.Run(3 * electionTimeout)
+	c.blocked = [machineCount][machineCount]bool{}
 	c.Run(electionTimeout)
-	if err := old.node.Remove(old.address); err != nil {
+	if err := behind.node.Recover(); err == nil {
+		t.Fatal("a node is recovered although another one has more data")
+	}
+	if err := ahead.node.Recover(); err != nil {
 		t.Fatal(err)
 	}
-	c.settle()
 	c.Run(3 * electionTimeout)
-	c.verify()
-	if old.state.Role != Removed || old.state.Readable {
-		t.Errorf("the removed node's state is %+v", old.state)
+	if err := behind.node.Recover(); err == nil {
+		t.Fatal("a second node is recovered")
 	}
+	c.verify()
 }
 
-func TestTransferNeedsNoReload(t *testing.T) {
+func TestExcludedNodesDoNotFoundAGroup(t *testing.T) {
 	c := foundedCluster(t, 1)
-	loads := c.loads
-	for range 20 {
-		c.Run(electionTimeout)
-		old := c.leader()
-		if err := old.node.Transfer(""); err != nil {
+	c.grow("d", "e")
+	for _, address := range []string{"b", "c"} {
+		if err := c.leader().node.Remove(address); err != nil {
 			t.Fatal(err)
 		}
-		if !c.runUntil(1, func() bool { return c.leader() != nil && c.leader() != old }) {
-			t.Fatalf("the transfer takes longer than an election timeout\n%s", c.describe())
-		}
+		c.Run(electionTimeout)
+		c.settle()
+		c.at(address).stop(false)
+		c.at(address).wipe()
+		c.at(address).start()
+		c.Run(electionTimeout)
 	}
-	c.verify()
-	if c.loads != loads {
-		t.Errorf("%d snapshots were loaded", c.loads-loads)
+	for _, address := range []string{"a", "d", "e"} {
+		c.at(address).stop(false)
 	}
-}
-
-func TestAliasOfAMemberChangesNothing(t *testing.T) {
-	c := foundedCluster(t, 1)
-	leader := c.leader()
-	members := leader.node.membership.Members
-	if err := leader.node.Add(strings.ToUpper(leader.address)); err != nil {
-		t.Fatal(err)
-	}
-	for range 100 {
-		c.Run(electionTimeout / 10)
-		if !slices.Equal(leader.node.membership.Members, members) {
-			t.Fatalf("the members have changed\n%s", c.describe())
-		}
-	}
-}
-
-func TestStuckDatasetDoesNotKeepTheLeadership(t *testing.T) {
-	c := foundedCluster(t, 1)
-	old := c.leader()
-	old.stuck, c.idle = true, true
-	if !c.runUntil(40, func() bool { return c.leader() != nil && c.leader() != old }) {
-		t.Fatalf("the leader has not stepped down\n%s", c.describe())
-	}
-	c.Run(electionTimeout)
-	if err := c.leader().node.Transfer(old.address); err == nil {
-		t.Error("the leadership is transferred to a node whose dataset is stuck")
-	}
-	c.verify()
-}
-
-func TestFalseHeartbeatsDoNoHarm(t *testing.T) {
-	c := foundedCluster(t, 1)
-	for _, m := range c.machines[:3] {
-		for _, term := range []uint64{m.node.term(), math.MaxUint64} {
-			_ = m.node.Receive(Message{From: 5, History: m.node.membership.History, Raft: &pb.Message{
-				Type: pb.MsgHeartbeat.Enum(), From: new(uint64(5)), To: &m.id, Term: &term, Commit: new(uint64(1e6)),
-			}})
-		}
-	}
-	c.settle()
-	c.verify()
+	c.Run(2 * electionTimeout)
+	c.at("a").wipe()
+	c.at("a").start()
+	c.expectProblem("a", "existing group")
 }

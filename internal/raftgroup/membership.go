@@ -141,16 +141,18 @@ func (n *Node) Remove(address string) error {
 	case !next.hasAddress(address):
 		return fmt.Errorf("%s does not belong to the group", address)
 	}
-	if id := next.voterAt(address); id != 0 {
-		remaining := next.without(id)
-		if len(remaining.confState().GetVoters()) < 2 {
-			return errors.New("fewer than two voters would remain, so one lost disk would lose data")
-		}
-		if !n.reachesMajority(remaining) {
-			return fmt.Errorf("without %s, no majority of the voters would be reachable", address)
-		}
-	}
 	next.Addresses = slices.DeleteFunc(slices.Clone(next.Addresses), func(a string) bool { return a == address })
+	remaining := next // without the members of earlier removals too, which may still be in progress
+	remaining.Members = slices.DeleteFunc(slices.Clone(next.Members), func(m Member) bool {
+		return !next.hasAddress(m.Address)
+	})
+	switch {
+	case next.voterAt(address) == 0:
+	case len(remaining.confState().GetVoters()) < 2:
+		return errors.New("fewer than two voters would remain, so one lost disk would lose data")
+	case !n.reachesMajority(remaining):
+		return fmt.Errorf("without %s, no majority of the voters would be reachable", address)
+	}
 	return n.changeAddresses(next)
 }
 

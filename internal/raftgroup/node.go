@@ -123,6 +123,7 @@ func (n *Node) Tick() {
 	n.ticks++
 	if n.founding == notFounding {
 		n.raft.Tick()
+		n.forgetSilentLeader()
 		n.drainRaft()
 	}
 	if n.ticks%helloTicks == 1 {
@@ -134,6 +135,13 @@ func (n *Node) Tick() {
 		n.tickLeader()
 	}
 	n.advance()
+}
+
+// forgetSilentLeader is for learners and removed nodes. Voters forget their leader when they start an election.
+func (n *Node) forgetSilentLeader() {
+	if n.role == raft.StateFollower && n.leader != 0 && n.host.Now() > n.noVoteBefore+n.cfg.ElectionTimeout {
+		_ = n.raft.ForgetLeader() // cannot fail
+	}
 }
 
 // Receive handles a message from another node. It returns an error if the message is malformed.

@@ -20,6 +20,25 @@ type Hello struct {
 	HasData         bool          `json:"hasData"`
 	Ready           bool          `json:"ready"`  // the sender could serve as the leader at once
 	Commit          uint64        `json:"commit"` // the sender's commit index
+	Last            logEnd        `json:"last"`
+}
+
+// logEnd identifies the last entry of a log.
+type logEnd struct {
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+}
+
+// isAfter reports whether a log is more up to date than another, as in an election.
+func (e logEnd) isAfter(other logEnd) bool {
+	return e.Term > other.Term || e.Term == other.Term && e.Index > other.Index
+}
+
+// storedEnd returns the end of the log on disk.
+func (n *Node) storedEnd() (e logEnd) {
+	e.Index, _ = n.log.LastIndex()  // cannot fail
+	e.Term, _ = n.log.Term(e.Index) // fails only if a write has just replaced the entry
+	return e
 }
 
 // helloTicks is the interval between the Hello messages of a node.
@@ -56,7 +75,7 @@ func (n *Node) addresses() []string {
 func (n *Node) greetPeers() {
 	hello := Hello{
 		From: n.peers.self, Addresses: n.addresses(), Format: Format, ElectionTimeout: n.cfg.ElectionTimeout,
-		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(),
+		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(), Last: n.storedEnd(),
 		Ready: n.dataset.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
 	}
 	targets := slices.Clone(hello.Addresses)

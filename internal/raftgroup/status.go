@@ -143,10 +143,10 @@ func (n *Node) memberStatus(member Member) MemberStatus {
 // problem returns the text for Status.Problem.
 func (n *Node) problem(s *Status) string {
 	if p := n.excludedBy(); p != nil && n.leader == 0 {
-		return n.describeExclusion(p.Addresses)
+		return describeExclusion(p.Addresses)
 	}
 	if s.Role == Removed && !slices.Contains(s.Addresses, s.Address) {
-		return n.describeExclusion(s.Addresses)
+		return describeExclusion(s.Addresses)
 	}
 	if s.Role == Joining {
 		_, _, obstacle := n.planFounding()
@@ -177,7 +177,7 @@ func (n *Node) problem(s *Status) string {
 }
 
 // describeExclusion returns the problem of a node that is not among the addresses of the group.
-func (n *Node) describeExclusion(addresses []string) string {
-	return fmt.Sprintf("this node (%s) does not belong to the group, whose nodes are \"%s\"; to add it, send "+
-		"RAFT ADD to the leader", n.peers.self, strings.Join(addresses, " "))
+func describeExclusion(addresses []string) string {
+	return fmt.Sprintf("this node does not belong to the group, whose nodes are \"%s\"; to add it, send "+
+		"RAFT ADD to the leader", strings.Join(addresses, " "))
 }

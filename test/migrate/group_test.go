@@ -63,11 +63,16 @@ func TestOutOfRaftGroup(t *testing.T) {
 	}
 	addKeys("before")
 	leader := g.AwaitHealthy(t)
-	r := start(t, leader.Addr, target.address())
+	r := start(t, "--pause", "1h", leader.Addr, target.address())
 	r.awaitOutput("replicating changes")
 	leader.Kill(t)
 	addKeys("after")
 	r.cutOver()
+	for _, n := range g.Others(leader) { // any of them may become the leader
+		if paused := n.Client(t).Info(t, "paused_actions"); paused != "write" {
+			t.Errorf("paused_actions on %s is %q", n, paused)
+		}
+	}
 	same(t, copyOf(t, g), target)
 }
 

@@ -17,6 +17,9 @@ const (
 	bufferSize = 16 << 10
 	// drainTimeout is how long a relay that has been told to end may go on forwarding replies.
 	drainTimeout = 5 * time.Second
+	// stallTimeout is how long a client may refuse to read its replies. The relay cannot notice meanwhile that the
+	// leader has disconnected that client.
+	stallTimeout = time.Minute
 	// lingerTimeout is how long the input of a client is discarded before its connection is closed.
 	lingerTimeout = 100 * time.Millisecond
 )
@@ -43,7 +46,7 @@ func startRelay(client, leader net.Conn, early []byte) *relay {
 	go func() {
 		defer crash.Guard()
 		defer close(r.repliesEnded)
-		forward(client, io.MultiReader(bytes.NewReader(early), replyReader{r}))
+		forward(replyWriter{r}, io.MultiReader(bytes.NewReader(early), replyReader{r}))
 	}()
 	return r
 }
@@ -63,6 +66,15 @@ func (r replyReader) Read(p []byte) (int, error) {
 		r.leader.SetReadDeadline(time.Now().Add(limit))
 	}
 	return r.leader.Read(p)
+}
+
+// replyWriter writes to the client, within stallTimeout.
+type replyWriter struct{ *relay }
+
+// Write implements io.Writer.
+func (r replyWriter) Write(p []byte) (int, error) {
+	r.client.SetWriteDeadline(time.Now().Add(stallTimeout))
+	return r.client.Write(p)
 }
 
 // limitSilence makes the relay end once the leader has sent nothing for the given time.

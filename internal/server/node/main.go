@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/logfile"
@@ -20,8 +21,8 @@ import (
 
 // Main runs redis-server and returns the exit status. args is the command line, including the program name.
 func Main(args []string) int {
-	if len(args) >= 2 && args[1] == "--local-group" {
-		return localgroup.Main(args[2:], os.Stdout, os.Stderr)
+	if i := slices.Index(args, "--local-group"); i > 0 {
+		return localgroup.Main(slices.Concat(args[1:i], args[i+1:]), os.Stdout, os.Stderr)
 	}
 	if len(args) == 2 {
 		if status, done := runInfoOption(args); done {

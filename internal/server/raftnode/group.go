@@ -264,10 +264,15 @@ func (g *Group) announceChanges() {
 			g.Discovery.Changed()
 		case <-g.announce:
 			g.Discovery.Changed()
-			if s := g.state.Load(); s.Leader != leader {
+			if s := g.state.Load(); s.Leader != leader || s.Role == raftgroup.Removed {
 				leader = s.Leader
 				g.logLeader(s.State)
-				w.Exclusively(g.updateMaster)
+				w.Exclusively(func() {
+					g.updateMaster()
+					if s.Role == raftgroup.Removed { // they would receive no more writes
+						g.Replicas.DisconnectAll(w)
+					}
+				})
 			}
 		}
 	}

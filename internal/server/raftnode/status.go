@@ -15,16 +15,6 @@ import (
 
 // The functions in this file read Group.status instead of locking the node, which may be waiting for its disk.
 
-// isReady reports whether the node serves: all commands as the leader, or reads after READONLY as a follower that is in
-// touch with its leader. Any goroutine may call it.
-func (g *Group) isReady() bool {
-	if !g.Conditions.Any(engine.NotLeader) {
-		return g.HasLease()
-	}
-	s := g.state.Load()
-	return s.Readable && s.Leader != "" && s.Role != raftgroup.Leader
-}
-
 // problem returns what keeps the group from working as it should, or "".
 func (g *Group) problem() string {
 	if err := g.diskError.Load(); err != nil {
@@ -90,7 +80,7 @@ func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
 	text("role", string(s.Role))
 	number("term", int64(s.Term))
 	text("leader", clientAddress(s.Leader))
-	number("ready", infotext.Flag(g.isReady()))
+	number("ready", infotext.Flag(g.CheckReady() == nil))
 	number("commit-index", int64(s.CommitIndex))
 	number("applied-index", int64(s.AppliedIndex))
 	number("last-index", int64(s.LastIndex))
@@ -128,7 +118,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Word("raft_node_id", formatID(s.ID))
 	i.Word("raft_role", string(s.Role))
 	i.Num("raft_is_leader", infotext.Flag(s.Role == raftgroup.Leader))
-	i.Num("raft_ready", infotext.Flag(g.isReady()))
+	i.Num("raft_ready", infotext.Flag(g.CheckReady() == nil))
 	i.Num("raft_term", int64(s.Term))
 	i.Word("raft_leader", clientAddress(s.Leader))
 	i.Num("raft_leader_changes", s.LeaderChanges)

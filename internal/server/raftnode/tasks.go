@@ -54,7 +54,7 @@ func (m *member) runTask(t task) {
 	case raftgroup.TaskFollow:
 		m.follow(t.Planned, done)
 	case raftgroup.TaskProbe:
-		g.OnEachLoop(func(*engine.Loop) {})
+		m.probe()
 		done(0, nil)
 	case raftgroup.TaskSnapshot:
 		offset, write, err := g.beginSnapshot()
@@ -74,6 +74,19 @@ const (
 	smallApplySize = 128 << 10
 	applyInterval  = 2 * time.Millisecond
 )
+
+// probe returns when the event loops respond and no slow script keeps them from serving clients. It does not wait for a
+// script once the node has stopped leading, because TaskFollow then has to kill it.
+func (m *member) probe() {
+	g := m.group
+	g.OnEachLoop(func(*engine.Loop) {})
+	t := g.log.current.Load()
+	g.await(time.Hour, func() bool {
+		g.worker.Enter()
+		defer g.worker.Leave()
+		return g.Scripts.Running == nil || t == nil || t.ended.Load() || m.ctx.Err() != nil
+	})
+}
 
 // maxClockWait is the longest time for which a new leader waits until its clock has reached that of the old one.
 const maxClockWait = 2 * time.Second

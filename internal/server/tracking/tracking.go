@@ -203,7 +203,7 @@ func (k *Tracking) trackingOptions(c *command.Ctx) (m *trackingMode, ok bool) {
 				return nil, false
 			}
 			target := k.ClientByID(id)
-			if target == nil {
+			if target == nil || target.Via() == engine.SentinelPort { // its output would not wait for the Raft log
 				c.Error("ERR The client ID you want redirect to does not exist")
 				return nil, false
 			}

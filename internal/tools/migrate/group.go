@@ -19,10 +19,13 @@ type group struct {
 }
 
 // isGroup reports whether findMaster has found the endpoint to be a Raft group.
-func (s *Endpoint) isGroup() bool {
+func (s *Endpoint) isGroup() bool { return s.groupNodes() != nil }
+
+// groupNodes returns the known addresses of the endpoint's Raft group, or nil if it is not one.
+func (s *Endpoint) groupNodes() []string {
 	s.group.mu.Lock()
 	defer s.group.mu.Unlock()
-	return s.group.nodes != nil
+	return slices.Clone(s.group.nodes)
 }
 
 // failsOver reports whether findMaster can return another server after a failover.

@@ -64,6 +64,21 @@ func (p *pause) extend() error {
 	return nil
 }
 
+// pauseFollowers pauses all nodes of a source that is a Raft group, so that a change of the leader does not end the
+// pause after this tool has exited.
+func (m *migration) pauseFollowers() {
+	for _, host := range m.From.groupNodes() {
+		c, err := m.From.dial(host)
+		if err == nil {
+			_, err = c.call("CLIENT", "PAUSE", strconv.FormatInt(m.Pause.Milliseconds(), 10), "WRITE")
+			c.Close()
+		}
+		if err != nil {
+			m.report.logf("cannot pause %s, which would accept writes if it became the leader: %v", host, err)
+		}
+	}
+}
+
 func (p *pause) renew() {
 	tick := time.NewTicker(max(p.length/4, time.Millisecond))
 	defer tick.Stop()
@@ -91,6 +106,7 @@ func (m *migration) finishPause() error {
 	if err := p.extend(); err != nil {
 		return err
 	}
+	m.pauseFollowers()
 	m.report.logf("writes on the source stay paused for %v: switch applications to the target now", m.Pause)
 	return nil
 }

@@ -1,0 +1,141 @@
+package raftgroup
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// grow adds machines to the group.
+func (c *cluster) grow(addresses ...string) {
+	c.t.Helper()
+	for _, address := range addresses {
+		if err := c.leader().node.Add(address); err != nil {
+			c.t.Fatal(err)
+		}
+		c.Run(electionTimeout)
+		c.settle()
+	}
+}
+
+// followers returns the machines of the group other than its leader.
+func (c *cluster) followers() (list []*machine) {
+	for _, address := range c.leader().node.membership.Addresses {
+		if c.at(address) != c.leader() {
+			list = append(list, c.at(address))
+		}
+	}
+	return list
+}
+
+func TestRemovalsInQuickSuccessionLeaveTwoVoters(t *testing.T) {
+	c := foundedCluster(t, 1)
+	leader, followers := c.leader(), c.followers()
+	if err := leader.node.Remove(followers[0].address); err != nil {
+		t.Fatal(err)
+	}
+	for range 100 {
+		if leader.node.Remove(followers[1].address) == nil {
+			t.Fatal("one voter would remain")
+		}
+		c.Run(electionTimeout / 100)
+	}
+	c.Run(3 * electionTimeout)
+	if state := followers[0].state; state.Role != Removed || state.Leader != "" {
+		t.Errorf("the removed node's state is %+v", state)
+	}
+}
+
+func TestRemovalKeepsAMajority(t *testing.T) {
+	c := foundedCluster(t, 1)
+	leader, followers := c.leader(), c.followers()
+	followers[0].stop(false)
+	c.Run(2 * electionTimeout)
+	if err := leader.node.Remove(followers[1].address); err == nil {
+		t.Error("the only reachable follower was removed")
+	}
+	if err := leader.node.Remove(followers[0].address); err != nil {
+		t.Error(err)
+	}
+	c.settle()
+	c.verify()
+}
+
+func TestLeaderRemovesItself(t *testing.T) {
+	c := foundedCluster(t, 1)
+	old := c.leader()
+	c.Run(electionTimeout)
+	if err := old.node.Remove(old.address); err != nil {
+		t.Fatal(err)
+	}
+	c.settle()
+	c.Run(3 * electionTimeout)
+	c.verify()
+	if old.state.Role != Removed || old.state.Readable {
+		t.Errorf("the removed node's state is %+v", old.state)
+	}
+}
+
+func TestTransferNeedsNoReload(t *testing.T) {
+	c := foundedCluster(t, 1)
+	loads := c.loads
+	for range 20 {
+		c.Run(electionTimeout)
+		old := c.leader()
+		if err := old.node.Transfer(""); err != nil {
+			t.Fatal(err)
+		}
+		if !c.runUntil(1, func() bool { return c.leader() != nil && c.leader() != old }) {
+			t.Fatalf("the transfer takes longer than an election timeout\n%s", c.describe())
+		}
+	}
+	c.verify()
+	if c.loads != loads {
+		t.Errorf("%d snapshots were loaded", c.loads-loads)
+	}
+}
+
+func TestAliasOfAMemberChangesNothing(t *testing.T) {
+	c := foundedCluster(t, 1)
+	leader := c.leader()
+	members := leader.node.membership.Members
+	if err := leader.node.Add(strings.ToUpper(leader.address)); err != nil {
+		t.Fatal(err)
+	}
+	for range 100 {
+		c.Run(electionTimeout / 10)
+		if !slices.Equal(leader.node.membership.Members, members) {
+			t.Fatalf("the members have changed\n%s", c.describe())
+		}
+	}
+}
+
+func TestStuckDatasetDoesNotKeepTheLeadership(t *testing.T) {
+	c := foundedCluster(t, 1)
+	old := c.leader()
+	old.stuck, c.idle = true, true
+	if !c.runUntil(40, func() bool { return c.leader() != nil && c.leader() != old }) {
+		t.Fatalf("the leader has not stepped down\n%s", c.describe())
+	}
+	c.Run(electionTimeout)
+	if err := c.leader().node.Transfer(old.address); err == nil {
+		t.Error("the leadership is transferred to a node whose dataset is stuck")
+	}
+	c.verify()
+}
+
+func TestFalseHeartbeatsDoNoHarm(t *testing.T) {
+	c := foundedCluster(t, 1)
+	for _, m := range c.machines[:3] {
+		for _, term := range []uint64{m.node.term(), math.MaxUint64} {
+			_ = m.node.Receive(Message{From: 5, History: m.node.membership.History, Raft: &pb.Message{
+				Type: pb.MsgHeartbeat.Enum(), From: new(uint64(5)), To: &m.id, Term: &term, Commit: new(uint64(1e6)),
+			}})
+		}
+	}
+	c.settle()
+	c.verify()
+}
