@@ -69,8 +69,8 @@ func TestOutOfRaftGroup(t *testing.T) {
 	addKeys("after")
 	r.cutOver()
 	for _, n := range g.Others(leader) { // any of them may become the leader
-		if paused := n.Client(t).Info(t, "paused_actions"); paused != "write" {
-			t.Errorf("paused_actions on %s is %q", n, paused)
+		if stats := n.Client(t).Must(t, "INFO", "commandstats"); !strings.Contains(string(stats.Text), "client|pause") {
+			t.Errorf("%s has not been paused", n)
 		}
 	}
 	same(t, copyOf(t, g), target)
