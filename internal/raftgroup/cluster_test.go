@@ -42,6 +42,7 @@ type cluster struct {
 
 	history      map[int]uint64 // the hash of the committed data, by its number of writes
 	acknowledged int            // the largest number of writes that a reply has revealed
+	latestTerm   uint64         // the highest term in which a machine has served clients
 	violation    string         // the first violation of a guarantee
 	stalled      bool           // it is one of liveness, not of safety
 
@@ -141,11 +142,10 @@ func (c *cluster) checkNewLeader(m *machine) {
 		return // it has been deposed already, and will never get a lease
 	}
 	c.failovers++
-	for _, other := range c.machines {
-		if other.term > m.term {
-			return
-		}
+	if m.term < c.latestTerm {
+		return // it has been replaced without knowing it, and checkReply would notice if it served
 	}
+	c.latestTerm = m.term
 	c.checkCommitted(m, m.data, m.data.offset())
 	if m.data.writes < c.acknowledged {
 		c.violate("the new leader %s has only %d of %d acknowledged writes", m.address, m.data.writes, c.acknowledged)

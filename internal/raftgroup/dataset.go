@@ -71,6 +71,8 @@ func (n *Node) nextTask() Task {
 		return n.beginSnapshot()
 	case n.snapshots.stored.Index == 0 || n.founding == storingFounder:
 		return Task{}
+	case t == nil && d.loaded && !d.midBatch && n.snapshotIsDue(): // a busy follower always has more to apply
+		return n.beginSnapshot()
 	}
 	data := n.readLog()
 	switch {
@@ -149,9 +151,6 @@ func (n *Node) readLog() (data [][]byte) {
 		}
 		for i := 0; err == nil && d.loaded && i < len(entries); i++ {
 			data, err = n.readEntry(entries[i], data)
-			if len(data) != 0 && !d.midBatch && n.snapshotIsDue() {
-				return data // stop where a snapshot is possible
-			}
 		}
 		if err != nil {
 			n.fail(fmt.Errorf("reading the log after entry %d: %w", d.at.Index, err))

@@ -190,3 +190,6 @@ func (c *cluster) wipeIfSafe(m *machine) {
 		m.start()
 	}
 }
+
+// In this run, a leader begins to serve only after its successor has acknowledged writes and crashed.
+func TestLeaderThatStartsLate(t *testing.T) { runChaos(t, 520, "").verify() }

@@ -139,3 +139,19 @@ func TestFalseHeartbeatsDoNoHarm(t *testing.T) {
 	c.settle()
 	c.verify()
 }
+
+// A follower that is behind must not put off its snapshot, or slow down for it, until it has caught up.
+func TestLaggingFollowerTakesSnapshots(t *testing.T) {
+	c := foundedCluster(t, 1)
+	follower := c.followers()[0]
+	follower.stuck = true
+	c.Run(30 * electionTimeout)
+	follower.stuck = false
+	follower.node.Snapshot()
+	follower.node.TaskDone(follower.perform(follower.node.dataset.task))
+	if kind := follower.node.dataset.task.Kind; kind != TaskSnapshot {
+		t.Errorf("the next task is of kind %d", kind)
+	}
+	c.settle()
+	c.verify()
+}
