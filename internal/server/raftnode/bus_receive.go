@@ -178,7 +178,7 @@ func (b *bus) authenticate(h *handshake) bool {
 	}
 }
 
-// mayRun reports whether a handshake has the credentials of a user who may run a command.
+// mayRun reports whether a handshake has the credentials of a user with permission to run a command.
 func (b *bus) mayRun(h *handshake, row *cmdtable.Row, commandLine string) (ok bool) {
 	g := b.group
 	_ = g.WithGate(func(*keyspace.Worker) { // if the server has stopped, ok stays false
