@@ -4,6 +4,6 @@
 //	                                   ├─────> backups
 //	                                   └─────> a single server
 //
-// It also tests redis-server --local-group and the metrics of a group. test/migrate tests redis-migrate with a group,
-// and test/durable tests failovers.
+// It also tests redis-server --local-group, the examples of README.md, and the metrics of a group. test/migrate tests
+// redis-migrate with a group, and test/durable tests failovers.
 package durable

@@ -23,11 +23,11 @@ type localGroup struct {
 	output  string // path of the file with its output
 }
 
-// consecutivePorts returns the first of four free ports.
-func consecutivePorts(t *testing.T) int {
+// consecutivePorts returns the first of n free ports.
+func consecutivePorts(t *testing.T, n int) int {
 	t.Helper()
 	first, count := 0, 0
-	for count < 4 {
+	for count < n {
 		port, err := oracletest.FreePort()
 		if err != nil {
 			t.Fatal(err)
@@ -110,9 +110,9 @@ func (g *localGroup) wantNothingLeft(t *testing.T, exitCode int) {
 	}
 }
 
-// The example of README: a write survives the leader, which comes back.
+// A write survives the leader, which comes back.
 func TestLocalGroup(t *testing.T) {
-	g := startLocalGroup(t, consecutivePorts(t))
+	g := startLocalGroup(t, consecutivePorts(t, 4))
 	t.Parallel() // only now, so that no other test takes a port in between
 	g.awaitReply(t, "OK", "SET", "k", "v")
 	if err := syscall.Kill(g.awaitNumbers(t, "kill -9", 1)[0], syscall.SIGKILL); err != nil {
@@ -126,7 +126,7 @@ func TestLocalGroup(t *testing.T) {
 }
 
 func TestLocalGroupWithPortInUse(t *testing.T) {
-	port := consecutivePorts(t)
+	port := consecutivePorts(t, 4)
 	occupant, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+2))
 	if err != nil {
 		t.Fatal(err)

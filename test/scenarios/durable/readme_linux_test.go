@@ -1,0 +1,176 @@
+package durable
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"vermilion/test/oracle"
+)
+
+// README's examples use ports from defaultPort to lastPort. The test shifts them all by the same amount, so that ports
+// which collide in README also collide here.
+const (
+	defaultPort = 6379
+	lastPort    = 6399
+)
+
+var (
+	codeBlock  = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
+	portNumber = regexp.MustCompile(`\b63[7-9]\d\b`)
+	cliPrompt  = regexp.MustCompile(`(?m)^127\.0\.0\.1:\d+> (.*)\n`)
+	goAddress  = regexp.MustCompile(`Addr: "(.*?)"`)
+	quoted     = regexp.MustCompile(`".*"`)
+)
+
+// newcomer follows README, and leaves every server running once it is started.
+type newcomer struct {
+	t     *testing.T
+	dir   string // the working directory, with the programs in bin/
+	shift int    // added to every port
+	group *localGroup
+}
+
+// TestReadme runs the examples of README.md in the order in which they are printed.
+func TestReadme(t *testing.T) {
+	text, err := os.ReadFile("../../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &newcomer{t: t, dir: t.TempDir(), shift: consecutivePorts(t, lastPort-defaultPort+1) - defaultPort}
+	t.Parallel() // only now, so that no other test takes a port in between
+	shifted := portNumber.ReplaceAllStringFunc(string(text), func(number string) string {
+		port, _ := strconv.Atoi(number)
+		return strconv.Itoa(port + n.shift)
+	})
+	for _, block := range codeBlock.FindAllStringSubmatch(shifted, -1) {
+		switch language, code := block[1], block[2]; {
+		case language == "go":
+			for _, address := range goAddress.FindAllStringSubmatch(code, -1) {
+				n.awaitServer(address[1])
+			}
+		case strings.HasPrefix(code, "$ "): // commands with their output
+			for _, step := range strings.Split("\n"+code, "\n$ ")[1:] {
+				line, output, _ := strings.Cut(step, "\n")
+				n.run(line, output)
+			}
+		default: // commands, whose comments may quote their output
+			for line := range strings.Lines(code) {
+				line, comment, _ := strings.Cut(line, "#")
+				n.run(line, quoted.FindString(comment))
+			}
+		}
+	}
+	if n.group == nil {
+		t.Error("README has no example of --local-group")
+	}
+}
+
+// run runs one command line. output is what README shows after it, if anything.
+func (n *newcomer) run(line, output string) {
+	args := strings.Fields(strings.TrimSuffix(line, "&"))
+	switch line = strings.Join(args, " "); {
+	case line == "./test/all", strings.Contains(line, "--raft-nodes"): // this test run, and three machines
+	case line == "go run ./cmd/redis-server":
+		n.start(oracle.Ours(n.t).Path, "--port", strconv.Itoa(defaultPort+n.shift))
+		n.awaitServer(fmt.Sprint("127.0.0.1:", defaultPort+n.shift))
+	case line == "go build -o bin/ ./cmd/...": // only the clients, because the server has been built already
+		build := exec.Command("go", "build", "-o", n.dir+"/bin/", "vermilion/cmd/redis-cli", "vermilion/cmd/redis-console")
+		if text, err := build.CombinedOutput(); err != nil {
+			n.t.Fatalf("%s: %v\n%s", line, err, text)
+		}
+	case strings.HasPrefix(line, "bin/redis-server --local-group"):
+		n.group = startLocalGroup(n.t, n.port(args, "--port"))
+		n.group.awaitNumbers(n.t, "kill -9", 1)
+	case args[0] == "bin/redis-server":
+		n.start(oracle.Ours(n.t).Path, args[1:]...)
+		n.awaitServer(fmt.Sprint("127.0.0.1:", n.port(args, "--port")))
+	case args[0] == "bin/redis-console":
+		printed := n.start(filepath.Join(n.dir, args[0]), append([]string{"--listen", "127.0.0.1:0"}, args[1:]...)...)
+		want, _, _ := strings.Cut(output, "8001")
+		oracle.Eventually(n.t, "the console prints "+want, func() bool { return strings.Contains(printed(), want) })
+	case args[0] == "bin/redis-cli":
+		n.cli(args, output)
+	case strings.HasPrefix(line, "kill -9"):
+		leaders := n.group.awaitNumbers(n.t, "kill -9", 1)
+		if err := syscall.Kill(leaders[len(leaders)-1], syscall.SIGKILL); err != nil {
+			n.t.Fatal(err)
+		}
+	default:
+		n.t.Fatalf("the test cannot run README's command %q", line)
+	}
+}
+
+// port returns the value of a port option, or the shifted default port.
+func (n *newcomer) port(args []string, option string) int {
+	for i := 1; i < len(args); i++ {
+		if port, err := strconv.Atoi(args[i]); err == nil && args[i-1] == option {
+			return port
+		}
+	}
+	return defaultPort + n.shift
+}
+
+// start runs a program until the test ends, and returns a function that reads its output so far.
+func (n *newcomer) start(program string, args ...string) (printed func() string) {
+	output, err := os.CreateTemp(n.dir, "output")
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	defer output.Close()
+	cmd := exec.Command(program, args...)
+	cmd.Dir = n.dir
+	cmd.Stdout, cmd.Stderr = output, output
+	if err := cmd.Start(); err != nil {
+		n.t.Fatal(err)
+	}
+	n.t.Cleanup(func() {
+		cmd.Process.Kill()
+		cmd.Wait()
+		if cmd.ProcessState.Exited() {
+			text, _ := os.ReadFile(output.Name())
+			n.t.Errorf("%s has exited:\n%s", cmd, text)
+		}
+	})
+	return func() string {
+		text, _ := os.ReadFile(output.Name())
+		return string(text)
+	}
+}
+
+func (n *newcomer) awaitServer(address string) {
+	oracle.Eventually(n.t, "a server answers on "+address, func() bool {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			return false
+		}
+		defer conn.Close()
+		reply, _ := oracle.NewClient(conn).Do("PING")
+		return string(reply.Text) == "PONG"
+	})
+}
+
+// cli runs redis-cli, types the commands that follow the prompts in transcript, and compares the replies with the rest.
+func (n *newcomer) cli(args []string, transcript string) {
+	var typed strings.Builder
+	for _, prompt := range cliPrompt.FindAllStringSubmatch(transcript, -1) {
+		typed.WriteString(prompt[1] + "\n")
+	}
+	options := []string{"--no-raw", "-p", strconv.Itoa(n.port(args, "-p"))}
+	cmd := exec.Command(filepath.Join(n.dir, args[0]), append(options, args[1:]...)...)
+	cmd.Stdin = strings.NewReader(typed.String())
+	got, err := cmd.CombinedOutput()
+	// A TTL of 100 seconds may have counted down.
+	want := regexp.QuoteMeta(cliPrompt.ReplaceAllString(transcript, ""))
+	want = strings.ReplaceAll(want, " 100\n", ` \d+\n`)
+	if err != nil || strings.Contains(string(got), "(error)") || !regexp.MustCompile("^"+want).Match(got) {
+		n.t.Fatalf("%q: %v\ngot:\n%s\nREADME has:\n%s", args, err, got, transcript)
+	}
+}
