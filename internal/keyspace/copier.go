@@ -70,7 +70,7 @@ func (c *Copier) Run(w *Worker, keepGoing func() bool) {
 func (c *Copier) step(w *Worker, tries *int) (more bool) {
 	w.Enter()
 	defer w.Leave()
-	w.Now = c.db.s.Now().UnixMilli()
+	w.ReadClock()
 	var set [maxShards / 64]uint64
 	for _, i := range c.shards {
 		set[i/64] |= 1 << (i % 64)

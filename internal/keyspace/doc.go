@@ -48,8 +48,9 @@
 //	large value    frozen (see package types), then read by the scan in short steps under the shard's lock;
 //	               a writer saves only the old versions of the elements that it changes
 //
-// A frozen value that is deleted, overwritten or flushed is freed by the scan after it has been read, and counts toward
-// used_memory until then. A frozen value that is renamed or moved within its shard stays frozen.
+// A frozen value that is deleted, overwritten or flushed is retired: the scan frees it after it has been read. Until
+// then it counts toward used_memory, but not toward maxmemory (snapshot_backlog.go). A frozen value that is renamed or
+// moved within its shard stays frozen.
 //
 // An operation that replaces all data, such as FLUSHALL of a large data set, builds a separate staging keyspace and
 // swaps it in (ReplaceWith). A running snapshot keeps the old tables and arenas and releases them when it ends, so the
@@ -78,5 +79,5 @@
 // # Memory
 //
 // Arenas count their blocks exactly. A shard publishes its total when it is unlocked, and UsedMemory adds up the
-// totals.
+// totals. Eviction frees only what is needed: it ignores retired values, and finishes background freeing first.
 package keyspace

@@ -40,21 +40,37 @@ type candidate struct {
 	score uint64 // the highest score is evicted first
 }
 
-// Evict evicts keys according to maxmemory-policy until excessBytes returns 0 or less, and reports whether it
-// succeeded. w must be inside the gate (holding the global lock in shared mode) and hold no shard locks.
+// Evict frees memory until excessBytes returns 0 or less, and reports whether it succeeded. It first frees the values
+// that are queued for background freeing, and only then evicts keys according to maxmemory-policy. w must be inside the
+// gate (holding the global lock in shared mode) and hold no shard locks.
 func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 	policy := s.cfg.MaxmemoryPolicy
-	if policy == config.NoEviction {
-		return excessBytes() <= 0
-	}
-	for excessBytes() > 0 {
+	for {
+		// Read this first, because the excess is out of date if the background goroutine then empties the queues.
+		queued := s.LazyFreePending() > 0
+		if excessBytes() <= 0 {
+			return true
+		}
+		if queued {
+			s.helpFree(w)
+			continue
+		}
+		if policy == config.NoEviction {
+			return false
+		}
 		db, name := s.selectVictim(w, policy)
 		if db == nil {
 			return w.pool.sawBlessed && excessBytes() <= int64(s.cfg.Maxmemory/blessedOvershootDivisor)
 		}
 		db.evict(w, s.Key(name), policy)
 	}
-	return true
+}
+
+// HasEvictableKeys reports whether any key is eligible for eviction under maxmemory-policy. w must be inside the gate
+// and hold no shard locks.
+func (s *Space) HasEvictableKeys(w *Worker) bool {
+	policy := s.cfg.MaxmemoryPolicy
+	return policy != config.NoEviction && len(s.nonEmptyDBs(w, policy, true)) != 0
 }
 
 // evict deletes the victim k if it still exists and is still eligible. The checks are needed because k's shard was
@@ -72,7 +88,7 @@ func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	if lazy {
 		db.freeValue(w, k, e, true)
 	} else {
-		types.Free(db.arena(k), e) // free synchronously; otherwise more keys would be evicted before memory use drops
+		types.Free(db.arena(k), e) // synchronously, even if the value is very large
 	}
 	db.unlink(w, k, e, p)
 	db.logDeletion(w, lazy, k.Name)

@@ -276,7 +276,8 @@ func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worke
 	pace := NewPacer()
 	indexes := s.expiryIndexes()
 	for todo := indexes; todo > 0; {
-		n, finished := s.expireStep(w, s.expireNext, s.Now().UnixMilli())
+		w.ReadClock()
+		n, finished := s.expireStep(w, s.expireNext)
 		removed += n
 		s.expireNext = (s.expireNext + finished) % indexes
 		todo -= finished
@@ -300,13 +301,13 @@ func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worke
 // expiryIndexes returns the total number of expiry indexes.
 func (s *Space) expiryIndexes() int { return len(s.dbs) * (s.partitions + len(s.shards)) }
 
-// expireStep continues the pass over the expiry index with the given number. now is the current Unix time in ms.
-// expireStep returns the number of deletions and the number of indexes finished.
+// expireStep continues the pass over the expiry index with the given number. It returns the number of deletions and the
+// number of indexes finished.
 //
 // Indexes are numbered by shard and then by database. Within a shard and database, the element expiry index (for hash
 // fields and set members) comes first, followed by the key expiry index of each partition. The indexes of a shard are
 // thus adjacent, so one lock acquisition can skip many empty indexes, which are the majority.
-func (s *Space) expireStep(w *Worker, index int, now int64) (removed, finished int) {
+func (s *Space) expireStep(w *Worker, index int) (removed, finished int) {
 	w.Enter()
 	defer w.Leave()
 	if s.expiry != ExpireDelete {
@@ -317,10 +318,9 @@ func (s *Space) expireStep(w *Worker, index int, now int64) (removed, finished i
 	i, n := index/perShard, index%perShard
 	w.LockShard(i)
 	defer w.Unlock()
-	w.Now = now
 	sh := s.shards[i]
 	db, d := s.dbs[n/perDB], s.dbs[n/perDB].expiryIndexAt(i, n%perDB)
-	for d.pass.left == 0 && !d.start(sh, now) {
+	for d.pass.left == 0 && !d.start(sh, w.Now) {
 		n++
 		finished++
 		if n == perShard || finished > maxBucketsPerStep {

@@ -122,7 +122,7 @@ func TestExpiryWhileTheTableChanges(t *testing.T) {
 			}
 			for range 2 { // this pass, and one more if the table grew
 				for passed := 0; passed == 0; {
-					_, passed = s.expireStep(w, 1, w.Now)
+					_, passed = s.expireStep(w, 1)
 					w.Now += rng.Int64N(300)
 					if rng.IntN(3) == 0 {
 						grow(rng.IntN(3000))

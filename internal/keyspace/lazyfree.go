@@ -100,6 +100,22 @@ func (s *Space) freeStep(w *Worker, i int) (more bool) {
 	return s.freeSome(w, s.shards[i])
 }
 
+// helpFree does one step of the background goroutine's work, if there is any left. w must be inside the gate and hold
+// no shard locks.
+func (s *Space) helpFree(w *Worker) {
+	for range s.shards {
+		sh := s.shards[w.freeShard]
+		w.LockShard(sh.index)
+		found := len(sh.freeQueue) != 0
+		s.freeSome(w, sh)
+		w.Unlock()
+		if found {
+			return
+		}
+		w.freeShard = (w.freeShard + 1) % len(s.shards)
+	}
+}
+
 // freeSome does one step of freeing the item that was queued last in the shard, and reports whether any queued items
 // remain.
 func (s *Space) freeSome(w *Worker, sh *Shard) (more bool) {

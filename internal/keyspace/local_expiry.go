@@ -50,7 +50,7 @@ func (s *Space) ExpireLocal(w *Worker) {
 			w.Leave()
 			return
 		}
-		w.Now = s.Now().UnixMilli()
+		w.ReadClock()
 		w.LockShard(i)
 		s.expireLocal(w, s.shards[i])
 		w.Unlock()

@@ -90,6 +90,9 @@ func audit(s *Space) error {
 		if used[i] != sh.a.Used() {
 			return fmt.Errorf("shard %d: %d bytes in use, %d can be reached", i, sh.a.Used(), used[i])
 		}
+		if sh.a.Retired() != 0 {
+			return fmt.Errorf("shard %d: %d bytes are still retired", i, sh.a.Retired())
+		}
 	}
 	return nil
 }
@@ -551,8 +554,9 @@ func (m *model) read(d *DB, k Key, want map[string]value) {
 
 // pass runs one pass of the active expire cycle over all indexes.
 func pass(s *Space, w *Worker, now int64) (removed, steps int) {
+	w.Now = now
 	for next := 0; next < s.expiryIndexes(); steps++ {
-		n, passed := s.expireStep(w, next, now)
+		n, passed := s.expireStep(w, next)
 		removed += n
 		next += passed
 	}

@@ -131,7 +131,7 @@ func (u *unit) reset() {
 
 // CommandState is a worker's state for a command in progress, saved while a script is suspended.
 type CommandState struct {
-	now    int64
+	micros int64
 	ready  []ReadyKey
 	served int
 	unit   unit
@@ -139,12 +139,14 @@ type CommandState struct {
 
 // SaveCommandState returns the state of the current command and clears it, so that the worker can run other commands.
 func (w *Worker) SaveCommandState() CommandState {
-	b := CommandState{w.Now, w.Ready, w.served, w.unit}
+	b := CommandState{w.micros, w.Ready, w.served, w.unit}
 	w.Ready, w.served, w.unit = nil, 0, unit{}
 	return b
 }
 
 // RestoreCommandState restores a state returned by SaveCommandState.
 func (w *Worker) RestoreCommandState(b CommandState) {
-	w.Now, w.Ready, w.served, w.unit = b.now, b.ready, b.served, b.unit
+	w.setTime(b.micros)
+	w.Ready, w.served = b.ready, b.served
+	w.unit = b.unit
 }

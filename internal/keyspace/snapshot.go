@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"vermilion/internal/base/prefetch"
 	"vermilion/internal/storage/arena"
@@ -33,6 +34,8 @@ type Snapshot struct {
 	complete   bool           // Walk has read everything; owned by the goroutine that calls Walk
 	mu         sync.Mutex     // protects queue; no other lock is taken under it
 	queue      []frozenKey    // the frozen values, oldest first
+	ended      atomic.Bool
+	writers    waitingWriters // see snapshot_backlog.go
 }
 
 // frozenKey is a key whose value is frozen.
@@ -41,13 +44,15 @@ type frozenKey struct {
 	db, shard int
 }
 
-// SnapshotSink receives the contents of a snapshot. Any worker may call Key, concurrently and at any time. All other
-// methods are called by the goroutine that runs Snapshot.Walk. A large value arrives as BeginLarge, its elements and
-// EndLarge, with calls of BetweenSteps and Key in between.
+// SnapshotSink receives the contents of a snapshot. Key and QueuedBytes may be called concurrently and at any time. All
+// other methods are called by the goroutine that runs Snapshot.Walk. A large value arrives as BeginLarge, its elements
+// and EndLarge, with calls of BetweenSteps and Key in between.
 type SnapshotSink interface {
 	// Key receives an entry with a small value, from database db and arena a. It is called under the shard's lock or
 	// with the gate (the global big-reader lock) held exclusively.
 	Key(w *Worker, db int, a *arena.Arena, e entry.Entry)
+	// QueuedBytes returns the memory of the entries that Key has received and that have not been written yet.
+	QueuedBytes() int
 	// BeginLarge starts a key of database db with a large value. Its f.Len elements follow, several per lock
 	// acquisition. BeginLarge and EndLarge are called without locks.
 	BeginLarge(db int, f *types.Frozen)
@@ -196,6 +201,7 @@ func (sn *Snapshot) dropFirstFrozen() {
 
 // End ends the snapshot. w must be outside the gate.
 func (sn *Snapshot) End(w *Worker) {
+	sn.ended.Store(true)
 	if !sn.complete {
 		sn.abort(w)
 	}

@@ -39,6 +39,7 @@ type stopwatch struct {
 
 func (k *stopwatch) Key(*Worker, int, *arena.Arena, entry.Entry) {}
 func (k *stopwatch) BeginLarge(int, *types.Frozen)               {}
+func (k *stopwatch) QueuedBytes() int                            { return 0 }
 func (k *stopwatch) EndLarge()                                   {}
 func (k *stopwatch) Element(member []byte, _ int64)              { k.buf = append(k.buf, member...) }
 func (k *stopwatch) Field(name, value []byte, _ int64) {

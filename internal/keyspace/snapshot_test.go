@@ -69,6 +69,8 @@ func (k *recordingSink) add(name string, v value) {
 	k.state[name] = v
 }
 
+func (k *recordingSink) QueuedBytes() int { return 0 }
+
 func (k *recordingSink) BetweenSteps() bool { return k.pace == nil || k.pace() }
 
 func (k *recordingSink) BeginLarge(db int, f *types.Frozen) {

@@ -65,7 +65,8 @@ type Space struct {
 	snapshotBit bool
 	copier      *Copier // may be nil; written with the gate held exclusively
 	lazy        lazyFreer
-	compaction  compaction // used only by the goroutine that calls Compact
+	retired     atomic.Int64 // see RetiredMemory
+	compaction  compaction   // used only by the goroutine that calls Compact
 	lfu         bool
 	lrm         bool       // the policy is "least recently modified", so reads do not update access clocks
 	hash        table.Hash // hashes an entry's key, for resizing tables
@@ -86,6 +87,7 @@ type Space struct {
 // Shard is a lock together with the arena and the other state that it protects.
 type Shard struct {
 	mu        sync.Mutex
+	micros    int64 // the latest time of a worker that has held the lock, in Unix microseconds; see time.go
 	a         *arena.Arena
 	index     int
 	marks     shardMarks
@@ -96,9 +98,10 @@ type Shard struct {
 	// watched holds the watches of each key; see Watcher.
 	watched       map[watchKey][]*watch
 	localExpiries map[localKey]struct{} // see SetLocalExpiry
-	used          atomic.Int64
-	lastUsed      int64
-	labelBytes    int64 // size of the shard's label indexes in all databases
+	live          atomic.Int64          // the shard's part of Space.LiveMemory
+	lastLive      int64                 // a copy of live that needs no atomic load
+	lastRetired   int64                 // the shard's part of Space.RetiredMemory
+	labelBytes    int64                 // size of the shard's label indexes in all databases
 	// counts the entries of the shard's expiry indexes by timing wheel tag; its size also prevents false sharing
 	// between shards
 	tags   tagCount
@@ -264,13 +267,18 @@ func (db *DB) arena(k Key) *arena.Arena { return db.shardOf(k).a }
 // Arena returns the arena that holds k's value.
 func (db *DB) Arena(k Key) *arena.Arena { return db.shardOf(k).a }
 
-// publish makes the arena's memory use visible to other workers, and returns its growth in bytes since the last call.
-func (sh *Shard) publish() (growth int64) {
-	used := sh.a.Used() + sh.labelBytes
-	growth = used - sh.lastUsed
+// publish makes the shard's memory use visible to other workers, and returns the growth of its live memory in bytes
+// since the last call.
+func (s *Space) publish(sh *Shard) (growth int64) {
+	live := sh.a.Live() + sh.labelBytes
+	growth = live - sh.lastLive
 	if growth != 0 {
-		sh.lastUsed = used
-		sh.used.Store(used)
+		sh.lastLive = live
+		sh.live.Store(live)
+	}
+	if retired := sh.a.Retired(); retired != sh.lastRetired {
+		s.retired.Add(retired - sh.lastRetired)
+		sh.lastRetired = retired
 	}
 	return growth
 }
@@ -278,16 +286,23 @@ func (sh *Shard) publish() (growth int64) {
 // publishUsed calls publish for all shards and returns their total growth.
 func (s *Space) publishUsed() (growth int64) {
 	for _, sh := range s.shards {
-		growth += sh.publish()
+		growth += s.publish(sh)
 	}
 	return growth
 }
 
-// UsedMemory returns the number of bytes allocated in all arenas, for keys, values and tables.
-func (s *Space) UsedMemory() int64 {
+// UsedMemory returns the number of bytes allocated in all arenas, for keys, values and tables. It is the sum of
+// LiveMemory and RetiredMemory.
+func (s *Space) UsedMemory() int64 { return s.LiveMemory() + s.RetiredMemory() }
+
+// RetiredMemory returns the bytes of deleted values that a snapshot or a zero-copy reply is still reading.
+func (s *Space) RetiredMemory() int64 { return s.retired.Load() }
+
+// LiveMemory returns the part of UsedMemory that is not retired.
+func (s *Space) LiveMemory() int64 {
 	n := int64(0)
 	for _, sh := range s.shards {
-		n += sh.used.Load()
+		n += sh.live.Load()
 	}
 	return n
 }

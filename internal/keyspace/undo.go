@@ -17,6 +17,8 @@ type undoLog struct {
 	pending []notification
 	names   []byte // backing store of the key names in images and pending
 
+	sawMicros bool // a command has called Worker.NowMicros
+
 	// The worker's counters at BeginUndo.
 	dirty int64
 	stats Stats
@@ -56,14 +58,15 @@ func (w *Worker) CanUndo() bool { return !w.NeedsElementNames() && !w.s.localExp
 // must change nothing but the values and expiry times of those keys.
 func (w *Worker) BeginUndo() {
 	u := &w.undo
-	u.active, u.dirty, u.stats = true, w.Dirty, w.Stats
+	u.active, u.sawMicros = true, false
+	u.dirty, u.stats = w.Dirty, w.Stats
 }
 
 // Acquire prepares k for a command that follows BeginUndo. It locks k if necessary, and saves a before-image if the
-// command may change k. It returns false if the command must not run, because the lock is not available or the change
-// could not be rolled back cheaply.
+// command may change k. It returns false if the command must not run: the lock is not available, another command may
+// have seen a later time on k, or the change could not be rolled back cheaply.
 func (db *DB) Acquire(w *Worker, k Key, forWrite bool) bool {
-	if !w.tryLock(db.shardOf(k)) {
+	if sh := db.shardOf(k); !w.tryLock(sh) || !w.adoptTimeLate(sh) {
 		return false
 	}
 	if w.s.Hooks.Log != nil {

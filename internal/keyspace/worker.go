@@ -18,10 +18,12 @@ import (
 // The gate is the global big-reader lock. A worker that is inside the gate holds it in shared mode, and a worker that
 // has closed the gate holds it exclusively. See the package comment.
 type Worker struct {
-	Now   int64 // the current command's Unix time in ms; set by the owner
+	// Now is the current command's Unix time in ms. The owner sets it with ReadClock or AdvanceTime, and locking a
+	// shard may advance it; see time.go.
+	Now   int64
 	Dirty int64 // number of changes, for rdb_changes_since_last_save
-	// Allocated is the number of bytes that the worker has allocated in arenas, less those it has freed. It is updated
-	// by Unlock, and may be negative.
+	// Allocated is the number of bytes that the worker has allocated in arenas, less those it has freed or retired. It
+	// is updated by Unlock, and may be negative.
 	Allocated int64
 	// Observed is the log offset of the latest change that the worker may have seen; see TakeDependency.
 	Observed int64
@@ -42,7 +44,8 @@ type Worker struct {
 	// client until the listener calls that callback.
 	Backpressure func(resume func())
 
-	served int // number of keys in Ready that ServeReady has handled
+	micros int64 // Now in microseconds
+	served int   // number of keys in Ready that ServeReady has handled
 	s      *Space
 	held   [maxShards / 64]uint64 // bit set of the locked shards
 	inside bool
@@ -58,6 +61,7 @@ type Worker struct {
 	compound bool       // the command may make several changes before it unlocks; see MarkCompound
 	writing  []*SeqLock // sequence locks that the worker is writing; see BeginWrite
 
+	freeShard int            // the shard at which helpFree continues
 	recounted []*shardCounts // counts to publish at Unlock
 	surveying bool           // see Survey
 
@@ -164,10 +168,16 @@ func (w *Worker) CloseGate() {
 	w.Observed = EndOfLog
 	w.s.gateHolder = w
 	w.s.gateClosures.Add(1)
+	for _, sh := range w.s.shards {
+		w.adoptTime(sh)
+	}
 }
 
 // OpenGate gives up exclusive access. The worker stays inside the gate.
 func (w *Worker) OpenGate() {
+	for _, sh := range w.s.shards {
+		w.recordTime(sh)
+	}
 	w.closed = false
 	w.s.gateHolder = nil
 	for _, other := range w.s.workers {
@@ -188,7 +198,7 @@ func (w *Worker) OpenAndLeave() {
 func (w *Worker) Exclusively(f func()) {
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	w.Now = w.s.Now().UnixMilli()
+	w.ReadClock()
 	f()
 }
 
@@ -253,7 +263,14 @@ func (w *Worker) lockWhole(i int) {
 	w.commitWriters(&w.s.shards[i].marks, allMarks)
 }
 
+// lock locks shard i before a command begins.
 func (w *Worker) lock(i int) {
+	w.lockMutex(i)
+	w.adoptTime(w.s.shards[i])
+}
+
+// lockMutex locks shard i and leaves the worker's time unchanged.
+func (w *Worker) lockMutex(i int) {
 	if invariants.Enabled {
 		if !w.inside {
 			panic("BUG: keyspace: a worker locks a shard outside the gate")
@@ -283,7 +300,7 @@ func (w *Worker) tryLock(sh *Shard) bool {
 		return true
 	}
 	if !w.holdsAbove(sh.index) {
-		w.lock(sh.index)
+		w.lockMutex(sh.index)
 		return true
 	}
 	for range lockAttempts {
@@ -346,7 +363,8 @@ func (w *Worker) Unlock() {
 	for word, b := range w.held[:w.s.heldWords] {
 		for ; b != 0; b &= b - 1 {
 			sh := w.s.shards[word*64+bits.TrailingZeros64(b)]
-			w.Allocated += sh.publish()
+			w.Allocated += w.s.publish(sh)
+			w.recordTime(sh)
 			if invariants.Enabled {
 				sh.holder = nil
 			}

@@ -216,7 +216,7 @@ func (d *copyDebugger) beginSnapshot() (b *persistence.BackgroundSave, cfg *conf
 			if srv.persist.SnapshotRunning() || !srv.persist.Quiescent() {
 				return
 			}
-			w.Now = srv.Space.Now().UnixMilli()
+			w.ReadClock()
 			o := snapshot.Options(srv.Cfg, rdb.Version)
 			b = srv.persist.BeginSnapshot(snapshot.NewSaver(srv.Space, w, srv.Cfg, srv.persist.FileInfo(), o))
 			cfg, users = srv.Cfg.Copy(), srv.Users.Text()

@@ -64,7 +64,7 @@ func (srv *Server) Shutdown(save bool) bool {
 	_ = srv.WithGate(func(w *keyspace.Worker) { // fails only after Stop
 		w.CloseGate()
 		defer w.OpenGate()
-		w.Now = srv.Space.Now().UnixMilli()
+		w.ReadClock()
 		if srv.persist.Quiescent() {
 			srv.finishShutdown(w, flags)
 		}
@@ -78,7 +78,7 @@ func (srv *Server) Read(fn func(run func(db int, args ...string) (resp.Value, er
 	_ = srv.WithGate(func(w *keyspace.Worker) { // fails only after Stop
 		w.CloseGate()
 		defer w.OpenGate()
-		w.Now = srv.Space.Now().UnixMilli()
+		w.ReadClock()
 		fn(func(db int, args ...string) (resp.Value, error) {
 			row := cmdtable.Lookup([]byte(args[0]))
 			c := command.Ctx{W: w, Cfg: srv.Cfg, DB: srv.Space.DB(db), Shared: srv.Shared, Row: row}

@@ -110,7 +110,7 @@ func (srv *Server) handleShutdownRequest(w *keyspace.Worker, _ time.Time) {
 	if srv.scripts.Running != nil { // a half-finished script must not be saved; only SHUTDOWN NOSAVE can interrupt it
 		return
 	}
-	w.Now = srv.Space.Now().UnixMilli()
+	w.ReadClock()
 	if srv.Lifecycle.ShutdownDeadline.Load() != 0 {
 		srv.pollReplicaWait(w)
 		return

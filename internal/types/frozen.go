@@ -31,6 +31,7 @@ type Frozen struct {
 	enc        entry.Encoding
 	nextExpiry int64 // earliest element expiry in Unix ms, or 0
 	owned      bool  // the snapshot owns the value and must free it
+	retired    int   // what the owned value still contributes to Arena.Retired, in bytes
 
 	key      []byte
 	expiry   int64 // key expiry in Unix ms, or -1
@@ -80,6 +81,10 @@ const (
 	elementCost         = 64       // fixed cost per element, in addition to its size
 	stepBytes           = 32 << 10 // approximate number of bytes that one step reads
 	hugeCost            = 1 << 30  // cost of a value that is too large to measure
+
+	// retiredSamples is the number of elements that are measured when the snapshot takes ownership of a value. It is
+	// large, because an estimate that is too low causes needless evictions. Measuring them takes about 0.1 ms.
+	retiredSamples = 32 << 10
 )
 
 // ReadCost estimates the work of reading e's value in one step. The unit is the cost of reading one byte of a string.
@@ -163,6 +168,8 @@ func TransferToSnapshot(a *arena.Arena, e entry.Entry) bool {
 	}
 	f.unregister()
 	f.owned = true
+	f.retired = MemoryUsage(a, e, retiredSamples)
+	a.Retire(f.retired)
 	// f.value.Type is left untouched, because Frozen.Type reads it without the lock
 	f.value.Encoding, f.value.Root = e.Encoding(), e.Root()
 	e.SetFrozen(false)
@@ -198,7 +205,7 @@ func (f *Frozen) Step(limit int, v Visitor) (done bool) {
 		f.reader = nil
 		f.unregister()
 	}
-	return !f.HasLong() && FreeStep(f.a, &f.value, limit)
+	return !f.HasLong() && f.freeStep(limit)
 }
 
 // Cancel stops reading early. It frees about limit blocks that the snapshot owns and reports whether all work is done.
@@ -211,7 +218,20 @@ func (f *Frozen) Cancel(limit int) (done bool) {
 		}
 		f.reader = nil
 	}
-	return FreeStep(f.a, &f.value, limit)
+	return f.freeStep(limit)
+}
+
+// freeStep frees about limit blocks of the value, if the snapshot owns it, and reports whether all are freed.
+func (f *Frozen) freeStep(limit int) (done bool) {
+	before := f.a.Live()
+	done = FreeStep(f.a, &f.value, limit)
+	freed := min(int(before-f.a.Live()), f.retired)
+	if done {
+		freed = f.retired // which may be an overestimate
+	}
+	f.retired -= freed
+	f.a.Retire(-freed)
+	return done
 }
 
 // Abandon stops reading a value whose arena is about to be released. It returns at once, without freeing the value.

@@ -80,12 +80,21 @@ func (l *frozenBlocks) preserve(a *arena.Arena, r arena.Ref) {
 // takeOwnership must be called when block r has been removed from the value, before the block is freed. It returns true
 // if the snapshot still needs the block. In that case the snapshot frees the block later, and the caller must not free
 // it.
-func (l *frozenBlocks) takeOwnership(r arena.Ref) bool {
+func (l *frozenBlocks) takeOwnership(a *arena.Arena, r arena.Ref) bool {
 	i, ok := l.unchanged(r)
 	if ok {
 		l.owned[i/64] |= 1 << (i % 64)
+		a.Retire(a.Size(r))
 	}
 	return ok
+}
+
+// freeIfOwned frees the block with index i if it is in the owned state.
+func (l *frozenBlocks) freeIfOwned(a *arena.Arena, i int) {
+	if l.isOwned(i) {
+		a.Retire(-a.Size(l.refs[i]))
+		a.Free(l.refs[i])
+	}
 }
 
 // readBlocks passes blocks to visit until about limit elements have been read, and reports whether all blocks have been
@@ -101,18 +110,14 @@ func (l *frozenBlocks) readBlocks(f *Frozen, limit int, visit func(b []byte) int
 		n += count
 		size += len(b)
 		delete(l.preserved, l.next)
-		if l.isOwned(l.next) {
-			f.a.Free(l.refs[l.next])
-		}
+		l.freeIfOwned(f.a, l.next)
 	}
 	return l.next == len(l.refs)
 }
 
 func (l *frozenBlocks) drop(f *Frozen, limit int) (done bool) {
 	for ; limit > 0 && l.next < len(l.refs); l.next++ {
-		if l.isOwned(l.next) {
-			f.a.Free(l.refs[l.next])
-		}
+		l.freeIfOwned(f.a, l.next)
 		limit--
 	}
 	return l.next == len(l.refs)

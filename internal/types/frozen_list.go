@@ -83,7 +83,7 @@ func (l List) preserveRef(r arena.Ref) {
 func (l List) dropBlock(r arena.Ref) {
 	if l.e.Frozen() {
 		if f := l.frozenOf(); f != nil {
-			if f.takeOwnership(r) {
+			if f.takeOwnership(l.a, r) {
 				return
 			}
 		}

@@ -131,7 +131,7 @@ func (s Stream) preservePack(c *tree.Cursor) {
 // block yet, the snapshot takes ownership of it. Otherwise the block is freed.
 func (s Stream) dropPack(r arena.Ref) {
 	if s.e.Frozen() {
-		if f := s.frozenOf(); f != nil && f.takeOwnership(r) {
+		if f := s.frozenOf(); f != nil && f.takeOwnership(s.a, r) {
 			return
 		}
 	}

@@ -238,7 +238,7 @@ func (p *destination) prefetch() {
 
 func (f *inserter) lock(shard int) {
 	f.enter()
-	f.w.Now = f.w.Space().Now().UnixMilli()
+	f.w.ReadClock()
 	f.w.LockShard(shard)
 	f.shard, f.locked = shard, true
 }

@@ -157,6 +157,7 @@ type longEncoder interface {
 	EndLarge()
 }
 
+func (s longSink) QueuedBytes() int         { return 0 }
 func (s longSink) BetweenSteps() bool       { return s.Drain(s.write) == nil }
 func (s longSink) Direct(visit func()) bool { return s.WriteDirect(s.write, visit) == nil }
 

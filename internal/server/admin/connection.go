@@ -103,13 +103,13 @@ func reset(s *engine.Session, c *command.Ctx) {
 
 // timeNow implements TIME. The time does not advance within a script or transaction.
 func timeNow(s *engine.Session, c *command.Ctx) {
-	now := c.W.Space().Now()
-	if !c.MayBlock() {
-		now = s.Loop.Clock.BeganAt()
+	if c.MayBlock() {
+		c.W.ReadClock()
 	}
+	micros := c.W.NowMicros()
 	c.Array(2)
-	c.BulkInt(now.Unix())
-	c.BulkInt(int64(now.Nanosecond() / 1000))
+	c.BulkInt(micros / 1e6)
+	c.BulkInt(micros % 1e6)
 }
 
 const (

@@ -291,7 +291,7 @@ func (m *Node) tick(s *cluster.State) {
 func (m *Node) applyOnBus(event func(*cluster.State)) {
 	m.w.Enter()
 	m.membership.DetectStall(m.w)
-	m.w.Now = time.Now().UnixMilli()
+	m.w.ReadClock()
 	m.mu.Lock()
 	m.refreshInputs()
 	event(m.state)

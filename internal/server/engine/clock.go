@@ -40,7 +40,7 @@ type clock struct {
 	args [][]byte
 
 	batch     int64 // start of the current batch
-	batchWall int64 // the same time in Unix ms
+	batchWall int64 // the same time in Unix microseconds
 }
 
 // calibrationNs is the calibration period of the cycle counter. The counter is not used until its rate has been
@@ -80,15 +80,15 @@ func (k *clock) Now() int64 {
 	return k.synced + int64(hi<<32|lo>>32)
 }
 
-// start begins a batch of pipelined commands and returns the Unix time in milliseconds.
+// start begins a batch of pipelined commands and returns the Unix time in microseconds.
 func (k *clock) start() int64 {
 	if k.rate == 0 {
 		now := time.Now()
 		k.batch = int64(now.Sub(k.base))
-		k.batchWall = now.Add(k.offset).UnixMilli()
+		k.batchWall = now.Add(k.offset).UnixMicro()
 	} else {
 		k.batch = k.Now()
-		k.batchWall = (k.syncedWall + k.batch - k.synced) / 1e6
+		k.batchWall = (k.syncedWall + k.batch - k.synced) / 1e3
 	}
 	k.Began = k.batch
 	return k.batchWall
@@ -98,11 +98,8 @@ func (k *clock) start() int64 {
 // backwards because the cycle counter was reset.
 func (k *clock) needsSync() bool { return uint64(k.batch-k.synced) >= uint64(CronPeriod) }
 
-// wall converts t, a time during the current batch, to Unix ms.
-func (k *clock) wall(t int64) int64 { return k.batchWall + (t-k.batch)/1e6 }
-
-// BeganAt returns the start time of the current top-level command.
-func (k *clock) BeganAt() time.Time { return time.Unix(0, k.syncedWall+k.Began-k.synced) }
+// wall converts t, a time during the current batch, to Unix microseconds.
+func (k *clock) wall(t int64) int64 { return k.batchWall + (t-k.batch)/1e3 }
 
 // cheapCommands returns a table, indexed by command ID, of the commands that may be timed in groups.
 func cheapCommands() []bool {
@@ -184,5 +181,5 @@ func (k *clock) Flush(l *Loop) {
 	}
 	k.Began, k.n = t, 0
 	k.s, k.args = nil, nil // do not keep a closed session alive
-	l.Worker.Now = k.wall(t)
+	l.Worker.AdvanceTime(k.wall(t))
 }

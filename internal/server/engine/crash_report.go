@@ -103,7 +103,7 @@ func (e *Engine) stateAtCrash() crashState {
 		w.CloseGate()
 		defer w.Leave()
 		defer w.OpenGate()
-		w.Now = e.Space.Now().UnixMilli()
+		w.ReadClock()
 		found <- crashState{
 			info:    textOrPanic(func() string { return e.Hooks.CrashInfo(w) }),
 			clients: textOrPanic(func() string { return e.clientList(e.Clients(), w.Now) }),

@@ -372,7 +372,7 @@ func (l *Loop) account(s *Session, c *command.Ctx, row *cmdtable.Row, size, prev
 // serveReady serves the clients that are blocked on keys that the command has changed. It first updates the time,
 // because a key may have expired during a long command or transaction.
 func (l *Loop) serveReady() {
-	l.Worker.Now = l.Clock.wall(l.Clock.Now())
+	l.Worker.AdvanceTime(l.Clock.wall(l.Clock.Now()))
 	l.Worker.ServeReady()
 }
 

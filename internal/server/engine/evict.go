@@ -23,7 +23,8 @@ func (l *Loop) PerformEvictions() bool {
 		if l.overBudget() <= 0 {
 			return true
 		}
-		if l.budget.evicting && !l.Engine.Importing() && l.evict(l.overBudget) {
+		// The budget would miss the memory of lazily evicted values that the background goroutine frees.
+		if l.budget.evicting && !l.Engine.Cfg.LazyfreeLazyEviction && !l.Engine.Importing() && l.evict(l.overBudget) {
 			return true
 		}
 	}
@@ -46,7 +47,8 @@ func (l *Loop) evict(excessBytes func() int64) bool {
 	began := l.Clock.Now()
 	l.evictClients() // evict clients before keys
 	l.PushBeforeReply = true
-	deadline, started, timedOut := began+evictionLimit(l.Engine.Cfg.MaxmemoryEvictionTenacity), false, false
+	deadline := began + evictionLimit(l.Engine.Cfg.MaxmemoryEvictionTenacity)
+	started, timedOut := false, false
 	fits := l.Worker.Space().Evict(l.Worker, func() int64 {
 		excess := excessBytes()
 		if started && excess > 0 && l.Clock.Now() > deadline {
@@ -54,9 +56,12 @@ func (l *Loop) evict(excessBytes func() int64) bool {
 			timedOut = true
 			return 0
 		}
-		started = true // the deadline applies only after the first key, which shows whether any key can be evicted
+		started = true // the deadline applies only after the first step, so that every call makes progress
 		return excess
 	})
+	if timedOut {
+		fits = l.Worker.Space().HasEvictableKeys(l.Worker) // otherwise the cron may be unable to finish
+	}
 	l.Engine.Counters.OverLimit.record(timedOut || !fits)
 	if len(l.Worker.Ready) != 0 {
 		l.Worker.ServeDeleted()
@@ -133,7 +138,7 @@ func (c *cron) evictSome() (more bool) {
 		c.EvictPending.Store(true)
 		return false
 	}
-	c.Worker.Now = e.Space.Now().UnixMilli()
+	c.Worker.ReadClock()
 	fits := e.Space.Evict(c.Worker, func() int64 {
 		more = time.Since(start) > evictBurst
 		if more {

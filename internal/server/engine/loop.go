@@ -194,12 +194,12 @@ func (l *Loop) Post(f func()) bool { return l.Engine.Poll.Loops()[l.Index].Post(
 // anything else whenever it wakes up.
 func (l *Loop) Enter() {
 	l.Worker.Enter()
-	l.Worker.Now = l.Clock.start()
+	l.Worker.AdvanceTime(l.Clock.start())
 	if l.Clock.needsSync() || l.clockStepped {
 		l.clockStepped = false
 		l.Clock.Sync(time.Now(), l.Engine.Space.ClockOffset())
 		l.Engine.DetectStall(l.Worker)
-		l.Worker.Now = l.Clock.start()
+		l.Worker.AdvanceTime(l.Clock.start())
 	}
 }
 
@@ -394,6 +394,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		}
 		l.prefetch()
 		l.BatchOffsets = l.Engine.Changes.Offsets()
+		dirty := l.Worker.Dirty
 		end, loggedOut := l.runBatch(s, in, consumed)
 		l.Worker.Commit()
 		switch {
@@ -405,12 +406,8 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		default:
 			consumed += parsed
 		}
-		if l.Worker.Debt.Owed() && !s.halted() {
-			l.Worker.Debt.Await(s.awaitWork())
-		}
-		if await := l.Worker.Backpressure; await != nil && !s.halted() {
-			l.Worker.Backpressure = nil
-			await(s.awaitWork())
+		if !s.halted() {
+			l.applyBackpressure(s, l.Worker.Dirty != dirty)
 		}
 		// Record the offsets for WAIT. They may have advanced only because another loop wrote, which is harmless: WAIT
 		// then waits a little longer than necessary.
@@ -427,6 +424,19 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		}
 	}
 	return consumed
+}
+
+// applyBackpressure pauses the session after a batch if background work cannot keep up with its writes.
+func (l *Loop) applyBackpressure(s *Session, wrote bool) {
+	switch w := l.Worker; {
+	case w.Debt.Owed():
+		w.Debt.Await(s.awaitWork())
+	case w.Backpressure != nil:
+		w.Backpressure(s.awaitWork())
+		w.Backpressure = nil
+	case wrote && w.Space().SnapshotOverloaded():
+		w.Space().AwaitSnapshot(s.awaitWork())
+	}
 }
 
 // runBatch runs the batch, whose input starts at in[base:], until a command halts the session or logs it out. It
@@ -559,6 +569,7 @@ func (e *Engine) Tick(nl *netpoll.Loop, now time.Time) (mayIdle bool) {
 	l.shrinkArgv()
 	l.expireHotKeysSession()
 	l.evictClients()
+	l.evictSlowReaders()
 	if !e.Conditions.Any(ScriptBusy) {
 		l.expirePause()
 	}

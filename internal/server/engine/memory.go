@@ -9,12 +9,11 @@ import (
 
 // UsedMemory returns used_memory for INFO: the data, the clients, the replication backlog, the memory that subsystems
 // report, and the memory in use at startup.
-func (e *Engine) UsedMemory() int64 {
+func (e *Engine) UsedMemory() int64 { return e.Space.UsedMemory() + e.memoryOutsideKeyspace() }
+
+func (e *Engine) memoryOutsideKeyspace() int64 {
 	clients, _ := e.ClientMemory()
-	n := e.Space.UsedMemory() + e.Counters.StartMemory + e.Changes.Stream.Memory() + clients
-	for _, l := range e.Loops {
-		n -= l.retainedMemory.Load()
-	}
+	n := e.Counters.StartMemory + e.Changes.Stream.Memory() + clients - e.retainedByReplies()
 	for _, bytes := range e.Hooks.Memory {
 		n += bytes()
 	}
@@ -24,13 +23,19 @@ func (e *Engine) UsedMemory() int64 {
 // MemoryOverLimit returns the number of bytes by which UsedMemory, less NotCountedMemory, exceeds maxmemory. It may be
 // negative.
 func (e *Engine) MemoryOverLimit() int64 {
-	return e.UsedMemory() - e.NotCountedMemory() - int64(e.Cfg.Maxmemory)
+	// Retired memory is left out instead of being added and subtracted, because it may change between two reads.
+	counted := e.Space.LiveMemory() + e.memoryOutsideKeyspace() - e.notCountedOutsideKeyspace()
+	return counted - int64(e.Cfg.Maxmemory)
 }
 
 // NotCountedMemory returns the part of UsedMemory that must not cause eviction. It includes the replication buffers of
 // slow replicas, because each evicted key adds a deletion to those buffers and makes them larger. It also includes
 // memory that will soon be released as a result of earlier deletions.
 func (e *Engine) NotCountedMemory() int64 {
+	return e.Space.RetiredMemory() + e.notCountedOutsideKeyspace()
+}
+
+func (e *Engine) notCountedOutsideKeyspace() int64 {
 	if e.Hooks.Reclaimable == nil {
 		return e.ReplicaBufferMemory()
 	}

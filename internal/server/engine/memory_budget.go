@@ -15,6 +15,7 @@ import (
 type memoryBudget struct {
 	measuredAt int64 // Unix ms; 0 if the budget is invalid
 	limit      int64 // the value that Loop.ownMemory may reach
+	full       bool  // memory use was over maxmemory
 	// evicting is true if the loop had to evict keys to get below maxmemory. Until the next measurement, it evicts as
 	// much as it allocates.
 	evicting bool
@@ -27,9 +28,10 @@ func (l *Loop) ownMemory() int64 { return l.Worker.Allocated + l.clientMemory.Lo
 // overBudget returns the number of bytes by which the loop has exceeded its budget. It may be negative.
 func (l *Loop) overBudget() int64 { return l.ownMemory() - l.budget.limit }
 
-// budgetIsCurrent reports whether the budget is recent enough to be used, and no loop has failed to evict since.
+// budgetIsCurrent reports whether the budget is recent enough to be used, and neither this loop nor another has
+// failed to get below maxmemory since.
 func (l *Loop) budgetIsCurrent() bool {
-	return l.budget.measuredAt == l.Worker.Now && !l.Engine.Counters.OverLimit.isOver()
+	return l.budget.measuredAt == l.Worker.Now && !l.budget.full && !l.Engine.Counters.OverLimit.isOver()
 }
 
 // measureExcess measures memory use, renews the budget, and returns the number of bytes over maxmemory, which may be
@@ -38,7 +40,7 @@ func (l *Loop) measureExcess() int64 {
 	l.Worker.Stats.MemoryMeasurements++
 	excess := l.Engine.MemoryOverLimit()
 	share := max(0, -excess) / int64(len(l.Engine.Loops))
-	l.budget = memoryBudget{measuredAt: l.Worker.Now, limit: l.ownMemory() + share}
+	l.budget = memoryBudget{measuredAt: l.Worker.Now, limit: l.ownMemory() + share, full: excess > 0}
 	return excess
 }
 

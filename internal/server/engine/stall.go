@@ -28,7 +28,7 @@ const (
 	stallThreshold = 2 * CronPeriodIdle
 	// clockStepThreshold is the smallest step of the system clock that is handled. Smaller steps accumulate until their
 	// sum reaches the threshold.
-	clockStepThreshold = 100 * time.Millisecond
+	clockStepThreshold = keyspace.ClockStepThreshold
 )
 
 // DetectStall checks for a process stall and for a step of the system clock, and notifies the subsystems of either.
@@ -54,7 +54,7 @@ func (e *Engine) DetectStall(w *keyspace.Worker) {
 	stall = max(stall, step)
 	// stall includes step, because a suspended machine shows up as a forward step of the clock
 	if stall >= stallThreshold {
-		w.Now = e.Space.Now().UnixMilli()
+		w.ReadClock()
 		e.lastStallEnd = w.Now
 		for _, f := range e.Hooks.AfterStall {
 			f(w, stall)
@@ -121,7 +121,7 @@ func (l *Loop) confirmReplies(since int64) {
 		l.Leave()
 		time.Sleep(time.Millisecond)
 	}
-	stalled := e.lastStallEnd >= l.Clock.wall(since)
+	stalled := e.lastStallEnd >= l.Clock.wall(since)/1000
 	replaced := stalled && e.Slots != nil && (e.IsReplica() || e.Slots.Down)
 	l.Leave()
 	if replaced {

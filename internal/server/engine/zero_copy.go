@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"cmp"
+	"errors"
 	"slices"
 
 	"vermilion/internal/command"
@@ -90,4 +92,54 @@ func (l *Loop) PinnedBytes() (shared, retained int64) {
 		shared, retained = shared+n, retained+m
 	}
 	return shared, retained
+}
+
+// retainedByReplies returns the bytes of deleted values that are kept for unsent replies, as of the last tick.
+func (e *Engine) retainedByReplies() (n int64) {
+	for _, l := range e.Loops {
+		n += l.retainedMemory.Load()
+	}
+	return n
+}
+
+var errSlowReader = errors.New("evicted because its unread replies keep too many deleted values in memory")
+
+// evictSlowReaders limits the memory of deleted values that are kept for unsent replies, which does not count toward
+// maxmemory. It disconnects the clients that keep the most. The largest value comes on top of the limit, so that a
+// value of any size can be overwritten while it is being sent. The loop must be inside the gate.
+func (l *Loop) evictSlowReaders() {
+	e := l.Engine
+	limit := e.Space.RetiredLimit()
+	if limit == 0 || l.retainedMemory.Load() == 0 || e.retainedByReplies() <= limit {
+		return
+	}
+	l.Worker.CloseGate()
+	defer l.Worker.OpenGate()
+	readers, largest := e.Clients(), 0
+	for _, s := range readers {
+		largest = max(largest, s.largestRetainedValue())
+	}
+	slices.SortFunc(readers, func(a, b *Session) int { return cmp.Compare(b.retained, a.retained) })
+	for _, s := range readers {
+		if s.retained == 0 || e.retainedByReplies() <= limit+int64(largest) {
+			return
+		}
+		if s.noEvict {
+			continue
+		}
+		e.Log.Noticef("Evicting client, whose unread replies keep %d bytes of deleted values in memory: %s", s.retained,
+			s.InfoForLog())
+		e.Counters.EvictedClients.Add(1)
+		s.KillAsync(l.Worker, errSlowReader)
+	}
+}
+
+// largestRetainedValue returns the length in bytes of the largest deleted value in the session's unsent replies.
+func (s *Session) largestRetainedValue() (n int) {
+	for i := range s.pinned {
+		if s.pinned[i].RetainedBytes() != 0 {
+			n = max(n, len(s.pinned[i].Bytes))
+		}
+	}
+	return n
 }

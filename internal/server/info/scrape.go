@@ -195,7 +195,7 @@ func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
 // collectMetrics fills in the parts of f that need a survey, which w must be running.
 func (o *Observer) collectMetrics(w *keyspace.Worker, f *metricsSnapshot) {
 	began := time.Now()
-	w.Now = o.Space.Now().UnixMilli()
+	w.ReadClock()
 	f.info.Text = o.appendInfo(nil, w, func(i *Section) bool {
 		return i.Title != "Commandstats" && i.Title != "Latencystats" && i.Title != "Keysizes"
 	})

@@ -337,7 +337,7 @@ func (q *query) WithGate(f func()) {
 		q.w.Enter()
 	}
 	defer q.w.Leave()
-	q.w.Now = q.Space.Now().UnixMilli()
+	q.w.ReadClock()
 	q.replaced = q.client.DB.Replacements() != q.replacements
 	f()
 }

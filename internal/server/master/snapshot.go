@@ -146,7 +146,7 @@ func (m *Master) runDisklessTransfer(b *persistence.BackgroundSave, t *disklessT
 	}
 	p := m.persist
 	p.Walker.CloseGate()
-	p.Walker.Now = m.Space.Now().UnixMilli()
+	p.Walker.ReadClock()
 	p.MarkEnded(b)
 	m.diskless = nil
 	m.noteVersionError(err)

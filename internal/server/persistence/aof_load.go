@@ -133,7 +133,7 @@ func (r *replayer) call(h command.Handler, lock cmdtable.LockClass) cmdtable.Loc
 // enter acquires the locks that a command needs. It acquires none if the gate (the global big-reader lock) is held
 // exclusively for the whole load.
 func (r *replayer) enter(lock cmdtable.LockClass) {
-	r.w.Now = r.persist.Space.Now().UnixMilli()
+	r.w.ReadClock()
 	if r.exclusive {
 		return
 	}

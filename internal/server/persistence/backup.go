@@ -229,7 +229,7 @@ func (p *Persistence) prepareBackupDir(files aof.Options) (refusal string) {
 // snapshot may be running.
 func (p *Persistence) beginBackup(w *keyspace.Worker) {
 	b := &p.backup
-	w.Now = p.Space.Now().UnixMilli()
+	w.ReadClock()
 	b.logRewrite.StartAt(p.Changes.Replicas.End.Load())
 	p.Changes.Attach(&p.backupSink, b.log)
 	r := &rewrite{

@@ -146,7 +146,7 @@ func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 	if p.SnapshotRunning() || p.Incomplete() || !p.Quiescent() {
 		return
 	}
-	w.Now = p.Space.Now().UnixMilli()
+	w.ReadClock()
 	if p.backupIsDue() {
 		p.beginBackup(w)
 		return

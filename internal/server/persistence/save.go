@@ -57,7 +57,7 @@ type BackgroundSave struct {
 	rates        *engine.Rates // client request rates
 	sliceStart   time.Time     // start of the current time slice; see throttle
 	pause        time.Duration
-	maxUnwritten int // the traversal does not sleep if more bytes than this are encoded but not yet written
+	maxUnwritten int // the traversal does not sleep if the snapshot's backlog has more bytes than this
 }
 
 // snapshotEncoder encodes a snapshot, either in RDB format or as commands.
@@ -308,7 +308,8 @@ func (b *BackgroundSave) throttle() {
 	if time.Since(b.sliceStart) < timeSlice {
 		return
 	}
-	if headroom := b.maxUnwritten - b.QueuedBytes(); headroom > 0 && b.rates.Get(engine.RateCommands) >= busyRate {
+	headroom := b.maxUnwritten - int(b.data.Backlog())
+	if headroom > 0 && b.rates.Get(engine.RateCommands) >= busyRate {
 		time.Sleep(b.pause * time.Duration(headroom) / time.Duration(b.maxUnwritten))
 		cores.Throttle()
 	} else {

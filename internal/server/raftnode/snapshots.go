@@ -87,7 +87,7 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	if p.SnapshotRunning() || !p.Quiescent() {
 		return 0, nil, errors.New("another snapshot or a script is running")
 	}
-	w.Now = g.Space.Now().UnixMilli()
+	w.ReadClock()
 	g.log.endBatch()
 	options := rdb.WriteOptions{Version: rdb.Version, Compress: g.Cfg.Rdbcompression}
 	b := p.BeginSnapshot(snapshot.NewSaver(g.Space, w, g.Cfg, p.FileInfo(), options))

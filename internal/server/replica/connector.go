@@ -235,7 +235,7 @@ func (f *connector) completeFailover(ok bool) {
 	rp, w := f.replicator, f.replicator.w
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	w.Now = rp.Space.Now().UnixMilli()
+	w.ReadClock()
 	switch {
 	case rp.replicas.Failover.State != master.FailoverInProgress: // FAILOVER ABORT has already ended the failover
 	case ok:

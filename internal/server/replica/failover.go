@@ -142,7 +142,7 @@ func (rp *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	w.Now = rp.Space.Now().UnixMilli()
+	w.ReadClock()
 	f := &rp.replicas.Failover
 	if f.State != master.FailoverWaitingForSync || !rp.persist.Quiescent() {
 		return

@@ -42,7 +42,7 @@ func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
 		w.OpenAndLeave()
 		return nil
 	}
-	w.Now = rp.Space.Now().UnixMilli()
+	w.ReadClock()
 	o := snapshot.Options(rp.Cfg, rdb.Version)
 	b := rp.persist.BeginSnapshot(snapshot.NewSaver(rp.Space, w, rp.Cfg, rp.persist.FileInfo(), o))
 	w.OpenAndLeave()

@@ -44,7 +44,17 @@ func DialOracle(t testing.TB, oracle *oracletest.Server) *Client {
 // Send sends a command, whose reply has to be received later.
 func (c *Client) Send(args ...string) {
 	c.T.Helper()
-	if _, err := c.Conn.Write(resp.AppendCommand(nil, args...)); err != nil {
+	c.SendAll(args)
+}
+
+// SendAll sends several commands in one write, so that the server runs them without a pause.
+func (c *Client) SendAll(commands ...[]string) {
+	c.T.Helper()
+	var pipeline []byte
+	for _, args := range commands {
+		pipeline = resp.AppendCommand(pipeline, args...)
+	}
+	if _, err := c.Conn.Write(pipeline); err != nil {
 		c.T.Fatal(err)
 	}
 }

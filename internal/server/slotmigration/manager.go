@@ -88,7 +88,7 @@ func (m *Manager) exclusively(f func(w *keyspace.Worker)) error {
 			defer w.OpenGate()
 			done = !m.Conditions.Any(engine.ScriptBusy)
 			if done {
-				w.Now = m.Space.Now().UnixMilli()
+				w.ReadClock()
 				f(w)
 			}
 		})

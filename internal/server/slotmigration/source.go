@@ -315,7 +315,7 @@ func (j *exportJob) withGate(f func(w *keyspace.Worker)) error {
 	err := j.manager.WithGate(func(w *keyspace.Worker) {
 		isReplica = j.manager.IsReplica()
 		if !isReplica {
-			w.Now = j.manager.Space.Now().UnixMilli()
+			w.ReadClock()
 			f(w)
 		}
 	})

@@ -87,7 +87,7 @@ func (m *Manager) trimSlot(slot int) bool {
 				isReplica, paused = m.IsReplica(), m.Pause.Kind != engine.NotPaused
 				more = !isReplica && m.Slots.Owner[slot] != m.Slots.Self
 				if more && !paused {
-					w.Now = m.Space.Now().UnixMilli()
+					w.ReadClock()
 					prevDirty := w.Dirty
 					cursor, more = m.Space.DB(i).EmptySlotStep(w, slot, cursor, trimStep)
 					m.trims.deleted.Add(int64(w.Dirty - prevDirty))

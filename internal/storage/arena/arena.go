@@ -58,6 +58,7 @@ type Arena struct {
 	used int64
 
 	charged      int64              // bytes accounted with Charge
+	retired      int64              // see Retired
 	maxAllocated int                // see MaxAllocated
 	units        []unit             // indexed by unit number, up to the highest unit in use
 	nonFull      [numClasses]uint32 // per class, the head of the list of slabs with free blocks
@@ -118,6 +119,16 @@ func (a *Arena) Used() int64 { return a.used + a.charged }
 // Charge adds n bytes to Used, for memory that the owner's values hold outside the arena. It does not reduce the
 // arena's capacity.
 func (a *Arena) Charge(n int) { a.charged += int64(n) }
+
+// Retired returns the part of Used that the owner has deleted, and that stays allocated only until a reader has
+// finished with it. It consists of the freed blocks that are still pinned, and the bytes added with Retire.
+func (a *Arena) Retired() int64 { return a.retired }
+
+// Retire adds n bytes to Retired. The owner calls it again with -n when it frees them.
+func (a *Arena) Retire(n int) { a.retired += int64(n) }
+
+// Live returns the part of Used that is not retired.
+func (a *Arena) Live() int64 { return a.Used() - a.retired }
 
 // Mapped returns an upper bound on the arena's resident memory: the size of all slabs, huge blocks and unpurged free
 // units.

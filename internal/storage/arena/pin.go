@@ -18,6 +18,7 @@ type Pin struct {
 
 	receiving bool // the block was allocated by Receive
 	uncounted int  // size of a block from Receive, while it is excluded from Used; 0 once Store has adopted it
+	retired   int  // the block's contribution to Arena.Retired
 }
 
 // Pin pins the block that contains p. Each call must be matched by a call of Unpin. The returned view has the same
@@ -76,6 +77,7 @@ func (pin *Pin) Unpin() {
 	if pin.readers.Add(-1) == 0 {
 		delete(a.pins, pin.r)
 		pin.chargeBlock()
+		a.Retire(-pin.retired)
 		if pin.freed.Load() {
 			a.Free(pin.r)
 		}
@@ -119,8 +121,11 @@ func (a *Arena) PinCount() int64 { return a.pinCount.Load() }
 // freeLater reports whether r is pinned, and if so defers freeing it to Unpin.
 func (a *Arena) freeLater(r Ref) bool {
 	pin := a.pins[r]
-	if pin != nil {
-		pin.freed.Store(true)
+	if pin == nil {
+		return false
 	}
-	return pin != nil
+	pin.freed.Store(true)
+	pin.retired = a.Size(r)
+	a.Retire(pin.retired)
+	return true
 }

@@ -72,7 +72,7 @@ func (v *Viewer) WithGate(f func()) {
 			v.entered = false
 			v.Leave()
 		}()
-		v.Now = v.Space().Now().UnixMilli()
+		v.ReadClock()
 	}
 	f()
 }

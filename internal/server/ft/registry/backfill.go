@@ -109,7 +109,7 @@ func (r *Registry) runBackfill() {
 	cursor, overMemory := uint64(0), false
 	for step, more := 1, true; more; step++ {
 		w.Enter()
-		w.Now = r.Space.Now().UnixMilli()
+		w.ReadClock()
 		found := names[:0]
 		cursor = db.Scan(w, cursor, keysPerStep, func(e entry.Entry) { found = append(found, slices.Clone(e.Key())) })
 		for _, name := range found {

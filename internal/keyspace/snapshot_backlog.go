@@ -1,0 +1,95 @@
+package keyspace
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/crash"
+)
+
+// A snapshot's backlog is the memory that it needs for keys that were changed or deleted before it could write them:
+// retired values, and small values that the sink has encoded. The backlog does not count toward maxmemory, because
+// evicting a key would only add to it. Instead, writers wait while the backlog is above RetiredLimit.
+//
+// A stalled disk or replica must not stop the writes. If the backlog does not fall below the limit within
+// maxSnapshotWait, writers therefore stop waiting until it has. Even then, the snapshot holds no more than the data
+// that existed when it began.
+
+const (
+	retiredDivisor  = 10
+	minRetiredLimit = 8 << 20 // in bytes
+
+	maxSnapshotWait     = time.Second
+	backlogPollInterval = time.Millisecond
+)
+
+// RetiredLimit returns how many bytes of old values may be kept on top of maxmemory, or 0 if there is no limit. It
+// applies separately to a snapshot and to zero-copy replies. The caller must be inside the gate.
+func (s *Space) RetiredLimit() int64 {
+	if s.cfg.Maxmemory == 0 {
+		return 0
+	}
+	return max(int64(s.cfg.Maxmemory)/retiredDivisor, minRetiredLimit)
+}
+
+// waitingWriters is the list of writers that wait for a snapshot's backlog to shrink.
+type waitingWriters struct {
+	mu      sync.Mutex
+	resumes []func()
+	gaveUp  atomic.Bool // a wait has timed out, and the backlog has not been below the limit since
+}
+
+// Backlog returns the snapshot's backlog in bytes. It includes the values that were retired for zero-copy replies. Any
+// goroutine may call it.
+func (sn *Snapshot) Backlog() int64 { return sn.s.RetiredMemory() + int64(sn.sink.QueuedBytes()) }
+
+// SnapshotOverloaded reports whether a client that has written should call AwaitSnapshot before it continues. The
+// caller must be inside the gate.
+func (s *Space) SnapshotOverloaded() bool {
+	sn := s.snapshot
+	if sn == nil || s.cfg.Maxmemory == 0 {
+		return false
+	}
+	gaveUp := sn.writers.gaveUp.Load()
+	if sn.Backlog() > s.RetiredLimit() {
+		return !gaveUp
+	}
+	if gaveUp {
+		sn.writers.gaveUp.Store(false)
+	}
+	return false
+}
+
+// AwaitSnapshot calls resume on another goroutine when writers may continue. The caller must not have left the gate
+// since SnapshotOverloaded returned true.
+func (s *Space) AwaitSnapshot(resume func()) {
+	writers := &s.snapshot.writers
+	writers.mu.Lock()
+	defer writers.mu.Unlock()
+	writers.resumes = append(writers.resumes, resume)
+	if len(writers.resumes) == 1 {
+		go s.snapshot.resumeWriters(s.RetiredLimit())
+	}
+}
+
+// resumeWriters waits until the backlog is within limit, and then resumes the waiting writers. It polls, because the
+// goroutine that walks the snapshot may be blocked in a write.
+func (sn *Snapshot) resumeWriters(limit int64) {
+	defer crash.Guard()
+	deadline := time.Now().Add(maxSnapshotWait)
+	for sn.Backlog() > limit && !sn.ended.Load() {
+		if time.Now().After(deadline) {
+			sn.writers.gaveUp.Store(true)
+			break
+		}
+		time.Sleep(backlogPollInterval)
+	}
+	sn.writers.mu.Lock()
+	resumes := sn.writers.resumes
+	sn.writers.resumes = nil
+	sn.writers.mu.Unlock()
+	for _, resume := range resumes {
+		resume()
+	}
+}
