@@ -113,8 +113,8 @@ func (d TDigest) Range() (lowest, highest float64) {
 
 func (s *digestState) weight() float64 { return s.mergedWeight + s.unmergedWeight }
 
-// compressible reports whether a compression changes the digest. RedisBloom leaves a single observation unmerged.
-func (s *digestState) compressible() bool { return s.unmerged > 0 && s.weight() > 1 }
+// compressible reports whether a compression changes the digest.
+func (s *digestState) compressible() bool { return s.unmerged > 0 }
 
 // setCompressed records a compression that has left n centroids.
 func (s *digestState) setCompressed(n int) {

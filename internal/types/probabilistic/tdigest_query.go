@@ -1,13 +1,18 @@
 package probabilistic
 
-import "math"
+import (
+	"math"
+
+	"vermilion/internal/base/doubledouble"
+	"vermilion/internal/base/num"
+)
 
 // Distribution answers queries about the observations of a TDigest. It is valid until the digest is modified.
 //
 // Half of a centroid's weight is taken to lie on each side of its mean, and the estimates interpolate linearly between
 // neighboring means. A centroid of weight 1 is an exact observation, so its weight is not spread.
 //
-// Estimates are NaN if the digest is empty. As in RedisBloom, that also holds for a digest with a single observation.
+// Estimates are NaN if the digest is empty.
 type Distribution struct {
 	centroids []centroid
 	total     float64
@@ -22,36 +27,41 @@ func (d TDigest) Distribution() Distribution {
 
 // CDF returns the fraction of the observations that are below x, plus half the fraction of those that are equal to x.
 func (d Distribution) CDF(x float64) float64 {
-	switch {
-	case len(d.centroids) == 0:
+	if len(d.centroids) == 0 {
 		return math.NaN()
+	}
+	return d.weightBelow(x) / d.total
+}
+
+// weightBelow returns the number of observations below x, plus half the number of those that are equal to x. The digest
+// must not be empty.
+func (d Distribution) weightBelow(x float64) float64 {
+	first, last := d.centroids[0], d.centroids[len(d.centroids)-1]
+	switch {
 	case x < d.min:
 		return 0
 	case x > d.max:
-		return 1
+		return d.total
 	case len(d.centroids) == 1:
-		return 0.5
-	}
-	first, last := d.centroids[0], d.centroids[len(d.centroids)-1]
-	switch {
+		return d.total / 2
 	case x < first.mean:
-		return tailWeight(x-d.min, first.mean-d.min, first.weight) / d.total
+		return first.tailWeight(d.min, x)
 	case x > last.mean:
-		return 1 - tailWeight(d.max-x, d.max-last.mean, last.weight)/d.total
+		return d.total - last.tailWeight(d.max, x)
 	}
 	below := 0.0
 	for i, left := range d.centroids[:len(d.centroids)-1] {
 		if left.mean == x {
-			return (below + weightAt(d.centroids[i:], x)/2) / d.total
+			return below + weightAt(d.centroids[i:], x)/2
 		}
 		if right := d.centroids[i+1]; x < right.mean {
 			spread := left.spread() + right.spread()
 			atLeft := below + left.weight - left.spread()
-			return (atLeft + spread*(x-left.mean)/(right.mean-left.mean)) / d.total
+			return atLeft + float64(spread*fractionBetween(left.mean, right.mean, x))
 		}
 		below += left.weight
 	}
-	return 1 - 0.5/d.total
+	return d.total - 0.5
 }
 
 // spread returns the weight of c that lies on each side of its mean.
@@ -62,13 +72,13 @@ func (c centroid) spread() float64 {
 	return c.weight / 2
 }
 
-// tailWeight returns the weight within the given distance of the minimum or maximum. The outermost centroid has the
-// given weight, and its mean is at the distance width.
-func tailWeight(distance, width, weight float64) float64 {
-	if distance == 0 {
+// tailWeight returns the weight between x and end, which is the minimum or the maximum. c is the outermost centroid on
+// that side.
+func (c centroid) tailWeight(end, x float64) float64 {
+	if x == end {
 		return 0.5
 	}
-	return 1 + float64(distance/width*(weight/2-1))
+	return 1 + float64(fractionBetween(end, c.mean, x)*(c.weight/2-1))
 }
 
 // weightAt returns the total weight of the leading centroids whose mean is x.
@@ -90,17 +100,17 @@ func (d Distribution) Quantile(q float64) float64 {
 	case 1:
 		return d.centroids[0].mean
 	}
-	rank := float64(q * d.total)
+	rank := num.Share(q, d.total)
 	first, last := d.centroids[0], d.centroids[len(d.centroids)-1]
 	switch {
 	case rank < 1:
 		return d.min
 	case rank < first.spread():
-		return d.min + float64((rank-1)/(first.spread()-1)*(first.mean-d.min))
+		return between(d.min, first.mean, (rank-1)/(first.spread()-1))
 	case rank > d.total-1 || rank == d.total-1 && last.weight > 1:
 		return d.max
 	case d.total-rank <= last.spread():
-		return d.max - float64((d.total-rank-1)/(last.spread()-1)*(d.max-last.mean))
+		return between(d.max, last.mean, (d.total-rank-1)/(last.spread()-1))
 	}
 	leftRank := first.weight / 2
 	for i, right := range d.centroids[1:] {
@@ -129,25 +139,45 @@ func interpolate(left, right centroid, fromLeft, toRight float64) float64 {
 		toRight -= 0.5
 	}
 	x := (float64(left.mean*toRight) + float64(right.mean*fromLeft)) / (toRight + fromLeft)
+	if !isFinite(x) {
+		x = between(left.mean, right.mean, fromLeft/(toRight+fromLeft))
+	}
 	return min(max(x, left.mean), right.mean)
+}
+
+// between returns the number that lies the given fraction of the way from a to b.
+func between(a, b, fraction float64) float64 {
+	if width := b - a; isFinite(width) {
+		return a + float64(fraction*width)
+	}
+	return float64(a*(1-fraction)) + float64(b*fraction)
+}
+
+// fractionBetween is the inverse of between. a and b must differ.
+func fractionBetween(a, b, x float64) float64 {
+	if width := b - a; isFinite(width) {
+		return (x - a) / width
+	}
+	return (x/2 - a/2) / (b/2 - a/2)
 }
 
 // TrimmedMean returns the mean of the observations between the quantiles low and high.
 func (d Distribution) TrimmedMean(low, high float64) float64 {
-	if len(d.centroids) == 1 {
-		return d.centroids[0].mean
+	if len(d.centroids) == 0 {
+		return math.NaN()
 	}
-	from, to := math.Floor(d.total*low), math.Ceil(d.total*high)
-	var below, sum, count float64
+	// The cuts can be so close that they round to the same rank. At least one observation lies between them.
+	from := min(math.Floor(num.Share(low, d.total)), d.total-1)
+	to := max(math.Ceil(num.Share(high, d.total)), from+1)
+	var sum doubledouble.Total
+	below := 0.0
 	for _, c := range d.centroids {
-		// As in RedisBloom, a centroid that spans both cuts contributes more than the weight between them.
-		weight := c.weight - min(max(0, from-below), c.weight)
-		weight = min(weight, max(0, to-below))
-		sum += float64(c.mean * weight)
-		count += weight
+		if weight := min(below+c.weight, to) - max(below, from); weight > 0 {
+			sum.AddProduct(c.mean, weight)
+		}
 		below += c.weight
 	}
-	return sum / count
+	return sum.Div(to - from)
 }
 
 // Rank returns the number of observations below x, or above x if reverse is set, plus half the number of those that
@@ -163,11 +193,8 @@ func (d TDigest) Rank(x float64, reverse bool) int64 {
 	case x < h.min || x > h.max:
 		return d.Observations()
 	}
-	below := float64(d.Distribution().CDF(x) * h.weight())
-	switch {
-	case math.IsNaN(below):
-		return math.MinInt64 // what RedisBloom's conversion gives on x86
-	case reverse:
+	below := d.Distribution().weightBelow(x)
+	if reverse {
 		return d.Observations() - int64(math.Round(below))
 	}
 	return int64(math.Ceil(below - 0.5))

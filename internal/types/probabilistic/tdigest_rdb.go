@@ -38,7 +38,7 @@ func saveTDigest(value []byte, to object.Writer) {
 	state.save(centroids, to)
 }
 
-// saveCompressedTDigest writes exactly what RedisBloom would.
+// saveCompressedTDigest writes exactly what RedisBloom would, except that it keeps a single observation.
 func saveCompressedTDigest(value []byte, to object.Writer) {
 	state, centroids := TDigest(value).compressed()
 	state.save(centroids[:state.merged], to)
@@ -73,12 +73,12 @@ func loadTDigest(from object.Reader, _ int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if saved.unmerged == 1 { // a single observation, which RedisBloom does not save as a centroid
+	if saved.unmerged == 1 { // a single observation, which RedisBloom 8.8 does not save as a centroid
 		centroids = []centroid{{saved.min, 1 + positionUnit}}
 	}
 	merged, unmerged, ok := splitCentroids(centroids)
 	total := totalWeight(merged) + totalWeight(unmerged)
-	// If RedisBloom loads a single observation, it loses the centroid's weight but keeps it in the total.
+	// If RedisBloom 8.8 loads a single observation, it loses the centroid's weight but keeps it in the total.
 	lost := saved.weight() - total
 	if !ok || total > maxObservations || lost != 0 && lost != 1 {
 		return nil, errTDigest
