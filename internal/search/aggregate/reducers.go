@@ -1,6 +1,7 @@
 package aggregate
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -9,6 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/doubledouble"
+	"vermilion/internal/base/murmur"
+	"vermilion/internal/base/num"
 	"vermilion/internal/search/arguments"
 	"vermilion/internal/search/expression"
 )
@@ -90,7 +94,7 @@ var simpleReducers = map[string]func(column int) reducer{
 	"AVG":               func(c int) reducer { return &sum{column: c, mean: true} },
 	"MIN":               func(c int) reducer { return &minMax{c, math.Inf(1), -1} },
 	"MAX":               func(c int) reducer { return &minMax{c, math.Inf(-1), 1} },
-	"STDDEV":            func(c int) reducer { return &stdDev{column: c} },
+	"STDDEV":            func(c int) reducer { return &stdDev{column: c, scale: maxScale} },
 	"TOLIST":            func(c int) reducer { return &toList{column: c, seen: map[string]struct{}{}} },
 	"COUNT_DISTINCT":    func(c int) reducer { return &distinct{column: c, seen: map[string]struct{}{}} },
 	"COUNT_DISTINCTISH": func(c int) reducer { return &distinctish{column: c} },
@@ -110,19 +114,19 @@ type sum struct {
 	column int
 	mean   bool
 	n      int
-	total  float64
+	total  doubledouble.Total
 }
 
 func (s *sum) add(r *row) cost {
 	if s.column < len(r.values) && r.values[s.column].Kind == expression.Number { // avoids copying the value
 		s.n++
-		s.total += r.values[s.column].Number
+		s.total.Add(r.values[s.column].Number)
 		return cost{}
 	}
 	v := r.value(s.column)
 	if f, ok := v.ToNumber(); ok {
 		s.n++
-		s.total += f
+		s.total.Add(f)
 	}
 	return readCost(v)
 }
@@ -132,9 +136,9 @@ func (s *sum) result() expression.Value {
 	case s.n == 0:
 		return expression.NumberValue(math.NaN())
 	case s.mean:
-		return expression.NumberValue(s.total / float64(s.n))
+		return expression.NumberValue(s.total.Div(float64(s.n)))
 	}
-	return expression.NumberValue(s.total)
+	return expression.NumberValue(s.total.Div(1))
 }
 
 // minMax implements MIN (sign is -1) and MAX (sign is 1).
@@ -154,31 +158,65 @@ func (e *minMax) add(r *row) cost {
 
 func (e *minMax) result() expression.Value { return expression.NumberValue(e.value) }
 
-// stdDev implements STDDEV, the sample standard deviation, with Welford's online algorithm.
+// eachNumber calls fn for v if it is numeric, or for each numeric element if it is a list.
+func eachNumber(v expression.Value, fn func(float64)) {
+	if f, ok := v.ToNumber(); ok {
+		fn(f)
+	}
+	if v.Kind != expression.List {
+		return
+	}
+	for _, elem := range v.List {
+		if f, ok := elem.ToNumber(); ok {
+			fn(f)
+		}
+	}
+}
+
+// stdDev implements STDDEV, the sample standard deviation, with Welford's online algorithm. The values are scaled, so
+// that their squares neither overflow nor underflow, and measured from the first one, so that leading digits which they
+// all share cost no precision.
 type stdDev struct {
 	column        int
 	n             float64
-	mean, squares float64
+	first         float64
+	scale         float64 // a power of two that brings all values into [-1, 1]
+	mean, squares float64 // of the scaled distances from first
 }
+
+// maxScale is the initial scale of a stdDev, which suits the smallest numbers.
+const maxScale = 0x1p1000
 
 func (d *stdDev) add(r *row) cost {
 	v := r.value(d.column)
-	f, ok := v.ToNumber()
-	if !ok {
-		return readCost(v)
-	}
-	d.n++
-	delta := f - d.mean
-	d.mean += delta / d.n
-	d.squares += delta * (f - d.mean)
+	eachNumber(v, d.addNumber)
 	return readCost(v)
+}
+
+func (d *stdDev) addNumber(f float64) {
+	if d.n == 0 {
+		d.first = f
+	}
+	if math.Abs(f)*d.scale > 1 {
+		_, exponent := math.Frexp(f)
+		scale := math.Ldexp(1, -exponent)
+		ratio := scale / d.scale
+		d.mean *= ratio
+		d.squares *= ratio * ratio
+		d.scale = scale
+	}
+	x := f*d.scale - d.first*d.scale
+	d.n++
+	delta := x - d.mean
+	d.mean += delta / d.n
+	d.squares += delta * (x - d.mean)
 }
 
 func (d *stdDev) result() expression.Value {
 	if d.n < 2 {
 		return expression.NumberValue(0)
 	}
-	return expression.NumberValue(math.Sqrt(d.squares / (d.n - 1)))
+	return expression.NumberValue(math.Sqrt(d.squares/(d.n-1)) / d.scale)
 }
 
 // toList implements TOLIST, which collects the distinct values.
@@ -242,8 +280,7 @@ func (d *distinct) add(r *row) cost {
 
 func (d *distinct) result() expression.Value { return expression.NumberValue(float64(len(d.seen))) }
 
-// distinctish implements COUNT_DISTINCTISH with a 256-byte HyperLogLog (Flajolet et al. 2007). It uses the same
-// registers and hash function as RediSearch, so that the estimates are equal.
+// distinctish implements COUNT_DISTINCTISH with a 256-byte HyperLogLog (Flajolet et al. 2007).
 type distinctish struct {
 	column    int
 	registers [1 << registerBits]uint8
@@ -256,10 +293,12 @@ func (d *distinctish) add(r *row) cost {
 	if v.Kind <= expression.Null {
 		return cost{}
 	}
-	h := hash(v, 0x5f61767a)
-	folded := uint32(h) ^ uint32(h>>32)
-	register := &d.registers[folded>>(32-registerBits)]
-	rank := min(bits.TrailingZeros32(folded), 32-registerBits) + 1
+	// FNV-1a alone sends similar values to the same register, so its result is hashed again.
+	var buf [8]byte
+	binary.LittleEndian.PutUint64(buf[:], hash(v, 0x5f61767a))
+	h := murmur.Sum64(buf[:], 0)
+	register := &d.registers[h>>(64-registerBits)]
+	rank := min(bits.TrailingZeros64(h), 64-registerBits) + 1
 	*register = max(*register, uint8(rank))
 	return readCost(v)
 }
@@ -295,11 +334,8 @@ func (d *distinctish) result() expression.Value {
 		}
 	}
 	estimate := 0.7213 / (1 + 1.079/m) * m * m / sum
-	switch {
-	case estimate <= 2.5*m && empty > 0:
+	if estimate <= 2.5*m && empty > 0 {
 		estimate = m * math.Log(m/float64(empty))
-	case estimate > 1<<32/30.0:
-		estimate = -(1 << 32) * math.Log(1-estimate/(1<<32))
 	}
 	return expression.NumberValue(math.Floor(estimate))
 }
@@ -383,15 +419,10 @@ type quantile struct {
 func (q *quantile) add(r *row) cost {
 	v := r.value(q.column)
 	c := readCost(v)
-	if v.Kind != expression.List {
-		v.List = []expression.Value{v}
-	}
-	for _, elem := range v.List {
-		if f, ok := elem.ToNumber(); ok {
-			q.numbers = append(q.numbers, f)
-			c.retained += 8
-		}
-	}
+	eachNumber(v, func(f float64) {
+		q.numbers = append(q.numbers, f)
+		c.retained += 8
+	})
 	return c
 }
 
@@ -400,7 +431,7 @@ func (q *quantile) result() expression.Value {
 		return expression.NumberValue(math.NaN())
 	}
 	slices.Sort(q.numbers)
-	i := int(math.Ceil(q.fraction*float64(len(q.numbers)))) - 1
+	i := int(math.Ceil(num.Share(q.fraction, float64(len(q.numbers))))) - 1
 	return expression.NumberValue(q.numbers[max(0, i)])
 }
 
@@ -438,20 +469,23 @@ func (f *firstValue) add(r *row) cost {
 		return f.setResult(v, expression.Value{})
 	}
 	key := r.value(f.by)
-	if f.hasValue {
-		n := expression.Compare(key, f.key)
-		if f.descending {
-			n = -n
-		}
-		// null sorts first, so invert the order to let any other key replace a null key
-		if f.key.Kind <= expression.Null {
-			n = -n
-		}
-		if n >= 0 {
-			return readCost(key)
-		}
+	if f.hasValue && !f.precedes(key) {
+		return readCost(key)
 	}
 	return f.setResult(v, key)
+}
+
+// precedes reports whether key comes before the key of the current result. Null comes last in both directions.
+func (f *firstValue) precedes(key expression.Value) bool {
+	switch {
+	case key.Kind <= expression.Null:
+		return false
+	case f.key.Kind <= expression.Null:
+		return true
+	case f.descending:
+		return expression.Compare(key, f.key) > 0
+	}
+	return expression.Compare(key, f.key) < 0
 }
 
 // setResult makes v the current result.
