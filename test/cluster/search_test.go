@@ -382,3 +382,28 @@ func TestSearchDuringFailover(t *testing.T) {
 		})
 	}
 }
+
+// Reducers compute with all digits of the values, and give the exact result however the documents are distributed.
+func TestDistributedReducersAreExact(t *testing.T) {
+	s := startSearching(t)
+	s.standalone.c.Must(t, strings.Fields(schemaOfDocuments)...)
+	s.all[2].c.Must(t, strings.Fields(schemaOfDocuments)...)
+	for i := range 9 {
+		near := strconv.FormatFloat(1e12+float64(i)/8, 'f', -1, 64)
+		s.set("HSET", fmt.Sprint("doc:", i), "number", near, "other", []string{"1e308", "1", "-1e308"}[i/3])
+	}
+	const line = "FT.AGGREGATE docs * GROUPBY 0 REDUCE SUM 1 @other AS sum REDUCE AVG 1 @other AS avg " +
+		"REDUCE STDDEV 1 @number AS deviation REDUCE COUNT_DISTINCT 1 @number AS distinct " +
+		"REDUCE MIN 1 @number AS min REDUCE MAX 1 @number AS max REDUCE QUANTILE 2 @number 0.5 AS median " +
+		"APPLY (@median-@min)/(@max-@min) AS median"
+	var got []string
+	for _, field := range s.standalone.c.Must(t, strings.Fields(line)...).Elems[1].Elems {
+		got = append(got, string(field.Text))
+	}
+	const want = "sum 3 avg 0.333333333333 deviation 0.342326598441 distinct 9 min 1000000000000 max 1000000000001 " +
+		"median 0.5"
+	if strings.Join(got, " ") != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	s.checkSameReply(line)
+}

@@ -1,10 +1,8 @@
 package ft
 
 import (
-	"math"
 	"slices"
 
-	"vermilion/internal/base/num"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/search/aggregate"
 	"vermilion/internal/search/exec"
@@ -51,6 +49,7 @@ func (q *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *exec.Hit, d
 // Load implements aggregate.Documents. It reads the key only for fields that have no doc values.
 func (a *aggregation) Load(hit *exec.Hit, fields []aggregate.Field, setFn func(i int, value, first []byte)) bool {
 	load := func(d *document.View, docValues bool) {
+		d.KeepDigits()
 		for i := range fields {
 			if fields[i].HasDocValues != docValues || fields[i].Name == "__key" {
 				continue
@@ -88,7 +87,8 @@ func (a *aggregation) LoadDirect(hit *exec.Hit, f *aggregate.Field, dst *express
 	inJSON := a.gen.Schema.JSON
 	if !inJSON && a.schemaField(f.SchemaIndex).Kind == schema.Numeric {
 		if n, ok := hit.Values.Number(f.SchemaIndex); ok {
-			dst.Kind, dst.Number, dst.Text = expression.Number, roundAsReply(n), ""
+			dst.Kind, dst.Text = expression.Number, ""
+			dst.Number = n + 0 // turns -0 into 0, as Load does
 			return true
 		}
 	}
@@ -99,7 +99,7 @@ func (a *aggregation) LoadDirect(hit *exec.Hit, f *aggregate.Field, dst *express
 	case v.Kind == segment.NumberValue && inJSON:
 		*dst = expression.NumberValue(v.Number)
 	case v.Kind == segment.NumberValue:
-		*dst = expression.NumberValue(roundAsReply(v.Number))
+		*dst = expression.NumberValue(v.Number + 0)
 	case f.Normalized:
 		*dst = expression.TextValue(string(normalized(v.Text)))
 	default:
@@ -128,35 +128,6 @@ func (a *aggregation) mayBecomeList(field int, v segment.DocValue) bool {
 		return true
 	}
 	return a.replyDialect() >= 3 && (v.Kind == segment.TextValue || !a.schemaField(field).Sortable)
-}
-
-// roundAsReply rounds a number from a hash to the twelve significant digits that expression.AppendNumber prints. The
-// pipeline thus computes with the same value whether it reads the number here or receives it as text from another node.
-func roundAsReply(f float64) float64 {
-	if f == 0 {
-		return 0 // turns -0 into 0
-	}
-	size := math.Abs(f)
-	if f == math.Trunc(f) && size < 1<<63 {
-		return f
-	}
-	if size >= 1e-6 && size < 1e12 { // powers of ten up to 1e22 are exact
-		scale := 1.0
-		for size*scale < 1e7 {
-			scale *= 1e4
-		}
-		for size*scale < 1e11 {
-			scale *= 10
-		}
-		// Fast path: f*scale has twelve digits before the decimal point. Rounding it and dividing by the exact power of
-		// ten gives the same result as formatting and parsing f. But if f*scale is nearly halfway between two integers,
-		// the error of the multiplication could change the rounding, so fall back to formatting and parsing.
-		if digits := math.Round(f * scale); math.Abs(f*scale-digits) < 0.49 {
-			return digits / scale
-		}
-	}
-	shown, _ := num.ParseFloat(expression.AppendNumber(nil, f))
-	return shown
 }
 
 // retainLocal adds the hits that a cursor keeps between replies to the cursor's size, as aggregation.retain does. The

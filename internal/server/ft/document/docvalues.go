@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"vermilion/internal/search/exec"
-	"vermilion/internal/search/expression"
 	"vermilion/internal/search/segment"
 	"vermilion/internal/types/json"
 )
@@ -57,7 +56,7 @@ func (d *View) hashDocValue(field int) (value []byte, ok bool) {
 	case segment.NoValue:
 		return nil, false
 	case segment.NumberValue:
-		return expression.AppendNumber(nil, v.Number), true
+		return d.formatNumber(v.Number), true
 	default:
 		return append([]byte{}, v.Text...), true
 	}

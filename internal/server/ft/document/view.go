@@ -22,6 +22,7 @@ type View struct {
 	isHash  bool
 	doc     json.Value         // nil unless the key is a JSON document
 	values  *segment.DocValues // used instead of hash and doc; see OpenDocValues
+	exact   bool               // see KeepDigits
 
 	// budget limits the work of the request or expression that reads the document. If it is nil, each JSONPath
 	// evaluation gets its own fixed limits.
@@ -37,6 +38,17 @@ func (d *View) ChargeTo(b *budget.Budget) {
 	if d.doc != nil {
 		d.AllowSize(d.doc.Size())
 	}
+}
+
+// KeepDigits makes Value return the numeric fields of a hash with all their digits, for a caller that computes with
+// them. By default they are rounded as in a reply.
+func (d *View) KeepDigits() { d.exact = true }
+
+func (d *View) formatNumber(n float64) []byte {
+	if d.exact && n != 0 { // -0 is always 0
+		return num.AppendShortest(nil, n)
+	}
+	return expression.AppendNumber(nil, n)
 }
 
 // AllowSize raises the budget's work limit for reading a value of the given size. Only the largest value of the
@@ -205,7 +217,7 @@ func (d *View) hashValue(name string, i int) (value []byte, ok bool) {
 		// digits.
 		if f.Kind == schema.Numeric {
 			if n, ok := num.ParseFloat(field.Value()); ok {
-				return expression.AppendNumber(nil, n), true
+				return d.formatNumber(n), true
 			}
 		}
 	}
