@@ -196,8 +196,8 @@ func cmsIncrBy(c *Ctx) {
 	c.Array(len(c.Args)/2 - 1)
 	for i := 2; i < len(c.Args); i += 2 {
 		n, _ := num.ParseInt(c.Args[i+1])
-		count := s.Add(c.Args[i], uint64(n), beforeWrite)
-		if count == math.MaxUint32 && !c.MustObey {
+		count, ok := s.Add(c.Args[i], uint64(n), beforeWrite)
+		if !ok && !c.MustObey {
 			c.Error(errCMSIncrBy)
 		} else {
 			c.Int(int64(count))

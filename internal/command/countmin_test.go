@@ -1,6 +1,12 @@
 package command
 
-import "testing"
+import (
+	"bytes"
+	"testing"
+
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/storage/object"
+)
 
 // TestCountMinAnswers compares the replies with those recorded from Redis 8.0.6 and its module.
 func TestCountMinAnswers(t *testing.T) {
@@ -32,7 +38,7 @@ func TestCountMinAnswers(t *testing.T) {
 		{"CMS.INITBYDIM p 100000000000000 100000000000000", "-CMS: invalid init arguments|"},
 		{"CMS.INCRBY m a -1", "-CMS: Number cannot be negative|"},
 		{"CMS.INCRBY m a 1 b", "-ERR wrong number of arguments for 'cms.incrby' command|"},
-		{"CMS.INCRBY m a 4294967295 a 4294967295", "*2|-CMS: INCRBY overflow|-CMS: INCRBY overflow|"},
+		{"CMS.INCRBY m a 4294967295 a 4294967295", "*2|:4294967295|-CMS: INCRBY overflow|"}, // as in 8.12
 		{"CMS.QUERY m a", "*1|:4294967295|"},
 		{"CMS.QUERY nokey a", "-CMS: key does not exist|"},
 		{"TYPE m", "+CMSk-TYPE|"},
@@ -56,5 +62,42 @@ func TestCountMinOverflowIsReplayedWithoutError(t *testing.T) {
 		r.want("CMS.INITBYDIM m 100 3", "+OK|")
 		r.c.MustObey, r.c.Migrated = true, migrated
 		r.want("CMS.INCRBY m a 4294967296 b 1", "*2|:4294967295|:1|")
+	}
+}
+
+// modulePayload returns the DUMP payload of a module value that consists of numbers and a string.
+func modulePayload(name string, version int, text []byte, numbers ...uint64) string {
+	w := rdb.NewWriter(nil, rdb.WriteOptions{})
+	w.Type(rdb.TypeModule2)
+	w.Module(name, version, func(to object.Writer) {
+		for _, n := range numbers {
+			to.Uint(n)
+		}
+		to.Text(text)
+	})
+	return string(rdb.AppendFooter(w.Take(), 0, rdb.VersionMin))
+}
+
+// A sketch from RedisBloom 8.12 keeps the size of its counters, and is saved in the oldest encoding that can hold it.
+func TestCountMinOfVersion1(t *testing.T) {
+	for size, count := range map[uint64]string{1: "1", 2: "257", 4: "16843009", 8: "72340172838076673"} {
+		r, counters := newRunner(t), bytes.Repeat([]byte{1}, 2*int(size))
+		payload := modulePayload("CMSk-TYPE", 1, counters, 2, 1, 5, size)
+		r.accepts("RESTORE", "k", "0", payload)
+		r.want("CMS.QUERY k item", "*1|:"+count+"|")
+		if size == 4 {
+			payload = modulePayload("CMSk-TYPE", 0, counters, 2, 1, 5)
+		}
+		const footerSize = 10
+		if got := r.parsed("DUMP", "k").Str; got[:len(got)-footerSize] != payload[:len(payload)-footerSize] {
+			t.Errorf("counters of %d bytes: DUMP is %q, want %q", size, got, payload)
+		}
+		r.want("CMS.INITBYDIM usual 2 1", "+OK|")
+		if size == 8 {
+			r.want("CMS.MERGE usual 1 k", "-"+errCMSMerge+"|")
+			continue
+		}
+		r.want("CMS.MERGE usual 1 k", "+OK|")
+		r.want("CMS.QUERY usual item", "*1|:"+count+"|")
 	}
 }

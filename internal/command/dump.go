@@ -142,15 +142,8 @@ func restore(c *Ctx) {
 	if c.budget.Err() != nil {
 		return
 	}
-	if errors.Is(err, snapshot.ErrFull) {
-		c.Error(ErrOOM)
-		return
-	}
 	if err != nil {
-		if c.Payloads.OnCorrupt != nil {
-			c.Payloads.OnCorrupt(err)
-		}
-		c.Error(errBadData)
+		c.refusePayload(err)
 		return
 	}
 	if c.Cfg.SanitizeDumpPayload != config.SanitizeNo {
@@ -179,6 +172,21 @@ func restore(c *Ctx) {
 	c.notifyOverwritten(c.DB, k, oldType, e.Type())
 	c.OK()
 	c.rewriteRestore(expiry, o.absolute)
+}
+
+// refusePayload replies to a RESTORE whose value could not be built.
+func (c *Ctx) refusePayload(err error) {
+	switch {
+	case errors.Is(err, snapshot.ErrFull):
+		c.Error(ErrOOM)
+	case errors.Is(err, snapshot.ErrValkeyBloom):
+		c.Error(errBadData + ": " + err.Error())
+	default:
+		if c.Payloads.OnCorrupt != nil {
+			c.Payloads.OnCorrupt(err)
+		}
+		c.Error(errBadData)
+	}
 }
 
 // finishExpiredRestore completes a RESTORE whose expiry is in the past, which creates no key. If the command has

@@ -44,11 +44,11 @@ func (k *stopwatch) Element(member []byte, _ int64)              { k.buf = appen
 func (k *stopwatch) Field(name, value []byte, _ int64) {
 	k.buf = append(append(k.buf, name...), value...)
 }
-func (k *stopwatch) Member(m []byte, _ float64)             { k.buf = append(k.buf, m...) }
-func (k *stopwatch) Block(pack []byte)                      { k.buf = append(k.buf, pack...) }
-func (k *stopwatch) Text(chunk []byte)                      { k.buf = append(k.buf, chunk...) }
-func (k *stopwatch) Object(entry.Type, func(object.Writer)) {}
-func (k *stopwatch) ObjectPart(func(object.Writer))         {}
+func (k *stopwatch) Member(m []byte, _ float64)                  { k.buf = append(k.buf, m...) }
+func (k *stopwatch) Block(pack []byte)                           { k.buf = append(k.buf, pack...) }
+func (k *stopwatch) Text(chunk []byte)                           { k.buf = append(k.buf, chunk...) }
+func (k *stopwatch) Object(entry.Type, int, func(object.Writer)) {}
+func (k *stopwatch) ObjectPart(func(object.Writer))              {}
 
 func (k *stopwatch) ListElement([]byte)       {}
 func (k *stopwatch) ArrayText(uint64, []byte) {}

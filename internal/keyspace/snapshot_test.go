@@ -114,7 +114,7 @@ func (k *recordingSink) Flat(_ entry.Type, content *io.SectionReader) {
 	}
 }
 
-func (k *recordingSink) Object(entry.Type, func(object.Writer)) {
+func (k *recordingSink) Object(entry.Type, int, func(object.Writer)) {
 	k.t.Error("saw an object that no step created")
 }
 func (k *recordingSink) ObjectPart(func(object.Writer)) {

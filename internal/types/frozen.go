@@ -64,8 +64,8 @@ type Visitor interface {
 	Block(pack []byte)                   // the next elements of a list, as a listpack
 	Text(text []byte)                    // a whole string
 	// Object receives a whole value of a module type, such as JSON (see ObjectType). Calling saveFn serializes the
-	// value.
-	Object(t entry.Type, saveFn func(to object.Writer))
+	// value in the given encoding version.
+	Object(t entry.Type, version int, saveFn func(to object.Writer))
 	// ObjectPart receives the next piece of a frozen multi-block object.
 	ObjectPart(saveFn func(to object.Writer))
 	StreamVisitor

@@ -82,8 +82,8 @@ func (r *reader) StreamReleased(p Delivery) {
 	r.note("released %s #%d %v", r.group, r.released, p)
 }
 
-func (r *reader) Object(t entry.Type, _ func(object.Writer)) { r.note("%s", t) }
-func (r *reader) ObjectPart(func(object.Writer))             { r.note("part") }
+func (r *reader) Object(t entry.Type, _ int, _ func(object.Writer)) { r.note("%s", t) }
+func (r *reader) ObjectPart(func(object.Writer))                    { r.note("part") }
 
 func (r *reader) ArrayLast(i uint64) { r.note("last %d", i) }
 func (r *reader) ArrayValue(i uint64, v ArrayValue) {

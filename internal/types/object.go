@@ -30,8 +30,16 @@ var objects = [entry.NumTypes]*object.Type{
 // ObjectType returns the description of an object type, or nil if t is a built-in type.
 func ObjectType(t entry.Type) *object.Type { return objects[t] }
 
-// ObjectVersion returns the encoding version with which values of an object type are saved.
+// ObjectVersion returns the newest encoding version of an object type. Multi-block objects are saved with it.
 func ObjectVersion(t entry.Type) int { return objects[t].Version }
+
+// FlatVersion returns the encoding version with which a single-block object is saved; see object.Type.VersionOf.
+func FlatVersion(t entry.Type, start []byte) int {
+	if versionOf := objects[t].VersionOf; versionOf != nil {
+		return versionOf(start)
+	}
+	return ObjectVersion(t)
+}
 
 // ObjectNamed looks up an object type by its module type name, as used by TYPE and in RDB files. typ is nil if the name
 // is unknown.
@@ -69,10 +77,14 @@ func isSingleBlockObject(t entry.Type) bool { return objects[t] != nil && object
 // VisitCanonical is like Visit, but passes an object in its canonical form; see object.Type.SaveCanonical.
 func VisitCanonical(a *arena.Arena, e entry.Entry, v Visitor) {
 	if typ := objects[e.Type()]; typ != nil && typ.SaveCanonical != nil {
-		v.Object(e.Type(), func(to object.Writer) { typ.SaveCanonical(Object(a, e), to) })
+		visitSingleBlock(e.Type(), Object(a, e), typ.SaveCanonical, v)
 		return
 	}
 	Visit(a, e, v)
+}
+
+func visitSingleBlock(t entry.Type, value []byte, save func([]byte, object.Writer), v Visitor) {
+	v.Object(t, FlatVersion(t, value), func(to object.Writer) { save(value, to) })
 }
 
 // IsFlat reports whether values of type t are stored as one contiguous byte string. A snapshot passes a large value of
@@ -144,7 +156,7 @@ func TrimObject(a *arena.Arena, e entry.Entry, size int) {
 // same way as long strings.
 var singleBlockOps = typeOps{
 	visit: func(a *arena.Arena, e entry.Entry, v Visitor) {
-		v.Object(e.Type(), func(to object.Writer) { objects[e.Type()].Save(Object(a, e), to) })
+		visitSingleBlock(e.Type(), Object(a, e), objects[e.Type()].Save, v)
 	},
 	numItems: func(*arena.Arena, entry.Entry) int { return 1 },
 	freeze: func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {

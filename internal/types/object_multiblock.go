@@ -22,7 +22,7 @@ var multiBlockOps = func() (rows [entry.NumTypes]typeOps) {
 func newMultiBlockOps(typ *object.Type) typeOps {
 	return typeOps{
 		visit: func(a *arena.Arena, e entry.Entry, v Visitor) {
-			v.Object(e.Type(), func(to object.Writer) {
+			v.Object(e.Type(), typ.Version, func(to object.Writer) {
 				if typ.StartsWithKey {
 					to.Text(e.Key())
 				}

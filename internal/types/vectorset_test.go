@@ -74,8 +74,8 @@ type partsVisitor struct {
 	parts parts
 }
 
-func (v *partsVisitor) ObjectPart(save func(to object.Writer))           { save(&v.parts) }
-func (v *partsVisitor) Object(_ entry.Type, save func(to object.Writer)) { save(&v.parts) }
+func (v *partsVisitor) ObjectPart(save func(to object.Writer))                  { save(&v.parts) }
+func (v *partsVisitor) Object(_ entry.Type, _ int, save func(to object.Writer)) { save(&v.parts) }
 
 func reserveAlways(int) error { return nil }
 

@@ -77,7 +77,7 @@ type elements struct{ *digest }
 func (e elements) Text(text []byte) { e.mix(text) }
 
 // Object adds the serialized fields of a value that is a module type in Redis.
-func (e elements) Object(t entry.Type, save func(to object.Writer)) {
+func (e elements) Object(t entry.Type, _ int, save func(to object.Writer)) {
 	if types.ObjectType(t).StartsWithKey {
 		save(&withoutKey{Writer: e})
 	} else {

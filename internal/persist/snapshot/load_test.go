@@ -212,6 +212,11 @@ func TestLoadRefuses(t *testing.T) {
 			w.key(0, "a", rdb.TypeHashListpack, -1)
 			w.Blob(packed([]string{"f", "1", "f", "2"}))
 		}, rdb.ReasonHashListpack},
+		"a filter of valkey-bloom": {func(w *writer) {
+			w.key(0, "a", rdb.TypeModule2, -1)
+			w.BeginModule("bloomfltr", 1)
+			w.EndModule()
+		}, ErrValkeyBloom},
 		"entry twice": {stream, rdb.ReasonStreamListpack},
 		"a library":   {func(w *writer) { w.Function([]byte("#!lua name=x\n")) }, ErrUnsupported},
 	} {

@@ -24,18 +24,24 @@ func (s *Saver) WriteDirect(write func([]byte) error, visit func()) error {
 	return s.main.Err()
 }
 
-// Flat writes a string, or the fields of a single-block object.
+// Flat writes a string, or a single-block object without its end marker.
 func (v valueWriter) Flat(t entry.Type, content *io.SectionReader) {
 	if t == entry.String {
 		_ = v.w.LongString(object.Section(content, 0, content.Size())) // the error is sticky
 		return
 	}
-	v.w.LongModulePart(func(to object.LongWriter) error { return types.SaveLargeObject(t, content, to) })
+	v.w.LongModulePart(func(to object.LongWriter) error {
+		start := make([]byte, min(object.VersionPrefix, content.Size()))
+		if _, err := content.ReadAt(start, 0); err != nil {
+			return err
+		}
+		v.w.BeginModule(t.String(), types.FlatVersion(t, start))
+		return types.SaveLargeObject(t, content, to)
+	})
 }
 
 // flatObject writes a single-block object as an RDB module value.
 func (v valueWriter) flatObject(t entry.Type, content *io.SectionReader) {
-	v.w.BeginModule(t.String(), types.ObjectVersion(t))
 	v.Flat(t, content)
 	v.w.EndModule()
 }

@@ -82,6 +82,15 @@ var longValues = map[string]func(w *rdb.Writer, key func(rdb.Type), long []byte)
 			to.Text(long)
 		})
 	},
+	"sketch with small counters": func(w *rdb.Writer, key func(rdb.Type), long []byte) {
+		key(rdb.TypeModule2)
+		w.Module(entry.CountMin.String(), 1, func(to object.Writer) {
+			for _, n := range []uint64{uint64(len(long)), 1, 7, 1} { // width, depth, total count, counter size
+				to.Uint(n)
+			}
+			to.Text(long)
+		})
+	},
 	"JSON": func(w *rdb.Writer, key func(rdb.Type), long []byte) {
 		key(rdb.TypeModule2)
 		var members []string

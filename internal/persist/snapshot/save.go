@@ -251,9 +251,11 @@ func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	if re.hasMinExpiry() {
 		s.main.TimeMs(s.minExpiry)
 	}
-	if re.rdbType == rdb.TypeModule2 {
+	switch {
+	case types.IsFlat(f.Type()): // Flat writes the header, which depends on the content
+	case re.rdbType == rdb.TypeModule2:
 		s.main.BeginModule(f.Type().String(), types.ObjectVersion(f.Type()))
-	} else if f.Type() != entry.String {
+	default:
 		s.main.Len(uint64(f.NumItems()))
 	}
 }

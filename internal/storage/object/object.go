@@ -18,6 +18,9 @@ import "io"
 type Type struct {
 	// Version is the encoding version that the type writes, from 0 to 1023.
 	Version int
+	// VersionOf is optional. It is for a single-block type that writes an older version for the values that fit in it,
+	// so that older servers can load them. start holds the first VersionPrefix bytes of the value, or all of them.
+	VersionOf func(start []byte) int
 
 	// Save serializes a single-block value. value may be longer than the slice that Load returned, because block sizes
 	// are rounded up.
@@ -39,6 +42,9 @@ type Type struct {
 	// writes that field, and Load must skip it. Each step of the type's Snapshot must save at least one element.
 	StartsWithKey bool
 }
+
+// VersionPrefix is the number of bytes at the start of a value on which Type.VersionOf may depend.
+const VersionPrefix = 32
 
 // Writer receives the fields of a serialized value.
 type Writer interface {

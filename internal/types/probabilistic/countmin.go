@@ -14,78 +14,135 @@ import (
 // items. Each item hashes to one counter in each row. Collisions can only increase a counter, so the minimum of an
 // item's counters is the best estimate, and it is never below the true count.
 //
-// The encoding is little-endian, with 8-byte header fields and 4-byte counters:
+// The encoding is little-endian:
 //
-//	count  width  depth  counters of row 0  counters of row 1 ...
+//	count:8  width:8  depth:4  counter size:4  counters of row 0  counters of row 1 ...
+//
+// The counters of a new sketch have 4 bytes. Those of a sketch from RedisBloom 8.12 may also have 1, 2 or 8.
 type CountMin []byte
 
+// Offsets of the fields of the header.
 const (
-	countMinHeader = 3 * 8
-	counterSize    = 4
+	countMinWidthAt       = 8
+	countMinDepthAt       = 16
+	countMinCounterSizeAt = 20
+	countMinHeader        = 24
+)
+
+const (
+	defaultCounterSize = 4
+	// countMinWithCounterSize is the encoding version that added the size of the counters.
+	countMinWithCounterSize = 1
 )
 
 // CountMinType is the data type of count-min sketches. Its RDB encoding is compatible with RedisBloom.
-var CountMinType = object.Type{Save: saveCountMin, SaveLarge: saveLargeCountMin, Load: loadCountMin}
+var CountMinType = object.Type{
+	Version: countMinWithCounterSize, VersionOf: countMinVersion,
+	Save: saveCountMin, SaveLarge: saveLargeCountMin, Load: loadCountMin,
+}
 
-// CountMinSize returns the size in bytes of a sketch with depth rows of width counters. ok is false if the size would
-// not fit in 32 bits.
+// CountMinSize returns the size in bytes of a new sketch with depth rows of width counters. ok is false if the size
+// would not fit in 32 bits.
 func CountMinSize(width, depth uint64) (n int, ok bool) {
+	return countMinSize(width, depth, defaultCounterSize)
+}
+
+func countMinSize(width, depth, counterSize uint64) (n int, ok bool) {
 	high, counters := bits.Mul64(width, depth)
 	if high != 0 || counters > (math.MaxUint32-countMinHeader)/counterSize {
 		return 0, false
 	}
-	return countMinHeader + int(counters)*counterSize, true
+	return countMinHeader + int(counters*counterSize), true
 }
 
 // MakeCountMin initializes a sketch in block, which must hold CountMinSize zero bytes.
 func MakeCountMin(block []byte, width, depth uint64) {
-	binary.LittleEndian.PutUint64(block[8:], width)
-	binary.LittleEndian.PutUint64(block[16:], depth)
+	CountMin(block).setShape(width, depth, defaultCounterSize)
 }
 
-// Count returns the sum of all increments.
+func (s CountMin) setShape(width, depth, counterSize uint64) {
+	binary.LittleEndian.PutUint64(s[countMinWidthAt:], width)
+	binary.LittleEndian.PutUint32(s[countMinDepthAt:], uint32(depth))
+	binary.LittleEndian.PutUint32(s[countMinCounterSizeAt:], uint32(counterSize))
+}
+
+// Count returns the sum of all increments. It saturates at math.MaxInt64.
 func (s CountMin) Count() uint64 { return binary.LittleEndian.Uint64(s) }
 
 // Width returns the number of counters per row.
-func (s CountMin) Width() uint64 { return binary.LittleEndian.Uint64(s[8:]) }
+func (s CountMin) Width() uint64 { return binary.LittleEndian.Uint64(s[countMinWidthAt:]) }
 
 // Depth returns the number of rows.
-func (s CountMin) Depth() uint64 { return binary.LittleEndian.Uint64(s[16:]) }
+func (s CountMin) Depth() uint64 { return uint64(binary.LittleEndian.Uint32(s[countMinDepthAt:])) }
 
-func (s CountMin) setCount(n uint64) { binary.LittleEndian.PutUint64(s, n) }
-
-func (s CountMin) counters() []byte {
-	return s[countMinHeader : countMinHeader+int(s.Width()*s.Depth())*counterSize]
+func (s CountMin) counterSize() int {
+	return int(binary.LittleEndian.Uint32(s[countMinCounterSizeAt:]))
 }
 
-// counterOffset returns the byte offset of the item's counter in a row.
-func (s CountMin) counterOffset(row uint64, item []byte) int {
-	at := row*s.Width() + uint64(murmur2(item, uint32(row)))%s.Width()
-	return countMinHeader + int(at)*counterSize
+// maxCounter returns the highest value of a counter. It fits in the integer of a reply.
+func (s CountMin) maxCounter() uint64 { return min(1<<(8*s.counterSize())-1, uint64(math.MaxInt64)) }
+
+func (s CountMin) setCount(n uint64) { binary.LittleEndian.PutUint64(s, min(n, math.MaxInt64)) }
+
+func (s CountMin) numCounters() int { return int(s.Width() * s.Depth()) }
+
+// offset returns the byte offset of counter i. The counters are numbered across all rows.
+func (s CountMin) offset(i int) int { return countMinHeader + i*s.counterSize() }
+
+func (s CountMin) counter(i int) uint64 {
+	switch b := s[s.offset(i):]; s.counterSize() {
+	case 1:
+		return uint64(b[0])
+	case 2:
+		return uint64(binary.LittleEndian.Uint16(b))
+	case 4:
+		return uint64(binary.LittleEndian.Uint32(b))
+	default:
+		return binary.LittleEndian.Uint64(b)
+	}
 }
 
-// Add increments the count of item by n and returns the new estimate. Counters saturate at math.MaxUint32. beforeWrite
-// is called before the bytes in [from, to) are modified.
-func (s CountMin) Add(item []byte, n uint64, beforeWrite func(from, to int)) (count uint32) {
-	count = math.MaxUint32
+func (s CountMin) setCounter(i int, n uint64) {
+	switch b := s[s.offset(i):]; s.counterSize() {
+	case 1:
+		b[0] = byte(n)
+	case 2:
+		binary.LittleEndian.PutUint16(b, uint16(n))
+	case 4:
+		binary.LittleEndian.PutUint32(b, uint32(n))
+	default:
+		binary.LittleEndian.PutUint64(b, n)
+	}
+}
+
+// counterOf returns the number of the item's counter in a row.
+func (s CountMin) counterOf(row uint64, item []byte) int {
+	return int(row*s.Width() + uint64(murmur2(item, uint32(row)))%s.Width())
+}
+
+// Add increments the count of item by n, which must be at most math.MaxInt64, and returns the new estimate. Counters
+// saturate; ok is false if the estimate would otherwise have been higher. beforeWrite is called before the bytes in
+// [from, to) are modified.
+func (s CountMin) Add(item []byte, n uint64, beforeWrite func(from, to int)) (count uint64, ok bool) {
+	count = math.MaxUint64
+	limit := s.maxCounter()
 	beforeWrite(0, countMinHeader)
 	for row := range s.Depth() {
-		at := s.counterOffset(row, item)
-		beforeWrite(at, at+counterSize)
-		sum := uint64(binary.LittleEndian.Uint32(s[at:])) + min(n, math.MaxUint32)
-		counter := uint32(min(sum, math.MaxUint32))
-		binary.LittleEndian.PutUint32(s[at:], counter)
-		count = min(count, counter)
+		i := s.counterOf(row, item)
+		beforeWrite(s.offset(i), s.offset(i+1))
+		sum := s.counter(i) + n
+		s.setCounter(i, min(sum, limit))
+		count = min(count, sum)
 	}
 	s.setCount(s.Count() + n)
-	return count
+	return min(count, limit), count <= limit
 }
 
 // Estimate returns the estimated count of item. Collisions can make the estimate too high, but not too low.
-func (s CountMin) Estimate(item []byte) (count uint32) {
-	count = math.MaxUint32
+func (s CountMin) Estimate(item []byte) (count uint64) {
+	count = math.MaxUint64
 	for row := range s.Depth() {
-		count = min(count, binary.LittleEndian.Uint32(s[s.counterOffset(row, item):]))
+		count = min(count, s.counter(s.counterOf(row, item)))
 	}
 	return count
 }
@@ -94,22 +151,23 @@ func (s CountMin) Estimate(item []byte) (count uint32) {
 // If any sum is negative or overflows, Merge returns false and leaves s unchanged. beforeWrite is called before the
 // bytes in [from, to) are modified.
 func (s CountMin) Merge(sources []CountMin, weights []int64, beforeWrite func(from, to int)) bool {
-	count, ok := weightedSum(sources, weights, func(f CountMin) uint64 { return f.Count() })
+	count, ok := weightedSum(sources, weights, CountMin.Count)
 	if !ok {
 		return false
 	}
-	size := countMinHeader + len(s.counters())
-	at := 0
-	counterOf := func(f CountMin) uint64 { return uint64(binary.LittleEndian.Uint32(f[at:])) }
-	for at = countMinHeader; at < size; at += counterSize {
-		if n, ok := weightedSum(sources, weights, counterOf); !ok || n > math.MaxUint32 {
+	sumAt := func(i int) (uint64, bool) {
+		return weightedSum(sources, weights, func(f CountMin) uint64 { return f.counter(i) })
+	}
+	limit := s.maxCounter()
+	for i := range s.numCounters() {
+		if n, ok := sumAt(i); !ok || n > limit {
 			return false
 		}
 	}
-	beforeWrite(0, size)
-	for at = countMinHeader; at < size; at += counterSize {
-		n, _ := weightedSum(sources, weights, counterOf)
-		binary.LittleEndian.PutUint32(s[at:], uint32(n))
+	beforeWrite(0, s.offset(s.numCounters()))
+	for i := range s.numCounters() {
+		n, _ := sumAt(i)
+		s.setCounter(i, n)
 	}
 	s.setCount(count)
 	return true
@@ -122,7 +180,7 @@ func weightedSum(sources []CountMin, weights []int64, valueOf func(CountMin) uin
 	for i, f := range sources {
 		n, w := int64(valueOf(f)), weights[i]
 		product := n * w
-		if n != 0 && (product/n != w || n == -1 && w == math.MinInt64) {
+		if n != 0 && product/n != w {
 			return 0, false
 		}
 		next := total + product
@@ -134,10 +192,18 @@ func weightedSum(sources []CountMin, weights []int64, valueOf func(CountMin) uin
 	return uint64(total), total >= 0
 }
 
+// countMinVersion chooses the first encoding whenever it can hold the sketch, because RedisBloom 8.8 reads no other.
+func countMinVersion(start []byte) int {
+	if CountMin(start).counterSize() == defaultCounterSize {
+		return 0
+	}
+	return countMinWithCounterSize
+}
+
 func saveCountMin(value []byte, to object.Writer) {
 	s := CountMin(value)
 	s.saveHeader(to)
-	to.Text(s.counters())
+	to.Text(s[countMinHeader:s.offset(s.numCounters())])
 }
 
 func saveLargeCountMin(value *io.SectionReader, to object.LongWriter) error {
@@ -146,37 +212,74 @@ func saveLargeCountMin(value *io.SectionReader, to object.LongWriter) error {
 		return err
 	}
 	header.saveHeader(to)
-	return to.LongText(object.Section(value, countMinHeader, int64(header.Width()*header.Depth())*counterSize))
+	return to.LongText(object.Section(value, countMinHeader, int64(header.numCounters()*header.counterSize())))
 }
 
 func (s CountMin) saveHeader(to object.Writer) {
 	to.Uint(s.Width())
 	to.Uint(s.Depth())
 	to.Uint(s.Count())
+	if countMinVersion(s) >= countMinWithCounterSize {
+		to.Uint(uint64(s.counterSize()))
+	}
 }
 
-var errCountMin = errors.New("count-min sketch data does not match its width and depth")
+var errCountMin = errors.New("corrupt count-min sketch")
 
-func loadCountMin(from object.Reader, _ int) ([]byte, error) {
-	var numbers [3]uint64
-	for i := range numbers {
-		n, err := from.Uint()
-		if err != nil {
-			return nil, err
-		}
-		numbers[i] = n
+func loadCountMin(from object.Reader, version int) ([]byte, error) {
+	header, size, err := loadCountMinHeader(from, version)
+	if err != nil {
+		return nil, err
 	}
 	counters, err := from.Text()
 	if err != nil {
 		return nil, err
 	}
-	size, ok := CountMinSize(numbers[0], numbers[1])
-	if !ok || len(counters) == 0 || countMinHeader+len(counters) != size {
+	if countMinHeader+len(counters) != size {
 		return nil, errCountMin
 	}
-	s := make(CountMin, size)
-	MakeCountMin(s, numbers[0], numbers[1])
-	s.setCount(numbers[2])
-	copy(s[countMinHeader:], counters)
+	s := append(header, counters...)
+	if !s.hasValidCounters() {
+		return nil, errCountMin
+	}
 	return s, nil
+}
+
+// loadCountMinHeader reads the fields that precede the counters. It returns the header and the size of the sketch.
+func loadCountMinHeader(from object.Reader, version int) (header CountMin, size int, err error) {
+	r := &filterReader{from: from}
+	width := r.uint(math.MaxUint64)
+	depth := r.uint(math.MaxUint64)
+	count := r.uint(math.MaxUint64)
+	counterSize := uint64(defaultCounterSize)
+	if version >= countMinWithCounterSize {
+		counterSize = r.uint(math.MaxUint64)
+	}
+	if r.err != nil {
+		return nil, 0, r.err
+	}
+	if width == 0 || depth == 0 || counterSize > 8 || bits.OnesCount64(counterSize) != 1 {
+		return nil, 0, errCountMin
+	}
+	size, ok := countMinSize(width, depth, counterSize)
+	if !ok {
+		return nil, 0, errCountMin
+	}
+	header = make(CountMin, countMinHeader)
+	header.setShape(width, depth, counterSize)
+	header.setCount(count)
+	return header, size, nil
+}
+
+// hasValidCounters reports whether no counter exceeds maxCounter, which only one of 8 bytes can do.
+func (s CountMin) hasValidCounters() bool {
+	if s.counterSize() < 8 {
+		return true
+	}
+	for i := range s.numCounters() {
+		if s.counter(i) > s.maxCounter() {
+			return false
+		}
+	}
+	return true
 }

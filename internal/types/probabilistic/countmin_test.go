@@ -52,7 +52,7 @@ func TestCountMin(t *testing.T) {
 		for range rapid.IntRange(0, 50).Draw(t, "adds") {
 			item, n := rapid.StringN(0, 9, 9).Draw(t, "item"), rapid.Uint64Range(0, 1000).Draw(t, "n")
 			was, told := append(CountMin{}, s...), map[int]bool{}
-			got := s.Add([]byte(item), n, func(from, to int) {
+			got, _ := s.Add([]byte(item), n, func(from, to int) {
 				for i := from; i < to; i++ {
 					told[i] = true
 				}
@@ -64,7 +64,7 @@ func TestCountMin(t *testing.T) {
 			}
 			counted[item] += n
 			total += n
-			if uint64(got) < counted[item] || len(counted) == 1 && uint64(got) != counted[item] {
+			if got < counted[item] || (len(counted) == 1 && got != counted[item]) {
 				t.Fatalf("%q was added %d times, but the estimate is %d", item, counted[item], got)
 			}
 		}
@@ -75,7 +75,7 @@ func TestCountMin(t *testing.T) {
 			t.Fatalf("save and load: error %v, got %x, want %x", err, loaded, s)
 		}
 		for item, n := range counted {
-			if got := CountMin(loaded).Estimate([]byte(item)); uint64(got) < n {
+			if got := CountMin(loaded).Estimate([]byte(item)); got < n {
 				t.Errorf("Estimate(%q) = %d, want at least %d", item, got, n)
 			}
 		}
