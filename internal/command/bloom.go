@@ -45,6 +45,7 @@ func (c *Ctx) bloomDefaults() probabilistic.BloomSettings {
 		ErrorRate:  c.Cfg.BfErrorRate,
 		Expansion:  c.Cfg.BfExpansionFactor,
 		NonScaling: c.Cfg.BfExpansionFactor == 0,
+		Pad:        !c.MustObey, // a master that pads a filter sends its header
 	}
 }
 
@@ -215,13 +216,31 @@ func (in *insertion) addToBloom(item []byte) probabilistic.Outcome {
 	if outcome != probabilistic.NeedsGrowth {
 		return outcome
 	}
-	size, ok := filter.GrownSize()
+	pad := !c.MustObey
+	size, ok := filter.GrownSize(pad)
 	if !ok || !in.extend(filter.Size(), size) {
 		return outcome
 	}
 	filter = c.filterBlock(in.e)
-	filter.Grow(in.beforeWrite)
+	if filter.Grow(pad, in.beforeWrite) {
+		in.propagateFilter()
+	}
 	return filter.Add(item, nil, in.beforeWrite)
+}
+
+// propagateFilter propagates the whole filter, because a replica would not arrive at the same one by itself. The
+// command follows, and finds the items that it has added so far already present.
+func (in *insertion) propagateFilter() {
+	c := in.c
+	if !c.Propagating() {
+		return
+	}
+	expiry := int64(0)
+	if ms, ok := in.e.Expiry(); ok {
+		expiry = ms
+	}
+	payload := c.Payload(c.Keys[0], in.e)
+	c.Rewrite([]byte("RESTORE"), c.Args[1], num.AppendInt(nil, expiry), payload, []byte("REPLACE"), []byte("ABSTTL"))
 }
 
 func (c *Ctx) replyBloomOutcome(outcome probabilistic.Outcome) {

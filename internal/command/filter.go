@@ -197,7 +197,7 @@ func (in *insertion) finish() {
 	switch {
 	case in.added && in.kept != nil:
 		c.Rewrite(in.kept...)
-	case in.added && in.created:
+	case in.added && len(c.Rewritten) > 0:
 		c.Rewrite(c.Args...)
 	}
 	if in.added || in.created {

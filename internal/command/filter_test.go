@@ -34,7 +34,9 @@ func (r *runner) parsed(args ...string) resp.Value {
 // TestBloomAnswers compares the replies with those of RedisBloom 8.8.
 func TestBloomAnswers(t *testing.T) {
 	r := newRunner(t)
+	r.c.MustObey = true // a master's filter is not padded
 	r.want("BF.RESERVE b 0.01 10", "+OK|")
+	r.c.MustObey = false
 	r.do(numbered("BF.MADD b", 100)...)
 	for _, test := range []struct{ line, want string }{
 		{"BF.DEBUG b", "*5|$7|size:99|" +
@@ -164,9 +166,9 @@ func TestFilterCopies(t *testing.T) {
 
 // replicate runs commands on master, and what master propagates on a replica with other defaults. It checks that the
 // replica reports no error and ends up with the same value in the key f.
-func replicate(t *testing.T, master *runner, commands ...[]string) {
+func replicate(t *testing.T, master *runner, commands ...[]string) (replica *runner) {
 	t.Helper()
-	replica := newRunner(t)
+	replica = newRunner(t)
 	replica.c.MustObey = true
 	cfg := replica.c.Cfg
 	cfg.BfErrorRate, cfg.BfInitialSize, cfg.BfExpansionFactor = 0.2, 7, 0
@@ -188,6 +190,7 @@ func replicate(t *testing.T, master *runner, commands ...[]string) {
 	if master.do("DUMP", "f") != replica.do("DUMP", "f") {
 		t.Errorf("the replica has a different filter after %.3q", commands[0][:3])
 	}
+	return replica
 }
 
 func TestFiltersReplicateWithOtherDefaults(t *testing.T) {
@@ -200,6 +203,29 @@ func TestFiltersReplicateWithOtherDefaults(t *testing.T) {
 		family := create[:2]
 		replicate(t, newRunner(t), strings.Fields(create), numbered(family+".INSERT f CAPACITY 4 ITEMS", 120),
 			[]string{family + ".ADD", "f", "last"})
+	}
+}
+
+// A replica does not pad filters, so it receives the whole filter, with its expiry, when a padded sub-filter is added.
+func TestPaddedFilterReplicates(t *testing.T) {
+	master := newRunner(t)
+	replica := replicate(t, master, strings.Fields("BF.RESERVE f 0.001 10"),
+		strings.Fields("PEXPIREAT f 99999999999999"),
+		numbered("BF.MADD f", 10), strings.Fields("BF.ADD f grows"), numbered("BF.MADD f", 5000))
+	replica.want("PEXPIRETIME f", ":99999999999999|")
+	master.want("BF.RESERVE new 0.001 10", "+OK|")
+	replica.want("BF.RESERVE new 0.001 10", "+OK|")
+	padded := master.parsed("BF.INFO", "new", "SIZE").Elems[0].Int
+	plain := replica.parsed("BF.INFO", "new", "SIZE").Elems[0].Int
+	if padded <= plain {
+		t.Errorf("a client's filter has %d bytes, want more than the %d of a master's", padded, plain)
+	}
+}
+
+func TestValkeyBloomIsRefused(t *testing.T) {
+	got := newRunner(t).do("RESTORE", "f", "0", modulePayload("bloomfltr", 1, []byte("bits"), 1, 2))
+	if !strings.HasPrefix(got, "-"+errBadData) || !strings.Contains(got, "valkey-bloom") {
+		t.Errorf("RESTORE: %q, want an error that names valkey-bloom", got)
 	}
 }
 

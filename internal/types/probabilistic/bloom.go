@@ -213,30 +213,37 @@ func (b Bloom) setBits(offset int, h bloomHash, beforeWrite func(from, to int)) 
 }
 
 // nextShape returns the shape of the sub-filter that Grow appends.
-func (b Bloom) nextShape() (next BloomShape, ok bool) {
+func (b Bloom) nextShape(pad bool) (next BloomShape, ok bool) {
 	_, s := b.last()
-	last := decodeShape(s)
+	first, last := decodeShape(b[bloomPrefixSize:]), decodeShape(s)
 	if b.options()&bloomSizeInBits != 0 || b.NumFilters() == maxBloomFilters {
 		return next, false
 	}
 	capacity := float64(last.Capacity) * float64(b.Expansion())
-	return newShape(capacity, last.ErrorRate*errorTightening, b.options()&bloomExactSize != 0)
+	exactSize := b.options()&bloomExactSize != 0
+	next, ok = newShape(capacity, last.ErrorRate*errorTightening, exactSize)
+	if ok && pad && exactSize && first.isPadded() {
+		next = next.padded(b.NumFilters(), first.ErrorRate/errorTightening)
+	}
+	return next, ok
 }
 
 // GrownSize returns the size that the filter has after Grow. ok is false if the filter cannot grow any further.
-func (b Bloom) GrownSize() (size int, ok bool) {
-	next, ok := b.nextShape()
+func (b Bloom) GrownSize(pad bool) (size int, ok bool) {
+	next, ok := b.nextShape(pad)
 	total := uint64(b.Size()) + shapeSize + next.Bytes
 	return int(total), ok && total <= maxFilterSize
 }
 
-// Grow appends a sub-filter. The bytes from Size to GrownSize must be zero. beforeWrite is called before the bytes in
-// [from, to) are modified.
-func (b Bloom) Grow(beforeWrite func(from, to int)) {
-	next, _ := b.nextShape()
+// Grow appends a sub-filter. If pad is set and the filter was padded at its creation (see BloomSettings.Pad), the
+// sub-filter may be larger than in RedisBloom, and Grow reports whether it is. The bytes from Size to GrownSize must be
+// zero. beforeWrite is called before the bytes in [from, to) are modified.
+func (b Bloom) Grow(pad bool, beforeWrite func(from, to int)) (padded bool) {
+	next, _ := b.nextShape(pad)
 	end := b.Size()
 	beforeWrite(end, end+shapeSize)
 	next.encode(b[end:])
 	beforeWrite(0, bloomPrefixSize)
 	binary.LittleEndian.PutUint32(b[bloomFiltersAt:], uint32(b.NumFilters()+1))
+	return next.isPadded()
 }

@@ -29,6 +29,7 @@ type BloomSettings struct {
 	ErrorRate  float64 // probability of a false positive, at most 0.5
 	Expansion  int64   // see Bloom.Expansion
 	NonScaling bool
+	Pad        bool // make a small filter larger than RedisBloom does, if it would otherwise miss ErrorRate
 }
 
 // Header returns the header of an empty filter. It returns nil if the filter would be too large.
@@ -42,6 +43,9 @@ func (s BloomSettings) Header() []byte {
 	shape, ok := newShape(float64(s.Capacity), errorRate, true)
 	if !ok {
 		return nil
+	}
+	if s.Pad {
+		shape = shape.padded(0, s.ErrorRate)
 	}
 	header := appendBloomPrefix(nil, 0, 1, options, uint32(s.Expansion))
 	header = append(header, make([]byte, shapeSize)...)

@@ -3,6 +3,7 @@ package probabilistic
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 
 	"vermilion/internal/base/elementary"
 )
@@ -68,6 +69,53 @@ func newShape(capacity, errorRate float64, exactSize bool) (s BloomShape, ok boo
 	}
 	s.Bytes = (numBits + 63) / 64 * 8
 	return s, true
+}
+
+// RedisBloom sizes a sub-filter as if the bits of an item were chosen independently. But double hashing chooses them
+// with only two numbers, and in a small bit array these are often close to those of another item. With n items in m
+// bits, that adds about collisionFactor * n/m² to the error rate, which can be a large multiple of the rate itself. The
+// hashing is fixed by the file format, but the size is not, so such a sub-filter is padded: it gets more bits.
+//
+// A padded sub-filter has an odd number of bytes. That marks it, because all others have a multiple of 8, and it avoids
+// powers of two, which have the most collisions.
+const (
+	collisionFactor = 8 // measured with half of the bits set; it is lower with fewer
+
+	// These limits bound the memory that padding takes, and the size of a filter that is replicated as a whole.
+	maxPaddedBytes   = 16<<10 - 1
+	maxPaddedFilters = 16
+)
+
+// padded returns s with enough bits to be sub-filter i, counted from 0, of a filter with the given total error rate.
+func (s BloomShape) padded(i int, totalRate float64) BloomShape {
+	// Collisions may take a share of the total rate, so that most filters need no padding. The shares add up to 1/4,
+	// and decrease more slowly than the collisions do, so that padding ends as a filter grows.
+	share := totalRate / float64(4*(i+1)*(i+2))
+	if i >= maxPaddedFilters || s.Bytes > maxPaddedBytes || s.collisionRate() <= share {
+		return s
+	}
+	s.Bytes |= 1
+	for s.Bytes < maxPaddedBytes && s.idealRate()+s.collisionRate() > s.ErrorRate+share {
+		s.Bytes = min((s.Bytes+s.Bytes/16+1)|1, maxPaddedBytes)
+	}
+	return s
+}
+
+func (s BloomShape) isPadded() bool { return s.Bytes%2 == 1 }
+
+// idealRate returns the error rate that the full sub-filter would have with independent bits.
+func (s BloomShape) idealRate() float64 {
+	bitsSet := 1 - portablePow(1-1/float64(8*s.Bytes), uint32(s.Capacity)*s.Hashes)
+	return portablePow(bitsSet, s.Hashes)
+}
+
+// collisionRate estimates what double hashing adds to idealRate.
+func (s BloomShape) collisionRate() float64 {
+	factor, m := float64(collisionFactor), float64(8*s.Bytes)
+	if bits.OnesCount64(s.Bytes) == 1 { // the positions then depend only on the low bits of the two numbers
+		factor = max(factor, 2*float64(s.Hashes))
+	}
+	return factor * float64(s.Capacity) / (m * m)
 }
 
 // optimalHashes returns the number of hash functions that minimizes the error rate.

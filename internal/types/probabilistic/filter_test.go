@@ -100,8 +100,16 @@ type growable interface {
 	~[]byte
 	Add(item []byte, steps *budget.Budget, beforeWrite func(from, to int)) Outcome
 	Size() int
-	GrownSize() (int, bool)
-	Grow(beforeWrite func(from, to int))
+}
+
+// growth returns the size of a filter after growing, and the function that makes it grow.
+func growth[F growable](f F) (size int, ok bool, grow func(f F, beforeWrite func(from, to int))) {
+	if b, isBloom := any(f).(Bloom); isBloom {
+		size, ok = b.GrownSize(true)
+		return size, ok, func(f F, beforeWrite func(int, int)) { Bloom(f).Grow(true, beforeWrite) }
+	}
+	size, ok = Cuckoo(f).GrownSize()
+	return size, ok, func(f F, beforeWrite func(int, int)) { Cuckoo(f).Grow(beforeWrite) }
 }
 
 // addItem adds an item to a filter, growing it up to 64 KiB. It checks that only the outcome Added changes the filter.
@@ -113,12 +121,12 @@ func addItem[F growable](t rapid.TB, f F, item string) (F, Outcome) {
 	if outcome != Added && string(f) != before {
 		t.Fatalf("outcome %d has changed the filter", outcome)
 	}
-	size, ok := f.GrownSize()
+	size, ok, grow := growth(f)
 	if outcome != NeedsGrowth || !ok || size > 64<<10 {
 		return f, outcome
 	}
 	f = append(f[:f.Size()], make([]byte, size-f.Size())...)
-	announced(t, f, f.Grow)
+	announced(t, f, func(beforeWrite func(int, int)) { grow(f, beforeWrite) })
 	return addItem(t, f, item)
 }
 
@@ -143,6 +151,7 @@ func TestBloom(t *testing.T) {
 			Capacity:  rapid.Int64Range(1, 20).Draw(t, "capacity"),
 			ErrorRate: rapid.Float64Range(1e-9, 0.25).Draw(t, "error rate"),
 			Expansion: rapid.Int64Range(1, 4).Draw(t, "expansion"),
+			Pad:       rapid.Bool().Draw(t, "pad"),
 		})
 		b[bloomOptionsAt] = rapid.ByteRange(0, allBloomOptions).Draw(t, "options")
 		var items []string
