@@ -172,7 +172,10 @@ func (c Cuckoo) Count(item []byte) (n int) {
 	fingerprint := []byte{k.fingerprint}
 	for i := range c.NumFilters() {
 		t := c.table(i)
-		n += bytes.Count(c.bucket(t, k.hash), fingerprint) + bytes.Count(c.bucket(t, k.otherHash()), fingerprint)
+		n += bytes.Count(c.bucket(t, k.hash), fingerprint)
+		if t.bucketOffset(k.otherHash()) != t.bucketOffset(k.hash) { // in a small table, they can be the same bucket
+			n += bytes.Count(c.bucket(t, k.otherHash()), fingerprint)
+		}
 	}
 	return n
 }
