@@ -216,7 +216,7 @@ type duplicates struct {
 	n     int
 	small bool // the value read so far is small enough that Redis would store it as a listpack or an intset
 
-	expiring bool // the value has a field with a TTL
+	expiring bool // the value has a field or a member with a TTL
 }
 
 func newDuplicates() *duplicates {
@@ -274,6 +274,14 @@ func (v *duplicates) Member(member []byte, _ float64) error {
 		return file.ErrDuplicate
 	}
 	return nil
+}
+
+// ExpiringPack implements file.Visitor.
+func (v *duplicates) ExpiringPack(pack []byte) error {
+	return file.EachExpiring(pack, func(_, _ []byte, expireMs int64) error {
+		v.expiring = v.expiring || expireMs != 0
+		return nil
+	})
 }
 
 // Field implements file.Visitor.

@@ -220,3 +220,32 @@ func TestDuplicateKey(t *testing.T) {
 		}
 	}
 }
+
+// A hash counts under "subexpires" if it has a field with a TTL, in either encoding.
+func TestSubexpires(t *testing.T) {
+	var data bytes.Buffer
+	w := file.NewWriter(&data, file.WriteOptions{})
+	w.Header(file.Info{Version: "8.8.0"})
+	for _, expiry := range []string{"4000000000000", "0"} {
+		pack := listpack.New(nil)
+		for _, text := range []string{"field", "value", expiry} {
+			pack = listpack.Append(pack, []byte(text))
+		}
+		w.Key(file.NewKey([]byte("small:"+expiry), file.TypeHashPackTTL))
+		w.TimeMs(4000000000000) // the earliest expiry
+		w.Blob(pack)
+	}
+	w.Key(file.NewKey([]byte("large"), file.TypeHashTTL))
+	w.TimeMs(4000000000000)
+	w.Len(1) // fields
+	w.Len(1) // the field expires at the earliest expiry
+	w.String([]byte("field"))
+	w.String([]byte("value"))
+	if err := w.End(); err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	if _, err := Check(&out, "f.rdb", &data, func(int64) {}); err != nil || !strings.Contains(out.String(), " 2 subexpires") {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}
