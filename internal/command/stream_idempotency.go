@@ -1,13 +1,10 @@
 package command
 
 import (
-	"encoding/binary"
 	"fmt"
-	"math/bits"
 	"strings"
 
-	"github.com/zeebo/xxh3"
-
+	"vermilion/internal/storage/streampack"
 	"vermilion/internal/types"
 )
 
@@ -50,28 +47,9 @@ func (o *idempotence) iid(c *Ctx, pairs [][]byte) []byte {
 	case o.producerIndex == 0:
 		return nil
 	case o.auto:
-		return contentID(pairs)
+		return streampack.ContentID(pairs)
 	}
 	return c.Args[o.producerIndex+1]
-}
-
-// contentID returns the IID for IDMPAUTO, an order-independent hash of the field-value pairs. The hash must match
-// Redis's, because IIDs are stored in RDB files, which either server can load.
-func contentID(pairs [][]byte) []byte {
-	var sum, xor xxh3.Uint128
-	var text []byte
-	for i := 0; i < len(pairs); i += 2 {
-		text = append(text[:0], pairs[i]...)
-		text = binary.LittleEndian.AppendUint64(text, uint64(len(pairs[i])))
-		text = append(text, pairs[i+1]...)
-		h := xxh3.Hash128(text)
-		sum.Lo += h.Lo
-		sum.Hi += h.Hi
-		xor.Lo ^= h.Lo
-		xor.Hi ^= h.Hi
-	}
-	id := binary.LittleEndian.AppendUint64(nil, sum.Lo^bits.RotateLeft64(xor.Hi, 1))
-	return binary.LittleEndian.AppendUint64(id, sum.Hi^bits.RotateLeft64(xor.Lo, 1))
 }
 
 // replyIfDuplicate reports whether the entry is a duplicate, and if so replies with the ID of the original entry. hasID

@@ -36,6 +36,7 @@ func TestSearchObeysSelectors(t *testing.T) {
 	const hit = "*[:1 $secret:1 ]"
 	for _, test := range []struct{ rules, line, want string }{
 		{"+@all ~shop:* (~* +exists)", "ft.search sec * nocontent", noIndexPermission},
+		{"+@all ~shop:*", "_ft.catalog definitions", noIndexPermission},
 		{"+@all ~shop:* (~* +@all db=1)", "ft.search sec * nocontent", noIndexPermission},
 		{"+@all ~shop:* (%R~secret:* +ft.search)", "ft.search sec * nocontent", hit},
 		{"+@all ~shop:* (%R~secret:* +ft.search)", "ft.aggregate sec *", noIndexPermission},

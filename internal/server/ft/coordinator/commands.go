@@ -17,8 +17,8 @@ import (
 
 // Each node has a catalog, which holds one versioned entry for each index, alias and dictionary. The entry of a dropped
 // definition is a tombstone; the other entries are called live. Cluster nodes read each other's catalogs with
-// _FT.CATALOG and change them with _FT.APPLY. Clients can use neither command. This file handles the commands;
-// broadcast.go and reconcile.go send them.
+// _FT.CATALOG and change them with _FT.APPLY. Clients can use only _FT.CATALOG DEFINITIONS. This file handles the
+// commands; broadcast.go and reconcile.go send them.
 const (
 	catalogCommand = "_FT.CATALOG"
 
@@ -31,8 +31,11 @@ const (
 //	SUMMARY            the fields of catalog.Summary
 //	LIST [index ...]   the summary, followed by the entries of the given indexes, or by all entries if none is given
 //	IDLE index         a temporary index's idle time and remaining time in milliseconds; 0 and 0 for other names
+//	DEFINITIONS        the result of registry.Registry.Definitions, for redis-migrate
 func (co *Coordinator) Catalog(session *engine.Session, c *command.Ctx) {
 	switch {
+	case len(c.Args) == 2 && c.Is(1, "definitions"):
+		co.replyDefinitions(c)
 	case !session.Auth.Peer:
 		c.Error(errInternalCommand)
 	case len(c.Args) == 2 && c.Is(1, "summary"):
@@ -50,6 +53,21 @@ func (co *Coordinator) Catalog(session *engine.Session, c *command.Ctx) {
 		c.Int(remaining)
 	default:
 		c.Error(command.ErrSyntax)
+	}
+}
+
+// replyDefinitions replies with the definitions of all indexes and dictionaries, if the user may read every index.
+func (co *Coordinator) replyDefinitions(c *command.Ctx) {
+	for _, ix := range co.indexes.All() {
+		if !registry.MayRead(c, ix) {
+			c.Error(registry.ErrNoPermission)
+			return
+		}
+	}
+	texts := co.indexes.Definitions()
+	c.Array(len(texts))
+	for _, text := range texts {
+		c.BulkString(text)
 	}
 }
 
