@@ -16,13 +16,19 @@ import (
 // up.
 func cluster(t *testing.T, masters int) (s site, ready func()) {
 	t.Helper()
+	return clusterOf(t, oracle.Real(t), masters)
+}
+
+// clusterOf is like cluster for a given server.
+func clusterOf(t *testing.T, bin oracle.Binary, masters int) (s site, ready func()) {
+	t.Helper()
 	clients := make([]*oracle.Client, masters)
 	for i := range masters {
 		bus, err := oracletest.FreePort()
 		if err != nil {
 			t.Fatal(err)
 		}
-		s = append(s, serve(t, oracle.Real(t), "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(bus))...)
+		s = append(s, serve(t, bin, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(bus))...)
 		clients[i] = s[i].Client(t)
 		first, last := i*crc.Slots/masters, (i+1)*crc.Slots/masters-1
 		clients[i].Must(t, "CLUSTER", "ADDSLOTSRANGE", fmt.Sprint(first), fmt.Sprint(last))

@@ -8,7 +8,6 @@
 //   - document reads keys as documents.
 //   - coordinator keeps the index definitions identical across a cluster.
 //   - watch implements the live queries of FT.WATCH.
-//   - rdbimport converts the index definitions in RediSearch's RDB files.
 //
 // # Query execution
 //

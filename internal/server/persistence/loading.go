@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-	"vermilion/internal/server/ft/rdbimport"
+	"vermilion/internal/search/rdbimport"
 
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/keyspace"

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,20 +34,24 @@ type checkpoint struct {
 	TTLExtended bool   // TTLs in the target are extended until the cutover; see ttlExtension
 	Empty       bool   // the target was empty when the copy began
 	Evicted     int64  // the target's evicted_keys counter before the copy
+	Problems    int    // the number of problems reported so far, which a resumed run inherits
 	Seq         int    // transaction sequence number, which makes each checkpoint value unique
 }
 
-const checkpointFormat = "%s %s %s %d %d %t %t %t %d %d"
+const checkpointFormat = "%s %s %s %d %d %t %t %t %d %d %d"
 
 func (p checkpoint) String() string {
 	return fmt.Sprintf(checkpointFormat, p.Owner, p.Copy, p.ID, p.Offset, p.DB, p.Copied, p.TTLExtended, p.Empty,
-		p.Evicted, p.Seq)
+		p.Evicted, p.Problems, p.Seq)
 }
 
 // parseCheckpoint parses the output of checkpoint.String. ok is false for any other text.
 func parseCheckpoint(text string) (p checkpoint, ok bool) {
+	if words := strings.Fields(text); len(words) == strings.Count(checkpointFormat, "%")-1 {
+		text = strings.Join(slices.Insert(words, len(words)-1, "0"), " ") // earlier releases do not store Problems
+	}
 	_, err := fmt.Sscanf(text, checkpointFormat, &p.Owner, &p.Copy, &p.ID, &p.Offset, &p.DB, &p.Copied, &p.TTLExtended,
-		&p.Empty, &p.Evicted, &p.Seq)
+		&p.Empty, &p.Evicted, &p.Problems, &p.Seq)
 	return p, err == nil
 }
 

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -59,6 +58,12 @@ type request struct {
 	mayHaveRun bool   // the request was sent, but it is unknown whether it ran
 	host       string // the server to send it to; "" for the slot's owner
 	asking     bool   // the server is importing the slot, so send ASKING first
+}
+
+// add appends a command to the request.
+func (r *request) add(args ...string) {
+	r.text = resp.AppendCommand(r.text, args...)
+	r.n++
 }
 
 // marker is a key and a unique value that a transaction sets to record that it has run.
@@ -194,17 +199,14 @@ func (c *client) initConn(host string, cn *conn) error {
 		return err
 	}
 	c.runIDs[host] = info["run_id"]
-	// Probe for the command, because the version number does not show whether set members can expire.
-	known, err := cn.call("COMMAND", "INFO", "SPEXPIREAT")
-	if rejection := (replyError)(""); err != nil && !errors.As(err, &rejection) {
+	features, err := cn.capabilities(info)
+	if err != nil {
 		return err
 	}
-	members := len(known.Elems) == 1 && !known.Elems[0].Null
-	if c.rdbVersion == 0 {
-		c.capabilities = capabilities{rdbVersionOf(info), members}
-	} else {
-		c.capabilities = capabilities{min(c.rdbVersion, rdbVersionOf(info)), c.memberTTLs && members}
+	if c.rdbVersion != 0 {
+		features = features.intersect(c.capabilities)
 	}
+	c.capabilities = features
 	return nil
 }
 
@@ -455,136 +457,4 @@ func (c *conn) receive(req *request) error {
 		}
 	}
 	return retryErr
-}
-
-// command builds a single-command request whose reply is kept. The request is routed to the slot of key, or to slot 0
-// if key is "".
-func (c *client) command(key string, args ...string) *request {
-	req := &request{text: resp.AppendCommand(nil, args...), n: 1, keepReplies: true}
-	if key != "" {
-		req.slot = c.slot([]byte(key))
-	}
-	return req
-}
-
-// run runs one command on the server that owns key. An error reply is returned as a replyError.
-func (c *client) run(db int, key string, args ...string) (v resp.Value, err error) {
-	req := c.command(key, args...)
-	if err := c.do(db, req); err != nil {
-		return v, err
-	}
-	v = req.replies[0]
-	if v.IsError() {
-		err = replyError(v.Str)
-	}
-	return v, err
-}
-
-// info returns the fields of INFO, or of one INFO section, from host.
-func (c *client) info(host string, section ...string) (fields, error) {
-	req := c.command("", append([]string{"INFO"}, section...)...)
-	req.host = host
-	if err := c.do(0, req); err != nil {
-		return nil, err
-	}
-	return readInfo(req.replies[0].Str), nil
-}
-
-// broadcast runs a command on each master in turn.
-func (c *client) broadcast(db int, args ...string) error {
-	for _, host := range c.masters() {
-		req := c.command("", args...)
-		req.host = host
-		if err := c.do(db, req); err != nil {
-			return err
-		}
-		if v := req.replies[0]; v.IsError() {
-			return replyError(v.Str)
-		}
-	}
-	return nil
-}
-
-// scan calls fn with batches of the keys in database db that match pattern. A key may appear more than once.
-func (c *client) scan(db int, pattern string, fn func(keys []string) error) error {
-	for _, host := range c.masters() {
-		if err := c.scanMaster(host, db, pattern, fn); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// scanMaster is scan for one master. A cursor is valid only in the process that has returned it, so the scan starts
-// over after a restart or a failover.
-func (c *client) scanMaster(host string, db int, pattern string, fn func(keys []string) error) error {
-	options := []string{"COUNT", "1000"}
-	if pattern != "" {
-		options = append(options, "MATCH", pattern)
-	}
-	for cursor, process := "0", ""; ; {
-		req := c.command("", append([]string{"SCAN", cursor}, options...)...)
-		if c.isCluster() {
-			req.host = host
-		}
-		if err := c.do(db, req); err != nil {
-			return err
-		}
-		v := req.replies[0]
-		if v.IsError() {
-			return replyError(v.Str)
-		}
-		current := c.runIDs[cmp.Or(req.host, c.host)]
-		if cursor != "0" && current != process {
-			cursor = "0"
-			continue
-		}
-		cursor, process = v.Elems[0].Str, current
-		keys := make([]string, len(v.Elems[1].Elems))
-		for i, e := range v.Elems[1].Elems {
-			keys[i] = e.Str
-		}
-		if err := fn(keys); err != nil || cursor == "0" {
-			return err
-		}
-	}
-}
-
-// dbSize holds the number of keys in a database, and the number of those that have a TTL.
-type dbSize struct{ keys, expires int64 }
-
-// databases returns the sizes of the non-empty databases.
-func (c *client) databases() (map[int]dbSize, error) {
-	dbs := map[int]dbSize{}
-	for _, host := range c.masters() {
-		req := c.command("", "INFO", "keyspace")
-		req.host = host
-		if err := c.do(0, req); err != nil {
-			return nil, err
-		}
-		for line := range strings.Lines(req.replies[0].Str) {
-			var db int
-			var p dbSize
-			if n, _ := fmt.Sscanf(line, "db%d:keys=%d,expires=%d", &db, &p.keys, &p.expires); n == 3 {
-				dbs[db] = dbSize{dbs[db].keys + p.keys, dbs[db].expires + p.expires}
-			}
-		}
-	}
-	return dbs, nil
-}
-
-// remove deletes keys.
-func (c *client) remove(db int, keys []string) error {
-	word := "UNLINK"
-	if c.rdbVersion < 8 {
-		word = "DEL"
-	}
-	reqs := make([]*request, len(keys))
-	for i, key := range keys {
-		reqs[i] = c.command(key, word, key)
-	}
-	if len(reqs) == 0 {
-		return nil
-	}
-	return c.do(db, reqs...)
 }

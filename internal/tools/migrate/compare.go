@@ -1,15 +1,16 @@
 package migrate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
 	"vermilion/internal/net/resp"
-	"vermilion/internal/persist/rdb"
 )
 
 // A key that differs between source and target is compared again several times, because the difference may be a recent
@@ -20,12 +21,8 @@ const (
 )
 
 // compare reads all keys, or a random sample, from the source and the target, and reports those that differ in type,
-// value or TTL.
+// value or TTL. It also compares all function libraries and search definitions.
 func (m *migration) compare() error {
-	if m.source == nil {
-		m.report.logf("cannot compare a file source; check it with redis-check-rdb or redis-check-aof")
-		return nil
-	}
 	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
 		return fmt.Errorf("target: %w", err)
@@ -52,8 +49,46 @@ func (m *migration) compare() error {
 	m.report.endPhase()
 	if err == nil {
 		m.report.logf("compared %d keys: %d differ", done, m.report.problemCount()-before)
+		err = m.compareOutsideKeys(to)
 	}
 	return err
+}
+
+// compareOutsideKeys reports the function libraries and search definitions that differ.
+func (m *migration) compareOutsideKeys(to *client) error {
+	for attempt := 0; ; attempt++ {
+		libraries, err := m.compareLibraries(to)
+		definitions, searchErr := m.compareDefinitions(to)
+		differences := append(libraries, definitions...)
+		if err = errors.Join(err, searchErr); err != nil || len(differences) == 0 {
+			return err
+		}
+		if attempt == compareRetries {
+			for _, text := range differences {
+				m.report.problem("%s", text)
+			}
+			return nil
+		}
+		time.Sleep(compareWait)
+	}
+}
+
+// compareNamed describes the differences between the source's and the target's objects of one kind, such as indexes.
+// equal compares the two objects of a name.
+func compareNamed[T any](m *migration, kind string, want, got map[string]T, equal func(string) bool) (all []string) {
+	for _, name := range slices.Sorted(maps.Keys(want)) {
+		if _, ok := got[name]; !ok {
+			all = append(all, fmt.Sprintf("%s %.100q: missing in the target", kind, name))
+		} else if !equal(name) {
+			all = append(all, fmt.Sprintf("%s %.100q: the definition differs", kind, name))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(got)) {
+		if _, ok := want[name]; !ok && !m.Replace {
+			all = append(all, fmt.Sprintf("%s %.100q: not in the source", kind, name))
+		}
+	}
+	return all
 }
 
 // compareKeys compares the given keys of source database db with the target.
@@ -81,18 +116,12 @@ func (m *migration) compareKeys(to *client, db int, keys []string) error {
 // differences returns a description of the difference for each key that differs.
 func (m *migration) differences(to *client, db int, keys []string) (map[string]string, error) {
 	began := time.Now()
-	read := func(c *client, db int) (reqs []*request, err error) {
-		for _, key := range keys {
-			reqs = append(reqs, c.command(key, "PTTL", key), c.command(key, "DUMP", key))
-		}
-		return reqs, c.do(db, reqs...)
-	}
 	targetDB, _ := m.Scope.db(db)
-	var dst []*request
+	var dst []dumpedKey
 	var dstErr error
 	var reading sync.WaitGroup
-	reading.Go(func() { dst, dstErr = read(to, targetDB) })
-	src, err := read(m.source, db)
+	reading.Go(func() { dst, dstErr = to.dumpKeys(targetDB, keys) })
+	src, err := m.source.dumpKeys(db, keys)
 	reading.Wait()
 	if err = errors.Join(err, dstErr); err != nil {
 		return nil, err
@@ -100,36 +129,50 @@ func (m *migration) differences(to *client, db int, keys []string) (map[string]s
 	toleranceMs := time.Since(began).Milliseconds() + 1000
 	differ := map[string]string{}
 	for i, key := range keys {
-		ttl, dstTTL := src[2*i].replies[0].Int, dst[2*i].replies[0].Int
-		// While a migration is running, the target's TTLs include ttlExtension, which does not count as a difference.
-		if unextended := dstTTL - ttlExtension.Milliseconds(); abs(ttl-unextended) <= toleranceMs {
-			dstTTL = unextended
-		}
-		value, dstValue := src[2*i+1].replies[0], dst[2*i+1].replies[0]
-		switch {
-		case value.Null && dstValue.Null || ttl >= 0 && ttl < toleranceMs: // the key is missing or about to expire
-		case ttl < 0 != (dstTTL < 0) || abs(ttl-dstTTL) > toleranceMs:
-			differ[key] = fmt.Sprintf("TTL is %d ms in the source and %d ms in the target", ttl, dstTTL)
-		}
-		if text := m.valueDifference(value, dstValue); text != "" && (ttl < 0 || ttl >= toleranceMs) {
+		if text := m.keyDifference(&src[i], &dst[i], toleranceMs); text != "" {
 			differ[key] = text
 		}
 	}
 	return differ, nil
 }
 
-func abs(n int64) int64 { return max(n, -n) }
-
-// valueDifference describes how two DUMP replies differ. It returns "" if they encode the same value.
-func (m *migration) valueDifference(src, dst resp.Value) string {
+// keyDifference describes how a key differs between the source and the target. It returns "" if the key is equal, is
+// about to expire, or has a type that is not selected.
+func (m *migration) keyDifference(src, dst *dumpedKey, toleranceMs int64) string {
+	if src.ttl >= 0 && src.ttl < toleranceMs {
+		return ""
+	}
 	if m.Scope.Kinds != nil {
-		if r, err := recordOf(0, "", src.Str); err == nil && !m.Scope.includesKind(r.Type.Kind()) {
+		r, err := recordOf(0, "", cmp.Or(src.payload.Str, dst.payload.Str))
+		if err == nil && !m.Scope.includesKind(r.Type.Kind()) {
 			return ""
 		}
 	}
+	if text := valueDifference(src.payload, dst.payload, m.source.capabilities); text != "" || src.payload.Null {
+		return text
+	}
+	dstTTL := dst.ttl
+	// While a migration is running, the target's TTLs include ttlExtension, which does not count as a difference.
+	if unextended := dstTTL - ttlExtension.Milliseconds(); src.ttl >= 0 && abs(src.ttl-unextended) <= toleranceMs {
+		dstTTL = unextended
+	}
+	switch {
+	case (src.ttl < 0) != (dstTTL < 0) || abs(src.ttl-dstTTL) > toleranceMs:
+		return fmt.Sprintf("TTL is %d ms in the source and %d ms in the target", src.ttl, dstTTL)
+	case src.noEvict != dst.noEvict:
+		return "only one side is protected from eviction"
+	}
+	return src.links.difference(&dst.links)
+}
+
+func abs(n int64) int64 { return max(n, -n) }
+
+// valueDifference describes how two DUMP replies differ. It returns "" if they encode the same value. from is the
+// source.
+func valueDifference(src, dst resp.Value, from capabilities) string {
 	switch {
 	case src.IsError() || dst.IsError():
-		return fmt.Sprintf("DUMP returned %s in the source and %s in the target", src, dst)
+		return fmt.Sprintf("DUMP returned %.100s in the source and %.100s in the target", src, dst)
 	case dst.Null && !src.Null:
 		return "missing in the target"
 	case src.Null && !dst.Null:
@@ -142,18 +185,18 @@ func (m *migration) valueDifference(src, dst resp.Value) string {
 	if err = errors.Join(err, dstErr); err != nil {
 		return err.Error()
 	}
-	kind, dstKind := a.Type.Kind(), b.Type.Kind()
-	if kind != dstKind {
-		return fmt.Sprintf("type is %s in the source and %s in the target", kind, dstKind)
+	name, dstName := typeName(a), typeName(b)
+	if name != dstName {
+		return fmt.Sprintf("type is %s in the source and %s in the target", name, dstName)
 	}
-	var d rdb.Decoder
-	sum, err := digestOf(kind, func(v rdb.Visitor) error { return d.Record(a, v) })
-	dstSum, dstErr := digestOf(kind, func(v rdb.Visitor) error { return d.Record(b, v) })
+	now := time.Now()
+	want, err := digestOf(a, now)
+	got, dstErr := digestOf(b, now)
 	if err = errors.Join(err, dstErr); err != nil {
 		return err.Error()
 	}
-	if sum != dstSum {
-		return fmt.Sprintf("the %s value differs", kind)
+	if part := want.difference(got, from); part != "" {
+		return fmt.Sprintf("the %s %s", name, part)
 	}
 	return ""
 }

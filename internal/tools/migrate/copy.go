@@ -2,10 +2,8 @@ package migrate
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
-	"time"
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
@@ -22,9 +20,11 @@ type copier struct {
 	state      stateKeys
 	scope      *Scope
 	report     *report
-	limit      *limiter // limits keys per second
-	readLimit  *limiter // limits bytes per second read with DUMP
-	extendTTLs bool     // add ttlExtension to expiration times
+	search     *searchCopier   // nil if another copier copies the search definitions
+	protected  map[string]bool // keys that copyKeys has exempted from eviction, in dirtyEntry format
+	limit      *limiter        // limits keys per second
+	readLimit  *limiter        // limits bytes per second read with DUMP
+	extendTTLs bool            // add ttlExtension to expiration times
 
 	batches chan *keyBatch
 	pool    sync.Pool // reusable batches
@@ -51,7 +51,7 @@ func (c *copier) start() {
 	c.pool.New = func() any { return &keyBatch{} }
 	for _, to := range c.clients[1:] {
 		c.workers.Go(func() {
-			w := &writer{capabilities: to.capabilities}
+			w := c.newWriter(to)
 			for p := range c.batches {
 				if c.firstError() == nil { // after a failure, keep draining the channel so that dispatch does not block
 					c.fail(c.write(to, w, p))
@@ -62,6 +62,10 @@ func (c *copier) start() {
 			w.reportLosses(c.report)
 		})
 	}
+}
+
+func (c *copier) newWriter(to *client) *writer {
+	return &writer{capabilities: to.capabilities, extendTTLs: c.extendTTLs}
 }
 
 // finish waits until all keys are written, and returns the first error.
@@ -127,6 +131,7 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 	reqs, all := make([]request, n), make([]*request, 0, n)
 	w.script.Buf = make([]byte, 0, p.keys.Bytes()+64*n)
 	for i := range n {
+		checkLinks(p.keys.Record(i), c.scope, to, c.report)
 		if req := &reqs[i]; c.encode(to, w, p.keys.Record(i), req) {
 			all = append(all, req)
 		}
@@ -135,7 +140,7 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 		return err
 	}
 	for i := range n {
-		if len(reqs[i].replies) == 0 {
+		if len(reqs[i].replies) == 0 || isExpired(&reqs[i]) {
 			continue
 		}
 		if err := c.retry(to, w, p, i, reqs[i].replies[0].Str); err != nil {
@@ -145,6 +150,11 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 	c.report.keys.Add(int64(n))
 	c.report.bytes.Add(int64(p.keys.Bytes()))
 	return nil
+}
+
+// isExpired reports whether the only error in writing a key is that BLESS, the last command, found it expired.
+func isExpired(req *request) bool {
+	return req.replyIndexes[0] == req.n-1 && req.replies[0].Str == "ERR no such key"
 }
 
 // encode fills in req with the commands that write a key, and reports whether it succeeded.
@@ -158,6 +168,7 @@ func (c *copier) encode(to *client, w *writer, r *rdb.Record, req *request) bool
 		w.script.Buf, w.script.N = w.script.Buf[:from], count
 		return false
 	}
+	w.protect(r)
 	req.slot, req.text, req.n = to.slot(r.Name), w.script.Buf[from:], w.script.N-count
 	return true
 }
@@ -177,7 +188,7 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 		if err := to.do(p.db, req); err != nil {
 			return err
 		}
-		if len(req.replies) == 0 {
+		if len(req.replies) == 0 || isExpired(req) {
 			return nil
 		}
 		reason = req.replies[0].Str
@@ -191,7 +202,7 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 // a lost connection whether the chunk was applied.
 func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	to := c.clients[0]
-	w := &writer{capabilities: to.capabilities}
+	w := c.newWriter(to)
 	slot := to.slot(r.Name)
 	markerKey := c.state.chunkMarker(slot, to.isCluster())
 	name, rejection := string(r.Name), ""
@@ -232,16 +243,30 @@ var copyOptions = rdb.ReadOptions{MaxBufferedModule: 512 << 20}
 // master that saves without forking.
 var errCommandAmongKeys = errors.New("the RDB file contains commands: load it into a server and save it again")
 
-// copySnapshot copies all keys and functions of an RDB file.
+// copySnapshot copies all keys, functions and search definitions of an RDB file.
 func (c *copier) copySnapshot(in *rdb.Reader) error {
+	search := newDefinitions() // those that have not been copied yet
 	for {
 		r, err := in.Next()
 		if err != nil {
 			return err
 		}
+		if (r.Kind == rdb.RecordKey || r.Kind == rdb.RecordEnd) && !search.isEmpty() {
+			if err := c.search.add(c.clients[0], search, false); err != nil {
+				return err
+			}
+			search = newDefinitions()
+		}
 		switch r.Kind {
 		case rdb.RecordKey:
 			err = c.add(r, in.Value)
+		case rdb.RecordAux, rdb.RecordModuleAux:
+			if c.search == nil || !c.search.selected() {
+				continue
+			}
+			if err := search.addRecord(in, r); err != nil {
+				c.report.problem("the search definitions were not copied: %v", err)
+			}
 		case rdb.RecordFunction:
 			err = c.copyLibrary(string(r.Aux))
 		case rdb.RecordCommand:
@@ -253,78 +278,6 @@ func (c *copier) copySnapshot(in *rdb.Reader) error {
 			return err
 		}
 	}
-}
-
-// copyLibrary loads a function library into the target.
-func (c *copier) copyLibrary(code string) error {
-	if c.clients[0].rdbVersion < 10 {
-		c.report.problem("a function library was not copied: the target is older than Redis 7.0")
-		return nil
-	}
-	err := c.clients[0].broadcast(0, "FUNCTION", "LOAD", "REPLACE", code)
-	if reply, ok := err.(replyError); ok && !reply.isFatal() {
-		c.report.problem("a function library was not copied: %s", reply)
-		return nil
-	}
-	return err
-}
-
-// copyKeys copies the named keys of a database with DUMP. Keys that no longer exist in the source are deleted from the
-// target.
-func (c *copier) copyKeys(from *client, db int, names []string) error {
-	reqs := make([]*request, 0, 2*len(names))
-	for _, name := range names {
-		reqs = append(reqs, from.command(name, "DUMP", name), from.command(name, "PTTL", name))
-	}
-	if len(reqs) == 0 {
-		return nil
-	}
-	if err := from.do(db, reqs...); err != nil {
-		return err
-	}
-	now := time.Now().UnixMilli()
-	var deleted []string
-	for i, name := range names {
-		payload, ttl := reqs[2*i].replies[0], reqs[2*i+1].replies[0]
-		switch {
-		case payload.IsError():
-			return fmt.Errorf("DUMP %.100q: %w", name, replyError(payload.Str))
-		case payload.Null || ttl.Int == -2:
-			deleted = append(deleted, name)
-			continue
-		}
-		c.readLimit.wait(len(payload.Str))
-		r, err := recordOf(db, name, payload.Str)
-		if err != nil {
-			c.report.problem("%.100q was not copied: %v", name, err)
-			continue
-		}
-		if ttl.Int >= 0 {
-			r.Expire = now + ttl.Int
-		}
-		if err := c.add(r, nil); err != nil {
-			return err
-		}
-	}
-	to, ok := c.scope.db(db)
-	if !ok {
-		return nil
-	}
-	return c.clients[0].remove(to, deleted)
-}
-
-// recordOf converts a DUMP payload to a record.
-func recordOf(db int, name, payload string) (*rdb.Record, error) {
-	value, version, err := rdb.VerifyPayload([]byte(payload), false)
-	if err != nil {
-		return nil, err
-	}
-	t, err := rdb.PayloadType(value, version)
-	if err != nil {
-		return nil, err
-	}
-	return &rdb.Record{Kind: rdb.RecordKey, DB: uint64(db), Name: []byte(name), Type: t, Raw: value[1:], Expire: -1,
-		Idle: -1, Freq: -1}, nil
 }
 
 // close closes the connections.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/maphash"
 	"math"
+	"time"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/persist/rdb"
@@ -12,22 +13,48 @@ import (
 	"vermilion/internal/storage/streampack"
 )
 
-// digest is an rdb.Visitor that hashes the logical content of a value, independent of its encoding. It ignores metadata
-// that older versions lack, such as field expiration times and a stream's entries-added counter.
+// digest is an rdb.Visitor that hashes the logical content of a value, independent of its encoding. Parts that not
+// every server has are hashed separately. Statistics and the times of stream deliveries are left out.
 type digest struct {
-	kind  rdb.Kind
-	sum   uint64
+	kind rdb.Kind
+	now  time.Time // fields, members and idempotent IDs that have expired by now are left out
+
+	sum         uint64 // the elements
+	ttls        uint64 // the expiration times of fields or members
+	counters    uint64 // a stream's entries-added counter and greatest deleted ID; 0 before Redis 7.0
+	groupState  uint64 // a stream's consumers, and the entries-read counters of its groups
+	idempotency uint64 // a stream's idempotent IDs and their settings; 0 if it has none, and the default settings
+
 	group uint64 // hash of the current consumer group
 	owner uint64 // hash of the current consumer, which owns the pending entries that follow
 }
 
 var digestSeed = maphash.MakeSeed()
 
-// digestOf hashes a value and its kind. readValue passes the value to a visitor.
-func digestOf(kind rdb.Kind, readValue func(rdb.Visitor) error) (uint64, error) {
-	d := digest{kind: kind, sum: uint64(kind)}
-	err := readValue(&d)
-	return d.sum, err
+// digestOf hashes the value of a record that is not streamed.
+func digestOf(r *rdb.Record, now time.Time) (*digest, error) {
+	d := &digest{kind: r.Type.Kind(), now: now}
+	return d, new(rdb.Decoder).Record(r, d)
+}
+
+// difference names the part in which the value in the target differs from d, or returns "". from is the source.
+func (d *digest) difference(target *digest, from capabilities) string {
+	hasCounters := d.counters != 0 && target.counters != 0
+	switch {
+	case d.sum != target.sum:
+		return "value differs"
+	case d.ttls != target.ttls:
+		return "elements have different TTLs"
+	case hasCounters && d.counters != target.counters:
+		return "entries-added counter or greatest deleted ID differs"
+	// Earlier versions do not replicate all changes of this state, so not even their replicas have it.
+	case hasCounters && from.rdbVersion >= 12 && d.groupState != target.groupState:
+		return "groups have different consumers or entries-read counters"
+	// A stream from an earlier version gets the settings from the target's configuration.
+	case rdb.TypeStream4.In(from.rdbVersion) && d.idempotency != target.idempotency:
+		return "idempotent IDs or their settings differ"
+	}
+	return ""
 }
 
 // hashParts hashes a sequence of byte strings.
@@ -42,6 +69,14 @@ func hashParts(parts ...[]byte) uint64 {
 }
 
 func uint64Bytes(n uint64) []byte { return binary.LittleEndian.AppendUint64(nil, n) }
+
+// floatBytes returns the same bytes for all NaNs.
+func floatBytes(f float64) []byte {
+	if math.IsNaN(f) {
+		f = math.NaN()
+	}
+	return uint64Bytes(math.Float64bits(f))
+}
 
 // addOrdered adds an element whose position matters, such as a list element.
 func (d *digest) addOrdered(parts ...[]byte) {
@@ -105,46 +140,24 @@ func (d *digest) Element(b []byte) error {
 
 // Member implements rdb.Visitor.
 func (d *digest) Member(member []byte, score float64) error {
-	d.addUnordered(member, uint64Bytes(math.Float64bits(score+0))) // adding 0 turns -0 into 0
+	d.addUnordered(member, floatBytes(score+0)) // adding 0 turns -0 into 0
 	return nil
 }
 
 // Field implements rdb.Visitor.
-func (d *digest) Field(name, value []byte, _ int64) error {
+func (d *digest) Field(name, value []byte, expireMs int64) error {
+	if expireMs != 0 {
+		expireMs = withoutExtension(expireMs, d.now)
+		if expireMs <= d.now.UnixMilli() {
+			return nil
+		}
+		d.ttls += hashParts(name, uint64Bytes(uint64(expireMs)))
+	}
 	if d.kind == rdb.KindSet {
 		return d.Element(name)
 	}
 	d.addUnordered(name, value)
 	return nil
-}
-
-// Module implements rdb.Visitor.
-func (d *digest) Module(m *rdb.Module) error {
-	name, _ := m.Type()
-	d.addOrdered([]byte(name))
-	for i := 0; ; i++ {
-		part, ok, err := m.Next()
-		if !ok {
-			return err
-		}
-		if name == "TopK-TYPE" && i == topKHeapField {
-			d.addTopKHeap(part)
-		} else {
-			d.addOrdered(part)
-		}
-	}
-}
-
-// topKHeapField is the index of the heap among the fields of a Top-K sketch.
-const topKHeapField = 5
-
-// addTopKHeap adds the fingerprint and the count of each slot. The rest of a slot includes a memory address, which
-// differs between servers.
-func (d *digest) addTopKHeap(heap []byte) {
-	const slotSize, countOffset = 24, 16
-	for ; len(heap) >= slotSize; heap = heap[slotSize:] {
-		d.addOrdered(heap[:4], heap[countOffset:countOffset+4])
-	}
 }
 
 // ArrayLast implements rdb.Visitor.
@@ -173,12 +186,19 @@ func (d *digest) StreamPack(master rdb.StreamID, pack []byte) error {
 }
 
 // StreamInfo implements rdb.Visitor.
-func (d *digest) StreamInfo(i rdb.StreamInfo) error { d.addOrdered(i.Last.AppendText(nil)); return nil }
+func (d *digest) StreamInfo(i rdb.StreamInfo) error {
+	d.addOrdered(i.Last.AppendText(nil))
+	if !i.Old {
+		d.counters = hashParts(uint64Bytes(i.Added), i.MaxDeleted.AppendText(nil))
+	}
+	return nil
+}
 
 // StreamGroup implements rdb.Visitor.
 func (d *digest) StreamGroup(g rdb.StreamGroup) error {
 	d.group = hashParts(g.Name)
 	d.addUnordered(g.Name, g.Last.AppendText(nil))
+	d.groupState += hashParts(g.Name, uint64Bytes(g.Read))
 	return nil
 }
 
@@ -191,6 +211,7 @@ func (d *digest) StreamPending(id rdb.StreamID, _ int64, count uint64) error {
 // StreamConsumer implements rdb.Visitor.
 func (d *digest) StreamConsumer(c rdb.StreamConsumer) error {
 	d.owner = hashParts(uint64Bytes(d.group), c.Name)
+	d.groupState += d.owner
 	return nil
 }
 
@@ -206,5 +227,13 @@ func (d *digest) StreamReleased(id rdb.StreamID) error {
 	return nil
 }
 
-// StreamIdempotency implements rdb.Visitor. The idempotency state is ignored, because it expires on its own.
-func (d *digest) StreamIdempotency(rdb.StreamIdempotency) error { return nil }
+// StreamIdempotency implements rdb.Visitor.
+func (d *digest) StreamIdempotency(i rdb.StreamIdempotency) error {
+	if !hasDefaultSettings(i) {
+		d.idempotency = hashParts(uint64Bytes(uint64(i.Seconds)), uint64Bytes(uint64(i.Entries)))
+	}
+	for _, r := range liveRecords(i, d.now) {
+		d.idempotency += hashParts(r.Producer, r.IID, r.ID.AppendText(nil))
+	}
+	return nil
+}

@@ -29,6 +29,12 @@
 // one that the target rejects, is not applied. Its keys are instead recorded as dirty in the target, and are copied
 // again after the last change.
 //
+// # State outside values
+//
+// A snapshot contains everything, but DUMP omits compaction rules (series.go) and protection from eviction (dump.go).
+// Function libraries (functions.go) and search definitions (search.go, search_copy.go) belong to no key. The copy, the
+// comparison and the dry run read all of these with the same functions.
+//
 // # Expiration
 //
 // Changes reach the target late, so a key could expire there although the source renewed it in time. All TTLs in the

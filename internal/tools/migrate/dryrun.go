@@ -2,199 +2,383 @@ package migrate
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
 
-	"vermilion/internal/cmdtable"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/rdb"
 )
 
-// kindCounts counts values by type.
-type kindCounts [rdb.Kinds]int64
-
-func (k kindCounts) String() string {
-	var parts []string
-	for kind, n := range k {
-		if n > 0 {
-			parts = append(parts, fmt.Sprintf("%s %d", rdb.Kind(kind), n))
-		}
-	}
-	return strings.Join(parts, ", ")
+// dryRun finds the problems that a migration would report, without changing anything.
+type dryRun struct {
+	*migration
+	to        *client
+	writer    *writer          // encodes values as the copy would, and counts what is lost
+	types     map[string]int64 // the number of keys of each type, by the name that TYPE reports
+	databases map[int]int64    // the number of keys in each source database
+	libraries int
 }
 
-// dryRun reports what would be migrated and what the target does not support, without changing anything.
+// dryRun reports what would be migrated and what the target does not support.
 func (m *migration) dryRun() error {
 	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
 	defer to.close()
-	dbs, err := m.source.databases()
-	if err != nil {
+	d := &dryRun{migration: m, to: to, writer: &writer{capabilities: to.capabilities},
+		types: map[string]int64{}, databases: map[int]int64{}}
+	examine := d.examineServer
+	if m.source == nil {
+		examine = d.examineFiles
+	}
+	if err := examine(); err != nil {
 		return err
 	}
-	for db, size := range dbs {
-		targetDB, ok := m.Scope.db(db)
-		if !ok {
-			m.report.logf("database %d: %d keys, not selected", db, size.keys)
-			continue
-		}
-		m.report.logf("database %d: %d keys, into database %d", db, size.keys, targetDB)
-		if _, err := to.run(targetDB, "", "PING"); err != nil {
-			m.report.problem("database %d cannot be selected in the target: %v", db, err)
-		}
+	d.writer.reportLosses(m.report)
+	if d.libraries > 0 && !to.hasFunctions() {
+		m.report.problem("%d function libraries cannot be copied: the target is older than Redis 7.0", d.libraries)
 	}
-	nonEmpty, err := m.nonEmptyDBs(to)
-	if err != nil {
-		return err
-	}
-	for _, db := range nonEmpty {
-		m.report.problem("the target has keys in database %d", db)
-	}
-	if err := m.countKinds(to, dbs); err != nil {
-		return err
-	}
-	return m.result(m.unknownCommands(to))
+	return errors.Join(d.checkDatabases(), d.checkTypes())
 }
 
-// countKinds reports the number of values of each type.
-func (m *migration) countKinds(to *client, dbs map[int]dbSize) error {
-	var n kindCounts
-	limit := limiter{perSecond: m.KeysPerSecond}
-	for db := range dbs {
-		if _, ok := m.Scope.db(db); !ok {
+// checkDatabases reports the databases of the source, and whether the target can take them.
+func (d *dryRun) checkDatabases() error {
+	for _, db := range slices.Sorted(maps.Keys(d.databases)) {
+		targetDB, ok := d.Scope.db(db)
+		if !ok {
+			d.report.logf("database %d: %d keys, not selected", db, d.databases[db])
 			continue
 		}
-		err := m.source.scan(db, m.Scope.Match, func(keys []string) error {
-			limit.wait(len(keys))
-			reqs := make([]*request, len(keys))
-			for i, key := range keys {
-				reqs[i] = m.source.command(key, "TYPE", key)
-			}
-			if len(reqs) == 0 {
-				return nil
-			}
-			err := m.source.do(db, reqs...)
-			for _, req := range reqs {
-				if len(req.replies) > 0 {
-					n.add(req.replies[0].Str)
-				}
-			}
+		d.report.logf("database %d: %d keys, into database %d", db, d.databases[db], targetDB)
+		if _, err := d.to.run(targetDB, "", "PING"); err != nil {
+			d.report.problem("database %d cannot be selected in the target: %v", targetDB, err)
+		}
+	}
+	if d.Flush || d.Replace {
+		return nil
+	}
+	nonEmpty, err := d.nonEmptyDBs(d.to)
+	for _, db := range nonEmpty {
+		d.report.problem("the target has keys in database %d", db)
+	}
+	return err
+}
+
+// kindNamed returns the kind of the type for which TYPE reports the given name.
+func kindNamed(name string) rdb.Kind {
+	for kind := range rdb.Kind(rdb.KindModule) {
+		if kind.String() == name {
+			return kind
+		}
+	}
+	return rdb.KindModule
+}
+
+// checkTypes reports the number of keys of each type, and the types that the target cannot store.
+func (d *dryRun) checkTypes() error {
+	var counts []string
+	for _, name := range slices.Sorted(maps.Keys(d.types)) {
+		counts = append(counts, fmt.Sprintf("%s %d", name, d.types[name]))
+		supported, err := d.supports(name)
+		if err != nil {
 			return err
+		}
+		if !supported {
+			d.report.problem("%d keys of type %s cannot be copied: the target does not support the type",
+				d.types[name], name)
+		}
+	}
+	d.report.logf("keys by type: %s", strings.Join(counts, ", "))
+	return nil
+}
+
+// supports reports whether the target can store a type.
+func (d *dryRun) supports(name string) (bool, error) {
+	switch kindNamed(name) {
+	case rdb.KindStream:
+		return rdb.TypeStream.In(d.to.rdbVersion), nil
+	case rdb.KindArray:
+		return rdb.TypeArray.In(d.to.rdbVersion), nil
+	case rdb.KindModule:
+	default:
+		return true, nil
+	}
+	if t, ok := moduleTypes[name]; ok {
+		unknown, err := d.to.unknownCommands([]string{t.command})
+		return len(unknown) == 0, err
+	}
+	if d.source == nil {
+		return false, nil
+	}
+	// No command tells which module implements a type, so the target must have all modules of the source.
+	needed, err := d.source.modules()
+	present, targetErr := d.to.modules()
+	lacksOne := slices.ContainsFunc(needed, func(name string) bool { return !slices.Contains(present, name) })
+	return len(needed) > 0 && !lacksOne, errors.Join(err, targetErr)
+}
+
+// examineValue counts what the target would lose of a value.
+func (d *dryRun) examineValue(r *rdb.Record, readValue func(rdb.Visitor) error) {
+	checkLinks(r, &d.Scope, d.to, d.report)
+	if kind := r.Type.Kind(); kind != rdb.KindHash && kind != rdb.KindSet && kind != rdb.KindStream {
+		return
+	}
+	if !r.Streamed && d.writer.restorable(r.Type) {
+		return
+	}
+	r.NoEvict = false // the callers count it, for keys of all types
+	err := d.writer.writeStreamed(r, readValue, func() error {
+		d.writer.script.Buf, d.writer.script.N = d.writer.script.Buf[:0], 0
+		return nil
+	})
+	if err != nil && !errors.Is(err, rdb.ReasonEmptyKey) {
+		d.report.problem("%.100q cannot be copied: %v", r.Name, err)
+	}
+}
+
+// examineServer examines a source that is a server or a cluster.
+func (d *dryRun) examineServer() error {
+	dbs, err := d.source.databases()
+	if err != nil {
+		return err
+	}
+	limit := limiter{perSecond: d.KeysPerSecond}
+	for db, size := range dbs {
+		d.databases[db] = size.keys
+		if _, ok := d.Scope.db(db); !ok {
+			continue
+		}
+		err := d.source.scan(db, d.Scope.Match, func(keys []string) error {
+			limit.wait(len(keys))
+			keys = slices.DeleteFunc(keys, func(key string) bool { return !d.Scope.includes([]byte(key)) })
+			return d.examineKeys(db, size, keys)
 		})
 		if err != nil {
 			return err
 		}
 	}
-	m.report.logf("keys by type: %s", n)
-	m.reportUnsupported(n, to.rdbVersion)
-	return nil
+	all, err := d.sourceLibraries()
+	d.libraries = len(all)
+	return errors.Join(err, d.examineSearch(), d.examineCommands())
 }
 
-// add counts one value. name is the value's type, as the TYPE command returns it.
-func (k *kindCounts) add(name string) {
-	for kind := range rdb.Kind(rdb.KindModule) {
-		if kind.String() == name {
-			k[kind]++
-			return
-		}
-	}
-	if name != "none" {
-		k[rdb.KindModule]++
-	}
-}
-
-// reportUnsupported reports a problem for each type in n that a target with the given RDB version may not support.
-func (m *migration) reportUnsupported(n kindCounts, rdbVersion int) {
-	if n[rdb.KindStream] > 0 && rdbVersion < 9 {
-		m.report.problem("%d streams cannot be copied: the target is older than Redis 5.0", n[rdb.KindStream])
-	}
-	if n[rdb.KindArray] > 0 && !rdb.TypeArray.In(rdbVersion) {
-		m.report.problem("%d arrays cannot be copied: the target does not support arrays", n[rdb.KindArray])
-	}
-	if n[rdb.KindModule] > 0 {
-		m.report.problem("%d module values require the same modules in the target", n[rdb.KindModule])
-	}
-}
-
-// unknownCommands reports the write commands that have been used on the source but are unknown to the target.
-func (m *migration) unknownCommands(to *client) error {
-	v, err := m.source.run(0, "", "INFO", "commandstats")
+// examineKeys counts keys by type. It reads only the values of which the target may lose a part.
+func (d *dryRun) examineKeys(db int, size dbSize, keys []string) error {
+	types, err := d.source.each(db, keys, func(key string) []string { return []string{"TYPE", key} })
 	if err != nil {
 		return err
 	}
-	var names []string
-	for field := range readInfo(v.Str) {
-		name, _, _ := strings.Cut(strings.TrimPrefix(field, "cmdstat_"), "|")
-		row := cmdtable.Lookup([]byte(name))
-		if strings.HasPrefix(field, "cmdstat_") &&
-			(row == nil || row.Flags&cmdtable.Write != 0 || name == "function") && !slices.Contains(names, name) {
-			names = append(names, name)
+	var selected, doubtful []string
+	for i, v := range types {
+		if v.Str == "none" || !d.Scope.includesKind(kindNamed(v.Str)) {
+			continue
+		}
+		d.types[v.Str]++
+		selected = append(selected, keys[i])
+		if d.mayLosePart(v.Str, size) {
+			doubtful = append(doubtful, keys[i])
 		}
 	}
-	slices.Sort(names)
-	if len(names) == 0 {
+	dumped, err := d.source.dumpKeys(db, doubtful)
+	for _, k := range dumped {
+		if !k.exists() {
+			continue
+		}
+		r, inexact, err := k.record(db)
+		if err != nil {
+			d.report.problem("%.100q cannot be copied: %v", k.name, err)
+			continue
+		}
+		if d.Scan {
+			d.report.inexact(k.name, inexact)
+		}
+		d.examineValue(r, func(v rdb.Visitor) error { return new(rdb.Decoder).Record(r, v) })
+	}
+	if err != nil || !d.source.noEvict || d.to.noEvict {
+		return err
+	}
+	flags, err := d.source.each(db, selected, func(key string) []string { return []string{"BLESS", "GET", key} })
+	for _, v := range flags {
+		d.writer.protections += int64(len(v.Elems))
+	}
+	return err
+}
+
+// mayLosePart reports whether the target may lose a part of a value of the named type, in a database of the given size.
+func (d *dryRun) mayLosePart(name string, size dbSize) bool {
+	switch kindNamed(name) {
+	case rdb.KindHash:
+		return size.elementExpires > 0 && !d.to.hasFieldTTLs()
+	case rdb.KindSet:
+		return size.elementExpires > 0 && !d.to.memberTTLs
+	case rdb.KindStream:
+		return !rdb.TypeStream5.In(d.to.rdbVersion)
+	}
+	return name == seriesType && (d.Scan || d.Scope.mayBreakLinks(d.to))
+}
+
+// examineSearch examines the search definitions of a server.
+func (d *dryRun) examineSearch() error {
+	all, err := d.source.definitions()
+	if err != nil {
+		return fmt.Errorf("source: %w", err)
+	}
+	if all.namesOnly && d.Scan {
+		if err := d.reportDictionaries(); err != nil {
+			return err
+		}
+	}
+	return d.checkDefinitions(all)
+}
+
+// checkDefinitions reports the search definitions that cannot be copied.
+func (d *dryRun) checkDefinitions(all *definitions) error {
+	if all.isEmpty() || !d.search.selected() {
 		return nil
 	}
-	known, err := to.run(0, "", append([]string{"COMMAND", "INFO"}, names...)...)
+	d.report.logf("%d search indexes", len(all.indexes))
+	unknown, err := d.to.unknownCommands([]string{"FT._DROPINDEXIFX"})
+	if len(unknown) > 0 {
+		d.report.problem("%d search indexes and %d dictionaries cannot be copied: %s", len(all.indexes),
+			len(all.dictionaries), noSearch)
+		return nil
+	}
+	for name, commands := range all.indexes {
+		create := []string{"FT.CREATE", name}
+		if !all.namesOnly {
+			create = commands[0]
+		}
+		reason := d.search.obstacle(create, d.source != nil)
+		if all.namesOnly && d.Scan {
+			reason = unreadableIndex
+		}
+		if reason != "" {
+			d.report.problem("the search index %.100q cannot be copied: %s", name, reason)
+		}
+	}
+	return err
+}
+
+// examineCommands reports the write commands that have been used on the source but are unknown to the target.
+func (d *dryRun) examineCommands() error {
+	used, err := d.source.usedCommands()
 	if err != nil {
 		return err
 	}
-	for i, e := range known.Elems {
-		if e.Null || len(e.Elems) == 0 {
-			m.report.problem("%s is used on the source but is unknown to the target", strings.ToUpper(names[i]))
+	unknown, err := d.to.unknownCommands(used)
+	if err != nil || len(unknown) == 0 {
+		return err
+	}
+	infos, err := d.source.run(0, "", append([]string{"COMMAND", "INFO"}, unknown...)...)
+	for i, info := range infos.Elems {
+		const flags = 2
+		isWrite := len(info.Elems) > flags &&
+			slices.ContainsFunc(info.Elems[flags].Elems, func(flag resp.Value) bool { return flag.Str == "write" })
+		if isWrite && !strings.HasPrefix(unknown[i], "_") { // internal commands do not come from applications
+			d.report.problem(unknownToTarget, strings.ToUpper(unknown[i]))
+		}
+	}
+	return err
+}
+
+const unknownToTarget = "%s is used on the source but is unknown to the target"
+
+// examineFiles examines a source that consists of RDB and AOF files.
+func (d *dryRun) examineFiles() error {
+	names, err := d.From.fileNames()
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if err := d.examineFile(name); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// dryRunFiles is dryRun for a file source. It examines only RDB data, not the commands in an AOF.
-func (m *migration) dryRunFiles(names []string) error {
-	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
+// examineFile examines a snapshot, commands, or both. Of a command, it examines only the name.
+func (d *dryRun) examineFile(name string) error {
+	file, err := os.Open(name)
 	if err != nil {
-		return fmt.Errorf("target: %w", err)
+		return err
 	}
-	defer to.close()
-	var n kindCounts
-	libraries := 0
-	for _, name := range names {
-		file, err := os.Open(name)
+	defer file.Close()
+	buffered := bufio.NewReader(file)
+	var rest io.Reader = buffered
+	if isRDB(buffered) {
+		in := rdb.NewReader(buffered, copyOptions)
+		if err := d.examineSnapshot(in); err != nil {
+			return err
+		}
+		rest = in.Rest()
+	}
+	used := map[string]bool{}
+	commands := aof.NewReader(rest, 0)
+	args, err := commands.Next()
+	for ; err == nil; args, err = commands.Next() {
+		if command := strings.ToUpper(string(args[0])); !strings.HasPrefix(command, "_") {
+			used[command] = true
+		}
+	}
+	if errors.Is(err, aof.ErrTruncated) {
+		d.report.problem("%s ends in the middle of a command", name)
+	} else if err != io.EOF {
+		return err
+	}
+	unknown, err := d.to.unknownCommands(slices.Sorted(maps.Keys(used)))
+	for _, command := range unknown {
+		d.report.problem(unknownToTarget, command)
+	}
+	return err
+}
+
+// examineSnapshot examines an RDB file.
+func (d *dryRun) examineSnapshot(in *rdb.Reader) error {
+	search := newDefinitions()
+	for {
+		r, err := in.Next()
 		if err != nil {
 			return err
 		}
-		defer file.Close()
-		in := bufio.NewReader(file)
-		if !isRDB(in) {
-			m.report.logf("%s: contains commands, which a dry run does not examine", name)
-			continue
+		switch r.Kind {
+		case rdb.RecordKey:
+			d.examineRecord(r, in.Value)
+		case rdb.RecordFunction:
+			d.libraries++
+		case rdb.RecordAux, rdb.RecordModuleAux:
+			if err := search.addRecord(in, r); err != nil && d.search.selected() {
+				d.report.problem("cannot read the search definitions: %v", err)
+			}
+		case rdb.RecordCommand:
+			return errCommandAmongKeys
+		case rdb.RecordEnd:
+			return d.checkDefinitions(search)
 		}
-		r := rdb.NewReader(in, rdb.ReadOptions{})
-		for {
-			rec, err := r.Next()
-			if err == io.EOF {
-				break
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			_, wanted := m.Scope.db(int(rec.DB))
-			switch {
-			case rec.Kind == rdb.RecordFunction:
-				libraries++
-			case rec.Kind == rdb.RecordCommand:
-				return fmt.Errorf("%s: %w", name, errCommandAmongKeys)
-			case rec.Kind == rdb.RecordKey && wanted && m.Scope.includes(rec.Name):
-				n[rec.Type.Kind()]++
-			}
-		}
-		m.report.logf("%s: %s", name, n)
 	}
-	if libraries > 0 && to.rdbVersion < 10 {
-		m.report.problem("%d function libraries cannot be copied: the target is older than Redis 7.0", libraries)
+}
+
+// examineRecord examines a key of an RDB file.
+func (d *dryRun) examineRecord(r *rdb.Record, readValue func(rdb.Visitor) error) {
+	d.databases[int(r.DB)]++
+	kind := r.Type.Kind()
+	if _, ok := d.Scope.db(int(r.DB)); !ok || !d.Scope.includes(r.Name) || !d.Scope.includesKind(kind) {
+		return
 	}
-	m.reportUnsupported(n, to.rdbVersion)
-	return m.result(nil)
+	if kind == rdb.KindModule && r.Streamed {
+		d.report.problem("%.100q cannot be copied: it is larger than 512 MB", r.Name)
+		return
+	}
+	d.types[typeName(r)]++
+	if r.NoEvict && !d.to.noEvict {
+		d.writer.protections++
+	}
+	d.examineValue(r, readValue)
 }

@@ -75,9 +75,6 @@ func (m *migration) migrateFiles() error {
 	if err != nil {
 		return err
 	}
-	if m.DryRun {
-		return m.dryRunFiles(names)
-	}
 	sh := shard{endpoint: m.From}
 	s := &stream{shard: sh, state: stateKeysFor(sh, m.Scope)}
 	m.streams = []*stream{s}

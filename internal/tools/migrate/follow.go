@@ -2,12 +2,12 @@ package migrate
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"vermilion/internal/base/crc"
@@ -37,6 +37,9 @@ type follower struct {
 	report     *report
 	link       *replLink  // the source of the stream; nil for a file
 	checkpoint checkpoint // position after the last complete command or transaction that was queued
+
+	search       *searchCopier // nil if another follower copies the search definitions
+	sharesTarget bool          // the target may have data that is not from the source
 
 	db           int // the database that the stream has selected
 	inTx         bool
@@ -125,10 +128,10 @@ func (f *follower) loadState() error {
 
 // process handles one command of the stream. offset is the replication offset at the end of the command.
 func (f *follower) process(args [][]byte, offset int64) error {
-	name := "" // stays empty for an unknown command
-	row := cmdtable.Lookup(args[0])
+	name := "" // stays empty for an unknown command; omits a subcommand
+	row := rowOf(args)
 	if row != nil && row.Accepts(args) {
-		name = row.Name
+		name = cmp.Or(row.Parent, row).Name
 	}
 	f.cmdEnd = offset
 	switch name {
@@ -139,6 +142,7 @@ func (f *follower) process(args [][]byte, offset int64) error {
 	case "select":
 		f.db, _ = strconv.Atoi(string(args[1])) // valid, because the source executed it
 	case "ping":
+	case "cluster": // a Vermilion master informs its replicas about slot migrations
 	case "replconf":
 		f.ackRequested = true
 	default:
@@ -162,16 +166,28 @@ func (f *follower) processWrite(row *cmdtable.Row, name string, args [][]byte) e
 	case "flushall", "flushdb":
 		return f.processFlush(name == "flushall")
 	case "function", "script":
-		return f.processFunction(name, args)
+		return f.target.changeFunctions(f.report, toStrings(args)...)
 	case "swapdb":
 		f.processSwapDB(args)
 		return nil
+	case "_ft.apply":
+		f.processCatalogRecord(args)
+		return nil
 	case "xadd":
-		args = withoutIdempotency(args)
-		if args == nil {
+		return f.processXAdd(row, args)
+	case "move", "copy":
+		if !f.remapDBArg(row, args) {
 			return nil
 		}
 	}
+	if (row == nil || row.DefinesIndexes()) && isDefinition(args[0]) {
+		return f.processDefinition(args)
+	}
+	return f.processKeys(row, name, args)
+}
+
+// processKeys handles a command that needs no special treatment.
+func (f *follower) processKeys(row *cmdtable.Row, name string, args [][]byte) error {
 	db, ok := f.scope.db(f.db)
 	if !ok {
 		return nil
@@ -189,17 +205,13 @@ func (f *follower) processWrite(row *cmdtable.Row, name string, args [][]byte) e
 		age = f.link.age(f.cmdEnd)
 	}
 	extendTTL(name, args, age)
-	if !f.remapDBArg(name, args) {
-		f.markDirty(row, args)
-		return nil
-	}
 	var buf [8]cmdtable.KeyRef
 	keys := keysOf(row, args, buf[:0])
 	if len(keys) == 0 {
 		f.processKeyless(db, name, args)
 		return nil
 	}
-	if f.usesDirty(keys, args) {
+	if f.usesDirty(keys, args) || (name == "restore" && restoresElementTTLs(args[3])) {
 		f.markDirty(row, args)
 		return nil
 	}
@@ -243,36 +255,13 @@ func withoutPXAT(args [][]byte) (set, expire [][]byte) {
 	return args[:at], [][]byte{[]byte("PEXPIREAT"), args[1], args[at+1]}
 }
 
-// withoutIdempotency removes the IDMP or IDMPAUTO option from a replicated XADD. A replicated XADD has an explicit ID,
-// and the target rejects that combination unless it comes from the target's own master. withoutIdempotency returns nil
-// if the ID is still "*", which means that the source detected a duplicate and added nothing.
-func withoutIdempotency(args [][]byte) [][]byte {
-	from, to := 0, 0
-	for i := 2; i < len(args); i++ {
-		switch word := strings.ToLower(string(args[i])); word {
-		case "idmp":
-			from, to = i, i+3
-			i += 2
-		case "idmpauto":
-			from, to = i, i+2
-			i++
-		case "maxlen", "minid", "limit":
-			i++
-			if i < len(args) && (string(args[i]) == "~" || string(args[i]) == "=") {
-				i++
-			}
-		case "nomkstream", "keepref", "delref", "acked":
-		default: // the ID
-			if from == 0 {
-				return args
-			}
-			if word == "*" {
-				return nil
-			}
-			return slices.Concat(args[:from], args[to:])
-		}
+// rowOf returns the row of a command or, if it has one, of its subcommand, which declares the keys. It returns nil for
+// an unknown command.
+func rowOf(args [][]byte) *cmdtable.Row {
+	if row := cmdtable.ServerTable().Resolve(args); row != nil {
+		return row
 	}
-	return args
+	return cmdtable.Lookup(args[0])
 }
 
 // keysOf appends the keys of a command to buf. For an unknown command, it assumes that the first argument is the only
@@ -287,8 +276,8 @@ func keysOf(row *cmdtable.Row, args [][]byte, buf []cmdtable.KeyRef) []cmdtable.
 	return nil
 }
 
-// split handles a command whose keys span several slots or are only partly in scope. DEL, UNLINK and MSET are split by
-// key; the keys of other commands are marked dirty.
+// split handles a command whose keys span several slots or are only partly in scope. A command that treats each key
+// on its own is split by key; the keys of other commands are marked dirty.
 func (f *follower) split(row *cmdtable.Row, name string, db int, args [][]byte) {
 	var step int // arguments per key
 	switch name {
@@ -296,6 +285,8 @@ func (f *follower) split(row *cmdtable.Row, name string, db int, args [][]byte) 
 		step = 1
 	case "mset":
 		step = 2
+	case "ts.madd", "json.mset":
+		step = 3
 	default:
 		f.markDirty(row, args)
 		return
@@ -341,29 +332,6 @@ func (f *follower) processSwapDB(args [][]byte) {
 	}
 }
 
-// remapDBArg rewrites the destination database of MOVE or COPY to the target's numbering. It returns false if that
-// database is out of scope.
-func (f *follower) remapDBArg(name string, args [][]byte) bool {
-	at := 0
-	switch name {
-	case "move":
-		at = 2
-	case "copy":
-		for i := 3; i+1 < len(args); i++ {
-			if bytes.EqualFold(args[i], []byte("db")) {
-				at = i + 1
-			}
-		}
-	}
-	if at == 0 {
-		return true
-	}
-	from, _ := strconv.Atoi(string(args[at])) // valid, because the source executed it
-	db, ok := f.scope.db(from)
-	args[at] = strconv.AppendInt(nil, int64(db), 10)
-	return ok
-}
-
 // add queues a command for a slot, unless an earlier run has already applied it.
 func (f *follower) add(slot, db int, args [][]byte) {
 	if f.cmdEnd <= f.slotOffsets[slot] {
@@ -386,15 +354,21 @@ func (f *follower) add(slot, db int, args [][]byte) {
 // markDirty records the keys that a command modifies, so that they are copied again at the end.
 func (f *follower) markDirty(row *cmdtable.Row, args [][]byte) {
 	for _, k := range keysOf(row, args, nil) {
-		key := args[k.Pos]
-		entry := dirtyEntry(f.db, key)
-		if k.Flags&(cmdtable.RO|cmdtable.NotKey) != 0 || !f.scope.includes(key) || f.dirty[entry] {
-			continue
+		if k.Flags&(cmdtable.RO|cmdtable.NotKey) == 0 {
+			f.markKeyDirty(f.db, args[k.Pos])
 		}
-		f.dirty[entry] = true
-		slot := f.target.slot(key)
-		f.add(slot, 0, [][]byte{[]byte("SADD"), []byte(f.state.dirtySet(slot, f.target.isCluster())), []byte(entry)})
 	}
+}
+
+// markKeyDirty is like markDirty for one key of source database db.
+func (f *follower) markKeyDirty(db int, key []byte) {
+	entry := dirtyEntry(db, key)
+	if _, ok := f.scope.db(db); !ok || !f.scope.includes(key) || f.dirty[entry] {
+		return
+	}
+	f.dirty[entry] = true
+	slot := f.target.slot(key)
+	f.add(slot, 0, [][]byte{[]byte("SADD"), []byte(f.state.dirtySet(slot, f.target.isCluster())), []byte(entry)})
 }
 
 func dirtyEntry(db int, key []byte) string { return strconv.Itoa(db) + " " + string(key) }
@@ -413,6 +387,11 @@ func (f *follower) usesDirty(keys []cmdtable.KeyRef, args [][]byte) bool {
 func (f *follower) processFlush(all bool) error {
 	if !f.inTx {
 		if err := f.flush(); err != nil {
+			return err
+		}
+	}
+	if f.search != nil && (all || f.db == 0) {
+		if err := f.search.flushed(f.target, f.sharesTarget); err != nil {
 			return err
 		}
 	}
@@ -454,25 +433,4 @@ func (l *slotQueue) drop(db int) {
 		}
 		at += c.size
 	}
-}
-
-// processFunction handles FUNCTION and SCRIPT commands, which are sent to every master. It must tolerate a command
-// being replayed after an interruption.
-func (f *follower) processFunction(name string, args [][]byte) error {
-	words := make([]string, len(args))
-	for i, a := range args {
-		words[i] = string(a)
-	}
-	if name == "function" && strings.EqualFold(words[1], "load") && len(words) == 3 {
-		words = []string{"FUNCTION", "LOAD", "REPLACE", words[2]}
-	}
-	err := f.target.broadcast(0, words...)
-	if reply, ok := err.(replyError); ok && !reply.isFatal() {
-		// a replayed FUNCTION DELETE finds the library already deleted
-		if !strings.Contains(string(reply), "not found") {
-			f.report.problem("%s %s: %s", words[0], words[1], reply)
-		}
-		return nil
-	}
-	return err
 }

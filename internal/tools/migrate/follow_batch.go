@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"vermilion/internal/cmdtable"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/aof"
 )
@@ -43,7 +42,7 @@ func (f *follower) flush() error {
 			}
 		}
 	}
-	if f.target.isCluster() {
+	if f.target.isCluster() || f.checkpoint.Problems != f.report.problemCount() {
 		if err := f.saveCheckpoint(); err != nil {
 			return err
 		}
@@ -61,6 +60,7 @@ func (f *follower) flush() error {
 
 // saveCheckpoint writes the global checkpoint outside any transaction.
 func (f *follower) saveCheckpoint() error {
+	f.checkpoint.Problems = f.report.problemCount()
 	key, value := f.state.checkpoint(), f.checkpoint.String()
 	_, err := f.target.run(0, key, "SET", key, value)
 	f.acked[key] = value
@@ -134,6 +134,7 @@ func (f *follower) newBatch(slot int, l *slotQueue) *batch {
 		add(-1, resp.AppendCommand(nil, "SELECT", "0"))
 	}
 	f.checkpoint.Seq++
+	f.checkpoint.Problems = f.report.problemCount()
 	b.slot, b.marker = slot, &marker{f.state.checkpoint(), f.checkpoint.String()}
 	if f.target.isCluster() {
 		b.marker = &marker{f.state.slot(slot),
@@ -190,7 +191,7 @@ func (f *follower) handleRejections(b *batch) error {
 			f.add(b.slot, c.db, args)
 			continue
 		}
-		row := cmdtable.Lookup(args[0])
+		row := rowOf(args)
 		keys := keysOf(row, args, nil)
 		if len(keys) == 0 {
 			f.report.problem("%s: %s", args[0], reason)

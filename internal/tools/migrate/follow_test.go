@@ -17,7 +17,7 @@ import (
 // queued feeds commands to a follower and returns the queued changes, by slot in a cluster.
 func queued(t *testing.T, scope *Scope, cluster bool, lines ...string) []string {
 	t.Helper()
-	to := &client{}
+	to := &client{capabilities: capabilities{idempotency: true}}
 	if cluster {
 		to.slots = make([]string, crc.Slots)
 	}
@@ -73,8 +73,13 @@ func TestChanges(t *testing.T) {
 		{"not our notes", Scope{}, false, []string{"SET redis-migrate:x 1", "SET a 1"}, []string{"0: SET a 1"}},
 		{"for servers before 6.2", Scope{}, false, []string{"SET a 1 PXAT 0"}, []string{"0: PEXPIREAT a 0", "0: SET a 1"}},
 		{"idempotent entries", Scope{}, false,
-			[]string{"XADD a MAXLEN = 5 IDMP p 1 1-1 f v", "XADD a IDMP p 1 * f v", "XADD a IDMPAUTO p 2-1 idmp v"},
-			[]string{"0: XADD a MAXLEN = 5 1-1 f v", "0: XADD a 2-1 idmp v"}},
+			[]string{"XADD a MAXLEN = 5 IDMP p 1 1-1 f v", "XADD a IDMP p 1 * f v", "XADD a 2-1 idmp v"},
+			[]string{"0: XADD a MAXLEN = 5 1-1 f v", "0: XIDMPRECORD a p 1 1-1", "0: XADD a 2-1 idmp v"}},
+		{"subcommands", Scope{}, true, []string{"XGROUP CREATE a g 0", "BLESS SET b NO-EVICT", "CLUSTER SYNCSLOTS EXPORT"},
+			[]string{at(a, "XGROUP CREATE a g 0"), at(b, "BLESS SET b NO-EVICT")}},
+		{"samples by key", Scope{}, true, []string{"TS.MADD a 1 2 b 3 4"}, []string{at(a, "TS.MADD a 1 2"), at(b, "TS.MADD b 3 4")}},
+		{"from other databases", Scope{DBs: map[int]int{1: 2}}, false, []string{"MOVE a 1", "COPY b c DB 1", "SELECT 1", "MOVE d 0"},
+			[]string{"0: SADD n:again 1 a", "0: SADD n:again 1 c", "0: SADD n:again 1 d"}},
 		{"unknown ones", Scope{}, true, []string{"HSETEX a 1"}, []string{at(a, "HSETEX a 1")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -90,15 +95,20 @@ func TestChanges(t *testing.T) {
 func TestExtendTTL(t *testing.T) {
 	ms, s := ttlExtension.Milliseconds(), int64(ttlExtension.Seconds())
 	for line, want := range map[string]string{
-		"pexpireat k 5":     fmt.Sprint("pexpireat k ", ms+5),
-		"expireat k 5":      fmt.Sprint("expireat k ", s+5),
-		"expire k 5":        fmt.Sprint("expire k ", s+2),
-		"psetex k 5000 v":   fmt.Sprint("psetex k ", ms+2000, " v"),
-		"set k PX PXAT 5":   fmt.Sprint("set k PX PXAT ", ms+5),
-		"set k EX ex 5 get": fmt.Sprint("set k EX ex ", s+2, " get"),
-		"set k px 7":        "set k px 7",
-		"restore k 0 x":     "restore k 0 x",
-		"persist k":         "persist k",
+		"pexpireat k 5":                fmt.Sprint("pexpireat k ", ms+5),
+		"expireat k 5":                 fmt.Sprint("expireat k ", s+5),
+		"expire k 5":                   fmt.Sprint("expire k ", s+2),
+		"psetex k 5000 v":              fmt.Sprint("psetex k ", ms+2000, " v"),
+		"set k PX PXAT 5":              fmt.Sprint("set k PX PXAT ", ms+5),
+		"set k EX ex 5 get":            fmt.Sprint("set k EX ex ", s+2, " get"),
+		"set k px 7":                   "set k px 7",
+		"restore k 0 x":                "restore k 0 x",
+		"hpexpireat k 5 fields 1 f":    fmt.Sprint("hpexpireat k ", ms+5, " fields 1 f"),
+		"hsetex k pxat 5 fields 1 f v": fmt.Sprint("hsetex k pxat ", ms+5, " fields 1 f v"),
+		"hsetex k fields 1 px 5":       "hsetex k fields 1 px 5",
+		"msetex 2 k v px 5 pxat 5":     fmt.Sprint("msetex 2 k v px 5 pxat ", ms+5),
+		"json.set k $ 1 pxat 5":        fmt.Sprint("json.set k $ 1 pxat ", ms+5),
+		"persist k":                    "persist k",
 	} {
 		args := bytes.Fields([]byte(line))
 		extendTTL(string(args[0]), args, 3*time.Second)

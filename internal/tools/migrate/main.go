@@ -109,7 +109,8 @@ func parseOptions(args []string, stderr io.Writer) (*Options, error) {
 	compare := f.Float64("compare", 0, "compare this `percentage` of the keys without migrating")
 	f.Func("db", "`databases` to migrate; 0,1,5:2 selects 0, 1 and 5, and maps 5 to 2", o.Scope.parseDBs)
 	f.StringVar(&o.Scope.Match, "match", "", "migrate only keys that match this glob `pattern`, as in SCAN")
-	f.Func("type", "copy only these `types`: string,list,set,zset,hash,stream; requires --once", o.Scope.parseKinds)
+	f.Func("type", "copy only these `types`: string,list,set,zset,hash,stream,array,module; requires --once",
+		o.Scope.parseKinds)
 	f.Int64Var(&o.KeysPerSecond, "max-keys", 0, "copy at most this many keys per second")
 	f.Func("max-bytes", "read at most this many `bytes` per second from the source, e.g. 20mb",
 		func(s string) error { return parseSize(s, &o.BytesPerSecond) })
@@ -157,10 +158,20 @@ func parseOptions(args []string, stderr io.Writer) (*Options, error) {
 	if o.Compare {
 		o.Verify = *compare / 100
 	}
-	if o.Scope.Kinds != nil && !o.Once && o.From.Path == "" {
-		return nil, errors.New("--type needs --once: replicated commands do not include the key's type")
+	return o, o.checkCombination()
+}
+
+// checkCombination returns an error if the options contradict each other.
+func (o *Options) checkCombination() error {
+	isFile := o.From.Path != ""
+	replicates := !isFile && !o.Once && !o.Compare && !o.DryRun
+	switch {
+	case o.Verify > 0 && isFile:
+		return errors.New("--compare and --verify need a server as the source")
+	case o.Scope.Kinds != nil && replicates:
+		return errors.New("--type needs --once: replicated commands do not include the key's type")
 	}
-	return o, nil
+	return nil
 }
 
 // parseSize parses a number of bytes, such as 20mb.

@@ -26,8 +26,9 @@ type report struct {
 	barShown bool
 	problems int
 	notices  int
-	lastLine time.Time // time of the last progress line
-	done     int64     // amount of work completed at the time of the last progress line
+	printed  map[string]bool // the messages that once has passed on
+	lastLine time.Time       // time of the last progress line
+	done     int64           // amount of work completed at the time of the last progress line
 }
 
 // logf prints a line with a timestamp.
@@ -63,6 +64,29 @@ func (r *report) notice(format string, args ...any) {
 	if r.notices <= problemsShown {
 		r.line(format, args...)
 	}
+}
+
+// once passes a message to output, which is a method of r, unless the message has been printed before.
+func (r *report) once(output func(string, ...any), format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	r.mu.Lock()
+	repeated := r.printed[text]
+	if r.printed == nil {
+		r.printed = map[string]bool{}
+	}
+	r.printed[text] = true
+	r.mu.Unlock()
+	if !repeated {
+		output("%s", text)
+	}
+}
+
+// resetProblems sets the number of problems: to 0 when a new copy replaces the data that had them, and to the number of
+// an earlier run when a migration resumes.
+func (r *report) resetProblems(n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.problems, r.printed = n, nil
 }
 
 func (r *report) problemCount() int {

@@ -48,6 +48,10 @@ type migration struct {
 	sourceKeys     int64  // number of keys in the source at the start
 	targetWasEmpty bool   // the target was empty at the start
 	pause          *pause // nil unless writes on the source are paused
+
+	search          *searchCopier
+	copiedLibraries libraries       // the source's libraries in the last pass of --scan
+	protected       map[string]bool // see copier.protected
 }
 
 // stream holds the state for migrating the data of one source master.
@@ -66,8 +70,12 @@ var ErrProblems = errors.New("the target does not match the source")
 
 // Run performs the migration that o describes.
 func Run(o *Options) error {
-	m := &migration{Options: o, report: &report{out: o.Out}, owner: newToken()}
-	if o.From.Path != "" {
+	m := &migration{Options: o, report: &report{out: o.Out}, owner: newToken(), protected: map[string]bool{}}
+	m.search = &searchCopier{scope: &o.Scope, report: m.report, copied: newDefinitions()}
+	switch {
+	case o.From.Path != "" && o.DryRun:
+		return m.result(m.dryRun())
+	case o.From.Path != "":
 		return m.result(m.migrateFiles())
 	}
 	var err error
@@ -80,11 +88,16 @@ func Run(o *Options) error {
 	}
 	switch {
 	case o.DryRun:
-		return m.dryRun()
+		return m.result(m.dryRun())
 	case o.Compare:
 		return m.result(m.compare())
 	case o.Scan:
 		return m.result(m.scan())
+	}
+	// A source that lists its definitions is asked for them again at the cutover. In a cluster, they can change in ways
+	// that the stream of one master does not show as commands.
+	if _, err := m.source.run(0, "", "_FT.CATALOG", "DEFINITIONS"); err == nil {
+		m.search.provisional = true
 	}
 	for attempt := 1; ; attempt++ {
 		began := time.Now()
@@ -218,8 +231,20 @@ func (m *migration) resume() (ok bool, err error) {
 	}
 	if ok {
 		m.report.logf("resuming from the last checkpoint")
+		m.inheritProblems()
 	}
 	return ok, nil
+}
+
+// inheritProblems counts the problems of earlier runs, so that the exit code of the last run covers the whole
+// migration.
+func (m *migration) inheritProblems() {
+	for _, s := range m.streams {
+		if n := s.checkpoint.Problems; n > m.report.problemCount() {
+			m.report.resetProblems(n)
+			m.report.logf("earlier runs have reported %d problems; --compare 100 lists the differences", n)
+		}
+	}
 }
 
 func (m *migration) newLink(s *stream) *replLink {
@@ -251,6 +276,7 @@ func (m *migration) begin(replicate bool) error {
 			return err
 		}
 	}
+	m.report.resetProblems(0)
 	for _, db := range toFlush {
 		if err := to.broadcast(db, "FLUSHDB"); err != nil {
 			return fmt.Errorf("FLUSHDB: %w", err)
@@ -273,7 +299,17 @@ func (m *migration) begin(replicate bool) error {
 func (m *migration) newFollower(s *stream) *follower {
 	return &follower{target: s.target, shard: s.shard, scope: &m.Scope, state: s.state, report: m.report, link: s.link,
 		checkpoint: s.checkpoint, db: s.checkpoint.DB, saved: s.checkpoint.Offset, queues: map[int]*slotQueue{},
-		dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{}}
+		dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{}, search: m.searchCopierOf(s),
+		sharesTarget: m.Replace}
+}
+
+// searchCopierOf returns the searchCopier for the first stream, and nil for the others, which have the same
+// definitions.
+func (m *migration) searchCopierOf(s *stream) *searchCopier {
+	if len(m.streams) == 0 || s != m.streams[0] {
+		return nil
+	}
+	return m.search
 }
 
 // run migrates the data of one source master until the replication link is closed.
@@ -327,13 +363,14 @@ func (s *stream) verifyCopy() error {
 	return nil
 }
 
-// copy writes the keys and functions of an RDB snapshot to the target.
+// copy writes the contents of an RDB snapshot to the target.
 func (m *migration) copy(s *stream, in *rdb.Reader) error {
 	c, err := m.newCopier(s.state, !m.Once)
 	if err != nil {
 		return err
 	}
 	defer c.close()
+	c.search = m.searchCopierOf(s)
 	err = c.copySnapshot(in)
 	return errors.Join(err, c.finish())
 }
@@ -341,7 +378,7 @@ func (m *migration) copy(s *stream, in *rdb.Reader) error {
 // newCopier starts a copier to the target.
 func (m *migration) newCopier(n stateKeys, extendTTLs bool) (*copier, error) {
 	c := &copier{state: n, scope: &m.Scope, report: m.report, limit: &limiter{perSecond: m.KeysPerSecond},
-		readLimit: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs}
+		readLimit: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs, protected: m.protected}
 	for i := range 1 + copyWorkers {
 		to, err := newClient(m.To, fmt.Sprintf("%s/%d", n, i), m.RetryTimeout, m.report.logf)
 		if err != nil {

@@ -96,6 +96,10 @@ func (m *migration) sourceFingerprint() (string, error) {
 // scanPass copies all keys, and deletes the target's keys that no longer exist in the source.
 func (m *migration) scanPass(s *stream) error {
 	began, before := time.Now(), m.report.keys.Load()
+	m.report.resetProblems(0) // the pass finds those that remain
+	if err := m.copyDefinitions(s.target, false); err != nil {
+		return err
+	}
 	c, err := m.newCopier(s.state, false)
 	if err != nil {
 		return err
@@ -108,7 +112,8 @@ func (m *migration) scanPass(s *stream) error {
 		}
 		err = errors.Join(err, m.source.scan(db, m.Scope.Match, func(keys []string) error {
 			m.report.showProgress("copying", "keys", m.report.keys.Load()-before, m.sourceKeys)
-			return c.copyKeys(m.source, db, keys)
+			_, err := c.copyKeys(m.source, db, keys)
+			return err
 		}))
 	}
 	err = errors.Join(err, m.copyLibraries(c), c.finish())
@@ -119,29 +124,6 @@ func (m *migration) scanPass(s *stream) error {
 	if err == nil {
 		m.report.logf("a pass over %d keys took %v", m.report.keys.Load()-before,
 			time.Since(began).Round(time.Millisecond))
-	}
-	return err
-}
-
-// copyLibraries copies the source's function libraries.
-func (m *migration) copyLibraries(c *copier) error {
-	v, err := m.source.run(0, "", "FUNCTION", "LIST", "WITHCODE")
-	var rejection replyError
-	switch {
-	case errors.As(err, &rejection) && strings.Contains(string(rejection), "unknown command"): // before Redis 7.0
-		return nil
-	case errors.As(err, &rejection):
-		m.report.problem("functions were not copied: FUNCTION LIST: %s", rejection)
-		return nil
-	case err != nil:
-		return err
-	}
-	for _, library := range v.Elems {
-		for i := 0; i+1 < len(library.Elems); i += 2 {
-			if library.Elems[i].Str == "library_code" {
-				err = errors.Join(err, c.copyLibrary(library.Elems[i+1].Str))
-			}
-		}
 	}
 	return err
 }

@@ -91,13 +91,19 @@ func (m *migration) nonEmptyDBs(to *client) (nonEmpty []int, err error) {
 var errFound = errors.New("found")
 
 // finish completes the migration after the last change has been applied. It first recopies the dirty keys, which are
-// those modified by commands that could not be replayed. From then on, applications can use the target. finish then
-// removes ttlExtension from the TTLs, compares the keys if requested, and deletes the migration's state keys.
+// those modified by commands that could not be replayed, and the search definitions. From then on, applications can use
+// the target. finish then removes ttlExtension from the TTLs, compares the keys if requested, and deletes the
+// migration's state keys.
 func (m *migration) finish() error {
 	extended := false
 	for _, s := range m.streams {
 		extended = extended || s.checkpoint.TTLExtended
 		if err := m.recopyDirty(s); err != nil {
+			return err
+		}
+	}
+	if m.search.provisional {
+		if err := m.copyDefinitions(m.streams[0].target, true); err != nil {
 			return err
 		}
 	}
@@ -174,8 +180,8 @@ func (c *client) evicted() (n int64, err error) {
 func (m *migration) restoreTTLs(to *client) error {
 	dbs, err := to.databases()
 	for db, size := range dbs {
-		if _, ok := m.Scope.source(db); ok && size.expires > 0 {
-			if err := to.restoreTTLs(db); err != nil {
+		if _, ok := m.Scope.source(db); ok && size.expires+size.elementExpires > 0 {
+			if err := to.restoreTTLs(db, size.elementExpires > 0); err != nil {
 				return err
 			}
 		}
@@ -225,7 +231,7 @@ func (m *migration) recopyDirty(s *stream) error {
 	if len(names) == 0 {
 		return nil
 	}
-	c, err := m.newCopier(s.state, false)
+	c, err := m.newCopier(s.state, s.checkpoint.TTLExtended)
 	if err != nil {
 		return err
 	}
@@ -233,9 +239,7 @@ func (m *migration) recopyDirty(s *stream) error {
 	for db, all := range names {
 		m.report.logf("copying %d keys of database %d again: they were modified by commands that cannot be replayed",
 			len(all), db)
-		for chunk := range slices.Chunk(all, 100) {
-			err = errors.Join(err, c.copyKeys(m.source, db, chunk))
-		}
+		err = errors.Join(err, c.copyLinked(m.source, db, all))
 	}
 	return errors.Join(err, c.finish())
 }

@@ -2,12 +2,14 @@ package migrate
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
 	"vermilion/internal/base/num"
+	"vermilion/internal/persist/rdb"
 )
 
 // ttlExtension is added to every expiration time in the target during the migration, so that the target does not expire
@@ -16,8 +18,40 @@ import (
 //
 // The extension is needed because changes can reach the target hours late, after a long copy or an interruption. A
 // session key that the source renewed in time could otherwise have expired in the target, and the next HSET would
-// recreate it with only some of its fields.
+// recreate it with only some of its fields. The same holds for the TTLs of hash fields and set members.
 const ttlExtension = 100 * 365 * 24 * time.Hour
+
+// minExtendedTTL separates extended TTLs from others. It is above the 68 years of the greatest 32-bit number of
+// seconds, which applications use for keys that should practically never expire.
+const minExtendedTTL = ttlExtension / 10 * 9
+
+// withoutExtension removes ttlExtension from an expiration time in Unix ms, as often as the time seems to include it.
+func withoutExtension(expireMs int64, now time.Time) int64 {
+	for expireMs-now.UnixMilli() > minExtendedTTL.Milliseconds() {
+		expireMs -= ttlExtension.Milliseconds()
+	}
+	return expireMs
+}
+
+// hasElementTTLs reports whether t is an encoding for hashes or sets whose elements can expire.
+func hasElementTTLs(t rdb.Type) bool {
+	switch t {
+	case rdb.TypeHashTTL, rdb.TypeHashPackTTL, rdb.TypeHashTTLPreGA, rdb.TypeHashPackTTLPreGA, rdb.TypeHashValkey2,
+		rdb.TypeSetTTL, rdb.TypeSetPackTTL:
+		return true
+	}
+	return false
+}
+
+// restoresElementTTLs reports whether a RESTORE payload has expiration times, which extendTTL cannot reach.
+func restoresElementTTLs(payload []byte) bool {
+	value, version, err := rdb.VerifyPayload(payload, true)
+	if err != nil {
+		return false
+	}
+	t, err := rdb.PayloadType(value, version)
+	return err == nil && hasElementTTLs(t)
+}
 
 // extendTTL adds ttlExtension to the expiration time in a command's arguments. age is the time since the command was
 // received. Redis before 7.0 propagates relative TTLs unchanged; age is subtracted from those, so that the delay does
@@ -29,7 +63,7 @@ func extendTTL(name string, args [][]byte, age time.Duration) {
 		}
 	}
 	switch name {
-	case "pexpireat", "restore":
+	case "pexpireat", "hpexpireat", "spexpireat", "restore":
 		add(2, time.Millisecond, ttlExtension)
 	case "expireat":
 		add(2, time.Second, ttlExtension)
@@ -37,52 +71,89 @@ func extendTTL(name string, args [][]byte, age time.Duration) {
 		add(2, time.Millisecond, ttlExtension-age)
 	case "expire", "setex":
 		add(2, time.Second, ttlExtension-age)
-	case "set", "getex":
-		options := 2
-		if name == "set" {
-			options = 3
+	}
+	for i := ttlOptionsAt(name, args); i+1 < len(args); i++ {
+		switch string(bytes.ToUpper(args[i])) {
+		case "PX":
+			add(i+1, time.Millisecond, ttlExtension-age)
+		case "PXAT":
+			add(i+1, time.Millisecond, ttlExtension)
+		case "EX":
+			add(i+1, time.Second, ttlExtension-age)
+		case "EXAT":
+			add(i+1, time.Second, ttlExtension)
+		case "FIELDS", "MEMBERS": // the rest is data
+		default:
+			continue
 		}
-		for i := options; i+1 < len(args); i++ {
-			switch string(bytes.ToUpper(args[i])) {
-			case "PX":
-				add(i+1, time.Millisecond, ttlExtension-age)
-			case "PXAT":
-				add(i+1, time.Millisecond, ttlExtension)
-			case "EX":
-				add(i+1, time.Second, ttlExtension-age)
-			case "EXAT":
-				add(i+1, time.Second, ttlExtension)
-			default:
-				continue
-			}
-			return
+		return
+	}
+}
+
+// ttlOptionsAt returns the index of the first option of a command that accepts PXAT and similar options, and len(args)
+// for other commands.
+func ttlOptionsAt(name string, args [][]byte) int {
+	switch name {
+	case "getex", "hgetex", "hsetex", "saddex":
+		return 2
+	case "set":
+		return 3
+	case "json.set":
+		return 4
+	case "msetex":
+		if keys, ok := num.ParseInt(args[1]); ok && keys > 0 && keys < int64(len(args)) {
+			return 2 + 2*int(keys)
 		}
 	}
+	return len(args)
 }
 
 // restoreTTLScript removes ttlExtension from keys. Applications may already be using the target, so each TTL must be
 // read and updated atomically, which a script ensures.
 const restoreTTLScript = `for _, key in ipairs(KEYS) do
 	local ttl = redis.call('PTTL', key)
-	if ttl > ARGV[1] / 2 then
+	if ttl > tonumber(ARGV[2]) then
 		redis.call('PEXPIRE', key, string.format('%.0f', ttl - ARGV[1]))
 	end
 end`
 
+// restoreElementsScript is like restoreTTLScript for some elements of one hash or set. It takes and returns a cursor.
+// ARGV[2] is a Unix time in milliseconds.
+const restoreElementsScript = `local key = KEYS[1]
+local kind = ({hash = {'H', 'FIELDS', 2}, set = ARGV[4] == 'true' and {'S', 'MEMBERS', 1}})[redis.call('TYPE', key).ok]
+if not kind then
+	return '0'
+end
+local prefix, keyword, step = unpack(kind)
+local cursor, elements = unpack(redis.call(prefix .. 'SCAN', key, ARGV[3], 'COUNT', 100))
+for i = 1, #elements, step do
+	local at = redis.call(prefix .. 'PEXPIRETIME', key, keyword, 1, elements[i])[1]
+	if at > tonumber(ARGV[2]) then
+		redis.call(prefix .. 'PEXPIREAT', key, string.format('%.0f', at - ARGV[1]), keyword, 1, elements[i])
+	end
+end
+return cursor`
+
 // restoreTTLBatch is the number of keys per script call. It limits how long other clients are blocked.
 const restoreTTLBatch = 100
 
-// restoreTTLs removes ttlExtension from all keys of a database.
-func (c *client) restoreTTLs(db int) error {
+// restoreTTLs removes ttlExtension from all keys of a database and, if withElements is set, from their elements.
+func (c *client) restoreTTLs(db int, withElements bool) error {
 	return c.scan(db, "", func(keys []string) error {
 		for chunk := range slices.Chunk(keys, restoreTTLBatch) {
-			if err := c.restoreKeyTTLs(db, chunk); err != nil {
+			err := c.restoreKeyTTLs(db, chunk)
+			if err == nil && withElements {
+				err = c.restoreElementTTLs(db, chunk)
+			}
+			if err != nil {
 				return fmt.Errorf("restoring TTLs: %w", err)
 			}
 		}
 		return nil
 	})
 }
+
+func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
 func (c *client) restoreKeyTTLs(db int, keys []string) error {
 	bySlot := map[int][]string{}
@@ -93,7 +164,8 @@ func (c *client) restoreKeyTTLs(db int, keys []string) error {
 	var reqs []*request
 	for _, keys := range bySlot {
 		args := append([]string{"EVAL", restoreTTLScript, strconv.Itoa(len(keys))}, keys...)
-		reqs = append(reqs, c.command(keys[0], append(args, strconv.FormatInt(ttlExtension.Milliseconds(), 10))...))
+		args = append(args, milliseconds(ttlExtension), milliseconds(minExtendedTTL))
+		reqs = append(reqs, c.command(keys[0], args...))
 	}
 	if err := c.do(db, reqs...); err != nil {
 		return err
@@ -102,6 +174,32 @@ func (c *client) restoreKeyTTLs(db int, keys []string) error {
 		if v := req.replies[0]; v.IsError() {
 			return replyError(v.Str)
 		}
+	}
+	return nil
+}
+
+func (c *client) restoreElementTTLs(db int, keys []string) error {
+	threshold := strconv.FormatInt(time.Now().Add(minExtendedTTL).UnixMilli(), 10)
+	cursors := map[string]string{}
+	for len(keys) > 0 {
+		replies, err := c.each(db, keys, func(key string) []string {
+			return []string{"EVAL", restoreElementsScript, "1", key, milliseconds(ttlExtension), threshold,
+				cmp.Or(cursors[key], "0"), strconv.FormatBool(c.memberTTLs)}
+		})
+		if err != nil {
+			return err
+		}
+		var unfinished []string
+		for i, v := range replies {
+			if v.IsError() {
+				return replyError(v.Str)
+			}
+			if v.Str != "0" {
+				cursors[keys[i]] = v.Str
+				unfinished = append(unfinished, keys[i])
+			}
+		}
+		keys = unfinished
 	}
 	return nil
 }

@@ -2,7 +2,9 @@ package migrate
 
 import (
 	"errors"
+	"slices"
 	"strconv"
+	"time"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/persist/commands"
@@ -16,31 +18,31 @@ import (
 type writer struct {
 	capabilities      // the features that the target supports
 	avoidRestore bool // never use RESTORE
+	extendTTLs   bool // add ttlExtension to the expiration times of fields and members
 
-	script    commands.Buffer
-	value     commands.Value
-	dec       rdb.Decoder
-	key       []byte
-	expire    int64
-	kind      rdb.Kind
-	oldStream bool // the stream was written by Redis 5 or 6
-	pending   map[rdb.StreamID]delivery
-	spill     func() error // if not nil, called to send and reset the buffered commands when they reach spillSize
+	script  commands.Buffer
+	value   commands.Value
+	dec     rdb.Decoder
+	key     []byte
+	expire  int64
+	kind    rdb.Kind
+	stream  rdb.StreamInfo
+	idle    bool // the current consumer has been counted in losses.consumers
+	pending map[rdb.StreamID]delivery
+	spill   func() error // if not nil, called to send and reset the buffered commands when they reach spillSize
 
 	losses // data that the target cannot represent
 }
 
-// capabilities lists the features that a server supports, or that all masters of a cluster support.
-type capabilities struct {
-	rdbVersion int  // RDB version
-	memberTTLs bool // set members can expire
-}
-
 // losses counts the data that was dropped because the target does not support it.
 type losses struct {
-	fields   int64 // expiration times of hash fields
-	members  int64 // expiration times of set members
-	released int64 // pending stream entries without a consumer (released by XNACK)
+	fields      int64 // expiration times of hash fields
+	members     int64 // expiration times of set members
+	released    int64 // pending stream entries without a consumer (released by XNACK)
+	consumers   int64 // stream consumers without pending entries
+	producers   int64 // idempotent IDs of stream producers
+	settings    int64 // streams with settings for idempotent IDs
+	protections int64 // exemptions from eviction
 }
 
 // reportLosses reports a problem for each kind of dropped data.
@@ -51,7 +53,11 @@ func (l *losses) reportLosses(r *report) {
 	}{
 		{l.fields, "%d hash fields will not expire: the target does not support field TTLs"},
 		{l.members, "%d set members will not expire: the target does not support member TTLs"},
-		{l.released, "%d pending stream entries had no consumer: they now belong to a consumer with an empty name"},
+		{l.released, "%d pending stream entries had no consumer: in the target, they belong to one with an empty name"},
+		{l.consumers, "%d stream consumers without pending entries are lost: the target is older than Redis 7.0"},
+		{l.producers, "%d idempotent IDs of streams are lost: the target will accept these entries a second time"},
+		{l.settings, "%d streams lose their IDMP settings: the target does not support XCFGSET"},
+		{l.protections, "%d keys can be evicted: the target does not support BLESS"},
 	} {
 		if part.count > 0 {
 			r.problem(part.text, part.count)
@@ -113,9 +119,10 @@ const minRestoreVersion = 7
 
 // restorable reports whether the target can RESTORE a payload of type t.
 func (w *writer) restorable(t rdb.Type) bool {
-	expiring := t == rdb.TypeSetTTL || t == rdb.TypeSetPackTTL
-	return !w.avoidRestore && w.rdbVersion >= minRestoreVersion && t.In(w.rdbVersion) &&
-		(w.capabilities.memberTTLs || !expiring)
+	if hasElementTTLs(t) && (w.extendTTLs || (t.Kind() == rdb.KindSet && !w.memberTTLs)) {
+		return false
+	}
+	return !w.avoidRestore && w.rdbVersion >= minRestoreVersion && t.In(w.rdbVersion)
 }
 
 // record appends the commands for a key to w.script. The commands replace any existing value, so it is safe to repeat
@@ -144,6 +151,17 @@ func (w *writer) record(r *rdb.Record) error {
 	return nil
 }
 
+// protect appends the command that exempts a key from eviction, if the record has that flag.
+func (w *writer) protect(r *rdb.Record) {
+	switch {
+	case !r.NoEvict:
+	case w.noEvict:
+		w.script.Add("BLESS", []byte("SET"), r.Name, []byte("NO-EVICT"))
+	default:
+		w.protections++
+	}
+}
+
 // writeStreamed encodes a value that is too large to buffer. It decodes the value with readValue, and calls sendChunk
 // for each chunk of commands.
 func (w *writer) writeStreamed(r *rdb.Record, readValue func(rdb.Visitor) error, sendChunk func() error) error {
@@ -155,6 +173,7 @@ func (w *writer) writeStreamed(r *rdb.Record, readValue func(rdb.Visitor) error,
 		return err
 	}
 	w.end()
+	w.protect(r)
 	return sendChunk()
 }
 
@@ -265,6 +284,9 @@ func (v *visitor) Member(member []byte, score float64) error {
 
 // Field implements rdb.Visitor. The element's expiration time is kept if the target supports it.
 func (v *visitor) Field(name, value []byte, expireMs int64) error {
+	if expireMs != 0 && v.extendTTLs {
+		expireMs += ttlExtension.Milliseconds()
+	}
 	if v.kind == rdb.KindSet {
 		if expireMs != 0 && !v.capabilities.memberTTLs {
 			v.losses.members++
@@ -273,7 +295,7 @@ func (v *visitor) Field(name, value []byte, expireMs int64) error {
 		v.value.Element(name, expireMs)
 		return v.spillIfFull()
 	}
-	if expireMs != 0 && v.rdbVersion < rdb.TypeHashTTL.Since() {
+	if expireMs != 0 && !v.hasFieldTTLs() {
 		v.fields++
 		expireMs = 0
 	}
@@ -300,7 +322,7 @@ func (v *visitor) StreamPack(master rdb.StreamID, pack []byte) error {
 
 // StreamInfo implements rdb.Visitor.
 func (v *visitor) StreamInfo(i rdb.StreamInfo) error {
-	v.oldStream = i.Old
+	v.stream = i
 	v.value.Info(i)
 	return nil
 }
@@ -308,7 +330,7 @@ func (v *visitor) StreamInfo(i rdb.StreamInfo) error {
 // StreamGroup implements rdb.Visitor.
 func (v *visitor) StreamGroup(g rdb.StreamGroup) error {
 	v.pending = map[rdb.StreamID]delivery{}
-	v.value.Group(g, v.oldStream)
+	v.value.Group(g, v.stream.Old)
 	return nil
 }
 
@@ -321,11 +343,19 @@ func (v *visitor) StreamPending(id rdb.StreamID, deliveredMs int64, count uint64
 // StreamConsumer implements rdb.Visitor.
 func (v *visitor) StreamConsumer(c rdb.StreamConsumer) error {
 	v.value.Consumer(c.Name, false)
+	v.idle = v.value.BeforeRedis7
+	if v.idle {
+		v.consumers++
+	}
 	return nil
 }
 
 // StreamOwned implements rdb.Visitor.
 func (v *visitor) StreamOwned(id rdb.StreamID) error {
+	if v.idle { // XCLAIM creates the consumer
+		v.consumers--
+		v.idle = false
+	}
 	d := v.pending[id]
 	v.value.Owned(id, d.ms, d.count)
 	return v.spillIfFull()
@@ -340,6 +370,33 @@ func (v *visitor) StreamReleased(id rdb.StreamID) error {
 	return v.spillIfFull()
 }
 
-// StreamIdempotency implements rdb.Visitor. It drops the stream's idempotency state, which is short-lived and survives
-// only if the key is written with RESTORE.
-func (v *visitor) StreamIdempotency(rdb.StreamIdempotency) error { return nil }
+// StreamIdempotency implements rdb.Visitor.
+func (v *visitor) StreamIdempotency(i rdb.StreamIdempotency) error {
+	switch {
+	case rdb.TypeStream4.In(v.rdbVersion):
+		v.value.Idempotency(i.Seconds, i.Entries)
+	case !hasDefaultSettings(i):
+		v.settings++
+	}
+	for _, r := range liveRecords(i, time.Now()) {
+		trimmed := v.stream.Length == 0 || r.ID.Less(v.stream.First) // XIDMPRECORD requires the entry
+		if !v.idempotency || trimmed {
+			v.producers++
+			continue
+		}
+		v.value.Record(r.Producer, r.IID, r.ID)
+		if err := v.spillIfFull(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasDefaultSettings reports whether a stream has the IDMP settings of a server with the default configuration.
+func hasDefaultSettings(i rdb.StreamIdempotency) bool { return i.Seconds == 100 && i.Entries == 100 }
+
+// liveRecords returns the idempotent IDs of a stream that have not expired. It modifies i.Records.
+func liveRecords(i rdb.StreamIdempotency, now time.Time) []rdb.ProducerRecord {
+	expired := uint64(now.UnixMilli() - int64(i.Seconds)*1000)
+	return slices.DeleteFunc(i.Records, func(r rdb.ProducerRecord) bool { return r.ID.Ms <= expired })
+}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/rdb"
@@ -144,12 +145,11 @@ func numbers(w *rdb.Writer, all ...uint64) {
 // Equal values have the same digest in all encodings, and different values have different digests.
 func TestDigest(t *testing.T) {
 	sum := func(r *rdb.Record) uint64 {
-		var d rdb.Decoder
-		n, err := digestOf(r.Type.Kind(), func(v rdb.Visitor) error { return d.Record(r, v) })
+		d, err := digestOf(r, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
-		return n
+		return d.sum
 	}
 	groups := [][]*rdb.Record{
 		{value(rdb.TypeHashListpack, func(w *rdb.Writer) { w.Blob(packed("f", "1", "g", "2")) }), value(rdb.TypeHash, func(w *rdb.Writer) { w.Len(2); texts(w, "g", "2", "f", "1") })},

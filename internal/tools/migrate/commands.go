@@ -1,0 +1,169 @@
+package migrate
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"vermilion/internal/net/resp"
+)
+
+// command builds a single-command request whose reply is kept. The request is routed to the slot of key, or to slot 0
+// if key is "".
+func (c *client) command(key string, args ...string) *request {
+	req := &request{text: resp.AppendCommand(nil, args...), n: 1, keepReplies: true}
+	if key != "" {
+		req.slot = c.slot([]byte(key))
+	}
+	return req
+}
+
+// run runs one command on the server that owns key. An error reply is returned as a replyError.
+func (c *client) run(db int, key string, args ...string) (resp.Value, error) {
+	return c.runRequest(db, c.command(key, args...))
+}
+
+func (c *client) runRequest(db int, req *request) (v resp.Value, err error) {
+	if err := c.do(db, req); err != nil {
+		return v, err
+	}
+	v = req.replies[0]
+	if v.IsError() {
+		err = replyError(v.Str)
+	}
+	return v, err
+}
+
+// info returns the fields of INFO, or of one INFO section, from host.
+func (c *client) info(host string, section ...string) (fields, error) {
+	req := c.command("", append([]string{"INFO"}, section...)...)
+	req.host = host
+	if err := c.do(0, req); err != nil {
+		return nil, err
+	}
+	return readInfo(req.replies[0].Str), nil
+}
+
+// runOn is like run for a given master.
+func (c *client) runOn(host string, db int, args ...string) (resp.Value, error) {
+	req := c.command("", args...)
+	req.host = host
+	return c.runRequest(db, req)
+}
+
+// broadcast runs a command on each master in turn.
+func (c *client) broadcast(db int, args ...string) error {
+	for _, host := range c.masters() {
+		if _, err := c.runOn(host, db, args...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// each runs one command for each key, and returns the replies, which may be errors.
+func (c *client) each(db int, keys []string, command func(key string) []string) ([]resp.Value, error) {
+	reqs := make([]*request, len(keys))
+	for i, key := range keys {
+		reqs[i] = c.command(key, command(key)...)
+	}
+	if err := c.do(db, reqs...); err != nil {
+		return nil, err
+	}
+	replies := make([]resp.Value, len(keys))
+	for i, req := range reqs {
+		replies[i] = req.replies[0]
+	}
+	return replies, nil
+}
+
+// scan calls fn with batches of the keys in database db that match pattern. A key may appear more than once.
+func (c *client) scan(db int, pattern string, fn func(keys []string) error) error {
+	for _, host := range c.masters() {
+		if err := c.scanMaster(host, db, pattern, fn); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// scanMaster is scan for one master. A cursor is valid only in the process that has returned it, so the scan starts
+// over after a restart or a failover.
+func (c *client) scanMaster(host string, db int, pattern string, fn func(keys []string) error) error {
+	options := []string{"COUNT", "1000"}
+	if pattern != "" {
+		options = append(options, "MATCH", pattern)
+	}
+	for cursor, process := "0", ""; ; {
+		req := c.command("", append([]string{"SCAN", cursor}, options...)...)
+		if c.isCluster() {
+			req.host = host
+		}
+		if err := c.do(db, req); err != nil {
+			return err
+		}
+		v := req.replies[0]
+		if v.IsError() {
+			return replyError(v.Str)
+		}
+		current := c.runIDs[cmp.Or(req.host, c.host)]
+		if cursor != "0" && current != process {
+			cursor = "0"
+			continue
+		}
+		cursor, process = v.Elems[0].Str, current
+		keys := make([]string, len(v.Elems[1].Elems))
+		for i, e := range v.Elems[1].Elems {
+			keys[i] = e.Str
+		}
+		if err := fn(keys); err != nil || cursor == "0" {
+			return err
+		}
+	}
+}
+
+// dbSize holds the number of keys in a database, of those that have a TTL, and of those that have elements with TTLs.
+type dbSize struct{ keys, expires, elementExpires int64 }
+
+// databases returns the sizes of the non-empty databases.
+func (c *client) databases() (map[int]dbSize, error) {
+	dbs := map[int]dbSize{}
+	for _, host := range c.masters() {
+		info, err := c.info(host, "keyspace")
+		if err != nil {
+			return nil, err
+		}
+		for name, counts := range info {
+			var db int
+			if n, _ := fmt.Sscanf(name, "db%d", &db); n != 1 {
+				continue
+			}
+			size := dbs[db]
+			for count := range strings.SplitSeq(counts, ",") {
+				name, text, _ := strings.Cut(count, "=")
+				n, _ := strconv.ParseInt(text, 10, 64) // 0 for a count that is not a number
+				switch name {
+				case "keys":
+					size.keys += n
+				case "expires":
+					size.expires += n
+				case "subexpiry", "keys_with_volatile_items":
+					size.elementExpires += n
+				}
+			}
+			dbs[db] = size
+		}
+	}
+	return dbs, nil
+}
+
+// remove deletes keys.
+func (c *client) remove(db int, keys []string) error {
+	word := "UNLINK"
+	if c.rdbVersion < 8 {
+		word = "DEL"
+	}
+	_, err := c.each(db, keys, func(key string) []string { return []string{word, key} })
+	return err
+}
