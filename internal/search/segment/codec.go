@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/search/schema"
 )
 
@@ -63,14 +64,13 @@ func Encode(w io.Writer, def *schema.Schema, salt uint64, segments []*Segment) e
 
 // Decode reads the output of Encode, which may be split into chunks at any offsets. It returns the segments, with all
 // documents live, and the salt of their fingerprints. If the data belongs to another schema or format version, it
-// returns neither segments nor an error. Corrupt data causes an error, which may wrap a *crash.Panic.
+// returns neither segments nor an error. Corrupt data causes an error, which may wrap a *crash.Panic. It passes
+// each chunk that it has read to offheap.Discard.
 func Decode(chunks [][]byte, def *schema.Schema) (segments []*Segment, salt uint64, err error) {
-	c, readers := codec{}, make([]io.Reader, len(chunks))
-	for i, chunk := range chunks {
-		readers[i] = bytes.NewReader(chunk)
+	c := codec{r: &chunkReader{chunks: chunks}}
+	for _, chunk := range chunks {
 		c.remaining += len(chunk)
 	}
-	c.r = io.MultiReader(readers...)
 	signature, salt, n := c.header(nil, 0, 0)
 	if c.err != nil || !bytes.Equal(signature, schemaSignature(def)) || !CanPersist(def) {
 		return nil, 0, c.err
@@ -89,6 +89,25 @@ func Decode(chunks [][]byte, def *schema.Schema) (segments []*Segment, salt uint
 		return nil, 0, err
 	}
 	return segments, salt, nil
+}
+
+// chunkReader reads the concatenation of chunks, and discards those that it has finished.
+type chunkReader struct {
+	chunks [][]byte
+	offset int // in chunks[0]
+}
+
+func (r *chunkReader) Read(p []byte) (int, error) {
+	if len(r.chunks) == 0 {
+		return 0, io.EOF
+	}
+	n := copy(p, r.chunks[0][r.offset:])
+	r.offset += n
+	if r.offset == len(r.chunks[0]) {
+		offheap.Discard(r.chunks[0])
+		r.chunks, r.offset = r.chunks[1:], 0
+	}
+	return n, nil
 }
 
 // completeAll validates the decoded segments and rebuilds their derived data. That takes longer than decoding them, so
@@ -130,7 +149,8 @@ func (s *Segment) complete(def *schema.Schema) (err error) {
 type codec struct {
 	w         io.Writer // nil when decoding
 	r         io.Reader
-	remaining int // bytes left in the reader
+	remaining int    // bytes left in the reader
+	buf       []byte // reused for decoding, because binary.Read would allocate as much garbage as it reads
 	err       error
 }
 
@@ -175,7 +195,11 @@ func (c *codec) transfer(numbers any) {
 	case c.w != nil:
 		c.err = binary.Write(c.w, binary.LittleEndian, numbers)
 	default:
-		c.err = binary.Read(c.r, binary.LittleEndian, numbers)
+		size := binary.Size(numbers)
+		c.buf = slices.Grow(c.buf[:0], size)[:size]
+		if _, c.err = io.ReadFull(c.r, c.buf); c.err == nil {
+			_, c.err = binary.Decode(c.buf, binary.LittleEndian, numbers)
+		}
 	}
 }
 

@@ -50,8 +50,9 @@ func (r *Registry) startBackfill(generations map[*Generation]*Index) {
 	if r.Conditions.Any(engine.IsLoading) {
 		return
 	}
-	loaded := r.loadedChunks
-	r.loadedChunks = nil
+	loaded := r.loaded
+	r.loaded = loadedContents{}
+	defer loaded.free()
 	if len(generations) == 0 {
 		return
 	}
@@ -64,13 +65,14 @@ func (r *Registry) startBackfill(generations map[*Generation]*Index) {
 		g.abandoned, g.partialProgress = false, 0
 		ix.indexedSkippedKeys = ix.skipsInitialScan
 		r.active.add(ix)
-		if chunks := loaded[chunkHeader(ix.Name, segmentsField)]; chunks != nil {
-			saved := savedSegments{g.Core, chunks, g.panics, g.failures}
+		if encoded := loaded.segments[ix.Name]; encoded != nil {
+			delete(loaded.segments, ix.Name)
+			saved := savedSegments{g.Core, encoded, g.panics, g.failures}
 			r.nextBackfill.segments = append(r.nextBackfill.segments, saved)
 		}
 		r.nextBackfill.urgent = r.nextBackfill.urgent || !g.rebuildStart.IsZero()
 		for i, f := range g.Schema.Fields {
-			g.Core.BeginGraphRestore(i, loaded[chunkHeader(ix.Name, f.Name)])
+			g.Core.BeginGraphRestore(i, loaded.graphs[chunkHeader(ix.Name, f.Name)])
 		}
 	}
 }

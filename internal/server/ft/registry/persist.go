@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search/index"
@@ -109,17 +110,56 @@ func (r *Registry) LoadContents(text string) {
 	if !ok {
 		return
 	}
-	if r.loadedChunks == nil {
-		r.loadedChunks = map[string][][]byte{}
+	if field == segmentsField {
+		r.loaded.addSegments(index, chunk)
+	} else {
+		r.loaded.addGraph(chunkHeader(index, field), chunk)
 	}
-	header := chunkHeader(index, field)
-	r.loadedChunks[header] = append(r.loadedChunks[header], []byte(chunk))
+}
+
+// loadedContents holds the segments and HNSW graphs from the RDB file that is being loaded.
+type loadedContents struct {
+	segments map[string]*encodedSegments // by index name
+	graphs   map[string][][]byte         // by chunkHeader
+}
+
+// encodedSegments holds the segments of an index outside the Go heap, so that their memory can be released while they
+// are decoded.
+type encodedSegments struct {
+	data   []byte
+	buffer offheap.Buffer
+}
+
+func (l *loadedContents) addSegments(index, chunk string) {
+	if l.segments == nil {
+		l.segments = map[string]*encodedSegments{}
+	}
+	s := l.segments[index]
+	if s == nil {
+		s = new(encodedSegments)
+		l.segments[strings.Clone(index)] = s
+	}
+	s.data = append(offheap.Grow(&s.buffer, s.data, len(chunk)), chunk...)
+}
+
+func (l *loadedContents) addGraph(header, chunk string) {
+	if l.graphs == nil {
+		l.graphs = map[string][][]byte{}
+	}
+	l.graphs[header] = append(l.graphs[header], []byte(chunk))
+}
+
+// free frees the segments that are still in l.
+func (l *loadedContents) free() {
+	for _, s := range l.segments {
+		s.buffer.Free()
+	}
 }
 
 // savedSegments holds the segments that were loaded from an RDB file for one index, until its backfill starts.
 type savedSegments struct {
 	core     *index.Index
-	chunks   [][]byte
+	encoded  *encodedSegments
 	panics   *panicLog
 	failures *failures
 }
@@ -127,8 +167,10 @@ type savedSegments struct {
 // beginRestore loads the segments into the inverted index. This is slow, so the gate must not be held. If the segments
 // are unusable, the backfill reindexes all keys.
 func (l *savedSegments) beginRestore(r *Registry) {
-	err := l.core.BeginRestore(l.chunks)
-	l.chunks = nil
+	const chunkSize = 1 << 20 // the unit in which memory is released
+	err := l.core.BeginRestore(slices.Collect(slices.Chunk(l.encoded.data, chunkSize)))
+	l.encoded.buffer.Free()
+	l.encoded = nil
 	if p, ok := errors.AsType[*crash.Panic](err); ok {
 		l.panics.count.Add(1)
 		l.panics.write("cannot restore the persisted segments; rebuilding from the keys", p)

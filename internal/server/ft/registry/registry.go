@@ -23,7 +23,7 @@ type Registry struct {
 	dictionaries    dictionaries
 	dictionaryBytes int64
 
-	loadedChunks map[string][][]byte // segments and HNSW graphs from the RDB file being loaded, keyed by chunkHeader
+	loaded loadedContents
 	// backfillWorker holds the one keyspace worker with which existing keys are scanned and indexed (a backfill). A
 	// backfill takes the worker out of the channel, so only one runs at a time.
 	backfillWorker chan *keyspace.Worker
