@@ -52,6 +52,15 @@ func (db *DB) SetRaw(w *Worker, k Key, val []byte, enc entry.Encoding, expiry in
 	return e
 }
 
+// SetStringBlock sets k to the first size bytes of a block in k's arena, without an expiry. It takes ownership of the
+// block. size must be greater than entry.InlineMax.
+func (db *DB) SetStringBlock(w *Worker, k Key, block arena.Ref, size int) entry.Entry {
+	s := entry.Shape{Type: entry.String, Encoding: entry.Raw, KeyLen: len(k.Name), StrLen: size}
+	e := db.overwrite(w, k, &s, NoExpiry)
+	e.SetRoot(block)
+	return e
+}
+
 // overwrite frees any old value of k and returns an entry with shape (memory layout) s. The caller must then store the
 // new value in the entry.
 func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.Entry {

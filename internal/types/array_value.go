@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"vermilion/internal/base/num"
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 )
 
@@ -78,7 +79,7 @@ func (b *arrayRoot) makeSlot(a *arena.Arena, value []byte) slot {
 	r := a.Alloc(4 + len(value))
 	p := a.View(r, 4+len(value))
 	binary.LittleEndian.PutUint32(p, uint32(len(value)))
-	copy(p[4:], value)
+	offheap.Move(p[4:], value)
 	b.stringBytes += uint64(a.Size(r))
 	return slot(r) << 2
 }

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
@@ -259,8 +260,8 @@ func writeExpiringPair(b, field, value []byte, ms int64) {
 	}
 	n := putExpiryHeader(b, len(field), ms)
 	n += putLength(b[n:], len(value))
-	n += copy(b[n:], field)
-	copy(b[n:], value)
+	n += offheap.Move(b[n:], field)
+	offheap.Move(b[n:], value)
 }
 
 func newExpiringPair(a *arena.Arena, field, value []byte, ms int64) arena.Ref {

@@ -54,7 +54,8 @@ func LoadObject(
 	if typ.MultiBlock != nil {
 		return typ.MultiBlock.Load(a, from, version, limits)
 	}
-	value, err := typ.Load(from, version)
+	defer limits.Buffer.Free()
+	value, err := typ.Load(from, version, limits.Buffer)
 	if err != nil {
 		return 0, err
 	}

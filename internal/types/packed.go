@@ -1,6 +1,7 @@
 package types
 
 import (
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
@@ -20,10 +21,11 @@ func Packed(a *arena.Arena, e entry.Entry) []byte {
 }
 
 // NewPacked allocates a block that holds a copy of b. The result can be stored in a key's entry as a single-block
-// value. b must be well formed.
+// value. b must be well formed. Like the other functions that store strings, NewPacked uses offheap.Move, so the caller
+// must not read b again if it lies in an offheap.Buffer.
 func NewPacked(a *arena.Arena, b []byte) arena.Ref {
 	r := a.Alloc(len(b))
-	copy(a.View(r, len(b)), b)
+	offheap.Move(a.View(r, len(b)), b)
 	return r
 }
 
@@ -49,6 +51,7 @@ func (t *TempZSet) AppendNew(member []byte, score float64) bool {
 			return false
 		}
 	}
+	t.items = offheap.Grow(&t.buffer, t.items, 1)
 	t.members.Insert(t.a, sum, table.TagOf(sum), t.add(member, score), hashZMember)
 	return true
 }
@@ -78,13 +81,21 @@ func (t *ListBuilder) Len() (n int) {
 // AppendPack appends a copy of a non-empty listpack, regardless of the fill limit.
 func (t *ListBuilder) AppendPack(pack []byte) {
 	t.closePack()
-	t.packs = append(t.packs, tree.Item{Ref: NewPacked(t.a, pack), Weight: uint32(listpack.NumElements(pack))})
+	weight := uint32(listpack.NumElements(pack))
+	t.packs = append(t.packs, tree.Item{Ref: NewPacked(t.a, pack), Weight: weight})
 }
 
 // Append appends a copy of an element.
 func (t *ListBuilder) Append(val []byte) {
 	if t.openPack != nil && !t.fill.allows(t.openPack, len(val)) {
 		t.closePack()
+	}
+	if t.openPack == nil && !t.fill.fits(len(val), 1) { // no other element can join it, so build it in its place
+		size := listpack.EmptySize + listpack.EncodedSize(val)
+		r := t.a.Alloc(size)
+		listpack.Append(listpack.New(t.a.View(r, size)), val)
+		t.packs = append(t.packs, tree.Item{Ref: r, Weight: 1})
+		return
 	}
 	if t.openPack == nil {
 		t.openPack = listpack.New(make([]byte, 0, 64))

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"unsafe"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/table"
 )
@@ -82,8 +83,8 @@ func pairSize(field, value int) int { return lengthSize(field) + lengthSize(valu
 func writePair(b, field, value []byte) {
 	n := putLength(b, len(field))
 	n += putLength(b[n:], len(value))
-	n += copy(b[n:], field)
-	copy(b[n:], value)
+	n += offheap.Move(b[n:], field)
+	offheap.Move(b[n:], value)
 }
 
 func newPair(a *arena.Arena, field, value []byte) arena.Ref {

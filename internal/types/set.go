@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"vermilion/internal/base/num"
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/intset"
@@ -285,7 +286,7 @@ func newMember(a *arena.Arena, member []byte) arena.Ref {
 	n := memberSize(len(member))
 	r := a.Alloc(n)
 	b := a.View(r, n)
-	copy(b[putLength(b, len(member)):], member)
+	offheap.Move(b[putLength(b, len(member)):], member)
 	return r
 }
 

@@ -1,8 +1,10 @@
 package types
 
 import (
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/table"
 )
 
 // This file implements set member expiration; see expiry.go for the encoding. A set with expiring members is always a
@@ -55,14 +57,26 @@ func (s Set) setExpiry(member []byte, ms int64) {
 // AddWithExpiry is like Add, but also sets the expiry of the member, whether new or not. The expiry is a Unix time in
 // milliseconds, or 0 for no expiry.
 func (s Set) AddWithExpiry(member []byte, ms int64, l SetLimits) (created bool) {
-	created = s.Add(member, l)
 	if ms != 0 {
 		s.allowExpiry()
 	}
-	if s.e.Encoding().Expiring() {
-		s.setExpiry(member, ms)
+	if !s.Expiring() {
+		return s.Add(member, l)
 	}
-	return created
+	sum := hashMember(member)
+	if p, found := s.find(sum, member); found {
+		setElements.setExpiry(s.a, s.e, sum, p, ms)
+		return false
+	}
+	if s.e.Frozen() {
+		excludeElement(s.a, s.e, sum, member)
+	}
+	r := newExpiringMember(s.a, member, nil, ms)
+	s.table().Insert(s.a, sum, table.TagOf(sum), r, hashMemberAt)
+	if ms != 0 {
+		setElements.schedule(s.a, expiringRootAt(s.a, s.e.Root()), r)
+	}
+	return true
 }
 
 // expiry returns the expiry of member, or 0 if it does not expire. ok is false if the member does not exist.
@@ -84,7 +98,7 @@ func newExpiringMember(a *arena.Arena, member, _ []byte, ms int64) arena.Ref {
 	}
 	r := a.Alloc(expiryHeaderSize + len(member))
 	b := a.View(r, expiryHeaderSize+len(member))
-	copy(b[putExpiryHeader(b, len(member), ms):], member)
+	offheap.Move(b[putExpiryHeader(b, len(member), ms):], member)
 	return r
 }
 

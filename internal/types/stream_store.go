@@ -3,6 +3,7 @@ package types
 import (
 	"unsafe"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/streampack"
@@ -221,7 +222,7 @@ func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	}
 	r := t.a.Alloc(masterSize + len(pack))
 	*masterAt(t.a, r) = master
-	copy(t.a.View(r, masterSize+len(pack))[masterSize:], pack)
+	offheap.Move(t.a.View(r, masterSize+len(pack))[masterSize:], pack)
 	root.packs.Append(t.a, tree.Item{Ref: r}, masterHint)
 	return true
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/base/radix"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
@@ -241,9 +242,9 @@ func newElement(a *arena.Arena, name, attributes []byte, n hnsw.Node) arena.Ref 
 	b := a.View(r, size)
 	at := putLength(b, len(name))
 	at += putLength(b[at:], nodeSize+len(attributes))
-	at += copy(b[at:], name)
+	at += offheap.Move(b[at:], name)
 	binary.LittleEndian.PutUint32(b[at:], uint32(n))
-	copy(b[at+nodeSize:], attributes)
+	offheap.Move(b[at+nodeSize:], attributes)
 	return r
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/base/prefetch"
 	"vermilion/internal/base/radix"
 	"vermilion/internal/storage/arena"
@@ -52,6 +53,7 @@ func loadVectorSet(
 	l.nodes = newNodeLoader(&f)
 	l.nodes.budget = b
 	defer l.nodes.close()
+	defer l.orderBuffer.Free()
 	if err = l.load(); err != nil {
 		t.Free()
 	}
@@ -110,6 +112,8 @@ type elementLoader struct {
 	name  []byte       // buffer for the current element's name
 	order []radix.Item // for every element read so far, a prefix of its name (Key) and its ref (N)
 	sums  []uint64     // name hashes of the most recent elements, which are not in the hash table yet
+
+	orderBuffer offheap.Buffer // holds order
 }
 
 func (l *elementLoader) load() error {
@@ -154,8 +158,10 @@ func (l *elementLoader) readElement(n hnsw.Node) error {
 		return err
 	}
 	s := l.dst
-	r, sum := newElement(s.a, name, attributes, n), hashField(name)
-	l.order, l.sums = append(l.order, radix.Item{Key: radix.Prefix(name), N: int(r)}), append(l.sums, sum)
+	sum, prefix := hashField(name), radix.Prefix(name)
+	r := newElement(s.a, name, attributes, n)
+	l.order = append(offheap.Grow(&l.orderBuffer, l.order, 1), radix.Item{Key: prefix, N: int(r)})
+	l.sums = append(l.sums, sum)
 	if arena.CanPeek { // prefetch the name's bucket, which the flush method will write
 		prefetch.Line(s.table().BucketLine(s.a, sum))
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"unsafe"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/table"
@@ -53,7 +54,7 @@ func newZMember(a *arena.Arena, member []byte, score float64) arena.Ref {
 	r := a.Alloc(n)
 	*zmemberAt(a, r).score() = score
 	b := a.View(r, n)[scoreSize:]
-	copy(b[putLength(b, len(member)):], member)
+	offheap.Move(b[putLength(b, len(member)):], member)
 	return r
 }
 

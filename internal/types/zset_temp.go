@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
@@ -54,6 +55,7 @@ type TempZSet struct {
 	// hash table of the members; Merge and AppendNew fill it; if only Append is used, Take builds it
 	members table.Table
 	items   []tempItem
+	buffer  offheap.Buffer // holds items if AppendNew is used
 	sorted  bool
 	longest int // length of the longest member
 	bytes   int // total length of all members
@@ -61,9 +63,12 @@ type TempZSet struct {
 
 // tempItem refers to a member block in the format of the skiplist encoding.
 type tempItem struct {
-	hint uint64 // order-preserving encoding of the score; set by the sort method
-	ref  arena.Ref
+	// the halves of the score's order-preserving encoding, which as a uint64 would need padding; set by the sort method
+	hintHigh, hintLow uint32
+	ref               arena.Ref
 }
+
+func (it tempItem) hint() uint64 { return uint64(it.hintHigh)<<32 | uint64(it.hintLow) }
 
 // NewTempZSet returns an empty sorted set in arena a.
 func NewTempZSet(a *arena.Arena) TempZSet { return TempZSet{a: a} }
@@ -117,11 +122,12 @@ func (t *TempZSet) sort() {
 		return
 	}
 	for i := range t.items {
-		t.items[i].hint = scoreHint(t.a, t.items[i].ref)
+		hint := scoreHint(t.a, t.items[i].ref)
+		t.items[i].hintHigh, t.items[i].hintLow = uint32(hint>>32), uint32(hint)
 	}
 	slices.SortFunc(t.items, func(x, y tempItem) int {
-		if x.hint != y.hint {
-			return cmp.Compare(x.hint, y.hint)
+		if x.hint() != y.hint() {
+			return cmp.Compare(x.hint(), y.hint())
 		}
 		return bytes.Compare(zmemberAt(t.a, x.ref).bytes(), zmemberAt(t.a, y.ref).bytes())
 	})
@@ -136,6 +142,9 @@ func (t *TempZSet) Each(visit func(member []byte, score float64)) {
 		visit(m.bytes(), *m.score())
 	}
 }
+
+// itemsPerDiscard is the number of items after which Take releases their memory.
+const itemsPerDiscard = 1 << 16
 
 // Take returns the sorted set's encoding and its root (top-level) block, which the caller stores in a key's entry in
 // the same arena. The sorted set must not be empty. t must not be used afterwards.
@@ -153,12 +162,16 @@ func (t *TempZSet) Take(l ZSetLimits) (entry.Encoding, arena.Ref) {
 	z.order = tree.Build(t.a, tree.Plain, len(t.items), func() tree.Item {
 		r := t.items[next].ref
 		next++
+		if next%itemsPerDiscard == 0 {
+			offheap.Discard(t.items[next-itemsPerDiscard : next])
+		}
 		if !merged {
 			sum := hashZMember(t.a, r)
 			z.members.Insert(t.a, sum, table.TagOf(sum), r, hashZMember)
 		}
 		return tree.Item{Ref: r}
 	}, scoreHint)
+	t.buffer.Free()
 	return entry.SkipList, root
 }
 
@@ -180,4 +193,5 @@ func (t *TempZSet) Free() {
 		t.a.Free(t.items[i].ref)
 	}
 	t.members.Clear(t.a)
+	t.buffer.Free()
 }

@@ -130,12 +130,11 @@ func (d *Decoder) arrayValue() ([]byte, error) {
 			return nil, err
 		}
 		if kind == arrayInteger {
-			d.texts[0] = num.AppendInt(d.texts[0][:0], int64(u))
-			return d.texts[0], nil
+			return num.AppendInt(d.texts[0].Reserve(maxIntegerLen), int64(u)), nil
 		}
 		if f := math.Float64frombits(u); f-f == 0 {
-			d.texts[0] = num.AppendDecimal(d.texts[0][:0], f)
-			return d.texts[0], nil
+			const maxDecimalLen = 400 // enough for any float64 without an exponent
+			return num.AppendDecimal(d.texts[0].Reserve(maxDecimalLen), f), nil
 		}
 	}
 	return nil, d.src.fail(ReasonArray)

@@ -44,7 +44,8 @@ func (d *Decoder) bitmap(v Visitor) error {
 	if size > uint64(longest) || !unpackBitmap(nil, int(size), packed) {
 		return d.src.fail(ReasonBitmap)
 	}
-	text := make([]byte, size)
+	text := d.texts[1].Reserve(int(size))[:size]
+	clear(text)
 	unpackBitmap(text, int(size), packed)
 	return v.Text(text)
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"vermilion/internal/base/num"
+	"vermilion/internal/base/offheap"
 )
 
 // Decoder decodes RDB values. It reuses memory between values and is not safe for concurrent use. The zero value is
@@ -25,8 +26,8 @@ type Decoder struct {
 	strict bool
 
 	src   source
-	texts [2][]byte // scratch for two strings at a time
-	saved []byte    // copy of a string that must outlive the next read
+	texts [2]offheap.Buffer // scratch for two strings at a time
+	saved []byte            // copy of a string that must outlive the next read
 	names nameTable
 }
 
@@ -46,11 +47,7 @@ func (d *Decoder) Record(r *Record, v Visitor) error {
 
 // value decodes the value at the current position.
 func (d *Decoder) value(t Type, v Visitor) error {
-	for i := range d.texts {
-		if cap(d.texts[i]) > scratchMax {
-			d.texts[i] = nil
-		}
-	}
+	defer d.freeTexts()
 	var err error
 	switch t.Kind() {
 	case KindString:
@@ -78,6 +75,12 @@ func (d *Decoder) value(t Type, v Visitor) error {
 		return nil
 	}
 	return d.asError(t, err)
+}
+
+// freeTexts releases the memory of long strings.
+func (d *Decoder) freeTexts() {
+	d.texts[0].Free()
+	d.texts[1].Free()
 }
 
 // asError converts err into an *Error if it is a Reason or ErrDuplicate from a Visitor. Other errors are returned
@@ -133,15 +136,21 @@ func (d *Decoder) blob() ([]byte, error) {
 	return b, err
 }
 
+// keep returns the string that has just been read with the given scratch buffer, in a place where it stays valid until
+// that buffer is used again. Further reads may overwrite the window, but a long string is not in the window.
+func (d *Decoder) keep(b []byte, scratch *offheap.Buffer) []byte {
+	if d.src.in == nil || len(b) > windowSize {
+		return b
+	}
+	return append(scratch.Reserve(len(b)), b...)
+}
+
 // pair returns the next two strings, both valid until the next call.
 func (d *Decoder) pair() (a, b []byte, err error) {
 	if a, err = d.str(); err != nil {
 		return nil, nil, err
 	}
-	if d.src.in != nil { // the next read may overwrite the input buffer that holds the first string
-		d.saved = append(d.saved[:0], a...)
-		a = d.saved
-	}
+	a = d.keep(a, &d.texts[0])
 	b, err = d.src.str(&d.texts[1])
 	return a, b, err
 }
@@ -299,10 +308,7 @@ func (d *Decoder) zset(t Type, v Visitor) error {
 		if err != nil {
 			return err
 		}
-		if d.src.in != nil {
-			d.saved = append(d.saved[:0], member...)
-			member = d.saved
-		}
+		member = d.keep(member, &d.texts[0])
 		score, err := d.score(t)
 		if err != nil {
 			return err
@@ -372,7 +378,8 @@ func (d *Decoder) hash(t Type, v Visitor) error {
 		}
 		expire := int64(0)
 		if t == TypeHashValkey2 {
-			if name, value, expire, err = d.valkeyExpire(name, value); err != nil {
+			value = d.keep(value, &d.texts[1])
+			if expire, err = d.valkeyExpire(); err != nil {
 				return err
 			}
 		}
@@ -385,17 +392,9 @@ func (d *Decoder) hash(t Type, v Visitor) error {
 
 // valkeyExpire reads the expiry time that follows a field and its value in TypeHashValkey2, where -1 means no expiry.
 // Valkey has no upper limit for the time, so it is capped at the latest time that Redis accepts from a client.
-//
-// Reading the time may overwrite the input buffer that holds name and value. valkeyExpire therefore copies them if
-// necessary, and returns the slices that the caller must use from then on.
-func (d *Decoder) valkeyExpire(name, value []byte) (_, _ []byte, expire int64, err error) {
-	if d.src.in != nil {
-		nameLen := len(name)
-		d.saved = append(d.saved[:nameLen], value...)
-		name, value = d.saved[:nameLen], d.saved[nameLen:]
-	}
+func (d *Decoder) valkeyExpire() (int64, error) {
 	u, err := d.src.uint64()
-	return name, value, min(max(int64(u), 0), hashExpireClientMax), err
+	return min(max(int64(u), 0), hashExpireClientMax), err
 }
 
 // elementsTTL decodes a hash stored as (expiry, field, value) tuples, or a set stored as (expiry, member) pairs. An

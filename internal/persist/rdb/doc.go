@@ -28,7 +28,7 @@
 //
 // Input is read into a sliding window that grows only with the data actually received, so a corrupt length field causes
 // an error instead of a huge allocation. A string decompresses to at most 88 times its size, which is the maximum ratio
-// of LZF.
+// of LZF. Strings that are longer than the window are read and decompressed in parts, and joined in an offheap.Buffer.
 //
 // Encodings that are identical in memory and in the file (listpacks of hashes, sets, sorted sets and lists, and
 // intsets) are passed to a Visitor as whole blobs. All others, such as ziplists, zipmaps and linked lists, are passed

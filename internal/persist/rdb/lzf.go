@@ -24,14 +24,22 @@ const shortCopy = 16
 // decompress decompresses src into dst and returns dst. ok is false unless the result is exactly len(dst) bytes long.
 // After a failure, the content of dst is undefined.
 func decompress(dst, src []byte) (_ []byte, ok bool) {
-	o := 0
-	for i := 0; i < len(src); {
+	end, _, ok := decompressPart(dst, 0, src, len(src))
+	return dst, ok && end == len(dst)
+}
+
+// decompressPart decompresses the runs and back-references that start in src[:stop] to dst[o:]. They may refer to
+// dst[:o]. It returns the offsets in dst and src at which it has stopped. ok is false if the data is corrupt or does
+// not fit in dst.
+func decompressPart(dst []byte, o int, src []byte, stop int) (end, used int, ok bool) {
+	i := 0
+	for i < stop {
 		c := int(src[i])
 		i++
 		if c < lzfLiteralsMax {
 			n := c + 1
 			if n > len(src)-i || n > len(dst)-o {
-				return dst, false
+				return o, i, false
 			}
 			if n <= shortCopy && len(src)-i >= shortCopy && len(dst)-o >= shortCopy {
 				*(*[shortCopy]byte)(dst[o:]) = [shortCopy]byte(src[i:])
@@ -45,19 +53,19 @@ func decompress(dst, src []byte) (_ []byte, ok bool) {
 		n := c >> 5
 		if n == 7 {
 			if i == len(src) {
-				return dst, false
+				return o, i, false
 			}
 			n += int(src[i])
 			i++
 		}
 		n += 2
 		if i == len(src) {
-			return dst, false
+			return o, i, false
 		}
 		back := (c&0x1F)<<8 + int(src[i]) + 1
 		i++
 		if back > o || n > len(dst)-o {
-			return dst, false
+			return o, i, false
 		}
 		if n <= shortCopy && back >= shortCopy && len(dst)-o >= shortCopy {
 			*(*[shortCopy]byte)(dst[o:]) = [shortCopy]byte(dst[o-back:])
@@ -66,7 +74,7 @@ func decompress(dst, src []byte) (_ []byte, ok bool) {
 		}
 		o += n
 	}
-	return dst, o == len(dst)
+	return o, i, true
 }
 
 // copyBack copies n bytes from dst[o-back:] to dst[o:]. If the two ranges overlap, the last back bytes before o are

@@ -83,12 +83,13 @@ func (m moduleWriter) LongText(text object.LongText) error {
 	return m.w.LongString(text)
 }
 
-// Module reads the fields of a module value. It implements object.Reader.
+// Module reads the fields of a module value. It implements object.BulkReader and object.PartReader.
 type Module struct {
-	id    uint64
-	d     *Decoder
-	text  []byte // the last string read
-	ended bool
+	id      uint64
+	d       *Decoder
+	text    []byte // the last string read
+	inParts bool   // TextPart is in the middle of a string
+	ended   bool
 }
 
 // Type returns the name and the encoding version of the value's module type.
@@ -151,6 +152,26 @@ func (m *Module) Text() ([]byte, error) {
 	return m.text, err
 }
 
+// TextPart implements object.PartReader.
+func (m *Module) TextPart() (part []byte, more bool, err error) {
+	s := &m.d.src
+	if m.inParts {
+		part, err = s.nextPart()
+		err = truncatedModule(err, ReasonModuleString, m.id)
+	} else {
+		var op uint64
+		op, _, err = m.field(func() (err error) {
+			part, err = s.firstPart(&m.d.texts[0])
+			return err
+		})
+		if err == nil && op != moduleString {
+			err = s.failText(ReasonModuleOpcode, ModuleName(m.id))
+		}
+	}
+	m.inParts = err == nil && s.parts.stored > 0
+	return part, m.inParts, err
+}
+
 func (m *Module) expect(wantOp uint64) (n uint64, err error) {
 	op, n, err := m.next()
 	if err == nil && op != wantOp {
@@ -170,13 +191,18 @@ func (m *Module) Next() (part []byte, ok bool, err error) {
 }
 
 func (m *Module) next() (op, n uint64, err error) {
-	if m.ended {
-		return moduleEOF, 0, nil
-	}
-	op, n, err = m.d.src.moduleField(m.id, func() (err error) {
+	return m.field(func() (err error) {
 		m.text, err = m.d.str()
 		return err
 	})
+}
+
+// field is like source.moduleField, but does not read past the last field.
+func (m *Module) field(readString func() error) (op, n uint64, err error) {
+	if m.ended {
+		return moduleEOF, 0, nil
+	}
+	op, n, err = m.d.src.moduleField(m.id, readString)
 	m.ended = op == moduleEOF
 	return op, n, err
 }
@@ -233,8 +259,13 @@ func (s *source) moduleField(id uint64, readString func() error) (op, n uint64, 
 	default:
 		return op, 0, s.failText(ReasonModuleOpcode, ModuleName(id))
 	}
+	return op, n, truncatedModule(err, reason, id)
+}
+
+// truncatedModule is like Decoder.truncated for a field of the module type with the given ID.
+func truncatedModule(err error, r Reason, id uint64) error {
 	if e, ok := err.(*Error); ok && e.Reason == ReasonEOF {
-		e.Reason, e.Detail = reason, ModuleName(id)
+		e.Reason, e.Detail = r, ModuleName(id)
 	}
-	return op, n, err
+	return err
 }

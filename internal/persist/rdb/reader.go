@@ -40,7 +40,6 @@ type Reader struct {
 	compressed    *countingReader // nil unless the file is compressed as a whole
 	serverVersion string          // the server that wrote the file, such as "Redis 8.12.0", if known
 	name, aux     []byte          // storage for Record.Name and Record.Aux
-	scratch       []byte
 }
 
 // NewReader returns a Reader for the RDB file that starts at the current position of src. The Reader may read past the
@@ -329,7 +328,8 @@ func (r *Reader) respLength(prefix byte) (size uint64, err error) {
 
 // text reads a string and copies it into *dst.
 func (r *Reader) text(dst *[]byte) error {
-	b, err := r.dec.src.str(&r.scratch)
+	defer r.dec.freeTexts()
+	b, err := r.dec.str()
 	if err == nil {
 		*dst = append((*dst)[:0], b...)
 	}
@@ -489,6 +489,7 @@ func (r *Reader) Value(v Visitor) error {
 
 // ModuleAux calls fn to consume the data of a RecordModuleAux record, and then skips any unread fields.
 func (r *Reader) ModuleAux(fn func(m *Module)) error {
+	defer r.dec.freeTexts()
 	r.pending = false
 	m := &Module{id: r.rec.Module, d: &r.dec}
 	fn(m)

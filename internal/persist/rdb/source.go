@@ -8,12 +8,11 @@ import (
 	"strconv"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/base/num"
 )
 
 const (
 	windowMin = 16 << 10 // initial window size; most payloads and many files are small
-	// normal window size; the window grows beyond it only to hold a larger string or a larger buffered value
+	// normal window size; the window grows beyond it mainly to hold a larger buffered value
 	windowSize    = 256 << 10
 	maxEmptyReads = 100 // consecutive empty reads after which reading fails
 	// limit for a string length, in bytes; no machine has this much memory, so a larger length is corrupt
@@ -41,6 +40,7 @@ type source struct {
 	summed   int // buf[summed:] is not yet included in the checksum
 	noSum    bool
 
+	parts     partReader
 	templates templates // the file's hash templates, which are lists of field names shared by many hashes
 }
 
@@ -49,7 +49,7 @@ var errTooLarge = errors.New("value is too large to buffer")
 
 // reset makes b the whole input. offset is the file offset of b[0].
 func (s *source) reset(b []byte, offset int64) {
-	*s = source{buf: b, base: offset, keepFrom: -1, noSum: true}
+	*s = source{buf: b, base: offset, keepFrom: -1, noSum: true, parts: partReader{out: s.parts.out}}
 }
 
 func (s *source) offset() int64 { return s.base + int64(s.pos) }
@@ -141,7 +141,7 @@ func (s *source) slide() {
 	newBuf := s.buf[:0]
 	switch {
 	case cap(s.buf) > 2*windowSize && len(left) < windowSize/2:
-		newBuf = make([]byte, 0, windowSize) // shrink after a large string
+		newBuf = make([]byte, 0, windowSize) // shrink after a large value
 	case cap(s.buf) < windowSize:
 		newBuf = make([]byte, 0, max(windowMin, 4*cap(s.buf)))
 	case 2*len(left) >= cap(s.buf):
@@ -239,91 +239,4 @@ func (s *source) stringLength() (n uint64, encoded bool, err error) {
 		err = s.failText(ReasonHugeLength, strconv.FormatUint(n, 10))
 	}
 	return n, encoded, err
-}
-
-// str reads a string. The result points into either the window or scratch, and is valid until the next read.
-func (s *source) str(scratch *[]byte) ([]byte, error) {
-	n, encoded, err := s.stringLength()
-	switch {
-	case err != nil:
-		return nil, err
-	case !encoded:
-		return s.take(n)
-	case n == encLZF:
-		return s.compressed(scratch)
-	case n > encLZF:
-		return nil, s.failText(ReasonStringEncoding, strconv.FormatUint(n, 10))
-	}
-	b, err := s.take(1 << n)
-	if err != nil {
-		return nil, err
-	}
-	i := int64(int8(b[0]))
-	switch n {
-	case encInt16:
-		i = int64(int16(binary.LittleEndian.Uint16(b)))
-	case encInt32:
-		i = int64(int32(binary.LittleEndian.Uint32(b)))
-	}
-	*scratch = num.AppendInt((*scratch)[:0], i)
-	return *scratch, nil
-}
-
-// compressed reads an LZF-compressed string and decompresses it into scratch.
-func (s *source) compressed(scratch *[]byte) ([]byte, error) {
-	packed, size, err := s.compressedLengths()
-	if err != nil {
-		return nil, err
-	}
-	b, err := s.take(packed)
-	if err != nil {
-		return nil, err
-	}
-	if size == 0 {
-		return b[:0], nil // as in Redis, the compressed bytes are ignored
-	}
-	if size > uint64(len(b))*lzfRatioMax {
-		return nil, s.fail(ReasonLZF)
-	}
-	if uint64(cap(*scratch)) < size {
-		*scratch = make([]byte, 0, size)
-	}
-	out, ok := decompress((*scratch)[:size], b)
-	if !ok {
-		return nil, s.fail(ReasonLZF)
-	}
-	return out, nil
-}
-
-func (s *source) compressedLengths() (packed, size uint64, err error) {
-	if packed, err = s.count(); err != nil {
-		return 0, 0, err
-	}
-	if size, err = s.count(); err != nil {
-		return 0, 0, err
-	}
-	if n := max(packed, size); n >= lengthMax {
-		return 0, 0, s.failText(ReasonHugeLength, strconv.FormatUint(n, 10))
-	}
-	return packed, size, nil
-}
-
-// skipString skips a string.
-func (s *source) skipString() error {
-	n, encoded, err := s.stringLength()
-	switch {
-	case err != nil:
-		return err
-	case !encoded:
-		return s.skip(n)
-	case n < encLZF:
-		return s.skip(1 << n)
-	case n > encLZF:
-		return s.failText(ReasonStringEncoding, strconv.FormatUint(n, 10))
-	}
-	packed, _, err := s.compressedLengths()
-	if err != nil {
-		return err
-	}
-	return s.skip(packed)
 }

@@ -202,10 +202,6 @@ func (d *Decoder) repairElementCount(pack []byte) (_ []byte, ok bool) {
 	return d.saved, true
 }
 
-// pendingList is a group's pending entries list (PEL). An entry maps to true once it has been assigned to a consumer or
-// released by XNACK.
-type pendingList map[StreamID]bool
-
 // streamGroup decodes a consumer group. seenNames holds the names of the earlier groups, and entriesAdded is the number
 // of entries ever added to the stream.
 func (d *Decoder) streamGroup(t Type, v Visitor, seenNames map[string]bool, entriesAdded uint64) error {
@@ -237,8 +233,9 @@ func (d *Decoder) streamGroup(t Type, v Visitor, seenNames map[string]bool, entr
 	if err := v.StreamGroup(g); err != nil {
 		return err
 	}
-	pel, err := d.streamPEL(v)
-	if err != nil {
+	pel := new(pendingList)
+	defer pel.buffer.Free()
+	if err := d.streamPEL(v, pel); err != nil {
 		return err
 	}
 	consumers, err := d.count(ReasonStreamConsumers)
@@ -256,18 +253,14 @@ func (d *Decoder) streamGroup(t Type, v Visitor, seenNames map[string]bool, entr
 			return err
 		}
 	}
-	if d.Deep {
-		for _, owned := range pel {
-			if !owned {
-				return d.src.fail(ReasonStreamNoOwner)
-			}
-		}
+	if d.Deep && pel.numOwned != pel.len() {
+		return d.src.fail(ReasonStreamNoOwner)
 	}
 	return nil
 }
 
 // streamReleased reads the pending entries that belong to no consumer (XNACK).
-func (d *Decoder) streamReleased(v Visitor, pel pendingList) error {
+func (d *Decoder) streamReleased(v Visitor, pel *pendingList) error {
 	size, err := d.count(ReasonStreamReleasedSize)
 	if err != nil {
 		return err
@@ -277,13 +270,12 @@ func (d *Decoder) streamReleased(v Visitor, pel pendingList) error {
 		if err != nil {
 			return d.truncated(err, ReasonStreamReleased)
 		}
-		switch owned, exists := pel[id]; {
+		switch exists, owned := pel.own(id); {
 		case !exists:
 			return d.src.fail(ReasonStreamReleasedMissing)
 		case owned:
 			return d.src.fail(ReasonStreamReleasedOwned)
 		}
-		pel[id] = true
 		if err := v.StreamReleased(id); err != nil {
 			return err
 		}
@@ -291,37 +283,35 @@ func (d *Decoder) streamReleased(v Visitor, pel pendingList) error {
 	return nil
 }
 
-func (d *Decoder) streamPEL(v Visitor) (p pendingList, err error) {
+func (d *Decoder) streamPEL(v Visitor, pel *pendingList) error {
 	size, err := d.count(ReasonStreamPELSize)
 	if err != nil {
-		return p, err
+		return err
 	}
-	p = pendingList{}
 	for ; size > 0; size-- {
 		id, err := d.streamID()
 		if err != nil {
-			return p, d.truncated(err, ReasonStreamPELID)
+			return d.truncated(err, ReasonStreamPELID)
 		}
 		delivered, err := d.timeMs(ReasonStreamPELEntry)
 		if err != nil {
-			return p, err
+			return err
 		}
 		var count uint64
 		if err := d.numbers(ReasonStreamPELEntry, &count); err != nil {
-			return p, err
+			return err
 		}
-		if _, exists := p[id]; exists {
-			return p, d.src.fail(ReasonStreamDuplicatePEL)
+		if !pel.add(id) {
+			return d.src.fail(ReasonStreamDuplicatePEL)
 		}
-		p[id] = false
 		if err := v.StreamPending(id, delivered, count); err != nil {
-			return p, err
+			return err
 		}
 	}
-	return p, nil
+	return nil
 }
 
-func (d *Decoder) streamConsumer(t Type, v Visitor, pel pendingList, seenNames map[string]bool) error {
+func (d *Decoder) streamConsumer(t Type, v Visitor, pel *pendingList, seenNames map[string]bool) error {
 	b, err := d.str()
 	if err != nil {
 		return d.truncated(err, ReasonStreamConsumerName)
@@ -352,14 +342,13 @@ func (d *Decoder) streamConsumer(t Type, v Visitor, pel pendingList, seenNames m
 		if err != nil {
 			return d.truncated(err, ReasonStreamOwned)
 		}
-		owned, exists := pel[id]
+		exists, owned := pel.own(id)
 		if !exists {
 			return d.src.fail(ReasonStreamNotPending)
 		}
 		if owned {
 			return d.src.fail(ReasonStreamOwnedTwice)
 		}
-		pel[id] = true
 		if err := v.StreamOwned(id); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/listpack"
 )
 
@@ -37,7 +38,8 @@ func (r *Reader) template() error {
 
 // names reads a count followed by that many names, and returns copies of the names.
 func (s *source) names() (names [][]byte, err error) {
-	var scratch []byte
+	var scratch offheap.Buffer
+	defer scratch.Free()
 	err = s.skipEach(func() error {
 		name, err := s.str(&scratch)
 		names = append(names, bytes.Clone(name))
@@ -63,7 +65,8 @@ func (s *source) templateNames(t Type) ([][]byte, error) {
 	case kind != asListpack:
 		return nil, s.fail(ReasonTemplate)
 	}
-	var scratch []byte
+	var scratch offheap.Buffer
+	defer scratch.Free()
 	pack, err := s.str(&scratch)
 	if err != nil {
 		return nil, err

@@ -2,7 +2,8 @@ package rdb
 
 import "vermilion/internal/storage/streampack"
 
-// Visitor receives one value, piece by piece. Slices are valid only during the call.
+// Visitor receives one value, piece by piece. Slices are valid only during the call. A Visitor that stores a
+// string should copy it with offheap.Move, so that a long string is never in memory twice.
 //
 // If a method returns an error, or a later piece of the value is corrupt, decoding stops and the Visitor must discard
 // what it has built. If a method returns ErrDuplicate or a Reason, Decoder and Reader convert that error to an *Error
@@ -10,7 +11,7 @@ import "vermilion/internal/storage/streampack"
 //
 // Embed Ignore to implement only some of the methods.
 type Visitor interface {
-	// Text receives a string value.
+	// Text receives a string value. If b has at most MaxShortText bytes, it stays valid until the next value is read.
 	Text(b []byte) error
 
 	// Listpack receives a non-empty listpack that holds one of the following:
@@ -49,6 +50,9 @@ type Visitor interface {
 	// Module receives a value of a module type. Fields that it does not read are skipped.
 	Module(m *Module) error
 }
+
+// MaxShortText is a length in bytes; see Visitor.Text.
+const MaxShortText = windowSize
 
 // StreamID is the ID of a stream entry.
 type StreamID = streampack.ID

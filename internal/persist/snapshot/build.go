@@ -6,6 +6,7 @@ import (
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/rdb"
@@ -29,17 +30,19 @@ var ErrFull = errors.New("not enough memory for the value in its shard")
 type builder struct {
 	cfg    *config.Config
 	budget *budget.Budget // the resource budget of a RESTORE command; nil for no limit
+	buffer offheap.Buffer // see object.LoadLimits
 
 	a    *arena.Arena
 	kind rdb.Kind
-	// the value, if it is a string; points into the decoder's buffer, so it is valid only until the decoder's next read
-	text []byte
-	enc  entry.Encoding
-	root arena.Ref // the finished value in the arena; 0 for a string or while a collection is still being built
-	hash *types.TempHash
-	set  *types.TempSet
-	zset *types.TempZSet
-	list *types.ListBuilder
+	// the value, if it is a short string; points into the decoder's buffer, so it is valid only until its next read
+	text    []byte
+	textLen int // the length of a long string, which is in root
+	enc     entry.Encoding
+	root    arena.Ref // the finished value in the arena; 0 for a short string or an unfinished collection
+	hash    *types.TempHash
+	set     *types.TempSet
+	zset    *types.TempZSet
+	list    *types.ListBuilder
 
 	stream    *types.TempStream
 	array     *types.TempArray
@@ -60,7 +63,7 @@ type builder struct {
 
 // begin prepares the builder for a value in the arena a.
 func (b *builder) begin(a *arena.Arena, kind rdb.Kind) {
-	*b = builder{cfg: b.cfg, a: a, kind: kind}
+	*b = builder{cfg: b.cfg, buffer: b.buffer, a: a, kind: kind}
 }
 
 // drop frees the partially or fully built value.
@@ -96,6 +99,8 @@ func (b *builder) checkCapacity(size int) error {
 // add stores the value under k, which must not exist, and returns the entry.
 func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry.Entry {
 	switch {
+	case b.kind == rdb.KindString && b.root != 0:
+		return db.SetStringBlock(w, k, b.root, b.textLen)
 	case b.kind == rdb.KindString:
 		return db.SetString(w, k, b.text, keyspace.NoExpiry)
 	case b.hash != nil:
@@ -150,8 +155,15 @@ func (b *builder) zsetLimits() types.ZSetLimits {
 
 // Text implements rdb.Visitor.
 func (b *builder) Text(text []byte) error {
-	b.text = text
-	return b.checkCapacity(len(text))
+	if err := b.checkCapacity(len(text)); err != nil {
+		return err
+	}
+	if len(text) > rdb.MaxShortText {
+		b.root, b.textLen = types.NewPacked(b.a, text), len(text)
+	} else {
+		b.text = text
+	}
+	return nil
 }
 
 // Listpack implements rdb.Visitor. If a hash, set or sorted set has more elements than the configuration allows in a
@@ -339,7 +351,8 @@ func Restore(
 		return nil, err
 	}
 	r := restoredPool.Get().(*Restored)
-	r.decoder.MaxBitmapLen, r.decoder.Sanitized, r.build = longestBitmap, 0, builder{cfg: cfg}
+	r.decoder.MaxBitmapLen, r.decoder.Sanitized = longestBitmap, 0
+	r.build.cfg = cfg
 	r.build.begin(a, t.Kind())
 	r.build.budget = b
 	if err := r.decoder.Payload(value, version, &r.build); err != nil {

@@ -108,7 +108,9 @@ type loader struct {
 	progressInterval int64 // bytes between progress reports
 	delay            Delay
 
-	spare    chan *batch
+	spare chan *batch
+	// large holds the few batches for values above batchBytes. If any batch could take such a value, all would grow.
+	large    chan *batch
 	wg       sync.WaitGroup
 	inflight sync.WaitGroup // counts the dispatched batches that are not finished
 	firstErr atomic.Pointer[error]
@@ -137,6 +139,7 @@ type batch struct {
 	shard int
 	keys  rdb.Batch
 	dests []destination // one for each key
+	home  chan *batch   // where the batch goes after use
 }
 
 // destination is the database and hash of a key.
@@ -149,6 +152,7 @@ const (
 	batchBytes    = 64 << 10
 	batchKeys     = 256
 	batchQueueLen = 16 // capacity of each inserter's queue, in batches
+	largeBatches  = 2  // size of loader.large for each inserter
 
 	// prefetchDistance is how many keys ahead an inserter prefetches hash buckets, so that the cache misses of several
 	// keys overlap.
@@ -185,6 +189,10 @@ func (l *loader) startInserters() (inserters []*inserter) {
 		go crash.Guarded(f.run)()
 	}
 	l.spare = make(chan *batch, l.space.Shards()+len(inserters)*(batchQueueLen+1))
+	l.large = make(chan *batch, largeBatches*len(inserters))
+	for range cap(l.large) {
+		l.large <- &batch{home: l.large}
+	}
 	return inserters
 }
 
@@ -203,7 +211,7 @@ func (f *inserter) run() {
 		}
 		b.keys.Reset()
 		b.dests = b.dests[:0]
-		f.l.spare <- b
+		b.home <- b
 		f.l.inflight.Done()
 	}
 }
@@ -353,11 +361,17 @@ func (l *loader) key(r *rdb.Record, inserters []*inserter, pending []*batch) err
 		defer l.mainInserter.unlock()
 		return l.mainInserter.add(r, db, k, l.in.Value)
 	}
-	b := pending[shard]
-	if b == nil {
-		b = l.emptyBatch(shard)
-		pending[shard] = b
+	switch {
+	case len(r.Raw) > batchBytes:
+		if pending[shard] != nil {
+			l.dispatch(inserters, pending, shard)
+		}
+		pending[shard] = <-l.large
+	case pending[shard] == nil:
+		pending[shard] = l.emptyBatch()
 	}
+	b := pending[shard]
+	b.shard = shard
 	b.keys.Add(r)
 	b.dests = append(b.dests, destination{db, k.Hash})
 	if b.keys.Bytes() >= batchBytes || b.keys.Len() >= batchKeys {
@@ -378,13 +392,12 @@ func (l *loader) command(r *rdb.Record, inserters []*inserter, pending []*batch)
 	return l.Command(int(r.DB), r.Args)
 }
 
-func (l *loader) emptyBatch(shard int) *batch {
+func (l *loader) emptyBatch() *batch {
 	select {
 	case b := <-l.spare:
-		b.shard = shard
 		return b
 	default:
-		return &batch{shard: shard}
+		return &batch{home: l.spare}
 	}
 }
 

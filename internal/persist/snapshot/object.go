@@ -65,7 +65,8 @@ func (b *builder) Module(m *rdb.Module) error {
 	if typ == nil || version > typ.Version {
 		return fmt.Errorf("value of module type '%s', version %d: %w", name, version, ErrUnsupported)
 	}
-	root, err := types.LoadObject(b.a, t, m, version, object.LoadLimits{Reserve: b.checkCapacity, Budget: b.budget})
+	limits := object.LoadLimits{Reserve: b.checkCapacity, Budget: b.budget, Buffer: &b.buffer}
+	root, err := types.LoadObject(b.a, t, m, version, limits)
 	if err != nil {
 		return err
 	}

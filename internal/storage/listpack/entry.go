@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"vermilion/internal/base/num"
+	"vermilion/internal/base/offheap"
 )
 
 // The tags are the first bytes of the encodings, in ascending order. If an encoding keeps data bits in its first byte,
@@ -193,6 +194,8 @@ func (e *element) put(dst []byte) {
 	default:
 		dst[0] = tag32BitStr
 		binary.LittleEndian.PutUint32(dst[1:], uint32(n))
+		offheap.Move(dst[e.size-n:], e.str)
+		return
 	}
 	copy(dst[e.size-n:], e.str)
 }

@@ -2,6 +2,7 @@ package object
 
 import (
 	"vermilion/internal/base/budget"
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 )
 
@@ -71,4 +72,6 @@ type LoadLimits struct {
 	// Budget must be charged for structures that are much larger in memory than in the input. A nil Budget is
 	// unlimited.
 	Budget *budget.Budget
+	// Buffer holds a single-block value until it is complete. It is reused for many values.
+	Buffer *offheap.Buffer
 }

@@ -12,7 +12,11 @@
 // writer therefore need no knowledge of individual types, and a Redis server with the module can load the values.
 package object
 
-import "io"
+import (
+	"io"
+
+	"vermilion/internal/base/offheap"
+)
 
 // Type describes an object type. Its name, as used by TYPE and in RDB files, is defined by its entry.Type.
 type Type struct {
@@ -30,8 +34,8 @@ type Type struct {
 	// digests use it.
 	SaveCanonical func(value []byte, w Writer)
 	// Load deserializes a single-block value that was saved with an encoding version of at most Version. It must
-	// validate its input.
-	Load func(src Reader, version int) (value []byte, err error)
+	// validate its input. It should build a value that can be large in buf, which the caller frees.
+	Load func(src Reader, version int, buf *offheap.Buffer) (value []byte, err error)
 
 	// MultiBlock is set instead of Save and Load by types whose values own further blocks.
 	MultiBlock MultiBlock
@@ -79,7 +83,15 @@ type Reader interface {
 	Uint() (uint64, error)
 	Int() (int64, error)
 	Float() (float64, error)
-	Text() ([]byte, error) // the result is valid until the next call
+	Text() ([]byte, error) // the result is valid until the next call, and may be passed to offheap.Move
+}
+
+// PartReader is a Reader that can return a long string in parts.
+type PartReader interface {
+	Reader
+	// TextPart returns the first or next part of a string, which is valid until the next call. If more is true, the
+	// next call must also be to TextPart.
+	TextPart() (part []byte, more bool, err error)
 }
 
 // BulkReader is a Reader that can read a run of integers efficiently.

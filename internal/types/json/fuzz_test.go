@@ -6,6 +6,8 @@ import (
 	"errors"
 	"testing"
 	"unicode/utf8"
+
+	"vermilion/internal/base/offheap"
 )
 
 // FuzzEdit checks that any edit at any path leaves a valid document. Values are repeated often enough that some
@@ -89,7 +91,7 @@ func FuzzLoad(f *testing.F) {
 	f.Add([]byte("\x0a[1,{\"a\":2}]"), uint8(3))
 	f.Add([]byte{nodeArray, 2, nodeInteger, 8, nodeObject, 1, nodeMember, 1, 'a', nodeNull}, uint8(0))
 	f.Fuzz(func(t *testing.T, file []byte, version uint8) {
-		v, err := Type.Load(&bytesReader{*bytes.NewReader(file)}, int(version%4))
+		v, err := Type.Load(&bytesReader{*bytes.NewReader(file)}, int(version%4), new(offheap.Buffer))
 		if err != nil {
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 	"unsafe"
@@ -59,11 +60,7 @@ func Parse(b, text []byte, depth int) (Value, error) {
 		return nil, ErrNotUTF8
 	}
 	p := parser{text: text, b: b, depthLeft: depth}
-	err := p.value()
-	if err == nil && p.peek() != 0 {
-		err = p.failNext(trailing)
-	}
-	if err != nil {
+	if err := p.document(); err != nil {
 		return nil, err
 	}
 	return p.b, nil
@@ -75,6 +72,25 @@ type parser struct {
 	b         []byte // output
 	depthLeft int    // number of nesting levels that are still allowed
 	scratch   []byte // scratch buffer for strings with escapes
+
+	pieces *pieceReader // the source of further text; nil if text is the whole document
+}
+
+// document parses a value that must extend to the end of the text.
+func (p *parser) document() error {
+	err := p.value()
+	if err == nil && p.peek() != 0 {
+		err = p.failNext(trailing)
+	}
+	return err
+}
+
+// skipComma consumes a comma, which is the only place where a piece of the text can end.
+func (p *parser) skipComma() {
+	p.pos++
+	if p.pieces != nil && p.pos == len(p.text) {
+		p.nextPiece()
+	}
 }
 
 // fail returns an error located at the last byte consumed.
@@ -174,7 +190,7 @@ func (p *parser) array() error {
 		case n > 0 && c != ',':
 			return p.failNext(wantListComma)
 		case n > 0:
-			p.pos++
+			p.skipComma()
 			if p.peek() == ']' {
 				return p.failNext(trailingComma)
 			}
@@ -188,12 +204,11 @@ func (p *parser) array() error {
 func (p *parser) object() error {
 	from := len(p.b)
 	p.b = append(p.b, 0, 0)
-	keys, duplicate := keySet{}, false
 	for n := 0; ; n++ {
 		switch c := p.peek(); {
 		case c == '}':
 			p.pos++
-			if duplicate {
+			if mayHaveDuplicates(p.b[from+headerSize[0]:], n) {
 				n = p.dropDuplicates(from)
 			}
 			p.b = closeContainer(p.b, from, tagObject8, n)
@@ -203,7 +218,7 @@ func (p *parser) object() error {
 		case n > 0 && c != ',':
 			return p.failNext(wantObjectComma)
 		case n > 0:
-			p.pos++
+			p.skipComma()
 		}
 		switch c := p.peek(); {
 		case c == 0:
@@ -217,7 +232,6 @@ func (p *parser) object() error {
 		if err != nil {
 			return err
 		}
-		duplicate = keys.add(key, p.b[from+headerSize[0]:]) || duplicate
 		p.b = appendText(p.b, key)
 		switch p.peek() {
 		case ':':
@@ -233,29 +247,34 @@ func (p *parser) object() error {
 	}
 }
 
-// keySet detects duplicate keys in an object.
-type keySet struct {
-	n     int
-	index map[string]struct{} // nil while the object is small enough for a linear search
-}
-
-// add adds a key and reports whether it is a duplicate. members holds the encoded members parsed so far.
-func (s *keySet) add(key, members []byte) (duplicate bool) {
-	s.n++
-	if s.n <= fewMembers {
-		it := Elements{object: true, rest: members}
-		return it.find(key)
+// mayHaveDuplicates reports whether two of the n encoded members have the same key. It compares hashes, so very rarely
+// it reports true for distinct keys.
+func mayHaveDuplicates(members []byte, n int) bool {
+	if n < 2 {
+		return false
 	}
-	if s.index == nil {
-		s.index = map[string]struct{}{}
+	// The hashes of a huge object are checked in several passes, so that they take little memory.
+	const hashesPerPass, maxPasses = 1 << 18, 8
+	passes := min(1+n/hashesPerPass, maxPasses)
+	var few [fewMembers]uint64
+	hashes := few[:0]
+	if n > fewMembers {
+		hashes = make([]uint64, 0, n/passes+n/64)
+	}
+	for pass := range uint64(passes) {
+		hashes = hashes[:0]
 		it := Elements{object: true, rest: members}
 		for it.Next() {
-			s.index[string(it.Key)] = struct{}{}
+			if hash := hashOf(it.Key); passes == 1 || hash%uint64(passes) == pass {
+				hashes = append(hashes, hash)
+			}
+		}
+		slices.Sort(hashes)
+		if len(slices.Compact(hashes)) < len(hashes) {
+			return true
 		}
 	}
-	_, duplicate = s.index[string(key)]
-	s.index[string(key)] = struct{}{}
-	return duplicate
+	return false
 }
 
 // dropDuplicates removes duplicate keys from the object that starts at p.b[start]. Each key keeps its first position
@@ -365,6 +384,9 @@ func (p *parser) string() ([]byte, error) {
 	p.pos++
 	from := p.pos
 	p.scratch = p.scratch[:0]
+	if p.pieces != nil {
+		p.scratch = p.text[from:from] // unescape in place, because the string may be huge
+	}
 	for ; p.pos < len(p.text); p.pos++ {
 		switch c := p.text[p.pos]; {
 		case c == '"':

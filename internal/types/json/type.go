@@ -1,6 +1,7 @@
 package json
 
 import (
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -12,7 +13,10 @@ var Type = object.Type{
 	Load:      load,
 }
 
-func load(from object.Reader, version int) ([]byte, error) {
+func load(from object.Reader, version int, buf *offheap.Buffer) ([]byte, error) {
+	if parts, ok := from.(object.PartReader); ok && version >= 2 {
+		return loadParts(parts, buf)
+	}
 	var text []byte
 	var err error
 	if version < 2 {

@@ -3,8 +3,10 @@ package json
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"vermilion/internal/base/float16"
+	"vermilion/internal/base/offheap"
 )
 
 // Value is an encoded JSON value. The slice may extend past the end of the value; Size returns the actual length.
@@ -207,11 +209,11 @@ func appendFloat(b []byte, f float64) []byte {
 // appendText appends the encoding of a string.
 func appendText(b, text []byte) []byte {
 	if len(text) <= textMax {
-		b = append(b, tagText+byte(len(text)))
-	} else {
-		b = binary.LittleEndian.AppendUint32(append(b, tagLongText), uint32(len(text)))
+		return append(append(b, tagText+byte(len(text))), text...)
 	}
-	return append(b, text...)
+	b = binary.LittleEndian.AppendUint32(append(b, tagLongText), uint32(len(text)))
+	b = slices.Grow(b, len(text))
+	return b[:len(b)+offheap.Move(b[len(b):cap(b)], text)]
 }
 
 // NullValue returns the JSON value null.

@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -174,7 +175,7 @@ func (s BloomShape) save(to object.Writer) {
 
 var errBloom = errors.New("corrupt Bloom filter")
 
-func loadBloom(from object.Reader, version int) ([]byte, error) {
+func loadBloom(from object.Reader, version int, buf *offheap.Buffer) ([]byte, error) {
 	r := &filterReader{from: from}
 	items := r.uint(math.MaxUint64)
 	numFilters := r.uint(maxBloomFilters)
@@ -194,15 +195,15 @@ func loadBloom(from object.Reader, version int) ([]byte, error) {
 	b := appendBloomPrefix(nil, items, uint32(numFilters), uint32(options), uint32(expansion))
 	for range numFilters {
 		var err error
-		if b, err = appendSubFilter(b, r, version); err != nil {
+		if b, err = appendSubFilter(buf, b, r, version); err != nil {
 			return nil, err
 		}
 	}
 	return b, nil
 }
 
-// appendSubFilter reads a serialized sub-filter and appends it to b.
-func appendSubFilter(b []byte, r *filterReader, version int) ([]byte, error) {
+// appendSubFilter reads a serialized sub-filter and appends it to b, which grows in buf.
+func appendSubFilter(buf *offheap.Buffer, b []byte, r *filterReader, version int) ([]byte, error) {
 	var shape BloomShape
 	shape.Capacity = r.uint(math.MaxUint64)
 	shape.ErrorRate = r.float()
@@ -224,8 +225,8 @@ func appendSubFilter(b []byte, r *filterReader, version int) ([]byte, error) {
 		return nil, errBloom
 	}
 	offset := len(b)
-	b = append(b, make([]byte, shapeSize)...)
-	b = append(b, bitArray...)
+	b = buf.Append(b, make([]byte, shapeSize))
+	b = buf.Append(b, bitArray)
 	shape.Items = r.uint(math.MaxUint64)
 	shape.encode(b[offset:])
 	return b, r.err

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/bits"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -157,7 +158,7 @@ func (s CountMin) saveHeader(to object.Writer) {
 
 var errCountMin = errors.New("count-min sketch data does not match its width and depth")
 
-func loadCountMin(from object.Reader, _ int) ([]byte, error) {
+func loadCountMin(from object.Reader, _ int, buf *offheap.Buffer) ([]byte, error) {
 	var numbers [3]uint64
 	for i := range numbers {
 		n, err := from.Uint()
@@ -174,9 +175,8 @@ func loadCountMin(from object.Reader, _ int) ([]byte, error) {
 	if !ok || len(counters) == 0 || countMinHeader+len(counters) != size {
 		return nil, errCountMin
 	}
-	s := make(CountMin, size)
+	s := make(CountMin, countMinHeader)
 	MakeCountMin(s, numbers[0], numbers[1])
 	s.setCount(numbers[2])
-	copy(s[countMinHeader:], counters)
-	return s, nil
+	return buf.Append(s, counters), nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -28,9 +29,11 @@ type savedFields struct {
 	text          []byte
 }
 
-func (p *savedFields) Uint(n uint64)         { p.numbers = append(p.numbers, n) }
-func (p *savedFields) Text(b []byte)         { p.text = append([]byte{}, b...) }
-func (p *savedFields) Load() ([]byte, error) { return CountMinType.Load(&reader{savedFields: *p}, 0) }
+func (p *savedFields) Uint(n uint64) { p.numbers = append(p.numbers, n) }
+func (p *savedFields) Text(b []byte) { p.text = append([]byte{}, b...) }
+func (p *savedFields) Load() ([]byte, error) {
+	return CountMinType.Load(&reader{savedFields: *p}, 0, new(offheap.Buffer))
+}
 
 type reader struct {
 	object.Reader // supplies the methods that sketches never call

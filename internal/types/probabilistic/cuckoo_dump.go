@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"sort"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -137,7 +138,7 @@ func (c Cuckoo) saveHeader(to object.Writer) {
 
 var errCuckoo = errors.New("corrupt cuckoo filter")
 
-func loadCuckoo(from object.Reader, version int) ([]byte, error) {
+func loadCuckoo(from object.Reader, version int, buf *offheap.Buffer) ([]byte, error) {
 	r := &filterReader{from: from}
 	c := readCuckooHeader(r, version)
 	if r.err != nil {
@@ -159,7 +160,7 @@ func loadCuckoo(from object.Reader, version int) ([]byte, error) {
 		if buckets != t.buckets || len(slots) != t.size() {
 			return nil, errCuckoo
 		}
-		c = append(c, slots...)
+		c = buf.Append(c, slots)
 	}
 	return c, nil
 }

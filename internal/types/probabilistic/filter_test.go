@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"vermilion/internal/base/budget"
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -57,7 +58,7 @@ func serialize(typ object.Type, value []byte) []byte {
 }
 
 func deserialize(typ object.Type, fields []byte, version int) ([]byte, error) {
-	return typ.Load(fieldSource{bytes.NewBuffer(fields)}, version)
+	return typ.Load(fieldSource{bytes.NewBuffer(fields)}, version, new(offheap.Buffer))
 }
 
 // checkRoundTrip checks that both ways of saving a filter agree, and that loading restores the filter.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -64,7 +65,7 @@ func (s *digestState) save(merged []centroid, to object.Writer) {
 
 var errTDigest = errors.New("corrupt t-digest")
 
-func loadTDigest(from object.Reader, _ int) ([]byte, error) {
+func loadTDigest(from object.Reader, _ int, buf *offheap.Buffer) ([]byte, error) {
 	saved, err := loadDigestState(from)
 	if err != nil {
 		return nil, err
@@ -86,7 +87,9 @@ func loadTDigest(from object.Reader, _ int) ([]byte, error) {
 	if total > 0 && !(isFinite(saved.min) && isFinite(saved.max) && saved.min <= saved.max) {
 		return nil, errTDigest
 	}
-	d := newTDigest(saved.compression)
+	size := TDigestSize(saved.compression)
+	d := TDigest(buf.Reserve(size)[:size])
+	MakeTDigest(d, saved.compression)
 	h := d.header()
 	if total > 0 {
 		h.min, h.max = saved.min, saved.max

@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"vermilion/internal/base/offheap"
 )
 
 func reloadTDigest(t rapid.TB, d TDigest) TDigest {
 	t.Helper()
-	loaded, err := loadTDigest(playTape(recordTape(saveTDigest, d)), 0)
+	loaded, err := loadTDigest(playTape(recordTape(saveTDigest, d)), 0, new(offheap.Buffer))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +134,7 @@ func TestTDigestCorrupt(t *testing.T) {
 		damage(&state, centroids)
 		var saved tape
 		state.save(centroids, &saved)
-		if _, err := loadTDigest(playTape(saved.Bytes()), 0); err != errTDigest {
+		if _, err := loadTDigest(playTape(saved.Bytes()), 0, new(offheap.Buffer)); err != errTDigest {
 			t.Errorf("%s: error %v, want %v", name, err, errTDigest)
 		}
 	}
@@ -149,7 +151,7 @@ func FuzzLoadTDigest(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, fields []byte) {
-		loaded, err := loadTDigest(playTape(fields), 0)
+		loaded, err := loadTDigest(playTape(fields), 0, new(offheap.Buffer))
 		if err != nil {
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -136,7 +137,7 @@ func saveLargeTopKItem(value io.ReaderAt, s topKSlot, to object.LongWriter) erro
 
 var errTopK = errors.New("corrupt Top-K sketch")
 
-func loadTopK(from object.Reader, _ int) ([]byte, error) {
+func loadTopK(from object.Reader, _ int, buf *offheap.Buffer) ([]byte, error) {
 	p, err := loadTopKParams(from)
 	if err != nil {
 		return nil, err
@@ -148,7 +149,7 @@ func loadTopK(from object.Reader, _ int) ([]byte, error) {
 	if len(buckets) != p.heapOffset()-topKHeaderSize {
 		return nil, errTopK
 	}
-	t := append(make(TopK, topKHeaderSize), buckets...)
+	t := TopK(buf.Append(make([]byte, topKHeaderSize), buckets))
 	slots, err := from.Text()
 	if err != nil {
 		return nil, err
@@ -156,15 +157,20 @@ func loadTopK(from object.Reader, _ int) ([]byte, error) {
 	if int64(len(slots)) != int64(p.K)*savedSlotSize {
 		return nil, errTopK
 	}
-	t = append(t, make([]byte, p.textOffset()-len(t))...)
+	t = offheap.Grow(buf, t, p.textOffset()-len(t))[:p.textOffset()]
 	MakeTopK(t, p)
 	t.header().random = binary.LittleEndian.Uint64(slots[savedSlotAddress:])
+	const slotsPerDiscard = 1 << 16
 	heap := t.heap()
 	for i := range heap {
-		heap[i].fingerprint = binary.LittleEndian.Uint32(slots[i*savedSlotSize:])
-		heap[i].count = binary.LittleEndian.Uint32(slots[i*savedSlotSize+savedSlotCount:])
+		saved := slots[i*savedSlotSize:]
+		heap[i].fingerprint = binary.LittleEndian.Uint32(saved)
+		heap[i].count = binary.LittleEndian.Uint32(saved[savedSlotCount:])
+		if i > 0 && i%slotsPerDiscard == 0 {
+			offheap.Discard(slots[(i-slotsPerDiscard)*savedSlotSize : i*savedSlotSize])
+		}
 	}
-	return loadTopKItems(t, from)
+	return loadTopKItems(t, from, buf)
 }
 
 func loadTopKParams(from object.Reader) (p TopKParams, err error) {
@@ -189,7 +195,7 @@ func loadTopKParams(from object.Reader) (p TopKParams, err error) {
 
 // loadTopKItems appends the texts of the items to t. It ignores the lengths in the saved slots, because RedisBloom
 // saves an item only up to its first NUL.
-func loadTopKItems(t TopK, from object.Reader) ([]byte, error) {
+func loadTopKItems(t TopK, from object.Reader, buf *offheap.Buffer) ([]byte, error) {
 	for i := range t.header().K {
 		saved, err := from.Text()
 		if err != nil {
@@ -201,7 +207,7 @@ func loadTopKItems(t TopK, from object.Reader) ([]byte, error) {
 		}
 		slot := &t.heap()[i]
 		slot.offset, slot.length = uint32(len(t)), uint32(len(text))
-		t = append(t, text...)
+		t = buf.Append(t, text)
 	}
 	h := t.header()
 	h.textEnd, h.textBytes = int64(len(t)), int64(len(t)-h.textOffset())

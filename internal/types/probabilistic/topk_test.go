@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"vermilion/internal/base/offheap"
 )
 
 // editTopK returns an editor whose block never shrinks, as during a snapshot.
@@ -43,7 +45,7 @@ func TestTopKReplicaAndSnapshot(t *testing.T) {
 		})
 		for range rapid.IntRange(1, 5).Draw(t, "rounds") {
 			saved := recordTape(saveTopK, master.TopK)
-			loaded, err := loadTopK(playTape(saved), 0)
+			loaded, err := loadTopK(playTape(saved), 0, new(offheap.Buffer))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -128,7 +130,7 @@ func FuzzLoadTopK(f *testing.F) {
 	e.Add([]byte("item"), 2, ignoreExpelled)
 	f.Add(recordTape(saveTopK, e.TopK))
 	f.Fuzz(func(t *testing.T, fields []byte) {
-		loaded, err := loadTopK(playTape(fields), 0)
+		loaded, err := loadTopK(playTape(fields), 0, new(offheap.Buffer))
 		if err != nil {
 			return
 		}
@@ -138,7 +140,7 @@ func FuzzLoadTopK(f *testing.F) {
 			e.Count([]byte(item))
 			e.List()
 		}
-		if _, err := loadTopK(playTape(recordTape(saveTopK, e.TopK)), 0); err != nil {
+		if _, err := loadTopK(playTape(recordTape(saveTopK, e.TopK)), 0, new(offheap.Buffer)); err != nil {
 			t.Error(err)
 		}
 	})

@@ -22,6 +22,8 @@ import (
 	"encoding/binary"
 	"math"
 	"unicode/utf8"
+
+	"vermilion/internal/base/offheap"
 )
 
 // Dictionary is an encoded set of strings with scores and optional payloads.
@@ -120,7 +122,7 @@ func (e *Editor) put(parts ...[]byte) uint32 {
 	e.BeforeWrite(from, to)
 	at := from
 	for _, p := range parts {
-		at += copy(e.Dictionary[at:], p)
+		at += offheap.Move(e.Dictionary[at:], p)
 	}
 	e.set(offsetUsed, uint32(to))
 	return uint32(from)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -25,9 +26,10 @@ func save(value []byte, to object.Writer) {
 var errCorrupt = errors.New("corrupt suggestion dictionary")
 
 // load is the inverse of save. Version 0 of the encoding has no payloads.
-func load(from object.Reader, version int) ([]byte, error) {
+func load(from object.Reader, version int, buf *offheap.Buffer) ([]byte, error) {
 	n, err := from.Uint()
 	e := newEditor(0)
+	e.Resize = func(size int) []byte { return offheap.Grow(buf, e.Dictionary, size-len(e.Dictionary))[:size] }
 	for ; n > 0 && err == nil; n-- {
 		var text, payload []byte
 		var score float64
