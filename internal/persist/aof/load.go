@@ -12,6 +12,7 @@ import (
 
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/base/offheap"
 )
 
 // Handler receives the content that Load reads. All functions are called on Load's goroutine.
@@ -154,12 +155,20 @@ type loader struct {
 	command     []byte
 }
 
+// readsValueOnce reports whether a command is known not to read its value again after it has stored it. The memory of a
+// long value can then be released while it is stored. A rewrite uses these commands for strings and for module types.
+func readsValueOnce(name []byte) bool {
+	return bytes.EqualFold(name, []byte("set")) || bytes.EqualFold(name, []byte("restore"))
+}
+
 // load replays the file. It returns nil if the file ends cleanly.
 func (l *loader) load(f fsys.File) error {
 	if err := l.preamble(f); err != nil {
 		return err
 	}
 	r := NewReader(f, l.validOffset)
+	r.memory = new(offheap.Buffer)
+	defer r.memory.Free()
 	inMulti := false
 	for n := 1; ; n++ {
 		args, err := r.Next()
@@ -174,7 +183,8 @@ func (l *loader) load(f fsys.File) error {
 		if err != nil {
 			return err
 		}
-		l.command = args[0]
+		l.command = append(l.command[:0], args[0]...)
+		r.memory.Protect(!readsValueOnce(args[0]))
 		if err := l.Command(args); err != nil {
 			return err
 		}

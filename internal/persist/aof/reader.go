@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"slices"
+
+	"vermilion/internal/base/offheap"
 )
 
 // Errors returned by Reader.Next, in addition to io.EOF and errors of the underlying reader.
@@ -19,6 +22,7 @@ const (
 	// with '#') are shorter.
 	maxLine       = 1023
 	readerBuffer  = 256 << 10
+	longCommand   = 4 << 20 // a larger buffer is freed when it is no longer needed
 	maxArguments  = 1<<31 - 1
 	maxBulkLength = 1<<40 - 1 // far more than a server can hold
 )
@@ -37,6 +41,9 @@ type Reader struct {
 	offset     int64    // file offset of buf[start]
 	args       [][]byte // arguments of the last command
 	srcDone    error    // the last error from src, such as io.EOF
+
+	// memory, if not nil, holds buf while it is larger than readerBuffer. The Reader's owner must free it.
+	memory *offheap.Buffer
 }
 
 // NewReader returns a Reader for src. offset is the file offset at which src starts.
@@ -88,18 +95,27 @@ func (r *Reader) endError() error {
 	return ErrTruncated
 }
 
-// fill discards the consumed bytes, doubles the buffer if it is still more than half full, and reads once. It does not
-// wait for a full buffer, because the source may be a network connection.
+// fill discards the consumed bytes, adapts the size of the buffer, and reads once. It does not wait for a full buffer,
+// because the source may be a network connection.
 func (r *Reader) fill() {
-	if kept := r.end - r.start; kept > len(r.buf)/2 {
-		grown := make([]byte, 2*len(r.buf))
-		copy(grown, r.buf[r.start:r.end])
-		r.buf = grown
-	} else {
-		copy(r.buf, r.buf[r.start:r.end])
+	kept := r.buf[r.start:r.end]
+	if r.start > 0 {
+		kept = r.buf[:copy(r.buf, kept)]
 	}
-	r.start, r.end = 0, r.end-r.start
-	n, err := r.src.Read(r.buf[r.end:])
+	// Reading far beyond a long command would waste memory, and reading little would parse its start too often.
+	room := max(readerBuffer/2, len(kept)/16)
+	switch {
+	case r.memory == nil:
+		kept = slices.Grow(kept, room)
+	case len(r.buf) > longCommand && len(kept) < readerBuffer/2:
+		kept = append(make([]byte, 0, readerBuffer), kept...)
+		r.memory.Free()
+	default:
+		kept = offheap.Grow(r.memory, kept, room)
+	}
+	r.buf = kept[:cap(kept)]
+	r.start, r.end = 0, len(kept)
+	n, err := r.src.Read(r.buf[r.end : r.end+room])
 	r.end += n
 	r.srcDone = err
 }

@@ -1,6 +1,10 @@
 package arena
 
-import "unsafe"
+import (
+	"unsafe"
+
+	"vermilion/internal/base/offheap"
+)
 
 // Large values can be received from a connection without copying. The connection pins a new block and reads the request
 // directly into it. The part of the request before the value goes into the padding that precedes every huge block (a
@@ -32,7 +36,7 @@ func (a *Arena) Receive(prefixLen, size int) (buf []byte, pin *Pin) {
 func (a *Arena) IsReceiving(r Ref) bool { return a.IsPinned(r) && a.pins[r].receiving }
 
 // Store returns a block that starts with the bytes of p, which must not be empty. It adopts the block if p was received
-// into one, and otherwise copies p.
+// into one, and otherwise copies p with offheap.Move.
 func (a *Arena) Store(p []byte) Ref {
 	if len(a.pins) != 0 {
 		at := unsafe.Pointer(unsafe.SliceData(p))
@@ -43,7 +47,7 @@ func (a *Arena) Store(p []byte) Ref {
 		}
 	}
 	r := a.Alloc(len(p))
-	copy(a.View(r, len(p)), p)
+	offheap.Move(a.View(r, len(p)), p)
 	return r
 }
 
