@@ -43,7 +43,8 @@ func TestOnlyBuffersAreReleased(t *testing.T) {
 		},
 	} {
 		for _, src := range [][]byte{bytes.Clone(want), protected.Append(nil, want)} {
-			if release(src[from:to]); !bytes.Equal(src, want) {
+			release(src[from:to])
+			if !bytes.Equal(src, want) {
 				t.Errorf("%s has changed memory that must be kept", name)
 			}
 		}

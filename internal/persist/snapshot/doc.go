@@ -36,6 +36,9 @@
 //	Reader ─────┤
 //	            └─> batches for shards 1, 3, 5 ... ──> worker 1
 //
+// A value that is too large for a batch is decoded by the first goroutine while it is read. Its long strings pass
+// through an offheap.Buffer, from which the data types take them with offheap.Move, so they are resident only once.
+//
 // Values are always fully validated, regardless of sanitize-dump-payload, so a corrupt file or payload can never cause
 // an out-of-bounds read.
 package snapshot

@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/arena"
 )
 
@@ -24,6 +25,8 @@ type Loader struct {
 	count   int              // number of nodes announced to NewLoader
 	aliases []alias          // aliases of the added nodes, in order
 	high    map[uint64]alias // aliases of the IDs outside [1, highAliases)
+
+	aliasBuffer offheap.Buffer // holds aliases
 
 	cleared  uint32         // number of slots whose memory growAhead has finished pre-faulting and zeroing
 	clearing sync.WaitGroup // tracks the goroutine that prepares further slots
@@ -66,7 +69,7 @@ func (l *Loader) Add(s *SavedNode) (Node, error) {
 	case len(l.aliases) >= min(l.count, maxRecords-1):
 		return 0, errors.New("more vectors than announced")
 	}
-	l.aliases = append(l.aliases, l.aliasOf(s.ID))
+	l.aliases = append(offheap.Grow(&l.aliasBuffer, l.aliases, 1), l.aliasOf(s.ID))
 	l.growAhead()
 	n := l.g.store.allocNode()
 	v := l.initNode(n, s)
@@ -308,8 +311,9 @@ func (t *nodesByAlias) translate(links []uint32) {
 	}
 }
 
-// Close frees the partial graph, unless Finish has returned it.
+// Close frees the Loader's memory, and the partial graph unless Finish has returned it.
 func (l *Loader) Close() {
+	l.aliasBuffer.Free()
 	l.clearing.Wait()
 	if l.g != nil {
 		l.g.Close()
