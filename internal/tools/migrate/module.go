@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
@@ -76,7 +77,9 @@ func (d *digest) Module(m *rdb.Module) error {
 	case t == entry.TimeSeries:
 		return withSeries(m, func(_ *arena.Arena, _ arena.Ref, s timeseries.Series) { d.addSeries(s) })
 	case typ.MultiBlock == nil:
-		value, err := typ.Load(m, version)
+		var buf offheap.Buffer
+		defer buf.Free()
+		value, err := typ.Load(m, version, &buf)
 		if err != nil {
 			return err
 		}

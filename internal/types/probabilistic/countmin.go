@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/bits"
 
+	"vermilion/internal/base/offheap"
 	"vermilion/internal/storage/object"
 )
 
@@ -226,7 +227,7 @@ func (s CountMin) saveHeader(to object.Writer) {
 
 var errCountMin = errors.New("corrupt count-min sketch")
 
-func loadCountMin(from object.Reader, version int) ([]byte, error) {
+func loadCountMin(from object.Reader, version int, buf *offheap.Buffer) ([]byte, error) {
 	header, size, err := loadCountMinHeader(from, version)
 	if err != nil {
 		return nil, err
@@ -238,7 +239,7 @@ func loadCountMin(from object.Reader, version int) ([]byte, error) {
 	if countMinHeader+len(counters) != size {
 		return nil, errCountMin
 	}
-	s := append(header, counters...)
+	s := CountMin(buf.Append(header, counters))
 	if !s.hasValidCounters() {
 		return nil, errCountMin
 	}
