@@ -22,7 +22,7 @@ func (c *Config) timeSeriesParams() []*Param {
 		integer("ts-ignore-max-time-diff", Module, &c.TsIgnoreMaxTimeDiff, 0, math.MaxInt64, 0),
 		parsed("ts-ignore-max-val-diff", Module, &c.TsIgnoreMaxValDiff, 0, parseValueDiff, formatValueDiff),
 		integer("ts-num-threads", Module, &c.TsNumThreads, 1, 16, 3),
-		word("ts-libmr-protocol", Module|Immutable, &c.TsLibmrProtocol, "libmr protocol", "INTERNAL", "GEARS"),
+		word("ts-libmr-protocol", Module, &c.TsLibmrProtocol, "libmr protocol", "INTERNAL", "GEARS"),
 	}
 }
 
