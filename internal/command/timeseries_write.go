@@ -116,7 +116,7 @@ func (c *Ctx) policyOf(s timeseries.Series) timeseries.DuplicatePolicy {
 func (c *Ctx) addSample(
 	k keyspace.Key, s timeseries.Series, sample timeseries.Sample, policy timeseries.DuplicatePolicy,
 ) (changed bool) {
-	switch outcome := s.Add(sample, policy); outcome {
+	switch change := s.Add(sample, policy); change.Outcome {
 	case timeseries.TooOld:
 		c.Error(errSampleTooOld)
 	case timeseries.Refused:
@@ -125,25 +125,25 @@ func (c *Ctx) addSample(
 		last, _ := s.Last()
 		c.Int(last.Time)
 	default:
-		c.applyRules(k, s, sample, outcome)
+		c.applyRules(k, s, sample.Time, change)
 		c.Int(sample.Time)
 		return true
 	}
 	return false
 }
 
-func (c *Ctx) applyRules(k keyspace.Key, s timeseries.Series, sample timeseries.Sample, outcome timeseries.Outcome) {
+func (c *Ctx) applyRules(k keyspace.Key, s timeseries.Series, t int64, change timeseries.Change) {
 	for i := 0; i < s.NumRules(); {
 		rule := s.Rule(i)
 		var dst linkedSeries
-		if rule.NeedsDestination(sample.Time) {
+		if rule.NeedsDestination(t) {
 			var ok bool
 			if dst, ok = c.destinationOf(k, rule, c.write); !ok {
 				s.DeleteRule(i)
 				continue
 			}
 		}
-		if rule.Added(sample, outcome, dst.Series) {
+		if rule.Added(change, dst.Series) {
 			c.ChangedKey(c.DB, dst.key, config.NotifyModule, "ts.add:dest", 1)
 		}
 		i++
@@ -279,7 +279,7 @@ func increaseSeries(c *Ctx, sign float64, name []byte, event string) {
 		return
 	}
 	t := c.Now()
-	if args, found := timeseries.After(options, "timestamp"); found && len(args) == 0 {
+	if args, found := timeseries.After(timeseries.WithoutLabels(options), "timestamp"); found && len(args) == 0 {
 		c.Error(errSampleTime)
 		return
 	} else if found {

@@ -106,7 +106,8 @@ func parseGet(args [][]byte) (*request, error) {
 
 // parseRange parses TS.MRANGE or, if reverse is set, TS.MREVRANGE.
 func parseRange(args [][]byte, reverse bool) (*request, error) {
-	span, err := timeseries.ParseRange(args[1:])
+	options := withoutGroupLabel(args)
+	span, err := timeseries.ParseRange(options[1:])
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +117,7 @@ func parseRange(args [][]byte, reverse bool) (*request, error) {
 	if filterAt < 0 {
 		return nil, errNoFilter
 	}
-	if err := r.parseLabelOptions(args); err != nil {
+	if err := r.parseLabelOptions(options); err != nil {
 		return nil, err
 	}
 	r.excludeEmpty = timeseries.IndexOf(args[:filterAt], "excludeempty") >= 0
@@ -134,6 +135,17 @@ func parseRange(args [][]byte, reverse bool) (*request, error) {
 		return r, err
 	}
 	return r, r.parseGrouping(args[filterEnd:])
+}
+
+// withoutGroupLabel returns args with an empty string for the label of GROUPBY, which must not be taken for an option.
+func withoutGroupLabel(args [][]byte) [][]byte {
+	at := timeseries.IndexOf(args, "groupby")
+	if at < 0 || at+1 == len(args) {
+		return args
+	}
+	options := slices.Clone(args)
+	options[at+1] = nil
+	return options
 }
 
 func (r *request) parseFilter(expressions [][]byte) error {
@@ -194,7 +206,7 @@ func (r *request) parseGrouping(args [][]byte) error {
 		return errGroupedExclude
 	}
 	r.grouping = &grouping{label: args[1], reducer: reducer, reverse: r.span.Reverse, count: r.span.Count}
-	// The series are always aggregated in ascending order, because the order can change the result.
+	// The series are always aggregated in ascending order, because the order can change the rounding.
 	if r.span.Reverse {
 		r.span.Reverse, r.span.Count = false, 0
 	}

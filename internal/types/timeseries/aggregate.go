@@ -39,35 +39,23 @@ func ParseAggregator(name []byte) (a Aggregator, ok bool) {
 func (a Aggregator) String() string { return aggregatorNames[a] }
 
 // Accumulator is the state of an aggregator. It has no pointers, so it can be stored in an arena.
-//
-// The formulas and the order of their operations match RedisTimeSeries, so that the results are equal to the
-// last bit. Products are converted to float64 to keep the compiler from fusing them with additions.
 type Accumulator struct {
 	kind       Aggregator
 	hasSamples bool
-	overflowed bool    // Avg: the sum got too large, so value is the running mean
-	value      float64 // the sum, the count, or the first or last value
-	count      float64 // Avg, and the deviations and variances
-	squares    float64 // the sum of the squares
+	value      float64 // the count, also for Avg, or the first or last value
+	total      total   // Sum and Avg
 	min, max   float64
+	moments    moments    // the deviations and variances
 	area       trapezoids // TWA
 }
 
 // NewAccumulator returns an empty accumulator.
 func NewAccumulator(kind Aggregator) Accumulator {
-	a := Accumulator{kind: kind, value: canonicalNaN}
-	a.Reset()
-	return a
+	return Accumulator{kind: kind, min: math.MaxFloat64, max: -math.MaxFloat64}
 }
 
-// Reset empties the accumulator. Last keeps its value, which stands in for that of an empty bucket.
-func (a *Accumulator) Reset() {
-	carried := 0.0
-	if a.kind == Last {
-		carried = a.value
-	}
-	*a = Accumulator{kind: a.kind, value: carried, min: math.MaxFloat64, max: -math.MaxFloat64}
-}
+// Reset empties the accumulator.
+func (a *Accumulator) Reset() { *a = NewAccumulator(a.kind) }
 
 // IsEmpty reports whether the accumulator has accepted no sample.
 func (a *Accumulator) IsEmpty() bool { return !a.hasSamples }
@@ -115,9 +103,10 @@ func (a *Accumulator) addNumbers(samples []Sample) {
 	case Count:
 		a.addCount(len(samples))
 	case Sum:
-		a.value = addValues(a.value, samples)
+		a.total.addValues(samples)
 	case Avg:
-		a.addToMean(samples)
+		a.total.addValues(samples)
+		a.addCount(len(samples))
 	case Min, Max, Spread:
 		a.addToExtremes(samples)
 	case First:
@@ -131,26 +120,18 @@ func (a *Accumulator) addNumbers(samples []Sample) {
 			a.area.add(s)
 		}
 	default:
-		sum, squares := a.value, a.squares
 		for _, s := range samples {
-			sum += s.Value
-			squares += float64(s.Value * s.Value)
+			a.moments.add(s.Value)
 		}
-		a.value, a.squares = sum, squares
-		a.count += float64(len(samples))
 	}
 	a.hasSamples = true
 }
 
-func addValues(sum float64, samples []Sample) float64 {
-	for _, s := range samples {
-		sum += s.Value
-	}
-	return sum
-}
-
 func (a *Accumulator) addToExtremes(samples []Sample) {
 	lowest, highest := a.min, a.max
+	if !a.hasSamples {
+		lowest, highest = samples[0].Value, samples[0].Value
+	}
 	for _, s := range samples {
 		if s.Value < lowest {
 			lowest = s.Value
@@ -162,31 +143,50 @@ func (a *Accumulator) addToExtremes(samples []Sample) {
 	a.min, a.max = lowest, highest
 }
 
-func (a *Accumulator) addToMean(samples []Sample) {
-	if sum := addValues(a.value, samples); !a.overflowed && math.Abs(sum) <= math.MaxFloat64 {
-		a.value = sum
-		a.count += float64(len(samples))
+// remove takes back a value that was added. It has no effect on the aggregators that select a value, and on TWA.
+func (a *Accumulator) remove(value float64) {
+	if !a.hasSamples || (a.kind != CountAll && math.IsNaN(value) != (a.kind == CountNaN)) {
 		return
 	}
-	for _, s := range samples {
-		a.count++
-		switch sum := a.value + s.Value; {
-		case math.IsInf(a.value, 0), !a.overflowed && !math.IsInf(sum, 0):
-			a.value = sum
-		case a.overflowed:
-			a.value += s.Value/a.count - a.value/a.count
-		default:
-			a.value, a.overflowed = a.value/a.count+s.Value/a.count, true
+	switch a.kind {
+	case Sum:
+		a.total.add(-value, 1)
+	case Avg, Count, CountNaN, CountAll:
+		if a.kind == Avg {
+			a.total.add(-value, 1)
+		}
+		a.value--
+		if a.value <= 0 {
+			a.Reset()
+		}
+	case StdP, StdS, VarP, VarS:
+		if a.moments.count > 1 {
+			a.moments.remove(value)
+		} else {
+			a.Reset()
 		}
 	}
 }
 
-// Value returns the result. If the accumulator is empty, that is 0 for Sum and the counts, the value before Reset for
-// Last, and otherwise NaN.
+// resume returns an accumulator that has the given result. ok is false if the aggregator needs more than its result to
+// take further samples.
+func resume(kind Aggregator, result float64) (a Accumulator, ok bool) {
+	a = Accumulator{kind: kind, hasSamples: true, value: result, min: result, max: result}
+	a.total.add(result, 1)
+	switch kind {
+	case Sum, Count, CountNaN, CountAll, Min, Max, First, Last:
+		return a, true
+	}
+	return a, false
+}
+
+// Value returns the result. If the accumulator is empty, that is 0 for Sum and the counts, and otherwise NaN.
 func (a *Accumulator) Value() float64 {
 	switch a.kind {
-	case Sum, Count, CountNaN, CountAll, Last:
+	case Count, CountNaN, CountAll:
 		return a.value
+	case Sum:
+		return a.total.sum()
 	}
 	if !a.hasSamples {
 		return canonicalNaN
@@ -199,30 +199,13 @@ func (a *Accumulator) Value() float64 {
 	case Spread:
 		return a.max - a.min
 	case Avg:
-		if !a.overflowed {
-			return a.value / a.count
-		}
-	case VarP, VarS:
-		return a.variance()
-	case StdP, StdS:
-		return math.Sqrt(a.variance())
+		return a.total.mean(a.value)
+	case StdP, StdS, VarP, VarS:
+		return a.moments.result(a.kind)
 	case TWA:
 		return a.area.mean()
 	}
 	return a.value
-}
-
-func (a *Accumulator) variance() float64 {
-	sum, n := a.value, a.count
-	mean := sum / n
-	population := (a.squares - 2*sum*sum/n + float64(mean*mean*n)) / n
-	switch {
-	case a.kind == VarP || a.kind == StdP:
-		return population
-	case n == 1:
-		return 0
-	}
-	return population * n / (n - 1)
 }
 
 // grid divides time into buckets of equal duration.

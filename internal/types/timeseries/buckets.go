@@ -1,6 +1,9 @@
 package timeseries
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // maxEmptyBuckets limits the rows that the option EMPTY adds to one query. Their number does not depend on the amount
 // of data: two samples a year apart have 31 billion buckets of a millisecond between them.
@@ -18,39 +21,72 @@ type bucketing struct {
 	gap          gap
 	emptyRows    uint64 // total length of the gaps so far
 
-	// A time-weighted average interpolates between samples, even those that the range or the filters exclude. near
-	// finds the samples next to a bucket, and far the ones beyond those.
+	// A time-weighted average and the option EMPTY also depend on samples outside a bucket, and even outside the range.
+	// near finds the samples next to a bucket, and far the ones beyond those.
 	interpolates bool
 	near, far    neighborFinder
+	margins      []margin // the searches outside the range that have yet to finish
 }
 
 // gap is a run of empty buckets whose rows have not been produced yet.
 type gap struct {
 	start  int64 // of the next bucket
 	length uint64
-	values []float64 // the values of each row, except for time-weighted averages
-	line   neighbors // the samples between which those are interpolated
 }
 
-func newBucketing(q *Query) *bucketing {
+// newBucketing returns the bucketing for a query that has not read anything yet. open holds the sample that LATEST
+// adds, if any.
+func newBucketing(q *Query, open []Sample) *bucketing {
 	b := &bucketing{q: q, grid: grid{q.r.Bucket, q.r.alignment}, interpolates: slices.Contains(q.r.Aggregators, TWA)}
 	for _, kind := range q.r.Aggregators {
+		switch { // an accumulator goes by the order in which it gets the samples
+		case q.r.Reverse && kind == First:
+			kind = Last
+		case q.r.Reverse && kind == Last:
+			kind = First
+		}
 		b.accumulators = append(b.accumulators, NewAccumulator(kind))
 	}
-	b.near = neighborFinder{chunks: q.chunks, floor: q.series.retainedFrom()}
+	if !b.needsNeighbors() {
+		return b
+	}
+	b.near = neighborFinder{chunks: q.chunks, from: q.from, to: q.to, filters: q.r}
+	b.near.extra = b.near.keepNumbers(slices.Clone(open))
 	b.far = b.near
+	const depth = 2 // for near and far
+	from, to := q.r.clipToFilter(q.series.retainedFrom(), math.MaxInt64)
+	b.margins = []margin{{from: from, to: min(q.r.From-1, to), reverse: true, missing: depth}}
+	if q.r.To < to {
+		b.margins = append(b.margins, margin{from: max(q.r.To+1, from), to: to, missing: depth})
+	}
 	return b
 }
 
-// interpolationRange returns the query's range, extended by the two samples on either side that it may depend on.
-func (b *bucketing) interpolationRange() (from, to int64) {
-	from, to = b.q.r.From, b.q.r.To
-	for range 2 {
-		if s, ok := b.far.beyond(from, true); ok {
-			from = s.Time
-		}
-		if s, ok := b.far.beyond(to, false); ok {
-			to = s.Time
+func (b *bucketing) needsNeighbors() bool {
+	r := b.q.r
+	// Next to a count of NaNs, Last gets rows without numbers even if there is no EMPTY.
+	carriesLast := r.Width() > 1 && slices.Contains(r.Aggregators, Last)
+	return (b.interpolates || r.empty || carriesLast) && r.From <= r.To
+}
+
+// searchMargins continues the search outside the range, and returns the number of samples that it has read.
+func (b *bucketing) searchMargins() (work int) {
+	m := &b.margins[0]
+	if m.isDone() {
+		b.margins = b.margins[1:]
+		return 0
+	}
+	work = m.step(&b.near)
+	b.far.extra = b.near.extra
+	return work
+}
+
+// neededTimes returns the part of the series in which the query may still look for neighbors.
+func (b *bucketing) neededTimes() (from, to int64) {
+	from, to = b.near.from, b.near.to
+	for _, m := range b.margins {
+		if !m.isDone() {
+			from, to = min(from, m.from), max(to, m.to)
 		}
 	}
 	return from, to
@@ -100,11 +136,11 @@ func (b *bucketing) add(rows *Rows, samples []Sample) (n int) {
 func (b *bucketing) begin(first Sample) {
 	b.started = true
 	b.open(b.bucketOf(first.Time))
+	outer, _ := b.outerBuckets()
+	b.beginOuterGap(outer.start, b.distance(outer, b.current))
 	if !b.interpolates {
 		return
 	}
-	outer, _ := b.outerBuckets()
-	b.beginGap(outer.start, b.distance(outer, b.current))
 	if previous, ok := b.near.beyond(first.Time, !b.q.r.Reverse); ok {
 		for i := range b.accumulators {
 			b.accumulators[i].area.enterFrom(previous)
@@ -114,8 +150,10 @@ func (b *bucketing) begin(first Sample) {
 
 // advance closes the current bucket and opens that of the next sample.
 func (b *bucketing) advance(rows *Rows, next Sample) {
-	for i := range b.accumulators {
-		b.accumulators[i].leaveTo(next)
+	if math.IsNaN(next.Value) {
+		b.leaveToNeighbor()
+	} else {
+		b.leaveTo(next)
 	}
 	b.appendRow(rows)
 	closed := b.current
@@ -136,28 +174,34 @@ func (b *bucketing) open(next bucket) {
 	}
 }
 
-// finish closes the last bucket. Only a time-weighted average has empty buckets before the first and after the last
-// sample of the range, because it can interpolate them from samples outside.
+// leaveTo tells the accumulators the first sample after the current bucket, in the order of the result.
+func (b *bucketing) leaveTo(next Sample) {
+	for i := range b.accumulators {
+		b.accumulators[i].leaveTo(next)
+	}
+}
+
+// leaveToNeighbor is like leaveTo, but looks the sample up.
+func (b *bucketing) leaveToNeighbor() {
+	i := slices.Index(b.q.r.Aggregators, TWA)
+	if i < 0 || b.accumulators[i].IsEmpty() {
+		return
+	}
+	if next, ok := b.near.beyond(b.accumulators[i].area.previous.Time, b.q.r.Reverse); ok {
+		b.leaveTo(next)
+	}
+}
+
+// finish closes the last bucket.
 func (b *bucketing) finish(rows *Rows) {
 	first, last := b.outerBuckets()
 	if !b.started {
-		if b.interpolates && b.q.r.From <= b.q.r.To {
-			b.beginGap(first.start, b.distance(first, last)+1)
-		}
+		b.beginOuterGap(first.start, b.distance(first, last)+1)
 		return
 	}
-	for i := range b.accumulators {
-		if a := &b.accumulators[i]; a.kind == TWA && a.hasSamples {
-			if next, ok := b.near.beyond(a.area.previous.Time, b.q.r.Reverse); ok {
-				a.leaveTo(next)
-			}
-		}
-	}
+	b.leaveToNeighbor()
 	b.appendRow(rows)
-	if b.interpolates {
-		b.open(b.current)
-		b.beginGap(b.current.start+b.stride(), b.distance(b.current, last))
-	}
+	b.beginOuterGap(b.current.start+b.stride(), b.distance(b.current, last))
 }
 
 // appendRow appends the row of the current bucket. A bucket that has only samples that its aggregators skip counts as
@@ -172,8 +216,8 @@ func (b *bucketing) appendRow(rows *Rows) {
 	}
 	rows.Times = append(rows.Times, b.current.first()+b.q.r.stampOffset)
 	for i := range b.accumulators {
-		if a := &b.accumulators[i]; a.kind == TWA && a.IsEmpty() {
-			rows.Values = append(rows.Values, b.estimate(b.edges(b.current)))
+		if a := &b.accumulators[i]; a.IsEmpty() {
+			rows.Values = append(rows.Values, b.emptyValue(b.q.r.Aggregators[i], b.current))
 		} else {
 			rows.Values = append(rows.Values, a.Value())
 		}
@@ -181,17 +225,28 @@ func (b *bucketing) appendRow(rows *Rows) {
 	b.q.remaining--
 }
 
-// estimate returns the time-weighted average of an interval that has only NaN. If there are samples on just one side,
+// emptyValue returns the result for a bucket in which an aggregator has found no sample.
+func (b *bucketing) emptyValue(kind Aggregator, of bucket) float64 {
+	from, to := b.edges(of)
+	switch kind {
+	case Sum, Count, CountNaN, CountAll:
+		return 0
+	case TWA:
+		return b.estimate(from, to)
+	case Last:
+		if previous, ok := b.near.beyond(from, true); ok {
+			return previous.Value
+		}
+	}
+	return canonicalNaN
+}
+
+// estimate returns the time-weighted average of an interval without numbers. If there are samples on just one side,
 // the nearest is taken to hold for half of the distance to its own neighbor.
 func (b *bucketing) estimate(from, to int64) float64 {
-	n := b.near.around(from)
-	if n.hasAfter && n.after.Time < to {
-		later := b.near.around(to)
-		n.after, n.hasAfter = later.after, later.hasAfter
-	}
-	switch {
+	switch n := b.near.around(from); {
 	case n.hasBefore && n.hasAfter:
-		return n.meanBetween(from, to)
+		return midpoint(interpolate(n.before, n.after, from), interpolate(n.before, n.after, to))
 	case n.hasAfter:
 		if next, ok := b.far.beyond(n.after.Time, false); ok && n.after.Time-to < (next.Time-n.after.Time)/2 {
 			return n.after.Value
@@ -204,27 +259,24 @@ func (b *bucketing) estimate(from, to int64) float64 {
 	return canonicalNaN
 }
 
-// beginGap schedules rows for length empty buckets, if the query wants them. The accumulators must be empty.
-func (b *bucketing) beginGap(start int64, length uint64) {
-	if !b.q.r.empty || length == 0 {
+// beginOuterGap is beginGap for the buckets at an end of the range. They have rows only if the series has samples on
+// both sides.
+func (b *bucketing) beginOuterGap(start int64, length uint64) {
+	if !b.q.r.empty || length == 0 || b.q.r.From > b.q.r.To {
 		return
 	}
-	g := &b.gap
-	if b.interpolates {
-		from, _ := b.edges(b.bucketAt(start))
-		g.line = b.near.around(from)
-		if !g.line.hasBefore || !g.line.hasAfter {
-			return
-		}
+	from, _ := b.edges(b.bucketAt(start))
+	if n := b.near.around(from); n.hasBefore && n.hasAfter {
+		b.beginGap(start, length)
 	}
-	g.start, g.length = start, min(length, uint64(b.q.remaining))
-	b.emptyRows += g.length
+}
+
+// beginGap schedules rows for length empty buckets.
+func (b *bucketing) beginGap(start int64, length uint64) {
+	b.gap = gap{start, min(length, uint64(b.q.remaining))}
+	b.emptyRows += b.gap.length
 	if b.emptyRows > maxEmptyBuckets {
 		b.q.err = errManyEmptyBuckets
-	}
-	g.values = g.values[:0]
-	for i := range b.accumulators {
-		g.values = append(g.values, b.accumulators[i].Value())
 	}
 }
 
@@ -235,11 +287,8 @@ func (b *bucketing) fillGap(rows *Rows, limit int) int {
 	for range n {
 		empty := b.bucketAt(g.start)
 		rows.Times = append(rows.Times, empty.first()+b.q.r.stampOffset)
-		for i, value := range g.values {
-			if b.accumulators[i].kind == TWA {
-				value = g.line.meanBetween(b.edges(empty))
-			}
-			rows.Values = append(rows.Values, value)
+		for _, kind := range b.q.r.Aggregators {
+			rows.Values = append(rows.Values, b.emptyValue(kind, empty))
 		}
 		g.start += b.stride()
 	}

@@ -17,5 +17,7 @@
 // A [Rule] downsamples a series into another one. The two series refer to each other by key name. This package knows
 // no keys, so the caller looks the other series up and decides whether the reference is still valid.
 //
+// A rule saves slightly more state than in RedisTimeSeries, in bits that the latter ignores; see save.go.
+//
 // A [Query] reads a range of samples, optionally filtered and aggregated, in bounded steps.
 package timeseries

@@ -106,7 +106,12 @@ func (l *loader) loadSettings(s Series) {
 		chunkSize *= sampleBytes
 	}
 	settings.ChunkSize = int(min(max(chunkSize, MinChunkSize), MaxChunkSize)) // older versions allowed any size
-	settings.Uncompressed = l.version < versionEncoding || l.uint()&encodingUncompressed != 0
+	encoding := uint64(encodingUncompressed)
+	if l.version >= versionEncoding {
+		encoding = l.uint()
+	}
+	settings.Uncompressed = encoding&encodingUncompressed != 0
+	s.truncated = encoding&encodingTruncated != 0
 	if l.version < versionChunks {
 		return
 	}
@@ -158,8 +163,15 @@ func (l *loader) rule() (r ruleState) {
 	r.open = int64(l.uint())
 	l.require(r.duration > 0 && kind != 0 && r.open >= noBucket)
 	r.accumulator = NewAccumulator(kind)
-	r.accumulator.hasSamples = l.version < versionNaN || l.bool()
+	flag := uint64(1) // see Accumulator.samplesFlag
+	if l.version >= versionNaN {
+		flag = l.uint()
+	}
+	r.accumulator.hasSamples = flag != 0
 	l.loadAccumulator(&r.accumulator)
+	if x := r.accumulator.refinement(); x != nil && flag > 1 {
+		*x = math.Float64frombits(^flag)
+	}
 	if r.open == noBucket {
 		r.accumulator = NewAccumulator(kind)
 	}
@@ -174,26 +186,42 @@ func (l *loader) loadAccumulator(a *Accumulator) {
 			a.Reset()
 		}
 	case Avg:
-		a.value, a.count = l.float(), l.float()
-		a.overflowed = l.version >= versionOverflow && l.bool()
-		a.hasSamples = a.count > 0
+		sum := l.float()
+		a.value = l.float()
+		a.hasSamples = a.value > 0
+		if l.version >= versionOverflow && l.bool() { // the sum has overflowed, and the field is the mean
+			a.total = total{plain: math.Inf(1), rest: sum * overflowScale * a.value}
+		} else {
+			a.total.add(sum, 1)
+		}
 	case First:
 		a.value = l.float()
 		if l.version >= versionDuplicates {
 			a.hasSamples = !l.bool()
 		}
 	case StdP, StdS, VarP, VarS:
-		a.value, a.squares, a.count = l.float(), l.float(), float64(l.upTo(1<<53))
-		a.hasSamples = a.count > 0
+		m := &a.moments
+		m.sum, m.squares = l.float(), l.float()
+		m.count = float64(l.upTo(1 << 53))
+		m.sum *= m.savedScale()
+		a.hasSamples = m.count > 0
+		if a.hasSamples {
+			m.deviations = max(m.plainVariance(), 0) * m.count * m.scale() * m.scale()
+		}
 	case TWA:
 		z := &a.area
-		z.integral, z.previous = l.float(), Sample{l.time(), l.float()}
+		z.integral.add(l.float(), 1)
+		z.previous = Sample{l.time(), l.float()}
 		z.entry, z.exit, z.from, z.to = l.time(), int64(min(l.uint(), math.MaxInt64)), l.time(), l.time()
 		z.hasPrevious, z.count = !l.bool(), l.uint()
 		l.bool() // the order in which samples arrive, which is always ascending
 		a.hasSamples = z.count > 0
 	default:
-		a.value = l.float()
+		if value := l.float(); a.kind == Sum {
+			a.total.add(value, 1)
+		} else {
+			a.value = value
+		}
 		if l.version >= versionDuplicates && l.version < versionCarriedLast {
 			l.bool() // whether the bucket is empty
 		}
@@ -253,7 +281,11 @@ func (l *loader) loadChunk(c *chunk, compressed bool) {
 	data := l.text()
 	l.require(len(data) == int(h.size) && h.usedBytes() <= len(data))
 	if l.err != nil || h.count == 0 {
-		c.chunkHeader = chunkHeader{size: max(h.size, sampleBytes), compressed: compressed}
+		smallest := uint32(sampleBytes)
+		if compressed {
+			smallest = 8 // see chunkHeader.trim
+		}
+		c.chunkHeader = chunkHeader{size: max(h.size, smallest), compressed: compressed}
 		return
 	}
 	c.chunkHeader = h

@@ -62,19 +62,19 @@ type Query struct {
 // Query starts a query. r must not change while the query runs. open is the open bucket of the rule that writes to the
 // series (see OpenBucket), or nil. It is used only if r.Latest is set.
 func (s Series) Query(r *Range, open *Sample) *Query {
-	q := &Query{r: r, series: s, chunks: s, from: max(r.From, s.retainedFrom()), to: r.To, remaining: math.MaxInt64}
+	q := &Query{r: r, series: s, chunks: s, remaining: math.MaxInt64}
 	if r.Count != 0 {
 		q.remaining = r.Count
 	}
-	if r.times != nil {
-		q.from, q.to = max(q.from, r.times[0]), min(q.to, r.times[len(r.times)-1])
-	}
+	q.from, q.to = r.clipToFilter(max(r.From, s.retainedFrom()), r.To)
 	q.exhausted = q.from > q.to
+	var latest []Sample
 	if r.Latest && open != nil && (s.samples == 0 || open.Time > s.lastTime()) {
-		q.open = clip([]Sample{*open}, q.from, q.to)
+		latest = []Sample{*open}
+		q.open = clip(latest, q.from, q.to)
 	}
 	if r.Aggregators != nil {
-		q.buckets = newBucketing(q)
+		q.buckets = newBucketing(q, latest)
 	}
 	return q
 }
@@ -86,6 +86,8 @@ func (q *Query) Step(rows *Rows, limit int) (done bool) {
 		switch {
 		case work >= limit:
 			return false
+		case q.buckets != nil && len(q.buckets.margins) > 0:
+			work += q.buckets.searchMargins()
 		case q.buckets != nil && q.buckets.gap.length > 0:
 			work += q.buckets.fillGap(rows, limit-work)
 		case len(q.pending) > 0 && q.buckets != nil:
@@ -128,8 +130,8 @@ func (q *Query) read() (work int) {
 		q.pending, q.open = q.r.filter(q.open), nil
 		return 1
 	}
-	c, ok := q.nextChunk()
-	if !ok || c.first.Time > q.to || c.last.time < q.from {
+	c, ok := nextChunk(q.chunks, q.from, q.to, q.r.Reverse)
+	if !ok {
 		q.exhausted = true
 		return 0
 	}
@@ -144,11 +146,22 @@ func (q *Query) read() (work int) {
 	return int(c.count)
 }
 
-func (q *Query) nextChunk() (chunk, bool) {
-	if q.r.Reverse {
-		return q.chunks.chunkBefore(q.to)
+// nextChunk returns the first chunk that overlaps the times [from, to] or, if reverse is true, the last.
+func nextChunk(chunks chunkSource, from, to int64, reverse bool) (c chunk, ok bool) {
+	if reverse {
+		c, ok = chunks.chunkBefore(to)
+	} else {
+		c, ok = chunks.chunkAfter(from)
 	}
-	return q.chunks.chunkAfter(q.from)
+	return c, ok && c.first.Time <= to && c.last.time >= from
+}
+
+// clipToFilter narrows the times [from, to] to the span of FILTER_BY_TS.
+func (r *Range) clipToFilter(from, to int64) (int64, int64) {
+	if r.times == nil {
+		return from, to
+	}
+	return max(from, r.times[0]), min(to, r.times[len(r.times)-1])
 }
 
 // filter removes the samples that FILTER_BY_TS or FILTER_BY_VALUE exclude.
@@ -175,8 +188,8 @@ func (q *Query) Detach() (size int) {
 	}
 	var copies chunkCopies
 	switch {
-	case q.buckets != nil && q.buckets.interpolates:
-		copies = q.series.copyChunks(q.buckets.interpolationRange())
+	case q.buckets != nil && q.buckets.needsNeighbors():
+		copies = q.series.copyChunks(q.buckets.neededTimes())
 		q.buckets.near.chunks, q.buckets.far.chunks = copies, copies
 	case !q.exhausted:
 		copies = q.series.copyChunks(q.from, q.to)

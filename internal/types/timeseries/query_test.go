@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"vermilion/internal/storage/arena"
 )
 
 func parseRange(t *testing.T, text string) *Range {
@@ -84,8 +86,8 @@ func TestRuleMatchesQuery(t *testing.T) {
 				last, to := s.lastTime(), sample.Time+rapid.Int64Range(0, 50).Draw(t, "length")
 				s.Delete(sample.Time, to)
 				s.Rule(0).Deleted(sample.Time, to, last, destination)
-			} else if outcome := s.Add(sample, KeepLast); outcome != Ignored {
-				s.Rule(0).Added(sample, outcome, destination)
+			} else if change := s.Add(sample, KeepLast); change.Outcome != Ignored {
+				s.Rule(0).Added(change, destination)
 			}
 		}
 		var open *Sample
@@ -100,34 +102,43 @@ func TestRuleMatchesQuery(t *testing.T) {
 	})
 }
 
-// TestPrefixCacheChangesNothing compares a rule with one that loses its cache all the time, as a replica may.
-func TestPrefixCacheChangesNothing(t *testing.T) {
+// A source that is saved and loaded before every write, as a replica may be, keeps the same state as one that is not.
+func TestRulesDependOnlyOnSavedState(t *testing.T) {
 	a := newArena(t)
 	rapid.Check(t, func(t *rapid.T) {
 		settings := drawSettings(t)
 		settings.Retention = rapid.SampledFrom([]int64{0, 5, 30}).Draw(t, "retention")
-		kind := rapid.SampledFrom([]Aggregator{Sum, Avg, First, Last, VarS, TWA}).Draw(t, "aggregator")
-		var sources, destinations [2]Series
+		kind := Aggregator(rapid.IntRange(int(Min), int(CountAll)).Draw(t, "aggregator"))
+		factor := rapid.SampledFrom([]float64{1, 1, 1e-300, 1e307}).Draw(t, "factor")
+		var sources, destinations [2]arena.Ref
 		for i := range sources {
-			source, destination := New(a, settings, nil), New(a, Settings{ChunkSize: 48}, nil)
-			defer free(a, source)
-			defer free(a, destination)
-			sources[i], destinations[i] = Open(a, source, nil), Open(a, destination, nil)
-			sources[i].AddRule(nil, RuleSettings{kind, 20, 0})
+			sources[i], destinations[i] = New(a, settings, nil), New(a, Settings{ChunkSize: 48}, nil)
+			Open(a, sources[i], nil).AddRule(nil, RuleSettings{kind, 20, 0})
 		}
 		for range 60 {
-			step := rapid.SampledFrom([]int64{0, 0, 0, 1, 1, 3, -1, -9}).Draw(t, "step")
-			sample := Sample{max(0, sources[0].lastTime()+step), rapid.Float64Range(-9, 9).Draw(t, "value")}
-			sources[1].Rule(0).prefix.valid = false
-			for i, s := range sources {
-				if outcome := s.Add(sample, KeepLast); outcome == Appended || outcome == Upserted {
-					s.Rule(0).Added(sample, outcome, destinations[i])
+			loaded, err := deserialize(a, serialize(a, sources[1]), currentVersion)
+			if err != nil {
+				t.Fatal(err)
+			}
+			free(a, sources[1])
+			sources[1] = loaded
+			step := rapid.SampledFrom([]int64{0, 0, 0, 1, 1, 3, 3, -1, -9}).Draw(t, "step")
+			value := factor * rapid.OneOf(rapid.Float64Range(-9, 9), rapid.Just(math.NaN())).Draw(t, "value")
+			for i := range sources {
+				s := Open(a, sources[i], nil)
+				if change := s.Add(Sample{max(0, s.lastTime()+step), value}, KeepLast); change.Outcome <= Upserted {
+					s.Rule(0).Added(change, Open(a, destinations[i], nil))
 				}
 			}
-			cached, fresh := sources[0].Rule(0).accumulator.Value(), sources[1].Rule(0).accumulator.Value()
-			if !sameValue(cached, fresh) {
-				t.Fatalf("the open bucket is %v with the cache, and %v without", cached, fresh)
+			for _, pair := range [][2]arena.Ref{sources, destinations} {
+				if !bytes.Equal(serialize(a, pair[0]), serialize(a, pair[1])) {
+					t.Fatal("the series differ")
+				}
 			}
+		}
+		for i := range sources {
+			free(a, sources[i])
+			free(a, destinations[i])
 		}
 	})
 }
@@ -147,13 +158,31 @@ func TestEmptyBucketsAreLimited(t *testing.T) {
 	}
 }
 
-func TestMeanDoesNotOverflow(t *testing.T) {
-	a := NewAccumulator(Avg)
-	for range 5 {
-		a.Add(Sample{Value: math.MaxFloat64})
-	}
-	if a.Value() != math.MaxFloat64 {
-		t.Errorf("got %g", a.Value())
+// An open bucket that RedisTimeSeries has saved lacks the refinement, and its mean may be in the form for overflow.
+func TestLoadPlainAccumulators(t *testing.T) {
+	for _, test := range []struct {
+		kind       Aggregator
+		floats     [2]float64
+		last       uint64
+		next, want float64
+	}{
+		{Avg, [2]float64{6, 2}, 0, 6, 4},
+		{Avg, [2]float64{0x1p1023, 3}, 1, -0x1p1023, 0x1p1022},
+		{VarS, [2]float64{4, 10}, 2, 5, 4}, // the values 1 and 3
+	} {
+		var fields fieldBuffer
+		for _, n := range []uint64{10, 0, uint64(test.kind), 0, 1} {
+			fields.Uint(n)
+		}
+		fields.Float(test.floats[0])
+		fields.Float(test.floats[1])
+		fields.Uint(test.last)
+		l := loader{src: fieldSource{&fields.Buffer}, version: currentVersion}
+		a := l.rule().accumulator
+		a.Add(Sample{Value: test.next})
+		if got := a.Value(); got != test.want || l.err != nil {
+			t.Errorf("%v of %v: got %v and the error %v, want %v", test.kind, test.floats, got, l.err, test.want)
+		}
 	}
 }
 

@@ -27,6 +27,7 @@ const (
 const (
 	encodingUncompressed = 1
 	encodingCompressed   = 2
+	encodingTruncated    = 1 << 32 // root.truncated; RedisTimeSeries ignores the upper half of the field
 )
 
 // description is a copy, on the Go heap, of everything in a series but its chunks.
@@ -36,6 +37,7 @@ type description struct {
 	samples   int64
 	source    []byte
 	hasSource bool
+	truncated bool
 	labels    Labels
 	rules     []savedRule
 	numChunks int
@@ -47,7 +49,7 @@ type savedRule struct {
 }
 
 func (s Series) describe() description {
-	d := description{settings: s.settings, samples: s.samples, numChunks: s.NumChunks()}
+	d := description{settings: s.settings, samples: s.samples, truncated: s.truncated, numChunks: s.NumChunks()}
 	d.labels = bytes.Clone(s.Labels())
 	d.last, _ = s.Last()
 	source, hasSource := s.Source()
@@ -63,6 +65,7 @@ func (s Series) describe() description {
 func (s Series) SaveUnlinked(key []byte, w object.Writer) {
 	d := s.describe()
 	d.hasSource, d.rules = false, nil
+	d.truncated = false
 	w.Text(key)
 	s.save(d, w)
 }
@@ -87,11 +90,14 @@ func saveBool(w object.Writer, b bool) {
 func (d *description) save(w object.Writer) {
 	w.Uint(uint64(d.settings.Retention))
 	w.Uint(uint64(d.settings.ChunkSize))
+	encoding := uint64(encodingCompressed)
 	if d.settings.Uncompressed {
-		w.Uint(encodingUncompressed)
-	} else {
-		w.Uint(encodingCompressed)
+		encoding = encodingUncompressed
 	}
+	if d.truncated {
+		encoding |= encodingTruncated
+	}
+	w.Uint(encoding)
 	w.Uint(uint64(d.last.Time))
 	w.Float(d.last.Value)
 	w.Uint(uint64(d.samples))
@@ -120,8 +126,34 @@ func (r *savedRule) save(w object.Writer) {
 	w.Uint(uint64(r.alignment))
 	w.Uint(uint64(r.accumulator.kind))
 	w.Uint(uint64(r.open))
-	saveBool(w, r.accumulator.hasSamples)
+	w.Uint(r.accumulator.samplesFlag())
 	r.accumulator.save(w)
+}
+
+// refinement returns the part of the state for which the format of RedisTimeSeries has no field, or nil.
+func (a *Accumulator) refinement() *float64 {
+	switch a.kind {
+	case Sum, Avg:
+		return &a.total.rest
+	case StdP, StdS, VarP, VarS:
+		return &a.moments.deviations
+	case TWA:
+		return &a.area.integral.rest
+	}
+	return nil
+}
+
+// samplesFlag returns the field that is 0 if the open bucket has no samples. RedisTimeSeries writes 0 or 1, and reads
+// any other number as 1. That leaves room for the refinement, without which a replica or a restarted server would get
+// other results than its master. The bits are inverted, so that only a NaN could be taken for 0 or 1.
+func (a *Accumulator) samplesFlag() uint64 {
+	if !a.hasSamples {
+		return 0
+	}
+	if x := a.refinement(); x != nil {
+		return max(^math.Float64bits(*x), 1)
+	}
+	return 1
 }
 
 func (a *Accumulator) save(w object.Writer) {
@@ -129,17 +161,24 @@ func (a *Accumulator) save(w object.Writer) {
 	case Min, Max, Spread:
 		w.Float(a.max)
 		w.Float(a.min)
+	case Sum:
+		w.Float(a.total.plain)
 	case Avg:
+		overflowed := !isFinite(a.total.plain)
+		if overflowed {
+			w.Float(a.Value())
+		} else {
+			w.Float(a.total.plain)
+		}
 		w.Float(a.value)
-		w.Float(a.count)
-		saveBool(w, a.overflowed)
+		saveBool(w, overflowed)
 	case First:
 		w.Float(a.value)
 		saveBool(w, !a.hasSamples)
 	case StdP, StdS, VarP, VarS:
-		w.Float(a.value)
-		w.Float(a.squares)
-		w.Uint(uint64(a.count))
+		w.Float(a.moments.sum / a.moments.savedScale())
+		w.Float(a.moments.squares)
+		w.Uint(uint64(a.moments.count))
 	case TWA:
 		a.area.save(w)
 	default:
@@ -147,8 +186,12 @@ func (a *Accumulator) save(w object.Writer) {
 	}
 }
 
+// savedScale returns the factor between the sum in memory and in a file. The sum of huge values stays scaled down. It
+// could overflow otherwise, and RedisTimeSeries has no result for such values anyway.
+func (m *moments) savedScale() float64 { return max(m.scale(), 1) }
+
 func (z *trapezoids) save(w object.Writer) {
-	w.Float(z.integral)
+	w.Float(z.integral.plain)
 	w.Uint(uint64(z.previous.Time))
 	w.Float(z.previous.Value)
 	for _, t := range [...]int64{z.entry, z.exit, z.from, z.to} {

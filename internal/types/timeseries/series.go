@@ -44,6 +44,8 @@ type root struct {
 	chunks tree.Tree // never empty
 	labels text
 	source text
+	// truncated is set if retention has dropped samples that a rule may have aggregated.
+	truncated bool
 }
 
 // rootBytes is the size of a root block. Blocks of a multiple of the cache line size start at a line.
@@ -128,9 +130,6 @@ func (s Series) Settings() Settings { return s.settings }
 
 // Configure changes the options of the series, except for its encoding.
 func (s Series) Configure(settings Settings) {
-	for i := range s.numRules { // a shorter retention drops samples, even if it is raised again later
-		s.Rule(i).prefix.valid = false
-	}
 	settings.Uncompressed = s.settings.Uncompressed
 	s.settings = settings
 	s.version++
@@ -166,6 +165,12 @@ func (s Series) retainedFrom() int64 {
 		return 0
 	}
 	return max(s.lastTime()-s.settings.Retention, 0)
+}
+
+// firstStored returns the time of the first sample in memory, which may be before the retention period.
+func (s Series) firstStored() int64 {
+	first := s.chunks.First(s.a)
+	return headerAt(s.a, s.chunks.Ref(s.a, &first)).first.Time
 }
 
 // Retained returns the number of samples within the retention period and the time of the first, or 0 if there is none.

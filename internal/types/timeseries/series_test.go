@@ -204,9 +204,9 @@ func withAllRules(a *arena.Arena, uncompressed bool) arena.Ref {
 	}
 	for i := range 20 {
 		sample := Sample{int64(i * i), float64(i) / 3}
-		s.Add(sample, Block)
+		change := s.Add(sample, Block)
 		for i := range s.NumRules() {
-			s.Rule(i).Added(sample, Appended, Series{})
+			s.Rule(i).Added(change, Series{})
 		}
 	}
 	return r
@@ -269,9 +269,9 @@ func exercise(a *arena.Arena, s Series) {
 	run(s.Query(&Range{To: math.MaxInt64, Count: 50, Aggregators: []Aggregator{TWA}, Bucket: 7, empty: true}, nil), 9)
 	for _, t := range []int64{s.lastTime(), s.lastTime() / 2, min(s.lastTime(), math.MaxInt64-5000) + 5000} {
 		sample := Sample{t, 1.5}
-		if outcome := s.Add(sample, KeepLast); outcome == Appended || outcome == Upserted {
+		if change := s.Add(sample, KeepLast); change.Outcome <= Upserted {
 			for i := range s.NumRules() {
-				s.Rule(i).Added(sample, outcome, destination)
+				s.Rule(i).Added(change, destination)
 			}
 		}
 	}
@@ -293,6 +293,18 @@ func TestTruncatedSeriesIsRefused(t *testing.T) {
 	}
 }
 
+// A split can leave a chunk with the smallest size. It must keep that size if it is emptied, saved and loaded.
+func TestEmptyChunkKeepsItsSize(t *testing.T) {
+	a := newArena(t)
+	r := New(a, Settings{ChunkSize: 48}, nil)
+	headerAt(a, Open(a, r, nil).tail).trim()
+	saved := serialize(a, r)
+	loaded, err := deserialize(a, saved, currentVersion)
+	if err != nil || !bytes.Equal(serialize(a, loaded), saved) {
+		t.Errorf("the loaded series differs; the error is %v", err)
+	}
+}
+
 func TestRetentionDropsChunks(t *testing.T) {
 	a := newArena(t)
 	s := Open(a, New(a, Settings{ChunkSize: 64, Retention: 10, Uncompressed: true}, nil), nil)
@@ -302,7 +314,7 @@ func TestRetentionDropsChunks(t *testing.T) {
 	if n, first := s.Retained(); n != 11 || first != 989 || s.NumChunks() > 4 {
 		t.Errorf("%d samples from %d in %d chunks", n, first, s.NumChunks())
 	}
-	if got := s.Add(Sample{988, 1}, KeepLast); got != TooOld {
+	if got := s.Add(Sample{988, 1}, KeepLast).Outcome; got != TooOld {
 		t.Errorf("an old sample has the outcome %d", got)
 	}
 }

@@ -2,6 +2,7 @@ package timeseries
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"vermilion/internal/base/num"
@@ -32,8 +33,30 @@ func ParseLabels(options [][]byte) (labels Labels, found bool, err error) {
 	return labels, found, nil
 }
 
+// optionKeywords are the options of the commands that take LABELS.
+var optionKeywords = []string{
+	"RETENTION", "CHUNK_SIZE", "ENCODING", "UNCOMPRESSED", "DUPLICATE_POLICY", "ON_DUPLICATE", "IGNORE", "TIMESTAMP",
+}
+
+// WithoutLabels returns the arguments in which to look for options other than LABELS. Labels should come last, but
+// client libraries put some options after them. So a keyword in upper case that stands in place of the name of any
+// label but the first is an option.
+func WithoutLabels(options [][]byte) [][]byte {
+	at := IndexOf(options, "labels")
+	if at < 0 {
+		return options
+	}
+	for i := at + 3; i < len(options); i += 2 {
+		if slices.Contains(optionKeywords, string(options[i])) {
+			return slices.Concat(options[:at], options[i:])
+		}
+	}
+	return options[:at]
+}
+
 // Parse overrides the settings with the options of TS.CREATE, other than LABELS. The error is an Error.
 func (s *Settings) Parse(options [][]byte) (err error) {
+	options = WithoutLabels(options)
 	if args, found := After(options, "retention"); found {
 		var ok bool
 		if s.Retention, ok = intAt(args, 0); !ok {
@@ -80,7 +103,7 @@ func (s *Settings) parseEncoding(options [][]byte) error {
 
 // ParsePolicyOption returns the duplicate policy that follows the keyword, or fallback if the keyword is absent.
 func ParsePolicyOption(options [][]byte, keyword string, fallback DuplicatePolicy) (DuplicatePolicy, error) {
-	args, found := After(options, keyword)
+	args, found := After(WithoutLabels(options), keyword)
 	if !found {
 		return fallback, nil
 	}

@@ -58,7 +58,7 @@ func (blocks) BeginCopy(dst, src *arena.Arena, r arena.Ref) arena.Ref {
 		rule := original.Rule(i)
 		s.addRule(rule.Destination(), *rule.ruleState)
 	}
-	s.samples = original.samples
+	s.samples, s.truncated = original.samples, original.truncated
 	return copied
 }
 

@@ -62,24 +62,41 @@ const (
 	Refused                 // the duplicate policy does not allow the sample
 )
 
+// Change is the result of Series.Add.
+type Change struct {
+	Outcome  Outcome
+	sample   Sample // as it is stored
+	replaced bool   // the series had the value old at that time
+	old      float64
+}
+
+// replace returns the change that a sample makes if the series has the value old at its time.
+func (p DuplicatePolicy) replace(old float64, sample Sample) Change {
+	value, ok := p.resolve(old, sample.Value)
+	if !ok {
+		return Change{Outcome: Refused}
+	}
+	return Change{Outcome: Upserted, sample: Sample{sample.Time, value}, replaced: true, old: old}
+}
+
 // Add adds a sample. If the series changes, the caller must then call Rule.Added for each of its rules.
-func (s Series) Add(sample Sample, policy DuplicatePolicy) Outcome {
+func (s Series) Add(sample Sample, policy DuplicatePolicy) Change {
 	last, ok := s.Last()
 	if ok && policy == KeepLast && sample.Time >= last.Time && sample.Time-last.Time <= s.settings.IgnoreTime &&
 		math.Abs(sample.Value-last.Value) <= s.settings.IgnoreValue {
-		return Ignored
+		return Change{Outcome: Ignored}
 	}
 	return s.put(sample, policy)
 }
 
 // put is like Add, but never ignores a sample.
-func (s Series) put(sample Sample, policy DuplicatePolicy) Outcome {
+func (s Series) put(sample Sample, policy DuplicatePolicy) Change {
 	switch {
 	case s.samples == 0 || sample.Time > s.lastTime():
 		s.append(sample)
-		return Appended
+		return Change{Outcome: Appended, sample: sample}
 	case sample.Time < s.retainedFrom():
-		return TooOld
+		return Change{Outcome: TooOld}
 	case s.canReplaceLast(sample.Time):
 		return s.replaceLast(sample, policy)
 	}
@@ -117,10 +134,21 @@ func (s Series) appendChunk(r arena.Ref) {
 	s.tail = r
 }
 
-// dropExpiredChunks frees the chunks that end before the retention period.
+// dropExpiredChunks frees the chunks that end before the retention period. A series with rules keeps at least one
+// expired sample, which proves that the buckets within the retention period are whole; see Rule.isWhole.
 func (s Series) dropExpiredChunks() {
 	from := s.retainedFrom()
 	for at := s.chunks.First(s.a); headerAt(s.a, s.chunks.Ref(s.a, &at)).last.time < from; {
+		if s.numRules != 0 {
+			next, _ := s.chunkAfter(headerAt(s.a, s.chunks.Ref(s.a, &at)).last.time + 1)
+			if next.first.Time >= from {
+				return
+			}
+			s.truncated = true
+		}
+		for i := range s.numRules {
+			s.Rule(i).prefix.valid = false
+		}
 		s.dropChunk(&at)
 	}
 }
@@ -146,17 +174,17 @@ func (s Series) canReplaceLast(t int64) bool {
 	return t == h.last.time && h.count > 1 && s.undo.version == s.version && !s.needsSplit(h)
 }
 
-func (s Series) replaceLast(sample Sample, policy DuplicatePolicy) Outcome {
+func (s Series) replaceLast(sample Sample, policy DuplicatePolicy) Change {
 	last, _ := s.Last()
-	var ok bool
-	if sample.Value, ok = policy.resolve(last.Value, sample.Value); !ok {
-		return Refused
+	change := policy.replace(last.Value, sample)
+	if change.Outcome == Refused {
+		return change
 	}
 	h := s.change(s.tail)
 	h.removeLast(s.a, s.undo)
-	h.forceAppend(s.a, sample)
+	h.forceAppend(s.a, change.sample)
 	s.undo.version = s.version
-	return Upserted
+	return change
 }
 
 // Cost estimates the work of adding a sample at time t and updating the rules, as a number of samples to decode.
@@ -167,11 +195,23 @@ func (s Series) Cost(t int64) (n int) {
 	if at := s.seek(t); !s.canReplaceLast(t) {
 		n = int(headerAt(s.a, s.chunks.Ref(s.a, &at)).count)
 	}
+	var near neighbors
+	if slices.ContainsFunc(s.ruleStates(), func(r ruleState) bool { return r.accumulator.kind == TWA }) {
+		finder := s.finder()
+		near = finder.outside(t, t)
+	}
 	for i := range s.numRules {
-		b := s.Rule(i).bucketOf(t)
-		for c := range s.chunksFrom(b.first()) {
+		r := s.Rule(i)
+		from, to := r.bucketOf(t).first(), r.bucketOf(t).last
+		if r.accumulator.kind == TWA && near.hasBefore {
+			from = r.bucketOf(near.before.Time).first()
+		}
+		if r.accumulator.kind == TWA && near.hasAfter {
+			to = r.bucketOf(near.after.Time).last
+		}
+		for c := range s.chunksFrom(from) {
 			n += int(c.count)
-			if c.last.time > b.last {
+			if c.last.time > to {
 				break
 			}
 		}
@@ -179,7 +219,7 @@ func (s Series) Cost(t int64) (n int) {
 	return n
 }
 
-func (s Series) upsert(sample Sample, policy DuplicatePolicy) Outcome {
+func (s Series) upsert(sample Sample, policy DuplicatePolicy) Change {
 	at := s.seek(sample.Time)
 	c := chunkAt(s.a, s.chunks.Ref(s.a, &at))
 	buffer := sampleBuffers.Get().(*[]Sample)
@@ -187,11 +227,12 @@ func (s Series) upsert(sample Sample, policy DuplicatePolicy) Outcome {
 	samples := c.appendAll(slices.Grow((*buffer)[:0], int(c.count)+1))
 	*buffer = samples
 	i, found := searchTime(samples, sample.Time)
+	change := Change{Outcome: Upserted, sample: sample}
 	if found {
-		var ok bool
-		if sample.Value, ok = policy.resolve(samples[i].Value, sample.Value); !ok {
-			return Refused
-		}
+		change = policy.replace(samples[i].Value, sample)
+	}
+	if change.Outcome == Refused {
+		return change
 	}
 	if s.needsSplit(&c.chunkHeader) {
 		left, right := s.split(&at, samples)
@@ -202,13 +243,13 @@ func (s Series) upsert(sample Sample, policy DuplicatePolicy) Outcome {
 		at = s.seek(sample.Time)
 	}
 	if found {
-		samples[i] = sample
+		samples[i] = change.sample
 	} else {
 		samples = slices.Insert(samples, i, sample)
 		s.samples++
 	}
 	s.rewrite(&at, samples)
-	return Upserted
+	return change
 }
 
 // maxDataBytes is the largest size of a chunk. Only chunks from crafted payloads come close to it.
@@ -252,6 +293,9 @@ func (s Series) split(at *tree.Cursor, samples []Sample) (left, right []Sample) 
 // Rule.Deleted for each of the series' rules.
 func (s Series) Delete(from, to int64) (n int64) {
 	before := s.samples
+	if from <= s.firstStored() && s.firstStored() <= to { // the first sample can no longer tell where retention has cut
+		s.truncated = false
+	}
 	for from <= to {
 		c, ok := s.chunkAfter(from)
 		if !ok || c.first.Time > to {
