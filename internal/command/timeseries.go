@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"vermilion/internal/acl"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
@@ -251,10 +252,11 @@ func (c *Ctx) intField(name string, n int64) {
 	c.Int(n)
 }
 
-// replyLinks writes the fields sourceKey and rules of TS.INFO. It leaves out stale links.
+// replyLinks writes the fields sourceKey and rules of TS.INFO. It leaves out stale links, and links to keys that the
+// user may not read.
 func (c *Ctx) replyLinks(k keyspace.Key, s timeseries.Series) {
 	c.Status("sourceKey")
-	if source, ok := c.sourceOf(k, s, c.peek); ok {
+	if source, ok := c.sourceOf(k, s, c.peek); ok && c.MayUseKey(source.key.Name, acl.Read) {
 		c.Bulk(source.key.Name)
 	} else {
 		c.Null()
@@ -263,7 +265,7 @@ func (c *Ctx) replyLinks(k keyspace.Key, s timeseries.Series) {
 	mark, n := c.Mark(), 0
 	for i := range s.NumRules() {
 		rule := s.Rule(i)
-		if _, ok := c.destinationOf(k, rule, c.peek); !ok {
+		if _, ok := c.destinationOf(k, rule, c.peek); !ok || !c.MayUseKey(rule.Destination(), acl.Read) {
 			continue
 		}
 		n++

@@ -201,3 +201,46 @@ func TestLargeSeries(t *testing.T) {
 		t.Errorf("the digest is %s after loading, want %s", got, want)
 	}
 }
+
+// No command reveals a key at the other end of a rule, or its samples, to a user who may not read it.
+func TestLinkedSeriesNeedReadAccess(t *testing.T) {
+	s := servertest.Start(t, 1)
+	admin, c := s.Dial(), s.Dial()
+	createRule(admin, "secret", "mine:sum")
+	createRule(admin, "mine", "secret:sum")
+	admin.Want("TS.ALTER mine:sum LABELS a b", "OK")
+	admin.Want("TS.ADD secret 1 31337", "1")
+	admin.Want("ACL SETUSER user on nopass +@all ~mine* %W~secret*", "OK")
+	c.Want("AUTH user any", "OK")
+	reveals := func(c *servertest.Client, line string) bool {
+		reply := servertest.Flat(c.Line(line))
+		return strings.Contains(reply, "31337") || strings.Contains(reply, "secret")
+	}
+	for _, line := range []string{
+		"TS.GET mine:sum LATEST", "TS.RANGE mine:sum - + LATEST", "TS.NREVRANGE 1 mine:sum - + LATEST",
+		"TS.MGET LATEST FILTER a=b", "TS.MRANGE - + LATEST FILTER a=b",
+		"TS.MREVRANGE - + LATEST FILTER a=b GROUPBY a REDUCE max", "TS.INFO mine", "TS.INFO mine:sum",
+	} {
+		if !reveals(admin, line) || reveals(c, line) {
+			t.Errorf("%s: the user gets %s", line, servertest.Flat(c.Line(line)))
+		}
+	}
+}
+
+func TestLabelsAreNotOptions(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	for _, create := range []string{
+		"TS.CREATE s LABELS retention 30 encoding utf8 ignore me", "TS.CREATE s LABELS RETENTION 30",
+		"TS.ADD s 5 1 LABELS a RETENTION retention 30", "TS.INCRBY s 1 TIMESTAMP 5 LABELS a b chunk_size big",
+	} {
+		c.Line("DEL s")
+		c.Line(create)
+		c.Want("TS.ALTER s LABELS retention 30 count 1", "OK")
+		c.Want("TS.ADD s 100 1", "100")
+		c.Want("TS.ADD s 1 1", "1")
+	}
+	wantPrefix(c, "TS.ADD s 1 1 LABELS on_duplicate last", "-ERR TSDB: Error at upsert")
+	wantPrefix(c, "TS.INCRBY new 1 LABELS timestamp iso", ":")
+	wantPrefix(c, "TS.MRANGE - + FILTER count=1 GROUPBY count REDUCE sum", "*[")
+	c.Want("TS.ADD s 1 2 LABELS a b ON_DUPLICATE last", "1") // as client libraries send it
+}

@@ -14,6 +14,8 @@ var labelQueries = []string{
 	"TS.MGET SELECTED_LABELS host absent FILTER kind=cpu",
 	"TS.MRANGE - + WITHLABELS AGGREGATION min,max 20 FILTER host=1",
 	"TS.MREVRANGE - + COUNT 3 WITHLABELS FILTER kind=cpu GROUPBY host REDUCE avg",
+	"TS.MGET LATEST FILTER kind=sum",
+	"TS.MRANGE - + LATEST WITHLABELS FILTER kind=sum",
 	"TS.MRANGE - + FILTER kind=absent",
 	"TS.MRANGE - + FILTER kind",
 }
@@ -25,6 +27,14 @@ func TestDistributedLabelQueries(t *testing.T) {
 		key, id := fmt.Sprint("series:", i%30), strconv.Itoa(i%30)
 		s.set("TS.ADD", key, strconv.Itoa(i), fmt.Sprint(float64(i)/3),
 			"LABELS", "kind", "cpu", "host", strconv.Itoa(i%3), "id", id)
+	}
+	// The restricted user may read all destinations, but only the first source.
+	for i, source := range []string{"series:1{0}", "secret{1}", "secret{2}"} {
+		destination := fmt.Sprintf("series:1{%d}:sum", i)
+		s.set("TS.CREATE", source)
+		s.set("TS.CREATE", destination, "LABELS", "kind", "sum")
+		s.set("TS.CREATERULE", source, destination, "AGGREGATION", "sum", "10")
+		s.set("TS.MADD", source, "1", "1", source, "11", "2")
 	}
 	for _, setup := range []string{"HELLO 2", "HELLO 3", "ACL SETUSER default resetkeys ~series:1*"} {
 		for _, n := range append(s.all, s.standalone) {

@@ -21,6 +21,9 @@ import (
 //
 // A master replies with an array that has one array for each series. That consists of the key, the rows, and the names
 // and values of the labels. The rows are one string of little-endian 64-bit words: the times, and then the values.
+//
+// If the user may not read all keys, a series to which LATEST adds an open bucket is sent twice: with the bucket, and
+// then without it. The first array ends with the key of the rule's source, on which the coordinator bases its choice.
 
 const (
 	numPeerArguments = 3
@@ -72,21 +75,23 @@ func (q *query) gatherSeries(ctx context.Context, req scatter.Request) (found []
 			found = append(found, s)
 		}
 	}
-	slices.SortFunc(found, func(a, b series) int { return bytes.Compare(a.key, b.key) })
+	slices.SortStableFunc(found, func(a, b series) int { return bytes.Compare(a.key, b.key) })
 	return found, nil
 }
 
-// removeForbidden removes the series that the user may not read.
+// removeForbidden removes the series that the user may not read. Of a series that was sent twice, it keeps the version
+// with the open bucket, which comes first, if the user may read the source.
 func (q *query) removeForbidden(found []series) []series {
 	const keysPerGateEntry = 1024
 	for batch := range slices.Chunk(found, keysPerGateEntry) {
 		q.peers.WithGate(func() {
 			for i := range batch {
-				batch[i].dropped = !q.client.MayUseKey(batch[i].key, acl.Read)
+				s := &batch[i]
+				s.dropped = !q.client.MayUseKey(s.key, acl.Read) || (s.latest && !q.client.MayUseKey(s.source, acl.Read))
 			}
 		})
 	}
-	return removeDropped(found)
+	return slices.CompactFunc(removeDropped(found), func(a, b series) bool { return bytes.Equal(a.key, b.key) })
 }
 
 // answerPeer handles a query from a coordinator.
@@ -131,20 +136,31 @@ func (q *query) writePayload(out *resp.Writer) {
 		for _, value := range s.rows.Values {
 			words = binary.LittleEndian.AppendUint64(words, math.Float64bits(value))
 		}
-		out.Array(2 + 2*s.labels.Len())
+		numFields, sendsSource := 2+2*s.labels.Len(), s.latest && q.keepsAllSeries
+		if sendsSource {
+			numFields++
+		}
+		out.Array(numFields)
 		out.Bulk(s.key)
 		out.Bulk(words)
 		for name, value := range s.labels.All() {
 			out.Bulk(name)
 			out.Bulk(value)
 		}
+		if sendsSource {
+			out.Bulk(s.source)
+		}
 	}
 }
 
 // decodeSeries decodes one series of a payload. width is the number of values in a row.
 func decodeSeries(fields []resp.Value, width int) (s series, ok bool) {
-	if len(fields) < 2 || len(fields)%2 != 0 || len(fields[1].Str)%(wordSize*(1+width)) != 0 {
+	if len(fields) < 2 || len(fields[1].Str)%(wordSize*(1+width)) != 0 {
 		return s, false
+	}
+	if last := len(fields) - 1; last%2 == 0 {
+		s.latest, s.source = true, []byte(fields[last].Str)
+		fields = fields[:last]
 	}
 	s.key = []byte(fields[0].Str)
 	words := []byte(fields[1].Str)

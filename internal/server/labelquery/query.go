@@ -48,9 +48,14 @@ type series struct {
 	labels timeseries.Labels
 	rows   timeseries.Rows
 
-	open    *timeseries.Sample // the open bucket of the compaction rule, for LATEST
-	reading *timeseries.Query  // the unfinished range query
-	dropped bool               // the series does not belong in the result
+	// For LATEST: the open bucket of the compaction rule, and the key of the rule's source. If a peer has yet to apply
+	// the user's permissions, a series is read both with and without them.
+	open   *timeseries.Sample
+	source []byte
+	latest bool // the open bucket is wanted
+
+	reading *timeseries.Query // the unfinished range query
+	dropped bool              // the series does not belong in the result
 }
 
 // Costs for the budget.
@@ -94,7 +99,10 @@ func (q *query) run() (found []series, err error) {
 	for batch := range slices.Chunk(names, batchSize) {
 		start := len(found)
 		for _, name := range batch {
-			found = append(found, series{key: []byte(name)})
+			found = append(found, series{key: []byte(name), latest: q.latest})
+			if q.latest && q.keepsAllSeries {
+				found = append(found, series{key: []byte(name)})
+			}
 		}
 		if err := q.read(found[start:]); err != nil {
 			return nil, err
@@ -147,8 +155,8 @@ func (q *query) read(batch []series) error {
 		keys := make([]keyspace.Key, len(batch))
 		for i := range batch {
 			keys[i] = q.Space.Key(batch[i].key)
-			if q.latest {
-				batch[i].open = q.openBucket(keys[i])
+			if batch[i].latest {
+				batch[i].open, batch[i].source = q.openBucket(keys[i])
 			}
 		}
 		q.w.Lock(q.client.DB, keys)
@@ -191,24 +199,23 @@ func (q *query) withSeries(k keyspace.Key, f func(value timeseries.Series)) {
 	}
 }
 
-// openBucket returns the sample that a compaction rule will write to k next, or nil. It needs no permission for the
-// rule's source, because the sample is part of the destination's data.
-func (q *query) openBucket(k keyspace.Key) (open *timeseries.Sample) {
-	var source []byte
+// openBucket returns the sample that a compaction rule will write to k next, and the rule's source. open is nil if
+// there is no such sample or the user may not read the source.
+func (q *query) openBucket(k keyspace.Key) (open *timeseries.Sample, source []byte) {
 	hasSource := false
 	q.withSeries(k, func(value timeseries.Series) {
 		source, hasSource = value.Source()
 		source = bytes.Clone(source)
 	})
-	if !hasSource {
-		return nil
+	if !hasSource || !q.client.MayUseKey(source, acl.Read) {
+		return nil, nil
 	}
 	q.withSeries(q.Space.Key(source), func(value timeseries.Series) {
 		if sample, ok := value.OpenBucket(k.Name); ok {
 			open = &sample
 		}
 	})
-	return open
+	return open, source
 }
 
 // readLocked fills in s from its locked key k. In the background, it may leave a range query for finishRange.
@@ -216,6 +223,9 @@ func (q *query) readLocked(s *series, k keyspace.Key) {
 	value, ok := q.peek(k)
 	// The key may have changed since the search.
 	s.dropped = !ok || !q.client.DB.HasLabels(k, q.filter) || !q.isVisible(k)
+	if s.latest && q.keepsAllSeries && s.open == nil { // the series is also read without LATEST
+		s.dropped = true
+	}
 	if s.dropped || !q.budget.Alloc(len(s.key)) || q.subject == keyNames {
 		return
 	}
