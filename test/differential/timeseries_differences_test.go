@@ -31,9 +31,48 @@ func TestDiffSeriesOpenBucket(t *testing.T) {
 		"TS.ADD s 2 nan", "TS.ADD s 0 6", "TS.ADD s 10 1", "TS.GET d")
 }
 
-// A time-weighted average stays on the line through two samples, even if a filter excludes one of them.
+// A time-weighted average ignores the samples that a filter excludes.
 func TestDiffSeriesFilteredAverage(t *testing.T) {
-	wantLastReply(t, "+2]", "TS.ADD s 1 1", "TS.ADD s 4 4", "TS.RANGE s - + FILTER_BY_TS 4 AGGREGATION twa 10")
+	wantLastReply(t, "+4]", "TS.ADD s 1 1", "TS.ADD s 4 4", "TS.RANGE s - + FILTER_BY_TS 4 AGGREGATION twa 10")
+}
+
+// A time-weighted average follows the line through the numbers, whatever NaNs lie between them.
+func TestDiffSeriesAverageSkipsNaN(t *testing.T) {
+	wantLastReply(t, ":0+5]", "TS.ADD s 0 0", "TS.ADD s 10 nan", "TS.ADD s 20 20", "TS.RANGE s - + AGGREGATION twa 10")
+}
+
+// The aggregators first and last go by time in both directions.
+func TestDiffSeriesReverseOrder(t *testing.T) {
+	wantLastReply(t, ":0+1+2]", "TS.ADD s 1 1", "TS.ADD s 2 2", "TS.REVRANGE s - + AGGREGATION first,last 10")
+}
+
+// EMPTY also fills the gaps at the ends of the range.
+func TestDiffSeriesOuterGaps(t *testing.T) {
+	wantLastReply(t, ":10+1]", "TS.ADD s 1 1", "TS.ADD s 30 2", "TS.RANGE s 10 19 AGGREGATION last 10 EMPTY")
+}
+
+// Cancellation and overflow do not spoil a result.
+func TestDiffSeriesArithmetic(t *testing.T) {
+	wantLastReply(t, ":0+1]", "TS.ADD s 1 1000000001", "TS.ADD s 2 1000000003", "TS.RANGE s - + AGGREGATION var.p 10")
+	wantLastReply(t, ":0+1E308]", "TS.CREATE s", "TS.MADD s 1 1e308 s 2 1e308 s 3 -1e308",
+		"TS.RANGE s - + AGGREGATION sum 10")
+}
+
+// A late sample does not make a rule forget the samples that have expired.
+func TestDiffSeriesExpiredBucket(t *testing.T) {
+	wantLastReply(t, ":0+7]", "TS.CREATE s RETENTION 5", "TS.CREATE d", "TS.CREATERULE s d AGGREGATION sum 100",
+		"TS.MADD s 1 1 s 98 2 s 100 9 s 99 4", "TS.GET d")
+}
+
+// A late sample also changes the time-weighted average of the bucket before it.
+func TestDiffSeriesNeighborBucket(t *testing.T) {
+	wantLastReply(t, ":0+50]", "TS.CREATE s", "TS.CREATE d", "TS.CREATERULE s d AGGREGATION twa 10",
+		"TS.MADD s 0 0 s 19 0 s 10 100", "TS.GET d")
+}
+
+// A label is not taken for an option.
+func TestDiffSeriesLabelNames(t *testing.T) {
+	wantLastReply(t, "+retentionTime:0", "TS.CREATE s LABELS retention 30", "TS.INFO s")
 }
 
 // Only a sample that changes a series causes a keyspace event.
@@ -82,6 +121,17 @@ func TestDiffSeriesPermissions(t *testing.T) {
 		"AUTH writer any", "+OK",
 		"TS.ADD s 1 1", "-NOPERM",
 		"TS.GET s", "-NOPERM")
+}
+
+// TS.INFO does not name a key that the user may not read.
+func TestDiffSeriesHiddenLinks(t *testing.T) {
+	wantLastReply(t, "+rules*[]", "TS.CREATE s", "TS.CREATE d", "TS.CREATERULE s d AGGREGATION sum 10",
+		"ACL SETUSER reader on nopass +@all ~s", "AUTH reader any", "TS.INFO s")
+}
+
+// ts-libmr-protocol can be changed at run time.
+func TestDiffSeriesProtocolParameter(t *testing.T) {
+	wantPrefixes(t, "CONFIG SET ts-libmr-protocol INTERNAL", "+OK")
 }
 
 // A destination that ts-compaction-policy creates has a duplicate policy of its own.
