@@ -87,7 +87,8 @@ func (q *query) removeForbidden(found []series) []series {
 		q.peers.WithGate(func() {
 			for i := range batch {
 				s := &batch[i]
-				s.dropped = !q.client.MayUseKey(s.key, acl.Read) || (s.latest && !q.client.MayUseKey(s.source, acl.Read))
+				sourceDenied := s.latest && !q.client.MayUseKey(s.source, acl.Read)
+				s.dropped = sourceDenied || !q.client.MayUseKey(s.key, acl.Read)
 			}
 		})
 	}
