@@ -240,6 +240,7 @@ func TestLabelsAreNotOptions(t *testing.T) {
 		c.Want("TS.ADD s 1 1", "1")
 	}
 	wantPrefix(c, "TS.ADD s 1 1 LABELS on_duplicate last", "-ERR TSDB: Error at upsert")
+	wantPrefix(c, "TS.CREATE odd LABELS a b c DUPLICATE_POLICY none", "-ERR TSDB: Unknown DUPLICATE_POLICY")
 	wantPrefix(c, "TS.INCRBY new 1 LABELS timestamp iso", ":")
 	wantPrefix(c, "TS.MRANGE - + FILTER count=1 GROUPBY count REDUCE sum", "*[")
 	c.Want("TS.ADD s 1 2 LABELS a b ON_DUPLICATE last", "1") // as client libraries send it

@@ -46,7 +46,11 @@ func WithoutLabels(options [][]byte) [][]byte {
 	if at < 0 {
 		return options
 	}
-	for i := at + 3; i < len(options); i += 2 {
+	step := 2
+	if len(options[at+1:])%2 != 0 { // these are not all pairs, so an option may be in any place
+		step = 1
+	}
+	for i := at + 3; i < len(options); i += step {
 		if slices.Contains(optionKeywords, string(options[i])) {
 			return slices.Concat(options[:at], options[i:])
 		}
