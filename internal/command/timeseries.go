@@ -252,12 +252,16 @@ func (c *Ctx) intField(name string, n int64) {
 	c.Int(n)
 }
 
-// replyLinks writes the fields sourceKey and rules of TS.INFO. It leaves out stale links, and links to keys that the
-// user may not read.
+// replyLinks writes the fields sourceKey and rules of TS.INFO. It leaves out stale links. A link to a key that the user
+// may not read is always listed, so that the reply tells nothing about the state of that key.
 func (c *Ctx) replyLinks(k keyspace.Key, s timeseries.Series) {
 	c.Status("sourceKey")
-	if source, ok := c.sourceOf(k, s, c.peek); ok && c.MayUseKey(source.key.Name, acl.Read) {
-		c.Bulk(source.key.Name)
+	source, listed := s.Source()
+	if listed && c.MayUseKey(source, acl.Read) {
+		_, listed = c.sourceOf(k, s, c.peek)
+	}
+	if listed {
+		c.Bulk(source)
 	} else {
 		c.Null()
 	}
@@ -265,7 +269,7 @@ func (c *Ctx) replyLinks(k keyspace.Key, s timeseries.Series) {
 	mark, n := c.Mark(), 0
 	for i := range s.NumRules() {
 		rule := s.Rule(i)
-		if _, ok := c.destinationOf(k, rule, c.peek); !ok || !c.MayUseKey(rule.Destination(), acl.Read) {
+		if _, ok := c.destinationOf(k, rule, c.peek); !ok && c.MayUseKey(rule.Destination(), acl.Read) {
 			continue
 		}
 		n++

@@ -123,9 +123,9 @@ func TestDiffSeriesPermissions(t *testing.T) {
 		"TS.GET s", "-NOPERM")
 }
 
-// TS.INFO does not name a key that the user may not read.
+// TS.INFO does not reveal that a key that the user may not read is gone.
 func TestDiffSeriesHiddenLinks(t *testing.T) {
-	wantLastReply(t, "+rules*[]", "TS.CREATE s", "TS.CREATE d", "TS.CREATERULE s d AGGREGATION sum 10",
+	wantLastReply(t, "+SUM", "TS.CREATE s", "TS.CREATE d", "TS.CREATERULE s d AGGREGATION sum 10", "DEL d",
 		"ACL SETUSER reader on nopass +@all ~s", "AUTH reader any", "TS.INFO s")
 }
 
