@@ -190,15 +190,21 @@ func valueDifference(src, dst resp.Value, from capabilities) string {
 		return fmt.Sprintf("type is %s in the source and %s in the target", name, dstName)
 	}
 	now := time.Now()
-	want, err := digestOf(a, now)
-	got, dstErr := digestOf(b, now)
+	want, err := digestOf(a, now, 0)
+	got, dstErr := digestOf(b, now, 0)
 	if err = errors.Join(err, dstErr); err != nil {
 		return err.Error()
 	}
-	if part := want.difference(got, from); part != "" {
-		return fmt.Sprintf("the %s %s", name, part)
+	part := want.difference(got, from)
+	if part == "" {
+		return ""
 	}
-	return ""
+	if got.ttls != 0 { // they include ttlExtension while a migration is running
+		if got, err = digestOf(b, now, ttlExtension); err == nil && want.difference(got, from) == "" {
+			return ""
+		}
+	}
+	return fmt.Sprintf("the %s %s", name, part)
 }
 
 // compareExtra reports keys that exist only in the target.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"time"
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
@@ -20,11 +21,11 @@ type copier struct {
 	state      stateKeys
 	scope      *Scope
 	report     *report
-	search     *searchCopier   // nil if another copier copies the search definitions
-	protected  map[string]bool // keys that copyKeys has exempted from eviction, in dirtyEntry format
-	limit      *limiter        // limits keys per second
-	readLimit  *limiter        // limits bytes per second read with DUMP
-	extendTTLs bool            // add ttlExtension to expiration times
+	search     *searchCopier // nil if another copier copies the search definitions
+	limit      *limiter      // limits keys per second
+	readLimit  *limiter      // limits bytes per second read with DUMP
+	extendTTLs bool          // add ttlExtension to expiration times
+	overwrites bool          // the target may already have the keys
 
 	batches chan *keyBatch
 	pool    sync.Pool // reusable batches
@@ -65,7 +66,7 @@ func (c *copier) start() {
 }
 
 func (c *copier) newWriter(to *client) *writer {
-	return &writer{capabilities: to.capabilities, extendTTLs: c.extendTTLs}
+	return &writer{capabilities: to.capabilities, extendTTLs: c.extendTTLs, overwrites: c.overwrites}
 }
 
 // finish waits until all keys are written, and returns the first error.
@@ -99,7 +100,7 @@ func (c *copier) add(r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	}
 	c.limit.wait(1)
 	if r.Expire >= 0 && c.extendTTLs {
-		r.Expire += ttlExtension.Milliseconds()
+		r.Expire = extended(r.Expire)
 	}
 	if r.Streamed {
 		return c.copyLarge(db, r, readValue)
@@ -203,6 +204,9 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	to := c.clients[0]
 	w := c.newWriter(to)
+	if r.Expire >= 0 && r.Expire <= time.Now().UnixMilli() {
+		w.overwrites = false // BLESS would fail, because the key will not exist
+	}
 	slot := to.slot(r.Name)
 	markerKey := c.state.chunkMarker(slot, to.isCluster())
 	name, rejection := string(r.Name), ""

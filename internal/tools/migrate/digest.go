@@ -16,8 +16,9 @@ import (
 // digest is an rdb.Visitor that hashes the logical content of a value, independent of its encoding. Parts that not
 // every server has are hashed separately. Statistics and the times of stream deliveries are left out.
 type digest struct {
-	kind rdb.Kind
-	now  time.Time // fields, members and idempotent IDs that have expired by now are left out
+	kind      rdb.Kind
+	now       time.Time     // fields, members and idempotent IDs that have expired by now are left out
+	extension time.Duration // what has been added to the expiration times of fields and members
 
 	sum         uint64 // the elements
 	ttls        uint64 // the expiration times of fields or members
@@ -32,8 +33,8 @@ type digest struct {
 var digestSeed = maphash.MakeSeed()
 
 // digestOf hashes the value of a record that is not streamed.
-func digestOf(r *rdb.Record, now time.Time) (*digest, error) {
-	d := &digest{kind: r.Type.Kind(), now: now}
+func digestOf(r *rdb.Record, now time.Time, extension time.Duration) (*digest, error) {
+	d := &digest{kind: r.Type.Kind(), now: now, extension: extension}
 	return d, new(rdb.Decoder).Record(r, d)
 }
 
@@ -147,7 +148,9 @@ func (d *digest) Member(member []byte, score float64) error {
 // Field implements rdb.Visitor.
 func (d *digest) Field(name, value []byte, expireMs int64) error {
 	if expireMs != 0 {
-		expireMs = withoutExtension(expireMs, d.now)
+		if expireMs <= maxExtended {
+			expireMs -= d.extension.Milliseconds()
+		}
 		if expireMs <= d.now.UnixMilli() {
 			return nil
 		}

@@ -1,8 +1,8 @@
 package migrate
 
 import (
-	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -70,7 +70,8 @@ func (k *dumpedKey) record(db int) (r *rdb.Record, inexact []string, err error) 
 		return nil, nil, err
 	}
 	if k.ttl >= 0 {
-		r.Expire = time.Now().UnixMilli() + k.ttl
+		now := time.Now().UnixMilli()
+		r.Expire = now + min(k.ttl, math.MaxInt64-now)
 	}
 	r.NoEvict = k.noEvict
 	if len(k.links.keys()) > 0 {
@@ -139,26 +140,7 @@ func (c *copier) copyKeys(from *client, db int, names []string) (linked []string
 	if !ok {
 		return linked, nil
 	}
-	return linked, errors.Join(c.clients[0].remove(to, deleted), c.unprotect(to, records))
-}
-
-// unprotect removes the protection from eviction that an earlier pass has copied and the source no longer has.
-// Overwriting a key does not remove it.
-func (c *copier) unprotect(db int, records []*rdb.Record) error {
-	var names []string
-	for _, r := range records {
-		switch entry := dirtyEntry(db, r.Name); {
-		case r.NoEvict:
-			c.protected[entry] = c.clients[0].noEvict
-		case c.protected[entry]:
-			delete(c.protected, entry)
-			names = append(names, string(r.Name))
-		}
-	}
-	_, err := c.clients[0].each(db, names, func(key string) []string {
-		return []string{"BLESS", "CLEAR", key, "NO-EVICT"}
-	})
-	return err
+	return linked, c.clients[0].remove(to, deleted)
 }
 
 // copyLinked is like copyKeys, but also copies the linked keys. A write to a series that was not replayed has not

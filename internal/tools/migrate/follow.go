@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"vermilion/internal/base/crc"
@@ -44,6 +46,7 @@ type follower struct {
 	db           int // the database that the stream has selected
 	inTx         bool
 	ackRequested bool  // the source has sent REPLCONF GETACK
+	cmdStart     int64 // end offset of the previous command
 	cmdEnd       int64 // end offset of the current command
 	queues       map[int]*slotQueue
 	order        []int // the slots that have a queue, in order of creation
@@ -133,7 +136,7 @@ func (f *follower) process(args [][]byte, offset int64) error {
 	if row != nil && row.Accepts(args) {
 		name = cmp.Or(row.Parent, row).Name
 	}
-	f.cmdEnd = offset
+	f.cmdStart, f.cmdEnd = f.cmdEnd, offset
 	switch name {
 	case "multi":
 		f.inTx = true
@@ -168,13 +171,14 @@ func (f *follower) processWrite(row *cmdtable.Row, name string, args [][]byte) e
 	case "function", "script":
 		return f.target.changeFunctions(f.report, toStrings(args)...)
 	case "swapdb":
-		f.processSwapDB(args)
-		return nil
+		return f.processSwapDB(args)
 	case "_ft.apply":
 		f.processCatalogRecord(args)
 		return nil
 	case "xadd":
 		return f.processXAdd(row, args)
+	case "bf.reserve", "bf.insert":
+		return f.processNewFilter(row, args)
 	case "move", "copy":
 		if !f.remapDBArg(row, args) {
 			return nil
@@ -311,25 +315,33 @@ func (f *follower) processKeyless(db int, name string, args [][]byte) {
 }
 
 // processSwapDB handles SWAPDB.
-func (f *follower) processSwapDB(args [][]byte) {
-	var targetDB [2]int
-	numInScope := 0
-	for i := range targetDB {
-		from, _ := strconv.Atoi(string(args[i+1])) // valid, because the source executed it
-		db, ok := f.scope.db(from)
-		targetDB[i] = db
-		if ok {
-			numInScope++
+func (f *follower) processSwapDB(args [][]byte) error {
+	a, _ := strconv.Atoi(string(args[1])) // valid, because the source executed it
+	b, _ := strconv.Atoi(string(args[2]))
+	targetA, selectedA := f.scope.db(a)
+	targetB, selectedB := f.scope.db(b)
+	if selectedA != selectedB {
+		f.report.problem("SWAPDB %d %d: skipped because only one of the databases is migrated; it keeps its old keys",
+			a, b)
+		return nil
+	}
+	if !selectedA || a == b {
+		return nil
+	}
+	// The earlier changes can make keys dirty when the target rejects them.
+	if err := f.flushEarlier(); err != nil {
+		return err
+	}
+	f.add(0, 0, resp.Args("SWAPDB", strconv.Itoa(targetA), strconv.Itoa(targetB)))
+	if min(targetA, targetB) == 0 && len(f.dirty) > 0 && !f.target.isCluster() {
+		f.add(0, max(targetA, targetB), resp.Args("MOVE", f.state.dirtySet(0, false), "0"))
+	}
+	for _, entry := range slices.Collect(maps.Keys(f.dirty)) {
+		if db, key := parseDirtyEntry(entry); db == a || db == b {
+			f.markKeyDirty(a+b-db, []byte(key))
 		}
 	}
-	switch numInScope {
-	case 2:
-		f.add(0, 0, [][]byte{args[0], strconv.AppendInt(nil, int64(targetDB[0]), 10),
-			strconv.AppendInt(nil, int64(targetDB[1]), 10)})
-	case 1:
-		f.report.problem("SWAPDB %s %s: skipped because only one of the databases is migrated; it keeps its old keys",
-			args[1], args[2])
-	}
+	return nil
 }
 
 // add queues a command for a slot, unless an earlier run has already applied it.
@@ -373,6 +385,12 @@ func (f *follower) markKeyDirty(db int, key []byte) {
 
 func dirtyEntry(db int, key []byte) string { return strconv.Itoa(db) + " " + string(key) }
 
+func parseDirtyEntry(entry string) (db int, key string) {
+	number, key, _ := strings.Cut(entry, " ")
+	db, _ = strconv.Atoi(number) // cannot fail, because dirtyEntry wrote the number
+	return db, key
+}
+
 // usesDirty reports whether a command accesses a dirty key. Such a command would compute its result from an invalid
 // value, so the caller must mark the keys that it modifies as dirty too.
 func (f *follower) usesDirty(keys []cmdtable.KeyRef, args [][]byte) bool {
@@ -385,10 +403,8 @@ func (f *follower) usesDirty(keys []cmdtable.KeyRef, args [][]byte) bool {
 // other sources, which must be kept. It is safe to interrupt: the next run replays the stream from the checkpoint,
 // including the flush.
 func (f *follower) processFlush(all bool) error {
-	if !f.inTx {
-		if err := f.flush(); err != nil {
-			return err
-		}
+	if err := f.flushEarlier(); err != nil {
+		return err
 	}
 	if f.search != nil && (all || f.db == 0) {
 		if err := f.search.flushed(f.target, f.sharesTarget); err != nil {
@@ -400,9 +416,6 @@ func (f *follower) processFlush(all bool) error {
 		from, ok := f.scope.source(db)
 		if !ok || !all && from != f.db {
 			continue
-		}
-		for _, l := range f.queues {
-			l.drop(from)
 		}
 		// Slots that were ahead of the global checkpoint lose their later changes too, so add must not skip those
 		// changes.
@@ -420,17 +433,4 @@ func (f *follower) processFlush(all bool) error {
 // owns reports whether a key in the target belongs to this source.
 func (f *follower) owns(key string) bool {
 	return f.scope.includes([]byte(key)) && f.shard.has([]byte(key))
-}
-
-// drop removes the queued changes to source database db.
-func (l *slotQueue) drop(db int) {
-	old, at := *l, 0
-	*l = slotQueue{}
-	for _, c := range old.changes {
-		if c.srcDB != db {
-			l.text = append(l.text, old.text[at:at+c.size]...)
-			l.changes = append(l.changes, c)
-		}
-		at += c.size
-	}
 }

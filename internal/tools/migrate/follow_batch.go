@@ -13,7 +13,22 @@ import (
 
 // flush sends the queued changes and saves the checkpoint, unless the stream is inside a transaction.
 func (f *follower) flush() error {
-	if f.inTx || f.checkpoint.Offset == f.saved {
+	if f.inTx {
+		return nil
+	}
+	return f.send()
+}
+
+// flushEarlier is like flush for the changes before the current command, but splits a transaction if necessary. A
+// command that affects whole databases needs the target to be up to date.
+func (f *follower) flushEarlier() error {
+	f.checkpoint.Offset, f.checkpoint.DB = f.cmdStart, f.db
+	return f.send()
+}
+
+// send sends the queued changes and saves the checkpoint.
+func (f *follower) send() error {
+	if f.checkpoint.Offset == f.saved {
 		return nil
 	}
 	if f.link != nil {

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/storage/streampack"
+	"vermilion/internal/types/probabilistic"
 )
 
 // processDefinition handles a command that changes search definitions.
@@ -87,6 +89,61 @@ func findIdempotency(args [][]byte) (option, id int) {
 		}
 	}
 	return 0, 0
+}
+
+// createFilterScript creates a Bloom filter from its header, unless the key exists.
+const createFilterScript = `if redis.call('EXISTS', KEYS[1]) == 0 then
+	redis.call('BF.LOADCHUNK', KEYS[1], 1, ARGV[1])
+end`
+
+// processNewFilter handles BF.RESERVE and BF.INSERT. Redis replicates them as they were sent, but Vermilion would give
+// a small filter more bits than the source has. Such a filter is therefore created from its header.
+func (f *follower) processNewFilter(row *cmdtable.Row, args [][]byte) error {
+	s, ok := filterSettings(row.Name, toStrings(args[2:]))
+	padded := s
+	padded.Pad = true
+	if !ok || !f.target.padsFilters || bytes.Equal(s.Header(), padded.Header()) {
+		return f.processKeys(row, row.Name, args)
+	}
+	create := resp.Args("EVAL", createFilterScript, "1", string(args[1]), string(s.Header()))
+	if err := f.processKeys(rowOf(create), "eval", create); err != nil || row.Name == "bf.reserve" {
+		return err
+	}
+	return f.processKeys(row, row.Name, args)
+}
+
+// filterSettings parses the arguments that follow the key of BF.RESERVE or BF.INSERT, with the defaults of Redis. ok is
+// false if the command cannot create a filter, or has an unknown option.
+func filterSettings(name string, words []string) (s probabilistic.BloomSettings, ok bool) {
+	s = probabilistic.BloomSettings{Capacity: 100, ErrorRate: 0.01, Expansion: 2}
+	if name == "bf.reserve" {
+		words = append([]string{"ERROR", words[0], "CAPACITY"}, words[1:]...)
+	}
+	for len(words) > 0 && !strings.EqualFold(words[0], "ITEMS") {
+		option, value := strings.ToUpper(words[0]), ""
+		words = words[1:]
+		if option != "NONSCALING" && len(words) > 0 {
+			value, words = words[0], words[1:]
+		}
+		var err error
+		switch option {
+		case "NONSCALING":
+			s.NonScaling = true
+		case "ERROR":
+			s.ErrorRate, err = strconv.ParseFloat(value, 64)
+		case "CAPACITY":
+			s.Capacity, err = strconv.ParseInt(value, 10, 64)
+		case "EXPANSION":
+			s.Expansion, err = strconv.ParseInt(value, 10, 64)
+		default:
+			return s, false
+		}
+		if err != nil {
+			return s, false
+		}
+	}
+	s.NonScaling = s.NonScaling || s.Expansion == 0
+	return s, s.ErrorRate > 0
 }
 
 // remapDBArg rewrites the destination database of MOVE or COPY to the target's numbering, and reports whether the

@@ -16,6 +16,7 @@ type capabilities struct {
 	memberTTLs  bool // set members can expire
 	idempotency bool // XIDMPRECORD can restore the idempotent IDs of a stream
 	noEvict     bool // BLESS can exempt keys from eviction
+	padsFilters bool // small Bloom filters get more bits than in Redis
 }
 
 func (c capabilities) hasFunctions() bool { return c.rdbVersion >= 10 }
@@ -29,7 +30,8 @@ func (c *conn) capabilities(info fields) (capabilities, error) {
 		return capabilities{}, err
 	}
 	has := func(i int) bool { return i < len(known.Elems) && !known.Elems[i].Null }
-	return capabilities{rdbVersion: rdbVersionOf(info), memberTTLs: has(0), idempotency: has(1), noEvict: has(2)}, nil
+	return capabilities{rdbVersion: rdbVersionOf(info), memberTTLs: has(0), idempotency: has(1), noEvict: has(2),
+		padsFilters: info["vermilion_version"] != ""}, nil
 }
 
 // intersect returns the features that both servers support.
@@ -39,6 +41,7 @@ func (c capabilities) intersect(other capabilities) capabilities {
 		memberTTLs:  c.memberTTLs && other.memberTTLs,
 		idempotency: c.idempotency && other.idempotency,
 		noEvict:     c.noEvict && other.noEvict,
+		padsFilters: c.padsFilters && other.padsFilters,
 	}
 }
 

@@ -50,8 +50,7 @@ type migration struct {
 	pause          *pause // nil unless writes on the source are paused
 
 	search          *searchCopier
-	copiedLibraries libraries       // the source's libraries in the last pass of --scan
-	protected       map[string]bool // see copier.protected
+	copiedLibraries libraries // the source's libraries in the last pass of --scan
 }
 
 // stream holds the state for migrating the data of one source master.
@@ -70,7 +69,7 @@ var ErrProblems = errors.New("the target does not match the source")
 
 // Run performs the migration that o describes.
 func Run(o *Options) error {
-	m := &migration{Options: o, report: &report{out: o.Out}, owner: newToken(), protected: map[string]bool{}}
+	m := &migration{Options: o, report: &report{out: o.Out}, owner: newToken()}
 	m.search = &searchCopier{scope: &o.Scope, report: m.report, copied: newDefinitions()}
 	switch {
 	case o.From.Path != "" && o.DryRun:
@@ -298,9 +297,9 @@ func (m *migration) begin(replicate bool) error {
 
 func (m *migration) newFollower(s *stream) *follower {
 	return &follower{target: s.target, shard: s.shard, scope: &m.Scope, state: s.state, report: m.report, link: s.link,
-		checkpoint: s.checkpoint, db: s.checkpoint.DB, saved: s.checkpoint.Offset, queues: map[int]*slotQueue{},
-		dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{}, search: m.searchCopierOf(s),
-		sharesTarget: m.Replace}
+		checkpoint: s.checkpoint, db: s.checkpoint.DB, saved: s.checkpoint.Offset, cmdEnd: s.checkpoint.Offset,
+		queues: map[int]*slotQueue{}, dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{},
+		search: m.searchCopierOf(s), sharesTarget: m.Replace}
 }
 
 // searchCopierOf returns the searchCopier for the first stream, and nil for the others, which have the same
@@ -365,7 +364,7 @@ func (s *stream) verifyCopy() error {
 
 // copy writes the contents of an RDB snapshot to the target.
 func (m *migration) copy(s *stream, in *rdb.Reader) error {
-	c, err := m.newCopier(s.state, !m.Once)
+	c, err := m.newCopier(s.state, !m.Once, m.Replace)
 	if err != nil {
 		return err
 	}
@@ -376,9 +375,9 @@ func (m *migration) copy(s *stream, in *rdb.Reader) error {
 }
 
 // newCopier starts a copier to the target.
-func (m *migration) newCopier(n stateKeys, extendTTLs bool) (*copier, error) {
+func (m *migration) newCopier(n stateKeys, extendTTLs, overwrites bool) (*copier, error) {
 	c := &copier{state: n, scope: &m.Scope, report: m.report, limit: &limiter{perSecond: m.KeysPerSecond},
-		readLimit: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs, protected: m.protected}
+		readLimit: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs, overwrites: overwrites}
 	for i := range 1 + copyWorkers {
 		to, err := newClient(m.To, fmt.Sprintf("%s/%d", n, i), m.RetryTimeout, m.report.logf)
 		if err != nil {

@@ -100,7 +100,7 @@ func (m *migration) scanPass(s *stream) error {
 	if err := m.copyDefinitions(s.target, false); err != nil {
 		return err
 	}
-	c, err := m.newCopier(s.state, false)
+	c, err := m.newCopier(s.state, false, true)
 	if err != nil {
 		return err
 	}

@@ -216,8 +216,7 @@ func (m *migration) recopyDirty(s *stream) error {
 	all, err := s.target.dirtyKeys(s.state)
 	names := map[int][]string{}
 	for _, entry := range all {
-		number, name, _ := strings.Cut(entry, " ")
-		db, _ := strconv.Atoi(number) // cannot fail, because dirtyEntry wrote the number
+		db, name := parseDirtyEntry(entry)
 		names[db] = append(names[db], name)
 	}
 	if err != nil {
@@ -231,7 +230,7 @@ func (m *migration) recopyDirty(s *stream) error {
 	if len(names) == 0 {
 		return nil
 	}
-	c, err := m.newCopier(s.state, s.checkpoint.TTLExtended)
+	c, err := m.newCopier(s.state, s.checkpoint.TTLExtended, true)
 	if err != nil {
 		return err
 	}

@@ -25,12 +25,16 @@ const ttlExtension = 100 * 365 * 24 * time.Hour
 // seconds, which applications use for keys that should practically never expire.
 const minExtendedTTL = ttlExtension / 10 * 9
 
-// withoutExtension removes ttlExtension from an expiration time in Unix ms, as often as the time seems to include it.
-func withoutExtension(expireMs int64, now time.Time) int64 {
-	for expireMs-now.UnixMilli() > minExtendedTTL.Milliseconds() {
-		expireMs -= ttlExtension.Milliseconds()
+// maxExtended is the greatest extended expiration time, in Unix ms. It lies in the year 4188, just below the limit of
+// Redis for hash fields. Later times need no extension, which could overflow, and restoreTTLs leaves them alone.
+const maxExtended = 70_000_000_000_000
+
+// extended adds ttlExtension to an expiration time in Unix ms, unless the result would exceed maxExtended.
+func extended(expireMs int64) int64 {
+	if expireMs > maxExtended-ttlExtension.Milliseconds() {
+		return expireMs
 	}
-	return expireMs
+	return expireMs + ttlExtension.Milliseconds()
 }
 
 // hasElementTTLs reports whether t is an encoding for hashes or sets whose elements can expire.
@@ -58,7 +62,8 @@ func restoresElementTTLs(payload []byte) bool {
 // not postpone the expiration.
 func extendTTL(name string, args [][]byte, age time.Duration) {
 	add := func(at int, unit, delta time.Duration) {
-		if n, ok := num.ParseInt(args[at]); ok && n > 0 {
+		limit := (maxExtended - ttlExtension.Milliseconds()) / unit.Milliseconds()
+		if n, ok := num.ParseInt(args[at]); ok && n > 0 && n <= limit {
 			args[at] = num.AppendInt(nil, n+int64(delta/unit))
 		}
 	}
@@ -112,13 +117,13 @@ func ttlOptionsAt(name string, args [][]byte) int {
 // read and updated atomically, which a script ensures.
 const restoreTTLScript = `for _, key in ipairs(KEYS) do
 	local ttl = redis.call('PTTL', key)
-	if ttl > tonumber(ARGV[2]) then
+	if ttl > tonumber(ARGV[2]) and ttl <= tonumber(ARGV[3]) then
 		redis.call('PEXPIRE', key, string.format('%.0f', ttl - ARGV[1]))
 	end
 end`
 
 // restoreElementsScript is like restoreTTLScript for some elements of one hash or set. It takes and returns a cursor.
-// ARGV[2] is a Unix time in milliseconds.
+// ARGV[2] and ARGV[5] are Unix times in milliseconds.
 const restoreElementsScript = `local key = KEYS[1]
 local kind = ({hash = {'H', 'FIELDS', 2}, set = ARGV[4] == 'true' and {'S', 'MEMBERS', 1}})[redis.call('TYPE', key).ok]
 if not kind then
@@ -128,7 +133,7 @@ local prefix, keyword, step = unpack(kind)
 local cursor, elements = unpack(redis.call(prefix .. 'SCAN', key, ARGV[3], 'COUNT', 100))
 for i = 1, #elements, step do
 	local at = redis.call(prefix .. 'PEXPIRETIME', key, keyword, 1, elements[i])[1]
-	if at > tonumber(ARGV[2]) then
+	if at > tonumber(ARGV[2]) and at <= tonumber(ARGV[5]) then
 		redis.call(prefix .. 'PEXPIREAT', key, string.format('%.0f', at - ARGV[1]), keyword, 1, elements[i])
 	end
 end
@@ -161,10 +166,11 @@ func (c *client) restoreKeyTTLs(db int, keys []string) error {
 		slot := c.slot([]byte(key))
 		bySlot[slot] = append(bySlot[slot], key)
 	}
+	maxTTL := strconv.FormatInt(maxExtended-time.Now().UnixMilli(), 10)
 	var reqs []*request
 	for _, keys := range bySlot {
 		args := append([]string{"EVAL", restoreTTLScript, strconv.Itoa(len(keys))}, keys...)
-		args = append(args, milliseconds(ttlExtension), milliseconds(minExtendedTTL))
+		args = append(args, milliseconds(ttlExtension), milliseconds(minExtendedTTL), maxTTL)
 		reqs = append(reqs, c.command(keys[0], args...))
 	}
 	if err := c.do(db, reqs...); err != nil {
@@ -184,7 +190,7 @@ func (c *client) restoreElementTTLs(db int, keys []string) error {
 	for len(keys) > 0 {
 		replies, err := c.each(db, keys, func(key string) []string {
 			return []string{"EVAL", restoreElementsScript, "1", key, milliseconds(ttlExtension), threshold,
-				cmp.Or(cursors[key], "0"), strconv.FormatBool(c.memberTTLs)}
+				cmp.Or(cursors[key], "0"), strconv.FormatBool(c.memberTTLs), strconv.FormatInt(maxExtended, 10)}
 		})
 		if err != nil {
 			return err

@@ -19,6 +19,7 @@ type writer struct {
 	capabilities      // the features that the target supports
 	avoidRestore bool // never use RESTORE
 	extendTTLs   bool // add ttlExtension to the expiration times of fields and members
+	overwrites   bool // the target may already have the keys
 
 	script  commands.Buffer
 	value   commands.Value
@@ -151,9 +152,11 @@ func (w *writer) record(r *rdb.Record) error {
 	return nil
 }
 
-// protect appends the command that exempts a key from eviction, if the record has that flag.
+// protect appends the command that gives a key the record's exemption from eviction, or removes an earlier one.
 func (w *writer) protect(r *rdb.Record) {
 	switch {
+	case !r.NoEvict && w.noEvict && w.overwrites: // overwriting a key does not remove its exemption
+		w.script.Add("BLESS", []byte("CLEAR"), r.Name, []byte("NO-EVICT"))
 	case !r.NoEvict:
 	case w.noEvict:
 		w.script.Add("BLESS", []byte("SET"), r.Name, []byte("NO-EVICT"))
@@ -285,7 +288,7 @@ func (v *visitor) Member(member []byte, score float64) error {
 // Field implements rdb.Visitor. The element's expiration time is kept if the target supports it.
 func (v *visitor) Field(name, value []byte, expireMs int64) error {
 	if expireMs != 0 && v.extendTTLs {
-		expireMs += ttlExtension.Milliseconds()
+		expireMs = extended(expireMs)
 	}
 	if v.kind == rdb.KindSet {
 		if expireMs != 0 && !v.capabilities.memberTTLs {
