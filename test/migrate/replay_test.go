@@ -67,3 +67,12 @@ func TestFiltersOfRedis(t *testing.T) {
 		t.Errorf("the target has the filters %s, want %s", got, want)
 	}
 }
+
+// A large stream is copied with commands, which cannot recreate the pending entries of deleted messages.
+func TestPendingEntriesOfDeletedMessages(t *testing.T) {
+	t.Parallel()
+	source := serve(t, oracle.Ours(t), "--rdbcompression", "no").session(t)
+	source.run(t, "XADD s 1 f v; XADD s 2 f v; XADD s 3 f v; XADD s 4 f v; XADD s 5 f "+strings.Repeat("v", 2<<20)+
+		"; XGROUP CREATE s g 0; XREADGROUP GROUP g c STREAMS s >; XTRIM s MINID 2; XDEL s 3")
+	start(t, "--once", source.address(), serve(t, oracle.Ours(t)).address()).wantProblems("2 pending stream entries")
+}

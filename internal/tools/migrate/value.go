@@ -3,6 +3,7 @@ package migrate
 import (
 	"errors"
 	"slices"
+	"sort"
 	"strconv"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/storage/intset"
 	"vermilion/internal/storage/listpack"
+	"vermilion/internal/storage/streampack"
 )
 
 // writer generates the commands that recreate a key. Strings use SET. Other types use RESTORE with the source's payload
@@ -30,6 +32,7 @@ type writer struct {
 	stream  rdb.StreamInfo
 	idle    bool // the current consumer has been counted in losses.consumers
 	pending map[rdb.StreamID]delivery
+	spans   []idSpan     // the runs of entries in the current stream that have not been deleted
 	spill   func() error // if not nil, called to send and reset the buffered commands when they reach spillSize
 
 	losses // data that the target cannot represent
@@ -40,6 +43,7 @@ type losses struct {
 	fields      int64 // expiration times of hash fields
 	members     int64 // expiration times of set members
 	released    int64 // pending stream entries without a consumer (released by XNACK)
+	dangling    int64 // pending stream entries whose messages have been deleted
 	consumers   int64 // stream consumers without pending entries
 	producers   int64 // idempotent IDs of stream producers
 	settings    int64 // streams with settings for idempotent IDs
@@ -55,6 +59,7 @@ func (l *losses) reportLosses(r *report) {
 		{l.fields, "%d hash fields will not expire: the target does not support field TTLs"},
 		{l.members, "%d set members will not expire: the target does not support member TTLs"},
 		{l.released, "%d pending stream entries had no consumer: in the target, they belong to one with an empty name"},
+		{l.dangling, "%d pending stream entries are lost: commands cannot recreate those of deleted messages"},
 		{l.consumers, "%d stream consumers without pending entries are lost: the target is older than Redis 7.0"},
 		{l.producers, "%d idempotent IDs of streams are lost: the target will accept these entries a second time"},
 		{l.settings, "%d streams lose their IDMP settings: the target does not support XCFGSET"},
@@ -71,6 +76,9 @@ type delivery struct {
 	ms    int64
 	count uint64
 }
+
+// idSpan is a range of stream IDs, including both ends.
+type idSpan struct{ first, last rdb.StreamID }
 
 // spillSize is the chunk size for large values, in bytes.
 const spillSize = 1 << 20
@@ -182,7 +190,7 @@ func (w *writer) writeStreamed(r *rdb.Record, readValue func(rdb.Visitor) error,
 
 func (w *writer) begin(r *rdb.Record) {
 	w.key, w.kind, w.expire = append(w.key[:0], r.Name...), r.Type.Kind(), r.Expire
-	w.pending = nil
+	w.pending, w.spans = nil, nil
 	w.value.BeforeRedis7, w.value.NoXNACK = w.rdbVersion < 10, w.rdbVersion < rdb.TypeStream5.Since() ||
 		w.rdbVersion >= rdb.VersionValkey
 	w.value.Begin(&w.script, w.key, w.kind)
@@ -320,6 +328,17 @@ func (e errModule) Error() string { return "cannot recreate a value of module ty
 // StreamPack implements rdb.Visitor.
 func (v *visitor) StreamPack(master rdb.StreamID, pack []byte) error {
 	v.value.Entries(master, pack)
+	inSpan := false
+	it := streampack.Entries(pack, master)
+	for ; it.Next(); inSpan = !it.Deleted {
+		switch {
+		case it.Deleted:
+		case inSpan:
+			v.spans[len(v.spans)-1].last = it.ID
+		default:
+			v.spans = append(v.spans, idSpan{it.ID, it.ID})
+		}
+	}
 	return v.spillIfFull()
 }
 
@@ -340,6 +359,10 @@ func (v *visitor) StreamGroup(g rdb.StreamGroup) error {
 // StreamPending implements rdb.Visitor.
 func (v *visitor) StreamPending(id rdb.StreamID, deliveredMs int64, count uint64) error {
 	v.pending[id] = delivery{deliveredMs, count}
+	i := sort.Search(len(v.spans), func(i int) bool { return !v.spans[i].last.Less(id) })
+	if i == len(v.spans) || id.Less(v.spans[i].first) {
+		v.dangling++
+	}
 	return nil
 }
 
