@@ -44,6 +44,22 @@ func TestCompareFieldWithLongTTL(t *testing.T) {
 	start(t, "--compare", "100", source.address(), target.address()).wantProblems("the hash value differs")
 }
 
+// The cutover does not take the very long TTLs of the target's own keys for extended ones.
+func TestReplaceKeepsLongTTLs(t *testing.T) {
+	t.Parallel()
+	source, target := serve(t, oracle.Ours(t)).session(t), serve(t, oracle.Ours(t)).session(t)
+	source.run(t, "SET k 1 EX 1000")
+	target.run(t, "SET own 1 EX 3153600000; HSET h f v; HEXPIRE h 3153600000 FIELDS 1 f")
+	const read = "EXISTS own; HPEXPIRETIME h FIELDS 1 f"
+	want := target.run(t, read)
+	r := start(t, "--replace", source.address(), target.address())
+	r.awaitOutput("replicating changes")
+	r.cutOver()
+	if got := target.run(t, read); !slices.Equal(got, want) {
+		t.Errorf("%s: got %s, want %s", read, got, want)
+	}
+}
+
 // A small Bloom filter that Redis creates during the migration keeps its size, as it does on a replica.
 func TestFiltersOfRedis(t *testing.T) {
 	t.Parallel()

@@ -255,8 +255,8 @@ func (m *migration) newLink(s *stream) *replLink {
 		retryTimeout: m.RetryTimeout, logf: m.report.logf}
 }
 
-// begin starts a new copy. If replicate is set, it requests a snapshot from each source master before it modifies the
-// target, so that the target stays untouched if the source refuses replication.
+// begin starts a new copy. If replicate is set, it requests a snapshot from each source master before it empties the
+// target, so that the target keeps its keys if the source refuses replication.
 func (m *migration) begin(replicate bool) error {
 	to := m.streams[0].target
 	toFlush, err := m.checkTarget(to)
@@ -265,6 +265,11 @@ func (m *migration) begin(replicate bool) error {
 	}
 	if err := m.warnOfEviction(to); err != nil {
 		return err
+	}
+	if extendsTTLs := (replicate && !m.Once) || m.source == nil; extendsTTLs && !m.targetWasEmpty {
+		if err := m.protectLongTTLs(m.streams[0]); err != nil {
+			return err
+		}
 	}
 	for _, s := range m.streams {
 		if !replicate {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"vermilion/internal/base/crc"
 )
@@ -116,7 +117,7 @@ func (m *migration) finish() error {
 	m.report.logf("the target is complete: %d keys copied, %d changes replicated", m.report.keys.Load(),
 		m.report.changes.Load())
 	if extended {
-		if err := m.restoreTTLs(m.streams[0].target); err != nil {
+		if err := m.shiftTTLs(m.streams[0].target, -ttlExtension); err != nil {
 			return err
 		}
 	}
@@ -176,12 +177,23 @@ func (c *client) evicted() (n int64, err error) {
 	return n, nil
 }
 
-// restoreTTLs removes ttlExtension from the keys of all databases in scope.
-func (m *migration) restoreTTLs(to *client) error {
+// protectLongTTLs extends those TTLs of the target's own keys that the cutover would take for extended ones. It does
+// nothing if an earlier run of the same migration has left its checkpoint, and so has done that already.
+func (m *migration) protectLongTTLs(s *stream) error {
+	key := s.state.checkpoint()
+	exists, err := s.target.run(0, key, "EXISTS", key)
+	if err != nil || exists.Int != 0 {
+		return err
+	}
+	return m.shiftTTLs(s.target, ttlExtension)
+}
+
+// shiftTTLs adds delta to the TTLs that look extended, in all databases in scope.
+func (m *migration) shiftTTLs(to *client, delta time.Duration) error {
 	dbs, err := to.databases()
 	for db, size := range dbs {
 		if _, ok := m.Scope.source(db); ok && size.expires+size.elementExpires > 0 {
-			if err := to.restoreTTLs(db, size.elementExpires > 0); err != nil {
+			if err := to.shiftTTLs(db, size.elementExpires > 0, delta); err != nil {
 				return err
 			}
 		}

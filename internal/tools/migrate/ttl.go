@@ -13,8 +13,8 @@ import (
 )
 
 // ttlExtension is added to every expiration time in the target during the migration, so that the target does not expire
-// keys itself. As on a replica, a key is deleted when the source expires it and propagates a DEL. restoreTTLs removes
-// the extension at the end. Applications do not set TTLs this long, so extended keys can be recognized.
+// keys itself. As on a replica, a key is deleted when the source expires it and propagates a DEL. The cutover removes
+// the extension from every TTL that is long enough to have it.
 //
 // The extension is needed because changes can reach the target hours late, after a long copy or an interruption. A
 // session key that the source renewed in time could otherwise have expired in the target, and the next HSET would
@@ -26,7 +26,7 @@ const ttlExtension = 100 * 365 * 24 * time.Hour
 const minExtendedTTL = ttlExtension / 10 * 9
 
 // maxExtended is the greatest extended expiration time, in Unix ms. It lies in the year 4188, just below the limit of
-// Redis for hash fields. Later times need no extension, which could overflow, and restoreTTLs leaves them alone.
+// Redis for hash fields. Later times need no extension, which could overflow, and the cutover leaves them alone.
 const maxExtended = 70_000_000_000_000
 
 // extended adds ttlExtension to an expiration time in Unix ms, unless the result would exceed maxExtended.
@@ -113,18 +113,18 @@ func ttlOptionsAt(name string, args [][]byte) int {
 	return len(args)
 }
 
-// restoreTTLScript removes ttlExtension from keys. Applications may already be using the target, so each TTL must be
-// read and updated atomically, which a script ensures.
-const restoreTTLScript = `for _, key in ipairs(KEYS) do
+// shiftTTLScript adds ARGV[1] to the long TTLs of keys. Applications may already be using the target, so each TTL
+// must be read and updated atomically, which a script ensures.
+const shiftTTLScript = `for _, key in ipairs(KEYS) do
 	local ttl = redis.call('PTTL', key)
 	if ttl > tonumber(ARGV[2]) and ttl <= tonumber(ARGV[3]) then
-		redis.call('PEXPIRE', key, string.format('%.0f', ttl - ARGV[1]))
+		redis.call('PEXPIRE', key, string.format('%.0f', ttl + ARGV[1]))
 	end
 end`
 
-// restoreElementsScript is like restoreTTLScript for some elements of one hash or set. It takes and returns a cursor.
+// shiftElementsScript is like shiftTTLScript for some elements of one hash or set. It takes and returns a cursor.
 // ARGV[2] and ARGV[5] are Unix times in milliseconds.
-const restoreElementsScript = `local key = KEYS[1]
+const shiftElementsScript = `local key = KEYS[1]
 local kind = ({hash = {'H', 'FIELDS', 2}, set = ARGV[4] == 'true' and {'S', 'MEMBERS', 1}})[redis.call('TYPE', key).ok]
 if not kind then
 	return '0'
@@ -134,43 +134,47 @@ local cursor, elements = unpack(redis.call(prefix .. 'SCAN', key, ARGV[3], 'COUN
 for i = 1, #elements, step do
 	local at = redis.call(prefix .. 'PEXPIRETIME', key, keyword, 1, elements[i])[1]
 	if at > tonumber(ARGV[2]) and at <= tonumber(ARGV[5]) then
-		redis.call(prefix .. 'PEXPIREAT', key, string.format('%.0f', at - ARGV[1]), keyword, 1, elements[i])
+		redis.call(prefix .. 'PEXPIREAT', key, string.format('%.0f', at + ARGV[1]), keyword, 1, elements[i])
 	end
 end
 return cursor`
 
-// restoreTTLBatch is the number of keys per script call. It limits how long other clients are blocked.
-const restoreTTLBatch = 100
+// shiftTTLBatch is the number of keys per script call. It limits how long other clients are blocked.
+const shiftTTLBatch = 100
 
-// restoreTTLs removes ttlExtension from all keys of a database and, if withElements is set, from their elements.
-func (c *client) restoreTTLs(db int, withElements bool) error {
+// shiftTTLs adds delta to the TTLs that look extended, for all keys of a database and, if withElements is set, for
+// their elements.
+func (c *client) shiftTTLs(db int, withElements bool, delta time.Duration) error {
 	return c.scan(db, "", func(keys []string) error {
-		for chunk := range slices.Chunk(keys, restoreTTLBatch) {
-			err := c.restoreKeyTTLs(db, chunk)
+		for chunk := range slices.Chunk(keys, shiftTTLBatch) {
+			err := c.shiftKeyTTLs(db, chunk, delta)
 			if err == nil && withElements {
-				err = c.restoreElementTTLs(db, chunk)
+				err = c.shiftElementTTLs(db, chunk, delta)
 			}
 			if err != nil {
-				return fmt.Errorf("restoring TTLs: %w", err)
+				return fmt.Errorf("adjusting the TTLs of database %d: %w", db, err)
 			}
 		}
 		return nil
 	})
 }
 
+// maxShifted returns the greatest expiration time to which shiftTTLs adds delta, in Unix ms.
+func maxShifted(delta time.Duration) int64 { return maxExtended - max(delta, 0).Milliseconds() }
+
 func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
-func (c *client) restoreKeyTTLs(db int, keys []string) error {
+func (c *client) shiftKeyTTLs(db int, keys []string, delta time.Duration) error {
 	bySlot := map[int][]string{}
 	for _, key := range keys {
 		slot := c.slot([]byte(key))
 		bySlot[slot] = append(bySlot[slot], key)
 	}
-	maxTTL := strconv.FormatInt(maxExtended-time.Now().UnixMilli(), 10)
+	maxTTL := strconv.FormatInt(maxShifted(delta)-time.Now().UnixMilli(), 10)
 	var reqs []*request
 	for _, keys := range bySlot {
-		args := append([]string{"EVAL", restoreTTLScript, strconv.Itoa(len(keys))}, keys...)
-		args = append(args, milliseconds(ttlExtension), milliseconds(minExtendedTTL), maxTTL)
+		args := append([]string{"EVAL", shiftTTLScript, strconv.Itoa(len(keys))}, keys...)
+		args = append(args, milliseconds(delta), milliseconds(minExtendedTTL), maxTTL)
 		reqs = append(reqs, c.command(keys[0], args...))
 	}
 	if err := c.do(db, reqs...); err != nil {
@@ -184,13 +188,13 @@ func (c *client) restoreKeyTTLs(db int, keys []string) error {
 	return nil
 }
 
-func (c *client) restoreElementTTLs(db int, keys []string) error {
+func (c *client) shiftElementTTLs(db int, keys []string, delta time.Duration) error {
 	threshold := strconv.FormatInt(time.Now().Add(minExtendedTTL).UnixMilli(), 10)
 	cursors := map[string]string{}
 	for len(keys) > 0 {
 		replies, err := c.each(db, keys, func(key string) []string {
-			return []string{"EVAL", restoreElementsScript, "1", key, milliseconds(ttlExtension), threshold,
-				cmp.Or(cursors[key], "0"), strconv.FormatBool(c.memberTTLs), strconv.FormatInt(maxExtended, 10)}
+			return []string{"EVAL", shiftElementsScript, "1", key, milliseconds(delta), threshold,
+				cmp.Or(cursors[key], "0"), strconv.FormatBool(c.memberTTLs), strconv.FormatInt(maxShifted(delta), 10)}
 		})
 		if err != nil {
 			return err
