@@ -59,11 +59,14 @@ func (w *Worker) Unpin(pin PinnedBuffer) {
 	w.Unlock()
 }
 
-// RetainedBytes returns the memory that is kept only because of the pin, after the key was changed or deleted. If the
-// string has several pins, each is charged an equal share.
+// RetiredSize returns the size in bytes of the value that contains the buffer if its key has been changed or deleted,
+// and otherwise 0. A short range of a string keeps the whole string in memory.
+func (pin *PinnedBuffer) RetiredSize() int { return pin.block.RetiredSize() }
+
+// RetainedBytes returns the pin's share of RetiredSize, which is divided equally among the pins of the value.
 func (pin *PinnedBuffer) RetainedBytes() int {
 	if n := pin.block.Retainers(); n != 0 {
-		return len(pin.Bytes) / n
+		return pin.RetiredSize() / n
 	}
 	return 0
 }

@@ -28,6 +28,7 @@ func (l *Loop) PerformEvictions() bool {
 			return true
 		}
 	}
+	l.checkRetiredGrowth()
 	if l.measureExcess() <= 0 {
 		l.Engine.Counters.OverLimit.record(false)
 		return true

@@ -5,8 +5,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/internal/keyspace"
+	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
 )
 
@@ -64,6 +66,11 @@ func (c *cache) add(n int) {
 			c.server.T.Fatalf("write %d was refused: %s", c.keys, v)
 		}
 	}
+}
+
+// raiseLimit raises maxmemory to the given number of bytes above the current memory use.
+func (c *cache) raiseLimit(bytes int) {
+	c.Want("config set maxmemory "+strconv.Itoa(c.number("used_memory")+bytes), "OK")
 }
 
 // number returns a numeric field of INFO.
@@ -217,6 +224,67 @@ func TestUnreadRepliesEvictNothing(t *testing.T) {
 	c.wantKeys(values)
 	c.AwaitField("evicted_clients", "1")
 	c.Await("the release of the values", func() bool { return c.server.Space.RetiredMemory() == 0 })
+}
+
+// TestUnreadRepliesUseNoBudget checks that a loop does not take the deleted values of unread replies for an allocation.
+// Until its next measurement, it would evict keys to make room for them.
+func TestUnreadRepliesUseNoBudget(t *testing.T) {
+	const size = 16 << 20
+	c := newFullCache(t, cacheValues["string"](size), 1)
+	c.raiseLimit(size)
+	w := c.server.Space.NewWorker()
+	var before, after int64
+	w.Exclusively(func() { before = c.server.OwnMemory() })
+	c.server.Dial().SendAll([]string{"get", "key:0"}, []string{"del", "key:0"})
+	c.Await("the deletion", func() bool { return c.Line("dbsize").Int == 0 })
+	w.Exclusively(func() { after = c.server.OwnMemory() })
+	if freed := before - after; freed < size/2 {
+		t.Errorf("deleting %d bytes has returned %d bytes to the budgets", size, freed)
+	}
+}
+
+// TestUnreadRepliesAreBounded uses a client that keeps replacing a value of which it has not read the replies.
+func TestUnreadRepliesAreBounded(t *testing.T) {
+	const rounds = 50
+	for _, read := range [][]string{{"get", "key:0"}, {"getrange", "key:0", "0", "70000"}} {
+		t.Run(read[0], func(t *testing.T) {
+			c := newFullCache(t, cacheValues["string"](4<<20), 4)
+			c.raiseLimit(10 << 20)
+			c.Want("debug pause-cron 1", "OK") // the limit must not depend on a tick between the commands
+			var pipeline [][]string
+			for range rounds {
+				pipeline = append(pipeline, read, []string{"setrange", "key:0", "0", "y"}, []string{"incr", "rounds"})
+			}
+			c.server.Dial().SendAll(pipeline...)
+			done := func() int { return int(c.Line("incrby rounds 0").Int) }
+			c.Await("the last round", func() bool { return c.number("evicted_clients") == 1 || done() == rounds })
+			if n := done(); n > rounds/2 {
+				t.Errorf("the client could keep %d copies of the value", n)
+			}
+		})
+	}
+}
+
+// TestReaderOfDeletedValuesStaysConnected checks that a client may take its time to read the values that it has
+// deleted, as long as their memory is not needed. Disconnecting it would lose them.
+func TestReaderOfDeletedValuesStaysConnected(t *testing.T) {
+	const values, size = 40, 1 << 20
+	c := newFullCache(t, cacheValues["string"](size), values)
+	c.raiseLimit(4 * size)
+	var pipeline [][]string
+	for i := range values {
+		pipeline = append(pipeline, []string{"getdel", "key:" + strconv.Itoa(i)})
+	}
+	reader := c.server.Dial()
+	reader.SendAll(pipeline...)
+	c.Await("the deletions", func() bool { return c.Line("dbsize").Int == 0 })
+	time.Sleep(3 * engine.CronPeriod) // a tick must have the chance to disconnect the reader
+	for range values {
+		reader.Receive()
+	}
+	if n := c.number("evicted_clients"); n != 0 {
+		t.Errorf("%d clients were evicted", n)
+	}
 }
 
 // TestFullServerRefusesWrites checks that nothing lets a write slip through on a server that cannot get below

@@ -18,3 +18,11 @@ func (e *Engine) RemoveSessionHandler(name string) {
 
 // SimulateClockStep makes the next DetectStall find a step of the system clock. The gate must be held exclusively.
 func (e *Engine) SimulateClockStep(by time.Duration) { e.clockSteps -= by }
+
+// OwnMemory returns the sum of the counters that the loops' memory budgets apply to. The gate must be held exclusively.
+func (e *Engine) OwnMemory() (n int64) {
+	for _, l := range e.Loops {
+		n += l.ownMemory()
+	}
+	return n
+}

@@ -96,6 +96,7 @@ type Loop struct {
 	clientMemory   atomic.Int64  // bytes used by the loop's sessions and their buffers
 	noEvictMemory  atomic.Int64  // the part of clientMemory that CLIENT NO-EVICT exempts
 	retainedMemory atomic.Int64  // the part of clientMemory that the keyspace also counts; see Session.setMemory
+	retiredChecked int64         // the lowest Space.RetiredMemory since checkRetiredGrowth last acted
 	heartbeat      atomic.Int64  // time of the last tick in Unix ns, for the watchdog
 	mayIdle        atomic.Bool   // the result of the last Tick
 	slowRead       bool          // the last command was a read that took slowReadNs or more

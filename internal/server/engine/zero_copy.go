@@ -65,20 +65,31 @@ func (l *Loop) unpin(pin keyspace.PinnedBuffer) {
 	l.Worker.Leave()
 }
 
-// pinnedBytes returns two sizes. shared is the total size of the session's pinned buffers. retained is the part whose
-// keys have since been changed or deleted, so that it stays in memory only because of the unsent replies.
+// pinnedBytes returns two sizes. shared is the total size of the session's pinned buffers. retained is the size of the
+// values that have since been changed or deleted, and that stay in memory only because of the unsent replies.
 func (s *Session) pinnedBytes() (shared, retained int64) {
-	add := func(pins []keyspace.PinnedBuffer) {
-		for i := range pins {
-			shared += int64(len(pins[i].Bytes))
-			retained += int64(pins[i].RetainedBytes())
-		}
-	}
-	add(s.pinned)
-	if s.Loop.Running == s {
-		add(s.Loop.Ctx.Pinned)
+	for pin := range s.unsentPins {
+		shared += int64(len(pin.Bytes))
+		retained += int64(pin.RetainedBytes())
 	}
 	return shared, retained
+}
+
+// unsentPins iterates over the session's pinned buffers, including those of the commands that it is running.
+func (s *Session) unsentPins(yield func(*keyspace.PinnedBuffer) bool) {
+	for i := range s.pinned {
+		if !yield(&s.pinned[i]) {
+			return
+		}
+	}
+	if s.Loop.Running != s {
+		return
+	}
+	for i := range s.Loop.Ctx.Pinned {
+		if !yield(&s.Loop.Ctx.Pinned[i]) {
+			return
+		}
+	}
 }
 
 // PinnedBytes returns the sums of Session.pinnedBytes over the loop's sessions. The caller must be visiting the loop;
@@ -104,17 +115,45 @@ func (e *Engine) retainedByReplies() (n int64) {
 
 var errSlowReader = errors.New("evicted because its unread replies keep too many deleted values in memory")
 
+// retainedLimit returns how many bytes of deleted values may be kept for unsent replies: whatever is free below
+// maxmemory, plus Space.RetiredLimit. A client that deletes values as it reads them thus never reaches the limit.
+func (e *Engine) retainedLimit() int64 { return max(0, -e.MemoryOverLimit()) + e.Space.RetiredLimit() }
+
+// checkRetiredGrowth calls evictSlowReaders whenever retired memory has grown considerably. Waiting for the next tick
+// is not enough, because a single pipeline can read and replace a value any number of times.
+func (l *Loop) checkRetiredGrowth() {
+	const checksPerLimit = 4
+	retired := l.Engine.Space.RetiredMemory()
+	l.retiredChecked = min(l.retiredChecked, retired)
+	if retired-l.retiredChecked <= l.Engine.Space.RetiredLimit()/checksPerLimit {
+		return
+	}
+	l.retiredChecked = retired
+	if l.pinCount+len(l.Ctx.Pinned) == 0 {
+		return
+	}
+	for _, s := range l.Sessions {
+		s.CountMemory()
+	}
+	l.evictSlowReaders()
+}
+
 // evictSlowReaders limits the memory of deleted values that are kept for unsent replies, which does not count toward
 // maxmemory. It disconnects the clients that keep the most. The largest value comes on top of the limit, so that a
 // value of any size can be overwritten while it is being sent. The loop must be inside the gate.
 func (l *Loop) evictSlowReaders() {
 	e := l.Engine
-	limit := e.Space.RetiredLimit()
-	if limit == 0 || l.retainedMemory.Load() == 0 || e.retainedByReplies() <= limit {
+	if e.Cfg.Maxmemory == 0 || l.retainedMemory.Load() == 0 {
 		return
 	}
-	l.Worker.CloseGate()
-	defer l.Worker.OpenGate()
+	limit := e.retainedLimit()
+	if e.retainedByReplies() <= limit {
+		return
+	}
+	if !l.Worker.GateClosed() {
+		l.Worker.CloseGate()
+		defer l.Worker.OpenGate()
+	}
 	readers, largest := e.Clients(), 0
 	for _, s := range readers {
 		largest = max(largest, s.largestRetainedValue())
@@ -134,12 +173,10 @@ func (l *Loop) evictSlowReaders() {
 	}
 }
 
-// largestRetainedValue returns the length in bytes of the largest deleted value in the session's unsent replies.
+// largestRetainedValue returns the size in bytes of the largest deleted value in the session's unsent replies.
 func (s *Session) largestRetainedValue() (n int) {
-	for i := range s.pinned {
-		if s.pinned[i].RetainedBytes() != 0 {
-			n = max(n, len(s.pinned[i].Bytes))
-		}
+	for pin := range s.unsentPins {
+		n = max(n, pin.RetiredSize())
 	}
 	return n
 }

@@ -94,6 +94,15 @@ func (pin *Pin) Retainers() int {
 	return int(pin.readers.Load())
 }
 
+// RetiredSize returns the size of the block in bytes if the arena's owner has freed it, and otherwise 0. It is safe to
+// call from any goroutine.
+func (pin *Pin) RetiredSize() int {
+	if !pin.freed.Load() {
+		return 0
+	}
+	return pin.retired
+}
+
 // IsPinned reports whether block r is pinned.
 func (a *Arena) IsPinned(r Ref) bool { return len(a.pins) != 0 && a.pins[r] != nil }
 
@@ -124,8 +133,8 @@ func (a *Arena) freeLater(r Ref) bool {
 	if pin == nil {
 		return false
 	}
-	pin.freed.Store(true)
 	pin.retired = a.Size(r)
 	a.Retire(pin.retired)
+	pin.freed.Store(true) // publishes retired
 	return true
 }
