@@ -88,12 +88,13 @@ func (l *Loop) replaceInput(c *Conn, data []byte, n int) {
 	c.input = in
 }
 
-// newInput returns an empty input buffer with a capacity of at least n bytes.
+// newInput returns an empty input buffer with a capacity of at least n bytes. It does not reuse a much larger buffer,
+// because the whole capacity counts as the memory of the client, which could then be evicted.
 func (l *Loop) newInput(n int) []byte {
 	switch {
 	case n <= blockSize:
 		return newBlock()
-	case n <= cap(l.spare) && n >= cap(l.spare)/4:
+	case n <= cap(l.spare) && cap(l.spare) <= n+n/2:
 		b := l.spare[:0]
 		l.spare = nil
 		return b
