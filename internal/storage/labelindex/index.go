@@ -10,6 +10,7 @@ package labelindex
 
 import (
 	"iter"
+	"maps"
 	"slices"
 
 	"vermilion/internal/base/budget"
@@ -22,7 +23,10 @@ type label struct{ name, value string }
 type Index struct {
 	series   map[string]*series // by key
 	postings map[label]*postingList
-	bytes    int
+	bytes    int // excluding the slots of the maps
+
+	// Go's maps do not shrink, so their memory depends on the highest number of entries that they have held.
+	peakSeries, peakLists int
 }
 
 // series is an indexed series.
@@ -51,13 +55,17 @@ type posting struct {
 
 // Estimated sizes in bytes, excluding strings and including the average unused capacity of maps and slices.
 const (
-	seriesBytes  = 96
-	listBytes    = 136
-	postingBytes = 40
+	seriesBytes     = 56
+	seriesSlotBytes = 40
+	listBytes       = 80
+	listSlotBytes   = 64
+	postingBytes    = 40
 )
 
 // Bytes returns the estimated memory usage of the index.
-func (ix *Index) Bytes() int { return ix.bytes }
+func (ix *Index) Bytes() int {
+	return ix.bytes + ix.peakSeries*seriesSlotBytes + ix.peakLists*listSlotBytes
+}
 
 // Put adds a series with the given label names and values, or replaces its labels. A series without labels is not
 // indexed.
@@ -72,6 +80,8 @@ func (ix *Index) Put(key []byte, labels iter.Seq2[[]byte, []byte]) {
 	if len(s.memberships) != 0 {
 		ix.series[s.key] = s
 		ix.bytes += s.size()
+		ix.peakSeries = max(ix.peakSeries, len(ix.series))
+		ix.peakLists = max(ix.peakLists, len(ix.postings))
 	}
 }
 
@@ -105,8 +115,19 @@ func (ix *Index) Remove(key []byte) {
 	}
 	delete(ix.series, s.key)
 	ix.bytes -= s.size()
-	if len(ix.series) == 0 { // Go's maps do not shrink
+	if len(ix.series) == 0 {
 		ix.Clear()
+		return
+	}
+	shrink(&ix.series, &ix.peakSeries)
+	shrink(&ix.postings, &ix.peakLists)
+}
+
+// shrink replaces a map with a smaller copy if it has less than a quarter of its peak number of entries.
+func shrink[K comparable, V any](m *map[K]V, peak *int) {
+	if len(*m) < *peak/4 {
+		*m = maps.Collect(maps.All(*m))
+		*peak = len(*m)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -97,7 +98,36 @@ func TestRandomChanges(t *testing.T) {
 	}
 	var fresh Index
 	fresh.Put([]byte("last"), pairs("a b"))
-	if ix.Bytes() != fresh.Bytes() || len(ix.postings) != 1 {
-		t.Errorf("one series takes %d bytes in %d lists, want %d bytes", ix.Bytes(), len(ix.postings), fresh.Bytes())
+	if ix.bytes != fresh.bytes || len(ix.postings) != 1 {
+		t.Errorf("one series takes %d bytes in %d lists, want %d bytes", ix.bytes, len(ix.postings), fresh.bytes)
+	}
+}
+
+// Bytes is close to the real size of the index, also after most series have been removed.
+func TestBytesMatchesHeap(t *testing.T) {
+	const n = 8000
+	liveHeap := func() int {
+		runtime.GC()
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	for _, labels := range []string{"id #", "a 1 b 2 c 3 d 4 e 5", "id # host h# zone a path /a/long/path/number/#"} {
+		before := liveHeap()
+		var ix Index
+		check := func(when string, maxRatio float64) {
+			if ratio := float64(liveHeap()-before) / float64(ix.Bytes()); ratio < 0.7 || ratio > maxRatio {
+				t.Errorf("%s, %s: the heap is %.2f times the estimate", labels, when, ratio)
+			}
+		}
+		key := func(i int) []byte { return fmt.Appendf(nil, "series:%d", i) }
+		for i := range n {
+			ix.Put(key(i), pairs(strings.ReplaceAll(labels, "#", fmt.Sprint(i))))
+		}
+		check("when full", 1.25)
+		for i := range n * 9 / 10 {
+			ix.Remove(key(i))
+		}
+		check("after removals", 2) // a posting list may be three quarters empty
 	}
 }
