@@ -15,14 +15,14 @@ import (
 //     memory of a flushed segment.
 //   - The write buffer is flushed even earlier if the buffers of all indexes together are large. Eviction cannot shrink
 //     the buffers, because deleting a document from a buffer releases nothing.
-//   - The size of merged segments is limited, because a merge temporarily doubles their memory.
+//   - The size of merged segments is limited, because a merge temporarily triples their memory.
 //   - Writers wait while the merge backlog is too large (backpressure).
 
 // Thresholds, as divisors of the memory limit: 32 means 1/32 of the limit.
 const (
 	writeBufferDivisor = 32 // size of one index's write buffer
 	garbageDivisor     = 64 // deleted documents in one write buffer
-	segmentDivisor     = 4  // size of a merged segment
+	segmentDivisor     = 16 // size of a merged segment
 	backlogDivisor     = 8  // memory of all indexes that is waiting for a flush or merge
 	allBuffersDivisor  = 8  // total size of all write buffers at which a write triggers a flush
 	// idleBuffersDivisor sets the total size of all write buffers at which the periodic Maintain triggers a flush. The
