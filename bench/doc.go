@@ -35,6 +35,7 @@
 //   - time/: long-running commands from a single client
 //   - values/: large values, eviction and many keys
 //   - memory/: bytes per element
+//   - resident/: the peak resident memory of a full cache, for each type of data
 //   - series/: the size of a time series and the speed of aggregating it
 //   - latency/, pause/, large/: the latency of a second client while the server loads or processes much data
 //   - vectors/, search/: vector sets and FT.SEARCH; Redis 7.0 has neither, so use -against or -server to compare

@@ -308,18 +308,24 @@ func (l *Log) Tail() string {
 }
 
 // RSS returns the resident set size of the process in bytes. It requires Linux's /proc.
-func (s *Server) RSS() (int64, error) {
+func (s *Server) RSS() (int64, error) { return s.statusBytes("VmRSS:") }
+
+// PeakRSS is like RSS, but returns the highest value since the process started.
+func (s *Server) PeakRSS() (int64, error) { return s.statusBytes("VmHWM:") }
+
+// statusBytes returns a size from /proc/PID/status. label is the start of its line.
+func (s *Server) statusBytes(label string) (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
 	if err != nil {
 		return 0, err
 	}
 	for line := range bytes.Lines(text) {
-		if rest, ok := bytes.CutPrefix(line, []byte("VmRSS:")); ok {
+		if rest, ok := bytes.CutPrefix(line, []byte(label)); ok {
 			kib, err := strconv.ParseInt(string(bytes.Fields(rest)[0]), 10, 64)
 			return kib << 10, err
 		}
 	}
-	return 0, fmt.Errorf("process %d has no VmRSS", s.PID())
+	return 0, fmt.Errorf("process %d has no line %q in its status", s.PID(), label)
 }
 
 // OpenFiles returns the number of the process's open file descriptors. It requires Linux's /proc.
