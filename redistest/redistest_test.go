@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/metrics"
 	"strings"
 	"testing"
 	"time"
@@ -267,5 +268,28 @@ func TestDumpSketch(t *testing.T) {
 	want := fmt.Sprintf("RESTORE sketch 0 %q\n", must(t, rdb.Dump(ctx, "sketch")))
 	if got := srv.Dump(); got != want {
 		t.Errorf("%s, want %s", got, want)
+	}
+}
+
+// The server leaves the garbage collector of its host program alone, even with maxmemory and a long script.
+func TestGarbageCollectorIsUntouched(t *testing.T) {
+	settings := func() [2]uint64 {
+		samples := []metrics.Sample{{Name: "/gc/gogc:percent"}, {Name: "/gc/gomemlimit:bytes"}}
+		metrics.Read(samples)
+		return [2]uint64{samples[0].Value.Uint64(), samples[1].Value.Uint64()}
+	}
+	runtime.GC() // a server would adapt the settings to the live heap, which earlier tests may have left large
+	want := settings()
+	rdb := client(t, redistest.Run(t, redistest.Config("maxmemory 10mb")), "")
+	done := make(chan error, 1)
+	go func() { done <- rdb.Eval(ctx, "for i = 1, 2e7 do end return 1", nil).Err() }()
+	for len(done) == 0 {
+		if got := settings(); got != want {
+			t.Fatalf("GOGC and GOMEMLIMIT changed from %v to %v", want, got)
+		}
+		time.Sleep(time.Millisecond)
+	}
+	if err := <-done; err != nil {
+		t.Fatal(err)
 	}
 }

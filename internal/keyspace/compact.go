@@ -20,7 +20,7 @@ const (
 	compactBuckets       = 64       // buckets scanned per lock acquisition
 	// free bytes that the scan requires, because a value exists twice while it moves
 	compactHeadroom = 64 << 20
-	compactPause    = 10 * time.Second // minimum time between two scans of a shard
+	compactPause    = 10 * time.Second // minimum time between two scans of a shard, unless memory is short
 )
 
 // compaction is the position of the compaction scan.
@@ -50,6 +50,19 @@ func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 		})
 	}
 	return c.running
+}
+
+// CompactUrgently is like Compact for a process that is short of memory. It does not wait for compactPause, and goes on
+// to the next shards until the budget is used up or it has visited them all.
+func (s *Space) CompactUrgently(w *Worker, budget time.Duration) (more bool) {
+	clear(s.compaction.next)
+	end := time.Now().Add(budget)
+	for range s.shards {
+		if more = s.Compact(w, time.Until(end)); more {
+			break
+		}
+	}
+	return more
 }
 
 // hasIncrementalReader reports whether a snapshot or a Copier is active. Both read values in several steps, so values

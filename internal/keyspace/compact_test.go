@@ -64,3 +64,27 @@ func TestCompact(t *testing.T) {
 		}, k)
 	}
 }
+
+// When memory is short, shards are compacted again without the usual pause.
+func TestCompactUrgently(t *testing.T) {
+	s, w := newSpace(t, 2, 2)
+	db := s.DB(0)
+	for round := range 2 {
+		key := func(i int) Key { return s.Key([]byte(strconv.Itoa(round) + ":" + strconv.Itoa(i))) }
+		text := []byte(strings.Repeat("x", 1000*(round+1)))
+		for i := range 4000 {
+			on(w, db, func() { db.SetString(w, key(i), text, -1) }, key(i))
+		}
+		for i := range 4000 {
+			if i%10 != 0 {
+				on(w, db, func() { db.Delete(w, key(i), false) }, key(i))
+			}
+		}
+		s.CompactUrgently(w, time.Minute)
+		for _, sh := range s.shards {
+			if n := sh.a.FragmentedBytes(); n > minFragmentedBytes {
+				t.Errorf("round %d: shard %d has %d fragmented bytes", round, sh.index, n)
+			}
+		}
+	}
+}

@@ -58,6 +58,13 @@ type ReadyKey struct {
 	Key Key
 }
 
+// WaitBytes estimates the memory that a waiter needs for one of its keys, if no other waiter has the same key. It
+// covers the waitList with its map entry, and the element of Waiter.Keys.
+func WaitBytes(k Key) int64 {
+	const overhead = 240
+	return overhead + int64(len(k.Name))
+}
+
 // AddWaiter appends a waiter to the queues of its keys, whose shards must be locked. The key names must stay valid
 // until the waiter is removed.
 func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {

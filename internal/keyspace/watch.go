@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"sync/atomic"
-	"unsafe"
 
 	"vermilion/internal/base/invariants"
 )
@@ -15,6 +14,7 @@ import (
 type Watcher struct {
 	changed atomic.Bool
 	watches []*watch
+	bytes   int64
 }
 
 // watchKey identifies a key in one database.
@@ -33,6 +33,12 @@ type watch struct {
 	wasExpired bool
 }
 
+// watchOverhead estimates the bytes of a watch and its entry in Shard.watched, excluding their copies of the key name.
+const watchOverhead = 176
+
+// maxSpareWatches is the largest capacity of Watcher.watches that Unwatch keeps for reuse.
+const maxSpareWatches = 64
+
 // Watch adds k, whose shard must be locked, to the watched keys.
 func (wr *Watcher) Watch(w *Worker, db *DB, k Key) {
 	sh := db.shardOf(k)
@@ -50,6 +56,7 @@ func (wr *Watcher) Watch(w *Worker, db *DB, k Key) {
 	it := &watch{watcher: wr, db: db, key: k.Clone(), wasExpired: !e.IsNil() && db.Expired(w, e)}
 	sh.addWatched(id, []*watch{it})
 	wr.watches = append(wr.watches, it)
+	wr.bytes += watchOverhead + 2*int64(len(k.Name))
 }
 
 // addWatched appends watches to a key's list.
@@ -74,7 +81,10 @@ func (wr *Watcher) Unwatch(w *Worker) {
 		w.Unlock()
 	}
 	clear(wr.watches)
-	wr.watches = wr.watches[:0]
+	wr.watches, wr.bytes = wr.watches[:0], 0
+	if cap(wr.watches) > maxSpareWatches {
+		wr.watches = nil
+	}
 	wr.changed.Store(false)
 }
 
@@ -125,10 +135,8 @@ func (wr *Watcher) AppendKeys(dst []Key) []Key {
 // Len returns the number of watched keys.
 func (wr *Watcher) Len() int { return len(wr.watches) }
 
-// Bytes returns the memory used by the watches, excluding key names.
-func (wr *Watcher) Bytes() int64 {
-	return int64(len(wr.watches)) * int64(unsafe.Sizeof(watch{})+unsafe.Sizeof(wr))
-}
+// Bytes returns the estimated memory of the watches.
+func (wr *Watcher) Bytes() int64 { return wr.bytes }
 
 // touchWatched marks the watchers of k as changed. It also removes their watches from k's list, because a watcher that
 // is already marked need not be notified of further changes.

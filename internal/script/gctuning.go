@@ -32,6 +32,13 @@ type gcTuner struct {
 
 var tuner = gcTuner{live: [1]metrics.Sample{{Name: "/gc/heap/live:bytes"}}}
 
+// gcTuningEnabled is set by EnableGCTuning.
+var gcTuningEnabled bool
+
+// EnableGCTuning lets long scripts raise GOGC. That affects the whole process, so a server that runs inside another
+// program must not call it. It must be called before any script runs.
+func EnableGCTuning() { gcTuningEnabled = true }
+
 // begin registers a long run.
 func (g *gcTuner) begin() {
 	g.Lock()

@@ -140,7 +140,7 @@ func (m *vm) call(f *lua.Function, args ...lua.Value) (lua.Value, *lua.Error) {
 	globals := m.Globals
 	v, err := m.State.Call(f, m.onError, args...)
 	m.Globals = globals // undo any setfenv(0, ...)
-	if m.interrupts >= longRun {
+	if gcTuningEnabled && m.interrupts >= longRun {
 		tuner.end()
 	}
 	return v, err
@@ -156,6 +156,7 @@ func (e abortError) Error() string { return string(e) }
 func (m *vm) interrupt() error {
 	m.interrupts++
 	switch {
+	case !gcTuningEnabled:
 	case m.interrupts == longRun:
 		tuner.begin()
 	case m.interrupts%gcUpdateInterval == 0:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"slices"
+	"unsafe"
 
 	"vermilion/internal/base/num"
 )
@@ -130,6 +131,14 @@ func (p *Parser) Pending() (args int, bytes int) {
 		return 0, 0
 	}
 	return len(p.args), p.argsBytes
+}
+
+// Bytes returns the memory that the parser uses for the positions of an incomplete command's arguments.
+func (p *Parser) Bytes() int {
+	if p.state == atStart {
+		return 0
+	}
+	return cap(p.args) * int(unsafe.Sizeof(span{}))
 }
 
 // Release frees the buffers that a large command has left in the parser. Next normally does this, but Next is not

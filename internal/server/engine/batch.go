@@ -18,12 +18,20 @@ const retainedArgs = 4096
 
 // shrinkArgv frees the argument buffers that were enlarged for commands with very many arguments, once a whole tick has
 // passed without such a command. The delay avoids reallocating the buffers for a client that keeps sending large
-// commands.
+// commands. Buffers that it keeps are cleared, because a stale argument would keep a whole input buffer alive.
 func (l *Loop) shrinkArgv() {
-	if cap(l.Argv) > retainedArgs && l.peakArgs < cap(l.Argv)/4 && l.ScriptCaller == nil {
+	peak := l.peakArgs
+	l.peakArgs = 0
+	if l.ScriptCaller != nil {
+		return
+	}
+	if cap(l.Argv) > retainedArgs && peak < cap(l.Argv)/4 {
 		l.Argv, l.refs, l.Ctx.Keys = nil, nil, nil
 	}
-	l.peakArgs = 0
+	clear(l.Argv[:cap(l.Argv)])
+	for _, keys := range [...][]keyspace.Key{l.Ctx.Keys, l.keys, l.queued} {
+		clear(keys[:cap(keys)])
+	}
 }
 
 // ParsedCommand is a command in a batch.

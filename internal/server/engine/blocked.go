@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 	"sync/atomic"
+	"unsafe"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/crash"
@@ -45,6 +46,9 @@ type Blocked struct {
 	OnEnd     func()        // if not nil, called on the session's loop when the wait ends
 	NoUnblock bool          // CLIENT UNBLOCK does not apply
 
+	bytes      int64 // the memory of the copied command and of its places in the keys' queues
+	QueryBytes int64 // the memory of a query that runs in the background; see Session.queryMemory
+
 	checksHangup bool // see command.Suspension.ChecksHangup
 
 	// Done is set when the wait has ended. It is atomic because INFO reads it without the locks of the keys.
@@ -85,7 +89,7 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 		muted: s.Muted(), Deadline: c.Suspension.Deadline, retryAt: c.Suspension.RetryAt, heapIndex: -1,
 		checksHangup: c.Suspension.ChecksHangup,
 	}
-	b.text, b.args = b.inline.text[:0], b.inline.args[:0]
+	b.reserve(c)
 	for _, a := range c.Args {
 		b.args = append(b.args, b.copyBytes(a))
 	}
@@ -105,6 +109,25 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 	s.Loop.addTimeout(b)
 	s.Conn.PauseRead()
 	s.Parser.Reset() // any partly parsed later command will be parsed again
+}
+
+// reserve prepares b.text and b.args for a copy of the command, and sets b.bytes. b.text must not grow afterwards,
+// because the earlier copies would keep each outgrown array alive.
+func (b *Blocked) reserve(c *command.Ctx) {
+	size := 0
+	for _, a := range c.Args {
+		size += len(a)
+	}
+	for _, k := range c.Suspension.ExtraKeys {
+		size += len(k.Name)
+	}
+	for _, k := range c.Suspension.Keys {
+		size += len(k.Name)
+		b.bytes += keyspace.WaitBytes(k)
+	}
+	b.text = slices.Grow(b.inline.text[:0], size)
+	b.args = slices.Grow(b.inline.args[:0], len(c.Args))
+	b.bytes += int64(cap(b.text)) + int64(cap(b.args))*int64(unsafe.Sizeof(b.text))
 }
 
 // serveWaiter is the Waiter.Serve function of a blocked command. It skips a client that has disconnected, even if the
@@ -247,6 +270,7 @@ func (s *Session) Unblock(b *Blocked, reply []byte) {
 	if len(reply) != 0 {
 		s.Push(reply)
 	}
+	s.CountMemory()
 	s.Conn.ResumeRead()
 }
 

@@ -129,7 +129,7 @@ func (s *Session) AppendInfo(dst []byte, nowMs int64, runningArgs [][]byte) []by
 		line.num(" omem-shared=", shared)
 		line.num(" omem-unshared=", retained)
 	}
-	line.num(" tot-mem=", s.totalMemory()+retained+int64(argv))
+	line.num(" tot-mem=", s.totalMemory()+s.queryMemory()+retained+int64(argv))
 	line.str(" events=", s.events())
 	line.str(" cmd=", s.LastCommand())
 	line.str(" user=", s.User.Name)

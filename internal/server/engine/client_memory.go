@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"vermilion/internal/config"
@@ -23,18 +24,53 @@ func MemoryLimit(cfg *config.Config, limit int64) int64 {
 	return max(limit, minMemoryLimit)
 }
 
+// publishMaxmemory copies maxmemory to Engine.maxmemory. The copy is capped so that sums with it cannot overflow.
+func (e *Engine) publishMaxmemory() { e.maxmemory.Store(int64(min(e.Cfg.Maxmemory, math.MaxInt64/2))) }
+
+// The memory that MayRetain always allows: a fraction of the memory for data, but at least minRetained bytes.
+const (
+	retainedDivisor = 10
+	minRetained     = 1 << 20
+)
+
+// MayRetain limits one kind of state that read-only commands leave behind, such as the cursors of all clients. It
+// reports whether the state, which now adds held bytes to used_memory, may grow by extra bytes. It may use a tenth of
+// maxmemory, or more as long as it leaves as much memory free as it uses. Readers therefore cannot displace most of the
+// data. Any goroutine may call MayRetain.
+func (e *Engine) MayRetain(held, extra int64) bool {
+	limit, total := e.maxmemory.Load(), held+extra
+	if limit == 0 || total <= max((limit-e.Counters.StartMemory)/retainedDivisor, minRetained) {
+		return true
+	}
+	return total <= limit-e.UsedMemory()-extra
+}
+
 // CountMemory recomputes the session's memory use and updates the loop's totals. It is called on the session's loop
 // inside the gate (holding the global lock in shared mode), or with the gate held exclusively.
 func (s *Session) CountMemory() {
 	_, retained := s.pinnedBytes()
+	retained += s.queryMemory()
 	if m := s.totalMemory() + retained; !s.closed && (m != s.memory || retained != s.retained) {
 		s.setMemory(m, retained)
 	}
 }
 
+// queryMemory returns the memory of the session's live queries and of its background query. It counts toward
+// maxmemory-clients, but not toward used_memory: the search subsystem reports the live queries itself, and the size of
+// a background query is only an upper bound.
+func (s *Session) queryMemory() (n int64) {
+	if s.Roles.Subscriber != nil {
+		n += s.Roles.Subscriber.WatchBytes()
+	}
+	if s.Blocked != nil {
+		n += s.Blocked.QueryBytes
+	}
+	return n
+}
+
 // setMemory records the session's memory use and updates the loop's totals. retained is the part of memory that
-// consists of values kept alive only for zero-copy replies. It is tracked separately because the keyspace counts those
-// bytes too, and used_memory must not count them twice.
+// used_memory must not count: queryMemory, and values kept alive only for zero-copy replies, which the keyspace counts
+// already.
 func (s *Session) setMemory(memory, retained int64) {
 	l, delta := s.Loop, memory-s.memory
 	l.clientMemory.Add(delta)
@@ -49,8 +85,13 @@ func (s *Session) setMemory(memory, retained int64) {
 // replies of the current event loop iteration, which are in the loop's shared buffer, and values pinned for zero-copy
 // replies (see pinnedBytes).
 func (s *Session) totalMemory() int64 {
-	return sessionMemory + int64(s.Buffers.InputCap) + int64(s.Buffers.Backlog) + s.multiMemory() + s.roleMemory() +
-		s.Settings.memory() + int64(s.Fieldsets.Memory) + int64(len(s.pinned))*pinOverhead
+	n := sessionMemory + int64(s.Buffers.InputCap+s.Buffers.Backlog+s.Parser.Bytes())
+	n += s.multiMemory() + s.roleMemory() + s.Settings.memory()
+	n += int64(s.Fieldsets.Memory) + int64(len(s.pinned))*pinOverhead
+	if s.Blocked != nil {
+		n += s.Blocked.bytes
+	}
+	return n
 }
 
 // SetNoEvict implements CLIENT NO-EVICT.

@@ -19,6 +19,7 @@ type cron struct {
 	EvictPending  atomic.Bool // maxmemory was changed, or a command left eviction unfinished
 	ExpireBehind  atomic.Bool // the last expire cycle ran out of time
 	wasNearlyFull bool        // a shard was nearly full in the previous cycle
+	shortOfMemory bool        // resident memory is too high for maxmemory; see ManageHeap
 
 	idle atomic.Bool // the cron has slowed down to CronPeriodIdle, until Wake is called
 
@@ -90,7 +91,7 @@ func (c *cron) run() {
 			tick.Reset(CronPeriod)
 		}
 	}
-	nextExpire, heap := time.Now(), newHeapTrimmer()
+	nextExpire := time.Now()
 	for {
 		select {
 		case <-c.Quit:
@@ -114,7 +115,6 @@ func (c *cron) run() {
 			c.Rates.sample(c.engine, now)
 			c.engine.PeakMemory(c.engine.UsedMemory())
 			c.engine.Space.Purge(c.Worker, purgeBudget)
-			heap.trimIfIdle(now)
 			c.checkShardCapacity()
 			if c.engine.Loading() {
 				continue
@@ -124,7 +124,7 @@ func (c *cron) run() {
 				nextExpire = now.Add(c.expire())
 			}
 			c.serveDeleted()
-			compacting := c.engine.Space.Compact(c.Worker, compactBudget)
+			compacting := c.compact()
 			setIdle(!compacting && c.mayIdle())
 			c.runJobs(c.engine.Hooks.CronPeriodic, now)
 			c.engine.Counters.CronNs.Add(int64(time.Since(began)))
@@ -190,8 +190,19 @@ func (c *cron) serveDeleted() {
 // purgeBudget is the time per cycle for returning memory to the operating system. It is enough for about 500 MB.
 const purgeBudget = 25 * time.Millisecond
 
-// compactBudget is the time per cycle for compaction.
-const compactBudget = 3 * time.Millisecond
+// The time per cycle for compaction: normally, and while the process is short of memory.
+const (
+	compactBudget       = 3 * time.Millisecond
+	urgentCompactBudget = 25 * time.Millisecond
+)
+
+// compact runs compaction for one cycle, and reports whether there is more to do.
+func (c *cron) compact() (more bool) {
+	if c.shortOfMemory {
+		return c.engine.Space.CompactUrgently(c.Worker, urgentCompactBudget)
+	}
+	return c.engine.Space.Compact(c.Worker, compactBudget)
+}
 
 // timePerExpiredKey is the time that an expire cycle may spend for each key that it deletes. Only time beyond that
 // allowance leads to a pause before the next cycle.

@@ -81,6 +81,7 @@ type Engine struct {
 	clockSteps   time.Duration   // total of the system clock jumps that DetectStall has detected
 	inExec       bool            // see InExclusiveExec
 	clientLimit  int64           // maxmemory-clients in bytes; 0 for no limit
+	maxmemory    atomic.Int64    // a copy of Cfg.Maxmemory that may be read without the gate
 	activeCopy   *backgroundCopy // nil if no background copy is in progress
 	watchdog     chan struct{}   // closed to stop the watchdog; nil if it is not running
 }
@@ -188,6 +189,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	e.Debug.PeakResetMs = DefaultPeakReset
 	e.clientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
 	e.Conditions.Set(HasMaxmemory, cfg.Maxmemory != 0)
+	e.publishMaxmemory()
 	e.Conditions.Set(SamplesClusterChecks, samplesClusterChecks(cfg))
 	e.Conditions.Set(HasMaster|MasterLinkDown, e.IsReplica())
 	e.ApplyAcceptLimits()

@@ -5,7 +5,32 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"vermilion/internal/base/heaplimit"
+	"vermilion/internal/keyspace"
 )
+
+// ManageHeap ties the garbage collector to maxmemory, and makes the cron return unused Go heap to the operating system.
+// Both affect the whole process, so a server that runs inside another program must not call it. It must be called
+// before the cron starts.
+func (e *Engine) ManageHeap() {
+	limiter := heaplimit.Start(func() int64 { return residentTarget(e.maxmemory.Load()) })
+	trimmer := newHeapTrimmer()
+	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, func(_ *keyspace.Worker, now time.Time) {
+		e.Cron.shortOfMemory = limiter.Update()
+		trimmer.trimIfIdle(now)
+	})
+}
+
+// residentTarget returns the resident set size that the garbage collector aims for, in bytes, or 0 for none. It is
+// lower than the sizing rule in docs/tuning.md, because memory use can rise between two collections.
+func residentTarget(maxmemory int64) int64 {
+	const program = 20 << 20 // the resident memory of an empty server
+	if maxmemory == 0 {
+		return 0
+	}
+	return maxmemory + maxmemory/8 + program
+}
 
 // heapTrimmer returns unused Go heap to the operating system after a burst of load. Without it, the buffers of large
 // replies would stay allocated for a long time, because the runtime collects garbage only when the heap has doubled or

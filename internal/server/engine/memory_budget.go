@@ -22,7 +22,9 @@ type memoryBudget struct {
 
 // ownMemory returns a counter of the bytes that this loop has allocated, less those it has freed. Only differences
 // between its values are meaningful.
-func (l *Loop) ownMemory() int64 { return l.Worker.Allocated + l.clientMemory.Load() }
+func (l *Loop) ownMemory() int64 {
+	return l.Worker.Allocated + l.clientMemory.Load() - l.retainedMemory.Load()
+}
 
 // overBudget returns the number of bytes by which the loop has exceeded its budget. It may be negative.
 func (l *Loop) overBudget() int64 { return l.ownMemory() - l.budget.limit }

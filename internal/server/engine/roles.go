@@ -98,6 +98,10 @@ type Subscriber interface {
 	Count(kind channels.Kind) int
 	// Bytes returns the memory used by the subscriptions.
 	Bytes() int64
+	// WatchBytes returns the session's share of the memory of its live queries (FT.WATCH), as of the last Tick.
+	WatchBytes() int64
+	// Tick is called on each tick of the session's loop.
+	Tick()
 	// RevokeDataSubscriptions cancels the subscriptions that expose keyspace data, such as those of FT.WATCH, and sends
 	// the client the reason. It must be called on the session's loop.
 	RevokeDataSubscriptions(reason string)

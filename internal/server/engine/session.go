@@ -332,8 +332,11 @@ func (s *Session) tick() {
 	}
 	s.Buffers.Backlog = s.Buffers.Unsent - s.Conn.PinnedBytes()
 	s.Buffers.InputCap = s.Conn.InputCap()
-	s.CountMemory()
 	s.Parser.Release()
+	if s.Roles.Subscriber != nil {
+		s.Roles.Subscriber.Tick()
+	}
+	s.CountMemory()
 	if s.Conn.HasReceiveBuffer() && now-s.receiveStart > receiveTimeoutMs {
 		s.Conn.DetachReceiveBuffer()
 	}

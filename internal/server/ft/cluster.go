@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search/exec"
@@ -83,6 +84,7 @@ func (s *Search) gather(session *engine.Session, c *command.Ctx, parse queryPars
 		s.writeGathered(ctx, &out, argv, client, parse)
 		return out.Buf
 	})
+	session.Blocked.QueryBytes = int64(budget.TreeBytes(queryLength(c.Args)))
 	session.Blocked.OnEnd = cancel // stop waiting for peer connections if the client disconnects
 }
 

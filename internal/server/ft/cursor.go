@@ -1,8 +1,11 @@
 package ft
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +28,8 @@ type cursors struct {
 	byID map[int64]*cursor
 	// bytes is the total size of the cursors, which counts toward used_memory. It is written under mu.
 	bytes atomic.Int64
+
+	mayRetain func(held, extra int64) bool // Engine.MayRetain
 }
 
 // cursor is an aggregation whose rows are read over several commands. A cursor is busy while a command is reading from
@@ -128,8 +133,8 @@ func (cs *cursors) reply(c *cursor, out *resp.Writer) {
 // park makes a busy cursor idle until the next FT.CURSOR READ. If there is not enough memory to keep the cursor, park
 // closes it and returns false.
 //
-// The memory limit of one aggregation also applies to the total of all cursors. If the other cursors use no memory, the
-// cursor is always kept, because it needs no more memory than the same command would without WITHCURSOR.
+// The memory limit of one aggregation also applies to the total of all cursors, unless the other cursors use no memory.
+// With maxmemory, Engine.MayRetain limits the total as well, because clients may abandon their cursors.
 func (cs *cursors) park(c *cursor) bool {
 	used, limit := c.budget.Memory()
 	size := used + c.retained
@@ -141,7 +146,8 @@ func (cs *cursors) park(c *cursor) bool {
 		return true
 	}
 	others := int(cs.bytes.Load()) - c.size
-	if size > c.size && others > 0 && others+size > limit {
+	fits := (others == 0 || others+size <= limit) && cs.mayRetain(cs.bytes.Load(), int64(size-c.size))
+	if size > c.size && !fits {
 		cs.remove(c)
 		return false
 	}
@@ -210,6 +216,27 @@ func (cs *cursors) closeIf(shouldClose func(c *cursor) bool) (n int) {
 // closeIdle closes the cursors that have exceeded their idle time, and returns their number.
 func (cs *cursors) closeIdle(now time.Time) int {
 	return cs.closeIf(func(c *cursor) bool { return !c.busy && now.Sub(c.lastUse).Milliseconds() > int64(c.maxIdle) })
+}
+
+// closeLargest closes cursors, largest first, while the cursors use too much memory. That happens when the data
+// has grown into the memory that was free when they were opened.
+func (cs *cursors) closeLargest() {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if cs.mayRetain(cs.bytes.Load(), 0) {
+		return
+	}
+	largestFirst := func(a, b *cursor) int { return cmp.Compare(b.size, a.size) }
+	for _, c := range slices.SortedFunc(maps.Values(cs.byID), largestFirst) {
+		if cs.mayRetain(cs.bytes.Load(), 0) {
+			return
+		}
+		if c.busy {
+			c.closePending = true
+			return // continue on the next tick, when its memory has been released
+		}
+		cs.remove(c)
+	}
 }
 
 // counts returns the number of idle cursors and the number of all cursors.

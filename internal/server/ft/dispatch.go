@@ -1,9 +1,9 @@
 package ft
 
 import (
-	"slices"
 	"time"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/command"
@@ -25,10 +25,16 @@ const (
 	shortQueryBytes = 1000
 )
 
-// hasShortQuery reports whether all arguments that could be the query text are at most shortQueryBytes long.
-func hasShortQuery(args [][]byte) bool {
-	return !slices.ContainsFunc(args[:min(5, len(args))], func(a []byte) bool { return len(a) > shortQueryBytes })
+// queryLength returns the length of the longest argument that could be the query text.
+func queryLength(args [][]byte) (n int) {
+	for _, a := range args[:min(5, len(args))] {
+		n = max(n, len(a))
+	}
+	return n
 }
+
+// hasShortQuery reports whether the query text is at most shortQueryBytes long.
+func hasShortQuery(args [][]byte) bool { return queryLength(args) <= shortQueryBytes }
 
 // runQuery runs a query on g, one version of an index, and sends the reply either directly or from the background. A
 // query that cannot block, as in a transaction or script, always runs on the event loop.
@@ -58,6 +64,7 @@ func (s *Search) runInBackground(session *engine.Session, c *command.Ctx, g *reg
 	}
 	g.Retain()
 	answer := session.AwaitReply(c)
+	session.Blocked.QueryBytes = int64(budget.TreeBytes(queryLength(c.Args)))
 	s.threads.Go(func() {
 		defer crash.Guard()
 		defer g.Release()

@@ -35,6 +35,7 @@ type Search struct {
 // New creates the search subsystem of an engine and binds its commands.
 func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 	s := &Search{Engine: e, broker: broker, threads: cores.NewPool(engine.MaxBackgroundReaders)}
+	s.cursors.mayRetain = e.MayRetain
 	s.queryWorkers = newWorkerPool(e, engine.MaxBackgroundReaders)
 	s.backfillWorker = newWorkerPool(e, 1)
 	s.Indexes = registry.New(e, s, s.backfillWorker)
@@ -49,7 +50,7 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 		s.peers.TrackSlots(s.Indexes.OwnershipChanged)
 	}
 	s.Indexes.TrackMemory()
-	e.Hooks.Memory = append(e.Hooks.Memory, s.cursors.bytes.Load)
+	e.Hooks.Memory = append(e.Hooks.Memory, s.cursors.bytes.Load, s.watches.Bytes)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, s.tick)
 	e.Hooks.Broadcast = s.coordinator.Broadcast
 	s.bindDefinitions()
@@ -76,6 +77,7 @@ func newWorkerPool(e *engine.Engine, n int) chan *keyspace.Worker {
 func (s *Search) tick(w *keyspace.Worker, now time.Time) {
 	s.peers.CloseIdle(now)
 	s.cursors.closeIdle(now)
+	s.cursors.closeLargest()
 	s.Indexes.Tick(w, now)
 	if s.Cfg.ClusterEnabled {
 		s.coordinator.Tick(w, now)

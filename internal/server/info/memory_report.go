@@ -3,6 +3,7 @@ package info
 import (
 	"time"
 
+	"vermilion/internal/base/process"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/observe/infotext"
@@ -82,7 +83,7 @@ func measureProcessMemory(w *keyspace.Worker) processMemory {
 	space := w.Space()
 	mapped := space.MappedMemory(w)
 	m, h := processMemory{measured: time.Now()}, engine.ReadHeap()
-	m.rss, m.resident = residentMemory()
+	m.rss, m.resident = process.ResidentMemory()
 	if m.rss == 0 {
 		m.resident = mapped + h.Held
 		m.rss = m.resident

@@ -10,9 +10,6 @@ import (
 
 const multiplexing = "go-netpoll"
 
-// residentMemory is not implemented on these systems and returns zeros.
-func residentMemory() (all, anonymous int64) { return 0, 0 }
-
 // systemMemory returns the machine's physical memory in bytes, or 0 if unknown.
 func systemMemory() int64 {
 	name := "hw.physmem"

@@ -11,9 +11,6 @@ const multiplexing = "go-netpoll"
 
 func systemName() string { return "Windows " + runtime.GOARCH }
 
-// residentMemory is not implemented on Windows and returns zeros.
-func residentMemory() (all, anonymous int64) { return 0, 0 }
-
 // systemMemory is not implemented on Windows and returns 0.
 func systemMemory() int64 { return 0 }
 

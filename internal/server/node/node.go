@@ -19,6 +19,7 @@ import (
 	"vermilion/internal/base/version"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
+	"vermilion/internal/script"
 	"vermilion/internal/server"
 	"vermilion/internal/server/listen"
 	"vermilion/internal/server/sentinelserver"
@@ -96,6 +97,8 @@ func (n *node) run() int {
 	// snapshot, the garbage collector and other goroutines. With fewer, a loop that wakes up from a lock could have to
 	// wait for a P, in scheduler time slices of 10 ms.
 	cores.SetProcs(max(runtime.GOMAXPROCS(0), len(n.srv.Loops)+3))
+	n.srv.ManageHeap()
+	script.EnableGCTuning()
 	n.srv.Commands = n.commands
 	n.installHooks()
 	_ = n.adjustOOM() // the error is logged and, as in Redis, not fatal

@@ -3,6 +3,7 @@ package pubsub
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 	"unsafe"
 
 	"vermilion/internal/acl"
@@ -98,6 +99,7 @@ type topic struct {
 	// the slot again.
 	lossCount uint32
 	kind      channels.Kind
+	watchSize *atomic.Int64 // the memory of a live query, in bytes; nil for the other kinds
 }
 
 // key returns the name as a map key, without copying it.
@@ -118,11 +120,19 @@ type subscriber struct {
 	byKind [channels.Kinds]map[string]*subscription
 	seq    uint32
 	memory int64
+
+	watchMemory int64 // see WatchBytes
 }
 
-// subscriptionMemory estimates the bytes per subscription, excluding its name: the struct, two map entries and an
-// element of topic.members.
-const subscriptionMemory = int64(unsafe.Sizeof(subscription{})) + 2*32 + 8
+// subscriptionMemory estimates the memory of a subscription that no other session shares. It covers the subscription,
+// the topic, their entries in three maps, and the copies of the name. A pattern is also in two pattern indexes.
+func subscriptionMemory(kind channels.Kind, name []byte) int64 {
+	const channelOverhead, patternOverhead = 240, 560
+	if kind == channels.Pattern {
+		return patternOverhead + 2*int64(len(name))
+	}
+	return channelOverhead + 2*int64(len(name))
+}
 
 // AsSubscriber returns the session's subscriber state, creating it if necessary.
 func (b *Broker) AsSubscriber(s *engine.Session) *subscriber {
@@ -259,7 +269,7 @@ func (s *subscriber) subscribe(kind channels.Kind, name []byte) {
 		*byName = map[string]*subscription{}
 	}
 	(*byName)[t.key()] = sub
-	s.memory += subscriptionMemory + int64(len(name))
+	s.memory += subscriptionMemory(kind, name)
 	b.Pubsub.Add(kind, t.Name, s.Loop.Index, 1)
 }
 
@@ -279,7 +289,7 @@ func (s *subscriber) unsubscribe(sub *subscription) {
 		b.topicsOf(s.Loop).drop(t)
 	}
 	delete(s.byKind[t.kind], string(t.Name))
-	s.memory -= subscriptionMemory + int64(len(t.Name))
+	s.memory -= subscriptionMemory(t.kind, t.Name)
 	b.Pubsub.Add(t.kind, t.Name, s.Loop.Index, -1)
 }
 

@@ -1,6 +1,8 @@
 package pubsub
 
 import (
+	"sync/atomic"
+
 	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/channels"
@@ -44,11 +46,38 @@ func (ts *topics) deliverEvent(t *topic, payload []byte) (receivers int) {
 	return receivers
 }
 
-// Watch subscribes a session to a live query. It must be called on the session's event loop, while holding the gate
-// (the global big-reader lock).
-func (b *Broker) Watch(s *engine.Session, watch string) {
-	b.AsSubscriber(s).subscribe(channels.Query, []byte(watch))
+// Watch subscribes a session to a live query, whose memory in bytes is kept up to date in size. It must be called on
+// the session's event loop, while holding the gate (the global big-reader lock).
+func (b *Broker) Watch(s *engine.Session, watch string, size *atomic.Int64) {
+	sub := b.AsSubscriber(s)
 	s.Class = config.ClientPubsub
+	if sub.byKind[channels.Query][watch] != nil {
+		return
+	}
+	sub.subscribe(channels.Query, []byte(watch))
+	t := sub.byKind[channels.Query][watch].Topic
+	t.watchSize = size
+	sub.watchMemory += sub.shareOf(t)
+}
+
+// shareOf returns the subscriber's share of the memory of a live query. Another cluster node is charged nothing,
+// because it would connect again at once if it were evicted. It charges its own clients instead.
+func (s *subscriber) shareOf(t *topic) int64 {
+	if s.Auth.Peer {
+		return 0
+	}
+	return t.watchSize.Load() / int64(s.broker.Pubsub.Subscribers(channels.Query, t.Name))
+}
+
+// WatchBytes implements Subscriber.
+func (s *subscriber) WatchBytes() int64 { return s.watchMemory }
+
+// Tick implements Subscriber. It updates WatchBytes, which changes with the documents and with the other subscribers.
+func (s *subscriber) Tick() {
+	s.watchMemory = 0
+	for _, sub := range s.byKind[channels.Query] {
+		s.watchMemory += s.shareOf(sub.Topic)
+	}
 }
 
 // Unwatch unsubscribes from the named live queries, or from all if none is named, and returns the number canceled.
@@ -64,6 +93,7 @@ func (b *Broker) Unwatch(s *engine.Session, watches [][]byte) (n int) {
 	for _, name := range watches {
 		sub.unsubscribe(sub.byKind[channels.Query][string(name)])
 	}
+	sub.Tick()
 	return before - sub.Count(channels.Query)
 }
 

@@ -27,6 +27,10 @@ type prefix struct {
 	members []*tracker // replaced, never modified, while prefixSet.mu is held
 }
 
+// prefixBytes estimates the memory of one client's prefix, excluding its name: the struct, its map entry, and the
+// elements of prefix.members and trackingMode.prefixes.
+const prefixBytes = 120
+
 // pendingKeys holds the keys changed in the current event loop iteration, grouped by prefix. Each key maps to the
 // session that changed it last, or to nil if no tracking session's command made the change. There is one pendingKeys
 // for each event loop and one for the cron.

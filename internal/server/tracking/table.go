@@ -142,15 +142,15 @@ func (t *trackingTable) clear() {
 // it while the table stays too large.
 const baseMaxEvictions = 100
 
-// limitTracking evicts keys while the table has more than maxKeys (0 for no limit), but evicts at most maxEvictions
-// keys. It reports whether the table is now within the limit. Clients get an invalidation for each evicted key, even
-// with NOLOOP, because later changes to the key would go unreported.
+// limitTracking evicts keys while the table has more than maxKeys (0 for no limit) or uses too much of maxmemory, but
+// evicts at most maxEvictions keys. It reports whether the table is now within the limits. Clients get an invalidation
+// for each evicted key, even with NOLOOP, because later changes to the key would go unreported.
 func (k *Tracking) limitTracking(l *engine.Loop, maxKeys, maxEvictions int) bool {
 	table := &k.Table
-	if maxKeys == 0 {
-		return true
+	isTooLarge := func() bool {
+		return (maxKeys != 0 && table.Keys.Load() > int64(maxKeys)) || !k.MayRetain(table.bytes.Load(), 0)
 	}
-	for ; table.Keys.Load() > int64(maxKeys); maxEvictions-- {
+	for ; isTooLarge(); maxEvictions-- {
 		if maxEvictions == 0 {
 			return false
 		}

@@ -67,7 +67,7 @@ func (k *Tracking) TrackingCron(w *keyspace.Worker, _ time.Time) {
 	if len(k.pending) != 0 {
 		k.broadcast(nil, k.pending)
 	}
-	if k.Clients.Load() == 0 {
+	if k.Table.Keys.Load() == 0 {
 		return
 	}
 	w.Enter()
@@ -157,7 +157,7 @@ func (t *tracker) Bytes() int64 {
 	if m := t.mode.Load(); m != nil {
 		n += int64(unsafe.Sizeof(*m))
 		for _, name := range m.prefixes {
-			n += int64(unsafe.Sizeof(prefix{})) + int64(len(name))
+			n += prefixBytes + int64(len(name))
 		}
 	}
 	return n
@@ -401,10 +401,11 @@ func (t *tracker) TrackKeys(c *command.Ctx, row *cmdtable.Row) {
 	if m == nil || m.bcast || m.optin && !t.caching || m.optout && t.caching {
 		return
 	}
-	for _, ref := range t.loop.RoutingKeys(row, c.Args) {
+	refs := t.loop.RoutingKeys(row, c.Args)
+	for _, ref := range refs {
 		tr.Table.add(c.Args[ref.Pos], t)
 	}
-	tr.limitTracking(t.loop, tr.Cfg.TrackingTableMaxKeys, baseMaxEvictions)
+	tr.limitTracking(t.loop, tr.Cfg.TrackingTableMaxKeys, max(baseMaxEvictions, len(refs)))
 }
 
 // Replied implements engine.TrackingClient.

@@ -75,8 +75,8 @@ func (r *Registry) updateMemoryLimit() {
 	r.account.SetLimit(limit, r.MemoryOverLimit() > -limit/8)
 }
 
-// MeasureMemory updates the estimate of the memory that definitions, dictionaries and observers (FT.WATCH) use. The
-// contents of the indexes are accounted for separately. The caller must hold the gate.
+// MeasureMemory updates the estimate of the memory that definitions and dictionaries use. The contents of the indexes
+// are accounted for separately. The caller must hold the gate.
 func (r *Registry) MeasureMemory() { r.measure(r.indexes) }
 
 // measure is like MeasureMemory, but revisits only the given indexes.
@@ -84,7 +84,7 @@ func (r *Registry) measure(indexes []*Index) {
 	update := func(share *atomic.Int64, bytes int64) { r.memory.Add(bytes - share.Swap(bytes)) }
 	update(&r.measuredBytes, r.dictionaryBytes+r.catalog.Bytes())
 	for _, ix := range indexes {
-		update(&ix.measuredBytes, ix.observerBytes()+ix.definitionBytes())
+		update(&ix.measuredBytes, ix.definitionBytes())
 	}
 }
 

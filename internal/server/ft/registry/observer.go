@@ -14,7 +14,7 @@ type Observer interface {
 	// to send to clients. End must remove the Observer from the index.
 	End(reason string)
 
-	// Bytes returns the memory that the Observer uses, which counts as memory of the index.
+	// Bytes returns the memory that the Observer uses, for FT.INFO. The Observer itself must add it to used_memory.
 	Bytes() int64
 }
 

@@ -11,5 +11,5 @@
 //     if the outcome has changed.
 //
 // Clients with the same query share a watch. The cron removes watches without subscribers. In a cluster, the node that
-// serves the client merges the events of all masters (relay.go).
+// serves the client merges the events of all masters (relay.go). memory.go limits the memory of the watches.
 package watch

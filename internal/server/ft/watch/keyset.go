@@ -1,29 +1,35 @@
 package watch
 
-// keySet is a set of keys that tracks its memory use.
+import "maps"
+
+// keySet is a set of keys.
 type keySet struct {
 	names map[string]struct{}
-	bytes int64 // approximate memory
+	peak  int // the highest number of keys that names has held
 }
 
-// keyOverhead is the approximate memory of an entry in bytes, excluding the key itself.
-const keyOverhead = 48
+// keyBytes returns the approximate memory of a key of the given length in a keySet.
+func keyBytes(length int) int64 {
+	const overhead = 48
+	return int64(overhead + length)
+}
 
-// set adds or removes a key, and reports whether the set changed.
-func (k *keySet) set(key string, member bool) (changed bool) {
+// set adds or removes a key. It returns the change in memory in bytes, which is 0 only if the set has not changed.
+func (k *keySet) set(key string, member bool) (delta int64) {
 	if _, wasMember := k.names[key]; wasMember == member {
-		return false
+		return 0
 	}
-	size := int64(len(key) + keyOverhead)
 	if member {
 		if k.names == nil {
 			k.names = map[string]struct{}{}
 		}
 		k.names[key] = struct{}{}
-		k.bytes += size
-	} else {
-		delete(k.names, key)
-		k.bytes -= size
+		k.peak = max(k.peak, len(k.names))
+		return keyBytes(len(key))
 	}
-	return true
+	delete(k.names, key)
+	if len(k.names) < k.peak/4 { // Go's maps do not shrink
+		k.names, k.peak = maps.Collect(maps.All(k.names)), len(k.names)
+	}
+	return -keyBytes(len(key))
 }

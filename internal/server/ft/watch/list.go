@@ -39,8 +39,10 @@ func (m *Manager) setWatches(ix *registry.Index, all []*watch) {
 func (m *Manager) removeWatches(ix *registry.Index, shouldRemove func(w *watch) bool) {
 	m.setWatches(ix, slices.DeleteFunc(slices.Clone(watchesOf(ix)), func(w *watch) bool {
 		remove := shouldRemove(w)
-		if remove && w.relay != nil {
-			w.relay.cancel()
+		if remove {
+			w.cancelRelay()
+			w.release()
+			delete(m.all, w)
 		}
 		return remove
 	}))
@@ -51,14 +53,16 @@ func (l *list) DocumentChanged(w *keyspace.Worker, db *keyspace.DB, k keyspace.K
 	l.manager.matchChange(l.index, w, db, k)
 }
 
-// Tick implements registry.Observer. It removes the watches that have no subscribers left.
+// Tick implements registry.Observer. It removes the watches that have no subscribers left, and those for which the
+// growing data leaves no room.
 func (l *list) Tick() {
 	m := l.manager
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.removeWatches(l.index, func(w *watch) bool {
 		return w.hasStarted() && m.broker.Pubsub.Subscribers(channels.Query, []byte(w.name)) == 0
 	})
+	m.mu.Unlock()
+	m.limitMemory()
 }
 
 // End implements registry.Observer. It removes all watches and sends their subscribers an unwatch event.
@@ -76,7 +80,7 @@ func (l *list) End(reason string) {
 // Bytes implements registry.Observer.
 func (l *list) Bytes() (bytes int64) {
 	for _, w := range l.watches {
-		bytes += w.size()
+		bytes += w.bytes.Load()
 	}
 	return bytes
 }

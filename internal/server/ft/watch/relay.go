@@ -124,6 +124,7 @@ func (r *relay) subscribe(m *scatter.Node) error {
 	for _, key := range reply.Elems[1:] {
 		matching[key.Str] = true
 	}
+	defer r.manager.limitMemory() // runs after the watch's mutex is released
 	r.watch.mu.Lock()
 	defer r.watch.mu.Unlock()
 	if r.keys[m.ID] == nil {
@@ -141,9 +142,10 @@ func (r *relay) receive(id string, l *listen.Link) {
 	defer l.Close()
 	for {
 		v, err := l.Receive()
-		if err == nil && len(v.Elems) == 3 && v.Elems[0].Str == "unwatch" && v.Elems[2].Str == errTooCostly {
-			r.manager.endCostly(r.watch)
-			r.cancel()
+		if err == nil && len(v.Elems) == 3 && v.Elems[0].Str == "unwatch" {
+			if reason := v.Elems[2].Str; reason == errTooCostly || reason == errTooLarge {
+				r.manager.stop(r.watch, reason)
+			}
 		}
 		if err != nil || len(v.Elems) != 3 || v.Elems[0].Str == "unwatch" {
 			break
@@ -151,6 +153,7 @@ func (r *relay) receive(id string, l *listen.Link) {
 		r.watch.mu.Lock()
 		r.update(id, v.Elems[2].Str, v.Elems[0].Str == "match")
 		r.watch.mu.Unlock()
+		r.manager.limitMemory()
 	}
 	select {
 	case r.disconnected <- l:
@@ -173,9 +176,15 @@ func (r *relay) replaceKeys(id string, matching map[string]bool) {
 // update records whether a key matches on a master, and notifies the subscribers if the cluster-wide result has
 // changed. watch.mu must be held.
 func (r *relay) update(id, key string, matches bool) {
-	if nodeKeys := r.keys[id]; nodeKeys == nil || !nodeKeys.set(key, matches) { // nil for a former master
+	nodeKeys := r.keys[id]
+	if nodeKeys == nil { // a former master
 		return
 	}
+	delta := nodeKeys.set(key, matches)
+	if delta == 0 {
+		return
+	}
+	r.watch.charge(delta)
 	for _, keys := range r.keys { // a migrating key may still match on another master
 		_, found := keys.names[key]
 		matches = matches || found

@@ -29,8 +29,11 @@ type Manager struct {
 	broker  *pubsub.Broker        // delivers events to subscribers
 	workers chan *keyspace.Worker // shared with background queries, to bound their total number
 
-	mu     sync.Mutex // guards the watch lists and their subscriptions; no shard lock is taken under it
-	lastID int        // sequence number of the newest watch
+	mu     sync.Mutex          // guards the watch lists and their subscriptions; no shard lock is taken under it
+	lastID int                 // sequence number of the newest watch
+	all    map[*watch]struct{} // the watches of all indexes
+
+	bytes atomic.Int64 // the sum of watch.bytes
 }
 
 // NewManager returns a Manager for the indexes of a registry. An initial search in the background occupies one of the
@@ -39,6 +42,7 @@ func NewManager(
 	indexes *registry.Registry, peers *scatter.Peers, broker *pubsub.Broker, workers chan *keyspace.Worker,
 ) *Manager {
 	m := &Manager{Engine: indexes.Engine, indexes: indexes, peers: peers, broker: broker, workers: workers}
+	m.all = map[*watch]struct{}{}
 	broker.MayWatch = m.mayWatch
 	return m
 }
@@ -61,13 +65,18 @@ type InitialSearch struct {
 type watch struct {
 	name string // identifies the watch to clients
 	*Query
+	manager *Manager
+	index   *registry.Index
+
 	ended bool   // the index was dropped, replaced or rebuilt; written with the global lock (gate) held exclusively
 	relay *relay // nil if the watch covers only this node's documents
 
-	tooCostly atomic.Bool // see endCostly; written under Manager.mu
+	stopReason string       // see Manager.stop; guarded by Manager.mu
+	bytes      atomic.Int64 // estimated memory; written under mu
 
-	mu   sync.Mutex // guards the following fields
-	keys keySet     // matching keys
+	mu      sync.Mutex // guards the following fields
+	keys    keySet     // matching keys
+	removed bool       // see release
 	// pending records, for each key that changed during the initial search, whether the key now matches. It is nil once
 	// the watch has started.
 	pending map[string]bool
@@ -87,11 +96,15 @@ func (m *Manager) Subscribe(
 		w.confirm(session, &c.Writer)
 		return
 	}
-	w := &watch{Query: q, pending: map[string]bool{}}
+	w := &watch{Query: q, manager: m, index: ix, pending: map[string]bool{}}
 	if clusterWide {
 		w.relay = m.newRelay(w, c.Args)
 	}
-	m.addWatch(ix, w)
+	if err := m.addWatch(ix, w); err != nil {
+		w.cancelRelay()
+		c.Error(err.Error())
+		return
+	}
 	find := func() error { return m.indexes.CatchPanic(ix, func() error { return w.loadMatches(initial) }) }
 	switch {
 	case w.relay != nil:
@@ -124,12 +137,34 @@ func (m *Manager) Subscribe(
 // loadMatches runs the initial search and records the keys that it finds.
 func (w *watch) loadMatches(initial InitialSearch) error {
 	hits, err := initial.Run()
-	for i := range hits {
-		w.mu.Lock()
-		w.keys.set(string(hits[i].Key), true)
-		w.mu.Unlock()
+	if err != nil {
+		return err
 	}
-	return err
+	var size int64
+	for i := range hits {
+		size += keyBytes(len(hits[i].Key))
+	}
+	w.manager.mu.Lock()
+	err = w.manager.reserve(w, size)
+	w.manager.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	var keys keySet
+	for i := range hits {
+		keys.set(string(hits[i].Key), true)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.keys = keys
+	return nil
+}
+
+// cancelRelay stops the relay of a cluster-wide watch.
+func (w *watch) cancelRelay() {
+	if w.relay != nil {
+		w.relay.cancel()
+	}
 }
 
 // confirm replies with the name of the watch. If the client is another cluster node, the reply also lists the matching
@@ -155,8 +190,8 @@ func (m *Manager) join(session *engine.Session, ix *registry.Index, q *Query, cl
 	defer m.mu.Unlock()
 	for _, w := range watchesOf(ix) {
 		if w.Dialect == q.Dialect && slices.EqualFunc(w.Args, q.Args, bytes.Equal) && w.hasStarted() &&
-			(w.relay != nil) == clusterWide && !w.tooCostly.Load() {
-			m.broker.Watch(session, w.name)
+			(w.relay != nil) == clusterWide {
+			m.broker.Watch(session, w.name, &w.bytes)
 			return w
 		}
 	}
@@ -169,14 +204,20 @@ func (w *watch) hasStarted() bool {
 	return w.pending == nil
 }
 
-// addWatch names a watch and attaches it to an index, so that it receives changes.
-func (m *Manager) addWatch(ix *registry.Index, w *watch) {
+// addWatch names a watch and attaches it to an index, so that it receives changes. It fails if there is not enough
+// memory.
+func (m *Manager) addWatch(ix *registry.Index, w *watch) error {
 	m.indexes.MarkActive(ix)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if err := m.reserve(w, w.Query.size()); err != nil {
+		return err
+	}
+	m.all[w] = struct{}{}
 	m.lastID++
 	w.name = ix.Name + ":" + strconv.Itoa(m.lastID)
 	m.setWatches(ix, append(slices.Clone(watchesOf(ix)), w))
+	return nil
 }
 
 // start finishes the creation of a watch: it subscribes the session and writes the reply. err is the result of the
@@ -195,18 +236,17 @@ func (m *Manager) start(session *engine.Session, ix *registry.Index, w *watch, e
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if w.tooCostly.Load() {
-		m.removeWatches(ix, func(other *watch) bool { return other == w })
-		out.Error(errTooCostly)
+	if w.stopReason != "" {
+		out.Error(w.stopReason)
 		return
 	}
-	m.broker.Watch(session, w.name)
 	w.mu.Lock()
 	for key, matches := range w.pending { // these results are newer than those of the initial search
-		w.keys.set(key, matches)
+		w.charge(w.keys.set(key, matches) - keyBytes(len(key)))
 	}
 	w.pending = nil
 	w.mu.Unlock()
+	m.broker.Watch(session, w.name, &w.bytes)
 	w.confirm(session, out)
 }
 
@@ -228,7 +268,7 @@ func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspa
 	}
 	g.WithMatcher(w, db, k, func(matcher *exec.Matcher) {
 		for _, watch := range watchesOf(ix) {
-			if watch.relay != nil || watch.tooCostly.Load() {
+			if watch.relay != nil {
 				continue
 			}
 			matches, exceeded := false, error(nil)
@@ -238,8 +278,8 @@ func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspa
 					return nil
 				})
 			}
-			if exceeded != nil {
-				m.endCostly(watch)
+			if exceeded != nil { // merely skipping the document would leave the subscribers with a wrong result
+				m.stop(watch, errTooCostly)
 				continue
 			}
 			if event, changed := watch.update(k.Name, matches); changed {
@@ -247,19 +287,7 @@ func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspa
 			}
 		}
 	})
-}
-
-// size returns the memory of the watch's key sets in bytes.
-func (w *watch) size() int64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	sum := w.keys.bytes
-	if w.relay != nil {
-		for _, keys := range w.relay.keys {
-			sum += keys.bytes
-		}
-	}
-	return sum
+	m.limitMemory()
 }
 
 // update records whether a key matches. If the result differs from the previous one, it returns true and the event to
@@ -268,6 +296,9 @@ func (w *watch) update(key []byte, matches bool) (event pubsub.Event, changed bo
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.pending != nil {
+		if _, known := w.pending[string(key)]; !known {
+			w.charge(keyBytes(len(key)))
+		}
 		w.pending[string(key)] = matches
 		return 0, false
 	}
@@ -276,10 +307,15 @@ func (w *watch) update(key []byte, matches bool) (event pubsub.Event, changed bo
 
 // updateLocked is like update for a started watch. w.mu must be held.
 func (w *watch) updateLocked(key string, matches bool) (event pubsub.Event, changed bool) {
-	if matches {
-		return pubsub.Match, w.keys.set(key, true)
+	if w.removed {
+		return 0, false
 	}
-	return pubsub.Unmatch, w.keys.set(key, false)
+	delta := w.keys.set(key, matches)
+	w.charge(delta)
+	if matches {
+		return pubsub.Match, delta != 0
+	}
+	return pubsub.Unmatch, delta != 0
 }
 
 var watchRow = cmdtable.Lookup([]byte("ft.watch"))
@@ -295,18 +331,19 @@ func (m *Manager) mayWatch(u *acl.User, name string) bool {
 	return true // the watch has just ended, so there is nothing left to protect
 }
 
-// errTooCostly is the reason that endCostly sends to subscribers.
-const errTooCostly = "The query takes too much work to be compared with each change"
-
-// endCostly ends a watch because testing one document against its query has exceeded the work limit. Merely skipping
-// the document would leave the subscribers with a wrong result. The cron removes the watch once its subscribers are
-// gone.
-func (m *Manager) endCostly(w *watch) {
+// stop removes a watch, unless it is already removed, and sends its subscribers an unwatch event with the reason.
+func (m *Manager) stop(w *watch, reason string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if w.tooCostly.Load() {
+	m.stopLocked(w, reason)
+}
+
+// stopLocked is like stop. Manager.mu must be held.
+func (m *Manager) stopLocked(w *watch, reason string) {
+	if _, ok := m.all[w]; !ok {
 		return
 	}
-	w.tooCostly.Store(true)
-	m.broker.PublishEvent(nil, w.name, pubsub.Unwatch, []byte(errTooCostly))
+	w.stopReason = reason
+	m.removeWatches(w.index, func(other *watch) bool { return other == w })
+	m.broker.PublishEvent(nil, w.name, pubsub.Unwatch, []byte(reason))
 }
