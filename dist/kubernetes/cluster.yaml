@@ -9,7 +9,7 @@ data:
     dir /data
     appendonly yes
     protected-mode no
-    maxmemory 768mb
+    maxmemory 720mb
     cluster-enabled yes
     cluster-node-timeout 5000
 ---

@@ -12,7 +12,7 @@ data:
   redis.conf: |
     dir /data
     save ""
-    maxmemory 768mb
+    maxmemory 640mb
     raft-group redis-group
     raft-nodes redis-group-0.redis-nodes:6379 redis-group-1.redis-nodes:6379 redis-group-2.redis-nodes:6379
     raft-proxy-port 6380

@@ -12,7 +12,7 @@ data:
     dir /data
     appendonly yes
     protected-mode no
-    maxmemory 768mb
+    maxmemory 720mb
   sentinel.conf: |
     dir /data
     sentinel resolve-hostnames yes

@@ -9,8 +9,8 @@ data:
     dir /data
     appendonly yes
     protected-mode no
-    # Lower than the container's limit, because client and replication buffers need memory too.
-    maxmemory 768mb
+    # The container's limit must be at least 1.3 times this plus 30 MiB; see docs/tuning.md.
+    maxmemory 720mb
 ---
 apiVersion: v1
 kind: Service

@@ -21,6 +21,8 @@ const (
 	// free bytes that the scan requires, because a value exists twice while it moves
 	compactHeadroom = 64 << 20
 	compactPause    = 10 * time.Second // minimum time between two scans of a shard, unless memory is short
+
+	urgentPurgeBytes = 2 << 20 // bytes per shard that CompactUrgently returns to the operating system
 )
 
 // compaction is the position of the compaction scan.
@@ -53,14 +55,19 @@ func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 }
 
 // CompactUrgently is like Compact for a process that is short of memory. It does not wait for compactPause, and goes on
-// to the next shards until the budget is used up or it has visited them all.
+// to the next shards until the budget is used up or it has visited them all. It also returns free memory to the
+// operating system that Purge would keep for reuse.
 func (s *Space) CompactUrgently(w *Worker, budget time.Duration) (more bool) {
 	clear(s.compaction.next)
 	end := time.Now().Add(budget)
 	for range s.shards {
-		if more = s.Compact(w, time.Until(end)); more {
+		more = s.Compact(w, time.Until(end))
+		if more {
 			break
 		}
+	}
+	for i := range s.shards {
+		s.withArena(w, i, func(a *arena.Arena) { a.Purge(urgentPurgeBytes) })
 	}
 	return more
 }

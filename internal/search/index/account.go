@@ -23,7 +23,7 @@ const (
 	writeBufferDivisor = 32 // size of one index's write buffer
 	garbageDivisor     = 64 // deleted documents in one write buffer
 	segmentDivisor     = 16 // size of a merged segment
-	backlogDivisor     = 8  // memory of all indexes that is waiting for a flush or merge
+	backlogDivisor     = 12 // memory of all indexes that is waiting for a flush or merge
 	allBuffersDivisor  = 8  // total size of all write buffers at which a write triggers a flush
 	// idleBuffersDivisor sets the total size of all write buffers at which the periodic Maintain triggers a flush. The
 	// threshold is lower than that of allBuffersDivisor, so that idle indexes flush first and leave the memory to busy

@@ -24,8 +24,11 @@ func MemoryLimit(cfg *config.Config, limit int64) int64 {
 	return max(limit, minMemoryLimit)
 }
 
-// publishMaxmemory copies maxmemory to Engine.maxmemory. The copy is capped so that sums with it cannot overflow.
-func (e *Engine) publishMaxmemory() { e.maxmemory.Store(int64(min(e.Cfg.Maxmemory, math.MaxInt64/2))) }
+// publishMaxmemory makes the configured maxmemory known to code that does not read the configuration.
+func (e *Engine) publishMaxmemory() {
+	e.Conditions.Set(HasMaxmemory, e.Cfg.Maxmemory != 0)
+	e.maxmemory.Store(int64(min(e.Cfg.Maxmemory, math.MaxInt64/2))) // capped, so that sums cannot overflow
+}
 
 // The memory that MayRetain always allows: a fraction of the memory for data, but at least minRetained bytes.
 const (

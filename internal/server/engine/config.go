@@ -37,7 +37,6 @@ func (e *Engine) watchConfig() {
 		return nil
 	}, "slowlog-max-len", "commandlog-large-request-max-len", "commandlog-large-reply-max-len")
 	cfg.OnChange(func() error {
-		e.Conditions.Set(HasMaxmemory, cfg.Maxmemory != 0)
 		e.publishMaxmemory()
 		e.resetMemoryBudgets()
 		e.Cron.EvictPending.Store(true)

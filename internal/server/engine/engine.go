@@ -188,7 +188,6 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	e.Cron, e.copyWorker = newCron(e), space.NewWorker()
 	e.Debug.PeakResetMs = DefaultPeakReset
 	e.clientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
-	e.Conditions.Set(HasMaxmemory, cfg.Maxmemory != 0)
 	e.publishMaxmemory()
 	e.Conditions.Set(SamplesClusterChecks, samplesClusterChecks(cfg))
 	e.Conditions.Set(HasMaster|MasterLinkDown, e.IsReplica())

@@ -18,8 +18,8 @@ func addDocuments(c *servertest.Client, n int) {
 	}
 }
 
-// startWithRoom starts a server with an index i of n documents, and a maxmemory that leaves 8 MB free.
-func startWithRoom(t *testing.T, n int) (*servertest.Server, *servertest.Client) {
+// startWithLimit starts a server with an index i of n documents, and a maxmemory that leaves 8 MB free.
+func startWithLimit(t *testing.T, n int) (*servertest.Server, *servertest.Client) {
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
 	c.Want("FT.CREATE i SCHEMA n NUMERIC", "OK")
@@ -42,7 +42,7 @@ func TestReadersCannotFillMaxmemory(t *testing.T) {
 	} {
 		for _, documents := range []int{500, 1100} { // the larger index is searched in the background
 			t.Run(fmt.Sprint(test.command, documents), func(t *testing.T) {
-				ts, c := startWithRoom(t, documents)
+				ts, c := startWithLimit(t, documents)
 				reader := ts.Dial()
 				reader.Do("HELLO", "3")
 				refusal := ""
@@ -66,7 +66,7 @@ func TestReadersCannotFillMaxmemory(t *testing.T) {
 
 // When watches grow with the documents, the largest are ended, and the writes succeed.
 func TestGrowingWatchesAreEnded(t *testing.T) {
-	ts, c := startWithRoom(t, 0)
+	ts, c := startWithLimit(t, 0)
 	small, large := ts.Dial(), ts.Dial()
 	small.Do("FT.WATCH", "i", "@n:[-5 -5]")
 	large.Do("HELLO", "3")
@@ -95,7 +95,7 @@ func TestGrowingWatchesAreEnded(t *testing.T) {
 // The subscribers of a watch share its cost, used_memory counts it once, and maxmemory-clients limits it.
 func TestWatchIsChargedToItsClients(t *testing.T) {
 	const size = 500 * 1000
-	ts, c := startWithRoom(t, 500)
+	ts, c := startWithLimit(t, 500)
 	counted := ft.CountedMemory(ts.Engine)
 	first, second := ts.Dial(), ts.Dial()
 	first.Do("HELLO", "3")
