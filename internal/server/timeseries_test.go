@@ -224,7 +224,9 @@ func TestLinkedSeriesNeedReadAccess(t *testing.T) {
 			t.Errorf("%s: the user gets %s", line, servertest.Flat(c.Line(line)))
 		}
 	}
-	info := func() string { return servertest.Flat(c.Line("TS.INFO mine")) + servertest.Flat(c.Line("TS.INFO mine:sum")) }
+	info := func() string {
+		return servertest.Flat(c.Line("TS.INFO mine")) + servertest.Flat(c.Line("TS.INFO mine:sum"))
+	}
 	before := info()
 	admin.Want("DEL secret secret:sum", "2")
 	if after := info(); after != before {

@@ -52,9 +52,9 @@ func (e *Engine) MayRetain(held, extra int64) bool {
 // inside the gate (holding the global lock in shared mode), or with the gate held exclusively.
 func (s *Session) CountMemory() {
 	_, retained := s.pinnedBytes()
-	retained += s.queryMemory()
-	if m := s.totalMemory() + retained; !s.closed && (m != s.memory || retained != s.retained) {
-		s.setMemory(m, retained)
+	extra := extraMemory{retained: retained, queries: s.queryMemory()}
+	if m := s.totalMemory() + extra.total(); !s.closed && (m != s.memory || extra != s.extra) {
+		s.setMemory(m, extra)
 	}
 }
 
@@ -71,17 +71,27 @@ func (s *Session) queryMemory() (n int64) {
 	return n
 }
 
-// setMemory records the session's memory use and updates the loop's totals. retained is the part of memory that
-// used_memory must not count: queryMemory, and values kept alive only for zero-copy replies, which the keyspace counts
-// already.
-func (s *Session) setMemory(memory, retained int64) {
+// extraMemory is the part of a session's memory that counts toward maxmemory-clients, but that used_memory must not
+// count as client memory.
+type extraMemory struct {
+	retained int64 // deleted values that are kept for zero-copy replies; the keyspace counts them already
+	queries  int64 // see Session.queryMemory
+}
+
+func (m extraMemory) total() int64 { return m.retained + m.queries }
+
+// setMemory records the session's memory use, which includes extra, and updates the loop's totals.
+func (s *Session) setMemory(memory int64, extra extraMemory) {
 	l, delta := s.Loop, memory-s.memory
 	l.clientMemory.Add(delta)
 	if s.noEvict {
 		l.noEvictMemory.Add(delta)
 	}
-	l.retainedMemory.Add(retained - s.retained)
-	s.memory, s.retained = memory, retained
+	if extra != s.extra {
+		l.extraMemory.Add(extra.total() - s.extra.total())
+		l.retainedMemory.Add(extra.retained - s.extra.retained)
+	}
+	s.memory, s.extra = memory, extra
 }
 
 // totalMemory returns the size of the session, its buffers, and its state such as subscriptions. It excludes the

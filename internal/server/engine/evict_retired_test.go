@@ -287,6 +287,33 @@ func TestReaderOfDeletedValuesStaysConnected(t *testing.T) {
 	}
 }
 
+// TestSlowReaderWithoutEviction checks that a server with noeviction refuses writes, instead of disconnecting a client
+// that has yet to read the values that it has deleted.
+func TestSlowReaderWithoutEviction(t *testing.T) {
+	const values, size = 30, 1 << 20
+	c := newFullCache(t, cacheValues["string"](size), values)
+	c.Want("config set maxmemory-policy noeviction", "OK")
+	var pipeline [][]string
+	for i := range values {
+		pipeline = append(pipeline, []string{"getdel", "key:" + strconv.Itoa(i)})
+	}
+	reader := c.server.Dial()
+	reader.SendAll(pipeline...)
+	c.Await("the deletions", func() bool { return c.Line("dbsize").Int == 0 })
+	time.Sleep(3 * engine.CronPeriod) // a tick must count the replies
+	written := 0
+	for written < values && !c.Do("set", "new:"+strconv.Itoa(written), c.write[1]).IsError() {
+		written++
+	}
+	if written == values {
+		t.Error("the unread replies do not count toward maxmemory at all")
+	}
+	time.Sleep(3 * engine.CronPeriod) // a tick must have the chance to disconnect the reader
+	for range values {
+		reader.Receive()
+	}
+}
+
 // TestFullServerRefusesWrites checks that nothing lets a write slip through on a server that cannot get below
 // maxmemory: neither resetting the statistics, nor running out of time while freeing deleted values.
 func TestFullServerRefusesWrites(t *testing.T) {

@@ -95,7 +95,8 @@ type Loop struct {
 
 	clientMemory   atomic.Int64  // bytes used by the loop's sessions and their buffers
 	noEvictMemory  atomic.Int64  // the part of clientMemory that CLIENT NO-EVICT exempts
-	retainedMemory atomic.Int64  // the part of clientMemory that the keyspace also counts; see Session.setMemory
+	extraMemory    atomic.Int64  // the part of clientMemory that used_memory leaves out; see the type extraMemory
+	retainedMemory atomic.Int64  // the part of extraMemory that consists of deleted values
 	retiredChecked int64         // the lowest Space.RetiredMemory since checkRetiredGrowth last acted
 	heartbeat      atomic.Int64  // time of the last tick in Unix ns, for the watchdog
 	mayIdle        atomic.Bool   // the result of the last Tick
@@ -286,7 +287,7 @@ func (l *Loop) detach(s *Session) {
 		s.Roles.Master.Leave()
 	}
 	s.endCopy()
-	s.setMemory(0, 0)
+	s.setMemory(0, extraMemory{})
 	l.remove(s)
 }
 

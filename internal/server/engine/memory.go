@@ -13,7 +13,10 @@ func (e *Engine) UsedMemory() int64 { return e.Space.UsedMemory() + e.memoryOuts
 
 func (e *Engine) memoryOutsideKeyspace() int64 {
 	clients, _ := e.ClientMemory()
-	n := e.Counters.StartMemory + e.Changes.Stream.Memory() + clients - e.retainedByReplies()
+	n := e.Counters.StartMemory + e.Changes.Stream.Memory() + clients
+	for _, l := range e.Loops {
+		n -= l.extraMemory.Load()
+	}
 	for _, bytes := range e.Hooks.Memory {
 		n += bytes()
 	}
@@ -25,14 +28,14 @@ func (e *Engine) memoryOutsideKeyspace() int64 {
 func (e *Engine) MemoryOverLimit() int64 {
 	// Retired memory is left out instead of being added and subtracted, because it may change between two reads.
 	counted := e.Space.LiveMemory() + e.memoryOutsideKeyspace() - e.notCountedOutsideKeyspace()
-	return counted - int64(e.Cfg.Maxmemory)
+	return counted + e.countedReplyMemory() - int64(e.Cfg.Maxmemory)
 }
 
 // NotCountedMemory returns the part of UsedMemory that must not cause eviction. It includes the replication buffers of
 // slow replicas, because each evicted key adds a deletion to those buffers and makes them larger. It also includes
 // memory that will soon be released as a result of earlier deletions.
 func (e *Engine) NotCountedMemory() int64 {
-	return e.Space.RetiredMemory() + e.notCountedOutsideKeyspace()
+	return e.Space.RetiredMemory() - e.countedReplyMemory() + e.notCountedOutsideKeyspace()
 }
 
 func (e *Engine) notCountedOutsideKeyspace() int64 {

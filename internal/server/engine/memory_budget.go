@@ -24,7 +24,7 @@ type memoryBudget struct {
 // ownMemory returns a counter of the bytes that this loop has allocated, less those it has freed. Only differences
 // between its values are meaningful. Like MemoryOverLimit, it leaves out the deleted values that unsent replies keep.
 func (l *Loop) ownMemory() int64 {
-	return l.Worker.Allocated + l.clientMemory.Load() - l.retainedMemory.Load()
+	return l.Worker.Allocated + l.clientMemory.Load() - l.extraMemory.Load()
 }
 
 // overBudget returns the number of bytes by which the loop has exceeded its budget. It may be negative.

@@ -33,12 +33,12 @@ func (s *Session) movable() bool {
 
 // moveTo moves the session to another loop. The gate must be held exclusively.
 func (s *Session) moveTo(to *Loop) {
-	memory, retained := s.memory, s.retained
-	s.setMemory(0, 0)
+	memory, extra := s.memory, s.extra
+	s.setMemory(0, extraMemory{})
 	s.Loop.remove(s)
 	s.Loop = to
 	to.add(s)
-	s.setMemory(memory, retained)
+	s.setMemory(memory, extra)
 }
 
 // add adds a session to the loop's list.

@@ -70,9 +70,9 @@ type Session struct {
 	traffic     traffic
 	replyBuffer replyBuffer
 	queryBuffer queryBuffer
-	memory      int64 // its share of Loop.clientMemory
-	retained    int64 // its share of Loop.retainedMemory
-	softSince   int64 // Unix ms since which the soft output limit has been exceeded, or 0
+	memory      int64       // its share of Loop.clientMemory
+	extra       extraMemory // included in memory
+	softSince   int64       // Unix ms since which the soft output limit has been exceeded, or 0
 }
 
 // Auth is the authentication state of a session.

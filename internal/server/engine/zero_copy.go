@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 )
 
@@ -113,6 +114,15 @@ func (e *Engine) retainedByReplies() (n int64) {
 	return n
 }
 
+// countedReplyMemory returns the part of retainedByReplies that counts toward maxmemory. A server that must not evict
+// refuses writes instead of disconnecting slow readers, because their replies may hold the only copy of a value.
+func (e *Engine) countedReplyMemory() int64 {
+	if e.Cfg.MaxmemoryPolicy != config.NoEviction {
+		return 0
+	}
+	return max(0, e.retainedByReplies()-e.Space.RetiredLimit())
+}
+
 var errSlowReader = errors.New("evicted because its unread replies keep too many deleted values in memory")
 
 // retainedLimit returns how many bytes of deleted values may be kept for unsent replies: whatever is free below
@@ -143,7 +153,7 @@ func (l *Loop) checkRetiredGrowth() {
 // value of any size can be overwritten while it is being sent. The loop must be inside the gate.
 func (l *Loop) evictSlowReaders() {
 	e := l.Engine
-	if e.Cfg.Maxmemory == 0 || l.retainedMemory.Load() == 0 {
+	if e.Cfg.Maxmemory == 0 || e.Cfg.MaxmemoryPolicy == config.NoEviction || l.retainedMemory.Load() == 0 {
 		return
 	}
 	limit := e.retainedLimit()
@@ -158,16 +168,16 @@ func (l *Loop) evictSlowReaders() {
 	for _, s := range readers {
 		largest = max(largest, s.largestRetainedValue())
 	}
-	slices.SortFunc(readers, func(a, b *Session) int { return cmp.Compare(b.retained, a.retained) })
+	slices.SortFunc(readers, func(a, b *Session) int { return cmp.Compare(b.extra.retained, a.extra.retained) })
 	for _, s := range readers {
-		if s.retained == 0 || e.retainedByReplies() <= limit+int64(largest) {
+		if s.extra.retained == 0 || e.retainedByReplies() <= limit+int64(largest) {
 			return
 		}
 		if s.noEvict {
 			continue
 		}
-		e.Log.Noticef("Evicting client, whose unread replies keep %d bytes of deleted values in memory: %s", s.retained,
-			s.InfoForLog())
+		e.Log.Noticef("Evicting client, whose unread replies keep %d bytes of deleted values in memory: %s",
+			s.extra.retained, s.InfoForLog())
 		e.Counters.EvictedClients.Add(1)
 		s.KillAsync(l.Worker, errSlowReader)
 	}
