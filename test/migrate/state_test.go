@@ -261,3 +261,21 @@ func TestElementsDoNotExpireEarly(t *testing.T) {
 		}
 	}
 }
+
+// A late sample must not make the target recompute a bucket of which retention has freed a part.
+func TestLateSampleAfterMigration(t *testing.T) {
+	t.Parallel()
+	for mode := range modes {
+		source, target := serve(t, oracle.Ours(t)).session(t), serve(t, oracle.Ours(t)).session(t)
+		source.run(t, "TS.CREATE s RETENTION 20 CHUNK_SIZE 128 ENCODING UNCOMPRESSED; TS.CREATE d; "+
+			"TS.CREATERULE s d AGGREGATION sum 1000")
+		for i := range 50 {
+			source.run(t, "TS.ADD s "+strconv.Itoa(2*i)+" 1")
+		}
+		start(t, mode, "--once", source.address(), target.address()).awaitExit(0)
+		const late = "TS.ADD s 97 1; TS.GET d LATEST"
+		if got, want := target.run(t, late), source.run(t, late); !slices.Equal(got, want) {
+			t.Errorf("%s: got %s, want %s", mode, got, want)
+		}
+	}
+}

@@ -158,6 +158,7 @@ func (l *links) addTo(r *rdb.Record) (inexact []string, err error) {
 					inexact = append(inexact, rule.destination)
 				}
 			}
+			s.AssumeTruncated()
 			w := rdb.NewWriter(nil, rdb.WriteOptions{Compress: true})
 			w.Module(seriesType, timeseries.Type.Version, func(to object.Writer) {
 				to.Text(r.Name)

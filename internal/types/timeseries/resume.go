@@ -2,6 +2,13 @@ package timeseries
 
 import "math"
 
+// AssumeTruncated is for a source of rules that comes from DUMP, which does not record whether retention has dropped
+// samples. If the series has an expired sample, it is taken to have dropped earlier ones, so that a late sample cannot
+// replace the result of a bucket with that of its remaining samples.
+func (s Series) AssumeTruncated() {
+	s.truncated = s.numRules != 0 && s.firstStored() < s.retainedFrom()
+}
+
 // Resume gives a new rule the open bucket of a rule on another server, for which TS.GET LATEST has returned the given
 // sample. The source must have the same samples as on that server.
 //
