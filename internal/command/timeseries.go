@@ -114,17 +114,23 @@ func (c *Ctx) parseDefinition(options [][]byte) (d seriesDefinition, ok bool) {
 func (c *Ctx) createSeries(k keyspace.Key, d seriesDefinition) timeseries.Series {
 	a := c.DB.Arena(k)
 	e := c.DB.Add(c.W, k, entry.TimeSeries, entry.Native, timeseries.New(a, d.Settings, d.labels))
-	if c.Propagating() {
-		argv := d.AppendOptions([][]byte{[]byte("TS.CREATE"), k.Name})
-		if len(d.labels) != 0 {
-			argv = append(argv, []byte("LABELS"))
-		}
-		for name, value := range d.labels.All() {
-			argv = append(argv, name, value)
-		}
-		c.Rewrite(argv...)
-	}
+	c.propagateDefinition("TS.CREATE", k, d)
 	return types.TimeSeries(a, e)
+}
+
+// propagateDefinition propagates the named command with all settings of d, followed by its labels.
+func (c *Ctx) propagateDefinition(command string, k keyspace.Key, d seriesDefinition) {
+	if !c.Propagating() {
+		return
+	}
+	argv := d.AppendOptions([][]byte{[]byte(command), k.Name})
+	if len(d.labels) != 0 {
+		argv = append(argv, []byte("LABELS"))
+	}
+	for name, value := range d.labels.All() {
+		argv = append(argv, name, value)
+	}
+	c.Rewrite(argv...)
 }
 
 // tsCreate implements TS.CREATE key [options].
@@ -161,6 +167,11 @@ func tsAlter(c *Ctx) {
 		c.DB.IndexLabels(c.Keys[0])
 	}
 	c.Changed(0, config.NotifyModule, "ts.alter", 1)
+	// Redis and older builds take a label such as "retention" for an option, unless that option comes first.
+	if len(d.labels) != 0 && settings.Duplicates != timeseries.NoPolicy { // NoPolicy has no name
+		d.Settings = s.Settings()
+		c.propagateDefinition("TS.ALTER", c.Keys[0], d)
+	}
 	c.OK()
 }
 

@@ -153,6 +153,7 @@ func TestSeriesPropagation(t *testing.T) {
 	r.c.Cfg.TsCompactionPolicy = []config.Compaction{{Aggregator: "avg", Bucket: 10, Retention: 7}}
 	r.all("TS.ADD t * 1 LABELS a b", "TS.INCRBY t 2", "TS.ADD t * 3 ON_DUPLICATE last", "TS.ADD t * 4 ON_DUPLICATE min")
 	r.do(strings.Fields("TS.MADD t * 1 t 1699999999999 2 none 1 1")...)
+	r.all("TS.ALTER t LABELS a b retention 30", "TS.ALTER t LABELS")
 	const settings = " CHUNK_SIZE 4096 ENCODING compressed DUPLICATE_POLICY block IGNORE 0 0 LABELS a b"
 	want := []string{
 		"TS.CREATE t RETENTION 500" + settings,
@@ -162,6 +163,8 @@ func TestSeriesPropagation(t *testing.T) {
 		"TS.INCRBY t 2 TIMESTAMP 1700000000000",
 		"TS.ADD t 1700000000000 4 ON_DUPLICATE min",
 		"TS.MADD t 1699999999999 2",
+		"TS.ALTER t RETENTION 500" + settings + " retention 30",
+		"TS.ALTER t LABELS",
 	}
 	if !slices.Equal(r.log, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(r.log, "\n"), strings.Join(want, "\n"))
