@@ -77,14 +77,18 @@ func CopyArgs(row *cmdtable.Row, args [][]byte, maxArgs, maxBytes int) []string 
 	args = Redacted(row, args)
 	shown := make([]string, 0, min(len(args), maxArgs)+1)
 	for i, a := range args {
-		switch {
-		case i == maxArgs-1 && len(args) > maxArgs:
+		if i == maxArgs-1 && len(args) > maxArgs {
 			return append(shown, fmt.Sprintf("... (%d more arguments)", len(args)-i))
-		case len(a) > maxBytes:
-			shown = append(shown, fmt.Sprintf("%s... (%d more bytes)", a[:maxBytes], len(a)-maxBytes))
-		default:
-			shown = append(shown, string(a))
 		}
+		shown = append(shown, Truncate(a, maxBytes))
 	}
 	return shown
+}
+
+// Truncate returns text or, if it is longer than maxBytes, a copy of its beginning with a note of what is left out.
+func Truncate[T string | []byte](text T, maxBytes int) string {
+	if len(text) <= maxBytes {
+		return string(text)
+	}
+	return fmt.Sprintf("%s... (%d more bytes)", text[:maxBytes], len(text)-maxBytes)
 }

@@ -5,6 +5,7 @@ import (
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
+	"vermilion/internal/observe/slowlog"
 	"vermilion/internal/server/listen"
 )
 
@@ -88,7 +89,10 @@ func (s *Session) LogDenial(c *command.Ctx, v acl.Verdict, object, user string) 
 		context = acl.InMulti
 	}
 	e.Diagnostics.ACLLog.Add(acl.Entry{
-		Verdict: v, Context: context, Object: object, User: user, TimeMs: s.Loop.Worker.Now, Client: s.currentInfo(),
+		Verdict: v, Context: context, TimeMs: s.Loop.Worker.Now,
+		Object: slowlog.Truncate(object, maxLoggedText),
+		User:   slowlog.Truncate(user, maxLoggedText),
+		Client: slowlog.Truncate(s.currentInfo(), maxLoggedText),
 	}, e.Cfg.AcllogMaxLen)
 }
 

@@ -11,6 +11,10 @@ import (
 	"vermilion/internal/observe/slowlog"
 )
 
+// maxLoggedText limits the bytes of a name or a client's description in the slow log and the ACL log. The entries
+// outlive the client and do not count toward maxmemory.
+const maxLoggedText = 4096
+
 // slowLimit returns the shortest duration, in ns, that the slow log or the latency monitor records.
 func (l *Loop) slowLimit() int64 {
 	cfg, limit := l.Engine.Cfg, int64(noLimit)
@@ -56,7 +60,7 @@ func (l *Loop) logEntry(s *Session, row *cmdtable.Row, args [][]byte, n, value i
 	}
 	return slowlog.Entry{
 		Unix: time.Now().Unix(), Value: value, Args: shown, Argc: len(args),
-		Addr: s.Conn.RemoteAddr(), Name: string(s.Settings.Name),
+		Addr: s.Conn.RemoteAddr(), Name: slowlog.Truncate(s.Settings.Name, maxLoggedText),
 	}
 }
 

@@ -88,3 +88,21 @@ func TestSlowlogCPUTime(t *testing.T) {
 		t.Errorf("EVAL: got %d arguments and CPU time %d us of %d us, want 5 arguments and a positive share", worked[6].Int, worked[7].Int, worked[2].Int)
 	}
 }
+
+// Log entries outlive their client, so it must not be able to make them large.
+func TestLogsTruncateLongNames(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	admin, c := ts.Dial(), ts.Dial()
+	admin.Want("CONFIG SET slowlog-log-slower-than 0", "OK")
+	admin.Want("ACL SETUSER reader on >secret ~app:* +get", "OK")
+	long := strings.Repeat("x", 100_000)
+	c.Do("CLIENT", "SETNAME", long)
+	c.Do("AUTH", long, "wrong")
+	c.Want("AUTH reader secret", "OK")
+	c.Do("GET", long)
+	for _, line := range []string{"SLOWLOG GET -1", "ACL LOG"} {
+		if log := servertest.Flat(admin.Line(line)); len(log) >= len(long) || !strings.Contains(log, "xxx... (") {
+			t.Errorf("%s: got %d bytes, want truncated names", line, len(log))
+		}
+	}
+}
