@@ -7,7 +7,6 @@ import (
 	"hash/crc64"
 	"math/bits"
 	"math/rand/v2"
-	"net"
 	"strconv"
 	"strings"
 	"testing"
@@ -127,12 +126,11 @@ func TestSlotOracle(t *testing.T) {
 
 // freePort returns a port for the cluster bus, which must be configured explicitly.
 func freePort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := oracletest.FreePort()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
+	return strconv.Itoa(port)
 }
 
 // TestDumpOracle compares the checksums at the end of DUMP payloads.
