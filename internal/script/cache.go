@@ -104,6 +104,24 @@ func (c *cache) Find(sha []byte) *Script {
 	return c.scripts[string(digits[:])]
 }
 
+// LoadedBytes returns the memory of the scripts that Load has pinned in the cache.
+func (e *Engine) LoadedBytes() int64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	n := e.scriptBytes.Load()
+	for _, s := range e.evictable {
+		n -= s.size()
+	}
+	return n
+}
+
+// IsLoaded reports whether Load has been called for body since the last Flush.
+func (e *Engine) IsLoaded(body []byte) bool {
+	sum := hash(body)
+	s := e.Find(sum[:])
+	return s != nil && s.lastUsed.Load() == pinned
+}
+
 // Load implements SCRIPT LOAD. It returns the script for body, compiling it if necessary, and pins it in the cache
 // until Flush. The text of a returned error is sent to the client unchanged.
 func (e *Engine) Load(body []byte) (*Script, error) {

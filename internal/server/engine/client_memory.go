@@ -42,10 +42,19 @@ const (
 // data. Any goroutine may call MayRetain.
 func (e *Engine) MayRetain(held, extra int64) bool {
 	limit, total := e.maxmemory.Load(), held+extra
-	if limit == 0 || total <= max((limit-e.Counters.StartMemory)/retainedDivisor, minRetained) {
+	if limit == 0 || total <= e.RetainedShare() {
 		return true
 	}
 	return total <= limit-e.UsedMemory()-extra
+}
+
+// RetainedShare returns the bytes that MayRetain always allows, or 0 without maxmemory. Any goroutine may call it.
+func (e *Engine) RetainedShare() int64 {
+	limit := e.maxmemory.Load()
+	if limit == 0 {
+		return 0
+	}
+	return max((limit-e.Counters.StartMemory)/retainedDivisor, minRetained)
 }
 
 // CountMemory recomputes the session's memory use and updates the loop's totals. It is called on the session's loop

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"cmp"
 	"strings"
 	"sync/atomic"
 
@@ -75,8 +76,11 @@ func New(e *engine.Engine) *Scripting {
 	return g
 }
 
-// limitEval applies maxmemory-scripts.
-func (g *Scripting) limitEval() { g.Lua.LimitEval(engine.MemoryLimit(g.Cfg, g.Cfg.MaxmemoryScripts)) }
+// limitEval applies maxmemory-scripts. Without it, the scripts of EVAL get a share of maxmemory, so that they cannot
+// displace the data.
+func (g *Scripting) limitEval() {
+	g.Lua.LimitEval(cmp.Or(engine.MemoryLimit(g.Cfg, g.Cfg.MaxmemoryScripts), g.RetainedShare()))
+}
 
 // serverInfo returns the description of the server that scripts see.
 func (g *Scripting) serverInfo() script.Server {
@@ -321,7 +325,12 @@ func (g *Scripting) scriptFlush(c *command.Ctx) {
 }
 
 func (g *Scripting) scriptLoad(c *command.Ctx) {
-	code, err := g.Lua.Load(c.Args[2])
+	body := c.Args[2]
+	if !c.MustObey && !g.MayRetain(g.Lua.LoadedBytes(), int64(len(body))) && !g.Lua.IsLoaded(body) {
+		c.Error("OOM the script cache needs too much memory: raise maxmemory, or empty it with SCRIPT FLUSH")
+		return
+	}
+	code, err := g.Lua.Load(body)
 	if err != nil {
 		c.Error(err.Error())
 		return

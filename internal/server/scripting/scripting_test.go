@@ -438,3 +438,21 @@ func TestFunctionsArePersisted(t *testing.T) {
 		}
 	}
 }
+
+// TestScriptsCannotDisplaceTheData checks that cached scripts take only a share of maxmemory.
+func TestScriptsCannotDisplaceTheData(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Want("config set maxmemory 8mb", "OK")
+	large := func(i int) string { return fmt.Sprint("return ", i, " --", strings.Repeat("x", 500_000)) }
+	for i := range 20 {
+		c.Do("EVAL_RO", large(i), "0")
+	}
+	c.Want("set k v", "OK")
+	for i := range 20 {
+		c.Do("SCRIPT", "LOAD", large(100+i))
+	}
+	c.Want("set k v", "OK")
+	if v := c.Do("SCRIPT", "LOAD", large(100)); v.IsError() {
+		t.Errorf("loading a script again: %s", v)
+	}
+}
