@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"fmt"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,6 +49,7 @@ func withElements(name string, size int, pairs bool) []string {
 
 // newFullCache returns a cache that holds the given number of values and has no room for more.
 func newFullCache(t *testing.T, write []string, values int) *cache {
+	runtime.GC() // the garbage of earlier tests would count as startup memory, and raise the limits
 	ts := servertest.Start(t, 2)
 	c := &cache{Client: ts.Dial(), server: ts, write: write}
 	c.add(values)
@@ -188,8 +190,9 @@ func TestBackgroundFreeEvictsNothing(t *testing.T) {
 			c := newFullCache(t, write, values)
 			c.Want("config set maxmemory 0", "OK")
 			c.Want("select 1", "OK")
+			before := c.number("used_memory")
 			c.add(values)
-			limit := strconv.Itoa(c.number("used_memory") * 2 / 3)
+			limit := strconv.Itoa((before + c.number("used_memory")) / 2)
 			for _, line := range []string{
 				"multi", "flushdb async", "config set maxmemory-policy " + policy + " maxmemory " + limit,
 			} {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -442,7 +443,8 @@ func TestFunctionsArePersisted(t *testing.T) {
 // TestScriptsCannotDisplaceTheData checks that cached scripts take only a share of maxmemory.
 func TestScriptsCannotDisplaceTheData(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
-	c.Want("config set maxmemory 8mb", "OK")
+	used, _ := strconv.Atoi(c.InfoField("used_memory"))
+	c.Want(fmt.Sprint("config set maxmemory ", used+(8<<20)), "OK")
 	large := func(i int) string { return fmt.Sprint("return ", i, " --", strings.Repeat("x", 500_000)) }
 	for i := range 20 {
 		c.Do("EVAL_RO", large(i), "0")
