@@ -106,7 +106,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 
 // Start starts the event loops, the listeners and the cron. If it succeeds, the server accepts clients.
 func (srv *Server) Start() error {
-	if !srv.Embedded {
+	if !srv.Embedded && srv.Counters.StartMemory == 0 { // a test may have set it, to leave out its own heap
 		srv.Counters.StartMemory = engine.HeapInUse()
 	}
 	if err := srv.startLoops(); err != nil {

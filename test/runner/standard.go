@@ -72,7 +72,8 @@ const (
 		"FreeInBackground|WhileDocumentsChange|LinkMoved|HitsThatKeepChanging|SearchesSeeWhole|ScatterGather$"
 	// bulkTests matches the tests that move so much data that each takes 20 s or more under the race detector. Only the
 	// full run executes them with the race detector.
-	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestVectorBackpressure"
+	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestVectorBackpressure|TestSnapshotKeepsTheCache|" +
+		"TestClientStateIsCharged"
 )
 
 func (p *project) unitPackages() packageSet {

@@ -2,13 +2,13 @@ package engine_test
 
 import (
 	"fmt"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"vermilion/internal/keyspace"
+	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
 )
@@ -49,8 +49,8 @@ func withElements(name string, size int, pairs bool) []string {
 
 // newFullCache returns a cache that holds the given number of values and has no room for more.
 func newFullCache(t *testing.T, write []string, values int) *cache {
-	runtime.GC() // the garbage of earlier tests would count as startup memory, and raise the limits
-	ts := servertest.Start(t, 2)
+	// The heap of the test program would count as startup memory, and raise the limits that follow from maxmemory.
+	ts := servertest.Start(t, 2, func(srv *server.Server) { srv.Counters.StartMemory = 1 })
 	c := &cache{Client: ts.Dial(), server: ts, write: write}
 	c.add(values)
 	c.Want("config set repl-diskless-sync-delay 0 repl-backlog-size 16kb maxmemory-eviction-tenacity 100 "+
