@@ -201,7 +201,7 @@ func TestMetricsManyConnections(t *testing.T) {
 	}
 	served := func() int {
 		stacks := make([]byte, 4<<20)
-		return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), ".answerHTTP(")
+		return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "http.(*conn).serve(")
 	}
 	n := served()
 	for ; n < share; n = served() {
@@ -235,11 +235,11 @@ func TestHealthzDespiteIdleConnections(t *testing.T) {
 		t.Errorf("/healthz: got status %d, want 200", status)
 	}
 	// Had the health check waited for time-outs, this connection would be closed by now.
-	if _, err := io.WriteString(newest, "GET /healthz HTTP/1.1\r\n\r\n"); err != nil {
+	if _, err := io.WriteString(newest, "HEAD /healthz HTTP/1.0\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
 	reply, err := io.ReadAll(newest)
-	if !strings.HasPrefix(string(reply), "HTTP/1.1 200") {
+	if !strings.HasPrefix(string(reply), "HTTP/1.0 200") {
 		t.Errorf("the newest idle connection got %q, %v", reply, err)
 	}
 }

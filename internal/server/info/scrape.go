@@ -1,18 +1,16 @@
 package info
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
-	"net/textproto"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
-	"vermilion/internal/server/ft/registry"
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/cmdtable"
@@ -23,6 +21,7 @@ import (
 	"vermilion/internal/observe/metrics"
 	"vermilion/internal/observe/slowlog"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
 	"vermilion/internal/server/listen"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/types"
@@ -64,55 +63,48 @@ func (o *Observer) StopMetrics() {
 	})
 }
 
-// serveMetrics answers HTTP requests until the listener is closed. It needs to support only a few paths, with one
-// request per connection. So it does not use net/http, which would add a megabyte of memory to every server.
+// serveMetrics answers HTTP requests until the listener is closed.
 func (o *Observer) serveMetrics(ln net.Listener) {
 	defer crash.Guard()
 	slots := newHTTPSlots(httpMaxConns)
-	for {
-		conn, err := ln.Accept()
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		if err != nil { // temporarily out of file descriptors
-			time.Sleep(100 * time.Millisecond)
-			continue
-		}
-		slots.acquire(conn)
-		go func() {
-			defer crash.Guard()
-			o.answerHTTP(conn)
-			slots.release(conn)
-		}()
+	server := http.Server{
+		Handler:        http.HandlerFunc(o.answerHTTP),
+		ReadTimeout:    httpTimeout,
+		WriteTimeout:   httpTimeout,
+		MaxHeaderBytes: httpMaxHead,
+		ErrorLog:       log.New(io.Discard, "", 0), // the errors are those of clients, or a passing lack of descriptors
+		ConnState: func(conn net.Conn, state http.ConnState) {
+			switch state {
+			case http.StateNew: // reported by the goroutine that accepts connections, which therefore waits
+				slots.acquire(conn)
+			case http.StateClosed:
+				slots.release(conn)
+			}
+		},
 	}
+	server.SetKeepAlivesEnabled(false) // an idle connection would occupy a slot
+	_ = server.Serve(ln)               // fails when the listener is closed
 }
 
-func (o *Observer) answerHTTP(conn net.Conn) {
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(httpTimeout))
-	in := textproto.NewReader(bufio.NewReader(io.LimitReader(conn, httpMaxHead)))
-	line, err := in.ReadLine()
-	if err == nil {
-		_, err = in.ReadMIMEHeader()
-	}
-	if err != nil {
+func (o *Observer) answerHTTP(w http.ResponseWriter, r *http.Request) {
+	defer crash.Guard()
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		w.Header().Set("Allow", "GET, HEAD")
+		w.WriteHeader(http.StatusMethodNotAllowed)
 		return
 	}
-	status, body := "405 Method Not Allowed", []byte(nil)
-	if target, ok := strings.CutPrefix(line, "GET "); ok {
-		path, _, _ := strings.Cut(target, " ")
-		path, _, _ = strings.Cut(path, "?")
-		status, body = o.page(path)
-	}
-	conn.SetDeadline(time.Now().Add(httpTimeout))
-	fmt.Fprintf(conn, "HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: "+
-		"%d\r\nConnection: close\r\n\r\n%s",
-		status, len(body), body)
+	status, body := o.page(r.URL.Path)
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	// The time that a scrape has had to wait does not count against the client.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(httpTimeout))
+	w.WriteHeader(status)
+	_, _ = w.Write(body) // fails if the client has gone
 }
 
 // page returns the HTTP status and body for a path.
-func (o *Observer) page(path string) (status string, body []byte) {
-	const ok, unavailable = "200 OK", "503 Service Unavailable"
+func (o *Observer) page(path string) (status int, body []byte) {
+	const ok, unavailable = http.StatusOK, http.StatusServiceUnavailable
 	switch path {
 	case "/metrics":
 		f, err := o.scrape()
@@ -142,7 +134,7 @@ func (o *Observer) page(path string) (status string, body []byte) {
 		}
 		return ok, []byte("ok\n")
 	}
-	return "404 Not Found", []byte("see /metrics and /healthz\n")
+	return http.StatusNotFound, []byte("see /metrics and /healthz\n")
 }
 
 // metricsSnapshot is the data that a scrape copies during its survey. It is formatted afterwards.
