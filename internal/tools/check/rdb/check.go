@@ -8,6 +8,7 @@ import (
 	"hash/maphash"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"vermilion/internal/base/num"
@@ -181,16 +182,30 @@ func (v knownModules) Module(m *file.Module) error {
 	return err
 }
 
+// Redis's tool prints a plain report with a specific message for the defects in reportedDirectly, and one with an
+// unexpected EOF for those in reportedAsEOF. For all others, its loader aborts.
+var (
+	reportedDirectly = []file.Reason{
+		file.ReasonEOF, file.ReasonSignature, file.ReasonVersion, file.ReasonChecksum, file.ReasonType,
+		file.ReasonFunction, file.ReasonModuleAux, file.ReasonModuleOpcode, file.ReasonValue,
+	}
+	reportedAsEOF = []file.Reason{
+		file.ReasonArray, file.ReasonBitmap, file.ReasonCommand, file.ReasonCompression, file.ReasonEmptyKey,
+		file.ReasonEmptyNode, file.ReasonFieldExpire, file.ReasonHugeLength, file.ReasonRead, file.ReasonScore,
+		file.ReasonTemplate, file.ReasonTrailing,
+	}
+)
+
 // printCorruption prints the error report for a corrupt file.
 func (c *checker) printCorruption(e *file.Error) {
 	text := []byte(e.Text())
-	line := c.sourceLine(e)
+	aborts := false
 	switch {
-	case line > 0:
-		text = fmt.Appendf(nil, "Internal error in RDB reading offset 0, function at rdb.c:%d -> %s", line,
-			cString(text))
-	case !reportedDirectly[e.Reason]:
+	case slices.Contains(reportedAsEOF, e.Reason):
 		text = []byte("Unexpected EOF reading RDB file")
+	case !slices.Contains(reportedDirectly, e.Reason):
+		aborts = true
+		text = fmt.Appendf(nil, "Internal error in RDB reading offset 0, function at rdb.c:0 -> %s", cString(text))
 	}
 	fmt.Fprintf(c.out, "--- RDB ERROR DETECTED ---\n[offset %d] %s\n[additional info] While doing: %s\n", e.Offset,
 		truncateMessage(text), e.Doing)
@@ -201,7 +216,7 @@ func (c *checker) printCorruption(e *file.Error) {
 		fmt.Fprintf(c.out, "[additional info] Reading type %d (%s)\n", e.Type.Byte(), e.Type)
 	}
 	c.printCounts()
-	if line > 0 {
+	if aborts {
 		fmt.Fprintf(c.out, "%d:C %s # Terminating server after rdb file reading failure.\n", os.Getpid(),
 			time.Now().Format("02 Jan 2006 15:04:05.000"))
 	}

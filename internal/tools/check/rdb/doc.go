@@ -6,5 +6,5 @@
 //
 // Redis's tool reports corruption in one of two formats. Normally it prints a plain report. When its loader aborts, the
 // report also names a line of rdb.c and is followed by a log line. Scripts may match either format, so this package
-// reproduces both. The line numbers come from Debian's Redis 7.0.15.
+// reproduces both. The line number is always 0.
 package rdb
