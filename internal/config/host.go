@@ -70,11 +70,11 @@ func (c *Config) warn(text string) {
 }
 
 // LogRole returns the letter that marks the server's role in log lines.
-func (c *Config) LogRole() byte {
+func (c *Config) LogRole(isReplica bool) byte {
 	if c.Sentinel {
 		return 'X'
 	}
-	if c.Replicaof.Host != "" {
+	if isReplica {
 		return 'S'
 	}
 	return 'M'

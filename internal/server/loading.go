@@ -134,7 +134,6 @@ func (srv *Server) startReplication() {
 	// report readiness first, so that it does not overwrite a later status about the link to the master
 	srv.NotifyReady()
 	if srv.IsReplica() {
-		srv.Changes.SetIsMaster(false)
 		srv.replicaRole.StartReplicating()
 	}
 }

@@ -63,6 +63,16 @@ func TestReadsDoNotChangeAFollower(t *testing.T) {
 	g.AwaitSameDigest(t)
 }
 
+func TestScriptCannotPublishOnAFollower(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: time.Second})
+	c := g.Others(g.AwaitHealthy(t))[0].Client(t)
+	c.Must(t, "READONLY")
+	if reply, err := c.Do("EVAL", "return redis.call('PUBLISH', 'news', 'x')", "0"); err != nil || !reply.IsError() {
+		t.Errorf("got %s, %v, want an error", reply, err)
+	}
+}
+
 func TestPausedFollowerKeepsApplying(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: time.Second})

@@ -149,9 +149,8 @@ func (ms *Membership) OpenCluster() error {
 	slots := &engine.SlotMap{}
 	slots.Update(m.state)
 	if n, known := m.state.Source(); known && n != nil {
-		ms.Cfg.Replicaof = m.Address(n) // replication starts once the data is loaded
-		ms.Conditions.Set(engine.HasMaster|engine.MasterLinkDown, true)
-		ms.Log.SetRole(ms.Cfg.LogRole())
+		ms.Become(engine.ReplicaOf(m.Address(n)))
+		ms.Conditions.Set(engine.MasterLinkDown, true) // replication starts once the data is loaded
 	}
 	ms.Node, ms.Slots, ms.broker.ForwardToCluster = m, slots, ms.publishToCluster
 	ms.Hooks.ReadCluster = m.readWithoutGate
@@ -535,7 +534,7 @@ func (m *Node) setRole(w *keyspace.Worker, n *cluster.Node) {
 	switch {
 	case n == nil && ms.IsReplica():
 		ms.replicaRole.Promote(w)
-	case n != nil && n.IP != "" && ms.Cfg.Replicaof != m.Address(n):
+	case n != nil && n.IP != "" && ms.Role().Master != m.Address(n):
 		ms.replicaRole.SetMaster(w, m.Address(n))
 	}
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -123,45 +124,20 @@ func (s *Session) refuseByConditions(active condition, c *command.Ctx, row *cmdt
 	if active&SamplesClusterChecks != 0 {
 		s.sampleClusterCheck(c, row, p)
 	}
-	if text := s.refuseIfNotLeader(row); text != "" {
-		return text
-	}
-	if active&HasMaster != 0 && s.mustRedirectToMaster(row) {
+	if active&(HasMaster|NotLeader) == HasMaster && s.mustRedirectToMaster(row) {
 		if s.awaitsFailover(row) {
 			return "" // mustWait will postpone the command
 		}
-		return RedirectionTo(s.Loop.Engine.Cfg.Replicaof)
+		return RedirectionTo(s.Loop.Engine.Role().Master)
 	}
 	if active&(HasMaxmemory|ScriptBusy) == HasMaxmemory {
 		s.Loop.OverMaxmemory = !s.Loop.PerformEvictions()
-		if s.Loop.OverMaxmemory && s.DeniedOnOOM(row) {
-			return command.ErrOOM
-		}
 	}
-	if active&(RDBFailed|AOFFailed) != 0 {
-		if text := s.RefuseOnDiskError(row); text != "" {
-			return text
-		}
+	if s.Class == config.ClientPubsub && s.refuseSubscribed(row) != "" {
+		return cmp.Or(s.Refusal(row, writeObstacles), s.refuseSubscribed(row))
 	}
-	if active&LacksReplicas != 0 && s.Writes(row) {
-		return ErrTooFewReplicas
-	}
-	if text := s.RefuseIfReadOnly(row); text != "" {
+	if text := s.Refusal(row, anyObstacle); text != "" {
 		return text
-	}
-	if s.Class == config.ClientPubsub {
-		if text := s.refuseSubscribed(row); text != "" {
-			return text
-		}
-	}
-	if text := s.RefuseIfStale(row); text != "" {
-		return text
-	}
-	if text := s.refuseIfLoading(row); text != "" {
-		return text
-	}
-	if active&ScriptBusy != 0 && row.Flags&cmdtable.AllowBusy == 0 && !s.Loop.Engine.Hooks.Scripts.IsDebugging() {
-		return s.Loop.Engine.Hooks.Scripts.BusyError()
 	}
 	if s.monitoring || s.IsReplica() {
 		return refuseMonitor(row)
@@ -228,15 +204,6 @@ func RedirectionTo(master config.Master) string {
 	return fmt.Sprintf("REDIRECT %s:%d", master.Host, master.Port)
 }
 
-// RefuseIfReadOnly returns the error for a write on a read-only replica, or "".
-func (s *Session) RefuseIfReadOnly(row *cmdtable.Row) string {
-	e := s.Loop.Engine
-	if e.IsReplica() && e.Cfg.ReplicaReadOnly && s.Writes(row) && !s.mustBroadcast(row) {
-		return "READONLY You can't write against a read only replica."
-	}
-	return ""
-}
-
 // mustBroadcast reports whether this node has to forward the command to all masters of the cluster; see
 // Hooks.Broadcast. A replica forwards such a command too, instead of refusing it as a write.
 func (s *Session) mustBroadcast(row *cmdtable.Row) bool {
@@ -244,46 +211,6 @@ func (s *Session) mustBroadcast(row *cmdtable.Row) bool {
 	return row.Flags&cmdtable.Broadcast != 0 && e.Slots != nil && e.Slots.Sharded &&
 		!s.Auth.Peer && s.Roles.Master == nil && !e.Loading()
 }
-
-// RefuseIfStale returns the MASTERDOWN error if this replica may not serve the command from stale data, or "".
-func (s *Session) RefuseIfStale(row *cmdtable.Row) string {
-	e := s.Loop.Engine
-	discarded := e.Conditions.Any(DataDiscarded)
-	switch {
-	case !e.IsReplica() || e.InGroup() || e.Cfg.ReplicaServeStaleData && !discarded:
-		return ""
-	case !e.Conditions.Any(MasterLinkDown) || !s.lacksFlag(row, cmdtable.Stale):
-		return ""
-	case discarded:
-		return ErrDataDiscarded
-	}
-	return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
-}
-
-// ErrDataDiscarded is the error reply while the DataDiscarded condition holds.
-const ErrDataDiscarded = "MASTERDOWN This replica has discarded its old data and has not yet received the MASTER's."
-
-// refuseIfLoading returns the LOADING error if the command needs data that is still being loaded, or "".
-func (s *Session) refuseIfLoading(row *cmdtable.Row) string {
-	state := s.Loop.Engine.Lifecycle.Loading.Load()
-	if state == nil || s.via == SentinelPort || state.Async && !s.hasFlag(row, cmdtable.NoAsyncLoading) ||
-		!state.Async && !s.lacksFlag(row, cmdtable.Loading) {
-		return ""
-	}
-	if (row == memoryPurgeRow || row == mallocStatsRow) && s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible {
-		return ""
-	}
-	return ErrLoading
-}
-
-// Valkey allows these commands while it loads data; Redis does not.
-var (
-	memoryPurgeRow = cmdtable.Lookup([]byte("memory")).LookupSub([]byte("purge"))
-	mallocStatsRow = cmdtable.Lookup([]byte("memory")).LookupSub([]byte("malloc-stats"))
-)
-
-// ErrLoading is the reply to commands that need data while it is being loaded.
-const ErrLoading = "LOADING Redis is loading the dataset in memory"
 
 // loadingGracePeriod is the time from the start of loading during which commands are postponed rather than refused.
 const loadingGracePeriod = 100 * time.Millisecond
@@ -301,16 +228,6 @@ func (s *Session) awaitsLoading(row *cmdtable.Row) bool {
 	small := !state.Slow.Load() && total >= 0 && total < s.Loop.Engine.Cfg.LoadingProcessEventsIntervalBytes
 	return small || time.Since(state.Began) < loadingGracePeriod
 }
-
-// RefuseOnDiskError returns the error for a write or PING while the data cannot be persisted, or "".
-func (s *Session) RefuseOnDiskError(row *cmdtable.Row) string {
-	if !s.Writes(row) && row != pingRow || s.via == SentinelPort {
-		return ""
-	}
-	return s.Loop.Engine.Hooks.DiskError()
-}
-
-var pingRow = cmdtable.Lookup([]byte("ping"))
 
 // refuseSubscribed returns the error for a command that a RESP2 subscriber may not send, or "". In RESP2, a client
 // cannot distinguish the reply to such a command from a published message.

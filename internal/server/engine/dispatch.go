@@ -400,10 +400,9 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 		}
 		if s.mustWait(effective) {
 			s.postpone()
-			return ""
 		}
 	}
-	return s.refuseIfLoading(row)
+	return ""
 }
 
 // recheck repeats the admission checks whose outcome may have changed while the loop was outside the gate. It returns
@@ -418,10 +417,7 @@ func (s *Session) recheck(c *command.Ctx, row *cmdtable.Row) string {
 			return text
 		}
 	}
-	if text := s.refuseIfNotLeader(row); text != "" {
-		return text
-	}
-	return s.RefuseIfReadOnly(row)
+	return s.Refusal(row, anyObstacle)
 }
 
 // CloseGateBetweenScripts acquires the gate exclusively at a moment when no script is suspended. If ctx is canceled

@@ -77,6 +77,7 @@ type Engine struct {
 	lastStallCheck atomic.Int64 // time of the last DetectStall, in ns since Lifecycle.Started
 
 	// These fields are written with the gate held exclusively.
+	role         Role            // see Become
 	lastStallEnd int64           // see LastStallEnd
 	clockSteps   time.Duration   // total of the system clock jumps that DetectStall has detected
 	inExec       bool            // see InExclusiveExec
@@ -190,7 +191,10 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	e.clientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
 	e.publishMaxmemory()
 	e.Conditions.Set(SamplesClusterChecks, samplesClusterChecks(cfg))
-	e.Conditions.Set(HasMaster|MasterLinkDown, e.IsReplica())
+	if cfg.Replicaof.Host != "" {
+		e.storeRole(ReplicaOf(cfg.Replicaof))
+		e.Conditions.Set(MasterLinkDown, true)
+	}
 	e.ApplyAcceptLimits()
 	e.ResetKeyUses(false)
 	e.watchConfig()
@@ -229,22 +233,6 @@ func (e *Engine) Mode() string {
 
 // Loading reports whether data is being loaded.
 func (e *Engine) Loading() bool { return e.Lifecycle.Loading.Load() != nil }
-
-// IsReplica reports whether this server is configured as a replica. The caller must be inside the gate.
-func (e *Engine) IsReplica() bool { return e.Cfg.Replicaof.Host != "" }
-
-// ApplyExpiryMode sets the keyspace's expiry mode from the server's role and state. The gate must be held exclusively.
-func (e *Engine) ApplyExpiryMode() {
-	mode := keyspace.ExpireDelete
-	if e.IsReplica() || e.Pause.Kind != NotPaused || e.Cfg.ImportMode {
-		mode = keyspace.ExpireHide
-	}
-	if e.Debug.AllowExpired {
-		mode = keyspace.ExpireKeep
-	}
-	e.Space.SetExpiryMode(mode)
-	e.Space.SetLocalExpiry(e.IsReplica() && !e.Cfg.ReplicaReadOnly)
-}
 
 // Keys returns the number of keys in all databases. The caller must be inside the gate.
 func (e *Engine) Keys() (n int64) {

@@ -59,15 +59,6 @@ func (s *Session) dataAccess(row *cmdtable.Row) DataAccess {
 // InGroup reports whether the server is a node of a Raft group. Any goroutine may call it.
 func (e *Engine) InGroup() bool { return e.Hooks.Group != nil }
 
-// refuseIfNotLeader returns the error for a command that this node of a Raft group must not run, or "".
-func (s *Session) refuseIfNotLeader(row *cmdtable.Row) string {
-	e := s.Loop.Engine
-	if !e.Conditions.Any(NotLeader) {
-		return ""
-	}
-	return e.Hooks.Group.Refuse(s, s.dataAccess(row))
-}
-
 // awaitsGroup reports whether a command has to be postponed because of the state of the Raft group.
 func (s *Session) awaitsGroup(row *cmdtable.Row) bool {
 	e := s.Loop.Engine

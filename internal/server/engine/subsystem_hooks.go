@@ -21,6 +21,7 @@ type hooks struct {
 	CronPeriodic []cronJob       // run in every cron cycle, except while loading
 	StatsReset   []func()        // run by CONFIG RESETSTAT, with the gate held exclusively
 	SlotsChanged []func()        // run after the slot map has changed, with the gate held exclusively
+	RoleChanged  []func()        // run after a master has become a replica or vice versa, in Engine.Become
 	// each returns the bytes that a subsystem uses outside the keyspace; called on any goroutine
 	Memory []func() int64
 

@@ -142,9 +142,6 @@ func (l *Loop) runTaskInline(s *Session, c *command.Ctx, row *cmdtable.Row, task
 	}
 	w.Lock(c.DB, c.Keys)
 	text := s.recheck(c, row)
-	if text == "" {
-		text = s.refuseIfLoading(row)
-	}
 	switch {
 	case s.closed:
 	case text != "":

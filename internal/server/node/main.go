@@ -62,7 +62,7 @@ func Main(args []string) int {
 	useLog(log, cfg)
 	n := &node{cfg: cfg, log: log, name: filepath.Base(args[0]), commands: commands, users: declared}
 	if cfg.Sentinel {
-		log.SetRole(cfg.LogRole())
+		log.SetRole(cfg.LogRole(cfg.Replicaof.Host != ""))
 		if n.sentinel, err = sentinelserver.New(cfg, log); err != nil {
 			return reportConfigError(log, err)
 		}

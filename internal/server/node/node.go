@@ -62,7 +62,7 @@ func (n *node) logStartup(noConfig bool) {
 	} else {
 		n.log.Noticef("Configuration loaded")
 	}
-	n.log.SetRole(n.cfg.LogRole())
+	n.log.SetRole(n.cfg.LogRole(n.cfg.Replicaof.Host != ""))
 }
 
 // reduceClients lowers maxclients to what the open file limit allows. maxclients-reserved is scaled in proportion, so
@@ -202,7 +202,7 @@ func (n *node) adjustOOM() error {
 		return n.oomScore.Restore(n.log)
 	}
 	role := 0 // index in oom-score-adj-values
-	if n.cfg.Replicaof.Host != "" {
+	if n.srv.IsReplica() {
 		role = 1
 	}
 	return n.oomScore.Set(n.cfg.OomScoreAdjValues[role], n.cfg.OomScoreAdj == config.OomScoreAdjRelative, n.log)

@@ -67,9 +67,6 @@ type timedState struct {
 	since time.Duration
 }
 
-// unknownLeader is the master of a node that knows no leader. Sentinel uses the same host name for an unknown master.
-var unknownLeader = config.Master{Host: "?"}
-
 // New creates the subsystem and registers its commands. It must be called only if raft-group is set.
 func New(s Subsystems) *Group {
 	g := &Group{
@@ -87,8 +84,8 @@ func New(s Subsystems) *Group {
 	g.Hooks.Group, g.Hooks.DurableLog, g.Changes.Group = g, &g.log, &g.log
 	g.Persist.CommitWaiter, g.Persist.ReplicaPosition = g.log.commitWaiter, g.applier.position
 	g.Replicas.CountFollowers = g.countFollowers
-	g.Conditions.Set(engine.NotLeader|engine.DataUnconfirmed, true)
-	g.Master.SetLeader(unknownLeader)
+	g.Conditions.Set(engine.DataUnconfirmed, true)
+	g.Become(engine.Role{IsReplica: true})
 	g.HoldReplies(true)
 	if !g.Cfg.RaftLeaseReads {
 		g.HoldEveryReply()
@@ -268,7 +265,9 @@ func (g *Group) announceChanges() {
 				leader = s.Leader
 				g.logLeader(s.State)
 				w.Exclusively(func() {
-					g.updateMaster()
+					if g.IsReplica() {
+						g.becomeFollower()
+					}
 					if s.Role == raftgroup.Removed { // they would receive no more writes
 						g.Replicas.DisconnectAll(w)
 					}
@@ -287,19 +286,16 @@ func (g *Group) logLeader(s raftgroup.State) {
 	}
 }
 
-// updateMaster makes the leader the master of a node that is not leading. The gate (the global big-reader lock) must be
-// held exclusively.
-func (g *Group) updateMaster() {
-	if !g.Conditions.Any(engine.NotLeader) {
-		return
-	}
-	leader := unknownLeader
+// becomeFollower makes the server a replica of the leader, which may be unknown. The gate (the global big-reader lock)
+// must be held exclusively.
+func (g *Group) becomeFollower() {
+	var leader config.Master
 	if s := g.state.Load(); s.Role != raftgroup.Leader {
 		if a, err := config.ParseRaftAddress(s.Leader); err == nil {
 			leader = config.Master{Host: a.Host, Port: a.Port}
 		}
 	}
-	g.Master.SetLeader(leader)
+	g.Become(engine.ReplicaOf(leader))
 }
 
 // clientAddress returns the host and the client port of a node's address, or "" for an empty one.

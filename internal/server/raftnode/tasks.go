@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"vermilion/internal/cmdtable"
-	"vermilion/internal/config"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
@@ -110,8 +109,7 @@ func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 	t.offset = g.Changes.Stream.State().Offset
 	g.Changes.Stream.SetReadLimit(t.offset)
 	g.log.current.Store(t)
-	g.Master.SetLeader(config.Master{})
-	g.Conditions.Set(engine.NotLeader, false)
+	g.Become(engine.Role{})
 	g.updateConditions()
 	g.ResumePostponed()
 	g.Log.Noticef("This node now serves clients as the leader")
@@ -155,9 +153,8 @@ func (g *Group) stopExecuting(abort bool) (offset int64) {
 	}
 	defer w.OpenAndLeave()
 	g.applier.db = max(g.Changes.Replicas.DB, 0)
-	g.Conditions.Set(engine.NotLeader, true)
 	g.Conditions.Set(engine.LogFull, false)
-	g.updateMaster()
+	g.becomeFollower()
 	g.updateConditions()
 	return g.Changes.Stream.State().Offset
 }

@@ -89,8 +89,8 @@ func (rp *Replicator) infoLink(i *infotext.Writer, s *masterStream) {
 		status = "up"
 	}
 	syncing := rp.state == replication.LinkSync
-	i.Word("master_host", cfg.Replicaof.Host)
-	i.Num("master_port", int64(cfg.Replicaof.Port))
+	i.Word("master_host", rp.Role().MasterHost())
+	i.Num("master_port", int64(rp.Role().Master.Port))
 	i.Word("master_link_status", status)
 	i.Num("master_last_io_seconds_ago", idleSecs)
 	i.Num("master_sync_in_progress", infotext.Flag(syncing))

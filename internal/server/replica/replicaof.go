@@ -24,7 +24,7 @@ func (rp *Replicator) replicaofHandlers() map[string]engine.Handler {
 // replicaof implements REPLICAOF host port | NO ONE. It runs with the gate (the global big-reader lock) held
 // exclusively.
 func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
-	current := rp.Cfg.Replicaof
+	current := rp.Role().Master
 	if rp.Cfg.ClusterEnabled {
 		c.Error("ERR REPLICAOF not allowed in cluster mode.")
 		return
@@ -97,8 +97,8 @@ func (rp *Replicator) replicaRole(c *command.Ctx) {
 	}
 	c.Array(5)
 	c.BulkString("slave")
-	c.BulkString(rp.Cfg.Replicaof.Host)
-	c.Int(int64(rp.Cfg.Replicaof.Port))
+	c.BulkString(rp.Role().MasterHost())
+	c.Int(int64(rp.Role().Master.Port))
 	c.BulkString(rp.state.String())
 	c.Int(offset)
 }

@@ -18,7 +18,7 @@ import (
 	"vermilion/internal/server/scripting"
 )
 
-// Replicator is the subsystem that maintains a replica's link to its master, Cfg.Replicaof. A connector goroutine
+// Replicator is the subsystem that maintains a replica's link to its master (see engine.Role). A connector goroutine
 // establishes the link. The master's connection then becomes a client session on an event loop; masterStream implements
 // the ways in which that session is special.
 //
@@ -70,6 +70,7 @@ func New(
 	persist.ReplicaPosition, persist.RestorePosition = rp.position, rp.restorePosition
 	persist.OnLogged = append(persist.OnLogged, rp.onAOFProgress)
 	replicas.TakeOver = rp.takeOver
+	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, replicas.CountGoodReplicas, rp.resetLeaderLink)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, rp.tickFailover)
 	e.Hooks.Memory = append(e.Hooks.Memory, rp.BufferedBytes)
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, rp.adjustTimestamps)
@@ -120,14 +121,14 @@ func (rp *Replicator) recordRead(n int) {
 	rp.Mu.Unlock()
 }
 
-// StartReplicating starts replicating from Cfg.Replicaof. The gate must be held exclusively, and the server must not be
-// replicating already.
+// StartReplicating starts replicating from the master of the server's role. The gate must be held exclusively, and the
+// server must not be replicating already.
 func (rp *Replicator) StartReplicating() {
 	ctx, stop := context.WithCancel(context.Background())
 	prevDone, done := rp.done, make(chan struct{})
 	rp.stop, rp.done = stop, done
 	rp.setState(replication.LinkConnect)
-	f := &connector{replicator: rp, ctx: ctx, master: rp.Cfg.Replicaof}
+	f := &connector{replicator: rp, ctx: ctx, master: rp.Role().Master}
 	go func() {
 		defer crash.Guard()
 		defer close(done)
@@ -172,12 +173,10 @@ func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblo
 	wasMaster := !rp.IsReplica()
 	rp.disconnect(w)
 	unblocked = rp.unblockClients(w, master)
-	rp.Cfg.Replicaof = master
 	if wasMaster {
-		rp.Changes.SetIsMaster(false)
 		rp.resumeFromOwnStream(0)
 	}
-	rp.roleChanged()
+	rp.Become(engine.ReplicaOf(master))
 	rp.StartReplicating()
 	return unblocked
 }
@@ -197,16 +196,14 @@ func (rp *Replicator) resumeFromOwnStream(db int) {
 // exclusively.
 func (rp *Replicator) Promote(w *keyspace.Worker) {
 	rp.disconnect(w)
-	rp.Cfg.Replicaof = config.Master{}
 	rp.discardCachedMaster()
 	rp.Changes.Stream.ShiftID(replication.NewID())
 	st := rp.Changes.Stream.State()
 	rp.Log.Noticef("Setting secondary replication ID to %s, valid up to offset: %d. New replication ID is %s",
 		st.PrevID, st.PrevEnd+1, st.ID)
 	rp.replicas.DisconnectAll(w)
-	rp.Changes.SetIsMaster(true)
 	rp.replicas.NoReplicasSince.Store(time.Now().Unix())
-	rp.roleChanged()
+	rp.Become(engine.Role{})
 	// A failed full synchronization may have emptied the keyspace, which disables saving. The current data is now
 	// authoritative, so allow saving again. Files with the old data will be preserved under another name.
 	rp.Engine.Conditions.Set(engine.DataDiscarded, false)
@@ -255,17 +252,6 @@ func (rp *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (
 		})
 	}
 	return unblocked
-}
-
-// roleChanged updates all state that depends on whether this server is a master. The gate must be held exclusively.
-func (rp *Replicator) roleChanged() {
-	rp.Engine.Conditions.Set(engine.HasMaster, rp.IsReplica())
-	rp.replicas.CountGoodReplicas()
-	rp.ApplyExpiryMode()
-	rp.Log.SetRole(rp.Cfg.LogRole())
-	if rp.Process.AdjustOOM != nil {
-		_ = rp.Process.AdjustOOM() // the error has been logged
-	}
 }
 
 // mayStayBlocked reports whether the command on which s is blocked can still complete after this server has become a

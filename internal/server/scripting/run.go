@@ -126,46 +126,28 @@ func (r *scriptRun) end(completed bool) {
 // script may run. Outside a transaction, command dispatch has already made most of these checks, using the flags from
 // EffectiveRow.
 func checkScriptFlags(s *engine.Session, flags script.Flags, ro bool) string {
-	e := s.Loop.Engine
+	refusesWrites := func(o engine.Obstacles) bool { return s.Refusal(setRow, o) != "" }
 	switch {
 	case flags&script.Declared == 0:
-		return s.RefuseIfStale(setRow)
-	case flags&script.NoCluster != 0 && e.Cfg.ClusterEnabled:
+		return s.Refusal(setRow, engine.StaleReplica)
+	case flags&script.NoCluster != 0 && s.Loop.Engine.Cfg.ClusterEnabled:
 		return "ERR Can not run script on cluster, 'no-cluster' flag is set."
-	case flags&script.AllowStale == 0 && s.RefuseIfStale(setRow) != "":
+	case flags&script.AllowStale == 0 && refusesWrites(engine.StaleReplica):
 		return "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and 'allow-stale' " +
 			"flag is not set on the script."
 	case flags&script.NoWrites != 0:
 		return ""
-	case s.RefuseIfReadOnly(setRow) != "":
+	case refusesWrites(engine.ReadOnlyReplica):
 		return "READONLY Can not run script with write flag on readonly replica"
-	case s.RefuseOnDiskError(setRow) != "":
+	case refusesWrites(engine.DiskError):
 		return "MISCONF Redis is configured to persist data, but it's currently unable to persist to disk. " +
 			"Writable scripts are blocked. Use 'no-writes' flag for read only scripts."
 	case ro:
 		return "ERR Can not execute a script with write flag using *_ro command."
-	case e.Conditions.Any(engine.LacksReplicas):
+	case refusesWrites(engine.TooFewReplicas):
 		return engine.ErrTooFewReplicas
-	case e.Cfg.Maxmemory > 0 && s.Loop.OverMaxmemory && flags&script.AllowOOM == 0:
+	case flags&script.AllowOOM == 0 && refusesWrites(engine.OutOfMemory):
 		return "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
-	}
-	return ""
-}
-
-// checkFirstWrite checks whether a script may execute its first write command. It returns the error reply, or "" if the
-// write is allowed.
-func checkFirstWrite(s *engine.Session, row *cmdtable.Row) string {
-	if s.Roles.Master != nil {
-		return ""
-	}
-	if text := s.RefuseIfReadOnly(row); text != "" {
-		return text
-	}
-	if text := s.RefuseOnDiskError(row); text != "" {
-		return text
-	}
-	if s.Loop.Engine.Conditions.Any(engine.LacksReplicas) {
-		return engine.ErrTooFewReplicas
 	}
 	return ""
 }
@@ -244,7 +226,7 @@ func (r *scriptRun) checkCommand(row *cmdtable.Row) string {
 			return "ERR ACL failure in script: " + engine.DenialText(v, r.s.User, row)
 		}
 	}
-	if r.s != nil && r.s.RefuseIfStale(row) != "" {
+	if r.s != nil && r.s.Refusal(row, engine.StaleReplica) != "" {
 		return "ERR Can not execute the command on a stale replica"
 	}
 	if r.readOnly && row.Flags&(cmdtable.Write|cmdtable.MayReplicate) != 0 {
@@ -253,9 +235,12 @@ func (r *scriptRun) checkCommand(row *cmdtable.Row) string {
 	if r.s == nil || r.wrote { // once a script has written, let it finish rather than stop halfway
 		return ""
 	}
-	if row.Flags&cmdtable.Write != 0 {
-		if text := checkFirstWrite(r.s, row); text != "" {
-			return text
+	if row.Flags&(cmdtable.Write|cmdtable.MayReplicate) != 0 {
+		// As in Redis, READONLY takes precedence in a script. Memory counts as it was when the script started.
+		for _, obstacles := range [...]engine.Obstacles{engine.ReadOnlyReplica, ^engine.OutOfMemory} {
+			if text := r.s.Refusal(row, obstacles); text != "" {
+				return text
+			}
 		}
 	}
 	if r.overMaxmemory && !r.allowOOM && row.Flags&cmdtable.DenyOOM != 0 {

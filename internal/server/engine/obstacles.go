@@ -1,0 +1,143 @@
+package engine
+
+import (
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+)
+
+// Obstacles is a set of server states in which commands are refused.
+type Obstacles uint8
+
+// The obstacles, in the order in which processCommand in Redis checks them.
+const (
+	notLeading      Obstacles = 1 << iota // this node of a Raft group does not execute the group's commands
+	OutOfMemory                           // the loop's last eviction could not get below maxmemory
+	DiskError                             // the data cannot be persisted
+	TooFewReplicas                        // min-replicas-to-write forbids writes
+	ReadOnlyReplica                       // this replica accepts no writes
+	StaleReplica                          // this replica may not serve its data
+	loadingData                           // the data is being loaded
+	busyScript                            // a slow script is running
+
+	anyObstacle    = ^Obstacles(0)
+	writeObstacles = notLeading | OutOfMemory | DiskError | TooFewReplicas | ReadOnlyReplica
+)
+
+// Refusal returns the error for the first of the given obstacles that keeps the session from running a command now, or
+// "". It is the one check of the server's state. Dispatch calls it, and calls it again for a command that has had to
+// wait. Scripts call it for each of their commands. For EXEC, it covers the queued commands.
+//
+// A caller that needs another order or another text asks for some obstacles first, and then for all the rest.
+func (s *Session) Refusal(row *cmdtable.Row, obstacles Obstacles) string {
+	if s.Roles.Master != nil { // the master has already accepted its commands
+		return ""
+	}
+	for left := obstacles & s.Loop.obstacles(); left != 0; left &= left - 1 {
+		if text := s.refusalFor(row, left&-left); text != "" {
+			return text
+		}
+	}
+	return ""
+}
+
+// obstacles returns the obstacles that exist at the moment, for at least some commands.
+func (l *Loop) obstacles() (present Obstacles) {
+	active := condition(l.Engine.Conditions.word.Load())
+	add := func(o Obstacles, exists bool) {
+		if exists {
+			present |= o
+		}
+	}
+	add(notLeading, active&NotLeader != 0)
+	add(OutOfMemory, active&(HasMaxmemory|ScriptBusy) == HasMaxmemory && l.OverMaxmemory)
+	add(DiskError, active&(RDBFailed|AOFFailed) != 0)
+	add(TooFewReplicas, active&LacksReplicas != 0)
+	add(ReadOnlyReplica|StaleReplica, active&HasMaster != 0)
+	add(loadingData, l.Engine.Loading())
+	add(busyScript, active&ScriptBusy != 0)
+	return present
+}
+
+// refusalFor returns the error with which one existing obstacle refuses a command, or "" if it does not.
+func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
+	hooks := &s.Loop.Engine.Hooks
+	switch {
+	case obstacle == notLeading:
+		return hooks.Group.Refuse(s, s.dataAccess(row))
+	case obstacle == OutOfMemory && s.DeniedOnOOM(row):
+		return command.ErrOOM
+	case obstacle == DiskError:
+		return s.refuseOnDiskError(row)
+	case obstacle == TooFewReplicas && s.Writes(row):
+		return ErrTooFewReplicas
+	case obstacle == ReadOnlyReplica:
+		return s.refuseIfReadOnly(row)
+	case obstacle == StaleReplica:
+		return s.refuseIfStale(row)
+	case obstacle == loadingData:
+		return s.refuseIfLoading(row)
+	case obstacle == busyScript && row.Flags&cmdtable.AllowBusy == 0 && !hooks.Scripts.IsDebugging():
+		return hooks.Scripts.BusyError()
+	}
+	return ""
+}
+
+// refuseIfReadOnly returns the error for a write on a read-only replica, or "".
+func (s *Session) refuseIfReadOnly(row *cmdtable.Row) string {
+	e := s.Loop.Engine
+	if e.IsReplica() && e.Cfg.ReplicaReadOnly && s.Writes(row) && !s.mustBroadcast(row) {
+		return "READONLY You can't write against a read only replica."
+	}
+	return ""
+}
+
+// refuseIfStale returns the MASTERDOWN error if this replica may not serve the command from stale data, or "".
+func (s *Session) refuseIfStale(row *cmdtable.Row) string {
+	e := s.Loop.Engine
+	discarded := e.Conditions.Any(DataDiscarded)
+	switch {
+	case !e.IsReplica() || e.InGroup() || (e.Cfg.ReplicaServeStaleData && !discarded):
+		return ""
+	case !e.Conditions.Any(MasterLinkDown) || !s.lacksFlag(row, cmdtable.Stale):
+		return ""
+	case discarded:
+		return ErrDataDiscarded
+	}
+	return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
+}
+
+// ErrDataDiscarded is the error reply while the DataDiscarded condition holds.
+const ErrDataDiscarded = "MASTERDOWN This replica has discarded its old data and has not yet received the MASTER's."
+
+// refuseIfLoading returns the LOADING error if the command needs data that is still being loaded, or "".
+func (s *Session) refuseIfLoading(row *cmdtable.Row) string {
+	state := s.Loop.Engine.Lifecycle.Loading.Load()
+	if state == nil || s.via == SentinelPort || state.Async && !s.hasFlag(row, cmdtable.NoAsyncLoading) ||
+		!state.Async && !s.lacksFlag(row, cmdtable.Loading) {
+		return ""
+	}
+	if (row == memoryPurgeRow || row == mallocStatsRow) && s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible {
+		return ""
+	}
+	return ErrLoading
+}
+
+// Valkey allows these commands while it loads data; Redis does not.
+var (
+	memoryPurgeRow = cmdtable.Lookup([]byte("memory")).LookupSub([]byte("purge"))
+	mallocStatsRow = cmdtable.Lookup([]byte("memory")).LookupSub([]byte("malloc-stats"))
+)
+
+// ErrLoading is the reply to commands that need data while it is being loaded.
+const ErrLoading = "LOADING Redis is loading the dataset in memory"
+
+// refuseOnDiskError returns the error for a write or PING while the data cannot be persisted, or "".
+func (s *Session) refuseOnDiskError(row *cmdtable.Row) string {
+	if !s.Writes(row) && row != pingRow || s.via == SentinelPort {
+		return ""
+	}
+	return s.Loop.Engine.Hooks.DiskError()
+}
+
+var pingRow = cmdtable.Lookup([]byte("ping"))
