@@ -15,6 +15,7 @@ import (
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
+	"vermilion/internal/server/dataset"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
 )
@@ -184,8 +185,11 @@ func (d *copyDebugger) newClone() (*Server, error) {
 	if err == nil {
 		_, err = snapshot.Load(clone.Space, in, snapshot.LoadOptions{
 			Cfg: cfg, Workers: clone.persist.Loaders,
-			Function: func(code string) error {
-				return clone.scripts.LoadLibrary(clone.persist.Loaders[0], clone.scripts.Lua.Libraries, code, false)
+			Function: func(code string) (err error) {
+				clone.persist.Loaders[0].Exclusively(func() {
+					_, err = clone.Hooks.Sections.Load(dataset.Record{Value: code, IsLibrary: true})
+				})
+				return err
 			},
 		})
 	}

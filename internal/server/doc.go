@@ -9,13 +9,15 @@
 //	clusternode     this server as a node of a cluster
 //	replica         the replica side of replication
 //	master          the master side of replication
-//	persistence     RDB snapshots, the AOF, and loading
+//	raftnode        this server as a node of a Raft group
 //	scripting       scripts and functions
 //	ft              full-text and vector search
+//	persistence     RDB snapshots, the AOF, and loading
 //	keymigration    MIGRATE
 //	tracking        client-side caching
 //	pubsub          publish/subscribe
 //	engine          sessions, event loops and command dispatch
+//	dataset         the parts of the dataset that are not keys
 //	propagate       the propagation log
 //	listen          listening sockets and admission of connections
 //

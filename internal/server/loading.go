@@ -67,7 +67,7 @@ func (srv *Server) LoadData() error {
 // loadFiles loads the AOF or the RDB file.
 func (srv *Server) loadFiles() (err error) {
 	w := srv.persist.Loaders[0]
-	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now()}, Functions: srv.scripts.Lua.Libraries}
+	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now()}}
 	path, useAOF := srv.source.rdb, srv.source.useAOF
 	var preload bool
 	w.Exclusively(func() {
@@ -117,7 +117,7 @@ func (srv *Server) joinGroup() error {
 				"restore a backup, found a new group with it.")
 		}
 		srv.persist.ChangeLoading(nil)
-		hasData := srv.Keys() != 0 || len(srv.scripts.LibraryCodes()) != 0 || len(srv.search.Indexes.Definitions()) != 0
+		hasData := srv.Keys() != 0 || len(srv.Hooks.Sections.Commands()) != 0
 		if err = srv.group.Start(hasData); err != nil {
 			srv.Log.Warningf("Can't start the Raft node: %v", err)
 			return

@@ -77,9 +77,9 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.scripts = scripting.New(e)
 	s.search = ft.New(e, s.broker)
 	labelquery.Bind(e, s.search.Peers())
-	s.persist = persistence.New(e, s.scripts, s.search.Indexes)
-	s.masterRole = master.New(e, s.scripts, s.persist)
-	s.replicaRole = replica.New(e, s.scripts, s.persist, s.masterRole)
+	s.persist = persistence.New(e)
+	s.masterRole = master.New(e, s.persist)
+	s.replicaRole = replica.New(e, s.persist, s.masterRole)
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.masterRole, s.replicaRole)
 	s.slotMigration = slotmigration.New(e, s.membership, s.masterRole, s.scripts)
 	s.admin = admin.New(admin.Subsystems{
@@ -89,9 +89,10 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	if cfg.RaftGroup != "" {
 		s.group = raftnode.New(raftnode.Subsystems{
 			Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
-			Replicas: s.masterRole, Master: s.replicaRole,
+			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink,
 		})
 	}
+	s.chooseDurability()
 	s.observer = info.New(info.Subsystems{
 		Engine: e, Broker: s.broker, Tracking: s.tracking, MigrateSockets: s.migrateSockets, Scripts: s.scripts,
 		Search: s.search, Persist: s.persist, Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
@@ -102,6 +103,23 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, s.handleShutdownRequest)
 	s.watchConfig()
 	return s, nil
+}
+
+// chooseDurability sets the hooks that depend on whether the server is a node of a Raft group. They decide when a write
+// counts as safe, so they are set here and nowhere else.
+func (srv *Server) chooseDurability() {
+	if g := srv.group; g != nil {
+		srv.Hooks.DurableLog = g.DurableLog()
+		srv.persist.CommitWaiter = g.CommitWaiter
+		srv.persist.ReplicaPosition = g.Position
+		srv.masterRole.TakeOver = g.TakeOver
+		srv.masterRole.CountFollowers = g.CountFollowers
+		return
+	}
+	srv.Hooks.DurableLog = srv.persist
+	srv.persist.CommitWaiter = func() func() bool { return func() bool { return true } }
+	srv.persist.ReplicaPosition = srv.replicaRole.Position
+	srv.masterRole.TakeOver = srv.replicaRole.TakeOver
 }
 
 // Start starts the event loops, the listeners and the cron. If it succeeds, the server accepts clients.

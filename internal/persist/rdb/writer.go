@@ -128,11 +128,14 @@ type Info struct {
 	ReplOffset int64  // repl-offset
 	AOFBase    bool   // aof-base
 
-	Functions []string // source code of the function libraries
-	Indexes   []string // the definition of each search index, written as an AuxIndex field
+	Functions []string   // source code of the function libraries
+	Aux       []AuxField // further auxiliary fields, such as AuxIndex
 
 	IndexData iter.Seq[[]byte] // the AuxIndexData values, written at the end of the file; may be nil
 }
+
+// AuxField is an auxiliary field of a file. A server ignores those that it does not know.
+type AuxField struct{ Name, Value string }
 
 // Header writes the start of a file: the magic string, the auxiliary fields and the function libraries.
 func (w *Writer) Header(i Info) {
@@ -151,8 +154,8 @@ func (w *Writer) Header(i Info) {
 		base = 1
 	}
 	w.auxInt("aof-base", base)
-	for _, definition := range i.Indexes {
-		w.Aux(AuxIndex, definition)
+	for _, field := range i.Aux {
+		w.Aux(field.Name, field.Value)
 	}
 	for _, code := range i.Functions {
 		w.Function([]byte(code))

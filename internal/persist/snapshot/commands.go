@@ -49,12 +49,10 @@ type shardCommands struct {
 // SetVersion does nothing, because commands have no format version.
 func (s *CommandSaver) SetVersion(rdb.WrittenFile) error { return nil }
 
-// NewCommandSaver returns a CommandSaver. Its output starts with the function libraries and the commands that create
-// the search indexes. If aof-timestamp-enabled is set, a timestamp annotation precedes them. w must hold the gate (the
-// global big-reader lock) exclusively.
-func NewCommandSaver(
-	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, libraries, indexes []string,
-) *CommandSaver {
+// NewCommandSaver returns a CommandSaver. Its output starts with prologue, the RESP-encoded commands that recreate the
+// state outside the keys. If aof-timestamp-enabled is set, a timestamp annotation precedes them. w must hold the gate
+// exclusively.
+func NewCommandSaver(space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, prologue []byte) *CommandSaver {
 	s := &CommandSaver{
 		space: space, shards: make([]shardCommands, space.Shards()), blessed: space.BlessedKeys(), db: -1,
 	}
@@ -67,12 +65,7 @@ func NewCommandSaver(
 	if cfg.AofTimestampEnabled {
 		s.main.Buf = append(num.AppendInt([]byte("#TS:"), w.Now/1000), "\r\n"...)
 	}
-	for _, code := range libraries {
-		s.main.Add("FUNCTION", []byte("LOAD"), []byte(code))
-	}
-	for _, commands := range indexes {
-		s.main.Buf = append(s.main.Buf, commands...)
-	}
+	s.main.Buf = append(s.main.Buf, prologue...)
 	for i := range space.Databases() {
 		s.total += int64(space.DB(i).Len())
 	}

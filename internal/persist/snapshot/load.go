@@ -43,8 +43,8 @@ type LoadOptions struct {
 	SkipChecksum bool
 	// Progress, if not nil, is called periodically with the number of bytes read.
 	Progress func(offset int64)
-	// Aux, if not nil, receives each auxiliary field.
-	Aux func(name, value string)
+	// Aux, if not nil, receives each auxiliary field, and can abort the load by returning an error.
+	Aux func(name, value string) error
 	// ModuleAux reads module data that belongs to no key. If it is nil, such data is skipped.
 	ModuleAux func(m *rdb.Module)
 	// Function receives the code of each function library, and can abort the load by returning an error. If it is nil,
@@ -329,7 +329,7 @@ func (l *loader) handleMetadata(r *rdb.Record) error {
 	switch r.Kind {
 	case rdb.RecordAux:
 		if l.Aux != nil {
-			l.Aux(string(r.Name), string(r.Aux))
+			return l.Aux(string(r.Name), string(r.Aux))
 		}
 	case rdb.RecordModuleAux:
 		if l.ModuleAux != nil {

@@ -274,7 +274,11 @@ func TestLoadReportsProgressAndAux(t *testing.T) {
 		var seen []int64
 		aux := map[string]string{}
 		_, err := load(space, file, LoadOptions{Cfg: cfg, Workers: list,
-			Progress: func(at int64) { seen = append(seen, at) }, Aux: func(name, value string) { aux[name] = value }})
+			Progress: func(at int64) { seen = append(seen, at) },
+			Aux: func(name, value string) error {
+				aux[name] = value
+				return nil
+			}})
 		if err != nil || !slices.IsSorted(seen) || len(seen) < 10 || seen[len(seen)-1] != int64(len(file)) {
 			t.Errorf("Load = %v with unexpected progress reports %v for %d bytes", err, seen, len(file))
 		}

@@ -184,7 +184,7 @@ func (f *longFixture) save(mode saveMode, write func([]byte) error) bool {
 	var enc longEncoder = NewSaver(f.space, f.walker, f.cfg, rdb.Info{},
 		rdb.WriteOptions{Version: rdb.Version, Compress: mode.compress})
 	if mode.commands {
-		enc = NewCommandSaver(f.space, f.walker, f.cfg, nil, nil)
+		enc = NewCommandSaver(f.space, f.walker, f.cfg, nil)
 	}
 	if !mode.background {
 		defer f.walker.OpenAndLeave()

@@ -8,7 +8,6 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/ft"
 	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
@@ -61,9 +60,9 @@ func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
 	})
 	scripts := scripting.New(e)
 	broker := pubsub.New(e)
-	persist := persistence.New(e, scripts, ft.New(e, broker).Indexes)
-	followers := master.New(e, scripts, persist)
-	ms := New(e, broker, scripts, persist, followers, replica.New(e, scripts, persist, followers))
+	persist := persistence.New(e)
+	followers := master.New(e, persist)
+	ms := New(e, broker, scripts, persist, followers, replica.New(e, persist, followers))
 	ms.Migrations = noMigrations{}
 	if err := ms.OpenCluster(); err != nil {
 		t.Fatal(err)

@@ -122,7 +122,7 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 		if s.Roles.Master != nil {
 			s.Roles.Master.Failed(c, s.lastRow)
 		}
-		if s.Roles.Importer != nil && (s.lastRow == nil || s.lastRow == selectRow || s.importsData(s.lastRow)) {
+		if s.Roles.Importer != nil && (s.lastRow == nil || s.lastRow == SelectRow || s.importsData(s.lastRow)) {
 			s.Roles.Importer.Failed()
 		}
 	}

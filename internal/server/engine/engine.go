@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"bytes"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -8,6 +10,7 @@ import (
 	"vermilion/internal/base/cores"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -250,3 +253,16 @@ func (e *Engine) NewClientID() int64 { return e.lastClientID.Add(1) }
 
 // InExclusiveExec reports whether a transaction is running with the gate held exclusively.
 func (e *Engine) InExclusiveExec() bool { return e.inExec }
+
+// DatabaseOf returns the database selected by a SELECT command with the given arguments.
+func (e *Engine) DatabaseOf(args [][]byte) (*keyspace.DB, error) {
+	n, ok := int64(0), false
+	if len(args) == 2 {
+		n, ok = num.ParseInt(args[1])
+	}
+	if !ok || n < 0 || n >= int64(e.Space.Databases()) {
+		return nil, fmt.Errorf("the commands are for database %s, and the server has %d; see databases in redis.conf",
+			bytes.Join(args[1:], []byte(" ")), e.Space.Databases())
+	}
+	return e.Space.DB(int(n)), nil
+}

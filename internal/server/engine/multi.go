@@ -23,7 +23,7 @@ var (
 	discardRow = cmdtable.Lookup([]byte("discard"))
 	watchRow   = cmdtable.Lookup([]byte("watch"))
 	quitRow    = cmdtable.Lookup([]byte("quit"))
-	selectRow  = cmdtable.Lookup([]byte("select"))
+	SelectRow  = cmdtable.Lookup([]byte("select"))
 	ResetRow   = cmdtable.Lookup([]byte("reset"))
 
 	clientReplyRow = cmdtable.Lookup([]byte("client")).LookupSub([]byte("reply"))
@@ -126,7 +126,7 @@ func isQueuedInMulti(row *cmdtable.Row) bool {
 func (s *Session) enqueue(c *command.Ctx, row *cmdtable.Row, flags cmdtable.Flags) {
 	if !s.multi.aborted && !s.watchedChanged() {
 		s.multi.queue(row, flags, c.Args)
-		if n, ok := num.ParseInt(c.Args[len(c.Args)-1]); ok && row == selectRow {
+		if n, ok := num.ParseInt(c.Args[len(c.Args)-1]); ok && row == SelectRow {
 			s.multi.db = int(n)
 		}
 	}

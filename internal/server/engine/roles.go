@@ -19,6 +19,10 @@ type Scripts interface {
 	// Run runs a command that may run a script. It returns false if the script was slow and has been suspended so that
 	// the event loop can answer other clients. The session then waits for the script to end.
 	Run(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool)
+	// IsRunning reports whether a script that holds the gate exclusively has begun and not ended. It may be suspended.
+	IsRunning() bool
+	// ReplayHandler returns the handler that replays a command from an AOF, or nil if the command is to be skipped.
+	ReplayHandler(row *cmdtable.Row) command.Handler
 	// BusyError returns the error that other clients get while a script is suspended.
 	BusyError() string
 	// IsDebugging reports whether the suspended script is stopped in the debugger.

@@ -45,7 +45,7 @@ func (s *Session) importRow(name []byte) *cmdtable.Row {
 // exemptFromACL reports whether the command belongs to the stream of a slot migration. Like a master's stream, that
 // stream bypasses the ACL, because starting the migration already required permission.
 func (s *Session) exemptFromACL(row *cmdtable.Row) bool {
-	return s.Roles.Importer != nil && s.multi == nil && (s.importsData(row) || row == selectRow || row == pingRow)
+	return s.Roles.Importer != nil && s.multi == nil && (s.importsData(row) || row == SelectRow || row == pingRow)
 }
 
 // callImported runs a write from the migration source as a replica would: nothing expires, and size limits do not

@@ -332,7 +332,7 @@ func (s *Session) countMissingKeys(
 	for _, q := range s.multi.commands {
 		argv := s.multi.args[from:q.args]
 		from = q.args
-		if q.row == selectRow {
+		if q.row == SelectRow {
 			if n, ok := num.ParseInt(argv[1]); ok && n >= 0 && n < int64(l.Worker.Space().Databases()) {
 				db = l.Worker.Space().DB(int(n))
 			}

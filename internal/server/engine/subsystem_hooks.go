@@ -6,12 +6,15 @@ import (
 	"vermilion/internal/cluster"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/server/dataset"
 )
 
 // hooks are the callbacks that subsystems register with the engine before it starts.
 type hooks struct {
 	// Scripts runs scripts and functions.
 	Scripts Scripts
+	// Sections are the parts of the dataset that are not keys.
+	Sections dataset.Sections
 
 	// The EndOfTurn functions run at the end of each event loop iteration, before replies are written. They run outside
 	// the gate (not holding the global lock).
@@ -21,6 +24,7 @@ type hooks struct {
 	CronPeriodic []cronJob       // run in every cron cycle, except while loading
 	StatsReset   []func()        // run by CONFIG RESETSTAT, with the gate held exclusively
 	SlotsChanged []func()        // run after the slot map has changed, with the gate held exclusively
+	LoadingEnded []func()        // run when the server leaves the loading state, with the gate held exclusively
 	RoleChanged  []func()        // run after a master has become a replica or vice versa, in Engine.Become
 	// each returns the bytes that a subsystem uses outside the keyspace; called on any goroutine
 	Memory []func() int64

@@ -16,14 +16,12 @@ import (
 	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
-	"vermilion/internal/server/scripting"
 )
 
 // Master is the subsystem that serves this server's replicas. Unless noted otherwise, reading a field requires holding
 // the gate (the global big-reader lock), and writing one requires holding it exclusively.
 type Master struct {
 	*engine.Engine
-	scripts *scripting.Scripting
 	persist *persistence.Persistence
 
 	Failover Failover
@@ -69,8 +67,8 @@ type Master struct {
 }
 
 // New creates the master subsystem and registers its commands with e.
-func New(e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Persistence) *Master {
-	m := &Master{Engine: e, scripts: scripts, persist: persist, unpaired: map[int64]*Replica{}}
+func New(e *engine.Engine, persist *persistence.Persistence) *Master {
+	m := &Master{Engine: e, persist: persist, unpaired: map[int64]*Replica{}}
 	for _, l := range e.Loops {
 		m.loops = append(m.loops, &replicaLoop{Loop: l, master: m})
 	}

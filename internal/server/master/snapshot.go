@@ -241,7 +241,7 @@ func (m *Master) sendFunctions(r *Replica) {
 	text := bytes.NewBufferString("$EOF:" + mark + "\r\n")
 	file := rdb.NewWriter(text, rdb.WriteOptions{Version: r.rdbVersion(), NoChecksum: !m.Cfg.Rdbchecksum})
 	info := m.persist.FileInfo()
-	info.Indexes = nil // indexes are useless without keys
+	info.Aux = nil // indexes are useless without keys
 	if !r.functions {
 		info.Functions = nil
 	}

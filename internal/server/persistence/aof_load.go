@@ -13,7 +13,6 @@ import (
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/scripting"
 )
 
 // replayer executes the commands of an append-only file. Nothing else modifies data during the replay.
@@ -81,13 +80,13 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	c := &r.ctx
 	c.Reset()
 	c.Buf, c.Args, c.Row = c.Buf[:0], args, row
-	if row == scripting.SelectRow {
+	if row == engine.SelectRow {
 		return r.selectDB(args)
 	}
 	if !row.Accepts(args) {
 		return fmt.Errorf("wrong number of arguments for the command '%s': %d", row.FullName(), len(args)-1)
 	}
-	h := r.persist.scripts.ReplayHandler(row)
+	h := r.persist.Hooks.Scripts.ReplayHandler(row)
 	if h == nil {
 		return nil
 	}
@@ -158,7 +157,7 @@ func (r *replayer) leave(lock cmdtable.LockClass) {
 }
 
 func (r *replayer) selectDB(args [][]byte) (err error) {
-	r.ctx.DB, err = r.persist.scripts.DatabaseOf(args)
+	r.ctx.DB, err = r.persist.DatabaseOf(args)
 	return err
 }
 
@@ -272,12 +271,10 @@ func (p *Persistence) ReloadAOF(w *keyspace.Worker) error {
 		return errLoadAOF
 	}
 	p.CancelBackup("debug loadaof executed")
-	p.Space.FlushAll(w, false)
-	p.ForgetDefinitions()
-	p.scripts.Lua.Clear()
+	p.ClearDataset(w, false)
 	hook := p.Space.Hooks.Log
 	p.Space.Hooks.Log = nil
-	state := &Loading{LoadState: engine.LoadState{Began: time.Now()}, Functions: p.scripts.Lua.Libraries}
+	state := &Loading{LoadState: engine.LoadState{Began: time.Now()}}
 	p.SetLoading(state) // other clients may be served during a slow script in the file, and must see the loading state
 	defer func() {
 		p.Space.Hooks.Log = hook

@@ -118,7 +118,7 @@ func (p *Persistence) preservedAOFName() string {
 // the gate exclusively.
 func (p *Persistence) newBaseEncoder(w *keyspace.Worker) snapshotEncoder {
 	if !p.Cfg.AofUseRdbPreamble {
-		return snapshot.NewCommandSaver(p.Space, w, p.Cfg, p.scripts.LibraryCodes(), p.indexes.Definitions())
+		return snapshot.NewCommandSaver(p.Space, w, p.Cfg, p.Hooks.Sections.Commands())
 	}
 	info := p.FileInfo()
 	info.AOFBase, info.Repl = true, false

@@ -12,14 +12,14 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-	"vermilion/internal/search/rdbimport"
 
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
-	"vermilion/internal/script"
+	"vermilion/internal/search/rdbimport"
+	"vermilion/internal/server/dataset"
 	"vermilion/internal/server/engine"
 )
 
@@ -36,8 +36,8 @@ type Loading struct {
 	savedUsedMemory atomic.Int64 // rdb_used_mem: memory usage in bytes when the file was saved
 	Stream          savedStream
 
-	Functions *script.Libraries // receives the function libraries of the file
-	Indexes   []string          // search index definitions that are restored only when the load ends
+	// Staged, if not nil, receives the state outside the keys, in place of the live sections.
+	Staged dataset.Staged
 }
 
 // noteExpired is called for each key that is skipped because it has expired.
@@ -72,7 +72,9 @@ func (p *Persistence) SetLoading(state *Loading) {
 	}
 	p.Conditions.Set(engine.IsLoading, state != nil)
 	if state == nil {
-		p.indexes.Rebuild()
+		for _, f := range p.Hooks.LoadingEnded {
+			f()
+		}
 	}
 }
 
@@ -134,7 +136,7 @@ func (p *Persistence) loadRDB(
 	defer f.Close()
 	state := p.Load.Load()
 	if state == nil { // only DEBUG RELOAD loads a file outside the loading state
-		state = &Loading{Functions: p.scripts.Lua.Libraries}
+		state = &Loading{}
 		// Expired keys are not loaded, but replicas and the AOF still have them, so propagate their deletion. Using
 		// workers[0] is safe, because DEBUG RELOAD has only that one worker.
 		state.expired = func(db int, name []byte) { workers[0].Log(db, []byte("DEL"), name) }
@@ -178,16 +180,7 @@ func (p *Persistence) LoadFrom(
 		defer end()
 		command = run
 	}
-	restore := func(definitions ...string) {
-		if len(definitions) == 0 {
-			return
-		}
-		if guards != nil { // restore them later: the live keyspace keeps its old indexes until the load ends
-			state.Indexes = append(state.Indexes, definitions...)
-		} else {
-			exclusively(liveWorker, func() { p.RestoreIndexes(definitions...) })
-		}
-	}
+	records := recordLoader{p, state, liveWorker, mode == loadMerge}
 	var empty atomic.Int64
 	space := workers[0].Space()
 	skipper := invalidKeys{log: p.Log}
@@ -200,22 +193,11 @@ func (p *Persistence) LoadFrom(
 		SkipChecksum: p.Payloads.SkipChecksum,
 		DropExpired:  mode != loadPreamble && mode != LoadReplica,
 		Progress:     state.Loaded.Store,
-		Function: func(code string) error {
-			return p.scripts.LoadLibrary(liveWorker, state.Functions, code, mode == loadMerge)
-		},
-		Aux: func(name, value string) {
-			switch name {
-			case rdb.AuxIndex:
-				restore(value)
-			case rdb.AuxIndexData:
-				exclusively(liveWorker, func() { p.indexes.LoadContents(value) })
-			default:
-				p.handleAux(state, name, value)
-			}
-		},
-		ModuleAux: func(m *rdb.Module) { p.loadModuleAux(m, restore) },
-		Expired:   state.noteExpired,
-		Command:   command,
+		Function:     records.library,
+		Aux:          records.aux,
+		ModuleAux:    records.moduleAux,
+		Expired:      state.noteExpired,
+		Command:      command,
 		Empty: func(key string) {
 			if empty.Add(1) <= maxEmptyKeysLogged {
 				p.Log.Noticef("rdbLoadObject skipping empty key: %s", key)
@@ -237,9 +219,40 @@ func (p *Persistence) LoadFrom(
 	return stats, nil
 }
 
-// loadModuleAux reads the index and dictionary definitions that Redis's search module has stored in m, and calls
-// restoreFn with them. It ignores the data of other modules.
-func (p *Persistence) loadModuleAux(m *rdb.Module, restoreFn func(definitions ...string)) {
+// recordLoader passes the records of an RDB file that are not keys to the sections of the dataset.
+type recordLoader struct {
+	persist *Persistence
+	state   *Loading
+	w       *keyspace.Worker // a worker of the live keyspace
+	replace bool             // see dataset.Record
+}
+
+func (l recordLoader) load(r dataset.Record) (ok bool, err error) {
+	var sections dataset.Loader = l.persist.Hooks.Sections
+	if l.state.Staged != nil {
+		sections = l.state.Staged
+	}
+	r.Replace = l.replace
+	exclusively(l.w, func() { ok, err = sections.Load(r) })
+	return ok, err
+}
+
+func (l recordLoader) library(code string) error {
+	_, err := l.load(dataset.Record{Value: code, IsLibrary: true})
+	return err
+}
+
+func (l recordLoader) aux(name, value string) error {
+	ok, err := l.load(dataset.Record{Name: name, Value: value})
+	if !ok && err == nil {
+		l.persist.handleAux(l.state, name, value)
+	}
+	return err
+}
+
+// moduleAux loads the index and dictionary definitions that Redis's search module has stored in m. It ignores the data
+// of other modules.
+func (l recordLoader) moduleAux(m *rdb.Module) {
 	var definitions []string
 	var err error
 	switch name, version := m.Type(); name {
@@ -248,25 +261,20 @@ func (p *Persistence) loadModuleAux(m *rdb.Module, restoreFn func(definitions ..
 	case rdbimport.DictionariesType:
 		definitions, err = rdbimport.ReadDictionaries(m.Next)
 	}
-	restoreFn(definitions...)
+	for _, definition := range definitions {
+		err = errors.Join(err, l.aux(rdb.AuxIndex, definition))
+	}
 	if err != nil {
-		p.Log.Warningf("Can't read all search index definitions: %v", err)
+		l.persist.Log.Warningf("Can't read all search index definitions: %v", err)
 	}
 }
 
-// RestoreIndexes creates search indexes from their persisted definitions. An invalid definition is only logged, so that
-// it does not prevent the keys from loading. The gate must be held exclusively.
-func (p *Persistence) RestoreIndexes(definitions ...string) {
-	for _, text := range definitions {
-		if err := p.indexes.Restore(text); err != nil {
-			p.Log.Warningf("Can't restore a search index definition: %v", err)
-		}
-	}
+// ClearDataset removes all keys and all other state of the dataset, before it is loaded anew. w must hold the gate
+// exclusively.
+func (p *Persistence) ClearDataset(w *keyspace.Worker, lazy bool) {
+	p.Space.FlushAll(w, lazy)
+	p.Hooks.Sections.Clear()
 }
-
-// ForgetDefinitions removes all search indexes and dictionaries, including the version numbers of their definitions. It
-// is called before the whole dataset is replaced. The gate must be held exclusively.
-func (p *Persistence) ForgetDefinitions() { p.indexes.ForgetDefinitions() }
 
 // maxEmptyKeysLogged limits how many empty keys (collections without elements, which are skipped) are named in the
 // server log.
@@ -367,9 +375,7 @@ func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error 
 		}
 	}
 	if flush {
-		p.Space.FlushAll(w, false)
-		p.ForgetDefinitions()
-		p.scripts.Lua.Clear()
+		p.ClearDataset(w, false)
 	}
 	mode := loadData
 	if merge {

@@ -4,21 +4,17 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-	"vermilion/internal/server/ft/registry"
 
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/propagate"
-	"vermilion/internal/server/scripting"
 )
 
 // Persistence is the subsystem that manages the server's RDB file, AOF and backups. Unless noted otherwise, reading a
 // field requires holding the gate (the global big-reader lock), and writing one requires holding it exclusively.
 type Persistence struct {
 	*engine.Engine
-	scripts *scripting.Scripting
-	indexes *registry.Registry
 
 	lastSave        atomic.Int64    // Unix time in seconds of the last successful save
 	savedDirty      int64           // the dataset's change count (see dirty) as of that save
@@ -47,15 +43,16 @@ type Persistence struct {
 	KnownFile  FileIdentity
 	skippedRDB bool                   // the server loaded preload-file instead of its RDB file; guarded like KnownFile
 	tempDir    atomic.Pointer[string] // directory of the last temporary file, or nil
-	// The following hooks are set by higher-level subsystems.
+
+	// The following hooks are set before the server starts.
 
 	// The functions in OnLogged are called when more of the AOF may have been synced, and when the AOF has been
 	// stopped.
 	OnLogged []func()
 	// OnSaved is called after BGSAVE ends. w holds the gate exclusively.
 	OnSaved func(w *keyspace.Worker, err error, path string)
-	// CommitWaiter, in a Raft group, returns a function that waits until the current dataset has committed, and reports
-	// whether it has. It is called with the gate held exclusively. The function does not need the gate.
+	// CommitWaiter returns a function that waits until the current dataset has committed, and reports whether it has.
+	// Outside a Raft group, it always has. The caller holds the gate exclusively; the function needs no lock.
 	CommitWaiter func() (wait func() bool)
 	// ReplicaPosition returns a replica's position in its master's stream. It is called with the gate held exclusively.
 	ReplicaPosition func() (p ReplPosition, ok bool)
@@ -75,11 +72,8 @@ type Persistence struct {
 }
 
 // New creates the persistence subsystem and registers its commands with e.
-func New(e *engine.Engine, scripts *scripting.Scripting, indexes *registry.Registry) *Persistence {
-	p := &Persistence{
-		Engine: e, scripts: scripts, indexes: indexes, backupSink: propagate.Sink{Accepts: propagate.ForFile},
-		CommitWaiter: func() func() bool { return func() bool { return true } },
-	}
+func New(e *engine.Engine) *Persistence {
+	p := &Persistence{Engine: e, backupSink: propagate.Sink{Accepts: propagate.ForFile}}
 	p.initPersistence()
 	p.watchAOFConfig()
 	for _, l := range e.Loops {
@@ -88,7 +82,6 @@ func New(e *engine.Engine, scripts *scripting.Scripting, indexes *registry.Regis
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, p.flushBeforeReplies)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.maybeStartSnapshot, p.tickAOF, p.tickBackup)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, p.resetPersistenceStats)
-	e.Hooks.DurableLog = p
 	e.Hooks.DiskError = p.DiskErrorReply
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(delta time.Duration) {
 		sec := int64(delta.Seconds())
@@ -108,10 +101,7 @@ func (p *Persistence) initPersistence() {
 	p.AOF.init()
 	p.Walker, p.flusher = p.Space.NewWorker(), p.Space.NewWorker()
 	if !p.Cfg.Sentinel { // a Sentinel has no data to load
-		p.SetLoading(&Loading{
-			LoadState: engine.LoadState{Began: p.Lifecycle.Started},
-			Functions: p.scripts.Lua.Libraries,
-		})
+		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.Lifecycle.Started}})
 	}
 	p.Payloads.OnCorrupt = func(err error) { p.Log.Verbosef("%s", CorruptionMessage(err)) }
 	for range len(p.Loops) + 1 {
@@ -204,7 +194,7 @@ func (p *Persistence) Incomplete() bool {
 // Quiescent reports whether the dataset is fully loaded, no script is suspended partway through its writes, and the
 // server is not shutting down. The caller must hold the gate.
 func (p *Persistence) Quiescent() bool {
-	return !p.Lifecycle.Exiting.Load() && p.scripts.Running == nil && !p.Loading()
+	return !p.Lifecycle.Exiting.Load() && !p.Hooks.Scripts.IsRunning() && !p.Loading()
 }
 
 // DiskErrorReply returns the MISCONF error reply for write commands while persistence is failing, or "".

@@ -133,8 +133,8 @@ func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 
 // FileInfo returns the server metadata to store in an RDB file.
 func (p *Persistence) FileInfo() rdb.Info {
-	info := rdb.Info{Ctime: time.Now().Unix(), UsedMem: p.UsedMemory(), Functions: p.scripts.LibraryCodes(),
-		Indexes: p.indexes.Definitions(), IndexData: p.indexes.SaveContents()}
+	info := rdb.Info{Ctime: time.Now().Unix(), UsedMem: p.UsedMemory()}
+	p.Hooks.Sections.Save(&info)
 	info.Server, info.Version = p.Cfg.Identity()
 	if p.IsReplica() {
 		var at ReplPosition

@@ -74,10 +74,12 @@ func (g *Group) refuseLocalChanges() {
 			}
 		}
 	})
-	g.Replicas.TakeOver = func(_ *engine.Session, c *command.Ctx) bool {
-		refuseInGroup(c, "PSYNC FAILOVER", "the nodes elect their leader")
-		return false
-	}
+}
+
+// TakeOver implements master.Master.TakeOver. It always refuses.
+func (g *Group) TakeOver(_ *engine.Session, c *command.Ctx) bool {
+	refuseInGroup(c, "PSYNC FAILOVER", "the nodes elect their leader")
+	return false
 }
 
 func refuseInGroup(c *command.Ctx, what, reason string) {

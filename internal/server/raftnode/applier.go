@@ -89,7 +89,7 @@ func (a *applier) close(w *keyspace.Worker) {
 	a.session, a.db = nil, s.db
 }
 
-// position implements persistence.Persistence.ReplicaPosition.
+// position implements Group.Position.
 func (a *applier) position() (p persistence.ReplPosition, ok bool) {
 	stream := a.group.Changes.Stream.State()
 	p = persistence.ReplPosition{ID: stream.ID, Offset: stream.Offset, DB: a.db}

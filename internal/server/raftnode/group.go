@@ -15,10 +15,8 @@ import (
 	"vermilion/internal/server/discovery"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/leaderproxy"
-	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
-	"vermilion/internal/server/replica"
 	"vermilion/internal/server/scripting"
 )
 
@@ -28,8 +26,19 @@ type Subsystems struct {
 	Broker   *pubsub.Broker
 	Scripts  *scripting.Scripting
 	Persist  *persistence.Persistence
-	Replicas *master.Master
-	Master   *replica.Replicator
+	Replicas Replicas
+	// SetLeaderLink sets whether INFO and ROLE report the link to the leader as up. Any goroutine may call it.
+	SetLeaderLink func(up bool)
+}
+
+// Replicas serves the ordinary replicas of this node, and the clients that wait for them.
+type Replicas interface {
+	// ReleaseStream lets the replicas read the replication stream up to an offset that has committed.
+	ReleaseStream(offset int64)
+	// WakeWaiters makes WAIT and WAITAOF count the replicas and followers again.
+	WakeWaiters()
+	// DisconnectAll closes the connections of all replicas. w must hold the gate exclusively.
+	DisconnectAll(w *keyspace.Worker)
 }
 
 // Group is the subsystem that makes the server a node of a Raft group.
@@ -81,9 +90,7 @@ func New(s Subsystems) *Group {
 	g.state.Store(&timedState{State: raftgroup.State{Role: raftgroup.Joining}})
 	g.status.Store(&raftgroup.Status{State: g.state.Load().State})
 
-	g.Hooks.Group, g.Hooks.DurableLog, g.Changes.Group = g, &g.log, &g.log
-	g.Persist.CommitWaiter, g.Persist.ReplicaPosition = g.log.commitWaiter, g.applier.position
-	g.Replicas.CountFollowers = g.countFollowers
+	g.Hooks.Group, g.Changes.Group = g, &g.log
 	g.Conditions.Set(engine.DataUnconfirmed, true)
 	g.Become(engine.Role{IsReplica: true})
 	g.HoldReplies(true)
@@ -96,6 +103,15 @@ func New(s Subsystems) *Group {
 	g.Wrap("config|rewrite", g.withCurrentNodes)
 	return g
 }
+
+// DurableLog returns the log for which the leader holds its replies.
+func (g *Group) DurableLog() engine.DurableLog { return &g.log }
+
+// CommitWaiter implements persistence.Persistence.CommitWaiter.
+func (g *Group) CommitWaiter() (wait func() bool) { return g.log.commitWaiter() }
+
+// Position implements persistence.Persistence.ReplicaPosition.
+func (g *Group) Position() (at persistence.ReplPosition, ok bool) { return g.applier.position() }
 
 // Listen opens the bus port.
 func (g *Group) Listen() error { return g.bus.listen() }
@@ -234,7 +250,7 @@ func (g *Group) updateConditions() {
 	defer g.log.mu.Unlock()
 	s := g.state.Load()
 	g.Conditions.Set(engine.DataUnconfirmed, !s.Readable && g.Conditions.Any(engine.NotLeader))
-	g.Master.SetLeaderLink(s.Readable && s.Leader != "")
+	g.SetLeaderLink(s.Readable && s.Leader != "")
 	g.proxy.SetLeader(g.proxyTarget(s))
 }
 

@@ -203,7 +203,7 @@ func (l *leaderLog) Progress(turnOffset int64) (end, durable int64) {
 
 func (t *tenure) hasLease() bool { return now() < time.Duration(t.lease.Load()) }
 
-// commitWaiter implements persistence.Persistence.CommitWaiter. The wait is bounded, because a leader whose writes do
+// commitWaiter implements Group.CommitWaiter. The wait is bounded, because a leader whose writes do
 // not commit steps down.
 func (l *leaderLog) commitWaiter() (wait func() bool) {
 	g, t, mark := l.group, l.current.Load(), l.end.Load()

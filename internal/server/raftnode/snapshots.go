@@ -122,9 +122,7 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 // load performs raftgroup.TaskLoad.
 func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 	w, p := g.worker, g.Persist
-	state := &persistence.Loading{
-		LoadState: engine.LoadState{Began: time.Now()}, Functions: g.Scripts.Lua.NewLibraries(),
-	}
+	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now()}}
 	state.Total.Store(t.File.Size)
 	if err := g.beginLoad(ctx, state); err != nil {
 		return err
@@ -148,7 +146,6 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 		return fmt.Errorf("the Raft log uses database %d, but databases is %d", state.Stream.DB, g.Space.Databases())
 	}
 	p.Loaded, g.applier.db = loaded, state.Stream.DB
-	g.Scripts.Lua.Replace(state.Functions)
 	g.Changes.Restart(replication.History{ID: t.History, PrevID: replication.NoID, PrevEnd: -1}, t.Offset)
 	g.Changes.Stream.CreateBacklog()
 	g.Log.Noticef("Raft snapshot loaded: %.3f seconds", time.Since(state.Began).Seconds())
@@ -175,8 +172,7 @@ func (g *Group) beginLoad(ctx context.Context, state *persistence.Loading) error
 	for _, s := range g.ClientsWhere(waitsForChanges) {
 		s.KillAsync(w, engine.ErrKilled)
 	}
-	g.Space.FlushAll(w, g.Cfg.ReplicaLazyFlush)
-	p.ForgetDefinitions()
+	p.ClearDataset(w, g.Cfg.ReplicaLazyFlush)
 	// The RDB file is preserved, instead of being overwritten by a much smaller one.
 	p.KnownFile = persistence.FileIdentity{}
 	p.ChangeLoading(state)

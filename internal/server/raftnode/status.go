@@ -158,8 +158,8 @@ func (g *Group) topology() discovery.Topology {
 	return t
 }
 
-// countFollowers implements master.Master.CountFollowers.
-func (g *Group) countFollowers(offset int64) int64 {
+// CountFollowers implements master.Master.CountFollowers.
+func (g *Group) CountFollowers(offset int64) int64 {
 	var voters, stored int64
 	for _, m := range g.status.Load().Members {
 		voters += infotext.Flag(m.Voter)

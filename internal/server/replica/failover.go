@@ -179,9 +179,9 @@ func (rp *Replicator) demoteToTarget(w *keyspace.Worker) {
 	rp.SetMaster(w, config.Master{Host: f.Host, Port: f.Port})
 }
 
-// takeOver promotes this replica at the request of its master, which sent PSYNC ... FAILOVER on session s. If the
-// request is invalid, takeOver replies with an error and returns false.
-func (rp *Replicator) takeOver(s *engine.Session, c *command.Ctx) bool {
+// TakeOver promotes this replica at the request of its master, which sent PSYNC ... FAILOVER on session s. If the
+// request is invalid, TakeOver replies with an error and returns false.
+func (rp *Replicator) TakeOver(s *engine.Session, c *command.Ctx) bool {
 	rp.Log.Noticef("Failover request received for replid %s.", c.Args[1])
 	switch {
 	case !rp.IsReplica():

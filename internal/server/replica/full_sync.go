@@ -308,9 +308,9 @@ func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
 		c.flush()
 	}
 	rp.Log.Noticef("MASTER <-> REPLICA sync: Loading DB in memory")
-	state := &persistence.Loading{
-		LoadState: engine.LoadState{Began: time.Now(), Async: staging != nil && c.async},
-		Functions: rp.scripts.Lua.NewLibraries(),
+	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now()}}
+	if staging != nil {
+		state.Async, state.Staged = c.async, rp.Hooks.Sections.Stage()
 	}
 	state.Total.Store(c.size)
 	rp.persist.ChangeLoading(state)
@@ -327,8 +327,7 @@ func (c *snapshotLoad) discardHistory() {
 
 // flush removes all data. The gate must be held exclusively.
 func (c *snapshotLoad) flush() {
-	c.replicator.Space.FlushAll(c.replicator.w, c.replicator.Cfg.ReplicaLazyFlush)
-	c.replicator.persist.ForgetDefinitions()
+	c.replicator.persist.ClearDataset(c.replicator.w, c.replicator.Cfg.ReplicaLazyFlush)
 }
 
 // startKeepalive sends the master a newline every second until stop is called, so that the master does not time out the
@@ -427,12 +426,10 @@ func (c *snapshotLoad) finish(staging *keyspace.Space) error {
 		c.discardHistory()
 		rp.Log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
 		rp.Space.ReplaceWith(w, staging)
-		rp.persist.ForgetDefinitions()
+		rp.persist.Load.Load().Staged.Commit()
 		rp.Log.Noticef("MASTER <-> REPLICA sync: Discarding old DB in background")
 	}
 	rp.persist.Loaded = c.loaded
-	rp.scripts.Lua.Replace(rp.persist.Load.Load().Functions)
-	rp.persist.RestoreIndexes(rp.persist.Load.Load().Indexes...)
 	h := replication.NewHistory()
 	if c.origin.ID != "" {
 		h.ID = c.origin.ID

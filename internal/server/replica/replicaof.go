@@ -74,9 +74,9 @@ func (rp *Replicator) restorePosition(at persistence.ReplPosition) {
 	rp.resumeFromOwnStream(at.DB)
 }
 
-// position returns the position in the master's stream that corresponds to the replica's data. ok is false if the
+// Position returns the position in the master's stream that corresponds to the replica's data. ok is false if the
 // position is unknown. The gate must be held exclusively.
-func (rp *Replicator) position() (p persistence.ReplPosition, ok bool) {
+func (rp *Replicator) Position() (p persistence.ReplPosition, ok bool) {
 	st := rp.Changes.Stream.State()
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()

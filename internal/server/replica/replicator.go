@@ -15,7 +15,6 @@ import (
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
-	"vermilion/internal/server/scripting"
 )
 
 // Replicator is the subsystem that maintains a replica's link to its master (see engine.Role). A connector goroutine
@@ -30,7 +29,6 @@ import (
 // connector also holds the gate exclusively when it replaces data, and first checks that it has not been stopped.
 type Replicator struct {
 	*engine.Engine
-	scripts  *scripting.Scripting
 	persist  *persistence.Persistence
 	replicas *master.Master
 	NodeID   func() string // returns this server's cluster node ID; nil outside cluster mode
@@ -63,13 +61,10 @@ type Replicator struct {
 }
 
 // New creates the replica subsystem and registers its commands with e.
-func New(
-	e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Persistence, replicas *master.Master,
-) *Replicator {
-	rp := &Replicator{Engine: e, scripts: scripts, persist: persist, replicas: replicas, w: e.Space.NewWorker()}
-	persist.ReplicaPosition, persist.RestorePosition = rp.position, rp.restorePosition
+func New(e *engine.Engine, persist *persistence.Persistence, replicas *master.Master) *Replicator {
+	rp := &Replicator{Engine: e, persist: persist, replicas: replicas, w: e.Space.NewWorker()}
+	persist.RestorePosition = rp.restorePosition
 	persist.OnLogged = append(persist.OnLogged, rp.onAOFProgress)
-	replicas.TakeOver = rp.takeOver
 	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, replicas.CountGoodReplicas, rp.resetLeaderLink)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, rp.tickFailover)
 	e.Hooks.Memory = append(e.Hooks.Memory, rp.BufferedBytes)

@@ -132,6 +132,9 @@ func (a *coroutine) reset() {
 	}
 }
 
+// IsRunning implements engine.Scripts.
+func (g *Scripting) IsRunning() bool { return g.Running != nil }
+
 // SessionClosed implements engine.Scripts. If the debugger is waiting for input, the script is resumed, because no
 // input will arrive.
 func (g *Scripting) SessionClosed(s *engine.Session) {

@@ -70,6 +70,7 @@ func New(e *engine.Engine) *Scripting {
 		return nil
 	}, "maxmemory-scripts", "maxmemory")
 	e.Hooks.Scripts = g
+	e.Hooks.Sections = append(e.Hooks.Sections, functionSection{g})
 	e.Hooks.Memory = append(e.Hooks.Memory, g.Lua.CodeBytes)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, g.Lua.ResetStats)
 	e.Bind(g.scriptHandlers(), g.functionHandlers())

@@ -6,7 +6,6 @@ import (
 
 	"vermilion/internal/base/glob"
 	"vermilion/internal/command"
-	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/script"
 	"vermilion/internal/server/engine"
@@ -268,15 +267,4 @@ func (g *Scripting) LibraryCodes() (codes []string) {
 		codes = append(codes, l.Code)
 	}
 	return codes
-}
-
-// LoadLibrary loads a library that was read from a file and adds it to dst. It acquires the global lock (gate)
-// exclusively unless w already holds it.
-func (g *Scripting) LoadLibrary(w *keyspace.Worker, dst *script.Libraries, code string, replace bool) error {
-	if !w.GateClosed() {
-		w.CloseGate()
-		defer w.OpenAndLeave()
-	}
-	_, err := g.Lua.LoadLibrary(dst, code, script.LoadOptions{Replace: replace, Log: g.logFromScript})
-	return err
 }

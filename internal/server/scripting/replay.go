@@ -1,18 +1,10 @@
 package scripting
 
 import (
-	"bytes"
-	"fmt"
-
-	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
-	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
 )
-
-// SelectRow is the command table entry for SELECT.
-var SelectRow = cmdtable.Lookup([]byte("select"))
 
 // This file replays scripting commands from an AOF. Every AOF can contain the commands that modify function libraries.
 // An AOF written by an older Redis version may also contain scripts, because those versions logged scripts verbatim
@@ -63,7 +55,7 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 	switch h := r.scripts.Handler(row); {
 	case h != nil:
 		h(c)
-	case row == SelectRow:
+	case row == engine.SelectRow:
 		if db, err := r.scripts.DatabaseOf(c.Args); err != nil {
 			c.Error(command.ErrDBOutOfRange)
 		} else {
@@ -81,17 +73,4 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 		}
 		r.scripts.SessionHandler(row)(s, c)
 	}
-}
-
-// DatabaseOf returns the database selected by a SELECT command with the given arguments.
-func (g *Scripting) DatabaseOf(args [][]byte) (*keyspace.DB, error) {
-	n, ok := int64(0), false
-	if len(args) == 2 {
-		n, ok = num.ParseInt(args[1])
-	}
-	if !ok || n < 0 || n >= int64(g.Space.Databases()) {
-		return nil, fmt.Errorf("the commands are for database %s, and the server has %d; see databases in redis.conf",
-			bytes.Join(args[1:], []byte(" ")), g.Space.Databases())
-	}
-	return g.Space.DB(int(n)), nil
 }

@@ -68,9 +68,9 @@ func decodeCommands(text string) (commands [][][]byte, err error) {
 	return commands, nil
 }
 
-// SaveContents returns the segments and HNSW graphs of all indexes, as chunks for an RDB file. The caller must hold the
+// saveContents returns the segments and HNSW graphs of all indexes, as chunks for an RDB file. The caller must hold the
 // gate exclusively, but may iterate later without the gate. Each chunk is valid until the next one is yielded.
-func (r *Registry) SaveContents() iter.Seq[[]byte] {
+func (r *Registry) saveContents() iter.Seq[[]byte] {
 	type field struct {
 		header string
 		chunks iter.Seq[[]byte]
@@ -102,9 +102,9 @@ func chunkHeader(index, field string) string { return index + "\x00" + field + "
 // segmentsField is the field name in the header of a chunk that holds segments instead of a graph.
 const segmentsField = "\xFFlists"
 
-// LoadContents keeps a chunk that SaveContents wrote to an RDB file, for use by the next Rebuild. The caller must hold
+// loadContents keeps a chunk that saveContents wrote to an RDB file, for use by the next Rebuild. The caller must hold
 // the gate exclusively.
-func (r *Registry) LoadContents(text string) {
+func (r *Registry) loadContents(text string) {
 	index, rest, _ := strings.Cut(text, "\x00")
 	field, chunk, ok := strings.Cut(rest, "\x00")
 	if !ok {
