@@ -7,8 +7,7 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// The commands in this file modify whole databases. They run with the gate (the global big-reader lock) held
-// exclusively.
+// The commands in this file modify whole databases. They run with the gate held exclusively.
 
 const (
 	errFirstDB       = "ERR invalid first DB index"

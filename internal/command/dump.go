@@ -21,8 +21,8 @@ var dumpHandlers = Handlers{
 
 // Payloads holds the server-wide settings and statistics for RESTORE payloads.
 type Payloads struct {
-	// SkipChecksum is set by DEBUG SET-SKIP-CHECKSUM-VALIDATION. It is written only while the global lock (the gate) is
-	// held exclusively, so handlers can read it without further synchronization.
+	// SkipChecksum is set by DEBUG SET-SKIP-CHECKSUM-VALIDATION. It is written only while the gate is held exclusively,
+	// so handlers can read it without further synchronization.
 	SkipChecksum bool
 	Sanitized    atomic.Int64    // number of deep validations; see sanitize-dump-payload
 	OnCorrupt    func(err error) // optional; called under the key's lock when a payload is rejected

@@ -38,8 +38,8 @@ func renamenx(c *Ctx) {
 //
 // The new name may hash to another shard of the keyspace, and each shard has its own memory, so the value would have to
 // be copied. To avoid copying a large value, the command instead adds a partition override, which maps the new name to
-// the value's current shard. Adding an override requires exclusive ownership of the gate (the global big-reader lock).
-// The command therefore suspends itself, and the server runs it again after acquiring the gate.
+// the value's current shard. Adding an override requires exclusive ownership of the gate. The command therefore
+// suspends itself, and the server runs it again after acquiring the gate.
 func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	src, dst := c.Keys[0], c.Keys[1]
 	e := c.DB.Write(c.W, src)

@@ -82,8 +82,7 @@ func (s *Space) CountBlessed(w *Worker) (n int) {
 	return n
 }
 
-// BlessedKeys returns a copy of the names of all blessed keys. The gate (the global big-reader lock) must be held
-// exclusively.
+// BlessedKeys returns a copy of the names of all blessed keys. The gate must be held exclusively.
 func (s *Space) BlessedKeys() BlessedKeys {
 	if !s.anyBlessed.Load() {
 		return nil

@@ -46,7 +46,7 @@ func (db *DB) CombinedSize(keys []Key) (size int) {
 	return size
 }
 
-// NearlyFull reports whether any shard is nearly full. w must not hold the gate (the global big-reader lock).
+// NearlyFull reports whether any shard is nearly full. w must not hold the gate.
 func (s *Space) NearlyFull(w *Worker) (full bool) {
 	for i := range s.shards {
 		s.withArena(w, i, func(a *arena.Arena) { full = full || a.NearlyFull() })

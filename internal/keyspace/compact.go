@@ -36,7 +36,7 @@ type compaction struct {
 }
 
 // Compact runs compaction for about the given time budget, with short pauses between bursts of work. It reports whether
-// there is more to do. w must not hold the gate (the global big-reader lock).
+// there is more to do. w must not hold the gate.
 func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 	c := &s.compaction
 	if !c.running && !s.beginCompacting(w) {

@@ -52,8 +52,7 @@ func (db *DB) HasCapacityToCopy(w *Worker, k, dstKey Key) bool {
 	return db.s.copier.hasCopy(w, db, k, db.arena(dstKey)) || db.HasCapacity(dstKey, db.CombinedSize([]Key{k}))
 }
 
-// BeginCopier returns a Copier that prepares a copy of k's value for dstKey. The gate (the global big-reader lock) must
-// be held exclusively.
+// BeginCopier returns a Copier that prepares a copy of k's value for dstKey. The gate must be held exclusively.
 func (db *DB) BeginCopier(k, dstKey Key) *Copier {
 	db.s.copier = &Copier{db: db, srcName: bytes.Clone(k.Name), shards: [2]int{db.s.ShardOf(k), db.s.ShardOf(dstKey)}}
 	return db.s.copier

@@ -110,7 +110,7 @@ func (w *Worker) publishCounts() {
 }
 
 // Len returns the number of keys, including expired keys that have not been deleted yet. It takes no locks, but the
-// caller must be inside the gate (holding the global lock in shared mode).
+// caller must be inside the gate.
 func (db *DB) Len() int {
 	n := int64(0)
 	for i := range db.counts {

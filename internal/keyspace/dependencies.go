@@ -36,7 +36,7 @@ func raise(v *atomic.Int64, offset int64) {
 }
 
 // TrackDependencies makes the workers track what their replies depend on; see Worker.TakeDependency. end is the current
-// end of the log. The gate (the global big-reader lock) must be held exclusively.
+// end of the log. The gate must be held exclusively.
 func (s *Space) TrackDependencies(end int64) {
 	s.changeOffsets = new(changeOffsets)
 	s.changeOffsets.global.Store(end)

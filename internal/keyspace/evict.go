@@ -42,7 +42,7 @@ type candidate struct {
 
 // Evict frees memory until excessBytes returns 0 or less, and reports whether it succeeded. It first frees the values
 // that are queued for background freeing, and only then evicts keys according to maxmemory-policy. w must be inside the
-// gate (holding the global lock in shared mode) and hold no shard locks.
+// gate and hold no shard locks.
 func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 	policy := s.cfg.MaxmemoryPolicy
 	for {

@@ -21,7 +21,7 @@ const (
 	ExpireKeep // treat expired keys as live, as during loading; a Worker with FromMaster set always does this
 )
 
-// SetExpiryMode sets the expiry mode. The gate (the global big-reader lock) must be held exclusively.
+// SetExpiryMode sets the expiry mode. The gate must be held exclusively.
 func (s *Space) SetExpiryMode(m ExpiryMode) { s.expiry = m }
 
 // ExpiryMode returns the expiry mode.

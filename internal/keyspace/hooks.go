@@ -8,8 +8,8 @@ import (
 )
 
 // Hooks are the callbacks for propagation and keyspace events. The worker that made a change calls the hooks while it
-// still holds the locks for that change, so hooks must not block. Any hook may be nil. Hooks are set with the gate (the
-// global big-reader lock) held exclusively.
+// still holds the locks for that change, so hooks must not block. Any hook may be nil. Hooks are set with the gate held
+// exclusively.
 type Hooks struct {
 	// Log receives, in order, the commands to propagate to the AOF and the replicas: the commands of clients, and the
 	// deletions caused by expiry and eviction. Worker.LogTo selects the AOF, the replicas or both.

@@ -176,8 +176,7 @@ func (s *Space) freeEntries(w *Worker, sh *Shard, t freeJob) {
 	}
 }
 
-// FlushAll empties all databases and returns the number of keys removed. The gate (the global big-reader lock) must be
-// held exclusively.
+// FlushAll empties all databases and returns the number of keys removed. The gate must be held exclusively.
 func (s *Space) FlushAll(w *Worker, lazy bool) (removed int64) {
 	return s.flush(w, s.dbs, lazy)
 }

@@ -12,8 +12,7 @@ type localKey struct {
 
 const localExpiryBatch = 256 // keys examined per lock acquisition
 
-// SetLocalExpiry enables or disables the tracking of locally set expiries. The gate (the global big-reader lock) must
-// be held exclusively.
+// SetLocalExpiry enables or disables the tracking of locally set expiries. The gate must be held exclusively.
 func (s *Space) SetLocalExpiry(on bool) {
 	if s.localExpiry == on {
 		return

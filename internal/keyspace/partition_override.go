@@ -88,7 +88,7 @@ func (s *Space) HasManyWaiters() bool {
 }
 
 // OverridePartition maps dstKey's name to the partition of k, and returns dstKey with its new hash. It does nothing if
-// any database has a key with that name. The gate (the global big-reader lock) must be held exclusively.
+// any database has a key with that name. The gate must be held exclusively.
 func (s *Space) OverridePartition(w *Worker, dstKey, k Key) Key {
 	if s.existsInAnyDB(dstKey) {
 		return dstKey

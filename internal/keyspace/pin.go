@@ -40,7 +40,7 @@ func (w *Worker) Pin(p []byte) (pin PinnedBuffer, ok bool) {
 
 // PinForReceive allocates and pins a buffer of valueOffset+size bytes in k's shard. The caller reads a command from the
 // network into the buffer, with the command's value starting at valueOffset. DB.SetString can then store that value
-// without copying it. w must be inside the gate (holding the global lock in shared mode) and hold no shard locks.
+// without copying it. w must be inside the gate and hold no shard locks.
 func (w *Worker) PinForReceive(k Key, valueOffset, size int) (pin PinnedBuffer, ok bool) {
 	pin.shard = w.s.ShardOf(k)
 	w.LockShard(pin.shard)

@@ -18,8 +18,7 @@ const (
 )
 
 // Prefetch loads the buckets of the keys, and then their entries, into the CPU cache. It handles all keys together, so
-// that their cache misses overlap. The caller must be inside the gate (holding the global lock in shared mode), but
-// needs no shard locks.
+// that their cache misses overlap. The caller must be inside the gate, but needs no shard locks.
 func (db *DB) Prefetch(keys []Key) {
 	var buf [MaxPrefetch]unsafe.Pointer
 	lines := buf[:len(keys)]

@@ -15,7 +15,7 @@ const (
 // Purge returns to the operating system some of the memory that has been free since the previous call. When Purge is
 // called ten times per second, most idle memory is released within seconds, but a workload that keeps freeing and
 // allocating retains its memory. Purge works for about the given time budget, with short pauses between bursts of work.
-// w must be outside the gate (not holding the global big-reader lock).
+// w must be outside the gate.
 func (s *Space) Purge(w *Worker, budget time.Duration) {
 	pace := NewPacer()
 	for i := range s.shards {

@@ -7,8 +7,8 @@ import (
 
 // SeqLock is a sequence lock for data that a Listener derives from keys, such as a search index. A listener is notified
 // of one key at a time, so its data is inconsistent while a multi-key command, a transaction or a script is half done.
-// A reader inside the gate (holding the global lock in shared mode) can use the SeqLock to detect that state without
-// locking any key. Writers never wait for readers. The zero value is ready to use.
+// A reader inside the gate can use the SeqLock to detect that state without locking any key. Writers never wait for
+// readers. The zero value is ready to use.
 type SeqLock struct{ begun, ended atomic.Uint64 }
 
 // BeginRead starts a read and returns a version to pass to Validate afterward. ok is false if a writer is active.

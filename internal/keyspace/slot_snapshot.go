@@ -32,8 +32,8 @@ type dbKey struct {
 }
 
 // NewSlotSnapshot starts a SlotSnapshot; only one can exist at a time. The sink may be called by any worker, under the
-// key's lock, so it must not block. The caller must hold the gate (the global big-reader lock) exclusively. The
-// snapshot becomes invalid if a database is flushed or swapped.
+// key's lock, so it must not block. The caller must hold the gate exclusively. The snapshot becomes invalid if a
+// database is flushed or swapped.
 func (s *Space) NewSlotSnapshot(sink func(w *Worker, db *DB, k Key, e entry.Entry)) *SlotSnapshot {
 	if s.slotSnapshot != nil {
 		panic("BUG: keyspace: a slot snapshot begins while one is running")

@@ -7,8 +7,7 @@ import (
 )
 
 // In cluster mode, each hash slot is one partition (hash table) of a database. Unless noted otherwise, the caller of a
-// function in this file must hold the lock of the slot's shard, or hold the gate (the global big-reader lock)
-// exclusively.
+// function in this file must hold the lock of the slot's shard, or hold the gate exclusively.
 
 // SlotOf returns the hash slot of a key. It is valid only in cluster mode and needs no lock.
 func (s *Space) SlotOf(k Key) int { return s.partitionOf(k.Hash) }

@@ -49,7 +49,7 @@ type frozenKey struct {
 // and EndLarge, with calls of BetweenSteps and Key in between.
 type SnapshotSink interface {
 	// Key receives an entry with a small value, from database db and arena a. It is called under the shard's lock or
-	// with the gate (the global big-reader lock) held exclusively.
+	// with the gate held exclusively.
 	Key(w *Worker, db int, a *arena.Arena, e entry.Entry)
 	// QueuedBytes returns the memory of the entries that Key has received and that have not been written yet.
 	QueuedBytes() int

@@ -40,7 +40,7 @@ type Space struct {
 	cluster    bool
 
 	// overrides holds the partitions of key names that RENAME has moved (see partitionOverride), indexed by the plain
-	// hash of the name. It is written with the gate (the global big-reader lock) held exclusively.
+	// hash of the name. It is written with the gate held exclusively.
 	overrides     map[uint64]partitionOverride
 	overrideEpoch int64
 

@@ -10,7 +10,7 @@ import (
 )
 
 // NewStaging returns an empty staging keyspace: a second keyspace into which new data can be loaded while s is in use.
-// ReplaceWith then moves that data into s. The gate (the global big-reader lock) must be held exclusively.
+// ReplaceWith then moves that data into s. The gate must be held exclusively.
 func (s *Space) NewStaging() (*Space, error) {
 	t, err := open(s.options)
 	if err != nil {

@@ -3,9 +3,9 @@ package keyspace
 import "vermilion/internal/base/invariants"
 
 // Each worker keeps its own statistics, so that no counter is shared on the path of a command. A survey reads such
-// state without closing the gate (the global big-reader lock). It visits one worker at a time, by taking that worker's
-// mutex of the gate, while all other workers keep running. Each visit sees a state between two batches of commands, so
-// it includes every command that has been answered. The visits together are not a point-in-time view.
+// state without closing the gate. It visits one worker at a time, by taking that worker's mutex of the gate, while all
+// other workers keep running. Each visit sees a state between two batches of commands, so it includes every command
+// that has been answered. The visits together are not a point-in-time view.
 
 // Survey calls f, which may call Visit and VisitAll. Meanwhile no other worker holds the gate exclusively or runs a
 // survey, so f may also access state that is reserved for surveys and the exclusive holder of the gate.

@@ -217,8 +217,7 @@ func (db *DB) signal(w *Worker, sh *Shard, k Key) {
 // Signal marks k as ready for its waiters without a change to k's value. DB.Modified does the same after a change.
 func (db *DB) Signal(w *Worker, k Key) { db.signal(w, db.shardOf(k), k) }
 
-// signalAll calls signal for all awaited keys of the given databases. The gate (the global big-reader lock) must be
-// held exclusively.
+// signalAll calls signal for all awaited keys of the given databases. The gate must be held exclusively.
 func (s *Space) signalAll(w *Worker, dbs ...*DB) {
 	for _, sh := range s.shards {
 		for name := range sh.waiting {

@@ -174,7 +174,7 @@ func (sh *Shard) keepWatched(id watchKey, list, kept []*watch) {
 
 // touchAllWatched marks the watchers of db's keys as changed. It is called before db's contents are replaced by those
 // of replacement, which is nil for a flush. A key that is missing or expired both before and after does not count as
-// changed. The gate (the global big-reader lock) must be held exclusively.
+// changed. The gate must be held exclusively.
 func (db *DB) touchAllWatched(w *Worker, replacement *DB) {
 	for _, sh := range db.s.shards {
 		for id, list := range sh.watched {

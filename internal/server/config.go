@@ -5,8 +5,7 @@ import (
 	"vermilion/internal/config"
 )
 
-// watchConfig registers the callbacks for changed parameters. They run with the gate (the global big-reader lock) held
-// exclusively.
+// watchConfig registers the callbacks for changed parameters. They run with the gate held exclusively.
 func (srv *Server) watchConfig() {
 	cfg := srv.Cfg
 	cfg.OnChange(func() error {

@@ -121,8 +121,7 @@ func (d *copyDebugger) run() {
 	d.post((*engine.Session).CloseAfterReply)
 }
 
-// post calls f on the client's event loop, inside the gate (holding the global lock in shared mode), unless the client
-// has disconnected.
+// post calls f on the client's event loop, inside the gate, unless the client has disconnected.
 func (d *copyDebugger) post(f func(s *engine.Session)) {
 	d.client.Post(func() {
 		d.client.Loop.Enter()

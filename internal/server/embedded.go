@@ -72,8 +72,8 @@ func (srv *Server) Shutdown(save bool) bool {
 	return srv.Lifecycle.Exiting.Load()
 }
 
-// Read calls fn with the gate (the global big-reader lock) held exclusively. fn receives a function that executes a
-// read-only command on a given database.
+// Read calls fn with the gate held exclusively. fn receives a function that executes a read-only command on a given
+// database.
 func (srv *Server) Read(fn func(run func(db int, args ...string) (resp.Value, error))) {
 	_ = srv.WithGate(func(w *keyspace.Worker) { // fails only after Stop
 		w.CloseGate()

@@ -127,8 +127,8 @@ func (srv *Server) joinGroup() error {
 	return err
 }
 
-// startReplication connects to the configured master, if any, once the data is loaded. The gate (the global big-reader
-// lock) must be held exclusively.
+// startReplication connects to the configured master, if any, once the data is loaded. The gate must be held
+// exclusively.
 func (srv *Server) startReplication() {
 	srv.ApplyExpiryMode()
 	// report readiness first, so that it does not overwrite a later status about the link to the master

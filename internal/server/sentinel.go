@@ -16,8 +16,7 @@ func (srv *Server) Publish(channel, payload string) {
 	srv.broker.Publish(srv.Loops[0], channels.Channel, []byte(channel), []byte(payload))
 }
 
-// Info returns the sections of INFO whose titles pass the filter. w must be inside the gate (holding the global lock
-// in shared mode).
+// Info returns the sections of INFO whose titles pass the filter. w must be inside the gate.
 func (srv *Server) Info(w *keyspace.Worker, filter func(title string) bool) []byte {
 	return srv.observer.Info(w, func(s *info.Section) bool { return filter(s.Title) })
 }

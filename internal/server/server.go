@@ -38,8 +38,7 @@ type Server struct {
 
 	// Exit is called once, on its own goroutine, when the data is saved and the process should exit.
 	Exit func()
-	// UpdateTitle updates the process title after CONFIG SET. It is called with the gate (the global big-reader lock)
-	// held exclusively.
+	// UpdateTitle updates the process title after CONFIG SET. It is called with the gate held exclusively.
 	UpdateTitle func()
 	// AllowClients raises the open file limit to fit maxclients clients, and returns the number of clients that the
 	// resulting limit allows.

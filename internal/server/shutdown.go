@@ -47,8 +47,8 @@ func shutdownFlags(c *command.Ctx) (f config.ShutdownFlags, ok bool) {
 	return f, f&both != both && (f&shutdownAbort == 0 || f == shutdownAbort)
 }
 
-// shutdown implements SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT], with the gate (the global
-// big-reader lock) held exclusively. On success there is no reply; the connection closes when the process exits.
+// shutdown implements SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT], with the gate held exclusively.
+// On success there is no reply; the connection closes when the process exits.
 func (srv *Server) shutdown(s *engine.Session, c *command.Ctx) {
 	f, ok := shutdownFlags(c)
 	switch {

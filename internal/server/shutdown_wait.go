@@ -12,7 +12,7 @@ import (
 )
 
 // pendingShutdown is the state of a shutdown that waits for replicas to catch up (shutdown-timeout). Client writes are
-// paused during the wait. The struct is modified only with the gate (the global big-reader lock) held exclusively.
+// paused during the wait. The struct is modified only with the gate held exclusively.
 type pendingShutdown struct {
 	flags   config.ShutdownFlags
 	clients []*engine.Blocked // the blocked SHUTDOWN commands, which get an error if the shutdown fails

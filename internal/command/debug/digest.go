@@ -221,7 +221,7 @@ func (elements) StreamIdempotency(types.Idempotency) {}
 func (elements) StreamReleasedCount(int)             {}
 func (elements) StreamReleased(types.Delivery)       {}
 
-// Sum returns the digest of all databases in hexadecimal. The caller must hold the global lock (gate) exclusively.
+// Sum returns the digest of all databases in hexadecimal. The caller must hold the gate exclusively.
 func Sum(w *keyspace.Worker) string {
 	var all digest
 	space := w.Space()

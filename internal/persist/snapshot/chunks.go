@@ -19,7 +19,7 @@ type chunk struct {
 const chunkSize = 32 << 10
 
 // chunkState is the state of the chunk that a shard is currently filling. The counter numKeys is atomic. To access the
-// other fields, either hold the shard's lock or hold the gate (the global big-reader lock) exclusively.
+// other fields, either hold the shard's lock or hold the gate exclusively.
 type chunkState struct {
 	firstDB, lastDB int // databases of the chunk's first and last key; -1 if it has no keys
 	numKeys         atomic.Int64

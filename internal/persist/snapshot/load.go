@@ -23,9 +23,8 @@ type LoadOptions struct {
 	// Workers are the handles through which Load accesses the keyspace. The first worker parses the file, and the
 	// others insert the keys.
 	//
-	// A single worker does both jobs, and is allowed to hold the gate (the global big-reader lock) exclusively. If
-	// there are several workers, none of them may hold the gate, and no worker outside this list may modify data during
-	// the load.
+	// A single worker does both jobs, and is allowed to hold the gate exclusively. If there are several workers, none
+	// of them may hold the gate, and no worker outside this list may modify data during the load.
 	Workers []*keyspace.Worker
 	// Guards is needed only when loading into a staging keyspace, which is a temporary keyspace with its own gate. Load
 	// reads Cfg, which is protected by the gate of the live keyspace, so it must acquire that gate too. For this

@@ -115,7 +115,7 @@ func Options(cfg *config.Config, version int) rdb.WriteOptions {
 }
 
 // NewSaver returns a Saver that has already encoded the RDB header and the size of each database. w must hold the gate
-// (the global big-reader lock) exclusively.
+// exclusively.
 func NewSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, info rdb.Info, o rdb.WriteOptions,
 ) *Saver {

@@ -59,8 +59,8 @@ func (a *Admin) LoadACLFile(caller *engine.Session) error {
 	return nil
 }
 
-// disconnectUser closes the connections of a deleted user. The calling session still receives its reply. The gate (the
-// global big-reader lock) must be held exclusively.
+// disconnectUser closes the connections of a deleted user. The calling session still receives its reply. The gate must
+// be held exclusively.
 func (a *Admin) disconnectUser(caller *engine.Session, u *acl.User) {
 	for _, client := range a.ClientsWhere(func(s *engine.Session) bool { return s.User == u }) {
 		client.User, client.Auth.Authenticated = a.Users.Default(), false

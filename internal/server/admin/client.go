@@ -175,8 +175,7 @@ func clientInfo(s *engine.Session, c *command.Ctx) {
 	c.Verbatim("txt", append(s.AppendInfo(nil, c.Now(), c.Args), '\n'))
 }
 
-// clientList implements CLIENT LIST, with optional filters. It runs with the gate (the global big-reader lock) held
-// exclusively.
+// clientList implements CLIENT LIST, with optional filters. It runs with the gate held exclusively.
 func clientList(s *engine.Session, c *command.Ctx) {
 	var f clientFilter
 	if len(c.Args) == 3 {

@@ -27,8 +27,7 @@ type debugSubcommand struct {
 }
 
 // debugCommands lists the DEBUG subcommands with their minimum and maximum argument counts (-1 for no limit). They are
-// not in the command table, because Redis treats DEBUG as a single command. All run with the gate (the global
-// big-reader lock) held exclusively.
+// not in the command table, because Redis treats DEBUG as a single command. All run with the gate held exclusively.
 func (a *Admin) debugCommands() []debugSubcommand {
 	return []debugSubcommand{
 		{"allocsize-slots-assert", 1, 1, debugAssertNoOp},

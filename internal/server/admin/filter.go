@@ -232,7 +232,7 @@ func lettersCondition(
 }
 
 // clients returns the matching clients. They are in the order of the ID filter if there is one, and otherwise in the
-// order in which they connected. The gate (the global big-reader lock) must be held exclusively.
+// order in which they connected. The gate must be held exclusively.
 func (f *clientFilter) clients(caller *engine.Session) []*engine.Session {
 	slices.Sort(f.notIDs)
 	conditions := slices.Collect(maps.Values(f.conditions))

@@ -5,8 +5,7 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// clientKill implements CLIENT KILL addr and CLIENT KILL with filters. It runs with the gate (the global big-reader
-// lock) held exclusively.
+// clientKill implements CLIENT KILL addr and CLIENT KILL with filters. It runs with the gate held exclusively.
 func clientKill(s *engine.Session, c *command.Ctx) {
 	if len(c.Args) > 3 {
 		if f := (clientFilter{forKill: true, skipMe: true}); f.parse(s, c, 2) {

@@ -64,8 +64,8 @@ func (a *Admin) configRewrite(s *engine.Session, c *command.Ctx) {
 	}, func(err error) string { return "ERR Rewriting config file: " + err.Error() })
 }
 
-// rewriteConfig rewrites the configuration file. The caller must not hold the gate (the global big-reader lock). If
-// includeDefaults is set, parameters that have their default value are written too.
+// rewriteConfig rewrites the configuration file. The caller must not hold the gate. If includeDefaults is set,
+// parameters that have their default value are written too.
 func (a *Admin) rewriteConfig(includeDefaults bool) error {
 	return a.Cfg.Rewrite(func(old string) (text string, err error) {
 		err = a.WithGate(func(*keyspace.Worker) {

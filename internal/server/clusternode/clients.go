@@ -41,8 +41,7 @@ func (ms *Membership) setFlag(c *command.Ctx, flag *bool, on, allowStandalone bo
 	c.OK()
 }
 
-// publishToCluster forwards a pub/sub message to the other nodes. The caller must hold the gate (the global big-reader
-// lock).
+// publishToCluster forwards a pub/sub message to the other nodes. The caller must hold the gate.
 func (ms *Membership) publishToCluster(kind channels.Kind, channel, payload []byte) {
 	if m := ms.Node; m != nil {
 		m.mu.Lock()

@@ -16,7 +16,7 @@ import (
 )
 
 // clusterHandlers returns the CLUSTER subcommands that operate on keys or change the cluster state. Those that change
-// the state run with the gate (the global big-reader lock) held exclusively.
+// the state run with the gate held exclusively.
 func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"cluster|addslots":         ms.changeSlots(slotArgs, (*cluster.State).AddSlots),

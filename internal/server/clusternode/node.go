@@ -40,8 +40,7 @@ type Membership struct {
 	Migrations Migrations // set before the server starts
 }
 
-// Migrations is the subsystem for atomic slot migration. Its methods are called with the gate (the global big-reader
-// lock) held.
+// Migrations is the subsystem for atomic slot migration. Its methods are called with the gate held.
 type Migrations interface {
 	// IsMigrating reports whether a slot is being exported from or imported into this node.
 	IsMigrating(slot int) bool

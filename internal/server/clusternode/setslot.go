@@ -97,8 +97,7 @@ func parseSetSlot(c *command.Ctx) (req cluster.SetSlotRequest, deadline int64, o
 	return req, deadline, true
 }
 
-// replicateSetSlot propagates the command to the replicas. The caller must hold the gate (the global big-reader lock)
-// exclusively.
+// replicateSetSlot propagates the command to the replicas. The caller must hold the gate exclusively.
 func (m *Node) replicateSetSlot(c *command.Ctx) {
 	if m.membership.IsReplica() || !m.membership.masterRole.AllAcceptSetSlot() {
 		return

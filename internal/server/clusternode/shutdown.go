@@ -11,8 +11,8 @@ import (
 const shutdownFailoverTimeout = time.Second
 
 // FailoverOnShutdown tells a fully synchronized replica to take over from this master, which is shutting down. The
-// caller must hold the gate (the global big-reader lock) exclusively. The returned function waits for the takeover, and
-// must be called without holding the gate.
+// caller must hold the gate exclusively. The returned function waits for the takeover, and must be called without
+// holding the gate.
 //
 // shutdown-on-sigterm can request a failover even outside cluster mode. In that case, FailoverOnShutdown and the
 // returned function do nothing.

@@ -41,7 +41,7 @@ func (ms *Membership) viewCluster(fn func(m *Node, s *cluster.State, c *command.
 }
 
 // OwnsSlots reports whether this node is a cluster master with slots, which also makes it a voter in elections. The
-// caller must hold the gate (the global big-reader lock).
+// caller must hold the gate.
 func (ms *Membership) OwnsSlots() (owns bool) {
 	if ms.Node != nil {
 		ms.Node.Read(func(s *cluster.State) { owns = s.Self.Is(cluster.Master) && s.Self.NumSlots != 0 })

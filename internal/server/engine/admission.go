@@ -13,7 +13,7 @@ import (
 
 // conditions is a bit set of the server states that make the engine refuse or postpone commands. On a healthy
 // standalone server no bit is set, so admitting a command takes a single atomic load. Each bit is set by the
-// responsible subsystem, with the gate (the global big-reader lock) held exclusively unless noted otherwise.
+// responsible subsystem, with the gate held exclusively unless noted otherwise.
 type conditions struct{ word atomic.Uint32 }
 
 type condition uint32

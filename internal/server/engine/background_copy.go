@@ -23,8 +23,8 @@ type backgroundCopy struct {
 	// the session that sent the COPY; nil once the command has finished or the session has closed
 	owner    atomic.Pointer[Session]
 	finished chan struct{} // closed when owner becomes nil
-	// ready is set, with the gate (the global big-reader lock) held exclusively, when the copy is complete or has
-	// failed. The COPY command can then run again.
+	// ready is set, with the gate held exclusively, when the copy is complete or has failed. The COPY command can then
+	// run again.
 	ready bool
 }
 

@@ -22,9 +22,9 @@ var blockedHandlers = map[string]Handler{"client|unblock": clientUnblock}
 // input while the command is blocked.
 //
 // The wait ends with the first of four events: a write to one of the keys, the timeout, CLIENT UNBLOCK, or the end of
-// the session. The thread that handles the event sets Done, under the locks of all the keys or with the gate (the
-// global big-reader lock) held exclusively. That thread then removes the Waiter from the keys' queues and sends the
-// reply to the session's event loop.
+// the session. The thread that handles the event sets Done, under the locks of all the keys or with the gate held
+// exclusively. That thread then removes the Waiter from the keys' queues and sends the reply to the session's event
+// loop.
 //
 // Blocked holds a copy of the session state that is needed to serve the command, so that another event loop can serve
 // the command without accessing the session.

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/server/channels"
 )
 
-// Clients returns all sessions, ordered by ID. The gate (the global big-reader lock) must be held exclusively.
+// Clients returns all sessions, ordered by ID. The gate must be held exclusively.
 func (e *Engine) Clients() []*Session { return e.ClientsWhere(func(*Session) bool { return true }) }
 
 // ClientsWhere returns the sessions for which matches returns true, ordered by ID. The gate must be held exclusively.

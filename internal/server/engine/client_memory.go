@@ -58,7 +58,7 @@ func (e *Engine) RetainedShare() int64 {
 }
 
 // CountMemory recomputes the session's memory use and updates the loop's totals. It is called on the session's loop
-// inside the gate (holding the global lock in shared mode), or with the gate held exclusively.
+// inside the gate, or with the gate held exclusively.
 func (s *Session) CountMemory() {
 	_, retained := s.pinnedBytes()
 	extra := extraMemory{retained: retained, queries: s.queryMemory()}

@@ -6,8 +6,7 @@ import (
 	"vermilion/internal/config"
 )
 
-// watchConfig registers the engine's callbacks for changed parameters. They run with the gate (the global big-reader
-// lock) held exclusively.
+// watchConfig registers the engine's callbacks for changed parameters. They run with the gate held exclusively.
 func (e *Engine) watchConfig() {
 	cfg := e.Cfg
 	cfg.OnChange(func() error {

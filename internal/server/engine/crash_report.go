@@ -43,8 +43,7 @@ const (
 
 // ReportGoroutinePanic implements crash.Reporter. It is like ReportPanic, for a goroutine that is not running a
 // command. That goroutine may still hold locks, and the process must exit before other goroutines can save
-// half-modified data. The report therefore does not wait for the gate (the global big-reader lock), and omits the
-// sections that need the gate.
+// half-modified data. The report therefore does not wait for the gate, and omits the sections that need the gate.
 func (e *Engine) ReportGoroutinePanic(p *crash.Panic) {
 	log := e.Log
 	log.Raw(logfile.Warning, reportStart)

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/base/process"
 )
 
-// debugSettings are the settings of the DEBUG command. Non-atomic fields are written with the gate (the global
-// big-reader lock) held exclusively and read inside the gate.
+// debugSettings are the settings of the DEBUG command. Non-atomic fields are written with the gate held exclusively and
+// read inside the gate.
 type debugSettings struct {
 	PauseCron           atomic.Bool // suspends all periodic work
 	AllowExpired        bool        // expired keys stay accessible

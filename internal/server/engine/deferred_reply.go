@@ -9,9 +9,9 @@ import (
 )
 
 // DeferredReply delays the reply to a command until background work, usually disk I/O, is done. It is for commands that
-// run with the gate (the global big-reader lock) held exclusively. If such a command did the work itself, all clients
-// would have to wait; with a DeferredReply, only the command's own client does. If the command is part of a transaction
-// or a script, the reply to the whole transaction or script is delayed.
+// run with the gate held exclusively. If such a command did the work itself, all clients would have to wait; with a
+// DeferredReply, only the command's own client does. If the command is part of a transaction or a script, the reply to
+// the whole transaction or script is delayed.
 type DeferredReply struct {
 	mu      sync.Mutex
 	pending int // number of unfinished background jobs, plus 1 until the command has returned

@@ -42,7 +42,7 @@ func (d *Departures) Mark() uint64 { return d.ended.Load() }
 func (d *Departures) Since(mark uint64) bool { return d.begun.Load() != mark }
 
 // Hold waits until no MIGRATE command is running, and then makes new MIGRATE commands wait until release is called. The
-// caller must be outside the gate (not holding the global lock).
+// caller must be outside the gate.
 func (d *Departures) Hold() (release func()) {
 	d.mu.Lock()
 	if d.migrations == 0 && len(d.nextMigrations) == 0 {

@@ -288,7 +288,7 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 	l.account(s, c, row, p.Size, prevErrors)
 }
 
-// callExclusive runs a command with the gate (the global big-reader lock) held exclusively.
+// callExclusive runs a command with the gate held exclusively.
 func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	w, text := l.Worker, ""
 	if !w.GateClosed() {

@@ -46,7 +46,7 @@ type Engine struct {
 	Conditions conditions
 	Departures Departures
 
-	// These fields are written with the gate (the global big-reader lock) held exclusively.
+	// These fields are written with the gate held exclusively.
 	Users *acl.Users
 	Slots *SlotMap // nil outside cluster mode
 	Pause pause

@@ -77,7 +77,7 @@ func (l *Loop) evict(excessBytes func() int64) bool {
 
 const (
 	evictBudget = 25 * time.Millisecond // eviction time per cron cycle
-	// evictBurst is the longest time that the cron evicts without releasing the gate (the global big-reader lock).
+	// evictBurst is the longest time that the cron evicts without releasing the gate.
 	evictBurst = 500 * time.Microsecond
 )
 

@@ -10,8 +10,8 @@ import (
 // commands, the keys in EXEC's optional conditions (such as IFEQ key value), and the watched keys. All of them stay
 // locked from the check of the watched keys until the last command has run.
 //
-// If a queued command needs more than key locks, EXEC must hold the gate (the global big-reader lock) exclusively. A
-// queued SELECT does not affect the locks, because a key name maps to the same shard in every database.
+// If a queued command needs more than key locks, EXEC must hold the gate exclusively. A queued SELECT does not affect
+// the locks, because a key name maps to the same shard in every database.
 func (s *Session) execLocks(c *command.Ctx) cmdtable.LockClass {
 	c.Keys = c.Keys[:0]
 	if s.multi == nil || s.multi.aborted || s.watchedChanged() {

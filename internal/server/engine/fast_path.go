@@ -21,8 +21,8 @@ func (e *Engine) fastPathCommands() []bool {
 }
 
 // mayUseFastPath reports whether the session's state allows the fast path. That state can be changed only by a command
-// on the slow path, or by a goroutine that holds the gate (the global big-reader lock) exclusively. The caller can
-// therefore reuse the result for consecutive fast-path commands.
+// on the slow path, or by a goroutine that holds the gate exclusively. The caller can therefore reuse the result for
+// consecutive fast-path commands.
 func (s *Session) mayUseFastPath() bool {
 	return s.Class == config.ClientNormal && !s.isReplicationSource() && s.Auth.Authenticated &&
 		s.User.Unrestricted() && s.via != SentinelPort &&

@@ -91,7 +91,7 @@ func (e *Engine) RetryPostponed() {
 }
 
 // HoldEveryReply makes all replies to commands on data wait for the end of the log, whichever keys they use. It must be
-// called after HoldReplies, with the gate (the global big-reader lock) held exclusively.
+// called after HoldReplies, with the gate held exclusively.
 func (e *Engine) HoldEveryReply() { e.Space.TrackDependencies(keyspace.EndOfLog) }
 
 // OnEachLoop runs f on every event loop, outside the gate, and waits for it. The caller must not hold the gate.

@@ -23,9 +23,9 @@ import (
 // DurableLog is a log of changes for which replies have to wait. keyspace.Hooks.Commit returns its offsets.
 type DurableLog interface {
 	// Progress starts to make the whole log durable. It returns the end of the log, and the offset up to which replies
-	// may be sent. The caller is inside the gate (the global big-reader lock). When the second result has grown, the
-	// log must call Engine.ReleaseReplies. turnOffset is the highest offset of the replies that the caller has produced
-	// since its previous call, and may be netpoll.Latest.
+	// may be sent. The caller is inside the gate. When the second result has grown, the log must call
+	// Engine.ReleaseReplies. turnOffset is the highest offset of the replies that the caller has produced since its
+	// previous call, and may be netpoll.Latest.
 	Progress(turnOffset int64) (end, durable int64)
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // SetHotKeysSession starts a HOTKEYS run: all event loops add the cost of their commands to the given tracking session.
-// A nil session stops the run. The gate (the global big-reader lock) must be held exclusively.
+// A nil session stops the run. The gate must be held exclusively.
 func (e *Engine) SetHotKeysSession(session *hotkeys.Session) {
 	for _, l := range e.Loops {
 		l.hot = nil

@@ -74,7 +74,7 @@ type Loop struct {
 
 	// Scripts.
 	ScriptCaller *command.Ctx // the context of the command whose script is running, or nil
-	// the next command also runs a script, so keep holding the gate (the global big-reader lock) exclusively
+	// the next command also runs a script, so keep holding the gate exclusively
 	KeepGate        bool
 	scriptNeedsGate bool // the script was rolled back, and must run again with the gate held exclusively
 

@@ -85,8 +85,7 @@ func (l *Loop) onMailWakeup() {
 	}
 }
 
-// DrainMailbox delivers all messages in the loop's mailbox. The loop must be inside the gate (holding the global lock
-// in shared mode).
+// DrainMailbox delivers all messages in the loop's mailbox. The loop must be inside the gate.
 func (l *Loop) DrainMailbox() {
 	for l.fetchMail() {
 		l.deliverNext()

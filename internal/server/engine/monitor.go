@@ -36,8 +36,8 @@ func monitor(s *Session, c *command.Ctx) {
 	c.OK()
 }
 
-// StopMonitor takes the session out of MONITOR mode. It is called on the session's loop inside the gate (holding the
-// global lock in shared mode), or with the gate held exclusively.
+// StopMonitor takes the session out of MONITOR mode. It is called on the session's loop inside the gate, or with the
+// gate held exclusively.
 func (s *Session) StopMonitor() {
 	if !s.monitoring {
 		return

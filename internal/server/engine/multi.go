@@ -87,7 +87,7 @@ func (t *transaction) bytes() int64 {
 }
 
 // unpack builds t.args and appends the hashed keys of all commands to keys. It also reports whether any command must
-// hold the gate (the global big-reader lock) exclusively.
+// hold the gate exclusively.
 func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, exclusive bool) {
 	t.args = t.args[:0]
 	for from, i := 0, 0; i < len(t.ends); i++ {

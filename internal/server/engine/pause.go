@@ -29,8 +29,8 @@ const (
 )
 
 // pause is the state of client pauses. Affected commands are postponed until the pause times out or is ended, for
-// example by CLIENT UNPAUSE. Keys neither expire nor are evicted meanwhile. The fields are written with the gate (the
-// global big-reader lock) held exclusively.
+// example by CLIENT UNPAUSE. Keys neither expire nor are evicted meanwhile. The fields are written with the gate held
+// exclusively.
 type pause struct {
 	Kind pauseKind // the strictest kind over all reasons
 	end  int64     // when that kind ends, in Unix ms

@@ -3,7 +3,7 @@ package engine
 import "vermilion/internal/net/netpoll"
 
 // Move implements netpoll.Options.Move: it moves sessions to other event loops to balance the load. It holds the gate
-// (the global big-reader lock) exclusively, so no other thread sees a session in transit.
+// exclusively, so no other thread sees a session in transit.
 func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 	l := e.Loops[from.Index]
 	// a loop may be about to resume a session's suspended script, so no session may move

@@ -55,8 +55,8 @@ type Replica interface {
 	// UnexpectedReply is called when a command sent by the replica has produced a reply. That is an error, because the
 	// connection must carry only the replication stream.
 	UnexpectedReply(c *command.Ctx)
-	// Leave unregisters the replica. It is called on the session's loop inside the gate (holding the global lock in
-	// shared mode), or with the gate held exclusively.
+	// Leave unregisters the replica. It is called on the session's loop inside the gate, or with the gate held
+	// exclusively.
 	Leave()
 }
 

@@ -21,8 +21,8 @@ func (e *Engine) Override(name string, h command.Handler) {
 	e.handlers[row.ID], e.bound[row.ID] = h, true
 }
 
-// Post runs f on the first loop, inside the gate (holding the global lock in shared mode), after the functions that
-// were posted earlier. Any goroutine may call it once the server has started.
+// Post runs f on the first loop, inside the gate, after the functions that were posted earlier. Any goroutine may call
+// it once the server has started.
 func (e *Engine) Post(f func()) {
 	l := e.Loops[0]
 	l.Post(func() { l.runInGate(f) })

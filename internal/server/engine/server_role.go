@@ -25,7 +25,7 @@ func (r Role) MasterHost() string {
 	return r.Master.Host
 }
 
-// Role returns the server's role. The caller must be inside the gate (holding the global lock in shared mode).
+// Role returns the server's role. The caller must be inside the gate.
 func (e *Engine) Role() Role { return e.role }
 
 // IsReplica reports whether the server's role is that of a replica. The caller must be inside the gate.

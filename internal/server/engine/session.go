@@ -16,8 +16,8 @@ import (
 	"vermilion/internal/server/propagate"
 )
 
-// Session is the state of one client connection. Its event loop accesses it inside the gate (holding the global lock in
-// shared mode); other goroutines must hold the gate exclusively.
+// Session is the state of one client connection. Its event loop accesses it inside the gate; other goroutines must hold
+// the gate exclusively.
 type Session struct {
 	ID     int64
 	Loop   *Loop

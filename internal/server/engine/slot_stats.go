@@ -107,8 +107,8 @@ func (l *Loop) ChargeShardMessage(channel []byte, bytes int) {
 	}
 }
 
-// SlotStats returns a slot's counters since the last reset or since this node acquired the slot. The gate (the global
-// big-reader lock) must be held exclusively.
+// SlotStats returns a slot's counters since the last reset or since this node acquired the slot. The gate must be held
+// exclusively.
 func (e *Engine) SlotStats(slot int) (sum SlotStats) {
 	for _, l := range e.Loops {
 		if l.slots != nil {

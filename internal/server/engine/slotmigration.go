@@ -13,8 +13,8 @@ type Importer interface {
 	// Failed is called when one of the session's commands has failed, which means that the imported keys differ from
 	// the source's.
 	Failed()
-	// Leave is called when the session closes. It is called on the session's loop inside the gate (holding the global
-	// lock in shared mode), or with the gate held exclusively.
+	// Leave is called when the session closes. It is called on the session's loop inside the gate, or with the gate
+	// held exclusively.
 	Leave()
 }
 

@@ -15,8 +15,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// SlotMap is the event loops' copy of the cluster's slot assignment. It is written with the gate (the global big-reader
-// lock) held exclusively and read inside the gate.
+// SlotMap is the event loops' copy of the cluster's slot assignment. It is written with the gate held exclusively and
+// read inside the gate.
 type SlotMap struct {
 	Served [cluster.Slots]bool // this node owns the slot, the cluster is up, and the slot is not migrating
 	Owner  [cluster.Slots]*Endpoint

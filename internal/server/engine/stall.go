@@ -14,7 +14,7 @@ import (
 // The process can stall at any moment and for any length of time, for example when its virtual machine is suspended or
 // migrated, or when it swaps. To other servers a stall looks like a crash, so they may fail over. Each thread therefore
 // checks the clock after every wait, before it does anything else. If the previous check was too long ago, it notifies
-// the subsystems with the gate (the global big-reader lock) held exclusively:
+// the subsystems with the gate held exclusively:
 //
 //	event loops ───┐
 //	cron ──────────┼──> DetectStall: no check for a second?  ──> Hooks.AfterStall

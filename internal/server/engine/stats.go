@@ -138,8 +138,7 @@ type counters struct {
 	peakMemory       atomic.Int64
 	PeakTime         atomic.Int64 // Unix seconds
 	StartMemory      int64
-	// the netpoll counters at the last CONFIG RESETSTAT; written with the gate (the global big-reader lock) held
-	// exclusively
+	// the netpoll counters at the last CONFIG RESETSTAT; written with the gate held exclusively
 	pollAtReset netpoll.Stats
 }
 

@@ -17,7 +17,7 @@ type hooks struct {
 	Sections dataset.Sections
 
 	// The EndOfTurn functions run at the end of each event loop iteration, before replies are written. They run outside
-	// the gate (not holding the global lock).
+	// the gate.
 	EndOfTurn    []func(l *Loop)
 	ticks        []func(l *Loop) // run on each tick of a loop, outside the gate
 	CronUrgent   []cronJob       // run in every cron cycle, even while loading, and on cron.Wake

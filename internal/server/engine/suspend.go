@@ -130,8 +130,8 @@ func (l *Loop) offloadTask(s *Session, c *command.Ctx, task command.Task) {
 	})
 }
 
-// runTaskInline runs a task on the event loop and then resumes its command. The task runs outside the gate (not holding
-// the global lock), so that it does not delay other event loops.
+// runTaskInline runs a task on the event loop and then resumes its command. The task runs outside the gate, so that it
+// does not delay other event loops.
 func (l *Loop) runTaskInline(s *Session, c *command.Ctx, row *cmdtable.Row, task command.Task) {
 	w := l.Worker
 	w.Leave()

@@ -12,8 +12,7 @@ import (
 // a shorter period would report healthy loops as stuck.
 const minWatchdogPeriod = 2 * int(CronPeriod/time.Millisecond)
 
-// ApplyWatchdog starts or stops the watchdog according to watchdog-period. The gate (the global big-reader lock) must
-// be held exclusively.
+// ApplyWatchdog starts or stops the watchdog according to watchdog-period. The gate must be held exclusively.
 func (e *Engine) ApplyWatchdog() {
 	e.StopWatchdog()
 	if e.Cfg.WatchdogPeriod == 0 {

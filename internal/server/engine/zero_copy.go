@@ -59,7 +59,7 @@ func (l *Loop) copyPinned(c *command.Ctx, mark int) {
 	}
 }
 
-// unpin releases a pinned buffer. The loop must be outside the gate (not holding the global lock).
+// unpin releases a pinned buffer. The loop must be outside the gate.
 func (l *Loop) unpin(pin keyspace.PinnedBuffer) {
 	l.Worker.Enter()
 	l.Worker.Unpin(pin)

@@ -41,8 +41,8 @@ type distributedQuery interface {
 	merge(partials []resp.Value, out *resp.Writer)
 }
 
-// A queryParser parses the arguments after the index name on the coordinator, with the global lock (gate) held. proto
-// is the client's RESP version. The text of a returned error is sent to the client unchanged.
+// A queryParser parses the arguments after the index name on the coordinator, with the gate held. proto is the client's
+// RESP version. The text of a returned error is sent to the client unchanged.
 type queryParser func(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error)
 
 // routeInCluster calls onPeerRequest if the command comes from a coordinator. It calls onClientRequest if the command

@@ -120,7 +120,7 @@ func optionNames() (all []string) {
 }
 
 // config handles FT.CONFIG GET option, HELP option and SET option value, the legacy interface to the search-*
-// parameters. The option * selects all options. It runs with the global lock (gate) held exclusively.
+// parameters. The option * selects all options. It runs with the gate held exclusively.
 func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) > 1 && !c.Is(1, "get") && !c.Is(1, "help") && !c.Is(1, "set") {
 		c.Error(fmt.Sprintf("ERR unknown subcommand '%.128s'. Try %s HELP.", c.Args[1], c.Row.FullName()))

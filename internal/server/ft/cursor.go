@@ -56,7 +56,7 @@ const defaultCursorCount = 1000 // rows per reply
 const errCursorMemory = "ERR cursors need too much memory: together they exceed the limit set by maxmemory and " +
 	"proto-max-bulk-len"
 
-// openCursor creates a cursor, which is initially busy. The caller must hold the global lock (gate).
+// openCursor creates a cursor, which is initially busy. The caller must hold the gate.
 func (s *Search) openCursor(ix *registry.Index, a *aggregation) (*cursor, error) {
 	cs := &s.cursors
 	c := &cursor{aggregation: a, index: ix, count: a.steps.Cursor.Count, busy: true, lastUse: time.Now()}

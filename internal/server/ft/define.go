@@ -11,8 +11,8 @@ import (
 
 // definitionHandlers returns the handlers of the commands that change indexes, aliases, dictionaries or documents. The
 // handlers take no client session, because these commands also come from the AOF and from a master. Commands that
-// change indexes, aliases or dictionaries run with the global lock (gate) held exclusively. The names that start with
-// "ft._" are the variants that Redis sends to its replicas.
+// change indexes, aliases or dictionaries run with the gate held exclusively. The names that start with "ft._" are the
+// variants that Redis sends to its replicas.
 func (s *Search) definitionHandlers() command.Handlers {
 	return command.Handlers{
 		"ft.create":        s.create,

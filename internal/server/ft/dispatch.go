@@ -101,7 +101,7 @@ func (s *Search) instrument(g *registry.Generation, replyFn replyFunc) replyFunc
 	}
 }
 
-// newViewer returns a Viewer for a worker that holds the global lock (gate).
+// newViewer returns a Viewer for a worker that holds the gate.
 func (s *Search) newViewer(w *keyspace.Worker) *document.Viewer {
 	return document.NewViewer(w, s.Space.DB(0), s.Slots)
 }

@@ -11,11 +11,11 @@
 //
 // # Query execution
 //
-// A query is parsed on the event loop, which holds the gate (the global big-reader lock) in shared mode. The query then
-// searches a snapshot of the index without locking any keys. Small queries run on the event loop, and others on a
-// background thread (dispatch.go). Where possible, the fields in a reply come from the snapshot's doc values. A key is
-// locked only if the reply needs a field without doc values. FT.SEARCH uses optimistic concurrency: if a hit has
-// changed by the time its key is read, the search is repeated.
+// A query is parsed on the event loop, which holds the gate in shared mode. The query then searches a snapshot of the
+// index without locking any keys. Small queries run on the event loop, and others on a background thread (dispatch.go).
+// Where possible, the fields in a reply come from the snapshot's doc values. A key is locked only if the reply needs a
+// field without doc values. FT.SEARCH uses optimistic concurrency: if a hit has changed by the time its key is read,
+// the search is repeated.
 //
 // # Clusters
 //

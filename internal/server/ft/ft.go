@@ -73,7 +73,7 @@ func newWorkerPool(e *engine.Engine, n int) chan *keyspace.Worker {
 	return pool
 }
 
-// tick does the periodic work of the subsystem. The cron calls it without holding the global lock (gate).
+// tick does the periodic work of the subsystem. The cron calls it without holding the gate.
 func (s *Search) tick(w *keyspace.Worker, now time.Time) {
 	s.peers.CloseIdle(now)
 	s.cursors.closeIdle(now)

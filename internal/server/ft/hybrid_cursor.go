@@ -41,7 +41,7 @@ func (h *hybrid) subquery(subquery int) (a *aggregation, err error) {
 }
 
 // openHybridCursors opens both cursors and marks them as in use (busy). On error it opens neither. The caller must hold
-// the global lock (gate).
+// the gate.
 func (s *Search) openHybridCursors(ix *registry.Index, h *hybrid) (pair hybridCursors, err error) {
 	for i := range pair {
 		var a *aggregation

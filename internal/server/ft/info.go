@@ -60,7 +60,7 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 	}
 }
 
-// replyInfo writes the reply of FT.INFO. The caller must hold the global lock (gate).
+// replyInfo writes the reply of FT.INFO. The caller must hold the gate.
 func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Generation, info registry.Info) {
 	b := s.Cfg.NewBudget()
 	// The size of the reply is bounded by the size of the index definition, so it is enough to check the reply size

@@ -31,7 +31,7 @@ type counters struct {
 	argumentErrors    atomic.Int64 // commands with other invalid arguments
 }
 
-// countQuery counts a query on an index. The caller must hold the global lock (gate).
+// countQuery counts a query on an index. The caller must hold the gate.
 func (s *Search) countQuery(ix *registry.Index, dialect int) {
 	ix.NoteUse(s.Space.Now())
 	ix.NoteDialect(dialect)

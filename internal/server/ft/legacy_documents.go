@@ -62,7 +62,7 @@ func (s *Search) add(c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	c.Keys = []keyspace.Key{s.Space.Key(c.Args[2])} // the global lock is held exclusively, so no key lock is needed
+	c.Keys = []keyspace.Key{s.Space.Key(c.Args[2])} // the gate is held exclusively, so no key lock is needed
 	a, err := parseAdd(c.Args[3:])
 	if err == nil {
 		err = s.checkAdd(c, ix, a)

@@ -13,7 +13,7 @@ type searchLimits struct {
 	budget   budget.Budget
 }
 
-// searchLimits returns the limits for a command that starts now. The caller must hold the global lock (gate).
+// searchLimits returns the limits for a command that starts now. The caller must hold the gate.
 func (s *Search) searchLimits() *searchLimits {
 	l := &searchLimits{budget: s.Cfg.NewBudget()}
 	if s.Cfg.SearchTimeout != 0 {

@@ -8,8 +8,7 @@ import (
 )
 
 // unreadyGeneration returns the index generation (the version of the index) that a query command would use, if that
-// generation is still being rebuilt from the keys. Otherwise it returns nil. The caller must hold the global lock
-// (gate).
+// generation is still being rebuilt from the keys. Otherwise it returns nil. The caller must hold the gate.
 //
 // Clients would mistake results from such a generation for complete ones, so a query waits for the rebuild. If the
 // query cannot wait, or the rebuild has taken longer than search-timeout, the query fails with LOADING, as in Redis.

@@ -66,7 +66,7 @@ func (q *searchQuery) write(v *document.Viewer, out *resp.Writer, found *exec.Re
 	return consistent
 }
 
-// withKeys calls fn with the global lock (gate) held, and with the keys locked if the reply reads them.
+// withKeys calls fn with the gate held, and with the keys locked if the reply reads them.
 func (q *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, fn func()) {
 	if q.keysNeeded {
 		v.WithKeys(keys, fn)

@@ -29,7 +29,7 @@ type census struct {
 // loopLoad is the load of one event loop.
 type loopLoad struct{ clients, commands, reads int64 }
 
-// takeCensus updates o.census. w must run a survey or hold the gate (the global big-reader lock) exclusively.
+// takeCensus updates o.census. w must run a survey or hold the gate exclusively.
 func (o *Observer) takeCensus(w *keyspace.Worker) {
 	c := &o.census
 	clear(c.errors)

@@ -10,7 +10,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// latencyHistogram implements LATENCY HISTOGRAM. It runs with the gate (the global big-reader lock) held exclusively.
+// latencyHistogram implements LATENCY HISTOGRAM. It runs with the gate held exclusively.
 func (o *Observer) latencyHistogram(s *engine.Session, c *command.Ctx) {
 	stats := o.CommandStats(c.W, true)
 	n, mark := 0, c.Mark()

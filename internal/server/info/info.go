@@ -52,7 +52,7 @@ type Observer struct {
 	metrics         metricsEndpoint
 	hotKeysStartCPU cpuTime // CPU time at the start of the hot key session
 
-	// These fields are accessed during a survey, or with the gate (the global big-reader lock) held exclusively.
+	// These fields are accessed during a survey, or with the gate held exclusively.
 	text          []byte // buffer reused by each INFO
 	census        census
 	recentClients []recentClientCounts // by event loop

@@ -35,7 +35,7 @@ func memoryPurge(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// memoryStats implements MEMORY STATS. It runs with the gate (the global big-reader lock) held exclusively.
+// memoryStats implements MEMORY STATS. It runs with the gate held exclusively.
 func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 	o.takeCensus(c.W)
 	m := o.collectMemory(c.W)

@@ -26,8 +26,7 @@ type memoryReport struct {
 	bytesPerKey           int64
 }
 
-// collectMemory builds a memory report. w must run a survey or hold the gate (the global big-reader lock)
-// exclusively.
+// collectMemory builds a memory report. w must run a survey or hold the gate exclusively.
 func (o *Observer) collectMemory(w *keyspace.Worker) (m memoryReport) {
 	m.used = o.UsedMemory()
 	m.peak, m.startup = o.PeakMemory(m.used), o.Counters.StartMemory

@@ -53,7 +53,7 @@ func (m *metricsEndpoint) close() {
 	}
 }
 
-// StopMetrics shuts down the endpoint permanently. The caller must not hold the gate (the global big-reader lock).
+// StopMetrics shuts down the endpoint permanently. The caller must not hold the gate.
 func (o *Observer) StopMetrics() {
 	_ = o.WithGate(func(w *keyspace.Worker) { // fails only if already stopped
 		w.CloseGate()

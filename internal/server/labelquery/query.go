@@ -29,7 +29,7 @@ type query struct {
 	ctx    context.Context // canceled if the client disconnects
 	w      *keyspace.Worker
 
-	background bool // w enters the gate (the global big-reader lock) only for each access
+	background bool // w enters the gate only for each access
 	tentative  bool // the query gives up as soon as it has used its initial steps
 
 	replacements int  // the database's count at the start; see keyspace.DB.Replacements

@@ -22,7 +22,7 @@ type acceptLimits struct {
 }
 
 // ApplyLimits publishes the current connection limits. noPassword is true if the default user has no password. The gate
-// (the global big-reader lock) must be held exclusively.
+// must be held exclusively.
 func (p *Ports) ApplyLimits(noPassword bool) {
 	preferred, _ := config.ParseSubnets(p.Cfg.PrioritySubnets) // validated when the parameter was set
 	others := int64(p.Cfg.Maxclients)

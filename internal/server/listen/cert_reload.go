@@ -15,8 +15,8 @@ type certReloader struct {
 }
 
 // RefreshCertificates starts a background check of the certificate files if one is due. The cron calls it while holding
-// the gate (the global big-reader lock). Reloaded certificates apply to new connections. If the files are invalid, the
-// old certificates stay in use and each check logs a warning.
+// the gate. Reloaded certificates apply to new connections. If the files are invalid, the old certificates stay in use
+// and each check logs a warning.
 func (p *Ports) RefreshCertificates(now time.Time) {
 	interval := time.Duration(p.Cfg.TlsAutoReloadInterval) * time.Second
 	if interval == 0 || !p.usesTLS() || now.Sub(p.reloader.last) < interval || p.reloader.checking.Swap(true) {

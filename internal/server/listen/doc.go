@@ -2,7 +2,7 @@
 // control. It also provides Link, an outgoing client connection to another server, which is used by MIGRATE, atomic
 // slot migration and cluster-wide search.
 //
-// Admission is decided on the accepting goroutine, outside the gate (the global big-reader lock), using an atomically
-// published copy of the relevant parameters. The TLS handshake runs on its own goroutine. After that, the event loops
-// read and write TLS records themselves.
+// Admission is decided on the accepting goroutine, outside the gate, using an atomically published copy of the relevant
+// parameters. The TLS handshake runs on its own goroutine. After that, the event loops read and write TLS records
+// themselves.
 package listen

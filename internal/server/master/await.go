@@ -34,9 +34,9 @@ func (p *progressSignal) broadcast() {
 	}
 }
 
-// Await is the equivalent of WAIT for a background goroutine. The caller must not hold the gate (the global big-reader
-// lock). Await requests acknowledgments from the replicas, and calls isDone with the gate held whenever a replica or
-// the AOF may have made progress. isDone receives the AOF and replication offsets as of the call to Await.
+// Await is the equivalent of WAIT for a background goroutine. The caller must not hold the gate. Await requests
+// acknowledgments from the replicas, and calls isDone with the gate held whenever a replica or the AOF may have made
+// progress. isDone receives the AOF and replication offsets as of the call to Await.
 //
 // Await returns nil as soon as isDone returns true. If ctx is canceled first, Await returns the cause.
 func (m *Master) Await(ctx context.Context, isDone func(target propagate.Offsets) bool) error {

@@ -54,7 +54,7 @@ func (m *Master) needsExclusiveTick(w *keyspace.Worker, now time.Time, newSecond
 	return unsettled || syncFileMayGo || m.countUnpaired() != 0 || m.Count() == 0 && m.backlogExpired(now)
 }
 
-// tickExclusively does all the periodic work. w holds the gate (the global big-reader lock) exclusively.
+// tickExclusively does all the periodic work. w holds the gate exclusively.
 func (m *Master) tickExclusively(w *keyspace.Worker, now time.Time) {
 	if !m.persist.Quiescent() {
 		return

@@ -77,8 +77,8 @@ func (r *Replica) parsePeerID(c *command.Ctx, i int, errPrefix string) (id int64
 	return id, ok
 }
 
-// inheritOptions copies the snapshot options of the main channel to the RDB channel r. The gate (the global big-reader
-// lock) must be held exclusively.
+// inheritOptions copies the snapshot options of the main channel to the RDB channel r. The gate must be held
+// exclusively.
 func (r *Replica) inheritOptions() {
 	if mainChannel := r.master.findUnpaired(r.mainChannelID); mainChannel != nil {
 		r.maxRDBVersion = mainChannel.maxRDBVersion

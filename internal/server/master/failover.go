@@ -1,8 +1,7 @@
 package master
 
 // Failover is the state of the FAILOVER command. Writes are paused until a replica has caught up; that replica then
-// becomes the master, and this server becomes its replica. Fields are written with the gate (the global big-reader
-// lock) held exclusively.
+// becomes the master, and this server becomes its replica. Fields are written with the gate held exclusively.
 type Failover struct {
 	State failoverState
 	Host  string // the target replica; "" selects the first replica that catches up

@@ -19,7 +19,7 @@ import (
 )
 
 // Master is the subsystem that serves this server's replicas. Unless noted otherwise, reading a field requires holding
-// the gate (the global big-reader lock), and writing one requires holding it exclusively.
+// the gate, and writing one requires holding it exclusively.
 type Master struct {
 	*engine.Engine
 	persist *persistence.Persistence

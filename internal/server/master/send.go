@@ -16,7 +16,7 @@ import (
 const sendChunkSize = 128 << 10
 
 // sendNext sends the next chunk of the RDB file or the replication stream, once the previous chunk has been written to
-// the socket. It runs on the replica's event loop with the gate (the global big-reader lock) held.
+// the socket. It runs on the replica's event loop with the gate held.
 func (r *Replica) sendNext() {
 	if r.IsClosed() {
 		return

@@ -44,8 +44,8 @@ type disklessTarget struct {
 	busy bool // the current chunk has not been fully sent
 }
 
-// startDisklessTransfer starts a snapshot that is streamed directly to the given replicas. w must hold the gate (the
-// global big-reader lock) exclusively, and no snapshot may be running.
+// startDisklessTransfer starts a snapshot that is streamed directly to the given replicas. w must hold the gate
+// exclusively, and no snapshot may be running.
 func (m *Master) startDisklessTransfer(w *keyspace.Worker, replicas []*Replica, kind snapshotKind) {
 	o := snapshot.Options(m.Cfg, cmp.Or(kind.version, rdb.Version))
 	o.Compress, o.NoChecksum = o.Compress && !kind.noCompress, o.NoChecksum || kind.noChecksum

@@ -13,7 +13,7 @@ const stallCheckTimeout = time.Second
 // afterStall is called after a process stall, that is, after the whole server has not run for a while. A replica may
 // have been promoted in the meantime, so acknowledgments sent before the stall, even unread ones, do not prove that the
 // replicas are still attached. If min-replicas-to-write is set, writes are therefore paused until enough replicas have
-// acknowledged a new PING. w holds the gate (the global big-reader lock) exclusively.
+// acknowledged a new PING. w holds the gate exclusively.
 func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 	m.Each(func(r *Replica) { r.stuckSince = w.Now })
 	if !m.needsReplicas() || m.tooFewReplicas() || m.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {

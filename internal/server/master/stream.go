@@ -9,8 +9,7 @@ import (
 // replicas is woken once and sends them the new data.
 
 // notifyLoops makes all event loops send new stream data to their replicas. The cron calls it, and so does each event
-// loop at the end of an iteration. The caller does not hold the gate (the global big-reader lock). callerLoop is the
-// calling event loop, or nil.
+// loop at the end of an iteration. The caller does not hold the gate. callerLoop is the calling event loop, or nil.
 func (m *Master) notifyLoops(callerLoop *engine.Loop) {
 	end := min(m.Changes.Replicas.End.Load(), m.Changes.Stream.ReadLimit())
 	if m.notifiedOffset.Load() == end {

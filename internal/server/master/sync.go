@@ -20,8 +20,7 @@ import (
 //	               │                               └────────────────────────────^       diskless
 //	               └── +CONTINUE ───────────────────────────────────────────────^       partial resynchronization
 
-// syncCommand implements SYNC and PSYNC replicationid offset [FAILOVER]. It runs with the gate (the global big-reader
-// lock) held exclusively.
+// syncCommand implements SYNC and PSYNC replicationid offset [FAILOVER]. It runs with the gate held exclusively.
 func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 	if s.IsReplica() || s.IsMonitor() {
 		return // no reply, as in Redis

@@ -160,7 +160,7 @@ func (m *Master) AllVermilion() bool {
 }
 
 // progress returns the WAIT or WAITAOF reply for the current state, and whether g has been reached. It runs on an event
-// loop with the gate (the global big-reader lock) held.
+// loop with the gate held.
 func (m *Master) progress(g goal) (reply []byte, reached bool) {
 	n := m.countAcknowledged(g)
 	if m.InGroup() {

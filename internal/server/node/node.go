@@ -195,8 +195,8 @@ func (n *node) applyCPUList() int {
 	return cpus
 }
 
-// adjustOOM sets the process's OOM score according to oom-score-adj. It is called at startup or with the gate (the
-// global big-reader lock) held exclusively.
+// adjustOOM sets the process's OOM score according to oom-score-adj. It is called at startup or with the gate held
+// exclusively.
 func (n *node) adjustOOM() error {
 	if n.cfg.OomScoreAdj == config.OomScoreAdjNo {
 		return n.oomScore.Restore(n.log)

@@ -26,8 +26,7 @@ import (
 //
 // In the comments of this file, "the log" is the aof.Log, not the server log.
 //
-// Unless noted otherwise, reading a field requires holding the gate (the global big-reader lock), and writing one
-// requires holding it exclusively.
+// Unless noted otherwise, reading a field requires holding the gate, and writing one requires holding it exclusively.
 type aofState struct {
 	Set   *aof.Set
 	Owned bool     // this server loaded or wrote the files of Set

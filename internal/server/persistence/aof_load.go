@@ -19,7 +19,7 @@ import (
 type replayer struct {
 	persist   *Persistence
 	w         *keyspace.Worker
-	exclusive bool // w holds the global lock (the gate) exclusively for the whole load
+	exclusive bool // w holds the gate exclusively for the whole load
 	ctx       command.Ctx
 	multi     bool
 	queue     [][][]byte // copies of the commands queued since MULTI
@@ -129,8 +129,7 @@ func (r *replayer) call(h command.Handler, lock cmdtable.LockClass) cmdtable.Loc
 	return cmdtable.LockWorld
 }
 
-// enter acquires the locks that a command needs. It acquires none if the gate (the global big-reader lock) is held
-// exclusively for the whole load.
+// enter acquires the locks that a command needs. It acquires none if the gate is held exclusively for the whole load.
 func (r *replayer) enter(lock cmdtable.LockClass) {
 	r.w.ReadClock()
 	if r.exclusive {

@@ -32,7 +32,7 @@ type rewrite struct {
 	incrementalSync bool // aof-rewrite-incremental-fsync
 }
 
-// bgrewriteaof implements BGREWRITEAOF. It runs with the gate (the global big-reader lock) held exclusively.
+// bgrewriteaof implements BGREWRITEAOF. It runs with the gate held exclusively.
 func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 	a := &p.AOF
 	switch {

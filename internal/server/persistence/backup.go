@@ -25,8 +25,8 @@ import (
 // snapshot (the base file) and an aof.Log of the later writes, and is complete once BACKUP SEAL has closed that log.
 //
 // A backup is independent of the server's own AOF, which may be rewritten, enabled or disabled in the meantime. Write
-// commands never wait for backup data to reach the disk. Reading a field requires holding the gate (the global
-// big-reader lock), and writing one requires holding it exclusively.
+// commands never wait for backup data to reach the disk. Reading a field requires holding the gate, and writing one
+// requires holding it exclusively.
 type backup struct {
 	backupState
 	set *aof.Set

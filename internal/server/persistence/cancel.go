@@ -34,8 +34,7 @@ func (b *BackgroundSave) Cancel() (first bool) {
 func (b *BackgroundSave) IsCanceled() bool { return b.canceled.Load() }
 
 // SnapshotRunning reports whether a new snapshot has to wait. That is the case while any snapshot is running, and while
-// a canceled snapshot or a stopped AOF log is still using its files. The caller must hold the gate (the global
-// big-reader lock).
+// a canceled snapshot or a stopped AOF log is still using its files. The caller must hold the gate.
 func (p *Persistence) SnapshotRunning() bool {
 	return p.running != nil || p.Saving != nil || p.AOF.logClosing()
 }

@@ -22,8 +22,7 @@ func (p *Persistence) flushAll(l *engine.Loop, w *keyspace.Worker, lazy bool) {
 
 // saveAfterFlush replaces the RDB file after FLUSHALL, so that a restart does not restore the flushed data. The dataset
 // has no keys, so the snapshot is tiny. It is encoded in memory immediately and written in the background. The returned
-// channel is closed when the write has succeeded or failed. w must hold the gate (the global big-reader lock)
-// exclusively.
+// channel is closed when the write has succeeded or failed. w must hold the gate exclusively.
 func (p *Persistence) saveAfterFlush(w *keyspace.Worker) (written <-chan struct{}) {
 	saver := snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), snapshot.Options(p.Cfg, p.Cfg.RdbVersion))
 	var data []byte

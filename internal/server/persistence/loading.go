@@ -50,7 +50,7 @@ func (l *Loading) noteExpired(db int, name []byte) {
 }
 
 // ChangeLoading enters the loading state, or leaves it if state is nil. On leaving, it applies any change to appendonly
-// that was made in the meantime. The gate (the global big-reader lock) must be held exclusively.
+// that was made in the meantime. The gate must be held exclusively.
 func (p *Persistence) ChangeLoading(state *Loading) {
 	p.SetLoading(state)
 	p.savedDirty = p.dirty()

@@ -12,7 +12,7 @@ import (
 )
 
 // Persistence is the subsystem that manages the server's RDB file, AOF and backups. Unless noted otherwise, reading a
-// field requires holding the gate (the global big-reader lock), and writing one requires holding it exclusively.
+// field requires holding the gate, and writing one requires holding it exclusively.
 type Persistence struct {
 	*engine.Engine
 

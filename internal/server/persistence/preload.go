@@ -11,7 +11,7 @@ import (
 )
 
 // OpenAtStart opens the AOF file set at startup. appendOnly is the value of the appendonly parameter at startup. The
-// gate (the global big-reader lock) must be held exclusively.
+// gate must be held exclusively.
 //
 // OpenAtStart reports whether the server should restore the backup named by the preload-file parameter instead of
 // loading its own files. In that case the AOF is not read at all, because it may hold the damaged data that the backup

@@ -100,8 +100,7 @@ func (p *Persistence) preserveForeignFile(file *File, name string) error {
 
 // RetireFiles renames the files from the time before this server joined a Raft group: its AOF and, if withRDB is set,
 // its RDB file. The group's data supersedes them, but a server that leaves the group would load them, and would even
-// prefer the AOF to a newer RDB file. w must be outside the gate (the global big-reader lock), and no save may be
-// running.
+// prefer the AOF to a newer RDB file. w must be outside the gate, and no save may be running.
 func (p *Persistence) RetireFiles(w *keyspace.Worker, withRDB bool) {
 	var dir string
 	var names []string

@@ -69,7 +69,7 @@ type snapshotEncoder interface {
 	EndLarge()
 	Drain(write func([]byte) error) error
 	End(write func([]byte) error) error
-	// All encodes the whole dataset at once; w holds the gate (the global big-reader lock) exclusively.
+	// All encodes the whole dataset at once; w holds the gate exclusively.
 	All(w *keyspace.Worker, write func([]byte) error, pace func()) error
 	// SetVersion stores the format version in the complete file, after End.
 	SetVersion(f rdb.WrittenFile) error

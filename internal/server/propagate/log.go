@@ -20,8 +20,7 @@ import (
 //	                                                 ├──> aof.Log              a backup in progress
 //	                                                 └──> replication.Stream   replicas
 //
-// Unless noted otherwise, reading a field requires holding the gate (the global big-reader lock), and writing one
-// requires holding it exclusively.
+// Unless noted otherwise, reading a field requires holding the gate, and writing one requires holding it exclusively.
 type Log struct {
 	space *keyspace.Space
 	// serializes the commits of different workers; while it is held, only the sinks' own locks are acquired

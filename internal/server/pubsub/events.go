@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/server/channels"
 )
 
-// hookEvents installs or removes the keyspace's notification hooks according to notify-keyspace-events. The gate (the
-// global big-reader lock) must be held exclusively.
+// hookEvents installs or removes the keyspace's notification hooks according to notify-keyspace-events. The gate must
+// be held exclusively.
 func (b *Broker) hookEvents() {
 	const keyChannels = config.NotifyKeyspace | config.NotifyKeyevent
 	const subkeyChannels = config.NotifySubkeyspace | config.NotifySubkeyevent | config.NotifySubkeyspaceItem |

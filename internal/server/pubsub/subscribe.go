@@ -60,7 +60,7 @@ type Broker struct {
 	ForwardToCluster func(kind channels.Kind, channel, payload []byte)
 
 	// MayWatch reports whether a user may receive the events of a live query (FT.WATCH). It is called with the gate
-	// (the global big-reader lock) held exclusively.
+	// held exclusively.
 	MayWatch func(u *acl.User, watch string) bool
 }
 

@@ -47,7 +47,7 @@ func (ts *topics) deliverEvent(t *topic, payload []byte) (receivers int) {
 }
 
 // Watch subscribes a session to a live query, whose memory in bytes is kept up to date in size. It must be called on
-// the session's event loop, while holding the gate (the global big-reader lock).
+// the session's event loop, while holding the gate.
 func (b *Broker) Watch(s *engine.Session, watch string, size *atomic.Int64) {
 	sub := b.AsSubscriber(s)
 	s.Class = config.ClientPubsub

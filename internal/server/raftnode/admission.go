@@ -87,7 +87,7 @@ func refuseInGroup(c *command.Ctx, what, reason string) {
 }
 
 // logOriginalNames makes the leader log renamed commands under their original names, so that rename-command may differ
-// between nodes and over time. The gate (the global big-reader lock) must be held exclusively.
+// between nodes and over time. The gate must be held exclusively.
 func (g *Group) logOriginalNames() error {
 	visible, builtin := g.Commands, g.BuiltinCommands()
 	if visible == builtin {

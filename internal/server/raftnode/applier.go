@@ -19,7 +19,7 @@ import (
 // engine, so they run exactly like the stream of a master: with keyspace events, invalidations and atomic transactions.
 type applier struct {
 	group *Group
-	// These fields are written by the tasks, inside the gate (holding the global lock) or exclusively.
+	// These fields are written by the tasks, inside the gate or exclusively.
 	session *logSession // nil if there is none
 	db      int         // the database that the stream has selected, while there is no session
 }

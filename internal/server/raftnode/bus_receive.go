@@ -151,8 +151,8 @@ var psyncRow = cmdtable.Lookup([]byte("psync"))
 
 // authenticate reports whether a handshake has the credentials that a replica would need.
 //
-// Reading the users takes the gate (the global big-reader lock). While a slow command holds it, the credentials that
-// were last found valid are accepted, so that a follower can still reconnect.
+// Reading the users takes the gate. While a slow command holds it, the credentials that were last found valid are
+// accepted, so that a follower can still reconnect.
 func (b *bus) authenticate(h *handshake) bool {
 	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q", h.User, h.Password))
 	known := b.accepted.Load()

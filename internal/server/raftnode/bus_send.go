@@ -35,8 +35,7 @@ type bus struct {
 	senders map[string]*sender
 }
 
-// busSettings is a copy of the parameters for the bus, which must work while a command holds the gate (the global
-// big-reader lock).
+// busSettings is a copy of the parameters for the bus, which must work while a command holds the gate.
 type busSettings struct {
 	user, password string
 	source         string // bind-source-addr

@@ -37,8 +37,8 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 	)
 }
 
-// withCurrentNodes wraps CONFIG REWRITE, which runs with the gate (the global big-reader lock) held exclusively. It
-// brings raft-nodes up to date first, so that the node can still find the group if it loses its disk.
+// withCurrentNodes wraps CONFIG REWRITE, which runs with the gate held exclusively. It brings raft-nodes up to date
+// first, so that the node can still find the group if it loses its disk.
 func (g *Group) withCurrentNodes(rewrite engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		if addresses := g.status.Load().Addresses; len(addresses) != 0 {

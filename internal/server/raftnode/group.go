@@ -163,8 +163,8 @@ func (g *Group) quarantine(damage error) error {
 	return err
 }
 
-// Start makes the node take part in the group. hasData reports whether the server has loaded any data. The gate (the
-// global big-reader lock) must be held exclusively.
+// Start makes the node take part in the group. hasData reports whether the server has loaded any data. The gate must be
+// held exclusively.
 func (g *Group) Start(hasData bool) error {
 	if g.ctx.Err() != nil {
 		return nil
@@ -302,8 +302,7 @@ func (g *Group) logLeader(s raftgroup.State) {
 	}
 }
 
-// becomeFollower makes the server a replica of the leader, which may be unknown. The gate (the global big-reader lock)
-// must be held exclusively.
+// becomeFollower makes the server a replica of the leader, which may be unknown. The gate must be held exclusively.
 func (g *Group) becomeFollower() {
 	var leader config.Master
 	if s := g.state.Load(); s.Role != raftgroup.Leader {

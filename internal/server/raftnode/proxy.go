@@ -16,7 +16,7 @@ import (
 // This file connects package leaderproxy to the bus and to the state of the node.
 
 // ListenForClients opens raft-proxy-port and raft-sentinel-port, if they are set. It must be called after
-// listen.Ports.Listen, with the gate (the global big-reader lock) held exclusively.
+// listen.Ports.Listen, with the gate held exclusively.
 func (g *Group) ListenForClients() error {
 	if err := g.Discovery.Listen(g.bus.Encrypted); err != nil {
 		return err

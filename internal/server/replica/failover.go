@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/server/master"
 )
 
-// failoverCommand implements FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]. It runs with the gate (the
-// global big-reader lock) held exclusively.
+// failoverCommand implements FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]. It runs with the gate held
+// exclusively.
 func (rp *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
 	if rp.Cfg.ClusterEnabled {
 		c.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")

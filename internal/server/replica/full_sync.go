@@ -167,7 +167,7 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 }
 
 // installFile makes the received file this server's RDB file, unless rdb-del-sync-files applies. It does not need the
-// global lock (the gate) while doing so, because no snapshot can start until finish is called.
+// gate while doing so, because no snapshot can start until finish is called.
 func (c *snapshotLoad) installFile(file *persistence.File) {
 	rp, w := c.replicator, c.replicator.w
 	w.Enter()
@@ -317,8 +317,8 @@ func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
 	return nil
 }
 
-// discardHistory discards the old replication history and disconnects the replicas that depend on it. The gate (the
-// global big-reader lock) must be held exclusively.
+// discardHistory discards the old replication history and disconnects the replicas that depend on it. The gate must be
+// held exclusively.
 func (c *snapshotLoad) discardHistory() {
 	c.replicator.discardCachedMaster()
 	c.replicator.replicas.DisconnectAll(c.replicator.w)

@@ -21,8 +21,7 @@ func (rp *Replicator) replicaofHandlers() map[string]engine.Handler {
 	}
 }
 
-// replicaof implements REPLICAOF host port | NO ONE. It runs with the gate (the global big-reader lock) held
-// exclusively.
+// replicaof implements REPLICAOF host port | NO ONE. It runs with the gate held exclusively.
 func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 	current := rp.Role().Master
 	if rp.Cfg.ClusterEnabled {

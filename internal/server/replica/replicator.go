@@ -25,8 +25,8 @@ import (
 //	                 ^                             └── +CONTINUE ─┘       │
 //	                 └──────────────────────── connection lost ───────────┘
 //
-// REPLICAOF stops the connector and the session with the gate (the global big-reader lock) held exclusively. The
-// connector also holds the gate exclusively when it replaces data, and first checks that it has not been stopped.
+// REPLICAOF stops the connector and the session with the gate held exclusively. The connector also holds the gate
+// exclusively when it replaces data, and first checks that it has not been stopped.
 type Replicator struct {
 	*engine.Engine
 	persist  *persistence.Persistence

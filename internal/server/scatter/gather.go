@@ -42,8 +42,8 @@ type Request struct {
 // Gather sends a request to all masters and returns their payloads, which together cover each key of the cluster
 // exactly once. The payloads are ordered by their lowest slots.
 //
-// Gather blocks, and must be called without holding the global lock (gate). If a payload is an error reply, Gather
-// returns it as the error. Except for ErrConflict and context errors, the error texts are meant for clients.
+// Gather blocks, and must be called without holding the gate. If a payload is an error reply, Gather returns it as the
+// error. Except for ErrConflict and context errors, the error texts are meant for clients.
 func (p *Peers) Gather(ctx context.Context, req Request) ([]resp.Value, error) {
 	c := newCoverage()
 	for retries := 0; ; {

@@ -20,8 +20,7 @@ type ownership struct {
 	onlyOwnedKeys bool // all local keys are in owned slots, and no migration is in progress
 }
 
-// readOwnership computes the ownership from the slot map. It does not set onlyOwnedKeys. The caller must hold the
-// global lock (gate).
+// readOwnership computes the ownership from the slot map. It does not set onlyOwnedKeys. The caller must hold the gate.
 func (p *Peers) readOwnership() *ownership {
 	m := p.Slots
 	o := &ownership{master: !p.IsReplica(), hidden: m.Hidden}

@@ -199,7 +199,7 @@ func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
 	return &KeyFilter{Allows: allows, Selective: 2*r.covered.Len() < held}
 }
 
-// A Worker gives WritePartial access to the global lock (gate).
+// A Worker gives WritePartial access to the gate.
 type Worker interface {
 	// WithGate calls f with the gate held.
 	WithGate(f func())

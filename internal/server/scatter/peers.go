@@ -29,7 +29,7 @@ type Peers struct {
 	idle    listen.LinkPool // idle connections
 	limiter limiter
 	workers chan *keyspace.Worker // pool of workers for WithGate
-	// nil until the first change of the slot map; written with the global lock (gate) held exclusively
+	// nil until the first change of the slot map; written with the gate held exclusively
 	ownership *ownership
 }
 

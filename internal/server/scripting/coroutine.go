@@ -13,7 +13,7 @@ import (
 
 // coroutine runs an event loop's script commands on a separate stack, using iter.Pull. A slow script can therefore be
 // suspended between two instructions while the event loop serves its other clients, and resumed later. The script holds
-// the global lock (the gate) exclusively while it runs, and releases it while suspended:
+// the gate exclusively while it runs, and releases it while suspended:
 //
 //	event loop   Run ── next ┐            ┌─> other sessions (BUSY), timers ┐             ┌─> reply
 //	coroutine                └─ script ───┘ yield                           └─ script ────┘

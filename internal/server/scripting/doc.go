@@ -5,7 +5,7 @@
 // A script is key-scoped if static analysis shows that it accesses only its declared keys. Such a script locks those
 // keys like an ordinary command and runs in the event loop's own interpreter. Other scripts start in the same way, but
 // speculatively: if one needs more than key locks, or runs for long, its changes are rolled back (speculate.go). It
-// then runs again on a coroutine, with the gate (the global big-reader lock) held exclusively:
+// then runs again on a coroutine, with the gate held exclusively:
 //
 //	event loop:  command ── run coroutine ── finished? ── reply
 //	                           │                └ no: release the gate, serve others (BUSY), reacquire, resume

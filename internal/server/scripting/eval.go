@@ -32,8 +32,8 @@ func (g *Scripting) scriptHandlers() map[string]engine.Handler {
 	}
 }
 
-// Scripting is the server subsystem for scripts and functions. Writing its fields requires the gate (the global
-// big-reader lock) in exclusive mode; reading them requires it in either mode.
+// Scripting is the server subsystem for scripts and functions. Writing its fields requires the gate in exclusive mode;
+// reading them requires it in either mode.
 type Scripting struct {
 	*engine.Engine
 

@@ -6,7 +6,7 @@ import (
 )
 
 // SharedMemory returns the memory of scripts and functions that belongs to no event loop. The caller must run a survey
-// (see keyspace.Worker.Survey) or hold the global lock (the gate) exclusively.
+// (see keyspace.Worker.Survey) or hold the gate exclusively.
 func (g *Scripting) SharedMemory() script.Memory {
 	m := g.Lua.Memory()
 	m.Add(g.replayRun.interpreter.Memory())

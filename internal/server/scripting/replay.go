@@ -65,8 +65,8 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 	case row == publishRow, row == engine.SPublishRow:
 		c.Int(0)
 	default:
-		// The command's handler needs a session, so create a temporary one. It can use any event loop, because the
-		// global lock (gate) is held exclusively.
+		// The command's handler needs a session, so create a temporary one. It can use any event loop, because the gate
+		// is held exclusively.
 		s := &engine.Session{
 			Loop: r.scripts.Engine.Loops[0], DB: c.DB, Proto: c.Proto,
 			User: r.scripts.Users.Default(), Auth: engine.Auth{Authenticated: true},

@@ -13,7 +13,7 @@ import (
 // speculation is the state of a speculative run: a script that is not known to be key-scoped, but starts with only its
 // declared keys locked. The run locks other keys as it encounters them and keeps an undo log; see
 // keyspace.Worker.BeginUndo. If the script needs more than that, the run is abandoned and leaves no trace, and the
-// script starts again with the gate (the global big-reader lock) held exclusively.
+// script starts again with the gate held exclusively.
 type speculation struct {
 	active  bool
 	slot    int            // Loop.Slot at the start; the commands that the script calls overwrite it

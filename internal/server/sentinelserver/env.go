@@ -25,8 +25,7 @@ func (s *Sentinel) Log(level logfile.Level, text string) { s.log.Logf(level, "%s
 // LogLevel implements sentinel.Env.
 func (s *Sentinel) LogLevel() config.Loglevel { return s.cfg.Loglevel }
 
-// SetLogLevel implements sentinel.Env. It is called only by a command that holds the gate (the global big-reader lock)
-// exclusively.
+// SetLogLevel implements sentinel.Env. It is called only by a command that holds the gate exclusively.
 func (s *Sentinel) SetLogLevel(level config.Loglevel) {
 	if err := s.cfg.Set([]config.Pair{{Name: "loglevel", Value: level.String()}}, config.SetOptions{}); err != nil {
 		s.log.Warningf("Can't change loglevel: %v", err)

@@ -20,8 +20,8 @@ const (
 	queryTimeout = time.Second
 )
 
-// updateClusterState calls fn to modify the cluster state, with the gate (the global big-reader lock) held exclusively.
-// It returns the error from fn, or an error if the server is shutting down.
+// updateClusterState calls fn to modify the cluster state, with the gate held exclusively. It returns the error from
+// fn, or an error if the server is shutting down.
 func (m *Manager) updateClusterState(fn func(s *cluster.State) error) error {
 	var fnErr error
 	err := m.exclusively(func(w *keyspace.Worker) {

@@ -36,7 +36,7 @@ type Manager struct {
 	jobs    []*exportJob // exports from this node; the first one runs and the others are queued
 	stopped bool         // no more goroutines may be started
 
-	// The following fields are written with the gate (the global big-reader lock) held exclusively.
+	// The following fields are written with the gate held exclusively.
 	imports       []*importSession
 	trimmingSlots cluster.SlotSet // slots whose leftover keys are being deleted (trimmed)
 	announced     announcedState

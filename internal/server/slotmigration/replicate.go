@@ -21,8 +21,8 @@ import (
 //	FROM node range...         this master is importing these slots from the given node
 //	TAKEN range...             this master has committed to taking ownership of these slots
 
-// announcedState is the migration state that was last sent to the replicas. It is written with the gate (the global
-// big-reader lock) held exclusively.
+// announcedState is the migration state that was last sent to the replicas. It is written with the gate held
+// exclusively.
 type announcedState struct {
 	stale    cluster.SlotSet
 	export   *cluster.Export

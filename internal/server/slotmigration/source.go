@@ -176,7 +176,7 @@ func (j *exportJob) sendLibraries() error {
 }
 
 // attach subscribes the job to keyspace events and to the commands that are propagated to replicas, and prepares the
-// slot snapshots. The gate (the global big-reader lock) is held exclusively.
+// slot snapshots. The gate is held exclusively.
 func (j *exportJob) attach(*keyspace.Worker) {
 	m := j.manager
 	j.stream = slotStream{cfg: m.Cfg, commands: m.Commands, copying: -1, overflow: func() { j.cancel(errOverflow) }}

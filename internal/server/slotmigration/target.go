@@ -18,8 +18,7 @@ import (
 // the source sends the keys. It also implements keyspace.Listener, to detect when other clients change the imported
 // keys.
 //
-// It is used either with the gate (the global big-reader lock) held exclusively, or on the session's event loop with
-// the gate held in shared mode.
+// It is used either with the gate held exclusively, or on the session's event loop with the gate held in shared mode.
 type importSession struct {
 	manager  *Manager
 	task     *task

@@ -57,8 +57,7 @@ func (t *task) state() (redis, valkey string) {
 }
 
 // task is this node's record of one migration, as source or as target. The first group of fields is set at creation,
-// and Manager.mu guards the rest. Changing task.committed also requires holding the gate (the global big-reader lock)
-// exclusively.
+// and Manager.mu guards the rest. Changing task.committed also requires holding the gate exclusively.
 type task struct {
 	id             string
 	ranges         []cluster.Range

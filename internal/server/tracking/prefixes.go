@@ -114,7 +114,7 @@ func (k *Tracking) flushBroadcasts(l *engine.Loop) {
 }
 
 // broadcast sends the changed keys of each prefix to its clients and clears batch. l is the calling event loop, which
-// must hold the gate (the global big-reader lock); it is nil for the cron.
+// must hold the gate; it is nil for the cron.
 func (k *Tracking) broadcast(l *engine.Loop, batch pendingKeys) {
 	for _, p := range slices.SortedFunc(maps.Keys(batch), func(a, b *prefix) int {
 		return cmp.Compare(a.name, b.name)

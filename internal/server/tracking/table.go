@@ -128,7 +128,7 @@ func (t *trackingTable) countRemoval(keyLen int, r *readers) {
 	t.addToCounters(-1, -int64(r.size()), -(trackedKeyBytes + int64(keyLen) + moreReadersBytes(r.size())))
 }
 
-// clear empties the table. The gate (the global big-reader lock) must be held exclusively.
+// clear empties the table. The gate must be held exclusively.
 func (t *trackingTable) clear() {
 	for i := range t.stripes {
 		t.stripes[i].keys = nil

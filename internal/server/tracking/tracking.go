@@ -38,7 +38,7 @@ type Tracking struct {
 	loops   []trackingLoop
 	pending pendingKeys // BCAST keys changed by the cron
 
-	// cronMaxEvictions limits the next cron run. It is protected by the gate (the global big-reader lock).
+	// cronMaxEvictions limits the next cron run. It is protected by the gate.
 	cronMaxEvictions int
 }
 

@@ -37,7 +37,7 @@ func (co *Coordinator) mayChange(c *command.Ctx) bool {
 }
 
 // authorize checks a client's permission for a change against the local definitions, and determines whether the change
-// deletes documents. The caller must hold the gate (the global big-reader lock).
+// deletes documents. The caller must hold the gate.
 //
 // By the time another master runs the change, its indexes may cover other keys than were checked here. So authorize
 // attaches a precondition (IFKEYS) that carries the keysChecksum of each index involved. A master runs the change only

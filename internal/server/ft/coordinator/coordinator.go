@@ -15,8 +15,8 @@ type Coordinator struct {
 	*engine.Engine
 	indexes *registry.Registry
 	peers   *scatter.Peers
-	// workers is the pool of keyspace workers shared with background queries. Taking the gate (the global big-reader
-	// lock) requires a worker, so tryCutover borrows one from this pool.
+	// workers is the pool of keyspace workers shared with background queries. Taking the gate requires a worker, so
+	// tryCutover borrows one from this pool.
 	workers  chan *keyspace.Worker
 	handlers command.Handlers // the handlers of the commands that change definitions
 	check    catalogCheck

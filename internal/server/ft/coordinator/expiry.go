@@ -10,7 +10,7 @@ import (
 )
 
 // ExpireIndexes starts to drop expired temporary indexes on all masters, unless an earlier call is still in progress.
-// The caller must hold the global lock (gate).
+// The caller must hold the gate.
 func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
 	if !co.expiryMu.TryLock() {
 		return

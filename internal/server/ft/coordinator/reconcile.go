@@ -16,7 +16,7 @@ import (
 )
 
 // Reconcile brings the catalogs (the versioned index definitions) of all masters into agreement. It blocks, and must be
-// called without holding the global lock (gate).
+// called without holding the gate.
 func (co *Coordinator) Reconcile() error {
 	nodes, err := co.peers.Masters()
 	if err == nil {

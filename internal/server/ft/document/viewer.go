@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// A Viewer gives a query access to keys, wherever the query runs. On an event loop, the global lock (gate) is already
-// held. In the background, the Viewer acquires the gate only for the duration of each access.
+// A Viewer gives a query access to keys, wherever the query runs. On an event loop, the gate is already held. In the
+// background, the Viewer acquires the gate only for the duration of each access.
 type Viewer struct {
 	*keyspace.Worker
 	scriptSuspended func() bool // nil on an event loop

@@ -23,7 +23,7 @@ const (
 	idlePerTick = 8
 )
 
-// add marks an index as active. The caller must hold the global lock (gate).
+// add marks an index as active. The caller must hold the gate.
 func (a *activeSet) add(ix *Index) {
 	if ix.ticksLeft.Load() == activeTicks { // avoid a write, so that cores do not contend for the cache line
 		return

@@ -23,7 +23,7 @@ import (
 //
 // One backfill runs at a time. All generations created in the meantime share the next backfill.
 type backfill struct {
-	// The generations being filled; written with the global lock (gate) held exclusively.
+	// The generations being filled; written with the gate held exclusively.
 	generations map[*Generation]*Index
 	// urgent is set if queries are waiting for the backfill. An urgent backfill does not pause when the CPUs are busy.
 	// The field is written before the backfill starts.

@@ -47,8 +47,7 @@ func optionsStart(argv [][]byte) int {
 }
 
 // WithSettings returns a client's FT.CREATE with an added option for each configuration parameter that differs from its
-// default. The added options come first, so that the client's own options override them. The caller must hold the
-// global lock (gate).
+// default. The added options come first, so that the client's own options override them. The caller must hold the gate.
 func (r *Registry) WithSettings(argv [][]byte) [][]byte {
 	var options [][]byte
 	for _, setting := range []struct {

@@ -10,8 +10,7 @@ import (
 )
 
 // Tick does the registry's periodic work. It maintains the recently changed indexes, measures memory, frees superseded
-// index versions (retired generations) and drops expired temporary indexes. The cron calls it without holding the
-// global lock (gate).
+// index versions (retired generations) and drops expired temporary indexes. The cron calls it without holding the gate.
 func (r *Registry) Tick(w *keyspace.Worker, now time.Time) {
 	w.Enter()
 	r.updateMemoryLimit()

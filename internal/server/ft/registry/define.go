@@ -29,7 +29,7 @@ func withIndexName(err error, name string) string {
 
 // Create creates or replaces an index and starts indexing the existing keys (the backfill). argv is an FT.CREATE in
 // canonical form (see canonical.go), with at least three elements. The text of a returned error is sent to the client
-// unchanged. The caller must hold the global lock (gate) exclusively.
+// unchanged. The caller must hold the gate exclusively.
 func (r *Registry) Create(argv [][]byte) error {
 	argv, replace := cutReplace(argv)
 	name := string(argv[1])

@@ -36,7 +36,7 @@ func (ix *Index) owningGeneration() *Generation {
 }
 
 // DeleteDocuments deletes the keys that an index contains, or would contain once all existing keys are indexed. It
-// propagates an UNLINK for each key. The caller must hold the global lock (gate) exclusively.
+// propagates an UNLINK for each key. The caller must hold the gate exclusively.
 func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 	db := r.Space.DB(0)
 	for _, name := range r.documentKeys(w, ix.owningGeneration()) {

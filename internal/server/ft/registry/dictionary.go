@@ -24,7 +24,7 @@ func (d dictionaries) size(name string) (sum int64) {
 }
 
 // AddWords adds words to a dictionary, creating it if necessary, and returns the number of new words. Empty words are
-// ignored. The caller must hold the global lock (gate) exclusively.
+// ignored. The caller must hold the gate exclusively.
 func (r *Registry) AddWords(name string, words [][]byte) (added int) {
 	dict := r.dictionaries[name]
 	for _, w := range words {

@@ -20,7 +20,7 @@ import (
 // generation. A background scan (the backfill) adds the existing keys to it, while the old generation continues to
 // serve queries. The switch to the new generation is called the cutover.
 //
-// Non-atomic fields are read with the global lock (gate) held and written with the gate held exclusively.
+// Non-atomic fields are read with the gate held and written with the gate held exclusively.
 type Generation struct {
 	Schema       *schema.Schema
 	Core         *index.Index     // the inverted index, with its doc values and vectors

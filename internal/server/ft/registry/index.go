@@ -14,7 +14,7 @@ import (
 // An Index is a search index created by FT.CREATE. It consists of a definition and one or more generations, which are
 // versions of its contents under different schemas.
 //
-// Non-atomic fields are read with the global lock (gate) held and written with the gate held exclusively.
+// Non-atomic fields are read with the gate held and written with the gate held exclusively.
 type Index struct {
 	Name         string
 	Aliases      []string

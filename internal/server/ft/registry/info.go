@@ -19,7 +19,7 @@ type Info struct {
 }
 
 // Info returns the statistics of g, one version of the index. The memory figures cover all versions. The caller must
-// hold the global lock (gate).
+// hold the gate.
 func (ix *Index) Info(g *Generation) Info {
 	ix.reportFailures()
 	info := Info{

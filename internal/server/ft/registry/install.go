@@ -14,7 +14,7 @@ import (
 
 // install replaces this node's definition of an index, alias or dictionary with an entry from another node's catalog
 // (its set of versioned definitions). If the entry drops an index, the documents are kept: this node learns of the drop
-// late, so clients may have written them after the drop. The caller must hold the global lock (gate) exclusively.
+// late, so clients may have written them after the drop. The caller must hold the gate exclusively.
 func (r *Registry) install(e *catalog.Entry) (err error) {
 	r.StampUnversioned()
 	switch {

@@ -9,7 +9,7 @@ import (
 )
 
 // updateListening registers the Registry as a keyspace listener if there are indexes or dictionaries, and unregisters
-// it otherwise. The caller must hold the global lock (gate) exclusively.
+// it otherwise. The caller must hold the gate exclusively.
 func (r *Registry) updateListening() { r.Space.Listen(r, len(r.indexes)+len(r.dictionaries) != 0) }
 
 // Changed implements keyspace.Listener. It reindexes the key in every index with a matching prefix. Nothing is indexed

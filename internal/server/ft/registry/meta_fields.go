@@ -17,7 +17,7 @@ const (
 // AdoptMetaFields configures an index on hashes to read the score, language or payload from the hash fields that FT.ADD
 // writes. Each argument selects one of the three. A score, language or payload field that the schema already specifies
 // is kept. The resulting options, such as SCORE_FIELD, are added to the stored definition, so they are persisted. The
-// caller must hold the global lock (gate) exclusively.
+// caller must hold the gate exclusively.
 func (ix *Index) AdoptMetaFields(score, language, payload bool) {
 	sch := ix.Newest().Schema
 	if sch.JSON {

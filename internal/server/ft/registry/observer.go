@@ -7,7 +7,7 @@ type Observer interface {
 	// DocumentChanged is called under the key's shard lock, after the index has been updated.
 	DocumentChanged(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key)
 
-	// Tick is called on each cron tick, with the global lock (gate) held.
+	// Tick is called on each cron tick, with the gate held.
 	Tick()
 
 	// End is called with the gate held exclusively when the index is dropped, replaced or rebuilt. reason is a message

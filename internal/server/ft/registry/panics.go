@@ -35,7 +35,7 @@ func (l *panicLog) write(consequence string, p *crash.Panic) {
 		p.Stack)
 }
 
-// logDocument reports a panic that prevented one key from being indexed. The caller must hold the global lock (gate).
+// logDocument reports a panic that prevented one key from being indexed. The caller must hold the gate.
 func (l *panicLog) logDocument(key []byte, p *crash.Panic) {
 	if l.count.Add(1) <= maxLoggedPanics {
 		l.write("key "+l.engine.QuoteKey(key)+" is not indexed", p)

@@ -29,7 +29,7 @@ import (
 
 // Definitions returns one definition for each index, with its synonyms and aliases, and one for each dictionary. A
 // definition is a sequence of RESP-encoded commands, which Restore accepts. In a cluster, the result ends with the
-// commands that restore the versions of the definitions. The caller must hold the global lock (gate).
+// commands that restore the versions of the definitions. The caller must hold the gate.
 func (r *Registry) Definitions() (texts []string) {
 	for _, ix := range r.indexes {
 		commands := ix.commands()

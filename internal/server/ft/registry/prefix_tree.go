@@ -73,9 +73,9 @@ func (t *prefixTree) remove(prefix string, ix *Index) {
 	}
 }
 
-// update registers an index under the current prefixes of all its generations (versions). A dropped
-// index has none, and so is removed from the tree. update must be called whenever the generations change. The caller
-// must hold the global lock (gate) exclusively.
+// update registers an index under the current prefixes of all its generations (versions). A dropped index has none, and
+// so is removed from the tree. update must be called whenever the generations change. The caller must hold the gate
+// exclusively.
 func (t *prefixTree) update(ix *Index) {
 	for _, prefix := range ix.treePrefixes {
 		t.remove(prefix, ix)

@@ -3,8 +3,7 @@ package registry
 import "time"
 
 // Rebuild discards the contents of all indexes and indexes all keys again in the background. It is called when the
-// dataset has been replaced, as after a restart or a full synchronization. The caller must hold the global lock (gate)
-// exclusively.
+// dataset has been replaced, as after a restart or a full synchronization. The caller must hold the gate exclusively.
 //
 // The server answers other commands during the rebuild. Clients expect existing indexes to be complete, so queries must
 // not be answered while Generation.Rebuilding is true.

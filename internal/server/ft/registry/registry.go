@@ -10,7 +10,7 @@ import (
 )
 
 // Registry holds the indexes, aliases and dictionaries of a server. Unless noted otherwise, its fields are read with
-// the global lock (gate) held and written with the gate held exclusively.
+// the gate held and written with the gate held exclusively.
 type Registry struct {
 	*engine.Engine
 	Owner         Owner

@@ -65,8 +65,7 @@ func (ix *Index) hasDefinition(definition [][]byte) bool {
 		g.Schema.Synonyms.Len() == 0 && g.partialProgress == 0 && !g.Failed()
 }
 
-// addGeneration adds a generation to an index and starts its backfill. The caller must hold the global lock (gate)
-// exclusively.
+// addGeneration adds a generation to an index and starts its backfill. The caller must hold the gate exclusively.
 func (r *Registry) addGeneration(ix *Index, g *Generation) {
 	// Discard the previous generation if it is unfinished and of the same kind (both replacements, or neither). The new
 	// generation supersedes it before it has served any query.

@@ -12,7 +12,7 @@ import (
 // A query must see all or none of the changes of a transaction, script or multi-key command, but the index receives
 // these changes one by one. So the snapshot is taken while no such writer is in progress:
 //
-//   - Some writers hold the global lock (gate) exclusively. The snapshot is taken with the gate held, so it cannot
+//   - Some writers hold the gate exclusively. The snapshot is taken with the gate held, so it cannot
 //     overlap with them. If such a writer runs the query itself, as a script can, the query sees the writer's earlier
 //     changes.
 //   - Any other writer holds the sequence lock g.writes from its first change until it unlocks its keys. If g.writes is

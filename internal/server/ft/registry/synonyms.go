@@ -9,8 +9,8 @@ import (
 )
 
 // AddSynonyms adds words to a synonym group, creating the group if necessary. Unless skipReindex is set, it reindexes
-// all documents in the background, while the index continues to serve queries. The caller must hold the global lock
-// (gate) exclusively.
+// all documents in the background, while the index continues to serve queries. The caller must hold the gate
+// exclusively.
 func (r *Registry) AddSynonyms(ix *Index, group string, words [][]byte, skipReindex bool) {
 	texts := toStrings(words)
 	for _, g := range ix.generations {

@@ -16,8 +16,8 @@ import (
 // of seconds. Replicas leave that decision to their master. In a cluster, the owner of slot 0 drops the index once it
 // is idle on all masters.
 
-// expiry tracks when temporary indexes may expire, in Unix milliseconds. It is written with the global lock (gate) held
-// exclusively, or by the cron with the gate held.
+// expiry tracks when temporary indexes may expire, in Unix milliseconds. It is written with the gate held exclusively,
+// or by the cron with the gate held.
 type expiry struct {
 	next int64 // no index expires before this time, so the cron can skip the check
 	// resetTime is the time when the data was loaded, or when this server was last seen to be a replica. This server

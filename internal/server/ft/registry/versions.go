@@ -13,7 +13,7 @@ import (
 
 // In a cluster, each index (with its synonyms), alias and dictionary has a version, which is stored in the node's
 // catalog; see package catalog. This file keeps the versions consistent with the local definitions. Functions that only
-// read require the global lock (gate) in shared mode, and all others require it exclusively.
+// read require the gate in shared mode, and all others require it exclusively.
 //
 // Every change to a definition calls Registry.touch. When the command ends, Commit gives each touched name a new stamp,
 // which consists of a version and a tombstone flag. The command is then propagated to the AOF and the replicas,

@@ -68,7 +68,7 @@ type watch struct {
 	manager *Manager
 	index   *registry.Index
 
-	ended bool   // the index was dropped, replaced or rebuilt; written with the global lock (gate) held exclusively
+	ended bool   // the index was dropped, replaced or rebuilt; written with the gate held exclusively
 	relay *relay // nil if the watch covers only this node's documents
 
 	stopReason string       // see Manager.stop; guarded by Manager.mu
