@@ -108,13 +108,13 @@ func measureCommands(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	}
 	var example string
 	for _, b := range benchmarks {
-		if !hasAll(supported, b.needs) || s.quick && !b.short {
+		if !hasAll(supported, b.needs) || (s.quick && !b.short) {
 			continue
 		}
 		for _, pipeline := range []int{1, 16, 64} {
 			for _, conns := range []int{50, 200} {
 				name := fmt.Sprintf("%s/P%d/c%d", b.name, pipeline, conns)
-				if !s.wants(name) || s.quick && conns == 200 && b.name != "GET" && b.name != "SET" {
+				if !s.wants(name) || (s.quick && conns == 200 && b.name != "GET" && b.name != "SET") {
 					continue
 				}
 				l := load{args: b.args, n: runLength(b, pipeline, s.quick), pipeline: pipeline, conns: conns,

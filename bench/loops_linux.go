@@ -22,7 +22,7 @@ func measureLoops(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		}
 		for _, pipeline := range []int{1, 16, 64} {
 			name := fmt.Sprintf("loops/%s/P%d/c50", b.name, pipeline)
-			if !s.wants(name) || s.quick && b.name != "GET" && b.name != "SET" {
+			if !s.wants(name) || (s.quick && b.name != "GET" && b.name != "SET") {
 				continue
 			}
 			for i := len(servers); i < 3; i++ {

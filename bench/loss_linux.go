@@ -102,7 +102,7 @@ func (row lossRow) measure(bin oracle.Binary) (acknowledged, lost int, err error
 	}
 	w.writeFor(partitionTime)
 	// A deposed master still has the writes that it is about to discard, so only its successor can be asked.
-	for start := time.Now(); w.client == nil || len(d.addrs) > 1 && w.master == d.addrs[0]; {
+	for start := time.Now(); w.client == nil || (len(d.addrs) > 1 && w.master == d.addrs[0]); {
 		if time.Since(start) > lossPatience {
 			return 0, 0, fmt.Errorf("no new master after %v", lossPatience)
 		}

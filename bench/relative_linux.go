@@ -27,7 +27,7 @@ func measureRelative(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	for _, b := range relativeBenchmarks {
 		for _, pipeline := range []int{16, 64} {
 			name := fmt.Sprintf("relative/%s/P%d", b.name, pipeline)
-			if !s.wants(name) || s.quick && pipeline != 16 {
+			if !s.wants(name) || (s.quick && pipeline != 16) {
 				continue
 			}
 			rounds, err := compareWithSet(pair[0], b, pipeline, s)

@@ -64,7 +64,7 @@ func (u *User) check(row *cmdtable.Row, argv [][]byte, db int) (worst Verdict, p
 		if v == Allowed {
 			return Allowed, 0
 		}
-		if v > worst || v == worst && at > pos {
+		if v > worst || (v == worst && at > pos) {
 			worst, pos = v, at
 		}
 	}
@@ -127,7 +127,7 @@ func (s *selector) allowsKey(key []byte, a Access) bool {
 // which is allowed only if it equals one of the selector's channel patterns.
 func (s *selector) allowsChannel(name []byte, pattern bool) bool {
 	return s.allChannels || slices.ContainsFunc(s.channels, func(p string) bool {
-		return pattern && p == string(name) || !pattern && glob.Match([]byte(p), name, false)
+		return (pattern && p == string(name)) || (!pattern && glob.Match([]byte(p), name, false))
 	})
 }
 

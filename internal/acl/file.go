@@ -177,7 +177,7 @@ func (us *Users) loadLine(path string, n int, words []string) (errs string) {
 	} else if !ValidName(name) {
 		return fmt.Sprintf("'%s:%d: username '%s' contains invalid characters. ", path, n, name)
 	}
-	if kind == "role" && us.roles[name] != nil || kind == "user" && us.byName[name] != nil {
+	if (kind == "role" && us.roles[name] != nil) || (kind == "user" && us.byName[name] != nil) {
 		return fmt.Sprintf("WARNING: Duplicate %s '%s' found on line %d. ", kind, name, n)
 	}
 	rules, unmatched := joinSelectors(words[2:])

@@ -91,7 +91,7 @@ func (s *State) PausedSlots() (paused, unresolved SlotSet) {
 
 // inCutover reports whether a cutover is in progress. A manual failover has to wait until the cutover ends.
 func (s *State) inCutover() bool {
-	return len(s.imports) != 0 || s.exportPhase != NoExport && s.exportPhase != ExportUnresolved
+	return len(s.imports) != 0 || (s.exportPhase != NoExport && s.exportPhase != ExportUnresolved)
 }
 
 // cutoverChanged must be called last by a method that has changed an export or an import.
@@ -409,7 +409,7 @@ func (s *State) abandon(slots *SlotSet) {
 
 // ReplicateExport stores, on a replica, its master's Export record. e is nil when the cutover has ended.
 func (s *State) ReplicateExport(e *Export) {
-	if s.Self.Is(Master) || e == nil && s.export == nil {
+	if s.Self.Is(Master) || (e == nil && s.export == nil) {
 		return
 	}
 	s.endExport()
@@ -534,7 +534,7 @@ func (s *State) ClaimImport(id string, replicasAcked bool) (epoch uint64, err er
 	if imp == nil {
 		return 0, errFailover
 	}
-	if s.AwaitingQuorum() || s.mayBeReplaced() || !replicasAcked && (s.down || s.Now-imp.since < 2*s.NodeTimeout) {
+	if s.AwaitingQuorum() || s.mayBeReplaced() || (!replicasAcked && (s.down || s.Now-imp.since < 2*s.NodeTimeout)) {
 		return 0, nil
 	}
 	for slot := range imp.slots.All() {

@@ -53,7 +53,7 @@ func (s *State) advanceElection() {
 	// after the deadline, the master may accept writes again, and a takeover would lose them
 	manual := s.manual.ready && s.Now <= s.manual.deadline
 	eligible := !me.Is(Master) && master != nil && master.NumSlots != 0 && !s.NoData
-	if !eligible || !manual && (!master.Is(Fail) || s.NoFailover) {
+	if !eligible || (!manual && (!master.Is(Fail) || s.NoFailover)) {
 		e.reason = ""
 		return
 	}

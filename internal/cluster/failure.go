@@ -81,7 +81,7 @@ func (s *State) checkNodes() (orphans bool) {
 		}
 		if me.Is(Replica) && n.Is(Master) && !n.Is(Fail) {
 			working := n.workingReplicas(Fail)
-			orphans = orphans || working == 0 && n.NumSlots > 0 && n.Is(MigrateTo)
+			orphans = orphans || (working == 0 && n.NumSlots > 0 && n.Is(MigrateTo))
 			maxReplicas = max(maxReplicas, working)
 			if me.Master == n {
 				ownReplicas = working

@@ -31,7 +31,7 @@ func (s *State) sampleGossip() []*Node {
 		candidates--
 		// Skip nodes that have neither a link nor slots. Make an exception for nodes marked FAIL, because a receiver
 		// that missed the FAIL message can learn of the failure only from gossip.
-		if n.Is(Handshake|NoAddr) || n.link == nil && n.NumSlots == 0 && !n.Is(Fail) {
+		if n.Is(Handshake|NoAddr) || (n.link == nil && n.NumSlots == 0 && !n.Is(Fail)) {
 			continue
 		}
 		n.lastSample = s.samples
@@ -64,7 +64,7 @@ func (s *State) reportSuspects(suspects []*Node) {
 	}
 	var ring []*Node
 	for _, n := range s.nodes {
-		if n == s.Self || s.isVoter(n) && !n.Is(PFail|Fail) && n.link != nil && n.link.up {
+		if n == s.Self || (s.isVoter(n) && !n.Is(PFail|Fail) && n.link != nil && n.link.up) {
 			ring = append(ring, n)
 		}
 	}

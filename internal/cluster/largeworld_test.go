@@ -316,7 +316,7 @@ func (w *largeWorld) third() []*host {
 	for _, h := range w.hosts {
 		shard := h.ID / w.shardSize
 		isMaster := h.s.Self.Is(Master)
-		if shard%3 == 0 && isMaster || shard%3 == 1 && !isMaster {
+		if (shard%3 == 0 && isMaster) || (shard%3 == 1 && !isMaster) {
 			hosts = append(hosts, h)
 		}
 	}

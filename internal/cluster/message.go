@@ -233,7 +233,7 @@ func Decode(b []byte) (*Message, error) {
 	if master := b[offMaster:offIP]; !bytes.Equal(master, make([]byte, idLen)) {
 		m.Master = string(master)
 	}
-	if !validID(m.Sender) || m.Master != "" && !validID(m.Master) {
+	if !validID(m.Sender) || (m.Master != "" && !validID(m.Master)) {
 		return nil, errors.New("invalid node ID")
 	}
 	rest, err := m.decodeContent(b[headerLen:], int(be.Uint16(b[offCount:])), int(be.Uint16(b[offExtensions:])))

@@ -68,7 +68,7 @@ func TestRandomMessages(t *testing.T) {
 				_ = s.SetSlot(SetSlotRequest{Action: SlotNode, Slot: 3, Node: ids[2+random.IntN(4)]})
 			}
 			s.TakeChange()
-			if s.Self.Is(Replica) == s.Self.Is(Master) || s.Self.Is(Master) && s.Self.Master != nil || s.Self.Master == s.Self {
+			if s.Self.Is(Replica) == s.Self.Is(Master) || (s.Self.Is(Master) && s.Self.Master != nil) || s.Self.Master == s.Self {
 				t.Fatalf("seed %d: this node is\n%s", seed, s.File())
 			}
 			if why := s.inconsistency(); why != "" {

@@ -131,7 +131,7 @@ func (s *State) receivePing(l *Link, sender *Node, m *Message) {
 	}
 	// The sender is this node itself if an operator ran CLUSTER MEET with this node's own address, or copied its
 	// nodes.conf to another node.
-	if !l.Inbound && !s.identifyPeer(l, sender, m) || sender == s.Self {
+	if (!l.Inbound && !s.identifyPeer(l, sender, m)) || sender == s.Self {
 		return
 	}
 	if sender != nil {
@@ -343,7 +343,7 @@ func (s *State) compareSlots(sender *Node, m *Message) {
 
 // resolveCollision handles two masters with the same epoch. Only the master with the smaller ID takes a new epoch.
 func (s *State) resolveCollision(other *Node) {
-	if other.ID <= s.Self.ID || s.Self.NumSlots > 0 && s.mayBeReplaced() {
+	if other.ID <= s.Self.ID || (s.Self.NumSlots > 0 && s.mayBeReplaced()) {
 		return
 	}
 	s.CurrentEpoch++

@@ -49,7 +49,7 @@ func TestDeadNodeIsDialedWithBackoff(t *testing.T) {
 	deadline := view.PingSent + largeTimeout
 	triedLate := false
 	for _, at := range dials {
-		triedLate = triedLate || deadline-300 <= at && at <= deadline
+		triedLate = triedLate || (deadline-300 <= at && at <= deadline)
 	}
 	if !triedLate {
 		t.Errorf("no dial shortly before %d: %v", deadline, dials)

@@ -178,7 +178,7 @@ func (s *State) broadcastPong(onlyShard bool) {
 		if n.link == nil || n == me || n.Is(Handshake) {
 			continue
 		}
-		if onlyShard && (!n.Is(Replica) || n.Master == nil || n.Master != me && n.Master != me.Master) {
+		if onlyShard && (!n.Is(Replica) || n.Master == nil || (n.Master != me && n.Master != me.Master)) {
 			continue
 		}
 		s.sendGossip(n.link, Pong, nil)

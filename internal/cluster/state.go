@@ -170,7 +170,7 @@ func (s *State) finish() {
 		if actions&checkManualFailover != 0 && s.Self.Is(Replica) {
 			s.advanceManualFailover()
 			s.advanceElection()
-		} else if actions&checkElection != 0 || actions&evaluate != 0 && s.election.shardsAhead > 0 {
+		} else if actions&checkElection != 0 || (actions&evaluate != 0 && s.election.shardsAhead > 0) {
 			// A change of the cluster state may have moved this shard to the front of the queue of failed shards that
 			// are waiting to hold an election.
 			s.advanceElection()

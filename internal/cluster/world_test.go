@@ -283,7 +283,7 @@ func (m *machine) checkChange(before *machine) {
 	case before != nil && m.source == nil:
 		m.took = m.offset
 		old := before.s.Self
-		newer := me.ConfigEpoch > old.ConfigEpoch || m.w.collide && me.ConfigEpoch == old.ConfigEpoch
+		newer := me.ConfigEpoch > old.ConfigEpoch || (m.w.collide && me.ConfigEpoch == old.ConfigEpoch)
 		if me.NumSlots > 0 && !newer {
 			m.w.t.Fatalf("seed %d: %s takes over in epoch %d from %s, which has %d", m.w.seed, me.ID, me.ConfigEpoch, old.ID, old.ConfigEpoch)
 		}

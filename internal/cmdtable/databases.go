@@ -42,7 +42,7 @@ func (r *Row) Databases(argv [][]byte, selected int, hasKeys bool, dst []DBRef) 
 			}
 		}
 	}
-	if r.DBs&DBSelected != 0 || r.DBs&DBOfKeys != 0 && hasKeys {
+	if r.DBs&DBSelected != 0 || (r.DBs&DBOfKeys != 0 && hasKeys) {
 		dst = append(dst, DBRef{DB: selected})
 	}
 	if r.DBs&DBZero != 0 {

@@ -163,7 +163,7 @@ func legacyRange(specs []KeySpec) (l keyRange, movable bool) {
 	}
 	for i := range specs {
 		s := &specs[i]
-		if !s.hasFixedRange() || s.Step != 1 || l.last != 0 && l.last != s.Index-1 {
+		if !s.hasFixedRange() || s.Step != 1 || (l.last != 0 && l.last != s.Index-1) {
 			movable = true
 			continue
 		}
@@ -172,7 +172,7 @@ func legacyRange(specs []KeySpec) (l keyRange, movable bool) {
 		}
 		if next := s.keyRange(); l.first == 0 {
 			l = next
-		} else if next.last < 0 || l.last >= 0 && next.last > l.last {
+		} else if next.last < 0 || (l.last >= 0 && next.last > l.last) {
 			// A position counted from the end comes after any position counted from the beginning.
 			l.last = next.last
 		}

@@ -95,7 +95,7 @@ func TestKeyIndexesErrors(t *testing.T) {
 		if err != want {
 			t.Errorf("KeyIndexes(%q): %v, want %v", line, err, want)
 		}
-		if keys[0] != before[0] || err != nil && len(keys) != 1 {
+		if keys[0] != before[0] || (err != nil && len(keys) != 1) {
 			t.Errorf("KeyIndexes(%q) corrupted dst: %v", line, keys)
 		}
 	}
@@ -157,7 +157,7 @@ func FuzzKeys(f *testing.F) {
 		}
 		got, err := r.KeyIndexes(argv, []KeyRef{before})
 		indexes := check("KeyIndexes", got)
-		if (err == nil) != (len(indexes) > 0 || r.hasKeys() && r.Flags&NoMandatoryKeys != 0 && r.Accepts(argv)) {
+		if (err == nil) != (len(indexes) > 0 || (r.hasKeys() && r.Flags&NoMandatoryKeys != 0 && r.Accepts(argv))) {
 			t.Fatalf("KeyIndexes of %s %q: %v, %v", r.FullName(), argv, indexes, err)
 		}
 		if !r.Accepts(argv) {

@@ -249,7 +249,7 @@ func bitFieldKeyFlags(argv [][]byte) KeyFlags {
 // and cluster redirection extract the keys without running the handler, and must find the same keys as in Redis.
 func atoi(b []byte) int {
 	i := 0
-	for i < len(b) && (b[i] == ' ' || b[i] >= '\t' && b[i] <= '\r') {
+	for i < len(b) && (b[i] == ' ' || (b[i] >= '\t' && b[i] <= '\r')) {
 		i++
 	}
 	negative := false

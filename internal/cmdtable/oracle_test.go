@@ -254,7 +254,7 @@ func compareRecorded(t *testing.T, file string, table *Table, config ...string) 
 		kind, want, _ := strings.Cut(rest, " ")
 		recorded[name] = true
 		r := table.Lookup([]byte(name))
-		if slices.Contains(unfinished, name) || r != nil && r.extended() {
+		if slices.Contains(unfinished, name) || (r != nil && r.extended()) {
 			continue
 		}
 		if r == nil {

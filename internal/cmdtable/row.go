@@ -83,7 +83,7 @@ func (r *Row) FirstLastStep() (first, last, step int) {
 
 // Accepts reports whether the number of arguments in argv, including the command name, is valid for the command.
 func (r *Row) Accepts(argv [][]byte) bool {
-	return r.ArityOK(len(argv)) || r.Extension != nil && len(argv) > r.Arity && r.Extension(argv[r.Arity:])
+	return r.ArityOK(len(argv)) || (r.Extension != nil && len(argv) > r.Arity && r.Extension(argv[r.Arity:]))
 }
 
 // oneKeyword returns an Extension that accepts exactly one extra argument, the given keyword.
@@ -93,7 +93,7 @@ func oneKeyword(keyword string) func(extra [][]byte) bool {
 
 // ArityOK reports whether argc arguments satisfy Arity. Unlike Accepts, it ignores Extension.
 func (r *Row) ArityOK(argc int) bool {
-	return argc == r.Arity || r.Arity < 0 && argc >= -r.Arity
+	return argc == r.Arity || (r.Arity < 0 && argc >= -r.Arity)
 }
 
 // hasKeys reports whether the command can have key arguments at all.

@@ -100,7 +100,7 @@ var arityDiffers = map[string]int{
 func TestArityMatchesArguments(t *testing.T) {
 	everyRow(func(r *Row) {
 		words := 1 + minWords(r.args())
-		if r.Parent != nil || r.Sub != nil && r.Name != "command" {
+		if r.Parent != nil || (r.Sub != nil && r.Name != "command") {
 			words++ // the subcommand
 		}
 		want := max(r.Arity, -r.Arity)
@@ -174,7 +174,7 @@ func TestKeySpecs(t *testing.T) {
 			if s.Flags&RO != 0 && s.Flags&(Update|Insert|Delete) != 0 {
 				t.Errorf("%s: spec %d is read-only and changes data", r.FullName(), i)
 			}
-			if s.Index > 0 && s.Keyword != "" || s.known() && s.Step < 1 {
+			if (s.Index > 0 && s.Keyword != "") || (s.known() && s.Step < 1) {
 				t.Errorf("%s: spec %d is contradictory", r.FullName(), i)
 			}
 			looksItself := r.Name == "json.debug" || r.Cats&CatSearch != 0 // the handler checks the arguments
@@ -322,7 +322,7 @@ func TestRenamed(t *testing.T) {
 		long: "config", strings.ToUpper(long): "config", "flushall": "", "config": "get", "GET": "set", "set": "", "del": "del",
 	} {
 		r := table.Lookup([]byte(name))
-		if r == nil && want != "" || r != nil && r.Name != want {
+		if (r == nil && want != "") || (r != nil && r.Name != want) {
 			t.Errorf("%s is now %v, want %q", name, r, want)
 		}
 	}

@@ -70,7 +70,7 @@ func arring(c *Ctx) {
 func resizeRing(c *Ctx, x types.Array, size uint64) {
 	old, last := x.Len(), x.Last()
 	started := last != types.NoIndex
-	if old == 0 || size == old || size > old && (!started || last+1 >= old) {
+	if old == 0 || size == old || (size > old && (!started || last+1 >= old)) {
 		return
 	}
 	i := old - 1

@@ -184,7 +184,7 @@ func (t *regexpTranslator) group() error {
 	for n < len(t.rest) && (t.rest[n] == 'i' || t.rest[n] == '-') {
 		n++
 	}
-	if n == len(t.rest) || t.rest[n] != ':' && t.rest[n] != ')' {
+	if n == len(t.rest) || (t.rest[n] != ':' && t.rest[n] != ')') {
 		return invalidExpression("Invalid regexp")
 	}
 	if t.rest[n] == ')' {

@@ -65,7 +65,7 @@ func (x *byteRegexp) matchCounting(text []byte, b *budget.Budget) bool {
 			return false
 		}
 		executed %= instructionsPerStep
-		if matched || x.anchored && len(t.waiting) == 0 {
+		if matched || (x.anchored && len(t.waiting) == 0) {
 			return matched
 		}
 		for _, pc := range t.waiting {

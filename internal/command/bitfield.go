@@ -119,7 +119,7 @@ func overflowArg(c *Ctx, i int) (mode fieldOverflow, ok bool) {
 // error.
 func fieldArgs(c *Ctx, i int) (f bitField, ok bool) {
 	kind := c.Args[i]
-	if len(kind) < 2 || kind[0] != 'i' && kind[0] != 'u' {
+	if len(kind) < 2 || (kind[0] != 'i' && kind[0] != 'u') {
 		c.Error(errFieldType)
 		return f, false
 	}

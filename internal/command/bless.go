@@ -50,7 +50,7 @@ func blessScan(c *Ctx) {
 	}
 	count := int64(1024)
 	switch {
-	case !c.Is(3, "no-evict") || len(c.Args) != 4 && (len(c.Args) != 6 || !c.Is(4, "count")):
+	case !c.Is(3, "no-evict") || (len(c.Args) != 4 && (len(c.Args) != 6 || !c.Is(4, "count"))):
 		c.Error(ErrSyntax)
 		return
 	case len(c.Args) == 6:

@@ -110,7 +110,7 @@ func (c *Ctx) makeCMS(width, depth uint64) {
 		return
 	}
 	size, ok := probabilistic.CountMinSize(width, depth)
-	if !ok || c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], size) {
+	if !ok || (c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], size)) {
 		c.Error(errCMSSize)
 		return
 	}

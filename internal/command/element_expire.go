@@ -207,7 +207,7 @@ func (k *elementKind) setExpiry(c *Ctx, baseMs, unitMs int64) {
 		c.Int(w.setExpiry(name, ms, cond))
 	}
 	w.finish()
-	if len(w.updated) == 0 || !c.Propagating() || baseMs == 0 && unitMs == 1 && len(w.updated) == len(el.names) {
+	if len(w.updated) == 0 || !c.Propagating() || (baseMs == 0 && unitMs == 1 && len(w.updated) == len(el.names)) {
 		return
 	}
 	argv := append([][]byte{k.expireAt, c.Args[1], intText(ms)}, c.Args[3:el.keywordIndex+1]...)

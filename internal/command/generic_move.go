@@ -230,7 +230,7 @@ func (c *Ctx) oneDatabase() bool { return c.Cfg.ClusterEnabled && c.Cfg.ClusterD
 // dbAt returns database n. If that database does not exist, it replies with an error.
 func (c *Ctx) dbAt(n int64) (db *keyspace.DB, ok bool) {
 	s := c.W.Space()
-	if n < 0 || n >= int64(s.Databases()) || n > 0 && c.oneDatabase() {
+	if n < 0 || n >= int64(s.Databases()) || (n > 0 && c.oneDatabase()) {
 		c.Error(ErrDBOutOfRange)
 		return nil, false
 	}

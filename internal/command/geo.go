@@ -88,7 +88,7 @@ options:
 			break options
 		}
 	}
-	if (len(c.Args)-first)%3 != 0 || nx && xx {
+	if (len(c.Args)-first)%3 != 0 || (nx && xx) {
 		c.Error(ErrSyntax)
 		return
 	}

@@ -74,7 +74,7 @@ func (c *Ctx) dropEmpty() {
 // expired fields remain until the active expire cycle removes them, and HLEN still counts them.
 func (c *Ctx) hashToRead(fields [][]byte) (h types.Hash, found, ok bool) {
 	e, ok := c.Read(0, entry.Hash)
-	if !ok || e.IsNil() || !c.likeValkey() && !c.expireNamed(e, fields) {
+	if !ok || e.IsNil() || (!c.likeValkey() && !c.expireNamed(e, fields)) {
 		return h, false, ok
 	}
 	return c.hash(e), true, true

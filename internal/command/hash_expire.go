@@ -122,7 +122,7 @@ func hsetex(c *Ctx) {
 		if !ok {
 			return
 		}
-		if o.nx && !e.IsNil() || o.xx && e.IsNil() || (o.allNew || o.allExist) && !c.fieldConditionHolds(e, &o) {
+		if (o.nx && !e.IsNil()) || (o.xx && e.IsNil()) || ((o.allNew || o.allExist) && !c.fieldConditionHolds(e, &o)) {
 			c.Int(0)
 			return
 		}

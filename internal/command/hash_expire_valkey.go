@@ -75,7 +75,8 @@ func (c *Ctx) valkeyFieldOptions(argsPerField int, forbidden ttlOption) (o eleme
 			o.allNew = true
 		case argsPerField == 2 && c.Is(i, "fxx") && !o.allNew:
 			o.allExist = true
-		case ttl == ttlDefault || ttl == forbidden || o.ttl != ttlDefault && o.ttl != ttl || ttl.timed() && i+1 == end:
+		case ttl == ttlDefault || ttl == forbidden || (o.ttl != ttlDefault && o.ttl != ttl) ||
+			(ttl.timed() && i+1 == end):
 			c.Error(ErrSyntax)
 			return o, false
 		default:

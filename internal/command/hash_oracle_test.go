@@ -121,7 +121,7 @@ func compareHash(t *testing.T, r *runner, oracle *oracletest.Server, args []stri
 	got, want := r.do(args...), asSent(oracle.Do(args...))
 	encoding := oracle.Do("OBJECT", "ENCODING", args[1])
 	if e := r.c.DB.Peek(r.c.W.Space().Key([]byte(args[1]))); e.IsNil() != encoding.Null ||
-		!e.IsNil() && e.Encoding().String() != encoding.Text {
+		(!e.IsNil() && e.Encoding().String() != encoding.Text) {
 		t.Errorf("%q: our encoding differs from %q", args, encoding.Text)
 	}
 	if encoding.Text == "hashtable" && got[0] == '*' && want[0] == '*' {

@@ -76,7 +76,7 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 		}
 		found = p.SelectWithin(doc, c.budget)
 		defer found.Release()
-		if found.Err() != nil || len(found.Matches()) == 0 && !c.canAdd(p) {
+		if found.Err() != nil || (len(found.Matches()) == 0 && !c.canAdd(p)) {
 			return a, false
 		}
 		if !c.MustObey && found.IsDeep() {
@@ -91,7 +91,7 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 		c.wrongArity()
 		return a, false
 	}
-	if a.value, ok = c.jsonArg(at+1, ""); !ok || found != nil && !found.Charge(len(a.value)) {
+	if a.value, ok = c.jsonArg(at+1, ""); !ok || (found != nil && !found.Charge(len(a.value))) {
 		return a, false
 	}
 	a.maxSize += len(a.value) * numMatches
@@ -122,14 +122,14 @@ func (c *Ctx) canAdd(p *json.Path) bool {
 func (c *Ctx) dryRunMSet(all []jsonAssignment) bool {
 	isDeep := func(a jsonAssignment) bool { return a.deepPath }
 	isDynamic := func(a jsonAssignment) bool { return a.dynamic }
-	if c.budget == nil || !slices.ContainsFunc(all, isDeep) && !slices.ContainsFunc(all[1:], isDynamic) {
+	if c.budget == nil || (!slices.ContainsFunc(all, isDeep) && !slices.ContainsFunc(all[1:], isDynamic)) {
 		return true
 	}
 	c.beginBudget()
 	assigned, copies := map[string]bool{}, map[string]json.Value{}
 	for i, a := range all {
 		key := string(c.Keys[i].Name)
-		if (a.deepPath || a.dynamic && assigned[key]) && copies[key] == nil {
+		if (a.deepPath || (a.dynamic && assigned[key])) && copies[key] == nil {
 			doc, _ := c.document(i, c.DB.Peek(c.Keys[i]))
 			copies[key] = slices.Clone(doc[:doc.Size()])
 		}

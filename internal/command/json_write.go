@@ -348,7 +348,7 @@ func jsonDel(c *Ctx) {
 		ed.Done()
 	}
 	deleted := len(order)
-	deleteKey = deleteKey || deleted > 0 && json.Value(types.Object(c.DB.Arena(c.Keys[0]), e)).IsEmpty()
+	deleteKey = deleteKey || (deleted > 0 && json.Value(types.Object(c.DB.Arena(c.Keys[0]), e)).IsEmpty())
 	if deleteKey {
 		c.DB.Delete(c.W, c.Keys[0], false)
 	}

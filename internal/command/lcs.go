@@ -41,7 +41,7 @@ func parseLCSOptions(c *Ctx) (o lcsOptions, ok bool) {
 
 func lcs(c *Ctx) {
 	ea, eb := c.DB.Read(c.W, c.Keys[0]), c.DB.Read(c.W, c.Keys[1])
-	if !ea.IsNil() && ea.Type() != entry.String || !eb.IsNil() && eb.Type() != entry.String {
+	if (!ea.IsNil() && ea.Type() != entry.String) || (!eb.IsNil() && eb.Type() != entry.String) {
 		c.Error("ERR The specified keys must contain string values")
 		return
 	}

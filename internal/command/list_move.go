@@ -30,7 +30,7 @@ func (c *Ctx) parseListMove(i int) (m listMove, ok bool) {
 		return m, false
 	}
 	m.exactly, m.oneByOne = c.Is(i, "exactly"), c.Is(i+2, "obo")
-	if !m.exactly && !c.Is(i, "count") || !m.oneByOne && !c.Is(i+2, "bulk") {
+	if (!m.exactly && !c.Is(i, "count")) || (!m.oneByOne && !c.Is(i+2, "bulk")) {
 		c.Error(ErrSyntax)
 		return m, false
 	}

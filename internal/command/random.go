@@ -16,7 +16,7 @@ func (c *Ctx) sampleCountArgs(option string) (count int64, hasOption, ok bool) {
 	}
 	hasOption = len(c.Args) == 4
 	switch {
-	case len(c.Args) > 4 || hasOption && !c.Is(3, option):
+	case len(c.Args) > 4 || (hasOption && !c.Is(3, option)):
 		c.Error(ErrSyntax)
 	case hasOption && (count > math.MaxInt64/2 || count < -math.MaxInt64/2):
 		c.Error(errCountOverflow)

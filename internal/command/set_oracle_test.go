@@ -22,7 +22,7 @@ func (g setCommands) key() string { return setKeys[g.rng.IntN(len(setKeys)-g.rng
 
 // member returns a member for key. Members of i1 and i2 are usually integers.
 func (g setCommands) member(key string) string {
-	if n := g.rng.IntN(20); key[0] == 'i' && n < 19 || n < 7 {
+	if n := g.rng.IntN(20); (key[0] == 'i' && n < 19) || n < 7 {
 		return fmt.Sprint(g.rng.IntN(14) - 2)
 	}
 	return g.pick("a", "b", "c", "", "01", "+1", "-0", " 1", "9223372036854775807", "9223372036854775808", "-70000",

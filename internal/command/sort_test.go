@@ -115,7 +115,7 @@ func FuzzSortPattern(f *testing.F) {
 		if p.field != nil {
 			whole = append(append(whole, "->"...), p.field...)
 		}
-		if !bytes.Equal(whole, text) || p.text[p.star] != '*' || p.field != nil && len(p.field) == 0 {
+		if !bytes.Equal(whole, text) || p.text[p.star] != '*' || (p.field != nil && len(p.field) == 0) {
 			t.Errorf("%q parsed as key pattern %q, star at %d, field %q", text, p.text, p.star, p.field)
 		}
 		if _, found := p.value(&r.c, []byte("e")); found {

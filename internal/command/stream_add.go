@@ -44,7 +44,7 @@ func (c *Ctx) parseTrimArgs(isXadd bool) (o trimArgs, idIndex int, ok bool) {
 			o.hasLimit = true
 		case !o.hasRefPolicy && c.refsArg(i, &o.Refs):
 			o.hasRefPolicy = true
-		case isXadd && (c.Is(i, "idmpauto") && more || c.Is(i, "idmp") && i+2 < len(c.Args)):
+		case isXadd && ((c.Is(i, "idmpauto") && more) || (c.Is(i, "idmp") && i+2 < len(c.Args))):
 			if i, ok = o.idempotence.parse(c, i); !ok {
 				return o, i, false
 			}

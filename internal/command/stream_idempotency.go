@@ -59,7 +59,7 @@ func (o *idempotence) iid(c *Ctx, pairs [][]byte) []byte {
 // When a replica or an AOF load replays the command, the ID argument alone decides whether the entry is a duplicate.
 // The local IID records cannot decide this, because they may expire at other times than the master's.
 func (c *Ctx) replyIfDuplicate(s types.Stream, o *idempotence, iid []byte, hasID bool) bool {
-	if s.IsNil() || c.MustObey && hasID {
+	if s.IsNil() || (c.MustObey && hasID) {
 		return false
 	}
 	id, ok := s.LookupIID(c.Args[o.producerIndex], iid, c.Now())

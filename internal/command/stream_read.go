@@ -211,7 +211,7 @@ func readStreams(c *Ctx, o readArgs, resumed bool) {
 		if !o.canAddEntry(c, 0) {
 			break
 		}
-		if o.grouped && o.readGroup(c, i) || !o.grouped && o.read(c, i) {
+		if (o.grouped && o.readGroup(c, i)) || (!o.grouped && o.read(c, i)) {
 			replied++
 		}
 	}

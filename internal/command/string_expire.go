@@ -113,8 +113,8 @@ func parseStringOptions(c *Ctx, i int, cmd optionSet) (o stringOptions, ok bool)
 			continue
 		}
 		ttl := ttlOptionOf(word)
-		if ttl == ttlDefault || ttl.timed() && last || o.ttl != ttlDefault && o.ttl != ttl ||
-			ttl == ttlPersist && cmd != optionsOfGetex || ttl == ttlKeep && cmd == optionsOfGetex {
+		if ttl == ttlDefault || (ttl.timed() && last) || (o.ttl != ttlDefault && o.ttl != ttl) ||
+			(ttl == ttlPersist && cmd != optionsOfGetex) || (ttl == ttlKeep && cmd == optionsOfGetex) {
 			c.Error(ErrSyntax)
 			return o, false
 		}
@@ -148,7 +148,7 @@ func expiryArg(c *Ctx, i int, kind ttlOption) (ms int64, ok bool) {
 		return 0, false
 	}
 	seconds := kind == ttlEX || kind == ttlEXAT
-	if ms <= 0 || seconds && ms > math.MaxInt64/1000 {
+	if ms <= 0 || (seconds && ms > math.MaxInt64/1000) {
 		return 0, replyInvalidExpiry(c)
 	}
 	if seconds {
@@ -241,7 +241,7 @@ func setWithOptions(c *Ctx) {
 // allow reports whether NX, XX and the value condition (such as IFEQ) let SET write the key. e is the key's entry, or
 // nil if the key does not exist. If the condition cannot be evaluated, allow replies with an error.
 func (o *stringOptions) allow(c *Ctx, e entry.Entry) (allowed, ok bool) {
-	if found := !e.IsNil(); found && o.nx || !found && o.xx {
+	if found := !e.IsNil(); (found && o.nx) || (!found && o.xx) {
 		return false, true
 	}
 	return o.condition.holds(c, e)

@@ -27,7 +27,7 @@ func FuzzStringCommands(f *testing.F) {
 		for line := range bytes.SplitSeq(data, []byte("\n")) {
 			argv := bytes.Split(line, []byte(" "))
 			row := cmdtable.Lookup(argv[0])
-			if row == nil || stringHandlers[row.FullName()] == nil && bitmapHandlers[row.FullName()] == nil {
+			if row == nil || (stringHandlers[row.FullName()] == nil && bitmapHandlers[row.FullName()] == nil) {
 				continue
 			}
 			in := resp.NewReader(bytes.NewReader(r.run(argv)))

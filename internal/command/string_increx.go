@@ -147,7 +147,7 @@ func increx(c *Ctx) {
 	if o.enx && hadExpiry {
 		o.ttl = ttlKeep
 	}
-	skip := o.nx && !e.IsNil() || o.xx && e.IsNil()
+	skip := (o.nx && !e.IsNil()) || (o.xx && e.IsNil())
 	var sum []byte
 	if o.byFloat {
 		sum = o.addFloat(c, e, skip)
@@ -172,7 +172,7 @@ func (o *increxOptions) addInteger(c *Ctx, e entry.Entry, skip bool) (sum []byte
 		return nil
 	}
 	n, inBounds := addBounded(old, &o.integer)
-	if skip || !inBounds && !o.saturate {
+	if skip || (!inBounds && !o.saturate) {
 		c.Array(2)
 		c.Int(old)
 		c.Int(0)
@@ -211,7 +211,7 @@ func (o *increxOptions) addFloat(c *Ctx, e entry.Entry, skip bool) (sum []byte) 
 		return nil
 	}
 	x, inBounds := addBoundedFloat(old, &o.float)
-	skip = skip || !inBounds && !o.saturate
+	skip = skip || (!inBounds && !o.saturate)
 	if skip {
 		x = old
 	}

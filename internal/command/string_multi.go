@@ -106,7 +106,7 @@ func msetex(c *Ctx) {
 		}
 	}
 	past := o.ttl.timed() && c.isPast(expiry)
-	if (past || o.ttl == ttlEX || o.ttl == ttlPX || o.ttl == ttlEXAT && c.likeValkey()) && c.Propagating() {
+	if (past || o.ttl == ttlEX || o.ttl == ttlPX || (o.ttl == ttlEXAT && c.likeValkey())) && c.Propagating() {
 		argv := withAbsoluteExpiry(c.Args, firstOption, expiry)
 		// The expiry is in the past, so propagate the command without NX and XX. If a key is given twice, the second
 		// write finds that the key has expired and propagates its deletion. A replica would apply that deletion before

@@ -44,7 +44,7 @@ func addInteger(c *Ctx, delta int64) {
 	if !ok {
 		return
 	}
-	if delta < 0 && n < math.MinInt64-delta || delta > 0 && n > math.MaxInt64-delta {
+	if (delta < 0 && n < math.MinInt64-delta) || (delta > 0 && n > math.MaxInt64-delta) {
 		c.Error(ErrOverflow)
 		return
 	}

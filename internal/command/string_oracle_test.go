@@ -97,7 +97,7 @@ func compareKey(t *testing.T, r *runner, oracle *oracletest.Server, key, after s
 	defer c.W.Unlock()
 	e := c.DB.Lookup(c.W, k, keyspace.NoTouch|keyspace.NoStats|keyspace.NoNotify)
 	want := oracle.Do("OBJECT", "ENCODING", key)
-	if want.Null != e.IsNil() || !want.Null && want.Text != e.Encoding().String() {
+	if want.Null != e.IsNil() || (!want.Null && want.Text != e.Encoding().String()) {
 		t.Fatalf("%s: encoding of %s differs: exists %v, Redis %+v", after, key, !e.IsNil(), want)
 	}
 	if want := oracle.Do("PTTL", key).Text; !e.IsNil() && (want != "-1") != e.HasExpiry() {

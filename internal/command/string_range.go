@@ -33,7 +33,7 @@ func getrange(c *Ctx) {
 	}
 	// A reversed range such as -50 -100 is empty. Check for it here, because clampRange could turn it into 0 0, which
 	// selects the first byte.
-	if e.IsNil() || start < 0 && end < 0 && start > end {
+	if e.IsNil() || (start < 0 && end < 0 && start > end) {
 		c.Bulk(nil)
 		return
 	}

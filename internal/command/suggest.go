@@ -66,7 +66,7 @@ func sugAdd(c *Ctx) {
 	ed := c.editSuggestions(e)
 	grown := ed.Size() + ed.Size()/4 + len(c.Args[2]) + len(payload)
 	needsLargeBlock := grown > keyspace.PinThreshold && grown > len(ed.Dictionary)
-	if needsLargeBlock && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], grown) ||
+	if (needsLargeBlock && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], grown)) ||
 		!ed.Add(c.Args[2], float32(score), increment, payload) {
 		c.Error(ErrOOM)
 		return

@@ -133,7 +133,7 @@ func (c *Ctx) compressionArg(i int) (compression int64, ok bool) {
 // errText.
 func (c *Ctx) tDigestFits(compression int64, errText string) bool {
 	if compression > probabilistic.MaxCompression ||
-		c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], probabilistic.TDigestSize(compression)) {
+		(c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], probabilistic.TDigestSize(compression))) {
 		c.Error(errText)
 		return false
 	}

@@ -415,7 +415,7 @@ func (r seriesRead) serve(c *Ctx) {
 		return
 	}
 	minCount := r.minCount
-	if e.IsNil() || r.deadline != 0 && c.Now() > r.deadline {
+	if e.IsNil() || (r.deadline != 0 && c.Now() > r.deadline) {
 		minCount = 0
 	}
 	if !r.reply(c, e, minCount) {

@@ -174,7 +174,7 @@ func tsAdd(c *Ctx) {
 		c.seriesError(err)
 		return
 	}
-	if exists && !c.prepareSample(k, s, sample.Time) || !c.addSample(k, s, sample, policy) {
+	if (exists && !c.prepareSample(k, s, sample.Time)) || !c.addSample(k, s, sample, policy) {
 		return
 	}
 	c.Changed(0, config.NotifyModule, "ts.add", 1)
@@ -348,7 +348,7 @@ func (c *Ctx) prepareCompaction(k keyspace.Key, name []byte, size int) bool {
 		return false
 	case !c.requireLinked(k, name):
 		return false
-	case c.ChecksCapacity() && !c.DB.HasCapacity(dst, size) || len(name) > entry.MaxLen:
+	case (c.ChecksCapacity() && !c.DB.HasCapacity(dst, size)) || len(name) > entry.MaxLen:
 		c.Error(ErrOOM)
 		return false
 	}

@@ -53,7 +53,7 @@ func topKReserve(c *Ctx) {
 		return
 	}
 	size, ok := p.Size()
-	if !ok || c.ChecksCapacity() && !c.DB.HasCapacity(key, size) {
+	if !ok || (c.ChecksCapacity() && !c.DB.HasCapacity(key, size)) {
 		c.Error(errTopKSize)
 		return
 	}
@@ -203,7 +203,7 @@ func (c *Ctx) prepareTopKAdd(t probabilistic.TopK, args [][]byte, stride int) (v
 		textBytes += len(args[valid])
 	}
 	size, ok := t.SizeAfter(textBytes)
-	if !ok || size > 0 && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], size) {
+	if !ok || (size > 0 && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], size)) {
 		c.Error(errTopKItems)
 		return 0, false
 	}

@@ -183,7 +183,7 @@ func vadd(c *Ctx) {
 		return
 	}
 	s, found, ok := c.vectorSetToChange()
-	if !ok || found && !c.checkVectorCompatible(s, &o, len(v)) {
+	if !ok || (found && !c.checkVectorCompatible(s, &o, len(v))) {
 		return
 	}
 	if !found {
@@ -485,7 +485,7 @@ func vinfo(c *Ctx) {
 // starting at the top.
 func vlinks(c *Ctx) {
 	scores := len(c.Args) == 4
-	if len(c.Args) > 4 || scores && !c.Is(3, "withscores") {
+	if len(c.Args) > 4 || (scores && !c.Is(3, "withscores")) {
 		c.wrongArity()
 		return
 	}
@@ -568,7 +568,7 @@ func (c *Ctx) replyRandomElements(s types.VectorSet, n int) {
 // parseNameBound parses a VRANGE bound: "[name" (inclusive), "(name" (exclusive), or "-" or "+" (unbounded, for which
 // name is nil).
 func parseNameBound(arg []byte) (name []byte, exclusive, ok bool) {
-	if len(arg) < 2 || arg[0] != '[' && arg[0] != '(' {
+	if len(arg) < 2 || (arg[0] != '[' && arg[0] != '(') {
 		return nil, false, string(arg) == "-" || string(arg) == "+"
 	}
 	return arg[1:], arg[0] == '(', true

@@ -190,7 +190,7 @@ func compareEncodings(t *testing.T, r *runner, oracle *oracletest.Server, args [
 	for _, key := range args[1:min(len(args), 3)] {
 		encoding := oracle.Do("OBJECT", "ENCODING", key)
 		e := r.c.DB.Peek(r.c.W.Space().Key([]byte(key)))
-		if e.IsNil() != encoding.Null || !e.IsNil() && e.Encoding().String() != encoding.Text {
+		if e.IsNil() != encoding.Null || (!e.IsNil() && e.Encoding().String() != encoding.Text) {
 			t.Fatalf("%q: the encoding of %s is %q in Redis", args, key, encoding.Text)
 		}
 	}

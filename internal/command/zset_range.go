@@ -261,8 +261,8 @@ func parseLikeStrtod(b []byte) (score float64, ok bool) {
 // so only if a bound contains white space or is hexadecimal, because a Valkey replica rejects those forms.
 func (c *Ctx) propagateCanonicalBounds(minArg, maxArg int) {
 	const unusualChars = " \t\n\v\f\rxX"
-	if !c.Propagating() || !bytes.ContainsAny(c.Args[minArg], unusualChars) &&
-		!bytes.ContainsAny(c.Args[maxArg], unusualChars) {
+	if !c.Propagating() || (!bytes.ContainsAny(c.Args[minArg], unusualChars) &&
+		!bytes.ContainsAny(c.Args[maxArg], unusualChars)) {
 		return
 	}
 	argv := slices.Clone(c.Args)

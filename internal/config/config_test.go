@@ -398,7 +398,7 @@ func TestPreloadFile(t *testing.T) {
 	} {
 		c := Defaults()
 		_, err := c.lookup("preload-file").set([]string{value})
-		if got := fmt.Sprint(err); want != "" && got != want || want == "" && err != nil {
+		if got := fmt.Sprint(err); (want != "" && got != want) || (want == "" && err != nil) {
 			t.Errorf("%s: %s, want %s", value, got, want)
 		}
 	}

@@ -119,7 +119,7 @@ func TestDefaultFileComplete(t *testing.T) {
 				t.Errorf("%q is not a parameter", s.line)
 			}
 		default:
-			if b, seen := blocks[s.name]; seen && (b != s.block || s.name != "save" && s.name != "client-output-buffer-limit") {
+			if b, seen := blocks[s.name]; seen && (b != s.block || (s.name != "save" && s.name != "client-output-buffer-limit")) {
 				t.Errorf("%s is listed twice", s.name)
 			}
 			blocks[s.name] = s.block

@@ -20,7 +20,7 @@ var unlistedEnumNames = []string{"safe", "failover"}
 
 // parse returns the value of a single name. If isBitmask is set, it accepts several names and returns their bitwise OR.
 func (ns enumNames[T]) parse(words []string, isBitmask bool) (v T, ok bool) {
-	if len(words) == 0 || !isBitmask && len(words) != 1 {
+	if len(words) == 0 || (!isBitmask && len(words) != 1) {
 		return 0, false
 	}
 	for _, w := range words {
@@ -349,7 +349,7 @@ var protectionNames = enumNames[Protection]{
 
 // Allows reports whether a client may use the feature. local is true for a client on this host.
 func (p Protection) Allows(local bool) bool {
-	return p == ProtectionYes || p == ProtectionLocal && local
+	return p == ProtectionYes || (p == ProtectionLocal && local)
 }
 
 // EndpointType specifies how a cluster node is named in redirections.

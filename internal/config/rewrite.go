@@ -177,7 +177,7 @@ func (c *Config) rewrite(w *Rewriter, o RewriteOptions) {
 	for _, p := range c.params {
 		// In Valkey mode, always write a parameter that has a Valkey default. Otherwise a value equal to Redis's
 		// default would be omitted, and Valkey's default would apply at the next start.
-		w.force = o.All || p.ValkeyDefault != "" && c.Compatibility == ValkeyCompatible
+		w.force = o.All || (p.ValkeyDefault != "" && c.Compatibility == ValkeyCompatible)
 		p.val.rewrite(w, p.Name)
 	}
 	w.force = o.All

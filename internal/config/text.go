@@ -186,7 +186,7 @@ func checkPreloadFile(s string) error {
 	switch {
 	case s == "":
 		return nil
-	case kind != "aof" && kind != "rdb" || !path.IsAbs(file):
+	case (kind != "aof" && kind != "rdb") || !path.IsAbs(file):
 		return reason("argument must be in the format '[aof|rdb]:[filename]'")
 	case file != path.Clean(file):
 		return reason("preload-file path must be a normalized absolute file path")
@@ -220,7 +220,7 @@ func checkHostname(s string) error {
 
 func checkHostLetters(s string) error {
 	for _, c := range []byte(s) {
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+		letter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
 		if !letter && (c < '0' || c > '9') && c != '-' && c != '.' {
 			return reason("Hostnames may only contain alphanumeric characters, hyphens or dots")
 		}

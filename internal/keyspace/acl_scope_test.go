@@ -39,7 +39,7 @@ func TestScope(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			defer func() {
 				reason := recover()
-				if _, is := reason.(ScopeViolation); is != test.violates || !is && reason != nil {
+				if _, is := reason.(ScopeViolation); is != test.violates || (!is && reason != nil) {
 					t.Errorf("panic: %v", reason)
 				}
 			}()

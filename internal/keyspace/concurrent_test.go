@@ -184,7 +184,7 @@ func TestScanCursors(t *testing.T) {
 			for first := true; first || cursor != 0; first = false {
 				seen := 0
 				cursor = db.Scan(w, cursor, count, func(entry.Entry) { seen++ })
-				if seen < count && cursor != 0 || seen > count+ties || seen == 0 && !first {
+				if (seen < count && cursor != 0) || seen > count+ties || (seen == 0 && !first) {
 					t.Fatalf("a page of %d has %d entries, the next cursor is %d", count, seen, cursor)
 				}
 			}

@@ -115,7 +115,7 @@ func TestRandomKeyInCluster(t *testing.T) {
 		}
 		db.Each(w, func(e entry.Entry) bool {
 			n, isHidden := draws[string(e.Key())], db.s.IsHidden(e)
-			if isHidden && n != 0 || !isHidden && (n < drawsPerKey/2 || n > 2*drawsPerKey) {
+			if (isHidden && n != 0) || (!isHidden && (n < drawsPerKey/2 || n > 2*drawsPerKey)) {
 				t.Errorf("%s (hidden: %t) was chosen %d times", e.Key(), isHidden, n)
 			}
 			return true

@@ -79,7 +79,7 @@ func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	w.Lock(db, []Key{k})
 	defer w.Unlock()
 	e, p := db.find(k)
-	if e.IsNil() || policy&config.EvictAllKeys == 0 && !e.HasExpiry() || db.Blessed(k) {
+	if e.IsNil() || (policy&config.EvictAllKeys == 0 && !e.HasExpiry()) || db.Blessed(k) {
 		return
 	}
 	lazy := db.s.cfg.LazyfreeLazyEviction

@@ -88,7 +88,7 @@ func TestEviction(t *testing.T) {
 			}
 			// All eligible keys are evicted, and no others. After that there is no victim.
 			left, _ := evict(t, s, s.NewWorker(), n)
-			if policy&config.EvictAllKeys != 0 && len(left) != n-n/10 || policy&config.EvictAllKeys == 0 && len(left) != n/2-n/10 {
+			if (policy&config.EvictAllKeys != 0 && len(left) != n-n/10) || (policy&config.EvictAllKeys == 0 && len(left) != n/2-n/10) {
 				t.Errorf("%d keys were removed in total", len(left))
 			}
 		})

@@ -128,7 +128,7 @@ func (db *DB) auditElements(shard int) error {
 				}
 				n++
 				p, ok := d.FindRef(a, db.s.hash(a, r), r)
-				if !ok || p.Tag() <= nearTags && p.Tag() != nearTag(first>>nearShift) {
+				if !ok || (p.Tag() <= nearTags && p.Tag() != nearTag(first>>nearShift)) {
 					return fmt.Errorf("%q is missing from the element expiry index, or has the wrong tag", e.Key())
 				}
 			}
@@ -165,7 +165,7 @@ func (db *DB) auditPartition(i int) (bytes int64, err error) {
 	}
 	for r, ms := range volatile {
 		h := db.s.hash(a, r)
-		if probe, ok := p.expires.FindRef(a, h, r); !ok || probe.Tag() <= nearTags && probe.Tag() != nearTag(ms>>nearShift) {
+		if probe, ok := p.expires.FindRef(a, h, r); !ok || (probe.Tag() <= nearTags && probe.Tag() != nearTag(ms>>nearShift)) {
 			return 0, fmt.Errorf("key %q is missing from the expiry index, or has the wrong tag", entry.At(a, r).Key())
 		}
 	}
@@ -309,7 +309,7 @@ func (m *model) name() string {
 // isExpired reports whether the model's key has expired, so that the next access deletes it.
 func (m *model) isExpired(db int, name string) bool {
 	v, ok := m.dbs[db][name]
-	return !ok || v.expiry >= 0 && m.w.Now > v.expiry
+	return !ok || (v.expiry >= 0 && m.w.Now > v.expiry)
 }
 
 // bytes returns a random string value: short, long or numeric.

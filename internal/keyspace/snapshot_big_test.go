@@ -211,7 +211,7 @@ func disturbBig(w *Worker, rng *rand.Rand, s *Space) {
 		case 3:
 			db.Persist(w, k, e)
 		case 4:
-			if db != dst || n%len(bigKinds) == 0 && string(k.Name) != string(to.Name) {
+			if db != dst || (n%len(bigKinds) == 0 && string(k.Name) != string(to.Name)) {
 				dst.Delete(w, to, rng.IntN(2) == 0)
 				db.Transfer(w, k, dst, to)
 			}

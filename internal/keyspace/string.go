@@ -85,7 +85,7 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 	db.preserve(w, k, e)
 	hadExpiry, clock := e.HasExpiry(), e.Clock()
 	old, _ := e.Expiry()
-	s.Expiry = expiry >= 0 || expiry == KeepExpiry && hadExpiry
+	s.Expiry = expiry >= 0 || (expiry == KeepExpiry && hadExpiry)
 	r := p.Ref()
 	if !s.Matches(e) {
 		e, r = db.reshape(w, k, e, p, s)

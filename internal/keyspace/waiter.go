@@ -265,7 +265,7 @@ func (w *Worker) serve(l *waitList, r ReadyKey) {
 			return
 		}
 		waiter := l.queue[i]
-		eligible := waiter.DB == r.DB && (waiter.WakeOnDelete || !absent && waiter.Type == e.Type())
+		eligible := waiter.DB == r.DB && (waiter.WakeOnDelete || (!absent && waiter.Type == e.Type()))
 		if !eligible || !waiter.Serve(waiter, w, r.Key) {
 			i++
 			continue

@@ -120,7 +120,7 @@ func (c *cluster) verify() {
 
 // checkCommitted checks data that a machine treats as committed: there must be only one history.
 func (c *cluster) checkCommitted(m *machine, d data, offset int64) {
-	if hash, known := c.history[d.writes]; known && hash != d.hash || d.offset() != offset {
+	if hash, known := c.history[d.writes]; (known && hash != d.hash) || d.offset() != offset {
 		c.violate("%s has data of another history after %d writes, at offset %d", m.address, d.writes, offset)
 	}
 	c.history[d.writes] = d.hash

@@ -45,7 +45,7 @@ type dataset struct {
 
 // isAhead reports whether the dataset may have changes that have not committed.
 func (d *dataset) isAhead() bool {
-	return d.leading || d.executed.term != 0 && d.executed.offset != d.at.Offset
+	return d.leading || (d.executed.term != 0 && d.executed.offset != d.at.Offset)
 }
 
 // isReadable reports whether the dataset holds committed data only, and has recovered all of it.

@@ -41,7 +41,7 @@ func (e *streamEntry) encode() []byte {
 }
 
 func decodeStreamEntry(b []byte) (streamEntry, error) {
-	if len(b) < entryHeaderSize || b[0] != entryEndsBatch && b[0] != entryContinues {
+	if len(b) < entryHeaderSize || (b[0] != entryEndsBatch && b[0] != entryContinues) {
 		return streamEntry{}, errors.New("unknown format")
 	}
 	return streamEntry{

@@ -31,7 +31,7 @@ type logEnd struct {
 
 // isAfter reports whether a log is more up to date than another, as in an election.
 func (e logEnd) isAfter(other logEnd) bool {
-	return e.Term > other.Term || e.Term == other.Term && e.Index > other.Index
+	return e.Term > other.Term || (e.Term == other.Term && e.Index > other.Index)
 }
 
 // storedEnd returns the end of the log on disk.

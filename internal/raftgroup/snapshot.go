@@ -50,12 +50,12 @@ func (n *Node) snapshotIsDue() bool {
 		return false
 	case n.founding == recoveringGroup:
 		return n.disk.idle() && d.at.Index == n.disk.lastIndex
-	case d.isAhead() && !d.leading || s.latest != s.stored.Index:
+	case (d.isAhead() && !d.leading) || s.latest != s.stored.Index:
 		return false
 	}
 	// A follower that is receiving a snapshot will need the entries after it. Waiting for a log as large as the
 	// snapshot bounds the write amplification.
-	return s.wanted || s.transfers == 0 && s.logBytes > max(n.cfg.SnapshotLogSize, s.stored.File.Size)
+	return s.wanted || (s.transfers == 0 && s.logBytes > max(n.cfg.SnapshotLogSize, s.stored.File.Size))
 }
 
 func (n *Node) beginSnapshot() Task {
@@ -115,9 +115,9 @@ func (n *Node) finishSnapshot() {
 	switch {
 	case !s.running || next.File.Name == "":
 		return
-	case s.abandoned || next.Index != 0 && next.Index < s.latest:
+	case s.abandoned || (next.Index != 0 && next.Index < s.latest):
 		n.host.RemoveSnapshot(next.File.Name)
-	case n.founding == foundingGroup || n.founding == recoveringGroup && next.Index == n.disk.lastIndex:
+	case n.founding == foundingGroup || (n.founding == recoveringGroup && next.Index == n.disk.lastIndex):
 		n.storeFounder(*next)
 	case next.Index == 0:
 		return

@@ -42,7 +42,7 @@ func (n *Node) state() State {
 		s.Role = Joining
 	case n.role == raft.StateLeader:
 		s.Role = Leader
-	case self.ID == 0 || n.leader == 0 && n.excludedBy() != nil:
+	case self.ID == 0 || (n.leader == 0 && n.excludedBy() != nil):
 		s.Role, s.Readable = Removed, false
 	case !self.Voter:
 		s.Role = Learner

@@ -40,5 +40,5 @@ func (h History) withID(id string, offset int64) History {
 // HasPrefix reports whether this stream is identical, up to the given offset, to the stream with the given replication
 // ID.
 func (h History) HasPrefix(id string, offset int64) bool {
-	return strings.EqualFold(id, h.ID) || strings.EqualFold(id, h.PrevID) && offset <= h.PrevEnd
+	return strings.EqualFold(id, h.ID) || (strings.EqualFold(id, h.PrevID) && offset <= h.PrevEnd)
 }

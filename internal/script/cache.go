@@ -190,7 +190,7 @@ func (c *cache) removeEvictable(s *Script) {
 // reserve evicts scripts until there is capacity for n more scripts with the given total size. The caller must hold
 // c.mu or have exclusive access to the cache.
 func (c *cache) reserve(n int, bytes int64) {
-	for len(c.evictable)+n > maxEvalScripts || c.maxEvalBytes != 0 && c.evalBytes+bytes > c.maxEvalBytes {
+	for len(c.evictable)+n > maxEvalScripts || (c.maxEvalBytes != 0 && c.evalBytes+bytes > c.maxEvalBytes) {
 		if len(c.evictable)+n <= 1 {
 			return // the most recent script is kept even if it exceeds the limit
 		}

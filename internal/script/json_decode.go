@@ -229,7 +229,7 @@ func (d *jsonDecoder) scanLiteral() {
 	switch {
 	case first == '"':
 		d.scanString()
-	case first == '-' || first >= '0' && first <= '9':
+	case first == '-' || (first >= '0' && first <= '9'):
 		if !d.cfg.decodeInvalid && invalidNumber(rest) {
 			d.setInvalid("invalid number")
 			return
@@ -265,7 +265,7 @@ func invalidNumber(text string) bool {
 	}
 	text = strings.ToLower(strings.TrimPrefix(text[:min(len(text), 4)], "-"))
 	if len(text) > 1 && text[0] == '0' {
-		return text[1] == 'x' || text[1] >= '0' && text[1] <= '9'
+		return text[1] == 'x' || (text[1] >= '0' && text[1] <= '9')
 	}
 	return strings.HasPrefix(text, "inf") || strings.HasPrefix(text, "nan")
 }
@@ -282,7 +282,7 @@ var numberPrefix = func() *regexp.Regexp {
 func (d *jsonDecoder) scanNumber() {
 	rest := d.in[d.pos:]
 	n := 0
-	for n < len(rest) && (rest[n] >= '0' && rest[n] <= '9' || rest[n]|0x20 >= 'a' && rest[n]|0x20 <= 'z' ||
+	for n < len(rest) && ((rest[n] >= '0' && rest[n] <= '9') || (rest[n]|0x20 >= 'a' && rest[n]|0x20 <= 'z') ||
 		strings.IndexByte("+-._()", rest[n]) >= 0) {
 		n++
 	}

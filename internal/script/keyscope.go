@@ -100,7 +100,7 @@ func hasOnlyFlatForLoops(p *lua.Proto) bool {
 		if !i.Jumps() || i.D() > pc {
 			continue
 		}
-		if op := i.Op(); op != lua.OpForLoop && op != lua.OpForNext && op != lua.OpForIn || i.D() <= end {
+		if op := i.Op(); (op != lua.OpForLoop && op != lua.OpForNext && op != lua.OpForIn) || i.D() <= end {
 			return false
 		}
 		end = pc

@@ -54,7 +54,7 @@ func (s *Sentinel) resolve(host string) (ip string, ok bool) {
 
 // same reports whether two addresses refer to the same instance.
 func (a Addr) same(b Addr) bool {
-	return a.Port == b.Port && (a.IP != "" && a.IP == b.IP || strings.EqualFold(a.Host, b.Host))
+	return a.Port == b.Port && ((a.IP != "" && a.IP == b.IP) || strings.EqualFold(a.Host, b.Host))
 }
 
 // matchesAddr reports whether a host and port, as reported by another instance, refer to addr.

@@ -174,7 +174,8 @@ func (s *Sentinel) checkExecutable(path string, errNotExecutable redisError) err
 // atoi parses the number at the start of text, like C's atoi.
 func atoi(text string) int {
 	end := 0
-	for end < len(text) && (text[end] >= '0' && text[end] <= '9' || end == 0 && (text[0] == '-' || text[0] == '+')) {
+	for end < len(text) && ((text[end] >= '0' && text[end] <= '9') ||
+		(end == 0 && (text[0] == '-' || text[0] == '+'))) {
 		end++
 	}
 	n, _ := strconv.ParseInt(text[:end], 10, 32) // a value out of range is clamped
@@ -195,7 +196,7 @@ func (s *Sentinel) Load(lines []config.Directive) error {
 				continue
 			}
 			d := findDirective(line.Words[1:])
-			if d == nil && phase < perMaster || d != nil && d.scope != phase {
+			if (d == nil && phase < perMaster) || (d != nil && d.scope != phase) {
 				continue
 			}
 			if err := s.loadLine(d, line.Words[2:]); err != nil {

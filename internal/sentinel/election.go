@@ -40,7 +40,7 @@ func (s *Sentinel) queryOtherSentinels(m *master, force bool) {
 			o.masterDown, o.vote.leader = false, ""
 		}
 		matters := m.down || m.failover.coordinated
-		if !matters || o.link.broken || !force && s.now-o.masterDownAt < s.timing[askPeriod] {
+		if !matters || o.link.broken || (!force && s.now-o.masterDownAt < s.timing[askPeriod]) {
 			continue
 		}
 		candidate := "*"

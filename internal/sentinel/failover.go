@@ -126,7 +126,7 @@ func (s *Sentinel) advanceFailover(m *master) {
 }
 
 func (s *Sentinel) awaitElection(m *master) {
-	if leader := s.leader(m, m.failover.epoch); m.voteUnsaved || !s.isMe(leader) && !m.failover.forced {
+	if leader := s.leader(m, m.failover.epoch); m.voteUnsaved || (!s.isMe(leader) && !m.failover.forced) {
 		if s.now-m.failover.startedAt > min(s.timing[electionTimeout], m.failoverTimeout) {
 			s.abort(m, "-failover-abort-not-elected")
 		}
@@ -179,7 +179,7 @@ func isBetterReplica(a, b *instance) bool {
 	if order == 0 && a.runID != "" && b.runID != "" {
 		return strings.ToLower(a.runID) < strings.ToLower(b.runID)
 	}
-	return order < 0 || order == 0 && a.runID != ""
+	return order < 0 || (order == 0 && a.runID != "")
 }
 
 // promote sends SLAVEOF NO ONE to the selected replica.
@@ -261,7 +261,7 @@ func (s *Sentinel) endFailoverIfDone(m *master) {
 	promotedDown := m.failover.promoted.down
 	late, unfinished := promotedDown || s.now-m.failover.since > m.failoverTimeout, false
 	for _, r := range m.replicas {
-		unfinished = unfinished || !r.promoted && r.reconf != reconfDone && !r.down
+		unfinished = unfinished || (!r.promoted && r.reconf != reconfDone && !r.down)
 	}
 	if !late && unfinished {
 		return

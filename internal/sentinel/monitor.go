@@ -22,7 +22,7 @@ func (s *Sentinel) sendPeriodic(i *instance) {
 	}
 	// Skip the hello while the server pauses writes for a coordinated failover. PUBLISH would block, and so would all
 	// later commands.
-	delayed := i.report.inSwitchover() || i.kind == masterKind && i.master.awaitingSwitchover()
+	delayed := i.report.inSwitchover() || (i.kind == masterKind && i.master.awaitingSwitchover())
 	if s.now-i.helloSentAt > s.timing[helloPeriod] && !delayed {
 		s.sendHello(i)
 	}

@@ -176,7 +176,7 @@ func (s *slice) toSparse(a *arena.Arena, l ArrayLimits) arena.Ref {
 func (s *slice) copyAs(a *arena.Arena, header slice) arena.Ref {
 	r, dst := allocSlice(a, header)
 	for i, v := range s.slots() {
-		if v == 0 || !s.dense && i >= int(s.count) {
+		if v == 0 || (!s.dense && i >= int(s.count)) {
 			continue
 		}
 		off := s.offset(i)

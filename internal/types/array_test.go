@@ -91,7 +91,7 @@ func (m *arrayModel) check() {
 	var buf [32]byte
 	for _, i := range []uint64{from, to} {
 		v := m.x.Get(i)
-		if want, ok := m.want[i]; v.IsNil() == ok || ok && string(v.Text(&buf)) != want {
+		if want, ok := m.want[i]; v.IsNil() == ok || (ok && string(v.Text(&buf)) != want) {
 			m.t.Fatalf("index %d: got %q, want %q", i, v.Text(&buf), want)
 		}
 	}

@@ -111,7 +111,7 @@ func emptyRoot(newRoot func(a *arena.Arena) arena.Ref) func(dstArena, srcArena *
 // takeBudget counts one element or block against the step's limits and reports whether the step may continue.
 func (c *IncrementalCopy) takeBudget() bool {
 	c.remaining--
-	return c.unlimited || c.remaining >= 0 && c.dstArena.Used() < c.maxUsed
+	return c.unlimited || (c.remaining >= 0 && c.dstArena.Used() < c.maxUsed)
 }
 
 // currentStep describes the step in progress, for the functions that copy the elements.

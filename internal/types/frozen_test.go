@@ -396,7 +396,7 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 		if typ == entry.Array {
 			elements-- // do not count the ArrayLast call
 		}
-		if typ != entry.Stream && f.Len() != elements || f.Type() != typ || string(f.Key()) != "k" {
+		if (typ != entry.Stream && f.Len() != elements) || f.Type() != typ || string(f.Key()) != "k" {
 			t.Fatalf("%s of length %d was frozen as %s %q of length %d", typ, len(want), f.Type(), f.Key(), f.Len())
 		}
 		cut := rapid.SampledFrom([]int{1000, 1000, 1000, 3}).Draw(t, "cut")

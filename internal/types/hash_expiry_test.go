@@ -95,7 +95,7 @@ func (m *timedModel) expire(limit int) {
 		delete(m.want, string(name))
 		gone, last = gone+1, f.expiry
 	})
-	if left := len(m.want) - m.liveFields(); n != gone || n < limit && left != 0 {
+	if left := len(m.want) - m.liveFields(); n != gone || (n < limit && left != 0) {
 		m.t.Fatalf("Expire removed %d fields with limit %d; %d expired fields remain", n, limit, left)
 	}
 }
@@ -118,7 +118,7 @@ func (m *timedModel) check() {
 	first := int64(0)
 	for name, want := range m.want {
 		f, ok := h.Find([]byte(name))
-		same := !ok || f.ValueLen() == len(want.value) && want == timedField{string(f.Value()), f.Expiry()}
+		same := !ok || (f.ValueLen() == len(want.value) && want == timedField{string(f.Value()), f.Expiry()})
 		if ok != m.live(want) || !same {
 			m.t.Fatalf("at time %d, Find(%q) = %q with expiry %d, %t; want %v", m.now, name, f.Value(), f.Expiry(), ok, want)
 		}

@@ -53,7 +53,7 @@ func (l List) insert(s *listCursor, pos int, val []byte, side ListEnd, f ListFil
 		return
 	}
 	l.convertToTree(s)
-	if side == Tail && listpack.Next(b, pos) != listpack.End || side == Head && pos != listpack.First(b) {
+	if (side == Tail && listpack.Next(b, pos) != listpack.End) || (side == Head && pos != listpack.First(b)) {
 		l.split(s, pos, val, side, f)
 		return
 	}

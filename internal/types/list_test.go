@@ -186,7 +186,7 @@ func (m *listModel) checkBlock(b []byte, count int, atEnd bool) {
 	if err := listpack.Validate(b, true); err != nil {
 		m.t.Fatal(err)
 	}
-	if n := listpack.NumElements(b); n != count || n == 0 && len(m.want) > 0 {
+	if n := listpack.NumElements(b); n != count || (n == 0 && len(m.want) > 0) {
 		m.t.Fatalf("a listpack has %d elements, weight %d", n, count)
 	}
 	room := newBlockSize

@@ -120,7 +120,7 @@ func (s Set) has(sum uint64, member []byte) bool {
 // Prepare must be called before a command adds n members to an existing set. It converts the set to a hashtable if n
 // exceeds the limit of the current encoding.
 func (s Set) Prepare(n int, l SetLimits) {
-	if s.IsIntset() && !l.fitsIntset(n) || s.e.Encoding() == entry.Listpack && n > l.Entries {
+	if (s.IsIntset() && !l.fitsIntset(n)) || (s.e.Encoding() == entry.Listpack && n > l.Entries) {
 		s.convert()
 	}
 }

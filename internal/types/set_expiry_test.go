@@ -86,7 +86,7 @@ func checkTimedSet(t *rapid.T, s Set, want map[string]int64, nowMs int64) {
 		if s.Has([]byte(member)) != there {
 			t.Fatalf("%q with expiry %d: Has at time %d = %t", member, ms, nowMs, !there)
 		}
-		if got, ok := ElementExpiry(s.a, s.e, []byte(member), nowMs); ok != there || ok && got != ms {
+		if got, ok := ElementExpiry(s.a, s.e, []byte(member), nowMs); ok != there || (ok && got != ms) {
 			t.Fatalf("%q expires at %d, %t; want %d", member, got, ok, ms)
 		}
 		if ms != 0 && (first == 0 || ms < first) {

@@ -30,7 +30,7 @@ func (l StreamLimits) full(b []byte, textSize int) bool {
 		limit = streampack.MaxSize
 	}
 	live, deleted := streampack.Counts(b)
-	return len(b)+textSize >= limit || l.Entries != 0 && live+deleted >= l.Entries
+	return len(b)+textSize >= limit || (l.Entries != 0 && live+deleted >= l.Entries)
 }
 
 // Stream is a handle to a stream value: a B+tree of packs that hold the entries, plus the consumer groups. The zero
@@ -283,7 +283,7 @@ func (s Stream) Range(first, last StreamID, reverse bool) (it StreamIterator) {
 		c = s.root().packs.First(s.a)
 	}
 	it.c = c
-	it.done = !ok && reverse || s.root().packs.Len() == 0
+	it.done = (!ok && reverse) || s.root().packs.Len() == 0
 	it.open()
 	return it
 }
@@ -316,7 +316,7 @@ func (it *StreamIterator) Next() bool {
 			continue
 		}
 		before, after := it.ID.Less(it.first), it.last.Less(it.ID)
-		it.done = before && it.reverse || after && !it.reverse
+		it.done = (before && it.reverse) || (after && !it.reverse)
 		if !it.done && !before && !after && !it.Deleted {
 			return true
 		}

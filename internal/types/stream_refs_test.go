@@ -43,7 +43,7 @@ func TestTrimRefPolicies(t *testing.T) {
 		}
 		var left, pending []StreamID
 		for id, length := idOf(1, 0), uint64(entries); id.Ms <= entries; id.Ms++ {
-			wanted := trim.ByID && id.Less(trim.MinID) || !trim.ByID && length > trim.MaxLen
+			wanted := (trim.ByID && id.Less(trim.MinID)) || (!trim.ByID && length > trim.MaxLen)
 			needed := slices.ContainsFunc(groups, func(g Group) bool {
 				return g.Last().Less(id) || !g.Pending(id).IsNil()
 			})

@@ -122,7 +122,7 @@ func (m *streamModel) step() {
 func (m *streamModel) trimmed(t StreamTrim, want int) {
 	t.Approx, t.Limit = true, rapid.Int64Range(0, 20).Draw(m.t, "limit")
 	n, _ := m.s.Trim(t)
-	if int(n) > want || t.Limit != 0 && n > t.Limit {
+	if int(n) > want || (t.Limit != 0 && n > t.Limit) {
 		m.t.Fatalf("%+v: removed %d of %d entries", t, n, want)
 	}
 	t.Approx, t.Limit = false, 0

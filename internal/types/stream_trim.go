@@ -30,7 +30,7 @@ func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 		r := root.packs.Ref(s.a, &c)
 		b, master := packAt(s.a, r), *masterAt(s.a, r)
 		live, _ := streampack.Counts(b)
-		if t.Limit != 0 && removed+live > t.Limit || maxReadID.Less(master) {
+		if (t.Limit != 0 && removed+live > t.Limit) || maxReadID.Less(master) {
 			break
 		}
 		covered := t.covers(root, master, b)

@@ -71,7 +71,7 @@ func (s *scoreElement) appendTo(b []byte) []byte {
 func (z ZSet) insertPacked(b []byte, start int, member []byte, score float64) {
 	pos, _ := searchPacked(b, start, func(pos, scorePos int) bool {
 		s := packedScore(b, scorePos)
-		return s > score || s == score && comparePacked(b, pos, member) > 0
+		return s > score || (s == score && comparePacked(b, pos, member) > 0)
 	})
 	s := newScoreElement(score)
 	b = z.grow(b, len(b)+listpack.EncodedSize(member)+s.encodedSize())

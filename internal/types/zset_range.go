@@ -17,11 +17,15 @@ type ScoreRange struct {
 }
 
 func (r *ScoreRange) isEmpty() bool {
-	return r.Min > r.Max || r.Min == r.Max && (r.MinEx || r.MaxEx)
+	return r.Min > r.Max || (r.Min == r.Max && (r.MinEx || r.MaxEx))
 }
 
-func (r *ScoreRange) belowMin(score float64) bool { return score < r.Min || r.MinEx && score == r.Min }
-func (r *ScoreRange) aboveMax(score float64) bool { return score > r.Max || r.MaxEx && score == r.Max }
+func (r *ScoreRange) belowMin(score float64) bool {
+	return score < r.Min || (r.MinEx && score == r.Min)
+}
+func (r *ScoreRange) aboveMax(score float64) bool {
+	return score > r.Max || (r.MaxEx && score == r.Max)
+}
 
 // ByScore returns the rank range [from, to) of the members whose scores are in r.
 func (z ZSet) ByScore(r ScoreRange) (from, to int) {
@@ -91,17 +95,17 @@ func (r *LexRange) isEmpty() bool {
 	if order == 0 && r.Min.Unbounded == 0 {
 		order = bytes.Compare(r.Min.Member, r.Max.Member)
 	}
-	return order > 0 || order == 0 && (r.Min.Ex || r.Max.Ex || r.Min.Unbounded != 0)
+	return order > 0 || (order == 0 && (r.Min.Ex || r.Max.Ex || r.Min.Unbounded != 0))
 }
 
 func (r *LexRange) belowMin(member []byte) bool {
 	order := r.Min.compare(member)
-	return order > 0 || order == 0 && r.Min.Ex
+	return order > 0 || (order == 0 && r.Min.Ex)
 }
 
 func (r *LexRange) aboveMax(member []byte) bool {
 	order := r.Max.compare(member)
-	return order < 0 || order == 0 && r.Max.Ex
+	return order < 0 || (order == 0 && r.Max.Ex)
 }
 
 // ByLex returns the rank range [from, to) of the members in r. If the members have different scores, the result is

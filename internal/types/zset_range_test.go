@@ -29,8 +29,8 @@ func (m *zsetModel) members(from, to int) (all []string) {
 
 // inScoreRange is the reference definition of a score range.
 func inScoreRange(r ScoreRange, score float64) bool {
-	aboveMin := score > r.Min || !r.MinEx && score == r.Min
-	belowMax := score < r.Max || !r.MaxEx && score == r.Max
+	aboveMin := score > r.Min || (!r.MinEx && score == r.Min)
+	belowMax := score < r.Max || (!r.MaxEx && score == r.Max)
 	return aboveMin && belowMax
 }
 
@@ -71,8 +71,8 @@ func TestByLex(t *testing.T) {
 	}
 	inside := func(r LexRange, member string) bool {
 		low, high := strings.Compare(string(r.Min.Member), member), strings.Compare(string(r.Max.Member), member)
-		aboveMin := r.Min.Unbounded < 0 || r.Min.Unbounded == 0 && (low < 0 || low == 0 && !r.Min.Ex)
-		belowMax := r.Max.Unbounded > 0 || r.Max.Unbounded == 0 && (high > 0 || high == 0 && !r.Max.Ex)
+		aboveMin := r.Min.Unbounded < 0 || (r.Min.Unbounded == 0 && (low < 0 || (low == 0 && !r.Min.Ex)))
+		belowMax := r.Max.Unbounded > 0 || (r.Max.Unbounded == 0 && (high > 0 || (high == 0 && !r.Max.Ex)))
 		return aboveMin && belowMax
 	}
 	forZSetEncodings(t, func(t *testing.T, m *zsetModel) {

@@ -66,7 +66,7 @@ func (m *zsetModel) add(member string, score float64, flags ZAddFlags) {
 	nowMs, result := m.z.Add(raw, score, flags, m.limits)
 	clear(raw) // the sorted set must have stored a copy
 	want := m.expected(member, score, flags)
-	if result != want.result || result != ZAddNothing && result != ZAddNaN && nowMs != want.now {
+	if result != want.result || (result != ZAddNothing && result != ZAddNaN && nowMs != want.now) {
 		m.t.Fatalf("Add(%q, %g, %b) = %g, %d, want %g, %d", member, score, flags, nowMs, result, want.now, want.result)
 	}
 	if result == ZAddAdded || result == ZAddUpdated {
@@ -75,7 +75,7 @@ func (m *zsetModel) add(member string, score float64, flags ZAddFlags) {
 		}
 		i, _ := slices.BinarySearchFunc(m.want, scored{member, nowMs}, compareScored)
 		m.want = slices.Insert(m.want, i, scored{member, nowMs})
-		m.big = m.big || result == ZAddAdded && (len(member) > m.limits.Value || len(m.want) > m.limits.Entries)
+		m.big = m.big || (result == ZAddAdded && (len(member) > m.limits.Value || len(m.want) > m.limits.Entries))
 	}
 }
 

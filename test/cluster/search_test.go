@@ -363,7 +363,7 @@ func TestSearchDuringFailover(t *testing.T) {
 				reply, err := n.c.Do(strings.Fields(line)...)
 				code, _, _ := strings.Cut(string(reply.Text), " ")
 				transient := reply.IsError() && (code == "TRYAGAIN" || code == "CLUSTERDOWN" || code == "LOADING")
-				if err != nil || !transient && reply.String() != want {
+				if err != nil || (!transient && reply.String() != want) {
 					t.Fatalf("%s: %s: %s, %v", n.Name, line, reply, err)
 				}
 			}

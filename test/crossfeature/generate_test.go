@@ -199,7 +199,7 @@ func (g *generator) arguments(specs []differential.ArgSpec) []string {
 	var args []string
 	countAt := -1
 	for i, spec := range specs {
-		needed := g.spec.Name == "ft.hybrid" && spec.Name == "params" || countAt >= 0 && spec.Type == "key"
+		needed := (g.spec.Name == "ft.hybrid" && spec.Name == "params") || (countAt >= 0 && spec.Type == "key")
 		// some options are invalid in most combinations
 		if spec.Optional && !needed && g.chance(min(90, 45+4*len(specs))) {
 			continue

@@ -44,7 +44,7 @@ func code(r oracle.Reply) string {
 
 // isFlat reports whether r holds pairs as alternating elements rather than as two-element arrays.
 func isFlat(r oracle.Reply) bool {
-	return r.Type == '%' || len(r.Elems) > 0 && len(r.Elems[0].Elems) == 0
+	return r.Type == '%' || (len(r.Elems) > 0 && len(r.Elems[0].Elems) == 0)
 }
 
 // elements returns an aggregate's elements in sorted order. If asPairs is true, it sorts and returns consecutive pairs

@@ -121,7 +121,7 @@ func (h *Harness) playInGroup(steps []Step) ([]Difference, error) {
 	}
 	for elections := 0; ; elections++ {
 		found, err := h.play(steps)
-		if len(found) == 0 && err == nil || elections == maxElections || !h.group.hadElection() {
+		if (len(found) == 0 && err == nil) || elections == maxElections || !h.group.hadElection() {
 			return found, err
 		}
 		h.tainted = true

@@ -214,7 +214,7 @@ var taints = map[string]string{
 
 func taint(argv []string) bool {
 	subs, ok := taints[strings.ToLower(argv[0])]
-	return ok && (subs == "" || len(argv) > 1 && slices.Contains(strings.Fields(subs), strings.ToLower(argv[1])))
+	return ok && (subs == "" || (len(argv) > 1 && slices.Contains(strings.Fields(subs), strings.ToLower(argv[1]))))
 }
 
 // Reset returns both servers to their initial state.
@@ -333,7 +333,7 @@ func (h *Harness) step(s Step) (replies [sides]oracle.Reply, err error) {
 	case Logged:
 		return h.logged()
 	}
-	h.tainted = h.tainted || s.Action != ReadReply && taint(s.Argv) && !h.keepsGroup(s.Argv)
+	h.tainted = h.tainted || (s.Action != ReadReply && taint(s.Argv) && !h.keepsGroup(s.Argv))
 	if h.group != nil {
 		h.group.configureFollowers(s.Argv)
 	}

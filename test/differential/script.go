@@ -126,7 +126,7 @@ func ParseScript(text string) (Script, error) {
 		}
 		if proto, ok := strings.CutPrefix(line, "!only resp"); ok {
 			n, err := strconv.Atoi(proto)
-			if err != nil || n != 2 && n != 3 {
+			if err != nil || (n != 2 && n != 3) {
 				return script, fmt.Errorf("%d: no such protocol: %s", i+1, line)
 			}
 			script.Only = n

@@ -40,7 +40,7 @@ var differsFromRedis88 = map[string]string{
 func TestScriptsRedis88(t *testing.T) {
 	oracle.Newer(t, oracletest.Redis88) // skip once instead of once per script
 	for _, c := range scriptCases(t) {
-		if c.script.Real != oracletest.Redis8 || c.proto == 2 && c.script.Only != 2 {
+		if c.script.Real != oracletest.Redis8 || (c.proto == 2 && c.script.Only != 2) {
 			continue
 		}
 		c.script.Real = oracletest.Redis88

@@ -193,7 +193,7 @@ func compareFields(a, b []string) infoDifference {
 	}
 	a = slices.DeleteFunc(slices.Clone(a), func(s string) bool {
 		// See TestDiffIOThreads.
-		return slices.Contains(newerNames, s) && !slices.Contains(b, s) || strings.HasPrefix(s, "io_thread_")
+		return (slices.Contains(newerNames, s) && !slices.Contains(b, s)) || strings.HasPrefix(s, "io_thread_")
 	})
 	b = slices.DeleteFunc(slices.Clone(b), func(s string) bool { return strings.HasPrefix(s, "io_thread_") })
 	module := func(s string) bool { // the bundled modules differ between servers

@@ -118,7 +118,7 @@ func (r *round) run(f fault) (failedOver bool) {
 			t.Log("killing all nodes; crashes: ", g.Close())
 		}
 		r.workload.stop()
-		if t.Failed() || testing.Verbose() && *failoversFlag > 0 {
+		if t.Failed() || (testing.Verbose() && *failoversFlag > 0) {
 			t.Logf("round %d: %s (%s), %v", r.number, f.name, r.leader, time.Since(started).Round(time.Millisecond))
 		}
 	}()

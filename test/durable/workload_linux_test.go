@@ -288,7 +288,7 @@ func (c *client) receive(op *operation, n int) error {
 			c.checkRefusal(reply)
 		}
 	}
-	if reply.IsError() || reply.Type == '*' && reply.Null {
+	if reply.IsError() || (reply.Type == '*' && reply.Null) {
 		return errNotExecuted
 	}
 	if len(reply.Elems) > 0 {

@@ -36,7 +36,7 @@ func transfer(t *testing.T, c *oracle.Client, to *grouptest.Node) {
 	t.Helper()
 	oracle.Eventually(t, "a transfer of the leadership", func() bool {
 		reply, err := c.Do("RAFT", "TRANSFER", to.Addr)
-		if err != nil || reply.IsError() && !strings.Contains(flatten(reply), "not ready") {
+		if err != nil || (reply.IsError() && !strings.Contains(flatten(reply), "not ready")) {
 			t.Fatalf("RAFT TRANSFER: %s, %v", reply, err)
 		}
 		return !reply.IsError()

@@ -62,7 +62,7 @@ func TestAsynq(t *testing.T) {
 			mu.Lock()
 			defer mu.Unlock()
 			seen[task.Type()]++
-			if task.Type() == "hopeless" || task.Type() == "retried" && seen["retried"] < 3 {
+			if task.Type() == "hopeless" || (task.Type() == "retried" && seen["retried"] < 3) {
 				return errors.New("it fails")
 			}
 			return nil

@@ -207,7 +207,7 @@ func (c *cell) restartAndVerify() {
 	}
 	code := c.end(how)
 	fatal := strings.Contains(c.srv.Log.String(), "Can't recover from AOF write error")
-	if ok := code == 0 || code == -1 && (c.killed || how == syscall.SIGKILL) || code == 1 && (c.fails || fatal); !ok {
+	if ok := code == 0 || (code == -1 && (c.killed || how == syscall.SIGKILL)) || (code == 1 && (c.fails || fatal)); !ok {
 		t.Errorf("exit code %d; its log:\n%s", code, c.srv.Log)
 	}
 	before := c.srv.Log

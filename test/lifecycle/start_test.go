@@ -123,7 +123,7 @@ func increment(s *subject) bool {
 			defer c.Close()
 			for range 20 {
 				r, err := c.Do("INCR", counter)
-				if err != nil || r.IsError() && !refused(r) {
+				if err != nil || (r.IsError() && !refused(r)) {
 					s.t.Errorf("INCR: %s, %v", r, err)
 				} else if !r.IsError() {
 					acked.Add(1)

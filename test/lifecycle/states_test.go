@@ -21,7 +21,7 @@ type state struct {
 
 // possible reports whether the state can be set up. A disk cannot be remounted read-only while an AOF is open on it.
 func (s state) possible(aof bool) bool {
-	return !(aof && s.name == "the disk is read-only" || !aof && s.name == "beginning the append-only file")
+	return !((aof && s.name == "the disk is read-only") || (!aof && s.name == "beginning the append-only file"))
 }
 
 // slow is the delay per key, in microseconds, that keeps a save or load running until the event has been applied.

@@ -86,7 +86,7 @@ func (s *subject) fill(prepare ...[]string) {
 func (s *subject) ask(c *oracle.Client, argv ...string) oracle.Reply {
 	s.t.Helper()
 	r, err := c.Do(argv...)
-	if err != nil || r.IsError() && !refused(r) {
+	if err != nil || (r.IsError() && !refused(r)) {
 		s.t.Fatalf("%s: %s, %v; the log:\n%s", argv, r, err, s.srv.Log)
 	}
 	return r
@@ -101,7 +101,7 @@ func (s *subject) client() *oracle.Client {
 			c.Timeout = time.Minute
 			return c
 		}
-		if time.Now().After(limit) || !errors.Is(err, syscall.ENOENT) && !errors.Is(err, syscall.ECONNREFUSED) {
+		if time.Now().After(limit) || (!errors.Is(err, syscall.ENOENT) && !errors.Is(err, syscall.ECONNREFUSED)) {
 			s.t.Fatalf("%v; its log:\n%s", err, s.srv.Log.Tail())
 		}
 	}

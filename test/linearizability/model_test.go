@@ -161,7 +161,7 @@ func (s *state) read(name string, kind byte, reply func(value) string, absent st
 // for blocked clients.
 func (s *state) set(k int, v value) {
 	had := s.db[k].kind
-	if v.kind == 'l' && len(v.list) == 0 || v.kind == 'z' && len(v.zset) == 0 {
+	if (v.kind == 'l' && len(v.list) == 0) || (v.kind == 'z' && len(v.zset) == 0) {
 		v = value{}
 	}
 	s.db[k] = v

@@ -25,7 +25,7 @@ func newChoices(all []differential.Spec) *choices {
 	expiring := regexp.MustCompile(`expire|persist|ex$`)
 	for _, s := range all {
 		switch {
-		case slices.Contains(unsuitable, s.Name) || s.FirstKey == 0 && !s.Flags["movablekeys"]:
+		case slices.Contains(unsuitable, s.Name) || (s.FirstKey == 0 && !s.Flags["movablekeys"]):
 		case s.Flags["readonly"]:
 			c.reading[s.Group] = append(c.reading[s.Group], s)
 		case s.Flags["write"] && expiring.MatchString(s.Name):

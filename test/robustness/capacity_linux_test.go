@@ -30,7 +30,7 @@ func TestAddressSpace(t *testing.T) {
 			for copies < 12 && must(t, c, "COPY", "k", fmt.Sprint(copies)) != errFull {
 				copies++
 			}
-			if copies == 0 || gigabytes == 2 && copies == 12 {
+			if copies == 0 || (gigabytes == 2 && copies == 12) {
 				t.Errorf("%d copies of 25 MB fit", copies)
 			}
 			c.Must(t, "GETRANGE", "k", "0", "10")

@@ -133,7 +133,7 @@ func parse(data []byte) (*Order, error) {
 	at := [tables + 1]int{}
 	for i := range at {
 		at[i] = word(8 + 4*i)
-		if at[i]+4 > len(data) || i > 0 && at[i] < at[i-1] {
+		if at[i]+4 > len(data) || (i > 0 && at[i] < at[i-1]) {
 			return nil, errFormat
 		}
 	}

@@ -18,7 +18,7 @@ func Pow(a, b float64) float64 {
 		return math.Sqrt(a)
 	}
 	whole := math.Round(b)
-	if !(math.Abs(a) > 0) || math.IsInf(a, 0) || math.IsInf(b, 0) || math.IsNaN(b) || a < 0 && whole != b {
+	if !(math.Abs(a) > 0) || math.IsInf(a, 0) || math.IsInf(b, 0) || math.IsNaN(b) || (a < 0 && whole != b) {
 		return math.Pow(a, b)
 	}
 	if whole == b && math.Abs(b) <= 1<<10 {

@@ -150,7 +150,7 @@ func TestOverwrite(t *testing.T) {
 		{"0123456", "0123456"}, {"0123456789abc", "0123456"}, {"xy", "xy"}, {"", ""},
 	} {
 		err := fsys.Overwrite(file, []byte(step.content))
-		if full := len(step.content) > 10; full != errors.Is(err, syscall.ENOSPC) || !full && err != nil {
+		if full := len(step.content) > 10; full != errors.Is(err, syscall.ENOSPC) || (!full && err != nil) {
 			t.Errorf("%q: %v", step.content, err)
 		}
 		other, err := f.OpenFile("a", os.O_RDONLY, 0)

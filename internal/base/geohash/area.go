@@ -182,8 +182,8 @@ func (a *Area) Ranges(dst []Range) []Range {
 	sw, ne := center.corners()
 	var last cell
 	for i, d := range neighborOffsets {
-		if center.step >= 2 && (d.north < 0 && sw.Lat < min.Lat || d.north > 0 && ne.Lat > max.Lat ||
-			d.east < 0 && sw.Lon < min.Lon || d.east > 0 && ne.Lon > max.Lon) {
+		if center.step >= 2 && ((d.north < 0 && sw.Lat < min.Lat) || (d.north > 0 && ne.Lat > max.Lat) ||
+			(d.east < 0 && sw.Lon < min.Lon) || (d.east > 0 && ne.Lon > max.Lon)) {
 			continue // skip this neighbor, because the center cell already extends past the area on that side
 		}
 		c := center.next(d.north, d.east)

@@ -47,7 +47,7 @@ func TestRounding(t *testing.T) {
 			below, above := exact(math.Nextafter(got, -1)), exact(math.Nextafter(got, 2))
 			half := exact(0.5)
 			low, high := below.Add(below, exact(got)), above.Add(above, exact(got)) // twice the rounding boundaries
-			if got != math.Pi/2 && taylorSin(high.Mul(high, half), false).Cmp(exact(x)) < 0 ||
+			if (got != math.Pi/2 && taylorSin(high.Mul(high, half), false).Cmp(exact(x)) < 0) ||
 				taylorSin(low.Mul(low, half), false).Cmp(exact(x)) > 0 {
 				t.Fatalf("asin(%v) = %v, want the correctly rounded value", x, got)
 			}

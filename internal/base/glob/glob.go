@@ -127,7 +127,7 @@ func inRange(a, b, c byte, nocase bool) bool {
 }
 
 func equal(a, b byte, nocase bool) bool {
-	return a == b || nocase && lower(a) == lower(b)
+	return a == b || (nocase && lower(a) == lower(b))
 }
 
 // lower is C's tolower in the "C" locale.

@@ -32,7 +32,7 @@ func ParseFloat(b []byte) (f float64, ok bool) {
 	if t.neg {
 		f = -f
 	}
-	if !t.inf && math.IsInf(f, 0) || !t.zero && f == 0 {
+	if (!t.inf && math.IsInf(f, 0)) || (!t.zero && f == 0) {
 		return 0, false
 	}
 	return f, true
@@ -268,7 +268,7 @@ func (t *floatText) hexBits() (w wide, exp int64) {
 
 // isDigit reports whether c is a decimal digit or, if hex is set, a hexadecimal digit.
 func isDigit(c byte, hex bool) bool {
-	return c-'0' <= 9 || hex && (c|0x20)-'a' <= 5
+	return c-'0' <= 9 || (hex && (c|0x20)-'a' <= 5)
 }
 
 // hexValue returns the value of a hexadecimal digit.
@@ -337,7 +337,7 @@ func AppendShortest(dst []byte, f float64) []byte {
 	case scale >= 0 && scale <= 7:
 		dst = append(dst, digits...)
 		return appendZeros(dst, scale)
-	case scale < 0 && (scale > -7 || -4 < exponent && exponent < 4):
+	case scale < 0 && (scale > -7 || (-4 < exponent && exponent < 4)):
 		if whole := exponent + 1; whole > 0 {
 			dst = append(dst, digits[:whole]...)
 			dst = append(dst, '.')

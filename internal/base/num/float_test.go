@@ -56,7 +56,7 @@ func FuzzParseFloat(f *testing.F) {
 		}
 		nonzero := strings.ContainsAny(digits, "123456789abcdef")
 		wantOK := err == nil && want == want && (want != 0 || !nonzero)
-		if ok != wantOK || ok && math.Float64bits(got) != math.Float64bits(want) {
+		if ok != wantOK || (ok && math.Float64bits(got) != math.Float64bits(want)) {
 			t.Fatalf("ParseFloat(%q) = %v, %v; strconv: %v, %v", b, got, ok, want, err)
 		}
 	})
@@ -115,7 +115,7 @@ func TestFloatInt(t *testing.T) {
 		{0, 0, true}, {math.Copysign(0, -1), 0, true}, {-3, -3, true}, {1 << 62, 1 << 62, true}, {-1 << 62, -1 << 62, true},
 		{1<<62 + 1024, 0, false}, {-1<<62 - 1024, 0, false}, {0.5, 0, false}, {math.Inf(1), 0, false}, {math.NaN(), 0, false},
 	} {
-		if n, ok := FloatInt(test.f); ok != test.ok || ok && n != test.n {
+		if n, ok := FloatInt(test.f); ok != test.ok || (ok && n != test.n) {
 			t.Errorf("FloatInt(%v) = %d, %v", test.f, n, ok)
 		}
 	}

@@ -32,7 +32,7 @@ func ParseInt(b []byte) (n int64, ok bool) {
 // parseDigits parses 1 to 19 digits without leading zeros. Nineteen digits always fit in a uint64 and twenty exceed
 // int64, so no per-digit overflow check is needed.
 func parseDigits(b []byte) (u uint64, ok bool) {
-	if len(b) == 0 || len(b) > 19 || b[0] == '0' && len(b) > 1 {
+	if len(b) == 0 || len(b) > 19 || (b[0] == '0' && len(b) > 1) {
 		return 0, false
 	}
 	for _, c := range b {
@@ -123,4 +123,4 @@ func cString(b []byte) []byte {
 }
 
 // isSpace is C's isspace in the "C" locale.
-func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
+func isSpace(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }

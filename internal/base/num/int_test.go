@@ -37,7 +37,7 @@ func FuzzParseInt(f *testing.F) {
 		n, ok := ParseInt(b)
 		want, err := strconv.ParseInt(string(b), 10, 64)
 		exact := err == nil && strconv.FormatInt(want, 10) == string(b)
-		if ok != exact || ok && n != want {
+		if ok != exact || (ok && n != want) {
 			t.Fatalf("ParseInt(%q) = %d, %v; want %d, %v", b, n, ok, want, exact)
 		}
 	})
@@ -58,7 +58,7 @@ func TestParseUint(t *testing.T) {
 		{"- 1", 0, false}, {"+-1", 0, false}, {"1_0", 0, false}, {"\x00", 0, false},
 	} {
 		got, ok := ParseUint([]byte(test.text))
-		if ok != test.ok || ok && got != test.want {
+		if ok != test.ok || (ok && got != test.want) {
 			t.Errorf("ParseUint(%q) = %d, %v; want %d, %v", test.text, got, ok, test.want, test.ok)
 		}
 	}
@@ -83,7 +83,7 @@ func FuzzParseUint(f *testing.F) {
 			fits = false
 		}
 		modulo := new(big.Int).And(want, new(big.Int).SetUint64(math.MaxUint64))
-		if ok != fits || ok && u != modulo.Uint64() {
+		if ok != fits || (ok && u != modulo.Uint64()) {
 			t.Fatalf("ParseUint(%q) = %d, %v; want %v, %v", b, u, ok, modulo, fits)
 		}
 	})

@@ -111,7 +111,7 @@ func (x LongDouble) Add(y LongDouble) LongDouble {
 	if y.mant == 0 || x.mant == 0 {
 		return x.addZero(y)
 	}
-	if y.exp > x.exp || y.exp == x.exp && y.mant > x.mant {
+	if y.exp > x.exp || (y.exp == x.exp && y.mant > x.mant) {
 		x, y = y, x
 	}
 	// Align the mantissas in 128 bits, leaving the top bit free for a carry. x loses no bits. Any bits shifted out of y
@@ -348,7 +348,7 @@ func (x LongDouble) Int() (n int64, ok bool) {
 		return 0, false
 	case x.mant == 0 || x.exp <= -64:
 		return 0, true
-	case x.exp > 0 || x.exp == 0 && !(x.neg && x.mant == 1<<63):
+	case x.exp > 0 || (x.exp == 0 && !(x.neg && x.mant == 1<<63)):
 		return 0, false // too large, because the top bit of the mantissa is set
 	}
 	n = int64(x.mant >> -x.exp)

@@ -101,7 +101,7 @@ func exact(x LongDouble) *big.Rat {
 
 // isRounded reports whether x is v rounded to the nearest long double, with ties to even.
 func isRounded(x LongDouble, v *big.Rat) bool {
-	if x.mant>>63 == 0 && x.exp != minExp && x.mant != 0 || x.mant == 0 && x.exp != 0 || x.exp > maxExp {
+	if (x.mant>>63 == 0 && x.exp != minExp && x.mant != 0) || (x.mant == 0 && x.exp != 0) || x.exp > maxExp {
 		return false // not normalized
 	}
 	if v.Sign() != 0 && x.mant != 0 && x.neg != (v.Sign() < 0) {
@@ -152,7 +152,7 @@ func TestLongDoubleRounding(t *testing.T) {
 			near.neg = r.IntN(2) == 0
 		}
 		for _, y := range []LongDouble{last, near} {
-			if sum := x.Add(y); sum.kind == finite && !isRounded(sum, v.Add(exact(x), exact(y))) || sum != y.Add(x) {
+			if sum := x.Add(y); (sum.kind == finite && !isRounded(sum, v.Add(exact(x), exact(y)))) || sum != y.Add(x) {
 				t.Errorf("%+v + %+v = %+v, want the correctly rounded sum", x, y, sum)
 			}
 		}

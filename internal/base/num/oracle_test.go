@@ -257,7 +257,7 @@ func TestMemoryOracle(t *testing.T) {
 		set := redis.Do("CONFIG", "SET", "maxmemory", text)
 		got := redis.Do("CONFIG", "GET", "maxmemory").Elems[1].Text
 		bytes, ok := ParseMemory([]byte(text))
-		if ok != (set.Kind == '+') || ok && string(AppendUint(nil, bytes)) != got {
+		if ok != (set.Kind == '+') || (ok && string(AppendUint(nil, bytes)) != got) {
 			t.Errorf("ParseMemory(%q) = %d, %v; Redis: %q, %s", text, bytes, ok, set.Text, got)
 		}
 	}

@@ -11,7 +11,7 @@ func TestParseCPUs(t *testing.T) {
 		"": "", "a": "", "1,": "", "3-1": "", "-1": "", "0-1024": "", "0-3:0": "", "1-2-3": "", "0:x": "",
 	} {
 		cpus, err := parseCPUs(list)
-		if got := fmt.Sprint(cpus); (err == nil) != (want != "") || err == nil && got != want {
+		if got := fmt.Sprint(cpus); (err == nil) != (want != "") || (err == nil && got != want) {
 			t.Errorf("%q: %s %v, want %s", list, got, err, want)
 		}
 	}

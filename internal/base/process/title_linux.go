@@ -51,7 +51,7 @@ func contiguousLen(start *byte, list []string) (length int) {
 	for _, s := range list {
 		next := (*byte)(unsafe.Add(unsafe.Pointer(start), length))
 		// The pointer of an empty string is unspecified, so check for its zero byte instead.
-		if s == "" && *next != 0 || s != "" && unsafe.StringData(s) != next {
+		if (s == "" && *next != 0) || (s != "" && unsafe.StringData(s) != next) {
 			break
 		}
 		length += len(s) + 1

@@ -60,7 +60,7 @@ func TestSplit(t *testing.T) {
 		{"\"a\x00\"", nil},
 	} {
 		got, ok := Strings(test.line)
-		if ok != (test.want != nil) || ok && fmt.Sprintf("%q", got) != fmt.Sprintf("%q", test.want) {
+		if ok != (test.want != nil) || (ok && fmt.Sprintf("%q", got) != fmt.Sprintf("%q", test.want)) {
 			t.Errorf("%q: %q %v, want %q", test.line, got, ok, test.want)
 		}
 	}

@@ -242,7 +242,7 @@ func (f *fdConn) inFlight() int {
 
 // hasQueuedOutput reports whether there is output that the kernel has not accepted.
 func (f *fdConn) hasQueuedOutput() bool {
-	return f.backlog.size > 0 || f.cipher != nil && f.cipher.unsent.size > 0
+	return f.backlog.size > 0 || (f.cipher != nil && f.cipher.unsent.size > 0)
 }
 
 func (f *fdConn) release() {

@@ -247,7 +247,7 @@ func resolveHost(network, host string) (netip.Addr, error) {
 		return netip.IPv4Unspecified(), nil
 	}
 	if ip, err := netip.ParseAddr(host); err == nil {
-		if family == "ip4" && !ip.Is4() || family == "ip6" && !ip.Is6() {
+		if (family == "ip4" && !ip.Is4()) || (family == "ip6" && !ip.Is6()) {
 			return ip, fmt.Errorf("address %s is not of family %s", host, family)
 		}
 		return ip, nil

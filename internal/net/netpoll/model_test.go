@@ -77,7 +77,7 @@ func (q *chunks) check(t *rapid.T) {
 			}
 		}
 	}
-	if q.size != max(size, 0) || q.pinned != pinned || q.size == 0 && q.list != nil {
+	if q.size != max(size, 0) || q.pinned != pinned || (q.size == 0 && q.list != nil) {
 		t.Fatalf("size %d, pinned %d, pieces hold %d and %d in %d", q.size, q.pinned, size, pinned, len(q.list))
 	}
 }
@@ -150,7 +150,7 @@ func TestChunksModel(t *testing.T) {
 			},
 			"": func(t *rapid.T) {
 				q.check(t)
-				if q.size != len(model) || q.size == 0 && pins != 0 {
+				if q.size != len(model) || (q.size == 0 && pins != 0) {
 					t.Fatalf("size %d, want %d; %d pins", q.size, len(model), pins)
 				}
 			},
@@ -325,7 +325,7 @@ func FuzzInput(f *testing.F) {
 				total += len(piece)
 				l.deliver(c, buf[:numBuffered+len(piece)], private)
 			}
-			if c.InputLen() != total || total == 0 && c.InputCap() != 0 {
+			if c.InputLen() != total || (total == 0 && c.InputCap() != 0) {
 				t.Fatalf("%d bytes kept in %d, want %d", c.InputLen(), c.InputCap(), total)
 			}
 		}

@@ -91,7 +91,7 @@ func (p *Poll) rebalance(now time.Duration) {
 	s := &p.sharing
 	elapsed := now - s.sampled
 	reads := p.loops[0].count.Reads
-	if elapsed < minSampleInterval || elapsed < idleSampleInterval && reads-s.reads < manyReads && !s.shared.Load() {
+	if elapsed < minSampleInterval || (elapsed < idleSampleInterval && reads-s.reads < manyReads && !s.shared.Load()) {
 		return
 	}
 	if shared := s.shared.Load(); shared != s.balance.shared { // another goroutine has called Share
@@ -150,7 +150,7 @@ func (p *Poll) CheckStalled() {
 
 // Sharing reports whether more than one loop currently serves connections.
 func (p *Poll) Sharing() bool {
-	return p.sharing.shared.Load() || p.sharing.stalled.Load() || p.opts.Move == nil && len(p.loops) > 1
+	return p.sharing.shared.Load() || p.sharing.stalled.Load() || (p.opts.Move == nil && len(p.loops) > 1)
 }
 
 // activeLoops returns the loops to which connections may be assigned.

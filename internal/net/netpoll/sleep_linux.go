@@ -62,7 +62,7 @@ func (p *sleepRate) noteSleep(now time.Duration) {
 	if p.frequent {
 		window = rawWindow
 	}
-	if elapsed >= window || !p.frequent && p.count > burstSleeps {
+	if elapsed >= window || (!p.frequent && p.count > burstSleeps) {
 		p.frequent = time.Duration(p.count)*time.Second >= minRawRate*elapsed
 		p.count, p.since = 0, now
 	}

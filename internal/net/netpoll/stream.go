@@ -176,7 +176,7 @@ func (s *stream) updateReading() {
 		s.loop.Post(s.finishIfDone)
 		return
 	}
-	if s.granted || !s.started || s.Closing() || s.paused && s.InputLen() >= pausedMax {
+	if s.granted || !s.started || s.Closing() || (s.paused && s.InputLen() >= pausedMax) {
 		return
 	}
 	s.granted = true

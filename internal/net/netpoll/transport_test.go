@@ -252,7 +252,7 @@ func TestPauseAndResume(t *testing.T) {
 		for want := "bc"; want != ""; want = want[1:] {
 			// ResumeRead, and only ResumeRead, delivers the rest again without new input.
 			on(t, conn.Loop(), func() {
-				if len(delivered) > 0 || !conn.Paused() || len(got) == 3 && conn.InputLen() != len(want) {
+				if len(delivered) > 0 || !conn.Paused() || (len(got) == 3 && conn.InputLen() != len(want)) {
 					t.Errorf("while paused: %d calls of Data, %d bytes buffered", len(delivered), conn.InputLen())
 				}
 				conn.ResumeRead()

@@ -61,7 +61,7 @@ func (v Value) appendText(dst []byte) []byte {
 	if len(v.Attrs) > 0 {
 		dst = append(appendPairs(append(dst, byte(typeAttribute)), v.Attrs), ' ')
 	}
-	if v.Type != TypeBulk && v.Type != TypeArray || v.Null {
+	if (v.Type != TypeBulk && v.Type != TypeArray) || v.Null {
 		dst = append(dst, byte(v.Type))
 	}
 	switch {

@@ -161,7 +161,7 @@ func TestRestrictions(t *testing.T) {
 			t.Fatal(err)
 		}
 		s, err := handshake(t, e.Accepting(tls.NoClientCert), client)
-		if (err == nil) != (c.want != 0) || err == nil && s.Version != c.want {
+		if (err == nil) != (c.want != 0) || (err == nil && s.Version != c.want) {
 			t.Errorf("%+v: %s, %v; want %s", set, tls.VersionName(s.Version), err, tls.VersionName(c.want))
 		}
 	}

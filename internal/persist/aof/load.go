@@ -92,7 +92,7 @@ func (s *Set) Load(h *Handler, loadTruncated bool) Outcome {
 		last := i == len(files)-1
 		start := h.Now()
 		outcome = s.loadFile(h, info, loadTruncated)
-		if outcome == Loaded || outcome == Truncated && last {
+		if outcome == Loaded || (outcome == Truncated && last) {
 			s.Logf(logfile.Notice, "DB loaded from %s file %s: %.3f seconds", kindNames[info.Type], info.Name,
 				h.Now().Sub(start).Seconds())
 		}

@@ -447,7 +447,7 @@ func (l *Log) Drain() error {
 		if l.fatal != nil {
 			return l.fatal
 		}
-		if l.closed || l.writeErr != nil && l.retryTick > tick {
+		if l.closed || (l.writeErr != nil && l.retryTick > tick) {
 			return errors.Join(l.writeErr, errNotWritten)
 		}
 		l.changed.Wait()

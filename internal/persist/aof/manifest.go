@@ -151,7 +151,7 @@ func (m *Manifest) insert(info Info) (reason string) {
 	case History:
 		m.History = append(m.History, info)
 	case Incr:
-		if last := m.last(); info.Seq <= 0 || last != nil && info.Seq <= last.Seq {
+		if last := m.last(); info.Seq <= 0 || (last != nil && info.Seq <= last.Seq) {
 			return "Found a non-monotonic sequence number"
 		}
 		m.Incr = append(m.Incr, info)

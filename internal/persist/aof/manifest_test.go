@@ -182,7 +182,7 @@ func FuzzManifest(f *testing.F) {
 		if m.Base == nil && len(m.History)+len(m.Incr) == 0 {
 			return // the manifest has only comments
 		}
-		if err != nil && !tooLong(m) || err == nil && !reflect.DeepEqual(again, m) {
+		if (err != nil && !tooLong(m)) || (err == nil && !reflect.DeepEqual(again, m)) {
 			t.Errorf("round trip of %+v: got %+v, %v", m, again, err)
 		}
 	})

@@ -186,7 +186,7 @@ func parseNumberLine(b []byte, prefix byte) (n int64, size int, err error) {
 // overflowing.
 func leadingDigits(b []byte) (n int64) {
 	i, negative := 0, false
-	for i < len(b) && (b[i] == ' ' || b[i] >= '\t' && b[i] <= '\r') {
+	for i < len(b) && (b[i] == ' ' || (b[i] >= '\t' && b[i] <= '\r')) {
 		i++
 	}
 	if i < len(b) && (b[i] == '-' || b[i] == '+') {

@@ -19,7 +19,7 @@ func (l *Log) runWriter() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
-		for l.busy || !l.closing && !l.hasWork() {
+		for l.busy || (!l.closing && !l.hasWork()) {
 			l.workReady.Wait()
 		}
 		l.busy = true
@@ -41,14 +41,14 @@ func (l *Log) hasWork() bool {
 	if l.fatal != nil {
 		return l.pendingRewrite != nil // the writer must still fail the rewrite, so that Rewrite.Ready returns
 	}
-	return l.pendingRewrite != nil || len(l.buf) > 0 && l.mayWrite() || l.syncDue()
+	return l.pendingRewrite != nil || (len(l.buf) > 0 && l.mayWrite()) || l.syncDue()
 }
 
 // mayWrite reports whether the buffer may be written now. After an error, no write is attempted until the next Tick.
 // With appendfsync everysec, writing is postponed for up to two seconds while a sync is running, because a write may
 // block on a file that is being synced.
 func (l *Log) mayWrite() bool {
-	if l.fatal != nil || l.writeErr != nil && l.tick < l.retryTick {
+	if l.fatal != nil || (l.writeErr != nil && l.tick < l.retryTick) {
 		return false
 	}
 	if l.Fsync != config.FsyncEverysec || l.syncing == 0 || l.draining > 0 {

@@ -553,7 +553,7 @@ func TestHeaders(t *testing.T) {
 		if c.head == "REDIS" {
 			_, err = NewReader(strings.NewReader(c.head), ReadOptions{}).Next()
 		}
-		if c.reason == 0 && err != nil || c.reason != 0 && !errors.Is(err, c.reason) {
+		if (c.reason == 0 && err != nil) || (c.reason != 0 && !errors.Is(err, c.reason)) {
 			t.Errorf("%s: %v, want reason %d", c.head, err, c.reason)
 		}
 	}

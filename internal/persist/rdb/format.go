@@ -15,7 +15,7 @@ const (
 
 // isReadableVersion reports whether this package can read a format version.
 func isReadableVersion(version int) bool {
-	return version >= 1 && version <= versionRedisMax || version >= VersionValkey && version <= VersionMax
+	return (version >= 1 && version <= versionRedisMax) || (version >= VersionValkey && version <= VersionMax)
 }
 
 const (

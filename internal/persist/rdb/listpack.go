@@ -212,7 +212,7 @@ func (d *Decoder) checkScores(b []byte, v Visitor) (ordered bool, err error) {
 				return false, err
 			}
 		}
-		if score < lastScore || score == lastScore && last != nil && bytes.Compare(last, member) > 0 {
+		if score < lastScore || (score == lastScore && last != nil && bytes.Compare(last, member) > 0) {
 			ordered = false
 		}
 		last, lastScore, bufIndex = member, score, 1-bufIndex

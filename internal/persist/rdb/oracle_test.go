@@ -378,7 +378,7 @@ func TestDumpIsOracles(t *testing.T) {
 		if err := d.Payload(value, version, &blob); err != nil {
 			t.Fatal(err)
 		}
-		if blob.b == nil && typ != TypeString || typ == TypeQuicklist2 {
+		if (blob.b == nil && typ != TypeString) || typ == TypeQuicklist2 {
 			continue
 		}
 		w.Append(nil)

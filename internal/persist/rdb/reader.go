@@ -155,7 +155,8 @@ func (r *Reader) header() error {
 		return r.dec.src.fail(ReasonSignature)
 	}
 	r.version = leadingInt(digits)
-	if !isReadableVersion(r.version) && (!r.opt.AnyVersion || r.version < 1) || valkey != (r.version >= VersionValkey) {
+	if (!isReadableVersion(r.version) && (!r.opt.AnyVersion || r.version < 1)) ||
+		valkey != (r.version >= VersionValkey) {
 		return r.dec.src.failText(ReasonVersion, strconv.Itoa(r.version))
 	}
 	return nil

@@ -159,7 +159,7 @@ func (s *source) skipStream(t Type) error {
 			return err
 		}
 		return s.skipEach(s.skipID)
-	}); err != nil || t != TypeStream4 && t != TypeStream5 {
+	}); err != nil || (t != TypeStream4 && t != TypeStream5) {
 		return err
 	}
 	return s.skipProducers()

@@ -161,7 +161,7 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 			pack, ok = d.repairElementCount(pack)
 		}
 		switch {
-		case !ok || d.Deep && !d.validEntries(pack):
+		case !ok || (d.Deep && !d.validEntries(pack)):
 			return 0, d.src.fail(ReasonStreamListpack)
 		case empty:
 			return 0, d.src.fail(ReasonStreamEmptyPack)

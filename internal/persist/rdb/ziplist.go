@@ -246,7 +246,7 @@ func (d *Decoder) hashZipmap(v Visitor) error {
 		p = after
 		count++
 	}
-	if p != len(b)-1 || count == 0 || b[0] != zipmapLong && int(b[0]) != count {
+	if p != len(b)-1 || count == 0 || (b[0] != zipmapLong && int(b[0]) != count) {
 		return d.src.fail(ReasonZipmap)
 	}
 	return nil

@@ -228,7 +228,7 @@ func TestLoadRefuses(t *testing.T) {
 				cfg := config.Defaults()
 				space, list := newSpace(t, cfg, 4, workers)
 				_, err := load(space, w.file(t), LoadOptions{Cfg: cfg, Workers: list})
-				if err == nil || c.want != nil && !errors.Is(err, c.want) {
+				if err == nil || (c.want != nil && !errors.Is(err, c.want)) {
 					t.Errorf("%v, want %v", err, c.want)
 				}
 			})
@@ -337,7 +337,7 @@ func TestAges(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, ages := contents(t, save(t, space, list[0], cfg))
-		if got := ages["0/a"]; got[1] != want[1] || got[0] != want[0] && got[0] != want[0]+1 {
+		if got := ages["0/a"]; got[1] != want[1] || (got[0] != want[0] && got[0] != want[0]+1) {
 			t.Errorf("%v: %v, want %v", policy, got, want)
 		}
 	}

@@ -149,7 +149,7 @@ func (c *contents) replay(ch *change) error {
 		index = m.GetMetadata().GetIndex()
 	case *pb.Entry:
 		index = m.GetIndex()
-		if index == 0 || len(c.locations) > 0 && index > c.lastIndex()+1 {
+		if index == 0 || (len(c.locations) > 0 && index > c.lastIndex()+1) {
 			return fmt.Errorf("entry %d follows entry %d", index, c.lastIndex())
 		}
 		// The preceding entries may have been in deleted segments. If not, load finds that the origin is wrong.

@@ -80,7 +80,7 @@ func (p *plan) restore(snapshot *pb.Snapshot) {
 func (p *plan) addEntries(entries []*pb.Entry) error {
 	for i, e := range entries {
 		index := e.GetIndex()
-		if index > p.lastIndex+1 || i > 0 && index != entries[i-1].GetIndex()+1 {
+		if index > p.lastIndex+1 || (i > 0 && index != entries[i-1].GetIndex()+1) {
 			return fmt.Errorf("entry %d is out of sequence in a log that ends at %d", index, p.lastIndex)
 		}
 		if index <= p.snapshotIndex {

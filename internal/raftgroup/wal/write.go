@@ -85,7 +85,7 @@ func (l *Log) prepareTail() error {
 			return err
 		}
 	}
-	if l.file == nil || l.tail().end > l.segmentSize && !l.unsealed {
+	if l.file == nil || (l.tail().end > l.segmentSize && !l.unsealed) {
 		if err := l.beginSegment(); err != nil {
 			return err
 		}

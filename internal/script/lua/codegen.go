@@ -468,7 +468,7 @@ func (b *builder) arithmetic(op operator, e, right *expression) {
 
 // fold performs constant folding. It reports whether it replaced e with the result.
 func fold(op operator, e, right *expression) bool {
-	if !e.isNumber() || !right.isNumber() || (op == opDiv || op == opMod) && right.number == 0 {
+	if !e.isNumber() || !right.isNumber() || ((op == opDiv || op == opMod) && right.number == 0) {
 		return false
 	}
 	f := arith(OpAdd+Op(op), e.number, right.number)

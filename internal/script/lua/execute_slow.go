@@ -139,7 +139,7 @@ func compareOperands(i Instruction, r *[window]Value, constants []Value) (x, y *
 func (t *Thread) compare(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	x, y := compareOperands(i, r, f.fn.proto.Constants)
 	// Comparing two tables or two userdata may call a metamethod, which may reallocate the stack.
-	valid = x.n != y.n || x.n != tagTable && x.n != tagUserdata
+	valid = x.n != y.n || (x.n != tagTable && x.n != tagUserdata)
 	holds := false
 	switch i.Op() {
 	case OpEq:
@@ -228,7 +228,7 @@ func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) callOut
 		top = t.top
 	}
 	fn, n := r[i.A()].AsFunction(), len(t.frames)
-	if fn == nil || n == cap(t.frames) || top+window > len(t.stack) || fn.proto != nil && fn.proto.varargs {
+	if fn == nil || n == cap(t.frames) || top+window > len(t.stack) || (fn.proto != nil && fn.proto.varargs) {
 		t.top = top
 		return t.beginCall(at, results)
 	}

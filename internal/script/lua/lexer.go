@@ -156,7 +156,7 @@ var classes = func() (c [endOfInput + 1]uint8) {
 			c[b] = letter | upper
 		case b >= '0' && b <= '9':
 			c[b] = digit
-		case b == ' ' || b >= '\t' && b <= '\r':
+		case b == ' ' || (b >= '\t' && b <= '\r'):
 			c[b] = blank
 		case b > ' ' && b < 127:
 			c[b] = punctuation
@@ -184,7 +184,7 @@ func (l *lexer) scan() lexeme {
 			l.pos++
 		case classes[c]&letter != 0:
 			return l.word()
-		case classes[c]&digit != 0 || c == '.' && classes[l.char(1)]&digit != 0:
+		case classes[c]&digit != 0 || (c == '.' && classes[l.char(1)]&digit != 0):
 			return l.numeral()
 		case c == '-' && l.char(1) == '-':
 			l.pos += 2

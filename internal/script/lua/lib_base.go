@@ -110,7 +110,7 @@ func getMetatable(c Call) int {
 
 func setMetatable(c Call) int {
 	t, meta := c.Table(1), c.Arg(2)
-	if c.n < 2 || meta.p != nil && meta.AsTable() == nil {
+	if c.n < 2 || (meta.p != nil && meta.AsTable() == nil) {
 		c.FailArg(2, "nil or table expected")
 	}
 	if t.meta != nil && !t.meta.Field("__metatable").IsNil() {
@@ -294,7 +294,7 @@ func load(c Call) int {
 			return c.Return(Value{}, err.Value)
 		}
 		piece, ok := v.ToString()
-		if v.p == nil || ok && piece == "" {
+		if v.p == nil || (ok && piece == "") {
 			return c.compile(code.String(), name)
 		}
 		if !ok {

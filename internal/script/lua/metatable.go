@@ -42,7 +42,7 @@ var eventKeys = func() (keys [eventMode + 1]hashedKey) {
 
 // metamethod returns the metamethod for e in metatable t, or nil. t may be nil.
 func (t *Table) metamethod(e event) Value {
-	if t == nil || e <= eventEq && t.absentMetamethods&(1<<e) != 0 {
+	if t == nil || (e <= eventEq && t.absentMetamethods&(1<<e) != 0) {
 		return Value{}
 	}
 	key := &eventKeys[e]

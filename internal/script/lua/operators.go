@@ -204,7 +204,7 @@ func (t *Thread) equal(a, b Value) bool {
 	}
 	x, y := t.state.metatable(a), t.state.metatable(b)
 	handler := x.metamethod(eventEq)
-	if handler.p == nil || x != y && !Equal(handler, y.metamethod(eventEq)) {
+	if handler.p == nil || (x != y && !Equal(handler, y.metamethod(eventEq))) {
 		return false
 	}
 	return t.callValue(handler, a, b).Truth()

@@ -291,7 +291,7 @@ func (c *compiler) table() expression {
 	c.expect('{')
 	for c.token != '}' {
 		c.storeElements(&t)
-		if c.token == '[' || c.token == tokenName && c.peek() == '=' {
+		if c.token == '[' || (c.token == tokenName && c.peek() == '=') {
 			c.tableField(&t)
 		} else {
 			t.last = c.expression()

@@ -245,5 +245,5 @@ func Equal(a, b Value) bool {
 	if a.isNumber() {
 		return b.isNumber() && a.float() == b.float()
 	}
-	return a.n == b.n && (a.p == b.p || a.isString() && !b.isNumber() && a.text() == b.text())
+	return a.n == b.n && (a.p == b.p || (a.isString() && !b.isNumber() && a.text() == b.text()))
 }

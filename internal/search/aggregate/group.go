@@ -96,7 +96,7 @@ func (g *grouper) add(r *row) {
 		return
 	}
 	v := r.value(g.columns[n])
-	if v.Kind == expression.Missing || v.Kind == expression.List && len(v.List) == 0 {
+	if v.Kind == expression.Missing || (v.Kind == expression.List && len(v.List) == 0) {
 		v = expression.Value{Kind: expression.Null}
 	}
 	if v.Kind == expression.List {

@@ -211,7 +211,7 @@ func (l *load) compile(p *Plan) error {
 	}
 	for _, f := range l.fields {
 		i := t.find(f.name)
-		if i >= 0 && t.columns[i].kind != normalized || p.metricColumn(f.name) >= 0 {
+		if (i >= 0 && t.columns[i].kind != normalized) || p.metricColumn(f.name) >= 0 {
 			continue
 		}
 		field := Field{Name: f.path, kind: schema.Text}
@@ -276,7 +276,7 @@ func (a *sortLimit) compile(p *Plan) error {
 		}
 		p.add("Sorter", &sorter{source: p.last, keys: keys, limit: limit, account: &p.rows.account})
 	}
-	if !p.steps.onlyCount && (a.offset > 0 || a.limit > 0 && keys == nil) {
+	if !p.steps.onlyCount && (a.offset > 0 || (a.limit > 0 && keys == nil)) {
 		name := "Pager/Limiter"
 		// the hits are already sorted by score, so FT.PROFILE reports the limit as a sort
 		if p.steps.Hybrid && keys == nil {

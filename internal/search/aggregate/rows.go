@@ -484,7 +484,7 @@ func (s *sorter) next() (*row, error) {
 			s.sorted = append(s.sorted, row{r.hit, r.seq, slices.Clone(r.values)})
 		}
 		s.ready = r == nil
-		if s.ready || len(s.sorted) >= 2*s.limit+trimSlack || len(s.sorted) >= 2*s.limit && s.newBytes >= trimBytes {
+		if s.ready || len(s.sorted) >= 2*s.limit+trimSlack || (len(s.sorted) >= 2*s.limit && s.newBytes >= trimBytes) {
 			s.trim()
 		}
 	}

@@ -131,7 +131,7 @@ func FuzzStem(f *testing.F) {
 	f.Fuzz(func(t *testing.T, word string) {
 		for language := range generatedStemmers {
 			first, again := Stem(language, []byte(word)), Stem(language, []byte(word))
-			if first != again || first == "" && word != "" {
+			if first != again || (first == "" && word != "") {
 				t.Errorf("%s: the stem of %q is %q, then %q", language, word, first, again)
 			}
 		}

@@ -101,7 +101,7 @@ var rulesByLetter = [26][]rule{
 		{"CZ", func(w *metaphone) bool { return !w.hasAt(-2, "WICZ") }, "S", 2},
 		{"CCIA", nil, "X", 3}, // focaccia
 		{"CC", func(w *metaphone) bool { // accident, succeed
-			return w.softCC() && (w.pos == 1 && w.hasAt(-1, "A") || w.hasAt(-1, "UCCEE|UCCES"))
+			return w.softCC() && ((w.pos == 1 && w.hasAt(-1, "A")) || w.hasAt(-1, "UCCEE|UCCES"))
 		}, "KS", 3},
 		{"CC", (*metaphone).softCC, "X", 3}, // bertucci
 		{"CC", func(w *metaphone) bool { return !w.isScottish() }, "K", 2},
@@ -198,9 +198,9 @@ var rulesByLetter = [26][]rule{
 
 // hardCH reports whether CH is pronounced as K, as in architect, wechsler and McHugh.
 func (w *metaphone) hardCH() bool {
-	return w.isGermanic() || w.hasPrefix("MC") && !w.isFirst() || w.hasAt(-2, "ORCHES|ARCHIT|ORCHID") ||
+	return w.isGermanic() || (w.hasPrefix("MC") && !w.isFirst()) || w.hasAt(-2, "ORCHES|ARCHIT|ORCHID") ||
 		w.hasAt(2, "T|S") ||
-		(w.isFirst() || w.hasAt(-1, "A|O|U|E")) && (w.pos+2 == len(w.text) || w.hasAt(2, "L|R|N|M|B|H|F|V|W"))
+		((w.isFirst() || w.hasAt(-1, "A|O|U|E")) && (w.pos+2 == len(w.text) || w.hasAt(2, "L|R|N|M|B|H|F|V|W")))
 }
 
 // isScottish reports whether the current letter is the first C of a name such as McClellan.
@@ -213,6 +213,6 @@ func (w *metaphone) softG() bool { return w.hasAt(1, "E|I|Y") || w.hasAt(-1, "AG
 
 // audibleJ reports whether J is pronounced.
 func (w *metaphone) audibleJ() bool {
-	return w.isFirst() || w.isLast() || w.isVowel(-1) && !w.isSlavic() && w.hasAt(1, "A|O") ||
-		!w.hasAt(1, "L|T|K|S|N|M|B|Z") && !w.hasAt(-1, "S|K|L")
+	return w.isFirst() || w.isLast() || (w.isVowel(-1) && !w.isSlavic() && w.hasAt(1, "A|O")) ||
+		(!w.hasAt(1, "L|T|K|S|N|M|B|Z") && !w.hasAt(-1, "S|K|L"))
 }

@@ -76,7 +76,7 @@ func (t *Tokenizer) scanUnchanged() []byte {
 	for end < len(text) && isNormalized[text[end]] {
 		end++
 	}
-	if end == t.next || end < len(text) && !separators[text[end]] {
+	if end == t.next || (end < len(text) && !separators[text[end]]) {
 		return nil
 	}
 	t.To, t.next = end, min(end+1, len(text))

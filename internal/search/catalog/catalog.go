@@ -63,7 +63,7 @@ type Stamp struct {
 
 // supersedes reports whether s takes precedence over other. A tombstone supersedes a live entry of the same version.
 func (s Stamp) supersedes(other Stamp) bool {
-	return s.Version > other.Version || s.Version == other.Version && s.Dropped && !other.Dropped
+	return s.Version > other.Version || (s.Version == other.Version && s.Dropped && !other.Dropped)
 }
 
 // hash returns the contribution of one entry to the checksum of a catalog.

@@ -112,7 +112,7 @@ type postingRef struct{ rank, entry uint16 }
 // the caller's scoring loop, so the CPU can overlap the cache misses of several iterations.
 func (acc *accumulator) intersect(t *termOp) []postingRef {
 	refs := acc.entries[:0]
-	if n := len(acc.docs); n < len(t.Docs)/seekDivisor || t.Dense != nil && n < len(t.Docs)/2 {
+	if n := len(acc.docs); n < len(t.Docs)/seekDivisor || (t.Dense != nil && n < len(t.Docs)/2) {
 		for rank, doc := range acc.docs {
 			if t.SeekDoc(doc) {
 				refs = append(refs, postingRef{uint16(rank), uint16(t.Entry)})

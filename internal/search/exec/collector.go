@@ -52,7 +52,7 @@ func (c *collector) collect(view *index.SegmentView, docs segment.Bitset, root o
 	}
 	for doc := range docs.All {
 		// When sorting by ID, the first k documents are the result, so stop once there are k.
-		if c.options.SortBy == ByDocID && c.worst != nil || !c.shouldContinue() {
+		if (c.options.SortBy == ByDocID && c.worst != nil) || !c.shouldContinue() {
 			return
 		}
 		cand := candidate{view: view, doc: doc}
@@ -84,7 +84,7 @@ func (c *collector) matchDoc(root operator, doc uint16) *match {
 		return nil
 	}
 	m := root.match(doc)
-	if s.stopped || c.scorer.usesPositions() && len(m.children) > 1 && !s.reservePositions(m) {
+	if s.stopped || (c.scorer.usesPositions() && len(m.children) > 1 && !s.reservePositions(m)) {
 		return nil
 	}
 	return m

@@ -65,7 +65,7 @@ func (c *collector) docCost(view *index.SegmentView, bulk bool) time.Duration {
 		return 3 * costMatch
 	case bulk && view.AvgLength != 0:
 		return costPrunedDoc
-	case bulk || o.SortBy >= 0 && !c.scorer.normalize:
+	case bulk || (o.SortBy >= 0 && !c.scorer.normalize):
 		return costScore
 	}
 	return costMatch

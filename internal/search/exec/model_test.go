@@ -150,7 +150,7 @@ func (m *model) delete(key string) {
 // word returns the BM25 score of an index term in a document, and reports whether the term occurs in the given fields.
 func (m *model) word(d *modelDocument, w string, fields []int) (float64, bool) {
 	inField := d.fields[w]
-	if d.freq[w] == 0 || fields != nil && !slices.ContainsFunc(fields, func(f int) bool { return inField[f] }) {
+	if d.freq[w] == 0 || (fields != nil && !slices.ContainsFunc(fields, func(f int) bool { return inField[f] })) {
 		return 0, false
 	}
 	docFreq, length := 0, 0
@@ -227,7 +227,7 @@ func (m *model) evaluate(d *modelDocument, n query.Node) (score float64, found b
 	case *query.Phrase:
 		words := slices.Concat(d.title, d.body)
 		for i := range words {
-			found = found || i+len(n.Terms) <= len(words) && slices.Equal(words[i:i+len(n.Terms)], n.Terms)
+			found = found || (i+len(n.Terms) <= len(words) && slices.Equal(words[i:i+len(n.Terms)], n.Terms))
 		}
 		for _, w := range n.Terms {
 			s, _ := m.word(d, w, nil)
@@ -413,7 +413,7 @@ func (m *model) compare(t *testing.T, ix *index.Index, n query.Node, sortBy int,
 	}
 	for i, h := range r.Hits {
 		want, known := scores[string(h.Key)]
-		if !known || sortBy >= 0 && string(h.Key) != found[i].key {
+		if !known || (sortBy >= 0 && string(h.Key) != found[i].key) {
 			t.Fatalf("%s: hit %d is %s, want %s", describe(n), i, h.Key, found[i].key)
 		}
 		if hasModelScore(n) && math.Abs(h.Score-want) > 1e-6 {

@@ -114,7 +114,7 @@ func (s *searcher) newUnion(ops []operator, weight float64) operator {
 }
 
 func (s *searcher) fieldMask(a *query.Attributes) segment.FieldMask {
-	if a.Fields == nil || s.Index.Schema().NoFields && len(a.Fields) > 0 {
+	if a.Fields == nil || (s.Index.Schema().NoFields && len(a.Fields) > 0) {
 		return segment.AllFields
 	}
 	return s.Index.TextFieldMask(a.Fields)

@@ -49,7 +49,7 @@ func TestNumericRanges(t *testing.T) {
 			var want []string
 			for i, d := range documents {
 				if slices.ContainsFunc(numbers[i], func(x float64) bool {
-					return (x > n.Min || x == n.Min && !n.MinOpen) && (x < n.Max || x == n.Max && !n.MaxOpen)
+					return (x > n.Min || (x == n.Min && !n.MinOpen)) && (x < n.Max || (x == n.Max && !n.MaxOpen))
 				}) {
 					want = append(want, string(d.Key))
 				}

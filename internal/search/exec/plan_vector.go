@@ -368,7 +368,7 @@ func keepNearest(hitsBySegment []docDistances, k int, preferLast bool) (kept int
 func nthSmallest(numbers []float64, n int) float64 {
 	kept, limit := numbers[:0], math.Inf(1)
 	for _, x := range numbers {
-		if cmp.Less(limit, x) || x == limit && len(kept) >= n {
+		if cmp.Less(limit, x) || (x == limit && len(kept) >= n) {
 			continue
 		}
 		kept = append(kept, x)

@@ -12,8 +12,8 @@ import (
 func geoDistance(args []Value) (Value, error) {
 	_, startsWithNumber := args[0].ToNumber()
 	pairs := [2]bool{ // whether each point is given as two numbers
-		len(args) == 4 || len(args) == 3 && startsWithNumber,
-		len(args) == 4 || len(args) == 3 && !startsWithNumber,
+		len(args) == 4 || (len(args) == 3 && startsWithNumber),
+		len(args) == 4 || (len(args) == 3 && !startsWithNumber),
 	}
 	var points [2]geohash.Point
 	for i, isPair := range pairs {

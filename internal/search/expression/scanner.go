@@ -212,5 +212,5 @@ func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 
 // canEscape reports whether a backslash escapes c.
 func canEscape(c byte) bool {
-	return c == ' ' || c >= '\t' && c <= '\r' || c > ' ' && c < 0x7f && !isDigit(c) && !isLetter(c)
+	return c == ' ' || (c >= '\t' && c <= '\r') || (c > ' ' && c < 0x7f && !isDigit(c) && !isLetter(c))
 }

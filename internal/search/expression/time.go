@@ -175,7 +175,7 @@ func (r *timeParser) parse(format string) bool {
 	for i := 0; i < len(format); i++ {
 		c := format[i]
 		switch {
-		case c == ' ' || c >= '\t' && c <= '\r':
+		case c == ' ' || (c >= '\t' && c <= '\r'):
 			r.skipSpaces()
 		case c == '%' && i+1 < len(format):
 			i++
@@ -296,7 +296,7 @@ func (r *timeParser) zone() bool {
 		r.text = r.text[1:]
 		return true
 	}
-	if r.text == "" || r.text[0] != '+' && r.text[0] != '-' {
+	if r.text == "" || (r.text[0] != '+' && r.text[0] != '-') {
 		return false
 	}
 	sign := 1

@@ -123,7 +123,7 @@ func TestAgainstCells(t *testing.T) {
 		for i := range inA {
 			for k := range inA[i] {
 				within = within && (!inA[i][k] || inB[i][k])
-				meet = meet || inA[i][k] && inB[i][k]
+				meet = meet || (inA[i][k] && inB[i][k])
 			}
 		}
 		if got := matches(t, "WITHIN", a, b, true); got != within {
@@ -224,7 +224,7 @@ func TestHolesMustLieInside(t *testing.T) {
 	} {
 		for _, flat := range []bool{true, false} {
 			_, err := AppendEncoded(nil, border+holes+")", flat)
-			if (err == nil) != (want == "") || err != nil && !strings.HasSuffix(err.Error(), want) {
+			if (err == nil) != (want == "") || (err != nil && !strings.HasSuffix(err.Error(), want)) {
 				t.Errorf("%s, flat %v: %v, want %q", holes, flat, err, want)
 			}
 		}

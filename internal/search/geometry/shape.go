@@ -154,7 +154,7 @@ func (s *shape) intersects(t *shape) bool {
 			}
 		}
 	}
-	return !t.isPoint() && t.locate(s.edges[0].a) > 0 || !s.isPoint() && s.locate(t.edges[0].a) > 0
+	return (!t.isPoint() && t.locate(s.edges[0].a) > 0) || (!s.isPoint() && s.locate(t.edges[0].a) > 0)
 }
 
 // touches reports whether the start of f lies on e. The end of f is not tested, because it is the start of another

@@ -47,7 +47,7 @@ func (t *hashTable) address(hash uint32) unsafe.Pointer {
 // empty slot for an insert.
 func (t *hashTable) lookup(hash uint32, equalFn func(id uint32) bool) *hashSlot {
 	for at := hash; ; at++ {
-		if s := &t.slots[int(at)&(len(t.slots)-1)]; s.id == 0 || s.hash == hash && equalFn(s.id-1) {
+		if s := &t.slots[int(at)&(len(t.slots)-1)]; s.id == 0 || (s.hash == hash && equalFn(s.id-1)) {
 			return s
 		}
 	}

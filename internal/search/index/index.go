@@ -141,7 +141,7 @@ func (ix *Index) Put(doc *Document) (err error) {
 func (ix *Index) put(doc *Document) error {
 	fingerprint := ix.fingerprint(doc)
 	unchanged, restorable := ix.isUnchanged(doc, fingerprint)
-	if unchanged || restorable && ix.restoreDoc(doc, fingerprint) {
+	if unchanged || (restorable && ix.restoreDoc(doc, fingerprint)) {
 		return nil
 	}
 	d, err := ix.prepare(doc)

@@ -52,7 +52,7 @@ func TestDocIDsBeyond32Bits(t *testing.T) {
 	}
 	for range 2 {
 		for key, id := range ids {
-			if ix.ID([]byte(key)) != id || string(ix.Key(id)) != key || ix.IsLive(id+2) && key != "b" {
+			if ix.ID([]byte(key)) != id || string(ix.Key(id)) != key || (ix.IsLive(id+2) && key != "b") {
 				t.Errorf("%s has ID %d, want %d", key, ix.ID([]byte(key)), id)
 			}
 		}

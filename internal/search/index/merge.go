@@ -58,7 +58,7 @@ func mergeCount(segments []*managedSegment, maxBytes int) int {
 			return n
 		}
 	}
-	if size <= smallSegmentBytes || len(segments) >= mergeFactor && segments[0].Size <= size/2 {
+	if size <= smallSegmentBytes || (len(segments) >= mergeFactor && segments[0].Size <= size/2) {
 		return len(segments)
 	}
 	return 0

@@ -40,7 +40,7 @@ func (ix *Index) seal(newSegment *managedSegment) {
 // which avoids repeated copying as its arrays grow.
 func (s *managedSegment) successor() *managedSegment {
 	next := newOpenSegment(len(s.Columns))
-	full := s.Len() >= maxSearchedBufferDocs || s.Len() > 1 && s.buffer.positions >= maxBufferPositions
+	full := s.Len() >= maxSearchedBufferDocs || (s.Len() > 1 && s.buffer.positions >= maxBufferPositions)
 	if full && s.Terms.Len() > 0 {
 		next.ReserveLike(&s.Segment)
 		next.buffer.reserveLike(s.buffer)

@@ -48,7 +48,7 @@ func (t *tokenLog) add(prev uint32, doc uint16, position uint32) uint32 {
 		t.tail = make([]uint32, 0, blockTokens)
 	}
 	n := uint32(t.len())
-	if i := len(t.runs) - 1; i < 0 || t.runs[i].doc != doc || position != 0 && position != t.runs[i].positionOf(n) {
+	if i := len(t.runs) - 1; i < 0 || t.runs[i].doc != doc || (position != 0 && position != t.runs[i].positionOf(n)) {
 		t.runs = append(t.runs, tokenRun{n, position, doc})
 	}
 	t.tail = append(t.tail, prev)

@@ -27,7 +27,7 @@ func (p *parser) brackets(f *fieldNames) (Node, error) {
 			return nil, err
 		}
 		bounds = append(bounds, b)
-		if p.token.kind == closeBracket && (len(bounds) == 2 || len(bounds) == 1 && !b.open && p.dialect > 1) {
+		if p.token.kind == closeBracket && (len(bounds) == 2 || (len(bounds) == 1 && !b.open && p.dialect > 1)) {
 			break
 		}
 		if p.dialect > 1 && len(bounds) == 2 && (bounds[0].open || b.open) {
@@ -57,7 +57,7 @@ func (p *parser) brackets(f *fieldNames) (Node, error) {
 func (p *parser) bound(noParen bool) (bound, error) {
 	b := bound{}
 	for p.accept(openParen) {
-		if b.open && p.dialect > 1 || noParen && p.dialect > 1 {
+		if (b.open && p.dialect > 1) || (noParen && p.dialect > 1) {
 			return b, p.unexpected()
 		}
 		b.open = true

@@ -94,7 +94,7 @@ func (p *parser) rangeBound(t token, lower bool) float64 {
 	if lower {
 		infinity = -infinity
 	}
-	if !ok || math.IsInf(value, 0) && value != infinity {
+	if !ok || (math.IsInf(value, 0) && value != infinity) {
 		name := "upper"
 		if lower {
 			name = "lower"

@@ -182,7 +182,7 @@ func (p *parser) expression(minPower uint8, onlyText bool) (Node, error) {
 	for err == nil {
 		k := p.token.kind
 		power := p.powers.byToken[k]
-		if power <= minPower || onlyText && (k == field || k == isMissing) {
+		if power <= minPower || (onlyText && (k == field || k == isMissing)) {
 			return left, nil
 		}
 		if _, all := left.(*All); all && k != arrow {
@@ -198,7 +198,7 @@ func (p *parser) expression(minPower uint8, onlyText bool) (Node, error) {
 		case or:
 			p.advance()
 			// If a union starts with two operands that name no field, later operands cannot name a field either.
-			onlyText := onlyText || inUnion && p.fieldClauses == fieldClauses && p.dialect > 1
+			onlyText := onlyText || (inUnion && p.fieldClauses == fieldClauses && p.dialect > 1)
 			var right Node
 			if right, err = p.expression(p.powers.or, onlyText); err == nil {
 				left, inUnion = p.union(left, right), true

@@ -326,13 +326,13 @@ func wordLen(s string) int {
 	return i
 }
 
-func isWordByte(c byte) bool { return c == '_' || c > ' ' && c != 0x7f && !isPunctuation(c) }
+func isWordByte(c byte) bool { return c == '_' || (c > ' ' && c != 0x7f && !isPunctuation(c)) }
 
 func isPunctuation(c byte) bool {
 	return c > ' ' && c < 0x7f && (c < '0' || c > '9') && (c|0x20 < 'a' || c|0x20 > 'z')
 }
 
-func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
+func isSpace(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
@@ -444,7 +444,7 @@ func toNumber(s string) float64 {
 // quotedLen returns the length of the single- or double-quoted string at the start of s, including the quotes, or 0. If
 // there is no unescaped closing quote, the last escaped quote ends the string.
 func quotedLen(s string) int {
-	if s == "" || s[0] != '"' && s[0] != '\'' {
+	if s == "" || (s[0] != '"' && s[0] != '\'') {
 		return 0
 	}
 	length := 0
@@ -466,7 +466,7 @@ func quotedLen(s string) int {
 // patternLen returns the length of the quoted pattern at the start of s, including the quotes, or 0. A backslash
 // escapes the next byte.
 func patternLen(s string) int {
-	if s == "" || s[0] != '"' && s[0] != '\'' {
+	if s == "" || (s[0] != '"' && s[0] != '\'') {
 		return 0
 	}
 	for i := 1; i < len(s); i++ {

@@ -81,7 +81,7 @@ type Field struct {
 
 // HasDocValues reports whether the index stores the field's value for each document.
 func (f *Field) HasDocValues() bool {
-	return f.Kind == Numeric || f.Kind == Tag || f.Sortable && (f.Kind == Text || f.Kind == Geo)
+	return f.Kind == Numeric || f.Kind == Tag || (f.Sortable && (f.Kind == Text || f.Kind == Geo))
 }
 
 // Vector holds the options of a VECTOR field.

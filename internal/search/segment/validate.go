@@ -23,8 +23,8 @@ func (s *Segment) validate(def *schema.Schema) error {
 		if f.Kind == schema.Numeric || f.Kind == schema.Geo {
 			numbers = len(c.Docs)
 		}
-		if len(c.Numbers) != numbers || len(c.Docs) != numbers && f.Kind != schema.Vectors ||
-			!slices.IsSorted(c.Docs) || len(c.Docs) > 0 && int(c.Docs[len(c.Docs)-1]) >= n || !s.stored[i].valid(n) {
+		if len(c.Numbers) != numbers || (len(c.Docs) != numbers && f.Kind != schema.Vectors) ||
+			!slices.IsSorted(c.Docs) || (len(c.Docs) > 0 && int(c.Docs[len(c.Docs)-1]) >= n) || !s.stored[i].valid(n) {
 			return fmt.Errorf("corrupt values in field %s", f.Name)
 		}
 	}

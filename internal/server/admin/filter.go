@@ -101,7 +101,7 @@ func isFilterWord(arg []byte) bool {
 // parseCondition returns the condition for a filter name and value, or the text of an error reply.
 func parseCondition(caller *engine.Session, word string, arg []byte) (matches condition, errText string) {
 	kind, negated := strings.CutPrefix(word, "not-")
-	if negatable, known := filterWords[kind]; !known || negated && !negatable {
+	if negatable, known := filterWords[kind]; !known || (negated && !negatable) {
 		return nil, command.ErrSyntax
 	}
 	value := string(arg)

@@ -26,7 +26,7 @@ func clientKill(s *engine.Session, c *command.Ctx) {
 // reply before it is closed.
 func kill(s *engine.Session, clients []*engine.Session) (killed int64) {
 	for _, client := range clients {
-		if client.IsClosed() || client == s && s.Closing { // already killed, as happens if the same ID is given twice
+		if client.IsClosed() || (client == s && s.Closing) { // already killed, as happens if the same ID is given twice
 			continue
 		}
 		killed++

@@ -17,7 +17,7 @@ func TestLolwut(t *testing.T) {
 		text := c.Line(line).Str
 		picture, ok := strings.CutSuffix(text, "Redis ver. "+config.RedisVersion+"\n")
 		rows := strings.Count(strings.TrimSuffix(picture, "\n"), "\n")
-		if !ok || size[1] == 0 && picture != "" {
+		if !ok || (size[1] == 0 && picture != "") {
 			t.Errorf("%s: %q", line, text)
 		}
 		first, _, _ := strings.Cut(picture, "\n")

@@ -23,7 +23,7 @@ func TestPatternIndexModel(t *testing.T) {
 		var all []string
 		for _, pattern := range rapid.SliceOfN(patterns, 0, 100).Draw(t, "patterns") {
 			value, found := index.Get([]byte(pattern))
-			if found != slices.Contains(all, pattern) || found && value != pattern {
+			if found != slices.Contains(all, pattern) || (found && value != pattern) {
 				t.Fatalf("Get(%q) = %q, %t", pattern, value, found)
 			}
 			if found {

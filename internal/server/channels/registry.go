@@ -71,7 +71,7 @@ func (subs *loopCounts) add(loop int, delta int32, numLoops int) {
 // countOn returns the number of subscribers on a loop, or 0 if loop is -1.
 func (subs *loopCounts) countOn(loop int) int32 {
 	switch {
-	case loop < 0 || subs.perLoop == nil && int(subs.loop) != loop:
+	case loop < 0 || (subs.perLoop == nil && int(subs.loop) != loop):
 		return 0
 	case subs.perLoop == nil:
 		return subs.total

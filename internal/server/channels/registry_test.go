@@ -40,8 +40,8 @@ func TestRegistryModel(t *testing.T) {
 				channel := []byte(rapid.SampledFrom(names).Draw(t, "channel"))
 				wantSet, want, exact := LoopSet{}, 0, 0
 				for k, n := range model {
-					match := k.kind == kind && k.name == string(channel) ||
-						kind == Channel && k.kind == Pattern && glob.Match([]byte(k.name), channel, false)
+					match := (k.kind == kind && k.name == string(channel)) ||
+						(kind == Channel && k.kind == Pattern && glob.Match([]byte(k.name), channel, false))
 					for l := range n {
 						if k.kind == kind && k.name == string(channel) {
 							exact += n[l]

@@ -351,7 +351,7 @@ func (ms *Membership) DebugClusterLink(s *engine.Session, c *command.Ctx) {
 	}
 	all := c.Is(3, "all")
 	to, from := all || c.Is(3, "to"), all || c.Is(3, "from")
-	if !c.Is(2, "kill") || !to && !from {
+	if !c.Is(2, "kill") || (!to && !from) {
 		c.WrongSubcommandArity()
 		return
 	}

@@ -152,12 +152,12 @@ const (
 
 // hasFlag reports whether the command has any of the flags in f. For EXEC, it also checks the queued commands.
 func (s *Session) hasFlag(row *cmdtable.Row, f cmdtable.Flags) bool {
-	return row.Flags&f != 0 || row == ExecRow && s.multi != nil && s.multi.flags&f != 0
+	return row.Flags&f != 0 || (row == ExecRow && s.multi != nil && s.multi.flags&f != 0)
 }
 
 // lacksFlag reports whether the command, or any command that EXEC would run, lacks the flag f.
 func (s *Session) lacksFlag(row *cmdtable.Row, f cmdtable.Flags) bool {
-	return row.Flags&f == 0 || row == ExecRow && s.multi != nil && s.multi.missingFlags&f != 0
+	return row.Flags&f == 0 || (row == ExecRow && s.multi != nil && s.multi.missingFlags&f != 0)
 }
 
 // Writes reports whether the command may change data.
@@ -167,7 +167,7 @@ func (s *Session) Writes(row *cmdtable.Row) bool { return s.hasFlag(row, cmdtabl
 // command, and "" otherwise.
 func (e *Engine) refuseProtected(s *Session, row *cmdtable.Row) string {
 	name, allow := "DEBUG", e.Cfg.EnableDebugCommand
-	if row.Name == "module" || row.Parent != nil && row.Parent.Name == "module" {
+	if row.Name == "module" || (row.Parent != nil && row.Parent.Name == "module") {
 		name, allow = "MODULE", e.Cfg.EnableModuleCommand
 	}
 	if allow.Allows(s.IsLocal()) {
@@ -188,7 +188,7 @@ func (s *Session) mustRedirectToMaster(row *cmdtable.Row) bool {
 	if !s.Settings.Redirectable || s.Loop.Engine.Slots != nil {
 		return false
 	}
-	return s.Writes(row) || !s.Settings.ReadOnly && s.hasFlag(row, cmdtable.ReadOnly)
+	return s.Writes(row) || (!s.Settings.ReadOnly && s.hasFlag(row, cmdtable.ReadOnly))
 }
 
 // awaitsFailover reports whether the command should wait for a failover to finish instead of being redirected. During a

@@ -49,8 +49,8 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 			s.reject(c, row, text)
 		} else if s.closed { // the client was evicted to free memory
 			return
-		} else if l.Engine.Conditions.Any(isPaused|pausesSlots|ScriptBusy) && s.mustWait(effective) ||
-			row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args) {
+		} else if (l.Engine.Conditions.Any(isPaused|pausesSlots|ScriptBusy) && s.mustWait(effective)) ||
+			(row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args)) {
 			s.postpone()
 			return
 		} else if s.multi != nil && isQueuedInMulti(row) {
@@ -90,7 +90,7 @@ func runsScript(row *cmdtable.Row) bool {
 // mayRunScript reports whether the command may run a script, directly or through other commands.
 func (s *Session) mayRunScript(row *cmdtable.Row) bool {
 	// DEBUG LOADAOF may replay scripts
-	return runsScript(row) || row == ExecRow && s.multi != nil && s.multi.runsScript || row == debugRow
+	return runsScript(row) || (row == ExecRow && s.multi != nil && s.multi.runsScript) || row == debugRow
 }
 
 var debugRow = cmdtable.Lookup([]byte("debug"))

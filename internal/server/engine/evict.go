@@ -132,7 +132,7 @@ func (c *cron) evictSome() (more bool) {
 	c.Worker.Enter()
 	defer c.Worker.Leave()
 	e, start := c.engine, time.Now()
-	if e.Cfg.Maxmemory == 0 || e.IsReplica() && e.Cfg.ReplicaIgnoreMaxmemory || e.Importing() {
+	if e.Cfg.Maxmemory == 0 || (e.IsReplica() && e.Cfg.ReplicaIgnoreMaxmemory) || e.Importing() {
 		return false
 	}
 	if e.Pause.Kind != NotPaused || e.Conditions.Any(ScriptBusy) {

@@ -44,7 +44,7 @@ func (s *Session) dataAccess(row *cmdtable.Row) DataAccess {
 	switch {
 	case s.Writes(row):
 		return WritesData
-	case s.hasFlag(row, cmdtable.ReadOnly) || row != debugRow && s.mayRunScript(row):
+	case s.hasFlag(row, cmdtable.ReadOnly) || (row != debugRow && s.mayRunScript(row)):
 		return ReadsData
 	case s.hasFlag(row, cmdtable.MayReplicate):
 		return WritesData

@@ -104,7 +104,7 @@ func (l *Loop) logProgress(nl *netpoll.Loop) (end, durable int64) {
 	// Ask for the wakeup before reading the progress, or it could be lost.
 	l.holds.awaitsLog.Store(true)
 	end, durable = l.Engine.Hooks.DurableLog.Progress(offset)
-	if durable >= end || durable >= offset && !nl.HasHeldOutput() {
+	if durable >= end || (durable >= offset && !nl.HasHeldOutput()) {
 		l.holds.awaitsLog.Store(false)
 	}
 	return end, durable

@@ -52,7 +52,7 @@ func (l *Loop) skipsMemoryCheck(row *cmdtable.Row) bool {
 		return false
 	}
 	// A full server refuses only commands that need memory. Writes may also serve blocked commands that need memory.
-	return row.Flags&cmdtable.ReadOnly != 0 || !l.OverMaxmemory && l.budgetIsCurrent()
+	return row.Flags&cmdtable.ReadOnly != 0 || (!l.OverMaxmemory && l.budgetIsCurrent())
 }
 
 // resetMemoryBudgets makes all loops measure memory use before their next command. The gate must be held exclusively.

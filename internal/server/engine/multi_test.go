@@ -170,7 +170,7 @@ func TestExecLocks(t *testing.T) {
 			t.Errorf("%s: lock class %d, want %d", lines, got, want)
 		}
 		keys := len(d.l.Ctx.Keys)
-		if lines == "WATCH x y|MULTI|SELECT 1" && keys != 2 || lines == "MULTI|SET a 1|GET b|PING" && keys != 2 {
+		if (lines == "WATCH x y|MULTI|SELECT 1" && keys != 2) || (lines == "MULTI|SET a 1|GET b|PING" && keys != 2) {
 			t.Errorf("%s: %d keys", lines, keys)
 		}
 		d.s.DiscardMulti(d.l.Worker)

@@ -113,8 +113,8 @@ const ErrDataDiscarded = "MASTERDOWN This replica has discarded its old data and
 // refuseIfLoading returns the LOADING error if the command needs data that is still being loaded, or "".
 func (s *Session) refuseIfLoading(row *cmdtable.Row) string {
 	state := s.Loop.Engine.Lifecycle.Loading.Load()
-	if state == nil || s.via == SentinelPort || state.Async && !s.hasFlag(row, cmdtable.NoAsyncLoading) ||
-		!state.Async && !s.lacksFlag(row, cmdtable.Loading) {
+	if state == nil || s.via == SentinelPort || (state.Async && !s.hasFlag(row, cmdtable.NoAsyncLoading)) ||
+		(!state.Async && !s.lacksFlag(row, cmdtable.Loading)) {
 		return ""
 	}
 	if (row == memoryPurgeRow || row == mallocStatsRow) && s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible {
@@ -134,7 +134,7 @@ const ErrLoading = "LOADING Redis is loading the dataset in memory"
 
 // refuseOnDiskError returns the error for a write or PING while the data cannot be persisted, or "".
 func (s *Session) refuseOnDiskError(row *cmdtable.Row) string {
-	if !s.Writes(row) && row != pingRow || s.via == SentinelPort {
+	if (!s.Writes(row) && row != pingRow) || s.via == SentinelPort {
 		return ""
 	}
 	return s.Loop.Engine.Hooks.DiskError()

@@ -85,7 +85,7 @@ const NoDeadline = math.MaxInt64
 func ClientPause(s *Session, c *command.Ctx) {
 	kind := PauseAll
 	switch {
-	case len(c.Args) == 3 || len(c.Args) == 4 && c.Is(3, "all"):
+	case len(c.Args) == 3 || (len(c.Args) == 4 && c.Is(3, "all")):
 	case len(c.Args) == 4 && c.Is(3, "write"):
 		kind = PauseWrite
 	case len(c.Args) == 4:
@@ -189,7 +189,7 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 	// Replicas are exempt, because a failover or shutdown pauses clients while it waits for the replicas'
 	// acknowledgments.
 	// A Raft follower keeps applying its log, because it may have to take over.
-	if e.Pause.Kind == NotPaused || s.IsReplica() || s.Roles.Master != nil && e.InGroup() {
+	if e.Pause.Kind == NotPaused || s.IsReplica() || (s.Roles.Master != nil && e.InGroup()) {
 		return false
 	}
 	if e.Pause.Kind == PauseAll || s.awaitsFailover(row) {
@@ -219,7 +219,7 @@ func (s *Session) resumeOnLoop() {
 // the session's own background COPY. It is called on the session's loop, inside the gate.
 func (s *Session) retryPostponed() {
 	e := s.Loop.Engine
-	mustWait := e.Pause.Kind != NotPaused || e.Conditions.Any(ScriptBusy) && !e.Loading()
+	mustWait := e.Pause.Kind != NotPaused || (e.Conditions.Any(ScriptBusy) && !e.Loading())
 	if s.postponed && !mustWait && s.ownCopy() == nil {
 		s.resumeOnLoop()
 	}

@@ -29,7 +29,7 @@ func (s *Session) Push(msg []byte) {
 		s.Buffers.Backlog = n
 		s.CountMemory()
 	}
-	if lim.Hard > 0 && n >= int(lim.Hard) || lim.Soft > 0 && n >= int(lim.Soft) {
+	if (lim.Hard > 0 && n >= int(lim.Hard)) || (lim.Soft > 0 && n >= int(lim.Soft)) {
 		l.overLimit = append(l.overLimit, s)
 	}
 }

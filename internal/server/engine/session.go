@@ -292,7 +292,7 @@ func (s *Session) overOutputLimit(unsent int) bool {
 		return s.Roles.Replica.DropIfTooSlow()
 	}
 	waiting, limit := limitedOutput(unsent), &s.Loop.Engine.Cfg.ClientOutputBufferLimit[s.Class]
-	over := s.ExceedsOutputLimit(limit, waiting) || waiting > maxUnauthenticatedOutput && s.needsAuth()
+	over := s.ExceedsOutputLimit(limit, waiting) || (waiting > maxUnauthenticatedOutput && s.needsAuth())
 	if !over || s.closed {
 		return false
 	}

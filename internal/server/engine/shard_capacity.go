@@ -67,7 +67,7 @@ func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) 
 	}
 	for _, k := range c.Keys {
 		a := c.DB.Arena(k)
-		if grows && !a.CanAlloc(size) || (writes || size >= largeRequestBytes) && !a.CanAllocFromReserve(size) {
+		if (grows && !a.CanAlloc(size)) || ((writes || size >= largeRequestBytes) && !a.CanAllocFromReserve(size)) {
 			return command.ErrOOM
 		}
 	}

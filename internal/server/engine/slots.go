@@ -257,8 +257,8 @@ func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []key
 	if owner == nil {
 		return ErrSlotUnbound
 	}
-	sharded := isShardPubSub(row) || row == ExecRow && s.multi != nil &&
-		slices.ContainsFunc(s.multi.commands, func(q queuedCommand) bool { return isShardPubSub(q.row) })
+	sharded := isShardPubSub(row) || (row == ExecRow && s.multi != nil &&
+		slices.ContainsFunc(s.multi.commands, func(q queuedCommand) bool { return isShardPubSub(q.row) }))
 	if m.Down {
 		switch {
 		case sharded && cfg.ClusterAllowPubsubshardWhenDown:
@@ -299,7 +299,7 @@ func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []key
 			return ""
 		}
 	}
-	if owner == m.Self || owner == m.Master && (s.Settings.ReadOnly || sharded) && !s.Writes(row) {
+	if owner == m.Self || (owner == m.Master && (s.Settings.ReadOnly || sharded) && !s.Writes(row)) {
 		return ""
 	}
 	return owner.redirection(s, "MOVED", slot)
@@ -359,7 +359,7 @@ func (l *Loop) countMissing(db *keyspace.DB, keys []keyspace.Key) (n int) {
 
 // crossesDB reports whether there are several databases and the command is MOVE, or COPY to a database other than db.
 func (l *Loop) crossesDB(db *keyspace.DB, row *cmdtable.Row, argv [][]byte) bool {
-	if row != moveRow && row != copyRow || l.Worker.Space().Databases() == 1 {
+	if (row != moveRow && row != copyRow) || l.Worker.Space().Databases() == 1 {
 		return false
 	}
 	for i := 3; row == copyRow && i+1 < len(argv); i++ {

@@ -100,7 +100,7 @@ func sizeLimitsOf(cfg *config.Config) sizeLimits {
 // recordSize records the request and reply sizes of a command, and logs the command if either is large.
 func (l *Loop) recordSize(s *Session, row *cmdtable.Row, args [][]byte, request, reply int) {
 	l.hotBytes = int64(request + reply)
-	if request < l.sizes.request && reply < l.sizes.reply || row.Flags&cmdtable.SkipSlowlog != 0 {
+	if (request < l.sizes.request && reply < l.sizes.reply) || row.Flags&cmdtable.SkipSlowlog != 0 {
 		return
 	}
 	e := l.Engine

@@ -106,7 +106,7 @@ func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (d
 
 // shouldOffload reports whether a task of the session should run on a background thread under the given policy.
 func (s *Session) shouldOffload(policy command.Offload) bool {
-	return policy == command.OffloadAlways || policy == command.OffloadIfBusy && s.WouldDelayOthers()
+	return policy == command.OffloadAlways || (policy == command.OffloadIfBusy && s.WouldDelayOthers())
 }
 
 // offloadedTask is a task that runs, or has run, on a background thread.

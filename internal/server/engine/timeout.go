@@ -13,7 +13,7 @@ type timeouts []*Blocked
 
 // nextWakeup returns the earlier of b's deadline and its retry time in Unix ms, or 0 if it has neither.
 func (b *Blocked) nextWakeup() int64 {
-	if b.Deadline == 0 || b.retryAt != 0 && b.retryAt < b.Deadline {
+	if b.Deadline == 0 || (b.retryAt != 0 && b.retryAt < b.Deadline) {
 		return b.retryAt
 	}
 	return b.Deadline
@@ -106,7 +106,7 @@ func (l *Loop) retryBlocked(b *Blocked) {
 // writesPaused reports whether writes to k are currently paused.
 func (e *Engine) writesPaused(k keyspace.Key) bool {
 	return e.Conditions.Any(isPaused|ScriptBusy) ||
-		e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k))
+		(e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k)))
 }
 
 // HandleTimeouts replies to the blocked commands that have timed out, and retries those whose retry time has come.

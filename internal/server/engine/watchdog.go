@@ -48,7 +48,7 @@ func (e *Engine) watchLoops(period time.Duration, stop <-chan struct{}) {
 		for i, l := range e.Loops {
 			// ignore any time before the watchdog started
 			heartbeat := max(l.heartbeat.Load(), began.UnixNano())
-			stuck = stuck || time.Now().UnixNano()-heartbeat > int64(period) && !e.Poll.Loops()[i].Asleep()
+			stuck = stuck || (time.Now().UnixNano()-heartbeat > int64(period) && !e.Poll.Loops()[i].Asleep())
 		}
 		if stuck && !reported {
 			e.LogStacks("--- WATCHDOG TIMER EXPIRED ---")

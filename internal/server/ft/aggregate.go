@@ -303,7 +303,7 @@ func (a *aggregation) write(out *resp.Writer, limit int) (more bool) {
 		if a.sortKeys {
 			elemsPerHit++
 		}
-		if a.steps.WithCount || a.buffered && a.plan.StreamsDocuments() {
+		if a.steps.WithCount || (a.buffered && a.plan.StreamsDocuments()) {
 			total = a.rows.Total()
 		}
 		var head resp.Writer

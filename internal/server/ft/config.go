@@ -177,7 +177,7 @@ func setParameter(c *command.Ctx, p parameter) {
 		c.OK()
 	case isNumber && n == 0 && p.name == "search-bg-index-sleep-duration-us": // rangeError is only for large values
 		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonBounds)
-	case p.rangeError != "" && (kind != config.Integer || n >= 0 && isNumber || p.name == "search-default-dialect"):
+	case p.rangeError != "" && (kind != config.Integer || (n >= 0 && isNumber) || p.name == "search-default-dialect"):
 		c.Error(p.rangeError)
 	case kind == config.Integer && !isNumber:
 		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonType)

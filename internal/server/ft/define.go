@@ -148,7 +148,7 @@ func (s *Search) dropIndex(c *command.Ctx, isLegacyDrop bool) {
 		return
 	}
 	// If the command comes from a master or the AOF, the deletions arrive as separate commands.
-	deleteDocs := isLegacyDrop || ix.OwnsDocuments() && !c.MustObey
+	deleteDocs := isLegacyDrop || (ix.OwnsDocuments() && !c.MustObey)
 	switch {
 	case len(c.Args) > 3:
 		wrongInnerArity(c)

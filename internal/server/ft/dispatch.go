@@ -44,7 +44,7 @@ func (s *Search) runQuery(session *engine.Session, c *command.Ctx, g *registry.G
 
 // dispatch is like runQuery for a function that is already wrapped by Search.instrument.
 func (s *Search) dispatch(session *engine.Session, c *command.Ctx, g *registry.Generation, replyFn replyFunc) {
-	if !canRunInBackground(c) || g.Core.NumDocs() <= smallIndexDocs && hasShortQuery(c.Args) {
+	if !canRunInBackground(c) || (g.Core.NumDocs() <= smallIndexDocs && hasShortQuery(c.Args)) {
 		replyFn(s.newViewer(c.W), &c.Writer)
 		return
 	}

@@ -29,7 +29,7 @@ func (q *searchQuery) readsKeys() bool {
 	}
 	knn, isKNN := q.root.(*query.KNN)
 	for _, r := range q.returns {
-		computed := r.name == "__key" || isKNN && knn.DistanceField != "" && r.name == knn.DistanceField
+		computed := r.name == "__key" || (isKNN && knn.DistanceField != "" && r.name == knn.DistanceField)
 		if !computed && q.gen.Reader.DocValueField(r.name) < 0 {
 			return true
 		}

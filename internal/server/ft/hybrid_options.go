@@ -171,7 +171,7 @@ func (v *vsimClause) parseMethod(a *arguments.Reader, clause, requiredName strin
 		}
 		x, ok := num.ParseFloat(text)
 		switch isCount := x == math.Trunc(x) && x >= 1 && x <= maxVectorHits; {
-		case !ok || name == "RADIUS" && x < 0 || name == "EPSILON" && x <= 0,
+		case !ok || (name == "RADIUS" && x < 0) || (name == "EPSILON" && x <= 0),
 			(name == "K" || name == "EF_RUNTIME") && !isCount:
 			return query.Error("SEARCH_SYNTAX Invalid " + name + " value")
 		case name == "K":

@@ -169,7 +169,7 @@ func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) err
 		return err
 	}
 	isTrue, err := condition.Evaluate(values)
-	if expression.IsMissing(err) || err == nil && !isTrue.IsTrue() {
+	if expression.IsMissing(err) || (err == nil && !isTrue.IsTrue()) {
 		return errNotAdded
 	}
 	return err

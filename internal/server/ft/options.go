@@ -369,11 +369,11 @@ func (r *request) check() error {
 		}
 		r.language = language
 	}
-	if !slices.Contains(scorers, r.scorer) || r.scorer == "BM25STD.NORM" && r.inCluster {
+	if !slices.Contains(scorers, r.scorer) || (r.scorer == "BM25STD.NORM" && r.inCluster) {
 		return query.Error("SEARCH_QUERY_BAD No such scorer " + r.scorer)
 	}
 	r.limit = min(r.limit, r.maxHits-r.offset)
-	r.noContent = r.noContent || r.returnsSet && len(r.returns) == 0
+	r.noContent = r.noContent || (r.returnsSet && len(r.returns) == 0)
 	if err := r.checkHighlights(); err != nil {
 		return err
 	}

@@ -176,7 +176,7 @@ func TestExpandedNumbers(t *testing.T) {
 		append([]string{"FT.AGGREGATE", "i"}, append(query, "APPLY", "@near*4", "AS", "four", "DIALECT", "3")...),
 	} {
 		r := c.Do(command...).String()
-		if !strings.Contains(r, ",2.25") || command[0] == "FT.AGGREGATE" && !strings.Contains(r, `"four" => :9`) {
+		if !strings.Contains(r, ",2.25") || (command[0] == "FT.AGGREGATE" && !strings.Contains(r, `"four" => :9`)) {
 			t.Errorf("%s: got %s", command[0], r)
 		}
 	}

@@ -64,7 +64,7 @@ const (
 // startInline runs the search on the event loop for one time slice, and reports whether the search has finished. If
 // building the reply would be expensive, startInline does not start the search at all.
 func (q *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *document.Viewer) (done bool) {
-	if i := q.order.field; i >= 0 && !q.schemaField(i).Sortable || q.limit > 100 || q.highlights.enabled() ||
+	if i := q.order.field; (i >= 0 && !q.schemaField(i).Sortable) || q.limit > 100 || q.highlights.enabled() ||
 		q.onOOM != config.OnOOMIgnore || q.gen.Core.HasExpired(c.W.ElementExpiryTime()) {
 		return false
 	}

@@ -43,7 +43,7 @@ func (q *searchQuery) write(v *document.Viewer, out *resp.Writer, found *exec.Re
 				case changed && !q.stillMatches(v, keys[i]): // omit the hit, but still count it in the total
 					batch[i].Key = nil
 					outdated++
-				case !v.ServesKey(keys[i]) || q.keysNeeded && v.IsExpired(keys[i]):
+				case !v.ServesKey(keys[i]) || (q.keysNeeded && v.IsExpired(keys[i])):
 					batch[i].Key = nil
 					missing++
 				case q.budget.Reply(len(out.Buf) - startOffset):

@@ -165,7 +165,7 @@ func (sp *spellcheckQuery) reply(correct correctFunc, out *resp.Writer) {
 		words++
 	}
 	query.VisitTerms(sp.root, func(word string, fields []int) {
-		timedOut = timedOut || !sp.deadline.IsZero() && time.Now().After(sp.deadline)
+		timedOut = timedOut || (!sp.deadline.IsZero() && time.Now().After(sp.deadline))
 		if timedOut {
 			return
 		}

@@ -40,7 +40,7 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 		}
 		return found.Hits, err
 	}
-	inline := !c.MayBlock() || g.Core.NumDocs() <= smallIndexDocs && hasShortQuery(c.Args)
+	inline := !c.MayBlock() || (g.Core.NumDocs() <= smallIndexDocs && hasShortQuery(c.Args))
 	s.watches.Subscribe(session, c, ix, q, watch.InitialSearch{Run: findMatches, Inline: inline})
 }
 

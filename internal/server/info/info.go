@@ -191,7 +191,7 @@ func wantedSections(words [][]byte) func(*Section) bool {
 		if s.search {
 			return modules
 		}
-		return all && !s.explicitOnly || standard && s.standard
+		return (all && !s.explicitOnly) || (standard && s.standard)
 	}
 }
 
@@ -208,7 +208,7 @@ func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, filter func(*Sect
 	hasCensus := false
 	for n := range o.sections {
 		s := &o.sections[n]
-		if !filter(s) || s.valkey && o.Cfg.Compatibility != config.ValkeyCompatible {
+		if !filter(s) || (s.valkey && o.Cfg.Compatibility != config.ValkeyCompatible) {
 			continue
 		}
 		if s.usesCensus && !hasCensus {

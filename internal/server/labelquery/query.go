@@ -260,7 +260,7 @@ func (q *query) needsLabels() bool {
 
 // isNeeded reports whether a series with the given labels can change the result.
 func (q *query) isNeeded(labels timeseries.Labels) (needed bool) {
-	if q.subject != labelNames && q.subject != labelValues || q.keepsAllSeries {
+	if (q.subject != labelNames && q.subject != labelValues) || q.keepsAllSeries {
 		return true
 	}
 	if q.seenWords == nil {

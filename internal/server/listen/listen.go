@@ -120,7 +120,7 @@ func BindAll[L io.Closer](
 			continue
 		}
 		log.Warningf("Warning: Could not create server TCP listening socket %s:%d: %v", host, port, err)
-		if optional && errors.Is(err, syscall.EADDRNOTAVAIL) || unknownFamily(err) {
+		if (optional && errors.Is(err, syscall.EADDRNOTAVAIL)) || unknownFamily(err) {
 			continue
 		}
 		for _, open := range lns {
@@ -183,7 +183,7 @@ func (p *Ports) rebind(errText string) error {
 	}
 	for _, port := range changed {
 		err := p.bindPort(port)
-		if err != nil || len(port.listeners) == 0 && *port.number != 0 && len(p.Cfg.Bind) != 0 {
+		if err != nil || (len(port.listeners) == 0 && *port.number != 0 && len(p.Cfg.Bind) != 0) {
 			port.boundTo = "" // make the rollback reopen the old listeners
 			return errors.New(errText)
 		}

@@ -18,7 +18,7 @@ import (
 // IsTimeout reports whether err is a network timeout.
 func IsTimeout(err error) bool {
 	var t net.Error
-	return errors.As(err, &t) && t.Timeout() || errors.Is(err, syscall.ETIMEDOUT)
+	return (errors.As(err, &t) && t.Timeout()) || errors.Is(err, syscall.ETIMEDOUT)
 }
 
 // HandshakeTimeout is how long a client may take for its handshake.

@@ -87,9 +87,9 @@ func (r *Replica) noteValkeyVersion(version string) bool {
 func (r *Replica) rdbVersion() int {
 	configured := r.master.Cfg.RdbVersion
 	switch {
-	case r.legacySync && !r.rdbChannel || !r.eof:
+	case (r.legacySync && !r.rdbChannel) || !r.eof:
 		return configured // the replica receives this server's own RDB file
-	case r.maxRDBVersion == rdb.VersionValkey || configured == rdb.VersionValkey && r.maxRDBVersion > configured:
+	case r.maxRDBVersion == rdb.VersionValkey || (configured == rdb.VersionValkey && r.maxRDBVersion > configured):
 		return r.maxRDBVersion
 	case configured == 0 && r.maxRDBVersion >= rdb.Version:
 		return configured

@@ -44,14 +44,14 @@ func (m *Master) needsExclusiveTick(w *keyspace.Worker, now time.Time, newSecond
 		receiving = receiving || r.State == snapshotRunning
 		unsettled = unsettled || r.State != Online || r.ackTimedOut(now)
 	})
-	if waiting && !m.persist.SnapshotRunning() || m.savesOnlyForReplicas() && !receiving {
+	if (waiting && !m.persist.SnapshotRunning()) || (m.savesOnlyForReplicas() && !receiving) {
 		return true
 	}
 	if !newSecond {
 		return false
 	}
-	syncFileMayGo := m.fileIsForSync && (!m.Cfg.RdbDelSyncFiles || len(m.Cfg.Save) == 0 && !m.Cfg.Appendonly)
-	return unsettled || syncFileMayGo || m.countUnpaired() != 0 || m.Count() == 0 && m.backlogExpired(now)
+	syncFileMayGo := m.fileIsForSync && (!m.Cfg.RdbDelSyncFiles || (len(m.Cfg.Save) == 0 && !m.Cfg.Appendonly))
+	return unsettled || syncFileMayGo || m.countUnpaired() != 0 || (m.Count() == 0 && m.backlogExpired(now))
 }
 
 // tickExclusively does all the periodic work. w holds the gate exclusively.

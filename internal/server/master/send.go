@@ -21,7 +21,7 @@ func (r *Replica) sendNext() {
 	if r.IsClosed() {
 		return
 	}
-	streams := (r.State == Online && !r.waitFirstAck || r.State == streamingDuringSnapshot) && r.reader != nil
+	streams := ((r.State == Online && !r.waitFirstAck) || r.State == streamingDuringSnapshot) && r.reader != nil
 	switch {
 	case r.State != sendingFile && !streams:
 	case r.Conn.Unsent() != 0:

@@ -173,7 +173,7 @@ func (m *Master) findJoinableReplica(r *Replica) (first *Replica) {
 			first = o
 		}
 	})
-	if r.rdbChannel || first == nil || first.eof && !r.eof || first.psync2 && !r.psync2 ||
+	if r.rdbChannel || first == nil || (first.eof && !r.eof) || (first.psync2 && !r.psync2) ||
 		r.rdbVersion() != m.Cfg.RdbVersion {
 		return nil
 	}
@@ -206,7 +206,7 @@ func (m *Master) syncIsDue(now int64) bool {
 	})
 	maxReplicas := cfg.ReplDisklessSyncMaxReplicas
 	return waiting != 0 && !m.persist.SnapshotRunning() &&
-		(!cfg.ReplDisklessSync || maxReplicas > 0 && waiting >= maxReplicas ||
+		(!cfg.ReplDisklessSync || (maxReplicas > 0 && waiting >= maxReplicas) ||
 			longest >= int64(cfg.ReplDisklessSyncDelay)*1000)
 }
 

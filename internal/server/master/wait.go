@@ -89,7 +89,7 @@ func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
 	// s.LastWrite is updated only after a whole batch of pipelined commands. It is therefore up to date if nothing has
 	// been written since this batch began, or if this is the batch's first command. Otherwise an earlier command of the
 	// batch may have written, so use the current offsets.
-	if now == s.Loop.BatchOffsets || len(s.Loop.Argv) != 0 && &c.Args[0] == &s.Loop.Argv[0] {
+	if now == s.Loop.BatchOffsets || (len(s.Loop.Argv) != 0 && &c.Args[0] == &s.Loop.Argv[0]) {
 		return s.LastWrite
 	}
 	return now

@@ -21,7 +21,7 @@ func TestRenamesDependOnMode(t *testing.T) {
 		if err == nil {
 			_, err = renamedCommands(cfg)
 		}
-		if (err == nil) != (want == nil) || err != nil && !strings.HasSuffix(err.Error(), want.Error()) {
+		if (err == nil) != (want == nil) || (err != nil && !strings.HasSuffix(err.Error(), want.Error())) {
 			t.Errorf("%q: got %v, want %v", lines, err, want)
 		}
 	}

@@ -68,7 +68,7 @@ func (a *aofState) Enabled() bool { return a.Log != nil || a.waitRewrite }
 // Initializing reports whether the AOF is enabled but its first base file is not on disk yet. Until then, the AOF alone
 // cannot restore the data.
 func (a *aofState) Initializing() bool {
-	return a.waitRewrite || a.Rewriting != nil && a.Rewriting.initial
+	return a.waitRewrite || (a.Rewriting != nil && a.Rewriting.initial)
 }
 
 // openSet opens the AOF file set in the configured directory.
@@ -169,7 +169,7 @@ func (p *Persistence) attachLog(w *keyspace.Worker, log *aof.Log) {
 
 // updateReplyHolds is called after the log or appendfsync has changed. The gate must be held exclusively.
 func (p *Persistence) updateReplyHolds() {
-	p.HoldReplies(p.InGroup() || p.AOF.Log != nil && p.Cfg.Appendfsync == config.FsyncAlways)
+	p.HoldReplies(p.InGroup() || (p.AOF.Log != nil && p.Cfg.Appendfsync == config.FsyncAlways))
 }
 
 // Progress implements engine.DurableLog. It exits the process if the log has a fatal error.

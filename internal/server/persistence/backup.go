@@ -491,7 +491,7 @@ func (p *Persistence) backupIsSlow(log *aof.Log, now time.Time) bool {
 	} else if b.since.IsZero() || unwritten < b.minSize {
 		b.since, b.minSize = now, unwritten
 	}
-	return unwritten > backupHardLimit || !b.since.IsZero() && now.Sub(b.since) >= backupStallTimeout
+	return unwritten > backupHardLimit || (!b.since.IsZero() && now.Sub(b.since) >= backupStallTimeout)
 }
 
 var errSlowBackup = errors.New("the disk can't keep up with the write rate")

@@ -161,7 +161,7 @@ func (p *Persistence) snapshotMayBeDue(w *keyspace.Worker, now time.Time) bool {
 		return false
 	}
 	saveIsDue := p.scheduled || p.dueSaveRule(p.RecentChanges(), now) >= 0
-	return saveIsDue && !p.saveIsBackingOff(now) || p.backupIsDue() || p.rewriteMayBeDue()
+	return (saveIsDue && !p.saveIsBackingOff(now)) || p.backupIsDue() || p.rewriteMayBeDue()
 }
 
 func (p *Persistence) backupIsDue() bool {

@@ -81,7 +81,7 @@ func (p *Persistence) preserveForeignFile(file *File, name string) error {
 		return nil
 	}
 	replacement, err := p.FS.Stat(filepath.Join(file.dir, file.tempName))
-	if err != nil || old.Size() < ShrinkFactor*replacement.Size() && !p.skippedRDB {
+	if err != nil || (old.Size() < ShrinkFactor*replacement.Size() && !p.skippedRDB) {
 		return nil // if Stat failed, the rename will report the problem
 	}
 	newName := p.PreservedName(file.dir, name)

@@ -13,7 +13,7 @@ import (
 // command has not run.
 func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 	state := g.state.Load()
-	mayBeStale := needs == engine.CopiesData || needs == engine.ReadsData && s.Settings.ReadOnly
+	mayBeStale := needs == engine.CopiesData || (needs == engine.ReadsData && s.Settings.ReadOnly)
 	switch {
 	case needs == engine.NoData, mayBeStale && state.Readable:
 		return ""
@@ -39,7 +39,7 @@ func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 // IsChangingRole implements engine.Group.
 func (g *Group) IsChangingRole() bool {
 	state := g.state.Load()
-	return g.log.current.Load() != nil || state.Role == raftgroup.Leader && now()-state.since < g.timeout
+	return g.log.current.Load() != nil || (state.Role == raftgroup.Leader && now()-state.since < g.timeout)
 }
 
 // HasLease implements engine.Group.

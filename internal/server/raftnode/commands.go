@@ -91,7 +91,7 @@ func (g *Group) awaitStatus(done func(s *raftgroup.Status) bool) error {
 func (g *Group) addressArg(c *command.Ctx, i int) (address string, ok bool) {
 	a, err := config.ParseRaftAddress(string(c.Args[i]))
 	for _, known := range g.status.Load().Addresses {
-		if err == nil && clientAddress(known) == a.Client() || clientAddress(known) == string(c.Args[i]) {
+		if (err == nil && clientAddress(known) == a.Client()) || clientAddress(known) == string(c.Args[i]) {
 			return known, true
 		}
 	}
@@ -156,7 +156,7 @@ func (g *Group) raftTransfer(s *engine.Session, c *command.Ctx) {
 		if err := g.awaitStatus(func(s *raftgroup.Status) bool { return s.Term > term && s.Leader != "" }); err != nil {
 			return err
 		}
-		if s := g.status.Load(); s.Role == raftgroup.Leader || address != "" && s.Leader != address {
+		if s := g.status.Load(); s.Role == raftgroup.Leader || (address != "" && s.Leader != address) {
 			return fmt.Errorf("the transfer has failed, and %s is the leader", clientAddress(s.Leader))
 		}
 		return nil

@@ -154,7 +154,7 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 
 // waitsForChanges reports whether a client watches keys, is blocked on keys, or caches values.
 func waitsForChanges(s *engine.Session) bool {
-	return s.WatchedKeys() != 0 || s.Blocked != nil && len(s.Blocked.Keys) != 0 || s.Roles.Tracking != nil
+	return s.WatchedKeys() != 0 || (s.Blocked != nil && len(s.Blocked.Keys) != 0) || s.Roles.Tracking != nil
 }
 
 // beginLoad empties the dataset and enters the loading state.

@@ -184,5 +184,5 @@ func (g *Group) endTenure() {
 // Sentinel port.
 func isAskingAboutGroup(s *engine.Session) bool {
 	row := s.LastRow()
-	return s.Via() == engine.SentinelPort || row != nil && row.Flags&cmdtable.OnlyGroup != 0
+	return s.Via() == engine.SentinelPort || (row != nil && row.Flags&cmdtable.OnlyGroup != 0)
 }

@@ -195,7 +195,7 @@ func parseMessage(payload []byte) (m raftgroup.Message, err error) {
 		return m, errMalformed
 	}
 	kind, historySize, rest := payload[0], int(payload[headerSize-1]), payload[headerSize:]
-	if historySize != 0 && historySize != replication.IDLen || historySize > len(rest) {
+	if (historySize != 0 && historySize != replication.IDLen) || historySize > len(rest) {
 		return m, errMalformed
 	}
 	m.From, m.History = binary.LittleEndian.Uint64(payload[1:]), string(rest[:historySize])

@@ -159,7 +159,7 @@ func (rp *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 	end := rp.Changes.Stream.State().Offset
 	var ready *master.Replica
 	rp.replicas.Each(func(r *master.Replica) {
-		isCandidate := f.Host == "" || r.Port == f.Port && strings.EqualFold(r.Host(), f.Host)
+		isCandidate := f.Host == "" || (r.Port == f.Port && strings.EqualFold(r.Host(), f.Host))
 		if ready == nil && isCandidate && r.Acked.Load() == end {
 			ready = r
 		}

@@ -87,7 +87,7 @@ func (o *ownership) losesKeys(newOwnership *ownership) bool {
 	for slot := range o.migratingTo {
 		removedSlots.Remove(slot)
 	}
-	return removedSlots != cluster.SlotSet{} || o.master && !newOwnership.master
+	return removedSlots != cluster.SlotSet{} || (o.master && !newOwnership.master)
 }
 
 // gainsSlots reports whether newOwnership has slots that o does not.

@@ -150,7 +150,7 @@ func (o *ownership) cover(sc *Scope) *report {
 	}
 	// A master without slots has no keys to contribute. It still sends a payload in the first round (when sc is nil),
 	// so that it appears in per-node statistics.
-	if r.covered != (cluster.SlotSet{}) || o.master && sc == nil {
+	if r.covered != (cluster.SlotSet{}) || (o.master && sc == nil) {
 		r.flags |= reportAnswered
 	}
 	return r
@@ -241,7 +241,7 @@ func (p *Peers) WritePartial(
 	w.WithGate(func() {
 		// The result is invalid if keys have migrated away in the meantime. An unfiltered result is also invalid if the
 		// ownership has changed, because it may contain keys of a slot that is now being imported.
-		if !wholeNode && (p.Departures.Since(mark) || filter == nil && p.ownership != o) {
+		if !wholeNode && (p.Departures.Since(mark) || (filter == nil && p.ownership != o)) {
 			r.flags |= reportInvalid
 		}
 	})

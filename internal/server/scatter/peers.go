@@ -67,7 +67,7 @@ func (p *Peers) Nodes(withReplicas bool) (nodes []Node, err error) {
 		for _, n := range c.Nodes() {
 			down := n.Is(cluster.Fail | cluster.NoAddr)
 			switch {
-			case n.Is(cluster.Handshake) || down && n.NumSlots == 0,
+			case n.Is(cluster.Handshake) || (down && n.NumSlots == 0),
 				!n.Is(cluster.Master) && (!withReplicas || n.Is(cluster.PFail)):
 				continue
 			case down:

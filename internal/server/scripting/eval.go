@@ -145,9 +145,9 @@ func (g *Scripting) SharesGate(s *engine.Session, row *cmdtable.Row, argv [][]by
 		code = interpreter.Find(argv[1])
 	case fcallRow, fcallRoRow:
 		f := g.Lua.Function(argv[1])
-		return f != nil && f.Stateless() && (f.KeyScoped || maySpeculate(s) && interpreter.ShouldSpeculateFunction(f))
+		return f != nil && f.Stateless() && (f.KeyScoped || (maySpeculate(s) && interpreter.ShouldSpeculateFunction(f)))
 	}
-	return code != nil && (code.KeyScoped || maySpeculate(s) && interpreter.ShouldSpeculate(code))
+	return code != nil && (code.KeyScoped || (maySpeculate(s) && interpreter.ShouldSpeculate(code)))
 }
 
 const (
@@ -316,7 +316,7 @@ func (g *Scripting) scriptExists(s *engine.Session, c *command.Ctx) {
 // scriptFlush implements SCRIPT FLUSH [ASYNC|SYNC]. In both modes the garbage collector frees the scripts in the
 // background.
 func (g *Scripting) scriptFlush(c *command.Ctx) {
-	if len(c.Args) > 3 || len(c.Args) == 3 && !c.Is(2, "sync") && !c.Is(2, "async") {
+	if len(c.Args) > 3 || (len(c.Args) == 3 && !c.Is(2, "sync") && !c.Is(2, "async")) {
 		c.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		return
 	}

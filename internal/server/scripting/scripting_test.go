@@ -225,7 +225,7 @@ func TestScriptsFromManyClients(t *testing.T) {
 				c.Send("INCR", "other")
 			}
 			for range scripts {
-				if v, err := c.Reader.Read(); err != nil || v.IsError() && !strings.HasPrefix(v.Str, "BUSY") || v.Int != 0 {
+				if v, err := c.Reader.Read(); err != nil || (v.IsError() && !strings.HasPrefix(v.Str, "BUSY")) || v.Int != 0 {
 					done <- fmt.Errorf("%v %v", v, err)
 					return
 				}

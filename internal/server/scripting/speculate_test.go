@@ -86,7 +86,7 @@ func TestGateClosures(t *testing.T) {
 					t.Fatalf("%s: %s", test.name, v)
 				}
 			}
-			if n := gate.closures.Load(); test.closes && n != runs || !test.closes && n != 0 {
+			if n := gate.closures.Load(); (test.closes && n != runs) || (!test.closes && n != 0) {
 				t.Errorf("%s, %s: %d closures in %d runs", test.name, call[0], n, runs)
 			}
 		}

@@ -79,14 +79,14 @@ const errUnknownArgument = "ERR unknown argument"
 // migration implements CLUSTER MIGRATION IMPORT start end ... | CANCEL ID id|ALL | STATUS ID id|ALL.
 func (m *Manager) migration(_ *engine.Session, c *command.Ctx) {
 	byID := len(c.Args) == 5 && c.Is(3, "id")
-	validSelector := byID || len(c.Args) == 4 && c.Is(3, "all")
+	validSelector := byID || (len(c.Args) == 4 && c.Is(3, "all"))
 	matchFn := func(t *task) bool { return !byID || t.id == string(c.Args[4]) }
 	switch {
 	case c.Is(2, "import"):
 		m.importSlots(c)
 	case !c.Is(2, "cancel") && !c.Is(2, "status"):
 		c.Error(errUnknownArgument)
-	case len(c.Args) > 5 || !validSelector && (c.Is(3, "id") || c.Is(3, "all")):
+	case len(c.Args) > 5 || (!validSelector && (c.Is(3, "id") || c.Is(3, "all"))):
 		c.WrongSubcommandArity()
 	case !validSelector:
 		c.Error(errUnknownArgument)

@@ -168,7 +168,7 @@ func (st *slotStream) addKey(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key
 func (st *slotStream) fitsOneArgument(a *arena.Arena, e entry.Entry) bool {
 	const samples = 16
 	size := types.MemoryUsage(a, e, samples)
-	return size <= st.cfg.ProtoMaxBulkLen || e.Type() == entry.Stream && size <= entry.MaxLen/2
+	return size <= st.cfg.ProtoMaxBulkLen || (e.Type() == entry.Stream && size <= entry.MaxLen/2)
 }
 
 var (

@@ -73,7 +73,7 @@ func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	m.mu.Lock()
 	t := m.find(id)
 	m.mu.Unlock()
-	if s.Roles.Importer != nil || t != nil && (t.finished() || t.slots != slots || t.isExport) {
+	if s.Roles.Importer != nil || (t != nil && (t.finished() || t.slots != slots || t.isExport)) {
 		c.Error(errNoJob)
 		return
 	}

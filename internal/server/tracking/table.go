@@ -203,7 +203,7 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 	var names []byte
 	r.each(func(t *tracker) {
 		m := t.mode.Load()
-		if m == nil || m.bcast || m.noloop && t == writer {
+		if m == nil || m.bcast || (m.noloop && t == writer) {
 			return
 		}
 		if names == nil {

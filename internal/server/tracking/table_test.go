@@ -23,7 +23,7 @@ func TestTrackingTableModel(t *testing.T) {
 			if ok {
 				r.each(func(t *tracker) { got[t] = true })
 			}
-			if ok != (model[key] != nil) || !maps.Equal(got, model[key]) || ok && r.size() != len(got) {
+			if ok != (model[key] != nil) || !maps.Equal(got, model[key]) || (ok && r.size() != len(got)) {
 				t.Fatalf("%s: got %v, want %v", key, got, model[key])
 			}
 			delete(model, key)

@@ -240,7 +240,7 @@ func (m *trackingMode) conflict(old *trackingMode) string {
 		return "ERR OPTIN and OPTOUT are not compatible with BCAST"
 	case m.optin && m.optout:
 		return "ERR You can't specify both OPTIN mode and OPTOUT mode"
-	case old != nil && (m.optin && old.optout || m.optout && old.optin):
+	case old != nil && ((m.optin && old.optout) || (m.optout && old.optin)):
 		return "ERR You can't switch OPTIN/OPTOUT mode" + switchHint
 	}
 	for i, name := range m.prefixes {
@@ -398,7 +398,7 @@ func clientTrackingInfo(s *engine.Session, c *command.Ctx) {
 // TrackKeys implements engine.TrackingClient.
 func (t *tracker) TrackKeys(c *command.Ctx, row *cmdtable.Row) {
 	m, tr := t.mode.Load(), t.tracking
-	if m == nil || m.bcast || m.optin && !t.caching || m.optout && t.caching {
+	if m == nil || m.bcast || (m.optin && !t.caching) || (m.optout && t.caching) {
 		return
 	}
 	refs := t.loop.RoutingKeys(row, c.Args)
@@ -502,7 +502,7 @@ func deliverNotification(_ *engine.Loop, arg any, _, _ []byte) {
 func (k *Tracking) deliverNotification(n *notification) {
 	s, l := n.to.s, n.to.loop
 	switch {
-	case s == nil || n.redirectedFrom != nil && s.Closing:
+	case s == nil || (n.redirectedFrom != nil && s.Closing):
 		if n.redirectedFrom == nil {
 			return
 		}

@@ -118,7 +118,7 @@ func TestClasses(t *testing.T) {
 	for size := 1; size <= maxSmall; size++ {
 		got := RoundUp(size)
 		c := classOf(size)
-		if got < size || int(classes[c].size) != got || c > 0 && int(classes[c-1].size) >= size {
+		if got < size || int(classes[c].size) != got || (c > 0 && int(classes[c-1].size) >= size) {
 			t.Fatalf("RoundUp(%d) = %d, class %d: not the smallest class that fits", size, got, c)
 		}
 		if waste := got - size; waste > max(7, size/8) {
@@ -402,7 +402,7 @@ func testAgainstModel(t *testing.T) {
 			// Alternate between growing and shrinking, so that runs are freed and coalesced.
 			growing := step/250%2 == 0
 			switch n := len(m.blocks); {
-			case n == 0 || rng.IntN(10) < 3 || growing && rng.IntN(2) == 0:
+			case n == 0 || rng.IntN(10) < 3 || (growing && rng.IntN(2) == 0):
 				m.alloc(randomSize(rng))
 			case rng.IntN(4) == 0:
 				m.realloc(rng.IntN(n), randomSize(rng))

@@ -58,7 +58,7 @@ func (a *Arena) BeginDefrag() {
 
 // ShouldMove reports whether block r is in a slab that is being evacuated.
 func (a *Arena) ShouldMove(r Ref) bool {
-	if len(a.evacuating) == 0 || largeBlocksOnHeap && a.isHeapBlock(r) {
+	if len(a.evacuating) == 0 || (largeBlocksOnHeap && a.isHeapBlock(r)) {
 		return false
 	}
 	u := &a.units[unitOf(r)]

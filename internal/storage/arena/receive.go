@@ -20,7 +20,7 @@ import (
 // The block does not count toward Used until Store adopts it. The pin is nil if there is not enough space, prefixLen
 // exceeds the padding, or size is 64 KiB or less.
 func (a *Arena) Receive(prefixLen, size int) (buf []byte, pin *Pin) {
-	if prefixLen > hugePadding || size <= maxSmall || largeBlocksOnHeap && size >= minHeapBlock || !a.CanAlloc(size) {
+	if prefixLen > hugePadding || size <= maxSmall || (largeBlocksOnHeap && size >= minHeapBlock) || !a.CanAlloc(size) {
 		return nil, nil
 	}
 	r := a.Alloc(size)

@@ -188,7 +188,7 @@ func (a *Arena) prepareHugePages(u, n, numPages uint32) {
 
 // resizeHuge tries to grow or shrink a huge block in place, and reports whether it succeeded.
 func (a *Arena) resizeHuge(r Ref, size int) bool {
-	if largeBlocksOnHeap && (size >= minHeapBlock || a.isHeapBlock(r)) || a.IsPinned(r) {
+	if (largeBlocksOnHeap && (size >= minHeapBlock || a.isHeapBlock(r))) || a.IsPinned(r) {
 		return false
 	}
 	u := unitOf(r)

@@ -123,7 +123,7 @@ func (c *content) check(t testing.TB, e Entry) {
 		t.Fatalf("%v: is a %s/%s", c, e.Type(), e.Encoding())
 	case !bytes.Equal(e.Key(), c.key):
 		t.Fatalf("%v: the key changed", c)
-	case has != c.shape.Expiry || has != e.HasExpiry() || has && expiry != c.expiry:
+	case has != c.shape.Expiry || has != e.HasExpiry() || (has && expiry != c.expiry):
 		t.Fatalf("%v: expiry %d %v, want %d", c, expiry, has, c.expiry)
 	case e.Clock() != c.clock || e.SnapshotBit() != c.snap:
 		t.Fatalf("%v: clock %#x, snapshot bit %v", c, e.Clock(), e.SnapshotBit())
@@ -141,7 +141,7 @@ func (c *content) check(t testing.TB, e Entry) {
 		if e.Root() != c.root {
 			t.Fatalf("%v: root %d, want %d", c, e.Root(), c.root)
 		}
-		if s := c.shape.Type == String; e.OutOfLine() != s || s && e.StringLen() != c.length {
+		if s := c.shape.Type == String; e.OutOfLine() != s || (s && e.StringLen() != c.length) {
 			t.Fatalf("%v: outline %v, length %d, want %d", c, e.OutOfLine(), e.StringLen(), c.length)
 		}
 	}

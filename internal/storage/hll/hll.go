@@ -37,7 +37,7 @@ func New() []byte {
 
 // Check reports whether b has a valid header and, if it is dense, the right length.
 func Check(b []byte) bool {
-	return len(b) >= headerSize && string(b[:4]) == magic && (b[4] == sparse || b[4] == dense && len(b) == denseSize)
+	return len(b) >= headerSize && string(b[:4]) == magic && (b[4] == sparse || (b[4] == dense && len(b) == denseSize))
 }
 
 // Dense reports whether a sketch has the dense encoding.

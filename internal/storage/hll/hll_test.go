@@ -31,11 +31,11 @@ func TestAgainstArray(t *testing.T) {
 			var changed bool
 			var err error
 			b, changed, err = raise(b, i, rank, sparseMax)
-			if err != nil || changed != (rank > want[i]) || !changed && !bytes.Equal(was, b) {
+			if err != nil || changed != (rank > want[i]) || (!changed && !bytes.Equal(was, b)) {
 				t.Fatalf("seed %d, step %d: register %d from %d to %d: changed %v, %v", seed, step, i, want[i], rank, changed, err)
 			}
 			want[i] = max(want[i], rank)
-			if !Check(b) || !Dense(b) && len(b) > max(sparseMax, len(was)) {
+			if !Check(b) || (!Dense(b) && len(b) > max(sparseMax, len(was))) {
 				t.Fatalf("seed %d, step %d: %d bytes, dense %v", seed, step, len(b), Dense(b))
 			}
 		}

@@ -57,7 +57,7 @@ func TestOperations(t *testing.T) {
 				var added bool
 				b, added = Add(b, n)
 				i, found := slices.BinarySearch(model, n)
-				if added == found || added && len(b) != size {
+				if added == found || (added && len(b) != size) {
 					t.Fatalf("Add(%d) = %v with %d bytes; InsertSize %d", n, added, len(b), size)
 				}
 				if added {

@@ -164,7 +164,7 @@ func (ix *Index) Search(f Filter, b *budget.Budget, visit func(key string)) {
 	if len(ix.series) == 0 {
 		return
 	}
-	candidatesMatch := len(f) == 0 || len(f) == 1 && f[0].isSelective() // this saves reading their labels
+	candidatesMatch := len(f) == 0 || (len(f) == 1 && f[0].isSelective()) // this saves reading their labels
 	for s := range ix.candidates(f, b) {
 		if !b.Step(budget.Product(len(f)+1, len(s.memberships))) {
 			return

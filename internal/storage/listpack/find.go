@@ -92,7 +92,7 @@ func findInt(b []byte, pos int, n int64, val []byte, gap int) int {
 		case c == endMark:
 			return End
 		default:
-			if str, m, isInt := getLong(b, pos); isInt && m == n || !isInt && string(str) == string(val) {
+			if str, m, isInt := getLong(b, pos); (isInt && m == n) || (!isInt && string(str) == string(val)) {
 				return pos
 			}
 			next = skip(b, pos)

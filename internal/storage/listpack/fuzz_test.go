@@ -22,8 +22,8 @@ func FuzzValidate(f *testing.F) {
 			return
 		}
 		model, positions := read(t, b)
-		if at := slices.Index(model, val); at < 0 && Find(b, First(b), []byte(val), 0) != End ||
-			at >= 0 && Find(b, First(b), []byte(val), 0) != positions[at] {
+		if at := slices.Index(model, val); (at < 0 && Find(b, First(b), []byte(val), 0) != End) ||
+			(at >= 0 && Find(b, First(b), []byte(val), 0) != positions[at]) {
 			t.Fatalf("Find(%q) in %q is wrong", val, model)
 		}
 		if len(model) == 0 || len(model) > 100 {
@@ -52,7 +52,7 @@ func read(t *testing.T, b []byte) (vals []string, positions []int) {
 	for pos := First(b); pos != End; pos = Next(b, pos) {
 		vals = append(vals, string(GetBytes(b, pos, nil)))
 		positions = append(positions, pos)
-		if len(vals) <= 100 && Seek(b, len(vals)-1) != pos || !Compare(b, pos, []byte(vals[len(vals)-1])) {
+		if (len(vals) <= 100 && Seek(b, len(vals)-1) != pos) || !Compare(b, pos, []byte(vals[len(vals)-1])) {
 			t.Fatalf("element %d is not found again at %d", len(vals)-1, pos)
 		}
 	}

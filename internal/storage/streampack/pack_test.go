@@ -137,7 +137,7 @@ func TestIDs(t *testing.T) {
 		{strings.Repeat("0", 128), ID{}, false, false},
 	} {
 		id, auto, ok := ParseID([]byte(test.text), 77)
-		if ok != test.ok || ok && (id != test.id || auto != test.auto) {
+		if ok != test.ok || (ok && (id != test.id || auto != test.auto)) {
 			t.Errorf("%q: %v %v %v", test.text, id, auto, ok)
 		}
 	}

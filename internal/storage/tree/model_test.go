@@ -444,7 +444,7 @@ func TestModel(t *testing.T) {
 				highest, maxItems, sum := uint8(0), 0, 0
 				for i := range 2000 {
 					op, x, y := byte(rng.Uint32()), uint16(rng.Uint32()), uint16(rng.Uint32())
-					if op%14 == 7 && y%4 == 0 && i%16 != 0 || op%14 == 13 && i%8 != 0 {
+					if (op%14 == 7 && y%4 == 0 && i%16 != 0) || (op%14 == 13 && i%8 != 0) {
 						op = 3 // otherwise the tree would never grow large
 					}
 					if len(m.items) > limit {
@@ -459,7 +459,7 @@ func TestModel(t *testing.T) {
 					highest, maxItems, sum = max(highest, m.tree.depth), max(maxItems, len(m.items)), sum+len(m.items)
 				}
 				t.Logf("up to %d items, %d on average, up to %d levels of inner nodes", maxItems, sum/2000, highest)
-				if small && highest < 3 || highest < 1 {
+				if (small && highest < 3) || highest < 1 {
 					t.Errorf("only %d levels of inner nodes, too few for a meaningful test", highest)
 				}
 			})

@@ -81,7 +81,7 @@ func (t *Tree) childFor(a *arena.Arena, n *node, hint uint64, cmp Compare, thres
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
 		h := *n.hint(mid)
-		if h < hint || h == hint && cmp(a, *n.first(t.form, mid)) >= threshold {
+		if h < hint || (h == hint && cmp(a, *n.first(t.form, mid)) >= threshold) {
 			lo = mid + 1
 		} else {
 			hi = mid

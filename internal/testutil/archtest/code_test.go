@@ -87,7 +87,7 @@ func exportedNames(f *ast.File) (names []string) {
 
 // implements reports whether a method exists to implement an interface: its doc comment says so, or it is Unwrap.
 func implements(fn *ast.FuncDecl) bool {
-	return fn.Name.Name == "Unwrap" || fn.Doc != nil && strings.Contains(fn.Doc.Text(), " implements ")
+	return fn.Name.Name == "Unwrap" || (fn.Doc != nil && strings.Contains(fn.Doc.Text(), " implements "))
 }
 
 // TestLimits checks line widths, function lengths and unused exports. The violations must be exactly those that

@@ -5,6 +5,7 @@
 //   - Lines have at most 120 columns, functions have at most 80 lines, and exported functions are used by another
 //     package. exceptions.txt lists the few exceptions. An entry that is no longer needed fails the test too.
 //   - Every package has a package comment, and the header of an if statement has no side effect.
+//   - An && inside an || stands in parentheses.
 //   - retired.txt lists nonstandard terms that must not return to names, comments or documentation.
 //   - The central structs of the server have a limited number of exported fields.
 //   - Every goroutine of the server recovers from a panic in order to write a crash report.

@@ -248,3 +248,21 @@ func countExportedFields(typ ast.Expr) int {
 	}
 	return n
 }
+
+func TestAndInsideOrHasParentheses(t *testing.T) {
+	s := readSource(t)
+	isOperation := func(n ast.Node, op token.Token) bool {
+		b, ok := n.(*ast.BinaryExpr)
+		return ok && b.Op == op
+	}
+	for _, f := range s.allFiles() {
+		for n := range ast.Preorder(f) {
+			if !isOperation(n, token.LOR) {
+				continue
+			}
+			if or := n.(*ast.BinaryExpr); isOperation(or.X, token.LAND) || isOperation(or.Y, token.LAND) {
+				t.Errorf("%s: put && inside || in parentheses", s.set.Position(or.OpPos))
+			}
+		}
+	}
+}

@@ -439,7 +439,7 @@ func (f *FS) syncDir(dir *node) {
 		}
 		due[i] = true
 		for j, earlier := range f.unsynced[:i] {
-			if c.fromDir != nil && earlier.touches(c.fromDir, c.fromName) || earlier.touches(c.dir, c.name) {
+			if (c.fromDir != nil && earlier.touches(c.fromDir, c.fromName)) || earlier.touches(c.dir, c.name) {
 				due[j] = true
 			}
 		}

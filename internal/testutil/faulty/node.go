@@ -44,7 +44,7 @@ func newDir() *node {
 }
 
 func (c change) touches(dir *node, name string) bool {
-	return c.dir == dir && c.name == name || c.fromDir == dir && c.fromName == name
+	return (c.dir == dir && c.name == name) || (c.fromDir == dir && c.fromName == name)
 }
 
 func (c change) apply(state int) {

@@ -51,7 +51,7 @@ func (n *Node) Send(to *Node, deliver func()) {
 	if jitter := w.MaxDelay - w.MinDelay; jitter > 0 {
 		delay += time.Duration(w.Rand.Int64N(int64(jitter)))
 	}
-	if !n.up || !to.up || w.cut[pair(n, to)] || w.Loss > 0 && w.Rand.Float64() < w.Loss {
+	if !n.up || !to.up || w.cut[pair(n, to)] || (w.Loss > 0 && w.Rand.Float64() < w.Loss) {
 		return
 	}
 	at := max(w.now+delay, n.arrival[to])

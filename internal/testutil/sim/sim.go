@@ -103,7 +103,7 @@ type events []event
 
 func (q events) Len() int { return len(q) }
 func (q events) Less(i, j int) bool {
-	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].serial < q[j].serial
+	return q[i].at < q[j].at || (q[i].at == q[j].at && q[i].serial < q[j].serial)
 }
 func (q events) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
 func (q *events) Push(e any)   { *q = append(*q, e.(event)) }

@@ -116,7 +116,7 @@ func (o *options) discover(warn io.Writer) (*cluster, error) {
 			c.nodes = append(c.nodes, &node{endpoint: r.addr, id: r.id, tag: tagOf(r.first)})
 		}
 	}
-	if len(c.nodes) == 0 || len(c.nodes) == 1 && o.roles != replicasOnly {
+	if len(c.nodes) == 0 || (len(c.nodes) == 1 && o.roles != replicasOnly) {
 		return nil, messagef("Invalid cluster: %d node(s).", len(c.nodes))
 	}
 	for _, n := range c.nodes {

@@ -137,7 +137,7 @@ func (lp *loop) run() error {
 			}
 		}
 	}
-	for (lp.busy > 0 || lp.load.opt.idle && len(lp.conns) > 0) && !lp.load.stop.Load() {
+	for (lp.busy > 0 || (lp.load.opt.idle && len(lp.conns) > 0)) && !lp.load.stop.Load() {
 		if err := lp.sendDue(); err != nil {
 			return err
 		}
@@ -385,7 +385,7 @@ func (c *conn) read(peerClosed bool) error {
 		}
 		// Stop after a short read, which has drained the socket. Also stop if the descriptor has changed, which means
 		// that consume has reconnected.
-		if n < readSize && !peerClosed || c.fd != fd {
+		if (n < readSize && !peerClosed) || c.fd != fd {
 			return nil
 		}
 	}

@@ -181,7 +181,7 @@ func TestServerMisbehaves(t *testing.T) {
 			// The kernel determines which of the two errors the client sees first.
 			broken := c.name == "vanishes" && (strings.HasPrefix(bad, "Error writing to the server: Broken pipe") ||
 				bad == "Error: Connection reset by peer")
-			if status != 1 || out != "" || bad != c.want && !broken {
+			if status != 1 || out != "" || (bad != c.want && !broken) {
 				t.Errorf("%s: status %d, %q, %q", c.name, status, out, bad)
 			}
 		}

@@ -89,7 +89,7 @@ func (l *load) now() int64 { return int64(time.Since(l.epoch)) }
 func (l *load) claim() (due int64, ok bool) {
 	k := l.issued.Add(1) - 1
 	switch {
-	case l.stop.Load() || l.span.time == 0 && k*int64(l.src.batch()) >= l.span.requests:
+	case l.stop.Load() || (l.span.time == 0 && k*int64(l.src.batch()) >= l.span.requests):
 		return 0, false
 	case l.opt.rateIsLimit:
 		due = l.nextAllowed()

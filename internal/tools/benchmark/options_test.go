@@ -167,7 +167,7 @@ func TestSelectTests(t *testing.T) {
 		for _, s := range tests {
 			titles = append(titles, s.title)
 		}
-		if c.list == "" && len(tests) != len(all) || c.list != "" && strings.Join(titles, "|") != c.titles ||
+		if (c.list == "" && len(tests) != len(all)) || (c.list != "" && strings.Join(titles, "|") != c.titles) ||
 			strings.Join(unknown, ",") != c.unknown {
 			t.Errorf("%q: %q, unknown %q", c.list, titles, unknown)
 		}

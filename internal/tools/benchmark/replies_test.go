@@ -87,7 +87,7 @@ func FuzzReplies(f *testing.F) {
 			got, err = r.feed(rest[:k])
 			n, rest = n+got, rest[k:]
 		}
-		if n < want || whole && (n != want || err != nil) {
+		if n < want || (whole && (n != want || err != nil)) {
 			t.Errorf("%q: %d replies and %v, the reader saw %d (whole: %v)", in, n, err, want, whole)
 		}
 	})

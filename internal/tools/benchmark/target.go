@@ -174,7 +174,7 @@ func (o *options) probe(n *node) error {
 	values := [2]string{}
 	for i, name := range []string{"save", "appendonly"} {
 		v, err := l.do("CONFIG", "GET", name)
-		if err != nil || v.IsError() && strings.HasPrefix(v.Str, "NOAUTH") {
+		if err != nil || (v.IsError() && strings.HasPrefix(v.Str, "NOAUTH")) {
 			if err == nil {
 				err = nodeError(n.endpoint, v)
 			} else {

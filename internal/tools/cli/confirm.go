@@ -37,7 +37,8 @@ func (c *CLI) confirmDangerous(editor Editor, args []string) bool {
 // appends more lines. It returns the complete input, or "" if the user cancels.
 func (c *CLI) readContinuation(editor Editor, line string) string {
 	word, _, _ := strings.Cut(strings.ToLower(strings.TrimLeft(line, " ")), " ")
-	if !c.atTerminal || c.ldb.active || word != "eval" && word != "eval_ro" && word != "function" && word != "script" {
+	if !c.atTerminal || c.ldb.active ||
+		(word != "eval" && word != "eval_ro" && word != "function" && word != "script") {
 		return line
 	}
 	for quote := openQuote(line); quote != 0; quote = openQuote(line) {

@@ -41,7 +41,7 @@ func (h *history) trim() {
 
 // add appends a line and saves the file. It ignores multi-line input and a repeat of the previous line.
 func (h *history) add(line string) {
-	if strings.ContainsAny(line, "\r\n") || len(h.lines) > 0 && h.at(0) == line {
+	if strings.ContainsAny(line, "\r\n") || (len(h.lines) > 0 && h.at(0) == line) {
 		return
 	}
 	h.lines = append(h.lines, line)

@@ -230,7 +230,7 @@ func (e *lineEditor) translate(key string) string {
 
 // dropControl is a strings.Map function that removes control characters (except tab) and reserved code points.
 func dropControl(r rune) rune {
-	if r < ' ' && r != '\t' || isReserved(r) {
+	if (r < ' ' && r != '\t') || isReserved(r) {
 		return -1
 	}
 	return r
@@ -276,7 +276,7 @@ func (e *lineEditor) handleKey(line string, pos int, key rune) (string, int, boo
 		left = word[:strings.LastIndexByte(word, ' ')+1]
 	case key == keyDeleteToStart:
 		left = ""
-	case key >= firstCombining || key >= ' ' && strings.ContainsFunc(line, isReserved):
+	case key >= firstCombining || (key >= ' ' && strings.ContainsFunc(line, isReserved)):
 		left += string(key) // the line may now contain characters that are not one column wide
 	default:
 		return "", 0, false

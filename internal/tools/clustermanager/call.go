@@ -17,7 +17,7 @@ func (m *Manager) call() error {
 	m.logf(plan.Info, ">>> Calling")
 	fmt.Fprintf(m.Out, " %s\n", strings.Join(command, " "))
 	for _, n := range m.nodes {
-		if m.OnlyMasters && n.IsReplica() || m.OnlyReplicas && !n.IsReplica() {
+		if (m.OnlyMasters && n.IsReplica()) || (m.OnlyReplicas && !n.IsReplica()) {
 			continue
 		}
 		m.conns[n].Send(command...)

@@ -126,7 +126,7 @@ func (m *Manager) compareViews(accept func(view []*plan.Node) bool) (bool, error
 		if err != nil {
 			return false, err
 		}
-		if !accept(view) || i > 0 && plan.Signature(view) != signature {
+		if !accept(view) || (i > 0 && plan.Signature(view) != signature) {
 			return false, nil
 		}
 		signature = plan.Signature(view)

@@ -212,7 +212,7 @@ func (m *Manager) showMissing() {
 			continue
 		}
 		for _, listed := range view {
-			if listed == myself || listed.Linked && !listed.HasFlag("handshake") {
+			if listed == myself || (listed.Linked && !listed.HasFlag("handshake")) {
 				continue
 			}
 			port := fmt.Sprintf("The port %d of node %s", listed.BusPort, listed.Host)

@@ -152,7 +152,7 @@ func (m *Manager) run() error {
 		if c.name != m.Command {
 			continue
 		}
-		if len(m.Args) < c.min || c.max >= 0 && len(m.Args) > c.max {
+		if len(m.Args) < c.min || (c.max >= 0 && len(m.Args) > c.max) {
 			return stderrf("[ERR] Wrong number of arguments for specified --cluster sub command")
 		}
 		return c.run(m)

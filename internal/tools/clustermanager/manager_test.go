@@ -137,7 +137,7 @@ func TestPromptsEndAtEOF(t *testing.T) {
 			nodes: []*plan.Node{target, source},
 		}
 		sources, err := m.askSources(target)
-		if (err != nil) != (c.sources < 0) || err == nil && len(sources) != c.sources {
+		if (err != nil) != (c.sources < 0) || (err == nil && len(sources) != c.sources) {
 			t.Errorf("%q: %v, %v", c.input, sources, err)
 		}
 	}

@@ -341,7 +341,7 @@ func (r *clusterJob) accept(plan string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case r.state.Plan != plan || r.state.Phase != review && r.state.Phase != running:
+	case r.state.Plan != plan || (r.state.Phase != review && r.state.Phase != running):
 		return errors.New("this plan is out of date; review the current plan")
 	case r.state.Phase == running: // repeated request, such as a double click
 		return nil

@@ -334,7 +334,7 @@ func (l *commandLine) exchange(args command, display func(string)) (r resp.Value
 			text = fmt.Appendf(text[:maxShownBytes], "\n... and %d more bytes\n", more)
 		}
 		display(string(text))
-		if r.IsError() || !isStream && (r.Type != resp.TypePush || shell.IsMessage(r)) {
+		if r.IsError() || (!isStream && (r.Type != resp.TypePush || shell.IsMessage(r))) {
 			confirmations--
 		}
 	}

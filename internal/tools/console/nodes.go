@@ -131,7 +131,7 @@ type redirection struct {
 // zero value for other replies.
 func parseRedirection(r resp.Value, sender string) redirection {
 	fields := strings.Fields(r.Str)
-	if !r.IsError() || len(fields) != 3 || fields[0] != "MOVED" && fields[0] != "ASK" {
+	if !r.IsError() || len(fields) != 3 || (fields[0] != "MOVED" && fields[0] != "ASK") {
 		return redirection{}
 	}
 	host, port, err := net.SplitHostPort(fields[2])
@@ -156,7 +156,7 @@ func (v *session) followRedirectsN(ctx context.Context, sender string, commands 
 	byTarget := map[redirection][]int{} // indexes into commands
 	for i, r := range replies {
 		to := parseRedirection(r, sender)
-		if to.host == "" || limit == 0 || commands[i].mayForgeRedirect() && v.checkHost(ctx, to.host) != nil {
+		if to.host == "" || limit == 0 || (commands[i].mayForgeRedirect() && v.checkHost(ctx, to.host) != nil) {
 			continue
 		}
 		byTarget[to] = append(byTarget[to], i)

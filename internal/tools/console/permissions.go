@@ -72,7 +72,7 @@ var safeCommands = []string{"INFO", "SELECT", "CONFIG GET", "CLIENT LIST", "SLOW
 
 func (c command) isSafe() bool {
 	row := lookup(c)
-	return row != nil && row.Flags&cmdtable.ReadOnly != 0 || c.isOneOf(safeCommands)
+	return (row != nil && row.Flags&cmdtable.ReadOnly != 0) || c.isOneOf(safeCommands)
 }
 
 // nonWriteCommands lists further commands that change neither the data nor the server. Any command that is not in this
@@ -196,8 +196,8 @@ func probe(name string, key *string) command {
 // about a key counts only if checkKey is true, which means that the command was sent with a real key.
 func isDenial(text string, checkKey bool) bool {
 	return strings.HasPrefix(text, "ERR unknown ") || strings.HasPrefix(text, "READONLY ") ||
-		strings.HasPrefix(text, "NOPERM ") && (checkKey || !strings.Contains(text, " key")) &&
-			!strings.Contains(text, " channel")
+		(strings.HasPrefix(text, "NOPERM ") && (checkKey || !strings.Contains(text, " key")) &&
+			!strings.Contains(text, " channel"))
 }
 
 // withPlaceholders returns the named command, padded with placeholder arguments to its minimum arity.

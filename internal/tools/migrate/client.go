@@ -293,7 +293,7 @@ func (c *client) do(db int, reqs ...*request) error {
 		redirected := answered && reply.is("MOVED", "ASK")
 		switch {
 		case errors.Is(cause, errRestarted) ||
-			answered && !reply.isTransient() && !(reply.is("READONLY") && c.endpoint.failsOver()):
+			(answered && !reply.isTransient() && !(reply.is("READONLY") && c.endpoint.failsOver())):
 			return cause
 		case time.Since(progress) > c.retryTimeout:
 			return fmt.Errorf("gave up after %v: %w", c.retryTimeout, cause)

@@ -52,7 +52,7 @@ func (m *migration) monitor(done <-chan struct{}) {
 			continue
 		}
 		m.report.showLag(lag)
-		if requested || m.CutoverLag >= 0 && lag <= m.CutoverLag {
+		if requested || (m.CutoverLag >= 0 && lag <= m.CutoverLag) {
 			err := m.cutOver(done)
 			if err == nil {
 				return

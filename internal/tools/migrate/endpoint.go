@@ -25,7 +25,7 @@ type Endpoint struct {
 func parseEndpoint(text string) (*Endpoint, error) {
 	if !strings.Contains(text, "://") {
 		info, err := os.Stat(text)
-		if err == nil && info.Mode()&os.ModeSocket == 0 || err != nil && strings.ContainsAny(text, `/\`) {
+		if (err == nil && info.Mode()&os.ModeSocket == 0) || (err != nil && strings.ContainsAny(text, `/\`)) {
 			return &Endpoint{Path: text}, err
 		}
 	}

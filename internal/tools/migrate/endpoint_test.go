@@ -36,7 +36,7 @@ func TestParseEndpoint(t *testing.T) {
 		"./missing.rdb":                  nil,
 	} {
 		got, err := parseEndpoint(text)
-		if (err != nil) != (want == nil) || want != nil && !reflect.DeepEqual(got, want) {
+		if (err != nil) != (want == nil) || (want != nil && !reflect.DeepEqual(got, want)) {
 			t.Errorf("%s: %+v, %v", text, got, err)
 		}
 	}

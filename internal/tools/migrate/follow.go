@@ -414,7 +414,7 @@ func (f *follower) processFlush(all bool) error {
 	dbs, err := f.target.databases()
 	for db := range dbs {
 		from, ok := f.scope.source(db)
-		if !ok || !all && from != f.db {
+		if !ok || (!all && from != f.db) {
 			continue
 		}
 		// Slots that were ahead of the global checkpoint lose their later changes too, so add must not skip those

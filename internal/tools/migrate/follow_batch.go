@@ -182,7 +182,7 @@ func (f *follower) handleRejections(b *batch) error {
 			}
 		}
 	}
-	if text, addedFailed := failed[-1]; addedFailed || aborted != "" && len(failed) == 0 {
+	if text, addedFailed := failed[-1]; addedFailed || (aborted != "" && len(failed) == 0) {
 		return fmt.Errorf("the target rejected a transaction: %s%s", text, aborted)
 	}
 	if len(failed) == 0 {

@@ -105,7 +105,7 @@ func Run(o *Options) error {
 			attempt = 1 // the attempt ran for a long time, so its failure does not count as consecutive
 		}
 		retry := errors.Is(err, errSnapshot) || errors.Is(err, errRestarted) ||
-			errors.Is(err, errCannotResume) && o.Flush
+			(errors.Is(err, errCannotResume) && o.Flush)
 		if !retry || attempt == maxAttempts {
 			return m.result(err)
 		}

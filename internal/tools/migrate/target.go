@@ -25,12 +25,12 @@ func (m *migration) checkTarget(to *client) (toFlush []int, err error) {
 	// complete copy is replaced only when the migration could not resume from its checkpoint.
 	interrupted, completed := false, false
 	for _, s := range m.streams {
-		interrupted = interrupted || s.checkpoint.Copy != "" && !s.checkpoint.Copied && s.checkpoint.Empty
+		interrupted = interrupted || (s.checkpoint.Copy != "" && !s.checkpoint.Copied && s.checkpoint.Empty)
 		completed = completed || s.checkpoint.Copied
 	}
 	m.targetWasEmpty = len(nonEmpty) == 0 || interrupted || m.Flush
 	switch {
-	case len(nonEmpty) == 0 || m.Replace && !m.Flush:
+	case len(nonEmpty) == 0 || (m.Replace && !m.Flush):
 		return nil, nil
 	case interrupted && !completed:
 		m.report.logf("an earlier copy was interrupted: emptying the target and starting over")

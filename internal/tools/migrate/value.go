@@ -89,11 +89,11 @@ func rdbVersionOf(info fields) int {
 		return rdb.VersionValkey
 	}
 	switch major, minor := versionOf(info["redis_version"]); {
-	case major > 8 || major == 8 && minor >= 8:
+	case major > 8 || (major == 8 && minor >= 8):
 		return 14
 	case major == 8 && minor >= 6:
 		return 13
-	case major > 7 || major == 7 && minor >= 4:
+	case major > 7 || (major == 7 && minor >= 4):
 		return 12
 	case major == 7 && minor >= 2:
 		return 11

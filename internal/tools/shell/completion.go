@@ -132,7 +132,7 @@ func isKeyPosition(argv []string) bool {
 // isParameterPosition reports whether the argument that follows argv is the name of a configuration parameter.
 func isParameterPosition(argv []string) bool {
 	return len(argv) > 1 && strings.EqualFold(argv[0], "config") &&
-		(strings.EqualFold(argv[1], "get") || strings.EqualFold(argv[1], "set") && len(argv)%2 == 0)
+		(strings.EqualFold(argv[1], "get") || (strings.EqualFold(argv[1], "set") && len(argv)%2 == 0))
 }
 
 // completeParameters returns the server's configuration parameters that begin with prefix.

@@ -32,7 +32,7 @@ func AppendDocument(dst []byte, v *resp.Value) (_ []byte, ok bool) {
 
 // isPathPosition reports whether the argument that follows argv is a JSONPath.
 func isPathPosition(argv []string) bool {
-	return len(argv) == 2 && hasPrefixFold(argv[0], "json.") || len(argv) > 2 && IsDocument(argv)
+	return (len(argv) == 2 && hasPrefixFold(argv[0], "json.")) || (len(argv) > 2 && IsDocument(argv))
 }
 
 // completePaths returns the JSONPaths that begin with prefix and name an object member in the document stored at key.

@@ -29,7 +29,7 @@ func (h Help) Topic(argv []string) (found []*Entry) {
 	group, byGroup := strings.CutPrefix(argv[0], "@")
 	for i := range h {
 		e := &h[i]
-		if e.Group != "" && (byGroup && strings.EqualFold(group, e.Group) || !byGroup && e.startsWith(argv)) {
+		if e.Group != "" && ((byGroup && strings.EqualFold(group, e.Group)) || (!byGroup && e.startsWith(argv))) {
 			found = append(found, e)
 		}
 	}

@@ -17,7 +17,7 @@ func (h Help) isIndexPosition(argv []string) bool {
 // names appear after an "@". In search commands, they also appear as arguments of SORTBY and RETURN.
 func (h Help) isFieldPosition(argv []string, partial string) bool {
 	return len(argv) > 1 && h.isIndexPosition(argv[:1]) &&
-		(strings.Contains(partial, "@") || len(argv) > 3 && partial != "" && IsSearch(argv))
+		(strings.Contains(partial, "@") || (len(argv) > 3 && partial != "" && IsSearch(argv)))
 }
 
 // completeQuotedQuery completes a field name if line ends inside a quoted search query. It returns whole lines.

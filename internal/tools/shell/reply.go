@@ -89,9 +89,9 @@ func appendAggregate(dst []byte, v *resp.Value, prefix string) []byte {
 func isMultiline(v *resp.Value) bool {
 	switch v.Type {
 	case resp.TypeArray, resp.TypeSet, resp.TypePush:
-		return len(v.Elems) > 1 || len(v.Elems) == 1 && isMultiline(&v.Elems[0])
+		return len(v.Elems) > 1 || (len(v.Elems) == 1 && isMultiline(&v.Elems[0]))
 	case resp.TypeMap:
-		return len(v.Elems) > 2 || len(v.Elems) == 2 && isMultiline(&v.Elems[1])
+		return len(v.Elems) > 2 || (len(v.Elems) == 2 && isMultiline(&v.Elems[1]))
 	}
 	return false
 }
@@ -122,7 +122,7 @@ func IsVerbatim(args []string) bool {
 	case is(0, "client"):
 		return is(1, "list", "info")
 	case is(0, "latency"):
-		return len(args) == 3 && is(1, "graph") || len(args) == 2 && is(1, "doctor")
+		return (len(args) == 3 && is(1, "graph")) || (len(args) == 2 && is(1, "doctor"))
 	case is(0, "proxy"):
 		return is(1, "info")
 	}
@@ -131,7 +131,7 @@ func IsVerbatim(args []string) bool {
 
 // IsMessage reports whether v is a Pub/Sub message, a subscription confirmation or an FT.WATCH event.
 func IsMessage(v resp.Value) bool {
-	if v.Type != resp.TypePush && v.Type != resp.TypeArray || len(v.Elems) < 3 {
+	if (v.Type != resp.TypePush && v.Type != resp.TypeArray) || len(v.Elems) < 3 {
 		return false
 	}
 	kind := v.Elems[0].Str

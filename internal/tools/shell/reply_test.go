@@ -40,7 +40,7 @@ func TestDocument(t *testing.T) {
 		"no document":        "",
 	} {
 		got, ok := AppendDocument(nil, &resp.Value{Type: resp.TypeBulk, Str: in})
-		if ok != (want != "") || ok && string(got) != want {
+		if ok != (want != "") || (ok && string(got) != want) {
 			t.Errorf("%q: %q, %v", in, got, ok)
 		}
 	}

@@ -62,7 +62,7 @@ gear
 	} {
 		v := reply(test.reply)
 		got, ok := AppendTable([]byte("\n"), &v, strings.Fields(test.args), test.width)
-		if ok != (test.want != "") || ok && string(got) != test.want {
+		if ok != (test.want != "") || (ok && string(got) != test.want) {
 			t.Errorf("%s: %v\n%s", test.args, ok, got)
 		}
 	}

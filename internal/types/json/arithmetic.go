@@ -35,7 +35,7 @@ const (
 // RedisJSON's typed integer arrays. All other operands yield a floating-point number.
 func (op Operation) Apply(v, operand Value, isElement bool) (Value, error) {
 	estimate := op.floats(v.Float(), operand.Float())
-	integers := v.isInt64() && operand.isInt64() || isElement && v.Kind() == Integer && operand.Kind() == Integer
+	integers := (v.isInt64() && operand.isInt64()) || (isElement && v.Kind() == Integer && operand.Kind() == Integer)
 	if !integers {
 		switch {
 		case !math.IsNaN(estimate) && !math.IsInf(estimate, 0):

@@ -61,7 +61,7 @@ func TestLargeAgainstModel(t *testing.T) {
 	}
 	for step := range 6000 {
 		grow := step/1500%2 == 0
-		if len(model) == 0 || grow && rng.IntN(4) == 0 {
+		if len(model) == 0 || (grow && rng.IntN(4) == 0) {
 			key := fmt.Sprint("key ", step)
 			e := m.edit(t, "$.in")
 			e.Add(0, []byte(key), parse(t, "[]"))

@@ -92,7 +92,7 @@ var operators = []struct {
 func (g *pathParser) comparisonWord() tokenKind {
 	for _, o := range operators {
 		if rest, ok := strings.CutPrefix(g.text[g.pos:], o.text); ok && o.kind >= isIn &&
-			(rest == "" || !isLetter(rest[0]) && !isDigit(rest[0])) {
+			(rest == "" || (!isLetter(rest[0]) && !isDigit(rest[0]))) {
 			return o.kind
 		}
 	}
@@ -112,7 +112,7 @@ func (x *exprParser) comparison() tokenKind {
 	return 0
 }
 
-func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' || c == '_' }
+func isLetter(c byte) bool { return (c|0x20 >= 'a' && c|0x20 <= 'z') || c == '_' }
 
 // test parses a term, a comparison of two terms, or a negated test.
 func (x *exprParser) test() (t test, ok bool) {
@@ -175,7 +175,7 @@ func (x *exprParser) chain(operators string, next func() (term, bool)) (term, bo
 // factor parses an operand with an optional sign and any number of method calls.
 func (x *exprParser) factor() (t term, ok bool) {
 	sign := ""
-	if rest := x.text[x.pos:]; rest != "" && (rest[0] == '+' || rest[0] == '-' && !x.atNumber()) {
+	if rest := x.text[x.pos:]; rest != "" && (rest[0] == '+' || (rest[0] == '-' && !x.atNumber())) {
 		sign = "sign" + rest[:1]
 		x.pos++
 		x.spaces()
@@ -211,7 +211,7 @@ func (x *exprParser) atNumber() bool {
 // otherwise.
 func (g *pathParser) functionNameLen(offset int) int {
 	n := offset
-	for n < len(g.text) && (isLetter(g.text[n]) || n > offset && isDigit(g.text[n])) {
+	for n < len(g.text) && (isLetter(g.text[n]) || (n > offset && isDigit(g.text[n]))) {
 		n++
 	}
 	for end := n; end < len(g.text); end++ {

@@ -63,7 +63,7 @@ func (c *funcCall) result(v Value, q query) result {
 	arguments := make([]result, len(c.arguments))
 	for i := range arguments {
 		arguments[i] = c.arguments[i].result(v, q)
-		if q.stopped() || c.charge != nil && !c.charge(q.evaluation, arguments[i]) {
+		if q.stopped() || (c.charge != nil && !c.charge(q.evaluation, arguments[i])) {
 			return nothing
 		}
 	}
@@ -164,7 +164,7 @@ func checkedIntOp(operator byte, a, b int64) (n int64, ok bool) {
 		return n, (n < a) == (b > 0)
 	case '*':
 		n = a * b
-		return n, a == 0 || n/a == b && (a != -1 || b != math.MinInt64)
+		return n, a == 0 || (n/a == b && (a != -1 || b != math.MinInt64))
 	}
 	return 0, false
 }
@@ -180,7 +180,7 @@ func arithmetic(operator byte) func(arguments []result) result {
 		if a, ok := left.Int(); ok && left.Kind() == Integer {
 			if b, ok := right.Int(); ok && right.Kind() == Integer {
 				if operator == '%' {
-					if b == 0 || a == math.MinInt64 && b == -1 {
+					if b == 0 || (a == math.MinInt64 && b == -1) {
 						return nothing
 					}
 					return computed(appendInt(nil, a%b))
@@ -272,7 +272,7 @@ func count(arguments []result) result {
 
 func onlyValue(arguments []result) result {
 	r := arguments[0]
-	if len(r.values) != 1 || r.computed && !r.list {
+	if len(r.values) != 1 || (r.computed && !r.list) {
 		return nothing
 	}
 	return result{values: r.values, computed: r.list}

@@ -51,7 +51,7 @@ func TestLoad(t *testing.T) {
 		{3, fields{"{"}, ""}, {3, fields{"\"\xff\""}, ""},
 	} {
 		v, err := Type.Load(&c.in, c.version, new(offheap.Buffer))
-		if (err == nil) != (c.want != "") || err == nil && text(v) != c.want {
+		if (err == nil) != (c.want != "") || (err == nil && text(v) != c.want) {
 			t.Errorf("version %d, %v: %s, %v", c.version, c.in, v, err)
 		}
 	}

@@ -144,7 +144,7 @@ func (p *parser) value() error {
 	case '{':
 		return p.nested(p.object)
 	default:
-		if c == '-' || c >= '0' && c <= '9' {
+		if c == '-' || (c >= '0' && c <= '9') {
 			return p.number()
 		}
 		return p.failNext(wantValue)

@@ -75,7 +75,7 @@ func ParsePath(text string) (*Path, error) {
 
 // IsLegacy reports whether path uses the legacy syntax. It examines only the first two bytes.
 func IsLegacy(path []byte) bool {
-	return len(path) == 0 || path[0] != '$' || len(path) > 1 && path[1] != '.' && path[1] != '['
+	return len(path) == 0 || path[0] != '$' || (len(path) > 1 && path[1] != '.' && path[1] != '[')
 }
 
 // IsRoot reports whether path is "$" or ".", which select the whole document.

@@ -228,7 +228,7 @@ func (g *pathParser) acceptWhile(f func(c byte) bool) bool {
 func (g *pathParser) name() bool {
 	return g.atom(name, func() bool {
 		return g.acceptWhile(func(c byte) bool {
-			return isDigit(c) || c|0x20 >= 'a' && c|0x20 <= 'z' || strings.IndexByte("-_`~+#%$^/:", c) >= 0
+			return isDigit(c) || (c|0x20 >= 'a' && c|0x20 <= 'z') || strings.IndexByte("-_`~+#%$^/:", c) >= 0
 		})
 	})
 }
@@ -248,7 +248,8 @@ func (g *pathParser) string() bool {
 					if g.acceptWhile(func(c byte) bool { return c != quote && c != '\\' }) {
 						continue
 					}
-					if rest := g.text[g.pos:]; len(rest) < 2 || rest[0] != '\\' || rest[1] != quote && rest[1] != '\\' {
+					if rest := g.text[g.pos:]; len(rest) < 2 || rest[0] != '\\' ||
+						(rest[1] != quote && rest[1] != '\\') {
 						return true
 					}
 					g.pos += 2
@@ -341,7 +342,7 @@ func (g *pathParser) element() bool {
 
 func (g *pathParser) elements() bool {
 	return g.production(elements, func() bool {
-		first := func() bool { return g.element() || g.comparisonWord() == 0 && g.name() || g.wildcard() }
+		first := func() bool { return g.element() || (g.comparisonWord() == 0 && g.name()) || g.wildcard() }
 		return g.sequence(first, func() bool { return g.zeroOrMore(g.element) })
 	})
 }

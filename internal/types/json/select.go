@@ -213,7 +213,7 @@ func (s *Selection) descend(steps []pathStep, v Value, loc location) {
 // indexed selects elements of the array v by an index list or a slice, and applies the remaining steps to them.
 func (s *Selection) indexed(step *pathStep, rest []pathStep, v Value, cur visit) {
 	n := 0
-	if step.indexes[0] < 0 || step.kind == indexRange && step.indexes[1] < 0 || len(step.indexes) > 1 {
+	if step.indexes[0] < 0 || (step.kind == indexRange && step.indexes[1] < 0) || len(step.indexes) > 1 {
 		n = v.Len()
 		s.query.budget.Step(v.LenSteps())
 	}

@@ -161,7 +161,7 @@ func (s *valueSet) relates(operator tokenKind, left result, q query) bool {
 			return false
 		}
 		has := s.has(v, q)
-		if has && operator == anyOf || !has && operator == subsetOf {
+		if (has && operator == anyOf) || (!has && operator == subsetOf) {
 			return has
 		}
 	}

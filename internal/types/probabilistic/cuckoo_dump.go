@@ -58,7 +58,7 @@ func CuckooSize(header []byte) (size int, ok bool) {
 	}
 	c := Cuckoo(header)
 	n := binary.LittleEndian.Uint64(c[cuckooFiltersAt:])
-	validCount := n == 1 || n > 1 && n <= maxCuckooFilters && c.Expansion() != 0
+	validCount := n == 1 || (n > 1 && n <= maxCuckooFilters && c.Expansion() != 0)
 	validTables := bits.OnesCount64(c.Buckets()) == 1 && bits.OnesCount(uint(c.Expansion())) <= 1
 	validBuckets := c.BucketSize() >= 1 && c.BucketSize() <= math.MaxUint8 && c.MaxIterations() >= 1
 	if !validCount || !validTables || !validBuckets || !c.fits(int(n)) {

@@ -107,7 +107,7 @@ func (d Distribution) Quantile(q float64) float64 {
 		return d.min
 	case rank < first.spread():
 		return between(d.min, first.mean, (rank-1)/(first.spread()-1))
-	case rank > d.total-1 || rank == d.total-1 && last.weight > 1:
+	case rank > d.total-1 || (rank == d.total-1 && last.weight > 1):
 		return d.max
 	case d.total-rank <= last.spread():
 		return between(d.max, last.mean, (d.total-rank-1)/(last.spread()-1))
@@ -188,7 +188,7 @@ func (d TDigest) Rank(x float64, reverse bool) int64 {
 	switch {
 	case d.Len() == 0:
 		return -2
-	case x < h.min && !reverse || x > h.max && reverse:
+	case (x < h.min && !reverse) || (x > h.max && reverse):
 		return -1
 	case x < h.min || x > h.max:
 		return d.Observations()

@@ -81,7 +81,7 @@ func loadTDigest(from object.Reader, _ int, buf *offheap.Buffer) ([]byte, error)
 	total := totalWeight(merged) + totalWeight(unmerged)
 	// If RedisBloom 8.8 loads a single observation, it loses the centroid's weight but keeps it in the total.
 	lost := saved.weight() - total
-	if !ok || total > maxObservations || lost != 0 && lost != 1 {
+	if !ok || total > maxObservations || (lost != 0 && lost != 1) {
 		return nil, errTDigest
 	}
 	if total > 0 && !(isFinite(saved.min) && isFinite(saved.max) && saved.min <= saved.max) {
@@ -127,7 +127,7 @@ func loadDigestState(from object.Reader) (s digestState, err error) {
 	s.compression = int64(compression)
 	isSingle := s.unmerged == 1 && s.merged == 0
 	if capacity != int64(digestCapacity(s.compression)) || s.merged < 0 || s.merged > capacity ||
-		s.unmerged != 0 && !isSingle {
+		(s.unmerged != 0 && !isSingle) {
 		return s, errTDigest
 	}
 	return s, nil
@@ -146,7 +146,7 @@ func loadCentroids(from object.Reader, n int64) (centroids []centroid, err error
 		if centroids[i].weight, err = from.Float(); err != nil {
 			return nil, err
 		}
-		if c := centroids[i]; !isFinite(c.mean) || !(c.weight == 0 || c.weight >= 1 && c.weight <= maxObservations) {
+		if c := centroids[i]; !isFinite(c.mean) || !(c.weight == 0 || (c.weight >= 1 && c.weight <= maxObservations)) {
 			return nil, errTDigest
 		}
 	}

@@ -290,7 +290,7 @@ func (e *TopKEditor) moveDown(i int, s topKSlot) {
 		if child+1 < len(heap) && heap[child+1].count < heap[child].count {
 			child++
 		}
-		if heap[child].count > s.count || heap[child].count == s.count && i != start {
+		if heap[child].count > s.count || (heap[child].count == s.count && i != start) {
 			break
 		}
 		e.setSlot(i, heap[child])

@@ -134,7 +134,7 @@ func TestAgainstLinearScan(t *testing.T) {
 		s := search{prefix: []rune(prefix), length: len(prefix), fuzzy: fuzzy}
 		for text, score := range scores {
 			distance := prefixDistance([]rune(prefix), []rune(text))
-			if distance == 0 || fuzzy && distance == 1 {
+			if distance == 0 || (fuzzy && distance == 1) {
 				c := candidate{text: text, runes: utf8.RuneCountInString(text), distance: uint8(distance)}
 				want = append(want, s.score(&c, score))
 			}

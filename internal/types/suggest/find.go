@@ -85,7 +85,7 @@ func (s *search) add(c *candidate) {
 	}
 }
 
-func (s *search) matches(c *candidate) bool { return c.distance == 0 || s.fuzzy && c.distance == 1 }
+func (s *search) matches(c *candidate) bool { return c.distance == 0 || (s.fuzzy && c.distance == 1) }
 
 // step returns the candidate for a child of c. It returns false if no string in that subtree can match.
 func (s *search) step(c *candidate, child uint32) (*candidate, bool) {

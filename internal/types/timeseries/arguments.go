@@ -107,10 +107,10 @@ func isJSONNumber(arg []byte) bool {
 	for isDigit(end) {
 		end++
 	}
-	if end == start || arg[start] == '0' && end > start+1 {
+	if end == start || (arg[start] == '0' && end > start+1) {
 		return false
 	}
-	return end == len(arg) || arg[end] == '.' && isDigit(end+1) || arg[end] == 'e' || arg[end] == 'E'
+	return end == len(arg) || (arg[end] == '.' && isDigit(end+1)) || arg[end] == 'e' || arg[end] == 'E'
 }
 
 // Range describes a query.

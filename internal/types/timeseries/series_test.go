@@ -88,7 +88,7 @@ func allSamples(s Series) (samples []Sample) {
 	return samples
 }
 
-func sameValue(a, b float64) bool { return a == b || math.IsNaN(a) && math.IsNaN(b) }
+func sameValue(a, b float64) bool { return a == b || (math.IsNaN(a) && math.IsNaN(b)) }
 
 func sameSamples(a, b []Sample) bool {
 	return slices.EqualFunc(a, b, func(x, y Sample) bool { return x.Time == y.Time && sameValue(x.Value, y.Value) })

@@ -165,7 +165,7 @@ func goesFirst(first, second op) bool {
 	if first == opOpen {
 		return false
 	}
-	return precedence[first] > precedence[second] || precedence[first] == precedence[second] && second != opPower
+	return precedence[first] > precedence[second] || (precedence[first] == precedence[second] && second != opPower)
 }
 
 // scanner tokenizes an expression into values, fields and operators.
@@ -191,12 +191,12 @@ func (s *scanner) take(pred func(c byte) bool) []byte {
 	return s.text[from:s.at]
 }
 
-func isSpace(c byte) bool  { return c == ' ' || c >= '\t' && c <= '\r' }
+func isSpace(c byte) bool  { return c == ' ' || (c >= '\t' && c <= '\r') }
 func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
 func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 func inField(c byte) bool  { return isLetter(c) || isDigit(c) || c == '_' || c == '-' }
 func inOperator(c byte) bool {
-	return isLetter(c) || c != 0 && strings.IndexByte("+-*%/!()<>=|&", c) >= 0
+	return isLetter(c) || (c != 0 && strings.IndexByte("+-*%/!()<>=|&", c) >= 0)
 }
 
 // tokenize returns all tokens of the expression, in infix order.
@@ -207,7 +207,7 @@ func (s *scanner) tokenize() (steps []step, ok bool) {
 			return steps, true
 		}
 		// A minus sign after a value or a closing parenthesis is an operator.
-		allowSign := len(steps) == 0 || steps[len(steps)-1].op > opField && steps[len(steps)-1].op != opClose
+		allowSign := len(steps) == 0 || (steps[len(steps)-1].op > opField && steps[len(steps)-1].op != opClose)
 		next, ok := s.next(allowSign)
 		if !ok {
 			return nil, false
@@ -219,7 +219,7 @@ func (s *scanner) tokenize() (steps []step, ok bool) {
 // next scans one token. If allowSign is true, a minus sign may start a number.
 func (s *scanner) next(allowSign bool) (next step, ok bool) {
 	switch c := s.peek(0); {
-	case isDigit(c) || allowSign && c == '-' && isDigit(s.peek(1)), c == '"' || c == '\'':
+	case isDigit(c) || (allowSign && c == '-' && isDigit(s.peek(1))), c == '"' || c == '\'':
 		next.value, ok = s.scalar()
 	case c == '.' && inField(s.peek(1)):
 		s.at++

@@ -90,7 +90,7 @@ func TestQuantizationOfDegenerateVectors(t *testing.T) {
 	}
 	g := quantizedAndExact(t, Cosine, vectors)[0]
 	for i, v := range vectors {
-		if hits := g.Search(nil, Float32Bytes(v), 1, 20, nil); len(hits) != 1 || i%50 != 0 && hits[0].Node != Node(i+1) {
+		if hits := g.Search(nil, Float32Bytes(v), 1, 20, nil); len(hits) != 1 || (i%50 != 0 && hits[0].Node != Node(i+1)) {
 			t.Errorf("vector %d finds %v", i+1, hits)
 		}
 	}

@@ -59,7 +59,7 @@ func rank(list []candidate, c candidate) (low int) {
 
 // insertAt is like insert for a candidate whose rank is known.
 func insertAt(list []candidate, at int, c candidate, limit int) ([]candidate, int) {
-	if at >= limit || at < len(list) && list[at] == c {
+	if at >= limit || (at < len(list) && list[at] == c) {
 		return list, limit
 	}
 	if len(list) < limit {
@@ -244,7 +244,7 @@ func (s *searcher) growQueue(ef int) {
 	last := s.queue[len(s.queue)-1] >> 32 // the largest queued distance; nodes outside the queue may tie with it
 	for _, c := range s.history {
 		c &^= expanded
-		if c>>32 > last || c>>32 == last && !slices.Contains(s.queue, c|expanded) {
+		if c>>32 > last || (c>>32 == last && !slices.Contains(s.queue, c|expanded)) {
 			s.queue, _ = insert(s.queue, c, ef)
 		}
 	}

@@ -146,7 +146,7 @@ func (s *searcher) enqueue(nodes []Node, distances []float32, ef int) (first int
 			continue
 		}
 		at := rank(queue, c)
-		isTie := at > 0 && queue[at-1]>>32 == c>>32 || at < len(queue) && queue[at]>>32 == c>>32
+		isTie := (at > 0 && queue[at-1]>>32 == c>>32) || (at < len(queue) && queue[at]>>32 == c>>32)
 		if isTie && !s.exhaustive && s.hasDuplicateAround(c, at) {
 			s.postponeDuplicate(c)
 			continue

@@ -38,8 +38,8 @@ func sameData(t *testing.T, a, b *oracle.Client) {
 	t.Helper()
 	// Wait first, because a value whose type changes while it is being read cannot be compared.
 	oracle.Eventually(t, "that a replica has everything", func() bool {
-		return b.Info(t, "role") == "master" || b.Info(t, "master_link_status") == "up" &&
-			b.Info(t, "slave_repl_offset") == a.Info(t, "master_repl_offset")
+		return b.Info(t, "role") == "master" || (b.Info(t, "master_link_status") == "up" &&
+			b.Info(t, "slave_repl_offset") == a.Info(t, "master_repl_offset"))
 	})
 	const limit = time.Minute
 	for start := time.Now(); a.Digest(t) != b.Digest(t); time.Sleep(20 * time.Millisecond) {

@@ -126,7 +126,7 @@ func TestStreamAgainstRedis(t *testing.T) {
 		f := follow(t, server)
 		for line := range strings.Lines(streamScript) {
 			argv := strings.Fields(line)
-			if len(argv) == 0 || bin.Name == "ours" && argv[0] == "script" {
+			if len(argv) == 0 || (bin.Name == "ours" && argv[0] == "script") {
 				continue
 			}
 			if _, err := c.Do(argv...); err != nil {

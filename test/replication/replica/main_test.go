@@ -72,7 +72,7 @@ func (w *writer) write(n int) {
 		if _, err := w.c.Do(argv...); err != nil {
 			w.t.Fatal(err)
 		}
-		if i%50 == 5 || i == n-1 && i%50 < 5 {
+		if i%50 == 5 || (i == n-1 && i%50 < 5) {
 			if _, err := w.c.Do("EXEC"); err != nil {
 				w.t.Fatal(err)
 			}

@@ -195,7 +195,7 @@ func (g *group) failedOver(old *process) (master *process) {
 			}
 		}
 		for _, p := range g.servers[1:] {
-			if master == nil || p != master && (p.info("master_port") != master.port || p.info("master_link_status") != "up") {
+			if master == nil || (p != master && (p.info("master_port") != master.port || p.info("master_link_status") != "up")) {
 				return false
 			}
 		}

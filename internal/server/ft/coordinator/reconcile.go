@@ -184,7 +184,7 @@ func (co *Coordinator) checkCatalogs(localSummary catalog.Summary, ownsSlotZero 
 		ids.WriteString(m.ID)
 	}
 	changed := ids.String() != co.check.masters
-	if !due && !changed || !co.checkMu.TryLock() {
+	if (!due && !changed) || !co.checkMu.TryLock() {
 		return
 	}
 	co.check = catalogCheck{next: now.Add(checkPeriod), masters: ids.String(), flushed: localSummary.Flushed}

@@ -248,7 +248,8 @@ func appendVector(b []byte, kind string, numbers []float64) (_ []byte, ok bool) 
 	p := precisions[kind]
 	for _, x := range numbers {
 		if p == nil {
-			if x < math.MinInt8 || x > math.MaxUint8 || kind == "INT8" && x > math.MaxInt8 || kind == "UINT8" && x < 0 {
+			if x < math.MinInt8 || x > math.MaxUint8 || (kind == "INT8" && x > math.MaxInt8) ||
+				(kind == "UINT8" && x < 0) {
 				return nil, false
 			}
 			b = append(b, byte(int(x)))

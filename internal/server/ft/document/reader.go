@@ -47,7 +47,7 @@ func NewReader(s *schema.Schema) (*Reader, error) {
 	for i := range s.Fields {
 		f := &s.Fields[i]
 		src, err := newSource(s, f.Identifier)
-		if err != nil || s.JSON && src.path == nil {
+		if err != nil || (s.JSON && src.path == nil) {
 			return nil, fmt.Errorf("SEARCH_PATH_BAD Invalid JSONPath '%s' in attribute '%s'", f.Identifier, f.Name)
 		}
 		src.duplicate = seen[f.Identifier]

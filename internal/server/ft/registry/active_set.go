@@ -42,7 +42,7 @@ func (a *activeSet) due(allIndexes []*Index) []*Index {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.indexes = slices.DeleteFunc(a.indexes, func(ix *Index) bool {
-		return ix.Dropped() || !ix.needsCron() && ix.ticksLeft.Add(-1) == 0
+		return ix.Dropped() || (!ix.needsCron() && ix.ticksLeft.Add(-1) == 0)
 	})
 	due := slices.Clone(a.indexes)
 	for range min(idlePerTick, len(allIndexes)) {

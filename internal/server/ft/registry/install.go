@@ -44,7 +44,7 @@ var errCorruptDefinition = errors.New("corrupt definition")
 
 func (r *Registry) installDictionary(e *catalog.Entry) error {
 	commands, err := decodeCommands(e.Text)
-	if err != nil || !e.Dropped && len(commands) != 1 {
+	if err != nil || (!e.Dropped && len(commands) != 1) {
 		return errCorruptDefinition
 	}
 	r.dictionaryBytes -= r.dictionaries.size(e.Name)

@@ -124,7 +124,7 @@ func TestBiggest(t *testing.T) {
 					larger++
 				}
 			}
-			if larger > i || i > 0 && s.Biggest[i-1].Bytes < k.Bytes {
+			if larger > i || (i > 0 && s.Biggest[i-1].Bytes < k.Bytes) {
 				t.Errorf("top %d: key at rank %d has %d bytes, but %d keys are larger", top, i, k.Bytes, larger)
 			}
 		}
@@ -215,7 +215,7 @@ func TestDuplicateKey(t *testing.T) {
 	for keys, valid := range map[string]bool{key + key: false, key + otherDB + key: true} {
 		var out strings.Builder
 		_, err := Check(&out, "f.rdb", strings.NewReader("REDIS0010"+keys+noChecksum), func(int64) {})
-		if valid != (err == nil) || !valid && !strings.Contains(out.String(), "Reading key 'k'") {
+		if valid != (err == nil) || (!valid && !strings.Contains(out.String(), "Reading key 'k'")) {
 			t.Errorf("%q: %v\n%s", keys, err, &out)
 		}
 	}

@@ -351,7 +351,7 @@ func (b *balancer) hotSlots() (hot []HotSlot) {
 			continue
 		}
 		overloaded := m.excess() > 0 && m.unbalanced()
-		if b.hotLoad(slot) > 0 || overloaded && b.load.Slots[slot] > m.share/2 {
+		if b.hotLoad(slot) > 0 || (overloaded && b.load.Slots[slot] > m.share/2) {
 			hot = append(hot, HotSlot{Slot: slot, Owner: m.node})
 		}
 	}

@@ -16,7 +16,7 @@ func nonFiniteText(v any) string { return fmt.Sprint(v) }
 // msgpack reads MessagePack. Only a map or an array is accepted at the top level, because scalars would match too many
 // inputs.
 func (in *input) msgpack() any {
-	if len(in.rest) == 0 || in.rest[0]&0xe0 != 0x80 && (in.rest[0] < 0xdc || in.rest[0] > 0xdf) {
+	if len(in.rest) == 0 || (in.rest[0]&0xe0 != 0x80 && (in.rest[0] < 0xdc || in.rest[0] > 0xdf)) {
 		return in.fail()
 	}
 	return in.msgpackValue()
