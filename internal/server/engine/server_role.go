@@ -5,8 +5,8 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// Role says whether the server executes the writes of its clients, or applies those of another server. The zero value
-// is a master. A node of a Raft group is a master while it leads, and a replica at all other times.
+// Role distinguishes a master, which executes the writes of its clients, from a replica. The zero value is a master.
+// A node of a Raft group is a master while it leads, and a replica at all other times.
 type Role struct {
 	IsReplica bool
 	// Master is the server whose writes a replica applies. It is the zero value on a master, and on a node of a Raft
@@ -28,7 +28,7 @@ func (r Role) MasterHost() string {
 // Role returns the server's role. The caller must be inside the gate.
 func (e *Engine) Role() Role { return e.role }
 
-// IsReplica reports whether the server's role is that of a replica. The caller must be inside the gate.
+// IsReplica reports whether the server is a replica. The caller must be inside the gate.
 func (e *Engine) IsReplica() bool { return e.role.IsReplica }
 
 // Become changes the server's role, and all state that is derived from it. Nothing else changes the role. The caller is

@@ -72,7 +72,7 @@ func (o *Observer) serveMetrics(ln net.Listener) {
 		ReadTimeout:    httpTimeout,
 		WriteTimeout:   httpTimeout,
 		MaxHeaderBytes: httpMaxHead,
-		ErrorLog:       log.New(io.Discard, "", 0), // the errors are those of clients, or a passing lack of descriptors
+		ErrorLog:       log.New(io.Discard, "", 0), // clients must not be able to fill the log
 		ConnState: func(conn net.Conn, state http.ConnState) {
 			switch state {
 			case http.StateNew: // reported by the goroutine that accepts connections, which therefore waits

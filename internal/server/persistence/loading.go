@@ -269,7 +269,7 @@ func (l recordLoader) moduleAux(m *rdb.Module) {
 	}
 }
 
-// ClearDataset removes all keys and all other state of the dataset, before it is loaded anew. w must hold the gate
+// ClearDataset removes all keys and all other state of the dataset, before it is loaded again. w must hold the gate
 // exclusively.
 func (p *Persistence) ClearDataset(w *keyspace.Worker, lazy bool) {
 	p.Space.FlushAll(w, lazy)

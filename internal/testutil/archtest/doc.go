@@ -7,7 +7,7 @@
 //   - Every package has a package comment, and the header of an if statement has no side effect.
 //   - An && inside an || stands in parentheses.
 //   - retired.txt lists nonstandard terms that must not return to names, comments or documentation.
-//   - The central structs of the server have a limited number of exported fields.
+//   - The central structs of the server have a limited number of exported fields, and no hook is assigned twice.
 //   - Every goroutine of the server recovers from a panic in order to write a crash report.
 //   - The hot functions in the profile for profile-guided optimization still exist.
 package archtest

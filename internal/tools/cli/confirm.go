@@ -29,7 +29,7 @@ func (c *CLI) confirmDangerous(editor Editor, args []string) bool {
 	}
 	fmt.Fprintf(c.out, "This database has %d keys, and %s %s.\n", size.Int, strings.ToUpper(args[0]), effect)
 	c.out.Flush()
-	answer, err := editor.ReadLine("Continue? (type 'yes' to accept): ")
+	answer, err := editor.readLine("Continue? (type 'yes' to accept): ")
 	return err == nil && strings.EqualFold(strings.TrimSpace(answer), "yes")
 }
 
@@ -42,7 +42,7 @@ func (c *CLI) readContinuation(editor Editor, line string) string {
 		return line
 	}
 	for quote := openQuote(line); quote != 0; quote = openQuote(line) {
-		more, err := editor.ReadLine("... ")
+		more, err := editor.readLine("... ")
 		if err != nil {
 			return ""
 		}

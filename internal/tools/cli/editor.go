@@ -14,9 +14,9 @@ import (
 
 // Editor supplies the input lines of the interactive mode.
 type Editor interface {
-	// ReadLine returns the next line without its terminator. It returns io.EOF at the end of input or when the user
+	// readLine returns the next line without its terminator. It returns io.EOF at the end of input or when the user
 	// quits.
-	ReadLine(prompt string) (string, error)
+	readLine(prompt string) (string, error)
 	// watchInput starts waiting for input without blocking the caller. It returns a channel that is closed when input
 	// is available. It may switch the terminal to raw mode, so the caller must call restore before printing anything.
 	watchInput() (typed <-chan struct{}, restore func())
@@ -86,7 +86,7 @@ func (p *plainEditor) watchInput() (typed <-chan struct{}, restore func()) {
 	return p.typed, func() {}
 }
 
-func (p *plainEditor) ReadLine(prompt string) (string, error) {
+func (p *plainEditor) readLine(prompt string) (string, error) {
 	if p.prompts != nil {
 		p.prompts.WriteString(prompt)
 		p.prompts.Flush()

@@ -66,7 +66,7 @@ const (
 	bracketedPasteOff = "\x1b[?2004l"
 )
 
-func (e *lineEditor) ReadLine(prompt string) (string, error) {
+func (e *lineEditor) readLine(prompt string) (string, error) {
 	if !e.piped {
 		fd := int(e.in.Fd())
 		oldState, err := term.MakeRaw(fd)
@@ -128,7 +128,7 @@ func terminalWidth(terminal *os.File) int {
 	return 80
 }
 
-// pendingRead is an asynchronous read from the terminal. watchInput can start such a read before ReadLine is called.
+// pendingRead is an asynchronous read from the terminal. watchInput can start such a read before readLine is called.
 type pendingRead struct {
 	done chan struct{} // closed when the read completes
 	keys []byte

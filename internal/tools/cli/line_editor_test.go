@@ -192,7 +192,7 @@ func TestPiped(t *testing.T) {
 	var out strings.Builder
 	e := &lineEditor{cli: &CLI{}, in: in, out: &out, piped: true, typed: []byte("\x12\ney\x12\t!\r\n")}
 	e.history.lines = []string{"keys one", "keys two"}
-	if line, err := e.ReadLine("> "); line != "keys one!" || err != nil {
+	if line, err := e.readLine("> "); line != "keys one!" || err != nil {
 		t.Errorf("%q, %v", line, err)
 	}
 	for _, shown := range []string{

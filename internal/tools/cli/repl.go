@@ -53,7 +53,7 @@ func (c *CLI) repl() error {
 	c.refreshPrompt()
 	for {
 		c.out.Flush()
-		line, err := editor.ReadLine(c.currentPrompt())
+		line, err := editor.readLine(c.currentPrompt())
 		switch {
 		case err == io.EOF && c.pubsub && c.connect(forceReconnect) == nil:
 			continue // in subscribed mode, Ctrl-D does not exit; it drops the subscriptions by reconnecting

@@ -44,7 +44,7 @@ const (
 	firstYieldStep = 4
 )
 
-// startBackfill adds generations to the next backfill. While data is being loaded it does nothing, because Rebuild
+// startBackfill adds generations to the next backfill. While data is being loaded it does nothing, because rebuildAll
 // follows the load. The caller must hold the gate exclusively.
 func (r *Registry) startBackfill(generations map[*Generation]*Index) {
 	if r.Conditions.Any(engine.IsLoading) {

@@ -116,13 +116,13 @@ func (r *Registry) clear() {
 // Swapped implements keyspace.Listener.
 func (r *Registry) Swapped(_ *keyspace.Worker, a, b *keyspace.DB) {
 	if a.Index == 0 || b.Index == 0 {
-		r.Rebuild()
+		r.rebuildAll()
 	}
 }
 
 // Loaded implements keyspace.Listener.
 func (r *Registry) Loaded(*keyspace.Worker) {
 	if !r.Conditions.Any(engine.IsLoading) {
-		r.Rebuild()
+		r.rebuildAll()
 	}
 }

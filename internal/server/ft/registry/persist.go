@@ -102,7 +102,7 @@ func chunkHeader(index, field string) string { return index + "\x00" + field + "
 // segmentsField is the field name in the header of a chunk that holds segments instead of a graph.
 const segmentsField = "\xFFlists"
 
-// loadContents keeps a chunk that saveContents wrote to an RDB file, for use by the next Rebuild. The caller must hold
+// loadContents keeps a chunk that saveContents wrote to an RDB file, for use by the next rebuild. The caller must hold
 // the gate exclusively.
 func (r *Registry) loadContents(text string) {
 	index, rest, _ := strings.Cut(text, "\x00")

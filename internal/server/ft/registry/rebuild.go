@@ -2,18 +2,18 @@ package registry
 
 import "time"
 
-// Rebuild discards the contents of all indexes and indexes all keys again in the background. It is called when the
+// rebuildAll discards the contents of all indexes and indexes all keys again in the background. It is called when the
 // dataset has been replaced, as after a restart or a full synchronization. The caller must hold the gate exclusively.
 //
 // The server answers other commands during the rebuild. Clients expect existing indexes to be complete, so queries must
 // not be answered while Generation.Rebuilding is true.
-func (r *Registry) Rebuild() {
+func (r *Registry) rebuildAll() {
 	r.StampUnversioned()
 	r.expiry.restart(r.Space.Now())
 	r.rebuild(r.indexes)
 }
 
-// rebuild is like Rebuild for the given indexes.
+// rebuild is like rebuildAll for the given indexes.
 func (r *Registry) rebuild(indexes []*Index) {
 	generations := map[*Generation]*Index{}
 	for _, ix := range indexes {

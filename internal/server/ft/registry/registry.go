@@ -75,7 +75,7 @@ func New(e *engine.Engine, owner Owner, backfillWorker chan *keyspace.Worker) *R
 // TrackMemory adds the memory of the indexes to used_memory, and sizes their write buffers by maxmemory.
 func (r *Registry) TrackMemory() {
 	r.Hooks.Sections = append(r.Hooks.Sections, indexSection{r})
-	r.Hooks.LoadingEnded = append(r.Hooks.LoadingEnded, r.Rebuild)
+	r.Hooks.LoadingEnded = append(r.Hooks.LoadingEnded, r.rebuildAll)
 	r.Hooks.Memory = append(r.Hooks.Memory, r.memory.Load, r.account.Bytes)
 	r.Hooks.Reclaimable = r.account.Reclaimable
 	r.followMemoryLimit()
