@@ -1,9 +1,6 @@
 package server
 
 import (
-	"context"
-	"net"
-
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/channels"
@@ -27,14 +24,6 @@ func (srv *Server) RewrittenConfig(oldText string, addLines func(*config.Rewrite
 	o := srv.admin.RewriteOptions()
 	o.More = addLines
 	return srv.Cfg.Rewritten(oldText, o)
-}
-
-// StartTLS performs the client side of a TLS handshake on nc if tls-replication is set. It closes nc on error.
-func (srv *Server) StartTLS(ctx context.Context, nc net.Conn) (net.Conn, error) {
-	if !srv.Cfg.TlsReplication { // safe without a lock, because a Sentinel cannot change this setting
-		return nc, nil
-	}
-	return srv.Ports.Connect(ctx, nc)
 }
 
 // RemoveTemp removes the temporary files of snapshots, for a process that is about to exit immediately. Any goroutine

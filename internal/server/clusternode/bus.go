@@ -135,18 +135,10 @@ func (m *Node) dial(l *cluster.Link) {
 	}
 	b, address := m.newLink(l), net.JoinHostPort(l.Node.IP, strconv.Itoa(l.Node.BusPort))
 	timeout := time.Duration(max(m.state.NodeTimeout, 1000)) * time.Millisecond
-	d := net.Dialer{}
-	if ip := net.ParseIP(m.sourceAddr); ip != nil {
-		d.LocalAddr = &net.TCPAddr{IP: ip}
-	}
 	m.goroutines.Go(func() {
 		defer crash.Guard()
-		ctx, cancel := context.WithTimeout(m.ctx, timeout)
-		defer cancel()
-		conn, err := d.DialContext(ctx, "tcp", address)
-		if err == nil && m.encrypted.Load() {
-			conn, err = m.membership.Ports.Connect(ctx, conn)
-		}
+		target := listen.Target{Address: address, TLS: m.encrypted.Load(), Timeout: timeout}
+		conn, err := m.membership.Ports.Dial(m.ctx, target)
 		ok := m.post(func(s *cluster.State) {
 			switch {
 			case err != nil:

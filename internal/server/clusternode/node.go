@@ -75,8 +75,7 @@ func New(
 		"cluster-announce-client-port", "cluster-announce-client-tls-port", "availability-zone",
 		"cluster-replica-priority", "cluster-blacklist-ttl", "cluster-manual-failover-timeout",
 		"cluster-config-save-behavior", "cluster-ping-interval", "cluster-message-gossip-perc",
-		"repl-ping-replica-period", "bind-source-addr",
-		"port", "tls-port", "tls-cluster", "tls-replication")
+		"repl-ping-replica-period", "port", "tls-port", "tls-cluster", "tls-replication")
 	return ms
 }
 
@@ -101,8 +100,7 @@ type Node struct {
 	file  nodesFile
 	links map[*cluster.Link]*busLink
 
-	sourceAddr        string // local address of outbound connections; "" for any
-	bufferLimitCloses int64  // number of links closed for exceeding the send buffer limit; guarded by mu
+	bufferLimitCloses int64 // number of links closed for exceeding the send buffer limit; guarded by mu
 
 	encrypted atomic.Bool // whether new connections use TLS; see tls-cluster
 	port      int         // the bus port; fixed at startup
@@ -387,7 +385,6 @@ func (m *Node) refreshInputs() {
 // configure applies the server's configuration. The caller must hold the gate exclusively, unless the node has not
 // started yet.
 func (m *Node) configure() {
-	m.sourceAddr = m.membership.Cfg.BindSourceAddr
 	m.encrypted.Store(m.membership.Cfg.TlsCluster)
 	m.file.bestEffort.Store(m.membership.Cfg.ClusterConfigSaveBehavior == config.ClusterConfigSaveBestEffort)
 	m.state.Configure(m.settings())

@@ -39,7 +39,8 @@ func (p *Migrator) dialMigrate(host, port string, timeout time.Duration) (*liste
 	if host == "" { // package net would treat an empty host as the local machine
 		return nil, &net.AddrError{Err: "missing host"}
 	}
-	l, err := p.Ports.Dial(context.Background(), p.Cfg.BindSourceAddr, addressOf(host, port), p.Cfg.TlsCluster, timeout)
+	target := listen.Target{Address: addressOf(host, port), TLS: p.Cfg.TlsCluster, Timeout: timeout}
+	l, err := p.Ports.DialLink(context.Background(), target)
 	if err == nil {
 		l.DB = -1
 	}

@@ -32,28 +32,14 @@ type Link struct {
 // RESP.
 const InternalGreeting = "VRMLRESP"
 
-// Dial connects to a server, using TLS if encrypted is set. source is the local IP address, or "" for any. The link is
-// closed when ctx is canceled.
-func (p *Ports) Dial(
-	ctx context.Context, source, address string, encrypted bool, timeout time.Duration,
-) (*Link, error) {
-	connecting, cancel := ctx, context.CancelFunc(func() {})
-	if timeout != 0 {
-		connecting, cancel = context.WithTimeout(ctx, timeout)
-	}
-	defer cancel()
-	var dialer net.Dialer
-	if ip := net.ParseIP(source); ip != nil {
-		dialer.LocalAddr = &net.TCPAddr{IP: ip}
-	}
-	conn, err := dialer.DialContext(connecting, "tcp", address)
-	if err == nil && encrypted {
-		conn, err = p.Connect(connecting, conn)
-	}
+// DialLink is like Dial, but returns a link that also applies the timeout to reads and writes. The link is closed when
+// ctx is canceled.
+func (p *Ports) DialLink(ctx context.Context, to Target) (*Link, error) {
+	conn, err := p.Dial(ctx, to)
 	if err != nil {
 		return nil, err
 	}
-	l := &Link{Conn: conn, Timeout: timeout, address: address}
+	l := &Link{Conn: conn, Timeout: to.Timeout, address: to.Address}
 	l.replies, l.stopCloseOnCancel = resp.NewReader(l), context.AfterFunc(ctx, func() {
 		defer crash.Guard()
 		conn.Close()

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
 )
 
@@ -32,7 +33,9 @@ var ping = resp.AppendCommand(nil, "PING")
 
 func dialLink(t *testing.T, ctx context.Context, address string, timeout time.Duration) *Link {
 	t.Helper()
-	l, err := new(Ports).Dial(ctx, "", address, false, timeout)
+	p := &Ports{Cfg: config.Defaults()}
+	p.WatchConfig()
+	l, err := p.DialLink(ctx, Target{Address: address, Timeout: timeout})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,6 +29,7 @@ type Ports struct {
 	Received  atomic.Int64 // total number of accepted connections
 	Rejected  atomic.Int64
 	limits    atomic.Pointer[acceptLimits]
+	dialer    atomic.Pointer[net.Dialer] // set by WatchConfig
 
 	RejectedPreferred atomic.Int64 // clients from priority-subnets rejected by maxclients
 
@@ -191,9 +192,11 @@ func (p *Ports) rebind(errText string) error {
 	return nil
 }
 
-// WatchConfig registers the hooks for the parameters that affect listeners and TLS.
+// WatchConfig registers the hooks for the parameters that affect listeners, outgoing connections and TLS.
 func (p *Ports) WatchConfig() {
 	cfg := p.Cfg
+	_ = p.configureDialer() // cannot fail
+	cfg.OnChange(p.configureDialer, "bind-source-addr", "tcp-keepalive")
 	cfg.OnChange(func() error { return p.rebind("Failed to bind to specified addresses.") }, "bind")
 	cfg.OnChange(func() error {
 		return p.rebind("Unable to listen on this port. Check server logs.")

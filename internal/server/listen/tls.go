@@ -38,13 +38,6 @@ func (e *tlsState) Accept(ctx context.Context, nc net.Conn, auth tls.ClientAuthT
 	return e.handshake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn { return tls.Server(nc, p.Accepting(auth)) })
 }
 
-// Connect performs the client side of a TLS handshake and requires a server certificate. On error it closes nc.
-func (e *tlsState) Connect(ctx context.Context, nc net.Conn) (net.Conn, error) {
-	return e.handshake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn {
-		return tls.Client(netpoll.TLSTransport(nc), p.Connecting())
-	})
-}
-
 func (e *tlsState) handshake(
 	ctx context.Context, nc net.Conn, newConn func(*tlsconf.Endpoint) *tls.Conn,
 ) (net.Conn, error) {

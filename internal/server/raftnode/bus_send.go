@@ -17,6 +17,7 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/listen"
 )
 
 // bus carries the messages between the nodes. Each node dials each other node, so every message arrives on a connection
@@ -38,7 +39,6 @@ type bus struct {
 // busSettings is a copy of the parameters for the bus, which must work while a command holds the gate.
 type busSettings struct {
 	user, password string
-	source         string // bind-source-addr
 	encrypted      bool
 }
 
@@ -55,12 +55,12 @@ func newBus(g *Group) *bus {
 		cfg := g.Cfg
 		b.settings.Store(&busSettings{
 			user: cfg.Masteruser, password: cmp.Or(cfg.Masterauth, cfg.Requirepass),
-			source: cfg.BindSourceAddr, encrypted: cfg.TlsReplication,
+			encrypted: cfg.TlsReplication,
 		})
 		return nil
 	}
 	_ = copySettings() // cannot fail
-	g.Cfg.OnChange(copySettings, "masteruser", "masterauth", "requirepass", "bind-source-addr", "tls-replication")
+	g.Cfg.OnChange(copySettings, "masteruser", "masterauth", "requirepass", "tls-replication")
 	return b
 }
 
@@ -150,7 +150,8 @@ func (b *bus) dial(ctx context.Context, address string, h handshake) (*wire, err
 	if h.Client != nil && h.Client.TLS && !settings.encrypted { // the client must not travel in plaintext
 		return nil, errors.New("tls-replication has been turned off since the client connected")
 	}
-	link, err := g.Ports.Dial(ctx, settings.source, a.Bus(), settings.encrypted, max(g.timeout, time.Second))
+	target := listen.Target{Address: a.Bus(), TLS: settings.encrypted, Timeout: max(g.timeout, time.Second)}
+	link, err := g.Ports.DialLink(ctx, target)
 	if err != nil {
 		return nil, err
 	}

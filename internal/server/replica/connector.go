@@ -182,32 +182,15 @@ func (f *connector) dial() (err error) {
 
 // connect opens a TCP or TLS connection to the master.
 func (f *connector) connect() (err error) {
-	d, useTLS := f.dialer()
-	ctx, cancel := context.WithTimeout(f.ctx, f.timeout)
-	defer cancel()
-	f.conn, err = d.DialContext(ctx, "tcp", net.JoinHostPort(f.master.Host, strconv.Itoa(f.master.Port)))
-	if err == nil && useTLS {
-		f.conn, err = f.replicator.Ports.Connect(ctx, f.conn)
-	}
-	return err
-}
-
-// dialer returns a dialer that binds to bind-source-addr, if that is a valid address. useTLS is the value of
-// tls-replication.
-func (f *connector) dialer() (d *net.Dialer, useTLS bool) {
-	rp, cfg := f.replicator, f.replicator.Cfg
+	rp := f.replicator
 	rp.w.Enter()
-	sourceAddr, keepAlive, useTLS, multipath := cfg.BindSourceAddr, cfg.TcpKeepalive, cfg.TlsReplication, cfg.ReplMptcp
+	target := listen.Target{
+		Address: net.JoinHostPort(f.master.Host, strconv.Itoa(f.master.Port)),
+		TLS:     rp.Cfg.TlsReplication, Timeout: f.timeout, Multipath: rp.Cfg.ReplMptcp,
+	}
 	rp.w.Leave()
-	d = &net.Dialer{KeepAlive: time.Duration(keepAlive) * time.Second}
-	if keepAlive == 0 {
-		d.KeepAlive = -1
-	}
-	if ip := net.ParseIP(sourceAddr); ip != nil {
-		d.LocalAddr = &net.TCPAddr{IP: ip}
-	}
-	d.SetMultipathTCP(multipath)
-	return d, useTLS
+	f.conn, err = rp.Ports.Dial(f.ctx, target)
+	return err
 }
 
 // synchronize performs the handshake and then a partial or full synchronization. It returns the state for the master's

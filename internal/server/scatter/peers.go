@@ -114,7 +114,7 @@ const dialTimeout = 5 * time.Second
 // rejected, because it takes a moment after CLUSTER MEET for the nodes to agree on one.
 func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
 	for began := time.Now(); ; time.Sleep(dialTimeout / 50) {
-		l, err := p.Ports.Dial(ctx, "", node.address, node.tls, dialTimeout)
+		l, err := p.Ports.DialLink(ctx, listen.Target{Address: node.address, TLS: node.tls, Timeout: dialTimeout})
 		if err != nil {
 			return nil, err
 		}

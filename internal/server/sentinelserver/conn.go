@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/sentinel"
+	"vermilion/internal/server/listen"
 )
 
 // socket is an outbound connection to a monitored instance. A goroutine dials it, and then the server's event loop
@@ -39,7 +40,8 @@ func (s *Sentinel) Dial(c *sentinel.Conn, ip string, port int) {
 		defer crash.Guard()
 		defer stop()
 		addr := net.JoinHostPort(ip, strconv.Itoa(port))
-		conn, err := s.connect(ctx, addr)
+		// A Sentinel cannot change tls-replication. There is no timeout, because the state machine closes silent links.
+		conn, err := s.srv.Ports.Dial(ctx, listen.Target{Address: addr, TLS: s.cfg.TlsReplication})
 		if err == nil {
 			err = s.srv.Adopt(conn, k)
 		}
@@ -51,19 +53,6 @@ func (s *Sentinel) Dial(c *sentinel.Conn, ip string, port int) {
 		}
 		s.srv.Post(k.Closed)
 	}()
-}
-
-// connect dials from bind-source-addr, and performs a TLS handshake if tls-replication is enabled.
-func (s *Sentinel) connect(ctx context.Context, addr string) (net.Conn, error) {
-	var d net.Dialer
-	if ip := net.ParseIP(s.cfg.BindSourceAddr); ip != nil {
-		d.LocalAddr = &net.TCPAddr{IP: ip}
-	}
-	conn, err := d.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	return s.srv.StartTLS(ctx, conn)
 }
 
 // Send implements sentinel.Env.

@@ -48,8 +48,7 @@ func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err er
 	l.peerRole = peerRole
 	var addr config.Master
 	var login []string
-	var timeout time.Duration
-	encrypted, source := false, ""
+	var target listen.Target
 	err = m.WithGate(func(*keyspace.Worker) {
 		m.member.Node.Read(func(s *cluster.State) {
 			if n := s.Node(id); n != nil {
@@ -57,8 +56,7 @@ func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err er
 			}
 		})
 		cfg := m.Cfg
-		source = cfg.BindSourceAddr
-		encrypted, timeout = cfg.TlsReplication, time.Duration(cfg.ReplTimeout)*time.Second
+		target = listen.Target{TLS: cfg.TlsReplication, Timeout: time.Duration(cfg.ReplTimeout) * time.Second}
 		if cfg.Masterauth != "" {
 			login = []string{"AUTH", cfg.Masterauth}
 			if cfg.Masteruser != "" {
@@ -72,7 +70,8 @@ func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err er
 	if err != nil {
 		return l, err
 	}
-	l.Link, err = m.Ports.Dial(ctx, source, net.JoinHostPort(addr.Host, strconv.Itoa(addr.Port)), encrypted, timeout)
+	target.Address = net.JoinHostPort(addr.Host, strconv.Itoa(addr.Port))
+	l.Link, err = m.Ports.DialLink(ctx, target)
 	if err != nil {
 		return l, fmt.Errorf("connect to node %s: %w", id, err)
 	}
