@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/net/relay"
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -243,42 +245,15 @@ func (d *deployment) openRelay(host string) (port string, err error) {
 		return "", err
 	}
 	d.cleanups = append(d.cleanups, func() { listener.Close() })
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			source := conn.RemoteAddr().(*net.TCPAddr).IP.String()
-			go d.relay(conn, port, host == masterHost || source == masterHost)
-		}
-	}()
-	return port, nil
-}
-
-// relay connects in to a port of 127.0.0.1. If the master is at either end, a partition delays the data in both
-// directions, as TCP does while a network drops its packets.
-func (d *deployment) relay(in net.Conn, port string, ofMaster bool) {
-	out, err := net.Dial("tcp", "127.0.0.1:"+port)
-	if err != nil {
-		in.Close()
-		return
-	}
-	forward := func(src, dst net.Conn) {
-		defer dst.Close()
-		buf := make([]byte, 16<<10)
-		for {
-			n, readErr := src.Read(buf)
-			if ofMaster {
+	go relay.Relay{
+		Dial: func(netip.Addr) (net.Conn, error) { return net.Dial("tcp", "127.0.0.1:"+port) },
+		Hold: func(source netip.Addr, _ bool) {
+			if host == masterHost || source.String() == masterHost { // a partition isolates the master
 				d.awaitHealed()
 			}
-			if _, err := dst.Write(buf[:n]); err != nil || readErr != nil {
-				return
-			}
-		}
-	}
-	go forward(in, out)
-	forward(out, in)
+		},
+	}.Serve(listener)
+	return port, nil
 }
 
 // awaitHealed waits until there is no partition.

@@ -3,12 +3,16 @@ package cluster
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"vermilion/internal/net/relay"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/test/oracle"
 )
 
 // network passes the connections between nodes through proxies, so that a test can partition it without privileges.
@@ -16,6 +20,8 @@ import (
 type network struct {
 	mu  sync.Mutex
 	cut map[[2]int]bool
+
+	unbound atomic.Int64 // connections that did not come from the address of a node
 }
 
 const firstSource = 10
@@ -74,39 +80,33 @@ func (nw *network) listen(t *testing.T, i int, port string) string {
 		listener.Close()
 		nw.heal()
 	})
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go nw.serve(conn, i, port)
+	hold := func(from netip.Addr, _ bool) { nw.awaitOpen(int(from.As4()[3])-firstSource, i) }
+	dial := func(from netip.Addr) (net.Conn, error) {
+		if from.As4()[3] < firstSource {
+			nw.unbound.Add(1)
 		}
-	}()
+		hold(from, true)
+		return net.Dial("tcp", "127.0.0.1:"+port)
+	}
+	go relay.Relay{Dial: dial, Hold: hold}.Serve(listener)
 	return strconv.Itoa(own)
 }
 
-func (nw *network) serve(in net.Conn, to int, port string) {
-	from := int(in.RemoteAddr().(*net.TCPAddr).IP.To4()[3]) - firstSource
-	nw.awaitOpen(from, to)
-	out, err := net.Dial("tcp", "127.0.0.1:"+port)
-	if err != nil {
-		in.Close()
-		return
+// The connections for a cluster-wide query come from bind-source-addr, as those of the cluster bus do.
+func TestQueryUsesSourceAddress(t *testing.T) {
+	var nw network
+	nodes := []*node{newNode(t), newNode(t)}
+	for i, n := range nodes {
+		nw.attach(t, n, i)
+		n.launch(t, oracle.Ours(t))
 	}
-	go nw.forward(in, out, from, to)
-	nw.forward(out, in, from, to)
-}
-
-// forward copies one direction of a connection between the nodes a and b.
-func (nw *network) forward(src, dst net.Conn, a, b int) {
-	defer dst.Close()
-	buf := make([]byte, 16<<10)
-	for {
-		n, readErr := src.Read(buf)
-		nw.awaitOpen(a, b)
-		if _, err := dst.Write(buf[:n]); err != nil || readErr != nil {
-			return
-		}
+	join(t, nodes, nil)
+	asked, other := nodes[0], nodes[1]
+	oracle.Eventually(t, "the announced address is known", func() bool {
+		return asked.nodesField(t, other, 1) == other.nodesField(t, other, 1)
+	})
+	asked.c.Must(t, "TS.QUERYINDEX", "kind=cpu")
+	if n := nw.unbound.Load(); n != 0 {
+		t.Errorf("%d connections did not come from bind-source-addr", n)
 	}
 }

@@ -2,9 +2,11 @@ package grouptest
 
 import (
 	"fmt"
-	"io"
 	"net"
+	"net/netip"
 	"sync"
+
+	"vermilion/internal/net/relay"
 )
 
 // A network partitions the bus without privileges. Each node's bus address leads to a relay, which identifies the
@@ -84,45 +86,21 @@ func (n *Node) openRelay() (err error) {
 	if err != nil {
 		return err
 	}
-	go func() {
-		for {
-			conn, err := n.relay.Accept()
-			if err != nil {
-				return
-			}
-			go nw.forward(conn, n)
+	hold := func(from netip.Addr, toServer bool) {
+		if toServer { // only the side that has dialed sends Raft messages
+			nw.awaitOpen(link{from.String(), n.source})
 		}
-	}()
+	}
+	dial := func(from netip.Addr) (net.Conn, error) {
+		hold(from, true)
+		return net.Dial("tcp", "127.0.0.1:"+n.busPort)
+	}
+	go relay.Relay{Dial: dial, Hold: hold}.Serve(n.relay)
 	return nil
 }
 
 func (n *Node) closeRelay() {
 	if n.relay != nil {
 		n.relay.Close()
-	}
-}
-
-// forward relays a connection to a node's bus port. Only the side that has dialed sends Raft messages, so the other
-// direction is never blocked.
-func (nw *network) forward(in net.Conn, to *Node) {
-	defer in.Close()
-	l := link{from: in.RemoteAddr().(*net.TCPAddr).IP.String(), to: to.source}
-	nw.awaitOpen(l)
-	out, err := net.Dial("tcp", "127.0.0.1:"+to.busPort)
-	if err != nil {
-		return
-	}
-	defer out.Close()
-	go func() {
-		io.Copy(in, out)
-		in.Close()
-	}()
-	buf := make([]byte, 32<<10)
-	for {
-		n, readErr := in.Read(buf)
-		nw.awaitOpen(l)
-		if _, err := out.Write(buf[:n]); err != nil || readErr != nil {
-			return
-		}
 	}
 }

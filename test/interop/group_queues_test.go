@@ -3,15 +3,15 @@
 package interop
 
 import (
-	"io"
 	"net"
+	"net/netip"
 	"os/exec"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"vermilion/internal/net/relay"
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -71,6 +71,7 @@ func testQueuesThroughMaintenance(t *testing.T, dir string) {
 type balancer struct {
 	address  string
 	backends atomic.Pointer[[]string]
+	turns    atomic.Int64
 }
 
 func startBalancer(t *testing.T, nodes []*grouptest.Node) *balancer {
@@ -81,15 +82,7 @@ func startBalancer(t *testing.T, nodes []*grouptest.Node) *balancer {
 	t.Cleanup(func() { ln.Close() })
 	b := &balancer{address: ln.Addr().String()}
 	b.setNodes(nodes)
-	go func() {
-		for turn := 0; ; turn++ {
-			client, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			go b.serve(client, turn)
-		}
-	}()
+	go relay.Relay{Dial: b.dial}.Serve(ln)
 	return b
 }
 
@@ -101,25 +94,12 @@ func (b *balancer) setNodes(nodes []*grouptest.Node) {
 	b.backends.Store(&backends)
 }
 
-func (b *balancer) serve(client net.Conn, turn int) {
-	defer client.Close()
-	backends := *b.backends.Load()
+func (b *balancer) dial(netip.Addr) (conn net.Conn, err error) {
+	backends, turn := *b.backends.Load(), int(b.turns.Add(1))
 	for i := range backends {
-		backend, err := net.Dial("tcp", backends[(turn+i)%len(backends)])
-		if err != nil {
-			continue
+		if conn, err = net.Dial("tcp", backends[(turn+i)%len(backends)]); err == nil {
+			break
 		}
-		var copying sync.WaitGroup
-		copying.Go(func() { forward(backend, client) })
-		forward(client, backend)
-		copying.Wait()
-		backend.Close()
-		return
 	}
-}
-
-// forward copies one direction of a connection, and then passes on its end.
-func forward(dst, src net.Conn) {
-	_, _ = io.Copy(dst, src) // an error ends the direction too
-	_ = dst.(*net.TCPConn).CloseWrite()
+	return conn, err
 }
