@@ -5,7 +5,7 @@
 package main
 
 //go:generate -command profile go test -run=- -benchtime=9s -o=/dev/null -cpuprofile=default.pgo
-//go:generate profile -bench=Requests ../../internal/server/engine
+//go:generate profile -bench=Requests ../../internal/server/engine/integration
 
 import (
 	"os"

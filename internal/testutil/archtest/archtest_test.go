@@ -110,15 +110,22 @@ type pkg struct {
 	Imports, TestImports, XTestImports []string
 }
 
-func listPackages(t *testing.T) (all []pkg) {
+// goList returns the output of `go list` with the given flags for all packages of the module.
+func goList(t *testing.T, flags ...string) []byte {
 	t.Helper()
-	cmd := exec.Command("go", "list", "-e", "-json=ImportPath,Imports,TestImports,XTestImports", module+"/...")
+	cmd := exec.Command("go", slices.Concat([]string{"list", "-e"}, flags, []string{module + "/..."})...)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, stderr.String())
 	}
+	return out
+}
+
+func listPackages(t *testing.T) (all []pkg) {
+	t.Helper()
+	out := goList(t, "-json=ImportPath,Imports,TestImports,XTestImports")
 	for d := json.NewDecoder(strings.NewReader(string(out))); ; {
 		var p pkg
 		switch err := d.Decode(&p); {
@@ -129,6 +136,23 @@ func listPackages(t *testing.T) (all []pkg) {
 		}
 		all = append(all, p)
 	}
+}
+
+// recompilations returns, for each folder, the number of other packages that Go compiles again for its tests. If a
+// package has in-package tests, those are all the packages through which its external tests import it.
+func recompilations(t *testing.T) map[string]int {
+	t.Helper()
+	out := goList(t, "-test", "-deps", "-pgo=off", "-f={{if .ForTest}}{{.ForTest}} {{.ImportPath}}{{end}}")
+	counts := map[string]int{}
+	for line := range strings.Lines(string(out)) {
+		words := strings.Fields(line)
+		tested, compiled := words[0], words[1]
+		if strings.TrimSuffix(compiled, "_test") != tested {
+			folder, _ := ours(tested)
+			counts[folder]++
+		}
+	}
+	return counts
 }
 
 func ours(importPath string) (folder string, ok bool) {
@@ -147,6 +171,7 @@ func TestImportsPointDownwards(t *testing.T) {
 		if !ok {
 			continue
 		}
+		from = strings.TrimSuffix(from, "/integration") // these tests follow the rules of the package that they test
 		if r.layer(from) < 0 && !matchesAny(r.free, from) {
 			t.Errorf("%s is in no layer of layers.txt", from)
 		}

@@ -90,12 +90,14 @@ func implements(fn *ast.FuncDecl) bool {
 	return fn.Name.Name == "Unwrap" || (fn.Doc != nil && strings.Contains(fn.Doc.Text(), " implements "))
 }
 
-// TestLimits checks line widths, function lengths and unused exports. The violations must be exactly those that
-// exceptions.txt lists.
+// TestLimits checks line widths, function lengths, unused exports and packages that are compiled again for a test. The
+// violations must be exactly those that exceptions.txt lists.
 func TestLimits(t *testing.T) {
 	s := readSource(t)
-	found := map[string]map[string]int{"wide": s.wide, "long": s.longFunctions(), "dead": s.deadExports()}
-	listed := map[string]map[string]int{"wide": {}, "long": {}, "dead": {}}
+	found := map[string]map[string]int{
+		"wide": s.wide, "long": s.longFunctions(), "dead": s.deadExports(), "recompiled": recompilations(t),
+	}
+	listed := map[string]map[string]int{"wide": {}, "long": {}, "dead": {}, "recompiled": {}}
 	for i, line := range strings.Split(exceptionsText, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		words := strings.Fields(line)
@@ -109,7 +111,7 @@ func TestLimits(t *testing.T) {
 		}
 		listed[words[0]][strings.Join(words[1:last], " ")] = n
 	}
-	for _, kind := range []string{"wide", "long", "dead"} {
+	for _, kind := range slices.Sorted(maps.Keys(found)) {
 		for _, what := range slices.Sorted(maps.Keys(found[kind])) {
 			if n := found[kind][what]; n > listed[kind][what] {
 				t.Errorf("%s: %s", fmt.Sprint(kind, " ", what, " ", n), complaints[kind])
@@ -127,4 +129,6 @@ var complaints = map[string]string{
 	"wide": fmt.Sprintf("a line must have at most %d columns", maxColumns),
 	"long": fmt.Sprintf("a function must have at most %d lines", maxFunction),
 	"dead": "no other package uses this name; unexport or delete it",
+	"recompiled": "its in-package tests make Go compile other packages again for its external tests; " +
+		"move the external tests to a subdirectory named integration",
 }

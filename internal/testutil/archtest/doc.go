@@ -4,6 +4,7 @@
 //     something from a higher layer, it declares a small interface or callback that the higher layer implements.
 //   - Lines have at most 120 columns, functions have at most 80 lines, and exported functions are used by another
 //     package. exceptions.txt lists the few exceptions. An entry that is no longer needed fails the test too.
+//   - The tests of a package do not make Go compile other packages a second time. exceptions.txt applies here too.
 //   - Every package has a package comment, and the header of an if statement has no side effect.
 //   - An && inside an || stands in parentheses.
 //   - retired.txt lists nonstandard terms that must not return to names, comments or documentation.
