@@ -242,9 +242,11 @@ func vetOtherBuilds(j *job) error {
 }
 
 // staticcheck runs staticcheck on the main module and the dist module, using the version that the main module pins.
+// It first checks that go.mod and go.sum are tidy.
 func staticcheck(j *job) error {
 	dist := `staticcheck=$(go tool -n staticcheck) && cd dist && go vet ./... && "$staticcheck" ./...`
-	return j.exec(words("go tool staticcheck ./..."), command{args: []string{"sh", "-c", dist}})
+	return j.exec(words("go mod tidy -diff"), words("go tool staticcheck ./..."),
+		command{args: []string{"sh", "-c", dist}})
 }
 
 // tests the release builds and the installation of the OS packages.

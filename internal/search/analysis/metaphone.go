@@ -79,8 +79,9 @@ func doubled(letter, code string) []rule {
 
 // rulesByLetter lists the rules for each letter. The first matching rule applies. If none matches, the letter is
 // silent. The comment next to a rule gives an example of a word that the rule is for.
+// Index 0 is for A.
 var rulesByLetter = [26][]rule{
-	'A' - 'A': vowelRules, 'E' - 'A': vowelRules, 'I' - 'A': vowelRules, 'O' - 'A': vowelRules, 'U' - 'A': vowelRules,
+	0: vowelRules, 'E' - 'A': vowelRules, 'I' - 'A': vowelRules, 'O' - 'A': vowelRules, 'U' - 'A': vowelRules,
 	'Y' - 'A': vowelRules,
 	'B' - 'A': doubled("B", "P"), 'F' - 'A': doubled("F", "F"), 'K' - 'A': doubled("K", "K"),
 	'L' - 'A': doubled("L", "L"), 'N' - 'A': doubled("N", "N"), 'Q' - 'A': doubled("Q", "K"),

@@ -316,7 +316,7 @@ func (r *scriptRun) Allowed(args [][]byte) (exists, validArity, allowed bool) {
 // SetRepl implements script.Host.
 func (r *scriptRun) SetRepl(to script.Repl) error {
 	if to != script.ReplAll && r.c.Cfg.RaftGroup != "" {
-		return errors.New("redis.set_repl() is not allowed in a Raft group, because all nodes must apply every write.")
+		return errors.New("redis.set_repl() is not allowed in a Raft group, because all nodes must apply every write")
 	}
 	r.repl = to
 	return nil
