@@ -185,6 +185,14 @@ func (db *DB) touchAllWatched(w *Worker, replacement *DB) {
 	}
 }
 
+// TouchLoaded marks the watchers of all existing keys as changed. It is called after a load into the emptied keyspace,
+// which has created keys without notifying their watchers. The gate must be held exclusively.
+func (s *Space) TouchLoaded(w *Worker) {
+	for _, db := range s.dbs {
+		db.touchAllWatched(w, nil)
+	}
+}
+
 // touchReplaced does the work of touchAllWatched for one key.
 func (db *DB) touchReplaced(w *Worker, sh *Shard, id watchKey, list []*watch, replacement *DB) {
 	k := db.s.Key([]byte(id.key))

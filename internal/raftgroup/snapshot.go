@@ -43,6 +43,12 @@ func (n *Node) Snapshot() {
 	n.advance()
 }
 
+// RetrySnapshot ends the delay that follows a failed TaskSnapshot. The host calls it when the obstacle is gone.
+func (n *Node) RetrySnapshot() {
+	n.snapshots.notBefore = 0
+	n.advance()
+}
+
 func (n *Node) snapshotIsDue() bool {
 	s, d := &n.snapshots, &n.dataset
 	switch {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"time"
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
@@ -166,13 +165,13 @@ func (d *copyDebugger) tunnel(clone *Server) {
 
 // newClone returns a server with a copy of the data. The clone has no listeners.
 func (d *copyDebugger) newClone() (*Server, error) {
-	b, cfg, users, err := d.beginSnapshot()
+	in, out := io.Pipe()
+	cfg, users, err := d.beginCopy(out)
 	if err != nil {
+		in.CloseWithError(err)
 		return nil, err
 	}
 	srv := d.srv
-	in, out := io.Pipe()
-	go srv.copyData(b, out)
 	clone, err := New(cfg, srv.Log)
 	if err != nil {
 		in.CloseWithError(err)
@@ -205,39 +204,43 @@ func (d *copyDebugger) newClone() (*Server, error) {
 	return clone, nil
 }
 
-// beginSnapshot waits until no other snapshot is running and starts one. It also returns the configuration and the ACL
-// users as of the same moment.
-func (d *copyDebugger) beginSnapshot() (b *persistence.BackgroundSave, cfg *config.Config, users string, err error) {
-	srv := d.srv
-	for ; b == nil && err == nil; time.Sleep(time.Millisecond) {
-		if d.ctx.Err() != nil {
-			return nil, nil, "", d.ctx.Err()
-		}
-		err = srv.WithGate(func(w *keyspace.Worker) {
-			w.CloseGate()
-			defer w.OpenGate()
-			if srv.persist.SnapshotRunning() || !srv.persist.Quiescent() {
-				return
-			}
-			w.ReadClock()
-			o := snapshot.Options(srv.Cfg, rdb.Version)
-			b = srv.persist.BeginSnapshot(snapshot.NewSaver(srv.Space, w, srv.Cfg, srv.persist.FileInfo(), o))
+// beginCopy requests a snapshot that is written to out, and waits until it has begun. It returns the configuration for
+// the clone and the ACL users as of that moment.
+func (d *copyDebugger) beginCopy(out *io.PipeWriter) (*config.Config, string, error) {
+	srv, begun := d.srv, make(chan struct{})
+	var cfg *config.Config
+	var users string
+	start := func(w *keyspace.Worker) (done bool) {
+		if d.ctx.Err() == nil {
+			b := srv.persist.BeginRDB(w, snapshot.Options(srv.Cfg, rdb.Version))
+			context.AfterFunc(d.ctx, crash.Guarded(func() { b.Cancel() }))
+			go srv.copyData(b, out)
 			cfg, users = srv.Cfg.Copy(), srv.Users.Text()
-		})
-	}
-	if err == nil {
-		context.AfterFunc(d.ctx, func() {
-			defer crash.Guard()
-			b.Cancel()
-		})
-		cfg.IoThreads, cfg.Save, cfg.Appendonly, cfg.ClusterEnabled = 1, nil, false, false
-		// the clone is standalone, so give it the number of databases that cluster-databases may have set
-		cfg.Databases = srv.Space.Databases()
-		if srv.InGroup() { // the copy is a single server
-			cfg.RaftGroup, cfg.RaftNodes, cfg.Replicaof = "", nil, config.Master{}
+			close(begun)
 		}
+		return true
 	}
-	return b, cfg, users, err
+	err := srv.WithGate(func(w *keyspace.Worker) {
+		w.CloseGate()
+		defer w.OpenGate()
+		srv.persist.Enqueue(d, start)
+		srv.persist.StartQueued(w)
+	})
+	if err != nil {
+		return nil, "", err
+	}
+	select {
+	case <-d.ctx.Done():
+		return nil, "", d.ctx.Err()
+	case <-begun:
+	}
+	cfg.IoThreads, cfg.Save, cfg.Appendonly, cfg.ClusterEnabled = 1, nil, false, false
+	// the clone is standalone, so give it the number of databases that cluster-databases may have set
+	cfg.Databases = srv.Space.Databases()
+	if srv.InGroup() { // the copy is a single server
+		cfg.RaftGroup, cfg.RaftNodes, cfg.Replicaof = "", nil, config.Master{}
+	}
+	return cfg, users, nil
 }
 
 // copyData writes a snapshot to the pipe from which the clone loads. It blocks, so it must run on its own goroutine.
@@ -248,7 +251,7 @@ func (srv *Server) copyData(b *persistence.BackgroundSave, out *io.PipeWriter) {
 		return err
 	})
 	out.CloseWithError(err)
-	srv.persist.EndSnapshot(b)
+	srv.persist.EndSnapshot(b, nil)
 }
 
 // InitSession implements engine.SessionInitializer. It gives the clone's session the client's database, protocol and

@@ -84,7 +84,7 @@ func (srv *Server) loadFiles() (err error) {
 		err = srv.persist.LoadAOFAtStart(state)
 	default:
 		err = srv.persist.LoadRDBAtStart(state, path)
-		if srv.persist.Loaded.Keys != 0 && useAOF && srv.group == nil {
+		if srv.persist.LoadedKeys() != 0 && useAOF && srv.group == nil {
 			srv.Log.Warningf("No append-only file found. Creating one from the data in the RDB file.")
 		}
 	}

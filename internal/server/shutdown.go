@@ -230,7 +230,7 @@ func (srv *Server) syncAOFForShutdown(f config.ShutdownFlags) bool {
 // persistBeforeExit syncs the AOF and saves a snapshot, as the flags and the configuration require. It reports whether
 // the process may exit.
 func (srv *Server) persistBeforeExit(w *keyspace.Worker, f config.ShutdownFlags) bool {
-	if srv.persist.Saving != nil {
+	if srv.persist.Saving() != nil {
 		srv.Log.Warningf("There is a child saving an .rdb. Killing it!")
 		srv.persist.CancelSaveAndRemove()
 	}

@@ -44,7 +44,7 @@ func (m *Master) needsExclusiveTick(w *keyspace.Worker, now time.Time, newSecond
 		receiving = receiving || r.State == snapshotRunning
 		unsettled = unsettled || r.State != Online || r.ackTimedOut(now)
 	})
-	if (waiting && !m.persist.SnapshotRunning()) || (m.savesOnlyForReplicas() && !receiving) {
+	if (waiting && m.hasRoomForSpool() && !m.persist.Queued(m)) || (m.savesOnlyForReplicas() && !receiving) {
 		return true
 	}
 	if !newSecond {
@@ -61,7 +61,8 @@ func (m *Master) tickExclusively(w *keyspace.Worker, now time.Time) {
 	}
 	m.cancelUnneededSnapshot()
 	if m.syncIsDue(w.Now) {
-		m.startSync(w)
+		m.persist.Enqueue(m, m.startQueuedSync)
+		m.persist.StartQueued(w)
 	}
 	if m.lastCron != now.Unix() {
 		m.lastCron = now.Unix()
@@ -105,7 +106,7 @@ func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 	m.Each(func(r *Replica) {
 		r.countInputAsAck()
 		switch {
-		case r.State == snapshotRunning && toSockets:
+		case (r.State == snapshotRunning && toSockets) || r.readsSpool():
 			if r.stuck(r.Buffers.Unsent, w.Now, cfg.ReplTimeout) {
 				m.Log.Warningf("Disconnecting timedout replica (full sync): %s", r.Label())
 				r.KillAsync(w, netpoll.ErrTimeout)
@@ -137,7 +138,7 @@ func (m *Master) cancelUnneededSnapshot() {
 
 // savesOnlyForReplicas reports whether a snapshot is running that is of no use without replicas.
 func (m *Master) savesOnlyForReplicas() bool {
-	return m.persist.Saving != nil && m.persist.Saving == m.syncSnapshot && len(m.Cfg.Save) == 0
+	return m.syncSnapshot != nil && m.persist.Saving() == m.syncSnapshot && len(m.Cfg.Save) == 0
 }
 
 // stuck reports whether the size of the replica's pending output has stayed the same for more than timeoutSec seconds.

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"io"
 	"net"
 	"slices"
 	"strconv"
@@ -8,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"vermilion/internal/base/fsys"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -51,8 +51,12 @@ type Master struct {
 	// Counts of full synchronizations, accepted partial resynchronizations and rejected partial resynchronizations.
 	FullSyncs, PartialSyncs, RejectedPartialSyncs int64
 
-	syncSnapshot *persistence.BackgroundSave // the last snapshot that was started only for replicas
+	syncSnapshot *persistence.BackgroundSave // the last BGSAVE that was started only for replicas
 	diskless     *disklessTransfer           // the running diskless transfer, or nil
+	spools       atomic.Int32                // number of open spools
+	// spoolFailed is set if the last diskless transfer failed because of its spool. The next one does without, so that
+	// replicas can synchronize while the disk is full.
+	spoolFailed bool
 	// TakeOver is called if this server is a replica and its master asks it to become the master (PSYNC ... FAILOVER).
 	// It reports whether the server was promoted.
 	TakeOver func(s *engine.Session, c *command.Ctx) bool
@@ -133,11 +137,11 @@ type Replica struct {
 	// reader is the replica's cursor in the replication stream. It is nil until the master has chosen the replica's
 	// starting offset, and stays nil if the replica requested only a snapshot.
 	reader         *replication.Reader
-	snapshotOffset int64     // replication offset of its snapshot
-	waitFirstAck   bool      // the replica is online, but is sent no stream data until its first REPLCONF ACK
-	waitingSince   int64     // Unix ms at which it started to wait for a snapshot
-	file           fsys.File // the RDB file being sent
-	preamble       string    // the header line to send before the file
+	snapshotOffset int64         // replication offset of its snapshot
+	waitFirstAck   bool          // the replica is online, but is sent no stream data until its first REPLCONF ACK
+	waitingSince   int64         // Unix ms at which it started to wait for a snapshot
+	file           io.ReadCloser // the RDB file or spool being sent
+	preamble       string        // the header line to send before the file
 	// peer is the other connection of a dual-channel replica, or nil. It is written with the gate held exclusively.
 	peer *Replica
 	// Unix ms at which the connection closed; set only if its stream reader is kept open afterward (see unpair)
@@ -249,7 +253,7 @@ func (r *Replica) Leave() {
 
 func (r *Replica) closeFile() {
 	if r.file != nil {
-		_ = r.file.Close() // the file was opened read-only
+		_ = r.file.Close() // the file was only read
 		r.file = nil
 	}
 }

@@ -51,12 +51,14 @@ func (r *Replica) send(buf []byte) {
 func (r *Replica) sendFile() {
 	buf := append(r.Conn.Begin(), r.preamble...)
 	r.preamble = ""
+	r.lastPendingBytes = 0 // the replica is not stuck
 	n, err := r.file.Read(buf[len(buf):min(cap(buf), sendChunkSize)])
 	r.send(buf[:len(buf)+n])
 	switch {
 	case err == nil:
 		r.Conn.WhenSent(r.next)
 	case err == io.EOF:
+		r.waitFirstAck = r.readsSpool() && r.Acked.Load() < 0 // see finishDisklessSync
 		r.closeFile()
 		r.finishFullSync()
 	default:

@@ -27,21 +27,31 @@ import (
 //   - It then posts the new chunk to the event loop of each replica.
 //   - Each loop queues the chunk on the replica's connection, and signals the goroutine once the chunk has been sent.
 //
+// If the replicas hold up other snapshots, the goroutine stops waiting for them; see spool.go.
+//
 // The server does not fork. The log messages in this file that mention a child process, a pipe or a signal are Redis's,
 // and are kept for compatibility.
 type disklessTransfer struct {
 	// While mu is held, no locks are acquired except those needed to queue output on a connection.
 	mu          sync.Mutex
-	progress    sync.Cond
+	master      *Master
+	progress    chan struct{} // see wake
 	b           *persistence.BackgroundSave
 	list        []*disklessTarget // replicas that are still connected
 	chunk       []byte            // overwritten only after it has been sent to all replicas
 	dualChannel bool              // the replicas receive the snapshot over RDB channels
+
+	// Used only by the goroutine that encodes the snapshot.
+	tick     *time.Ticker  // makes wait look at the snapshot queue
+	heldUp   time.Duration // how long it has waited for the replicas while other snapshots were queued
+	spoolDir string        // "" if no spool is to be created
+	spool    *spool        // nil until the transfer is spooled
 }
 
 type disklessTarget struct {
-	r    *Replica
-	busy bool // the current chunk has not been fully sent
+	r      *Replica
+	posted bool // the current chunk has not been queued on the connection yet
+	busy   bool // the current chunk has not been fully sent
 }
 
 // startDisklessTransfer starts a snapshot that is streamed directly to the given replicas. w must hold the gate
@@ -49,14 +59,16 @@ type disklessTarget struct {
 func (m *Master) startDisklessTransfer(w *keyspace.Worker, replicas []*Replica, kind snapshotKind) {
 	o := snapshot.Options(m.Cfg, cmp.Or(kind.version, rdb.Version))
 	o.Compress, o.NoChecksum = o.Compress && !kind.noCompress, o.NoChecksum || kind.noChecksum
-	b := m.persist.BeginSnapshot(snapshot.NewSaver(m.Space, w, m.Cfg, m.persist.FileInfo(), o))
-	t := &disklessTransfer{b: b, dualChannel: kind.dualChannel}
-	t.progress.L = &t.mu
+	b := m.persist.BeginDiskless(w, o)
+	t := &disklessTransfer{master: m, b: b, dualChannel: kind.dualChannel, progress: make(chan struct{}, 1)}
+	if !m.spoolFailed {
+		t.spoolDir = m.Cfg.Dir()
+	}
 	for _, r := range replicas {
 		t.list = append(t.list, &disklessTarget{r: r})
 	}
 	b.OnCancel = t.wake
-	m.persist.Saving, m.diskless, m.syncSnapshot = b, t, b
+	m.diskless = t
 	target := "parent process pipe"
 	if kind.dualChannel {
 		target = "replica socket"
@@ -65,26 +77,52 @@ func (m *Master) startDisklessTransfer(w *keyspace.Worker, replicas []*Replica, 
 	go m.runDisklessTransfer(b, t)
 }
 
-// write sends a chunk to all replicas, after waiting until the previous chunk has been sent.
-func (t *disklessTransfer) write(p []byte) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// write sends p to all replicas, after waiting until the previous chunk has been sent. Once the transfer is spooled, it
+// appends p to the spool instead, and sends from there if the replicas are ready.
+func (t *disklessTransfer) write(p []byte) (err error) {
 	if err := t.wait(); err != nil {
 		return err
 	}
-	t.chunk = append(t.chunk[:0], p...)
+	if t.spool == nil {
+		t.chunk = append(t.chunk[:0], p...)
+	} else {
+		if err := t.spool.append(p); err != nil || t.isBusy() {
+			return err
+		}
+		if t.chunk, err = t.spool.next(t.chunk); err != nil {
+			return err
+		}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for _, target := range t.list {
-		target.busy = true
+		target.posted, target.busy = true, true
 		target.r.Post(func() { t.sendChunk(target) })
 	}
 	return nil
 }
 
-// wait waits until the current chunk has been sent to all replicas or the snapshot is canceled. The caller must hold
-// mu.
+// isBusy reports whether the current chunk has yet to be sent to some replica.
+func (t *disklessTransfer) isBusy() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.ContainsFunc(t.list, func(target *disklessTarget) bool { return target.busy })
+}
+
+// wait waits until the current chunk has been sent to all replicas, or the transfer is spooled or canceled.
 func (t *disklessTransfer) wait() error {
-	for !t.b.IsCanceled() && slices.ContainsFunc(t.list, func(target *disklessTarget) bool { return target.busy }) {
-		t.progress.Wait()
+	for t.spool == nil && t.isBusy() && !t.b.IsCanceled() {
+		began := time.Now()
+		select {
+		case <-t.progress:
+		case <-t.tick.C:
+		}
+		if t.master.persist.HasQueued() {
+			t.heldUp += time.Since(began)
+		}
+		if t.heldUp >= spoolDelay && t.spoolDir != "" {
+			t.startSpooling()
+		}
 	}
 	if t.b.IsCanceled() {
 		return persistence.ErrCanceled
@@ -92,11 +130,24 @@ func (t *disklessTransfer) wait() error {
 	return nil
 }
 
+// startSpooling makes the only attempt to create the transfer's spool.
+func (t *disklessTransfer) startSpooling() {
+	m := t.master
+	var err error
+	if t.spool, err = m.newSpool(t.spoolDir); err != nil {
+		m.Log.Warningf("Other snapshots have to wait for the diskless transfer. Can't create a temporary file: %v", err)
+	} else {
+		m.Log.Noticef("Another snapshot is waiting. Writing the rest of the diskless transfer to a temporary file")
+	}
+	t.spoolDir = ""
+}
+
 // wake makes a blocked call to t.wait check its condition again.
 func (t *disklessTransfer) wake() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.progress.Signal()
+	select {
+	case t.progress <- struct{}{}:
+	default:
+	}
 }
 
 // sendChunk queues the current chunk on a replica's connection. It runs on the replica's event loop.
@@ -108,12 +159,13 @@ func (t *disklessTransfer) sendChunk(target *disklessTarget) {
 	if !slices.Contains(t.list, target) {
 		return
 	}
+	target.posted = false
 	target.r.send(append(target.r.Conn.Begin(), t.chunk...))
 	target.r.Conn.WhenSent(func() {
 		t.mu.Lock()
 		target.busy = false
 		t.mu.Unlock()
-		t.progress.Signal()
+		t.wake()
 	})
 }
 
@@ -124,7 +176,7 @@ func (t *disklessTransfer) remove(r *Replica) {
 	t.list = slices.DeleteFunc(t.list, func(target *disklessTarget) bool { return target.r == r })
 	last := prevLen != 0 && len(t.list) == 0
 	t.mu.Unlock()
-	t.progress.Signal()
+	t.wake()
 	if last && t.b.Cancel() && !t.dualChannel {
 		r.master.Log.Warningf("Diskless rdb transfer, last replica dropped, killing fork child.")
 	}
@@ -134,37 +186,60 @@ func (t *disklessTransfer) remove(r *Replica) {
 // snapshot is framed by a random marker.
 func (m *Master) runDisklessTransfer(b *persistence.BackgroundSave, t *disklessTransfer) {
 	defer crash.Guard()
+	t.tick = time.NewTicker(spoolDelay / 10)
+	defer t.tick.Stop()
 	mark := replication.NewID()
 	err := m.persist.WriteSnapshot(b, t.writerWithHeader("$EOF:"+mark+"\r\n"))
 	if err == nil {
 		err = t.write([]byte(mark))
 	}
 	if err == nil {
-		t.mu.Lock()
 		err = t.wait()
-		t.mu.Unlock()
 	}
-	p := m.persist
-	p.Walker.CloseGate()
-	p.Walker.ReadClock()
-	p.MarkEnded(b)
+	m.persist.EndSnapshot(b, func(w *keyspace.Worker) { m.endDisklessTransfer(w, t, err) })
+}
+
+// endDisklessTransfer is called when the snapshot of a transfer has ended. w holds the gate exclusively.
+func (m *Master) endDisklessTransfer(w *keyspace.Worker, t *disklessTransfer, err error) {
+	t.mu.Lock()
+	targets := t.list
+	t.list = nil // calls of sendChunk that are still posted do nothing
+	t.mu.Unlock()
 	m.diskless = nil
 	m.noteVersionError(err)
-	p.LastSaveSecs, p.LastCopied = int64(time.Since(b.Began)/time.Second), b.Copied.Load()
+	if m.spoolFailed = errors.Is(err, errSpool); m.spoolFailed {
+		m.Log.Warningf("Diskless rdb transfer: %v", err)
+	}
 	switch {
 	case err == nil:
-		m.Log.Noticef("Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(t.list))
+		m.Log.Noticef("Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(targets))
 		m.Log.Noticef("Background RDB transfer terminated with success")
 	case errors.Is(err, persistence.ErrCanceled) && !t.dualChannel:
 		m.Log.Warningf("Background transfer terminated by signal %d", 10)
 	default:
 		m.Log.Warningf("Background transfer error")
 	}
-	for _, target := range slices.Clone(t.list) {
-		m.finishDisklessSync(p.Walker, target.r, err)
+	for _, target := range targets {
+		if err == nil && t.spool != nil {
+			t.sendRemainder(target)
+		} else {
+			m.finishDisklessSync(w, target.r, err)
+		}
 	}
-	p.Walker.OpenAndLeave()
-	close(b.Done)
+	if t.spool != nil {
+		_ = t.spool.Close() // cannot fail
+	}
+}
+
+// sendRemainder lets a replica continue from the complete spool at its own pace. The gate must be held exclusively.
+func (t *disklessTransfer) sendRemainder(target *disklessTarget) {
+	var unsent []byte
+	if target.posted {
+		unsent = t.chunk
+	}
+	r := target.r
+	r.State, r.file = sendingFile, t.spool.remainder(unsent)
+	r.Post(r.next)
 }
 
 // writerWithHeader returns a wrapper around t.write that prepends a header to the first chunk.
@@ -221,11 +296,13 @@ func (m *Master) sendFiles(w *keyspace.Worker, err error, path string) {
 }
 
 // openFor opens the RDB file at path for sending to r.
-func (m *Master) openFor(r *Replica, path string) (err error) {
-	if r.file, err = m.FS.OpenFile(path, os.O_RDONLY, 0); err != nil {
+func (m *Master) openFor(r *Replica, path string) error {
+	file, err := m.FS.OpenFile(path, os.O_RDONLY, 0)
+	if err != nil {
 		return err
 	}
-	info, err := r.file.Stat()
+	r.file = file
+	info, err := file.Stat()
 	if err != nil {
 		r.closeFile()
 		return err

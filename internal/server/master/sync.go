@@ -17,7 +17,7 @@ import (
 // offset. Any other replica receives a snapshot, followed by the stream from the snapshot's offset:
 //
 //	PSYNC ──> register ──> waitSnapshot ──> snapshotRunning ──> sendingFile ──> Online  disk-based
-//	               │                               └────────────────────────────^       diskless
+//	               │                               └────────────────────────────^       diskless, unless spooled
 //	               └── +CONTINUE ───────────────────────────────────────────────^       partial resynchronization
 
 // syncCommand implements SYNC and PSYNC replicationid offset [FAILOVER]. It runs with the gate held exclusively.
@@ -127,7 +127,7 @@ func (m *Master) logPartialResyncFailure(r *Replica, st *replication.State, id s
 // requestFullSync arranges a full synchronization. The replica joins the running snapshot, starts a new one, or waits
 // for a later one. w holds the gate exclusively.
 func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
-	cfg, saving := m.Cfg, m.persist.Saving
+	cfg, saving := m.Cfg, m.persist.Saving()
 	r.waitingSince = w.Now
 	if cfg.ReplDisableTcpNodelay {
 		r.Conn.SetNoDelay(false)
@@ -158,7 +158,7 @@ func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 		}
 	case cfg.ReplDisklessSync && r.eof && cfg.ReplDisklessSyncDelay != 0:
 		m.Log.Noticef("Delay next BGSAVE for diskless SYNC")
-	case m.persist.SnapshotRunning():
+	case m.persist.MustQueue() || !m.hasRoomForSpool():
 		m.Log.Noticef("No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed")
 	default:
 		m.startSync(w)
@@ -194,7 +194,7 @@ func (m *Master) createBacklog() {
 	m.Log.Noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", st.ID, st.PrevID)
 }
 
-// syncIsDue reports whether to start the snapshot that replicas are waiting for. A diskless transfer is delayed by
+// syncIsDue reports whether to request the snapshot that replicas are waiting for. A diskless transfer is delayed by
 // repl-diskless-sync-delay, so that more replicas can share it. The gate must be held exclusively.
 func (m *Master) syncIsDue(now int64) bool {
 	cfg, waiting, longest := m.Cfg, 0, int64(0)
@@ -205,9 +205,17 @@ func (m *Master) syncIsDue(now int64) bool {
 		}
 	})
 	maxReplicas := cfg.ReplDisklessSyncMaxReplicas
-	return waiting != 0 && !m.persist.SnapshotRunning() &&
+	return waiting != 0 && m.hasRoomForSpool() &&
 		(!cfg.ReplDisklessSync || (maxReplicas > 0 && waiting >= maxReplicas) ||
 			longest >= int64(cfg.ReplDisklessSyncDelay)*1000)
+}
+
+// startQueuedSync is the master's request in the snapshot queue.
+func (m *Master) startQueuedSync(w *keyspace.Worker) (done bool) {
+	if m.syncIsDue(w.Now) { // the replicas may have left
+		m.startSync(w)
+	}
+	return true
 }
 
 // startSync starts a snapshot for all waiting replicas that need the same snapshotKind as the first one. w must hold
@@ -255,10 +263,10 @@ func (m *Master) startSync(w *keyspace.Worker) {
 		m.startDisklessTransfer(w, list, want)
 	} else {
 		m.persist.StartSave(w)
-		m.syncSnapshot = m.persist.Saving
+		m.syncSnapshot = m.persist.Saving()
 		m.fileIsForSync = m.Cfg.RdbDelSyncFiles
 	}
-	if b := m.persist.Saving; b != nil {
+	if b := m.persist.Saving(); b != nil {
 		m.SnapshotBegins(w.Now, b.Done)
 	}
 }

@@ -49,7 +49,6 @@ type aofState struct {
 
 	waitRewrite bool // appendonly is yes, but the log will start only with the next rewrite
 	Rewriting   *rewrite
-	scheduled   bool
 	Failed      bool // the last rewrite failed
 	lastSecs    int64
 	rewrites    int64
@@ -211,8 +210,8 @@ func (p *Persistence) exitIfFatal(log *aof.Log) {
 func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 	var b *BackgroundSave
 	w.Exclusively(func() {
-		b = p.BeginSnapshot(p.newBaseEncoder(w))
-		// INFO reports Snapshots as the number of forks. Redis does not fork here, so undo BeginSnapshot's increment.
+		b = p.beginSnapshot(p.newBaseEncoder(w))
+		// INFO reports Snapshots as the number of forks. Redis does not fork here, so undo beginSnapshot's increment.
 		p.Snapshots--
 	})
 	err := p.WriteSnapshot(b, func(chunk []byte) error {
@@ -222,7 +221,7 @@ func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 		_, err := f.Write(chunk)
 		return err
 	})
-	p.EndSnapshot(b)
+	p.EndSnapshot(b, nil)
 	if err == nil {
 		err = b.SetVersion(f)
 	}
@@ -290,7 +289,8 @@ func (p *Persistence) StopAOF() {
 		p.Log.Noticef("Killing running AOF rewrite child: %d", os.Getpid())
 		p.CancelRewrite()
 	}
-	a.waitRewrite, a.scheduled = false, false
+	a.waitRewrite = false
+	p.withdraw(forRewrite)
 	if a.Log == nil {
 		return
 	}
@@ -381,8 +381,9 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 		p.StopAOF()
 		return nil
 	}
-	a.waitRewrite, a.scheduled = true, true
-	if p.SnapshotRunning() {
+	a.waitRewrite = true
+	p.scheduleRewrite()
+	if p.MustQueue() {
 		p.Log.Noticef("AOF was enabled but there is already another background operation. An AOF background was " +
 			"scheduled to start when possible.")
 		return nil
@@ -392,7 +393,7 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 		return nil
 	}
 	if p.startRewrite(p.Space.GateHolder()) != nil {
-		a.scheduled = true // the cron retries, unless CONFIG SET rolls the parameter back
+		p.scheduleRewrite() // the cron retries, unless CONFIG SET rolls the parameter back
 		return config.Refusal("Unable to turn on AOF. Check server logs.")
 	}
 	return nil
@@ -402,7 +403,7 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 func (p *Persistence) tickAOF(w *keyspace.Worker, now time.Time) {
 	w.Enter()
 	log := p.AOF.Log
-	background := p.SnapshotRunning()
+	background := p.snapshotRunning()
 	w.Leave()
 	if log != nil {
 		log.SetBackground(background)

@@ -230,7 +230,7 @@ func (p *Persistence) setExpiryMode(w *keyspace.Worker, m keyspace.ExpiryMode) {
 
 // setLoadStats stores the statistics of a load for INFO. w must hold the gate either exclusively or not at all.
 func (p *Persistence) setLoadStats(w *keyspace.Worker, stats snapshot.Loaded) {
-	exclusively(w, func() { p.Loaded = stats })
+	exclusively(w, func() { p.loaded = stats })
 }
 
 // exclusively runs f while w holds the gate exclusively. On entry, w must hold the gate either exclusively or not at
@@ -245,7 +245,7 @@ func exclusively(w *keyspace.Worker, f func()) {
 
 // loadPreamble loads the RDB preamble of an AOF file and returns its length in bytes.
 func (p *Persistence) loadPreamble(in io.Reader, workers []*keyspace.Worker, state *Loading) (int64, error) {
-	stats, err := p.LoadFrom(in, state, workers, loadPreamble)
+	stats, err := p.loadFrom(in, state, workers, loadPreamble)
 	if err != nil {
 		return 0, err
 	}
@@ -270,7 +270,7 @@ func (p *Persistence) ReloadAOF(w *keyspace.Worker) error {
 		return errLoadAOF
 	}
 	p.CancelBackup("debug loadaof executed")
-	p.ClearDataset(w, false)
+	p.clearDataset(w, false)
 	hook := p.Space.Hooks.Log
 	p.Space.Hooks.Log = nil
 	state := &Loading{LoadState: engine.LoadState{Began: time.Now()}}

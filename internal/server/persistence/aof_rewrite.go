@@ -38,8 +38,8 @@ func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 	switch {
 	case a.Rewriting != nil:
 		c.Error("ERR Background append only file rewriting already in progress")
-	case p.SnapshotRunning() || s.InMulti():
-		a.scheduled = true
+	case p.MustQueue() || s.InMulti():
+		p.scheduleRewrite()
 		a.Limiter.Reset() // an explicit request bypasses the backoff that follows failed rewrites
 		c.Status("Background append only file rewriting scheduled")
 	default:
@@ -55,7 +55,7 @@ func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 // startRewrite starts an AOF rewrite. w must hold the gate exclusively, and no snapshot may be running.
 func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 	a := &p.AOF
-	a.scheduled = false
+	p.withdraw(forRewrite)
 	r := &rewrite{rdbPreamble: p.Cfg.AofUseRdbPreamble, incrementalSync: p.Cfg.AofRewriteIncrementalFsync}
 	if a.Log == nil {
 		if r.foreign, err = p.findSet(); err != nil {
@@ -81,7 +81,7 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 		return err
 	}
 	a.waitRewrite = false
-	r.BackgroundSave = p.BeginSnapshot(p.newBaseEncoder(w))
+	r.BackgroundSave = p.beginSnapshot(p.newBaseEncoder(w))
 	a.Rewriting = r
 	p.Log.Noticef("Background append only file rewriting started by pid %d", os.Getpid())
 	go p.runRewrite(r, p.Cfg.Dir())
@@ -137,13 +137,12 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 				logfile.Strerror(err))
 		}
 	}
+	p.EndSnapshot(r.BackgroundSave, func(*keyspace.Worker) { p.finishRewrite(r, err) })
+}
+
+// finishRewrite records the result of a rewrite. The gate must be held exclusively.
+func (p *Persistence) finishRewrite(r *rewrite, err error) {
 	a := &p.AOF
-	p.Walker.CloseGate()
-	defer func() {
-		p.Walker.OpenAndLeave()
-		close(r.Done)
-	}()
-	p.MarkEnded(r.BackgroundSave)
 	a.Rewriting = nil
 	a.lastSecs = int64(time.Since(r.Began) / time.Second)
 	if err == nil {
@@ -155,11 +154,13 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 		return
 	}
 	a.Owned = a.Owned && !r.foreign
-	if r.initial { // the failure has closed the new aof.Log, so detach it and let the cron retry
+	if r.initial { // the failure has closed the new aof.Log, so detach it and retry
 		p.detachLog()
 		// If the dataset is not fully loaded, do not retry. ChangeLoading restarts the AOF when loading ends.
 		a.waitRewrite = p.Cfg.Appendonly && !p.Incomplete()
-		a.scheduled = a.waitRewrite
+		if a.waitRewrite {
+			p.scheduleRewrite()
+		}
 	}
 	if errors.Is(err, ErrCanceled) {
 		p.Log.Warningf("Background AOF rewrite terminated by signal %d", 10)
@@ -233,36 +234,40 @@ func (p *Persistence) CancelRewrite() {
 	}
 }
 
-// maybeStartRewrite starts a scheduled or automatic rewrite if one is due, and reports whether it made an attempt. w
-// must hold the gate exclusively, and no snapshot may be running.
-func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool {
-	a := &p.AOF
-	if a.scheduled {
-		if limited, minutes := a.Limiter.Limited(now.Unix()); limited {
-			p.logRewriteBackoff(minutes)
+// scheduleRewrite queues a rewrite. The gate must be held exclusively.
+func (p *Persistence) scheduleRewrite() {
+	p.Enqueue(forRewrite, func(w *keyspace.Worker) (done bool) {
+		if p.Incomplete() || p.rewriteIsBackingOff(time.Now()) {
 			return false
 		}
-		if p.startRewrite(w) != nil {
-			// Retry only the initial rewrite of a newly enabled AOF, which cannot start without it.
-			a.scheduled = a.waitRewrite
-			a.Limiter.Failed()
+		if p.startRewrite(w) == nil {
+			return true
 		}
-		return true
-	}
+		p.AOF.Limiter.Failed()
+		if p.AOF.waitRewrite { // retry only the initial rewrite of a newly enabled AOF, which cannot start without it
+			p.scheduleRewrite()
+		}
+		return !p.AOF.waitRewrite
+	})
+}
+
+// maybeStartRewrite starts an automatic rewrite if one is due, and reports whether it made an attempt. w must hold the
+// gate exclusively, and no snapshot may be running.
+func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool {
+	a := &p.AOF
 	if a.Log == nil {
 		return false
 	}
 	if name := a.Log.MissingFile(); name != "" {
 		p.Log.Warningf("The AOF file %s has been deleted. Scheduled an AOF rewrite to recreate it.", name)
-		a.scheduled = true
+		p.scheduleRewrite()
 		return false
 	}
 	growth, outgrown := p.aofGrowth()
 	if !outgrown {
 		return false
 	}
-	if limited, minutes := a.Limiter.Limited(now.Unix()); limited {
-		p.logRewriteBackoff(minutes)
+	if p.rewriteIsBackingOff(now) {
 		return false
 	}
 	p.Log.Noticef("Starting automatic rewriting of AOF on %d%% growth", growth)
@@ -273,8 +278,8 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 // rewriteMayBeDue reports whether maybeStartRewrite may have something to do. The caller must hold the gate.
 func (p *Persistence) rewriteMayBeDue() bool {
 	a := &p.AOF
-	if a.scheduled || a.Log == nil {
-		return a.scheduled
+	if a.Log == nil || a.Rewriting != nil || p.Queued(forRewrite) {
+		return false
 	}
 	_, outgrown := p.aofGrowth()
 	return outgrown || a.Log.MissingFile() != ""
@@ -287,11 +292,15 @@ func (p *Persistence) aofGrowth() (percent int64, outgrown bool) {
 	return percent, limit != 0 && percent >= limit && stats.CurrentSize > int64(p.Cfg.AutoAofRewriteMinSize)
 }
 
-func (p *Persistence) logRewriteBackoff(minutes int) {
-	if minutes != 0 {
+// rewriteIsBackingOff reports whether rewrites have failed too often to start another now. The gate must be held
+// exclusively.
+func (p *Persistence) rewriteIsBackingOff(now time.Time) bool {
+	limited, minutes := p.AOF.Limiter.Limited(now.Unix())
+	if limited && minutes != 0 {
 		p.Log.Warningf("Background AOF rewrite has repeatedly failed and triggered the limit, will retry in %d minutes",
 			minutes)
 	}
+	return limited
 }
 
 // RemoveRewriteFile removes the temporary file of a canceled rewrite. It is needed at shutdown, because the process may

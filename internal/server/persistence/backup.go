@@ -156,9 +156,8 @@ func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backu
 		*current = backup{backupState: b.backupState}
 	default:
 		current.set, current.log, current.logRewrite = b.set, b.log, b.logRewrite
-		if !p.SnapshotRunning() && !p.Incomplete() && p.Quiescent() {
-			p.beginBackup(p.Cron.Worker)
-		}
+		p.Enqueue(forBackup, p.beginBackup)
+		p.StartQueued(p.Cron.Worker)
 		w.OK()
 	}
 }
@@ -225,11 +224,12 @@ func (p *Persistence) prepareBackupDir(files aof.Options) (refusal string) {
 	return ""
 }
 
-// beginBackup starts the snapshot of a pending backup whose files exist. w must hold the gate exclusively, and no
-// snapshot may be running.
-func (p *Persistence) beginBackup(w *keyspace.Worker) {
+// beginBackup is the request of forBackup. It starts the snapshot of a pending backup whose files exist.
+func (p *Persistence) beginBackup(w *keyspace.Worker) (done bool) {
+	if p.Incomplete() {
+		return false
+	}
 	b := &p.backup
-	w.ReadClock()
 	b.logRewrite.StartAt(p.Changes.Replicas.End.Load())
 	p.Changes.Attach(&p.backupSink, b.log)
 	r := &rewrite{
@@ -237,30 +237,27 @@ func (p *Persistence) beginBackup(w *keyspace.Worker) {
 		rdbPreamble:     p.Cfg.AofUseRdbPreamble,
 		incrementalSync: p.Cfg.AofRewriteIncrementalFsync,
 	}
-	r.BackgroundSave = p.BeginSnapshot(p.newBaseEncoder(w))
+	r.BackgroundSave = p.beginSnapshot(p.newBaseEncoder(w))
 	b.base, b.phase, b.start = r, backupSnapshotting, time.Now().Unix()
 	p.Log.Noticef("Backup started in %s", p.Cfg.Backupdirname)
 	go p.writeBackupBase(r, b.set.Dir)
+	return true
 }
 
 // writeBackupBase writes the backup's base file. It runs on its own goroutine.
 func (p *Persistence) writeBackupBase(r *rewrite, dir string) {
 	defer crash.Guard()
 	err := p.writeRewrite(r, dir)
-	p.Walker.CloseGate()
-	defer func() {
-		p.Walker.OpenAndLeave()
-		close(r.Done)
-	}()
-	p.MarkEnded(r.BackgroundSave)
-	b := &p.backup
-	switch {
-	case b.base != r: // the backup was aborted in the meantime
-	case err != nil:
-		p.CancelBackup(logfile.Strerror(err))
-	default:
-		b.base, b.phase = nil, backupIncrementing
-	}
+	p.EndSnapshot(r.BackgroundSave, func(*keyspace.Worker) {
+		b := &p.backup
+		switch {
+		case b.base != r: // the backup was aborted in the meantime
+		case err != nil:
+			p.CancelBackup(logfile.Strerror(err))
+		default:
+			b.base, b.phase = nil, backupIncrementing
+		}
+	})
 }
 
 // CancelBackup aborts the backup in progress, if any, and removes its files in the background. It never waits for the
@@ -271,6 +268,7 @@ func (p *Persistence) CancelBackup(reason string) {
 		return
 	}
 	b.phase, b.reason = backupFailed, reason
+	p.withdraw(forBackup)
 	p.Log.Warningf("Backup failed: %s", reason)
 	p.Changes.Attach(&p.backupSink, nil)
 	if b.base != nil {

@@ -33,16 +33,10 @@ func (b *BackgroundSave) Cancel() (first bool) {
 // IsCanceled reports whether Cancel has been called. Any goroutine may call it.
 func (b *BackgroundSave) IsCanceled() bool { return b.canceled.Load() }
 
-// SnapshotRunning reports whether a new snapshot has to wait. That is the case while any snapshot is running, and while
-// a canceled snapshot or a stopped AOF log is still using its files. The caller must hold the gate.
-func (p *Persistence) SnapshotRunning() bool {
-	return p.running != nil || p.Saving != nil || p.AOF.logClosing()
-}
-
 // CancelSave cancels a running snapshot for an RDB file or for replicas. The gate must be held exclusively.
 func (p *Persistence) CancelSave() {
-	if p.Saving != nil {
-		p.Saving.Cancel()
+	if p.saving != nil {
+		p.saving.Cancel()
 	}
 }
 
@@ -56,26 +50,16 @@ func (p *Persistence) CancelSaveAndRemove() {
 	_ = p.FS.Remove(filepath.Join(p.Cfg.Dir(), tempBackgroundRDB())) // the file may not exist
 }
 
-// MarkEnded records that b is no longer running. The gate must be held exclusively. The caller must close b.Done after
-// releasing the gate.
-func (p *Persistence) MarkEnded(b *BackgroundSave) {
-	if p.running == b {
-		p.running = nil
-	}
-	// FLUSHALL cancels a running save and starts its own at once, so Saving may no longer refer to b.
-	if p.Saving == b {
-		p.Saving = nil
-	}
-}
-
 // CloseGateAfterSnapshots acquires the gate exclusively at a moment when no snapshot is running, so that the caller can
 // replace the dataset or its files. It cancels a running snapshot, and releases the gate while waiting for that
 // snapshot to end. If ctx is done, it stops waiting, so a snapshot may still be running. It always returns with the
 // gate held.
 func (p *Persistence) CloseGateAfterSnapshots(w *keyspace.Worker, ctx context.Context) {
+	p.queue.holds.Add(1)
+	defer p.queue.holds.Add(-1)
 	for {
 		p.CloseGateBetweenScripts(w, ctx)
-		b := cmp.Or(p.running, p.Saving)
+		b := cmp.Or(p.running, p.saving)
 		if b == nil || ctx.Err() != nil {
 			return
 		}

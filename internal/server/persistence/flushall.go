@@ -31,8 +31,8 @@ func (p *Persistence) saveAfterFlush(w *keyspace.Worker) (written <-chan struct{
 		return nil
 	}, func() {})
 	b := &BackgroundSave{snapshotEncoder: saver, Began: time.Now(), dirty: p.dirty(), Done: make(chan struct{})}
-	prev := p.Saving
-	p.Saving = b
+	prev := p.saving
+	p.saving = b
 	go p.runSaveAfterFlush(b, prev, data, p.Cfg.Dir(), p.Cfg.Dbfilename)
 	return b.Done
 }
@@ -56,8 +56,7 @@ func (p *Persistence) runSaveAfterFlush(b, prev *BackgroundSave, data []byte, di
 			file.Remove()
 		}
 	}
-	p.flusher.Exclusively(func() {
-		p.MarkEnded(b)
+	p.EndSnapshot(b, func(*keyspace.Worker) {
 		if err == nil {
 			p.recordSave(b.dirty, time.Now())
 			p.Log.Noticef("DB saved on disk")
@@ -65,5 +64,4 @@ func (p *Persistence) runSaveAfterFlush(b, prev *BackgroundSave, data []byte, di
 			p.Log.Warningf("%v", err)
 		}
 	})
-	close(b.Done)
 }

@@ -14,8 +14,8 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer, changes int64) {
 	state := p.Load.Load()
 	i.Num("loading", infotext.Flag(state != nil && !state.Async))
 	processed, total, copied := int64(0), int64(0), int64(0)
-	if p.Saving != nil {
-		processed, total, copied = p.Saving.Written(), p.Saving.Total(), p.Saving.Copied.Load()
+	if p.saving != nil {
+		processed, total, copied = p.saving.Written(), p.saving.Total(), p.saving.Copied.Load()
 	}
 	i.Num("async_loading", infotext.Flag(state != nil && state.Async))
 	i.Num("current_cow_peak", copied)
@@ -29,16 +29,16 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer, changes int64) {
 	i.Num("current_save_keys_processed", processed)
 	i.Num("current_save_keys_total", total)
 	i.Num("rdb_changes_since_last_save", changes-p.savedDirty)
-	i.Num("rdb_bgsave_in_progress", infotext.Flag(p.Saving != nil))
+	i.Num("rdb_bgsave_in_progress", infotext.Flag(p.saving != nil))
 	i.Num("rdb_last_save_time", p.lastSave.Load())
 	i.Word("rdb_last_bgsave_status", infotext.OkOrErr(!p.saveFailed))
-	i.Num("rdb_last_bgsave_time_sec", p.LastSaveSecs)
-	i.Num("rdb_current_bgsave_time_sec", p.Saving.seconds())
+	i.Num("rdb_last_bgsave_time_sec", p.lastSaveSecs)
+	i.Num("rdb_current_bgsave_time_sec", p.saving.seconds())
 	i.Num("rdb_saves", p.saves)
 	i.Num("rdb_saves_consecutive_failures", p.failures)
-	i.Num("rdb_last_cow_size", p.LastCopied)
-	i.Num("rdb_last_load_keys_expired", p.Loaded.Expired)
-	i.Num("rdb_last_load_keys_loaded", p.Loaded.Keys)
+	i.Num("rdb_last_cow_size", p.lastCopied)
+	i.Num("rdb_last_load_keys_expired", p.loaded.Expired)
+	i.Num("rdb_last_load_keys_loaded", p.loaded.Keys)
 	p.infoAOF(i)
 	if p.backup.phase != backupIdle { // Redis 8.8 does not have this field, so it is shown only while there is a backup
 		i.Num("backup_in_progress", infotext.Flag(p.backup.active()))
@@ -61,7 +61,7 @@ func (p *Persistence) infoAOF(i *infotext.Writer) {
 	}
 	i.Num("aof_enabled", infotext.Flag(a.Enabled()))
 	i.Num("aof_rewrite_in_progress", infotext.Flag(a.Rewriting != nil))
-	i.Num("aof_rewrite_scheduled", infotext.Flag(a.scheduled))
+	i.Num("aof_rewrite_scheduled", infotext.Flag(p.Queued(forRewrite)))
 	i.Num("aof_last_rewrite_time_sec", a.lastSecs)
 	i.Num("aof_current_rewrite_time_sec", seconds)
 	i.Word("aof_last_bgrewrite_status", infotext.OkOrErr(!a.Failed))

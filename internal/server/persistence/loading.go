@@ -36,8 +36,8 @@ type Loading struct {
 	savedUsedMemory atomic.Int64 // rdb_used_mem: memory usage in bytes when the file was saved
 	Stream          savedStream
 
-	// Staged, if not nil, receives the state outside the keys, in place of the live sections.
-	Staged dataset.Staged
+	// staged, if not nil, receives the state outside the keys, in place of the live sections.
+	staged dataset.Staged
 }
 
 // noteExpired is called for each key that is skipped because it has expired.
@@ -80,14 +80,14 @@ func (p *Persistence) SetLoading(state *Loading) {
 
 // LoadRDBAtStart loads the RDB file, if there is one.
 func (p *Persistence) LoadRDBAtStart(state *Loading, path string) error {
-	p.KnownFile.record(p.FS, path)
+	p.knownFile.record(p.FS, path)
 	return p.startFromRDB(state, path)
 }
 
 func (p *Persistence) startFromRDB(state *Loading, path string) error {
 	mode := loadData
 	if p.IsReplica() {
-		mode = LoadReplica
+		mode = loadReplica
 	}
 	stats, found, err := p.loadRDB(path, p.Loaders, mode)
 	p.setLoadStats(p.Loaders[0], stats)
@@ -144,7 +144,7 @@ func (p *Persistence) loadRDB(
 	if info, err := f.Stat(); err == nil {
 		state.Total.Store(info.Size())
 	}
-	stats, err = p.LoadFrom(f, state, workers, mode)
+	stats, err = p.loadFrom(f, state, workers, mode)
 	return stats, true, err
 }
 
@@ -156,11 +156,11 @@ const (
 	loadMerge          // keys in the file replace existing keys (DEBUG RELOAD MERGE)
 	// AOF preamble; expired keys are loaded too, because the commands that follow in the AOF delete them
 	loadPreamble
-	LoadReplica // on a replica; expired keys are kept until the master deletes them
+	loadReplica // on a replica; expired keys are kept until the master deletes them
 )
 
-// LoadFrom loads an RDB stream into the keyspace that the workers belong to.
-func (p *Persistence) LoadFrom(
+// loadFrom loads an RDB stream into the keyspace that the workers belong to.
+func (p *Persistence) loadFrom(
 	in io.Reader, state *Loading, workers []*keyspace.Worker, mode loadMode,
 ) (stats snapshot.Loaded, err error) {
 	for _, w := range workers {
@@ -185,13 +185,13 @@ func (p *Persistence) LoadFrom(
 	space := workers[0].Space()
 	skipper := invalidKeys{log: p.Log}
 	stats, err = snapshot.Load(space, in, snapshot.LoadOptions{
-		Invalid:      skipper.handler(p.Cfg.RdbSkipInvalidKeys && mode != LoadReplica),
+		Invalid:      skipper.handler(p.Cfg.RdbSkipInvalidKeys && mode != loadReplica),
 		Cfg:          p.Cfg,
 		Workers:      workers,
 		Guards:       guards,
 		Merge:        mode == loadMerge,
 		SkipChecksum: p.Payloads.SkipChecksum,
-		DropExpired:  mode != loadPreamble && mode != LoadReplica,
+		DropExpired:  mode != loadPreamble && mode != loadReplica,
 		Progress:     state.Loaded.Store,
 		Function:     records.library,
 		Aux:          records.aux,
@@ -229,8 +229,8 @@ type recordLoader struct {
 
 func (l recordLoader) load(r dataset.Record) (ok bool, err error) {
 	var sections dataset.Loader = l.persist.Hooks.Sections
-	if l.state.Staged != nil {
-		sections = l.state.Staged
+	if l.state.staged != nil {
+		sections = l.state.staged
 	}
 	r.Replace = l.replace
 	exclusively(l.w, func() { ok, err = sections.Load(r) })
@@ -267,13 +267,6 @@ func (l recordLoader) moduleAux(m *rdb.Module) {
 	if err != nil {
 		l.persist.Log.Warningf("Can't read all search index definitions: %v", err)
 	}
-}
-
-// ClearDataset removes all keys and all other state of the dataset, before it is loaded again. w must hold the gate
-// exclusively.
-func (p *Persistence) ClearDataset(w *keyspace.Worker, lazy bool) {
-	p.Space.FlushAll(w, lazy)
-	p.Hooks.Sections.Clear()
 }
 
 // maxEmptyKeysLogged limits how many empty keys (collections without elements, which are skipped) are named in the
@@ -375,14 +368,14 @@ func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error 
 		}
 	}
 	if flush {
-		p.ClearDataset(w, false)
+		p.clearDataset(w, false)
 	}
 	mode := loadData
 	if merge {
 		mode = loadMerge
 	}
 	stats, found, err := p.loadRDB(filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename), []*keyspace.Worker{w}, mode)
-	p.Loaded = stats
+	p.loaded = stats
 	if err != nil || !found {
 		return errors.New("ERR Error trying to load the RDB dump, check server logs")
 	}

@@ -20,11 +20,11 @@ type Persistence struct {
 	savedDirty      int64           // the dataset's change count (see dirty) as of that save
 	saveFailed      bool            // the last BGSAVE failed
 	lastSaveAttempt int64           // Unix time in seconds at which the last BGSAVE started
-	LastSaveSecs    int64           // duration of the last BGSAVE; -1 if there was none
+	lastSaveSecs    int64           // duration of the last BGSAVE; -1 if there was none
 	saves           int64           // number of SAVE and BGSAVE attempts
-	LastCopied      int64           // copy-on-write bytes of the last BGSAVE; see BackgroundSave.Copied
-	scheduled       bool            // start BGSAVE when the running snapshot ends
-	Saving          *BackgroundSave // the running snapshot for an RDB file or for replicas, or nil
+	lastCopied      int64           // copy-on-write bytes of the last BGSAVE; see BackgroundSave.Copied
+	saving          *BackgroundSave // the running snapshot for an RDB file or for replicas, or nil
+	queue           snapshotQueue
 	AOF             aofState
 	backup          backup
 	backupSink      propagate.Sink  // feeds writes to the backup's log
@@ -33,15 +33,15 @@ type Persistence struct {
 	Snapshots       int64           // snapshots started since the statistics were reset
 	StartPause      time.Duration   // how long starting the latest snapshot blocked all clients
 
-	Loaded   snapshot.Loaded
+	loaded   snapshot.Loaded
 	Load     atomic.Pointer[Loading] // nil unless data is being loaded
 	Starting sync.Mutex              // held during the initial load
 
 	renameMu sync.Mutex // held while a snapshot file is created or renamed, which may be slow
-	// KnownFile identifies the RDB file that this server last loaded or wrote. To change it, hold renameMu, or hold the
-	// gate exclusively while no snapshot is running.
-	KnownFile  FileIdentity
-	skippedRDB bool                   // the server loaded preload-file instead of its RDB file; guarded like KnownFile
+	// knownFile identifies the RDB file that this server last loaded or wrote. After the initial load, it is
+	// guarded by renameMu.
+	knownFile  fileIdentity
+	skippedRDB bool                   // the server loaded preload-file instead of its RDB file; guarded like knownFile
 	tempDir    atomic.Pointer[string] // directory of the last temporary file, or nil
 
 	// The following hooks are set before the server starts.
@@ -60,8 +60,7 @@ type Persistence struct {
 	// position at which the file was saved.
 	RestorePosition func(at ReplPosition)
 
-	Walker         *keyspace.Worker   // walks the keyspace for snapshots
-	flusher        *keyspace.Worker   // used by the goroutine that writes the RDB file after FLUSHALL
+	walker         *keyspace.Worker   // walks the keyspace for snapshots
 	Loaders        []*keyspace.Worker // used for loading
 	ShutdownSignal atomic.Int32       // number of a pending shutdown signal, or 0
 
@@ -80,7 +79,7 @@ func New(e *engine.Engine) *Persistence {
 		l.Ctx.FlushAll = func(w *keyspace.Worker, lazy bool) { p.flushAll(l, w, lazy) }
 	}
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, p.flushBeforeReplies)
-	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.maybeStartSnapshot, p.tickAOF, p.tickBackup)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.tickQueue, p.tickAOF, p.tickBackup)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, p.resetPersistenceStats)
 	e.Hooks.DiskError = p.DiskErrorReply
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(delta time.Duration) {
@@ -97,9 +96,9 @@ const retryDelay = 5
 
 func (p *Persistence) initPersistence() {
 	p.lastSave.Store(p.Lifecycle.Started.Unix())
-	p.LastSaveSecs = -1
+	p.lastSaveSecs = -1
 	p.AOF.init()
-	p.Walker, p.flusher = p.Space.NewWorker(), p.Space.NewWorker()
+	p.walker, p.queue.ender = p.Space.NewWorker(), p.Space.NewWorker()
 	if !p.Cfg.Sentinel { // a Sentinel has no data to load
 		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.Lifecycle.Started}})
 	}
@@ -125,48 +124,51 @@ func (p *Persistence) dirty() (n int64) {
 	return n
 }
 
-// maybeStartSnapshot starts at most one of the following: a pending backup, an AOF rewrite that is due, or a BGSAVE
-// that a save rule or BGSAVE SCHEDULE requires. The cron calls it without holding the gate.
-func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
-	if p.Loading() || !p.snapshotMayBeDue(w, now) {
+// tickQueue requests a snapshot if a rule calls for one, and starts a request that EndSnapshot could not start. It
+// first holds the gate in shared mode, so that an ordinary cycle of the cron does not stop the event loops.
+func (p *Persistence) tickQueue(w *keyspace.Worker, now time.Time) {
+	w.Enter()
+	ruleIsDue := !p.Incomplete() && !p.Queued(forRules) && p.ruleMayBeDue(now)
+	mayStart := p.HasQueued() && p.mayStartQueued()
+	w.Leave()
+	if !ruleIsDue && !mayStart {
 		return
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	if p.SnapshotRunning() || p.Incomplete() || !p.Quiescent() {
-		return
+	if ruleIsDue {
+		p.Enqueue(forRules, p.applyRules)
 	}
-	w.ReadClock()
-	if p.backupIsDue() {
-		p.beginBackup(w)
-		return
-	}
-	if p.maybeStartRewrite(w, now) || p.saveIsBackingOff(now) {
-		return
+	p.StartQueued(w)
+}
+
+// ruleMayBeDue reports whether applyRules may have something to do that the running snapshot is not already doing. The
+// caller must hold the gate.
+func (p *Persistence) ruleMayBeDue(now time.Time) bool {
+	savingFile := p.saving != nil && !p.saving.diskless
+	saveIsDue := !savingFile && !p.saveIsBackingOff(now) && p.dueSaveRule(p.RecentChanges(), now) >= 0
+	return saveIsDue || p.rewriteMayBeDue()
+}
+
+// applyRules is the request of forRules. It starts an automatic AOF rewrite or a BGSAVE, if one is still due.
+func (p *Persistence) applyRules(w *keyspace.Worker) (done bool) {
+	now := time.Now()
+	if p.Incomplete() || p.maybeStartRewrite(w, now) || p.saveIsBackingOff(now) {
+		return true
 	}
 	if i := p.dueSaveRule(p.dirty(), now); i >= 0 {
 		p.Log.Noticef("%d changes in %d seconds. Saving...", p.Cfg.Save[i].Changes, p.Cfg.Save[i].Seconds)
 		p.StartSave(w)
-	} else if p.scheduled {
-		p.StartSave(w)
 	}
+	return true
 }
 
-// snapshotMayBeDue reports whether maybeStartSnapshot may have something to do. It holds the gate only in shared mode,
-// so that an ordinary cycle of the cron does not stop the event loops.
-func (p *Persistence) snapshotMayBeDue(w *keyspace.Worker, now time.Time) bool {
-	w.Enter()
-	defer w.Leave()
-	if p.SnapshotRunning() || p.Incomplete() {
-		return false
-	}
-	saveIsDue := p.scheduled || p.dueSaveRule(p.RecentChanges(), now) >= 0
-	return (saveIsDue && !p.saveIsBackingOff(now)) || p.backupIsDue() || p.rewriteMayBeDue()
-}
+// Saving returns the running snapshot for an RDB file or for replicas, or nil. The caller must hold the gate.
+func (p *Persistence) Saving() *BackgroundSave { return p.saving }
 
-func (p *Persistence) backupIsDue() bool {
-	return p.backup.phase == backupPending && p.backup.log != nil
-}
+// LoadedKeys returns the number of keys that the last load of an RDB file has read. The caller must hold the gate, or
+// be the one that loaded the file.
+func (p *Persistence) LoadedKeys() int64 { return p.loaded.Keys }
 
 // saveIsBackingOff reports whether the last BGSAVE failed too recently for the cron to start another.
 func (p *Persistence) saveIsBackingOff(now time.Time) bool {

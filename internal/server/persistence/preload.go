@@ -59,7 +59,7 @@ func (p *Persistence) LoadPreloadFile(state *Loading) error {
 		return err
 	}
 	if rdbPath := filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename); kind == "rdb" && p.isSameFile(file, rdbPath) {
-		p.KnownFile.record(p.FS, rdbPath)
+		p.knownFile.record(p.FS, rdbPath)
 	} else {
 		p.skippedRDB = true
 	}

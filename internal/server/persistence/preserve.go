@@ -35,19 +35,27 @@ func (p *Persistence) PreservedName(dir, name string) string {
 	}
 }
 
-// FileIdentity identifies the RDB file that this server last loaded or wrote, by size and modification time. Only one
+// fileIdentity identifies the RDB file that this server last loaded or wrote, by size and modification time. Only one
 // goroutine at a time may use it; see Persistence.renameMu.
-type FileIdentity struct {
+type fileIdentity struct {
 	size    int64
 	modTime time.Time
 }
 
 // record stores the identity of the file that is currently at path.
-func (v *FileIdentity) record(files fsys.FS, path string) {
-	*v = FileIdentity{}
+func (v *fileIdentity) record(files fsys.FS, path string) {
+	*v = fileIdentity{}
 	if info, err := files.Stat(path); err == nil {
-		*v = FileIdentity{info.Size(), info.ModTime()}
+		*v = fileIdentity{info.Size(), info.ModTime()}
 	}
+}
+
+// DisownRDB makes the existing RDB file count as one that this server neither loaded nor wrote, so that it is preserved
+// instead of being overwritten by a much smaller one.
+func (p *Persistence) DisownRDB() {
+	p.renameMu.Lock()
+	defer p.renameMu.Unlock()
+	p.knownFile = fileIdentity{}
 }
 
 // InstallRDB gives a complete file its final name, making it the server's RDB file. If a canceled snapshot had already
@@ -66,7 +74,7 @@ func (p *Persistence) installRDB(file *File, name string) error {
 	if err := file.Rename(name); err != nil {
 		return err
 	}
-	p.KnownFile.record(p.FS, filepath.Join(file.dir, name))
+	p.knownFile.record(p.FS, filepath.Join(file.dir, name))
 	p.skippedRDB = false
 	return nil
 }
@@ -77,7 +85,7 @@ func (p *Persistence) installRDB(file *File, name string) error {
 func (p *Persistence) preserveForeignFile(file *File, name string) error {
 	path := filepath.Join(file.dir, name)
 	old, err := p.FS.Stat(path)
-	if err != nil || !old.Mode().IsRegular() || p.KnownFile == (FileIdentity{old.Size(), old.ModTime()}) {
+	if err != nil || !old.Mode().IsRegular() || p.knownFile == (fileIdentity{old.Size(), old.ModTime()}) {
 		return nil
 	}
 	replacement, err := p.FS.Stat(filepath.Join(file.dir, file.tempName))

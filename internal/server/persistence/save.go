@@ -39,6 +39,8 @@ type BackgroundSave struct {
 	Began    time.Time
 	dirty    int64       // change count when the snapshot started
 	canceled atomic.Bool // set by Cancel
+	isBGSAVE bool        // INFO reports it as a BGSAVE
+	diskless bool        // it goes to the sockets of replicas
 	// walker is the worker that traverses the keyspace. If another worker is about to modify a key that the traversal
 	// has not reached, that worker encodes the key first.
 	walker *keyspace.Worker
@@ -81,7 +83,7 @@ type snapshotEncoder interface {
 
 // save implements SAVE. It runs with the gate held exclusively.
 func (p *Persistence) save(s *engine.Session, c *command.Ctx) {
-	if p.Saving != nil {
+	if p.saving != nil {
 		c.Error("ERR Background save already in progress")
 		return
 	}
@@ -101,13 +103,13 @@ func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
 		p.bgsaveCancel(c)
 	case len(c.Args) > 1 && !schedule:
 		c.Error(command.ErrSyntax)
-	case p.Saving != nil:
+	case p.saving != nil:
 		c.Error("ERR Background save already in progress")
-	case p.SnapshotRunning() && !schedule && !s.InMulti():
+	case p.MustQueue() && !schedule && !s.InMulti():
 		c.Error("ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to " +
 			"schedule a BGSAVE whenever possible.")
-	case p.SnapshotRunning() || s.InMulti():
-		p.scheduled = true
+	case p.MustQueue() || s.InMulti():
+		p.Enqueue(forSave, p.startScheduledSave)
 		c.Status("Background saving scheduled")
 	default:
 		p.StartSave(c.W)
@@ -115,16 +117,25 @@ func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
 	}
 }
 
+// startScheduledSave is the request of forSave.
+func (p *Persistence) startScheduledSave(w *keyspace.Worker) (done bool) {
+	if p.Incomplete() || p.saveIsBackingOff(time.Now()) {
+		return false
+	}
+	p.StartSave(w)
+	return true
+}
+
 func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 	switch {
-	case p.Saving != nil && p.Saving == p.running:
+	case p.saving != nil && p.saving == p.running:
 		// The condition excludes the save that FLUSHALL starts. That save is never p.running and cannot be canceled.
 		p.Log.Noticef("Background saving will be aborted due to user request")
 		p.CancelSave()
 		c.Status("Background saving cancelled")
-	case p.scheduled:
+	case p.Queued(forSave):
 		p.Log.Noticef("Scheduled background saving will be cancelled due to user request")
-		p.scheduled = false
+		p.withdraw(forSave)
 		c.Status("Scheduled background saving cancelled")
 	default:
 		c.Error("ERR Background saving is currently not in progress or scheduled")
@@ -209,21 +220,34 @@ func tempBackgroundRDB() string { return fmt.Sprintf("temp-bg-%d.rdb", os.Getpid
 
 // StartSave starts BGSAVE. w must hold the gate exclusively, and no snapshot may be running.
 func (p *Persistence) StartSave(w *keyspace.Worker) {
-	p.scheduled = false
+	p.withdraw(forSave)
 	p.lastSaveAttempt = time.Now().Unix()
 	p.saves++
-	b := p.BeginSnapshot(snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), snapshot.Options(p.Cfg, p.Cfg.RdbVersion)))
-	p.Saving = b
+	b := p.BeginRDB(w, snapshot.Options(p.Cfg, p.Cfg.RdbVersion))
+	p.saving, b.isBGSAVE = b, true
 	p.Log.Noticef("Background saving started by pid %d", os.Getpid())
 	go p.runSave(b, p.Cfg.Dir(), p.Cfg.Dbfilename, p.Cfg.RdbSaveIncrementalFsync)
 }
 
-// BeginSnapshot starts a point-in-time snapshot of the dataset. The gate must be held exclusively, and the caller must
-// call WriteSnapshot afterward.
-func (p *Persistence) BeginSnapshot(enc snapshotEncoder) *BackgroundSave {
+// BeginRDB starts a point-in-time snapshot in RDB format. w must hold the gate exclusively, and it must be the caller's
+// turn; see Enqueue. The caller must then call WriteSnapshot and EndSnapshot.
+func (p *Persistence) BeginRDB(w *keyspace.Worker, o rdb.WriteOptions) *BackgroundSave {
+	return p.beginSnapshot(snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), o))
+}
+
+// BeginDiskless is like BeginRDB, for a snapshot that is sent to replicas. Clients see it as a BGSAVE.
+func (p *Persistence) BeginDiskless(w *keyspace.Worker, o rdb.WriteOptions) *BackgroundSave {
+	b := p.BeginRDB(w, o)
+	b.isBGSAVE, b.diskless = true, true
+	p.saving = b
+	return b
+}
+
+// beginSnapshot is BeginRDB for any encoder.
+func (p *Persistence) beginSnapshot(enc snapshotEncoder) *BackgroundSave {
 	b := &BackgroundSave{
 		snapshotEncoder: enc, cfg: p.Cfg,
-		Began: time.Now(), dirty: p.dirty(), walker: p.Walker, Done: make(chan struct{}),
+		Began: time.Now(), dirty: p.dirty(), walker: p.walker, Done: make(chan struct{}),
 		rates: &p.Cron.Rates, pause: p.slicePause(), pace: pacer{enabled: p.Cfg.RdbKeySaveDelay != 0},
 		maxUnwritten: unwrittenLimit(p.UsedMemory()), awaitCommit: p.CommitWaiter(),
 	}
@@ -330,22 +354,15 @@ func (p *Persistence) WriteSnapshot(b *BackgroundSave, writeFn func([]byte) erro
 	if !b.awaitCommit() { // no file or replica may get changes that a Raft group then discards
 		b.Cancel()
 	}
-	b.data.Walk(p.Walker)
+	b.data.Walk(p.walker)
 	if b.err != nil {
 		b.Cancel()
 	}
-	b.data.End(p.Walker)
+	b.data.End(p.walker)
 	if b.err != nil {
 		return b.err
 	}
 	return b.End(b.write)
-}
-
-// EndSnapshot allows the next snapshot to start. It is called after WriteSnapshot. BGSAVE and AOF rewrites do not use
-// it: they already hold the gate exclusively to record their result, and call MarkEnded directly.
-func (p *Persistence) EndSnapshot(b *BackgroundSave) {
-	p.Walker.Exclusively(func() { p.MarkEnded(b) })
-	close(b.Done)
 }
 
 // pacer slows a snapshot down according to rdb-key-save-delay.
@@ -403,14 +420,16 @@ func (p *Persistence) WriteRDB(b *BackgroundSave, dir string, incrementalSync bo
 func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSync bool) {
 	defer crash.Guard()
 	err := p.WriteRDB(b, dir, incrementalSync, func(file *File) error { return p.installUnlessCanceled(b, file, name) })
-	p.Walker.CloseGate()
+	p.EndSnapshot(b, func(w *keyspace.Worker) { p.finishSave(w, b, err, filepath.Join(dir, name)) })
+}
+
+// finishSave records the result of BGSAVE. w holds the gate exclusively.
+func (p *Persistence) finishSave(w *keyspace.Worker, b *BackgroundSave, err error, path string) {
 	// If the snapshot was canceled after installing its file, a later save may already have replaced that file. Report
 	// a failure, so that replicas are not sent the later file in place of this snapshot.
 	if err == nil && b.IsCanceled() {
 		err = ErrCanceled
 	}
-	p.MarkEnded(b)
-	p.LastSaveSecs, p.LastCopied = int64(time.Since(b.Began)/time.Second), b.Copied.Load()
 	switch {
 	case err == nil:
 		p.recordSave(b.dirty, time.Now())
@@ -424,7 +443,5 @@ func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSy
 		p.Log.Warningf("%v", err)
 		p.Log.Warningf("Background saving error")
 	}
-	p.OnSaved(p.Walker, err, filepath.Join(dir, name))
-	p.Walker.OpenAndLeave()
-	close(b.Done)
+	p.OnSaved(w, err, path)
 }

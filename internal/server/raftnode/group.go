@@ -61,6 +61,8 @@ type Group struct {
 	worker  *keyspace.Worker // used by the tasks
 	isNew   bool             // the node has never loaded the group's data; used by the tasks after Open
 
+	snapshotTurn chan struct{} // receives when the node has reached the head of the snapshot queue
+
 	member   atomic.Pointer[member]           // nil before Open
 	state    atomic.Pointer[timedState]       // the latest state of the member
 	status   atomic.Pointer[raftgroup.Status] // its status, at most one tick old
@@ -81,6 +83,7 @@ func New(s Subsystems) *Group {
 	g := &Group{
 		Subsystems: s, timeout: time.Duration(s.Cfg.RaftElectionTimeout) * time.Millisecond,
 		seeds: s.Cfg.RaftNodes, worker: s.Space.NewWorker(), announce: make(chan struct{}, 1),
+		snapshotTurn: make(chan struct{}, 1),
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.bus, g.log.group, g.applier.group = newBus(g), g, g

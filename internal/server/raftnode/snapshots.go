@@ -12,7 +12,6 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/persist/rdb"
-	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
@@ -80,17 +79,25 @@ func (r contextReader) Read(p []byte) (int, error) {
 type snapshotWriter func(ctx context.Context) (raftgroup.SnapshotFile, error)
 
 // beginSnapshot performs raftgroup.TaskSnapshot. Unless it fails, the caller must call write.
+//
+// Waiting for another snapshot would hold up all other tasks. The task fails instead, but keeps a place in the queue of
+// snapshots, and the node repeats it when its turn has come.
 func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) {
 	w, p := g.worker, g.Persist
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	if p.SnapshotRunning() || !p.Quiescent() {
+	notify := func() {
+		select {
+		case g.snapshotTurn <- struct{}{}:
+		default:
+		}
+	}
+	if !p.TakeTurn(g, notify) {
 		return 0, nil, errors.New("another snapshot or a script is running")
 	}
 	w.ReadClock()
 	g.log.endBatch()
-	options := rdb.WriteOptions{Version: rdb.Version, Compress: g.Cfg.Rdbcompression}
-	b := p.BeginSnapshot(snapshot.NewSaver(g.Space, w, g.Cfg, p.FileInfo(), options))
+	b := p.BeginRDB(w, rdb.WriteOptions{Version: rdb.Version, Compress: g.Cfg.Rdbcompression})
 	write = func(ctx context.Context) (raftgroup.SnapshotFile, error) { return g.writeSnapshot(ctx, b) }
 	return g.Changes.Stream.State().Offset, write, nil
 }
@@ -109,7 +116,7 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 		b.Cancel()
 		_ = g.Persist.WriteSnapshot(b, nil) // ends the snapshot
 	}
-	g.Persist.EndSnapshot(b)
+	g.Persist.EndSnapshot(b, nil)
 	switch {
 	case err == nil:
 		g.Log.Noticef("Raft snapshot written: %d bytes in %.3f seconds", file.Size, time.Since(b.Began).Seconds())
@@ -121,35 +128,47 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 
 // load performs raftgroup.TaskLoad.
 func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
-	w, p := g.worker, g.Persist
-	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now()}}
-	state.Total.Store(t.File.Size)
-	if err := g.beginLoad(ctx, state); err != nil {
-		return err
+	began := time.Now()
+	var db int
+	err := g.Persist.Replace(ctx, g.worker, persistence.Replacement{
+		Source: "a Raft snapshot",
+		Size:   t.File.Size,
+		Retire: g.retireDataset,
+		Fill: func(load persistence.LoadFunc) (err error) {
+			db, err = g.loadFile(ctx, t.File, load)
+			return err
+		},
+		Adopt: func() {
+			g.applier.db = db
+			g.Changes.Restart(replication.History{ID: t.History, PrevID: replication.NoID, PrevEnd: -1}, t.Offset)
+			g.Changes.Stream.CreateBacklog()
+			g.Log.Noticef("Raft snapshot loaded: %.3f seconds", time.Since(began).Seconds())
+		},
+	})
+	if errors.Is(err, persistence.ErrCanceled) { // the server is exiting, which is not a failure of the node
+		<-ctx.Done()
 	}
-	var loaded snapshot.Loaded
-	err := g.dir.readSnapshot(ctx, t.File, func(in io.Reader) (err error) {
-		loaded, err = p.LoadFrom(in, state, p.Loaders, persistence.LoadReplica)
+	return err
+}
+
+// loadFile loads a snapshot file, and returns the database that is selected in the log after it.
+func (g *Group) loadFile(
+	ctx context.Context, file raftgroup.SnapshotFile, load persistence.LoadFunc,
+) (db int, err error) {
+	g.Persist.DisownRDB()
+	err = g.dir.readSnapshot(ctx, file, func(in io.Reader) (err error) {
+		_, db, err = load(in)
 		return err
 	})
-	if err == nil {
-		p.RetireFiles(w, g.isNew)
-		g.isNew = false
-	}
-	w.CloseGate()
-	defer w.OpenAndLeave()
-	defer p.ChangeLoading(nil) // after a failure, engine.DataUnconfirmed keeps clients away from the data
 	if err != nil {
-		return fmt.Errorf("loading the Raft snapshot: %w", err)
+		return 0, fmt.Errorf("loading the Raft snapshot: %w", err)
 	}
-	if state.Stream.DB < 0 || state.Stream.DB >= g.Space.Databases() {
-		return fmt.Errorf("the Raft log uses database %d, but databases is %d", state.Stream.DB, g.Space.Databases())
+	if db < 0 || db >= g.Space.Databases() {
+		return 0, fmt.Errorf("the Raft log uses database %d, but databases is %d", db, g.Space.Databases())
 	}
-	p.Loaded, g.applier.db = loaded, state.Stream.DB
-	g.Changes.Restart(replication.History{ID: t.History, PrevID: replication.NoID, PrevEnd: -1}, t.Offset)
-	g.Changes.Stream.CreateBacklog()
-	g.Log.Noticef("Raft snapshot loaded: %.3f seconds", time.Since(state.Began).Seconds())
-	return nil
+	g.Persist.RetireFiles(g.worker, g.isNew)
+	g.isNew = false
+	return db, nil
 }
 
 // waitsForChanges reports whether a client watches keys, is blocked on keys, or caches values.
@@ -157,24 +176,13 @@ func waitsForChanges(s *engine.Session) bool {
 	return s.WatchedKeys() != 0 || (s.Blocked != nil && len(s.Blocked.Keys) != 0) || s.Roles.Tracking != nil
 }
 
-// beginLoad empties the dataset and enters the loading state.
-func (g *Group) beginLoad(ctx context.Context, state *persistence.Loading) error {
-	w, p := g.worker, g.Persist
-	w.Exclusively(func() { p.CancelBackup("a Raft snapshot is replacing the dataset") })
-	p.CloseGateAfterSnapshots(w, ctx)
-	defer w.OpenAndLeave()
-	if err := ctx.Err(); err != nil {
-		return err
-	}
+// retireDataset disconnects everything that depends on the old data. g.worker holds the gate exclusively.
+func (g *Group) retireDataset() {
+	w := g.worker
 	g.applier.close(w)
 	g.Replicas.DisconnectAll(w)
 	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.
 	for _, s := range g.ClientsWhere(waitsForChanges) {
 		s.KillAsync(w, engine.ErrKilled)
 	}
-	p.ClearDataset(w, g.Cfg.ReplicaLazyFlush)
-	// The RDB file is preserved, instead of being overwritten by a much smaller one.
-	p.KnownFile = persistence.FileIdentity{}
-	p.ChangeLoading(state)
-	return nil
 }

@@ -18,6 +18,8 @@ func (m *member) runTasks() {
 		select {
 		case t := <-m.tasks:
 			m.runTask(t)
+		case <-g.snapshotTurn:
+			m.do((*raftgroup.Node).RetrySnapshot)
 		case <-m.ctx.Done():
 			if t := g.log.current.Load(); t != nil && g.ctx.Err() == nil { // another member will take over
 				t.lease.Store(0)

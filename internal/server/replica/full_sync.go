@@ -14,10 +14,7 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/keyspace"
-	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/replication"
-	"vermilion/internal/server/engine"
 	"vermilion/internal/server/listen"
 	"vermilion/internal/server/persistence"
 )
@@ -59,10 +56,9 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 	rp.Mu.Unlock()
 	sameHistory := o.ID != "" && o.ID == rp.Changes.Stream.State().ID
 	c := &snapshotLoad{connector: f, origin: o, async: sameHistory, size: payload.Size}
+	c.staged = mode == config.DisklessLoadSwapdb
 	switch mode {
-	case config.DisklessLoadSwapdb:
-		err = c.loadAndSwap(payload.Reader(f))
-	case config.DisklessLoadOnEmptyDB, config.DisklessLoadFlushdb:
+	case config.DisklessLoadSwapdb, config.DisklessLoadOnEmptyDB, config.DisklessLoadFlushdb:
 		err = c.loadFromSocket(payload.Reader(f))
 	default:
 		err = c.loadViaFile(payload.Reader(f), dir)
@@ -127,8 +123,8 @@ type snapshotLoad struct {
 	// old dataset during a swapdb load.
 	async  bool
 	size   int64
-	loaded snapshot.Loaded
-	db     int // the database selected in the master's stream
+	staged bool // the mode is swapdb
+	db     int  // the database selected in the master's stream
 }
 
 // loadViaFile stores the snapshot in a temporary file and then loads that file.
@@ -147,27 +143,25 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 	if err := c.preserveBeforeFileLoad(filepath.Join(dir, name)); err != nil {
 		return err
 	}
-	if err := c.begin(nil); err != nil {
-		return err
-	}
-	stored, err := rp.FS.OpenFile(filepath.Join(dir, name), os.O_RDONLY, 0)
-	if err == nil {
-		err = c.load(stored, rp.persist.Loaders)
-		stored.Close()
-	}
-	if err != nil {
-		rp.Log.Warningf("Failed trying to load the MASTER synchronization DB from disk: %s", logfile.Strerror(err))
-		_ = c.abandon(nil)
-		// Return errNoLink, which delays the retry. The transfer itself was complete, so the next load will probably
-		// fail too, and each attempt costs the master a snapshot.
-		return errNoLink
-	}
-	c.installFile(file)
-	return c.finish(nil)
+	return c.replace(func(load persistence.LoadFunc) error {
+		stored, err := rp.FS.OpenFile(filepath.Join(dir, name), os.O_RDONLY, 0)
+		if err == nil {
+			_, err = c.load(stored, load)
+			stored.Close()
+		}
+		if err != nil {
+			rp.Log.Warningf("Failed trying to load the MASTER synchronization DB from disk: %s", logfile.Strerror(err))
+			// Return errNoLink, which delays the retry. The transfer itself was complete, so the next load will
+			// probably fail too, and each attempt costs the master a snapshot.
+			return errNoLink
+		}
+		c.installFile(file)
+		return nil
+	})
 }
 
 // installFile makes the received file this server's RDB file, unless rdb-del-sync-files applies. It does not need the
-// gate while doing so, because no snapshot can start until finish is called.
+// gate while doing so, because no snapshot can start in the loading state.
 func (c *snapshotLoad) installFile(file *persistence.File) {
 	rp, w := c.replicator, c.replicator.w
 	w.Enter()
@@ -177,7 +171,7 @@ func (c *snapshotLoad) installFile(file *persistence.File) {
 	// Without persistence, preserveDataset has not saved the old data. Treat any existing RDB file as one that this
 	// server neither loaded nor wrote, so that InstallRDB preserves it if it is much larger than the new file.
 	if !persistent {
-		rp.persist.KnownFile = persistence.FileIdentity{}
+		rp.persist.DisownRDB()
 	}
 	if drop {
 		rp.Log.Noticef("Removing the RDB file obtained from the master. This replica has persistence disabled")
@@ -237,97 +231,63 @@ func (c *snapshotLoad) logSocketFailure(err error) {
 	c.replicator.Log.Warningf("Failed trying to load the MASTER synchronization DB from socket: %s", connErrorText(err))
 }
 
-// loadFromSocket loads the snapshot directly into the keyspace.
+// loadFromSocket loads the snapshot without storing it.
 func (c *snapshotLoad) loadFromSocket(src io.Reader) error {
-	if err := c.begin(nil); err != nil {
-		return err
-	}
-	if err := c.load(src, c.replicator.persist.Loaders); err != nil {
-		c.logSocketFailure(err)
-		return c.abandon(nil)
-	}
-	return c.finish(nil)
-}
-
-// loadAndSwap loads the snapshot into a staging keyspace and then swaps that keyspace in.
-func (c *snapshotLoad) loadAndSwap(src io.Reader) error {
-	var staging *keyspace.Space
-	if err := c.begin(&staging); err != nil {
-		return err
-	}
-	workers := make([]*keyspace.Worker, len(c.replicator.persist.Loaders))
-	for i := range workers {
-		workers[i] = staging.NewWorker()
-	}
-	if err := c.load(src, workers); err != nil {
-		c.logSocketFailure(err)
-		return c.abandon(staging)
-	}
-	if err := c.preserveDataset(c.loaded.Keys); err != nil {
-		_ = c.abandon(staging)
-		return err
-	}
-	return c.finish(staging)
-}
-
-// begin puts the server into the loading state. If staging is not nil, begin creates a staging keyspace and stores it
-// in *staging. Otherwise it flushes the current data.
-func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
-	rp, w := c.replicator, c.replicator.w
-	w.Exclusively(func() {
-		rp.persist.CancelBackup("a full synchronization is replacing the dataset")
-		if rp.persist.Saving != nil {
-			rp.Log.Noticef("Replica is about to load the RDB file received from the master, but there is a pending "+
-				"RDB child running. Killing process %d and removing its temp file to avoid any race", os.Getpid())
+	return c.replace(func(load persistence.LoadFunc) error {
+		keys, err := c.load(src, load)
+		if err != nil {
+			c.logSocketFailure(err)
+			return errTransfer
 		}
+		if c.staged {
+			return c.preserveDataset(keys)
+		}
+		return nil
 	})
+}
+
+// replace replaces the dataset with what fill loads. It returns errTransfer if fill does, and errNoLink for any other
+// failure.
+func (c *snapshotLoad) replace(fill func(persistence.LoadFunc) error) error {
+	rp := c.replicator
 	defer c.startKeepalive()()
-	rp.persist.CloseGateAfterSnapshots(w, c.ctx)
-	defer func() {
-		closes := rp.persist.PendingAOFCloses()
-		w.OpenAndLeave()
-		// Wait for the old AOF to close, so that the new AOF can start as soon as the data is loaded.
-		for _, end := range closes {
-			<-end
-		}
-	}()
-	if c.ctx.Err() != nil || rp.Lifecycle.Exiting.Load() {
-		return errNoLink
+	rp.w.Enter()
+	if rp.persist.Saving() != nil {
+		rp.Log.Noticef("Replica is about to load the RDB file received from the master, but there is a pending "+
+			"RDB child running. Killing process %d and removing its temp file to avoid any race", os.Getpid())
 	}
-	if rp.persist.AOF.Enabled() {
-		rp.persist.StopAOF()
+	rp.w.Leave()
+	began := false
+	err := rp.persist.Replace(c.ctx, rp.w, persistence.Replacement{
+		Source: "a full synchronization", Size: c.size, Staged: c.staged, Async: c.async,
+		Retire: c.retire, Adopt: c.adopt,
+		Fill: func(load persistence.LoadFunc) error {
+			began = true
+			rp.Log.Noticef("MASTER <-> REPLICA sync: Loading DB in memory")
+			return fill(load)
+		},
+	})
+	if err != nil && began && c.staged {
+		rp.Log.Noticef("MASTER <-> REPLICA sync: Discarding temporary DB in background")
 	}
-	if staging != nil {
-		if *staging, err = rp.Space.NewStaging(); err != nil {
-			rp.Log.Warningf("Can't allocate a temporary keyspace for the master's data: %v", err)
-			return errNoLink
-		}
+	if err == nil || errors.Is(err, errTransfer) {
+		return err
+	}
+	return errNoLink
+}
+
+// retire discards the old replication history and disconnects the replicas that depend on it. The gate must be held
+// exclusively.
+func (c *snapshotLoad) retire() {
+	rp := c.replicator
+	rp.discardCachedMaster()
+	rp.replicas.DisconnectAll(rp.w)
+	rp.Changes.Stream.FreeBacklog()
+	if c.staged {
+		rp.Log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
 	} else {
-		c.discardHistory()
 		rp.Log.Noticef("MASTER <-> REPLICA sync: Flushing old data")
-		c.flush()
 	}
-	rp.Log.Noticef("MASTER <-> REPLICA sync: Loading DB in memory")
-	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now()}}
-	if staging != nil {
-		state.Async, state.Staged = c.async, rp.Hooks.Sections.Stage()
-	}
-	state.Total.Store(c.size)
-	rp.persist.ChangeLoading(state)
-	return nil
-}
-
-// discardHistory discards the old replication history and disconnects the replicas that depend on it. The gate must be
-// held exclusively.
-func (c *snapshotLoad) discardHistory() {
-	c.replicator.discardCachedMaster()
-	c.replicator.replicas.DisconnectAll(c.replicator.w)
-	c.replicator.Changes.Stream.FreeBacklog()
-}
-
-// flush removes all data. The gate must be held exclusively.
-func (c *snapshotLoad) flush() {
-	c.replicator.persist.ClearDataset(c.replicator.w, c.replicator.Cfg.ReplicaLazyFlush)
 }
 
 // startKeepalive sends the master a newline every second until stop is called, so that the master does not time out the
@@ -357,20 +317,16 @@ func (c *snapshotLoad) startKeepalive() (stop func()) {
 	}
 }
 
-// load parses the snapshot from src, using the given workers.
-func (c *snapshotLoad) load(src io.Reader, workers []*keyspace.Worker) error {
-	defer c.startKeepalive()()
-	state := c.replicator.persist.Load.Load()
-	stats, err := c.replicator.persist.LoadFrom(cancelableReader{c, src}, state, workers, persistence.LoadReplica)
-	if err != nil {
-		return err
+// load passes all of src to parse, and returns the number of keys.
+func (c *snapshotLoad) load(src io.Reader, parse persistence.LoadFunc) (keys int64, err error) {
+	if keys, c.db, err = parse(cancelableReader{c, src}); err != nil {
+		return 0, err
 	}
 	if n, err := src.Read(make([]byte, 1)); n != 0 || err != io.EOF {
 		c.replicator.Log.Warningf("Replication stream EOF marker is broken")
-		return io.ErrUnexpectedEOF
+		return 0, io.ErrUnexpectedEOF
 	}
-	c.loaded, c.db = stats, state.Stream.DB
-	return nil
+	return keys, nil
 }
 
 // cancelableReader is a reader that fails once the server stops replicating from this master.
@@ -386,50 +342,12 @@ func (s cancelableReader) Read(p []byte) (int, error) {
 	return s.src.Read(p)
 }
 
-// abandon ends a failed load and discards the partially loaded data.
-func (c *snapshotLoad) abandon(staging *keyspace.Space) error {
-	w := c.replicator.w
-	w.CloseGate()
-	defer w.OpenAndLeave()
-	c.discard(staging)
-	return errTransfer
-}
-
-// discard removes the partially loaded data. The gate must be held exclusively.
-func (c *snapshotLoad) discard(staging *keyspace.Space) {
-	if staging != nil {
-		staging.Discard()
-		c.replicator.Log.Noticef("MASTER <-> REPLICA sync: Discarding temporary DB in background")
-	} else {
-		c.flush()
-		// The files on disk now hold more data than the empty keyspace. Mark them as not belonging to this server, so
-		// that they are preserved under another name instead of being overwritten.
-		p := c.replicator.persist
-		p.KnownFile, p.AOF.Owned = persistence.FileIdentity{}, false
-		c.replicator.Engine.Conditions.Set(engine.DataDiscarded, true)
-	}
-	// ChangeLoading would restart the AOF, which must stay off until the data is complete
-	c.replicator.persist.SetLoading(nil)
-}
-
-// finish makes the loaded data live and adopts the master's replication ID and offset.
-func (c *snapshotLoad) finish(staging *keyspace.Space) error {
+// adopt takes over the master's replication ID and offset. The gate must be held exclusively.
+func (c *snapshotLoad) adopt() {
 	rp := c.replicator
-	w := rp.w
-	rp.CloseGateBetweenScripts(w, c.ctx)
-	defer w.OpenAndLeave()
-	if c.ctx.Err() != nil {
-		c.discard(staging)
-		return errNoLink
-	}
-	if staging != nil {
-		c.discardHistory()
-		rp.Log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
-		rp.Space.ReplaceWith(w, staging)
-		rp.persist.Load.Load().Staged.Commit()
+	if c.staged {
 		rp.Log.Noticef("MASTER <-> REPLICA sync: Discarding old DB in background")
 	}
-	rp.persist.Loaded = c.loaded
 	h := replication.NewHistory()
 	if c.origin.ID != "" {
 		h.ID = c.origin.ID
@@ -443,6 +361,4 @@ func (c *snapshotLoad) finish(staging *keyspace.Space) error {
 	rp.Log.Noticef("MASTER <-> REPLICA sync: Finished with success")
 	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. " +
 		"Ready to accept connections in read-write mode.")
-	rp.persist.ChangeLoading(nil)
-	return nil
 }

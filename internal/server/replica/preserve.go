@@ -11,6 +11,7 @@ import (
 
 // preserveBeforeFileLoad counts the keys in the RDB file received from the master, and then calls preserveDataset.
 func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
+	defer c.startKeepalive()()
 	w := c.replicator.w
 	w.Enter()
 	ownKeys := c.replicator.Keys()
@@ -26,7 +27,6 @@ func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
 // against a master that has restarted without its data, so it applies only if the master has far fewer keys and
 // persistence is enabled. If preserveDataset returns an error, the caller must keep the current data.
 func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
-	defer c.startKeepalive()()
 	rp, w := c.replicator, c.replicator.w
 	w.Enter()
 	ownKeys := rp.Keys()
@@ -43,11 +43,10 @@ func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
 		return nil
 	}
 	w.ReadClock()
-	o := snapshot.Options(rp.Cfg, rdb.Version)
-	b := rp.persist.BeginSnapshot(snapshot.NewSaver(rp.Space, w, rp.Cfg, rp.persist.FileInfo(), o))
+	b := rp.persist.BeginRDB(w, snapshot.Options(rp.Cfg, rdb.Version))
 	w.OpenAndLeave()
 	err := rp.persist.WriteRDB(b, dir, true, func(file *persistence.File) error { return file.Rename(name) })
-	rp.persist.EndSnapshot(b)
+	rp.persist.EndSnapshot(b, nil)
 	if err != nil {
 		rp.Log.Warningf("The master has %d keys and this replica has %d. Aborting the synchronization, because "+
 			"saving the replica's keys failed: %v", masterKeys, ownKeys, err)
