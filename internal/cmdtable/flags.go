@@ -239,7 +239,7 @@ const (
 	LockWorld
 )
 
-// Propagation specifies what a command writes to the propagation log, which feeds the AOF and replicas. A command that
+// Propagation specifies what a command writes to the change log, which feeds the AOF and replicas. A command that
 // changes nothing propagates nothing.
 type Propagation uint8
 

@@ -92,7 +92,7 @@ type Stats struct {
 
 	// These counters show how often a worker synchronizes with others; see DEBUG SYNC-COUNTS.
 	ShardLocks         int64 // acquisitions of a shard's lock
-	Commits            int64 // write buffers passed to the propagation log
+	Commits            int64 // write buffers passed to the change log
 	MemoryMeasurements int64 // times that the owner has added up the memory counters of all shards
 }
 

@@ -42,3 +42,10 @@ func (h History) withID(id string, offset int64) History {
 func (h History) HasPrefix(id string, offset int64) bool {
 	return strings.EqualFold(id, h.ID) || (strings.EqualFold(id, h.PrevID) && offset <= h.PrevEnd)
 }
+
+// Position identifies a state of the dataset by its place in a replication stream.
+type Position struct {
+	ID     string // replication ID; "" if unknown
+	Offset int64
+	DB     int // the database that is selected at this place
+}

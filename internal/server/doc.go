@@ -18,7 +18,7 @@
 //	pubsub          publish/subscribe
 //	engine          sessions, event loops and command dispatch
 //	dataset         the parts of the dataset that are not keys
-//	propagate       the propagation log
+//	changelog       the change log
 //	listen          listening sockets and admission of connections
 //
 // A subsystem imports only lower layers. To be notified of an event in the engine, such as the end of an event loop's

@@ -85,7 +85,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 		Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 		Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
 	})
-	if cfg.RaftGroup != "" {
+	if cfg.Mode().Failover == config.ByRaft {
 		s.group = raftnode.New(raftnode.Subsystems{
 			Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink,
@@ -109,15 +109,12 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 func (srv *Server) chooseDurability() {
 	if g := srv.group; g != nil {
 		srv.Hooks.DurableLog = g.DurableLog()
-		srv.persist.CommitWaiter = g.CommitWaiter
-		srv.persist.ReplicaPosition = g.Position
+		srv.Changes.Committer = g.Committer()
 		srv.masterRole.TakeOver = g.TakeOver
 		srv.masterRole.CountFollowers = g.CountFollowers
 		return
 	}
 	srv.Hooks.DurableLog = srv.persist
-	srv.persist.CommitWaiter = func() func() bool { return func() bool { return true } }
-	srv.persist.ReplicaPosition = srv.replicaRole.Position
 	srv.masterRole.TakeOver = srv.replicaRole.TakeOver
 }
 
@@ -129,7 +126,7 @@ func (srv *Server) Start() error {
 	if err := srv.startLoops(); err != nil {
 		return err
 	}
-	if srv.Cfg.ClusterEnabled {
+	if srv.Cfg.Mode().Failover == config.ByGossip {
 		if err := srv.membership.OpenCluster(); err != nil {
 			srv.Poll.Stop()
 			return err

@@ -30,7 +30,7 @@ var (
 	// serialPackages are inside the concurrentPackages trees, but use little concurrency. Only the full run tests them
 	// under the race detector.
 	serialPackages = []string{
-		"internal/server/admin", "internal/server/propagate", "internal/server/clusternode",
+		"internal/server/admin", "internal/server/changelog", "internal/server/clusternode",
 		"internal/server/keymigration", "internal/server/info", "internal/server/listen", "internal/server/node",
 	}
 

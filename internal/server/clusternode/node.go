@@ -377,7 +377,7 @@ func (m *Node) refreshInputs() {
 	default:
 		s.DataAge = s.Now // this replica has never had data from its master, so report the maximum age
 	}
-	if !link.CanResume {
+	if !ms.Changes.Resumable() {
 		s.Offset = 0
 	}
 }

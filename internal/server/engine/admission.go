@@ -78,7 +78,7 @@ func (s *Session) refuse(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) st
 		if e.Conditions.Any(SamplesClusterChecks) {
 			s.sampleClusterCheck(c, row, p)
 		}
-		return s.Roles.Master.Refuse(row)
+		return s.Roles.Master.refuse(row)
 	}
 	if row.Flags&cmdtable.NoAuth == 0 && s.needsAuth() {
 		return errNoAuth

@@ -80,9 +80,6 @@ func (l *Loop) parseBatch(s *Session, input []byte) (parsed int, more bool) {
 		limits = &masterLimits
 	}
 	table := l.Engine.Commands
-	if s.Roles.Master != nil && l.Engine.InGroup() { // the Raft log does not depend on rename-command
-		table = l.Engine.builtin
-	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]
 	for more = true; more && len(l.batch) < limit; {
 		if limit > 1 && s.Parser.BetweenCommands() {

@@ -23,16 +23,13 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 	c.Reset()
 	c.Args = l.Argv[p.from:p.to:p.to]
 	s.setZeroCopy(c)
+	if p.row == nil && s.isReplicationSource() {
+		p.row = l.Engine.LookupLogged(s.origin(), c.Args[0])
+	}
 	if s.Roles.Master != nil && p.row == replconfRow {
-		s.Roles.Master.Acknowledge() // the only REPLCONF that a master sends is GETACK
+		s.Roles.Master.link.Acknowledge() // the only REPLCONF that a master sends is GETACK
 		s.appendPendingPush(c)
 		return
-	}
-	if p.row == nil && s.Roles.Importer != nil {
-		p.row = s.importRow(c.Args[0])
-	}
-	if p.row == nil && s.Roles.Master != nil {
-		p.row = l.Engine.Commands.LookupPropagated(c.Args[0])
 	}
 	row := l.resolve(s, c, p.row)
 	if row != nil {
@@ -120,7 +117,7 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 	if c.Errors != 0 {
 		l.CountErrors(c)
 		if s.Roles.Master != nil {
-			s.Roles.Master.Failed(c, s.lastRow)
+			s.Roles.Master.link.Failed(c, s.lastRow)
 		}
 		if s.Roles.Importer != nil && (s.lastRow == nil || s.lastRow == SelectRow || s.importsData(s.lastRow)) {
 			s.Roles.Importer.Failed()
@@ -382,7 +379,7 @@ func (l *Loop) serveReady() {
 func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 	e, w := s.Loop.Engine, s.Loop.Worker
 	if s.Roles.Master != nil {
-		e.CloseGateBetweenScripts(w, s.Roles.Master.LinkContext())
+		e.CloseGateBetweenScripts(w, s.Roles.Master.ctx)
 		return ""
 	}
 	w.CloseGate()

@@ -19,8 +19,8 @@ import (
 	"vermilion/internal/observe/hotkeys"
 	"vermilion/internal/observe/latency"
 	"vermilion/internal/observe/slowlog"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/listen"
-	"vermilion/internal/server/propagate"
 )
 
 // Engine runs the commands of clients on event loops. The subsystems of the server are built on it and register their
@@ -31,7 +31,7 @@ type Engine struct {
 	Space    *keyspace.Space
 	FS       fsys.FS         // the file system for RDB files, the AOF and the like
 	Commands *cmdtable.Table // the commands under the names that clients use, after rename-command
-	Changes  *propagate.Log  // the propagation log, which carries changes to the AOF and the replicas
+	Changes  *changelog.Log  // the change log, which carries changes to the AOF and the replicas
 	*command.Shared
 
 	Poll  *netpoll.Poll
@@ -168,7 +168,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 		taskPool: cores.NewPool(MaxBackgroundReaders),
 
 		largeResult: largeResultCommands(),
-		Changes:     propagate.New(space, cfg.ReplBacklogSize),
+		Changes:     changelog.New(space, cfg.ReplBacklogSize),
 
 		Shared: command.NewShared(),
 	}

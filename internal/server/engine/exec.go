@@ -125,7 +125,7 @@ func (l *Loop) runQueued(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		l.Stats[row.ID].Failed++
 		l.CountErrors(c)
 		if s.Roles.Master != nil {
-			s.Roles.Master.Failed(c, row)
+			s.Roles.Master.link.Failed(c, row)
 		}
 	}
 	if closing || s.Muted() { // a client that has killed itself gets no further replies

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/observe/hotkeys"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/listen"
-	"vermilion/internal/server/propagate"
 	"vermilion/internal/storage/entry"
 )
 
@@ -33,7 +33,7 @@ type Loop struct {
 	hashEpoch    int64             // the value of keyspace.Space.OverrideEpoch when the keys were hashed; see rehash
 	Argv         [][]byte          // the arguments of the batch
 	peakArgs     int               // the largest len(Argv) since the last tick
-	BatchOffsets propagate.Offsets // the AOF and replication offsets before the batch
+	BatchOffsets changelog.Offsets // the AOF and replication offsets before the batch
 	badInput     error
 	// Slot is the hash slot of the current command. It is -1 if the command has no keys; see also SlotUnchecked.
 	Slot   int
@@ -284,7 +284,7 @@ func (l *Loop) detach(s *Session) {
 		s.Roles.Tunnel.Leave()
 	}
 	if s.Roles.Master != nil {
-		s.Roles.Master.Leave()
+		s.Roles.Master.link.Leave()
 	}
 	s.endCopy()
 	s.setMemory(0, extraMemory{})
@@ -362,7 +362,7 @@ func (l *Loop) begin(s *Session, in []byte) {
 	l.Worker.NoTouch, l.Worker.ImportSource = s.noTouch, s.importSource && l.Engine.Importing()
 	if s.Roles.Master != nil {
 		l.setFromMaster(true)
-		s.Roles.Master.Begin()
+		s.Roles.Master.begin()
 	}
 }
 
@@ -468,7 +468,7 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 			loggedOut = p.row == ResetRow && s.needsAuth()
 		}
 		if s.Roles.Master != nil {
-			s.Roles.Master.Applied(in, consumed)
+			s.Roles.Master.applied(in, consumed)
 		}
 		if l.shouldFlush() {
 			l.endReplies(s)
@@ -489,7 +489,8 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 // consumed.
 func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 	if s.Roles.Master != nil {
-		s.Roles.Master.Applied(in, consumed)
+		s.Roles.Master.applied(in, consumed)
+		s.Roles.Master.link.Applied()
 		l.setFromMaster(false)
 	}
 	if l.badInput != nil && !s.halted() {

@@ -188,8 +188,7 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 	}
 	// Replicas are exempt, because a failover or shutdown pauses clients while it waits for the replicas'
 	// acknowledgments.
-	// A Raft follower keeps applying its log, because it may have to take over.
-	if e.Pause.Kind == NotPaused || s.IsReplica() || (s.Roles.Master != nil && e.InGroup()) {
+	if e.Pause.Kind == NotPaused || s.IsReplica() || (s.Roles.Master != nil && s.Roles.Master.origin.ignoresPause) {
 		return false
 	}
 	if e.Pause.Kind == PauseAll || s.awaitsFailover(row) {

@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"context"
-
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/server/channels"
@@ -37,7 +35,7 @@ type Scripts interface {
 // roles holds the state that subsystems attach to a session. Each field is nil unless the session has that role.
 type roles struct {
 	Replica    Replica        // the client is, or is about to become, a replica of this server
-	Master     Master         // the client is this server's master
+	Master     *Applier       // the client is this server's master
 	Subscriber Subscriber     // the client has subscriptions
 	Tracking   TrackingClient // the client uses client-side caching, or receives another client's invalidations
 	Importer   Importer       // the client is the source of an atomic slot migration
@@ -63,33 +61,6 @@ type Replica interface {
 // IsReplica reports whether the client is a replica of this server.
 func (s *Session) IsReplica() bool {
 	return s.Roles.Replica != nil && s.Roles.Replica.IsReplicating()
-}
-
-// Master is the role of the session on which this server receives its master's replication stream. Its commands are
-// exempt from client limits, never block, and get no replies.
-type Master interface {
-	// CountInput is called with the number of bytes received.
-	CountInput(bytes int)
-	// Begin is called before the commands of one read are run.
-	Begin()
-	// Applied is called when the commands in input[:n] have run.
-	Applied(input []byte, n int)
-	// Acknowledge answers REPLCONF GETACK.
-	Acknowledge()
-	// Refuse returns the error for a command that is invalid in a replication stream or that this server cannot apply,
-	// or "".
-	Refuse(row *cmdtable.Row) string
-	// Failed is called when a command from the master has failed.
-	Failed(c *command.Ctx, row *cmdtable.Row)
-	// ProtocolError is called when the stream cannot be parsed.
-	ProtocolError()
-	// LinkContext returns a context that is canceled when this server stops replicating from the master.
-	LinkContext() context.Context
-	// Tick is called on each tick of the session's loop.
-	Tick(nowMs int64)
-	// Leave is called when the session closes. It is called on the session's loop inside the gate, or with the gate
-	// held exclusively.
-	Leave()
 }
 
 // SessionInitializer can be the UserData of a connection that a subsystem hands to an event loop. InitSession is called

@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/server/propagate"
+	"vermilion/internal/server/changelog"
 )
 
 // Session is the state of one client connection. Its event loop accesses it inside the gate; other goroutines must hold
@@ -36,7 +36,7 @@ type Session struct {
 	Closing         bool              // no more commands run: after QUIT, a protocol error or CLIENT KILL
 	ScriptSuspended bool              // its command is a slow script that has been suspended; see Scripts.Run
 	Blocked         *Blocked          // its blocked command, or nil
-	LastWrite       propagate.Offsets // the AOF and replication offsets after its last write; see WAIT
+	LastWrite       changelog.Offsets // the AOF and replication offsets after its last write; see WAIT
 	Fieldsets       command.Fieldsets // see HIMPORT
 
 	index      int   // position in Loop.Sessions
@@ -185,7 +185,7 @@ func (s *Session) protocolError(err error, in []byte) {
 	from, level := "client", logfile.Verbose
 	if s.Roles.Master != nil {
 		from, level = "master", logfile.Warning
-		s.Roles.Master.ProtocolError()
+		s.Roles.Master.link.ProtocolError()
 		s.mute(&l.Ctx, mark)
 	}
 	if l.Engine.Log.Enabled(level) {
@@ -207,7 +207,7 @@ func (s *Session) CloseAfterReply() {
 // countInput updates the statistics for a read of the given size.
 func (s *Session) countInput(bytes int) {
 	if s.Roles.Master != nil {
-		s.Roles.Master.CountInput(bytes)
+		s.Loop.Engine.Counters.ReplInput.Add(int64(bytes))
 	} else {
 		s.Loop.Count.NetInput += int64(bytes)
 	}
@@ -342,7 +342,7 @@ func (s *Session) tick() {
 	}
 	s.retryPostponed()
 	if s.Roles.Master != nil {
-		s.Roles.Master.Tick(now)
+		s.Roles.Master.link.Tick(now)
 		return
 	}
 	s.replyBuffer.resize(s.Loop, now, s.Buffers.Backlog)

@@ -30,16 +30,12 @@ func (s *Session) isReplicationSource() bool { return s.Roles.Master != nil || s
 
 // importsData reports whether the command is a write from the source of a slot migration.
 func (s *Session) importsData(row *cmdtable.Row) bool {
-	return s.Roles.Importer != nil && row.WritesWhenReplayed() && s.Loop.Engine.routed[row.ID]
+	return s.Roles.Importer != nil && s.Loop.Engine.writesKeys(row)
 }
 
-// importRow looks up a command from the migration source by its original name, in case rename-command has hidden that
-// name. It returns nil unless the command is a write of the migration.
-func (s *Session) importRow(name []byte) *cmdtable.Row {
-	if row := cmdtable.Lookup(name); row != nil && s.importsData(row) {
-		return row
-	}
-	return nil
+// writesKeys reports whether a command, when it is applied from a log, writes to keys that it names.
+func (e *Engine) writesKeys(row *cmdtable.Row) bool {
+	return row.WritesWhenReplayed() && e.routed[row.ID]
 }
 
 // exemptFromACL reports whether the command belongs to the stream of a slot migration. Like a master's stream, that

@@ -8,7 +8,7 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/server/propagate"
+	"vermilion/internal/server/changelog"
 )
 
 // The process can stall at any moment and for any length of time, for example when its virtual machine is suspended or
@@ -135,7 +135,7 @@ func (l *Loop) CloseWriters(reason error) {
 	l.Enter()
 	defer l.Leave()
 	for _, s := range slices.Clone(l.Sessions) {
-		if s.LastWrite != (propagate.Offsets{}) && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
+		if s.LastWrite != (changelog.Offsets{}) && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
 			s.Kill(reason)
 		}
 	}

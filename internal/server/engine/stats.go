@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -301,22 +300,5 @@ func (e *Engine) ResetStats() {
 	e.Cron.Rates.reset()
 	for _, reset := range e.Hooks.StatsReset {
 		reset()
-	}
-}
-
-// UnexpectedError logs and counts the failure of a command that had succeeded at its origin, such as the master.
-// localRole and origin name the two sides in the log message. row is nil for an unknown command. If fatal is true,
-// UnexpectedError panics.
-func (e *Engine) UnexpectedError(localRole, origin string, c *command.Ctx, row *cmdtable.Row, fatal bool) {
-	name := "<unknown>"
-	if row != nil {
-		name = row.FullName()
-	}
-	e.Log.Warningf("== CRITICAL == This %s is sending an error to its %s: '-%s' after processing the command '%s'",
-		localRole, origin, e.redact(c.LastError[:min(len(c.LastError), 4096)]), name)
-	e.Counters.UnexpectedErrors.Add(1)
-	if fatal {
-		panic(fmt.Sprintf("This %s panicked sending an error to its %s after processing the command '%s'",
-			localRole, origin, name))
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"vermilion/internal/keyspace"
-	"vermilion/internal/server/propagate"
+	"vermilion/internal/server/changelog"
 )
 
 // progressSignal wakes goroutines that wait for replicas or for the append-only file.
@@ -39,7 +39,7 @@ func (p *progressSignal) broadcast() {
 // progress. isDone receives the AOF and replication offsets as of the call to Await.
 //
 // Await returns nil as soon as isDone returns true. If ctx is canceled first, Await returns the cause.
-func (m *Master) Await(ctx context.Context, isDone func(target propagate.Offsets) bool) error {
+func (m *Master) Await(ctx context.Context, isDone func(target changelog.Offsets) bool) error {
 	// also poll, because isDone may depend on state that changes without a progress signal
 	const recheck = 100 * time.Millisecond
 	target := m.Changes.Offsets()
@@ -63,6 +63,6 @@ func (m *Master) Await(ctx context.Context, isDone func(target propagate.Offsets
 
 // OnDisk reports whether the append-only file is either disabled or synced up to target.File. The caller must hold the
 // gate.
-func (m *Master) OnDisk(target propagate.Offsets) bool {
+func (m *Master) OnDisk(target changelog.Offsets) bool {
 	return !m.persist.AOF.Enabled() || m.persist.Synced(target.File)
 }

@@ -76,6 +76,7 @@ func New(e *engine.Engine, persist *persistence.Persistence) *Master {
 	m.CountGoodReplicas()
 	persist.OnSaved = m.sendFiles
 	persist.OnLogged = append(persist.OnLogged, m.WakeWaiters)
+	e.Changes.OnCommit = func() { m.notifyLoops(nil) }
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, m.sendPendingGetAck, m.notifyLoops)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, m.tickReplicas)
 	e.Hooks.AfterStall = append(e.Hooks.AfterStall, m.afterStall)

@@ -118,7 +118,7 @@ func (r *Replica) DropIfTooSlow() bool {
 func (r *Replica) UnexpectedReply(c *command.Ctx) {
 	m := r.master
 	if c.Errors != 0 {
-		m.UnexpectedError("master", "replica", c, r.LastRow(), false)
+		m.ReportReplicaError(c, r.LastRow())
 	}
 	m.Log.Warningf("Replica generated a reply to command '%s', disconnecting it: %s", r.LastCommand(), r.InfoForLog())
 	c.Buf = c.Buf[:r.Loop.ReplyMark]

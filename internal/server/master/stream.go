@@ -11,7 +11,7 @@ import (
 // notifyLoops makes all event loops send new stream data to their replicas. The cron calls it, and so does each event
 // loop at the end of an iteration. The caller does not hold the gate. callerLoop is the calling event loop, or nil.
 func (m *Master) notifyLoops(callerLoop *engine.Loop) {
-	end := min(m.Changes.Replicas.End.Load(), m.Changes.Stream.ReadLimit())
+	end := m.Changes.Committed()
 	if m.notifiedOffset.Load() == end {
 		return
 	}
@@ -26,13 +26,6 @@ func (m *Master) notifyLoops(callerLoop *engine.Loop) {
 			other.Post(other.sendStream)
 		}
 	}
-}
-
-// ReleaseStream lets the replicas receive the stream up to an offset; see replication.Stream.SetReadLimit. Any
-// goroutine may call it.
-func (m *Master) ReleaseStream(offset int64) {
-	m.Changes.Stream.SetReadLimit(offset)
-	m.notifyLoops(nil)
 }
 
 // sendPendingGetAck requests acknowledgments from all replicas if a blocked command needs them.

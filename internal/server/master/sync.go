@@ -250,7 +250,7 @@ func (m *Master) startSync(w *keyspace.Worker) {
 	if len(list) == 0 {
 		return
 	}
-	m.Changes.Replicas.DB = -1 // the stream after the snapshot must start with a SELECT
+	m.Changes.Reselect() // for the stream after the snapshot
 	if diskless {
 		m.startDisklessTransfer(w, list, want)
 	} else {

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/propagate"
 )
 
 // acksWait is a blocked WAIT or WAITAOF command, which waits until enough servers have acknowledged the session's last
@@ -20,7 +20,7 @@ type acksWait struct {
 
 // goal is the condition that ends an acksWait: a minimum number of replicas must reach the target offsets.
 type goal struct {
-	target         propagate.Offsets
+	target         changelog.Offsets
 	replicas       int64
 	needFsync      bool // WAITAOF: count only writes that are fsynced to the AOF
 	needLocalFsync bool // WAITAOF: also require a local fsync
@@ -83,7 +83,7 @@ func (m *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 }
 
 // lastWriteOffsets returns the AOF and replication offsets as of the session's last write.
-func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
+func lastWriteOffsets(s *engine.Session, c *command.Ctx) changelog.Offsets {
 	c.W.Commit()
 	now := s.Loop.Engine.Changes.Offsets()
 	// s.LastWrite is updated only after a whole batch of pipelined commands. It is therefore up to date if nothing has

@@ -37,7 +37,7 @@ type aofState struct {
 
 	flushed      atomic.Int64 // log offset up to which Flush has been called
 	lastLog      *aof.Log     // the current log or, if there is none, the previous one
-	lastLogStart int64        // the value of propagate.Log.DurableEnd at the start of lastLog
+	lastLogStart int64        // the value of changelog.Log.DurableEnd at the start of lastLog
 	acked        sync.Cond    // signaled when the log makes progress or fails
 	// writesLost is set if the log could not be flushed at shutdown. Some writes are then missing from the AOF, so
 	// their pending replies must not be sent.

@@ -64,11 +64,8 @@ func (r *replayer) run(args [][]byte) error {
 
 // lookup returns the command table entry (row) for a command or subcommand, or nil if it is unknown.
 func (r *replayer) lookup(args [][]byte) *cmdtable.Row {
-	row := r.persist.Commands.Lookup(args[0])
-	if row == nil {
-		return r.persist.Commands.LookupPropagated(args[0])
-	}
-	if row.Sub != nil && len(args) > 1 {
+	row := r.persist.LookupLogged(engine.FromAOF, args[0])
+	if row != nil && row.Sub != nil && len(args) > 1 {
 		return row.LookupSub(args[1])
 	}
 	return row
@@ -98,7 +95,7 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	lock := r.call(h, row.LockFor(args))
 	if c.Errors != 0 {
 		fatal := r.persist.Cfg.PropagationErrorBehavior == config.PropagationPanic
-		r.persist.UnexpectedError("server", "AOF-loading-client", c, row, fatal)
+		r.persist.ReportFailure(engine.FromAOF, c, row, fatal)
 	}
 	clear(r.w.Ready) // discard the keys signaled as ready, because no client is blocked on keys yet
 	r.w.Ready = r.w.Ready[:0]

@@ -372,7 +372,7 @@ func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 	} else {
 		c.OK()
 	}
-	go p.closeBackup(*b, p.Changes.Replicas.End.Load(), p.CommitWaiter(), sendReply)
+	go p.closeBackup(*b, p.Changes.Replicas.End.Load(), p.Changes.CommitWaiter(), sendReply)
 }
 
 // closeBackup completes the files of a backup that ends at the given replication offset. It runs on its own goroutine.

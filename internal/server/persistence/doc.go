@@ -16,7 +16,7 @@
 //
 // # Append-only file
 //
-// Writes flow from the propagation log to an aof.Log, which is flushed at the end of each event loop iteration, before
+// Writes flow from the change log to an aof.Log, which is flushed at the end of each event loop iteration, before
 // replies are sent. With appendfsync always, a reply waits until the write has been synced, and one fsync covers all
 // pending writes (group commit).
 //

@@ -98,7 +98,7 @@ func (p *Persistence) startFromRDB(state *Loading, path string) error {
 	if found {
 		p.Log.Noticef("DB loaded from disk: %.3f seconds", time.Since(state.Began).Seconds())
 		if p.IsReplica() {
-			p.RestorePosition(state.Stream.ReplPosition)
+			p.RestorePosition(state.Stream.Position)
 		} else {
 			p.continueStream(p.Loaders[0], &state.Stream)
 		}
@@ -117,7 +117,7 @@ func (p *Persistence) startFromAOF(state *Loading, set *aof.Set) error {
 		p.Log.Noticef("DB loaded from append only file: %.3f seconds", time.Since(state.Began).Seconds())
 	}
 	w := p.Loaders[0]
-	w.Exclusively(func() { p.Changes.Restart(p.Changes.Stream.State().History, max(set.End(), 0)) })
+	w.Exclusively(func() { p.Changes.Restart(p.Changes.Stream.State().History, max(set.End(), 0), -1) })
 	return nil
 }
 

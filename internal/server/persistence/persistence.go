@@ -7,8 +7,9 @@ import (
 
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/snapshot"
+	"vermilion/internal/replication"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/propagate"
 )
 
 // Persistence is the subsystem that manages the server's RDB file, AOF and backups. Unless noted otherwise, reading a
@@ -27,7 +28,7 @@ type Persistence struct {
 	Saving          *BackgroundSave // the running snapshot for an RDB file or for replicas, or nil
 	AOF             aofState
 	backup          backup
-	backupSink      propagate.Sink  // feeds writes to the backup's log
+	backupSink      changelog.Sink  // feeds writes to the backup's log
 	failures        int64           // consecutive failed snapshots
 	running         *BackgroundSave // the running snapshot of any kind, or nil
 	Snapshots       int64           // snapshots started since the statistics were reset
@@ -51,14 +52,9 @@ type Persistence struct {
 	OnLogged []func()
 	// OnSaved is called after BGSAVE ends. w holds the gate exclusively.
 	OnSaved func(w *keyspace.Worker, err error, path string)
-	// CommitWaiter returns a function that waits until the current dataset has committed, and reports whether it has.
-	// Outside a Raft group, it always has. The caller holds the gate exclusively; the function needs no lock.
-	CommitWaiter func() (wait func() bool)
-	// ReplicaPosition returns a replica's position in its master's stream. It is called with the gate held exclusively.
-	ReplicaPosition func() (p ReplPosition, ok bool)
 	// RestorePosition is called after a replica has loaded its RDB file at startup. Its argument is the replication
 	// position at which the file was saved.
-	RestorePosition func(at ReplPosition)
+	RestorePosition func(at replication.Position)
 
 	Walker         *keyspace.Worker   // walks the keyspace for snapshots
 	flusher        *keyspace.Worker   // used by the goroutine that writes the RDB file after FLUSHALL
@@ -73,7 +69,7 @@ type Persistence struct {
 
 // New creates the persistence subsystem and registers its commands with e.
 func New(e *engine.Engine) *Persistence {
-	p := &Persistence{Engine: e, backupSink: propagate.Sink{Accepts: propagate.ForFile}}
+	p := &Persistence{Engine: e, backupSink: changelog.Sink{Accepts: changelog.ForFile}}
 	p.initPersistence()
 	p.watchAOFConfig()
 	for _, l := range e.Loops {

@@ -7,17 +7,10 @@ import (
 	"vermilion/internal/replication"
 )
 
-// ReplPosition is a position in a replication stream.
-type ReplPosition struct {
-	ID     string // replication ID; "" if unknown
-	Offset int64
-	DB     int // database selected at this position
-}
-
 // savedStream is the replication state found in the RDB file that a master loads at startup. With it, former replicas
 // can resynchronize partially after the restart, provided that their offsets are not ahead of the file.
 type savedStream struct {
-	ReplPosition
+	replication.Position
 
 	mu      sync.Mutex
 	expired []expiredKey // expired keys that were not loaded but still exist on replicas
@@ -46,7 +39,7 @@ func (p *Persistence) continueStream(w *keyspace.Worker, m *savedStream) {
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	p.Changes.Restart(replication.History{ID: replication.NewID(), PrevID: m.ID, PrevEnd: m.Offset}, m.Offset)
+	p.Changes.Restart(replication.History{ID: replication.NewID(), PrevID: m.ID, PrevEnd: m.Offset}, m.Offset, -1)
 	p.Changes.Stream.CreateBacklog()
 	p.Changes.UpdateReplicaSink()
 	for _, k := range m.expired {

@@ -46,7 +46,7 @@ type BackgroundSave struct {
 
 	OnCancel func() // called on cancellation; may be nil
 
-	awaitCommit func() bool // see Persistence.CommitWaiter
+	awaitCommit func() bool // see changelog.Log.CommitWaiter
 
 	Copied atomic.Int64 // bytes that were encoded early because their keys were about to be modified (copy-on-write)
 
@@ -136,15 +136,11 @@ func (p *Persistence) FileInfo() rdb.Info {
 	info := rdb.Info{Ctime: time.Now().Unix(), UsedMem: p.UsedMemory()}
 	p.Hooks.Sections.Save(&info)
 	info.Server, info.Version = p.Cfg.Identity()
-	if p.IsReplica() {
-		var at ReplPosition
-		at, info.Repl = p.ReplicaPosition()
-		if info.Repl {
-			info.ReplID, info.ReplOffset, info.ReplDB = at.ID, at.Offset, at.DB
-		}
-	} else if p.Changes.Replicating {
-		st := p.Changes.Stream.State()
-		info.Repl, info.ReplDB, info.ReplID, info.ReplOffset = true, max(p.Changes.Replicas.DB, 0), st.ID, st.Offset
+	if at, ok := p.Changes.Position(); ok {
+		info.Repl = true
+		info.ReplID = at.ID
+		info.ReplOffset = at.Offset
+		info.ReplDB = at.DB
 	}
 	return info
 }
@@ -152,7 +148,7 @@ func (p *Persistence) FileInfo() rdb.Info {
 // SaveNow writes the dataset to the configured RDB file and logs any error. w must hold the gate exclusively.
 func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 	w.Commit()
-	if awaitCommit := p.CommitWaiter(); !awaitCommit() {
+	if awaitCommit := p.Changes.CommitWaiter(); !awaitCommit() {
 		p.Log.Warningf("Not saving the DB: %v", errUncommitted)
 		return errUncommitted
 	}
@@ -225,7 +221,7 @@ func (p *Persistence) BeginSnapshot(enc snapshotEncoder) *BackgroundSave {
 		snapshotEncoder: enc, cfg: p.Cfg,
 		Began: time.Now(), dirty: p.dirty(), walker: p.Walker, Done: make(chan struct{}),
 		rates: &p.Cron.Rates, pause: p.slicePause(), pace: pacer{enabled: p.Cfg.RdbKeySaveDelay != 0},
-		maxUnwritten: unwrittenLimit(p.UsedMemory()), awaitCommit: p.CommitWaiter(),
+		maxUnwritten: unwrittenLimit(p.UsedMemory()), awaitCommit: p.Changes.CommitWaiter(),
 	}
 	p.running = b
 	p.Snapshots++

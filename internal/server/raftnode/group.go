@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/discovery"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/leaderproxy"
@@ -33,8 +34,6 @@ type Subsystems struct {
 
 // Replicas serves the ordinary replicas of this node, and the clients that wait for them.
 type Replicas interface {
-	// ReleaseStream lets the replicas read the replication stream up to an offset that has committed.
-	ReleaseStream(offset int64)
 	// WakeWaiters makes WAIT and WAITAOF count the replicas and followers again.
 	WakeWaiters()
 	// DisconnectAll closes the connections of all replicas. w must hold the gate exclusively.
@@ -54,12 +53,12 @@ type Group struct {
 	stop       context.CancelFunc
 	goroutines sync.WaitGroup
 
-	bus     *bus
-	log     leaderLog
-	applier applier
-	proxy   *leaderproxy.Proxy
-	worker  *keyspace.Worker // used by the tasks
-	isNew   bool             // the node has never loaded the group's data; used by the tasks after Open
+	bus    *bus
+	log    leaderLog
+	feeder logFeeder
+	proxy  *leaderproxy.Proxy
+	worker *keyspace.Worker // used by the tasks
+	isNew  bool             // the node has never loaded the group's data; used by the tasks after Open
 
 	member   atomic.Pointer[member]           // nil before Open
 	state    atomic.Pointer[timedState]       // the latest state of the member
@@ -83,14 +82,15 @@ func New(s Subsystems) *Group {
 		seeds: s.Cfg.RaftNodes, worker: s.Space.NewWorker(), announce: make(chan struct{}, 1),
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
-	g.bus, g.log.group, g.applier.group = newBus(g), g, g
+	g.bus, g.log.group, g.feeder.group = newBus(g), g, g
 	g.proxy = leaderproxy.New(g.Engine, g.bus)
 	g.log.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
 	g.log.wake = make(chan struct{}, 1)
 	g.state.Store(&timedState{State: raftgroup.State{Role: raftgroup.Joining}})
 	g.status.Store(&raftgroup.Status{State: g.state.Load().State})
 
-	g.Hooks.Group, g.Changes.Group = g, &g.log
+	g.Hooks.Group = g
+	g.Changes.SetResumable(true)
 	g.Conditions.Set(engine.DataUnconfirmed, true)
 	g.Become(engine.Role{IsReplica: true})
 	g.HoldReplies(true)
@@ -107,11 +107,8 @@ func New(s Subsystems) *Group {
 // DurableLog returns the log for which the leader holds its replies.
 func (g *Group) DurableLog() engine.DurableLog { return &g.log }
 
-// CommitWaiter implements persistence.Persistence.CommitWaiter.
-func (g *Group) CommitWaiter() (wait func() bool) { return g.log.commitWaiter() }
-
-// Position implements persistence.Persistence.ReplicaPosition.
-func (g *Group) Position() (at persistence.ReplPosition, ok bool) { return g.applier.position() }
+// Committer returns the log that decides when writes are committed.
+func (g *Group) Committer() changelog.Committer { return &g.log }
 
 // Listen opens the bus port.
 func (g *Group) Listen() error { return g.bus.listen() }

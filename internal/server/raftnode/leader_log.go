@@ -13,7 +13,7 @@ import (
 )
 
 // leaderLog connects the leader's event loops to Raft. It collects their writes into batches, and tells them which
-// replies may be sent. It implements propagate.GroupLog and engine.DurableLog.
+// replies may be sent. It implements changelog.Committer and engine.DurableLog.
 //
 // Its offsets, called marks, are not replication offsets, which go back when a deposed leader reloads its data. They
 // count all bytes that this process has ever appended.
@@ -60,10 +60,10 @@ func (l *leaderLog) expect(term uint64) *tenure {
 	return l.latest
 }
 
-// End implements propagate.GroupLog.
+// End implements changelog.Committer.
 func (l *leaderLog) End() int64 { return l.end.Load() }
 
-// Append implements propagate.GroupLog. Raft needs mu for each heartbeat, so a large write is copied without it.
+// Append implements changelog.Committer. Raft needs mu for each heartbeat, so a large write is copied without it.
 func (l *leaderLog) Append(units []byte) (offset int64) {
 	offset = l.group.Changes.Stream.Append(units)
 	var large []byte
@@ -162,7 +162,7 @@ func (l *leaderLog) confirm(c raftgroup.Confirmation) {
 	t.lease.Store(int64(c.Lease))
 	t.ended.Store(c.Ended)
 	g.ReleaseReplies()
-	g.Replicas.ReleaseStream(c.Offset)
+	g.Changes.SetCommitted(c.Offset)
 	if g.Conditions.Any(engine.LogFull) && l.uncommitted() <= maxUncommitted/2 {
 		g.Conditions.Set(engine.LogFull, false)
 		g.RetryPostponed()
@@ -203,9 +203,9 @@ func (l *leaderLog) Progress(turnOffset int64) (end, durable int64) {
 
 func (t *tenure) hasLease() bool { return now() < time.Duration(t.lease.Load()) }
 
-// commitWaiter implements Group.CommitWaiter. The wait is bounded, because a leader whose writes do
-// not commit steps down.
-func (l *leaderLog) commitWaiter() (wait func() bool) {
+// CommitWaiter implements changelog.Committer. The wait is bounded, because a leader whose writes do not commit steps
+// down.
+func (l *leaderLog) CommitWaiter() (wait func() bool) {
 	g, t, mark := l.group, l.current.Load(), l.end.Load()
 	if t == nil {
 		return func() bool { return true }

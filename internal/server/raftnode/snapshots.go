@@ -145,8 +145,9 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 	if state.Stream.DB < 0 || state.Stream.DB >= g.Space.Databases() {
 		return fmt.Errorf("the Raft log uses database %d, but databases is %d", state.Stream.DB, g.Space.Databases())
 	}
-	p.Loaded, g.applier.db = loaded, state.Stream.DB
-	g.Changes.Restart(replication.History{ID: t.History, PrevID: replication.NoID, PrevEnd: -1}, t.Offset)
+	p.Loaded = loaded
+	history := replication.History{ID: t.History, PrevID: replication.NoID, PrevEnd: -1}
+	g.Changes.Restart(history, t.Offset, state.Stream.DB)
 	g.Changes.Stream.CreateBacklog()
 	g.Log.Noticef("Raft snapshot loaded: %.3f seconds", time.Since(state.Began).Seconds())
 	return nil
@@ -166,7 +167,7 @@ func (g *Group) beginLoad(ctx context.Context, state *persistence.Loading) error
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	g.applier.close(w)
+	g.feeder.close(w)
 	g.Replicas.DisconnectAll(w)
 	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.
 	for _, s := range g.ClientsWhere(waitsForChanges) {

@@ -7,7 +7,7 @@ import (
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/raftgroup"
-	"vermilion/internal/replication"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 )
 
@@ -42,7 +42,7 @@ func (m *member) runTask(t task) {
 		done(0, err)
 	case raftgroup.TaskApply:
 		data := concat(t.Data)
-		g.applier.apply(m.ctx, data)
+		g.feeder.apply(m.ctx, data)
 		if len(data) < smallApplySize {
 			time.Sleep(applyInterval)
 		}
@@ -105,9 +105,9 @@ func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 	if ctx.Err() != nil {
 		return
 	}
-	g.applier.close(w)
+	g.feeder.close(w)
 	t.offset = g.Changes.Stream.State().Offset
-	g.Changes.Stream.SetReadLimit(t.offset)
+	g.Changes.SetCommitted(t.offset)
 	g.log.current.Store(t)
 	g.Become(engine.Role{})
 	g.updateConditions()
@@ -129,7 +129,7 @@ func (m *member) follow(planned bool, done func(offset int64, err error)) {
 		done(offset, nil)
 		return
 	}
-	awaitCommit := g.log.commitWaiter()
+	awaitCommit := g.log.CommitWaiter()
 	awaitCommit()
 	for range 2 { // a loop sends the replies at the end of the first turn
 		g.OnEachLoop(func(*engine.Loop) {})
@@ -152,7 +152,6 @@ func (g *Group) stopExecuting(abort bool) (offset int64) {
 		time.Sleep(time.Millisecond)
 	}
 	defer w.OpenAndLeave()
-	g.applier.db = max(g.Changes.Replicas.DB, 0)
 	g.Conditions.Set(engine.LogFull, false)
 	g.becomeFollower()
 	g.updateConditions()
@@ -169,7 +168,7 @@ func (g *Group) endTenure() {
 			g.Persist.CancelBackup("the leader of the Raft group has changed")
 		}
 		g.Replicas.DisconnectAll(g.worker)
-		g.Changes.Stream.SetReadLimit(replication.NoReadLimit)
+		g.Changes.SetCommitted(changelog.AllCommitted)
 		g.log.current.Store(nil)
 	})
 	g.log.mu.Lock()

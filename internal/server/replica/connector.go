@@ -148,9 +148,8 @@ func (f *connector) newHandshake() *replication.Handshake {
 		h.Port = cfg.PeerPort()
 	}
 	st := f.replicator.Changes.Stream.State()
-	rp.Mu.Lock()
-	h.CanResume, h.ID, h.Offset = rp.CanResume, st.ID, st.Offset
-	rp.Mu.Unlock()
+	h.CanResume = rp.Changes.Resumable()
+	h.ID, h.Offset = st.ID, st.Offset
 	return h
 }
 
@@ -339,17 +338,14 @@ func (f *connector) resume(o replication.Outcome) (*masterStream, error) {
 	rp.Mu.Lock()
 	rp.setStateLocked(replication.LinkConnected)
 	rp.DownSince = 0
-	db := rp.db
 	rp.Mu.Unlock()
 	rp.Log.Noticef("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
 	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. " +
 		"Ready to accept connections in read-write mode.")
-	return f.newMasterStream(db, true), nil
+	return f.newMasterStream(true), nil
 }
 
-// newMasterStream returns the state for the master's session, with database db selected. sendAcks is true if the master
-// expects REPLCONF ACK.
-func (f *connector) newMasterStream(db int, sendAcks bool) *masterStream {
-	return &masterStream{replicator: f.replicator, link: f.ctx, initialDB: db, sendAcks: sendAcks,
-		ended: make(chan struct{})}
+// newMasterStream returns the state for the master's session. sendAcks is true if the master expects REPLCONF ACK.
+func (f *connector) newMasterStream(sendAcks bool) *masterStream {
+	return &masterStream{replicator: f.replicator, link: f.ctx, sendAcks: sendAcks, ended: make(chan struct{})}
 }

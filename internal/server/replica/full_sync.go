@@ -70,7 +70,7 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f.newMasterStream(c.db, o.Offset >= 0), nil
+	return f.newMasterStream(o.Offset >= 0), nil
 }
 
 // readPayloadHeader waits for the header line of the snapshot and parses it.
@@ -434,7 +434,7 @@ func (c *snapshotLoad) finish(staging *keyspace.Space) error {
 	if c.origin.ID != "" {
 		h.ID = c.origin.ID
 	}
-	rp.Changes.Restart(h, max(c.origin.Offset, 0))
+	rp.Changes.Restart(h, max(c.origin.Offset, 0), c.db)
 	rp.Changes.Stream.CreateBacklog()
 	rp.Mu.Lock()
 	rp.setStateLocked(replication.LinkConnected)

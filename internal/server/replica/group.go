@@ -13,7 +13,6 @@ func (rp *Replicator) resetLeaderLink() {
 	}
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
-	rp.CanResume = rp.IsReplica()
 	if rp.IsReplica() {
 		rp.setStateLocked(replication.LinkConnect)
 	} else {

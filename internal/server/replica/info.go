@@ -75,12 +75,12 @@ func (rp *Replicator) infoLink(i *infotext.Writer, s *masterStream) {
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	applied, read, idleSecs := int64(1), int64(1), int64(-1)
-	if s != nil || rp.CanResume {
+	if rp.Changes.Resumable() {
 		applied = rp.Changes.Stream.State().Offset
 		read = applied
 	}
 	if s != nil {
-		read += int64(s.Buffers.Unread + len(s.transaction))
+		read += int64(s.Buffers.Unread + s.Roles.Master.Queued())
 		read += rp.BufferedBytes()
 		idleSecs = max(now-s.LastActive()/1000, 0)
 	}

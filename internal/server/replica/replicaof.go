@@ -9,7 +9,6 @@ import (
 	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/master"
-	"vermilion/internal/server/persistence"
 )
 
 func (rp *Replicator) replicaofHandlers() map[string]engine.Handler {
@@ -24,7 +23,7 @@ func (rp *Replicator) replicaofHandlers() map[string]engine.Handler {
 // replicaof implements REPLICAOF host port | NO ONE. It runs with the gate held exclusively.
 func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 	current := rp.Role().Master
-	if rp.Cfg.ClusterEnabled {
+	if rp.Cfg.Mode().Failover == config.ByGossip {
 		c.Error("ERR REPLICAOF not allowed in cluster mode.")
 		return
 	}
@@ -63,27 +62,14 @@ func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 
 // restorePosition adopts the replication position saved in the RDB file that a replica has loaded, which allows a
 // partial resynchronization.
-func (rp *Replicator) restorePosition(at persistence.ReplPosition) {
+func (rp *Replicator) restorePosition(at replication.Position) {
 	if len(at.ID) != replication.IDLen || at.Offset < 0 || at.DB < 0 {
 		return
 	}
 	h := replication.NewHistory()
 	h.ID = at.ID
-	rp.Changes.Restart(h, at.Offset)
-	rp.resumeFromOwnStream(at.DB)
-}
-
-// Position returns the position in the master's stream that corresponds to the replica's data. ok is false if the
-// position is unknown. The gate must be held exclusively.
-func (rp *Replicator) Position() (p persistence.ReplPosition, ok bool) {
-	st := rp.Changes.Stream.State()
-	rp.Mu.Lock()
-	defer rp.Mu.Unlock()
-	p = persistence.ReplPosition{ID: st.ID, Offset: st.Offset, DB: rp.db}
-	if rp.Session != nil {
-		p.DB = rp.Session.DB.Index
-	}
-	return p, rp.Session != nil || rp.CanResume
+	rp.Changes.Restart(h, at.Offset, at.DB)
+	rp.resumeFromOwnStream()
 }
 
 // replicaRole writes the reply to ROLE on a replica.

@@ -52,8 +52,6 @@ type Replicator struct {
 	state        replication.LinkState
 	stats        linkStats
 	Session      *masterStream // the master's session, or nil
-	CanResume    bool          // the offset is valid for a partial resynchronization (a "cached master" in Redis)
-	db           int           // the database that the master had selected when its last session ended
 	DownSince    int64         // Unix time in seconds; 0 if the link is up or has never been up
 	snapshotSize int64         // size in bytes of the snapshot being transferred; -1 before the transfer starts
 	snapshotRead int64         // bytes of the snapshot received so far
@@ -169,7 +167,7 @@ func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblo
 	rp.disconnect(w)
 	unblocked = rp.unblockClients(w, master)
 	if wasMaster {
-		rp.resumeFromOwnStream(0)
+		rp.resumeFromOwnStream()
 	}
 	rp.Become(engine.ReplicaOf(master))
 	rp.StartReplicating()
@@ -177,14 +175,11 @@ func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblo
 }
 
 // resumeFromOwnStream makes the next PSYNC use this server's own replication ID and offset. This allows a partial
-// resynchronization if the new master was a replica of this server, or if both had the same master. db is the database
-// that is selected at that offset.
-func (rp *Replicator) resumeFromOwnStream(db int) {
+// resynchronization if the new master was a replica of this server, or if both had the same master.
+func (rp *Replicator) resumeFromOwnStream() {
 	rp.Log.Noticef("Before turning into a replica, using my own master parameters to synthesize a cached master: I " +
 		"may be able to synchronize with the new master with just a partial transfer.")
-	rp.Mu.Lock()
-	rp.CanResume, rp.db = true, db
-	rp.Mu.Unlock()
+	rp.Changes.SetResumable(true)
 }
 
 // Promote turns this replica into a master that continues the old master's replication history. w must hold the gate
@@ -212,10 +207,11 @@ func (rp *Replicator) Promote(w *keyspace.Worker) {
 func (rp *Replicator) discardCachedMaster() {
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
-	if rp.CanResume {
+	if rp.Changes.Resumable() {
 		rp.Log.Noticef("Discarding previously cached master state.")
 	}
-	rp.CanResume, rp.DownSince = false, 0
+	rp.Changes.SetResumable(false)
+	rp.DownSince = 0
 }
 
 // unblockClients disconnects blocked clients, or redirects them to the master, because a replica would never serve

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"vermilion/internal/acl"
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -13,18 +12,15 @@ import (
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/replication"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/propagate"
 )
 
-// masterStream is the state of the session that receives the master's replication stream. The master's commands run
-// like those of other clients, but bypass most checks and get no replies. The bytes of applied commands are appended to
-// this server's own stream, so that its offset matches the master's and it can serve replicas of its own.
+// masterStream is the engine.Link of the session that applies the master's replication stream.
 type masterStream struct {
 	replicator      *Replicator
 	*engine.Session                 // nil until an event loop has adopted the connection
 	link            context.Context // canceled when the server stops replicating from this master
-	initialDB       int             // the database selected at the start of the session
 	sendAcks        bool            // the master expects REPLCONF ACK
 	ended           chan struct{}   // closed when the session has ended
 
@@ -33,15 +29,12 @@ type masterStream struct {
 	buffered     *netpoll.ReadAhead
 	bufferedSize int64 // initial size of that buffer, in bytes
 
-	appended      int    // number of bytes of the input from the current read that Applied has already handled
-	transaction   []byte // the bytes of an open transaction, which are appended to the stream only when it is complete
-	offsetInvalid bool   // a protocol error occurred, so the replication offset is no longer reliable
-	lastAck       int64  // Unix ms at which the last REPLCONF ACK was sent
+	lastAck int64 // Unix ms at which the last REPLCONF ACK was sent
 
 	// These fields track the fsynced replication offset for WAITAOF on the master. checkpoint is an AOF offset and a
 	// replication offset that were sampled together. Once the AOF is synced up to checkpoint.File, syncedUpTo advances
 	// to checkpoint.Stream.
-	checkpoint propagate.Offsets
+	checkpoint changelog.Offsets
 	syncedUpTo int64
 	pendingAck atomic.Int64 // send another acknowledgment once this offset is synced; 0 if none is pending
 }
@@ -50,7 +43,7 @@ type masterStream struct {
 func (m *masterStream) syncedOffset() int64 {
 	p := m.replicator.persist
 	if !p.AOF.Enabled() {
-		m.checkpoint, m.syncedUpTo = propagate.Offsets{}, 0
+		m.checkpoint, m.syncedUpTo = changelog.Offsets{}, 0
 		return -1
 	}
 	m.Loop.Worker.Commit()
@@ -88,12 +81,8 @@ func (rp *Replicator) onAOFProgress() {
 // InitSession initializes s as the master's session when an event loop adopts the connection.
 func (m *masterStream) InitSession(s *engine.Session) {
 	rp := m.replicator
-	rp.Ports.Connected.Add(1)
 	m.Session = s
-	s.Roles.Master, s.User, s.Auth.Authenticated = m, acl.Superuser, true
-	if m.initialDB >= 0 && m.initialDB < rp.Space.Databases() {
-		s.DB = rp.Space.DB(m.initialDB)
-	}
+	s.BecomeApplier(m.link, engine.FromMaster, m)
 	if m.link.Err() != nil {
 		s.Kill(engine.ErrKilled)
 		return
@@ -101,6 +90,7 @@ func (m *masterStream) InitSession(s *engine.Session) {
 	rp.Mu.Lock()
 	rp.Session = m
 	rp.Mu.Unlock()
+	rp.Changes.SetResumable(true)
 	rp.LastReceived.Store(s.Loop.Worker.Now)
 	m.Acknowledge()
 }
@@ -119,23 +109,16 @@ func (m *masterStream) Leave() {
 		return
 	}
 	rp.Log.Noticef("Connection with master lost.")
-	if !m.offsetInvalid {
+	if rp.Changes.Resumable() {
 		rp.Log.Noticef("Caching the disconnected master state.")
 	}
 	rp.setStateLocked(replication.LinkConnect)
-	rp.Session, rp.CanResume, rp.db, rp.DownSince = nil, !m.offsetInvalid, m.DB.Index, time.Now().Unix()
+	rp.Session, rp.DownSince = nil, time.Now().Unix()
 }
 
-// CountInput records that data was received from the master.
-func (m *masterStream) CountInput(bytes int) {
-	rp := m.replicator
-	rp.Counters.ReplInput.Add(int64(bytes))
-	rp.LastReceived.Store(m.Loop.Worker.Now)
-}
-
-// Begin is called after each read from the socket, before the received commands are executed.
-func (m *masterStream) Begin() {
-	m.appended = 0
+// Received implements engine.Link.
+func (m *masterStream) Received() {
+	m.replicator.LastReceived.Store(m.Loop.Worker.Now)
 	if m.buffered != nil {
 		m.checkBufferDrained()
 	}
@@ -154,27 +137,8 @@ func (m *masterStream) checkBufferDrained() {
 	m.buffered = nil
 }
 
-// Applied is called when the commands in input[:n] have been executed. It appends their bytes to this server's
-// replication stream.
-func (m *masterStream) Applied(input []byte, n int) {
-	changes := m.replicator.Changes
-	raw := input[m.appended:n]
-	m.appended = n
-	switch {
-	case m.IsClosed():
-		return
-	case m.InMulti():
-		m.transaction = append(m.transaction, raw...)
-		return
-	case len(m.transaction) != 0:
-		changes.AppendStream(m.transaction)
-		m.transaction = m.transaction[:0]
-		if cap(m.transaction) > engine.MaxRetainedBuffer {
-			m.transaction = nil
-		}
-	}
-	changes.AppendStream(raw)
-}
+// Applied implements engine.Link.
+func (m *masterStream) Applied() {}
 
 // Acknowledge sends REPLCONF ACK. If the AOF is not yet synced up to the current offset, another ACK is sent after the
 // sync.
@@ -219,18 +183,10 @@ func (m *masterStream) Tick(nowMs int64) {
 	}
 }
 
-// Refuse returns the error for a command from the master that must not run, or "".
+// Refuse implements engine.Link.
 func (m *masterStream) Refuse(row *cmdtable.Row) string {
 	rp := m.replicator
-	switch {
-	case row == engine.ResetRow:
-		return "ERR can only reset normal client connections"
-	case row.Flags&(cmdtable.Admin|cmdtable.Write) == cmdtable.Admin && !isClusterControl(row):
-		// Masters never replicate administrative commands, so such a command is not part of a legitimate stream.
-		return "ERR a master can't administer its replicas"
-	case m.InMulti() && row.Flags&cmdtable.NoMulti != 0:
-		return "ERR Command not allowed inside a transaction"
-	case rp.Cfg.Maxmemory > 0 && !m.Loop.PerformEvictions() && m.DeniedOnOOM(row):
+	if rp.Cfg.Maxmemory > 0 && !m.Loop.PerformEvictions() && m.DeniedOnOOM(row) {
 		return command.ErrOOM
 	}
 	if m.Writes(row) && rp.persist.DiskErrorReply() != "" {
@@ -245,27 +201,12 @@ func (m *masterStream) Refuse(row *cmdtable.Row) string {
 	return ""
 }
 
-// isClusterControl reports whether a command table entry (row) is one of the CLUSTER subcommands that a master sends to
-// its replicas.
-func isClusterControl(row *cmdtable.Row) bool {
-	return row == setSlotRow || row == failoverRow || row == syncSlotsRow
-}
-
-var (
-	setSlotRow   = cmdtable.ServerTable().LookupFullName([]byte("cluster|setslot"))
-	syncSlotsRow = cmdtable.ServerTable().LookupFullName([]byte("cluster|syncslots"))
-	failoverRow  = cmdtable.ServerTable().LookupFullName([]byte("cluster|failover"))
-)
-
 // Failed handles an error reply to a command from the master, which means that the data has diverged.
 func (m *masterStream) Failed(c *command.Ctx, row *cmdtable.Row) {
 	rp := m.replicator
 	fatal := rp.Cfg.ReplicaReadOnly && rp.Cfg.PropagationErrorBehavior != config.PropagationIgnore
-	rp.UnexpectedError("replica", "master", c, row, fatal)
+	rp.ReportFailure(engine.FromMaster, c, row, fatal)
 }
 
-// ProtocolError records a protocol error in the replication stream.
-func (m *masterStream) ProtocolError() { m.offsetInvalid = true }
-
-// LinkContext returns a context that is canceled when the server stops replicating from this master.
-func (m *masterStream) LinkContext() context.Context { return m.link }
+// ProtocolError implements engine.Link. The replication offset is no longer reliable.
+func (m *masterStream) ProtocolError() { m.replicator.Changes.SetResumable(false) }

@@ -7,8 +7,8 @@ import (
 
 	"vermilion/internal/cluster"
 	"vermilion/internal/command"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/master"
-	"vermilion/internal/server/propagate"
 )
 
 // If all its replicas are Vermilion servers, a master informs them about migrations with these CLUSTER SYNCSLOTS
@@ -92,7 +92,7 @@ func (m *Manager) awaitReplicas(
 	ctx context.Context, isDone func(numAcked, numMissing, numFailed int) bool,
 ) (int, error) {
 	var numAcked, numMissing, numFailed int
-	err := m.replicas.Await(ctx, func(to propagate.Offsets) bool {
+	err := m.replicas.Await(ctx, func(to changelog.Offsets) bool {
 		numAcked, numMissing, numFailed = 0, 0, 0
 		m.replicas.Each(func(r *master.Replica) {
 			switch offset := r.Acked.Load(); {

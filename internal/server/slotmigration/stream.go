@@ -91,7 +91,7 @@ func (st *slotStream) addControl(words ...string) {
 	st.ready.text = resp.AppendCommand(st.ready.text, syncSlotsCommand(nil, words...)...)
 }
 
-// addCommand receives every propagated command (it is a propagate.Tap). It buffers the commands that write to a slot
+// addCommand receives every propagated command (it is a changelog.Tap). It buffers the commands that write to a slot
 // whose snapshot has started. Earlier writes to a slot need no buffering, because the snapshot includes them.
 func (st *slotStream) addCommand(db int, argv [][]byte) {
 	slot := st.writtenSlot(argv)

@@ -132,7 +132,7 @@ set d 1
 exec
 `
 
-// TestLogAgainstRedis compares the propagation log with the AOF of Redis. They must have the same records in the same
+// TestLogAgainstRedis compares the change log with the AOF of Redis. They must have the same records in the same
 // order, with the same MULTI and EXEC around them.
 func TestLogAgainstRedis(t *testing.T) {
 	oracle := oracletest.Start(t, "--appendonly", "yes", "--appendfsync", "no", "--enable-debug-command", "yes")

@@ -55,7 +55,7 @@ func TestReplyAfterStall(t *testing.T) {
 			})
 		})
 		c := ts.Dial()
-		c.Want("config set appendonly yes", "OK") // offsets advance only while there is a propagation log
+		c.Want("config set appendonly yes", "OK") // offsets advance only while there is a change log
 		c.Want("set k 0", "OK")
 		turn := resp.AppendCommand(nil, "SET", "k", "1")
 		turn = resp.AppendCommand(turn, "DEBUG", "SLEEP", "1.2") // simulates a stall

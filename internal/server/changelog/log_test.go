@@ -1,4 +1,4 @@
-package propagate
+package changelog
 
 import (
 	"bytes"

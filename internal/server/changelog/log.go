@@ -1,4 +1,4 @@
-package propagate
+package changelog
 
 import (
 	"slices"
@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/replication"
 )
 
-// Log is the propagation log: the sequence of all writes as commands, in execution order. It is made of units, each
+// Log is the change log: the sequence of all writes as commands, in execution order. It is made of units, each
 // holding the changes of one command or transaction. A unit is encoded once, into the write buffer of its worker. When
 // the worker commits the buffer, it is passed to every sink, which selects the commands that it needs.
 //
@@ -34,9 +34,13 @@ type Log struct {
 	File     Sink // the append-only file
 	Replicas Sink // the replicas, through Stream
 
-	// Group, if not nil, is the log of a Raft group. It takes the place of the append-only file in DurableEnd. It must
-	// be set before the server starts.
-	Group GroupLog
+	resumable atomic.Bool // see SetResumable
+
+	// Committer is nil if every write is committed at once. It must be set before the server starts.
+	Committer Committer
+	// OnCommit, if not nil, is called after Committed has grown through the Committer. It must be set before the server
+	// starts, and must not block.
+	OnCommit func()
 	// OriginalName, if not nil, returns the name under which to log a command that rename-command has renamed, and nil
 	// for any other command. The gate must be held exclusively to set it.
 	OriginalName func(name []byte) []byte
@@ -48,7 +52,7 @@ type Log struct {
 	Replicating bool // IsMaster is true and a backlog exists, so writes are appended to Stream
 }
 
-// Sink is a destination of the propagation log, together with its current offset.
+// Sink is a destination of the change log, together with its current offset.
 type Sink struct {
 	// Accepts reports whether the sink should receive a RESP-encoded command that was logged for the given target.
 	Accepts func(target keyspace.LogTarget, command []byte) bool
@@ -58,12 +62,15 @@ type Sink struct {
 	dst appender
 }
 
-// GroupLog receives the writes of a Raft leader.
-type GroupLog interface {
+// Committer decides when writes are committed. It is the only reader of uncommitted writes, and reports its progress
+// with Log.SetCommitted.
+type Committer interface {
 	// Append is called instead of Stream.Append, which it must call in turn.
 	appender
 	// End returns the offset that is durable once all appended writes are. It never decreases.
 	End() int64
+	// CommitWaiter implements Log.CommitWaiter.
+	CommitWaiter() (wait func() bool)
 }
 
 // appender stores whole units and returns the offset of their end.
@@ -79,11 +86,11 @@ func forReplicas(target keyspace.LogTarget, _ []byte) bool { return target != ke
 // Offsets holds an AOF offset (File) and a replication offset (Stream).
 type Offsets struct{ File, Stream int64 }
 
-// Offsets returns the current offsets, which cover all committed writes; see keyspace.Worker.Commit. Any goroutine may
-// call it.
+// Offsets returns the current offsets, which cover all writes that have left their write buffers; see
+// keyspace.Worker.Commit. Any goroutine may call it.
 func (c *Log) Offsets() Offsets { return Offsets{c.File.End.Load(), c.Replicas.End.Load()} }
 
-// New returns the propagation log for a keyspace. backlog is repl-backlog-size, in bytes.
+// New returns the change log for a keyspace. backlog is repl-backlog-size, in bytes.
 func New(space *keyspace.Space, backlog int64) *Log {
 	c := &Log{
 		space: space, Stream: replication.NewStream(backlog), IsMaster: true,
@@ -141,10 +148,10 @@ func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 }
 
 // DurableEnd returns the number of bytes appended to the append-only file. Unlike File.End, it keeps counting when the
-// file is turned off and on, so it never decreases. In a Raft group, it returns GroupLog.End.
+// file is turned off and on, so it never decreases. If there is a Committer, it returns Committer.End.
 func (c *Log) DurableEnd() int64 {
-	if c.Group != nil {
-		return c.Group.End()
+	if c.Committer != nil {
+		return c.Committer.End()
 	}
 	return c.earlierFiles + c.File.End.Load()
 }
@@ -208,9 +215,10 @@ func appendSelect(dst []byte, db int) []byte {
 // Attach connects a sink to the destination dst, or detaches the sink if dst is nil. The first command that the sink
 // receives is preceded by a SELECT. The gate must be held exclusively.
 func (c *Log) Attach(sink *Sink, dst appender) {
-	sink.dst, sink.DB = dst, -1
+	sink.dst = dst
 	c.sinks = slices.DeleteFunc(c.sinks, func(other *Sink) bool { return other == sink })
 	if dst != nil {
+		sink.DB = -1
 		c.sinks = append(c.sinks, sink)
 	}
 	c.updateHook()
@@ -220,8 +228,12 @@ func (c *Log) Attach(sink *Sink, dst appender) {
 // or retain argv.
 type Tap func(db int, argv [][]byte)
 
-// SetTap sets the tap, or removes it if tap is nil. The gate must be held exclusively.
+// SetTap sets the tap, or removes it if tap is nil. A tap sees writes at once, so it cannot be combined with a
+// Committer. The gate must be held exclusively.
 func (c *Log) SetTap(tap Tap) {
+	if c.Committer != nil {
+		panic("BUG: changelog: a tap would see uncommitted writes")
+	}
 	c.tap = tap
 	c.updateHook()
 }
@@ -241,8 +253,8 @@ func (c *Log) UpdateReplicaSink() {
 	switch {
 	case !c.Replicating:
 		c.Attach(&c.Replicas, nil)
-	case c.Group != nil:
-		c.Attach(&c.Replicas, c.Group)
+	case c.Committer != nil:
+		c.Attach(&c.Replicas, c.Committer)
 	default:
 		c.Attach(&c.Replicas, c.Stream)
 	}
@@ -257,16 +269,6 @@ func (c *Log) SetAOF(f *aof.Log) {
 	} else {
 		c.Attach(&c.File, f)
 	}
-}
-
-// AppendStream appends raw bytes to the replication stream. It must not be called concurrently.
-func (c *Log) AppendStream(p []byte) { c.Replicas.End.Store(c.Stream.Append(p)) }
-
-// Restart resets the replication stream to the given history and offset. The gate must be held exclusively, and no
-// replica may be attached.
-func (c *Log) Restart(h replication.History, offset int64) {
-	c.Stream.Restart(h, offset)
-	c.Replicas.End.Store(offset)
 }
 
 // SetIsMaster sets whether the replication stream consists of this server's own writes from now on. If so, the first

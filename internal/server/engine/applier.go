@@ -1,0 +1,179 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+
+	"vermilion/internal/acl"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+)
+
+// Origin is a source of logged commands, that is, of commands that have already succeeded once and are now applied
+// again. The variables below list all origins and how they differ.
+type Origin struct {
+	// local and remote name the two sides in log messages.
+	local, remote string
+	// unhides reports whether a command may be called by its original name although rename-command has hidden it.
+	unhides func(e *Engine, row *cmdtable.Row) bool
+	// ignoresPause is true if the commands run during CLIENT PAUSE.
+	ignoresPause bool
+}
+
+// The origins of logged commands.
+var (
+	FromAOF    = &Origin{local: "server", remote: "AOF-loading-client"}
+	FromMaster = &Origin{local: "replica", remote: "master"}
+	// The Raft log does not depend on rename-command. A paused follower applies it, because it may have to take over.
+	FromRaftLog = &Origin{
+		local: "follower", remote: "leader", ignoresPause: true,
+		unhides: func(*Engine, *cmdtable.Row) bool { return true },
+	}
+	fromSlotMigration = &Origin{unhides: (*Engine).writesKeys}
+)
+
+// LookupLogged returns the command table entry (row) for the name of a logged command, or nil if it is unknown.
+func (e *Engine) LookupLogged(origin *Origin, name []byte) *cmdtable.Row {
+	if row := e.Commands.Lookup(name); row != nil {
+		return row
+	}
+	if row := e.builtin.Lookup(name); row != nil && origin.unhides != nil && origin.unhides(e, row) {
+		return row
+	}
+	return e.Commands.LookupPropagated(name)
+}
+
+// ReportFailure logs and counts the failure of a logged command. row is nil for an unknown command. If fatal is true,
+// ReportFailure panics.
+func (e *Engine) ReportFailure(origin *Origin, c *command.Ctx, row *cmdtable.Row, fatal bool) {
+	e.unexpectedError(origin.local, origin.remote, c, row, fatal)
+}
+
+// ReportReplicaError logs and counts an error reply to a command that a replica has sent.
+func (e *Engine) ReportReplicaError(c *command.Ctx, row *cmdtable.Row) {
+	e.unexpectedError("master", "replica", c, row, false)
+}
+
+func (e *Engine) unexpectedError(local, remote string, c *command.Ctx, row *cmdtable.Row, fatal bool) {
+	name := "<unknown>"
+	if row != nil {
+		name = row.FullName()
+	}
+	e.Log.Warningf("== CRITICAL == This %s is sending an error to its %s: '-%s' after processing the command '%s'",
+		local, remote, e.redact(c.LastError[:min(len(c.LastError), 4096)]), name)
+	e.Counters.UnexpectedErrors.Add(1)
+	if fatal {
+		panic(fmt.Sprintf("This %s panicked sending an error to its %s after processing the command '%s'",
+			local, remote, name))
+	}
+}
+
+// origin returns the origin of the session's commands, or nil if the session is an ordinary client.
+func (s *Session) origin() *Origin {
+	switch {
+	case s.Roles.Master != nil:
+		return s.Roles.Master.origin
+	case s.Roles.Importer != nil:
+		return fromSlotMigration
+	}
+	return nil
+}
+
+// Applier is the role of a session that applies a replication stream, from a master or from the Raft log. Its commands
+// are exempt from client limits, never block, and get no replies. The bytes of the applied commands are appended to
+// this server's own stream, so that its position is the same as the sender's, and it can serve replicas of its own.
+type Applier struct {
+	origin  *Origin
+	link    Link
+	session *Session
+	ctx     context.Context // canceled when the server stops following the sender
+
+	handled     int    // the number of bytes of the current read that applied has seen
+	transaction []byte // an open transaction, which is appended to the stream only when it is complete
+}
+
+// Link is the side of an Applier that deals with the sender of the stream. Its methods are called on the session's
+// loop.
+type Link interface {
+	// Received is called after each read, before the commands run.
+	Received()
+	// Applied is called after the commands of a read have run.
+	Applied()
+	// Acknowledge answers REPLCONF GETACK.
+	Acknowledge()
+	// Refuse returns the error for a valid command that this server cannot apply, or "".
+	Refuse(row *cmdtable.Row) string
+	// Failed is called when a command has failed, which means that the data has diverged.
+	Failed(c *command.Ctx, row *cmdtable.Row)
+	// ProtocolError is called when the stream cannot be parsed.
+	ProtocolError()
+	// Tick is called on each tick of the loop.
+	Tick(nowMs int64)
+	// Leave is called when the session closes. It may instead be called with the gate held exclusively.
+	Leave()
+}
+
+// BecomeApplier makes a new session apply a replication stream that continues at the change log's position. ctx must be
+// canceled when the server stops following the sender.
+func (s *Session) BecomeApplier(ctx context.Context, origin *Origin, link Link) {
+	e := s.Loop.Engine
+	e.Ports.Connected.Add(1)
+	s.Roles.Master = &Applier{origin: origin, link: link, session: s, ctx: ctx}
+	s.User = acl.Superuser
+	s.Auth.Authenticated = true
+	if at, _ := e.Changes.Position(); at.DB < e.Space.Databases() {
+		s.DB = e.Space.DB(at.DB)
+	}
+}
+
+// begin is called before the commands of one read are run.
+func (a *Applier) begin() {
+	a.handled = 0
+	a.link.Received()
+}
+
+// applied is called when the commands in input[:n] have run. It appends them to the replication stream.
+func (a *Applier) applied(input []byte, n int) {
+	s, raw := a.session, input[a.handled:n]
+	a.handled = n
+	switch {
+	case s.IsClosed() || len(raw) == 0:
+	case s.InMulti():
+		a.transaction = append(a.transaction, raw...)
+	case len(a.transaction) != 0:
+		s.Loop.Engine.Changes.AppendStream(append(a.transaction, raw...), s.DB.Index)
+		a.transaction = a.transaction[:0]
+		if cap(a.transaction) > MaxRetainedBuffer {
+			a.transaction = nil
+		}
+	default:
+		s.Loop.Engine.Changes.AppendStream(raw, s.DB.Index)
+	}
+}
+
+// Queued returns the number of bytes of an open transaction, which have been read but not applied.
+func (a *Applier) Queued() int { return len(a.transaction) }
+
+// refuse returns the error for a command that no valid stream contains, or that this server cannot apply, or "".
+func (a *Applier) refuse(row *cmdtable.Row) string {
+	switch {
+	case row == ResetRow:
+		return "ERR can only reset normal client connections"
+	case row.Flags&(cmdtable.Admin|cmdtable.Write) == cmdtable.Admin && !isClusterControl(row):
+		return "ERR a master can't administer its replicas"
+	case a.session.InMulti() && row.Flags&cmdtable.NoMulti != 0:
+		return "ERR Command not allowed inside a transaction"
+	}
+	return a.link.Refuse(row)
+}
+
+// isClusterControl reports whether a command is one of the CLUSTER subcommands that a master sends to its replicas.
+func isClusterControl(row *cmdtable.Row) bool {
+	return row == setSlotRow || row == clusterFailoverRow || row == syncSlotsRow
+}
+
+var (
+	setSlotRow         = cmdtable.ServerTable().LookupFullName([]byte("cluster|setslot"))
+	syncSlotsRow       = cmdtable.ServerTable().LookupFullName([]byte("cluster|syncslots"))
+	clusterFailoverRow = cmdtable.ServerTable().LookupFullName([]byte("cluster|failover"))
+)

@@ -1,0 +1,124 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync/atomic"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/server/engine"
+)
+
+// logFeeder passes committed entries to the engine on a follower. It writes them into a pipe whose other end is an
+// engine.Applier, so they run exactly like the stream of a master: with keyspace events, invalidations and atomic
+// transactions.
+type logFeeder struct {
+	group *Group
+	link  *logLink // nil if there is none; written by the tasks, inside the gate or exclusively
+}
+
+// logLink is the engine.Link of the session that applies the log.
+type logLink struct {
+	group   *Group
+	session *engine.Session // nil until an event loop has adopted the pipe
+	pipe    net.Conn        // the writing end
+
+	target  atomic.Int64  // the replication offset at the end of the last write to the pipe; 0 once it is reached
+	drained chan struct{} // signaled when target is reached
+	ended   chan struct{}
+}
+
+// apply applies whole commands and transactions, and returns when it is done or ctx is canceled.
+func (f *logFeeder) apply(ctx context.Context, data []byte) {
+	g := f.group
+	start := g.Changes.Offsets().Stream
+	end := start + int64(len(data))
+	for offset := start; offset < end && ctx.Err() == nil; offset = g.Changes.Offsets().Stream {
+		if f.link == nil && !f.open() {
+			return
+		}
+		l := f.link
+		l.target.Store(end)
+		stop := context.AfterFunc(ctx, crash.Guarded(func() { l.pipe.Close() }))
+		_, _ = l.pipe.Write(data[offset-start:]) // fails only if the session ends
+		select {
+		case <-l.drained:
+		case <-l.ended: // for example by CLIENT KILL; a new session continues
+			g.worker.Exclusively(func() { f.close(g.worker) })
+		}
+		stop()
+	}
+}
+
+// open creates the session. It returns false if the server is stopping.
+func (f *logFeeder) open() bool {
+	g := f.group
+	reader, writer := net.Pipe()
+	l := &logLink{group: g, pipe: writer, drained: make(chan struct{}, 1), ended: make(chan struct{})}
+	if g.Poll.Adopt(reader, l) != nil {
+		return false
+	}
+	g.worker.Enter()
+	f.link = l
+	g.worker.Leave()
+	return true
+}
+
+// close ends the session, if there is one. w must hold the gate exclusively.
+func (f *logFeeder) close(w *keyspace.Worker) {
+	l := f.link
+	if l == nil {
+		return
+	}
+	if l.session != nil && !l.session.IsClosed() {
+		l.session.KillAsync(w, engine.ErrKilled)
+	}
+	l.pipe.Close()
+	f.link = nil
+}
+
+// InitSession implements engine.SessionInitializer.
+func (l *logLink) InitSession(s *engine.Session) {
+	l.session = s
+	s.BecomeApplier(l.group.ctx, engine.FromRaftLog, l)
+	s.Settings.Name = []byte("raft-log")
+}
+
+// Applied implements engine.Link.
+func (l *logLink) Applied() {
+	if offset := l.group.Changes.Offsets().Stream; offset != 0 && l.target.CompareAndSwap(offset, 0) {
+		signal(l.drained)
+	}
+}
+
+// Failed implements engine.Link. The command has succeeded on the leader, so this node's data would differ from now on.
+func (l *logLink) Failed(c *command.Ctx, row *cmdtable.Row) {
+	g := l.group
+	g.ReportFailure(engine.FromRaftLog, c, row, false)
+	g.exit(fmt.Errorf("the command after offset %d of the Raft log has failed", g.Changes.Offsets().Stream))
+}
+
+// ProtocolError implements engine.Link.
+func (l *logLink) ProtocolError() {
+	l.group.exit(errors.New("an entry of the Raft log does not consist of commands"))
+}
+
+// Leave implements engine.Link.
+func (l *logLink) Leave() { close(l.ended) }
+
+// Received implements engine.Link.
+func (l *logLink) Received() {}
+
+// Refuse implements engine.Link. A follower has no limits of its own.
+func (l *logLink) Refuse(*cmdtable.Row) string { return "" }
+
+// Acknowledge implements engine.Link. The leader's REPLCONF GETACK is meant for its ordinary replicas.
+func (l *logLink) Acknowledge() {}
+
+// Tick implements engine.Link. The session has no timeout.
+func (l *logLink) Tick(int64) {}
