@@ -139,8 +139,8 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 			return err
 		},
 		Adopt: func() {
-			g.applier.db = db
-			g.Changes.Restart(replication.History{ID: t.History, PrevID: replication.NoID, PrevEnd: -1}, t.Offset)
+			history := replication.History{ID: t.History, PrevID: replication.NoID, PrevEnd: -1}
+			g.Changes.Restart(history, t.Offset, db)
 			g.Changes.Stream.CreateBacklog()
 			g.Log.Noticef("Raft snapshot loaded: %.3f seconds", time.Since(began).Seconds())
 		},
@@ -179,7 +179,7 @@ func waitsForChanges(s *engine.Session) bool {
 // retireDataset disconnects everything that depends on the old data. g.worker holds the gate exclusively.
 func (g *Group) retireDataset() {
 	w := g.worker
-	g.applier.close(w)
+	g.feeder.close(w)
 	g.Replicas.DisconnectAll(w)
 	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.
 	for _, s := range g.ClientsWhere(waitsForChanges) {

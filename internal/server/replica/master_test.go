@@ -180,6 +180,25 @@ func link(t *testing.T, loops int) (*servertest.Server, *fakeMaster, *masterLink
 // emptyRDB is an RDB file with no keys and no checksum.
 const emptyRDB = "REDIS0010\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 
+// A key that a full synchronization creates counts as changed for the clients that watch it.
+func TestFullSyncTouchesWatchedKeys(t *testing.T) {
+	ts, m := servertest.Start(t, 1), newFakeMaster(t)
+	created, absent := ts.Dial(), ts.Dial()
+	created.Want("watch new", "OK")
+	absent.Want("watch absent", "OK")
+	ts.Dial().Want(m.replicaofCommand(), "OK")
+	l := m.accept()
+	l.write("+FULLRESYNC " + testID + " 0\r\n$EOF:" + testMark + "\r\n" + snapshotFile(t) + testMark)
+	l.acked(0)
+	for c, wantRun := range map[*servertest.Client]bool{created: false, absent: true} {
+		c.Want("multi", "OK")
+		c.Want("ping", "QUEUED")
+		if reply := servertest.Flat(c.Line("exec")); strings.Contains(reply, "PONG") != wantRun {
+			t.Errorf("EXEC replied %s; want it to run: %v", reply, wantRun)
+		}
+	}
+}
+
 // TestStream checks that the master's commands are applied, and counted in the offset, only as complete units.
 func TestStream(t *testing.T) {
 	ts, m, l := link(t, 1)
