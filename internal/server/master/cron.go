@@ -44,7 +44,7 @@ func (m *Master) needsExclusiveTick(w *keyspace.Worker, now time.Time, newSecond
 		receiving = receiving || r.State == snapshotRunning
 		unsettled = unsettled || r.State != Online || r.ackTimedOut(now)
 	})
-	if (waiting && m.hasRoomForSpool() && !m.persist.Queued(m)) || (m.savesOnlyForReplicas() && !receiving) {
+	if (waiting && m.hasSpoolCapacity() && !m.persist.Queued(m)) || (m.savesOnlyForReplicas() && !receiving) {
 		return true
 	}
 	if !newSecond {

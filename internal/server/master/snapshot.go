@@ -207,7 +207,8 @@ func (m *Master) endDisklessTransfer(w *keyspace.Worker, t *disklessTransfer, er
 	t.mu.Unlock()
 	m.diskless = nil
 	m.noteVersionError(err)
-	if m.spoolFailed = errors.Is(err, errSpool); m.spoolFailed {
+	m.spoolFailed = errors.Is(err, errSpool)
+	if m.spoolFailed {
 		m.Log.Warningf("Diskless rdb transfer: %v", err)
 	}
 	switch {

@@ -108,5 +108,5 @@ func (r *Replica) readsSpool() bool {
 	return ok
 }
 
-// hasRoomForSpool reports whether a full synchronization may start; see maxSpools.
-func (m *Master) hasRoomForSpool() bool { return m.spools.Load() < maxSpools }
+// hasSpoolCapacity reports whether a full synchronization may start; see maxSpools.
+func (m *Master) hasSpoolCapacity() bool { return m.spools.Load() < maxSpools }

@@ -158,7 +158,7 @@ func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 		}
 	case cfg.ReplDisklessSync && r.eof && cfg.ReplDisklessSyncDelay != 0:
 		m.Log.Noticef("Delay next BGSAVE for diskless SYNC")
-	case m.persist.MustQueue() || !m.hasRoomForSpool():
+	case m.persist.MustQueue() || !m.hasSpoolCapacity():
 		m.Log.Noticef("No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed")
 	default:
 		m.startSync(w)
@@ -205,7 +205,7 @@ func (m *Master) syncIsDue(now int64) bool {
 		}
 	})
 	maxReplicas := cfg.ReplDisklessSyncMaxReplicas
-	return waiting != 0 && m.hasRoomForSpool() &&
+	return waiting != 0 && m.hasSpoolCapacity() &&
 		(!cfg.ReplDisklessSync || (maxReplicas > 0 && waiting >= maxReplicas) ||
 			longest >= int64(cfg.ReplDisklessSyncDelay)*1000)
 }

@@ -31,7 +31,7 @@ type aofState struct {
 	Set   *aof.Set
 	Owned bool     // this server loaded or wrote the files of Set
 	Log   *aof.Log // nil while the AOF is off or waits for its initial rewrite to start
-	// liveLog holds the same pointer as Log, for event loops to read without holding the gate. After StopAOF, it still
+	// liveLog holds the same pointer as Log, for event loops to read without holding the gate. After stopAOF, it still
 	// refers to the stopped log until that log's files have been written and closed.
 	liveLog atomic.Pointer[aof.Log]
 
@@ -281,9 +281,9 @@ func (p *Persistence) awaitAck(log *aof.Log, offset int64) {
 	p.exitIfFatal(log)
 }
 
-// StopAOF stops logging writes. Buffered data is written and synced in the background; see logClosing. A client has to
+// stopAOF stops logging writes. Buffered data is written and synced in the background; see logClosing. A client has to
 // wait for that only if its pending reply depends on the buffered data. The gate must be held exclusively.
-func (p *Persistence) StopAOF() {
+func (p *Persistence) stopAOF() {
 	a := &p.AOF
 	if a.Rewriting != nil {
 		p.Log.Noticef("Killing running AOF rewrite child: %d", os.Getpid())
@@ -378,7 +378,7 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 	}
 	p.Space.GateHolder().SplitUnit()
 	if !on {
-		p.StopAOF()
+		p.stopAOF()
 		return nil
 	}
 	a.waitRewrite = true

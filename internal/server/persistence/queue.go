@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// The keyspace supports one snapshot at a time. Whoever needs one while another is running joins a queue, and
+// The keyspace supports one snapshot at a time. A request made while another is running joins a queue, and
 // EndSnapshot starts the oldest request before it opens the gate, so no later request can overtake it. The cron starts
 // the requests that had to wait for something else, such as a script or the delay after a failure.
 

@@ -96,7 +96,7 @@ func (p *Persistence) beginReplace(
 		return nil, ErrCanceled
 	}
 	if p.AOF.Enabled() {
-		p.StopAOF()
+		p.stopAOF()
 	}
 	if r.Staged {
 		if staging, err = p.Space.NewStaging(); err != nil {
