@@ -45,6 +45,8 @@ const (
 	OnlyGroup  // exists in a Raft group only
 	Discovery  // subcommand of SENTINEL that also exists in a Raft group
 	Diagnostic // its reply does not wait until earlier writes are durable
+	// in a pipeline, the value of its key is loaded into the CPU cache in advance; see object.Type.Prefetch
+	PrefetchValue
 )
 
 var flagNames = []string{

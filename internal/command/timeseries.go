@@ -164,7 +164,7 @@ func tsAlter(c *Ctx) {
 	s.Configure(settings)
 	if timeseries.IndexOf(options, "labels") >= 0 {
 		s.SetLabels(d.labels)
-		c.DB.IndexLabels(c.Keys[0])
+		c.DB.Reindex(c.Keys[0])
 	}
 	c.Changed(0, config.NotifyModule, "ts.alter", 1)
 	// Redis and older builds take a label such as "retention" for an option, unless that option comes first.

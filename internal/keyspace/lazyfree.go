@@ -6,7 +6,6 @@ import (
 
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/labelindex"
 	"vermilion/internal/storage/table"
 	"vermilion/internal/types"
 )
@@ -225,7 +224,7 @@ func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 	db.touchAllWatched(w, nil)
 	for i, sh := range s.shards {
 		db.elements[i].removeAll(sh)
-		db.changeLabels(sh, (*labelindex.Index).Clear)
+		db.dropIndexes(sh)
 	}
 	old := db.partitions
 	db.partitions, db.counts = make([]partition, len(old)), s.newCounts()
@@ -266,7 +265,7 @@ func (s *Space) Swap(w *Worker, a, b *DB) {
 	a.partitions, b.partitions = b.partitions, a.partitions
 	a.counts, b.counts = b.counts, a.counts
 	a.elements, b.elements = b.elements, a.elements
-	a.labels, b.labels = b.labels, a.labels
+	a.indexes, b.indexes = b.indexes, a.indexes
 	a.replaced++
 	b.replaced++
 	a.origin, b.origin = b.origin, a.origin

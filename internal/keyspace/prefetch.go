@@ -6,8 +6,9 @@ import (
 	"vermilion/internal/base/prefetch"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/object"
 	"vermilion/internal/storage/table"
-	"vermilion/internal/types/timeseries"
+	"vermilion/internal/types"
 )
 
 const (
@@ -59,22 +60,30 @@ func prefetchEnds(entries []unsafe.Pointer) {
 	prefetch.Lines(ends)
 }
 
-// PrefetchSeries loads the ends of the time series at the keys into the CPU cache. It must follow Prefetch for the same
-// keys, and has the same requirements.
-func (db *DB) PrefetchSeries(keys []Key) {
-	var buf [MaxPrefetch]timeseries.Location
-	series := buf[:0]
+// PrefetchValues loads parts of the keys' values into the CPU cache; see object.Type.Prefetch. It handles only the
+// values of one type, the first that supports it. It must follow Prefetch for the same keys, and has the same
+// requirements.
+func (db *DB) PrefetchValues(w *Worker, keys []Key) {
+	var chosen *object.Type
+	values := w.locations[:0]
 	for _, k := range keys {
 		a := db.arena(k)
 		line, overflow := table.NextLine(a, db.partition(k).keys.BucketLine(a, k.Hash), k.Hash)
 		if overflow {
 			line, _ = table.NextLine(a, line, k.Hash)
 		}
-		if root := entry.PeekRoot(line, entry.TimeSeries, len(k.Name)); root != 0 {
-			series = append(series, timeseries.Location{Arena: a, Root: root})
+		t, root := entry.PeekRoot(line, len(k.Name))
+		typ := types.ObjectType(t)
+		if root != 0 && typ != nil && typ.Prefetch != nil && (chosen == nil || typ == chosen) {
+			chosen = typ
+			values = append(values, object.Location{Arena: a, Root: root})
 		}
 	}
-	timeseries.Prefetch(series)
+	if chosen != nil {
+		chosen.Prefetch(values)
+	}
+	clear(values) // so that they do not keep replaced arenas alive
+	w.locations = values
 }
 
 // PrefetchBucket loads k's bucket into the CPU cache.

@@ -11,7 +11,6 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/labelindex"
 	"vermilion/internal/storage/table"
 )
 
@@ -101,7 +100,7 @@ type Shard struct {
 	live          atomic.Int64          // the shard's part of Space.LiveMemory
 	lastLive      int64                 // a copy of live that needs no atomic load
 	lastRetired   int64                 // the shard's part of Space.RetiredMemory
-	labelBytes    int64                 // size of the shard's label indexes in all databases
+	indexBytes    int64                 // size of the shard's typeIndexes in all databases
 	// counts the entries of the shard's expiry indexes by timing wheel tag; its size also prevents false sharing
 	// between shards
 	tags   tagCount
@@ -121,11 +120,11 @@ type DB struct {
 
 	s          *Space
 	partitions []partition
-	counts     []shardCounts      // the sizes of the partitions, added up by shard
-	elements   []expiryIndex      // the element expiry indexes, by shard
-	labels     []labelindex.Index // the label indexes of time series, by shard
-	replaced   int                // see Replacements
-	origin     int                // the index of the database that held this data when the running snapshot began
+	counts     []shardCounts // the sizes of the partitions, added up by shard
+	elements   []expiryIndex // the element expiry indexes, by shard
+	indexes    []typeIndexes // by shard
+	replaced   int           // see Replacements
+	origin     int           // the index of the database that held this data when the running snapshot began
 }
 
 // Options configure a new Space.
@@ -185,7 +184,7 @@ func open(o Options) (*Space, error) {
 	for i := range o.Databases {
 		s.dbs = append(s.dbs, &DB{
 			Index: i, s: s, partitions: make([]partition, s.partitions), counts: s.newCounts(),
-			elements: make([]expiryIndex, o.Shards), labels: make([]labelindex.Index, o.Shards),
+			elements: make([]expiryIndex, o.Shards), indexes: make([]typeIndexes, o.Shards),
 		})
 	}
 	s.lazy.wake = make(chan struct{}, 1)
@@ -270,7 +269,7 @@ func (db *DB) Arena(k Key) *arena.Arena { return db.shardOf(k).a }
 // publish makes the shard's memory use visible to other workers, and returns the growth of its live memory in bytes
 // since the last call.
 func (s *Space) publish(sh *Shard) (growth int64) {
-	live := sh.a.Live() + sh.labelBytes
+	live := sh.a.Live() + sh.indexBytes
 	growth = live - sh.lastLive
 	if growth != 0 {
 		sh.lastLive = live

@@ -34,11 +34,11 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 	old := s.arenas()
 	for i, sh := range s.shards {
 		sh.a, sh.freeQueue, sh.tags = t.shards[i].a, t.shards[i].freeQueue, t.shards[i].tags
-		sh.labelBytes = t.shards[i].labelBytes
+		sh.indexBytes = t.shards[i].indexBytes
 	}
 	for i, db := range s.dbs {
 		db.partitions, db.counts, db.elements = t.dbs[i].partitions, t.dbs[i].counts, t.dbs[i].elements
-		db.labels = t.dbs[i].labels
+		db.indexes = t.dbs[i].indexes
 	}
 	s.anyBlessed.Store(t.anyBlessed.Load())
 	s.lazy.pending.Store(t.lazy.pending.Load())

@@ -10,6 +10,7 @@ import (
 	"vermilion/internal/base/backpressure"
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/storage/arena"
+	"vermilion/internal/storage/object"
 )
 
 // Worker is the handle through which a thread accesses the keyspace. It must be used by one goroutine at a time, its
@@ -44,19 +45,20 @@ type Worker struct {
 	// client until the listener calls that callback.
 	Backpressure func(resume func())
 
-	micros int64 // Now in microseconds
-	served int   // number of keys in Ready that ServeReady has handled
-	s      *Space
-	held   [maxShards / 64]uint64 // bit set of the locked shards
-	inside bool
-	closed bool
-	refs   []arena.Ref // scratch for table scans
-	name   []byte      // scratch for a key name
-	pool   evictionPool
-	unit   unit
-	buffer writeBuffer
-	undo   undoLog
-	scope  *Scope // the keys that the command's ACL check covered; set only in builds with the invariants tag
+	micros    int64 // Now in microseconds
+	served    int   // number of keys in Ready that ServeReady has handled
+	s         *Space
+	held      [maxShards / 64]uint64 // bit set of the locked shards
+	inside    bool
+	closed    bool
+	refs      []arena.Ref       // scratch for table scans
+	locations []object.Location // scratch for PrefetchValues
+	name      []byte            // scratch for a key name
+	pool      evictionPool
+	unit      unit
+	buffer    writeBuffer
+	undo      undoLog
+	scope     *Scope // the keys that the command's ACL check covered; set only in builds with the invariants tag
 
 	compound bool       // the command may make several changes before it unlocks; see MarkCompound
 	writing  []*SeqLock // sequence locks that the worker is writing; see BeginWrite

@@ -167,8 +167,8 @@ func (l *Loop) prefetch() {
 		return
 	}
 	l.Ctx.DB.Prefetch(l.keys)
-	if row := l.batch[0].row; row != nil && row.Cats&cmdtable.CatTimeSeries != 0 {
-		l.Ctx.DB.PrefetchSeries(l.keys)
+	if row := l.batch[0].row; row != nil && row.Flags&cmdtable.PrefetchValue != 0 {
+		l.Ctx.DB.PrefetchValues(l.Worker, l.keys)
 	}
 	l.Count.Prefetches++
 	l.Count.Prefetched += int64(len(l.keys))

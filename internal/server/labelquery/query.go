@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/scatter"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/object"
 	"vermilion/internal/types"
 	"vermilion/internal/types/timeseries"
 )
@@ -124,12 +125,13 @@ func (q *query) search() (names []string, err error) {
 			names = append(names, name)
 		}
 	}
+	search := func(ix object.Index) { ix.(*timeseries.Index).Search(q.filter, &q.budget, visit) }
 	for shard := range q.Space.Shards() {
 		q.WithGate(func() {
 			if !q.tentative {
 				q.budget.AllowSteps(budget.StepsPerItem * (1 + q.client.DB.Len()/q.Space.Shards()))
 			}
-			q.client.DB.SearchLabels(q.w, shard, q.filter, &q.budget, visit)
+			q.client.DB.ReadIndex(q.w, shard, entry.TimeSeries, search)
 		})
 		if err := q.interruption(); err != nil {
 			return nil, err
@@ -218,11 +220,17 @@ func (q *query) openBucket(k keyspace.Key) (open *timeseries.Sample, source []by
 	return open, source
 }
 
+// matches reports whether the locked key k is a series that satisfies the filter.
+func (q *query) matches(k keyspace.Key) bool {
+	ix, ok := q.client.DB.IndexOf(k, entry.TimeSeries).(*timeseries.Index)
+	return ok && ix.Matches(k.Name, q.filter)
+}
+
 // readLocked fills in s from its locked key k. In the background, it may leave a range query for finishRange.
 func (q *query) readLocked(s *series, k keyspace.Key) {
 	value, ok := q.peek(k)
 	// The key may have changed since the search.
-	s.dropped = !ok || !q.client.DB.HasLabels(k, q.filter) || !q.isVisible(k)
+	s.dropped = !ok || !q.matches(k) || !q.isVisible(k)
 	if s.latest && q.keepsAllSeries && s.open == nil { // the series is also read without LATEST
 		s.dropped = true
 	}

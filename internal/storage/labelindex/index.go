@@ -116,7 +116,7 @@ func (ix *Index) Remove(key []byte) {
 	delete(ix.series, s.key)
 	ix.bytes -= s.size()
 	if len(ix.series) == 0 {
-		ix.Clear()
+		*ix = Index{}
 		return
 	}
 	shrink(&ix.series, &ix.peakSeries)
@@ -130,9 +130,6 @@ func shrink[K comparable, V any](m *map[K]V, peak *int) {
 		*peak = len(*m)
 	}
 }
-
-// Clear removes all series.
-func (ix *Index) Clear() { *ix = Index{} }
 
 // remove replaces the posting at position with the last one.
 func (l *postingList) remove(position int) {
@@ -216,7 +213,9 @@ func (ix *Index) shortestLists(f Filter, b *budget.Budget) (best []*postingList,
 			}
 		}
 		if !ok || total < fewest {
-			best, fewest, ok = lists, total, true
+			best = lists
+			fewest = total
+			ok = true
 		}
 	}
 	return best, ok

@@ -16,6 +16,7 @@ import (
 	"io"
 
 	"vermilion/internal/base/offheap"
+	"vermilion/internal/storage/arena"
 )
 
 // Type describes an object type. Its name, as used by TYPE and in RDB files, is defined by its entry.Type.
@@ -45,6 +46,19 @@ type Type struct {
 	// StartsWithKey is set by a MultiBlock type whose serialized values start with the name of their key. The server
 	// writes that field, and Load must skip it. Each step of the type's Snapshot must save at least one element.
 	StartsWithKey bool
+
+	// NewIndex is optional. It returns an empty Index, for a type whose values can be found by their contents.
+	NewIndex func() Index
+	// Prefetch is optional. It loads what the commands with the flag cmdtable.PrefetchValue access in the given values
+	// into the CPU cache. It is called without locks, so it may read only through Arena.Peek. It may overwrite values,
+	// which has at most table.MaxPrefetch elements.
+	Prefetch func(values []Location)
+}
+
+// Location is the place of a value that is not locked. It may be wrong, because it was read without the lock.
+type Location struct {
+	Arena *arena.Arena
+	Root  arena.Ref
 }
 
 // VersionPrefix is the number of bytes at the start of a value on which Type.VersionOf may depend.

@@ -5,21 +5,16 @@ import (
 
 	"vermilion/internal/base/prefetch"
 	"vermilion/internal/storage/arena"
+	"vermilion/internal/storage/object"
 	"vermilion/internal/storage/table"
 )
 
-// Location is the place of a series that is not locked. It may be wrong, because it was read without the lock.
-type Location struct {
-	Arena *arena.Arena
-	Root  arena.Ref
-}
-
 const cacheLine = 64 // bytes
 
-// Prefetch loads what appending a sample accesses into the CPU cache: the root block, the header of the last chunk and
-// the end of its data. Each address is stored in the block before, so it handles one level of all series at a time, and
-// their cache misses overlap. It overwrites locations. arena.CanPeek must be true.
-func Prefetch(locations []Location) {
+// prefetchEnds loads what appending a sample accesses into the CPU cache: the root block, the header of the last chunk
+// and the end of its data. Each address is stored in the block before, so it handles one level of all series at a time,
+// and their cache misses overlap.
+func prefetchEnds(locations []object.Location) {
 	var buf [2 * table.MaxPrefetch]unsafe.Pointer
 	lines := buf[:0]
 	for _, l := range locations {

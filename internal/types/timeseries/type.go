@@ -10,7 +10,9 @@ import (
 )
 
 // Type is the data type of time series. Its RDB encoding is compatible with RedisTimeSeries.
-var Type = object.Type{Version: currentVersion, StartsWithKey: true, MultiBlock: blocks{}}
+var Type = object.Type{
+	Version: currentVersion, StartsWithKey: true, MultiBlock: blocks{}, NewIndex: newIndex, Prefetch: prefetchEnds,
+}
 
 // blocks implements object.MultiBlock. The elements of a series are its chunks.
 type blocks struct{}
