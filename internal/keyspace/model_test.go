@@ -97,6 +97,26 @@ func audit(s *Space) error {
 	return nil
 }
 
+// frozenValues returns the number of values that a snapshot still claims. If it is not 0, s must not be used again.
+func frozenValues(s *Space) (n int) {
+	for _, db := range s.dbs {
+		for i := range db.partitions {
+			keys, a := &db.partitions[i].keys, s.shard(i).a
+			for b := range keys.Buckets() {
+				for _, r := range keys.Bucket(a, b, nil) {
+					if e := entry.At(a, r); e.Frozen() {
+						if types.TransferToSnapshot(a, e) {
+							n++
+						}
+						e.SetFrozen(true) // later operations must still meet the stale flag
+					}
+				}
+			}
+		}
+	}
+	return n
+}
+
 // auditTags checks a shard's tag counts.
 func (s *Space) auditTags(shard int) error {
 	var want tagCount

@@ -7,7 +7,6 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/testutil/campaign"
-	"vermilion/internal/types"
 )
 
 // replacing randomly changes, moves and replaces the data of a keyspace while snapshots start, run and are aborted. One
@@ -175,10 +174,8 @@ func (r *replacing) end() {
 		staging.Discard()
 	}
 	exclusively(r.w, func() {
-		for i, sh := range r.s.shards {
-			if n := types.FrozenValues(sh.a); n != 0 {
-				r.t.Errorf("%d values of shard %d are frozen after the snapshots", n, i)
-			}
+		if n := frozenValues(r.s); n != 0 {
+			r.t.Errorf("%d values are frozen after the snapshots", n)
 		}
 		if err := audit(r.s); err != nil {
 			r.t.Error(err)

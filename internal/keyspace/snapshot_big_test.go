@@ -280,10 +280,8 @@ func TestBigSnapshotIsPointInTime(t *testing.T) {
 		got.compare(want, complete)
 		bigs += got.bigs
 		exclusively(w, func() {
-			for i := range s.Shards() {
-				if n := types.FrozenValues(s.shards[i].a); n != 0 {
-					t.Errorf("%d values are frozen after the snapshot", n)
-				}
+			if n := frozenValues(s); n != 0 {
+				t.Errorf("%d values are frozen after the snapshot", n)
 			}
 			if err := audit(s); err != nil {
 				t.Error(err)

@@ -274,8 +274,3 @@ func (f *Frozen) Features() Features { return f.features }
 
 // Clock returns the key's LRU or LFU access clock at the time of the freeze.
 func (f *Frozen) Clock() uint32 { return f.clock }
-
-// FrozenValues returns the number of frozen values in a that still belong to their entries.
-func FrozenValues(a *arena.Arena) int {
-	return len(stateOf(a).frozen)
-}

@@ -422,7 +422,7 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 		if cut > 0 && !slices.Equal(got.content, want) {
 			t.Fatalf("%d elements were read: %.200q\n%d were frozen: %.200q", len(got.content), got.content, len(want), want)
 		}
-		if n := FrozenValues(s.a); n != 0 {
+		if n := len(stateOf(s.a).frozen); n != 0 {
 			t.Fatalf("%d values are still frozen", n)
 		}
 	}

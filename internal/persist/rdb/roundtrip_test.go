@@ -54,7 +54,9 @@ func drawKey(t *rapid.T, w *Writer, name string) written {
 	case TypeSetIntset:
 		set := intset.New(nil)
 		for _, n := range rapid.SliceOfN(rapid.Int64(), 1, 10).Draw(t, "ints") {
-			set, _ = intset.Add(set, n)
+			if i, found := intset.Search(set, n); !found {
+				set = intset.Insert(set, i, n)
+			}
 		}
 		for i := range intset.Len(set) {
 			want = append(want, strconv.FormatInt(intset.Get(set, i), 10))

@@ -198,9 +198,12 @@ func (f *longFixture) save(mode saveMode, write func([]byte) error) bool {
 }
 
 func (f *longFixture) expectNoPins() {
-	f.locked(func(_ *keyspace.DB, a *arena.Arena, _ entry.Entry) {
-		if a.PinCount() != 0 || types.FrozenValues(a) != 0 {
-			f.t.Errorf("%d pins and %d frozen values are left", a.PinCount(), types.FrozenValues(a))
+	f.locked(func(_ *keyspace.DB, a *arena.Arena, e entry.Entry) {
+		if a.PinCount() != 0 {
+			f.t.Errorf("%d pins are left", a.PinCount())
+		}
+		if !e.IsNil() && e.Frozen() && types.TransferToSnapshot(a, e) {
+			f.t.Error("the value is still frozen")
 		}
 	})
 }

@@ -27,8 +27,8 @@ func payloads() (list [][]byte) {
 		func(w *rdb.Writer) { w.Type(rdb.TypeZSetListpack); w.Blob(packed([]string{"m", "1", "n", "2.5"})) },
 		func(w *rdb.Writer) {
 			w.Type(rdb.TypeSetIntset)
-			set, _ := intset.Add(intset.New(nil), 1)
-			set, _ = intset.Add(set, 70000)
+			set := intset.Insert(intset.New(nil), 0, 1)
+			set = intset.Insert(set, 1, 70000)
 			w.Blob(set)
 		},
 		func(w *rdb.Writer) { w.Type(rdb.TypeSet); w.Len(2); w.String([]byte("a")); w.String([]byte("1")) },

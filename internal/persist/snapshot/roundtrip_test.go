@@ -89,7 +89,8 @@ func drawKey(t *rapid.T, w *writer, db int, name string) {
 		numbers := rapid.SliceOfNDistinct(rapid.Int64(), 1, 30, rapid.ID[int64]).Draw(t, "numbers")
 		set, parts := intset.New(nil), []string{}
 		for _, n := range numbers {
-			set, _ = intset.Add(set, n)
+			i, _ := intset.Search(set, n)
+			set = intset.Insert(set, i, n)
 			parts = append(parts, strconv.FormatInt(n, 10))
 		}
 		w.key(db, name, rdb.TypeSetIntset, expire, parts...)

@@ -18,6 +18,6 @@
 //		b = Insert(b, i, n)
 //	}
 //
-// Search is a binary search; Insert and Remove move the tail. Only [Validate] accepts arbitrary bytes; untrusted input
-// must pass it before any other use.
+// Search is a binary search; Insert and RemoveAt move the tail. Only [Validate] accepts arbitrary bytes; untrusted
+// input must pass it before any other use.
 package intset

@@ -142,24 +142,6 @@ func widen(b []byte, gapIndex, size, oldWidth, newWidth int) {
 	}
 }
 
-// Add adds n and reports whether it was not yet a member.
-func Add(b []byte, n int64) (_ []byte, added bool) {
-	i, found := Search(b, n)
-	if found {
-		return b, false
-	}
-	return Insert(b, i, n), true
-}
-
-// Remove removes n and reports whether it was a member.
-func Remove(b []byte, n int64) (_ []byte, removed bool) {
-	i, found := Search(b, n)
-	if !found {
-		return b, false
-	}
-	return RemoveAt(b, i), true
-}
-
 // RemoveAt removes the member at index i.
 func RemoveAt(b []byte, i int) []byte {
 	size, w := Len(b), width(b)

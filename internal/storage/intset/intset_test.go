@@ -55,10 +55,10 @@ func TestOperations(t *testing.T) {
 				n := genValue().Draw(t, "n")
 				size := InsertSize(b, n)
 				var added bool
-				b, added = Add(b, n)
+				b, added = add(b, n)
 				i, found := slices.BinarySearch(model, n)
 				if added == found || (added && len(b) != size) {
-					t.Fatalf("Add(%d) = %v with %d bytes; InsertSize %d", n, added, len(b), size)
+					t.Fatalf("add(%d) = %v with %d bytes; InsertSize %d", n, added, len(b), size)
 				}
 				if added {
 					model = slices.Insert(model, i, n)
@@ -71,10 +71,10 @@ func TestOperations(t *testing.T) {
 					n = rapid.SampledFrom(model).Draw(t, "which")
 				}
 				var removed bool
-				b, removed = Remove(b, n)
+				b, removed = remove(b, n)
 				i, found := slices.BinarySearch(model, n)
 				if removed != found {
-					t.Fatalf("Remove(%d) = %v", n, removed)
+					t.Fatalf("remove(%d) = %v", n, removed)
 				}
 				if removed {
 					model = slices.Delete(model, i, i+1)
@@ -98,10 +98,10 @@ func TestInPlace(t *testing.T) {
 	allocs := testing.AllocsPerRun(10, func() {
 		b = New(b)
 		for n := int64(1); n > 0; n <<= 13 {
-			b, _ = Add(b, n)
-			b, _ = Add(b, -n)
+			b, _ = add(b, n)
+			b, _ = add(b, -n)
 		}
-		b, _ = Remove(b, 1)
+		b, _ = remove(b, 1)
 	})
 	if allocs != 0 {
 		t.Errorf("%v allocations", allocs)
@@ -150,7 +150,7 @@ func FuzzValidate(f *testing.F) {
 		if i, found := slices.BinarySearch(model, n); !found {
 			model = slices.Insert(model, i, n)
 		}
-		b, _ = Add(slices.Clone(b), n)
+		b, _ = add(slices.Clone(b), n)
 		check(t, b, model)
 	})
 }
@@ -160,7 +160,7 @@ func BenchmarkFind(b *testing.B) {
 		for _, step := range []int64{3, 1 << 20, 1 << 40} {
 			set := New(nil)
 			for i := range n {
-				set, _ = Add(set, int64(i)*step)
+				set, _ = add(set, int64(i)*step)
 			}
 			b.Run(fmt.Sprintf("%d of %d bytes", n, width(set)), func(b *testing.B) {
 				i := 0
@@ -178,12 +178,12 @@ func BenchmarkFind(b *testing.B) {
 func BenchmarkAddRemove(b *testing.B) {
 	set := New(make([]byte, 0, 4096))
 	for i := range int64(512) {
-		set, _ = Add(set, i*3)
+		set, _ = add(set, i*3)
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		set, _ = Add(set, 700)
-		set, _ = Remove(set, 700)
+		set, _ = add(set, 700)
+		set, _ = remove(set, 700)
 	}
 }
 
@@ -198,6 +198,24 @@ func TestSearchFrom(t *testing.T) {
 				}
 			}
 		}
-		b, _ = Add(b, 2*size)
+		b, _ = add(b, 2*size)
 	}
+}
+
+// add adds n and reports whether it was not yet a member.
+func add(b []byte, n int64) (_ []byte, added bool) {
+	i, found := Search(b, n)
+	if found {
+		return b, false
+	}
+	return Insert(b, i, n), true
+}
+
+// remove removes n and reports whether it was a member.
+func remove(b []byte, n int64) (_ []byte, removed bool) {
+	i, found := Search(b, n)
+	if !found {
+		return b, false
+	}
+	return RemoveAt(b, i), true
 }

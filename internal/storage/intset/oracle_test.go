@@ -37,9 +37,9 @@ func TestOracle(t *testing.T) {
 		maxBits := 1 + r.IntN(64)
 		for range 100 {
 			n := int64(r.Uint64()) >> (64 - 1 - r.IntN(maxBits))
-			command, edit := "SADD", Add
+			command, edit := "SADD", add
 			if r.IntN(4) == 0 {
-				command, edit = "SREM", Remove
+				command, edit = "SREM", remove
 				if size := Len(b); size > 0 && r.IntN(3) > 0 {
 					n = Get(b, r.IntN(size))
 				}
@@ -68,7 +68,7 @@ func TestValidateOracle(t *testing.T) {
 	for range 3000 {
 		b := New(nil)
 		for range r.IntN(6) {
-			b, _ = Add(b, int64(r.Uint64())>>r.IntN(64))
+			b, _ = add(b, int64(r.Uint64())>>r.IntN(64))
 		}
 		for range r.IntN(3) {
 			b[r.IntN(len(b))] = byte([]uint32{0, 2, 4, 8, 0xFF, r.Uint32()}[r.IntN(6)])
