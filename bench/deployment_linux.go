@@ -100,7 +100,9 @@ func deployGroup(d *deployment) error {
 	for _, n := range g.Others(leader) {
 		d.addrs = append(d.addrs, n.Addr)
 	}
-	d.kill, d.isolate, d.heal = leader.Abort, func() { g.Isolate(leader) }, g.Heal
+	d.kill = leader.Abort
+	d.isolate = func() { g.Isolate(leader) }
+	d.heal = g.Heal
 	return nil
 }
 
@@ -193,7 +195,9 @@ func (d *deployment) startPeers(n int, config string, args ...string) (peers []p
 		p.Addr = "127.0.0.1:" + p.port
 		d.cleanups = append(d.cleanups, p.Kill)
 		if p.host == masterHost {
-			d.kill, d.isolate, d.heal = p.Abort, d.partition.Lock, d.partition.Unlock
+			d.kill = p.Abort
+			d.isolate = d.partition.Lock
+			d.heal = d.partition.Unlock
 		}
 		peers = append(peers, p)
 	}

@@ -84,7 +84,9 @@ func (d *durableSetups) measure(row durableRow, rounds int) (line string, err er
 		if err != nil {
 			return "", err
 		}
-		ours, theirs, ratios = append(ours, a), append(theirs, b), append(ratios, a/b)
+		ours = append(ours, a)
+		theirs = append(theirs, b)
+		ratios = append(ratios, a/b)
 	}
 	return fmt.Sprintf("| %s | %s | %s | %s | %s | **%.2f** |", row.name, row.unit, formatFigure(median(ours)),
 		row.against, formatFigure(median(theirs)), median(ratios)), nil
@@ -109,7 +111,9 @@ func startDurableSetups(ours, redis oracle.Binary) (d *durableSetups, stop func(
 		return s
 	}
 	always := []string{"--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"}
-	d.single, d.always, d.replicated = launch(ours), launch(redis, always...), launch(redis, always...)
+	d.single = launch(ours)
+	d.always = launch(redis, always...)
+	d.replicated = launch(redis, always...)
 	for i := 0; i < 2 && err == nil; i++ {
 		host, port, _ := strings.Cut(d.replicated.Addr, ":")
 		launch(redis, append(always, "--replicaof", host, port)...)

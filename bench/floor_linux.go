@@ -50,7 +50,9 @@ func serveFloor() error {
 		return err
 	}
 	fmt.Println(addr.(*unix.SockaddrInet4).Port)
-	events, in, out := make([]unix.EpollEvent, 128), make([]byte, 64<<10), bytes.Repeat([]byte("+OK\r\n"), 64<<10)
+	events := make([]unix.EpollEvent, 128)
+	in := make([]byte, 64<<10)
+	out := bytes.Repeat([]byte("+OK\r\n"), 64<<10)
 	for {
 		n, err := unix.EpollWait(set, events, -1)
 		if err != nil && err != unix.EINTR {

@@ -96,7 +96,9 @@ func main() {
 	flag.Func("server", "`name=path` of an additional server for the rows app/, values/, vectors/ and search/, "+
 		"may be repeated", s.addServer)
 	flag.Parse()
-	s.quick, s.rounds, s.out = *quick, *rounds, *out
+	s.quick = *quick
+	s.rounds = *rounds
+	s.out = *out
 	var err error
 	if s.only, err = regexp.Compile(*only); err != nil {
 		fmt.Fprintln(os.Stderr, "bench: -only:", err)

@@ -296,7 +296,9 @@ func measureFileSpeed(w *bytes.Buffer, s settings, pair [2]oracle.Binary) (err e
 		"|---|--:|--:|--:|--:|--:|\n",
 		keys, s.rounds)
 	for _, row := range rows {
-		base, one, two := median(servers[0].took[row]), median(servers[1].took[row]), median(servers[2].took[row])
+		base := median(servers[0].took[row])
+		one := median(servers[1].took[row])
+		two := median(servers[2].took[row])
 		line := fmt.Sprintf("| save/%s | %.2f | %.2f | **%.2f** | %.2f | **%.2f** |\n", row, base, one, one/base, two,
 			two/base)
 		progress("%s", strings.TrimSuffix(line, "\n"))

@@ -101,7 +101,9 @@ func (b *builder) imageFor(p platform) (v1.Image, error) {
 		return nil, err
 	}
 	config = config.DeepCopy()
-	config.OS, config.Architecture, config.Created = p.os, p.arch, v1.Time{Time: b.time}
+	config.OS = p.os
+	config.Architecture = p.arch
+	config.Created = v1.Time{Time: b.time}
 	config.Config = v1.Config{
 		// Protected mode can be off, because other hosts can reach the port only if it is published.
 		Cmd:          []string{"redis-server", "--protected-mode", "no"},

@@ -49,7 +49,9 @@ func (b *builder) thirdPartyNotices(p platform) ([]byte, error) {
 func (b *builder) licenseFiles(p platform) (map[string]string, error) {
 	const format = "{{with .Module}}{{.Path}}\t{{.Dir}}\t{{$.ImportPath}}{{end}}"
 	cmd := exec.Command("go", "list", "-buildvcs=false", "-deps", "-f", format, "./cmd/...")
-	cmd.Dir, cmd.Env, cmd.Stderr = b.root, p.buildEnv(), os.Stderr
+	cmd.Dir = b.root
+	cmd.Env = p.buildEnv()
+	cmd.Stderr = os.Stderr
 	list, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list for %s: %w", p, err)
@@ -60,7 +62,9 @@ func (b *builder) licenseFiles(p platform) (map[string]string, error) {
 		if len(fields) != 3 {
 			continue // a standard library package
 		}
-		module, moduleDir, pkg := fields[0], fields[1], fields[2]
+		module := fields[0]
+		moduleDir := fields[1]
+		pkg := fields[2]
 		found := false
 		for ; len(pkg) >= len(module); pkg = path.Dir(pkg) {
 			dir := filepath.Join(moduleDir, filepath.FromSlash(strings.TrimPrefix(pkg, module)))

@@ -53,7 +53,9 @@ func (l *Log) Add(e Entry, limit int) {
 	})
 	if same >= 0 {
 		old := l.entries[same]
-		e.ID, e.FirstMs, e.Count = old.ID, old.FirstMs, old.Count+1
+		e.ID = old.ID
+		e.FirstMs = old.FirstMs
+		e.Count = old.Count + 1
 		l.entries = slices.Delete(l.entries, same, same+1)
 	} else {
 		e.ID, e.FirstMs = l.nextID, e.TimeMs

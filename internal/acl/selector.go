@@ -85,7 +85,9 @@ func (b *bitmap) set(id int, on bool) {
 
 // setAll allows or forbids every command.
 func (s *selector) setAll(on bool) {
-	s.commands, s.rules, s.firstArgs = nil, nil, nil
+	s.commands = nil
+	s.rules = nil
+	s.firstArgs = nil
 	s.futureCommands, s.allCommands = on, on
 	if on {
 		for id := range cmdtable.Count() {

@@ -49,7 +49,9 @@ func (s *State) logCannotFailover(reason string) {
 
 // advanceElection performs the next step of an election if this replica should replace its master.
 func (s *State) advanceElection() {
-	e, me, master := &s.election, s.Self, s.Self.Master
+	e := &s.election
+	me := s.Self
+	master := s.Self.Master
 	// after the deadline, the master may accept writes again, and a takeover would lose them
 	manual := s.manual.ready && s.Now <= s.manual.deadline
 	eligible := !me.Is(Master) && master != nil && master.NumSlots != 0 && !s.NoData
@@ -123,8 +125,13 @@ func (s *State) scheduleElection() {
 		s.todo |= checkElection
 	}
 	e := &s.election
-	e.startAt, e.votesRequested, e.votes, e.rank = s.Now+delay, false, 0, rank
-	e.shardsAhead, e.queuedAt, e.contested = 0, 0, false
+	e.startAt = s.Now + delay
+	e.votesRequested = false
+	e.votes = 0
+	e.rank = rank
+	e.shardsAhead = 0
+	e.queuedAt = 0
+	e.contested = false
 	s.log.Noticef("Start of election delayed for %d milliseconds (rank #%d, offset %d).", delay, rank, s.Offset)
 	s.broadcastPong(true) // so that the other replicas learn this replica's offset
 }
@@ -239,7 +246,9 @@ func (s *State) vote(sender *Node, m *Message) {
 				return
 			}
 		}
-		s.lastVoteEpoch, master.votedAt, master.votedFor = s.CurrentEpoch, s.Now, sender
+		s.lastVoteEpoch = s.CurrentEpoch
+		master.votedAt = s.Now
+		master.votedFor = sender
 		s.todo |= save | sync
 		s.send(s.header(AuthAck), sender.link)
 		s.log.Noticef("Failover auth granted to %s for epoch %d", sender, s.CurrentEpoch)

@@ -73,7 +73,9 @@ func (s *State) pingOldest() {
 // checkNodes pings each node that has not answered for half the node timeout, and marks unresponsive nodes PFAIL. It
 // reports whether some master has lost its replicas and this node is a candidate to become that master's replica.
 func (s *State) checkNodes() (orphans bool) {
-	me, maxReplicas, ownReplicas := s.Self, 0, 0
+	me := s.Self
+	maxReplicas := 0
+	ownReplicas := 0
 	var suspects, newSuspects []*Node
 	for _, n := range s.nodes {
 		if n.Is(Myself | NoAddr | Handshake) {

@@ -27,7 +27,9 @@ func (s *State) Meet(ip string, port, bus int64) (ok bool) {
 		}
 	}
 	n := s.addNode(s.newID(), Handshake|NeedsMeet)
-	n.IP, n.Port, n.BusPort = ip, int(port), int(bus)
+	n.IP = ip
+	n.Port = int(port)
+	n.BusPort = int(bus)
 	return true
 }
 
@@ -237,7 +239,9 @@ func (s *State) Reset(hard bool) {
 	clear(s.forgotten)
 	s.clearOpenSlots()
 	s.stale = SlotSet{}
-	s.export, s.exportPhase, s.imports = nil, NoExport, nil
+	s.export = nil
+	s.exportPhase = NoExport
+	s.imports = nil
 	s.endManualFailover()
 	for slot := range s.slots {
 		s.unassignSlot(slot)
@@ -248,7 +252,9 @@ func (s *State) Reset(hard bool) {
 		}
 	}
 	if hard {
-		s.CurrentEpoch, s.lastVoteEpoch, s.Self.ConfigEpoch = 0, 0, 0
+		s.CurrentEpoch = 0
+		s.lastVoteEpoch = 0
+		s.Self.ConfigEpoch = 0
 		s.log.Noticef("configEpoch set to 0 via CLUSTER RESET HARD")
 		s.rename(s.Self, s.newID())
 		s.Self.ShardID = s.newID()

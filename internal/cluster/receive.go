@@ -124,7 +124,9 @@ func (s *State) receivePing(l *Link, sender *Node, m *Message) {
 		if sender == nil && m.Type == Meet && len(s.nodes) < maxNodes {
 			newNode := s.addNode(s.newID(), Handshake)
 			newNode.IP = m.senderIP(l)
-			newNode.Port, newNode.OtherPort, newNode.BusPort = m.Port, m.OtherPort, m.BusPort
+			newNode.Port = m.Port
+			newNode.OtherPort = m.OtherPort
+			newNode.BusPort = m.BusPort
 			s.todo |= save
 		}
 		s.sendPing(l, Pong)
@@ -254,7 +256,10 @@ func (s *State) identifyPeer(l *Link, sender *Node, m *Message) bool {
 		s.log.Debugf("PONG contains mismatching sender ID. About node %s added %d ms ago, having flags %d",
 			n.ID, s.Now-n.created, n.Flags)
 		n.Flags |= NoAddr
-		n.IP, n.Port, n.OtherPort, n.BusPort = "", 0, 0, 0
+		n.IP = ""
+		n.Port = 0
+		n.OtherPort = 0
+		n.BusPort = 0
 		s.closeLink(l)
 		s.todo |= save
 		return false
@@ -270,7 +275,10 @@ func (s *State) updateAddress(n *Node, l *Link, m *Message) {
 	if l == n.link || ip == "" || same {
 		return
 	}
-	n.IP, n.Port, n.OtherPort, n.BusPort = ip, m.Port, m.OtherPort, m.BusPort
+	n.IP = ip
+	n.Port = m.Port
+	n.OtherPort = m.OtherPort
+	n.BusPort = m.BusPort
 	n.Flags &^= NoAddr
 	s.closeLink(n.link)
 	s.log.Noticef("Address updated for node %s, now %s:%d", n, n.IP, n.Port)
@@ -362,7 +370,10 @@ func (s *State) receiveGossip(sender *Node, m *Message) {
 		if n == nil {
 			if g.Flags&NoAddr == 0 && validID(g.ID) && !s.isForgotten(g.ID) && len(s.nodes) < maxNodes {
 				n = s.addNode(strings.Clone(g.ID), g.Flags&^(Myself|Handshake))
-				n.IP, n.Port, n.OtherPort, n.BusPort = strings.Clone(g.IP), g.Port, g.OtherPort, g.BusPort
+				n.IP = strings.Clone(g.IP)
+				n.Port = g.Port
+				n.OtherPort = g.OtherPort
+				n.BusPort = g.BusPort
 			}
 			continue
 		}
@@ -384,7 +395,10 @@ func (s *State) receiveGossip(sender *Node, m *Message) {
 		if n.Is(Fail|PFail|NoAddr) && !failing && g.Flags&NoAddr == 0 && !n.sameAddress(g.IP, g.Port, g.BusPort) {
 			s.closeLink(n.link)
 			n.resetBackoff()
-			n.IP, n.Port, n.OtherPort, n.BusPort = strings.Clone(g.IP), g.Port, g.OtherPort, g.BusPort
+			n.IP = strings.Clone(g.IP)
+			n.Port = g.Port
+			n.OtherPort = g.OtherPort
+			n.BusPort = g.BusPort
 			n.Flags &^= NoAddr
 			s.changed = true
 		}

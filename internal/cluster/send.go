@@ -213,7 +213,9 @@ func (s *State) sendUpdate(l *Link, owner *Node) {
 	m := s.header(Update)
 	claims := s.claims(owner)
 	claims.RemoveAll(&s.unclaimed)
-	m.About, m.Epoch, m.Claims = owner.ID, owner.ConfigEpoch, &claims
+	m.About = owner.ID
+	m.Epoch = owner.ConfigEpoch
+	m.Claims = &claims
 	s.send(m, l)
 }
 

@@ -122,7 +122,9 @@ func (s *State) Changed() bool { return s.changed }
 // TakeChange resets Changed. It returns whether all keys must be deleted, and the slots whose keys must be deleted.
 func (s *State) TakeChange() (flush bool, lost []int) {
 	flush, lost = s.flush, s.lostSlots
-	s.changed, s.flush, s.lostSlots = false, false, nil
+	s.changed = false
+	s.flush = false
+	s.lostSlots = nil
 	s.manual.writesPaused = s.manual.replica != nil
 	return flush, lost
 }
@@ -274,7 +276,9 @@ func (s *State) Configure(settings Settings) {
 	prev := s.Settings
 	s.Settings = settings
 	me := s.Self
-	me.Port, me.OtherPort, me.BusPort = settings.Port, settings.OtherPort, settings.Bus
+	me.Port = settings.Port
+	me.OtherPort = settings.OtherPort
+	me.BusPort = settings.Bus
 	settings.ShardID = me.ShardID
 	me.Profile = settings.Profile
 	s.changed = true
@@ -316,7 +320,9 @@ func (s *State) follow(master *Node) {
 	}
 	s.clearOpenSlots()  // clear the MIGRATING and IMPORTING states, because the new master may never report their end
 	s.stale = SlotSet{} // the new master sends its own stale slots
-	s.export, s.exportPhase, s.imports = nil, NoExport, nil
+	s.export = nil
+	s.exportPhase = NoExport
+	s.imports = nil
 	s.challengedAt = 0
 	me.Master = master
 	master.addReplica(me)
@@ -361,7 +367,9 @@ func (s *State) evaluate() {
 	if s.Self.Is(Master) && s.down && s.Now-s.firstEvaluatedAt < writableDelay {
 		return
 	}
-	size, reachable, served := 0, 0, 0
+	size := 0
+	reachable := 0
+	served := 0
 	for _, n := range s.nodes {
 		if !n.Is(Fail) {
 			served += n.NumSlots

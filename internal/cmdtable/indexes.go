@@ -125,7 +125,9 @@ func catalogRow(name string, flags Flags, summary string) *Row {
 // FT.GET.
 func documentRow(name, syntax string, flags Flags, cats Category, keys KeySpec, replacedBy, summary string) *Row {
 	r := searchRow(name, syntax, flags, cats, summary, "O(N), N fields")
-	r.Keys, r.DeprecatedSince, r.ReplacedBy = []KeySpec{keys}, "8.0.0", replacedBy
+	r.Keys = []KeySpec{keys}
+	r.DeprecatedSince = "8.0.0"
+	r.ReplacedBy = replacedBy
 	r.DBs |= DBSelected
 	// Commands that add documents (flagged DenyOOM) may change the index, so they keep LockWorld. The other commands
 	// lock only their keys.

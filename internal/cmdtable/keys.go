@@ -236,9 +236,13 @@ func (s *KeySpec) begin(argv [][]byte) int {
 	// The keyword is searched for forward or backward. The forward direction skips the last argument, since no key
 	// could follow it. The backward direction stops before argument 1.
 	argc := len(argv)
-	from, to, step := s.From, argc-1, 1
+	from := s.From
+	to := argc - 1
+	step := 1
 	if s.From < 0 {
-		from, to, step = argc+s.From, 1, -1
+		from = argc + s.From
+		to = 1
+		step = -1
 	}
 	for i := from; i != to && i >= 1 && i < argc; i += step {
 		if equalFold(argv[i], s.Keyword) {

@@ -152,7 +152,9 @@ func (p *syntaxParser) token() Arg {
 		return token
 	}
 	a := p.argument()
-	a.Token, a.Name, a.Since = token.Token, cmp.Or(a.Name, token.Name), cmp.Or(token.Since, a.Since)
+	a.Token = token.Token
+	a.Name = cmp.Or(a.Name, token.Name)
+	a.Since = cmp.Or(token.Since, a.Since)
 	return a
 }
 

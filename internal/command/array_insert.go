@@ -53,7 +53,9 @@ func arring(c *Ctx) {
 		return
 	}
 	resizeRing(c, x, uint64(size))
-	values, limits, i := c.Args[3:], c.arrayLimits(), uint64(0)
+	values := c.Args[3:]
+	limits := c.arrayLimits()
+	i := uint64(0)
 	for _, v := range values {
 		i = (x.Last() + 1) % uint64(size)
 		x.Set(i, v, limits)

@@ -37,7 +37,10 @@ func bitRange(start, end int64, inBits bool, n int) (from, to int64) {
 
 // bitcount implements BITCOUNT key [start end [BYTE | BIT]].
 func bitcount(c *Ctx) {
-	start, end, inBits, ok := int64(0), int64(-1), false, true
+	start := int64(0)
+	end := int64(-1)
+	inBits := false
+	ok := true
 	n := len(c.Args)
 	switch {
 	case n == 2:
@@ -161,7 +164,9 @@ func bitrangeintarray(c *Ctx) {
 	if !ok {
 		return
 	}
-	inBits, ones, limit := false, true, int64(math.MaxInt64)
+	inBits := false
+	ones := true
+	limit := int64(math.MaxInt64)
 	for i := 4; i < len(c.Args); i++ {
 		switch {
 		case c.Is(i, "zeros"):

@@ -315,7 +315,9 @@ func (w *elementChange) finish() {
 	if w.batch != nil {
 		w.batch.Commit()
 	}
-	c, k, n := w.c, w.c.Keys[0], len(w.deleted)+len(w.updated)+len(w.persisted)
+	c := w.c
+	k := w.c.Keys[0]
+	n := len(w.deleted) + len(w.updated) + len(w.persisted)
 	if n == 0 {
 		return
 	}

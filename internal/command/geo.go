@@ -76,7 +76,9 @@ func positionOf(z types.ZSet, member []byte) (p geohash.Point, ok bool) {
 // geoadd implements GEOADD key [NX|XX] [CH] longitude latitude member [longitude latitude member ...]. It is executed
 // and propagated as a ZADD with geohash scores.
 func geoadd(c *Ctx) {
-	first, nx, xx := 2, false, false
+	first := 2
+	nx := false
+	xx := false
 options:
 	for ; first < len(c.Args); first++ {
 		switch {

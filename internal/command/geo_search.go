@@ -144,7 +144,9 @@ func (q *geoQuery) parseBox(c *Ctx, i int) (ok bool) {
 		return false
 	}
 	q.unit, ok = c.unitArg(i + 2)
-	q.area.Box, q.area.Width, q.area.Height = true, width*q.unit, height*q.unit
+	q.area.Box = true
+	q.area.Width = width * q.unit
+	q.area.Height = height * q.unit
 	return ok
 }
 

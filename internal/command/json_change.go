@@ -38,7 +38,10 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 	if ed == nil {
 		return
 	}
-	replies, n, last, changed := make([]func(), len(ed.Matches())), 0, 0, false
+	replies := make([]func(), len(ed.Matches()))
+	n := 0
+	last := 0
+	changed := false
 	for at := range replies {
 		if v := ed.Node(at); ch.acceptsKind(v.Kind()) {
 			if ch.check != nil && !ch.check(ed, at) {

@@ -126,10 +126,12 @@ func lcsLength(a, b []byte, path *lcsPath) uint32 {
 func replyLCSText(c *Ctx, a, b []byte) {
 	path := newLCSPath(a, b)
 	text := make([]byte, lcsLength(a, b, &path))
-	for i, j, n := len(a), len(b), len(text); i > 0 && j > 0; {
+	n := len(text)
+	for i, j := len(a), len(b); i > 0 && j > 0; {
 		switch {
 		case a[i-1] == b[j-1]:
-			i, j, n = i-1, j-1, n-1
+			i, j = i-1, j-1
+			n--
 			text[n] = a[i]
 		case path.dropA(i-1, j-1):
 			i--

@@ -397,7 +397,9 @@ func lpos(c *Ctx) {
 	if !ok {
 		return
 	}
-	mark, n, seen := c.Mark(), 0, int64(0)
+	mark := c.Mark()
+	n := 0
+	seen := int64(0)
 	if !l.IsNil() {
 		l.Find(o.end, c.Args[2], o.maxLen, func(i int) bool {
 			seen++

@@ -80,7 +80,9 @@ type keyScan struct {
 }
 
 func (k *keyScan) visit(e entry.Entry) {
-	c, name, typed := k.c, e.Key(), k.o.typeName != nil
+	c := k.c
+	name := e.Key()
+	typed := k.o.typeName != nil
 	switch {
 	case !k.o.matches(name), c.W.Space().IsHidden(e):
 	case c.DB.Expired(c.W, e):

@@ -157,7 +157,9 @@ func (c *Ctx) setMembersRemoved(s types.Set, event string, n int) {
 }
 
 func smove(c *Ctx) {
-	src, dst, member := c.DB.Write(c.W, c.Keys[0]), c.DB.Write(c.W, c.Keys[1]), c.Args[3]
+	src := c.DB.Write(c.W, c.Keys[0])
+	dst := c.DB.Write(c.W, c.Keys[1])
+	member := c.Args[3]
 	if src.IsNil() { // the destination's type is not checked in this case
 		c.Int(0)
 		return

@@ -116,7 +116,9 @@ func sunioncard(c *Ctx) {
 func estimateUnion(sets []types.Set, limit int) int {
 	// checkInterval is the minimum number of members to add before the estimate is compared with limit again.
 	const checkInterval = 1024
-	seen, next, all := 0, limit, new(hll.Set)
+	seen := 0
+	next := limit
+	all := new(hll.Set)
 	for _, s := range sets {
 		it := s.Members()
 		for it.Next() {

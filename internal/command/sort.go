@@ -116,7 +116,9 @@ func sortElements(c *Ctx, canStore bool) {
 	if o.unsorted && (o.store || c.InScript) && src.isSet() {
 		// A set has no defined order, but a result that is stored or returned to a script must be deterministic. Sort
 		// it lexicographically.
-		o.unsorted, o.alpha, o.by = false, true, nil
+		o.unsorted = false
+		o.alpha = true
+		o.by = nil
 	}
 	from, to := o.limit(src.n)
 	var s *sorter

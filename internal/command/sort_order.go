@@ -228,10 +228,14 @@ func (s *sorter) partialSort(items []sortItem, from, to, maxDepth int) {
 		case to <= m:
 			items = items[:m]
 		case from >= m:
-			items, from, to = items[m:], from-m, to-m
+			items = items[m:]
+			from -= m
+			to -= m
 		default:
 			s.partialSort(items[:m], from, m, maxDepth-1)
-			items, from, to = items[m:], 0, to-m
+			items = items[m:]
+			from = 0
+			to -= m
 		}
 	}
 	slices.SortFunc(items, s.compare)

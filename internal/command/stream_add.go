@@ -74,7 +74,9 @@ func (c *Ctx) thresholdArg(o *trimArgs, i int) (last int, ok bool) {
 		c.Error("ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
 		return i, false
 	}
-	o.hasThreshold, o.ByID, o.Approx = true, c.Is(i, "minid"), false
+	o.hasThreshold = true
+	o.ByID = c.Is(i, "minid")
+	o.Approx = false
 	i++
 	if i+1 < len(c.Args) && (string(c.Args[i]) == "~" || string(c.Args[i]) == "=") {
 		o.Approx = c.Args[i][0] == '~'

@@ -69,7 +69,9 @@ func xpending(c *Ctx) {
 		}
 		return
 	}
-	i, idle, ok := 3, int64(0), false
+	i := 3
+	idle := int64(0)
+	ok := false
 	if c.Is(3, "idle") {
 		if idle, ok = c.IntArg(4); !ok {
 			return

@@ -143,7 +143,11 @@ func sugGet(c *Ctx) {
 		c.Error("Invalid query length")
 		return
 	}
-	limit, fuzzy, scores, payloads, trim := defaultMaxSuggestions, false, false, false, false
+	limit := defaultMaxSuggestions
+	fuzzy := false
+	scores := false
+	payloads := false
+	trim := false
 	for i := 3; i < len(c.Args); i++ {
 		switch {
 		case c.Is(i, "fuzzy"):

@@ -129,7 +129,9 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 	}
 	var newScore float64
 	var result types.ZAddResult
-	added, updated, limits := 0, 0, c.zsetLimits()
+	added := 0
+	updated := 0
+	limits := c.zsetLimits()
 	z.Prepare(len(scores), limits)
 	for i, member := range z.Prefetched(pairs[1:], 2) {
 		newScore, result = z.Add(member, scores[i/2], flags, limits)
@@ -196,7 +198,9 @@ func zaddOptions(c *Ctx, flags types.ZAddFlags) (_ types.ZAddFlags, ch bool, fir
 // validateZAdd checks that the flags of ZADD are compatible with each other and with numArgs, the number of arguments
 // after the options. It returns an error message, or "" if the command is valid.
 func validateZAdd(flags types.ZAddFlags, numArgs int) string {
-	nx, gt, lt := flags&types.ZAddNX != 0, flags&types.ZAddGT != 0, flags&types.ZAddLT != 0
+	nx := flags&types.ZAddNX != 0
+	gt := flags&types.ZAddGT != 0
+	lt := flags&types.ZAddLT != 0
 	switch {
 	case numArgs == 0 || numArgs%2 != 0:
 		return ErrSyntax

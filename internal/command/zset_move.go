@@ -56,7 +56,9 @@ func zmove(c *Ctx) {
 			c.Error(ErrSyntax)
 			return
 		}
-		m.event, m.byScore, m.count = "zrem", true, math.MaxInt64
+		m.event = "zrem"
+		m.byScore = true
+		m.count = math.MaxInt64
 		firstOption = 6
 	}
 	if !m.parseCount(c, firstOption) {
@@ -182,7 +184,9 @@ func zmovemember(c *Ctx) {
 	if !ok {
 		return
 	}
-	mark, moved, changed := c.Mark(), 0, 0
+	mark := c.Mark()
+	moved := 0
+	changed := 0
 	for _, member := range members {
 		if src.IsNil() || src.Len() == 0 {
 			break

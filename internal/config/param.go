@@ -197,7 +197,9 @@ func (c *Config) Copy() *Config {
 	d := Defaults()
 	params, byName := d.params, d.byName // keep d's own declarations, because those of c point to the fields of c
 	*d = *c
-	d.params, d.byName, d.hooks = params, byName, nil
+	d.params = params
+	d.byName = byName
+	d.hooks = nil
 	return d
 }
 

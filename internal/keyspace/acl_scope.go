@@ -42,7 +42,9 @@ func (s *Scope) Clone() *Scope {
 		return nil
 	}
 	c := *s
-	c.DBs, c.Prefixes, c.keys = slices.Clone(s.DBs), slices.Clone(s.Prefixes), maps.Clone(s.keys)
+	c.DBs = slices.Clone(s.DBs)
+	c.Prefixes = slices.Clone(s.Prefixes)
+	c.keys = maps.Clone(s.keys)
 	return &c
 }
 

@@ -99,7 +99,10 @@ func (s *Space) beginCompacting(w *Worker) bool {
 // begin starts the scan of the current shard, whose arena is a.
 func (c *compaction) begin(a *arena.Arena) {
 	a.BeginDefrag()
-	c.running, c.db, c.partition, c.cursor = true, 0, c.shard, 0
+	c.running = true
+	c.db = 0
+	c.partition = c.shard
+	c.cursor = 0
 }
 
 // compactStep relocates the blocks of the next few keys. It ends the scan after the last key, or if memory is short.

@@ -125,7 +125,9 @@ func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keepE
 		return true
 	}
 	db.preserve(w, k, e)
-	a, kind, n := db.arena(k), &expiringElements[e.Type()], 0
+	a := db.arena(k)
+	kind := &expiringElements[e.Type()]
+	n := 0
 	var removed [][]byte
 	left := types.NumItems(a, e)
 	for i := 0; i < len(names) && left > 0; i++ {

@@ -240,7 +240,10 @@ func (w *Worker) addCandidate(db *DB, r arena.Ref, e entry.Entry, policy config.
 		p.n++
 	}
 	c := &p.best[at]
-	c.db, c.ref, c.score, c.name = db.Index, r, score, append(c.name[:0], e.Key()...)
+	c.db = db.Index
+	c.ref = r
+	c.score = score
+	c.name = append(c.name[:0], e.Key()...)
 }
 
 func (s *Space) randomVictim(w *Worker, policy config.EvictionPolicy) (*DB, []byte) {

@@ -126,7 +126,9 @@ func (u *unit) reset() {
 		*u = unit{}
 		return
 	}
-	u.records, u.args, u.text = u.records[:0], u.args[:0], u.text[:0]
+	u.records = u.records[:0]
+	u.args = u.args[:0]
+	u.text = u.text[:0]
 }
 
 // CommandState is a worker's state for a command in progress, saved while a script is suspended.
@@ -140,7 +142,9 @@ type CommandState struct {
 // SaveCommandState returns the state of the current command and clears it, so that the worker can run other commands.
 func (w *Worker) SaveCommandState() CommandState {
 	b := CommandState{w.micros, w.Ready, w.served, w.unit}
-	w.Ready, w.served, w.unit = nil, 0, unit{}
+	w.Ready = nil
+	w.served = 0
+	w.unit = unit{}
 	return b
 }
 

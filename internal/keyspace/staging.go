@@ -33,11 +33,15 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 	s.adoptOverrides(w, t)
 	old := s.arenas()
 	for i, sh := range s.shards {
-		sh.a, sh.freeQueue, sh.tags = t.shards[i].a, t.shards[i].freeQueue, t.shards[i].tags
+		sh.a = t.shards[i].a
+		sh.freeQueue = t.shards[i].freeQueue
+		sh.tags = t.shards[i].tags
 		sh.indexBytes = t.shards[i].indexBytes
 	}
 	for i, db := range s.dbs {
-		db.partitions, db.counts, db.elements = t.dbs[i].partitions, t.dbs[i].counts, t.dbs[i].elements
+		db.partitions = t.dbs[i].partitions
+		db.counts = t.dbs[i].counts
+		db.elements = t.dbs[i].elements
 		db.indexes = t.dbs[i].indexes
 	}
 	s.anyBlessed.Store(t.anyBlessed.Load())

@@ -214,5 +214,7 @@ func (u *undoLog) reset() {
 		*u = undoLog{}
 		return
 	}
-	u.images, u.pending, u.names = u.images[:0], u.pending[:0], u.names[:0]
+	u.images = u.images[:0]
+	u.pending = u.pending[:0]
+	u.names = u.names[:0]
 }

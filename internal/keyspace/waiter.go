@@ -81,7 +81,9 @@ func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 				l = &waitList{}
 			}
 			name := append(l.key.Name[:0], k.Name...)
-			l.key, l.queue, l.deleteWaiters = Key{name, k.Hash}, l.backing[:0], 0
+			l.key = Key{name, k.Hash}
+			l.queue = l.backing[:0]
+			l.deleteWaiters = 0
 			s.summarize(l)
 			sh.addWaiting(l)
 		}

@@ -219,4 +219,8 @@ func (d *dataset) readStream(e *pb.Entry, data [][]byte) ([][]byte, error) {
 	return data, nil
 }
 
-func (d *dataset) resetBatch() { d.midBatch, d.parts, d.partsSize = false, nil, 0 }
+func (d *dataset) resetBatch() {
+	d.midBatch = false
+	d.parts = nil
+	d.partsSize = 0
+}

@@ -70,7 +70,9 @@ func (n *Node) startWrite() {
 	if len(d.writing.updates) != 0 || len(d.queued.updates) == 0 {
 		return
 	}
-	d.writing, d.queued, d.writeBegan = d.queued, write{}, n.host.Now()
+	d.writing = d.queued
+	d.queued = write{}
+	d.writeBegan = n.host.Now()
 	n.host.Store(d.writing.updates)
 }
 

@@ -198,7 +198,9 @@ func (n *Node) datasetIsStuck() bool {
 
 // tickLeader does the leader's periodic work.
 func (n *Node) tickLeader() {
-	t, now, timeout := n.tenure, n.host.Now(), n.cfg.ElectionTimeout
+	t := n.tenure
+	now := n.host.Now()
+	timeout := n.cfg.ElectionTimeout
 	switch {
 	case n.diskIsStuck():
 		n.stepDown("its disk does not complete a write")

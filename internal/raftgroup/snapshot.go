@@ -63,7 +63,10 @@ func (n *Node) beginSnapshot() Task {
 	if n.host.Now() < s.notBefore {
 		return Task{}
 	}
-	s.running, s.abandoned, s.next, s.nextBytes = true, false, snapshot{}, s.logBytes
+	s.running = true
+	s.abandoned = false
+	s.next = snapshot{}
+	s.nextBytes = s.logBytes
 	return Task{Kind: TaskSnapshot}
 }
 
@@ -155,7 +158,9 @@ func (n *Node) snapshotStored(s snapshot) {
 	if old := n.snapshots.stored.File.Name; old != "" {
 		n.host.RemoveSnapshot(old)
 	}
-	n.snapshots.stored, n.snapshots.storedIsDamaged, n.snapshots.wanted = s, false, false
+	n.snapshots.stored = s
+	n.snapshots.storedIsDamaged = false
+	n.snapshots.wanted = false
 	n.decided = max(n.decided, s.Index)
 }
 

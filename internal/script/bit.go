@@ -53,7 +53,9 @@ func shift(f func(b, n uint32) uint32) function {
 
 // toHex implements bit.tohex(b [, digits]). A negative digit count selects uppercase.
 func toHex(c call) int {
-	b, digits, layout := c.bits(1), 8, "%0*x"
+	b := c.bits(1)
+	digits := 8
+	layout := "%0*x"
 	if c.Len() > 1 {
 		digits = int(int32(c.bits(2)))
 	}

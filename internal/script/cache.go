@@ -66,10 +66,15 @@ type cache struct {
 
 // Flush removes all scripts from the cache and resets all interpreters.
 func (e *Engine) Flush() {
-	e.scripts, e.evictable, e.evalBytes, e.json = map[string]*Script{}, nil, 0, newJSONConfig()
+	e.scripts = map[string]*Script{}
+	e.evictable = nil
+	e.evalBytes = 0
+	e.json = newJSONConfig()
 	e.scriptBytes.Store(0)
 	for _, i := range e.interpreters {
-		i.vm, i.local, i.last = nil, nil, nil
+		i.vm = nil
+		i.local = nil
+		i.last = nil
 	}
 }
 

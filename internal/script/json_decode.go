@@ -254,7 +254,9 @@ func (d *jsonDecoder) setToken(token jsonToken, v lua.Value, length int) {
 }
 
 func (d *jsonDecoder) setInvalid(errMsg string) {
-	d.token, d.errMsg, d.begin = invalidToken, errMsg, d.pos
+	d.token = invalidToken
+	d.errMsg = errMsg
+	d.begin = d.pos
 }
 
 // invalidNumber reports whether text starts with a number that C's strtod accepts but JSON does not, such as +1, 0x10

@@ -111,7 +111,9 @@ func appendMsgpackNumber(out []byte, f float64) []byte {
 
 // appendMsgpackTable encodes t as an array if its keys are 1 to n, and as a map otherwise.
 func (c call) appendMsgpackTable(out []byte, t *lua.Table, depth int) []byte {
-	n, isArray, last := 0, true, 0.0
+	n := 0
+	isArray := true
+	last := 0.0
 	for k := range t.All {
 		c.Work(1)
 		f, ok := k.AsNumber()

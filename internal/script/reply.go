@@ -168,7 +168,9 @@ func (p *replyParser) line() string {
 
 // integer consumes a line that holds a decimal integer.
 func (p *replyParser) integer() int {
-	n, i, sign := 0, 0, 1
+	n := 0
+	i := 0
+	sign := 1
 	if p.in[0] == '-' {
 		sign, i = -1, 1
 	}

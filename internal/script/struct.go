@@ -121,7 +121,9 @@ func (l *formatParser) control(option byte) {
 func structPack(c call) int {
 	// append a nil argument, so that a missing argument is reported as "got nil", as in the C library
 	c.Call = c.WithArg(lua.Value{})
-	l, out, arg := newFormatParser(c), c.m.scratch[:0], 1
+	l := newFormatParser(c)
+	out := c.m.scratch[:0]
+	arg := 1
 	for {
 		option, size, padding, ok := l.next(len(out))
 		if !ok {

@@ -208,7 +208,9 @@ func configCommand(s *Sentinel, c *Call) {
 }
 
 func (s *Sentinel) getSettings(c *Call, patterns []string) {
-	n, mark, shown := 0, c.Mark(), map[string]bool{}
+	n := 0
+	mark := c.Mark()
+	shown := map[string]bool{}
 	for _, pattern := range patterns {
 		for _, p := range settingsByName {
 			if !shown[p.name] && glob.Match([]byte(pattern), []byte(p.name), true) {

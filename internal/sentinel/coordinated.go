@@ -34,7 +34,10 @@ func (s *Sentinel) requestSwitchover(m *master) {
 	if m.link.broken {
 		return
 	}
-	i, c, p, ms := &m.instance, m.link.commands, m.failover.promoted, strconv.FormatInt(left, 10)
+	i := &m.instance
+	c := m.link.commands
+	p := m.failover.promoted
+	ms := strconv.FormatInt(left, 10)
 	s.send(i, c, nil, "MULTI")
 	s.send(i, c, nil, "CLIENT", "PAUSE", ms, "WRITE")
 	s.send(i, c, nil, "FAILOVER", "TO", s.announcedHost(p.addr), strconv.Itoa(p.addr.Port), "TIMEOUT", ms)

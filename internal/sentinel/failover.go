@@ -100,7 +100,10 @@ func (s *Sentinel) abort(m *master, event string) {
 	if p := m.failover.promoted; p != nil {
 		p.promoted, m.failover.promoted = false, nil
 	}
-	m.failover.forced, m.failover.coordinated, m.failover.accepted, m.failover.abortSent = false, false, false, false
+	m.failover.forced = false
+	m.failover.coordinated = false
+	m.failover.accepted = false
+	m.failover.abortSent = false
 	s.setFailoverState(m, noFailover)
 }
 

@@ -41,7 +41,10 @@ func (r *report) inSwitchover() bool { return r.failover != "" && r.failover != 
 // withInfo returns a copy of r that is updated from the output of INFO. Replica fields that are missing from the output
 // keep their values.
 func (r report) withInfo(info string) report {
-	r.role, r.replicas, r.failover, r.linkDownMs = "", nil, "", 0
+	r.role = ""
+	r.replicas = nil
+	r.failover = ""
+	r.linkDownMs = 0
 	for line := range strings.SplitSeq(info, "\r\n") {
 		name, value, _ := strings.Cut(line, ":")
 		switch name {
@@ -106,7 +109,9 @@ func replicaAddress(text string) (a hostPort, ok bool) {
 func (s *Sentinel) applyInfo(i *instance, text string) {
 	old := i.report
 	cur := old.withInfo(text)
-	i.info, i.infoAt, i.report = text, s.now, cur
+	i.info = text
+	i.infoAt = s.now
+	i.report = cur
 	if cur.runID != i.runID {
 		if i.runID != "" {
 			s.instanceEvent(logfile.Notice, "+reboot", i)

@@ -241,8 +241,14 @@ func (s *Sentinel) reset(m *master, keepSentinels bool) {
 		m.sentinels = nil
 	}
 	s.disconnect(m.link)
-	m.link.unansweredSince, m.link.lastPing, m.link.lastAvailable, m.link.lastPong = s.now, 0, s.now, s.now
-	m.down, m.scriptKillSent, m.objectivelyDown, m.rebootedSince = false, false, false, 0
+	m.link.unansweredSince = s.now
+	m.link.lastPing = 0
+	m.link.lastAvailable = s.now
+	m.link.lastPong = s.now
+	m.down = false
+	m.scriptKillSent = false
+	m.objectivelyDown = false
+	m.rebootedSince = 0
 	m.vote.leader, m.runID = "", ""
 	m.failover = failover{}
 	m.report.masterHost = ""
@@ -261,7 +267,9 @@ func (s *Sentinel) moveMaster(m *master, newAddr Addr) {
 		others = append(others, m.addr)
 	}
 	s.reset(m, true)
-	m.addr, m.downSince, m.odownSince = newAddr, 0, 0
+	m.addr = newAddr
+	m.downSince = 0
+	m.odownSince = 0
 	for _, o := range others {
 		if r, err := s.addReplicaAt(m, o); err == nil {
 			s.instanceEvent(logfile.Notice, "+slave", r)

@@ -83,14 +83,18 @@ func (s *Sentinel) disconnect(l *link) {
 
 func (s *Sentinel) disconnectCommands(l *link) {
 	if c := l.commands; c != nil {
-		l.commands, l.broken, c.link = nil, true, nil
+		l.commands = nil
+		l.broken = true
+		c.link = nil
 		s.env.Disconnect(c)
 	}
 }
 
 func (s *Sentinel) disconnectHellos(l *link) {
 	if c := l.hellos; c != nil {
-		l.hellos, l.broken, c.link = nil, true, nil
+		l.hellos = nil
+		l.broken = true
+		c.link = nil
 		s.env.Disconnect(c)
 	}
 }

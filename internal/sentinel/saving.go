@@ -30,7 +30,9 @@ func (s *Sentinel) Flush() {
 	if f.due == 0 || s.now < f.due || f.running {
 		return
 	}
-	f.due, f.running, f.pendingEpoch = 0, true, s.epoch
+	f.due = 0
+	f.running = true
+	f.pendingEpoch = s.epoch
 	f.afterCurrent, f.afterNext = f.afterNext, nil
 	s.env.Save()
 }

@@ -104,7 +104,9 @@ func New(env Env, random *rand.Rand, now int64) *Sentinel {
 
 // Begin logs the configured masters and starts monitoring. wallClock is the system clock in Unix ms.
 func (s *Sentinel) Begin(now, wallClock int64) {
-	s.now, s.lastTick, s.lastWallClock = now, now, wallClock
+	s.now = now
+	s.lastTick = now
+	s.lastWallClock = wallClock
 	s.saving.epoch = s.epoch // the epoch was loaded from the configuration file, so it is already on disk
 	for _, m := range s.masters {
 		s.event(logfile.Warning, "+monitor", &m.instance,

@@ -230,11 +230,16 @@ func (d *copyDebugger) beginSnapshot() (b *persistence.BackgroundSave, cfg *conf
 			defer crash.Guard()
 			b.Cancel()
 		})
-		cfg.IoThreads, cfg.Save, cfg.Appendonly, cfg.ClusterEnabled = 1, nil, false, false
+		cfg.IoThreads = 1
+		cfg.Save = nil
+		cfg.Appendonly = false
+		cfg.ClusterEnabled = false
 		// the clone is standalone, so give it the number of databases that cluster-databases may have set
 		cfg.Databases = srv.Space.Databases()
 		if srv.InGroup() { // the copy is a single server
-			cfg.RaftGroup, cfg.RaftNodes, cfg.Replicaof = "", nil, config.Master{}
+			cfg.RaftGroup = ""
+			cfg.RaftNodes = nil
+			cfg.Replicaof = config.Master{}
 		}
 	}
 	return b, cfg, users, err
@@ -254,7 +259,9 @@ func (srv *Server) copyData(b *persistence.BackgroundSave, out *io.PipeWriter) {
 // InitSession implements engine.SessionInitializer. It gives the clone's session the client's database, protocol and
 // user.
 func (origin *debugOrigin) InitSession(s *engine.Session) {
-	s.DB, s.Proto, s.Settings.ScriptDebug = s.Loop.Engine.Space.DB(origin.db), origin.proto, engine.ScriptDebugInClone
+	s.DB = s.Loop.Engine.Space.DB(origin.db)
+	s.Proto = origin.proto
+	s.Settings.ScriptDebug = engine.ScriptDebugInClone
 	if user := s.Loop.Engine.Users.Get(origin.user); user != nil {
 		s.User, s.Auth.Authenticated = user, true
 	}

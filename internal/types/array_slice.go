@@ -62,7 +62,9 @@ func allocSlice(a *arena.Arena, header slice) (arena.Ref, *slice) {
 func newSlice(a *arena.Arena, id uint64, off uint32, l ArrayLimits, size uint32) arena.Ref {
 	header := slice{id: id, capacity: uint32(min(l.Sparse, 4))}
 	if l.Sparse == 0 {
-		header.dense, header.capacity, header.base = true, minDenseSlots, min(off, size-minDenseSlots)
+		header.dense = true
+		header.capacity = minDenseSlots
+		header.base = min(off, size-minDenseSlots)
 	}
 	r, _ := allocSlice(a, header)
 	return r
@@ -145,7 +147,9 @@ func (s *slice) reserve(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, 
 			header.capacity = min(2*s.capacity, uint32(l.Sparse))
 			return s.copyAs(a, header)
 		}
-		header.dense, header.base, header.capacity = true, s.offset(0), s.offset(int(s.count)-1)-s.offset(0)+1
+		header.dense = true
+		header.base = s.offset(0)
+		header.capacity = s.offset(int(s.count)-1) - s.offset(0) + 1
 	}
 	low, end := min(header.base, off), max(header.base+header.capacity, off+1)
 	if s.dense && end-low == s.capacity {
@@ -168,7 +172,9 @@ func (s *slice) toSparse(a *arena.Arena, l ArrayLimits) arena.Ref {
 		return 0
 	}
 	header := *s
-	header.dense, header.base, header.capacity = false, 0, uint32(maxValues)
+	header.dense = false
+	header.base = 0
+	header.capacity = uint32(maxValues)
 	return s.copyAs(a, header)
 }
 

@@ -129,7 +129,9 @@ func (f *HashField) Expiry() int64 {
 
 // at makes f refer to the field at position pos of the listpack lp.
 func (f *HashField) at(lp []byte, pos int) {
-	f.lp, f.field, f.val = lp, pos, listpack.Next(lp, pos)
+	f.lp = lp
+	f.field = pos
+	f.val = listpack.Next(lp, pos)
 }
 
 // Find looks up a field by name.

@@ -82,7 +82,9 @@ type ListIterator struct {
 // From returns an iterator that starts at element i and moves toward one end. The iterator is empty if i is out of
 // range.
 func (l List) From(i int, toward ListEnd) (it ListIterator) {
-	it.l, it.toward, it.next = l, toward, listpack.End
+	it.l = l
+	it.toward = toward
+	it.next = listpack.End
 	if i < 0 || i >= l.Len() {
 		return it
 	}

@@ -65,7 +65,9 @@ func (s Set) Difference(others []Set) (f SetFilter) {
 // init initializes f. It copies the slice of other sets, because retaining the caller's slice would make that slice
 // escape to the heap.
 func (f *SetFilter) init(s Set, others []Set, intersect bool) {
-	f.source, f.numOthers, f.intersect = s.Members(), len(others), intersect
+	f.source = s.Members()
+	f.numOthers = len(others)
+	f.intersect = intersect
 	if n := copy(f.inline[:], others); n < len(others) {
 		f.overflow = slices.Clone(others[n:])
 	}
@@ -101,7 +103,9 @@ func (f *SetFilter) load() bool {
 	f.n, f.next = 0, 0
 	for f.n < filterBatchSize && f.source.Next() {
 		c := &f.batch[f.n]
-		c.view, c.n, c.size = f.source.view, f.source.n, 0
+		c.view = f.source.view
+		c.n = f.source.n
+		c.size = 0
 		if f.needsHashes {
 			c.sum = hashMember(c.Bytes())
 		}

@@ -39,7 +39,11 @@ func (m *SetMember) integer() (n int64, ok bool) {
 	return m.n, true
 }
 
-func (m *SetMember) setInt(n int64) { m.view, m.n, m.size = nil, n, 0 }
+func (m *SetMember) setInt(n int64) {
+	m.view = nil
+	m.n = n
+	m.size = 0
+}
 
 // setPacked makes m refer to the element at position pos of the listpack lp.
 func (m *SetMember) setPacked(lp []byte, pos int) {

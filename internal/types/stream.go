@@ -87,7 +87,9 @@ func (s Stream) Info() StreamInfo { return s.root().StreamInfo }
 // added.
 func (s Stream) SetLast(last, maxDeleted StreamID, added uint64) {
 	root := s.root()
-	root.Last, root.MaxDeleted, root.Added = last, maxDeleted, added
+	root.Last = last
+	root.MaxDeleted = maxDeleted
+	root.Added = added
 }
 
 // Packs returns the number of packs.
@@ -273,7 +275,10 @@ type StreamIterator struct {
 // Range returns an iterator over the entries whose IDs are in the inclusive range [first, last]. If reverse is true,
 // the order is descending.
 func (s Stream) Range(first, last StreamID, reverse bool) (it StreamIterator) {
-	it.s, it.first, it.last, it.reverse = s, first, last, reverse
+	it.s = s
+	it.first = first
+	it.last = last
+	it.reverse = reverse
 	from := first
 	if reverse {
 		from = last

@@ -89,7 +89,9 @@ func (g Group) Release(p Pending, count uint64) {
 	if b.consumer != 0 {
 		deletePending(p.a, &consumerAt(p.a, b.consumer).pending, b.id)
 	}
-	b.consumer, b.count, b.deliveredMs = 0, count, g.nextReleaseSeq()
+	b.consumer = 0
+	b.count = count
+	b.deliveredMs = g.nextReleaseSeq()
 	g.enqueue(p.r)
 }
 

@@ -60,7 +60,9 @@ func streamFreeEffort(a *arena.Arena, root arena.Ref) int {
 func newStreamCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
 	src, r := streamRootAt(srcArena, root), NewStream(dstArena)
 	dst := streamRootAt(dstArena, r)
-	dst.StreamInfo, dst.iidSeconds, dst.maxIIDs = src.StreamInfo, src.iidSeconds, src.maxIIDs
+	dst.StreamInfo = src.StreamInfo
+	dst.iidSeconds = src.iidSeconds
+	dst.maxIIDs = src.maxIIDs
 	dst.producers = copyProducers(dstArena, srcArena, src.producers)
 	return r
 }

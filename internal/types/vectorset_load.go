@@ -67,7 +67,9 @@ func loadVectorHeader(src object.Reader, b *budget.Budget) (f vectorHeader, err 
 			return f, err
 		}
 	}
-	f.Dim, f.elements, f.attributes = int(uint32(n[0])), int(n[1]), n[3]&withAttributes != 0
+	f.Dim = int(uint32(n[0]))
+	f.elements = int(n[1])
+	f.attributes = n[3]&withAttributes != 0
 	f.Type, f.M = hnsw.ElementType(n[2]), int(n[2]>>8&0xFFFF)
 	if f.M == 0 {
 		f.M = 16 // the first Redis version with vector sets did not store M
@@ -297,7 +299,9 @@ func (l *nodeLoader) run(full <-chan *nodeBatch) {
 		if l.err = l.add(b); l.err != nil {
 			return
 		}
-		b.vectors, b.params, b.ends = b.vectors[:0], b.params[:0], b.ends[:0]
+		b.vectors = b.vectors[:0]
+		b.params = b.params[:0]
+		b.ends = b.ends[:0]
 		l.empty <- b
 	}
 }

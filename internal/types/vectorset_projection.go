@@ -62,7 +62,10 @@ func (r *Projection) Apply(v []float32) []float32 {
 			c += math.Float32frombits(x ^ (sign^bit1)<<31)
 			d += math.Float32frombits(x ^ (sign^bit0^bit1)<<31)
 		}
-		out[at], out[at+1], out[at+2], out[at+3] = a, b, c, d
+		out[at] = a
+		out[at+1] = b
+		out[at+2] = c
+		out[at+3] = d
 	}
 	for ; at < r.To; at++ {
 		for j, x := range scaled {

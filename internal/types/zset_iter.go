@@ -53,7 +53,9 @@ func (m *ZSetMember) AppendStoredScore(dst []byte) []byte {
 
 // set makes m refer to the member at position pos of the listpack lp.
 func (m *ZSetMember) set(lp []byte, pos int) {
-	m.lp, m.pos, m.scorePos = lp, pos, listpack.Next(lp, pos)
+	m.lp = lp
+	m.pos = pos
+	m.scorePos = listpack.Next(lp, pos)
 }
 
 // zsetBatch is the number of members that an iterator prefetches together. The members of a large sorted set are
@@ -87,7 +89,9 @@ func (z ZSet) Members() ZSetIterator { return z.Range(0, z.Len(), false) }
 // Range returns an iterator over the members with ranks in [from, to), where 0 <= from <= to <= Len. If reverse is
 // true, the order is descending.
 func (z ZSet) Range(from, to int, reverse bool) (it ZSetIterator) {
-	it.z, it.remaining, it.reverse = z, to-from, reverse
+	it.z = z
+	it.remaining = to - from
+	it.reverse = reverse
 	if from == to {
 		return it
 	}

@@ -189,7 +189,9 @@ func (g *Generator) Command(s Spec) []string {
 	if contained {
 		argv = append(argv, strings.ToUpper(sub))
 	}
-	g.numKeysAt, g.numKeys, g.countAt = 0, 0, 0
+	g.numKeysAt = 0
+	g.numKeys = 0
+	g.countAt = 0
 	argv = g.appendArgs(argv, s.Args)
 	if g.numKeysAt > 0 {
 		argv[g.numKeysAt] = strconv.Itoa(g.numKeys)

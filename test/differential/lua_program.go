@@ -213,7 +213,9 @@ func (p *luaProgram) function() {
 
 // body writes the parameters and statements of a function.
 func (p *luaProgram) body() {
-	outer, varargs, loops := len(p.names), p.varargs, p.loops
+	outer := len(p.names)
+	varargs := p.varargs
+	loops := p.loops
 	var params []string
 	for p.IntN(2) == 0 {
 		params = append(params, p.newName())
@@ -230,7 +232,9 @@ func (p *luaProgram) body() {
 		p.write("return %s ", p.short(p.values))
 	}
 	p.write("end")
-	p.names, p.varargs, p.loops = p.names[:outer], varargs, loops
+	p.names = p.names[:outer]
+	p.varargs = varargs
+	p.loops = loops
 }
 
 // inline returns an anonymous function expression.

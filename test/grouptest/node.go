@@ -110,7 +110,9 @@ func (n *Node) launch() error {
 	if n.Process != nil {
 		n.previousLog = n.Process.Log.Tail()
 	}
-	n.Process, n.running, n.paused = process, true, false
+	n.Process = process
+	n.running = true
+	n.paused = false
 	return nil
 }
 

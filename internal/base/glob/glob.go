@@ -26,7 +26,9 @@ const (
 func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, uncharged int) {
 	// star is the position in pattern after the most recent '*'. attemptStart is the position in s at which the current
 	// attempt to match pattern[star:] began.
-	star, attemptStart, stars := -1, 0, 0
+	star := -1
+	attemptStart := 0
+	stars := 0
 	p, i := 0, 0
 	for p < len(pattern) && i < len(s) {
 		if pattern[p] == '*' {
@@ -121,7 +123,9 @@ func inRange(a, b, c byte, nocase bool) bool {
 		a, b = b, a
 	}
 	if nocase {
-		a, b, c = lower(a), lower(b), lower(c)
+		a = lower(a)
+		b = lower(b)
+		c = lower(c)
 	}
 	return int8(a) <= int8(c) && int8(c) <= int8(b)
 }

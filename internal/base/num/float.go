@@ -48,7 +48,9 @@ func parseShort(b []byte) (f float64, ok bool) {
 	if len(digits) > maxDigits+1 {
 		return 0, false
 	}
-	u, n, point := uint64(0), 0, -1
+	u := uint64(0)
+	n := 0
+	point := -1
 	for _, c := range digits {
 		d := c - '0'
 		if d > 9 {
@@ -133,7 +135,10 @@ func scanFloat(b []byte) (t floatText, ok bool) {
 // scanMantissa sets t.mant and t.zero from the start of b. It returns the rest of b and the position of the first digit
 // of t.mant relative to the units digit.
 func (t *floatText) scanMantissa(b []byte) (rest []byte, scale int64, ok bool) {
-	first, dot, digits, i := -1, -1, 0, 0
+	first := -1
+	dot := -1
+	digits := 0
+	i := 0
 	for ; i < len(b); i++ {
 		c := b[i]
 		if c == '.' && dot < 0 {

@@ -25,12 +25,16 @@ func shortestDigits(dst []byte, f float64) (digits []byte, scale int) {
 		exponent++
 	}
 	shift := bits.LeadingZeros64(mantissa)
-	w, upper, lower := mantissa<<shift, (2*mantissa+1)<<(shift-1), (2*mantissa-1)<<(shift-1)
+	w := mantissa << shift
+	upper := (2*mantissa + 1) << (shift - 1)
+	lower := (2*mantissa - 1) << (shift - 1)
 	if mantissa == hidden {
 		lower = (4*mantissa - 1) << (shift - 2) // just below a power of two, floats are spaced half as far apart
 	}
 	power, fracBits, scale := powerFor(exponent - shift)
-	w, upper, lower = scaled(w, power), scaled(upper, power)-1, scaled(lower, power)+1
+	w = scaled(w, power)
+	upper = scaled(upper, power) - 1
+	lower = scaled(lower, power) + 1
 
 	exactDist, delta := upper-w, upper-lower
 	whole, rest := upper>>fracBits, upper&(1<<fracBits-1)
@@ -44,7 +48,9 @@ func shortestDigits(dst []byte, f float64) (digits []byte, scale int) {
 		}
 	}
 	for digitExp := -1; ; digitExp-- {
-		rest, delta, exactDist = rest*10, delta*10, exactDist*10
+		rest = rest * 10
+		delta = delta * 10
+		exactDist = exactDist * 10
 		dst = append(dst, byte('0'+rest>>fracBits))
 		rest &= 1<<fracBits - 1
 		if rest < delta {

@@ -71,7 +71,9 @@ func (q *chunks) writableTail() *chunk {
 	if last > q.head && q.list[last].release != nil {
 		if c := &q.list[last-1]; c.block != nil && len(c.b) < cap(c.b) {
 			n := len(c.b)
-			next, c.b, c.block = chunk{b: c.b[n:n], block: c.block}, c.b[:n:n], nil
+			next = chunk{b: c.b[n:n], block: c.block}
+			c.b = c.b[:n:n]
+			c.block = nil
 		}
 	}
 	if next.block == nil {

@@ -72,7 +72,9 @@ func (h *heldOutput) drop() {
 // it must also cause a turn whenever more of the log has become durable, for example with Post.
 func (l *Loop) HoldOutput(end, durable int64) {
 	h := &l.holds
-	h.enabled, h.end, h.durable = true, end, durable
+	h.enabled = true
+	h.end = end
+	h.durable = durable
 	h.conns = slices.DeleteFunc(h.conns, func(c *Conn) bool {
 		for !c.closed && c.held.first.size != 0 && c.held.first.offset <= durable {
 			c.held.first.moveTo(&c.backlog)

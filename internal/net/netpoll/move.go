@@ -31,7 +31,9 @@ type Move struct {
 // Go performs the migration: it hands the connection to the loop m.To, which may use it immediately. If m.To has ended,
 // the method closes the connection on its old loop and returns false.
 func (m *Move) Go() bool {
-	c, from, to := m.Conn, m.Conn.loop, m.To
+	c := m.Conn
+	from := m.Conn.loop
+	to := m.To
 	from.waiter.unregister(c)
 	from.vacate(c.slot)
 	c.loop, m.moved = to, true
@@ -102,7 +104,9 @@ func (p *Poll) rebalance(now time.Duration) {
 		cpuTime += l.waiter.cpuTime()
 	}
 	changed := s.update(elapsed, cpuTime-s.cpuTime, reads-s.reads) || s.stalled.Load()
-	s.sampled, s.cpuTime, s.reads = now, cpuTime, reads
+	s.sampled = now
+	s.cpuTime = cpuTime
+	s.reads = reads
 	if changed {
 		p.Share(s.balance.shared)
 	}

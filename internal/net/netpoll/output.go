@@ -185,7 +185,11 @@ func (c *Conn) moveRangesTo(q *chunks) {
 	c.clearRanges()
 }
 
-func (c *Conn) clearRanges() { c.firstRange, c.lastRange, c.turnBytes = 0, 0, 0 }
+func (c *Conn) clearRanges() {
+	c.firstRange = 0
+	c.lastRange = 0
+	c.turnBytes = 0
+}
 
 // contiguousOutput returns the output of this turn if it is contiguous and no other output is queued.
 func (c *Conn) contiguousOutput() ([]byte, bool) {

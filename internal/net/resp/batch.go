@@ -17,10 +17,14 @@ type ParsedCommand struct {
 // the number of commands and the extended args. The remaining input, including any malformed command, is left to
 // Parser.Next.
 func ParseBatch(cmds []ParsedCommand, args [][]byte, buf []byte, lim *Limits) (n int, _ [][]byte) {
-	slots, used, pos := args[:cap(args)], len(args), 0
+	slots := args[:cap(args)]
+	used := len(args)
+	pos := 0
 	var last prefix
 	for n < len(cmds) {
-		begin, from, first := loadWord(buf, pos), pos, 0
+		begin := loadWord(buf, pos)
+		from := pos
+		first := 0
 		samePrefix := begin == last.begin && last.matchesEnd(buf[pos:])
 		if samePrefix {
 			first, pos = 1, pos+last.size
@@ -75,7 +79,9 @@ type prefix struct {
 // set caches b as the prefix, if its size allows.
 func (l *prefix) set(b, name []byte) {
 	if len(b) >= 8 && len(b) <= 16 {
-		l.size, l.end, l.name = len(b), binary.LittleEndian.Uint64(b[len(b)-8:]), name
+		l.size = len(b)
+		l.end = binary.LittleEndian.Uint64(b[len(b)-8:])
+		l.name = name
 	}
 }
 

@@ -233,7 +233,10 @@ func (p *Parser) multibulkLen(buf []byte, lim *Limits, authenticated bool) (ok b
 func (p *Parser) bulkHeader(buf []byte, lim *Limits, authenticated bool) (ok bool, err error) {
 	if line := loadWord(buf, p.pos); byte(line) == '$' && authenticated {
 		if size, header := shortHeader(line); header != 0 && header <= len(buf)-p.pos && size <= lim.MaxBulkLen {
-			p.pos, p.scanned, p.bulkLen, p.state = p.pos+header, p.pos+header-2, size, atBulk
+			p.pos += header
+			p.scanned = p.pos - 2
+			p.bulkLen = size
+			p.state = atBulk
 			return true, nil
 		}
 	}
@@ -251,7 +254,9 @@ func (p *Parser) bulkHeader(buf []byte, lim *Limits, authenticated bool) (ok boo
 	case size > maxBulkLenUnauth && !authenticated:
 		return false, errBulkUnauth
 	}
-	p.pos, p.bulkLen, p.state = end+2, size, atBulk
+	p.pos = end + 2
+	p.bulkLen = size
+	p.state = atBulk
 	return true, nil
 }
 
@@ -289,13 +294,17 @@ func (p *Parser) scan(buf []byte, c byte) (at int, found bool) {
 
 // startLine sets the parser to expect a length line at pos.
 func (p *Parser) startLine(pos int) {
-	p.pos, p.scanned, p.state = pos, pos, atHeader
+	p.pos = pos
+	p.scanned = pos
+	p.state = atHeader
 }
 
 // finish ends the command at pos and returns its length.
 func (p *Parser) finish() (n int) {
 	n = p.pos
-	p.state, p.pos, p.scanned = atStart, 0, 0
+	p.state = atStart
+	p.pos = 0
+	p.scanned = 0
 	p.argsLeft, p.bulkLen = 0, 0
 	p.argsBytes = 0
 	return n

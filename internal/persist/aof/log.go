@@ -269,7 +269,9 @@ func newLog(s *Set, opt LogOptions, f fsys.File) *Log {
 		l.notify = func() {}
 	}
 	l.errorLogged = math.MinInt64 / 2 // ensures that the first error is logged
-	l.workReady.L, l.jobReady.L, l.changed.L = &l.mu, &l.mu, &l.mu
+	l.workReady.L = &l.mu
+	l.jobReady.L = &l.mu
+	l.changed.L = &l.mu
 	return l
 }
 
@@ -351,7 +353,9 @@ func (l *Log) Tick(now time.Time, interval time.Duration) {
 	if now.Unix() > l.now && len(l.jobs) == 0 && !l.rewriting {
 		l.addJob(job{checkFiles: true})
 	}
-	l.now, l.lastTick, l.tickInterval = now.Unix(), now, interval
+	l.now = now.Unix()
+	l.lastTick = now
+	l.tickInterval = interval
 	l.tick++
 	l.wakeWriter()
 }

@@ -20,7 +20,10 @@ const stagedPrefix = "temp-new-"
 func (s *Set) Stage(preserveAs string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.DirName, s.preserveAs, s.manifest, s.dirUnsynced = stagedPrefix+s.DirName, preserveAs, Manifest{}, true
+	s.DirName = stagedPrefix + s.DirName
+	s.preserveAs = preserveAs
+	s.manifest = Manifest{}
+	s.dirUnsynced = true
 }
 
 // CommitStaged swaps in the staging directory, if Stage was called. If the swap fails, the error is logged and all
@@ -45,7 +48,9 @@ func (s *Set) commitStaged() error {
 		return err
 	}
 	s.Logf(logfile.Warning, "This server has not loaded the existing append-only file. It is kept as %s", s.preserveAs)
-	s.DirName, s.preserveAs, s.dirUnsynced = name, "", true
+	s.DirName = name
+	s.preserveAs = ""
+	s.dirUnsynced = true
 	_ = s.syncDirLocked() // on failure, retried before any data counts as durable
 	return nil
 }

@@ -51,7 +51,9 @@ type Value struct {
 
 // Begin starts encoding the value of a key into dst. The key slice must not be modified until End.
 func (v *Value) Begin(dst *Buffer, key []byte, kind rdb.Kind) {
-	v.dst, v.key, v.argsPerElement = dst, key, 1
+	v.dst = dst
+	v.key = key
+	v.argsPerElement = 1
 	v.text, v.ends = v.text[:0], v.ends[:0]
 	switch kind {
 	case rdb.KindList:

@@ -215,7 +215,9 @@ func (d *Decoder) checkScores(b []byte, v Visitor) (ordered bool, err error) {
 		if score < lastScore || (score == lastScore && last != nil && bytes.Compare(last, member) > 0) {
 			ordered = false
 		}
-		last, lastScore, bufIndex = member, score, 1-bufIndex
+		last = member
+		lastScore = score
+		bufIndex = 1 - bufIndex
 	}
 	return ordered, nil
 }

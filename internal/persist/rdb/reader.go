@@ -134,7 +134,12 @@ func (r *Reader) next() error {
 }
 
 // clearKey resets the attributes that apply to a single key.
-func (r *Reader) clearKey() { r.rec.Expire, r.rec.Idle, r.rec.Freq, r.rec.NoEvict = -1, -1, -1, false }
+func (r *Reader) clearKey() {
+	r.rec.Expire = -1
+	r.rec.Idle = -1
+	r.rec.Freq = -1
+	r.rec.NoEvict = false
+}
 
 // header reads the magic string and the format version.
 func (r *Reader) header() error {
@@ -526,7 +531,9 @@ func (r *Reader) skipValue() error {
 
 // end reads and verifies the checksum at the end of the file.
 func (r *Reader) end() error {
-	r.rec.Kind, r.rec.Checksum, r.doing = RecordEnd, 0, DoingChecksum
+	r.rec.Kind = RecordEnd
+	r.rec.Checksum = 0
+	r.doing = DoingChecksum
 	if r.version < 5 {
 		return nil
 	}

@@ -51,7 +51,9 @@ type Record struct {
 func (r *Record) annotate(err error) error {
 	if e, ok := err.(*Error); ok {
 		e.Doing = DoingReadValue
-		e.HasKey, e.Key, e.Type = true, string(r.Name), r.Type
+		e.HasKey = true
+		e.Key = string(r.Name)
+		e.Type = r.Type
 	}
 	return err
 }

@@ -31,7 +31,11 @@ const (
 
 // open starts iterating over b and reports whether its header is valid.
 func (z *ziplist) open(b []byte) bool {
-	z.b, z.pos, z.prevSize, z.last, z.count = b, ziplistHeader, 0, 0, 0
+	z.b = b
+	z.pos = ziplistHeader
+	z.prevSize = 0
+	z.last = 0
+	z.count = 0
 	return len(b) > ziplistHeader && uint64(binary.LittleEndian.Uint32(b)) == uint64(len(b)) &&
 		b[len(b)-1] == ziplistEnd && uint64(binary.LittleEndian.Uint32(b[4:])) <= uint64(len(b)-1)
 }
@@ -64,7 +68,9 @@ func (z *ziplist) next() (text []byte, done, ok bool) {
 	if text, p, ok = z.content(p, end); !ok {
 		return nil, false, false
 	}
-	z.prevSize, z.last, z.pos = p-start, start, p
+	z.prevSize = p - start
+	z.last = start
+	z.pos = p
 	z.count++
 	return text, false, true
 }
@@ -110,7 +116,9 @@ func (z *ziplist) content(p, end int) (text []byte, after int, ok bool) {
 
 // integer is like content for an integer element.
 func (z *ziplist) integer(p, end int) (text []byte, after int, ok bool) {
-	c, n, size := z.b[p], int64(0), 0
+	c := z.b[p]
+	n := int64(0)
+	size := 0
 	p++
 	var b [8]byte
 	copy(b[:], z.b[p:end])

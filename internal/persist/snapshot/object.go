@@ -85,6 +85,8 @@ func (b *builder) Module(m *rdb.Module) error {
 	if err != nil {
 		return err
 	}
-	b.objectType, b.enc, b.root = t, entry.Native, root
+	b.objectType = t
+	b.enc = entry.Native
+	b.root = root
 	return nil
 }

@@ -70,7 +70,9 @@ func (c *contents) apply(ch *change) {
 	case *pb.Entry:
 		c.addEntry(m, location{term: m.GetTerm(), offset: uint32(ch.offset), size: uint32(ch.size)})
 	case *pb.HardState:
-		c.term, c.vote, c.commit = m.GetTerm(), m.GetVote(), m.GetCommit()
+		c.term = m.GetTerm()
+		c.vote = m.GetVote()
+		c.commit = m.GetCommit()
 	case *pb.Snapshot:
 		c.snapshot = pb.EnsureSnapshot(m)
 		if ch.kind == kindRestore {
@@ -84,7 +86,9 @@ func (c *contents) apply(ch *change) {
 // restartAfter removes all entries, and makes index the last index.
 func (c *contents) restartAfter(index uint64) {
 	c.origin.index = index
-	c.locations, c.cache, c.cacheSize = nil, nil, 0
+	c.locations = nil
+	c.cache = nil
+	c.cacheSize = 0
 	for i := range c.segments {
 		c.segments[i].first = index + 1
 	}

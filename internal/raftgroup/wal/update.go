@@ -73,7 +73,9 @@ func (p *plan) add(u Update) error {
 func (p *plan) restore(snapshot *pb.Snapshot) {
 	index := snapshot.GetMetadata().GetIndex()
 	p.origin = origin{segment: p.log.tail().number, index: index, term: snapshot.GetMetadata().GetTerm()}
-	p.lastIndex, p.snapshotIndex, p.unchanged = index, index, 0
+	p.lastIndex = index
+	p.snapshotIndex = index
+	p.unchanged = 0
 	p.changes = append(p.changes, messageChange(kindRestore, proto.CloneOf(snapshot)), originChange(p.origin))
 }
 

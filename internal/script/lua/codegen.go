@@ -493,9 +493,11 @@ func (b *builder) compare(op operator, e, right *expression) {
 	case opLe:
 		code = OpLe
 	case opGt:
-		code, x, y = OpLt, y, x
+		code = OpLt
+		x, y = y, x
 	case opGe:
-		code, x, y = OpLe, y, x
+		code = OpLe
+		x, y = y, x
 	}
 	d := constantFlags(x, y)
 	e.kind, e.index = kindJump, b.emit(code, sense|d<<1, x, y, noJump)

@@ -82,12 +82,19 @@ func (t *Thread) resume(co *Thread, args []Value) (results []Value, err *Error) 
 	}
 	s.calls++
 	calls := s.calls
-	co.calls, co.status, co.resumer, t.status, s.running = calls, running, t, normal, co
+	co.calls = calls
+	co.status = running
+	co.resumer = t
+	t.status = normal
+	s.running = co
 	defer func() {
 		if r := recover(); r != nil {
 			err, co.status = s.errorFromPanic(r), dead
 		}
-		s.calls, s.running, co.resumer, t.status = calls-1, t, nil, running
+		s.calls = calls - 1
+		s.running = t
+		co.resumer = nil
+		t.status = running
 		if s.abortErr != nil {
 			panic(err)
 		}

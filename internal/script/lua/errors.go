@@ -92,7 +92,9 @@ func (t *Thread) protectedCall(funcIndex, results int) (err *Error) {
 			t.overflow = false
 			t.frames = t.frames[:frames:min(cap(t.frames), maxFrames)]
 		}
-		t.top, s.calls, s.running = funcIndex, calls, t
+		t.top = funcIndex
+		s.calls = calls
+		s.running = t
 		if s.abortErr != nil && calls > 0 {
 			panic(err) // pcall cannot catch an abort; only the outermost call returns it
 		}

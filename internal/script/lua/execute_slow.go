@@ -31,7 +31,9 @@ func (t *Thread) getTable(f *frame, i Instruction, r *[window]Value) (valid bool
 
 // setTable is the slow path of OpSetTable and OpSetField.
 func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (valid bool) {
-	key, v, hash := &r[i.B()], &r[i.C()], uint32(0)
+	key := &r[i.B()]
+	v := &r[i.C()]
+	hash := uint32(0)
 	p, constant := f.fn.proto, i.D()
 	if i.Op() == OpSetField {
 		constant = ConstantB
@@ -48,7 +50,10 @@ func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (valid bool
 		if constant == ConstantB && len(table.nodes) > 0 && key.isString() {
 			// The node that the key hashes to is empty, so the key is absent and can be inserted there.
 			if n := &table.nodes[int(hash)&(len(table.nodes)-1)]; n.key.p == nil {
-				n.key, n.hash, n.val, table.absentMetamethods = *key, hash, *v, 0
+				n.key = *key
+				n.hash = hash
+				n.val = *v
+				table.absentMetamethods = 0
 				return true
 			}
 		}
@@ -62,10 +67,14 @@ func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (valid bool
 // getField is the slow path of OpGetField, OpSelf and OpGetGlobal.
 func (t *Thread) getField(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	p := f.fn.proto
-	object, at, k := r[i.B()], int(f.base)+int(i.B()), int(i.C())
+	object := r[i.B()]
+	at := int(f.base) + int(i.B())
+	k := int(i.C())
 	switch i.Op() {
 	case OpGetGlobal:
-		object, at, k = f.fn.env.Value(), -1, i.D()
+		object = f.fn.env.Value()
+		at = -1
+		k = i.D()
 	case OpSelf:
 		r[i.A()+1] = object
 		if i.D()&ConstantC == 0 {
@@ -91,7 +100,10 @@ func (t *Thread) getField(f *frame, i Instruction, r *[window]Value) (valid bool
 
 // executeArith is the slow path of the opcodes from OpAdd to OpArith.
 func (t *Thread) executeArith(f *frame, i Instruction, r *[window]Value) (valid bool) {
-	x, y, constant, op := &r[i.B()], &r[i.C()], i.D(), i.Op()
+	x := &r[i.B()]
+	y := &r[i.C()]
+	constant := i.D()
+	op := i.Op()
 	if op == OpArith {
 		op, constant = Op(constant>>2), constant&(ConstantB|ConstantC)
 	} else if op >= OpAddK {
@@ -234,8 +246,14 @@ func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) callOut
 	}
 	t.frames = t.frames[:n+1]
 	callee := &t.frames[n]
-	callee.fn, callee.function, callee.base, callee.pc = fn, int32(at), int32(at+1), 0
-	callee.results, callee.tailCalls, callee.lastTraced, callee.hookDone = int32(results), 0, 0, false
+	callee.fn = fn
+	callee.function = int32(at)
+	callee.base = int32(at + 1)
+	callee.pc = 0
+	callee.results = int32(results)
+	callee.tailCalls = 0
+	callee.lastTraced = 0
+	callee.hookDone = false
 	if fn.proto == nil {
 		t.top = top
 		return t.runNative(fn, at)
@@ -273,7 +291,9 @@ func (t *Thread) replaceFrame() {
 	shift := f.function - caller.function
 	end := int(f.base) + f.fn.proto.params + 1
 	copy(t.stack[caller.function:], t.stack[f.function:end])
-	caller.fn, caller.base, caller.pc = f.fn, f.base-shift, 0
+	caller.fn = f.fn
+	caller.base = f.base - shift
+	caller.pc = 0
 	caller.tailCalls++
 	t.frames = t.frames[:last]
 }
@@ -330,7 +350,9 @@ func (t *Thread) forIn(f *frame, i Instruction, r *[window]Value) (valid bool) {
 			return true
 		}
 	}
-	r[a+5], r[a+4], r[a+3] = r[a+2], r[a+1], r[a]
+	r[a+5] = r[a+2]
+	r[a+4] = r[a+1]
+	r[a+3] = r[a]
 	at := int(f.base) + int(a) + 3
 	t.top = at + 3
 	t.call(at, int(i.C()))

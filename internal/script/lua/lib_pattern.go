@@ -96,7 +96,9 @@ func (i *gmatchIterator) next(c Call) int {
 
 // gsub implements string.gsub(text, pattern, replacement [, limit]).
 func gsub(c Call) int {
-	text, pattern, replacement := c.Text(1), cString(c.Text(2)), c.Arg(3)
+	text := c.Text(1)
+	pattern := cString(c.Text(2))
+	replacement := c.Arg(3)
 	limit := c.Int32Or(4, len(text)+1)
 	switch replacement.Type() {
 	case TypeString, TypeNumber, TypeTable, TypeFunction:

@@ -26,7 +26,10 @@ func (c Call) newMatcher(text, pattern string) *matcher {
 	if m == nil { // another match may be using the cached matcher: a gsub callback can start a nested match
 		m = &matcher{}
 	}
-	m.c, m.text, m.pattern, m.depth = c, text, pattern, 0
+	m.c = c
+	m.text = text
+	m.pattern = pattern
+	m.depth = 0
 	return m
 }
 
@@ -248,7 +251,9 @@ func (m *matcher) balanced(s, p int) int {
 	if s >= len(m.text) || m.text[s] != m.pattern[p] {
 		return noMatch
 	}
-	begin, end, depth := m.pattern[p], m.pattern[p+1], 1
+	begin := m.pattern[p]
+	end := m.pattern[p+1]
+	depth := 1
 	for s++; s < len(m.text); s++ {
 		switch m.text[s] {
 		case end:

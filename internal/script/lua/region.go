@@ -45,8 +45,10 @@ func (s *State) Recycle() {
 			poison(all.bytes[:])
 		}
 	}
-	r.tables, r.values, r.nodes, r.bytes = r.backing.tables[:], r.backing.values[:], r.backing.nodes[:],
-		r.backing.bytes[:]
+	r.tables = r.backing.tables[:]
+	r.values = r.backing.values[:]
+	r.nodes = r.backing.nodes[:]
+	r.bytes = r.backing.bytes[:]
 	clear(r.spare[:])
 }
 

@@ -239,7 +239,9 @@ func (t *Table) insert(key Value, hash uint32) *Value {
 			mainNode = &t.nodes[empty]
 		}
 	}
-	mainNode.key, mainNode.hash, mainNode.val = key, hash, Value{}
+	mainNode.key = key
+	mainNode.hash = hash
+	mainNode.val = Value{}
 	return &mainNode.val
 }
 

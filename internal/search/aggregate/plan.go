@@ -325,6 +325,8 @@ func (g *group) compile(p *Plan) error {
 	p.rows.countingOps = nil
 	op.source = p.last // resolving the properties may have added a loader
 	p.add("Grouper", op)
-	p.table, p.openLoader, p.sortedBy = t, nil, -1
+	p.table = t
+	p.openLoader = nil
+	p.sortedBy = -1
 	return nil
 }

@@ -492,7 +492,10 @@ func (f *firstValue) precedes(key expression.Value) bool {
 func (f *firstValue) setResult(v, key expression.Value) cost {
 	size := sizeOf(v) + sizeOf(key)
 	c := cost{read: size, retained: max(size-f.largest, 0)}
-	f.value, f.key, f.hasValue, f.largest = v, key, true, max(f.largest, size)
+	f.value = v
+	f.key = key
+	f.hasValue = true
+	f.largest = max(f.largest, size)
 	return c
 }
 

@@ -75,7 +75,9 @@ func (r *row) set(column int, v expression.Value) {
 func (p *Plan) Rows(hits []exec.Hit, docs Documents) *Rows {
 	p.source.hits, p.source.docs = hits, docs
 	p.source.direct, _ = docs.(DirectDocuments)
-	p.rows.table, p.rows.last, p.rows.sortedBy = p.table, p.last, p.sortedBy
+	p.rows.table = p.table
+	p.rows.last = p.last
+	p.rows.sortedBy = p.sortedBy
 	return p.rows
 }
 

@@ -41,14 +41,19 @@ func (t *Tokenizer) Reset(text []byte, language string) {
 	if end := bytes.IndexByte(text, 0); end >= 0 {
 		text = text[:end]
 	}
-	t.text, t.next, t.chinese = text, 0, language == Chinese
+	t.text = text
+	t.next = 0
+	t.chinese = language == Chinese
 }
 
 // Next returns the next token in lowercase, or nil at the end of the text. The caller must not modify the token. If
 // Copied is set, the token is valid only until the next call.
 func (t *Tokenizer) Next() []byte {
 	for t.next < len(t.text) {
-		t.From, t.word, t.Bigram, t.Copied = t.next, t.word[:0], nil, false
+		t.From = t.next
+		t.word = t.word[:0]
+		t.Bigram = nil
+		t.Copied = false
 		if word := t.scanUnchanged(); len(word) > 0 {
 			return word
 		}

@@ -307,10 +307,14 @@ func (c *collector) result() Result {
 		from := len(keys)
 		keys = cand.view.AppendKey(keys, cand.doc)
 		hit := &result.Hits[i]
-		hit.ID, hit.Key, hit.Score = cand.view.ID(cand.doc), slices.Clip(keys[from:]), cand.score
+		hit.ID = cand.view.ID(cand.doc)
+		hit.Key = slices.Clip(keys[from:])
+		hit.Score = cand.score
 		hit.Payload, hit.Values = cand.view.Payload(cand.doc), cand.view.DocValues(cand.doc)
 		if d := cand.details; d != nil {
-			hit.Explanation, hit.Distances, hit.Terms = d.explanation, d.distances, d.terms
+			hit.Explanation = d.explanation
+			hit.Distances = d.distances
+			hit.Terms = d.terms
 		}
 	}
 	return result

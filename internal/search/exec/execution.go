@@ -54,7 +54,9 @@ func (e *Execution) Finish(o *Options) (Result, error) {
 	if e.searcher == nil {
 		e.start(0, o)
 	}
-	e.options, e.collector.options, e.budget = o, o, 0
+	e.options = o
+	e.collector.options = o
+	e.budget = 0
 	e.run()
 	if e.ix.Failure() != nil {
 		return Result{}, index.ErrFailed
@@ -63,7 +65,10 @@ func (e *Execution) Finish(o *Options) (Result, error) {
 		return Result{TimedOut: e.timedOut, Truncated: e.truncated}, e.err
 	}
 	result := e.collector.result()
-	result.TimedOut, result.Truncated, result.Matches, result.Cost = e.timedOut, e.truncated, e.matches, e.spent
+	result.TimedOut = e.timedOut
+	result.Truncated = e.truncated
+	result.Matches = e.matches
+	result.Cost = e.spent
 	return result, nil
 }
 

@@ -111,10 +111,14 @@ func (s *scorer) explainLegacyBM25(m *match) *Explanation {
 }
 
 func (s *scorer) explainBM25Std(m *match, length uint32) *Explanation {
-	text, idf, f := "*", 1.0, 1.0
+	text := "*"
+	idf := 1.0
+	f := 1.0
 	switch {
 	case m.kind == matchTerm:
-		text, idf, f = m.term.text, m.term.idfStd, float64(m.freq)
+		text = m.term.text
+		idf = m.term.idfStd
+		f = float64(m.freq)
 	case m.kind != matchVirtual || m.freq == 0 || m.weight == 0:
 		return newExplanation(nil, "Irrelevant token -> score is 0")
 	}

@@ -25,7 +25,9 @@ func newFuzzyMatcher(text string, distance int) *fuzzyMatcher {
 // dynamic programming table always exceed f.distance. Only a band around the diagonal is therefore computed, and the
 // time is linear in the length of the word.
 func (f *fuzzyMatcher) matches(word []byte) bool {
-	row, n, tooFar := f.row, len(f.text), f.distance+1
+	row := f.row
+	n := len(f.text)
+	tooFar := f.distance + 1
 	if len(word) > utf8.UTFMax*(n+tooFar) { // too long even if every rune takes 4 bytes; skip counting the runes
 		return false
 	}

@@ -37,7 +37,10 @@ const matchAggregate = matchUnion | matchIntersection | matchHybrid
 
 // reset makes m an aggregate (non-leaf) match with the given children.
 func (m *match) reset(k matchKind, weight float64, children ...*match) {
-	m.kind, m.weight, m.freq, m.children = k, weight, 0, m.children[:0]
+	m.kind = k
+	m.weight = weight
+	m.freq = 0
+	m.children = m.children[:0]
 	for _, child := range children {
 		m.add(child)
 	}

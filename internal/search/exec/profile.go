@@ -52,7 +52,9 @@ func (s *searcher) profile(op operator) Profile {
 	var children []operator
 	switch op := op.(type) {
 	case *termOp:
-		p.Kind, p.Term, p.DocFreq = "TEXT", op.text, op.docFreq
+		p.Kind = "TEXT"
+		p.Term = op.text
+		p.DocFreq = op.docFreq
 		if op.isTag {
 			p.Kind = "TAG"
 		}

@@ -101,7 +101,9 @@ type ShardCorrections struct {
 // MergeCorrections combines the results of all shards into the result that Spellcheck would return for a single index
 // with all their documents.
 func MergeCorrections(shards []ShardCorrections) (corrections []Correction, isIndexed bool) {
-	documents, docFreqs, indexOf := 0, []float64(nil), map[string]int{}
+	documents := 0
+	docFreqs := []float64(nil)
+	indexOf := map[string]int{}
 	for _, shard := range shards {
 		isIndexed = isIndexed || shard.IsIndexed
 		documents += shard.Documents

@@ -135,7 +135,9 @@ func (m *Matcher) decode(encoded []float64) {
 	var ring []coord
 	for encoded = encoded[4:]; len(encoded) > 0; {
 		if encoded[0] != encoded[0] {
-			m.rings, ring, encoded = append(m.rings, ring), nil, encoded[1:]
+			m.rings = append(m.rings, ring)
+			ring = nil
+			encoded = encoded[1:]
 			continue
 		}
 		ring, encoded = append(ring, coord(encoded)), encoded[2:]

@@ -81,7 +81,10 @@ func (s *shape) isPoint() bool { return len(s.edges) == 1 }
 
 // set initializes s from its rings.
 func (s *shape) set(rings [][]coord, flat bool) {
-	s.edges, s.flat, s.center, s.radius = s.edges[:0], flat, vector{}, 0
+	s.edges = s.edges[:0]
+	s.flat = flat
+	s.center = vector{}
+	s.radius = 0
 	for _, ring := range rings {
 		last := vectorOf(ring[len(ring)-1], flat)
 		for _, p := range ring {
@@ -204,7 +207,9 @@ func (s *shape) interiorPoint() vector {
 			vertex, maxDist = i, d
 		}
 	}
-	v, next, prev := s.edges[vertex].a, s.edges[vertex].b, vector{}
+	v := s.edges[vertex].a
+	next := s.edges[vertex].b
+	prev := vector{}
 	for i := range s.edges {
 		if s.edges[i].b == v {
 			prev = s.edges[i].a

@@ -75,11 +75,16 @@ func (d *analyzedDoc) baseSize() int {
 // newAnalyzedDoc returns an empty analyzedDoc from the pool. The caller must release it.
 func newAnalyzedDoc(fields int) *analyzedDoc {
 	d := analyzedDocPool.Get().(*analyzedDoc)
-	d.Key, d.Length, d.Records, d.shapeErr = d.Key[:0], 0, 0, nil
+	d.Key = d.Key[:0]
+	d.Length = 0
+	d.Records = 0
+	d.shapeErr = nil
 	d.dedup.reset()
 	d.freqs.reset()
 	d.textBuf, d.tokenBytes = d.textBuf[:0], 0
-	d.fields, d.tokens, d.positions = d.fields[:0], d.tokens[:0], d.positions[:0]
+	d.fields = d.fields[:0]
+	d.tokens = d.tokens[:0]
+	d.positions = d.positions[:0]
 	for len(d.Values) <= fields {
 		d.Values = append(d.Values, segment.FieldValues{})
 	}

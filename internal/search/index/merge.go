@@ -53,7 +53,9 @@ func (ix *Index) maxMergedBytes() int {
 func mergeCount(segments []*managedSegment, maxBytes int) int {
 	var live, size, infos int
 	for n, s := range segments {
-		live, size, infos = live+s.LiveDocs, size+s.Size, infos+s.NumInfos()
+		live += s.LiveDocs
+		size += s.Size
+		infos += s.NumInfos()
 		if live > segment.MaxDocs || size > maxBytes || infos > maxMergedInfos {
 			return n
 		}

@@ -39,7 +39,9 @@ func (ix *Index) Snapshot(keys [][]byte) *Snapshot {
 func (s *Snapshot) Acquire(ix *Index, keys [][]byte) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	s.Index, s.Views, s.epoch = ix, make([]SegmentView, len(ix.segments)), ix.snapshots.acquire()
+	s.Index = ix
+	s.Views = make([]SegmentView, len(ix.segments))
+	s.epoch = ix.snapshots.acquire()
 	ix.openSegment().searched = true
 	length := 0
 	for i, seg := range ix.segments {

@@ -210,7 +210,9 @@ func (b *writeBuffer) countTerms(freqs *termFreqs, tokens []token, settings *ana
 	exact, stem := settings.field.exact.weight, settings.field.stem.weight
 	freqs.reserve(8 * len(tokens)) // more than needed, to keep collisions rare
 	for i := range tokens {
-		count, form, terms := tokens[i].count, &b.forms[tokens[i].form], 1
+		count := tokens[i].count
+		form := &b.forms[tokens[i].form]
+		terms := 1
 		freqs.add(form.term, count*exact)
 		if form.stem != noTerm {
 			freqs.add(form.stem, count*stem)
@@ -280,7 +282,10 @@ type chainHead struct {
 
 // loadChains fills t with the current chains of a term, reusing t's memory. The caller must hold the index lock.
 func (b *writeBuffer) loadChains(t *termChains, term int) {
-	t.tokenLog, t.term, t.positions, t.heads = b.tokens, uint32(term), 0, t.heads[:0]
+	t.tokenLog = b.tokens
+	t.term = uint32(term)
+	t.positions = 0
+	t.heads = t.heads[:0]
 	add := func(form uint32) {
 		f := &b.forms[form]
 		t.heads = append(t.heads, chainHead{f.lastToken, b.infoIDOf(f, t.term)})

@@ -120,7 +120,9 @@ func (p *parser) geoRadius(f *fieldNames, bounds []bound, unit token) (Node, err
 		return nil, nil
 	}
 	n := &GeoRadius{Attributes: defaultAttributes(), Field: f.indexes[0]}
-	n.Lon, n.Lat, n.Radius = p.number(bounds[0].token), p.number(bounds[1].token), p.number(bounds[2].token)
+	n.Lon = p.number(bounds[0].token)
+	n.Lat = p.number(bounds[1].token)
+	n.Radius = p.number(bounds[2].token)
 	n.Unit = strings.ToLower(unit.text)
 	if unit.kind == parameter {
 		n.Unit = strings.ToLower(string(p.param(unit.text)))

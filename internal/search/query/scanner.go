@@ -288,7 +288,9 @@ func scanDialect1(text string) (token, int) {
 		begin = 1
 	}
 	rest := text[begin:]
-	n, w, isInfinity := numberLenDialect1(rest), wordLen(rest), false
+	n := numberLenDialect1(rest)
+	w := wordLen(rest)
+	isInfinity := false
 	if i := infinityLenDialect1(rest); i >= max(n, w) && begin == 0 && i > 0 {
 		n, isInfinity = i, true
 	}
@@ -298,7 +300,9 @@ func scanDialect1(text string) (token, int) {
 	}
 	t := token{kind: word, text: rest[:length]}
 	if length < len(rest) && rest[length] == '*' && !(isInfinity && w == 0) {
-		t.kind, t.prefix, t.suffix = affix, true, begin == 1
+		t.kind = affix
+		t.prefix = true
+		t.suffix = begin == 1
 		return t, begin + length + 1
 	}
 	if begin == 1 {

@@ -215,7 +215,9 @@ func (c *codec) packedInts(a *PackedInts) {
 		c.err = errCorrupt
 		return
 	}
-	a.n, a.base, a.unusedBits = int(head[0]), head[1], uint8(head[2])
+	a.n = int(head[0])
+	a.base = head[1]
+	a.unusedBits = uint8(head[2])
 	if len(a.words) != a.wordsNeeded() {
 		c.err = errCorrupt
 	}

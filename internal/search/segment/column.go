@@ -42,7 +42,9 @@ func firstEntry(docs []uint16, doc uint16) int {
 func (c *Column) reserve(sources ...*Column) {
 	var docs, numbers, nodes int
 	for _, other := range sources {
-		docs, numbers, nodes = docs+len(other.Docs), numbers+len(other.Numbers), nodes+len(other.Nodes)
+		docs += len(other.Docs)
+		numbers += len(other.Numbers)
+		nodes += len(other.Nodes)
 	}
 	c.Docs, c.Numbers = slices.Grow(c.Docs, docs), slices.Grow(c.Numbers, numbers)
 	c.Nodes = slices.Grow(c.Nodes, nodes)

@@ -146,7 +146,9 @@ func (m *merger) trim() {
 	dict.text = trimmed(dict.text)
 	for i := range m.dst.Columns {
 		c := &m.dst.Columns[i]
-		c.Docs, c.Numbers, c.Nodes = trimmed(c.Docs), trimmed(c.Numbers), trimmed(c.Nodes)
+		c.Docs = trimmed(c.Docs)
+		c.Numbers = trimmed(c.Numbers)
+		c.Nodes = trimmed(c.Nodes)
 	}
 }
 
@@ -170,7 +172,9 @@ func (s *Segment) factorKeyPrefix() {
 		keys = append(keys, s.keySuffix(uint16(doc))[len(prefix):]...)
 		ends[doc] = uint32(len(keys))
 	}
-	s.keyPrefix, s.keySuffixes, s.keyEnds = bytes.Clone(prefix), keys, fullWidth(ends)
+	s.keyPrefix = bytes.Clone(prefix)
+	s.keySuffixes = keys
+	s.keyEnds = fullWidth(ends)
 }
 
 // mergePostings does a k-way merge of the term dictionaries and concatenates the posting lists of equal terms.
@@ -208,7 +212,9 @@ func (m *merger) beginPostings() (infoMaps [][]uint32) {
 	infoMaps = make([][]uint32, len(m.sources))
 	for v := range m.sources {
 		l := &m.sources[v].postings
-		docs, numInfoIDs, positions = docs+len(l.docs), numInfoIDs+l.infoIDs.n, positions+len(l.positions)
+		docs += len(l.docs)
+		numInfoIDs += l.infoIDs.n
+		positions += len(l.positions)
 		for _, info := range m.sources[v].infoTable.Infos {
 			infoMaps[v] = append(infoMaps[v], m.dst.infoTable.internSlow(info))
 		}
@@ -243,7 +249,9 @@ type termCursor struct {
 }
 
 func (c *termCursor) moveTo(dict *TermDict, i int) {
-	c.ord, c.term, c.first8 = i, nil, math.MaxUint64
+	c.ord = i
+	c.term = nil
+	c.first8 = math.MaxUint64
 	if i < dict.Len() {
 		c.term = dict.At(i)
 		c.first8 = radix.Prefix(c.term)
@@ -270,7 +278,9 @@ func (m *merger) appendPostings(v int, src PostingList, infoMap []uint32) {
 				ids = append(ids, infoMap[src.InfoID(i)])
 			}
 		}
-		dst.docs, dst.infoIDs, dst.positions = docs, ids, append(dst.positions, src.positions...)
+		dst.docs = docs
+		dst.infoIDs = ids
+		dst.positions = append(dst.positions, src.positions...)
 		return
 	}
 	positions := src.positions

@@ -35,7 +35,9 @@ func (a *PackedInts) At(i int) uint32 {
 
 // AppendTo appends all elements to values.
 func (a *PackedInts) AppendTo(values []uint32) []uint32 {
-	words, width, mask := a.words, 32-uint(a.unusedBits), uint32(math.MaxUint32>>(a.unusedBits%32))
+	words := a.words
+	width := 32 - uint(a.unusedBits)
+	mask := uint32(math.MaxUint32 >> (a.unusedBits % 32))
 	pending, filled := uint64(0), uint(0)
 	for range a.n {
 		if filled < width {

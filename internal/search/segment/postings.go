@@ -87,14 +87,18 @@ func (r *PostingsReader) SeekDoc(doc uint16) bool {
 			if i := r.Dense.Rank(doc); i >= r.Entry {
 				r.Entry = i
 			} else {
-				r.Entry, r.posEntry, r.posOffset = i, 0, 0
+				r.Entry = i
+				r.posEntry = 0
+				r.posOffset = 0
 			}
 			return true
 		}
 		return false
 	}
 	if r.Entry > 0 && docs[r.Entry-1] >= doc {
-		r.Entry, r.posEntry, r.posOffset = 0, 0, 0
+		r.Entry = 0
+		r.posEntry = 0
+		r.posOffset = 0
 	}
 	low, step := r.Entry, 1
 	for low+step <= len(docs) && docs[low+step-1] < doc {

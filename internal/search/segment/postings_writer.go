@@ -44,7 +44,9 @@ type PostingsWriter struct {
 // position. hasInfos must be true if and only if the term is of KindText. The first entries of table must equal
 // format.Singles, because an Occurrence.InfoID is used unchanged as an ID in table.
 func (w *PostingsWriter) Add(occurrences []Occurrence, hasInfos bool, format *PostingFormat, table *InfoTable) {
-	docs, ids, positions := w.docs, w.infoIDs, w.positions
+	docs := w.docs
+	ids := w.infoIDs
+	positions := w.positions
 	hasPositions := hasInfos && format.Singles[0].NumPositions > 0
 	for from, to := 0, 0; from < len(occurrences); from = to {
 		doc, last := occurrences[from].Doc, uint32(0)
@@ -63,7 +65,9 @@ func (w *PostingsWriter) Add(occurrences []Occurrence, hasInfos bool, format *Po
 			ids = append(ids, format.combine(occurrences[from:to], table))
 		}
 	}
-	w.docs, w.infoIDs, w.positions = docs, ids, positions
+	w.docs = docs
+	w.infoIDs = ids
+	w.positions = positions
 }
 
 // List returns the postings written so far as one list, without copying them. hasInfos must have the value that was

@@ -53,7 +53,9 @@ func (s *Segment) ApplyDeletions(source *Segment, view *View) {
 func (s *Segment) BeginRestore() {
 	s.deleted = NewBitset(s.Len())
 	s.deleted.Fill(s.Len())
-	s.LiveDocs, s.LiveLength, s.deletedDocSize = 0, 0, s.totalDocSize
+	s.LiveDocs = 0
+	s.LiveLength = 0
+	s.deletedDocSize = s.totalDocSize
 	s.restoring = true
 }
 

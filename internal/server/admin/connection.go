@@ -97,7 +97,9 @@ func reset(s *engine.Session, c *command.Ctx) {
 	s.Settings.Asking, s.Settings.ReadOnly = false, false
 	s.User, s.Auth.Peer = s.Loop.Engine.Users.Default(), false
 	s.Auth.Authenticated = s.User.AllowsAnonymous()
-	c.DB, c.Proto, c.User = s.DB, 2, s.User
+	c.DB = s.DB
+	c.Proto = 2
+	c.User = s.User
 	c.Status("RESET")
 }
 
@@ -180,7 +182,9 @@ func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool
 		c.Error(errWrongPass)
 		return false
 	}
-	s.User, s.Auth.Authenticated, s.Auth.Peer = u, true, u == acl.ClusterNode
+	s.User = u
+	s.Auth.Authenticated = true
+	s.Auth.Peer = u == acl.ClusterNode
 	c.User = u
 	return true
 }

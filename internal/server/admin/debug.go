@@ -217,7 +217,9 @@ func debugSyncCounts(_ *engine.Session, c *command.Ctx) {
 
 // debugReload implements DEBUG RELOAD [MERGE] [NOFLUSH] [NOSAVE].
 func (a *Admin) debugReload(s *engine.Session, c *command.Ctx) {
-	save, flush, merge := true, true, false
+	save := true
+	flush := true
+	merge := false
 	for i := 2; i < len(c.Args); i++ {
 		switch {
 		case c.Is(i, "merge"):

@@ -26,7 +26,9 @@ func (l *Loop) shrinkArgv() {
 		return
 	}
 	if cap(l.Argv) > retainedArgs && peak < cap(l.Argv)/4 {
-		l.Argv, l.refs, l.Ctx.Keys = nil, nil, nil
+		l.Argv = nil
+		l.refs = nil
+		l.Ctx.Keys = nil
 	}
 	clear(l.Argv[:cap(l.Argv)])
 	for _, keys := range [...][]keyspace.Key{l.Ctx.Keys, l.keys, l.queued} {

@@ -164,7 +164,11 @@ func (l *Loop) serve(b *Blocked) bool {
 	began := l.Clock.Now()
 	c := &l.serving
 	c.Reset()
-	c.Buf, c.Args, c.Row, c.DB, c.Proto = c.Buf[:0], b.args, b.row, b.DB, b.proto
+	c.Buf = c.Buf[:0]
+	c.Args = b.args
+	c.Row = b.row
+	c.DB = b.DB
+	c.Proto = b.proto
 	c.Keys = append(append(c.Keys[:0], b.Keys...), b.ExtraKeys...)
 	l.Worker.BeginUnit()
 	dirty := l.Worker.Dirty

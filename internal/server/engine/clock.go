@@ -62,11 +62,17 @@ func (k *clock) Sync(now time.Time, offset time.Duration) {
 		hi, lo := bits.Mul64(uint64(elapsed), 1<<32)
 		rate, _ := bits.Div64(hi, lo, counts)
 		if k.rate != 0 && (rate > k.rate+k.rate/64 || rate < k.rate-k.rate/64) {
-			k.firstSync, k.firstCount, rate = t, c, 0 // the rate has changed, as after a VM migration; recalibrate
+			// the rate has changed, as after a VM migration; recalibrate
+			k.firstSync = t
+			k.firstCount = c
+			rate = 0
 		}
 		k.rate = rate
 	}
-	k.synced, k.syncedWall, k.counter, k.offset = t, now.Add(offset).UnixNano(), c, offset
+	k.synced = t
+	k.syncedWall = now.Add(offset).UnixNano()
+	k.counter = c
+	k.offset = offset
 }
 
 var reliableTicks = ticks.Reliable()

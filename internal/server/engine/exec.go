@@ -76,7 +76,9 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 		defer c.W.SetScope(nil)()
 	}
 	l := s.Loop
-	keys, args, row := c.Keys, c.Args, c.Row
+	keys := c.Keys
+	args := c.Args
+	row := c.Row
 	c.MaySuspend = 0
 	if !s.Muted() {
 		c.Array(len(t.commands))
@@ -107,7 +109,9 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 		began = now
 	}
 	c.Reset()
-	c.Keys, c.Args, c.Row = keys, args, row
+	c.Keys = keys
+	c.Args = args
+	c.Row = row
 	c.SetMayBlock(s.Roles.Master == nil)
 	l.ReplyMark = len(c.Buf) // CLIENT REPLY has been applied to each queued command, so nothing more may be discarded
 }
@@ -115,7 +119,9 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 // runQueued runs one command of a transaction. It is like Call, but omits the steps that EXEC performs once for the
 // whole transaction.
 func (l *Loop) runQueued(s *Session, c *command.Ctx, row *cmdtable.Row) {
-	dirty, mark, closing := l.Worker.Dirty, len(c.Buf), s.Closing
+	dirty := l.Worker.Dirty
+	mark := len(c.Buf)
+	closing := s.Closing
 	c.ZeroCopy = c.ZeroCopy && !closing && !s.Muted()
 	l.Handle(s, c, row)
 	if c.Propagating() && (l.Worker.Dirty != dirty || c.ForcePropagate) {

@@ -49,7 +49,9 @@ func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 	row := p.row
 	l.ReplyMark = len(c.Buf)
 	c.Reset()
-	c.Args, c.Row, s.lastRow = l.Argv[p.from:p.to:p.to], row, row
+	c.Args = l.Argv[p.from:p.to:p.to]
+	c.Row = row
+	s.lastRow = row
 	c.Keys = append(c.Keys[:0], l.keyOf(p))
 	if invariants.Enabled {
 		s.CheckACL(c, row) // always passes, but records which keys the handler may access

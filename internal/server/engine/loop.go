@@ -173,7 +173,9 @@ func newLoop(s *Engine) *Loop {
 	}
 	l.Clock = newClock()
 	l.mailWakeup = l.onMailWakeup
-	l.Ctx.W, l.Ctx.Cfg, l.Ctx.MaySuspend = l.Worker, s.Cfg, command.ForKeys
+	l.Ctx.W = l.Worker
+	l.Ctx.Cfg = s.Cfg
+	l.Ctx.MaySuspend = command.ForKeys
 	l.serving.W, l.serving.Cfg = l.Worker, s.Cfg
 	l.Ctx.Shared, l.serving.Shared = s.Shared, s.Shared
 	l.loadConfig()
@@ -356,7 +358,10 @@ func (l *Loop) begin(s *Session, in []byte) {
 	if s.queryBuffer.size > 0 {
 		s.queryBuffer.record(len(in))
 	}
-	l.Ctx.Proto, l.Ctx.DB, l.Ctx.User, l.Ctx.Fieldsets = s.Proto, s.DB, s.User, &s.Fieldsets
+	l.Ctx.Proto = s.Proto
+	l.Ctx.DB = s.DB
+	l.Ctx.User = s.User
+	l.Ctx.Fieldsets = &s.Fieldsets
 	l.beginReplies(s, s.Conn.Unsent())
 	l.Running = s
 	l.Worker.NoTouch, l.Worker.ImportSource = s.noTouch, s.importSource && l.Engine.Importing()

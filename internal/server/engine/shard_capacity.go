@@ -44,7 +44,9 @@ func (l *Loop) needsCapacityCheck(row *cmdtable.Row, size int) bool {
 // RefuseIfShardFull returns an error if the shards of the command's keys lack the capacity for it, or "". The keys must
 // be locked. Commands that only delete keys are never refused.
 func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) string {
-	grows, writes, largeResult := s.hasFlag(row, cmdtable.DenyOOM), s.Writes(row), l.Engine.largeResult[row.ID]
+	grows := s.hasFlag(row, cmdtable.DenyOOM)
+	writes := s.Writes(row)
+	largeResult := l.Engine.largeResult[row.ID]
 	switch {
 	case !c.ChecksCapacity(), row.Lock != cmdtable.LockKeys && (row != ExecRow || !grows):
 		return ""

@@ -33,7 +33,9 @@ func newSlotCounter(cfg *config.Config) *slotCounter {
 // beginSlotStats determines the slot to charge for a command that is about to run.
 func (l *Loop) beginSlotStats(s *Session, c *command.Ctx) {
 	u := l.slots
-	u.current, u.mark, u.replicated = l.Slot, len(c.Buf), l.Worker.Record.ReplicatedBytes
+	u.current = l.Slot
+	u.mark = len(c.Buf)
+	u.replicated = l.Worker.Record.ReplicatedBytes
 	if s.Roles.Master == nil { // Redirect has set l.Slot, except for commands from the master
 		return
 	}
@@ -113,7 +115,9 @@ func (e *Engine) SlotStats(slot int) (sum SlotStats) {
 	for _, l := range e.Loops {
 		if l.slots != nil {
 			use := &l.slots.stats[slot]
-			sum.Us, sum.In, sum.Out = sum.Us+use.Us, sum.In+use.In, sum.Out+use.Out
+			sum.Us += use.Us
+			sum.In += use.In
+			sum.Out += use.Out
 		}
 	}
 	return sum

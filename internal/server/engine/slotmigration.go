@@ -57,7 +57,9 @@ func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *Pa
 		return
 	}
 	l.setFromMaster(true)
-	c.Migrated, c.ZeroCopy, l.Worker.NoEvents = true, false, true
+	c.Migrated = true
+	c.ZeroCopy = false
+	l.Worker.NoEvents = true
 	c.User = nil
 	l.Call(s, c, row, p)
 	c.User = s.User

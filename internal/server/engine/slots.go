@@ -63,7 +63,9 @@ func (s *Session) Transport() cluster.ClientTransport {
 // Update copies the slot assignment from the cluster state.
 func (m *SlotMap) Update(s *cluster.State) {
 	ends := make(map[*cluster.Node]*Endpoint, len(s.Nodes()))
-	self, master, prevEndpoints := m.Self, m.Master, m.endpoints
+	self := m.Self
+	master := m.Master
+	prevEndpoints := m.endpoints
 	for _, n := range s.Nodes() {
 		end := Endpoint{
 			ID:       n.ID,
@@ -80,12 +82,18 @@ func (m *SlotMap) Update(s *cluster.State) {
 		}
 		ends[n] = endpoint
 	}
-	m.Down, m.Self, m.Master, m.endpoints, m.Moves = s.Down(), ends[s.Self], ends[s.Self.Master], ends, nil
+	m.Down = s.Down()
+	m.Self = ends[s.Self]
+	m.Master = ends[s.Self.Master]
+	m.endpoints = ends
+	m.Moves = nil
 	var owner *cluster.Node
 	var end, prevEnd *Endpoint // the owner's current and previous endpoint
 	for slot := range cluster.Slots {
 		if n := s.Owner(slot); n != owner { // adjacent slots usually have the same owner
-			owner, end, prevEnd = n, ends[n], prevEndpoints[n]
+			owner = n
+			end = ends[n]
+			prevEnd = prevEndpoints[n]
 		}
 		if prevOwner := m.Owner[slot]; prevOwner != end {
 			if prevOwner != prevEnd && prevOwner != nil && (prevOwner == self || prevOwner == master) && end != m.Self {
@@ -150,7 +158,9 @@ const (
 
 // redirection returns the error that redirects a client to e. code is MOVED or ASK.
 func (e *Endpoint) redirection(s *Session, code string, slot int) string {
-	ip, port, client := e.IP, e.Port, s.Transport()
+	ip := e.IP
+	port := e.Port
+	client := s.Transport()
 	if client.IPv6 {
 		ip = e.IPv6
 	}
@@ -252,7 +262,9 @@ func (l *Loop) appendQueued(keys []keyspace.Key, s *Session) []keyspace.Key {
 // SlotMap.Served.
 func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key, locked bool) string {
 	l := s.Loop
-	m, cfg, slot := l.Engine.Slots, l.Engine.Cfg, l.Slot
+	m := l.Engine.Slots
+	cfg := l.Engine.Cfg
+	slot := l.Slot
 	owner := m.Owner[slot]
 	if owner == nil {
 		return ErrSlotUnbound

@@ -170,7 +170,9 @@ func (a *aggregation) options() exec.Options {
 func (a *aggregation) execute(v *document.Viewer, out *resp.Writer) bool {
 	began := time.Now()
 	o := a.options()
-	o.SortBy, o.Limit, o.WithTerms = exec.ByDocID, config.MaxSearchRows, a.plan.NeedsTerms()
+	o.SortBy = exec.ByDocID
+	o.Limit = config.MaxSearchRows
+	o.WithTerms = a.plan.NeedsTerms()
 	knn, isKNN := a.root.(*query.KNN)
 	if !isKNN {
 		o.Limit = a.steps.DocumentsNeeded(config.MaxSearchRows)
@@ -196,7 +198,9 @@ func (a *aggregation) execute(v *document.Viewer, out *resp.Writer) bool {
 	if !found.TimedOut {
 		a.setDeadline(o.Deadline)
 	}
-	a.timedOut, a.truncated, a.searchTime = found.TimedOut, found.Truncated, time.Since(began)
+	a.timedOut = found.TimedOut
+	a.truncated = found.Truncated
+	a.searchTime = time.Since(began)
 	// The search stopped at the limit. If some of its hits are deleted before they are loaded, the pipeline needs more.
 	if len(found.Hits) == o.Limit {
 		a.plan.SetFetchMore(func() ([]exec.Hit, error) { return a.remainingHits(found.Hits, o) })

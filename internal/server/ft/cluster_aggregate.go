@@ -58,7 +58,9 @@ func (q *clusterAggregation) merge(partials []resp.Value, out *resp.Writer) {
 	if knn, ok := q.root.(*query.KNN); ok {
 		hits = keepNearest(hits, knn)
 	}
-	q.rows, q.timedOut, q.truncated = q.plan.Rows(hits, docs), flags&partialTimedOut != 0, flags&partialTruncated != 0
+	q.rows = q.plan.Rows(hits, docs)
+	q.timedOut = flags&partialTimedOut != 0
+	q.truncated = flags&partialTruncated != 0
 	if q.steps.Cursor == nil {
 		q.write(out, config.MaxSearchRows)
 		return

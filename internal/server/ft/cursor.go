@@ -152,7 +152,9 @@ func (cs *cursors) park(c *cursor) bool {
 		return false
 	}
 	cs.bytes.Store(int64(others + size))
-	c.size, c.busy, c.lastUse = size, false, time.Now()
+	c.size = size
+	c.busy = false
+	c.lastUse = time.Now()
 	return true
 }
 

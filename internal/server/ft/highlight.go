@@ -25,11 +25,15 @@ func (e *highlights) enabled() bool {
 // mergeStyles returns the union of two styles. Where both enable a feature, the settings of s take precedence.
 func mergeStyles(s, fallback highlight.Style) highlight.Style {
 	if !s.Highlight && fallback.Highlight {
-		s.Highlight, s.Open, s.Close = true, fallback.Open, fallback.Close
+		s.Highlight = true
+		s.Open = fallback.Open
+		s.Close = fallback.Close
 	}
 	if !s.Summarize && fallback.Summarize {
-		s.Summarize, s.MaxFragments, s.FragmentLen, s.Separator = true, fallback.MaxFragments, fallback.FragmentLen,
-			fallback.Separator
+		s.Summarize = true
+		s.MaxFragments = fallback.MaxFragments
+		s.FragmentLen = fallback.FragmentLen
+		s.Separator = fallback.Separator
 	}
 	return s
 }

@@ -168,7 +168,9 @@ func (h *hybrid) writeWarnings(out *resp.Writer) {
 // runSubqueries runs both subqueries on the same snapshot, and returns the top hits of each, best first.
 func (h *hybrid) runSubqueries(v *document.Viewer) (textHits, vectorHits []exec.Hit, err error) {
 	o := h.options()
-	o.Limit, o.UnscoredTags, o.Pause = h.fusion.window, true, v.Yield
+	o.Limit = h.fusion.window
+	o.UnscoredTags = true
+	o.Pause = v.Yield
 	began := time.Now()
 	o.Snapshot = h.gen.Snapshot(v, o.Keys)
 	defer o.Snapshot.Release()

@@ -21,7 +21,9 @@ func (s *Search) parseProfiledHybrid(ix *registry.Index, args [][]byte, p *profi
 	}
 	h.steps.Profile = true
 	h.plan, err = h.steps.Plan(h.gen.Schema, h.computedProperties())
-	p.searchQuery, p.run, p.hybrid = h.searchQuery, h.reply, h
+	p.searchQuery = h.searchQuery
+	p.run = h.reply
+	p.hybrid = h
 	return err
 }
 

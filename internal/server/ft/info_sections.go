@@ -228,7 +228,9 @@ func (s *Search) infoQueries(i *infotext.Writer) {
 }
 
 func (s *Search) infoErrors(i *infotext.Writer) {
-	sum, worst, partial := 0, 0, int64(0)
+	sum := 0
+	worst := 0
+	partial := int64(0)
 	for _, ix := range s.Indexes.All() {
 		n := ix.Newest().Failures("").Count
 		sum, worst = sum+n, max(worst, n)

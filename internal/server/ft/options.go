@@ -96,7 +96,9 @@ func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
 		tanhFactor: cfg.SearchBm25stdTanhFactor, inCluster: cfg.ClusterEnabled,
 	}
 	r.budget = cfg.NewBudget()
-	r.Schema, r.Dialect, r.Slop = s, cfg.SearchDefaultDialect, -1
+	r.Schema = s
+	r.Dialect = cfg.SearchDefaultDialect
+	r.Slop = -1
 	return r
 }
 

@@ -68,7 +68,9 @@ func (q *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *do
 		q.onOOM != config.OnOOMIgnore || q.gen.Core.HasExpired(c.W.ElementExpiryTime()) {
 		return false
 	}
-	timeSlice, began, o := inlineTimeIdle, time.Now(), q.hitOptions()
+	timeSlice := inlineTimeIdle
+	began := time.Now()
+	o := q.hitOptions()
 	if session.WouldDelayOthers() && q.gen.Core.NumDocs() > smallIndexDocs {
 		timeSlice = inlineTimeContended
 	}
@@ -212,7 +214,9 @@ func (q *searchQuery) attempt(v *document.Viewer, out *resp.Writer, isLast bool)
 		out.Error(err.Error())
 		return 0, true
 	}
-	q.timedOut, q.truncated, q.searchTime = found.TimedOut, found.Truncated, time.Since(began)
+	q.timedOut = found.TimedOut
+	q.truncated = found.Truncated
+	q.searchTime = time.Since(began)
 	startOffset := out.Mark()
 	if q.write(v, out, &found, isLast) {
 		return 0, true
@@ -299,7 +303,9 @@ func (q *searchQuery) hitOptions() exec.Options {
 	case q.unranked:
 		o.SortBy = exec.ByDocID
 	case q.sortsAfterSearch():
-		o.Offset, o.Limit, o.Descending = 0, math.MaxInt32, false
+		o.Offset = 0
+		o.Limit = math.MaxInt32
+		o.Descending = false
 	case q.sortBy != "" && q.limit != 0:
 		o.SortBy = q.order.field
 	}

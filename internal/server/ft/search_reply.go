@@ -25,7 +25,10 @@ const hitsPerLock = 100
 func (q *searchQuery) write(v *document.Viewer, out *resp.Writer, found *exec.Result, isLast bool) (consistent bool) {
 	consistent = true
 	startOffset := out.Mark()
-	mark, written, missing, outdated := q.writeHeader(out, found), 0, 0, 0
+	mark := q.writeHeader(out, found)
+	written := 0
+	missing := 0
+	outdated := 0
 	batchSize := hitsPerLock
 	if q.highlights.enabled() { // highlighting long texts is slow, so hold the locks briefly
 		batchSize = 1

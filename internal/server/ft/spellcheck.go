@@ -159,7 +159,9 @@ func (sp *spellcheckQuery) reply(correct correctFunc, out *resp.Writer) {
 		}
 		out.Status("results")
 	}
-	mark, words, timedOut := out.Mark(), 0, false
+	mark := out.Mark()
+	words := 0
+	timedOut := false
 	if sp.fullScoreInfo && out.Proto != 3 {
 		out.Int(int64(sp.documents))
 		words++

@@ -33,7 +33,9 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 	limits := s.searchLimits()
 	findMatches := func() ([]exec.Hit, error) {
 		o := q.Options
-		o.Limit, o.Deadline, o.Budget = config.MaxSearchRows, limits.deadline, &limits.budget
+		o.Limit = config.MaxSearchRows
+		o.Deadline = limits.deadline
+		o.Budget = &limits.budget
 		found, err := exec.Search(g.Core, q.Root, &o)
 		if err == nil && found.TimedOut {
 			return nil, errTimeout

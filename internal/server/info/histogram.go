@@ -74,7 +74,9 @@ func replyDistribution(c *command.Ctx, h *hdrhistogram.Histogram) {
 	c.BulkString("calls")
 	c.Int(h.TotalCount())
 	c.BulkString("histogram_usec")
-	n, mark, prevCount := 0, c.Mark(), int64(0)
+	n := 0
+	mark := c.Mark()
+	prevCount := int64(0)
 	for _, step := range distribution(h) {
 		if step.Count == prevCount {
 			continue

@@ -164,7 +164,9 @@ func wantedSections(words [][]byte) func(*Section) bool {
 	if len(words) == 0 {
 		return func(s *Section) bool { return s.standard }
 	}
-	all, standard, modules := false, false, false
+	all := false
+	standard := false
+	modules := false
 	var named []string
 	for _, word := range words {
 		switch name := strings.ToLower(string(word)); name {

@@ -123,7 +123,9 @@ func (q *query) replyOnLoop(c *command.Ctx) {
 func (s *service) inBackground(session *engine.Session, c *command.Ctx, q *query, write func(out *resp.Writer)) {
 	out := resp.Writer{Proto: c.Proto}
 	ctx, cancel := context.WithCancel(q.ctx)
-	q.ctx, q.background, q.replacements = ctx, true, q.client.DB.Replacements()
+	q.ctx = ctx
+	q.background = true
+	q.replacements = q.client.DB.Replacements()
 	answer := session.AwaitReply(c)
 	session.Blocked.OnEnd = cancel
 	s.threads.Go(func() {

@@ -77,7 +77,9 @@ func parseQueryLabels(args [][]byte) (*request, error) {
 	case len(rest) == 0:
 		return nil, timeseries.ErrArity
 	default:
-		r.subject, r.label, rest = labelValues, rest[0], rest[1:]
+		r.subject = labelValues
+		r.label = rest[0]
+		rest = rest[1:]
 	}
 	switch {
 	case len(rest) == 0:

@@ -185,7 +185,10 @@ func (l *scriptLoop) suspend() {
 	f.ctx = l.Ctx
 	f.ctx.Buf = slices.Clone(l.Ctx.Buf)
 	l.Ctx.Buf = l.Ctx.Buf[:min(f.mark, len(l.Ctx.Buf))]
-	l.Ctx.Keys, l.Ctx.Args, l.Ctx.Rewritten, l.Ctx.MaySuspend = nil, nil, nil, command.ForKeys
+	l.Ctx.Keys = nil
+	l.Ctx.Args = nil
+	l.Ctx.Rewritten = nil
+	l.Ctx.MaySuspend = command.ForKeys
 	l.Clock.Restart()
 	f.workerState = l.Worker.SaveCommandState()
 	f.expiry = space.ExpiryMode()
@@ -209,7 +212,9 @@ func (l *scriptLoop) resume() {
 		l.scripts.ApplyExpiryMode() // the mode may have changed during the suspension
 	}
 	l.Worker.RestoreCommandState(f.workerState)
-	l.Ctx, l.PendingPush, l.Deferred = f.ctx, f.pendingPush, f.deferred
+	l.Ctx = f.ctx
+	l.PendingPush = f.pendingPush
+	l.Deferred = f.deferred
 	l.Clock.Begin(l.Loop, a.s, a.row, a.args)
 	l.Clock.Began = f.began
 	l.Running, l.KeepGate = a.s, false
@@ -236,7 +241,9 @@ func (l *scriptLoop) finishSuspended(s *engine.Session, mark int) {
 	s.LastWrite = l.scripts.Changes.Offsets()
 	s.AfterCommand(&l.Ctx)
 	reply := l.Ctx.Buf[min(mark, len(l.Ctx.Buf)):]
-	l.Ctx.Buf, l.Running, s.ScriptSuspended = nil, nil, false
+	l.Ctx.Buf = nil
+	l.Running = nil
+	s.ScriptSuspended = false
 	if s.IsClosed() {
 		return
 	}

@@ -60,7 +60,9 @@ func statusLines(lines []string) []byte {
 
 // exchange implements script.Debugger.Exchange. It suspends the script until the client sends a command or disconnects.
 func (a *coroutine) exchange(lines []string) (command []string, ok bool) {
-	a.debugOutput, a.debugInput, a.awaitingInput = statusLines(lines), nil, true
+	a.debugOutput = statusLines(lines)
+	a.debugInput = nil
+	a.awaitingInput = true
 	e := a.s.Loop.Engine
 	e.Conditions.Set(engine.ScriptBusy, true)
 	a.yield(false)

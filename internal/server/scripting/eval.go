@@ -102,7 +102,9 @@ type scriptLoop struct {
 
 func (g *Scripting) newScriptLoop(l *engine.Loop) *scriptLoop {
 	sl := &scriptLoop{Loop: l, scripts: g}
-	sl.script.scripts, sl.script.l, sl.script.interpreter = g, sl, g.Lua.NewInterpreter()
+	sl.script.scripts = g
+	sl.script.l = sl
+	sl.script.interpreter = g.Lua.NewInterpreter()
 	return sl
 }
 

@@ -65,18 +65,29 @@ func (r *scriptRun) begin(
 			c.Error(text)
 			return false
 		}
-		r.db, r.overMaxmemory, r.slot = s.DB, c.Cfg.Maxmemory > 0 && r.l.OverMaxmemory, r.l.Slot
+		r.db = s.DB
+		r.overMaxmemory = c.Cfg.Maxmemory > 0 && r.l.OverMaxmemory
+		r.slot = r.l.Slot
 	}
 	c.W.MarkCompound()
 	r.s, r.callerCtx = s, c
 	r.allowCrossSlot = flags&script.Declared == 0 || flags&script.AllowCrossSlot != 0
-	r.name, r.command, r.isFunction = name, c.Args, isFunction
+	r.name = name
+	r.command = c.Args
+	r.isFunction = isFunction
 	r.readOnly = ro || flags&script.NoWrites != 0
 	r.allowOOM = flags&script.AllowOOM != 0
-	r.wrote, r.slow, r.repl = false, false, script.ReplAll
+	r.wrote = false
+	r.slow = false
+	r.repl = script.ReplAll
 	r.Killed.Store(false)
 	r.began = time.Time{}
-	r.c.W, r.c.Cfg, r.c.DB, r.c.User, r.c.Shared, r.c.FlushAll = c.W, c.Cfg, c.DB, c.User, c.Shared, c.FlushAll
+	r.c.W = c.W
+	r.c.Cfg = c.Cfg
+	r.c.DB = c.DB
+	r.c.User = c.User
+	r.c.Shared = c.Shared
+	r.c.FlushAll = c.FlushAll
 	r.c.MustObey, r.c.InScript = c.MustObey, true
 	r.fieldsets = command.Fieldsets{}
 	r.c.Fieldsets = &r.fieldsets
@@ -119,7 +130,10 @@ func (r *scriptRun) end(completed bool) {
 	if cap(r.c.Buf) > engine.MaxRetainedBuffer {
 		r.c.Buf = nil
 	}
-	r.s, r.callerCtx, r.command, r.c.Args = nil, nil, nil, nil
+	r.s = nil
+	r.callerCtx = nil
+	r.command = nil
+	r.c.Args = nil
 }
 
 // checkScriptFlags checks whether a script with the given flags may run now. It returns the error reply, or "" if the
@@ -158,7 +172,9 @@ var setRow = cmdtable.Lookup([]byte("set"))
 func (r *scriptRun) Call(args [][]byte, proto int) []byte {
 	c := &r.c
 	c.Reset()
-	c.Buf, c.Args, c.Proto = c.Buf[:0], args, proto
+	c.Buf = c.Buf[:0]
+	c.Args = args
+	c.Proto = proto
 	row := r.scripts.Commands.Resolve(args)
 	if r.speculation.active {
 		if !r.callSpeculatively(row) {

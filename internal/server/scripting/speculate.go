@@ -69,7 +69,9 @@ func (g *Scripting) undoableCommands() []bool {
 
 // beginSpeculation makes the run speculative. It must follow begin.
 func (r *scriptRun) beginSpeculation() {
-	r.speculation.active, r.speculation.slot, r.speculation.polls = true, r.l.Slot, 0
+	r.speculation.active = true
+	r.speculation.slot = r.l.Slot
+	r.speculation.polls = 0
 	r.speculation.inCalls = 0
 	r.c.W.BeginUndo()
 }

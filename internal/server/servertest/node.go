@@ -24,7 +24,9 @@ func StartNodeOf(t testing.TB, loops, databases int, prepare ...func(*server.Ser
 		t.Fatal(err)
 	}
 	ts := StartConfigured(t, loops, func(cfg *config.Config) {
-		cfg.ClusterEnabled, cfg.ClusterPort, cfg.Bind = true, port, []string{"127.0.0.1"}
+		cfg.ClusterEnabled = true
+		cfg.ClusterPort = port
+		cfg.Bind = []string{"127.0.0.1"}
 		cfg.ClusterDatabases = databases
 	}, prepare...)
 	ts.EditSlotMap(func(m *engine.SlotMap) {

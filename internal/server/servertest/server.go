@@ -69,7 +69,9 @@ func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	cfg := config.Defaults()
-	cfg.IoThreads, cfg.Port, cfg.Save = loops, 0, nil
+	cfg.IoThreads = loops
+	cfg.Port = 0
+	cfg.Save = nil
 	cfg.Unixsocket = filepath.Join(dir, "s")
 	cfg.EnableDebugCommand = config.ProtectionYes
 	cfg.Host.Getwd = func() (string, error) { return dir, nil }

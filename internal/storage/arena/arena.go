@@ -109,7 +109,9 @@ func (a *Arena) Release() error {
 		addLiveArenas(-1)
 	}
 	totalHeapBlockBytes.Add(-a.heapBlockBytes())
-	a.base, a.units, a.heapBlocks = nil, nil, nil
+	a.base = nil
+	a.units = nil
+	a.heapBlocks = nil
 	return a.mem.release()
 }
 

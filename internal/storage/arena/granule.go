@@ -44,7 +44,9 @@ func Widen(size int64) error {
 	case liveArenas.n != 0:
 		return fmt.Errorf("existing arenas limit all arenas of this process to %d GiB", maxArenaSize()>>30)
 	}
-	granule, refShift, classes = g, shift, makeClasses(int(g))
+	granule = g
+	refShift = shift
+	classes = makeClasses(int(g))
 	return nil
 }
 

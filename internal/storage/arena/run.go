@@ -209,7 +209,9 @@ func (a *Arena) resizeHuge(r Ref, size int) bool {
 		a.mem.discard(from, min(int64(old-pages)*pageSize, int64(u+need)<<unitShift-from))
 	}
 	a.used += (int64(pages) - int64(a.units[u].bump)) * pageSize
-	a.units[u].n, a.units[u].bump, a.maxAllocated = need, pages, max(a.maxAllocated, size)
+	a.units[u].n = need
+	a.units[u].bump = pages
+	a.maxAllocated = max(a.maxAllocated, size)
 	if invariants.Enabled {
 		a.check.resize(r, hugeSize(pages))
 	}
@@ -225,7 +227,9 @@ func (a *Arena) countDirty() (n uint32) {
 
 // Check verifies the arena's metadata and returns the first inconsistency. It is for tests.
 func (a *Arena) Check() error {
-	used, numDirty, binned := int64(0), uint32(0), uint32(0)
+	used := int64(0)
+	numDirty := uint32(0)
+	binned := uint32(0)
 	for i := uint32(1); i < uint32(len(a.units)); {
 		u := &a.units[i]
 		switch u.kind {

@@ -201,7 +201,9 @@ func (e Entry) Clock() uint32 {
 
 // SetClock sets the access clock to the low 24 bits of c.
 func (e Entry) SetClock(c uint32) {
-	*e.u8(2), *e.u8(3), *e.u8(4) = uint8(c), uint8(c>>8), uint8(c>>16)
+	*e.u8(2) = uint8(c)
+	*e.u8(3) = uint8(c >> 8)
+	*e.u8(4) = uint8(c >> 16)
 }
 
 // SnapshotBit returns the bit that marks whether a running snapshot has visited the entry. Package keyspace defines

@@ -68,7 +68,9 @@ func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, change
 	}
 	// Split the run into the registers before i, register i, and the registers after i.
 	var buf [5]byte
-	split, left, right := buf[:0], i-first, first+r.n-1-i
+	split := buf[:0]
+	left := i - first
+	right := first + r.n - 1 - i
 	if r.value == 0 {
 		split = appendZeros(appendValues(appendZeros(split, left), rank, 1), right)
 	} else {
@@ -102,7 +104,9 @@ func findRun(b []byte, i int) (prevOffset, at, first int) {
 		if i < end {
 			break
 		}
-		prevOffset, at, first = at, next, end
+		prevOffset = at
+		at = next
+		first = end
 	}
 	return prevOffset, at, first
 }

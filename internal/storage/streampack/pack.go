@@ -137,7 +137,9 @@ const MaxDeleteGrowth = 16
 // deleted entries.
 func Valid(b []byte) bool {
 	r := reader{b: b, pos: listpack.First(b)}
-	live, deleted, numMasterFields := r.int(), r.int(), r.int()
+	live := r.int()
+	deleted := r.int()
+	numMasterFields := r.int()
 	r.skip(numMasterFields)
 	if r.int() != 0 || r.bad || live < 0 || deleted < 0 || numMasterFields < 0 {
 		return false

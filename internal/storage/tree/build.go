@@ -15,7 +15,10 @@ func Build(a *arena.Arena, f Form, n int, nextItem func() Item, hint Hint) Tree 
 		capacity *= t.shape(1).max
 	}
 	e := t.build(a, height, capacity, n, nextItem, hint)
-	t.root, t.items, t.weight, t.depth = e.child, e.items, e.weight, uint8(height)
+	t.root = e.child
+	t.items = e.items
+	t.weight = e.weight
+	t.depth = uint8(height)
 	return t
 }
 

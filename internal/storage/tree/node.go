@@ -118,7 +118,10 @@ func (t *Tree) entry(n *node, i int) entry {
 }
 
 func (t *Tree) setEntry(n *node, i int, e entry) {
-	*n.hint(i), *n.child(t.form, i), *n.first(t.form, i), *n.items(t.form, i) = e.hint, e.child, e.first, e.items
+	*n.hint(i) = e.hint
+	*n.child(t.form, i) = e.child
+	*n.first(t.form, i) = e.first
+	*n.items(t.form, i) = e.items
 	if t.form == Weighted {
 		*n.weight(i) = e.weight
 	}

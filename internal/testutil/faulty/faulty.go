@@ -138,7 +138,12 @@ func (f *FS) Kill() {
 }
 
 func (f *FS) reset() {
-	f.crashed, f.crashAt, f.hook, f.capacity, f.readOnly, f.failRate = false, 0, nil, -1, false, 0
+	f.crashed = false
+	f.crashAt = 0
+	f.hook = nil
+	f.capacity = -1
+	f.readOnly = false
+	f.failRate = 0
 	f.epoch++
 }
 
@@ -156,7 +161,9 @@ func (f *FS) begin(op Op, name string) (crashing bool, err error) {
 	f.mu.Lock()
 	f.ops++
 	if f.crashAt > 0 && f.ops >= f.crashAt {
-		crashing, f.crashAt, f.crashed = true, 0, true
+		crashing = true
+		f.crashAt = 0
+		f.crashed = true
 		return crashing, nil
 	}
 	if f.crashed {

@@ -420,7 +420,9 @@ func (c *conn) consume(b []byte) error {
 // reopen replaces the connection. The batch is sent once the new connection is established.
 func (c *conn) reopen() error {
 	unix.Close(c.fd)
-	c.needsReconnect, c.replies, c.wantWrite = false, replyCounter{}, false
+	c.needsReconnect = false
+	c.replies = replyCounter{}
+	c.wantWrite = false
 	_, c.setupCount = c.loop.load.opt.setupCommands()
 	if err := c.open(false); err != nil {
 		return err

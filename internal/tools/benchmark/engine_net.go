@@ -143,7 +143,9 @@ func (s *netConn) batch(start int64) error {
 	out, pending := s.gen.next(s.rng), l.src.batch()
 	if !s.setupSent {
 		setup, commands := l.opt.setupCommands()
-		out, pending, s.setupSent = append(setup, out...), pending+commands, true
+		out = append(setup, out...)
+		pending += commands
+		s.setupSent = true
 	}
 	if start == 0 {
 		start = l.now()

@@ -295,7 +295,10 @@ func (o *options) parseSizes(text string) error {
 	if err1 != nil || err2 != nil || a < 1 || b < a || b > maxDataSize {
 		return fmt.Errorf("expected a size in bytes, or a range such as 32-1024")
 	}
-	o.dataMin, o.dataSize, o.valueSizeGiven, o.expandData = a, b, true, true
+	o.dataMin = a
+	o.dataSize = b
+	o.valueSizeGiven = true
+	o.expandData = true
 	return nil
 }
 

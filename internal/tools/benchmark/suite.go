@@ -17,7 +17,10 @@ type test struct {
 // otherwise "".
 func suite(tag string, random bool) []test {
 	key, counter := "key"+tag+":"+randInt, "counter"+tag+":"+randInt
-	list, set, hash, zset := "mylist"+tag, "myset"+tag, "myhash"+tag, "myzset"+tag
+	list := "mylist" + tag
+	set := "myset" + tag
+	hash := "myhash" + tag
+	zset := "myzset" + tag
 	element, score := "element:"+randInt, "0"
 	if random {
 		score = randInt

@@ -187,6 +187,8 @@ func (o *options) probe(n *node) error {
 		}
 		values[i] = v.Elems[1].Str
 	}
-	n.hasConfig, n.save, n.appendonly = true, values[0], values[1]
+	n.hasConfig = true
+	n.save = values[0]
+	n.appendonly = values[1]
 	return nil
 }

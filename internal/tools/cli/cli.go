@@ -118,8 +118,12 @@ func (c *CLI) run(args []string, humanReadable bool) error {
 	}
 	opt.applyEnvironment()
 	hidePassword(args)
-	c.opt, c.output, c.humanReadable = opt, opt.Output, humanReadable
-	c.host, c.port, c.requestedDB = opt.Host, opt.Port, opt.DB
+	c.opt = opt
+	c.output = opt.Output
+	c.humanReadable = humanReadable
+	c.host = opt.Host
+	c.port = opt.Port
+	c.requestedDB = opt.DB
 	if opt.Version {
 		fmt.Fprintf(c.out, "redis-cli %s\n", version)
 		return nil

@@ -110,7 +110,10 @@ func (c *CLI) trackState(name string, args []string) {
 	case name == "ft.watch" && !failed:
 		c.pubsub, c.conn.push = true, nil
 	case name == "reset" && len(args) == 1 && !failed:
-		c.inMulti, c.db, c.requestedDB, c.opt.RESP3 = false, 0, 0, 0
+		c.inMulti = false
+		c.db = 0
+		c.requestedDB = 0
+		c.opt.RESP3 = 0
 		c.pubsub = false
 		c.installPushHandler()
 	default:

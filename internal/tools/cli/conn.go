@@ -207,7 +207,10 @@ func (c *CLI) disconnect() {
 	if c.conn != nil {
 		c.conn.Close()
 	}
-	c.conn, c.db, c.inMulti, c.pubsub = nil, 0, false, false
+	c.conn = nil
+	c.db = 0
+	c.inMulti = false
+	c.pubsub = false
 	c.refreshPrompt()
 }
 

@@ -38,7 +38,9 @@ func (c *CLI) latencyDistMode() error {
 		palette = paletteMono
 	}
 	var counts [len(distBuckets)]int64
-	total, lines, start := int64(0), 0, time.Now()
+	total := int64(0)
+	lines := 0
+	start := time.Now()
 	for {
 		us, err := c.pingUs()
 		if err != nil {
@@ -64,7 +66,9 @@ func (c *CLI) latencyDistMode() error {
 			if err := c.flush(); err != nil {
 				return err
 			}
-			start, total, counts = time.Now(), 0, [len(distBuckets)]int64{}
+			start = time.Now()
+			total = 0
+			counts = [len(distBuckets)]int64{}
 		}
 		time.Sleep(samplePause)
 	}

@@ -87,7 +87,11 @@ func (e *lineEditor) readLine(prompt string) (string, error) {
 
 // begin resets the editor for a new line.
 func (e *lineEditor) begin(prompt string, width int) {
-	e.prompt, e.width, e.empty, e.candidates, e.search.active = prompt, width, true, nil, false
+	e.prompt = prompt
+	e.width = width
+	e.empty = true
+	e.candidates = nil
+	e.search.active = false
 	// create a new Terminal for each line, because one that was interrupted cannot be reused
 	e.term = term.NewTerminal(e, prompt)
 	e.term.History = e

@@ -106,7 +106,9 @@ var optionTable = map[string]option{
 	"--eval":           {true, file("--eval", func(o *Options) *string { return &o.Eval })},
 	"--ldb":            {set: func(o *Options, _ string) error { o.LDB, o.Output = true, Raw; return nil }},
 	"--ldb-sync-mode": {set: func(o *Options, _ string) error {
-		o.LDB, o.LDBSync, o.Output = true, true, Raw
+		o.LDB = true
+		o.LDBSync = true
+		o.Output = Raw
 		return nil
 	}},
 	"--version": {false, flag(func(o *Options) *bool { return &o.Version })},

@@ -125,7 +125,9 @@ func (m *Manager) openNode(host string, port int) (n *plan.Node, view []*plan.No
 	delete(m.conns, dialed)
 	// Keep using the address that was dialed, and save the host that n announces, which other nodes need in order to
 	// reach n.
-	n.AnnouncedHost, n.Host, n.Port = n.Host, host, port
+	n.AnnouncedHost = n.Host
+	n.Host = host
+	n.Port = port
 	return n, view, nil
 }
 

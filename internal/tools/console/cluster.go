@@ -213,7 +213,9 @@ func (c *clusterJobs) status(user string) jobState {
 	job.mu.Lock()
 	defer job.mu.Unlock()
 	state := job.state
-	state.Action, state.User, state.Stopping = job.action, job.user, isClosed(job.stopping)
+	state.Action = job.action
+	state.User = job.user
+	state.Stopping = isClosed(job.stopping)
 	if state.Phase == running {
 		state.LeftMs = state.timeLeft(time.Since(job.startedAt)).Milliseconds()
 	}
@@ -289,10 +291,14 @@ func (c *clusterJobs) shutdown() {
 func (q *clusterRequest) options(member string) clustermanager.Options {
 	o := clustermanager.Defaults
 	o.KeyByKey = true
-	o.Command, o.Args, o.Yes = q.Action, []string{member}, true
+	o.Command = q.Action
+	o.Args = []string{member}
+	o.Yes = true
 	switch q.Action {
 	case "reshard":
-		o.From, o.To, o.Slots = strings.Join(q.From, ","), q.To, q.Slots
+		o.From = strings.Join(q.From, ",")
+		o.To = q.To
+		o.Slots = q.Slots
 	case "rebalance":
 		o.Weights, o.UseEmpty = q.Weights, true
 	case "fix":

@@ -105,7 +105,9 @@ func (i *importer) startKey(key string) error {
 	if err := i.flush(); err != nil {
 		return err
 	}
-	i.key, i.hasKey, i.skip = key, true, true
+	i.key = key
+	i.hasKey = true
+	i.skip = true
 	found, err := i.run([]command{{"EXISTS", key}})
 	if err != nil {
 		return err

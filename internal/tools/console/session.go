@@ -239,7 +239,9 @@ func (v *session) dial(host string) (c *remote.Conn, err error) {
 		c, err = v.server.Dial(host)
 	}
 	if err == nil {
-		c.Limits.MaxBulkLen, c.Limits.MaxBytes, c.Limits.MaxValues = maxReplyBytes, maxReplyBytes, maxReplyValues
+		c.Limits.MaxBulkLen = maxReplyBytes
+		c.Limits.MaxBytes = maxReplyBytes
+		c.Limits.MaxValues = maxReplyValues
 		// raise the line limit too, because a line of MONITOR output contains a whole command with its values
 		c.Limits.MaxLine = maxReplyBytes
 	}

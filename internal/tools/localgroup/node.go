@@ -77,7 +77,9 @@ func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
 	}
 	cmd := exec.CommandContext(ctx, program, "--bind", host, "--port", strconv.Itoa(n.port), "--save", "",
 		"--raft-group", groupName, "--raft-nodes", strings.Join(addresses, " "))
-	cmd.Dir, cmd.Stdout, cmd.Stderr = n.dir, logFile, logFile
+	cmd.Dir = n.dir
+	cmd.Stdout = logFile
+	cmd.Stderr = logFile
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}

@@ -414,7 +414,9 @@ func (c *client) send(host string, db int, reqs []*request) (sent []*request, er
 		sent = append(sent, req)
 	}
 	for _, req := range sent {
-		req.replies, req.replyIndexes, req.mayHaveRun = nil, nil, false
+		req.replies = nil
+		req.replyIndexes = nil
+		req.mayHaveRun = false
 		if req.asking {
 			cn.send("ASKING")
 		}

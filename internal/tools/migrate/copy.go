@@ -170,7 +170,9 @@ func (c *copier) encode(to *client, w *writer, r *rdb.Record, req *request) bool
 		return false
 	}
 	w.protect(r)
-	req.slot, req.text, req.n = to.slot(r.Name), w.script.Buf[from:], w.script.N-count
+	req.slot = to.slot(r.Name)
+	req.text = w.script.Buf[from:]
+	req.n = w.script.N - count
 	return true
 }
 

@@ -49,7 +49,9 @@ func (f *follower) send() error {
 		}
 		f.report.changes.Add(int64(f.count))
 		clear(f.queues)
-		f.order, f.bytes, f.count = f.order[:0], 0, 0
+		f.order = f.order[:0]
+		f.bytes = 0
+		f.count = 0
 		for _, b := range batches {
 			f.acked[b.marker.key] = b.marker.value
 			if err := f.handleRejections(b); err != nil {

@@ -189,7 +189,9 @@ func (w *writer) writeStreamed(r *rdb.Record, readValue func(rdb.Visitor) error,
 }
 
 func (w *writer) begin(r *rdb.Record) {
-	w.key, w.kind, w.expire = append(w.key[:0], r.Name...), r.Type.Kind(), r.Expire
+	w.key = append(w.key[:0], r.Name...)
+	w.kind = r.Type.Kind()
+	w.expire = r.Expire
 	w.pending, w.spans = nil, nil
 	w.value.BeforeRedis7, w.value.NoXNACK = w.rdbVersion < 10, w.rdbVersion < rdb.TypeStream5.Since() ||
 		w.rdbVersion >= rdb.VersionValkey

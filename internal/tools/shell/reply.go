@@ -51,14 +51,18 @@ func appendIndented(dst []byte, v *resp.Value, prefix string) []byte {
 }
 
 func appendAggregate(dst []byte, v *resp.Value, prefix string) []byte {
-	count, mark, empty := len(v.Elems), ") ", "(empty array)\n"
+	count := len(v.Elems)
+	mark := ") "
+	empty := "(empty array)\n"
 	switch v.Type {
 	case resp.TypeSet:
 		mark, empty = "~ ", "(empty set)\n"
 	case resp.TypePush:
 		empty = "(empty push)\n"
 	case resp.TypeMap:
-		count, mark, empty = count/2, "# ", "(empty hash)\n"
+		count = count / 2
+		mark = "# "
+		empty = "(empty hash)\n"
 	}
 	if count == 0 {
 		return append(dst, empty...)

@@ -50,7 +50,9 @@ func putInChunks(b []byte, start int, object bool, maxSize int, spareFn func(siz
 		more += p.size - (to - from)
 		plans = append(plans, p)
 	}
-	it, begin, n := Elements{object: object, rest: b[start:]}, 0, 0
+	it := Elements{object: object, rest: b[start:]}
+	begin := 0
+	n := 0
 	for ; it.Next(); n++ {
 		if n > 0 && it.next-begin > maxSize {
 			end(begin, it.keyOff, n)

@@ -137,7 +137,9 @@ func (it *Elements) Next() bool {
 func (it *Elements) enterChunk() {
 	it.visited++
 	r := chunk(it.chunks)
-	it.chunk, it.next, it.rest = it.nextChunk, it.nextChunk+r.begin(), r.elements()
+	it.chunk = it.nextChunk
+	it.next = it.nextChunk + r.begin()
+	it.rest = r.elements()
 	it.chunks, it.nextChunk = it.chunks[r.size():], it.nextChunk+r.size()
 }
 

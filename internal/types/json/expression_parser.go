@@ -300,7 +300,9 @@ func (x *exprParser) operand() (t term, ok bool) {
 // literal parses an array or object literal. Its strings may use single or double quotes.
 func (x *exprParser) literal() (Value, bool) {
 	var b []byte
-	closing, baseTag, n := "]", byte(tagArray8), 0
+	closing := "]"
+	baseTag := byte(tagArray8)
+	n := 0
 	if x.text[x.pos] == '{' {
 		closing, baseTag = "}", tagObject8
 	}

@@ -131,7 +131,9 @@ func (g *pathParser) numExpected(offset int) int {
 
 // production tries to match a rule. On success it emits a token of kind p, and otherwise it records the failure.
 func (g *pathParser) production(p tokenKind, rule func() bool) bool {
-	from, first, before := g.pos, len(g.tokens), g.numExpected(g.pos)
+	from := g.pos
+	first := len(g.tokens)
+	before := g.numExpected(g.pos)
 	if !g.atomic {
 		g.tokens = append(g.tokens, token{kind: p})
 	}

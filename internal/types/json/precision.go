@@ -37,7 +37,10 @@ func (v Value) InPrecision(b []byte, p *Precision) (result Value, ok bool) {
 	if !v.isContainer() {
 		return append(b, v[:v.Size()]...), true
 	}
-	from, n, numbers, baseTag := len(b), 0, true, byte(tagArray8)
+	from := len(b)
+	n := 0
+	numbers := true
+	baseTag := byte(tagArray8)
 	if v[0] >= tagObject8 {
 		numbers, baseTag = false, tagObject8
 	}

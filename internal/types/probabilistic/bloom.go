@@ -140,7 +140,9 @@ func (h bloomHash) position(i int, modulus uint64) uint64 {
 // contains reports whether all bits of an item are set, and charges its work to steps.
 func (s subFilter) contains(h bloomHash, steps *budget.Budget) bool {
 	const bitsPerStep = 4
-	bits, modulus, hashes := s.bits(), s.modulus(), s.hashes()
+	bits := s.bits()
+	modulus := s.modulus()
+	hashes := s.hashes()
 	numSet := 0
 	for ; numSet < hashes; numSet++ {
 		position := h.position(numSet, modulus)
@@ -194,7 +196,9 @@ func (b Bloom) setBits(offset int, h bloomHash, beforeWrite func(from, to int)) 
 	var positions [batchSize]uint64
 	var addresses [batchSize]unsafe.Pointer
 	s := subFilter(b[offset:])
-	bits, modulus, newBits := s.bits(), s.modulus(), byte(0)
+	bits := s.bits()
+	modulus := s.modulus()
+	newBits := byte(0)
 	for first := 0; first < s.hashes(); first += batchSize {
 		n := min(batchSize, s.hashes()-first)
 		for i := range n {

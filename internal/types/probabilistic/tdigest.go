@@ -135,7 +135,9 @@ func (d TDigest) CompressIfDue(fromMaster bool, beforeWrite func(from, to int)) 
 	if fromMaster {
 		due = h.ordered
 	}
-	h.queried, h.loaded, h.ordered = false, false, false
+	h.queried = false
+	h.loaded = false
+	h.ordered = false
 	if !due || !h.compressible() {
 		return false
 	}

@@ -150,7 +150,11 @@ type decoder struct {
 
 // decode fills dst with the next samples.
 func (d *decoder) decode(dst []Sample) {
-	data, pos, time, delta, value := d.data, d.pos, d.time, d.delta, d.value
+	data := d.data
+	pos := d.pos
+	time := d.time
+	delta := d.delta
+	value := d.value
 	trailing, width := uint(d.trailing), uint(64-d.leading-d.trailing)
 	for i := range dst {
 		next := peek(data, pos)

@@ -212,7 +212,10 @@ func (l *loader) loadAccumulator(a *Accumulator) {
 		z := &a.area
 		z.integral.add(l.float(), 1)
 		z.previous = Sample{l.time(), l.float()}
-		z.entry, z.exit, z.from, z.to = l.time(), int64(min(l.uint(), math.MaxInt64)), l.time(), l.time()
+		z.entry = l.time()
+		z.exit = int64(min(l.uint(), math.MaxInt64))
+		z.from = l.time()
+		z.to = l.time()
 		z.hasPrevious, z.count = !l.bool(), l.uint()
 		l.bool() // the order in which samples arrive, which is always ascending
 		a.hasSamples = z.count > 0

@@ -223,7 +223,9 @@ func (s *scanner) next(allowSign bool) (next step, ok bool) {
 		next.value, ok = s.scalar()
 	case c == '.' && inField(s.peek(1)):
 		s.at++
-		next.op, next.field, ok = opField, s.take(inField), true
+		next.op = opField
+		next.field = s.take(inField)
+		ok = true
 	case c == '[':
 		next.value, ok = s.list()
 	case inOperator(c):

@@ -41,7 +41,9 @@ func (p *Program) Matcher() *Matcher { return &Matcher{p: p} }
 
 // Match reports whether an element with the given JSON attributes satisfies the expression.
 func (m *Matcher) Match(attributes []byte) bool {
-	m.stack, m.lists, m.texts = m.stack[:0], m.lists[:0], m.texts[:0]
+	m.stack = m.stack[:0]
+	m.lists = m.lists[:0]
+	m.texts = m.texts[:0]
 	m.cache = m.cache[:0]
 	for i := range m.p.steps {
 		s := &m.p.steps[i]

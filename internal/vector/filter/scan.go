@@ -154,7 +154,8 @@ func (s *Scan) comparison(o op, a, b *step) (c scanStep, ok bool) {
 		return c, false
 	}
 	if a.op == opValue && b.op == opField {
-		a, b, o = b, a, mirrored[o]
+		a, b = b, a
+		o = mirrored[o]
 	}
 	if a.op != opField || b.op != opValue || o < opGreater || o > opIn {
 		return c, false
@@ -215,7 +216,9 @@ func (s *Scan) compare(x *scanStep, block int) (matched, missing, needsMatcher u
 		return 0, math.MaxUint64, 0
 	}
 	cells := all[64*block : min(64*block+64, len(all))]
-	fastRange, matchRange, others := x.fastRange, x.matchRange, uint64(0)
+	fastRange := x.fastRange
+	matchRange := x.matchRange
+	others := uint64(0)
 	for i := range cells {
 		c := cells[i].Load()
 		matched |= matchRange.has(c) << (i & 63)

@@ -117,7 +117,9 @@ func (g *Graph) chain(s *searcher, n, dup Node) bool {
 	// Each link is replaced by a single atomic store, so that a search never sees a broken chain.
 	g.preserve(dup)
 	g.preserve(next)
-	nodeLinks, prevLinks, nextLinks := v.links(n, 0), v.links(dup, 0), v.links(next, 0)
+	nodeLinks := v.links(n, 0)
+	prevLinks := v.links(dup, 0)
+	nextLinks := v.links(next, 0)
 	atomic.StoreUint32(&nodeLinks[0], uint32(dup))
 	atomic.StoreUint32(&nodeLinks[1], uint32(next))
 	atomic.StoreUint32(&prevLinks[slices.Index(prevLinks, uint32(next))], uint32(n))

@@ -255,7 +255,9 @@ func (g *Graph) connect(s *searcher, n Node, c choice, level int) {
 		return
 	}
 	if degree(links) == len(links) {
-		victim, ok, minDegree := c.victim, true, s.view.options.M/2
+		victim := c.victim
+		ok := true
+		minDegree := s.view.options.M / 2
 		if !slices.Contains(links, uint32(victim)) || degree(s.view.links(victim, level)) <= minDegree {
 			if victim, ok = s.findVictim(m, c.candidate, level, minDegree); !ok {
 				return

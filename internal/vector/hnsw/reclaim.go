@@ -134,7 +134,10 @@ func (g *Graph) release() {
 	for _, r := range s.heap.retired {
 		blocks = append(blocks, r.block)
 	}
-	s.nodes.chunks, s.runs.chunks, s.heap.permanent, s.heap.retired = nil, nil, nil, nil
+	s.nodes.chunks = nil
+	s.runs.chunks = nil
+	s.heap.permanent = nil
+	s.heap.retired = nil
 	g.reclaimable.Store(0)
 	bytes := s.heap.bytes.Swap(0)
 	if bytes > purgeStep { // free in the background: returning a gigabyte to the operating system takes 0.2 s

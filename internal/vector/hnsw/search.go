@@ -148,7 +148,9 @@ func (l *layout) scaleProducts(out []float32, step float32, vectors []unsafe.Poi
 
 // integerDistance returns the distance between two integer vectors, given their dot product and their sums.
 func (o *Options) integerDistance(products int32, a, b sums) float32 {
-	p, x, y := int64(products), int64(a.squares), int64(b.squares)
+	p := int64(products)
+	x := int64(a.squares)
+	y := int64(b.squares)
 	if o.Metric == L2 { // UINT8 components are stored minus 128, but that offset cancels out in a difference
 		return float32(x + y - 2*p)
 	}

@@ -103,7 +103,11 @@ func (s *searcher) leave() {
 		clear(s.visited)
 		s.batch = s.batch[:0]
 	}
-	s.view, s.pause, s.keepHistory, s.useQuantized, s.exhaustive = nil, nil, false, false, false
+	s.view = nil
+	s.pause = nil
+	s.keepHistory = false
+	s.useQuantized = false
+	s.exhaustive = false
 	s.since.Store(0)
 	s.graph.Store(nil)
 	searchers.Lock()

@@ -91,7 +91,9 @@ func (v *view) vector(n Node) unsafe.Pointer { return v.column(n, 0, v.stride) }
 func (v *view) addresses(buf []unsafe.Pointer, nodes []Node, colOffset, width uintptr) []unsafe.Pointer {
 	to := slices.Grow(buf[:0], len(nodes))[:len(nodes)]
 	chunks, shift := v.chunks, v.nodeShape.shift&31
-	large, mask, offset := int(shift)-firstChunk, uint32(1)<<shift-1, colOffset<<shift-denseTag
+	large := int(shift) - firstChunk
+	mask := uint32(1)<<shift - 1
+	offset := colOffset<<shift - denseTag
 	for k, n := range nodes {
 		if c := uint32(n) >> shift; c != 0 {
 			if p := atomic.LoadPointer(&chunks[int(c)+large]); uintptr(p)&denseTag != 0 {

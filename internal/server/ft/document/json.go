@@ -17,7 +17,10 @@ func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
 	d.budget.AllowInput(doc.Size())
 	for i, src := range r.fields {
 		v := &d.Fields[i]
-		v.Present, v.Texts, v.Numbers, v.Source = false, v.Texts[:0], v.Numbers[:0], v.Source[:0]
+		v.Present = false
+		v.Texts = v.Texts[:0]
+		v.Numbers = v.Numbers[:0]
+		v.Source = v.Source[:0]
 		matches := d.selectPath(doc, src.path)
 		err := d.budget.Err()
 		if err == nil {

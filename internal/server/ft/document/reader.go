@@ -138,7 +138,10 @@ func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Bu
 	if ok, err := r.matchesFilter(w, db, k); !ok {
 		return false, err
 	}
-	d.Key, d.Score, d.Language, d.Payload = k.Name, r.schema.Score, r.schema.Language, nil
+	d.Key = k.Name
+	d.Score = r.schema.Score
+	d.Language = r.schema.Language
+	d.Payload = nil
 	d.ExpiresAt, d.FieldExpiresAt = 0, 0
 	if e.HasExpiry() {
 		d.ExpiresAt, _ = e.Expiry()
@@ -219,7 +222,9 @@ func (r *Reader) readHash(h types.Hash, d *Buffer) {
 	d.hashFields = d.hashFields[:len(r.fields)+1]
 	for i, src := range r.fields {
 		v := &d.Fields[i]
-		v.Texts, v.Numbers, v.Source = v.Texts[:0], v.Numbers[:0], v.Source[:0]
+		v.Texts = v.Texts[:0]
+		v.Numbers = v.Numbers[:0]
+		v.Source = v.Source[:0]
 		v.Present = d.findField(h, src.name, &d.hashFields[i])
 		if v.Present {
 			v.Texts = append(v.Texts, d.hashFields[i].Value())

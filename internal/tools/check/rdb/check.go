@@ -251,7 +251,10 @@ func (v *duplicates) begin(t file.Type) {
 		v.seen = map[[2]uint64]struct{}{}
 	}
 	clear(v.seen)
-	v.typ, v.n, v.small, v.expiring = t, 0, true, false
+	v.typ = t
+	v.n = 0
+	v.small = true
+	v.expiring = false
 }
 
 func (v *duplicates) isNew(b []byte) bool {

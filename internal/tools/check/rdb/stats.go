@@ -121,7 +121,9 @@ func collect(in io.Reader, o statsOptions, onProgress func(int64)) (*stats, erro
 		}
 		onProgress(r.Consumed())
 	}
-	s.Version, s.FileBytes, s.Complete = r.Version(), r.Offset(), err == io.EOF
+	s.Version = r.Version()
+	s.FileBytes = r.Offset()
+	s.Complete = err == io.EOF
 	s.finish()
 	if s.Complete {
 		err = nil
@@ -211,7 +213,9 @@ func (s *stats) addBigKey(rec *file.Record, size uint64) {
 
 // finish sorts the groups.
 func (s *stats) finish() {
-	s.Types, s.Encodings, s.Prefixes = s.sorted(byType), s.sorted(byEncoding), s.sorted(byPrefix)
+	s.Types = s.sorted(byType)
+	s.Encodings = s.sorted(byEncoding)
+	s.Prefixes = s.sorted(byPrefix)
 	s.DBs, s.Expiry = s.sorted(byDB), s.sorted(byExpiry)
 	slices.SortFunc(s.DBs, func(a, b namedTotals) int {
 		return cmp.Or(cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name)) // numeric order
