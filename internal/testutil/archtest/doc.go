@@ -8,6 +8,7 @@
 //   - The tests of a package do not make Go compile other packages a second time. exceptions.txt applies here too.
 //   - Every package has a package comment, and the header of an if statement has no side effect.
 //   - An && inside an || stands in parentheses.
+//   - Outside tests, a statement assigns at most two expressions, unless it rotates values.
 //   - retired.txt lists nonstandard terms that must not return to names, comments or documentation.
 //   - The central structs of the server have a limited number of exported fields, and no hook is assigned twice.
 //   - Every goroutine of the server recovers from a panic in order to write a crash report.

@@ -266,3 +266,47 @@ func TestAndInsideOrHasParentheses(t *testing.T) {
 		}
 	}
 }
+
+// assignsTooMuch reports whether a statement assigns three or more expressions, unless it is a rotation: one in which
+// an expression reads what is assigned before it, so that separate statements would need a temporary variable.
+func assignsTooMuch(s *ast.AssignStmt) bool {
+	if len(s.Rhs) < 3 {
+		return false
+	}
+	assigned := map[string]bool{}
+	for i, value := range s.Rhs {
+		for n := range ast.Preorder(value) {
+			if e, ok := n.(ast.Expr); ok && assigned[types.ExprString(e)] {
+				return false
+			}
+		}
+		assigned[types.ExprString(s.Lhs[i])] = true
+	}
+	return true
+}
+
+func TestAssignmentsAreShort(t *testing.T) {
+	s := readSource(t)
+	for _, f := range s.files {
+		for n := range ast.Preorder(f) {
+			if stmt, ok := n.(*ast.AssignStmt); ok && assignsTooMuch(stmt) {
+				t.Errorf("%s: split this assignment of %d values", s.set.Position(n.Pos()), len(stmt.Rhs))
+			}
+		}
+	}
+}
+
+func TestAssignsTooMuch(t *testing.T) {
+	for statement, want := range map[string]bool{
+		"a, b = 1, 2": false, "a, b, c := f()": false, "a, b, c = b, c, a": false, "p.a, b, c = b, c, p.a+1": false,
+		"a, b, c := 1, 2, 3": true, "a, b, c = a+1, b+1, c+1": true, "a, b, c = b, c, d": true,
+	} {
+		e, err := parser.ParseExpr("func() { " + statement + " }")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := assignsTooMuch(e.(*ast.FuncLit).Body.List[0].(*ast.AssignStmt)); got != want {
+			t.Errorf("assignsTooMuch(%q) = %v, want %v", statement, got, want)
+		}
+	}
+}
