@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"strconv"
@@ -88,41 +87,14 @@ func (n *node) kill(t *testing.T) {
 // join forms a cluster from the masters and one replica per master, and waits until the cluster is up.
 func join(t *testing.T, masters, replicas []*node) {
 	t.Helper()
-	all := append(append([]*node(nil), masters...), replicas...)
-	for i, n := range all {
-		n.c.Must(t, "CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1))
-		if i < len(masters) {
-			from, to := i*slots/len(masters), (i+1)*slots/len(masters)-1
-			n.c.Must(t, "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(from), strconv.Itoa(to))
-		}
+	oracletest.FormCluster(t, addresses(masters), addresses(replicas))
+}
+
+func addresses(nodes []*node) (list []string) {
+	for _, n := range nodes {
+		list = append(list, n.Addr)
 	}
-	first := all[0]
-	oracle.Eventually(t, "all nodes have met", func() bool {
-		met := true
-		for _, n := range all[1:] {
-			if n.nodesField(t, first, 0) == "" || first.nodesField(t, n, 0) == "" { // a handshake can time out on a busy machine
-				n.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", first.args[1], first.args[5])
-				met = false
-			}
-		}
-		time.Sleep(50 * time.Millisecond)
-		return met
-	})
-	for i, r := range replicas {
-		oracle.Eventually(t, "the replica knows its master", func() bool {
-			reply, err := r.c.Do("CLUSTER", "REPLICATE", masters[i].id)
-			return err == nil && !reply.IsError()
-		})
-	}
-	for _, n := range all {
-		oracle.Eventually(t, n.Name+" sees a cluster that works", func() bool {
-			info := string(n.c.Must(t, "CLUSTER", "INFO").Text)
-			return strings.Contains(info, "cluster_state:ok") && strings.Contains(info, fmt.Sprintf("cluster_known_nodes:%d\r", len(all)))
-		})
-	}
-	for _, r := range replicas {
-		oracle.Eventually(t, r.Name+" follows its master", func() bool { return r.c.Info(t, "master_link_status") == "up" })
-	}
+	return list
 }
 
 // nodesField returns a field of the line for the node of in n's CLUSTER NODES output. Field 2 is the flags, and field 6
@@ -141,10 +113,7 @@ func (n *node) nodesField(t *testing.T, of *node, field int) string {
 func client(t *testing.T, nodes ...*node) *redis.ClusterClient {
 	t.Helper()
 	// The client retries a command after a timeout, so on a slow machine the default timeout could apply an INCR twice.
-	o := &redis.ClusterOptions{MaxRedirects: 100, ReadTimeout: time.Minute}
-	for _, n := range nodes {
-		o.Addrs = append(o.Addrs, n.Addr)
-	}
+	o := &redis.ClusterOptions{Addrs: addresses(nodes), MaxRedirects: 100, ReadTimeout: time.Minute}
 	c := redis.NewClusterClient(o)
 	t.Cleanup(func() { c.Close() })
 	return c

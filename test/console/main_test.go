@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"testing"
 
-	"vermilion/internal/base/crc"
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/internal/tools/console"
 	"vermilion/test/oracle"
@@ -61,31 +60,13 @@ func cluster(t *testing.T, masters int) (nodes []*oracle.Server) {
 
 func clusterOf(t *testing.T, bin oracle.Binary, masters int) (nodes []*oracle.Server) {
 	t.Helper()
+	var addresses []string
 	for i := range masters {
-		s := clusterNodeOf(t, bin)
-		c := s.Client(t)
-		c.Must(t, "CLUSTER", "ADDSLOTSRANGE", fmt.Sprint(i*crc.Slots/masters), fmt.Sprint((i+1)*crc.Slots/masters-1))
-		c.Must(t, "CLUSTER", "SET-CONFIG-EPOCH", fmt.Sprint(i+1))
-		nodes = append(nodes, s)
-		if i > 0 {
-			meet(t, nodes[0], s)
-		}
+		nodes = append(nodes, clusterNodeOf(t, bin))
+		addresses = append(addresses, nodes[i].Addr)
 	}
-	for _, s := range nodes {
-		awaitCluster(t, s, masters)
-	}
+	oracletest.FormCluster(t, addresses, nil)
 	return nodes
-}
-
-// awaitCluster waits until a node reports a healthy cluster with the given number of masters.
-func awaitCluster(t *testing.T, s *oracle.Server, masters int) {
-	t.Helper()
-	c := s.Client(t)
-	oracle.Eventually(t, "that "+s.Addr+" knows the whole cluster", func() bool {
-		info := string(c.Must(t, "CLUSTER", "INFO").Text)
-		size := fmt.Sprintf("cluster_size:%d", masters)
-		return strings.Contains(info, "cluster_state:ok") && strings.Contains(info, size)
-	})
 }
 
 // clusterNode starts a cluster node that has not joined a cluster yet.
@@ -105,12 +86,16 @@ func clusterNodeOf(t *testing.T, bin oracle.Binary, args ...string) *oracle.Serv
 	return startKillable(t, bin, oracle.Options{TCP: true, Args: args})
 }
 
-// meet makes s join the cluster of known. Joining is asynchronous; see awaitCluster.
-func meet(t *testing.T, known, s *oracle.Server) {
+// addToCluster makes s join the cluster of known, without slots, and waits until s has learned of all slots.
+func addToCluster(t *testing.T, known, s *oracle.Server) {
 	t.Helper()
+	c := s.Client(t)
 	host, port, _ := strings.Cut(s.Addr, ":")
-	bus := string(s.Client(t).Must(t, "CONFIG", "GET", "cluster-port").Elems[1].Text)
+	bus := string(c.Must(t, "CONFIG", "GET", "cluster-port").Elems[1].Text)
 	known.Client(t).Must(t, "CLUSTER", "MEET", host, port, bus)
+	oracle.Eventually(t, "that "+s.Addr+" knows the whole cluster", func() bool {
+		return strings.Contains(string(c.Must(t, "CLUSTER", "INFO").Text), "cluster_state:ok")
+	})
 }
 
 // sentinel starts a Sentinel.

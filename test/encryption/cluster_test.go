@@ -128,23 +128,8 @@ func TestClusterSearch(t *testing.T) {
 // join forms a cluster of two masters and a replica of the second master.
 func join(t *testing.T, first, second, replica *node) {
 	t.Helper()
-	first.c.Must(t, "CLUSTER", "ADDSLOTSRANGE", "0", "8191")
-	second.c.Must(t, "CLUSTER", "ADDSLOTSRANGE", "8192", "16383")
-	all := []*node{first, second, replica}
-	for i, n := range all {
-		n.c.Must(t, "CLUSTER", "SET-CONFIG-EPOCH", fmt.Sprint(i+1))
-		n.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(first.port), fmt.Sprint(first.bus))
-	}
-	oracle.Eventually(t, "the replica knows its master", func() bool {
-		reply, err := replica.c.Do("CLUSTER", "REPLICATE", second.id)
-		return err == nil && !reply.IsError()
-	})
-	for _, n := range all {
-		oracle.Eventually(t, n.Name+" sees a cluster that works", func() bool {
-			info := string(n.c.Must(t, "CLUSTER", "INFO").Text)
-			return strings.Contains(info, "cluster_state:ok") && strings.Contains(info, "cluster_known_nodes:3\r")
-		})
-	}
+	address := func(n *node) string { return fmt.Sprint("127.0.0.1:", n.plain) }
+	oracletest.FormCluster(t, []string{address(first), address(second)}, []string{"", address(replica)})
 }
 
 // shardNodes returns each node's ID, ports and address from CLUSTER SHARDS.

@@ -15,7 +15,7 @@ import (
 // cluster, which does not accept every command.
 func TestAllCommands(t *testing.T) {
 	t.Parallel()
-	two, ready := cluster(t, 2)
+	two := cluster(t, oracle.Real(t), 2)
 	source, target := serve(t, oracle.Real(t)), serve(t, oracle.Ours(t))
 	specs, err := differential.Generable(source[0])
 	if err != nil {
@@ -44,7 +44,6 @@ func TestAllCommands(t *testing.T) {
 		start(t, "--compare", "100", source.address(), target.address()).awaitExit(0)
 	}
 
-	ready()
 	r = start(t, "--db", "0", "--verify", "100", source.address(), two.address())
 	r.awaitOutput("replicating changes")
 	write(10000, "SWAPDB")

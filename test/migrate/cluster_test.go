@@ -2,9 +2,7 @@ package migrate
 
 import (
 	"fmt"
-	"net"
 	"os/exec"
-	"strings"
 	"testing"
 
 	"vermilion/internal/base/crc"
@@ -12,40 +10,20 @@ import (
 	"vermilion/test/oracle"
 )
 
-// cluster starts Redis masters that divide the slots among themselves. The function ready waits until the cluster is
-// up.
-func cluster(t *testing.T, masters int) (s site, ready func()) {
+// cluster starts masters that divide the slots among themselves, and waits until the cluster is up.
+func cluster(t *testing.T, bin oracle.Binary, masters int) (s site) {
 	t.Helper()
-	return clusterOf(t, oracle.Real(t), masters)
-}
-
-// clusterOf is like cluster for a given server.
-func clusterOf(t *testing.T, bin oracle.Binary, masters int) (s site, ready func()) {
-	t.Helper()
-	clients := make([]*oracle.Client, masters)
+	var addresses []string
 	for i := range masters {
 		bus, err := oracletest.FreePort()
 		if err != nil {
 			t.Fatal(err)
 		}
 		s = append(s, serve(t, bin, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(bus))...)
-		clients[i] = s[i].Client(t)
-		first, last := i*crc.Slots/masters, (i+1)*crc.Slots/masters-1
-		clients[i].Must(t, "CLUSTER", "ADDSLOTSRANGE", fmt.Sprint(first), fmt.Sprint(last))
-		clients[i].Must(t, "CLUSTER", "SET-CONFIG-EPOCH", fmt.Sprint(i+1))
-		if i > 0 {
-			host, port, _ := net.SplitHostPort(s[i].Addr)
-			clients[0].Must(t, "CLUSTER", "MEET", host, port, fmt.Sprint(bus))
-		}
+		addresses = append(addresses, s[i].Addr)
 	}
-	return s, func() {
-		for _, c := range clients {
-			oracle.Eventually(t, "a cluster", func() bool {
-				info := string(c.Must(t, "CLUSTER", "INFO").Text)
-				return strings.Contains(info, "cluster_state:ok") && strings.Contains(info, fmt.Sprintf("cluster_size:%d", masters))
-			})
-		}
-	}
+	oracletest.FormCluster(t, addresses, nil)
+	return s
 }
 
 // reshard moves slots from the first master to the second.
@@ -64,12 +42,9 @@ func reshard(t *testing.T, s site) {
 // and then to Vermilion.
 func TestClusters(t *testing.T) {
 	t.Parallel()
-	three, threeReady := cluster(t, 3)
-	two, twoReady := cluster(t, 2)
+	three, two := cluster(t, oracle.Real(t), 3), cluster(t, oracle.Real(t), 2)
 	first, last := serve(t, oracle.Real(t)), serve(t, oracle.Ours(t))
 	fill(t, first[0], 3000)
-	threeReady()
-	twoReady()
 	w := write(t, first[0], "")
 	w.more(t, 1000)
 	for range 2 {

@@ -200,11 +200,7 @@ func TestTypes(t *testing.T) {
 	}
 }
 
-func ourCluster(t *testing.T) site {
-	s, ready := clusterOf(t, oracle.Ours(t), 2)
-	ready()
-	return s
-}
+func ourCluster(t *testing.T) site { return cluster(t, oracle.Ours(t), 2) }
 
 func testTypes(t *testing.T, source, target *session, mode string) {
 	cases := slices.DeleteFunc(slices.Clone(typeCases), func(c typeCase) bool {

@@ -3,20 +3,14 @@ package oracle
 import (
 	"strings"
 	"testing"
-	"time"
+
+	"vermilion/internal/testutil/oracletest"
 )
 
-// Eventually polls cond until it returns true. The condition must be certain to occur: the timeout exists only to end a
-// failing test. The description appears in the failure message.
+// Eventually polls cond until it returns true; see [oracletest.Eventually].
 func Eventually(t testing.TB, description string, cond func() bool) {
 	t.Helper()
-	const limit = time.Minute
-	for start := time.Now(); time.Since(start) < limit; time.Sleep(5 * time.Millisecond) {
-		if cond() {
-			return
-		}
-	}
-	t.Fatalf("timed out after %v waiting for: %s", limit, description)
+	oracletest.Eventually(t, description, cond)
 }
 
 // Info returns the value of an INFO field, or "" if the field is absent.

@@ -2,7 +2,6 @@ package stall
 
 import (
 	"math/rand/v2"
-	"net"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -17,33 +16,26 @@ import (
 // node is one process of a cluster.
 type node struct {
 	*oracle.Server
-	c       *oracle.Client
-	id      string
-	port    string
-	busPort string
+	c  *oracle.Client
+	id string
 }
 
 func startNode(t *testing.T, bin oracle.Binary) *node {
 	t.Helper()
-	var ports [2]string
-	for i := range ports {
-		port, err := oracletest.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		ports[i] = strconv.Itoa(port)
+	n := &node{}
+	bus, err := oracletest.FreePort()
+	if err != nil {
+		t.Fatal(err)
 	}
-	n := &node{port: ports[0], busPort: ports[1]}
 	n.Server = oracle.Start(t, bin, oracle.Options{TCP: true, Args: []string{
-		"--port", n.port, "--cluster-enabled", "yes", "--cluster-port", n.busPort, "--cluster-node-timeout", "1000",
+		"--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(bus), "--cluster-node-timeout", "1000",
 		"--repl-diskless-sync-delay", "0", "--save", "", "--cluster-allow-replica-migration", "no",
 	}})
-	n.Addr = net.JoinHostPort("127.0.0.1", n.port)
 	n.c = n.Client(t)
 	n.id = string(n.c.Must(t, "CLUSTER", "MYID").Text)
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("node %s at port %s:\n%s", n.id, n.port, n.Log.Tail())
+			t.Logf("node %s at %s:\n%s", n.id, n.Addr, n.Log.Tail())
 		}
 	})
 	return n
@@ -71,20 +63,13 @@ func TestCluster(t *testing.T) {
 	t.Parallel()
 	bin := oracle.Named(t, *ofFlag)
 	var nodes []*node // three masters, and a replica of the first
+	var addresses []string
 	for i := range 4 {
-		n := startNode(t, bin)
-		nodes = append(nodes, n)
-		n.c.Must(t, "CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1))
-		if i < 3 {
-			n.c.Must(t, "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(i*5461), strconv.Itoa((i+1)*5461-1+i/2))
-		}
-		n.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", nodes[0].port, nodes[0].busPort)
+		nodes = append(nodes, startNode(t, bin))
+		addresses = append(addresses, nodes[i].Addr)
 	}
+	oracletest.FormCluster(t, addresses[:3], addresses[3:])
 	pair := [2]*node{nodes[0], nodes[3]}
-	oracle.Eventually(t, "the replica knows its master", func() bool {
-		r, err := pair[1].c.Do("CLUSTER", "REPLICATE", pair[0].id)
-		return err == nil && !r.IsError()
-	})
 	settled := func() bool {
 		for _, n := range nodes {
 			if !n.works(t) || strings.Contains(string(n.c.Must(t, "CLUSTER", "NODES").Text), "fail") {

@@ -17,7 +17,6 @@ import (
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/listen"
 	"vermilion/internal/server/servertest"
-	"vermilion/internal/testutil/oracletest"
 )
 
 // shard is an in-process cluster master with a client connection.
@@ -31,26 +30,10 @@ type shard struct {
 func startShards(t *testing.T) []shard {
 	t.Helper()
 	var shards []shard
-	for i, slots := range []string{"0 8191", "8192 16383"} {
-		port, err := oracletest.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		ts := servertest.StartConfigured(t, 2, func(cfg *config.Config) {
-			cfg.ClusterEnabled, cfg.Port, cfg.Bind = true, port, []string{"127.0.0.1"}
-			maxAttempts := servertest.Timeout.Milliseconds()
-			cfg.ClusterNodeTimeout, cfg.ClusterSlotMigrationWritePauseTimeout = maxAttempts, maxAttempts
-			cfg.ClusterManualFailoverTimeout, cfg.SearchTimeout = int(maxAttempts), int(maxAttempts)
-		})
-		n := shard{Client: ts.Dial(), server: ts}
-		n.id = n.Line("cluster myid").Str
-		n.Want("cluster addslotsrange "+slots, "OK")
-		n.Want(fmt.Sprint("cluster set-config-epoch ", i+1), "OK")
-		shards = append(shards, n)
-	}
-	shards[0].Want("cluster meet 127.0.0.1 "+shards[1].port(), "OK")
-	for _, n := range shards {
-		n.Await("the cluster works", func() bool { return strings.Contains(n.Line("cluster info").Str, "state:ok") })
+	patient := func(cfg *config.Config) { cfg.SearchTimeout = int(servertest.Timeout.Milliseconds()) }
+	for _, ts := range servertest.StartCluster(t, 2, 2, patient) {
+		c := ts.Dial()
+		shards = append(shards, shard{c, ts, c.Line("cluster myid").Str})
 	}
 	return shards
 }

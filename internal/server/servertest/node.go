@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"fmt"
 	"testing"
 
 	"vermilion/internal/cluster"
@@ -9,6 +10,31 @@ import (
 	"vermilion/internal/server/engine"
 	"vermilion/internal/testutil/oracletest"
 )
+
+// StartCluster starts a cluster of masters in this process, each with the given number of event loops, and waits until
+// it is up. The masters serve equal ranges of slots, in order. The cluster's timeouts are so long that a slow machine
+// does not reach them.
+func StartCluster(t testing.TB, masters, loops int, configure ...func(*config.Config)) []*Server {
+	t.Helper()
+	var nodes []*Server
+	var addresses []string
+	for range masters {
+		n := StartConfigured(t, loops, func(cfg *config.Config) {
+			cfg.ClusterEnabled = true
+			cfg.Port, cfg.Bind = FreePort(t), []string{"127.0.0.1"}
+			cfg.ClusterNodeTimeout = Timeout.Milliseconds()
+			cfg.ClusterManualFailoverTimeout = int(Timeout.Milliseconds())
+			cfg.ClusterSlotMigrationWritePauseTimeout = Timeout.Milliseconds()
+			for _, f := range configure {
+				f(cfg)
+			}
+		})
+		nodes = append(nodes, n)
+		addresses = append(addresses, fmt.Sprint("127.0.0.1:", n.Cfg.Port))
+	}
+	oracletest.FormCluster(t, addresses, nil)
+	return nodes
+}
 
 // StartNode starts a cluster node that serves all slots.
 func StartNode(t testing.TB, loops int, prepare ...func(*server.Server)) *Server {
@@ -19,12 +45,9 @@ func StartNode(t testing.TB, loops int, prepare ...func(*server.Server)) *Server
 // StartNodeOf is like StartNode, but sets the number of databases.
 func StartNodeOf(t testing.TB, loops, databases int, prepare ...func(*server.Server)) *Server {
 	t.Helper()
-	port, err := oracletest.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
 	ts := StartConfigured(t, loops, func(cfg *config.Config) {
-		cfg.ClusterEnabled, cfg.ClusterPort, cfg.Bind = true, port, []string{"127.0.0.1"}
+		cfg.ClusterEnabled = true
+		cfg.ClusterPort, cfg.Bind = FreePort(t), []string{"127.0.0.1"}
 		cfg.ClusterDatabases = databases
 	}, prepare...)
 	ts.EditSlotMap(func(m *engine.SlotMap) {

@@ -58,11 +58,8 @@ func StartConfigured(t testing.TB, loops int, configure func(*config.Config), pr
 // StartEmpty is like StartConfigured, but does not load data. The server replies LOADING until the test calls LoadData.
 func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare ...func(*server.Server)) *Server {
 	t.Helper()
-	// An event loop that waits for I/O keeps its P (Go scheduler processor) for up to 10 ms. With only one P per loop,
-	// the test's own goroutines would have to wait that long, so add two more.
-	before := runtime.GOMAXPROCS(0)
-	runtime.GOMAXPROCS(max(before, loops+2))
-	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
+	addLoops(loops)
+	t.Cleanup(func() { addLoops(-loops) })
 	dir, err := os.MkdirTemp("", "server") // TempDir's path may be too long for a socket's address
 	if err != nil {
 		t.Fatal(err)
@@ -89,6 +86,30 @@ func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare
 	}
 	t.Cleanup(ts.Stop)
 	return ts
+}
+
+// procs counts the event loops of all servers in this process, because parallel tests share GOMAXPROCS.
+var procs struct {
+	sync.Mutex
+	loops  int
+	before int // GOMAXPROCS without any server
+}
+
+// addLoops adjusts GOMAXPROCS to n more event loops, or fewer if n is negative. An event loop that waits for I/O keeps
+// its P (Go scheduler processor) for up to 10 ms. With only one P per loop, the tests' own goroutines would have to
+// wait that long, so there are two more.
+func addLoops(n int) {
+	procs.Lock()
+	defer procs.Unlock()
+	if procs.loops == 0 {
+		procs.before = runtime.GOMAXPROCS(0)
+	}
+	procs.loops += n
+	want := procs.before
+	if procs.loops > 0 {
+		want = max(want, procs.loops+2)
+	}
+	runtime.GOMAXPROCS(want)
 }
 
 // Dial opens a connection, which is closed when the test ends. Connections are assigned to event loops round-robin.

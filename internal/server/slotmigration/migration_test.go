@@ -10,7 +10,6 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
-	"vermilion/internal/testutil/oracletest"
 )
 
 // The keys of these tests have the hash tag {a}, which maps to slot 15495.
@@ -26,39 +25,16 @@ type node struct {
 	id     string
 }
 
-func startNode(t *testing.T, slots string, options ...func(*config.Config)) node {
-	t.Helper()
-	port, err := oracletest.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	ts := servertest.StartConfigured(t, 1, func(cfg *config.Config) {
-		cfg.ClusterEnabled, cfg.Port, cfg.Bind = true, port, []string{"127.0.0.1"}
-		// No migration may time out because the machine is slow.
-		patience := servertest.Timeout.Milliseconds()
-		cfg.ClusterNodeTimeout, cfg.ClusterManualFailoverTimeout = patience, int(patience)
-		cfg.ClusterSlotMigrationWritePauseTimeout = patience
-		for _, option := range options {
-			option(cfg)
-		}
-	})
-	n := node{Client: ts.Dial(), server: ts}
-	n.id = n.Line("cluster myid").Str
-	n.Want("cluster addslotsrange "+slots, "OK")
-	return n
+func connect(ts *servertest.Server) node {
+	c := ts.Dial()
+	return node{c, ts, c.Line("cluster myid").Str}
 }
 
 // startCluster returns two connected masters. The source serves the slot of {a}.
 func startCluster(t *testing.T, options ...func(*config.Config)) (source, target node) {
 	t.Helper()
-	source, target = startNode(t, "8192 16383", options...), startNode(t, "0 8191", options...)
-	source.Want("cluster set-config-epoch 1", "OK")
-	target.Want("cluster set-config-epoch 2", "OK")
-	source.Want("cluster meet 127.0.0.1 "+target.port(), "OK")
-	for _, n := range []node{source, target} {
-		n.Await("the cluster works", func() bool { return n.infoContains("cluster_state:ok") })
-	}
-	return source, target
+	masters := servertest.StartCluster(t, 2, 1, options...)
+	return connect(masters[1]), connect(masters[0])
 }
 
 func (n node) port() string { return strconv.Itoa(n.server.Cfg.Port) }

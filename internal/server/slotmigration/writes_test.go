@@ -147,11 +147,10 @@ func TestEveryWriteMigrates(t *testing.T) {
 		t.Run(state, func(t *testing.T) {
 			t.Parallel()
 			source, target := startCluster(t, func(cfg *config.Config) { cfg.ClusterDatabases = 2 })
-			other := startNode(t, "0 16383") // for MIGRATE
+			other := connect(servertest.StartCluster(t, 1, 1)[0]) // for MIGRATE
 			source.Want("ft.create index prefix 1 {a} schema f text", "OK")
 			source.Want("set {a} value", "OK")
 			words := strings.NewReplacer("OTHER", other.port(), "PAYLOAD", source.Line("dump {a}").Str)
-			other.Await("the other cluster works", func() bool { return other.infoContains("cluster_state:ok") })
 			examples := readExamples(t)
 			for _, e := range examples {
 				for _, line := range e.prepare {

@@ -62,7 +62,13 @@ func StartReal(tb testing.TB, server string, args ...string) *Server {
 	}
 	startForTest(tb, cmd)
 	waitReady(tb, log)
-	conn, err := net.Dial("unix", socket)
+	return dial(tb, "unix", socket)
+}
+
+// dial opens a connection, which is closed when the test ends.
+func dial(tb testing.TB, network, address string) *Server {
+	tb.Helper()
+	conn, err := net.Dial(network, address)
 	if err != nil {
 		tb.Fatal(err)
 	}

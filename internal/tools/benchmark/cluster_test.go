@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/testutil/oracletest"
@@ -23,31 +22,18 @@ func freePort(t *testing.T) string {
 	return strconv.Itoa(port)
 }
 
-// realCluster starts two masters that share the slots.
-func realCluster(t *testing.T) (nodes [2]*oracletest.Server, ports [2]string) {
+// realCluster starts two masters that share the slots, followed by the replicas of the first masters.
+func realCluster(t *testing.T, replicas int) (nodes []*oracletest.Server, ports []string) {
 	t.Helper()
-	var bus [2]string
-	for i := range nodes {
-		ports[i], bus[i] = freePort(t), freePort(t)
-		nodes[i] = oracletest.Start(t, "--port", ports[i], "--cluster-enabled", "yes", "--cluster-port", bus[i],
-			"--slowlog-log-slower-than", "0", "--slowlog-max-len", "100000")
+	var addresses []string
+	for range 2 + replicas {
+		port := freePort(t)
+		nodes = append(nodes, oracletest.Start(t, "--port", port, "--cluster-enabled", "yes",
+			"--repl-diskless-sync-delay", "0", "--slowlog-log-slower-than", "0", "--slowlog-max-len", "100000"))
+		ports = append(ports, port)
+		addresses = append(addresses, "127.0.0.1:"+port)
 	}
-	for i, slots := range [][2]string{{"0", "8000"}, {"8001", "16383"}} {
-		if r := nodes[i].Do("CLUSTER", "ADDSLOTSRANGE", slots[0], slots[1]); r.Text != "OK" {
-			t.Fatal(r)
-		}
-	}
-	nodes[1].Do("CLUSTER", "SET-CONFIG-EPOCH", "2")
-	nodes[0].Do("CLUSTER", "MEET", "127.0.0.1", ports[1], bus[1])
-	patience := time.Now().Add(time.Minute)
-	for _, n := range nodes {
-		for !strings.Contains(n.Do("CLUSTER", "INFO").Text, "cluster_state:ok") || len(n.Do("CLUSTER", "SLOTS").Elems) != 2 {
-			if time.Now().After(patience) {
-				t.Fatalf("the cluster does not form:\n%s", n.Do("CLUSTER", "NODES").Text)
-			}
-			n.Do("WAIT", "1", "20") // sleeps for 20 ms, because there are no replicas
-		}
-	}
+	oracletest.FormCluster(t, addresses[:2], addresses[2:])
 	return nodes, ports
 }
 
@@ -58,7 +44,7 @@ func TestCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	nodes, ports := realCluster(t)
+	nodes, ports := realCluster(t, 0)
 	for _, line := range []string{
 		"-n 100 -c 4 -P 2 -t set,mset,lrange,ping", "-n 20 -c 4 -q GET key:{tag}", "-n 20 -c 5 --threads 1 -q INCR x{tag}",
 		"-n 12 -c 3 --threads 3 -k 0 --csv -t set,get",
@@ -70,7 +56,7 @@ func TestCluster(t *testing.T) {
 			}
 			for i, l := range lines { // the number of requests per master depends on which is faster
 				lines[i] = tags.ReplaceAllStringFunc(l, func(tag string) string {
-					if tag != tagOf(0) && tag != tagOf(8001) {
+					if tag != tagOf(0) && tag != tagOf(8192) {
 						t.Errorf("%s: the tag does not map to the first slot of either master", l)
 					}
 					return slotTag
@@ -114,7 +100,7 @@ func maskIDs(out string) string {
 }
 
 // testMoved starts a load with a stale slot map.
-func testMoved(t *testing.T, nodes [2]*oracletest.Server, port string) {
+func testMoved(t *testing.T, nodes []*oracletest.Server, port string) {
 	o, err := parseOptions([]string{"-p", port, "--cluster", "-n", "20000", "-c", "4", "--threads", "2", "-P", "2"})
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/internal/testutil/oracletest"
 )
@@ -87,24 +86,11 @@ func TestReadFromReplicas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	nodes, ports := realCluster(t)
-	port, bus := freePort(t), freePort(t)
-	replica := oracletest.Start(t, "--port", port, "--cluster-enabled", "yes", "--cluster-port", bus,
-		"--slowlog-log-slower-than", "0", "--slowlog-max-len", "100000")
-	nodes[0].Do("CLUSTER", "MEET", "127.0.0.1", port, bus)
-	id := nodes[0].Do("CLUSTER", "MYID").Text
-	known := func() bool {
-		slots := nodes[1].Do("CLUSTER", "SLOTS").Elems
-		return len(slots) == 2 && len(slots[0].Elems) == 4 && strings.Contains(replica.Do("INFO").Text, "master_link_status:up")
-	}
-	following := false
-	for patience := time.Now().Add(time.Minute); !known(); {
-		if time.Now().After(patience) {
-			t.Fatalf("the replica does not join:\n%s", nodes[1].Do("CLUSTER", "NODES").Text)
-		}
-		following = following || replica.Do("CLUSTER", "REPLICATE", id).Text == "OK"
-		nodes[0].Do("WAIT", "9", "20")
-	}
+	nodes, ports := realCluster(t, 1)
+	nodes[0].Do("SET", "b", "CLUSTER SLOTS omits a replica whose offset is 0")
+	oracletest.Eventually(t, "the second master lists the replica", func() bool {
+		return len(nodes[1].Do("CLUSTER", "SLOTS").Elems[0].Elems) == 4
+	})
 	gets := func(s *oracletest.Server) (n int) {
 		for _, e := range s.Do("SLOWLOG", "GET", "-1").Elems {
 			if e.Elems[3].Elems[0].Text == "GET" {
@@ -130,7 +116,7 @@ func TestReadFromReplicas(t *testing.T) {
 			for try := 0; try < 10 && status == 0 && asked != c.asked; try++ {
 				status, out, bad = invoke(portable, "-p", ports[1], "--cluster", "--rfr", c.which, "-c", "6",
 					"-n", "600", "GET", "k{tag}")
-				for i, node := range []*oracletest.Server{nodes[0], nodes[1], replica} {
+				for i, node := range nodes {
 					asked[i] = gets(node) > 0 || asked[i]
 				}
 			}
