@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -30,6 +31,7 @@ type testRun struct {
 	server   *server  // the server that black-box tests start; nil for unit tests
 	packages []string
 	args     []string // flags passed to the test binaries
+	cached   bool     // whether the go command may reuse the results of an earlier run
 }
 
 // A testResult is the outcome of a top-level test, or of a skipped subtest.
@@ -73,14 +75,42 @@ func (r testRun) run(j *job) error {
 	return nil
 }
 
+// runCached is like run, but reuses earlier results where that is safe. The go command tracks a test's code and the
+// project's files that it reads, but not the programs that it starts. So a package is always tested again if its tests
+// depend on os/exec. r.packages must name directories, without wildcards.
+func (r testRun) runCached(j *job) error {
+	const format = `{{if .ForTest}}{{range .Deps}}{{if eq . "os/exec"}}{{$.ForTest}}{{end}}{{end}}{{end}}`
+	// With -e, a broken package is left for "go test" to report.
+	list := slices.Concat([]string{"go", "list", "-e", "-test", "-f", format}, r.build, r.packages)
+	text, err := j.output(command{env: r.env, args: list})
+	if err != nil {
+		return fmt.Errorf("list the tests that start programs: %w\n%s", err, text)
+	}
+	starters := strings.Fields(text)
+	groups := map[bool][]string{}
+	for _, pkg := range r.packages {
+		cached := !slices.Contains(starters, path.Join(module, pkg))
+		groups[cached] = append(groups[cached], pkg)
+	}
+	for _, cached := range []bool{false, true} {
+		r.cached, r.packages = cached, groups[cached]
+		if len(r.packages) > 0 {
+			err = errors.Join(err, r.run(j))
+		}
+	}
+	return err
+}
+
 // command returns the "go test" command line for the run. Servers write their race reports to the directory
 // raceReports.
 func (r testRun) command(raceReports string) command {
-	// -count=1 disables the test cache, because results depend on servers and browsers that the go command does not
-	// track. The timeout applies per package, and grows if the randomized tests are scaled above 1.
+	// The timeout applies per package, and grows if the randomized tests are scaled above 1.
 	scale, _ := campaign.ParseScale(os.Getenv(campaign.ScaleVariable)) // 0 if the variable is not set
-	timeout := fmt.Sprintf("-timeout=%.0fm", 20*max(1, scale))
-	args := slices.Concat(r.goTest(), []string{"-json", "-count=1", timeout}, r.flags, r.packages, r.args)
+	flags := []string{"-json", fmt.Sprintf("-timeout=%.0fm", 20*max(1, scale))}
+	if !r.cached {
+		flags = append(flags, "-count=1")
+	}
+	args := slices.Concat(r.goTest(), flags, r.flags, r.packages, r.args)
 	env := slices.Clone(r.env)
 	if r.server != nil {
 		env = append(env, "VERMILION_SERVER="+r.server.path, r.server.buildSetting(),

@@ -105,6 +105,24 @@ func TestEveryKindOfFailureIsReported(t *testing.T) {
 		"VERMILION_REQUIRE_PROGRAMS=1 VERMILION_SEED=7 go test -count=1 ./broken\n")
 }
 
+func TestOnlyTestsThatStartNoProgramsAreCached(t *testing.T) {
+	const test = "func TestA(t *testing.T) {}"
+	enterModule(t, map[string]string{
+		"pure/a_test.go":     test,
+		"helper/a.go":        `import _ "os/exec"; var _ testing.T`,
+		"starts/a_test.go":   `import _ "vermilion/helper"; ` + test,
+		"external/a_test.go": test,
+	})
+	writeFile(t, "external/b_test.go", `package a_test; import _ "os/exec"`)
+	r := testRun{packages: []string{"./pure", "./starts", "./external"}}
+	runAndReport(t, phase{name: "first", run: r.runCached})
+	output, passed := runAndReport(t, phase{name: "second", run: r.runCached})
+	wantOutput(t, output, "vermilion/pure\t(cached)", "vermilion/starts\t", "vermilion/external\t")
+	if !passed || strings.Count(output, "(cached)") != 1 {
+		t.Errorf("want success with one cached package:\n%s", output)
+	}
+}
+
 func TestPackagesMustRunTheirTests(t *testing.T) {
 	const test = "func TestA(t *testing.T) {}\n"
 	enterModule(t, map[string]string{

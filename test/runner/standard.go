@@ -118,6 +118,11 @@ func (c campaigns) tests(build []string, packages packageSet, flags ...string) f
 	return r.run
 }
 
+// cachedTests is like tests, but does not repeat the tests that cannot have changed; see runCached.
+func (c campaigns) cachedTests(build []string, packages packageSet, flags ...string) func(*job) error {
+	return testRun{build: build, flags: flags, env: c.env(), packages: packages.patterns()}.runCached
+}
+
 // suites returns the body of a phase that runs black-box suites against a server.
 func (c campaigns) suites(s *server, suites packageSet, flags ...string) func(*job) error {
 	env := slices.Concat(buildEnv(s.suiteFlags), c.env())
@@ -169,10 +174,10 @@ func standardRun(p *project) []phase {
 		{name: "dist", after: []string{"vet"}, background: true, run: dist.run},
 
 		{name: "unit tests", needs: setupPhases, background: true,
-			run: c.tests(plainBuild, units.except(invariantPackages...), "-p=2")},
+			run: c.cachedTests(plainBuild, units.except(invariantPackages...), "-p=2")},
 		{name: "unit tests, invariants", needs: setupPhases, after: []string{"dist", "waiting suites"},
 			background: true,
-			run:        c.tests(invariantsBuild, units.within(invariantPackages...), "-p=2")},
+			run:        c.cachedTests(invariantsBuild, units.within(invariantPackages...), "-p=2")},
 
 		{name: "build, race", needs: setupPhases, after: []string{"unit tests, invariants"}, background: true,
 			run: checked.build},
