@@ -140,6 +140,7 @@ func withoutTimes(log []string) (out []string) {
 // TestKeysAgainstRedis sends random generic commands to Redis and to the handlers. It compares replies, dirty counts
 // and expiries, and finally the propagated commands and the keyspace hits.
 func TestKeysAgainstRedis(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	oracle := oracletest.Start(t, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", "no", "--dir", dir,
 		"--hash-max-listpack-entries", "128")

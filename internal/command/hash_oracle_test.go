@@ -100,6 +100,7 @@ func (g hashCommands) next() []string {
 }
 
 func TestHashAgainstRedis(t *testing.T) {
+	t.Parallel()
 	oracle := oracletest.Start(t, "--hash-max-listpack-entries", "12")
 	for seed := range campaign.Seeds(t, 100) {
 		r := newRunner(t)

@@ -91,6 +91,7 @@ func isFullShortList(r *runner, key string, fill int) bool {
 }
 
 func TestListAgainstRedis(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipping slow test in short mode")
 	}

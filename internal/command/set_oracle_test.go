@@ -91,6 +91,7 @@ func TestLargeUnionOfIntsets(t *testing.T) { campaign.Replay(t, 260982480, TestS
 const maxIntset = 8
 
 func TestSetAgainstRedis(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipping slow test in short mode")
 	}

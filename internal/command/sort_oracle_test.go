@@ -126,6 +126,7 @@ func TestSortEmptyString(t *testing.T) { campaign.Replay(t, 251867334, TestSortA
 func TestSortStoresToOptionName(t *testing.T) { campaign.Replay(t, 260982451, TestSortAgainstRedis) }
 
 func TestSortAgainstRedis(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipping slow test in short mode")
 	}

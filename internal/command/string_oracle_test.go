@@ -22,6 +22,7 @@ import (
 // TestStringsAgainstRedis sends random valid and invalid string and bitmap commands to Redis and to the handlers. It
 // compares replies, dirty counts, encodings and expiries, and finally the propagated commands.
 func TestStringsAgainstRedis(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	oracle := oracletest.Start(t, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", "no", "--dir", dir,
 		"--enable-debug-command", "yes", "--proto-max-bulk-len", "1048576")

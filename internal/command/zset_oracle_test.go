@@ -147,6 +147,7 @@ func (g zsetCommands) next() []string {
 }
 
 func TestZSetAgainstRedis(t *testing.T) {
+	t.Parallel()
 	oracle := oracletest.Start(t, "--zset-max-listpack-entries", "10")
 	for seed := range campaign.Seeds(t, 100) {
 		r := newRunner(t)

@@ -17,6 +17,7 @@ import (
 // TestRewriteKeepsState spreads random values over a file and included ones, changes some at run time, and rewrites the
 // file: loading it again gives the same state.
 func TestRewriteKeepsState(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipping slow test in short mode")
 	}

@@ -2,11 +2,14 @@ package config
 
 import (
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"vermilion/internal/testutil/campaign"
 )
 
 func TestDefaultsOracle(t *testing.T) {
@@ -48,13 +51,24 @@ func TestGetOracle(t *testing.T) {
 	}
 }
 
-// commonValues are tried on every parameter.
+// commonValues are tried on parameters of every type.
 var commonValues = []string{
 	"", "abc", "yes", "NO", "0", "1", "-1", "2", "5", "-5", "10", "+1", "01", " 1", "1 ", "1.5", "99", "101", "500",
 	"1kb", "1K", "5mb", "2G", "1tb", "kb", "-1kb", "5%", "0%", "150%", "-5%", "%", "0x10", "777", "1000", "8", "1 2",
 	"65535", "65536", "2147483647", "2147483648", "-2147483648", "-2147483649", "4294967295", "4294967296",
 	"9223372036854775807", "9223372036854775808", "-9223372036854775808", "18446744073709551615",
 	"18446744073709551616", "99999999999999999999gb", "17179869184gb", "a\x00b", "no\x00b", "5mb\x00", "1\x00",
+}
+
+// someCommonValues returns all commonValues in the full run, and otherwise a random sample.
+func someCommonValues(t *testing.T, rng *rand.Rand) (values []string) {
+	size := campaign.Size(t, len(commonValues))
+	for i, rank := range rng.Perm(len(commonValues)) {
+		if rank < size {
+			values = append(values, commonValues[i])
+		}
+	}
+	return values
 }
 
 // wordValues are tried on the parameters whose values are words.
@@ -133,23 +147,24 @@ func notTried(name, value string) bool {
 }
 
 func TestSetOracle(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := startOracle(t, dir, "--enable-protected-configs", "yes")
 	c := load(t, dir, "--enable-protected-configs", "yes", "--port", "0", "--unixsocket", o.get("unixsocket")["unixsocket"])
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	for _, name := range slices.Sorted(maps.Keys(c.byName)) {
 		if e := c.byName[name]; unknownToOracle(e.Param) || name == e.Valkey {
 			continue
 		}
-		compareSet(t, o, c, name)
+		compareSet(t, rng, o, c, name)
 	}
 }
 
 // compareSet sets a parameter to many values on both servers, compares the results and restores the old value.
-func compareSet(t *testing.T, o *oracle, c *Config, name string) {
+func compareSet(t *testing.T, rng *rand.Rand, o *oracle, c *Config, name string) {
 	t.Helper()
 	start := getMap(c, name)[name]
-	values := append(append([]string{start}, commonValues...), wordValues[name]...)
-	for _, value := range values {
+	for _, value := range slices.Concat([]string{start}, someCommonValues(t, rng), wordValues[name]) {
 		if notTried(c.byName[name].Name, value) {
 			continue
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -8,11 +9,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/oracletest"
 )
 
 // TestValkeyOracle compares CONFIG GET * with Valkey's, and CONFIG SET for what only Valkey has.
 func TestValkeyOracle(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := startServer(t, oracletest.Valkey9, dir)
 	want := o.get("*")
@@ -24,9 +27,10 @@ func TestValkeyOracle(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("CONFIG GET * (-valkey +ours):\n%s", diff)
 	}
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	for _, p := range c.params {
 		if p.Flags.Has(ValkeyOnly) && p.Name != "rdma-bind" { // Valkey refuses its default, too
-			compareSet(t, o, c, p.Name)
+			compareSet(t, rng, o, c, p.Name)
 		}
 	}
 }

@@ -111,6 +111,7 @@ func TestShardChannelsMove(t *testing.T) {
 
 // A slot moves to another node and back while clients increment counters in it. No increment is lost or duplicated.
 func TestMoveSlot(t *testing.T) {
+	t.Parallel()
 	nodes := []*node{start(t, oracle.Ours(t)), start(t, oracle.Real(t))}
 	join(t, nodes, nil)
 	ctx, c := context.Background(), client(t, nodes...)

@@ -38,6 +38,7 @@ func (n *node) awaitStatus(t *testing.T, id, state, why string) {
 // An event that invalidates a migration cancels it, and the status gives the reason. The source keeps the slots and
 // their keys.
 func TestAtomicMigrationCanceled(t *testing.T) {
+	t.Parallel()
 	ours := oracle.Ours(t)
 	source, target, third := start(t, ours), start(t, ours), start(t, ours)
 	join(t, []*node{source, target, third}, nil)

@@ -188,6 +188,7 @@ func migrateWithFaults(t *testing.T, nodes []*node, events []event) {
 // For any fault on either side and in any state of a migration, no acknowledged write is lost or duplicated, and each
 // slot has exactly one owner.
 func TestAtomicMigrationWithFaults(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("the test stalls servers for several seconds")
 	}

@@ -94,6 +94,7 @@ func (nw *network) listen(t *testing.T, i int, port string) string {
 
 // The connections for a cluster-wide query come from bind-source-addr, as those of the cluster bus do.
 func TestQueryUsesSourceAddress(t *testing.T) {
+	t.Parallel()
 	var nw network
 	nodes := []*node{newNode(t), newNode(t)}
 	for i, n := range nodes {

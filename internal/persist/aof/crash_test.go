@@ -34,6 +34,7 @@ var traceFlag = flag.Bool("trace", false, "log every step of TestCrashes")
 //     machine crash and all written records survive a process kill;
 //   - the recovery did not fail.
 func TestCrashes(t *testing.T) {
+	t.Parallel()
 	for seed := range campaign.Seeds(t, 12_500) {
 		newWorld(t, seed).run()
 	}

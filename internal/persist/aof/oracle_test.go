@@ -111,6 +111,7 @@ func osOptions(dir string, lines *[]string) Options {
 // TestReadsRedisFiles loads files that a real server wrote, with transactions, several databases, timestamp annotations
 // and rewrites.
 func TestReadsRedisFiles(t *testing.T) {
+	t.Parallel()
 	s := oracletest.Start(t, "--appendonly", "yes", "--aof-use-rdb-preamble", "no", "--aof-timestamp-enabled", "yes",
 		"--appendfsync", "always")
 	fill := func(n int) {
@@ -158,6 +159,7 @@ func command(words ...string) []byte {
 
 // TestRedisReadsFiles checks that a real server loads files written during and after a rewrite.
 func TestRedisReadsFiles(t *testing.T) {
+	t.Parallel()
 	for _, commit := range []bool{false, true} {
 		dir := shortDir(t)
 		want := newStore()
@@ -227,6 +229,7 @@ func shortDir(t *testing.T) string {
 // TestLoadsAsRedis loads corrupt files twice each with a real server and with Load, and compares the log messages and
 // the resulting files.
 func TestLoadsAsRedis(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipping slow test in short mode")
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"sort"
 	"strconv"
 	"testing"
@@ -250,8 +251,8 @@ func readEveryWay(t *testing.T, file []byte) (map[string]key, []string) {
 			t.Errorf("%+v: records %v, want %v", o, rest, others)
 		}
 		for name, k := range first {
-			if got := fmt.Sprintf("%q", keys[name].value); got != fmt.Sprintf("%q", k.value) {
-				t.Errorf("%+v: %s is %s, want %q", o, name, got, k.value)
+			if got := keys[name].value; !slices.Equal(got, k.value) {
+				t.Errorf("%+v: %s is %q, want %q", o, name, got, k.value)
 			}
 		}
 		if len(first) != len(keys) {

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -32,15 +33,23 @@ func fill(s *oracletest.Server) {
 		s.Do("ZADD", "zset"+fmt.Sprint(i), fmt.Sprint(i), v, "inf", "x", "-inf", "y", "1.5", "z")
 	}
 	for i := range 1000 {
-		do(fmt.Sprintf("SADD intset16 %d", i%100))
-		do(fmt.Sprintf("SADD intset32 %d", i%400*70000))
-		do(fmt.Sprintf("SADD intset64 %d", i%10-5<<40))
-		do(fmt.Sprintf("SADD bigset m%d", i))
-		do(fmt.Sprintf("HSET bighash f%d %d", i, i))
-		do(fmt.Sprintf("ZADD bigzset %d m%d", i%50, i))
-		do(fmt.Sprintf("RPUSH biglist %d element%d", i, i))
-		do(fmt.Sprintf("XADD stream %d-1 f %d g v%d", i+1, i, i))
-		do(fmt.Sprintf("XADD stream2 %d-1 f%d x", i+1, i))
+		pipeline := []string{
+			fmt.Sprintf("SADD intset16 %d", i%100),
+			fmt.Sprintf("SADD intset32 %d", i%400*70000),
+			fmt.Sprintf("SADD intset64 %d", i%10-5<<40),
+			fmt.Sprintf("SADD bigset m%d", i),
+			fmt.Sprintf("HSET bighash f%d %d", i, i),
+			fmt.Sprintf("ZADD bigzset %d m%d", i%50, i),
+			fmt.Sprintf("RPUSH biglist %d element%d", i, i),
+			fmt.Sprintf("XADD stream %d-1 f %d g v%d", i+1, i, i),
+			fmt.Sprintf("XADD stream2 %d-1 f%d x", i+1, i),
+		}
+		for _, line := range pipeline {
+			s.Send(strings.Fields(line)...)
+		}
+		for range pipeline {
+			s.Receive()
+		}
 	}
 	for _, line := range []string{"XDEL stream 3-1 500-1", "XGROUP CREATE stream g 0", "XGROUP CREATE stream h $", "XREADGROUP GROUP g alice COUNT 5 STREAMS stream >",
 		"XREADGROUP GROUP g bob COUNT 5 STREAMS stream >", "XACK stream g 2-1", "XADD stream3 1-1 a b", "XDEL stream3 1-1", "PEXPIREAT string0 4000000000123", "EXPIREAT hash 4000000000",
@@ -120,6 +129,7 @@ func saved(t *testing.T, s *oracletest.Server) []byte {
 
 // TestReadsOracle reads files of the real servers, written with and without compression and checksum.
 func TestReadsOracle(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipping slow test in short mode")
 	}
@@ -143,7 +153,7 @@ func readsOracle(t *testing.T, s *oracletest.Server) {
 				checkStream(t, s, name, k.value)
 				continue
 			}
-			if want := queryValue(t, s, name); fmt.Sprintf("%q", k.value) != fmt.Sprintf("%q", want) {
+			if want := queryValue(t, s, name); !slices.Equal(k.value, want) {
 				t.Errorf("%s is %.200q, want %.200q", name, k.value, want)
 			}
 			if want := s.Do("PEXPIRETIME", name).Text; fmt.Sprint(k.record.Expire) != want {

@@ -79,6 +79,7 @@ func (n node) awaitEmpty() {
 // The target ends up with the final state of the keys, including writes made during the migration. It exposes none of
 // them before the cutover.
 func TestMigrateSlots(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	for i := range 500 {
 		source.Want(fmt.Sprintf("set {a}%d value pxat 9000000000000", i), "OK")
@@ -106,6 +107,7 @@ func TestMigrateSlots(t *testing.T) {
 
 // During the cutover a write to a migrating slot waits, and is then redirected to the target.
 func TestWriteDuringCutover(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	source.Want("set {a} before", "OK")
 	source.Want("debug slotmigration prevent-failover 1", "OK")
@@ -133,6 +135,7 @@ func TestWriteDuringCutover(t *testing.T) {
 
 // Migrations requested by the target run one after another, and copy the source's functions.
 func TestImportSlots(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	const library = "#!lua name=library\nredis.register_function('one', function() return 1 end)"
 	source.Do("FUNCTION", "LOAD", library)
@@ -152,6 +155,7 @@ func TestImportSlots(t *testing.T) {
 
 // An aborted migration leaves the slots on the source and no keys on the target.
 func TestMigrationAborted(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	source.Want("debug slotmigration prevent-pause 1", "OK")
 	for _, c := range []struct {
@@ -179,6 +183,7 @@ func TestMigrationAborted(t *testing.T) {
 
 // An idle migration sends keepalives to the target, at most once a second.
 func TestIdleMigrationPings(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	began := time.Now()
 	source.Want("debug slotmigration prevent-pause 1", "OK")

@@ -140,6 +140,7 @@ func (n node) describe(keys []string) string {
 // Every write command that runs during a migration leaves the same keys on the target as on the source, whether it runs
 // in the middle of its slot's snapshot or after it.
 func TestEveryWriteMigrates(t *testing.T) {
+	t.Parallel()
 	for state, hold := range map[string]string{
 		"snapshotting":     "config set rdb-key-save-delay",
 		"waiting-to-pause": "debug slotmigration prevent-pause",
@@ -185,6 +186,7 @@ func TestEveryWriteMigrates(t *testing.T) {
 // Of the write commands without key arguments, these two delete keys of a slot. Flushes cancel the migration, and the
 // others modify no key in a slot that the node serves. FT.DROPINDEX also runs on the target, which ends the migration.
 func TestKeylessWritesDuringMigration(t *testing.T) {
+	t.Parallel()
 	states := map[string]string{"cluster flushslot 15495": "success", "ft.dropindex index dd": "failed"}
 	for line, state := range states {
 		source, target := startCluster(t)
@@ -212,6 +214,7 @@ func (n node) holdMigration(target node) {
 
 // A migration fails if another client deletes imported keys.
 func TestImportedKeysAreDeleted(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	source.Want("set {a} value", "OK")
 	source.holdMigration(target)
@@ -223,6 +226,7 @@ func TestImportedKeysAreDeleted(t *testing.T) {
 
 // A blocked XREADGROUP does not claim an entry during the cutover, when its timer says that the entry is idle.
 func TestBlockedClaimDuringCutover(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	source.Want("xadd {a} 1-1 f v", "1-1")
 	source.Want("xgroup create {a} group 0", "OK")
@@ -243,6 +247,7 @@ func TestBlockedClaimDuringCutover(t *testing.T) {
 
 // Values above proto-max-bulk-len migrate, whatever the target's limits are.
 func TestLargeValuesMigrate(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	element := strings.Repeat("x", 1000)
 	for i := range 3000 {
@@ -272,6 +277,7 @@ func TestLargeValuesMigrate(t *testing.T) {
 
 // Only the source expires keys, even if the target's clock is ahead.
 func TestTargetDoesNotExpireImportedKeys(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	target.server.MoveClock(time.Hour)
 	source.Want("set {a}key value ex 600", "OK")
@@ -291,6 +297,7 @@ func TestTargetDoesNotExpireImportedKeys(t *testing.T) {
 
 // The stream buffered for the target has the same limit as that for a replica.
 func TestStreamIsBounded(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	source.Do("CONFIG", "SET", "client-output-buffer-limit", "replica 100000 0 0")
 	source.holdMigration(target)
@@ -303,6 +310,7 @@ func TestStreamIsBounded(t *testing.T) {
 
 // Both sides report the progress.
 func TestProgress(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	source.Want("debug populate 300 {a}", "OK")
 	source.Want(migrate+target.id, "OK")
@@ -318,6 +326,7 @@ func TestProgress(t *testing.T) {
 
 // The replication user needs permission for only one command.
 func TestReplicationUserMigrates(t *testing.T) {
+	t.Parallel()
 	source, target := startCluster(t)
 	target.Want("acl setuser replication on >secret +cluster|syncslots", "OK")
 	source.Want("config set masteruser replication masterauth secret", "OK")

@@ -35,6 +35,7 @@ func online(t *testing.T, master *oracle.Client, n int) {
 
 // TestChain attaches a sub-replica to a Vermilion replica.
 func TestChain(t *testing.T) {
+	t.Parallel()
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "0")
 	m := master.Client(t)
 	m.Must(t, "SET", "before", "1")
@@ -53,6 +54,7 @@ func TestChain(t *testing.T) {
 
 // Keys that the master evicts are also deleted on its replica.
 func TestEviction(t *testing.T) {
+	t.Parallel()
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "0", "--maxmemory", "30mb", "--maxmemory-policy", "allkeys-random")
 	m := master.Client(t)
 	replica := replicaOf(t, master).Client(t)
@@ -72,6 +74,7 @@ func TestEviction(t *testing.T) {
 
 // TestLaggingReplica checks which commands wait for a hung replica, and for how long.
 func TestLaggingReplica(t *testing.T) {
+	t.Parallel()
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "0", "--min-replicas-to-write", "1")
 	m := master.Client(t)
 	if r, err := m.Do("SET", "k", "v"); err != nil || r.String() != "-NOREPLICAS Not enough good replicas to write." {
@@ -114,6 +117,7 @@ func TestLaggingReplica(t *testing.T) {
 
 // TestRemoteBackup fetches a snapshot with redis-cli.
 func TestRemoteBackup(t *testing.T) {
+	t.Parallel()
 	cli := oracletest.Program(t, "redis-cli")
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "0", "--rdb-version", "10")
 	m := master.Client(t)

@@ -16,6 +16,7 @@ func logged(t *testing.T, server *oracle.Server, text string) {
 
 // TestSharedSnapshotFile attaches a replica while the RDB file for another replica is being written.
 func TestSharedSnapshotFile(t *testing.T) {
+	t.Parallel()
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync", "no", "--rdb-version", "10",
 		"--rdb-key-save-delay", "10000", "--rdb-del-sync-files", "yes")
 	m := master.Client(t)
@@ -51,6 +52,7 @@ func TestStuckReplica(t *testing.T) {
 
 // A replica resumes replication after its master is shut down and restarted.
 func TestRestart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	args := []string{"--save", "900 1", "--repl-diskless-sync-delay", "0"}
 	master, err := oracle.Launch(oracle.Ours(t), dir, oracle.Options{TCP: true, Args: args})
@@ -82,6 +84,7 @@ func TestRestart(t *testing.T) {
 
 // The replication link carries only the stream, so a replica that sends a command that needs a reply is dropped.
 func TestReplicaSendingCommandsIsDropped(t *testing.T) {
+	t.Parallel()
 	master := start(t, oracle.Ours(t))
 	for command, want := range map[string]string{
 		"PING":  "Replica generated a reply to command 'ping', disconnecting it",

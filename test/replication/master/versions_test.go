@@ -24,9 +24,11 @@ func servers(t *testing.T) map[string]oracle.Binary {
 // TestVersions runs Vermilion as the master and as a replica of each reference server, under continuous writes. It
 // covers a full synchronization, and a partial one after the link is cut.
 func TestVersions(t *testing.T) {
+	t.Parallel()
 	for name, real := range servers(t) {
 		for _, ourRole := range []string{"master", "replica"} {
 			t.Run(name+"/we are the "+ourRole, func(t *testing.T) {
+				t.Parallel()
 				first, second := oracle.Ours(t), real
 				if ourRole == "replica" {
 					first, second = real, first
@@ -63,6 +65,7 @@ func TestVersions(t *testing.T) {
 // TestDowngrade saves data of all types in each RDB version, and loads the file with the matching server. If a version
 // cannot represent a value, the save fails and the log names the key.
 func TestDowngrade(t *testing.T) {
+	t.Parallel()
 	all := servers(t)
 	ours := start(t, oracle.Ours(t), "--proto-max-bulk-len", "1mb")
 	c := ours.Client(t)

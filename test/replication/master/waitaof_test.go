@@ -10,12 +10,14 @@ import (
 
 // TestWaitAOF waits for writes to be synced on a master and its replica, with Redis in each role in turn.
 func TestWaitAOF(t *testing.T) {
+	t.Parallel()
 	ours, real := oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)
 	for name, pair := range map[string][2]oracle.Binary{
 		"our own replica": {ours, ours}, "a real replica": {ours, real}, "a real master": {real, ours},
 	} {
 		for _, fsync := range []string{"everysec", "always"} {
 			t.Run(name+" "+fsync, func(t *testing.T) {
+				t.Parallel()
 				master := start(t, pair[0], "--appendonly", "yes", "--appendfsync", fsync, "--repl-diskless-sync-delay", "0")
 				replica := start(t, pair[1], append([]string{"--appendonly", "yes", "--appendfsync", fsync, "--replicaof"},
 					strings.Fields(master.HostPort())...)...)
@@ -35,6 +37,7 @@ func TestWaitAOF(t *testing.T) {
 // TestWaitAOFDisabled disables AOF while a client is blocked in WAITAOF, and sends WAITAOF in situations where it is
 // rejected.
 func TestWaitAOFDisabled(t *testing.T) {
+	t.Parallel()
 	for _, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)} {
 		t.Run(bin.Name, func(t *testing.T) {
 			s := start(t, bin, "--appendonly", "yes", "--appendfsync", "no")

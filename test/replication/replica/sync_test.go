@@ -9,8 +9,10 @@ import (
 
 // TestCopy runs each kind of full synchronization while the master's data changes.
 func TestCopy(t *testing.T) {
+	t.Parallel()
 	for _, way := range []struct{ diskless, load string }{{"no", "disabled"}, {"yes", "disabled"}, {"yes", "on-empty-db"}, {"yes", "swapdb"}} {
 		t.Run(way.diskless+" "+way.load, func(t *testing.T) {
+			t.Parallel()
 			master := startMaster(t, "--repl-diskless-sync", way.diskless)
 			w := newWriter(t, master)
 			w.write(1000)
@@ -26,6 +28,7 @@ func TestCopy(t *testing.T) {
 
 // TestCutLink repeatedly cuts the link, and expects a partial resynchronization each time.
 func TestCutLink(t *testing.T) {
+	t.Parallel()
 	master := startMaster(t, "--repl-backlog-size", "100mb")
 	replica := startReplica(t, master)
 	linked(t, replica)
@@ -44,6 +47,7 @@ func TestCutLink(t *testing.T) {
 
 // A restarted replica resumes from the replication offset in its RDB file.
 func TestRestart(t *testing.T) {
+	t.Parallel()
 	master := startMaster(t)
 	dir := t.TempDir()
 	start := func() *oracle.Server {
@@ -75,6 +79,7 @@ func TestRestart(t *testing.T) {
 
 // TestSwitch points the replica at a promoted replica of the same master.
 func TestSwitch(t *testing.T) {
+	t.Parallel()
 	old := startMaster(t)
 	next := startMaster(t, "--replicaof", address(t, old))
 	linked(t, next)
@@ -104,6 +109,7 @@ func TestSwitch(t *testing.T) {
 
 // TestPassword replicates from a master that requires a password.
 func TestPassword(t *testing.T) {
+	t.Parallel()
 	master := startMaster(t, "--requirepass", "secret", "--user", "repl", "on", ">other", "~*", "+@all")
 	replica := startReplica(t, master)
 	c := replica.Client(t)

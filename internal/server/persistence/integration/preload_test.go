@@ -167,6 +167,7 @@ const sealed = "aof:/backupdir/appendonly.aof.manifest"
 // TestPreloadInterrupted interrupts a startup with preload-file at each step, with a disk error, kill -9 or a machine
 // crash. The next startup, without the parameter, must have either the old data or the backup's data.
 func TestPreloadInterrupted(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipping slow test in short mode")
 	}
@@ -174,6 +175,7 @@ func TestPreloadInterrupted(t *testing.T) {
 		"error": func(disk *faulty.FS) { disk.SetHook(nil) }, "kill": (*faulty.FS).Kill, "crash": (*faulty.FS).Restart,
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			found := map[string]int{}
 			for step, done := 1, false; !done && !t.Failed(); step++ {
 				t.Run(fmt.Sprint(step), func(t *testing.T) {
