@@ -57,6 +57,7 @@ const setA = "*3\r\n$3\r\nset\r\n$1\r\na\r\n$1\r\n1\r\n"
 // server must have the backup's data, also after a restart without preload-file. Its own files must be preserved, and
 // the backup must be unchanged.
 func TestPreloadFile(t *testing.T) {
+	t.Parallel()
 	for name, file := range map[string]string{
 		"sealed backup": "aof:/backupdir/appendonly.aof.manifest",
 		"its base":      "rdb:/backupdir/appendonly.aof.1.base.rdb",

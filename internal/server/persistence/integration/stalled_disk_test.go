@@ -36,6 +36,7 @@ func (d *stalledDisk) stall(t *testing.T) {
 
 // No client operation on the server's files blocks other clients while the disk is stalled.
 func TestStalledDiskDoesNotBlockOtherClients(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		logged         bool // the value of appendonly; the previous server always had it enabled
 		before, during string
