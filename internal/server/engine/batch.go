@@ -26,7 +26,9 @@ func (l *Loop) shrinkArgv() {
 		return
 	}
 	if cap(l.Argv) > retainedArgs && peak < cap(l.Argv)/4 {
-		l.Argv, l.refs, l.Ctx.Keys = nil, nil, nil
+		l.Argv = nil
+		l.refs = nil
+		l.Ctx.Keys = nil
 	}
 	clear(l.Argv[:cap(l.Argv)])
 	for _, keys := range [...][]keyspace.Key{l.Ctx.Keys, l.keys, l.queued} {
@@ -164,8 +166,8 @@ func (l *Loop) prefetch() {
 		return
 	}
 	l.Ctx.DB.Prefetch(l.keys)
-	if row := l.batch[0].row; row != nil && row.Cats&cmdtable.CatTimeSeries != 0 {
-		l.Ctx.DB.PrefetchSeries(l.keys)
+	if row := l.batch[0].row; row != nil && row.Flags&cmdtable.PrefetchValue != 0 {
+		l.Ctx.DB.PrefetchValues(l.Worker, l.keys)
 	}
 	l.Count.Prefetches++
 	l.Count.Prefetched += int64(len(l.keys))

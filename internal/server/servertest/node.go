@@ -47,7 +47,8 @@ func StartNodeOf(t testing.TB, loops, databases int, prepare ...func(*server.Ser
 	t.Helper()
 	ts := StartConfigured(t, loops, func(cfg *config.Config) {
 		cfg.ClusterEnabled = true
-		cfg.ClusterPort, cfg.Bind = FreePort(t), []string{"127.0.0.1"}
+		cfg.ClusterPort = FreePort(t)
+		cfg.Bind = []string{"127.0.0.1"}
 		cfg.ClusterDatabases = databases
 	}, prepare...)
 	ts.EditSlotMap(func(m *engine.SlotMap) {
