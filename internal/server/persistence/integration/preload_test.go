@@ -57,6 +57,7 @@ const setA = "*3\r\n$3\r\nset\r\n$1\r\na\r\n$1\r\n1\r\n"
 // server must have the backup's data, also after a restart without preload-file. Its own files must be preserved, and
 // the backup must be unchanged.
 func TestPreloadFile(t *testing.T) {
+	t.Parallel()
 	for name, file := range map[string]string{
 		"sealed backup": "aof:/backupdir/appendonly.aof.manifest",
 		"its base":      "rdb:/backupdir/appendonly.aof.1.base.rdb",
@@ -167,6 +168,7 @@ const sealed = "aof:/backupdir/appendonly.aof.manifest"
 // TestPreloadInterrupted interrupts a startup with preload-file at each step, with a disk error, kill -9 or a machine
 // crash. The next startup, without the parameter, must have either the old data or the backup's data.
 func TestPreloadInterrupted(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipping slow test in short mode")
 	}
@@ -174,6 +176,7 @@ func TestPreloadInterrupted(t *testing.T) {
 		"error": func(disk *faulty.FS) { disk.SetHook(nil) }, "kill": (*faulty.FS).Kill, "crash": (*faulty.FS).Restart,
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			found := map[string]int{}
 			for step, done := 1, false; !done && !t.Failed(); step++ {
 				t.Run(fmt.Sprint(step), func(t *testing.T) {
