@@ -104,16 +104,22 @@ func (h *SnapshotHandshake) parseSnapshotStart(line string) (o Outcome) {
 	var offset, client string
 	switch {
 	case h.DualChannel == DualChannelRedis && len(words) == 3 && words[0] == "+FULLRESYNC":
-		o.ID, offset, client = words[1], words[2], "0"
+		o.ID = words[1]
+		offset = words[2]
+		client = "0"
 	case h.DualChannel == DualChannelValkey && len(words) == 4 && strings.HasPrefix(words[0], "$ENDOFF:"):
-		o.ID, offset, client = words[1], words[0][len("$ENDOFF:"):], words[3]
+		o.ID = words[1]
+		offset = words[0][len("$ENDOFF:"):]
+		client = words[3]
 	}
 	n, offsetErr := strconv.ParseInt(offset, 10, 64)
 	id, clientErr := strconv.ParseInt(client, 10, 64)
 	if offsetErr != nil || clientErr != nil || n < 0 || len(o.ID) != IDLen {
 		return Outcome{}
 	}
-	o.Done, o.Offset, o.Client = true, n, id
+	o.Done = true
+	o.Offset = n
+	o.Client = id
 	return o
 }
 

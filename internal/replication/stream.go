@@ -87,7 +87,9 @@ func (s *Stream) CreateBacklog() {
 
 func (s *Stream) createBacklog() {
 	if !s.active {
-		s.active, s.first, s.base = true, s.offset, s.offset
+		s.active = true
+		s.first = s.offset
+		s.base = s.offset
 	}
 }
 

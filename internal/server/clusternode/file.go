@@ -170,7 +170,9 @@ func (f *nodesFile) write() (failedSyncs int, err error) {
 	f.diskMu.Lock()
 	defer f.diskMu.Unlock()
 	f.mu.Lock()
-	content, replaceConf, syncs := f.next, f.replaceConf, len(f.pending)
+	content := f.next
+	replaceConf := f.replaceConf
+	syncs := len(f.pending)
 	f.next, f.replaceConf = nil, false
 	f.mu.Unlock()
 	if content == nil { // another caller has already written the content

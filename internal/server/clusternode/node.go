@@ -149,7 +149,9 @@ func (ms *Membership) OpenCluster() error {
 		ms.Become(engine.ReplicaOf(m.Address(n)))
 		ms.Conditions.Set(engine.MasterLinkDown, true) // replication starts once the data is loaded
 	}
-	ms.Node, ms.Slots, ms.broker.ForwardToCluster = m, slots, ms.publishToCluster
+	ms.Node = m
+	ms.Slots = slots
+	ms.broker.ForwardToCluster = ms.publishToCluster
 	ms.Hooks.ReadCluster = m.readWithoutGate
 	ms.replicaRole.NodeID = m.id
 	ms.Conditions.Set(engine.IsClustered, true)
@@ -360,7 +362,9 @@ func (ms *Membership) monotonicMillis(now time.Time) int64 {
 func (m *Node) refreshInputs() {
 	s, ms := m.state, m.membership
 	now := time.Now()
-	s.Now, s.Offset, s.DataAge = ms.monotonicMillis(now), ms.Changes.Stream.State().Offset, 0
+	s.Now = ms.monotonicMillis(now)
+	s.Offset = ms.Changes.Stream.State().Offset
+	s.DataAge = 0
 	s.NoData = ms.persist.Incomplete()
 	if !ms.IsReplica() {
 		return

@@ -51,7 +51,10 @@ type peerConn struct{}
 // InitSession implements engine.SessionInitializer. The session is authenticated as a cluster node and is not counted
 // as a client.
 func (peerConn) InitSession(s *engine.Session) {
-	s.User, s.Auth.Authenticated, s.Auth.Peer, s.Auth.ViaBusPort = acl.ClusterNode, true, true, true
+	s.User = acl.ClusterNode
+	s.Auth.Authenticated = true
+	s.Auth.Peer = true
+	s.Auth.ViaBusPort = true
 	s.SetNoEvict(true)
 }
 

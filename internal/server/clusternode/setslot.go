@@ -110,7 +110,9 @@ func (m *Node) replicateSetSlot(c *command.Ctx) {
 // applyAcknowledgedSetSlot applies a request that the replicas have acknowledged, and returns the reply. It runs on a
 // background goroutine.
 func (m *Node) applyAcknowledgedSetSlot(req cluster.SetSlotRequest) []byte {
-	ms, err, done := m.membership, error(nil), false
+	ms := m.membership
+	err := error(nil)
+	done := false
 	for !done && err == nil {
 		gateErr := ms.WithGate(func(w *keyspace.Worker) {
 			w.CloseGate()

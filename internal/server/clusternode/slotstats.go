@@ -60,7 +60,9 @@ func slotMemory(c *command.Ctx, slot int) (total int64) {
 	const keys, elements = 16, 5
 	space := c.W.Space()
 	for i := range space.Databases() {
-		db, measured, bytes := space.DB(i), 0, 0
+		db := space.DB(i)
+		measured := 0
+		bytes := 0
 		db.EachInSlot(c.W, slot, keys, func(e entry.Entry) {
 			n, _ := db.MemoryUsage(space.Key(e.Key()), elements)
 			bytes += n
@@ -115,7 +117,10 @@ func (m *Node) orderSlotStats(c *command.Ctx) {
 		c.Error("ERR Unrecognized sort metric for ORDERBY.")
 		return
 	}
-	limit, ascending, limits, orders := int64(cluster.Slots), false, 0, 0
+	limit := int64(cluster.Slots)
+	ascending := false
+	limits := 0
+	orders := 0
 	for i := 4; i < len(c.Args); i++ {
 		switch {
 		case c.Is(i, "limit") && i+1 < len(c.Args):

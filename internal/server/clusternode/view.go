@@ -69,7 +69,10 @@ func showNodes(s *cluster.State, c *command.Ctx, transport cluster.ClientTranspo
 }
 
 func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
-	assigned, ok, pfail, fail := 0, 0, 0, 0
+	assigned := 0
+	ok := 0
+	pfail := 0
+	fail := 0
 	for _, n := range s.Nodes() {
 		assigned += n.NumSlots
 		switch {
@@ -165,7 +168,10 @@ func (m *Node) showLinks(s *cluster.State, c *command.Ctx) {
 	links := s.Links()
 	c.Array(len(links))
 	for _, l := range links {
-		direction, events, unsent, allocated := "to", "", int64(0), int64(0)
+		direction := "to"
+		events := ""
+		unsent := int64(0)
+		allocated := int64(0)
 		if l.Inbound {
 			direction = "from"
 		}
@@ -315,7 +321,9 @@ func showShards(s *cluster.State, c *command.Ctx, transport cluster.ClientTransp
 }
 
 func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, transport cluster.ClientTransport) {
-	role, health, offset := "master", "online", offsetOf(s, n)
+	role := "master"
+	health := "online"
+	offset := offsetOf(s, n)
 	if n.Is(cluster.Replica) {
 		role = "replica"
 		if offset == 0 {

@@ -87,7 +87,9 @@ func New(e *engine.Engine, persist *persistence.Persistence) *Master {
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, m.adjustTimestamps)
 	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, m.finishStallCheck)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, func() {
-		m.FullSyncs, m.PartialSyncs, m.RejectedPartialSyncs = 0, 0, 0
+		m.FullSyncs = 0
+		m.PartialSyncs = 0
+		m.RejectedPartialSyncs = 0
 	})
 	e.Cfg.OnChange(func() error {
 		m.CountGoodReplicas()

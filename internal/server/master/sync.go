@@ -197,7 +197,9 @@ func (m *Master) createBacklog() {
 // syncIsDue reports whether to request the snapshot that replicas are waiting for. A diskless transfer is delayed by
 // repl-diskless-sync-delay, so that more replicas can share it. The gate must be held exclusively.
 func (m *Master) syncIsDue(now int64) bool {
-	cfg, waiting, longest := m.Cfg, 0, int64(0)
+	cfg := m.Cfg
+	waiting := 0
+	longest := int64(0)
 	m.Each(func(r *Replica) {
 		if r.State == waitSnapshot {
 			waiting++

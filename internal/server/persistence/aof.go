@@ -294,7 +294,10 @@ func (p *Persistence) stopAOF() {
 	if a.Log == nil {
 		return
 	}
-	log, set, complete, end := a.Log, a.Set, !a.Initializing(), p.Changes.Replicas.End.Load()
+	log := a.Log
+	set := a.Set
+	complete := !a.Initializing()
+	end := p.Changes.Replicas.End.Load()
 	a.Log = nil
 	p.Changes.SetAOF(nil)
 	p.updateReplyHolds()

@@ -28,8 +28,12 @@ type replayer struct {
 
 func (p *Persistence) newReplayer(w *keyspace.Worker) *replayer {
 	r := &replayer{persist: p, w: w, exclusive: w.GateClosed()}
-	r.ctx.W, r.ctx.Cfg, r.ctx.DB = w, p.Cfg, p.Space.DB(0)
-	r.ctx.Shared, r.ctx.MustObey, r.ctx.Proto = p.Shared, true, 2
+	r.ctx.W = w
+	r.ctx.Cfg = p.Cfg
+	r.ctx.DB = p.Space.DB(0)
+	r.ctx.Shared = p.Shared
+	r.ctx.MustObey = true
+	r.ctx.Proto = 2
 	return r
 }
 
@@ -76,7 +80,9 @@ func (r *replayer) lookup(args [][]byte) *cmdtable.Row {
 func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	c := &r.ctx
 	c.Reset()
-	c.Buf, c.Args, c.Row = c.Buf[:0], args, row
+	c.Buf = c.Buf[:0]
+	c.Args = args
+	c.Row = row
 	if row == engine.SelectRow {
 		return r.selectDB(args)
 	}
@@ -180,7 +186,9 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 		File: func(string) {
 			// Redis creates a client for each file, so consume a client ID to keep later IDs the same as in Redis
 			p.NewClientID()
-			r.ctx.DB, r.multi, r.queue = p.Space.DB(0), false, r.queue[:0]
+			r.ctx.DB = p.Space.DB(0)
+			r.multi = false
+			r.queue = r.queue[:0]
 		},
 		Preamble: func(_ string, in io.Reader) (int64, error) { return p.loadPreamble(in, workers, state) },
 		Command: func(args [][]byte) error {

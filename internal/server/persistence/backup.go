@@ -155,7 +155,9 @@ func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backu
 		p.Log.Warningf("Backup failed: %s", refusal)
 		*current = backup{backupState: b.backupState}
 	default:
-		current.set, current.log, current.logRewrite = b.set, b.log, b.logRewrite
+		current.set = b.set
+		current.log = b.log
+		current.logRewrite = b.logRewrite
 		p.Enqueue(forBackup, p.beginBackup)
 		p.StartQueued(p.Cron.Worker)
 		w.OK()
@@ -238,7 +240,9 @@ func (p *Persistence) beginBackup(w *keyspace.Worker) (done bool) {
 		incrementalSync: p.Cfg.AofRewriteIncrementalFsync,
 	}
 	r.BackgroundSave = p.beginSnapshot(p.newBaseEncoder(w))
-	b.base, b.phase, b.start = r, backupSnapshotting, time.Now().Unix()
+	b.base = r
+	b.phase = backupSnapshotting
+	b.start = time.Now().Unix()
 	p.Log.Noticef("Backup started in %s", p.Cfg.Backupdirname)
 	go p.writeBackupBase(r, b.set.Dir)
 	return true
@@ -400,7 +404,9 @@ func (p *Persistence) finishSeal(w *resp.Writer, log *aof.Log, err error) {
 		w.Error("ERR Can't seal the backup: " + cmp.Or(b.reason, "the backup was aborted"))
 		return
 	}
-	b.log, b.phase, b.end = nil, backupSealed, time.Now().Unix()
+	b.log = nil
+	b.phase = backupSealed
+	b.end = time.Now().Unix()
 	p.Log.Noticef("Backup sealed in %s", p.Cfg.Backupdirname)
 	w.OK()
 }

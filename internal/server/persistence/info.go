@@ -13,9 +13,13 @@ import (
 func (p *Persistence) InfoPersistence(i *infotext.Writer, changes int64) {
 	state := p.Load.Load()
 	i.Num("loading", infotext.Flag(state != nil && !state.Async))
-	processed, total, copied := int64(0), int64(0), int64(0)
+	processed := int64(0)
+	total := int64(0)
+	copied := int64(0)
 	if p.saving != nil {
-		processed, total, copied = p.saving.Written(), p.saving.Total(), p.saving.Copied.Load()
+		processed = p.saving.Written()
+		total = p.saving.Total()
+		copied = p.saving.Copied.Load()
 	}
 	i.Num("async_loading", infotext.Flag(state != nil && state.Async))
 	i.Num("current_cow_peak", copied)
@@ -95,7 +99,9 @@ func (b *BackgroundSave) seconds() int64 {
 
 // infoLoading writes the fields that are present only during loading.
 func infoLoading(i *infotext.Writer, state *Loading) {
-	elapsed, loaded, total := int64(time.Since(state.Began)/time.Second), state.Loaded.Load(), state.Total.Load()
+	elapsed := int64(time.Since(state.Began) / time.Second)
+	loaded := state.Loaded.Load()
+	total := state.Total.Load()
 	percent, eta := 0.0, int64(1)
 	if total > 0 {
 		percent = 100 * float64(loaded) / float64(total)

@@ -105,7 +105,9 @@ func (p *Persistence) initPersistence() {
 }
 
 func (p *Persistence) resetPersistenceStats() {
-	p.saves, p.Snapshots, p.StartPause = 0, 0, 0
+	p.saves = 0
+	p.Snapshots = 0
+	p.StartPause = 0
 	p.AOF.rewrites, p.AOF.failures = 0, 0
 	if p.AOF.Log != nil {
 		p.AOF.Log.ResetDelayedSyncs()

@@ -80,7 +80,9 @@ func (p *Persistence) loadBackup(state *Loading, kind, file string) error {
 		return p.startFromRDB(state, file)
 	}
 	files := p.aofLocation()
-	files.Dir, files.DirName, files.FileName = filepath.Dir(file), "", filepath.Base(file)
+	files.Dir = filepath.Dir(file)
+	files.DirName = ""
+	files.FileName = filepath.Base(file)
 	set, err := aof.OpenBackup(files)
 	if err != nil {
 		return err

@@ -157,7 +157,10 @@ func (b *bus) dial(ctx context.Context, address string, h handshake) (*wire, err
 	}
 	w := newWire(link.Conn, b.timeout)
 	w.close = link.Close
-	h.Group, h.Databases, h.User, h.Password = g.Cfg.RaftGroup, g.Space.Databases(), settings.user, settings.password
+	h.Group = g.Cfg.RaftGroup
+	h.Databases = g.Space.Databases()
+	h.User = settings.user
+	h.Password = settings.password
 	err = w.writeJSON(busMagic, h)
 	if err == nil {
 		err = w.readVerdict()

@@ -85,7 +85,9 @@ func New(s Subsystems) *Group {
 		snapshotTurn: make(chan struct{}, 1),
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
-	g.bus, g.log.group, g.feeder.group = newBus(g), g, g
+	g.bus = newBus(g)
+	g.log.group = g
+	g.feeder.group = g
 	g.proxy = leaderproxy.New(g.Engine, g.bus)
 	g.log.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
 	g.log.wake = make(chan struct{}, 1)

@@ -206,7 +206,9 @@ func (t *tenure) hasLease() bool { return now() < time.Duration(t.lease.Load()) 
 // CommitWaiter implements changelog.Committer. The wait is bounded, because a leader whose writes do not commit steps
 // down.
 func (l *leaderLog) CommitWaiter() (wait func() bool) {
-	g, t, mark := l.group, l.current.Load(), l.end.Load()
+	g := l.group
+	t := l.current.Load()
+	mark := l.end.Load()
 	if t == nil {
 		return func() bool { return true }
 	}

@@ -194,7 +194,9 @@ func parseMessage(payload []byte) (m raftgroup.Message, err error) {
 	if len(payload) < headerSize {
 		return m, errMalformed
 	}
-	kind, historySize, rest := payload[0], int(payload[headerSize-1]), payload[headerSize:]
+	kind := payload[0]
+	historySize := int(payload[headerSize-1])
+	rest := payload[headerSize:]
 	if (historySize != 0 && historySize != replication.IDLen) || historySize > len(rest) {
 		return m, errMalformed
 	}

@@ -22,7 +22,9 @@ func (r *linkStats) recordTransition(prev, next replication.LinkState) {
 	now := time.Now().Unix()
 	switch next {
 	case replication.LinkNone:
-		r.attempts, r.totalAttempts, r.upSince = 0, 0, 0
+		r.attempts = 0
+		r.totalAttempts = 0
+		r.upSince = 0
 	case replication.LinkConnecting:
 		r.attempts++
 		r.totalAttempts++
@@ -74,7 +76,9 @@ func (rp *Replicator) infoLink(i *infotext.Writer, s *masterStream) {
 	cfg, now := rp.Cfg, time.Now().Unix()
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
-	applied, read, idleSecs := int64(1), int64(1), int64(-1)
+	applied := int64(1)
+	read := int64(1)
+	idleSecs := int64(-1)
 	if rp.Changes.Resumable() {
 		applied = rp.Changes.Stream.State().Offset
 		read = applied

@@ -177,7 +177,9 @@ func (j *exportJob) resolve(cutoverErr error) error {
 		err := m.WithGate(func(*keyspace.Worker) {
 			m.member.Node.Read(func(s *cluster.State) {
 				if e, _ := s.Export(); e != nil && e.ID == t.id && s.Self.Is(cluster.Master) {
-					export, shard, others = e, s.Self.Shard(), [...]string{s.Arbiter(), s.Witness()}
+					export = e
+					shard = s.Self.Shard()
+					others = [...]string{s.Arbiter(), s.Witness()}
 				}
 				mayStillOwn := s.Self.Is(cluster.Replica) || s.Self.Slots.Overlaps(&t.slots)
 				moved = !mayStillOwn || s.Owns(t.target, &t.slots)

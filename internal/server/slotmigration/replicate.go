@@ -93,7 +93,9 @@ func (m *Manager) awaitReplicas(
 ) (int, error) {
 	var numAcked, numMissing, numFailed int
 	err := m.replicas.Await(ctx, func(to changelog.Offsets) bool {
-		numAcked, numMissing, numFailed = 0, 0, 0
+		numAcked = 0
+		numMissing = 0
+		numFailed = 0
 		m.replicas.Each(func(r *master.Replica) {
 			switch offset := r.Acked.Load(); {
 			case offset < 0: // the replica is not online

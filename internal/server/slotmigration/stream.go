@@ -73,7 +73,9 @@ func (st *slotStream) endSlot() {
 func (st *slotStream) take(spareBuf []byte) (text []byte, keys int64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	text, st.ready.text, st.backlog = st.ready.text, spareBuf[:0], 0
+	text = st.ready.text
+	st.ready.text = spareBuf[:0]
+	st.backlog = 0
 	return text, st.keys
 }
 

@@ -69,7 +69,9 @@ func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	if !ok {
 		return
 	}
-	slots, id, source := cluster.SetOf(ranges), string(c.Args[3]), string(c.Args[4])
+	slots := cluster.SetOf(ranges)
+	id := string(c.Args[3])
+	source := string(c.Args[4])
 	m.mu.Lock()
 	t := m.find(id)
 	m.mu.Unlock()
