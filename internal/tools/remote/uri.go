@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
+//lint:file-ignore ST1005 the texts of the errors are Redis's
+
 // Errors of ParseURI and URI.Credentials. redis-cli and redis-benchmark print these exact texts.
-//
-//lint:ignore ST1005 the texts are Redis's
 var (
 	ErrScheme           = errors.New("Invalid URI scheme")
 	ErrIncompleteEscape = errors.New("Incomplete URI encoding")
