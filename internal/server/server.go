@@ -81,19 +81,19 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.replicaRole = replica.New(e, s.persist, s.masterRole)
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.masterRole, s.replicaRole)
 	s.slotMigration = slotmigration.New(e, s.membership, s.masterRole, s.scripts)
-	s.admin = admin.New(admin.Subsystems{
-		Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
+	s.admin = admin.New(e, admin.Subsystems{
+		Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 		Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
 	})
 	if cfg.Mode().Failover == config.ByRaft {
-		s.group = raftnode.New(raftnode.Subsystems{
-			Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
+		s.group = raftnode.New(e, raftnode.Subsystems{
+			Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink,
 		})
 	}
 	s.chooseDurability()
-	s.observer = info.New(info.Subsystems{
-		Engine: e, Broker: s.broker, Tracking: s.tracking, MigrateSockets: s.migrateSockets, Scripts: s.scripts,
+	s.observer = info.New(e, info.Subsystems{
+		Broker: s.broker, Tracking: s.tracking, MigrateSockets: s.migrateSockets, Scripts: s.scripts,
 		Search: s.search, Persist: s.persist, Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
 		Group: s.group,
 	})

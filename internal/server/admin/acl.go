@@ -42,12 +42,12 @@ func (a *Admin) aclHandlers() map[string]engine.Handler {
 // LoadACLFile replaces the users with those in the ACL file. It disconnects the clients of deleted users, and clients
 // subscribed to channels that they may no longer use. caller is the session running the command, or nil at startup.
 func (a *Admin) LoadACLFile(caller *engine.Session) error {
-	path := a.Cfg.Aclfile
+	path := a.cfg.Aclfile
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return acl.RuleError(fmt.Sprintf("Error loading ACLs, opening file '%s': %s", path, logfile.Strerror(err)))
 	}
-	deleted, err := a.Users.Replace(path, string(text))
+	deleted, err := a.engine.Users.Replace(path, string(text))
 	if err != nil {
 		return err
 	}
@@ -55,15 +55,15 @@ func (a *Admin) LoadACLFile(caller *engine.Session) error {
 		a.disconnectUser(caller, u)
 	}
 	a.disconnectDeniedSubscribers(caller, nil)
-	a.ApplyAcceptLimits()
+	a.engine.ApplyAcceptLimits()
 	return nil
 }
 
 // disconnectUser closes the connections of a deleted user. The calling session still receives its reply. The gate must
 // be held exclusively.
 func (a *Admin) disconnectUser(caller *engine.Session, u *acl.User) {
-	for _, client := range a.ClientsWhere(func(s *engine.Session) bool { return s.User == u }) {
-		client.User, client.Auth.Authenticated = a.Users.Default(), false
+	for _, client := range a.engine.ClientsWhere(func(s *engine.Session) bool { return s.User == u }) {
+		client.User, client.Auth.Authenticated = a.engine.Users.Default(), false
 		client.KillOnBehalfOf(caller, errUserDeleted)
 	}
 }
@@ -79,12 +79,12 @@ func (a *Admin) aclSetUser(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR Usernames can't contain spaces or null characters")
 		return
 	}
-	if err := a.Users.Set(name, asStrings(c.Args[3:])); err != nil {
+	if err := a.engine.Users.Set(name, asStrings(c.Args[3:])); err != nil {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	a.ApplyAcceptLimits()
-	a.disconnectDeniedSubscribers(s, a.Users.Get(name))
+	a.engine.ApplyAcceptLimits()
+	a.disconnectDeniedSubscribers(s, a.engine.Users.Get(name))
 	c.OK()
 }
 
@@ -94,7 +94,7 @@ func (a *Admin) disconnectDeniedSubscribers(caller *engine.Session, u *acl.User)
 	denied := func(s *engine.Session) bool {
 		return (u == nil || s.User == u) && s.Class == config.ClientPubsub && !a.subscriptionsAllowed(s)
 	}
-	for _, client := range a.ClientsWhere(denied) {
+	for _, client := range a.engine.ClientsWhere(denied) {
 		client.KillOnBehalfOf(caller, errSubscriptionDenied)
 	}
 }
@@ -102,8 +102,8 @@ func (a *Admin) disconnectDeniedSubscribers(caller *engine.Session, u *acl.User)
 // subscriptionsAllowed reports whether the ACL allows all of the session's subscriptions.
 func (a *Admin) subscriptionsAllowed(s *engine.Session) bool {
 	for kind := range channels.Kinds {
-		for _, sub := range a.Broker.AsSubscriber(s).Subscriptions(kind) {
-			if !a.Broker.MaySubscribe(s, kind, sub.Topic.Name) {
+		for _, sub := range a.broker.AsSubscriber(s).Subscriptions(kind) {
+			if !a.broker.MaySubscribe(s, kind, sub.Topic.Name) {
 				return false
 			}
 		}
@@ -120,7 +120,7 @@ func (a *Admin) aclDelUser(s *engine.Session, c *command.Ctx) {
 	}
 	deleted := int64(0)
 	for _, name := range c.Args[2:] {
-		if u := a.Users.Delete(string(name)); u != nil {
+		if u := a.engine.Users.Delete(string(name)); u != nil {
 			a.disconnectUser(s, u)
 			deleted++
 		}

@@ -6,7 +6,7 @@ import (
 )
 
 func (a *Admin) aclSetRole(s *engine.Session, c *command.Ctx) {
-	if err := a.Users.SetRole(string(c.Args[2]), asStrings(c.Args[3:])); err != nil {
+	if err := a.engine.Users.SetRole(string(c.Args[2]), asStrings(c.Args[3:])); err != nil {
 		c.Error("ERR " + err.Error())
 		return
 	}
@@ -15,7 +15,7 @@ func (a *Admin) aclSetRole(s *engine.Session, c *command.Ctx) {
 }
 
 func (a *Admin) aclDelRole(_ *engine.Session, c *command.Ctx) {
-	deleted, err := a.Users.DeleteRoles(asStrings(c.Args[2:]))
+	deleted, err := a.engine.Users.DeleteRoles(asStrings(c.Args[2:]))
 	if err != nil {
 		c.Error("ERR " + err.Error())
 		return

@@ -23,8 +23,8 @@ func (a *Admin) commandHandlers() map[string]engine.Handler {
 
 // implementedCommands returns the rows (command table entries) of the commands and subcommands that have handlers.
 func (a *Admin) implementedCommands() (rows []*cmdtable.Row) {
-	for _, row := range a.Commands.All() {
-		if a.Implements(row) {
+	for _, row := range a.engine.Commands.All() {
+		if a.engine.Implements(row) {
 			rows = append(rows, a.withImplementedSubs(row))
 		}
 	}
@@ -35,7 +35,7 @@ func (a *Admin) implementedCommands() (rows []*cmdtable.Row) {
 func (a *Admin) withImplementedSubs(row *cmdtable.Row) *cmdtable.Row {
 	var subs []*cmdtable.Row
 	for _, sub := range row.Sub {
-		if a.IsBound(sub) {
+		if a.engine.IsBound(sub) {
 			subs = append(subs, sub)
 		}
 	}
@@ -49,8 +49,8 @@ func (a *Admin) withImplementedSubs(row *cmdtable.Row) *cmdtable.Row {
 
 // find returns the row for "command" or "container|subcommand", or nil if it is unknown or has no handler.
 func (a *Admin) find(name []byte) *cmdtable.Row {
-	row := a.Commands.LookupFullName(name)
-	if row == nil || !a.Implements(row) {
+	row := a.engine.Commands.LookupFullName(name)
+	if row == nil || !a.engine.Implements(row) {
 		return nil
 	}
 	return a.withImplementedSubs(row)

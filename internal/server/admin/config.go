@@ -3,6 +3,7 @@ package admin
 import (
 	"sync"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/server/clusternode"
@@ -16,7 +17,6 @@ import (
 
 // Subsystems lists the subsystems that the administrative commands read or change.
 type Subsystems struct {
-	*engine.Engine
 	Broker     *pubsub.Broker
 	Scripts    *scripting.Scripting
 	Persist    *persistence.Persistence
@@ -27,7 +27,18 @@ type Subsystems struct {
 
 // Admin implements the administrative commands.
 type Admin struct {
-	Subsystems
+	engine *engine.Engine
+	cfg    *config.Config
+	log    *logfile.Logger
+
+	// These fields are copied from Subsystems.
+	broker     *pubsub.Broker
+	scripts    *scripting.Scripting
+	persist    *persistence.Persistence
+	replicas   *master.Master
+	master     *replica.Replicator
+	membership *clusternode.Membership
+
 	// serializes rewrites of the configuration and ACL files, so that older contents cannot overwrite newer ones
 	fileMu sync.Mutex
 
@@ -35,9 +46,13 @@ type Admin struct {
 }
 
 // New returns an Admin and registers its command handlers.
-func New(subsystems Subsystems) *Admin {
-	a := &Admin{Subsystems: subsystems}
-	a.Bind(a.aclHandlers(), clientHandlers, a.commandHandlers(), a.configHandlers(), connectionHandlers,
+func New(e *engine.Engine, s Subsystems) *Admin {
+	a := &Admin{
+		engine: e, cfg: e.Cfg, log: e.Log,
+		broker: s.Broker, scripts: s.Scripts, persist: s.Persist, replicas: s.Replicas, master: s.Master,
+		membership: s.Membership,
+	}
+	e.Bind(a.aclHandlers(), clientHandlers, a.commandHandlers(), a.configHandlers(), connectionHandlers,
 		a.debugHandlers(), lolwutHandlers)
 	return a
 }
@@ -120,7 +135,7 @@ func (a *Admin) configSet(s *engine.Session, c *command.Ctx) {
 	}
 	c.OK()
 	// After "appendonly no", delay the reply until the AOF is closed, so that a BGSAVE can follow immediately.
-	for _, end := range a.Persist.PendingAOFCloses() {
+	for _, end := range a.persist.PendingAOFCloses() {
 		s.Loop.DeferReplyUntil(end)
 	}
 }

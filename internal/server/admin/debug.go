@@ -34,29 +34,29 @@ func (a *Admin) debugCommands() []debugSubcommand {
 		{"keysizes-hist-assert", 1, 1, debugAssertNoOp},
 		{"aof-flush-sleep", 1, 1, func(s *engine.Session, c *command.Ctx) {
 			if us, ok := c.IntArg(2); ok {
-				a.Debug.AOFFlushSleep = us
+				a.engine.Debug.AOFFlushSleep = us
 				c.OK()
 			}
 		}},
 		{"assert", 0, -1, func(*engine.Session, *command.Ctx) { panic(engine.Assertion("DEBUG ASSERT called")) }},
 		{"change-repl-id", 0, 0, debugChangeReplID},
-		{"close-cluster-link-on-packet-drop", 1, 1, a.Membership.DebugCloseOnDrop},
-		{"clusterlink", 3, 3, a.Membership.DebugClusterLink},
+		{"close-cluster-link-on-packet-drop", 1, 1, a.membership.DebugCloseOnDrop},
+		{"clusterlink", 3, 3, a.membership.DebugClusterLink},
 		{"config-rewrite-force-all", 0, 0, a.debugRewriteAll},
 		{"delay-rdb-client-free-seconds", 1, 1, func(s *engine.Session, c *command.Ctx) {
 			if seconds, ok := c.IntArg(2); ok {
-				a.Debug.BacklogGraceSec = seconds
+				a.engine.Debug.BacklogGraceSec = seconds
 				c.OK()
 			}
 		}},
 		{"digest", 0, 0, requireData(withoutSession(debug.Digest))},
 		{"digest-value", 0, -1, requireData(withoutSession(debug.DigestValue))},
-		{"drop-cluster-packet-filter", 1, 1, a.Membership.DebugDropPackets},
+		{"drop-cluster-packet-filter", 1, 1, a.membership.DebugDropPackets},
 		{"error", 1, 1, withoutSession(debug.Error)},
 		{"help", 0, 0, debugHelp},
 		{"htstats", 1, 1, requireData(withoutSession(debug.HTStats))},
 		{"htstats-key", 1, 1, requireData(withoutSession(debug.HTStatsKey))},
-		{"internal_secret", 0, 0, a.Membership.DebugSecret},
+		{"internal_secret", 0, 0, a.membership.DebugSecret},
 		{"listpack", 1, 1, requireData(withoutSession(debug.Listpack))},
 		{"loadaof", 0, 0, requireData(a.debugLoadAOF)},
 		{"log", 1, 1, debugLog},
@@ -79,22 +79,22 @@ func (a *Admin) debugCommands() []debugSubcommand {
 		{"segfault", 0, -1, func(*engine.Session, *command.Ctx) { *nilPointer = 1 }},
 		{"set-active-expire", 1, 1, debugActiveExpire},
 		{"set-allow-access-expired", 1, 1, func(s *engine.Session, c *command.Ctx) {
-			a.Debug.AllowExpired = boolArg(c, 2)
-			a.ApplyExpiryMode()
+			a.engine.Debug.AllowExpired = boolArg(c, 2)
+			a.engine.ApplyExpiryMode()
 			c.OK()
 		}},
 		{"set-disable-deny-scripts", 1, 1, func(s *engine.Session, c *command.Ctx) {
-			a.Scripts.AllowAll = c.Is(2, "1")
+			a.scripts.AllowAll = c.Is(2, "1")
 			c.OK()
 		}},
 		{"set-skip-checksum-validation", 1, 1, func(s *engine.Session, c *command.Ctx) {
-			a.Payloads.SkipChecksum = c.Is(2, "1")
+			a.engine.Payloads.SkipChecksum = c.Is(2, "1")
 			c.OK()
 		}},
 		{"sleep", 1, 1, debugSleep},
 		{"slotmigration", 2, 2, a.debugSlotMigration},
 		{"spread-clients", 1, 1, func(s *engine.Session, c *command.Ctx) {
-			a.Poll.Share(boolArg(c, 2))
+			a.engine.Poll.Share(boolArg(c, 2))
 			c.OK()
 		}},
 		{"structsize", 0, 0, debugStructSize},
@@ -233,7 +233,7 @@ func (a *Admin) debugReload(s *engine.Session, c *command.Ctx) {
 			return
 		}
 	}
-	if err := a.Persist.Reload(c.W, save, flush, merge); err != nil {
+	if err := a.persist.Reload(c.W, save, flush, merge); err != nil {
 		c.Error(err.Error())
 		return
 	}
@@ -241,7 +241,7 @@ func (a *Admin) debugReload(s *engine.Session, c *command.Ctx) {
 }
 
 func (a *Admin) debugLoadAOF(s *engine.Session, c *command.Ctx) {
-	if a.Persist.ReloadAOF(c.W) != nil {
+	if a.persist.ReloadAOF(c.W) != nil {
 		c.Error("ERR Error trying to load the AOF files, check server logs")
 		return
 	}
@@ -299,16 +299,16 @@ func debugReplicate(s *engine.Session, c *command.Ctx) {
 // suspendAt sets whether the process suspends itself with SIGSTOP at a given stage of a full synchronization.
 func (a *Admin) suspendAt(m engine.SyncStage, on bool) {
 	if on {
-		a.Debug.SuspendAt.Or(uint32(m))
+		a.engine.Debug.SuspendAt.Or(uint32(m))
 	} else {
-		a.Debug.SuspendAt.And(^uint32(m))
+		a.engine.Debug.SuspendAt.And(^uint32(m))
 	}
 }
 
 func (a *Admin) debugReplPause(_ *engine.Session, c *command.Ctx) {
 	switch {
 	case c.Is(2, "clear"):
-		a.Debug.SuspendAt.Store(0)
+		a.engine.Debug.SuspendAt.Store(0)
 	case c.Is(2, "after-fork"):
 		a.suspendAt(engine.SnapshotBegun, true)
 	case c.Is(2, "before-rdb-channel"):
@@ -325,9 +325,9 @@ func (a *Admin) debugReplPause(_ *engine.Session, c *command.Ctx) {
 func (a *Admin) debugSlotMigration(_ *engine.Session, c *command.Ctx) {
 	switch {
 	case c.Is(2, "prevent-pause"):
-		a.Debug.HoldMigrationBeforePause = boolArg(c, 3)
+		a.engine.Debug.HoldMigrationBeforePause = boolArg(c, 3)
 	case c.Is(2, "prevent-failover"):
-		a.Debug.HoldMigrationBeforeCutover = boolArg(c, 3)
+		a.engine.Debug.HoldMigrationBeforeCutover = boolArg(c, 3)
 	default:
 		c.WrongSubcommandArity()
 		return

@@ -56,9 +56,9 @@ func (a *Admin) configRewrite(s *engine.Session, c *command.Ctx) {
 	a.replaceFile(s, c, func() error {
 		err := a.rewriteConfig(false)
 		if err != nil {
-			a.Log.Warningf("CONFIG REWRITE failed: %v", err)
+			a.log.Warningf("CONFIG REWRITE failed: %v", err)
 		} else {
-			a.Log.Noticef("CONFIG REWRITE executed with success.")
+			a.log.Noticef("CONFIG REWRITE executed with success.")
 		}
 		return err
 	}, func(err error) string { return "ERR Rewriting config file: " + err.Error() })
@@ -67,11 +67,11 @@ func (a *Admin) configRewrite(s *engine.Session, c *command.Ctx) {
 // rewriteConfig rewrites the configuration file. The caller must not hold the gate. If includeDefaults is set,
 // parameters that have their default value are written too.
 func (a *Admin) rewriteConfig(includeDefaults bool) error {
-	return a.Cfg.Rewrite(func(old string) (text string, err error) {
-		err = a.WithGate(func(*keyspace.Worker) {
+	return a.cfg.Rewrite(func(old string) (text string, err error) {
+		err = a.engine.WithGate(func(*keyspace.Worker) {
 			o := a.RewriteOptions()
 			o.All = includeDefaults
-			text = a.Cfg.Rewritten(old, o)
+			text = a.cfg.Rewritten(old, o)
 		})
 		return text, err
 	})
@@ -79,7 +79,7 @@ func (a *Admin) rewriteConfig(includeDefaults bool) error {
 
 // RewriteOptions returns the options for CONFIG REWRITE, which include the lines that define the ACL users and roles.
 func (a *Admin) RewriteOptions() config.RewriteOptions {
-	return config.RewriteOptions{ACL: a.Users.Lines(false), Normalize: a.Users.Normalize}
+	return config.RewriteOptions{ACL: a.engine.Users.Lines(false), Normalize: a.engine.Users.Normalize}
 }
 
 func (a *Admin) aclSave(s *engine.Session, c *command.Ctx) {
@@ -90,12 +90,12 @@ func (a *Admin) aclSave(s *engine.Session, c *command.Ctx) {
 	}
 	a.replaceFile(s, c, func() error {
 		var text string
-		err := a.WithGate(func(*keyspace.Worker) { text = a.Users.Text() })
+		err := a.engine.WithGate(func(*keyspace.Worker) { text = a.engine.Users.Text() })
 		if err == nil {
-			err = a.Cfg.ReplaceFile(path, text)
+			err = a.cfg.ReplaceFile(path, text)
 		}
 		if err != nil {
-			a.Log.Warningf("Saving the ACL file %s: %s", path, logfile.Strerror(err))
+			a.log.Warningf("Saving the ACL file %s: %s", path, logfile.Strerror(err))
 		}
 		return err
 	}, func(error) string {

@@ -47,7 +47,7 @@ func (m *Node) newLink(l *cluster.Link) *busLink {
 
 // listen binds the cluster bus port.
 func (m *Node) listen() error {
-	cfg := m.membership.Cfg
+	cfg := m.membership.cfg
 	m.port = busPort(cfg)
 	if m.port > 65535 {
 		return &listen.ListenError{Text: "Redis port number too high. " +
@@ -61,7 +61,7 @@ func (m *Node) listen() error {
 		return net.Listen(network, strings.Replace(addr, "*", "", 1))
 	}
 	var err error
-	m.listeners, err = listen.BindAll(m.membership.Log, cfg.Bind, m.port, bind)
+	m.listeners, err = listen.BindAll(m.membership.log, cfg.Bind, m.port, bind)
 	if err != nil {
 		return &listen.ListenError{Text: fmt.Sprintf("Failed listening on port %d (cluster), aborting.", m.port)}
 	}
@@ -76,11 +76,11 @@ func (m *Node) accept(ln net.Listener) {
 			return
 		}
 		if err != nil {
-			m.membership.Log.Verbosef("Error accepting cluster node: %v", err)
+			m.membership.log.Verbosef("Error accepting cluster node: %v", err)
 			time.Sleep(acceptPause)
 			continue
 		}
-		m.membership.Log.Verbosef("Accepting cluster node connection from %s", conn.RemoteAddr())
+		m.membership.log.Verbosef("Accepting cluster node connection from %s", conn.RemoteAddr())
 		m.goroutines.Go(func() {
 			defer crash.Guard()
 			m.addInbound(conn)
@@ -94,8 +94,8 @@ func (m *Node) addInbound(conn net.Conn) {
 		ctx, cancel := context.WithTimeout(m.ctx, listen.HandshakeTimeout)
 		defer cancel()
 		var err error
-		if conn, err = m.membership.Ports.Accept(ctx, conn, tls.RequireAndVerifyClientCert); err != nil {
-			m.membership.Log.Verbosef("Error accepting cluster node connection: %v", err)
+		if conn, err = m.membership.engine.Ports.Accept(ctx, conn, tls.RequireAndVerifyClientCert); err != nil {
+			m.membership.log.Verbosef("Error accepting cluster node connection: %v", err)
 			return
 		}
 	}
@@ -138,11 +138,11 @@ func (m *Node) dial(l *cluster.Link) {
 	m.goroutines.Go(func() {
 		defer crash.Guard()
 		target := listen.Target{Address: address, TLS: m.encrypted.Load(), Timeout: timeout}
-		conn, err := m.membership.Ports.Dial(m.ctx, target)
+		conn, err := m.membership.engine.Ports.Dial(m.ctx, target)
 		ok := m.post(func(s *cluster.State) {
 			switch {
 			case err != nil:
-				m.membership.Log.Debugf("Unable to connect to Cluster Node [%s] -> %v", address, err)
+				m.membership.log.Debugf("Unable to connect to Cluster Node [%s] -> %v", address, err)
 				m.drop(l)
 				s.Unreachable(l)
 			case m.links[l] == nil: // the link was closed in the meantime
@@ -216,11 +216,11 @@ func (b *busLink) read() {
 		}
 	}
 	if err == cluster.ErrNoMessage {
-		m.membership.Log.Warningf("Bad message length or signature received from Cluster bus.")
+		m.membership.log.Warningf("Bad message length or signature received from Cluster bus.")
 	}
 	m.post(func(s *cluster.State) {
 		if m.links[b.link] == b {
-			m.membership.Log.Debugf("I/O error reading from node link: %v", err)
+			m.membership.log.Debugf("I/O error reading from node link: %v", err)
 			m.drop(b.link)
 			s.Disconnected(b.link)
 		}
@@ -318,7 +318,7 @@ const unknownPeerBufferLimit = 1 << 20
 // checkLinks closes the links whose send buffers are larger than cluster-link-sendbuf-limit allows.
 func (m *Node) checkLinks(s *cluster.State) {
 	for l, b := range m.links {
-		limit, id := int64(m.membership.Cfg.ClusterLinkSendbufLimit), "unknown"
+		limit, id := int64(m.membership.cfg.ClusterLinkSendbufLimit), "unknown"
 		if l.Node != nil {
 			id = l.Node.ID
 		} else {
@@ -332,7 +332,7 @@ func (m *Node) checkLinks(s *cluster.State) {
 		if l.Inbound {
 			direction = "from"
 		}
-		m.membership.Log.Warningf("Freeing cluster link(%s node %s, used memory: %d) "+
+		m.membership.log.Warningf("Freeing cluster link(%s node %s, used memory: %d) "+
 			"due to exceeding send buffer memory limit.", direction, id, allocated)
 		m.bufferLimitCloses++
 		m.drop(l)

@@ -38,7 +38,7 @@ func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 		"cluster|set-config-epoch": ms.durable((*Node).setConfigEpoch),
 		"cluster|setslot":          ms.setSlot,
 		"clusterscan": ms.inCluster(func(_ *Node, c *command.Ctx) {
-			command.ClusterScan(c, ms.Slots.RangeEnd)
+			command.ClusterScan(c, ms.engine.Slots.RangeEnd)
 		}),
 	}
 }
@@ -168,7 +168,7 @@ func (m *Node) countKeysInSlot(c *command.Ctx) {
 	}
 	count := c.DB.VisibleSlotLen
 	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
-	if valkey && (m.membership.IsReplica() || m.membership.Migrations.IsMigrating(int(slot))) {
+	if valkey && (m.membership.engine.IsReplica() || m.membership.Migrations.IsMigrating(int(slot))) {
 		count = c.DB.SlotLen // Valkey also counts keys that are being imported
 	}
 	c.W.LockSlot(int(slot))
@@ -310,7 +310,7 @@ func (m *Node) reset(c *command.Ctx) {
 	case len(c.Args) == 3 && !hard && !c.Is(2, "soft"):
 		c.Error(command.ErrSyntax)
 		return
-	case !m.membership.IsReplica() && m.hasData(c):
+	case !m.membership.engine.IsReplica() && m.hasData(c):
 		c.Error("ERR CLUSTER RESET can't be called with master nodes containing keys")
 		return
 	}

@@ -108,10 +108,10 @@ func (f *nodesFile) enqueue(content []byte, mustSync bool) {
 
 // openFile locks and loads nodes.conf. If the file is missing or empty, the node keeps its new random ID.
 func (m *Node) openFile() error {
-	name := m.membership.Cfg.ClusterConfigFile
+	name := m.membership.cfg.ClusterConfigFile
 	path := name
 	if !filepath.IsAbs(path) {
-		path = filepath.Join(m.membership.Cfg.Dir(), path)
+		path = filepath.Join(m.membership.cfg.Dir(), path)
 	}
 	path = fsys.Target(path)
 	m.file.path = path
@@ -132,21 +132,21 @@ func (m *Node) openFile() error {
 	content, err := io.ReadAll(f)
 	if err == nil {
 		m.file.confCRC = crc.CRC64(0, content)
-		m.file.latest = latestFile{fs: m.membership.FS, path: path + ".latest"}
+		m.file.latest = latestFile{fs: m.membership.engine.FS, path: path + ".latest"}
 		content, err = m.file.latest.open(content)
 	}
 	switch {
 	case err != nil:
 		return &listen.ListenError{Text: "Loading the cluster node config from " + name + ": " + logfile.Strerror(err)}
 	case len(content) == 0:
-		m.membership.Log.Noticef("No cluster configuration found, I'm %s", m.state.Self.ID)
+		m.membership.log.Noticef("No cluster configuration found, I'm %s", m.state.Self.ID)
 		return nil
 	}
 	if err := m.state.Load(string(content)); err != nil {
-		m.membership.Log.Warningf("%s, %v", name, err)
+		m.membership.log.Warningf("%s, %v", name, err)
 		return &listen.ListenError{Text: "Unrecoverable error: corrupted cluster config file."}
 	}
-	m.membership.Log.Noticef("Node configuration loaded, I'm %s", m.state.Self.ID)
+	m.membership.log.Noticef("Node configuration loaded, I'm %s", m.state.Self.ID)
 	return nil
 }
 
@@ -274,10 +274,10 @@ func (m *Node) handleSaveError(mustSync bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if mustSync {
-		m.membership.Log.Warningf("Fatal: can't update cluster config file. (%v)", err)
+		m.membership.log.Warningf("Fatal: can't update cluster config file. (%v)", err)
 		os.Exit(1)
 	}
-	m.membership.Log.Warningf("Can't update cluster config file, will try again: %v", err)
+	m.membership.log.Warningf("Can't update cluster config file, will try again: %v", err)
 	m.file.dirty = true
 	m.file.nextSave = m.membership.monotonicMillis(time.Now()) + retryDelay
 }

@@ -14,10 +14,12 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/invariants"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cluster"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/observe/infotext"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
@@ -29,7 +31,12 @@ import (
 // Membership is the server's cluster subsystem. It exists in every server, so that cluster commands can reply with an
 // error outside cluster mode.
 type Membership struct {
-	*engine.Engine
+	engine  *engine.Engine
+	cfg     *config.Config
+	log     *logfile.Logger
+	space   *keyspace.Space
+	changes *changelog.Log
+
 	broker      *pubsub.Broker
 	scripts     *scripting.Scripting
 	persist     *persistence.Persistence
@@ -56,15 +63,17 @@ func New(
 	e *engine.Engine, broker *pubsub.Broker, scripts *scripting.Scripting, persist *persistence.Persistence,
 	replicas *master.Master, master *replica.Replicator,
 ) *Membership {
-	ms := &Membership{Engine: e, broker: broker, scripts: scripts, persist: persist, masterRole: replicas,
-		replicaRole: master}
+	ms := &Membership{
+		engine: e, cfg: e.Cfg, log: e.Log, space: e.Space, changes: e.Changes,
+		broker: broker, scripts: scripts, persist: persist, masterRole: replicas, replicaRole: master,
+	}
 	e.Bind(ms.clusterHandlers(), ms.clusterViewHandlers(), ms.clusterClientHandlers())
 	cfg := e.Cfg
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, ms.resetStats)
 	e.Hooks.AfterStall = append(e.Hooks.AfterStall, ms.onResume)
 	cfg.OnChange(func() error {
 		if m := ms.Node; m != nil {
-			m.Apply(ms.Space.GateHolder(), func(*cluster.State) { m.configure() })
+			m.Apply(ms.space.GateHolder(), func(*cluster.State) { m.configure() })
 		}
 		return nil
 	}, "cluster-node-timeout", "cluster-replica-validity-factor", "cluster-migration-barrier",
@@ -81,7 +90,7 @@ func New(
 
 // resetStats handles CONFIG RESETSTAT. Valkey resets the bus counters; Redis does not.
 func (ms *Membership) resetStats() {
-	if m := ms.Node; m != nil && ms.Cfg.Compatibility == config.ValkeyCompatible {
+	if m := ms.Node; m != nil && ms.cfg.Compatibility == config.ValkeyCompatible {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.state.ResetTraffic()
@@ -121,16 +130,16 @@ type Node struct {
 // binds the bus port.
 func (ms *Membership) OpenCluster() error {
 	m := &Node{
-		membership: ms, w: ms.Space.NewWorker(), links: map[*cluster.Link]*busLink{},
+		membership: ms, w: ms.space.NewWorker(), links: map[*cluster.Link]*busLink{},
 		events: make(chan func(*cluster.State), 64), arrived: make(chan struct{}, 1),
 	}
 	var err error
 	if m.file.wakeReader, m.file.wakeWriter, err = os.Pipe(); err != nil {
-		return fmt.Errorf("make a pipe to the writer of %s: %w", ms.Cfg.ClusterConfigFile, err)
+		return fmt.Errorf("make a pipe to the writer of %s: %w", ms.cfg.ClusterConfigFile, err)
 	}
 	m.ctx, m.quit = context.WithCancel(context.Background())
-	m.state = cluster.New(ms.Log, newSecureRand())
-	m.state.Now, m.state.TLS = ms.monotonicMillis(time.Now()), ms.Cfg.TlsCluster
+	m.state = cluster.New(ms.log, newSecureRand())
+	m.state.Now, m.state.TLS = ms.monotonicMillis(time.Now()), ms.cfg.TlsCluster
 	if err = m.openFile(); err == nil {
 		err = m.listen()
 	}
@@ -146,15 +155,15 @@ func (ms *Membership) OpenCluster() error {
 	slots := &engine.SlotMap{}
 	slots.Update(m.state)
 	if n, known := m.state.Source(); known && n != nil {
-		ms.Become(engine.ReplicaOf(m.Address(n)))
-		ms.Conditions.Set(engine.MasterLinkDown, true) // replication starts once the data is loaded
+		ms.engine.Become(engine.ReplicaOf(m.Address(n)))
+		ms.engine.Conditions.Set(engine.MasterLinkDown, true) // replication starts once the data is loaded
 	}
 	ms.Node = m
-	ms.Slots = slots
+	ms.engine.Slots = slots
 	ms.broker.ForwardToCluster = ms.publishToCluster
-	ms.Hooks.ReadCluster = m.readWithoutGate
+	ms.engine.Hooks.ReadCluster = m.readWithoutGate
 	ms.replicaRole.NodeID = m.id
-	ms.Conditions.Set(engine.IsClustered, true)
+	ms.engine.Conditions.Set(engine.IsClustered, true)
 	return nil
 }
 
@@ -175,7 +184,7 @@ func (m *Node) Join(w *keyspace.Worker) {
 // populatedSlots returns the slots that have keys. The caller must hold the gate exclusively.
 func (ms *Membership) populatedSlots() (list []int) {
 	for slot := range cluster.Slots {
-		if ms.Space.SlotLen(slot) != 0 {
+		if ms.space.SlotLen(slot) != 0 {
 			list = append(list, slot)
 		}
 	}
@@ -197,7 +206,7 @@ func (m *Node) Leave() {
 	m.mu.Unlock()
 	m.goroutines.Wait()
 	if err := m.save(); err != nil {
-		m.membership.Log.Warningf("Can't save the cluster config file: %v", err)
+		m.membership.log.Warningf("Can't save the cluster config file: %v", err)
 	}
 	m.file.close()
 }
@@ -288,7 +297,7 @@ func (m *Node) tick(s *cluster.State) {
 // applyOnBus applies an event to the cluster state. Only the bus goroutine calls it.
 func (m *Node) applyOnBus(event func(*cluster.State)) {
 	m.w.Enter()
-	m.membership.DetectStall(m.w)
+	m.membership.engine.DetectStall(m.w)
 	m.w.ReadClock()
 	m.mu.Lock()
 	m.refreshInputs()
@@ -355,7 +364,7 @@ func (m *Node) id() (id string) {
 // monotonicMillis converts a time to Unix ms using the monotonic clock, so that the result does not jump when the
 // system clock is set. The cluster state uses this clock.
 func (ms *Membership) monotonicMillis(now time.Time) int64 {
-	return ms.Lifecycle.Started.UnixMilli() + now.Sub(ms.Lifecycle.Started).Milliseconds()
+	return ms.engine.Lifecycle.Started.UnixMilli() + now.Sub(ms.engine.Lifecycle.Started).Milliseconds()
 }
 
 // refreshInputs updates the cluster state's clock and replication status. The caller must hold the gate and m.mu.
@@ -363,10 +372,10 @@ func (m *Node) refreshInputs() {
 	s, ms := m.state, m.membership
 	now := time.Now()
 	s.Now = ms.monotonicMillis(now)
-	s.Offset = ms.Changes.Stream.State().Offset
+	s.Offset = ms.changes.Stream.State().Offset
 	s.DataAge = 0
 	s.NoData = ms.persist.Incomplete()
-	if !ms.IsReplica() {
+	if !ms.engine.IsReplica() {
 		return
 	}
 	link := ms.replicaRole
@@ -381,7 +390,7 @@ func (m *Node) refreshInputs() {
 	default:
 		s.DataAge = s.Now // this replica has never had data from its master, so report the maximum age
 	}
-	if !ms.Changes.Resumable() {
+	if !ms.changes.Resumable() {
 		s.Offset = 0
 	}
 }
@@ -389,14 +398,14 @@ func (m *Node) refreshInputs() {
 // configure applies the server's configuration. The caller must hold the gate exclusively, unless the node has not
 // started yet.
 func (m *Node) configure() {
-	m.encrypted.Store(m.membership.Cfg.TlsCluster)
-	m.file.bestEffort.Store(m.membership.Cfg.ClusterConfigSaveBehavior == config.ClusterConfigSaveBestEffort)
+	m.encrypted.Store(m.membership.cfg.TlsCluster)
+	m.file.bestEffort.Store(m.membership.cfg.ClusterConfigSaveBehavior == config.ClusterConfigSaveBestEffort)
 	m.state.Configure(m.settings())
 }
 
 // settings returns the cluster settings from the server's configuration.
 func (m *Node) settings() cluster.Settings {
-	cfg := m.membership.Cfg
+	cfg := m.membership.cfg
 	s := cluster.Settings{
 		NodeTimeout: int64(cfg.ClusterNodeTimeout), ReplicaPingPeriod: int64(cfg.ReplPingReplicaPeriod) * 1000,
 		ValidityFactor: cfg.ClusterReplicaValidityFactor, MigrationBarrier: cfg.ClusterMigrationBarrier,
@@ -442,13 +451,13 @@ func busPort(cfg *config.Config) int {
 // client that sent the command would get an error.
 func (m *Node) applyChange(w *keyspace.Worker) {
 	ms := m.membership
-	if !m.state.Changed() || ms.Lifecycle.Exiting.Load() || ms.scripts.Running != nil {
+	if !m.state.Changed() || ms.engine.Lifecycle.Exiting.Load() || ms.scripts.Running != nil {
 		return
 	}
 	if invariants.Enabled { // the changes may come from the bus, so the running command's ACL scope does not apply
 		defer w.SetScope(nil)()
 	}
-	if ms.IsReplica() && m.state.Self.Is(cluster.Master) {
+	if ms.engine.IsReplica() && m.state.Self.Is(cluster.Master) {
 		m.state.DiscardForeign(ms.populatedSlots())
 	}
 	flush, lost := m.state.TakeChange()
@@ -457,21 +466,21 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 	}
 	if flush {
 		ms.persist.CancelSave()
-		ms.Space.FlushAll(w, false)
+		ms.space.FlushAll(w, false)
 		w.Log(0, []byte("FLUSHALL"))
 	}
 	m.trimLostSlots(w, lost)
 	if until := m.state.WritesPausedUntil(); until != 0 {
-		ms.PauseClients(engine.PausedByFailover, engine.PauseWrite, w.Now, w.Now+until-m.state.Now)
-	} else if ms.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
-		ms.EndPause(engine.PausedByFailover, w.Now)
+		ms.engine.PauseClients(engine.PausedByFailover, engine.PauseWrite, w.Now, w.Now+until-m.state.Now)
+	} else if ms.engine.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
+		ms.engine.EndPause(engine.PausedByFailover, w.Now)
 	}
 	if m.state.AwaitingQuorum() {
-		ms.PauseClients(engine.PausedByCluster, engine.PauseAll, w.Now, engine.NoDeadline)
-	} else if ms.Pause.By[engine.PausedByCluster].Kind != engine.NotPaused {
-		ms.EndPause(engine.PausedByCluster, w.Now)
+		ms.engine.PauseClients(engine.PausedByCluster, engine.PauseAll, w.Now, engine.NoDeadline)
+	} else if ms.engine.Pause.By[engine.PausedByCluster].Kind != engine.NotPaused {
+		ms.engine.EndPause(engine.PausedByCluster, w.Now)
 	}
-	ms.ChangeSlots(w, func(slots *engine.SlotMap) { slots.Update(m.state) })
+	ms.engine.ChangeSlots(w, func(slots *engine.SlotMap) { slots.Update(m.state) })
 	m.updateKeyspace()
 	if m.joined {
 		ms.Migrations.OnClusterChange(m.state)
@@ -482,16 +491,16 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 // node owns them, and the slots in which expired keys must not be deleted because of a migration.
 func (m *Node) updateKeyspace() {
 	ms := m.membership
-	ms.Space.Hidden, ms.Space.Migrating = nil, nil
-	hidden := ms.Slots.Hidden
+	ms.space.Hidden, ms.space.Migrating = nil, nil
+	hidden := ms.engine.Slots.Hidden
 	if hidden != (cluster.SlotSet{}) {
-		ms.Space.Hidden = hidden.Has
+		ms.space.Hidden = hidden.Has
 	}
 	migrating := hidden
-	migrating.AddAll(&ms.Slots.Paused)
-	migrating.AddAll(&ms.Slots.Uncertain)
+	migrating.AddAll(&ms.engine.Slots.Paused)
+	migrating.AddAll(&ms.engine.Slots.Uncertain)
 	if migrating != (cluster.SlotSet{}) {
-		ms.Space.Migrating = migrating.Has
+		ms.space.Migrating = migrating.Has
 	}
 }
 
@@ -510,15 +519,15 @@ const maxInlineTrim = 1000
 // deletes the rest in the background. w must hold the gate exclusively.
 func (m *Node) trimLostSlots(w *keyspace.Worker, lost []int) {
 	ms, budget := m.membership, maxInlineTrim
-	if ms.IsReplica() {
+	if ms.engine.IsReplica() {
 		return
 	}
 	var done []int
 	for _, slot := range lost {
 		// Keep the keys if this node has regained the slot in the meantime, or is importing it again.
 		regained := m.state.Owner(slot) == m.state.Self || m.state.Importing(slot) != nil
-		if n := ms.Space.SlotLen(slot); !regained && n <= budget {
-			ms.Space.EmptySlot(w, slot, false)
+		if n := ms.space.SlotLen(slot); !regained && n <= budget {
+			ms.space.EmptySlot(w, slot, false)
 			budget -= n
 		} else if !regained {
 			continue
@@ -532,9 +541,9 @@ func (m *Node) trimLostSlots(w *keyspace.Worker, lost []int) {
 func (m *Node) setRole(w *keyspace.Worker, n *cluster.Node) {
 	ms := m.membership
 	switch {
-	case n == nil && ms.IsReplica():
+	case n == nil && ms.engine.IsReplica():
 		ms.replicaRole.Promote(w)
-	case n != nil && n.IP != "" && ms.Role().Master != m.Address(n):
+	case n != nil && n.IP != "" && ms.engine.Role().Master != m.Address(n):
 		ms.replicaRole.SetMaster(w, m.Address(n))
 	}
 }
@@ -542,7 +551,7 @@ func (m *Node) setRole(w *keyspace.Worker, n *cluster.Node) {
 // Address returns the address for replicating from n, with the TLS or plaintext port as tls-replication requires. The
 // caller must hold m.mu.
 func (m *Node) Address(n *cluster.Node) config.Master {
-	return config.Master{Host: n.IP, Port: m.state.ReplicationPort(n, m.membership.Cfg.TlsReplication)}
+	return config.Master{Host: n.IP, Port: m.state.ReplicationPort(n, m.membership.cfg.TlsReplication)}
 }
 
 // performWork performs the I/O that the cluster state has requested: it queues writes of nodes.conf, closes and dials

@@ -30,9 +30,10 @@ func TestAnnouncedPorts(t *testing.T) {
 		{true, 0, 12, 12, 1},
 		{true, 11, 0, 2, 11},
 	} {
-		m := &Node{membership: &Membership{Engine: &engine.Engine{Cfg: &config.Config{
-			Port: 1, TlsPort: 2, TlsCluster: c.encrypted, ClusterAnnouncePort: c.announced, ClusterAnnounceTlsPort: c.announcedTLS,
-		}}}}
+		m := &Node{membership: &Membership{cfg: &config.Config{
+			Port: 1, TlsPort: 2, TlsCluster: c.encrypted,
+			ClusterAnnouncePort: c.announced, ClusterAnnounceTlsPort: c.announcedTLS,
+		}}}
 		if s := m.settings(); s.Port != c.port || s.OtherPort != c.other {
 			t.Errorf("%+v: got %d and %d notifications", c, s.Port, s.OtherPort)
 		}

@@ -41,7 +41,7 @@ func (b *busLink) acceptPeer(in *bufio.Reader) {
 		}
 		delete(m.links, b.link)
 		b.stopWriter()
-		_ = m.membership.Poll.Adopt(b.conn, peerConn{}) // fails only during shutdown
+		_ = m.membership.engine.Poll.Adopt(b.conn, peerConn{}) // fails only during shutdown
 	})
 }
 
@@ -68,7 +68,7 @@ const (
 // checkSecret reads the greeting and the secret, and returns the reply.
 func (b *busLink) checkSecret(in *bufio.Reader) string {
 	remote, ok := b.conn.RemoteAddr().(*net.TCPAddr)
-	if !ok || b.m.membership.Ports.Protects(remote.AddrPort().Addr()) {
+	if !ok || b.m.membership.engine.Ports.Protects(remote.AddrPort().Addr()) {
 		return peerProtected
 	}
 	var want []byte

@@ -25,7 +25,7 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	case m == nil:
 		c.Error(errNoCluster)
 		return
-	case ms.IsReplica() && s.Roles.Master == nil:
+	case ms.engine.IsReplica() && s.Roles.Master == nil:
 		replyIfError(c, errSetSlotOnReplica)
 		return
 	}
@@ -99,7 +99,7 @@ func parseSetSlot(c *command.Ctx) (req cluster.SetSlotRequest, deadline int64, o
 
 // replicateSetSlot propagates the command to the replicas. The caller must hold the gate exclusively.
 func (m *Node) replicateSetSlot(c *command.Ctx) {
-	if m.membership.IsReplica() || !m.membership.masterRole.AllAcceptSetSlot() {
+	if m.membership.engine.IsReplica() || !m.membership.masterRole.AllAcceptSetSlot() {
 		return
 	}
 	c.W.LogTo = keyspace.ToReplicas
@@ -114,16 +114,16 @@ func (m *Node) applyAcknowledgedSetSlot(req cluster.SetSlotRequest) []byte {
 	err := error(nil)
 	done := false
 	for !done && err == nil {
-		gateErr := ms.WithGate(func(w *keyspace.Worker) {
+		gateErr := ms.engine.WithGate(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
 			switch {
 			case ms.scripts.Running != nil: // the data must not change until the script ends, so retry later
 				return
-			case ms.IsReplica(): // this node was demoted while it waited
+			case ms.engine.IsReplica(): // this node was demoted while it waited
 				err = errSetSlotOnReplica
 			default:
-				req.HasKeys = ms.Space.SlotLen(req.Slot) != 0
+				req.HasKeys = ms.space.SlotLen(req.Slot) != 0
 				m.Apply(w, func(s *cluster.State) { err = s.SetSlot(req) })
 			}
 			done = true

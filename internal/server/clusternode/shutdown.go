@@ -27,7 +27,7 @@ func (ms *Membership) FailoverOnShutdown() (await func()) {
 		return await
 	}
 	var successor *master.Replica
-	hasLegacy, end := false, ms.Changes.Stream.State().Offset
+	hasLegacy, end := false, ms.changes.Stream.State().Offset
 	ms.masterRole.Each(func(r *master.Replica) {
 		hasLegacy = hasLegacy || r.Node == ""
 		if r.State == master.Online && r.Acked.Load() == end {
@@ -36,15 +36,15 @@ func (ms *Membership) FailoverOnShutdown() (await func()) {
 	})
 	switch {
 	case hasLegacy: // the CLUSTER FAILOVER below goes to all replicas, and an old version would not understand it
-		ms.Log.Noticef("Unable to perform auto failover on shutdown since there are legacy replicas.")
+		ms.log.Noticef("Unable to perform auto failover on shutdown since there are legacy replicas.")
 		return await
 	case successor == nil:
-		ms.Log.Noticef("Unable to find a replica to perform the auto failover on shutdown.")
+		ms.log.Noticef("Unable to find a replica to perform the auto failover on shutdown.")
 		return await
 	}
-	ms.Changes.Replicate(-1, []byte("CLUSTER"), []byte("FAILOVER"), []byte("FORCE"),
+	ms.changes.Replicate(-1, []byte("CLUSTER"), []byte("FAILOVER"), []byte("FORCE"),
 		[]byte("REPLICAID"), []byte(successor.Node))
-	ms.Log.Noticef("Perform auto failover to replica %s on shutdown.", successor.Node)
+	ms.log.Noticef("Perform auto failover to replica %s on shutdown.", successor.Node)
 	return func() {
 		until := time.Now().Add(shutdownFailoverTimeout)
 		for time.Now().Before(until) && ms.isConnected(successor) {

@@ -32,7 +32,7 @@ var slotMetrics = []slotMetric{
 
 // usageMetric returns the value function for a metric that the event loops count.
 func usageMetric(field func(engine.SlotStats) int64) func(m *Node, c *command.Ctx, slot int) int64 {
-	return func(m *Node, _ *command.Ctx, slot int) int64 { return field(m.membership.SlotStats(slot)) }
+	return func(m *Node, _ *command.Ctx, slot int) int64 { return field(m.membership.engine.SlotStats(slot)) }
 }
 
 // enabledMetrics returns the metrics that the configuration enables.
@@ -102,7 +102,7 @@ func (m *Node) slotStats(c *command.Ctx) {
 
 func (m *Node) slotsOfShard(from, to int) (list []int) {
 	for slot := from; slot <= to; slot++ {
-		if m.membership.Slots.IsOurs(slot) {
+		if m.membership.engine.Slots.IsOurs(slot) {
 			list = append(list, slot)
 		}
 	}

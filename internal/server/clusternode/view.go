@@ -86,7 +86,7 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 	}
 	state := "ok"
 	// the event loops use Slots, which may lag behind s; report ok only if both are up
-	if s.Down() || m.membership.Slots.Down {
+	if s.Down() || m.membership.engine.Slots.Down {
 		state = "fail"
 	}
 	i := &infotext.Writer{}

@@ -95,9 +95,9 @@ func (s *Search) parseAggregate(ix *registry.Index, args [][]byte) (*aggregation
 // parseAggregateFor parses FT.AGGREGATE against the schema of one index generation (one version of the index), and
 // plans its pipeline.
 func (s *Search) parseAggregateFor(g *registry.Generation, args [][]byte) (*aggregation, error) {
-	a := &aggregation{rowsLeft: s.Cfg.SearchMaxAggregateResults, buffered: s.Cfg.SearchWorkers > 0}
+	a := &aggregation{rowsLeft: s.cfg.SearchMaxAggregateResults, buffered: s.cfg.SearchWorkers > 0}
 	a.steps.MaxLimit = a.rowsLeft
-	r := newRequest(args[0], g.Schema, s.Cfg)
+	r := newRequest(args[0], g.Schema, s.cfg)
 	for options := (newArgReader(args, 1)); options.Remaining() != 0; {
 		n, err := a.steps.ParseStep(options.Args[options.Pos:])
 		options.Pos += n
@@ -130,7 +130,7 @@ func (s *Search) parseAggregateFor(g *registry.Generation, args [][]byte) (*aggr
 // documents is a legitimate use, so the memory limit is raised by the size of the dataset.
 func (s *Search) budgetSteps(a *aggregation) {
 	a.steps.Budget = &a.budget
-	a.budget.AllowMemory(int(min(s.Space.UsedMemory(), math.MaxInt)))
+	a.budget.AllowMemory(int(min(s.space.UsedMemory(), math.MaxInt)))
 }
 
 // computedProperties returns the names of the properties that the search itself computes: vector distances and the

@@ -85,7 +85,7 @@ func (s *Search) aliasList(_ *engine.Session, c *command.Ctx) {
 	case s.Indexes.IsAlias(c.Args[1]):
 		c.Error(registry.ErrNoIndex(string(c.Args[1])))
 	case s.open(c, 1) != nil:
-		b := s.Cfg.NewBudget()
+		b := s.cfg.NewBudget()
 		replySet(&b, &c.Writer, s.Indexes.Lookup(c.Args[1]).Aliases)
 	}
 }

@@ -54,7 +54,7 @@ func (s *Search) routeInCluster(
 	switch {
 	case session.Auth.Peer:
 		onPeerRequest(session, c)
-	case s.Slots != nil && s.Slots.Sharded:
+	case s.engine.Slots != nil && s.engine.Slots.Sharded:
 		onClientRequest(session, c)
 	default:
 		return false
@@ -121,7 +121,7 @@ func (s *Search) gatherOnce(
 		if ix := s.Indexes.Lookup(argv[1]); ix != nil && !registry.MayRead(client, ix) {
 			err = errors.New(registry.ErrNoPermission)
 		} else if ix != nil {
-			ix.NoteUse(s.Space.Now())
+			ix.NoteUse(s.space.Now())
 			checksum = ix.Checksum()
 			q, err = parse(ix, argv[2:], out.Proto)
 		}
@@ -180,7 +180,7 @@ func (s *Search) parsePeerRequest(c *command.Ctx) (ix *registry.Index, req peerR
 		c.Error(command.ErrSyntax)
 		return nil, req
 	}
-	ix.NoteUse(s.Space.Now())
+	ix.NoteUse(s.space.Now())
 	s.Indexes.RemoveExpiredDocuments(ix, c.W)
 	return ix, req
 }

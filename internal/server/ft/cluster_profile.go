@@ -22,7 +22,7 @@ func (s *Search) profileCluster(session *engine.Session, c *command.Ctx) {
 			return nil, err
 		}
 		inner, err := s.parseClusterProfile(p, ix, args, proto)
-		s.Hooks.ReadCluster(func(state *cluster.State) { p.node = state.Self.ID })
+		s.engine.Hooks.ReadCluster(func(state *cluster.State) { p.node = state.Self.ID })
 		p.parseTime = time.Since(began)
 		return &clusterProfile{inner: inner, profile: p, began: began, queued: began.Sub(received)}, err
 	})
@@ -120,7 +120,7 @@ func (s *Search) profilePartial(session *engine.Session, c *command.Ctx) {
 		}
 		q, partial, err := s.parsePartialProfile(p, ix, args)
 		p.searchQuery, p.parseTime = q, time.Since(began)
-		s.Hooks.ReadCluster(func(inner *cluster.State) { p.node = inner.Self.ID })
+		s.engine.Hooks.ReadCluster(func(inner *cluster.State) { p.node = inner.Self.ID })
 		return q, func(v *document.Viewer, out *resp.Writer) {
 			began := time.Now()
 			out.Array(2)

@@ -222,7 +222,7 @@ func (s *Search) parameterValue(p parameter) string {
 	if p.name == "" {
 		return p.value
 	}
-	value := s.Cfg.Get(p.name)[0].Value
+	value := s.cfg.Get(p.name)[0].Value
 	switch {
 	case value == strconv.Itoa(config.MaxSearchRows):
 		return "unlimited"

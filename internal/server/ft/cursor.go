@@ -64,15 +64,15 @@ func (s *Search) openCursor(ix *registry.Index, a *aggregation) (*cursor, error)
 		c.count = defaultCursorCount
 	}
 	c.keysDeparted = s.peers.TrackDepartures()
-	c.maxIdle = s.Cfg.SearchCursorMaxIdle
+	c.maxIdle = s.cfg.SearchCursorMaxIdle
 	if wanted := a.steps.Cursor.MaxIdle; wanted != 0 {
 		c.maxIdle = min(c.maxIdle, wanted)
 	}
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if cs.count(ix) >= s.Cfg.SearchIndexCursorLimit {
+	if cs.count(ix) >= s.cfg.SearchIndexCursorLimit {
 		return nil, query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER INDEX_CURSOR_LIMIT of %d has been reached for an index",
-			s.Cfg.SearchIndexCursorLimit))
+			s.cfg.SearchIndexCursorLimit))
 	}
 	for c.id == 0 || cs.byID[c.id] != nil {
 		c.id = int64(rand.Int32()) // clients parse the ID as a signed 32-bit integer

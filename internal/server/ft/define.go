@@ -47,7 +47,7 @@ func (s *Search) bindDefinitions() {
 		}
 		handlers[name] = h
 	}
-	s.BindSessionless(handlers)
+	s.engine.BindSessionless(handlers)
 }
 
 const (

@@ -34,6 +34,6 @@ func (s *Search) dictDump(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	words := s.Indexes.DictionaryWords(string(c.Args[1]))
-	b := s.Cfg.NewBudget()
+	b := s.cfg.NewBudget()
 	replySet(&b, &c.Writer, words)
 }

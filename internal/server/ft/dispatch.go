@@ -76,7 +76,7 @@ func (s *Search) runInBackground(session *engine.Session, c *command.Ctx, g *reg
 		out := resp.Writer{Proto: proto}
 		func() {
 			defer s.Indexes.RecoverReply(&out, 0, g.IndexName())
-			replyFn(document.NewBackgroundViewer(w, s.Space.DB(0), s.Slots, s.scriptSuspended), &out)
+			replyFn(document.NewBackgroundViewer(w, s.space.DB(0), s.engine.Slots, s.scriptSuspended), &out)
 		}()
 		if keysDeparted != nil && keysDeparted() {
 			out.Buf = out.Buf[:0]
@@ -103,14 +103,14 @@ func (s *Search) instrument(g *registry.Generation, replyFn replyFunc) replyFunc
 
 // newViewer returns a Viewer for a worker that holds the gate.
 func (s *Search) newViewer(w *keyspace.Worker) *document.Viewer {
-	return document.NewViewer(w, s.Space.DB(0), s.Slots)
+	return document.NewViewer(w, s.space.DB(0), s.engine.Slots)
 }
 
 // scriptSuspended reports whether a long-running script is paused so that the server can send BUSY replies. Background
 // queries wait while that is so. It returns false during shutdown, so that they stop waiting. The caller must hold the
 // gate.
 func (s *Search) scriptSuspended() bool {
-	return s.Conditions.Any(engine.ScriptBusy) && s.peers.Context().Err() == nil
+	return s.engine.Conditions.Any(engine.ScriptBusy) && s.peers.Context().Err() == nil
 }
 
 // errKeysDeparted is the reply to a query whose keys migrated while it was running. A node that owns all slots of its

@@ -6,6 +6,7 @@ import (
 	"vermilion/internal/base/cores"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/search/index"
 	"vermilion/internal/server/engine"
@@ -18,7 +19,10 @@ import (
 
 // Search is the server subsystem that implements the FT.* commands.
 type Search struct {
-	*engine.Engine
+	engine *engine.Engine
+	cfg    *config.Config
+	space  *keyspace.Space
+
 	Indexes     *registry.Registry
 	peers       *scatter.Peers
 	coordinator *coordinator.Coordinator
@@ -34,14 +38,17 @@ type Search struct {
 
 // New creates the search subsystem of an engine and binds its commands.
 func New(e *engine.Engine, broker *pubsub.Broker) *Search {
-	s := &Search{Engine: e, broker: broker, threads: cores.NewPool(engine.MaxBackgroundReaders)}
+	s := &Search{
+		engine: e, cfg: e.Cfg, space: e.Space,
+		broker: broker, threads: cores.NewPool(engine.MaxBackgroundReaders),
+	}
 	s.cursors.mayRetain = e.MayRetain
 	s.queryWorkers = newWorkerPool(e, engine.MaxBackgroundReaders)
 	s.backfillWorker = newWorkerPool(e, 1)
 	s.Indexes = registry.New(e, s, s.backfillWorker)
 	s.peers = scatter.New(e, newWorkerPool(e, coordinatorWorkers))
-	s.coordinator = coordinator.New(s.Indexes, s.peers, s.queryWorkers, s.definitionHandlers())
-	s.watches = watch.NewManager(s.Indexes, s.peers, broker, s.queryWorkers)
+	s.coordinator = coordinator.New(e, s.Indexes, s.peers, s.queryWorkers, s.definitionHandlers())
+	s.watches = watch.NewManager(e, s.Indexes, s.peers, broker, s.queryWorkers)
 	e.Hooks.MustPostpone = s.awaitsIndex
 	if e.Cfg.Sentinel {
 		return s
@@ -79,7 +86,7 @@ func (s *Search) tick(w *keyspace.Worker, now time.Time) {
 	s.cursors.closeIdle(now)
 	s.cursors.closeLargest()
 	s.Indexes.Tick(w, now)
-	if s.Cfg.ClusterEnabled {
+	if s.cfg.ClusterEnabled {
 		s.coordinator.Tick(w, now)
 	}
 }
@@ -161,7 +168,7 @@ func (s *Search) handlers() map[string]engine.Handler {
 func (s *Search) open(c *command.Ctx, i int) *registry.Index {
 	ix := s.openWithoutKeepAlive(c, i)
 	if ix != nil {
-		ix.KeepAlive(s.Space.Now())
+		ix.KeepAlive(s.space.Now())
 	}
 	return ix
 }

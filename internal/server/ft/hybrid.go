@@ -240,9 +240,9 @@ func similarity(metric string, distance float64) float64 {
 // client unchanged.
 func (s *Search) parseHybrid(g *registry.Generation, args [][]byte) (*hybrid, error) {
 	h := &hybrid{fusion: fusion{constant: 60, alpha: 0.3, beta: 0.7, window: 20}}
-	h.steps.Hybrid, h.steps.MaxLimit = true, s.Cfg.SearchMaxSearchResults
+	h.steps.Hybrid, h.steps.MaxLimit = true, s.cfg.SearchMaxSearchResults
 	a := newArgReader(args, 0)
-	r := newRequest(nil, g.Schema, s.Cfg)
+	r := newRequest(nil, g.Schema, s.cfg)
 	r.Dialect = max(r.Dialect, 2)
 	if err := h.parseTextSubquery(a, r); err != nil {
 		return nil, err

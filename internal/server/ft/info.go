@@ -62,7 +62,7 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 
 // replyInfo writes the reply of FT.INFO. The caller must hold the gate.
 func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Generation, info registry.Info) {
-	b := s.Cfg.NewBudget()
+	b := s.cfg.NewBudget()
 	// The size of the reply is bounded by the size of the index definition, so it is enough to check the reply size
 	// limit once, at the end.
 	defer replyFits(&b, &c.Writer, c.Mark())
@@ -268,7 +268,7 @@ func (s *Search) replyStatistics(m *mapWriter, ix *registry.Index, g *registry.G
 		gcStats.end()
 	}
 	m.name("cursor_stats")
-	s.cursors.replyStats(m.c, ix, s.Cfg.SearchIndexCursorLimit)
+	s.cursors.replyStats(m.c, ix, s.cfg.SearchIndexCursorLimit)
 	if g.Schema.StopWords != nil {
 		m.name("stopwords_list").Array(len(g.Schema.StopWords))
 		for _, word := range g.Schema.StopWords {

@@ -33,7 +33,7 @@ type counters struct {
 
 // countQuery counts a query on an index. The caller must hold the gate.
 func (s *Search) countQuery(ix *registry.Index, dialect int) {
-	ix.NoteUse(s.Space.Now())
+	ix.NoteUse(s.space.Now())
 	ix.NoteDialect(dialect)
 	s.counters.queries.Add(1)
 }
@@ -240,7 +240,7 @@ func (s *Search) infoErrors(i *infotext.Writer) {
 	i.Num("search_errors_for_index_with_max_failures", int64(worst))
 	i.Num("search_OOM_indexing_failures_indexes_count", partial)
 	shardCounters := &s.counters
-	if !s.Cfg.ClusterEnabled {
+	if !s.cfg.ClusterEnabled {
 		shardCounters = new(counters)
 	}
 	infoQueryErrors(i, "search_shard_total_query_", new(counters), shardCounters)
@@ -251,7 +251,7 @@ func (s *Search) infoErrors(i *infotext.Writer) {
 // here.
 func (s *Search) infoCoordinatorErrors(i *infotext.Writer) {
 	execCounters := &s.counters
-	if s.Cfg.ClusterEnabled {
+	if s.cfg.ClusterEnabled {
 		execCounters = new(counters)
 	}
 	infoQueryErrors(i, "search_coord_total_query_", &s.counters, execCounters)
@@ -289,6 +289,6 @@ func (s *Search) infoConfiguration(i *infotext.Writer) {
 		{"max_doc_table_size", "max-doctablesize"}, {"gc_scan_size", "gc-scan-size"},
 		{"default_scorer", "default-scorer"},
 	} {
-		i.Word("search_"+p.name, s.Cfg.Get("search-" + p.parameter)[0].Value)
+		i.Word("search_"+p.name, s.cfg.Get("search-" + p.parameter)[0].Value)
 	}
 }

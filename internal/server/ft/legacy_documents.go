@@ -50,7 +50,7 @@ func (s *Search) openForDocuments(c *command.Ctx, minArgs int) *registry.Index {
 		return nil
 	}
 	if ix != nil {
-		ix.NoteUse(s.Space.Now())
+		ix.NoteUse(s.space.Now())
 	}
 	return ix
 }
@@ -62,7 +62,7 @@ func (s *Search) add(c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	c.Keys = []keyspace.Key{s.Space.Key(c.Args[2])} // the gate is held exclusively, so no key lock is needed
+	c.Keys = []keyspace.Key{s.space.Key(c.Args[2])} // the gate is held exclusively, so no key lock is needed
 	a, err := parseAdd(c.Args[3:])
 	if err == nil {
 		err = s.checkAdd(c, ix, a)
@@ -193,7 +193,7 @@ func (s *Search) setHash(c *command.Ctx, a *addRequest) {
 		return
 	}
 	set := command.Ctx{Args: argv, Row: row, Keys: c.Keys, DB: c.DB, W: c.W, Cfg: c.Cfg, MustObey: true}
-	s.Handler(row)(&set)
+	s.engine.Handler(row)(&set)
 }
 
 // deleteDocument handles FT.DEL index key [DD].
@@ -205,7 +205,7 @@ func (s *Search) deleteDocument(c *command.Ctx) {
 	propagateByName(c, ix)
 	row := cmdtable.Lookup([]byte("del"))
 	deletion := command.Ctx{Args: c.Args[1:3], Row: row, Keys: c.Keys, DB: c.DB, W: c.W, Cfg: c.Cfg}
-	s.Handler(row)(&deletion)
+	s.engine.Handler(row)(&deletion)
 	c.Buf = append(c.Buf, deletion.Buf...)
 }
 

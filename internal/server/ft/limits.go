@@ -15,9 +15,9 @@ type searchLimits struct {
 
 // searchLimits returns the limits for a command that starts now. The caller must hold the gate.
 func (s *Search) searchLimits() *searchLimits {
-	l := &searchLimits{budget: s.Cfg.NewBudget()}
-	if s.Cfg.SearchTimeout != 0 {
-		l.deadline = time.Now().Add(time.Duration(configuredTimeout(s.Cfg)) * time.Millisecond)
+	l := &searchLimits{budget: s.cfg.NewBudget()}
+	if s.cfg.SearchTimeout != 0 {
+		l.deadline = time.Now().Add(time.Duration(configuredTimeout(s.cfg)) * time.Millisecond)
 	}
 	return l
 }

@@ -50,7 +50,7 @@ func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 // parseProfileOptions parses the arguments between the index name and the query. It returns the remaining arguments,
 // starting with the query.
 func (s *Search) parseProfileOptions(args [][]byte) (p *profile, rest [][]byte, err error) {
-	p = &profile{showTimes: s.Cfg.SearchPrintProfileClock, isSearch: command.EqualFold(args[0], "search")}
+	p = &profile{showTimes: s.cfg.SearchPrintProfileClock, isSearch: command.EqualFold(args[0], "search")}
 	p.isHybrid = command.EqualFold(args[0], "hybrid")
 	if !p.isSearch && !p.isHybrid && !command.EqualFold(args[0], "aggregate") {
 		return nil, nil, query.Error("No `SEARCH`, `AGGREGATE`, or `HYBRID` provided")

@@ -44,7 +44,7 @@ const infoWaitMillis = 100
 // has lasted longer than the command may wait. The cron retries postponed commands periodically, so the command runs
 // soon after that time.
 func (s *Search) awaitsIndex(row *cmdtable.Row, argv [][]byte) bool {
-	g, limit := s.unreadyGeneration(row, argv), int64(s.Cfg.SearchTimeout)
+	g, limit := s.unreadyGeneration(row, argv), int64(s.cfg.SearchTimeout)
 	if row.Name == "ft.info" {
 		g, limit = s.rebuildingGeneration(argv), infoWaitMillis
 	}

@@ -13,7 +13,7 @@ import (
 // After a panic in a query, an error replaces the partial reply.
 func TestPanicBecomesErrorReply(t *testing.T) {
 	e := &engine.Engine{Log: logfile.New()}
-	s, c := &Search{Engine: e, Indexes: registry.New(e, nil, nil)}, &command.Ctx{Row: &cmdtable.Row{}}
+	s, c := &Search{engine: e, Indexes: registry.New(e, nil, nil)}, &command.Ctx{Row: &cmdtable.Row{}}
 	c.OK()
 	s.guarded(func(_ *engine.Session, c *command.Ctx) {
 		c.Array(2)

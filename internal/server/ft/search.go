@@ -132,7 +132,7 @@ func (s *Search) parseSearch(ix *registry.Index, args [][]byte) (*searchQuery, e
 
 // parseSearchFor is like parseSearch for one generation.
 func (s *Search) parseSearchFor(g *registry.Generation, args [][]byte) (*searchQuery, error) {
-	r, err := parseRequest(args, g.Schema, s.Cfg)
+	r, err := parseRequest(args, g.Schema, s.cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -164,8 +164,8 @@ func (s *Search) newSearchQuery(g *registry.Generation, r *request) (q *searchQu
 		r.withCount = r.Dialect < 4
 	}
 	q.unranked = !r.withCount && r.sortBy == "" && !query.HasTextTerms(q.root) && len(query.DistanceFields(q.root)) == 0
-	if s.Cfg.Maxmemory > 0 && s.Cfg.SearchOnOom != config.OnOOMIgnore && s.MemoryOverLimit() >= 0 {
-		q.onOOM = s.Cfg.SearchOnOom
+	if s.cfg.Maxmemory > 0 && s.cfg.SearchOnOom != config.OnOOMIgnore && s.engine.MemoryOverLimit() >= 0 {
+		q.onOOM = s.cfg.SearchOnOom
 		// An empty result from this master would make the cluster-wide result incomplete without any error.
 		if r.inCluster {
 			q.onOOM = config.OnOOMFail

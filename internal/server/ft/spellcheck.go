@@ -61,7 +61,7 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 	sp.fullScoreInfo = slices.ContainsFunc(c.Args[3:], func(arg []byte) bool {
 		return command.EqualFold(arg, "fullscoreinfo")
 	})
-	ix.NoteUse(s.Space.Now())
+	ix.NoteUse(s.space.Now())
 	ix.NoteDialect(sp.dialect)
 	s.runQuery(session, c, g, func(_ *document.Viewer, out *resp.Writer) {
 		sp.documents = g.Core.NumDocs()
@@ -81,7 +81,7 @@ func (sp *spellcheckQuery) corrector(core *index.Index) correctFunc {
 
 // parseSpellcheck parses the arguments of FT.SPELLCHECK after the index name. Unknown arguments are ignored.
 func (s *Search) parseSpellcheck(g *registry.Generation, args [][]byte) (*spellcheckQuery, error) {
-	o := query.Options{Schema: g.Schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, KeepStopWords: true}
+	o := query.Options{Schema: g.Schema, Dialect: s.cfg.SearchDefaultDialect, Slop: -1, KeepStopWords: true}
 	sp := &spellcheckQuery{searchLimits: s.searchLimits(), distance: 1, seen: map[[2]string]bool{}}
 	var withParams request
 	for a := newArgReader(args, 1); a.Remaining() > 0; {

@@ -52,7 +52,7 @@ func (s *Search) synDump(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	all := maps.Collect(ix.Newest().Schema.Synonyms.All())
-	b, startOffset := s.Cfg.NewBudget(), c.Mark()
+	b, startOffset := s.cfg.NewBudget(), c.Mark()
 	c.Map(len(all))
 	for _, word := range slices.Sorted(maps.Keys(all)) {
 		c.BulkString(word)

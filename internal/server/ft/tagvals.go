@@ -32,7 +32,7 @@ func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	b := s.Cfg.NewBudget()
+	b := s.cfg.NewBudget()
 	s.runQuery(session, c, g, func(v *document.Viewer, out *resp.Writer) { replySet(&b, out, g.TagValues(v, field)) })
 }
 
@@ -53,7 +53,7 @@ func tagField(g *registry.Generation, name []byte) (int, error) {
 func (s *Search) tagvalsCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
 		_, err := tagField(ix.Current(), args[0])
-		b := s.Cfg.NewBudget()
+		b := s.cfg.NewBudget()
 		return mergeFunc(func(partials []resp.Value, out *resp.Writer) {
 			var tags [][]byte
 			for _, partial := range partials {

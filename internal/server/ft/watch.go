@@ -52,7 +52,7 @@ func (s *Search) parseWatch(g *registry.Generation, argv [][]byte) (*watch.Query
 	for i, a := range argv {
 		args[i] = bytes.Clone(a)
 	}
-	r := newRequest(args[0], g.Schema, s.Cfg)
+	r := newRequest(args[0], g.Schema, s.cfg)
 	for options := newArgReader(args, 1); options.Remaining() != 0; {
 		var err error
 		switch word := options.Next(); strings.ToUpper(string(word)) {

@@ -33,10 +33,10 @@ type loopLoad struct{ clients, commands, reads int64 }
 func (o *Observer) takeCensus(w *keyspace.Worker) {
 	c := &o.census
 	clear(c.errors)
-	*c = census{loops: c.loops, errors: c.errors, lua: o.Scripts.SharedMemory()}
+	*c = census{loops: c.loops, errors: c.errors, lua: o.scripts.SharedMemory()}
 	w.VisitAll(func(other *keyspace.Worker) {
 		c.keys.Add(&other.Stats)
-		if l := o.LoopOf(other); l != nil {
+		if l := o.engine.LoopOf(other); l != nil {
 			o.addToCensus(l)
 		}
 	})
@@ -53,11 +53,11 @@ func (o *Observer) addToCensus(l *engine.Loop) {
 		c.errors[code] += n
 	}
 	c.changes += l.Worker.Dirty
-	c.lua.Add(o.Scripts.LoopMemory(l))
+	c.lua.Add(o.scripts.LoopMemory(l))
 	pinned, pinnedOnly := l.PinnedBytes()
 	c.pinned += pinned
 	c.pinnedOnly += pinnedOnly
-	if session := o.Diagnostics.HotKeys; session != nil {
+	if session := o.engine.Diagnostics.HotKeys; session != nil {
 		c.hotKeysOverheadNs += session.Tallies[l.Index].OverheadNs
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // latencyHistogram implements LATENCY HISTOGRAM. It runs with the gate held exclusively.
 func (o *Observer) latencyHistogram(s *engine.Session, c *command.Ctx) {
-	stats := o.CommandStats(c.W, true)
+	stats := o.engine.CommandStats(c.W, true)
 	n, mark := 0, c.Mark()
 	show := func(id int, name string) {
 		if t := stats.Total(id); t.Hist != nil {
@@ -33,10 +33,10 @@ func (o *Observer) latencyHistogram(s *engine.Session, c *command.Ctx) {
 // histogramRows returns the rows (command table entries) of the named commands, or of all commands if names is empty.
 func (o *Observer) histogramRows(names [][]byte) (rows []*cmdtable.Row) {
 	if len(names) == 0 {
-		return o.BuiltinCommands().All()
+		return o.engine.BuiltinCommands().All()
 	}
 	for _, name := range names {
-		if row := o.Commands.LookupFullName(name); row != nil {
+		if row := o.engine.Commands.LookupFullName(name); row != nil {
 			rows = append(rows, row)
 		}
 	}

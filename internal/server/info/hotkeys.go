@@ -23,13 +23,13 @@ func (o *Observer) hotkeysHandlers() map[string]engine.Handler {
 
 // hotKeysActive reports whether a tracking session is running.
 func (o *Observer) hotKeysActive(now int64) bool {
-	return o.Diagnostics.HotKeys != nil && o.Diagnostics.HotKeys.Active(now)
+	return o.engine.Diagnostics.HotKeys != nil && o.engine.Diagnostics.HotKeys.Active(now)
 }
 
 // startHotKeys implements HOTKEYS START METRICS n metric ... [COUNT n] [DURATION seconds] [SAMPLE n] [SLOTS n slot
 // ...].
 func (o *Observer) startHotKeys(c *command.Ctx) {
-	if o.Diagnostics.KeyUses != nil {
+	if o.engine.Diagnostics.KeyUses != nil {
 		c.Error("ERR continuous hot key tracking is enabled; " +
 			"set hotkeys-top-k to 0 to use HOTKEYS START")
 		return
@@ -41,7 +41,7 @@ func (o *Observer) startHotKeys(c *command.Ctx) {
 	session := &hotkeys.Session{Options: hotkeys.Options{Count: 10, Sample: 1}, Began: c.Now()}
 	if next, ok := metricArgs(c, &session.Options); ok && o.sessionArgs(c, session, next) {
 		o.hotKeysStartCPU = cpuTimes()[0]
-		o.SetHotKeysSession(session)
+		o.engine.SetHotKeysSession(session)
 		c.OK()
 	}
 }
@@ -112,7 +112,7 @@ func (o *Observer) sessionArgs(c *command.Ctx, session *hotkeys.Session, i int) 
 // slotsArg parses SLOTS n slot ... starting at argument i. isDuplicate is true if SLOTS was already given.
 func (o *Observer) slotsArg(c *command.Ctx, i int, isDuplicate bool) (slots []int, ok bool) {
 	switch {
-	case o.Slots == nil:
+	case o.engine.Slots == nil:
 		c.Error("ERR SLOTS parameter cannot be used in non-cluster mode")
 		return nil, false
 	case isDuplicate:
@@ -137,7 +137,7 @@ func (o *Observer) slotsArg(c *command.Ctx, i int, isDuplicate bool) (slots []in
 		case slot < 0 || slot >= cluster.Slots:
 			c.Error(text)
 			return nil, false
-		case o.Slots.Owner[slot] != o.Slots.Self:
+		case o.engine.Slots.Owner[slot] != o.engine.Slots.Self:
 			c.Error("ERR slot " + string(c.Args[i]) + " not handled by this node")
 			return nil, false
 		case slices.Contains(slots, int(slot)):
@@ -165,14 +165,14 @@ func (o *Observer) stopHotKeys(c *command.Ctx) {
 		c.Null()
 		return
 	}
-	o.Diagnostics.HotKeys.Ends = c.Now()
-	o.SetHotKeysSession(nil)
+	o.engine.Diagnostics.HotKeys.Ends = c.Now()
+	o.engine.SetHotKeysSession(nil)
 	c.OK()
 }
 
 func (o *Observer) resetHotKeys(c *command.Ctx) {
-	if o.Diagnostics.KeyUses != nil {
-		o.ResetKeyUses(false)
+	if o.engine.Diagnostics.KeyUses != nil {
+		o.engine.ResetKeyUses(false)
 		c.OK()
 		return
 	}
@@ -181,8 +181,8 @@ func (o *Observer) resetHotKeys(c *command.Ctx) {
 		return
 	}
 	// The session may have timed out without HOTKEYS STOP, so some event loops may still refer to it.
-	o.SetHotKeysSession(nil)
-	o.Diagnostics.HotKeys = nil
+	o.engine.SetHotKeysSession(nil)
+	o.engine.Diagnostics.HotKeys = nil
 	c.OK()
 }
 
@@ -190,8 +190,8 @@ func (o *Observer) resetHotKeys(c *command.Ctx) {
 // other nodes. If continuous tracking is enabled (hotkeys-top-k), the reply has Valkey's format instead, with one map
 // per key.
 func (o *Observer) getHotKeys(c *command.Ctx) {
-	if o.Diagnostics.KeyUses != nil {
-		rates := o.Diagnostics.KeyUses.Result(c.Now(), o.Space.Flushes)
+	if o.engine.Diagnostics.KeyUses != nil {
+		rates := o.engine.Diagnostics.KeyUses.Result(c.Now(), o.space.Flushes)
 		c.Array(len(rates))
 		for _, k := range rates {
 			c.Map(3)
@@ -204,7 +204,7 @@ func (o *Observer) getHotKeys(c *command.Ctx) {
 		}
 		return
 	}
-	s := o.Diagnostics.HotKeys
+	s := o.engine.Diagnostics.HotKeys
 	if s == nil {
 		c.Null()
 		return
@@ -256,8 +256,8 @@ func (o *Observer) getHotKeys(c *command.Ctx) {
 
 // infoHotKeys writes the Hotkeys section, which is empty if there is no tracking session.
 func (o *Observer) infoHotKeys(i *infotext.Writer) {
-	if o.Diagnostics.HotKeys != nil {
-		i.Num("hotkeys-tracking-active", infotext.Flag(o.Diagnostics.HotKeys.Active(i.Worker.Now)))
+	if o.engine.Diagnostics.HotKeys != nil {
+		i.Num("hotkeys-tracking-active", infotext.Flag(o.engine.Diagnostics.HotKeys.Active(i.Worker.Now)))
 		i.Num("hotkeys-cmd-cpu-time", o.census.hotKeysOverheadNs/1e6)
 	}
 }
@@ -277,7 +277,7 @@ func (o *Observer) replySlots(c *command.Ctx, slots []int) {
 		set.Add(slot)
 	}
 	for slot := 0; slots == nil && slot < cluster.Slots; slot++ {
-		if o.Slots == nil || o.Slots.Owner[slot] == o.Slots.Self {
+		if o.engine.Slots == nil || o.engine.Slots.Owner[slot] == o.engine.Slots.Self {
 			set.Add(slot)
 		}
 	}

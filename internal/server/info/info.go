@@ -27,7 +27,6 @@ import (
 
 // Subsystems lists the subsystems that an Observer reports on.
 type Subsystems struct {
-	*engine.Engine
 	Broker         *pubsub.Broker
 	Tracking       *tracking.Tracking
 	MigrateSockets *keymigration.Migrator
@@ -42,7 +41,22 @@ type Subsystems struct {
 
 // Observer implements the monitoring commands and the metrics endpoint.
 type Observer struct {
-	Subsystems
+	engine *engine.Engine
+	cfg    *config.Config
+	space  *keyspace.Space
+
+	// These fields are copied from Subsystems.
+	broker         *pubsub.Broker
+	tracking       *tracking.Tracking
+	migrateSockets *keymigration.Migrator
+	scripts        *scripting.Scripting
+	search         *ft.Search
+	persist        *persistence.Persistence
+	replicas       *master.Master
+	master         *replica.Replicator
+	membership     *clusternode.Membership
+	group          *raftnode.Group
+
 	runID           string
 	pid             int
 	execPath        string
@@ -62,24 +76,27 @@ type Observer struct {
 }
 
 // New returns an Observer and registers its command handlers.
-func New(subsystems Subsystems) *Observer {
+func New(e *engine.Engine, s Subsystems) *Observer {
 	o := &Observer{
-		Subsystems: subsystems, runID: replication.NewID(),
-		keysizesCache: make([]estimate, subsystems.Space.Databases()),
+		engine: e, cfg: e.Cfg, space: e.Space,
+		broker: s.Broker, tracking: s.Tracking, migrateSockets: s.MigrateSockets, scripts: s.Scripts, search: s.Search,
+		persist: s.Persist, replicas: s.Replicas, master: s.Master, membership: s.Membership, group: s.Group,
+		runID:         replication.NewID(),
+		keysizesCache: make([]estimate, e.Space.Databases()),
 		pid:           os.Getpid(), execPath: executable(), system: systemName(), memory: systemMemory(),
 	}
-	o.census = census{loops: make([]loopLoad, len(o.Loops)), errors: map[string]int64{}}
-	o.recentClients = make([]recentClientCounts, len(o.Loops))
-	o.recentTTLs = make([]ttlEstimate, o.Space.Databases())
+	o.census = census{loops: make([]loopLoad, len(e.Loops)), errors: map[string]int64{}}
+	o.recentClients = make([]recentClientCounts, len(e.Loops))
+	o.recentTTLs = make([]ttlEstimate, e.Space.Databases())
 	o.sections = o.infoSections()
-	o.Hooks.CrashInfo = o.infoAtCrash
-	subsystems.Cfg.OnChange(func() error {
-		if o.Poll == nil || o.ListenMetrics() == nil {
+	e.Hooks.CrashInfo = o.infoAtCrash
+	e.Cfg.OnChange(func() error {
+		if o.engine.Poll == nil || o.ListenMetrics() == nil {
 			return nil
 		}
 		return config.Refusal("Unable to listen on this port. Check server logs.")
 	}, "metrics-port", "metrics-bind")
-	o.Bind(o.infoHandlers(), o.latencyHandlers(), o.memoryHandlers(), o.hotkeysHandlers(), slowlogHandlers)
+	e.Bind(o.infoHandlers(), o.latencyHandlers(), o.memoryHandlers(), o.hotkeysHandlers(), slowlogHandlers)
 	return o
 }
 
@@ -129,10 +146,10 @@ func (o *Observer) infoSections() []Section {
 		{Title: "Streams", write: o.infoStreams},
 		{Title: "Debug", usesCensus: true, write: o.infoDebug, explicitOnly: true},
 	}
-	if o.Group != nil {
-		sections = append(sections, Section{Title: "Raft", standard: true, write: o.Group.Info})
+	if o.group != nil {
+		sections = append(sections, Section{Title: "Raft", standard: true, write: o.group.Info})
 	}
-	for _, s := range o.Search.Sections() {
+	for _, s := range o.search.Sections() {
 		sections = append(sections, Section{Title: s.Title, write: s.Write, search: true})
 	}
 	for i := range sections {
@@ -150,8 +167,8 @@ func (o *Observer) infoCommand(s *engine.Session, c *command.Ctx) {
 	wanted := wantedSections(c.Args[1:])
 	c.W.Survey(func() {
 		// While the survey waited for its turn, a slow script may have started and been suspended halfway.
-		if !c.W.GateClosed() && o.Conditions.Any(engine.ScriptBusy) {
-			c.Error(o.Hooks.Scripts.BusyError())
+		if !c.W.GateClosed() && o.engine.Conditions.Any(engine.ScriptBusy) {
+			c.Error(o.engine.Hooks.Scripts.BusyError())
 			return
 		}
 		o.text = o.appendInfo(o.text[:0], c.W, wanted)
@@ -210,7 +227,7 @@ func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, filter func(*Sect
 	hasCensus := false
 	for n := range o.sections {
 		s := &o.sections[n]
-		if !filter(s) || (s.valkey && o.Cfg.Compatibility != config.ValkeyCompatible) {
+		if !filter(s) || (s.valkey && o.cfg.Compatibility != config.ValkeyCompatible) {
 			continue
 		}
 		if s.usesCensus && !hasCensus {

@@ -102,10 +102,10 @@ func (e *estimate) valid(current dataVersion) bool {
 func (o *Observer) infoKeysizes(i *infotext.Writer) {
 	version := dataVersion{
 		changes: o.census.changes, expiredElements: o.census.keys.ExpiredElements,
-		tracksMemory: engine.TracksKeyMemory(o.Cfg),
+		tracksMemory: engine.TracksKeyMemory(o.cfg),
 	}
-	for n := range o.Space.Databases() {
-		version.keys = o.Space.DB(n).Len()
+	for n := range o.space.Databases() {
+		version.keys = o.space.DB(n).Len()
 		switch e := &o.keysizesCache[n]; {
 		case version.keys == 0:
 		case e.valid(version):
@@ -120,7 +120,7 @@ func (o *Observer) infoKeysizes(i *infotext.Writer) {
 
 // writeSizes writes the INFO keysizes lines for database n.
 func (o *Observer) writeSizes(i *infotext.Writer, n int) {
-	lengths, memory := o.valueSizes(i.Worker, o.Space.DB(n))
+	lengths, memory := o.valueSizes(i.Worker, o.space.DB(n))
 	for t, sized := range sizedTypes {
 		if text := lengths[t].String(); text != "" {
 			i.Word(fmt.Sprintf("db%d_distrib_%s_%s", n, sized.plural, sized.unit), text)
@@ -136,7 +136,7 @@ func (o *Observer) writeSizes(i *infotext.Writer, n int) {
 // valueSizes returns histograms of length and memory use for each of sizedTypes.
 func (o *Observer) valueSizes(w *keyspace.Worker, db *keyspace.DB) (lengths, memory []sizeHistogram) {
 	lengths, memory = make([]sizeHistogram, len(sizedTypes)), make([]sizeHistogram, len(sizedTypes))
-	measured := engine.TracksKeyMemory(o.Cfg)
+	measured := engine.TracksKeyMemory(o.cfg)
 	sampleValues(w, db, func(a *arena.Arena, r arena.Ref, e entry.Entry, weight int) {
 		for t, sized := range sizedTypes {
 			if sized.Type != e.Type() {

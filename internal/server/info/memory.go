@@ -54,26 +54,26 @@ func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 	num("total.allocated", m.used)
 	num("startup.allocated", m.startup)
 	num("replication.backlog", m.backlog)
-	if o.Cfg.Compatibility == config.ValkeyCompatible {
+	if o.cfg.Compatibility == config.ValkeyCompatible {
 		num("replicas.repl.buffer", m.syncBuffer)
 	} else {
 		num("replica.fullsync.buffer", m.syncBuffer)
 	}
 	num("clients.slaves", m.replicas)
 	num("clients.normal", m.clients)
-	if o.Cfg.Compatibility != config.ValkeyCompatible {
+	if o.cfg.Compatibility != config.ValkeyCompatible {
 		num("clients.normal.shared", o.census.pinned)
 		num("clients.normal.unshared", o.census.pinnedOnly)
 	}
-	num("cluster.links", o.Membership.ClusterMemory())
+	num("cluster.links", o.membership.ClusterMemory())
 	num("aof.buffer", m.aofBuffer)
 	code := o.census.lua
 	num("lua.caches", code.Scripts)
 	num("functions.caches", code.Functions)
 	num("script.VMs", code.ScriptsVM+code.FunctionsVM)
 	tables := 0
-	for n := range o.Space.Databases() {
-		size := o.Space.DB(n).Size(c.W)
+	for n := range o.space.Databases() {
+		size := o.space.DB(n).Size(c.W)
 		if size.Keys == 0 {
 			continue
 		}
@@ -156,7 +156,7 @@ var findings = []finding{
 // memoryDoctor implements MEMORY DOCTOR. It runs with the gate held exclusively.
 func (o *Observer) memoryDoctor(s *engine.Session, c *command.Ctx) {
 	m := o.collectMemory(c.W)
-	c.Verbatim("txt", diagnose(&m, len(o.Clients())))
+	c.Verbatim("txt", diagnose(&m, len(o.engine.Clients())))
 }
 
 func diagnose(m *memoryReport, clients int) []byte {

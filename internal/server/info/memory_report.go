@@ -28,26 +28,26 @@ type memoryReport struct {
 
 // collectMemory builds a memory report. w must run a survey or hold the gate exclusively.
 func (o *Observer) collectMemory(w *keyspace.Worker) (m memoryReport) {
-	m.used = o.UsedMemory()
-	m.peak, m.startup = o.PeakMemory(m.used), o.Counters.StartMemory
+	m.used = o.engine.UsedMemory()
+	m.peak, m.startup = o.engine.PeakMemory(m.used), o.engine.Counters.StartMemory
 	m.overhead = m.startup
-	m.clients, _ = o.ClientMemory()
-	m.notEvictable = o.NotCountedMemory()
-	if o.Replicas.Count() != 0 {
-		m.replicas = o.ReplicaBufferMemory()
+	m.clients, _ = o.engine.ClientMemory()
+	m.notEvictable = o.engine.NotCountedMemory()
+	if o.replicas.Count() != 0 {
+		m.replicas = o.engine.ReplicaBufferMemory()
 	}
-	m.backlog = o.Changes.Stream.Memory() - m.replicas
-	o.Replicas.Visit(w, func(r *master.Replica) { // move replicas out of the client total
+	m.backlog = o.engine.Changes.Stream.Memory() - m.replicas
+	o.replicas.Visit(w, func(r *master.Replica) { // move replicas out of the client total
 		m.clients -= r.MemoryUsage()
 		m.replicas += r.MemoryUsage()
 	})
-	m.syncBuffer = o.Master.BufferedBytes()
-	m.overhead += m.clients + m.backlog + m.replicas + m.syncBuffer + o.Scripts.Lua.CodeBytes()
-	if log := o.Persist.AOF.Log; log != nil {
+	m.syncBuffer = o.master.BufferedBytes()
+	m.overhead += m.clients + m.backlog + m.replicas + m.syncBuffer + o.scripts.Lua.CodeBytes()
+	if log := o.persist.AOF.Log; log != nil {
 		m.aofBuffer = int64(log.Stats().BufferLength)
 	}
-	for n := range o.Space.Databases() {
-		size := o.Space.DB(n).Size(w)
+	for n := range o.space.Databases() {
+		size := o.space.DB(n).Size(w)
 		m.keys += size.Keys
 		m.overhead += int64(size.KeyTableBytes + size.ExpiryTableBytes)
 	}
@@ -103,7 +103,7 @@ func ratio(a, b int64) float64 {
 }
 
 func (o *Observer) infoMemory(i *infotext.Writer) {
-	cfg, m := o.Cfg, o.collectMemory(i.Worker)
+	cfg, m := o.cfg, o.collectMemory(i.Worker)
 	writeSize := func(name string, n int64) {
 		i.Num(name, n)
 		i.Human(name+"_human", n)
@@ -111,7 +111,7 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	writeSize("used_memory", m.used)
 	writeSize("used_memory_rss", m.rss)
 	writeSize("used_memory_peak", m.peak)
-	i.Num("used_memory_peak_time", o.Counters.PeakTime.Load())
+	i.Num("used_memory_peak_time", o.engine.Counters.PeakTime.Load())
 	i.Float("used_memory_peak_perc", m.peakPerc, "%")
 	i.Num("used_memory_overhead", m.overhead)
 	i.Num("used_memory_startup", m.startup)
@@ -122,7 +122,7 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	i.Num("allocator_resident", m.resident)
 	i.Num("allocator_muzzy", 0) // specific to jemalloc
 	writeSize("total_system_memory", o.memory)
-	engine := o.Scripts.Lua
+	engine := o.scripts.Lua
 	code := o.census.lua
 	i.Nums(code.ScriptsVM, "used_memory_lua", "used_memory_vm_eval")
 	i.Human("used_memory_lua_human", code.ScriptsVM)
@@ -146,7 +146,7 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	i.Num("mem_fragmentation_bytes", m.rss-m.used)
 	i.Num("mem_not_counted_for_evict", m.notEvictable)
 	i.Num("mem_replication_backlog", m.backlog)
-	i.Num("mem_total_replication_buffers", o.Changes.Stream.Memory()+m.syncBuffer)
+	i.Num("mem_total_replication_buffers", o.engine.Changes.Stream.Memory()+m.syncBuffer)
 	if cfg.Compatibility == config.ValkeyCompatible {
 		i.Num("mem_replicas_repl_buffer", m.syncBuffer)
 	} else {
@@ -156,11 +156,11 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	i.Num("mem_clients_normal", m.clients)
 	i.Num("mem_clients_normal_shared", o.census.pinned)
 	i.Num("mem_clients_normal_unshared", o.census.pinnedOnly)
-	i.Num("mem_cluster_links", o.Membership.ClusterMemory())
+	i.Num("mem_cluster_links", o.membership.ClusterMemory())
 	i.Num("mem_aof_buffer", m.aofBuffer)
 	i.Word("mem_allocator", config.Allocator)
 	i.Num("mem_overhead_db_hashtable_rehashing", 0) // hash tables grow one bucket at a time, without a rehashing phase
 	i.Num("active_defrag_running", 0)
-	i.Num("lazyfree_pending_objects", o.Space.LazyFreePending())
+	i.Num("lazyfree_pending_objects", o.space.LazyFreePending())
 	i.Num("lazyfreed_objects", o.census.keys.LazyFreed)
 }

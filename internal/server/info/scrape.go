@@ -32,15 +32,15 @@ import (
 func (o *Observer) ListenMetrics() (err error) {
 	m := &o.metrics
 	m.close()
-	if o.Cfg.MetricsPort == 0 || o.WithGateDisabled() {
+	if o.cfg.MetricsPort == 0 || o.engine.WithGateDisabled() {
 		return nil
 	}
-	m.listener, err = net.Listen("tcp", net.JoinHostPort(o.Cfg.MetricsBind, strconv.Itoa(o.Cfg.MetricsPort)))
+	m.listener, err = net.Listen("tcp", net.JoinHostPort(o.cfg.MetricsBind, strconv.Itoa(o.cfg.MetricsPort)))
 	if err != nil {
 		m.listener = nil // ensure that the interface value is nil
-		o.Log.Warningf("Warning: Could not create the listening socket for metrics: %v", err)
+		o.engine.Log.Warningf("Warning: Could not create the listening socket for metrics: %v", err)
 		return &listen.ListenError{Text: fmt.Sprintf("Failed listening on port %d (metrics), aborting.",
-			o.Cfg.MetricsPort)}
+			o.cfg.MetricsPort)}
 	}
 	go o.serveMetrics(m.listener)
 	return nil
@@ -55,11 +55,11 @@ func (m *metricsEndpoint) close() {
 
 // StopMetrics shuts down the endpoint permanently. The caller must not hold the gate.
 func (o *Observer) StopMetrics() {
-	_ = o.WithGate(func(w *keyspace.Worker) { // fails only if already stopped
+	_ = o.engine.WithGate(func(w *keyspace.Worker) { // fails only if already stopped
 		w.CloseGate()
 		defer w.OpenGate()
 		o.metrics.close()
-		o.DisableWithGate()
+		o.engine.DisableWithGate()
 	})
 }
 
@@ -113,21 +113,21 @@ func (o *Observer) page(path string) (status int, body []byte) {
 		}
 		return ok, f.text()
 	case "/healthz": // takes the gate in shared mode, so that a stuck server fails the check
-		err := o.WithGate(func(*keyspace.Worker) {})
+		err := o.engine.WithGate(func(*keyspace.Worker) {})
 		switch {
 		case err != nil:
 			return unavailable, []byte(err.Error() + "\n")
-		case o.Loading():
+		case o.engine.Loading():
 			return unavailable, []byte("loading the dataset in memory\n")
 		}
 		return ok, []byte("ok\n")
 	case "/ready", "/leader": // do not take the gate, because a slow command is no reason to look for another node
-		if o.Group == nil {
+		if o.group == nil {
 			break
 		}
-		check := o.Group.CheckReady
+		check := o.group.CheckReady
 		if path == "/leader" {
-			check = o.Group.CheckLeader
+			check = o.group.CheckLeader
 		}
 		if err := check(); err != nil {
 			return unavailable, []byte(err.Error() + "\n")
@@ -170,15 +170,15 @@ func (o *Observer) scrape() (metricsSnapshot, error) {
 }
 
 func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
-	f.started, f.databases = o.Lifecycle.Started, o.Space.Databases()
-	err = o.WithGate(func(w *keyspace.Worker) {
+	f.started, f.databases = o.engine.Lifecycle.Started, o.space.Databases()
+	err = o.engine.WithGate(func(w *keyspace.Worker) {
 		w.Survey(func() { o.collectMetrics(w, &f) })
 	})
-	f.gateClosures = o.Space.GateClosures()
-	f.recallFound, f.recallExpected = o.Vectors.Recall()
-	f.events = o.Diagnostics.Latency.All()
-	f.slowCount = o.Diagnostics.SlowLog.Len()
-	if last := o.Diagnostics.SlowLog.Latest(1); len(last) != 0 {
+	f.gateClosures = o.space.GateClosures()
+	f.recallFound, f.recallExpected = o.engine.Vectors.Recall()
+	f.events = o.engine.Diagnostics.Latency.All()
+	f.slowCount = o.engine.Diagnostics.SlowLog.Len()
+	if last := o.engine.Diagnostics.SlowLog.Latest(1); len(last) != 0 {
 		f.slow = last[0]
 	}
 	return f, err
@@ -192,14 +192,14 @@ func (o *Observer) collectMetrics(w *keyspace.Worker, f *metricsSnapshot) {
 		return i.Title != "Commandstats" && i.Title != "Latencystats" && i.Title != "Keysizes"
 	})
 	f.loops = slices.Clone(o.census.loops)
-	f.commands = o.CommandStats(w, true)
-	if o.Cfg.LatencyTracking {
-		f.percentiles = slices.Clone(o.Cfg.LatencyTrackingInfoPercentiles)
+	f.commands = o.engine.CommandStats(w, true)
+	if o.cfg.LatencyTracking {
+		f.percentiles = slices.Clone(o.cfg.LatencyTrackingInfoPercentiles)
 	}
-	f.config = o.Cfg.Get("io-threads", "maxclients", "maxmemory", "repl-backlog-size")
-	f.limits = o.Cfg.Get("client-output-buffer-limit")[0].Value
-	f.indexes = o.Search.Indexes.Metrics()
-	o.Space.EachArena(w, func(a *arena.Arena) { f.vectors.Add(types.VectorTotalsOf(a)) })
+	f.config = o.cfg.Get("io-threads", "maxclients", "maxmemory", "repl-backlog-size")
+	f.limits = o.cfg.Get("client-output-buffer-limit")[0].Value
+	f.indexes = o.search.Indexes.Metrics()
+	o.space.EachArena(w, func(a *arena.Arena) { f.vectors.Add(types.VectorTotalsOf(a)) })
 	f.duration = time.Since(began)
 }
 

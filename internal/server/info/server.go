@@ -12,14 +12,16 @@ import (
 	"vermilion/internal/observe/infotext"
 )
 
-func (o *Observer) infoServer(i *infotext.Writer) { o.describeServer(i, o.Mode(), o.Cfg.MainPort()) }
+func (o *Observer) infoServer(i *infotext.Writer) {
+	o.describeServer(i, o.engine.Mode(), o.cfg.MainPort())
+}
 
 // describeServer writes the Server section.
 func (o *Observer) describeServer(i *infotext.Writer, mode string, port int) {
 	now := time.Now()
-	uptime := int64(now.Sub(o.Lifecycle.Started) / time.Second)
+	uptime := int64(now.Sub(o.engine.Lifecycle.Started) / time.Second)
 	modeField := "redis_mode"
-	if o.Cfg.Compatibility == config.ValkeyCompatible {
+	if o.cfg.Compatibility == config.ValkeyCompatible {
 		modeField = o.infoValkey(i)
 	} else {
 		i.Word("redis_version", version.Redis)
@@ -43,17 +45,17 @@ func (o *Observer) describeServer(i *infotext.Writer, mode string, port int) {
 	i.Num("server_time_usec", now.UnixMicro())
 	i.Num("uptime_in_seconds", uptime)
 	i.Num("uptime_in_days", uptime/(24*3600))
-	i.Num("hz", int64(o.Cfg.Hz))
-	i.Num("configured_hz", int64(o.Cfg.Hz))
+	i.Num("hz", int64(o.cfg.Hz))
+	i.Num("configured_hz", int64(o.cfg.Hz))
 	i.Num("lru_clock", int64(keyspace.LRUClock(now.UnixMilli())))
 	i.Word("executable", o.execPath)
-	i.Word("config_file", o.Cfg.ConfigFile)
-	i.Num("io_threads_active", infotext.Flag(o.Poll.Sharing()))
-	if o.Cfg.Compatibility == config.ValkeyCompatible {
-		i.Word("availability_zone", o.Cfg.AvailabilityZone)
+	i.Word("config_file", o.cfg.ConfigFile)
+	i.Num("io_threads_active", infotext.Flag(o.engine.Poll.Sharing()))
+	if o.cfg.Compatibility == config.ValkeyCompatible {
+		i.Word("availability_zone", o.cfg.AvailabilityZone)
 	}
-	o.Ports.Listeners(i.Word)
-	if until := o.Lifecycle.ShutdownDeadline.Load(); until != 0 {
+	o.engine.Ports.Listeners(i.Word)
+	if until := o.engine.Lifecycle.ShutdownDeadline.Load(); until != 0 {
 		i.Num("shutdown_in_milliseconds", until-now.UnixMilli())
 	}
 }
@@ -64,7 +66,7 @@ func (o *Observer) infoValkey(i *infotext.Writer) (mode string) {
 	i.Word("server_name", "valkey")
 	i.Word("valkey_version", version.Valkey)
 	i.Word("valkey_release_stage", "ga")
-	if o.Cfg.ExtendedRedisCompatibility {
+	if o.cfg.ExtendedRedisCompatibility {
 		return "redis_mode"
 	}
 	return "server_mode"
@@ -72,7 +74,7 @@ func (o *Observer) infoValkey(i *infotext.Writer) (mode string) {
 
 // infoTLS writes the serial numbers and remaining lifetimes of the certificates in use.
 func (o *Observer) infoTLS(i *infotext.Writer) {
-	certificates := o.Ports.Certificates()
+	certificates := o.engine.Ports.Certificates()
 	for n, kind := range []string{"server", "client", "ca"} {
 		serial, left := "none", int64(0)
 		if c := certificates[n]; c != nil {
@@ -86,7 +88,7 @@ func (o *Observer) infoTLS(i *infotext.Writer) {
 
 // supervisor returns the value of process_supervised.
 func (o *Observer) supervisor() string {
-	switch o.Cfg.Supervised {
+	switch o.cfg.Supervised {
 	case config.SupervisedSystemd:
 		return "systemd"
 	case config.SupervisedUpstart:
@@ -103,23 +105,23 @@ func (o *Observer) supervisor() string {
 func (o *Observer) infoThreads(i *infotext.Writer) {
 	for n, l := range o.census.loops {
 		i.Row("io_thread_", n, []string{"clients", "reads", "writes"},
-			l.clients, l.reads, int64(o.Poll.Loops()[n].Stats().Writes))
+			l.clients, l.reads, int64(o.engine.Poll.Loops()[n].Stats().Writes))
 	}
 }
 
 func (o *Observer) infoClients(i *infotext.Writer) {
 	counts := &o.census.clients
-	awaited, awaitedOnDelete, watched := o.Space.CountAwaitedKeys(i.Worker)
-	i.Num("connected_clients", int64(o.census.sessions-counts.internal-o.Replicas.Count()))
-	if o.Cfg.PrioritySubnets != "" {
-		i.Num("connected_priority_clients", o.Ports.Preferred.Load())
+	awaited, awaitedOnDelete, watched := o.space.CountAwaitedKeys(i.Worker)
+	i.Num("connected_clients", int64(o.census.sessions-counts.internal-o.replicas.Count()))
+	if o.cfg.PrioritySubnets != "" {
+		i.Num("connected_priority_clients", o.engine.Ports.Preferred.Load())
 	}
-	i.Num("cluster_connections", o.Membership.ClusterConnections()+int64(counts.internal))
-	i.Num("maxclients", int64(o.Cfg.Maxclients))
+	i.Num("cluster_connections", o.membership.ClusterConnections()+int64(counts.internal))
+	i.Num("maxclients", int64(o.cfg.Maxclients))
 	i.Num("client_recent_max_input_buffer", int64(counts.maxInput))
 	i.Num("client_recent_max_output_buffer", int64(counts.maxOutput))
 	i.Num("blocked_clients", int64(counts.blocked))
-	i.Num("tracking_clients", o.Tracking.Clients.Load())
+	i.Num("tracking_clients", o.tracking.Clients.Load())
 	i.Num("pubsub_clients", int64(counts.subscribers))
 	i.Num("watching_clients", int64(counts.watchers))
 	i.Num("clients_in_timeout_table", int64(counts.timed))
@@ -127,8 +129,8 @@ func (o *Observer) infoClients(i *infotext.Writer) {
 	i.Num("total_watched_keys", int64(watched))
 	i.Num("total_blocking_keys", int64(awaited))
 	i.Num("total_blocking_keys_on_nokey", int64(awaitedOnDelete))
-	if o.Cfg.Compatibility == config.ValkeyCompatible {
-		why, what, ms := o.DescribePause(time.Now().UnixMilli())
+	if o.cfg.Compatibility == config.ValkeyCompatible {
+		why, what, ms := o.engine.DescribePause(time.Now().UnixMilli())
 		i.Word("paused_reason", why)
 		i.Word("paused_actions", what)
 		i.Num("paused_timeout_milliseconds", ms)
@@ -136,33 +138,33 @@ func (o *Observer) infoClients(i *infotext.Writer) {
 }
 
 func (o *Observer) infoPersistence(i *infotext.Writer) {
-	o.Persist.InfoPersistence(i, o.census.changes)
+	o.persist.InfoPersistence(i, o.census.changes)
 }
 
 func (o *Observer) infoReplication(i *infotext.Writer) {
-	if o.IsReplica() {
+	if o.engine.IsReplica() {
 		i.Word("role", "slave")
-		o.Master.InfoReplica(i)
+		o.master.InfoReplica(i)
 	} else {
 		i.Word("role", "master")
 	}
-	o.Replicas.InfoReplicas(i)
-	o.Replicas.InfoStream(i)
+	o.replicas.InfoReplicas(i)
+	o.replicas.InfoStream(i)
 }
 
 func (o *Observer) infoCPU(i *infotext.Writer) {
 	times := cpuTimes()
-	if main := o.Poll.Loops()[0].CPUTime(); main != 0 {
+	if main := o.engine.Poll.Loops()[0].CPUTime(); main != 0 {
 		times = append(times, times[0].splitLike("_main_thread", main))
 	}
 	for _, u := range times {
 		i.Seconds("used_cpu_sys"+u.suffix, u.sys)
 		i.Seconds("used_cpu_user"+u.suffix, u.user)
 	}
-	if o.Cfg.Compatibility != config.ValkeyCompatible {
+	if o.cfg.Compatibility != config.ValkeyCompatible {
 		return
 	}
-	for n, l := range o.Poll.Loops() {
+	for n, l := range o.engine.Poll.Loops() {
 		name := "used_active_time_main_thread"
 		if n != 0 {
 			name = fmt.Sprintf("used_active_time_io_thread_%d", n)
@@ -185,5 +187,5 @@ func (t cpuTime) splitLike(suffix string, total time.Duration) cpuTime {
 }
 
 func (o *Observer) infoCluster(i *infotext.Writer) {
-	i.Num("cluster_enabled", infotext.Flag(o.Cfg.ClusterEnabled))
+	i.Num("cluster_enabled", infotext.Flag(o.cfg.ClusterEnabled))
 }

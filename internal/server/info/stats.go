@@ -19,10 +19,10 @@ import (
 
 func (o *Observer) infoStats(i *infotext.Writer) {
 	sum, keys := &o.census.counters, &o.census.keys
-	i.Num("total_connections_received", o.Ports.Received.Load())
+	i.Num("total_connections_received", o.engine.Ports.Received.Load())
 	i.Num("total_commands_processed", sum.Commands)
-	i.Num("instantaneous_ops_per_sec", o.Cron.Rates.Get(engine.RateCommands))
-	replInput, rates := o.Counters.ReplInput.Load(), &o.Cron.Rates
+	i.Num("instantaneous_ops_per_sec", o.engine.Cron.Rates.Get(engine.RateCommands))
+	replInput, rates := o.engine.Counters.ReplInput.Load(), &o.engine.Cron.Rates
 	i.Num("total_net_input_bytes", sum.NetInput+replInput)
 	i.Num("total_net_output_bytes", sum.NetOutput+sum.ReplOutput)
 	i.Num("total_net_repl_input_bytes", replInput)
@@ -32,10 +32,10 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Float("instantaneous_input_repl_kbps", rates.KBPerSecond(engine.RateReplInput), "")
 	i.Float("instantaneous_output_repl_kbps", rates.KBPerSecond(engine.RateReplOutput), "")
 	o.infoRejected(i)
-	i.Num("sync_full", o.Replicas.FullSyncs)
-	i.Num("sync_partial_ok", o.Replicas.PartialSyncs)
-	i.Num("sync_partial_err", o.Replicas.RejectedPartialSyncs)
-	if o.Cfg.Compatibility == config.ValkeyCompatible {
+	i.Num("sync_full", o.replicas.FullSyncs)
+	i.Num("sync_partial_ok", o.replicas.PartialSyncs)
+	i.Num("sync_partial_err", o.replicas.RejectedPartialSyncs)
+	if o.cfg.Compatibility == config.ValkeyCompatible {
 		i.Num("expired_fields", keys.ExpiredElements)
 	} else {
 		i.Num("expired_subkeys", keys.ExpiredElements)
@@ -47,41 +47,41 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("expired_time_cap_reached_count", keys.ExpireTimeCapReached)
 	i.Num("expire_cycle_cpu_milliseconds", keys.ActiveExpireNs/1e6)
 	i.Num("evicted_keys", keys.Evicted)
-	i.Num("blessed_keys", int64(o.Space.CountBlessed(i.Worker)))
-	i.Num("evicted_clients", o.Counters.EvictedClients.Load())
-	i.Num("evicted_scripts", o.Scripts.Lua.Evicted())
-	total, current := o.Counters.OverLimit.Times(o.Cfg.Maxmemory > 0 && o.MemoryOverLimit() > 0)
+	i.Num("blessed_keys", int64(o.space.CountBlessed(i.Worker)))
+	i.Num("evicted_clients", o.engine.Counters.EvictedClients.Load())
+	i.Num("evicted_scripts", o.scripts.Lua.Evicted())
+	total, current := o.engine.Counters.OverLimit.Times(o.cfg.Maxmemory > 0 && o.engine.MemoryOverLimit() > 0)
 	i.Num("total_eviction_exceeded_time", total.Milliseconds())
 	i.Num("current_eviction_exceeded_time", current.Milliseconds())
 	i.Num("keyspace_hits", keys.Hits)
 	i.Num("keyspace_misses", keys.Misses)
-	i.Num("pubsub_channels", int64(o.Broker.Pubsub.Count(channels.Channel)))
-	i.Num("pubsub_patterns", int64(o.Broker.Pubsub.Count(channels.Pattern)))
-	i.Num("pubsubshard_channels", int64(o.Broker.Pubsub.Count(channels.ShardChannel)))
-	i.Num("latest_fork_usec", o.Persist.StartPause.Microseconds()) // no fork: the pause to start a snapshot
-	i.Num("total_forks", o.Persist.Snapshots)                      // Redis forks once per snapshot
-	i.Num("migrate_cached_sockets", o.MigrateSockets.Count())
-	i.Num("slave_expires_tracked_keys", int64(o.Space.LocalExpiries(i.Worker)))
+	i.Num("pubsub_channels", int64(o.broker.Pubsub.Count(channels.Channel)))
+	i.Num("pubsub_patterns", int64(o.broker.Pubsub.Count(channels.Pattern)))
+	i.Num("pubsubshard_channels", int64(o.broker.Pubsub.Count(channels.ShardChannel)))
+	i.Num("latest_fork_usec", o.persist.StartPause.Microseconds()) // no fork: the pause to start a snapshot
+	i.Num("total_forks", o.persist.Snapshots)                      // Redis forks once per snapshot
+	i.Num("migrate_cached_sockets", o.migrateSockets.Count())
+	i.Num("slave_expires_tracked_keys", int64(o.space.LocalExpiries(i.Worker)))
 	i.Nums(0, "active_defrag_hits", "active_defrag_misses",
 		"active_defrag_key_hits", "active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time")
-	i.Num("tracking_total_keys", o.Tracking.Table.Keys.Load())
-	i.Num("tracking_total_items", o.Tracking.Table.Items.Load())
-	i.Num("tracking_total_prefixes", o.Tracking.Prefixes.Count.Load())
-	i.Num("unexpected_error_replies", o.Counters.UnexpectedErrors.Load())
+	i.Num("tracking_total_keys", o.tracking.Table.Keys.Load())
+	i.Num("tracking_total_items", o.tracking.Table.Items.Load())
+	i.Num("tracking_total_prefixes", o.tracking.Prefixes.Count.Load())
+	i.Num("unexpected_error_replies", o.engine.Counters.UnexpectedErrors.Load())
 	i.Num("total_error_replies", sum.Errors)
-	i.Num("dump_payload_sanitizations", o.Payloads.Sanitized.Load())
-	loops := o.PollStats()
+	i.Num("dump_payload_sanitizations", o.engine.Payloads.Sanitized.Load())
+	loops := o.engine.PollStats()
 	reads, writes := sum.Reads, int64(loops.Writes)
 	i.Num("total_reads_processed", reads)
 	i.Num("total_writes_processed", writes)
-	if len(o.Loops) == 1 {
+	if len(o.engine.Loops) == 1 {
 		reads, writes = 0, 0 // with a single event loop, there are no I/O threads
 	}
 	i.Num("io_threaded_reads_processed", reads)
 	i.Num("io_threaded_writes_processed", writes)
 	i.Num("io_threaded_total_prefetch_batches", sum.Prefetches)
 	i.Num("io_threaded_total_prefetch_entries", sum.Prefetched)
-	i.Num("client_query_buffer_limit_disconnections", o.Counters.QueryBufferKills.Load())
+	i.Num("client_query_buffer_limit_disconnections", o.engine.Counters.QueryBufferKills.Load())
 	i.Num("client_output_buffer_limit_disconnections", sum.OutputBufferKills)
 	i.Num("reply_buffer_shrinks", sum.ReplyShrinks)
 	i.Num("reply_buffer_expands", sum.ReplyExpands)
@@ -91,32 +91,32 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Float("avg_pipeline_length", float64(sum.Parsed)/float64(max(1, sum.Batches)), "")
 	o.infoSlow(i, &sum.Slow)
 	o.infoDenials(i)
-	if o.Conditions.Any(engine.SamplesClusterChecks) {
+	if o.engine.Conditions.Any(engine.SamplesClusterChecks) {
 		i.Num("cluster_incompatible_ops", keys.ClusterIncompatible)
 	}
 }
 
 func (o *Observer) infoRejected(i *infotext.Writer) {
-	i.Num("rejected_connections", o.Ports.Rejected.Load())
-	if o.Cfg.PrioritySubnets != "" {
-		i.Num("rejected_priority_connections", o.Ports.RejectedPreferred.Load())
+	i.Num("rejected_connections", o.engine.Ports.Rejected.Load())
+	if o.cfg.PrioritySubnets != "" {
+		i.Num("rejected_priority_connections", o.engine.Ports.RejectedPreferred.Load())
 	}
 }
 
 func (o *Observer) infoDenials(i *infotext.Writer) {
-	i.Num("acl_access_denied_auth", o.Diagnostics.ACLLog.Denials(acl.DeniedLogin))
-	i.Num("acl_access_denied_cmd", o.Diagnostics.ACLLog.Denials(acl.DeniedCommand))
-	i.Num("acl_access_denied_key", o.Diagnostics.ACLLog.Denials(acl.DeniedKey))
-	i.Num("acl_access_denied_channel", o.Diagnostics.ACLLog.Denials(acl.DeniedChannel))
-	i.Num("acl_access_denied_tls_cert", o.Diagnostics.ACLLog.Denials(acl.DeniedCertificate))
-	if o.Cfg.Compatibility == config.ValkeyCompatible {
-		i.Num("acl_access_denied_db", o.Diagnostics.ACLLog.Denials(acl.DeniedDatabase))
+	i.Num("acl_access_denied_auth", o.engine.Diagnostics.ACLLog.Denials(acl.DeniedLogin))
+	i.Num("acl_access_denied_cmd", o.engine.Diagnostics.ACLLog.Denials(acl.DeniedCommand))
+	i.Num("acl_access_denied_key", o.engine.Diagnostics.ACLLog.Denials(acl.DeniedKey))
+	i.Num("acl_access_denied_channel", o.engine.Diagnostics.ACLLog.Denials(acl.DeniedChannel))
+	i.Num("acl_access_denied_tls_cert", o.engine.Diagnostics.ACLLog.Denials(acl.DeniedCertificate))
+	if o.cfg.Compatibility == config.ValkeyCompatible {
+		i.Num("acl_access_denied_db", o.engine.Diagnostics.ACLLog.Denials(acl.DeniedDatabase))
 	}
 }
 
 // infoSlow writes the slow log statistics, which Valkey does not have.
 func (o *Observer) infoSlow(i *infotext.Writer, slow *engine.SlowStats) {
-	if o.Cfg.Compatibility == config.ValkeyCompatible {
+	if o.cfg.Compatibility == config.ValkeyCompatible {
 		return
 	}
 	i.Num("slowlog_commands_count", slow.Count)
@@ -126,7 +126,7 @@ func (o *Observer) infoSlow(i *infotext.Writer, slow *engine.SlowStats) {
 
 // infoLoops writes the event loop statistics, summed over all loops.
 func (o *Observer) infoLoops(i *infotext.Writer, loops *netpoll.Stats, commandNs, busyTurns, clientEvents int64) {
-	turns, work := o.Cron.Rates.Get(engine.RateTurns), o.Cron.Rates.Get(engine.RateWork)
+	turns, work := o.engine.Cron.Rates.Get(engine.RateTurns), o.engine.Cron.Rates.Get(engine.RateWork)
 	i.Num("eventloop_cycles", int64(loops.Turns))
 	i.Num("eventloop_duration_sum", loops.CPUTime.Microseconds())
 	i.Num("eventloop_duration_cmd_sum", commandNs/1000)
@@ -139,7 +139,7 @@ func (o *Observer) infoLoops(i *infotext.Writer, loops *netpoll.Stats, commandNs
 func (o *Observer) infoDebug(i *infotext.Writer) {
 	sum, lua := &o.census.counters, &o.census.lua
 	i.Num("eventloop_duration_aof_sum", sum.AOFWriteNs/1000)
-	i.Num("eventloop_duration_cron_sum", o.Counters.CronNs.Load()/1000)
+	i.Num("eventloop_duration_cron_sum", o.engine.Counters.CronNs.Load()/1000)
 	i.Num("eventloop_duration_max", sum.MaxTurnNs/1000)
 	i.Num("eventloop_cmd_per_cycle_max", sum.MaxTurnCommands)
 	for _, name := range []string{"allocator_allocated_lua", "allocator_active_lua", "allocator_resident_lua"} {
@@ -151,12 +151,12 @@ func (o *Observer) infoDebug(i *infotext.Writer) {
 
 // stalePercent estimates the percentage of keys with a TTL that have expired but are not yet deleted.
 func (o *Observer) stalePercent(w *keyspace.Worker) float64 {
-	if !o.Cron.ExpireBehind.Load() {
+	if !o.engine.Cron.ExpireBehind.Load() {
 		return 0
 	}
 	volatile, stale := 0, 0.0
-	for n := range o.Space.Databases() {
-		db := o.Space.DB(n)
+	for n := range o.space.Databases() {
+		db := o.space.DB(n)
 		_, staleInDB := db.EstimateTTL(w)
 		volatile += db.Volatile(w)
 		stale += staleInDB
@@ -165,7 +165,7 @@ func (o *Observer) stalePercent(w *keyspace.Worker) float64 {
 }
 
 func (o *Observer) infoCommandStats(i *infotext.Writer) {
-	infoCommands(i, o.CommandStats(i.Worker, false), o.Cfg.Compatibility == config.RedisCompatible)
+	infoCommands(i, o.engine.CommandStats(i.Worker, false), o.cfg.Compatibility == config.RedisCompatible)
 }
 
 // infoCommands writes the per-command statistics. If withSlowlog is set, it includes the slow log statistics.
@@ -199,8 +199,8 @@ func (o *Observer) infoErrorStats(i *infotext.Writer) {
 }
 
 func (o *Observer) infoLatencyStats(i *infotext.Writer) {
-	if o.Cfg.LatencyTracking {
-		infoLatencies(i, o.CommandStats(i.Worker, true), o.Cfg.LatencyTrackingInfoPercentiles)
+	if o.cfg.LatencyTracking {
+		infoLatencies(i, o.engine.CommandStats(i.Worker, true), o.cfg.LatencyTrackingInfoPercentiles)
 	}
 }
 
@@ -220,11 +220,11 @@ func infoLatencies(i *infotext.Writer, stats engine.CommandStats, percentiles []
 
 func (o *Observer) infoKeyspace(i *infotext.Writer) {
 	subexpiry := "subexpiry"
-	if o.Cfg.Compatibility == config.ValkeyCompatible {
+	if o.cfg.Compatibility == config.ValkeyCompatible {
 		subexpiry = "keys_with_volatile_items"
 	}
-	for n := range o.Space.Databases() {
-		if size := o.Space.DB(n).Size(i.Worker); size.Keys != 0 {
+	for n := range o.space.Databases() {
+		if size := o.space.DB(n).Size(i.Worker); size.Keys != 0 {
 			i.Row("db", n, []string{"keys", "expires", "avg_ttl", subexpiry}, int64(size.Keys), int64(size.Volatile),
 				o.averageTTL(i.Worker, n, size.Volatile), int64(size.VolatileElements))
 		}
@@ -251,7 +251,7 @@ func (o *Observer) averageTTL(w *keyspace.Worker, n, volatile int) int64 {
 	}
 	recent, now := &o.recentTTLs[n], time.Now()
 	if volatile < minKeysToReuseTTL || now.After(recent.until) {
-		recent.average, _ = o.Space.DB(n).EstimateTTL(w)
+		recent.average, _ = o.space.DB(n).EstimateTTL(w)
 		recent.until = now.Add(ttlEstimateLifetime)
 	}
 	return recent.average

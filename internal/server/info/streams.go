@@ -19,12 +19,12 @@ type streamSizes struct {
 
 // infoStreams writes size histograms of streams and consumer groups, if stream-stats is enabled.
 func (o *Observer) infoStreams(i *infotext.Writer) {
-	if !o.Cfg.StreamStats {
+	if !o.cfg.StreamStats {
 		return
 	}
-	for n := range o.Space.Databases() {
+	for n := range o.space.Databases() {
 		var all streamSizes
-		sampleValues(i.Worker, o.Space.DB(n), func(a *arena.Arena, _ arena.Ref, e entry.Entry, weight int) {
+		sampleValues(i.Worker, o.space.DB(n), func(a *arena.Arena, _ arena.Ref, e entry.Entry, weight int) {
 			if e.Type() == entry.Stream {
 				all.add(types.StreamOf(a, e), weight)
 			}

@@ -13,13 +13,13 @@ import (
 
 // Migrator implements MIGRATE and caches its connections by target address.
 type Migrator struct {
-	*engine.Engine
 	listen.LinkPool
+	engine *engine.Engine
 }
 
 // New creates the subsystem and registers MIGRATE with e.
 func New(e *engine.Engine) *Migrator {
-	p := &Migrator{Engine: e, LinkPool: listen.LinkPool{MaxIdle: 64}}
+	p := &Migrator{engine: e, LinkPool: listen.LinkPool{MaxIdle: 64}}
 	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, func(_ *keyspace.Worker, now time.Time) {
 		p.CloseUnused(now.Add(-listen.IdleTimeout))
 	})
@@ -39,8 +39,8 @@ func (p *Migrator) dialMigrate(host, port string, timeout time.Duration) (*liste
 	if host == "" { // package net would treat an empty host as the local machine
 		return nil, &net.AddrError{Err: "missing host"}
 	}
-	target := listen.Target{Address: addressOf(host, port), TLS: p.Cfg.TlsCluster, Timeout: timeout}
-	l, err := p.Ports.DialLink(context.Background(), target)
+	target := listen.Target{Address: addressOf(host, port), TLS: p.engine.Cfg.TlsCluster, Timeout: timeout}
+	l, err := p.engine.Ports.DialLink(context.Background(), target)
 	if err == nil {
 		l.DB = -1
 	}

@@ -98,13 +98,13 @@ func (q *query) removeForbidden(found []series) []series {
 // answerPeer handles a query from a coordinator.
 func (s *service) answerPeer(session *engine.Session, c *command.Ctx) {
 	n := len(c.Args) - numPeerArguments
-	if !c.Row.ArityOK(n) || !c.MayBlock() || c.InScript || s.Slots == nil {
+	if !c.Row.ArityOK(n) || !c.MayBlock() || c.InScript || s.engine.Slots == nil {
 		c.Error(command.ErrSyntax)
 		return
 	}
 	scope, validScope := scatter.DecodeScope(c.Args[n])
 	db, err := strconv.Atoi(string(c.Args[n+1]))
-	if !validScope || err != nil || db < 0 || db >= s.Space.Databases() {
+	if !validScope || err != nil || db < 0 || db >= s.space.Databases() {
 		c.Error(command.ErrSyntax)
 		return
 	}
@@ -112,7 +112,7 @@ func (s *service) answerPeer(session *engine.Session, c *command.Ctx) {
 	if q == nil {
 		return
 	}
-	q.client.DB, q.keepsAllSeries = s.Space.DB(db), string(c.Args[n+2]) != "true"
+	q.client.DB, q.keepsAllSeries = s.space.DB(db), string(c.Args[n+2]) != "true"
 	s.inBackground(session, c, q, func(out *resp.Writer) {
 		s.peers.WritePartial(q, out, scope, false, func(covered *scatter.KeyFilter) {
 			q.covered = covered

@@ -28,7 +28,9 @@ import (
 
 // service holds what the queries of one server share.
 type service struct {
-	*engine.Engine
+	engine *engine.Engine
+	space  *keyspace.Space
+
 	peers   *scatter.Peers
 	threads *cores.Pool
 	workers chan *keyspace.Worker // one for each thread
@@ -49,7 +51,10 @@ func Bind(e *engine.Engine, peers *scatter.Peers) {
 		return
 	}
 	n := engine.MaxBackgroundReaders
-	s := &service{Engine: e, peers: peers, threads: cores.NewPool(n), workers: make(chan *keyspace.Worker, n)}
+	s := &service{
+		engine: e, space: e.Space,
+		peers: peers, threads: cores.NewPool(n), workers: make(chan *keyspace.Worker, n),
+	}
 	for range n {
 		s.workers <- e.Space.NewWorker()
 	}
@@ -69,7 +74,7 @@ func (s *service) handle(session *engine.Session, c *command.Ctx) {
 	q := s.newQuery(c, c.Args)
 	switch {
 	case q == nil:
-	case s.Slots != nil && s.Slots.Sharded:
+	case s.engine.Slots != nil && s.engine.Slots.Sharded:
 		s.gather(session, c, q)
 	case !c.MayBlock() || c.InScript || c.W.GateClosed():
 		q.replyOnLoop(c)

@@ -126,10 +126,10 @@ func (q *query) search() (names []string, err error) {
 		}
 	}
 	search := func(ix object.Index) { ix.(*timeseries.Index).Search(q.filter, &q.budget, visit) }
-	for shard := range q.Space.Shards() {
+	for shard := range q.space.Shards() {
 		q.WithGate(func() {
 			if !q.tentative {
-				q.budget.AllowSteps(budget.StepsPerItem * (1 + q.client.DB.Len()/q.Space.Shards()))
+				q.budget.AllowSteps(budget.StepsPerItem * (1 + q.client.DB.Len()/q.space.Shards()))
 			}
 			q.client.DB.ReadIndex(q.w, shard, entry.TimeSeries, search)
 		})
@@ -143,8 +143,8 @@ func (q *query) search() (names []string, err error) {
 
 // isVisible reports whether a key belongs in this node's result. The caller must hold the gate.
 func (q *query) isVisible(k keyspace.Key) bool {
-	if q.Slots != nil {
-		if slot := q.Space.SlotOf(k); !q.Slots.IsOurs(slot) && !q.Slots.IsImporting(slot) {
+	if q.engine.Slots != nil {
+		if slot := q.space.SlotOf(k); !q.engine.Slots.IsOurs(slot) && !q.engine.Slots.IsImporting(slot) {
 			return false
 		}
 	}
@@ -156,7 +156,7 @@ func (q *query) read(batch []series) error {
 	q.WithGate(func() {
 		keys := make([]keyspace.Key, len(batch))
 		for i := range batch {
-			keys[i] = q.Space.Key(batch[i].key)
+			keys[i] = q.space.Key(batch[i].key)
 			if batch[i].latest {
 				batch[i].open, batch[i].source = q.openBucket(keys[i])
 			}
@@ -212,7 +212,7 @@ func (q *query) openBucket(k keyspace.Key) (open *timeseries.Sample, source []by
 	if !hasSource || !q.client.MayUseKey(source, acl.Read) {
 		return nil, nil
 	}
-	q.withSeries(q.Space.Key(source), func(value timeseries.Series) {
+	q.withSeries(q.space.Key(source), func(value timeseries.Series) {
 		if sample, ok := value.OpenBucket(k.Name); ok {
 			open = &sample
 		}
@@ -328,7 +328,7 @@ func (q *query) interruption() error {
 		if q.ctx.Err() != nil {
 			return errors.New("ERR query canceled")
 		}
-		if q.Conditions.Any(engine.IsLoading) { // a replica's data is being replaced
+		if q.engine.Conditions.Any(engine.IsLoading) { // a replica's data is being replaced
 			return errLoading
 		}
 		if q.replaced {
@@ -349,7 +349,7 @@ func (q *query) WithGate(f func()) {
 		return
 	}
 	q.w.Enter()
-	for q.Conditions.Any(engine.ScriptBusy) && q.peers.Context().Err() == nil {
+	for q.engine.Conditions.Any(engine.ScriptBusy) && q.peers.Context().Err() == nil {
 		q.w.Leave()
 		time.Sleep(time.Millisecond)
 		q.w.Enter()

@@ -42,15 +42,16 @@ func (p *progressSignal) broadcast() {
 func (m *Master) Await(ctx context.Context, isDone func(target changelog.Offsets) bool) error {
 	// also poll, because isDone may depend on state that changes without a progress signal
 	const recheck = 100 * time.Millisecond
-	target := m.Changes.Offsets()
+	target := m.changes.Offsets()
 	for acksRequested := false; ; acksRequested = true {
 		progress, done := m.progressed.next(), false
-		if err := m.WithGate(func(*keyspace.Worker) { done = isDone(target) }); err != nil || done {
+		if err := m.engine.WithGate(func(*keyspace.Worker) { done = isDone(target) }); err != nil || done {
 			return err
 		}
 		if !acksRequested {
 			m.needAcks.Store(true)
-			m.Loops[0].Post(func() {}) // wake an event loop, which sends REPLCONF GETACK at the end of its iteration
+			// wake an event loop, which sends REPLCONF GETACK at the end of its iteration
+			m.engine.Loops[0].Post(func() {})
 		}
 		select {
 		case <-ctx.Done():

@@ -32,7 +32,7 @@ func (r *Replica) noteCapability(capa string) {
 		r.psync2 = true
 	case capa == replication.CapaRedis:
 		r.maxRDBVersion = max(r.maxRDBVersion, redis8RDBVersion)
-		cfg := r.master.Cfg
+		cfg := r.master.cfg
 		if cfg.Compatibility == config.RedisCompatible && cfg.ReplRdbChannel && cfg.ReplDisklessSync {
 			r.dualChannel = replication.DualChannelRedis
 		}
@@ -47,12 +47,12 @@ func (r *Replica) noteCapability(capa string) {
 
 // noteDualChannel records that the replica supports Valkey's dual-channel replication.
 func (r *Replica) noteDualChannel() {
-	switch cfg := r.master.Cfg; {
+	switch cfg := r.master.cfg; {
 	case !cfg.DualChannelReplicationEnabled || r.dualChannel != replication.SingleChannel:
 	case cfg.ReplDisklessSync:
 		r.dualChannel = replication.DualChannelValkey
 	default:
-		r.master.Log.Noticef("Dual channel capability ignored: repl-diskless-sync disabled")
+		r.master.log.Noticef("Dual channel capability ignored: repl-diskless-sync disabled")
 	}
 }
 
@@ -85,7 +85,7 @@ func (r *Replica) noteValkeyVersion(version string) bool {
 // snapshot fails. The replica may in fact be able to read newer versions, so the next attempt uses the version that the
 // data requires.
 func (r *Replica) rdbVersion() int {
-	configured := r.master.Cfg.RdbVersion
+	configured := r.master.cfg.RdbVersion
 	switch {
 	case (r.legacySync && !r.rdbChannel) || !r.eof:
 		return configured // the replica receives this server's own RDB file
@@ -118,6 +118,6 @@ func (m *Master) noteVersionError(err error) {
 	var versionErr *snapshot.VersionError
 	if errors.As(err, &versionErr) {
 		m.requiredVersion = versionErr.MinVersion
-		m.Log.Warningf("%v", err)
+		m.log.Warningf("%v", err)
 	}
 }

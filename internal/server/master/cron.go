@@ -11,7 +11,7 @@ import (
 // tickReplicas runs the periodic work of the master side of replication. While all replicas are online, that work is
 // only a ping, which does not stop the event loops.
 func (m *Master) tickReplicas(w *keyspace.Worker, now time.Time) {
-	if !m.Changes.Stream.State().Active {
+	if !m.changes.Stream.State().Active {
 		return
 	}
 	newSecond, exclusive := m.lastCron != now.Unix(), false
@@ -50,7 +50,7 @@ func (m *Master) needsExclusiveTick(w *keyspace.Worker, now time.Time, newSecond
 	if !newSecond {
 		return false
 	}
-	syncFileMayGo := m.fileIsForSync && (!m.Cfg.RdbDelSyncFiles || (len(m.Cfg.Save) == 0 && !m.Cfg.Appendonly))
+	syncFileMayGo := m.fileIsForSync && (!m.cfg.RdbDelSyncFiles || (len(m.cfg.Save) == 0 && !m.cfg.Appendonly))
 	return unsettled || syncFileMayGo || m.countUnpaired() != 0 || (m.Count() == 0 && m.backlogExpired(now))
 }
 
@@ -72,11 +72,11 @@ func (m *Master) tickExclusively(w *keyspace.Worker, now time.Time) {
 
 // pingReplicas sends a PING to the replicas if one is due in this second. The caller must hold the gate.
 func (m *Master) pingReplicas(now time.Time) {
-	age := now.Unix() - m.Lifecycle.Started.Unix()
-	due := age != 0 && age%int64(m.Cfg.ReplPingReplicaPeriod) == 0
-	mayHaveReplicas := m.Count()+m.countUnpaired() != 0 || m.InGroup() // they may be attached to a follower
-	if due && mayHaveReplicas && m.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
-		m.Changes.Replicate(-1, []byte("ping"))
+	age := now.Unix() - m.engine.Lifecycle.Started.Unix()
+	due := age != 0 && age%int64(m.cfg.ReplPingReplicaPeriod) == 0
+	mayHaveReplicas := m.Count()+m.countUnpaired() != 0 || m.engine.InGroup() // they may be attached to a follower
+	if due && mayHaveReplicas && m.engine.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
+		m.changes.Replicate(-1, []byte("ping"))
 	}
 }
 
@@ -91,8 +91,8 @@ func (r *Replica) countInputAsAck() {
 // ackTimedOut reports whether the replica is online and has sent no acknowledgment for repl-timeout seconds.
 func (r *Replica) ackTimedOut(now time.Time) bool {
 	m := r.master
-	lastHeard := max(r.ackedAt.Load(), m.LastStallEnd()/1000)
-	return r.State == Online && !r.legacySync && lastHeard < now.Unix()-int64(m.Cfg.ReplTimeout)
+	lastHeard := max(r.ackedAt.Load(), m.engine.LastStallEnd()/1000)
+	return r.State == Online && !r.legacySync && lastHeard < now.Unix()-int64(m.cfg.ReplTimeout)
 }
 
 // eachSecond pings replicas, enforces their timeouts and frees unused resources. w holds the gate exclusively.
@@ -102,19 +102,19 @@ func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 		m.freeBacklog()
 	}
 	m.pingReplicas(now)
-	cfg, toSockets := m.Cfg, m.diskless != nil
+	cfg, toSockets := m.cfg, m.diskless != nil
 	m.Each(func(r *Replica) {
 		r.countInputAsAck()
 		switch {
 		case (r.State == snapshotRunning && toSockets) || r.readsSpool():
 			if r.stuck(r.Buffers.Unsent, w.Now, cfg.ReplTimeout) {
-				m.Log.Warningf("Disconnecting timedout replica (full sync): %s", r.Label())
+				m.log.Warningf("Disconnecting timedout replica (full sync): %s", r.Label())
 				r.KillAsync(w, netpoll.ErrTimeout)
 			}
 		case r.State == waitSnapshot || r.State == snapshotRunning:
 			r.WriteAsync("\n") // keepalive, so that the replica does not time out while it waits for the snapshot
 		case r.ackTimedOut(now):
-			m.Log.Warningf("Disconnecting timedout replica (streaming sync): %s", r.Label())
+			m.log.Warningf("Disconnecting timedout replica (streaming sync): %s", r.Label())
 			r.KillAsync(w, netpoll.ErrTimeout)
 		}
 	})
@@ -138,7 +138,7 @@ func (m *Master) cancelUnneededSnapshot() {
 
 // savesOnlyForReplicas reports whether a snapshot is running that is of no use without replicas.
 func (m *Master) savesOnlyForReplicas() bool {
-	return m.syncSnapshot != nil && m.persist.Saving() == m.syncSnapshot && len(m.Cfg.Save) == 0
+	return m.syncSnapshot != nil && m.persist.Saving() == m.syncSnapshot && len(m.cfg.Save) == 0
 }
 
 // stuck reports whether the size of the replica's pending output has stayed the same for more than timeoutSec seconds.
@@ -152,24 +152,24 @@ func (r *Replica) stuck(pendingBytes int, now int64, timeoutSec int) bool {
 
 // backlogExpired reports whether the last replica disconnected more than repl-backlog-ttl seconds ago.
 func (m *Master) backlogExpired(now time.Time) bool {
-	ttl := int64(m.Cfg.ReplBacklogTtl)
-	return ttl != 0 && m.Changes.IsMaster && !m.InGroup() && now.Unix()-m.NoReplicasSince.Load() > ttl
+	ttl := int64(m.cfg.ReplBacklogTtl)
+	return ttl != 0 && m.changes.IsMaster && !m.engine.InGroup() && now.Unix()-m.NoReplicasSince.Load() > ttl
 }
 
 // freeBacklog frees an expired backlog. Later writes are not appended to the replication stream, so a replica that
 // resumed from its old offset would miss them. The stream therefore gets a new replication ID, which forces a full
 // synchronization. The gate must be held exclusively.
 func (m *Master) freeBacklog() {
-	m.Changes.Stream.FreeBacklog()
-	m.Changes.Stream.ResetHistory()
-	m.Changes.UpdateReplicaSink()
-	m.Log.Noticef("Replication backlog freed after %d seconds without connected replicas.", m.Cfg.ReplBacklogTtl)
+	m.changes.Stream.FreeBacklog()
+	m.changes.Stream.ResetHistory()
+	m.changes.UpdateReplicaSink()
+	m.log.Noticef("Replication backlog freed after %d seconds without connected replicas.", m.cfg.ReplBacklogTtl)
 }
 
 // CountGoodReplicas recounts the replicas that have sent an acknowledgment within min-replicas-max-lag. Any goroutine
 // that holds the gate may call it.
 func (m *Master) CountGoodReplicas() {
-	lag, good := int64(m.Cfg.MinReplicasMaxLag), int32(0)
+	lag, good := int64(m.cfg.MinReplicasMaxLag), int32(0)
 	now := time.Now().Unix()
 	m.mu.Lock()
 	for _, r := range m.list {
@@ -178,16 +178,16 @@ func (m *Master) CountGoodReplicas() {
 		}
 	}
 	m.numGoodReplicas.Store(good)
-	m.Conditions.Set(engine.LacksReplicas, m.tooFewReplicas() && m.stallCheckDeadline.Load() == 0)
+	m.engine.Conditions.Set(engine.LacksReplicas, m.tooFewReplicas() && m.stallCheckDeadline.Load() == 0)
 	m.mu.Unlock()
 }
 
 // tooFewReplicas reports whether min-replicas-to-write forbids writes.
 func (m *Master) tooFewReplicas() bool {
-	return m.needsReplicas() && int(m.numGoodReplicas.Load()) < m.Cfg.MinReplicasToWrite
+	return m.needsReplicas() && int(m.numGoodReplicas.Load()) < m.cfg.MinReplicasToWrite
 }
 
 // needsReplicas reports whether min-replicas-to-write applies. A Raft group has a stronger guarantee of its own.
 func (m *Master) needsReplicas() bool {
-	return m.Cfg.MinReplicasToWrite > 0 && m.Cfg.MinReplicasMaxLag > 0 && m.Changes.IsMaster && !m.InGroup()
+	return m.cfg.MinReplicasToWrite > 0 && m.cfg.MinReplicasMaxLag > 0 && m.changes.IsMaster && !m.engine.InGroup()
 }

@@ -30,7 +30,7 @@ const graceSec = 60
 // replyDualChannel sends the reply to PSYNC that directs a replica to request its snapshot over an RDB channel.
 func (m *Master) replyDualChannel(r *Replica, c *command.Ctx) {
 	if r.dualChannel == replication.DualChannelValkey {
-		m.Log.Noticef("Dual channel replication: Replica %s is capable of dual channel synchronization, and partial "+
+		m.log.Noticef("Dual channel replication: Replica %s is capable of dual channel synchronization, and partial "+
 			"sync isn't possible. Full sync will continue with dedicated RDB channel.", r.Label())
 		c.Status("DUALCHANNELSYNC")
 		return
@@ -38,7 +38,7 @@ func (m *Master) replyDualChannel(r *Replica, c *command.Ctx) {
 	r.register(waitRDBChannel)
 	m.createBacklog()
 	m.addUnpaired(r)
-	m.Log.Noticef("Replica %s is capable of rdb channel synchronization, and partial sync isn't possible. Full sync "+
+	m.log.Noticef("Replica %s is capable of rdb channel synchronization, and partial sync isn't possible. Full sync "+
 		"will continue with dedicated rdb channel.", r.Label())
 	c.Status("RDBCHANNELSYNC " + strconv.FormatInt(r.ID, 10))
 }
@@ -85,7 +85,8 @@ func (r *Replica) inheritOptions() {
 		r.noCompress, r.noChecksum = mainChannel.noCompress, mainChannel.noChecksum
 		return
 	}
-	for _, s := range r.master.Clients() { // a Valkey replica does not identify its main channel, so match by address
+	// a Valkey replica does not identify its main channel, so match by address
+	for _, s := range r.master.engine.Clients() {
 		mainChannel, ok := s.Roles.Replica.(*Replica)
 		if ok && mainChannel != r && mainChannel.dualChannel == replication.DualChannelValkey &&
 			mainChannel.Label() == r.Label() {
@@ -102,20 +103,20 @@ func (m *Master) attachReader(r *Replica) (ok bool) {
 	case r.rdbChannel && r.mainChannelID != 0:
 		mainChannel := m.findUnpaired(r.mainChannelID)
 		if mainChannel == nil {
-			m.Log.Warningf("Not sending a snapshot to replica %s, because it has closed its main channel", r.Label())
+			m.log.Warningf("Not sending a snapshot to replica %s, because it has closed its main channel", r.Label())
 			return false
 		}
 		m.removeUnpaired(mainChannel)
-		mainChannel.reader = m.Changes.Stream.ReaderAtEnd()
+		mainChannel.reader = m.changes.Stream.ReaderAtEnd()
 		mainChannel.State = streamingDuringSnapshot
 		mainChannel.peer, r.peer = r, mainChannel
-		m.Log.Noticef("Starting to deliver RDB and replication stream to replica: %s", mainChannel.Label())
+		m.log.Noticef("Starting to deliver RDB and replication stream to replica: %s", mainChannel.Label())
 		mainChannel.Post(mainChannel.next)
 	case r.rdbChannel:
-		r.reader = m.Changes.Stream.ReaderAtEnd()
+		r.reader = m.changes.Stream.ReaderAtEnd()
 		m.addUnpaired(r)
 	case !r.rdbOnly:
-		r.reader = m.Changes.Stream.ReaderAtEnd()
+		r.reader = m.changes.Stream.ReaderAtEnd()
 	}
 	return true
 }
@@ -186,20 +187,20 @@ func (r *Replica) runOnLoop(f func()) {
 // buffer limit. w must hold the gate exclusively.
 func (m *Master) expireRetainedReaders(w *keyspace.Worker) {
 	grace := int64(graceSec)
-	if m.Debug.BacklogGraceSec != 0 {
-		grace = m.Debug.BacklogGraceSec
+	if m.engine.Debug.BacklogGraceSec != 0 {
+		grace = m.engine.Debug.BacklogGraceSec
 	}
-	limit := int64(m.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
+	limit := int64(m.cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
 	for _, r := range m.retained() {
 		waited, unread := (w.Now-r.closedAt)/1000, r.reader.Unread()
 		switch {
 		case limit > 0 && unread > limit:
-			m.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
+			m.log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
 				r.InfoForLog())
 		case waited <= grace:
 			continue
 		default:
-			m.Log.Noticef("Dual channel replication: Replica main channel failed to establish PSYNC within the grace "+
+			m.log.Noticef("Dual channel replication: Replica main channel failed to establish PSYNC within the grace "+
 				"period (%d seconds). Freeing RDB client %d.", waited, r.ID)
 		}
 		m.removeUnpaired(r)

@@ -30,7 +30,7 @@ func (r *Replica) LagSec(now time.Time) int64 {
 
 // InfoReplicas writes the INFO fields that describe this server's replicas.
 func (m *Master) InfoReplicas(i *infotext.Writer) {
-	cfg, valkey := m.Cfg, m.Cfg.Compatibility == config.ValkeyCompatible
+	cfg, valkey := m.cfg, m.cfg.Compatibility == config.ValkeyCompatible
 	connected, now := 0, time.Now()
 	var lines []string
 	m.Each(func(r *Replica) {
@@ -81,7 +81,7 @@ func (r *Replica) valkeyStateAndType(redisState string) (string, string) {
 
 // InfoStream writes the INFO fields that describe the replication stream and its backlog.
 func (m *Master) InfoStream(i *infotext.Writer) {
-	st := m.Changes.Stream.State()
+	st := m.changes.Stream.State()
 	i.Word("master_failover_state", m.Failover.State.String())
 	i.Word("master_replid", st.ID)
 	i.Word("master_replid2", st.PrevID)
@@ -92,7 +92,7 @@ func (m *Master) InfoStream(i *infotext.Writer) {
 	}
 	i.Num("second_repl_offset", second)
 	i.Num("repl_backlog_active", infotext.Flag(st.Active))
-	i.Num("repl_backlog_size", m.Cfg.ReplBacklogSize)
+	i.Num("repl_backlog_size", m.cfg.ReplBacklogSize)
 	first, length := int64(0), int64(0)
 	if st.Active {
 		first, length = st.First+1, st.Offset-st.First

@@ -9,11 +9,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/replication"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
 )
@@ -21,7 +23,11 @@ import (
 // Master is the subsystem that serves this server's replicas. Unless noted otherwise, reading a field requires holding
 // the gate, and writing one requires holding it exclusively.
 type Master struct {
-	*engine.Engine
+	engine  *engine.Engine
+	cfg     *config.Config
+	log     *logfile.Logger
+	changes *changelog.Log
+
 	persist *persistence.Persistence
 
 	Failover Failover
@@ -72,7 +78,10 @@ type Master struct {
 
 // New creates the master subsystem and registers its commands with e.
 func New(e *engine.Engine, persist *persistence.Persistence) *Master {
-	m := &Master{Engine: e, persist: persist, unpaired: map[int64]*Replica{}}
+	m := &Master{
+		engine: e, cfg: e.Cfg, log: e.Log, changes: e.Changes,
+		persist: persist, unpaired: map[int64]*Replica{},
+	}
 	for _, l := range e.Loops {
 		m.loops = append(m.loops, &replicaLoop{Loop: l, master: m})
 	}
@@ -213,7 +222,7 @@ func (r *Replica) register(state replicaState) {
 	l.numReplicas.Add(1)
 	m.mu.Lock()
 	m.list = append(m.list, r)
-	m.Counters.Replicas.Store(int32(len(m.list)))
+	m.engine.Counters.Replicas.Store(int32(len(m.list)))
 	m.mu.Unlock()
 }
 
@@ -228,7 +237,7 @@ func (r *Replica) Leave() {
 	if r.rdbChannel {
 		kind = " (rdbchannel)"
 	}
-	m.Log.Noticef("Connection with replica%s %s lost.", kind, r.Label())
+	m.log.Noticef("Connection with replica%s %s lost.", kind, r.Label())
 	r.State = notSyncing
 	if keep := r.unpair(lastState); r.reader != nil && !keep {
 		r.reader.Close()
@@ -240,7 +249,7 @@ func (r *Replica) Leave() {
 	m.mu.Lock()
 	i = slices.Index(m.list, r)
 	m.list = slices.Delete(m.list, i, i+1)
-	m.Counters.Replicas.Store(int32(len(m.list)))
+	m.engine.Counters.Replicas.Store(int32(len(m.list)))
 	if len(m.list) == 0 {
 		m.NoReplicasSince.Store(time.Now().Unix())
 	}
@@ -250,7 +259,7 @@ func (r *Replica) Leave() {
 	}
 	m.CountGoodReplicas()
 	if m.stallCheckDeadline.Load() != 0 {
-		m.Cron.Wake()
+		m.engine.Cron.Wake()
 	}
 }
 

@@ -64,7 +64,7 @@ func (m *Master) replconf(s *engine.Session, c *command.Ctx) {
 				return
 			}
 		case c.Is(i, "set-cluster-node-id"):
-			if !m.Cfg.ClusterEnabled {
+			if !m.cfg.ClusterEnabled {
 				c.Error("ERR This instance has cluster support disabled")
 				return
 			}
@@ -144,7 +144,7 @@ func (r *Replica) acknowledge(value []byte) {
 		r.ackedAt.Store(time.Now().Unix())
 	}
 	if r.master.stallCheckDeadline.Load() != 0 && r.confirmed() {
-		r.master.Cron.Wake()
+		r.master.engine.Cron.Wake()
 	}
 	if r.State == streamingDuringSnapshot {
 		r.finishFullSync()

@@ -62,7 +62,7 @@ func (r *Replica) sendFile() {
 		r.closeFile()
 		r.finishFullSync()
 	default:
-		r.master.Log.Warningf("Read error sending DB to replica: %s", logfile.Strerror(err))
+		r.master.log.Warningf("Read error sending DB to replica: %s", logfile.Strerror(err))
 		r.Kill(err)
 	}
 }
@@ -73,7 +73,7 @@ func (r *Replica) finishFullSync() {
 	m := r.master
 	if r.rdbOnly {
 		r.State = snapshotDelivered
-		m.Log.Noticef("RDB transfer completed, rdb only replica (%s) should be disconnected asap", r.Label())
+		m.log.Noticef("RDB transfer completed, rdb only replica (%s) should be disconnected asap", r.Label())
 		r.notifyMainChannel()
 		r.Closing = true
 		r.Post(r.Conn.CloseAfterReply)
@@ -85,7 +85,7 @@ func (r *Replica) finishFullSync() {
 		r.Acked.CompareAndSwap(-1, 0)
 	}
 	m.CountGoodReplicas()
-	m.Log.Noticef("Synchronization with replica %s succeeded", r.Label())
+	m.log.Noticef("Synchronization with replica %s succeeded", r.Label())
 	r.Post(r.next)
 }
 
@@ -96,7 +96,7 @@ func (r *Replica) DropIfTooSlow() bool {
 	if r.reader == nil {
 		return false
 	}
-	cfg := r.master.Cfg
+	cfg := r.master.cfg
 	lim := cfg.ClientOutputBufferLimit[config.ClientReplica]
 	// Raise the hard limit to at least the backlog size. A lower limit would be pointless, because the disconnected
 	// replica would reconnect and resume from the backlog.
@@ -107,7 +107,7 @@ func (r *Replica) DropIfTooSlow() bool {
 	if !r.ExceedsOutputLimit(&lim, unread) {
 		return false
 	}
-	r.master.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
+	r.master.log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
 		r.InfoForLog())
 	r.Loop.Count.OutputBufferKills++
 	r.master.removeUnpaired(r)
@@ -120,9 +120,9 @@ func (r *Replica) DropIfTooSlow() bool {
 func (r *Replica) UnexpectedReply(c *command.Ctx) {
 	m := r.master
 	if c.Errors != 0 {
-		m.ReportReplicaError(c, r.LastRow())
+		m.engine.ReportReplicaError(c, r.LastRow())
 	}
-	m.Log.Warningf("Replica generated a reply to command '%s', disconnecting it: %s", r.LastCommand(), r.InfoForLog())
+	m.log.Warningf("Replica generated a reply to command '%s', disconnecting it: %s", r.LastCommand(), r.InfoForLog())
 	c.Buf = c.Buf[:r.Loop.ReplyMark]
 	r.Kill(engine.ErrKilled)
 }

@@ -57,12 +57,12 @@ type disklessTarget struct {
 // startDisklessTransfer starts a snapshot that is streamed directly to the given replicas. w must hold the gate
 // exclusively, and no snapshot may be running.
 func (m *Master) startDisklessTransfer(w *keyspace.Worker, replicas []*Replica, kind snapshotKind) {
-	o := snapshot.Options(m.Cfg, cmp.Or(kind.version, rdb.Version))
+	o := snapshot.Options(m.cfg, cmp.Or(kind.version, rdb.Version))
 	o.Compress, o.NoChecksum = o.Compress && !kind.noCompress, o.NoChecksum || kind.noChecksum
 	b := m.persist.BeginDiskless(w, o)
 	t := &disklessTransfer{master: m, b: b, dualChannel: kind.dualChannel, progress: make(chan struct{}, 1)}
 	if !m.spoolFailed {
-		t.spoolDir = m.Cfg.Dir()
+		t.spoolDir = m.cfg.Dir()
 	}
 	for _, r := range replicas {
 		t.list = append(t.list, &disklessTarget{r: r})
@@ -73,7 +73,7 @@ func (m *Master) startDisklessTransfer(w *keyspace.Worker, replicas []*Replica, 
 	if kind.dualChannel {
 		target = "replica socket"
 	}
-	m.Log.Noticef("Background RDB transfer started by pid %d to %s", os.Getpid(), target)
+	m.log.Noticef("Background RDB transfer started by pid %d to %s", os.Getpid(), target)
 	go m.runDisklessTransfer(b, t)
 }
 
@@ -135,9 +135,9 @@ func (t *disklessTransfer) startSpooling() {
 	m := t.master
 	var err error
 	if t.spool, err = m.newSpool(t.spoolDir); err != nil {
-		m.Log.Warningf("Other snapshots have to wait for the diskless transfer. Can't create a temporary file: %v", err)
+		m.log.Warningf("Other snapshots have to wait for the diskless transfer. Can't create a temporary file: %v", err)
 	} else {
-		m.Log.Noticef("Another snapshot is waiting. Writing the rest of the diskless transfer to a temporary file")
+		m.log.Noticef("Another snapshot is waiting. Writing the rest of the diskless transfer to a temporary file")
 	}
 	t.spoolDir = ""
 }
@@ -178,7 +178,7 @@ func (t *disklessTransfer) remove(r *Replica) {
 	t.mu.Unlock()
 	t.wake()
 	if last && t.b.Cancel() && !t.dualChannel {
-		r.master.Log.Warningf("Diskless rdb transfer, last replica dropped, killing fork child.")
+		r.master.log.Warningf("Diskless rdb transfer, last replica dropped, killing fork child.")
 	}
 }
 
@@ -209,16 +209,16 @@ func (m *Master) endDisklessTransfer(w *keyspace.Worker, t *disklessTransfer, er
 	m.noteVersionError(err)
 	m.spoolFailed = errors.Is(err, errSpool)
 	if m.spoolFailed {
-		m.Log.Warningf("Diskless rdb transfer: %v", err)
+		m.log.Warningf("Diskless rdb transfer: %v", err)
 	}
 	switch {
 	case err == nil:
-		m.Log.Noticef("Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(targets))
-		m.Log.Noticef("Background RDB transfer terminated with success")
+		m.log.Noticef("Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(targets))
+		m.log.Noticef("Background RDB transfer terminated with success")
 	case errors.Is(err, persistence.ErrCanceled) && !t.dualChannel:
-		m.Log.Warningf("Background transfer terminated by signal %d", 10)
+		m.log.Warningf("Background transfer terminated by signal %d", 10)
 	default:
-		m.Log.Warningf("Background transfer error")
+		m.log.Warningf("Background transfer error")
 	}
 	for _, target := range targets {
 		if err == nil && t.spool != nil {
@@ -263,7 +263,7 @@ func (m *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
 		m.failSync(w, r)
 		return
 	}
-	m.Log.Noticef("Streamed RDB transfer with replica %s succeeded (socket). Waiting for REPLCONF ACK from slave to "+
+	m.log.Noticef("Streamed RDB transfer with replica %s succeeded (socket). Waiting for REPLCONF ACK from slave to "+
 		"enable streaming", r.Label())
 	r.waitFirstAck = r.Acked.Load() < 0
 	r.finishFullSync()
@@ -271,7 +271,7 @@ func (m *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
 
 // failSync disconnects a replica whose snapshot has failed. w holds the gate exclusively.
 func (m *Master) failSync(w *keyspace.Worker, r *Replica) {
-	m.Log.Warningf("SYNC failed. BGSAVE child returned an error")
+	m.log.Warningf("SYNC failed. BGSAVE child returned an error")
 	r.KillAsync(w, errSync)
 }
 
@@ -287,7 +287,7 @@ func (m *Master) sendFiles(w *keyspace.Worker, err error, path string) {
 			m.failSync(w, r)
 		default:
 			if err := m.openFor(r, path); err != nil {
-				m.Log.Warningf("SYNC failed. Can't open/stat DB after BGSAVE: %s", logfile.Strerror(err))
+				m.log.Warningf("SYNC failed. Can't open/stat DB after BGSAVE: %s", logfile.Strerror(err))
 				r.KillAsync(w, errSync)
 				return
 			}
@@ -298,7 +298,7 @@ func (m *Master) sendFiles(w *keyspace.Worker, err error, path string) {
 
 // openFor opens the RDB file at path for sending to r.
 func (m *Master) openFor(r *Replica, path string) error {
-	file, err := m.FS.OpenFile(path, os.O_RDONLY, 0)
+	file, err := m.engine.FS.OpenFile(path, os.O_RDONLY, 0)
 	if err != nil {
 		return err
 	}
@@ -317,7 +317,7 @@ func (m *Master) openFor(r *Replica, path string) error {
 func (m *Master) sendFunctions(r *Replica) {
 	mark := replication.NewID()
 	text := bytes.NewBufferString("$EOF:" + mark + "\r\n")
-	file := rdb.NewWriter(text, rdb.WriteOptions{Version: r.rdbVersion(), NoChecksum: !m.Cfg.Rdbchecksum})
+	file := rdb.NewWriter(text, rdb.WriteOptions{Version: r.rdbVersion(), NoChecksum: !m.cfg.Rdbchecksum})
 	info := m.persist.FileInfo()
 	info.Aux = nil // indexes are useless without keys
 	if !r.functions {
@@ -334,7 +334,7 @@ func (m *Master) sendFunctions(r *Replica) {
 // removeSyncFile implements rdb-del-sync-files. It removes the RDB file if the file was written only for replicas and
 // no replica still needs it. The gate must be held exclusively.
 func (m *Master) removeSyncFile() {
-	cfg := m.Cfg
+	cfg := m.cfg
 	if !cfg.RdbDelSyncFiles {
 		m.fileIsForSync = false
 	}
@@ -347,9 +347,9 @@ func (m *Master) removeSyncFile() {
 		return
 	}
 	m.fileIsForSync = false
-	m.Log.Noticef("Removing the RDB file used to feed replicas in a persistence-less instance")
+	m.log.Noticef("Removing the RDB file used to feed replicas in a persistence-less instance")
 	path := filepath.Join(cfg.Dir(), cfg.Dbfilename)
-	release := fsys.Hold(m.FS, path)
-	_ = m.FS.Remove(path) // the file may already be gone
+	release := fsys.Hold(m.engine.FS, path)
+	_ = m.engine.FS.Remove(path) // the file may already be gone
 	go crash.Guarded(release)()
 }

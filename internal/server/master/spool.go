@@ -38,11 +38,11 @@ type spool struct {
 
 func (m *Master) newSpool(dir string) (*spool, error) {
 	path := filepath.Join(dir, fmt.Sprintf("temp-spool-%d.rdb", os.Getpid()))
-	file, err := m.FS.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := m.engine.FS.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	if err := m.FS.Remove(path); err != nil {
+	if err := m.engine.FS.Remove(path); err != nil {
 		_ = file.Close() // nothing has been written
 		return nil, err
 	}

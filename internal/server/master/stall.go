@@ -16,11 +16,11 @@ const stallCheckTimeout = time.Second
 // acknowledged a new PING. w holds the gate exclusively.
 func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 	m.Each(func(r *Replica) { r.stuckSince = w.Now })
-	if !m.needsReplicas() || m.tooFewReplicas() || m.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
+	if !m.needsReplicas() || m.tooFewReplicas() || m.engine.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
 		return
 	}
-	m.Changes.Replicate(-1, []byte("PING"))
-	end := m.Changes.Stream.State().Offset
+	m.changes.Replicate(-1, []byte("PING"))
+	end := m.changes.Stream.State().Offset
 	m.RequestAcks()
 	m.notifyLoops(nil)
 	m.Each(func(r *Replica) {
@@ -28,8 +28,8 @@ func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 			r.confirmOffset.Store(end)
 		}
 	})
-	m.stallCheckDeadline.Store(int64(time.Since(m.Lifecycle.Started) + stallCheckTimeout))
-	m.PauseClients(engine.PausedByReplicas, engine.PauseWrite, w.Now, engine.NoDeadline)
+	m.stallCheckDeadline.Store(int64(time.Since(m.engine.Lifecycle.Started) + stallCheckTimeout))
+	m.engine.PauseClients(engine.PausedByReplicas, engine.PauseWrite, w.Now, engine.NoDeadline)
 }
 
 // finishStallCheck ends the write pause that afterStall began, as soon as one of these conditions holds: enough
@@ -44,12 +44,12 @@ func (m *Master) finishStallCheck(w *keyspace.Worker, _ time.Time) {
 	unconfirmed := false
 	m.Each(func(r *Replica) { unconfirmed = unconfirmed || !r.confirmed() })
 	m.CountGoodReplicas()
-	if m.tooFewReplicas() && unconfirmed && int64(time.Since(m.Lifecycle.Started)) < until {
+	if m.tooFewReplicas() && unconfirmed && int64(time.Since(m.engine.Lifecycle.Started)) < until {
 		return
 	}
 	m.stallCheckDeadline.Store(0)
 	m.CountGoodReplicas()
-	m.EndPause(engine.PausedByReplicas, m.Space.Now().UnixMilli())
+	m.engine.EndPause(engine.PausedByReplicas, m.engine.Space.Now().UnixMilli())
 }
 
 // adjustTimestamps adds delta to the stored wall-clock times after the system clock has jumped by that amount, so that

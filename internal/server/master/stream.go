@@ -11,7 +11,7 @@ import (
 // notifyLoops makes all event loops send new stream data to their replicas. The cron calls it, and so does each event
 // loop at the end of an iteration. The caller does not hold the gate. callerLoop is the calling event loop, or nil.
 func (m *Master) notifyLoops(callerLoop *engine.Loop) {
-	end := m.Changes.Committed()
+	end := m.changes.Committed()
 	if m.notifiedOffset.Load() == end {
 		return
 	}
@@ -32,7 +32,7 @@ func (m *Master) notifyLoops(callerLoop *engine.Loop) {
 func (m *Master) sendPendingGetAck(l *engine.Loop) {
 	if needed := &m.needAcks; needed.Load() && needed.Swap(false) {
 		l.Worker.Enter()
-		if m.Pause.Kind == engine.NotPaused {
+		if m.engine.Pause.Kind == engine.NotPaused {
 			m.RequestAcks()
 		} else {
 			needed.Store(true) // the stream must not advance during a client pause, so retry later
@@ -43,7 +43,7 @@ func (m *Master) sendPendingGetAck(l *engine.Loop) {
 
 // RequestAcks makes all replicas acknowledge their offsets immediately. Otherwise they do so once a second.
 func (m *Master) RequestAcks() {
-	m.Changes.Replicate(-1, []byte("REPLCONF"), []byte("GETACK"), []byte("*"))
+	m.changes.Replicate(-1, []byte("REPLCONF"), []byte("GETACK"), []byte("*"))
 }
 
 // sendStream sends new stream data to the loop's replicas. It is called without holding the gate.

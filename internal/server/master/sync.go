@@ -33,7 +33,7 @@ func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 	case m.Failover.State != NoFailover:
 		c.Error("NOMASTERLINK Can't SYNC while failing over")
 		return
-	case m.Conditions.Any(engine.MasterLinkDown):
+	case m.engine.Conditions.Any(engine.MasterLinkDown):
 		c.Error("NOMASTERLINK Can't SYNC while not connected with my master")
 		return
 	case len(c.Buf) != 0 || s.Conn.Unsent() != 0:
@@ -43,7 +43,7 @@ func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR Filtered replica requires EOF capability")
 		return
 	}
-	m.Log.Noticef("Replica %s asks for synchronization", r.Label())
+	m.log.Noticef("Replica %s asks for synchronization", r.Label())
 	if r.rdbChannel {
 		r.inheritOptions()
 	}
@@ -53,7 +53,7 @@ func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 		psyncOffset, ok := num.ParseInt(c.Args[2])
 		if !ok {
 			c.Error(command.ErrNotInteger)
-			m.Log.Warningf("Replica %s asks for synchronization but with a wrong offset", r.Label())
+			m.log.Warningf("Replica %s asks for synchronization but with a wrong offset", r.Label())
 			return
 		}
 		if m.tryPartialResync(r, c, string(c.Args[1]), psyncOffset) {
@@ -75,8 +75,8 @@ func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 // tryPartialResync attempts a partial resynchronization and reports whether it succeeded. id and psyncOffset are the
 // arguments of PSYNC, so psyncOffset is the 1-based number of the first missing byte.
 func (m *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, psyncOffset int64) bool {
-	st := m.Changes.Stream.State()
-	reader, ok := m.Changes.Stream.ReaderAt(id, psyncOffset-1)
+	st := m.changes.Stream.State()
+	reader, ok := m.changes.Stream.ReaderAt(id, psyncOffset-1)
 	if !ok {
 		m.logPartialResyncFailure(r, &st, id, psyncOffset)
 		return false
@@ -95,7 +95,7 @@ func (m *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, psyncOf
 	} else {
 		c.Status("CONTINUE")
 	}
-	m.Log.Noticef("Partial resynchronization request from %s accepted. Sending %d bytes of backlog starting from "+
+	m.log.Noticef("Partial resynchronization request from %s accepted. Sending %d bytes of backlog starting from "+
 		"offset %d.", r.Label(), reader.Unread(), psyncOffset)
 	m.CountGoodReplicas()
 	r.Conn.WhenSent(r.next)
@@ -107,18 +107,18 @@ func (m *Master) logPartialResyncFailure(r *Replica, st *replication.State, id s
 	name := r.Label()
 	switch {
 	case strings.HasPrefix(id, "?"):
-		m.Log.Noticef("Full resync requested by replica %s", name)
+		m.log.Noticef("Full resync requested by replica %s", name)
 	case !strings.EqualFold(id, st.ID) && !strings.EqualFold(id, st.PrevID):
-		m.Log.Noticef("Partial resynchronization not accepted: Replication ID mismatch (Replica asked for '%s', my "+
+		m.log.Noticef("Partial resynchronization not accepted: Replication ID mismatch (Replica asked for '%s', my "+
 			"replication IDs are '%s' and '%s')", id, st.ID, st.PrevID)
 	case !st.HasPrefix(id, psyncOffset-1):
-		m.Log.Noticef("Partial resynchronization not accepted: Requested offset for second ID was %d, but I can "+
+		m.log.Noticef("Partial resynchronization not accepted: Requested offset for second ID was %d, but I can "+
 			"reply up to %d", psyncOffset, st.PrevEnd+1)
 	default:
-		m.Log.Noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).",
+		m.log.Noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).",
 			name, psyncOffset)
 		if psyncOffset > st.Offset {
-			m.Log.Warningf("Warning: replica %s tried to PSYNC with an offset that is greater than the master "+
+			m.log.Warningf("Warning: replica %s tried to PSYNC with an offset that is greater than the master "+
 				"replication offset.", name)
 		}
 	}
@@ -127,7 +127,7 @@ func (m *Master) logPartialResyncFailure(r *Replica, st *replication.State, id s
 // requestFullSync arranges a full synchronization. The replica joins the running snapshot, starts a new one, or waits
 // for a later one. w holds the gate exclusively.
 func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
-	cfg, saving := m.Cfg, m.persist.Saving()
+	cfg, saving := m.cfg, m.persist.Saving()
 	r.waitingSince = w.Now
 	if cfg.ReplDisableTcpNodelay {
 		r.Conn.SetNoDelay(false)
@@ -137,29 +137,29 @@ func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 	switch {
 	case r.filter:
 		if !r.rdbOnly {
-			r.reader = m.Changes.Stream.ReaderAtEnd()
+			r.reader = m.changes.Stream.ReaderAtEnd()
 		}
-		st := m.Changes.Stream.State()
+		st := m.changes.Stream.State()
 		r.fullResync(st.ID, st.Offset)
 		m.sendFunctions(r)
 	case m.diskless != nil:
-		m.Log.Noticef("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
+		m.log.Noticef("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
 	case saving != nil:
 		if first := m.findJoinableReplica(r); first == nil {
-			m.Log.Noticef("Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC")
+			m.log.Noticef("Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC")
 		} else {
-			st := m.Changes.Stream.State()
+			st := m.changes.Stream.State()
 			if !r.rdbOnly {
 				// This cannot fail: the other replica's reader is at this offset, so the backlog still covers it.
-				r.reader, _ = m.Changes.Stream.ReaderAt(st.ID, first.snapshotOffset)
+				r.reader, _ = m.changes.Stream.ReaderAt(st.ID, first.snapshotOffset)
 			}
 			r.fullResync(st.ID, first.snapshotOffset)
-			m.Log.Noticef("Waiting for end of BGSAVE for SYNC")
+			m.log.Noticef("Waiting for end of BGSAVE for SYNC")
 		}
 	case cfg.ReplDisklessSync && r.eof && cfg.ReplDisklessSyncDelay != 0:
-		m.Log.Noticef("Delay next BGSAVE for diskless SYNC")
+		m.log.Noticef("Delay next BGSAVE for diskless SYNC")
 	case m.persist.MustQueue() || !m.hasSpoolCapacity():
-		m.Log.Noticef("No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed")
+		m.log.Noticef("No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed")
 	default:
 		m.startSync(w)
 	}
@@ -174,7 +174,7 @@ func (m *Master) findJoinableReplica(r *Replica) (first *Replica) {
 		}
 	})
 	if r.rdbChannel || first == nil || (first.eof && !r.eof) || (first.psync2 && !r.psync2) ||
-		r.rdbVersion() != m.Cfg.RdbVersion {
+		r.rdbVersion() != m.cfg.RdbVersion {
 		return nil
 	}
 	return first
@@ -184,20 +184,20 @@ func (m *Master) findJoinableReplica(r *Replica) (first *Replica) {
 // replica that resumed from an earlier offset would miss them. The stream therefore gets a new replication ID, which
 // forces a full synchronization. The gate must be held exclusively.
 func (m *Master) createBacklog() {
-	if m.Changes.Stream.State().Active {
+	if m.changes.Stream.State().Active {
 		return
 	}
-	m.Changes.Stream.ResetHistory()
-	m.Changes.Stream.CreateBacklog()
-	m.Changes.UpdateReplicaSink()
-	st := m.Changes.Stream.State()
-	m.Log.Noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", st.ID, st.PrevID)
+	m.changes.Stream.ResetHistory()
+	m.changes.Stream.CreateBacklog()
+	m.changes.UpdateReplicaSink()
+	st := m.changes.Stream.State()
+	m.log.Noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", st.ID, st.PrevID)
 }
 
 // syncIsDue reports whether to request the snapshot that replicas are waiting for. A diskless transfer is delayed by
 // repl-diskless-sync-delay, so that more replicas can share it. The gate must be held exclusively.
 func (m *Master) syncIsDue(now int64) bool {
-	cfg := m.Cfg
+	cfg := m.cfg
 	waiting := 0
 	longest := int64(0)
 	m.Each(func(r *Replica) {
@@ -239,7 +239,7 @@ func (m *Master) startSync(w *keyspace.Worker) {
 		}
 	})
 	// The RDB file on disk always uses the configured version, so any other version requires a diskless transfer.
-	diskless := eof && (m.Cfg.ReplDisklessSync || want.version != m.Cfg.RdbVersion)
+	diskless := eof && (m.cfg.ReplDisklessSync || want.version != m.cfg.RdbVersion)
 	target := "disk"
 	if diskless {
 		target = "replicas sockets"
@@ -247,8 +247,8 @@ func (m *Master) startSync(w *keyspace.Worker) {
 	if want.dualChannel {
 		target += " (rdb-channel)"
 	}
-	m.Log.Noticef("Starting BGSAVE for SYNC with target: %s", target)
-	st := m.Changes.Stream.State()
+	m.log.Noticef("Starting BGSAVE for SYNC with target: %s", target)
+	st := m.changes.Stream.State()
 	list = slices.DeleteFunc(list, func(r *Replica) bool {
 		if !m.attachReader(r) {
 			r.KillAsync(w, errSync)
@@ -260,15 +260,15 @@ func (m *Master) startSync(w *keyspace.Worker) {
 	if len(list) == 0 {
 		return
 	}
-	m.Changes.Reselect() // for the stream after the snapshot
+	m.changes.Reselect() // for the stream after the snapshot
 	if diskless {
 		m.startDisklessTransfer(w, list, want)
 	} else {
 		m.persist.StartSave(w)
 		m.syncSnapshot = m.persist.Saving()
-		m.fileIsForSync = m.Cfg.RdbDelSyncFiles
+		m.fileIsForSync = m.cfg.RdbDelSyncFiles
 	}
 	if b := m.persist.Saving(); b != nil {
-		m.SnapshotBegins(w.Now, b.Done)
+		m.engine.SnapshotBegins(w.Now, b.Done)
 	}
 }

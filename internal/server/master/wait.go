@@ -38,7 +38,7 @@ const (
 
 // wait implements WAIT numreplicas timeout.
 func (m *Master) wait(s *engine.Session, c *command.Ctx) {
-	if m.IsReplica() {
+	if m.engine.IsReplica() {
 		c.Error(errWaitReplica)
 		return
 	}
@@ -72,7 +72,7 @@ func (m *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 	deadline, ok := c.BlockArg(3)
 	switch {
 	case !ok:
-	case m.IsReplica():
+	case m.engine.IsReplica():
 		c.Error(errWaitAOFReplica)
 	case local != 0 && !m.hasLocalLog():
 		c.Error(errWaitNoAOF)
@@ -131,7 +131,7 @@ func (m *Master) addWait(s *engine.Session, w *acksWait, timeoutReply func() []b
 func (m *Master) WhenAcknowledged(
 	s *engine.Session, c *command.Ctx, deadline int64, fn func(sendReply func(reply []byte)),
 ) {
-	target := m.Changes.Offsets()
+	target := m.changes.Offsets()
 	// add the size of the command, which has not been appended to the stream yet
 	target.Stream += int64(engine.RequestSize(c.Args))
 	s.Block(c, deadline)
@@ -163,14 +163,14 @@ func (m *Master) AllVermilion() bool {
 // loop with the gate held.
 func (m *Master) progress(g goal) (reply []byte, reached bool) {
 	n := m.countAcknowledged(g)
-	if m.InGroup() {
+	if m.engine.InGroup() {
 		n += m.CountFollowers(g.target.Stream)
 	}
 	if !g.needFsync {
 		return resp.AppendInt(nil, n), n >= g.replicas
 	}
 	local := int64(0)
-	if m.InGroup() || m.persist.Synced(g.target.File) {
+	if m.engine.InGroup() || m.persist.Synced(g.target.File) {
 		local = 1
 	}
 	reply = resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), local), n)
@@ -178,7 +178,7 @@ func (m *Master) progress(g goal) (reply []byte, reached bool) {
 }
 
 // hasLocalLog reports whether WAITAOF can wait for this server's own disk. In a Raft group, every reply does.
-func (m *Master) hasLocalLog() bool { return m.persist.AOF.Enabled() || m.InGroup() }
+func (m *Master) hasLocalLog() bool { return m.persist.AOF.Enabled() || m.engine.InGroup() }
 
 // countAcknowledged returns the number of replicas that have acknowledged g.target.Stream or, if g.needFsync is set,
 // have fsynced their AOF up to that offset.

@@ -78,21 +78,21 @@ func (p *Persistence) openSet() (*aof.Set, error) {
 // aofLocation returns the configured directory and file names of the AOF.
 func (p *Persistence) aofLocation() aof.Options {
 	return aof.Options{
-		FS: p.FS, Dir: p.Cfg.Dir(), DirName: p.Cfg.Appenddirname, FileName: p.Cfg.Appendfilename,
-		Logf: func(level logfile.Level, format string, args ...any) { p.Log.Logf(level, format, args...) },
+		FS: p.engine.FS, Dir: p.cfg.Dir(), DirName: p.cfg.Appenddirname, FileName: p.cfg.Appendfilename,
+		Logf: func(level logfile.Level, format string, args ...any) { p.log.Logf(level, format, args...) },
 	}
 }
 
 func (p *Persistence) logOptions() aof.LogOptions {
 	return aof.LogOptions{
-		Settings: p.logSettings(), Now: time.Now(), Start: p.Changes.Replicas.End.Load(), Notify: p.notifyLogProgress,
-		Failing: func(failing bool) { p.Conditions.Set(engine.AOFFailed, failing) },
+		Settings: p.logSettings(), Now: time.Now(), Start: p.changes.Replicas.End.Load(), Notify: p.notifyLogProgress,
+		Failing: func(failing bool) { p.engine.Conditions.Set(engine.AOFFailed, failing) },
 	}
 }
 
 func (p *Persistence) logSettings() aof.Settings {
 	return aof.Settings{
-		Fsync: p.Cfg.Appendfsync, NoFsyncOnRewrite: p.Cfg.NoAppendfsyncOnRewrite, Timestamps: p.Cfg.AofTimestampEnabled,
+		Fsync: p.cfg.Appendfsync, NoFsyncOnRewrite: p.cfg.NoAppendfsyncOnRewrite, Timestamps: p.cfg.AofTimestampEnabled,
 	}
 }
 
@@ -102,7 +102,7 @@ func (p *Persistence) notifyLogProgress() {
 	a.acked.L.Lock()
 	a.acked.Broadcast()
 	a.acked.L.Unlock()
-	p.ReleaseReplies()
+	p.engine.ReleaseReplies()
 	for _, notify := range p.OnLogged {
 		notify()
 	}
@@ -112,7 +112,7 @@ func (p *Persistence) notifyLogProgress() {
 // count as synced, because they are in the AOF's earlier files. The caller must hold the gate.
 func (p *Persistence) Synced(offset int64) bool {
 	a := &p.AOF
-	return a.Log != nil && !a.Initializing() && a.Log.Synced() >= min(offset, p.Changes.File.End.Load())
+	return a.Log != nil && !a.Initializing() && a.Log.Synced() >= min(offset, p.changes.File.End.Load())
 }
 
 // StartAOF opens the AOF for appending after the data has been loaded at startup. No command may be modifying data yet.
@@ -124,9 +124,9 @@ func (p *Persistence) StartAOF() error {
 	if a.Set.HasOrphans() {
 		a.Set.Stage(p.preservedAOFName())
 	}
-	a.Set.KeepHistory(p.Cfg.AofDisableAutoGc)
+	a.Set.KeepHistory(p.cfg.AofDisableAutoGc)
 	writeBase := func(f fsys.File) error { return p.writeBase(w, f) }
-	log, err := a.Set.Open(p.logOptions(), p.Cfg.AofUseRdbPreamble, writeBase)
+	log, err := a.Set.Open(p.logOptions(), p.cfg.AofUseRdbPreamble, writeBase)
 	if err != nil {
 		return err
 	}
@@ -159,22 +159,22 @@ func (p *Persistence) attachLog(w *keyspace.Worker, log *aof.Log) {
 	}
 	a := &p.AOF
 	a.Log = log
-	p.Changes.SetAOF(log) // must precede the store to liveLog; see awaitLoggedWrites
+	p.changes.SetAOF(log) // must precede the store to liveLog; see awaitLoggedWrites
 	a.flushed.Store(0)
 	a.liveLog.Store(log)
-	a.lastLog, a.lastLogStart = log, p.Changes.DurableEnd()
+	a.lastLog, a.lastLogStart = log, p.changes.DurableEnd()
 	p.updateReplyHolds()
 }
 
 // updateReplyHolds is called after the log or appendfsync has changed. The gate must be held exclusively.
 func (p *Persistence) updateReplyHolds() {
-	p.HoldReplies(p.InGroup() || (p.AOF.Log != nil && p.Cfg.Appendfsync == config.FsyncAlways))
+	p.engine.HoldReplies(p.engine.InGroup() || (p.AOF.Log != nil && p.cfg.Appendfsync == config.FsyncAlways))
 }
 
 // Progress implements engine.DurableLog. It exits the process if the log has a fatal error.
 func (p *Persistence) Progress(int64) (end, durable int64) {
 	a, log := &p.AOF, p.AOF.lastLog
-	end = p.Changes.DurableEnd()
+	end = p.changes.DurableEnd()
 	position := end - a.lastLogStart
 	if a.Log != nil && a.flushed.Load() != position {
 		p.flushLog(position)
@@ -193,14 +193,14 @@ func (p *Persistence) Progress(int64) (end, durable int64) {
 // flushLog passes the log to the operating system. position is the end of the log before the call. The caller must hold
 // the gate.
 func (p *Persistence) flushLog(position int64) {
-	time.Sleep(time.Duration(p.Debug.AOFFlushSleep) * time.Microsecond)
+	time.Sleep(time.Duration(p.engine.Debug.AOFFlushSleep) * time.Microsecond)
 	p.AOF.Log.Flush()
 	p.AOF.flushed.Store(position) // must follow Flush: other loops send replies once they see this position
 }
 
 func (p *Persistence) exitIfFatal(log *aof.Log) {
 	if fatal := log.Fatal(); fatal != nil {
-		p.Log.Warningf("%s", fatal.Text)
+		p.log.Warningf("%s", fatal.Text)
 		os.Exit(1) // the durability of pending replies cannot be guaranteed; see aof.FatalError
 	}
 }
@@ -215,7 +215,7 @@ func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 		p.Snapshots--
 	})
 	err := p.WriteSnapshot(b, func(chunk []byte) error {
-		if p.Lifecycle.Exiting.Load() {
+		if p.engine.Lifecycle.Exiting.Load() {
 			return ErrCanceled
 		}
 		_, err := f.Write(chunk)
@@ -250,7 +250,7 @@ func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 	// Read liveLog before reading the offset. In the opposite order, the offset could belong to an earlier log, and the
 	// new log might never reach it.
 	log := a.liveLog.Load()
-	offset := p.Changes.File.End.Load()
+	offset := p.changes.File.End.Load()
 	if log == nil || offset == 0 { // common case: the AOF is off
 		return
 	}
@@ -286,7 +286,7 @@ func (p *Persistence) awaitAck(log *aof.Log, offset int64) {
 func (p *Persistence) stopAOF() {
 	a := &p.AOF
 	if a.Rewriting != nil {
-		p.Log.Noticef("Killing running AOF rewrite child: %d", os.Getpid())
+		p.log.Noticef("Killing running AOF rewrite child: %d", os.Getpid())
 		p.CancelRewrite()
 	}
 	a.waitRewrite = false
@@ -297,9 +297,9 @@ func (p *Persistence) stopAOF() {
 	log := a.Log
 	set := a.Set
 	complete := !a.Initializing()
-	end := p.Changes.Replicas.End.Load()
+	end := p.changes.Replicas.End.Load()
 	a.Log = nil
-	p.Changes.SetAOF(nil)
+	p.changes.SetAOF(nil)
 	p.updateReplyHolds()
 	closed := make(chan struct{})
 	a.closed = closed
@@ -307,7 +307,7 @@ func (p *Persistence) stopAOF() {
 		defer crash.Guard()
 		defer close(closed)
 		if err := log.Close(); err != nil {
-			p.Log.Warningf("Fail to fsync the AOF file: %s", logfile.Strerror(err))
+			p.log.Warningf("Fail to fsync the AOF file: %s", logfile.Strerror(err))
 		} else if complete {
 			set.RecordEnd(end)
 		}
@@ -349,9 +349,9 @@ func (p *Persistence) CloseAOF() {
 	}
 	switch err := a.Log.Close(); { // aof.Log has already written any error to the server log
 	case err != nil:
-		a.writesLost.Store(a.Log.Acked() < p.Changes.File.End.Load())
+		a.writesLost.Store(a.Log.Acked() < p.changes.File.End.Load())
 	case !a.Initializing():
-		a.Set.RecordEnd(p.Changes.Replicas.End.Load())
+		a.Set.RecordEnd(p.changes.Replicas.End.Load())
 	}
 	p.detachLog()
 }
@@ -359,7 +359,7 @@ func (p *Persistence) CloseAOF() {
 // detachLog stops passing writes to the log. The gate must be held exclusively.
 func (p *Persistence) detachLog() {
 	p.AOF.Log = nil
-	p.Changes.SetAOF(nil)
+	p.changes.SetAOF(nil)
 	p.updateReplyHolds()
 	p.clearLiveLog()
 }
@@ -368,7 +368,7 @@ func (p *Persistence) detachLog() {
 // that are waiting for that log.
 func (p *Persistence) clearLiveLog() {
 	p.AOF.liveLog.Store(nil)
-	p.Conditions.Set(engine.AOFFailed, false)
+	p.engine.Conditions.Set(engine.AOFFailed, false)
 	p.notifyLogProgress()
 }
 
@@ -379,7 +379,7 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 	if on == a.Enabled() || p.Incomplete() {
 		return nil
 	}
-	p.Space.GateHolder().SplitUnit()
+	p.space.GateHolder().SplitUnit()
 	if !on {
 		p.stopAOF()
 		return nil
@@ -387,15 +387,15 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 	a.waitRewrite = true
 	p.scheduleRewrite()
 	if p.MustQueue() {
-		p.Log.Noticef("AOF was enabled but there is already another background operation. An AOF background was " +
+		p.log.Noticef("AOF was enabled but there is already another background operation. An AOF background was " +
 			"scheduled to start when possible.")
 		return nil
 	}
-	if p.InExclusiveExec() {
-		p.Log.Noticef("AOF was enabled during a transaction. An AOF background was scheduled to start when possible.")
+	if p.engine.InExclusiveExec() {
+		p.log.Noticef("AOF was enabled during a transaction. An AOF background was scheduled to start when possible.")
 		return nil
 	}
-	if p.startRewrite(p.Space.GateHolder()) != nil {
+	if p.startRewrite(p.space.GateHolder()) != nil {
 		p.scheduleRewrite() // the cron retries, unless CONFIG SET rolls the parameter back
 		return config.Refusal("Unable to turn on AOF. Check server logs.")
 	}
@@ -410,7 +410,7 @@ func (p *Persistence) tickAOF(w *keyspace.Worker, now time.Time) {
 	w.Leave()
 	if log != nil {
 		log.SetBackground(background)
-		log.Tick(now, p.Cron.Period())
+		log.Tick(now, p.engine.Cron.Period())
 	}
 }
 
@@ -437,11 +437,11 @@ func growthPercent(s *aof.Stats) int64 {
 
 // watchAOFConfig registers the callbacks that apply configuration changes to the AOF.
 func (p *Persistence) watchAOFConfig() {
-	cfg := p.Cfg
+	cfg := p.cfg
 	cfg.OnChange(func() error { return p.SetAppendOnly(cfg.Appendonly) }, "appendonly")
 	cfg.OnChange(func() error {
 		if a := &p.AOF; a.Log != nil && a.Set.Dir != cfg.Dir() {
-			p.Log.Warningf("The append-only file remains in %s. Move its directory %s to %s before restarting with "+
+			p.log.Warningf("The append-only file remains in %s. Move its directory %s to %s before restarting with "+
 				"the new dir", a.Set.Dir, cfg.Appenddirname, cfg.Dir())
 		}
 		return nil
@@ -451,7 +451,7 @@ func (p *Persistence) watchAOFConfig() {
 			log.Configure(p.logSettings())
 		}
 		p.updateReplyHolds()
-		p.ReleaseReplies()
+		p.engine.ReleaseReplies()
 		return nil
 	}, "appendfsync", "no-appendfsync-on-rewrite", "aof-timestamp-enabled")
 	cfg.OnChange(func() error {

@@ -29,9 +29,9 @@ type replayer struct {
 func (p *Persistence) newReplayer(w *keyspace.Worker) *replayer {
 	r := &replayer{persist: p, w: w, exclusive: w.GateClosed()}
 	r.ctx.W = w
-	r.ctx.Cfg = p.Cfg
-	r.ctx.DB = p.Space.DB(0)
-	r.ctx.Shared = p.Shared
+	r.ctx.Cfg = p.cfg
+	r.ctx.DB = p.space.DB(0)
+	r.ctx.Shared = p.engine.Shared
 	r.ctx.MustObey = true
 	r.ctx.Proto = 2
 	return r
@@ -41,7 +41,7 @@ func (p *Persistence) newReplayer(w *keyspace.Worker) *replayer {
 func (r *replayer) run(args [][]byte) error {
 	row := r.lookup(args)
 	switch {
-	case row == nil || !r.persist.Implements(row):
+	case row == nil || !r.persist.engine.Implements(row):
 		return aof.ErrUnknownCommand
 	case row == engine.MultiRow:
 		r.multi = true
@@ -68,7 +68,7 @@ func (r *replayer) run(args [][]byte) error {
 
 // lookup returns the command table entry (row) for a command or subcommand, or nil if it is unknown.
 func (r *replayer) lookup(args [][]byte) *cmdtable.Row {
-	row := r.persist.LookupLogged(engine.FromAOF, args[0])
+	row := r.persist.engine.LookupLogged(engine.FromAOF, args[0])
 	if row != nil && row.Sub != nil && len(args) > 1 {
 		return row.LookupSub(args[1])
 	}
@@ -89,19 +89,19 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	if !row.Accepts(args) {
 		return fmt.Errorf("wrong number of arguments for the command '%s': %d", row.FullName(), len(args)-1)
 	}
-	h := r.persist.Hooks.Scripts.ReplayHandler(row)
+	h := r.persist.engine.Hooks.Scripts.ReplayHandler(row)
 	if h == nil {
 		return nil
 	}
 	c.Keys = c.Keys[:0]
 	r.refs = row.RoutingKeys(args, r.refs[:0])
 	for _, ref := range r.refs {
-		c.Keys = append(c.Keys, r.persist.Space.Key(args[ref.Pos]))
+		c.Keys = append(c.Keys, r.persist.space.Key(args[ref.Pos]))
 	}
 	lock := r.call(h, row.LockFor(args))
 	if c.Errors != 0 {
-		fatal := r.persist.Cfg.PropagationErrorBehavior == config.PropagationPanic
-		r.persist.ReportFailure(engine.FromAOF, c, row, fatal)
+		fatal := r.persist.cfg.PropagationErrorBehavior == config.PropagationPanic
+		r.persist.engine.ReportFailure(engine.FromAOF, c, row, fatal)
 	}
 	clear(r.w.Ready) // discard the keys signaled as ready, because no client is blocked on keys yet
 	r.w.Ready = r.w.Ready[:0]
@@ -159,7 +159,7 @@ func (r *replayer) leave(lock cmdtable.LockClass) {
 }
 
 func (r *replayer) selectDB(args [][]byte) (err error) {
-	r.ctx.DB, err = r.persist.DatabaseOf(args)
+	r.ctx.DB, err = r.persist.engine.DatabaseOf(args)
 	return err
 }
 
@@ -168,7 +168,7 @@ func (r *replayer) selectDB(args [][]byte) (err error) {
 func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *Loading) aof.Outcome {
 	w := workers[0]
 	w.NoEvents = true
-	mode := p.Space.ExpiryMode()
+	mode := p.space.ExpiryMode()
 	p.setExpiryMode(w, keyspace.ExpireKeep)
 	defer func() {
 		p.setExpiryMode(w, mode)
@@ -178,15 +178,15 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 	delay := snapshot.Delay{Read: func() int {
 		r.enter(cmdtable.LockNone)
 		defer r.leave(cmdtable.LockNone)
-		return p.Cfg.KeyLoadDelay
+		return p.cfg.KeyLoadDelay
 	}}
 	delay.Refresh()
 	return set.Load(&aof.Handler{
 		Start: func(total int64) { state.Total.Store(total) },
 		File: func(string) {
 			// Redis creates a client for each file, so consume a client ID to keep later IDs the same as in Redis
-			p.NewClientID()
-			r.ctx.DB = p.Space.DB(0)
+			p.engine.NewClientID()
+			r.ctx.DB = p.space.DB(0)
 			r.multi = false
 			r.queue = r.queue[:0]
 		},
@@ -200,8 +200,8 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 		Progress: func(n int64) { state.Loaded.Add(n) },
 		Now:      time.Now,
 
-		MaxCorruptTail: p.Cfg.AofLoadCorruptTailMaxSize,
-	}, p.Cfg.AofLoadTruncated)
+		MaxCorruptTail: p.cfg.AofLoadCorruptTailMaxSize,
+	}, p.cfg.AofLoadTruncated)
 }
 
 // embeddedCommandRunner returns two functions. run executes a command that is embedded between the keys of an RDB file.
@@ -209,13 +209,13 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 // command until the call to end.
 func (p *Persistence) embeddedCommandRunner(w *keyspace.Worker) (run func(db int, args [][]byte) error, end func()) {
 	var r *replayer
-	mode := p.Space.ExpiryMode()
+	mode := p.space.ExpiryMode()
 	run = func(db int, args [][]byte) error {
 		if r == nil {
 			r = p.newReplayer(w)
 			p.setExpiryMode(w, keyspace.ExpireKeep)
 		}
-		r.ctx.DB = p.Space.DB(db)
+		r.ctx.DB = p.space.DB(db)
 		if err := r.run(args); err != nil {
 			return fmt.Errorf("running command '%s' embedded in the RDB file: %w", args[0], err)
 		}
@@ -230,7 +230,7 @@ func (p *Persistence) embeddedCommandRunner(w *keyspace.Worker) (run func(db int
 
 // setExpiryMode sets how expired keys are handled. w must hold the gate either exclusively or not at all.
 func (p *Persistence) setExpiryMode(w *keyspace.Worker, m keyspace.ExpiryMode) {
-	exclusively(w, func() { p.Space.SetExpiryMode(m) })
+	exclusively(w, func() { p.space.SetExpiryMode(m) })
 }
 
 // setLoadStats stores the statistics of a load for INFO. w must hold the gate either exclusively or not at all.
@@ -276,18 +276,18 @@ func (p *Persistence) ReloadAOF(w *keyspace.Worker) error {
 	}
 	p.CancelBackup("debug loadaof executed")
 	p.clearDataset(w, false)
-	hook := p.Space.Hooks.Log
-	p.Space.Hooks.Log = nil
+	hook := p.space.Hooks.Log
+	p.space.Hooks.Log = nil
 	state := &Loading{LoadState: engine.LoadState{Began: time.Now()}}
 	p.SetLoading(state) // other clients may be served during a slow script in the file, and must see the loading state
 	defer func() {
-		p.Space.Hooks.Log = hook
+		p.space.Hooks.Log = hook
 		p.SetLoading(nil)
 	}()
 	switch p.loadAOF(a.Set, []*keyspace.Worker{w}, state) {
 	case aof.Failed, aof.OpenError:
 		return errLoadAOF
 	}
-	p.Log.Noticef("Append Only File loaded by DEBUG LOADAOF")
+	p.log.Noticef("Append Only File loaded by DEBUG LOADAOF")
 	return nil
 }

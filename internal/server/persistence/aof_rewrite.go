@@ -56,7 +56,7 @@ func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 	a := &p.AOF
 	p.withdraw(forRewrite)
-	r := &rewrite{rdbPreamble: p.Cfg.AofUseRdbPreamble, incrementalSync: p.Cfg.AofRewriteIncrementalFsync}
+	r := &rewrite{rdbPreamble: p.cfg.AofUseRdbPreamble, incrementalSync: p.cfg.AofRewriteIncrementalFsync}
 	if a.Log == nil {
 		if r.foreign, err = p.findSet(); err != nil {
 			a.Failed = true
@@ -71,20 +71,20 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 			p.attachLog(w, log)
 		}
 	case a.Log != nil:
-		if r.logRewrite, err = a.Log.BeginRewrite(p.Changes.Replicas.End.Load()); err == nil {
-			p.Changes.File.DB = -1 // the new incremental file must start with a SELECT
+		if r.logRewrite, err = a.Log.BeginRewrite(p.changes.Replicas.End.Load()); err == nil {
+			p.changes.File.DB = -1 // the new incremental file must start with a SELECT
 		}
 	}
 	if err != nil {
 		a.Failed, a.Owned = true, a.Owned && !r.foreign
-		p.Log.Warningf("Can't rewrite the append only file: %v", err)
+		p.log.Warningf("Can't rewrite the append only file: %v", err)
 		return err
 	}
 	a.waitRewrite = false
 	r.BackgroundSave = p.beginSnapshot(p.newBaseEncoder(w))
 	a.Rewriting = r
-	p.Log.Noticef("Background append only file rewriting started by pid %d", os.Getpid())
-	go p.runRewrite(r, p.Cfg.Dir())
+	p.log.Noticef("Background append only file rewriting started by pid %d", os.Getpid())
+	go p.runRewrite(r, p.cfg.Dir())
 	return nil
 }
 
@@ -93,12 +93,12 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 // more data than the server does, so they are preserved under another name.
 func (p *Persistence) findSet() (foreign bool, err error) {
 	a := &p.AOF
-	if !a.Owned || a.Set == nil || a.Set.Dir != p.Cfg.Dir() {
+	if !a.Owned || a.Set == nil || a.Set.Dir != p.cfg.Dir() {
 		a.Owned = false
 		if a.Set, err = p.openSet(); err != nil {
 			return false, err
 		}
-		a.Set.KeepHistory(p.Cfg.AofDisableAutoGc)
+		a.Set.KeepHistory(p.cfg.AofDisableAutoGc)
 	}
 	foreign = !a.Owned && (a.Set.Exists() || a.Set.HasOrphans())
 	if foreign {
@@ -111,18 +111,18 @@ func (p *Persistence) findSet() (foreign bool, err error) {
 // preservedAOFName returns the name under which to preserve an AOF directory that was never loaded and is about to be
 // replaced.
 func (p *Persistence) preservedAOFName() string {
-	return p.PreservedName(p.AOF.Set.Dir, p.Cfg.Appenddirname)
+	return p.PreservedName(p.AOF.Set.Dir, p.cfg.Appenddirname)
 }
 
 // newBaseEncoder returns an encoder for an AOF base file in the format that aof-use-rdb-preamble selects. w must hold
 // the gate exclusively.
 func (p *Persistence) newBaseEncoder(w *keyspace.Worker) snapshotEncoder {
-	if !p.Cfg.AofUseRdbPreamble {
-		return snapshot.NewCommandSaver(p.Space, w, p.Cfg, p.Hooks.Sections.Commands())
+	if !p.cfg.AofUseRdbPreamble {
+		return snapshot.NewCommandSaver(p.space, w, p.cfg, p.engine.Hooks.Sections.Commands())
 	}
 	info := p.FileInfo()
 	info.AOFBase, info.Repl = true, false
-	return snapshot.NewSaver(p.Space, w, p.Cfg, info, snapshot.Options(p.Cfg, p.Cfg.RdbVersion))
+	return snapshot.NewSaver(p.space, w, p.cfg, info, snapshot.Options(p.cfg, p.cfg.RdbVersion))
 }
 
 func tempRewrite() string { return fmt.Sprintf("temp-rewriteaof-bg-%d.aof", os.Getpid()) }
@@ -133,7 +133,7 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 	err := p.writeRewrite(r, dir)
 	if err == nil && r.initial {
 		if err := p.recordOrigin(); err != nil {
-			p.Log.Warningf("Can't record that the append-only file was created from preload-file: %s",
+			p.log.Warningf("Can't record that the append-only file was created from preload-file: %s",
 				logfile.Strerror(err))
 		}
 	}
@@ -150,27 +150,27 @@ func (p *Persistence) finishRewrite(r *rewrite, err error) {
 		a.rewrites++
 		a.failures, a.Failed = 0, false
 		a.Limiter.Reset()
-		p.Log.Noticef("Background AOF rewrite terminated with success")
+		p.log.Noticef("Background AOF rewrite terminated with success")
 		return
 	}
 	a.Owned = a.Owned && !r.foreign
 	if r.initial { // the failure has closed the new aof.Log, so detach it and retry
 		p.detachLog()
 		// If the dataset is not fully loaded, do not retry. ChangeLoading restarts the AOF when loading ends.
-		a.waitRewrite = p.Cfg.Appendonly && !p.Incomplete()
+		a.waitRewrite = p.cfg.Appendonly && !p.Incomplete()
 		if a.waitRewrite {
 			p.scheduleRewrite()
 		}
 	}
 	if errors.Is(err, ErrCanceled) {
-		p.Log.Warningf("Background AOF rewrite terminated by signal %d", 10)
+		p.log.Warningf("Background AOF rewrite terminated by signal %d", 10)
 		return
 	}
 	a.Failed = true
 	a.failures++
 	a.Limiter.Failed()
-	p.Log.Warningf("%v", err)
-	p.Log.Warningf("Background AOF rewrite terminated with error")
+	p.log.Warningf("%v", err)
+	p.log.Warningf("Background AOF rewrite terminated with error")
 }
 
 // writeRewrite writes the snapshot to a file and installs that file as the AOF base. Whether or not it succeeds, it
@@ -208,7 +208,7 @@ func (p *Persistence) writeRewrite(r *rewrite, dir string) error {
 }
 
 func (p *Persistence) createRewrite(r *rewrite, dir string) (*File, error) {
-	file := &File{fs: p.FS, dir: dir, tempName: tempRewrite(), incrementalSync: r.incrementalSync, base: true}
+	file := &File{fs: p.engine.FS, dir: dir, tempName: tempRewrite(), incrementalSync: r.incrementalSync, base: true}
 	if err := file.create(); err != nil {
 		return nil, saveErrorf("Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): %s",
 			logfile.Strerror(err))
@@ -259,7 +259,7 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 		return false
 	}
 	if name := a.Log.MissingFile(); name != "" {
-		p.Log.Warningf("The AOF file %s has been deleted. Scheduled an AOF rewrite to recreate it.", name)
+		p.log.Warningf("The AOF file %s has been deleted. Scheduled an AOF rewrite to recreate it.", name)
 		p.scheduleRewrite()
 		return false
 	}
@@ -270,7 +270,7 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 	if p.rewriteIsBackingOff(now) {
 		return false
 	}
-	p.Log.Noticef("Starting automatic rewriting of AOF on %d%% growth", growth)
+	p.log.Noticef("Starting automatic rewriting of AOF on %d%% growth", growth)
 	_ = p.startRewrite(w) // the error has been logged
 	return true
 }
@@ -287,9 +287,9 @@ func (p *Persistence) rewriteMayBeDue() bool {
 
 // aofGrowth returns the growth of the open AOF since the last rewrite, and whether it requires an automatic rewrite.
 func (p *Persistence) aofGrowth() (percent int64, outgrown bool) {
-	stats, limit := p.AOF.Log.Stats(), int64(p.Cfg.AutoAofRewritePercentage)
+	stats, limit := p.AOF.Log.Stats(), int64(p.cfg.AutoAofRewritePercentage)
 	percent = growthPercent(&stats)
-	return percent, limit != 0 && percent >= limit && stats.CurrentSize > int64(p.Cfg.AutoAofRewriteMinSize)
+	return percent, limit != 0 && percent >= limit && stats.CurrentSize > int64(p.cfg.AutoAofRewriteMinSize)
 }
 
 // rewriteIsBackingOff reports whether rewrites have failed too often to start another now. The gate must be held
@@ -297,7 +297,7 @@ func (p *Persistence) aofGrowth() (percent int64, outgrown bool) {
 func (p *Persistence) rewriteIsBackingOff(now time.Time) bool {
 	limited, minutes := p.AOF.Limiter.Limited(now.Unix())
 	if limited && minutes != 0 {
-		p.Log.Warningf("Background AOF rewrite has repeatedly failed and triggered the limit, will retry in %d minutes",
+		p.log.Warningf("Background AOF rewrite has repeatedly failed and triggered the limit, will retry in %d minutes",
 			minutes)
 	}
 	return limited
@@ -306,5 +306,5 @@ func (p *Persistence) rewriteIsBackingOff(now time.Time) bool {
 // RemoveRewriteFile removes the temporary file of a canceled rewrite. It is needed at shutdown, because the process may
 // exit before the rewrite's goroutine removes the file itself.
 func (p *Persistence) RemoveRewriteFile() {
-	_ = p.FS.Remove(filepath.Join(p.Cfg.Dir(), tempRewrite())) // the file may already be gone
+	_ = p.engine.FS.Remove(filepath.Join(p.cfg.Dir(), tempRewrite())) // the file may already be gone
 }

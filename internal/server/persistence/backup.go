@@ -71,11 +71,11 @@ func (p *Persistence) backupHandlers() map[string]engine.Handler {
 // backupLocation returns the configured directory and file names of backups.
 func (p *Persistence) backupLocation() aof.Options {
 	return aof.Options{
-		FS: p.FS, Dir: p.Cfg.Dir(), DirName: p.Cfg.Backupdirname, FileName: p.Cfg.Appendfilename,
+		FS: p.engine.FS, Dir: p.cfg.Dir(), DirName: p.cfg.Backupdirname, FileName: p.cfg.Appendfilename,
 		Logf: func(level logfile.Level, format string, args ...any) {
 			// Log only warnings. Informational messages would be mistaken for messages about the server's own AOF.
 			if level == logfile.Warning {
-				p.Log.Warningf("Backup: "+format, args...)
+				p.log.Warningf("Backup: "+format, args...)
 			}
 		},
 	}
@@ -100,7 +100,7 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 	p.backup = backup{backupState: backupState{phase: backupPending}, created: make(chan struct{})}
 	files, created := p.backupLocation(), p.backup.created
 	options := aof.LogOptions{
-		Settings: aof.Settings{Fsync: config.FsyncEverysec, Timestamps: p.Cfg.AofTimestampEnabled},
+		Settings: aof.Settings{Fsync: config.FsyncEverysec, Timestamps: p.cfg.AofTimestampEnabled},
 		// With an unlimited buffer, clients never wait. If the disk is too slow, tickBackup aborts the backup.
 		Now: time.Now(), MaxBuffer: math.MaxInt,
 	}
@@ -152,14 +152,14 @@ func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backu
 		w.Error("ERR Can't start the backup: " + cmp.Or(current.reason, "the backup was aborted"))
 	case refusal != "":
 		w.Error("ERR " + refusal)
-		p.Log.Warningf("Backup failed: %s", refusal)
+		p.log.Warningf("Backup failed: %s", refusal)
 		*current = backup{backupState: b.backupState}
 	default:
 		current.set = b.set
 		current.log = b.log
 		current.logRewrite = b.logRewrite
 		p.Enqueue(forBackup, p.beginBackup)
-		p.StartQueued(p.Cron.Worker)
+		p.StartQueued(p.engine.Cron.Worker)
 		w.OK()
 	}
 }
@@ -168,10 +168,10 @@ func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backu
 // held exclusively, and passes the resulting reply to sendReply.
 func (p *Persistence) finishOnCron(sendReply func(reply []byte), writeReply func(w *resp.Writer)) {
 	select {
-	case <-p.Cron.Quit:
-	case p.Cron.Calls <- func() {
+	case <-p.engine.Cron.Quit:
+	case p.engine.Cron.Calls <- func() {
 		w := resp.Writer{Proto: 2}
-		p.Cron.Worker.Exclusively(func() { writeReply(&w) })
+		p.engine.Cron.Worker.Exclusively(func() { writeReply(&w) })
 		sendReply(w.Buf)
 	}:
 	}
@@ -192,14 +192,14 @@ func (p *Persistence) refuseBackup(c *command.Ctx, subcommand string) bool {
 // backupDirIsLive reports whether the backup directory is the server's own AOF directory, possibly under another name.
 // Such a directory must be refused, because BACKUP CLEANUP would delete the AOF.
 func (p *Persistence) backupDirIsLive(files aof.Options) bool {
-	if files.DirName == p.Cfg.Appenddirname {
+	if files.DirName == p.cfg.Appenddirname {
 		return true
 	}
-	backups, err := p.FS.Stat(filepath.Join(files.Dir, files.DirName))
+	backups, err := p.engine.FS.Stat(filepath.Join(files.Dir, files.DirName))
 	if err != nil { // the directory does not exist
 		return false
 	}
-	live, err := p.FS.Stat(filepath.Join(files.Dir, p.Cfg.Appenddirname))
+	live, err := p.engine.FS.Stat(filepath.Join(files.Dir, p.cfg.Appenddirname))
 	return err == nil && os.SameFile(backups, live)
 }
 
@@ -212,10 +212,10 @@ func (p *Persistence) prepareBackupDir(files aof.Options) (refusal string) {
 	}
 	name := files.DirName
 	dir := filepath.Join(files.Dir, name)
-	err := fsys.MkdirIfMissing(p.FS, dir, 0o755)
+	err := fsys.MkdirIfMissing(p.engine.FS, dir, 0o755)
 	var entries []fs.DirEntry
 	if err == nil {
-		entries, err = p.FS.ReadDir(dir)
+		entries, err = p.engine.FS.ReadDir(dir)
 	}
 	switch {
 	case err != nil:
@@ -232,18 +232,18 @@ func (p *Persistence) beginBackup(w *keyspace.Worker) (done bool) {
 		return false
 	}
 	b := &p.backup
-	b.logRewrite.StartAt(p.Changes.Replicas.End.Load())
-	p.Changes.Attach(&p.backupSink, b.log)
+	b.logRewrite.StartAt(p.changes.Replicas.End.Load())
+	p.changes.Attach(&p.backupSink, b.log)
 	r := &rewrite{
 		logRewrite:      b.logRewrite,
-		rdbPreamble:     p.Cfg.AofUseRdbPreamble,
-		incrementalSync: p.Cfg.AofRewriteIncrementalFsync,
+		rdbPreamble:     p.cfg.AofUseRdbPreamble,
+		incrementalSync: p.cfg.AofRewriteIncrementalFsync,
 	}
 	r.BackgroundSave = p.beginSnapshot(p.newBaseEncoder(w))
 	b.base = r
 	b.phase = backupSnapshotting
 	b.start = time.Now().Unix()
-	p.Log.Noticef("Backup started in %s", p.Cfg.Backupdirname)
+	p.log.Noticef("Backup started in %s", p.cfg.Backupdirname)
 	go p.writeBackupBase(r, b.set.Dir)
 	return true
 }
@@ -273,8 +273,8 @@ func (p *Persistence) CancelBackup(reason string) {
 	}
 	b.phase, b.reason = backupFailed, reason
 	p.withdraw(forBackup)
-	p.Log.Warningf("Backup failed: %s", reason)
-	p.Changes.Attach(&p.backupSink, nil)
+	p.log.Warningf("Backup failed: %s", reason)
+	p.changes.Attach(&p.backupSink, nil)
 	if b.base != nil {
 		b.base.Cancel()
 	}
@@ -291,7 +291,7 @@ func (p *Persistence) ShutdownBackup() {
 	if base := p.backup.base; base != nil {
 		base.Cancel()
 		// Remove the temporary file here, because the process may exit before writeBackupBase removes it.
-		_ = p.FS.Remove(filepath.Join(p.backup.set.Dir, tempRewrite()))
+		_ = p.engine.FS.Remove(filepath.Join(p.backup.set.Dir, tempRewrite()))
 	}
 	p.CancelBackup("the server is shutting down")
 	if p.removingBackup() {
@@ -327,7 +327,7 @@ func (p *Persistence) removeBackup() {
 			<-b.closed
 		}
 		if err := aof.Remove(files); err != nil {
-			p.Log.Warningf("Can't remove the backup in %s: %v", files.DirName, err)
+			p.log.Warningf("Can't remove the backup in %s: %v", files.DirName, err)
 		}
 	}()
 }
@@ -366,7 +366,7 @@ func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 	if p.refuseBackup(c, "seal") {
 		return
 	}
-	p.Changes.Attach(&p.backupSink, nil)
+	p.changes.Attach(&p.backupSink, nil)
 	b.phase, b.closed = backupSealing, make(chan struct{})
 	sendReply := func([]byte) {}
 	if c.MayBlock() {
@@ -374,7 +374,7 @@ func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 	} else {
 		c.OK()
 	}
-	go p.closeBackup(*b, p.Changes.Replicas.End.Load(), p.Changes.CommitWaiter(), sendReply)
+	go p.closeBackup(*b, p.changes.Replicas.End.Load(), p.changes.CommitWaiter(), sendReply)
 }
 
 // closeBackup completes the files of a backup that ends at the given replication offset. It runs on its own goroutine.
@@ -407,7 +407,7 @@ func (p *Persistence) finishSeal(w *resp.Writer, log *aof.Log, err error) {
 	b.log = nil
 	b.phase = backupSealed
 	b.end = time.Now().Unix()
-	p.Log.Noticef("Backup sealed in %s", p.Cfg.Backupdirname)
+	p.log.Noticef("Backup sealed in %s", p.cfg.Backupdirname)
 	w.OK()
 }
 
@@ -459,10 +459,10 @@ func (p *Persistence) listBackup(c *command.Ctx) {
 // tickBackup runs the periodic work for backups: syncing, failure detection and backup-sealed-ttl.
 func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 	w.Enter()
-	log, expired := p.backup.log, p.backup.expired(now.Unix(), int64(p.Cfg.BackupSealedTtl))
+	log, expired := p.backup.log, p.backup.expired(now.Unix(), int64(p.cfg.BackupSealedTtl))
 	w.Leave()
 	if log != nil {
-		log.Tick(now, p.Cron.Period())
+		log.Tick(now, p.engine.Cron.Period())
 		err := log.WriteError()
 		if err == nil && p.backupIsSlow(log, now) {
 			err = errSlowBackup
@@ -477,8 +477,8 @@ func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 	}
 	if expired {
 		w.Exclusively(func() {
-			if p.backup.expired(now.Unix(), int64(p.Cfg.BackupSealedTtl)) {
-				p.Log.Noticef("Removing the backup that was sealed %d seconds ago", now.Unix()-p.backup.end)
+			if p.backup.expired(now.Unix(), int64(p.cfg.BackupSealedTtl)) {
+				p.log.Noticef("Removing the backup that was sealed %d seconds ago", now.Unix()-p.backup.end)
 				p.removeBackup()
 				p.backup = backup{}
 			}

@@ -47,7 +47,7 @@ func (p *Persistence) CancelSaveAndRemove() {
 	// Files are created under renameMu, and never for a canceled snapshot. So none can appear after this removal.
 	p.renameMu.Lock()
 	defer p.renameMu.Unlock()
-	_ = p.FS.Remove(filepath.Join(p.Cfg.Dir(), tempBackgroundRDB())) // the file may not exist
+	_ = p.engine.FS.Remove(filepath.Join(p.cfg.Dir(), tempBackgroundRDB())) // the file may not exist
 }
 
 // CloseGateAfterSnapshots acquires the gate exclusively at a moment when no snapshot is running, so that the caller can
@@ -58,7 +58,7 @@ func (p *Persistence) CloseGateAfterSnapshots(w *keyspace.Worker, ctx context.Co
 	p.queue.holds.Add(1)
 	defer p.queue.holds.Add(-1)
 	for {
-		p.CloseGateBetweenScripts(w, ctx)
+		p.engine.CloseGateBetweenScripts(w, ctx)
 		b := cmp.Or(p.running, p.saving)
 		if b == nil || ctx.Err() != nil {
 			return

@@ -33,7 +33,7 @@ const syncStep = 4 << 20
 
 // CreateRDB creates a temporary RDB file named tempName in dir. Any goroutine may call it.
 func (p *Persistence) CreateRDB(dir, tempName string, incrementalSync bool) (*File, error) {
-	r := &File{fs: p.FS, dir: dir, tempName: tempName, incrementalSync: incrementalSync}
+	r := &File{fs: p.engine.FS, dir: dir, tempName: tempName, incrementalSync: incrementalSync}
 	if err := r.create(); err != nil {
 		return nil, saveErrorf("Failed opening the temp RDB file %s (in server root dir %s) for saving: %s",
 			tempName, dir, logfile.Strerror(err))
@@ -119,7 +119,7 @@ func (r *File) writeError(step string, err error) error {
 // RemoveTemp removes the temporary snapshot files before an immediate exit. Any goroutine may call it.
 func (p *Persistence) RemoveTemp() {
 	if dir := p.tempDir.Load(); dir != nil {
-		_ = p.FS.Remove(filepath.Join(*dir, tempRDB())) // usually at least one of the two files does not exist
-		_ = p.FS.Remove(filepath.Join(*dir, tempBackgroundRDB()))
+		_ = p.engine.FS.Remove(filepath.Join(*dir, tempRDB())) // usually at least one of the two files does not exist
+		_ = p.engine.FS.Remove(filepath.Join(*dir, tempBackgroundRDB()))
 	}
 }

@@ -13,9 +13,9 @@ import (
 // file would bring the flushed data back.
 func (p *Persistence) flushAll(l *engine.Loop, w *keyspace.Worker, lazy bool) {
 	p.CancelSave()
-	w.Dirty += p.Space.FlushAll(w, lazy)
+	w.Dirty += p.space.FlushAll(w, lazy)
 	// A Raft group does not restart from the RDB file, and may yet discard this command.
-	if len(p.Cfg.Save) != 0 && !p.InGroup() {
+	if len(p.cfg.Save) != 0 && !p.engine.InGroup() {
 		l.DeferReplyUntil(p.saveAfterFlush(w))
 	}
 }
@@ -24,7 +24,7 @@ func (p *Persistence) flushAll(l *engine.Loop, w *keyspace.Worker, lazy bool) {
 // has no keys, so the snapshot is tiny. It is encoded in memory immediately and written in the background. The returned
 // channel is closed when the write has succeeded or failed. w must hold the gate exclusively.
 func (p *Persistence) saveAfterFlush(w *keyspace.Worker) (written <-chan struct{}) {
-	saver := snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), snapshot.Options(p.Cfg, p.Cfg.RdbVersion))
+	saver := snapshot.NewSaver(p.space, w, p.cfg, p.FileInfo(), snapshot.Options(p.cfg, p.cfg.RdbVersion))
 	var data []byte
 	_ = saver.All(w, func(chunk []byte) error { // writing to memory cannot fail
 		data = append(data, chunk...)
@@ -33,7 +33,7 @@ func (p *Persistence) saveAfterFlush(w *keyspace.Worker) (written <-chan struct{
 	b := &BackgroundSave{snapshotEncoder: saver, Began: time.Now(), dirty: p.dirty(), Done: make(chan struct{})}
 	prev := p.saving
 	p.saving = b
-	go p.runSaveAfterFlush(b, prev, data, p.Cfg.Dir(), p.Cfg.Dbfilename)
+	go p.runSaveAfterFlush(b, prev, data, p.cfg.Dir(), p.cfg.Dbfilename)
 	return b.Done
 }
 
@@ -59,9 +59,9 @@ func (p *Persistence) runSaveAfterFlush(b, prev *BackgroundSave, data []byte, di
 	p.EndSnapshot(b, func(*keyspace.Worker) {
 		if err == nil {
 			p.recordSave(b.dirty, time.Now())
-			p.Log.Noticef("DB saved on disk")
+			p.log.Noticef("DB saved on disk")
 		} else {
-			p.Log.Warningf("%v", err)
+			p.log.Warningf("%v", err)
 		}
 	})
 }

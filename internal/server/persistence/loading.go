@@ -55,9 +55,9 @@ func (p *Persistence) ChangeLoading(state *Loading) {
 	p.SetLoading(state)
 	p.savedDirty = p.dirty()
 	if state == nil {
-		p.Conditions.Set(engine.DataDiscarded, false)
-		_ = p.SetAppendOnly(p.Cfg.Appendonly) // the error has been logged
-		p.ResumePostponed()
+		p.engine.Conditions.Set(engine.DataDiscarded, false)
+		_ = p.SetAppendOnly(p.cfg.Appendonly) // the error has been logged
+		p.engine.ResumePostponed()
 	}
 }
 
@@ -66,13 +66,13 @@ func (p *Persistence) ChangeLoading(state *Loading) {
 func (p *Persistence) SetLoading(state *Loading) {
 	p.Load.Store(state)
 	if state == nil {
-		p.Engine.Lifecycle.Loading.Store(nil)
+		p.engine.Lifecycle.Loading.Store(nil)
 	} else {
-		p.Engine.Lifecycle.Loading.Store(&state.LoadState)
+		p.engine.Lifecycle.Loading.Store(&state.LoadState)
 	}
-	p.Conditions.Set(engine.IsLoading, state != nil)
+	p.engine.Conditions.Set(engine.IsLoading, state != nil)
 	if state == nil {
-		for _, f := range p.Hooks.LoadingEnded {
+		for _, f := range p.engine.Hooks.LoadingEnded {
 			f()
 		}
 	}
@@ -80,13 +80,13 @@ func (p *Persistence) SetLoading(state *Loading) {
 
 // LoadRDBAtStart loads the RDB file, if there is one.
 func (p *Persistence) LoadRDBAtStart(state *Loading, path string) error {
-	p.knownFile.record(p.FS, path)
+	p.knownFile.record(p.engine.FS, path)
 	return p.startFromRDB(state, path)
 }
 
 func (p *Persistence) startFromRDB(state *Loading, path string) error {
 	mode := loadData
-	if p.IsReplica() {
+	if p.engine.IsReplica() {
 		mode = loadReplica
 	}
 	stats, found, err := p.loadRDB(path, p.Loaders, mode)
@@ -96,8 +96,8 @@ func (p *Persistence) startFromRDB(state *Loading, path string) error {
 		return err
 	}
 	if found {
-		p.Log.Noticef("DB loaded from disk: %.3f seconds", time.Since(state.Began).Seconds())
-		if p.IsReplica() {
+		p.log.Noticef("DB loaded from disk: %.3f seconds", time.Since(state.Began).Seconds())
+		if p.engine.IsReplica() {
 			p.RestorePosition(state.Stream.Position)
 		} else {
 			p.continueStream(p.Loaders[0], &state.Stream)
@@ -114,10 +114,10 @@ func (p *Persistence) startFromAOF(state *Loading, set *aof.Set) error {
 	case aof.Failed, aof.OpenError:
 		return errLoadAOF
 	case aof.Loaded, aof.Truncated:
-		p.Log.Noticef("DB loaded from append only file: %.3f seconds", time.Since(state.Began).Seconds())
+		p.log.Noticef("DB loaded from append only file: %.3f seconds", time.Since(state.Began).Seconds())
 	}
 	w := p.Loaders[0]
-	w.Exclusively(func() { p.Changes.Restart(p.Changes.Stream.State().History, max(set.End(), 0), -1) })
+	w.Exclusively(func() { p.changes.Restart(p.changes.Stream.State().History, max(set.End(), 0), -1) })
 	return nil
 }
 
@@ -125,12 +125,12 @@ func (p *Persistence) startFromAOF(state *Loading, set *aof.Set) error {
 func (p *Persistence) loadRDB(
 	path string, workers []*keyspace.Worker, mode loadMode,
 ) (stats snapshot.Loaded, found bool, err error) {
-	f, err := p.FS.OpenFile(path, os.O_RDONLY, 0)
+	f, err := p.engine.FS.OpenFile(path, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return stats, false, nil
 	}
 	if err != nil {
-		p.Log.Warningf("Can't open the RDB file %s: %s", path, logfile.Strerror(err))
+		p.log.Warningf("Can't open the RDB file %s: %s", path, logfile.Strerror(err))
 		return stats, false, err
 	}
 	defer f.Close()
@@ -170,7 +170,7 @@ func (p *Persistence) loadFrom(
 	var guards []*keyspace.Worker
 	liveWorker := workers[0] // a worker of the live keyspace, whose gate protects the server's state
 	// The workers may belong to a staging keyspace, which replaces the live one after the load.
-	if workers[0].Space() != p.Space {
+	if workers[0].Space() != p.space {
 		guards = p.Loaders
 		liveWorker = guards[0]
 	}
@@ -183,14 +183,14 @@ func (p *Persistence) loadFrom(
 	records := recordLoader{p, state, liveWorker, mode == loadMerge}
 	var empty atomic.Int64
 	space := workers[0].Space()
-	skipper := invalidKeys{log: p.Log}
+	skipper := invalidKeys{log: p.log}
 	stats, err = snapshot.Load(space, in, snapshot.LoadOptions{
-		Invalid:      skipper.handler(p.Cfg.RdbSkipInvalidKeys && mode != loadReplica),
-		Cfg:          p.Cfg,
+		Invalid:      skipper.handler(p.cfg.RdbSkipInvalidKeys && mode != loadReplica),
+		Cfg:          p.cfg,
 		Workers:      workers,
 		Guards:       guards,
 		Merge:        mode == loadMerge,
-		SkipChecksum: p.Payloads.SkipChecksum,
+		SkipChecksum: p.engine.Payloads.SkipChecksum,
 		DropExpired:  mode != loadPreamble && mode != loadReplica,
 		Progress:     state.Loaded.Store,
 		Function:     records.library,
@@ -200,7 +200,7 @@ func (p *Persistence) loadFrom(
 		Command:      command,
 		Empty: func(key string) {
 			if empty.Add(1) <= maxEmptyKeysLogged {
-				p.Log.Noticef("rdbLoadObject skipping empty key: %s", key)
+				p.log.Noticef("rdbLoadObject skipping empty key: %s", key)
 			}
 		},
 	})
@@ -211,10 +211,10 @@ func (p *Persistence) loadFrom(
 	}
 	skipper.finish(state)
 	if stats.Empty != 0 {
-		p.Log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d.",
+		p.log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d.",
 			stats.Keys, stats.Expired, stats.Empty)
 	} else {
-		p.Log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d.", stats.Keys, stats.Expired)
+		p.log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d.", stats.Keys, stats.Expired)
 	}
 	return stats, nil
 }
@@ -228,7 +228,7 @@ type recordLoader struct {
 }
 
 func (l recordLoader) load(r dataset.Record) (ok bool, err error) {
-	var sections dataset.Loader = l.persist.Hooks.Sections
+	var sections dataset.Loader = l.persist.engine.Hooks.Sections
 	if l.state.staged != nil {
 		sections = l.state.staged
 	}
@@ -265,7 +265,7 @@ func (l recordLoader) moduleAux(m *rdb.Module) {
 		err = errors.Join(err, l.aux(rdb.AuxIndex, definition))
 	}
 	if err != nil {
-		l.persist.Log.Warningf("Can't read all search index definitions: %v", err)
+		l.persist.log.Warningf("Can't read all search index definitions: %v", err)
 	}
 }
 
@@ -278,21 +278,21 @@ func (p *Persistence) handleAux(state *Loading, name, value string) {
 	n, _ := strconv.ParseInt(value, 10, 64) // as in Redis, a value that is not a number counts as 0
 	switch name {
 	case "redis-ver":
-		p.Log.Noticef("Loading RDB produced by version %s", value)
+		p.log.Noticef("Loading RDB produced by version %s", value)
 	case "valkey-ver":
-		p.Log.Noticef("Loading RDB produced by Valkey version %s", value)
+		p.log.Noticef("Loading RDB produced by Valkey version %s", value)
 	case "ctime":
-		p.Log.Noticef("RDB age %d seconds", max(time.Now().Unix()-n, 0))
+		p.log.Noticef("RDB age %d seconds", max(time.Now().Unix()-n, 0))
 	case "used-mem":
-		p.Log.Noticef("RDB memory usage when created %.2f Mb", float64(n)/(1<<20))
+		p.log.Noticef("RDB memory usage when created %.2f Mb", float64(n)/(1<<20))
 		state.savedUsedMemory.Store(n)
 	case "aof-preamble":
 		if n != 0 {
-			p.Log.Noticef("RDB has an AOF tail")
+			p.log.Noticef("RDB has an AOF tail")
 		}
 	case "aof-base":
 		if n != 0 {
-			p.Log.Noticef("RDB is base AOF")
+			p.log.Noticef("RDB is base AOF")
 		}
 	case "repl-id":
 		state.Stream.ID = value
@@ -303,9 +303,9 @@ func (p *Persistence) handleAux(state *Loading, name, value string) {
 	case "redis-bits":
 	default:
 		if strings.HasPrefix(name, "%") {
-			p.Log.Noticef("RDB '%s': %s", name, value)
+			p.log.Noticef("RDB '%s': %s", name, value)
 		} else {
-			p.Log.Debugf("Unrecognized RDB AUX field: '%s'", name)
+			p.log.Debugf("Unrecognized RDB AUX field: '%s'", name)
 		}
 	}
 }
@@ -317,31 +317,31 @@ func (p *Persistence) logFatalLoadError(err error) {
 	case errors.Is(err, rdb.ReasonSignature), errors.Is(err, rdb.ReasonVersion):
 		err = syscall.EINVAL
 	case errors.As(err, &corrupt), errors.Is(err, snapshot.ErrUnsupported), isInvalidKey(err):
-		p.Log.Warningf("Terminating server after rdb file reading failure.")
+		p.log.Warningf("Terminating server after rdb file reading failure.")
 		return
 	}
-	p.Log.Warningf("Fatal error loading the DB: %s. Exiting.", logfile.Strerror(err))
+	p.log.Warningf("Fatal error loading the DB: %s. Exiting.", logfile.Strerror(err))
 }
 
 // logCorruption logs a load error, first in Redis's wording and then with the offset and key.
 func (p *Persistence) logCorruption(err error) {
 	if isInvalidKey(err) {
-		defer p.Log.Warningf("%s", skipInvalidKeysHint)
+		defer p.log.Warningf("%s", skipInvalidKeysHint)
 	}
 	var corrupt *rdb.Error
 	if !errors.As(err, &corrupt) {
-		p.Log.Warningf("%v", err)
+		p.log.Warningf("%v", err)
 		return
 	}
 	switch corrupt.Reason {
 	case rdb.ReasonSignature, rdb.ReasonVersion:
-		p.Log.Warningf("%s", corrupt.Text())
+		p.log.Warningf("%s", corrupt.Text())
 		return
 	case rdb.ReasonEOF:
-		p.Log.Warningf("Short read or OOM loading DB. Unrecoverable error, aborting now.")
+		p.log.Warningf("Short read or OOM loading DB. Unrecoverable error, aborting now.")
 	}
-	p.Log.Warningf("%s", CorruptionMessage(err))
-	p.Log.Warningf("%v", corrupt)
+	p.log.Warningf("%s", CorruptionMessage(err))
+	p.log.Warningf("%v", corrupt)
 }
 
 // CorruptionMessage returns the log line for a corrupt file or DUMP payload.
@@ -374,11 +374,11 @@ func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error 
 	if merge {
 		mode = loadMerge
 	}
-	stats, found, err := p.loadRDB(filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename), []*keyspace.Worker{w}, mode)
+	stats, found, err := p.loadRDB(filepath.Join(p.cfg.Dir(), p.cfg.Dbfilename), []*keyspace.Worker{w}, mode)
 	p.loaded = stats
 	if err != nil || !found {
 		return errors.New("ERR Error trying to load the RDB dump, check server logs")
 	}
-	p.Log.Noticef("DB reloaded by DEBUG RELOAD")
+	p.log.Noticef("DB reloaded by DEBUG RELOAD")
 	return nil
 }

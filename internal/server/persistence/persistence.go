@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/replication"
@@ -15,7 +17,11 @@ import (
 // Persistence is the subsystem that manages the server's RDB file, AOF and backups. Unless noted otherwise, reading a
 // field requires holding the gate, and writing one requires holding it exclusively.
 type Persistence struct {
-	*engine.Engine
+	engine  *engine.Engine
+	cfg     *config.Config
+	log     *logfile.Logger
+	space   *keyspace.Space
+	changes *changelog.Log
 
 	lastSave        atomic.Int64    // Unix time in seconds of the last successful save
 	savedDirty      int64           // the dataset's change count (see dirty) as of that save
@@ -68,7 +74,10 @@ type Persistence struct {
 
 // New creates the persistence subsystem and registers its commands with e.
 func New(e *engine.Engine) *Persistence {
-	p := &Persistence{Engine: e, backupSink: changelog.Sink{Accepts: changelog.ForFile}}
+	p := &Persistence{
+		engine: e, cfg: e.Cfg, log: e.Log, space: e.Space, changes: e.Changes,
+		backupSink: changelog.Sink{Accepts: changelog.ForFile},
+	}
 	p.initPersistence()
 	p.watchAOFConfig()
 	for _, l := range e.Loops {
@@ -91,16 +100,16 @@ func New(e *engine.Engine) *Persistence {
 const retryDelay = 5
 
 func (p *Persistence) initPersistence() {
-	p.lastSave.Store(p.Lifecycle.Started.Unix())
+	p.lastSave.Store(p.engine.Lifecycle.Started.Unix())
 	p.lastSaveSecs = -1
 	p.AOF.init()
-	p.walker, p.queue.ender = p.Space.NewWorker(), p.Space.NewWorker()
-	if !p.Cfg.Sentinel { // a Sentinel has no data to load
-		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.Lifecycle.Started}})
+	p.walker, p.queue.ender = p.space.NewWorker(), p.space.NewWorker()
+	if !p.cfg.Sentinel { // a Sentinel has no data to load
+		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.engine.Lifecycle.Started}})
 	}
-	p.Payloads.OnCorrupt = func(err error) { p.Log.Verbosef("%s", CorruptionMessage(err)) }
-	for range len(p.Loops) + 1 {
-		p.Loaders = append(p.Loaders, p.Space.NewWorker())
+	p.engine.Payloads.OnCorrupt = func(err error) { p.log.Verbosef("%s", CorruptionMessage(err)) }
+	for range len(p.engine.Loops) + 1 {
+		p.Loaders = append(p.Loaders, p.space.NewWorker())
 	}
 }
 
@@ -116,7 +125,7 @@ func (p *Persistence) resetPersistenceStats() {
 
 // dirty returns the number of changes to the dataset since startup. The gate must be held exclusively.
 func (p *Persistence) dirty() (n int64) {
-	for _, l := range p.Loops {
+	for _, l := range p.engine.Loops {
 		n += l.Worker.Dirty
 	}
 	return n
@@ -144,7 +153,7 @@ func (p *Persistence) tickQueue(w *keyspace.Worker, now time.Time) {
 // caller must hold the gate.
 func (p *Persistence) ruleMayBeDue(now time.Time) bool {
 	savingFile := p.saving != nil && !p.saving.diskless
-	saveIsDue := !savingFile && !p.saveIsBackingOff(now) && p.dueSaveRule(p.RecentChanges(), now) >= 0
+	saveIsDue := !savingFile && !p.saveIsBackingOff(now) && p.dueSaveRule(p.engine.RecentChanges(), now) >= 0
 	return saveIsDue || p.rewriteMayBeDue()
 }
 
@@ -155,7 +164,7 @@ func (p *Persistence) applyRules(w *keyspace.Worker) (done bool) {
 		return true
 	}
 	if i := p.dueSaveRule(p.dirty(), now); i >= 0 {
-		p.Log.Noticef("%d changes in %d seconds. Saving...", p.Cfg.Save[i].Changes, p.Cfg.Save[i].Seconds)
+		p.log.Noticef("%d changes in %d seconds. Saving...", p.cfg.Save[i].Changes, p.cfg.Save[i].Seconds)
 		p.StartSave(w)
 	}
 	return true
@@ -177,7 +186,7 @@ func (p *Persistence) saveIsBackingOff(now time.Time) bool {
 // the dataset since startup.
 func (p *Persistence) dueSaveRule(dirty int64, now time.Time) int {
 	changes, elapsed := max(0, dirty-p.savedDirty), now.Unix()-p.lastSave.Load()
-	for i, rule := range p.Cfg.Save {
+	for i, rule := range p.cfg.Save {
 		if changes >= int64(rule.Changes) && elapsed > int64(rule.Seconds) {
 			return i
 		}
@@ -188,18 +197,18 @@ func (p *Persistence) dueSaveRule(dirty int64, now time.Time) int {
 // Incomplete reports whether the keyspace lacks some or all of the dataset, in which case it must not be saved. The
 // caller must hold the gate.
 func (p *Persistence) Incomplete() bool {
-	return p.Conditions.Any(engine.IsLoading | engine.DataDiscarded | engine.DataUnconfirmed)
+	return p.engine.Conditions.Any(engine.IsLoading | engine.DataDiscarded | engine.DataUnconfirmed)
 }
 
 // Quiescent reports whether the dataset is fully loaded, no script is suspended partway through its writes, and the
 // server is not shutting down. The caller must hold the gate.
 func (p *Persistence) Quiescent() bool {
-	return !p.Lifecycle.Exiting.Load() && !p.Hooks.Scripts.IsRunning() && !p.Loading()
+	return !p.engine.Lifecycle.Exiting.Load() && !p.engine.Hooks.Scripts.IsRunning() && !p.engine.Loading()
 }
 
 // DiskErrorReply returns the MISCONF error reply for write commands while persistence is failing, or "".
 func (p *Persistence) DiskErrorReply() string {
-	if !p.saveFailed || !p.Cfg.StopWritesOnBgsaveError || len(p.Cfg.Save) == 0 {
+	if !p.saveFailed || !p.cfg.StopWritesOnBgsaveError || len(p.cfg.Save) == 0 {
 		return p.aofWriteError()
 	}
 	return "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. " +

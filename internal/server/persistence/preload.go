@@ -25,13 +25,13 @@ func (p *Persistence) OpenAtStart(appendOnly bool) (preload bool, err error) {
 		return false, err
 	}
 	set := aof.NewSet(p.aofLocation())
-	p.preloadFile = p.Cfg.PreloadFile
+	p.preloadFile = p.cfg.PreloadFile
 	switch file := p.preloadFile; {
 	case file == "":
 		set.ClearOrigin()
 	case appendOnly && set.Origin() == file:
-		p.Log.Warningf("Ignoring preload-file and loading the append-only file, which was created from %s. "+
-			"To restore the backup again, move the directory %s away.", file, p.Cfg.Appenddirname)
+		p.log.Warningf("Ignoring preload-file and loading the append-only file, which was created from %s. "+
+			"To restore the backup again, move the directory %s away.", file, p.cfg.Appenddirname)
 	case appendOnly && p.isSameFile(strings.TrimPrefix(file, "aof:"), aof.ManifestPath(p.aofLocation())):
 	default:
 		p.AOF.Set = set
@@ -43,37 +43,37 @@ func (p *Persistence) OpenAtStart(appendOnly bool) (preload bool, err error) {
 
 // isSameFile reports whether both paths refer to the same existing file.
 func (p *Persistence) isSameFile(a, b string) bool {
-	first, err := p.FS.Stat(a)
+	first, err := p.engine.FS.Stat(a)
 	if err != nil {
 		return false
 	}
-	second, err := p.FS.Stat(b)
+	second, err := p.engine.FS.Stat(b)
 	return err == nil && (filepath.Clean(a) == filepath.Clean(b) || os.SameFile(first, second))
 }
 
 // LoadPreloadFile loads the file named by preload-file, which must exist. The file is not modified.
 func (p *Persistence) LoadPreloadFile(state *Loading) error {
-	kind, file, _ := strings.Cut(p.Cfg.PreloadFile, ":")
+	kind, file, _ := strings.Cut(p.cfg.PreloadFile, ":")
 	if err := p.loadBackup(state, kind, file); err != nil {
-		p.Log.Warningf("The preload-file %s can't be loaded: %s. Exiting.", file, logfile.Strerror(err))
+		p.log.Warningf("The preload-file %s can't be loaded: %s. Exiting.", file, logfile.Strerror(err))
 		return err
 	}
-	if rdbPath := filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename); kind == "rdb" && p.isSameFile(file, rdbPath) {
-		p.knownFile.record(p.FS, rdbPath)
+	if rdbPath := filepath.Join(p.cfg.Dir(), p.cfg.Dbfilename); kind == "rdb" && p.isSameFile(file, rdbPath) {
+		p.knownFile.record(p.engine.FS, rdbPath)
 	} else {
 		p.skippedRDB = true
 	}
-	p.Log.Warningf("Loaded the data from the preload-file %s instead of the files in %s. "+
-		"Remove preload-file before the next start.", file, p.Cfg.Dir())
+	p.log.Warningf("Loaded the data from the preload-file %s instead of the files in %s. "+
+		"Remove preload-file before the next start.", file, p.cfg.Dir())
 	return nil
 }
 
 // clearPreloadFile resets preload-file once the server's own files hold the data, so that CONFIG REWRITE removes the
 // parameter. The gate must be held exclusively.
-func (p *Persistence) clearPreloadFile() { p.Cfg.PreloadFile = "" }
+func (p *Persistence) clearPreloadFile() { p.cfg.PreloadFile = "" }
 
 func (p *Persistence) loadBackup(state *Loading, kind, file string) error {
-	if _, err := p.FS.Stat(file); err != nil {
+	if _, err := p.engine.FS.Stat(file); err != nil {
 		return err
 	}
 	if kind == "rdb" {

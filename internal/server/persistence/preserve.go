@@ -29,7 +29,7 @@ func (p *Persistence) PreservedName(dir, name string) string {
 	for at := time.Now().Unix(); ; at++ {
 		newName := fmt.Sprintf("%s.kept-%d", name, at)
 		// Errors other than "not found" are ignored here, because they will recur when the name is used.
-		if _, err := p.FS.Stat(filepath.Join(dir, newName)); err != nil {
+		if _, err := p.engine.FS.Stat(filepath.Join(dir, newName)); err != nil {
 			return newName
 		}
 	}
@@ -74,7 +74,7 @@ func (p *Persistence) installRDB(file *File, name string) error {
 	if err := file.Rename(name); err != nil {
 		return err
 	}
-	p.knownFile.record(p.FS, filepath.Join(file.dir, name))
+	p.knownFile.record(p.engine.FS, filepath.Join(file.dir, name))
 	p.skippedRDB = false
 	return nil
 }
@@ -84,16 +84,16 @@ func (p *Persistence) installRDB(file *File, name string) error {
 // than its replacement, or if the server started from a backup (preload-file) and so never read the existing file.
 func (p *Persistence) preserveForeignFile(file *File, name string) error {
 	path := filepath.Join(file.dir, name)
-	old, err := p.FS.Stat(path)
+	old, err := p.engine.FS.Stat(path)
 	if err != nil || !old.Mode().IsRegular() || p.knownFile == (fileIdentity{old.Size(), old.ModTime()}) {
 		return nil
 	}
-	replacement, err := p.FS.Stat(filepath.Join(file.dir, file.tempName))
+	replacement, err := p.engine.FS.Stat(filepath.Join(file.dir, file.tempName))
 	if err != nil || (old.Size() < ShrinkFactor*replacement.Size() && !p.skippedRDB) {
 		return nil // if Stat failed, the rename will report the problem
 	}
 	newName := p.PreservedName(file.dir, name)
-	if err := p.FS.Rename(path, filepath.Join(file.dir, newName)); err != nil {
+	if err := p.engine.FS.Rename(path, filepath.Join(file.dir, newName)); err != nil {
 		return saveErrorf("Can't preserve the file %s, which this server never loaded, as %s: %s",
 			name, newName, logfile.Strerror(err))
 	}
@@ -101,7 +101,7 @@ func (p *Persistence) preserveForeignFile(file *File, name string) error {
 	if p.skippedRDB {
 		condition = "started from a backup"
 	}
-	p.Log.Warningf("The file %s (%d bytes) was not written by this server, which has %s (%d bytes). It is kept as %s",
+	p.log.Warningf("The file %s (%d bytes) was not written by this server, which has %s (%d bytes). It is kept as %s",
 		name, old.Size(), condition, replacement.Size(), newName)
 	return nil
 }
@@ -114,28 +114,28 @@ func (p *Persistence) RetireFiles(w *keyspace.Worker, withRDB bool) {
 	var names []string
 	w.Exclusively(func() {
 		p.clearPreloadFile()
-		dir, names = p.Cfg.Dir(), []string{p.Cfg.Appenddirname, p.Cfg.Appendfilename}
+		dir, names = p.cfg.Dir(), []string{p.cfg.Appenddirname, p.cfg.Appendfilename}
 		if withRDB {
-			names = append(names, p.Cfg.Dbfilename)
+			names = append(names, p.cfg.Dbfilename)
 		}
 	})
 	for _, name := range names {
-		if _, err := p.FS.Stat(filepath.Join(dir, name)); err != nil {
+		if _, err := p.engine.FS.Stat(filepath.Join(dir, name)); err != nil {
 			continue
 		}
 		newName := p.PreservedName(dir, name)
-		err := p.FS.Rename(filepath.Join(dir, name), filepath.Join(dir, newName))
+		err := p.engine.FS.Rename(filepath.Join(dir, name), filepath.Join(dir, newName))
 		if err == nil {
-			err = p.FS.SyncDir(dir)
+			err = p.engine.FS.SyncDir(dir)
 		}
 		if err != nil {
-			p.Log.Warningf("Can't rename %s, which the data of the Raft group supersedes: %s. Remove it before this "+
+			p.log.Warningf("Can't rename %s, which the data of the Raft group supersedes: %s. Remove it before this "+
 				"server runs alone again.", name, logfile.Strerror(err))
 		} else {
-			p.Log.Warningf("The data of the Raft group supersedes %s. It is kept as %s", name, newName)
+			p.log.Warningf("The data of the Raft group supersedes %s. It is kept as %s", name, newName)
 		}
 	}
 }
 
 // PersistenceEnabled reports whether save rules or the AOF are configured. The caller must hold the gate.
-func (p *Persistence) PersistenceEnabled() bool { return len(p.Cfg.Save) != 0 || p.Cfg.Appendonly }
+func (p *Persistence) PersistenceEnabled() bool { return len(p.cfg.Save) != 0 || p.cfg.Appendonly }

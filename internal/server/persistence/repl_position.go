@@ -39,11 +39,11 @@ func (p *Persistence) continueStream(w *keyspace.Worker, m *savedStream) {
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	p.Changes.Restart(replication.History{ID: replication.NewID(), PrevID: m.ID, PrevEnd: m.Offset}, m.Offset, -1)
-	p.Changes.Stream.CreateBacklog()
-	p.Changes.UpdateReplicaSink()
+	p.changes.Restart(replication.History{ID: replication.NewID(), PrevID: m.ID, PrevEnd: m.Offset}, m.Offset, -1)
+	p.changes.Stream.CreateBacklog()
+	p.changes.UpdateReplicaSink()
 	for _, k := range m.expired {
-		p.Changes.Replicate(k.db, []byte("DEL"), []byte(k.name))
+		p.changes.Replicate(k.db, []byte("DEL"), []byte(k.name))
 	}
 	m.expired = nil
 }

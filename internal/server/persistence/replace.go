@@ -56,7 +56,7 @@ func (p *Persistence) Replace(ctx context.Context, w *keyspace.Worker, r Replace
 		loaded, err = p.loadFrom(in, state, workers, loadReplica)
 		return loaded.Keys, state.Stream.DB, err
 	})
-	p.CloseGateBetweenScripts(w, ctx)
+	p.engine.CloseGateBetweenScripts(w, ctx)
 	defer w.OpenAndLeave()
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		p.abandonReplace(w, staging)
@@ -64,10 +64,10 @@ func (p *Persistence) Replace(ctx context.Context, w *keyspace.Worker, r Replace
 	}
 	if r.Staged {
 		r.Retire()
-		p.Space.ReplaceWith(w, staging)
+		p.space.ReplaceWith(w, staging)
 		state.staged.Commit()
 	} else {
-		p.Space.TouchLoaded(w)
+		p.space.TouchLoaded(w)
 	}
 	p.loaded = loaded
 	r.Adopt()
@@ -92,21 +92,21 @@ func (p *Persistence) beginReplace(
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	if p.Lifecycle.Exiting.Load() {
+	if p.engine.Lifecycle.Exiting.Load() {
 		return nil, ErrCanceled
 	}
 	if p.AOF.Enabled() {
 		p.stopAOF()
 	}
 	if r.Staged {
-		if staging, err = p.Space.NewStaging(); err != nil {
-			p.Log.Warningf("Can't allocate a temporary keyspace for the master's data: %v", err)
+		if staging, err = p.space.NewStaging(); err != nil {
+			p.log.Warningf("Can't allocate a temporary keyspace for the master's data: %v", err)
 			return nil, fmt.Errorf("allocating a staging keyspace: %w", err)
 		}
-		state.staged = p.Hooks.Sections.Stage()
+		state.staged = p.engine.Hooks.Sections.Stage()
 	} else {
 		r.Retire()
-		p.clearDataset(w, p.Cfg.ReplicaLazyFlush)
+		p.clearDataset(w, p.cfg.ReplicaLazyFlush)
 	}
 	p.ChangeLoading(state)
 	return staging, nil
@@ -117,11 +117,11 @@ func (p *Persistence) abandonReplace(w *keyspace.Worker, staging *keyspace.Space
 	if staging != nil {
 		staging.Discard()
 	} else {
-		p.clearDataset(w, p.Cfg.ReplicaLazyFlush)
+		p.clearDataset(w, p.cfg.ReplicaLazyFlush)
 		// The files on disk now hold more data than the empty keyspace, and must not be overwritten.
 		p.DisownRDB()
 		p.AOF.Owned = false
-		p.Conditions.Set(engine.DataDiscarded, true)
+		p.engine.Conditions.Set(engine.DataDiscarded, true)
 	}
 	p.SetLoading(nil) // ChangeLoading would restart the AOF, which must stay off until the data is complete
 }
@@ -129,6 +129,6 @@ func (p *Persistence) abandonReplace(w *keyspace.Worker, staging *keyspace.Space
 // clearDataset removes all keys and all other state of the dataset, before it is loaded again. w must hold the gate
 // exclusively.
 func (p *Persistence) clearDataset(w *keyspace.Worker, lazy bool) {
-	p.Space.FlushAll(w, lazy)
-	p.Hooks.Sections.Clear()
+	p.space.FlushAll(w, lazy)
+	p.engine.Hooks.Sections.Clear()
 }

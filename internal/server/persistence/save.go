@@ -130,11 +130,11 @@ func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 	switch {
 	case p.saving != nil && p.saving == p.running:
 		// The condition excludes the save that FLUSHALL starts. That save is never p.running and cannot be canceled.
-		p.Log.Noticef("Background saving will be aborted due to user request")
+		p.log.Noticef("Background saving will be aborted due to user request")
 		p.CancelSave()
 		c.Status("Background saving cancelled")
 	case p.Queued(forSave):
-		p.Log.Noticef("Scheduled background saving will be cancelled due to user request")
+		p.log.Noticef("Scheduled background saving will be cancelled due to user request")
 		p.withdraw(forSave)
 		c.Status("Scheduled background saving cancelled")
 	default:
@@ -144,10 +144,10 @@ func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 
 // FileInfo returns the server metadata to store in an RDB file.
 func (p *Persistence) FileInfo() rdb.Info {
-	info := rdb.Info{Ctime: time.Now().Unix(), UsedMem: p.UsedMemory()}
-	p.Hooks.Sections.Save(&info)
-	info.Server, info.Version = p.Cfg.Identity()
-	if at, ok := p.Changes.Position(); ok {
+	info := rdb.Info{Ctime: time.Now().Unix(), UsedMem: p.engine.UsedMemory()}
+	p.engine.Hooks.Sections.Save(&info)
+	info.Server, info.Version = p.cfg.Identity()
+	if at, ok := p.changes.Position(); ok {
 		info.Repl = true
 		info.ReplID = at.ID
 		info.ReplOffset = at.Offset
@@ -159,31 +159,31 @@ func (p *Persistence) FileInfo() rdb.Info {
 // SaveNow writes the dataset to the configured RDB file and logs any error. w must hold the gate exclusively.
 func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 	w.Commit()
-	if awaitCommit := p.Changes.CommitWaiter(); !awaitCommit() {
-		p.Log.Warningf("Not saving the DB: %v", errUncommitted)
+	if awaitCommit := p.changes.CommitWaiter(); !awaitCommit() {
+		p.log.Warningf("Not saving the DB: %v", errUncommitted)
 		return errUncommitted
 	}
-	file, err := p.CreateRDB(p.Cfg.Dir(), tempRDB(), p.Cfg.RdbSaveIncrementalFsync)
+	file, err := p.CreateRDB(p.cfg.Dir(), tempRDB(), p.cfg.RdbSaveIncrementalFsync)
 	if err == nil {
-		saver := snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), snapshot.Options(p.Cfg, p.Cfg.RdbVersion))
-		pace := pacer{enabled: p.Cfg.RdbKeySaveDelay != 0}
-		setting := func() int { return p.Cfg.RdbKeySaveDelay }
+		saver := snapshot.NewSaver(p.space, w, p.cfg, p.FileInfo(), snapshot.Options(p.cfg, p.cfg.RdbVersion))
+		pace := pacer{enabled: p.cfg.RdbKeySaveDelay != 0}
+		setting := func() int { return p.cfg.RdbKeySaveDelay }
 		err = saver.All(w, file.Write, func() { pace.delay(setting, saver, func() bool { return false }) })
 		if err == nil {
 			err = file.Finish(saver)
 		}
 		if err == nil {
-			err = p.InstallRDB(file, p.Cfg.Dbfilename)
+			err = p.InstallRDB(file, p.cfg.Dbfilename)
 		}
 		if err != nil {
 			file.Remove()
 		}
 	}
 	if err != nil {
-		p.Log.Warningf("%v", err)
+		p.log.Warningf("%v", err)
 		return err
 	}
-	p.Log.Noticef("DB saved on disk")
+	p.log.Noticef("DB saved on disk")
 	p.recordSave(p.dirty(), time.Now())
 	return nil
 }
@@ -205,7 +205,7 @@ func (p *Persistence) setSaveFailed(failed bool) {
 	if !failed {
 		p.failures = 0
 	}
-	p.Conditions.Set(engine.RDBFailed, failed)
+	p.engine.Conditions.Set(engine.RDBFailed, failed)
 }
 
 func tempRDB() string { return fmt.Sprintf("temp-%d.rdb", os.Getpid()) }
@@ -219,16 +219,16 @@ func (p *Persistence) StartSave(w *keyspace.Worker) {
 	p.withdraw(forSave)
 	p.lastSaveAttempt = time.Now().Unix()
 	p.saves++
-	b := p.BeginRDB(w, snapshot.Options(p.Cfg, p.Cfg.RdbVersion))
+	b := p.BeginRDB(w, snapshot.Options(p.cfg, p.cfg.RdbVersion))
 	p.saving, b.isBGSAVE = b, true
-	p.Log.Noticef("Background saving started by pid %d", os.Getpid())
-	go p.runSave(b, p.Cfg.Dir(), p.Cfg.Dbfilename, p.Cfg.RdbSaveIncrementalFsync)
+	p.log.Noticef("Background saving started by pid %d", os.Getpid())
+	go p.runSave(b, p.cfg.Dir(), p.cfg.Dbfilename, p.cfg.RdbSaveIncrementalFsync)
 }
 
 // BeginRDB starts a point-in-time snapshot in RDB format. w must hold the gate exclusively, and it must be the caller's
 // turn; see Enqueue. The caller must then call WriteSnapshot and EndSnapshot.
 func (p *Persistence) BeginRDB(w *keyspace.Worker, o rdb.WriteOptions) *BackgroundSave {
-	return p.beginSnapshot(snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), o))
+	return p.beginSnapshot(snapshot.NewSaver(p.space, w, p.cfg, p.FileInfo(), o))
 }
 
 // BeginDiskless is like BeginRDB, for a snapshot that is sent to replicas. Clients see it as a BGSAVE.
@@ -242,15 +242,15 @@ func (p *Persistence) BeginDiskless(w *keyspace.Worker, o rdb.WriteOptions) *Bac
 // beginSnapshot is BeginRDB for any encoder.
 func (p *Persistence) beginSnapshot(enc snapshotEncoder) *BackgroundSave {
 	b := &BackgroundSave{
-		snapshotEncoder: enc, cfg: p.Cfg,
+		snapshotEncoder: enc, cfg: p.cfg,
 		Began: time.Now(), dirty: p.dirty(), walker: p.walker, Done: make(chan struct{}),
-		rates: &p.Cron.Rates, pause: p.slicePause(), pace: pacer{enabled: p.Cfg.RdbKeySaveDelay != 0},
-		maxUnwritten: unwrittenLimit(p.UsedMemory()), awaitCommit: p.Changes.CommitWaiter(),
+		rates: &p.engine.Cron.Rates, pause: p.slicePause(), pace: pacer{enabled: p.cfg.RdbKeySaveDelay != 0},
+		maxUnwritten: unwrittenLimit(p.engine.UsedMemory()), awaitCommit: p.changes.CommitWaiter(),
 	}
 	p.running = b
 	p.Snapshots++
 	began := time.Now()
-	b.data = p.Space.BeginSnapshot(b)
+	b.data = p.space.BeginSnapshot(b)
 	p.StartPause = time.Since(began)
 	return b
 }
@@ -315,7 +315,7 @@ func unwrittenLimit(usedMemory int64) int { return int(min(max(usedMemory/100, 5
 // slicePause returns how long the traversal sleeps between time slices. The pause is longer if every core runs an event
 // loop, because the traversal then has no spare core and competes with clients for CPU time.
 func (p *Persistence) slicePause() time.Duration {
-	if len(p.Loops) >= runtime.NumCPU() {
+	if len(p.engine.Loops) >= runtime.NumCPU() {
 		return 5 * timeSlice
 	}
 	return timeSlice * 3 / 2
@@ -429,15 +429,15 @@ func (p *Persistence) finishSave(w *keyspace.Worker, b *BackgroundSave, err erro
 	switch {
 	case err == nil:
 		p.recordSave(b.dirty, time.Now())
-		p.Log.Noticef("DB saved on disk")
-		p.Log.Noticef("Background saving terminated with success")
+		p.log.Noticef("DB saved on disk")
+		p.log.Noticef("Background saving terminated with success")
 	case errors.Is(err, ErrCanceled):
 		// The message is Redis's. Redis cancels a save by sending signal 10 (SIGUSR1) to its child process.
-		p.Log.Warningf("Background saving terminated by signal %d", 10)
+		p.log.Warningf("Background saving terminated by signal %d", 10)
 	default:
 		p.setSaveFailed(true)
-		p.Log.Warningf("%v", err)
-		p.Log.Warningf("Background saving error")
+		p.log.Warningf("%v", err)
+		p.log.Warningf("Background saving error")
 	}
 	p.OnSaved(w, err, path)
 }

@@ -12,20 +12,20 @@ import (
 func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []byte) (receivers int64) {
 	callerLoop := -1
 	if l != nil {
-		if l.Worker.FromMaster && b.Conditions.Any(engine.DataUnconfirmed) { // a Raft node replays old messages
+		if l.Worker.FromMaster && b.engine.Conditions.Any(engine.DataUnconfirmed) { // a Raft node replays old messages
 			return 0
 		}
 		callerLoop = l.Index
 		l.DrainMailbox() // first deliver the messages that other loops have posted to this one, to preserve the order
 		receivers = int64(b.topicsOf(l).deliver(kind, channel, payload))
 	}
-	if len(b.Loops) == 1 && l != nil {
+	if len(b.engine.Loops) == 1 && l != nil {
 		return receivers
 	}
 	set, others := b.Pubsub.Others(callerLoop, kind, channel)
 	if others != 0 {
 		set.Each(func(i int) {
-			b.Loops[i].Mail(engine.Message{Deliver: deliverMessage[kind], Arg: b.topics[i]}, channel, payload)
+			b.engine.Loops[i].Mail(engine.Message{Deliver: deliverMessage[kind], Arg: b.topics[i]}, channel, payload)
 		})
 	}
 	return receivers + int64(others)

@@ -16,27 +16,27 @@ func (b *Broker) hookEvents() {
 	const keyChannels = config.NotifyKeyspace | config.NotifyKeyevent
 	const subkeyChannels = config.NotifySubkeyspace | config.NotifySubkeyevent | config.NotifySubkeyspaceItem |
 		config.NotifySubkeyspaceEvent
-	b.Space.Hooks.Notify, b.Space.Hooks.NotifyElements = nil, nil
-	flags := b.Cfg.NotifyKeyspaceEvents
+	b.space.Hooks.Notify, b.space.Hooks.NotifyElements = nil, nil
+	flags := b.cfg.NotifyKeyspaceEvents
 	if flags&^(keyChannels|subkeyChannels) == 0 {
 		return
 	}
 	if flags&keyChannels != 0 {
-		b.Space.Hooks.Notify = b.notifyEvent
+		b.space.Hooks.Notify = b.notifyEvent
 	}
 	if flags&subkeyChannels != 0 {
-		b.Space.Hooks.NotifyElements = b.notifyElements
+		b.space.Hooks.NotifyElements = b.notifyElements
 	}
 }
 
 // notifyEvent publishes a keyspace notification. It runs under the key's shard lock, so subscribers see the events of a
 // key in the order of its changes, even if different event loops made them.
 func (b *Broker) notifyEvent(w *keyspace.Worker, class config.NotifyFlags, event string, db int, key []byte) {
-	flags := b.Cfg.NotifyKeyspaceEvents
+	flags := b.cfg.NotifyKeyspaceEvents
 	if flags&class == 0 {
 		return
 	}
-	l := b.LoopOf(w)
+	l := b.engine.LoopOf(w)
 	var buf [128]byte
 	if flags&config.NotifyKeyspace != 0 {
 		name := append(num.AppendInt(append(buf[:0], "__keyspace@"...), int64(db)), "__:"...)
@@ -55,13 +55,13 @@ func (b *Broker) notifyEvent(w *keyspace.Worker, class config.NotifyFlags, event
 func (b *Broker) notifyElements(
 	w *keyspace.Worker, class config.NotifyFlags, event string, db int, key []byte, names [][]byte,
 ) {
-	flags := b.Cfg.NotifyKeyspaceEvents
+	flags := b.cfg.NotifyKeyspaceEvents
 	if flags&class == 0 {
 		return
 	}
 	publish := func(kind string, suffix, message []byte) {
 		channel := append(num.AppendInt([]byte("__"+kind+"@"), int64(db)), "__:"...)
-		b.Publish(b.LoopOf(w), channels.Channel, append(channel, suffix...), message)
+		b.Publish(b.engine.LoopOf(w), channels.Channel, append(channel, suffix...), message)
 	}
 	var list []byte
 	for i, name := range names {

@@ -53,7 +53,10 @@ var (
 
 // Broker delivers messages from publishers to subscribers.
 type Broker struct {
-	*engine.Engine
+	engine *engine.Engine
+	cfg    *config.Config
+	space  *keyspace.Space
+
 	Pubsub *channels.Registry
 	topics []*topics // indexed by event loop
 	// ForwardToCluster sends a message to the other cluster nodes. It may be nil.
@@ -66,7 +69,7 @@ type Broker struct {
 
 // New returns a Broker and registers its command handlers.
 func New(e *engine.Engine) *Broker {
-	b := &Broker{Engine: e, Pubsub: channels.New(len(e.Loops))}
+	b := &Broker{engine: e, cfg: e.Cfg, space: e.Space, Pubsub: channels.New(len(e.Loops))}
 	for _, l := range e.Loops {
 		b.topics = append(b.topics, &topics{Loop: l, broker: b})
 	}
@@ -154,7 +157,7 @@ func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels
 	if b.ForwardToCluster != nil {
 		b.ForwardToCluster(kind, c.Args[1], c.Args[2])
 	}
-	if b.Changes.Replicating && !c.Cfg.ClusterEnabled {
+	if b.engine.Changes.Replicating && !c.Cfg.ClusterEnabled {
 		c.W.LogTo = keyspace.ToReplicas
 		c.W.Log(c.DB.Index, c.Args...)
 		c.W.LogTo = keyspace.ToAll
@@ -309,7 +312,7 @@ func (b *Broker) leaveShardChannels() {
 	if b.Pubsub.Count(channels.ShardChannel) == 0 {
 		return
 	}
-	for _, l := range b.Loops {
+	for _, l := range b.engine.Loops {
 		l.Post(func() { b.leaveChannelsOf(l) })
 	}
 }
@@ -320,7 +323,7 @@ func (b *Broker) leaveChannelsOf(l *engine.Loop) {
 	defer l.Leave()
 	l.DrainMailbox() // deliver pending messages before canceling the subscriptions
 	for _, t := range b.topicsOf(l).byName[channels.ShardChannel] {
-		if slot, m := crc.Slot(t.Name), b.Slots; (m.IsOurs(slot) || m.IsImporting(slot)) &&
+		if slot, m := crc.Slot(t.Name), b.engine.Slots; (m.IsOurs(slot) || m.IsImporting(slot)) &&
 			m.LossCount[slot] == t.lossCount {
 			continue
 		}
@@ -352,7 +355,7 @@ func (ts *topics) findOrCreate(kind channels.Kind, name []byte) *topic {
 	ts.byName[kind][t.key()] = t
 	if kind == channels.Pattern {
 		ts.patterns.Add(t.Name, t)
-	} else if m := ts.broker.Slots; m != nil && kind == channels.ShardChannel {
+	} else if m := ts.broker.engine.Slots; m != nil && kind == channels.ShardChannel {
 		t.lossCount = m.LossCount[crc.Slot(name)]
 	}
 	return t

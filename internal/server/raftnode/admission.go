@@ -21,9 +21,9 @@ func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 		s.CloseAfterReply()
 		return "MASTERDOWN The leader of the Raft group has changed. The command was not executed."
 	case state.Role == raftgroup.Removed:
-		return "MASTERDOWN This node has been removed from the Raft group '" + g.Cfg.RaftGroup + "'."
+		return "MASTERDOWN This node has been removed from the Raft group '" + g.cfg.RaftGroup + "'."
 	case state.Leader == "":
-		return "MASTERDOWN The Raft group '" + g.Cfg.RaftGroup + "' has no leader that this node can reach. " +
+		return "MASTERDOWN The Raft group '" + g.cfg.RaftGroup + "' has no leader that this node can reach. " +
 			"The command was not executed. See RAFT STATUS."
 	case mayBeStale, state.Role == raftgroup.Leader:
 		return engine.ErrLoading
@@ -39,12 +39,12 @@ func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 // IsChangingRole implements engine.Group.
 func (g *Group) IsChangingRole() bool {
 	state := g.state.Load()
-	return g.log.current.Load() != nil || (state.Role == raftgroup.Leader && now()-state.since < g.timeout)
+	return g.leaderLog.current.Load() != nil || (state.Role == raftgroup.Leader && now()-state.since < g.timeout)
 }
 
 // HasLease implements engine.Group.
 func (g *Group) HasLease() bool {
-	t := g.log.current.Load()
+	t := g.leaderLog.current.Load()
 	return t != nil && t.hasLease()
 }
 
@@ -61,11 +61,11 @@ func (g *Group) refuseLocalChanges() {
 		"replicaof":    "the nodes elect their leader",
 		"slaveof":      "the nodes elect their leader",
 	} {
-		g.Wrap(name, func(engine.Handler) engine.Handler {
+		g.engine.Wrap(name, func(engine.Handler) engine.Handler {
 			return func(_ *engine.Session, c *command.Ctx) { refuseInGroup(c, c.CalledAs(), reason) }
 		})
 	}
-	g.Wrap("debug", func(debug engine.Handler) engine.Handler {
+	g.engine.Wrap("debug", func(debug engine.Handler) engine.Handler {
 		return func(s *engine.Session, c *command.Ctx) {
 			if slices.ContainsFunc(localDebugCommands, func(name string) bool { return c.Is(1, name) }) {
 				refuseInGroup(c, "This DEBUG subcommand", "it would change one node alone")
@@ -89,7 +89,7 @@ func refuseInGroup(c *command.Ctx, what, reason string) {
 // logOriginalNames makes the leader log renamed commands under their original names, so that rename-command may differ
 // between nodes and over time. The gate must be held exclusively.
 func (g *Group) logOriginalNames() error {
-	visible, builtin := g.Commands, g.BuiltinCommands()
+	visible, builtin := g.engine.Commands, g.engine.BuiltinCommands()
 	if visible == builtin {
 		return nil
 	}
@@ -99,7 +99,7 @@ func (g *Group) logOriginalNames() error {
 				other.Name, row.Name)
 		}
 	}
-	g.Changes.OriginalName = func(name []byte) []byte {
+	g.changes.OriginalName = func(name []byte) []byte {
 		if builtin.Lookup(name) != nil {
 			return nil
 		}

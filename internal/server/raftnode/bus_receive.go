@@ -25,7 +25,7 @@ import (
 
 // listen opens the bus port on the addresses of the parameter bind.
 func (b *bus) listen() (err error) {
-	b.listeners, err = b.group.Ports.ListenTCP(b.group.Cfg.RaftBusPort(), "Raft")
+	b.listeners, err = b.group.engine.Ports.ListenTCP(b.group.cfg.RaftBusPort(), "Raft")
 	return err
 }
 
@@ -51,7 +51,7 @@ func (b *bus) acceptOn(ln net.Listener) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			g.Log.Verbosef("Error accepting a Raft node: %v", err)
+			g.log.Verbosef("Error accepting a Raft node: %v", err)
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}
@@ -64,7 +64,7 @@ func (b *bus) acceptOn(ln net.Listener) {
 			}
 			conn.Close()
 			if err != nil && g.ctx.Err() == nil {
-				g.Log.Verbosef("Closing the Raft connection from %s: %v", conn.RemoteAddr(), err)
+				g.log.Verbosef("Closing the Raft connection from %s: %v", conn.RemoteAddr(), err)
 			}
 		})
 	}
@@ -90,7 +90,7 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 			return err
 		}
 		if err := b.group.member.Load().receive(func(n *raftgroup.Node) error { return n.Receive(m) }); err != nil {
-			b.group.Log.Warningf("Invalid Raft message from %s: %v", conn.RemoteAddr(), err)
+			b.group.log.Warningf("Invalid Raft message from %s: %v", conn.RemoteAddr(), err)
 			return err
 		}
 		if m.Hello != nil && now()-lastSign > b.timeout/8 {
@@ -109,7 +109,7 @@ func (b *bus) greet(conn net.Conn) (w *wire, h handshake, err error) {
 	if b.settings.Load().encrypted {
 		ctx, cancel := context.WithTimeout(g.ctx, b.timeout)
 		defer cancel()
-		conn, err = g.Ports.Accept(ctx, netpoll.TLSTransport(conn), tls.RequireAndVerifyClientCert)
+		conn, err = g.engine.Ports.Accept(ctx, netpoll.TLSTransport(conn), tls.RequireAndVerifyClientCert)
 		if err != nil {
 			return nil, h, err
 		}
@@ -132,17 +132,17 @@ func (b *bus) greet(conn net.Conn) (w *wire, h handshake, err error) {
 // admit returns the reason to refuse a handshake, or nil.
 func (b *bus) admit(h *handshake, remote netip.Addr) error {
 	g := b.group
-	if !b.settings.Load().encrypted && g.Ports.Protects(remote) {
+	if !b.settings.Load().encrypted && g.engine.Ports.Protects(remote) {
 		return errors.New("the node runs in protected mode; set the same requirepass on all nodes")
 	}
 	if !b.authenticate(h) {
 		return errors.New("wrong password, or a user who may not run PSYNC; check masteruser and masterauth")
 	}
 	switch {
-	case h.Group != g.Cfg.RaftGroup:
-		return fmt.Errorf("its raft-group is '%s', not '%s'", g.Cfg.RaftGroup, printable(h.Group))
-	case h.Databases != g.Space.Databases():
-		return fmt.Errorf("its parameter databases is %d, not %d", g.Space.Databases(), h.Databases)
+	case h.Group != g.cfg.RaftGroup:
+		return fmt.Errorf("its raft-group is '%s', not '%s'", g.cfg.RaftGroup, printable(h.Group))
+	case h.Databases != g.space.Databases():
+		return fmt.Errorf("its parameter databases is %d, not %d", g.space.Databases(), h.Databases)
 	}
 	return nil
 }
@@ -181,8 +181,8 @@ func (b *bus) authenticate(h *handshake) bool {
 // mayRun reports whether a handshake has the credentials of a user with permission to run a command.
 func (b *bus) mayRun(h *handshake, row *cmdtable.Row, commandLine string) (ok bool) {
 	g := b.group
-	_ = g.WithGate(func(*keyspace.Worker) { // if the server has stopped, ok stays false
-		user := g.Users.Get(cmp.Or(h.User, "default"))
+	_ = g.engine.WithGate(func(*keyspace.Worker) { // if the server has stopped, ok stays false
+		user := g.engine.Users.Get(cmp.Or(h.User, "default"))
 		if user == nil || !user.Enabled() || !user.Accepts([]byte(h.Password)) {
 			return
 		}
@@ -207,7 +207,7 @@ func (m *member) receiveSnapshot(w *wire, announced raftgroup.SnapshotFile) erro
 		return err
 	})
 	if err != nil {
-		g.Log.Warningf("Can't receive a Raft snapshot: %v", err)
+		g.log.Warningf("Can't receive a Raft snapshot: %v", err)
 		return err
 	}
 	if file.Size != announced.Size || file.Checksum != announced.Checksum {

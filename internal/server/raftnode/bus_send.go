@@ -52,7 +52,7 @@ type sender struct {
 func newBus(g *Group) *bus {
 	b := &bus{group: g, timeout: max(5*g.timeout, 5*time.Second), senders: map[string]*sender{}}
 	copySettings := func() error {
-		cfg := g.Cfg
+		cfg := g.cfg
 		b.settings.Store(&busSettings{
 			user: cfg.Masteruser, password: cmp.Or(cfg.Masterauth, cfg.Requirepass),
 			encrypted: cfg.TlsReplication,
@@ -60,7 +60,7 @@ func newBus(g *Group) *bus {
 		return nil
 	}
 	_ = copySettings() // cannot fail
-	g.Cfg.OnChange(copySettings, "masteruser", "masterauth", "requirepass", "tls-replication")
+	g.cfg.OnChange(copySettings, "masteruser", "masterauth", "requirepass", "tls-replication")
 	return b
 }
 
@@ -112,7 +112,7 @@ func (b *bus) runSender(s *sender) {
 
 // noteProblem records the outcome of an attempt to connect, and logs it if it differs from the previous one.
 func (b *bus) noteProblem(s *sender, err error) {
-	log := b.group.Log
+	log := b.group.log
 	if err == nil {
 		if s.problem.Swap(nil) != nil {
 			log.Noticef("Connected to the Raft node %s", s.address)
@@ -151,14 +151,14 @@ func (b *bus) dial(ctx context.Context, address string, h handshake) (*wire, err
 		return nil, errors.New("tls-replication has been turned off since the client connected")
 	}
 	target := listen.Target{Address: a.Bus(), TLS: settings.encrypted, Timeout: max(g.timeout, time.Second)}
-	link, err := g.Ports.DialLink(ctx, target)
+	link, err := g.engine.Ports.DialLink(ctx, target)
 	if err != nil {
 		return nil, err
 	}
 	w := newWire(link.Conn, b.timeout)
 	w.close = link.Close
-	h.Group = g.Cfg.RaftGroup
-	h.Databases = g.Space.Databases()
+	h.Group = g.cfg.RaftGroup
+	h.Databases = g.space.Databases()
 	h.User = settings.user
 	h.Password = settings.password
 	err = w.writeJSON(busMagic, h)
@@ -246,10 +246,10 @@ func (s *sender) awaitSuccessor(notice raftgroup.Message, out []byte, delay *tim
 // sendSnapshot sends a snapshot over a connection of its own, so that it does not delay the heartbeats.
 func (m *member) sendSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
 	g := m.group
-	g.Log.Noticef("Sending a Raft snapshot of %d bytes to %s", file.Size, address)
+	g.log.Noticef("Sending a Raft snapshot of %d bytes to %s", file.Size, address)
 	err := m.transferSnapshot(address, message, file)
 	if err != nil && m.ctx.Err() == nil {
-		g.Log.Warningf("Can't send the Raft snapshot to %s: %v", address, err)
+		g.log.Warningf("Can't send the Raft snapshot to %s: %v", address, err)
 		time.Sleep(g.timeout) // Raft would try again at the next heartbeat
 	}
 	return err

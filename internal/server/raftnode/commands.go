@@ -42,7 +42,7 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 func (g *Group) withCurrentNodes(rewrite engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		if addresses := g.status.Load().Addresses; len(addresses) != 0 {
-			g.Cfg.RaftNodes = addresses
+			g.cfg.RaftNodes = addresses
 		}
 		rewrite(s, c)
 	}
@@ -80,7 +80,7 @@ func (g *Group) operationTimeout() time.Duration { return max(5*g.timeout, 5*tim
 
 // awaitStatus waits for the outcome of a request.
 func (g *Group) awaitStatus(done func(s *raftgroup.Status) bool) error {
-	if g.await(g.operationTimeout(), func() bool { return done(g.status.Load()) && !g.log.isHandingOver() }) {
+	if g.await(g.operationTimeout(), func() bool { return done(g.status.Load()) && !g.leaderLog.isHandingOver() }) {
 		return nil
 	}
 	return errors.New("the change has not completed in time, but still may; see RAFT STATUS")
@@ -179,7 +179,7 @@ func (g *Group) raftRecover(s *engine.Session, c *command.Ctx) {
 		c.WrongSubcommandArity()
 		return
 	}
-	confirmed := len(c.Args) == 3 && string(c.Args[2]) == g.Cfg.RaftGroup
+	confirmed := len(c.Args) == 3 && string(c.Args[2]) == g.cfg.RaftGroup
 	g.replyLater(s, c, func() error {
 		if err := g.request((*raftgroup.Node).CheckRecover); err != nil {
 			return fmt.Errorf("not recovering: %w", err)
@@ -190,7 +190,7 @@ func (g *Group) raftRecover(s *engine.Session, c *command.Ctx) {
 		if err := g.request((*raftgroup.Node).Recover); err != nil {
 			return fmt.Errorf("not recovering: %w", err)
 		}
-		return g.awaitStatus(func(*raftgroup.Status) bool { return !g.Conditions.Any(engine.NotLeader) })
+		return g.awaitStatus(func(*raftgroup.Status) bool { return !g.engine.Conditions.Any(engine.NotLeader) })
 	})
 }
 
@@ -204,5 +204,5 @@ func (g *Group) describeRecovery() string {
 		"last committed write is from %s. Acknowledged writes that reached only the other nodes are lost for good, "+
 		"and writes that were never acknowledged may take effect. Make sure that the other voters cannot return, and "+
 		"choose the survivor with the highest last-index. To go ahead, send: RAFT RECOVER %s",
-		s.LastIndex, written, g.Cfg.RaftGroup)
+		s.LastIndex, written, g.cfg.RaftGroup)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/raftgroup"
@@ -23,7 +24,6 @@ import (
 
 // Subsystems lists the subsystems that a Group builds on.
 type Subsystems struct {
-	*engine.Engine
 	Broker   *pubsub.Broker
 	Scripts  *scripting.Scripting
 	Persist  *persistence.Persistence
@@ -42,7 +42,19 @@ type Replicas interface {
 
 // Group is the subsystem that makes the server a node of a Raft group.
 type Group struct {
-	Subsystems
+	engine  *engine.Engine
+	cfg     *config.Config
+	log     *logfile.Logger
+	space   *keyspace.Space
+	changes *changelog.Log
+
+	// These fields are copied from Subsystems.
+	broker        *pubsub.Broker
+	scripts       *scripting.Scripting
+	persist       *persistence.Persistence
+	replicas      Replicas
+	setLeaderLink func(up bool)
+
 	Discovery *discovery.Service
 
 	dir     directory
@@ -53,12 +65,12 @@ type Group struct {
 	stop       context.CancelFunc
 	goroutines sync.WaitGroup
 
-	bus    *bus
-	log    leaderLog
-	feeder logFeeder
-	proxy  *leaderproxy.Proxy
-	worker *keyspace.Worker // used by the tasks
-	isNew  bool             // the node has never loaded the group's data; used by the tasks after Open
+	bus       *bus
+	leaderLog leaderLog
+	feeder    logFeeder
+	proxy     *leaderproxy.Proxy
+	worker    *keyspace.Worker // used by the tasks
+	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
 
 	snapshotTurn chan struct{} // receives when the node has reached the head of the snapshot queue
 
@@ -78,42 +90,44 @@ type timedState struct {
 }
 
 // New creates the subsystem and registers its commands. It must be called only if raft-group is set.
-func New(s Subsystems) *Group {
+func New(e *engine.Engine, s Subsystems) *Group {
 	g := &Group{
-		Subsystems: s, timeout: time.Duration(s.Cfg.RaftElectionTimeout) * time.Millisecond,
-		seeds: s.Cfg.RaftNodes, worker: s.Space.NewWorker(), announce: make(chan struct{}, 1),
+		engine: e, cfg: e.Cfg, log: e.Log, space: e.Space, changes: e.Changes,
+		broker: s.Broker, scripts: s.Scripts, persist: s.Persist, replicas: s.Replicas, setLeaderLink: s.SetLeaderLink,
+		timeout: time.Duration(e.Cfg.RaftElectionTimeout) * time.Millisecond,
+		seeds:   e.Cfg.RaftNodes, worker: e.Space.NewWorker(), announce: make(chan struct{}, 1),
 		snapshotTurn: make(chan struct{}, 1),
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.bus = newBus(g)
-	g.log.group = g
+	g.leaderLog.group = g
 	g.feeder.group = g
-	g.proxy = leaderproxy.New(g.Engine, g.bus)
-	g.log.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
-	g.log.wake = make(chan struct{}, 1)
+	g.proxy = leaderproxy.New(e, g.bus)
+	g.leaderLog.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
+	g.leaderLog.wake = make(chan struct{}, 1)
 	g.state.Store(&timedState{State: raftgroup.State{Role: raftgroup.Joining}})
 	g.status.Store(&raftgroup.Status{State: g.state.Load().State})
 
-	g.Hooks.Group = g
-	g.Changes.SetResumable(true)
-	g.Conditions.Set(engine.DataUnconfirmed, true)
-	g.Become(engine.Role{IsReplica: true})
-	g.HoldReplies(true)
-	if !g.Cfg.RaftLeaseReads {
-		g.HoldEveryReply()
+	e.Hooks.Group = g
+	e.Changes.SetResumable(true)
+	e.Conditions.Set(engine.DataUnconfirmed, true)
+	e.Become(engine.Role{IsReplica: true})
+	e.HoldReplies(true)
+	if !e.Cfg.RaftLeaseReads {
+		e.HoldEveryReply()
 	}
-	g.Discovery = discovery.New(g.Engine, g.Broker, g.topology)
-	g.Bind(g.raftHandlers())
+	g.Discovery = discovery.New(e, g.broker, g.topology)
+	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
-	g.Wrap("config|rewrite", g.withCurrentNodes)
+	e.Wrap("config|rewrite", g.withCurrentNodes)
 	return g
 }
 
 // DurableLog returns the log for which the leader holds its replies.
-func (g *Group) DurableLog() engine.DurableLog { return &g.log }
+func (g *Group) DurableLog() engine.DurableLog { return &g.leaderLog }
 
 // Committer returns the log that decides when writes are committed.
-func (g *Group) Committer() changelog.Committer { return &g.log }
+func (g *Group) Committer() changelog.Committer { return &g.leaderLog }
 
 // Listen opens the bus port.
 func (g *Group) Listen() error { return g.bus.listen() }
@@ -121,7 +135,7 @@ func (g *Group) Listen() error { return g.bus.listen() }
 // Open opens raft-dir, which has the given path. It reports whether the node might found a group, in which case the
 // caller should load the server's RDB file or AOF before it calls Start.
 func (g *Group) Open(path string) (mayFound bool, err error) {
-	g.dir = directory{fs: g.FS, path: path, group: g.Cfg.RaftGroup}
+	g.dir = directory{fs: g.engine.FS, path: path, group: g.cfg.RaftGroup}
 	lock, err := g.dir.lock()
 	if err != nil {
 		return false, err
@@ -150,16 +164,16 @@ func (g *Group) openMember() (*member, error) {
 		return nil, err
 	}
 	if log.HadTornRecord() {
-		g.Log.Warningf("The last record of the Raft log is incomplete, as after a crash, and has been discarded")
+		g.log.Warningf("The last record of the Raft log is incomplete, as after a crash, and has been discarded")
 	}
 	return newMember(g, self, log), nil
 }
 
 func (g *Group) quarantine(damage error) error {
-	g.Log.Warningf("The files of this Raft node are damaged: %v", damage)
+	g.log.Warningf("The files of this Raft node are damaged: %v", damage)
 	path, err := g.dir.quarantine()
 	if err == nil {
-		g.Log.Warningf("They have been moved to %s. The node will rejoin the group as a new member, and receive the "+
+		g.log.Warningf("They have been moved to %s. The node will rejoin the group as a new member, and receive the "+
 			"data from the leader.", path)
 	}
 	return err
@@ -198,7 +212,7 @@ func (g *Group) supervise(m *member) {
 		if damage, ok := errors.AsType[damageError](cause); ok {
 			err = g.quarantine(damage)
 		} else {
-			g.Log.Warningf("Restarting Raft from the files of this node: %v", cause)
+			g.log.Warningf("Restarting Raft from the files of this node: %v", cause)
 		}
 		if err == nil {
 			m, err = g.openMember()
@@ -215,7 +229,7 @@ func (g *Group) supervise(m *member) {
 
 // exit ends the process after an error that the node cannot recover from. The other nodes take over.
 func (g *Group) exit(err error) {
-	g.Log.Warningf("This Raft node cannot continue: %v. Exiting.", err)
+	g.log.Warningf("This Raft node cannot continue: %v. Exiting.", err)
 	os.Exit(1)
 }
 
@@ -248,18 +262,18 @@ func signal(c chan<- struct{}) {
 
 // updateConditions derives the engine's view of the data from the node's state. Any goroutine may call it.
 func (g *Group) updateConditions() {
-	g.log.mu.Lock() // orders concurrent calls
-	defer g.log.mu.Unlock()
+	g.leaderLog.mu.Lock() // orders concurrent calls
+	defer g.leaderLog.mu.Unlock()
 	s := g.state.Load()
-	g.Conditions.Set(engine.DataUnconfirmed, !s.Readable && g.Conditions.Any(engine.NotLeader))
-	g.SetLeaderLink(s.Readable && s.Leader != "")
+	g.engine.Conditions.Set(engine.DataUnconfirmed, !s.Readable && g.engine.Conditions.Any(engine.NotLeader))
+	g.setLeaderLink(s.Readable && s.Leader != "")
 	g.proxy.SetLeader(g.proxyTarget(s))
 }
 
 // announceChanges reports changes of the node's state to the log, to clients, and to INFO and ROLE. It also logs the
 // problems that last.
 func (g *Group) announceChanges() {
-	w := g.Space.NewWorker()
+	w := g.space.NewWorker()
 	tick := time.NewTicker(max(2*g.timeout, time.Second))
 	defer tick.Stop()
 	var leader, problem, loggedProblem string
@@ -270,7 +284,7 @@ func (g *Group) announceChanges() {
 		case <-tick.C:
 			current := g.problem()
 			if current == problem && current != loggedProblem && current != "" {
-				g.Log.Warningf("Raft group '%s': %s", g.dir.group, current)
+				g.log.Warningf("Raft group '%s': %s", g.dir.group, current)
 			}
 			if current == problem {
 				loggedProblem = current
@@ -283,11 +297,11 @@ func (g *Group) announceChanges() {
 				leader = s.Leader
 				g.logLeader(s.State)
 				w.Exclusively(func() {
-					if g.IsReplica() {
+					if g.engine.IsReplica() {
 						g.becomeFollower()
 					}
 					if s.Role == raftgroup.Removed { // they would receive no more writes
-						g.Replicas.DisconnectAll(w)
+						g.replicas.DisconnectAll(w)
 					}
 				})
 			}
@@ -297,9 +311,9 @@ func (g *Group) announceChanges() {
 
 func (g *Group) logLeader(s raftgroup.State) {
 	if s.Leader == "" {
-		g.Log.Noticef("The Raft group '%s' has no leader that this node knows of", g.dir.group)
+		g.log.Noticef("The Raft group '%s' has no leader that this node knows of", g.dir.group)
 	} else {
-		g.Log.Noticef("%s is the leader of the Raft group '%s' in term %d",
+		g.log.Noticef("%s is the leader of the Raft group '%s' in term %d",
 			clientAddress(s.Leader), g.dir.group, s.Term)
 	}
 }
@@ -312,7 +326,7 @@ func (g *Group) becomeFollower() {
 			leader = config.Master{Host: a.Host, Port: a.Port}
 		}
 	}
-	g.Become(engine.ReplicaOf(leader))
+	g.engine.Become(engine.ReplicaOf(leader))
 }
 
 // clientAddress returns the host and the client port of a node's address, or "" for an empty one.
@@ -340,7 +354,7 @@ func (g *Group) await(limit time.Duration, done func() bool) bool {
 func (g *Group) Leave() (wait bool) {
 	transferring := false
 	g.withNode(func(n *raftgroup.Node) { transferring = n.Leave(true) })
-	return transferring || g.log.isHandingOver()
+	return transferring || g.leaderLog.isHandingOver()
 }
 
 // Stay reverses Leave, when the shutdown has been canceled.

@@ -65,7 +65,7 @@ func (l *leaderLog) End() int64 { return l.end.Load() }
 
 // Append implements changelog.Committer. Raft needs mu for each heartbeat, so a large write is copied without it.
 func (l *leaderLog) Append(units []byte) (offset int64) {
-	offset = l.group.Changes.Stream.Append(units)
+	offset = l.group.changes.Stream.Append(units)
 	var large []byte
 	if len(units) >= fullBatchSize {
 		large = concat(slices.Collect(slices.Chunk(units, fullBatchSize)))
@@ -83,7 +83,7 @@ func (l *leaderLog) Append(units []byte) (offset int64) {
 	t.offset = offset
 	b.Offset, b.Mark = offset, l.end.Add(int64(len(units)))
 	if b.Mark-t.committed.Load() > maxUncommitted {
-		l.group.Conditions.Set(engine.LogFull, true)
+		l.group.engine.Conditions.Set(engine.LogFull, true)
 	}
 	return offset
 }
@@ -143,7 +143,7 @@ func (l *leaderLog) nextBatch(term uint64) (b raftgroup.Batch, ok bool) {
 	b, t.batches[0] = t.batches[0], raftgroup.Batch{}
 	t.batches = t.batches[1:]
 	t.pending.Store(len(t.batches) != 0)
-	b.Clock = l.group.Space.Now().UnixMilli()
+	b.Clock = l.group.space.Now().UnixMilli()
 	return b, true
 }
 
@@ -161,11 +161,11 @@ func (l *leaderLog) confirm(c raftgroup.Confirmation) {
 	}
 	t.lease.Store(int64(c.Lease))
 	t.ended.Store(c.Ended)
-	g.ReleaseReplies()
-	g.Changes.SetCommitted(c.Offset)
-	if g.Conditions.Any(engine.LogFull) && l.uncommitted() <= maxUncommitted/2 {
-		g.Conditions.Set(engine.LogFull, false)
-		g.RetryPostponed()
+	g.engine.ReleaseReplies()
+	g.changes.SetCommitted(c.Offset)
+	if g.engine.Conditions.Any(engine.LogFull) && l.uncommitted() <= maxUncommitted/2 {
+		g.engine.Conditions.Set(engine.LogFull, false)
+		g.engine.RetryPostponed()
 	}
 }
 
@@ -187,7 +187,7 @@ func (l *leaderLog) Progress(turnOffset int64) (end, durable int64) {
 		end = l.end.Load()
 		return end, end
 	}
-	useLease := l.group.Cfg.RaftLeaseReads
+	useLease := l.group.cfg.RaftLeaseReads
 	if !useLease && turnOffset == netpoll.Latest {
 		l.addBarrier(t)
 	}

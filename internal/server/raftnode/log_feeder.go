@@ -36,9 +36,9 @@ type logLink struct {
 // apply applies whole commands and transactions, and returns when it is done or ctx is canceled.
 func (f *logFeeder) apply(ctx context.Context, data []byte) {
 	g := f.group
-	start := g.Changes.Offsets().Stream
+	start := g.changes.Offsets().Stream
 	end := start + int64(len(data))
-	for offset := start; offset < end && ctx.Err() == nil; offset = g.Changes.Offsets().Stream {
+	for offset := start; offset < end && ctx.Err() == nil; offset = g.changes.Offsets().Stream {
 		if f.link == nil && !f.open() {
 			return
 		}
@@ -60,7 +60,7 @@ func (f *logFeeder) open() bool {
 	g := f.group
 	reader, writer := net.Pipe()
 	l := &logLink{group: g, pipe: writer, drained: make(chan struct{}, 1), ended: make(chan struct{})}
-	if g.Poll.Adopt(reader, l) != nil {
+	if g.engine.Poll.Adopt(reader, l) != nil {
 		return false
 	}
 	g.worker.Enter()
@@ -91,7 +91,7 @@ func (l *logLink) InitSession(s *engine.Session) {
 
 // Applied implements engine.Link.
 func (l *logLink) Applied() {
-	if offset := l.group.Changes.Offsets().Stream; offset != 0 && l.target.CompareAndSwap(offset, 0) {
+	if offset := l.group.changes.Offsets().Stream; offset != 0 && l.target.CompareAndSwap(offset, 0) {
 		signal(l.drained)
 	}
 }
@@ -99,8 +99,8 @@ func (l *logLink) Applied() {
 // Failed implements engine.Link. The command has succeeded on the leader, so this node's data would differ from now on.
 func (l *logLink) Failed(c *command.Ctx, row *cmdtable.Row) {
 	g := l.group
-	g.ReportFailure(engine.FromRaftLog, c, row, false)
-	g.exit(fmt.Errorf("the command after offset %d of the Raft log has failed", g.Changes.Offsets().Stream))
+	g.engine.ReportFailure(engine.FromRaftLog, c, row, false)
+	g.exit(fmt.Errorf("the command after offset %d of the Raft log has failed", g.changes.Offsets().Stream))
 }
 
 // ProtocolError implements engine.Link.

@@ -52,14 +52,14 @@ func (m *member) start(hasData bool) error {
 	g := m.group
 	node, err := raftgroup.New(raftgroup.Config{
 		ID: m.identity.ID, Addresses: g.seeds, ElectionTimeout: g.timeout,
-		SnapshotLogSize: g.Cfg.RaftSnapshotLogSize, MaxEntrySize: maxEntrySize,
+		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MaxEntrySize: maxEntrySize,
 		MayFound: m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
 	}, m.wal, m)
 	if err != nil {
 		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.path, err)
 	}
 	g.dir.removeSnapshotsExcept(node.SnapshotName())
-	g.Log.Noticef("This is node %016x of the Raft group '%s'", m.identity.ID, g.dir.group)
+	g.log.Noticef("This is node %016x of the Raft group '%s'", m.identity.ID, g.dir.group)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.node = node
@@ -117,14 +117,14 @@ func (m *member) tickAndPropose() {
 		select {
 		case <-m.ctx.Done():
 			return
-		case <-g.log.wake:
+		case <-g.leaderLog.wake:
 			m.do((*raftgroup.Node).Propose)
 		case <-timer.C:
 			m.do(func(n *raftgroup.Node) {
 				n.Tick()
 				g.status.Store(new(n.Status()))
 			})
-			g.Replicas.WakeWaiters()
+			g.replicas.WakeWaiters()
 			timer.Reset(interval)
 		}
 	}
@@ -163,12 +163,12 @@ func (m *member) save(updates []wal.Update) bool {
 		case errors.Is(err, wal.ErrSyncFailed): // the kernel may have dropped the data, so a retry proves nothing
 			g.exit(err)
 		case err == nil && g.diskError.Swap(nil) != nil:
-			g.Log.Warningf("The Raft log can be written again")
+			g.log.Warningf("The Raft log can be written again")
 			return true
 		case err == nil:
 			return true
 		case g.diskError.Swap(&err) == nil:
-			g.Log.Warningf("Can't write the Raft log: %v. This node acknowledges nothing until it can.", err)
+			g.log.Warningf("Can't write the Raft log: %v. This node acknowledges nothing until it can.", err)
 		}
 		select {
 		case <-m.ctx.Done():
@@ -184,7 +184,7 @@ func (m *member) Now() time.Duration { return now() }
 
 // Logf implements raftgroup.Host.
 func (m *member) Logf(level logfile.Level, format string, args ...any) {
-	m.group.Log.Logf(level, format, args...)
+	m.group.log.Logf(level, format, args...)
 }
 
 // Send implements raftgroup.Host.
@@ -211,16 +211,18 @@ func (m *member) RemoveSnapshot(name string) {
 func (m *member) Run(t raftgroup.Task) {
 	queued := task{Task: t}
 	if t.Kind == raftgroup.TaskLead {
-		queued.tenure = m.group.log.expect(t.Term)
+		queued.tenure = m.group.leaderLog.expect(t.Term)
 	}
 	m.tasks <- queued
 }
 
 // NextBatch implements raftgroup.Host.
-func (m *member) NextBatch(term uint64) (raftgroup.Batch, bool) { return m.group.log.nextBatch(term) }
+func (m *member) NextBatch(term uint64) (raftgroup.Batch, bool) {
+	return m.group.leaderLog.nextBatch(term)
+}
 
 // Confirm implements raftgroup.Host.
-func (m *member) Confirm(c raftgroup.Confirmation) { m.group.log.confirm(c) }
+func (m *member) Confirm(c raftgroup.Confirmation) { m.group.leaderLog.confirm(c) }
 
 // Changed implements raftgroup.Host.
 func (m *member) Changed(s raftgroup.State) {

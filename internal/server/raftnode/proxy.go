@@ -27,7 +27,7 @@ func (g *Group) ListenForClients() error {
 // proxyTarget returns the node that serves the clients of the proxy port.
 func (g *Group) proxyTarget(s *timedState) leaderproxy.Leader {
 	switch {
-	case !g.Conditions.Any(engine.NotLeader):
+	case !g.engine.Conditions.Any(engine.NotLeader):
 		return leaderproxy.Leader{Local: true}
 	case s.Role == raftgroup.Leader, s.Role == raftgroup.Removed:
 		return leaderproxy.Leader{}

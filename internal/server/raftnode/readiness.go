@@ -12,7 +12,7 @@ import (
 // call it, and it does not block.
 func (g *Group) CheckLeader() error {
 	switch s := g.state.Load(); {
-	case g.Lifecycle.Exiting.Load():
+	case g.engine.Lifecycle.Exiting.Load():
 		return errors.New("this node is shutting down")
 	case s.Role == raftgroup.Removed:
 		return errors.New("this node has been removed from the group")
@@ -20,7 +20,7 @@ func (g *Group) CheckLeader() error {
 		return errors.New("this node knows no leader")
 	case s.Role != raftgroup.Leader:
 		return fmt.Errorf("the leader is %s", clientAddress(s.Leader))
-	case g.Conditions.Any(engine.NotLeader):
+	case g.engine.Conditions.Any(engine.NotLeader):
 		return errors.New("this node is taking over or handing over the leadership")
 	case !g.HasLease():
 		return errors.New("a majority has not confirmed this node's leadership recently")
@@ -32,7 +32,7 @@ func (g *Group) CheckLeader() error {
 // restarted node passes this check, the next one can be restarted.
 func (g *Group) CheckReady() error {
 	switch s := g.status.Load(); {
-	case g.Lifecycle.Exiting.Load(), s.Leader == "", s.Role == raftgroup.Leader, s.Role == raftgroup.Removed:
+	case g.engine.Lifecycle.Exiting.Load(), s.Leader == "", s.Role == raftgroup.Leader, s.Role == raftgroup.Removed:
 		return g.CheckLeader()
 	case s.Role != raftgroup.Follower:
 		return errors.New("this node is not a voter yet")

@@ -83,7 +83,7 @@ type snapshotWriter func(ctx context.Context) (raftgroup.SnapshotFile, error)
 // Waiting for another snapshot would hold up all other tasks. The task fails instead, but keeps a place in the queue of
 // snapshots, and the node repeats it when its turn has come.
 func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) {
-	w, p := g.worker, g.Persist
+	w, p := g.worker, g.persist
 	w.CloseGate()
 	defer w.OpenAndLeave()
 	notify := func() {
@@ -96,10 +96,10 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 		return 0, nil, errors.New("another snapshot or a script is running")
 	}
 	w.ReadClock()
-	g.log.endBatch()
-	b := p.BeginRDB(w, rdb.WriteOptions{Version: rdb.Version, Compress: g.Cfg.Rdbcompression})
+	g.leaderLog.endBatch()
+	b := p.BeginRDB(w, rdb.WriteOptions{Version: rdb.Version, Compress: g.cfg.Rdbcompression})
 	write = func(ctx context.Context) (raftgroup.SnapshotFile, error) { return g.writeSnapshot(ctx, b) }
-	return g.Changes.Stream.State().Offset, write, nil
+	return g.changes.Stream.State().Offset, write, nil
 }
 
 func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave) (raftgroup.SnapshotFile, error) {
@@ -107,21 +107,21 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 	walked := false
 	file, err := g.dir.createSnapshot(func(w io.Writer) error {
 		walked = true
-		return g.Persist.WriteSnapshot(b, func(chunk []byte) error {
+		return g.persist.WriteSnapshot(b, func(chunk []byte) error {
 			_, err := w.Write(chunk)
 			return err
 		})
 	})
 	if !walked {
 		b.Cancel()
-		_ = g.Persist.WriteSnapshot(b, nil) // ends the snapshot
+		_ = g.persist.WriteSnapshot(b, nil) // ends the snapshot
 	}
-	g.Persist.EndSnapshot(b, nil)
+	g.persist.EndSnapshot(b, nil)
 	switch {
 	case err == nil:
-		g.Log.Noticef("Raft snapshot written: %d bytes in %.3f seconds", file.Size, time.Since(b.Began).Seconds())
+		g.log.Noticef("Raft snapshot written: %d bytes in %.3f seconds", file.Size, time.Since(b.Began).Seconds())
 	case !errors.Is(err, persistence.ErrCanceled):
-		g.Log.Warningf("Can't write a Raft snapshot, so the log keeps growing: %v", err)
+		g.log.Warningf("Can't write a Raft snapshot, so the log keeps growing: %v", err)
 	}
 	return file, err
 }
@@ -130,7 +130,7 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 	began := time.Now()
 	var db int
-	err := g.Persist.Replace(ctx, g.worker, persistence.Replacement{
+	err := g.persist.Replace(ctx, g.worker, persistence.Replacement{
 		Source: "a Raft snapshot",
 		Size:   t.File.Size,
 		Retire: g.retireDataset,
@@ -140,9 +140,9 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 		},
 		Adopt: func() {
 			history := replication.History{ID: t.History, PrevID: replication.NoID, PrevEnd: -1}
-			g.Changes.Restart(history, t.Offset, db)
-			g.Changes.Stream.CreateBacklog()
-			g.Log.Noticef("Raft snapshot loaded: %.3f seconds", time.Since(began).Seconds())
+			g.changes.Restart(history, t.Offset, db)
+			g.changes.Stream.CreateBacklog()
+			g.log.Noticef("Raft snapshot loaded: %.3f seconds", time.Since(began).Seconds())
 		},
 	})
 	if errors.Is(err, persistence.ErrCanceled) { // the server is exiting, which is not a failure of the node
@@ -155,7 +155,7 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 func (g *Group) loadFile(
 	ctx context.Context, file raftgroup.SnapshotFile, load persistence.LoadFunc,
 ) (db int, err error) {
-	g.Persist.DisownRDB()
+	g.persist.DisownRDB()
 	err = g.dir.readSnapshot(ctx, file, func(in io.Reader) (err error) {
 		_, db, err = load(in)
 		return err
@@ -163,10 +163,10 @@ func (g *Group) loadFile(
 	if err != nil {
 		return 0, fmt.Errorf("loading the Raft snapshot: %w", err)
 	}
-	if db < 0 || db >= g.Space.Databases() {
-		return 0, fmt.Errorf("the Raft log uses database %d, but databases is %d", db, g.Space.Databases())
+	if db < 0 || db >= g.space.Databases() {
+		return 0, fmt.Errorf("the Raft log uses database %d, but databases is %d", db, g.space.Databases())
 	}
-	g.Persist.RetireFiles(g.worker, g.isNew)
+	g.persist.RetireFiles(g.worker, g.isNew)
 	g.isNew = false
 	return db, nil
 }
@@ -180,9 +180,9 @@ func waitsForChanges(s *engine.Session) bool {
 func (g *Group) retireDataset() {
 	w := g.worker
 	g.feeder.close(w)
-	g.Replicas.DisconnectAll(w)
+	g.replicas.DisconnectAll(w)
 	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.
-	for _, s := range g.ClientsWhere(waitsForChanges) {
+	for _, s := range g.engine.ClientsWhere(waitsForChanges) {
 		s.KillAsync(w, engine.ErrKilled)
 	}
 }

@@ -74,7 +74,7 @@ func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
 		c.Int(value)
 	}
 	c.Map(15)
-	text("group", g.Cfg.RaftGroup)
+	text("group", g.cfg.RaftGroup)
 	text("id", formatID(s.ID))
 	text("address", clientAddress(s.Address))
 	text("role", string(s.Role))
@@ -114,7 +114,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	if m := g.member.Load(); m != nil {
 		logBytes = m.wal.Size()
 	}
-	i.Word("raft_group", g.Cfg.RaftGroup)
+	i.Word("raft_group", g.cfg.RaftGroup)
 	i.Word("raft_node_id", formatID(s.ID))
 	i.Word("raft_role", string(s.Role))
 	i.Num("raft_is_leader", infotext.Flag(s.Role == raftgroup.Leader))
@@ -131,7 +131,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_applied_index", int64(s.AppliedIndex))
 	i.Num("raft_snapshot_index", int64(s.SnapshotIndex))
 	i.Num("raft_max_follower_lag", maxLag)
-	i.Num("raft_uncommitted_bytes", g.log.uncommitted())
+	i.Num("raft_uncommitted_bytes", g.leaderLog.uncommitted())
 	i.Num("raft_log_bytes", logBytes)
 	i.Word("raft_log_write_status", infotext.OkOrErr(g.diskError.Load() == nil))
 }
@@ -139,7 +139,7 @@ func (g *Group) Info(i *infotext.Writer) {
 // topology returns the group as Sentinel's commands describe it.
 func (g *Group) topology() discovery.Topology {
 	s := g.status.Load()
-	t := discovery.Topology{Name: g.Cfg.RaftGroup, Term: s.Term, Self: -1, Leader: -1}
+	t := discovery.Topology{Name: g.cfg.RaftGroup, Term: s.Term, Self: -1, Leader: -1}
 	for _, m := range s.Members {
 		a, err := config.ParseRaftAddress(m.Address)
 		if err != nil || m.ID == 0 {

@@ -21,7 +21,7 @@ func (m *member) runTasks() {
 		case <-g.snapshotTurn:
 			m.do((*raftgroup.Node).RetrySnapshot)
 		case <-m.ctx.Done():
-			if t := g.log.current.Load(); t != nil && g.ctx.Err() == nil { // another member will take over
+			if t := g.leaderLog.current.Load(); t != nil && g.ctx.Err() == nil { // another member will take over
 				t.lease.Store(0)
 				t.ended.Store(true)
 				g.stopExecuting(true)
@@ -80,12 +80,12 @@ const (
 // script once the node has stopped leading, because TaskFollow then has to kill it.
 func (m *member) probe() {
 	g := m.group
-	g.OnEachLoop(func(*engine.Loop) {})
-	t := g.log.current.Load()
+	g.engine.OnEachLoop(func(*engine.Loop) {})
+	t := g.leaderLog.current.Load()
 	g.await(time.Hour, func() bool {
 		g.worker.Enter()
 		defer g.worker.Leave()
-		return g.Scripts.Running == nil || t == nil || t.ended.Load() || m.ctx.Err() != nil
+		return g.scripts.Running == nil || t == nil || t.ended.Load() || m.ctx.Err() != nil
 	})
 }
 
@@ -95,26 +95,26 @@ const maxClockWait = 2 * time.Second
 // lead makes the server execute the commands of clients. clock is the latest time in the log, in Unix ms.
 func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 	// Clients should not see time go back. Following a clock that is far ahead would expire keys early for good.
-	if behind := time.UnixMilli(clock).Sub(g.Space.Now()); behind > maxClockWait {
-		g.Log.Warningf("The clock of this node is %v behind that of the previous leader. Keys will expire that much "+
+	if behind := time.UnixMilli(clock).Sub(g.space.Now()); behind > maxClockWait {
+		g.log.Warningf("The clock of this node is %v behind that of the previous leader. Keys will expire that much "+
 			"later. Synchronize the clocks of all nodes.", behind.Round(time.Millisecond))
 	} else {
 		time.Sleep(behind)
 	}
 	w := g.worker
-	g.CloseGateBetweenScripts(w, ctx)
+	g.engine.CloseGateBetweenScripts(w, ctx)
 	defer w.OpenAndLeave()
 	if ctx.Err() != nil {
 		return
 	}
 	g.feeder.close(w)
-	t.offset = g.Changes.Stream.State().Offset
-	g.Changes.SetCommitted(t.offset)
-	g.log.current.Store(t)
-	g.Become(engine.Role{})
+	t.offset = g.changes.Stream.State().Offset
+	g.changes.SetCommitted(t.offset)
+	g.leaderLog.current.Store(t)
+	g.engine.Become(engine.Role{})
 	g.updateConditions()
-	g.ResumePostponed()
-	g.Log.Noticef("This node now serves clients as the leader")
+	g.engine.ResumePostponed()
+	g.log.Noticef("This node now serves clients as the leader")
 }
 
 // follow performs TaskFollow, and calls done with its result.
@@ -123,7 +123,7 @@ func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 // closed only when the next leader is known, so that the clients find it at the first attempt.
 func (m *member) follow(planned bool, done func(offset int64, err error)) {
 	g := m.group
-	t := g.log.current.Load()
+	t := g.leaderLog.current.Load()
 	t.planned.Store(planned)
 	offset := g.stopExecuting(!planned)
 	if !planned {
@@ -131,10 +131,10 @@ func (m *member) follow(planned bool, done func(offset int64, err error)) {
 		done(offset, nil)
 		return
 	}
-	awaitCommit := g.log.CommitWaiter()
+	awaitCommit := g.leaderLog.CommitWaiter()
 	awaitCommit()
 	for range 2 { // a loop sends the replies at the end of the first turn
-		g.OnEachLoop(func(*engine.Loop) {})
+		g.engine.OnEachLoop(func(*engine.Loop) {})
 	}
 	done(offset, nil)
 	g.await(time.Hour, func() bool { return t.ended.Load() || m.ctx.Err() != nil })
@@ -145,40 +145,40 @@ func (m *member) follow(planned bool, done func(offset int64, err error)) {
 // stopExecuting turns the server into a follower, and returns its replication offset. A slow script is waited for as
 // long as the node leads, unless abort is true. Otherwise it is killed; its writes will not commit.
 func (g *Group) stopExecuting(abort bool) (offset int64) {
-	w, t := g.worker, g.log.current.Load()
-	for w.CloseGate(); g.Scripts.Running != nil && g.ctx.Err() == nil; w.CloseGate() {
+	w, t := g.worker, g.leaderLog.current.Load()
+	for w.CloseGate(); g.scripts.Running != nil && g.ctx.Err() == nil; w.CloseGate() {
 		if abort || t.ended.Load() {
-			g.Scripts.Running.Killed.Store(true)
+			g.scripts.Running.Killed.Store(true)
 		}
 		w.OpenAndLeave()
 		time.Sleep(time.Millisecond)
 	}
 	defer w.OpenAndLeave()
-	g.Conditions.Set(engine.LogFull, false)
+	g.engine.Conditions.Set(engine.LogFull, false)
 	g.becomeFollower()
 	g.updateConditions()
-	return g.Changes.Stream.State().Offset
+	return g.changes.Stream.State().Offset
 }
 
 // endTenure discards the replies that the last tenure has not confirmed, and stops holding replies.
 //
 // Like Sentinel, it disconnects all clients, so that they look for the new leader.
 func (g *Group) endTenure() {
-	g.DisconnectClients(g.worker, isAskingAboutGroup)
+	g.engine.DisconnectClients(g.worker, isAskingAboutGroup)
 	g.worker.Exclusively(func() {
-		if g.log.uncommitted() != 0 {
-			g.Persist.CancelBackup("the leader of the Raft group has changed")
+		if g.leaderLog.uncommitted() != 0 {
+			g.persist.CancelBackup("the leader of the Raft group has changed")
 		}
-		g.Replicas.DisconnectAll(g.worker)
-		g.Changes.SetCommitted(changelog.AllCommitted)
-		g.log.current.Store(nil)
+		g.replicas.DisconnectAll(g.worker)
+		g.changes.SetCommitted(changelog.AllCommitted)
+		g.leaderLog.current.Store(nil)
 	})
-	g.log.mu.Lock()
-	defer g.log.mu.Unlock()
-	if t := g.log.latest; t.ended.Load() {
+	g.leaderLog.mu.Lock()
+	defer g.leaderLog.mu.Unlock()
+	if t := g.leaderLog.latest; t.ended.Load() {
 		t.batches = nil // release the memory
 	}
-	g.ReleaseReplies()
+	g.engine.ReleaseReplies()
 }
 
 // isAskingAboutGroup reports whether a client's last command was RAFT or SENTINEL, or it uses the

@@ -50,7 +50,7 @@ var (
 func (f *connector) run() {
 	format := "Connecting to MASTER %s:%d"
 	for f.ctx.Err() == nil {
-		f.replicator.Log.Noticef(format, f.master.Host, f.master.Port)
+		f.replicator.log.Noticef(format, f.master.Host, f.master.Port)
 		switch f.attempt() {
 		case nil:
 			format = "Reconnecting to MASTER %s:%d"
@@ -89,7 +89,7 @@ func (f *connector) attempt() error {
 	if s.buffered != nil {
 		sessionConn = s.buffered
 	}
-	if !release() || f.replicator.Poll.Adopt(sessionConn, s) != nil {
+	if !release() || f.replicator.engine.Poll.Adopt(sessionConn, s) != nil {
 		return errNoLink // replication was stopped, or the server is shutting down
 	}
 	select {
@@ -128,7 +128,7 @@ func (f *connector) setLinkState(state replication.LinkState) bool {
 
 // newHandshake returns a handshake built from the current configuration and replication state.
 func (f *connector) newHandshake() *replication.Handshake {
-	rp, cfg := f.replicator, f.replicator.Cfg
+	rp, cfg := f.replicator, f.replicator.cfg
 	rp.w.Enter()
 	defer rp.w.Leave()
 	f.timeout = time.Duration(cfg.ReplTimeout) * time.Second
@@ -138,7 +138,7 @@ func (f *connector) newHandshake() *replication.Handshake {
 		OfferRedisDualChannel:  cfg.Compatibility == config.RedisCompatible && cfg.ReplRdbChannel && !f.singleChannel,
 		OfferValkeyDualChannel: cfg.DualChannelReplicationEnabled && !f.singleChannel,
 		Failover:               f.replicator.replicas.Failover.State == master.FailoverInProgress,
-		Logf:                   f.replicator.Log.Logf,
+		Logf:                   f.replicator.log.Logf,
 	}
 	f.singleChannel = false
 	if f.replicator.NodeID != nil {
@@ -147,8 +147,8 @@ func (f *connector) newHandshake() *replication.Handshake {
 	if h.Port == 0 {
 		h.Port = cfg.PeerPort()
 	}
-	st := f.replicator.Changes.Stream.State()
-	h.CanResume = rp.Changes.Resumable()
+	st := f.replicator.changes.Stream.State()
+	h.CanResume = rp.changes.Resumable()
 	h.ID, h.Offset = st.ID, st.Offset
 	return h
 }
@@ -158,7 +158,7 @@ func (f *connector) dial() (err error) {
 	if !f.setLinkState(replication.LinkConnecting) {
 		return errNoLink
 	}
-	log := f.replicator.Log
+	log := f.replicator.log
 	log.Noticef("MASTER <-> REPLICA sync started")
 	err = f.connect()
 	var dnsErr *net.DNSError
@@ -185,10 +185,10 @@ func (f *connector) connect() (err error) {
 	rp.w.Enter()
 	target := listen.Target{
 		Address: net.JoinHostPort(f.master.Host, strconv.Itoa(f.master.Port)),
-		TLS:     rp.Cfg.TlsReplication, Timeout: f.timeout, Multipath: rp.Cfg.ReplMptcp,
+		TLS:     rp.cfg.TlsReplication, Timeout: f.timeout, Multipath: rp.cfg.ReplMptcp,
 	}
 	rp.w.Leave()
-	f.conn, err = rp.Ports.Dial(f.ctx, target)
+	f.conn, err = rp.engine.Ports.Dial(f.ctx, target)
 	return err
 }
 
@@ -245,18 +245,18 @@ type handshaker interface {
 func (f *connector) runHandshake(h handshaker) (o replication.Outcome, err error) {
 	for send := h.Begin(); !o.Done; {
 		if err := f.send(send); err != nil {
-			f.replicator.Log.Warningf("Sending command to master in replication handshake: -Writing to master: %s",
+			f.replicator.log.Warningf("Sending command to master in replication handshake: -Writing to master: %s",
 				logfile.Strerror(err))
 			return o, errNoLink
 		}
 		line, err := f.readLine()
 		switch {
 		case err != nil && listen.IsTimeout(err):
-			f.replicator.Log.Warningf("Timeout connecting to the MASTER...")
+			f.replicator.log.Warningf("Timeout connecting to the MASTER...")
 			return o, errNoLink
 		case err != nil:
-			f.replicator.Log.Warningf("Failed to read response from the server: %s", logfile.Strerror(err))
-			f.replicator.Log.Warningf("Master did not respond to command during SYNC handshake")
+			f.replicator.log.Warningf("Failed to read response from the server: %s", logfile.Strerror(err))
+			f.replicator.log.Warningf("Master did not respond to command during SYNC handshake")
 			return o, errNoLink
 		}
 		if send, o, err = h.Reply(line); err != nil {
@@ -297,7 +297,7 @@ func (f *connector) Read(p []byte) (n int, err error) {
 		}
 	}
 	f.replicator.recordRead(n)
-	f.replicator.Counters.ReplInput.Add(int64(n))
+	f.replicator.engine.Counters.ReplInput.Add(int64(n))
 	return n, err
 }
 
@@ -331,16 +331,16 @@ func (f *connector) resume(o replication.Outcome) (*masterStream, error) {
 		return nil, errNoLink
 	}
 	if o.ID != "" {
-		rp.Changes.Stream.ShiftID(o.ID)
+		rp.changes.Stream.ShiftID(o.ID)
 		rp.replicas.DisconnectAll(rp.w)
 	}
-	rp.Changes.Stream.CreateBacklog()
+	rp.changes.Stream.CreateBacklog()
 	rp.Mu.Lock()
 	rp.setStateLocked(replication.LinkConnected)
 	rp.DownSince = 0
 	rp.Mu.Unlock()
-	rp.Log.Noticef("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
-	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. " +
+	rp.log.Noticef("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
+	rp.engine.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. " +
 		"Ready to accept connections in read-write mode.")
 	return f.newMasterStream(true), nil
 }

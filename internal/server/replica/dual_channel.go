@@ -28,7 +28,7 @@ func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outc
 	rp := f.replicator
 	rdbChannel := &connector{replicator: rp, ctx: f.ctx, master: f.master, timeout: f.timeout, main: f}
 	if err := rdbChannel.connect(); err != nil {
-		rp.Log.Warningf("Error condition on socket for rdb channel replication: %s", logfile.Strerror(err))
+		rp.log.Warningf("Error condition on socket for rdb channel replication: %s", logfile.Strerror(err))
 		f.singleChannel = true
 		return nil, errNoLink
 	}
@@ -37,15 +37,15 @@ func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outc
 		defer crash.Guard()
 		rdbChannel.conn.Close()
 	})()
-	rp.Debug.SuspendIfRequested(engine.BeforeSnapshot)
+	rp.engine.Debug.SuspendIfRequested(engine.BeforeSnapshot)
 	handshake := &replication.SnapshotHandshake{Handshake: h, DualChannel: o.DualChannel, Client: o.Client}
 	snapshotStart, err := rdbChannel.runHandshake(handshake)
 	if err != nil {
-		rp.Log.Noticef("Aborting rdb channel sync")
+		rp.log.Noticef("Aborting rdb channel sync")
 		f.singleChannel = true
 		return nil, err
 	}
-	rp.Log.Noticef("Starting to receive RDB and replication stream in parallel.")
+	rp.log.Noticef("Starting to receive RDB and replication stream in parallel.")
 	b := rp.startBuffering(f, rdbChannel, o.DualChannel, snapshotStart)
 	m, err := rdbChannel.fullSync(snapshotStart)
 	if err != nil {
@@ -57,7 +57,7 @@ func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outc
 	b.loaded.Store(true)
 	<-b.began
 	b.stop()
-	rp.Log.Noticef("MASTER <-> REPLICA sync: Starting to stream replication buffer into the db (%d bytes).", b.Len())
+	rp.log.Noticef("MASTER <-> REPLICA sync: Starting to stream replication buffer into the db (%d bytes).", b.Len())
 	m.buffered, m.bufferedSize = &b.ReadAhead, b.Len()
 	return m, nil
 }
@@ -85,9 +85,9 @@ func (rp *Replicator) startBuffering(
 	}
 	b.Conn = main.conn
 	rp.w.Enter()
-	b.limit = rp.Cfg.ReplicaFullSyncBufferLimit
+	b.limit = rp.cfg.ReplicaFullSyncBufferLimit
 	if b.limit == 0 {
-		b.limit = int64(rp.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
+		b.limit = int64(rp.cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
 	}
 	rp.w.Leave()
 	rp.buffered.Store(&b.ReadAhead)
@@ -96,7 +96,7 @@ func (rp *Replicator) startBuffering(
 		defer close(b.ended)
 		var err error
 		if variant == replication.DualChannelValkey {
-			rp.Debug.SuspendIfRequested(engine.SnapshotBegun)
+			rp.engine.Debug.SuspendIfRequested(engine.SnapshotBegun)
 			if err = main.requestStream(snapshotStart); err == nil {
 				b.logAccepted(rp)
 			}
@@ -140,10 +140,10 @@ func (b *streamBuffer) logAccepted(rp *Replicator) {
 	if loaded {
 		suffix = ""
 	}
-	rp.Log.Noticef("Dual channel replication: MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization%s.",
+	rp.log.Noticef("Dual channel replication: MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization%s.",
 		suffix)
 	if loaded {
-		rp.Log.Debugf("Dual channel replication: Psync established after rdb load")
+		rp.log.Debugf("Dual channel replication: Psync established after rdb load")
 	}
 }
 
@@ -152,7 +152,7 @@ func (b *streamBuffer) read(rp *Replicator) error {
 	for buf := make([]byte, 64<<10); ; {
 		n, err := b.Conn.Read(buf)
 		b.Append(buf[:n])
-		rp.Counters.ReplInput.Add(int64(n))
+		rp.engine.Counters.ReplInput.Add(int64(n))
 		rp.bufferedPeak.Store(max(rp.bufferedPeak.Load(), b.Len()))
 		if err != nil {
 			return err
@@ -164,7 +164,7 @@ func (b *streamBuffer) read(rp *Replicator) error {
 				text = "Dual channel replication: Replication buffer limit reached (%d bytes), stopping buffering. " +
 					"Further accumulation will occur on master side."
 			}
-			rp.Log.Noticef(text, b.limit)
+			rp.log.Noticef(text, b.limit)
 			return nil
 		}
 	}
@@ -176,14 +176,14 @@ func (b *streamBuffer) mainChannelFailed(rp *Replicator, err error) {
 	if b.main.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 		return
 	}
-	rp.Log.Warningf("Main channel error while reading from master: %s", connErrorText(err))
+	rp.log.Warningf("Main channel error while reading from master: %s", connErrorText(err))
 	switch complete := b.rdbChannel.snapshotStored.Load(); {
 	case rp.persist.Load.Load() == nil && !complete:
-		rp.Log.Noticef("Aborting rdb channel sync")
+		rp.log.Noticef("Aborting rdb channel sync")
 	default:
-		rp.Log.Noticef("Aborting rdb channel sync while loading the RDB.")
+		rp.log.Noticef("Aborting rdb channel sync while loading the RDB.")
 		if complete {
-			rp.Log.Noticef("After loading RDB, replica will try psync with master.")
+			rp.log.Noticef("After loading RDB, replica will try psync with master.")
 		}
 	}
 	b.Conn.Close()

@@ -14,7 +14,7 @@ import (
 // failoverCommand implements FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]. It runs with the gate held
 // exclusively.
 func (rp *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
-	if rp.Cfg.Mode().Failover == config.ByGossip {
+	if rp.cfg.Mode().Failover == config.ByGossip {
 		c.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
 		return
 	}
@@ -36,13 +36,13 @@ func (rp *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	if f.Host != "" {
-		rp.Log.Noticef("FAILOVER requested to %s:%d.", f.Host, f.Port)
+		rp.log.Noticef("FAILOVER requested to %s:%d.", f.Host, f.Port)
 	} else {
-		rp.Log.Noticef("FAILOVER requested to any replica.")
+		rp.log.Noticef("FAILOVER requested to any replica.")
 	}
 	f.State = master.FailoverWaitingForSync
 	rp.replicas.Failover = f
-	rp.PauseClients(engine.PausedByFailover, engine.PauseWrite, c.Now(), engine.NoDeadline)
+	rp.engine.PauseClients(engine.PausedByFailover, engine.PauseWrite, c.Now(), engine.NoDeadline)
 	c.OK()
 }
 
@@ -84,7 +84,7 @@ func (rp *Replicator) checkFailover(f *master.Failover) string {
 	switch {
 	case rp.replicas.Failover.State != master.NoFailover:
 		return "ERR FAILOVER already in progress."
-	case rp.IsReplica():
+	case rp.engine.IsReplica():
 		return "ERR FAILOVER is not valid when server is a replica."
 	case rp.replicas.Count() == 0:
 		return "ERR FAILOVER requires connected replicas."
@@ -115,9 +115,9 @@ func (rp *Replicator) findReplica(host string, port int) (found *master.Replica)
 // abortFailover keeps or restores this server's master role and resumes writes. w must hold the gate exclusively.
 func (rp *Replicator) abortFailover(w *keyspace.Worker, reason string) {
 	if f := &rp.replicas.Failover; f.Host != "" {
-		rp.Log.Noticef("FAILOVER to %s:%d aborted: %s", f.Host, f.Port, reason)
+		rp.log.Noticef("FAILOVER to %s:%d aborted: %s", f.Host, f.Port, reason)
 	} else {
-		rp.Log.Noticef("FAILOVER to any replica aborted: %s", reason)
+		rp.log.Noticef("FAILOVER to any replica aborted: %s", reason)
 	}
 	if rp.replicas.Failover.State == master.FailoverInProgress {
 		rp.Promote(w)
@@ -129,7 +129,7 @@ func (rp *Replicator) abortFailover(w *keyspace.Worker, reason string) {
 // exclusively.
 func (rp *Replicator) endFailover(now int64) {
 	rp.replicas.Failover = master.Failover{}
-	rp.EndPause(engine.PausedByFailover, now)
+	rp.engine.EndPause(engine.PausedByFailover, now)
 }
 
 // tickFailover advances a waiting failover once a replica has caught up or the deadline has passed.
@@ -152,11 +152,11 @@ func (rp *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 			rp.abortFailover(w, "Replica never caught up before timeout")
 			return
 		}
-		rp.Log.Noticef("FAILOVER to %s:%d time out exceeded, failing over.", f.Host, f.Port)
+		rp.log.Noticef("FAILOVER to %s:%d time out exceeded, failing over.", f.Host, f.Port)
 		rp.demoteToTarget(w)
 		return
 	}
-	end := rp.Changes.Stream.State().Offset
+	end := rp.changes.Stream.State().Offset
 	var ready *master.Replica
 	rp.replicas.Each(func(r *master.Replica) {
 		isCandidate := f.Host == "" || (r.Port == f.Port && strings.EqualFold(r.Host(), f.Host))
@@ -166,7 +166,7 @@ func (rp *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 	})
 	if ready != nil {
 		f.Host, f.Port = ready.Host(), ready.Port
-		rp.Log.Noticef("Failover target %s:%d is synced, failing over.", f.Host, f.Port)
+		rp.log.Noticef("Failover target %s:%d is synced, failing over.", f.Host, f.Port)
 		rp.demoteToTarget(w)
 	}
 }
@@ -182,16 +182,16 @@ func (rp *Replicator) demoteToTarget(w *keyspace.Worker) {
 // TakeOver promotes this replica at the request of its master, which sent PSYNC ... FAILOVER on session s. If the
 // request is invalid, TakeOver replies with an error and returns false.
 func (rp *Replicator) TakeOver(s *engine.Session, c *command.Ctx) bool {
-	rp.Log.Noticef("Failover request received for replid %s.", c.Args[1])
+	rp.log.Noticef("Failover request received for replid %s.", c.Args[1])
 	switch {
-	case !rp.IsReplica():
+	case !rp.engine.IsReplica():
 		c.Error("ERR PSYNC FAILOVER can't be sent to a master.")
 		return false
-	case !strings.EqualFold(string(c.Args[1]), rp.Changes.Stream.State().ID):
+	case !strings.EqualFold(string(c.Args[1]), rp.changes.Stream.State().ID):
 		c.Error("ERR PSYNC FAILOVER replid must match my replid.")
 		return false
 	}
 	rp.Promote(c.W)
-	rp.Log.Noticef("MASTER MODE enabled (failover request from '%s')", s.InfoForLog())
+	rp.log.Noticef("MASTER MODE enabled (failover request from '%s')", s.InfoForLog())
 	return true
 }

@@ -30,7 +30,7 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 	rp := f.replicator
 	if o.SendSync {
 		if err := f.write([]byte("SYNC\r\n")); err != nil {
-			rp.Log.Warningf("I/O error writing to MASTER: %s", logfile.Strerror(err))
+			rp.log.Warningf("I/O error writing to MASTER: %s", logfile.Strerror(err))
 			return nil, errNoLink
 		}
 	}
@@ -47,14 +47,14 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 		destination = "to disk"
 	}
 	if payload.Mark != "" {
-		rp.Log.Noticef("MASTER <-> REPLICA sync: receiving streamed RDB from master with EOF %s", destination)
+		rp.log.Noticef("MASTER <-> REPLICA sync: receiving streamed RDB from master with EOF %s", destination)
 	} else {
-		rp.Log.Noticef("MASTER <-> REPLICA sync: receiving %d bytes from master %s", payload.Size, destination)
+		rp.log.Noticef("MASTER <-> REPLICA sync: receiving %d bytes from master %s", payload.Size, destination)
 	}
 	rp.Mu.Lock()
 	rp.snapshotSize, rp.snapshotRead = payload.Size, 0
 	rp.Mu.Unlock()
-	sameHistory := o.ID != "" && o.ID == rp.Changes.Stream.State().ID
+	sameHistory := o.ID != "" && o.ID == rp.changes.Stream.State().ID
 	c := &snapshotLoad{connector: f, origin: o, async: sameHistory, size: payload.Size}
 	c.staged = mode == config.DisklessLoadSwapdb
 	switch mode {
@@ -75,23 +75,23 @@ func (f *connector) readPayloadHeader() (p replication.Payload, err error) {
 		line, err := f.readLine()
 		switch {
 		case err != nil && listen.IsTimeout(err):
-			f.replicator.Log.Warningf("Timeout receiving bulk data from MASTER... If the problem persists try to set " +
+			f.replicator.log.Warningf("Timeout receiving bulk data from MASTER... If the problem persists try to set " +
 				"the 'repl-timeout' parameter in redis.conf to a larger value.")
 			return p, errTransfer
 		case errors.Is(err, net.ErrClosed): // closed by this server, which has already logged the reason
 			return p, errTransfer
 		case err != nil:
-			f.replicator.Log.Warningf("I/O error reading bulk count from MASTER: %s", logfile.Strerror(err))
+			f.replicator.log.Warningf("I/O error reading bulk count from MASTER: %s", logfile.Strerror(err))
 			return p, errTransfer
 		case line == "": // keepalive: the master is not ready yet
 			continue
 		case strings.HasPrefix(line, "-"):
-			f.replicator.Log.Warningf("MASTER aborted replication with an error: %s", line[1:])
+			f.replicator.log.Warningf("MASTER aborted replication with an error: %s", line[1:])
 			return p, errNoLink
 		}
 		p, ok := replication.ParsePayload(line)
 		if !ok {
-			f.replicator.Log.Warningf("Bad protocol from MASTER, the first byte is not '$' (we received '%s'), are "+
+			f.replicator.log.Warningf("Bad protocol from MASTER, the first byte is not '$' (we received '%s'), are "+
 				"you sure the host and port are right?", line)
 			return p, errNoLink
 		}
@@ -105,11 +105,11 @@ func (f *connector) loadMode() (mode config.DisklessLoad, dir string) {
 	w := f.replicator.w
 	w.Enter()
 	defer w.Leave()
-	mode, dir = f.replicator.Cfg.ReplDisklessLoad, f.replicator.Cfg.Dir()
+	mode, dir = f.replicator.cfg.ReplDisklessLoad, f.replicator.cfg.Dir()
 	if mode != config.DisklessLoadOnEmptyDB {
 		return mode, dir
 	}
-	if f.replicator.Keys() != 0 {
+	if f.replicator.engine.Keys() != 0 {
 		mode = config.DisklessLoadDisabled
 	}
 	return mode, dir
@@ -132,7 +132,7 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 	rp, name := c.replicator, fmt.Sprintf("temp-%d.%d.rdb", time.Now().Unix(), os.Getpid())
 	file, err := rp.persist.CreateRDB(dir, name, true)
 	if err != nil {
-		rp.Log.Warningf("Opening the temp file needed for MASTER <-> REPLICA synchronization: %v", err)
+		rp.log.Warningf("Opening the temp file needed for MASTER <-> REPLICA synchronization: %v", err)
 		return errNoLink
 	}
 	defer file.Remove()
@@ -144,13 +144,13 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 		return err
 	}
 	return c.replace(func(load persistence.LoadFunc) error {
-		stored, err := rp.FS.OpenFile(filepath.Join(dir, name), os.O_RDONLY, 0)
+		stored, err := rp.engine.FS.OpenFile(filepath.Join(dir, name), os.O_RDONLY, 0)
 		if err == nil {
 			_, err = c.load(stored, load)
 			stored.Close()
 		}
 		if err != nil {
-			rp.Log.Warningf("Failed trying to load the MASTER synchronization DB from disk: %s", logfile.Strerror(err))
+			rp.log.Warningf("Failed trying to load the MASTER synchronization DB from disk: %s", logfile.Strerror(err))
 			// Return errNoLink, which delays the retry. The transfer itself was complete, so the next load will
 			// probably fail too, and each attempt costs the master a snapshot.
 			return errNoLink
@@ -165,8 +165,8 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 func (c *snapshotLoad) installFile(file *persistence.File) {
 	rp, w := c.replicator, c.replicator.w
 	w.Enter()
-	name, persistent := rp.Cfg.Dbfilename, rp.persist.PersistenceEnabled()
-	drop := rp.Cfg.RdbDelSyncFiles && !persistent
+	name, persistent := rp.cfg.Dbfilename, rp.persist.PersistenceEnabled()
+	drop := rp.cfg.RdbDelSyncFiles && !persistent
 	w.Leave()
 	// Without persistence, preserveDataset has not saved the old data. Treat any existing RDB file as one that this
 	// server neither loaded nor wrote, so that InstallRDB preserves it if it is much larger than the new file.
@@ -174,16 +174,16 @@ func (c *snapshotLoad) installFile(file *persistence.File) {
 		rp.persist.DisownRDB()
 	}
 	if drop {
-		rp.Log.Noticef("Removing the RDB file obtained from the master. This replica has persistence disabled")
+		rp.log.Noticef("Removing the RDB file obtained from the master. This replica has persistence disabled")
 	} else if err := rp.persist.InstallRDB(file, name); err != nil {
-		rp.Log.Warningf("Failed trying to rename the temp DB into %s in MASTER <-> REPLICA synchronization: %v",
+		rp.log.Warningf("Failed trying to rename the temp DB into %s in MASTER <-> REPLICA synchronization: %v",
 			name, err)
 	}
 }
 
 // store copies the snapshot from src to a file and syncs the file.
 func (c *snapshotLoad) store(src io.Reader, file *persistence.File) error {
-	log, buf := c.replicator.Log, make([]byte, 64<<10)
+	log, buf := c.replicator.log, make([]byte, 64<<10)
 	for {
 		n, err := src.Read(buf)
 		if n > 0 {
@@ -226,9 +226,9 @@ func connErrorText(err error) string {
 
 // logSocketFailure logs why a diskless load failed.
 func (c *snapshotLoad) logSocketFailure(err error) {
-	c.replicator.Log.Warningf("%s", persistence.CorruptionMessage(err))
-	c.replicator.Log.Warningf("Failure loading rdb format from socket, assuming connection error, resuming operation.")
-	c.replicator.Log.Warningf("Failed trying to load the MASTER synchronization DB from socket: %s", connErrorText(err))
+	c.replicator.log.Warningf("%s", persistence.CorruptionMessage(err))
+	c.replicator.log.Warningf("Failure loading rdb format from socket, assuming connection error, resuming operation.")
+	c.replicator.log.Warningf("Failed trying to load the MASTER synchronization DB from socket: %s", connErrorText(err))
 }
 
 // loadFromSocket loads the snapshot without storing it.
@@ -253,7 +253,7 @@ func (c *snapshotLoad) replace(fill func(persistence.LoadFunc) error) error {
 	defer c.startKeepalive()()
 	rp.w.Enter()
 	if rp.persist.Saving() != nil {
-		rp.Log.Noticef("Replica is about to load the RDB file received from the master, but there is a pending "+
+		rp.log.Noticef("Replica is about to load the RDB file received from the master, but there is a pending "+
 			"RDB child running. Killing process %d and removing its temp file to avoid any race", os.Getpid())
 	}
 	rp.w.Leave()
@@ -263,12 +263,12 @@ func (c *snapshotLoad) replace(fill func(persistence.LoadFunc) error) error {
 		Retire: c.retire, Adopt: c.adopt,
 		Fill: func(load persistence.LoadFunc) error {
 			began = true
-			rp.Log.Noticef("MASTER <-> REPLICA sync: Loading DB in memory")
+			rp.log.Noticef("MASTER <-> REPLICA sync: Loading DB in memory")
 			return fill(load)
 		},
 	})
 	if err != nil && began && c.staged {
-		rp.Log.Noticef("MASTER <-> REPLICA sync: Discarding temporary DB in background")
+		rp.log.Noticef("MASTER <-> REPLICA sync: Discarding temporary DB in background")
 	}
 	if err == nil || errors.Is(err, errTransfer) {
 		return err
@@ -282,11 +282,11 @@ func (c *snapshotLoad) retire() {
 	rp := c.replicator
 	rp.discardCachedMaster()
 	rp.replicas.DisconnectAll(rp.w)
-	rp.Changes.Stream.FreeBacklog()
+	rp.changes.Stream.FreeBacklog()
 	if c.staged {
-		rp.Log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
+		rp.log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
 	} else {
-		rp.Log.Noticef("MASTER <-> REPLICA sync: Flushing old data")
+		rp.log.Noticef("MASTER <-> REPLICA sync: Flushing old data")
 	}
 }
 
@@ -323,7 +323,7 @@ func (c *snapshotLoad) load(src io.Reader, parse persistence.LoadFunc) (keys int
 		return 0, err
 	}
 	if n, err := src.Read(make([]byte, 1)); n != 0 || err != io.EOF {
-		c.replicator.Log.Warningf("Replication stream EOF marker is broken")
+		c.replicator.log.Warningf("Replication stream EOF marker is broken")
 		return 0, io.ErrUnexpectedEOF
 	}
 	return keys, nil
@@ -346,19 +346,19 @@ func (s cancelableReader) Read(p []byte) (int, error) {
 func (c *snapshotLoad) adopt() {
 	rp := c.replicator
 	if c.staged {
-		rp.Log.Noticef("MASTER <-> REPLICA sync: Discarding old DB in background")
+		rp.log.Noticef("MASTER <-> REPLICA sync: Discarding old DB in background")
 	}
 	h := replication.NewHistory()
 	if c.origin.ID != "" {
 		h.ID = c.origin.ID
 	}
-	rp.Changes.Restart(h, max(c.origin.Offset, 0), c.db)
-	rp.Changes.Stream.CreateBacklog()
+	rp.changes.Restart(h, max(c.origin.Offset, 0), c.db)
+	rp.changes.Stream.CreateBacklog()
 	rp.Mu.Lock()
 	rp.setStateLocked(replication.LinkConnected)
 	rp.DownSince = 0
 	rp.Mu.Unlock()
-	rp.Log.Noticef("MASTER <-> REPLICA sync: Finished with success")
-	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. " +
+	rp.log.Noticef("MASTER <-> REPLICA sync: Finished with success")
+	rp.engine.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. " +
 		"Ready to accept connections in read-write mode.")
 }

@@ -8,12 +8,12 @@ import "vermilion/internal/replication"
 // resetLeaderLink resets the state of the link when a node of a Raft group begins or ceases to lead. The replication ID
 // does not change, because the replicas of a group receive only committed writes.
 func (rp *Replicator) resetLeaderLink() {
-	if !rp.InGroup() {
+	if !rp.engine.InGroup() {
 		return
 	}
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
-	if rp.IsReplica() {
+	if rp.engine.IsReplica() {
 		rp.setStateLocked(replication.LinkConnect)
 	} else {
 		rp.setStateLocked(replication.LinkNone)

@@ -73,14 +73,14 @@ func (rp *Replicator) InfoReplica(i *infotext.Writer) {
 
 // infoLink writes the fields of InfoReplica. s is the master's session, whose event loop is being visited, or nil.
 func (rp *Replicator) infoLink(i *infotext.Writer, s *masterStream) {
-	cfg, now := rp.Cfg, time.Now().Unix()
+	cfg, now := rp.cfg, time.Now().Unix()
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	applied := int64(1)
 	read := int64(1)
 	idleSecs := int64(-1)
-	if rp.Changes.Resumable() {
-		applied = rp.Changes.Stream.State().Offset
+	if rp.changes.Resumable() {
+		applied = rp.changes.Stream.State().Offset
 		read = applied
 	}
 	if s != nil {
@@ -93,8 +93,8 @@ func (rp *Replicator) infoLink(i *infotext.Writer, s *masterStream) {
 		status = "up"
 	}
 	syncing := rp.state == replication.LinkSync
-	i.Word("master_host", rp.Role().MasterHost())
-	i.Num("master_port", int64(rp.Role().Master.Port))
+	i.Word("master_host", rp.engine.Role().MasterHost())
+	i.Num("master_port", int64(rp.engine.Role().Master.Port))
 	i.Word("master_link_status", status)
 	i.Num("master_last_io_seconds_ago", idleSecs)
 	i.Num("master_sync_in_progress", infotext.Flag(syncing))
@@ -129,7 +129,7 @@ func (rp *Replicator) infoLink(i *infotext.Writer, s *masterStream) {
 
 // infoStreamBuffer writes the INFO fields about the stream data buffered during dual-channel replication.
 func (rp *Replicator) infoStreamBuffer(i *infotext.Writer) {
-	if rp.Cfg.Compatibility == config.ValkeyCompatible {
+	if rp.cfg.Compatibility == config.ValkeyCompatible {
 		i.Num("replicas_repl_buffer_size", rp.BufferedBytes())
 		i.Num("replicas_repl_buffer_peak", rp.bufferedPeak.Load())
 		return

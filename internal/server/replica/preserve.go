@@ -14,9 +14,9 @@ func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
 	defer c.startKeepalive()()
 	w := c.replicator.w
 	w.Enter()
-	ownKeys := c.replicator.Keys()
+	ownKeys := c.replicator.engine.Keys()
 	w.Leave()
-	masterKeys, err := countKeys(c.replicator.FS, path, ownKeys/persistence.ShrinkFactor+1)
+	masterKeys, err := countKeys(c.replicator.engine.FS, path, ownKeys/persistence.ShrinkFactor+1)
 	if err != nil {
 		return nil // loading the file will report the error
 	}
@@ -29,9 +29,9 @@ func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
 func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
 	rp, w := c.replicator, c.replicator.w
 	w.Enter()
-	ownKeys := rp.Keys()
+	ownKeys := rp.engine.Keys()
 	needed := ownKeys != 0 && ownKeys >= persistence.ShrinkFactor*masterKeys && rp.persist.PersistenceEnabled()
-	dir, dbfilename := rp.Cfg.Dir(), rp.Cfg.Dbfilename
+	dir, dbfilename := rp.cfg.Dir(), rp.cfg.Dbfilename
 	w.Leave()
 	if !needed {
 		return nil
@@ -43,16 +43,16 @@ func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
 		return nil
 	}
 	w.ReadClock()
-	b := rp.persist.BeginRDB(w, snapshot.Options(rp.Cfg, rdb.Version))
+	b := rp.persist.BeginRDB(w, snapshot.Options(rp.cfg, rdb.Version))
 	w.OpenAndLeave()
 	err := rp.persist.WriteRDB(b, dir, true, func(file *persistence.File) error { return file.Rename(name) })
 	rp.persist.EndSnapshot(b, nil)
 	if err != nil {
-		rp.Log.Warningf("The master has %d keys and this replica has %d. Aborting the synchronization, because "+
+		rp.log.Warningf("The master has %d keys and this replica has %d. Aborting the synchronization, because "+
 			"saving the replica's keys failed: %v", masterKeys, ownKeys, err)
 		return errNoLink
 	}
-	rp.Log.Warningf("The master has %d keys and this replica has %d. The replica's keys are kept as %s",
+	rp.log.Warningf("The master has %d keys and this replica has %d. The replica's keys are kept as %s",
 		masterKeys, ownKeys, name)
 	return nil
 }

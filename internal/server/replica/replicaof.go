@@ -22,8 +22,8 @@ func (rp *Replicator) replicaofHandlers() map[string]engine.Handler {
 
 // replicaof implements REPLICAOF host port | NO ONE. It runs with the gate held exclusively.
 func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
-	current := rp.Role().Master
-	if rp.Cfg.Mode().Failover == config.ByGossip {
+	current := rp.engine.Role().Master
+	if rp.cfg.Mode().Failover == config.ByGossip {
 		c.Error("ERR REPLICAOF not allowed in cluster mode.")
 		return
 	}
@@ -32,9 +32,9 @@ func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	if c.Is(1, "no") && c.Is(2, "one") {
-		if rp.IsReplica() {
+		if rp.engine.IsReplica() {
 			rp.Promote(c.W)
-			rp.Log.Noticef("MASTER MODE enabled (user request from '%s')", s.InfoForLog())
+			rp.log.Noticef("MASTER MODE enabled (user request from '%s')", s.InfoForLog())
 		}
 		c.OK()
 		return
@@ -50,13 +50,13 @@ func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 	}
 	host := string(c.Args[1])
 	if strings.EqualFold(current.Host, host) && current.Port == int(port) {
-		rp.Log.Noticef("REPLICAOF would result into synchronization with the master we are already connected with. " +
+		rp.log.Noticef("REPLICAOF would result into synchronization with the master we are already connected with. " +
 			"No operation performed.")
 		c.Status("OK Already connected to specified master")
 		return
 	}
 	s.Loop.CountErrorsSentToOthers(c, rp.SetMaster(c.W, config.Master{Host: host, Port: int(port)}))
-	rp.Log.Noticef("REPLICAOF %s:%d enabled (user request from '%s')", host, port, s.InfoForLog())
+	rp.log.Noticef("REPLICAOF %s:%d enabled (user request from '%s')", host, port, s.InfoForLog())
 	c.OK()
 }
 
@@ -68,7 +68,7 @@ func (rp *Replicator) restorePosition(at replication.Position) {
 	}
 	h := replication.NewHistory()
 	h.ID = at.ID
-	rp.Changes.Restart(h, at.Offset, at.DB)
+	rp.changes.Restart(h, at.Offset, at.DB)
 	rp.resumeFromOwnStream()
 }
 
@@ -77,26 +77,26 @@ func (rp *Replicator) replicaRole(c *command.Ctx) {
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	offset := int64(-1)
-	if rp.Session != nil || rp.InGroup() {
-		offset = rp.Changes.Stream.State().Offset
+	if rp.Session != nil || rp.engine.InGroup() {
+		offset = rp.changes.Stream.State().Offset
 	}
 	c.Array(5)
 	c.BulkString("slave")
-	c.BulkString(rp.Role().MasterHost())
-	c.Int(int64(rp.Role().Master.Port))
+	c.BulkString(rp.engine.Role().MasterHost())
+	c.Int(int64(rp.engine.Role().Master.Port))
 	c.BulkString(rp.state.String())
 	c.Int(offset)
 }
 
 // role implements ROLE. It runs with the gate held exclusively.
 func (rp *Replicator) role(s *engine.Session, c *command.Ctx) {
-	if rp.IsReplica() {
+	if rp.engine.IsReplica() {
 		rp.replicaRole(c)
 		return
 	}
 	c.Array(3)
 	c.BulkString("master")
-	c.Int(rp.Changes.Stream.State().Offset)
+	c.Int(rp.changes.Stream.State().Offset)
 	var list []*master.Replica
 	rp.replicas.Each(func(r *master.Replica) {
 		if r.State == master.Online {

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/replication"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
@@ -28,7 +30,11 @@ import (
 // REPLICAOF stops the connector and the session with the gate held exclusively. The connector also holds the gate
 // exclusively when it replaces data, and first checks that it has not been stopped.
 type Replicator struct {
-	*engine.Engine
+	engine  *engine.Engine
+	cfg     *config.Config
+	log     *logfile.Logger
+	changes *changelog.Log
+
 	persist  *persistence.Persistence
 	replicas *master.Master
 	NodeID   func() string // returns this server's cluster node ID; nil outside cluster mode
@@ -60,7 +66,10 @@ type Replicator struct {
 
 // New creates the replica subsystem and registers its commands with e.
 func New(e *engine.Engine, persist *persistence.Persistence, replicas *master.Master) *Replicator {
-	rp := &Replicator{Engine: e, persist: persist, replicas: replicas, w: e.Space.NewWorker()}
+	rp := &Replicator{
+		engine: e, cfg: e.Cfg, log: e.Log, changes: e.Changes,
+		persist: persist, replicas: replicas, w: e.Space.NewWorker(),
+	}
 	persist.RestorePosition = rp.restorePosition
 	persist.OnLogged = append(persist.OnLogged, rp.onAOFProgress)
 	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, replicas.CountGoodReplicas, rp.resetLeaderLink)
@@ -103,7 +112,7 @@ func (rp *Replicator) setState(state replication.LinkState) {
 func (rp *Replicator) setStateLocked(state replication.LinkState) {
 	rp.stats.recordTransition(rp.state, state)
 	rp.state = state
-	rp.Conditions.Set(engine.MasterLinkDown, state != replication.LinkConnected && state != replication.LinkNone)
+	rp.engine.Conditions.Set(engine.MasterLinkDown, state != replication.LinkConnected && state != replication.LinkNone)
 }
 
 // recordRead records that n bytes of the snapshot or of a keepalive were received from the master.
@@ -121,7 +130,7 @@ func (rp *Replicator) StartReplicating() {
 	prevDone, done := rp.done, make(chan struct{})
 	rp.stop, rp.done = stop, done
 	rp.setState(replication.LinkConnect)
-	f := &connector{replicator: rp, ctx: ctx, master: rp.Role().Master}
+	f := &connector{replicator: rp, ctx: ctx, master: rp.engine.Role().Master}
 	go func() {
 		defer crash.Guard()
 		defer close(done)
@@ -163,13 +172,13 @@ func (rp *Replicator) StopReplicating(w *keyspace.Worker) {
 // SetMaster makes this server a replica of the given master. It returns the number of blocked clients that were
 // unblocked with an error as a result. w must hold the gate exclusively.
 func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblocked int) {
-	wasMaster := !rp.IsReplica()
+	wasMaster := !rp.engine.IsReplica()
 	rp.disconnect(w)
 	unblocked = rp.unblockClients(w, master)
 	if wasMaster {
 		rp.resumeFromOwnStream()
 	}
-	rp.Become(engine.ReplicaOf(master))
+	rp.engine.Become(engine.ReplicaOf(master))
 	rp.StartReplicating()
 	return unblocked
 }
@@ -177,9 +186,9 @@ func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblo
 // resumeFromOwnStream makes the next PSYNC use this server's own replication ID and offset. This allows a partial
 // resynchronization if the new master was a replica of this server, or if both had the same master.
 func (rp *Replicator) resumeFromOwnStream() {
-	rp.Log.Noticef("Before turning into a replica, using my own master parameters to synthesize a cached master: I " +
+	rp.log.Noticef("Before turning into a replica, using my own master parameters to synthesize a cached master: I " +
 		"may be able to synchronize with the new master with just a partial transfer.")
-	rp.Changes.SetResumable(true)
+	rp.changes.SetResumable(true)
 }
 
 // Promote turns this replica into a master that continues the old master's replication history. w must hold the gate
@@ -187,19 +196,19 @@ func (rp *Replicator) resumeFromOwnStream() {
 func (rp *Replicator) Promote(w *keyspace.Worker) {
 	rp.disconnect(w)
 	rp.discardCachedMaster()
-	rp.Changes.Stream.ShiftID(replication.NewID())
-	st := rp.Changes.Stream.State()
-	rp.Log.Noticef("Setting secondary replication ID to %s, valid up to offset: %d. New replication ID is %s",
+	rp.changes.Stream.ShiftID(replication.NewID())
+	st := rp.changes.Stream.State()
+	rp.log.Noticef("Setting secondary replication ID to %s, valid up to offset: %d. New replication ID is %s",
 		st.PrevID, st.PrevEnd+1, st.ID)
 	rp.replicas.DisconnectAll(w)
 	rp.replicas.NoReplicasSince.Store(time.Now().Unix())
-	rp.Become(engine.Role{})
+	rp.engine.Become(engine.Role{})
 	// A failed full synchronization may have emptied the keyspace, which disables saving. The current data is now
 	// authoritative, so allow saving again. Files with the old data will be preserved under another name.
-	rp.Engine.Conditions.Set(engine.DataDiscarded, false)
+	rp.engine.Conditions.Set(engine.DataDiscarded, false)
 	if !rp.persist.AOF.Enabled() {
 		// Restart the AOF if a full synchronization has stopped it. SetAppendOnly logs any error.
-		_ = rp.persist.SetAppendOnly(rp.Cfg.Appendonly)
+		_ = rp.persist.SetAppendOnly(rp.cfg.Appendonly)
 	}
 }
 
@@ -207,10 +216,10 @@ func (rp *Replicator) Promote(w *keyspace.Worker) {
 func (rp *Replicator) discardCachedMaster() {
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
-	if rp.Changes.Resumable() {
-		rp.Log.Noticef("Discarding previously cached master state.")
+	if rp.changes.Resumable() {
+		rp.log.Noticef("Discarding previously cached master state.")
 	}
-	rp.Changes.SetResumable(false)
+	rp.changes.SetResumable(false)
 	rp.DownSince = 0
 }
 
@@ -218,14 +227,14 @@ func (rp *Replicator) discardCachedMaster() {
 // them. Clients that only read may stay blocked. It returns the number of unblocked clients. w must hold the gate
 // exclusively.
 func (rp *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (unblocked int) {
-	for _, s := range rp.BlockedClients() {
+	for _, s := range rp.engine.BlockedClients() {
 		b := s.Blocked
 		if b == nil || rp.mayStayBlocked(s) || !b.Cancel(w) {
 			continue
 		}
 		unblocked++
 		text := engine.ErrRoleChanged
-		redirected := s.Settings.Redirectable && rp.Slots == nil && len(b.Keys) != 0
+		redirected := s.Settings.Redirectable && rp.engine.Slots == nil && len(b.Keys) != 0
 		if redirected {
 			text = engine.RedirectionTo(master)
 		} else {
@@ -249,7 +258,7 @@ func (rp *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (
 // replica. In a cluster, only search commands can, because any node can coordinate them. Outside a cluster, a command
 // that does not write can complete if the client has sent READONLY.
 func (rp *Replicator) mayStayBlocked(s *engine.Session) bool {
-	if rp.Slots != nil {
+	if rp.engine.Slots != nil {
 		return s.LastRow().Cats&cmdtable.CatSearch != 0
 	}
 	return s.Settings.ReadOnly && !s.Writes(s.LastRow())

@@ -53,8 +53,8 @@ func (m *masterStream) syncedOffset() int64 {
 		}
 		m.syncedUpTo = max(m.syncedUpTo, m.checkpoint.Stream)
 		// Read the replication offset first, so that the AOF offset covers everything before it.
-		m.checkpoint.Stream = m.replicator.Changes.Replicas.End.Load()
-		m.checkpoint.File = m.replicator.Changes.File.End.Load()
+		m.checkpoint.Stream = m.replicator.changes.Replicas.End.Load()
+		m.checkpoint.File = m.replicator.changes.File.End.Load()
 	}
 	return m.syncedUpTo
 }
@@ -90,7 +90,7 @@ func (m *masterStream) InitSession(s *engine.Session) {
 	rp.Mu.Lock()
 	rp.Session = m
 	rp.Mu.Unlock()
-	rp.Changes.SetResumable(true)
+	rp.changes.SetResumable(true)
 	rp.LastReceived.Store(s.Loop.Worker.Now)
 	m.Acknowledge()
 }
@@ -100,7 +100,7 @@ func (m *masterStream) Leave() {
 	defer close(m.ended)
 	rp := m.replicator
 	if m.buffered != nil && m.buffered.Len() != 0 {
-		rp.Log.Warningf("Master client was freed while streaming accumulated replication data to db.")
+		rp.log.Warningf("Master client was freed while streaming accumulated replication data to db.")
 	}
 	rp.buffered.CompareAndSwap(m.buffered, nil)
 	rp.Mu.Lock()
@@ -108,9 +108,9 @@ func (m *masterStream) Leave() {
 	if rp.Session != m {
 		return
 	}
-	rp.Log.Noticef("Connection with master lost.")
-	if rp.Changes.Resumable() {
-		rp.Log.Noticef("Caching the disconnected master state.")
+	rp.log.Noticef("Connection with master lost.")
+	if rp.changes.Resumable() {
+		rp.log.Noticef("Caching the disconnected master state.")
 	}
 	rp.setStateLocked(replication.LinkConnect)
 	rp.Session, rp.DownSince = nil, time.Now().Unix()
@@ -128,10 +128,10 @@ func (m *masterStream) Received() {
 func (m *masterStream) checkBufferDrained() {
 	rp := m.replicator
 	if m.buffered.Len() != 0 {
-		rp.Debug.SuspendIfRequested(engine.ApplyingBufferedStream)
+		rp.engine.Debug.SuspendIfRequested(engine.ApplyingBufferedStream)
 		return
 	}
-	rp.Log.Noticef("MASTER <-> REPLICA sync: Successfully streamed replication buffer into the db (%d bytes in total)",
+	rp.log.Noticef("MASTER <-> REPLICA sync: Successfully streamed replication buffer into the db (%d bytes in total)",
 		m.bufferedSize)
 	rp.buffered.CompareAndSwap(m.buffered, nil)
 	m.buffered = nil
@@ -154,7 +154,7 @@ func (m *masterStream) sendAck() (onDisk, offset int64) {
 		return -1, 0
 	}
 	m.lastAck = m.Loop.Worker.Now
-	onDisk, offset = m.syncedOffset(), m.replicator.Changes.Replicas.End.Load()
+	onDisk, offset = m.syncedOffset(), m.replicator.changes.Replicas.End.Load()
 	words := [][]byte{[]byte("REPLCONF"), []byte("ACK"), num.AppendInt(nil, offset)}
 	if onDisk >= 0 {
 		words = append(words, []byte("FACK"), num.AppendInt(nil, onDisk))
@@ -173,8 +173,8 @@ func (m *masterStream) Tick(nowMs int64) {
 	if m.buffered != nil && m.buffered.Len() == 0 {
 		m.checkBufferDrained()
 	}
-	if m.SilentFor(nowMs) > int64(rp.Cfg.ReplTimeout)*1000 && !m.IsPostponed() {
-		rp.Log.Warningf("MASTER timeout: no data nor PING received...")
+	if m.SilentFor(nowMs) > int64(rp.cfg.ReplTimeout)*1000 && !m.IsPostponed() {
+		rp.log.Warningf("MASTER timeout: no data nor PING received...")
 		m.Kill(netpoll.ErrTimeout)
 		return
 	}
@@ -186,16 +186,16 @@ func (m *masterStream) Tick(nowMs int64) {
 // Refuse implements engine.Link.
 func (m *masterStream) Refuse(row *cmdtable.Row) string {
 	rp := m.replicator
-	if rp.Cfg.Maxmemory > 0 && !m.Loop.PerformEvictions() && m.DeniedOnOOM(row) {
+	if rp.cfg.Maxmemory > 0 && !m.Loop.PerformEvictions() && m.DeniedOnOOM(row) {
 		return command.ErrOOM
 	}
 	if m.Writes(row) && rp.persist.DiskErrorReply() != "" {
-		if !rp.Cfg.ReplicaIgnoreDiskWriteErrors {
+		if !rp.cfg.ReplicaIgnoreDiskWriteErrors {
 			panic("Replica was unable to write command to disk.")
 		}
 		if now := m.Loop.Worker.Now; now > rp.diskErrorLoggedAt+10_000 {
 			rp.diskErrorLoggedAt = now
-			rp.Log.Warningf("Replica is applying a command even though it is unable to write to disk.")
+			rp.log.Warningf("Replica is applying a command even though it is unable to write to disk.")
 		}
 	}
 	return ""
@@ -204,9 +204,9 @@ func (m *masterStream) Refuse(row *cmdtable.Row) string {
 // Failed handles an error reply to a command from the master, which means that the data has diverged.
 func (m *masterStream) Failed(c *command.Ctx, row *cmdtable.Row) {
 	rp := m.replicator
-	fatal := rp.Cfg.ReplicaReadOnly && rp.Cfg.PropagationErrorBehavior != config.PropagationIgnore
-	rp.ReportFailure(engine.FromMaster, c, row, fatal)
+	fatal := rp.cfg.ReplicaReadOnly && rp.cfg.PropagationErrorBehavior != config.PropagationIgnore
+	rp.engine.ReportFailure(engine.FromMaster, c, row, fatal)
 }
 
 // ProtocolError implements engine.Link. The replication offset is no longer reliable.
-func (m *masterStream) ProtocolError() { m.replicator.Changes.SetResumable(false) }
+func (m *masterStream) ProtocolError() { m.replicator.changes.SetResumable(false) }

@@ -22,8 +22,8 @@ type ownership struct {
 
 // readOwnership computes the ownership from the slot map. It does not set onlyOwnedKeys. The caller must hold the gate.
 func (p *Peers) readOwnership() *ownership {
-	m := p.Slots
-	o := &ownership{master: !p.IsReplica(), hidden: m.Hidden}
+	m := p.engine.Slots
+	o := &ownership{master: !p.engine.IsReplica(), hidden: m.Hidden}
 	owners := map[string]bool{}
 	for slot := 0; slot < cluster.Slots; slot++ {
 		owner, last := m.Owner[slot], m.RangeEnd(slot)
@@ -55,7 +55,7 @@ func (p *Peers) readOwnership() *ownership {
 // of this node's ownership, onChange is called with the gate held exclusively. Its argument gainedSlots is true if the
 // node may have gained slots. leftCluster is true if no slot has an owner any more, as after CLUSTER RESET.
 func (p *Peers) TrackSlots(onChange func(gainedSlots, leftCluster bool)) {
-	p.Hooks.SlotsChanged = append(p.Hooks.SlotsChanged, func() { p.slotsChanged(onChange) })
+	p.engine.Hooks.SlotsChanged = append(p.engine.Hooks.SlotsChanged, func() { p.slotsChanged(onChange) })
 }
 
 // slotsChanged updates p.ownership after a change of the slot map. The caller must hold the gate exclusively.
@@ -67,7 +67,7 @@ func (p *Peers) slotsChanged(onChange func(gainedSlots, leftCluster bool)) {
 	current.onlyOwnedKeys = len(current.migratingTo) == 0 && current.importing == cluster.SlotSet{} &&
 		current.hidden == cluster.SlotSet{}
 	for slot := 0; current.onlyOwnedKeys && slot < cluster.Slots; slot++ {
-		current.onlyOwnedKeys = current.owned.Has(slot) || p.Space.DB(0).SlotLen(slot) == 0
+		current.onlyOwnedKeys = current.owned.Has(slot) || p.engine.Space.DB(0).SlotLen(slot) == 0
 	}
 	p.ownership = current
 	gainedSlots := previous == nil || previous.gainsSlots(current)
@@ -75,7 +75,7 @@ func (p *Peers) slotsChanged(onChange func(gainedSlots, leftCluster bool)) {
 	onChange(gainedSlots, leftCluster)
 	if previous == nil || previous.losesKeys(current) {
 		// the keys of the removed slots may now be deleted at any time, so invalidate the results of running queries
-		p.Departures.Record(func() {})
+		p.engine.Departures.Record(func() {})
 	}
 }
 
@@ -116,11 +116,11 @@ func (p *Peers) currentOwnership() *ownership {
 // without Gather, so it has to detect by itself that a result may lack migrated keys. On any other node TrackDepartures
 // returns nil. The caller must hold the gate.
 func (p *Peers) TrackDepartures() (keysLeft func() bool) {
-	if p.Slots == nil || p.Slots.Sharded {
+	if p.engine.Slots == nil || p.engine.Slots.Sharded {
 		return nil
 	}
-	mark := p.Departures.Mark()
-	return func() bool { return p.Departures.Since(mark) }
+	mark := p.engine.Departures.Mark()
+	return func() bool { return p.engine.Departures.Since(mark) }
 }
 
 // NumShards returns the number of masters that serve slots. The caller must hold the gate.

@@ -126,7 +126,7 @@ func parseReport(v resp.Value) (r report, ok bool) {
 // newReport returns the report for the part of a scope that this node can cover.
 func (p *Peers) newReport(o *ownership, sc *Scope) *report {
 	r := o.cover(sc)
-	p.Hooks.ReadCluster(func(c *cluster.State) { r.epoch = int64(c.Self.ConfigEpoch) })
+	p.engine.Hooks.ReadCluster(func(c *cluster.State) { r.epoch = int64(c.Self.ConfigEpoch) })
 	return r
 }
 
@@ -217,12 +217,12 @@ func (p *Peers) WritePartial(
 	w Worker, out *resp.Writer, sc *Scope, wholeNode bool, writePayload func(filter *KeyFilter),
 ) {
 	if sc.MayWait() && w.Background() {
-		release := p.Departures.Hold()
+		release := p.engine.Departures.Hold()
 		defer release()
 	}
 	var o *ownership
 	var mark uint64
-	w.WithGate(func() { o, mark = p.currentOwnership(), p.Departures.Mark() })
+	w.WithGate(func() { o, mark = p.currentOwnership(), p.engine.Departures.Mark() })
 	r := p.newReport(o, sc)
 	out.Array(2)
 	startOffset := out.Mark()
@@ -241,7 +241,7 @@ func (p *Peers) WritePartial(
 	w.WithGate(func() {
 		// The result is invalid if keys have migrated away in the meantime. An unfiltered result is also invalid if the
 		// ownership has changed, because it may contain keys of a slot that is now being imported.
-		if !wholeNode && (p.Departures.Since(mark) || (filter == nil && p.ownership != o)) {
+		if !wholeNode && (p.engine.Departures.Since(mark) || (filter == nil && p.ownership != o)) {
 			r.flags |= reportInvalid
 		}
 	})

@@ -23,7 +23,7 @@ import (
 // Peers sends commands to the other nodes of a cluster, and answers their scatter-gather requests. It is safe for
 // concurrent use.
 type Peers struct {
-	*engine.Engine
+	engine  *engine.Engine
 	ctx     context.Context // canceled by Close
 	cancel  context.CancelFunc
 	idle    listen.LinkPool // idle connections
@@ -36,7 +36,7 @@ type Peers struct {
 // New returns the Peers of a server. WithGate borrows its workers from the given pool. The pool must not be shared with
 // long-running queries, because they could take all workers and block WithGate.
 func New(e *engine.Engine, workers chan *keyspace.Worker) *Peers {
-	p := &Peers{Engine: e, workers: workers}
+	p := &Peers{engine: e, workers: workers}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -62,7 +62,7 @@ func (p *Peers) Masters() ([]Node, error) { return p.Nodes(false) }
 
 // Nodes is like Masters. If withReplicas is set, it also returns the replicas that are not suspected of having failed.
 func (p *Peers) Nodes(withReplicas bool) (nodes []Node, err error) {
-	p.Hooks.ReadCluster(func(c *cluster.State) {
+	p.engine.Hooks.ReadCluster(func(c *cluster.State) {
 		served := 0
 		for _, n := range c.Nodes() {
 			down := n.Is(cluster.Fail | cluster.NoAddr)
@@ -93,7 +93,7 @@ func (p *Peers) Nodes(withReplicas bool) (nodes []Node, err error) {
 
 // isReachable reports whether a node is known and not flagged PFAIL or FAIL.
 func (p *Peers) isReachable(id string) (reachable bool) {
-	p.Hooks.ReadCluster(func(c *cluster.State) {
+	p.engine.Hooks.ReadCluster(func(c *cluster.State) {
 		n := c.Node(id)
 		reachable = n != nil && !n.Is(cluster.PFail|cluster.Fail)
 	})
@@ -113,15 +113,16 @@ const dialTimeout = 5 * time.Second
 // toward the connection limits. Nodes authenticate with a shared cluster secret. Dial retries if the secret is
 // rejected, because it takes a moment after CLUSTER MEET for the nodes to agree on one.
 func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
+	target := listen.Target{Address: node.address, TLS: node.tls, Timeout: dialTimeout}
 	for began := time.Now(); ; time.Sleep(dialTimeout / 50) {
-		l, err := p.Ports.DialLink(ctx, listen.Target{Address: node.address, TLS: node.tls, Timeout: dialTimeout})
+		l, err := p.engine.Ports.DialLink(ctx, target)
 		if err != nil {
 			return nil, err
 		}
 		id := node.ID
 		l.PeerAlive = func() bool { return p.isReachable(id) }
 		var secret string
-		p.Hooks.ReadCluster(func(c *cluster.State) { secret = c.Secret })
+		p.engine.Hooks.ReadCluster(func(c *cluster.State) { secret = c.Secret })
 		reply, err := l.Do([]byte(listen.InternalGreeting + secret))
 		if err == nil && !reply.IsError() {
 			return l, nil
@@ -229,7 +230,7 @@ func (p *Peers) SendAll(nodes []Node, argv [][]byte, noResend bool) ([]resp.Valu
 
 // IsPeerCommand reports whether another node of the cluster has sent the command.
 func (p *Peers) IsPeerCommand(c *command.Ctx) bool {
-	l := p.LoopOf(c.W)
+	l := p.engine.LoopOf(c.W)
 	return l != nil && l.Running != nil && l.Running.Auth.Peer
 }
 

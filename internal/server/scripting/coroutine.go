@@ -164,9 +164,9 @@ func (g *Scripting) StopCoroutine(loop *engine.Loop) bool {
 // gate exclusively.
 func (r *scriptRun) yieldToClients() {
 	w := r.c.W
-	r.scripts.Conditions.Set(engine.ScriptBusy, true)
-	defer r.scripts.Conditions.Set(engine.ScriptBusy, false)
-	if l := r.scripts.LoopOf(w); l != nil {
+	r.scripts.engine.Conditions.Set(engine.ScriptBusy, true)
+	defer r.scripts.engine.Conditions.Set(engine.ScriptBusy, false)
+	if l := r.scripts.engine.LoopOf(w); l != nil {
 		r.scripts.forLoop(l).coro.yield(false)
 		return
 	}
@@ -209,7 +209,7 @@ func (l *scriptLoop) resume() {
 	if f.expiry == keyspace.ExpireKeep {
 		l.Worker.Space().SetExpiryMode(f.expiry)
 	} else {
-		l.scripts.ApplyExpiryMode() // the mode may have changed during the suspension
+		l.scripts.engine.ApplyExpiryMode() // the mode may have changed during the suspension
 	}
 	l.Worker.RestoreCommandState(f.workerState)
 	l.Ctx = f.ctx
@@ -238,7 +238,7 @@ func (l *scriptLoop) resume() {
 func (l *scriptLoop) finishSuspended(s *engine.Session, mark int) {
 	l.ReplyMark = mark
 	l.Worker.Commit()
-	s.LastWrite = l.scripts.Changes.Offsets()
+	s.LastWrite = l.scripts.engine.Changes.Offsets()
 	s.AfterCommand(&l.Ctx)
 	reply := l.Ctx.Buf[min(mark, len(l.Ctx.Buf)):]
 	l.Ctx.Buf = nil

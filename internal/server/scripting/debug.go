@@ -38,8 +38,8 @@ func (l *scriptLoop) debug(s *engine.Session, c *command.Ctx) {
 	debugger := script.NewDebugger(string(c.Args[1]), time.Duration(c.Cfg.BusyReplyThreshold)*time.Millisecond,
 		l.coro.exchange)
 	if s.Settings.ScriptDebug == engine.ScriptDebugSync {
-		e.Log.Noticef("Redis synchronous debugging eval session started")
-		defer e.Log.Noticef("Redis synchronous debugging eval session ended")
+		e.log.Noticef("Redis synchronous debugging eval session started")
+		defer e.log.Noticef("Redis synchronous debugging eval session ended")
 	}
 	e.debugging.Store(true)
 	defer e.debugging.Store(false)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/num"
 	"vermilion/internal/base/version"
 	"vermilion/internal/cmdtable"
@@ -35,7 +36,9 @@ func (g *Scripting) scriptHandlers() map[string]engine.Handler {
 // Scripting is the server subsystem for scripts and functions. Writing its fields requires the gate in exclusive mode;
 // reading them requires it in either mode.
 type Scripting struct {
-	*engine.Engine
+	engine *engine.Engine
+	cfg    *config.Config
+	log    *logfile.Logger
 
 	Lua         *script.Engine
 	loops       []*scriptLoop
@@ -52,7 +55,7 @@ type Scripting struct {
 
 // New creates the scripting subsystem for e and registers its commands.
 func New(e *engine.Engine) *Scripting {
-	g := &Scripting{Engine: e}
+	g := &Scripting{engine: e, cfg: e.Cfg, log: e.Log}
 	g.Lua = script.New(g.serverInfo, g.keyRange, func(a, b string) int {
 		if order := e.Cfg.Collation; order != nil {
 			return order.Compare(a, b)
@@ -80,13 +83,13 @@ func New(e *engine.Engine) *Scripting {
 // limitEval applies maxmemory-scripts. Without it, the scripts of EVAL get a share of maxmemory, so that they cannot
 // displace the data.
 func (g *Scripting) limitEval() {
-	g.Lua.LimitEval(cmp.Or(engine.MemoryLimit(g.Cfg, g.Cfg.MaxmemoryScripts), g.RetainedShare()))
+	g.Lua.LimitEval(cmp.Or(engine.MemoryLimit(g.cfg, g.cfg.MaxmemoryScripts), g.engine.RetainedShare()))
 }
 
 // serverInfo returns the description of the server that scripts see.
 func (g *Scripting) serverInfo() script.Server {
-	server := script.Server{Redis: version.Redis, Deprecated: g.Cfg.LuaEnableDeprecatedApi}
-	if g.Cfg.Compatibility == config.ValkeyCompatible {
+	server := script.Server{Redis: version.Redis, Deprecated: g.cfg.LuaEnableDeprecatedApi}
+	if g.cfg.Compatibility == config.ValkeyCompatible {
 		server.Redis, server.Valkey = version.ValkeyRedis, version.Valkey
 	}
 	return server
@@ -113,7 +116,7 @@ func (g *Scripting) forLoop(l *engine.Loop) *scriptLoop { return g.loops[l.Index
 
 // keyRange implements script.KeyRangeFunc using the command table.
 func (g *Scripting) keyRange(command string) (first, last, step int, ok bool) {
-	row := g.Commands.Lookup([]byte(command))
+	row := g.engine.Commands.Lookup([]byte(command))
 	switch {
 	case row == nil:
 		return 0, 0, 0, false
@@ -329,7 +332,7 @@ func (g *Scripting) scriptFlush(c *command.Ctx) {
 
 func (g *Scripting) scriptLoad(c *command.Ctx) {
 	body := c.Args[2]
-	if !c.MustObey && !g.MayRetain(g.Lua.LoadedBytes(), int64(len(body))) && !g.Lua.IsLoaded(body) {
+	if !c.MustObey && !g.engine.MayRetain(g.Lua.LoadedBytes(), int64(len(body))) && !g.Lua.IsLoaded(body) {
 		c.Error("OOM the script cache needs too much memory: raise maxmemory, or empty it with SCRIPT FLUSH")
 		return
 	}

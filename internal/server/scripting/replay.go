@@ -34,7 +34,7 @@ func (g *Scripting) replayFunction(c *command.Ctx) { g.replayRun.fcall(nil, c) }
 // ReplayHandler returns the handler that replays a command from an AOF. It returns nil if the command modifies no data
 // and should be skipped. Such commands, for example SAVE and DEBUG RELOAD, can occur in an AOF written by Redis 2.6.
 func (g *Scripting) ReplayHandler(row *cmdtable.Row) command.Handler {
-	if h := g.Handler(row); h != nil {
+	if h := g.engine.Handler(row); h != nil {
 		return h
 	}
 	if h := replayHandlers[row.FullName()]; h != nil {
@@ -49,14 +49,14 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 	c.Keys = c.Keys[:0]
 	if row.Lock == cmdtable.LockKeys {
 		for _, ref := range row.RoutingKeys(c.Args, nil) {
-			c.Keys = append(c.Keys, r.scripts.Space.Key(c.Args[ref.Pos]))
+			c.Keys = append(c.Keys, r.scripts.engine.Space.Key(c.Args[ref.Pos]))
 		}
 	}
-	switch h := r.scripts.Handler(row); {
+	switch h := r.scripts.engine.Handler(row); {
 	case h != nil:
 		h(c)
 	case row == engine.SelectRow:
-		if db, err := r.scripts.DatabaseOf(c.Args); err != nil {
+		if db, err := r.scripts.engine.DatabaseOf(c.Args); err != nil {
 			c.Error(command.ErrDBOutOfRange)
 		} else {
 			c.DB = db
@@ -68,9 +68,9 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 		// The command's handler needs a session, so create a temporary one. It can use any event loop, because the gate
 		// is held exclusively.
 		s := &engine.Session{
-			Loop: r.scripts.Engine.Loops[0], DB: c.DB, Proto: c.Proto,
-			User: r.scripts.Users.Default(), Auth: engine.Auth{Authenticated: true},
+			Loop: r.scripts.engine.Loops[0], DB: c.DB, Proto: c.Proto,
+			User: r.scripts.engine.Users.Default(), Auth: engine.Auth{Authenticated: true},
 		}
-		r.scripts.SessionHandler(row)(s, c)
+		r.scripts.engine.SessionHandler(row)(s, c)
 	}
 }

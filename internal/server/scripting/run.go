@@ -175,7 +175,7 @@ func (r *scriptRun) Call(args [][]byte, proto int) []byte {
 	c.Buf = c.Buf[:0]
 	c.Args = args
 	c.Proto = proto
-	row := r.scripts.Commands.Resolve(args)
+	row := r.scripts.engine.Commands.Resolve(args)
 	if r.speculation.active {
 		if !r.callSpeculatively(row) {
 			return nil
@@ -210,7 +210,7 @@ func (r *scriptRun) Call(args [][]byte, proto int) []byte {
 
 // translateError converts a Redis error message to Valkey's wording if the server emulates Valkey.
 func (g *Scripting) translateError(text string) string {
-	if g.Cfg.Compatibility == config.RedisCompatible {
+	if g.cfg.Compatibility == config.RedisCompatible {
 		return text
 	}
 	if name, ok := strings.CutPrefix(text, "ERR Unexpected engine in script shebang: #!"); ok {
@@ -234,7 +234,7 @@ func (r *scriptRun) checkCommand(row *cmdtable.Row) string {
 		return "ERR Wrong number of args calling Redis command from script"
 	case row.Flags&cmdtable.NoScript != 0 && !r.scripts.AllowAll:
 		return "ERR This Redis command is not allowed from script"
-	case !r.scripts.Implements(row):
+	case !r.scripts.engine.Implements(row):
 		return errUnknownScripted
 	}
 	if r.s != nil {
@@ -315,8 +315,8 @@ var propagationTargets = [...]keyspace.LogTarget{
 
 // Allowed implements script.Host.
 func (r *scriptRun) Allowed(args [][]byte) (exists, validArity, allowed bool) {
-	row := r.scripts.Commands.Resolve(args)
-	if row == nil || !r.scripts.Implements(row) {
+	row := r.scripts.engine.Commands.Resolve(args)
+	if row == nil || !r.scripts.engine.Implements(row) {
 		return false, false, false
 	}
 	if !row.Accepts(args) {
@@ -342,7 +342,7 @@ func (r *scriptRun) SetRepl(to script.Repl) error {
 func (r *scriptRun) Log(level int, text string) { r.scripts.logFromScript(level, text) }
 
 func (g *Scripting) logFromScript(level int, text string) {
-	g.Log.Logf(logfile.Level(level), "%s", text)
+	g.log.Logf(logfile.Level(level), "%s", text)
 }
 
 // Error implements script.Host.
@@ -375,10 +375,10 @@ func (r *scriptRun) Interrupt() (killed bool) {
 	if !r.slow {
 		r.slow = true
 		// The script may be running during loading, because an AOF written by an old Redis version can contain scripts.
-		if loading := r.scripts.Lifecycle.Loading.Load(); loading != nil {
+		if loading := r.scripts.engine.Lifecycle.Loading.Load(); loading != nil {
 			loading.Slow.Store(true)
 		}
-		r.scripts.Log.Warningf("Slow script detected: still in execution after %d milliseconds. You can try "+
+		r.scripts.log.Warningf("Slow script detected: still in execution after %d milliseconds. You can try "+
 			"killing the script using the %s command. Script name is: %s.",
 			now.Sub(r.began).Milliseconds(), strings.ToUpper(r.killCommand()), r.name)
 	} else if now.Sub(r.yielded) < busyTimeSlice {
@@ -387,7 +387,7 @@ func (r *scriptRun) Interrupt() (killed bool) {
 	r.yieldToClients()
 	r.yielded = time.Now()
 	if r.Killed.Load() {
-		r.scripts.Log.Noticef("Lua script killed by user with SCRIPT KILL.")
+		r.scripts.log.Noticef("Lua script killed by user with SCRIPT KILL.")
 	}
 	return r.Killed.Load()
 }
@@ -435,8 +435,8 @@ func (r *scriptRun) checkCluster(row *cmdtable.Row) string {
 	if r.s == nil || r.s.Roles.Master != nil {
 		return ""
 	}
-	if r.scripts.Slots == nil {
-		if r.slot != engine.SlotUnchecked && r.scripts.Conditions.Any(engine.SamplesClusterChecks) {
+	if r.scripts.engine.Slots == nil {
+		if r.slot != engine.SlotUnchecked && r.scripts.engine.Conditions.Any(engine.SamplesClusterChecks) {
 			r.sampleCrossSlot(row)
 		}
 		return ""

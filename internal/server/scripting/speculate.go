@@ -55,7 +55,7 @@ func (g *Scripting) undoableCommands() []bool {
 		cmdtable.CatHash | cmdtable.CatStream | cmdtable.CatBitmap | cmdtable.CatHyperLogLog | cmdtable.CatGeo
 	undoable := make([]bool, cmdtable.Count())
 	for _, row := range cmdtable.All() {
-		onKeys := row.Lock == cmdtable.LockKeys && g.Handler(row) != nil
+		onKeys := row.Lock == cmdtable.LockKeys && g.engine.Handler(row) != nil
 		undoable[row.ID] = onKeys && row.Cats&dataTypes != 0
 	}
 	for _, name := range []string{

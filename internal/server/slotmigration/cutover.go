@@ -25,7 +25,7 @@ const (
 func (m *Manager) updateClusterState(fn func(s *cluster.State) error) error {
 	var fnErr error
 	err := m.exclusively(func(w *keyspace.Worker) {
-		m.DetectStall(w)
+		m.engine.DetectStall(w)
 		m.member.Node.Apply(w, func(s *cluster.State) { fnErr = fn(s) })
 	})
 	return errors.Join(err, fnErr)
@@ -45,7 +45,7 @@ func (m *Manager) awaitPersisted(ctx context.Context) error {
 
 // pauseTimeout returns the maximum duration of the write pause. The caller must hold the gate.
 func (m *Manager) pauseTimeout() time.Duration {
-	return time.Duration(min(m.Cfg.ClusterSlotMigrationWritePauseTimeout, m.Cfg.ClusterNodeTimeout)) * time.Millisecond
+	return time.Duration(min(m.cfg.ClusterSlotMigrationWritePauseTimeout, m.cfg.ClusterNodeTimeout)) * time.Millisecond
 }
 
 // cutOver transfers ownership of the slots to the target, in a protocol similar to two-phase commit. It returns only
@@ -104,7 +104,7 @@ func (j *exportJob) pauseAndOffer() error {
 		limit := m.pauseTimeout()
 		// started by Valkey's CLUSTER MIGRATESLOTS, which limits the pause to the manual failover timeout
 		if j.sendReply == nil {
-			limit = min(limit, time.Duration(m.Cfg.ClusterManualFailoverTimeout)*time.Millisecond)
+			limit = min(limit, time.Duration(m.cfg.ClusterManualFailoverTimeout)*time.Millisecond)
 		}
 		j.link.Deadline = began.Add(limit)
 		return s.PauseExport(&t.slots)
@@ -143,7 +143,7 @@ func (j *exportJob) pauseAndOffer() error {
 // longer be canceled. The target must take the slots under an epoch greater than the returned epoch.
 func (j *exportJob) commitToCutover() (epoch uint64, err error) {
 	for heldForDebug := true; heldForDebug; {
-		err := j.withGate(func(*keyspace.Worker) { heldForDebug = j.manager.Debug.HoldMigrationBeforeCutover })
+		err := j.withGate(func(*keyspace.Worker) { heldForDebug = j.manager.engine.Debug.HoldMigrationBeforeCutover })
 		if err != nil {
 			return 0, err
 		}
@@ -174,7 +174,7 @@ func (j *exportJob) resolve(cutoverErr error) error {
 		var shard string
 		var others [2]string
 		moved := false
-		err := m.WithGate(func(*keyspace.Worker) {
+		err := m.engine.WithGate(func(*keyspace.Worker) {
 			m.member.Node.Read(func(s *cluster.State) {
 				if e, _ := s.Export(); e != nil && e.ID == t.id && s.Self.Is(cluster.Master) {
 					export = e
@@ -195,7 +195,7 @@ func (j *exportJob) resolve(cutoverErr error) error {
 		case round == 0:
 			const format = "Slot migration %s: it is not known whether node %s has taken slots %s. The slots are " +
 				"unavailable until the outcome is known: %v"
-			m.Log.Warningf(format, t.id, t.target, t.rangesText(), cutoverErr)
+			m.log.Warningf(format, t.id, t.target, t.rangesText(), cutoverErr)
 			m.setPhase(t, phaseOffered, "The outcome is not known yet: "+cutoverErr.Error())
 		case m.sleep(100*time.Millisecond) != nil:
 			return context.Cause(m.ctx)

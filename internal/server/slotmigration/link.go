@@ -49,13 +49,13 @@ func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err er
 	var addr config.Master
 	var login []string
 	var target listen.Target
-	err = m.WithGate(func(*keyspace.Worker) {
+	err = m.engine.WithGate(func(*keyspace.Worker) {
 		m.member.Node.Read(func(s *cluster.State) {
 			if n := s.Node(id); n != nil {
 				addr = m.member.Node.Address(n)
 			}
 		})
-		cfg := m.Cfg
+		cfg := m.cfg
 		target = listen.Target{TLS: cfg.TlsReplication, Timeout: time.Duration(cfg.ReplTimeout) * time.Second}
 		if cfg.Masterauth != "" {
 			login = []string{"AUTH", cfg.Masterauth}
@@ -71,7 +71,7 @@ func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err er
 		return l, err
 	}
 	target.Address = net.JoinHostPort(addr.Host, strconv.Itoa(addr.Port))
-	l.Link, err = m.Ports.DialLink(ctx, target)
+	l.Link, err = m.engine.Ports.DialLink(ctx, target)
 	if err != nil {
 		return l, fmt.Errorf("connect to node %s: %w", id, err)
 	}

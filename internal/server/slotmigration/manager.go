@@ -11,9 +11,12 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cluster"
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/clusternode"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/master"
@@ -22,7 +25,12 @@ import (
 
 // Manager is the subsystem that runs atomic slot migrations, as source or as target.
 type Manager struct {
-	*engine.Engine
+	engine  *engine.Engine
+	cfg     *config.Config
+	log     *logfile.Logger
+	space   *keyspace.Space
+	changes *changelog.Log
+
 	member   *clusternode.Membership
 	replicas *master.Master
 	scripts  *scripting.Scripting
@@ -50,7 +58,10 @@ type Manager struct {
 
 // New creates the slot migration subsystem and registers its commands with e.
 func New(e *engine.Engine, ms *clusternode.Membership, r *master.Master, s *scripting.Scripting) *Manager {
-	m := &Manager{Engine: e, member: ms, replicas: r, scripts: s}
+	m := &Manager{
+		engine: e, cfg: e.Cfg, log: e.Log, space: e.Space, changes: e.Changes,
+		member: ms, replicas: r, scripts: s,
+	}
 	m.ctx, m.stop = context.WithCancelCause(context.Background())
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, m.tick)
 	e.Hooks.AfterStall = append(e.Hooks.AfterStall, m.afterStall)
@@ -83,10 +94,10 @@ func (m *Manager) spawn(f func()) {
 func (m *Manager) exclusively(f func(w *keyspace.Worker)) error {
 	for {
 		done := false
-		err := m.WithGate(func(w *keyspace.Worker) {
+		err := m.engine.WithGate(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
-			done = !m.Conditions.Any(engine.ScriptBusy)
+			done = !m.engine.Conditions.Any(engine.ScriptBusy)
 			if done {
 				w.ReadClock()
 				f(w)
@@ -219,7 +230,7 @@ func (m *Manager) tick(w *keyspace.Worker, now time.Time) {
 	w.Enter()
 	var stale cluster.SlotSet
 	m.member.Node.Read(func(s *cluster.State) { stale = s.Stale() })
-	isReplica := m.IsReplica()
+	isReplica := m.engine.IsReplica()
 	m.pruneTasks()
 	m.cancelInvalidExports()
 	if len(m.imports) != 0 && now.Sub(m.lastImportCheck) >= time.Second {

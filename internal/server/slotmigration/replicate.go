@@ -48,7 +48,7 @@ func (m *Manager) notifyReplicas(s *cluster.State) {
 	prev := m.announced
 	export, _ := s.Export()
 	m.announced = announcedState{stale: s.Stale(), export: export, numSyncs: m.numSyncs()}
-	if m.IsReplica() {
+	if m.engine.IsReplica() {
 		m.announced.numSyncs = -1 // forces the whole state to be sent after a promotion
 		return
 	}
@@ -79,7 +79,7 @@ func (m *Manager) replicate(ranges []cluster.Range, words ...string) {
 	for _, word := range syncSlotsCommand(ranges, words...) {
 		argv = append(argv, []byte(word))
 	}
-	m.Changes.Replicate(-1, argv...)
+	m.changes.Replicate(-1, argv...)
 }
 
 // awaitReplicas waits until isDone returns true, and returns the final value of numAcked. The arguments of isDone

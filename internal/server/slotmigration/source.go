@@ -162,7 +162,7 @@ func (j *exportJob) sendLibraries() error {
 	var payload []byte
 	err := j.withGate(func(*keyspace.Worker) {
 		if codes := j.manager.scripts.LibraryCodes(); len(codes) != 0 {
-			payload = rdb.FunctionPayload(codes, rdb.WriteOptions{Compress: j.manager.Cfg.Rdbcompression})
+			payload = rdb.FunctionPayload(codes, rdb.WriteOptions{Compress: j.manager.cfg.Rdbcompression})
 		}
 	})
 	if err != nil || payload == nil {
@@ -170,7 +170,7 @@ func (j *exportJob) sendLibraries() error {
 	}
 	rejected, err := j.link.tryCall("FUNCTION", "RESTORE", string(payload), "REPLACE")
 	if rejected != "" {
-		j.manager.Log.Warningf("Slot migration %s: the target rejected this node's functions: %v", j.task.id, rejected)
+		j.manager.log.Warningf("Slot migration %s: the target rejected this node's functions: %v", j.task.id, rejected)
 	}
 	return err
 }
@@ -179,13 +179,16 @@ func (j *exportJob) sendLibraries() error {
 // slot snapshots. The gate is held exclusively.
 func (j *exportJob) attach(*keyspace.Worker) {
 	m := j.manager
-	j.stream = slotStream{cfg: m.Cfg, commands: m.Commands, copying: -1, overflow: func() { j.cancel(errOverflow) }}
-	j.snapshot = m.Space.NewSlotSnapshot(j.stream.addKey)
-	m.Changes.SetTap(j.stream.addCommand)
-	m.Space.Listen(j, true)
+	j.stream = slotStream{
+		cfg: m.cfg, commands: m.engine.Commands, copying: -1,
+		overflow: func() { j.cancel(errOverflow) },
+	}
+	j.snapshot = m.space.NewSlotSnapshot(j.stream.addKey)
+	m.changes.SetTap(j.stream.addCommand)
+	m.space.Listen(j, true)
 	keys := 0
 	for slot := range j.task.slots.All() {
-		keys += m.Space.SlotLen(slot)
+		keys += m.space.SlotLen(slot)
 	}
 	j.began = time.Now()
 	m.updateTask(func() { j.task.progress.keysTotal = int64(keys) })
@@ -194,8 +197,8 @@ func (j *exportJob) attach(*keyspace.Worker) {
 // detach undoes attach. The gate is held exclusively.
 func (j *exportJob) detach(*keyspace.Worker) {
 	j.snapshot.Close()
-	j.manager.Changes.SetTap(nil)
-	j.manager.Space.Listen(j, false)
+	j.manager.changes.SetTap(nil)
+	j.manager.space.Listen(j, false)
 }
 
 const errOverflow = failureReason("The writes buffered for the target exceed client-output-buffer-limit for replicas")
@@ -253,11 +256,11 @@ func (j *exportJob) copySlot(slot int) error {
 		_, prevKeys := j.stream.size()
 		delay := 0
 		err := j.withGate(func(w *keyspace.Worker) {
-			delay = j.manager.Cfg.RdbKeySaveDelay
+			delay = j.manager.cfg.RdbKeySaveDelay
 			// A long-running script may have modified keys without having propagated the writes yet. The target would
 			// get those writes twice, in the snapshot and in the stream, so do not start the snapshot until the script
 			// ends.
-			if !begun && j.manager.Conditions.Any(engine.ScriptBusy) {
+			if !begun && j.manager.engine.Conditions.Any(engine.ScriptBusy) {
 				return
 			}
 			w.LockSlot(slot)
@@ -294,7 +297,7 @@ func (j *exportJob) applyKeyDelay(keys int) error {
 	const step = 10_000 // microseconds
 	for slept := 0; ; slept += step {
 		left := 0
-		err := j.withGate(func(*keyspace.Worker) { left = keys*j.manager.Cfg.RdbKeySaveDelay - slept })
+		err := j.withGate(func(*keyspace.Worker) { left = keys*j.manager.cfg.RdbKeySaveDelay - slept })
 		if err == nil && left > 0 {
 			_, err = j.send()
 		}
@@ -312,8 +315,8 @@ func (j *exportJob) withGate(f func(w *keyspace.Worker)) error {
 		return j.ctx.Err()
 	}
 	isReplica := false
-	err := j.manager.WithGate(func(w *keyspace.Worker) {
-		isReplica = j.manager.IsReplica()
+	err := j.manager.engine.WithGate(func(w *keyspace.Worker) {
+		isReplica = j.manager.engine.IsReplica()
 		if !isReplica {
 			w.ReadClock()
 			f(w)
@@ -399,8 +402,8 @@ func (j *exportJob) catchUp() error {
 		j.manager.updateTask(func() { j.task.unsentBytes = int64(lag) })
 		var heldForDebug, caughtUp, timedOut bool
 		err := j.withGate(func(*keyspace.Worker) {
-			cfg := j.manager.Cfg
-			heldForDebug = j.manager.Debug.HoldMigrationBeforePause
+			cfg := j.manager.cfg
+			heldForDebug = j.manager.engine.Debug.HoldMigrationBeforePause
 			caughtUp = int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
 			timedOut = time.Since(began).Milliseconds() > cfg.ClusterSlotMigrationSyncBufferDrainTimeout
 		})

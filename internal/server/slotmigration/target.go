@@ -85,7 +85,7 @@ func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	}
 	empty := true
 	for slot := range slots.All() {
-		if m.trimmingSlots.Has(slot) || m.Space.SlotLen(slot) != 0 || m.importOf(slot) != nil {
+		if m.trimmingSlots.Has(slot) || m.space.SlotLen(slot) != 0 || m.importOf(slot) != nil {
 			empty = false
 		}
 	}
@@ -108,7 +108,7 @@ func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	m.setPhase(t, phaseSnapshot, "")
 	imp := &importSession{manager: m, task: t, session: s}
 	m.imports = append(m.imports, imp)
-	m.Space.Listen(imp, true)
+	m.space.Listen(imp, true)
 	s.Roles.Importer = imp
 	m.replicate(ranges, "FROM", source)
 	m.replyWhenPersisted(s)
@@ -186,7 +186,7 @@ func (m *Manager) handleSecure(s *engine.Session, c *command.Ctx) {
 	if imp == nil {
 		return
 	}
-	waitForFsync := m.Cfg.Appendfsync != config.FsyncNo
+	waitForFsync := m.cfg.Appendfsync != config.FsyncNo
 	s.Loop.DeferReplyFunc(c, func() []byte {
 		if _, err := m.awaitKeysOnReplicas(replicaTimeout); err != nil {
 			return imp.refuse(err)
@@ -305,7 +305,7 @@ func (imp *importSession) takeOwnership(replicas int) []byte {
 func (m *Manager) removeImport(imp *importSession) {
 	if i := slices.Index(m.imports, imp); i >= 0 {
 		m.imports = slices.Delete(m.imports, i, i+1)
-		m.Space.Listen(imp, false)
+		m.space.Listen(imp, false)
 	}
 }
 
@@ -384,7 +384,7 @@ func (m *Manager) abortInvalidImports(w *keyspace.Worker) {
 		var err error
 		m.member.Node.Read(func(s *cluster.State) { err = s.CheckMigration(&t.slots, t.source, t.target) })
 		switch {
-		case err != nil && m.IsReplica():
+		case err != nil && m.engine.IsReplica():
 			m.abortImport(w, t.id, errDemoted)
 		case err != nil:
 			m.abortImport(w, t.id, failureReason("The source can no longer migrate the slots: "+err.Error()))
@@ -392,7 +392,7 @@ func (m *Manager) abortInvalidImports(w *keyspace.Worker) {
 			m.abortImport(w, t.id, errBroken)
 		// This node has not finished the source's last command, so the source's silence does not count as a timeout.
 		case imp.session.IsPostponed() || imp.session.Blocked != nil:
-		case idle > int64(m.Cfg.ReplTimeout):
+		case idle > int64(m.cfg.ReplTimeout):
 			m.abortImport(w, t.id, errIdleTimeout)
 		default:
 			m.mu.Lock()
@@ -425,7 +425,7 @@ func (m *Manager) requestSlots(t *task) {
 
 // sourceAvailable reports whether the source of t can still send its slots.
 func (m *Manager) sourceAvailable(t *task) (ok bool) {
-	_ = m.WithGate(func(*keyspace.Worker) { // fails only at shutdown
+	_ = m.engine.WithGate(func(*keyspace.Worker) { // fails only at shutdown
 		m.member.Node.Read(func(s *cluster.State) {
 			ok = s.CheckMigration(&t.slots, t.source, t.target) == nil && !s.Node(t.source).Is(cluster.Fail)
 		})
@@ -436,7 +436,7 @@ func (m *Manager) sourceAvailable(t *task) (ok bool) {
 // refreshSource sets the source of t to the current owner of its slots, which may have changed in a failover. It
 // returns an error if the slots can no longer be imported.
 func (m *Manager) refreshSource(t *task) (reason error) {
-	_ = m.WithGate(func(*keyspace.Worker) { // fails only at shutdown
+	_ = m.engine.WithGate(func(*keyspace.Worker) { // fails only at shutdown
 		m.member.Node.Read(func(s *cluster.State) {
 			source, err := s.SourceOf(&t.slots)
 			switch {

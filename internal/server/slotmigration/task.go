@@ -134,9 +134,9 @@ func (m *Manager) setPhase(t *task, p phase, problem string) {
 	switch p {
 	case phaseSucceeded:
 		t.lastError = ""
-		m.Log.Noticef("Slot migration %s is complete: slots %s are served by node %s.", t.id, t.rangesText(), t.target)
+		m.log.Noticef("Slot migration %s is complete: slots %s are served by node %s.", t.id, t.rangesText(), t.target)
 	case phaseFailed, phaseCanceled:
-		m.Log.Warningf("Slot migration %s has ended, slots %s stay with node %s: %s",
+		m.log.Warningf("Slot migration %s has ended, slots %s stay with node %s: %s",
 			t.id, t.rangesText(), t.source, problem)
 	}
 	if p >= phaseSucceeded {
@@ -146,9 +146,9 @@ func (m *Manager) setPhase(t *task, p phase, problem string) {
 
 // pruneTasks removes the oldest finished tasks beyond the configured limit. The caller must hold the gate.
 func (m *Manager) pruneTasks() {
-	limit, finished := m.Cfg.ClusterSlotMigrationMaxArchivedTasks, 0
-	if m.Cfg.Compatibility == config.ValkeyCompatible {
-		limit = m.Cfg.ClusterSlotMigrationLogMaxLen
+	limit, finished := m.cfg.ClusterSlotMigrationMaxArchivedTasks, 0
+	if m.cfg.Compatibility == config.ValkeyCompatible {
+		limit = m.cfg.ClusterSlotMigrationLogMaxLen
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -56,7 +56,7 @@ func (m *Manager) trimStaleSlots() {
 			if stale.Has(slot) && m.importOf(slot) == nil {
 				list = append(list, slot)
 				m.trimmingSlots.Add(slot)
-				keys += m.Space.SlotLen(slot)
+				keys += m.space.SlotLen(slot)
 			}
 		}
 	})
@@ -71,7 +71,7 @@ func (m *Manager) trimStaleSlots() {
 	m.trims.end(n == len(list))
 	_ = m.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
 		m.trimmingSlots = cluster.SlotSet{}
-		if !m.IsReplica() {
+		if !m.engine.IsReplica() {
 			m.member.Node.Apply(w, func(s *cluster.State) { s.MarkTrimmed(list[:n]) })
 		}
 	})
@@ -80,16 +80,16 @@ func (m *Manager) trimStaleSlots() {
 // trimSlot deletes the keys of a slot, unless this node has become its owner. It returns false if the node has become a
 // replica or is shutting down.
 func (m *Manager) trimSlot(slot int) bool {
-	for i := range m.Space.Databases() {
+	for i := range m.space.Databases() {
 		for cursor, more := uint64(0), true; more; {
 			isReplica, paused := false, false
-			err := m.WithGate(func(w *keyspace.Worker) {
-				isReplica, paused = m.IsReplica(), m.Pause.Kind != engine.NotPaused
-				more = !isReplica && m.Slots.Owner[slot] != m.Slots.Self
+			err := m.engine.WithGate(func(w *keyspace.Worker) {
+				isReplica, paused = m.engine.IsReplica(), m.engine.Pause.Kind != engine.NotPaused
+				more = !isReplica && m.engine.Slots.Owner[slot] != m.engine.Slots.Self
 				if more && !paused {
 					w.ReadClock()
 					prevDirty := w.Dirty
-					cursor, more = m.Space.DB(i).EmptySlotStep(w, slot, cursor, trimStep)
+					cursor, more = m.space.DB(i).EmptySlotStep(w, slot, cursor, trimStep)
 					m.trims.deleted.Add(int64(w.Dirty - prevDirty))
 				}
 			})

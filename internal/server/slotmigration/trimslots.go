@@ -41,7 +41,7 @@ func (m *Manager) trimSlots(c *command.Ctx) {
 	if c.MustObey {
 		for slot := range cluster.Slots {
 			if slots.Has(slot) {
-				m.Space.EmptySlot(c.W, slot, false)
+				m.space.EmptySlot(c.W, slot, false)
 			}
 		}
 		c.NoPropagate = true // the individual deletions have already been propagated

@@ -148,7 +148,7 @@ const baseMaxEvictions = 100
 func (k *Tracking) limitTracking(l *engine.Loop, maxKeys, maxEvictions int) bool {
 	table := &k.Table
 	isTooLarge := func() bool {
-		return (maxKeys != 0 && table.Keys.Load() > int64(maxKeys)) || !k.MayRetain(table.bytes.Load(), 0)
+		return (maxKeys != 0 && table.Keys.Load() > int64(maxKeys)) || !k.engine.MayRetain(table.bytes.Load(), 0)
 	}
 	for ; isTooLarge(); maxEvictions-- {
 		if maxEvictions == 0 {
@@ -180,7 +180,7 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 	if k.Clients.Load() == 0 && k.Table.Keys.Load() == 0 {
 		return
 	}
-	l := k.LoopOf(w)
+	l := k.engine.LoopOf(w)
 	var writer *tracker
 	if l != nil {
 		writer = currentWriter(l)
@@ -224,7 +224,7 @@ func (k *Tracking) Loaded(*keyspace.Worker) {}
 // table does not distinguish databases. The message has a null in place of the key list. That null is encoded for the
 // tracking session's RESP version, even if the message is redirected to another session.
 func (k *Tracking) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
-	if l := k.LoopOf(w); l != nil {
+	if l := k.engine.LoopOf(w); l != nil {
 		l.BeforeReply(func() { k.invalidateAll(l) })
 	} else {
 		k.invalidateAll(nil)
@@ -232,7 +232,7 @@ func (k *Tracking) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
 }
 
 func (k *Tracking) invalidateAll(l *engine.Loop) {
-	for _, s := range k.ClientsWhere(func(s *engine.Session) bool { return s.Roles.Tracking != nil }) {
+	for _, s := range k.engine.ClientsWhere(func(s *engine.Session) bool { return s.Roles.Tracking != nil }) {
 		t := k.asTracker(s)
 		m := t.mode.Load()
 		if m == nil {

@@ -29,7 +29,7 @@ var clientRow = cmdtable.Lookup([]byte("client"))
 
 // Tracking is the client-side caching state shared by all event loops.
 type Tracking struct {
-	*engine.Engine
+	engine *engine.Engine
 
 	Clients  atomic.Int64 // number of clients with tracking enabled
 	Table    trackingTable
@@ -44,7 +44,7 @@ type Tracking struct {
 
 // New returns a Tracking and registers its command handlers.
 func New(e *engine.Engine) *Tracking {
-	k := &Tracking{Engine: e, cronMaxEvictions: baseMaxEvictions, pending: pendingKeys{}}
+	k := &Tracking{engine: e, cronMaxEvictions: baseMaxEvictions, pending: pendingKeys{}}
 	k.Table.seed = maphash.MakeSeed()
 	for range e.Loops {
 		k.loops = append(k.loops, trackingLoop{changed: pendingKeys{}})
@@ -72,7 +72,7 @@ func (k *Tracking) TrackingCron(w *keyspace.Worker, _ time.Time) {
 	}
 	w.Enter()
 	defer w.Leave()
-	if k.limitTracking(nil, k.Cfg.TrackingTableMaxKeys, k.cronMaxEvictions) {
+	if k.limitTracking(nil, k.engine.Cfg.TrackingTableMaxKeys, k.cronMaxEvictions) {
 		k.cronMaxEvictions = baseMaxEvictions
 	} else {
 		k.cronMaxEvictions += baseMaxEvictions
@@ -202,7 +202,7 @@ func (k *Tracking) trackingOptions(c *command.Ctx) (m *trackingMode, ok bool) {
 			if !ok {
 				return nil, false
 			}
-			target := k.ClientByID(id)
+			target := k.engine.ClientByID(id)
 			if target == nil || target.Via() == engine.SentinelPort { // its output would not wait for the Raft log
 				c.Error("ERR The client ID you want redirect to does not exist")
 				return nil, false
@@ -326,7 +326,7 @@ func (t *tracker) Leave() {
 // hookTracking registers k as a keyspace listener if there are tracking clients or tracked keys, and unregisters it
 // otherwise. The gate must be held exclusively.
 func (k *Tracking) hookTracking() {
-	k.Space.Listen(k, k.Clients.Load() != 0 || k.Table.Keys.Load() != 0)
+	k.engine.Space.Listen(k, k.Clients.Load() != 0 || k.Table.Keys.Load() != 0)
 }
 
 // clientCaching implements CLIENT CACHING YES|NO, which applies to the next command or transaction.
@@ -405,7 +405,7 @@ func (t *tracker) TrackKeys(c *command.Ctx, row *cmdtable.Row) {
 	for _, ref := range refs {
 		tr.Table.add(c.Args[ref.Pos], t)
 	}
-	tr.limitTracking(t.loop, tr.Cfg.TrackingTableMaxKeys, max(baseMaxEvictions, len(refs)))
+	tr.limitTracking(t.loop, tr.engine.Cfg.TrackingTableMaxKeys, max(baseMaxEvictions, len(refs)))
 }
 
 // Replied implements engine.TrackingClient.

@@ -23,7 +23,7 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	allowed, creates := co.mayChange(c), c.Row.Defines == cmdtable.DefinesNewIndex
 	switch {
 	case !allowed && !creates && co.target(c) == nil:
-		co.Handler(c.Row)(c) // the index does not exist, so the local handler only replies with that error
+		co.engine.Handler(c.Row)(c) // the index does not exist, so the local handler only replies with that error
 		return
 	case !allowed:
 		c.Error(registry.ErrNoPermission)

@@ -174,8 +174,8 @@ func (co *Coordinator) applyRequest(c *command.Ctx, args [][]byte) error {
 			propagate(c, co.indexes.RaiseHorizon(version))
 		}
 	case name == "RESET" && len(args) == 1:
-		if !slices.Contains(co.Slots.Owner[:], co.Slots.Self) {
-			co.Log.Noticef("Search: replacing this node's index definitions with those of the cluster")
+		if !slices.Contains(co.engine.Slots.Owner[:], co.engine.Slots.Self) {
+			co.log.Noticef("Search: replacing this node's index definitions with those of the cluster")
 			co.indexes.ForgetDefinitions()
 			propagate(c, resp.Args(registry.ApplyCommand, "RESET"))
 		}

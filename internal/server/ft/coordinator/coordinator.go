@@ -3,6 +3,7 @@ package coordinator
 import (
 	"sync"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
@@ -12,7 +13,9 @@ import (
 
 // Coordinator keeps the index definitions of this node consistent with those of the other masters.
 type Coordinator struct {
-	*engine.Engine
+	engine *engine.Engine
+	log    *logfile.Logger
+
 	indexes *registry.Registry
 	peers   *scatter.Peers
 	// workers is the pool of keyspace workers shared with background queries. Taking the gate requires a worker, so
@@ -33,9 +36,10 @@ type Coordinator struct {
 // that change definitions. The Coordinator assigns a version to each change, so the handlers must not do that
 // themselves.
 func New(
-	indexes *registry.Registry, peers *scatter.Peers, workers chan *keyspace.Worker, handlers command.Handlers,
+	e *engine.Engine, indexes *registry.Registry, peers *scatter.Peers, workers chan *keyspace.Worker,
+	handlers command.Handlers,
 ) *Coordinator {
-	return &Coordinator{Engine: indexes.Engine, indexes: indexes, peers: peers, workers: workers, handlers: handlers}
+	return &Coordinator{engine: e, log: e.Log, indexes: indexes, peers: peers, workers: workers, handlers: handlers}
 }
 
 // ErrDefinitionMismatch is the error reply of a node whose definition of an index differs from that of the requesting

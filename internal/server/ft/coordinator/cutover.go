@@ -11,14 +11,14 @@ import (
 // StartCutover runs tryCutover in the background, unless it is already running. A cutover is the switch from an index
 // to its replacement after FT.CREATE ... REPLACE. The caller may or may not hold the gate.
 func (co *Coordinator) StartCutover() {
-	if co.Hooks.ReadCluster == nil || !co.cutoverMu.TryLock() {
+	if co.engine.Hooks.ReadCluster == nil || !co.cutoverMu.TryLock() {
 		return
 	}
 	go func() {
 		defer crash.Guard()
 		defer co.cutoverMu.Unlock()
 		if err := co.tryCutover(); err != nil {
-			co.Log.Debugf("Search: postponing the cutover to a replacement index: %v", err)
+			co.log.Debugf("Search: postponing the cutover to a replacement index: %v", err)
 		}
 	}()
 }

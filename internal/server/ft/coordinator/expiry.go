@@ -24,7 +24,7 @@ func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
 		defer co.expiryMu.Unlock()
 		for i, ix := range expired {
 			if err := co.dropIfIdle(ix, versions[i]); err != nil {
-				co.Log.Debugf("Search: postponing the drop of temporary index %q: %v", ix.Name, err)
+				co.log.Debugf("Search: postponing the drop of temporary index %q: %v", ix.Name, err)
 				return
 			}
 		}
@@ -52,7 +52,7 @@ func (co *Coordinator) dropIfIdle(ix *registry.Index, version catalog.Version) e
 		// expiry, so the next cron tick does not query the masters again.
 		if remaining > 0 {
 			busy = true
-			ix.NoteRemoteUse(co.Space.Now().UnixMilli() - idle)
+			ix.NoteRemoteUse(co.engine.Space.Now().UnixMilli() - idle)
 		}
 	}
 	if busy {

@@ -153,8 +153,8 @@ type catalogCheck struct {
 // Tick starts the periodic comparison of catalogs when it is due. The cron calls it without holding the gate.
 func (co *Coordinator) Tick(w *keyspace.Worker, now time.Time) {
 	w.Enter()
-	localSummary, isMaster := co.indexes.Summary(), co.Slots != nil && !co.IsReplica()
-	ownsSlotZero := isMaster && co.Slots.Owner[0] == co.Slots.Self
+	localSummary, isMaster := co.indexes.Summary(), co.engine.Slots != nil && !co.engine.IsReplica()
+	ownsSlotZero := isMaster && co.engine.Slots.Owner[0] == co.engine.Slots.Self
 	w.Leave()
 	if isMaster && localSummary.Clock != 0 {
 		co.checkCatalogs(localSummary, ownsSlotZero, now)
@@ -193,9 +193,9 @@ func (co *Coordinator) checkCatalogs(localSummary catalog.Summary, ownsSlotZero 
 		defer co.checkMu.Unlock()
 		err := co.compareCatalogs(nodes, localSummary, changed || localSummary.Flushed > localSummary.Horizon)
 		if err != nil && changed {
-			co.Log.Warningf("Search: cannot reconcile index definitions with the other masters: %v", err)
+			co.log.Warningf("Search: cannot reconcile index definitions with the other masters: %v", err)
 		} else if err != nil {
-			co.Log.Debugf("Search: cannot reconcile index definitions with the other masters: %v", err)
+			co.log.Debugf("Search: cannot reconcile index definitions with the other masters: %v", err)
 		}
 	}()
 }

@@ -47,7 +47,7 @@ const (
 // startBackfill adds generations to the next backfill. While data is being loaded it does nothing, because rebuildAll
 // follows the load. The caller must hold the gate exclusively.
 func (r *Registry) startBackfill(generations map[*Generation]*Index) {
-	if r.Conditions.Any(engine.IsLoading) {
+	if r.engine.Conditions.Any(engine.IsLoading) {
 		return
 	}
 	loaded := r.loaded
@@ -80,7 +80,7 @@ func (r *Registry) startBackfill(generations map[*Generation]*Index) {
 // keyspaceIsEmpty reports whether database 0 has no keys. The caller must hold the gate exclusively.
 func (r *Registry) keyspaceIsEmpty() bool {
 	n := 0
-	r.Space.DB(0).Tables(func(keys, _ *table.Table, _ *arena.Arena) { n += keys.Len() })
+	r.space.DB(0).Tables(func(keys, _ *table.Table, _ *arena.Arena) { n += keys.Len() })
 	return n == 0
 }
 
@@ -102,7 +102,7 @@ func (r *Registry) runBackfill() {
 	for i := range b.segments {
 		b.segments[i].beginRestore(r)
 	}
-	db := r.Space.DB(0)
+	db := r.space.DB(0)
 	w.Enter()
 	b.total.Store(int64(db.Len()))
 	w.Leave()
@@ -115,7 +115,7 @@ func (r *Registry) runBackfill() {
 		found := names[:0]
 		cursor = db.Scan(w, cursor, keysPerStep, func(e entry.Entry) { found = append(found, slices.Clone(e.Key())) })
 		for _, name := range found {
-			r.backfillKey(b, w, db, r.Space.Key(name))
+			r.backfillKey(b, w, db, r.space.Key(name))
 		}
 		b.seen.Add(int64(len(found)))
 		overMemory = step%memoryCheckSteps == 0 && r.isOverMemory()
@@ -140,20 +140,20 @@ func (r *Registry) runBackfill() {
 	var filled []*Generation
 	w.Exclusively(func() {
 		filled, b.scanned = slices.Collect(maps.Keys(b.generations)), true
-		r.ResumePostponed()
+		r.engine.ResumePostponed()
 	})
 	// Finish the HNSW graphs. A generation that was dropped in the meantime has none.
 	for _, g := range filled {
 		r.IndexingStats.RestoredVectors.Add(int64(g.Core.FinishGraphRestore()))
 		for _, graph := range g.Core.Graphs() {
-			for r.Vectors.Link(graph, &w.Debt); graph.Backlogged(); r.Vectors.Link(graph, &w.Debt) {
+			for r.engine.Vectors.Link(graph, &w.Debt); graph.Backlogged(); r.engine.Vectors.Link(graph, &w.Debt) {
 				w.Debt.WorkOff()
 			}
 		}
 	}
 	w.Exclusively(func() {
 		if overMemory && cursor != 0 {
-			r.Log.Warningf("Search: stopped the backfill because maxmemory is exceeded; indexes are incomplete")
+			r.log.Warningf("Search: stopped the backfill because maxmemory is exceeded; indexes are incomplete")
 			b.abort()
 		} else {
 			r.finishBackfill(b)
@@ -179,11 +179,11 @@ func awaitMerges(w *keyspace.Worker) {
 // because flushing them will soon free their memory. The caller must hold the gate.
 func (r *Registry) isOverMemory() bool {
 	r.MeasureMemory()
-	if r.IsReplica() && r.Cfg.ReplicaIgnoreMaxmemory { // a replica must index everything that its master has
+	if r.engine.IsReplica() && r.cfg.ReplicaIgnoreMaxmemory { // a replica must index everything that its master has
 		return false
 	}
-	limit := int64(r.Cfg.Maxmemory)
-	return limit != 0 && r.MemoryOverLimit()-r.account.Unflushed() > limit/20
+	limit := int64(r.cfg.Maxmemory)
+	return limit != 0 && r.engine.MemoryOverLimit()-r.account.Unflushed() > limit/20
 }
 
 // isOverMemoryAfterEviction evicts keys and then calls isOverMemory again. A server that is used as a cache is always
@@ -191,7 +191,7 @@ func (r *Registry) isOverMemory() bool {
 // which is released during the eviction.
 func (r *Registry) isOverMemoryAfterEviction(w *keyspace.Worker) bool {
 	w.Leave()
-	r.Cron.EvictAndWait()
+	r.engine.Cron.EvictAndWait()
 	w.Enter()
 	return r.isOverMemory()
 }
@@ -238,7 +238,7 @@ func (r *Registry) finishBackfill(b *backfill) {
 		if g.Failed() { // an older generation continues to serve queries
 			continue
 		}
-		if !g.replacement || r.Slots == nil || !r.Slots.Sharded {
+		if !g.replacement || r.engine.Slots == nil || !r.engine.Slots.Sharded {
 			r.Cutover(ix, g)
 		}
 	}

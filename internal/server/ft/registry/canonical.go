@@ -54,9 +54,9 @@ func (r *Registry) WithSettings(argv [][]byte) [][]byte {
 		option         string
 		value, builtIn int
 	}{
-		{"MINSTEMLEN", r.Cfg.SearchMinStemLen, defaultMinStemLen},
-		{"MIN_PHONETIC_TERM_LEN", r.Cfg.SearchMinPhoneticTermLen, defaultMinPhoneticLen},
-		{"MULTI_TEXT_SLOP", r.Cfg.SearchMultiTextSlop, defaultMultiTextSlop},
+		{"MINSTEMLEN", r.cfg.SearchMinStemLen, defaultMinStemLen},
+		{"MIN_PHONETIC_TERM_LEN", r.cfg.SearchMinPhoneticTermLen, defaultMinPhoneticLen},
+		{"MULTI_TEXT_SLOP", r.cfg.SearchMultiTextSlop, defaultMultiTextSlop},
 	} {
 		if setting.value != setting.builtIn {
 			options = append(options, resp.Args(setting.option, strconv.Itoa(min(setting.value, math.MaxInt32)))...)
@@ -77,6 +77,6 @@ func (r *Registry) ClampCreate(argv [][]byte) [][]byte {
 
 func (r *Registry) logClamped(name string, changes []string) {
 	for _, change := range changes {
-		r.Log.Warningf("Search: index %q: %s", name, change)
+		r.log.Warningf("Search: index %q: %s", name, change)
 	}
 }

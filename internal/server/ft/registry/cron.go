@@ -54,8 +54,8 @@ func (r *Registry) Tick(w *keyspace.Worker, now time.Time) {
 // followMemoryLimit passes maxmemory to r.account, which tracks the memory of all indexes. It does so now and whenever
 // maxmemory changes.
 func (r *Registry) followMemoryLimit() {
-	r.account.SetLimit(int64(r.Cfg.Maxmemory), false)
-	r.Cfg.OnChange(func() error {
+	r.account.SetLimit(int64(r.cfg.Maxmemory), false)
+	r.cfg.OnChange(func() error {
 		r.updateMemoryLimit()
 		return nil
 	}, "maxmemory")
@@ -64,14 +64,14 @@ func (r *Registry) followMemoryLimit() {
 // updateMemoryLimit sets the memory limit of r.account. It also records there whether memory is scarce, meaning that
 // less than an eighth of the limit is free. The caller must hold the gate.
 func (r *Registry) updateMemoryLimit() {
-	if r.Cfg.Maxmemory == 0 {
+	if r.cfg.Maxmemory == 0 {
 		r.account.SetLimit(0, false)
 		return
 	}
 	// The indexes size their write buffers and their backlog of unmerged segments as fractions of this limit. The limit
 	// should be the memory that is available for data, so subtract what an empty server uses.
-	limit := max(1, int64(r.Cfg.Maxmemory)-r.Counters.StartMemory)
-	r.account.SetLimit(limit, r.MemoryOverLimit() > -limit/8)
+	limit := max(1, int64(r.cfg.Maxmemory)-r.engine.Counters.StartMemory)
+	r.account.SetLimit(limit, r.engine.MemoryOverLimit() > -limit/8)
 }
 
 // MeasureMemory updates the estimate of the memory that definitions and dictionaries use. The contents of the indexes

@@ -47,8 +47,8 @@ func (r *Registry) Create(argv [][]byte) error {
 		return r.replace(old, CloneCommand("FT.CREATE", argv), sch)
 	}
 	ix := &Index{
-		Name: name, account: &r.account, vectors: r.Vectors, operations: &r.IndexingStats.Operations,
-		panics: panicLog{engine: r.Engine, index: name},
+		Name: name, account: &r.account, vectors: r.engine.Vectors, operations: &r.IndexingStats.Operations,
+		panics: panicLog{engine: r.engine, index: name},
 	}
 	g, err := ix.newGeneration(sch)
 	if err != nil {
@@ -65,7 +65,7 @@ func (r *Registry) Create(argv [][]byte) error {
 	if !sch.SkipInitialScan && !r.keyspaceIsEmpty() {
 		r.startBackfill(map[*Generation]*Index{g: ix})
 	}
-	ix.NoteUse(r.Space.Now())
+	ix.NoteUse(r.space.Now())
 	r.expiry.schedule(sch)
 	return nil
 }

@@ -38,9 +38,9 @@ func (ix *Index) owningGeneration() *Generation {
 // DeleteDocuments deletes the keys that an index contains, or would contain once all existing keys are indexed. It
 // propagates an UNLINK for each key. The caller must hold the gate exclusively.
 func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
-	db := r.Space.DB(0)
+	db := r.space.DB(0)
 	for _, name := range r.documentKeys(w, ix.owningGeneration()) {
-		k := r.Space.Key(name)
+		k := r.space.Key(name)
 		if db.Delete(w, k, true) {
 			w.Log(db.Index, []byte("UNLINK"), name)
 			db.Modified(w, k)
@@ -53,7 +53,7 @@ func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 // documentKeys returns the keys of all documents of a generation. If the generation is incomplete, it scans the
 // keyspace for them.
 func (r *Registry) documentKeys(w *keyspace.Worker, g *Generation) (names [][]byte) {
-	if g.backfill == nil && g.partialProgress == 0 && !r.Conditions.Any(engine.IsLoading) {
+	if g.backfill == nil && g.partialProgress == 0 && !r.engine.Conditions.Any(engine.IsLoading) {
 		found, err := exec.Search(g.Core, &query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}},
 			&exec.Options{SortBy: -1, Limit: g.Core.NumDocs()})
 		if err == nil {
@@ -63,7 +63,7 @@ func (r *Registry) documentKeys(w *keyspace.Worker, g *Generation) (names [][]by
 			return names
 		}
 	}
-	db := r.Space.DB(0)
+	db := r.space.DB(0)
 	collect := func(found entry.Entry) {
 		if g.Covers(found.Key()) {
 			names = append(names, slices.Clone(found.Key()))
@@ -72,7 +72,7 @@ func (r *Registry) documentKeys(w *keyspace.Worker, g *Generation) (names [][]by
 	for cursor, more := uint64(0), true; more; more = cursor != 0 {
 		cursor = db.Scan(w, cursor, keysPerStep, collect)
 	}
-	return slices.DeleteFunc(names, func(name []byte) bool { return !g.accepts(w, db, r.Space.Key(name)) })
+	return slices.DeleteFunc(names, func(name []byte) bool { return !g.accepts(w, db, r.space.Key(name)) })
 }
 
 // accepts reports whether the generation would index a key. The key must match one of the generation's prefixes.

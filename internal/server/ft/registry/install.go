@@ -187,6 +187,6 @@ func (r *Registry) Merge(words [][]byte) (record [][]byte, err error) {
 	if installed == 0 {
 		return nil, err
 	}
-	r.Log.Noticef("Search: installed %d newer definitions from other cluster nodes", installed)
+	r.log.Noticef("Search: installed %d newer definitions from other cluster nodes", installed)
 	return record, err
 }

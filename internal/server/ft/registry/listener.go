@@ -10,12 +10,12 @@ import (
 
 // updateListening registers the Registry as a keyspace listener if there are indexes or dictionaries, and unregisters
 // it otherwise. The caller must hold the gate exclusively.
-func (r *Registry) updateListening() { r.Space.Listen(r, len(r.indexes)+len(r.dictionaries) != 0) }
+func (r *Registry) updateListening() { r.space.Listen(r, len(r.indexes)+len(r.dictionaries) != 0) }
 
 // Changed implements keyspace.Listener. It reindexes the key in every index with a matching prefix. Nothing is indexed
 // while data is being loaded, because a rebuild follows the load.
 func (r *Registry) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, _ bool) {
-	if db.Index != 0 || r.Conditions.Any(engine.IsLoading) {
+	if db.Index != 0 || r.engine.Conditions.Any(engine.IsLoading) {
 		return
 	}
 	for node, rest := &r.prefixes, k.Name; node != nil; node, rest = node.next(rest) {
@@ -49,7 +49,7 @@ func (r *Registry) updateIndex(ix *Index, w *keyspace.Worker, db *keyspace.DB, k
 // them. The caller must hold the gate.
 func (r *Registry) RemoveExpiredDocuments(ix *Index, w *keyspace.Worker) {
 	for _, g := range ix.generations {
-		g.removeExpired(w, r.Space.DB(0))
+		g.removeExpired(w, r.space.DB(0))
 	}
 }
 
@@ -85,11 +85,12 @@ func (g *Generation) RemoveAllExpired(v *document.Viewer) {
 func (r *Registry) Flushed(_ *keyspace.Worker, dbs []*keyspace.DB) {
 	for _, db := range dbs {
 		if db.Index == 0 {
-			if r.Conditions.Any(engine.IsLoading) { // a replayed FLUSHALL must not affect the other nodes of a cluster
+			// a replayed FLUSHALL must not affect the other nodes of a cluster
+			if r.engine.Conditions.Any(engine.IsLoading) {
 				r.ForgetDefinitions()
 				return
 			}
-			r.catalog.Flush(r.Space.Now())
+			r.catalog.Flush(r.space.Now())
 			r.clear()
 			return
 		}
@@ -122,7 +123,7 @@ func (r *Registry) Swapped(_ *keyspace.Worker, a, b *keyspace.DB) {
 
 // Loaded implements keyspace.Listener.
 func (r *Registry) Loaded(*keyspace.Worker) {
-	if !r.Conditions.Any(engine.IsLoading) {
+	if !r.engine.Conditions.Any(engine.IsLoading) {
 		r.rebuildAll()
 	}
 }

@@ -96,7 +96,7 @@ const errInternal = "ERR The search failed because of an internal error. See the
 
 // logQueryPanic logs a recovered panic with its stack trace.
 func (r *Registry) logQueryPanic(index string, reason any) {
-	r.Log.Warningf("Search: recovered from a panic in a query; please report this bug: %v (index %q)\n%s",
+	r.log.Warningf("Search: recovered from a panic in a query; please report this bug: %v (index %q)\n%s",
 		reason, index, debug.Stack())
 }
 

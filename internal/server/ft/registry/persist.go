@@ -176,7 +176,7 @@ func (l *savedSegments) beginRestore(r *Registry) {
 		l.panics.write("cannot restore the persisted segments; rebuilding from the keys", p)
 		l.failures.recordIndex("The persisted segments were not restored: "+p.Error(), nil)
 	} else if err != nil {
-		r.Log.Warningf("Search: the persisted segments of index '%s' are unusable; rebuilding it from the keys: %v",
+		r.log.Warningf("Search: the persisted segments of index '%s' are unusable; rebuilding it from the keys: %v",
 			l.panics.index, err)
 	}
 }

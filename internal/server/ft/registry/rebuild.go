@@ -9,7 +9,7 @@ import "time"
 // not be answered while Generation.Rebuilding is true.
 func (r *Registry) rebuildAll() {
 	r.StampUnversioned()
-	r.expiry.restart(r.Space.Now())
+	r.expiry.restart(r.space.Now())
 	r.rebuild(r.indexes)
 }
 
@@ -19,7 +19,7 @@ func (r *Registry) rebuild(indexes []*Index) {
 	for _, ix := range indexes {
 		g, err := ix.newGeneration(ix.Newest().Schema)
 		if err != nil { // not expected, because the same schema was accepted before
-			r.Log.Warningf("Search: cannot rebuild index '%s': %v", ix.Name, err)
+			r.log.Warningf("Search: cannot rebuild index '%s': %v", ix.Name, err)
 			continue
 		}
 		g.failures, g.rebuildStart = ix.Newest().failures, time.Now()

@@ -3,6 +3,8 @@ package registry
 import (
 	"sync/atomic"
 
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/search/catalog"
 	"vermilion/internal/search/index"
@@ -12,7 +14,11 @@ import (
 // Registry holds the indexes, aliases and dictionaries of a server. Unless noted otherwise, its fields are read with
 // the gate held and written with the gate held exclusively.
 type Registry struct {
-	*engine.Engine
+	engine *engine.Engine
+	cfg    *config.Config
+	log    *logfile.Logger
+	space  *keyspace.Space
+
 	Owner         Owner
 	IndexingStats IndexingStats
 
@@ -67,17 +73,18 @@ type IndexingStats struct {
 // New returns an empty Registry. backfillWorker must hold exactly one worker, which the backfills use in turn.
 func New(e *engine.Engine, owner Owner, backfillWorker chan *keyspace.Worker) *Registry {
 	return &Registry{
-		Engine: e, Owner: owner, backfillWorker: backfillWorker,
+		engine: e, cfg: e.Cfg, log: e.Log, space: e.Space,
+		Owner: owner, backfillWorker: backfillWorker,
 		byName: map[string]*Index{}, dictionaries: dictionaries{}, touched: map[catalog.Key]struct{}{},
 	}
 }
 
 // TrackMemory adds the memory of the indexes to used_memory, and sizes their write buffers by maxmemory.
 func (r *Registry) TrackMemory() {
-	r.Hooks.Sections = append(r.Hooks.Sections, indexSection{r})
-	r.Hooks.LoadingEnded = append(r.Hooks.LoadingEnded, r.rebuildAll)
-	r.Hooks.Memory = append(r.Hooks.Memory, r.memory.Load, r.account.Bytes)
-	r.Hooks.Reclaimable = r.account.Reclaimable
+	r.engine.Hooks.Sections = append(r.engine.Hooks.Sections, indexSection{r})
+	r.engine.Hooks.LoadingEnded = append(r.engine.Hooks.LoadingEnded, r.rebuildAll)
+	r.engine.Hooks.Memory = append(r.engine.Hooks.Memory, r.memory.Load, r.account.Bytes)
+	r.engine.Hooks.Reclaimable = r.account.Reclaimable
 	r.followMemoryLimit()
 }
 

@@ -51,7 +51,7 @@ func (r *Registry) replace(ix *Index, definition [][]byte, sch *schema.Schema) e
 	ix.definition = [][][]byte{definition}
 	ix.measureCommands()
 	// Start the idle time now, in case the new definition makes the index temporary.
-	ix.lastUse.Store(r.Space.Now().UnixMilli())
+	ix.lastUse.Store(r.space.Now().UnixMilli())
 	r.expiry.schedule(sch)
 	r.addGeneration(ix, g)
 	return nil

@@ -30,7 +30,7 @@ func (s indexSection) Load(r dataset.Record) (ok bool, err error) {
 	switch r.Name {
 	case rdb.AuxIndex:
 		if err := s.registry.Restore(r.Value); err != nil {
-			s.registry.Log.Warningf("Can't restore a search index definition: %v", err)
+			s.registry.log.Warningf("Can't restore a search index definition: %v", err)
 		}
 	case rdb.AuxIndexData:
 		s.registry.loadContents(r.Value)

@@ -69,24 +69,24 @@ func (r *Registry) deadline(ix *Index) int64 {
 
 // TimeLeft returns the time until a temporary index expires if it stays idle. The caller must hold the gate.
 func (r *Registry) TimeLeft(ix *Index) time.Duration {
-	return time.Duration(r.deadline(ix)-r.Space.Now().UnixMilli()) * time.Millisecond
+	return time.Duration(r.deadline(ix)-r.space.Now().UnixMilli()) * time.Millisecond
 }
 
 // mayExpire reports whether this server may drop temporary indexes now. As with keys, nothing expires on a replica or
 // while writes are paused. The caller must hold the gate.
 func (r *Registry) mayExpire() bool {
-	if r.IsReplica() || r.Space.ExpiryMode() != keyspace.ExpireDelete {
+	if r.engine.IsReplica() || r.space.ExpiryMode() != keyspace.ExpireDelete {
 		return false
 	}
-	m := r.Slots
+	m := r.engine.Slots
 	return m == nil || (m.Paused == cluster.SlotSet{} && (!m.Sharded || m.Owner[0] == m.Self))
 }
 
 // expiredIndexes returns the temporary indexes that this server should drop. Only the cron calls it, with the gate
 // held.
 func (r *Registry) expiredIndexes() (expired []*Index) {
-	now := r.Space.Now()
-	if r.IsReplica() {
+	now := r.space.Now()
+	if r.engine.IsReplica() {
 		r.expiry.restart(now)
 	}
 	if now.UnixMilli() < r.expiry.next || !r.mayExpire() {
@@ -114,7 +114,7 @@ func (r *Registry) dropExpired(w *keyspace.Worker, expired []*Index) {
 	if !r.mayExpire() {
 		return
 	}
-	if r.Slots != nil && r.Slots.Sharded {
+	if r.engine.Slots != nil && r.engine.Slots.Sharded {
 		r.Owner.ExpireInCluster(expired)
 		return
 	}

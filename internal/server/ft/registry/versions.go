@@ -30,7 +30,7 @@ const ApplyCommand = "_FT.APPLY"
 
 // touch records that the definition of a name has changed.
 func (r *Registry) touch(k catalog.Key) {
-	if r.Cfg.ClusterEnabled {
+	if r.cfg.ClusterEnabled {
 		r.touched[k] = struct{}{}
 	}
 }
@@ -72,11 +72,11 @@ func (r *Registry) Versioned(h command.Handler) command.Handler {
 }
 
 // Summary returns the summary of this node's catalog.
-func (r *Registry) Summary() catalog.Summary { return r.catalog.Summary(r.Space.Now()) }
+func (r *Registry) Summary() catalog.Summary { return r.catalog.Summary(r.space.Now()) }
 
 // NextVersion returns a version greater than remoteClock and greater than every version in the local catalog.
 func (r *Registry) NextVersion(remoteClock catalog.Version) catalog.Version {
-	return catalog.After(max(remoteClock, r.Summary().Clock), r.Space.Now())
+	return catalog.After(max(remoteClock, r.Summary().Clock), r.space.Now())
 }
 
 // Commit assigns a version to the touched names, and returns the records that do the same on a replica.
@@ -169,9 +169,9 @@ func (r *Registry) OwnershipChanged(gainedSlots, leftCluster bool) {
 // again.
 func (r *Registry) logDetached(w *keyspace.Worker) {
 	switch {
-	case r.IsReplica(): // a replica receives its master's catalog
+	case r.engine.IsReplica(): // a replica receives its master's catalog
 		r.detached = false
-	case r.Space.ExpiryMode() == keyspace.ExpireDelete:
+	case r.space.ExpiryMode() == keyspace.ExpireDelete:
 		r.detached = false
 		w.BeginUnit()
 		w.Log(0, resp.Args(ApplyCommand, "DETACH")...)
@@ -215,7 +215,7 @@ func (r *Registry) Replay(args [][]byte) error {
 		return err
 	case command.EqualFold(args[0], "horizon") && len(args) == 2:
 		horizon, err := catalog.ParseVersion(args[1])
-		if err == nil && r.Cfg.ClusterEnabled {
+		if err == nil && r.cfg.ClusterEnabled {
 			r.catalog.SetHorizon(horizon)
 		}
 		return err
@@ -238,7 +238,7 @@ func (r *Registry) Replay(args [][]byte) error {
 // restoreStamp sets the stamp of a definition that was just restored, replayed or installed.
 func (r *Registry) restoreStamp(k catalog.Key, stamp catalog.Stamp) {
 	switch {
-	case !r.Cfg.ClusterEnabled:
+	case !r.cfg.ClusterEnabled:
 	case r.isDefined(k) != stamp.Dropped:
 		r.catalog.Set(k, stamp)
 		delete(r.touched, k)

@@ -49,7 +49,7 @@ func (w *watch) charge(delta int64) {
 
 // reserve charges n bytes to a watch, or returns an error if they do not fit. Manager.mu must be held.
 func (m *Manager) reserve(w *watch, n int64) error {
-	if !m.MayRetain(m.Bytes(), n) {
+	if !m.engine.MayRetain(m.Bytes(), n) {
 		return errNoMemory
 	}
 	w.mu.Lock()
@@ -68,13 +68,13 @@ func (w *watch) release() {
 
 // limitMemory ends watches, largest first, while they use too much memory. The caller must hold no watch's mutex.
 func (m *Manager) limitMemory() {
-	if m.MayRetain(m.Bytes(), 0) {
+	if m.engine.MayRetain(m.Bytes(), 0) {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	bySize := func(a, b *watch) int { return cmp.Compare(a.bytes.Load(), b.bytes.Load()) }
-	for !m.MayRetain(m.Bytes(), 0) {
+	for !m.engine.MayRetain(m.Bytes(), 0) {
 		m.stopLocked(slices.MaxFunc(slices.Collect(maps.Keys(m.all)), bySize), errTooLarge)
 	}
 }

@@ -66,7 +66,7 @@ func (r *relay) run() {
 		case <-time.After(relayCheckPeriod):
 		}
 		if err := r.connect(); err != nil {
-			r.manager.Log.Debugf("Search: watch %s is not connected to all masters: %v", r.watch.name, err)
+			r.manager.engine.Log.Debugf("Search: watch %s is not connected to all masters: %v", r.watch.name, err)
 		}
 	}
 }

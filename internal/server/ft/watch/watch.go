@@ -23,7 +23,7 @@ import (
 
 // Manager manages the watches (live queries of FT.WATCH) of all indexes.
 type Manager struct {
-	*engine.Engine
+	engine  *engine.Engine
 	indexes *registry.Registry
 	peers   *scatter.Peers
 	broker  *pubsub.Broker        // delivers events to subscribers
@@ -39,9 +39,10 @@ type Manager struct {
 // NewManager returns a Manager for the indexes of a registry. An initial search in the background occupies one of the
 // workers.
 func NewManager(
-	indexes *registry.Registry, peers *scatter.Peers, broker *pubsub.Broker, workers chan *keyspace.Worker,
+	e *engine.Engine, indexes *registry.Registry, peers *scatter.Peers, broker *pubsub.Broker,
+	workers chan *keyspace.Worker,
 ) *Manager {
-	m := &Manager{Engine: indexes.Engine, indexes: indexes, peers: peers, broker: broker, workers: workers}
+	m := &Manager{engine: e, indexes: indexes, peers: peers, broker: broker, workers: workers}
 	m.all = map[*watch]struct{}{}
 	broker.MayWatch = m.mayWatch
 	return m
@@ -87,11 +88,11 @@ type watch struct {
 func (m *Manager) Subscribe(
 	session *engine.Session, c *command.Ctx, ix *registry.Index, q *Query, initial InitialSearch,
 ) {
-	clusterWide := m.Slots != nil && !session.Auth.Peer
+	clusterWide := m.engine.Slots != nil && !session.Auth.Peer
 	if clusterWide && !scatter.MayWait(c) {
 		return
 	}
-	ix.NoteUse(m.Space.Now())
+	ix.NoteUse(m.engine.Space.Now())
 	if w := m.join(session, ix, q, clusterWide); w != nil {
 		w.confirm(session, &c.Writer)
 		return
@@ -283,7 +284,7 @@ func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspa
 				continue
 			}
 			if event, changed := watch.update(k.Name, matches); changed {
-				m.broker.PublishEvent(m.LoopOf(w), watch.name, event, k.Name)
+				m.broker.PublishEvent(m.engine.LoopOf(w), watch.name, event, k.Name)
 			}
 		}
 	})
