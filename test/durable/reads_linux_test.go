@@ -182,6 +182,36 @@ func TestNoQuorum(t *testing.T) {
 	wantValue(t, g, "refused", "")
 }
 
+// A reply tells a client that its earlier commands have run, even those whose replies it has turned off.
+func TestReplyWaitsForUnansweredWrites(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	leader := g.AwaitHealthy(t)
+	var observers []observer
+	for _, command := range []string{"WAIT 1 100", "WAITAOF 1 1 100", "PING"} {
+		observers = append(observers, observer{commands: command, conn: leader.Client(t)})
+	}
+	diagnostics := leader.Client(t)
+	for _, n := range g.Others(leader) {
+		n.Kill(t)
+	}
+	for _, o := range observers {
+		_ = o.conn.Write([]byte("CLIENT REPLY SKIP\r\nSET k v\r\n")) // fails if the leader has already stepped down
+	}
+	oracle.Eventually(t, "the writes have run, or the leader has stepped down", func() bool {
+		reply, err := diagnostics.Do("INFO", "commandstats")
+		return err != nil || strings.Contains(string(reply.Text), "cmdstat_set:calls=3,")
+	})
+	for _, o := range observers {
+		_ = o.conn.Send(strings.Fields(o.commands)...) // as above
+	}
+	for _, o := range observers {
+		if reply, err := o.conn.Read(); err == nil {
+			t.Errorf("%s after an uncommitted write: %s", o.commands, reply)
+		}
+	}
+}
+
 // wantValue expects a string value on the leader. A missing key counts as "".
 func wantValue(t *testing.T, g *grouptest.Group, key, want string) {
 	t.Helper()

@@ -18,6 +18,8 @@ import (
 //	PING, INFO, CLIENT and other connection commands   nothing
 //	anything else, such as SCAN or a pub/sub message   the end of the log
 //
+// A reply also waits for all that the earlier commands of its connection depend on, even if they had no reply.
+//
 // The keyspace tracks the dependencies (keyspace/dependencies.go), and netpoll holds the output (netpoll/hold.go).
 
 // DurableLog is a log of changes for which replies have to wait. keyspace.Hooks.Commit returns its offsets.

@@ -384,7 +384,12 @@ func (l *Loop) endReplies(s *Session) {
 	if len(l.Ctx.Pinned) != 0 {
 		l.sendPinned(s, &l.Ctx)
 	}
-	s.Conn.EndAt(l.Ctx.Buf, l.Worker.TakeDependency())
+	dependency := max(l.Worker.TakeDependency(), s.unanswered)
+	s.Conn.EndAt(l.Ctx.Buf, dependency)
+	s.unanswered = 0
+	if n == 0 {
+		s.unanswered = dependency
+	}
 }
 
 // runAll runs the session's commands batch by batch and returns the number of bytes consumed.

@@ -37,7 +37,10 @@ type Session struct {
 	ScriptSuspended bool              // its command is a slow script that has been suspended; see Scripts.Run
 	Blocked         *Blocked          // its blocked command, or nil
 	LastWrite       changelog.Offsets // the AOF and replication offsets after its last write; see WAIT
-	Fieldsets       command.Fieldsets // see HIMPORT
+	// unanswered is the log offset on which commands without a reply depend, as after CLIENT REPLY SKIP. The next reply
+	// waits for it, because any reply tells the client that its earlier commands have run.
+	unanswered int64
+	Fieldsets  command.Fieldsets // see HIMPORT
 
 	index      int   // position in Loop.Sessions
 	fd         int   // the socket, for CLIENT LIST
