@@ -13,7 +13,8 @@ import (
 
 const (
 	maxRaftNodes     = 7
-	maxRaftGroupName = 64 // bytes
+	maxRaftGroupName = 64   // bytes
+	anyLogFormat     = 1000 // the value of raft-max-log-format that sets no limit
 )
 
 func (c *Config) raftParams() []*Param {
@@ -27,6 +28,7 @@ func (c *Config) raftParams() []*Param {
 		text("raft-dir", flags, &c.RaftDir, "raft", checkRaftDir),
 		integer("raft-election-timeout", flags, &c.RaftElectionTimeout, 100, 60000, 1000),
 		memory("raft-snapshot-log-size", flags, &c.RaftSnapshotLogSize, 16<<10, math.MaxInt64, 64<<20),
+		integer("raft-max-log-format", flags, &c.RaftMaxLogFormat, 1, anyLogFormat, anyLogFormat),
 		yesNo("raft-lease-reads", flags, &c.RaftLeaseReads, true),
 	}
 }

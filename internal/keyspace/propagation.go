@@ -28,6 +28,7 @@ const (
 	ToAll      LogTarget = iota
 	ToAOF                // only the AOF
 	ToReplicas           // only the replicas, for example for a command that changes no data
+	ToGroup              // only the other nodes of a Raft group
 )
 
 // maxRetainedUnitBytes is the largest argument buffer that a worker keeps between units.

@@ -57,7 +57,7 @@ func newCluster(t *testing.T, seed uint64) *cluster {
 	for i := range machineCount {
 		m := &machine{
 			Node: c.AddNode(), c: c, address: string(rune('a' + i)), rate: 0.92 + 0.16*c.Rand.Float64(),
-			mayFound: true, addresses: []string{"a", "b", "c"},
+			mayFound: true, addresses: []string{"a", "b", "c"}, maxFormat: Format,
 		}
 		m.wipe()
 		m.Crash()

@@ -151,7 +151,13 @@ func (n *Node) storeFounder(s snapshot) {
 		addresses = append(slices.Clone(addresses), n.peers.self)
 	}
 	s.Index, s.Term = n.disk.lastIndex+1, n.term()+1
-	s.Membership = Membership{History: n.cfg.NewHistory(), Format: Format, Addresses: addresses, Members: n.founders}
+	format := n.membership.Format // a recovery keeps it, because the other nodes may be older
+	if format == 0 {
+		format = n.commonFormat(n.founders)
+	}
+	s.Membership = Membership{
+		History: n.cfg.NewHistory(), Format: format, Addresses: addresses, Members: n.founders,
+	}
 	state := &pb.HardState{Term: new(s.Term), Commit: new(s.Index)}
 	n.queueSnapshot(s)
 	n.disk.queued.updates = append(n.disk.queued.updates, wal.Update{State: state, Restore: s.encode()})

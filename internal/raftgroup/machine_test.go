@@ -45,6 +45,7 @@ type machine struct {
 	snapshots map[string]data
 	mayFound  bool
 	addresses []string
+	maxFormat int
 	initial   data // the dataset that it has before it joins a group
 
 	process
@@ -89,8 +90,8 @@ func (m *machine) start() {
 	if m.log, err = wal.Open(files, "/", wal.Options{SegmentSize: 2 << 10, CacheSize: 512}); err == nil {
 		m.node, err = New(Config{
 			ID: m.id, Addresses: m.addresses, ElectionTimeout: electionTimeout, SnapshotLogSize: 2 << 10,
-			MaxEntrySize: 3 * writeSize / 2, MayFound: m.mayFound, HasData: m.initial.writes != 0,
-			NewHistory: func() string { return fmt.Sprint(m.c.Rand.Uint64()) },
+			MaxEntrySize: 3 * writeSize / 2, MaxFormat: m.maxFormat, MayFound: m.mayFound,
+			HasData: m.initial.writes != 0, NewHistory: func() string { return fmt.Sprint(m.c.Rand.Uint64()) },
 		}, m.log, m)
 	}
 	if err != nil {

@@ -9,10 +9,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Format is the newest format of the log that this server can apply. A server that adds to what a leader may log must
-// increase it, and use the additions only once Membership.Format allows them.
-const Format = 1
-
 // MaxNodes is the largest number of addresses in a group.
 const MaxNodes = 7
 
@@ -204,6 +200,7 @@ func (n *Node) reconcile() {
 			return
 		}
 	}
+	n.raiseFormat()
 }
 
 // reconcileMember is the part of reconcile for one member. It reports whether it has taken a step.

@@ -155,3 +155,37 @@ func TestLaggingFollowerTakesSnapshots(t *testing.T) {
 	c.settle()
 	c.verify()
 }
+
+func TestFormatRisesOnceAllNodesSupportIt(t *testing.T) {
+	c := newCluster(t, 1)
+	c.at("b").maxFormat, c.at("c").maxFormat = FormatWrites, FormatWrites
+	c.restore()
+	c.settle()
+	wantFormat := func(want int) {
+		t.Helper()
+		c.Run(10 * electionTimeout)
+		if got := c.leader().state.Format; got != want {
+			t.Fatalf("the format is %d, want %d", got, want)
+		}
+	}
+	for _, m := range []*machine{c.at("b"), c.at("c")} {
+		wantFormat(FormatWrites)
+		m.stop(false)
+		wantFormat(FormatWrites)
+		m.maxFormat = Format
+		m.start()
+	}
+	wantFormat(Format)
+
+	c.at("d").stop(false)
+	c.at("d").maxFormat = FormatWrites
+	c.at("d").start()
+	if err := c.leader().node.Add("d"); err != nil {
+		t.Fatal(err)
+	}
+	wantFormat(Format)
+	if s := c.leader().node.Status(); !strings.Contains(s.Problem, "log format") {
+		t.Errorf("an older node is not reported: %+v", s)
+	}
+	c.verify()
+}

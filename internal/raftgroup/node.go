@@ -23,6 +23,8 @@ type Config struct {
 	SnapshotLogSize int64
 	// MaxEntrySize is the largest part of a batch that one entry carries, in bytes.
 	MaxEntrySize int
+	// MaxFormat is the newest log format to which the node lets the group switch. It must not exceed Format.
+	MaxFormat int
 
 	// The remaining fields matter only while the log is empty.
 

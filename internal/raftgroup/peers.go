@@ -14,7 +14,7 @@ type Hello struct {
 	Addresses []string `json:"addresses"`
 	Hears     []uint64 `json:"hears"` // the IDs of the nodes that the sender has recently heard from
 
-	Format          int           `json:"format"` // the sender's constant Format
+	Format          int           `json:"format"` // the newest log format to which the sender agrees
 	ElectionTimeout time.Duration `json:"electionTimeout"`
 	MayFound        bool          `json:"mayFound"`
 	HasData         bool          `json:"hasData"`
@@ -74,8 +74,9 @@ func (n *Node) addresses() []string {
 // has recently sent one. The last kind thus learns that it does not belong to the group.
 func (n *Node) greetPeers() {
 	hello := Hello{
-		From: n.peers.self, Addresses: n.addresses(), Format: Format, ElectionTimeout: n.cfg.ElectionTimeout,
-		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(), Last: n.storedEnd(),
+		From: n.peers.self, Addresses: n.addresses(), Format: n.offeredFormat(),
+		ElectionTimeout: n.cfg.ElectionTimeout,
+		MayFound:        n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(), Last: n.storedEnd(),
 		Ready: n.dataset.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
 	}
 	targets := slices.Clone(hello.Addresses)

@@ -30,10 +30,11 @@ type State struct {
 	// Readable is set if the dataset holds committed data only, and is not being recovered. It is not set while the
 	// dataset executes commands as the leader.
 	Readable bool
+	Format   int // the format in which the leader may log from now on; 0 before the node has joined a group
 }
 
 func (n *Node) state() State {
-	s := State{Term: n.term(), Readable: n.dataset.isReadable()}
+	s := State{Term: n.term(), Readable: n.dataset.isReadable(), Format: n.membership.Format}
 	if n.leader != 0 {
 		s.Leader = n.addressOf(n.leader)
 	}
@@ -156,6 +157,9 @@ func (n *Node) problem(s *Status) string {
 		if p := n.peerAt(address); p != nil && n.isForeign(p.history) {
 			return fmt.Sprintf("%s belongs to a group of the same name that was founded or recovered separately; "+
 				"on the node whose data is obsolete, move raft-dir away and restart", address)
+		} else if p != nil && p.history == "" && p.Format < s.Format {
+			return fmt.Sprintf("%s cannot join, because the group uses log format %d and that node only %d; upgrade "+
+				"it, or raise its raft-max-log-format", address, s.Format, p.Format)
 		}
 	}
 	var absent []string

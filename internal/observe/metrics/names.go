@@ -54,6 +54,7 @@ raft_nodes
 raft_voters
 raft_voters_reachable
 raft_learners
+raft_log_format
 raft_commit_index
 raft_applied_index
 raft_snapshot_index

@@ -27,6 +27,8 @@ type Log struct {
 	mu       sync.Mutex
 	sinks    []*Sink // the attached sinks
 	filtered []byte  // scratch buffer for filtered units; guarded by mu
+	// hasGroupRecords is true if the units that are being delivered contain group records; guarded by mu
+	hasGroupRecords bool
 
 	tap          Tap   // see SetTap
 	earlierFiles int64 // see DurableEnd
@@ -65,8 +67,8 @@ type Sink struct {
 // Committer decides when writes are committed. It is the only reader of uncommitted writes, and reports its progress
 // with Log.SetCommitted.
 type Committer interface {
-	// Append is called instead of Stream.Append, which it must call in turn.
-	appender
+	// Append receives whole units, and the replication offset of their end.
+	Append(units []byte, offset int64)
 	// End returns the offset that is durable once all appended writes are. It never decreases.
 	End() int64
 	// CommitWaiter implements Log.CommitWaiter.
@@ -79,7 +81,9 @@ type appender interface {
 }
 
 // ForFile is the Sink.Accepts filter for the append-only file and for backups.
-func ForFile(target keyspace.LogTarget, _ []byte) bool { return target != keyspace.ToReplicas }
+func ForFile(target keyspace.LogTarget, _ []byte) bool {
+	return target == keyspace.ToAll || target == keyspace.ToAOF
+}
 
 func forReplicas(target keyspace.LogTarget, _ []byte) bool { return target != keyspace.ToAOF }
 
@@ -108,7 +112,7 @@ func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
 			return
 		}
 	}
-	if c.OriginalName != nil {
+	if c.OriginalName != nil && w.LogTo != keyspace.ToGroup {
 		if name := c.OriginalName(argv[0]); name != nil {
 			argv = append([][]byte{name}, argv[1:]...)
 		}
@@ -135,9 +139,11 @@ func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	before := c.DurableEnd()
+	c.hasGroupRecords = c.Committer != nil && slices.ContainsFunc(r.Commands, isGroupRecord)
 	for _, sink := range c.sinks {
 		c.deliver(sink, r)
 	}
+	c.hasGroupRecords = false
 	if c.IsMaster && !c.Replicating {
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
 	}
@@ -254,7 +260,7 @@ func (c *Log) UpdateReplicaSink() {
 	case !c.Replicating:
 		c.Attach(&c.Replicas, nil)
 	case c.Committer != nil:
-		c.Attach(&c.Replicas, c.Committer)
+		c.Attach(&c.Replicas, toCommitter{c})
 	default:
 		c.Attach(&c.Replicas, c.Stream)
 	}

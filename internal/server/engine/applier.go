@@ -7,6 +7,7 @@ import (
 	"vermilion/internal/acl"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
+	"vermilion/internal/server/changelog"
 )
 
 // Origin is a source of logged commands, that is, of commands that have already succeeded once and are now applied
@@ -18,6 +19,8 @@ type Origin struct {
 	unhides func(e *Engine, row *cmdtable.Row) bool
 	// ignoresPause is true if the commands run during CLIENT PAUSE.
 	ignoresPause bool
+	// hasGroupRecords is true if a PING with an argument is a group record; see changelog.Log.LogGroupRecord.
+	hasGroupRecords bool
 }
 
 // The origins of logged commands.
@@ -26,7 +29,7 @@ var (
 	FromMaster = &Origin{local: "replica", remote: "master"}
 	// The Raft log does not depend on rename-command. A paused follower applies it, because it may have to take over.
 	FromRaftLog = &Origin{
-		local: "follower", remote: "leader", ignoresPause: true,
+		local: "follower", remote: "leader", ignoresPause: true, hasGroupRecords: true,
 		unhides: func(*Engine, *cmdtable.Row) bool { return true },
 	}
 	fromSlotMigration = &Origin{unhides: (*Engine).writesKeys}
@@ -88,8 +91,9 @@ type Applier struct {
 	session *Session
 	ctx     context.Context // canceled when the server stops following the sender
 
-	handled     int    // the number of bytes of the current read that applied has seen
-	transaction []byte // an open transaction, which is appended to the stream only when it is complete
+	handled     int           // the number of bytes of the current read that applied has seen
+	transaction []byte        // an open transaction, which is appended to the stream only when it is complete
+	records     []groupRecord // the group records of the current command or transaction
 }
 
 // Link is the side of an Applier that deals with the sender of the stream. Its methods are called on the session's
@@ -141,14 +145,23 @@ func (a *Applier) applied(input []byte, n int) {
 	case s.InMulti():
 		a.transaction = append(a.transaction, raw...)
 	case len(a.transaction) != 0:
-		s.Loop.Engine.Changes.AppendStream(append(a.transaction, raw...), s.DB.Index)
+		a.endUnit(append(a.transaction, raw...))
 		a.transaction = a.transaction[:0]
 		if cap(a.transaction) > MaxRetainedBuffer {
 			a.transaction = nil
 		}
 	default:
-		s.Loop.Engine.Changes.AppendStream(raw, s.DB.Index)
+		a.endUnit(raw)
 	}
+}
+
+// endUnit is called with the bytes of a command or transaction that has run.
+func (a *Applier) endUnit(unit []byte) {
+	if len(a.records) != 0 {
+		a.applyRecords()
+		unit = changelog.BlankGroupRecords(unit)
+	}
+	a.session.Loop.Engine.Changes.AppendStream(unit, a.session.DB.Index)
 }
 
 // Queued returns the number of bytes of an open transaction, which have been read but not applied.

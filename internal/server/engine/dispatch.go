@@ -26,9 +26,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 	if p.row == nil && s.isReplicationSource() {
 		p.row = l.Engine.LookupLogged(s.origin(), c.Args[0])
 	}
-	if s.Roles.Master != nil && p.row == replconfRow {
-		s.Roles.Master.link.Acknowledge() // the only REPLCONF that a master sends is GETACK
-		s.appendPendingPush(c)
+	if s.Roles.Master != nil && s.Roles.Master.intercept(c, p.row) {
 		return
 	}
 	row := l.resolve(s, c, p.row)

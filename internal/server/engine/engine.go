@@ -55,7 +55,8 @@ type Engine struct {
 	Counters    counters
 	Diagnostics diagnostics
 
-	builtin *cmdtable.Table // see BuiltinCommands
+	builtin        *cmdtable.Table          // see BuiltinCommands
+	recordHandlers map[string]RecordHandler // by kind
 
 	// These slices are indexed by command ID (cmdtable.Row.ID).
 	handlers        []command.Handler
@@ -169,6 +170,8 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 
 		largeResult: largeResultCommands(),
 		Changes:     changelog.New(space, cfg.ReplBacklogSize),
+
+		recordHandlers: map[string]RecordHandler{},
 
 		Shared: command.NewShared(),
 	}

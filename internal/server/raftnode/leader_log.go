@@ -64,8 +64,7 @@ func (l *leaderLog) expect(term uint64) *tenure {
 func (l *leaderLog) End() int64 { return l.end.Load() }
 
 // Append implements changelog.Committer. Raft needs mu for each heartbeat, so a large write is copied without it.
-func (l *leaderLog) Append(units []byte) (offset int64) {
-	offset = l.group.changes.Stream.Append(units)
+func (l *leaderLog) Append(units []byte, offset int64) {
 	var large []byte
 	if len(units) >= fullBatchSize {
 		large = concat(slices.Collect(slices.Chunk(units, fullBatchSize)))
@@ -85,7 +84,6 @@ func (l *leaderLog) Append(units []byte) (offset int64) {
 	if b.Mark-t.committed.Load() > maxUncommitted {
 		l.group.engine.Conditions.Set(engine.LogFull, true)
 	}
-	return offset
 }
 
 // concat joins slices. Copying a huge slice in one piece could not be preempted, so a garbage collection that begins

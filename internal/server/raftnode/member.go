@@ -53,7 +53,8 @@ func (m *member) start(hasData bool) error {
 	node, err := raftgroup.New(raftgroup.Config{
 		ID: m.identity.ID, Addresses: g.seeds, ElectionTimeout: g.timeout,
 		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MaxEntrySize: maxEntrySize,
-		MayFound: m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
+		MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
+		MayFound:  m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
 	}, m.wal, m)
 	if err != nil {
 		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.path, err)

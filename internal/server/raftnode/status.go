@@ -73,7 +73,7 @@ func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
 		c.BulkString(name)
 		c.Int(value)
 	}
-	c.Map(15)
+	c.Map(16)
 	text("group", g.cfg.RaftGroup)
 	text("id", formatID(s.ID))
 	text("address", clientAddress(s.Address))
@@ -86,6 +86,7 @@ func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
 	number("last-index", int64(s.LastIndex))
 	number("snapshot-index", int64(s.SnapshotIndex))
 	number("offset", s.Offset)
+	number("log-format", int64(s.Format))
 	number("quorum", infotext.Flag(s.HasQuorum))
 	text("problem", g.problem())
 	c.BulkString("members")
@@ -132,6 +133,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_snapshot_index", int64(s.SnapshotIndex))
 	i.Num("raft_max_follower_lag", maxLag)
 	i.Num("raft_uncommitted_bytes", g.leaderLog.uncommitted())
+	i.Num("raft_log_format", int64(s.Format))
 	i.Num("raft_log_bytes", logBytes)
 	i.Word("raft_log_write_status", infotext.OkOrErr(g.diskError.Load() == nil))
 }

@@ -1,0 +1,49 @@
+package raftgroup
+
+import (
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"vermilion/internal/base/logfile"
+)
+
+// The formats of the log. A server that adds to what a leader may log must add a format, and use the additions only
+// once State.Format allows them. The leader raises the format as soon as all nodes support a newer one.
+const (
+	// FormatWrites is the first format, which holds only the replication stream.
+	FormatWrites = 1
+	// FormatGroupState adds users, settings and scripts, and the digests with which the nodes verify their data.
+	FormatGroupState = 2
+
+	// Format is the newest format that this server can apply.
+	Format = FormatGroupState
+)
+
+// offeredFormat returns the newest format to which this node agrees.
+func (n *Node) offeredFormat() int { return max(n.cfg.MaxFormat, n.membership.Format) }
+
+// commonFormat returns the newest format to which all the given nodes agree. A node that is not reachable agrees only
+// to the current one, because it may come back with any version of the server.
+func (n *Node) commonFormat(members []Member) int {
+	format := n.offeredFormat()
+	for _, member := range members {
+		if p := n.peerByID(member.ID); p != nil {
+			format = min(format, p.Format)
+		} else if member.ID != n.cfg.ID {
+			format = 0
+		}
+	}
+	return max(format, n.membership.Format, FormatWrites)
+}
+
+// raiseFormat proposes a newer format, if the group is complete and all its nodes agree to one.
+func (n *Node) raiseFormat() {
+	next := n.membership
+	next.Format = n.commonFormat(next.Members)
+	isVacant := func(address string) bool { return next.voterAt(address) == 0 }
+	if next.Format > n.membership.Format && !slices.ContainsFunc(next.Addresses, isVacant) {
+		n.host.Logf(logfile.Notice, "All nodes of the Raft group support log format %d. Switching to it.", next.Format)
+		n.proposeChange(pb.ConfChangeUpdateNode, 0, next)
+	}
+}
