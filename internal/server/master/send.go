@@ -127,13 +127,14 @@ func (r *Replica) UnexpectedReply(c *command.Ctx) {
 	r.Kill(engine.ErrKilled)
 }
 
-// fullResync sends a replica the replication ID and offset of its snapshot.
+// fullResync sends a replica the replication ID and offset of its snapshot. The gate must be held exclusively.
 func (r *Replica) fullResync(id string, offset int64) {
 	r.State, r.snapshotOffset = snapshotRunning, offset
 	switch {
 	case !r.legacySync:
 		r.WriteAsync(fmt.Sprintf("+FULLRESYNC %s %d\r\n", id, offset))
-	case r.rdbChannel: // Valkey's format. The database is always 0, because the stream selects one anyway.
-		r.WriteAsync(fmt.Sprintf("$ENDOFF:%d %s 0 %d\r\n", offset, id, r.ID))
+	case r.rdbChannel: // Valkey's format
+		at, _ := r.master.changes.Position() // on a replica, the stream continues without a SELECT
+		r.WriteAsync(fmt.Sprintf("$ENDOFF:%d %s %d %d\r\n", offset, id, at.DB, r.ID))
 	}
 }
