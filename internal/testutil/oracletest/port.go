@@ -35,16 +35,24 @@ func FreePort() (int, error) {
 			}
 			first := lowestPort + portBlock*blocks[0]
 			blocks = blocks[1:]
-			if l, err := listen(first); err == nil {
+			if l, err := net.Listen("tcp", fmt.Sprint(":", first)); err == nil {
 				ports.owned = append(ports.owned, l)
 				ports.next, ports.end = first+1, first+portBlock
 			}
 		}
-		if l, err := listen(ports.next); err == nil {
+		if !hasListener(ports.next) {
 			ports.next++
-			return ports.next - 1, l.Close()
+			return ports.next - 1, nil
 		}
 	}
 }
 
-func listen(port int) (net.Listener, error) { return net.Listen("tcp", fmt.Sprint(":", port)) }
+// hasListener probes a port by connecting to it. Listening on it would keep it busy for a moment after Close, if a
+// parallel test starts a process that inherits the socket until its exec.
+func hasListener(port int) bool {
+	conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}

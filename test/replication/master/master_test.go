@@ -41,9 +41,11 @@ func sameData(t *testing.T, a, b *oracle.Client) {
 		return b.Info(t, "role") == "master" || (b.Info(t, "master_link_status") == "up" &&
 			b.Info(t, "slave_repl_offset") == a.Info(t, "master_repl_offset"))
 	})
-	const limit = time.Minute
-	for start := time.Now(); a.Digest(t) != b.Digest(t); time.Sleep(20 * time.Millisecond) {
-		if time.Since(start) > limit {
+	// Reading the data can evict keys, so one comparison proves nothing, however long it takes.
+	const limit, minAttempts = time.Minute, 5
+	for start, attempts := time.Now(), 1; a.Digest(t) != b.Digest(t); attempts++ {
+		time.Sleep(20 * time.Millisecond)
+		if attempts >= minAttempts && time.Since(start) > limit {
 			t.Errorf("the data still differs:\n%s", strings.Join(differences(t, a, b), "\n"))
 			return
 		}
