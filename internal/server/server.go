@@ -112,6 +112,10 @@ func (srv *Server) chooseDurability() {
 		srv.Changes.Committer = g.Committer()
 		srv.masterRole.TakeOver = g.TakeOver
 		srv.masterRole.CountFollowers = g.CountFollowers
+		srv.HoldReplies(true) // reads the end of the log, so the Committer must be set
+		if !srv.Cfg.RaftLeaseReads {
+			srv.HoldEveryReply()
+		}
 		return
 	}
 	srv.Hooks.DurableLog = srv.persist

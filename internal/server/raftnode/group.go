@@ -112,10 +112,6 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	e.Changes.SetResumable(true)
 	e.Conditions.Set(engine.DataUnconfirmed, true)
 	e.Become(engine.Role{IsReplica: true})
-	e.HoldReplies(true)
-	if !e.Cfg.RaftLeaseReads {
-		e.HoldEveryReply()
-	}
 	g.Discovery = discovery.New(e, g.broker, g.topology)
 	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()

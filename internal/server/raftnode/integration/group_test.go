@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
@@ -183,4 +184,18 @@ func TestMinorityRefusesWrites(t *testing.T) {
 		t.Error("one node of three has acknowledged a write")
 	}
 	eventually(t, "-MASTERDOWN The Raft group 'test' has no leader", func() string { return try(last, "set k v") })
+}
+
+// A reply with the offset 0 waits for nothing, so a deposed leader would say that a key does not exist.
+func TestReadOfAnUnwrittenKeyWaitsForTheLease(t *testing.T) {
+	g := startGroup(t)
+	eventually(t, "waits: true", func() string {
+		space := g.leader().Space
+		w := space.NewWorker()
+		w.Enter()
+		defer w.Leave()
+		w.Lock(space.DB(0), []keyspace.Key{space.Key([]byte("missing"))})
+		w.Unlock()
+		return fmt.Sprint("waits: ", w.TakeDependency() != 0)
+	})
 }
