@@ -25,6 +25,8 @@ var raftRows = []*Row{
 		Since: "8.8.0", Summary: "Describe this node and the members of its group", Complexity: "O(N), N nodes"},
 	{Name: "raft|transfer", Arity: -2, Syntax: "[address]", Flags: raftFlags | Admin | NoMulti,
 		Since: "8.8.0", Summary: "Transfer the leadership to another node", Complexity: "O(1)"},
+	{Name: "raft|verify", Arity: 2, Flags: raftFlags | Admin | NoMulti, Tips: "nondeterministic_output",
+		Since: "8.8.0", Summary: "Compare the data of all nodes with that of the leader", Complexity: "O(N), N keys"},
 }
 
 // GroupTable returns the commands of a node in a Raft group: those of ServerTable, RAFT, and the subcommands of

@@ -30,6 +30,7 @@ func (c *Config) raftParams() []*Param {
 		memory("raft-snapshot-log-size", flags, &c.RaftSnapshotLogSize, 16<<10, math.MaxInt64, 64<<20),
 		integer("raft-max-log-format", flags, &c.RaftMaxLogFormat, 1, anyLogFormat, anyLogFormat),
 		yesNo("raft-lease-reads", flags, &c.RaftLeaseReads, true),
+		integer("raft-verify-interval", Extra, &c.RaftVerifyInterval, 0, math.MaxInt32, 6*60*60),
 	}
 }
 

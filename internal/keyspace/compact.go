@@ -72,9 +72,11 @@ func (s *Space) CompactUrgently(w *Worker, budget time.Duration) (more bool) {
 	return more
 }
 
-// hasIncrementalReader reports whether a snapshot or a Copier is active. Both read values in several steps, so values
-// must not move in the meantime.
-func (s *Space) hasIncrementalReader() bool { return s.snapshot != nil || s.copier != nil }
+// hasIncrementalReader reports whether a snapshot, a Copier or a FrozenValue is active. They read values in several
+// steps, so values must not move in the meantime. The caller must hold the lock of the shard in question.
+func (s *Space) hasIncrementalReader() bool {
+	return s.snapshot != nil || s.copier != nil || s.frozenValues.Load() != 0
+}
 
 // beginCompacting advances to the next shard, starts a scan if the shard is fragmented, and reports whether it did.
 func (s *Space) beginCompacting(w *Worker) bool {

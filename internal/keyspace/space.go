@@ -63,12 +63,14 @@ type Space struct {
 	// the value of every entry's snapshot bit, except in entries that a running snapshot has yet to capture
 	snapshotBit bool
 	copier      *Copier // may be nil; written with the gate held exclusively
-	lazy        lazyFreer
-	retired     atomic.Int64 // see RetiredMemory
-	compaction  compaction   // used only by the goroutine that calls Compact
-	lfu         bool
-	lrm         bool       // the policy is "least recently modified", so reads do not update access clocks
-	hash        table.Hash // hashes an entry's key, for resizing tables
+	// the number of FrozenValues that have not been released
+	frozenValues atomic.Int32
+	lazy         lazyFreer
+	retired      atomic.Int64 // see RetiredMemory
+	compaction   compaction   // used only by the goroutine that calls Compact
+	lfu          bool
+	lrm          bool       // the policy is "least recently modified", so reads do not update access clocks
+	hash         table.Hash // hashes an entry's key, for resizing tables
 
 	// Hidden, if not nil, reports whether a slot's keys are invisible, because they are still being imported or are
 	// left over from a migration. Commands that list or count keys skip such slots. It is written with the gate held

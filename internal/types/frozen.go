@@ -33,6 +33,8 @@ type Frozen struct {
 	owned      bool  // the snapshot owns the value and must free it
 	retired    int   // what the owned value still contributes to Arena.Retired, in bytes
 
+	interrupted bool // see Interrupt
+
 	key      []byte
 	expiry   int64 // key expiry in Unix ms, or -1
 	clock    uint32
@@ -129,7 +131,12 @@ func stateOf(a *arena.Arena) *arenaState {
 // Freeze returns a copy-on-write view of e's value, which must be large (see ReadCost). Freezing a hash, set or sorted
 // set takes constant time. Freezing a list or stream takes a few nanoseconds per listpack. A stream also takes slightly
 // longer than that for each consumer. The caller must call Step or Cancel repeatedly until the call reports completion.
+//
+// A value has at most one view, so Freeze interrupts any earlier one.
 func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
+	if IsFrozen(a, e) {
+		frozenOf(a, e).Interrupt()
+	}
 	f := &Frozen{a: a, value: Detach(e), enc: e.Encoding(), key: bytes.Clone(e.Key()), expiry: -1, clock: e.Clock()}
 	f.nextExpiry, _ = NextExpiry(a, e)
 	f.features = FeaturesOf(a, e)
@@ -147,6 +154,18 @@ func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
 	e.SetFrozen(true)
 	return f
 }
+
+// IsFrozen reports whether e's value has a copy-on-write view.
+func IsFrozen(a *arena.Arena, e entry.Entry) bool { return e.Frozen() && frozenOf(a, e) != nil }
+
+// Interrupt makes the rest of the value unreadable. The reader must then call Cancel instead of Step.
+func (f *Frozen) Interrupt() {
+	f.interrupted = true
+	f.unregister()
+}
+
+// Interrupted reports whether Interrupt or Abandon has been called.
+func (f *Frozen) Interrupted() bool { return f.interrupted }
 
 // frozenOf returns the Frozen for e, whose frozen flag is set. If the snapshot has finished, frozenOf clears the flag
 // and returns nil.
@@ -236,6 +255,7 @@ func (f *Frozen) freeStep(limit int) (done bool) {
 
 // Abandon stops reading a value whose arena is about to be released. It returns at once, without freeing the value.
 func (f *Frozen) Abandon() {
+	f.interrupted = true
 	f.releaseLong()
 	if o, ok := f.reader.(frozenObject); ok {
 		o.snapshot.Close()

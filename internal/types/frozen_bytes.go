@@ -2,6 +2,7 @@ package types
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"sync"
 
@@ -73,11 +74,17 @@ type frozenContent struct {
 	arenaLock sync.Locker
 }
 
+var errInterrupted = errors.New("the reading of a frozen value has been interrupted")
+
 // ReadAt implements io.ReaderAt for a range that lies within the value. It holds the lock for one chunk at a time.
 func (c frozenContent) ReadAt(p []byte, offset int64) (n int, err error) {
 	for n < len(p) {
 		at := int(offset) + n
 		c.arenaLock.Lock()
+		if c.f.interrupted {
+			c.arenaLock.Unlock()
+			return n, errInterrupted
+		}
 		b, isPreserved := c.chunks.preserved[at/chunkSize]
 		if !isPreserved {
 			b = c.f.chunk(at / chunkSize)

@@ -63,7 +63,16 @@ func (f *vectorHeader) saveHeader(to object.Writer) {
 	}
 }
 
+// VectorWriter is an object.Writer that receives the elements of a vector set without the graph, in unspecified order.
+type VectorWriter interface {
+	VectorElement(name, attributes, vector []byte, norm, scale float32)
+}
+
 func (f *vectorHeader) saveElement(to object.Writer, name, attributes []byte, n *hnsw.SavedNode) {
+	if w, ok := to.(VectorWriter); ok {
+		w.VectorElement(name, attributes, n.Vector, n.Norm, n.Scale)
+		return
+	}
 	to.Text(name)
 	if f.attributes {
 		to.Text(attributes)

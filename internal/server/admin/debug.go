@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/command/debug"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/netpoll"
+	"vermilion/internal/persist/digest"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/storage/table"
 )
@@ -50,6 +51,7 @@ func (a *Admin) debugCommands() []debugSubcommand {
 			}
 		}},
 		{"digest", 0, 0, requireData(withoutSession(debug.Digest))},
+		{"digest-state", 0, -1, requireData(debugDigestState)},
 		{"digest-value", 0, -1, requireData(withoutSession(debug.DigestValue))},
 		{"drop-cluster-packet-filter", 1, 1, a.membership.DebugDropPackets},
 		{"error", 1, 1, withoutSession(debug.Error)},
@@ -151,7 +153,11 @@ func debugHelp(_ *engine.Session, c *command.Ctx) {
 		"Set how long the replication stream is kept for a replica that has received its snapshot but has not"+
 			" yet requested the stream.",
 		"DIGEST", "Return an order-independent checksum of the data set.",
+		"DIGEST-STATE [<key> ...]",
+		"Return the checksum that the nodes of a Raft group compare, of the data set or of each given key.",
 		"DIGEST-VALUE <key> [<key> ...]", "Return a checksum of each given key's value.",
+		"DIVERGE <key> [<value>]",
+		"In a Raft group, set or delete a key on this node alone, so that its data differs from the others'.",
 		"DROP-CLUSTER-PACKET-FILTER <packet-type>",
 		"Drop cluster bus packets of the given type number; -1 drops none and -2 drops all.",
 		"ERROR <string>", "Reply with the given error.",
@@ -193,6 +199,18 @@ func debugHelp(_ *engine.Session, c *command.Ctx) {
 		"Serve clients on all event loops (1) or only on the first (0), until the load balancer changes this.",
 		"STRUCTSIZE", "Return the sizes of some internal structures.",
 		"SYNC-COUNTS", "Return how often the threads have synchronized with each other.")
+}
+
+// debugDigestState implements DEBUG DIGEST-STATE [key ...]. The digest of a missing key is all zeros.
+func debugDigestState(s *engine.Session, c *command.Ctx) {
+	if len(c.Args) == 2 {
+		c.Status(digest.OfDataset(c.W, s.Loop.Engine.Hooks.Sections.Commands()).String())
+		return
+	}
+	c.Array(len(c.Args) - 2)
+	for _, name := range c.Args[2:] {
+		c.Status(digest.OfKey(c.DB, c.W.Space().Key(name)).String())
+	}
 }
 
 // debugSyncCounts implements DEBUG SYNC-COUNTS. CONFIG RESETSTAT resets all counts except gate-closures.

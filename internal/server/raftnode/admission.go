@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
 )
@@ -67,13 +68,32 @@ func (g *Group) refuseLocalChanges() {
 	}
 	g.engine.Wrap("debug", func(debug engine.Handler) engine.Handler {
 		return func(s *engine.Session, c *command.Ctx) {
-			if slices.ContainsFunc(localDebugCommands, func(name string) bool { return c.Is(1, name) }) {
+			switch {
+			case slices.ContainsFunc(localDebugCommands, func(name string) bool { return c.Is(1, name) }):
 				refuseInGroup(c, "This DEBUG subcommand", "it would change one node alone")
-			} else {
+			case c.Is(1, "diverge") && (len(c.Args) == 3 || len(c.Args) == 4):
+				g.debugDiverge(c)
+			default:
 				debug(s, c)
 			}
 		}
 	})
+}
+
+// debugDiverge implements DEBUG DIVERGE key [value], which sets or deletes a key without logging it.
+func (g *Group) debugDiverge(c *command.Ctx) {
+	if g.engine.Loading() {
+		c.Error(engine.ErrLoading)
+		return
+	}
+	k := g.space.Key(c.Args[2])
+	if len(c.Args) == 4 {
+		c.DB.SetString(c.W, k, c.Args[3], keyspace.NoExpiry)
+	} else {
+		c.DB.Delete(c.W, k, false)
+	}
+	c.DB.Modified(c.W, k)
+	c.OK()
 }
 
 // TakeOver implements master.Master.TakeOver. It always refuses.
