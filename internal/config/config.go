@@ -231,6 +231,7 @@ type Config struct {
 	ArraySparseKmax                  int       // maximum elements of a sparse slice
 	ArraySparseKmin                  int       // elements below which a dense slice becomes sparse
 	BitmapDefaultRoaring             bool      // new bitmaps are compressed
+	ClockOffset                      int       // seconds added to the system clock, for tests
 	ShardMaxSize                     int64     // maximum bytes of data in a shard; see package keyspace
 	VsetForceSingleThreadedExecution bool      // vector sets use one thread only
 	BfErrorRate                      float64   // default error rate of a Bloom filter

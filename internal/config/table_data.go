@@ -64,6 +64,7 @@ func (c *Config) encodingsParams() []*Param {
 		unsigned("array-slice-size", RedisOnly, &c.ArraySliceSize, 256, 65536, 4096).check(checkArraySliceSize),
 		unsigned("array-sparse-kmax", RedisOnly, &c.ArraySparseKmax, 0, 256, 10).check(c.checkArraySparseKmax),
 		unsigned("array-sparse-kmin", RedisOnly, &c.ArraySparseKmin, 0, 256, 5).check(c.checkArraySparseKmin),
+		integer("clock-offset", Extra|Hidden|Immutable, &c.ClockOffset, -1e9, 1e9, 0),
 		memory("shard-max-size", Extra|Hidden|Immutable, &c.ShardMaxSize, 16<<20, 512<<30, 32<<30),
 		yesNo("bitmap-default-roaring", Extra, &c.BitmapDefaultRoaring, false),
 		yesNo("vset-force-single-threaded-execution", RedisOnly, &c.VsetForceSingleThreadedExecution, false),

@@ -47,9 +47,9 @@ type clock struct {
 // measured for this long.
 const calibrationNs = int64(500 * time.Millisecond)
 
-func newClock() clock {
+func newClock(offset time.Duration) clock {
 	now := time.Now()
-	k := clock{base: now, syncedWall: now.UnixNano()}
+	k := clock{base: now, syncedWall: now.Add(offset).UnixNano(), offset: offset}
 	k.firstCount = ticks.Read()
 	return k
 }

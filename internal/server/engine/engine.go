@@ -156,6 +156,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
+	space.SetClockOffset(time.Duration(cfg.ClockOffset) * time.Second)
 	table := CommandsFor(cfg)
 	e = &Engine{
 		Cfg: cfg, Log: log, Space: space, FS: fsys.OS, Commands: table, builtin: table,

@@ -171,7 +171,7 @@ func newLoop(s *Engine) *Loop {
 
 		sessionsByID: map[int64]*Session{},
 	}
-	l.Clock = newClock()
+	l.Clock = newClock(e.Space.ClockOffset())
 	l.mailWakeup = l.onMailWakeup
 	l.Ctx.W = l.Worker
 	l.Ctx.Cfg = s.Cfg
