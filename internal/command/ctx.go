@@ -45,6 +45,8 @@ type Ctx struct {
 	InScript bool // the command comes from a script
 	MustObey bool // the command comes from the master or the AOF, so no size limits apply
 	Migrated bool // set together with MustObey if the command comes from the source node of a slot migration
+	// FromRaftLog is set together with MustObey if the command comes from the Raft log; see replay.go.
+	FromRaftLog bool
 
 	// ReplyMax is the client's output buffer limit, expressed as a maximum length of the reply buffer Buf. It is 0 if
 	// there is no limit. See replyOverLimit.
@@ -127,12 +129,6 @@ func (c *Ctx) Reset() {
 	c.projected = nil
 	c.Suspension.For, c.Suspension.RetryAt = 0, 0
 }
-
-// Now returns the Unix time in milliseconds. It does not change during a command.
-func (c *Ctx) Now() int64 { return c.W.Now }
-
-// likeValkey reports whether to reply as Valkey does where Valkey and Redis differ.
-func (c *Ctx) likeValkey() bool { return c.Cfg.Compatibility == config.ValkeyCompatible }
 
 // Bulk replies with b as a bulk string. If b is large and points into the keyspace, the reply may be zero-copy.
 func (c *Ctx) Bulk(b []byte) {

@@ -17,5 +17,5 @@
 //
 // Handlers have no access to sockets, files or the clock. They get the time from c.Now and random numbers from c.W.Rng.
 // The same handler can therefore run for a client, inside MULTI, in a script, for the replication stream and during AOF
-// loading.
+// loading. replay.go has the rules that make a replayed command have the same effect on every server.
 package command

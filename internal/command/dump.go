@@ -126,8 +126,7 @@ func restore(c *Ctx) {
 	case expiry != 0 && !o.absolute:
 		expiry += c.Now()
 	}
-	fromRaftLog := c.MustObey && c.Cfg.RaftGroup != "" // the leader has accepted the payload
-	value, version, err := rdb.VerifyPayload(c.Args[3], c.Payloads.SkipChecksum || fromRaftLog)
+	value, version, err := rdb.VerifyPayload(c.Args[3], c.SkipsChecksum())
 	if err != nil {
 		c.Error(errPayload)
 		return

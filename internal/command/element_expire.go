@@ -73,7 +73,7 @@ func elementExpiryArg(c *Ctx, i int, baseMs, unitMs int64) (ms int64, ok bool) {
 	case n >= 0 && c.MustObey:
 		// A Valkey master may send a time beyond elementExpiryMax. Its commands must not fail, so clamp the time.
 		return min(max(min(n, elementExpiryMax/unitMs)*unitMs+baseMs, 1), elementExpiryMax), true
-	case n < 0 && c.Cfg.Compatibility != config.ValkeyCompatible:
+	case n < 0 && !c.likeValkey():
 		c.Error("ERR invalid expire time, must be >= 0")
 		return 0, false
 	case n < 0 || n > elementExpiryMax/unitMs || n*unitMs > elementExpiryMax-baseMs:
@@ -142,7 +142,7 @@ func (k *elementKind) expireArgs(c *Ctx) (cond expireOptions, el elementArgs, ok
 	switch {
 	case el.keywordIndex == 0:
 		c.Error("ERR missing " + k.keyword + " argument")
-	case conditions > 1:
+	case conditions > 1 && !c.MustObey: // Valkey allows XX with GT or LT
 		c.Error("ERR Multiple condition flags specified")
 	default:
 		return cond, el, true
@@ -207,12 +207,25 @@ func (k *elementKind) setExpiry(c *Ctx, baseMs, unitMs int64) {
 		c.Int(w.setExpiry(name, ms, cond))
 	}
 	w.finish()
-	if len(w.updated) == 0 || !c.Propagating() || (baseMs == 0 && unitMs == 1 && len(w.updated) == len(el.names)) {
+	if len(w.updated) == 0 || !c.Propagating() {
 		return
 	}
-	argv := append([][]byte{k.expireAt, c.Args[1], intText(ms)}, c.Args[3:el.keywordIndex+1]...)
-	argv = append(append(argv, intText(int64(len(w.updated)))), w.updated...)
-	c.Rewrite(append(argv, c.Args[el.keywordIndex+2+len(el.names):]...)...)
+	// Redis and Valkey agree only on a single condition before the elements. The conditions are known to hold.
+	portable := el.keywordIndex <= 4 && c.endsWith(el.names)
+	if portable && baseMs == 0 && unitMs == 1 && len(w.updated) == len(el.names) {
+		return
+	}
+	argv := [][]byte{k.expireAt, c.Args[1], intText(ms)}
+	if portable {
+		argv = append(argv, c.Args[3:el.keywordIndex]...)
+	}
+	argv = append(argv, c.Args[el.keywordIndex], intText(int64(len(w.updated))))
+	c.Rewrite(append(argv, w.updated...)...)
+}
+
+// endsWith reports whether args, a nonempty part of c.Args, includes the last argument.
+func (c *Ctx) endsWith(args [][]byte) bool {
+	return &args[len(args)-1] == &c.Args[len(c.Args)-1]
 }
 
 // elementChange accumulates the expiry changes that one command makes to the elements of c.Keys[0].

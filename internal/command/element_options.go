@@ -37,8 +37,9 @@ func (k *elementKind) parseOptions(c *Ctx, argsPerElement int, forbidden ttlOpti
 				return o, false
 			}
 			i += 1 + len(o.elements)
+		case c.MustObey && (c.Is(i, "nx") || c.Is(i, "xx")): // Valkey's conditions, which have held on the master
 		case setsElements && (isWord(c.Args[i], k.nx) || isWord(c.Args[i], k.xx)):
-			if o.allNew || o.allExist {
+			if (o.allNew || o.allExist) && !c.MustObey { // Valkey allows an option to be repeated
 				c.Error("ERR Only one of " + k.xx + " or " + k.nx + " arguments can be specified")
 				return o, false
 			}
@@ -47,7 +48,7 @@ func (k *elementKind) parseOptions(c *Ctx, argsPerElement int, forbidden ttlOpti
 		case ttl == ttlDefault || ttl == forbidden:
 			c.unknownArgument(i)
 			return o, false
-		case o.ttl != ttlDefault:
+		case o.ttl != ttlDefault && !c.MustObey:
 			last := "PERSIST"
 			if setsElements {
 				last = "KEEPTTL"

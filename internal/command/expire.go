@@ -64,7 +64,7 @@ func (c *Ctx) isPast(ms int64) bool {
 // deletePast deletes c.Keys[0], to which the command has given an expiry in the past. Like Redis, it publishes a "del"
 // keyspace event. In Valkey compatibility mode, it publishes an "expired" event instead.
 func deletePast(c *Ctx, lazy bool) {
-	if c.Cfg.Compatibility == config.RedisCompatible {
+	if !c.likeValkey() {
 		deleteString(c, lazy)
 	} else if deleteWithEvent(c, c.Cfg.LazyfreeLazyExpire, config.NotifyExpired, "expired") {
 		c.W.Stats.Expired++

@@ -144,6 +144,12 @@ func move(c *Ctx) {
 			c.Int(0)
 			return
 		}
+		if replace { // Redis lacks the option
+			if oldType != entry.NumTypes {
+				c.W.Log(db.Index, delWord, k.Name)
+			}
+			c.Rewrite(c.Args[:3]...)
+		}
 		c.transfer(k, db, k, "move_from", "move_to")
 		c.notifyOverwritten(db, k, oldType, db.Peek(k).Type())
 		c.Int(1)

@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"vermilion/internal/base/geohash"
+	"vermilion/internal/base/num"
 	"vermilion/internal/types"
 )
 
@@ -390,13 +391,15 @@ func (q *geoQuery) reply(c *Ctx, members []geoHit) {
 }
 
 // store saves the members as a sorted set. The destination is the first key for GEOSEARCHSTORE and the last key for
-// GEORADIUS.
+// GEORADIUS. The result is propagated instead of the command, because the last digit of a distance depends on the CPU,
+// and because Redis lacks BYPOLYGON.
 func (q *geoQuery) store(c *Ctx, members []geoHit) {
 	destination, event := len(c.Keys)-1, "georadiusstore"
 	if q.isGeosearch {
 		destination, event = 0, "geosearchstore"
 	}
 	result := types.NewTempZSet(c.DB.Arena(c.Keys[destination]))
+	var pairs [][]byte
 	for i := range members {
 		m := &members[i]
 		score := m.score
@@ -404,8 +407,12 @@ func (q *geoQuery) store(c *Ctx, members []geoHit) {
 			score = geohash.Distance(q.area.Center, m.point()) / q.unit
 		}
 		result.Append(q.names[m.from:m.to], score)
+		if c.Propagating() {
+			pairs = append(pairs, num.AppendDouble(nil, score), q.names[m.from:m.to])
+		}
 	}
 	storeZSet(c, destination, &result, event)
+	c.rewriteAsValue(c.Keys[destination], zaddWord, pairs)
 	// The dirty counter must grow by one per stored member. storeZSet has already added 1.
 	c.W.Dirty += int64(max(len(members)-1, 0))
 }

@@ -158,16 +158,31 @@ func hsetex(c *Ctx) {
 	}
 	names := c.namesOf(o.elements)
 	c.fieldsChanged("hset", len(o.elements)/2, names)
-	if !o.ttl.timed() {
+	if o.ttl.timed() {
+		c.W.NotifyElements(config.NotifyHash, hashFields.expire, c.DB, c.Keys[0].Name, names)
+	}
+	if c.Propagating() {
+		o.rewriteHsetex(c)
+	}
+}
+
+// rewriteHsetex propagates HSETEX with an absolute time, and in a form that both Redis and Valkey accept.
+func (o *elementOptions) rewriteHsetex(c *Ctx) {
+	if !hashFields.usesValkeySyntax(c) && c.endsWith(o.elements) {
+		if o.ttl.timed() {
+			o.propagateAbsolute(c)
+		}
 		return
 	}
-	c.W.NotifyElements(config.NotifyHash, hashFields.expire, c.DB, c.Keys[0].Name, names)
-	if !hashFields.usesValkeySyntax(c) {
-		o.propagateAbsolute(c)
-	} else if c.Propagating() { // propagate without the conditions (NX, XX, FNX, FXX), which are known to hold
-		argv := [][]byte{c.Args[0], c.Args[1], pxatWord, intText(o.ms)}
-		c.Rewrite(append(argv, c.Args[len(c.Args)-len(o.elements)-2:]...)...)
+	argv := [][]byte{c.Args[0], c.Args[1]} // the conditions (NX, XX, FNX, FXX) are known to hold
+	switch {
+	case o.ttl.timed():
+		argv = append(argv, pxatWord, intText(o.ms))
+	case o.ttl == ttlKeep:
+		argv = append(argv, keepttlWord)
 	}
+	argv = append(argv, fieldsWord, intText(int64(len(o.elements)/2)))
+	c.Rewrite(append(argv, o.elements...)...)
 }
 
 // fieldConditionHolds reports whether the FNX or FXX condition holds for the hash in e, which may be nil.

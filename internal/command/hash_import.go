@@ -104,14 +104,15 @@ func himportSet(c *Ctx) {
 	for i := 0; i < len(pairs); i += 2 {
 		h.Set(pairs[i], pairs[i+1], limits)
 	}
-	if c.Propagating() {
-		if !old.IsNil() {
-			c.Rewrite(delWord, c.Args[2])
-		}
-		c.Rewrite(append([][]byte{hsetWord, c.Args[2]}, pairs...)...)
-	}
 	enc, root := h.Take()
 	c.DB.Put(c.W, c.Keys[0], entry.Hash, enc, root)
+	switch {
+	case !c.Propagating():
+	case old.IsNil():
+		c.Rewrite(append([][]byte{hsetWord, c.Args[2]}, pairs...)...)
+	default:
+		c.rewriteAsValue(c.Keys[0], hsetWord, pairs)
+	}
 	c.Changed(0, config.NotifyHash, "hset", len(values))
 	c.OK()
 }

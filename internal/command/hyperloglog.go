@@ -1,6 +1,8 @@
 package command
 
 import (
+	"bytes"
+
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
@@ -44,6 +46,8 @@ type hllEdit struct {
 	created bool
 	view    bool
 	copied  bool
+
+	replaysDifferently bool // the command would give another value with replaySparseMax
 }
 
 func (h *hllEdit) makeWritable() {
@@ -72,9 +76,32 @@ func editHLL(c *Ctx) (h hllEdit, ok bool) {
 	return hllEdit{value: b, view: true}, true
 }
 
+// apply changes the value with change, which must depend only on its arguments, and reports whether it succeeded. If
+// not, it replies with an error.
+func (h *hllEdit) apply(c *Ctx, change func(b []byte, sparseMax int) ([]byte, error)) (ok bool) {
+	h.makeWritable()
+	var replayed []byte
+	mayDiffer := c.sparseMax() != replaySparseMax && c.Propagating() && !h.replaysDifferently && !hll.Dense(h.value)
+	if mayDiffer {
+		replayed, _ = change(bytes.Clone(h.value), replaySparseMax) // after a failure, the result differs
+	}
+	var err error
+	if h.value, err = change(h.value, c.sparseMax()); err != nil {
+		c.Error(errCorruptHLL)
+		return false
+	}
+	if mayDiffer {
+		h.replaysDifferently = !bytes.Equal(replayed, h.value)
+	}
+	return true
+}
+
 // store invalidates the cached cardinality and writes a copied value back to c.Keys[0].
 func (h *hllEdit) store(c *Ctx) {
 	hll.InvalidateCache(h.value)
+	if h.replaysDifferently {
+		c.Rewrite(setWord, c.Keys[0].Name, h.value, keepttlWord)
+	}
 	if h.copied {
 		c.DB.SetRaw(c.W, c.Keys[0], h.value, entry.Raw, keyspace.KeepExpiry)
 	}
@@ -93,11 +120,11 @@ func pfadd(c *Ctx) {
 		if h.view && hll.Seen(h.value, element) {
 			continue
 		}
-		h.makeWritable()
 		var changed bool
-		var err error
-		if h.value, changed, err = hll.Add(h.value, element, c.Cfg.HllSparseMaxBytes); err != nil {
-			c.Error(errCorruptHLL)
+		if !h.apply(c, func(b []byte, sparseMax int) (out []byte, err error) {
+			out, changed, err = hll.Add(b, element, sparseMax)
+			return out, err
+		}) {
 			return
 		}
 		if changed {
@@ -172,7 +199,8 @@ func pfcount(c *Ctx) {
 // cacheCount stores the cardinality estimate in the HyperLogLog at c.Keys[0]. This modifies the value, so PFCOUNT is
 // then propagated like a write command.
 func cacheCount(c *Ctx, n uint64) {
-	if c.Cfg.RaftGroup != "" && !c.Propagating() && !c.MustObey { // a follower's value must stay that of the leader
+	isCopy := c.W.Space().ExpiryMode() != keyspace.ExpireDelete || (c.Cfg.RaftGroup != "" && !c.Propagating())
+	if isCopy && !c.MustObey { // the value on a replica or follower must stay equal to the original
 		return
 	}
 	e := c.DB.Write(c.W, c.Keys[0])
@@ -191,16 +219,14 @@ func pfmerge(c *Ctx) {
 	if !ok {
 		return
 	}
-	h.makeWritable()
-	var err error
-	if dense {
-		h.value, err = hll.ToDense(h.value)
-	}
-	if err == nil {
-		h.value, err = all.MergeInto(h.value, c.Cfg.HllSparseMaxBytes)
-	}
-	if err != nil {
-		c.Error(errCorruptHLL)
+	if !h.apply(c, func(b []byte, sparseMax int) (out []byte, err error) {
+		if dense {
+			if b, err = hll.ToDense(b); err != nil {
+				return nil, err
+			}
+		}
+		return all.MergeInto(b, sparseMax)
+	}) {
 		return
 	}
 	h.store(c)

@@ -1,8 +1,11 @@
 package command
 
 import (
+	"bytes"
+
 	"vermilion/internal/base/crc"
 	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 )
@@ -268,4 +271,19 @@ func storeSorted(c *Ctx, s *sorter, o *sortOptions, from, to int) {
 	c.DB.Put(c.W, c.Keys[1], entry.List, enc, root)
 	c.Changed(1, config.NotifyList, "sortstore", n)
 	c.Int(int64(n))
+	// The order of elements with equal weights depends on the hash seed and, in Redis, on the C library.
+	if o.by != nil && !o.unsorted && c.Propagating() {
+		c.rewriteAsList(c.Keys[1])
+	}
+}
+
+// rewriteAsList propagates the list at k instead of the command that has stored it.
+func (c *Ctx) rewriteAsList(k keyspace.Key) {
+	list := types.ListOf(c.DB.Arena(k), c.DB.Peek(k))
+	elements := make([][]byte, 0, list.Len())
+	it := list.From(0, types.Tail)
+	for it.Next() {
+		elements = append(elements, bytes.Clone(it.Bytes()))
+	}
+	c.rewriteAsValue(k, []byte("RPUSH"), elements)
 }

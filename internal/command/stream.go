@@ -82,8 +82,22 @@ func (c *Ctx) streamToChange(i int) (s types.Stream, ok bool) {
 func (c *Ctx) newStream(i int) types.Stream {
 	root := types.NewStream(c.DB.Arena(c.Keys[i]))
 	s := c.stream(i, c.DB.Add(c.W, c.Keys[i], entry.Stream, entry.Native, root))
-	s.SetIdempotency(types.IdempotencySettings{Seconds: c.Cfg.StreamIdmpDuration, Entries: c.Cfg.StreamIdmpMaxsize})
+	settings := c.streamSettings()
+	s.SetIdempotency(settings)
+	if settings != types.DefaultIdempotency {
+		c.logEmptyStream(c.Keys[i].Name, settings)
+	}
 	return s
+}
+
+// logEmptyStream propagates the creation of a stream with the given settings, ahead of the current command. XCFGSET
+// cannot follow that command instead, because it discards the record of an XADD with IDMP.
+func (c *Ctx) logEmptyStream(key []byte, settings types.IdempotencySettings) {
+	group := []byte("temporary")
+	c.W.Log(c.DB.Index, xgroupWord, []byte("CREATE"), key, group, zeroWord, []byte("MKSTREAM"))
+	c.W.Log(c.DB.Index, xgroupWord, []byte("DESTROY"), key, group)
+	c.W.Log(c.DB.Index, []byte("XCFGSET"), key, []byte("IDMP-DURATION"), intText(int64(settings.Seconds)),
+		[]byte("IDMP-MAXSIZE"), intText(int64(settings.Entries)))
 }
 
 // streamMetadataChanged publishes a keyspace event for the stream at c.Keys[i] and adds n to the dirty counter. Unlike

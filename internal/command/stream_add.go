@@ -11,7 +11,8 @@ import (
 type trimArgs struct {
 	types.StreamTrim
 	hasThreshold   bool
-	thresholdIndex int // argument index of the MAXLEN or MINID threshold
+	strategyIndex  int // argument index of MAXLEN or MINID
+	thresholdIndex int // argument index of their threshold
 	hasLimit       bool
 	noMkStream     bool           // NOMKSTREAM
 	hasRefPolicy   bool           // KEEPREF, DELREF or ACKED was given
@@ -75,6 +76,7 @@ func (c *Ctx) thresholdArg(o *trimArgs, i int) (last int, ok bool) {
 		return i, false
 	}
 	o.hasThreshold = true
+	o.strategyIndex = i
 	o.ByID = c.Is(i, "minid")
 	o.Approx = false
 	i++
@@ -128,23 +130,32 @@ func (o *trimArgs) trim(s types.Stream) (removed int64) {
 	return removed
 }
 
-// rewriteExact makes an approximate (~) trim deterministic for replicas. argv is a copy of the command's arguments.
-// rewriteExact replaces the threshold in argv with the exact threshold to which s was trimmed.
+// dependsOnPacks reports whether the result of the trim depends on how the entries are divided into packs, which
+// differs between servers. A trim with ACKED stops at the end of a pack, even if it has had to skip entries.
+func (o *trimArgs) dependsOnPacks() bool {
+	return o.Approx || (o.hasThreshold && !o.ByID && o.Refs == types.RequireAcked)
+}
+
+// rewriteExact makes such a trim deterministic for replicas. argv is a copy of the command's arguments. rewriteExact
+// replaces the threshold in argv with the exact threshold to which s was trimmed.
 //
 // The exact threshold is normally the stream's new length or first ID. With DELREF or ACKED, however, the trim may have
 // kept some entries and removed newer ones, so neither value shows how far the trim went. The threshold then becomes a
 // MINID just after the last removed entry.
 func (o *trimArgs) rewriteExact(argv [][]byte, s types.Stream) {
-	argv[o.thresholdIndex-1] = []byte("=")
-	switch {
-	case o.Refs != types.KeepRefs:
-		next, _ := o.lastTrimmed.Next()
-		argv[o.thresholdIndex-2], argv[o.thresholdIndex] = []byte("MINID"), idText(next)
-	case o.ByID:
-		argv[o.thresholdIndex] = idText(s.Start())
-	default:
-		argv[o.thresholdIndex] = num.AppendUint(nil, s.Info().Length)
+	if o.Approx {
+		argv[o.thresholdIndex-1] = []byte("=")
 	}
+	strategy, threshold := "MAXLEN", num.AppendUint(nil, s.Info().Length)
+	switch next, more := o.lastTrimmed.Next(); {
+	case !more: // the trim has gone through the whole stream
+		threshold = zeroWord
+	case o.Refs != types.KeepRefs:
+		strategy, threshold = "MINID", idText(next)
+	case o.ByID && s.Info().Length != 0:
+		strategy, threshold = "MINID", idText(s.Start())
+	}
+	argv[o.strategyIndex], argv[o.thresholdIndex] = []byte(strategy), threshold
 }
 
 // xadd implements XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO producer|IDMP producer iid] [MAXLEN|MINID
@@ -205,16 +216,16 @@ func xadd(c *Ctx) {
 	}
 	s.Append(id, pairs, types.StreamLimits{Bytes: c.Cfg.StreamNodeMaxBytes, Entries: c.Cfg.StreamNodeMaxEntries})
 	if iid != nil {
-		s.RecordIID(c.Args[o.producerIndex], iid, id, c.Now())
+		s.RecordIID(c.Args[o.producerIndex], iid, id)
 	}
 	c.replyID(id)
 	c.Changed(0, config.NotifyStream, "xadd", 1)
 	if o.hasThreshold && o.trim(s) > 0 {
 		c.streamMetadataChanged(0, "xtrim", 0)
 	}
-	if c.Propagating() && (!hasID || anySeq || o.Approx) {
+	if c.Propagating() && (!hasID || anySeq || o.dependsOnPacks()) {
 		argv := append([][]byte(nil), c.Args...)
-		if o.Approx {
+		if o.dependsOnPacks() {
 			o.rewriteExact(argv, s)
 		}
 		if !hasID || anySeq {
@@ -244,7 +255,7 @@ func xtrim(c *Ctx) {
 		return
 	}
 	c.Changed(0, config.NotifyStream, "xtrim", int(removed))
-	if c.Propagating() && o.Approx {
+	if c.Propagating() && o.dependsOnPacks() {
 		argv := append([][]byte(nil), c.Args...)
 		o.rewriteExact(argv, s)
 		c.Rewrite(argv...)

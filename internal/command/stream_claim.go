@@ -48,8 +48,8 @@ func (c *Ctx) parseClaimOptions(i int) (o claimOptions, ok bool) {
 		i++
 	}
 	// Replace a negative or future delivery time with the current time. It is not an error, because the client's clock
-	// may differ from the server's.
-	if o.deliveryTime < 0 || o.deliveryTime > c.Now() {
+	// may differ from the server's. A master's time is kept, because its clock may be ahead of this server's.
+	if o.deliveryTime < 0 || (o.deliveryTime > c.Now() && !c.MustObey) {
 		o.deliveryTime = c.Now()
 	}
 	return o, true
@@ -128,7 +128,7 @@ func (c *Ctx) claim(
 		count = incrDeliveryCount(count)
 	}
 	p = g.Deliver(id, consumer, o.deliveryTime, count)
-	consumer.SetActive(c.Now())
+	consumer.SetActive(c.accessTime())
 	if o.justID {
 		c.replyID(id)
 	} else {

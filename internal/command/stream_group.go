@@ -12,10 +12,10 @@ import (
 func (c *Ctx) consumer(i int, g types.Group, name []byte) (consumer types.Consumer, created bool) {
 	consumer = g.Consumer(name)
 	if !consumer.IsNil() {
-		consumer.SetSeen(c.Now())
+		consumer.SetSeen(c.accessTime())
 		return consumer, false
 	}
-	consumer = g.NewConsumer(name, c.Now())
+	consumer = g.NewConsumer(name, c.accessTime())
 	c.streamMetadataChanged(i, "xgroup-createconsumer", 1)
 	return consumer, true
 }

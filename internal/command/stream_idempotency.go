@@ -97,8 +97,8 @@ func xidmprecord(c *Ctx) {
 		return
 	}
 	switch recordedID, known := s.LookupIID(c.Args[2], c.Args[3], c.Now()); {
-	case !known:
-		s.RecordIID(c.Args[2], c.Args[3], id, c.Now())
+	case !known, c.MustObey: // an earlier record had expired on the master
+		s.RecordIID(c.Args[2], c.Args[3], id)
 		c.W.Dirty++
 	case recordedID != id:
 		c.Error("ERR IID already exists for this producer with a different stream ID")

@@ -274,7 +274,7 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 	case after != newEntries:
 		c.beginStreamReply(i)
 		first, _ := after.Next()
-		o.replyHistory(c, s, g, consumer, first)
+		o.replyHistory(c, i, s, g, consumer, first)
 		replied = true
 	default:
 		claimed, fresh := o.claimable(c, s, g), s.Info().Length > 0 && g.Last().Less(s.End())
@@ -299,7 +299,7 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 
 // replyHistory replies with the consumer's pending entries, starting at firstID, and increments their delivery counts.
 func (o *readArgs) replyHistory(
-	c *Ctx, s types.Stream, g types.Group, consumer types.Consumer, firstID types.StreamID,
+	c *Ctx, i int, s types.Stream, g types.Group, consumer types.Consumer, firstID types.StreamID,
 ) {
 	mark, n := c.Mark(), 0
 	it := consumer.PendingFrom(firstID)
@@ -307,7 +307,8 @@ func (o *readArgs) replyHistory(
 		o.sent++
 		if e := s.Range(it.ID(), it.ID(), false); e.Next() {
 			c.replyEntry(&e.Entry)
-			g.Deliver(it.ID(), consumer, c.Now(), incrDeliveryCount(it.Count()))
+			c.propagateClaim(i, g, g.Deliver(it.ID(), consumer, c.Now(), incrDeliveryCount(it.Count())), g.Last())
+			c.W.Dirty++
 		} else { // the entry has been deleted from the stream
 			c.Array(2)
 			c.replyID(it.ID())
@@ -378,7 +379,7 @@ func (o *readArgs) claim(
 		c.replyIDAndFields(&e.Entry)
 		c.Int(c.Now() - p.Delivered())
 		c.Int(int64(p.Count()))
-		consumer.SetActive(c.Now())
+		consumer.SetActive(c.accessTime())
 		c.propagateClaim(i, g, g.Deliver(id, consumer, c.Now(), incrDeliveryCount(p.Count())), g.Last())
 	}
 	return n
@@ -402,7 +403,7 @@ func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, consume
 			c.replyEntry(&it.Entry)
 		}
 		if !o.noAck {
-			consumer.SetActive(c.Now())
+			consumer.SetActive(c.accessTime())
 			c.propagateClaim(i, g, g.Deliver(it.ID, consumer, c.Now(), 1), prevLastID)
 		}
 	}

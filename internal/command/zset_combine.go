@@ -269,7 +269,7 @@ func (q *zcombination) intersectionScore(item *types.ZItem) (score float64, ok b
 				return 0, false
 			}
 		}
-		score = q.aggregate.Of(score, value*o.weight)
+		score = q.aggregate.Of(score, float64(value*o.weight)) // see types.Weighted
 	}
 	return score, true
 }

@@ -266,7 +266,7 @@ func (s *subject) changeStream(op, n, many int) {
 	last := st.Info().Last
 	switch op {
 	case 0:
-		st.RecordIID(name, []byte(fmt.Sprint(n%5)), last, int64(n%2)*1000)
+		st.RecordIID(name, []byte(fmt.Sprint(n%5)), last)
 	case 1:
 		st.CountDuplicate()
 	}

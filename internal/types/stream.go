@@ -84,9 +84,16 @@ func (s Stream) root() *streamRoot { return streamRootAt(s.a, s.e.Root()) }
 func (s Stream) Info() StreamInfo { return s.root().StreamInfo }
 
 // SetLast sets the metadata that XSETID controls: the last ID, the greatest deleted ID and the number of entries ever
-// added.
+// added. last must not be less than the ID of the last entry.
 func (s Stream) SetLast(last, maxDeleted StreamID, added uint64) {
 	root := s.root()
+	// The last pack may end with deleted entries. New entries could come to lie behind them, out of order.
+	if last.Less(root.Last) && root.packs.Len() != 0 {
+		c := root.packs.Last(s.a)
+		s.preservePack(&c)
+		r := root.packs.Ref(s.a, &c)
+		streampack.Truncate(packAt(s.a, r), *masterAt(s.a, r), last)
+	}
 	root.Last = last
 	root.MaxDeleted = maxDeleted
 	root.Added = added

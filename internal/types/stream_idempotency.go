@@ -2,6 +2,7 @@ package types
 
 import (
 	"bytes"
+	"math"
 	"unsafe"
 
 	"vermilion/internal/base/radix"
@@ -19,6 +20,9 @@ type IdempotencySettings struct {
 	Seconds int // retention time
 	Entries int // maximum number of records per producer
 }
+
+// DefaultIdempotency holds Redis's default settings.
+var DefaultIdempotency = IdempotencySettings{Seconds: 100, Entries: 100}
 
 // Idempotency is a copy of a stream's idempotency settings, counters and records.
 type Idempotency struct {
@@ -148,13 +152,14 @@ func (s Stream) producers() *producersBlock {
 }
 
 // RecordIID records that the producer used iid to add the entry with the given ID. It also evicts records that exceed
-// the per-producer limit or that have expired at nowMs, a Unix time in milliseconds.
-func (s Stream) RecordIID(producer, iid []byte, id StreamID, nowMs int64) {
+// the per-producer limit or that have expired. The time in id serves as the clock, so that replicas evict the same
+// records.
+func (s Stream) RecordIID(producer, iid []byte, id StreamID) {
 	s.preserveIdempotency()
 	state := s.producers()
 	state.added++
 	s.putRecord(state, producer, iid, id)
-	s.evictRecords(state, producer, nowMs)
+	s.evictRecords(state, producer, int64(min(id.Ms, math.MaxInt64)))
 }
 
 // putRecord adds a record, or updates the entry ID of an existing record.

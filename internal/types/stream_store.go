@@ -297,7 +297,7 @@ func streamFeatures(a *arena.Arena, e entry.Entry) (x Features) {
 	if s.root().producers != 0 {
 		x |= StreamProducers
 	}
-	if s.IdempotencySettings() != (IdempotencySettings{Seconds: 100, Entries: 100}) { // Redis's defaults
+	if s.IdempotencySettings() != DefaultIdempotency {
 		x |= StreamSettings
 	}
 	s.EachGroup(func(g Group) {

@@ -25,7 +25,7 @@ func packedScore(lp []byte, pos int) float64 {
 		return float64(n)
 	}
 	score, _ := num.ParseFloat(text) // the text was written by this package or validated on load
-	return score
+	return storedScore(score)
 }
 
 // scoreElement is a score that has been encoded for insertion into a listpack.

@@ -58,6 +58,9 @@ func newZMember(a *arena.Arena, member []byte, score float64) arena.Ref {
 	return r
 }
 
+// storedScore turns -0 into 0. A listpack cannot keep the sign, and a score must not depend on the encoding.
+func storedScore(score float64) float64 { return score + 0 }
+
 func hashZMember(a *arena.Arena, r arena.Ref) uint64 { return hashField(zmemberAt(a, r).bytes()) }
 
 // hintOf maps a score to an integer with the same sort order. The tree caches this integer for each member and calls it
@@ -112,7 +115,7 @@ func (z ZSet) insertMember(sum uint64, member []byte, score float64) {
 	if z.e.Frozen() {
 		excludeElement(z.a, z.e, sum, member)
 	}
-	r := newZMember(z.a, member, score)
+	r := newZMember(z.a, member, storedScore(score))
 	z.insertInOrder(r)
 	z.root().members.Insert(z.a, sum, table.TagOf(sum), r, hashZMember)
 }
@@ -128,6 +131,7 @@ func (z ZSet) insertInOrder(r arena.Ref) {
 
 // setScore changes the score of the member in block r.
 func (z ZSet) setScore(r arena.Ref, score float64) {
+	score = storedScore(score)
 	m := zmemberAt(z.a, r)
 	order := &z.root().order
 	c := z.locate(m)

@@ -41,7 +41,7 @@ func (g Aggregate) Of(x, y float64) float64 {
 
 // Weighted returns score times weight. Zero times infinity is 0 instead of NaN.
 func Weighted(score, weight float64) float64 {
-	score *= weight
+	score = float64(score * weight) // the conversion keeps some CPUs from fusing this with a later addition
 	if math.IsNaN(score) {
 		return 0
 	}
@@ -161,6 +161,7 @@ func (t *TempZSet) Take(l ZSetLimits) (entry.Encoding, arena.Ref) {
 	next, merged := 0, t.members.Len() > 0
 	z.order = tree.Build(t.a, tree.Plain, len(t.items), func() tree.Item {
 		r := t.items[next].ref
+		*zmemberAt(t.a, r).score() = storedScore(*zmemberAt(t.a, r).score())
 		next++
 		if next%itemsPerDiscard == 0 {
 			offheap.Discard(t.items[next-itemsPerDiscard : next])

@@ -1,6 +1,7 @@
 package crossfeature
 
 import (
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -39,6 +40,11 @@ type generator struct {
 	families map[string][]differential.Spec // each command is repeated according to its weight
 	names    []string                       // family names, sorted
 	favored  []string                       // the families that this seed focuses on
+
+	// Only for TestReplay:
+	forReplay   bool                // avoid the arguments that make requests or replies large
+	values      map[string][]string // takes precedence over valuesByName
+	skipPercent int                 // how often an option is left out; 0 means a default
 
 	// State of the command being generated:
 	spec   differential.Spec
@@ -178,6 +184,9 @@ func (g *generator) mutateArguments(args []string) []string {
 		// The request itself must stay far below the limit of the server's memory.
 		const maxBytes = 8 << 20
 		times := min(pick(g, 1, 1, 3, 2000), 1+maxBytes/(1+len(strings.Join(run, " "))))
+		if g.forReplay {
+			times = min(times, 3)
+		}
 		return slices.Insert(args, at, slices.Repeat(run, times)...)
 	case 1: // repeat an option with a different value
 		again := g.arguments(g.spec.Args)
@@ -201,7 +210,7 @@ func (g *generator) arguments(specs []differential.ArgSpec) []string {
 	for i, spec := range specs {
 		needed := (g.spec.Name == "ft.hybrid" && spec.Name == "params") || (countAt >= 0 && spec.Type == "key")
 		// some options are invalid in most combinations
-		if spec.Optional && !needed && g.chance(min(90, 45+4*len(specs))) {
+		if spec.Optional && !needed && g.chance(cmp.Or(g.skipPercent, min(90, 45+4*len(specs)))) {
 			continue
 		}
 		if spec.Token == "" && i+1 < len(specs) && g.isCount(spec) {

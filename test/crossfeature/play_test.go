@@ -55,6 +55,7 @@ type process struct {
 	*oracle.Server
 	role     string
 	member   bool // a node of the testbed's Raft group, which stops it
+	detached bool // a replica that has no master
 	mu       sync.Mutex
 	exceeded int64 // resident bytes at which it was killed, or 0
 }
@@ -319,9 +320,7 @@ func (p *testbed) step(s step) *finding {
 
 // checkDumps checks that the step's keys survive DUMP and RESTORE. Later steps might overwrite a value that does not.
 func (p *testbed) checkDumps(s step) *finding {
-	keys := slices.DeleteFunc(slices.Clone(s.argv), func(arg string) bool { return !strings.HasPrefix(arg, "k:") })
-	slices.Sort(keys)
-	for _, key := range slices.Compact(keys) {
+	for _, key := range s.keys() {
 		dump, err := exchange(p.control, []string{"DUMP", key})
 		if err != nil {
 			return asFinding(err)
@@ -350,14 +349,9 @@ func (p *testbed) readSecrets() (digests, evicted string, err error) {
 
 // send sends a step in its mode and returns the replies.
 func (p *testbed) send(s step) ([]oracle.Reply, *finding) {
-	commands := [][]string{s.argv}
 	switch s.mode {
 	case detached:
 		return nil, asFinding(p.detach(s))
-	case transaction:
-		commands = [][]string{{"MULTI"}, s.argv, s.argv, {"EXEC"}}
-	case script:
-		commands = [][]string{append([]string{"EVAL", "return redis.pcall(unpack(ARGV))", "0"}, s.argv...)}
 	case outOfMemory:
 		_, err := exchangeOK(p.control, []string{"CONFIG", "SET", "maxmemory", "1"})
 		if err != nil {
@@ -374,7 +368,7 @@ func (p *testbed) send(s step) ([]oracle.Reply, *finding) {
 		}
 		p.clients[s.client] = c
 	}
-	replies, err := exchange(c, commands...)
+	replies, err := exchange(c, s.inMode()...)
 	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 		// The server may close a connection, for instance at the output buffer limit, but must still serve other
 		// clients.

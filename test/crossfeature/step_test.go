@@ -101,3 +101,21 @@ func (s step) createsShortLivedIndex() bool {
 	seconds, err := strconv.Atoi(s.argv[i+1])
 	return err == nil && seconds < 3600
 }
+
+// keys returns the names of the keys in the step.
+func (s step) keys() []string {
+	keys := slices.DeleteFunc(slices.Clone(s.argv), func(arg string) bool { return !strings.HasPrefix(arg, "k:") })
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+// inMode returns the commands that send the step's command in its mode.
+func (s step) inMode() [][]string {
+	switch s.mode {
+	case transaction:
+		return [][]string{{"MULTI"}, s.argv, s.argv, {"EXEC"}}
+	case script:
+		return [][]string{append([]string{"EVAL", "return redis.pcall(unpack(ARGV))", "0"}, s.argv...)}
+	}
+	return [][]string{s.argv}
+}

@@ -83,7 +83,7 @@ var valuesByName = map[string][]string{
 func (g *generator) value(name, typ string) string {
 	numeric := typ == "integer" || typ == "double" || typ == "unix-time"
 	switch {
-	case numeric && g.chance(6):
+	case numeric && g.chance(6) && (!g.forReplay || g.spec.Flags["write"]):
 		return pick(g, extremeNumbers...)
 	case !numeric && g.chance(3):
 		return g.oddString()
@@ -94,9 +94,13 @@ func (g *generator) value(name, typ string) string {
 }
 
 func (g *generator) validValue(name, typ string) string {
-	values := valuesByName[familyOf(g.spec)+":"+name]
-	if values == nil {
-		values = valuesByName[name]
+	var values []string
+	for _, key := range []string{familyOf(g.spec) + ":" + name, name} {
+		for _, table := range []map[string][]string{g.values, valuesByName} {
+			if values == nil {
+				values = table[key]
+			}
+		}
 	}
 	switch {
 	case values != nil:
@@ -134,6 +138,10 @@ func (g *generator) bound() string {
 // arguments.
 func (g *generator) phrase(name string) []string {
 	switch familyOf(g.spec) + ":" + name {
+	case "geo:num-vertices":
+		if g.forReplay {
+			return strings.Fields("3 0 3 3 0") // the last vertex follows
+		}
 	case "vectorset:format": // the format is generated together with the vector
 		return []string{}
 	case "vectorset:vector", "vectorset:vector_or_element":
@@ -210,7 +218,16 @@ func (g *generator) json(depth int) string {
 // oddString returns an edge-case string.
 func (g *generator) oddString() string {
 	short := pick(g, "", " ", "\x00", "\xff", "\xc3", "\xed\xa0\x80", "\r\n", `"`, `\`, "*", "{", "(", "%s")
-	return strings.Repeat(short, pick(g, 1, 1, 1, 300, 70_000))
+	return strings.Repeat(short, g.repetitions(1, 1, 1, 300, 70_000))
+}
+
+// repetitions picks how often a text is repeated.
+func (g *generator) repetitions(choices ...int) int {
+	n := pick(g, choices...)
+	if g.forReplay {
+		return min(n, 300)
+	}
+	return n
 }
 
 var number = regexp.MustCompile(`[0-9]+`)
@@ -223,7 +240,7 @@ func (g *generator) mutateText(text string) string {
 	case 0:
 		return text[:from] + pick(g, "\xe9", "\x00", `\`, "\u00e9") + text[from:]
 	case 1:
-		return text[:from] + strings.Repeat(text[from:to], pick(g, 2, 20, 10_000)) + text[to:]
+		return text[:from] + strings.Repeat(text[from:to], g.repetitions(2, 20, 10_000)) + text[to:]
 	case 2:
 		return number.ReplaceAllString(text, pick(g, extremeNumbers...))
 	}

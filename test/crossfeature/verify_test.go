@@ -71,7 +71,7 @@ func (p *testbed) verify() error {
 }
 
 func (p *testbed) compareAOF() error {
-	fromAOF, err := p.start("server from the AOF", p.copyAOF, oracle.Options{Args: []string{"--appendonly", "yes"}})
+	fromAOF, err := p.start("server from the AOF", p.master.copyAOF, oracle.Options{Args: []string{"--appendonly", "yes"}})
 	if err != nil {
 		return err
 	}
@@ -91,18 +91,26 @@ func (p *testbed) quiesce() error {
 		}
 	}
 	return retry(hangTimeout, func() error {
-		replies, err := exchangeOK(p.control, []string{"INFO", "persistence"})
-		if err != nil {
-			return err
+		err := checkNoSaves(p.control)
+		if err == nil {
+			_, err = exchangeOK(p.control, []string{"SAVE"})
 		}
-		for _, work := range []string{"aof_rewrite_in_progress", "aof_rewrite_scheduled", "rdb_bgsave_in_progress"} {
-			if infoField(replies[0], work) != "0" {
-				return fmt.Errorf("%s does not end", work)
-			}
-		}
-		_, err = exchangeOK(p.control, []string{"SAVE"})
 		return err
 	}, p.master)
+}
+
+// checkNoSaves returns an error while c's server is saving or rewriting its AOF.
+func checkNoSaves(c *oracle.Client) error {
+	replies, err := exchangeOK(c, []string{"INFO", "persistence"})
+	if err != nil {
+		return err
+	}
+	for _, work := range []string{"aof_rewrite_in_progress", "aof_rewrite_scheduled", "rdb_bgsave_in_progress"} {
+		if infoField(replies[0], work) != "0" {
+			return fmt.Errorf("%s does not end", work)
+		}
+	}
+	return nil
 }
 
 // retry calls try until it succeeds, the limit elapses or one of the servers exits. It returns the last error.
@@ -134,16 +142,16 @@ func (p *testbed) copyRDB(dir string) error {
 	return os.WriteFile(filepath.Join(dir, "dump.rdb"), data, 0o600)
 }
 
-// copyAOF copies the master's AOF directory. It retries if the master concurrently removes the files of an earlier
+// copyAOF copies the server's AOF directory. It retries if the server concurrently removes the files of an earlier
 // rewrite.
-func (p *testbed) copyAOF(dir string) error {
+func (s *process) copyAOF(dir string) error {
 	const folder = "appendonlydir"
 	return retry(hangTimeout, func() error {
 		err := os.RemoveAll(filepath.Join(dir, folder))
 		if err != nil {
 			return err
 		}
-		return os.CopyFS(filepath.Join(dir, folder), os.DirFS(filepath.Join(p.master.Dir, folder)))
+		return os.CopyFS(filepath.Join(dir, folder), os.DirFS(filepath.Join(s.Dir, folder)))
 	})
 }
 
@@ -218,7 +226,7 @@ func (p *testbed) hasCaughtUp(c *oracle.Client) error {
 	if err != nil {
 		return err
 	}
-	replies, err := exchangeOK(c, []string{"INFO", "replication"}, []string{"FT._LIST"}) // rejected while loading
+	replies, err := exchangeOK(c, []string{"INFO", "replication"})
 	if err != nil {
 		return err
 	}
@@ -229,7 +237,16 @@ func (p *testbed) hasCaughtUp(c *oracle.Client) error {
 			return fmt.Errorf("the link and the offset are %q, want %q", got, want)
 		}
 	}
-	for _, index := range replies[1].Elems {
+	return checkIndexed(c)
+}
+
+// checkIndexed returns an error while c's server is loading or indexing.
+func checkIndexed(c *oracle.Client) error {
+	replies, err := exchangeOK(c, []string{"FT._LIST"}) // rejected while loading
+	if err != nil {
+		return err
+	}
+	for _, index := range replies[0].Elems {
 		if bytes.Contains(index.Text, []byte(`\`)) { // FT._LIST escapes line breaks, so this may not be the name
 			continue
 		}
@@ -285,9 +302,6 @@ func readKeysWith(c *oracle.Client, seriesCommand ...string) (state, error) {
 	return s, eachKey(c, func(db, key string) error {
 		replies, err := exchangeOK(c, []string{"TYPE", key}, []string{"PEXPIRETIME", key},
 			[]string{"DEBUG", "DIGEST-VALUE", key})
-		if err == nil && string(replies[0].Text) == "zset" {
-			replies[2], err = readSortedSet(c, key)
-		}
 		if err == nil && string(replies[0].Text) == "TSDB-TYPE" {
 			var value []oracle.Reply
 			value, err = exchangeOK(c, slices.Concat(seriesCommand, []string{key}))
@@ -296,22 +310,6 @@ func readKeysWith(c *oracle.Client, seriesCommand ...string) (state, error) {
 		s[fmt.Sprintf("key %q in database %s", key, db)] = flatten(replies...)
 		return err
 	})
-}
-
-// readSortedSet returns the members and scores of a key, with -0 normalized to 0. As in Redis 8.8.0, only the skiplist
-// encoding preserves the sign, and servers may use different encodings.
-func readSortedSet(c *oracle.Client, key string) (oracle.Reply, error) {
-	replies, err := exchangeOK(c, []string{"ZRANGE", key, "0", "-1", "WITHSCORES"})
-	if err != nil {
-		return oracle.Reply{}, err
-	}
-	elements := replies[0].Elems
-	for i := 1; i < len(elements); i += 2 {
-		if string(elements[i].Text) == "-0" {
-			elements[i].Text = []byte("0")
-		}
-	}
-	return replies[0], nil
 }
 
 // readState returns the keys and the server's other persistent data.

@@ -19,6 +19,9 @@ type Decoder struct {
 	// MaxBitmapLen is the maximum length in bytes of a string that is stored as a compressed bitmap (TypeBitmap). A
 	// limit is needed because a few bytes of such input can expand to a huge string. 0 means the limit of SETBIT.
 	MaxBitmapLen int
+	// KeepEntriesRead disables the repair of a consumer group that has read more entries than its stream has added. It
+	// is for data that must stay equal to another server's.
+	KeepEntriesRead bool
 	// Sanitized counts the fully validated blobs.
 	Sanitized int64
 

@@ -221,7 +221,7 @@ func (d *Decoder) streamGroup(t Type, v Visitor, seenNames map[string]bool, entr
 		case g.Read == math.MaxUint64:
 		case g.Read > math.MaxInt64:
 			return d.src.fail(ReasonStreamRead)
-		case g.Read > entriesAdded:
+		case g.Read > entriesAdded && !d.KeepEntriesRead:
 			// before Redis 8.8, XSETID could leave a group with more entries read than were ever added
 			g.Read = entriesAdded
 		}

@@ -32,7 +32,7 @@ type LoadOptions struct {
 	Guards []*keyspace.Worker
 
 	// DropExpired makes Load skip expired keys, as a master does. In Valkey compatibility mode, Load then also removes
-	// expired hash fields and set members.
+	// expired hash fields and set members. Without DropExpired, Load changes nothing, so that a log can follow the file.
 	DropExpired bool
 	// Expired, if not nil, is called for each key that DropExpired skips. Calls may be concurrent.
 	Expired func(db int, name []byte)
@@ -172,7 +172,8 @@ type inserter struct {
 
 // newInserter returns an inserter for the worker with the given index.
 func (l *loader) newInserter(worker int) *inserter {
-	f := &inserter{l: l, w: l.Workers[worker], decoder: rdb.Decoder{Deep: true}, build: builder{cfg: l.Cfg}}
+	f := &inserter{l: l, w: l.Workers[worker], build: builder{cfg: l.Cfg}}
+	f.decoder = rdb.Decoder{Deep: true, KeepEntriesRead: !l.DropExpired}
 	if l.Guards != nil {
 		f.guard = l.Guards[worker]
 	}

@@ -161,8 +161,12 @@ func (v valueCommands) Block(pack []byte) {
 	}
 }
 
-// defaultIdempotency returns the configured default idempotency settings for streams.
+// defaultIdempotency returns the idempotency settings of a stream that is stored without any. In a Raft group, they must
+// not depend on the node that loads the stream.
 func defaultIdempotency(cfg *config.Config) types.IdempotencySettings {
+	if cfg.RaftGroup != "" {
+		return types.DefaultIdempotency
+	}
 	return types.IdempotencySettings{Seconds: cfg.StreamIdmpDuration, Entries: cfg.StreamIdmpMaxsize}
 }
 

@@ -171,7 +171,7 @@ func newLoop(s *Engine) *Loop {
 
 		sessionsByID: map[int64]*Session{},
 	}
-	l.Clock = newClock(e.Space.ClockOffset())
+	l.Clock = newClock(l.Engine.Space.ClockOffset())
 	l.mailWakeup = l.onMailWakeup
 	l.Ctx.W = l.Worker
 	l.Ctx.Cfg = s.Cfg
@@ -367,6 +367,7 @@ func (l *Loop) begin(s *Session, in []byte) {
 	l.Worker.NoTouch, l.Worker.ImportSource = s.noTouch, s.importSource && l.Engine.Importing()
 	if s.Roles.Master != nil {
 		l.setFromMaster(true)
+		l.Ctx.FromRaftLog = s.Roles.Master.origin == FromRaftLog
 		s.Roles.Master.begin()
 	}
 }
@@ -516,6 +517,7 @@ func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 // setFromMaster enables or disables the rules for commands from a master, which are never refused and never block.
 func (l *Loop) setFromMaster(on bool) {
 	l.Worker.FromMaster, l.Ctx.MustObey = on, on
+	l.Ctx.FromRaftLog = false
 	l.Ctx.SetMayBlock(!on)
 }
 

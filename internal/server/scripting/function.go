@@ -122,7 +122,7 @@ func (g *Scripting) functionRestore(c *command.Ctx) {
 	}
 	engine := g.Lua
 	libraries := engine.NewLibraries()
-	payload, _, err := rdb.VerifyPayload(c.Args[2], c.Payloads.SkipChecksum)
+	payload, _, err := rdb.VerifyPayload(c.Args[2], c.SkipsChecksum())
 	if err != nil {
 		c.Error("ERR DUMP payload version or checksum are wrong")
 		return

@@ -115,6 +115,22 @@ func Trim(b []byte, master ID, limit int64, minID ID, canDelete func(id ID) bool
 	return countDeleted(b, n), n
 }
 
+// Truncate removes the entries with IDs greater than last, which must all be marked as deleted.
+func Truncate(b []byte, master, last ID) []byte {
+	n, start := int64(0), 0
+	it := EntriesBack(b, master)
+	for it.Next() && last.Less(it.ID) {
+		n++
+		start = it.start
+	}
+	if n == 0 {
+		return b
+	}
+	b, _ = listpack.DeleteFrom(b, start, len(b))
+	_, deleted := Counts(b)
+	return listpack.ReplaceInt(b, listpack.Next(b, listpack.First(b)), deleted-n)
+}
+
 // markDeleted sets the deleted flag of an entry. The size of the pack does not change.
 func markDeleted(b []byte, e *Entry) []byte {
 	flags, _ := listpack.Int(b, e.start)

@@ -1,0 +1,79 @@
+package command
+
+import (
+	"slices"
+
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/types"
+)
+
+// A propagated command is replayed by servers with other clocks, hash seeds, encodings and settings, perhaps years
+// later. It must have the same effect on all of them. Two rules ensure that:
+//
+//   - Handlers see the state of their server only through the methods in this file, which hide it from a replayed
+//     command. TestHandlersUseNoLocalState in package archtest lists the exceptions.
+//   - A handler whose result depends on such state, or on the order of a hash table, propagates its effect instead of
+//     its command; see Ctx.Rewrite.
+//
+// TestReplay in test/crossfeature checks the outcome for every command.
+
+// Now returns the Unix time in milliseconds. It does not change during a command.
+//
+// For a command from the Raft log it returns 0, because a leader logs only absolute times. Other masters and old
+// append-only files can contain relative times, so their commands do get the time.
+func (c *Ctx) Now() int64 {
+	if c.FromRaftLog {
+		return 0
+	}
+	return c.W.Now
+}
+
+// accessTime is like Now, but always returns the server's time. It is only for recording when something was last used,
+// which may differ between servers.
+func (c *Ctx) accessTime() int64 { return c.W.Now }
+
+// likeValkey reports whether to behave as Valkey does where Valkey and Redis differ. It is false for a replayed
+// command, whose parser must accept the syntax of both.
+func (c *Ctx) likeValkey() bool { return c.Cfg.Compatibility == config.ValkeyCompatible && !c.MustObey }
+
+// SkipsChecksum reports whether a payload is accepted regardless of its checksum. A follower accepts whatever its
+// leader has accepted.
+func (c *Ctx) SkipsChecksum() bool { return c.Payloads.SkipChecksum || c.FromRaftLog }
+
+// replaySparseMax is the value of hll-sparse-max-bytes for replayed commands, which is the default in all servers.
+const replaySparseMax = 3000
+
+// sparseMax returns the size in bytes above which a HyperLogLog becomes dense. Unlike other encodings, this one is
+// visible to commands, because a HyperLogLog is a string.
+func (c *Ctx) sparseMax() int {
+	if c.MustObey {
+		return replaySparseMax
+	}
+	return c.Cfg.HllSparseMaxBytes
+}
+
+// streamSettings returns the idempotency settings of a new stream. Redis does not propagate them, so a replica has to
+// use its own configuration. A follower uses the defaults, and its leader logs any others.
+func (c *Ctx) streamSettings() types.IdempotencySettings {
+	if c.FromRaftLog {
+		return types.DefaultIdempotency
+	}
+	return types.IdempotencySettings{Seconds: c.Cfg.StreamIdmpDuration, Entries: c.Cfg.StreamIdmpMaxsize}
+}
+
+// maxArgsPerRewrite is the maximum number of elements in one command of rewriteAsValue. It is even, so that pairs stay
+// together.
+const maxArgsPerRewrite = 1024
+
+// rewriteAsValue propagates the new value of k instead of the command that has computed it: a DEL, and then add, such
+// as RPUSH, with the elements as its arguments.
+func (c *Ctx) rewriteAsValue(k keyspace.Key, add []byte, elements [][]byte) {
+	c.Rewrite(delWord, k.Name)
+	for chunk := range slices.Chunk(elements, maxArgsPerRewrite) {
+		c.Rewrite(append([][]byte{add, k.Name}, chunk...)...)
+	}
+	if c.DB.Blessed(k) { // unlike the command, DEL clears the flag
+		c.Rewrite([]byte("BLESS"), []byte("SET"), k.Name, []byte("NO-EVICT"))
+	}
+}
