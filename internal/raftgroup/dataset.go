@@ -21,6 +21,7 @@ import (
 type dataset struct {
 	task      Task // the running task, or the zero value
 	taskBegan time.Duration
+	taskStart uint64 // at.Index before the last TaskApply
 
 	loaded bool
 	// at is the position up to which the log has been read. The dataset has the effects of the entries up to there.
@@ -71,9 +72,14 @@ func (n *Node) nextTask() Task {
 		return n.beginSnapshot()
 	case n.snapshots.stored.Index == 0 || n.founding == storingFounder:
 		return Task{}
-	case t == nil && d.loaded && !d.midBatch && n.snapshotIsDue(): // a busy follower always has more to apply
+	}
+	if task, halted := n.repairTask(); halted {
+		return task
+	}
+	if t == nil && d.loaded && !d.midBatch && n.snapshotIsDue() { // a busy follower always has more to apply
 		return n.beginSnapshot()
 	}
+	d.taskStart = d.at.Index
 	data := n.readLog()
 	switch {
 	case !d.loaded && n.snapshots.latest != n.snapshots.stored.Index: // a newer snapshot is being stored
@@ -81,11 +87,11 @@ func (n *Node) nextTask() Task {
 	case !d.loaded:
 		return n.beginLoad()
 	case len(data) != 0:
-		return Task{Kind: TaskApply, Data: data, Offset: d.at.Offset}
+		return Task{Kind: TaskApply, Data: data, Offset: d.at.Offset, SkipFailures: n.skipsFailures()}
 	}
 	d.replaying = d.replaying && d.at.Index < d.replayEnd
 	switch {
-	case t != nil && d.at.Term == t.term && d.executed.term != t.term && t.successor == 0:
+	case t != nil && d.at.Term == t.term && d.executed.term != t.term && t.successor == 0 && !n.isBroken():
 		d.leading, d.executed.term = true, t.term
 		t.confirmed.Offset = d.at.Offset
 		n.renewLease()
@@ -110,9 +116,8 @@ func (n *Node) beginLoad() Task {
 // ErrSnapshotDamaged is the error of a task or transfer whose snapshot file is missing or differs from its description.
 var ErrSnapshotDamaged = errors.New("the snapshot file is missing or damaged")
 
-// TaskDone reports the end of the task of the last call of Host.Run. offset is the result of TaskFollow or
-// TaskSnapshot. TaskSnapshot may fail with any error, TaskLoad only with ErrSnapshotDamaged, and other tasks not at
-// all.
+// TaskDone reports the end of the task of the last call of Host.Run, and its result; see TaskKind. Only TaskSnapshot,
+// TaskLoad and TaskApply may fail. A failure of the last two breaks the dataset, and its text is shown to operators.
 func (n *Node) TaskDone(offset int64, err error) {
 	d := &n.dataset
 	task := d.task
@@ -121,7 +126,11 @@ func (n *Node) TaskDone(offset int64, err error) {
 	case TaskLoad:
 		d.loaded = err == nil
 		if err != nil && task.File.Name == n.snapshots.stored.File.Name { // otherwise it has been replaced meanwhile
-			n.fail(err)
+			n.loadFailed(err)
+		}
+	case TaskApply:
+		if err != nil {
+			n.applyFailed(offset, err)
 		}
 	case TaskFollow:
 		d.leading, d.executed.offset = false, offset
@@ -143,8 +152,12 @@ func (n *Node) readLog() (data [][]byte) {
 	if n.founding == recoveringGroup && n.disk.idle() {
 		end = n.disk.lastIndex
 	}
-	for d.loaded && d.at.Index < end && (len(data) == 0 || d.at.Offset-start < maxApplySize) {
-		entries, err := n.log.Entries(d.at.Index+1, end+1, maxApplySize)
+	limit := int64(maxApplySize)
+	if n.skipsFailures() { // bytes that cannot be parsed then cost only the rest of their batch
+		limit = 0
+	}
+	for d.loaded && d.at.Index < end && (len(data) == 0 || d.at.Offset-start < limit) {
+		entries, err := n.log.Entries(d.at.Index+1, end+1, uint64(limit))
 		if errors.Is(err, raft.ErrCompacted) { // the leader has sent a snapshot
 			d.loaded = false
 			return nil

@@ -37,6 +37,11 @@ func (d *diskState) setState(s *pb.HardState) {
 // idle reports whether all updates are durable.
 func (d *diskState) idle() bool { return len(d.writing.updates) == 0 && len(d.queued.updates) == 0 }
 
+// storesSnapshot reports whether an update that is not durable yet refers to a snapshot.
+func (d *diskState) storesSnapshot() bool {
+	return len(d.writing.snapshots) != 0 || len(d.queued.snapshots) != 0
+}
+
 // queueWrite handles a request from Raft to store entries, a snapshot or the hard state.
 //
 // A new commit index alone is not worth a write, because a node can learn it again. It is stored with the next entries.
@@ -117,6 +122,9 @@ func (s raftStorage) Entries(low, high, maxSize uint64) ([]*pb.Entry, error) {
 func (s raftStorage) Snapshot() (*pb.Snapshot, error) {
 	n := s.node
 	stored := &n.snapshots.stored
+	if n.repair.diverged && stored.Defect == "" { // the receiver has to learn of the defect
+		return nil, raft.ErrSnapshotTemporarilyUnavailable
+	}
 	// A node rejects a snapshot in whose membership it does not appear.
 	if n.snapshots.storedIsDamaged || !stored.Membership.includes(n.membership.Members) {
 		n.snapshots.wanted = true

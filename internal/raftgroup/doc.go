@@ -20,6 +20,9 @@
 // Raft never waits for the dataset. The dataset reads the log at its own pace, one Task at a time, so a slow command or
 // a long load causes no election.
 //
+// A dataset that fails to apply an entry, or has diverged, is replaced with the leader's (repair.go). A log that
+// contradicts the leader's is given up (fork.go).
+//
 // # Reads
 //
 // The leader answers reads under a lease (Gray and Cheriton, SOSP 1989; section 6.4.1 of Ongaro's thesis). See

@@ -97,6 +97,10 @@ type position struct {
 type snapshot struct {
 	position
 	File SnapshotFile `json:"file"`
+	// Defect is set if the dataset has diverged, perhaps before the snapshot was taken.
+	Defect string `json:"defect,omitempty"`
+
+	replacesDataset bool // it does not stem from the dataset in its broken state, and so repairs it
 }
 
 func (s *snapshot) encode() *pb.Snapshot {

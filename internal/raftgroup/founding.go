@@ -109,6 +109,8 @@ func (n *Node) CheckRecover() error {
 		return errors.New("this node has none of the group's data")
 	case n.founding != notFounding:
 		return errors.New("the recovery is in progress")
+	case n.repair.unloadable:
+		return errors.New("this node cannot load its snapshot")
 	case n.leader != 0:
 		return errors.New("the group has a leader")
 	case n.membership.member(n.cfg.ID).Voter && n.reachesMajority(n.membership):
@@ -121,7 +123,7 @@ func (n *Node) CheckRecover() error {
 		case !n.isRecent(p):
 		case n.isForeign(p.history):
 			return fmt.Errorf("%s has been recovered or restored already; move raft-dir away here to join it", p.From)
-		case p.history != "" && p.Last.isAfter(n.storedEnd()):
+		case p.history != "" && p.Last.isAfter(n.storedEnd()) && !p.Unloadable:
 			return fmt.Errorf("%s has a more recent log; recover that node instead", p.From)
 		}
 	}
@@ -130,6 +132,7 @@ func (n *Node) CheckRecover() error {
 
 // Recover makes this node the only voter of a new group, with the effects of all entries in its log. Nodes without a
 // log at the other addresses then join that group. The entries that only the other nodes of the old group had are lost.
+// So are the commands that fail.
 func (n *Node) Recover() error {
 	if err := n.CheckRecover(); err != nil {
 		return err
@@ -139,7 +142,7 @@ func (n *Node) Recover() error {
 	n.founding = recoveringGroup
 	n.founders = []Member{{ID: n.cfg.ID, Address: n.peers.self, Voter: true}}
 	// Take the data from the log, so that it does not depend on what the dataset has executed as the leader.
-	n.dataset.loaded = n.dataset.loaded && !n.dataset.isAhead()
+	n.dataset.loaded = n.dataset.loaded && !n.dataset.isAhead() && !n.isBroken()
 	n.advance()
 	return nil
 }

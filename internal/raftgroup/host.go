@@ -70,7 +70,8 @@ const (
 	noTask TaskKind = iota
 	// TaskLoad replaces the dataset with a snapshot.
 	TaskLoad
-	// TaskApply applies committed bytes of the replication stream.
+	// TaskApply applies committed bytes of the replication stream. If it fails, its result is the replication offset
+	// of the command or transaction at which it has stopped.
 	TaskApply
 	// TaskLead makes the dataset execute the commands of clients.
 	TaskLead
@@ -83,6 +84,8 @@ const (
 	TaskSnapshot
 	// TaskProbe checks that the leader's dataset responds.
 	TaskProbe
+	// TaskPreserve keeps the node's files as evidence, because the dataset is broken.
+	TaskPreserve
 )
 
 // Task is a piece of work for the dataset.
@@ -96,6 +99,9 @@ type Task struct {
 	Term    uint64       // TaskLead: the term for Host.NextBatch and Confirmation
 	Clock   int64        // TaskLead: the latest Batch.Clock in the log
 	Planned bool         // TaskFollow: the node still leads, so the dataset should first wait for its confirmations
+
+	SkipFailures bool   // TaskApply: go on after a command that fails; Data is then a single batch
+	Defect       string // TaskPreserve: why the dataset is broken
 }
 
 // SnapshotFile describes a file that holds the whole dataset.

@@ -66,6 +66,8 @@ type followerOffset struct {
 	goalIndex  uint64
 	goalOffset int64
 	caughtUp   bool // at the last tick, it had reached the previous goal
+
+	noRepairBefore time.Duration // see sendRepairs
 }
 
 func (n *Node) beginTenure() {
@@ -79,6 +81,10 @@ func (n *Node) endTenure() {
 	n.tenure.confirmed.Lease, n.tenure.confirmed.Ended = 0, true
 	n.host.Confirm(n.tenure.confirmed)
 	n.tenure = nil
+	if n.repair.forced { // the next leader may have intact data
+		n.repair.forced = false
+		n.snapshots.abandoned = true
+	}
 }
 
 // established reports whether the leader has committed an entry in its term, and so knows all committed entries.
@@ -216,6 +222,11 @@ func (n *Node) tickLeader() {
 			n.renewLease()
 		}
 		n.sampleFollowers()
+		if n.isBroken() {
+			n.tickBrokenLeader()
+		} else if n.serving() {
+			n.sendRepairs()
+		}
 		n.reconcile()
 	}
 }
@@ -276,6 +287,7 @@ func (n *Node) Transfer(address string) error {
 		return fmt.Errorf("the group has no voter at %s", address)
 	case id == n.cfg.ID:
 		return fmt.Errorf("%s is the leader already", address)
+	case n.isBroken() && n.peerByID(id) != nil: // the operator chooses the node for ForceRepair
 	case !n.isReady(id):
 		return fmt.Errorf("%s is not ready to take over", address)
 	}

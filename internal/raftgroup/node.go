@@ -63,6 +63,8 @@ type Node struct {
 	tenure    *tenure // nil unless this node is the leader
 	dataset   dataset
 	snapshots snapshotState
+	repair    repairState
+	repairs   repairHistory
 	peers     peers
 	catchUp   catchUp
 	founding  foundingKind
@@ -83,6 +85,7 @@ func New(cfg Config, log *wal.Log, host Host) (*Node, error) {
 	if err := n.startRaft(); err != nil {
 		return nil, err
 	}
+	n.inspectStoredSnapshot()
 	return n, nil
 }
 
@@ -133,6 +136,7 @@ func (n *Node) Tick() {
 	}
 	n.maybeFound()
 	n.tickCatchUp()
+	n.tickRepair()
 	if n.tenure != nil {
 		n.tickLeader()
 	}
@@ -187,7 +191,14 @@ func (n *Node) step(envelope Message) error {
 			n.checkLostEntries(envelope)
 			return nil
 		}
+		if m.GetType() != pb.MsgHeartbeat && n.isForked(envelope) {
+			return nil
+		}
 		n.noVoteBefore = n.host.Now() + n.cfg.ElectionTimeout
+	case pb.MsgAppResp:
+		if n.tenure != nil && m.GetTerm() == n.term() && !m.GetReject() && m.GetIndex() > n.disk.lastIndex {
+			return fmt.Errorf("an acknowledgment of entry %d, but the log ends at %d", m.GetIndex(), n.disk.lastIndex)
+		}
 	case pb.MsgVote, pb.MsgPreVote:
 		if !isTransferVote(m) && n.host.Now() < n.noVoteBefore {
 			return nil
@@ -266,6 +277,7 @@ func (n *Node) advance() {
 	n.confirm()
 	task := n.nextTask()
 	n.finishSnapshot()
+	n.storeRepair()
 	n.startWrite()
 	n.reportState() // first, so that the host stops serving reads before a task changes the dataset
 	if task.Kind != noTask && !n.damaged {
@@ -369,6 +381,10 @@ func (n *Node) send(m *pb.Message) {
 // mayCampaign reports whether this node should try to become the leader. A node whose dataset or disk is not responding
 // leaves that to the others, because it could not serve clients.
 func (n *Node) mayCampaign() bool {
+	waited := n.host.Now() - max(n.noVoteBefore, n.repair.since)
+	if n.isBroken() && waited < brokenCampaignTimeouts*n.cfg.ElectionTimeout {
+		return false
+	}
 	busy := n.taskDuration() > n.cfg.ElectionTimeout
 	return n.host.Now() >= n.noVoteBefore && !n.leaving && !busy && !n.diskIsStuck()
 }

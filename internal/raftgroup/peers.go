@@ -21,6 +21,12 @@ type Hello struct {
 	Ready           bool          `json:"ready"`  // the sender could serve as the leader at once
 	Commit          uint64        `json:"commit"` // the sender's commit index
 	Last            logEnd        `json:"last"`
+
+	Repairs bool   `json:"repairs,omitempty"` // the sender's version answers Needs when it leads
+	Defect  string `json:"defect,omitempty"`  // why the sender's dataset is broken
+	Needs   uint64 `json:"needs,omitempty"`   // it asks for a snapshot at this index or a later one
+	// Unloadable is set if the sender cannot load its snapshot, so that no group can be recovered from it.
+	Unloadable bool `json:"unloadable,omitempty"`
 }
 
 // logEnd identifies the last entry of a log.
@@ -77,7 +83,9 @@ func (n *Node) greetPeers() {
 		From: n.peers.self, Addresses: n.addresses(), Format: n.offeredFormat(),
 		ElectionTimeout: n.cfg.ElectionTimeout,
 		MayFound:        n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(), Last: n.storedEnd(),
-		Ready: n.dataset.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
+		Ready: n.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
+
+		Repairs: true, Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable,
 	}
 	targets := slices.Clone(hello.Addresses)
 	for _, member := range n.membership.Members {

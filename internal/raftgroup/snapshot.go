@@ -56,6 +56,8 @@ func (n *Node) snapshotIsDue() bool {
 		return false
 	case n.founding == recoveringGroup:
 		return n.disk.idle() && d.at.Index == n.disk.lastIndex
+	case n.isBroken():
+		return n.repair.forced && d.at.Index == n.decided && !n.disk.storesSnapshot()
 	case (d.isAhead() && !d.leading) || s.latest != s.stored.Index:
 		return false
 	}
@@ -71,7 +73,7 @@ func (n *Node) beginSnapshot() Task {
 	}
 	s.running = true
 	s.abandoned = false
-	s.next = snapshot{}
+	s.next = snapshot{replacesDataset: n.skipsFailures()}
 	s.nextBytes = s.logBytes
 	return Task{Kind: TaskSnapshot}
 }
@@ -131,12 +133,17 @@ func (n *Node) finishSnapshot() {
 	case next.Index == 0:
 		return
 	default:
-		update := wal.Update{State: n.disk.state, Compact: next.encode(), KeepAfter: n.entriesNeededAfter(next.Index)}
-		n.queueSnapshot(*next)
-		n.disk.queued.updates = append(n.disk.queued.updates, update)
+		n.queueCompaction(*next)
 		s.logBytes -= s.nextBytes
 	}
 	s.running = false
+}
+
+// queueCompaction makes the log refer to a snapshot of one of its committed entries.
+func (n *Node) queueCompaction(s snapshot) {
+	update := wal.Update{State: n.disk.state, Compact: s.encode(), KeepAfter: n.entriesNeededAfter(s.Index)}
+	n.queueSnapshot(s)
+	n.disk.queued.updates = append(n.disk.queued.updates, update)
 }
 
 // entriesNeededAfter returns the index after which entries are kept when a snapshot at the given index is stored. The
@@ -161,13 +168,14 @@ func (n *Node) queueSnapshot(s snapshot) {
 
 // snapshotStored is called when the log on disk refers to a new snapshot.
 func (n *Node) snapshotStored(s snapshot) {
-	if old := n.snapshots.stored.File.Name; old != "" {
+	if old := n.snapshots.stored.File.Name; old != "" && old != s.File.Name {
 		n.host.RemoveSnapshot(old)
 	}
 	n.snapshots.stored = s
 	n.snapshots.storedIsDamaged = false
 	n.snapshots.wanted = false
 	n.decided = max(n.decided, s.Index)
+	n.inspectStoredSnapshot()
 }
 
 // sendSnapshot sends the snapshot of a Raft message.
@@ -192,7 +200,9 @@ func (n *Node) SnapshotSent(m Message, file SnapshotFile, err error) {
 	if errors.Is(err, ErrSnapshotDamaged) && file.Name == s.stored.File.Name {
 		s.storedIsDamaged, s.wanted = true, true
 	}
-	if m.Raft.GetTerm() == n.term() {
+	if isRepair(m.Raft) {
+		n.repairSent(m.Raft)
+	} else if m.Raft.GetTerm() == n.term() {
 		n.raft.ReportSnapshot(m.Raft.GetTo(), status)
 	}
 	n.advance()
@@ -205,8 +215,13 @@ func (n *Node) ReceiveSnapshot(m Message, file SnapshotFile) error {
 	if err == nil && (m.Raft.GetType() != pb.MsgSnap || s.Index == 0 || s.Membership.History != m.History) {
 		err = errors.New("an invalid snapshot message")
 	}
+	s.File = file
+	if err == nil && isRepair(m.Raft) {
+		n.receiveRepair(s)
+		n.advance()
+		return nil
+	}
 	if err == nil {
-		s.File = file
 		m.Raft.Snapshot = s.encode()
 		err = n.step(m)
 	}
@@ -223,6 +238,7 @@ func (n *Node) beginRestore(encoded *pb.Snapshot) {
 	s, _ := decodeSnapshot(encoded) // ReceiveSnapshot has encoded it
 	n.host.Logf(logfile.Notice, "Received a Raft snapshot at index %d (%d bytes). Membership: %v",
 		s.Index, s.File.Size, s.Membership)
+	s.replacesDataset = true
 	n.queueSnapshot(s)
 	n.membership, n.disk.lastIndex = s.Membership, s.Index
 }

@@ -31,10 +31,12 @@ type State struct {
 	// dataset executes commands as the leader.
 	Readable bool
 	Format   int // the format in which the leader may log from now on; 0 before the node has joined a group
+	// Defect says why the dataset is broken, or is "". A broken dataset is not readable and executes no commands.
+	Defect string
 }
 
 func (n *Node) state() State {
-	s := State{Term: n.term(), Readable: n.dataset.isReadable(), Format: n.membership.Format}
+	s := State{Term: n.term(), Readable: n.isReadable(), Format: n.membership.Format, Defect: n.repair.defect}
 	if n.leader != 0 {
 		s.Leader = n.addressOf(n.leader)
 	}
@@ -85,6 +87,8 @@ type Status struct {
 	LeaderChanges int64 // since the node started
 	HasQuorum     bool  // there is a leader, and this node hears from a majority of the voters
 	CaughtUp      bool  // this follower lags by less than two election timeouts
+	Defects       int64 // how often the dataset has broken since the node started
+	Repairs       int64 // how often a new snapshot has repaired it
 	Addresses     []string
 	Members       []MemberStatus // one for each member, and one with the ID 0 for each address without a member
 	Problem       string         // what keeps the group from working as it should, or ""
@@ -107,7 +111,7 @@ func (n *Node) Status() Status {
 		CommitIndex: n.disk.state.GetCommit(), AppliedIndex: n.dataset.at.Index, LastIndex: n.disk.lastIndex,
 		SnapshotIndex: n.snapshots.stored.Index, Offset: n.dataset.at.Offset, LeaderChanges: n.leaderChanges,
 		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
-		CaughtUp: n.isCaughtUp(),
+		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
 	}
 	for _, member := range n.membership.Members {
 		s.Members = append(s.Members, n.memberStatus(member))
@@ -162,8 +166,11 @@ func (n *Node) problem(s *Status) string {
 				"it, or raise its raft-max-log-format", address, s.Format, p.Format)
 		}
 	}
-	var absent []string
+	var absent, broken []string
 	for _, m := range s.Members {
+		if p := n.peerByID(m.ID); p != nil && p.Defect != "" {
+			broken = append(broken, fmt.Sprintf("the dataset of %s is broken: %s", m.Address, p.Defect))
+		}
 		if !m.Reachable || m.ID == 0 {
 			absent = append(absent, m.Address)
 		}
@@ -172,8 +179,14 @@ func (n *Node) problem(s *Status) string {
 	switch {
 	case n.diskIsStuck():
 		return "the disk of this node does not complete a write"
+	case !n.reachesMajority(n.membership) && n.isBroken():
+		return n.repairProblem() + "; no majority of the voters is reachable; missing: " + list
 	case !n.reachesMajority(n.membership):
 		return "no majority of the voters is reachable; missing: " + list
+	case n.isBroken():
+		return n.repairProblem()
+	case len(broken) != 0:
+		return strings.Join(broken, "; ")
 	case len(absent) != 0:
 		return "the group tolerates fewer failures than it should; missing: " + list
 	}

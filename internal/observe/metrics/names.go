@@ -42,6 +42,8 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 // without its prefix.
 
 const raftCounters = `
+raft_dataset_defects raft_dataset_defects_total
+raft_dataset_repairs raft_dataset_repairs_total
 raft_leader_changes raft_leader_changes_total
 `
 
@@ -56,6 +58,7 @@ raft_voters_reachable
 raft_learners
 raft_log_format
 raft_commit_index
+raft_dataset_broken
 raft_applied_index
 raft_snapshot_index
 raft_max_follower_lag

@@ -102,7 +102,7 @@ func (s *Session) authenticateByCertificate(names listen.CertifiedNames) {
 	for _, name := range names {
 		if u := e.Users.Get(name); u != nil && u.Enabled() {
 			s.User, s.Auth.Authenticated = u, true
-			e.Log.Verbosef("TLS: Auto-authenticated client as %s", e.redact(name))
+			e.Log.Verbosef("TLS: Auto-authenticated client as %s", e.Redact(name))
 			return
 		}
 	}

@@ -63,7 +63,7 @@ func (e *Engine) unexpectedError(local, remote string, c *command.Ctx, row *cmdt
 		name = row.FullName()
 	}
 	e.Log.Warningf("== CRITICAL == This %s is sending an error to its %s: '-%s' after processing the command '%s'",
-		local, remote, e.redact(c.LastError[:min(len(c.LastError), 4096)]), name)
+		local, remote, e.Redact(c.LastError[:min(len(c.LastError), 4096)]), name)
 	e.Counters.UnexpectedErrors.Add(1)
 	if fatal {
 		panic(fmt.Sprintf("This %s panicked sending an error to its %s after processing the command '%s'",
@@ -91,6 +91,7 @@ type Applier struct {
 	session *Session
 	ctx     context.Context // canceled when the server stops following the sender
 
+	stopped     bool          // see Stop
 	handled     int           // the number of bytes of the current read that applied has seen
 	transaction []byte        // an open transaction, which is appended to the stream only when it is complete
 	records     []groupRecord // the group records of the current command or transaction
@@ -141,7 +142,7 @@ func (a *Applier) applied(input []byte, n int) {
 	s, raw := a.session, input[a.handled:n]
 	a.handled = n
 	switch {
-	case s.IsClosed() || len(raw) == 0:
+	case s.IsClosed() || a.stopped || len(raw) == 0:
 	case s.InMulti():
 		a.transaction = append(a.transaction, raw...)
 	case len(a.transaction) != 0:
@@ -162,6 +163,13 @@ func (a *Applier) endUnit(unit []byte) {
 		unit = changelog.BlankGroupRecords(unit)
 	}
 	a.session.Loop.Engine.Changes.AppendStream(unit, a.session.DB.Index)
+}
+
+// Stop closes the session from within Link.Failed. The failed command or transaction is not appended to the stream, and
+// nothing after it runs.
+func (a *Applier) Stop() {
+	a.stopped = true
+	a.session.CloseAfterReply()
 }
 
 // Queued returns the number of bytes of an open transaction, which have been read but not applied.

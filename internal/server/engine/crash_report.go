@@ -66,7 +66,7 @@ func (e *Engine) ReportGoroutinePanic(p *crash.Panic) {
 
 // QuoteKey formats a key for the log: shortened, quoted, and redacted if hide-user-data-from-log is set.
 func (e *Engine) QuoteKey(key []byte) string {
-	return strconv.Quote(e.redact(string(key[:min(len(key), reportArgLen)])))
+	return strconv.Quote(e.Redact(string(key[:min(len(key), reportArgLen)])))
 }
 
 // crashGateTimeout is how long a crash report waits for the gate. The event loops of a crashing server may be stuck.
@@ -186,7 +186,7 @@ func (l *Loop) currentClient(s *Session) string {
 	for i, a := range args[:min(len(args), reportArgs)] {
 		shown := string(a[:min(len(a), reportArgLen)])
 		if i >= nameWords {
-			shown = l.Engine.redact(shown)
+			shown = l.Engine.Redact(shown)
 		}
 		text = fmt.Appendf(text, "argv[%d]: %q\n", i, shown)
 	}

@@ -5,8 +5,8 @@ import "regexp"
 // redacted replaces user data in the log if hide-user-data-from-log is set.
 const redacted = "*redacted*"
 
-// redact returns text, or a placeholder if hide-user-data-from-log is set.
-func (e *Engine) redact(text string) string {
+// Redact returns text, or a placeholder if hide-user-data-from-log is set.
+func (e *Engine) Redact(text string) string {
 	if e.Cfg.HideUserDataFromLog {
 		return redacted
 	}

@@ -192,7 +192,7 @@ func (s *Session) protocolError(err error, in []byte) {
 		s.mute(&l.Ctx, mark)
 	}
 	if l.Engine.Log.Enabled(level) {
-		sample := l.Engine.redact(string(in[:min(len(in), 256)]))
+		sample := l.Engine.Redact(string(in[:min(len(in), 256)]))
 		l.Engine.Log.Logf(level, "Protocol error (%s) from %s: %s. Query buffer during protocol error: %q",
 			text, from, s.InfoForLog(), sample)
 	}

@@ -25,6 +25,8 @@ func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 	case state.Leader == "":
 		return "MASTERDOWN The Raft group '" + g.cfg.RaftGroup + "' has no leader that this node can reach. " +
 			"The command was not executed. See RAFT STATUS."
+	case state.Role == raftgroup.Leader && state.Defect != "":
+		return "MASTERDOWN The dataset of the leader is broken. The command was not executed. See RAFT STATUS."
 	case mayBeStale, state.Role == raftgroup.Leader:
 		return engine.ErrLoading
 	case s.Settings.Redirectable:

@@ -32,8 +32,8 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 		"REMOVE <host:port>", "Remove the node at that address.",
 		"TRANSFER [<host:port>]", "Transfer the leadership to that node, or to the most suitable one.",
 		"SNAPSHOT", "Write a snapshot and compact the log of this node.",
-		"RECOVER [<group-name>]", "Rebuild a group that has lost its majority for good. Without the name, only say "+
-			"what may be lost.",
+		"RECOVER [<group-name>]", "Rebuild a group that has lost its majority for good, or in which no node has "+
+			"intact data. Without the name, only say what may be lost.",
 	)
 }
 
@@ -181,6 +181,9 @@ func (g *Group) raftRecover(s *engine.Session, c *command.Ctx) {
 	}
 	confirmed := len(c.Args) == 3 && string(c.Args[2]) == g.cfg.RaftGroup
 	g.replyLater(s, c, func() error {
+		if s := g.state.Load(); s.Defect != "" && s.Leader != "" {
+			return g.forceRepair(confirmed)
+		}
 		if err := g.request((*raftgroup.Node).CheckRecover); err != nil {
 			return fmt.Errorf("not recovering: %w", err)
 		}
@@ -190,8 +193,12 @@ func (g *Group) raftRecover(s *engine.Session, c *command.Ctx) {
 		if err := g.request((*raftgroup.Node).Recover); err != nil {
 			return fmt.Errorf("not recovering: %w", err)
 		}
-		return g.awaitStatus(func(*raftgroup.Status) bool { return !g.engine.Conditions.Any(engine.NotLeader) })
+		return g.awaitServing()
 	})
+}
+
+func (g *Group) awaitServing() error {
+	return g.awaitStatus(func(*raftgroup.Status) bool { return !g.engine.Conditions.Any(engine.NotLeader) })
 }
 
 func (g *Group) describeRecovery() string {
@@ -200,9 +207,13 @@ func (g *Group) describeRecovery() string {
 	if s.Clock != 0 {
 		written = time.UnixMilli(s.Clock).UTC().Format(time.RFC3339)
 	}
+	defect := ""
+	if s.Defect != "" {
+		defect = "Its dataset is broken: " + s.Defect + ". "
+	}
 	return fmt.Sprintf("Recovery makes this node the only voter of a new group. Its log ends at entry %d, and its "+
-		"last committed write is from %s. Acknowledged writes that reached only the other nodes are lost for good, "+
-		"and writes that were never acknowledged may take effect. Make sure that the other voters cannot return, and "+
-		"choose the survivor with the highest last-index. To go ahead, send: RAFT RECOVER %s",
-		s.LastIndex, written, g.cfg.RaftGroup)
+		"last committed write is from %s. %sAcknowledged writes that reached only the other nodes are lost for good, "+
+		"as are commands that fail here, and writes that were never acknowledged may take effect. Make sure that the "+
+		"other voters cannot return, and choose the survivor with the highest last-index. To go ahead, send: "+
+		"RAFT RECOVER %s", s.LastIndex, written, defect, g.cfg.RaftGroup)
 }

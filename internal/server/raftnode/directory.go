@@ -24,6 +24,7 @@ import (
 //	node.json          the node's identity
 //	wal/*.wal          the write-ahead log
 //	snapshot-*.rdb     the snapshot that the log refers to, and any that is being written or received
+//	evidence-TIME/     these files as they were when the dataset broke
 type directory struct {
 	fs    fsys.FS
 	path  string
@@ -135,7 +136,8 @@ func (d directory) readIdentity() (self identity, err error) {
 
 // create initializes the directory for a new node.
 func (d directory) create() (identity, error) {
-	self := identity{Group: d.group, ID: randomID(), Salt: randomID(), MayFound: len(d.damagedCopies()) == 0}
+	wasDamaged := len(d.namesWithPrefix(damagedPrefix)) != 0
+	self := identity{Group: d.group, ID: randomID(), Salt: randomID(), MayFound: !wasDamaged}
 	for _, path := range []string{d.path, d.join(logDirectory)} {
 		if err := fsys.MkdirIfMissing(d.fs, path, 0o755); err != nil {
 			return self, err
@@ -234,13 +236,16 @@ func (d directory) removeSnapshotsExcept(keep string) {
 	}
 }
 
-const damagedPrefix = "damaged-"
+const (
+	damagedPrefix = "damaged-"
+	directoryTime = "20060102T150405.000" // the layout of the time in the name of a subdirectory
+)
 
-// damagedCopies returns the names of the directories that quarantine has created.
-func (d directory) damagedCopies() (names []string) {
+// namesWithPrefix returns the sorted names in the directory that begin with a prefix.
+func (d directory) namesWithPrefix(prefix string) (names []string) {
 	entries, _ := d.fs.ReadDir(d.path) // the directory may not exist yet
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), damagedPrefix) {
+		if strings.HasPrefix(e.Name(), prefix) {
 			names = append(names, e.Name())
 		}
 	}
@@ -250,7 +255,7 @@ func (d directory) damagedCopies() (names []string) {
 // quarantine moves the node's files into a new subdirectory, whose path it returns, so that the next open creates a new
 // node. raft-dir itself stays, because it may be a mount point.
 func (d directory) quarantine() (string, error) {
-	target := d.join(damagedPrefix + time.Now().UTC().Format("20060102T150405.000"))
+	target := d.join(damagedPrefix + time.Now().UTC().Format(directoryTime))
 	if err := d.fs.Mkdir(target, 0o755); err != nil {
 		return "", err
 	}

@@ -115,6 +115,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.Discovery = discovery.New(e, g.broker, g.topology)
 	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
+	e.Wrap("debug", g.withRepairSwitches)
 	e.Wrap("config|rewrite", g.withCurrentNodes)
 	return g
 }

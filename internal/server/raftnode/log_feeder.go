@@ -20,6 +20,9 @@ import (
 type logFeeder struct {
 	group *Group
 	link  *logLink // nil if there is none; written by the tasks, inside the gate or exclusively
+
+	skipsFailures atomic.Bool                  // see raftgroup.Task
+	refused       atomic.Pointer[cmdtable.Row] // see withRepairSwitches
 }
 
 // logLink is the engine.Link of the session that applies the log.
@@ -31,16 +34,19 @@ type logLink struct {
 	target  atomic.Int64  // the replication offset at the end of the last write to the pipe; 0 once it is reached
 	drained chan struct{} // signaled when target is reached
 	ended   chan struct{}
+	failure atomic.Pointer[error] // why the session has stopped applying; nil if it has not
 }
 
-// apply applies whole commands and transactions, and returns when it is done or ctx is canceled.
-func (f *logFeeder) apply(ctx context.Context, data []byte) {
+// apply applies whole commands and transactions, and returns when it is done or ctx is canceled. Unless it has to skip
+// failures, it stops at the first one and returns it.
+func (f *logFeeder) apply(ctx context.Context, data []byte, skipFailures bool) error {
 	g := f.group
+	f.skipsFailures.Store(skipFailures)
 	start := g.changes.Offsets().Stream
 	end := start + int64(len(data))
 	for offset := start; offset < end && ctx.Err() == nil; offset = g.changes.Offsets().Stream {
 		if f.link == nil && !f.open() {
-			return
+			return nil
 		}
 		l := f.link
 		l.target.Store(end)
@@ -52,7 +58,25 @@ func (f *logFeeder) apply(ctx context.Context, data []byte) {
 			g.worker.Exclusively(func() { f.close(g.worker) })
 		}
 		stop()
+		if failure := l.failure.Load(); failure != nil {
+			g.worker.Exclusively(func() { f.close(g.worker) })
+			if !skipFailures {
+				return *failure
+			}
+			f.skip(data[g.changes.Offsets().Stream-start:])
+		}
 	}
+	return nil
+}
+
+// skip advances the replication stream past bytes that cannot be parsed.
+func (f *logFeeder) skip(data []byte) {
+	g := f.group
+	g.worker.Exclusively(func() {
+		at, _ := g.changes.Position()
+		g.log.Warningf("Skipping %d bytes after offset %d of the Raft log", len(data), g.changes.Offsets().Stream)
+		g.changes.AppendStream(data, at.DB)
+	})
 }
 
 // open creates the session. It returns false if the server is stopping.
@@ -100,12 +124,23 @@ func (l *logLink) Applied() {
 func (l *logLink) Failed(c *command.Ctx, row *cmdtable.Row) {
 	g := l.group
 	g.engine.ReportFailure(engine.FromRaftLog, c, row, false)
-	g.exit(fmt.Errorf("the command after offset %d of the Raft log has failed", g.changes.Offsets().Stream))
+	if g.feeder.skipsFailures.Load() {
+		g.log.Warningf("Skipping the failed command after offset %d of the Raft log: %s",
+			g.changes.Offsets().Stream, g.engine.Redact(fmt.Sprintf("%.64q", c.Args[:min(len(c.Args), 4)])))
+		return
+	}
+	name := "an unknown command"
+	if row != nil {
+		name = row.FullName()
+	}
+	err := fmt.Errorf("%s fails with '%s'", name, g.engine.Redact(printable(c.LastError)))
+	l.failure.CompareAndSwap(nil, &err)
+	l.session.Roles.Master.Stop()
 }
 
 // ProtocolError implements engine.Link.
 func (l *logLink) ProtocolError() {
-	l.group.exit(errors.New("an entry of the Raft log does not consist of commands"))
+	l.failure.CompareAndSwap(nil, new(errors.New("it does not consist of commands")))
 }
 
 // Leave implements engine.Link.
@@ -115,7 +150,12 @@ func (l *logLink) Leave() { close(l.ended) }
 func (l *logLink) Received() {}
 
 // Refuse implements engine.Link. A follower has no limits of its own.
-func (l *logLink) Refuse(*cmdtable.Row) string { return "" }
+func (l *logLink) Refuse(row *cmdtable.Row) string {
+	if row == l.group.feeder.refused.Load() {
+		return "ERR refused by DEBUG RAFT-REFUSE"
+	}
+	return ""
+}
 
 // Acknowledge implements engine.Link. The leader's REPLCONF GETACK is meant for its ordinary replicas.
 func (l *logLink) Acknowledge() {}

@@ -8,6 +8,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
+var errBroken = errors.New("the dataset of this node is broken")
+
 // CheckLeader returns nil if the node serves as the leader, and otherwise the reason why it does not. Any goroutine may
 // call it, and it does not block.
 func (g *Group) CheckLeader() error {
@@ -20,6 +22,8 @@ func (g *Group) CheckLeader() error {
 		return errors.New("this node knows no leader")
 	case s.Role != raftgroup.Leader:
 		return fmt.Errorf("the leader is %s", clientAddress(s.Leader))
+	case s.Defect != "":
+		return errBroken
 	case g.engine.Conditions.Any(engine.NotLeader):
 		return errors.New("this node is taking over or handing over the leadership")
 	case !g.HasLease():
@@ -36,6 +40,8 @@ func (g *Group) CheckReady() error {
 		return g.CheckLeader()
 	case s.Role != raftgroup.Follower:
 		return errors.New("this node is not a voter yet")
+	case s.Defect != "":
+		return errBroken
 	case !s.Readable:
 		return errors.New("this node is loading its data")
 	case !s.CaughtUp:

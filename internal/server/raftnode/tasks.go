@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"vermilion/internal/cmdtable"
@@ -37,17 +36,16 @@ func (m *member) runTask(t task) {
 	done := func(offset int64, err error) { m.do(func(n *raftgroup.Node) { n.TaskDone(offset, err) }) }
 	switch t.Kind {
 	case raftgroup.TaskLoad:
-		err := g.load(m.ctx, t.Task)
-		if err != nil && !errors.Is(err, raftgroup.ErrSnapshotDamaged) && m.ctx.Err() == nil {
-			g.exit(err)
-		}
-		done(0, err)
+		done(0, g.load(m.ctx, t.Task))
 	case raftgroup.TaskApply:
 		data := concat(t.Data)
-		g.feeder.apply(m.ctx, data)
-		if len(data) < smallApplySize {
+		err := g.feeder.apply(m.ctx, data, t.SkipFailures)
+		if err == nil && len(data) < smallApplySize && !t.SkipFailures {
 			time.Sleep(applyInterval)
 		}
+		done(g.changes.Offsets().Stream, err)
+	case raftgroup.TaskPreserve:
+		g.preserve(t.Defect)
 		done(0, nil)
 	case raftgroup.TaskLead:
 		g.lead(m.ctx, t.tenure, t.Clock)

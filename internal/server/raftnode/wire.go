@@ -210,6 +210,7 @@ func parseMessage(payload []byte) (m raftgroup.Message, err error) {
 		if err := json.Unmarshal(body, m.Hello); err != nil {
 			return m, err
 		}
+		m.Hello.Defect = printable(m.Hello.Defect)
 		return m, validateAddresses(m.Hello)
 	}
 	return m, errMalformed

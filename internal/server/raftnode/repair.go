@@ -1,0 +1,119 @@
+package raftnode
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"vermilion/internal/command"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/engine"
+)
+
+// markBroken reports that this node's dataset differs from that of the group. The node stops serving it, and replaces
+// it with the leader's. Any goroutine may call markBroken, except from within a method of raftgroup.Host.
+func (g *Group) markBroken(reason string) {
+	g.withNode(func(n *raftgroup.Node) { n.MarkDiverged(printable(reason)) })
+}
+
+// preserve performs raftgroup.TaskPreserve.
+func (g *Group) preserve(defect string) {
+	g.worker.Exclusively(func() {
+		g.feeder.close(g.worker)
+		g.replicas.DisconnectAll(g.worker) // they would receive no more writes
+	})
+	if path, err := g.dir.keepEvidence(defect); err != nil {
+		g.log.Warningf("Can't keep all files of this Raft node as evidence: %v", err)
+	} else {
+		g.log.Warningf("The snapshot and the log of this Raft node are kept as evidence in %s", path)
+	}
+}
+
+const evidencePrefix = "evidence-"
+
+// keepEvidence links the node's files into a new subdirectory, and returns its path. Of the earlier such directories,
+// only the first remains, which is the closest to the cause.
+func (d directory) keepEvidence(defect string) (path string, err error) {
+	name := evidencePrefix + time.Now().UTC().Format(directoryTime)
+	for i, earlier := range d.namesWithPrefix(evidencePrefix) {
+		if i > 0 {
+			err = errors.Join(err, os.RemoveAll(d.join(earlier)))
+		}
+	}
+	if err := os.MkdirAll(d.join(filepath.Join(name, logDirectory)), 0o755); err != nil {
+		return "", err
+	}
+	files := append(d.namesWithPrefix(snapshotPrefix), identityFile)
+	segments, listErr := d.fs.ReadDir(d.join(logDirectory))
+	for _, segment := range segments {
+		files = append(files, filepath.Join(logDirectory, segment.Name()))
+	}
+	for _, file := range files {
+		if !strings.HasSuffix(file, ".tmp") {
+			err = errors.Join(err, d.linkOrCopy(file, filepath.Join(name, file)))
+		}
+	}
+	noteErr := os.WriteFile(d.join(filepath.Join(name, "defect.txt")), []byte(defect+"\n"), 0o644)
+	return d.join(name), errors.Join(err, listErr, noteErr)
+}
+
+func (d directory) linkOrCopy(from, to string) error {
+	if os.Link(d.join(from), d.join(to)) == nil {
+		return nil
+	}
+	source, err := os.Open(d.join(from))
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	return d.writeFile(to, func(w io.Writer) error {
+		_, err := io.Copy(w, source)
+		return err
+	})
+}
+
+// forceRepair is RAFT RECOVER for a group that has a leader, but no intact dataset.
+func (g *Group) forceRepair(confirmed bool) error {
+	if err := g.request((*raftgroup.Node).CheckForceRepair); err != nil {
+		return fmt.Errorf("not recovering: %w", err)
+	}
+	if s := g.status.Load(); !confirmed {
+		return fmt.Errorf("No reachable node has an intact dataset. On this one, %s. Recovery rebuilds the data from "+
+			"this node's snapshot and its log up to entry %d, and gives it to the other nodes. Each command that "+
+			"fails is skipped and logged: its effect is lost for good although it was acknowledged, even within a "+
+			"transaction. Data that has diverged stays as it is here. If a node is down, start it first, because its "+
+			"data may be intact. To go ahead, send: RAFT RECOVER %s", s.Defect, s.CommitIndex, g.cfg.RaftGroup)
+	}
+	if err := g.request((*raftgroup.Node).ForceRepair); err != nil {
+		return fmt.Errorf("not recovering: %w", err)
+	}
+	return g.awaitServing()
+}
+
+// withRepairSwitches adds two subcommands for tests to DEBUG:
+//
+//	RAFT-REPAIR 0|1        whether this node asks the leader to repair its dataset
+//	RAFT-REFUSE command    makes that command fail when this node applies it from the log; "" ends that
+func (g *Group) withRepairSwitches(debug engine.Handler) engine.Handler {
+	return func(s *engine.Session, c *command.Ctx) {
+		switch {
+		case len(c.Args) == 3 && c.Is(1, "raft-repair"):
+			enabled := !c.Is(2, "0")
+			g.replyLater(s, c, func() error {
+				return g.request(func(n *raftgroup.Node) error {
+					n.EnableRepairs(enabled)
+					return nil
+				})
+			})
+		case len(c.Args) == 3 && c.Is(1, "raft-refuse"):
+			g.feeder.refused.Store(g.engine.BuiltinCommands().Lookup(c.Args[2]))
+			c.OK()
+		default:
+			debug(s, c)
+		}
+	}
+}
