@@ -38,6 +38,7 @@ type cluster struct {
 
 	unreliable bool // disks and datasets are sometimes slow
 	idle       bool // the clients have stopped
+	poisoned   int  // the number of the write that no machine can apply, or 0
 	damaged    func(m *machine, err error)
 
 	history      map[int]uint64 // the hash of the committed data, by its number of writes
@@ -47,6 +48,7 @@ type cluster struct {
 	stalled      bool           // it is one of liveness, not of safety
 
 	failovers, replies, loads, tornWrites, wipes, changes int
+	defects, forcedRepairs                                int
 }
 
 // newCluster returns five stopped machines, whose configuration names the first three.
@@ -120,15 +122,26 @@ func (c *cluster) verify() {
 
 // checkCommitted checks data that a machine treats as committed: there must be only one history.
 func (c *cluster) checkCommitted(m *machine, d data, offset int64) {
+	if m.hasForked {
+		return
+	}
 	if hash, known := c.history[d.writes]; (known && hash != d.hash) || d.offset() != offset {
 		c.violate("%s has data of another history after %d writes, at offset %d", m.address, d.writes, offset)
 	}
 	c.history[d.writes] = d.hash
 }
 
+// checkServable checks data that a machine shows to clients.
+func (c *cluster) checkServable(m *machine, d data) {
+	if d.wrong {
+		c.violate("%s serves data that is known to have diverged", m.address)
+	}
+}
+
 // checkReply checks that a reply is linearizable.
 func (c *cluster) checkReply(m *machine, r reply) {
 	c.replies++
+	c.checkServable(m, r.reveals)
 	c.checkCommitted(m, r.reveals, r.reveals.offset())
 	if r.reveals.writes < r.required {
 		c.violate("%s has served a stale read: %d of %d writes", m.address, r.reveals.writes, r.required)
@@ -189,7 +202,7 @@ func (c *cluster) restore() {
 	}
 }
 
-// isComplete reports whether the group has a leader, and exactly one voter at each address with the disk that is there.
+// isComplete reports whether the group has a leader, and one intact voter at each address with the disk that is there.
 func (c *cluster) isComplete() bool {
 	leader := c.leader()
 	if leader == nil || leader.node.tenure == nil || !leader.node.mayChange() {
@@ -198,7 +211,7 @@ func (c *cluster) isComplete() bool {
 	group := &leader.node.membership
 	return len(group.Members) == len(group.Addresses) && !slices.ContainsFunc(group.Addresses, func(a string) bool {
 		m := c.at(a)
-		return group.voterAt(a) != m.id || !m.Up() || !m.hasStored(group)
+		return group.voterAt(a) != m.id || !m.Up() || !m.hasStored(group) || !m.isIntact()
 	})
 }
 

@@ -23,10 +23,13 @@ func TestFailovers(t *testing.T) {
 		total.tornWrites += c.tornWrites
 		total.wipes += c.wipes
 		total.changes += c.changes
+		total.defects += c.defects
+		total.forcedRepairs += c.forcedRepairs
 	}
 	t.Logf("%d failovers, %d replies, %d snapshots loaded, %d torn writes, %d wiped disks, %d membership changes",
 		total.failovers, total.replies, total.loads, total.tornWrites, total.wipes, total.changes)
-	if campaign.Representative(t) && min(total.tornWrites, total.wipes, total.changes) == 0 {
+	t.Logf("%d broken datasets, %d forced repairs", total.defects, total.forcedRepairs)
+	if campaign.Representative(t) && min(total.tornWrites, total.wipes, total.changes, total.forcedRepairs) == 0 {
 		t.Error("a kind of fault has never occurred")
 	}
 }
@@ -86,7 +89,7 @@ func (c *cluster) inflictFault() {
 		victim.start()
 		return
 	}
-	switch c.Rand.IntN(14) {
+	switch c.Rand.IntN(17) {
 	case 0:
 		victim.stop(c.Rand.IntN(2) == 0)
 	case 1:
@@ -116,6 +119,10 @@ func (c *cluster) inflictFault() {
 		c.restartLeaseHolder(leader)
 	case 11:
 		c.changeAddresses(leader)
+	case 12, 13:
+		c.breakDatasets()
+	case 14:
+		c.poisonLog()
 	default:
 		c.wipeIfSafe(victim)
 	}
@@ -175,13 +182,18 @@ func (c *cluster) changeAddresses(leader *machine) {
 	}
 }
 
-// wipeIfSafe gives a machine an empty disk, unless the group is still recovering from an earlier loss.
-func (c *cluster) wipeIfSafe(m *machine) {
+// awaitComplete gives the group some time to recover from earlier faults, and reports whether it has.
+func (c *cluster) awaitComplete() bool {
 	if !c.isComplete() {
 		c.restore()
 		c.runUntil(10, c.isComplete)
 	}
-	if c.isComplete() && m.Up() {
+	return c.isComplete()
+}
+
+// wipeIfSafe gives a machine an empty disk, unless the group is still recovering from an earlier loss.
+func (c *cluster) wipeIfSafe(m *machine) {
+	if c.awaitComplete() && m.Up() {
 		c.wipes++
 		m.addresses = c.leader().node.membership.Addresses // the operator keeps the configuration up to date
 		m.stop(false)

@@ -25,10 +25,11 @@ const writeSize = 8
 type data struct {
 	writes int
 	hash   uint64
+	wrong  bool // it has diverged
 }
 
 func (d data) with(write uint64) data {
-	return data{d.writes + 1, (d.hash ^ write) * 0x9e3779b97f4a7c15}
+	return data{d.writes + 1, (d.hash ^ write) * 0x9e3779b97f4a7c15, d.wrong}
 }
 func (d data) offset() int64 { return int64(d.writes) * writeSize }
 
@@ -47,6 +48,7 @@ type machine struct {
 	addresses []string
 	maxFormat int
 	initial   data // the dataset that it has before it joins a group
+	hasForked bool // it has committed writes that the group has lost, so its data is not checked
 
 	process
 }
@@ -58,6 +60,8 @@ type process struct {
 	data  data
 	state State
 	stuck bool // its tasks never end
+
+	failsNext bool // it fails to apply the next write
 
 	leading   bool
 	term      uint64
@@ -224,6 +228,7 @@ func (m *machine) Store(updates []wal.Update) {
 		switch err := m.log.Save(updates); {
 		case err == nil:
 			m.node.Stored()
+			m.spoilSnapshot()
 		case errors.Is(err, faulty.ErrCrashed):
 			m.c.tornWrites++
 			m.stop(true)
@@ -231,6 +236,15 @@ func (m *machine) Store(updates []wal.Update) {
 			m.After(electionTimeout/2, func() { m.Store(updates) })
 		}
 	})
+}
+
+// spoilSnapshot assumes the worst about a snapshot that predates the discovery of a divergence.
+func (m *machine) spoilSnapshot() {
+	stored := &m.node.snapshots.stored
+	if content, found := m.snapshots[stored.File.Name]; found && stored.Defect != "" {
+		content.wrong = true
+		m.snapshots[stored.File.Name] = content
+	}
 }
 
 func (m *machine) Run(t Task) {
@@ -254,15 +268,22 @@ func (m *machine) perform(t Task) (offset int64, err error) {
 		m.c.checkCommitted(m, m.data, t.Offset)
 	case TaskApply:
 		for rest := slices.Concat(t.Data...); len(rest) != 0; rest = rest[writeSize:] {
+			if m.failsNext || (m.data.writes+1 == m.c.poisoned && !t.SkipFailures) {
+				m.failsNext = false
+				return m.data.offset(), errors.New("planted")
+			}
 			m.data = m.data.with(binary.LittleEndian.Uint64(rest))
 			m.c.checkCommitted(m, m.data, m.data.offset())
 		}
 		m.c.checkCommitted(m, m.data, t.Offset)
 	case TaskLead:
 		m.leading = true
+		m.failsNext = false
 		m.c.checkNewLeader(m)
 	case TaskFollow:
 		m.leading, m.held = false, nil
+	case TaskPreserve:
+		m.c.defects++
 	case TaskSnapshot:
 		m.beginSnapshot()
 	}
@@ -271,6 +292,7 @@ func (m *machine) perform(t Task) (offset int64, err error) {
 
 func (m *machine) beginSnapshot() {
 	content := m.data
+	content.wrong = content.wrong && !m.node.skipsFailures() // the operator has declared it right
 	m.batchDone = true
 	m.soon(func() {
 		if next := &m.node.snapshots.next; m.c.planted == snapshotBeforeCommit && next.Index == 0 {
@@ -298,6 +320,7 @@ func (m *machine) Confirm(c Confirmation) {
 func (m *machine) Changed(s State) {
 	m.state = s
 	if s.Readable {
+		m.c.checkServable(m, m.data)
 		m.c.checkCommitted(m, m.data, m.data.offset())
 	}
 }

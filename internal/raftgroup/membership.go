@@ -193,6 +193,9 @@ func (n *Node) reconcile() {
 			return
 		}
 	}
+	if n.isBroken() { // it could not take the snapshot that a new node needs
+		return
+	}
 	for _, address := range n.membership.Addresses {
 		p := n.peerAt(address)
 		if p != nil && n.membership.indexOf(p.id) < 0 && !n.isForeign(p.history) && p.Format >= n.membership.Format {

@@ -298,7 +298,7 @@ func (n *Node) repairProblem() string {
 	case n.repairs.disabled:
 		remedy = "repairs are turned off"
 	case leader != nil && !leader.Repairs:
-		remedy = "the leader's version cannot repair it; restart this node with an empty raft-dir"
+		remedy = "the leader's version cannot repair it; upgrade the leader, or empty raft-dir here and restart"
 	}
 	return fmt.Sprintf("the dataset of this node is broken: %s; %s", n.repair.defect, remedy)
 }

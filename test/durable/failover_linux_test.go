@@ -45,6 +45,7 @@ var faults = []fault{
 	{"cut one link, then restart the other follower", (*round).cutLinkAndRestartFollower},
 	{"wipe the leader", (*round).wipeLeader},
 	{"wipe a follower, then kill the leader", (*round).wipeFollowerThenKillLeader},
+	{"break followers with a failing command", (*round).failToApply},
 	{"grow to five nodes and shrink", (*round).growAndShrink},
 }
 

@@ -218,41 +218,26 @@ func TestTwoWipedNodes(t *testing.T) {
 	wantValue(t, g, "k", "v")
 }
 
-// A node with a damaged file says so, and rejoins as a new member, because it may have forgotten what it has promised.
-func TestDamagedFiles(t *testing.T) {
+// A node with a damaged log says so, and rejoins as a new member, because it may have forgotten what it has promised.
+func TestDamagedLog(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ name, pattern, text string }{
-		{"log", "wal/*.wal", "in-the-log"},
-		{"snapshot", "snapshot-*.rdb", "in-the-snapshot"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			g := grouptest.Start(t, grouptest.Options{})
-			n := g.Nodes[0]
-			g.Must(t, "SET", "first", "in-the-snapshot")
-			g.AwaitHealthy(t)
-			applied := status(t, n).AppliedIndex
-			oracle.Eventually(t, "the node has a snapshot", func() bool {
-				n.Do("RAFT", "SNAPSHOT")
-				return status(t, n).SnapshotIndex >= applied
-			})
-			// Damage in the last record would pass for a torn write, so other records must follow.
-			for i := range 3 {
-				g.Must(t, "SET", strconv.Itoa(i), "in-the-log")
-				g.AwaitHealthy(t)
-			}
-			digest, id := g.AwaitSameDigest(t), status(t, n).ID
-			n.Kill(t)
-			damage(t, filepath.Join(n.Dir, "raft", c.pattern), c.text)
-			n.Start(t)
-			awaitLog(t, n, "damaged")
-			if got := g.AwaitSameDigest(t); got != digest {
-				t.Errorf("the digest is %s, want %s", got, digest)
-			}
-			if status(t, n).ID == id {
-				t.Error("the node has kept its ID")
-			}
-		})
+	g := grouptest.Start(t, grouptest.Options{})
+	n := g.Nodes[0]
+	// Damage in the last record would pass for a torn write, so other records must follow.
+	for i := range 3 {
+		g.Must(t, "SET", strconv.Itoa(i), "in-the-log")
+		g.AwaitHealthy(t)
+	}
+	digest, id := g.AwaitSameDigest(t), status(t, n).ID
+	n.Kill(t)
+	damage(t, filepath.Join(n.Dir, "raft", "wal", "*.wal"), "in-the-log")
+	n.Start(t)
+	awaitLog(t, n, "damaged")
+	if got := g.AwaitSameDigest(t); got != digest {
+		t.Errorf("the digest is %s, want %s", got, digest)
+	}
+	if status(t, n).ID == id {
+		t.Error("the node has kept its ID")
 	}
 }
 

@@ -1,0 +1,170 @@
+package durable
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+func debug(t *testing.T, n *grouptest.Node, args ...string) {
+	t.Helper()
+	oracle.Eventually(t, "DEBUG "+args[0]+" succeeds", func() bool {
+		reply, err := n.Do(append([]string{"DEBUG"}, args...)...)
+		return err == nil && !reply.IsError()
+	})
+}
+
+// defects returns how often a node's dataset has broken since its start.
+func defects(t *testing.T, n *grouptest.Node) (count string) {
+	t.Helper()
+	oracle.Eventually(t, "INFO succeeds", func() bool {
+		reply, _ := n.Do("INFO", "raft")
+		_, rest, found := strings.Cut(string(reply.Text), "raft_dataset_defects:")
+		count, _, _ = strings.Cut(rest, "\r")
+		return found
+	})
+	return count
+}
+
+// someFollowers returns one follower or both.
+func (r *round) someFollowers() []*grouptest.Node {
+	if r.rng.IntN(2) == 0 {
+		return []*grouptest.Node{r.randomFollower()}
+	}
+	return r.group.Others(r.leader)
+}
+
+// breakFollowers plants a defect on some followers, and checks that writes go on while they are broken. Then it kills
+// the leader, before, during or after their repair.
+func (r *round) breakFollowers(plant, provoke, end func(*grouptest.Node)) {
+	t := r.t
+	before := map[*grouptest.Node]string{}
+	for _, n := range r.someFollowers() {
+		before[n] = defects(t, n)
+		debug(t, n, "RAFT-REPAIR", "0")
+		plant(n)
+	}
+	for n, count := range before {
+		oracle.Eventually(t, "the node notices the defect", func() bool {
+			provoke(n)
+			return defects(t, n) != count || status(t, n).Role == "leader" // an election has spoiled the plan
+		})
+		end(n)
+	}
+	r.awaitWrites(r.group.Nodes)
+	for n := range before {
+		debug(t, n, "RAFT-REPAIR", "1")
+	}
+	if r.rng.IntN(2) == 0 {
+		r.group.AwaitHealthy(t)
+		r.killLeader()
+	} else {
+		time.Sleep(time.Duration(r.rng.IntN(200)) * time.Millisecond)
+		r.restartLeader()
+	}
+}
+
+func (r *round) failToApply() {
+	r.breakFollowers(
+		func(n *grouptest.Node) { debug(r.t, n, "RAFT-REFUSE", "set") },
+		func(*grouptest.Node) { r.group.Must(r.t, "SET", "refused", "v") },
+		func(n *grouptest.Node) { debug(r.t, n, "RAFT-REFUSE", "") },
+	)
+}
+
+// This follows "No node has intact data" in docs/troubleshooting.md.
+func TestEntryThatNoNodeCanApply(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	g.Must(t, "SET", "before", "1")
+	g.AwaitHealthy(t)
+	for _, n := range g.Nodes {
+		debug(t, n, "RAFT-REPAIR", "0")
+		debug(t, n, "RAFT-REFUSE", "append")
+	}
+	g.Must(t, "APPEND", "skipped", "2")
+	g.Must(t, "SET", "after", "3")
+	lost := g.AwaitLeader(t)
+	survivors := g.Others(lost)
+	lost.Wipe(t)
+	lost.Start(t)
+	for _, n := range survivors {
+		awaitProblem(t, n, "append fails with 'ERR refused")
+		awaitProblem(t, n, "see RAFT RECOVER on the leader")
+		files, _ := filepath.Glob(filepath.Join(n.Dir, "raft", "evidence-*", "wal", "*.wal"))
+		if len(files) == 0 {
+			t.Fatalf("%s has kept no evidence", n)
+		}
+		if text, err := os.ReadFile(files[0]); !strings.Contains(string(text), "skipped") {
+			t.Errorf("the evidence lacks the command: %v", err)
+		}
+		debug(t, n, "RAFT-REPAIR", "1")
+	}
+	recoverOnLeader := func(want string, args ...string) {
+		t.Helper()
+		oracle.Eventually(t, "RAFT RECOVER replies: "+want, func() bool {
+			return slices.ContainsFunc(survivors, func(n *grouptest.Node) bool {
+				reply, _ := n.Do(append([]string{"RAFT", "RECOVER"}, args...)...)
+				return strings.Contains(string(reply.Text), want)
+			})
+		})
+	}
+	recoverOnLeader("lost for good")
+	for _, n := range survivors {
+		if reply, err := n.Do("GET", "before"); err == nil && !grouptest.IsRefusal(reply) {
+			t.Errorf("%s answers %s before the confirmation", n, reply)
+		}
+	}
+	recoverOnLeader("OK", grouptest.Name)
+	g.AwaitSameDigest(t)
+	for _, n := range g.Nodes { // the entry must not come back
+		n.Kill(t)
+	}
+	startAll(t, g)
+	g.AwaitSameDigest(t)
+	wantValue(t, g, "before", "1")
+	wantValue(t, g, "skipped", "")
+	wantValue(t, g, "after", "3")
+}
+
+// Two followers with damaged snapshots are still voters with intact logs, and the leader repairs them.
+func TestDamagedSnapshots(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	g.Must(t, "SET", "k", "in-the-snapshot")
+	digest := g.AwaitSameDigest(t)
+	ids := map[*grouptest.Node]string{}
+	for _, n := range g.Others(g.AwaitHealthy(t)) {
+		before := status(t, n)
+		ids[n] = before.ID
+		oracle.Eventually(t, "the node has a snapshot", func() bool {
+			if status(t, n).SnapshotIndex >= before.AppliedIndex {
+				return true
+			}
+			n.Do("RAFT", "SNAPSHOT")
+			return false
+		})
+	}
+	for n := range ids {
+		n.Kill(t)
+		damage(t, filepath.Join(n.Dir, "raft", "snapshot-*.rdb"), "in-the-snapshot")
+	}
+	for n := range ids {
+		n.Start(t)
+		awaitLog(t, n, "damaged")
+	}
+	if got := g.AwaitSameDigest(t); got != digest {
+		t.Errorf("the digest is %s, want %s", got, digest)
+	}
+	for n, id := range ids {
+		if status(t, n).ID != id {
+			t.Errorf("%s has lost its ID", n)
+		}
+	}
+}
