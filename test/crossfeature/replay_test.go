@@ -221,7 +221,7 @@ func (r *replayRun) playOnce(seed uint64, withRestart bool) error {
 func configure(s *process, pairs []string) error {
 	commands := [][]string{append([]string{"CONFIG", "SET"}, pairs...)}
 	if s.member {
-		//REPAIR
+		commands = append(commands, []string{"DEBUG", "RAFT-REPAIR", "0"})
 	} else { // as in Redis, these are left to the configuration of an ordinary replica
 		commands = append(commands, strings.Fields("CONFIG SET stream-idmp-duration 100 stream-idmp-maxsize 100"))
 	}
