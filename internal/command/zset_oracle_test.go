@@ -3,7 +3,6 @@ package command
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 
@@ -160,10 +159,8 @@ func TestZSetAgainstRedis(t *testing.T) {
 		g := zsetCommands{rand.New(rand.NewPCG(seed, 5))}
 		for range 600 {
 			args := g.next()
-			if storesNegativeZero(oracle, args) {
-				continue
-			}
-			if got, want := r.do(args...), asSent(oracle.Do(args...)); got != want {
+			got, want := r.do(args...), asSent(oracle.Do(args...))
+			if withoutNegativeZero(got) != withoutNegativeZero(want) {
 				t.Fatalf("seed %d: %q: got %q, Redis says %q", seed, args, got, want)
 			}
 			compareEncodings(t, r, oracle, args)
@@ -174,15 +171,9 @@ func TestZSetAgainstRedis(t *testing.T) {
 // In this sequence ZRANGESTORE copies the score -0 into a result that is too large for a listpack.
 func TestRangeWithNegativeZero(t *testing.T) { campaign.Replay(t, 251867355, TestZSetAgainstRedis) }
 
-// storesNegativeZero reports whether args is a ZRANGESTORE whose source has the score -0. Redis turns that score into 0
-// if it copies the score before the result outgrows a listpack. This server keeps the sign whenever the final encoding
-// can represent it.
-func storesNegativeZero(oracle *oracletest.Server, args []string) bool {
-	if args[0] != "ZRANGESTORE" {
-		return false
-	}
-	zeros := oracle.Do("ZRANGEBYSCORE", args[2], "0", "0", "WITHSCORES")
-	return slices.ContainsFunc(zeros.Elems, func(e oracletest.Reply) bool { return e.Text == "-0" })
+// withoutNegativeZero replaces the score -0 in a reply with 0. Unlike Redis, this server never stores the sign.
+func withoutNegativeZero(reply string) string {
+	return strings.ReplaceAll(reply, "$2\r\n-0\r\n", "$1\r\n0\r\n")
 }
 
 // compareEncodings compares the encodings of the keys that a command may have changed.

@@ -1,7 +1,9 @@
 package differential
 
 import (
+	"bufio"
 	"bytes"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +17,12 @@ func (s Step) Same(a, b oracle.Reply) bool {
 	}
 	if s.Mode == Ignore {
 		return true
+	}
+	if len(s.Argv) != 0 && repliesWithScores.MatchString(s.Argv[0]) {
+		a, b = withoutNegativeZero(a), withoutNegativeZero(b)
+		if bytes.Equal(a.Raw, b.Raw) {
+			return true
+		}
 	}
 	if a.IsError() || b.IsError() {
 		return s.Mode == Code && a.IsError() && b.IsError() && code(a) == code(b)
@@ -34,6 +42,20 @@ func (s Step) Same(a, b oracle.Reply) bool {
 		return sameShape(a, b)
 	}
 	return false
+}
+
+var (
+	repliesWithScores = regexp.MustCompile(`(?i)^(b?z|exec$)`)
+	negativeZero      = strings.NewReplacer("$2\r\n-0\r\n", "$1\r\n0\r\n", ",-0\r\n", ",0\r\n")
+)
+
+// withoutNegativeZero replaces the score -0 in a reply with 0; see TestDiffNegativeZero.
+func withoutNegativeZero(r oracle.Reply) oracle.Reply {
+	changed, err := oracle.ReadReply(bufio.NewReader(strings.NewReader(negativeZero.Replace(string(r.Raw)))))
+	if err != nil { // the text was part of a longer string
+		return r
+	}
+	return changed
 }
 
 // code returns the first word of an error reply.

@@ -216,6 +216,20 @@ func TestDiffTwoRepliesToSet(t *testing.T) {
 	}
 }
 
+// Redis keeps the sign of the score -0 only in a skiplist, so servers with different limits would hold different data.
+func TestDiffNegativeZero(t *testing.T) {
+	c := dialOurs(t)
+	c.Must(t, "CONFIG", "SET", "zset-max-listpack-entries", "0")
+	c.Must(t, "ZADD", "z", "-0", "added", "1", "updated")
+	c.Must(t, "ZADD", "z", "-0", "updated")
+	c.Must(t, "ZUNIONSTORE", "union", "1", "z", "WEIGHTS", "-1")
+	for _, key := range []string{"z", "union"} {
+		if r := c.Must(t, "ZRANGE", key, "0", "-1", "WITHSCORES"); strings.Contains(string(r.Raw), "-0") {
+			t.Errorf("%s is %s", key, r)
+		}
+	}
+}
+
 // dialOurs starts a Vermilion server and returns a client for it.
 func dialOurs(t *testing.T) *oracle.Client {
 	c, err := oracle.Start(t, oracle.Ours(t), oracle.Options{}).Dial()

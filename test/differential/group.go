@@ -86,21 +86,6 @@ func (g *groupSide) Restart() error {
 // Dead implements Side.
 func (g *groupSide) Dead() bool { return g.Crashed() != nil }
 
-// setsVisibleEncoding matches a CONFIG SET that chooses between encodings whose digests can differ. A HyperLogLog is a
-// string, and only one encoding of a sorted set preserves a score of -0.
-var setsVisibleEncoding = regexp.MustCompile(`(?i)^config set (hll-sparse-max-bytes|zset-max-listpack-entries) `)
-
-// configureFollowers repeats such a command on the followers, because CONFIG SET is not replicated.
-func (g *groupSide) configureFollowers(argv []string) {
-	if !setsVisibleEncoding.MatchString(strings.Join(argv, " ")) {
-		return
-	}
-	g.AwaitHealthy(g.t)
-	for _, n := range g.Others(g.leader) {
-		n.Do(argv...) // a failure shows in the digests
-	}
-}
-
 // skips reports whether a step is left out because our server is a group.
 func (h *Harness) skips(s Step) bool {
 	return h.group != nil && (s.Action == Logged || skippedInGroup.MatchString(strings.Join(s.Argv, " ")))

@@ -334,9 +334,6 @@ func (h *Harness) step(s Step) (replies [sides]oracle.Reply, err error) {
 		return h.logged()
 	}
 	h.tainted = h.tainted || (s.Action != ReadReply && taint(s.Argv) && !h.keepsGroup(s.Argv))
-	if h.group != nil {
-		h.group.configureFollowers(s.Argv)
-	}
 	pair, err := h.conn(s.Conn)
 	if err != nil {
 		return replies, err

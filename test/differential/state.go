@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -153,11 +154,15 @@ func (h *Harness) readKey(c *oracle.Client, key string) (string, error) {
 	}
 	text := fmt.Sprintf("%s %s ttl=%v", typ, encoding, ttl >= 0)
 	content, known := contents[typ]
-	longElement := false
+	longElement, zeroScore := false, false
 	if known {
 		r, err := c.Do(content.argv(key)...)
 		if err != nil {
 			return "", err
+		}
+		if typ == "zset" {
+			r = withoutNegativeZero(r)
+			zeroScore = encoding == "skiplist" && bytes.Contains(r.Raw, []byte("$1\r\n0\r\n"))
 		}
 		text += " " + content.order(r)
 		longElement = typ == "list" &&
@@ -169,9 +174,10 @@ func (h *Harness) readKey(c *oracle.Client, key string) (string, error) {
 	//   - A listpackex includes a field expiration time that may be stale.
 	//   - Vermilion writes a small set with an RDB type that old servers can load; Redis does not.
 	//   - A list element larger than a quicklist node gets its own node in Redis 8, but not in Redis 7.
+	//   - A skiplist can hold the score -0 only in Redis.
 	//   - The HNSW levels of a vector set's elements are random.
 	smallSet := typ == "set" && encoding == "listpack"
-	nondeterministic := typ == "stream" || typ == "vectorset"
+	nondeterministic := typ == "stream" || typ == "vectorset" || zeroScore
 	if encoding != "hashtable" && encoding != "listpackex" && !nondeterministic && !smallSet && !longElement {
 		r, err := c.Do("DUMP", key)
 		if err != nil {

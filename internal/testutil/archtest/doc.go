@@ -11,6 +11,7 @@
 //   - Outside tests, a statement assigns at most two expressions, unless it rotates values.
 //   - retired.txt lists nonstandard terms that must not return to names, comments or documentation.
 //   - The central structs of the server have a limited number of exported fields, and no hook is assigned twice.
+//   - Command handlers do not use the clock, random numbers or settings in a way that would change a replay.
 //   - Every goroutine of the server recovers from a panic in order to write a crash report.
 //   - The hot functions in the profile for profile-guided optimization still exist.
 package archtest
