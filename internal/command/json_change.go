@@ -278,7 +278,24 @@ func jsonNumIncrBy(c *Ctx) { c.jsonArithmetic("json.numincrby", json.Add) }
 func jsonNumMultBy(c *Ctx) { c.jsonArithmetic("json.nummultby", json.Multiply) }
 
 // jsonNumPowBy implements JSON.NUMPOWBY key path exponent.
-func jsonNumPowBy(c *Ctx) { c.jsonArithmetic("json.numpowby", json.Raise) }
+//
+// The last digit of a power depends on the processor, so the result is propagated instead of the command: the number if
+// the path can match only one, and otherwise the document.
+func jsonNumPowBy(c *Ctx) {
+	dirty := c.W.Dirty
+	c.jsonArithmetic("json.numpowby", json.Raise)
+	if c.W.Dirty == dirty || !c.Propagating() {
+		return
+	}
+	doc, _ := c.document(0, c.DB.Peek(c.Keys[0]))
+	path, result := []byte("$"), doc
+	if p, err := json.ParsePath(string(c.Args[2])); err == nil && p.IsStatic() {
+		found := p.SelectWithin(doc, nil)
+		defer found.Release()
+		path, result = c.Args[2], found.Matches()[0].Value
+	}
+	c.Rewrite([]byte("JSON.SET"), c.Args[1], path, result.AppendText(nil, &json.Layout{}))
+}
 
 // jsonArithmetic applies op to every number that the path matches.
 func (c *Ctx) jsonArithmetic(event string, op json.Operation) {

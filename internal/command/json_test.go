@@ -133,3 +133,21 @@ func TestJSONMSetTooDeep(t *testing.T) {
 	r.want("JSON.MSET other $ 1 doc "+path(deepest)+" 2", refused)
 	r.want("EXISTS other", ":0|")
 }
+
+func TestJSONPowerIsPropagatedAsItsResult(t *testing.T) {
+	r := newRunner(t)
+	r.want(`JSON.SET j $ {"a":4,"b":[9,"x"]}`, "+OK|")
+	r.want("JSON.SET n $ 2", "+OK|")
+	r.logged()
+	for _, step := range []struct{ key, path, exponent, log string }{
+		{"j", "$.a", "0.5", "JSON.SET j $.a 2.0"},
+		{"j", "b[-2]", "2", "JSON.SET j b[-2] 81"},
+		{"j", "$..*", "2", `JSON.SET j $ {"a":4.0,"b":[6561,"x"]}`},
+		{"j", "$..a", "2", `JSON.SET j $ {"a":16.0,"b":[6561,"x"]}`},
+		{"j", "$.b", "2", ""},
+		{"n", ".", "3", "JSON.SET n . 8"},
+	} {
+		r.accepts("JSON.NUMPOWBY", step.key, step.path, step.exponent)
+		r.wantLog(step.log)
+	}
+}
