@@ -2,12 +2,14 @@ package ft
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
@@ -28,6 +30,9 @@ type addRequest struct {
 	language, payload          []byte
 	condition                  []byte   // IF expression on the existing document, or nil
 	fields                     [][]byte // alternating names and values
+	// unconditional holds the arguments without IF, for propagation. The condition may not hold on a replica, which
+	// sees a field that has expired until the master deletes it.
+	unconditional [][]byte
 }
 
 // storesScore reports whether FT.ADD writes the score to the hash. The default score of 1 is omitted, except with
@@ -88,13 +93,13 @@ func (s *Search) add(c *command.Ctx) {
 		c.DB.Modified(c.W, c.Keys[0])
 		c.W.Dirty++
 	}
-	propagateByName(c, ix)
+	c.Rewrite(slices.Concat(c.Args[:1], resp.Args(ix.Name), c.Args[2:3], a.unconditional)...)
 	c.OK()
 }
 
 // parseAdd parses the arguments of FT.ADD after the key.
 func parseAdd(args [][]byte) (*addRequest, error) {
-	a := &addRequest{score: args[0]}
+	a := &addRequest{score: args[0], unconditional: [][]byte{args[0]}}
 	switch score, ok := num.ParseFloat(args[0]); {
 	case !ok:
 		return nil, errors.New("SEARCH_ADD_ARGS Could not parse document score")
@@ -103,6 +108,7 @@ func parseAdd(args [][]byte) (*addRequest, error) {
 	}
 	for rest := (newArgReader(args, 1)); rest.Remaining() > 0; {
 		var err error
+		start := rest.Pos
 		switch word := rest.Next(); strings.ToUpper(string(word)) {
 		case "REPLACE":
 			a.replace = true
@@ -120,8 +126,10 @@ func parseAdd(args [][]byte) (*addRequest, error) {
 			}
 		case "IF":
 			a.condition, err = rest.Text("IF")
+			start = rest.Pos
 		case "FIELDS":
 			a.fields = args[rest.Pos:]
+			a.unconditional = append(a.unconditional, args[start:]...)
 			if len(a.fields)%2 != 0 {
 				err = errors.New("SEARCH_ADD_ARGS Fields must be specified in FIELD VALUE pairs")
 			}
@@ -132,6 +140,7 @@ func parseAdd(args [][]byte) (*addRequest, error) {
 		if err != nil {
 			return nil, err
 		}
+		a.unconditional = append(a.unconditional, args[start:rest.Pos]...)
 	}
 	return nil, errors.New("SEARCH_ADD_ARGS No field list found")
 }
@@ -151,7 +160,7 @@ func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) err
 		return errors.New("SEARCH_REDIS_KEY_TYPE_BAD Invalid Redis key")
 	case !a.replace:
 		return errors.New("SEARCH_DOCUMENT_EXISTS Document already exists")
-	case a.condition == nil:
+	case a.condition == nil, c.MustObey && !c.InScript: // older builds propagated a condition that was met
 		return nil
 	}
 	condition, err := expression.Parse(string(a.condition))
@@ -160,7 +169,7 @@ func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) err
 	}
 	for _, name := range condition.Properties() {
 		known := name == "__key" || name == expression.MatchedTerms || ix.Newest().Schema.Lookup(name) >= 0
-		if !known && !c.MustObey {
+		if !known {
 			return errors.New("SEARCH_PROP_NOT_FOUND Property not loaded nor in pipeline: `" + name + "`")
 		}
 	}

@@ -25,7 +25,8 @@ func (s *Search) synUpdate(c *command.Ctx) {
 	}
 	words, skip := c.Args[3:], false
 	if command.EqualFold(words[0], "skipinitialscan") {
-		words, skip = words[1:], true
+		// A rebuild applies all synonyms to all documents, and the nodes of a group rebuild at different times.
+		words, skip = words[1:], c.Cfg.RaftGroup == ""
 	}
 	group := string(c.Args[2])
 	if !c.MustObey && registry.ExceedsSynonymLimit(ix.Newest().Schema.Synonyms, group, words, maxSynonymWords) {

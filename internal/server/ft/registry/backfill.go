@@ -47,6 +47,11 @@ const (
 // startBackfill adds generations to the next backfill. While data is being loaded it does nothing, because rebuildAll
 // follows the load. The caller must hold the gate exclusively.
 func (r *Registry) startBackfill(generations map[*Generation]*Index) {
+	// Only one backfill can use the loaded members, so a command that scans all keys does so even if it is loaded.
+	for g, ix := range generations {
+		g.members, ix.loadedMembers = ix.loadedMembers, nil
+		ix.indexedSkippedKeys = ix.skipsInitialScan && g.members == nil
+	}
 	if r.engine.Conditions.Any(engine.IsLoading) {
 		return
 	}
@@ -63,7 +68,6 @@ func (r *Registry) startBackfill(generations map[*Generation]*Index) {
 	for g, ix := range generations {
 		g.backfill, r.nextBackfill.generations[g] = r.nextBackfill, ix
 		g.abandoned, g.partialProgress = false, 0
-		ix.indexedSkippedKeys = ix.skipsInitialScan
 		r.active.add(ix)
 		if encoded := loaded.segments[ix.Name]; encoded != nil {
 			delete(loaded.segments, ix.Name)
@@ -216,7 +220,7 @@ func (r *Registry) backfillKey(b *backfill, w *keyspace.Worker, db *keyspace.DB,
 	defer w.Unlock()
 	defer crash.GuardKey(k.Name)
 	for g, ix := range b.generations {
-		if g.Covers(k.Name) {
+		if g.Covers(k.Name) && (g.members == nil || g.members[string(k.Name)]) {
 			if err := g.update(w, db, k); err != nil {
 				g.failures.record(g, k.Name, err, true)
 			}
@@ -232,7 +236,7 @@ func (r *Registry) backfillKey(b *backfill, w *keyspace.Worker, db *keyspace.DB,
 // exclusively.
 func (r *Registry) finishBackfill(b *backfill) {
 	for g, ix := range b.generations {
-		g.backfill = nil
+		g.backfill, g.members = nil, nil
 		g.failures.backfillDone()
 		g.reportFailure(nil)
 		if g.Failed() { // an older generation continues to serve queries

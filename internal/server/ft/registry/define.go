@@ -9,6 +9,7 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/server/engine"
 )
 
 // Error replies about index definitions.
@@ -57,6 +58,10 @@ func (r *Registry) Create(argv [][]byte) error {
 	ix.definition, ix.generations = [][][]byte{CloneCommand("FT.CREATE", argv)}, []*Generation{g}
 	ix.measureCommands()
 	ix.skipsInitialScan = sch.SkipInitialScan
+	// An AOF base without an RDB preamble defines all indexes before the first key, and so cannot tell the members.
+	if sch.SkipInitialScan && r.engine.Conditions.Any(engine.IsLoading) && !r.keyspaceIsEmpty() {
+		ix.loadedMembers = keySet{}
+	}
 	r.indexes = append(r.indexes, ix)
 	r.byName[name] = ix
 	r.prefixes.update(ix)

@@ -39,7 +39,7 @@ func (ix *Index) owningGeneration() *Generation {
 // propagates an UNLINK for each key. The caller must hold the gate exclusively.
 func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 	db := r.space.DB(0)
-	for _, name := range r.documentKeys(w, ix.owningGeneration()) {
+	for _, name := range r.documentKeys(w, ix) {
 		k := r.space.Key(name)
 		if db.Delete(w, k, true) {
 			w.Log(db.Index, []byte("UNLINK"), name)
@@ -50,9 +50,10 @@ func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 	}
 }
 
-// documentKeys returns the keys of all documents of a generation. If the generation is incomplete, it scans the
-// keyspace for them.
-func (r *Registry) documentKeys(w *keyspace.Worker, g *Generation) (names [][]byte) {
+// documentKeys returns the keys of all documents of an index. If the index is incomplete, it scans the keyspace for
+// them.
+func (r *Registry) documentKeys(w *keyspace.Worker, ix *Index) (names [][]byte) {
+	g := ix.owningGeneration()
 	if g.backfill == nil && g.partialProgress == 0 && !r.engine.Conditions.Any(engine.IsLoading) {
 		found, err := exec.Search(g.Core, &query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}},
 			&exec.Options{SortBy: -1, Limit: g.Core.NumDocs()})
@@ -65,7 +66,7 @@ func (r *Registry) documentKeys(w *keyspace.Worker, g *Generation) (names [][]by
 	}
 	db := r.space.DB(0)
 	collect := func(found entry.Entry) {
-		if g.Covers(found.Key()) {
+		if g.Covers(found.Key()) && !ix.hasSkipped(found.Key()) {
 			names = append(names, slices.Clone(found.Key()))
 		}
 	}

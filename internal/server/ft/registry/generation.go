@@ -34,6 +34,7 @@ type Generation struct {
 	abandoned    bool             // its backfill ran out of memory, so it will never serve queries; see abandon
 
 	backfill     *backfill    // the backfill in progress, or nil
+	members      keySet       // if not nil, the unfinished backfill indexes only these keys; never modified
 	refs         atomic.Int64 // one per Retain, plus one until the generation is discarded
 	running      atomic.Int64 // number of running queries
 	indexingTime atomic.Int64 // total, in nanoseconds

@@ -38,6 +38,9 @@ type Index struct {
 	// skipsInitialScan is set if the index was created with SKIPINITIALSCAN. indexedSkippedKeys is set if such an index
 	// has since scanned the keyspace anyway, as after FT.ALTER, and so may contain the keys that it had skipped.
 	skipsInitialScan, indexedSkippedKeys bool
+	// loadedMembers holds the keys that such an index is to contain after the load in progress. It is nil if the index
+	// is to contain all keys. See skipped_keys.go.
+	loadedMembers keySet
 
 	commandBytes, aliasBytes int // see definitionBytes
 }

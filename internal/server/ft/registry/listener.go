@@ -15,12 +15,17 @@ func (r *Registry) updateListening() { r.space.Listen(r, len(r.indexes)+len(r.di
 // Changed implements keyspace.Listener. It reindexes the key in every index with a matching prefix. Nothing is indexed
 // while data is being loaded, because a rebuild follows the load.
 func (r *Registry) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, _ bool) {
-	if db.Index != 0 || r.engine.Conditions.Any(engine.IsLoading) {
+	if db.Index != 0 {
 		return
 	}
+	loading := r.engine.Conditions.Any(engine.IsLoading)
 	for node, rest := &r.prefixes, k.Name; node != nil; node, rest = node.next(rest) {
 		for _, ix := range node.indexes {
-			r.updateIndex(ix, w, db, k)
+			if !loading {
+				r.updateIndex(ix, w, db, k)
+			} else if ix.loadedMembers != nil { // one goroutine loads all commands
+				ix.loadedMembers[string(k.Name)] = true
+			}
 		}
 	}
 }

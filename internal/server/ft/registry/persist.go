@@ -25,7 +25,8 @@ import (
 //	index name, NUL, segmentsField, NUL, chunk of the segments
 //
 // The chunks are written after the keys, so they may reflect a later state than the saved keys. That is harmless: the
-// backfill reindexes every document and vector that does not match its key.
+// backfill reindexes every document and vector that does not match its key. Further chunks list the members of indexes
+// that skip keys; see skipped_keys.go.
 
 // Definitions returns one definition for each index, with its synonyms and aliases, and one for each dictionary. A
 // definition is a sequence of RESP-encoded commands, which Restore accepts. In a cluster, the result ends with the
@@ -78,6 +79,7 @@ func (r *Registry) saveContents() iter.Seq[[]byte] {
 	var fields []field
 	for _, ix := range r.indexes {
 		g := ix.Newest()
+		fields = append(fields, field{"", r.saveMembers(ix)})
 		fields = append(fields, field{chunkHeader(ix.Name, segmentsField), g.Core.SaveSegments()})
 		for i, f := range g.Schema.Fields {
 			fields = append(fields, field{chunkHeader(ix.Name, f.Name), g.Core.SaveGraph(i)})
@@ -105,6 +107,10 @@ const segmentsField = "\xFFlists"
 // loadContents keeps a chunk that saveContents wrote to an RDB file, for use by the next rebuild. The caller must hold
 // the gate exclusively.
 func (r *Registry) loadContents(text string) {
+	if isMembersChunk(text) {
+		r.loadMembers(text)
+		return
+	}
 	index, rest, _ := strings.Cut(text, "\x00")
 	field, chunk, ok := strings.Cut(rest, "\x00")
 	if !ok {
@@ -202,6 +208,7 @@ func (r *Registry) Restore(text string) error {
 			return fmt.Errorf("restoring a search index: command %.100q: %w", argv, err)
 		}
 		ix = r.Lookup(argv[1])
+		ix.loadedMembers = nil // the members follow, if the file has any
 	}
 	return errors.Join(errs...)
 }

@@ -42,15 +42,15 @@ func (s indexSection) Load(r dataset.Record) (ok bool, err error) {
 
 func (s indexSection) Stage() dataset.Staged { return &stagedIndexes{live: s} }
 
-// stagedIndexes implements dataset.Staged. It holds back only the definitions, because the contents of an index have no
-// effect until the load has ended.
+// stagedIndexes implements dataset.Staged. It holds back only the definitions and the lists of members, because the
+// other contents of an index have no effect until the load has ended.
 type stagedIndexes struct {
 	live        indexSection
 	definitions []dataset.Record
 }
 
 func (s *stagedIndexes) Load(r dataset.Record) (ok bool, err error) {
-	if r.Name != rdb.AuxIndex {
+	if r.Name != rdb.AuxIndex && (r.Name != rdb.AuxIndexData || !isMembersChunk(r.Value)) {
 		return s.live.Load(r)
 	}
 	s.definitions = append(s.definitions, r)

@@ -41,7 +41,7 @@ func (ix *Index) IsTemporary() bool { return ix.Newest().Schema.Temporary }
 
 // OwnsDocuments reports whether FT.DROPINDEX deletes the documents of the index even without the DD option. That is
 // true of a temporary index, with one exception. An index created with SKIPINITIALSCAN may later have indexed the keys
-// that it had skipped, as after a restart. Those keys were never meant to be temporary, so such an index does not own
+// that it had skipped, as after FT.ALTER. Those keys were never meant to be temporary, so such an index does not own
 // its documents.
 func (ix *Index) OwnsDocuments() bool { return ix.IsTemporary() && !ix.indexedSkippedKeys }
 
