@@ -54,6 +54,9 @@ func TestPage(t *testing.T) {
 		}
 		compare("name", namesText(p), row.names)
 		compare("run time", runtimeText(p), row.runtime)
+		if p.Flags.Has(Group) && p.Flags&(Immutable|Protected|DenyLoading) != 0 {
+			t.Errorf("%s belongs to the group, so a follower must be able to set it at any time", p.Name)
+		}
 		if p.Kind != Compound {
 			compare("values", valuesText(p), row.values)
 		}
@@ -97,6 +100,8 @@ func runtimeText(p *Param) string {
 		return "no"
 	case p.Flags.Has(Protected):
 		return "protected"
+	case p.Flags.Has(Group):
+		return "yes, group"
 	}
 	return "yes"
 }

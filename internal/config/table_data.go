@@ -4,15 +4,15 @@ import "math"
 
 func (c *Config) memoryParams() []*Param {
 	return []*Param{
-		size("maxmemory", 0, &c.Maxmemory, 0, -1, 0),
-		enum("maxmemory-policy", 0, &c.MaxmemoryPolicy, evictionNames, NoEviction),
-		integer("maxmemory-samples", 0, &c.MaxmemorySamples, 1, 64, 5),
+		size("maxmemory", Group, &c.Maxmemory, 0, -1, 0),
+		enum("maxmemory-policy", Group, &c.MaxmemoryPolicy, evictionNames, NoEviction),
+		integer("maxmemory-samples", Group, &c.MaxmemorySamples, 1, 64, 5),
 		integer("maxmemory-eviction-tenacity", 0, &c.MaxmemoryEvictionTenacity, 0, 100, 10),
-		memoryOrPercent("maxmemory-scripts", Extra, &c.MaxmemoryScripts, -100, math.MaxInt64, 0),
-		integer("lfu-log-factor", 0, &c.LfuLogFactor, 0, math.MaxInt32, 10),
-		integer("lfu-decay-time", 0, &c.LfuDecayTime, 0, math.MaxInt32, 1),
+		memoryOrPercent("maxmemory-scripts", Extra|Group, &c.MaxmemoryScripts, -100, math.MaxInt64, 0),
+		integer("lfu-log-factor", Group, &c.LfuLogFactor, 0, math.MaxInt32, 10),
+		integer("lfu-decay-time", Group, &c.LfuDecayTime, 0, math.MaxInt32, 1),
 		integer("active-expire-effort", 0, &c.ActiveExpireEffort, 1, 10, 1),
-		yesNo("lazyexpire-nested-arbitrary-keys", Hidden|RedisOnly, &c.LazyexpireNestedArbitraryKeys, true),
+		yesNo("lazyexpire-nested-arbitrary-keys", Hidden|RedisOnly|Group, &c.LazyexpireNestedArbitraryKeys, true),
 		yesNo("import-mode", ValkeyOnly|Debug, &c.ImportMode, false),
 		yesNo("activerehashing", 0, &c.Activerehashing, true),
 		yesNo("jemalloc-bg-thread", 0, &c.JemallocBgThread, true),
@@ -34,38 +34,38 @@ func (c *Config) memoryParams() []*Param {
 
 func (c *Config) encodingsParams() []*Param {
 	return []*Param{
-		unsigned("hash-max-listpack-entries", 0, &c.HashMaxListpackEntries, 0, math.MaxInt64, 512).
+		unsigned("hash-max-listpack-entries", Group, &c.HashMaxListpackEntries, 0, math.MaxInt64, 512).
 			alias("hash-max-ziplist-entries"),
-		size("hash-max-listpack-value", 0, &c.HashMaxListpackValue, 0, math.MaxInt64, 64).
+		size("hash-max-listpack-value", Group, &c.HashMaxListpackValue, 0, math.MaxInt64, 64).
 			alias("hash-max-ziplist-value"),
-		unsigned("hash-min-template-entries", Extra, &c.HashMinTemplateEntries, 0, math.MaxInt64, 0),
-		unsigned("hash-max-template-entries", Extra, &c.HashMaxTemplateEntries, 0, math.MaxInt64, 0),
+		unsigned("hash-min-template-entries", Extra|Group, &c.HashMinTemplateEntries, 0, math.MaxInt64, 0),
+		unsigned("hash-max-template-entries", Extra|Group, &c.HashMaxTemplateEntries, 0, math.MaxInt64, 0),
 		unsigned("hash-rdb-load-min-template-entries", Extra,
 			&c.HashRdbLoadMinTemplateEntries, 0, math.MaxInt64, 0),
 		unsigned("hash-rdb-load-max-template-entries", Extra,
 			&c.HashRdbLoadMaxTemplateEntries, 0, math.MaxInt64, 0),
 		unsigned("hash-rdb-load-template-disassembly-threshold", Extra,
 			&c.HashRdbLoadTemplateDisassemblyThreshold, 0, math.MaxInt64, 0),
-		integer("list-max-listpack-size", 0, &c.ListMaxListpackSize, math.MinInt32, math.MaxInt32, -2).
+		integer("list-max-listpack-size", Group, &c.ListMaxListpackSize, math.MinInt32, math.MaxInt32, -2).
 			alias("list-max-ziplist-size"),
 		integer("list-compress-depth", Debug, &c.ListCompressDepth, 0, math.MaxInt32, 0),
-		unsigned("set-max-intset-entries", 0, &c.SetMaxIntsetEntries, 0, math.MaxInt64, 512),
-		unsigned("set-max-listpack-entries", 0, &c.SetMaxListpackEntries, 0, math.MaxInt64, 128),
-		unsigned("set-max-listpack-value", 0, &c.SetMaxListpackValue, 0, math.MaxInt64, 64),
-		unsigned("zset-max-listpack-entries", 0, &c.ZsetMaxListpackEntries, 0, math.MaxInt64, 128).
+		unsigned("set-max-intset-entries", Group, &c.SetMaxIntsetEntries, 0, math.MaxInt64, 512),
+		unsigned("set-max-listpack-entries", Group, &c.SetMaxListpackEntries, 0, math.MaxInt64, 128),
+		unsigned("set-max-listpack-value", Group, &c.SetMaxListpackValue, 0, math.MaxInt64, 64),
+		unsigned("zset-max-listpack-entries", Group, &c.ZsetMaxListpackEntries, 0, math.MaxInt64, 128).
 			alias("zset-max-ziplist-entries"),
-		size("zset-max-listpack-value", 0, &c.ZsetMaxListpackValue, 0, math.MaxInt64, 64).
+		size("zset-max-listpack-value", Group, &c.ZsetMaxListpackValue, 0, math.MaxInt64, 64).
 			alias("zset-max-ziplist-value"),
-		size("hll-sparse-max-bytes", 0, &c.HllSparseMaxBytes, 0, math.MaxInt64, 3000),
-		size("stream-node-max-bytes", 0, &c.StreamNodeMaxBytes, 0, math.MaxInt64, 4096),
-		integer("stream-node-max-entries", 0, &c.StreamNodeMaxEntries, 0, math.MaxInt64, 100),
-		integer("stream-idmp-duration", RedisOnly, &c.StreamIdmpDuration, 1, 86400, 100),
-		integer("stream-idmp-maxsize", RedisOnly, &c.StreamIdmpMaxsize, 1, 10000, 100),
-		unsigned("array-slice-size", RedisOnly, &c.ArraySliceSize, 256, 65536, 4096).check(checkArraySliceSize),
-		unsigned("array-sparse-kmax", RedisOnly, &c.ArraySparseKmax, 0, 256, 10).check(c.checkArraySparseKmax),
-		unsigned("array-sparse-kmin", RedisOnly, &c.ArraySparseKmin, 0, 256, 5).check(c.checkArraySparseKmin),
+		size("hll-sparse-max-bytes", Group, &c.HllSparseMaxBytes, 0, math.MaxInt64, 3000),
+		size("stream-node-max-bytes", Group, &c.StreamNodeMaxBytes, 0, math.MaxInt64, 4096),
+		integer("stream-node-max-entries", Group, &c.StreamNodeMaxEntries, 0, math.MaxInt64, 100),
+		integer("stream-idmp-duration", RedisOnly|Group, &c.StreamIdmpDuration, 1, 86400, 100),
+		integer("stream-idmp-maxsize", RedisOnly|Group, &c.StreamIdmpMaxsize, 1, 10000, 100),
+		unsigned("array-slice-size", RedisOnly|Group, &c.ArraySliceSize, 256, 65536, 4096).check(checkArraySliceSize),
+		unsigned("array-sparse-kmax", RedisOnly|Group, &c.ArraySparseKmax, 0, 256, 10).check(c.checkArraySparseKmax),
+		unsigned("array-sparse-kmin", RedisOnly|Group, &c.ArraySparseKmin, 0, 256, 5).check(c.checkArraySparseKmin),
 		memory("shard-max-size", Extra|Hidden|Immutable, &c.ShardMaxSize, 16<<20, 512<<30, 32<<30),
-		yesNo("bitmap-default-roaring", Extra, &c.BitmapDefaultRoaring, false),
+		yesNo("bitmap-default-roaring", Extra|Group, &c.BitmapDefaultRoaring, false),
 		yesNo("vset-force-single-threaded-execution", RedisOnly, &c.VsetForceSingleThreadedExecution, false),
 	}
 }

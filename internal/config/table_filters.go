@@ -20,7 +20,7 @@ func (c *Config) filterParams() []*Param {
 	const errorRateName = "bf-error-rate"
 	errorRate := &errorRateValue{name: errorRateName, field: &c.BfErrorRate, def: 0.01}
 	return []*Param{
-		{Name: errorRateName, Kind: Text, Flags: Module, val: errorRate},
+		{Name: errorRateName, Kind: Text, Flags: Module | Group, val: errorRate},
 		filterInteger("bf-initial-size", &c.BfInitialSize, 1, MaxFilterCapacity, 100),
 		filterInteger("bf-expansion-factor", &c.BfExpansionFactor, 0, MaxFilterExpansion, 2),
 		filterInteger("cf-bucket-size", &c.CfBucketSize, 1, MaxCuckooBucketSize, 2),
@@ -41,7 +41,7 @@ func (c *Config) checkCuckooDefaults() error {
 
 // filterInteger declares an integer parameter whose errors are worded as in RedisBloom.
 func filterInteger(name string, field *int64, lo, hi, def int64) *Param {
-	p := integer(name, Module, field, lo, hi, def)
+	p := integer(name, Module|Group, field, lo, hi, def)
 	v := p.val.(*numberValue)
 	v.errSyntax = invalidFilterValue(name)
 	v.errBounds = reason(fmt.Sprintf("Value for `%s` must be in the range [%d, %d]", name, lo, hi))

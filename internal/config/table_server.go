@@ -10,7 +10,7 @@ func (c *Config) networkParams() []*Param {
 		yesNo("protected-mode", 0, &c.ProtectedMode, true),
 		integer("tcp-backlog", Immutable, &c.TcpBacklog, 0, math.MaxInt32, 511),
 		integer("tcp-keepalive", 0, &c.TcpKeepalive, 0, math.MaxInt32, 300),
-		integer("timeout", 0, &c.Timeout, 0, math.MaxInt32, 0),
+		integer("timeout", Group, &c.Timeout, 0, math.MaxInt32, 0),
 		optional("unixsocket", Immutable, &c.Unixsocket),
 		octal("unixsocketperm", Immutable, &c.Unixsocketperm, 0, 0o777, 0),
 		optional("unixsocketgroup", ValkeyOnly|Immutable, &c.Unixsocketgroup),
@@ -58,10 +58,10 @@ func (c *Config) tlsParams() []*Param {
 
 func (c *Config) processParams() []*Param {
 	return []*Param{
-		enum("compatibility", Extra, &c.Compatibility, compatibilityNames, RedisCompatible),
-		yesNo("extended-redis-compatibility", ValkeyOnly, &c.ExtendedRedisCompatibility, false),
+		enum("compatibility", Extra|Group, &c.Compatibility, compatibilityNames, RedisCompatible),
+		yesNo("extended-redis-compatibility", ValkeyOnly|Group, &c.ExtendedRedisCompatibility, false),
 		text("availability-zone", ValkeyOnly, &c.AvailabilityZone, ""),
-		text("locale-collate", 0, &c.LocaleCollate, "", checkLocale),
+		text("locale-collate", Group, &c.LocaleCollate, "", checkLocale),
 		optional("hash-seed", ValkeyOnly|Immutable, &c.HashSeed, checkHashSeed),
 		yesNo("daemonize", Immutable, &c.Daemonize, false),
 		enum("supervised", Immutable, &c.Supervised, supervisedNames, SupervisedNo),
@@ -146,9 +146,9 @@ func (c *Config) commandLogParams() []*Param {
 
 func (c *Config) securityParams() []*Param {
 	return []*Param{
-		secret("requirepass", Sensitive, &c.Requirepass),
+		secret("requirepass", Sensitive|Group, &c.Requirepass),
 		text("aclfile", Immutable, &c.Aclfile, ""),
-		enum("acl-pubsub-default", 0, &c.AclPubsubDefault, aclPubsubNames, PubsubResetChannels),
+		enum("acl-pubsub-default", Group, &c.AclPubsubDefault, aclPubsubNames, PubsubResetChannels),
 		integer("acllog-max-len", 0, &c.AcllogMaxLen, 0, math.MaxInt64, 128),
 		enum("enable-protected-configs", Immutable, &c.EnableProtectedConfigs, protectionNames, ProtectionNo),
 		enum("enable-debug-command", Immutable, &c.EnableDebugCommand, protectionNames, ProtectionNo),
@@ -168,12 +168,12 @@ func (c *Config) clientsParams() []*Param {
 		unsigned("max-new-connections-per-cycle", 0, &c.MaxNewConnectionsPerCycle, 1, 1000, 10),
 		unsigned("max-new-tls-connections-per-cycle", 0, &c.MaxNewTlsConnectionsPerCycle, 1, 1000, 1),
 		memoryOrPercent("maxmemory-clients", 0, &c.MaxmemoryClients, -100, math.MaxInt64, 0),
-		special("client-output-buffer-limit", MultiArg, outputLimitsValue{c}),
-		size("client-query-buffer-limit", Debug,
+		special("client-output-buffer-limit", MultiArg|Group, outputLimitsValue{c}),
+		size("client-query-buffer-limit", Debug|Group,
 			&c.ClientQueryBufferLimit, 1024*1024, math.MaxInt64, 1024*1024*1024),
-		memory("proto-max-bulk-len", Debug, &c.ProtoMaxBulkLen, 1024*1024, math.MaxInt64, 512*1024*1024),
-		unsigned("tracking-table-max-keys", 0, &c.TrackingTableMaxKeys, 0, math.MaxInt64, 1000000),
-		integer("busy-reply-threshold", 0, &c.BusyReplyThreshold, 0, math.MaxInt64, 5000).alias("lua-time-limit"),
-		special("notify-keyspace-events", 0, notifyValue{c}),
+		memory("proto-max-bulk-len", Debug|Group, &c.ProtoMaxBulkLen, 1024*1024, math.MaxInt64, 512*1024*1024),
+		unsigned("tracking-table-max-keys", Group, &c.TrackingTableMaxKeys, 0, math.MaxInt64, 1000000),
+		integer("busy-reply-threshold", Group, &c.BusyReplyThreshold, 0, math.MaxInt64, 5000).alias("lua-time-limit"),
+		special("notify-keyspace-events", Group, notifyValue{c}),
 	}
 }

@@ -13,14 +13,14 @@ import (
 
 func (c *Config) timeSeriesParams() []*Param {
 	return []*Param{
-		parsed("ts-compaction-policy", Module, &c.TsCompactionPolicy, nil, parseCompactions, formatCompactions),
-		integer("ts-retention-policy", Module, &c.TsRetentionPolicy, 0, math.MaxInt64, 0),
-		integer("ts-chunk-size-bytes", Module, &c.TsChunkSizeBytes, 48, 1<<20, 4096).check(checkChunkSize),
-		word("ts-duplicate-policy", Module, &c.TsDuplicatePolicy, "duplicate policy",
+		parsed("ts-compaction-policy", Module|Group, &c.TsCompactionPolicy, nil, parseCompactions, formatCompactions),
+		integer("ts-retention-policy", Module|Group, &c.TsRetentionPolicy, 0, math.MaxInt64, 0),
+		integer("ts-chunk-size-bytes", Module|Group, &c.TsChunkSizeBytes, 48, 1<<20, 4096).check(checkChunkSize),
+		word("ts-duplicate-policy", Module|Group, &c.TsDuplicatePolicy, "duplicate policy",
 			"block", "first", "last", "min", "max", "sum"),
-		word("ts-encoding", Module, &c.TsEncoding, "encoding", "compressed", "uncompressed"),
-		integer("ts-ignore-max-time-diff", Module, &c.TsIgnoreMaxTimeDiff, 0, math.MaxInt64, 0),
-		parsed("ts-ignore-max-val-diff", Module, &c.TsIgnoreMaxValDiff, 0, parseValueDiff, formatValueDiff),
+		word("ts-encoding", Module|Group, &c.TsEncoding, "encoding", "compressed", "uncompressed"),
+		integer("ts-ignore-max-time-diff", Module|Group, &c.TsIgnoreMaxTimeDiff, 0, math.MaxInt64, 0),
+		parsed("ts-ignore-max-val-diff", Module|Group, &c.TsIgnoreMaxValDiff, 0, parseValueDiff, formatValueDiff),
 		integer("ts-num-threads", Module, &c.TsNumThreads, 1, 16, 3),
 		word("ts-libmr-protocol", Module, &c.TsLibmrProtocol, "libmr protocol", "INTERNAL", "GEARS"),
 	}

@@ -20,6 +20,9 @@ type Script struct {
 	// finishes quickly. Such a script can run concurrently with other commands.
 	KeyScoped bool
 
+	// Replicated is for the server, which sets it once the other nodes of its Raft group know the script.
+	Replicated atomic.Bool
+
 	Body  string // source code
 	proto *lua.Proto
 
@@ -132,6 +135,24 @@ func (e *Engine) IsLoaded(body []byte) bool {
 func (e *Engine) Load(body []byte) (*Script, error) {
 	sum := hash(body)
 	return e.load(sum[:], body, true)
+}
+
+// Cache is like Load, but the script may be evicted, as if EVAL had loaded it.
+func (e *Engine) Cache(body []byte) (*Script, error) {
+	sum := hash(body)
+	return e.load(sum[:], body, false)
+}
+
+// Scripts returns the scripts that Load has pinned, in any order, and the other cached scripts, oldest first.
+func (e *Engine) Scripts() (loaded, evictable []*Script) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, s := range e.scripts {
+		if s.lastUsed.Load() == pinned {
+			loaded = append(loaded, s)
+		}
+	}
+	return loaded, slices.Clone(e.evictable)
 }
 
 // load returns the script for body, whose SHA1 is sha, compiling it if necessary. Unless pin is true, the script may be

@@ -88,7 +88,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	if cfg.Mode().Failover == config.ByRaft {
 		s.group = raftnode.New(e, raftnode.Subsystems{
 			Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
-			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink,
+			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink, Clients: s.admin,
 		})
 	}
 	s.chooseDurability()

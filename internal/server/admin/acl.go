@@ -52,16 +52,16 @@ func (a *Admin) LoadACLFile(caller *engine.Session) error {
 		return err
 	}
 	for _, u := range deleted {
-		a.disconnectUser(caller, u)
+		a.DisconnectUser(caller, u)
 	}
-	a.disconnectDeniedSubscribers(caller, nil)
+	a.DisconnectDeniedSubscribers(caller, nil)
 	a.engine.ApplyAcceptLimits()
 	return nil
 }
 
-// disconnectUser closes the connections of a deleted user. The calling session still receives its reply. The gate must
+// DisconnectUser closes the connections of a deleted user. The calling session still receives its reply. The gate must
 // be held exclusively.
-func (a *Admin) disconnectUser(caller *engine.Session, u *acl.User) {
+func (a *Admin) DisconnectUser(caller *engine.Session, u *acl.User) {
 	for _, client := range a.engine.ClientsWhere(func(s *engine.Session) bool { return s.User == u }) {
 		client.User, client.Auth.Authenticated = a.engine.Users.Default(), false
 		client.KillOnBehalfOf(caller, errUserDeleted)
@@ -84,13 +84,13 @@ func (a *Admin) aclSetUser(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	a.engine.ApplyAcceptLimits()
-	a.disconnectDeniedSubscribers(s, a.engine.Users.Get(name))
+	a.DisconnectDeniedSubscribers(s, a.engine.Users.Get(name))
 	c.OK()
 }
 
-// disconnectDeniedSubscribers closes the connections that have a subscription which the ACL no longer allows. It checks
+// DisconnectDeniedSubscribers closes the connections that have a subscription which the ACL no longer allows. It checks
 // the connections of user u, or all connections if u is nil. The gate must be held exclusively.
-func (a *Admin) disconnectDeniedSubscribers(caller *engine.Session, u *acl.User) {
+func (a *Admin) DisconnectDeniedSubscribers(caller *engine.Session, u *acl.User) {
 	denied := func(s *engine.Session) bool {
 		return (u == nil || s.User == u) && s.Class == config.ClientPubsub && !a.subscriptionsAllowed(s)
 	}
@@ -121,7 +121,7 @@ func (a *Admin) aclDelUser(s *engine.Session, c *command.Ctx) {
 	deleted := int64(0)
 	for _, name := range c.Args[2:] {
 		if u := a.engine.Users.Delete(string(name)); u != nil {
-			a.disconnectUser(s, u)
+			a.DisconnectUser(s, u)
 			deleted++
 		}
 	}

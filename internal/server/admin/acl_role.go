@@ -10,7 +10,7 @@ func (a *Admin) aclSetRole(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	a.disconnectDeniedSubscribers(s, nil)
+	a.DisconnectDeniedSubscribers(s, nil)
 	c.OK()
 }
 

@@ -58,6 +58,8 @@ type Engine struct {
 	builtin        *cmdtable.Table          // see BuiltinCommands
 	recordHandlers map[string]RecordHandler // by kind
 
+	exclusiveRecordHandlers map[string]func(data []byte) error // by kind
+
 	// These slices are indexed by command ID (cmdtable.Row.ID).
 	handlers        []command.Handler
 	sessionHandlers []Handler
@@ -172,6 +174,8 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 		Changes:     changelog.New(space, cfg.ReplBacklogSize),
 
 		recordHandlers: map[string]RecordHandler{},
+
+		exclusiveRecordHandlers: map[string]func([]byte) error{},
 
 		Shared: command.NewShared(),
 	}

@@ -16,6 +16,8 @@ type Group interface {
 	// IsChangingRole reports whether the node is about to begin or finish leading. Commands then wait, instead of being
 	// refused.
 	IsChangingRole() bool
+	// MayChangeState reports whether a command may change the group's users, settings or scripts.
+	MayChangeState(row *cmdtable.Row) bool
 	// HasLease reports whether the node can be sure that it is still the leader. Any goroutine may call it.
 	HasLease() bool
 }
@@ -66,7 +68,8 @@ func (s *Session) awaitsGroup(row *cmdtable.Row) bool {
 	case s.Roles.Master != nil:
 		return false
 	case e.Conditions.Any(NotLeader):
-		return s.dataAccess(row) >= ReadsData && e.Hooks.Group.IsChangingRole()
+		group := e.Hooks.Group
+		return (s.dataAccess(row) >= ReadsData || group.MayChangeState(row)) && group.IsChangingRole()
 	}
 	return e.Conditions.Any(LogFull) && (s.hasFlag(row, cmdtable.Write|cmdtable.MayReplicate) || s.mayRunScript(row))
 }

@@ -386,11 +386,14 @@ func (s *Session) KillAsync(w *keyspace.Worker, err error) {
 }
 
 // KillOnBehalfOf closes s at the request of another session, as in CLIENT KILL. If caller is s itself, s is closed
-// after its reply has been sent. The gate must be held exclusively.
+// after its reply has been sent. caller is nil if the server acts by itself. The gate must be held exclusively.
 func (s *Session) KillOnBehalfOf(caller *Session, err error) {
-	if s == caller {
+	switch caller {
+	case s:
 		s.CloseAfterReply()
-		return
+	case nil:
+		s.KillAsync(s.Loop.Engine.Space.GateHolder(), err)
+	default:
+		s.KillAsync(caller.Loop.Worker, err)
 	}
-	s.KillAsync(caller.Loop.Worker, err)
 }

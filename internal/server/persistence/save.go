@@ -227,8 +227,12 @@ func (p *Persistence) StartSave(w *keyspace.Worker) {
 
 // BeginRDB starts a point-in-time snapshot in RDB format. w must hold the gate exclusively, and it must be the caller's
 // turn; see Enqueue. The caller must then call WriteSnapshot and EndSnapshot.
-func (p *Persistence) BeginRDB(w *keyspace.Worker, o rdb.WriteOptions) *BackgroundSave {
-	return p.beginSnapshot(snapshot.NewSaver(p.space, w, p.cfg, p.FileInfo(), o))
+//
+// extra holds auxiliary fields for this file alone. They precede those of the sections.
+func (p *Persistence) BeginRDB(w *keyspace.Worker, o rdb.WriteOptions, extra ...rdb.AuxField) *BackgroundSave {
+	info := p.FileInfo()
+	info.Aux = append(extra, info.Aux...)
+	return p.beginSnapshot(snapshot.NewSaver(p.space, w, p.cfg, info, o))
 }
 
 // BeginDiskless is like BeginRDB, for a snapshot that is sent to replicas. Clients see it as a BGSAVE.

@@ -80,6 +80,10 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 	if h.Client != nil {
 		return b.adoptRelay(&h, w)
 	}
+	if h.Edits {
+		err := b.group.shared.receiveEdits(&h, w)
+		return errors.Join(err, w.writeVerdict(err))
+	}
 	if h.Snapshot != nil {
 		err := b.group.member.Load().receiveSnapshot(w, *h.Snapshot)
 		return errors.Join(err, w.writeVerdict(err))
@@ -132,10 +136,11 @@ func (b *bus) greet(conn net.Conn) (w *wire, h handshake, err error) {
 // admit returns the reason to refuse a handshake, or nil.
 func (b *bus) admit(h *handshake, remote netip.Addr) error {
 	g := b.group
-	if !b.settings.Load().encrypted && g.engine.Ports.Protects(remote) {
+	isMember := g.shared.isMember(h)
+	if !isMember && !b.settings.Load().encrypted && g.engine.Ports.Protects(remote) {
 		return errors.New("the node runs in protected mode; set the same requirepass on all nodes")
 	}
-	if !b.authenticate(h) {
+	if !isMember && !b.authenticate(h) {
 		return errors.New("wrong password, or a user who may not run PSYNC; check masteruser and masterauth")
 	}
 	switch {
@@ -183,7 +188,7 @@ func (b *bus) mayRun(h *handshake, row *cmdtable.Row, commandLine string) (ok bo
 	g := b.group
 	_ = g.engine.WithGate(func(*keyspace.Worker) { // if the server has stopped, ok stays false
 		user := g.engine.Users.Get(cmp.Or(h.User, "default"))
-		if user == nil || !user.Enabled() || !user.Accepts([]byte(h.Password)) {
+		if user == nil || !user.Enabled() || !(user.Accepts([]byte(h.Password)) || g.shared.isMember(h)) {
 			return
 		}
 		verdict, _ := user.Check(row, bytes.Fields([]byte(commandLine)), 0)

@@ -161,6 +161,7 @@ func (b *bus) dial(ctx context.Context, address string, h handshake) (*wire, err
 	h.Databases = g.space.Databases()
 	h.User = settings.user
 	h.Password = settings.password
+	h.To, h.Proof = address, g.shared.proof(address)
 	err = w.writeJSON(busMagic, h)
 	if err == nil {
 		err = w.readVerdict()

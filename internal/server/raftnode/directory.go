@@ -22,6 +22,7 @@ import (
 // directory is raft-dir, which holds all that a node has to remember:
 //
 //	node.json          the node's identity
+//	settings           fingerprints of the node's users and settings at its last start, and the group's secret
 //	wal/*.wal          the write-ahead log
 //	snapshot-*.rdb     the snapshot that the log refers to, and any that is being written or received
 type directory struct {
@@ -63,6 +64,9 @@ func (d directory) lock() (*os.File, error) {
 	if err := fsys.Lock(f); err != nil {
 		f.Close()
 		return nil, fmt.Errorf("%s: %w; each node needs its own dir", d.path, err)
+	}
+	if info, err := f.Stat(); err == nil { // the log and the snapshots contain requirepass
+		_ = f.Chmod(info.Mode() &^ 0o007) // fails if the directory is a volume that belongs to another user
 	}
 	return f, nil
 }

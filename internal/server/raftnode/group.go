@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/discovery"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/groupstate"
 	"vermilion/internal/server/leaderproxy"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
@@ -28,6 +29,7 @@ type Subsystems struct {
 	Scripts  *scripting.Scripting
 	Persist  *persistence.Persistence
 	Replicas Replicas
+	Clients  groupstate.Clients
 	// SetLeaderLink sets whether INFO and ROLE report the link to the leader as up. Any goroutine may call it.
 	SetLeaderLink func(up bool)
 }
@@ -56,6 +58,7 @@ type Group struct {
 	setLeaderLink func(up bool)
 
 	Discovery *discovery.Service
+	shared    sharedState
 
 	dir     directory
 	timeout time.Duration // raft-election-timeout
@@ -115,6 +118,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.Discovery = discovery.New(e, g.broker, g.topology)
 	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
+	g.shared.init(g, s.Clients)
 	e.Wrap("config|rewrite", g.withCurrentNodes)
 	return g
 }
@@ -125,8 +129,11 @@ func (g *Group) DurableLog() engine.DurableLog { return &g.leaderLog }
 // Committer returns the log that decides when writes are committed.
 func (g *Group) Committer() changelog.Committer { return &g.leaderLog }
 
-// Listen opens the bus port.
-func (g *Group) Listen() error { return g.bus.listen() }
+// Listen opens the bus port. It must be called after the users have been loaded, and before any client can connect.
+func (g *Group) Listen() error {
+	g.shared.files = g.shared.Configured()
+	return g.bus.listen()
+}
 
 // Open opens raft-dir, which has the given path. It reports whether the node might found a group, in which case the
 // caller should load the server's RDB file or AOF before it calls Start.
@@ -184,6 +191,7 @@ func (g *Group) Start(hasData bool) error {
 	if err := g.logOriginalNames(); err != nil {
 		return err
 	}
+	g.shared.start()
 	m := g.member.Load()
 	if err := m.start(hasData); err != nil {
 		return err
@@ -246,6 +254,7 @@ func (g *Group) setState(s raftgroup.State) {
 	g.state.Store(&timedState{s, now()})
 	g.updateConditions()
 	signal(g.announce)
+	signal(g.shared.changed)
 }
 
 // signal sends on a channel with a buffer of one, unless a signal is pending already.

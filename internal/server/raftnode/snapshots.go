@@ -97,7 +97,8 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	}
 	w.ReadClock()
 	g.leaderLog.endBatch()
-	b := p.BeginRDB(w, rdb.WriteOptions{Version: rdb.Version, Compress: g.cfg.Rdbcompression})
+	options := rdb.WriteOptions{Version: rdb.Version, Compress: g.cfg.Rdbcompression}
+	b := p.BeginRDB(w, options, g.shared.SnapshotFields()...)
 	write = func(ctx context.Context) (raftgroup.SnapshotFile, error) { return g.writeSnapshot(ctx, b) }
 	return g.changes.Stream.State().Offset, write, nil
 }

@@ -49,6 +49,12 @@ type handshake struct {
 	Password  string                  `json:"password"`
 	Snapshot  *raftgroup.SnapshotFile `json:"snapshot,omitempty"`
 	Client    *leaderproxy.Origin     `json:"client,omitempty"`
+
+	// To is the address that was dialed, and Proof is the result of sharedState.proof for it.
+	To    string `json:"to,omitempty"`
+	Proof string `json:"proof,omitempty"`
+	// Edits is set if one frame with the edits of the node's files follows the verdict. A second verdict answers it.
+	Edits bool `json:"edits,omitempty"`
 }
 
 // verdict is the answer to a handshake or a snapshot, in JSON.

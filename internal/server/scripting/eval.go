@@ -44,6 +44,8 @@ type Scripting struct {
 	loops       []*scriptLoop
 	Running     *scriptRun                              // the script that holds the gate exclusively, or nil
 	DebugInCopy func(s *engine.Session, c *command.Ctx) // runs a script under SCRIPT DEBUG YES
+	// Replicate, if not nil, is called after a script has run whose field Replicated is not set.
+	Replicate func(c *command.Ctx, code *script.Script)
 	// AllowAll lets scripts run any command. It is set by DEBUG SET-DISABLE-DENY-SCRIPTS.
 	AllowAll  bool
 	replayRun scriptRun // runs the scripts found in an AOF
@@ -226,6 +228,9 @@ func (r *scriptRun) eval(s *engine.Session, c *command.Ctx, debugger *script.Deb
 	run.Debug = debugger
 	completed := r.interpreter.Eval(code, run)
 	r.end(completed)
+	if replicate := r.scripts.Replicate; replicate != nil && completed && !code.Replicated.Load() {
+		replicate(c, code)
+	}
 }
 
 // callFunction implements FCALL function numkeys [key ...] [arg ...] and FCALL_RO.

@@ -1,0 +1,256 @@
+package raftnode
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/groupstate"
+)
+
+// sharedState connects the group's users, settings and scripts to this node. It implements groupstate.Node.
+//
+// The group's state overrides the node's files. But what the operator has edited in them since the node's last start is
+// passed to the leader, once.
+type sharedState struct {
+	*groupstate.State
+	group *Group
+
+	files   groupstate.Items       // the users and settings with which this process has started
+	secret  atomic.Pointer[string] // see proof; empty if the node has never had the group's state
+	changed chan struct{}          // signals maintain
+
+	mu     sync.Mutex // guards worker; taken before the gate
+	worker *keyspace.Worker
+}
+
+// settingsFile holds the fingerprints of sharedState.files, and the secret as the item secretItem.
+const (
+	settingsFile = "settings"
+	secretItem   = "secret"
+)
+
+func (s *sharedState) init(g *Group, clients groupstate.Clients) {
+	s.group = g
+	s.changed = make(chan struct{}, 1)
+	s.worker = g.space.NewWorker()
+	s.secret.Store(new(""))
+	s.State = groupstate.New(g.engine, g.scripts, s, clients)
+}
+
+// MayChangeState implements engine.Group.
+func (g *Group) MayChangeState(row *cmdtable.Row) bool { return g.shared.MayChange(row) }
+
+// SharesState implements groupstate.Node.
+func (s *sharedState) SharesState() bool {
+	return s.group.state.Load().Format >= raftgroup.FormatGroupState || len(s.Items()) != 0
+}
+
+// IsBehind implements groupstate.Node.
+func (s *sharedState) IsBehind() bool {
+	g := s.group
+	return g.engine.Conditions.Any(engine.NotLeader) && !(g.state.Load().Readable && g.status.Load().CaughtUp)
+}
+
+// RefuseChange implements groupstate.Node.
+func (s *sharedState) RefuseChange(session *engine.Session) string {
+	text := s.group.Refuse(session, engine.WritesData)
+	if !strings.HasPrefix(text, "READONLY") {
+		return text
+	}
+	return "READONLY Users, scripts and most settings belong to the whole Raft group. Send this command to the " +
+		"leader, " + clientAddress(s.group.state.Load().Leader) + "."
+}
+
+// SetSecret implements groupstate.Node.
+func (s *sharedState) SetSecret(secret string) {
+	s.secret.Store(&secret)
+	signal(s.changed)
+}
+
+// proof returns the string with which this node shows the node at an address that it belongs to the group, or "". The
+// members thus stay in touch whatever happens to the passwords.
+func (s *sharedState) proof(address string) string {
+	secret := *s.secret.Load()
+	if secret == "" {
+		return ""
+	}
+	mac := hmac.New(sha256.New, []byte(secret))
+	mac.Write([]byte(address))
+	return hex.EncodeToString(mac.Sum(nil))
+}
+
+// isMember reports whether a handshake has a valid proof. One that was sent to an outsider is of no use.
+func (s *sharedState) isMember(h *handshake) bool {
+	return h.Proof != "" && slices.Contains(s.group.status.Load().Addresses, h.To) &&
+		hmac.Equal([]byte(h.Proof), []byte(s.proof(h.To)))
+}
+
+// start reads settingsFile and starts maintain. The gate must be held exclusively.
+func (s *sharedState) start() {
+	s.Start()
+	var edits groupstate.Items
+	fingerprints, err := s.group.dir.readSettings()
+	if err == nil {
+		s.SetSecret(fingerprints[secretItem])
+		delete(fingerprints, secretItem)
+		edits = s.files.ChangesSince(fingerprints)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		s.group.log.Warningf("Can't tell whether the users and settings in this node's files have been edited, so "+
+			"those of the Raft group apply: reading %s: %v", s.group.dir.join(settingsFile), err)
+	}
+	if len(edits) == 0 {
+		fingerprints = s.files.Fingerprints()
+	}
+	s.group.spawn(func() { s.maintain(fingerprints, edits) })
+}
+
+// maintain passes on the edits of the files, keeps settingsFile up to date, and establishes the state when the format
+// is raised while this node leads.
+func (s *sharedState) maintain(fingerprints, edits groupstate.Items) {
+	g := s.group
+	var saved groupstate.Items
+	for format := 0; ; {
+		if len(edits) != 0 && s.submit(edits) {
+			fingerprints, edits = s.files.Fingerprints(), nil
+		}
+		fingerprints[secretItem] = *s.secret.Load()
+		if !maps.Equal(saved, fingerprints) {
+			saved = maps.Clone(fingerprints)
+			if err := g.dir.writeSettings(saved); err != nil {
+				g.log.Warningf("Can't write %s: %v", g.dir.join(settingsFile), err)
+			}
+		}
+		if current := g.state.Load().Format; current != format {
+			format = current
+			s.commit(func(w *keyspace.Worker) bool {
+				s.Establish(w)
+				return false
+			})
+		}
+		var retry <-chan time.Time
+		if len(edits) != 0 {
+			retry = time.After(g.timeout / raftgroup.TicksPerElection)
+		}
+		select {
+		case <-g.ctx.Done():
+			return
+		case <-s.changed:
+		case <-retry:
+		}
+	}
+}
+
+// commit calls change with the gate held exclusively. If it returns true, commit waits for what it has logged, and
+// reports whether that has committed.
+func (s *sharedState) commit(change func(w *keyspace.Worker) bool) bool {
+	g, w := s.group, s.worker
+	s.mu.Lock()
+	g.engine.CloseGateBetweenScripts(w, g.ctx)
+	ok := g.ctx.Err() == nil && change(w)
+	w.Commit()
+	awaitCommit := g.leaderLog.CommitWaiter()
+	w.OpenAndLeave()
+	s.mu.Unlock()
+	signal(g.leaderLog.wake)
+	return ok && awaitCommit()
+}
+
+// submit tries to pass the edits of the files to the leader, and reports whether they have been dealt with.
+func (s *sharedState) submit(edits groupstate.Items) bool {
+	g := s.group
+	switch state := g.state.Load(); {
+	case state.Format < raftgroup.FormatGroupState: // the files apply to this node alone
+		return g.CheckReady() == nil && g.state.Load().Format < raftgroup.FormatGroupState
+	case state.Role == raftgroup.Leader:
+		return s.adopt(edits) == nil
+	case state.Leader != "":
+		err := s.sendEdits(state.Leader, edits)
+		if err != nil {
+			g.log.Verbosef("Can't pass the edits of this node's files to %s yet: %v", state.Leader, err)
+		}
+		return err == nil
+	}
+	return false
+}
+
+func (s *sharedState) adopt(edits groupstate.Items) error {
+	if !s.commit(func(w *keyspace.Worker) bool { return s.Adopt(w, edits) }) {
+		return raftgroup.ErrNotLeader
+	}
+	return nil
+}
+
+func (s *sharedState) sendEdits(leader string, edits groupstate.Items) error {
+	w, err := s.group.bus.dial(s.group.ctx, leader, handshake{Edits: true})
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	text := edits.Encode()
+	if _, err := w.Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(text))), text...)); err != nil {
+		return err
+	}
+	return w.readVerdict()
+}
+
+// maxEditsFrame is the limit for the edits of a node's files, in bytes. It is enough for over 100,000 users.
+const maxEditsFrame = 64 << 20
+
+// receiveEdits is the leader's side of sendEdits.
+func (s *sharedState) receiveEdits(h *handshake, w *wire) error {
+	if !s.isMember(h) {
+		return errors.New("only a member can change the users and settings")
+	}
+	frame, err := w.readFrame(maxEditsFrame)
+	if err != nil {
+		return err
+	}
+	edits, err := groupstate.Decode(string(frame))
+	if err != nil {
+		return err
+	}
+	return s.adopt(edits)
+}
+
+func (d directory) readSettings() (groupstate.Items, error) {
+	f, err := d.fs.OpenFile(d.join(settingsFile), os.O_RDONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(f)
+	if err != nil {
+		return nil, err
+	}
+	// A damaged fingerprint would make a stale value look like an edit.
+	text := content[min(sha256.Size, len(content)):]
+	if sum := sha256.Sum256(text); !slices.Equal(sum[:], content[:len(content)-len(text)]) {
+		return nil, errors.New("wrong checksum")
+	}
+	return groupstate.Decode(string(text))
+}
+
+func (d directory) writeSettings(items groupstate.Items) error {
+	text := []byte(items.Encode())
+	sum := sha256.Sum256(text)
+	return d.writeFile(settingsFile, func(w io.Writer) error {
+		_, err := w.Write(append(sum[:], text...))
+		return err
+	})
+}
