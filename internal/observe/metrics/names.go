@@ -43,6 +43,7 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 
 const raftCounters = `
 raft_leader_changes raft_leader_changes_total
+raft_verify_mismatches raft_verify_mismatches_total
 `
 
 const raftGauges = `
@@ -62,6 +63,7 @@ raft_max_follower_lag
 raft_uncommitted_bytes
 raft_log_bytes
 raft_log_write_status
+raft_last_verified_time
 `
 
 const masterLinkGauges = `

@@ -14,7 +14,8 @@ type Section interface {
 	// Save adds the state to the header of an RDB file.
 	Save(info *rdb.Info)
 	// AppendCommands appends the RESP-encoded commands that recreate the state, for an AOF base without an RDB
-	// preamble. It appends nothing if the state is empty.
+	// preamble. It appends nothing if the state is empty. The nodes of a Raft group compare these commands, in any
+	// order. For that, the thread that applies the log calls it with the gate held in shared mode.
 	AppendCommands(dst []byte) []byte
 	// Clear removes the state.
 	Clear()

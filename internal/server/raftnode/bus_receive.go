@@ -80,6 +80,9 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 	if h.Client != nil {
 		return b.adoptRelay(&h, w)
 	}
+	if h.Pass != 0 {
+		return b.group.verifier.answer(w, h.Pass)
+	}
 	if h.Snapshot != nil {
 		err := b.group.member.Load().receiveSnapshot(w, *h.Snapshot)
 		return errors.Join(err, w.writeVerdict(err))

@@ -22,6 +22,7 @@ func (g *Group) raftHandlers() map[string]engine.Handler {
 		"raft|snapshot": g.raftSnapshot,
 		"raft|status":   g.raftStatus,
 		"raft|transfer": g.raftTransfer,
+		"raft|verify":   g.verifier.raftVerify,
 	}
 }
 
@@ -32,6 +33,7 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 		"REMOVE <host:port>", "Remove the node at that address.",
 		"TRANSFER [<host:port>]", "Transfer the leadership to that node, or to the most suitable one.",
 		"SNAPSHOT", "Write a snapshot and compact the log of this node.",
+		"VERIFY", "Compare the data of all nodes with that of the leader, and return the verdict for each.",
 		"RECOVER [<group-name>]", "Rebuild a group that has lost its majority for good. Without the name, only say "+
 			"what may be lost.",
 	)
@@ -51,18 +53,22 @@ func (g *Group) withCurrentNodes(rewrite engine.Handler) engine.Handler {
 // replyLater runs an operation off the event loop, and replies with its error or OK.
 func (g *Group) replyLater(s *engine.Session, c *command.Ctx, operation func() error) {
 	s.ReplyLater(c, func() []byte {
-		err := operation()
-		if leader := clientAddress(g.state.Load().Leader); errors.Is(err, raftgroup.ErrNotLeader) && leader != "" {
-			err = fmt.Errorf("%w; send the command to %s", err, leader)
-		}
 		var reply resp.Writer
-		if err != nil {
-			reply.Error("ERR " + err.Error())
+		if err := operation(); err != nil {
+			reply.Error(g.errorReply(err))
 		} else {
 			reply.OK()
 		}
 		return reply.Buf
 	})
+}
+
+// errorReply returns the reply for an operation that has failed.
+func (g *Group) errorReply(err error) string {
+	if leader := clientAddress(g.state.Load().Leader); errors.Is(err, raftgroup.ErrNotLeader) && leader != "" {
+		err = fmt.Errorf("%w; send the command to %s", err, leader)
+	}
+	return "ERR " + err.Error()
 }
 
 // request passes an operator's request to the node. While another change is in progress, it waits for a while.

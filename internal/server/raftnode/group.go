@@ -68,6 +68,7 @@ type Group struct {
 	bus       *bus
 	leaderLog leaderLog
 	feeder    logFeeder
+	verifier  *verifier
 	proxy     *leaderproxy.Proxy
 	worker    *keyspace.Worker // used by the tasks
 	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
@@ -102,6 +103,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.bus = newBus(g)
 	g.leaderLog.group = g
 	g.feeder.group = g
+	g.verifier = newVerifier(g)
 	g.proxy = leaderproxy.New(e, g.bus)
 	g.leaderLog.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
 	g.leaderLog.wake = make(chan struct{}, 1)
@@ -190,6 +192,8 @@ func (g *Group) Start(hasData bool) error {
 	}
 	g.bus.accept()
 	g.spawn(g.announceChanges)
+	g.spawn(g.verifier.runPasses)
+	g.spawn(g.verifier.runChecks)
 	g.spawn(func() { g.supervise(m) })
 	return nil
 }

@@ -180,6 +180,7 @@ func waitsForChanges(s *engine.Session) bool {
 func (g *Group) retireDataset() {
 	w := g.worker
 	g.feeder.close(w)
+	g.verifier.dataset.Add(1)
 	g.replicas.DisconnectAll(w)
 	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.
 	for _, s := range g.engine.ClientsWhere(waitsForChanges) {

@@ -136,6 +136,8 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_log_format", int64(s.Format))
 	i.Num("raft_log_bytes", logBytes)
 	i.Word("raft_log_write_status", infotext.OkOrErr(g.diskError.Load() == nil))
+	i.Num("raft_verify_mismatches", g.verifier.mismatches.Load())
+	i.Num("raft_last_verified_time", g.verifier.lastVerified.Load())
 }
 
 // topology returns the group as Sentinel's commands describe it.

@@ -1,0 +1,225 @@
+package raftnode
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/engine"
+)
+
+// Verification
+//
+// In a pass, the leader scans its keys. It locks a few at a time, and logs their names and digests before it unlocks
+// them, so the record has a definite place among the writes to those keys. A follower that applies the record must
+// have the same digests. After the last record, the leader asks each follower for its finding.
+//
+// No node needs a snapshot, so verification neither waits for one nor delays one.
+
+// verifier holds a node's state for both sides of verification.
+type verifier struct {
+	group *Group
+
+	requests chan chan<- passResult // from RAFT VERIFY
+	waiting  atomic.Int32           // the number of requests that no pass has taken yet
+	lastPass atomic.Int64           // when this node last saw a pass end, on the clock of now
+
+	checks  chan check              // the records that this node has applied but not compared yet
+	dataset atomic.Uint64           // counts the replacements of this node's dataset
+	finding atomic.Pointer[finding] // of the latest pass that this node has seen as a follower
+
+	mismatches   atomic.Int64 // passes in which this node, or on the leader any follower, was found to differ
+	lastVerified atomic.Int64 // when this node, or on the leader all nodes, were last found equal, in Unix seconds
+}
+
+// finding is what a follower has found in one pass. It is sent to the leader as JSON.
+type finding struct {
+	Pass       uint64 `json:"pass"`
+	Ended      bool   `json:"ended"`
+	Gap        string `json:"gap"`        // why something was not compared, or ""
+	Difference string `json:"difference"` // the first difference, without user data, or ""
+}
+
+// The verdicts of RAFT VERIFY.
+const (
+	verdictLeader  = "leader"
+	verdictSame    = "same"
+	verdictDiffers = "differs"
+	verdictUnknown = "unknown"
+)
+
+// nodeVerdict is the outcome of a pass for one node.
+type nodeVerdict struct{ address, verdict, detail string }
+
+type passResult struct {
+	verdicts []nodeVerdict
+	err      error
+}
+
+// maxChecks is the number of records that may wait for their comparison. A follower skips any further ones.
+const maxChecks = 1024
+
+func newVerifier(g *Group) *verifier {
+	v := &verifier{group: g, requests: make(chan chan<- passResult), checks: make(chan check, maxChecks)}
+	v.lastPass.Store(int64(now()))
+	v.finding.Store(new(finding))
+	g.engine.BindRecord(digestRecordKind, v.applyRecord)
+	return v
+}
+
+// runPasses starts a pass whenever one is requested or due. All requests that wait at that time share it.
+func (v *verifier) runPasses() {
+	g := v.group
+	w := g.space.NewWorker()
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		var clients []chan<- passResult
+		select {
+		case <-g.ctx.Done():
+			return
+		case client := <-v.requests:
+			clients = v.takeRequests(client)
+		case <-tick.C:
+			w.Enter()
+			interval := time.Duration(g.cfg.RaftVerifyInterval) * time.Second
+			w.Leave()
+			if interval == 0 || now() < time.Duration(v.lastPass.Load())+interval {
+				continue
+			}
+		}
+		var result passResult
+		result.verdicts, result.err = v.runPass(w, len(clients) != 0)
+		for _, client := range clients {
+			client <- result
+		}
+	}
+}
+
+// takeRequests returns the first request, and all others that are waiting.
+func (v *verifier) takeRequests(first chan<- passResult) []chan<- passResult {
+	clients := []chan<- passResult{first}
+	for {
+		select {
+		case client := <-v.requests:
+			clients = append(clients, client)
+		default:
+			v.waiting.Add(-int32(len(clients)))
+			return clients
+		}
+	}
+}
+
+// raftVerify implements RAFT VERIFY.
+func (v *verifier) raftVerify(s *engine.Session, c *command.Ctx) {
+	g := v.group
+	reply := resp.Writer{Proto: c.Proto}
+	s.ReplyLater(c, func() []byte {
+		result := v.request()
+		if result.err != nil {
+			reply.Error(g.errorReply(result.err))
+			return reply.Buf
+		}
+		reply.Array(len(result.verdicts))
+		for _, n := range result.verdicts {
+			reply.Map(3)
+			for _, text := range []string{"address", n.address, "verdict", n.verdict, "detail", n.detail} {
+				reply.BulkString(text)
+			}
+		}
+		return reply.Buf
+	})
+}
+
+// request returns the result of a pass that begins after the call.
+func (v *verifier) request() passResult {
+	if v.group.state.Load().Role != raftgroup.Leader {
+		return passResult{err: raftgroup.ErrNotLeader}
+	}
+	result := make(chan passResult, 1)
+	v.waiting.Add(1)
+	select {
+	case v.requests <- result:
+		return <-result
+	case <-v.group.ctx.Done():
+		return passResult{err: errStopping}
+	}
+}
+
+var errStopping = errors.New("this node is stopping")
+
+// collectVerdicts asks all other members about a pass that has ended, and logs the outcome.
+func (v *verifier) collectVerdicts(p *pass) []nodeVerdict {
+	g := v.group
+	status := g.status.Load()
+	verdicts := make([]nodeVerdict, len(status.Members))
+	var asking sync.WaitGroup
+	for i, m := range status.Members {
+		n := &verdicts[i]
+		n.address = clientAddress(m.Address)
+		if m.ID == status.ID {
+			n.verdict, n.detail = verdictLeader, fmt.Sprintf("%d keys", p.keys)
+			continue
+		}
+		asking.Go(crash.Guarded(func() { n.verdict, n.detail = v.ask(m.Address, p.header.Pass) }))
+	}
+	asking.Wait()
+	count := map[string]int{}
+	for _, n := range verdicts {
+		count[n.verdict]++
+		switch n.verdict {
+		case verdictDiffers:
+			g.log.Warningf("Verification has found that the data of %s differs: %s", n.address, n.detail)
+		case verdictUnknown:
+			g.log.Noticef("The data of %s could not be verified: %s", n.address, n.detail)
+		}
+	}
+	if count[verdictDiffers] != 0 {
+		v.mismatches.Add(1)
+	} else if count[verdictUnknown] == 0 {
+		v.lastVerified.Store(time.Now().Unix())
+		g.log.Noticef("Verified that all nodes have the same data: %d keys", p.keys)
+	}
+	return verdicts
+}
+
+// ask waits for the finding of the node at an address.
+func (v *verifier) ask(address string, pass uint64) (verdict, detail string) {
+	g := v.group
+	var f finding
+	var err error
+	g.await(g.operationTimeout(), func() bool {
+		var w *wire
+		if w, err = g.bus.dial(g.ctx, address, handshake{Pass: pass}); err != nil {
+			return true
+		}
+		defer w.close()
+		err = w.readJSON(&f)
+		return err != nil || f.isFinal(pass)
+	})
+	switch {
+	case err != nil:
+		return verdictUnknown, printable(err.Error())
+	case !f.isFinal(pass):
+		return verdictUnknown, "it has not compared the digests; it may be behind, or use another version of them"
+	case f.Difference != "":
+		return verdictDiffers, printable(f.Difference)
+	case f.Gap != "":
+		return verdictUnknown, printable(f.Gap)
+	}
+	return verdictSame, ""
+}
+
+func (f *finding) isFinal(pass uint64) bool { return f.Pass == pass && (f.Ended || f.Difference != "") }
+
+// answer is the other side of ask.
+func (v *verifier) answer(w *wire, pass uint64) error {
+	v.group.await(time.Second, func() bool { return v.finding.Load().isFinal(pass) })
+	return w.writeJSON("", v.finding.Load())
+}

@@ -1,0 +1,174 @@
+package raftnode
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"vermilion/internal/keyspace"
+	"vermilion/internal/persist/digest"
+)
+
+// check is a record of the leader, together with what this node had at the same place in the log.
+type check struct {
+	digestRecord
+	db      int
+	keys    []keyDigest  // one for each item, if they are keys
+	totals  []digestItem // for ofTotals
+	dataset uint64       // verifier.dataset at that time
+}
+
+// applyRecord implements engine.RecordHandler. It leaves the large values and the comparison to runChecks, so that it
+// does not hold up the log.
+func (v *verifier) applyRecord(w *keyspace.Worker, db *keyspace.DB, data []byte) error {
+	if (len(data) != 0 && data[0] != digest.Version) || len(v.checks) == cap(v.checks) {
+		return nil
+	}
+	c := check{db: db.Index, dataset: v.dataset.Load()}
+	if err := c.decode(data); err != nil {
+		return err
+	}
+	switch c.Subject {
+	case ofKeys, ofLargeKey:
+		c.keys = make([]keyDigest, len(c.items))
+		for i, item := range c.items {
+			keys := []keyspace.Key{w.Space().Key(item.name)}
+			w.Lock(db, keys)
+			c.keys[i] = beginDigest(db, keys[0])
+			w.Unlock()
+		}
+	case ofTotals:
+		c.totals = v.group.totals() // only the caller changes the dataset of a follower
+	}
+	v.checks <- c
+	return nil
+}
+
+// checker is the follower's side of verification.
+type checker struct {
+	*verifier
+	worker *keyspace.Worker
+
+	// These fields describe the current pass.
+	found    finding
+	next     uint64      // the Number of the next record
+	largeSum *digest.Sum // this node's digest for the previous record, if that was ofLargeKey
+	reported int         // the number of differences in the server log
+}
+
+// maxReported is the number of differences that a node logs for one pass.
+const maxReported = 20
+
+// runChecks compares the records that this node has applied.
+func (v *verifier) runChecks() {
+	g := v.group
+	k := checker{verifier: v, worker: g.space.NewWorker()}
+	for {
+		select {
+		case <-g.ctx.Done():
+			return
+		case c := <-v.checks:
+			if c.Pass != k.found.Pass {
+				k = checker{verifier: v, worker: k.worker, found: finding{Pass: c.Pass}}
+			}
+			k.compare(&c)
+		}
+	}
+}
+
+const largeValueGap = "a large value was not compared, because a snapshot or a flush came in between"
+
+func (k *checker) compare(c *check) {
+	if c.Number != k.next {
+		k.found.Gap, k.largeSum = "it has missed some of the digests", nil
+	}
+	k.next = c.Number + 1
+	hadDifference := k.found.Difference != ""
+	switch c.Subject {
+	case ofKeys, ofLargeKey:
+		k.compareKeys(c)
+	case ofLargeKeyDone:
+		if k.largeSum == nil || len(c.items) != 1 {
+			k.found.Gap = largeValueGap
+		} else if *k.largeSum != c.items[0].sum {
+			k.reportKey(c, c.items[0].name)
+		}
+	case ofTotals:
+		k.compareTotals(c)
+		k.found.Ended = true
+		k.lastPass.Store(int64(now()))
+		if k.found.Gap == "" && k.found.Difference == "" {
+			k.lastVerified.Store(time.Now().Unix())
+		}
+	}
+	if !hadDifference && k.found.Difference != "" {
+		k.giveUpDataset(c)
+	}
+	found := k.found
+	k.finding.Store(&found)
+}
+
+func (k *checker) compareKeys(c *check) {
+	k.largeSum = nil
+	pace := pacer{k.group.ctx, time.Now()}
+	goOn := func() bool { return pace.step(c.Urgent || len(k.checks) != 0) }
+	for i, item := range c.items {
+		switch sum, ok := c.keys[i].finish(k.worker, goOn); {
+		case !ok:
+			k.found.Gap = largeValueGap
+		case c.Subject == ofLargeKey:
+			k.largeSum = new(sum)
+		case sum != item.sum:
+			k.reportKey(c, item.name)
+		}
+	}
+}
+
+func (k *checker) compareTotals(c *check) {
+	differences := map[string]digest.Sum{}
+	for _, item := range c.items {
+		differences[string(item.name)] ^= item.sum
+	}
+	for _, item := range c.totals {
+		differences[string(item.name)] ^= item.sum
+	}
+	for _, name := range slices.Sorted(maps.Keys(differences)) {
+		if differences[name] != 0 {
+			k.report(c, printable(name), printable(name))
+		}
+	}
+}
+
+func (k *checker) reportKey(c *check, name []byte) {
+	shown := fmt.Sprintf("%.200q", name)
+	k.worker.Enter()
+	if k.group.cfg.HideUserDataFromLog {
+		shown = "*redacted*"
+	}
+	k.worker.Leave()
+	k.report(c, fmt.Sprintf("a key in database %d", c.db), fmt.Sprintf("the key %s in database %d", shown, c.db))
+}
+
+// report records a difference. what describes it to clients, and detail in the server log.
+func (k *checker) report(c *check, what, detail string) {
+	if k.found.Difference == "" {
+		k.found.Difference = what
+	}
+	if k.reported < maxReported {
+		k.reported++
+		k.group.log.Warningf("This node differs from the leader of term %d in %s", c.Term, detail)
+	}
+}
+
+// giveUpDataset acts on the first difference of a pass.
+//
+// A digest from an earlier leader is no reason to do so. The fault may have been in that leader's memory, and then all
+// nodes that apply its records would give up, and none would be left to repair them. The next pass decides instead.
+func (k *checker) giveUpDataset(c *check) {
+	g := k.group
+	k.mismatches.Add(1)
+	if c.dataset == k.dataset.Load() && c.Term == g.state.Load().Term {
+		g.markBroken("its data differs from the leader's in " + k.found.Difference)
+	}
+}

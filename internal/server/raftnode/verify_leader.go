@@ -1,0 +1,232 @@
+package raftnode
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"vermilion/internal/keyspace"
+	"vermilion/internal/persist/digest"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/storage/entry"
+)
+
+const (
+	// A record holds the digests of up to about keysPerRecord keys, whose values and names are read under their locks.
+	keysPerRecord = 256
+	costPerRecord = 128 << 10 // see types.ReadCost
+
+	// A background pass rests for restFactor times as long as it has worked, and logs at most bytesPerSecond.
+	restFactor     = 100
+	bytesPerSecond = 64 << 10
+	recordOverhead = 500 * time.Microsecond // the work of replicating a record, which the pass cannot measure
+	maxBurst       = 500 * time.Microsecond // the work on a large value between two rests
+)
+
+// pacer limits the share of a core that verification uses.
+type pacer struct {
+	ctx   context.Context
+	began time.Time // the end of the last rest
+}
+
+// rest sleeps for at least the given time, and reports whether the node is still running.
+func (p *pacer) rest(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-p.ctx.Done():
+	}
+	p.began = time.Now()
+	return p.ctx.Err() == nil
+}
+
+// step is called between small steps of work, and reports whether the node is still running. Even urgent work rests
+// briefly, so that it does not keep an event loop from its core.
+func (p *pacer) step(urgent bool) bool {
+	switch worked := time.Since(p.began); {
+	case worked < maxBurst:
+		return true
+	case urgent:
+		return p.rest(maxBurst)
+	default:
+		return p.rest(restTime(worked))
+	}
+}
+
+// restTime returns the rest after some work. It is limited, because the work may have included a wait for the gate.
+func restTime(worked time.Duration) time.Duration { return min(restFactor*worked, time.Second) }
+
+// pass is the leader's side of one comparison of all data.
+type pass struct {
+	*verifier
+	worker *keyspace.Worker
+	tenure *tenure
+	header digestHeader // of the next record
+	pacer  pacer
+	logged int // the bytes logged in the current step
+	keys   int // the number of keys so far
+}
+
+var errPreempted = errors.New("RAFT VERIFY starts a new pass")
+
+// runPass compares the data of all nodes. An urgent pass does not rest.
+func (v *verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, error) {
+	g := v.group
+	t := g.leaderLog.current.Load()
+	if t == nil {
+		return nil, raftgroup.ErrNotLeader
+	}
+	if format := g.state.Load().Format; format < raftgroup.FormatGroupState {
+		return nil, fmt.Errorf("verification needs log format %d, but the group uses format %d",
+			raftgroup.FormatGroupState, format)
+	}
+	p := &pass{
+		verifier: v, worker: w, tenure: t, pacer: pacer{g.ctx, time.Now()},
+		header: digestHeader{Version: digest.Version, Urgent: urgent, Term: t.term, Pass: randomID()},
+	}
+	for db := range g.space.Databases() {
+		if err := p.logDatabase(db); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.step(w.CloseGate, func() { p.log(0, ofTotals, g.totals()) }); err != nil {
+		return nil, err
+	}
+	defer func() { v.lastPass.Store(int64(now())) }()
+	return v.collectVerdicts(p), nil
+}
+
+// logDatabase logs the digests of all keys of a database.
+func (p *pass) logDatabase(index int) (err error) {
+	w, space := p.worker, p.group.space
+	for cursor, more := uint64(0), true; more && err == nil; more = cursor != 0 {
+		var keys, large []keyspace.Key
+		err = p.step(w.Enter, func() {
+			cursor = space.DB(index).Scan(w, cursor, keysPerRecord, func(e entry.Entry) {
+				keys = append(keys, space.Key(bytes.Clone(e.Key())))
+			})
+		})
+		p.keys += len(keys)
+		for len(keys) != 0 && err == nil {
+			err = p.step(w.Enter, func() { keys, large = p.logKeys(space.DB(index), keys, large) })
+		}
+		for ; len(large) != 0 && err == nil; large = large[1:] {
+			err = p.logLargeKey(index, large[0])
+		}
+	}
+	return err
+}
+
+// logKeys logs one record with the first of the keys, and returns the rest. It appends those with large values to
+// large instead.
+func (p *pass) logKeys(db *keyspace.DB, keys, large []keyspace.Key) (rest, allLarge []keyspace.Key) {
+	p.worker.Lock(db, keys)
+	defer p.worker.Unlock()
+	var items []digestItem
+	for total := 0; len(keys) != 0 && total < costPerRecord; keys = keys[1:] {
+		k := keys[0]
+		if cost, isLarge := readCost(db, k); isLarge {
+			large = append(large, k)
+		} else {
+			items = append(items, digestItem{k.Name, digest.OfKey(db, k)})
+			total += len(k.Name) + cost
+		}
+	}
+	if len(items) != 0 {
+		p.log(db.Index, ofKeys, items)
+	}
+	return keys, large
+}
+
+// logLargeKey makes all nodes freeze a value at the same place in the log, and then logs its digest.
+func (p *pass) logLargeKey(index int, k keyspace.Key) error {
+	w := p.worker
+	// Both records lock the key. Otherwise the replies to all clients would wait for their commit.
+	withKey := func(f func(db *keyspace.DB)) error {
+		return p.step(w.Enter, func() {
+			db := p.group.space.DB(index)
+			w.Lock(db, []keyspace.Key{k})
+			defer w.Unlock()
+			f(db)
+		})
+	}
+	var d keyDigest
+	err := withKey(func(db *keyspace.DB) {
+		d = beginDigest(db, k)
+		p.log(index, ofLargeKey, []digestItem{{name: k.Name}})
+	})
+	var items []digestItem
+	goOn := func() bool { return p.pacer.step(p.header.Urgent || p.obstacle() != nil) && p.obstacle() == nil }
+	if sum, ok := d.finish(w, goOn); ok {
+		items = []digestItem{{k.Name, sum}}
+	}
+	if err != nil {
+		return err
+	}
+	return withKey(func(*keyspace.DB) { p.log(index, ofLargeKeyDone, items) })
+}
+
+func (p *pass) log(db int, s subject, items []digestItem) {
+	r := digestRecord{p.header, items}
+	r.Subject = s
+	data := r.encode()
+	p.group.changes.LogGroupRecord(p.worker, db, digestRecordKind, data)
+	p.header.Number++
+	p.logged += len(data)
+}
+
+// obstacle returns the reason why the pass must end early, or nil.
+func (p *pass) obstacle() error {
+	switch g := p.group; {
+	case g.ctx.Err() != nil:
+		return errStopping
+	case g.leaderLog.current.Load() != p.tenure || p.tenure.ended.Load() || p.tenure.planned.Load():
+		return raftgroup.ErrNotLeader
+	case !p.header.Urgent && p.waiting.Load() != 0:
+		return errPreempted
+	}
+	return nil
+}
+
+// step calls enter, which enters or closes the gate, and then f, at a time when the data matches the log. If f has
+// logged a record, step waits for its commit, and rests.
+func (p *pass) step(enter, f func()) error {
+	g, w := p.group, p.worker
+	for done := false; !done; {
+		enter()
+		err := p.obstacle()
+		// A slow script that lets other threads into the gate has changed data that it has not logged yet.
+		done = err == nil && g.persist.Quiescent() && !g.engine.IsReplica()
+		if done {
+			f()
+		}
+		if w.GateClosed() {
+			w.OpenGate()
+		}
+		w.Leave()
+		if err != nil {
+			return err
+		}
+		if !done {
+			p.pacer.rest(10 * time.Millisecond)
+		}
+	}
+	if p.logged == 0 {
+		return nil
+	}
+	var rest time.Duration
+	if !p.header.Urgent {
+		worked := time.Since(p.pacer.began) + recordOverhead
+		rest = max(restTime(worked), min(time.Duration(p.logged)*time.Second/bytesPerSecond, 5*time.Second))
+	}
+	p.logged = 0
+	awaitCommit := g.leaderLog.CommitWaiter()
+	signal(g.leaderLog.wake)
+	p.pacer.rest(rest)
+	if !awaitCommit() {
+		return raftgroup.ErrNotLeader
+	}
+	p.pacer.began = time.Now()
+	return nil
+}
