@@ -84,6 +84,9 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 		err := b.group.shared.receiveEdits(&h, w)
 		return errors.Join(err, w.writeVerdict(err))
 	}
+	if h.Pass != 0 {
+		return b.group.verifier.answer(w, h.Pass)
+	}
 	if h.Snapshot != nil {
 		err := b.group.member.Load().receiveSnapshot(w, *h.Snapshot)
 		return errors.Join(err, w.writeVerdict(err))
