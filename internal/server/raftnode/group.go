@@ -121,6 +121,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
 	g.shared.init(g, s.Clients)
+	e.Wrap("debug", g.withRepairSwitches)
 	e.Wrap("config|rewrite", g.withCurrentNodes)
 	return g
 }
