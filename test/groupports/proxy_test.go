@@ -106,6 +106,8 @@ func TestLeaderJudgesTheClientsAddress(t *testing.T) {
 	want(t, relayed("192.0.2.1:5"), "PING", "PONG")
 	wantNext(t, dial(t, follower.ProxyAddr), "max number of clients")
 	admin.Must(t, "CONFIG", "SET", "maxclients-reserved", "0", "requirepass", "secret")
+	g.Passwords = []string{"secret"}
+	g.AwaitHealthy(t)
 
 	for _, c := range []struct {
 		to                      *grouptest.Node
@@ -113,7 +115,7 @@ func TestLeaderJudgesTheClientsAddress(t *testing.T) {
 	}{
 		{leader, "wrong", "192.0.2.1:5", "wrong password"},
 		{leader, "secret", "", "address of the client is missing"},
-		{follower, "", "192.0.2.1:5", "does not serve as the leader"},
+		{follower, "secret", "192.0.2.1:5", "does not serve as the leader"},
 	} {
 		if _, verdict := dialBus(t, c.to, c.password, c.address); !strings.Contains(verdict, c.want) {
 			t.Errorf("got the verdict %s, want %q", verdict, c.want)

@@ -57,6 +57,8 @@ type Options struct {
 type Group struct {
 	// Nodes are the intended members, whether they are running or not.
 	Nodes []*Node
+	// Passwords are those that Node.Dial tries. At first, there is only Options.Password.
+	Passwords []string
 
 	options Options
 	dir     string // parent of the nodes' directories
@@ -98,6 +100,9 @@ func Create(dir string, options Options) (*Group, error) {
 	const size = 3
 	options.ElectionTimeout = cmp.Or(options.ElectionTimeout, 200*time.Millisecond)
 	g := &Group{options: options, dir: dir}
+	if options.Password != "" {
+		g.Passwords = []string{options.Password}
+	}
 	for range size {
 		if _, err := g.newNode(); err != nil {
 			return nil, errors.Join(err, g.Close())

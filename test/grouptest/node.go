@@ -149,14 +149,15 @@ func (n *Node) Wipe(t testing.TB) {
 // Dial opens an authenticated connection to the Unix socket of the current process.
 func (n *Node) Dial() (*oracle.Client, error) {
 	c, err := n.Process.Dial()
-	password := n.group.options.Password
-	if err != nil || password == "" {
-		return c, err
-	}
-	// If the password is wrong, the caller's first command fails with NOAUTH.
-	if _, err := c.Do("AUTH", password); err != nil {
-		c.Close()
+	if err != nil {
 		return nil, err
+	}
+	// If all passwords are wrong, the caller's first command fails with NOAUTH.
+	for _, password := range n.group.Passwords {
+		if _, err := c.Do("AUTH", password); err != nil {
+			c.Close()
+			return nil, err
+		}
 	}
 	return c, nil
 }

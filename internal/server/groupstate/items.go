@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/zeebo/xxh3"
 )
 
 // Items maps keys to values. A key consists of a kind, such as userKind, and a name. In a set of changes, an empty
@@ -38,6 +40,14 @@ func (items Items) Encode() string {
 		words = append(words, key, items[key])
 	}
 	return join(words...)
+}
+
+// Sum returns a checksum of the items.
+func (items Items) Sum() (sum uint64) {
+	for key, value := range items {
+		sum += xxh3.HashStringSeed(value, xxh3.HashString(key))
+	}
+	return sum
 }
 
 var errMalformed = errors.New("malformed list of users, settings and scripts")

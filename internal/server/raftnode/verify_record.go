@@ -89,7 +89,7 @@ func (g *Group) totals() (items []digestItem) {
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
 		items = append(items, digestItem{[]byte("what " + name + " defines"), sums[name]})
 	}
-	return items
+	return append(items, digestItem{[]byte("the users, settings and scripts"), digest.Sum(g.shared.Items().Sum())})
 }
 
 // keyDigest is the digest of a key at one moment. That of a large value is computed later.

@@ -283,7 +283,7 @@ function route() {
 		el.append(
 			h(
 				'p.tools.muted',
-				'This view shows and changes only the current leader. Each node of the Raft group has its own settings.',
+				'This view shows the current leader. Users and group settings apply to all nodes, the rest only to this one.',
 			),
 		);
 	}

@@ -134,7 +134,7 @@ export class RaftGroup extends Group {
 			found.push({
 				bad: true,
 				text: `The console cannot reach or log in to the leader ${leader}.`,
-				advice: 'Check the network, and that your user exists on every node.',
+				advice: 'Check the network, and that the node has caught up, so that it knows your user.',
 			});
 		}
 		if (problem) {

@@ -1,0 +1,313 @@
+package durable
+
+import (
+	"bytes"
+	"crypto/sha1"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/testutil/campaign"
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+// replyOf runs command lines on a new connection, and returns the last reply or the error of the connection.
+func replyOf(n *grouptest.Node, lines ...string) string {
+	c, err := n.Dial()
+	if err != nil {
+		return err.Error()
+	}
+	defer c.Close()
+	var reply oracle.Reply
+	for _, line := range lines {
+		if reply, err = c.Do(strings.Fields(line)...); err != nil {
+			return err.Error()
+		}
+	}
+	return reply.String()
+}
+
+// awaitEverywhere waits until the last reply to command lines contains a text on every node.
+func awaitEverywhere(t *testing.T, g *grouptest.Group, want string, lines ...string) {
+	t.Helper()
+	for _, n := range g.Nodes {
+		oracle.Eventually(t, fmt.Sprintf("%q on %s yields %s", lines, n, want), func() bool {
+			return strings.Contains(replyOf(n, lines...), want)
+		})
+	}
+}
+
+func awaitClosed(t *testing.T, c *oracle.Client) {
+	t.Helper()
+	oracle.Eventually(t, "the connection is closed", func() bool {
+		_, err := c.Do("PING")
+		return err != nil
+	})
+}
+
+func snapshotAll(t *testing.T, g *grouptest.Group) {
+	t.Helper()
+	index := status(t, g.AwaitHealthy(t)).AppliedIndex
+	for _, n := range g.Nodes {
+		oracle.Eventually(t, "a snapshot is written", func() bool {
+			n.Do("RAFT", "SNAPSHOT")
+			return status(t, n).SnapshotIndex >= index
+		})
+	}
+}
+
+func restartAll(t *testing.T, g *grouptest.Group) {
+	t.Helper()
+	for _, n := range g.Nodes {
+		n.Kill(t)
+	}
+	startAll(t, g)
+	g.AwaitHealthy(t)
+}
+
+func shaOf(script string) string { return fmt.Sprintf("%x", sha1.Sum([]byte(script))) }
+
+func TestStateSurvivesRestartsAndLostDisks(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Args: []string{"--user", "former", "on", ">pw", "~*", "+@all"}})
+	g.Must(t, "ACL", "SETROLE", "reader", "+get", "~*")
+	g.Must(t, "ACL", "SETUSER", "app", "on", ">pw", "role=reader")
+	g.Must(t, "ACL", "DELUSER", "former")
+	g.Must(t, "CONFIG", "SET", "notify-keyspace-events", "Eg", "array-sparse-kmax", "50", "array-sparse-kmin", "40")
+	g.Must(t, "FT.CONFIG", "SET", "DEFAULT_DIALECT", "3")
+	g.Must(t, "SCRIPT", "LOAD", "return 'flushed'")
+	g.Must(t, "SCRIPT", "FLUSH")
+	g.Must(t, "SCRIPT", "LOAD", "return 'loaded'")
+	g.Must(t, "EVAL", "return 'cached'", "0")
+	check := func() {
+		t.Helper()
+		awaitEverywhere(t, g, "cached", "READONLY", "EVALSHA "+shaOf("return 'cached'")+" 0")
+		awaitEverywhere(t, g, "loaded", "READONLY", "EVALSHA "+shaOf("return 'loaded'")+" 0")
+		awaitEverywhere(t, g, "NOSCRIPT", "READONLY", "EVALSHA "+shaOf("return 'flushed'")+" 0")
+		awaitEverywhere(t, g, "OK", "ACL DRYRUN app GET k")
+		awaitEverywhere(t, g, "WRONGPASS", "AUTH former pw")
+		awaitEverywhere(t, g, "gE", "CONFIG GET notify-keyspace-events")
+		awaitEverywhere(t, g, "40", "CONFIG GET array-sparse-kmin")
+		awaitEverywhere(t, g, "3", "CONFIG GET search-default-dialect")
+		oracle.Eventually(t, "the nodes are verified", func() bool {
+			return strings.Count(g.Must(t, "RAFT", "VERIFY").String(), `"same"`) == 2
+		})
+	}
+	check()
+	restartAll(t, g)
+	check()
+	snapshotAll(t, g)
+	restartAll(t, g)
+	g.Nodes[0].Wipe(t)
+	g.Nodes[0].Start(t)
+	g.AwaitHealthy(t)
+	check()
+}
+
+func TestStateOnAFollower(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: time.Second})
+	g.Must(t, "ACL", "SETUSER", "app", "on", ">pw", "+@all")
+	follower := g.Others(g.AwaitHealthy(t))[0]
+	for _, line := range []string{
+		"ACL SETUSER x", "ACL DELUSER app", "ACL SETROLE r +get", "ACL LOAD", "SCRIPT LOAD return", "SCRIPT FLUSH",
+		"CONFIG SET maxclients 77 timeout 5",
+	} {
+		if reply, err := follower.Do(strings.Fields(line)...); !grouptest.IsRefusal(reply) {
+			t.Errorf("%s: %s, %v", line, reply, err)
+		}
+	}
+	c := follower.Client(t)
+	c.Must(t, "CONFIG", "SET", "maxclients", "88")
+	c.Must(t, "AUTH", "app", "pw")
+	oracle.Eventually(t, "the transaction commits", func() bool {
+		reply := replyOf(g.AwaitLeader(t), "MULTI", "SET k 1", "ACL DELUSER app", "CONFIG SET maxclients 99 timeout 500",
+			"APPEND k 2", "EXEC")
+		return strings.Count(reply, "OK") == 2
+	})
+	awaitClosed(t, c)
+	awaitEverywhere(t, g, "500", "CONFIG GET timeout")
+	g.AwaitSameDigest(t)
+	for _, n := range g.Nodes {
+		if !strings.Contains(replyOf(n, "CONFIG GET maxclients"), "99") {
+			return
+		}
+	}
+	t.Error("maxclients has changed on all nodes")
+}
+
+func TestUncommittedStateIsRolledBack(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Relayed: true})
+	g.Must(t, "ACL", "SETUSER", "kept", "on", ">pw")
+	old := g.AwaitHealthy(t)
+	c := old.Client(t)
+	g.Isolate(old)
+	c.Send("ACL", "DELUSER", "kept")
+	c.Send("ACL", "SETUSER", "lost", "on", ">pw")
+	c.Send("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+	c.Send("SCRIPT", "LOAD", "return 1")
+	if reply, err := c.Read(); err == nil && !grouptest.IsRefusal(reply) {
+		t.Fatalf("an isolated leader answers %s", reply)
+	}
+	awaitStepDown(t, old)
+	g.Must(t, "SET", "k", "v")
+	g.Heal()
+	g.AwaitSameDigest(t)
+	awaitEverywhere(t, g, "OK", "AUTH kept pw")
+	awaitEverywhere(t, g, "WRONGPASS", "AUTH lost pw")
+	awaitEverywhere(t, g, "noeviction", "CONFIG GET maxmemory-policy")
+	awaitEverywhere(t, g, "NOSCRIPT", "SCRIPT SHOW "+shaOf("return 1"))
+}
+
+func TestStateStaysInTheGroup(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{
+		ElectionTimeout: time.Second, Args: []string{"--rdbcompression", "no", "--repl-diskless-sync-delay", "0"},
+	})
+	g.Must(t, "ACL", "SETUSER", "confidential1")
+	g.AwaitHealthy(t)
+	var replicas []*oracle.Client
+	for _, n := range g.Nodes {
+		c := n.Client(t)
+		c.Send("SYNC")
+		replicas = append(replicas, c)
+		oracle.Eventually(t, "the replica is online", func() bool {
+			return strings.Contains(replyOf(n, "INFO replication"), "state=online")
+		})
+	}
+	g.Must(t, "ACL", "SETUSER", "confidential2")
+	g.Must(t, "SET", "k", "the end")
+	for _, c := range replicas {
+		var received bytes.Buffer
+		c.Conn.SetDeadline(time.Now().Add(time.Minute))
+		for !bytes.Contains(received.Bytes(), []byte("the end")) {
+			if _, err := io.CopyN(&received, c.Conn, 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if bytes.Contains(received.Bytes(), []byte("confidential")) {
+			t.Errorf("a replica has received %q", received.Bytes())
+		}
+	}
+}
+
+func TestPasswordChangedInTheFiles(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "old"})
+	g.Passwords = []string{"old", "new"}
+	for _, n := range g.Nodes {
+		restart(t, n, "--requirepass", "new")
+		awaitEverywhere(t, g, "OK", "AUTH new")
+		awaitEverywhere(t, g, "WRONGPASS", "AUTH old")
+		g.Must(t, "SET", "k", n.Port)
+		g.AwaitHealthy(t)
+	}
+}
+
+// The node that is down meanwhile, and a new node, still reach the others.
+func TestPasswordChangedByCommand(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "old"})
+	g.Passwords = []string{"old", "new"}
+	absent, replaced := g.Nodes[0], g.Nodes[1]
+	absent.Kill(t)
+	g.Must(t, "CONFIG", "SET", "requirepass", "new")
+	replaced.Kill(t)
+	absent.Start(t)
+	g.Must(t, "SET", "k", "v")
+	replaced.Wipe(t)
+	restart(t, replaced, "--requirepass", "new")
+	g.AwaitSameDigest(t)
+	awaitEverywhere(t, g, "WRONGPASS", "AUTH old")
+}
+
+func TestSessionWithARevokedPasswordEnds(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Relayed: true})
+	g.Must(t, "ACL", "SETUSER", "app", "on", ">old", "+@all")
+	late := g.Others(g.AwaitHealthy(t))[0]
+	g.Isolate(late)
+	g.Must(t, "ACL", "SETUSER", "app", "resetpass", ">new")
+	oracle.Eventually(t, "the node falls behind", func() bool { return !status(t, late).Ready })
+	restart(t, late)
+	c := late.Client(t)
+	oracle.Eventually(t, "the node accepts the old password", func() bool {
+		reply, err := c.Do("AUTH", "app", "old")
+		return err == nil && !reply.IsError()
+	})
+	g.Heal()
+	awaitClosed(t, c)
+}
+
+func TestStaleFilesDoNotWin(t *testing.T) {
+	t.Parallel()
+	g := grouptest.New(t, grouptest.Options{})
+	n := g.Nodes[0]
+	file := filepath.Join(n.Dir, "users.acl")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n.Args = []string{"--aclfile", file}
+	startAll(t, g)
+	g.Must(t, "ACL", "SETUSER", "former", "on", ">pw")
+	g.Must(t, "CONFIG", "SET", "timeout", "100")
+	g.AwaitHealthy(t)
+	n.Client(t).Must(t, "ACL", "SAVE")
+	g.Must(t, "ACL", "DELUSER", "former")
+	g.Must(t, "CONFIG", "SET", "timeout", "200")
+	restart(t, n, "--aclfile", file, "--timeout", "100", "--maxmemory-samples", "17")
+	awaitEverywhere(t, g, "17", "CONFIG GET maxmemory-samples")
+	awaitEverywhere(t, g, "200", "CONFIG GET timeout")
+	awaitEverywhere(t, g, "WRONGPASS", "AUTH former pw")
+}
+
+func TestLockedOutOperator(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "old"})
+	g.Must(t, "SET", "k", "v")
+	oracle.Eventually(t, "the default user is disabled", func() bool {
+		for _, n := range g.Nodes {
+			n.Do("ACL", "SETUSER", "default", "off", "resetpass", "-@all")
+		}
+		return strings.Contains(replyOf(g.Nodes[0], "PING"), "NOAUTH")
+	})
+	awaitEverywhere(t, g, "WRONGPASS", "AUTH old")
+	restart(t, g.Nodes[0], "--requirepass", "new")
+	g.Passwords = []string{"new"}
+	awaitEverywhere(t, g, "PONG", "PING")
+	wantValue(t, g, "k", "v")
+}
+
+func TestUpgradeUnderLoad(t *testing.T) {
+	t.Parallel()
+	g := grouptest.New(t, grouptest.Options{})
+	for _, n := range g.Nodes {
+		n.Args = []string{"--raft-max-log-format", "1"}
+	}
+	startAll(t, g)
+	g.AwaitHealthy(t)
+	for _, n := range g.Nodes { // each node still has its own users
+		n.Client(t).Must(t, "ACL", "SETUSER", n.Port)
+	}
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
+	for i, n := range g.Nodes {
+		awaitEverywhere(t, g, "raft_log_format:1", "INFO raft")
+		r := &round{t: t, group: g, rng: rng, number: i, workload: newWorkload(t, i)}
+		r.run(fault{name: "upgrade", inject: func(*round) {
+			n.Stop(t)
+			n.Args = nil
+			n.Start(t)
+		}})
+	}
+	awaitEverywhere(t, g, "raft_log_format:2", "INFO raft")
+	g.Must(t, "ACL", "SETUSER", "app", "on", ">pw")
+	awaitEverywhere(t, g, "OK", "AUTH app pw")
+	awaitEverywhere(t, g, string(g.Must(t, "ACL", "DIGEST").Text), "ACL DIGEST")
+}
