@@ -45,6 +45,9 @@ var faults = []fault{
 	{"cut one link, then restart the other follower", (*round).cutLinkAndRestartFollower},
 	{"wipe the leader", (*round).wipeLeader},
 	{"wipe a follower, then kill the leader", (*round).wipeFollowerThenKillLeader},
+	{"break followers with a failing command", (*round).failToApply},
+	{"change the data of a follower", func(r *round) { r.diverge(r.randomFollower()) }},
+	{"change the data of both followers", func(r *round) { r.diverge(r.group.Others(r.leader)...) }},
 	{"grow to five nodes and shrink", (*round).growAndShrink},
 }
 
@@ -168,6 +171,25 @@ func (r *round) awaitFailover() {
 func (r *round) randomFollower() *grouptest.Node {
 	followers := r.group.Others(r.leader)
 	return followers[r.rng.IntN(len(followers))]
+}
+
+// diverge changes a key on some nodes alone. Verification must find that, and have them repaired.
+func (r *round) diverge(nodes ...*grouptest.Node) {
+	t, g := r.t, r.group
+	key := "diverged:" + strconv.Itoa(r.number)
+	g.Must(t, "SET", key, "right")
+	g.AwaitHealthy(t)
+	for _, n := range nodes {
+		n.Client(t).Must(t, "DEBUG", "DIVERGE", key, "wrong")
+	}
+	oracle.Eventually(t, "the nodes are repaired", func() bool {
+		r.leader = g.AwaitLeader(t)
+		verdicts, _ := r.leader.Verdicts() // it may have stepped down
+		return len(verdicts) == len(g.Nodes) && verdicts.AreSame()
+	})
+	if r.leader = g.AwaitLeader(t); !slices.Contains(nodes, r.leader) { // an election makes its data the reference
+		wantValue(t, g, key, "right")
+	}
 }
 
 func (r *round) killLeader() {

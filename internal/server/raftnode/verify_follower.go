@@ -141,11 +141,8 @@ func (k *checker) compareTotals(c *check) {
 }
 
 func (k *checker) reportKey(c *check, name []byte) {
-	shown := fmt.Sprintf("%.200q", name)
 	k.worker.Enter()
-	if k.group.cfg.HideUserDataFromLog {
-		shown = "*redacted*"
-	}
+	shown := k.group.engine.Redact(fmt.Sprintf("%.200q", name))
 	k.worker.Leave()
 	k.report(c, fmt.Sprintf("a key in database %d", c.db), fmt.Sprintf("the key %s in database %d", shown, c.db))
 }
