@@ -1,0 +1,163 @@
+package integration_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+
+	"vermilion/internal/server"
+	"vermilion/internal/server/servertest"
+)
+
+// startForVerifying starts a group whose nodes use different encodings.
+func startForVerifying(t *testing.T, prepare func(srv *server.Server)) group {
+	g := group(servertest.StartGroup(t, func(i int, srv *server.Server) {
+		srv.Cfg.HashMaxListpackEntries = i * 1000
+		prepare(srv)
+	}))
+	g.awaitReady()
+	return g
+}
+
+// awaitSame repeats RAFT VERIFY until it finds that both followers have the leader's data.
+func (g group) awaitSame(t *testing.T) {
+	t.Helper()
+	eventually(t, "same", func() string {
+		reply := try(g.leader(), "raft verify")
+		if strings.Count(reply, "same") == 2 {
+			return "same"
+		}
+		return reply
+	})
+}
+
+func logOf(t *testing.T, node *servertest.Server) string {
+	log, err := os.ReadFile(node.LogFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(log)
+}
+
+// fillLarge creates a value of each kind that is too large to be read at once.
+const fillLarge = `for i = 1, 1500 do
+	local text = string.rep('x', 60) .. i
+	redis.call('hset', 'hash', i, text)
+	redis.call('sadd', 'set', text)
+	redis.call('zadd', 'zset', i, text)
+	redis.call('rpush', 'list', text)
+	redis.call('arset', 'array', i, text)
+	redis.call('xadd', 'stream', '*', 'f', text)
+	redis.call('ts.add', 'series', i, i, 'on_duplicate', 'last', 'chunk_size', 48, 'encoding', 'uncompressed')
+	if i % 10 == 0 then redis.call('vadd', 'vectors', 'values', 2, i, 1, string.rep(text, 10)) end
+	if i <= 600 then redis.call('hset', 'either', i, text .. text) end
+end
+local long = string.rep('y', 100000)
+redis.call('set', 'string', long)
+redis.call('rpush', 'list', long, 'end')
+redis.call('hset', 'hash', 'long', long)
+redis.call('json.set', 'json', '$', '["' .. long .. '"]')
+redis.pcall('bf.reserve', 'bloom', 0.01, 100000)
+redis.pcall('xgroup', 'create', 'stream', 'g', 0)
+redis.call('xreadgroup', 'group', 'g', 'c', 'streams', 'stream', '>')`
+
+func evalLine(script string) string {
+	return fmt.Sprintf("eval %q 0", strings.Join(strings.Fields(script), " "))
+}
+
+// Writes, snapshots and flushes during a pass cause no false alarm.
+func TestVerifyDuringChanges(t *testing.T) {
+	g := startForVerifying(t, func(*server.Server) {})
+	fill := func() { eventually(t, "+OK", func() string { return try(g.leader(), evalLine(fillLarge), "set k v") }) }
+	fill()
+	eventually(t, ":13", func() string { return try(g.leader(), "dbsize") })
+	g.awaitSame(t)
+	done := make(chan struct{})
+	var verifying sync.WaitGroup
+	verifying.Go(func() {
+		for {
+			select {
+			case <-done:
+				return
+			default:
+				try(g.leader(), "raft verify")
+			}
+		}
+	})
+	for i := range 120 {
+		n := fmt.Sprint(" ", i)
+		try(g.leader(), "hincrby hash n"+n, "spop set", "zincrby zset 1 m", "lset list"+n+n, "arset array"+n+n,
+			"setrange string"+n+" z", "bf.add bloom"+n, "json.arrappend json $"+n, "xadd stream * f v",
+			"ts.add series"+n+n+" on_duplicate sum", "vadd vectors values 2 1"+n+n, "incr counter")
+		switch {
+		case i%40 == 30:
+			try(g.leader(), []string{"flushall", "del hash list string vectors", "rename hash other"}[i/40])
+			fill()
+		case i%4 == 0:
+			try(g[i%len(g)], "raft snapshot")
+		}
+	}
+	close(done)
+	verifying.Wait()
+	g.awaitSame(t)
+	for _, node := range g {
+		if got := node.Dial().InfoField("raft_verify_mismatches"); got != "0" {
+			t.Errorf("%s mismatches:\n%s", got, logOf(t, node))
+		}
+	}
+}
+
+func TestVerifyFindsDifferences(t *testing.T) {
+	g := startForVerifying(t, func(*server.Server) {})
+	large := strings.Repeat("x", 100000)
+	g.set(t, "changed", "v")
+	g.set(t, "missing", "v")
+	g.set(t, "large", large+"a")
+	for _, c := range []struct{ change, logged string }{
+		{"changed w", `the key "changed" in database 0`},
+		{"missing", `the key "missing" in database 0`},
+		{"large " + large + "b", `the key "large" in database 0`},
+		{"extra v", "the number of keys in database 0"},
+	} {
+		g.awaitSame(t)
+		leader, follower := g.leader(), g.follower()
+		eventually(t, "+OK", func() string { return try(follower, "debug diverge "+c.change) })
+		eventually(t, "differs", func() string {
+			reply := try(leader, "raft verify")
+			_, verdict, _ := strings.Cut(reply, address(follower))
+			return verdict[max(strings.Index(verdict, "differs"), 0):] + reply
+		})
+		if log := logOf(t, follower); !strings.Contains(log, c.logged) {
+			t.Errorf("%s is not in the log:\n%s", c.logged, log)
+		}
+		if leader.Dial().InfoField("raft_verify_mismatches") == "0" {
+			t.Error("the leader has counted no mismatch")
+		}
+	}
+	g.awaitSame(t)
+	g.awaitReply(t, "exists changed missing large extra", ":3")
+}
+
+func TestVerifyInBackground(t *testing.T) {
+	g := startForVerifying(t, func(srv *server.Server) {
+		srv.Cfg.RaftVerifyInterval, srv.Cfg.HideUserDataFromLog = 1, true
+	})
+	g.set(t, "secret", "right")
+	g.awaitReply(t, "strlen secret", ":5")
+	follower := g.follower()
+	c := follower.Dial()
+	c.Want("debug diverge secret mistaken", "OK")
+	c.AwaitField("raft_verify_mismatches", "1")
+	g.awaitReply(t, "strlen secret", ":5")
+	if log := logOf(t, follower); strings.Contains(log, "secret") || !strings.Contains(log, "the key *redacted*") {
+		t.Errorf("the log should not name the key:\n%s", log)
+	}
+}
+
+func TestVerifyRefusals(t *testing.T) {
+	g := startForVerifying(t, func(srv *server.Server) { srv.Cfg.RaftMaxLogFormat = 1 })
+	eventually(t, "-ERR verification needs log format 2", func() string { return try(g.leader(), "raft verify") })
+	eventually(t, "-ERR this node is not the leader", func() string { return try(g.follower(), "raft verify") })
+}
