@@ -45,6 +45,7 @@ const raftCounters = `
 raft_dataset_defects raft_dataset_defects_total
 raft_dataset_repairs raft_dataset_repairs_total
 raft_leader_changes raft_leader_changes_total
+raft_verify_mismatches raft_verify_mismatches_total
 `
 
 const raftGauges = `
@@ -65,6 +66,7 @@ raft_max_follower_lag
 raft_uncommitted_bytes
 raft_log_bytes
 raft_log_write_status
+raft_last_verified_time
 `
 
 const masterLinkGauges = `

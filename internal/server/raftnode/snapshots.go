@@ -97,7 +97,8 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	}
 	w.ReadClock()
 	g.leaderLog.endBatch()
-	b := p.BeginRDB(w, rdb.WriteOptions{Version: rdb.Version, Compress: g.cfg.Rdbcompression})
+	options := rdb.WriteOptions{Version: rdb.Version, Compress: g.cfg.Rdbcompression}
+	b := p.BeginRDB(w, options, g.shared.SnapshotFields()...)
 	write = func(ctx context.Context) (raftgroup.SnapshotFile, error) { return g.writeSnapshot(ctx, b) }
 	return g.changes.Stream.State().Offset, write, nil
 }
@@ -180,6 +181,7 @@ func waitsForChanges(s *engine.Session) bool {
 func (g *Group) retireDataset() {
 	w := g.worker
 	g.feeder.close(w)
+	g.verifier.dataset.Add(1)
 	g.replicas.DisconnectAll(w)
 	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.
 	for _, s := range g.engine.ClientsWhere(waitsForChanges) {
