@@ -153,6 +153,9 @@ func (g *generator) replayFixture(family string) []step {
 		family = "hash"
 	}
 	key := g.keyOf(family)
+	if expired := g.values["expired:"+family]; expired != nil && g.chance(50) {
+		return []step{{admin, direct, []string{"RESTORE", key, "0", pick(g, expired...), "REPLACE"}}}
+	}
 	steps := fixture(family, key)
 	if g.chance(20) {
 		steps = slices.Insert(steps, 1, mustParse("admin direct DEL "+key)...)
@@ -176,6 +179,9 @@ func (g *generator) replayStep() replayStep {
 		}
 	}
 	args := g.arguments(specs)
+	if at := slices.Index(args, "UNF"); at >= 0 { // valid only in this position
+		args = slices.Insert(args, at, "SORTABLE")
+	}
 	if spec.Flags["write"] && g.chance(4) {
 		args = g.mutateArguments(args)
 	}

@@ -49,14 +49,14 @@ end`
 // TestReplay checks that the log has the same effect on servers that have nothing else in common; see the package
 // comment.
 func TestReplay(t *testing.T) {
-	server := oracle.Start(t, oracle.Ours(t), oracle.Options{})
+	server := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: clockArgs(-100 * day)})
 	all, err := differential.ReadAllSpecs(server)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := &replayRun{
 		binary: oracle.Ours(t), specs: replaySpecs(all), payloads: readPayloads(t, server.Client(t)),
-		succeeded: map[string]bool{},
+		succeeded: map[string]int{},
 	}
 	defer r.close()
 	var findings []string
@@ -81,7 +81,9 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// readPayloads returns valid values for the binary arguments of commands, in the form of valuesByName.
+// readPayloads returns valid values for the binary arguments of commands, in the form of valuesByName. Under
+// "expired:family", it adds values with elements that have expired but are still stored. The clock of c's server must be
+// behind all others.
 func readPayloads(t *testing.T, c *oracle.Client) map[string][]string {
 	payloads := map[string][]string{}
 	for _, family := range slices.Sorted(maps.Keys(fixtures)) {
@@ -91,6 +93,16 @@ func readPayloads(t *testing.T, c *oracle.Client) map[string][]string {
 		if dump := c.Must(t, "DUMP", family); !dump.Null {
 			payloads["serialized-value"] = append(payloads["serialized-value"], string(dump.Text))
 		}
+	}
+	for _, expire := range []string{
+		"HPEXPIRE hash 100 FIELDS 2 t g", "HPEXPIRE hash 100 FIELDS 3 n p v", "SPEXPIRE set 100 MEMBERS 2 a 1",
+	} {
+		argv := strings.Fields(expire)
+		replies, err := exchangeOK(c, []string{"MULTI"}, argv, []string{"DUMP", argv[1]}, []string{"EXEC"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		payloads["expired:"+argv[1]] = append(payloads["expired:"+argv[1]], string(replies[3].Elems[1].Text))
 	}
 	for _, family := range []string{"bf", "cf"} {
 		header := c.Must(t, family+".scandump", family, "0").Elems[1]
@@ -109,8 +121,8 @@ type replayRun struct {
 
 	*testbed // nil if no servers are running
 
-	succeeded map[string]bool // holds each command name, and each name with an option, that has had a successful call
-	writes    int             // successful calls of write commands
+	succeeded map[string]int // successful calls, by the name of the command and one of its options, or none
+	writes    int            // successful calls of write commands
 }
 
 // checkCoverage fails the test for each write command or option that has never succeeded.
@@ -120,8 +132,11 @@ func (r *replayRun) checkCoverage(t *testing.T) {
 			continue
 		}
 		for _, token := range append(tokensOf(s.Args), "") {
-			if !r.succeeded[s.Name+" "+token] {
+			switch n := r.succeeded[s.Name+" "+token]; {
+			case n == 0:
 				t.Errorf("%s %s has never succeeded; add values to replayValues or replayFixtures", s.Name, token)
+			case n < 10:
+				t.Logf("%s %s has succeeded only %d times", s.Name, token, n)
 			}
 		}
 	}
@@ -305,10 +320,10 @@ func (r *replayRun) pipeline(c *oracle.Client, steps []replayStep, from, to int)
 			continue
 		}
 		r.writes++
-		r.succeeded[s.spec.Name+" "] = true
+		r.succeeded[s.spec.Name+" "]++
 		for _, token := range tokensOf(s.spec.Args) {
 			if slices.Contains(s.argv, token) {
-				r.succeeded[s.spec.Name+" "+token] = true
+				r.succeeded[s.spec.Name+" "+token]++
 			}
 		}
 	}
