@@ -210,7 +210,7 @@ func TestMove(t *testing.T) {
 	r.want("MOVE a 1 x", "-ERR wrong number of arguments for 'move' command|")
 	r.want("MOVE a 1 REPLACE", ":1|")
 	r.want("EXISTS a", ":0|")
-	r.wantLog("SET a new; MOVE a 1 REPLACE")
+	r.wantLog("SET a new; DEL a; MOVE a 1")
 	r.c.Cfg.ClusterEnabled = true
 	r.want("MOVE a x", "-ERR MOVE is not allowed in cluster mode|")
 }

@@ -42,7 +42,7 @@ var replayValues = map[string][]string{
 	"radius": {"0", "200", "1000000"}, "lowerbound": {"-1", "0"}, "upperbound": {"1", "5"},
 	"ifdeq-digest": {"e6c632b61e964e1f"}, "ifdne-digest": {"e6c632b61e964e1f"}, "fieldset-name": {"a"},
 	"hyperloglog:subcommand": {"TODENSE", "GETREG"}, "by-pattern": {"*", "w:*", "k:hash0->*", "nosort"},
-	"expression":  append([]string{"!exists(@t)", "!exists(@n)", "!exists(@g)", "!(@n>0)"}, expressions...),
+	"expression":  append(slices.Repeat([]string{"!exists(@t)", "!exists(@n)", "!exists(@g)"}, 8), expressions...),
 	"bf:capacity": {"1", "10", "1000"}, "cf:capacity": {"4", "16", "1000"}, "bf:iterator": {"1", "1", "9"},
 	"cf:iterator": {"1", "1", "5"}, "ts:timestamp": append([]string{"*", "*"}, sampleTimes...),
 }
@@ -87,7 +87,7 @@ func newReplayGenerator(specs []differential.Spec, seed uint64, nowMs int64, pay
 	for _, s := range specs {
 		copies := 1
 		if s.Flags["write"] {
-			copies = 2 * weight(s)
+			copies = 2 * min(weight(s), 8) // otherwise, index definitions would displace the commands that use them
 		}
 		g.families[familyOf(s)] = append(g.families[familyOf(s)], slices.Repeat([]differential.Spec{s}, copies)...)
 	}
@@ -123,7 +123,7 @@ func (g *generator) replaySequence() (steps []replayStep) {
 			steps = append(steps, replayStep{step: s})
 		}
 	}
-	g.favored = []string{"generic", pick(g, "ft", "stream", "hash", "set", "sorted-set")}
+	g.favored = []string{"generic", pick(g, "ft", "ft", "stream", "hash", "set", "set", "sorted-set")}
 	for range 1 + g.rng.IntN(4) {
 		g.favored = append(g.favored, pick(g, g.names...))
 	}
@@ -149,6 +149,9 @@ func (g *generator) replaySequence() (steps []replayStep) {
 }
 
 func (g *generator) replayFixture(family string) []step {
+	if family == "generic" {
+		family = g.family()
+	}
 	if family == "ft" {
 		family = "hash"
 	}

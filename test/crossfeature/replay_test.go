@@ -72,6 +72,9 @@ func TestReplay(t *testing.T) {
 			break
 		}
 	}
+	if crash := r.close(); crash != nil {
+		t.Error(crash)
+	}
 	t.Logf("%d random commands, of which %d were writes that succeeded", played*replayLength, r.writes)
 	if len(findings) != 0 {
 		t.Fatalf("%d of %d sequences have failed", len(findings), played)
@@ -355,7 +358,11 @@ func (r *replayRun) replayLater(g *generator, steps []replayStep) error {
 		return err
 	}
 	fromAOF.detached = true
-	return errors.Join(r.compareAll([]*process{r.followers[0], fromAOF}, steps), fromAOF.Abort())
+	if err := r.compareAll([]*process{r.followers[0], fromAOF}, steps); err != nil {
+		return err
+	}
+	r.processes = r.processes[:len(r.processes)-1]
+	return fromAOF.Abort()
 }
 
 // awaitSaves waits until a server has no AOF rewrite in progress.
