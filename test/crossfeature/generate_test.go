@@ -288,6 +288,9 @@ func (g *generator) key() string {
 	if family == "generic" || family == "scripting" || g.chance(5) {
 		family = g.family()
 	}
+	if g.forReplay && family == "ts" && g.chance(25) { // the destination of the fixture's rule
+		return g.keyOf(family) + ":avg"
+	}
 	return g.keyOf(family)
 }
 

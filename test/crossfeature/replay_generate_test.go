@@ -116,8 +116,8 @@ type replayStep struct {
 	spec *differential.Spec
 }
 
-// replaySequence returns the steps of the seed.
-func (g *generator) replaySequence() (steps []replayStep) {
+// replaySequence returns the steps of the seed. Unless focus is empty, half of the commands are from it.
+func (g *generator) replaySequence(focus []differential.Spec) (steps []replayStep) {
 	add := func(fixed []step) {
 		for _, s := range fixed {
 			steps = append(steps, replayStep{step: s})
@@ -131,6 +131,10 @@ func (g *generator) replaySequence() (steps []replayStep) {
 	for i := 0; i < replayLength; {
 		family := g.family()
 		g.spec = pick(g, g.families[family]...)
+		if len(focus) != 0 && g.chance(50) {
+			g.spec = pick(g, focus...)
+			family = familyOf(g.spec)
+		}
 		if g.spec.Name == "flushall" && i > replayLength/10 { // it would remove the copies of all earlier steps
 			continue
 		}
@@ -142,13 +146,21 @@ func (g *generator) replaySequence() (steps []replayStep) {
 		case g.chance(12):
 			add(g.replayFixture(family))
 		}
-		steps = append(steps, g.replayStep())
+		s := g.replayStep()
+		if keys := s.keys(); len(keys) != 0 && g.chance(4) { // for the commands that create a key
+			add([]step{{admin, direct, []string{"DEL", keys[0]}}})
+		}
+		steps = append(steps, s)
 		i++
 	}
 	return steps
 }
 
+// replayFixture returns steps that prepare a key for the commands of a family.
 func (g *generator) replayFixture(family string) []step {
+	if family == "ft" && g.chance(30) { // for FT.CREATE
+		return mustParse("admin direct FT.DROPINDEX i3")
+	}
 	if family == "generic" {
 		family = g.family()
 	}

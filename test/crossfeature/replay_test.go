@@ -60,9 +60,11 @@ func TestReplay(t *testing.T) {
 	}
 	defer r.close()
 	var findings []string
-	played, size := 0, campaign.Size(t, replaySeeds)
+	var lastSeed uint64
+	played := 0
 	for seed := range campaign.Seeds(t, replaySeeds) {
 		played++
+		lastSeed = seed
 		err := r.play(t, seed, played%seedsPerRestart == 0 || played == 1)
 		if err != nil {
 			findings = append(findings, fmt.Sprintf("seed %d: %v", seed, err))
@@ -72,15 +74,15 @@ func TestReplay(t *testing.T) {
 			break
 		}
 	}
-	if crash := r.close(); crash != nil {
-		t.Error(crash)
-	}
 	t.Logf("%d random commands, of which %d were writes that succeeded", played*replayLength, r.writes)
 	if len(findings) != 0 {
 		t.Fatalf("%d of %d sequences have failed", len(findings), played)
 	}
-	if size >= replaySeeds && campaign.Representative(t) {
-		r.checkCoverage(t)
+	if played >= replaySeeds {
+		r.completeCoverage(t, lastSeed)
+	}
+	if crash := r.close(); crash != nil {
+		t.Error(crash)
 	}
 }
 
@@ -121,6 +123,7 @@ type replayRun struct {
 	binary   oracle.Binary
 	specs    []differential.Spec
 	payloads map[string][]string
+	focus    []differential.Spec // commands that make up half of a sequence, if any
 
 	*testbed // nil if no servers are running
 
@@ -128,20 +131,35 @@ type replayRun struct {
 	writes    int            // successful calls of write commands
 }
 
-// checkCoverage fails the test for each write command or option that has never succeeded.
-func (r *replayRun) checkCoverage(t *testing.T) {
+// rareCalls returns the write commands that have succeeded less than n times, at all or with one of their options. It
+// also returns the names of these commands with the options.
+func (r *replayRun) rareCalls(n int) (specs []differential.Spec, names []string) {
 	for _, s := range r.specs {
-		if !s.Flags["write"] {
-			continue
-		}
 		for _, token := range append(tokensOf(s.Args), "") {
-			switch n := r.succeeded[s.Name+" "+token]; {
-			case n == 0:
-				t.Errorf("%s %s has never succeeded; add values to replayValues or replayFixtures", s.Name, token)
-			case n < 10:
-				t.Logf("%s %s has succeeded only %d times", s.Name, token, n)
+			if name := s.Name + " " + token; s.Flags["write"] && r.succeeded[name] < n {
+				specs, names = append(specs, s), append(names, name)
 			}
 		}
+	}
+	return specs, names
+}
+
+// completeCoverage plays further sequences that focus on the commands that have rarely succeeded. It fails the test if
+// a write command or option never succeeds.
+func (r *replayRun) completeCoverage(t *testing.T, lastSeed uint64) {
+	const maxSequences, wantedCalls = 30, 5
+	for i := range uint64(maxSequences) {
+		r.focus, _ = r.rareCalls(wantedCalls)
+		if len(r.focus) == 0 {
+			t.Logf("every write command and option has succeeded after %d more sequences", i)
+			return
+		}
+		if err := r.play(t, lastSeed+1+i, false); err != nil {
+			t.Fatalf("sequence %d for rare commands: %v", i, err)
+		}
+	}
+	if _, names := r.rareCalls(1); len(names) != 0 {
+		t.Errorf("%q have never succeeded; add values to replayValues or replayFixtures", names)
 	}
 }
 
@@ -219,7 +237,7 @@ func (r *replayRun) playOnce(seed uint64, withRestart bool) error {
 	seconds, _ := strconv.ParseInt(string(replies[2].Elems[0].Text), 10, 64)
 	micros, _ := strconv.ParseInt(string(replies[2].Elems[1].Text), 10, 64)
 	g := newReplayGenerator(r.specs, seed, seconds*1000+micros/1000, r.payloads)
-	steps := g.replaySequence()
+	steps := g.replaySequence(r.focus)
 	copies := append([]*process{r.replica}, r.followers...)
 	for _, s := range append(copies, r.master) {
 		if err := configure(s, g.settings()); err != nil {
