@@ -20,7 +20,6 @@ func TestEffectsArePropagated(t *testing.T) {
 		{nil, "SADD s a; SORT s BY w:* ALPHA STORE d", "DEL d; RPUSH d a"},
 		{nil, "SADD s a; SET d v; BLESS SET d NO-EVICT; SORT s BY w:* STORE d", "DEL d; RPUSH d a; BLESS SET d NO-EVICT"},
 		{nil, "GEOADD g 1 1 a; GEORADIUSBYMEMBER g a 1 m STOREDIST d", "DEL d; ZADD d 0 a"},
-		{nil, "SET k a; SET k b IFEQ a KEEPTTL GET", "SET k b KEEPTTL"},
 		{nil, "SET k a; COPY k k DB 1; MOVE k 1 REPLACE", "DEL k; MOVE k 1"},
 		{nil, "HSETEX h FIELDS 1 f v KEEPTTL", "HSETEX h KEEPTTL FIELDS 1 f v"},
 		{nil, "HSET h f v; HEXPIRE h 1 FIELDS 1 f NX", "HPEXPIREAT h 1700000001000 FIELDS 1 f"},

@@ -2,7 +2,6 @@ package command
 
 import (
 	"math"
-	"slices"
 
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -233,8 +232,8 @@ func setWithOptions(c *Ctx) {
 		storeExpiring(c, c.Args[2], expiry)
 	default:
 		storeString(c, 0, c.Args[2], expiry)
-		if c.Propagating() {
-			o.rewriteSet(c)
+		if o.get && c.Propagating() {
+			c.Rewrite(withoutGet(c.Args)...)
 		}
 	}
 }
@@ -248,24 +247,20 @@ func (o *stringOptions) allow(c *Ctx, e entry.Entry) (allowed, ok bool) {
 	return o.condition.holds(c, e)
 }
 
-// rewriteSet propagates a SET without a time. It leaves out GET, and also a value condition, which many servers lack.
-func (o *stringOptions) rewriteSet(c *Ctx) {
-	hasCondition := o.condition.kind != noValueCondition
-	if !hasCondition && !o.get {
-		return
-	}
-	argv := slices.Clone(c.Args[:3])
-	switch {
-	case !hasCondition:
-		for _, option := range c.Args[3:] {
-			if !EqualFold(option, "get") {
-				argv = append(argv, option)
-			}
+// withoutGet returns the arguments of a SET without its GET options.
+func withoutGet(args [][]byte) [][]byte {
+	argv := append(make([][]byte, 0, len(args)), args[:3]...)
+	for i := 3; i < len(args); i++ {
+		switch {
+		case valueConditionOf(args[i]) != noValueCondition:
+			// copy the condition's operand unchanged, even if it is the word "get"
+			argv = append(argv, args[i], args[i+1])
+			i++
+		case !EqualFold(args[i], "get"):
+			argv = append(argv, args[i])
 		}
-	case o.ttl == ttlKeep:
-		argv = append(argv, keepttlWord)
 	}
-	c.Rewrite(argv...)
+	return argv
 }
 
 // getex implements GETEX. It is propagated as PEXPIREAT, PERSIST or DEL, and only if it modified the key.

@@ -299,3 +299,11 @@ func TestLCS(t *testing.T) {
 	r.c.Proto = 3
 	r.want("LCS n n IDX", "%2|$7|matches|*1|*2|*2|:0|:1|*2|:0|:1|$3|len|:2|")
 }
+
+// Removing the GET option from a propagated SET must not remove an operand that is spelled "get".
+func TestSetGetKeepsConditionOperand(t *testing.T) {
+	r := newRunner(t)
+	r.want("SET k get", "+OK|")
+	r.logged().want("SET k v IFEQ get GET", "$3|get|")
+	r.wantLog("SET k v IFEQ get")
+}

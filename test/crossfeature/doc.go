@@ -30,7 +30,8 @@
 // replay the log or the AOF. No logged command may fail, and all servers must end with the same data. Repairs are
 // turned off. At full size, the test also fails if a write command or one of its options has never succeeded.
 //
-// These sequences depend on timing, so they are not shrunk. A report shows the last steps on the first key that differs.
+// These sequences depend on timing, so they are not shrunk. A report shows the last steps on the first key that
+// differs.
 //
 //	VERMILION_SEED=random VERMILION_SCALE=4 go test ./test/crossfeature -run TestReplay    a million commands
 package crossfeature

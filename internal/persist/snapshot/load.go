@@ -32,7 +32,8 @@ type LoadOptions struct {
 	Guards []*keyspace.Worker
 
 	// DropExpired makes Load skip expired keys, as a master does. In Valkey compatibility mode, Load then also removes
-	// expired hash fields and set members. Without DropExpired, Load changes nothing, so that a log can follow the file.
+	// expired hash fields and set members. Without DropExpired, Load changes nothing, so that a log can follow
+	// the file.
 	DropExpired bool
 	// Expired, if not nil, is called for each key that DropExpired skips. Calls may be concurrent.
 	Expired func(db int, name []byte)

@@ -161,8 +161,8 @@ func (v valueCommands) Block(pack []byte) {
 	}
 }
 
-// defaultIdempotency returns the idempotency settings of a stream that is stored without any. In a Raft group, they must
-// not depend on the node that loads the stream.
+// defaultIdempotency returns the idempotency settings of a stream that is stored without any. In a Raft group, they
+// must not depend on the node that loads the stream.
 func defaultIdempotency(cfg *config.Config) types.IdempotencySettings {
 	if cfg.RaftGroup != "" {
 		return types.DefaultIdempotency
