@@ -219,7 +219,7 @@ func (n *Node) storeRepair() {
 	case !n.isBroken() || r.replaced || n.disk.storesSnapshot() || n.founding != notFounding:
 	case r.diverged && stored.Defect == "":
 		stored.Defect, stored.replacesDataset = r.defect, false
-		n.queueCompaction(stored)
+		n.queueCompaction(stored, 0) // an intact node that lags may need the old entries in order to take over
 	case r.received.Index == 0 || r.received.Index > n.decided:
 	case r.received.Index < stored.Index:
 		n.dropReceived()
@@ -227,7 +227,7 @@ func (n *Node) storeRepair() {
 		n.fail(forkError(r.received.Index))
 	default:
 		r.received.replacesDataset = true
-		n.queueCompaction(r.received)
+		n.queueCompaction(r.received, r.received.Index)
 		r.received = snapshot{}
 	}
 }

@@ -40,11 +40,15 @@ func (c *cluster) breakDatasets() {
 	if c.Rand.IntN(4) == 0 {
 		slices.Reverse(members)
 	}
+	spared := members[len(members)-1]
+	if slices.ContainsFunc(members, func(m *machine) bool { return m.node.snapshots.latest > spared.node.decided }) {
+		return // it could catch up only with a snapshot of a broken node
+	}
 	for _, m := range members[:1+c.Rand.IntN(len(members)-1)] {
-		switch c.Rand.IntN(3) {
-		case 0:
+		switch kind := c.Rand.IntN(3); {
+		case kind == 0 && !m.leading:
 			m.failsNext = true
-		case 1:
+		case kind == 1:
 			m.diverge()
 		default:
 			m.loseSnapshot()

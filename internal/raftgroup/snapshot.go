@@ -133,15 +133,15 @@ func (n *Node) finishSnapshot() {
 	case next.Index == 0:
 		return
 	default:
-		n.queueCompaction(*next)
+		n.queueCompaction(*next, n.entriesNeededAfter(next.Index))
 		s.logBytes -= s.nextBytes
 	}
 	s.running = false
 }
 
-// queueCompaction makes the log refer to a snapshot of one of its committed entries.
-func (n *Node) queueCompaction(s snapshot) {
-	update := wal.Update{State: n.disk.state, Compact: s.encode(), KeepAfter: n.entriesNeededAfter(s.Index)}
+// queueCompaction makes the log refer to a snapshot of one of its committed entries. See wal.Update for keepAfter.
+func (n *Node) queueCompaction(s snapshot, keepAfter uint64) {
+	update := wal.Update{State: n.disk.state, Compact: s.encode(), KeepAfter: keepAfter}
 	n.queueSnapshot(s)
 	n.disk.queued.updates = append(n.disk.queued.updates, update)
 }
