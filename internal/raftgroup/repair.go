@@ -15,7 +15,7 @@ import (
 //
 // A dataset is broken if it has failed to apply an entry, differs from the group's, or cannot be loaded. The node's log
 // is still a good copy, so the node goes on voting and acknowledging entries. Otherwise two broken followers would cost
-// the majority. Its dataset stands still until a new snapshot has replaced the stored one:
+// the majority. Its dataset stalls until a new snapshot has replaced the stored one:
 //
 //	broken ─> TaskPreserve ─> Hello.Needs ─> the leader sends a snapshot ─> the log reaches it ─> stored ─> TaskLoad
 //
