@@ -78,6 +78,19 @@ func (r *round) failToApply() {
 	)
 }
 
+// A node that has crashed on a command does not run it again, and is repaired instead.
+func TestCrashWhileApplying(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: 2 * time.Second})
+	follower := g.Others(g.AwaitHealthy(t))[0]
+	debug(t, follower, "RAFT-CRASH", "append")
+	g.Must(t, "APPEND", "k", "v")
+	oracle.Eventually(t, "the follower crashes", func() bool { return g.Crashed() != nil })
+	follower.Start(t)
+	awaitLog(t, follower, "has crashed on it before")
+	g.AwaitSameDigest(t)
+}
+
 // This follows "No node has intact data" in docs/troubleshooting.md.
 func TestEntryThatNoNodeCanApply(t *testing.T) {
 	t.Parallel()

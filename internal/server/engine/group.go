@@ -18,6 +18,8 @@ type Group interface {
 	IsChangingRole() bool
 	// HasLease reports whether the node can be sure that it is still the leader. Any goroutine may call it.
 	HasLease() bool
+	// ApplyCrashed is called just before the process exits because it has failed to apply a logged command.
+	ApplyCrashed()
 }
 
 // DataAccess says what a command does with the data.

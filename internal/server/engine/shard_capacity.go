@@ -81,6 +81,9 @@ func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) 
 func (e *Engine) outOfMemory(reason string) {
 	e.Log.Warningf("Out of memory: %s. The files on disk are unchanged. "+
 		"Raise io-threads to spread the data over more shards, or shard-max-size to make each shard larger.", reason)
+	if e.InGroup() {
+		e.Hooks.Group.ApplyCrashed()
+	}
 	if e.Process.OnCrash != nil {
 		e.Process.OnCrash()
 	}

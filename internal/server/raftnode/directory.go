@@ -25,6 +25,7 @@ import (
 //	wal/*.wal          the write-ahead log
 //	snapshot-*.rdb     the snapshot that the log refers to, and any that is being written or received
 //	evidence-TIME/     these files as they were when the dataset broke
+//	crashed-at-OFFSET  the process has crashed on the command at that replication offset
 type directory struct {
 	fs    fsys.FS
 	path  string

@@ -138,6 +138,7 @@ func (g *Group) Open(path string) (mayFound bool, err error) {
 		return false, err
 	}
 	g.dirLock.Store(lock)
+	g.feeder.crashedAt = g.dir.crashOffsets()
 	m, err := g.openMember()
 	if err != nil {
 		return false, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync/atomic"
 
 	"vermilion/internal/base/crash"
@@ -23,6 +24,8 @@ type logFeeder struct {
 
 	skipsFailures atomic.Bool                  // see raftgroup.Task
 	refused       atomic.Pointer[cmdtable.Row] // see withRepairSwitches
+	crashes       atomic.Bool                  // the refused command panics instead
+	crashedAt     []int64                      // see Group.ApplyCrashed; set before the first task
 }
 
 // logLink is the engine.Link of the session that applies the log.
@@ -151,7 +154,13 @@ func (l *logLink) Received() {}
 
 // Refuse implements engine.Link. A follower has no limits of its own.
 func (l *logLink) Refuse(row *cmdtable.Row) string {
-	if row == l.group.feeder.refused.Load() {
+	f, offset := &l.group.feeder, l.group.changes.Offsets().Stream
+	switch planted := row == f.refused.Load(); {
+	case row != engine.MultiRow && slices.Contains(f.crashedAt, offset):
+		return "ERR this node has crashed on it before; see the file " + crashMarker(offset)
+	case planted && f.crashes.Load():
+		panic("DEBUG RAFT-CRASH")
+	case planted:
 		return "ERR refused by DEBUG RAFT-REFUSE"
 	}
 	return ""

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -31,6 +32,32 @@ func (g *Group) preserve(defect string) {
 	} else {
 		g.log.Warningf("The snapshot and the log of this Raft node are kept as evidence in %s", path)
 	}
+}
+
+// ApplyCrashed implements engine.Group. It leaves a marker file, so that the command counts as failed after a restart.
+// The node would otherwise crash on it again and again, instead of being repaired.
+func (g *Group) ApplyCrashed() {
+	if s := g.state.Load(); s.Role == raftgroup.Joining || g.leaderLog.current.Load() != nil || g.engine.Loading() {
+		return
+	}
+	name := crashMarker(g.changes.Offsets().Stream)
+	if err := g.dir.writeFile(name, func(io.Writer) error { return nil }); err != nil {
+		g.log.Warningf("Can't record which command of the Raft log has caused the crash: %v", err)
+	}
+}
+
+const crashPrefix = "crashed-at-"
+
+func crashMarker(offset int64) string { return fmt.Sprint(crashPrefix, offset) }
+
+// crashOffsets returns the replication offsets of the marker files.
+func (d directory) crashOffsets() (offsets []int64) {
+	for _, name := range d.namesWithPrefix(crashPrefix) {
+		if offset, err := strconv.ParseInt(strings.TrimPrefix(name, crashPrefix), 10, 64); err == nil {
+			offsets = append(offsets, offset)
+		}
+	}
+	return offsets
 }
 
 const evidencePrefix = "evidence-"
@@ -94,10 +121,11 @@ func (g *Group) forceRepair(confirmed bool) error {
 	return g.awaitServing()
 }
 
-// withRepairSwitches adds two subcommands for tests to DEBUG:
+// withRepairSwitches adds subcommands for tests to DEBUG:
 //
 //	RAFT-REPAIR 0|1        whether this node asks the leader to repair its dataset
 //	RAFT-REFUSE command    makes that command fail when this node applies it from the log; "" ends that
+//	RAFT-CRASH command     the same, but the command panics
 func (g *Group) withRepairSwitches(debug engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		switch {
@@ -109,7 +137,8 @@ func (g *Group) withRepairSwitches(debug engine.Handler) engine.Handler {
 					return nil
 				})
 			})
-		case len(c.Args) == 3 && c.Is(1, "raft-refuse"):
+		case len(c.Args) == 3 && (c.Is(1, "raft-refuse") || c.Is(1, "raft-crash")):
+			g.feeder.crashes.Store(c.Is(1, "raft-crash"))
 			g.feeder.refused.Store(g.engine.BuiltinCommands().Lookup(c.Args[2]))
 			c.OK()
 		default:
