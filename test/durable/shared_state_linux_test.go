@@ -33,8 +33,8 @@ func replyOf(n *grouptest.Node, lines ...string) string {
 	return reply.String()
 }
 
-// awaitEverywhere waits until the last reply to command lines contains a text on every node.
-func awaitEverywhere(t *testing.T, g *grouptest.Group, want string, lines ...string) {
+// awaitOnAll waits until the last reply to command lines contains a text on every node.
+func awaitOnAll(t *testing.T, g *grouptest.Group, want string, lines ...string) {
 	t.Helper()
 	for _, n := range g.Nodes {
 		oracle.Eventually(t, fmt.Sprintf("%q on %s yields %s", lines, n, want), func() bool {
@@ -87,14 +87,14 @@ func TestStateSurvivesRestartsAndLostDisks(t *testing.T) {
 	g.Must(t, "EVAL", "return 'cached'", "0")
 	check := func() {
 		t.Helper()
-		awaitEverywhere(t, g, "cached", "READONLY", "EVALSHA "+shaOf("return 'cached'")+" 0")
-		awaitEverywhere(t, g, "loaded", "READONLY", "EVALSHA "+shaOf("return 'loaded'")+" 0")
-		awaitEverywhere(t, g, "NOSCRIPT", "READONLY", "EVALSHA "+shaOf("return 'flushed'")+" 0")
-		awaitEverywhere(t, g, "OK", "ACL DRYRUN app GET k")
-		awaitEverywhere(t, g, "WRONGPASS", "AUTH former pw")
-		awaitEverywhere(t, g, "gE", "CONFIG GET notify-keyspace-events")
-		awaitEverywhere(t, g, "40", "CONFIG GET array-sparse-kmin")
-		awaitEverywhere(t, g, "3", "CONFIG GET search-default-dialect")
+		awaitOnAll(t, g, "cached", "READONLY", "EVALSHA "+shaOf("return 'cached'")+" 0")
+		awaitOnAll(t, g, "loaded", "READONLY", "EVALSHA "+shaOf("return 'loaded'")+" 0")
+		awaitOnAll(t, g, "NOSCRIPT", "READONLY", "EVALSHA "+shaOf("return 'flushed'")+" 0")
+		awaitOnAll(t, g, "OK", "ACL DRYRUN app GET k")
+		awaitOnAll(t, g, "WRONGPASS", "AUTH former pw")
+		awaitOnAll(t, g, "gE", "CONFIG GET notify-keyspace-events")
+		awaitOnAll(t, g, "40", "CONFIG GET array-sparse-kmin")
+		awaitOnAll(t, g, "3", "CONFIG GET search-default-dialect")
 		oracle.Eventually(t, "the nodes are verified", func() bool {
 			return strings.Count(g.Must(t, "RAFT", "VERIFY").String(), `"same"`) == 2
 		})
@@ -132,7 +132,7 @@ func TestStateOnAFollower(t *testing.T) {
 		return strings.Count(reply, "OK") == 2
 	})
 	awaitClosed(t, c)
-	awaitEverywhere(t, g, "500", "CONFIG GET timeout")
+	awaitOnAll(t, g, "500", "CONFIG GET timeout")
 	g.AwaitSameDigest(t)
 	for _, n := range g.Nodes {
 		if !strings.Contains(replyOf(n, "CONFIG GET maxclients"), "99") {
@@ -160,10 +160,10 @@ func TestUncommittedStateIsRolledBack(t *testing.T) {
 	g.Must(t, "SET", "k", "v")
 	g.Heal()
 	g.AwaitSameDigest(t)
-	awaitEverywhere(t, g, "OK", "AUTH kept pw")
-	awaitEverywhere(t, g, "WRONGPASS", "AUTH lost pw")
-	awaitEverywhere(t, g, "noeviction", "CONFIG GET maxmemory-policy")
-	awaitEverywhere(t, g, "NOSCRIPT", "SCRIPT SHOW "+shaOf("return 1"))
+	awaitOnAll(t, g, "OK", "AUTH kept pw")
+	awaitOnAll(t, g, "WRONGPASS", "AUTH lost pw")
+	awaitOnAll(t, g, "noeviction", "CONFIG GET maxmemory-policy")
+	awaitOnAll(t, g, "NOSCRIPT", "SCRIPT SHOW "+shaOf("return 1"))
 }
 
 func TestStateStaysInTheGroup(t *testing.T) {
@@ -204,8 +204,8 @@ func TestPasswordChangedInTheFiles(t *testing.T) {
 	g.Passwords = []string{"old", "new"}
 	for _, n := range g.Nodes {
 		restart(t, n, "--requirepass", "new")
-		awaitEverywhere(t, g, "OK", "AUTH new")
-		awaitEverywhere(t, g, "WRONGPASS", "AUTH old")
+		awaitOnAll(t, g, "OK", "AUTH new")
+		awaitOnAll(t, g, "WRONGPASS", "AUTH old")
 		g.Must(t, "SET", "k", n.Port)
 		g.AwaitHealthy(t)
 	}
@@ -225,13 +225,14 @@ func TestPasswordChangedByCommand(t *testing.T) {
 	replaced.Wipe(t)
 	restart(t, replaced, "--requirepass", "new")
 	g.AwaitSameDigest(t)
-	awaitEverywhere(t, g, "WRONGPASS", "AUTH old")
+	awaitOnAll(t, g, "WRONGPASS", "AUTH old")
 }
 
 func TestSessionWithARevokedPasswordEnds(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{Relayed: true})
 	g.Must(t, "ACL", "SETUSER", "app", "on", ">old", "+@all")
+	snapshotAll(t, g) // a node may forget that the last entries of its log have committed
 	late := g.Others(g.AwaitHealthy(t))[0]
 	g.Isolate(late)
 	g.Must(t, "ACL", "SETUSER", "app", "resetpass", ">new")
@@ -263,9 +264,9 @@ func TestStaleFilesDoNotWin(t *testing.T) {
 	g.Must(t, "ACL", "DELUSER", "former")
 	g.Must(t, "CONFIG", "SET", "timeout", "200")
 	restart(t, n, "--aclfile", file, "--timeout", "100", "--maxmemory-samples", "17")
-	awaitEverywhere(t, g, "17", "CONFIG GET maxmemory-samples")
-	awaitEverywhere(t, g, "200", "CONFIG GET timeout")
-	awaitEverywhere(t, g, "WRONGPASS", "AUTH former pw")
+	awaitOnAll(t, g, "17", "CONFIG GET maxmemory-samples")
+	awaitOnAll(t, g, "200", "CONFIG GET timeout")
+	awaitOnAll(t, g, "WRONGPASS", "AUTH former pw")
 }
 
 func TestLockedOutOperator(t *testing.T) {
@@ -278,10 +279,10 @@ func TestLockedOutOperator(t *testing.T) {
 		}
 		return strings.Contains(replyOf(g.Nodes[0], "PING"), "NOAUTH")
 	})
-	awaitEverywhere(t, g, "WRONGPASS", "AUTH old")
+	awaitOnAll(t, g, "WRONGPASS", "AUTH old")
 	restart(t, g.Nodes[0], "--requirepass", "new")
 	g.Passwords = []string{"new"}
-	awaitEverywhere(t, g, "PONG", "PING")
+	awaitOnAll(t, g, "PONG", "PING")
 	wantValue(t, g, "k", "v")
 }
 
@@ -298,7 +299,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	}
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	for i, n := range g.Nodes {
-		awaitEverywhere(t, g, "raft_log_format:1", "INFO raft")
+		awaitOnAll(t, g, "raft_log_format:1", "INFO raft")
 		r := &round{t: t, group: g, rng: rng, number: i, workload: newWorkload(t, i)}
 		r.run(fault{name: "upgrade", inject: func(*round) {
 			n.Stop(t)
@@ -306,8 +307,8 @@ func TestUpgradeUnderLoad(t *testing.T) {
 			n.Start(t)
 		}})
 	}
-	awaitEverywhere(t, g, "raft_log_format:2", "INFO raft")
+	awaitOnAll(t, g, "raft_log_format:2", "INFO raft")
 	g.Must(t, "ACL", "SETUSER", "app", "on", ">pw")
-	awaitEverywhere(t, g, "OK", "AUTH app pw")
-	awaitEverywhere(t, g, string(g.Must(t, "ACL", "DIGEST").Text), "ACL DIGEST")
+	awaitOnAll(t, g, "OK", "AUTH app pw")
+	awaitOnAll(t, g, string(g.Must(t, "ACL", "DIGEST").Text), "ACL DIGEST")
 }

@@ -91,7 +91,7 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 
 func TestLeaderJudgesTheClientsAddress(t *testing.T) {
 	t.Parallel()
-	_, leader, follower := startSteady(t, grouptest.Options{Args: []string{"--enable-debug-command", "local"}})
+	g, leader, follower := startSteady(t, grouptest.Options{Args: []string{"--enable-debug-command", "local"}})
 	admin := leader.Client(t)
 	relayed := func(address string) *oracle.Client {
 		c, _ := dialBus(t, leader, "", address)

@@ -176,8 +176,6 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 
 		recordHandlers: map[string]RecordHandler{},
 
-		exclusiveRecordHandlers: map[string]func([]byte) error{},
-
 		Shared: command.NewShared(),
 	}
 	e.SlotIsOpen = e.slotIsOpen

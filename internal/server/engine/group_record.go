@@ -22,6 +22,9 @@ func (e *Engine) BindRecord(kind string, h RecordHandler) { e.recordHandlers[kin
 // idempotent. It runs before the commands of the record's transaction, because the applier cannot leave the gate
 // between running a transaction and advancing the replication offset.
 func (e *Engine) BindExclusiveRecord(kind string, h func(data []byte) error) {
+	if e.exclusiveRecordHandlers == nil {
+		e.exclusiveRecordHandlers = map[string]func([]byte) error{}
+	}
 	e.exclusiveRecordHandlers[kind] = h
 }
 

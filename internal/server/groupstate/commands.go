@@ -54,7 +54,8 @@ func (st *State) wrap(name string, affects func(c *command.Ctx) bool, log func(c
 					st.Establish(c.W)
 				}
 				errors := c.Errors
-				if run(s, c); c.Errors == errors {
+				run(s, c)
+				if c.Errors == errors {
 					log(c)
 				}
 			// Client libraries answer NOSCRIPT with SCRIPT LOAD, also when they read from a follower.
