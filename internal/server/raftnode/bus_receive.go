@@ -80,8 +80,8 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 	if h.Client != nil {
 		return b.adoptRelay(&h, w)
 	}
-	if h.Pass != 0 {
-		return b.group.verifier.answer(w, h.Pass)
+	if h.Verify != nil {
+		return b.group.verifier.reply(w, *h.Verify)
 	}
 	if h.Snapshot != nil {
 		err := b.group.member.Load().receiveSnapshot(w, *h.Snapshot)

@@ -30,20 +30,21 @@ type verifier struct {
 	waiting  atomic.Int32           // the number of requests that no pass has taken yet
 	lastPass atomic.Int64           // when this node last saw a pass end, on the clock of now
 
-	checks  chan check              // the records that this node has applied but not compared yet
-	dataset atomic.Uint64           // counts the replacements of this node's dataset
-	finding atomic.Pointer[finding] // of the latest pass that this node has seen as a follower
+	checks    chan check              // the records that this node has applied but not compared yet
+	unchecked atomic.Int32            // their number, including the one that is being compared
+	dataset   atomic.Uint64           // counts the replacements of this node's dataset
+	finding   atomic.Pointer[finding] // of the latest pass that this node has seen as a follower
 
 	mismatches   atomic.Int64 // passes in which this node, or on the leader any follower, was found to differ
 	lastVerified atomic.Int64 // when this node, or on the leader all nodes, were last found equal, in Unix seconds
 }
 
-// finding is what a follower has found in one pass. It is sent to the leader as JSON.
+// finding is what a follower has found in one pass.
 type finding struct {
-	Pass       uint64 `json:"pass"`
-	Ended      bool   `json:"ended"`
-	Gap        string `json:"gap"`        // why something was not compared, or ""
-	Difference string `json:"difference"` // the first difference, without user data, or ""
+	pass       uint64
+	ended      bool
+	gap        string // why something was not compared, or ""
+	difference string // the first difference, without user data, or ""
 }
 
 // The verdicts of RAFT VERIFY.
@@ -159,6 +160,7 @@ func (v *verifier) collectVerdicts(p *pass) []nodeVerdict {
 	g := v.group
 	status := g.status.Load()
 	verdicts := make([]nodeVerdict, len(status.Members))
+	q := question{p.header.Pass, g.changes.Offsets().Stream}
 	var asking sync.WaitGroup
 	for i, m := range status.Members {
 		n := &verdicts[i]
@@ -167,7 +169,7 @@ func (v *verifier) collectVerdicts(p *pass) []nodeVerdict {
 			n.verdict, n.detail = verdictLeader, fmt.Sprintf("%d keys", p.keys)
 			continue
 		}
-		asking.Go(crash.Guarded(func() { n.verdict, n.detail = v.ask(m.Address, p.header.Pass) }))
+		asking.Go(crash.Guarded(func() { n.verdict, n.detail = v.ask(m.Address, q) }))
 	}
 	asking.Wait()
 	count := map[string]int{}
@@ -189,37 +191,66 @@ func (v *verifier) collectVerdicts(p *pass) []nodeVerdict {
 	return verdicts
 }
 
+// question asks a follower for its finding.
+type question struct {
+	Pass   uint64 `json:"pass"`
+	Offset int64  `json:"offset"` // a replication offset after the end of the pass
+}
+
+// answer is the reply to a question.
+type answer struct {
+	Verdict string `json:"verdict"` // "" if the follower needs more time
+	Detail  string `json:"detail"`
+}
+
 // ask waits for the finding of the node at an address.
-func (v *verifier) ask(address string, pass uint64) (verdict, detail string) {
+func (v *verifier) ask(address string, q question) (verdict, detail string) {
 	g := v.group
-	var f finding
+	var a answer
 	var err error
 	g.await(g.operationTimeout(), func() bool {
 		var w *wire
-		if w, err = g.bus.dial(g.ctx, address, handshake{Pass: pass}); err != nil {
+		if w, err = g.bus.dial(g.ctx, address, handshake{Verify: &q}); err != nil {
 			return true
 		}
 		defer w.close()
-		err = w.readJSON(&f)
-		return err != nil || f.isFinal(pass)
+		err = w.readJSON(&a)
+		return err != nil || a.Verdict != ""
 	})
 	switch {
 	case err != nil:
 		return verdictUnknown, printable(err.Error())
-	case !f.isFinal(pass):
-		return verdictUnknown, "it has not compared the digests; it may be behind, or use another version of them"
-	case f.Difference != "":
-		return verdictDiffers, printable(f.Difference)
-	case f.Gap != "":
-		return verdictUnknown, printable(f.Gap)
+	case a.Verdict == "":
+		return verdictUnknown, "it has not caught up in time"
 	}
-	return verdictSame, ""
+	return printable(a.Verdict), printable(a.Detail)
 }
 
-func (f *finding) isFinal(pass uint64) bool { return f.Pass == pass && (f.Ended || f.Difference != "") }
+// reply is the other side of ask.
+func (v *verifier) reply(w *wire, q question) error {
+	var a answer
+	v.group.await(time.Second, func() bool {
+		a = v.answer(q)
+		return a.Verdict != ""
+	})
+	return w.writeJSON("", a)
+}
 
-// answer is the other side of ask.
-func (v *verifier) answer(w *wire, pass uint64) error {
-	v.group.await(time.Second, func() bool { return v.finding.Load().isFinal(pass) })
-	return w.writeJSON("", v.finding.Load())
+func (v *verifier) answer(q question) answer {
+	g := v.group
+	defect := g.state.Load().Defect
+	caughtUp := g.changes.Offsets().Stream >= q.Offset && v.unchecked.Load() == 0
+	switch f := v.finding.Load(); {
+	case f.pass == q.Pass && f.difference != "":
+		return answer{verdictDiffers, f.difference}
+	case f.pass == q.Pass && f.ended && f.gap != "":
+		return answer{verdictUnknown, f.gap}
+	case f.pass == q.Pass && f.ended:
+		return answer{Verdict: verdictSame}
+	case defect != "":
+		return answer{verdictUnknown, "its dataset is broken: " + defect}
+	case caughtUp:
+		return answer{verdictUnknown, "it has loaded a snapshot meanwhile, or computes another version of the digests"}
+	}
+	return answer{}
 }

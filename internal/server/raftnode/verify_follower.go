@@ -41,6 +41,7 @@ func (v *verifier) applyRecord(w *keyspace.Worker, db *keyspace.DB, data []byte)
 	case ofTotals:
 		c.totals = v.group.totals() // only the caller changes the dataset of a follower
 	}
+	v.unchecked.Add(1)
 	v.checks <- c
 	return nil
 }
@@ -69,10 +70,11 @@ func (v *verifier) runChecks() {
 		case <-g.ctx.Done():
 			return
 		case c := <-v.checks:
-			if c.Pass != k.found.Pass {
-				k = checker{verifier: v, worker: k.worker, found: finding{Pass: c.Pass}}
+			if c.Pass != k.found.pass {
+				k = checker{verifier: v, worker: k.worker, found: finding{pass: c.Pass}}
 			}
 			k.compare(&c)
+			v.unchecked.Add(-1)
 		}
 	}
 }
@@ -81,32 +83,31 @@ const largeValueGap = "a large value was not compared, because a snapshot or a f
 
 func (k *checker) compare(c *check) {
 	if c.Number != k.next {
-		k.found.Gap, k.largeSum = "it has missed some of the digests", nil
+		k.found.gap, k.largeSum = "it has missed some of the digests", nil
 	}
 	k.next = c.Number + 1
-	hadDifference := k.found.Difference != ""
+	hadDifference := k.found.difference != ""
 	switch c.Subject {
 	case ofKeys, ofLargeKey:
 		k.compareKeys(c)
 	case ofLargeKeyDone:
 		if k.largeSum == nil || len(c.items) != 1 {
-			k.found.Gap = largeValueGap
+			k.found.gap = largeValueGap
 		} else if *k.largeSum != c.items[0].sum {
 			k.reportKey(c, c.items[0].name)
 		}
 	case ofTotals:
 		k.compareTotals(c)
-		k.found.Ended = true
+		k.found.ended = true
 		k.lastPass.Store(int64(now()))
-		if k.found.Gap == "" && k.found.Difference == "" {
+		if k.found.gap == "" && k.found.difference == "" {
 			k.lastVerified.Store(time.Now().Unix())
 		}
 	}
-	if !hadDifference && k.found.Difference != "" {
+	k.finding.Store(new(k.found))
+	if !hadDifference && k.found.difference != "" {
 		k.giveUpDataset(c)
 	}
-	found := k.found
-	k.finding.Store(&found)
 }
 
 func (k *checker) compareKeys(c *check) {
@@ -116,7 +117,7 @@ func (k *checker) compareKeys(c *check) {
 	for i, item := range c.items {
 		switch sum, ok := c.keys[i].finish(k.worker, goOn); {
 		case !ok:
-			k.found.Gap = largeValueGap
+			k.found.gap = largeValueGap
 		case c.Subject == ofLargeKey:
 			k.largeSum = new(sum)
 		case sum != item.sum:
@@ -149,8 +150,8 @@ func (k *checker) reportKey(c *check, name []byte) {
 
 // report records a difference. what describes it to clients, and detail in the server log.
 func (k *checker) report(c *check, what, detail string) {
-	if k.found.Difference == "" {
-		k.found.Difference = what
+	if k.found.difference == "" {
+		k.found.difference = what
 	}
 	if k.reported < maxReported {
 		k.reported++
@@ -166,6 +167,6 @@ func (k *checker) giveUpDataset(c *check) {
 	g := k.group
 	k.mismatches.Add(1)
 	if c.dataset == k.dataset.Load() && c.Term == g.state.Load().Term {
-		g.markBroken("its data differs from the leader's in " + k.found.Difference)
+		g.markBroken("its data differs from the leader's in " + k.found.difference)
 	}
 }

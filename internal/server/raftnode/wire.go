@@ -30,8 +30,7 @@ import (
 //	kind (1 byte) | sender ID (8) | length of the history (1) | history | Raft message in protobuf, or Hello in JSON
 //
 // If the handshake names a client, the bytes of that client's connection follow the verdict instead, in both directions
-// and without frames; see package leaderproxy. If it names a pass of verification, one frame with the receiver's
-// finding follows.
+// and without frames; see package leaderproxy. If it asks about a verification, one frame with the answer follows.
 
 // busMagic identifies the protocol and its version.
 const busMagic = "VRMLRAFT1\r\n"
@@ -50,7 +49,7 @@ type handshake struct {
 	Password  string                  `json:"password"`
 	Snapshot  *raftgroup.SnapshotFile `json:"snapshot,omitempty"`
 	Client    *leaderproxy.Origin     `json:"client,omitempty"`
-	Pass      uint64                  `json:"pass,omitempty"`
+	Verify    *question               `json:"verify,omitempty"`
 }
 
 // verdict is the answer to a handshake or a snapshot, in JSON.

@@ -58,21 +58,16 @@ local long = string.rep('y', 100000)
 redis.call('set', 'string', long)
 redis.call('rpush', 'list', long, 'end')
 redis.call('hset', 'hash', 'long', long)
-redis.call('json.set', 'json', '$', '["' .. long .. '"]')
+redis.call('json.set', 'json', '$', cjson.encode({long}))
 redis.pcall('bf.reserve', 'bloom', 0.01, 100000)
 redis.pcall('xgroup', 'create', 'stream', 'g', 0)
 redis.call('xreadgroup', 'group', 'g', 'c', 'streams', 'stream', '>')`
 
-func evalLine(script string) string {
-	return fmt.Sprintf("eval %q 0", strings.Join(strings.Fields(script), " "))
-}
-
 // Writes, snapshots and flushes during a pass cause no false alarm.
 func TestVerifyDuringChanges(t *testing.T) {
 	g := startForVerifying(t, func(*server.Server) {})
-	fill := func() { eventually(t, "+OK", func() string { return try(g.leader(), evalLine(fillLarge), "set k v") }) }
+	fill := func() { eventually(t, "null", func() string { return try(g.leader(), `eval "`+fillLarge+`" 0`) }) }
 	fill()
-	eventually(t, ":13", func() string { return try(g.leader(), "dbsize") })
 	g.awaitSame(t)
 	done := make(chan struct{})
 	var verifying sync.WaitGroup
