@@ -9,7 +9,7 @@
 //
 //   - access times: those of keys, the delivery times of pending entries, and the idle times of consumers
 //   - the graph of a vector set, which each node builds for itself
-//   - the records and the count of duplicates of XADD IDMP, which follow the local clock and the leader's clients
+//   - the number of duplicates that XADD IDMP has rejected, a statistic that only the leader counts
 //
 // The checksums detect accidents, not an adversary.
 package digest

@@ -134,4 +134,10 @@ func (v *visitor) StreamReleased(p types.Delivery)     { v.ordered = v.ordered.i
 
 func (v *visitor) StreamIdempotency(i types.Idempotency) {
 	v.ordered = v.ordered.number(uint64(i.Seconds)).number(uint64(i.Entries)).number(i.Added)
+	for _, p := range i.Producers {
+		v.Text(p.Name)
+		for _, r := range p.Records {
+			v.ordered = v.ordered.text(r.IID).id(r.ID)
+		}
+	}
 }

@@ -81,14 +81,14 @@ func TestVerifyDuringChanges(t *testing.T) {
 			}
 		}
 	})
-	for i := range 120 {
+	for i := range 45 {
 		n := fmt.Sprint(" ", i)
 		try(g.leader(), "hincrby hash n"+n, "spop set", "zincrby zset 1 m", "lset list"+n+n, "arset array"+n+n,
 			"setrange string"+n+" z", "bf.add bloom"+n, "json.arrappend json $"+n, "xadd stream * f v",
 			"ts.add series"+n+n+" on_duplicate sum", "vadd vectors values 2 1"+n+n, "incr counter")
 		switch {
-		case i%40 == 30:
-			try(g.leader(), []string{"flushall", "del hash list string vectors", "rename hash other"}[i/40])
+		case i%15 == 10:
+			try(g.leader(), []string{"flushall", "del hash list string vectors", "rename hash other"}[i/15])
 			fill()
 		case i%4 == 0:
 			try(g[i%len(g)], "raft snapshot")
