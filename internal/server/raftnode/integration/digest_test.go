@@ -38,6 +38,9 @@ var distinctStates = []string{
 	withStream + "xgroup createconsumer k g c", withStream + "xcfgset k idmp-maxsize 7",
 	withPending + "ping", withPending + "xack k g 1", withPending + "xclaim k g c 0 1",
 	withPending + "xclaim k g d 0 1 justid", withPending + "xnack k g fail ids 1 1",
+	"xadd k 9000000000000 f v;xidmprecord k p a 9000000000000-0",
+	"xadd k 9000000000000 f v;xidmprecord k p b 9000000000000-0",
+	"zadd k 0 a 0 " + strings.Repeat("b", 100), "zadd k -0 a 0 " + strings.Repeat("b", 100),
 	"json.set k $ [1]", "json.set k $ [2]", "bf.add k a", "bf.add k b", "cf.add k a", "cf.add k b",
 	"cms.initbydim k 9 2", "cms.initbydim k 9 2;cms.incrby k a 1", "topk.reserve k 2", "topk.reserve k 2;topk.add k a",
 	"tdigest.create k", "tdigest.create k;tdigest.add k 1 2", "ts.add k 1 1", "ts.add k 1 2", "ts.add k 1 1 labels a b",
@@ -88,7 +91,7 @@ func TestDigestIsStable(t *testing.T) {
 	}
 	c.Want("flushall", "OK")
 	c.Do("set", "all", all.String())
-	const version, want = 1, "[+GOLDEN]"
+	const version, want = 1, "*[+75232bd238dd3025 ]"
 	if got := servertest.Flat(c.Line("debug digest-state all")); got != want || digest.Version != version {
 		t.Errorf("version %d gives %s; if the digests have changed, raise digest.Version", digest.Version, got)
 	}
