@@ -141,7 +141,7 @@ func TestRaftFollowsLeader(t *testing.T) {
 
 func TestRaftSecurity(t *testing.T) {
 	t.Parallel()
-	g, leader := startGroup(t)
+	g, leader := startGroup(t, "--raft-max-log-format", "1") // in which the nodes can have different users
 	for _, n := range g.Nodes {
 		c := n.Client(t)
 		c.Must(t, "ACL", "SETUSER", "reader", "on", ">pass", "~*", "+@read", "+@connection", "+multi", "+discard", "+info")
@@ -191,5 +191,5 @@ func TestRaftWithReplica(t *testing.T) {
 	p.click("Clients")
 	p.sees("All 4 nodes")
 	p.click("Configuration")
-	p.sees("only the current leader")
+	p.sees("shows the current leader")
 }
