@@ -231,6 +231,7 @@ type Config struct {
 	ArraySparseKmax                  int       // maximum elements of a sparse slice
 	ArraySparseKmin                  int       // elements below which a dense slice becomes sparse
 	BitmapDefaultRoaring             bool      // new bitmaps are compressed
+	ClockOffset                      int       // seconds added to the system clock, for tests
 	ShardMaxSize                     int64     // maximum bytes of data in a shard; see package keyspace
 	VsetForceSingleThreadedExecution bool      // vector sets use one thread only
 	BfErrorRate                      float64   // default error rate of a Bloom filter
@@ -406,6 +407,7 @@ type Config struct {
 	RaftElectionTimeout int      // ms without a leader after which a node starts an election
 	RaftSnapshotLogSize int64    // minimum bytes of log since the last snapshot before the next one is written
 	RaftMaxLogFormat    int      // the newest log format to which this node lets the group switch
+	RaftVerifyInterval  int      // seconds between the background comparisons of the nodes' data; 0 for none
 	RaftLeaseReads      bool     // the leader serves reads under a lease instead of asking a majority each time
 
 	startDir string            // the working directory before the configuration was loaded

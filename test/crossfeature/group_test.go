@@ -25,7 +25,7 @@ func stepForGroup(s step) step {
 func (p *testbed) openGroup() (err error) {
 	p.group, err = grouptest.Create(p.root, grouptest.Options{
 		Binary: p.binary, ElectionTimeout: 500 * time.Millisecond,
-		Args: slices.Concat(serverArgs, masterArgs, []string{"--raft-snapshot-log-size", "64kb"}),
+		Args: slices.Concat(serverArgs, masterArgs, []string{"--raft-snapshot-log-size", "64kb", "--raft-verify-interval", "1"}),
 	})
 	if err != nil {
 		return err
@@ -65,6 +65,9 @@ func (p *testbed) compareFollowers() error {
 		if err := p.compare(follower, readState); err != nil {
 			return err
 		}
+	}
+	if err := p.group.Verify(); err != nil {
+		return &finding{kind: "the group's verification fails", detail: err.Error() + "\n" + p.group.Logs()}
 	}
 	return nil
 }

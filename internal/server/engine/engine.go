@@ -58,6 +58,8 @@ type Engine struct {
 	builtin        *cmdtable.Table          // see BuiltinCommands
 	recordHandlers map[string]RecordHandler // by kind
 
+	exclusiveRecordHandlers map[string]func(data []byte) error // by kind
+
 	// These slices are indexed by command ID (cmdtable.Row.ID).
 	handlers        []command.Handler
 	sessionHandlers []Handler
@@ -156,6 +158,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
+	space.SetClockOffset(time.Duration(cfg.ClockOffset) * time.Second)
 	table := CommandsFor(cfg)
 	e = &Engine{
 		Cfg: cfg, Log: log, Space: space, FS: fsys.OS, Commands: table, builtin: table,

@@ -30,7 +30,7 @@ import (
 //	kind (1 byte) | sender ID (8) | length of the history (1) | history | Raft message in protobuf, or Hello in JSON
 //
 // If the handshake names a client, the bytes of that client's connection follow the verdict instead, in both directions
-// and without frames; see package leaderproxy.
+// and without frames; see package leaderproxy. If it asks about a verification, one frame with the answer follows.
 
 // busMagic identifies the protocol and its version.
 const busMagic = "VRMLRAFT1\r\n"
@@ -49,6 +49,13 @@ type handshake struct {
 	Password  string                  `json:"password"`
 	Snapshot  *raftgroup.SnapshotFile `json:"snapshot,omitempty"`
 	Client    *leaderproxy.Origin     `json:"client,omitempty"`
+	Verify    *question               `json:"verify,omitempty"`
+
+	// To is the address that was dialed, and Proof is the result of sharedState.proof for it.
+	To    string `json:"to,omitempty"`
+	Proof string `json:"proof,omitempty"`
+	// Edits is set if one frame with the edits of the node's files follows the verdict. A second verdict answers it.
+	Edits bool `json:"edits,omitempty"`
 }
 
 // verdict is the answer to a handshake or a snapshot, in JSON.
