@@ -155,9 +155,9 @@ func (v *verifier) request() passResult {
 
 var errStopping = errors.New("this node is stopping")
 
-// collectVerdicts asks all other members about a pass that has ended, and logs the outcome.
-func (v *verifier) collectVerdicts(p *pass) []nodeVerdict {
-	g := v.group
+// askAll asks all other members about a pass, and waits until they have compared the records so far.
+func (p *pass) askAll() []nodeVerdict {
+	g := p.group
 	status := g.status.Load()
 	verdicts := make([]nodeVerdict, len(status.Members))
 	q := question{p.header.Pass, g.changes.Offsets().Stream}
@@ -169,9 +169,16 @@ func (v *verifier) collectVerdicts(p *pass) []nodeVerdict {
 			n.verdict, n.detail = verdictLeader, fmt.Sprintf("%d keys", p.keys)
 			continue
 		}
-		asking.Go(crash.Guarded(func() { n.verdict, n.detail = v.ask(m.Address, q) }))
+		asking.Go(crash.Guarded(func() { n.verdict, n.detail = p.ask(m.Address, q) }))
 	}
 	asking.Wait()
+	return verdicts
+}
+
+// conclude returns the verdicts for a pass that has ended, and logs them.
+func (v *verifier) conclude(p *pass) []nodeVerdict {
+	g := v.group
+	verdicts := p.askAll()
 	count := map[string]int{}
 	for _, n := range verdicts {
 		count[n.verdict]++

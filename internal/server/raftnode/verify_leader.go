@@ -18,6 +18,8 @@ const (
 	keysPerRecord = 256
 	costPerRecord = 128 << 10 // see types.ReadCost
 
+	urgentWindow = 16 // the number of records after which an urgent pass waits for their commit
+
 	// A background pass rests for restFactor times as long as it has worked, and logs at most bytesPerSecond.
 	restFactor     = 100
 	bytesPerSecond = 64 << 10
@@ -70,7 +72,7 @@ type pass struct {
 
 var errPreempted = errors.New("RAFT VERIFY starts a new pass")
 
-// runPass compares the data of all nodes. An urgent pass does not rest.
+// runPass compares the data of all nodes. An urgent pass hardly rests.
 func (v *verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, error) {
 	g := v.group
 	t := g.leaderLog.current.Load()
@@ -86,7 +88,11 @@ func (v *verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, erro
 		header: digestHeader{Version: digest.Version, Urgent: urgent, Term: t.term, Pass: randomID()},
 	}
 	for db := range g.space.Databases() {
-		if err := p.logDatabase(db); err != nil {
+		err := p.logDatabase(db)
+		if errors.Is(err, errPreempted) {
+			p.abandon()
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -94,7 +100,16 @@ func (v *verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, erro
 		return nil, err
 	}
 	defer func() { v.lastPass.Store(int64(now())) }()
-	return v.collectVerdicts(p), nil
+	return v.conclude(p), nil
+}
+
+// abandon waits until the followers have released the large value that they may be reading for this pass. They could
+// not compare it in the next one otherwise. An empty record makes them hurry.
+func (p *pass) abandon() {
+	p.header.Urgent = true
+	if p.step(p.worker.Enter, func() { p.log(0, ofKeys, nil) }) == nil {
+		p.askAll()
+	}
 }
 
 // logDatabase logs the digests of all keys of a database.
@@ -189,8 +204,7 @@ func (p *pass) obstacle() error {
 	return nil
 }
 
-// step calls enter, which enters or closes the gate, and then f, at a time when the data matches the log. If f has
-// logged a record, step waits for its commit, and rests.
+// step calls enter, which enters or closes the gate, and then f, at a time when the data matches the log.
 func (p *pass) step(enter, f func()) error {
 	g, w := p.group, p.worker
 	for done := false; !done; {
@@ -212,18 +226,26 @@ func (p *pass) step(enter, f func()) error {
 			p.pacer.rest(10 * time.Millisecond)
 		}
 	}
-	if p.logged == 0 {
+	return p.pace()
+}
+
+// pace sends the record that a step has logged, if any, and keeps the pass from getting ahead of the group.
+func (p *pass) pace() error {
+	log := &p.group.leaderLog
+	logged := time.Duration(p.logged)
+	if logged == 0 {
 		return nil
 	}
-	var rest time.Duration
+	p.logged = 0
+	awaitCommit := log.CommitWaiter()
+	signal(log.wake)
 	if !p.header.Urgent {
 		worked := time.Since(p.pacer.began) + recordOverhead
-		rest = max(restTime(worked), min(time.Duration(p.logged)*time.Second/bytesPerSecond, 5*time.Second))
+		p.pacer.rest(max(restTime(worked), min(logged*time.Second/bytesPerSecond, 5*time.Second)))
+	} else if p.header.Number%urgentWindow != 0 {
+		p.pacer.step(true)
+		return nil
 	}
-	p.logged = 0
-	awaitCommit := g.leaderLog.CommitWaiter()
-	signal(g.leaderLog.wake)
-	p.pacer.rest(rest)
 	if !awaitCommit() {
 		return raftgroup.ErrNotLeader
 	}

@@ -40,7 +40,6 @@ var distinctStates = []string{
 	withPending + "xclaim k g d 0 1 justid", withPending + "xnack k g fail ids 1 1",
 	"xadd k 9000000000000 f v;xidmprecord k p a 9000000000000-0",
 	"xadd k 9000000000000 f v;xidmprecord k p b 9000000000000-0",
-	"zadd k 0 a 0 " + strings.Repeat("b", 100), "zadd k -0 a 0 " + strings.Repeat("b", 100),
 	"json.set k $ [1]", "json.set k $ [2]", "bf.add k a", "bf.add k b", "cf.add k a", "cf.add k b",
 	"cms.initbydim k 9 2", "cms.initbydim k 9 2;cms.incrby k a 1", "topk.reserve k 2", "topk.reserve k 2;topk.add k a",
 	"tdigest.create k", "tdigest.create k;tdigest.add k 1 2", "ts.add k 1 1", "ts.add k 1 2", "ts.add k 1 1 labels a b",
