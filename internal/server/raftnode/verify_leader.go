@@ -16,7 +16,7 @@ import (
 const (
 	// A record holds the digests of up to about keysPerRecord keys, whose values and names are read under their locks.
 	keysPerRecord = 256
-	costPerRecord = 128 << 10 // see types.ReadCost
+	costPerRecord = 64 << 10 // see types.ReadCost; about 2 ms for the slowest type
 
 	urgentWindow = 16 // the number of records after which an urgent pass waits for their commit
 
@@ -139,14 +139,18 @@ func (p *pass) logKeys(db *keyspace.DB, keys, large []keyspace.Key) (rest, allLa
 	p.worker.Lock(db, keys)
 	defer p.worker.Unlock()
 	var items []digestItem
-	for total := 0; len(keys) != 0 && total < costPerRecord; keys = keys[1:] {
+	for total := 0; len(keys) != 0; keys = keys[1:] {
 		k := keys[0]
-		if cost, isLarge := readCost(db, k); isLarge {
+		cost, isLarge := readCost(db, k)
+		if isLarge {
 			large = append(large, k)
-		} else {
-			items = append(items, digestItem{k.Name, digest.OfKey(db, k)})
-			total += len(k.Name) + cost
+			continue
 		}
+		total += len(k.Name) + cost
+		if total > costPerRecord && len(items) != 0 {
+			break
+		}
+		items = append(items, digestItem{k.Name, digest.OfKey(db, k)})
 	}
 	if len(items) != 0 {
 		p.log(db.Index, ofKeys, items)

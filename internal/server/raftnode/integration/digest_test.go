@@ -90,7 +90,7 @@ func TestDigestIsStable(t *testing.T) {
 	}
 	c.Want("flushall", "OK")
 	c.Do("set", "all", all.String())
-	const version, want = 1, "*[+75232bd238dd3025 ]"
+	const version, want = 1, "*[+8340e2bb6809dc88 ]"
 	if got := servertest.Flat(c.Line("debug digest-state all")); got != want || digest.Version != version {
 		t.Errorf("version %d gives %s; if the digests have changed, raise digest.Version", digest.Version, got)
 	}
