@@ -178,17 +178,19 @@ func (r *round) diverge(nodes ...*grouptest.Node) {
 	t, g := r.t, r.group
 	key := "diverged:" + strconv.Itoa(r.number)
 	g.Must(t, "SET", key, "right")
-	g.AwaitHealthy(t)
+	leader := g.AwaitHealthy(t)
+	elected := status(t, leader)
 	for _, n := range nodes {
 		n.Client(t).Must(t, "DEBUG", "DIVERGE", key, "wrong")
 	}
 	oracle.Eventually(t, "the nodes are repaired", func() bool {
-		r.leader = g.AwaitLeader(t)
-		verdicts, _ := r.leader.Verdicts() // it may have stepped down
+		verdicts, _ := g.AwaitLeader(t).Verdicts() // it may have stepped down
 		return len(verdicts) == len(g.Nodes) && verdicts.AreSame()
 	})
-	if r.leader = g.AwaitLeader(t); !slices.Contains(nodes, r.leader) { // an election makes its data the reference
-		wantValue(t, g, key, "right")
+	got := string(g.Must(t, "GET", key).Text)
+	// An election before the verification may have made the wrong data the reference.
+	if got != "right" && !slices.Contains(nodes, leader) && leader.HasLedSince(elected) {
+		t.Errorf("%s is %q", key, got)
 	}
 }
 

@@ -105,12 +105,14 @@ func (v *visitor) ArrayValue(i uint64, value types.ArrayValue) {
 func (v *visitor) ArrayText(i uint64, text []byte) { v.unordered += v.ordered.number(i).text(text) }
 
 func (v *visitor) StreamPack(master types.StreamID, pack []byte) {
-	for it := streampack.Entries(pack, master); it.Next(); {
+	it := streampack.Entries(pack, master)
+	for it.Next() {
 		if it.Deleted {
 			continue
 		}
 		v.ordered = v.ordered.id(it.ID)
-		for p := it.Pairs(); p.Next(); {
+		p := it.Pairs()
+		for p.Next() {
 			v.Text(p.Name())
 			v.Text(p.Value())
 		}
