@@ -20,6 +20,8 @@ type Group interface {
 	MayChangeState(row *cmdtable.Row) bool
 	// HasLease reports whether the node can be sure that it is still the leader. Any goroutine may call it.
 	HasLease() bool
+	// ApplyCrashed is called just before the process exits because it has failed to apply a logged command.
+	ApplyCrashed()
 }
 
 // DataAccess says what a command does with the data.
