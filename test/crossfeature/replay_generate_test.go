@@ -30,6 +30,7 @@ var localSettings = map[string][]string{
 	"ts-encoding": {"compressed", "uncompressed"}, "ts-retention-policy": {"0", "5"},
 	"ts-ignore-max-time-diff": {"0", "2"}, "ts-ignore-max-val-diff": {"0", "2"}, "ts-compaction-policy": {"", "", "sum:2m:0"},
 	"search-default-dialect": {"1", "2"}, "search-min-stem-len": {"2", "4"},
+	"search-min-phonetic-term-len": {"1", "3"},
 }
 
 // replayValues takes precedence over valuesByName. It has short TTLs, ties, and the values that some options need.
@@ -49,8 +50,10 @@ var replayValues = map[string][]string{
 
 // replayFixtures are played after fixtures. They add ties, and elements that expire at once.
 var replayFixtures = map[string][]string{
-	"hash": {"HIMPORT PREPARE a t", "HPEXPIRE KEY 1 FIELDS 2 t g", "HPEXPIRE KEY 2 FIELDS 1 n"},
-	"set":  {"SADD KEY fox the 2 3 4 5", "SPEXPIRE KEY 1 MEMBERS 2 a 1"}, "sorted-set": {"ZADD KEY 1 fox 1 the -0 1"},
+	"json":      {"FT.CREATE i3 SKIPINITIALSCAN SCHEMA t TEXT n NUMERIC"},
+	"vectorset": {"VADD KEY REDUCE 1 VALUES 2 1 2 a", "VADD KEY VALUES 2 1 2 b SETATTR {}"},
+	"hash":      {"HIMPORT PREPARE a t", "HPEXPIRE KEY 1 FIELDS 2 t g", "HPEXPIRE KEY 2 FIELDS 1 n"},
+	"set":       {"SADD KEY fox the 2 3 4 5", "SPEXPIRE KEY 1 MEMBERS 2 a 1"}, "sorted-set": {"ZADD KEY 1 fox 1 the -0 1"},
 	"geo": {"GEOADD KEY 1 1 fox 1 0 the"}, "string": {"SET KEY 1 PX 2"}, "hyperloglog": {"PFADD KEY a b c"},
 	"stream": {"XADD KEY 3-1 t a", "XADD KEY 4-1 n b", "XREADGROUP GROUP a b COUNT 2 STREAMS KEY >", "XACK KEY a 2-1"},
 }

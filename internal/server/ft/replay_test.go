@@ -120,8 +120,7 @@ func TestSkippedKeysDuringRebuild(t *testing.T) {
 func TestGroupAppliesSynonymsToAllDocuments(t *testing.T) {
 	nodes := servertest.StartGroup(t, func(int, *server.Server) {})
 	const script = "multi|ft.create i schema t text|hset d t car|ft.synupdate i g skipinitialscan car auto|exec"
-	c := nodes[0].Dial()
-	c.Await("a leader has run the transaction", func() bool {
+	nodes[0].Dial().Await("a leader has run the transaction", func() bool {
 		return slices.ContainsFunc(nodes, func(node *servertest.Server) bool {
 			if node.IsReplica() {
 				return false
@@ -133,9 +132,12 @@ func TestGroupAppliesSynonymsToAllDocuments(t *testing.T) {
 			return !failed
 		})
 	})
-	wantOK(c, "readonly")
-	c.Await("the index exists", func() bool { return len(c.Line("ft._list").Elems) == 1 })
-	if got := found(c, "i", "auto"); got != "d" {
-		t.Errorf("the synonym finds %q", got)
+	for i, node := range nodes {
+		c := node.Dial()
+		wantOK(c, "readonly")
+		c.Await("the index exists", func() bool { return len(c.Line("ft._list").Elems) == 1 })
+		if got := found(c, "i", "auto"); got != "d" {
+			t.Errorf("on node %d, the synonym finds %q", i, got)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/registry"
 )
@@ -23,20 +24,31 @@ func (s *Search) synUpdate(c *command.Ctx) {
 		wrongInnerArity(c)
 		return
 	}
-	words, skip := c.Args[3:], false
-	if command.EqualFold(words[0], "skipinitialscan") {
-		// A rebuild applies all synonyms to all documents, and the nodes of a group rebuild at different times.
-		words, skip = words[1:], c.Cfg.RaftGroup == ""
-	}
+	words, skip := cutSkipScan(c.Args[3:])
 	group := string(c.Args[2])
 	if !c.MustObey && registry.ExceedsSynonymLimit(ix.Newest().Schema.Synonyms, group, words, maxSynonymWords) {
 		c.Error("Maximum synonym terms limit reached")
 		return
 	}
+	// A rebuild applies all synonyms to all documents, and the nodes of a group rebuild at different times. So a leader
+	// drops the option, unless the rest of the command would be invalid or ambiguous.
+	if _, ambiguous := cutSkipScan(words); c.Cfg.RaftGroup != "" && !c.MustObey && len(words) != 0 && !ambiguous {
+		skip = false
+		c.Rewrite(slices.Concat(c.Args[:1], resp.Args(ix.Name, group), words)...)
+	} else {
+		propagateByName(c, ix)
+	}
 	s.Indexes.AddSynonyms(ix, group, words, skip)
-	propagateByName(c, ix)
 	c.W.Dirty++
 	c.OK()
+}
+
+// cutSkipScan returns args without a leading SKIPINITIALSCAN, and reports whether there was one.
+func cutSkipScan(args [][]byte) (rest [][]byte, found bool) {
+	if len(args) != 0 && command.EqualFold(args[0], "skipinitialscan") {
+		return args[1:], true
+	}
+	return args, false
 }
 
 // maxSynonymWords limits the distinct words in the synonym groups of an index, as in Redis.
