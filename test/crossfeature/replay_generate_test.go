@@ -50,6 +50,7 @@ var replayValues = map[string][]string{
 
 // replayFixtures are played after fixtures. They add ties, and elements that expire at once.
 var replayFixtures = map[string][]string{
+	"ts":        {"TS.CREATE k:ts1", "TS.CREATERULE k:ts0 k:ts1 AGGREGATION twa 3"},
 	"json":      {"FT.CREATE i3 SKIPINITIALSCAN SCHEMA t TEXT n NUMERIC"},
 	"vectorset": {"VADD KEY REDUCE 1 VALUES 2 1 2 a", "VADD KEY VALUES 2 1 2 b SETATTR {}"},
 	"hash":      {"HIMPORT PREPARE a t", "HPEXPIRE KEY 1 FIELDS 2 t g", "HPEXPIRE KEY 2 FIELDS 1 n"},
