@@ -186,6 +186,9 @@ func (g *generator) replayStep() replayStep {
 	if at := slices.Index(args, "UNF"); at >= 0 { // valid only in this position
 		args = slices.Insert(args, at, "SORTABLE")
 	}
+	if spec.Name == "ts.deleterule" && g.chance(80) { // the rule of the fixture
+		args[len(args)-1] = args[0] + ":avg"
+	}
 	if spec.Flags["write"] && g.chance(4) {
 		args = g.mutateArguments(args)
 	}
