@@ -15,7 +15,7 @@ import (
 //
 // A dataset is broken if it has failed to apply an entry, differs from the group's, or cannot be loaded. The node's log
 // is still a good copy, so the node goes on voting and acknowledging entries. Otherwise two broken followers would cost
-// the majority. Its dataset stands still until a new snapshot has replaced the stored one:
+// the majority. Its dataset stalls until a new snapshot has replaced the stored one:
 //
 //	broken ─> TaskPreserve ─> Hello.Needs ─> the leader sends a snapshot ─> the log reaches it ─> stored ─> TaskLoad
 //
@@ -219,7 +219,7 @@ func (n *Node) storeRepair() {
 	case !n.isBroken() || r.replaced || n.disk.storesSnapshot() || n.founding != notFounding:
 	case r.diverged && stored.Defect == "":
 		stored.Defect, stored.replacesDataset = r.defect, false
-		n.queueCompaction(stored)
+		n.queueCompaction(stored, 0) // an intact node that lags may need the old entries in order to take over
 	case r.received.Index == 0 || r.received.Index > n.decided:
 	case r.received.Index < stored.Index:
 		n.dropReceived()
@@ -227,7 +227,7 @@ func (n *Node) storeRepair() {
 		n.fail(forkError(r.received.Index))
 	default:
 		r.received.replacesDataset = true
-		n.queueCompaction(r.received)
+		n.queueCompaction(r.received, r.received.Index)
 		r.received = snapshot{}
 	}
 }
