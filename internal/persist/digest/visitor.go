@@ -105,12 +105,14 @@ func (v *visitor) ArrayValue(i uint64, value types.ArrayValue) {
 func (v *visitor) ArrayText(i uint64, text []byte) { v.unordered += v.ordered.number(i).text(text) }
 
 func (v *visitor) StreamPack(master types.StreamID, pack []byte) {
-	for it := streampack.Entries(pack, master); it.Next(); {
+	it := streampack.Entries(pack, master)
+	for it.Next() {
 		if it.Deleted {
 			continue
 		}
 		v.ordered = v.ordered.id(it.ID)
-		for p := it.Pairs(); p.Next(); {
+		p := it.Pairs()
+		for p.Next() {
 			v.Text(p.Name())
 			v.Text(p.Value())
 		}
@@ -134,4 +136,10 @@ func (v *visitor) StreamReleased(p types.Delivery)     { v.ordered = v.ordered.i
 
 func (v *visitor) StreamIdempotency(i types.Idempotency) {
 	v.ordered = v.ordered.number(uint64(i.Seconds)).number(uint64(i.Entries)).number(i.Added)
+	for _, p := range i.Producers {
+		v.Text(p.Name)
+		for _, r := range p.Records {
+			v.ordered = v.ordered.text(r.IID).id(r.ID)
+		}
+	}
 }

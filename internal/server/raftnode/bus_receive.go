@@ -80,12 +80,12 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 	if h.Client != nil {
 		return b.adoptRelay(&h, w)
 	}
+	if h.Verify != nil {
+		return b.group.verifier.reply(w, *h.Verify)
+	}
 	if h.Edits {
 		err := b.group.shared.receiveEdits(&h, w)
 		return errors.Join(err, w.writeVerdict(err))
-	}
-	if h.Pass != 0 {
-		return b.group.verifier.answer(w, h.Pass)
 	}
 	if h.Snapshot != nil {
 		err := b.group.member.Load().receiveSnapshot(w, *h.Snapshot)
