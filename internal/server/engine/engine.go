@@ -141,17 +141,13 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	if cfg.Sentinel {
 		n = 1
 	}
-	shards := 1
-	for shards < shardsPerLoop*n && shards < 256 {
-		shards *= 2
-	}
 	databases := cfg.Databases
 	if cfg.ClusterEnabled {
 		databases = cfg.ClusterDatabases
 	}
 	var e *Engine
 	space, err := keyspace.New(keyspace.Options{
-		Databases: databases, Shards: shards, Cluster: cfg.ClusterEnabled, Config: cfg,
+		Databases: databases, Shards: shardsFor(n), Cluster: cfg.ClusterEnabled, Config: cfg,
 		NearFull: func() { e.Conditions.Set(ShardNearlyFull, true) },
 		Full:     func(reason string) { e.outOfMemory(reason) },
 	})
@@ -214,6 +210,15 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 		e.Ports.RefreshCertificates(now)
 	})
 	return e, nil
+}
+
+// shardsFor returns the number of shards for a server with n event loops.
+func shardsFor(n int) int {
+	shards := 1
+	for shards < shardsPerLoop*n && shards < 256 {
+		shards *= 2
+	}
+	return shards
 }
 
 // ApplyAcceptLimits updates the listeners' rules for new connections. The gate must be held exclusively.
