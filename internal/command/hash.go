@@ -301,7 +301,11 @@ func hdel(c *Ctx) {
 		c.Int(0)
 		return
 	}
-	c.Int(int64(c.deleteFields(c.hash(e), c.Args[2:], nil)))
+	n := c.deleteFields(c.hash(e), c.Args[2:], nil)
+	if n == 0 && c.MustObey { // HSETEX with a past time has added and deleted the field, which indexes have seen
+		c.DB.Modified(c.W, c.Keys[0])
+	}
+	c.Int(int64(n))
 }
 
 // deleteFields deletes the given fields and returns the number that existed. It deletes the key if the hash becomes

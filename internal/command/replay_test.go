@@ -101,3 +101,16 @@ func TestLastIDBelowDeletedEntry(t *testing.T) {
 	}
 	r.want("XRANGE copy 2 +", "*1|*2|$3|3-1|*2|$1|f|$1|v|")
 }
+
+// A change that only the master sees would add the key to its indexes with SKIPINITIALSCAN, but not to a replica's.
+func TestFormerExpiryChangesNothing(t *testing.T) {
+	r := newRunner(t)
+	r.want("SADDEX s PX 1 MEMBERS 1 a", ":1|")
+	r.want("SPERSIST s MEMBERS 1 a", "*1|:1|")
+	r.c.W.Now += 10
+	r.events = nil
+	r.want("SCARD s", ":1|")
+	if len(r.events) != 0 || len(r.changed.names) != 0 {
+		t.Errorf("a read causes the events %q and the changes %v", r.events, r.changed.names)
+	}
+}

@@ -95,6 +95,10 @@ func (db *DB) ExpireElements(w *Worker, k Key, e entry.Entry, limit int) (n int,
 			removed = append(removed, bytes.Clone(name))
 		}
 	})
+	if n == 0 { // the index was out of date; nothing is propagated, so listeners must not see a change either
+		db.ScheduleElementExpiry(w, k)
+		return 0, true
+	}
 	w.Stats.ExpiredElements += int64(n)
 	w.NotifyElements(kind.class, kind.event, db, k.Name, removed)
 	return n, db.afterElementsExpired(w, k, e, false)

@@ -122,7 +122,8 @@ func readReplayed(c *oracle.Client) (state, error) {
 // describe returns a finding for a server whose state differs from the leader's.
 func (r *replayRun) describe(s *process, got, want state, steps []replayStep) error {
 	f := &finding{kind: s.role + " differs", detail: difference(got, want).Error()}
-	if got["digest"] == want["digest"] {
+	if got["digest"] == want["digest"] { // the second word of the read that differs may be an index
+		f.detail += "\n" + lastStepsOn(strings.Fields(f.detail)[1], steps)
 		return f
 	}
 	// Look for the first copy that differs, and then at the keys themselves.
