@@ -15,7 +15,7 @@ var raftRows = []*Row{
 	{Name: "raft|help", Arity: 2, Flags: raftFlags,
 		Since: "8.8.0", Summary: "List the subcommands of RAFT", Complexity: "O(1)"},
 	{Name: "raft|recover", Arity: -2, Syntax: "[group-name]", Flags: raftFlags | Admin | NoMulti,
-		Since: "8.8.0", Summary: "Rebuild a group that has lost its majority from this node, which may lose writes",
+		Since: "8.8.0", Summary: "Rebuild a group that has no majority or no intact data, which may lose writes",
 		Complexity: "O(1)"},
 	{Name: "raft|remove", Arity: 3, Syntax: "address", Flags: raftFlags | Admin | NoMulti,
 		Since: "8.8.0", Summary: "Remove the node at host:port from the group", Complexity: "O(1)"},
