@@ -81,8 +81,7 @@ func (m *vm) addLoadTimeAPI(t *lua.Table, server Server) {
 		t.SetField(name, lua.Number(float64(i)))
 	}
 	setVersion(t, "REDIS", server.Redis)
-	m.valkey = server.Valkey != ""
-	if m.valkey {
+	if server.Valkey != "" {
 		t.SetField("SERVER_NAME", lua.String("valkey"))
 		setVersion(t, "VALKEY", server.Valkey)
 	}
@@ -293,8 +292,8 @@ func (m *vm) log(level int, text string) {
 	switch {
 	case m.run != nil:
 		m.run.Host.Log(level, text)
-	case m.loading != nil && m.loading.log != nil:
-		m.loading.log(level, text)
+	case m.loading != nil && m.loading.Log != nil:
+		m.loading.Log(level, text)
 	}
 }
 

@@ -151,10 +151,9 @@ func (l *Libraries) add(lib *Library) error {
 
 // loadContext is the state of a library whose top-level code is running and registering functions.
 type loadContext struct {
-	lib     *Library
-	began   time.Time
-	timeout time.Duration // 0 means no timeout
-	log     func(level int, text string)
+	LoadOptions
+	lib   *Library
+	began time.Time
 }
 
 // LoadOptions are the options of [Engine.LoadLibrary].
@@ -162,6 +161,13 @@ type LoadOptions struct {
 	Replace bool                         // replace an existing library with the same name
 	Timeout time.Duration                // limits the library's top-level code; 0 means no timeout
 	Log     func(level int, text string) // receives the output of redis.log; nil discards it
+
+	// Accepted means that some server has loaded the library before. The memory that other libraries hold, which
+	// depends on the calls that they have had, then does not count toward the limit.
+	Accepted bool
+	// Server, if not nil, is what the top-level code sees instead of the engine's server. That code then also compares
+	// strings bytewise, so that its outcome does not depend on the configuration.
+	Server *Server
 }
 
 // LoadLibrary compiles and runs code, adds the resulting library to libs, and returns the library's name. libs is
@@ -182,7 +188,7 @@ func (e *Engine) LoadLibrary(libs *Libraries, code string, o LoadOptions) (name 
 		return "", fmt.Errorf("ERR Library '%s' already exists", name)
 	}
 	lib := &Library{Name: name, Code: code}
-	ctx := &loadContext{lib: lib, began: time.Now(), timeout: o.Timeout, log: o.Log}
+	ctx := &loadContext{LoadOptions: o, lib: lib, began: time.Now()}
 	if err := e.functions.load(ctx, body); err != nil {
 		return "", err
 	}
@@ -254,19 +260,23 @@ func parseHeader(code string) (name, language, body string, err error) {
 // environment of each function.
 func (m *vm) openFunctions(server Server) {
 	m.open(m.newRedisTable(server), server)
-	redis := m.library([]libraryFunc{{"register_function", registerFunction}})
-	m.addLoadTimeAPI(redis, server)
-	m.rejectUndefined(redis)
-	m.loadGlobals = lua.NewTable(0, 0)
-	m.loadGlobals.SetField("redis", redis.Value())
-	m.loadGlobals.SetField("server", redis.Value())
-	m.rejectUndefined(m.loadGlobals)
-	seal(m.loadGlobals)
-
+	m.loadGlobals = m.newLoadGlobals(server)
 	m.realGlobals, m.Globals = m.Globals, lua.NewTable(0, 0)
 	m.Globals.SetMetatable(lua.NewTable(0, 0))
 	m.setVisibleGlobals(m.realGlobals)
 	seal(m.Globals)
+}
+
+func (m *vm) newLoadGlobals(server Server) *lua.Table {
+	redis := m.library([]libraryFunc{{"register_function", registerFunction}})
+	m.addLoadTimeAPI(redis, server)
+	m.rejectUndefined(redis)
+	globals := lua.NewTable(0, 0)
+	globals.SetField("redis", redis.Value())
+	globals.SetField("server", redis.Value())
+	m.rejectUndefined(globals)
+	seal(globals)
+	return globals
 }
 
 // setVisibleGlobals sets the table in which functions look up global variables.
@@ -281,10 +291,18 @@ func (m *vm) load(l *loadContext, body string) error {
 		return fmt.Errorf("ERR Error compiling function: %w", err)
 	}
 	l.lib.size = int64(p.Size())
-	m.setVisibleGlobals(m.loadGlobals)
+	globals, collate := m.loadGlobals, m.Collate
+	if l.Server != nil {
+		globals, m.Collate = m.newLoadGlobals(*l.Server), nil
+	}
+	if l.Accepted {
+		m.SetLimit(m.Memory() + 2*maxMemory) // with a margin, because memory is only measured now and then
+		defer m.SetLimit(maxMemory)
+	}
+	m.setVisibleGlobals(globals)
 	m.loading = l
 	defer func() {
-		m.loading = nil
+		m.loading, m.Collate = nil, collate
 		m.setVisibleGlobals(m.realGlobals)
 	}()
 	if _, luaErr := m.call(m.Bind(p)); luaErr != nil {

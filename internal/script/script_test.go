@@ -281,3 +281,31 @@ func (h *fakeHost) SetRepl(to Repl) error {
 	h.repl = to
 	return nil
 }
+
+// A function can free the memory of its library to make room for another. A saved file must load nevertheless.
+func TestAcceptedLibraryIgnoresMemoryOfOthers(t *testing.T) {
+	e := New(server, nil, nil)
+	e.functions.SetLimit(30 << 20)
+	load := func(name string, o LoadOptions) error {
+		const code = "#!lua name=%s\nlocal s = ('x'):rep(2e7) redis.register_function('%[1]s', function() s = nil end)"
+		_, err := e.LoadLibrary(e.Libraries, fmt.Sprintf(code, name), o)
+		return err
+	}
+	if first, second := load("a", LoadOptions{}), load("b", LoadOptions{}); first != nil || second == nil {
+		t.Fatalf("got %v and %v, want only the first library to fit", first, second)
+	}
+	if err := load("b", LoadOptions{Accepted: true}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestLibraryForOtherServerIgnoresLocale(t *testing.T) {
+	e := New(server, nil, func(a, b string) int { return strings.Compare(b, a) })
+	const code = "#!lua name=l\nif 'a' < 'b' then redis.register_function('f', function() end) end"
+	if _, err := e.LoadLibrary(e.Libraries, code, LoadOptions{Server: &Server{}}); err != nil {
+		t.Error(err)
+	}
+	if _, err := e.LoadLibrary(e.Libraries, code, LoadOptions{Replace: true}); err == nil {
+		t.Error("the locale is not back in force")
+	}
+}

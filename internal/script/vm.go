@@ -49,6 +49,7 @@ func newVM(r *random, json *jsonConfig, collate func(a, b string) int) *vm {
 
 // open installs the globals common to scripts and functions, including the given redis table, and makes them read-only.
 func (m *vm) open(redis *lua.Table, server Server) {
+	m.valkey = server.Valkey != ""
 	m.OpenLibrary()
 	if server.Deprecated {
 		m.OpenDeprecated()
@@ -163,7 +164,7 @@ func (m *vm) interrupt() error {
 		tuner.update()
 	}
 	if l := m.loading; l != nil {
-		if l.timeout > 0 && time.Since(l.began) > l.timeout {
+		if l.Timeout > 0 && time.Since(l.began) > l.Timeout {
 			return abortError("FUNCTION LOAD timeout")
 		}
 		return nil

@@ -181,3 +181,19 @@ func TestDamagedSnapshots(t *testing.T) {
 		}
 	}
 }
+
+// A node starts with the dialect of its files, and loads the libraries of its snapshot whatever the group's is.
+func TestLibrariesLoadInAnyDialect(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	library := func(condition string) string {
+		return "#!lua name=l\nif " + condition + " then redis.register_function('f', function() return 1 end) end"
+	}
+	g.Must(t, "CONFIG", "SET", "compatibility", "valkey")
+	g.Must(t, "FUNCTION", "LOAD", library("true"))
+	g.Must(t, "FUNCTION", "FLUSH") // creates an interpreter for the new dialect
+	g.Must(t, "FUNCTION", "LOAD", library("server.SERVER_NAME"))
+	snapshotAll(t, g)
+	restartAll(t, g)
+	g.Must(t, "FCALL", "f", "0")
+}

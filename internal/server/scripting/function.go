@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"vermilion/internal/base/glob"
+	"vermilion/internal/base/version"
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/script"
 	"vermilion/internal/server/engine"
@@ -35,12 +37,26 @@ func (g *Scripting) withoutSession(f func(e *Scripting, c *command.Ctx)) engine.
 // loadTimeout limits the time that a library's top-level code may take to register its functions.
 const loadTimeout = 500 * time.Millisecond
 
+// loadOptions returns the options for loading a library. accepted is true if it comes from a master or a file.
+func (g *Scripting) loadOptions(accepted bool) script.LoadOptions {
+	o := script.LoadOptions{Accepted: accepted, Log: g.logFromScript}
+	if !accepted {
+		o.Timeout = loadTimeout
+	}
+	// Every node of a group runs the top-level code again, whatever its dialect is at that time. The code fails if it
+	// reads a missing field, so code that has succeeded without Valkey's fields does the same with them.
+	if g.cfg.RaftGroup != "" {
+		o.Server = &script.Server{Redis: version.Redis}
+		if accepted || g.cfg.Compatibility == config.ValkeyCompatible {
+			o.Server.Valkey = version.Valkey
+		}
+	}
+	return o
+}
+
 // functionLoad implements FUNCTION LOAD [REPLACE] code.
 func (g *Scripting) functionLoad(c *command.Ctx) {
-	o := script.LoadOptions{Timeout: loadTimeout, Log: g.logFromScript}
-	if c.MustObey {
-		o.Timeout = 0
-	}
+	o := g.loadOptions(c.MustObey)
 	last := len(c.Args) - 1
 	for i := 2; i < last; i++ {
 		if !c.Is(i, "replace") {
@@ -133,7 +149,7 @@ func (g *Scripting) functionRestore(c *command.Ctx) {
 		return
 	}
 	for _, code := range codes {
-		if _, err := engine.LoadLibrary(libraries, code, script.LoadOptions{Log: g.logFromScript}); err != nil {
+		if _, err := engine.LoadLibrary(libraries, code, g.loadOptions(c.MustObey)); err != nil {
 			c.Error(err.Error())
 			return
 		}

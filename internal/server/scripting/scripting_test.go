@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/persist/rdb"
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
@@ -437,6 +438,15 @@ func TestFunctionsArePersisted(t *testing.T) {
 		if f, g := c.Line("FCALL f 0"), c.Line("FCALL g 0"); f.Int != 5 || !g.IsError() {
 			t.Errorf("%s: after the restart f is %s and g %s", name, f, g)
 		}
+	}
+}
+
+// Nothing can kill the top-level code of a library, so it would stop the server for good.
+func TestFunctionRestoreTimesOut(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	payload := rdb.FunctionPayload([]string{"#!lua name=l\nwhile true do end"}, rdb.WriteOptions{})
+	if reply := c.Do("FUNCTION", "RESTORE", string(payload)); !strings.Contains(reply.Str, "FUNCTION LOAD timeout") {
+		t.Errorf("got %s", reply)
 	}
 }
 

@@ -46,6 +46,8 @@ func (g *Scripting) loadLibrary(dst *script.Libraries, r dataset.Record) (ok boo
 	if !r.IsLibrary {
 		return false, nil
 	}
-	_, err = g.Lua.LoadLibrary(dst, r.Value, script.LoadOptions{Replace: r.Replace, Log: g.logFromScript})
+	o := g.loadOptions(true)
+	o.Replace = r.Replace
+	_, err = g.Lua.LoadLibrary(dst, r.Value, o)
 	return true, err
 }
