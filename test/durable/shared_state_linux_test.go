@@ -3,6 +3,7 @@ package durable
 import (
 	"bytes"
 	"crypto/sha1"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -267,6 +268,69 @@ func TestStaleFilesDoNotWin(t *testing.T) {
 	awaitOnAll(t, g, "17", "CONFIG GET maxmemory-samples")
 	awaitOnAll(t, g, "200", "CONFIG GET timeout")
 	awaitOnAll(t, g, "WRONGPASS", "AUTH former pw")
+}
+
+// awaitSettingsFile waits until a node has stored a text in raft-dir/settings.
+func awaitSettingsFile(t *testing.T, n *grouptest.Node, text string) {
+	t.Helper()
+	oracle.Eventually(t, "the node stores "+text, func() bool {
+		content, _ := os.ReadFile(filepath.Join(n.Dir, "raft", "settings"))
+		return bytes.Contains(content, []byte(text))
+	})
+}
+
+func TestSavedFilesAreNotEdits(t *testing.T) {
+	t.Parallel()
+	g := grouptest.New(t, grouptest.Options{})
+	n := g.Nodes[0]
+	file := filepath.Join(n.Dir, "users.acl")
+	if err := os.WriteFile(file, []byte("user back on >first\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n.Args = []string{"--aclfile", file}
+	startAll(t, g)
+	g.Must(t, "ACL", "SETUSER", "back")
+	g.Must(t, "ACL", "DELUSER", "back")
+	g.Must(t, "ACL", "SETUSER", "app", "on", ">revoked")
+	awaitOnAll(t, g, "OK", "AUTH app revoked")
+	n.Client(t).Must(t, "ACL", "SAVE")
+	g.Must(t, "ACL", "SETUSER", "back", "on", ">second")
+	restart(t, g.Nodes[1], "--user", "app", "on", ">edited")
+	awaitOnAll(t, g, "OK", "AUTH app edited")
+	awaitSettingsFile(t, n, fmt.Sprintf("%x", sha256.Sum256([]byte("edited"))))
+	restart(t, n, "--aclfile", file, "--maxmemory-samples", "17")
+	awaitOnAll(t, g, "17", "CONFIG GET maxmemory-samples")
+	awaitOnAll(t, g, "OK", "AUTH back second")
+	awaitOnAll(t, g, "WRONGPASS", "AUTH app revoked")
+}
+
+func TestFilesCatchUpWithThePassword(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "old"})
+	g.Passwords = []string{"old", "new"}
+	g.Must(t, "ACL", "SETUSER", "default", "-keys")
+	g.Must(t, "CONFIG", "SET", "requirepass", "new")
+	restart(t, g.Nodes[0], "--requirepass", "new", "--maxmemory-samples", "17")
+	awaitOnAll(t, g, "17", "CONFIG GET maxmemory-samples")
+	awaitOnAll(t, g, "NOPERM", "KEYS *")
+}
+
+func TestReplayDoesNotAcceptRevokedPasswords(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	g.Must(t, "ACL", "SETUSER", "app", "on", ">revoked")
+	g.Must(t, "EVAL", "for i = 1, 50000 do redis.call('SET', 'k', i) end", "0")
+	g.Must(t, "ACL", "SETUSER", "app", "resetpass", ">current")
+	n := g.Nodes[0]
+	awaitSettingsFile(t, n, fmt.Sprintf("%x", sha256.Sum256([]byte("current"))))
+	restart(t, n)
+	for deadline := time.Now().Add(time.Minute); !status(t, n).Ready && time.Now().Before(deadline); {
+		if strings.Contains(replyOf(n, "AUTH app revoked"), "OK") {
+			t.Fatal("the node accepts the revoked password")
+		}
+	}
+	g.Must(t, "ACL", "SETUSER", "app", ">later")
+	awaitOnAll(t, g, "OK", "AUTH app later")
 }
 
 func TestLockedOutOperator(t *testing.T) {

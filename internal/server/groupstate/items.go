@@ -27,8 +27,9 @@ const (
 
 // Keys of single items.
 const (
-	secretKey      = "secret"        // see Node.SetSecret
-	retiredCount   = "retired-count" // see State.retire
+	secretKey      = "secret"         // see Node.SetSecret
+	retiredCount   = "retired-count"  // see State.retire
+	versionKey     = "access-version" // see Items.version
 	defaultUserKey = userKind + "default"
 	passwordKey    = settingKind + "requirepass"
 )
@@ -112,6 +113,12 @@ func (items Items) ChangesSince(fingerprints Items) Items {
 		}
 	}
 	return changes
+}
+
+// Without removes the changes that have one of the given Fingerprints, and returns the others.
+func (items Items) Without(fingerprints Items) Items {
+	maps.DeleteFunc(items, func(key, value string) bool { return fingerprints[key] == fingerprint(key, value) })
+	return items
 }
 
 func fingerprint(key, value string) string {

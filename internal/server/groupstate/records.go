@@ -29,9 +29,13 @@ func (st *State) Establish(w *keyspace.Worker) {
 		return
 	}
 	if len(st.items) != 0 {
+		if st.holding { // a recovery has lost the remembered version
+			st.install(Items{})
+		}
 		st.log(w, 0, st.read(slices.DeleteFunc(settingKeys(""), func(key string) bool { return st.items[key] != "" })))
 		return
 	}
+	st.holding = false
 	keys := append(st.aclKeys(), settingKeys("")...)
 	loaded, _ := st.scripts.Lua.Scripts()
 	for _, code := range loaded {
@@ -46,6 +50,11 @@ func (st *State) Establish(w *keyspace.Worker) {
 
 // log adds changes, which the server has made already, to the state and to the log.
 func (st *State) log(w *keyspace.Worker, db int, changes Items) {
+	if len(changes.access()) != 0 {
+		changes[versionKey] = strconv.FormatUint(st.items.version()+1, 10)
+		st.tentative = true
+		st.node.AccessChanged()
+	}
 	if len(changes) != 0 {
 		st.items.update(changes)
 		st.engine.Changes.LogGroupRecord(w, db, changesRecord, []byte(changes.Encode()))
@@ -100,8 +109,13 @@ func (st *State) Adopt(w *keyspace.Worker, edits Items) bool {
 		wasDeleted := current == "" && retired[fingerprint(key, "")]
 		return value != "" && value != current && (wasDeleted || retired[fingerprint(key, value)])
 	}
+	// Files that only catch up with the group's password must not reset the permissions of the default user.
+	catchesUp := edits[passwordKey] == st.items[passwordKey]
 	accepted := Items{}
 	for key := range st.read(slices.Collect(maps.Keys(edits))) {
+		if key == defaultUserKey && catchesUp {
+			continue
+		}
 		if isStale(key) || (key == defaultUserKey && isStale(passwordKey)) {
 			st.engine.Log.Warningf("Ignoring the %s in the files of a node, because the Raft group has deleted or "+
 				"replaced it. If the files are right, use ACL SETUSER, ACL LOAD or CONFIG SET.", key)
@@ -110,7 +124,7 @@ func (st *State) Adopt(w *keyspace.Worker, edits Items) bool {
 			accepted[key] = edits[key]
 		}
 	}
-	st.install(accepted)
+	st.installNow(accepted)
 	changes := st.changesOf(slices.Collect(maps.Keys(accepted)))
 	st.retire(changes, false)
 	st.log(w, 0, changes)

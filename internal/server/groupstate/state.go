@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/cmdtable"
@@ -22,6 +23,8 @@ type Node interface {
 	RefuseChange(s *engine.Session) string
 	// SetSecret passes on a random string that only the members of the group know.
 	SetSecret(secret string)
+	// AccessChanged signals that State.Access has a new result.
+	AccessChanged()
 }
 
 // Clients closes the connections that a change of the ACL no longer allows. Its methods are called with the gate held
@@ -42,6 +45,10 @@ type State struct {
 	commands map[*cmdtable.Row]bool // see MayChange
 	started  bool                   // see Start
 	items    Items                  // empty until the state has been established
+
+	remembered atomic.Uint64 // see Remember
+	holding    bool          // the server has newer access items than the state
+	tentative  bool          // this node has logged the last change of the access items
 }
 
 // New returns an empty State, and makes it intercept the commands that change it.
@@ -67,6 +74,15 @@ func (st *State) Items() Items { return st.items }
 // Configured returns the server's current users, roles and group settings, whether they are the group's or not.
 func (st *State) Configured() Items {
 	return st.read(append(st.aclKeys(), settingKeys("")...))
+}
+
+// Saved returns the Fingerprints of what a file holds when the server has written its settings or users to it. Those of
+// the former items that no longer exist count as deleted.
+func (st *State) Saved(former Items, settings, users bool) Items {
+	keys := slices.AppendSeq(append(st.aclKeys(), settingKeys("")...), maps.Keys(former))
+	return st.read(slices.DeleteFunc(keys, func(key string) bool {
+		return (isACLKey(key) && !users) || (!isACLKey(key) && !settings)
+	})).Fingerprints()
 }
 
 // aclKeys returns the keys of the server's users and roles.
@@ -123,17 +139,12 @@ func (st *State) read(keys []string) Items {
 // replace replaces the state, and removes all users, roles and scripts from the server that are not part of it.
 func (st *State) replace(items Items) {
 	st.items = items
-	changes := Items{}
-	for _, key := range st.aclKeys() {
-		changes[key] = ""
-	}
-	maps.Copy(changes, items)
 	st.scripts.Lua.Flush()
-	st.install(changes)
+	st.install(st.withAllAccess(maps.Clone(items), items))
 }
 
-// install applies changes to the server.
-func (st *State) install(changes Items) {
+// installNow applies changes to the server.
+func (st *State) installNow(changes Items) {
 	if secret := changes[secretKey]; secret != "" {
 		st.node.SetSecret(secret)
 	}

@@ -22,7 +22,7 @@ import (
 // directory is raft-dir, which holds all that a node has to remember:
 //
 //	node.json          the node's identity
-//	settings           fingerprints of the node's users and settings at its last start, and the group's secret
+//	settings           fingerprints of the node's files, and the group's secret and last known users
 //	wal/*.wal          the write-ahead log
 //	snapshot-*.rdb     the snapshot that the log refers to, and any that is being written or received
 //	evidence-TIME/     these files as they were when the dataset broke

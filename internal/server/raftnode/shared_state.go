@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
@@ -35,15 +36,44 @@ type sharedState struct {
 	secret  atomic.Pointer[string] // see proof; empty if the node has never had the group's state
 	changed chan struct{}          // signals maintain
 
+	accessChanged atomic.Bool // see committedAccess
+
+	savedMu sync.Mutex       // guards saved; leaf lock
+	saved   groupstate.Items // see noteSaved
+
 	mu     sync.Mutex // guards worker; taken before the gate
 	worker *keyspace.Worker
 }
 
-// settingsFile holds the fingerprints of sharedState.files, and the secret as the item secretItem.
-const (
-	settingsFile = "settings"
-	secretItem   = "secret"
-)
+const settingsFile = "settings"
+
+// storedSettings is the content of settingsFile.
+type storedSettings struct {
+	files  groupstate.Items // the fingerprints of sharedState.files
+	saved  groupstate.Items // the fingerprints of what the server itself has put into the files since then
+	access groupstate.Items // see groupstate.State.Resume
+	secret string
+}
+
+func (s storedSettings) items() groupstate.Items {
+	return groupstate.Items{
+		"files": s.files.Encode(), "saved": s.saved.Encode(), "access": s.access.Encode(), "secret": s.secret,
+	}
+}
+
+func parseSettings(text string) (s storedSettings, err error) {
+	items, err := groupstate.Decode(text)
+	if err != nil {
+		return s, err
+	}
+	s.secret = items["secret"]
+	for name, field := range map[string]*groupstate.Items{"files": &s.files, "saved": &s.saved, "access": &s.access} {
+		if *field, err = groupstate.Decode(items[name]); err != nil {
+			return storedSettings{}, err
+		}
+	}
+	return s, nil
+}
 
 func (s *sharedState) init(g *Group, clients groupstate.Clients) {
 	s.group = g
@@ -51,6 +81,10 @@ func (s *sharedState) init(g *Group, clients groupstate.Clients) {
 	s.worker = g.space.NewWorker()
 	s.secret.Store(new(""))
 	s.State = groupstate.New(g.engine, g.scripts, s, clients)
+	s.saved = groupstate.Items{}
+	s.noteSaved("config|rewrite", true, g.cfg.Aclfile == "")
+	s.noteSaved("acl|save", false, true)
+	s.noteSaved("acl|load", false, true)
 }
 
 // MayChangeState implements engine.Group.
@@ -101,50 +135,96 @@ func (s *sharedState) isMember(h *handshake) bool {
 		hmac.Equal([]byte(h.Proof), []byte(s.proof(h.To)))
 }
 
+// AccessChanged implements groupstate.Node.
+func (s *sharedState) AccessChanged() {
+	s.accessChanged.Store(true)
+	signal(s.changed)
+}
+
+// noteSaved wraps a command after which a file has the server's settings, its users, or both. That is not an edit, so
+// the next start must not pass it to the group, which may have changed by then.
+func (s *sharedState) noteSaved(name string, settings, users bool) {
+	s.group.engine.Wrap(name, func(run engine.Handler) engine.Handler {
+		return func(session *engine.Session, c *command.Ctx) {
+			errors := c.Errors
+			run(session, c)
+			if c.Errors != errors {
+				return
+			}
+			fingerprints := s.Saved(s.files, settings, users)
+			s.savedMu.Lock()
+			defer s.savedMu.Unlock()
+			maps.Copy(s.saved, fingerprints)
+			signal(s.changed)
+		}
+	})
+}
+
 // start reads settingsFile and starts maintain. The gate must be held exclusively.
 func (s *sharedState) start() {
 	s.Start()
 	var edits groupstate.Items
-	fingerprints, err := s.group.dir.readSettings()
+	last, err := s.group.dir.readSettings()
 	if err == nil {
-		s.SetSecret(fingerprints[secretItem])
-		delete(fingerprints, secretItem)
-		edits = s.files.ChangesSince(fingerprints)
+		s.SetSecret(last.secret)
+		s.Resume(last.access)
+		edits = s.files.ChangesSince(last.files).Without(last.saved)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		s.group.log.Warningf("Can't tell whether the users and settings in this node's files have been edited, so "+
 			"those of the Raft group apply: reading %s: %v", s.group.dir.join(settingsFile), err)
 	}
-	if len(edits) == 0 {
-		fingerprints = s.files.Fingerprints()
+	s.group.spawn(func() { s.maintain(last, edits) })
+}
+
+// committedAccess returns the result of Access if it has changed and has committed, or else nil.
+func (s *sharedState) committedAccess() (access groupstate.Items) {
+	read := func(*keyspace.Worker) bool {
+		access = s.Access()
+		return access != nil
 	}
-	s.group.spawn(func() { s.maintain(fingerprints, edits) })
+	if !s.accessChanged.Swap(false) {
+		return nil
+	}
+	if !s.commit(read) {
+		s.accessChanged.Store(true) // try again when the node's state changes
+		return nil
+	}
+	s.Remember(access)
+	return access
 }
 
 // maintain passes on the edits of the files, keeps settingsFile up to date, and establishes the state when the format
 // is raised while this node leads.
-func (s *sharedState) maintain(fingerprints, edits groupstate.Items) {
+func (s *sharedState) maintain(current storedSettings, edits groupstate.Items) {
 	g := s.group
-	var saved groupstate.Items
-	for format := 0; ; {
-		if len(edits) != 0 && s.submit(edits) {
-			fingerprints, edits = s.files.Fingerprints(), nil
+	var written groupstate.Items
+	for format, pending := 0, true; ; {
+		if pending && (len(edits) == 0 || s.submit(edits)) {
+			current.files, current.saved = s.files.Fingerprints(), groupstate.Items{}
+			pending = false
 		}
-		fingerprints[secretItem] = *s.secret.Load()
-		if !maps.Equal(saved, fingerprints) {
-			saved = maps.Clone(fingerprints)
-			if err := g.dir.writeSettings(saved); err != nil {
+		if access := s.committedAccess(); access != nil {
+			current.access = access
+		}
+		current.secret = *s.secret.Load()
+		s.savedMu.Lock()
+		maps.Copy(current.saved, s.saved)
+		s.savedMu.Unlock()
+		if items := current.items(); !maps.Equal(written, items) {
+			written = items
+			if err := g.dir.writeSettings(items); err != nil {
 				g.log.Warningf("Can't write %s: %v", g.dir.join(settingsFile), err)
 			}
 		}
-		if current := g.state.Load().Format; current != format {
-			format = current
+		if latest := g.state.Load().Format; latest != format {
+			format = latest
 			s.commit(func(w *keyspace.Worker) bool {
 				s.Establish(w)
 				return false
 			})
 		}
 		var retry <-chan time.Time
-		if len(edits) != 0 {
+		if pending {
 			retry = time.After(g.timeout / raftgroup.TicksPerElection)
 		}
 		select {
@@ -228,22 +308,22 @@ func (s *sharedState) receiveEdits(h *handshake, w *wire) error {
 	return s.adopt(edits)
 }
 
-func (d directory) readSettings() (groupstate.Items, error) {
+func (d directory) readSettings() (s storedSettings, err error) {
 	f, err := d.fs.OpenFile(d.join(settingsFile), os.O_RDONLY, 0)
 	if err != nil {
-		return nil, err
+		return s, err
 	}
 	defer f.Close()
 	content, err := io.ReadAll(f)
 	if err != nil {
-		return nil, err
+		return s, err
 	}
 	// A damaged fingerprint would make a stale value look like an edit.
 	text := content[min(sha256.Size, len(content)):]
 	if sum := sha256.Sum256(text); !slices.Equal(sum[:], content[:len(content)-len(text)]) {
-		return nil, errors.New("wrong checksum")
+		return s, errors.New("wrong checksum")
 	}
-	return groupstate.Decode(string(text))
+	return parseSettings(string(text))
 }
 
 func (d directory) writeSettings(items groupstate.Items) error {
