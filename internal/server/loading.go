@@ -94,7 +94,7 @@ func (srv *Server) loadFiles() (err error) {
 // joinGroup is LoadData for a node of a Raft group. Its data comes from the group. The RDB file or AOF is loaded only
 // by a new node, which may found the group with it.
 func (srv *Server) joinGroup() error {
-	mayFound, err := srv.group.Open(srv.source.raftDir)
+	mayFound, err := srv.group.Open()
 	if err != nil {
 		srv.Log.Warningf("Can't open the files of the Raft node: %v", err)
 		return err

@@ -136,13 +136,13 @@ func (srv *Server) Start() error {
 			return err
 		}
 	}
+	srv.recordDataSource()
 	if srv.group != nil {
-		if err := srv.group.Listen(); err != nil {
+		if err := srv.group.Listen(srv.source.raftDir); err != nil {
 			srv.Poll.Stop()
 			return err
 		}
 	}
-	srv.recordDataSource()
 	if err := srv.Ports.Listen(srv.Poll); err != nil {
 		srv.Poll.Stop()
 		return err

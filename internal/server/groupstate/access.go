@@ -9,7 +9,10 @@ import (
 // earlier values, and so accept revoked passwords. It therefore remembers the last committed ones, and keeps them in
 // force until the log has reached their version again.
 
-func isAccessKey(key string) bool { return isACLKey(key) || key == passwordKey || key == versionKey }
+// isAccessKey also accepts the version, and the secret, which tells whose version it is.
+func isAccessKey(key string) bool {
+	return isACLKey(key) || key == passwordKey || key == versionKey || key == secretKey
+}
 
 // access returns a copy of the access items.
 func (items Items) access() Items {
@@ -38,7 +41,7 @@ func (st *State) Access() Items {
 }
 
 // Remember tells the State that a result of Access has committed. Any goroutine may call it.
-func (st *State) Remember(access Items) { st.remembered.Store(access.version()) }
+func (st *State) Remember(access Items) { st.remembered.Store(&access) }
 
 // Resume puts a committed result of Access from before a restart in force.
 func (st *State) Resume(access Items) {
@@ -61,7 +64,8 @@ func (st *State) withAllAccess(changes, state Items) Items {
 // install applies changes from the log to the server, except for access items that it knows to be out of date.
 func (st *State) install(changes Items) {
 	wasHolding := st.holding
-	st.holding = st.items.version() < st.remembered.Load() && st.node.IsBehind()
+	known := *st.remembered.Load()
+	st.holding = st.items[secretKey] == known[secretKey] && st.items.version() < known.version() && st.node.IsBehind()
 	if st.holding {
 		maps.DeleteFunc(changes, func(key, _ string) bool { return isAccessKey(key) })
 	} else if wasHolding {

@@ -46,9 +46,9 @@ type State struct {
 	started  bool                   // see Start
 	items    Items                  // empty until the state has been established
 
-	remembered atomic.Uint64 // see Remember
-	holding    bool          // the server has newer access items than the state
-	tentative  bool          // this node has logged the last change of the access items
+	remembered atomic.Pointer[Items] // see Remember
+	holding    bool                  // the server has newer access items than the state
+	tentative  bool                  // this node has logged the last change of the access items
 }
 
 // New returns an empty State, and makes it intercept the commands that change it.
@@ -56,6 +56,7 @@ func New(e *engine.Engine, scripts *scripting.Scripting, node Node, clients Clie
 	st := &State{
 		engine: e, scripts: scripts, node: node, clients: clients, commands: map[*cmdtable.Row]bool{}, items: Items{},
 	}
+	st.Remember(nil)
 	st.wrapCommands()
 	scripts.Replicate = st.replicateCached
 	e.Hooks.Sections = append(e.Hooks.Sections, section{st})

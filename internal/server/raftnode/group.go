@@ -133,15 +133,16 @@ func (g *Group) DurableLog() engine.DurableLog { return &g.leaderLog }
 func (g *Group) Committer() changelog.Committer { return &g.leaderLog }
 
 // Listen opens the bus port. It must be called after the users have been loaded, and before any client can connect.
-func (g *Group) Listen() error {
-	g.shared.files = g.shared.Configured()
+// path is raft-dir.
+func (g *Group) Listen(path string) error {
+	g.dir = directory{fs: g.engine.FS, path: path, group: g.cfg.RaftGroup}
+	g.worker.Exclusively(g.shared.load)
 	return g.bus.listen()
 }
 
-// Open opens raft-dir, which has the given path. It reports whether the node might found a group, in which case the
-// caller should load the server's RDB file or AOF before it calls Start.
-func (g *Group) Open(path string) (mayFound bool, err error) {
-	g.dir = directory{fs: g.engine.FS, path: path, group: g.cfg.RaftGroup}
+// Open opens raft-dir. It reports whether the node might found a group, in which case the caller should load the
+// server's RDB file or AOF before it calls Start.
+func (g *Group) Open() (mayFound bool, err error) {
 	lock, err := g.dir.lock()
 	if err != nil {
 		return false, err

@@ -33,6 +33,7 @@ type sharedState struct {
 	group *Group
 
 	files   groupstate.Items       // the users and settings with which this process has started
+	last    *storedSettings        // what the previous process has stored, or nil
 	secret  atomic.Pointer[string] // see proof; empty if the node has never had the group's state
 	changed chan struct{}          // signals maintain
 
@@ -160,18 +161,29 @@ func (s *sharedState) noteSaved(name string, settings, users bool) {
 	})
 }
 
-// start reads settingsFile and starts maintain. The gate must be held exclusively.
-func (s *sharedState) start() {
-	s.Start()
-	var edits groupstate.Items
+// load reads settingsFile, and replaces the users of the node's files with the last known ones of the group. The gate
+// must be held exclusively.
+func (s *sharedState) load() {
+	s.files = s.Configured()
 	last, err := s.group.dir.readSettings()
 	if err == nil {
+		s.last = &last
 		s.SetSecret(last.secret)
 		s.Resume(last.access)
-		edits = s.files.ChangesSince(last.files).Without(last.saved)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		s.group.log.Warningf("Can't tell whether the users and settings in this node's files have been edited, so "+
 			"those of the Raft group apply: reading %s: %v", s.group.dir.join(settingsFile), err)
+	}
+}
+
+// start starts maintain. The gate must be held exclusively.
+func (s *sharedState) start() {
+	s.Start()
+	var last storedSettings
+	var edits groupstate.Items
+	if s.last != nil {
+		last = *s.last
+		edits = s.files.ChangesSince(last.files).Without(last.saved)
 	}
 	s.group.spawn(func() { s.maintain(last, edits) })
 }
