@@ -154,6 +154,18 @@ func TestFullDisks(t *testing.T) {
 	g.AwaitSameDigest(t)
 }
 
+func TestEndlessScriptOnFollowerIsKilled(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Args: []string{"--busy-reply-threshold", "50"}})
+	follower := g.Others(g.AwaitHealthy(t))[0]
+	c := follower.Client(t)
+	c.Must(t, "READONLY")
+	c.Send("EVAL_RO", "while true do end", "0")
+	awaitLog(t, follower, "Slow script detected")
+	g.Must(t, "SET", "k", "v")
+	g.AwaitSameDigest(t)
+}
+
 func TestEndlessScriptCostsTheLeadership(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{Args: []string{"--busy-reply-threshold", "50"}})

@@ -74,6 +74,7 @@ type Group struct {
 	verifier  *verifier
 	proxy     *leaderproxy.Proxy
 	worker    *keyspace.Worker // used by the tasks
+	taskBegan atomic.Int64     // when the running task began, on the clock of now; 0 if there is none
 	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
 
 	snapshotTurn chan struct{} // receives when the node has reached the head of the snapshot queue
@@ -203,6 +204,7 @@ func (g *Group) Start(hasData bool) error {
 	}
 	g.bus.accept()
 	g.spawn(g.announceChanges)
+	g.spawn(g.killStalledScripts)
 	g.spawn(g.verifier.runPasses)
 	g.spawn(g.verifier.runChecks)
 	g.spawn(func() { g.supervise(m) })

@@ -16,7 +16,9 @@ func (m *member) runTasks() {
 	for {
 		select {
 		case t := <-m.tasks:
+			g.taskBegan.Store(int64(now()))
 			m.runTask(t)
+			g.taskBegan.Store(0)
 		case <-g.snapshotTurn:
 			m.do((*raftgroup.Node).RetrySnapshot)
 		case <-m.ctx.Done():
@@ -64,6 +66,37 @@ func (m *member) runTask(t task) {
 				m.do(func(n *raftgroup.Node) { n.SnapshotWritten(file, err) })
 			})
 		}
+	}
+}
+
+// maxScriptTimeouts is the number of election timeouts for which a script may keep a follower from applying the log.
+const maxScriptTimeouts = 30
+
+// killStalledScripts kills the scripts that hold up the tasks of a follower, which could never take over otherwise.
+// They cannot have written anything. See stopExecuting for those of a leader.
+func (g *Group) killStalledScripts() {
+	w := g.space.NewWorker()
+	isStalled := func() bool {
+		began := time.Duration(g.taskBegan.Load())
+		return began != 0 && now()-began > maxScriptTimeouts*g.timeout && g.leaderLog.current.Load() == nil
+	}
+	tick := time.NewTicker(g.timeout)
+	defer tick.Stop()
+	for {
+		select {
+		case <-g.ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if !isStalled() {
+			continue
+		}
+		w.Enter()
+		if script := g.scripts.Running; script != nil && isStalled() {
+			g.log.Warningf("Killing a script that keeps this node from applying the Raft log")
+			script.Killed.Store(true)
+		}
+		w.Leave()
 	}
 }
 
