@@ -81,6 +81,26 @@ func TestMisconfiguredNode(t *testing.T) {
 }
 
 // A node refuses to start on the files of another group, and leaves them as they are.
+func TestDirectoryOfANewerServer(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	n := g.Nodes[0]
+	path := filepath.Join(n.Dir, "raft", "node.json")
+	var text []byte
+	oracle.Eventually(t, "the node has recorded the log format", func() bool {
+		text, _ = os.ReadFile(path)
+		return strings.Contains(string(text), "log format ")
+	})
+	n.Kill(t)
+	newer := strings.Replace(string(text), "log format ", "log format 9", 1)
+	if err := os.WriteFile(path, []byte(newer), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := g.Launch(); err == nil || !strings.Contains(err.Error(), "this server supports only") {
+		t.Fatalf("got %v, want a failed start", err)
+	}
+}
+
 func TestDirectoryOfAnotherGroup(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{})

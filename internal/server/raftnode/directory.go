@@ -10,12 +10,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"vermilion/internal/base/fsys"
+	"vermilion/internal/raftgroup"
 	"vermilion/internal/raftgroup/wal"
 )
 
@@ -47,7 +49,13 @@ type identity struct {
 	// MayFound is false if the directory has replaced a damaged one. If all nodes were damaged, they would otherwise
 	// found an empty group.
 	MayFound bool `json:"mayFound"`
+
+	format int // the log format, if it is newer than the first; see formatSeparator
 }
+
+// formatSeparator joins the group's name and the log format in identityFile. A server that predates log formats thus
+// sees another group's directory and refuses it. It would otherwise take the log for damaged, and move it away.
+const formatSeparator = " with log format "
 
 // damageError reports that the files of a node have lost data.
 type damageError struct{ error }
@@ -136,6 +144,13 @@ func (d directory) readIdentity() (self identity, err error) {
 	if json.Unmarshal(text, &self) != nil || self.ID == 0 || self.ID >= 1<<63 || self.Group == "" {
 		return self, damageError{fmt.Errorf("%s is not valid", d.join(identityFile))}
 	}
+	name, format, _ := strings.Cut(self.Group, formatSeparator)
+	self.Group = name
+	self.format, _ = strconv.Atoi(format) // 0 if it is missing
+	if self.format > raftgroup.Format {
+		return self, fmt.Errorf("%s has log format %d, but this server supports only %d",
+			d.path, self.format, raftgroup.Format)
+	}
 	return self, nil
 }
 
@@ -158,6 +173,9 @@ func (d directory) create() (identity, error) {
 }
 
 func (d directory) writeIdentity(self identity) error {
+	if self.format != 0 {
+		self.Group += formatSeparator + strconv.Itoa(self.format)
+	}
 	text, _ := json.Marshal(self) // cannot fail
 	return d.writeFile(identityFile, func(w io.Writer) error {
 		_, err := w.Write(append(text, '\n'))

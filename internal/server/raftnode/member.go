@@ -158,6 +158,9 @@ func (m *member) save(updates []wal.Update) bool {
 	for {
 		err := m.filesDeleted
 		if err == nil {
+			err = m.recordFormat()
+		}
+		if err == nil {
 			err = m.wal.Save(updates)
 		}
 		switch {
@@ -178,6 +181,20 @@ func (m *member) save(updates []wal.Update) bool {
 			m.filesDeleted = g.dir.checkPresent()
 		}
 	}
+}
+
+// recordFormat stores a new log format with the node's identity, so that older servers refuse the directory.
+func (m *member) recordFormat() error {
+	next := m.identity
+	next.format = m.group.state.Load().Format
+	if next.format <= max(m.identity.format, raftgroup.FormatWrites) {
+		return nil
+	}
+	if err := m.group.dir.writeIdentity(next); err != nil {
+		return err
+	}
+	m.identity.format = next.format
+	return nil
 }
 
 // Now implements raftgroup.Host.
