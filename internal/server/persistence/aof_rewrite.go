@@ -237,7 +237,9 @@ func (p *Persistence) CancelRewrite() {
 // scheduleRewrite queues a rewrite. The gate must be held exclusively.
 func (p *Persistence) scheduleRewrite() {
 	p.Enqueue(forRewrite, func(w *keyspace.Worker) (done bool) {
-		if p.Incomplete() || p.rewriteIsBackingOff(time.Now()) {
+		// The cron retries a failed rewrite. Doing so as soon as it ends would use up the attempts before the backoff.
+		retriesAtOnce := p.AOF.Failed && w == p.queue.ender
+		if retriesAtOnce || p.Incomplete() || p.rewriteIsBackingOff(time.Now()) {
 			return false
 		}
 		if p.startRewrite(w) == nil {
