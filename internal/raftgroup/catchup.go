@@ -18,7 +18,7 @@ func (n *Node) tickCatchUp() {
 	if c.term != n.term() { // after a recovery, the log may end before the goal
 		c.term, c.goalAt = n.term(), 0
 	}
-	if c.goalAt != 0 && n.isReadable() && n.dataset.at.Index >= c.goal {
+	if c.goalAt != 0 && n.isReadable() && n.dataset.appliedIndex() >= c.goal {
 		c.currentAt, c.goalAt = c.goalAt, 0
 	}
 	if leader := n.peerByID(n.leader); c.goalAt == 0 && leader != nil {

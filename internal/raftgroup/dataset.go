@@ -49,6 +49,14 @@ func (d *dataset) isAhead() bool {
 	return d.leading || (d.executed.term != 0 && d.executed.offset != d.at.Offset)
 }
 
+// appliedIndex returns the index up to which the dataset has finished applying the log.
+func (d *dataset) appliedIndex() uint64 {
+	if d.task.Kind == TaskApply {
+		return d.taskStart
+	}
+	return d.at.Index
+}
+
 // isReadable reports whether the dataset holds committed data only, and has recovered all of it.
 func (d *dataset) isReadable() bool { return d.loaded && !d.isAhead() && !d.replaying }
 

@@ -189,3 +189,16 @@ func TestFormatRisesOnceAllNodesSupportIt(t *testing.T) {
 	}
 	c.verify()
 }
+
+func TestFollowerIsNotCaughtUpWhileItApplies(t *testing.T) {
+	c := foundedCluster(t, 1)
+	c.idle = true
+	follower := c.followers()[0]
+	c.Run(electionTimeout)
+	follower.stuck = true
+	c.leader().request(1)
+	c.Run(5 * electionTimeout)
+	if follower.node.Status().CaughtUp {
+		t.Error("the follower counts as caught up although its task has not ended")
+	}
+}
