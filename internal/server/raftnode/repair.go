@@ -109,7 +109,7 @@ func (g *Group) forceRepair(confirmed bool) error {
 		return fmt.Errorf("not recovering: %w", err)
 	}
 	if s := g.status.Load(); !confirmed {
-		return fmt.Errorf("No reachable node has an intact dataset. On this one, %s. Recovery rebuilds the data from "+
+		return fmt.Errorf("no reachable node has an intact dataset. On this one, %s. Recovery rebuilds the data from "+
 			"this node's snapshot and its log up to entry %d, and gives it to the other nodes. Each command that "+
 			"fails is skipped and logged: its effect is lost for good although it was acknowledged, even within a "+
 			"transaction. Data that has diverged stays as it is here. If a node is down, start it first, because its "+
