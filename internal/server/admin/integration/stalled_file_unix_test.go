@@ -39,14 +39,16 @@ func TestFileReplacementDoesNotBlockOthers(t *testing.T) {
 			first, operator, c := ts.Dial(), ts.Dial(), ts.Dial()
 			c.Want("set k v", "OK")
 			first.Send("CONFIG", "REWRITE")
-			c.Await("a rewrite", func() bool { return strings.Contains(c.Do("CLIENT", "LIST").Str, "cmd=config|rewrite") })
+			w, err := os.OpenFile(pipe, os.O_WRONLY, 0) // returns once the first rewrite has opened the pipe to read it
+			if err != nil {
+				t.Fatal(err)
+			}
 			lines := strings.Split(test.lines, "|")
 			for _, line := range lines {
 				operator.Send(servertest.Words(line)...)
 			}
 			c.Want("set other v", "OK")
-			w, err := os.OpenFile(pipe, os.O_WRONLY, 0)
-			if err == nil && test.fails { // put a directory in the file's place
+			if test.fails { // put a directory in the file's place
 				err = errors.Join(os.Remove(pipe), os.Mkdir(pipe, 0o700))
 			}
 			if err = errors.Join(err, w.Close()); err != nil {
@@ -57,8 +59,6 @@ func TestFileReplacementDoesNotBlockOthers(t *testing.T) {
 			for range lines {
 				got = servertest.Flat(operator.Receive())
 			}
-			// The rewrite that has opened the pipe, which may be the operator's, fails only at its rename.
-			got = strings.Replace(got, "File exists", "Is a directory", 1)
 			if got != test.want {
 				t.Errorf("%s, want %s", got, test.want)
 			}
