@@ -15,9 +15,11 @@ const (
 	FormatWrites = 1
 	// FormatGroupState adds users, settings and scripts, and the digests with which the nodes verify their data.
 	FormatGroupState = 2
+	// FormatIdentity is the first format in which all nodes authenticate each other on the bus.
+	FormatIdentity = 3
 
 	// Format is the newest format that this server can apply.
-	Format = FormatGroupState
+	Format = FormatIdentity
 )
 
 // offeredFormat returns the newest format to which this node agrees.

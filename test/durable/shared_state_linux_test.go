@@ -371,7 +371,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 			n.Start(t)
 		}})
 	}
-	awaitOnAll(t, g, "raft_log_format:2", "INFO raft")
+	awaitOnAll(t, g, "raft_log_format:3", "INFO raft")
 	g.Must(t, "ACL", "SETUSER", "app", "on", ">pw")
 	awaitOnAll(t, g, "OK", "AUTH app pw")
 	awaitOnAll(t, g, string(g.Must(t, "ACL", "DIGEST").Text), "ACL DIGEST")
