@@ -408,6 +408,7 @@ type Config struct {
 	RaftSnapshotLogSize int64    // minimum bytes of log since the last snapshot before the next one is written
 	RaftMaxLogFormat    int      // the newest log format to which this node lets the group switch
 	RaftVerifyInterval  int      // seconds between the background comparisons of the nodes' data; 0 for none
+	RaftAclMaxAge       int      // seconds for which a node that is cut off trusts its users; 0 for no limit
 	RaftLeaseReads      bool     // the leader serves reads under a lease instead of asking a majority each time
 
 	startDir string            // the working directory before the configuration was loaded

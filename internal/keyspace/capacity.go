@@ -53,3 +53,16 @@ func (s *Space) NearlyFull(w *Worker) (full bool) {
 	}
 	return full
 }
+
+// ShardCapacity returns the size in bytes beyond which a shard cannot grow, even for data that cannot be refused.
+func (s *Space) ShardCapacity() int64 { return s.options.shardSize + s.options.extraSize }
+
+// LimitShards makes the capacity checks treat each shard as if it held at most size bytes, and returns the resulting
+// limit. It replaces the limit of an earlier call. Any goroutine may call it.
+func (s *Space) LimitShards(size int64) int64 {
+	size = min(size, s.options.shardSize)
+	for _, shard := range s.shards {
+		shard.a.SetQuota(size)
+	}
+	return size
+}

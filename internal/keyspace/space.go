@@ -135,6 +135,8 @@ type Options struct {
 	Shards    int  // a power of two, at most 256
 	Cluster   bool // use one partition per hash slot
 	Config    *config.Config
+	// SoftLimit lets data that cannot be refused exceed shard-max-size, up to arena.MaxSize.
+	SoftLimit bool
 
 	// NearFull is called under a shard's lock when the shard becomes nearly full. Full is called when an allocation
 	// fails; it must not return. Both may be nil.
@@ -142,6 +144,7 @@ type Options struct {
 	Full     func(reason string)
 
 	shardSize int64 // in bytes
+	extraSize int64 // the further bytes of each shard that SoftLimit allows
 }
 
 // minPreferredShardSize is the smallest desirable shard size in bytes. A value must fit in one shard, so small shards
@@ -163,6 +166,9 @@ func New(o Options) (*Space, error) {
 		o.Shards /= 2
 	}
 	o.shardSize = min(size, cfg.ShardMaxSize)
+	if o.SoftLimit {
+		o.extraSize = max(min(size, arena.MaxSize)-o.shardSize, 0)
+	}
 	return open(o)
 }
 
@@ -175,11 +181,12 @@ func open(o Options) (*Space, error) {
 	}
 	s.mask = uint64(s.partitions - 1)
 	for i := range o.Shards {
-		a, err := arena.New(o.shardSize)
+		a, err := arena.New(o.shardSize + o.extraSize)
 		if err != nil {
 			s.releaseShards()
 			return nil, err
 		}
+		a.SetQuota(o.shardSize)
 		a.OnNearlyFull, a.OnFull = o.NearFull, o.Full
 		s.shards = append(s.shards, &Shard{a: a, index: i})
 	}

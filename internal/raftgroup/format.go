@@ -16,6 +16,7 @@ const (
 	// FormatGroupState adds users, settings and scripts, and the digests with which the nodes verify their data.
 	FormatGroupState = 2
 	// FormatIdentity is the first format in which all nodes authenticate each other on the bus.
+	// In it, a majority decides which data is right when verification finds a difference.
 	FormatIdentity = 3
 
 	// Format is the newest format that this server can apply.

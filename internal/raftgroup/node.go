@@ -25,6 +25,10 @@ type Config struct {
 	MaxEntrySize int
 	// MaxFormat is the newest log format to which the node lets the group switch. It must not exceed Format.
 	MaxFormat int
+	// Capacity is the size in bytes up to which a part of the dataset can grow on this node; see Status.Capacity.
+	Capacity int64
+	// OnRoundTrip, unless it is nil, receives the measured round trips to the other members. It must return at once.
+	OnRoundTrip func(address string, d time.Duration)
 
 	// The remaining fields matter only while the log is empty.
 

@@ -21,6 +21,8 @@ type Hello struct {
 	Ready           bool          `json:"ready"`  // the sender could serve as the leader at once
 	Commit          uint64        `json:"commit"` // the sender's commit index
 	Last            logEnd        `json:"last"`
+	Capacity        int64         `json:"capacity,omitempty"` // Config.Capacity
+	Probe           probe         `json:"probe,omitzero"`
 
 	Repairs bool   `json:"repairs,omitempty"` // the sender's version answers Needs when it leads
 	Defect  string `json:"defect,omitempty"`  // why the sender's dataset is broken
@@ -82,6 +84,7 @@ func (n *Node) greetPeers() {
 	hello := Hello{
 		From: n.peers.self, Addresses: n.addresses(), Format: n.offeredFormat(),
 		ElectionTimeout: n.cfg.ElectionTimeout,
+		Capacity:        n.cfg.Capacity,
 		MayFound:        n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(), Last: n.storedEnd(),
 		Ready: n.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
 
@@ -102,6 +105,7 @@ func (n *Node) greetPeers() {
 		if address != n.peers.self {
 			addressed := hello
 			addressed.To = address
+			addressed.Probe = n.probeFor(address)
 			n.host.Send(address, Message{From: n.cfg.ID, History: n.membership.History, Hello: &addressed})
 		}
 	}
@@ -123,6 +127,7 @@ func (n *Node) receiveHello(m Message) {
 		n.peers.list = append(n.peers.list, p)
 	}
 	*p = peer{Hello: *m.Hello, id: m.From, history: m.History, heardAt: n.host.Now()}
+	n.measureRoundTrip(p)
 }
 
 // learnOwnAddress updates this node's address from a Hello. Several addresses may lead to one node, so it changes only

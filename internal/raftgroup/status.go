@@ -89,6 +89,7 @@ type Status struct {
 	CaughtUp      bool  // this follower lags by less than two election timeouts
 	Defects       int64 // how often the dataset has broken since the node started
 	Repairs       int64 // how often a new snapshot has repaired it
+	Capacity      int64 // the least Config.Capacity of this node and the members that it has heard from
 	Addresses     []string
 	Members       []MemberStatus // one for each member, and one with the ID 0 for each address without a member
 	Problem       string         // what keeps the group from working as it should, or ""
@@ -123,8 +124,19 @@ func (n *Node) Status() Status {
 		}
 	}
 	slices.SortStableFunc(s.Members, func(a, b MemberStatus) int { return strings.Compare(a.Address, b.Address) })
+	s.Capacity = n.leastCapacity()
 	s.Problem = n.problem(&s)
 	return s
+}
+
+func (n *Node) leastCapacity() int64 {
+	least := n.cfg.Capacity
+	for _, p := range n.peers.list {
+		if p.Capacity > 0 && n.membership.indexOf(p.id) >= 0 {
+			least = min(least, p.Capacity)
+		}
+	}
+	return least
 }
 
 func (n *Node) memberStatus(member Member) MemberStatus {

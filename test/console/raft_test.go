@@ -15,6 +15,7 @@ import (
 // election.
 func startGroup(t *testing.T, args ...string) (g *grouptest.Group, leader *grouptest.Node) {
 	t.Helper()
+	args = append([]string{"--latency-monitor-threshold", "60000"}, args...) // it also has slow commits
 	g = grouptest.Start(t, grouptest.Options{ElectionTimeout: time.Second, Args: args})
 	g.Must(t, "SET", "greeting", "hello")
 	return g, g.AwaitLeader(t)
@@ -66,6 +67,16 @@ func TestRaftFailures(t *testing.T) {
 	p.click("Keys")
 	p.click("greeting")
 	p.sees("hello again")
+}
+
+func TestRaftSlowCommit(t *testing.T) {
+	t.Parallel()
+	g, leader := startGroup(t, "--latency-monitor-threshold", "1")
+	p := visit(t, start(t, leader.Addr)+"#/topology")
+	p.sees("Commit p99")
+	p.await(`/\tfollower\t.*s\t[\d.]+ .?s$/m.test(document.body.innerText)`, "")
+	g.Must(t, "SET", "large", strings.Repeat("x", 8<<20))
+	p.sees("for their commit")
 }
 
 func TestRaftChanges(t *testing.T) {

@@ -47,7 +47,7 @@ var faults = []fault{
 	{"wipe a follower, then kill the leader", (*round).wipeFollowerThenKillLeader},
 	{"break followers with a failing command", (*round).failToApply},
 	{"change the data of a follower", func(r *round) { r.diverge(r.randomFollower()) }},
-	{"change the data of both followers", func(r *round) { r.diverge(r.group.Others(r.leader)...) }},
+	{"change the data of the leader", func(r *round) { r.diverge(r.leader) }},
 	{"grow to five nodes and shrink", (*round).growAndShrink},
 }
 
@@ -173,23 +173,18 @@ func (r *round) randomFollower() *grouptest.Node {
 	return followers[r.rng.IntN(len(followers))]
 }
 
-// diverge changes a key on some nodes alone. Verification must find that, and have them repaired.
-func (r *round) diverge(nodes ...*grouptest.Node) {
+// diverge changes a key on one node alone. Verification must find that, and have it repaired.
+func (r *round) diverge(n *grouptest.Node) {
 	t, g := r.t, r.group
 	key := "diverged:" + strconv.Itoa(r.number)
 	g.Must(t, "SET", key, "right")
-	leader := g.AwaitHealthy(t)
-	elected := status(t, leader)
-	for _, n := range nodes {
-		n.Client(t).Must(t, "DEBUG", "DIVERGE", key, "wrong")
-	}
+	g.AwaitHealthy(t)
+	n.Client(t).Must(t, "DEBUG", "DIVERGE", key, "wrong")
 	oracle.Eventually(t, "the nodes are repaired", func() bool {
 		verdicts, _ := g.AwaitLeader(t).Verdicts() // it may have stepped down
 		return len(verdicts) == len(g.Nodes) && verdicts.AreSame()
 	})
-	got := string(g.Must(t, "GET", key).Text)
-	// An election before the verification may have made the wrong data the reference.
-	if got != "right" && !slices.Contains(nodes, leader) && leader.HasLedSince(elected) {
+	if got := string(g.Must(t, "GET", key).Text); got != "right" {
 		t.Errorf("%s is %q", key, got)
 	}
 }

@@ -16,6 +16,13 @@ const (
 	Unblocking    = "command-unblocking"
 )
 
+// Names of the events in a Raft group.
+const (
+	RaftCommit = "raft-commit"
+	RaftFsync  = "raft-fsync"
+	RaftApply  = "raft-apply"
+)
+
 // Monitor records latency spikes by event.
 type Monitor struct {
 	mu     sync.Mutex

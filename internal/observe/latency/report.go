@@ -109,6 +109,10 @@ var advice = map[string]string{
 		"set lazyfree-lazy-expire yes.",
 	EvictionCycle: "Eviction was slow because many keys had to be evicted at once. To free large values in the " +
 		"background, set lazyfree-lazy-eviction yes. A lower maxmemory-eviction-tenacity shortens each pause.",
+	RaftCommit: "Replies waited for a majority of the Raft group to store a write. SLOWLOG and the statistics of " +
+		"commands do not include that wait. INFO latencystats on each node tells a slow disk from a slow network.",
+	RaftFsync: "The disk was slow to store the Raft log. Check it with iostat -x, and give raft-dir a disk of its own.",
+	RaftApply: "This node was slow to apply the Raft log, which delays a takeover. Look for slow commands in SLOWLOG.",
 }
 
 // Report returns the text of LATENCY DOCTOR. now is in Unix seconds.

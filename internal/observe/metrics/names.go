@@ -67,6 +67,9 @@ raft_uncommitted_bytes
 raft_log_bytes
 raft_log_write_status
 raft_last_verified_time
+raft_last_slow_commit_time
+raft_last_slow_commit_ms
+raft_shard_max_size
 `
 
 const masterLinkGauges = `

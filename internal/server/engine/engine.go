@@ -148,8 +148,9 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	var e *Engine
 	space, err := keyspace.New(keyspace.Options{
 		Databases: databases, Shards: shardsFor(n), Cluster: cfg.ClusterEnabled, Config: cfg,
-		NearFull: func() { e.Conditions.Set(ShardNearlyFull, true) },
-		Full:     func(reason string) { e.outOfMemory(reason) },
+		SoftLimit: cfg.RaftGroup != "", // a follower must store whatever the leader has accepted
+		NearFull:  func() { e.Conditions.Set(ShardNearlyFull, true) },
+		Full:      func(reason string) { e.outOfMemory(reason) },
 	})
 	if err != nil {
 		return nil, err

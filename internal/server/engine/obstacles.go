@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"cmp"
+
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -64,7 +66,7 @@ func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
 	hooks := &s.Loop.Engine.Hooks
 	switch {
 	case obstacle == notLeading:
-		return hooks.Group.Refuse(s, s.dataAccess(row))
+		return cmp.Or(hooks.Group.Refuse(s, s.dataAccess(row)), s.refuseIfUsersInDoubt(row))
 	case obstacle == OutOfMemory && s.DeniedOnOOM(row):
 		return command.ErrOOM
 	case obstacle == DiskError:

@@ -46,24 +46,25 @@ func (o *Observer) histogramRows(names [][]byte) (rows []*cmdtable.Row) {
 // LATENCY HISTOGRAM groups the fine buckets of the HDR histogram into power-of-two ranges, which are called steps here.
 // Step n covers all HDR buckets that start at or below 2^n ns and are not in an earlier step. The last of them starts
 // at 2^n and is 2^n/128 wide, so the step ends just above 2^n ns. The steps range from about a microsecond to about a
-// second.
+// second for commands.
 const (
 	firstStep = 10
-	lastStep  = 30
+	lastStep  = 30 // of commands
 )
 
 // distribution returns the cumulative number of calls per step, with bounds in microseconds.
 func distribution(h *hdrhistogram.Histogram) []metrics.Bucket {
-	steps := make([]metrics.Bucket, lastStep+1-firstStep)
+	last := max(lastStep, bits.Len64(uint64(h.HighestTrackableValue())))
+	steps := make([]metrics.Bucket, last+1-firstStep)
 	for _, bar := range h.Distribution() {
 		if bar.Count != 0 {
-			steps[stepOf(bar.From)-firstStep].Count += bar.Count
+			steps[min(stepOf(bar.From), last)-firstStep].Count += bar.Count
 		}
 	}
 	sum := int64(0)
 	for i := range steps {
 		sum += steps[i].Count
-		steps[i] = metrics.Bucket{UpTo: stepEnd(firstStep+i) / 1000, Count: sum}
+		steps[i] = metrics.Bucket{UpTo: stepEnd(firstStep+i, last) / 1000, Count: sum}
 	}
 	return steps
 }
@@ -94,13 +95,13 @@ func stepOf(ns int64) int {
 	if ns <= 1<<firstStep {
 		return firstStep
 	}
-	return min(bits.Len64(uint64(ns-1)), lastStep)
+	return bits.Len64(uint64(ns - 1))
 }
 
 // stepEnd returns the inclusive upper bound of a step, in ns.
-func stepEnd(step int) int64 {
-	if step == lastStep {
-		return 1<<lastStep - 1 // the largest recorded value
+func stepEnd(step, last int) int64 {
+	if step == last {
+		return 1<<last - 1 // the largest recorded value
 	}
 	return 1<<step + 1<<(step-7) - 1
 }

@@ -14,7 +14,7 @@ import (
 func TestLatencyHistogramSteps(t *testing.T) {
 	var ends []int64
 	for step := firstStep; step <= lastStep; step++ {
-		ends = append(ends, stepEnd(step)/1000)
+		ends = append(ends, stepEnd(step, lastStep)/1000)
 	}
 	if want := []int64{1, 2, 4, 8, 16, 33, 66, 132, 264, 528, 1056, 2113, 4227, 8454, 16908, 33816, 67633, 135266, 270532, 541065,
 		1073741}; !slices.Equal(ends, want) {

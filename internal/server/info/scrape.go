@@ -23,6 +23,7 @@ import (
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/registry"
 	"vermilion/internal/server/listen"
+	"vermilion/internal/server/raftnode"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/types"
 	"vermilion/internal/vector/hnsw"
@@ -147,6 +148,7 @@ type metricsSnapshot struct {
 	commands       engine.CommandStats
 	percentiles    []float64 // latency percentiles to report
 	events         []latency.Event
+	raft           []raftnode.Timing
 	slow           slowlog.Entry // the latest slow log entry, or zero
 	slowCount      int
 	loops          []loopLoad
@@ -177,6 +179,9 @@ func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
 	f.gateClosures = o.space.GateClosures()
 	f.recallFound, f.recallExpected = o.engine.Vectors.Recall()
 	f.events = o.engine.Diagnostics.Latency.All()
+	if o.group != nil {
+		f.raft = o.group.Timings()
+	}
 	f.slowCount = o.engine.Diagnostics.SlowLog.Len()
 	if last := o.engine.Diagnostics.SlowLog.Latest(1); len(last) != 0 {
 		f.slow = last[0]
@@ -234,6 +239,7 @@ func (f *metricsSnapshot) text() []byte {
 				"cmd", row.FullName())
 		}
 	})
+	addRaftHistograms(set, f.raft)
 	for _, e := range f.events {
 		last := e.Samples[len(e.Samples)-1]
 		gauge("redis_latency_spike_last", last.Unix, "event_name", e.Name)

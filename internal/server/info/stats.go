@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/HdrHistogram/hdrhistogram-go"
+
 	"vermilion/internal/acl"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
@@ -202,20 +204,27 @@ func (o *Observer) infoLatencyStats(i *infotext.Writer) {
 	if o.cfg.LatencyTracking {
 		infoLatencies(i, o.engine.CommandStats(i.Worker, true), o.cfg.LatencyTrackingInfoPercentiles)
 	}
+	if o.group != nil {
+		infoRaftLatencies(i, o.group.Timings(), o.cfg.LatencyTrackingInfoPercentiles)
+	}
 }
 
 func infoLatencies(i *infotext.Writer, stats engine.CommandStats, percentiles []float64) {
 	stats.Each(func(row *cmdtable.Row, t *engine.RowStats) {
-		if t.Hist == nil {
-			return
+		if t.Hist != nil {
+			i.Word("latency_percentiles_usec_"+row.FullName(), formatPercentiles(t.Hist, percentiles))
 		}
-		var list []string
-		for _, p := range percentiles {
-			usec := float64(t.Hist.ValueAtPercentile(p)) / 1000
-			list = append(list, fmt.Sprintf("p%s=%.3f", config.FormatPercentile(p), usec))
-		}
-		i.Word("latency_percentiles_usec_"+row.FullName(), strings.Join(list, ","))
 	})
+}
+
+// formatPercentiles returns percentiles of durations in ns as the value of an INFO field, in microseconds.
+func formatPercentiles(h *hdrhistogram.Histogram, percentiles []float64) string {
+	var list []string
+	for _, p := range percentiles {
+		usec := float64(h.ValueAtPercentile(p)) / 1000
+		list = append(list, fmt.Sprintf("p%s=%.3f", config.FormatPercentile(p), usec))
+	}
+	return strings.Join(list, ",")
 }
 
 func (o *Observer) infoKeyspace(i *infotext.Writer) {

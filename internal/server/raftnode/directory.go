@@ -64,7 +64,7 @@ func (d directory) join(name string) string { return filepath.Join(d.path, name)
 
 // lock creates the directory if necessary, and keeps other processes from using it until the result is closed.
 func (d directory) lock() (*os.File, error) {
-	if err := fsys.MkdirIfMissing(d.fs, d.path, 0o755); err != nil {
+	if err := fsys.MkdirIfMissing(d.fs, d.path, 0o700); err != nil {
 		return nil, err
 	}
 	f, err := os.Open(d.path)
@@ -76,7 +76,7 @@ func (d directory) lock() (*os.File, error) {
 		return nil, fmt.Errorf("%s: %w; each node needs its own dir", d.path, err)
 	}
 	if info, err := f.Stat(); err == nil { // the log and the snapshots contain requirepass
-		_ = f.Chmod(info.Mode() &^ 0o007) // fails if the directory is a volume that belongs to another user
+		_ = f.Chmod(info.Mode() &^ 0o077) // fails if the directory is a volume that belongs to another user
 	}
 	return f, nil
 }
@@ -159,7 +159,7 @@ func (d directory) create() (identity, error) {
 	wasDamaged := len(d.namesWithPrefix(damagedPrefix)) != 0
 	self := identity{Group: d.group, ID: randomID(), Salt: randomID(), MayFound: !wasDamaged}
 	for _, path := range []string{d.path, d.join(logDirectory)} {
-		if err := fsys.MkdirIfMissing(d.fs, path, 0o755); err != nil {
+		if err := fsys.MkdirIfMissing(d.fs, path, 0o700); err != nil {
 			return self, err
 		}
 		if err := d.fs.SyncDir(filepath.Dir(path)); err != nil {
@@ -205,7 +205,7 @@ func randomID() uint64 {
 // writeFile creates a file with the output of fill, atomically and durably.
 func (d directory) writeFile(name string, fill func(io.Writer) error) error {
 	temp := d.join(name + ".tmp")
-	f, err := d.fs.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := d.fs.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -279,7 +279,7 @@ func (d directory) namesWithPrefix(prefix string) (names []string) {
 // node. raft-dir itself stays, because it may be a mount point.
 func (d directory) quarantine() (string, error) {
 	target := d.join(damagedPrefix + time.Now().UTC().Format(directoryTime))
-	if err := d.fs.Mkdir(target, 0o755); err != nil {
+	if err := d.fs.Mkdir(target, 0o700); err != nil {
 		return "", err
 	}
 	entries, err := d.fs.ReadDir(d.path)

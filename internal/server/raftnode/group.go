@@ -60,6 +60,10 @@ type Group struct {
 	Discovery *discovery.Service
 	shared    sharedState
 
+	timings     timings
+	lastInTouch atomic.Int64 // when isInTouch last held, on the clock of now; 0 if it never has
+	shardLimit  atomic.Int64 // the size in bytes up to which this node, as the leader, fills a shard
+
 	dir     directory
 	timeout time.Duration // raft-election-timeout
 	seeds   []string      // raft-nodes at startup
@@ -108,6 +112,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.leaderLog.group = g
 	g.feeder.group = g
 	g.verifier = newVerifier(g)
+	g.timings.init(e)
 	g.proxy = leaderproxy.New(e, g.bus)
 	g.leaderLog.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
 	g.leaderLog.wake = make(chan struct{}, 1)
@@ -207,6 +212,7 @@ func (g *Group) Start(hasData bool) error {
 	g.spawn(g.killStalledScripts)
 	g.spawn(g.verifier.runPasses)
 	g.spawn(g.verifier.runChecks)
+	g.spawn(g.watchPeers)
 	g.spawn(func() { g.supervise(m) })
 	return nil
 }

@@ -26,7 +26,7 @@ type leaderLog struct {
 	// closed.
 	current atomic.Pointer[tenure]
 
-	mu     sync.Mutex // leaf lock, except for that of the replication link
+	mu     sync.Mutex // leaf lock, except for those of the replication link and of timings
 	latest *tenure    // the tenure of the last TaskLead, which may not have run yet
 }
 
@@ -36,6 +36,7 @@ type tenure struct {
 	batches    []raftgroup.Batch // not yet proposed; guarded by leaderLog.mu
 	offset     int64             // the replication offset of the last write; guarded likewise
 	batchEnded bool              // the last of them takes no more writes; guarded likewise
+	waiting    waitingBatches    // guarded likewise
 	pending    atomic.Bool       // batches is not empty
 
 	committed atomic.Int64 // the mark up to which writes have committed
@@ -73,7 +74,7 @@ func (l *leaderLog) Append(units []byte, offset int64) {
 	defer l.mu.Unlock()
 	t := l.current.Load()
 	t.batchEnded = t.batchEnded || large != nil
-	b := t.openBatch()
+	b := t.openBatch(l.end.Load())
 	if large != nil {
 		b.Data = large
 	} else {
@@ -103,11 +104,12 @@ func concat(pieces [][]byte) []byte {
 	return joined
 }
 
-// openBatch returns the batch that takes the next write. The caller must hold leaderLog.mu.
-func (t *tenure) openBatch() *raftgroup.Batch {
+// openBatch returns the batch that takes the write after the mark end. The caller must hold leaderLog.mu.
+func (t *tenure) openBatch(end int64) *raftgroup.Batch {
 	if n := len(t.batches); n == 0 || t.batchEnded || len(t.batches[n-1].Data) >= fullBatchSize {
 		t.batches, t.batchEnded = append(t.batches, raftgroup.Batch{}), false
 		t.pending.Store(true)
+		t.waiting.begin(end)
 	}
 	return &t.batches[len(t.batches)-1]
 }
@@ -117,7 +119,7 @@ func (t *tenure) openBatch() *raftgroup.Batch {
 func (l *leaderLog) addBarrier(t *tenure) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	b := t.openBatch()
+	b := t.openBatch(l.end.Load())
 	b.Offset, b.Mark = t.offset, l.end.Add(1)
 }
 
@@ -150,10 +152,12 @@ func (l *leaderLog) confirm(c raftgroup.Confirmation) {
 	g := l.group
 	l.mu.Lock()
 	t := l.latest
-	l.mu.Unlock()
 	if t == nil || t.term != c.Term {
+		l.mu.Unlock()
 		return
 	}
+	t.waiting.end(c.Mark, &g.timings.commit)
+	l.mu.Unlock()
 	if c.Mark != 0 {
 		t.committed.Store(c.Mark)
 	}

@@ -54,7 +54,8 @@ func (m *member) start(hasData bool) error {
 		ID: m.identity.ID, Addresses: g.seeds, ElectionTimeout: g.timeout,
 		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MaxEntrySize: maxEntrySize,
 		MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
-		MayFound:  m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
+		Capacity:  g.space.ShardCapacity(), OnRoundTrip: g.timings.addRoundTrip,
+		MayFound: m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
 	}, m.wal, m)
 	if err != nil {
 		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.path, err)
@@ -144,7 +145,8 @@ func (m *member) writeLog() {
 			m.filesDeleted = m.group.dir.checkPresent()
 			m.save(nil)
 		case updates := <-m.writes:
-			if m.save(updates) {
+			if began := time.Now(); m.save(updates) {
+				m.group.timings.fsync.stop(began)
 				m.do((*raftgroup.Node).Stored)
 			}
 		}

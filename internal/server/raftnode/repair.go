@@ -71,7 +71,7 @@ func (d directory) keepEvidence(defect string) (path string, err error) {
 			err = errors.Join(err, os.RemoveAll(d.join(earlier)))
 		}
 	}
-	if err := os.MkdirAll(d.join(filepath.Join(name, logDirectory)), 0o755); err != nil {
+	if err := os.MkdirAll(d.join(filepath.Join(name, logDirectory)), 0o700); err != nil {
 		return "", err
 	}
 	files := append(d.namesWithPrefix(snapshotPrefix), identityFile)
@@ -84,7 +84,7 @@ func (d directory) keepEvidence(defect string) (path string, err error) {
 			err = errors.Join(err, d.linkOrCopy(file, filepath.Join(name, file)))
 		}
 	}
-	noteErr := os.WriteFile(d.join(filepath.Join(name, "defect.txt")), []byte(defect+"\n"), 0o644)
+	noteErr := os.WriteFile(d.join(filepath.Join(name, "defect.txt")), []byte(defect+"\n"), 0o600)
 	return d.join(name), errors.Join(err, listErr, noteErr)
 }
 

@@ -22,7 +22,7 @@ func (g *Group) problem() string {
 	}
 	s := g.status.Load()
 	if s.Problem == "" {
-		return ""
+		return g.verifier.problem()
 	}
 	for _, address := range s.Addresses {
 		err := g.bus.problemWith(address)
@@ -141,6 +141,8 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Word("raft_log_write_status", infotext.OkOrErr(g.diskError.Load() == nil))
 	i.Num("raft_verify_mismatches", g.verifier.mismatches.Load())
 	i.Num("raft_last_verified_time", g.verifier.lastVerified.Load())
+	i.Num("raft_shard_max_size", g.shardLimit.Load())
+	g.timings.info(i)
 }
 
 // topology returns the group as Sentinel's commands describe it.

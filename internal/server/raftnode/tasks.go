@@ -41,7 +41,9 @@ func (m *member) runTask(t task) {
 		done(0, g.load(m.ctx, t.Task))
 	case raftgroup.TaskApply:
 		data := concat(t.Data)
+		began := time.Now()
 		err := g.feeder.apply(m.ctx, data, t.SkipFailures)
+		g.timings.apply.stop(began)
 		if err == nil && len(data) < smallApplySize && !t.SkipFailures {
 			time.Sleep(applyInterval)
 		}

@@ -18,7 +18,8 @@ import (
 //
 // In a pass, the leader scans its keys. It locks a few at a time, and logs their names and digests before it unlocks
 // them, so the record has a definite place among the writes to those keys. A follower that applies the record must
-// have the same digests. After the last record, the leader asks each follower for its finding.
+// have the same digests. After the last record, the leader asks each follower for its finding. If there are
+// differences, the nodes that a majority contradicts give up their data; see verify_vote.go.
 //
 // No node needs a snapshot, so verification neither waits for one nor delays one.
 
@@ -34,6 +35,7 @@ type verifier struct {
 	unchecked atomic.Int32            // their number, including the one that is being compared
 	dataset   atomic.Uint64           // counts the replacements of this node's dataset
 	finding   atomic.Pointer[finding] // of the latest pass that this node has seen as a follower
+	dispute   atomic.Pointer[dispute] // the difference that this node, as the leader, could not settle; or nil
 
 	mismatches   atomic.Int64 // passes in which this node, or on the leader any follower, was found to differ
 	lastVerified atomic.Int64 // when this node, or on the leader all nodes, were last found equal, in Unix seconds
@@ -45,18 +47,24 @@ type finding struct {
 	ended      bool
 	gap        string // why something was not compared, or ""
 	difference string // the first difference, without user data, or ""
+	sum        uint64 // a checksum of what this node has in all places where it differs
+	dataset    uint64 // verifier.dataset during the pass
 }
 
 // The verdicts of RAFT VERIFY.
 const (
-	verdictLeader  = "leader"
-	verdictSame    = "same"
-	verdictDiffers = "differs"
-	verdictUnknown = "unknown"
+	verdictLeader   = "leader"
+	verdictOutvoted = "outvoted" // for the leader
+	verdictSame     = "same"
+	verdictDiffers  = "differs"
+	verdictUnknown  = "unknown"
 )
 
 // nodeVerdict is the outcome of a pass for one node.
-type nodeVerdict struct{ address, verdict, detail string }
+type nodeVerdict struct {
+	raftgroup.Member
+	answer
+}
 
 type passResult struct {
 	verdicts []nodeVerdict
@@ -91,6 +99,9 @@ func (v *verifier) runPasses() {
 			w.Enter()
 			interval := time.Duration(g.cfg.RaftVerifyInterval) * time.Second
 			w.Leave()
+			if v.dispute.Load() != nil || v.finding.Load().difference != "" {
+				interval = min(interval, retryInterval)
+			}
 			if interval == 0 || now() < time.Duration(v.lastPass.Load())+interval {
 				continue
 			}
@@ -130,7 +141,8 @@ func (v *verifier) raftVerify(s *engine.Session, c *command.Ctx) {
 		reply.Array(len(result.verdicts))
 		for _, n := range result.verdicts {
 			reply.Map(3)
-			for _, text := range []string{"address", n.address, "verdict", n.verdict, "detail", n.detail} {
+			address := clientAddress(n.Address)
+			for _, text := range []string{"address", address, "verdict", n.Verdict, "detail", n.Detail} {
 				reply.BulkString(text)
 			}
 		}
@@ -160,16 +172,16 @@ func (p *pass) askAll() []nodeVerdict {
 	g := p.group
 	status := g.status.Load()
 	verdicts := make([]nodeVerdict, len(status.Members))
-	q := question{p.header.Pass, g.changes.Offsets().Stream}
+	q := question{Pass: p.header.Pass, Offset: g.changes.Offsets().Stream}
 	var asking sync.WaitGroup
 	for i, m := range status.Members {
 		n := &verdicts[i]
-		n.address = clientAddress(m.Address)
+		n.Member = m.Member
 		if m.ID == status.ID {
-			n.verdict, n.detail = verdictLeader, fmt.Sprintf("%d keys", p.keys)
+			n.Verdict, n.Detail = verdictLeader, fmt.Sprintf("%d keys", p.keys)
 			continue
 		}
-		asking.Go(crash.Guarded(func() { n.verdict, n.detail = p.ask(m.Address, q) }))
+		asking.Go(crash.Guarded(func() { n.answer = p.ask(m.Address, q) }))
 	}
 	asking.Wait()
 	return verdicts
@@ -179,19 +191,22 @@ func (p *pass) askAll() []nodeVerdict {
 func (v *verifier) conclude(p *pass) []nodeVerdict {
 	g := v.group
 	verdicts := p.askAll()
+	v.finding.Store(new(finding)) // this pass supersedes what the node has found as a follower
 	count := map[string]int{}
 	for _, n := range verdicts {
-		count[n.verdict]++
-		switch n.verdict {
+		count[n.Verdict]++
+		switch address := clientAddress(n.Address); n.Verdict {
 		case verdictDiffers:
-			g.log.Warningf("Verification has found that the data of %s differs: %s", n.address, n.detail)
+			g.log.Warningf("Verification has found that the data of %s differs: %s", address, n.Detail)
 		case verdictUnknown:
-			g.log.Noticef("The data of %s could not be verified: %s", n.address, n.detail)
+			g.log.Noticef("The data of %s could not be verified: %s", address, n.Detail)
 		}
 	}
 	if count[verdictDiffers] != 0 {
 		v.mismatches.Add(1)
+		p.settle(verdicts)
 	} else if count[verdictUnknown] == 0 {
+		v.dispute.Store(nil)
 		v.lastVerified.Store(time.Now().Unix())
 		g.log.Noticef("Verified that all nodes have the same data: %d keys", p.keys)
 	}
@@ -202,16 +217,19 @@ func (v *verifier) conclude(p *pass) []nodeVerdict {
 type question struct {
 	Pass   uint64 `json:"pass"`
 	Offset int64  `json:"offset"` // a replication offset after the end of the pass
+	// Outvoted tells the follower that a majority had other data in the pass.
+	Outvoted bool `json:"outvoted,omitempty"`
 }
 
 // answer is the reply to a question.
 type answer struct {
 	Verdict string `json:"verdict"` // "" if the follower needs more time
 	Detail  string `json:"detail"`
+	Sum     uint64 `json:"sum,omitempty"` // finding.sum, which is the same on followers that agree with each other
 }
 
 // ask waits for the finding of the node at an address.
-func (v *verifier) ask(address string, q question) (verdict, detail string) {
+func (v *verifier) ask(address string, q question) answer {
 	g := v.group
 	var a answer
 	var err error
@@ -226,15 +244,18 @@ func (v *verifier) ask(address string, q question) (verdict, detail string) {
 	})
 	switch {
 	case err != nil:
-		return verdictUnknown, printable(err.Error())
+		return answer{Verdict: verdictUnknown, Detail: printable(err.Error())}
 	case a.Verdict == "":
-		return verdictUnknown, "it has not caught up in time"
+		return answer{Verdict: verdictUnknown, Detail: "it has not caught up in time"}
 	}
-	return printable(a.Verdict), printable(a.Detail)
+	return answer{printable(a.Verdict), printable(a.Detail), a.Sum}
 }
 
 // reply is the other side of ask.
 func (v *verifier) reply(w *wire, q question) error {
+	if q.Outvoted {
+		v.concede(q.Pass)
+	}
 	var a answer
 	v.group.await(time.Second, func() bool {
 		a = v.answer(q)
@@ -248,16 +269,17 @@ func (v *verifier) answer(q question) answer {
 	defect := g.state.Load().Defect
 	caughtUp := g.changes.Offsets().Stream >= q.Offset && v.unchecked.Load() == 0
 	switch f := v.finding.Load(); {
-	case f.pass == q.Pass && f.difference != "":
-		return answer{verdictDiffers, f.difference}
+	case f.pass == q.Pass && f.difference != "" && (f.ended || caughtUp || defect != ""):
+		return answer{verdictDiffers, f.difference, f.sum}
 	case f.pass == q.Pass && f.ended && f.gap != "":
-		return answer{verdictUnknown, f.gap}
+		return answer{Verdict: verdictUnknown, Detail: f.gap}
 	case f.pass == q.Pass && f.ended:
 		return answer{Verdict: verdictSame}
 	case defect != "":
-		return answer{verdictUnknown, "its dataset is broken: " + defect}
+		return answer{Verdict: verdictUnknown, Detail: "its dataset is broken: " + defect}
 	case caughtUp:
-		return answer{verdictUnknown, "it has loaded a snapshot meanwhile, or computes another version of the digests"}
+		const why = "it has loaded a snapshot meanwhile, or computes another version of the digests"
+		return answer{Verdict: verdictUnknown, Detail: why}
 	}
 	return answer{}
 }

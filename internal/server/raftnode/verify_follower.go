@@ -6,8 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/digest"
+	"vermilion/internal/raftgroup"
 )
 
 // check is a record of the leader, together with what this node had at the same place in the log.
@@ -70,8 +73,8 @@ func (v *verifier) runChecks() {
 		case <-g.ctx.Done():
 			return
 		case c := <-v.checks:
-			if c.Pass != k.found.pass {
-				k = checker{verifier: v, worker: k.worker, found: finding{pass: c.Pass}}
+			if c.Pass != k.found.pass || c.dataset != k.found.dataset {
+				k = checker{verifier: v, worker: k.worker, found: finding{pass: c.Pass, dataset: c.dataset}}
 			}
 			k.compare(&c)
 			v.unchecked.Add(-1)
@@ -94,7 +97,7 @@ func (k *checker) compare(c *check) {
 		if k.largeSum == nil || len(c.items) != 1 {
 			k.found.gap = largeValueGap
 		} else if *k.largeSum != c.items[0].sum {
-			k.reportKey(c, c.items[0].name)
+			k.reportKey(c, c.items[0].name, *k.largeSum)
 		}
 	case ofTotals:
 		k.compareTotals(c)
@@ -106,7 +109,7 @@ func (k *checker) compare(c *check) {
 	}
 	k.finding.Store(new(k.found))
 	if !hadDifference && k.found.difference != "" {
-		k.giveUpDataset(c)
+		k.foundDifference(c)
 	}
 }
 
@@ -121,7 +124,7 @@ func (k *checker) compareKeys(c *check) {
 		case c.Subject == ofLargeKey:
 			k.largeSum = new(sum)
 		case sum != item.sum:
-			k.reportKey(c, item.name)
+			k.reportKey(c, item.name, sum)
 		}
 	}
 }
@@ -136,16 +139,23 @@ func (k *checker) compareTotals(c *check) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(differences)) {
 		if differences[name] != 0 {
+			k.found.add(c, []byte(name), differences[name])
 			k.report(c, printable(name), printable(name))
 		}
 	}
 }
 
-func (k *checker) reportKey(c *check, name []byte) {
+func (k *checker) reportKey(c *check, name []byte, own digest.Sum) {
+	k.found.add(c, name, own)
 	k.worker.Enter()
 	shown := k.group.engine.Redact(fmt.Sprintf("%.200q", name))
 	k.worker.Leave()
 	k.report(c, fmt.Sprintf("a key in database %d", c.db), fmt.Sprintf("the key %s in database %d", shown, c.db))
+}
+
+// add includes in the checksum what this node has for an item of a record.
+func (f *finding) add(c *check, name []byte, own digest.Sum) {
+	f.sum += xxh3.HashSeed(name, uint64(own)+c.Number)
 }
 
 // report records a difference. what describes it to clients, and detail in the server log.
@@ -159,14 +169,16 @@ func (k *checker) report(c *check, what, detail string) {
 	}
 }
 
-// giveUpDataset acts on the first difference of a pass.
+// foundDifference acts on the first difference of a pass. In older formats, the leader may not count votes, so the node
+// gives up its dataset at once.
 //
 // A digest from an earlier leader is no reason to do so. The fault may have been in that leader's memory, and then all
 // nodes that apply its records would give up, and none would be left to repair them. The next pass decides instead.
-func (k *checker) giveUpDataset(c *check) {
+func (k *checker) foundDifference(c *check) {
 	g := k.group
 	k.mismatches.Add(1)
-	if c.dataset == k.dataset.Load() && c.Term == g.state.Load().Term {
+	s := g.state.Load()
+	if s.Format < raftgroup.FormatIdentity && c.dataset == k.dataset.Load() && c.Term == s.Term {
 		g.markBroken("its data differs from the leader's in " + k.found.difference)
 	}
 }

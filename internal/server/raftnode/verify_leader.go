@@ -64,6 +64,7 @@ type pass struct {
 	*verifier
 	worker *keyspace.Worker
 	tenure *tenure
+	format int          // of the log, when the pass began
 	header digestHeader // of the next record
 	pacer  pacer
 	logged int // the bytes logged in the current step
@@ -79,12 +80,13 @@ func (v *verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, erro
 	if t == nil {
 		return nil, raftgroup.ErrNotLeader
 	}
-	if format := g.state.Load().Format; format < raftgroup.FormatGroupState {
+	format := g.state.Load().Format
+	if format < raftgroup.FormatGroupState {
 		return nil, fmt.Errorf("verification needs log format %d, but the group uses format %d",
 			raftgroup.FormatGroupState, format)
 	}
 	p := &pass{
-		verifier: v, worker: w, tenure: t, pacer: pacer{g.ctx, time.Now()},
+		verifier: v, worker: w, tenure: t, format: format, pacer: pacer{g.ctx, time.Now()},
 		header: digestHeader{Version: digest.Version, Urgent: urgent, Term: t.term, Pass: randomID()},
 	}
 	for db := range g.space.Databases() {

@@ -77,8 +77,9 @@ type Arena struct {
 	// minSlabFree is the lowest number of free bytes in slabs that CanAlloc has seen since the arena ran out of free
 	// runs. It is 0 while there are free runs.
 	minSlabFree int64
-	limit       uint32 // size of the address range, in units
-	committed   uint32 // number of accessible units
+	limit       uint32        // size of the address range, in units
+	quota       atomic.Uint32 // see SetQuota; in units
+	committed   uint32        // number of accessible units
 	mem         memory
 	heapBlocks  map[Ref][]byte // large blocks that are separate Go slices; see heapblock.go
 	pins        map[Ref]*Pin
@@ -99,6 +100,7 @@ func New(size int64) (*Arena, error) {
 	a.base = a.mem.base()
 	addLiveArenas(1)
 	a.limit = uint32(min(size, a.mem.size()) >> unitShift)
+	a.quota.Store(a.limit)
 	a.units = make([]unit, 1, 64) // unit 0 is never allocated, so that Ref 0 can be the nil ref
 	return a, nil
 }

@@ -42,6 +42,7 @@ type CLI struct {
 	lastReply   resp.Value
 	output      Output
 	document    bool     // the reply to the current command is pretty-printed as a JSON document
+	raftStatus  bool     // the current command is RAFT STATUS
 	search      []string // the current command if it is a search whose reply is printed as a table; otherwise nil
 	piping      bool     // the output is piped to a shell command
 	reissue     bool     // the last reply was a redirection; reconnect and resend the command

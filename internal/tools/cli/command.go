@@ -52,6 +52,7 @@ func (c *CLI) printConnError() {
 func (c *CLI) send(args []string, repeat int64) error {
 	verbatim := shell.IsVerbatim(args)
 	c.document = c.atTerminal && shell.IsDocument(args)
+	c.raftStatus = shell.IsRaftStatus(args)
 	c.search = nil
 	if c.atTerminal && !c.piping && shell.IsSearch(args) {
 		c.search = args

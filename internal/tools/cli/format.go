@@ -36,6 +36,11 @@ func (c *CLI) format(v resp.Value, verbatim bool) []byte {
 			return text
 		}
 	}
+	if c.raftStatus {
+		if text, ok := shell.AppendRaftStatus(nil, &v); ok {
+			return text
+		}
+	}
 	if c.search != nil {
 		if text, ok := shell.AppendTable(nil, &v, c.search, terminalWidth(os.Stdout)); ok {
 			return text

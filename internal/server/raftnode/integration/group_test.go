@@ -31,6 +31,11 @@ func try(node *servertest.Server, lines ...string) string {
 	if err != nil {
 		return err.Error()
 	}
+	return exchange(conn, lines)
+}
+
+// exchange is the part of try after it has connected.
+func exchange(conn net.Conn, lines []string) string {
 	defer conn.Close()
 	if err := conn.SetDeadline(time.Now().Add(servertest.Timeout)); err != nil {
 		return err.Error()
@@ -38,7 +43,8 @@ func try(node *servertest.Server, lines ...string) string {
 	reader := resp.NewReader(conn)
 	var reply resp.Value
 	for _, line := range lines {
-		if _, err := conn.Write(resp.AppendCommand(nil, servertest.Words(line)...)); err != nil {
+		_, err := conn.Write(resp.AppendCommand(nil, servertest.Words(line)...))
+		if err != nil {
 			return err.Error()
 		}
 		if reply, err = reader.Read(); err != nil {

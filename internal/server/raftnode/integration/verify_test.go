@@ -156,3 +156,40 @@ func TestVerifyRefusals(t *testing.T) {
 	eventually(t, "-ERR verification needs log format 2", func() string { return try(g.leader(), "raft verify") })
 	eventually(t, "-ERR this node is not the leader", func() string { return try(g.follower(), "raft verify") })
 }
+
+func TestMajorityOutvotesTheLeader(t *testing.T) {
+	g := startForVerifying(t, func(*server.Server) {})
+	g.set(t, "k", "right")
+	g.awaitSame(t)
+	faulty := g.leader()
+	faulty.Dial().Want("debug diverge k wrong", "OK")
+	g.awaitSame(t)
+	g.awaitReply(t, "get k", "$right")
+	for _, node := range g {
+		if defects := node.Dial().InfoField("raft_dataset_defects"); (defects != "0") != (node == faulty) {
+			t.Errorf("%s defects on %s; the faulty node is %s", defects, address(node), address(faulty))
+		}
+	}
+}
+
+// With three different copies, none is overwritten.
+func TestDifferenceWithoutMajority(t *testing.T) {
+	g := startForVerifying(t, func(*server.Server) {})
+	g.set(t, "k", "v")
+	g.awaitSame(t)
+	for i, node := range g {
+		node.Dial().Want(fmt.Sprint("debug diverge k ", i), "OK")
+	}
+	eventually(t, "true", func() string {
+		reply := try(g.leader(), "raft verify", "raft status")
+		return fmt.Sprint(strings.Contains(reply, "no majority has the same data"), reply)
+	})
+	for i, node := range g {
+		group{node}.awaitReply(t, "get k", fmt.Sprint("$", i))
+	}
+	g.set(t, "k", "v")
+	g.awaitSame(t)
+	if reply := try(g.leader(), "raft status"); strings.Contains(reply, "no majority has the same data") {
+		t.Errorf("the problem remains: %s", reply)
+	}
+}

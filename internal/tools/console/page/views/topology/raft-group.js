@@ -2,11 +2,12 @@
 
 import { pairs } from '../../api.js';
 import { numbered, parseInfo } from '../../info.js';
-import { plural } from '../../ui.js';
+import { micros, plural } from '../../ui.js';
 import { address, Group, Server, withLag } from './group.js';
 import { serverProblems } from './problems.js';
 
 const maxNormalLag = 1000; // log entries
+const slowCommitNotice = 60; // seconds for which a slow commit is listed as a problem
 
 // hasConnected reports whether a node has ever connected to the group at a member's address. The console refuses to
 // contact other addresses.
@@ -26,6 +27,11 @@ class RaftNode extends Server {
 
 	get isVoter() {
 		return this.member.role === 'leader' || this.member.role === 'voter';
+	}
+
+	// roundTripTo returns the statistics of this node's round trips to another one, if there are any.
+	roundTripTo(host) {
+		return numbered(this.info ?? {}, 'raft_round_trip_usec').find(([, { peer }]) => peer === host)?.[1];
 	}
 
 	get role() {
@@ -91,15 +97,15 @@ export class RaftGroup extends Group {
 
 	// query returns {info, status} or {error} for each host. status is absent for a server outside the group.
 	async query(hosts) {
-		const answers = hosts.length > 0 ? await this.ctx.runEach([['INFO'], ['RAFT', 'STATUS']], hosts) : [];
+		const commands = [['INFO'], ['RAFT', 'STATUS'], ['INFO', 'latencystats']];
+		const answers = hosts.length > 0 ? await this.ctx.runEach(commands, hosts) : [];
 		return answers.map((answer) => {
-			const [info, status] = [answer].flat();
-			if (info instanceof Error) {
-				return { error: info };
+			const [text, status, latencies] = [answer].flat();
+			if (text instanceof Error) {
+				return { error: text };
 			}
-			return status instanceof Error
-				? { info: parseInfo(info), error: status }
-				: { info: parseInfo(info), status: parseStatus(status) };
+			const info = parseInfo(text + (latencies instanceof Error ? '' : latencies));
+			return status instanceof Error ? { info, error: status } : { info, status: parseStatus(status) };
 		});
 	}
 
@@ -113,6 +119,10 @@ export class RaftGroup extends Group {
 
 	get voters() {
 		return this.nodes.filter(({ isVoter }) => isVoter);
+	}
+
+	get leaderNode() {
+		return this.nodes.find(({ member }) => member.role === 'leader');
 	}
 
 	// isLed reports whether the console reaches a leader, which alone accepts changes.
@@ -159,7 +169,21 @@ export class RaftGroup extends Group {
 			});
 		}
 		const replicas = this.servers.filter(({ member }) => !member);
-		return [...found, ...replicas.flatMap((replica) => serverProblems(this, replica))];
+		return [...found, ...this.slowCommits(), ...replicas.flatMap((replica) => serverProblems(this, replica))];
+	}
+
+	slowCommits() {
+		const info = this.leaderNode?.info;
+		const isRecent = info?.raft_last_slow_commit_time > info?.server_time_usec / 1e6 - slowCommitNotice;
+		if (!isRecent) {
+			return [];
+		}
+		return [
+			{
+				text: `Writes have recently waited ${micros(info.raft_last_slow_commit_ms * 1000)} for their commit.`,
+				advice: 'Compare the fsync times and the round trips of the nodes.',
+			},
+		];
 	}
 
 	electionAdvice() {

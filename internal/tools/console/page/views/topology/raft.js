@@ -1,6 +1,6 @@
 // The topology view of a Raft group, with leadership transfer and membership changes.
 
-import { bytes, count, dialog, field, h, plural, table } from '../../ui.js';
+import { bytes, count, dialog, field, h, micros, plural, table } from '../../ui.js';
 import { health } from '../health.js';
 import { diagramCard } from './diagram.js';
 import { OperationCard } from './operation.js';
@@ -21,7 +21,7 @@ export function mountRaft(el, ctx) {
 	const healthList = health();
 	const figures = h('dl.figures');
 	const diagram = diagramCard(group);
-	const nodes = table(columns, { label: 'Nodes' });
+	const nodes = table([...columns, ...latencyColumns(group)], { label: 'Nodes' });
 	const cards = [
 		h('section.card', { 'aria-label': 'Summary' }, figures),
 		diagram.el,
@@ -52,7 +52,7 @@ export function mountRaft(el, ctx) {
 	});
 }
 
-function summary({ status, voters }) {
+function summary({ status, voters, leaderNode }) {
 	const figure = (name, value, kind = '') => h('div', h('dt.muted', name), h('dd' + kind, value));
 	const spare = tolerance(voters);
 	const kind = spare > 0 ? '' : spare === 0 ? '.warn' : '.bad';
@@ -63,6 +63,7 @@ function summary({ status, voters }) {
 		figure('Quorum', spare < 0 ? 'lost' : 'tolerates ' + failures(spare), kind),
 		figure('Term', count(status.term)),
 		figure('Commit index', count(status['commit-index'])),
+		figure('Commit p99', p99(leaderNode?.info?.raft_commit_usec) || 'none'),
 	];
 }
 
@@ -89,6 +90,14 @@ const columns = [
 	statusColumn('Last index', 'last-index'),
 	{ title: 'Keys', number: true, cell: ({ info, keys }) => (info ? count(keys) : '') },
 	{ title: 'Memory', number: true, cell: ({ info }) => (info ? bytes(info.used_memory) : '') },
+];
+
+// p99 formats the 99th percentile of a field of INFO latencystats, or returns '' if it has none.
+const p99 = (stats) => (stats?.count > 0 && stats.p99 !== undefined ? micros(stats.p99) : '');
+
+const latencyColumns = (group) => [
+	{ title: 'Fsync p99', number: true, cell: ({ info }) => p99(info?.raft_fsync_usec) },
+	{ title: 'Round trip p99', number: true, cell: ({ host }) => p99(group.leaderNode?.roundTripTo(host)) },
 ];
 
 // Changes has a button for each change that the user may make, and a card that shows its result.

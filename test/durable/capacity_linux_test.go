@@ -1,0 +1,43 @@
+package durable
+
+import (
+	"strings"
+	"testing"
+
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+// A follower stores a value that exceeds its own shard-max-size, also from a snapshot.
+func TestFollowerWithSmallerShards(t *testing.T) {
+	t.Parallel()
+	oracle.SkipUnderRaceDetector(t, "large values are not stored in the shards")
+	g := grouptest.New(t, grouptest.Options{})
+	small := g.Nodes[0]
+	small.Args = []string{"--shard-max-size", "16mb"}
+	startAll(t, g)
+	oracle.Eventually(t, "another node accepts the value", func() bool {
+		small.Do("RAFT", "TRANSFER")
+		return strings.Contains(replyOf(g.AwaitLeader(t), "SETRANGE k 17000000 x"), "17000001")
+	})
+	awaitOnAll(t, g, "17000001", "READONLY", "STRLEN k")
+	snapshotAll(t, g)
+	restart(t, small, small.Args...)
+	awaitOnAll(t, g, "17000001", "READONLY", "STRLEN k")
+	oracle.Eventually(t, "the node applies its limit as the leader", func() bool {
+		g.AwaitLeader(t).Do("RAFT", "TRANSFER", small.Addr)
+		return strings.Contains(replyOf(small, "SETRANGE other 17000000 x"), "OOM")
+	})
+}
+
+// A node cannot hold more than the larger of its shard-max-size and 32 GiB, so the others accept no more than that.
+func TestGroupUsesTheSmallestShardCapacity(t *testing.T) {
+	t.Parallel()
+	oracle.SkipUnderRaceDetector(t, "the shards are smaller")
+	g := grouptest.New(t, grouptest.Options{Args: []string{"--shard-max-size", "64gb"}})
+	g.Nodes[0].Args = []string{"--shard-max-size", "32gb"}
+	startAll(t, g)
+	awaitOnAll(t, g, "raft_shard_max_size:34359738368", "INFO raft")
+	restart(t, g.Nodes[0], "--shard-max-size", "64gb")
+	awaitOnAll(t, g, "raft_shard_max_size:68719476736", "INFO raft")
+}
