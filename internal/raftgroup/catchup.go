@@ -26,7 +26,18 @@ func (n *Node) tickCatchUp() {
 	}
 }
 
+// lagTimeouts is the number of election timeouts by which a healthy follower may be behind.
+const lagTimeouts = 2
+
+// lag returns the value of Status.Lag.
+func (n *Node) lag() time.Duration {
+	if n.catchUp.goalAt == 0 {
+		return 0
+	}
+	return n.host.Now() - n.catchUp.goalAt
+}
+
 // isCaughtUp returns the value of Status.CaughtUp.
 func (n *Node) isCaughtUp() bool {
-	return n.catchUp.currentAt != 0 && n.host.Now()-n.catchUp.currentAt < 2*n.cfg.ElectionTimeout
+	return n.catchUp.currentAt != 0 && n.host.Now()-n.catchUp.currentAt < lagTimeouts*n.cfg.ElectionTimeout
 }

@@ -99,7 +99,8 @@ func (n *Node) nextTask() Task {
 	}
 	d.replaying = d.replaying && d.at.Index < d.replayEnd
 	switch {
-	case t != nil && d.at.Term == t.term && d.executed.term != t.term && t.successor == 0 && !n.isBroken():
+	case t != nil && d.at.Term == t.term && d.executed.term != t.term && t.successor == 0 && !n.isBroken() &&
+		!n.awaitsBetterClock():
 		d.leading, d.executed.term = true, t.term
 		t.confirmed.Offset = d.at.Offset
 		n.renewLease()

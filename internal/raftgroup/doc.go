@@ -28,6 +28,10 @@
 // The leader answers reads under a lease (Gray and Cheriton, SOSP 1989; section 6.4.1 of Ongaro's thesis). See
 // leader.go for the rules.
 //
+// # Health
+//
+// The nodes tell each other what is wrong with them (health.go), and compare their wall clocks (clocks.go).
+//
 // # Membership
 //
 // The operator names addresses, and the leader keeps one voter at each of them. A node's ID is random and is stored

@@ -14,6 +14,10 @@ import (
 type Host interface {
 	// Now returns the time on a monotonic clock that keeps running while the process or the machine is suspended.
 	Now() time.Duration
+	// WallClock returns the time by which keys expire.
+	WallClock() time.Time
+	// Trouble returns what the host knows to be wrong with this node, as a sentence without its subject, or "".
+	Trouble() string
 	// Logf writes to the server's log.
 	Logf(level logfile.Level, format string, args ...any)
 

@@ -1,6 +1,7 @@
 package raftgroup
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -34,6 +35,7 @@ const (
 type tenure struct {
 	term       uint64
 	firstIndex uint64 // index of the empty entry that begins the term
+	began      time.Duration
 
 	confirmed Confirmation // what the dataset has to be told
 	reported  Confirmation // what it has been told
@@ -73,7 +75,7 @@ type followerOffset struct {
 func (n *Node) beginTenure() {
 	n.tenure = &tenure{
 		term: n.term(), firstIndex: n.disk.lastIndex + 1, followers: map[uint64]*followerOffset{},
-		confirmed: Confirmation{Term: n.term()},
+		confirmed: Confirmation{Term: n.term()}, began: n.host.Now(),
 	}
 }
 
@@ -81,6 +83,7 @@ func (n *Node) endTenure() {
 	n.tenure.confirmed.Lease, n.tenure.confirmed.Ended = 0, true
 	n.host.Confirm(n.tenure.confirmed)
 	n.tenure = nil
+	n.ledUntil = n.host.Now()
 	if n.repair.forced { // the next leader may have intact data
 		n.repair.forced = false
 		n.snapshots.abandoned = true
@@ -122,6 +125,9 @@ func (n *Node) propose() bool {
 		batch, ok := n.host.NextBatch(t.term)
 		if !ok {
 			return n.handOver()
+		}
+		if !n.clockAllows(batch) {
+			return true
 		}
 		t.unsent = batch
 	} else if len(t.inflight) >= maxInflightParts {
@@ -227,6 +233,7 @@ func (n *Node) tickLeader() {
 		} else if n.serving() {
 			n.sendRepairs()
 		}
+		n.yieldToBetterClock()
 		n.reconcile()
 	}
 }
@@ -290,6 +297,8 @@ func (n *Node) Transfer(address string) error {
 	case n.isBroken() && n.peerByID(id) != nil: // the operator chooses the node for ForceRepair
 	case !n.isReady(id):
 		return fmt.Errorf("%s is not ready to take over", address)
+	case address != "" && !n.hasRightClock(id):
+		return fmt.Errorf("the clock of %s is wrong", address)
 	}
 	n.beginTransfer(id)
 	n.advance()
@@ -325,12 +334,18 @@ func (n *Node) handOver() bool {
 	return true
 }
 
-// bestSuccessor returns the ready voter with the longest log, or 0 if there is none.
-func (n *Node) bestSuccessor() (best uint64) {
+// bestSuccessor returns the ready voter with the longest log, or 0 if there is none. It prefers a right clock.
+func (n *Node) bestSuccessor() uint64 {
+	return cmp.Or(n.longestLog(func(id uint64) bool { return n.isReady(id) && n.hasRightClock(id) }),
+		n.longestLog(n.isReady))
+}
+
+// longestLog returns the other voter with the longest log among those that are eligible, or 0 if there is none.
+func (n *Node) longestLog(eligible func(id uint64) bool) (best uint64) {
 	var longest uint64
 	n.raft.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
 		staying := n.membership.hasAddress(n.membership.member(id).Address)
-		if id != n.cfg.ID && kind == raft.ProgressTypePeer && staying && n.isReady(id) && p.Match > longest {
+		if id != n.cfg.ID && kind == raft.ProgressTypePeer && staying && eligible(id) && p.Match > longest {
 			best, longest = id, p.Match
 		}
 	})

@@ -50,6 +50,8 @@ type machine struct {
 	initial   data // the dataset that it has before it joins a group
 	hasForked bool // it has committed writes that the group has lost, so its data is not checked
 
+	clockError time.Duration // how far its wall clock is ahead
+
 	process
 }
 
@@ -173,6 +175,10 @@ func (m *machine) release() {
 }
 
 func (m *machine) Now() time.Duration { return time.Duration(float64(m.c.Elapsed()) * m.rate) }
+
+func (m *machine) WallClock() time.Time { return time.Unix(1e9, 0).Add(m.c.Elapsed() + m.clockError) }
+
+func (m *machine) Trouble() string { return "" }
 
 func (m *machine) Logf(_ logfile.Level, format string, args ...any) {
 	if m.c.verbose {
@@ -307,6 +313,7 @@ func (m *machine) NextBatch(term uint64) (b Batch, ok bool) {
 		return b, false
 	}
 	b, m.batches = m.batches[0], m.batches[1:]
+	b.Clock = m.WallClock().UnixMilli()
 	return b, true
 }
 

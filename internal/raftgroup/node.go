@@ -58,6 +58,7 @@ type Node struct {
 	membership Membership
 	// noVoteBefore is the time before which the node takes no part in elections, because a leader may hold a lease.
 	noVoteBefore time.Duration
+	ledUntil     time.Duration // when its last tenure ended
 
 	disk      diskState
 	tenure    *tenure // nil unless this node is the leader
@@ -67,6 +68,7 @@ type Node struct {
 	repairs   repairHistory
 	peers     peers
 	catchUp   catchUp
+	clocks    clocks
 	founding  foundingKind
 	founders  []Member // the members of the group that this node is founding
 
@@ -131,6 +133,7 @@ func (n *Node) Tick() {
 		n.forgetSilentLeader()
 		n.drainRaft()
 	}
+	n.checkClock()
 	if n.ticks%helloTicks == 1 {
 		n.greetPeers()
 	}
@@ -378,15 +381,16 @@ func (n *Node) send(m *pb.Message) {
 	}
 }
 
-// mayCampaign reports whether this node should try to become the leader. A node whose dataset or disk is not responding
-// leaves that to the others, because it could not serve clients.
+// mayCampaign reports whether this node should try to become the leader. A node whose disk is not responding leaves
+// that to the others. So does one that should not serve clients, but only for a while: if it has the longest log, no
+// other node can win before it has passed that log on.
 func (n *Node) mayCampaign() bool {
-	waited := n.host.Now() - max(n.noVoteBefore, n.repair.since)
-	if n.isBroken() && waited < brokenCampaignTimeouts*n.cfg.ElectionTimeout {
+	waited := n.host.Now() - max(n.noVoteBefore, n.repair.since, n.ledUntil)
+	unfit := n.isBroken() || n.clocks.offset != 0 || n.taskDuration() > n.cfg.ElectionTimeout
+	if unfit && waited < unfitCampaignTimeouts*n.cfg.ElectionTimeout {
 		return false
 	}
-	busy := n.taskDuration() > n.cfg.ElectionTimeout
-	return n.host.Now() >= n.noVoteBefore && !n.leaving && !busy && !n.diskIsStuck()
+	return n.host.Now() >= n.noVoteBefore && !n.leaving && !n.diskIsStuck()
 }
 
 // fail stops the node because its files are damaged.

@@ -27,6 +27,8 @@ type Hello struct {
 	Needs   uint64 `json:"needs,omitempty"`   // it asks for a snapshot at this index or a later one
 	// Unloadable is set if the sender cannot load its snapshot, so that no group can be recovered from it.
 	Unloadable bool `json:"unloadable,omitempty"`
+
+	Health Health `json:"health"`
 }
 
 // logEnd identifies the last entry of a log.
@@ -87,6 +89,7 @@ func (n *Node) greetPeers() {
 
 		Repairs: true, Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable,
 	}
+	hello.Health = n.health()
 	targets := slices.Clone(hello.Addresses)
 	for _, member := range n.membership.Members {
 		targets = append(targets, member.Address)
@@ -123,6 +126,7 @@ func (n *Node) receiveHello(m Message) {
 		n.peers.list = append(n.peers.list, p)
 	}
 	*p = peer{Hello: *m.Hello, id: m.From, history: m.History, heardAt: n.host.Now()}
+	n.noteClock(m.From, &m.Hello.Health)
 }
 
 // learnOwnAddress updates this node's address from a Hello. Several addresses may lead to one node, so it changes only

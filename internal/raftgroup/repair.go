@@ -48,8 +48,9 @@ const (
 	// maxRepairTimeouts is the longest delay of a repair, in election timeouts. The delay doubles with each defect
 	// unless the dataset has been intact for that long.
 	maxRepairTimeouts = 16
-	// brokenCampaignTimeouts is the number of election timeouts for which a broken node leaves an election to others.
-	brokenCampaignTimeouts = 2
+	// unfitCampaignTimeouts is the number of election timeouts for which a node that is broken or busy, or has a wrong
+	// clock, leaves an election to others.
+	unfitCampaignTimeouts = 2
 	// repairContext marks a snapshot message that is meant for the dataset instead of Raft.
 	repairContext = "repair"
 )

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
@@ -92,6 +93,9 @@ type Status struct {
 	Addresses     []string
 	Members       []MemberStatus // one for each member, and one with the ID 0 for each address without a member
 	Problem       string         // what keeps the group from working as it should, or ""
+
+	Lag        time.Duration // for how long this follower has known of a committed entry that it has not applied
+	WrongClock bool          // a majority of the voters agrees on another time than this node's
 }
 
 // MemberStatus describes a member as another node sees it.
@@ -99,6 +103,7 @@ type MemberStatus struct {
 	Member
 	Leader    bool
 	Reachable bool
+	Unapplied uint64 // the number of committed entries that another node has stored but not applied
 	// Only the leader knows the remaining fields.
 	MatchIndex uint64 // it has stored the log up to this index
 	Offset     int64  // and the replication stream at least up to this offset
@@ -112,6 +117,7 @@ func (n *Node) Status() Status {
 		SnapshotIndex: n.snapshots.stored.Index, Offset: n.dataset.at.Offset, LeaderChanges: n.leaderChanges,
 		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
 		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
+		Lag: n.lag(), WrongClock: n.clocks.outvoted,
 	}
 	for _, member := range n.membership.Members {
 		s.Members = append(s.Members, n.memberStatus(member))
@@ -130,6 +136,9 @@ func (n *Node) Status() Status {
 func (n *Node) memberStatus(member Member) MemberStatus {
 	s := MemberStatus{
 		Member: member, Leader: member.ID == n.leader, Reachable: member.ID == n.cfg.ID || n.peerByID(member.ID) != nil,
+	}
+	if p := n.peerByID(member.ID); p != nil {
+		s.Unapplied = p.Health.Unapplied
 	}
 	if n.tenure == nil {
 		return s
@@ -187,10 +196,12 @@ func (n *Node) problem(s *Status) string {
 		return n.repairProblem()
 	case len(broken) != 0:
 		return strings.Join(broken, "; ")
-	case len(absent) != 0:
-		return "the group tolerates fewer failures than it should; missing: " + list
 	}
-	return ""
+	troubles := n.troubles()
+	if len(absent) != 0 {
+		troubles = append(troubles, "the group tolerates fewer failures than it should; missing: "+list)
+	}
+	return strings.Join(troubles, "; ")
 }
 
 // describeExclusion returns the problem of a node that is not among the addresses of the group.

@@ -3,7 +3,8 @@
 //
 // TestFailovers works in rounds, in the manner of Jepsen. In each round, clients on all nodes read and write a few new
 // keys while one fault is injected and repaired. Porcupine then checks that the history is linearizable (Herlihy and
-// Wing, 1990), and all nodes must have the same digest.
+// Wing, 1990), and all nodes must have the same digest. Once things have settled, a write through the proxy port of
+// each ready node must succeed, and each node through which it fails must name a problem.
 //
 //	fault --> group <-- clients of each node --> history --> porcupine
 //

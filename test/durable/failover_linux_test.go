@@ -49,6 +49,10 @@ var faults = []fault{
 	{"change the data of a follower", func(r *round) { r.diverge(r.randomFollower()) }},
 	{"change the data of both followers", func(r *round) { r.diverge(r.group.Others(r.leader)...) }},
 	{"grow to five nodes and shrink", (*round).growAndShrink},
+	{"fail to save on all nodes", (*round).failSaves},
+	{"refuse new connections between the nodes", (*round).refuseNewConnections},
+	{"run endless scripts on the followers, then kill the leader", (*round).runScriptsAndKillLeader},
+	{"advance the clock of the leader", (*round).advanceLeadersClock},
 }
 
 // Histories are linearizable across failovers, and the nodes end up with the same data.
@@ -57,8 +61,8 @@ func TestFailovers(t *testing.T) {
 	wanted := cmp.Or(*failoversFlag, campaign.Size(t, 100))
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	g := grouptest.New(t, grouptest.Options{
-		Relayed: true,
-		Args:    []string{"--raft-snapshot-log-size", "16kb", "--io-threads", "3"},
+		Relayed: true, ClientPorts: true,
+		Args: []string{"--raft-snapshot-log-size", "16kb", "--io-threads", "3"},
 	})
 	// A group may mix the two ways to confirm a read. The nodes that are added later use leases.
 	g.Nodes[0].Args = []string{"--raft-lease-reads", "no"}
@@ -135,6 +139,7 @@ func (r *round) run(f fault) (failedOver bool) {
 	f.inject(r)
 
 	g.AwaitHealthy(t)
+	awaitTruthfulHealth(t, g)
 	r.awaitWrites(g.Nodes)
 	r.workload.stop()
 	r.workload.readAll(g)

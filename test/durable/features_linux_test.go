@@ -168,12 +168,17 @@ func TestEndlessScriptOnFollowerIsKilled(t *testing.T) {
 
 func TestEndlessScriptCostsTheLeadership(t *testing.T) {
 	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Args: []string{"--busy-reply-threshold", "50"}})
-	old := g.AwaitLeader(t)
-	old.Client(t).Send("EVAL", "redis.call('SET', 'k', 'partial') while true do end", "0")
-	awaitStepDown(t, old)
-	g.AwaitSameDigest(t)
-	if reply := g.Must(t, "GET", "k"); !reply.Null {
-		t.Errorf("half of a script has committed: %s", reply)
+	for _, threshold := range []string{"50", "0"} {
+		t.Run("busy-reply-threshold "+threshold, func(t *testing.T) {
+			t.Parallel()
+			g := grouptest.Start(t, grouptest.Options{Args: []string{"--busy-reply-threshold", threshold}})
+			old := g.AwaitLeader(t)
+			old.Client(t).Send("EVAL", "redis.call('SET', 'k', 'partial') while true do end", "0")
+			awaitStepDown(t, old)
+			g.AwaitSameDigest(t)
+			if reply := g.Must(t, "GET", "k"); !reply.Null {
+				t.Errorf("half of a script has committed: %s", reply)
+			}
+		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 
 	"vermilion/internal/net/relay"
 )
@@ -14,6 +15,7 @@ import (
 type network struct {
 	mu      sync.Mutex
 	blocked map[link]chan struct{} // each channel is closed when the network heals
+	closed  atomic.Bool            // new connections are refused
 	created int                    // number of relays so far
 }
 
@@ -46,6 +48,12 @@ func (g *Group) Isolate(n *Node) {
 	}
 }
 
+// RefuseNewConnections makes all new connections between the nodes fail until Heal, as after a change of a firewall.
+// Existing ones are not affected. It requires Options.Relayed.
+func (g *Group) RefuseNewConnections() {
+	g.network.closed.Store(true)
+}
+
 // Heal ends all partitions, and delivers the delayed messages.
 func (g *Group) Heal() {
 	nw := &g.network
@@ -55,6 +63,7 @@ func (g *Group) Heal() {
 		close(healed)
 	}
 	nw.blocked = nil
+	nw.closed.Store(false)
 }
 
 // awaitOpen waits until a link is not blocked.
@@ -93,6 +102,9 @@ func (n *Node) openRelay() (err error) {
 	}
 	dial := func(from netip.Addr) (net.Conn, error) {
 		hold(from, true)
+		if nw.closed.Load() {
+			return nil, net.ErrClosed
+		}
 		return net.Dial("tcp", "127.0.0.1:"+n.busPort)
 	}
 	go relay.Relay{Dial: dial, Hold: hold}.Serve(n.relay)

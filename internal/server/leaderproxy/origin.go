@@ -18,6 +18,8 @@ type Origin struct {
 	TLS    bool           `json:"tls"`
 	// Names are the user names in the client's certificate, which the relaying node has verified.
 	Names listen.CertifiedNames `json:"names,omitempty"`
+	// Probe is set if there is no client, and the node only wants to know whether it could relay one.
+	Probe bool `json:"probe,omitempty"`
 }
 
 // info returns the description of the client for the leader. peer is the address of the relaying node.
@@ -54,6 +56,10 @@ func (p *Proxy) Check(from Origin) error {
 // Adopt becomes the owner of a bus connection that has passed Check, and serves it as a client. No input after the
 // handshake may have been read.
 func (p *Proxy) Adopt(conn net.Conn, from Origin) {
+	if from.Probe {
+		conn.Close()
+		return
+	}
 	c := listen.Client{Conn: conn, Info: from.info(netpoll.InfoOf(conn).Remote.Addr()), Names: from.Names}
 	if p.engine.Ports.AdmitRelayed(&c) {
 		p.engine.AdoptClient(c, engine.ProxyPort)

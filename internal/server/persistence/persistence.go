@@ -206,8 +206,12 @@ func (p *Persistence) Quiescent() bool {
 	return !p.engine.Lifecycle.Exiting.Load() && !p.engine.Hooks.Scripts.IsRunning() && !p.engine.Loading()
 }
 
-// DiskErrorReply returns the MISCONF error reply for write commands while persistence is failing, or "".
+// DiskErrorReply returns the MISCONF error reply for write commands while persistence is failing, or "". A Raft
+// group keeps its writes in its own log, so a file that one node cannot write is no reason to refuse them.
 func (p *Persistence) DiskErrorReply() string {
+	if p.engine.InGroup() {
+		return ""
+	}
 	if !p.saveFailed || !p.cfg.StopWritesOnBgsaveError || len(p.cfg.Save) == 0 {
 		return p.aofWriteError()
 	}

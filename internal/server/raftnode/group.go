@@ -59,6 +59,7 @@ type Group struct {
 
 	Discovery *discovery.Service
 	shared    sharedState
+	health    health
 
 	dir     directory
 	timeout time.Duration // raft-election-timeout
@@ -74,7 +75,7 @@ type Group struct {
 	verifier  *verifier
 	proxy     *leaderproxy.Proxy
 	worker    *keyspace.Worker // used by the tasks
-	taskBegan atomic.Int64     // when the running task began, on the clock of now; 0 if there is none
+	hasTask   atomic.Bool      // a task is running
 	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
 
 	snapshotTurn chan struct{} // receives when the node has reached the head of the snapshot queue
@@ -122,6 +123,9 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
 	g.shared.init(g, s.Clients)
+	g.health.init(g)
+	g.scripts.MustKill = g.mustKillScript
+	e.Wrap("script|debug", g.withoutBlockingDebugger)
 	e.Wrap("debug", g.withRepairSwitches)
 	e.Wrap("config|rewrite", g.withCurrentNodes)
 	return g
@@ -204,7 +208,7 @@ func (g *Group) Start(hasData bool) error {
 	}
 	g.bus.accept()
 	g.spawn(g.announceChanges)
-	g.spawn(g.killStalledScripts)
+	g.spawn(g.health.checkLinks)
 	g.spawn(g.verifier.runPasses)
 	g.spawn(g.verifier.runChecks)
 	g.spawn(func() { g.supervise(m) })

@@ -200,6 +200,9 @@ func (m *member) recordFormat() error {
 // Now implements raftgroup.Host.
 func (m *member) Now() time.Duration { return now() }
 
+// WallClock implements raftgroup.Host.
+func (m *member) WallClock() time.Time { return m.group.space.Now() }
+
 // Logf implements raftgroup.Host.
 func (m *member) Logf(level logfile.Level, format string, args ...any) {
 	m.group.log.Logf(level, format, args...)

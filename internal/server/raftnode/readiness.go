@@ -32,10 +32,14 @@ func (g *Group) CheckLeader() error {
 	return nil
 }
 
-// CheckReady is like CheckLeader, but also accepts a follower that votes and has caught up with the leader. When a
-// restarted node passes this check, the next one can be restarted.
+// CheckReady is like CheckLeader, but also accepts a follower that votes and has caught up with the leader, can open
+// new connections to it, and could take over. When a restarted node passes this check, the next one can be restarted.
+//
+// The leader is ready whenever it serves, and no follower depends on another one's health. A fault that all nodes share
+// thus leaves clients a way in, and a rolling update can repair one node after the other.
 func (g *Group) CheckReady() error {
-	switch s := g.status.Load(); {
+	s := g.status.Load()
+	switch {
 	case g.engine.Lifecycle.Exiting.Load(), s.Leader == "", s.Role == raftgroup.Leader, s.Role == raftgroup.Removed:
 		return g.CheckLeader()
 	case s.Role != raftgroup.Follower:
@@ -46,6 +50,8 @@ func (g *Group) CheckReady() error {
 		return errors.New("this node is loading its data")
 	case !s.CaughtUp:
 		return errors.New("this node lags behind the leader")
+	case s.WrongClock:
+		return errors.New("the clock of this node is wrong")
 	}
-	return nil
+	return g.health.checkLeaderLink(s)
 }

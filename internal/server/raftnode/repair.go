@@ -126,6 +126,7 @@ func (g *Group) forceRepair(confirmed bool) error {
 //	RAFT-REPAIR 0|1        whether this node asks the leader to repair its dataset
 //	RAFT-REFUSE command    makes that command fail when this node applies it from the log; "" ends that
 //	RAFT-CRASH command     the same, but the command panics
+//	RAFT-CLOCK seconds     makes this node's clock jump, like a change of clock-offset
 func (g *Group) withRepairSwitches(debug engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		switch {
@@ -140,6 +141,14 @@ func (g *Group) withRepairSwitches(debug engine.Handler) engine.Handler {
 		case len(c.Args) == 3 && (c.Is(1, "raft-refuse") || c.Is(1, "raft-crash")):
 			g.feeder.crashes.Store(c.Is(1, "raft-crash"))
 			g.feeder.refused.Store(g.engine.BuiltinCommands().Lookup(c.Args[2]))
+			c.OK()
+		case len(c.Args) == 3 && c.Is(1, "raft-clock"):
+			seconds, err := strconv.ParseInt(string(c.Args[2]), 10, 30)
+			if err != nil {
+				c.Error(command.ErrNotInteger)
+				return
+			}
+			g.space.SetClockOffset(time.Duration(seconds) * time.Second)
 			c.OK()
 		default:
 			debug(s, c)

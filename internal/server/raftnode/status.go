@@ -54,12 +54,12 @@ func roleOf(m *raftgroup.MemberStatus) string {
 	return "learner"
 }
 
-// lagOf returns the number of committed entries that a member has not stored, or -1 if this node does not know it.
+// lagOf returns the number of committed entries that a member has not applied, or -1 if this node does not know it.
 func lagOf(s *raftgroup.Status, m *raftgroup.MemberStatus) int64 {
 	if s.Role != raftgroup.Leader || m.ID == 0 {
 		return -1
 	}
-	return int64(s.CommitIndex - min(m.MatchIndex, s.CommitIndex))
+	return int64(s.CommitIndex - min(m.MatchIndex, s.CommitIndex) + m.Unapplied)
 }
 
 // raftStatus implements RAFT STATUS.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
@@ -16,16 +17,16 @@ func (m *member) runTasks() {
 	for {
 		select {
 		case t := <-m.tasks:
-			g.taskBegan.Store(int64(now()))
+			g.hasTask.Store(true)
 			m.runTask(t)
-			g.taskBegan.Store(0)
+			g.hasTask.Store(false)
 		case <-g.snapshotTurn:
 			m.do((*raftgroup.Node).RetrySnapshot)
 		case <-m.ctx.Done():
 			if t := g.leaderLog.current.Load(); t != nil && g.ctx.Err() == nil { // another member will take over
 				t.lease.Store(0)
 				t.ended.Store(true)
-				g.stopExecuting(true)
+				g.stopExecuting()
 				g.endTenure()
 			}
 			return
@@ -69,34 +70,33 @@ func (m *member) runTask(t task) {
 	}
 }
 
-// maxScriptTimeouts is the number of election timeouts for which a script may keep a follower from applying the log.
-const maxScriptTimeouts = 30
+// maxScriptTimeouts is the number of election timeouts by which scripts may make a follower lag.
+const maxScriptTimeouts = 10
 
-// killStalledScripts kills the scripts that hold up the tasks of a follower, which could never take over otherwise.
-// They cannot have written anything. See stopExecuting for those of a leader.
-func (g *Group) killStalledScripts() {
-	w := g.space.NewWorker()
-	isStalled := func() bool {
-		began := time.Duration(g.taskBegan.Load())
-		return began != 0 && now()-began > maxScriptTimeouts*g.timeout && g.leaderLog.current.Load() == nil
+// mustKillScript reports whether a script that has been running for the given time is in the way of the group. It is
+// called by that script, which holds the gate exclusively.
+//
+// The writes of a deposed leader will not commit, and a script on a follower cannot have written anything.
+func (g *Group) mustKillScript(running time.Duration) bool {
+	if !g.engine.Conditions.Any(engine.NotLeader) {
+		return g.leaderLog.current.Load().ended.Load()
 	}
-	tick := time.NewTicker(g.timeout)
-	defer tick.Stop()
-	for {
-		select {
-		case <-g.ctx.Done():
+	if running < g.timeout/10 || !g.hasTask.Load() {
+		return false
+	}
+	s := g.status.Load()
+	mayBeNeeded := s.Leader == "" || s.Role == raftgroup.Leader
+	return mayBeNeeded || s.Lag > maxScriptTimeouts*g.timeout
+}
+
+// withoutBlockingDebugger refuses SCRIPT DEBUG SYNC on a follower. A script that waits for its user cannot be killed.
+func (g *Group) withoutBlockingDebugger(debug engine.Handler) engine.Handler {
+	return func(s *engine.Session, c *command.Ctx) {
+		if c.Is(2, "sync") && g.engine.Conditions.Any(engine.NotLeader) {
+			refuseInGroup(c, "SCRIPT DEBUG SYNC on a follower", "use SCRIPT DEBUG YES")
 			return
-		case <-tick.C:
 		}
-		if !isStalled() {
-			continue
-		}
-		w.Enter()
-		if script := g.scripts.Running; script != nil && isStalled() {
-			g.log.Warningf("Killing a script that keeps this node from applying the Raft log")
-			script.Killed.Store(true)
-		}
-		w.Leave()
+		debug(s, c)
 	}
 }
 
@@ -108,7 +108,7 @@ const (
 )
 
 // probe returns when the event loops respond and no slow script keeps them from serving clients. It does not wait for a
-// script once the node has stopped leading, because TaskFollow then has to kill it.
+// script once the node has stopped leading, which ends the script.
 func (m *member) probe() {
 	g := m.group
 	g.engine.OnEachLoop(func(*engine.Loop) {})
@@ -157,7 +157,7 @@ func (m *member) follow(planned bool, done func(offset int64, err error)) {
 	g := m.group
 	t := g.leaderLog.current.Load()
 	t.planned.Store(planned)
-	offset := g.stopExecuting(!planned)
+	offset := g.stopExecuting()
 	if !planned {
 		g.endTenure()
 		done(offset, nil)
@@ -175,16 +175,10 @@ func (m *member) follow(planned bool, done func(offset int64, err error)) {
 }
 
 // stopExecuting turns the server into a follower, and returns its replication offset. A slow script is waited for as
-// long as the node leads, unless abort is true. Otherwise it is killed; its writes will not commit.
-func (g *Group) stopExecuting(abort bool) (offset int64) {
-	w, t := g.worker, g.leaderLog.current.Load()
-	for w.CloseGate(); g.scripts.Running != nil && g.ctx.Err() == nil; w.CloseGate() {
-		if abort || t.ended.Load() {
-			g.scripts.Running.Killed.Store(true)
-		}
-		w.OpenAndLeave()
-		time.Sleep(time.Millisecond)
-	}
+// long as the node leads; see mustKillScript.
+func (g *Group) stopExecuting() (offset int64) {
+	w := g.worker
+	g.engine.CloseGateBetweenScripts(w, g.ctx)
 	defer w.OpenAndLeave()
 	g.engine.Conditions.Set(engine.LogFull, false)
 	g.becomeFollower()

@@ -218,6 +218,7 @@ func parseMessage(payload []byte) (m raftgroup.Message, err error) {
 			return m, err
 		}
 		m.Hello.Defect = printable(m.Hello.Defect)
+		m.Hello.Health.Trouble = printable(m.Hello.Health.Trouble)
 		return m, validateAddresses(m.Hello)
 	}
 	return m, errMalformed

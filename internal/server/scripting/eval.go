@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/num"
@@ -46,6 +47,9 @@ type Scripting struct {
 	DebugInCopy func(s *engine.Session, c *command.Ctx) // runs a script under SCRIPT DEBUG YES
 	// Replicate, if not nil, is called after a script has run whose field Replicated is not set.
 	Replicate func(c *command.Ctx, code *script.Script)
+	// MustKill, if not nil, is asked periodically whether to kill a client's script that has held the gate exclusively
+	// for the given time, even if it has written.
+	MustKill func(running time.Duration) bool
 	// AllowAll lets scripts run any command. It is set by DEBUG SET-DISABLE-DENY-SCRIPTS.
 	AllowAll  bool
 	replayRun scriptRun // runs the scripts found in an AOF

@@ -369,6 +369,12 @@ func (r *scriptRun) Interrupt() (killed bool) {
 	if r.began.IsZero() {
 		r.began = now
 	}
+	if mustKill := r.scripts.MustKill; mustKill != nil && r.s != nil && mustKill(now.Sub(r.began)) {
+		if !r.Killed.Swap(true) {
+			r.scripts.log.Warningf("Killing the script %s, which keeps this node from following the Raft log", r.name)
+		}
+		return true
+	}
 	if threshold == 0 || now.Sub(r.began) < threshold {
 		return r.Killed.Load()
 	}

@@ -1,0 +1,136 @@
+package raftgroup
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/testutil/campaign"
+)
+
+const day = 24 * time.Hour
+
+// awaitLeader waits until a machine serves clients, and fails if one with a wrong clock does so meanwhile.
+func (c *cluster) awaitLeader(want *machine) {
+	c.t.Helper()
+	if !c.runUntil(20, func() bool {
+		if leader := c.leader(); leader != nil && leader.clockError != 0 {
+			c.violate("%s serves with a wrong clock", leader.address)
+		}
+		return c.leader() == want
+	}) {
+		c.stall(want.address + " does not lead")
+	}
+	c.verify()
+}
+
+func wantProblem(t *testing.T, m *machine, text string) {
+	t.Helper()
+	if got := m.node.Status().Problem; !strings.Contains(got, text) {
+		t.Errorf("the problem of %s is %q, want %q", m.address, got, text)
+	}
+}
+
+// killLeaderAheadOf kills the leader at a moment when a follower lacks entries that the other one has.
+func (c *cluster) killLeaderAheadOf(follower *machine) {
+	leader := c.leader()
+	c.blocked[leader.ID][follower.ID] = true
+	for before := c.acknowledged; c.acknowledged < before+3; {
+		leader.request(1)
+		c.Run(electionTimeout / 10)
+	}
+	leader.stop(false)
+}
+
+// The node with the wrong clock has the longest log, so it must win the election, and then hand over without serving.
+func TestWrongClockDoesNotLead(t *testing.T) {
+	for seed := range campaign.Seeds(t, 200) {
+		for offset, text := range map[time.Duration]string{day: "24h0m0s ahead of", -day: "24h0m0s behind"} {
+			c := foundedCluster(t, seed)
+			leader, wrong, right := c.leader(), c.followers()[0], c.followers()[1]
+			wrong.clockError = offset
+			c.Run(2 * electionTimeout)
+			wantProblem(t, wrong, "this node has a clock that is "+text)
+			wantProblem(t, leader, wrong.address+" has a clock that is "+text)
+			if !wrong.node.Status().WrongClock || right.node.Status().WrongClock {
+				t.Fatalf("the wrong clock is that of %s:\n%s", wrong.address, c.describe())
+			}
+			if leader.node.Transfer(wrong.address) == nil {
+				t.Fatal("the leadership is transferred to a wrong clock")
+			}
+			c.killLeaderAheadOf(right)
+			c.awaitLeader(right)
+		}
+	}
+}
+
+func TestWrongClockLeadsAsALastResort(t *testing.T) {
+	c := foundedCluster(t, 1)
+	leader, wrong, stuck := c.leader(), c.followers()[0], c.followers()[1]
+	wrong.clockError = day
+	stuck.stuck = true
+	c.Run(2 * electionTimeout)
+	leader.stop(false)
+	if !c.runUntil(3*clockHandoverTimeouts, func() bool { return c.leader() == wrong }) {
+		c.stall("the only node that can serve does not")
+	}
+	leader.start()
+	if !c.runUntil(20, func() bool { return c.leader() == leader }) {
+		c.stall("the wrong clock keeps the leadership")
+	}
+	c.verify()
+}
+
+// What the leader executes after the jump, such as the expiry of keys, must not commit.
+func TestClockJumpsOnTheLeader(t *testing.T) {
+	c := foundedCluster(t, 1)
+	c.idle = true
+	old := c.leader()
+	before := old.data
+	old.clockError = day
+	old.request(1)
+	c.runUntil(20, func() bool { return c.leader() != nil && c.leader() != old })
+	c.verify()
+	if leader := c.leader(); leader == nil || leader == old || leader.data != before {
+		t.Fatalf("want another leader with the data %v:\n%s", before, c.describe())
+	}
+	old.clockError = 0
+	c.Run(2 * electionTimeout)
+	if s := old.node.Status(); s.WrongClock || s.Problem != "" {
+		t.Errorf("after the correction: %+v", s)
+	}
+}
+
+// A node that has been paused finds old messages, whose clocks seem to be behind.
+func TestDelayIsNoClockSkew(t *testing.T) {
+	c := foundedCluster(t, 1)
+	paused, sender := c.followers()[0], c.followers()[1]
+	old := sender.node.health()
+	c.idle = true
+	c.Run(3 * maxClockSkew)
+	for _, m := range []*machine{sender, c.leader()} {
+		paused.node.noteClock(m.id, &old)
+	}
+	paused.node.checkClock()
+	if trouble := paused.node.trouble(); trouble != "" {
+		t.Error(trouble)
+	}
+}
+
+// A follower that stores the log but does not apply it is reported, and does not keep the other one from leading.
+func TestStuckFollower(t *testing.T) {
+	for seed := range campaign.Seeds(t, 200) {
+		c := foundedCluster(t, seed)
+		leader, stuck, other := c.leader(), c.followers()[0], c.followers()[1]
+		stuck.stuck = true
+		leader.request(1)
+		c.Run(5 * electionTimeout)
+		wantProblem(t, stuck, "this node stores the log but does not apply it")
+		wantProblem(t, leader, stuck.address+" stores the log but does not apply it")
+		if leader.node.memberStatus(leader.node.membership.member(stuck.id)).Unapplied == 0 {
+			t.Error("the leader sees no lag")
+		}
+		c.killLeaderAheadOf(other)
+		c.awaitLeader(other)
+	}
+}

@@ -1,0 +1,173 @@
+package raftnode
+
+import (
+	"fmt"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/config"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/leaderproxy"
+	"vermilion/internal/server/listen"
+)
+
+// health finds the faults that Raft does not notice. Its connections last for months, so they say nothing about a
+// password, a certificate or a firewall that has changed since. Each node therefore opens a new connection to each
+// other node now and then, and tries the one to the leader as the proxy port would.
+type health struct {
+	group *Group
+
+	// These fields are copies of parameters, because no check may wait for the gate.
+	maxclients   atomic.Int64
+	certifyUsers atomic.Bool // tls-auth-clients-user is set
+
+	failures atomic.Pointer[[]linkFailure] // the links that have failed twice in a row
+}
+
+// link is a kind of connection that this node must be able to open.
+type link struct {
+	address string
+	relay   bool // it carries a client of the proxy port
+}
+
+type linkFailure struct {
+	link
+	err error
+}
+
+// String returns the failure as a sentence without its subject.
+func (f linkFailure) String() string {
+	if f.relay {
+		return fmt.Sprintf("cannot relay the clients of its proxy port to %s: %v", f.address, f.err)
+	}
+	return fmt.Sprintf("cannot open a new connection to %s: %v", f.address, f.err)
+}
+
+// linkCheck is the result of the last attempt to open a link.
+type linkCheck struct {
+	next     time.Duration // when to try again, on the clock of now
+	failures int           // in a row
+	err      error
+}
+
+// linkCheckTimeouts is the number of election timeouts between two checks of a link that works.
+const linkCheckTimeouts = 5
+
+func (h *health) init(g *Group) {
+	h.group = g
+	h.failures.Store(new([]linkFailure))
+	copySettings := func() error {
+		h.maxclients.Store(int64(g.cfg.Maxclients))
+		h.certifyUsers.Store(g.cfg.TlsAuthClientsUser != config.TLSClientUserOff)
+		return nil
+	}
+	_ = copySettings() // cannot fail
+	g.cfg.OnChange(copySettings, "maxclients", "tls-auth-clients-user")
+}
+
+// checkLinks keeps health.failures up to date until the node stops.
+func (h *health) checkLinks() {
+	g := h.group
+	tick := time.NewTicker(g.timeout)
+	defer tick.Stop()
+	var checks map[link]*linkCheck
+	for {
+		select {
+		case <-g.ctx.Done():
+			return
+		case <-tick.C:
+		}
+		links := h.links()
+		previous := checks
+		checks = map[link]*linkCheck{}
+		var attempts sync.WaitGroup
+		for _, l := range links {
+			c := previous[l]
+			if c == nil {
+				c = new(linkCheck)
+			}
+			if checks[l] == nil && now() >= c.next {
+				attempts.Go(crash.Guarded(func() { h.check(l, c) }))
+			}
+			checks[l] = c
+		}
+		attempts.Wait()
+		var failures []linkFailure
+		for _, l := range links {
+			if c := checks[l]; c.failures >= 2 { // a single failure may be due to a restart or an election
+				failures = append(failures, linkFailure{l, c.err})
+			}
+		}
+		h.failures.Store(&failures)
+	}
+}
+
+// links returns the links to check. Nodes that are not reachable at all are reported as missing.
+func (h *health) links() (links []link) {
+	g := h.group
+	s := g.status.Load()
+	for _, m := range s.Members {
+		if m.Reachable && m.ID != 0 && m.ID != s.ID && s.Role != raftgroup.Removed {
+			links = append(links, link{address: m.Address, relay: m.Leader && g.cfg.RaftProxyPort != 0})
+		}
+	}
+	return links
+}
+
+// check opens and closes a link, and records the result in c.
+func (h *health) check(l link, c *linkCheck) {
+	g := h.group
+	var purpose handshake
+	if l.relay {
+		purpose.Client = h.probeClient()
+	}
+	w, err := g.bus.dial(g.ctx, l.address, purpose)
+	if err != nil {
+		c.failures++
+		c.err = err
+		return
+	}
+	w.close()
+	*c = linkCheck{next: now() + linkCheckTimeouts*g.timeout}
+}
+
+// probeClient returns a client that needs the same permissions to be relayed as a real one.
+func (h *health) probeClient() *leaderproxy.Origin {
+	local := netip.AddrPortFrom(netip.IPv6Loopback(), uint16(h.group.cfg.RaftProxyPort))
+	client := &leaderproxy.Origin{Remote: local, Local: local, TLS: h.group.bus.Encrypted(), Probe: true}
+	if client.TLS && h.certifyUsers.Load() {
+		client.Names = listen.CertifiedNames{"default"}
+	}
+	return client
+}
+
+// checkLeaderLink returns an error if this node cannot open a connection to the leader.
+func (h *health) checkLeaderLink(s *raftgroup.Status) error {
+	for _, f := range *h.failures.Load() {
+		if f.address == s.Leader {
+			return fmt.Errorf("this node %v", f)
+		}
+	}
+	return nil
+}
+
+// Trouble implements raftgroup.Host.
+func (m *member) Trouble() string {
+	g := m.group
+	diskError, failures := g.diskError.Load(), *g.health.failures.Load()
+	switch {
+	case diskError != nil:
+		return fmt.Sprintf("cannot write its log: %v", *diskError)
+	case len(failures) != 0:
+		return failures[0].String()
+	case g.engine.Ports.Connected.Load() >= g.health.maxclients.Load():
+		return "refuses new clients, because it has reached maxclients"
+	case g.engine.Conditions.Any(engine.RDBFailed):
+		return "has failed to save its RDB file"
+	}
+	return ""
+}

@@ -1,0 +1,175 @@
+package durable
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+	"time"
+
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+// awaitTruthfulHealth waits until a write through each node that reports ready succeeds, and each node through which it
+// fails names a problem. The group needs Options.ClientPorts.
+func awaitTruthfulHealth(t *testing.T, g *grouptest.Group) {
+	t.Helper()
+	for _, n := range g.Nodes {
+		oracle.Eventually(t, n.Addr+" accepts a write, or is not ready and names a problem", func() bool {
+			err := writeThroughProxy(n)
+			if err == nil {
+				return true
+			}
+			ready, problem := isReady(t, n), status(t, n).Problem
+			t.Logf("a write through %s fails with %v; ready: %v, problem: %q", n, err, ready, problem)
+			return !ready && problem != ""
+		})
+	}
+}
+
+func writeThroughProxy(n *grouptest.Node) error {
+	conn, err := net.Dial("tcp", n.ProxyAddr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	reply, err := oracle.NewClient(conn).Do("SET", "health", n.Addr)
+	if err == nil && reply.IsError() {
+		return fmt.Errorf("%s", reply)
+	}
+	return err
+}
+
+// isReady asks like a load balancer that uses HEAD.
+func isReady(t *testing.T, n *grouptest.Node) bool {
+	t.Helper()
+	response, err := http.Head("http://" + n.MetricsAddr + "/ready")
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	return response.StatusCode == http.StatusOK
+}
+
+// must runs a command that may be repeated on one node. A leader that steps down closes its connections.
+func must(t *testing.T, n *grouptest.Node, argv ...string) {
+	t.Helper()
+	oracle.Eventually(t, fmt.Sprintf("%q succeeds on %s", argv, n), func() bool {
+		reply, err := n.Do(argv...)
+		return err == nil && !reply.IsError()
+	})
+}
+
+// failSaves makes BGSAVE fail on all nodes, which must not stop the writes.
+func (r *round) failSaves() {
+	t, g := r.t, r.group
+	for _, n := range g.Nodes {
+		path := filepath.Join(n.Dir, "dump.rdb")
+		os.Remove(path)
+		if err := os.Mkdir(path, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		must(t, n, "CONFIG", "SET", "save", "3600 1000000")
+		must(t, n, "BGSAVE", "SCHEDULE")
+		awaitProblem(t, n, "this node has failed to save its RDB file")
+	}
+	awaitTruthfulHealth(t, g)
+	r.awaitWrites(g.Nodes)
+	for _, n := range g.Nodes {
+		os.Remove(filepath.Join(n.Dir, "dump.rdb"))
+		must(t, n, "CONFIG", "SET", "save", "")
+		must(t, n, "SAVE")
+	}
+}
+
+// refuseNewConnections leaves Raft undisturbed, but no follower can relay a client.
+func (r *round) refuseNewConnections() {
+	r.group.RefuseNewConnections()
+	awaitTruthfulHealth(r.t, r.group)
+	for _, n := range r.group.Nodes {
+		awaitProblem(r.t, n, "this node cannot")
+	}
+	r.group.AwaitLeader(r.t) // one node stays ready
+	r.group.Heal()
+}
+
+func (r *round) runScriptsAndKillLeader() {
+	for _, n := range r.group.Others(r.leader) {
+		c := n.Client(r.t)
+		c.Do("READONLY") // fails only if the node has just been deposed
+		c.Send("EVAL_RO", "while true do end", "0")
+	}
+	r.awaitWrites(r.group.Nodes)
+	r.killLeader()
+}
+
+// advanceLeadersClock makes the leader find that a key has expired, which it must not delete for the group.
+func (r *round) advanceLeadersClock() {
+	t, g := r.t, r.group
+	key := "expiring:" + strconv.Itoa(r.number)
+	g.Must(t, "SET", key, "alive", "EX", "3600")
+	must(t, r.leader, "DEBUG", "RAFT-CLOCK", "86400")
+	r.leader.Do("GET", key)
+	r.awaitFailover()
+	wantValue(t, g, key, "alive")
+	for _, n := range g.Nodes {
+		awaitProblem(t, n, "has a clock that is 24h")
+	}
+	oracle.Eventually(t, "the node is not ready", func() bool { return !isReady(t, r.leader) })
+	must(t, r.leader, "DEBUG", "RAFT-CLOCK", "0")
+}
+
+// With busy-reply-threshold 0, a script never releases the gate.
+func TestScriptsThatNeverYield(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{
+		Args: []string{"--busy-reply-threshold", "0"}, ElectionTimeout: time.Second, ClientPorts: true,
+	})
+	leader := g.AwaitHealthy(t)
+	for _, n := range g.Others(leader) {
+		c := n.Client(t)
+		c.Must(t, "READONLY")
+		for range 5 {
+			c.Send("EVAL_RO", "while true do end", "0")
+		}
+	}
+	c := leader.Client(t)
+	oracle.Eventually(t, "the followers lag", func() bool {
+		c.Must(t, "SET", "k", "v")
+		return !isReady(t, g.Others(leader)[0]) && !isReady(t, g.Others(leader)[1])
+	})
+	awaitProblem(t, leader, "does not apply")
+	if lag := c.Info(t, "raft_max_follower_lag"); lag == "0" {
+		t.Error("the leader sees no lag")
+	}
+	leader.Kill(t)
+	wantValue(t, g, "k", "v")
+}
+
+// In the first log format, a password belongs to one node, and the others need it for each new connection.
+func TestPasswordThatFailsAtTheNextReconnect(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "old", Args: []string{"--raft-max-log-format", "1"}})
+	changed := g.AwaitHealthy(t)
+	g.Passwords = append(g.Passwords, "new")
+	must(t, changed, "CONFIG", "SET", "requirepass", "new")
+	for _, n := range g.Nodes {
+		awaitProblem(t, n, "this node cannot open a new connection")
+	}
+	g.AwaitLeader(t)
+	must(t, changed, "CONFIG", "SET", "requirepass", "old")
+	g.AwaitHealthy(t)
+}
+
+func TestNoBlockingDebuggerOnAFollower(t *testing.T) {
+	t.Parallel()
+	g := grouptest.New(t, grouptest.Options{})
+	g.Nodes[0].Start(t)
+	if reply, err := g.Nodes[0].Do("SCRIPT", "DEBUG", "SYNC"); err != nil || reply.Text[0] != 'E' {
+		t.Errorf("got %s, %v, want ERR", reply, err)
+	}
+}
