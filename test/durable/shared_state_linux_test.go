@@ -352,7 +352,7 @@ func TestLockedOutOperator(t *testing.T) {
 
 func TestUpgradeUnderLoad(t *testing.T) {
 	t.Parallel()
-	g := grouptest.New(t, grouptest.Options{})
+	g := grouptest.New(t, grouptest.Options{ClientPorts: true})
 	for _, n := range g.Nodes {
 		n.Args = []string{"--raft-max-log-format", "1"}
 	}

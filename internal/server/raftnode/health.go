@@ -28,14 +28,15 @@ type health struct {
 	failures atomic.Pointer[[]linkFailure] // the links that have failed twice in a row
 }
 
-// link is a kind of connection that this node must be able to open.
-type link struct {
+// linkTarget describes a connection that this node must be able to open.
+type linkTarget struct {
 	address string
+	node    uint64
 	relay   bool // it carries a client of the proxy port
 }
 
 type linkFailure struct {
-	link
+	linkTarget
 	err error
 }
 
@@ -74,7 +75,7 @@ func (h *health) checkLinks() {
 	g := h.group
 	tick := time.NewTicker(g.timeout)
 	defer tick.Stop()
-	var checks map[link]*linkCheck
+	var checks map[linkTarget]*linkCheck
 	for {
 		select {
 		case <-g.ctx.Done():
@@ -83,14 +84,14 @@ func (h *health) checkLinks() {
 		}
 		links := h.links()
 		previous := checks
-		checks = map[link]*linkCheck{}
+		checks = map[linkTarget]*linkCheck{}
 		var attempts sync.WaitGroup
 		for _, l := range links {
 			c := previous[l]
 			if c == nil {
 				c = new(linkCheck)
 			}
-			if checks[l] == nil && now() >= c.next {
+			if now() >= c.next {
 				attempts.Go(crash.Guarded(func() { h.check(l, c) }))
 			}
 			checks[l] = c
@@ -107,21 +108,21 @@ func (h *health) checkLinks() {
 }
 
 // links returns the links to check. Nodes that are not reachable at all are reported as missing.
-func (h *health) links() (links []link) {
+func (h *health) links() (links []linkTarget) {
 	g := h.group
 	s := g.status.Load()
 	for _, m := range s.Members {
 		if m.Reachable && m.ID != 0 && m.ID != s.ID && s.Role != raftgroup.Removed {
-			links = append(links, link{address: m.Address, relay: m.Leader && g.cfg.RaftProxyPort != 0})
+			links = append(links, linkTarget{m.Address, m.ID, m.Leader && g.cfg.RaftProxyPort != 0})
 		}
 	}
 	return links
 }
 
 // check opens and closes a link, and records the result in c.
-func (h *health) check(l link, c *linkCheck) {
+func (h *health) check(l linkTarget, c *linkCheck) {
 	g := h.group
-	var purpose handshake
+	purpose := handshake{node: l.node}
 	if l.relay {
 		purpose.Client = h.probeClient()
 	}
