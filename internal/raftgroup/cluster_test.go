@@ -41,6 +41,8 @@ type cluster struct {
 	poisoned   int  // the number of the write that no machine can apply, or 0
 	damaged    func(m *machine, err error)
 
+	writeTime time.Duration // the work that each write counts for
+
 	history      map[int]uint64 // the hash of the committed data, by its number of writes
 	acknowledged int            // the largest number of writes that a reply has revealed
 	latestTerm   uint64         // the highest term in which a machine has served clients

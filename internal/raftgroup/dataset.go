@@ -117,7 +117,7 @@ func (n *Node) beginLoad() Task {
 	s := &n.snapshots.stored
 	n.abandonSnapshot()
 	n.dataset = dataset{at: s.position, replaying: true, replayEnd: n.disk.state.GetCommit()}
-	n.snapshots.logBytes = 0
+	n.snapshots.logBytes, n.snapshots.coveredWork = 0, n.host.Work()
 	return Task{Kind: TaskLoad, File: s.File, History: s.Membership.History, Offset: s.Offset}
 }
 

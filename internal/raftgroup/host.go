@@ -31,10 +31,13 @@ type Host interface {
 	// Run starts a task on the dataset, and calls Node.TaskDone when it ends. Only one task runs at a time.
 	Run(t Task)
 	// NextBatch returns the oldest batch that the dataset has executed as the leader of the given term and that
-	// NextBatch has not returned yet. When there are new batches, the host calls Node.Propose.
+	// NextBatch has not returned yet. The host may reuse its data once the next call has begun. When there are new
+	// batches, the host calls Node.Propose.
 	NextBatch(term uint64) (b Batch, ok bool)
 	// Confirm tells the dataset which replies it may send.
 	Confirm(c Confirmation)
+	// Work returns the total time that the dataset has spent on executing and applying writes.
+	Work() time.Duration
 
 	// Changed reports a change of the node's State.
 	Changed(s State)
@@ -59,6 +62,7 @@ type Confirmation struct {
 	Mark   int64         // Batch.Mark of the last committed batch; 0 if there is none in this term
 	Offset int64         // the replication offset up to which the stream has committed
 	Lease  time.Duration // the end of the lease
+	Paused bool          // new writes should wait, because a node falls behind with its snapshots
 	Ended  bool          // the node no longer leads in this term, so no further confirmations will follow
 }
 

@@ -79,6 +79,7 @@ func (n *Node) beginTenure() {
 
 func (n *Node) endTenure() {
 	n.tenure.confirmed.Lease, n.tenure.confirmed.Ended = 0, true
+	n.tenure.confirmed.Paused = false
 	n.host.Confirm(n.tenure.confirmed)
 	n.tenure = nil
 	if n.repair.forced { // the next leader may have intact data
@@ -98,12 +99,23 @@ func (n *Node) serving() bool {
 // Propose must be called when the host has new batches.
 func (n *Node) Propose() { n.advance() }
 
-// Few entries are in flight at a time, so that the commands that arrive meanwhile share one entry and one fsync. The
-// parts of a large batch gain nothing from waiting.
+// Limits for the entries that have not committed.
 const (
-	maxInflightBatches = 2
-	maxInflightParts   = 8
+	minInflightBatches = 2   // as many are allowed while the leader's disk is busy
+	maxInflightBatches = 256 // and while it is idle
+	maxInflightParts   = 8   // the parts of a large batch gain nothing from waiting for the disk
 )
+
+// mayProposeBatch reports whether the next batch should be proposed now. While the leader's disk is busy, waiting costs
+// little, and lets more commands share one entry and one fsync. Waiting for a commit would cost a round trip.
+func (n *Node) mayProposeBatch() bool {
+	inflight := n.tenure.inflight
+	if len(inflight) < minInflightBatches {
+		return true
+	}
+	size := inflight[len(inflight)-1].offset - n.tenure.confirmed.Offset
+	return n.disk.idle() && len(inflight) < maxInflightBatches && size < maxInflightBytes/2
+}
 
 // propose appends the next batch, or the next part of one, to the log. It reports whether it gave Raft anything to do.
 func (n *Node) propose() bool {
@@ -116,7 +128,7 @@ func (n *Node) propose() bool {
 	}
 	n.noteCommits()
 	if len(t.unsent.Data) == 0 {
-		if len(t.inflight) >= maxInflightBatches {
+		if !n.mayProposeBatch() {
 			return false
 		}
 		batch, ok := n.host.NextBatch(t.term)
@@ -222,6 +234,7 @@ func (n *Node) tickLeader() {
 			n.renewLease()
 		}
 		n.sampleFollowers()
+		t.confirmed.Paused = n.pausesWriters()
 		if n.isBroken() {
 			n.tickBrokenLeader()
 		} else if n.serving() {

@@ -63,6 +63,10 @@ type process struct {
 
 	failsNext bool // it fails to apply the next write
 
+	work          time.Duration
+	snapshotTime  time.Duration // writing a snapshot takes this much longer than usual
+	snapshotsFail bool
+
 	leading   bool
 	term      uint64
 	batches   []Batch
@@ -94,7 +98,7 @@ func (m *machine) start() {
 	if m.log, err = wal.Open(files, "/", wal.Options{SegmentSize: 2 << 10, CacheSize: 512}); err == nil {
 		m.node, err = New(Config{
 			ID: m.id, Addresses: m.addresses, ElectionTimeout: electionTimeout, SnapshotLogSize: 2 << 10,
-			MaxEntrySize: 3 * writeSize / 2, MaxFormat: m.maxFormat, MayFound: m.mayFound,
+			MinLogSlack: 4 << 10, MaxEntrySize: 3 * writeSize / 2, MaxFormat: m.maxFormat, MayFound: m.mayFound,
 			HasData: m.initial.writes != 0, NewHistory: func() string { return fmt.Sprint(m.c.Rand.Uint64()) },
 		}, m.log, m)
 	}
@@ -139,7 +143,7 @@ func (m *machine) soon(f func()) {
 
 // request executes a client's command, which makes the given number of writes, if this machine serves clients.
 func (m *machine) request(writes int) {
-	if !m.leading {
+	if !m.leading || (writes != 0 && m.confirmed.Paused) {
 		return
 	}
 	if writes != 0 && (len(m.batches) == 0 || m.batchDone) {
@@ -148,6 +152,7 @@ func (m *machine) request(writes int) {
 	for range writes {
 		write, b := m.c.Rand.Uint64(), &m.batches[len(m.batches)-1]
 		m.data = m.data.with(write)
+		m.work += m.c.writeTime
 		m.mark++
 		b.Data, b.Offset, b.Mark = binary.LittleEndian.AppendUint64(b.Data, write), m.data.offset(), m.mark
 	}
@@ -194,7 +199,12 @@ func (m *machine) transmit(address string, deliver func(to *machine) error) {
 }
 
 func (m *machine) Send(address string, message Message) {
-	m.transmit(address, func(to *machine) error { return to.node.Receive(message) })
+	send := func() { m.transmit(address, func(to *machine) error { return to.node.Receive(message) }) }
+	if message.Raft.GetType() == pb.MsgApp && m.c.unreliable { // entries have their own connection
+		m.soon(send)
+	} else {
+		send()
+	}
 }
 
 func (m *machine) SendSnapshot(address string, message Message, file SnapshotFile) {
@@ -273,6 +283,7 @@ func (m *machine) perform(t Task) (offset int64, err error) {
 				return m.data.offset(), errors.New("planted")
 			}
 			m.data = m.data.with(binary.LittleEndian.Uint64(rest))
+			m.work += m.c.writeTime
 			m.c.checkCommitted(m, m.data, m.data.offset())
 		}
 		m.c.checkCommitted(m, m.data, t.Offset)
@@ -298,7 +309,11 @@ func (m *machine) beginSnapshot() {
 		if next := &m.node.snapshots.next; m.c.planted == snapshotBeforeCommit && next.Index == 0 {
 			next.position = m.node.dataset.at
 		}
-		m.node.SnapshotWritten(m.writeSnapshot(content), nil)
+		if m.snapshotsFail {
+			m.node.SnapshotWritten(SnapshotFile{}, errors.New("planted"))
+		} else {
+			m.After(m.snapshotTime, func() { m.node.SnapshotWritten(m.writeSnapshot(content), nil) })
+		}
 	})
 }
 
@@ -316,6 +331,8 @@ func (m *machine) Confirm(c Confirmation) {
 		m.release()
 	}
 }
+
+func (m *machine) Work() time.Duration { return m.work }
 
 func (m *machine) Changed(s State) {
 	m.state = s

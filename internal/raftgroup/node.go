@@ -19,8 +19,11 @@ type Config struct {
 	Addresses []string
 	// ElectionTimeout is the least time for which a follower waits for its leader before it starts an election.
 	ElectionTimeout time.Duration
-	// SnapshotLogSize is the least number of log bytes between two automatic snapshots.
+	// SnapshotLogSize is the least number of log bytes between two automatic snapshots. Slow writes count for more than
+	// their size; see backlog.go.
 	SnapshotLogSize int64
+	// MinLogSlack is the least number of bytes by which the log may grow while a snapshot is being taken.
+	MinLogSlack int64
 	// MaxEntrySize is the largest part of a batch that one entry carries, in bytes.
 	MaxEntrySize int
 	// MaxFormat is the newest log format to which the node lets the group switch. It must not exceed Format.
@@ -63,6 +66,7 @@ type Node struct {
 	tenure    *tenure // nil unless this node is the leader
 	dataset   dataset
 	snapshots snapshotState
+	backlog   backlogState
 	repair    repairState
 	repairs   repairHistory
 	peers     peers
@@ -131,6 +135,7 @@ func (n *Node) Tick() {
 		n.forgetSilentLeader()
 		n.drainRaft()
 	}
+	n.tickBacklog()
 	if n.ticks%helloTicks == 1 {
 		n.greetPeers()
 	}

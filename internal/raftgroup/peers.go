@@ -27,6 +27,9 @@ type Hello struct {
 	Needs   uint64 `json:"needs,omitempty"`   // it asks for a snapshot at this index or a later one
 	// Unloadable is set if the sender cannot load its snapshot, so that no group can be recovered from it.
 	Unloadable bool `json:"unloadable,omitempty"`
+
+	// Pause is the number of ticks per election timeout for which the sender asks the leader to pause the writers.
+	Pause int `json:"pause,omitempty"`
 }
 
 // logEnd identifies the last entry of a log.
@@ -87,6 +90,7 @@ func (n *Node) greetPeers() {
 
 		Repairs: true, Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable,
 	}
+	hello.Pause = n.backlog.pause
 	targets := slices.Clone(hello.Addresses)
 	for _, member := range n.membership.Members {
 		targets = append(targets, member.Address)

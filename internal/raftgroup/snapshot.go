@@ -26,6 +26,8 @@ type snapshotState struct {
 	latest          uint64 // index of the newest snapshot, including one in a queued write
 	logBytes        int64  // size of the entries that the dataset has read since its last snapshot began
 
+	coveredWork time.Duration // Host.Work when that snapshot began
+
 	wanted    bool          // a snapshot is needed regardless of logBytes
 	notBefore time.Duration // the time before which no snapshot begins, after a failure
 	transfers int           // number of outstanding calls of Host.SendSnapshot
@@ -34,7 +36,8 @@ type snapshotState struct {
 	running   bool
 	abandoned bool // its data has turned out not to be that of the log
 	next      snapshot
-	nextBytes int64 // logBytes when it began
+	nextBytes int64         // logBytes when it began
+	nextWork  time.Duration // and Host.Work
 }
 
 // Snapshot makes the node take a snapshot soon, and compact its log.
@@ -61,9 +64,8 @@ func (n *Node) snapshotIsDue() bool {
 	case (d.isAhead() && !d.leading) || s.latest != s.stored.Index:
 		return false
 	}
-	// A follower that is receiving a snapshot will need the entries after it. Waiting for a log as large as the
-	// snapshot bounds the write amplification.
-	return s.wanted || (s.transfers == 0 && s.logBytes > max(n.cfg.SnapshotLogSize, s.stored.File.Size))
+	// A follower that is receiving a snapshot will need the entries after it.
+	return s.wanted || (s.transfers == 0 && n.backlogCost(s.logBytes) > n.snapshotThreshold())
 }
 
 func (n *Node) beginSnapshot() Task {
@@ -74,7 +76,7 @@ func (n *Node) beginSnapshot() Task {
 	s.running = true
 	s.abandoned = false
 	s.next = snapshot{replacesDataset: n.skipsFailures()}
-	s.nextBytes = s.logBytes
+	s.nextBytes, s.nextWork = s.logBytes, n.host.Work()
 	return Task{Kind: TaskSnapshot}
 }
 
@@ -105,7 +107,7 @@ func (n *Node) locateSnapshot() {
 func (n *Node) abandonSnapshot() {
 	s := &n.snapshots
 	s.abandoned = s.abandoned || s.next.Index == 0
-	s.nextBytes = 0
+	s.nextBytes, s.nextWork = 0, n.host.Work()
 }
 
 // SnapshotWritten reports that the file of the last successful TaskSnapshot is complete and durable, or that writing it
@@ -135,6 +137,7 @@ func (n *Node) finishSnapshot() {
 	default:
 		n.queueCompaction(*next, n.entriesNeededAfter(next.Index))
 		s.logBytes -= s.nextBytes
+		s.coveredWork = s.nextWork
 	}
 	s.running = false
 }
@@ -174,6 +177,7 @@ func (n *Node) snapshotStored(s snapshot) {
 	n.snapshots.stored = s
 	n.snapshots.storedIsDamaged = false
 	n.snapshots.wanted = false
+	n.backlog.since = n.host.Now()
 	n.decided = max(n.decided, s.Index)
 	n.inspectStoredSnapshot()
 }

@@ -190,7 +190,7 @@ func (n *Node) problem(s *Status) string {
 	case len(absent) != 0:
 		return "the group tolerates fewer failures than it should; missing: " + list
 	}
-	return ""
+	return n.backlogProblem()
 }
 
 // describeExclusion returns the problem of a node that is not among the addresses of the group.

@@ -127,6 +127,21 @@ func (l *Log) Size() int64 {
 	return size
 }
 
+// SizeAfter returns the part of Size that follows an entry.
+func (l *Log) SizeAfter(index uint64) int64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	next := max(index, l.origin.index) + 1
+	if next > l.lastIndex() {
+		return 0
+	}
+	size := -int64(l.location(next).offset)
+	for _, s := range l.segments[l.segmentOf(next).number-l.segments[0].number:] {
+		size += int64(s.end)
+	}
+	return size
+}
+
 // InitialState implements raft.Storage. It returns the hard state and the configuration of the latest snapshot. The
 // commit index is adjusted to lie between the snapshot's index and the last index, as Raft requires.
 func (l *Log) InitialState() (*pb.HardState, *pb.ConfState, error) {

@@ -158,6 +158,9 @@ func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 	l.Stats[row.ID].add(n, ns, l.Engine.Cfg.LatencyTracking)
 	l.Count.Commands += n
 	l.Count.CommandNs += ns
+	if l.holds.enabled && row.Flags&cmdtable.Write != 0 {
+		l.holds.writeNs.Add(ns)
+	}
 	s.traffic.commands += n
 	l.slowRead = ns >= slowReadNs && row.Flags&cmdtable.ReadOnly != 0
 	if ns >= l.Clock.slowThreshold {

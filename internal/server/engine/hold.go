@@ -2,6 +2,7 @@ package engine
 
 import (
 	"sync/atomic"
+	"time"
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/keyspace"
@@ -36,6 +37,17 @@ type replyHolds struct {
 	enabled   bool        // the loop has begun this turn with netpoll holding its output
 	awaitsLog atomic.Bool // ReleaseReplies must wake the loop
 	checkedAt int64       // time of the last call of DurableLog.Progress, from Loop.Clock
+
+	writeNs atomic.Int64 // see Engine.WriteTime
+}
+
+// WriteTime returns the total time that write commands have run while replies were held, which is about the time that
+// replaying them would take. Any goroutine may call it.
+func (e *Engine) WriteTime() (total time.Duration) {
+	for _, l := range e.Loops {
+		total += time.Duration(l.holds.writeNs.Load())
+	}
+	return total
 }
 
 // HoldReplies sets whether replies wait for Hooks.DurableLog. Replies that are held already keep waiting. The gate must

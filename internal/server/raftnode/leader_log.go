@@ -38,6 +38,10 @@ type tenure struct {
 	batchEnded bool              // the last of them takes no more writes; guarded likewise
 	pending    atomic.Bool       // batches is not empty
 
+	// Two buffers take turns as the data of batches. Both fields are guarded by leaderLog.mu.
+	lent  []byte // the data of the batch that the node has taken last
+	spare []byte // empty
+
 	committed atomic.Int64 // the mark up to which writes have committed
 	lease     atomic.Int64 // the end of the lease, on the clock of now
 	ended     atomic.Bool  // the node no longer leads in this term
@@ -49,6 +53,8 @@ const (
 	fullBatchSize = 512 << 10
 	// maxUncommitted is the number of uncommitted bytes above which writers wait, until half of them have committed.
 	maxUncommitted = 32 << 20
+	// maxIdleBuffer is the capacity in bytes of the largest buffer that is kept for reuse.
+	maxIdleBuffer = 4 << 20
 )
 
 // expect creates the tenure for a term, which receives the confirmations from then on.
@@ -67,7 +73,7 @@ func (l *leaderLog) End() int64 { return l.end.Load() }
 func (l *leaderLog) Append(units []byte, offset int64) {
 	var large []byte
 	if len(units) >= fullBatchSize {
-		large = concat(slices.Collect(slices.Chunk(units, fullBatchSize)))
+		large = concat(nil, slices.Collect(slices.Chunk(units, fullBatchSize)))
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,14 +92,17 @@ func (l *leaderLog) Append(units []byte, offset int64) {
 	}
 }
 
-// concat joins slices. Copying a huge slice in one piece could not be preempted, so a garbage collection that begins
-// meanwhile would stop the heartbeats.
-func concat(pieces [][]byte) []byte {
+// concat joins slices, in buffer if they fit. Copying a huge slice in one piece could not be preempted, so a garbage
+// collection that begins meanwhile would stop the heartbeats.
+func concat(buffer []byte, pieces [][]byte) []byte {
 	size := 0
 	for _, p := range pieces {
 		size += len(p)
 	}
-	joined := make([]byte, 0, size)
+	joined := buffer[:0]
+	if cap(joined) < size {
+		joined = make([]byte, 0, size)
+	}
 	for _, p := range pieces {
 		joined = append(joined, p...)
 		if len(p) >= fullBatchSize {
@@ -106,7 +115,8 @@ func concat(pieces [][]byte) []byte {
 // openBatch returns the batch that takes the next write. The caller must hold leaderLog.mu.
 func (t *tenure) openBatch() *raftgroup.Batch {
 	if n := len(t.batches); n == 0 || t.batchEnded || len(t.batches[n-1].Data) >= fullBatchSize {
-		t.batches, t.batchEnded = append(t.batches, raftgroup.Batch{}), false
+		t.batches, t.batchEnded = append(t.batches, raftgroup.Batch{Data: t.spare}), false
+		t.spare = nil
 		t.pending.Store(true)
 	}
 	return &t.batches[len(t.batches)-1]
@@ -135,11 +145,18 @@ func (l *leaderLog) nextBatch(term uint64) (b raftgroup.Batch, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t := l.latest
-	if t == nil || t.term != term || len(t.batches) == 0 {
+	if t == nil || t.term != term {
+		return b, false
+	}
+	if t.lent != nil && cap(t.lent) <= maxIdleBuffer {
+		t.spare = t.lent[:0]
+	}
+	t.lent = nil
+	if len(t.batches) == 0 {
 		return b, false
 	}
 	b, t.batches[0] = t.batches[0], raftgroup.Batch{}
-	t.batches = t.batches[1:]
+	t.batches, t.lent = t.batches[1:], b.Data
 	t.pending.Store(len(t.batches) != 0)
 	b.Clock = l.group.space.Now().UnixMilli()
 	return b, true
@@ -161,7 +178,9 @@ func (l *leaderLog) confirm(c raftgroup.Confirmation) {
 	t.ended.Store(c.Ended)
 	g.engine.ReleaseReplies()
 	g.changes.SetCommitted(c.Offset)
-	if g.engine.Conditions.Any(engine.LogFull) && l.uncommitted() <= maxUncommitted/2 {
+	if c.Paused {
+		g.engine.Conditions.Set(engine.LogFull, true)
+	} else if g.engine.Conditions.Any(engine.LogFull) && l.uncommitted() <= maxUncommitted/2 {
 		g.engine.Conditions.Set(engine.LogFull, false)
 		g.engine.RetryPostponed()
 	}
@@ -190,7 +209,7 @@ func (l *leaderLog) Progress(turnOffset int64) (end, durable int64) {
 		l.addBarrier(t)
 	}
 	end = l.end.Load()
-	if t.pending.Load() {
+	if t.pending.Load() && !l.group.member.Load().tryPropose() {
 		signal(l.wake)
 	}
 	if useLease && !t.hasLease() {

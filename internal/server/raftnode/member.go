@@ -30,6 +30,9 @@ type member struct {
 	writes chan []wal.Update
 	tasks  chan task
 
+	changed     chan struct{} // signaled when the node's state has changed
+	applyBuffer []byte        // used only by runTasks
+
 	filesDeleted error // the last result of directory.checkPresent; used only by writeLog
 
 	mu   sync.Mutex
@@ -44,6 +47,7 @@ type task struct {
 
 func newMember(g *Group, self identity, log *wal.Log) *member {
 	m := &member{group: g, identity: self, wal: log, writes: make(chan []wal.Update, 1), tasks: make(chan task, 1)}
+	m.changed = make(chan struct{}, 1)
 	m.ctx, m.stop = context.WithCancelCause(g.ctx)
 	return m
 }
@@ -52,7 +56,7 @@ func (m *member) start(hasData bool) error {
 	g := m.group
 	node, err := raftgroup.New(raftgroup.Config{
 		ID: m.identity.ID, Addresses: g.seeds, ElectionTimeout: g.timeout,
-		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MaxEntrySize: maxEntrySize,
+		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MinLogSlack: minLogSlack, MaxEntrySize: maxEntrySize,
 		MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
 		MayFound:  m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
 	}, m.wal, m)
@@ -90,6 +94,19 @@ func (m *member) do(f func(n *raftgroup.Node)) bool {
 		return false
 	}
 	f(m.node)
+	return true
+}
+
+// tryPropose passes the leader's new batches to the node, unless that would have to wait for the lock. It reports
+// whether it did.
+func (m *member) tryPropose() bool {
+	if !m.mu.TryLock() {
+		return false
+	}
+	defer m.mu.Unlock()
+	if m.node != nil && m.ctx.Err() == nil {
+		m.node.Propose()
+	}
 	return true
 }
 
@@ -242,10 +259,14 @@ func (m *member) NextBatch(term uint64) (raftgroup.Batch, bool) {
 // Confirm implements raftgroup.Host.
 func (m *member) Confirm(c raftgroup.Confirmation) { m.group.leaderLog.confirm(c) }
 
+// Work implements raftgroup.Host.
+func (m *member) Work() time.Duration { return m.group.engine.WriteTime() }
+
 // Changed implements raftgroup.Host.
 func (m *member) Changed(s raftgroup.State) {
 	m.group.status.Store(new(m.node.Status()))
 	m.group.setState(s)
+	signal(m.changed)
 }
 
 // Damaged implements raftgroup.Host.

@@ -20,6 +20,10 @@ import (
 
 // A snapshot is an ordinary RDB file. Its position, size and checksum are in the write-ahead log.
 
+// minLogSlack is the value of raftgroup.Config.MinLogSlack. It keeps a low raft-snapshot-log-size from slowing down the
+// writers during every snapshot.
+const minLogSlack = 128 << 20
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // summer computes the size and the checksum of what is written to it.
@@ -97,7 +101,7 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	}
 	w.ReadClock()
 	g.leaderLog.endBatch()
-	options := rdb.WriteOptions{Version: rdb.Version, Compress: g.cfg.Rdbcompression}
+	options := rdb.WriteOptions{Version: rdb.Version} // compression would take most of the snapshot's CPU time
 	b := p.BeginRDB(w, options, g.shared.SnapshotFields()...)
 	write = func(ctx context.Context) (raftgroup.SnapshotFile, error) { return g.writeSnapshot(ctx, b) }
 	return g.changes.Stream.State().Offset, write, nil

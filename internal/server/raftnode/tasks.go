@@ -40,10 +40,13 @@ func (m *member) runTask(t task) {
 	case raftgroup.TaskLoad:
 		done(0, g.load(m.ctx, t.Task))
 	case raftgroup.TaskApply:
-		data := concat(t.Data)
+		data := concat(m.applyBuffer, t.Data)
+		if cap(data) <= maxIdleBuffer {
+			m.applyBuffer = data
+		}
 		err := g.feeder.apply(m.ctx, data, t.SkipFailures)
 		if err == nil && len(data) < smallApplySize && !t.SkipFailures {
-			time.Sleep(applyInterval)
+			m.pauseApplying()
 		}
 		done(g.changes.Offsets().Stream, err)
 	case raftgroup.TaskPreserve:
@@ -104,8 +107,20 @@ func (g *Group) killStalledScripts() {
 // which leaves the CPU to the acknowledgments that clients do wait for.
 const (
 	smallApplySize = 128 << 10
-	applyInterval  = 2 * time.Millisecond
+	applyInterval  = 20 * time.Millisecond
 )
+
+// pauseApplying waits for applyInterval, but not for longer than a tick, or when the node may be about to lead.
+func (m *member) pauseApplying() {
+	g := m.group
+	if g.state.Load().Role != raftgroup.Follower {
+		return
+	}
+	select {
+	case <-m.changed:
+	case <-time.After(min(applyInterval, g.timeout/raftgroup.TicksPerElection)):
+	}
+}
 
 // probe returns when the event loops respond and no slow script keeps them from serving clients. It does not wait for a
 // script once the node has stopped leading, because TaskFollow then has to kill it.
@@ -209,6 +224,7 @@ func (g *Group) endTenure() {
 	defer g.leaderLog.mu.Unlock()
 	if t := g.leaderLog.latest; t.ended.Load() {
 		t.batches = nil // release the memory
+		t.lent, t.spare = nil, nil
 	}
 	g.engine.ReleaseReplies()
 }
