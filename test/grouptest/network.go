@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"vermilion/internal/net/relay"
 )
@@ -15,6 +17,8 @@ type network struct {
 	mu      sync.Mutex
 	blocked map[link]chan struct{} // each channel is closed when the network heals
 	created int                    // number of relays so far
+
+	delay atomic.Int64 // see Throttle
 }
 
 // A link is one direction between two nodes, which are given by their source addresses.
@@ -45,6 +49,9 @@ func (g *Group) Isolate(n *Node) {
 		g.Block(other, n)
 	}
 }
+
+// Throttle limits the bandwidth of each bus connection to 32 KiB per delay. It requires Options.Relayed.
+func (g *Group) Throttle(delay time.Duration) { g.network.delay.Store(int64(delay)) }
 
 // Heal ends all partitions, and delivers the delayed messages.
 func (g *Group) Heal() {
@@ -89,6 +96,7 @@ func (n *Node) openRelay() (err error) {
 	hold := func(from netip.Addr, toServer bool) {
 		if toServer { // only the side that has dialed sends Raft messages
 			nw.awaitOpen(link{from.String(), n.source})
+			time.Sleep(time.Duration(nw.delay.Load()))
 		}
 	}
 	dial := func(from netip.Addr) (net.Conn, error) {

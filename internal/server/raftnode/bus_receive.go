@@ -100,7 +100,7 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 			b.group.log.Warningf("Invalid Raft message from %s: %v", conn.RemoteAddr(), err)
 			return err
 		}
-		if m.Hello != nil && now()-lastSign > b.timeout/8 {
+		if now()-lastSign > b.timeout/8 {
 			lastSign = now()
 			if _, err := w.Write([]byte{0}); err != nil {
 				return err

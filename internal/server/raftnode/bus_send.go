@@ -33,7 +33,7 @@ type bus struct {
 	accepted  atomic.Pointer[[sha256.Size]byte] // a digest of the last valid credentials; see authenticate
 
 	mu      sync.Mutex // leaf lock
-	senders map[string]*sender
+	senders map[route]*sender
 }
 
 // busSettings is a copy of the parameters for the bus, which must work while a command holds the gate.
@@ -42,15 +42,17 @@ type busSettings struct {
 	encrypted      bool
 }
 
-// sender maintains the connection to one address.
+// sender maintains the connection of one route.
 type sender struct {
-	address string
+	route
 	queue   chan raftgroup.Message
 	problem atomic.Pointer[error] // why there is no connection; nil if there is one
+
+	connected atomic.Bool
 }
 
 func newBus(g *Group) *bus {
-	b := &bus{group: g, timeout: max(5*g.timeout, 5*time.Second), senders: map[string]*sender{}}
+	b := &bus{group: g, timeout: max(5*g.timeout, 5*time.Second), senders: map[route]*sender{}}
 	copySettings := func() error {
 		cfg := g.cfg
 		b.settings.Store(&busSettings{
@@ -64,14 +66,13 @@ func newBus(g *Group) *bus {
 	return b
 }
 
-// send queues a message. If the queue is full, the message is dropped, and Raft sends it again.
-func (b *bus) send(address string, m raftgroup.Message) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := b.senders[address]
+// enqueue queues a message. If the queue is full, the message is dropped, and Raft sends it again. The caller must hold
+// mu.
+func (b *bus) enqueue(r route, m raftgroup.Message) {
+	s := b.senders[r]
 	if s == nil {
-		s = &sender{address: address, queue: make(chan raftgroup.Message, 1024)}
-		b.senders[address] = s
+		s = &sender{route: r, queue: make(chan raftgroup.Message, 1024)}
+		b.senders[r] = s
 		b.group.spawn(func() { b.runSender(s) })
 	}
 	select {
@@ -86,7 +87,7 @@ func (b *bus) runSender(s *sender) {
 	defer func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		delete(b.senders, s.address)
+		delete(b.senders, s.route)
 	}()
 	for {
 		var first raftgroup.Message
@@ -100,7 +101,9 @@ func (b *bus) runSender(s *sender) {
 		w, err := b.dial(g.ctx, s.address, handshake{})
 		b.noteProblem(s, err)
 		if err == nil {
+			s.connected.Store(true)
 			b.stream(s, w, first)
+			s.connected.Store(false)
 			continue
 		}
 		time.Sleep(g.timeout / raftgroup.TicksPerElection)
@@ -132,12 +135,7 @@ func (b *bus) noteProblem(s *sender, err error) {
 func (b *bus) problemWith(address string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if s := b.senders[address]; s != nil {
-		if err := s.problem.Load(); err != nil {
-			return *err
-		}
-	}
-	return nil
+	return cmp.Or(b.problemOn(route{address: address}), b.problemOn(route{address: address, entries: true}))
 }
 
 // dial connects to a node and authenticates. h holds the purpose of the connection, and dial adds the other fields.
