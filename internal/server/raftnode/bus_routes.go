@@ -1,8 +1,11 @@
 package raftnode
 
 import (
+	"time"
+
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/raftgroup"
 )
 
@@ -23,7 +26,7 @@ func (b *bus) send(address string, m raftgroup.Message) {
 	isUp := b.isConnected(control) || b.isConnected(entries)
 	if m.Raft.GetType() == pb.MsgApp {
 		if isUp {
-			b.enqueue(entries, m)
+			b.sendEntries(entries, m)
 		}
 		return
 	}
@@ -31,6 +34,37 @@ func (b *bus) send(address string, m raftgroup.Message) {
 	if m.Hello != nil && isUp {
 		b.enqueue(entries, keepAlive(m))
 	}
+}
+
+// After each commit, Raft sends the followers the new commit index in a message without entries, and they answer. On a
+// busy leader, the next entry brings the same news a moment later, so waiting for it halves the number of messages.
+const commitNoticeDelay = 5 * time.Millisecond
+
+// sendEntries queues a MsgApp, or holds it back if it is only a commit notice. All notices share one timer, because
+// starting a timer wakes a thread. The caller must hold mu.
+func (b *bus) sendEntries(r route, m raftgroup.Message) {
+	if len(m.Raft.GetEntries()) != 0 {
+		delete(b.notices, r)
+		b.enqueue(r, m)
+		return
+	}
+	if b.notices == nil {
+		b.notices = map[route]raftgroup.Message{}
+		time.AfterFunc(commitNoticeDelay, crash.Guarded(b.flushNotices))
+	}
+	b.notices[r] = m
+}
+
+// flushNotices queues the commit notices that no entry has replaced.
+func (b *bus) flushNotices() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for r, notice := range b.notices {
+		if b.isConnected(r) { // a new sender must not start while the group stops
+			b.enqueue(r, notice)
+		}
+	}
+	b.notices = nil
 }
 
 // keepAlive returns a message that keeps the route for entries open, so that a new leader need not connect first. It is

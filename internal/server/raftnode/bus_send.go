@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/raftgroup"
@@ -34,6 +32,7 @@ type bus struct {
 
 	mu      sync.Mutex // leaf lock
 	senders map[route]*sender
+	notices map[route]raftgroup.Message // see sendEntries; nil unless flushNotices is due
 }
 
 // busSettings is a copy of the parameters for the bus, which must work while a command holds the gate.
@@ -189,13 +188,8 @@ func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
 	}()
 	const maxWrite = 256 << 10
 	var out []byte
-	delay := time.NewTimer(time.Hour)
-	defer delay.Stop()
 	for {
 		var err error
-		if len(out) == 0 && carriesOnlyCommit(m) {
-			m, out = s.awaitSuccessor(m, out, delay)
-		}
 		if out, err = appendMessage(out, m); err != nil {
 			return
 		}
@@ -209,35 +203,6 @@ func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
 		case <-lost:
 			return
 		case m = <-s.queue:
-		}
-	}
-}
-
-// After each commit, Raft sends the followers the new commit index, and they answer. On a busy leader, the next entry
-// brings the same news a moment later, so waiting for it halves the number of messages.
-const commitNoticeDelay = 2 * time.Millisecond
-
-func carriesOnlyCommit(m raftgroup.Message) bool {
-	return m.Raft.GetType() == pb.MsgApp && len(m.Raft.GetEntries()) == 0
-}
-
-// awaitSuccessor waits briefly for a message that makes a commit notice redundant, and returns the next message to
-// send. If another kind of message arrives, it appends the notice to out.
-func (s *sender) awaitSuccessor(notice raftgroup.Message, out []byte, delay *time.Timer) (raftgroup.Message, []byte) {
-	delay.Reset(commitNoticeDelay)
-	for {
-		select {
-		case <-delay.C:
-			return notice, out
-		case next := <-s.queue:
-			if carriesOnlyCommit(next) {
-				notice = next
-				continue
-			}
-			if next.Raft.GetType() != pb.MsgApp {
-				out, _ = appendMessage(out, notice) // cannot fail for a message without entries
-			}
-			return next, out
 		}
 	}
 }
