@@ -39,3 +39,26 @@ func TestSlowDownloadDoesNotStopCompaction(t *testing.T) {
 	c.Want("raft snapshot", "OK")
 	c.Await("a Raft snapshot", func() bool { return written() > before })
 }
+
+// Slow writes lead to a snapshot long before their size would, on the leader and on the followers.
+func TestSnapshotsFollowWork(t *testing.T) {
+	g := group(servertest.StartGroup(t, func(_ int, srv *server.Server) { srv.Cfg.RaftSnapshotLogSize = 2 << 20 }))
+	g.awaitReady()
+	snapshotIndex := func(node *servertest.Server) string {
+		_, rest, _ := strings.Cut(try(node, "info raft"), "raft_snapshot_index:")
+		return strings.Fields(rest)[0]
+	}
+	var founded []string
+	for _, node := range g {
+		founded = append(founded, snapshotIndex(node))
+	}
+	writes := 0
+	for i, node := range g {
+		for ; snapshotIndex(node) == founded[i]; writes++ {
+			if writes == 3000 { // far less than a megabyte of log
+				t.Fatalf("%s has taken no snapshot", address(node))
+			}
+			try(g.leader(), "setbit source 8000000 1", "bitop not result source")
+		}
+	}
+}
