@@ -41,6 +41,7 @@
 //   - vectors/, search/: vector sets and FT.SEARCH; Redis 7.0 has neither, so use -against or -server to compare
 //   - relative/: commands that Redis has only with modules, compared with our own SET
 //   - save/: the cost of writing and loading RDB and AOF files
-//   - durable/: the cost of a Raft group, compared with Redis 8.8 if test/install-servers has installed it
+//   - durable/: the cost of a Raft group, compared with Redis 8.8 if test/install-servers has installed it, and
+//     with etcd if that is in PATH
 //   - loss/: acknowledged writes that a crash or a partition loses, with one server, Sentinel, Cluster and a Raft group
 package main

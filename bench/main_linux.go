@@ -136,7 +136,7 @@ func run(s settings) error {
 		measureCommands, measureFloor, measureDialogs, measureApps, measureQuiet, measureLoops, measureSync,
 		measureCorners, measureTimes, measureValues, measureMemory, measureLatency, measurePauses, measureLarge,
 		measureRelative, measureSeries, measureVectors, measureSearch, measureBackgroundFiles, measureFileSpeed,
-		measureDurable, measureLoss, measureResident,
+		measureDurable, measureEtcd, measureLoss, measureResident,
 	} {
 		if err := measure(&report, s, pair); err != nil {
 			return err
