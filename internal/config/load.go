@@ -225,6 +225,9 @@ func (l *loader) check() error {
 		return &FileError{Reason: "replicaof directive not allowed in cluster mode"}
 	}
 	if l.depth == 0 { // an included file may have only some of the raft parameters
+		if c.RaftGroup != "" && c.Port == 0 && c.TlsPort != 0 { // all ports of such a node use TLS
+			c.TlsReplication = true
+		}
 		if err := c.checkRaft(); err != nil {
 			return &FileError{Reason: err.Error()}
 		}

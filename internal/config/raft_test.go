@@ -60,7 +60,7 @@ func TestRaftStartupErrors(t *testing.T) {
 		raftLines + "raft-proxy-port 16379":          "used twice",
 		raftLines + "raft-sentinel-port 6379":        "used twice",
 		raftLines + "raft-port 6379":                 "must differ",
-		raftLines + "port 0\ntls-port 1":             "requires a TCP port",
+		raftLines + "port 0":                         "requires a TCP port",
 		raftLines + "cluster-enabled yes":            "cluster mode",
 		raftLines + "replicaof a 1":                  "replicaof is not allowed",
 		raftLines + "slave-read-only no":             "'replica-read-only no' is not allowed",

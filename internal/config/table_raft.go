@@ -130,7 +130,7 @@ func (c *Config) checkRaft() error {
 func (c *Config) checkRaftPorts() error {
 	switch bus := c.RaftBusPort(); {
 	case c.PeerPort() == 0:
-		return reason("raft-group requires a TCP port: set port, or tls-port together with tls-replication")
+		return reason("raft-group requires a TCP port: set port or tls-port")
 	case bus > maxPort:
 		return fmt.Errorf("the Raft bus port would be %d (the client port + %d): set raft-port or use a lower port",
 			bus, raftBusOffset)

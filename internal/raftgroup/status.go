@@ -82,6 +82,8 @@ type Status struct {
 
 	CommitIndex, AppliedIndex, LastIndex, SnapshotIndex uint64
 
+	MembershipIndex uint64 // the index at which Members and Format are valid
+
 	Offset        int64 // the replication offset at AppliedIndex
 	Clock         int64 // the leader's time at AppliedIndex, in Unix ms; 0 if there has been no write
 	LeaderChanges int64 // since the node started
@@ -113,6 +115,7 @@ func (n *Node) Status() Status {
 		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
 		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
 	}
+	s.MembershipIndex = n.decided
 	for _, member := range n.membership.Members {
 		s.Members = append(s.Members, n.memberStatus(member))
 	}

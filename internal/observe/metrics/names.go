@@ -44,6 +44,7 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 const raftCounters = `
 raft_dataset_defects raft_dataset_defects_total
 raft_dataset_repairs raft_dataset_repairs_total
+raft_failed_logins raft_failed_logins_total
 raft_leader_changes raft_leader_changes_total
 raft_verify_mismatches raft_verify_mismatches_total
 `

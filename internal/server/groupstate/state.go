@@ -21,7 +21,7 @@ type Node interface {
 	IsBehind() bool
 	// RefuseChange returns the error for a change on a node that does not lead.
 	RefuseChange(s *engine.Session) string
-	// SetSecret passes on a random string that only the members of the group know.
+	// SetSecret passes on a random string that identifies the state. Older versions log in to the bus with it.
 	SetSecret(secret string)
 	// AccessChanged signals that State.Access has a new result.
 	AccessChanged()

@@ -38,6 +38,15 @@ func (e *tlsState) Accept(ctx context.Context, nc net.Conn, auth tls.ClientAuthT
 	return e.handshake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn { return tls.Server(nc, p.Accepting(auth)) })
 }
 
+// Connect performs the client side of a TLS handshake, and verifies the server's certificate. On error it closes nc.
+func (e *tlsState) Connect(ctx context.Context, nc net.Conn) (*tls.Conn, error) {
+	c, err := e.handshake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn { return tls.Client(nc, p.Connecting()) })
+	if err != nil {
+		return nil, err
+	}
+	return c.(*tls.Conn), nil
+}
+
 func (e *tlsState) handshake(
 	ctx context.Context, nc net.Conn, newConn func(*tlsconf.Endpoint) *tls.Conn,
 ) (net.Conn, error) {

@@ -1,25 +1,15 @@
 package raftnode
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
-	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
-	"vermilion/internal/acl"
 	"vermilion/internal/base/crash"
-	"vermilion/internal/cmdtable"
-	"vermilion/internal/keyspace"
-	"vermilion/internal/net/netpoll"
 	"vermilion/internal/raftgroup"
 )
 
@@ -38,6 +28,8 @@ func (b *bus) close() {
 
 // accept starts to accept connections.
 func (b *bus) accept() {
+	b.group.spawn(b.watchPasswords)
+	b.group.spawn(b.watchLinks)
 	for _, ln := range b.listeners {
 		b.group.spawn(func() { b.acceptOn(ln) })
 	}
@@ -80,11 +72,13 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 	if h.Client != nil {
 		return b.adoptRelay(&h, w)
 	}
+	b.links.add(w.link)
+	defer b.links.remove(w.link)
 	if h.Verify != nil {
 		return b.group.verifier.reply(w, *h.Verify)
 	}
 	if h.Edits {
-		err := b.group.shared.receiveEdits(&h, w)
+		err := b.group.shared.receiveEdits(w)
 		return errors.Join(err, w.writeVerdict(err))
 	}
 	if h.Snapshot != nil {
@@ -107,97 +101,6 @@ func (b *bus) serve(conn net.Conn, endHandshake func()) error {
 			}
 		}
 	}
-}
-
-// greet performs the receiving side of the handshake.
-func (b *bus) greet(conn net.Conn) (w *wire, h handshake, err error) {
-	g := b.group
-	remote, _ := netip.ParseAddrPort(conn.RemoteAddr().String()) // always valid for TCP
-	if b.settings.Load().encrypted {
-		ctx, cancel := context.WithTimeout(g.ctx, b.timeout)
-		defer cancel()
-		conn, err = g.engine.Ports.Accept(ctx, netpoll.TLSTransport(conn), tls.RequireAndVerifyClientCert)
-		if err != nil {
-			return nil, h, err
-		}
-	}
-	w = newWire(conn, b.timeout)
-	magic := make([]byte, len(busMagic))
-	if _, err := io.ReadFull(w.in, magic); err != nil || string(magic) != busMagic {
-		return nil, h, errors.New("not the protocol of the Raft bus")
-	}
-	if err := w.readJSON(&h); err != nil {
-		return nil, h, err
-	}
-	err = b.admit(&h, remote.Addr())
-	if err == nil && h.Client != nil {
-		err = b.admitRelay(&h, w)
-	}
-	return w, h, errors.Join(err, w.writeVerdict(err))
-}
-
-// admit returns the reason to refuse a handshake, or nil.
-func (b *bus) admit(h *handshake, remote netip.Addr) error {
-	g := b.group
-	isMember := g.shared.isMember(h)
-	if !isMember && !b.settings.Load().encrypted && g.engine.Ports.Protects(remote) {
-		return errors.New("the node runs in protected mode; set the same requirepass on all nodes")
-	}
-	if !isMember && !b.authenticate(h) {
-		return errors.New("wrong password, or a user who may not run PSYNC; check masteruser and masterauth")
-	}
-	switch {
-	case h.Group != g.cfg.RaftGroup:
-		return fmt.Errorf("its raft-group is '%s', not '%s'", g.cfg.RaftGroup, printable(h.Group))
-	case h.Databases != g.space.Databases():
-		return fmt.Errorf("its parameter databases is %d, not %d", g.space.Databases(), h.Databases)
-	}
-	return nil
-}
-
-var psyncRow = cmdtable.Lookup([]byte("psync"))
-
-// authenticate reports whether a handshake has the credentials that a replica would need.
-//
-// Reading the users takes the gate. While a slow command holds it, the credentials that were last found valid are
-// accepted, so that a follower can still reconnect.
-func (b *bus) authenticate(h *handshake) bool {
-	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q", h.User, h.Password))
-	known := b.accepted.Load()
-	wasValid := known != nil && *known == digest
-	result := make(chan bool, 1)
-	go crash.Guarded(func() {
-		ok := b.mayRun(h, psyncRow, "psync ? -1")
-		if ok {
-			b.accepted.Store(&digest)
-		} else if wasValid {
-			b.accepted.CompareAndSwap(known, nil)
-		}
-		result <- ok
-	})()
-	if !wasValid {
-		return <-result
-	}
-	select {
-	case ok := <-result:
-		return ok
-	case <-time.After(max(b.group.timeout/2, 500*time.Millisecond)):
-		return true
-	}
-}
-
-// mayRun reports whether a handshake has the credentials of a user with permission to run a command.
-func (b *bus) mayRun(h *handshake, row *cmdtable.Row, commandLine string) (ok bool) {
-	g := b.group
-	_ = g.engine.WithGate(func(*keyspace.Worker) { // if the server has stopped, ok stays false
-		user := g.engine.Users.Get(cmp.Or(h.User, "default"))
-		if user == nil || !user.Enabled() || !(user.Accepts([]byte(h.Password)) || g.shared.isMember(h)) {
-			return
-		}
-		verdict, _ := user.Check(row, bytes.Fields([]byte(commandLine)), 0)
-		ok = verdict == acl.Allowed
-	})
-	return ok
 }
 
 // receiveSnapshot stores the snapshot that follows a handshake, and passes it to the node.

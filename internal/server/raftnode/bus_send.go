@@ -2,10 +2,7 @@ package raftnode
 
 import (
 	"cmp"
-	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -15,13 +12,11 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"vermilion/internal/base/crash"
-	"vermilion/internal/config"
 	"vermilion/internal/raftgroup"
-	"vermilion/internal/server/listen"
 )
 
 // bus carries the messages between the nodes. Each node dials each other node, so every message arrives on a connection
-// on which its sender has authenticated.
+// that its sender has opened.
 type bus struct {
 	group *Group
 	// timeout is the time after which a silent connection counts as lost. It is long, because Raft has its own timers.
@@ -30,7 +25,11 @@ type bus struct {
 
 	listeners []net.Listener
 	strangers strangers
-	accepted  atomic.Pointer[[sha256.Size]byte] // a digest of the last valid credentials; see authenticate
+
+	credentials
+	failedLogins failedLogins
+	links        links
+	resolver     resolver
 
 	mu      sync.Mutex // leaf lock
 	senders map[string]*sender
@@ -51,6 +50,9 @@ type sender struct {
 
 func newBus(g *Group) *bus {
 	b := &bus{group: g, timeout: max(5*g.timeout, 5*time.Second), senders: map[string]*sender{}}
+	b.resolver.ctx, b.resolver.lookup = g.ctx, net.DefaultResolver.LookupNetIP
+	b.refresh = make(chan chan struct{})
+	b.passwords.Store(new([]password))
 	copySettings := func() error {
 		cfg := g.cfg
 		b.settings.Store(&busSettings{
@@ -140,43 +142,6 @@ func (b *bus) problemWith(address string) error {
 	return nil
 }
 
-// dial connects to a node and authenticates. h holds the purpose of the connection, and dial adds the other fields.
-func (b *bus) dial(ctx context.Context, address string, h handshake) (*wire, error) {
-	g, settings := b.group, b.settings.Load()
-	a, err := config.ParseRaftAddress(address)
-	if err != nil {
-		return nil, err
-	}
-	if h.Client != nil && h.Client.TLS && !settings.encrypted { // the client must not travel in plaintext
-		return nil, errors.New("tls-replication has been turned off since the client connected")
-	}
-	target := listen.Target{Address: a.Bus(), TLS: settings.encrypted, Timeout: max(g.timeout, time.Second)}
-	link, err := g.engine.Ports.DialLink(ctx, target)
-	if err != nil {
-		return nil, err
-	}
-	w := newWire(link.Conn, b.timeout)
-	w.close = link.Close
-	h.Group = g.cfg.RaftGroup
-	h.Databases = g.space.Databases()
-	h.User = settings.user
-	h.Password = settings.password
-	h.To, h.Proof = address, g.shared.proof(address)
-	err = w.writeJSON(busMagic, h)
-	if err == nil {
-		err = w.readVerdict()
-	}
-	if _, refused := errors.AsType[refusal](err); err != nil && !refused {
-		err = fmt.Errorf("no answer to the handshake on %s; check the port, tls-replication and the certificates",
-			a.Bus())
-	}
-	if err != nil {
-		w.close()
-		return nil, err
-	}
-	return w, nil
-}
-
 // stream writes messages to a connection until it fails or falls idle, and then closes it.
 func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
 	lost := make(chan struct{})
@@ -257,7 +222,7 @@ func (m *member) sendSnapshot(address string, message raftgroup.Message, file ra
 }
 
 func (m *member) transferSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
-	w, err := m.group.bus.dial(m.ctx, address, handshake{Snapshot: &file})
+	w, err := m.group.bus.dial(m.ctx, address, handshake{Snapshot: &file, node: message.Raft.GetTo()})
 	if err != nil {
 		return err
 	}

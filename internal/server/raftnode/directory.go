@@ -1,7 +1,9 @@
 package raftnode
 
 import (
+	"bytes"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -24,6 +26,7 @@ import (
 // directory is raft-dir, which holds all that a node has to remember:
 //
 //	node.json          the node's identity
+//	keys               its private key, and the public keys of the other nodes
 //	settings           fingerprints of the node's files, and the group's secret and last known users
 //	wal/*.wal          the write-ahead log
 //	snapshot-*.rdb     the snapshot that the log refers to, and any that is being written or received
@@ -220,6 +223,33 @@ func (d directory) writeFile(name string, fill func(io.Writer) error) error {
 		return err
 	}
 	return d.fs.SyncDir(d.path)
+}
+
+// writeChecked is like writeFile, but puts a checksum before the content.
+func (d directory) writeChecked(name string, content []byte) error {
+	sum := sha256.Sum256(content)
+	return d.writeFile(name, func(w io.Writer) error {
+		_, err := w.Write(append(sum[:], content...))
+		return err
+	})
+}
+
+// readChecked returns the content that writeChecked has stored.
+func (d directory) readChecked(name string) ([]byte, error) {
+	f, err := d.fs.OpenFile(d.join(name), os.O_RDONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	stored, err := io.ReadAll(f)
+	if err != nil {
+		return nil, err
+	}
+	content := stored[min(sha256.Size, len(stored)):]
+	if sum := sha256.Sum256(content); !bytes.HasPrefix(stored, sum[:]) {
+		return nil, errors.New("wrong checksum")
+	}
+	return content, nil
 }
 
 // syncingWriter syncs a file at intervals. One long fsync at the end would also delay those of the log.

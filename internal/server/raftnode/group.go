@@ -197,6 +197,7 @@ func (g *Group) Start(hasData bool) error {
 	if err := g.logOriginalNames(); err != nil {
 		return err
 	}
+	g.bus.loadCredentials()
 	g.shared.start()
 	m := g.member.Load()
 	if err := m.start(hasData); err != nil {

@@ -206,7 +206,15 @@ func (m *member) Logf(level logfile.Level, format string, args ...any) {
 }
 
 // Send implements raftgroup.Host.
-func (m *member) Send(address string, message raftgroup.Message) { m.group.bus.send(address, message) }
+func (m *member) Send(address string, message raftgroup.Message) {
+	b := m.group.bus
+	if message.Hello != nil {
+		b.limitFormat(message.Hello)
+	} else if b.isMisdirected(address, message.Raft.GetTo()) {
+		return
+	}
+	b.send(address, message)
+}
 
 // SendSnapshot implements raftgroup.Host.
 func (m *member) SendSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) {

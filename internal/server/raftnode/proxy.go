@@ -7,7 +7,6 @@ import (
 	"net"
 	"time"
 
-	"vermilion/internal/cmdtable"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/leaderproxy"
@@ -40,7 +39,7 @@ func (b *bus) Encrypted() bool { return b.settings.Load().encrypted }
 
 // DialRelay implements leaderproxy.Bus.
 func (b *bus) DialRelay(ctx context.Context, address string, from leaderproxy.Origin) (net.Conn, []byte, error) {
-	w, err := b.dial(ctx, address, handshake{Client: &from})
+	w, err := b.dial(ctx, address, handshake{Client: &from, node: b.group.leaderAt(address)})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -49,7 +48,16 @@ func (b *bus) DialRelay(ctx context.Context, address string, from leaderproxy.Or
 	return w.Conn, bytes.Clone(early), nil
 }
 
-var setUserRow = cmdtable.Lookup([]byte("acl")).LookupSub([]byte("setuser"))
+// leaderAt returns the ID of the leader if it is at an address, and otherwise 0.
+func (g *Group) leaderAt(address string) uint64 {
+	s := g.status.Load()
+	for _, m := range s.Members {
+		if m.Leader && s.Leader == address {
+			return m.ID
+		}
+	}
+	return 0
+}
 
 // admitRelay returns the reason to refuse an authenticated handshake that names a client, or nil.
 func (b *bus) admitRelay(h *handshake, w *wire) error {
@@ -57,7 +65,7 @@ func (b *bus) admitRelay(h *handshake, w *wire) error {
 	case w.in.Buffered() != 0:
 		return errors.New("input has arrived before the verdict")
 	// A node that names the user of a certificate can act as any user, so it must have that power already.
-	case len(h.Client.Names) != 0 && !b.mayRun(h, setUserRow, "acl setuser default"):
+	case len(h.Client.Names) != 0 && !b.isPrivileged(w.link):
 		return errors.New("masteruser must be allowed to run ACL SETUSER to relay clients with tls-auth-clients-user")
 	}
 	return b.group.proxy.Check(*h.Client)

@@ -1,16 +1,10 @@
 package raftnode
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
-	"io"
 	"io/fs"
 	"maps"
-	"os"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -34,7 +28,7 @@ type sharedState struct {
 
 	files   groupstate.Items       // the users and settings with which this process has started
 	last    *storedSettings        // what the previous process has stored, or nil
-	secret  atomic.Pointer[string] // see proof; empty if the node has never had the group's state
+	secret  atomic.Pointer[string] // see legacyProof; empty if the node has never had the group's state
 	changed chan struct{}          // signals maintain
 
 	accessChanged atomic.Bool // see committedAccess
@@ -116,24 +110,6 @@ func (s *sharedState) RefuseChange(session *engine.Session) string {
 func (s *sharedState) SetSecret(secret string) {
 	s.secret.Store(&secret)
 	signal(s.changed)
-}
-
-// proof returns the string with which this node shows the node at an address that it belongs to the group, or "". The
-// members thus stay in touch whatever happens to the passwords.
-func (s *sharedState) proof(address string) string {
-	secret := *s.secret.Load()
-	if secret == "" {
-		return ""
-	}
-	mac := hmac.New(sha256.New, []byte(secret))
-	mac.Write([]byte(address))
-	return hex.EncodeToString(mac.Sum(nil))
-}
-
-// isMember reports whether a handshake has a valid proof. One that was sent to an outsider is of no use.
-func (s *sharedState) isMember(h *handshake) bool {
-	return h.Proof != "" && slices.Contains(s.group.status.Load().Addresses, h.To) &&
-		hmac.Equal([]byte(h.Proof), []byte(s.proof(h.To)))
 }
 
 // AccessChanged implements groupstate.Node.
@@ -224,7 +200,7 @@ func (s *sharedState) maintain(current storedSettings, edits groupstate.Items) {
 		s.savedMu.Unlock()
 		if items := current.items(); !maps.Equal(written, items) {
 			written = items
-			if err := g.dir.writeSettings(items); err != nil {
+			if err := g.dir.writeChecked(settingsFile, []byte(items.Encode())); err != nil {
 				g.log.Warningf("Can't write %s: %v", g.dir.join(settingsFile), err)
 			}
 		}
@@ -289,7 +265,7 @@ func (s *sharedState) adopt(edits groupstate.Items) error {
 }
 
 func (s *sharedState) sendEdits(leader string, edits groupstate.Items) error {
-	w, err := s.group.bus.dial(s.group.ctx, leader, handshake{Edits: true})
+	w, err := s.group.bus.dial(s.group.ctx, leader, handshake{Edits: true, node: s.group.leaderAt(leader)})
 	if err != nil {
 		return err
 	}
@@ -305,8 +281,8 @@ func (s *sharedState) sendEdits(leader string, edits groupstate.Items) error {
 const maxEditsFrame = 64 << 20
 
 // receiveEdits is the leader's side of sendEdits.
-func (s *sharedState) receiveEdits(h *handshake, w *wire) error {
-	if !s.isMember(h) {
+func (s *sharedState) receiveEdits(w *wire) error {
+	if !s.group.bus.isPrivileged(w.link) {
 		return errors.New("only a member can change the users and settings")
 	}
 	frame, err := w.readFrame(maxEditsFrame)
@@ -320,29 +296,10 @@ func (s *sharedState) receiveEdits(h *handshake, w *wire) error {
 	return s.adopt(edits)
 }
 
-func (d directory) readSettings() (s storedSettings, err error) {
-	f, err := d.fs.OpenFile(d.join(settingsFile), os.O_RDONLY, 0)
+func (d directory) readSettings() (storedSettings, error) {
+	text, err := d.readChecked(settingsFile) // a damaged fingerprint would make a stale value look like an edit
 	if err != nil {
-		return s, err
-	}
-	defer f.Close()
-	content, err := io.ReadAll(f)
-	if err != nil {
-		return s, err
-	}
-	// A damaged fingerprint would make a stale value look like an edit.
-	text := content[min(sha256.Size, len(content)):]
-	if sum := sha256.Sum256(text); !slices.Equal(sum[:], content[:len(content)-len(text)]) {
-		return s, errors.New("wrong checksum")
+		return storedSettings{}, err
 	}
 	return parseSettings(string(text))
-}
-
-func (d directory) writeSettings(items groupstate.Items) error {
-	text := []byte(items.Encode())
-	sum := sha256.Sum256(text)
-	return d.writeFile(settingsFile, func(w io.Writer) error {
-		_, err := w.Write(append(sum[:], text...))
-		return err
-	})
 }

@@ -22,7 +22,7 @@ func (g *Group) problem() string {
 	}
 	s := g.status.Load()
 	if s.Problem == "" {
-		return ""
+		return g.bus.credentialsProblem()
 	}
 	for _, address := range s.Addresses {
 		err := g.bus.problemWith(address)
@@ -133,6 +133,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_snapshot_index", int64(s.SnapshotIndex))
 	i.Num("raft_max_follower_lag", maxLag)
 	i.Num("raft_uncommitted_bytes", g.leaderLog.uncommitted())
+	i.Num("raft_failed_logins", g.bus.failedLogins.total())
 	i.Num("raft_dataset_broken", infotext.Flag(s.Defect != ""))
 	i.Num("raft_dataset_defects", s.Defects)
 	i.Num("raft_dataset_repairs", s.Repairs)

@@ -169,7 +169,7 @@ func (p *pass) askAll() []nodeVerdict {
 			n.verdict, n.detail = verdictLeader, fmt.Sprintf("%d keys", p.keys)
 			continue
 		}
-		asking.Go(crash.Guarded(func() { n.verdict, n.detail = p.ask(m.Address, q) }))
+		asking.Go(crash.Guarded(func() { n.verdict, n.detail = p.ask(m.Member, q) }))
 	}
 	asking.Wait()
 	return verdicts
@@ -210,14 +210,14 @@ type answer struct {
 	Detail  string `json:"detail"`
 }
 
-// ask waits for the finding of the node at an address.
-func (v *verifier) ask(address string, q question) (verdict, detail string) {
+// ask waits for the finding of a member.
+func (v *verifier) ask(m raftgroup.Member, q question) (verdict, detail string) {
 	g := v.group
 	var a answer
 	var err error
 	g.await(g.operationTimeout(), func() bool {
 		var w *wire
-		if w, err = g.bus.dial(g.ctx, address, handshake{Verify: &q}); err != nil {
+		if w, err = g.bus.dial(g.ctx, m.Address, handshake{Verify: &q, node: m.ID}); err != nil {
 			return true
 		}
 		defer w.close()
@@ -240,7 +240,7 @@ func (v *verifier) reply(w *wire, q question) error {
 		a = v.answer(q)
 		return a.Verdict != ""
 	})
-	return w.writeJSON("", a)
+	return w.writeJSON(a)
 }
 
 func (v *verifier) answer(q question) answer {

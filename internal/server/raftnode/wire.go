@@ -22,7 +22,9 @@ import (
 
 // The bus protocol
 //
-// A connection begins with busMagic, and then consists of frames: a length of four bytes and a payload. The dialing
+// A connection begins with busMagic. A node with tls-replication sends certificateMagic instead, and the other one
+// answers with one byte whether it has that setting too. Then come a TLS handshake, with certificates if both have it,
+// and the login of package nodeauth. The rest consists of frames: a length of four bytes and a payload. The dialing
 // node sends a handshake, and the other one a verdict. If the handshake names no snapshot, messages follow, in that
 // direction only, and the receiver returns a byte now and then as a sign of life. Otherwise one message and the bytes
 // of the snapshot follow, and the receiver ends with a second verdict. A message is
@@ -32,8 +34,17 @@ import (
 // If the handshake names a client, the bytes of that client's connection follow the verdict instead, in both directions
 // and without frames; see package leaderproxy. If it asks about a verification, one frame with the answer follows.
 
-// busMagic identifies the protocol and its version.
-const busMagic = "VRMLRAFT1\r\n"
+// These strings of equal length identify the protocol and its version.
+const (
+	busMagic         = "VRMLRAFT2\r\n"
+	certificateMagic = "VRMLCERT2\r\n"
+)
+
+// The answers to certificateMagic.
+const (
+	withCertificates    = '+'
+	withoutCertificates = '-'
+)
 
 const (
 	maxHandshakeFrame = 8 << 10
@@ -45,17 +56,15 @@ const (
 type handshake struct {
 	Group     string                  `json:"group"`
 	Databases int                     `json:"databases"`
-	User      string                  `json:"user"`
-	Password  string                  `json:"password"`
 	Snapshot  *raftgroup.SnapshotFile `json:"snapshot,omitempty"`
 	Client    *leaderproxy.Origin     `json:"client,omitempty"`
 	Verify    *question               `json:"verify,omitempty"`
 
-	// To is the address that was dialed, and Proof is the result of sharedState.proof for it.
-	To    string `json:"to,omitempty"`
-	Proof string `json:"proof,omitempty"`
 	// Edits is set if one frame with the edits of the node's files follows the verdict. A second verdict answers it.
 	Edits bool `json:"edits,omitempty"`
+
+	legacyCredentials
+	node uint64 // the ID of the node for which the connection is meant, or 0 for any
 }
 
 // verdict is the answer to a handshake or a snapshot, in JSON.
@@ -76,6 +85,7 @@ const (
 // wire is a bus connection. Each of its reads and writes must make progress within the timeout.
 type wire struct {
 	net.Conn
+	link    *link
 	close   func() error // closes an outgoing connection
 	timeout time.Duration
 	in      *bufio.Reader
@@ -131,13 +141,13 @@ func (w *wire) readJSON(v any) error {
 	return json.Unmarshal(payload, v)
 }
 
-// writeJSON writes a prefix and a frame.
-func (w *wire) writeJSON(prefix string, v any) error {
+// writeJSON writes a frame.
+func (w *wire) writeJSON(v any) error {
 	payload, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
-	_, err = w.Write(append(binary.LittleEndian.AppendUint32([]byte(prefix), uint32(len(payload))), payload...))
+	_, err = w.Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(payload))), payload...))
 	return err
 }
 
@@ -157,7 +167,7 @@ func (w *wire) writeVerdict(cause error) error {
 	if cause != nil {
 		v.Error = cause.Error()
 	}
-	return w.writeJSON("", v)
+	return w.writeJSON(v)
 }
 
 // printable makes text from another node safe for the log and for a reply.
@@ -242,5 +252,9 @@ func (w *wire) readMessage() (raftgroup.Message, error) {
 	if err != nil {
 		return raftgroup.Message{}, err
 	}
-	return parseMessage(payload)
+	m, err := parseMessage(payload)
+	if err == nil && !w.link.reaches(m.From) {
+		err = fmt.Errorf("node %016x has sent a message in the name of %016x", w.link.peer.ID, m.From)
+	}
+	return m, err
 }

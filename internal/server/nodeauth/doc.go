@@ -1,0 +1,17 @@
+// Package nodeauth authenticates the two ends of a TLS connection between the nodes of a Raft group.
+//
+// Each node has an Ed25519 key, and remembers the public keys of the others (Keyring). A key is trusted for as long as
+// its node is a member. There is thus no shared secret that a removed node could keep, and no change of a password
+// separates the members. Nodes that do not know each other yet prove that they have the same Password, and then
+// remember each other's keys.
+//
+//	caller                             answerer
+//	introduction ───────────────────>               group, node ID, public key, signature, Roster
+//	             <─────────────────── introduction
+//	proofs       ───────────────────>               only if one of them does not trust the other's key
+//	             <─────────────────── proof
+//
+// Signatures and proofs cover the sender's role and the connection's channel binding (RFC 9266), as in SCRAM-PLUS. They
+// are worthless on any other connection, so they can be neither replayed nor relayed, and the TLS certificate need not
+// be verified. The caller proves the password first, so connecting to a node yields nothing to test guesses against.
+package nodeauth

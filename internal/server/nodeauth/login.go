@@ -1,0 +1,206 @@
+package nodeauth
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/tls"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// Node is the local end of a connection.
+type Node struct {
+	Group string
+	ID    uint64
+	Keys  *Keyring
+	// Passwords returns the passwords that are valid on this connection, or the reason why there is none, which the
+	// other end is told. It is not called if both ends trust each other's keys.
+	Passwords func() ([]*Password, error)
+}
+
+// Peer is the other end of a connection, once it has authenticated.
+type Peer struct {
+	ID       uint64
+	Password *Password // the one that it has proved, or nil if the keys were enough
+	key      []byte
+}
+
+// A Refusal is the reason why a login has failed, other than an error of the connection. Its text may come from the
+// other end.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
+const errWrongPassword = Refusal("wrong password; a node that is not a member needs the same requirepass as the " +
+	"others, or the same masteruser and masterauth of an administrator")
+
+// The roles, which keep a signature or a proof from being reflected to its sender.
+const (
+	caller   = "Vermilion Raft bus caller"
+	answerer = "Vermilion Raft bus answerer"
+)
+
+type introduction struct {
+	Group     string `json:"group"`
+	ID        uint64 `json:"id"`
+	Key       []byte `json:"key"`
+	Signature []byte `json:"signature"`
+	Roster    Roster `json:"roster"`
+}
+
+type proofs struct {
+	Proofs [][]byte `json:"proofs,omitempty"`
+	Error  string   `json:"error,omitempty"`
+}
+
+// login is one side of the protocol.
+type login struct {
+	Node
+	conn         *tls.Conn
+	binding      []byte
+	mine, theirs introduction
+}
+
+// Call authenticates both ends of a connection that this node has opened. It completes the TLS handshake if necessary,
+// and reads nothing beyond the login. The caller must set a deadline.
+func (n Node) Call(conn *tls.Conn) (Peer, error) {
+	l, err := n.introduce(conn, caller, answerer)
+	if err != nil {
+		return Peer{}, err
+	}
+	if l.keysSuffice() {
+		return l.finish(nil), nil
+	}
+	passwords, err := n.Passwords()
+	if err != nil {
+		return Peer{}, err
+	}
+	var sent, received proofs
+	for _, p := range passwords {
+		sent.Proofs = append(sent.Proofs, p.prove(l.statement(caller)))
+	}
+	if err := l.send(sent); err != nil {
+		return Peer{}, err
+	}
+	if err := l.receive(&received); err != nil {
+		return Peer{}, err
+	}
+	if received.Error != "" {
+		return Peer{}, Refusal(received.Error)
+	}
+	password := findProven(passwords, l.statement(answerer), received.Proofs)
+	if password == nil {
+		return Peer{}, Refusal("it does not know the password")
+	}
+	return l.finish(password), nil
+}
+
+// Answer is like Call, for a connection that this node has accepted.
+func (n Node) Answer(conn *tls.Conn) (Peer, error) {
+	l, err := n.introduce(conn, answerer, caller)
+	if err != nil {
+		return Peer{}, err
+	}
+	if l.keysSuffice() {
+		return l.finish(nil), nil
+	}
+	var received proofs
+	if err := l.receive(&received); err != nil {
+		return Peer{}, err
+	}
+	passwords, err := n.Passwords()
+	if err != nil {
+		return Peer{}, l.refuse(Refusal(err.Error()))
+	}
+	password := findProven(passwords, l.statement(caller), received.Proofs)
+	if password == nil {
+		return Peer{}, l.refuse(errWrongPassword)
+	}
+	peer := l.finish(password) // first, so that the caller's next connection finds its key known
+	return peer, l.send(proofs{Proofs: [][]byte{password.prove(l.statement(answerer))}})
+}
+
+// introduce exchanges the introductions, and checks that the other end has the private key that it names.
+func (n Node) introduce(conn *tls.Conn, role, otherRole string) (*login, error) {
+	if err := conn.Handshake(); err != nil {
+		return nil, err
+	}
+	state := conn.ConnectionState()
+	binding, err := state.ExportKeyingMaterial("EXPORTER-Channel-Binding", nil, 32)
+	if err != nil {
+		return nil, err
+	}
+	l := &login{Node: n, conn: conn, binding: binding}
+	l.mine = introduction{
+		Group: n.Group, ID: n.ID, Key: n.Keys.public, Signature: ed25519.Sign(n.Keys.private, l.statement(role)),
+		Roster: n.Keys.Roster(),
+	}
+	if err := l.send(l.mine); err != nil {
+		return nil, err
+	}
+	if err := l.receive(&l.theirs); err != nil {
+		return nil, err
+	}
+	switch t := &l.theirs; {
+	case t.Group != n.Group:
+		return nil, Refusal(fmt.Sprintf("its raft-group is '%s', not '%s'", t.Group, n.Group))
+	case len(t.Key) != ed25519.PublicKeySize || !ed25519.Verify(t.Key, l.statement(otherRole), t.Signature):
+		return nil, Refusal("its signature is not valid for this connection, which may have been intercepted")
+	}
+	return l, nil
+}
+
+// statement returns what the end with a role signs and proves. TLS then protects all else that it sends.
+func (l *login) statement(role string) []byte { return append([]byte(role), l.binding...) }
+
+// keysSuffice has the same result on both ends.
+func (l *login) keysSuffice() bool {
+	a, b := &l.mine, &l.theirs
+	return bytes.Equal(a.Key, b.Key) || (a.Roster.trusts(b.ID, b.Key) && b.Roster.trusts(a.ID, a.Key))
+}
+
+func (l *login) finish(password *Password) Peer {
+	if l.Keys.learn(&l.theirs) {
+		_ = l.Keys.Save() // the owner of the Keyring tries again, and reports the error
+	}
+	return Peer{ID: l.theirs.ID, Password: password, key: l.theirs.Key}
+}
+
+func (l *login) refuse(reason Refusal) error {
+	_ = l.send(proofs{Error: string(reason)}) // the reason matters more than a lost connection
+	return reason
+}
+
+// maxMessageSize is the limit for a message in JSON, in bytes. Its length precedes it, in two bytes.
+const maxMessageSize = 8 << 10
+
+func (l *login) send(message any) error {
+	text, _ := json.Marshal(message) // cannot fail
+	if len(text) > maxMessageSize {
+		return errors.New("a login message is too long")
+	}
+	_, err := l.conn.Write(append(binary.LittleEndian.AppendUint16(nil, uint16(len(text))), text...))
+	return err
+}
+
+func (l *login) receive(message any) error {
+	const errMalformed = Refusal("a malformed login message")
+	var size uint16
+	if err := binary.Read(l.conn, binary.LittleEndian, &size); err != nil {
+		return err
+	}
+	if size > maxMessageSize {
+		return errMalformed
+	}
+	text := make([]byte, size)
+	if _, err := io.ReadFull(l.conn, text); err != nil {
+		return err
+	}
+	if json.Unmarshal(text, message) != nil {
+		return errMalformed
+	}
+	return nil
+}

@@ -1,0 +1,121 @@
+package raftnode
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"vermilion/internal/server/nodeauth"
+)
+
+// link describes a bus connection. It does not change after the handshake.
+type link struct {
+	socket net.Conn   // closes the connection
+	tcp    net.Conn   // carries its bytes
+	ip     netip.Addr // of the other end
+
+	address, host string // what this node has dialed; "" if it has accepted the connection
+
+	wantsCertificates bool // this node had tls-replication
+	certified         bool // both ends have shown a certificate
+
+	peer      nodeauth.Peer // has no ID on a legacy link
+	legacy    bool          // the link uses the handshake of older versions
+	hasSecret bool          // on a legacy link, the other end has proved the group's secret
+}
+
+// reaches reports whether the link may carry what is meant for the node with an ID, or for any node if that is 0.
+func (l *link) reaches(id uint64) bool { return id == 0 || l.legacy || l.peer.ID == id }
+
+// links holds the open links, except for those of relayed clients.
+type links struct {
+	mu   sync.Mutex // leaf lock
+	list []*link    // never modified in place
+}
+
+func (ls *links) add(l *link) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.list = append(slices.Clip(ls.list), l)
+}
+
+func (ls *links) remove(l *link) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.list = slices.DeleteFunc(slices.Clone(ls.list), func(other *link) bool { return other == l })
+}
+
+func (ls *links) all() []*link {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return ls.list
+}
+
+// find returns a link that meets a condition, or nil.
+func (ls *links) find(condition func(*link) bool) *link {
+	for _, l := range ls.all() {
+		if condition(l) {
+			return l
+		}
+	}
+	return nil
+}
+
+// isMisdirected reports whether an address currently leads to another node than the one with an ID, and then has its
+// name resolved again. The link stays open, because a node that has replaced the addressee must get the Hellos.
+func (b *bus) isMisdirected(address string, id uint64) bool {
+	l := b.links.find(func(l *link) bool { return l.address == address && !l.reaches(id) })
+	if l != nil {
+		b.resolver.doubt(l.host, l.ip)
+	}
+	return l != nil
+}
+
+// checkInterval returns the time within which a change of the members or the passwords closes a link.
+func (b *bus) checkInterval() time.Duration { return min(b.group.timeout, time.Second) }
+
+// watchLinks keeps the stored keys up to date, and closes the links that a new handshake would not bring about.
+func (b *bus) watchLinks() {
+	g := b.group
+	tick := time.NewTicker(b.checkInterval())
+	defer tick.Stop()
+	for {
+		select {
+		case <-g.ctx.Done():
+			return
+		case <-tick.C:
+		}
+		for _, l := range b.links.all() {
+			if reason := b.whyObsolete(l); reason != "" {
+				g.log.Noticef("Closing a Raft connection with %s: %s", l.ip, reason)
+				b.links.remove(l)
+				l.socket.Close()
+			}
+		}
+		b.saveKeys()
+	}
+}
+
+// whyObsolete returns the reason to close a link, or "".
+func (b *bus) whyObsolete(l *link) string {
+	_, hasPassword := b.findPassword(l.peer.Password)
+	switch {
+	case l.legacy && !b.allowsLegacy():
+		return "the group no longer uses the handshake of older versions"
+	case !l.legacy && !hasPassword && !b.currentKeys().Trusts(l.peer):
+		return "that node is not a member, and has not proved the current password"
+	case l.wantsCertificates != b.Encrypted():
+		return "tls-replication has changed"
+	case l.address != "" && b.resolver.hasMoved(l.host, l.ip):
+		return l.host + " has another address now"
+	}
+	return ""
+}
+
+// isPrivileged reports whether the other end of a link may act as any user.
+func (b *bus) isPrivileged(l *link) bool {
+	p, _ := b.findPassword(l.peer.Password)
+	return p.isAdmin || l.hasSecret || (!l.legacy && b.currentKeys().Trusts(l.peer))
+}
