@@ -27,7 +27,7 @@ func (c *Config) raftParams() []*Param {
 		integer("raft-sentinel-port", flags, &c.RaftSentinelPort, 0, maxPort, 0),
 		text("raft-dir", flags, &c.RaftDir, "raft", checkRaftDir),
 		integer("raft-election-timeout", flags, &c.RaftElectionTimeout, 100, 60000, 1000),
-		memory("raft-snapshot-log-size", flags, &c.RaftSnapshotLogSize, 16<<10, math.MaxInt64, 64<<20),
+		memory("raft-snapshot-log-size", flags, &c.RaftSnapshotLogSize, 16<<10, math.MaxInt64, 256<<20),
 		integer("raft-max-log-format", flags, &c.RaftMaxLogFormat, 1, anyLogFormat, anyLogFormat),
 		yesNo("raft-lease-reads", flags, &c.RaftLeaseReads, true),
 		integer("raft-verify-interval", Extra, &c.RaftVerifyInterval, 0, math.MaxInt32, 6*60*60),
@@ -130,7 +130,7 @@ func (c *Config) checkRaft() error {
 func (c *Config) checkRaftPorts() error {
 	switch bus := c.RaftBusPort(); {
 	case c.PeerPort() == 0:
-		return reason("raft-group requires a TCP port: set port, or tls-port together with tls-replication")
+		return reason("raft-group requires a TCP port: set port or tls-port")
 	case bus > maxPort:
 		return fmt.Errorf("the Raft bus port would be %d (the client port + %d): set raft-port or use a lower port",
 			bus, raftBusOffset)

@@ -29,6 +29,8 @@ type Hello struct {
 	Unloadable bool `json:"unloadable,omitempty"`
 
 	Health Health `json:"health"`
+	// Pause is the number of ticks per election timeout for which the sender asks the leader to pause the writers.
+	Pause int `json:"pause,omitempty"`
 }
 
 // logEnd identifies the last entry of a log.
@@ -90,6 +92,7 @@ func (n *Node) greetPeers() {
 		Repairs: true, Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable,
 	}
 	hello.Health = n.health()
+	hello.Pause = n.backlog.pause
 	targets := slices.Clone(hello.Addresses)
 	for _, member := range n.membership.Members {
 		targets = append(targets, member.Address)

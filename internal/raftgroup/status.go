@@ -83,6 +83,8 @@ type Status struct {
 
 	CommitIndex, AppliedIndex, LastIndex, SnapshotIndex uint64
 
+	MembershipIndex uint64 // the index at which Members and Format are valid
+
 	Offset        int64 // the replication offset at AppliedIndex
 	Clock         int64 // the leader's time at AppliedIndex, in Unix ms; 0 if there has been no write
 	LeaderChanges int64 // since the node started
@@ -119,6 +121,7 @@ func (n *Node) Status() Status {
 		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
 		Lag: n.lag(), WrongClock: n.clocks.outvoted,
 	}
+	s.MembershipIndex = n.decided
 	for _, member := range n.membership.Members {
 		s.Members = append(s.Members, n.memberStatus(member))
 	}
@@ -200,6 +203,9 @@ func (n *Node) problem(s *Status) string {
 	troubles := n.troubles()
 	if len(absent) != 0 {
 		troubles = append(troubles, "the group tolerates fewer failures than it should; missing: "+list)
+	}
+	if backlog := n.backlogProblem(); backlog != "" {
+		troubles = append(troubles, backlog)
 	}
 	return strings.Join(troubles, "; ")
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"vermilion/internal/net/relay"
 )
@@ -17,6 +18,8 @@ type network struct {
 	blocked map[link]chan struct{} // each channel is closed when the network heals
 	closed  atomic.Bool            // new connections are refused
 	created int                    // number of relays so far
+
+	delay atomic.Int64 // see Throttle
 }
 
 // A link is one direction between two nodes, which are given by their source addresses.
@@ -53,6 +56,9 @@ func (g *Group) Isolate(n *Node) {
 func (g *Group) RefuseNewConnections() {
 	g.network.closed.Store(true)
 }
+
+// Throttle limits the bandwidth of each bus connection to 32 KiB per delay. It requires Options.Relayed.
+func (g *Group) Throttle(delay time.Duration) { g.network.delay.Store(int64(delay)) }
 
 // Heal ends all partitions, and delivers the delayed messages.
 func (g *Group) Heal() {
@@ -98,6 +104,7 @@ func (n *Node) openRelay() (err error) {
 	hold := func(from netip.Addr, toServer bool) {
 		if toServer { // only the side that has dialed sends Raft messages
 			nw.awaitOpen(link{from.String(), n.source})
+			time.Sleep(time.Duration(nw.delay.Load()))
 		}
 	}
 	dial := func(from netip.Addr) (net.Conn, error) {

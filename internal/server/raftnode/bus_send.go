@@ -2,26 +2,19 @@ package raftnode
 
 import (
 	"cmp"
-	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"vermilion/internal/base/crash"
-	"vermilion/internal/config"
 	"vermilion/internal/raftgroup"
-	"vermilion/internal/server/listen"
 )
 
 // bus carries the messages between the nodes. Each node dials each other node, so every message arrives on a connection
-// on which its sender has authenticated.
+// that its sender has opened.
 type bus struct {
 	group *Group
 	// timeout is the time after which a silent connection counts as lost. It is long, because Raft has its own timers.
@@ -30,10 +23,15 @@ type bus struct {
 
 	listeners []net.Listener
 	strangers strangers
-	accepted  atomic.Pointer[[sha256.Size]byte] // a digest of the last valid credentials; see authenticate
+
+	credentials
+	failedLogins failedLogins
+	links        links
+	resolver     resolver
 
 	mu      sync.Mutex // leaf lock
-	senders map[string]*sender
+	senders map[route]*sender
+	notices map[route]raftgroup.Message // see sendEntries; nil unless flushNotices is due
 }
 
 // busSettings is a copy of the parameters for the bus, which must work while a command holds the gate.
@@ -42,15 +40,20 @@ type busSettings struct {
 	encrypted      bool
 }
 
-// sender maintains the connection to one address.
+// sender maintains the connection of one route.
 type sender struct {
-	address string
+	route
 	queue   chan raftgroup.Message
 	problem atomic.Pointer[error] // why there is no connection; nil if there is one
+
+	connected atomic.Bool
 }
 
 func newBus(g *Group) *bus {
-	b := &bus{group: g, timeout: max(5*g.timeout, 5*time.Second), senders: map[string]*sender{}}
+	b := &bus{group: g, timeout: max(5*g.timeout, 5*time.Second), senders: map[route]*sender{}}
+	b.resolver.ctx, b.resolver.lookup = g.ctx, net.DefaultResolver.LookupNetIP
+	b.refresh = make(chan chan struct{})
+	b.passwords.Store(new([]password))
 	copySettings := func() error {
 		cfg := g.cfg
 		b.settings.Store(&busSettings{
@@ -64,14 +67,13 @@ func newBus(g *Group) *bus {
 	return b
 }
 
-// send queues a message. If the queue is full, the message is dropped, and Raft sends it again.
-func (b *bus) send(address string, m raftgroup.Message) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := b.senders[address]
+// enqueue queues a message. If the queue is full, the message is dropped, and Raft sends it again. The caller must hold
+// mu.
+func (b *bus) enqueue(r route, m raftgroup.Message) {
+	s := b.senders[r]
 	if s == nil {
-		s = &sender{address: address, queue: make(chan raftgroup.Message, 1024)}
-		b.senders[address] = s
+		s = &sender{route: r, queue: make(chan raftgroup.Message, 1024)}
+		b.senders[r] = s
 		b.group.spawn(func() { b.runSender(s) })
 	}
 	select {
@@ -86,7 +88,7 @@ func (b *bus) runSender(s *sender) {
 	defer func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		delete(b.senders, s.address)
+		delete(b.senders, s.route)
 	}()
 	for {
 		var first raftgroup.Message
@@ -100,7 +102,9 @@ func (b *bus) runSender(s *sender) {
 		w, err := b.dial(g.ctx, s.address, handshake{})
 		b.noteProblem(s, err)
 		if err == nil {
+			s.connected.Store(true)
 			b.stream(s, w, first)
+			s.connected.Store(false)
 			continue
 		}
 		time.Sleep(g.timeout / raftgroup.TicksPerElection)
@@ -132,49 +136,7 @@ func (b *bus) noteProblem(s *sender, err error) {
 func (b *bus) problemWith(address string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if s := b.senders[address]; s != nil {
-		if err := s.problem.Load(); err != nil {
-			return *err
-		}
-	}
-	return nil
-}
-
-// dial connects to a node and authenticates. h holds the purpose of the connection, and dial adds the other fields.
-func (b *bus) dial(ctx context.Context, address string, h handshake) (*wire, error) {
-	g, settings := b.group, b.settings.Load()
-	a, err := config.ParseRaftAddress(address)
-	if err != nil {
-		return nil, err
-	}
-	if h.Client != nil && h.Client.TLS && !settings.encrypted { // the client must not travel in plaintext
-		return nil, errors.New("tls-replication has been turned off since the client connected")
-	}
-	target := listen.Target{Address: a.Bus(), TLS: settings.encrypted, Timeout: max(g.timeout, time.Second)}
-	link, err := g.engine.Ports.DialLink(ctx, target)
-	if err != nil {
-		return nil, err
-	}
-	w := newWire(link.Conn, b.timeout)
-	w.close = link.Close
-	h.Group = g.cfg.RaftGroup
-	h.Databases = g.space.Databases()
-	h.User = settings.user
-	h.Password = settings.password
-	h.To, h.Proof = address, g.shared.proof(address)
-	err = w.writeJSON(busMagic, h)
-	if err == nil {
-		err = w.readVerdict()
-	}
-	if _, refused := errors.AsType[refusal](err); err != nil && !refused {
-		err = fmt.Errorf("no answer to the handshake on %s; check the port, tls-replication and the certificates",
-			a.Bus())
-	}
-	if err != nil {
-		w.close()
-		return nil, err
-	}
-	return w, nil
+	return cmp.Or(b.problemOn(route{address: address}), b.problemOn(route{address: address, entries: true}))
 }
 
 // stream writes messages to a connection until it fails or falls idle, and then closes it.
@@ -191,13 +153,8 @@ func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
 	}()
 	const maxWrite = 256 << 10
 	var out []byte
-	delay := time.NewTimer(time.Hour)
-	defer delay.Stop()
 	for {
 		var err error
-		if len(out) == 0 && carriesOnlyCommit(m) {
-			m, out = s.awaitSuccessor(m, out, delay)
-		}
 		if out, err = appendMessage(out, m); err != nil {
 			return
 		}
@@ -215,35 +172,6 @@ func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
 	}
 }
 
-// After each commit, Raft sends the followers the new commit index, and they answer. On a busy leader, the next entry
-// brings the same news a moment later, so waiting for it halves the number of messages.
-const commitNoticeDelay = 2 * time.Millisecond
-
-func carriesOnlyCommit(m raftgroup.Message) bool {
-	return m.Raft.GetType() == pb.MsgApp && len(m.Raft.GetEntries()) == 0
-}
-
-// awaitSuccessor waits briefly for a message that makes a commit notice redundant, and returns the next message to
-// send. If another kind of message arrives, it appends the notice to out.
-func (s *sender) awaitSuccessor(notice raftgroup.Message, out []byte, delay *time.Timer) (raftgroup.Message, []byte) {
-	delay.Reset(commitNoticeDelay)
-	for {
-		select {
-		case <-delay.C:
-			return notice, out
-		case next := <-s.queue:
-			if carriesOnlyCommit(next) {
-				notice = next
-				continue
-			}
-			if next.Raft.GetType() != pb.MsgApp {
-				out, _ = appendMessage(out, notice) // cannot fail for a message without entries
-			}
-			return next, out
-		}
-	}
-}
-
 // sendSnapshot sends a snapshot over a connection of its own, so that it does not delay the heartbeats.
 func (m *member) sendSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
 	g := m.group
@@ -257,7 +185,7 @@ func (m *member) sendSnapshot(address string, message raftgroup.Message, file ra
 }
 
 func (m *member) transferSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
-	w, err := m.group.bus.dial(m.ctx, address, handshake{Snapshot: &file})
+	w, err := m.group.bus.dial(m.ctx, address, handshake{Snapshot: &file, node: message.Raft.GetTo()})
 	if err != nil {
 		return err
 	}
