@@ -60,7 +60,7 @@ func TestMisconfiguredNode(t *testing.T) {
 		problem string
 	}{
 		{"group name", func(*grouptest.Group) []string { return []string{"--raft-group", "invoices"} }, "raft-group"},
-		{"password", func(*grouptest.Group) []string { return []string{"--masterauth", "wrong"} }, "wrong password"},
+		{"password", func(*grouptest.Group) []string { return []string{"--requirepass", "wrong"} }, "wrong password"},
 		{"node list", func(g *grouptest.Group) []string {
 			return []string{"--raft-nodes", g.Nodes[0].Entry + " " + g.Nodes[1].Entry}
 		}, "raft-nodes must be the same"},
@@ -68,6 +68,7 @@ func TestMisconfiguredNode(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			g := grouptest.New(t, grouptest.Options{Password: "secret"})
+			g.Passwords = []string{"secret", "wrong"}
 			odd := g.Nodes[0]
 			odd.Args = c.args(g)
 			startAll(t, g)

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"vermilion/internal/net/tlsconf"
+	"vermilion/internal/server/nodeauth"
 	"vermilion/internal/testutil/certtest"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -74,10 +75,22 @@ func testHalfClose(t *testing.T, c, admin *oracle.Client) {
 func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *oracle.Client, verdict string) {
 	t.Helper()
 	port, _ := strconv.Atoi(n.Port)
-	c = dial(t, fmt.Sprint("127.0.0.1:", port+10000))
-	handshake := fmt.Sprintf(`{"group":%q,"databases":16,"password":%q,"client":{"remote":%q,"local":"10.0.0.1:1"}}`,
-		grouptest.Name, password, address)
-	frame := binary.LittleEndian.AppendUint32([]byte("VRMLRAFT1\r\n"), uint32(len(handshake)))
+	socket := dial(t, fmt.Sprint("127.0.0.1:", port+10000)).Conn
+	io.WriteString(socket, "VRMLRAFT2\r\n")
+	conn := nodeauth.Client(socket)
+	node := nodeauth.Node{
+		Group: grouptest.Name, ID: 7, Keys: nodeauth.NewKeyring(func([]byte) error { return nil }),
+		Passwords: func() ([]*nodeauth.Password, error) {
+			return []*nodeauth.Password{nodeauth.NewPassword(grouptest.Name, password)}, nil
+		},
+	}
+	if _, err := node.Call(conn); err != nil {
+		return nil, err.Error()
+	}
+	c = oracle.NewClient(conn)
+	handshake := fmt.Sprintf(`{"group":%q,"databases":16,"client":{"remote":%q,"local":"10.0.0.1:1"}}`,
+		grouptest.Name, address)
+	frame := binary.LittleEndian.AppendUint32(nil, uint32(len(handshake)))
 	var size uint32
 	if err := c.Write(append(frame, handshake...)); err != nil {
 		t.Fatal(err)
@@ -258,10 +271,4 @@ func TestPortsWithTLS(t *testing.T) {
 			}
 		}
 	}
-
-	// The credentials of a replica are not enough to act as another user.
-	admin.Must(t, "ACL", "SETUSER", "replica", "on", "nopass", "+psync")
-	follower.Client(t).Must(t, "CONFIG", "SET", "masteruser", "replica")
-	c, _ := secure(follower.ProxyAddr)
-	want(t, c, "ACL WHOAMI", "MASTERDOWN")
 }

@@ -23,10 +23,9 @@ func NewPassword(group, text string) *Password {
 		if text == "" {
 			return nil
 		}
-		// It fails only for a salt that FIPS 140 finds too short, and for an invalid length.
 		key, err := pbkdf2.Key(sha256.New, text, []byte("Vermilion Raft bus "+group), iterations, sha256.Size)
 		if err != nil {
-			panic(err)
+			panic(err) // the lengths of the salt and the key are valid
 		}
 		return key
 	}

@@ -51,8 +51,8 @@ func (b *bus) loadCredentials() {
 		}
 		keys = nodeauth.NewKeyring(write)
 	}
-	b.keys.Store(keys)
 	b.oldFormat = g.member.Load().identity.format
+	b.keys.Store(keys)
 	b.saveKeys()
 	b.readPasswords()
 }

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -55,7 +56,7 @@ func (r *resolver) resolve(ctx context.Context, host string) ([]netip.Addr, erro
 		r.mu.Lock()
 	}
 	if len(h.addresses) == 0 {
-		return nil, errors.Join(h.err, ctx.Err())
+		return nil, cmp.Or(ctx.Err(), h.err)
 	}
 	return h.addresses, nil
 }

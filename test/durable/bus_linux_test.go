@@ -1,0 +1,186 @@
+package durable
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/server/nodeauth"
+	"vermilion/internal/testutil/certtest"
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+func busAddress(n *grouptest.Node) string {
+	port, _ := strconv.Atoi(n.Port)
+	return fmt.Sprint("127.0.0.1:", port+10000)
+}
+
+func dialBus(t *testing.T, n *grouptest.Node, magic string) net.Conn {
+	t.Helper()
+	conn, err := net.Dial("tcp", busAddress(n))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	conn.SetDeadline(time.Now().Add(time.Minute))
+	io.WriteString(conn, magic)
+	return conn
+}
+
+// logIn reports whether a node's bus accepts a password from a stranger.
+func logIn(t *testing.T, n *grouptest.Node, password string) bool {
+	t.Helper()
+	stranger := nodeauth.Node{
+		Group: grouptest.Name, ID: 7, Keys: nodeauth.NewKeyring(func([]byte) error { return nil }),
+		Passwords: func() ([]*nodeauth.Password, error) {
+			return []*nodeauth.Password{nodeauth.NewPassword(grouptest.Name, password)}, nil
+		},
+	}
+	_, err := stranger.Call(nodeauth.Client(dialBus(t, n, "VRMLRAFT2\r\n")))
+	return err == nil
+}
+
+// legacyLogIn returns the verdict on the handshake of older versions, and the connection.
+func legacyLogIn(t *testing.T, n *grouptest.Node, user, password string) (string, net.Conn) {
+	t.Helper()
+	conn := dialBus(t, n, "VRMLRAFT1\r\n")
+	writeFrame(conn, fmt.Sprintf(`{"group":%q,"databases":16,"user":%q,"password":%q}`, grouptest.Name, user, password))
+	var size uint32
+	if err := binary.Read(conn, binary.LittleEndian, &size); err != nil {
+		t.Fatal(err)
+	}
+	verdict, _ := io.ReadAll(io.LimitReader(conn, int64(size)))
+	return string(verdict), conn
+}
+
+func writeFrame(conn net.Conn, payload string) {
+	conn.Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(payload))), payload...))
+}
+
+func TestWhatOpensTheBus(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "admin", Args: []string{"--masteruser", "r", "--masterauth", "pw"}})
+	g.Must(t, "ACL", "SETUSER", "r", "on", ">pw", "+psync")
+	n := g.AwaitHealthy(t)
+	if logIn(t, n, "pw") || logIn(t, n, "") || !logIn(t, n, "admin") {
+		t.Error("only the administrator's password must open the bus")
+	}
+	if verdict, _ := legacyLogIn(t, n, "", "admin"); !strings.Contains(verdict, "needs a newer version") {
+		t.Errorf("the verdict on the legacy handshake is %s", verdict)
+	}
+	awaitLog(t, n, "Failed login on the Raft bus from 127.0.0.1")
+	if got := n.Client(t).Info(t, "raft_failed_logins"); got != "3" {
+		t.Errorf("raft_failed_logins is %s, want 3", got)
+	}
+
+	g.Passwords = []string{"admin", "other"}
+	g.Must(t, "ACL", "SETUSER", "default", "resetpass", ">other")
+	awaitProblem(t, n, "no node with an empty disk can join")
+	if logIn(t, n, "admin") {
+		t.Error("a revoked requirepass opens the bus")
+	}
+	restartAll(t, g)
+	g.Must(t, "ACL", "SETUSER", "r", "+acl|setuser")
+	if !logIn(t, g.AwaitHealthy(t), "pw") {
+		t.Error("the masterauth of an administrator does not open the bus")
+	}
+}
+
+// Even while the group has older nodes, a Hello cannot make a node send its password to another address.
+func TestNoPasswordGoesToANamedAddress(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "admin", Args: []string{"--raft-max-log-format", "2"}})
+	n := g.Nodes[0]
+	trap, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer trap.Close()
+	verdict, conn := legacyLogIn(t, n, "", "admin")
+	if verdict != "{}" {
+		t.Fatalf("the verdict on the legacy handshake is %s", verdict)
+	}
+	hello := fmt.Sprintf(`{"to":%q,"from":"127.0.0.1:1@%d","electionTimeout":%d}`,
+		n.Entry, trap.Addr().(*net.TCPAddr).Port, time.Minute)
+	writeFrame(conn, "\x02\x07\x00\x00\x00\x00\x00\x00\x00\x00"+hello)
+	trap.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute))
+	for range 3 {
+		caller, err := trap.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		magic := make([]byte, len("VRMLRAFT2"))
+		io.ReadFull(caller, magic)
+		caller.Close() // as an older version does
+		if string(magic) != "VRMLRAFT2" {
+			t.Fatalf("the node begins with %q", magic)
+		}
+	}
+}
+
+// A removed node is locked out with all its files. A member that has missed the removal, the new password and the
+// arrival of the leader still comes back.
+func TestRemovedNodeIsLockedOut(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "old"})
+	g.Passwords = []string{"old", "new"}
+	removed := g.Add(t)
+	g.AwaitHealthy(t)
+	absent := g.Nodes[0]
+	absent.Kill(t)
+	added := g.Add(t)
+	oracle.Eventually(t, "the new node votes", func() bool { return status(t, added).Ready })
+	removed.Kill(t)
+	kept := filepath.Join(t.TempDir(), "kept")
+	if err := os.Rename(filepath.Join(removed.Dir, "raft"), kept); err != nil {
+		t.Fatal(err)
+	}
+	g.Remove(t, removed)
+	g.Must(t, "CONFIG", "SET", "requirepass", "new")
+	oracle.Eventually(t, "the new node leads", func() bool {
+		g.AwaitLeader(t).Do("RAFT", "TRANSFER", added.Addr)
+		return status(t, added).Role == "leader"
+	})
+	absent.Start(t)
+	g.AwaitHealthy(t)
+
+	os.Mkdir(removed.Dir, 0o755)
+	if err := os.Rename(kept, filepath.Join(removed.Dir, "raft")); err != nil {
+		t.Fatal(err)
+	}
+	removed.Start(t)
+	defer removed.Kill(t)
+	for _, n := range g.Nodes {
+		awaitLog(t, removed, n.Entry+": refused: wrong password")
+	}
+}
+
+func TestTLSIsTurnedOnNodeByNode(t *testing.T) {
+	t.Parallel()
+	authority := certtest.NewAuthority(t)
+	pair := authority.Issue("node")
+	g := grouptest.Start(t, grouptest.Options{})
+	for i, n := range g.Nodes {
+		restart(t, n, "--port", "0", "--tls-port", n.Port, // which implies tls-replication
+			"--tls-ca-cert-file", authority.File, "--tls-cert-file", pair.Cert, "--tls-key-file", pair.Key)
+		g.Must(t, "SET", "k", n.Port)
+		g.AwaitHealthy(t)
+		if i == 0 {
+			awaitProblem(t, n, "this node has tls-replication, but")
+		}
+	}
+	for _, n := range g.Nodes {
+		oracle.Eventually(t, "all links have certificates", func() bool { return status(t, n).Problem == "" })
+		if logIn(t, n, "") {
+			t.Error("a stranger without a certificate has logged in")
+		}
+	}
+}
