@@ -113,7 +113,10 @@ type SnapshotFile struct {
 
 // Message is what nodes send to each other. Exactly one of Raft and Hello is set.
 type Message struct {
-	From    uint64 // the sender's ID
+	From uint64 // the sender's ID
+	// To is the ID of the node for which the message is meant, or 0 if it is for whichever node is at the address. That
+	// is so for a Hello, which must reach a node that has replaced another. To is for the sending host only.
+	To      uint64
 	History string // Membership.History of the sender; "" if it has not joined a group yet
 	Raft    *pb.Message
 	Hello   *Hello

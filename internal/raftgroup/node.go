@@ -367,7 +367,7 @@ func (n *Node) deliver(messages []*pb.Message) {
 // send sends a Raft message to another node.
 func (n *Node) send(m *pb.Message) {
 	address := n.addressOf(m.GetTo())
-	envelope := Message{From: n.cfg.ID, History: n.membership.History, Raft: m}
+	envelope := Message{From: n.cfg.ID, To: m.GetTo(), History: n.membership.History, Raft: m}
 	switch {
 	case m.GetType() == pb.MsgSnap:
 		n.sendSnapshot(address, envelope)
