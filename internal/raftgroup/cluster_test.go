@@ -41,6 +41,9 @@ type cluster struct {
 	poisoned   int  // the number of the write that no machine can apply, or 0
 	damaged    func(m *machine, err error)
 
+	// fixed has the voters whose recorded address is right, and must stay as it is until their disks move.
+	fixed map[uint64]string
+
 	history      map[int]uint64 // the hash of the committed data, by its number of writes
 	acknowledged int            // the largest number of writes that a reply has revealed
 	latestTerm   uint64         // the highest term in which a machine has served clients
@@ -48,7 +51,7 @@ type cluster struct {
 	stalled      bool           // it is one of liveness, not of safety
 
 	failovers, replies, loads, tornWrites, wipes, changes int
-	defects, forcedRepairs                                int
+	defects, forcedRepairs, staleNames, moves             int
 }
 
 // newCluster returns five stopped machines, whose configuration names the first three.
@@ -60,6 +63,9 @@ func newCluster(t *testing.T, seed uint64) *cluster {
 		m := &machine{
 			Node: c.AddNode(), c: c, address: string(rune('a' + i)), rate: 0.92 + 0.16*c.Rand.Float64(),
 			mayFound: true, addresses: []string{"a", "b", "c"}, maxFormat: Format,
+		}
+		if i >= 3 {
+			m.addresses = append(m.addresses, m.address)
 		}
 		m.wipe()
 		m.Crash()
@@ -211,7 +217,7 @@ func (c *cluster) isComplete() bool {
 	group := &leader.node.membership
 	return len(group.Members) == len(group.Addresses) && !slices.ContainsFunc(group.Addresses, func(a string) bool {
 		m := c.at(a)
-		return group.voterAt(a) != m.id || !m.Up() || !m.hasStored(group) || !m.isIntact()
+		return m == nil || group.voterAt(a) != m.id || !m.Up() || !m.hasStored(group) || !m.isIntact()
 	})
 }
 
@@ -228,7 +234,7 @@ func (c *cluster) settle() {
 		c.stall("the group does not recover")
 	}
 	c.idle = true
-	converged := c.runUntil(50, func() bool {
+	converged := c.runUntil(50+unexpectedTimeouts, func() bool {
 		return c.isComplete() && !slices.ContainsFunc(c.leader().node.membership.Addresses, func(a string) bool {
 			return c.at(a).data != c.leader().data
 		})
@@ -237,6 +243,9 @@ func (c *cluster) settle() {
 		c.stall("the datasets do not converge")
 	}
 	c.idle = false
+	if converged && !c.runUntil(10, c.directsClients) {
+		c.stall("the nodes give clients wrong addresses")
+	}
 }
 
 func (c *cluster) describe() (text string) {

@@ -25,11 +25,15 @@ func TestFailovers(t *testing.T) {
 		total.changes += c.changes
 		total.defects += c.defects
 		total.forcedRepairs += c.forcedRepairs
+		total.staleNames += c.staleNames
+		total.moves += c.moves
 	}
 	t.Logf("%d failovers, %d replies, %d snapshots loaded, %d torn writes, %d wiped disks, %d membership changes",
 		total.failovers, total.replies, total.loads, total.tornWrites, total.wipes, total.changes)
-	t.Logf("%d broken datasets, %d forced repairs", total.defects, total.forcedRepairs)
-	if campaign.Representative(t) && min(total.tornWrites, total.wipes, total.changes, total.forcedRepairs) == 0 {
+	t.Logf("%d broken datasets, %d forced repairs, %d spells of stale DNS, %d moves",
+		total.defects, total.forcedRepairs, total.staleNames, total.moves)
+	rarest := min(total.tornWrites, total.wipes, total.changes, total.forcedRepairs, total.staleNames, total.moves)
+	if campaign.Representative(t) && rarest == 0 {
 		t.Error("a kind of fault has never occurred")
 	}
 }
@@ -89,7 +93,7 @@ func (c *cluster) inflictFault() {
 		victim.start()
 		return
 	}
-	switch c.Rand.IntN(17) {
+	switch c.Rand.IntN(19) {
 	case 0:
 		victim.stop(c.Rand.IntN(2) == 0)
 	case 1:
@@ -123,6 +127,12 @@ func (c *cluster) inflictFault() {
 		c.breakDatasets()
 	case 14:
 		c.poisonLog()
+	case 15:
+		if c.awaitComplete() {
+			c.confuseDNS(c.upTo(10 * electionTimeout))
+		}
+	case 16:
+		c.moveAtRandom()
 	default:
 		c.wipeIfSafe(victim)
 	}
@@ -153,6 +163,9 @@ func (c *cluster) restartLeaseHolder(leader *machine) {
 	}
 	addresses := leader.node.membership.Addresses
 	rival := c.at(addresses[c.Rand.IntN(len(addresses))])
+	if rival == nil { // the group has not recorded its move yet
+		return
+	}
 	c.idle = true // the rival's log must stay up to date
 	c.Run(electionTimeout / 4)
 	c.blocked[leader.ID][rival.ID] = true

@@ -43,14 +43,17 @@ func (n *Node) maybeFound() {
 		n.cfg.MayFound = false
 	}
 	members, founder, obstacle := n.planFounding()
-	if obstacle != "" || founder != n.peers.self {
+	if obstacle != "" || founder != n.peers.self.address {
 		return
 	}
 	n.founding = foundingGroup
 	n.founders = members
 }
 
-const awaitingGroup = "waiting for the leader of the existing group to add this node"
+const (
+	awaitingGroup = "waiting for the leader of the existing group to add this node"
+	noOwnAddress  = "none of the addresses in raft-nodes is known to lead to this node"
+)
 
 // planFounding returns the members of a new group and the address of its founder. If no group can be founded now, it
 // returns the reason instead.
@@ -64,7 +67,7 @@ func (n *Node) planFounding() (members []Member, founder, obstacle string) {
 	var missing, withData []string
 	for _, address := range addresses {
 		p := n.peerAt(address)
-		if address == n.peers.self {
+		if address == n.peers.self.address {
 			p = &peer{id: n.cfg.ID, Hello: Hello{
 				Addresses: addresses, Hears: []uint64{n.cfg.ID}, MayFound: n.cfg.MayFound, HasData: n.cfg.HasData,
 			}}
@@ -88,8 +91,8 @@ func (n *Node) planFounding() (members []Member, founder, obstacle string) {
 		members = append(members, Member{ID: p.id, Address: address, Voter: true})
 	}
 	switch {
-	case !slices.Contains(addresses, n.peers.self):
-		return nil, "", "none of the addresses in raft-nodes is known to lead to this node"
+	case !slices.Contains(addresses, n.peers.self.address):
+		return nil, "", noOwnAddress
 	case len(missing) != 0:
 		return nil, "", "a group is founded only when all its nodes are present; waiting for " +
 			strings.Join(missing, ", ")
@@ -115,7 +118,9 @@ func (n *Node) CheckRecover() error {
 		return errors.New("the group has a leader")
 	case n.membership.member(n.cfg.ID).Voter && n.reachesMajority(n.membership):
 		return errors.New("a majority of the voters is reachable, so the group can elect a leader")
-	case n.peers.self == "" || n.ticks < 2*TicksPerElection:
+	case n.hasNoAddress():
+		return errors.New(noOwnAddress)
+	case n.peers.self.address == "" || n.ticks-n.peers.self.firstTick < 2*TicksPerElection:
 		return errors.New("this node has not had time to look for the other nodes")
 	}
 	for _, p := range n.peers.list {
@@ -140,7 +145,7 @@ func (n *Node) Recover() error {
 	n.host.Logf(logfile.Warning, "Recovering the Raft group from the log of this node alone, which ends at entry %d",
 		n.disk.lastIndex)
 	n.founding = recoveringGroup
-	n.founders = []Member{{ID: n.cfg.ID, Address: n.peers.self, Voter: true}}
+	n.founders = []Member{{ID: n.cfg.ID, Address: n.peers.self.address, Voter: true}}
 	// Take the data from the log, so that it does not depend on what the dataset has executed as the leader.
 	n.dataset.loaded = n.dataset.loaded && !n.dataset.isAhead() && !n.isBroken()
 	n.advance()
@@ -150,8 +155,11 @@ func (n *Node) Recover() error {
 // storeFounder replaces the log with one that starts with a snapshot of this node's dataset.
 func (n *Node) storeFounder(s snapshot) {
 	addresses := n.addresses()
-	if !slices.Contains(addresses, n.peers.self) {
-		addresses = append(slices.Clone(addresses), n.peers.self)
+	if moved := n.movedWithin(); moved != nil {
+		addresses = moved
+	}
+	if !slices.Contains(addresses, n.peers.self.address) {
+		addresses = append(slices.Clone(addresses), n.peers.self.address)
 	}
 	s.Index, s.Term = n.disk.lastIndex+1, n.term()+1
 	format := n.membership.Format // a recovery keeps it, because the other nodes may be older

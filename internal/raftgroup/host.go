@@ -17,7 +17,8 @@ type Host interface {
 	// Logf writes to the server's log.
 	Logf(level logfile.Level, format string, args ...any)
 
-	// Send sends a message to the node at an address. The message may be lost.
+	// Send sends a message to the node at an address. The message may be lost. When the address comes to lead to
+	// another node, later messages must soon go there.
 	Send(address string, m Message)
 	// SendSnapshot sends a message together with a snapshot file. The receiver stores the file under a name of its own
 	// and calls Node.ReceiveSnapshot. The sender then calls Node.SnapshotSent.

@@ -44,6 +44,7 @@ type tenure struct {
 	waitingSince time.Duration
 
 	changeIndex uint64 // index of the last proposed membership change
+	move        move
 	followers   map[uint64]*followerOffset
 
 	successor     uint64 // ID of the node to which the leadership is being transferred, or 0
@@ -278,7 +279,7 @@ func (n *Node) Transfer(address string) error {
 	}
 	id := n.bestSuccessor()
 	if address != "" {
-		id = n.membership.voterAt(address)
+		id = n.voterFoundAt(address)
 	}
 	switch {
 	case id == 0 && address == "":

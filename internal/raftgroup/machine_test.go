@@ -39,6 +39,9 @@ type machine struct {
 	c       *cluster
 	address string
 	rate    float64 // the speed of its clock
+	// staleDNS has the addresses that lead elsewhere for this machine, or nowhere, until a time.
+	staleDNS   map[string]*machine
+	staleUntil time.Duration
 
 	// These fields survive a crash.
 	id        uint64
@@ -112,6 +115,7 @@ func (m *machine) start() {
 func (m *machine) tick() {
 	m.After(time.Duration(float64(electionTimeout/TicksPerElection)/m.rate), func() {
 		m.node.Tick()
+		m.c.checkAddresses(m)
 		m.tick()
 	})
 }
@@ -183,6 +187,9 @@ func (m *machine) Logf(_ logfile.Level, format string, args ...any) {
 // transmit calls deliver on the machine at an address, unless the network loses the message.
 func (m *machine) transmit(address string, deliver func(to *machine) error) {
 	to := m.c.at(address)
+	if wrong, found := m.staleDNS[address]; found && m.c.Elapsed() < m.staleUntil {
+		to = wrong
+	}
 	if to == nil || m.c.blocked[m.ID][to.ID] {
 		return
 	}

@@ -136,6 +136,8 @@ func (n *Node) Remove(address string) error {
 		return ErrNotLeader
 	case !next.hasAddress(address):
 		return fmt.Errorf("%s does not belong to the group", address)
+	case n.hasDisplacedVoter():
+		return errors.New("the addresses of the nodes are changing; try again when the group has recorded them")
 	}
 	next.Addresses = slices.DeleteFunc(slices.Clone(next.Addresses), func(a string) bool { return a == address })
 	remaining := next // without the members of earlier removals too, which may still be in progress
@@ -185,6 +187,9 @@ func (n *Node) proposeChange(kind pb.ConfChangeType, id uint64, next Membership)
 
 // reconcile takes the next step, if any, towards a membership with exactly one voter at each of the addresses.
 func (n *Node) reconcile() {
+	if !n.hasDisplacedVoter() {
+		n.tenure.move = move{}
+	}
 	if !n.mayChange() {
 		return
 	}
@@ -192,6 +197,10 @@ func (n *Node) reconcile() {
 		if n.reconcileMember(member) {
 			return
 		}
+	}
+	if n.hasDisplacedVoter() {
+		n.recordMoves()
+		return
 	}
 	if n.isBroken() { // it could not take the snapshot that a new node needs
 		return
@@ -209,26 +218,25 @@ func (n *Node) reconcile() {
 // reconcileMember is the part of reconcile for one member. It reports whether it has taken a step.
 func (n *Node) reconcileMember(member Member) bool {
 	m := n.membership
-	address := n.addressOf(member.ID)
-	occupant := n.peerAt(member.Address)
+	incumbent := m.voterAt(member.Address)
+	isGone := n.isDisplaced(member) || n.isSuperseded(member.ID)
 	switch {
-	case address != member.Address && m.hasAddress(address): // its disk has moved to another machine of the group
-		member.Address = address
-		n.proposeChange(pb.ConfChangeUpdateNode, member.ID, m.with(member))
 	case !m.hasAddress(member.Address) && member.ID == n.cfg.ID:
 		successor := n.bestSuccessor()
 		if successor == 0 {
 			return false
 		}
 		n.beginTransfer(successor)
-	case !m.hasAddress(member.Address), !member.Voter && occupant != nil && occupant.id != member.ID:
+	case !m.hasAddress(member.Address), !member.Voter && isGone: // a learner that has moved joins again
 		return n.removeMember(member.ID)
-	case member.Voter || !n.isReady(member.ID):
+	case member.Voter || !n.isReady(member.ID) || n.hasDisplacedVoter():
 		return false
-	case m.voterAt(address) != 0:
+	case incumbent != 0 && n.isLocated(incumbent): // it is not lost, so the address leads to two nodes
+		return false
+	case incumbent != 0:
 		// Remove the lost voter first. Adding a voter would raise the majority while one of the voters is known to be
 		// gone.
-		return n.removeMember(m.voterAt(address))
+		return n.removeMember(incumbent)
 	default:
 		member.Voter = true
 		n.proposeChange(pb.ConfChangeAddNode, member.ID, m.with(member))

@@ -180,6 +180,7 @@ func TestFormatRisesOnceAllNodesSupportIt(t *testing.T) {
 	c.at("d").stop(false)
 	c.at("d").maxFormat = FormatWrites
 	c.at("d").start()
+	c.Run(electionTimeout)
 	if err := c.leader().node.Add("d"); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,8 @@ import (
 // Config is the configuration of a Node.
 type Config struct {
 	ID uint64 // random, not 0, below 1<<63, and used only together with one log
-	// Addresses lists the founding nodes, including this one. Later, they tell a new node where to look.
+	// Addresses lists the founding nodes, including this one. Later, they tell a new node where to look, and a member
+	// where the group has moved.
 	Addresses []string
 	// ElectionTimeout is the least time for which a follower waits for its leader before it starts an election.
 	ElectionTimeout time.Duration
@@ -79,7 +80,7 @@ type Node struct {
 
 // New returns a node that continues from a write-ahead log, which may be empty.
 func New(cfg Config, log *wal.Log, host Host) (*Node, error) {
-	n := &Node{cfg: cfg, host: host, log: log, peers: peers{byAddress: map[string]*peer{}}}
+	n := &Node{cfg: cfg, host: host, log: log}
 	// Before a restart, this node may have granted a lease that is still running.
 	n.noVoteBefore = host.Now() + cfg.ElectionTimeout
 	if err := n.startRaft(); err != nil {
@@ -371,7 +372,7 @@ func (n *Node) send(m *pb.Message) {
 	switch {
 	case m.GetType() == pb.MsgSnap:
 		n.sendSnapshot(address, envelope)
-	case address == "":
+	case address == "", n.isSuperseded(m.GetTo()):
 	case m.GetType() == pb.MsgPreVote && !n.mayCampaign():
 	default:
 		n.host.Send(address, envelope)

@@ -13,6 +13,8 @@ type Hello struct {
 	// Addresses is Membership.Addresses of the sender or, if it has not joined a group, Config.Addresses.
 	Addresses []string `json:"addresses"`
 	Hears     []uint64 `json:"hears"` // the IDs of the nodes that the sender has recently heard from
+	// MovedWithin is Config.Addresses of the sender if From is one of them, but not its address in the membership.
+	MovedWithin []string `json:"movedWithin,omitempty"`
 
 	Format          int           `json:"format"` // the newest log format to which the sender agrees
 	ElectionTimeout time.Duration `json:"electionTimeout"`
@@ -50,7 +52,7 @@ func (n *Node) storedEnd() (e logEnd) {
 // helloTicks is the interval between the Hello messages of a node.
 const helloTicks = 5
 
-// peer is the latest Hello from an address.
+// peer is the latest Hello from a node.
 type peer struct {
 	Hello
 	id      uint64
@@ -60,12 +62,11 @@ type peer struct {
 
 // peers is what a node knows about the addresses of its group.
 type peers struct {
-	self      string // this node's address; "" until a Hello has revealed it
-	byAddress map[string]*peer
-	list      []*peer // the values of byAddress, in order of appearance
+	self location
+	list []*peer // one for each ID, in order of appearance
 }
 
-// maxPeers limits the number of addresses that a node remembers.
+// maxPeers limits the number of peers that a node remembers.
 const maxPeers = 4 * MaxNodes
 
 // addresses returns the addresses of the group, as far as this node knows.
@@ -77,12 +78,13 @@ func (n *Node) addresses() []string {
 }
 
 // greetPeers sends a Hello to the addresses of the group, to members that are being removed, and to any other node that
-// has recently sent one. The last kind thus learns that it does not belong to the group.
+// has recently sent one. The last kind thus learns that it does not belong to the group. While members are
+// missing, it also tries the configured addresses, including its own, because the group may have moved there.
 func (n *Node) greetPeers() {
 	hello := Hello{
-		From: n.peers.self, Addresses: n.addresses(), Format: n.offeredFormat(),
-		ElectionTimeout: n.cfg.ElectionTimeout,
-		MayFound:        n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(), Last: n.storedEnd(),
+		From: n.peers.self.address, Addresses: n.addresses(), Format: n.offeredFormat(),
+		ElectionTimeout: n.cfg.ElectionTimeout, MovedWithin: n.movedWithin(),
+		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(), Last: n.storedEnd(),
 		Ready: n.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
 
 		Repairs: true, Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable,
@@ -97,9 +99,13 @@ func (n *Node) greetPeers() {
 			targets = append(targets, p.From)
 		}
 	}
+	searching := n.isSearching()
+	if searching {
+		targets = append(targets, n.cfg.Addresses...)
+	}
 	slices.Sort(targets)
 	for _, address := range slices.Compact(targets) {
-		if address != n.peers.self {
+		if searching || address != n.peers.self.address {
 			addressed := hello
 			addressed.To = address
 			n.host.Send(address, Message{From: n.cfg.ID, History: n.membership.History, Hello: &addressed})
@@ -108,48 +114,33 @@ func (n *Node) greetPeers() {
 }
 
 func (n *Node) receiveHello(m Message) {
+	n.drainRaft() // brings the membership up to date after a start
 	n.learnOwnAddress(m)
 	if m.From == n.cfg.ID || m.Hello.From == "" || !validID(m.From) || m.Hello.ElectionTimeout <= 0 {
 		return
 	}
-	p := n.peers.byAddress[m.Hello.From]
-	if p == nil {
+	i := slices.IndexFunc(n.peers.list, func(p *peer) bool { return p.id == m.From })
+	if i < 0 {
 		n.forgetSilentPeers()
 		if len(n.peers.list) >= maxPeers {
 			return
 		}
-		p = new(peer)
-		n.peers.byAddress[m.Hello.From] = p
-		n.peers.list = append(n.peers.list, p)
+		i = len(n.peers.list)
+		n.peers.list = append(n.peers.list, new(peer))
+	}
+	p := n.peers.list[i]
+	// While a member answers at its recorded address, a copy of its disk elsewhere must not attract its messages.
+	home := n.membership.member(p.id).Address
+	if home != "" && p.From == home && m.Hello.From != home && n.isRecent(p) {
+		return
 	}
 	*p = peer{Hello: *m.Hello, id: m.From, history: m.History, heardAt: n.host.Now()}
-}
-
-// learnOwnAddress updates this node's address from a Hello. Several addresses may lead to one node, so it changes only
-// for a better one: the address in the membership, or else one of the group's addresses.
-func (n *Node) learnOwnAddress(m Message) {
-	addresses, to := n.addresses(), m.Hello.To
-	if n.membership.History == "" && m.History != "" {
-		addresses = m.Hello.Addresses
-	}
-	switch {
-	case n.peers.self == "":
-	case !slices.Contains(addresses, to):
-		return
-	case to != n.membership.member(n.cfg.ID).Address && slices.Contains(addresses, n.peers.self):
-		return
-	}
-	n.peers.self = to
 }
 
 // forgetSilentPeers forgets the nodes that are not members and have not been heard recently.
 func (n *Node) forgetSilentPeers() {
 	n.peers.list = slices.DeleteFunc(n.peers.list, func(p *peer) bool {
-		forget := !n.isRecent(p) && n.membership.indexOf(p.id) < 0
-		if forget {
-			delete(n.peers.byAddress, p.From)
-		}
-		return forget
+		return !n.isRecent(p) && n.membership.indexOf(p.id) < 0
 	})
 }
 
@@ -157,12 +148,14 @@ func (n *Node) isRecent(p *peer) bool {
 	return n.host.Now()-p.heardAt < max(n.cfg.ElectionTimeout, p.ElectionTimeout)
 }
 
-// peerAt returns the node that has recently been heard from an address, or nil.
-func (n *Node) peerAt(address string) *peer {
-	if p := n.peers.byAddress[address]; p != nil && n.isRecent(p) {
-		return p
+// peerAt returns the node that has most recently been heard from an address, or nil if that was not recently.
+func (n *Node) peerAt(address string) (latest *peer) {
+	for _, p := range n.peers.list {
+		if p.From == address && n.isRecent(p) && (latest == nil || p.heardAt > latest.heardAt) {
+			latest = p
+		}
 	}
-	return nil
+	return latest
 }
 
 // peerByID returns another node if it has recently been heard, or nil.
@@ -173,18 +166,6 @@ func (n *Node) peerByID(id uint64) *peer {
 		}
 	}
 	return nil
-}
-
-// addressOf returns the address of a node, or "" if it is unknown. What a node says about itself takes precedence over
-// the membership, which may be out of date here.
-func (n *Node) addressOf(id uint64) string {
-	if id == n.cfg.ID && n.peers.self != "" {
-		return n.peers.self
-	}
-	if p := n.peerByID(id); p != nil {
-		return p.From
-	}
-	return n.membership.member(id).Address
 }
 
 // shortestElectionTimeout returns the shortest election timeout among this node and the voters. The timeouts differ

@@ -66,8 +66,10 @@ func (n *Node) reportState() {
 
 // excludedBy returns a member of the group in whose opinion this node's address does not belong to it, or nil.
 func (n *Node) excludedBy() *peer {
+	current, old := n.peers.self.address, n.recordedAddress()
 	for _, p := range n.peers.list {
-		if n.isRecent(p) && p.history != "" && !n.isForeign(p.history) && !slices.Contains(p.Addresses, n.peers.self) {
+		isListed := slices.Contains(p.Addresses, current) || slices.Contains(p.Addresses, old)
+		if n.isRecent(p) && p.history != "" && !n.isForeign(p.history) && p.Commit >= n.decided && !isListed {
 			return p
 		}
 	}
@@ -89,12 +91,13 @@ type Status struct {
 	CaughtUp      bool  // this follower lags by less than two election timeouts
 	Defects       int64 // how often the dataset has broken since the node started
 	Repairs       int64 // how often a new snapshot has repaired it
+	Moving        bool  // Addresses may be out of date, because a voter is not at its address in the membership
 	Addresses     []string
 	Members       []MemberStatus // one for each member, and one with the ID 0 for each address without a member
 	Problem       string         // what keeps the group from working as it should, or ""
 }
 
-// MemberStatus describes a member as another node sees it.
+// MemberStatus describes a member as another node sees it, at its current address.
 type MemberStatus struct {
 	Member
 	Leader    bool
@@ -107,18 +110,19 @@ type MemberStatus struct {
 // Status returns the node's status.
 func (n *Node) Status() Status {
 	s := Status{
-		State: n.state(), ID: n.cfg.ID, Address: n.peers.self, Addresses: n.addresses(),
+		State: n.state(), ID: n.cfg.ID, Address: n.addressOf(n.cfg.ID), Addresses: n.addresses(),
 		CommitIndex: n.disk.state.GetCommit(), AppliedIndex: n.dataset.at.Index, LastIndex: n.disk.lastIndex,
 		SnapshotIndex: n.snapshots.stored.Index, Offset: n.dataset.at.Offset, LeaderChanges: n.leaderChanges,
 		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
 		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
 	}
+	s.Moving = n.hasDisplacedVoter() || !n.isLocated(n.cfg.ID)
 	for _, member := range n.membership.Members {
 		s.Members = append(s.Members, n.memberStatus(member))
 	}
 	for _, address := range s.Addresses {
-		if !slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.Address == address }) {
-			reachable := address == n.peers.self || n.peerAt(address) != nil
+		if !slices.ContainsFunc(n.membership.Members, func(m Member) bool { return m.Address == address }) {
+			reachable := address == n.peers.self.address || n.peerAt(address) != nil
 			s.Members = append(s.Members, MemberStatus{Member: Member{Address: address}, Reachable: reachable})
 		}
 	}
@@ -128,6 +132,7 @@ func (n *Node) Status() Status {
 }
 
 func (n *Node) memberStatus(member Member) MemberStatus {
+	member.Address = n.addressOf(member.ID)
 	s := MemberStatus{
 		Member: member, Leader: member.ID == n.leader, Reachable: member.ID == n.cfg.ID || n.peerByID(member.ID) != nil,
 	}
@@ -181,12 +186,16 @@ func (n *Node) problem(s *Status) string {
 		return "the disk of this node does not complete a write"
 	case !n.reachesMajority(n.membership) && n.isBroken():
 		return n.repairProblem() + "; no majority of the voters is reachable; missing: " + list
+	case !n.reachesMajority(n.membership) && n.hasNoAddress():
+		return noOwnAddress + "; no majority of the voters is reachable; missing: " + list
 	case !n.reachesMajority(n.membership):
 		return "no majority of the voters is reachable; missing: " + list
 	case n.isBroken():
 		return n.repairProblem()
 	case len(broken) != 0:
 		return strings.Join(broken, "; ")
+	case n.contestedAddress() != "":
+		return "two nodes answer at " + n.contestedAddress() + "; check DNS"
 	case len(absent) != 0:
 		return "the group tolerates fewer failures than it should; missing: " + list
 	}

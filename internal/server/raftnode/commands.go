@@ -43,8 +43,8 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 // first, so that the node can still find the group if it loses its disk.
 func (g *Group) withCurrentNodes(rewrite engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		if addresses := g.status.Load().Addresses; len(addresses) != 0 {
-			g.cfg.RaftNodes = addresses
+		if status := g.status.Load(); len(status.Addresses) != 0 && !status.Moving {
+			g.cfg.RaftNodes = status.Addresses
 		}
 		rewrite(s, c)
 	}

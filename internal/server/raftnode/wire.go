@@ -225,7 +225,7 @@ func parseMessage(payload []byte) (m raftgroup.Message, err error) {
 
 // validateAddresses checks the addresses of a Hello, which end up in replies and in the log.
 func validateAddresses(h *raftgroup.Hello) error {
-	addresses := append([]string{h.To}, h.Addresses...)
+	addresses := slices.Concat([]string{h.To}, h.Addresses, h.MovedWithin)
 	if h.From != "" {
 		addresses = append(addresses, h.From)
 	}
