@@ -12,6 +12,8 @@ data:
     maxmemory 720mb
     cluster-enabled yes
     cluster-node-timeout 5000
+    metrics-port 9121
+    metrics-bind ""
 ---
 apiVersion: v1
 kind: Service
@@ -58,18 +60,32 @@ spec:
       containers:
       - name: redis
         image: vermilion:0.1.0
-        # A pod's IP address changes on every restart, so the node announces it to its peers.
-        command: [redis-server, /config/redis.conf, --cluster-announce-ip, $(POD_IP)]
+        # A pod's IP address changes on every restart, so the node announces it to its peers. When all pods restart
+        # at once, they find each other by their hostnames.
+        command:
+        - redis-server
+        - /config/redis.conf
+        - --cluster-announce-ip
+        - $(POD_IP)
+        - --cluster-announce-hostname
+        - $(POD_NAME).redis-cluster.$(POD_NAMESPACE).svc
         env:
         - name: POD_IP
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
-        ports: [{name: redis, containerPort: 6379}, {name: bus, containerPort: 16379}]
+        - name: POD_NAME
+          valueFrom: {fieldRef: {fieldPath: metadata.name}}
+        - name: POD_NAMESPACE
+          valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+        ports:
+        - {name: redis, containerPort: 6379}
+        - {name: bus, containerPort: 16379}
+        - {name: metrics, containerPort: 9121}
         startupProbe:
           exec: {command: [redis-cli, -e, ping]}
           failureThreshold: 120
           periodSeconds: 5
-        readinessProbe:
-          exec: {command: [redis-cli, -e, ping]}
+        readinessProbe: # the cluster is up, and the node reaches a majority of the masters
+          httpGet: {path: /ready, port: metrics}
           periodSeconds: 5
         livenessProbe:
           exec: {command: [redis-cli, ping]}

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -21,6 +23,55 @@ func TestNodesSwapAddresses(t *testing.T) {
 			m.boot()
 		}
 		w.until(20*time.Second, func() bool { return w.disagreement() == "" && w.connected() })
+	})
+}
+
+// All nodes restart with other IP addresses, some of which other nodes had before. DNS is out of date for a while.
+func TestNodesAreFoundByTheirHostnames(t *testing.T) {
+	seeds(t, 50, func(seed uint64) {
+		w := newWorld(t, seed, 3, 1)
+		w.hosts = map[string]*machine{}
+		var oldIPs []string
+		for i, m := range w.nodes {
+			m.settings.Hostname = fmt.Sprint("node-", i)
+			m.must(m.do(func(s *State) error { s.Configure(m.settings); return nil }))
+			oldIPs = append(oldIPs, m.ip())
+			w.hosts[m.ip()] = m
+		}
+		w.Run(5 * time.Second)
+		clear(w.hosts)
+		inherited := int(seed%3) * 3
+		for i, m := range w.nodes {
+			m.crash()
+			m.movedTo = fmt.Sprint("10.0.1.", i)
+			if i < inherited {
+				m.movedTo = oldIPs[(i+1)%len(oldIPs)]
+			}
+			w.hosts[m.movedTo] = m
+		}
+		for i, m := range w.nodes {
+			w.hosts[m.settings.Hostname] = w.hosts[oldIPs[i]]
+			m.Start()
+			m.boot()
+		}
+		for range 30 {
+			w.Run(100 * time.Millisecond)
+			if inherited == 0 && slices.ContainsFunc(w.nodes, func(m *machine) bool { return m.s.Ready() }) {
+				t.Fatalf("seed %d: a node is ready although it reaches no other", seed)
+			}
+		}
+		for _, m := range w.nodes {
+			w.hosts[m.settings.Hostname] = m
+		}
+		w.until(20*time.Second, func() bool { return w.disagreement() == "" && w.readyAtRightAddresses() })
+	})
+}
+
+// readyAtRightAddresses reports whether every node is ready, and knows the IP addresses of all nodes and its own.
+func (w *world) readyAtRightAddresses() bool {
+	return !slices.ContainsFunc(w.nodes, func(m *machine) bool {
+		isWrong := func(other *machine) bool { return m.s.byID[other.s.Self.ID].IP != other.ip() }
+		return !m.s.Ready() || slices.ContainsFunc(w.nodes, isWrong)
 	})
 }
 

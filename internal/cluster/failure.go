@@ -139,6 +139,7 @@ func (s *State) checkNode(n *Node) {
 // notePong records a pong from n and clears n's failure flags, if possible.
 func (s *State) notePong(n *Node) {
 	n.PongReceived, n.PingSent = s.Now, 0
+	n.hasAnswered, n.tryHostname = true, false
 	n.pendingPongs = max(n.pendingPongs-1, 0)
 	n.reports = nil // discard old reports, so that they do not count toward the quorum in a later outage
 	if n.Is(PFail) {

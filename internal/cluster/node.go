@@ -69,10 +69,12 @@ type Node struct {
 	Replicas    []*Node
 	Offset      int64 // replication offset, as last announced
 
-	inbound   *Link // inbound link
-	dialect   Dialect
-	dialedAt  int64
-	dialDelay int64 // reconnect backoff: ms from dialedAt until the next connection attempt
+	inbound     *Link // inbound link
+	dialect     Dialect
+	dialedAt    int64
+	dialDelay   int64 // reconnect backoff: ms from dialedAt until the next connection attempt
+	tryHostname bool  // the next connection attempt uses Hostname instead of IP
+	hasAnswered bool  // it has sent a pong since the local node started
 
 	created    int64
 	metAt      int64 // when its CLUSTER MEET handshake completed; 0 if it is known from gossip or nodes.conf
@@ -215,6 +217,7 @@ type Link struct {
 	Node     *Node // the remote node; nil if not known yet
 	Inbound  bool
 	Created  int64  // Unix ms
+	Host     string // the IP address or hostname to dial; "" for an inbound link
 	RemoteIP string // set by the caller once the connection is established
 	LocalIP  string // set by the caller once the connection is established
 	Conn     any    // for the caller's use

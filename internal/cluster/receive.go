@@ -23,6 +23,11 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 		}
 		return nil
 	}
+	if !l.Inbound && !l.Node.Is(Handshake) && l.Node.ID != m.Sender {
+		s.leaveStranger(l)
+		s.finish()
+		return nil
+	}
 	sender := s.sender(l, m)
 	l.dialect = m.dialect()
 	if sender != nil {
@@ -217,10 +222,13 @@ func (s *State) receiveForgotten(list []Forgotten) {
 	}
 }
 
-// learnOwnAddress sets this node's IP to the local address of a connection that another node has dialed.
+// learnOwnAddress sets this node's IP to the local address of a connection that another node has dialed. A node with
+// a hostname does so after each start, because it can be found at a new address.
 func (s *State) learnOwnAddress(l *Link, t MessageType) {
 	me := s.Self
-	if s.AnnounceIP == "" && (t == Meet || me.IP == "") && l.LocalIP != "" && l.LocalIP != me.IP {
+	mayHaveMoved := me.Hostname != "" && !s.hasOwnIP
+	s.hasOwnIP = true
+	if s.AnnounceIP == "" && (t == Meet || me.IP == "" || mayHaveMoved) && l.LocalIP != "" && l.LocalIP != me.IP {
 		me.IP = l.LocalIP
 		s.log.Noticef("IP address for this node updated to %s", me.IP)
 		s.todo |= save
@@ -235,8 +243,8 @@ func (m *Message) senderIP(l *Link) string {
 	return l.RemoteIP
 }
 
-// identifyPeer checks which node has answered on an outbound link, and completes a pending handshake. If an unexpected
-// node has answered, identifyPeer closes the link and returns false.
+// identifyPeer completes the pending handshake of an outbound link, if there is one. If a known node has answered it,
+// identifyPeer closes the link and returns false.
 func (s *State) identifyPeer(l *Link, sender *Node, m *Message) bool {
 	n := l.Node
 	switch {
@@ -252,19 +260,26 @@ func (s *State) identifyPeer(l *Link, sender *Node, m *Message) bool {
 		s.log.Debugf("Handshake with node %s completed.", n.ID)
 		n.Flags = n.Flags&^(Handshake|NeedsMeet) | m.Flags&(Master|Replica)
 		s.todo |= save
-	case n.ID != m.Sender:
-		s.log.Debugf("PONG contains mismatching sender ID. About node %s added %d ms ago, having flags %d",
-			n.ID, s.Now-n.created, n.Flags)
-		n.Flags |= NoAddr
-		n.IP = ""
-		n.Port = 0
-		n.OtherPort = 0
-		n.BusPort = 0
-		s.closeLink(l)
-		s.todo |= save
-		return false
 	}
 	return true
+}
+
+// leaveStranger closes an outbound link on which another node than the expected one has answered. The address of the
+// expected node is forgotten, unless it has a hostname, by which it may still be found.
+func (s *State) leaveStranger(l *Link) {
+	n := l.Node
+	s.log.Debugf("PONG contains mismatching sender ID. About node %s added %d ms ago, having flags %d",
+		n.ID, s.Now-n.created, n.Flags)
+	s.closeLink(l)
+	if n.Hostname != "" {
+		return
+	}
+	n.Flags |= NoAddr
+	n.IP = ""
+	n.Port = 0
+	n.OtherPort = 0
+	n.BusPort = 0
+	s.todo |= save
 }
 
 // updateAddress records the address that n has announced in a message. Messages that arrive on the outbound link to n
@@ -280,6 +295,7 @@ func (s *State) updateAddress(n *Node, l *Link, m *Message) {
 	n.OtherPort = m.OtherPort
 	n.BusPort = m.BusPort
 	n.Flags &^= NoAddr
+	n.tryHostname = false
 	s.closeLink(n.link)
 	s.log.Noticef("Address updated for node %s, now %s:%d", n, n.IP, n.Port)
 	s.todo |= save | evaluate
@@ -395,6 +411,7 @@ func (s *State) receiveGossip(sender *Node, m *Message) {
 		if n.Is(Fail|PFail|NoAddr) && !failing && g.Flags&NoAddr == 0 && !n.sameAddress(g.IP, g.Port, g.BusPort) {
 			s.closeLink(n.link)
 			n.resetBackoff()
+			n.tryHostname = false
 			n.IP = strings.Clone(g.IP)
 			n.Port = g.Port
 			n.OtherPort = g.OtherPort

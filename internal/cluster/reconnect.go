@@ -43,7 +43,13 @@ func (s *State) dialIsDue(n *Node) bool {
 }
 
 func (s *State) dial(n *Node) {
-	n.link = &Link{Node: n, Created: s.Now}
+	n.link = &Link{Node: n, Created: s.Now, Host: n.IP}
+	// If all nodes have new IP addresses, none can tell the others its own. Attempts therefore alternate between the IP
+	// address and the hostname. One ping is enough: its receiver learns the sender's address, and pings it in turn.
+	if n.tryHostname && n.Hostname != "" {
+		n.link.Host = n.Hostname
+	}
+	n.tryHostname = !n.tryHostname
 	s.work.Dial = append(s.work.Dial, n.link)
 	n.dialedAt = s.Now
 	// no backoff during a handshake, because an operator is waiting and the handshake times out soon

@@ -66,6 +66,8 @@ type State struct {
 	imports     []*pendingImport
 	imported    map[string]SlotSet // slots imported since startup, by the ID of their source shard
 
+	hasOwnIP bool // a connection has revealed this node's IP address since it started
+
 	down             bool
 	downReason       string // the last logged reason why the cluster is down
 	numVotingMasters int    // number of masters with slots
@@ -105,7 +107,7 @@ type Work struct {
 	Save  bool // nodes.conf must be saved
 	Sync  bool // nodes.conf must be synced to disk before this or any later message is sent
 	Close []*Link
-	Dial  []*Link // links to dial, at their node's IP and bus port
+	Dial  []*Link // links to dial, at their Host and their node's bus port
 	Send  []Packet
 }
 
@@ -419,6 +421,19 @@ func (s *State) quorum() int { return s.numVotingMasters/2 + 1 }
 
 // Down reports whether the cluster is down from this node's point of view.
 func (s *State) Down() bool { return s.down }
+
+// Ready reports whether the cluster is up, and this node is in contact with a majority of the masters. Down alone
+// trusts nodes.conf for one node timeout after a start, and does not notice masters whose addresses are unknown.
+func (s *State) Ready() bool {
+	inContact := 0
+	for _, n := range s.nodes {
+		answers := n == s.Self || (n.hasAnswered && !n.Is(PFail|Fail|NoAddr))
+		if n.Is(Master) && n.NumSlots > 0 && answers {
+			inContact++
+		}
+	}
+	return !s.down && inContact >= s.quorum()
+}
 
 // Size returns the number of masters with slots.
 func (s *State) Size() int { return s.numVotingMasters }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ type world struct {
 	t     testing.TB
 	seed  uint64
 	nodes []*machine
+	hosts map[string]*machine // by IP address and hostname; if nil, a machine is found by its port
 
 	owners   map[uint64]string // the node that owns slots under each epoch
 	collide  bool              // an operator has given nodes the same epoch
@@ -27,6 +29,7 @@ type machine struct {
 	w         *world
 	s         *State
 	settings  Settings
+	movedTo   string // its IP address, if that has changed
 	ends      map[*Link]*end
 	disk      string    // nodes.conf as it would be found after a crash
 	stale     bool      // nodes.conf needs to be written
@@ -231,7 +234,10 @@ func (e *end) arrive(data []byte) {
 // dial connects. A machine that is down refuses the connection; one behind a partition does not answer.
 func (m *machine) dial(l *Link) {
 	to := m.w.nodes[l.Node.BusPort-BusOffset-firstPort]
-	if !to.Up() {
+	if m.w.hosts != nil {
+		to = m.w.hosts[l.Host]
+	}
+	if to == nil || !to.Up() {
 		m.After(time.Millisecond, func() { _ = m.do(func(s *State) error { s.Unreachable(l); return nil }) })
 		return
 	}
@@ -247,7 +253,7 @@ func (m *machine) dial(l *Link) {
 	})
 }
 
-func (m *machine) ip() string { return fmt.Sprintf("10.0.0.%d", m.ID+1) }
+func (m *machine) ip() string { return cmp.Or(m.movedTo, fmt.Sprintf("10.0.0.%d", m.ID+1)) }
 
 // applyChange does what a server does when its role or its slots may have changed, and checks the safety invariants.
 func (m *machine) applyChange() {

@@ -133,7 +133,7 @@ func (m *Node) dial(l *cluster.Link) {
 	if m.left {
 		return
 	}
-	b, address := m.newLink(l), net.JoinHostPort(l.Node.IP, strconv.Itoa(l.Node.BusPort))
+	b, address := m.newLink(l), net.JoinHostPort(l.Host, strconv.Itoa(l.Node.BusPort))
 	timeout := time.Duration(max(m.state.NodeTimeout, 1000)) * time.Millisecond
 	m.goroutines.Go(func() {
 		defer crash.Guard()

@@ -122,12 +122,9 @@ func (o *Observer) page(path string) (status int, body []byte) {
 		}
 		return ok, []byte("ok\n")
 	case "/ready", "/leader": // do not take the gate, because a slow command is no reason to look for another node
-		if o.group == nil {
+		check := o.readinessCheck(path)
+		if check == nil {
 			break
-		}
-		check := o.group.CheckReady
-		if path == "/leader" {
-			check = o.group.CheckLeader
 		}
 		if err := check(); err != nil {
 			return unavailable, []byte(err.Error() + "\n")
@@ -135,6 +132,19 @@ func (o *Observer) page(path string) (status int, body []byte) {
 		return ok, []byte("ok\n")
 	}
 	return http.StatusNotFound, []byte("see /metrics and /healthz\n")
+}
+
+// readinessCheck returns the check behind /ready or /leader, or nil if this kind of server has none.
+func (o *Observer) readinessCheck(path string) func() error {
+	switch {
+	case o.group != nil && path == "/leader":
+		return o.group.CheckLeader
+	case o.group != nil:
+		return o.group.CheckReady
+	case o.engine.Conditions.Any(engine.IsClustered) && path == "/ready":
+		return o.membership.Node.CheckReady
+	}
+	return nil
 }
 
 // metricsSnapshot is the data that a scrape copies during its survey. It is formatted afterwards.

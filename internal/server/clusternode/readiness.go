@@ -1,0 +1,21 @@
+package clusternode
+
+import "errors"
+
+// CheckReady returns nil if the node serves its part of a working cluster, and otherwise the reason why it does not.
+// Any goroutine may call it, and it does not wait for the gate.
+func (m *Node) CheckReady() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch e := m.membership.engine; {
+	case e.Lifecycle.Exiting.Load():
+		return errors.New("this node is shutting down")
+	case e.Loading():
+		return errors.New("this node is loading its data")
+	case m.state.Down():
+		return errors.New("the cluster is down")
+	case !m.state.Ready():
+		return errors.New("this node is not in contact with a majority of the masters")
+	}
+	return nil
+}
