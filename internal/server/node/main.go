@@ -24,6 +24,7 @@ func Main(args []string) int {
 	if i := slices.Index(args, "--local-group"); i > 0 {
 		return localgroup.Main(slices.Concat(args[1:i], args[i+1:]), os.Stdout, os.Stderr)
 	}
+	localgroup.ExitWithSupervisor()
 	if len(args) == 2 {
 		if status, done := runInfoOption(args); done {
 			return status

@@ -65,9 +65,16 @@ func run(ctx context.Context, port int, dir string, out *log.Logger) error {
 		defer os.RemoveAll(dir)
 		out.Printf("Data and logs are in %s, which is deleted on exit. Use --dir to keep them.", dir)
 	}
+	first, err := firstDirectory(dir, port+1)
+	if err != nil {
+		return err
+	}
+	if first != port+1 {
+		out.Printf("Continuing the group in %s on other ports. Its directories keep their names.", dir)
+	}
 	g := &group{out: out}
 	for i := range groupSize {
-		g.nodes = append(g.nodes, newNode(port+1+i, dir))
+		g.nodes = append(g.nodes, newNode(port+1+i, dir, first+i))
 	}
 
 	ctx, stop := context.WithCancel(ctx)

@@ -3,6 +3,7 @@ package localgroup
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/net/resp"
 )
 
@@ -23,8 +25,14 @@ type node struct {
 	pid  atomic.Int64 // of the latest process
 }
 
-func newNode(port int, parentDir string) *node {
-	return &node{port: port, dir: filepath.Join(parentDir, strconv.Itoa(port))}
+func newNode(port int, parentDir string, dirNumber int) *node {
+	return &node{port: port, dir: filepath.Join(parentDir, strconv.Itoa(dirNumber))}
+}
+
+// hasLog reports whether the node has run before.
+func (n *node) hasLog() bool {
+	_, err := os.Stat(filepath.Join(n.dir, "raft"))
+	return err == nil
 }
 
 func (n *node) logPath() string { return filepath.Join(n.dir, "redis.log") }
@@ -80,11 +88,30 @@ func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
 	cmd.Dir = n.dir
 	cmd.Stdout = logFile
 	cmd.Stderr = logFile
+	cmd.Env = append(os.Environ(), nodeVariable+"=1")
+	if _, err := cmd.StdinPipe(); err != nil { // see ExitWithSupervisor; cmd keeps the pipe open
+		return nil, err
+	}
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
 	n.pid.Store(int64(cmd.Process.Pid))
 	return cmd, nil
+}
+
+// nodeVariable is set in the environment of the nodes.
+const nodeVariable = "VERMILION_LOCAL_GROUP_NODE"
+
+// ExitWithSupervisor does nothing unless this process is a node of a local group. It then makes the process exit when
+// its supervisor has ended, even by SIGKILL, which closes the pipe on the standard input.
+func ExitWithSupervisor() {
+	if os.Getenv(nodeVariable) == "" {
+		return
+	}
+	go crash.Guarded(func() {
+		_, _ = io.Copy(io.Discard, os.Stdin) // an error ends the pipe as well
+		os.Exit(1)
+	})()
 }
 
 // logTail returns the last lines of the node's log.

@@ -40,7 +40,7 @@ func consecutivePorts(t *testing.T, n int) int {
 	return first
 }
 
-func startLocalGroup(t *testing.T, port int) *localGroup {
+func startLocalGroup(t *testing.T, port int, args ...string) *localGroup {
 	t.Helper()
 	g := &localGroup{port: port, tempDir: t.TempDir(), output: filepath.Join(t.TempDir(), "output")}
 	output, err := os.Create(g.output)
@@ -48,7 +48,7 @@ func startLocalGroup(t *testing.T, port int) *localGroup {
 		t.Fatal(err)
 	}
 	defer output.Close()
-	g.cmd = exec.Command(oracle.Ours(t).Path, "--local-group", "--port", strconv.Itoa(port))
+	g.cmd = exec.Command(oracle.Ours(t).Path, append(args, "--local-group", "--port", strconv.Itoa(port))...)
 	g.cmd.Env = append(os.Environ(), "TMPDIR="+g.tempDir)
 	g.cmd.Stdout, g.cmd.Stderr = output, output
 	if err := g.cmd.Start(); err != nil {
@@ -123,6 +123,23 @@ func TestLocalGroup(t *testing.T) {
 	g.awaitNumbers(t, "PID", 4)
 	g.cmd.Process.Signal(os.Interrupt)
 	g.wantNothingLeft(t, 0)
+}
+
+// The nodes end with their supervisor, and the group continues on other ports, some of which its nodes had before.
+func TestLocalGroupMovesAfterAKill(t *testing.T) {
+	port, dir := consecutivePorts(t, 5), t.TempDir()
+	g := startLocalGroup(t, port, "--dir", dir)
+	g.awaitReply(t, "OK", "SET", "k", "v")
+	oracle.Eventually(t, "all nodes have the data", func() bool { return len(matches(dir, "*/raft/snapshot-*")) >= 3 })
+	g.cmd.Process.Kill()
+	g.cmd.Wait()
+	for _, pid := range g.awaitNumbers(t, "PID", 3) {
+		oracle.Eventually(t, "the node has ended", func() bool {
+			files, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid)) // it may remain as a zombie
+			return len(files) == 0
+		})
+	}
+	startLocalGroup(t, port+1, "--dir", dir).awaitReply(t, "v", "GET", "k")
 }
 
 func TestLocalGroupWithPortInUse(t *testing.T) {
