@@ -21,7 +21,8 @@ type Host interface {
 	// Logf writes to the server's log.
 	Logf(level logfile.Level, format string, args ...any)
 
-	// Send sends a message to the node at an address. The message may be lost.
+	// Send sends a message to the node at an address. The message may be lost. When the address comes to lead to
+	// another node, later messages must soon go there.
 	Send(address string, m Message)
 	// SendSnapshot sends a message together with a snapshot file. The receiver stores the file under a name of its own
 	// and calls Node.ReceiveSnapshot. The sender then calls Node.SnapshotSent.
@@ -121,7 +122,10 @@ type SnapshotFile struct {
 
 // Message is what nodes send to each other. Exactly one of Raft and Hello is set.
 type Message struct {
-	From    uint64 // the sender's ID
+	From uint64 // the sender's ID
+	// To is the ID of the node for which the message is meant, or 0 if it is for whichever node is at the address. That
+	// is so for a Hello, which must reach a node that has replaced another. To is for the sending host only.
+	To      uint64
 	History string // Membership.History of the sender; "" if it has not joined a group yet
 	Raft    *pb.Message
 	Hello   *Hello
