@@ -99,7 +99,8 @@ func (n *Node) nextTask() Task {
 	}
 	d.replaying = d.replaying && d.at.Index < d.replayEnd
 	switch {
-	case t != nil && d.at.Term == t.term && d.executed.term != t.term && t.successor == 0 && !n.isBroken():
+	case t != nil && d.at.Term == t.term && d.executed.term != t.term && t.successor == 0 && !n.isBroken() &&
+		!n.awaitsBetterClock():
 		d.leading, d.executed.term = true, t.term
 		t.confirmed.Offset = d.at.Offset
 		n.renewLease()
@@ -117,7 +118,7 @@ func (n *Node) beginLoad() Task {
 	s := &n.snapshots.stored
 	n.abandonSnapshot()
 	n.dataset = dataset{at: s.position, replaying: true, replayEnd: n.disk.state.GetCommit()}
-	n.snapshots.logBytes = 0
+	n.snapshots.logBytes, n.snapshots.coveredWork = 0, n.host.Work()
 	return Task{Kind: TaskLoad, File: s.File, History: s.Membership.History, Offset: s.Offset}
 }
 

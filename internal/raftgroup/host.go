@@ -14,10 +14,15 @@ import (
 type Host interface {
 	// Now returns the time on a monotonic clock that keeps running while the process or the machine is suspended.
 	Now() time.Duration
+	// WallClock returns the time by which keys expire.
+	WallClock() time.Time
+	// Trouble returns what the host knows to be wrong with this node, as a sentence without its subject, or "".
+	Trouble() string
 	// Logf writes to the server's log.
 	Logf(level logfile.Level, format string, args ...any)
 
-	// Send sends a message to the node at an address. The message may be lost.
+	// Send sends a message to the node at an address. The message may be lost. When the address comes to lead to
+	// another node, later messages must soon go there.
 	Send(address string, m Message)
 	// SendSnapshot sends a message together with a snapshot file. The receiver stores the file under a name of its own
 	// and calls Node.ReceiveSnapshot. The sender then calls Node.SnapshotSent.
@@ -31,10 +36,13 @@ type Host interface {
 	// Run starts a task on the dataset, and calls Node.TaskDone when it ends. Only one task runs at a time.
 	Run(t Task)
 	// NextBatch returns the oldest batch that the dataset has executed as the leader of the given term and that
-	// NextBatch has not returned yet. When there are new batches, the host calls Node.Propose.
+	// NextBatch has not returned yet. The host may reuse its data once the next call has begun. When there are new
+	// batches, the host calls Node.Propose.
 	NextBatch(term uint64) (b Batch, ok bool)
 	// Confirm tells the dataset which replies it may send.
 	Confirm(c Confirmation)
+	// Work returns the total time that the dataset has spent on executing and applying writes.
+	Work() time.Duration
 
 	// Changed reports a change of the node's State.
 	Changed(s State)
@@ -59,6 +67,7 @@ type Confirmation struct {
 	Mark   int64         // Batch.Mark of the last committed batch; 0 if there is none in this term
 	Offset int64         // the replication offset up to which the stream has committed
 	Lease  time.Duration // the end of the lease
+	Paused bool          // new writes should wait, because a node falls behind with its snapshots
 	Ended  bool          // the node no longer leads in this term, so no further confirmations will follow
 }
 
@@ -113,7 +122,10 @@ type SnapshotFile struct {
 
 // Message is what nodes send to each other. Exactly one of Raft and Hello is set.
 type Message struct {
-	From    uint64 // the sender's ID
+	From uint64 // the sender's ID
+	// To is the ID of the node for which the message is meant, or 0 if it is for whichever node is at the address. That
+	// is so for a Hello, which must reach a node that has replaced another. To is for the sending host only.
+	To      uint64
 	History string // Membership.History of the sender; "" if it has not joined a group yet
 	Raft    *pb.Message
 	Hello   *Hello

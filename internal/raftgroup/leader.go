@@ -1,6 +1,7 @@
 package raftgroup
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -34,6 +35,7 @@ const (
 type tenure struct {
 	term       uint64
 	firstIndex uint64 // index of the empty entry that begins the term
+	began      time.Duration
 
 	confirmed Confirmation // what the dataset has to be told
 	reported  Confirmation // what it has been told
@@ -44,6 +46,7 @@ type tenure struct {
 	waitingSince time.Duration
 
 	changeIndex uint64 // index of the last proposed membership change
+	move        move
 	followers   map[uint64]*followerOffset
 
 	successor     uint64 // ID of the node to which the leadership is being transferred, or 0
@@ -73,14 +76,16 @@ type followerOffset struct {
 func (n *Node) beginTenure() {
 	n.tenure = &tenure{
 		term: n.term(), firstIndex: n.disk.lastIndex + 1, followers: map[uint64]*followerOffset{},
-		confirmed: Confirmation{Term: n.term()},
+		confirmed: Confirmation{Term: n.term()}, began: n.host.Now(),
 	}
 }
 
 func (n *Node) endTenure() {
 	n.tenure.confirmed.Lease, n.tenure.confirmed.Ended = 0, true
+	n.tenure.confirmed.Paused = false
 	n.host.Confirm(n.tenure.confirmed)
 	n.tenure = nil
+	n.ledUntil = n.host.Now()
 	if n.repair.forced { // the next leader may have intact data
 		n.repair.forced = false
 		n.snapshots.abandoned = true
@@ -98,12 +103,23 @@ func (n *Node) serving() bool {
 // Propose must be called when the host has new batches.
 func (n *Node) Propose() { n.advance() }
 
-// Few entries are in flight at a time, so that the commands that arrive meanwhile share one entry and one fsync. The
-// parts of a large batch gain nothing from waiting.
+// Limits for the entries that have not committed.
 const (
-	maxInflightBatches = 2
-	maxInflightParts   = 8
+	minInflightBatches = 2   // as many are allowed while the leader's disk is busy
+	maxInflightBatches = 256 // and while it is idle
+	maxInflightParts   = 8   // the parts of a large batch gain nothing from waiting for the disk
 )
+
+// mayProposeBatch reports whether the next batch should be proposed now. While the leader's disk is busy, waiting costs
+// little, and lets more commands share one entry and one fsync. Waiting for a commit would cost a round trip.
+func (n *Node) mayProposeBatch() bool {
+	inflight := n.tenure.inflight
+	if len(inflight) < minInflightBatches {
+		return true
+	}
+	size := inflight[len(inflight)-1].offset - n.tenure.confirmed.Offset
+	return n.disk.idle() && len(inflight) < maxInflightBatches && size < maxInflightBytes/2
+}
 
 // propose appends the next batch, or the next part of one, to the log. It reports whether it gave Raft anything to do.
 func (n *Node) propose() bool {
@@ -116,12 +132,15 @@ func (n *Node) propose() bool {
 	}
 	n.noteCommits()
 	if len(t.unsent.Data) == 0 {
-		if len(t.inflight) >= maxInflightBatches {
+		if !n.mayProposeBatch() {
 			return false
 		}
 		batch, ok := n.host.NextBatch(t.term)
 		if !ok {
 			return n.handOver()
+		}
+		if !n.clockAllows(batch) {
+			return true
 		}
 		t.unsent = batch
 	} else if len(t.inflight) >= maxInflightParts {
@@ -222,11 +241,13 @@ func (n *Node) tickLeader() {
 			n.renewLease()
 		}
 		n.sampleFollowers()
+		t.confirmed.Paused = n.pausesWriters()
 		if n.isBroken() {
 			n.tickBrokenLeader()
 		} else if n.serving() {
 			n.sendRepairs()
 		}
+		n.yieldToBetterClock()
 		n.reconcile()
 	}
 }
@@ -278,7 +299,7 @@ func (n *Node) Transfer(address string) error {
 	}
 	id := n.bestSuccessor()
 	if address != "" {
-		id = n.membership.voterAt(address)
+		id = n.voterFoundAt(address)
 	}
 	switch {
 	case id == 0 && address == "":
@@ -290,6 +311,8 @@ func (n *Node) Transfer(address string) error {
 	case n.isBroken() && n.peerByID(id) != nil: // the operator chooses the node for ForceRepair
 	case !n.isReady(id):
 		return fmt.Errorf("%s is not ready to take over", address)
+	case address != "" && !n.hasRightClock(id):
+		return fmt.Errorf("the clock of %s is wrong", address)
 	}
 	n.beginTransfer(id)
 	n.advance()
@@ -325,12 +348,18 @@ func (n *Node) handOver() bool {
 	return true
 }
 
-// bestSuccessor returns the ready voter with the longest log, or 0 if there is none.
-func (n *Node) bestSuccessor() (best uint64) {
+// bestSuccessor returns the ready voter with the longest log, or 0 if there is none. It prefers a right clock.
+func (n *Node) bestSuccessor() uint64 {
+	return cmp.Or(n.longestLog(func(id uint64) bool { return n.isReady(id) && n.hasRightClock(id) }),
+		n.longestLog(n.isReady))
+}
+
+// longestLog returns the other voter with the longest log among those that are eligible, or 0 if there is none.
+func (n *Node) longestLog(eligible func(id uint64) bool) (best uint64) {
 	var longest uint64
 	n.raft.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
 		staying := n.membership.hasAddress(n.membership.member(id).Address)
-		if id != n.cfg.ID && kind == raft.ProgressTypePeer && staying && n.isReady(id) && p.Match > longest {
+		if id != n.cfg.ID && kind == raft.ProgressTypePeer && staying && eligible(id) && p.Match > longest {
 			best, longest = id, p.Match
 		}
 	})

@@ -39,6 +39,9 @@ type machine struct {
 	c       *cluster
 	address string
 	rate    float64 // the speed of its clock
+	// staleDNS has the addresses that lead elsewhere for this machine, or nowhere, until a time.
+	staleDNS   map[string]*machine
+	staleUntil time.Duration
 
 	// These fields survive a crash.
 	id        uint64
@@ -49,6 +52,8 @@ type machine struct {
 	maxFormat int
 	initial   data // the dataset that it has before it joins a group
 	hasForked bool // it has committed writes that the group has lost, so its data is not checked
+
+	clockError time.Duration // how far its wall clock is ahead
 
 	process
 }
@@ -62,6 +67,10 @@ type process struct {
 	stuck bool // its tasks never end
 
 	failsNext bool // it fails to apply the next write
+
+	work          time.Duration
+	snapshotTime  time.Duration // writing a snapshot takes this much longer than usual
+	snapshotsFail bool
 
 	leading   bool
 	term      uint64
@@ -94,7 +103,7 @@ func (m *machine) start() {
 	if m.log, err = wal.Open(files, "/", wal.Options{SegmentSize: 2 << 10, CacheSize: 512}); err == nil {
 		m.node, err = New(Config{
 			ID: m.id, Addresses: m.addresses, ElectionTimeout: electionTimeout, SnapshotLogSize: 2 << 10,
-			MaxEntrySize: 3 * writeSize / 2, MaxFormat: m.maxFormat, MayFound: m.mayFound,
+			MinLogSlack: 4 << 10, MaxEntrySize: 3 * writeSize / 2, MaxFormat: m.maxFormat, MayFound: m.mayFound,
 			HasData: m.initial.writes != 0, NewHistory: func() string { return fmt.Sprint(m.c.Rand.Uint64()) },
 		}, m.log, m)
 	}
@@ -112,6 +121,7 @@ func (m *machine) start() {
 func (m *machine) tick() {
 	m.After(time.Duration(float64(electionTimeout/TicksPerElection)/m.rate), func() {
 		m.node.Tick()
+		m.c.checkAddresses(m)
 		m.tick()
 	})
 }
@@ -139,7 +149,7 @@ func (m *machine) soon(f func()) {
 
 // request executes a client's command, which makes the given number of writes, if this machine serves clients.
 func (m *machine) request(writes int) {
-	if !m.leading {
+	if !m.leading || (writes != 0 && m.confirmed.Paused) {
 		return
 	}
 	if writes != 0 && (len(m.batches) == 0 || m.batchDone) {
@@ -148,6 +158,7 @@ func (m *machine) request(writes int) {
 	for range writes {
 		write, b := m.c.Rand.Uint64(), &m.batches[len(m.batches)-1]
 		m.data = m.data.with(write)
+		m.work += m.c.writeTime
 		m.mark++
 		b.Data, b.Offset, b.Mark = binary.LittleEndian.AppendUint64(b.Data, write), m.data.offset(), m.mark
 	}
@@ -174,6 +185,10 @@ func (m *machine) release() {
 
 func (m *machine) Now() time.Duration { return time.Duration(float64(m.c.Elapsed()) * m.rate) }
 
+func (m *machine) WallClock() time.Time { return time.Unix(1e9, 0).Add(m.c.Elapsed() + m.clockError) }
+
+func (m *machine) Trouble() string { return "" }
+
 func (m *machine) Logf(_ logfile.Level, format string, args ...any) {
 	if m.c.verbose {
 		m.c.t.Logf("%v %s: %s", m.c.Elapsed(), m.address, fmt.Sprintf(format, args...))
@@ -183,6 +198,9 @@ func (m *machine) Logf(_ logfile.Level, format string, args ...any) {
 // transmit calls deliver on the machine at an address, unless the network loses the message.
 func (m *machine) transmit(address string, deliver func(to *machine) error) {
 	to := m.c.at(address)
+	if wrong, found := m.staleDNS[address]; found && m.c.Elapsed() < m.staleUntil {
+		to = wrong
+	}
 	if to == nil || m.c.blocked[m.ID][to.ID] {
 		return
 	}
@@ -194,7 +212,12 @@ func (m *machine) transmit(address string, deliver func(to *machine) error) {
 }
 
 func (m *machine) Send(address string, message Message) {
-	m.transmit(address, func(to *machine) error { return to.node.Receive(message) })
+	send := func() { m.transmit(address, func(to *machine) error { return to.node.Receive(message) }) }
+	if message.Raft.GetType() == pb.MsgApp && m.c.unreliable { // entries have their own connection
+		m.soon(send)
+	} else {
+		send()
+	}
 }
 
 func (m *machine) SendSnapshot(address string, message Message, file SnapshotFile) {
@@ -273,6 +296,7 @@ func (m *machine) perform(t Task) (offset int64, err error) {
 				return m.data.offset(), errors.New("planted")
 			}
 			m.data = m.data.with(binary.LittleEndian.Uint64(rest))
+			m.work += m.c.writeTime
 			m.c.checkCommitted(m, m.data, m.data.offset())
 		}
 		m.c.checkCommitted(m, m.data, t.Offset)
@@ -298,7 +322,11 @@ func (m *machine) beginSnapshot() {
 		if next := &m.node.snapshots.next; m.c.planted == snapshotBeforeCommit && next.Index == 0 {
 			next.position = m.node.dataset.at
 		}
-		m.node.SnapshotWritten(m.writeSnapshot(content), nil)
+		if m.snapshotsFail {
+			m.node.SnapshotWritten(SnapshotFile{}, errors.New("planted"))
+		} else {
+			m.After(m.snapshotTime, func() { m.node.SnapshotWritten(m.writeSnapshot(content), nil) })
+		}
 	})
 }
 
@@ -307,6 +335,7 @@ func (m *machine) NextBatch(term uint64) (b Batch, ok bool) {
 		return b, false
 	}
 	b, m.batches = m.batches[0], m.batches[1:]
+	b.Clock = m.WallClock().UnixMilli()
 	return b, true
 }
 
@@ -316,6 +345,8 @@ func (m *machine) Confirm(c Confirmation) {
 		m.release()
 	}
 }
+
+func (m *machine) Work() time.Duration { return m.work }
 
 func (m *machine) Changed(s State) {
 	m.state = s

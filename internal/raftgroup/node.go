@@ -15,12 +15,16 @@ import (
 // Config is the configuration of a Node.
 type Config struct {
 	ID uint64 // random, not 0, below 1<<63, and used only together with one log
-	// Addresses lists the founding nodes, including this one. Later, they tell a new node where to look.
+	// Addresses lists the founding nodes, including this one. Later, they tell a new node where to look, and a member
+	// where the group has moved.
 	Addresses []string
 	// ElectionTimeout is the least time for which a follower waits for its leader before it starts an election.
 	ElectionTimeout time.Duration
-	// SnapshotLogSize is the least number of log bytes between two automatic snapshots.
+	// SnapshotLogSize is the least number of log bytes between two automatic snapshots. Slow writes count for more than
+	// their size; see backlog.go.
 	SnapshotLogSize int64
+	// MinLogSlack is the least number of bytes by which the log may grow while a snapshot is being taken.
+	MinLogSlack int64
 	// MaxEntrySize is the largest part of a batch that one entry carries, in bytes.
 	MaxEntrySize int
 	// MaxFormat is the newest log format to which the node lets the group switch. It must not exceed Format.
@@ -62,15 +66,18 @@ type Node struct {
 	membership Membership
 	// noVoteBefore is the time before which the node takes no part in elections, because a leader may hold a lease.
 	noVoteBefore time.Duration
+	ledUntil     time.Duration // when its last tenure ended
 
 	disk      diskState
 	tenure    *tenure // nil unless this node is the leader
 	dataset   dataset
 	snapshots snapshotState
+	backlog   backlogState
 	repair    repairState
 	repairs   repairHistory
 	peers     peers
 	catchUp   catchUp
+	clocks    clocks
 	founding  foundingKind
 	founders  []Member // the members of the group that this node is founding
 
@@ -83,7 +90,7 @@ type Node struct {
 
 // New returns a node that continues from a write-ahead log, which may be empty.
 func New(cfg Config, log *wal.Log, host Host) (*Node, error) {
-	n := &Node{cfg: cfg, host: host, log: log, peers: peers{byAddress: map[string]*peer{}}}
+	n := &Node{cfg: cfg, host: host, log: log}
 	// Before a restart, this node may have granted a lease that is still running.
 	n.noVoteBefore = host.Now() + cfg.ElectionTimeout
 	if err := n.startRaft(); err != nil {
@@ -135,6 +142,8 @@ func (n *Node) Tick() {
 		n.forgetSilentLeader()
 		n.drainRaft()
 	}
+	n.checkClock()
+	n.tickBacklog()
 	if n.ticks%helloTicks == 1 {
 		n.greetPeers()
 	}
@@ -371,26 +380,27 @@ func (n *Node) deliver(messages []*pb.Message) {
 // send sends a Raft message to another node.
 func (n *Node) send(m *pb.Message) {
 	address := n.addressOf(m.GetTo())
-	envelope := Message{From: n.cfg.ID, History: n.membership.History, Raft: m}
+	envelope := Message{From: n.cfg.ID, To: m.GetTo(), History: n.membership.History, Raft: m}
 	switch {
 	case m.GetType() == pb.MsgSnap:
 		n.sendSnapshot(address, envelope)
-	case address == "":
+	case address == "", n.isSuperseded(m.GetTo()):
 	case m.GetType() == pb.MsgPreVote && !n.mayCampaign():
 	default:
 		n.host.Send(address, envelope)
 	}
 }
 
-// mayCampaign reports whether this node should try to become the leader. A node whose dataset or disk is not responding
-// leaves that to the others, because it could not serve clients.
+// mayCampaign reports whether this node should try to become the leader. A node whose disk is not responding leaves
+// that to the others. So does one that should not serve clients, but only for a while: if it has the longest log, no
+// other node can win before it has passed that log on.
 func (n *Node) mayCampaign() bool {
-	waited := n.host.Now() - max(n.noVoteBefore, n.repair.since)
-	if n.isBroken() && waited < brokenCampaignTimeouts*n.cfg.ElectionTimeout {
+	waited := n.host.Now() - max(n.noVoteBefore, n.repair.since, n.ledUntil)
+	unfit := n.isBroken() || n.clocks.offset != 0 || n.taskDuration() > n.cfg.ElectionTimeout
+	if unfit && waited < unfitCampaignTimeouts*n.cfg.ElectionTimeout {
 		return false
 	}
-	busy := n.taskDuration() > n.cfg.ElectionTimeout
-	return n.host.Now() >= n.noVoteBefore && !n.leaving && !busy && !n.diskIsStuck()
+	return n.host.Now() >= n.noVoteBefore && !n.leaving && !n.diskIsStuck()
 }
 
 // fail stops the node because its files are damaged.

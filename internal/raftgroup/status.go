@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
@@ -66,8 +67,10 @@ func (n *Node) reportState() {
 
 // excludedBy returns a member of the group in whose opinion this node's address does not belong to it, or nil.
 func (n *Node) excludedBy() *peer {
+	current, old := n.peers.self.address, n.recordedAddress()
 	for _, p := range n.peers.list {
-		if n.isRecent(p) && p.history != "" && !n.isForeign(p.history) && !slices.Contains(p.Addresses, n.peers.self) {
+		isListed := slices.Contains(p.Addresses, current) || slices.Contains(p.Addresses, old)
+		if n.isRecent(p) && p.history != "" && !n.isForeign(p.history) && p.Commit >= n.decided && !isListed {
 			return p
 		}
 	}
@@ -82,6 +85,8 @@ type Status struct {
 
 	CommitIndex, AppliedIndex, LastIndex, SnapshotIndex uint64
 
+	MembershipIndex uint64 // the index at which Members and Format are valid
+
 	Offset        int64 // the replication offset at AppliedIndex
 	Clock         int64 // the leader's time at AppliedIndex, in Unix ms; 0 if there has been no write
 	LeaderChanges int64 // since the node started
@@ -89,17 +94,22 @@ type Status struct {
 	CaughtUp      bool  // this follower lags by less than two election timeouts
 	Defects       int64 // how often the dataset has broken since the node started
 	Repairs       int64 // how often a new snapshot has repaired it
+	Moving        bool  // Addresses may be out of date, because a voter is not at its address in the membership
 	Capacity      int64 // the least Config.Capacity of this node and the members that it has heard from
 	Addresses     []string
 	Members       []MemberStatus // one for each member, and one with the ID 0 for each address without a member
 	Problem       string         // what keeps the group from working as it should, or ""
+
+	Lag        time.Duration // for how long this follower has known of a committed entry that it has not applied
+	WrongClock bool          // a majority of the voters agrees on another time than this node's
 }
 
-// MemberStatus describes a member as another node sees it.
+// MemberStatus describes a member as another node sees it, at its current address.
 type MemberStatus struct {
 	Member
 	Leader    bool
 	Reachable bool
+	Unapplied uint64 // the number of committed entries that another node has stored but not applied
 	// Only the leader knows the remaining fields.
 	MatchIndex uint64 // it has stored the log up to this index
 	Offset     int64  // and the replication stream at least up to this offset
@@ -108,18 +118,21 @@ type MemberStatus struct {
 // Status returns the node's status.
 func (n *Node) Status() Status {
 	s := Status{
-		State: n.state(), ID: n.cfg.ID, Address: n.peers.self, Addresses: n.addresses(),
+		State: n.state(), ID: n.cfg.ID, Address: n.addressOf(n.cfg.ID), Addresses: n.addresses(),
 		CommitIndex: n.disk.state.GetCommit(), AppliedIndex: n.dataset.at.Index, LastIndex: n.disk.lastIndex,
 		SnapshotIndex: n.snapshots.stored.Index, Offset: n.dataset.at.Offset, LeaderChanges: n.leaderChanges,
 		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
 		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
+		Lag: n.lag(), WrongClock: n.clocks.outvoted,
 	}
+	s.Moving = n.hasDisplacedVoter() || !n.isLocated(n.cfg.ID)
+	s.MembershipIndex = n.decided
 	for _, member := range n.membership.Members {
 		s.Members = append(s.Members, n.memberStatus(member))
 	}
 	for _, address := range s.Addresses {
-		if !slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.Address == address }) {
-			reachable := address == n.peers.self || n.peerAt(address) != nil
+		if !slices.ContainsFunc(n.membership.Members, func(m Member) bool { return m.Address == address }) {
+			reachable := address == n.peers.self.address || n.peerAt(address) != nil
 			s.Members = append(s.Members, MemberStatus{Member: Member{Address: address}, Reachable: reachable})
 		}
 	}
@@ -140,8 +153,12 @@ func (n *Node) leastCapacity() int64 {
 }
 
 func (n *Node) memberStatus(member Member) MemberStatus {
+	member.Address = n.addressOf(member.ID)
 	s := MemberStatus{
 		Member: member, Leader: member.ID == n.leader, Reachable: member.ID == n.cfg.ID || n.peerByID(member.ID) != nil,
+	}
+	if p := n.peerByID(member.ID); p != nil {
+		s.Unapplied = p.Health.Unapplied
 	}
 	if n.tenure == nil {
 		return s
@@ -193,16 +210,25 @@ func (n *Node) problem(s *Status) string {
 		return "the disk of this node does not complete a write"
 	case !n.reachesMajority(n.membership) && n.isBroken():
 		return n.repairProblem() + "; no majority of the voters is reachable; missing: " + list
+	case !n.reachesMajority(n.membership) && n.hasNoAddress():
+		return noOwnAddress + "; no majority of the voters is reachable; missing: " + list
 	case !n.reachesMajority(n.membership):
 		return "no majority of the voters is reachable; missing: " + list
 	case n.isBroken():
 		return n.repairProblem()
 	case len(broken) != 0:
 		return strings.Join(broken, "; ")
-	case len(absent) != 0:
-		return "the group tolerates fewer failures than it should; missing: " + list
+	case n.contestedAddress() != "":
+		return "two nodes answer at " + n.contestedAddress() + "; check DNS"
 	}
-	return ""
+	troubles := n.troubles()
+	if len(absent) != 0 {
+		troubles = append(troubles, "the group tolerates fewer failures than it should; missing: "+list)
+	}
+	if backlog := n.backlogProblem(); backlog != "" {
+		troubles = append(troubles, backlog)
+	}
+	return strings.Join(troubles, "; ")
 }
 
 // describeExclusion returns the problem of a node that is not among the addresses of the group.

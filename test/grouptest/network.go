@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"vermilion/internal/net/relay"
 )
@@ -14,7 +16,10 @@ import (
 type network struct {
 	mu      sync.Mutex
 	blocked map[link]chan struct{} // each channel is closed when the network heals
+	closed  atomic.Bool            // new connections are refused
 	created int                    // number of relays so far
+
+	delay atomic.Int64 // see Throttle
 }
 
 // A link is one direction between two nodes, which are given by their source addresses.
@@ -46,6 +51,15 @@ func (g *Group) Isolate(n *Node) {
 	}
 }
 
+// RefuseNewConnections makes all new connections between the nodes fail until Heal, as after a change of a firewall.
+// Existing ones are not affected. It requires Options.Relayed.
+func (g *Group) RefuseNewConnections() {
+	g.network.closed.Store(true)
+}
+
+// Throttle limits the bandwidth of each bus connection to 32 KiB per delay. It requires Options.Relayed.
+func (g *Group) Throttle(delay time.Duration) { g.network.delay.Store(int64(delay)) }
+
 // Heal ends all partitions, and delivers the delayed messages.
 func (g *Group) Heal() {
 	nw := &g.network
@@ -55,6 +69,7 @@ func (g *Group) Heal() {
 		close(healed)
 	}
 	nw.blocked = nil
+	nw.closed.Store(false)
 }
 
 // awaitOpen waits until a link is not blocked.
@@ -89,10 +104,14 @@ func (n *Node) openRelay() (err error) {
 	hold := func(from netip.Addr, toServer bool) {
 		if toServer { // only the side that has dialed sends Raft messages
 			nw.awaitOpen(link{from.String(), n.source})
+			time.Sleep(time.Duration(nw.delay.Load()))
 		}
 	}
 	dial := func(from netip.Addr) (net.Conn, error) {
 		hold(from, true)
+		if nw.closed.Load() {
+			return nil, net.ErrClosed
+		}
 		return net.Dial("tcp", "127.0.0.1:"+n.busPort)
 	}
 	go relay.Relay{Dial: dial, Hold: hold}.Serve(n.relay)

@@ -59,6 +59,7 @@ type Group struct {
 
 	Discovery *discovery.Service
 	shared    sharedState
+	health    health
 
 	timings     timings
 	lastInTouch atomic.Int64 // when isInTouch last held, on the clock of now; 0 if it never has
@@ -78,7 +79,7 @@ type Group struct {
 	verifier  *verifier
 	proxy     *leaderproxy.Proxy
 	worker    *keyspace.Worker // used by the tasks
-	taskBegan atomic.Int64     // when the running task began, on the clock of now; 0 if there is none
+	hasTask   atomic.Bool      // a task is running
 	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
 
 	snapshotTurn chan struct{} // receives when the node has reached the head of the snapshot queue
@@ -127,6 +128,9 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
 	g.shared.init(g, s.Clients)
+	g.health.init(g)
+	g.scripts.MustKill = g.mustKillScript
+	e.Wrap("script|debug", g.withoutBlockingDebugger)
 	e.Wrap("debug", g.withRepairSwitches)
 	e.Wrap("config|rewrite", g.withCurrentNodes)
 	return g
@@ -202,6 +206,7 @@ func (g *Group) Start(hasData bool) error {
 	if err := g.logOriginalNames(); err != nil {
 		return err
 	}
+	g.bus.loadCredentials()
 	g.shared.start()
 	m := g.member.Load()
 	if err := m.start(hasData); err != nil {
@@ -209,7 +214,7 @@ func (g *Group) Start(hasData bool) error {
 	}
 	g.bus.accept()
 	g.spawn(g.announceChanges)
-	g.spawn(g.killStalledScripts)
+	g.spawn(g.health.checkLinks)
 	g.spawn(g.verifier.runPasses)
 	g.spawn(g.verifier.runChecks)
 	g.spawn(g.watchPeers)

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -22,7 +23,7 @@ func (g *Group) problem() string {
 	}
 	s := g.status.Load()
 	if s.Problem == "" {
-		return g.verifier.problem()
+		return cmp.Or(g.verifier.problem(), g.bus.credentialsProblem())
 	}
 	for _, address := range s.Addresses {
 		err := g.bus.problemWith(address)
@@ -54,12 +55,12 @@ func roleOf(m *raftgroup.MemberStatus) string {
 	return "learner"
 }
 
-// lagOf returns the number of committed entries that a member has not stored, or -1 if this node does not know it.
+// lagOf returns the number of committed entries that a member has not applied, or -1 if this node does not know it.
 func lagOf(s *raftgroup.Status, m *raftgroup.MemberStatus) int64 {
 	if s.Role != raftgroup.Leader || m.ID == 0 {
 		return -1
 	}
-	return int64(s.CommitIndex - min(m.MatchIndex, s.CommitIndex))
+	return int64(s.CommitIndex - min(m.MatchIndex, s.CommitIndex) + m.Unapplied)
 }
 
 // raftStatus implements RAFT STATUS.
@@ -133,6 +134,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_snapshot_index", int64(s.SnapshotIndex))
 	i.Num("raft_max_follower_lag", maxLag)
 	i.Num("raft_uncommitted_bytes", g.leaderLog.uncommitted())
+	i.Num("raft_failed_logins", g.bus.failedLogins.total())
 	i.Num("raft_dataset_broken", infotext.Flag(s.Defect != ""))
 	i.Num("raft_dataset_defects", s.Defects)
 	i.Num("raft_dataset_repairs", s.Repairs)

@@ -181,7 +181,7 @@ func (p *pass) askAll() []nodeVerdict {
 			n.Verdict, n.Detail = verdictLeader, fmt.Sprintf("%d keys", p.keys)
 			continue
 		}
-		asking.Go(crash.Guarded(func() { n.answer = p.ask(m.Address, q) }))
+		asking.Go(crash.Guarded(func() { n.answer = p.ask(m.Member, q) }))
 	}
 	asking.Wait()
 	return verdicts
@@ -228,14 +228,14 @@ type answer struct {
 	Sum     uint64 `json:"sum,omitempty"` // finding.sum, which is the same on followers that agree with each other
 }
 
-// ask waits for the finding of the node at an address.
-func (v *verifier) ask(address string, q question) answer {
+// ask waits for the finding of a member.
+func (v *verifier) ask(m raftgroup.Member, q question) answer {
 	g := v.group
 	var a answer
 	var err error
 	g.await(g.operationTimeout(), func() bool {
 		var w *wire
-		if w, err = g.bus.dial(g.ctx, address, handshake{Verify: &q}); err != nil {
+		if w, err = g.bus.dial(g.ctx, m.Address, handshake{Verify: &q, node: m.ID}); err != nil {
 			return true
 		}
 		defer w.close()
@@ -261,7 +261,7 @@ func (v *verifier) reply(w *wire, q question) error {
 		a = v.answer(q)
 		return a.Verdict != ""
 	})
-	return w.writeJSON("", a)
+	return w.writeJSON(a)
 }
 
 func (v *verifier) answer(q question) answer {

@@ -75,7 +75,7 @@ func (p *pass) settle(verdicts []nodeVerdict) {
 		return
 	}
 	p.dispute.Store(nil)
-	var losers []string
+	var losers []raftgroup.Member
 	for i := range verdicts {
 		n := &verdicts[i]
 		switch v, known := n.version(); {
@@ -84,12 +84,12 @@ func (p *pass) settle(verdicts []nodeVerdict) {
 			n.Verdict = verdictOutvoted
 			g.markBroken(outvotedDefect)
 		default:
-			losers = append(losers, n.Address)
+			losers = append(losers, n.Member)
 		}
 	}
 	var telling sync.WaitGroup
-	for _, address := range losers { // one that is not reached is found again by the next pass
-		telling.Go(crash.Guarded(func() { p.ask(address, question{Pass: p.header.Pass, Outvoted: true}) }))
+	for _, m := range losers { // one that is not reached is found again by the next pass
+		telling.Go(crash.Guarded(func() { p.ask(m, question{Pass: p.header.Pass, Outvoted: true}) }))
 	}
 	telling.Wait()
 }
