@@ -56,9 +56,9 @@ func (n *Node) troubles() (list []string) {
 		switch p := n.peerByID(member.ID); {
 		case p == nil:
 		case !slices.Contains(p.Hears, n.cfg.ID):
-			list = append(list, member.Address+" receives no messages from this node")
+			list = append(list, p.From+" receives no messages from this node")
 		case p.Health.Trouble != "":
-			list = append(list, member.Address+" "+p.Health.Trouble)
+			list = append(list, p.From+" "+p.Health.Trouble)
 		}
 	}
 	if n.leader == 0 {

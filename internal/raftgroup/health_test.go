@@ -1,7 +1,6 @@
 package raftgroup
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -22,13 +21,6 @@ func (c *cluster) awaitLeader(want *machine) {
 		c.stall(want.address + " does not lead")
 	}
 	c.verify()
-}
-
-func wantProblem(t *testing.T, m *machine, text string) {
-	t.Helper()
-	if got := m.node.Status().Problem; !strings.Contains(got, text) {
-		t.Errorf("the problem of %s is %q, want %q", m.address, got, text)
-	}
 }
 
 // killLeaderAheadOf kills the leader at a moment when a follower lacks entries that the other one has.

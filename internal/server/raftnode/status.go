@@ -20,9 +20,18 @@ func (g *Group) problem() string {
 	if err := g.diskError.Load(); err != nil {
 		return fmt.Sprintf("this node cannot write its log: %v", *err)
 	}
+	group, credentials := g.groupProblem(), g.bus.credentialsProblem()
+	if group != "" && credentials != "" {
+		return group + "; " + credentials
+	}
+	return group + credentials
+}
+
+// groupProblem returns the problem that the node has found, and the reason for a failed handshake that may explain it.
+func (g *Group) groupProblem() string {
 	s := g.status.Load()
 	if s.Problem == "" {
-		return g.bus.credentialsProblem()
+		return ""
 	}
 	for _, address := range s.Addresses {
 		err := g.bus.problemWith(address)
