@@ -19,9 +19,9 @@ import (
 const (
 	// maxClockSkew is the largest difference between two clocks that agree.
 	maxClockSkew = 5 * time.Second
-	// clockHandoverTimeouts is the number of election timeouts for which a leader with a wrong clock serves no clients,
+	// clockWaitTimeouts is the number of election timeouts for which a leader with a wrong clock serves no clients,
 	// but waits for another node to become ready.
-	clockHandoverTimeouts = 30
+	clockWaitTimeouts = 30
 )
 
 // clocks is what a node knows about wall clocks. Their times are durations since the Unix epoch.
@@ -146,7 +146,7 @@ func (n *Node) hasRightClock(id uint64) bool {
 // awaitsBetterClock reports whether the leader should not begin to serve clients, because its clock is wrong. It may
 // have been elected for having the longest log, which another node will soon have too.
 func (n *Node) awaitsBetterClock() bool {
-	if n.clocks.offset == 0 || n.host.Now()-n.tenure.began > clockHandoverTimeouts*n.cfg.ElectionTimeout {
+	if n.clocks.offset == 0 || n.host.Now()-n.tenure.began > clockWaitTimeouts*n.cfg.ElectionTimeout {
 		return false
 	}
 	return slices.ContainsFunc(n.membership.Members, func(m Member) bool {

@@ -63,7 +63,7 @@ func TestWrongClockLeadsAsALastResort(t *testing.T) {
 	stuck.stuck = true
 	c.Run(2 * electionTimeout)
 	leader.stop(false)
-	if !c.runUntil(3*clockHandoverTimeouts, func() bool { return c.leader() == wrong }) {
+	if !c.runUntil(3*clockWaitTimeouts, func() bool { return c.leader() == wrong }) {
 		c.stall("the only node that can serve does not")
 	}
 	leader.start()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/testutil/certtest"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
@@ -150,18 +151,22 @@ func TestScriptsThatNeverYield(t *testing.T) {
 	wantValue(t, g, "k", "v")
 }
 
-// In the first log format, a password belongs to one node, and the others need it for each new connection.
-func TestPasswordThatFailsAtTheNextReconnect(t *testing.T) {
+// Replacing a certificate does not affect the existing connections.
+func TestCertificateThatFailsAtTheNextReconnect(t *testing.T) {
 	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Password: "old", Args: []string{"--raft-max-log-format", "1"}})
+	authority := certtest.NewAuthority(t)
+	trusted, untrusted := authority.Issue("node"), certtest.NewAuthority(t).Issue("stranger")
+	g := grouptest.Start(t, grouptest.Options{Password: "secret", Args: []string{
+		"--tls-replication", "yes", "--tls-ca-cert-file", authority.File,
+		"--tls-cert-file", trusted.Cert, "--tls-key-file", trusted.Key,
+	}})
 	changed := g.AwaitHealthy(t)
-	g.Passwords = append(g.Passwords, "new")
-	must(t, changed, "CONFIG", "SET", "requirepass", "new")
+	must(t, changed, "CONFIG", "SET", "tls-cert-file", untrusted.Cert, "tls-key-file", untrusted.Key)
 	for _, n := range g.Nodes {
 		awaitProblem(t, n, "this node cannot open a new connection")
 	}
 	g.AwaitLeader(t)
-	must(t, changed, "CONFIG", "SET", "requirepass", "old")
+	must(t, changed, "CONFIG", "SET", "tls-cert-file", trusted.Cert, "tls-key-file", trusted.Key)
 	g.AwaitHealthy(t)
 }
 
