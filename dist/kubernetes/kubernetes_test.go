@@ -113,9 +113,10 @@ func TestExamples(t *testing.T) {
 }
 
 func runPod(t *testing.T, bin, host string, config map[string]string, p pod) {
-	dir, port := t.TempDir(), freePort(t)
+	dir, port, metricsPort := t.TempDir(), freePort(t), localPorts(t)["metrics"]
 	localize := strings.NewReplacer("/config", dir+"/config", "/data", dir+"/data", "redis-0.redis", "127.0.0.1",
-		"$(POD_IP)", "127.0.0.1", "26379", port).Replace
+		"$(POD_IP)", "127.0.0.1", "$(POD_NAME)", host, "$(POD_NAMESPACE)", "default", "26379", port,
+		"9121", metricsPort).Replace
 	for name, text := range config {
 		write(t, filepath.Join(dir, "config", name), localize(text))
 	}
@@ -148,6 +149,11 @@ func runPod(t *testing.T, bin, host string, config map[string]string, p pod) {
 		if p == nil {
 			continue
 		}
+		if path := p.HTTPGet.Path; path != "" {
+			checkClusterProbe(t, "http://127.0.0.1:"+metricsPort+path, command([]string{"redis-cli", "-e", "-p", port},
+				"cluster", "addslotsrange", "0", "16383"))
+			continue
+		}
 		probeCmd := p.Exec.Command
 		if !slices.Contains(probeCmd, "-p") {
 			probeCmd = slices.Insert(slices.Clone(probeCmd), 1, "-p", port)
@@ -164,6 +170,19 @@ func runPod(t *testing.T, bin, host string, config map[string]string, p pod) {
 			t.Errorf("%q: %v, %q", probeCmd, err, out)
 		}
 	}
+}
+
+// checkClusterProbe expects a probe to fail until a command has made the node a working cluster.
+func checkClusterProbe(t *testing.T, url string, addSlots *exec.Cmd) {
+	t.Helper()
+	eventually(t, func() error { return checkURL(strings.Replace(url, "/ready", "/healthz", 1)) })
+	if checkURL(url) == nil {
+		t.Error("the probe succeeds while the cluster is down")
+	}
+	if out, err := addSlots.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	eventually(t, func() error { return checkURL(url) })
 }
 
 func checkImage(t *testing.T, c container) {

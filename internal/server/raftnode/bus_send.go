@@ -102,9 +102,7 @@ func (b *bus) runSender(s *sender) {
 		w, err := b.dial(g.ctx, s.address, handshake{})
 		b.noteProblem(s, err)
 		if err == nil {
-			stop := b.followName(s.address, w)
 			b.stream(s, w, first)
-			stop()
 			continue
 		}
 		time.Sleep(g.timeout / raftgroup.TicksPerElection)
