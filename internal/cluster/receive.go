@@ -25,7 +25,6 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 	}
 	if !l.Inbound && !l.Node.Is(Handshake) && l.Node.ID != m.Sender {
 		s.leaveStranger(l)
-		s.finish()
 		return nil
 	}
 	sender := s.sender(l, m)
@@ -267,6 +266,7 @@ func (s *State) identifyPeer(l *Link, sender *Node, m *Message) bool {
 // leaveStranger closes an outbound link on which another node than the expected one has answered. The address of the
 // expected node is forgotten, unless it has a hostname, by which it may still be found.
 func (s *State) leaveStranger(l *Link) {
+	defer s.finish()
 	n := l.Node
 	s.log.Debugf("PONG contains mismatching sender ID. About node %s added %d ms ago, having flags %d",
 		n.ID, s.Now-n.created, n.Flags)

@@ -191,7 +191,7 @@ func TestNewNodeDoesNotReplaceAVoterThatAnswers(t *testing.T) {
 	c.verify()
 }
 
-func TestRecoveryAtANewAddress(t *testing.T) {
+func TestRecoveryAtAnotherAddress(t *testing.T) {
 	c := foundedCluster(t, 1)
 	group := c.group()
 	survivor := c.leader()
