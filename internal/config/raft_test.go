@@ -43,6 +43,14 @@ func TestRaftNodesSyntax(t *testing.T) {
 	}
 }
 
+func TestRaftNodeWithOnlyATLSPort(t *testing.T) {
+	dir := t.TempDir()
+	c := load(t, dir, write(t, dir, "redis.conf", raftLines+"port 0\ntls-port 7000"))
+	if !c.TlsReplication || c.RaftBusPort() != 17000 {
+		t.Errorf("tls-replication is %v, and the bus port %d", c.TlsReplication, c.RaftBusPort())
+	}
+}
+
 func TestRaftStartupErrors(t *testing.T) {
 	for lines, want := range map[string]string{
 		"raft-group g":                               "requires raft-nodes",

@@ -36,10 +36,18 @@ func (b *bus) dialWith(
 		return nil, err
 	}
 	_ = l.socket.SetDeadline(time.Now().Add(b.timeout)) // the next read reports a closed connection
+	var batcher *recordBatcher
+	if h.Client == nil { // a relay has to reach the socket, to half-close it
+		batcher = &recordBatcher{Conn: l.tcp}
+		l.tcp = batcher
+	}
 	w, err := begin(ctx, l)
 	if err == nil {
-		w.link = l
+		w.link, w.batcher = l, batcher
 		err = l.request(w, h)
+	}
+	if errors.Is(err, io.EOF) {
+		err = errors.New("it has closed the connection during the handshake; see its log")
 	}
 	if err != nil {
 		l.socket.Close()
@@ -86,7 +94,7 @@ func (b *bus) connect(ctx context.Context, address string) (*link, error) {
 		socket, err := b.group.engine.Ports.DialLink(ctx, target)
 		if err == nil {
 			l := &link{socket: socket, tcp: socket.Conn, ip: ip, address: address, host: a.Host}
-			l.wantsCertificates = b.Encrypted()
+			l.wantsCertificates, l.dialedAt = b.Encrypted(), time.Now()
 			return l, nil
 		}
 		b.resolver.doubt(a.Host, ip)

@@ -17,6 +17,7 @@ type link struct {
 	ip     netip.Addr // of the other end
 
 	address, host string // what this node has dialed; "" if it has accepted the connection
+	dialedAt      time.Time
 
 	wantsCertificates bool // this node had tls-replication
 	certified         bool // both ends have shown a certificate
@@ -64,7 +65,7 @@ func (ls *links) find(condition func(*link) bool) *link {
 }
 
 // isMisdirected reports whether an address currently leads to another node than the one with an ID, and then has its
-// name resolved again. The link stays open, because a node that has replaced the addressee must get the Hellos.
+// name resolved again. The link stays open for now, because a node that has replaced the addressee needs the Hellos.
 func (b *bus) isMisdirected(address string, id uint64) bool {
 	l := b.links.find(func(l *link) bool { return l.address == address && !l.reaches(id) })
 	if l != nil {
@@ -89,7 +90,7 @@ func (b *bus) watchLinks() {
 		}
 		for _, l := range b.links.all() {
 			if reason := b.whyObsolete(l); reason != "" {
-				g.log.Noticef("Closing a Raft connection with %s: %s", l.ip, reason)
+				g.log.Verbosef("Closing a Raft connection with %s: %s", l.ip, reason)
 				b.links.remove(l)
 				l.socket.Close()
 			}
@@ -110,8 +111,24 @@ func (b *bus) whyObsolete(l *link) string {
 		return "tls-replication has changed"
 	case l.address != "" && b.resolver.hasMoved(l.host, l.ip):
 		return l.host + " has another address now"
+	// A proxy or a virtual IP address may lead elsewhere by now, without any change of a name.
+	case l.address != "" && time.Since(l.dialedAt) > b.timeout && b.missesMember(l):
+		return "the node there is not the member at " + l.address
 	}
 	return ""
+}
+
+// missesMember reports whether the group has members at the address of a link, and the link leads to none of them.
+func (b *bus) missesMember(l *link) (misses bool) {
+	for _, m := range b.group.status.Load().Members {
+		if m.ID != 0 && m.Address == l.address {
+			if l.reaches(m.ID) {
+				return false
+			}
+			misses = true
+		}
+	}
+	return misses
 }
 
 // isPrivileged reports whether the other end of a link may act as any user.

@@ -86,7 +86,8 @@ const (
 type wire struct {
 	net.Conn
 	link    *link
-	close   func() error // closes an outgoing connection
+	close   func() error   // closes an outgoing connection
+	batcher *recordBatcher // beneath Conn; may be nil
 	timeout time.Duration
 	in      *bufio.Reader
 	frame   []byte // reused for each frame that is read
@@ -114,6 +115,9 @@ func (w *wire) Write(p []byte) (int, error) {
 	if t := time.Now(); t.Sub(w.writeRenewed) > w.timeout/8 {
 		w.writeRenewed = t
 		_ = w.SetWriteDeadline(t.Add(w.timeout))
+	}
+	if w.batcher != nil && len(p) > maxRecordSize {
+		return w.batcher.writeThrough(w.Conn, p)
 	}
 	return w.Conn.Write(p)
 }
