@@ -103,9 +103,7 @@ func (b *bus) runSender(s *sender) {
 		b.noteProblem(s, err)
 		if err == nil {
 			s.connected.Store(true)
-			stop := b.followName(s.address, w)
 			b.stream(s, w, first)
-			stop()
 			s.connected.Store(false)
 			continue
 		}
