@@ -13,8 +13,8 @@ import (
 type Group interface {
 	// Refuse returns the error for a command while the condition NotLeader holds, or "".
 	Refuse(s *Session, needs DataAccess) string
-	// DoubtsUsers reports whether the node has been out of touch for so long that the group may have revoked its users.
-	DoubtsUsers() bool
+	// HasStaleUsers reports whether the node has been out of touch for too long to trust its users.
+	HasStaleUsers() bool
 	// IsChangingRole reports whether the node is about to begin or finish leading. Commands then wait, instead of being
 	// refused.
 	IsChangingRole() bool
@@ -62,18 +62,18 @@ func (s *Session) dataAccess(row *cmdtable.Row) DataAccess {
 	return NoData
 }
 
-const errUsersInDoubt = "MASTERDOWN This node is out of touch with its Raft group, so your password may have been " +
+const errStaleUsers = "MASTERDOWN This node is out of touch with its Raft group, so your password may have been " +
 	"revoked. Until it has caught up, it accepts this command only from its own machine. See RAFT STATUS."
 
-// refuseIfUsersInDoubt returns the error for a remote client that administers or reads a node whose users may be out of
+// refuseIfUsersStale returns the error for a remote client that administers or reads a node whose users may be out of
 // date, or "". The commands that set up a connection, find the leader or report the node's state remain available.
-func (s *Session) refuseIfUsersInDoubt(row *cmdtable.Row) string {
+func (s *Session) refuseIfUsersStale(row *cmdtable.Row) string {
 	administers := s.hasFlag(row, cmdtable.Admin) && row.Flags&cmdtable.Discovery == 0
-	if !s.Loop.Engine.Hooks.Group.DoubtsUsers() || s.IsLocal() || s.IsReplica() {
+	if !s.Loop.Engine.Hooks.Group.HasStaleUsers() || s.IsLocal() || s.IsReplica() {
 		return ""
 	}
 	if administers || s.dataAccess(row) != NoData {
-		return errUsersInDoubt
+		return errStaleUsers
 	}
 	return ""
 }

@@ -66,7 +66,7 @@ func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
 	hooks := &s.Loop.Engine.Hooks
 	switch {
 	case obstacle == notLeading:
-		return cmp.Or(hooks.Group.Refuse(s, s.dataAccess(row)), s.refuseIfUsersInDoubt(row))
+		return cmp.Or(hooks.Group.Refuse(s, s.dataAccess(row)), s.refuseIfUsersStale(row))
 	case obstacle == OutOfMemory && s.DeniedOnOOM(row):
 		return command.ErrOOM
 	case obstacle == DiskError:

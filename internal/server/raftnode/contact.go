@@ -30,8 +30,8 @@ func (g *Group) watchPeers() {
 // isInTouch reports whether this node has all changes of the group, except perhaps those of the last moments.
 func (g *Group) isInTouch() bool { return g.HasLease() || g.status.Load().CaughtUp }
 
-// DoubtsUsers implements engine.Group. A restart does not renew the trust, because a revoked user could cause one.
-func (g *Group) DoubtsUsers() bool {
+// HasStaleUsers implements engine.Group. A restart does not renew the trust, because a revoked user could cause one.
+func (g *Group) HasStaleUsers() bool {
 	maxAge := time.Duration(g.cfg.RaftAclMaxAge) * time.Second
 	hasGroupUsers := *g.shared.secret.Load() != ""
 	if maxAge == 0 || !hasGroupUsers || g.isInTouch() {

@@ -25,7 +25,7 @@ func tryRemotely(node *servertest.Server, lines ...string) string {
 }
 
 // A node that is cut off cannot know whether a password has been revoked.
-func TestCutOffNodeDoubtsItsUsers(t *testing.T) {
+func TestCutOffNodeDistrustsItsUsers(t *testing.T) {
 	g := group(servertest.StartGroup(t, func(_ int, srv *server.Server) { srv.Cfg.RaftAclMaxAge = 1 }))
 	g.awaitReady()
 	eventually(t, "+OK", func() string { return try(g.leader(), "acl setuser admin on >pw ~* +@all") })
