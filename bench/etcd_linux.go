@@ -125,17 +125,19 @@ func (row etcdRow) drive(target writeTarget) (figures [3]float64, err error) {
 	}
 	times, errs := make([][]float64, row.clients), make([]error, row.clients)
 	var running sync.WaitGroup
+	start := time.Now()
 	for i := range row.clients {
 		running.Go(func() { times[i], errs[i] = row.repeatWrites(target, i, duration) })
 	}
 	running.Wait()
+	elapsed := time.Since(start)
 	after, err := cpuTime(target.pid)
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return figures, err
 	}
 	all := slices.Concat(times...)
 	writes := float64(len(all))
-	return [3]float64{writes / duration.Seconds(), median(all), 1000 * milliseconds(after-before) / writes}, nil
+	return [3]float64{writes / elapsed.Seconds(), median(all), 1000 * milliseconds(after-before) / writes}, nil
 }
 
 // repeatWrites writes a random value to the keys of one client, and returns the time of each write in ms.

@@ -39,7 +39,7 @@ type tenure struct {
 	pending    atomic.Bool       // batches is not empty
 
 	// Two buffers take turns as the data of batches. Both fields are guarded by leaderLog.mu.
-	lent  []byte // the data of the batch that the node has taken last
+	taken []byte // the data of the batch that the node has taken last
 	spare []byte // empty
 
 	committed atomic.Int64 // the mark up to which writes have committed
@@ -148,15 +148,15 @@ func (l *leaderLog) nextBatch(term uint64) (b raftgroup.Batch, ok bool) {
 	if t == nil || t.term != term {
 		return b, false
 	}
-	if t.lent != nil && cap(t.lent) <= maxIdleBuffer {
-		t.spare = t.lent[:0]
+	if t.taken != nil && cap(t.taken) <= maxIdleBuffer {
+		t.spare = t.taken[:0]
 	}
-	t.lent = nil
+	t.taken = nil
 	if len(t.batches) == 0 {
 		return b, false
 	}
 	b, t.batches[0] = t.batches[0], raftgroup.Batch{}
-	t.batches, t.lent = t.batches[1:], b.Data
+	t.batches, t.taken = t.batches[1:], b.Data
 	t.pending.Store(len(t.batches) != 0)
 	b.Clock = l.group.space.Now().UnixMilli()
 	return b, true

@@ -224,7 +224,7 @@ func (g *Group) endTenure() {
 	defer g.leaderLog.mu.Unlock()
 	if t := g.leaderLog.latest; t.ended.Load() {
 		t.batches = nil // release the memory
-		t.lent, t.spare = nil, nil
+		t.taken, t.spare = nil, nil
 	}
 	g.engine.ReleaseReplies()
 }
