@@ -38,14 +38,22 @@ func dialBus(t *testing.T, n *grouptest.Node, magic string) net.Conn {
 // logIn reports whether a node's bus accepts a password from a stranger.
 func logIn(t *testing.T, n *grouptest.Node, password string) bool {
 	t.Helper()
+	_, err := dialAsStranger(t, n, password)
+	return err == nil
+}
+
+// dialAsStranger logs in to a node's bus with the ID 7.
+func dialAsStranger(t *testing.T, n *grouptest.Node, password string) (net.Conn, error) {
+	t.Helper()
 	stranger := nodeauth.Node{
 		Group: grouptest.Name, ID: 7, Keys: nodeauth.NewKeyring(func([]byte) error { return nil }),
 		Passwords: func() ([]*nodeauth.Password, error) {
 			return []*nodeauth.Password{nodeauth.NewPassword(grouptest.Name, password)}, nil
 		},
 	}
-	_, err := stranger.Call(nodeauth.Client(dialBus(t, n, "VRMLRAFT2\r\n")))
-	return err == nil
+	conn := nodeauth.Client(dialBus(t, n, "VRMLRAFT2\r\n"))
+	_, err := stranger.Call(conn)
+	return conn, err
 }
 
 // legacyLogIn returns the verdict on the handshake of older versions, and the connection.
@@ -61,13 +69,16 @@ func legacyLogIn(t *testing.T, n *grouptest.Node, user, password string) (string
 	return string(verdict), conn
 }
 
-func writeFrame(conn net.Conn, payload string) {
-	conn.Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(payload))), payload...))
+func writeFrame(conn net.Conn, payload string) error {
+	_, err := conn.Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(payload))), payload...))
+	return err
 }
 
 func TestWhatOpensTheBus(t *testing.T) {
 	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Password: "admin", Args: []string{"--masteruser", "r", "--masterauth", "pw"}})
+	g := grouptest.Start(t, grouptest.Options{
+		Password: "admin", Args: []string{"--masteruser", "r", "--masterauth", "pw"},
+	})
 	g.Must(t, "ACL", "SETUSER", "r", "on", ">pw", "+psync")
 	n := g.AwaitHealthy(t)
 	if logIn(t, n, "pw") || logIn(t, n, "") || !logIn(t, n, "admin") {
@@ -94,6 +105,33 @@ func TestWhatOpensTheBus(t *testing.T) {
 	}
 }
 
+func TestLinksEnd(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "old", Args: []string{"--loglevel", "verbose"}})
+	g.Passwords = []string{"old", "new"}
+	n := g.Nodes[0]
+	greet := func(from byte) (send func() bool) {
+		conn, err := dialAsStranger(t, n, "old")
+		if err != nil {
+			t.Fatal(err)
+		}
+		writeFrame(conn, fmt.Sprintf(`{"group":%q,"databases":16}`, grouptest.Name))
+		return func() bool {
+			return writeFrame(conn, helloHeader(from)+fmt.Sprintf(`{"to":%q}`, n.Entry)) == nil
+		}
+	}
+	greet(8)()
+	awaitLog(t, n, "has sent a message in the name of 0000000000000008")
+
+	send := greet(7)
+	g.Must(t, "CONFIG", "SET", "requirepass", "new")
+	oracle.Eventually(t, "the link is closed", func() bool { return !send() })
+	awaitLog(t, n, "has not proved the current password")
+}
+
+// helloHeader returns what precedes the JSON of a Hello from a node with a small ID.
+func helloHeader(from byte) string { return string([]byte{2, from, 0, 0, 0, 0, 0, 0, 0, 0}) }
+
 // Even while the group has older nodes, a Hello cannot make a node send its password to another address.
 func TestNoPasswordGoesToANamedAddress(t *testing.T) {
 	t.Parallel()
@@ -110,7 +148,7 @@ func TestNoPasswordGoesToANamedAddress(t *testing.T) {
 	}
 	hello := fmt.Sprintf(`{"to":%q,"from":"127.0.0.1:1@%d","electionTimeout":%d}`,
 		n.Entry, trap.Addr().(*net.TCPAddr).Port, time.Minute)
-	writeFrame(conn, "\x02\x07\x00\x00\x00\x00\x00\x00\x00\x00"+hello)
+	writeFrame(conn, helloHeader(7)+hello)
 	trap.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute))
 	for range 3 {
 		caller, err := trap.Accept()

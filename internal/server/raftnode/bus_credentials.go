@@ -214,7 +214,8 @@ func (b *bus) credentialsProblem() string {
 			}
 		}
 	}
-	if l := b.links.find(func(l *link) bool { return l.address != "" && l.wantsCertificates && !l.certified }); l != nil {
+	lacksCertificates := func(l *link) bool { return l.address != "" && l.wantsCertificates && !l.certified }
+	if l := b.links.find(lacksCertificates); l != nil {
 		return fmt.Sprintf("this node has tls-replication, but %s does not", l.address)
 	}
 	isAdmin := func(p password) bool { return p.isAdmin }

@@ -51,7 +51,7 @@ func (b *bus) dialWith(
 	}
 	if err != nil {
 		l.socket.Close()
-		b.resolver.doubt(l.host, l.ip)
+		b.resolver.demote(l.host, l.ip)
 		return nil, err
 	}
 	w.close = l.socket.Close
@@ -97,7 +97,7 @@ func (b *bus) connect(ctx context.Context, address string) (*link, error) {
 			l.wantsCertificates, l.dialedAt = b.Encrypted(), time.Now()
 			return l, nil
 		}
-		b.resolver.doubt(a.Host, ip)
+		b.resolver.demote(a.Host, ip)
 		if firstError == nil {
 			firstError = err
 		}

@@ -66,7 +66,8 @@ func (b *bus) mayDialLegacy(address string) bool {
 	s := b.group.status.Load()
 	isInGroup := slices.Contains(s.Addresses, address) ||
 		slices.ContainsFunc(s.Members, func(m raftgroup.MemberStatus) bool { return m.Address == address })
-	return isInGroup && b.allowsLegacy() && b.links.find(func(l *link) bool { return l.legacy && l.address == "" }) != nil
+	isFromOlderNode := func(l *link) bool { return l.legacy && l.address == "" }
+	return isInGroup && b.allowsLegacy() && b.links.find(isFromOlderNode) != nil
 }
 
 func (b *bus) withLegacyCredentials(h handshake, address string) handshake {

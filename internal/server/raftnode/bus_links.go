@@ -69,7 +69,7 @@ func (ls *links) find(condition func(*link) bool) *link {
 func (b *bus) isMisdirected(address string, id uint64) bool {
 	l := b.links.find(func(l *link) bool { return l.address == address && !l.reaches(id) })
 	if l != nil {
-		b.resolver.doubt(l.host, l.ip)
+		b.resolver.demote(l.host, l.ip)
 	}
 	return l != nil
 }

@@ -69,9 +69,9 @@ func (r *resolver) hasMoved(host string, from netip.Addr) bool {
 	return len(h.addresses) != 0 && !slices.Contains(h.addresses, from)
 }
 
-// doubt records that an address of a host has led to no node, or to the wrong one. It is tried last from now on, and
+// demote records that an address of a host has led to no node, or to the wrong one. It is tried last from now on, and
 // the name is resolved again soon.
-func (r *resolver) doubt(host string, address netip.Addr) {
+func (r *resolver) demote(host string, address netip.Addr) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if h := r.hosts[host]; h != nil {
@@ -128,6 +128,7 @@ func inKnownOrder(found, known []netip.Addr) []netip.Addr {
 	for _, a := range found {
 		addresses = append(addresses, a.Unmap())
 	}
-	slices.SortStableFunc(addresses, func(a, b netip.Addr) int { return slices.Index(known, a) - slices.Index(known, b) })
+	byKnownOrder := func(a, b netip.Addr) int { return slices.Index(known, a) - slices.Index(known, b) }
+	slices.SortStableFunc(addresses, byKnownOrder)
 	return addresses
 }

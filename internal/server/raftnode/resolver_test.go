@@ -44,7 +44,7 @@ func TestResolverWithSlowNameservers(t *testing.T) {
 		}
 		current.Store(&answer{addresses: []netip.Addr{first, second}})
 		check(delay, first, second)
-		r.doubt("a", first)
+		r.demote("a", first)
 		check(0, second, first)
 
 		awaitAnswer(answer{err: errors.New("no nameserver answers")})
