@@ -51,8 +51,8 @@ func (b *bus) loadCredentials() {
 		}
 		keys = nodeauth.NewKeyring(write)
 	}
-	b.keys.Store(keys)
 	b.oldFormat = g.member.Load().identity.format
+	b.keys.Store(keys)
 	b.saveKeys()
 	b.readPasswords()
 }
@@ -214,7 +214,8 @@ func (b *bus) credentialsProblem() string {
 			}
 		}
 	}
-	if l := b.links.find(func(l *link) bool { return l.address != "" && l.wantsCertificates && !l.certified }); l != nil {
+	lacksCertificates := func(l *link) bool { return l.address != "" && l.wantsCertificates && !l.certified }
+	if l := b.links.find(lacksCertificates); l != nil {
 		return fmt.Sprintf("this node has tls-replication, but %s does not", l.address)
 	}
 	isAdmin := func(p password) bool { return p.isAdmin }
