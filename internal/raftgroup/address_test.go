@@ -80,7 +80,7 @@ func (c *cluster) move(machines []*machine, addresses []string, lost ...*machine
 
 // moveAtRandom gives the machines of a complete group each other's addresses, new ones, or both. A disk may be lost.
 func (c *cluster) moveAtRandom() {
-	if !c.awaitComplete() {
+	if c.Rand.IntN(3) != 0 || !c.awaitComplete() { // rarely, because the group takes long to record a move
 		return
 	}
 	group := c.group()

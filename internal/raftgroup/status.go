@@ -102,6 +102,8 @@ type Status struct {
 // MemberStatus describes a member as another node sees it, at its current address.
 type MemberStatus struct {
 	Member
+	RecordedAddress string // its address in the membership
+
 	Leader    bool
 	Reachable bool
 	// Only the leader knows the remaining fields.
@@ -135,10 +137,10 @@ func (n *Node) Status() Status {
 }
 
 func (n *Node) memberStatus(member Member) MemberStatus {
-	member.Address = n.addressOf(member.ID)
 	s := MemberStatus{
 		Member: member, Leader: member.ID == n.leader, Reachable: member.ID == n.cfg.ID || n.peerByID(member.ID) != nil,
 	}
+	s.Address, s.RecordedAddress = n.addressOf(member.ID), member.Address
 	if n.tenure == nil {
 		return s
 	}

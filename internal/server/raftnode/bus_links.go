@@ -121,7 +121,7 @@ func (b *bus) whyObsolete(l *link) string {
 // missesMember reports whether the group has members at the address of a link, and the link leads to none of them.
 func (b *bus) missesMember(l *link) (misses bool) {
 	for _, m := range b.group.status.Load().Members {
-		if m.ID != 0 && m.Address == l.address {
+		if m.RecordedAddress == l.address {
 			if l.reaches(m.ID) {
 				return false
 			}
