@@ -107,6 +107,8 @@ type Status struct {
 // MemberStatus describes a member as another node sees it, at its current address.
 type MemberStatus struct {
 	Member
+	RecordedAddress string // its address in the membership
+
 	Leader    bool
 	Reachable bool
 	Unapplied uint64 // the number of committed entries that another node has stored but not applied
@@ -153,13 +155,13 @@ func (n *Node) leastCapacity() int64 {
 }
 
 func (n *Node) memberStatus(member Member) MemberStatus {
-	member.Address = n.addressOf(member.ID)
 	s := MemberStatus{
 		Member: member, Leader: member.ID == n.leader, Reachable: member.ID == n.cfg.ID || n.peerByID(member.ID) != nil,
 	}
 	if p := n.peerByID(member.ID); p != nil {
 		s.Unapplied = p.Health.Unapplied
 	}
+	s.Address, s.RecordedAddress = n.addressOf(member.ID), member.Address
 	if n.tenure == nil {
 		return s
 	}

@@ -69,7 +69,7 @@ func (ls *links) find(condition func(*link) bool) *link {
 func (b *bus) isMisdirected(address string, id uint64) bool {
 	l := b.links.find(func(l *link) bool { return l.address == address && !l.reaches(id) })
 	if l != nil {
-		b.resolver.doubt(l.host, l.ip)
+		b.resolver.demote(l.host, l.ip)
 	}
 	return l != nil
 }
@@ -121,7 +121,7 @@ func (b *bus) whyObsolete(l *link) string {
 // missesMember reports whether the group has members at the address of a link, and the link leads to none of them.
 func (b *bus) missesMember(l *link) (misses bool) {
 	for _, m := range b.group.status.Load().Members {
-		if m.ID != 0 && m.Address == l.address {
+		if m.RecordedAddress == l.address {
 			if l.reaches(m.ID) {
 				return false
 			}
