@@ -176,6 +176,7 @@ func (srv *Server) startLoops() (err error) {
 		Multipath:    srv.Cfg.Mptcp,
 		Mark:         srv.Cfg.SocketMarkId,
 		Accept:       srv.Ports.Admit,
+		PausedEOF:    srv.EndWaitAtEOF,
 		AcceptFailed: func(_ *netpoll.Listener, err error) {
 			srv.Log.Warningf("Error accepting a client connection: %v", err)
 		},

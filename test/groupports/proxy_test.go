@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/testutil/certtest"
@@ -183,6 +184,34 @@ func TestPlannedChangesDropNoReply(t *testing.T) {
 	wantClosed(t, operator)
 
 	check("shutdown", func() { follower.Stop(t) })
+}
+
+// TestStoppingRelayDeliversLargeReply stops a relay while the leader still has most of a popped element to send.
+func TestStoppingRelayDeliversLargeReply(t *testing.T) {
+	t.Parallel()
+	g, _, follower := startSteady(t, grouptest.Options{})
+	const size = 24 << 20 // more than the sockets hold
+	g.Must(t, "SETRANGE", "text", strconv.Itoa(size-1), "x")
+	g.Must(t, "EVAL", "redis.call('LPUSH', 'queue', redis.call('GET', 'text'))", "0")
+	c := dial(t, follower.ProxyAddr)
+	send(t, c, "BRPOP queue 0")
+	oracle.Eventually(t, "the pop", func() bool { return flatten(g.Must(t, "LLEN", "queue")) == "0" })
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() {
+		for { // the port closes when the relay is told to stop
+			conn, err := net.Dial("tcp", follower.ProxyAddr)
+			if err != nil {
+				break
+			}
+			conn.Close()
+			time.Sleep(10 * time.Millisecond)
+		}
+		if reply, err := c.Read(); err != nil || len(reply.Elems) != 2 || len(reply.Elems[1].Text) != size {
+			t.Errorf("the element has been lost: %v", err)
+		}
+	})
+	follower.Stop(t)
 }
 
 func TestProxyFollowsFailures(t *testing.T) {

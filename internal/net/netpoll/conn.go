@@ -194,6 +194,13 @@ func (c *Conn) ResumeRead() {
 // Data.
 func (c *Conn) IgnoreHangup() { c.ignoreHangup = true }
 
+// reportEOF calls Options.PausedEOF if the connection is paused.
+func (c *Conn) reportEOF() {
+	if f := c.loop.poll.opts.PausedEOF; f != nil && c.paused {
+		f(c)
+	}
+}
+
 // Paused reports whether PauseRead is in force.
 func (c *Conn) Paused() bool { return c.paused }
 

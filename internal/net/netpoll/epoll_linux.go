@@ -293,13 +293,14 @@ func (f *fdConn) handleEvents(ev uint32) {
 }
 
 // hangUp closes the connection after EOF. If there are replies from this turn, it defers the close until the next turn,
-// so that they are sent first. It also waits for held replies.
+// so that they are sent first. A loop that holds output also waits for all earlier replies.
 func (f *fdConn) hangUp() {
+	f.reportEOF()
 	switch {
 	case f.dirty:
 		f.unhandled |= unix.EPOLLRDHUP
 		f.requeue()
-	case f.IsHeld():
+	case f.IsHeld(), f.loop.holds.enabled && f.hasQueuedOutput():
 		f.CloseAfterReply()
 	default:
 		f.Close(io.EOF)

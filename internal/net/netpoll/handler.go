@@ -113,6 +113,10 @@ type Options struct {
 	// stay where they are.
 	Move func(from *Loop, moves []Move)
 
+	// PausedEOF, if set, is called on the loop's goroutine when the peer of a paused connection has ended its input,
+	// possibly more than once. Output that it writes is sent before the connection is closed.
+	PausedEOF func(c *Conn)
+
 	// LeaveThread, if set, is called before a loop may switch to another OS thread, and when the loop ends. It releases
 	// thread-bound state, such as coroutines, and reports whether it succeeded. If it returns false, the loop stays on
 	// its thread.

@@ -130,6 +130,9 @@ func (s *stream) deliver() {
 	if s.n > 0 {
 		s.take(s.buf[:s.n])
 	}
+	if s.err == io.EOF {
+		c.reportEOF()
+	}
 	// Defer the close while there is unsent output (the writer may not have started yet) or input still to deliver.
 	if s.err == io.EOF && (c.Unsent() > 0 || c.ignoreHangup || c.resumed) {
 		s.sawEOF = true

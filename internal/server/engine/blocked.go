@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/net/netpoll"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/observe/latency"
 )
@@ -289,6 +290,22 @@ func (s *Session) stopWaiting() {
 	s.Loop.removeTimeout(b)
 	b.end()
 	s.Loop.cancelBlocked(b)
+}
+
+// EndWaitAtEOF implements netpoll.Options.PausedEOF. It cancels a command that waits for keys, or delivers its reply if
+// another loop has just served it. A client that has only half-closed its connection, as a relay does when it stops,
+// would otherwise lose the element that BRPOP has removed.
+func (e *Engine) EndWaitAtEOF(c *netpoll.Conn) {
+	s, ok := c.UserData.(*Session)
+	if !ok {
+		return
+	}
+	l := s.Loop
+	l.runInGate(func() {
+		if b := s.Blocked; b != nil && len(b.Keys) != 0 && !l.cancelBlocked(b) {
+			l.DrainMailbox() // the reply was mailed under the locks of the keys
+		}
+	})
 }
 
 // cancelBlocked cancels a blocked command unless it is already done, and reports whether it did. It must be called on

@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -318,4 +319,33 @@ func TestServingLosesNoElement(t *testing.T) {
 	}
 	admin.AwaitField("blocked_clients", "0")
 	admin.AwaitField("clients_in_timeout_table", "0")
+}
+
+// TestServedClientMayHalfClose ends the input of a client whose reply is still on its way from another loop.
+func TestServedClientMayHalfClose(t *testing.T) {
+	ts := servertest.Start(t, 2)
+	loopOf := func(c *servertest.Client) string {
+		return servertest.ClientFields(c.Line("CLIENT INFO").Str)["io-thread"]
+	}
+	waiter, pusher := ts.Dial(), ts.Dial()
+	loop := loopOf(waiter)
+	for loopOf(pusher) == loop {
+		pusher = ts.Dial()
+	}
+	waiter.Send("BRPOP", "queue", "0")
+	pusher.AwaitField("blocked_clients", "1")
+
+	index, _ := strconv.Atoi(loop)
+	stalled, resume := make(chan struct{}), make(chan struct{})
+	ts.Loops[index].Post(func() {
+		close(stalled)
+		<-resume
+	})
+	<-stalled
+	pusher.Want("LPUSH queue job", "1")
+	_ = waiter.Conn.(*net.UnixConn).CloseWrite()
+	close(resume)
+	if got := servertest.Flat(waiter.Receive()); got != "*[$queue $job ]" {
+		t.Errorf("got %s, want the element", got)
+	}
 }
