@@ -236,7 +236,7 @@ func (c *Ctx) forcePropagation() { c.ForcePropagate = true }
 // false in cluster mode.
 func (c *Ctx) SampleClusterCheck() bool {
 	percent := c.Cfg.ClusterCompatibilitySampleRatio
-	return percent > 0 && !c.Cfg.ClusterEnabled && c.W.Rng.IntN(100) < percent
+	return percent > 0 && !c.Cfg.Sharded() && c.W.Rng.IntN(100) < percent
 }
 
 // Read looks up c.Keys[i] for reading. The entry is nil if the key does not exist. If the key's type is not t, Read

@@ -53,7 +53,7 @@ func flush(c *Ctx, flushFn func(w *keyspace.Worker, lazy bool)) {
 }
 
 func swapdb(c *Ctx) {
-	if c.Cfg.ClusterEnabled {
+	if c.Cfg.Sharded() {
 		c.Error(errSwapDBCluster)
 		return
 	}

@@ -53,7 +53,7 @@ func scan(c *Ctx) {
 		return
 	}
 	slot := -1
-	if o.filter && c.Cfg.ClusterEnabled {
+	if o.filter && c.Cfg.Sharded() {
 		slot = patternSlot(o.pattern)
 	}
 	keys := keyScan{c: c, o: o, mark: c.Mark()}

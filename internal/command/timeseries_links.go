@@ -62,7 +62,7 @@ func (c *Ctx) write(k keyspace.Key) entry.Entry { return c.DB.Write(c.W, k) }
 func (c *Ctx) linkedKey(k keyspace.Key, name []byte) (linked keyspace.Key, ok bool) {
 	space := c.W.Space()
 	linked = space.Key(name)
-	return linked, string(name) != string(k.Name) && (!c.Cfg.ClusterEnabled || space.SlotOf(linked) == space.SlotOf(k))
+	return linked, string(name) != string(k.Name) && (!c.Cfg.Sharded() || space.SlotOf(linked) == space.SlotOf(k))
 }
 
 // lockLinked locks the key with the given name, to which k is linked. If it returns false, the command has been
@@ -96,7 +96,7 @@ func (c *Ctx) requireLinked(k keyspace.Key, name []byte) bool {
 		return false
 	}
 	linked, ok := c.linkedKey(k, name)
-	if ok && !c.MustObey && c.Cfg.ClusterEnabled && c.SlotIsOpen(c.W.Space().SlotOf(k)) && c.peek(linked).IsNil() {
+	if ok && !c.MustObey && c.Cfg.Sharded() && c.SlotIsOpen(c.W.Space().SlotOf(k)) && c.peek(linked).IsNil() {
 		c.Error(errLinkMigrated)
 		return false
 	}

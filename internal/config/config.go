@@ -351,7 +351,7 @@ type Config struct {
 
 	// Cluster.
 
-	ClusterEnabled     bool   // run in cluster mode
+	ClusterEnabled     bool   // answer clients as a node of a cluster; see also Sharded
 	ClusterConfigFile  string // path of nodes.conf
 	ClusterPort        int    // port of the bus; 0 for port + 10000
 	ClusterNodeTimeout int64  // ms of silence after which a node counts as failing
@@ -409,6 +409,7 @@ type Config struct {
 	RaftMaxLogFormat    int      // the newest log format to which this node lets the group switch
 	RaftVerifyInterval  int      // seconds between the background comparisons of the nodes' data; 0 for none
 	RaftLeaseReads      bool     // the leader serves reads under a lease instead of asking a majority each time
+	RaftStaleReads      bool     // followers serve reads without READONLY, and SENTINEL REPLICAS lists them
 
 	startDir string            // the working directory before the configuration was loaded
 	includes map[string]string // maps the path of each include line to its absolute path

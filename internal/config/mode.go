@@ -1,9 +1,7 @@
 package config
 
-// Mode describes how a server works with others. Its two properties are independent of each other.
+// Mode describes how a server works with others.
 type Mode struct {
-	// Sharded is true if the keys are distributed over the slots of a cluster.
-	Sharded bool
 	// Failover decides which server is the master.
 	Failover Authority
 }
@@ -20,7 +18,7 @@ const (
 
 // Mode returns the server's mode, which does not change after startup.
 func (c *Config) Mode() Mode {
-	mode := Mode{Sharded: c.ClusterEnabled}
+	var mode Mode
 	switch {
 	case c.RaftGroup != "":
 		mode.Failover = ByRaft
@@ -29,3 +27,8 @@ func (c *Config) Mode() Mode {
 	}
 	return mode
 }
+
+// Sharded reports whether the keys are distributed over the slots of a cluster. That is not so in a Raft group, where
+// cluster-enabled changes only what clients are told. The nodes of a group may differ in that parameter, so nothing
+// that stores or replays data may depend on it.
+func (c *Config) Sharded() bool { return c.ClusterEnabled && c.RaftGroup == "" }

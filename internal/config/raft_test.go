@@ -61,7 +61,6 @@ func TestRaftStartupErrors(t *testing.T) {
 		raftLines + "raft-sentinel-port 6379":        "used twice",
 		raftLines + "raft-port 6379":                 "must differ",
 		raftLines + "port 0\ntls-port 1":             "requires a TCP port",
-		raftLines + "cluster-enabled yes":            "cluster mode",
 		raftLines + "replicaof a 1":                  "replicaof is not allowed",
 		raftLines + "slave-read-only no":             "'replica-read-only no' is not allowed",
 		raftLines + "replica-ignore-maxmemory no":    "is not allowed",

@@ -30,6 +30,7 @@ func (c *Config) raftParams() []*Param {
 		memory("raft-snapshot-log-size", flags, &c.RaftSnapshotLogSize, 16<<10, math.MaxInt64, 64<<20),
 		integer("raft-max-log-format", flags, &c.RaftMaxLogFormat, 1, anyLogFormat, anyLogFormat),
 		yesNo("raft-lease-reads", flags, &c.RaftLeaseReads, true),
+		yesNo("raft-stale-reads", flags, &c.RaftStaleReads, false),
 		integer("raft-verify-interval", Extra, &c.RaftVerifyInterval, 0, math.MaxInt32, 6*60*60),
 	}
 }
@@ -112,8 +113,6 @@ func (c *Config) checkRaft() error {
 		return reason("raft-group requires raft-nodes, the addresses of all nodes of the group")
 	case c.Sentinel:
 		return reason("raft-group is not allowed in Sentinel mode")
-	case c.ClusterEnabled:
-		return reason("raft-group is not allowed in cluster mode")
 	case c.Replicaof.Host != "":
 		return reason("replicaof is not allowed in a Raft group, which elects its own leader")
 	case c.RaftDir == c.Appenddirname || c.RaftDir == c.Backupdirname:

@@ -21,10 +21,23 @@ func TestSentinelPort(t *testing.T) {
 	want(t, c, "ROLE", "sentinel orders")
 	want(t, c, "SENTINEL GET-MASTER-ADDR-BY-NAME orders", "127.0.0.1 "+leader.Port)
 	for _, line := range []string{
-		"GET k", "SET k v", "MULTI", "EVAL return 0", "PUBLISH c m", "SSUBSCRIBE c", "MONITOR", "CLIENT TRACKING ON",
-		"CLIENT LIST", "ACL USERS", "CONFIG GET port", "RAFT TRANSFER", "SHUTDOWN", "PSYNC ? -1",
+		"GET k", "SET k v", "MULTI", "EVAL return 0", "SSUBSCRIBE c", "MONITOR", "CONFIG GET port", "RAFT TRANSFER",
+		"PSYNC ? -1",
 	} {
 		want(t, c, line, "ERR unknown command")
+	}
+	want(t, c, "CLIENT NO-TOUCH ON", "ERR unknown subcommand")
+
+	// Tracking is accepted, but there are no keys to report.
+	for _, n := range []*grouptest.Node{leader, follower} {
+		tracker := dial(t, n.SentinelAddr)
+		want(t, tracker, "HELLO 3 AUTH default secret", "sentinel")
+		want(t, tracker, "CLIENT TRACKING ON BCAST", "OK")
+		g.Must(t, "SET", "private", "v")
+		want(t, tracker, "PUBLISH c m", "accepts no messages")
+		want(t, tracker, "ACL WHOAMI", "default")
+		want(t, tracker, "CLIENT LIST", "cmd=client|list")
+		want(t, tracker, "COMMAND INFO ping", "ping")
 	}
 
 	// A subscriber gets nothing but the events, and gets them even from a leader that cannot confirm any reply.
@@ -51,4 +64,18 @@ func TestSentinelPort(t *testing.T) {
 	}
 	wantNext(t, c, "+sdown master orders 127.0.0.1 "+follower.Port)
 	want(t, c, "PING", "pong")
+}
+
+// TestSentinelPortWaitsForCommit checks that a change of the users is not acknowledged before a majority has it.
+func TestSentinelPortWaitsForCommit(t *testing.T) {
+	t.Parallel()
+	g, leader, _ := startSteady(t, grouptest.Options{})
+	c := dial(t, leader.SentinelAddr)
+	want(t, c, "ACL SETUSER first", "OK")
+	for _, n := range g.Others(leader) {
+		n.Kill(t)
+	}
+	if reply, err := c.Do("ACL", "SETUSER", "second"); err == nil && !reply.IsError() {
+		t.Errorf("the leader has acknowledged the change alone: %s", reply)
+	}
 }

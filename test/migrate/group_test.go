@@ -9,16 +9,24 @@ import (
 	"vermilion/test/oracle"
 )
 
-func startGroup(t *testing.T) *grouptest.Group {
-	t.Helper()
-	return grouptest.Start(t, grouptest.Options{Args: []string{"--repl-diskless-sync-delay", "0"}})
+// onGroups runs a test on a group, and on one that answers as a cluster.
+func onGroups(t *testing.T, test func(t *testing.T, g *grouptest.Group)) {
+	t.Parallel()
+	for _, enabled := range []string{"no", "yes"} {
+		t.Run("cluster-enabled "+enabled, func(t *testing.T) {
+			t.Parallel()
+			args := []string{"--repl-diskless-sync-delay", "0", "--cluster-enabled", enabled}
+			test(t, grouptest.Start(t, grouptest.Options{Args: args}))
+		})
+	}
 }
 
 // The tool is pointed at a follower. The leader changes during the copy and during streaming, and the given node goes
 // away for good. No write is lost or duplicated, and the copy does not start over.
-func TestIntoRaftGroup(t *testing.T) {
-	t.Parallel()
-	source, g := serve(t, oracle.Real(t)), startGroup(t)
+func TestIntoRaftGroup(t *testing.T) { onGroups(t, testIntoRaftGroup) }
+
+func testIntoRaftGroup(t *testing.T, g *grouptest.Group) {
+	source := serve(t, oracle.Real(t))
 	source[0].Client(t).Must(t, "DEBUG", "POPULATE", "3000")
 	given := g.Others(g.AwaitLeader(t))[0]
 	r := start(t, "--max-keys", "2000", source.address(), given.Addr)
@@ -51,13 +59,14 @@ func TestIntoRaftGroup(t *testing.T) {
 }
 
 // The group is the source, and its leader is killed. The tool continues from the next leader without a new copy.
-func TestOutOfRaftGroup(t *testing.T) {
-	t.Parallel()
-	g, target := startGroup(t), serve(t, oracle.Real(t))
+func TestOutOfRaftGroup(t *testing.T) { onGroups(t, testOutOfRaftGroup) }
+
+func testOutOfRaftGroup(t *testing.T, g *grouptest.Group) {
+	target := serve(t, oracle.Real(t))
 	addKeys := func(prefix string) {
 		argv := []string{"MSET"}
 		for i := range 100 {
-			argv = append(argv, prefix+strconv.Itoa(i), "value")
+			argv = append(argv, "{"+prefix+"}"+strconv.Itoa(i), "value")
 		}
 		g.Must(t, argv...)
 	}

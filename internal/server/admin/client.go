@@ -78,6 +78,7 @@ func clientSetName(s *engine.Session, c *command.Ctx) {
 func clientCapa(s *engine.Session, c *command.Ctx) {
 	for i := 2; i < len(c.Args); i++ {
 		s.Settings.Redirectable = s.Settings.Redirectable || c.Is(i, "redirect")
+		s.Settings.Standalone = s.Settings.Standalone || c.Is(i, "standalone")
 	}
 	c.OK()
 }

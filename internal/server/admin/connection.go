@@ -54,7 +54,7 @@ func selectDB(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	space := c.W.Space()
-	if s.Loop.Engine.Cfg.ClusterEnabled && space.Databases() == 1 && n != 0 {
+	if s.Loop.Engine.Cfg.Sharded() && space.Databases() == 1 && n != 0 {
 		c.Error("ERR SELECT is not allowed in cluster mode")
 		return
 	}

@@ -22,8 +22,8 @@ func (s *Service) handlers() map[string]engine.Handler {
 		"sentinel|primary":   s.withGroup(s.master),
 		"sentinel|masters":   s.masters,
 		"sentinel|primaries": s.masters,
-		"sentinel|replicas":  s.withGroup(emptyList),
-		"sentinel|slaves":    s.withGroup(emptyList),
+		"sentinel|replicas":  s.withGroup(s.replicas),
+		"sentinel|slaves":    s.withGroup(s.replicas),
 		"sentinel|sentinels": onSentinelPort(s.withGroup(emptyList), s.withGroup(s.sentinels)),
 		"sentinel|ckquorum":  s.withGroup(checkQuorum),
 		"sentinel|myid":      s.myID,
@@ -78,8 +78,19 @@ func (s *Service) masters(_ *engine.Session, c *command.Ctx) {
 	s.describeLeader(c, &t)
 }
 
-// emptyList implements SENTINEL REPLICAS name and, on the Sentinel port, SENTINEL SENTINELS name. The package comment
-// explains why these lists are empty.
+// replicas implements SENTINEL REPLICAS name.
+func (s *Service) replicas(c *command.Ctx, t *Topology) {
+	if !s.listsReplicas || t.Leader < 0 {
+		c.Array(0)
+		return
+	}
+	c.Array(len(t.Nodes) - 1)
+	for _, i := range t.followers() {
+		s.describeFollower(c, t, i)
+	}
+}
+
+// emptyList implements SENTINEL SENTINELS name on the Sentinel port. The package comment explains why it is empty.
 func emptyList(c *command.Ctx, _ *Topology) { c.Array(0) }
 
 // sentinels implements SENTINEL SENTINELS name, which lists the other nodes.
@@ -104,7 +115,7 @@ func checkQuorum(c *command.Ctx, t *Topology) {
 	c.Status(fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", reachable))
 }
 
-// myID implements SENTINEL MYID.
+// myID implements SENTINEL MYID and CLUSTER MYID.
 func (s *Service) myID(_ *engine.Session, c *command.Ctx) {
 	t := s.topology()
 	if t.Self < 0 {
@@ -121,6 +132,6 @@ func help(_ *engine.Session, c *command.Ctx) {
 		"MASTER <group-name>", "Describe the leader.",
 		"MASTERS", "Describe the leader, as a list that is empty if there is none.",
 		"MYID", "Show the ID of this node.",
-		"REPLICAS <group-name>", "Return an empty list, so that clients read from the leader. See RAFT STATUS.",
+		"REPLICAS <group-name>", "Describe the followers with raft-stale-reads yes; otherwise list none.",
 		"SENTINELS <group-name>", "Describe the other nodes.")
 }

@@ -23,6 +23,13 @@ func (f *fieldWriter) number(name string, value int64) {
 	f.n++
 }
 
+// integer is like number, but writes an integer instead of a string.
+func (f *fieldWriter) integer(name string, value int64) {
+	f.c.BulkString(name)
+	f.c.Int(value)
+	f.n++
+}
+
 // instance writes the fields with which every description begins.
 func (f *fieldWriter) instance(name string, node Node, flags string) {
 	f.text("name", name)
@@ -52,6 +59,29 @@ func (s *Service) describeLeader(c *command.Ctx, t *Topology) {
 	f.number("quorum", int64(quorum))
 	f.number("failover-timeout", s.electionTimeout)
 	f.number("parallel-syncs", 1)
+	c.SetMap(mark, f.n)
+}
+
+// describeFollower replies with the node with index i as a replica. There must be a leader.
+func (s *Service) describeFollower(c *command.Ctx, t *Topology, i int) {
+	f, mark, node := fieldWriter{c: c}, c.Mark(), t.Nodes[i]
+	if t.health(i) == online {
+		f.instance(node.endpoint().name(), node, "slave")
+	} else {
+		f.instance(node.endpoint().name(), node, "s_down,slave,disconnected")
+		f.number("s-down-time", 0)
+	}
+	f.number("down-after-milliseconds", s.electionTimeout)
+	f.number("info-refresh", 0)
+	f.text("role-reported", "slave")
+	f.number("role-reported-time", 0)
+	f.number("master-link-down-time", 0)
+	f.text("master-link-status", "ok")
+	f.text("master-host", t.Nodes[t.Leader].Host)
+	f.number("master-port", int64(t.Nodes[t.Leader].Port))
+	f.number("slave-priority", 100)
+	f.number("slave-repl-offset", node.Offset)
+	f.number("replica-announced", 1)
 	c.SetMap(mark, f.n)
 }
 

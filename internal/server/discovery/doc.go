@@ -23,14 +23,19 @@
 //
 // # Replicas
 //
-// REPLICAS returns an empty list, as a Sentinel does for replicas with replica-announced no. Clients do not send
-// READONLY to the replicas that they discover, so a follower would refuse their reads. Given no replicas, go-redis and
-// redis-py read from the leader.
+// Clients do not send READONLY to the replicas that they discover, so REPLICAS lists the followers only if
+// raft-stale-reads lets them serve such clients. Otherwise the list is empty, as for replicas with
+// "replica-announced no", and go-redis and redis-py read from the leader.
 //
 // # The Sentinel port
 //
 // Some clients insist on a server whose INFO, HELLO and ROLE say that it is a Sentinel. They use raft-sentinel-port.
 // Its sessions have no access to the data (engine/group_ports.go), and receive no messages but the events. Their
-// output is therefore never held, and they stay connected when the leader changes. SENTINELS returns an empty list
-// there, because a node does not know the Sentinel ports of the others.
+// output is therefore not held, unless they send administrative commands, and they stay connected when the leader
+// changes. SENTINELS returns an empty list there, because a node does not know the Sentinel ports of the others.
+//
+// # Cluster clients
+//
+// With cluster-enabled, CLUSTER describes the same Topology as a cluster of one shard, whose master is the leader and
+// whose configuration epoch is the Raft term. There is no gossip. engine/group_cluster.go redirects the commands.
 package discovery

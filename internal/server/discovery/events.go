@@ -15,9 +15,12 @@ import (
 // them send their commands and passwords to any server.
 func refuseForgedEvents(publish engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		if channels.IsGroupEvent(c.Args[1]) {
+		switch {
+		case s.Via() == engine.SentinelPort:
+			c.Error("ERR The Sentinel port of a Raft group accepts no messages")
+		case channels.IsGroupEvent(c.Args[1]):
 			c.Error("ERR The channel '" + string(c.Args[1]) + "' is reserved for the events of the Raft group")
-		} else {
+		default:
 			publish(s, c)
 		}
 	}
@@ -69,6 +72,27 @@ func (s *Service) publishChanges() {
 	case wasLost && !s.leaderLost:
 		s.publish("-sdown", "master %s %s", t.Name, s.leader)
 	}
+	if s.listsReplicas && !s.leaderLost {
+		s.publishReplicaChanges(&t)
+	}
+}
+
+// publishReplicaChanges reports the followers that have failed or recovered, so that clients read from another one.
+func (s *Service) publishReplicaChanges(t *Topology) {
+	down := map[endpoint]bool{}
+	for _, i := range t.followers() {
+		replica := t.Nodes[i].endpoint()
+		down[replica] = t.health(i) != online
+		if down[replica] == s.downReplicas[replica] {
+			continue
+		}
+		channel := "-sdown"
+		if down[replica] {
+			channel = "+sdown"
+		}
+		s.publish(channel, "slave %s %s @ %s %s", replica.name(), replica, t.Name, s.leader)
+	}
+	s.downReplicas = down
 }
 
 func (s *Service) publish(channel, format string, args ...any) {

@@ -43,6 +43,7 @@ const (
 	NotLeader       // this node does not execute the group's commands
 	DataUnconfirmed // the data may be incomplete or uncommitted, so it is not served or saved; set by any goroutine
 	LogFull         // writes wait until more of the earlier ones have committed; set by any goroutine
+	isOneShard      // the group answers as a cluster; see group_cluster.go
 )
 
 // Set sets or clears the given conditions.
@@ -118,6 +119,11 @@ func (e *Engine) refuseInMulti(row *cmdtable.Row) string {
 func (s *Session) refuseByConditions(active condition, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) string {
 	if active&IsClustered != 0 {
 		if text := s.Redirect(c, row, p); text != "" {
+			return text
+		}
+	}
+	if active&isOneShard != 0 && s.SeesOneShard() {
+		if text := s.redirectToLeader(c, row); text != "" {
 			return text
 		}
 	}

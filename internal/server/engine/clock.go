@@ -123,7 +123,7 @@ func (k *clock) setExact(cfg *config.Config, force bool) {
 	// with a low threshold, the slow log needs each command's own duration
 	k.exact = force || (slow >= 0 && slow < 1000) ||
 		// the commands of a group may use different slots
-		(cfg.ClusterEnabled && cfg.ClusterSlotStatsEnabled&config.SlotStatsCPU != 0)
+		(cfg.Sharded() && cfg.ClusterSlotStatsEnabled&config.SlotStatsCPU != 0)
 }
 
 // Begin is called before a command runs. It adds the command to the current group, or starts a new group.

@@ -12,7 +12,7 @@ import (
 
 // samplesClusterChecks reports whether the configuration enables these checks.
 func samplesClusterChecks(cfg *config.Config) bool {
-	return cfg.ClusterCompatibilitySampleRatio > 0 && !cfg.ClusterEnabled
+	return cfg.ClusterCompatibilitySampleRatio > 0 && !cfg.Sharded()
 }
 
 // SlotUnchecked is the value of Loop.Slot for a command that was not sampled, or that has already been counted as

@@ -167,8 +167,8 @@ func (l *Loop) resolve(s *Session, c *command.Ctx, row *cmdtable.Row) *cmdtable.
 	}
 	if row.Sub != nil && len(c.Args) > 1 {
 		sub := row.LookupSub(c.Args[1])
-		if sub == nil || !l.Engine.bound[sub.ID] {
-			if !l.Engine.Implements(row) {
+		if sub == nil || !l.Engine.bound[sub.ID] || !s.hasCommand(sub) {
+			if !l.Engine.Implements(row) || !s.hasCommand(row) {
 				l.rejectUnknown(s, c)
 				return nil
 			}
@@ -177,13 +177,12 @@ func (l *Loop) resolve(s *Session, c *command.Ctx, row *cmdtable.Row) *cmdtable.
 			return nil
 		}
 		row = sub
-	} else if !l.Engine.Implements(row) {
+	} else if !l.Engine.Implements(row) || !s.hasCommand(row) {
 		l.rejectUnknown(s, c)
 		return nil
 	}
-	if s.via == SentinelPort && !existsOnSentinelPort(row) {
-		l.rejectUnknown(s, c)
-		return nil
+	if s.via == SentinelPort && row.Flags&cmdtable.Admin != 0 {
+		s.Conn.NeverHold = false // the command may read or change the group's users, which are in the log
 	}
 	s.lastRow = row
 	if !row.Accepts(c.Args) {

@@ -142,12 +142,12 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 		n = 1
 	}
 	databases := cfg.Databases
-	if cfg.ClusterEnabled {
+	if cfg.Sharded() {
 		databases = cfg.ClusterDatabases
 	}
 	var e *Engine
 	space, err := keyspace.New(keyspace.Options{
-		Databases: databases, Shards: shardsFor(n), Cluster: cfg.ClusterEnabled, Config: cfg,
+		Databases: databases, Shards: shardsFor(n), Cluster: cfg.Sharded(), Config: cfg,
 		NearFull: func() { e.Conditions.Set(ShardNearlyFull, true) },
 		Full:     func(reason string) { e.outOfMemory(reason) },
 	})
@@ -196,6 +196,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	e.clientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
 	e.publishMaxmemory()
 	e.Conditions.Set(SamplesClusterChecks, samplesClusterChecks(cfg))
+	e.Conditions.Set(isOneShard, cfg.ClusterEnabled && !cfg.Sharded())
 	if cfg.Replicaof.Host != "" {
 		e.storeRole(ReplicaOf(cfg.Replicaof))
 		e.Conditions.Set(MasterLinkDown, true)
@@ -234,7 +235,7 @@ func (e *Engine) LoopOf(w *keyspace.Worker) *Loop {
 	return nil
 }
 
-// Mode returns the server mode for INFO and HELLO.
+// Mode returns the server mode. For what a client is told, see Session.Mode.
 func (e *Engine) Mode() string {
 	switch {
 	case e.Cfg.ClusterEnabled:

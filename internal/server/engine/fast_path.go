@@ -34,7 +34,7 @@ func (s *Session) mayUseFastPath() bool {
 func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 	l := s.Loop
 	e := l.Engine
-	if !p.fast || e.Conditions.Any(^(IsClustered | HasMaxmemory)) {
+	if !p.fast || e.Conditions.Any(^(IsClustered | isOneShard | HasMaxmemory)) {
 		return false
 	}
 	if e.Conditions.Any(HasMaxmemory) && !l.skipsMemoryCheck(p.row) {

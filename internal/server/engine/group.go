@@ -16,6 +16,10 @@ type Group interface {
 	// IsChangingRole reports whether the node is about to begin or finish leading. Commands then wait, instead of being
 	// refused.
 	IsChangingRole() bool
+	// Redirect returns the cluster error for a command on a slot while the condition NotLeader holds, or "".
+	Redirect(s *Session, slot int, needs DataAccess) string
+	// IsElecting reports whether the node expects to know soon which node serves as the leader.
+	IsElecting() bool
 	// MayChangeState reports whether a command may change the group's users, settings or scripts.
 	MayChangeState(row *cmdtable.Row) bool
 	// HasLease reports whether the node can be sure that it is still the leader. Any goroutine may call it.
@@ -46,6 +50,8 @@ var (
 // whether it writes counts as a read, because its writes are refused one by one.
 func (s *Session) dataAccess(row *cmdtable.Row) DataAccess {
 	switch {
+	case s.via == SentinelPort:
+		return NoData
 	case s.Writes(row):
 		return WritesData
 	case s.hasFlag(row, cmdtable.ReadOnly) || (row != debugRow && s.mayRunScript(row)):
@@ -60,6 +66,12 @@ func (s *Session) dataAccess(row *cmdtable.Row) DataAccess {
 	return NoData
 }
 
+// AcceptsStaleReads reports whether a follower may serve the client's reads. raft-stale-reads is for clients that have
+// chosen a replica through Sentinel, so it does not apply to those that expect to be sent to the leader.
+func (s *Session) AcceptsStaleReads() bool {
+	return s.Settings.ReadOnly || (s.Loop.Engine.Cfg.RaftStaleReads && s.via == DataPort && !s.Settings.Redirectable)
+}
+
 // InGroup reports whether the server is a node of a Raft group. Any goroutine may call it.
 func (e *Engine) InGroup() bool { return e.Hooks.Group != nil }
 
@@ -71,7 +83,8 @@ func (s *Session) awaitsGroup(row *cmdtable.Row) bool {
 		return false
 	case e.Conditions.Any(NotLeader):
 		group := e.Hooks.Group
-		return (s.dataAccess(row) >= ReadsData || group.MayChangeState(row)) && group.IsChangingRole()
+		needsLeader := s.dataAccess(row) >= ReadsData || group.MayChangeState(row)
+		return (needsLeader && group.IsChangingRole()) || s.awaitsElection(row)
 	}
 	return e.Conditions.Any(LogFull) && (s.hasFlag(row, cmdtable.Write|cmdtable.MayReplicate) || s.mayRunScript(row))
 }

@@ -1,9 +1,6 @@
 package engine
 
 import (
-	"slices"
-	"sync"
-
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/server/listen"
 )
@@ -37,32 +34,27 @@ type adoptedClient struct {
 // InitSession implements SessionInitializer.
 func (a adoptedClient) InitSession(s *Session) {
 	s.via = a.port
-	s.Conn.NeverHold = a.port == SentinelPort // nothing that such a client can see depends on the log
+	s.Conn.NeverHold = a.port == SentinelPort // discovery does not depend on the log; see also Loop.resolve
 	if len(a.names) != 0 {
 		s.authenticateByCertificate(a.names)
 	}
 }
 
-// sentinelPortCommands returns the IDs of the commands that exist on the Sentinel port, besides the subcommands of
-// SENTINEL. They are a Sentinel's commands, without those that would administer the node or reveal its data.
-var sentinelPortCommands = sync.OnceValue(func() (ids []int) {
-	for _, name := range []string{
-		"auth", "client|getname", "client|id", "client|info", "client|setinfo", "client|setname", "hello", "info",
-		"ping", "psubscribe", "punsubscribe", "quit", "reset", "role", "sentinel", "subscribe", "unsubscribe",
-	} {
-		ids = append(ids, cmdtable.GroupTable().LookupFullName([]byte(name)).ID)
-	}
-	return ids
-})
-
-func existsOnSentinelPort(row *cmdtable.Row) bool {
-	return row.Flags&cmdtable.Discovery != 0 || slices.Contains(sentinelPortCommands(), row.ID)
+// hasCommand reports whether a command of the server exists on the session's port. The Sentinel port has those of
+// Sentinel mode, and also QUIT and RESET.
+func (s *Session) hasCommand(row *cmdtable.Row) bool {
+	return s.via != SentinelPort || row.Flags&(cmdtable.Sentinel|cmdtable.Discovery) != 0 ||
+		row.Name == "sentinel" || row == quitRow || row == ResetRow
 }
 
 // Mode returns the server mode that INFO and HELLO report to the session.
 func (s *Session) Mode() string {
-	if s.via == SentinelPort {
+	switch e := s.Loop.Engine; {
+	case s.via == SentinelPort:
 		return "sentinel"
+	case e.InGroup() && !s.SeesOneShard():
+		return "standalone"
+	default:
+		return e.Mode()
 	}
-	return s.Loop.Engine.Mode()
 }

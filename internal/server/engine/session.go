@@ -91,6 +91,7 @@ type clientSettings struct {
 	Lib          Library         // CLIENT SETINFO
 	Replies      replyMode       // CLIENT REPLY
 	Redirectable bool            // CLIENT CAPA REDIRECT: the client follows -REDIRECT errors
+	Standalone   bool            // CLIENT CAPA STANDALONE: a Raft group does not answer the client as a cluster
 	Asking       bool            // ASKING preceded the current command or its transaction
 	ReadOnly     bool            // READONLY: the client accepts reads from a replica
 	ScriptDebug  scriptDebugMode // SCRIPT DEBUG

@@ -24,7 +24,7 @@ type slotCounter struct {
 }
 
 func newSlotCounter(cfg *config.Config) *slotCounter {
-	if !cfg.ClusterEnabled || cfg.ClusterSlotStatsEnabled&(config.SlotStatsCPU|config.SlotStatsNet) == 0 {
+	if !cfg.Sharded() || cfg.ClusterSlotStatsEnabled&(config.SlotStatsCPU|config.SlotStatsNet) == 0 {
 		return nil
 	}
 	return &slotCounter{current: -1}

@@ -53,7 +53,7 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 	if e.Cfg.Sentinel {
 		return s
 	}
-	if e.Cfg.ClusterEnabled {
+	if e.Cfg.Sharded() {
 		s.peers.TrackSlots(s.Indexes.OwnershipChanged)
 	}
 	s.Indexes.TrackMemory()
@@ -86,7 +86,7 @@ func (s *Search) tick(w *keyspace.Worker, now time.Time) {
 	s.cursors.closeIdle(now)
 	s.cursors.closeLargest()
 	s.Indexes.Tick(w, now)
-	if s.cfg.ClusterEnabled {
+	if s.cfg.Sharded() {
 		s.coordinator.Tick(w, now)
 	}
 }

@@ -240,7 +240,7 @@ func (s *Search) infoErrors(i *infotext.Writer) {
 	i.Num("search_errors_for_index_with_max_failures", int64(worst))
 	i.Num("search_OOM_indexing_failures_indexes_count", partial)
 	shardCounters := &s.counters
-	if !s.cfg.ClusterEnabled {
+	if !s.cfg.Sharded() {
 		shardCounters = new(counters)
 	}
 	infoQueryErrors(i, "search_shard_total_query_", new(counters), shardCounters)
@@ -251,7 +251,7 @@ func (s *Search) infoErrors(i *infotext.Writer) {
 // here.
 func (s *Search) infoCoordinatorErrors(i *infotext.Writer) {
 	execCounters := &s.counters
-	if s.cfg.ClusterEnabled {
+	if s.cfg.Sharded() {
 		execCounters = new(counters)
 	}
 	infoQueryErrors(i, "search_coord_total_query_", &s.counters, execCounters)

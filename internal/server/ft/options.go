@@ -93,7 +93,7 @@ func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
 		timeout: configuredTimeout(cfg), failOnTimeout: cfg.SearchOnTimeout == config.OnTimeoutFail,
 		maxHits:       cfg.SearchMaxSearchResults,
 		maxExpansions: cfg.SearchMaxPrefixExpansions, minPrefix: cfg.SearchMinPrefix,
-		tanhFactor: cfg.SearchBm25stdTanhFactor, inCluster: cfg.ClusterEnabled,
+		tanhFactor: cfg.SearchBm25stdTanhFactor, inCluster: cfg.Sharded(),
 	}
 	r.budget = cfg.NewBudget()
 	r.Schema = s

@@ -58,8 +58,7 @@ func (st *State) wrap(name string, affects func(c *command.Ctx) bool, log func(c
 				if c.Errors == errors {
 					log(c)
 				}
-			// Client libraries answer NOSCRIPT with SCRIPT LOAD, also when they read from a follower.
-			case name == "script|load" && (s.Settings.ReadOnly || st.items[scriptKey(c.Args[2])] != ""):
+			case name == "script|load" && (mayLoadLocally(s) || st.items[scriptKey(c.Args[2])] != ""):
 				run(s, c)
 			default:
 				c.Error(st.node.RefuseChange(s))
@@ -67,6 +66,10 @@ func (st *State) wrap(name string, affects func(c *command.Ctx) bool, log func(c
 		}
 	})
 }
+
+// mayLoadLocally reports whether a client may load a script on a follower alone. Client libraries answer NOSCRIPT with
+// SCRIPT LOAD, also when they read from a follower, and cluster clients send it to all nodes at once.
+func mayLoadLocally(s *engine.Session) bool { return s.AcceptsStaleReads() || s.SeesOneShard() }
 
 func keysFor(kind string, names [][]byte) (keys []string) {
 	for _, name := range names {

@@ -68,6 +68,7 @@ type Observer struct {
 
 	// These fields are accessed during a survey, or with the gate held exclusively.
 	text          []byte // buffer reused by each INFO
+	clientMode    string // the server mode as the client of the running INFO sees it; "" outside that command
 	census        census
 	recentClients []recentClientCounts // by event loop
 	recentTTLs    []ttlEstimate        // by database
@@ -171,7 +172,9 @@ func (o *Observer) infoCommand(s *engine.Session, c *command.Ctx) {
 			c.Error(o.engine.Hooks.Scripts.BusyError())
 			return
 		}
+		o.clientMode = s.Mode()
 		o.text = o.appendInfo(o.text[:0], c.W, wanted)
+		o.clientMode = ""
 		c.Verbatim("txt", o.text)
 	})
 }

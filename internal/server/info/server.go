@@ -1,6 +1,7 @@
 package info
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strconv"
@@ -13,8 +14,11 @@ import (
 )
 
 func (o *Observer) infoServer(i *infotext.Writer) {
-	o.describeServer(i, o.engine.Mode(), o.cfg.MainPort())
+	o.describeServer(i, o.mode(), o.cfg.MainPort())
 }
+
+// mode returns the server mode. In a Raft group it depends on the client.
+func (o *Observer) mode() string { return cmp.Or(o.clientMode, o.engine.Mode()) }
 
 // describeServer writes the Server section.
 func (o *Observer) describeServer(i *infotext.Writer, mode string, port int) {
@@ -187,5 +191,5 @@ func (t cpuTime) splitLike(suffix string, total time.Duration) cpuTime {
 }
 
 func (o *Observer) infoCluster(i *infotext.Writer) {
-	i.Num("cluster_enabled", infotext.Flag(o.cfg.ClusterEnabled))
+	i.Num("cluster_enabled", infotext.Flag(o.mode() == "cluster"))
 }

@@ -187,7 +187,7 @@ func (m *migration) request(c *command.Ctx, setup [][]string) (out []byte) {
 		out = resp.AppendCommand(out, argv...)
 	}
 	restore := "RESTORE"
-	if c.Cfg.ClusterEnabled {
+	if c.Cfg.Sharded() {
 		restore = "RESTORE-ASKING"
 	}
 	for _, k := range m.keys {

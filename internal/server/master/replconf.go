@@ -64,7 +64,7 @@ func (m *Master) replconf(s *engine.Session, c *command.Ctx) {
 				return
 			}
 		case c.Is(i, "set-cluster-node-id"):
-			if !m.cfg.ClusterEnabled {
+			if !m.cfg.Sharded() {
 				c.Error("ERR This instance has cluster support disabled")
 				return
 			}

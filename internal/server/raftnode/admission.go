@@ -14,7 +14,7 @@ import (
 // command has not run.
 func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 	state := g.state.Load()
-	mayBeStale := needs == engine.CopiesData || (needs == engine.ReadsData && s.Settings.ReadOnly)
+	mayBeStale := needs == engine.CopiesData || (needs == engine.ReadsData && s.AcceptsStaleReads())
 	switch {
 	case needs == engine.NoData, mayBeStale && state.Readable:
 		return ""

@@ -84,6 +84,8 @@ type Group struct {
 	status   atomic.Pointer[raftgroup.Status] // its status, at most one tick old
 	announce chan struct{}                    // signals announceChanges
 
+	leaderKnown atomic.Int64 // when the node last changed from a state with a leader, on the clock of now
+
 	dirLock   atomic.Pointer[os.File] // see directory.lock; nil before Open
 	diskError atomic.Pointer[error]   // why the log cannot be written; nil if it can
 }
@@ -260,6 +262,9 @@ func (g *Group) Stop() {
 
 // setState records a new state of the member. It does not block.
 func (g *Group) setState(s raftgroup.State) {
+	if g.state.Load().Leader != "" {
+		g.leaderKnown.Store(int64(now()))
+	}
 	g.state.Store(&timedState{s, now()})
 	g.updateConditions()
 	signal(g.announce)
@@ -310,6 +315,7 @@ func (g *Group) announceChanges() {
 			if s := g.state.Load(); s.Leader != leader || s.Role == raftgroup.Removed {
 				leader = s.Leader
 				g.logLeader(s.State)
+				g.engine.RetryPostponed() // see IsElecting
 				w.Exclusively(func() {
 					if g.engine.IsReplica() {
 						g.becomeFollower()

@@ -143,7 +143,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_last_verified_time", g.verifier.lastVerified.Load())
 }
 
-// topology returns the group as Sentinel's commands describe it.
+// topology returns the group as SENTINEL and CLUSTER describe it.
 func (g *Group) topology() discovery.Topology {
 	s := g.status.Load()
 	t := discovery.Topology{Name: g.cfg.RaftGroup, Term: s.Term, Self: -1, Leader: -1}
@@ -154,12 +154,14 @@ func (g *Group) topology() discovery.Topology {
 		}
 		if m.ID == s.ID {
 			t.Self = len(t.Nodes)
+			m.Offset = s.Offset
 		}
 		if m.Leader {
 			t.Leader = len(t.Nodes)
 		}
 		t.Nodes = append(t.Nodes, discovery.Node{
-			ID: fmt.Sprintf("%040x", m.ID), Host: a.Host, Port: a.Port, Reachable: m.Reachable, Voter: m.Voter,
+			ID:   formatID(m.ID) + "000000000000000000000000", // tools abbreviate IDs to their first digits
+			Host: a.Host, Port: a.Port, Reachable: m.Reachable, Voter: m.Voter, Offset: m.Offset,
 		})
 	}
 	return t

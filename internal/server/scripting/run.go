@@ -144,7 +144,7 @@ func checkScriptFlags(s *engine.Session, flags script.Flags, ro bool) string {
 	switch {
 	case flags&script.Declared == 0:
 		return s.Refusal(setRow, engine.StaleReplica)
-	case flags&script.NoCluster != 0 && s.Loop.Engine.Cfg.ClusterEnabled:
+	case flags&script.NoCluster != 0 && s.Loop.Engine.Cfg.Sharded():
 		return "ERR Can not run script on cluster, 'no-cluster' flag is set."
 	case flags&script.AllowStale == 0 && refusesWrites(engine.StaleReplica):
 		return "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and 'allow-stale' " +

@@ -16,7 +16,7 @@ import (
 // deletion would remove those too. When it comes from an ordinary client, trimStaleSlots deletes the keys in the
 // background.
 func (m *Manager) trimSlots(c *command.Ctx) {
-	if !c.Cfg.ClusterEnabled {
+	if !c.Cfg.Sharded() {
 		c.Error("ERR This instance has cluster support disabled")
 		return
 	}

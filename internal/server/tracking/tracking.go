@@ -165,7 +165,7 @@ func (t *tracker) Bytes() int64 {
 
 // clientTracking implements CLIENT TRACKING ON|OFF [option ...]. It runs with the gate held exclusively.
 func (k *Tracking) clientTracking(s *engine.Session, c *command.Ctx) {
-	m, ok := k.trackingOptions(c)
+	m, ok := k.trackingOptions(s, c)
 	if !ok {
 		return
 	}
@@ -187,7 +187,7 @@ func (k *Tracking) clientTracking(s *engine.Session, c *command.Ctx) {
 }
 
 // trackingOptions parses the options of CLIENT TRACKING. On failure it writes an error reply and ok is false.
-func (k *Tracking) trackingOptions(c *command.Ctx) (m *trackingMode, ok bool) {
+func (k *Tracking) trackingOptions(s *engine.Session, c *command.Ctx) (m *trackingMode, ok bool) {
 	m = &trackingMode{}
 	for i := 3; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
@@ -203,7 +203,7 @@ func (k *Tracking) trackingOptions(c *command.Ctx) (m *trackingMode, ok bool) {
 				return nil, false
 			}
 			target := k.engine.ClientByID(id)
-			if target == nil || target.Via() == engine.SentinelPort { // its output would not wait for the Raft log
+			if target == nil || (target.Via() == engine.SentinelPort) != (s.Via() == engine.SentinelPort) {
 				c.Error("ERR The client ID you want redirect to does not exist")
 				return nil, false
 			}
@@ -522,6 +522,8 @@ func (k *Tracking) writeNotification(s *engine.Session, n *notification) {
 	tl := &k.loops[s.Loop.Index]
 	b := tl.message[:0]
 	switch {
+	case s.Via() == engine.SentinelPort: // it has no keys, and its output does not wait for the Raft log
+		return
 	case s.Proto == 3 && n.brokenTargetID != 0:
 		b = append(b, ">2\r\n$21\r\ntracking-redir-broken\r\n"...)
 		b = resp.AppendInt(b, n.brokenTargetID)

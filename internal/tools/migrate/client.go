@@ -223,6 +223,8 @@ func (c *client) checkHistory(host string, cn *conn, runID string) error {
 		if !raft.isReadyLeader() {
 			return fmt.Errorf("%s is not the leader of its Raft group", host)
 		}
+		// A group with cluster-enabled would refuse transactions across slots. If this fails, they report the reason.
+		_, _ = cn.call("CLIENT", "CAPA", "standalone")
 		replication, err := cn.info("replication")
 		if err != nil {
 			return err

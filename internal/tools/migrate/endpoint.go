@@ -68,6 +68,9 @@ func (s *Endpoint) slotMap() (ranges []slotRange, err error) {
 		if err != nil || info["cluster_enabled"] != "1" {
 			return nil, err
 		}
+		if raft, err := c.raftInfo(); err != nil || raft["raft_group"] != "" { // it only answers as a cluster
+			return nil, err
+		}
 		v, err := c.call("CLUSTER", "SLOTS")
 		if err != nil {
 			return nil, err

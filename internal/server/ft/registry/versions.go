@@ -30,7 +30,7 @@ const ApplyCommand = "_FT.APPLY"
 
 // touch records that the definition of a name has changed.
 func (r *Registry) touch(k catalog.Key) {
-	if r.cfg.ClusterEnabled {
+	if r.cfg.Sharded() {
 		r.touched[k] = struct{}{}
 	}
 }
@@ -215,7 +215,7 @@ func (r *Registry) Replay(args [][]byte) error {
 		return err
 	case command.EqualFold(args[0], "horizon") && len(args) == 2:
 		horizon, err := catalog.ParseVersion(args[1])
-		if err == nil && r.cfg.ClusterEnabled {
+		if err == nil && r.cfg.Sharded() {
 			r.catalog.SetHorizon(horizon)
 		}
 		return err
@@ -238,7 +238,7 @@ func (r *Registry) Replay(args [][]byte) error {
 // restoreStamp sets the stamp of a definition that was just restored, replayed or installed.
 func (r *Registry) restoreStamp(k catalog.Key, stamp catalog.Stamp) {
 	switch {
-	case !r.cfg.ClusterEnabled:
+	case !r.cfg.Sharded():
 	case r.isDefined(k) != stamp.Dropped:
 		r.catalog.Set(k, stamp)
 		delete(r.touched, k)
