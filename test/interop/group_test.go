@@ -27,6 +27,10 @@ const groupPassword = "secret"
 func TestRaftGroup(t *testing.T) {
 	dir := installModules(t, "node")
 	t.Run("queues", func(t *testing.T) { testQueuesThroughMaintenance(t, dir) })
+	t.Run("cluster mode", func(t *testing.T) {
+		t.Parallel()
+		testClusterClients(t, dir)
+	})
 	for name, address := range map[string]func(*grouptest.Node) string{
 		"data ports":     func(n *grouptest.Node) string { return n.Addr },
 		"Sentinel ports": func(n *grouptest.Node) string { return n.SentinelAddr },
@@ -38,23 +42,33 @@ func TestRaftGroup(t *testing.T) {
 	}
 }
 
-// testSentinelClients runs four libraries in Sentinel mode through failovers of a Raft group. Each of them appends
-// numbers to a list. Every number that was acknowledged must be in the list, and may be there twice after a retry.
+// testSentinelClients runs four libraries in Sentinel mode through failovers of a Raft group.
 func testSentinelClients(t *testing.T, dir string, sentinelAddress func(*grouptest.Node) string) {
 	g := grouptest.Start(t, grouptest.Options{Password: groupPassword, ClientPorts: true})
-	// The worst case for a client is that the first Sentinel in its list stops answering.
-	first := g.AwaitLeader(t)
-	sentinels := []string{sentinelAddress(first)}
-	for _, n := range g.Others(first) {
-		sentinels = append(sentinels, sentinelAddress(n))
-	}
-	writers := startSentinelWriters(t, dir, sentinels)
-	awaitProgress(t, "the start", writers)
+	rideThroughFailovers(t, g, startSentinelWriters(t, dir, leaderFirst(t, g, sentinelAddress)), true)
+}
 
-	first.Pause(t)
-	g.AwaitLeader(t)
-	awaitProgress(t, "SIGSTOP", writers)
-	first.Resume(t)
+// leaderFirst returns an address of each node. The worst case for a client is that the first one stops answering.
+func leaderFirst(t *testing.T, g *grouptest.Group, address func(*grouptest.Node) string) []string {
+	leader := g.AwaitLeader(t)
+	addresses := []string{address(leader)}
+	for _, n := range g.Others(leader) {
+		addresses = append(addresses, address(n))
+	}
+	return addresses
+}
+
+// rideThroughFailovers freezes the leader if freeze is set, kills it, and transfers the leadership. Each writer appends
+// numbers to a list. Every number that was acknowledged must be in the list, and may be there twice after a retry.
+func rideThroughFailovers(t *testing.T, g *grouptest.Group, writers []*report, freeze bool) {
+	awaitProgress(t, "the start", writers)
+	if freeze {
+		frozen := g.AwaitLeader(t)
+		frozen.Pause(t)
+		g.AwaitLeader(t)
+		awaitProgress(t, "SIGSTOP", writers)
+		frozen.Resume(t)
+	}
 
 	leader := g.AwaitHealthy(t)
 	leader.Kill(t)
@@ -92,30 +106,36 @@ func startSentinelWriters(t *testing.T, dir string, sentinels []string) []*repor
 	args := append([]string{grouptest.Name, groupPassword}, sentinels...)
 	command := func(words ...string) *exec.Cmd { return exec.Command(words[0], slices.Concat(words[1:], args)...) }
 	return []*report{
-		startGoRedisWriter(t, sentinels),
+		startGoRedisWriter(t, redis.NewFailoverClient(&redis.FailoverOptions{
+			MasterName: grouptest.Name, SentinelAddrs: sentinels, Password: groupPassword,
+			SentinelPassword: groupPassword, ReadTimeout: 500 * time.Millisecond,
+		})),
 		startProgram(t, "ioredis", command(node, script, "ioredis")),
 		startProgram(t, "node-redis", command(node, script, "node-redis")),
 		startProgram(t, "redis-py", command(python(t), "python/sentinel.py")),
 	}
 }
 
-func startGoRedisWriter(t *testing.T, sentinels []string) *report {
-	r := &report{name: "go-redis"}
-	client := redis.NewFailoverClient(&redis.FailoverOptions{
-		MasterName: grouptest.Name, SentinelAddrs: sentinels, Password: groupPassword, SentinelPassword: groupPassword,
-		ReadTimeout: 500 * time.Millisecond,
+func startGoRedisWriter(t *testing.T, client redis.UniversalClient) *report {
+	return startWriter(t, "go-redis", func() { client.Close() }, func(n int) error {
+		return client.RPush(context.Background(), "go-redis", n).Err()
 	})
+}
+
+// startWriter calls write with increasing numbers until the end of the test. stop must interrupt it.
+func startWriter(t *testing.T, name string, stop func(), write func(n int) error) *report {
+	r := &report{name: name}
 	var writing sync.WaitGroup
 	writing.Go(func() {
 		for n := 0; t.Context().Err() == nil; n++ {
-			if client.RPush(context.Background(), r.name, n).Err() == nil {
+			if write(n) == nil {
 				r.add(strconv.Itoa(n))
 			}
 			time.Sleep(5 * time.Millisecond)
 		}
 	})
 	t.Cleanup(func() {
-		client.Close()
+		stop()
 		writing.Wait()
 	})
 	return r

@@ -31,12 +31,16 @@ func onNewer(t *testing.T, test func(t *testing.T, s *oracle.Server) (left strin
 	}
 }
 
-// TestNewerRedisPy requires the redis-py that test/install-servers unpacks.
-func TestNewerRedisPy(t *testing.T) {
+// useNewerRedisPy makes a Python program import the redis-py that test/install-servers unpacks.
+func useNewerRedisPy(t *testing.T, cmd *exec.Cmd) {
 	servers := filepath.Dir(filepath.Dir(oracletest.Need(t, oracletest.Redis8, "redis-server")))
+	cmd.Env = append(cmd.Environ(), "PYTHONPATH="+filepath.Join(servers, "python"))
+}
+
+func TestNewerRedisPy(t *testing.T) {
 	onNewer(t, func(t *testing.T, s *oracle.Server) string {
 		cmd := exec.Command(oracletest.Program(t, "/usr/bin/python3"), "python/newer.py", port(t, s))
-		cmd.Env = append(cmd.Environ(), "PYTHONPATH="+filepath.Join(servers, "python"))
+		useNewerRedisPy(t, cmd)
 		return run(t, cmd)
 	})
 }
