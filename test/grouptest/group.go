@@ -224,7 +224,8 @@ func (g *Group) Must(t testing.TB, argv ...string) oracle.Reply {
 // IsRefusal reports whether a reply says that the node has not executed the command because it is not a ready leader.
 func IsRefusal(reply oracle.Reply) bool {
 	code, _, _ := strings.Cut(string(reply.Text), " ")
-	return reply.IsError() && slices.Contains([]string{"READONLY", "MASTERDOWN", "LOADING", "MOVED", "CLUSTERDOWN"}, code)
+	refusals := []string{"READONLY", "MASTERDOWN", "LOADING", "MOVED", "CLUSTERDOWN"}
+	return reply.IsError() && slices.Contains(refusals, code)
 }
 
 // Logs returns the last lines that each node has logged.

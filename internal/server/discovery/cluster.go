@@ -132,7 +132,8 @@ func clusterShards(c *command.Ctx, t *Topology) {
 }
 
 func describeShardNode(c *command.Ctx, t *Topology, i int, role string) {
-	f, mark, node := fieldWriter{c: c}, c.Mark(), t.Nodes[i]
+	f, mark := fieldWriter{c: c}, c.Mark()
+	node := t.Nodes[i]
 	f.text("id", node.ID)
 	if c.Cfg.PeerPort() == c.Cfg.Port {
 		f.integer("port", int64(node.Port))
@@ -186,7 +187,8 @@ func (t *Topology) nodeLine(i int) string {
 		flags, link = flags+",fail", "disconnected"
 	}
 	node := t.Nodes[i]
-	return fmt.Sprintf("%s %s:%d@0 %s %s 0 0 %d %s%s", node.ID, node.Host, node.Port, flags, master, t.Term, link, slots)
+	return fmt.Sprintf("%s %s:%d@0 %s %s 0 0 %d %s%s",
+		node.ID, node.Host, node.Port, flags, master, t.Term, link, slots)
 }
 
 // clusterInfo implements CLUSTER INFO.

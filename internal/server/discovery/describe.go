@@ -64,7 +64,8 @@ func (s *Service) describeLeader(c *command.Ctx, t *Topology) {
 
 // describeFollower replies with the node with index i as a replica. There must be a leader.
 func (s *Service) describeFollower(c *command.Ctx, t *Topology, i int) {
-	f, mark, node := fieldWriter{c: c}, c.Mark(), t.Nodes[i]
+	f, mark := fieldWriter{c: c}, c.Mark()
+	node := t.Nodes[i]
 	if t.health(i) == online {
 		f.instance(node.endpoint().name(), node, "slave")
 	} else {
