@@ -27,10 +27,7 @@ const groupPassword = "secret"
 func TestRaftGroup(t *testing.T) {
 	dir := installModules(t, "node")
 	t.Run("queues", func(t *testing.T) { testQueuesThroughMaintenance(t, dir) })
-	t.Run("cluster mode", func(t *testing.T) {
-		t.Parallel()
-		testClusterClients(t, dir)
-	})
+	t.Run("cluster mode", func(t *testing.T) { testClusterClients(t, dir) })
 	for name, address := range map[string]func(*grouptest.Node) string{
 		"data ports":     func(n *grouptest.Node) string { return n.Addr },
 		"Sentinel ports": func(n *grouptest.Node) string { return n.SentinelAddr },
