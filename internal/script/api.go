@@ -197,6 +197,10 @@ func redisCall(c call, raiseErrors bool) int {
 	if reply == nil {
 		c.Abort(errAbandoned)
 	}
+	if m.run.InterruptDue {
+		m.run.InterruptDue = false
+		m.InterruptSoon()
+	}
 	p := replyParser{m: m, in: reply}
 	v := p.value()
 	if debugger != nil && debugger.step {

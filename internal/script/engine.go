@@ -45,6 +45,8 @@ type Run struct {
 	Out  *resp.Writer // receives the reply
 
 	Speculative bool // the run may be abandoned; see speculate.go
+	// InterruptDue may be set by Host.Call, when commands have taken so long that Host.Interrupt should be called next.
+	InterruptDue bool
 
 	Debug *Debugger // nil unless the script is being debugged
 

@@ -114,6 +114,9 @@ func (t *Thread) poll() {
 	}
 }
 
+// InterruptSoon makes the next step call Interrupt.
+func (s *State) InterruptSoon() { s.budget = 0 }
+
 // abort aborts execution for the reason err, unless it is already being aborted.
 func (t *Thread) abort(err error) {
 	if t.state.abortErr == nil {

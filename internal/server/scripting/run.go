@@ -50,6 +50,8 @@ type scriptRun struct {
 	slow    bool      // the script has exceeded busy-reply-threshold
 	yielded time.Time // when the script last yielded to other clients
 	Killed  atomic.Bool
+
+	commandTime time.Duration // spent in commands since the last Interrupt call; the interpreter counts only its steps
 }
 
 // begin starts a run. If the script may not run now, begin writes an error reply and returns false.
@@ -82,6 +84,7 @@ func (r *scriptRun) begin(
 	r.repl = script.ReplAll
 	r.Killed.Store(false)
 	r.began = time.Time{}
+	r.commandTime = 0
 	r.c.W = c.W
 	r.c.Cfg = c.Cfg
 	r.c.DB = c.DB
@@ -205,6 +208,8 @@ func (r *scriptRun) Call(args [][]byte, proto int) []byte {
 	r.setKeys(row)
 	call := r.l.callForScript(r, row)
 	r.l.countCall(r.s, &call)
+	r.commandTime += time.Duration(call.ns)
+	r.run.InterruptDue = r.commandTime >= busyTimeSlice
 	return c.Buf
 }
 
@@ -358,6 +363,7 @@ func (r *scriptRun) Error(text string, counted bool) {
 // Interrupt implements script.Host. The interpreter calls it periodically. Once the script has exceeded
 // busy-reply-threshold, Interrupt yields to other clients. It reports whether the script has been killed.
 func (r *scriptRun) Interrupt() (killed bool) {
+	r.commandTime = 0
 	if r.speculation.active {
 		return r.speculatedTooLong()
 	}

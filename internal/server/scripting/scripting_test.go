@@ -468,3 +468,16 @@ func TestScriptsCannotDisplaceTheData(t *testing.T) {
 		t.Errorf("loading a script again: %s", v)
 	}
 }
+
+// A script can be slow although it has too few instructions for the interpreter to notice.
+func TestScriptOfSlowCommandsIsKilled(t *testing.T) {
+	ts := servertest.Start(t, 2, quickBusy)
+	c, other := ts.Dial(), ts.Dial()
+	c.Do("EVAL", "for i = 1, 50000 do redis.call('rpush', 'l', i * 7919 % 50021) end", "0")
+	c.Send("EVAL_RO", "for i = 1, 300 do redis.call('sort_ro', 'l', 'alpha', 'limit', 25000, 1) end", "0")
+	awaitBusy(other)
+	other.Want("SCRIPT KILL", "OK")
+	if v := c.Receive(); !strings.Contains(v.Str, "killed by user") {
+		t.Errorf("got %s, want the kill error", v)
+	}
+}
