@@ -19,6 +19,7 @@ type check struct {
 	db      int
 	keys    []keyDigest  // one for each item, if they are keys
 	totals  []digestItem // for ofTotals
+	names   uint64       // for ofTotals, if they differ: see Group.sumOfNames
 	dataset uint64       // verifier.dataset at that time
 }
 
@@ -43,6 +44,9 @@ func (v *verifier) applyRecord(w *keyspace.Worker, db *keyspace.DB, data []byte)
 		}
 	case ofTotals:
 		c.totals = v.group.totals() // only the caller changes the dataset of a follower
+		if !slices.EqualFunc(c.totals, c.items, digestItem.equal) {
+			c.names = v.group.sumOfNames(w)
+		}
 	}
 	v.unchecked.Add(1)
 	v.checks <- c
@@ -130,6 +134,7 @@ func (k *checker) compareKeys(c *check) {
 }
 
 func (k *checker) compareTotals(c *check) {
+	k.found.sum += c.names
 	differences := map[string]digest.Sum{}
 	for _, item := range c.items {
 		differences[string(item.name)] ^= item.sum

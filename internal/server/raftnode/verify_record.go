@@ -1,14 +1,18 @@
 package raftnode
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/zeebo/xxh3"
+
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/digest"
+	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 )
 
@@ -44,6 +48,10 @@ const (
 type digestItem struct {
 	name []byte
 	sum  digest.Sum
+}
+
+func (i digestItem) equal(other digestItem) bool {
+	return i.sum == other.sum && bytes.Equal(i.name, other.name)
 }
 
 func (r *digestRecord) encode() []byte {
@@ -90,6 +98,18 @@ func (g *Group) totals() (items []digestItem) {
 		items = append(items, digestItem{[]byte("what " + name + " defines"), sums[name]})
 	}
 	return append(items, digestItem{[]byte("the users, settings and scripts"), digest.Sum(g.shared.Items().Sum())})
+}
+
+// sumOfNames returns a checksum of the names of all keys. It tells apart followers that have the same number of keys
+// that the leader lacks, but not the same keys. w must be inside the gate, and the dataset must not change meanwhile.
+func (g *Group) sumOfNames(w *keyspace.Worker) (sum uint64) {
+	for i := range g.space.Databases() {
+		g.space.DB(i).Each(w, func(e entry.Entry) bool {
+			sum += xxh3.HashSeed(e.Key(), uint64(i))
+			return true
+		})
+	}
+	return sum
 }
 
 // keyDigest is the digest of a key at one moment. That of a large value is computed later.

@@ -92,6 +92,9 @@ func (p *pass) settle(verdicts []nodeVerdict) {
 		telling.Go(crash.Guarded(func() { p.ask(m, question{Pass: p.header.Pass, Outvoted: true}) }))
 	}
 	telling.Wait()
+	if winner.differs { // a reply to RAFT VERIFY that is sent before the tenure has ended would be held and discarded
+		g.await(g.operationTimeout(), func() bool { return g.leaderLog.current.Load() != p.tenure })
+	}
 }
 
 // concede gives up the dataset that this node had in a pass.

@@ -193,3 +193,34 @@ func TestDifferenceWithoutMajority(t *testing.T) {
 		t.Errorf("the problem remains: %s", reply)
 	}
 }
+
+func TestOutvotedLeaderReplies(t *testing.T) {
+	g := startForVerifying(t, func(*server.Server) {})
+	g.set(t, "k", "right")
+	g.awaitSame(t)
+	faulty := g.leader()
+	faulty.Dial().Want("debug diverge k wrong", "OK")
+	reply := try(faulty, "raft verify")
+	if !strings.Contains(reply, "outvoted") && faulty.Dial().InfoField("raft_dataset_defects") != "0" {
+		t.Errorf("got %s, want the verdict outvoted", reply)
+	}
+}
+
+// Followers that have equally many keys more than the leader do not agree unless these are the same keys.
+func TestDifferentExtraKeysAreNoMajority(t *testing.T) {
+	g := startForVerifying(t, func(*server.Server) {})
+	g.awaitSame(t)
+	intact := g.leader()
+	for i, node := range g {
+		if node != intact {
+			node.Dial().Want(fmt.Sprint("debug diverge extra", i, " v"), "OK")
+		}
+	}
+	eventually(t, "true", func() string {
+		reply := try(g.leader(), "raft verify", "raft status")
+		return fmt.Sprint(strings.Contains(reply, "no majority has the same data"), reply)
+	})
+	if defects := intact.Dial().InfoField("raft_dataset_defects"); defects != "0" {
+		t.Errorf("the intact node has had %s defects", defects)
+	}
+}
