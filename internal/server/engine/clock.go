@@ -158,7 +158,8 @@ func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 	l.Stats[row.ID].add(n, ns, l.Engine.Cfg.LatencyTracking)
 	l.Count.Commands += n
 	l.Count.CommandNs += ns
-	if l.holds.enabled && row.Flags&cmdtable.Write != 0 {
+	if l.holds.enabled && row.Flags&cmdtable.Write != 0 && l.Worker.Dirty != l.holds.countedDirty {
+		l.holds.countedDirty = l.Worker.Dirty
 		l.holds.writeNs.Add(ns)
 	}
 	s.traffic.commands += n

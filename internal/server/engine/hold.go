@@ -38,11 +38,12 @@ type replyHolds struct {
 	awaitsLog atomic.Bool // ReleaseReplies must wake the loop
 	checkedAt int64       // time of the last call of DurableLog.Progress, from Loop.Clock
 
-	writeNs atomic.Int64 // see Engine.WriteTime
+	writeNs      atomic.Int64 // see Engine.WriteTime
+	countedDirty int64        // Worker.Dirty when writeNs last grew
 }
 
-// WriteTime returns the total time that write commands have run while replies were held, which is about the time that
-// replaying them would take. Any goroutine may call it.
+// WriteTime returns the total time that commands have spent on changing data while replies were held, which is about
+// the time that replaying them would take. Any goroutine may call it.
 func (e *Engine) WriteTime() (total time.Duration) {
 	for _, l := range e.Loops {
 		total += time.Duration(l.holds.writeNs.Load())

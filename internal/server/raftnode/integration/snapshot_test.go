@@ -62,3 +62,23 @@ func TestSnapshotsFollowWork(t *testing.T) {
 		}
 	}
 }
+
+// SORT and GEORADIUS are write commands, but a restart does not replay the calls that have stored nothing.
+func TestCommandsThatChangeNothingAreNoWork(t *testing.T) {
+	g := group(servertest.StartGroup(t, func(int, *server.Server) {}))
+	g.awaitReady()
+	eventually(t, ":3", func() string { return try(g.leader(), "del l", "rpush l 3 1 2", "llen l") })
+	leader := g.leader()
+	work := leader.WriteTime
+	c := leader.Dial()
+	c.Do("sort", "l")
+	before := work()
+	c.Do("sort", "l")
+	if added := work() - before; added != 0 {
+		t.Errorf("SORT without STORE counts as %v of work", added)
+	}
+	c.Do("sort", "l", "store", "sorted")
+	if work() == before {
+		t.Error("SORT with STORE counts as no work")
+	}
+}
