@@ -178,3 +178,25 @@ func TestNoBlockingDebuggerOnAFollower(t *testing.T) {
 		t.Errorf("got %s, %v, want ERR", reply, err)
 	}
 }
+
+func TestFollowerAtMaxclients(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{ClientPorts: true, Args: []string{"--priority-subnets", "192.0.2.0/24"}})
+	follower := g.Others(g.AwaitHealthy(t))[0]
+	c := follower.Client(t)
+	c.Must(t, "CONFIG", "SET", "maxclients", "100", "maxclients-reserved", "99")
+	oracle.Eventually(t, "the follower is not ready", func() bool { return !isReady(t, follower) })
+	awaitProblem(t, g.Others(follower)[0], "has reached maxclients")
+}
+
+// Such a follower would stop the writes if it became the leader.
+func TestPausedFollowerIsAProblem(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{})
+	leader := g.AwaitHealthy(t)
+	follower := g.Others(leader)[0]
+	must(t, follower, "CLIENT", "PAUSE", "600000", "WRITE")
+	awaitProblem(t, leader, "has paused its clients")
+	must(t, follower, "CLIENT", "UNPAUSE")
+	g.AwaitHealthy(t)
+}

@@ -32,7 +32,7 @@ const (
 	DataDiscarded
 	IsLoading            // data is being loaded
 	ScriptBusy           // a long-running script is suspended, and other clients get -BUSY
-	isPaused             // a pause is in effect; see pauseReason
+	IsPaused             // a pause is in effect; see pauseReason
 	pausesSlots          // writes to the slots in SlotMap.Paused are postponed
 	ShardNearlyFull      // a keyspace shard is almost out of memory; set under that shard's lock
 	IsCopying            // a large COPY is running in the background; see backgroundCopy
@@ -61,7 +61,7 @@ func (c *conditions) Any(mask condition) bool { return c.word.Load()&uint32(mask
 // postponingConditions is the set of conditions under which commands may be postponed. Postponed commands are retried
 // on the periodic tick of their event loop, so the loops do not lower their tick rate while any of these conditions
 // holds.
-const postponingConditions = DataDiscarded | IsLoading | ScriptBusy | isPaused | pausesSlots | IsCopying | LogFull
+const postponingConditions = DataDiscarded | IsLoading | ScriptBusy | IsPaused | pausesSlots | IsCopying | LogFull
 
 // refuse runs the admission checks, in the same order as processCommand in Redis. It returns the error reply if the
 // command is refused, and "" otherwise.

@@ -44,7 +44,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 			s.reject(c, row, text)
 		} else if s.closed { // the client was evicted to free memory
 			return
-		} else if (l.Engine.Conditions.Any(isPaused|pausesSlots|ScriptBusy) && s.mustWait(effective)) ||
+		} else if (l.Engine.Conditions.Any(IsPaused|pausesSlots|ScriptBusy) && s.mustWait(effective)) ||
 			(row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args)) {
 			s.postpone()
 			return
@@ -387,7 +387,7 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 	if text := s.recheck(c, row); text != "" {
 		return text
 	}
-	if e.Conditions.Any(isPaused | pausesSlots) {
+	if e.Conditions.Any(IsPaused | pausesSlots) {
 		effective := row
 		if runsScript(row) {
 			effective = e.Hooks.Scripts.EffectiveRow(s.Loop, row, c.Args)

@@ -144,7 +144,7 @@ func (e *Engine) updatePause(now int64) {
 			p.end = max(p.end, by.end)
 		}
 	}
-	e.Conditions.Set(isPaused, p.Kind != NotPaused)
+	e.Conditions.Set(IsPaused, p.Kind != NotPaused)
 	e.ApplyExpiryMode()
 	if p.Kind >= prevKind {
 		return

@@ -105,7 +105,7 @@ func (l *Loop) retryBlocked(b *Blocked) {
 
 // writesPaused reports whether writes to k are currently paused.
 func (e *Engine) writesPaused(k keyspace.Key) bool {
-	return e.Conditions.Any(isPaused|ScriptBusy) ||
+	return e.Conditions.Any(IsPaused|ScriptBusy) ||
 		(e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k)))
 }
 

@@ -21,9 +21,7 @@ import (
 type health struct {
 	group *Group
 
-	// These fields are copies of parameters, because no check may wait for the gate.
-	maxclients   atomic.Int64
-	certifyUsers atomic.Bool // tls-auth-clients-user is set
+	certifyUsers atomic.Bool // tls-auth-clients-user is set; a copy, because no check may wait for the gate
 
 	failures atomic.Pointer[[]linkFailure] // the links that have failed twice in a row
 }
@@ -62,12 +60,11 @@ func (h *health) init(g *Group) {
 	h.group = g
 	h.failures.Store(new([]linkFailure))
 	copySettings := func() error {
-		h.maxclients.Store(int64(g.cfg.Maxclients))
 		h.certifyUsers.Store(g.cfg.TlsAuthClientsUser != config.TLSClientUserOff)
 		return nil
 	}
 	_ = copySettings() // cannot fail
-	g.cfg.OnChange(copySettings, "maxclients", "tls-auth-clients-user")
+	g.cfg.OnChange(copySettings, "tls-auth-clients-user")
 }
 
 // checkLinks keeps health.failures up to date until the node stops.
@@ -156,6 +153,16 @@ func (h *health) checkLeaderLink(s *raftgroup.Status) error {
 	return nil
 }
 
+const atMaxclients = "refuses new clients, because it has reached maxclients"
+
+// acceptsClients reports whether maxclients allows another client on each port.
+func (g *Group) acceptsClients() bool {
+	if g.cfg.RaftProxyPort != 0 && g.engine.Conditions.Any(engine.NotLeader) {
+		return g.engine.Ports.HasCapacity(2) // a relay has two sockets
+	}
+	return g.engine.Ports.HasCapacity(1)
+}
+
 // Trouble implements raftgroup.Host.
 func (m *member) Trouble() string {
 	g := m.group
@@ -165,8 +172,10 @@ func (m *member) Trouble() string {
 		return fmt.Sprintf("cannot write its log: %v", *diskError)
 	case len(failures) != 0:
 		return failures[0].String()
-	case g.engine.Ports.Connected.Load() >= g.health.maxclients.Load():
-		return "refuses new clients, because it has reached maxclients"
+	case !g.acceptsClients():
+		return atMaxclients
+	case g.engine.Conditions.Any(engine.IsPaused):
+		return "has paused its clients"
 	case g.engine.Conditions.Any(engine.RDBFailed):
 		return "has failed to save its RDB file"
 	}

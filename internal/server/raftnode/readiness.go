@@ -52,6 +52,8 @@ func (g *Group) CheckReady() error {
 		return errors.New("this node lags behind the leader")
 	case s.WrongClock:
 		return errors.New("the clock of this node is wrong")
+	case !g.acceptsClients():
+		return errors.New("this node " + atMaxclients)
 	}
 	return g.health.checkLeaderLink(s)
 }
