@@ -46,11 +46,16 @@ var group = sync.OnceValue(func() *Table {
 
 // forDiscovery returns a copy of the SENTINEL row for a Raft group. Applications send these subcommands to the data
 // port, as the user that they otherwise are, so the copies are connection commands instead of administrative ones.
+// FAILOVER is the exception: it is another name for RAFT TRANSFER.
 func (r *Row) forDiscovery() *Row {
 	c := r.withSubcommands(Discovery)
 	c.Summary = "Commands with which Sentinel clients find the leader of the Raft group"
 	c.Flags, c.Cats = OnlyGroup, CatSlow
 	for _, sub := range c.Sub {
+		if sub.Name == "failover" {
+			sub.Flags = raftFlags | Sentinel | Admin | NoMulti
+			continue
+		}
 		sub.Flags, sub.Cats = raftFlags|Discovery, CatConnection|CatSlow
 	}
 	return c

@@ -402,8 +402,11 @@ func TestGroupTable(t *testing.T) {
 			t.Errorf("%s: a group must use the server's row", r.Name)
 		}
 	}
-	if g.LookupFullName([]byte("sentinel|failover")) != nil {
-		t.Error("SENTINEL FAILOVER exists in a group")
+	if g.LookupFullName([]byte("sentinel|monitor")) != nil {
+		t.Error("SENTINEL MONITOR exists in a group")
+	}
+	if g.LookupFullName([]byte("sentinel|failover")).Cats&CatAdmin == 0 {
+		t.Error("SENTINEL FAILOVER is not an administrative command in a group")
 	}
 	const always = Loading | Stale | AllowBusy | Diagnostic
 	for _, name := range []string{"raft|status", "sentinel|masters", "sentinel|get-master-addr-by-name"} {

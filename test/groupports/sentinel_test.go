@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
 )
 
 func TestSentinelPort(t *testing.T) {
@@ -64,6 +65,30 @@ func TestSentinelPort(t *testing.T) {
 	}
 	wantNext(t, c, "+sdown master orders 127.0.0.1 "+follower.Port)
 	want(t, c, "PING", "pong")
+}
+
+func TestSentinelFailover(t *testing.T) {
+	t.Parallel()
+	g, leader, follower := startSteady(t, grouptest.Options{})
+	g.Must(t, "ACL", "SETUSER", "app", "on", ">p", "+@all", "-@admin")
+	want(t, dial(t, follower.SentinelAddr), "SENTINEL FAILOVER orders", "send the command to "+leader.Addr)
+	c := dial(t, leader.SentinelAddr)
+	want(t, c, "AUTH app p", "OK")
+	want(t, c, "SENTINEL FAILOVER orders", "NOPERM")
+
+	c = dial(t, leader.SentinelAddr)
+	want(t, c, "SENTINEL FAILOVER other", "No such master")
+	want(t, c, "SENTINEL FAILOVER orders now", "syntax error")
+	oracle.Eventually(t, "a failover", func() bool {
+		reply, err := c.Do("SENTINEL", "FAILOVER", "orders")
+		if err != nil || (reply.IsError() && !strings.Contains(flatten(reply), "no other voter is ready")) {
+			t.Fatalf("SENTINEL FAILOVER: %s, %v", reply, err)
+		}
+		return !reply.IsError()
+	})
+	if g.AwaitLeader(t) == leader {
+		t.Error("the leader has not changed")
+	}
 }
 
 // TestSentinelPortWaitsForCommit checks that a change of the users is not acknowledged before a majority has it.

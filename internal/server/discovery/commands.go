@@ -128,6 +128,7 @@ func (s *Service) myID(_ *engine.Session, c *command.Ctx) {
 func help(_ *engine.Session, c *command.Ctx) {
 	c.Help(
 		"CKQUORUM <group-name>", "Check that this node can reach a majority of the voters.",
+		"FAILOVER <group-name>", "On the leader, transfer the leadership to another node.",
 		"GET-MASTER-ADDR-BY-NAME <group-name>", "Show the address of the leader.",
 		"MASTER <group-name>", "Describe the leader.",
 		"MASTERS", "Describe the leader, as a list that is empty if there is none.",

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,6 +24,8 @@ func (g *Group) raftHandlers() map[string]engine.Handler {
 		"raft|status":   g.raftStatus,
 		"raft|transfer": g.raftTransfer,
 		"raft|verify":   g.verifier.raftVerify,
+
+		"sentinel|failover": g.sentinelFailover,
 	}
 }
 
@@ -151,9 +154,26 @@ func (g *Group) raftTransfer(s *engine.Session, c *command.Ctx) {
 	case len(c.Args) == 3:
 		address, ok = g.addressArg(c, 2)
 	}
-	if !ok {
-		return
+	if ok {
+		g.transfer(s, c, address)
 	}
+}
+
+// sentinelFailover implements SENTINEL FAILOVER name [COORDINATED]. A transfer is always coordinated.
+func (g *Group) sentinelFailover(s *engine.Session, c *command.Ctx) {
+	switch {
+	case string(c.Args[2]) != g.cfg.RaftGroup:
+		c.Error("ERR No such master with that name")
+	case len(c.Args) > 4 || (len(c.Args) == 4 && !bytes.EqualFold(c.Args[3], []byte("coordinated"))):
+		c.Error("ERR syntax error")
+	default:
+		g.transfer(s, c, "")
+	}
+}
+
+// transfer passes the leadership to the node at an address or, if that is "", to the most suitable one. It replies once
+// that node leads.
+func (g *Group) transfer(s *engine.Session, c *command.Ctx, address string) {
 	g.replyLater(s, c, func() error {
 		term := g.state.Load().Term
 		if err := g.request(func(n *raftgroup.Node) error { return n.Transfer(address) }); err != nil {

@@ -107,6 +107,9 @@ func TestOtherName(t *testing.T) {
 func TestEverySubcommandIsBound(t *testing.T) {
 	c := dial(t, group())
 	for _, row := range cmdtable.GroupTable().Lookup([]byte("sentinel")).Sub {
+		if row.Flags&cmdtable.Discovery == 0 { // FAILOVER belongs to package raftnode
+			continue
+		}
 		if v := c.Do([]string{"sentinel", row.Name, "g"}[:row.Arity]...); v.Type == resp.TypeError {
 			t.Errorf("%s: %s", row.Name, v.Str)
 		}
