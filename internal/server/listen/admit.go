@@ -86,7 +86,8 @@ func (p *Ports) reserveSlot(lim *acceptLimits, info *netpoll.Info) bool {
 	return clients <= lim.maxclients && clients-p.Preferred.Load() <= lim.maxOrdinary
 }
 
-// HasCapacity reports whether n more clients from outside priority-subnets would be accepted. Any goroutine may call it.
+// HasCapacity reports whether n more clients from outside priority-subnets would be accepted. Any goroutine may call
+// it.
 func (p *Ports) HasCapacity(n int64) bool {
 	lim, clients := p.limits.Load(), p.Connected.Load()+n
 	return lim == nil || (clients <= lim.maxclients && clients-p.Preferred.Load() <= lim.maxOrdinary)
