@@ -67,6 +67,33 @@ func TestNodesAreFoundByTheirHostnames(t *testing.T) {
 	})
 }
 
+// The hostnames are meant for clients. They lead to another network, or all to one node.
+func TestRestartKeepsAddressesThatStillWork(t *testing.T) {
+	seeds(t, 20, func(seed uint64) {
+		w := newWorld(t, seed, 3, 0)
+		w.hosts = map[string]*machine{}
+		for i, m := range w.nodes {
+			m.settings.Hostname = fmt.Sprint("node-", i)
+			m.clientIP = fmt.Sprint("192.0.2.", i)
+			m.must(m.do(func(s *State) error { s.Configure(m.settings); return nil }))
+			w.hosts[m.ip()], w.hosts[m.settings.Hostname] = m, m
+			if seed%2 == 0 {
+				w.hosts[m.settings.Hostname] = w.nodes[0]
+			}
+		}
+		w.Run(5 * time.Second)
+		for _, m := range w.nodes {
+			m.crash()
+		}
+		for _, m := range w.nodes {
+			m.Start()
+			m.boot()
+			w.Run(time.Duration(seed) * 170 * time.Millisecond)
+		}
+		w.until(20*time.Second, w.readyAtRightAddresses)
+	})
+}
+
 // readyAtRightAddresses reports whether every node is ready, and knows the IP addresses of all nodes and its own.
 func (w *world) readyAtRightAddresses() bool {
 	return !slices.ContainsFunc(w.nodes, func(m *machine) bool {

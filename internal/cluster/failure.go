@@ -140,6 +140,7 @@ func (s *State) checkNode(n *Node) {
 func (s *State) notePong(n *Node) {
 	n.PongReceived, n.PingSent = s.Now, 0
 	n.hasAnswered, n.tryHostname = true, false
+	n.recheckIP = false
 	n.pendingPongs = max(n.pendingPongs-1, 0)
 	n.reports = nil // discard old reports, so that they do not count toward the quorum in a later outage
 	if n.Is(PFail) {

@@ -74,6 +74,7 @@ type Node struct {
 	dialedAt    int64
 	dialDelay   int64 // reconnect backoff: ms from dialedAt until the next connection attempt
 	tryHostname bool  // the next connection attempt uses Hostname instead of IP
+	recheckIP   bool  // Hostname has led elsewhere than to IP, which gets one more attempt
 	hasAnswered bool  // it has sent a pong since the local node started
 
 	created    int64

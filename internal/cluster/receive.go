@@ -124,7 +124,7 @@ func (s *State) noteProgress(sender *Node, m *Message) {
 // receivePing processes a Ping, Pong or Meet.
 func (s *State) receivePing(l *Link, sender *Node, m *Message) {
 	if m.Type != Pong {
-		s.learnOwnAddress(l, m.Type)
+		s.learnOwnAddress(l, sender, m.Type)
 		if sender == nil && m.Type == Meet && len(s.nodes) < maxNodes {
 			newNode := s.addNode(s.newID(), Handshake)
 			newNode.IP = m.senderIP(l)
@@ -223,10 +223,11 @@ func (s *State) receiveForgotten(list []Forgotten) {
 
 // learnOwnAddress sets this node's IP to the local address of a connection that another node has dialed. A node with
 // a hostname does so after each start, because it can be found at a new address.
-func (s *State) learnOwnAddress(l *Link, t MessageType) {
+func (s *State) learnOwnAddress(l *Link, sender *Node, t MessageType) {
 	me := s.Self
-	mayHaveMoved := me.Hostname != "" && !s.hasOwnIP
-	s.hasOwnIP = true
+	isFromPeer := sender != nil && sender != me // a peer's hostname may lead to this node itself
+	mayHaveMoved := me.Hostname != "" && !s.hasOwnIP && isFromPeer
+	s.hasOwnIP = s.hasOwnIP || isFromPeer
 	if s.AnnounceIP == "" && (t == Meet || me.IP == "" || mayHaveMoved) && l.LocalIP != "" && l.LocalIP != me.IP {
 		me.IP = l.LocalIP
 		s.log.Noticef("IP address for this node updated to %s", me.IP)

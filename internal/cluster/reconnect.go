@@ -23,6 +23,8 @@ func (s *State) reconnect() {
 			expired = append(expired, n)
 		case n.link == nil && s.dialIsDue(n):
 			s.dial(n)
+		case n.recheckIP && n.link != nil && n.link.Host == n.IP:
+			s.abandonStalledDial(n)
 		}
 	}
 	for _, n := range expired {
@@ -58,6 +60,20 @@ func (s *State) dial(n *Node) {
 	}
 }
 
+// prefersIP reports whether a new connection to a hostname is dropped, to try the node's IP address once more. The node
+// may only just have come up. Its hostname may then lead to the clients' network, to which both ends would switch.
+func (s *State) prefersIP(l *Link) bool {
+	n := l.Node
+	if l.Host != n.Hostname || l.RemoteIP == n.IP {
+		return false
+	}
+	n.recheckIP = !n.recheckIP
+	if n.recheckIP {
+		n.resetBackoff()
+	}
+	return n.recheckIP
+}
+
 // awaitsRedial reports whether n is only waiting for its next connection attempt, so that Tick may run less often (see
 // Idle). That requires a long backoff. In addition, n must not be close to timing out or marked PFAIL, and must not be
 // a failed master that this replica has to replace.
@@ -75,8 +91,8 @@ func (s *State) awaitsRedial(n *Node) bool {
 // resetBackoff makes the next tick dial a node that has no link.
 func (n *Node) resetBackoff() { n.dialDelay = 0 }
 
-// abandonStalledDial is called when n has connected to this node, which shows that n is reachable. An outbound dial
-// that has lost its first SYN would wait seconds for TCP's own backoff, so it is closed and started again.
+// abandonStalledDial is called when another connection has shown that n is reachable. An outbound dial that has lost
+// its first SYN would wait seconds for TCP's own backoff, so it is closed and started again.
 func (s *State) abandonStalledDial(n *Node) {
 	if l := n.link; l != nil && !l.up && s.Now-l.Created > synRetryTime {
 		s.closeLink(l)

@@ -14,6 +14,10 @@ func (s *State) Connected(l *Link) {
 	if l.closed || n == nil {
 		return
 	}
+	if s.prefersIP(l) {
+		s.closeLink(l)
+		return
+	}
 	l.up = true
 	pingSent := n.PingSent
 	switch {

@@ -30,6 +30,7 @@ type machine struct {
 	s         *State
 	settings  Settings
 	movedTo   string // its IP address, if that has changed
+	clientIP  string // a second IP address, to which its hostname leads
 	ends      map[*Link]*end
 	disk      string    // nodes.conf as it would be found after a crash
 	stale     bool      // nodes.conf needs to be written
@@ -241,10 +242,15 @@ func (m *machine) dial(l *Link) {
 		m.After(time.Millisecond, func() { _ = m.do(func(s *State) error { s.Unreachable(l); return nil }) })
 		return
 	}
+	ip := to.ip()
+	if m.w.hosts != nil && l.Host != ip {
+		ip = cmp.Or(to.clientIP, ip)
+		l.RemoteIP = ip
+	}
 	m.Send(to.Node, func() {
 		mine, theirs := &end{at: m, link: l}, &end{at: to}
 		mine.peer, theirs.peer = theirs, mine
-		_ = to.do(func(s *State) error { theirs.link = s.NewLink(m.ip(), to.ip()); return nil })
+		_ = to.do(func(s *State) error { theirs.link = s.NewLink(m.ip(), ip); return nil })
 		to.ends[theirs.link] = theirs
 		to.Send(m.Node, func() {
 			m.ends[l] = mine
