@@ -86,6 +86,8 @@ type Status struct {
 	CommitIndex, AppliedIndex, LastIndex, SnapshotIndex uint64
 
 	MembershipIndex uint64 // the index at which Members and Format are valid
+	// CurrentAt is the last time, on the clock of Host.Now, of which this follower has all commits; 0 if there is none.
+	CurrentAt time.Duration
 
 	Offset        int64 // the replication offset at AppliedIndex
 	Clock         int64 // the leader's time at AppliedIndex, in Unix ms; 0 if there has been no write
@@ -129,6 +131,7 @@ func (n *Node) Status() Status {
 	}
 	s.Moving = n.hasDisplacedVoter() || !n.isLocated(n.cfg.ID)
 	s.MembershipIndex = n.decided
+	s.CurrentAt = n.catchUp.currentAt
 	for _, member := range n.membership.Members {
 		s.Members = append(s.Members, n.memberStatus(member))
 	}

@@ -11,9 +11,7 @@ func (g *Group) watchPeers() {
 	tick := time.NewTicker(g.timeout * 5 / raftgroup.TicksPerElection)
 	defer tick.Stop()
 	for {
-		if g.isInTouch() {
-			g.lastInTouch.Store(int64(now()))
-		}
+		g.lastInTouch.Store(int64(g.inTouchAt()))
 		s := g.status.Load()
 		g.timings.keepPeers(s.Addresses)
 		if s.Capacity != 0 { // as the leader, this node must not accept what another one cannot store
@@ -27,16 +25,22 @@ func (g *Group) watchPeers() {
 	}
 }
 
-// isInTouch reports whether this node has all changes of the group, except perhaps those of the last moments.
-func (g *Group) isInTouch() bool { return g.HasLease() || g.status.Load().CaughtUp }
+// inTouchAt returns the last time, on the clock of now, at which this node had all changes of the group, or 0. It does
+// not rely on Status.CaughtUp, which is out of date just after the process has been paused.
+func (g *Group) inTouchAt() time.Duration {
+	if t := now(); g.HasLease() {
+		return t
+	}
+	return max(time.Duration(g.lastInTouch.Load()), g.status.Load().CurrentAt)
+}
 
 // HasStaleUsers implements engine.Group. A restart does not renew the trust, because a revoked user could cause one.
 func (g *Group) HasStaleUsers() bool {
 	maxAge := time.Duration(g.cfg.RaftAclMaxAge) * time.Second
 	hasGroupUsers := *g.shared.secret.Load() != ""
-	if maxAge == 0 || !hasGroupUsers || g.isInTouch() {
+	if maxAge == 0 || !hasGroupUsers {
 		return false
 	}
-	last := time.Duration(g.lastInTouch.Load())
-	return last == 0 || now()-last > maxAge
+	last := g.inTouchAt()
+	return last == 0 || now()-last > max(maxAge, 2*g.timeout) // a healthy follower may lag by two election timeouts
 }

@@ -62,7 +62,7 @@ type Group struct {
 	health    health
 
 	timings     timings
-	lastInTouch atomic.Int64 // when isInTouch last held, on the clock of now; 0 if it never has
+	lastInTouch atomic.Int64 // a recent result of inTouchAt
 	shardLimit  atomic.Int64 // the size in bytes up to which this node, as the leader, fills a shard
 
 	dir     directory
