@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"slices"
@@ -109,13 +110,34 @@ func (b *bus) whyObsolete(l *link) string {
 		return "that node is not a member, and has not proved the current password"
 	case l.wantsCertificates != b.Encrypted():
 		return "tls-replication has changed"
-	case l.address != "" && b.resolver.hasMoved(l.host, l.ip):
-		return l.host + " has another address now"
 	// A proxy or a virtual IP address may lead elsewhere by now, without any change of a name.
 	case l.address != "" && time.Since(l.dialedAt) > b.timeout && b.missesMember(l):
 		return "the node there is not the member at " + l.address
 	}
 	return ""
+}
+
+// followName closes a link once its host name leads to another IP address, and a node logs in there. A wrong answer
+// from DNS thus cannot end a link that works. followName returns when ctx is canceled.
+func (b *bus) followName(ctx context.Context, l *link) {
+	tick := time.NewTicker(b.checkInterval())
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if !b.resolver.hasMoved(l.host, l.ip) {
+			continue
+		}
+		if probe, err := b.dial(ctx, l.address, handshake{}); err == nil {
+			probe.close()
+			b.group.log.Verbosef("Closing a Raft connection with %s: %s has another address now", l.ip, l.host)
+			l.socket.Close()
+			return
+		}
+	}
 }
 
 // missesMember reports whether the group has members at the address of a link, and the link leads to none of them.

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -141,6 +142,9 @@ func (b *bus) problemWith(address string) error {
 
 // stream writes messages to a connection until it fails or falls idle, and then closes it.
 func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
+	ctx, cancel := context.WithCancel(b.group.ctx)
+	defer cancel()
+	b.group.spawn(func() { b.followName(ctx, w.link) })
 	lost := make(chan struct{})
 	go func() {
 		defer crash.Guard()
