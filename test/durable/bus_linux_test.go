@@ -45,13 +45,18 @@ func logIn(t *testing.T, n *grouptest.Node, password string) bool {
 // dialAsStranger logs in to a node's bus with the ID 7.
 func dialAsStranger(t *testing.T, n *grouptest.Node, password string) (net.Conn, error) {
 	t.Helper()
+	return logInOn(dialBus(t, n, "VRMLRAFT2\r\n"), password)
+}
+
+// logInOn is the part of dialAsStranger after it has connected.
+func logInOn(tcp net.Conn, password string) (net.Conn, error) {
 	stranger := nodeauth.Node{
 		Group: grouptest.Name, ID: 7, Keys: nodeauth.NewKeyring(func([]byte) error { return nil }),
 		Passwords: func() ([]*nodeauth.Password, error) {
 			return []*nodeauth.Password{nodeauth.NewPassword(grouptest.Name, password)}, nil
 		},
 	}
-	conn := nodeauth.Client(dialBus(t, n, "VRMLRAFT2\r\n"))
+	conn := nodeauth.Client(tcp)
 	_, err := stranger.Call(conn)
 	return conn, err
 }
@@ -102,6 +107,29 @@ func TestWhatOpensTheBus(t *testing.T) {
 	g.Must(t, "ACL", "SETUSER", "r", "+acl|setuser")
 	if !logIn(t, g.AwaitHealthy(t), "pw") {
 		t.Error("the masterauth of an administrator does not open the bus")
+	}
+}
+
+// A login takes several round trips, during which another machine can open many connections.
+func TestFloodDoesNotEndOtherLogins(t *testing.T) {
+	t.Parallel()
+	g := grouptest.New(t, grouptest.Options{Password: "pw", ElectionTimeout: 10 * time.Second})
+	n := g.Nodes[0]
+	n.Start(t)
+	slow := dialBus(t, n, "VRMLRAFT2\r\n")
+	flooder := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+	var flood []net.Conn
+	for range 100 {
+		conn, err := flooder.Dial("tcp", busAddress(n))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		flood = append(flood, conn)
+	}
+	io.Copy(io.Discard, flood[0]) // until the node has closed it
+	if _, err := logInOn(slow, "pw"); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -199,6 +227,29 @@ func TestRemovedNodeIsLockedOut(t *testing.T) {
 	for _, n := range g.Nodes {
 		awaitLog(t, removed, n.Entry+": refused: wrong password")
 	}
+}
+
+// A member has missed a new password and the arrival of the only other node that is still up.
+func TestEditedPasswordOpensTheBus(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "old"})
+	g.Passwords = []string{"old", "new", "newer"}
+	absent, removed, lost := g.Nodes[0], g.Nodes[1], g.Nodes[2]
+	hasUsers := func() bool {
+		text, _ := os.ReadFile(filepath.Join(absent.Dir, "raft", "settings"))
+		return strings.Contains(string(text), "access-version")
+	}
+	oracle.Eventually(t, "the node has stored the group's users", hasUsers)
+	absent.Kill(t)
+	added := g.Add(t)
+	oracle.Eventually(t, "the new node votes", func() bool { return status(t, added).Ready })
+	g.Remove(t, removed)
+	g.Must(t, "CONFIG", "SET", "requirepass", "new")
+	oracle.Eventually(t, "the new node has the new password", func() bool { return logIn(t, added, "new") })
+	lost.Kill(t)
+	restart(t, absent, "--requirepass", "new")
+	g.Must(t, "CONFIG", "SET", "requirepass", "newer")
+	oracle.Eventually(t, "the edited password is revoked", func() bool { return !logIn(t, absent, "new") })
 }
 
 func TestTLSIsTurnedOnNodeByNode(t *testing.T) {

@@ -80,6 +80,9 @@ func (items Items) ofKind(kind string) iter.Seq2[string, []string] {
 	}
 }
 
+// HasUser reports whether the items define a user.
+func (items Items) HasUser(name string) bool { return items[userKind+name] != "" }
+
 // update applies changes to the items.
 func (items Items) update(changes Items) {
 	for key, value := range changes {

@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/groupstate"
 	"vermilion/internal/server/nodeauth"
 )
 
@@ -26,7 +27,8 @@ type credentials struct {
 	oldFormat int                              // the log format that the node had recorded when it started
 
 	passwords atomic.Pointer[[]password]
-	refresh   chan chan struct{} // asks watchPasswords to read the passwords, and then to close the channel
+	edited    atomic.Pointer[[]string] // see noteEditedPasswords; nil once the leader has dealt with the edits
+	refresh   chan chan struct{}       // asks watchPasswords to read the passwords, and then to close the channel
 }
 
 // password is a password that opens the bus.
@@ -163,7 +165,7 @@ var (
 // readPasswords determines the passwords that open the bus. A node can act as any user, so masterauth and requirepass
 // count only while they are valid for a user who has that power already. The gate must be held.
 func (b *bus) readPasswords() {
-	g, settings := b.group, b.settings.Load()
+	g := b.group
 	var list []password
 	add := func(text string, isAdmin bool) {
 		hasText := func(p password) bool { return p.Is(text) }
@@ -175,21 +177,56 @@ func (b *bus) readPasswords() {
 			list = append(list, password{nodeauth.NewPassword(g.cfg.RaftGroup, text), isAdmin})
 		}
 	}
-	addLogin := func(name, text string) {
-		user := g.engine.Users.Get(cmp.Or(name, acl.DefaultName))
-		if user == nil || !user.Accepts([]byte(text)) {
-			return
-		}
-		if isAdmin := mayRun(user, setUserRow, "acl setuser default"); isAdmin || mayRun(user, psyncRow, "psync ? -1") {
-			add(text, isAdmin)
+	for _, l := range b.validLogins() {
+		add(l.password, l.isAdmin)
+	}
+	if edited := b.edited.Load(); edited != nil {
+		for _, text := range *edited {
+			add(text, true)
 		}
 	}
-	addLogin(settings.user, settings.password)
-	addLogin(acl.DefaultName, g.cfg.Requirepass)
 	if secret := *g.shared.secret.Load(); secret != "" && b.predatesKeys() {
 		add(secret, true)
 	}
 	b.passwords.Store(&list)
+}
+
+// A login is a configured user name and password that may at least replicate.
+type login struct {
+	user, password string
+	isAdmin        bool
+}
+
+// validLogins returns those of masterauth and requirepass that the present users accept. The gate must be held.
+func (b *bus) validLogins() (valid []login) {
+	g, settings := b.group, b.settings.Load()
+	for _, l := range []login{
+		{user: cmp.Or(settings.user, acl.DefaultName), password: settings.password},
+		{user: acl.DefaultName, password: g.cfg.Requirepass},
+	} {
+		user := g.engine.Users.Get(l.user)
+		if user == nil || !user.Accepts([]byte(l.password)) {
+			continue
+		}
+		l.isAdmin = mayRun(user, setUserRow, "acl setuser default")
+		if l.isAdmin || mayRun(user, psyncRow, "psync ? -1") {
+			valid = append(valid, l)
+		}
+	}
+	return valid
+}
+
+// noteEditedPasswords lets the passwords of administrators that the operator has edited in the files open the bus. A
+// node that has missed both a new password and new members could otherwise reach no node, whatever its files say.
+// The users of the files must be in force, and the gate must be held.
+func (b *bus) noteEditedPasswords(edits groupstate.Items) {
+	var edited []string
+	for _, l := range b.validLogins() {
+		if l.isAdmin && l.password != "" && edits.HasUser(l.user) {
+			edited = append(edited, l.password)
+		}
+	}
+	b.edited.Store(&edited)
 }
 
 func mayRun(user *acl.User, row *cmdtable.Row, commandLine string) bool {

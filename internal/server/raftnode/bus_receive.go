@@ -5,11 +5,13 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/net/netpoll"
 	"vermilion/internal/raftgroup"
 )
 
@@ -128,8 +130,8 @@ func (m *member) receiveSnapshot(w *wire, announced raftgroup.SnapshotFile) erro
 	return m.receive(func(n *raftgroup.Node) error { return n.ReceiveSnapshot(message, file) })
 }
 
-// strangers holds the connections that have not authenticated yet. When there are too many, the oldest is closed, so
-// that idle connections can neither exhaust the server nor lock the other nodes out.
+// strangers holds the connections that have not authenticated yet. When there are too many, the oldest one from the
+// IP address with the most is closed, so that a flood can neither exhaust the server nor lock the other nodes out.
 type strangers struct {
 	mu    sync.Mutex
 	conns []net.Conn
@@ -141,8 +143,9 @@ func (s *strangers) add(conn net.Conn) (remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.conns) == limit {
-		s.conns[0].Close()
-		s.conns = slices.Delete(s.conns, 0, 1)
+		i := s.nextToClose()
+		s.conns[i].Close()
+		s.conns = slices.Delete(s.conns, i, i+1)
 	}
 	s.conns = append(s.conns, conn)
 	return func() {
@@ -150,4 +153,16 @@ func (s *strangers) add(conn net.Conn) (remove func()) {
 		defer s.mu.Unlock()
 		s.conns = slices.DeleteFunc(s.conns, func(c net.Conn) bool { return c == conn })
 	}
+}
+
+// nextToClose returns the index of the connection to close. The caller must hold mu.
+func (s *strangers) nextToClose() int {
+	ipOf := func(c net.Conn) netip.Addr { return netpoll.InfoOf(c).Remote.Addr() }
+	counts, highest := map[netip.Addr]int{}, 0
+	for _, c := range s.conns {
+		ip := ipOf(c)
+		counts[ip]++
+		highest = max(highest, counts[ip])
+	}
+	return slices.IndexFunc(s.conns, func(c net.Conn) bool { return counts[ipOf(c)] == highest })
 }

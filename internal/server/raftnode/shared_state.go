@@ -28,6 +28,7 @@ type sharedState struct {
 
 	files   groupstate.Items       // the users and settings with which this process has started
 	last    *storedSettings        // what the previous process has stored, or nil
+	edits   groupstate.Items       // what the operator has changed in the files since then
 	secret  atomic.Pointer[string] // see legacyProof; empty if the node has never had the group's state
 	changed chan struct{}          // signals maintain
 
@@ -144,6 +145,8 @@ func (s *sharedState) load() {
 	last, err := s.group.dir.readSettings()
 	if err == nil {
 		s.last = &last
+		s.edits = s.files.ChangesSince(last.files).Without(last.saved)
+		s.group.bus.noteEditedPasswords(s.edits)
 		s.SetSecret(last.secret)
 		s.Resume(last.access)
 	} else if !errors.Is(err, fs.ErrNotExist) {
@@ -156,12 +159,10 @@ func (s *sharedState) load() {
 func (s *sharedState) start() {
 	s.Start()
 	var last storedSettings
-	var edits groupstate.Items
 	if s.last != nil {
 		last = *s.last
-		edits = s.files.ChangesSince(last.files).Without(last.saved)
 	}
-	s.group.spawn(func() { s.maintain(last, edits) })
+	s.group.spawn(func() { s.maintain(last, s.edits) })
 }
 
 // committedAccess returns the result of Access if it has changed and has committed, or else nil.
@@ -190,6 +191,7 @@ func (s *sharedState) maintain(current storedSettings, edits groupstate.Items) {
 		if pending && (len(edits) == 0 || s.submit(edits)) {
 			current.files, current.saved = s.files.Fingerprints(), groupstate.Items{}
 			pending = false
+			g.bus.edited.Store(nil)
 		}
 		if access := s.committedAccess(); access != nil {
 			current.access = access
