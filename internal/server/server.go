@@ -203,6 +203,7 @@ func (srv *Server) startLoops() (err error) {
 
 // Stop closes all listeners and connections and stops the background work.
 func (srv *Server) Stop() {
+	srv.masterRole.FlushBackups()
 	srv.observer.StopMetrics()
 	if srv.group != nil {
 		srv.group.Stop()

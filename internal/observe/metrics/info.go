@@ -69,6 +69,7 @@ var prefixedFields = []struct {
 	{"cluster_", (*infoParser).cluster},
 	{"db", (*infoParser).database},
 	{"slave", (*infoParser).replica},
+	{"backup", (*infoParser).backup},
 }
 
 func (r *infoParser) command(cmd, value string) bool {
@@ -129,6 +130,18 @@ func (r *infoParser) replica(index, value string) bool {
 	labels := []string{"slave_ip", v["ip"], "slave_port", v["port"], "slave_state", v["state"]}
 	r.Add("redis_connected_slave_offset_bytes", Gauge, v["offset"], labels...)
 	r.Add("redis_connected_slave_lag_seconds", Gauge, v["lag"], labels...)
+	return true
+}
+
+func (r *infoParser) backup(index, value string) bool {
+	if _, err := strconv.Atoi(index); err != nil {
+		return false // another field with this prefix, such as backup_in_progress
+	}
+	v := parsePairs(value)
+	// The index tells apart two backups that have the same address and name.
+	labels := []string{"backup", index, "backup_ip", v["ip"], "backup_name", v["name"], "backup_state", v["state"]}
+	r.Add("vermilion_connected_backup_lag_bytes", Gauge, v["lag_bytes"], labels...)
+	r.Add("vermilion_connected_backup_lag_seconds", Gauge, v["lag"], labels...)
 	return true
 }
 

@@ -26,6 +26,7 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 		{gauges, "redis_", metricSpec{kind: Gauge}},
 		{counters, "redis_", metricSpec{kind: Counter}},
 		{masterLinkGauges, "redis_", metricSpec{kind: Gauge, hasMasterLabels: true}},
+		{"connected_backups", "vermilion_", metricSpec{kind: Gauge}},
 		{raftGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{raftCounters, "vermilion_", metricSpec{kind: Counter}},
 	} {

@@ -33,7 +33,7 @@ func (o *Observer) collectMemory(w *keyspace.Worker) (m memoryReport) {
 	m.overhead = m.startup
 	m.clients, _ = o.engine.ClientMemory()
 	m.notEvictable = o.engine.NotCountedMemory()
-	if o.replicas.Count() != 0 {
+	if o.replicas.CountWithBackups() != 0 {
 		m.replicas = o.engine.ReplicaBufferMemory()
 	}
 	m.backlog = o.engine.Changes.Stream.Memory() - m.replicas

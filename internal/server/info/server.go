@@ -116,7 +116,7 @@ func (o *Observer) infoThreads(i *infotext.Writer) {
 func (o *Observer) infoClients(i *infotext.Writer) {
 	counts := &o.census.clients
 	awaited, awaitedOnDelete, watched := o.space.CountAwaitedKeys(i.Worker)
-	i.Num("connected_clients", int64(o.census.sessions-counts.internal-o.replicas.Count()))
+	i.Num("connected_clients", int64(o.census.sessions-counts.internal-o.replicas.CountWithBackups()))
 	if o.cfg.PrioritySubnets != "" {
 		i.Num("connected_priority_clients", o.engine.Ports.Preferred.Load())
 	}

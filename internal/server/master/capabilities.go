@@ -30,6 +30,8 @@ func (r *Replica) noteCapability(capa string) {
 		r.eof = true
 	case capa == "psync2":
 		r.psync2 = true
+	case capa == capaBackup:
+		r.isBackup = true
 	case capa == replication.CapaRedis:
 		r.maxRDBVersion = max(r.maxRDBVersion, redis8RDBVersion)
 		cfg := r.master.cfg

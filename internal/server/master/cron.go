@@ -51,7 +51,8 @@ func (m *Master) needsExclusiveTick(w *keyspace.Worker, now time.Time, newSecond
 		return false
 	}
 	syncFileMayGo := m.fileIsForSync && (!m.cfg.RdbDelSyncFiles || (len(m.cfg.Save) == 0 && !m.cfg.Appendonly))
-	return unsettled || syncFileMayGo || m.countUnpaired() != 0 || (m.Count() == 0 && m.backlogExpired(now))
+	backlogMayGo := m.CountWithBackups() == 0 && m.backlogExpired(now)
+	return unsettled || syncFileMayGo || m.countUnpaired() != 0 || backlogMayGo
 }
 
 // tickExclusively does all the periodic work. w holds the gate exclusively.
@@ -74,7 +75,8 @@ func (m *Master) tickExclusively(w *keyspace.Worker, now time.Time) {
 func (m *Master) pingReplicas(now time.Time) {
 	age := now.Unix() - m.engine.Lifecycle.Started.Unix()
 	due := age != 0 && age%int64(m.cfg.ReplPingReplicaPeriod) == 0
-	mayHaveReplicas := m.Count()+m.countUnpaired() != 0 || m.engine.InGroup() // they may be attached to a follower
+	// In a group, they may be attached to a follower.
+	mayHaveReplicas := m.CountWithBackups()+m.countUnpaired() != 0 || m.engine.InGroup()
 	if due && mayHaveReplicas && m.engine.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
 		m.changes.Replicate(-1, []byte("ping"))
 	}
@@ -98,12 +100,12 @@ func (r *Replica) ackTimedOut(now time.Time) bool {
 // eachSecond pings replicas, enforces their timeouts and frees unused resources. w holds the gate exclusively.
 func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 	m.expireRetainedReaders(w)
-	if m.Count()+m.countUnpaired() == 0 && m.backlogExpired(now) {
+	if m.CountWithBackups()+m.countUnpaired() == 0 && m.backlogExpired(now) {
 		m.freeBacklog()
 	}
 	m.pingReplicas(now)
 	cfg, toSockets := m.cfg, m.diskless != nil
-	m.Each(func(r *Replica) {
+	m.eachWithBackups(func(r *Replica) {
 		r.countInputAsAck()
 		switch {
 		case (r.State == snapshotRunning && toSockets) || r.readsSpool():
@@ -130,7 +132,7 @@ func (m *Master) cancelUnneededSnapshot() {
 		return
 	}
 	wanted := false
-	m.Each(func(r *Replica) { wanted = wanted || r.State == snapshotRunning })
+	m.eachWithBackups(func(r *Replica) { wanted = wanted || r.State == snapshotRunning })
 	if !wanted {
 		m.syncSnapshot.Cancel()
 	}
@@ -172,7 +174,7 @@ func (m *Master) CountGoodReplicas() {
 	lag, good := int64(m.cfg.MinReplicasMaxLag), int32(0)
 	now := time.Now().Unix()
 	m.mu.Lock()
-	for _, r := range m.list {
+	for _, r := range m.replicas {
 		if at := r.ackedAt.Load(); at != 0 && now-at <= lag && r.confirmed() {
 			good++
 		}

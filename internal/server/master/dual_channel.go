@@ -229,7 +229,7 @@ func (m *Master) retained() (list []*Replica) {
 // DisconnectAll closes all replica connections, which forces the replicas to resynchronize. Afterward the stream has no
 // readers. w must hold the gate exclusively.
 func (m *Master) DisconnectAll(w *keyspace.Worker) {
-	m.Each(func(r *Replica) { r.KillAsync(w, engine.ErrKilled) })
+	m.eachWithBackups(func(r *Replica) { r.KillAsync(w, engine.ErrKilled) })
 	for _, r := range m.retained() {
 		m.removeUnpaired(r)
 		r.reader.Close()

@@ -28,7 +28,7 @@ func (r *Replica) LagSec(now time.Time) int64 {
 	return now.Unix() - r.ackedAt.Load()
 }
 
-// InfoReplicas writes the INFO fields that describe this server's replicas.
+// InfoReplicas writes the INFO fields that describe this server's replicas and backups.
 func (m *Master) InfoReplicas(i *infotext.Writer) {
 	cfg, valkey := m.cfg, m.cfg.Compatibility == config.ValkeyCompatible
 	connected, now := 0, time.Now()
@@ -55,6 +55,7 @@ func (m *Master) InfoReplicas(i *infotext.Writer) {
 	if valkey {
 		i.Num("replicas_waiting_psync", int64(m.countUnpaired()))
 	}
+	m.infoBackups(i, now)
 }
 
 // infoLine returns the value of the replica's INFO field, in the format of Valkey or of Redis.

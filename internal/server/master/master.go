@@ -34,8 +34,9 @@ type Master struct {
 
 	loops []*replicaLoop
 
-	mu   sync.Mutex // leaf lock; guards list and unpaired
-	list []*Replica // in order of connection
+	mu       sync.Mutex // leaf lock; guards list, replicas and unpaired
+	list     []*Replica // replicas and backups, in order of connection
+	replicas []*Replica // list without the backups
 
 	// unpaired holds the connections of dual-channel replicas that are still waiting to be paired with the replica's
 	// other connection. The key is the client ID.
@@ -165,6 +166,8 @@ type Replica struct {
 	confirmOffset atomic.Int64 // offset that the replica must acknowledge after a process stall, or 0; see afterStall
 	ackedAt       atomic.Int64 // Unix time in seconds of the last acknowledgment or of coming online; 0 if not online
 
+	progress backupProgress // used only for a backup
+
 	lastPendingBytes int   // size of the pending output at the last call to stuck, in bytes
 	stuckSince       int64 // Unix ms since which the pending output has not changed; see stuck
 }
@@ -181,6 +184,7 @@ type replicaOptions struct {
 	functions      bool   // requested that the snapshot without keys include function libraries
 	acceptsSetSlot bool   // accepts CLUSTER SETSLOT from its master
 	isVermilion    bool   // its capabilities identify it as a Vermilion server
+	isBackup       bool   // records the stream, and does not count as a replica; see backup.go
 	maxRDBVersion  int    // the newest RDB version that it is known to read; 0 if unknown
 
 	dualChannel replication.DualChannel // the dual-channel variant that it supports
@@ -218,10 +222,14 @@ func (r *Replica) register(state replicaState) {
 	l := m.loopState(r.Loop)
 	r.State = state
 	r.Class = config.ClientReplica
+	r.progress.current.at = time.Now()
 	l.replicas = append(l.replicas, r)
 	l.numReplicas.Add(1)
 	m.mu.Lock()
 	m.list = append(m.list, r)
+	if !r.isBackup {
+		m.replicas = append(m.replicas, r)
+	}
 	m.engine.Counters.Replicas.Store(int32(len(m.list)))
 	m.mu.Unlock()
 }
@@ -249,6 +257,7 @@ func (r *Replica) Leave() {
 	m.mu.Lock()
 	i = slices.Index(m.list, r)
 	m.list = slices.Delete(m.list, i, i+1)
+	m.replicas = slices.DeleteFunc(m.replicas, func(other *Replica) bool { return other == r })
 	m.engine.Counters.Replicas.Store(int32(len(m.list)))
 	if len(m.list) == 0 {
 		m.NoReplicasSince.Store(time.Now().Unix())
@@ -271,19 +280,26 @@ func (r *Replica) closeFile() {
 }
 
 // Each calls fn for each replica, oldest first. Unless the gate is held exclusively, fn may access only atomic fields.
-func (m *Master) Each(fn func(r *Replica)) {
+// Backups are not replicas.
+func (m *Master) Each(fn func(r *Replica)) { m.each(&m.replicas, fn) }
+
+// eachWithBackups is like Each, but includes the backups.
+func (m *Master) eachWithBackups(fn func(r *Replica)) { m.each(&m.list, fn) }
+
+// each calls fn for each element of a list that m.mu guards, without holding that mutex.
+func (m *Master) each(guarded *[]*Replica, fn func(r *Replica)) {
 	m.mu.Lock()
-	list := slices.Clone(m.list)
+	list := slices.Clone(*guarded)
 	m.mu.Unlock()
 	for _, r := range list {
 		fn(r)
 	}
 }
 
-// Visit is like Each, but calls fn during a visit to the replica's event loop, so fn may read all fields. It skips a
-// replica that has just disconnected. w must run a survey (see keyspace.Worker.Survey) or hold the gate exclusively.
+// Visit calls fn for each replica and backup during a visit to its event loop, so fn may read all fields. It skips one
+// that has just disconnected. w must run a survey (see keyspace.Worker.Survey) or hold the gate exclusively.
 func (m *Master) Visit(w *keyspace.Worker, fn func(r *Replica)) {
-	m.Each(func(r *Replica) {
+	m.eachWithBackups(func(r *Replica) {
 		w.Visit(r.Loop.Worker, func() {
 			if r.IsReplicating() {
 				fn(r)
@@ -294,6 +310,13 @@ func (m *Master) Visit(w *keyspace.Worker, fn func(r *Replica)) {
 
 // Count returns the number of replicas.
 func (m *Master) Count() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.replicas)
+}
+
+// CountWithBackups returns the number of replicas and backups.
+func (m *Master) CountWithBackups() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return len(m.list)

@@ -280,7 +280,7 @@ var errSync = errors.New("the snapshot for this replica failed")
 // sendFiles starts sending the saved RDB file to all replicas that wait for it, or disconnects them if the save failed.
 // w holds the gate exclusively.
 func (m *Master) sendFiles(w *keyspace.Worker, err error, path string) {
-	m.Each(func(r *Replica) {
+	m.eachWithBackups(func(r *Replica) {
 		switch {
 		case r.State != snapshotRunning:
 		case err != nil:
@@ -342,7 +342,7 @@ func (m *Master) removeSyncFile() {
 		return
 	}
 	needed := false
-	m.Each(func(r *Replica) { needed = needed || r.State != Online })
+	m.eachWithBackups(func(r *Replica) { needed = needed || r.State != Online })
 	if needed {
 		return
 	}

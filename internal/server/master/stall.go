@@ -15,7 +15,7 @@ const stallCheckTimeout = time.Second
 // replicas are still attached. If min-replicas-to-write is set, writes are therefore paused until enough replicas have
 // acknowledged a new PING. w holds the gate exclusively.
 func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
-	m.Each(func(r *Replica) { r.stuckSince = w.Now })
+	m.eachWithBackups(func(r *Replica) { r.stuckSince = w.Now })
 	if !m.needsReplicas() || m.tooFewReplicas() || m.engine.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
 		return
 	}
@@ -58,7 +58,7 @@ func (m *Master) adjustTimestamps(delta time.Duration) {
 	ms, sec := delta.Milliseconds(), int64(delta.Seconds())
 	engine.ShiftTime(&m.Failover.Until, ms)
 	m.NoReplicasSince.Add(sec)
-	m.Each(func(r *Replica) {
+	m.eachWithBackups(func(r *Replica) {
 		engine.ShiftTimeAtomic(&r.ackedAt, sec)
 		for _, t := range []*int64{&r.waitingSince, &r.closedAt, &r.stuckSince} {
 			engine.ShiftTime(t, ms)

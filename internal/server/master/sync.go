@@ -168,7 +168,7 @@ func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 // findJoinableReplica returns a replica that is waiting for the running snapshot, provided that r can share that
 // snapshot and its stream offset. Otherwise it returns nil.
 func (m *Master) findJoinableReplica(r *Replica) (first *Replica) {
-	m.Each(func(o *Replica) {
+	m.eachWithBackups(func(o *Replica) {
 		if first == nil && o.State == snapshotRunning && (!o.rdbOnly || r.rdbOnly) {
 			first = o
 		}
@@ -200,7 +200,7 @@ func (m *Master) syncIsDue(now int64) bool {
 	cfg := m.cfg
 	waiting := 0
 	longest := int64(0)
-	m.Each(func(r *Replica) {
+	m.eachWithBackups(func(r *Replica) {
 		if r.State == waitSnapshot {
 			waiting++
 			longest = max(longest, now-r.waitingSince)
@@ -225,7 +225,7 @@ func (m *Master) startQueuedSync(w *keyspace.Worker) (done bool) {
 func (m *Master) startSync(w *keyspace.Worker) {
 	var list []*Replica
 	eof, want := true, snapshotKind{}
-	m.Each(func(r *Replica) {
+	m.eachWithBackups(func(r *Replica) {
 		if r.State != waitSnapshot {
 			return
 		}

@@ -149,14 +149,15 @@ func (m *Master) WhenAcknowledged(
 func (m *Master) AllAcceptSetSlot() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.list) != 0 && !slices.ContainsFunc(m.list, func(r *Replica) bool { return !r.acceptsSetSlot })
+	return len(m.replicas) != 0 &&
+		!slices.ContainsFunc(m.replicas, func(r *Replica) bool { return !r.acceptsSetSlot })
 }
 
 // AllVermilion reports whether there is at least one replica and all replicas are Vermilion servers.
 func (m *Master) AllVermilion() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.list) != 0 && !slices.ContainsFunc(m.list, func(r *Replica) bool { return !r.isVermilion })
+	return len(m.replicas) != 0 && !slices.ContainsFunc(m.replicas, func(r *Replica) bool { return !r.isVermilion })
 }
 
 // progress returns the WAIT or WAITAOF reply for the current state, and whether g has been reached. It runs on an event
@@ -185,7 +186,7 @@ func (m *Master) hasLocalLog() bool { return m.persist.AOF.Enabled() || m.engine
 func (m *Master) countAcknowledged(g goal) (n int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, r := range m.list {
+	for _, r := range m.replicas {
 		offset := r.Acked.Load()
 		if g.needFsync && offset >= 0 {
 			offset = r.synced.Load()
