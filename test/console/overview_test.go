@@ -22,6 +22,23 @@ func TestOverview(t *testing.T) {
 	p.sees("eviction is disabled")
 }
 
+func TestOverviewShowsBackups(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	c, backup := s.Client(t), s.Client(t)
+	c.Must(t, "CONFIG", "SET", "repl-ping-replica-period", "3600")
+	backup.Must(t, "CLIENT", "SETNAME", "nightly")
+	backup.Must(t, "REPLCONF", "capa", "backup")
+	backup.Must(t, "PSYNC", "?", "-1")
+	c.Must(t, "SET", "k", "v") // 50 bytes with its SELECT, which the backup never acknowledges
+	p := open(t, s, "")
+	p.sees("nightly (127.0.0.1)")
+	p.sees("following")
+	p.sees(", 50 B")
+	p.sees("no replicas")
+	p.checkViewports("overview-backups")
+}
+
 // The overview names the product, and for Vermilion also the compatible version of Redis or Valkey.
 func TestProductVersion(t *testing.T) {
 	t.Parallel()

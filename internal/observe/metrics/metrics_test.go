@@ -19,6 +19,8 @@ slave_read_only:1
 slave_priority:100
 connected_slaves:1
 slave0:ip=10.0.0.2,port=6380,state=online,offset=70,lag=1
+connected_backups:1
+backup0:ip=10.0.0.3,name=b,state=online,offset=50,lag_bytes=20,lag=3
 
 # Commandstats
 cmdstat_config|get:calls=2,usec=3000000,usec_per_call=1.50,rejected_calls=1,failed_calls=0
@@ -46,6 +48,12 @@ redis_connected_slaves 1
 redis_connected_slave_offset_bytes{slave_ip="10.0.0.2",slave_port="6380",slave_state="online"} 70
 # TYPE redis_connected_slave_lag_seconds gauge
 redis_connected_slave_lag_seconds{slave_ip="10.0.0.2",slave_port="6380",slave_state="online"} 1
+# TYPE vermilion_connected_backups gauge
+vermilion_connected_backups 1
+# TYPE vermilion_connected_backup_lag_bytes gauge
+vermilion_connected_backup_lag_bytes{backup="0",backup_ip="10.0.0.3",backup_name="b",backup_state="online"} 20
+# TYPE vermilion_connected_backup_lag_seconds gauge
+vermilion_connected_backup_lag_seconds{backup="0",backup_ip="10.0.0.3",backup_name="b",backup_state="online"} 3
 # TYPE redis_commands_total counter
 redis_commands_total{cmd="config|get"} 2
 # TYPE redis_commands_duration_seconds_total counter

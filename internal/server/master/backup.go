@@ -29,7 +29,7 @@ func (m *Master) infoBackups(i *infotext.Writer, now time.Time) {
 			}
 			stored := max(r.Acked.Load(), 0)
 			lines = append(lines, fmt.Sprintf("ip=%s,name=%s,state=%s,offset=%d,lag_bytes=%d,lag=%d",
-				r.Host(), fieldEscaper.Replace(string(r.Name)), ReplicaStateNames[r.State],
+				r.Host(), fieldEscaper.Replace(string(r.Settings.Name)), ReplicaStateNames[r.State],
 				stored, max(m.changes.Committed()-stored, 0), r.backupLagSec(now)))
 		})
 	})

@@ -21,12 +21,17 @@ type fakeReplica struct {
 	in *bufio.Reader // the reader that Client uses
 }
 
-// psync sends PSYNC for the given replication ID and offset, and returns the words of the reply.
-func psync(ts *servertest.Server, id string, from int) (f fakeReplica, reply []string) {
-	ts.T.Helper()
+func dialReplica(ts *servertest.Server) (f fakeReplica) {
 	f.Client = ts.Dial()
 	f.in = bufio.NewReader(f.Conn)
 	f.Reader = resp.NewReader(f.in)
+	return f
+}
+
+// psync sends PSYNC for the given replication ID and offset, and returns the words of the reply.
+func psync(ts *servertest.Server, id string, from int) (f fakeReplica, reply []string) {
+	ts.T.Helper()
+	f = dialReplica(ts)
 	f.Want("replconf capa psync2", "OK")
 	return f, strings.Fields(f.Do("PSYNC", id, strconv.Itoa(from)).Str)
 }

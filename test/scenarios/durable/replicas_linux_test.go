@@ -1,7 +1,10 @@
 package durable
 
 import (
+	"bytes"
+	"io"
 	"testing"
+	"time"
 
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/grouptest"
@@ -45,6 +48,32 @@ func TestOrdinaryReplicas(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A backup receives only committed writes, and is not a replica or a follower for WAIT.
+func TestBackupOfLeader(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Relayed: true, Args: noSyncDelay})
+	leader := g.AwaitHealthy(t)
+	backup := leader.Client(t)
+	backup.Must(t, "REPLCONF", "capa", "backup")
+	if err := backup.Send("PSYNC", "?", "-1"); err != nil {
+		t.Fatal(err)
+	}
+	await(t, leader, "state=online,offset=0,lag_bytes", "INFO", "replication")
+	if n, _ := g.Must(t, "WAIT", "3", "1").Int(); n > 2 {
+		t.Errorf("WAIT counts %d replicas", n)
+	}
+	g.Must(t, "SET", "first", "1")
+	writeUncommitted(t, g, leader)
+	g.Heal()
+	g.AwaitSameDigest(t)
+	leader.Kill(t)
+	backup.Conn.SetReadDeadline(time.Time{})
+	stream, _ := io.ReadAll(backup.Conn) // may end with a reset
+	if !bytes.Contains(stream, []byte("first")) || bytes.Contains(stream, []byte("uncommitted")) {
+		t.Errorf("the backup has received %q", stream)
 	}
 }
 

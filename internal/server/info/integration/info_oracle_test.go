@@ -13,7 +13,7 @@ import (
 
 // notCompared lists fields that are newer than the reference server, depend on its build, or exist only in Vermilion.
 var notCompared = strings.Fields(`
-	module io_thread_1 vermilion_version
+	module io_thread_1 vermilion_version connected_backups
 	mem_replica_full_sync_buffer expired_subkeys expired_subkeys_active
 	expired_keys_active
 	mem_clients_normal_shared mem_clients_normal_unshared used_memory_peak_time

@@ -162,6 +162,13 @@ const rules = [
 				'Set maxmemory, or the operating system may kill the server when memory runs out.',
 			],
 	},
+	{
+		find: (info) =>
+			numbered(info, 'backup').some(([, b]) => b.state === 'online' && b.lag > 60) && [
+				'A backup is more than a minute behind, so the latest writes cannot be restored.',
+				'Check the log of redis-backup, and that it can reach its repository.',
+			],
+	},
 ];
 
 function laggingReplicas(info) {

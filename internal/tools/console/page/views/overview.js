@@ -219,6 +219,21 @@ const nodeColumns = [
 	},
 ];
 
+const backupColumns = [
+	{ title: 'Backup', cell: ({ name, ip }) => (name === '' ? ip : `${name} (${ip})`) },
+	{ title: 'State', cell: ({ state }) => (state === 'online' ? 'following' : 'copying the data') },
+	{
+		title: 'Lag',
+		number: true,
+		cell: ({ state, lag, lag_bytes }) => (state === 'online' ? `${duration(lag)}, ${bytes(lag_bytes)}` : '–'),
+		sortBy: ({ lag }) => lag,
+	},
+];
+
+// backups returns the backups that are attached to any of the nodes.
+const backups = ({ infos }) =>
+	[...infos].flatMap(([node, info]) => numbered(info, 'backup').map(([, backup]) => ({ ...backup, node })));
+
 function nodes(now, before) {
 	const item = (sample, name) => sample && { ...sample, infos: new Map([[name, sample.infos.get(name)]]) };
 	const speed = rate('total_commands_processed');
@@ -255,6 +270,9 @@ export default {
 		);
 		const nodeTable = table(nodeColumns, { label: 'Nodes' });
 		const nodeCard = h('section.card', { hidden: true }, h('h2', 'Nodes'), nodeTable.el);
+		const nodeOfBackup = { title: 'Node', cell: ({ node }) => node || 'this server', sortBy: ({ node }) => node };
+		const backupTable = table([...backupColumns, nodeOfBackup], { label: 'Backups' });
+		const backupCard = h('section.card', { hidden: true }, h('h2', 'Backups'), backupTable.el);
 		const list = h('dl.facts');
 		el.append(
 			state.el,
@@ -267,6 +285,7 @@ export default {
 				nodeCard,
 				h('section.card', h('h2', 'Databases'), databaseTable.el),
 				h('section.card', h('h2', 'Server'), list),
+				backupCard,
 			),
 		);
 
@@ -302,6 +321,9 @@ export default {
 			databaseTable.show(databases(infos));
 			nodeCard.hidden = !group.isCluster;
 			nodeTable.show(nodes(now, before));
+			const attached = backups(now);
+			backupCard.hidden = attached.length === 0;
+			backupTable.show(attached);
 			list.replaceChildren(...facts(infos).map(([name, value]) => h('div', h('dt', name), h('dd', value))));
 		});
 	},
