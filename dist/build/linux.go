@@ -228,6 +228,9 @@ func contentsOf(root, format string) (contents files.Contents, err error) {
 			return err
 		}
 		c.FileInfo = &files.ContentFileInfo{Mode: permissions(info)}
+		if strings.HasPrefix(c.Destination, "/etc/default/") { // environment files hold passwords
+			c.FileInfo.Mode = 0o600
+		}
 		contents = append(contents, c)
 		return nil
 	})

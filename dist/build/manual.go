@@ -8,6 +8,7 @@ import (
 	"go/token"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"vermilion/internal/cmdtable"
@@ -30,7 +31,7 @@ func (b *builder) manuals(host platform) (map[string][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		pages[name+".1"] = b.manual(name, summary, help(dir, name))
+		pages[name+".1"] = b.manual(name, summary, fullHelp(dir, name))
 	}
 	return pages, nil
 }
@@ -50,10 +51,24 @@ func (b *builder) summary(name string) (string, error) {
 	return strings.TrimSuffix(strings.TrimPrefix(text, "is "), "."), nil
 }
 
-// help returns a program's usage text. The redis-check tools treat every argument as a file name, so they are run
-// without arguments.
-func help(dir, name string) string {
-	cmd := exec.Command("./" + name)
+// subcommandLine matches a line of redis-backup's usage text that names a subcommand.
+var subcommandLine = regexp.MustCompile(`(?m)^  ([a-z]+) [A-Z]`)
+
+// fullHelp returns the usage text of a program, followed by those of its subcommands.
+func fullHelp(dir, name string) string {
+	text := help(dir, name)
+	if name == "redis-backup" {
+		for _, match := range subcommandLine.FindAllStringSubmatch(text, -1) {
+			text += "\n" + help(dir, name, match[1])
+		}
+	}
+	return text
+}
+
+// help returns the usage text of a program or of its subcommand. The redis-check tools treat every argument as a file
+// name, so they are run without arguments.
+func help(dir, name string, subcommand ...string) string {
+	cmd := exec.Command("./"+name, subcommand...)
 	if !strings.HasPrefix(name, "redis-check-") {
 		cmd.Args = append(cmd.Args, "--help")
 	}
@@ -84,9 +99,12 @@ func completion(programs []string) []byte {
 		}
 	}
 	return fmt.Appendf(nil, `_vermilion() {
-	local program=${1##*/} word=$2 words= earlier
+	local program=${1##*/} word=$2 words= earlier subcommand=
+	if [[ $program == redis-backup && $COMP_CWORD -gt 1 ]]; then
+		subcommand=${COMP_WORDS[1]}
+	fi
 	if [[ $word == -* ]]; then
-		words=$("$1" --help 2>&1 | grep -oE -- '(^|[ ,])--?[a-z0-9][a-z0-9-]*')
+		words=$("$1" $subcommand --help 2>&1 | grep -oE -- '(^|[ ,])--?[a-z0-9][a-z0-9-]*')
 	elif [[ $program == redis-cli ]]; then
 		words='%s'
 		for earlier in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do

@@ -99,17 +99,33 @@ func TestServices(t *testing.T) {
 			echo $COMPREPLY
 		done'`)
 	m.run(t, "redis-cli config set repl-diskless-sync-delay 0")
+	m.wantContinuousBackup(t)
 	m.wantBackups(t)
 }
 
-// wantBackups runs the examples in docs/backup.md in order, and checks that each backup method restores the data.
+// wantContinuousBackup checks that the service redis-backup works in its sandbox with the default settings.
+func (m booted) wantContinuousBackup(t *testing.T) {
+	m.want(t, "600 root", "stat -c '%a %U' /etc/default/redis-backup")
+	m.run(t, "dpkg-deb --fsys-tarfile /packages/*.deb | tar -xO ./usr/share/man/man1/redis-backup.1.gz | zgrep recipient")
+	m.run(t, `systemctl enable --now redis-backup
+		timeout 60 sh -c 'until redis-cli info replication | grep "^backup0:.*online"; do sleep 0.1; done'
+		redis-cli set city Oslo
+		timeout 60 sh -c 'until redis-backup log /var/lib/redis-backup/repository | grep Oslo; do sleep 0.1; done'
+		systemctl disable --now redis-backup
+		redis-cli del city
+		redis-backup restore /var/lib/redis-backup/repository --target 127.0.0.1:6379`)
+	m.want(t, "Oslo", "redis-cli get city")
+}
+
+// wantBackups runs the examples for backups of one moment in docs/backup.md, and checks that each restores the data.
 func (m booted) wantBackups(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/backup.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var examples []string
-	for _, part := range strings.Split(string(page), "```sh\n")[1:] {
+	_, snapshots, _ := strings.Cut(string(page), "\n## Backups of one moment\n")
+	for _, part := range strings.Split(snapshots, "```sh\n")[1:] {
 		example, _, _ := strings.Cut(part, "```")
 		examples = append(examples, example)
 	}
