@@ -44,4 +44,5 @@
 //   - durable/: the cost of a Raft group, compared with Redis 8.8 if test/install-servers has installed it, and
 //     with etcd if that is in PATH
 //   - loss/: acknowledged writes that a crash or a partition loses, with one server, Sentinel, Cluster and a Raft group
+//   - backup/: the delay, memory and restore time of redis-backup, and what it costs the server
 package main

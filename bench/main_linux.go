@@ -87,7 +87,7 @@ func main() {
 	quick := flag.Bool("quick", false, "fewer rows, shorter runs, smaller data sets")
 	only := flag.String("only", "", "regular `expression` that selects rows by name: CMD/P16/c50, floor/, "+
 		"dialogs/, app/, quiet/, time/, values/, memory/, loops/, latency/, pause/, large/, vectors/, search/, save/, "+
-		"corner/, sync/, series/, durable/, loss/, resident/")
+		"corner/, sync/, series/, durable/, loss/, resident/, backup/")
 	rounds := flag.Int("rounds", 0, "rounds per row (default 5, with -quick 2)")
 	out := flag.String("out", "", "`file` for a copy of the report")
 	var s settings
@@ -136,7 +136,7 @@ func run(s settings) error {
 		measureCommands, measureFloor, measureDialogs, measureApps, measureQuiet, measureLoops, measureSync,
 		measureCorners, measureTimes, measureValues, measureMemory, measureLatency, measurePauses, measureLarge,
 		measureRelative, measureSeries, measureVectors, measureSearch, measureBackgroundFiles, measureFileSpeed,
-		measureDurable, measureEtcd, measureLoss, measureResident,
+		measureDurable, measureEtcd, measureLoss, measureResident, measureBackup,
 	} {
 		if err := measure(&report, s, pair); err != nil {
 			return err

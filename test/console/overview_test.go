@@ -24,7 +24,7 @@ func TestOverview(t *testing.T) {
 
 func TestOverviewShowsBackups(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true})
 	c, backup := s.Client(t), s.Client(t)
 	c.Must(t, "CONFIG", "SET", "repl-ping-replica-period", "3600")
 	backup.Must(t, "CLIENT", "SETNAME", "nightly")

@@ -6,7 +6,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"vermilion/internal/keyspace"
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
 )
@@ -104,9 +106,23 @@ func TestBackupAtShutdown(t *testing.T) {
 	backup, _ := attachBackup(ts)
 	c := ts.Dial()
 	c.Want("config set shutdown-timeout 3600", "OK")
-	// The command has the effect of a write that is a little larger than one chunk of the stream.
-	c.SendAll([]string{"EVAL", "redis.call('set', 'last', string.rep('x', 140000))", "0"}, []string{"SHUTDOWN", "NOSAVE"})
+	c.Want("set unacknowledged 1", "OK")
+	c.Send("SHUTDOWN", "NOSAVE")
 	servertest.Await(t, "the end", ended)
+
+	// The event loop is busy from before the last write, which is larger than one chunk, until the server stops.
+	busy := make(chan struct{})
+	ts.Loops[0].Post(func() {
+		close(busy)
+		time.Sleep(200 * time.Millisecond)
+	})
+	<-busy
+	err := ts.WithGate(func(*keyspace.Worker) {
+		ts.Changes.Replicate(0, []byte("set"), []byte("last"), make([]byte, 140_000))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	ts.Stop()
 	backup.skipTo("set", "last")
 }
