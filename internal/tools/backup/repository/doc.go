@@ -1,0 +1,23 @@
+// Package repository reads and writes the backups in a store. docs/backup-format.md specifies the format.
+//
+// A timeline is the replication stream under one replication ID, and a [Position] in it names one state of a dataset.
+// A base is an RDB file at a position, and a segment is a piece of a stream. A fork says that two timelines are equal
+// up to an offset. The names of the objects hold all positions and times, so one listing gives the [Catalog].
+//
+// # Writing
+//
+// A [Writer] stores bases, segments, forks and slot maps. To spool, let it write to a store.Dir, and move each object
+// to the repository with store.Copy, oldest first. [Catalog.Tip] tells where to resume. Call [Repository.Merge] about
+// once a minute, and then [Repository.Prune]. Any number of processes may write, merge and prune without a lock.
+//
+// An empty segment records that the stream had not advanced. It also proves that the preceding segment existed, so a
+// writer stores one when the source is idle and when it stops: otherwise nobody could notice the loss of the newest
+// segment.
+//
+// # Reading
+//
+// [Catalog.Plan] finds the base and the log for a [Target], and [Plan.Read] delivers them. For a cluster,
+// [Catalog.SlotMapAt] names the shards, each of which has its own plan. [Catalog.Ranges] and [Catalog.Gaps] describe
+// what can be restored, [Catalog.Stretches] and [Catalog.OpenLog] give all stored commands, and [Repository.Check]
+// verifies an object.
+package repository

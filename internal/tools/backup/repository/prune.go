@@ -1,0 +1,173 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+)
+
+// maxPause is the most that a period without objects counts towards their age. Thus neither a long outage nor a clock
+// that jumps ahead makes everything expire.
+const maxPause = 2 * time.Hour
+
+// Prune deletes the objects of source that no restore to a time within the last retention needs, and returns them.
+// It needs no key. docs/backup-format.md has the rules. If a base that would replace older ones is damaged, Prune
+// keeps those, and returns an error once.
+func (r *Repository) Prune(ctx context.Context, source string, now time.Time, retention time.Duration) ([]Object, error) {
+	if retention <= 0 {
+		return nil, fmt.Errorf("the retention %v is not positive", retention)
+	}
+	c, err := r.Catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	source = hashSource(source)
+	cutoff := c.cutoff(source, now, retention)
+	var damage error
+	expired := c.expired(source, cutoff)
+	for len(expired) > 0 {
+		err := c.checkOldBases(ctx, source, cutoff, expired)
+		if err == nil {
+			break
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, damage // another process is pruning
+		}
+		if !unusable(err) {
+			return nil, err
+		}
+		damage = errors.Join(damage, err)
+		c = r.newCatalog(c.Objects)
+		expired = c.expired(source, cutoff)
+	}
+	// Forks go last, so that the next call still knows the relatives of what an interruption leaves.
+	var deleted []Object
+	for _, forks := range []bool{false, true} {
+		for _, o := range c.Objects {
+			if !expired[o] || (o.Kind == KindFork) != forks {
+				continue
+			}
+			if err := r.store.Delete(ctx, o.Name()); err != nil {
+				return deleted, errors.Join(damage, err)
+			}
+			deleted = append(deleted, o)
+		}
+	}
+	return deleted, damage
+}
+
+// checkOldBases verifies the bases that stay although they are older than cutoff.
+func (c *Catalog) checkOldBases(ctx context.Context, source string, cutoff time.Time, expired map[Object]bool) error {
+	for _, o := range c.Objects {
+		if o.Kind != KindBase || expired[o] || c.faults[o] != nil || o.To.After(cutoff) {
+			continue
+		}
+		if _, ok := c.repo.intact.Load(o.Name()); ok || !c.timelines[o.ID].family.sources[source] {
+			continue
+		}
+		if err := c.repo.checkFrames(ctx, o); err != nil {
+			return err
+		}
+		c.repo.intact.Store(o.Name(), true)
+	}
+	return nil
+}
+
+// cutoff returns the start of the period that must stay restorable.
+func (c *Catalog) cutoff(source string, now time.Time, retention time.Duration) time.Time {
+	for _, o := range slices.Backward(c.Objects) {
+		if o.Source != source || !o.To.Before(now) {
+			continue
+		}
+		pause := min(now.Sub(o.To), maxPause)
+		if pause >= retention {
+			break
+		}
+		retention -= pause
+		now = o.To
+	}
+	return now.Add(-retention)
+}
+
+// expired returns the objects that source may delete.
+func (c *Catalog) expired(source string, cutoff time.Time) map[Object]bool {
+	expired := map[Object]bool{}
+	var oldBases []Object
+	for _, o := range c.Objects {
+		if o.Kind == KindSlots || !o.To.Before(cutoff) || !c.timelines[o.ID].sources[source] {
+			continue
+		}
+		expired[o] = true
+		if o.Kind == KindBase && c.faults[o] == nil {
+			oldBases = append(oldBases, o)
+		}
+	}
+	// Both loops are needed: what one timeline keeps must not make another look recent.
+	oldest := map[*timeline]int64{}
+	for _, t := range c.timelines {
+		if len(t.objects) > 0 && !c.superseded(t, oldBases) {
+			oldest[t] = t.tip
+		}
+		for _, o := range t.objects {
+			if offset, ok := oldest[t]; !expired[o] && (!ok || o.Start < offset) {
+				oldest[t] = o.Start
+			}
+		}
+	}
+	for t, offset := range oldest {
+		c.spare(t, offset, expired)
+	}
+	c.expireSlotMaps(source, cutoff, expired)
+	return expired
+}
+
+// superseded reports whether one of the bases makes the last state of t dispensable. A base of an unrelated timeline
+// does so only if it has a comparable number of keys, because its server may have lost the data.
+func (c *Catalog) superseded(t *timeline, bases []Object) bool {
+	own, _, _ := c.route(Position{t.id, t.tip})
+	return slices.ContainsFunc(bases, func(b Object) bool {
+		if b.ID == t.id || !b.To.After(t.last().To) {
+			return false
+		}
+		comparable := t.family.shards[b.Shard] && b.Keys > 0 && b.Keys >= own.Keys/2
+		return comparable || c.timelines[b.ID].family == t.family
+	})
+}
+
+// spare removes from expired all copies of what restores of t from offset on can need.
+func (c *Catalog) spare(t *timeline, offset int64, expired map[Object]bool) {
+	// Without a route everything stays: a writer may yet deliver what is missing.
+	floor := int64(0)
+	if base, _, end := c.route(Position{t.id, offset}); end == offset {
+		floor = base.Start
+	}
+	for id, limit := range c.shared(Position{t.id, t.tip}) {
+		if limit < floor {
+			continue
+		}
+		for _, o := range c.timelines[id].objects {
+			if o.End >= floor && (o.Start <= limit || o.Kind == KindFork) {
+				delete(expired, o)
+			}
+		}
+	}
+}
+
+// expireSlotMaps adds the slot maps that were replaced before the oldest remaining base.
+func (c *Catalog) expireSlotMaps(source string, cutoff time.Time, expired map[Object]bool) {
+	var previous Object
+	for _, o := range c.Objects {
+		if (o.Kind == KindBase && !expired[o]) || !o.To.Before(cutoff) {
+			return
+		}
+		if o.Kind == KindSlots && o.Source == source {
+			if previous.Kind != "" {
+				expired[previous] = true
+			}
+			previous = o
+		}
+	}
+}

@@ -1,0 +1,174 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"sync"
+
+	"filippo.io/age"
+	"github.com/klauspost/compress/zstd"
+
+	"vermilion/internal/tools/backup/store"
+)
+
+// ErrWrongKey is the error for an encrypted object that none of the given private keys opens.
+var ErrWrongKey = errors.New("encrypted, and no private key that was given fits")
+
+// An ObjectError says why an object could not be read.
+type ObjectError struct {
+	Name string
+	Err  error // matches ErrDamaged, ErrWrongKey or fs.ErrNotExist, or is a failure of the store
+}
+
+func (e *ObjectError) Error() string { return fmt.Sprintf("object %s: %v", e.Name, e.Err) }
+func (e *ObjectError) Unwrap() error { return e.Err }
+
+// unusable reports whether err is the fault of an object, so that another one may help.
+func unusable(err error) bool {
+	return errors.Is(err, ErrDamaged) || errors.Is(err, ErrWrongKey) || errors.Is(err, fs.ErrNotExist)
+}
+
+// A Repository reads, merges and prunes the backups in a store. It is safe for concurrent use. It remembers the
+// objects that it found unusable, and later catalogs do without them.
+type Repository struct {
+	store      store.Store
+	identities []age.Identity
+
+	faults sync.Map // object name to *ObjectError
+	intact sync.Map // the names of the bases that Prune has checked
+}
+
+// Open returns the repository in a store, without accessing it. The files hold age private keys, which only the
+// reading of encrypted keys and values needs.
+func Open(s store.Store, identityFiles ...string) (*Repository, error) {
+	r := &Repository{store: s}
+	for _, name := range identityFiles {
+		f, err := os.Open(name)
+		if err != nil {
+			return nil, fmt.Errorf("read private keys: %w", err)
+		}
+		identities, err := age.ParseIdentities(f)
+		f.Close()
+		if err != nil {
+			return nil, fmt.Errorf("read private keys from %s: %w", name, err)
+		}
+		r.identities = append(r.identities, identities...)
+	}
+	return r, nil
+}
+
+// blame turns an error in reading o into an ObjectError, and remembers it if o is unusable.
+func (r *Repository) blame(o Object, err error) error {
+	if err == nil || err == io.EOF {
+		return err
+	}
+	fault := &ObjectError{Name: o.Name(), Err: err}
+	if unusable(err) {
+		r.faults.Store(fault.Name, fault)
+	}
+	return fault
+}
+
+// scan calls visit for each frame of o, until it returns an error. io.EOF ends the scan successfully.
+func (r *Repository) scan(ctx context.Context, o Object, visit func(*frameReader) error) error {
+	body, err := r.store.Get(ctx, o.Name())
+	if err != nil {
+		return r.blame(o, err)
+	}
+	defer body.Close()
+	frames := newFrameReader(o, body)
+	for err == nil {
+		if err = frames.next(); err == nil {
+			err = visit(frames)
+		}
+	}
+	if err == io.EOF {
+		return nil
+	}
+	return r.blame(o, err)
+}
+
+// checkFrames verifies the checksums of o, which needs no key.
+func (r *Repository) checkFrames(ctx context.Context, o Object) error {
+	return r.scan(ctx, o, func(*frameReader) error { return nil })
+}
+
+// Check reads, decrypts and decompresses all of an object. Its error is an *ObjectError. An object that a running
+// writer has merged or pruned since the listing gives fs.ErrNotExist.
+func (r *Repository) Check(ctx context.Context, o Object) error {
+	return r.scan(ctx, o, func(f *frameReader) error {
+		if o.Kind != KindBase && f.frame.Start == f.frame.End {
+			return nil
+		}
+		c, err := r.openContent(f)
+		if err != nil {
+			return err
+		}
+		defer c.close()
+		_, err = io.Copy(io.Discard, c)
+		return err
+	})
+}
+
+var decoders = sync.Pool{New: func() any {
+	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(8*windowSize)) // valid options
+	return d
+}}
+
+// A content reads the decrypted and decompressed payload of a frame.
+type content struct {
+	frames  *frameReader
+	decoder *zstd.Decoder
+	size    int64 // so far
+}
+
+func (r *Repository) openContent(f *frameReader) (*content, error) {
+	c := &content{frames: f}
+	var payload io.Reader = f
+	if f.header.Encrypted {
+		if len(r.identities) == 0 {
+			return nil, ErrWrongKey
+		}
+		var err error
+		payload, err = age.Decrypt(f, r.identities...)
+		if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
+			return nil, ErrWrongKey
+		}
+		if err != nil {
+			return nil, c.explain(err)
+		}
+	}
+	c.decoder = decoders.Get().(*zstd.Decoder)
+	return c, c.decoder.Reset(payload)
+}
+
+// explain returns the cause of an error of age or zstd.
+func (c *content) explain(err error) error {
+	if cause := c.frames.err; cause != nil && cause != io.EOF {
+		return cause
+	}
+	return damaged("%v", err)
+}
+
+func (c *content) Read(p []byte) (int, error) {
+	n, err := c.decoder.Read(p)
+	c.size += int64(n)
+	frame := c.frames.frame
+	want := frame.End - frame.Start
+	if frame.Kind == KindSegment && (c.size > want || (err == io.EOF && c.size < want)) {
+		return 0, damaged("a segment has the wrong length")
+	}
+	if err != nil && err != io.EOF {
+		return 0, c.explain(err)
+	}
+	return n, err
+}
+
+func (c *content) close() {
+	c.decoder.Reset(nil)
+	decoders.Put(c.decoder)
+}

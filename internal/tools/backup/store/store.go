@@ -1,0 +1,56 @@
+// Package store keeps named, immutable objects in a directory or in an S3 bucket.
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+)
+
+// A Store holds objects under slash-separated names. It is safe for concurrent use, also by several processes.
+type Store interface {
+	// Put stores what r yields. The object appears completely or not at all, and is durable when Put returns nil.
+	// A failed Put may be repeated with the same content.
+	Put(ctx context.Context, name string, r io.Reader) error
+
+	// Get opens an object. If there is none, the error matches fs.ErrNotExist.
+	Get(ctx context.Context, name string) (io.ReadCloser, error)
+
+	// List returns all objects, in no particular order. Objects that are added or deleted meanwhile may be missing.
+	List(ctx context.Context) ([]Entry, error)
+
+	// Delete removes an object. It is not an error if there is none.
+	Delete(ctx context.Context, name string) error
+}
+
+// An Entry describes a stored object.
+type Entry struct {
+	Name string
+	Size int64 // in bytes
+}
+
+// Open returns the store at a location, which is a directory or s3://BUCKET/PREFIX. It does not access the store.
+func Open(location string) (Store, error) {
+	if path, ok := strings.CutPrefix(location, "s3://"); ok {
+		return openS3(path)
+	}
+	if scheme, _, ok := strings.Cut(location, "://"); ok {
+		return nil, fmt.Errorf("a repository is a directory or s3://BUCKET/PREFIX, not a %s:// address", scheme)
+	}
+	if location == "" {
+		return nil, errors.New("the name of the repository is empty")
+	}
+	return NewDir(location), nil
+}
+
+// Copy copies an object from one store to another.
+func Copy(ctx context.Context, to, from Store, name string) error {
+	r, err := from.Get(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return to.Put(ctx, name, r)
+}
