@@ -11,6 +11,8 @@ import (
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
+	"vermilion/internal/tools/topology"
 )
 
 // client routes commands to a standalone server or to the masters of a cluster. It retries after transient errors, lost
@@ -27,7 +29,7 @@ type client struct {
 	verify        func() error
 	failOnRestart bool // fail if a server was restarted or replaced, because it may have lost keys
 
-	conns        map[string]*conn
+	conns        map[string]*topology.Conn
 	slots        []string          // the address of each slot's master; nil outside a cluster
 	host         string            // the server's address outside a cluster
 	capabilities                   // the features that all servers support
@@ -72,11 +74,11 @@ type marker struct{ key, value string }
 func newClient(
 	endpoint *Endpoint, name string, retryTimeout time.Duration, logf func(string, ...any),
 ) (*client, error) {
-	c := &client{endpoint: endpoint, name: name, retryTimeout: retryTimeout, logf: logf, conns: map[string]*conn{},
+	c := &client{endpoint: endpoint, name: name, retryTimeout: retryTimeout, logf: logf, conns: map[string]*topology.Conn{},
 		runIDs: map[string]string{}, histories: map[string]string{}}
 	err := c.connect()
-	for began := time.Now(); err != nil && endpoint.isGroup() && time.Since(began) < retryTimeout; err = c.connect() {
-		if reply, answered := errors.AsType[replyError](err); answered && !reply.isTransient() {
+	for began := time.Now(); err != nil && endpoint.IsGroup() && time.Since(began) < retryTimeout; err = c.connect() {
+		if reply, answered := errors.AsType[remote.ReplyError](err); answered && !isTransient(reply) {
 			break
 		}
 		time.Sleep(retryAfter) // an election may be in progress
@@ -102,12 +104,12 @@ func (c *client) connect() error {
 
 // refreshTopology fetches the slot map, or resolves the server's address outside a cluster.
 func (c *client) refreshTopology() error {
-	ranges, err := c.endpoint.slotMap()
+	ranges, err := c.endpoint.SlotMap()
 	if err != nil {
 		return err
 	}
 	if ranges == nil {
-		host, err := c.endpoint.findMaster()
+		host, err := c.endpoint.FindMaster()
 		if err == nil {
 			c.host = host
 		}
@@ -115,8 +117,8 @@ func (c *client) refreshTopology() error {
 	}
 	c.slots = make([]string, crc.Slots)
 	for _, r := range ranges {
-		for slot := r.first; slot <= r.last; slot++ {
-			c.slots[slot] = r.host
+		for slot := r.First; slot <= r.Last; slot++ {
+			c.slots[slot] = r.Host
 		}
 	}
 	return nil
@@ -155,11 +157,11 @@ func (c *client) close() {
 }
 
 // conn returns a connection to host with database db selected.
-func (c *client) conn(host string, db int) (*conn, error) {
+func (c *client) conn(host string, db int) (*topology.Conn, error) {
 	cn := c.conns[host]
 	if cn == nil {
 		var err error
-		if cn, err = c.endpoint.dial(host); err != nil {
+		if cn, err = c.endpoint.Dial(host); err != nil {
 			return nil, err
 		}
 		if err = c.initConn(host, cn); err != nil {
@@ -168,20 +170,20 @@ func (c *client) conn(host string, db int) (*conn, error) {
 		}
 		c.conns[host] = cn
 	}
-	if cn.db != db {
-		if _, err := cn.call("SELECT", strconv.Itoa(db)); err != nil {
+	if cn.DB != db {
+		if _, err := cn.Call("SELECT", strconv.Itoa(db)); err != nil {
 			return nil, err
 		}
-		cn.db = db
+		cn.DB = db
 	}
 	return cn, nil
 }
 
 // initConn names a new connection, and records the server's run_id and capabilities.
-func (c *client) initConn(host string, cn *conn) error {
+func (c *client) initConn(host string, cn *topology.Conn) error {
 	if c.name != "" {
-		err := cn.takeOverName(c.name)
-		var rejection replyError
+		err := takeOverName(cn, c.name)
+		var rejection remote.ReplyError
 		switch {
 		case errors.As(err, &rejection):
 			c.logf("cannot close the connections of earlier runs on %s; after a crash, wait a few seconds before "+
@@ -191,7 +193,7 @@ func (c *client) initConn(host string, cn *conn) error {
 			return err
 		}
 	}
-	info, err := cn.info("server")
+	info, err := cn.Info("server")
 	if err != nil {
 		return err
 	}
@@ -199,7 +201,7 @@ func (c *client) initConn(host string, cn *conn) error {
 		return err
 	}
 	c.runIDs[host] = info["run_id"]
-	features, err := cn.capabilities(info)
+	features, err := capabilitiesOf(cn, info)
 	if err != nil {
 		return err
 	}
@@ -213,19 +215,19 @@ func (c *client) initConn(host string, cn *conn) error {
 // checkHistory returns errRestarted if failOnRestart is set and the server may lack writes that it or its predecessor
 // has acknowledged. That is the case if its run_id has changed. A Raft group keeps all writes through restarts and
 // elections, unless it is founded or recovered again, which changes its replication ID.
-func (c *client) checkHistory(host string, cn *conn, runID string) error {
-	raft, err := cn.raftInfo()
+func (c *client) checkHistory(host string, cn *topology.Conn, runID string) error {
+	raft, err := cn.RaftInfo()
 	if err != nil {
 		return err
 	}
 	owner, history := host, runID
 	if raft["raft_group"] != "" {
-		if !raft.isReadyLeader() {
+		if !raft.IsReadyLeader() {
 			return fmt.Errorf("%s is not the leader of its Raft group", host)
 		}
 		// A group with cluster-enabled would refuse transactions across slots. If this fails, they report the reason.
-		_, _ = cn.call("CLIENT", "CAPA", "standalone")
-		replication, err := cn.info("replication")
+		_, _ = cn.Call("CLIENT", "CAPA", "standalone")
+		replication, err := cn.Info("replication")
 		if err != nil {
 			return err
 		}
@@ -250,8 +252,8 @@ func (c *client) processes() (runIDs []string) {
 // then assigns the name to c. This fences off earlier runs of the tool. Otherwise, the server could still execute
 // commands left in an old connection after this run has read the checkpoint, and this run would apply those changes a
 // second time.
-func (c *conn) takeOverName(name string) error {
-	v, err := c.call("CLIENT", "LIST")
+func takeOverName(c *topology.Conn, name string) error {
+	v, err := c.Call("CLIENT", "LIST")
 	if err != nil {
 		return err
 	}
@@ -260,12 +262,12 @@ func (c *conn) takeOverName(name string) error {
 		if !strings.Contains(fields, " name="+name+" ") && !strings.Contains(fields, " name="+name+"/") {
 			continue
 		}
-		if _, err := c.call("CLIENT", "KILL", "ID", id); err != nil &&
+		if _, err := c.Call("CLIENT", "KILL", "ID", id); err != nil &&
 			!strings.Contains(err.Error(), "No such client") {
 			return err
 		}
 	}
-	_, err = c.call("CLIENT", "SETNAME", name)
+	_, err = c.Call("CLIENT", "SETNAME", name)
 	return err
 }
 
@@ -290,12 +292,12 @@ func (c *client) do(db int, reqs ...*request) error {
 			progress = time.Now()
 		}
 		reqs = remaining
-		var reply replyError
+		var reply remote.ReplyError
 		answered := errors.As(cause, &reply)
-		redirected := answered && reply.is("MOVED", "ASK")
+		redirected := answered && reply.HasCode("MOVED", "ASK")
 		switch {
 		case errors.Is(cause, errRestarted) ||
-			(answered && !reply.isTransient() && !(reply.is("READONLY") && c.endpoint.failsOver())):
+			(answered && !isTransient(reply) && !(reply.HasCode("READONLY") && c.endpoint.FailsOver())):
 			return cause
 		case time.Since(progress) > c.retryTimeout:
 			return fmt.Errorf("gave up after %v: %w", c.retryTimeout, cause)
@@ -305,10 +307,10 @@ func (c *client) do(db int, reqs ...*request) error {
 				logged = true
 			}
 			time.Sleep(retryAfter)
-		case reply.is("MOVED"):
+		case reply.HasCode("MOVED"):
 			time.Sleep(retryAfter / 20) // give all nodes a moment to learn the slot's new owner
 		}
-		failedOver := !reply.is("ASK") && c.reroute(reqs)
+		failedOver := !reply.HasCode("ASK") && c.reroute(reqs)
 		mayHaveRun := slices.ContainsFunc(reqs, func(req *request) bool { return req.mayHaveRun })
 		if c.verify != nil && (failedOver || mayHaveRun) {
 			if err := c.verify(); err != nil {
@@ -336,13 +338,13 @@ func (c *client) reroute(reqs []*request) (failedOver bool) {
 }
 
 // isTransient reports whether a retry may succeed, either later or on another node.
-func (e replyError) isTransient() bool {
-	return e.is("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "BUSY", "MASTERDOWN", "OOM", "MISCONF",
+func isTransient(e remote.ReplyError) bool {
+	return e.HasCode("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "BUSY", "MASTERDOWN", "OOM", "MISCONF",
 		"NOREPLICAS")
 }
 
 // isFatal reports whether the error will recur for every command until an operator removes the cause.
-func (e replyError) isFatal() bool { return e.is("READONLY", "NOAUTH", "NOPERM", "WRONGPASS") }
+func isFatal(e remote.ReplyError) bool { return e.HasCode("READONLY", "NOAUTH", "NOPERM", "WRONGPASS") }
 
 // try makes one attempt to run the requests. It returns those that must be retried, and the cause.
 func (c *client) try(db int, reqs []*request) (remaining []*request, cause error) {
@@ -374,8 +376,8 @@ func (c *client) try(db int, reqs []*request) (remaining []*request, cause error
 	}
 	for _, host := range hosts {
 		for i, req := range queues[host] {
-			err := c.conns[host].receive(req)
-			var reply replyError
+			err := receive(c.conns[host], req)
+			var reply remote.ReplyError
 			if err != nil && !errors.As(err, &reply) {
 				for _, req := range queues[host][i:] {
 					req.mayHaveRun = true
@@ -388,7 +390,7 @@ func (c *client) try(db int, reqs []*request) (remaining []*request, cause error
 				if req.asking {
 					req.asking, req.host = false, ""
 				}
-				if reply.is("ASK") {
+				if reply.HasCode("ASK") {
 					req.asking, req.host = true, string(reply)[strings.LastIndexByte(string(reply), ' ')+1:]
 				}
 			}
@@ -405,7 +407,7 @@ func (c *client) send(host string, db int, reqs []*request) (sent []*request, er
 	}
 	for _, req := range reqs {
 		if req.mayHaveRun && req.marker != nil {
-			v, err := cn.call("GET", req.marker.key)
+			v, err := cn.Call("GET", req.marker.key)
 			if err != nil {
 				return nil, err
 			}
@@ -420,11 +422,11 @@ func (c *client) send(host string, db int, reqs []*request) (sent []*request, er
 		req.replyIndexes = nil
 		req.mayHaveRun = false
 		if req.asking {
-			cn.send("ASKING")
+			cn.Send("ASKING")
 		}
-		cn.out = append(cn.out, req.text...)
+		cn.Out = append(cn.Out, req.text...)
 	}
-	if err := cn.flush(); err != nil {
+	if err := cn.Flush(); err != nil {
 		for _, req := range sent {
 			req.mayHaveRun = true
 		}
@@ -433,16 +435,16 @@ func (c *client) send(host string, db int, reqs []*request) (sent []*request, er
 	return sent, nil
 }
 
-// receive reads the replies to a request. It returns a replyError if the request must be retried.
-func (c *conn) receive(req *request) error {
+// receive reads the replies to a request. It returns a remote.ReplyError if the request must be retried.
+func receive(c *topology.Conn, req *request) error {
 	if req.asking {
-		if _, err := c.replies.Read(); err != nil {
+		if _, err := c.Replies.Read(); err != nil {
 			return err
 		}
 	}
 	var retryErr error
 	for i := range req.n {
-		v, err := c.replies.Read()
+		v, err := c.Replies.Read()
 		if err != nil {
 			return err
 		}
@@ -452,7 +454,7 @@ func (c *conn) receive(req *request) error {
 			if _, cause, ok := strings.Cut(text, "EXECABORT Transaction discarded because of: "); ok {
 				text = cause
 			}
-			if e := replyError(text); retryErr == nil && (e.isTransient() || e.isFatal()) {
+			if e := remote.ReplyError(text); retryErr == nil && (isTransient(e) || isFatal(e)) {
 				retryErr = e
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
+	"vermilion/internal/tools/topology"
 )
 
 // command builds a single-command request whose reply is kept. The request is routed to the slot of key, or to slot 0
@@ -19,7 +21,7 @@ func (c *client) command(key string, args ...string) *request {
 	return req
 }
 
-// run runs one command on the server that owns key. An error reply is returned as a replyError.
+// run runs one command on the server that owns key. An error reply is returned as a remote.ReplyError.
 func (c *client) run(db int, key string, args ...string) (resp.Value, error) {
 	return c.runRequest(db, c.command(key, args...))
 }
@@ -30,19 +32,19 @@ func (c *client) runRequest(db int, req *request) (v resp.Value, err error) {
 	}
 	v = req.replies[0]
 	if v.IsError() {
-		err = replyError(v.Str)
+		err = remote.ReplyError(v.Str)
 	}
 	return v, err
 }
 
 // info returns the fields of INFO, or of one INFO section, from host.
-func (c *client) info(host string, section ...string) (fields, error) {
+func (c *client) info(host string, section ...string) (topology.Fields, error) {
 	req := c.command("", append([]string{"INFO"}, section...)...)
 	req.host = host
 	if err := c.do(0, req); err != nil {
 		return nil, err
 	}
-	return readInfo(req.replies[0].Str), nil
+	return topology.ParseInfo(req.replies[0].Str), nil
 }
 
 // runOn is like run for a given master.
@@ -105,7 +107,7 @@ func (c *client) scanMaster(host string, db int, pattern string, fn func(keys []
 		}
 		v := req.replies[0]
 		if v.IsError() {
-			return replyError(v.Str)
+			return remote.ReplyError(v.Str)
 		}
 		current := c.runIDs[cmp.Or(req.host, c.host)]
 		if cursor != "0" && current != process {

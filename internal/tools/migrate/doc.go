@@ -16,7 +16,7 @@
 // An INCR that is applied twice or skipped corrupts data silently. The replication offset is therefore stored in the
 // target as a checkpoint, in the same transaction as the changes that it covers (see checkpoint and follower). After a
 // crash, the next run first kills the old run's connections, which may still have commands in flight
-// (conn.takeOverName). It then reads the checkpoint and requests a partial resynchronization. If the source cannot
+// (takeOverName). It then reads the checkpoint and requests a partial resynchronization. If the source cannot
 // provide one, the target must be emptied and the copy starts over.
 //
 // The initial copy needs no checkpoints, because writing a whole key is idempotent. The exception is large values,

@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/tools/remote"
 )
 
 // dumpedKey is what a server reports about a key.
@@ -115,7 +116,7 @@ func (c *copier) copyKeys(from *client, db int, names []string) (linked []string
 	for _, k := range keys {
 		switch {
 		case k.payload.IsError():
-			return nil, fmt.Errorf("DUMP %.100q: %w", k.name, replyError(k.payload.Str))
+			return nil, fmt.Errorf("DUMP %.100q: %w", k.name, remote.ReplyError(k.payload.Str))
 		case !k.exists():
 			deleted = append(deleted, k.name)
 			continue

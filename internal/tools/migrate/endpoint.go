@@ -3,21 +3,19 @@ package migrate
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"slices"
 	"strings"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
+	"vermilion/internal/tools/topology"
 )
 
 // Endpoint is a source or target: a server, a Sentinel-managed master, a Raft group, a cluster, or files.
 type Endpoint struct {
 	Path string // an RDB file, an AOF or an AOF directory; "" for a server
-	remote.Server
-	group group
+	topology.Endpoint
 }
 
 // parseEndpoint parses a file path or a server address. The address has the syntax of remote.Parse, but must not select
@@ -36,7 +34,7 @@ func parseEndpoint(text string) (*Endpoint, error) {
 	if server.DB != 0 {
 		return nil, fmt.Errorf("/%d: select databases with --db", server.DB)
 	}
-	return &Endpoint{Server: *server}, nil
+	return &Endpoint{Endpoint: topology.Endpoint{Server: *server}}, nil
 }
 
 // String returns the path or the address, without the password.
@@ -45,60 +43,6 @@ func (s *Endpoint) String() string {
 		return s.Path
 	}
 	return s.Server.String()
-}
-
-// slotRange is a range of slots and the address of its master.
-type slotRange struct {
-	first, last int
-	host        string
-}
-
-// slotMap returns the slot ranges from the first reachable host, or nil if the endpoint is not a cluster.
-func (s *Endpoint) slotMap() (ranges []slotRange, err error) {
-	if s.Master != "" || s.isGroup() {
-		return nil, nil
-	}
-	for _, host := range s.Hosts {
-		var c *conn
-		if c, err = s.dial(host); err != nil {
-			continue
-		}
-		defer c.Close()
-		info, err := c.info("cluster")
-		if err != nil || info["cluster_enabled"] != "1" {
-			return nil, err
-		}
-		if raft, err := c.raftInfo(); err != nil || raft["raft_group"] != "" { // it only answers as a cluster
-			return nil, err
-		}
-		v, err := c.call("CLUSTER", "SLOTS")
-		if err != nil {
-			return nil, err
-		}
-		return readSlots(v, host)
-	}
-	return nil, err
-}
-
-// readSlots parses the CLUSTER SLOTS reply from the node at addr, and returns the masters' ranges in slot order.
-func readSlots(v resp.Value, addr string) (ranges []slotRange, err error) {
-	addrHost, _, _ := net.SplitHostPort(addr)
-	entries, err := remote.ParseSlots(v, addrHost)
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range entries {
-		master := e.Nodes[0]
-		if master.Host == "?" {
-			master.Host = addrHost
-		}
-		ranges = append(ranges, slotRange{e.First, e.Last, net.JoinHostPort(master.Host, fmt.Sprint(master.Port))})
-	}
-	if ranges == nil {
-		return nil, fmt.Errorf("%s: the cluster has no slots", addr)
-	}
-	slices.SortFunc(ranges, func(a, b slotRange) int { return a.first - b.first })
-	return ranges, nil
 }
 
 // shard is the part of the source that one master serves: all keys, or some slots of a cluster. A shard is identified
@@ -110,7 +54,7 @@ type shard struct {
 
 // shards returns the shards of the endpoint.
 func (s *Endpoint) shards() ([]shard, error) {
-	ranges, err := s.slotMap()
+	ranges, err := s.SlotMap()
 	if err != nil || ranges == nil {
 		return []shard{{endpoint: s}}, err
 	}
@@ -122,10 +66,10 @@ func (s *Endpoint) shards() ([]shard, error) {
 	return all, nil
 }
 
-func slotsByHost(ranges []slotRange) map[string]string {
+func slotsByHost(ranges []topology.SlotRange) map[string]string {
 	slots := map[string]string{}
 	for _, r := range ranges {
-		slots[r.host] = strings.TrimSpace(fmt.Sprintf("%s %d-%d", slots[r.host], r.first, r.last))
+		slots[r.Host] = strings.TrimSpace(fmt.Sprintf("%s %d-%d", slots[r.Host], r.First, r.Last))
 	}
 	return slots
 }
@@ -137,9 +81,9 @@ var errMoved = errors.New("slots of the source have moved to other masters: fini
 // masterAddr returns the address of the shard's current master.
 func (s shard) masterAddr() (string, error) {
 	if s.slots == "" {
-		return s.endpoint.findMaster()
+		return s.endpoint.FindMaster()
 	}
-	ranges, err := s.endpoint.slotMap()
+	ranges, err := s.endpoint.SlotMap()
 	if err != nil {
 		return "", err
 	}

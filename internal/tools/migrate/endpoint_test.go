@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"vermilion/internal/tools/remote"
+	"vermilion/internal/tools/topology"
 )
 
 func TestParseEndpoint(t *testing.T) {
@@ -22,13 +23,13 @@ func TestParseEndpoint(t *testing.T) {
 	}
 	defer l.Close()
 	for text, want := range map[string]*Endpoint{
-		socket:                           {Server: remote.Server{Hosts: []string{socket}}},
-		"db":                             {Server: remote.Server{Hosts: []string{"db:6379"}}},
-		"db:7000":                        {Server: remote.Server{Hosts: []string{"db:7000"}}},
-		"[::1]":                          {Server: remote.Server{Hosts: []string{"[::1]:6379"}}},
-		"redis://me:p%40ss@db:1":         {Server: remote.Server{Hosts: []string{"db:1"}, User: "me", Password: "p@ss"}},
-		"rediss://:a:b@c@db":             {Server: remote.Server{Hosts: []string{"db:6379"}, Password: "a:b@c", TLS: true}},
-		"sentinel://secret@a:1,b:2/main": {Server: remote.Server{Hosts: []string{"a:1", "b:2"}, Password: "secret", Master: "main"}},
+		socket:                           {Endpoint: topology.Endpoint{Server: remote.Server{Hosts: []string{socket}}}},
+		"db":                             {Endpoint: topology.Endpoint{Server: remote.Server{Hosts: []string{"db:6379"}}}},
+		"db:7000":                        {Endpoint: topology.Endpoint{Server: remote.Server{Hosts: []string{"db:7000"}}}},
+		"[::1]":                          {Endpoint: topology.Endpoint{Server: remote.Server{Hosts: []string{"[::1]:6379"}}}},
+		"redis://me:p%40ss@db:1":         {Endpoint: topology.Endpoint{Server: remote.Server{Hosts: []string{"db:1"}, User: "me", Password: "p@ss"}}},
+		"rediss://:a:b@c@db":             {Endpoint: topology.Endpoint{Server: remote.Server{Hosts: []string{"db:6379"}, Password: "a:b@c", TLS: true}}},
+		"sentinel://secret@a:1,b:2/main": {Endpoint: topology.Endpoint{Server: remote.Server{Hosts: []string{"a:1", "b:2"}, Password: "secret", Master: "main"}}},
 		file:                             {Path: file},
 		"sentinel://a:1":                 nil,
 		"redis://db/3":                   nil,
@@ -47,7 +48,7 @@ func TestVersions(t *testing.T) {
 		redis, valkey string
 		want          int
 	}{{"2.8.24", "", 6}, {"3.2.0", "", 7}, {"6.2.14", "", 9}, {"7.0.15", "", 10}, {"7.4.1", "", 12}, {"8.0.0", "", 12}, {"7.2.4", "8.1.1", 11}, {"7.2.4", "9.0.0", 80}} {
-		if got := rdbVersionOf(fields{"redis_version": c.redis, "valkey_version": c.valkey}); got != c.want {
+		if got := rdbVersionOf(topology.Fields{"redis_version": c.redis, "valkey_version": c.valkey}); got != c.want {
 			t.Errorf("Redis %s, Valkey %s: %d, want %d", c.redis, c.valkey, got, c.want)
 		}
 	}

@@ -5,12 +5,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"vermilion/internal/tools/remote"
 )
 
 // libraries maps the names of function libraries to their code.
 type libraries map[string]string
 
-// libraries returns the function libraries of each master. An error reply is returned as a replyError.
+// libraries returns the function libraries of each master. An error reply is returned as a remote.ReplyError.
 func (c *client) libraries() (byMaster []libraries, err error) {
 	for _, host := range c.masters() {
 		v, err := c.runOn(host, 0, "FUNCTION", "LIST", "WITHCODE")
@@ -31,7 +33,7 @@ func (c *client) libraries() (byMaster []libraries, err error) {
 // reports a problem and returns nil.
 func (m *migration) sourceLibraries() (libraries, error) {
 	byMaster, err := m.source.libraries()
-	if rejection, ok := errors.AsType[replyError](err); ok {
+	if rejection, ok := errors.AsType[remote.ReplyError](err); ok {
 		m.report.once(m.report.problem, "cannot read the source's functions: FUNCTION LIST: %s", rejection)
 		return nil, nil
 	}
@@ -80,10 +82,10 @@ func (c *client) changeFunctions(report *report, words ...string) error {
 	}
 	for _, host := range c.masters() {
 		_, err := c.runOn(host, 0, words...)
-		reply, rejected := errors.AsType[replyError](err)
+		reply, rejected := errors.AsType[remote.ReplyError](err)
 		switch {
 		case err == nil:
-		case !rejected || reply.isFatal():
+		case !rejected || isFatal(reply):
 			return err
 		case strings.EqualFold(words[1], "DELETE") && strings.Contains(string(reply), "not found"):
 		default:

@@ -8,6 +8,8 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/tools/remote"
+	"vermilion/internal/tools/topology"
 )
 
 // capabilities lists the features that a server supports, or that all masters of a cluster support.
@@ -22,11 +24,11 @@ type capabilities struct {
 func (c capabilities) hasFunctions() bool { return c.rdbVersion >= 10 }
 func (c capabilities) hasFieldTTLs() bool { return c.rdbVersion >= rdb.TypeHashTTL.Since() }
 
-// capabilities returns the features of a server. info is the section "server" of its INFO.
-func (c *conn) capabilities(info fields) (capabilities, error) {
+// capabilitiesOf returns the features of a server. info is the section "server" of its INFO.
+func capabilitiesOf(c *topology.Conn, info topology.Fields) (capabilities, error) {
 	// Probe for the commands, because the version number does not show whether a server has them.
-	known, err := c.call("COMMAND", "INFO", "SPEXPIREAT", "XIDMPRECORD", "BLESS")
-	if _, rejected := errors.AsType[replyError](err); err != nil && !rejected {
+	known, err := c.Call("COMMAND", "INFO", "SPEXPIREAT", "XIDMPRECORD", "BLESS")
+	if _, rejected := errors.AsType[remote.ReplyError](err); err != nil && !rejected {
 		return capabilities{}, err
 	}
 	has := func(i int) bool { return i < len(known.Elems) && !known.Elems[i].Null }
@@ -80,7 +82,7 @@ func (c *client) usedCommands() ([]string, error) {
 // modules returns the names of the server's modules, or nil if it refuses to list them.
 func (c *client) modules() (names []string, err error) {
 	v, err := c.run(0, "", "MODULE", "LIST")
-	if _, rejected := errors.AsType[replyError](err); rejected {
+	if _, rejected := errors.AsType[remote.ReplyError](err); rejected {
 		return nil, nil
 	}
 	for _, module := range v.Elems {
@@ -91,7 +93,7 @@ func (c *client) modules() (names []string, err error) {
 
 // isUnknownCommand reports whether err is a server's reply to a command that it does not have.
 func isUnknownCommand(err error) bool {
-	reply, ok := errors.AsType[replyError](err)
+	reply, ok := errors.AsType[remote.ReplyError](err)
 	return ok && strings.Contains(string(reply), "unknown command")
 }
 

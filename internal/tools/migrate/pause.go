@@ -67,10 +67,10 @@ func (p *pause) extend() error {
 // pauseFollowers pauses all nodes of a source that is a Raft group, so that a change of the leader does not end the
 // pause after this tool has exited.
 func (m *migration) pauseFollowers() {
-	for _, host := range m.From.groupNodes() {
-		c, err := m.From.dial(host)
+	for _, host := range m.From.GroupNodes() {
+		c, err := m.From.Dial(host)
 		if err == nil {
-			_, err = c.call("CLIENT", "PAUSE", strconv.FormatInt(m.Pause.Milliseconds(), 10), "WRITE")
+			_, err = c.Call("CLIENT", "PAUSE", strconv.FormatInt(m.Pause.Milliseconds(), 10), "WRITE")
 			c.Close()
 		}
 		if err != nil {

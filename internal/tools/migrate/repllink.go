@@ -4,13 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 	"time"
 
-	"vermilion/internal/base/logfile"
-	"vermilion/internal/persist/rdb"
 	"vermilion/internal/replication"
+	"vermilion/internal/tools/topology"
 )
 
 // replLink is a replication connection to a source master. It writes the snapshot and then the replication stream to a
@@ -23,7 +21,7 @@ type replLink struct {
 	logf         func(format string, args ...any)
 
 	mu       sync.Mutex
-	conn     *conn // nil while disconnected
+	conn     *topology.Conn // nil while disconnected
 	id       string
 	received int64     // replication offset written to the spool
 	applied  int64     // replication offset applied to the target
@@ -51,13 +49,6 @@ var errSnapshot = errors.New("the snapshot was interrupted")
 // errClosed means that the link has been closed.
 var errClosed = errors.New("the link was closed")
 
-// errNoPSYNC means that the source does not allow replication.
-type errNoPSYNC string
-
-func (e errNoPSYNC) Error() string {
-	return "the source does not allow replication (" + string(e) + "): read it with --scan"
-}
-
 // open starts replication and a goroutine that receives the data. It requests a partial resynchronization from l.id and
 // l.received, or a full one if l.id is "". It reports whether the master granted a partial resynchronization.
 func (l *replLink) open() (partial bool, err error) {
@@ -79,39 +70,13 @@ func (l *replLink) connect() (o replication.Outcome, err error) {
 	if err != nil {
 		return o, err
 	}
-	c, err := l.shard.endpoint.dial(host)
+	c, err := l.shard.endpoint.Dial(host)
 	if err != nil {
 		return o, err
 	}
-	var logged string
-	h := replication.Handshake{
-		User: l.shard.endpoint.User, Password: l.shard.endpoint.Password, CanResume: l.id != "", ID: l.id,
-		Offset:     l.received,
-		RDBVersion: rdb.Version,
-		Logf:       func(_ logfile.Level, format string, args ...any) { logged = fmt.Sprintf(format, args...) },
-	}
-	for send := h.Begin(); !o.Done; {
-		for _, words := range send {
-			c.send(words...)
-		}
-		if err = c.flush(); err != nil {
-			break
-		}
-		var line string
-		if line, err = c.in.ReadString('\n'); err != nil {
-			break
-		}
-		if h.SentPSYNC() && strings.HasPrefix(line, "-") && !replyError(line[1:]).is("NOMASTERLINK", "LOADING") {
-			err = errNoPSYNC(strings.TrimSpace(line[1:]))
-			break
-		}
-		if send, o, err = h.Reply(strings.TrimRight(line, "\r\n")); err != nil {
-			err = fmt.Errorf("%s: %s", host, logged)
-			break
-		}
-	}
-	if err == nil && o.Offset < 0 {
-		err = errNoPSYNC(logged)
+	o, err = c.PSYNC(replication.Handshake{CanResume: l.id != "", ID: l.id, Offset: l.received})
+	if errors.Is(err, topology.ErrNoPSYNC) {
+		err = fmt.Errorf("%w: read it with --scan", err)
 	}
 	if err != nil {
 		c.Close()
@@ -144,7 +109,7 @@ func (l *replLink) receive(snapshot bool) {
 	go l.ackLoop() // start only now, because an ACK tells the master that the snapshot has arrived
 	buf := make([]byte, 64<<10)
 	for {
-		n, err := l.conn.in.Read(buf)
+		n, err := l.conn.In.Read(buf)
 		l.limit.wait(n)
 		if _, spoolErr := l.spool.Write(buf[:n]); spoolErr != nil {
 			l.spool.end(spoolErr)
@@ -188,19 +153,11 @@ func (l *replLink) age(offset int64) time.Duration {
 
 // fetch copies the snapshot to the spool.
 func (l *replLink) fetch() error {
-	line := ""
-	for line == "" { // skip keep-alive newlines
-		text, err := l.conn.in.ReadString('\n')
-		if err != nil {
-			return err
-		}
-		line = strings.TrimRight(text, "\r\n")
+	snapshot, _, err := l.conn.Snapshot()
+	if err != nil {
+		return err
 	}
-	payload, ok := replication.ParsePayload(line)
-	if !ok {
-		return fmt.Errorf("the master sent %q", line)
-	}
-	_, err := io.Copy(l.spool, &limitedReader{payload.Reader(l.conn.in), l.limit})
+	_, err = io.Copy(l.spool, &limitedReader{snapshot, l.limit})
 	return err
 }
 
@@ -249,8 +206,8 @@ func (l *replLink) ack() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conn != nil && !l.closed {
-		l.conn.send("REPLCONF", "ACK", fmt.Sprint(l.applied))
-		l.conn.flush() // an error can be ignored, because the next read also fails and triggers a reconnect
+		l.conn.Send("REPLCONF", "ACK", fmt.Sprint(l.applied))
+		l.conn.Flush() // an error can be ignored, because the next read also fails and triggers a reconnect
 	}
 	return !l.closed
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/tools/remote"
+	"vermilion/internal/tools/topology"
 )
 
 // A link that is closed while disconnected stays closed, even if the master becomes reachable again.
@@ -18,10 +18,9 @@ func TestLinkClosedWhileDisconnected(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer master.Close()
-	l := &replLink{shard: shard{endpoint: &Endpoint{Server: remote.Server{Hosts: []string{master.Addr().String()}}}}, id: "id", retryTimeout: time.Minute, logf: t.Logf}
-	l.shard.endpoint.group.isSingle = true // as after the first connection
-	ended := make(chan struct{})
-	go func() {
+	l := &replLink{shard: shard{endpoint: &Endpoint{}}, id: "id", retryTimeout: time.Minute, logf: t.Logf}
+	l.shard.endpoint.Hosts = []string{master.Addr().String()}
+	serve := func() {
 		conn, err := master.Accept()
 		if err != nil {
 			t.Error(err)
@@ -29,17 +28,22 @@ func TestLinkClosedWhileDisconnected(t *testing.T) {
 		}
 		for lines := bufio.NewScanner(conn); lines.Scan(); { // the command name is one of the lines of each request
 			switch strings.ToUpper(lines.Text()) {
-			case "PING", "REPLCONF":
+			case "PING", "INFO", "REPLCONF":
 				io.WriteString(conn, "+OK\r\n")
 			case "PSYNC":
 				l.close()
 				io.WriteString(conn, "+CONTINUE\r\n")
 			}
 		}
+	}
+	ended := make(chan struct{})
+	go func() {
+		serve() // the link looks for the master
+		serve()
 		close(ended) // the connection was closed
 	}()
 	cut, _ := net.Pipe()
-	l.conn = &conn{Conn: cut}
+	l.conn = &topology.Conn{Conn: cut}
 	if err := l.reconnect(io.ErrUnexpectedEOF); err != io.EOF {
 		t.Errorf("error %v", err)
 	}

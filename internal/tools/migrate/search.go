@@ -15,6 +15,7 @@ import (
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/search/rdbimport"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/tools/remote"
 )
 
 // definitions holds a server's search indexes, aliases and spelling dictionaries.
@@ -97,7 +98,7 @@ func (d *definitions) addRecord(in *rdb.Reader, r *rdb.Record) (err error) {
 func (c *client) definitions() (*definitions, error) {
 	d := newDefinitions()
 	v, err := c.run(0, "", "_FT.CATALOG", "DEFINITIONS")
-	if _, rejected := errors.AsType[replyError](err); !rejected {
+	if _, rejected := errors.AsType[remote.ReplyError](err); !rejected {
 		for _, text := range v.Elems {
 			err = errors.Join(err, d.add(text.Str))
 		}

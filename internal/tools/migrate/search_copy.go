@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/tools/remote"
 )
 
 // searchCopier creates the source's search indexes, aliases and dictionaries in the target. Indexes are created before
@@ -161,11 +162,11 @@ func (s *searchCopier) apply(to *client, words []string, atCutover bool) error {
 func (s *searchCopier) run(to *client, commands ...[]string) error {
 	for _, words := range commands {
 		_, err := to.run(0, "", words...)
-		reply, rejected := errors.AsType[replyError](err)
+		reply, rejected := errors.AsType[remote.ReplyError](err)
 		switch {
 		case err == nil:
 			continue
-		case !rejected || reply.isFatal():
+		case !rejected || isFatal(reply):
 			return fmt.Errorf("%s %.100q: %w", words[0], words[1], err)
 		case isUnknownCommand(err):
 			s.fail(words[1], noSearch)
@@ -200,7 +201,7 @@ func (s *searchCopier) flushed(to *client, keepOthers bool) (err error) {
 // copyDefinitions copies the search definitions that the source reports now, and removes the copies of others.
 func (m *migration) copyDefinitions(to *client, atCutover bool) error {
 	want, err := m.source.definitions()
-	if rejection, ok := errors.AsType[replyError](err); ok {
+	if rejection, ok := errors.AsType[remote.ReplyError](err); ok {
 		m.report.problem("cannot read the source's search indexes: %s", rejection)
 		return nil
 	}

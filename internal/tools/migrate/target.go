@@ -153,7 +153,7 @@ func (s *stream) checkEvictions() error {
 // warnOfEviction warns if the target may evict keys without checkEvictions noticing it. Each server counts only its own
 // evictions, so those before a failover are missed.
 func (m *migration) warnOfEviction(to *client) error {
-	if !m.To.failsOver() {
+	if !m.To.FailsOver() {
 		return nil
 	}
 	info, err := to.info(to.host, "memory")

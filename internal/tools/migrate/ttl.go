@@ -10,6 +10,7 @@ import (
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/tools/remote"
 )
 
 // ttlExtension is added to every expiration time in the target during the migration, so that the target does not expire
@@ -182,7 +183,7 @@ func (c *client) shiftKeyTTLs(db int, keys []string, delta time.Duration) error 
 	}
 	for _, req := range reqs {
 		if v := req.replies[0]; v.IsError() {
-			return replyError(v.Str)
+			return remote.ReplyError(v.Str)
 		}
 	}
 	return nil
@@ -202,7 +203,7 @@ func (c *client) shiftElementTTLs(db int, keys []string, delta time.Duration) er
 		var unfinished []string
 		for i, v := range replies {
 			if v.IsError() {
-				return replyError(v.Str)
+				return remote.ReplyError(v.Str)
 			}
 			if v.Str != "0" {
 				cursors[keys[i]] = v.Str

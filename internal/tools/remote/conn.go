@@ -32,6 +32,9 @@ func (e ReplyError) Code() string {
 	return code
 }
 
+// HasCode reports whether the error's code is one of the given codes.
+func (e ReplyError) HasCode(codes ...string) bool { return slices.Contains(codes, e.Code()) }
+
 const readBufferSize = 32 << 10 // in bytes; large because some replies are many megabytes long
 
 func newConn(raw net.Conn) *Conn {

@@ -1,4 +1,4 @@
-package migrate
+package topology
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
 )
 
 // group is what an Endpoint has learned about the Raft group of its server. The address of any node stands for the
@@ -18,24 +19,24 @@ type group struct {
 	nodes    []string // the addresses of the group's nodes; nil unless the server is known to belong to a group
 }
 
-// isGroup reports whether findMaster has found the endpoint to be a Raft group.
-func (s *Endpoint) isGroup() bool { return s.groupNodes() != nil }
+// IsGroup reports whether FindMaster has found the endpoint to be a Raft group.
+func (s *Endpoint) IsGroup() bool { return s.GroupNodes() != nil }
 
-// groupNodes returns the known addresses of the endpoint's Raft group, or nil if it is not one.
-func (s *Endpoint) groupNodes() []string {
+// GroupNodes returns the known addresses of the endpoint's Raft group, or nil if it is not one.
+func (s *Endpoint) GroupNodes() []string {
 	s.group.mu.Lock()
 	defer s.group.mu.Unlock()
 	return slices.Clone(s.group.nodes)
 }
 
-// failsOver reports whether findMaster can return another server after a failover.
-func (s *Endpoint) failsOver() bool { return s.Master != "" || s.isGroup() }
+// FailsOver reports whether FindMaster can return another server after a failover.
+func (s *Endpoint) FailsOver() bool { return s.Master != "" || s.IsGroup() }
 
-// findMaster returns the address to connect to outside a cluster: the server, the master that the Sentinels report, or
+// FindMaster returns the address to connect to outside a cluster: the server, the master that the Sentinels report, or
 // the leader of the server's Raft group.
 //
 // The given address is tried first. It may be a proxy port or a load balancer, and the only one that is reachable.
-func (s *Endpoint) findMaster() (host string, err error) {
+func (s *Endpoint) FindMaster() (host string, err error) {
 	g := &s.group
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -65,12 +66,12 @@ func (s *Endpoint) findMaster() (host string, err error) {
 // askNode returns nil if host is a single server or the leader of a group, and records the nodes that it knows. The
 // caller must hold group.mu.
 func (s *Endpoint) askNode(host string) error {
-	c, err := s.dial(host)
+	c, err := s.Dial(host)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	raft, err := c.raftInfo()
+	raft, err := c.RaftInfo()
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: %w", host, err)
@@ -82,11 +83,11 @@ func (s *Endpoint) askNode(host string) error {
 	}
 	s.group.add(host)
 	s.group.add(raft["raft_leader"])
-	status, _ := c.call("RAFT", "STATUS") // if the user may not run it, the leaders become known one by one
+	status, _ := c.Call("RAFT", "STATUS") // if the user may not run it, the leaders become known one by one
 	for _, member := range mapValue(status, "members").Elems {
 		s.group.add(mapValue(member, "address").Str)
 	}
-	if !raft.isReadyLeader() {
+	if !raft.IsReadyLeader() {
 		return fmt.Errorf("%s has the role %s, and its leader is %s", host, raft["raft_role"],
 			cmp.Or(raft["raft_leader"], "unknown"))
 	}
@@ -99,17 +100,17 @@ func (g *group) add(address string) {
 	}
 }
 
-// raftInfo returns the fields of INFO raft. There are none unless the server is a node of a Raft group.
-func (c *conn) raftInfo() (fields, error) {
-	info, err := c.info("raft")
-	if reply, ok := errors.AsType[replyError](err); ok && reply.is("ERR") { // some proxies reject unknown sections
+// RaftInfo returns the fields of INFO raft. There are none unless the server is a node of a Raft group.
+func (c *Conn) RaftInfo() (Fields, error) {
+	info, err := c.Info("raft")
+	if reply, ok := errors.AsType[remote.ReplyError](err); ok && reply.HasCode("ERR") { // some proxies reject unknown sections
 		return nil, nil
 	}
 	return info, err
 }
 
-// isReadyLeader reports whether the fields of INFO raft describe a leader that serves clients.
-func (f fields) isReadyLeader() bool { return f["raft_is_leader"] == "1" && f["raft_ready"] == "1" }
+// IsReadyLeader reports whether the fields of INFO raft describe a leader that serves clients.
+func (f Fields) IsReadyLeader() bool { return f["raft_is_leader"] == "1" && f["raft_ready"] == "1" }
 
 // mapValue returns a value of a map in RESP2, or the zero value.
 func mapValue(m resp.Value, key string) resp.Value {

@@ -1,0 +1,73 @@
+// Package topology finds the masters behind an address and connects to them, as a client or as a replica. The address
+// may be that of a single server, of Sentinels, or of any node of a Raft group or a cluster. The tools that follow a
+// replication stream share it.
+package topology
+
+import (
+	"fmt"
+	"net"
+	"slices"
+
+	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
+)
+
+// Endpoint is a server, a Sentinel-managed master, a Raft group or a cluster. It is safe for concurrent use.
+type Endpoint struct {
+	remote.Server
+	group group
+}
+
+// SlotRange is a range of slots and the address of its master.
+type SlotRange struct {
+	First, Last int
+	Host        string
+}
+
+// SlotMap returns the slot ranges from the first reachable host, or nil if the endpoint is not a cluster.
+func (s *Endpoint) SlotMap() (ranges []SlotRange, err error) {
+	if s.Master != "" || s.IsGroup() {
+		return nil, nil
+	}
+	for _, host := range s.Hosts {
+		var c *Conn
+		if c, err = s.Dial(host); err != nil {
+			continue
+		}
+		defer c.Close()
+		info, err := c.Info("cluster")
+		if err != nil || info["cluster_enabled"] != "1" {
+			return nil, err
+		}
+		if raft, err := c.RaftInfo(); err != nil || raft["raft_group"] != "" { // it only answers as a cluster
+			return nil, err
+		}
+		v, err := c.Call("CLUSTER", "SLOTS")
+		if err != nil {
+			return nil, err
+		}
+		return readSlots(v, host)
+	}
+	return nil, err
+}
+
+// readSlots parses the CLUSTER SLOTS reply from the node at addr, and returns the masters' ranges in slot order.
+func readSlots(v resp.Value, addr string) (ranges []SlotRange, err error) {
+	addrHost, _, _ := net.SplitHostPort(addr)
+	entries, err := remote.ParseSlots(v, addrHost)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		master := e.Nodes[0]
+		if master.Host == "?" {
+			master.Host = addrHost
+		}
+		ranges = append(ranges, SlotRange{e.First, e.Last, net.JoinHostPort(master.Host, fmt.Sprint(master.Port))})
+	}
+	if ranges == nil {
+		return nil, fmt.Errorf("%s: the cluster has no slots", addr)
+	}
+	slices.SortFunc(ranges, func(a, b SlotRange) int { return a.First - b.First })
+	return ranges, nil
+}
