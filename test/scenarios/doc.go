@@ -2,7 +2,7 @@
 // files and sockets, and Debian's redis-cli.
 //
 //	install   configure, start and stop a server
-//	backup    restore an RDB file on another server
+//	backup    restore an RDB file on another server; undo a mistake and recover with redis-backup
 //	sentinel  fail over from a killed master to a replica
 //	types     use the data types in a redis-cli session
 //	durable   move data into a Raft group and out of it

@@ -27,6 +27,7 @@ var (
 	portNumber = regexp.MustCompile(`\b63[7-9]\d\b`)
 	cliPrompt  = regexp.MustCompile(`(?m)^127\.0\.0\.1:\d+> (.*)\n`)
 	goAddress  = regexp.MustCompile(`Addr: "(.*?)"`)
+	position   = regexp.MustCompile(`[0-9a-f]{40}:\d+`)
 	quoted     = regexp.MustCompile(`".*"`)
 )
 
@@ -36,6 +37,8 @@ type newcomer struct {
 	dir   string // the working directory, with the programs in bin/
 	shift int    // added to every port
 	group *localGroup
+
+	position string // of the FLUSHALL, as printed by redis-backup log
 }
 
 // TestReadme runs the examples of README.md in the order in which they are printed.
@@ -59,6 +62,7 @@ func TestReadme(t *testing.T) {
 		case strings.HasPrefix(code, "$ "): // commands with their output
 			for _, step := range strings.Split("\n"+code, "\n$ ")[1:] {
 				line, output, _ := strings.Cut(step, "\n")
+				line, _, _ = strings.Cut(line, "#")
 				n.run(line, output)
 			}
 		default: // commands, whose comments may quote their output
@@ -75,14 +79,15 @@ func TestReadme(t *testing.T) {
 
 // run runs one command line. output is what README shows after it, if anything.
 func (n *newcomer) run(line, output string) {
-	args := strings.Fields(strings.TrimSuffix(line, "&"))
+	args := strings.Fields(strings.TrimSuffix(strings.TrimSpace(line), "&"))
 	switch line = strings.Join(args, " "); {
 	case line == "./test/all", strings.Contains(line, "--raft-nodes"): // this test run, and three machines
 	case line == "go run ./cmd/redis-server":
 		n.start(oracle.Ours(n.t).Path, "--port", strconv.Itoa(defaultPort+n.shift))
 		n.awaitServer(fmt.Sprint("127.0.0.1:", defaultPort+n.shift))
 	case line == "go build -o bin/ ./cmd/...": // only the clients, because the server has been built already
-		build := exec.Command("go", "build", "-o", n.dir+"/bin/", "vermilion/cmd/redis-cli", "vermilion/cmd/redis-console")
+		build := exec.Command("go", "build", "-o", n.dir+"/bin/",
+			"vermilion/cmd/redis-cli", "vermilion/cmd/redis-console", "vermilion/cmd/redis-backup")
 		if text, err := build.CombinedOutput(); err != nil {
 			n.t.Fatalf("%s: %v\n%s", line, err, text)
 		}
@@ -96,6 +101,8 @@ func (n *newcomer) run(line, output string) {
 		printed := n.start(filepath.Join(n.dir, args[0]), append([]string{"--listen", "127.0.0.1:0"}, args[1:]...)...)
 		want, _, _ := strings.Cut(output, "8001")
 		oracle.Eventually(n.t, "the console prints "+want, func() bool { return strings.Contains(printed(), want) })
+	case args[0] == "bin/redis-backup":
+		n.backup(args)
 	case args[0] == "bin/redis-cli":
 		n.cli(args, output)
 	case strings.HasPrefix(line, "kill -9"):
@@ -105,6 +112,38 @@ func (n *newcomer) run(line, output string) {
 		}
 	default:
 		n.t.Fatalf("the test cannot run README's command %q", line)
+	}
+}
+
+// backup runs a subcommand of redis-backup, and waits for its effect.
+func (n *newcomer) backup(args []string) {
+	program := filepath.Join(n.dir, args[0])
+	run := func(args ...string) (string, error) {
+		cmd := exec.Command(program, args...)
+		cmd.Dir = n.dir
+		text, err := cmd.CombinedOutput()
+		return string(text), err
+	}
+	switch args[1] {
+	case "run":
+		n.start(program, append(args[1:], "--spool", n.t.TempDir())...)
+		oracle.Eventually(n.t, "a base is stored", func() bool {
+			text, _ := run("list", args[3])
+			return position.MatchString(text)
+		})
+	case "log":
+		oracle.Eventually(n.t, "the log has the command", func() bool {
+			text, _ := run(args[1:]...)
+			n.position = position.FindString(text)
+			return n.position != ""
+		})
+	default:
+		line := position.ReplaceAllString(strings.Join(args[1:], " "), n.position)
+		if text, err := run(append(strings.Fields(line), "--server", oracle.Ours(n.t).Path)...); err != nil {
+			n.t.Fatalf("%s: %v\n%s", line, err, text)
+		}
+		_, port, _ := strings.Cut(args[len(args)-1], ":")
+		n.cli([]string{"bin/redis-cli", "-p", port, "hget", "product", "name"}, `"computer"`)
 	}
 }
 
