@@ -23,6 +23,13 @@ type dryRun struct {
 	types     map[string]int64 // the number of keys of each type, by the name that TYPE reports
 	databases map[int]int64    // the number of keys in each source database
 	libraries int
+
+	visit func(*rdb.Record) error // if not nil, receives each record of a snapshot
+}
+
+func (m *migration) newDryRun(to *client) *dryRun {
+	return &dryRun{migration: m, to: to, writer: &writer{capabilities: to.capabilities},
+		types: map[string]int64{}, databases: map[int]int64{}}
 }
 
 // dryRun reports what would be migrated and what the target does not support.
@@ -32,8 +39,7 @@ func (m *migration) dryRun() error {
 		return fmt.Errorf("target: %w", err)
 	}
 	defer to.close()
-	d := &dryRun{migration: m, to: to, writer: &writer{capabilities: to.capabilities},
-		types: map[string]int64{}, databases: map[int]int64{}}
+	d := m.newDryRun(to)
 	examine := d.examineServer
 	if m.source == nil {
 		examine = d.examineFiles
@@ -41,11 +47,16 @@ func (m *migration) dryRun() error {
 	if err := examine(); err != nil {
 		return err
 	}
-	d.writer.reportLosses(m.report)
-	if d.libraries > 0 && !to.hasFunctions() {
-		m.report.problem("%d function libraries cannot be copied: the target is older than Redis 7.0", d.libraries)
+	return errors.Join(d.checkDatabases(), d.checkSupport())
+}
+
+// checkSupport reports what the target cannot store of the examined data.
+func (d *dryRun) checkSupport() error {
+	d.writer.reportLosses(d.report)
+	if d.libraries > 0 && !d.to.hasFunctions() {
+		d.report.problem("%d function libraries cannot be copied: the target is older than Redis 7.0", d.libraries)
 	}
-	return errors.Join(d.checkDatabases(), d.checkTypes())
+	return d.checkTypes()
 }
 
 // checkDatabases reports the databases of the source, and whether the target can take them.
@@ -345,6 +356,9 @@ func (d *dryRun) examineSnapshot(in *rdb.Reader) error {
 	search := newDefinitions()
 	for {
 		r, err := in.Next()
+		if err == nil && d.visit != nil {
+			err = d.visit(r)
+		}
 		if err != nil {
 			return err
 		}

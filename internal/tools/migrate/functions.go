@@ -12,6 +12,17 @@ import (
 // libraries maps the names of function libraries to their code.
 type libraries map[string]string
 
+// LibraryName returns the name that the first line of a function library gives it.
+func LibraryName(code string) string {
+	line, _, _ := strings.Cut(code, "\n")
+	for word := range strings.FieldsSeq(line) {
+		if option, name, _ := strings.Cut(word, "="); strings.EqualFold(option, "name") {
+			return name
+		}
+	}
+	return line
+}
+
 // libraries returns the function libraries of each master. An error reply is returned as a remote.ReplyError.
 func (c *client) libraries() (byMaster []libraries, err error) {
 	for _, host := range c.masters() {

@@ -107,7 +107,7 @@ func parseOptions(args []string, stderr io.Writer) (*Options, error) {
 	f.BoolVar(&o.DryRun, "dry-run", false, "only report what would be migrated and what the target does not support")
 	verify := f.Float64("verify", 0, "after the migration, compare this `percentage` of the keys (100 for all)")
 	compare := f.Float64("compare", 0, "compare this `percentage` of the keys without migrating")
-	f.Func("db", "`databases` to migrate; 0,1,5:2 selects 0, 1 and 5, and maps 5 to 2", o.Scope.parseDBs)
+	f.Func("db", "`databases` to migrate; 0,1,5:2 selects 0, 1 and 5, and maps 5 to 2", o.Scope.ParseDBs)
 	f.StringVar(&o.Scope.Match, "match", "", "migrate only keys that match this glob `pattern`, as in SCAN")
 	f.Func("type", "copy only these `types`: string,list,set,zset,hash,stream,array,module; requires --once",
 		o.Scope.parseKinds)
@@ -184,7 +184,8 @@ func parseSize(text string, into *int64) error {
 	return nil
 }
 
-func (s *Scope) parseDBs(text string) error {
+// ParseDBs sets s.DBs from a list such as 0,5:2.
+func (s *Scope) ParseDBs(text string) error {
 	s.DBs = map[int]int{}
 	used := map[int]bool{}
 	for part := range strings.SplitSeq(text, ",") {

@@ -23,6 +23,7 @@ type searchCopier struct {
 	// provisional means that the definitions will be read from the source again at the cutover, so a failure until then
 	// is not a problem.
 	provisional bool
+	targetInUse bool         // applications use the target already, as after a cutover
 	copied      *definitions // the names that this process has created in the target
 }
 
@@ -47,7 +48,7 @@ func (s *searchCopier) obstacle(create []string, atCutover bool) string {
 	if db, _ := s.scope.db(0); db != 0 {
 		return "indexes cover only database 0"
 	}
-	if parsed := schemaOf([][]string{create}); parsed != nil && parsed.Temporary && !atCutover {
+	if parsed := schemaOf([][]string{create}); parsed != nil && parsed.Temporary && !atCutover && !s.targetInUse {
 		return "an unused temporary index would expire in the target, and delete its documents"
 	}
 	return ""
