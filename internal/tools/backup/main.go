@@ -48,7 +48,11 @@ type subcommand struct {
 }
 
 var subcommands = map[string]subcommand{
-	"run": {runUsage, runCommand},
+	"run":     {runUsage, runCommand},
+	"list":    {listUsage, listCommand},
+	"log":     {logUsage, logCommand},
+	"restore": {restoreUsage, restoreCommand},
+	"verify":  {verifyUsage, verifyCommand},
 }
 
 // invocation is the command line and the output of a subcommand.

@@ -1,0 +1,108 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"text/tabwriter"
+	"time"
+
+	"vermilion/internal/tools/backup/repository"
+)
+
+const listUsage = `Usage: redis-backup list [options] REPOSITORY
+
+Shows the time ranges that can be restored, the gaps between them, and their sizes. It needs no key.
+
+  --json             Print the result as JSON.
+`
+
+type listedPeriod struct {
+	Shard string    `json:"shard,omitempty"`
+	From  time.Time `json:"from"`
+	To    time.Time `json:"to"`
+}
+
+type listedRange struct {
+	listedPeriod
+	First     string         `json:"first"`
+	Last      string         `json:"last"`
+	Bases     int            `json:"bases"`
+	Bytes     int64          `json:"bytes"`
+	Abandoned bool           `json:"abandoned,omitempty"`
+	Inexact   []listedPeriod `json:"inexact,omitempty"`
+}
+
+type listing struct {
+	Ranges  []listedRange  `json:"ranges"`
+	Gaps    []listedPeriod `json:"gaps"`
+	Objects int            `json:"objects"`
+	Bytes   int64          `json:"bytes"`
+}
+
+func listCommand(ctx context.Context, in *invocation) error {
+	repo, err := in.openRepository()
+	if err != nil {
+		return err
+	}
+	c, err := listObjects(ctx, repo)
+	if err != nil {
+		return err
+	}
+	l := listing{Ranges: []listedRange{}, Gaps: []listedPeriod{}, Objects: len(c.Objects)}
+	for _, o := range c.Objects {
+		l.Bytes += o.Size
+	}
+	for _, r := range c.Ranges() {
+		listed := listedRange{
+			listedPeriod: listedPeriod{r.Shard, r.From, r.To}, Bases: r.Bases, Bytes: r.Size, Abandoned: r.Abandoned,
+			First: repository.Position{ID: r.ID, Offset: r.Start}.String(),
+			Last:  repository.Position{ID: r.ID, Offset: r.End}.String(),
+		}
+		for _, p := range r.Inexact {
+			listed.Inexact = append(listed.Inexact, listedPeriod{From: p.From, To: p.To})
+		}
+		l.Ranges = append(l.Ranges, listed)
+	}
+	for _, g := range c.Gaps() {
+		l.Gaps = append(l.Gaps, listedPeriod{g.Shard, g.From, g.To})
+	}
+	if in.json {
+		return in.printJSON(l)
+	}
+	return in.printListing(l)
+}
+
+// printListing prints a table. It rounds the times of a range inwards, so that they can be restored.
+func (in *invocation) printListing(l listing) error {
+	table := tabwriter.NewWriter(in.stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "SHARD\tFROM\tTO\tBASES\tSIZE\tLAST POSITION")
+	var notes []string
+	for _, r := range l.Ranges {
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\n", r.Shard, showTimeUp(r.From), showTime(r.To), r.Bases,
+			showSize(r.Bytes), r.Last)
+		if r.Abandoned {
+			notes = append(notes, fmt.Sprintf("A failover may have lost the last writes before %s.", r.Last))
+		}
+		for _, p := range r.Inexact {
+			notes = append(notes, fmt.Sprintf("From %s to %s, the writes of %s arrived late, so their times are inexact.",
+				showTime(p.From), showTimeUp(p.To), r.Shard))
+		}
+	}
+	for _, g := range l.Gaps {
+		notes = append(notes, fmt.Sprintf("Gap: %s cannot be restored between %s and %s.", g.Shard, showTime(g.From),
+			showTimeUp(g.To)))
+	}
+	for _, note := range notes {
+		fmt.Fprintln(table, note)
+	}
+	fmt.Fprintf(table, "%d objects, %s\n", l.Objects, showSize(l.Bytes))
+	return table.Flush()
+}
+
+func showSize(bytes int64) string {
+	size, prefixes := float64(bytes)/1000, "kMGT"
+	for ; size >= 1000 && len(prefixes) > 1; prefixes = prefixes[1:] {
+		size /= 1000
+	}
+	return fmt.Sprintf("%.1f %cB", size, prefixes[0])
+}

@@ -1,0 +1,110 @@
+package backup
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"vermilion/internal/tools/backup/restore"
+	"vermilion/internal/tools/progress"
+)
+
+const logUsage = `Usage: redis-backup log [options] REPOSITORY
+
+Shows the recorded writes with their time, position and database, one shard after the other. These are the commands
+that the server sent to its replicas: a script appears as its effects, and an expired key as DEL or UNLINK. Long
+commands are shortened, except with --json, which instead replaces bytes that are not UTF-8.
+
+  --command NAME     Show only this command. May be repeated.
+  --key PATTERN      Show only commands on a key that matches the glob-style pattern, and those that affect whole
+                     databases, such as FLUSHALL.
+  --since TIME       Start at this time.
+  --until TIME       Stop at this time.
+` + readOptions + positionHelp
+
+func logCommand(ctx context.Context, in *invocation) error {
+	var filter restore.Filter
+	in.flags.Func("command", "", func(name string) error {
+		filter.Commands = append(filter.Commands, name)
+		return nil
+	})
+	in.flags.StringVar(&filter.Key, "key", "", "")
+	in.timeFlag(&filter.Since, "since")
+	in.timeFlag(&filter.Until, "until")
+	repo, err := in.openRepository()
+	if err != nil {
+		return err
+	}
+	c, err := listObjects(ctx, repo)
+	if err != nil {
+		return err
+	}
+	for _, g := range c.Gaps() {
+		if filter.Overlaps(g.Period) {
+			fmt.Fprintf(in.stderr, "redis-backup: writes of %s may be missing between %s and %s\n", g.Shard,
+				showTime(g.From), showTimeUp(g.To))
+		}
+	}
+	var bar progress.Bar
+	out := bufio.NewWriter(bar.Wrap(in.stdout))
+	write, onTerminal := writeEntry, progress.Visible()
+	if in.json {
+		write = writeEntryJSON
+	}
+	err = restore.Log(ctx, c, &filter, &bar, func(e *restore.Entry) error {
+		if err := write(out, e); err != nil || !onTerminal {
+			return err
+		}
+		return out.Flush()
+	})
+	return errors.Join(err, out.Flush())
+}
+
+func writeEntry(out io.Writer, e *restore.Entry) error {
+	const maxArgs, maxBytes = 12, 80
+	line := fmt.Appendf(nil, "%s  %s  db %d ", showTimeUp(e.Time), e.Position, e.DB)
+	for _, arg := range e.Args[:min(len(e.Args), maxArgs)] {
+		line = append(line, ' ')
+		shown := arg[:min(len(arg), maxBytes)]
+		if len(arg) == 0 || slices.ContainsFunc(shown, func(b byte) bool { return b <= ' ' || b > '~' || b == '"' }) {
+			line = strconv.AppendQuote(line, string(shown))
+		} else {
+			line = append(line, shown...)
+		}
+		if len(arg) > maxBytes {
+			line = fmt.Appendf(line, "...(%d bytes)", len(arg))
+		}
+	}
+	if len(e.Args) > maxArgs {
+		line = fmt.Appendf(line, " ...(%d arguments)", len(e.Args)-1)
+	}
+	if e.Transaction != e.Position {
+		line = fmt.Appendf(line, "  (in the transaction at %s)", e.Transaction)
+	}
+	_, err := out.Write(append(line, '\n'))
+	return err
+}
+
+func writeEntryJSON(out io.Writer, e *restore.Entry) error {
+	line := struct {
+		Time        time.Time `json:"time"`
+		Shard       string    `json:"shard"`
+		Position    string    `json:"position"`
+		Transaction string    `json:"transaction,omitempty"`
+		DB          int       `json:"db"`
+		Command     []string  `json:"command"`
+	}{Time: e.Time.UTC(), Shard: e.Shard, Position: e.Position.String(), DB: e.DB}
+	if e.Transaction != e.Position {
+		line.Transaction = e.Transaction.String()
+	}
+	for _, arg := range e.Args {
+		line.Command = append(line.Command, string(arg))
+	}
+	return json.NewEncoder(out).Encode(line)
+}

@@ -1,0 +1,323 @@
+package restore
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"vermilion/internal/base/crc"
+	"vermilion/internal/persist/aof"
+	"vermilion/internal/tools/backup/repository"
+)
+
+// The shards of a cluster are not cut at the same instant, but a transaction stays within one slot. A restore is
+// therefore right if each slot is:
+//
+//   - A slot is taken from its owner. Another shard may have a partial or an outdated copy.
+//   - If the owner's log ends before it is known to have had the slot, the slot is taken from the previous owner, as of
+//     the last time at which that one is known to have had it. The result has a warning.
+//   - A slot that is being migrated key by key is taken from all shards, at positions between which no key is on its
+//     way; see cutBetweenMoves.
+
+// maxSkew is how much later than another shard's stream a shard's stream is assumed to arrive, at most.
+const maxSkew = 2 * time.Second
+
+// plan sets j.parts and the time of the result.
+func (j *job) plan() error {
+	target := repository.Target{Time: j.Time, Timeline: j.Timeline}
+	plans, err := j.planPositions(&target)
+	if err != nil {
+		return err
+	}
+	j.result.Time = target.Time.UTC()
+	if plans[repository.Single] == nil {
+		m, err := j.catalog.SlotMapAt(j.ctx, target)
+		if err != nil {
+			return err
+		}
+		if m != nil {
+			return j.planCluster(m, target, plans)
+		}
+	}
+	p, err := j.planShard(repository.Single, target, plans)
+	if err == nil {
+		j.result.Time = p.Time.UTC()
+		j.parts = []*part{{plan: p}}
+	}
+	return err
+}
+
+// planPositions returns the plans for j.Before by shard, and sets the target to just before the first of the commands.
+func (j *job) planPositions(target *repository.Target) (map[string]*repository.Plan, error) {
+	plans := map[string]*repository.Plan{}
+	for _, position := range j.Before {
+		p, err := j.catalog.Plan(j.ctx, repository.Target{Position: position})
+		if err != nil {
+			return nil, err
+		}
+		if plans[p.Shard] != nil {
+			return nil, fmt.Errorf("%s and %s are positions of the same shard", plans[p.Shard].Position, position)
+		}
+		plans[p.Shard] = p
+		position.Offset++
+		// The state lasted until the next command, if one is stored.
+		if next, err := j.catalog.Plan(j.ctx, repository.Target{Position: position}); err == nil && next.Time.After(p.Time) {
+			p.Time = next.Time.Add(-1)
+		}
+		if target.Time.IsZero() || p.Time.Before(target.Time) {
+			target.Time = p.Time
+		}
+		target.Timeline = position.ID
+	}
+	return plans, nil
+}
+
+// planShard returns the plan for a shard, which it adds to plans if it is not there yet.
+func (j *job) planShard(
+	shard string, target repository.Target, plans map[string]*repository.Plan,
+) (*repository.Plan, error) {
+	if plans[shard] != nil {
+		return plans[shard], nil
+	}
+	if target.Shard = shard; shard != repository.Single {
+		target.Timeline = "" // it belongs to one shard, and has only served to choose the cluster
+	}
+	p, err := j.catalog.Plan(j.ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	if p.Inexact {
+		j.warn("the backup of shard %s was behind at that time: its writes after %s may be missing", shard,
+			FormatTime(p.Time))
+	}
+	plans[shard] = p
+	return p, nil
+}
+
+func (j *job) warn(format string, args ...any) {
+	j.result.Warnings = append(j.result.Warnings, fmt.Sprintf(format, args...))
+}
+
+// FormatTime returns t in the form that --time accepts, without rounding it.
+func FormatTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
+
+// owners returns the shard of each slot, or "" if it has none.
+func owners(m *repository.SlotMap) []string {
+	all := make([]string, crc.Slots)
+	for shard, ranges := range m.Shards {
+		for _, r := range ranges {
+			for slot := max(r[0], 0); slot <= min(r[1], crc.Slots-1); slot++ {
+				all[slot] = shard
+			}
+		}
+	}
+	return all
+}
+
+func (j *job) planCluster(m *repository.SlotMap, target repository.Target, plans map[string]*repository.Plan) error {
+	var slots []int
+	for slot, owner := range owners(m) {
+		if owner != "" {
+			slots = append(slots, slot)
+		}
+	}
+	if len(slots) == 0 {
+		return errors.New("the cluster had no slots at that time")
+	}
+	if len(slots) < crc.Slots {
+		j.warn("%d slots had no owner at that time, and are not restored", crc.Slots-len(slots))
+	}
+	if err := j.addSlots(slots, m, target, plans); err != nil || !target.Time.IsZero() {
+		return err
+	}
+	byTime := func(a, b *repository.Plan) int { return a.Time.Compare(b.Time) }
+	sorted := slices.SortedFunc(maps.Values(plans), byTime)
+	j.result.Time = sorted[len(sorted)-1].Time.UTC()
+	for _, p := range sorted {
+		if j.result.Time.Sub(p.Time) > maxSkew {
+			j.warn("the backup of shard %s ends earlier, at %s", p.Shard, FormatTime(p.Time))
+		}
+	}
+	return nil
+}
+
+// addSlots adds the parts that restore some slots to the target, at which the map m held.
+func (j *job) addSlots(
+	slots []int, m *repository.SlotMap, target repository.Target, plans map[string]*repository.Plan,
+) error {
+	owner := owners(m)
+	var earlier, moving []int
+	var previous *repository.SlotMap
+	var previousOwner []string
+	var previousTarget repository.Target
+	for _, slot := range slots {
+		p, err := j.planShard(owner[slot], target, plans)
+		if _, ok := errors.AsType[*repository.UnavailableError](err); ok && target.Time.IsZero() &&
+			!slices.Contains(j.catalog.Shards(), owner[slot]) {
+			p, err = &repository.Plan{}, nil // a new shard, whose first base is not stored yet
+			plans[owner[slot]] = p
+			defer delete(plans, owner[slot])
+		}
+		if err != nil {
+			return err
+		}
+		if p.Time.Before(m.Time) && previousOwner == nil {
+			if previous, previousTarget, err = j.mapBefore(m, target); err != nil {
+				return err
+			}
+			previousOwner = owners(previous)
+		}
+		switch {
+		case p.Time.Before(m.Time) && previousOwner[slot] != owner[slot] && previousOwner[slot] != "":
+			earlier = append(earlier, slot)
+		case p.Position.ID == "":
+			return fmt.Errorf("shard %s has no backup yet", owner[slot])
+		case slices.Contains(m.Moving, slot):
+			moving = append(moving, slot)
+		default:
+			j.take(p, slot)
+		}
+	}
+	if len(moving) > 0 {
+		if err := j.addMoving(moving, m, target, plans); err != nil {
+			return err
+		}
+	}
+	if len(earlier) == 0 {
+		return nil
+	}
+	j.warn("%d slots, from slot %d on, were changing their owner: they are restored to %s", len(earlier), earlier[0],
+		FormatTime(previousTarget.Time))
+	return j.addSlots(earlier, previous, previousTarget, map[string]*repository.Plan{})
+}
+
+// mapBefore returns the map that preceded m, and the last time at which it is known to have held. If m is the first, it
+// returns m.
+func (j *job) mapBefore(
+	m *repository.SlotMap, target repository.Target,
+) (*repository.SlotMap, repository.Target, error) {
+	target.Time = m.Time.Add(-1)
+	previous, err := j.catalog.SlotMapAt(j.ctx, target)
+	if e, ok := errors.AsType[*repository.UnavailableError](err); ok && e.Cause == nil {
+		if e.Before.IsZero() {
+			return m, target, nil
+		}
+		target.Time = e.Before
+		previous, err = j.catalog.SlotMapAt(j.ctx, target)
+	}
+	if err == nil && previous == nil {
+		return m, target, nil
+	}
+	return previous, target, err
+}
+
+// take adds a slot to the part for a plan.
+func (j *job) take(plan *repository.Plan, slot int) {
+	i := slices.IndexFunc(j.parts, func(p *part) bool { return p.plan == plan })
+	if i < 0 {
+		i = len(j.parts)
+		j.parts = append(j.parts, &part{plan: plan, slots: new(slotSet)})
+	}
+	j.parts[i].slots[slot] = true
+}
+
+// addMoving adds the parts for slots whose keys are divided between shards.
+func (j *job) addMoving(
+	slots []int, m *repository.SlotMap, target repository.Target, plans map[string]*repository.Plan,
+) error {
+	var all []*repository.Plan
+	for _, shard := range slices.Sorted(maps.Keys(m.Shards)) {
+		p, err := j.planShard(shard, target, plans)
+		if err != nil {
+			return fmt.Errorf("slot %d was being migrated, and its keys may be in shard %s: %w", slots[0], shard, err)
+		}
+		all = append(all, p)
+	}
+	for _, slot := range slots {
+		j.moving[slot] = true
+	}
+	cuts, err := j.cutBetweenMoves(all)
+	if err != nil {
+		return err
+	}
+	owner := owners(m)
+	for i, p := range all {
+		if cuts[i] != p.Position {
+			if p, err = j.catalog.Plan(j.ctx, repository.Target{Position: cuts[i]}); err != nil {
+				return err
+			}
+			j.warn("%d slots, from slot %d on, were being migrated: their keys in shard %s are restored to %s",
+				len(slots), slots[0], p.Shard, FormatTime(p.Time))
+		}
+		for _, slot := range slots {
+			j.take(p, slot)
+		}
+		// A failed MIGRATE can leave a key in both shards. The owner's is valid, and the encoder keeps the first.
+		if slices.ContainsFunc(slots, func(slot int) bool { return owner[slot] == all[i].Shard }) {
+			at := slices.IndexFunc(j.parts, func(other *part) bool { return other.plan == p })
+			j.parts[0], j.parts[at] = j.parts[at], j.parts[0]
+		}
+	}
+	return nil
+}
+
+// A move is one half of a MIGRATE: RESTORE-ASKING in the log of the target, or DEL in that of the source.
+type move struct {
+	shard  int
+	offset int64
+	time   time.Time
+	arrive bool
+}
+
+// cutBetweenMoves returns, for the plans of all shards, the latest positions at which each recent MIGRATE in j.moving is
+// either in both logs or in neither. A key is otherwise lost or exists twice. The very last deletions by clients cannot
+// be told from half a MIGRATE, and are left out too.
+func (j *job) cutBetweenMoves(plans []*repository.Plan) ([]repository.Position, error) {
+	cuts := make([]repository.Position, len(plans))
+	end := slices.MinFunc(plans, func(a, b *repository.Plan) int { return a.Time.Compare(b.Time) }).Time
+	moves := map[string][]move{}
+	for i, p := range plans {
+		cuts[i] = p.Position
+		filter := &Filter{Commands: []string{"restore-asking", "del", "unlink"}, Since: end.Add(-2 * maxSkew)}
+		r := filter.narrow(j.catalog, repository.Range{ID: p.Position.ID, Start: p.Base.End, End: p.Position.Offset})
+		err := readLog(j.ctx, j.catalog, r, filter, &meter{bar: &j.bar}, func(e *Entry) error {
+			keys, arrive := e.Args[1:], is(e.Args[0], "restore-asking")
+			if arrive {
+				keys = keys[:1]
+			}
+			for _, key := range keys {
+				if j.moving[crc.Slot(key)] {
+					name := fmt.Sprint(e.DB, " ", string(key))
+					moves[name] = append(moves[name], move{i, e.Transaction.Offset, e.Time, arrive})
+				}
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, aof.ErrTruncated) { // --before may point into a command
+			return nil, err
+		}
+	}
+	retreat(cuts, moves, end.Add(-maxSkew))
+	return cuts, nil
+}
+
+// retreat moves cuts back until every move before them has its other half before them. A move without another half is
+// allowed up to the time settled, when that half would have arrived.
+func retreat(cuts []repository.Position, moves map[string][]move, settled time.Time) {
+	included := func(m move) bool { return m.offset < cuts[m.shard].Offset }
+	for changed := true; changed; {
+		changed = false
+		for _, ofKey := range moves {
+			for _, m := range ofKey {
+				completes := func(other move) bool { return other.shard != m.shard && other.arrive != m.arrive }
+				whole := slices.ContainsFunc(ofKey, func(other move) bool { return completes(other) && included(other) })
+				if included(m) && !whole && (m.time.After(settled) || slices.ContainsFunc(ofKey, completes)) {
+					cuts[m.shard].Offset = m.offset
+					changed = true
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,289 @@
+// Package restore turns a repository back into data: it restores a state to a file or a server, lists the recorded
+// commands, and verifies a repository.
+//
+//	base, log ──replayer──> scratch server ──snapshot──> encoder ──> RDB file, or migrate.Load ──> target
+//
+// The log is never filtered, because a command such as RENAME reads other keys than it writes. A temporary redis-server
+// applies all of it, as a replica of this program. Only then does the encoder select keys and shift deadlines. The data
+// passes through sockets and memory, and reaches no file but the output.
+//
+// A cluster is restored in parts, one after the other, so the machine needs memory for only one shard. Each part is
+// a state of a shard and the slots to take from it; see cluster.go.
+package restore
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/persist/aof"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/migrate"
+	"vermilion/internal/tools/progress"
+	"vermilion/internal/tools/remote"
+)
+
+// Options say what to restore and where to.
+type Options struct {
+	Time     time.Time             // zero for the latest state
+	Before   []repository.Position // instead of Time; at most one for each shard
+	Timeline string                // see repository.Target
+
+	Output  string         // the name of an RDB file, or
+	Target  *remote.Server // a server; with neither, the result is discarded
+	Replace bool           // the file, or data in the target, may be overwritten
+
+	Match    string      // glob pattern; "" for all keys and also the functions and indexes
+	DBs      map[int]int // maps the selected databases to their new numbers; nil for all
+	ShiftTTL bool
+	Digest   bool
+
+	Server   string    // the redis-server program; "" to look for it
+	Problems io.Writer // receives what the target lacks or already has
+}
+
+// Result describes a restored state.
+type Result struct {
+	Time      time.Time `json:"time"`
+	Positions []string  `json:"positions"`
+	Keys      int64     `json:"keys"`             // the selected keys
+	Expired   int64     `json:"expired"`          // those of them that have expired since
+	Digest    string    `json:"digest,omitempty"` // of each position, separated by spaces
+	Warnings  []string  `json:"warnings,omitempty"`
+	Output    string    `json:"output,omitempty"`
+	Target    string    `json:"target,omitempty"`
+}
+
+// A scratch server starts with few databases, because each takes time and memory, and is replaced if the data has more.
+const minDatabases, maxDatabases = 16, 1 << 16
+
+// job is the state of a restore.
+type job struct {
+	*Options
+	ctx     context.Context
+	catalog *repository.Catalog
+	result  Result
+	bar     progress.Bar
+
+	parts     []*part
+	moving    slotSet // the slots that are taken from several shards
+	databases int     // of a scratch server
+	scratch   *scratch
+	loaded    *part // what scratch holds
+}
+
+// part is a state of a shard, and what to take from it.
+type part struct {
+	plan  *repository.Plan
+	slots *slotSet // nil for all
+
+	// These fields are set by the replay.
+	reached repository.Position // the start of the transaction that plan.Position is in
+	valkey  bool                // the base has Valkey's format
+	keys    int64
+	digest  string
+}
+
+// Run restores a state. If it fails, no file is written, and a target is unchanged unless the error says otherwise.
+func Run(ctx context.Context, catalog *repository.Catalog, o *Options) (*Result, error) {
+	j := &job{Options: o, ctx: ctx, catalog: catalog}
+	if err := j.plan(); err != nil {
+		return nil, err
+	}
+	return j.run()
+}
+
+func (j *job) run() (_ *Result, err error) {
+	defer j.bar.End()
+	defer j.unload()
+	switch {
+	case j.Output != "":
+		j.result.Output = j.Output
+		err = j.toFile()
+	case j.Target != nil:
+		j.result.Target = j.Target.String()
+		err = j.toServer()
+	default:
+		_, err = j.write(io.Discard)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var digests []string
+	for _, p := range j.parts {
+		j.result.Positions = append(j.result.Positions, p.reached.String())
+		digests = append(digests, p.digest)
+	}
+	j.result.Digest = strings.TrimSpace(strings.Join(digests, " "))
+	return &j.result, nil
+}
+
+func (j *job) toFile() error {
+	errExists := fmt.Errorf("%s exists; --replace overwrites it", j.Output)
+	if info, err := os.Lstat(j.Output); err == nil && !j.Replace {
+		return errExists
+	} else if err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file", j.Output)
+	}
+	dir := filepath.Dir(j.Output)
+	f, err := os.CreateTemp(dir, filepath.Base(j.Output)+".partial-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	version, err := j.write(f)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(rdb.SetVersion(f, version), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	// Unlike a rename, a link fails if the file has appeared meanwhile. Not all file systems have links.
+	if j.Replace || os.Link(f.Name(), j.Output) != nil {
+		if _, err := os.Lstat(j.Output); !j.Replace && !errors.Is(err, fs.ErrNotExist) {
+			return errExists
+		}
+		if err := os.Rename(f.Name(), j.Output); err != nil {
+			return err
+		}
+	}
+	return fsys.OS.SyncDir(dir)
+}
+
+func (j *job) toServer() error {
+	wrote, err := migrate.Load(j.Target, j.Replace, j.Problems, func(w io.Writer) error {
+		_, err := j.write(w)
+		return err
+	})
+	switch {
+	case err != nil && wrote:
+		return fmt.Errorf("%s has only a part of the restore: %w", j.Target, err)
+	case errors.Is(err, migrate.ErrProblems):
+		return fmt.Errorf("nothing was written to %s, because of the problems listed above", j.Target)
+	}
+	return err
+}
+
+// write writes all parts as one RDB file. It returns the oldest format version that the header could name.
+func (j *job) write(out io.Writer) (version int, err error) {
+	var e *encoder
+	for _, p := range j.parts {
+		if err := j.load(p); err != nil {
+			return 0, err
+		}
+		if e == nil {
+			e = newEncoder(j, out, p.valkey && j.Output != "")
+		}
+		j.bar.Start("keys", p.keys)
+		err := j.scratch.snapshot(e.valkey, func(snapshot io.Reader) error { return e.add(snapshot, p.slots) })
+		j.bar.End()
+		if err := e.out.Err(); err != nil {
+			return 0, err
+		}
+		if err != nil {
+			return 0, j.scratch.explain(err)
+		}
+	}
+	j.result.Keys, j.result.Expired = e.keys, e.expired
+	return e.version, e.out.End()
+}
+
+func (j *job) unload() {
+	if j.scratch != nil {
+		j.scratch.close()
+	}
+	j.scratch, j.loaded = nil, nil
+}
+
+// load makes j.scratch hold the state of a part.
+func (j *job) load(p *part) error {
+	if j.loaded == p {
+		return nil
+	}
+	for j.databases = max(j.databases, minDatabases); j.databases <= maxDatabases; j.databases *= 16 {
+		err := p.plan.Read(j.ctx, func(base io.Reader, log *repository.Log) (err error) {
+			j.unload()
+			if j.scratch, err = startScratch(j.ctx, j.Server, j.databases); err != nil {
+				return err
+			}
+			if err := j.replay(p, base, log); err != nil {
+				return fmt.Errorf("replaying up to position %s: %w", p.plan.Position, j.scratch.explain(err))
+			}
+			j.loaded = p
+			return nil
+		})
+		if !errors.Is(err, errDatabases) {
+			return err
+		}
+	}
+	return fmt.Errorf("the backup has more than %d databases", maxDatabases)
+}
+
+// replay loads a base and a log into j.scratch.
+func (j *job) replay(p *part, base io.Reader, log *repository.Log) error {
+	defer j.bar.End()
+	j.bar.Start(progress.Bytes, 0) // the size of the uncompressed base is not known
+	in := bufio.NewReaderSize(&meter{r: base, bar: &j.bar}, 128<<10)
+	magic, _ := in.Peek(len("VALKEY")) // the next read repeats an error
+	p.valkey = string(magic) == "VALKEY"
+	if err := j.scratch.load(in); err != nil {
+		return err
+	}
+	j.bar.End()
+	j.bar.Start(progress.Bytes, p.plan.Position.Offset-p.plan.Base.End)
+	p.reached = repository.Position{ID: p.plan.Position.ID, Offset: p.plan.Base.End}
+	r := &replayer{scratch: j.scratch, db: log.DB}
+	for commands := aof.NewReader(&meter{r: log, bar: &j.bar}, p.reached.Offset); ; {
+		args, err := commands.Next()
+		if err == io.EOF || (err == aof.ErrTruncated && len(j.Before) > 0) {
+			break
+		}
+		if err == nil {
+			err = r.add(args)
+		}
+		if err != nil {
+			return err
+		}
+		if !r.inMulti {
+			p.reached.Offset = commands.Offset()
+		}
+	}
+	if err := r.finish(); err != nil {
+		return err
+	}
+	sizes, err := j.scratch.databases()
+	p.keys = 0
+	for _, keys := range sizes {
+		p.keys += keys
+	}
+	if err != nil || !j.Digest {
+		return err
+	}
+	v, err := j.scratch.client.Do("DEBUG", "DIGEST")
+	p.digest = v.Str
+	return err
+}
+
+// meter is a reader that shows its progress.
+type meter struct {
+	r    io.Reader
+	bar  *progress.Bar
+	done int64
+}
+
+func (m *meter) Read(p []byte) (int, error) {
+	n, err := m.r.Read(p)
+	m.done += int64(n)
+	m.bar.Set(m.done)
+	return n, err
+}

@@ -1,0 +1,329 @@
+package restore
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"vermilion/internal/net/resp"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/replication"
+	"vermilion/internal/tools/remote"
+	"vermilion/internal/tools/topology"
+)
+
+// scratchConfig is the configuration of a scratch server. It saves nothing and has no limits of its own. rdb-version
+// also keeps Redis and Valkey from starting, whose replicas treat expired data differently.
+const scratchConfig = `rdb-version auto
+port 0
+unixsocket %q
+unixsocketperm 700
+databases %d
+replicaof 127.0.0.1 %d
+masterauth %s
+save ""
+loglevel warning
+enable-debug-command yes
+repl-diskless-load on-empty-db
+repl-diskless-sync-delay 0
+repl-timeout 2000000
+proto-max-bulk-len 1024gb
+client-query-buffer-limit 1024gb
+`
+
+const (
+	maxWarnings  = 4                // lines of the scratch server's log that an error quotes
+	loginTimeout = 10 * time.Second // for a connection to the master's port to give the password
+)
+
+// errDatabases means that the data uses more databases than the scratch server has.
+var errDatabases = errors.New("too many databases")
+
+// scratch is a temporary redis-server whose master is this program. A replica accepts everything that a master
+// propagates, never expires or evicts a key, and can load a snapshot without a file. Its methods return the errors of
+// connections, which explain replaces with their cause.
+type scratch struct {
+	parent   context.Context
+	ctx      context.Context // canceling it kills the server
+	cancel   context.CancelFunc
+	dir      string        // holds only the socket
+	exited   chan struct{} // closed when the process has ended; exit and warnings are valid from then on
+	exit     error
+	warnings []string
+
+	client *remote.Conn
+	link   net.Conn // the replication link
+	acks   *bufio.Reader
+	out    []byte // commands that are not sent yet
+	offset int64  // the bytes of commands that are sent
+}
+
+// findServer returns the redis-server next to this program, or else the one in PATH.
+func findServer() (string, error) {
+	if self, err := os.Executable(); err == nil {
+		if path, err := exec.LookPath(filepath.Join(filepath.Dir(self), "redis-server")); err == nil {
+			return path, nil
+		}
+	}
+	path, err := exec.LookPath("redis-server")
+	if err != nil {
+		return "", errors.New("redis-server is neither next to redis-backup nor in PATH: name it with --server")
+	}
+	return path, nil
+}
+
+// startScratch starts a scratch server and waits until it asks for a snapshot. The caller must call close.
+func startScratch(ctx context.Context, program string, databases int) (s *scratch, err error) {
+	if program == "" {
+		if program, err = findServer(); err != nil {
+			return nil, err
+		}
+	}
+	// A replica connects only over TCP. Other users can reach the port, so the replica must give a password.
+	listener, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		return nil, err
+	}
+	defer listener.Close()
+	s = &scratch{parent: ctx, exited: make(chan struct{})}
+	if s.dir, err = os.MkdirTemp("", "redis-backup-"); err != nil {
+		return nil, err
+	}
+	s.ctx, s.cancel = context.WithCancel(ctx)
+	context.AfterFunc(s.ctx, func() { listener.Close() })
+	password := rand.Text()
+	cmd := exec.CommandContext(s.ctx, program, "-", "--dir", s.dir)
+	port := listener.Addr().(*net.TCPAddr).Port
+	cmd.Stdin = strings.NewReader(fmt.Sprintf(scratchConfig, s.socket(), databases, port, password))
+	go s.supervise(cmd)
+	if err = s.accept(listener, password); err == nil {
+		s.client, err = new(remote.Server).Dial(s.socket())
+	}
+	if err == nil {
+		_, err = s.client.Do("DEBUG", "SET-ALLOW-ACCESS-EXPIRED", "1")
+	}
+	if err != nil {
+		defer s.close()
+		return nil, fmt.Errorf("starting %s, which must be Vermilion's: %w", program, s.explain(err))
+	}
+	return s, nil
+}
+
+func (s *scratch) socket() string { return filepath.Join(s.dir, "socket") }
+
+// supervise runs the server and collects its warnings. It kills the server as soon as a command fails.
+func (s *scratch) supervise(cmd *exec.Cmd) {
+	defer close(s.exited)
+	defer s.cancel()
+	runtime.LockOSThread() // the child is killed when this thread ends
+	cmd.SysProcAttr = childAttributes()
+	log, err := cmd.StdoutPipe()
+	if err == nil {
+		cmd.Stderr = cmd.Stdout
+		err = cmd.Start()
+	}
+	if err != nil {
+		s.exit = err
+		return
+	}
+	for in := bufio.NewReader(log); err == nil; {
+		var line string
+		line, err = in.ReadString('\n')
+		if _, message, ok := strings.Cut(line, " # "); ok {
+			line = message
+		}
+		line = strings.TrimSpace(line)
+		if _, failure, ok := strings.Cut(line, "sending an error to its master: "); ok {
+			line = "a command failed with " + failure
+			s.cancel()
+		}
+		isAdvice := strings.HasPrefix(strings.ToUpper(line), "WARNING") // about the settings of the machine
+		if line != "" && !isAdvice && len(s.warnings) < maxWarnings {
+			s.warnings = append(s.warnings, line)
+		}
+	}
+	if err := cmd.Wait(); s.ctx.Err() == nil || cmd.ProcessState.Exited() {
+		s.exit = err
+	}
+}
+
+// explain stops the server after the error err, and returns the cause that its log gives, or else err.
+func (s *scratch) explain(err error) error {
+	s.cancel()
+	<-s.exited
+	text := strings.Join(s.warnings, "; ")
+	switch {
+	case s.parent.Err() != nil:
+		return context.Cause(s.parent)
+	case strings.Contains(text, "configured to handle more than"), strings.Contains(text, "DB index is out of range"):
+		return errDatabases
+	case text != "":
+		return fmt.Errorf("the temporary server reports: %s", text)
+	case s.exit != nil:
+		return fmt.Errorf("the temporary server: %w", s.exit)
+	}
+	return err
+}
+
+func (s *scratch) close() {
+	s.cancel()
+	<-s.exited
+	if s.client != nil {
+		s.client.Close()
+	}
+	if s.link != nil {
+		s.link.Close()
+	}
+	os.RemoveAll(s.dir)
+}
+
+// accept waits for a connection that gives the password, and answers its handshake up to PSYNC.
+func (s *scratch) accept(listener net.Listener, password string) error {
+	for {
+		link, err := listener.Accept()
+		if err != nil {
+			return err
+		}
+		if answerHandshake(link, password) {
+			s.link, s.acks = link, bufio.NewReader(link)
+			return nil
+		}
+		link.Close()
+	}
+}
+
+// answerHandshake reports whether the peer has sent PSYNC after the right password.
+func answerHandshake(link net.Conn, password string) bool {
+	const maxHandshake = 4096 // bytes
+	link.SetDeadline(time.Now().Add(loginTimeout))
+	defer link.SetDeadline(time.Time{})
+	in := resp.NewReader(io.LimitReader(link, maxHandshake))
+	in.Limits.MaxBulkLen, in.Limits.MaxValues = maxHandshake, maxHandshake
+	for loggedIn := false; ; {
+		v, err := in.Read()
+		if err != nil || len(v.Elems) == 0 {
+			return false
+		}
+		switch v.Elems[0].Str {
+		case "AUTH":
+			loggedIn = subtle.ConstantTimeCompare([]byte(v.Elems[len(v.Elems)-1].Str), []byte(password)) == 1
+		case "PSYNC":
+			return loggedIn
+		}
+		if _, err := io.WriteString(link, "+OK\r\n"); err != nil {
+			return false
+		}
+	}
+}
+
+// load sends a snapshot, and waits until the server has loaded it.
+func (s *scratch) load(snapshot io.Reader) error {
+	id, mark := replication.NewHistory().ID, replication.NewHistory().ID
+	header := strings.NewReader("+FULLRESYNC " + id + " 0\r\n$EOF:" + mark + "\r\n")
+	if _, err := io.Copy(s.link, io.MultiReader(header, snapshot, strings.NewReader(mark))); err != nil {
+		return err
+	}
+	return s.awaitAck(0)
+}
+
+// send queues a command for the replication stream.
+func (s *scratch) send(args ...[]byte) error {
+	const flushSize = 128 << 10
+	if s.out = resp.AppendCommandArgs(s.out, args); len(s.out) < flushSize {
+		return nil
+	}
+	return s.flush()
+}
+
+func (s *scratch) flush() error {
+	n, err := s.link.Write(s.out)
+	s.offset += int64(n)
+	s.out = s.out[:0]
+	return err
+}
+
+// sync waits until the server has applied all commands. It returns an error if one of them has failed.
+func (s *scratch) sync() error {
+	end := s.offset + int64(len(s.out))
+	s.out = resp.AppendCommand(s.out, "REPLCONF", "GETACK", "*")
+	if err := errors.Join(s.flush(), s.awaitAck(end)); err != nil {
+		return err
+	}
+	v, err := s.client.Do("INFO", "stats")
+	if err == nil && topology.ParseInfo(v.Str)["unexpected_error_replies"] != "0" {
+		return errors.New("a command failed")
+	}
+	return err
+}
+
+// awaitAck reads from the link until the server acknowledges the offset.
+func (s *scratch) awaitAck(offset int64) error {
+	for {
+		line, err := s.acks.ReadString('\n')
+		if err != nil {
+			return err
+		}
+		if line != "ACK\r\n" {
+			continue
+		}
+		var length, acked int64
+		if _, err := fmt.Fscanf(s.acks, "$%d\n%d\n", &length, &acked); err != nil || acked >= offset {
+			return err
+		}
+	}
+}
+
+// databases returns the number of keys in each database that has any, after all commands are applied.
+func (s *scratch) databases() (map[int]int64, error) {
+	if err := s.sync(); err != nil {
+		return nil, err
+	}
+	v, err := s.client.Do("INFO", "keyspace")
+	sizes := map[int]int64{}
+	for line := range strings.Lines(v.Str) {
+		var db int
+		var keys int64
+		if _, err := fmt.Sscanf(line, "db%d:keys=%d", &db, &keys); err == nil {
+			sizes[db] = keys
+		}
+	}
+	return sizes, err
+}
+
+// snapshot calls read with an RDB file of the server's data. Each value is in the oldest encoding that can represent
+// it, or in that of Valkey 9.
+func (s *scratch) snapshot(valkey bool, read func(io.Reader) error) error {
+	c, err := new(topology.Endpoint).Dial(s.socket())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	options := []string{"REPLCONF", "rdb-only", "1", "capa", "eof", "capa", "rdb-" + strconv.Itoa(rdb.Version)}
+	if valkey {
+		options = append(options[:len(options)-2], "version", "9.0.0")
+	}
+	if _, err := c.Call(options...); err != nil {
+		return err
+	}
+	c.Send("SYNC")
+	if err := c.Flush(); err != nil {
+		return err
+	}
+	file, _, err := c.Snapshot()
+	if err != nil {
+		return err
+	}
+	return read(file)
+}
