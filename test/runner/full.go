@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/s3test"
 	"vermilion/test/grouptest"
 )
 
@@ -33,6 +34,7 @@ var parts = []part{
 	{"failovers", "500 failovers of a Raft group under load, checked for linearizability", failovers},
 	{"group", "the black-box suites of commands, against the leader of a Raft group", commandsInGroup},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
+	{"s3", "backups to a real S3 server, which is built first", s3},
 	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
 	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
 	{"fuzz", "coverage-guided fuzzing of every fuzz target", fuzzing},
@@ -205,6 +207,19 @@ func soak(p *project, c campaigns) []phase {
 	return []phase{
 		{name: "build", run: s.build},
 		{name: "soak", needs: []string{"build"}, run: r.run},
+	}
+}
+
+func s3(p *project, c campaigns) []phase {
+	s := p.server("plain", plainBuild)
+	r := testRun{
+		server: s, env: append(c.settings(), s3test.RequireVariable+"=1"), flags: []string{"-run=S3"},
+		packages: []string{"./internal/tools/backup/...", "./test/backup"},
+	}
+	return []phase{
+		{name: "install", run: commands("test/install-s3")},
+		{name: "build", run: s.build},
+		{name: "S3", needs: setupPhases, run: r.run},
 	}
 }
 

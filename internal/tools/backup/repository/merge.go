@@ -23,7 +23,10 @@ func (r *Repository) Merge(ctx context.Context, source string, now time.Time) (i
 }
 
 // MergeSpans is Merge with other spans of time, of which the long one is at most an hour.
-func (r *Repository) MergeSpans(ctx context.Context, source string, now time.Time, short, long time.Duration) (int, error) {
+func (r *Repository) MergeSpans(
+	ctx context.Context, source string, now time.Time, short, long time.Duration,
+) (int, error) {
+	r.forgetMissing()
 	c, err := r.Catalog(ctx)
 	if err != nil {
 		return 0, err

@@ -236,7 +236,7 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 		}
 	}
 	if len(seen) == 0 && target.Time.IsZero() {
-		return nil, c.unavailable(target.Shard, until, nil, "the repository has no such backup")
+		return nil, c.unavailable(target.Shard, until, nil, "the repository has no backup")
 	}
 	if len(seen) == 0 {
 		return nil, c.unavailable(target.Shard, until, nil, "there is no backup as old as %s", formatTime(until))

@@ -16,10 +16,13 @@ const maxPause = 2 * time.Hour
 // Prune deletes the objects of source that no restore to a time within the last retention needs, and returns them.
 // It needs no key. docs/backup-format.md has the rules. If a base that would replace older ones is damaged, Prune
 // keeps those, and returns an error once.
-func (r *Repository) Prune(ctx context.Context, source string, now time.Time, retention time.Duration) ([]Object, error) {
+func (r *Repository) Prune(
+	ctx context.Context, source string, now time.Time, retention time.Duration,
+) ([]Object, error) {
 	if retention <= 0 {
 		return nil, fmt.Errorf("the retention %v is not positive", retention)
 	}
+	r.forgetMissing()
 	c, err := r.Catalog(ctx)
 	if err != nil {
 		return nil, err

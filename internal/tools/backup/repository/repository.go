@@ -73,6 +73,15 @@ func (r *Repository) blame(o Object, err error) error {
 	return fault
 }
 
+// forgetMissing gives another chance to the objects that were missing: a file system may have been away.
+func (r *Repository) forgetMissing() {
+	for name, fault := range r.faults.Range {
+		if errors.Is(fault.(error), fs.ErrNotExist) {
+			r.faults.Delete(name)
+		}
+	}
+}
+
 // scan calls visit for each frame of o, until it returns an error. io.EOF ends the scan successfully.
 func (r *Repository) scan(ctx context.Context, o Object, visit func(*frameReader) error) error {
 	body, err := r.store.Get(ctx, o.Name())
