@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -143,74 +144,86 @@ func (j *job) planCluster(m *repository.SlotMap, target repository.Target, plans
 	return nil
 }
 
-// addSlots adds the parts that restore some slots to the target, at which the map m held.
+// addSlots adds the parts that restore some slots to the target. m is the newest map that may apply.
 func (j *job) addSlots(
 	slots []int, m *repository.SlotMap, target repository.Target, plans map[string]*repository.Plan,
 ) error {
-	owner := owners(m)
-	var earlier, moving []int
-	var previous *repository.SlotMap
-	var previousOwner []string
-	var previousTarget repository.Target
+	previous, held, err := j.mapBefore(m, target)
+	if err != nil {
+		return err
+	}
+	owner, previousOwner := owners(m), owners(previous)
+	newShards := j.newShards(m)
+	var moving, behind, earlier []int
 	for _, slot := range slots {
-		p, err := j.planShard(owner[slot], target, plans)
-		if _, ok := errors.AsType[*repository.UnavailableError](err); ok && target.Time.IsZero() &&
-			!slices.Contains(j.catalog.Shards(), owner[slot]) {
-			p, err = &repository.Plan{}, nil // a new shard, whose first base is not stored yet
-			plans[owner[slot]] = p
-			defer delete(plans, owner[slot])
+		isMoving := slices.Contains(m.Moving, slot)
+		if previous != m && (newShards[owner[slot]] || (isMoving && len(newShards) > 0)) {
+			earlier = append(earlier, slot)
+			continue
 		}
+		p, err := j.planShard(owner[slot], target, plans)
 		if err != nil {
 			return err
 		}
-		if p.Time.Before(m.Time) && previousOwner == nil {
-			if previous, previousTarget, err = j.mapBefore(m, target); err != nil {
-				return err
-			}
-			previousOwner = owners(previous)
-		}
+		isBehind := p.Time.Before(m.Time) && previous != m && previousOwner[slot] != ""
 		switch {
-		case p.Time.Before(m.Time) && previousOwner[slot] != owner[slot] && previousOwner[slot] != "":
+		case isBehind && previousOwner[slot] != owner[slot]:
 			earlier = append(earlier, slot)
-		case p.Position.ID == "":
-			return fmt.Errorf("shard %s has no backup yet", owner[slot])
-		case slices.Contains(m.Moving, slot):
+		case isMoving:
 			moving = append(moving, slot)
+		case isBehind:
+			behind = append(behind, slot)
 		default:
 			j.take(p, slot)
 		}
 	}
-	if len(moving) > 0 {
-		if err := j.addMoving(moving, m, target, plans); err != nil {
-			return err
-		}
+	if n := len(slots) - len(earlier) - len(behind); n > 0 && !target.Time.Equal(j.result.Time) {
+		j.warn("%d slots were changing their owner, and are restored to %s", n, FormatTime(target.Time))
 	}
-	if len(earlier) == 0 {
+	if len(moving) > 0 {
+		err = j.addMoving(moving, m, target, plans)
+	}
+	if len(behind) > 0 && err == nil {
+		err = j.addSlots(behind, previous, target, plans)
+	}
+	if len(earlier) > 0 && err == nil {
+		target.Time = held
+		err = j.addSlots(earlier, previous, target, map[string]*repository.Plan{})
+	}
+	return err
+}
+
+// newShards returns the shards whose first base is not stored yet, if the latest state is to be restored.
+func (j *job) newShards(m *repository.SlotMap) map[string]bool {
+	if !j.result.Time.IsZero() {
 		return nil
 	}
-	j.warn("%d slots, from slot %d on, were changing their owner: they are restored to %s", len(earlier), earlier[0],
-		FormatTime(previousTarget.Time))
-	return j.addSlots(earlier, previous, previousTarget, map[string]*repository.Plan{})
+	shards := map[string]bool{}
+	known := j.catalog.Shards()
+	for shard := range m.Shards {
+		if !slices.Contains(known, shard) {
+			shards[shard] = true
+		}
+	}
+	return shards
 }
 
 // mapBefore returns the map that preceded m, and the last time at which it is known to have held. If m is the first, it
 // returns m.
-func (j *job) mapBefore(
-	m *repository.SlotMap, target repository.Target,
-) (*repository.SlotMap, repository.Target, error) {
+func (j *job) mapBefore(m *repository.SlotMap, target repository.Target) (*repository.SlotMap, time.Time, error) {
 	target.Time = m.Time.Add(-1)
+	if m.Since.Before(m.Time) {
+		target.Time = m.Since
+	}
 	previous, err := j.catalog.SlotMapAt(j.ctx, target)
 	if e, ok := errors.AsType[*repository.UnavailableError](err); ok && e.Cause == nil {
 		if e.Before.IsZero() {
-			return m, target, nil
+			return m, time.Time{}, nil
 		}
 		target.Time = e.Before
 		previous, err = j.catalog.SlotMapAt(j.ctx, target)
 	}
-	if err == nil && previous == nil {
-		return m, target, nil
-	}
-	return previous, target, err
+	return cmp.Or(previous, m), target.Time, err
 }
 
 // take adds a slot to the part for a plan.
