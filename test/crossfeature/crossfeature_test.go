@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"vermilion/internal/testutil/campaign"
+	"vermilion/test/commandgen"
 	"vermilion/test/differential"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -45,22 +46,22 @@ func playGenerated(t *testing.T, server target, fullSize int) {
 		t.Fatal(err)
 	}
 	for seed := range campaign.Seeds(t, fullSize) {
-		steps := newGenerator(specs, seed).sequence()
+		steps := commandgen.New(specs, seed).Sequence()
 		f := play(server, steps)
 		if f != nil {
 			steps, f = shrink(server, steps, f)
-			t.Errorf("seed %d: %v\nscript:\n%s", seed, f, formatScript(steps))
+			t.Errorf("seed %d: %v\nscript:\n%s", seed, f, commandgen.FormatScript(steps))
 		}
 	}
 }
 
 // shrink returns a shorter sequence that produces a finding of the same kind, together with that finding.
-func shrink(server target, steps []step, f *finding) ([]step, *finding) {
+func shrink(server target, steps []commandgen.Step, f *finding) ([]commandgen.Step, *finding) {
 	const maxPlays = 1000
 	if f.steps > 0 {
 		steps = steps[:f.steps]
 	}
-	steps = differential.ShrinkWithin(maxPlays, *shrinkFlag, steps, 0, func(fewer []step) bool {
+	steps = differential.ShrinkWithin(maxPlays, *shrinkFlag, steps, 0, func(fewer []commandgen.Step) bool {
 		again := play(server, fewer)
 		if again == nil || again.kind != f.kind {
 			return false
@@ -83,7 +84,7 @@ func TestScripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			steps, err := parseScript(string(text))
+			steps, err := commandgen.ParseScript(string(text))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -96,8 +97,8 @@ func TestScripts(t *testing.T) {
 }
 
 func TestScriptFormat(t *testing.T) {
-	want := []step{{tracker, script, []string{"SET", "", "a b", "\xff\n", `"`, `a"b`, "#"}}}
-	got, err := parseScript(formatScript(want))
+	want := []commandgen.Step{{commandgen.Tracker, commandgen.Script, []string{"SET", "", "a b", "\xff\n", `"`, `a"b`, "#"}}}
+	got, err := commandgen.ParseScript(commandgen.FormatScript(want))
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}

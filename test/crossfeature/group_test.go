@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"vermilion/test/commandgen"
 	"vermilion/test/grouptest"
 )
 
@@ -15,9 +16,9 @@ const leaderChanges = "the leader changes"
 var refusedInGroup = []string{"BGREWRITEAOF", "DEBUG RELOAD"}
 
 // stepForGroup replaces a refused event with the nearest equivalent.
-func stepForGroup(s step) step {
-	if slices.Contains(refusedInGroup, strings.Join(s.argv, " ")) {
-		s.argv = []string{"RAFT", "SNAPSHOT"}
+func stepForGroup(s commandgen.Step) commandgen.Step {
+	if slices.Contains(refusedInGroup, strings.Join(s.Argv, " ")) {
+		s.Argv = []string{"RAFT", "SNAPSHOT"}
 	}
 	return s
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/race"
+	"vermilion/test/commandgen"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
@@ -23,13 +24,7 @@ const (
 	hangTimeout = 60 * time.Second
 	// maxDetached is how many detached connections stay open.
 	maxDetached = 4
-
-	// secret appears in the values of secretKeys. No other client's command copies it to other keys.
-	secret = "hunter2"
 )
-
-// secretKeys are the keys that the restricted user may not access.
-var secretKeys = []string{"secret:string", "secret:hash", "secret:json", "secret:zset", "secret:series"}
 
 var (
 	serverArgs = []string{"--databases", "2", "--proto-max-bulk-len", "1mb", "--io-threads", "2"}
@@ -90,7 +85,7 @@ type target struct {
 }
 
 // play runs steps on new servers and returns the first finding, or nil.
-func play(server target, steps []step) *finding {
+func play(server target, steps []commandgen.Step) *finding {
 	// On a busy machine, an election may close the connections. One that recurs is probably caused by the steps.
 	const maxAttempts = 5
 	for attempt := 1; ; attempt++ {
@@ -101,7 +96,7 @@ func play(server target, steps []step) *finding {
 	}
 }
 
-func playOnce(server target, steps []step) *finding {
+func playOnce(server target, steps []commandgen.Step) *finding {
 	root, err := os.MkdirTemp("", "crossfeature")
 	if err != nil {
 		return &finding{kind: "setup", detail: err.Error()}
@@ -126,7 +121,7 @@ func playOnce(server target, steps []step) *finding {
 	return f
 }
 
-func (p *testbed) run(steps []step) error {
+func (p *testbed) run(steps []commandgen.Step) error {
 	err := p.open()
 	if err != nil {
 		return err
@@ -289,9 +284,9 @@ func (p *testbed) close(failed bool) *finding {
 }
 
 // step sends a step. For the restricted user, it also checks that the secret keys are unchanged.
-func (p *testbed) step(s step) *finding {
-	if s.client != restricted {
-		p.secretsMayExpire = p.secretsMayExpire || s.createsShortLivedIndex()
+func (p *testbed) step(s commandgen.Step) *finding {
+	if s.Client != commandgen.Restricted {
+		p.secretsMayExpire = p.secretsMayExpire || s.CreatesShortLivedIndex()
 		_, f := p.send(s)
 		return f
 	}
@@ -304,7 +299,7 @@ func (p *testbed) step(s step) *finding {
 		return f
 	}
 	for _, r := range replies {
-		if bytes.Contains(r.Raw, []byte(secret)) {
+		if bytes.Contains(r.Raw, []byte(commandgen.Secret)) {
 			return &finding{kind: "the restricted user reads a secret", detail: r.String()}
 		}
 	}
@@ -319,8 +314,8 @@ func (p *testbed) step(s step) *finding {
 }
 
 // checkDumps checks that the step's keys survive DUMP and RESTORE. Later steps might overwrite a value that does not.
-func (p *testbed) checkDumps(s step) *finding {
-	for _, key := range s.keys() {
+func (p *testbed) checkDumps(s commandgen.Step) *finding {
+	for _, key := range s.Keys() {
 		dump, err := exchange(p.control, []string{"DUMP", key})
 		if err != nil {
 			return asFinding(err)
@@ -338,7 +333,7 @@ func (p *testbed) checkDumps(s step) *finding {
 
 // readSecrets returns the digests of the secret keys, and the number of keys that were evicted so far.
 func (p *testbed) readSecrets() (digests, evicted string, err error) {
-	digest := append([]string{"DEBUG", "DIGEST-VALUE"}, secretKeys...)
+	digest := append([]string{"DEBUG", "DIGEST-VALUE"}, commandgen.SecretKeys...)
 	stats := []string{"INFO", "stats"}
 	replies, err := exchangeOK(p.control, stats, digest, stats)
 	if err != nil {
@@ -348,32 +343,32 @@ func (p *testbed) readSecrets() (digests, evicted string, err error) {
 }
 
 // send sends a step in its mode and returns the replies.
-func (p *testbed) send(s step) ([]oracle.Reply, *finding) {
-	switch s.mode {
-	case detached:
+func (p *testbed) send(s commandgen.Step) ([]oracle.Reply, *finding) {
+	switch s.Mode {
+	case commandgen.Detached:
 		return nil, asFinding(p.detach(s))
-	case outOfMemory:
+	case commandgen.OutOfMemory:
 		_, err := exchangeOK(p.control, []string{"CONFIG", "SET", "maxmemory", "1"})
 		if err != nil {
 			return nil, asFinding(err)
 		}
 		defer exchangeOK(p.control, []string{"CONFIG", "SET", "maxmemory", maxMemory}) // the next step detects any failure
 	}
-	c := p.clients[s.client]
+	c := p.clients[s.Client]
 	if c == nil {
 		var err error
-		c, err = p.login(s.client)
+		c, err = p.login(s.Client)
 		if err != nil {
 			return nil, asFinding(err)
 		}
-		p.clients[s.client] = c
+		p.clients[s.Client] = c
 	}
-	replies, err := exchange(c, s.inMode()...)
+	replies, err := exchange(c, s.InMode()...)
 	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 		// The server may close a connection, for instance at the output buffer limit, but must still serve other
 		// clients.
 		c.Close()
-		delete(p.clients, s.client)
+		delete(p.clients, s.Client)
 		_, err = exchangeOK(p.control, []string{"PING"})
 	}
 	return replies, asFinding(err)
@@ -393,10 +388,10 @@ func (p *testbed) login(client string) (*oracle.Client, error) {
 		return nil, err
 	}
 	switch client {
-	case tracker:
+	case commandgen.Tracker:
 		_, err = exchangeOK(c, []string{"HELLO", "3"})
-	case restricted:
-		_, err = exchangeOK(c, []string{"AUTH", restricted, "any"})
+	case commandgen.Restricted:
+		_, err = exchangeOK(c, []string{"AUTH", commandgen.Restricted, "any"})
 	}
 	if err != nil {
 		c.Close()
@@ -407,8 +402,8 @@ func (p *testbed) login(client string) (*oracle.Client, error) {
 
 // detach sends a step on a new connection. The reply to a PING in the same write confirms that the server has read the
 // step.
-func (p *testbed) detach(s step) error {
-	c, err := p.login(s.client)
+func (p *testbed) detach(s commandgen.Step) error {
+	c, err := p.login(s.Client)
 	if err != nil {
 		return err
 	}
@@ -417,7 +412,7 @@ func (p *testbed) detach(s step) error {
 		p.detached = p.detached[1:]
 	}
 	p.detached = append(p.detached, c)
-	err = c.Write(oracle.AppendCommand(oracle.AppendCommand(nil, "PING"), s.argv...))
+	err = c.Write(oracle.AppendCommand(oracle.AppendCommand(nil, "PING"), s.Argv...))
 	if err == nil {
 		_, err = c.Read()
 	}

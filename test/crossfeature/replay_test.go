@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"vermilion/internal/testutil/campaign"
+	"vermilion/test/commandgen"
 	"vermilion/test/differential"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -55,7 +56,7 @@ func TestReplay(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &replayRun{
-		binary: oracle.Ours(t), specs: replaySpecs(all), payloads: readPayloads(t, server.Client(t)),
+		binary: oracle.Ours(t), specs: commandgen.ReplaySpecs(all), payloads: readPayloads(t, server.Client(t)),
 		succeeded: map[string]int{},
 	}
 	defer r.close()
@@ -74,7 +75,7 @@ func TestReplay(t *testing.T) {
 			break
 		}
 	}
-	t.Logf("%d random commands, of which %d were writes that succeeded", played*replayLength, r.writes)
+	t.Logf("%d random commands, of which %d were writes that succeeded", played*commandgen.ReplayLength, r.writes)
 	if len(findings) != 0 {
 		t.Fatalf("%d of %d sequences have failed", len(findings), played)
 	}
@@ -91,9 +92,9 @@ func TestReplay(t *testing.T) {
 // behind all others.
 func readPayloads(t *testing.T, c *oracle.Client) map[string][]string {
 	payloads := map[string][]string{}
-	for _, family := range slices.Sorted(maps.Keys(fixtures)) {
-		for _, s := range fixture(family, family) {
-			c.Must(t, s.argv...)
+	for _, family := range slices.Sorted(maps.Keys(commandgen.Fixtures)) {
+		for _, s := range commandgen.Fixture(family, family) {
+			c.Must(t, s.Argv...)
 		}
 		if dump := c.Must(t, "DUMP", family); !dump.Null {
 			payloads["serialized-value"] = append(payloads["serialized-value"], string(dump.Text))
@@ -113,7 +114,7 @@ func readPayloads(t *testing.T, c *oracle.Client) map[string][]string {
 		header := c.Must(t, family+".scandump", family, "0").Elems[1]
 		payloads[family+":data"] = []string{string(header.Text), "12345678"}
 	}
-	c.Must(t, "FUNCTION", "LOAD", libraries[0])
+	c.Must(t, "FUNCTION", "LOAD", commandgen.Libraries[0])
 	payloads["scripting:serialized-value"] = []string{string(c.Must(t, "FUNCTION", "DUMP").Text)}
 	return payloads
 }
@@ -135,7 +136,7 @@ type replayRun struct {
 // also returns the names of these commands with the options.
 func (r *replayRun) rareCalls(n int) (specs []differential.Spec, names []string) {
 	for _, s := range r.specs {
-		for _, token := range append(tokensOf(s.Args), "") {
+		for _, token := range append(commandgen.TokensOf(s.Args), "") {
 			if name := s.Name + " " + token; s.Flags["write"] && r.succeeded[name] < n {
 				specs, names = append(specs, s), append(names, name)
 			}
@@ -236,11 +237,11 @@ func (r *replayRun) playOnce(seed uint64, withRestart bool) error {
 	}
 	seconds, _ := strconv.ParseInt(string(replies[2].Elems[0].Text), 10, 64)
 	micros, _ := strconv.ParseInt(string(replies[2].Elems[1].Text), 10, 64)
-	g := newReplayGenerator(r.specs, seed, seconds*1000+micros/1000, r.payloads)
-	steps := g.replaySequence(r.focus)
+	g := commandgen.NewReplay(r.specs, seed, seconds*1000+micros/1000, r.payloads)
+	steps := g.ReplaySequence(r.focus)
 	copies := append([]*process{r.replica}, r.followers...)
 	for _, s := range append(copies, r.master) {
-		if err := configure(s, g.settings()); err != nil {
+		if err := configure(s, g.Settings()); err != nil {
 			return err
 		}
 	}
@@ -276,20 +277,20 @@ func (s *process) run(commands ...[]string) error {
 }
 
 // send sends the steps to the leader. If withSnapshot is true, a follower and the replica take a snapshot in between.
-func (r *replayRun) send(g *generator, steps []replayStep, withSnapshot bool) error {
-	c, err := r.login(pick(g, admin, tracker))
+func (r *replayRun) send(g *commandgen.Generator, steps []commandgen.ReplayStep, withSnapshot bool) error {
+	c, err := r.login(commandgen.Pick(g, commandgen.Admin, commandgen.Tracker))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	for _, s := range steps { // the pipeline cannot block, so other connections do
-		if s.spec != nil && s.spec.Flags["blocking"] && len(r.detached) < maxDetached {
-			if err := r.detach(s.step); err != nil {
+		if s.Spec != nil && s.Spec.Flags["blocking"] && len(r.detached) < maxDetached {
+			if err := r.detach(s.Step); err != nil {
 				return err
 			}
 		}
 	}
-	half := g.rng.IntN(len(steps))
+	half := g.Rand.IntN(len(steps))
 	err = r.pipeline(c, steps, 0, half)
 	if err == nil && withSnapshot {
 		err = errors.Join(r.followers[0].run([]string{"RAFT", "SNAPSHOT"}), r.replica.run([]string{"BGREWRITEAOF"}))
@@ -302,17 +303,17 @@ func (r *replayRun) send(g *generator, steps []replayStep, withSnapshot bool) er
 	}
 	r.detached = nil
 	if err == nil {
-		_, err = exchangeOK(r.control, []string{"SELECT", "0"}, append([]string{"EVAL", stopExpiry, "0"}, fieldNames...),
+		_, err = exchangeOK(r.control, []string{"SELECT", "0"}, append([]string{"EVAL", stopExpiry, "0"}, commandgen.FieldNames...),
 			[]string{"DEBUG", "SET-ACTIVE-EXPIRE", "0"})
 	}
 	return err
 }
 
-// commands returns the commands of the step with the given number. The one at index main has the step's reply.
-func (s replayStep) commands(number int) (commands [][]string, main int) {
-	commands = s.inMode()
+// commandsOf returns the commands of the step with the given number. The one at index main has the step's reply.
+func commandsOf(s commandgen.ReplayStep, number int) (commands [][]string, main int) {
+	commands = s.InMode()
 	main = len(commands) - 1
-	if keys := s.keys(); s.spec != nil && len(keys) != 0 {
+	if keys := s.Keys(); s.Spec != nil && len(keys) != 0 {
 		call := slices.Concat([]string{"EVAL", copyKeys, strconv.Itoa(len(keys))}, keys, []string{strconv.Itoa(number)})
 		commands = append(commands, call)
 	}
@@ -320,11 +321,11 @@ func (s replayStep) commands(number int) (commands [][]string, main int) {
 }
 
 // pipeline sends steps[from:to] at once, and records which of them have succeeded.
-func (r *replayRun) pipeline(c *oracle.Client, steps []replayStep, from, to int) error {
+func (r *replayRun) pipeline(c *oracle.Client, steps []commandgen.ReplayStep, from, to int) error {
 	var all [][]string
 	var replyAt []int
 	for i := from; i < to; i++ {
-		commands, main := steps[i].commands(i)
+		commands, main := commandsOf(steps[i], i)
 		replyAt = append(replyAt, len(all)+main)
 		all = append(all, commands...)
 	}
@@ -334,17 +335,17 @@ func (r *replayRun) pipeline(c *oracle.Client, steps []replayStep, from, to int)
 	}
 	for i, s := range steps[from:to] {
 		reply := replies[replyAt[i]]
-		if s.mode == transaction && len(reply.Elems) != 0 {
+		if s.Mode == commandgen.Transaction && len(reply.Elems) != 0 {
 			reply = reply.Elems[0]
 		}
-		if s.spec == nil || !s.spec.Flags["write"] || reply.IsError() {
+		if s.Spec == nil || !s.Spec.Flags["write"] || reply.IsError() {
 			continue
 		}
 		r.writes++
-		r.succeeded[s.spec.Name+" "]++
-		for _, token := range tokensOf(s.spec.Args) {
-			if slices.Contains(s.argv, token) {
-				r.succeeded[s.spec.Name+" "+token]++
+		r.succeeded[s.Spec.Name+" "]++
+		for _, token := range commandgen.TokensOf(s.Spec.Args) {
+			if slices.Contains(s.Argv, token) {
+				r.succeeded[s.Spec.Name+" "+token]++
 			}
 		}
 	}
@@ -353,10 +354,10 @@ func (r *replayRun) pipeline(c *oracle.Client, steps []replayStep, from, to int)
 
 // replayLater restarts a follower, and starts a server from the replica's AOF. Both load the snapshot from the middle
 // of the sequence and replay the rest, with other settings and a clock that is years ahead.
-func (r *replayRun) replayLater(g *generator, steps []replayStep) error {
+func (r *replayRun) replayLater(g *commandgen.Generator, steps []commandgen.ReplayStep) error {
 	n := r.group.Others(r.leader)[0]
 	n.Args = clockArgs(muchLater)
-	for pair := range slices.Chunk(g.settings(), 2) {
+	for pair := range slices.Chunk(g.Settings(), 2) {
 		n.Args = append(n.Args, "--"+pair[0], pair[1])
 	}
 	if err := n.Abort(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"vermilion/test/commandgen"
 	"vermilion/test/oracle"
 )
 
@@ -64,7 +65,7 @@ func (s *process) awaitOffset(c *oracle.Client, offset int64) error {
 }
 
 // compareAll compares the data of the servers with the leader's.
-func (r *replayRun) compareAll(servers []*process, steps []replayStep) (err error) {
+func (r *replayRun) compareAll(servers []*process, steps []commandgen.ReplayStep) (err error) {
 	for range 3 { // a client that was blocked may still write
 		var mu sync.Mutex
 		states := map[*process]state{}
@@ -120,7 +121,7 @@ func readReplayed(c *oracle.Client) (state, error) {
 }
 
 // describe returns a finding for a server whose state differs from the leader's.
-func (r *replayRun) describe(s *process, got, want state, steps []replayStep) error {
+func (r *replayRun) describe(s *process, got, want state, steps []commandgen.ReplayStep) error {
 	f := &finding{kind: s.role + " differs", detail: difference(got, want).Error()}
 	if got["digest"] == want["digest"] { // the second word of the read that differs may be an index
 		f.detail += "\n" + lastStepsOn(strings.Fields(f.detail)[1], steps)
@@ -131,7 +132,7 @@ func (r *replayRun) describe(s *process, got, want state, steps []replayStep) er
 	names := slices.Clone(digests)
 	var numbers []int
 	for i, st := range steps {
-		for _, key := range st.keys() {
+		for _, key := range st.Keys() {
 			digests, names = append(digests, fmt.Sprintf("%s%d:%s", copyPrefix, i, key)), append(names, key)
 			numbers = append(numbers, i)
 		}
@@ -164,12 +165,12 @@ func (r *replayRun) describe(s *process, got, want state, steps []replayStep) er
 }
 
 // lastStepsOn returns the last few steps that name a key, as a script.
-func lastStepsOn(key string, steps []replayStep) string {
+func lastStepsOn(key string, steps []commandgen.ReplayStep) string {
 	const shown = 6
 	var lines []string
 	for _, s := range steps {
-		if slices.Contains(s.argv, key) {
-			lines = append(lines, fmt.Sprintf("%.300s", s.step))
+		if slices.Contains(s.Argv, key) {
+			lines = append(lines, fmt.Sprintf("%.300s", s.Step))
 		}
 	}
 	return strings.Join(lines[max(0, len(lines)-shown):], "\n")

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"vermilion/test/commandgen"
 	"vermilion/test/oracle"
 )
 
@@ -325,7 +326,7 @@ func readState(c *oracle.Client) (state, error) {
 	for _, library := range lists[1].Elems {
 		s["library "+flatten(mapValue(library, "library_name"))] = flatten(mapValue(library, "library_code"))
 	}
-	names := slices.Clone(aliases)
+	names := slices.Clone(commandgen.Aliases)
 	for _, index := range lists[0].Elems {
 		names = append(names, string(index.Text))
 	}
@@ -346,7 +347,7 @@ func readState(c *oracle.Client) (state, error) {
 		return nil, err
 	}
 	s["label index"] = sortedTexts(series[1])
-	for _, name := range dictionaries {
+	for _, name := range commandgen.Dictionaries {
 		replies, err := exchange(c, []string{"FT.DICTDUMP", name})
 		if err != nil {
 			return nil, err

@@ -1,4 +1,4 @@
-package crossfeature
+package commandgen
 
 import (
 	"cmp"
@@ -34,9 +34,9 @@ var events = []string{
 	"admin detached MONITOR",
 }
 
-// A generator produces the sequence for one seed.
-type generator struct {
-	rng      *rand.Rand
+// A Generator produces the sequence for one seed.
+type Generator struct {
+	Rand     *rand.Rand                     // the source of all choices
 	families map[string][]differential.Spec // each command is repeated according to its weight
 	names    []string                       // family names, sorted
 	favored  []string                       // the families that this seed focuses on
@@ -95,8 +95,9 @@ func countArguments(args []differential.ArgSpec) int {
 	return n
 }
 
-func newGenerator(specs []differential.Spec, seed uint64) *generator {
-	g := &generator{rng: rand.New(rand.NewPCG(seed, 1)), families: map[string][]differential.Spec{}}
+// New returns the generator for a seed and for the commands in specs.
+func New(specs []differential.Spec, seed uint64) *Generator {
+	g := &Generator{Rand: rand.New(rand.NewPCG(seed, 1)), families: map[string][]differential.Spec{}}
 	for _, s := range specs {
 		s.Name = strings.ToLower(s.Name) // module commands have uppercase names
 		if isGenerated(s) {
@@ -108,36 +109,37 @@ func newGenerator(specs []differential.Spec, seed uint64) *generator {
 	return g
 }
 
-func pick[T any](g *generator, list ...T) T { return list[g.rng.IntN(len(list))] }
+// Pick returns a random element of list.
+func Pick[T any](g *Generator, list ...T) T { return list[g.Rand.IntN(len(list))] }
 
 // chance returns true with the given probability, in percent.
-func (g *generator) chance(percent int) bool { return g.rng.IntN(100) < percent }
+func (g *Generator) chance(percent int) bool { return g.Rand.IntN(100) < percent }
 
-func mustParse(text string) []step {
-	steps, err := parseScript(text)
+func mustParse(text string) []Step {
+	steps, err := ParseScript(text)
 	if err != nil {
 		panic(err) // the text is a constant of this file
 	}
 	return steps
 }
 
-// sequence returns the steps of the seed.
-func (g *generator) sequence() []step {
-	for range 1 + g.rng.IntN(4) {
-		g.favored = append(g.favored, pick(g, g.names...))
+// Sequence returns the steps of the seed.
+func (g *Generator) Sequence() []Step {
+	for range 1 + g.Rand.IntN(4) {
+		g.favored = append(g.favored, Pick(g, g.names...))
 	}
 	// These families have the most complex arguments.
-	g.favored = append(g.favored, pick(g, "ft", "json", "vectorset"))
-	var steps []step
+	g.favored = append(g.favored, Pick(g, "ft", "json", "vectorset"))
+	var steps []Step
 	for i := range sequenceLength {
 		family := g.family()
 		switch {
 		case i%preludeInterval == 0:
 			steps = append(steps, prelude()...)
 		case g.chance(2):
-			steps = append(steps, mustParse(pick(g, events...))...)
+			steps = append(steps, mustParse(Pick(g, events...))...)
 		case g.chance(8):
-			steps = append(steps, fixture(family, g.keyOf(family))...)
+			steps = append(steps, Fixture(family, g.keyOf(family))...)
 		}
 		steps = append(steps, g.step(family))
 	}
@@ -145,45 +147,45 @@ func (g *generator) sequence() []step {
 }
 
 // family returns a random command family, usually a favored one.
-func (g *generator) family() string {
+func (g *Generator) family() string {
 	if g.chance(85) {
-		return pick(g, g.favored...)
+		return Pick(g, g.favored...)
 	}
-	return pick(g, g.names...)
+	return Pick(g, g.names...)
 }
 
-func (g *generator) step(family string) step {
-	g.spec = pick(g, g.families[family]...)
-	g.client = pick(g, admin, admin, admin, tracker, restricted)
+func (g *Generator) step(family string) Step {
+	g.spec = Pick(g, g.families[family]...)
+	g.client = Pick(g, Admin, Admin, Admin, Tracker, Restricted)
 	argv := strings.Split(strings.ToUpper(g.spec.Name), "|")
 	args := g.arguments(g.spec.Args)
 	if g.chance(8) {
 		args = g.mutateArguments(args)
 	}
-	s := step{client: g.client, mode: direct, argv: append(argv, args...)}
+	s := Step{Client: g.client, Mode: Direct, Argv: append(argv, args...)}
 	switch {
 	case needsOwnConnection(g.spec):
-		s.mode = detached
+		s.Mode = Detached
 	case g.chance(15):
-		s.mode = pick(g, transaction, script)
+		s.Mode = Pick(g, Transaction, Script)
 	case g.chance(1):
-		s.mode = outOfMemory
+		s.Mode = OutOfMemory
 	}
 	return s
 }
 
 // mutateArguments repeats, drops or replaces arguments, regardless of the syntax.
-func (g *generator) mutateArguments(args []string) []string {
+func (g *Generator) mutateArguments(args []string) []string {
 	if len(args) == 0 {
 		return []string{g.oddString()}
 	}
-	at := g.rng.IntN(len(args))
-	run := slices.Clone(args[at:min(len(args), at+1+g.rng.IntN(4))])
-	switch g.rng.IntN(6) {
+	at := g.Rand.IntN(len(args))
+	run := slices.Clone(args[at:min(len(args), at+1+g.Rand.IntN(4))])
+	switch g.Rand.IntN(6) {
 	case 0:
 		// The request itself must stay far below the limit of the server's memory.
 		const maxBytes = 8 << 20
-		times := min(pick(g, 1, 1, 3, 2000), 1+maxBytes/(1+len(strings.Join(run, " "))))
+		times := min(Pick(g, 1, 1, 3, 2000), 1+maxBytes/(1+len(strings.Join(run, " "))))
 		if g.forReplay {
 			times = min(times, 3)
 		}
@@ -196,7 +198,7 @@ func (g *generator) mutateArguments(args []string) []string {
 	case 3:
 		return args[:at]
 	case 4:
-		args[at] = pick(g, extremeNumbers...)
+		args[at] = Pick(g, extremeNumbers...)
 	default:
 		args[at] = g.oddString()
 	}
@@ -204,7 +206,7 @@ func (g *generator) mutateArguments(args []string) []string {
 }
 
 // arguments generates a list of arguments. Count arguments are set to the correct value.
-func (g *generator) arguments(specs []differential.ArgSpec) []string {
+func (g *Generator) arguments(specs []differential.ArgSpec) []string {
 	var args []string
 	countAt := -1
 	for i, spec := range specs {
@@ -220,7 +222,7 @@ func (g *generator) arguments(specs []differential.ArgSpec) []string {
 		}
 		times := 1
 		if spec.Multiple {
-			times = pick(g, 1, 1, 2, 3)
+			times = Pick(g, 1, 1, 2, 3)
 		}
 		args = append(args, g.repeated(spec, times)...)
 		switch {
@@ -238,7 +240,7 @@ func (g *generator) arguments(specs []differential.ArgSpec) []string {
 }
 
 // isCount reports whether an argument gives the number of arguments that follow.
-func (g *generator) isCount(spec differential.ArgSpec) bool {
+func (g *Generator) isCount(spec differential.ArgSpec) bool {
 	if familyOf(g.spec) == "ft" {
 		return spec.Name == "count" || spec.Name == "nargs"
 	}
@@ -246,7 +248,7 @@ func (g *generator) isCount(spec differential.ArgSpec) bool {
 }
 
 // repeated generates an argument several times, with its token.
-func (g *generator) repeated(spec differential.ArgSpec, times int) []string {
+func (g *Generator) repeated(spec differential.ArgSpec, times int) []string {
 	var args []string
 	for i := range times {
 		if spec.Token != "" && (i == 0 || spec.RepeatToken) {
@@ -258,7 +260,7 @@ func (g *generator) repeated(spec differential.ArgSpec, times int) []string {
 }
 
 // argument generates one argument without its token. The argument may consist of several words.
-func (g *generator) argument(spec differential.ArgSpec) []string {
+func (g *Generator) argument(spec differential.ArgSpec) []string {
 	if spec.Type == "pure-token" {
 		return nil
 	}
@@ -268,7 +270,7 @@ func (g *generator) argument(spec differential.ArgSpec) []string {
 	}
 	switch spec.Type {
 	case "oneof":
-		choice := pick(g, spec.Args...)
+		choice := Pick(g, spec.Args...)
 		choice.Optional = false
 		return g.arguments([]differential.ArgSpec{choice})
 	case "block":
@@ -280,9 +282,9 @@ func (g *generator) argument(spec differential.ArgSpec) []string {
 }
 
 // key returns a key, usually from the command's own family. The restricted user also tries forbidden keys.
-func (g *generator) key() string {
-	if g.client == restricted && g.chance(20) {
-		return pick(g, secretKeys...)
+func (g *Generator) key() string {
+	if g.client == Restricted && g.chance(20) {
+		return Pick(g, SecretKeys...)
 	}
 	family := familyOf(g.spec)
 	if family == "generic" || family == "scripting" || g.chance(5) {
@@ -295,9 +297,9 @@ func (g *generator) key() string {
 }
 
 // keyOf returns one of the two keys of a family.
-func (g *generator) keyOf(family string) string {
+func (g *Generator) keyOf(family string) string {
 	if family == "ft" {
-		family = pick(g, "hash", "json")
+		family = Pick(g, "hash", "json")
 	}
-	return "k:" + family + pick(g, "0", "0", "0", "1")
+	return "k:" + family + Pick(g, "0", "0", "0", "1")
 }

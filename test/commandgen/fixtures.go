@@ -1,4 +1,4 @@
-package crossfeature
+package commandgen
 
 import "strings"
 
@@ -14,12 +14,18 @@ admin direct FT.DROPINDEX i3
 admin direct FT.ALIASADD a0 i0
 `
 
+// Secret appears in the values of SecretKeys. No other client's command copies it to other keys.
+const Secret = "hunter2"
+
+// SecretKeys are the keys that the restricted user may not access.
+var SecretKeys = []string{"secret:string", "secret:hash", "secret:json", "secret:zset", "secret:series"}
+
 const secrets = `
-admin direct SET secret:string ` + secret + `
-admin direct HSET secret:hash t "fox ` + secret + `" g ` + secret + `
-admin direct JSON.SET secret:json $ "{\"t\":\"fox ` + secret + `\"}"
-admin direct TS.ADD secret:series 1 1 LABELS a b b ` + secret + `
-admin direct GEOADD secret:zset 1 1 ` + secret + `
+admin direct SET secret:string ` + Secret + `
+admin direct HSET secret:hash t "fox ` + Secret + `" g ` + Secret + `
+admin direct JSON.SET secret:json $ "{\"t\":\"fox ` + Secret + `\"}"
+admin direct TS.ADD secret:series 1 1 LABELS a b b ` + Secret + `
+admin direct GEOADD secret:zset 1 1 ` + Secret + `
 `
 
 const (
@@ -29,9 +35,9 @@ const (
 	multiValueDocument = `JSON.SET KEY $ {"t":["fox","red"],"n":[1,2],"g":["a","b"],"p":["1,2"],"v":[[1,2],[2,1]]}`
 )
 
-// fixtures are commands that give KEY a value on which most commands of a family succeed. A family without a fixture
+// Fixtures are commands that give KEY a value on which most commands of a family succeed. A family without a fixture
 // relies on its random commands to create values.
-var fixtures = map[string][]string{
+var Fixtures = map[string][]string{
 	"hash":       {hashDocument},
 	"json":       {"DEL KEY", jsonDocument},
 	"list":       {"RPUSH KEY a b 1"},
@@ -54,19 +60,19 @@ var fixtures = map[string][]string{
 }
 
 // prelude returns the steps that create the indexes and the secret keys, and enable tracking.
-func prelude() []step {
-	return append(fixture("ft", ""), mustParse(secrets+"tracker direct CLIENT TRACKING ON")...)
+func prelude() []Step {
+	return append(Fixture("ft", ""), mustParse(secrets+"tracker direct CLIENT TRACKING ON")...)
 }
 
-// fixture returns steps that prepare a key for the commands of a family.
-func fixture(family, key string) []step {
+// Fixture returns steps that prepare a key for the commands of a family.
+func Fixture(family, key string) []Step {
 	steps := mustParse("admin direct SELECT 0")
 	if family == "ft" {
 		steps = append(steps, mustParse(indexes)...)
-		steps = append(steps, fixture("hash", "k:hash0")...)
-		return append(steps, fixture("json", "k:json0")...)
+		steps = append(steps, Fixture("hash", "k:hash0")...)
+		return append(steps, Fixture("json", "k:json0")...)
 	}
-	commands := fixtures[family]
+	commands := Fixtures[family]
 	if key == "k:json1" {
 		commands = []string{multiValueDocument}
 	}

@@ -1,4 +1,4 @@
-package crossfeature
+package commandgen
 
 import (
 	"encoding/binary"
@@ -16,7 +16,7 @@ var extremeNumbers = strings.Fields(`
 	1e308 -1e308 1e-320 3.5e38 -0 inf -inf nan`)
 
 var (
-	fieldNames = []string{"t", "n", "g", "p", "v", "o"}
+	FieldNames = []string{"t", "n", "g", "p", "v", "o"}
 	properties = []string{"@t", "@n", "@g", "@p", "@v", "@__key"}
 	words      = []string{"a", "b", "fox", "red fox", "the", "1", "1,2", "caf\u00e9"}
 	streamIDs  = []string{"0", "1-1", "2-1", "1-1", "2-1", "3-*", "5", "$", ">", "18446744073709551615-18446744073709551615"}
@@ -38,29 +38,29 @@ var (
 		"return redis.call('RESTORE', KEYS[1], 0, redis.call('DUMP', KEYS[#KEYS]), 'REPLACE')",
 		"redis.call('DEL', KEYS[1]) return redis.call('INCR', KEYS[1], 1)", "return cjson.decode(ARGV[1])",
 	}
-	libraries = []string{
+	Libraries = []string{
 		"#!lua name=a\nredis.register_function('a', function(keys) return redis.call('INCR', keys[1]) end)",
 		"#!lua name=b\nredis.register_function('b', function(keys) return redis.call('TYPE', keys[1]) end)",
 	}
 	indexNames   = []string{"i0", "i0", "i1", "i1", "i2", "i3", "i3", "a0"}
-	aliases      = []string{"a0", "a1"}
+	Aliases      = []string{"a0", "a1"}
 	sampleTimes  = strings.Fields("0 1 2 3 4 6 7 8 9 12 20 50 1000")
-	dictionaries = []string{"d0", "d1"}
+	Dictionaries = []string{"d0", "d1"}
 )
 
 // valuesByName lists valid values by argument name. "family:name" takes precedence over "name".
 var valuesByName = map[string][]string{
-	"field": fieldNames, "numeric_field": {"n"}, "geo_field": {"p"}, "sortby": fieldNames, "ft:name": fieldNames,
+	"field": FieldNames, "numeric_field": {"n"}, "geo_field": {"p"}, "sortby": FieldNames, "ft:name": FieldNames,
 	"ft:identifier": {"t", "n", "g", "v", "o", "x", "y", "$.t", "$.n", "$.v", "$..*"}, "property": properties, "ft:arg": properties,
-	"vector_field": {"@v"}, "ft:vector": {"$q"}, "ft:index": indexNames, "alias": aliases, "dict": dictionaries,
-	"dictionary": dictionaries, "ft:prefix": {"k:", "k:hash", "", "secret:"}, "ft:dialect": {"1", "2", "2", "2", "3", "4"},
+	"vector_field": {"@v"}, "ft:vector": {"$q"}, "ft:index": indexNames, "alias": Aliases, "dict": Dictionaries,
+	"dictionary": Dictionaries, "ft:prefix": {"k:", "k:hash", "", "secret:"}, "ft:dialect": {"1", "2", "2", "2", "3", "4"},
 	"ft:function": strings.Fields("COUNT_DISTINCT COUNT_DISTINCTISH SUM MAX AVG STDDEV TOLIST FIRST_VALUE QUANTILE"),
 	"language":    {"english", "german", "chinese"}, "default_lang": {"english", "german"}, "scorer": {"BM25STD", "TFIDF"},
 	"ft:score": {"0", "0.5", "1"}, "default_score": {"0", "0.5", "1"}, "matcher": {"dm:en"}, "separator": {",", ";"}, "ft:seconds": {"100000"},
 	"query": queries, "expression": expressions, "filter": expressions, "path": paths, "json:format": {"EXPAND", "STRING"},
 	"id": streamIDs, "last-id": streamIDs, "threshold": {"0", "1", "3", "2-1"}, "group": {"a", "b"}, "consumer": {"a", "b"},
 	"min-idle-time": {"0"}, "bitmap:bit": {"0", "1"}, "bitmap:value": {"0", "1", "1", "7"}, "encoding": {"u8", "i64", "u1"},
-	"script": scripts, "function-code": libraries, "function": {"a", "b"}, "library-name": {"a", "b"},
+	"script": scripts, "function-code": Libraries, "function": {"a", "b"}, "library-name": {"a", "b"},
 	"error": {"0.1", "0.001"}, "probability": {"0.1", "0.5"}, "cms:width": {"5"}, "cms:depth": {"2"},
 	"error_rate": {"0.1", "0.001"}, "bf:capacity": {"1", "10", "100000"}, "cf:capacity": {"4", "16", "100000"},
 	"bucketsize": {"1", "2"}, "maxiterations": {"1", "20"}, "bf:expansion": {"0", "1", "2"}, "cf:expansion": {"0", "1"},
@@ -80,11 +80,11 @@ var valuesByName = map[string][]string{
 }
 
 // value returns an argument of a scalar type.
-func (g *generator) value(name, typ string) string {
+func (g *Generator) value(name, typ string) string {
 	numeric := typ == "integer" || typ == "double" || typ == "unix-time"
 	switch {
 	case numeric && g.chance(6) && (!g.forReplay || g.spec.Flags["write"]):
-		return pick(g, extremeNumbers...)
+		return Pick(g, extremeNumbers...)
 	case !numeric && g.chance(3):
 		return g.oddString()
 	case !numeric && g.chance(6):
@@ -93,7 +93,7 @@ func (g *generator) value(name, typ string) string {
 	return g.validValue(name, typ)
 }
 
-func (g *generator) validValue(name, typ string) string {
+func (g *Generator) validValue(name, typ string) string {
 	var values []string
 	for _, key := range []string{familyOf(g.spec) + ":" + name, name} {
 		for _, table := range []map[string][]string{g.values, valuesByName} {
@@ -104,39 +104,39 @@ func (g *generator) validValue(name, typ string) string {
 	}
 	switch {
 	case values != nil:
-		return pick(g, values...)
+		return Pick(g, values...)
 	case (typ != "integer" || familyOf(g.spec) == "vectorset") && slices.Contains([]string{"start", "stop", "end", "min", "max"}, name):
 		return g.bound()
 	case name == "json" || name == "attributes":
 		return g.json(3)
 	case typ == "integer":
-		return strconv.Itoa(g.rng.IntN(8) - 1)
+		return strconv.Itoa(g.Rand.IntN(8) - 1)
 	case typ == "double":
-		return pick(g, "0", "1", "1", "-1", "-1", "0.5", "2")
+		return Pick(g, "0", "1", "1", "-1", "-1", "0.5", "2")
 	case typ == "pattern":
-		return pick(g, "*", "k:*", "k:hash*->t", "#", "[a-f]*")
+		return Pick(g, "*", "k:*", "k:hash*->t", "#", "[a-f]*")
 	case g.chance(10):
 		return g.vectorBytes(2)
 	}
-	return pick(g, words...)
+	return Pick(g, words...)
 }
 
 // bound returns one end of a range.
-func (g *generator) bound() string {
+func (g *Generator) bound() string {
 	switch {
 	case strings.Contains(g.spec.Name, "lex") || familyOf(g.spec) == "vectorset" || g.chance(5):
-		return pick(g, "-", "+", "[a", "(b")
+		return Pick(g, "-", "+", "[a", "(b")
 	case familyOf(g.spec) == "stream":
-		return pick(g, "-", "+", "0", "(1-1", "5")
+		return Pick(g, "-", "+", "0", "(1-1", "5")
 	case g.chance(25):
-		return pick(g, "(1", "-inf", "+inf")
+		return Pick(g, "(1", "-inf", "+inf")
 	}
-	return pick(g, "0", "0", "1", "5", "-1")
+	return Pick(g, "0", "0", "1", "5", "-1")
 }
 
 // phrase returns a multiword argument whose structure COMMAND DOCS does not describe. It returns nil for other
 // arguments.
-func (g *generator) phrase(name string) []string {
+func (g *Generator) phrase(name string) []string {
 	switch familyOf(g.spec) + ":" + name {
 	case "geo:num-vertices":
 		if g.forReplay {
@@ -146,10 +146,10 @@ func (g *generator) phrase(name string) []string {
 		return []string{}
 	case "vectorset:vector", "vectorset:vector_or_element":
 		if name == "vector_or_element" && g.chance(30) {
-			return []string{"ELE", pick(g, words...)}
+			return []string{"ELE", Pick(g, words...)}
 		}
 		if g.chance(50) {
-			return []string{"FP32", g.vectorBytes(pick(g, 2, 2, 2, 2, 1, 3000))}
+			return []string{"FP32", g.vectorBytes(Pick(g, 2, 2, 2, 2, 1, 3000))}
 		}
 		return []string{"VALUES", "2", g.value("", "double"), g.value("", "double")}
 	case "ft:query":
@@ -169,26 +169,26 @@ func (g *generator) phrase(name string) []string {
 }
 
 // vectorField returns the arguments that follow VECTOR in an index schema.
-func (g *generator) vectorField() []string {
+func (g *Generator) vectorField() []string {
 	attributes := []string{
-		"TYPE", pick(g, "FLOAT32", "FLOAT32", "FLOAT64", "FLOAT16", "INT8"),
-		"DIM", pick(g, "2", "2", g.value("", "integer")),
-		"DISTANCE_METRIC", pick(g, "L2", "IP", "COSINE"),
+		"TYPE", Pick(g, "FLOAT32", "FLOAT32", "FLOAT64", "FLOAT16", "INT8"),
+		"DIM", Pick(g, "2", "2", g.value("", "integer")),
+		"DISTANCE_METRIC", Pick(g, "L2", "IP", "COSINE"),
 	}
 	if g.chance(50) {
-		option := pick(g, "M", "EF_CONSTRUCTION", "EF_RUNTIME", "EPSILON", "INITIAL_CAP", "BLOCK_SIZE")
-		attributes = append(attributes, option, pick(g, "4", pick(g, extremeNumbers...)))
+		option := Pick(g, "M", "EF_CONSTRUCTION", "EF_RUNTIME", "EPSILON", "INITIAL_CAP", "BLOCK_SIZE")
+		attributes = append(attributes, option, Pick(g, "4", Pick(g, extremeNumbers...)))
 	}
-	return append([]string{pick(g, "HNSW", "FLAT"), strconv.Itoa(len(attributes))}, attributes...)
+	return append([]string{Pick(g, "HNSW", "FLAT"), strconv.Itoa(len(attributes))}, attributes...)
 }
 
 // vectorBytes returns a vector of little-endian 32-bit floats.
-func (g *generator) vectorBytes(dimensions int) string {
+func (g *Generator) vectorBytes(dimensions int) string {
 	var vector []byte
 	for range dimensions {
-		x := float64(g.rng.IntN(5) - 2)
+		x := float64(g.Rand.IntN(5) - 2)
 		if g.chance(4) {
-			x = pick(g, math.NaN(), math.Inf(1), math.MaxFloat32, math.SmallestNonzeroFloat32)
+			x = Pick(g, math.NaN(), math.Inf(1), math.MaxFloat32, math.SmallestNonzeroFloat32)
 		}
 		vector = binary.LittleEndian.AppendUint32(vector, math.Float32bits(float32(x)))
 	}
@@ -196,34 +196,34 @@ func (g *generator) vectorBytes(dimensions int) string {
 }
 
 // json returns a JSON value that is nested at most depth levels deep. Objects contain the indexed fields.
-func (g *generator) json(depth int) string {
+func (g *Generator) json(depth int) string {
 	var parts []string
-	switch kind := g.rng.IntN(8); {
+	switch kind := g.Rand.IntN(8); {
 	case kind < 2 && depth > 0:
-		for range g.rng.IntN(4) {
-			parts = append(parts, fmt.Sprintf("%q:%s", pick(g, fieldNames...), g.json(depth-1)))
+		for range g.Rand.IntN(4) {
+			parts = append(parts, fmt.Sprintf("%q:%s", Pick(g, FieldNames...), g.json(depth-1)))
 		}
 		return "{" + strings.Join(parts, ",") + "}"
 	case kind < 4 && depth > 0:
-		for range g.rng.IntN(4) {
+		for range g.Rand.IntN(4) {
 			parts = append(parts, g.json(depth-1))
 		}
 		return "[" + strings.Join(parts, ",") + "]"
 	case kind < 5:
 		return "[1,2]"
 	}
-	return pick(g, "null", "true", "0", "1", "-2.5", "1e308", "9223372036854775807", `"fox"`, `"1,2"`, `""`, `"\u0000"`)
+	return Pick(g, "null", "true", "0", "1", "-2.5", "1e308", "9223372036854775807", `"fox"`, `"1,2"`, `""`, `"\u0000"`)
 }
 
 // oddString returns an edge-case string.
-func (g *generator) oddString() string {
-	short := pick(g, "", " ", "\x00", "\xff", "\xc3", "\xed\xa0\x80", "\r\n", `"`, `\`, "*", "{", "(", "%s")
+func (g *Generator) oddString() string {
+	short := Pick(g, "", " ", "\x00", "\xff", "\xc3", "\xed\xa0\x80", "\r\n", `"`, `\`, "*", "{", "(", "%s")
 	return strings.Repeat(short, g.repetitions(1, 1, 1, 300, 70_000))
 }
 
 // repetitions picks how often a text is repeated.
-func (g *generator) repetitions(choices ...int) int {
-	n := pick(g, choices...)
+func (g *Generator) repetitions(choices ...int) int {
+	n := Pick(g, choices...)
 	if g.forReplay {
 		return min(n, 300)
 	}
@@ -233,16 +233,16 @@ func (g *generator) repetitions(choices ...int) int {
 var number = regexp.MustCompile(`[0-9]+`)
 
 // mutateText changes a valid argument slightly, so that the result still passes the initial validation.
-func (g *generator) mutateText(text string) string {
-	from := g.rng.IntN(len(text) + 1)
-	to := min(len(text), from+1+g.rng.IntN(6))
-	switch g.rng.IntN(4) {
+func (g *Generator) mutateText(text string) string {
+	from := g.Rand.IntN(len(text) + 1)
+	to := min(len(text), from+1+g.Rand.IntN(6))
+	switch g.Rand.IntN(4) {
 	case 0:
-		return text[:from] + pick(g, "\xe9", "\x00", `\`, "\u00e9") + text[from:]
+		return text[:from] + Pick(g, "\xe9", "\x00", `\`, "\u00e9") + text[from:]
 	case 1:
 		return text[:from] + strings.Repeat(text[from:to], g.repetitions(2, 20, 10_000)) + text[to:]
 	case 2:
-		return number.ReplaceAllString(text, pick(g, extremeNumbers...))
+		return number.ReplaceAllString(text, Pick(g, extremeNumbers...))
 	}
 	return text[:from] + text[to:]
 }

@@ -1,4 +1,4 @@
-package crossfeature
+package commandgen
 
 import (
 	"maps"
@@ -9,8 +9,8 @@ import (
 	"vermilion/test/differential"
 )
 
-// replayLength is the number of random commands in a sequence of TestReplay.
-const replayLength = 2500
+// ReplayLength is the number of random commands in a sequence of TestReplay.
+const ReplayLength = 2500
 
 // localSettings lists the values that each server of TestReplay may have, regardless of the others.
 var localSettings = map[string][]string{
@@ -68,8 +68,8 @@ var hsetexInValkey = differential.ArgSpec{Type: "oneof", Optional: true, Args: [
 // internal, or always fail.
 var notReplayed = []string{"migrate", "trimslots", "cluster|flushslot", "_ft.apply", "ft.synadd"}
 
-// replaySpecs returns the commands of TestReplay: all writes, and the reads of data, some of which change it.
-func replaySpecs(all []differential.Spec) (specs []differential.Spec) {
+// ReplaySpecs returns the commands of TestReplay: all writes, and the reads of data, some of which change it.
+func ReplaySpecs(all []differential.Spec) (specs []differential.Spec) {
 	for _, s := range all {
 		s.Name = strings.ToLower(s.Name)
 		if s.Name == "hsetex" {
@@ -83,11 +83,11 @@ func replaySpecs(all []differential.Spec) (specs []differential.Spec) {
 	return specs
 }
 
-// newReplayGenerator returns a generator for TestReplay. nowMs is the leader's time, and payloads holds valid values
+// NewReplay returns a generator for TestReplay. nowMs is the leader's time, and payloads holds valid values
 // for the binary arguments, in the form of valuesByName.
-func newReplayGenerator(specs []differential.Spec, seed uint64, nowMs int64, payloads map[string][]string) *generator {
-	g := newGenerator(nil, seed)
-	g.forReplay, g.client = true, admin
+func NewReplay(specs []differential.Spec, seed uint64, nowMs int64, payloads map[string][]string) *Generator {
+	g := New(nil, seed)
+	g.forReplay, g.client = true, Admin
 	for _, s := range specs {
 		copies := 1
 		if s.Flags["write"] {
@@ -106,53 +106,53 @@ func newReplayGenerator(specs []differential.Spec, seed uint64, nowMs int64, pay
 	return g
 }
 
-// settings returns random values for localSettings, as pairs of names and values.
-func (g *generator) settings() (pairs []string) {
+// Settings returns random values for localSettings, as pairs of names and values.
+func (g *Generator) Settings() (pairs []string) {
 	for _, name := range slices.Sorted(maps.Keys(localSettings)) {
-		pairs = append(pairs, name, pick(g, localSettings[name]...))
+		pairs = append(pairs, name, Pick(g, localSettings[name]...))
 	}
 	return pairs
 }
 
-// A replayStep is a step with the description of its command. spec is nil unless the command is a random one.
-type replayStep struct {
-	step
-	spec *differential.Spec
+// A ReplayStep is a step with the description of its command. Spec is nil unless the command is a random one.
+type ReplayStep struct {
+	Step
+	Spec *differential.Spec
 }
 
-// replaySequence returns the steps of the seed. Unless focus is empty, half of the commands are from it.
-func (g *generator) replaySequence(focus []differential.Spec) (steps []replayStep) {
-	add := func(fixed []step) {
+// ReplaySequence returns the steps of the seed. Unless focus is empty, half of the commands are from it.
+func (g *Generator) ReplaySequence(focus []differential.Spec) (steps []ReplayStep) {
+	add := func(fixed []Step) {
 		for _, s := range fixed {
-			steps = append(steps, replayStep{step: s})
+			steps = append(steps, ReplayStep{Step: s})
 		}
 	}
-	g.favored = []string{"generic", pick(g, "ft", "ft", "stream", "hash", "set", "set", "sorted-set")}
-	for range 1 + g.rng.IntN(4) {
-		g.favored = append(g.favored, pick(g, g.names...))
+	g.favored = []string{"generic", Pick(g, "ft", "ft", "stream", "hash", "set", "set", "sorted-set")}
+	for range 1 + g.Rand.IntN(4) {
+		g.favored = append(g.favored, Pick(g, g.names...))
 	}
-	add(mustParse("admin direct DEBUG SET-ACTIVE-EXPIRE " + pick(g, "0", "0", "1")))
-	for i := 0; i < replayLength; {
+	add(mustParse("admin direct DEBUG SET-ACTIVE-EXPIRE " + Pick(g, "0", "0", "1")))
+	for i := 0; i < ReplayLength; {
 		family := g.family()
-		g.spec = pick(g, g.families[family]...)
+		g.spec = Pick(g, g.families[family]...)
 		if len(focus) != 0 && g.chance(50) {
-			g.spec = pick(g, focus...)
+			g.spec = Pick(g, focus...)
 			family = familyOf(g.spec)
 		}
-		if g.spec.Name == "flushall" && i > replayLength/10 { // it would remove the copies of all earlier steps
+		if g.spec.Name == "flushall" && i > ReplayLength/10 { // it would remove the copies of all earlier steps
 			continue
 		}
 		switch {
 		case i%preludeInterval == 0:
-			add(fixture("ft", ""))
+			add(Fixture("ft", ""))
 		case g.chance(1):
-			add(mustParse("admin direct " + pick(g, "DEBUG SLEEP 0.001", "DEBUG SLEEP 0.001", "SELECT 1")))
+			add(mustParse("admin direct " + Pick(g, "DEBUG SLEEP 0.001", "DEBUG SLEEP 0.001", "SELECT 1")))
 		case g.chance(12):
 			add(g.replayFixture(family))
 		}
 		s := g.replayStep()
-		if keys := s.keys(); len(keys) != 0 && g.chance(4) { // for the commands that create a key
-			add([]step{{admin, direct, []string{"DEL", keys[0]}}})
+		if keys := s.Keys(); len(keys) != 0 && g.chance(4) { // for the commands that create a key
+			add([]Step{{Admin, Direct, []string{"DEL", keys[0]}}})
 		}
 		steps = append(steps, s)
 		i++
@@ -161,7 +161,7 @@ func (g *generator) replaySequence(focus []differential.Spec) (steps []replaySte
 }
 
 // replayFixture returns steps that prepare a key for the commands of a family.
-func (g *generator) replayFixture(family string) []step {
+func (g *Generator) replayFixture(family string) []Step {
 	if family == "ft" && g.chance(30) { // for FT.CREATE
 		return mustParse("admin direct FT.DROPINDEX i3")
 	}
@@ -173,9 +173,9 @@ func (g *generator) replayFixture(family string) []step {
 	}
 	key := g.keyOf(family)
 	if expired := g.values["expired:"+family]; expired != nil && g.chance(50) {
-		return []step{{admin, direct, []string{"RESTORE", key, "0", pick(g, expired...), "REPLACE"}}}
+		return []Step{{Admin, Direct, []string{"RESTORE", key, "0", Pick(g, expired...), "REPLACE"}}}
 	}
-	steps := fixture(family, key)
+	steps := Fixture(family, key)
 	if g.chance(20) {
 		steps = slices.Insert(steps, 1, mustParse("admin direct DEL "+key)...)
 	}
@@ -187,14 +187,14 @@ func (g *generator) replayFixture(family string) []step {
 	return steps
 }
 
-// replayStep returns a step for g.spec.
-func (g *generator) replayStep() replayStep {
-	g.skipPercent = pick(g, 0, 0, 30, 50, 70)
+// ReplayStep returns a step for g.spec.
+func (g *Generator) replayStep() ReplayStep {
+	g.skipPercent = Pick(g, 0, 0, 30, 50, 70)
 	spec, specs := g.spec, g.spec.Args
 	if len(specs) > 1 && g.chance(15) { // repeat or move an option, which the dialects treat differently
-		at := 1 + g.rng.IntN(len(specs)-1)
+		at := 1 + g.Rand.IntN(len(specs)-1)
 		if option := specs[at]; option.Optional {
-			specs = slices.Insert(slices.Clone(specs), pick(g, at, len(specs)), option)
+			specs = slices.Insert(slices.Clone(specs), Pick(g, at, len(specs)), option)
 		}
 	}
 	args := g.arguments(specs)
@@ -207,23 +207,23 @@ func (g *generator) replayStep() replayStep {
 	if spec.Flags["write"] && g.chance(4) {
 		args = g.mutateArguments(args)
 	}
-	s := step{client: admin, mode: direct, argv: append(strings.Split(strings.ToUpper(spec.Name), "|"), args...)}
+	s := Step{Client: Admin, Mode: Direct, Argv: append(strings.Split(strings.ToUpper(spec.Name), "|"), args...)}
 	switch {
 	case spec.Flags["blocking"]:
-		s.mode = transaction
+		s.Mode = Transaction
 	case g.chance(10):
-		s.mode = pick(g, transaction, script)
+		s.Mode = Pick(g, Transaction, Script)
 	}
-	return replayStep{s, &spec}
+	return ReplayStep{s, &spec}
 }
 
-// tokensOf returns the keywords of all options in args.
-func tokensOf(args []differential.ArgSpec) (tokens []string) {
+// TokensOf returns the keywords of all options in args.
+func TokensOf(args []differential.ArgSpec) (tokens []string) {
 	for _, a := range args {
 		if a.Token != "" {
 			tokens = append(tokens, a.Token)
 		}
-		tokens = append(tokens, tokensOf(a.Args)...)
+		tokens = append(tokens, TokensOf(a.Args)...)
 	}
 	return tokens
 }
