@@ -89,13 +89,42 @@ func BuildOurs() (Binary, error) {
 			return
 		}
 		build.bin.Path = filepath.Join(build.dir, "redis-server")
-		build.err = goBuild(build.bin.Path, strings.Fields(os.Getenv("VERMILION_BUILD")))
+		build.err = goBuild("redis-server", build.bin.Path, strings.Fields(os.Getenv("VERMILION_BUILD")))
 	})
 	return build.bin, build.err
 }
 
-func goBuild(out string, flags []string) error {
-	args := slices.Concat([]string{"build", "-o", out}, flags, []string{"vermilion/cmd/redis-server"})
+var tools struct {
+	sync.Mutex
+	dir string
+}
+
+// Tool returns the path of a program in cmd, such as redis-backup, and builds it on first use.
+func Tool(t testing.TB, program string) string {
+	t.Helper()
+	if dir := os.Getenv("VERMILION_TOOLS"); dir != "" {
+		return filepath.Join(dir, program)
+	}
+	tools.Lock()
+	defer tools.Unlock()
+	var err error
+	if tools.dir == "" {
+		if tools.dir, err = os.MkdirTemp("", "vermilion-tools"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	path := filepath.Join(tools.dir, program)
+	if _, err = os.Stat(path); err != nil {
+		err = goBuild(program, path, strings.Fields(os.Getenv("VERMILION_BUILD")))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func goBuild(program, out string, flags []string) error {
+	args := slices.Concat([]string{"build", "-o", out}, flags, []string{"vermilion/cmd/" + program})
 	cmd := exec.Command("go", args...)
 	cgo := "CGO_ENABLED=0"
 	if slices.Contains(flags, "-race") {
@@ -103,7 +132,7 @@ func goBuild(out string, flags []string) error {
 	}
 	cmd.Env = append(os.Environ(), cgo)
 	if text, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("build Vermilion: %w\n%s", err, text)
+		return fmt.Errorf("build %s: %w\n%s", program, err, text)
 	}
 	return nil
 }
@@ -116,11 +145,10 @@ func SkipUnderRaceDetector(t testing.TB, reason string) {
 	}
 }
 
-// RemoveBuild deletes the binary that BuildOurs created.
+// RemoveBuild deletes the binaries that BuildOurs and Tool created.
 func RemoveBuild() {
-	if build.dir != "" {
-		os.RemoveAll(build.dir)
-	}
+	os.RemoveAll(build.dir) // does nothing if the path is empty
+	os.RemoveAll(tools.dir)
 }
 
 // Main is the body of a TestMain: it runs the tests, then deletes the server binary built for them.
@@ -129,4 +157,12 @@ func Main(m *testing.M) int {
 	// The test process has a small heap and allocates for every reply, so the default setting collects very often.
 	debug.SetGCPercent(400)
 	return m.Run()
+}
+
+// ToolCommand returns a command that runs [Tool]. On Linux, its process does not outlive the test process.
+func ToolCommand(t testing.TB, program string, args ...string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.Command(Tool(t, program), args...)
+	cmd.SysProcAttr = childAttr()
+	return cmd
 }

@@ -18,6 +18,7 @@
 //	VERMILION_REQUIRE_PROGRAMS  if set, a missing reference server fails a test instead of skipping it
 //	VERMILION_SERVERS           directory of the newer reference servers; see test/install-servers
 //	VERMILION_SERVER            path of a Vermilion binary to use instead of building one
+//	VERMILION_TOOLS             directory of the other programs, such as redis-backup, to use instead of building them
 //	VERMILION_BUILD             flags for building Vermilion, such as "-race -tags invariants"
 //
 // This package deliberately has its own reply parser. If both ends of the connection used the server's resp package, a

@@ -32,6 +32,7 @@ var parts = []part{
 	{"race-suites", "all other black-box suites against a server under the race detector", raceSuites},
 	{"failovers", "500 failovers of a Raft group under load, checked for linearizability", failovers},
 	{"group", "the black-box suites of commands, against the leader of a Raft group", commandsInGroup},
+	{"backup", "restores to random positions after failovers and faults, from a directory and from S3", backups},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
 	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
 	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
@@ -119,7 +120,7 @@ func fullUnits(p *project, c campaigns) []phase {
 }
 
 func fullSuites(p *project, c campaigns) []phase {
-	return suitePhases(p.blackBoxSuites().except(soakSuite), p.server("release", releaseBuild), c)
+	return suitePhases(p.blackBoxSuites().except(soakSuite, backupSuite), p.server("release", releaseBuild), c)
 }
 
 // raceFactor reduces the size of randomized tests under the race detector, which makes each case about ten times
@@ -194,6 +195,16 @@ func commandsInGroup(p *project, c campaigns) []phase {
 		{name: "install", run: install},
 		{name: "build", run: s.build},
 		{name: "suites in a group", needs: setupPhases, run: r.run},
+	}
+}
+
+// backups runs all campaigns at once, because they mostly wait for segments to be stored.
+func backups(p *project, c campaigns) []phase {
+	s := p.server("plain", plainBuild)
+	return []phase{
+		{name: "install", run: install},
+		{name: "build", run: s.build},
+		{name: "backups", needs: setupPhases, run: c.suites(s, packageSet{backupSuite}, "-parallel=8")},
 	}
 }
 

@@ -48,6 +48,7 @@ var (
 	waitingSuites = []string{
 		"test/cluster", "test/scenarios/sentinel", "test/stall", "test/clustermanager", "test/replication",
 		"test/migrate", "test/soak", "test/encryption", durableSuite, "test/scenarios/durable", "test/groupports",
+		backupSuite,
 	}
 
 	// slowSuites are the slowest of the remaining suites, so they start first.
@@ -62,6 +63,7 @@ const (
 	packagingSuite = "test/scenarios/packages"
 	soakSuite      = "test/soak"
 	durableSuite   = "test/durable"
+	backupSuite    = "test/backup"
 
 	// loadTests matches the tests that send commands from many clients at once. The standard run repeats them against a
 	// server built with the race detector.

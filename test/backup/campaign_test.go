@@ -1,0 +1,256 @@
+package backup
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
+	"vermilion/test/oracle"
+)
+
+const (
+	// fullPositions is the number of positions that each campaign restores at full size.
+	fullPositions = 200
+	// standardPositions is that number at less than full size, at most. The usual fifth would take too long.
+	standardPositions = 12
+)
+
+func TestSentinel(t *testing.T)  { playCampaign(t, "ours", startPair, inDirectory(t)) }
+func TestRaftGroup(t *testing.T) { playCampaign(t, "ours", startGroup, inDirectory(t).encrypted()) }
+func TestRedis8(t *testing.T) {
+	playCampaign(t, oracletest.Redis8, startPair, inDirectory(t).encrypted())
+}
+func TestValkey9(t *testing.T) { playCampaign(t, oracletest.Valkey9, startPair, inDirectory(t)) }
+
+// A history is the state of a campaign.
+type history struct {
+	t        *testing.T
+	rng      *rand.Rand
+	source   source
+	workload workload
+	repo     *repository
+	programs []*program
+	viewer   *viewer
+
+	marks    []mark // not yet restored
+	old      []mark // restored before
+	batch    int    // the number of marks in a call of write
+	restored map[position]bool
+	refused  int
+}
+
+func playCampaign(t *testing.T, server string, start func(*testing.T, oracle.Binary) source, repo *repository) {
+	t.Parallel()
+	bin := oracle.Named(t, server)
+	h := &history{
+		t: t, rng: rand.New(rand.NewPCG(campaign.Seed(t), 0)), source: start(t, bin), repo: repo,
+		viewer: newViewer(t, bin), batch: 4, restored: map[position]bool{},
+	}
+	h.workload = coreTypes(h.rng)
+	if server == "ours" {
+		h.workload = allTypes(t, h.viewer.Server, h.rng)
+	}
+	positions := campaign.Size(t, fullPositions)
+	if positions < fullPositions {
+		positions, h.batch = min(positions, standardPositions), 1
+	}
+	h.mark(h.workload()) // for the first base
+	h.programs = []*program{repo.follow(h.source.address(), busyFlags...)}
+	repo.awaitBase(1)
+
+	events := []func(){h.killProgram, h.failOver, h.breakStore, h.runTwo, h.loseWrites, h.prune}
+	for len(h.restored) < positions {
+		for _, event := range events {
+			event()
+			h.awaitStored()
+			h.restoreMarks()
+		}
+		h.rng.Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
+	}
+	h.programs[0].stop()
+	repo.must("verify")
+	t.Logf("%d positions restored; %d restores of pruned or abandoned positions refused", len(h.restored), h.refused)
+}
+
+// mark sends commands to the master and returns a mark of the result.
+func (h *history) mark(commands [][]string) mark {
+	const attempts = 5 // a group can have an election at any time
+	for attempt := 1; ; attempt++ {
+		m, err := writeAndMark(h.t, h.source.master(), commands)
+		if err == nil {
+			return m
+		}
+		if attempt == attempts {
+			h.t.Fatal(err)
+		}
+	}
+}
+
+// write adds marks. Some are at a random byte inside a transaction, where the state is that before the transaction.
+func (h *history) write() {
+	for range h.batch {
+		m := h.mark(h.workload())
+		if h.rng.IntN(4) == 0 {
+			m = h.markInTransaction(m)
+		}
+		h.marks = append(h.marks, m)
+		time.Sleep(time.Duration(h.rng.IntN(200)) * time.Millisecond) // vary where segments end
+	}
+}
+
+// markInTransaction sends a transaction, and moves m, the latest mark, into it.
+func (h *history) markInTransaction(m mark) mark {
+	c, err := h.source.master().Dial()
+	check(h.t, err)
+	defer c.Close()
+	if reply, err := pipeline(c, largeTransaction...); err != nil || len(reply.Elems) == 0 {
+		return m
+	}
+	if info, err := c.Do("INFO", "replication"); err == nil {
+		quarter := (positionIn(info).offset - m.offset) / 4
+		m.offset += quarter + h.rng.Int64N(2*quarter)
+	}
+	return m
+}
+
+// awaitStored waits until all writes so far are in the repository.
+func (h *history) awaitStored() {
+	h.repo.awaitStored(h.mark([][]string{{"INCR", "stored"}}).position)
+}
+
+// restoreMarks restores the new marks, and some old ones, whose segments may have been merged or pruned since.
+func (h *history) restoreMarks() {
+	marks := h.marks
+	if len(h.old) > 0 && h.batch > 1 {
+		marks = append(marks, h.old[h.rng.IntN(len(h.old))], h.old[h.rng.IntN(len(h.old))])
+	}
+	for _, m := range marks {
+		h.restore(m)
+	}
+	h.old, h.marks = append(h.old, h.marks...), nil
+}
+
+func (h *history) restore(m mark) {
+	switch err := h.viewer.restoreMark(h.repo, m); {
+	case err == nil:
+		h.restored[m.position] = true
+	case m.optional && isRefusal(err):
+		h.refused++
+	default:
+		h.t.Fatalf("%v\nlisting: %+v\nobjects: %q", err, h.repo.list(), h.repo.objects())
+	}
+}
+
+// killProgram kills the program twice, the second time while it starts or catches up.
+func (h *history) killProgram() {
+	p := h.programs[0]
+	h.write()
+	p.kill()
+	h.write()
+	p.start()
+	time.Sleep(time.Duration(h.rng.IntN(1200)) * time.Millisecond)
+	p.kill()
+	p.start()
+}
+
+// breakStore makes the store fail for a while. The program is killed meanwhile, with data in its spool.
+func (h *history) breakStore() {
+	p := h.programs[0]
+	logged := len(p.log())
+	h.repo.setBroken(true)
+	h.write()
+	oracle.Eventually(h.t, "that the program reports the failure", func() bool {
+		return storeFailure.MatchString(p.log()[logged:])
+	})
+	p.kill()
+	p.start()
+	h.write()
+	h.repo.setBroken(false)
+}
+
+// runTwo runs a second program for a while. It has its own spool, as on another machine.
+func (h *history) runTwo() {
+	if len(h.programs) == 1 {
+		h.programs = append(h.programs, h.repo.follow(h.source.address(), busyFlags...))
+	}
+	first, second := h.programs[0], h.programs[1]
+	second.start()
+	h.write()
+	h.awaitStored()
+	first.kill()
+	h.write()
+	h.awaitStored() // by the second alone
+	first.start()
+	h.write()
+	second.kill()
+}
+
+// failOver fails over without losing writes. The program may be behind, and may be down.
+func (h *history) failOver() {
+	h.source.awaitHealthy()
+	h.awaitStored() // the replica's backlog may begin only here
+	p := h.programs[0]
+	if h.rng.IntN(2) == 0 {
+		p.kill()
+	}
+	h.write()
+	h.source.awaitHealthy()
+	h.source.failOver()
+	p.start()
+	h.awaitStored() // if the program has received a ping that the replica has not, it needs a new base
+	h.write()
+}
+
+// loseWrites fails over to a replica that is behind, so that the old and the new timeline have different writes at the
+// same offsets. A group loses no writes.
+func (h *history) loseWrites() {
+	p, ok := h.source.(*pair)
+	if !ok {
+		h.failOver()
+		return
+	}
+	p.awaitHealthy()
+	h.awaitStored()
+	p.detachReplica()
+	h.write()
+	if p.bin.Name == "ours" {
+		h.awaitStored()
+	} else { // the program may follow the replica
+		for i := range h.marks {
+			h.marks[i].optional = true
+		}
+	}
+	p.failOver()
+	h.awaitStored()
+	h.write()
+}
+
+// prune runs the program with a retention that ends in the middle of the marks, until it has deleted a base.
+func (h *history) prune() {
+	p := h.programs[0]
+	first := h.repo.bases()
+	oracle.Eventually(h.t, "a new base", func() bool {
+		h.write()
+		return len(h.repo.bases()) > len(first)
+	})
+	h.awaitStored()
+	retention := time.Since(h.marks[0].at)
+	p.kill()
+	p.start("--retain", retention.String())
+	oracle.Eventually(h.t, "that a base is pruned", func() bool {
+		h.write()
+		left := h.repo.bases()
+		return slices.ContainsFunc(first, func(base string) bool { return !slices.Contains(left, base) })
+	})
+	p.kill()
+	horizon := time.Now().Add(-retention)
+	p.start()
+	for _, marks := range [][]mark{h.old, h.marks} {
+		for i, m := range marks {
+			marks[i].optional = m.optional || m.at.Before(horizon)
+		}
+	}
+}

@@ -1,0 +1,19 @@
+// Package backup tests redis-backup with real processes.
+//
+//	generated writes ──> source ──redis-backup run──> repository ──redis-backup restore──> viewer
+//	                       │                                                                 │
+//	                       └──────────── mark: a position and its digest ═══════════ digest ─┘
+//
+// A campaign sends batches of generated writes and records a mark after each. Meanwhile, it kills the program, breaks
+// the store, runs a second program, prunes, and fails over with and without lost writes. The program takes bases and
+// merges segments every few seconds. Each mark is restored while the program runs, and must have its digest. Some marks
+// are inside a transaction, and must have the digest from before it. Only a mark that is older than the retention, or
+// that a failover has lost on Redis or Valkey, may be refused.
+//
+// At full size, each campaign restores 200 positions, and one of them runs on S3:
+//
+//	VERMILION_SEED=random VERMILION_SCALE=1 go test ./test/backup -timeout 30m
+//
+// TestCluster restores by time instead, during failovers and slot migrations. The other tests cover bad input, and
+// plant faults to show that the comparison with a mark notices them.
+package backup

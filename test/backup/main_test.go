@@ -1,0 +1,341 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"vermilion/test/oracle"
+)
+
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
+
+// A position is a place in a replication stream.
+type position struct {
+	id     string
+	offset int64
+}
+
+func (p position) String() string { return fmt.Sprint(p.id, ":", p.offset) }
+
+func (p *position) UnmarshalText(text []byte) (err error) {
+	id, offset, _ := strings.Cut(string(text), ":")
+	p.id = id
+	p.offset, err = strconv.ParseInt(offset, 10, 64)
+	return err
+}
+
+// positionIn returns the position in a reply to INFO.
+func positionIn(info oracle.Reply) position {
+	field := func(name string) string {
+		_, rest, _ := strings.Cut(string(info.Text), "\n"+name+":")
+		value, _, _ := strings.Cut(rest, "\r")
+		return value
+	}
+	offset, _ := strconv.ParseInt(field("master_repl_offset"), 10, 64)
+	return position{field("master_replid"), offset}
+}
+
+func positionOf(t *testing.T, c *oracle.Client) position {
+	t.Helper()
+	return positionIn(c.Must(t, "INFO", "replication"))
+}
+
+// A repository is what redis-backup needs to write and read one.
+type repository struct {
+	t *testing.T
+	// writeTo and readFrom name the same repository. Only the first is affected by setBroken.
+	writeTo, readFrom string
+	writeEnv, readEnv []string
+	setBroken         func(broken bool)
+	dir               string // holds the objects as files
+
+	recipient, identity string // a public key and the file of its private key, if the repository is encrypted
+}
+
+// inDirectory returns an empty repository in a directory.
+func inDirectory(t *testing.T) *repository {
+	root := t.TempDir()
+	r := &repository{t: t, writeTo: filepath.Join(root, "link"), dir: filepath.Join(root, "repository")}
+	r.readFrom = r.dir
+	check(t, os.Mkdir(r.dir, 0o700))
+	r.setBroken = func(broken bool) { // permissions would not stop root
+		target := r.dir
+		if broken {
+			target = os.DevNull
+		}
+		check(t, os.Symlink(target, r.writeTo+".new"))
+		check(t, os.Rename(r.writeTo+".new", r.writeTo))
+	}
+	r.setBroken(false)
+	return r
+}
+
+// newKeys returns a public key and the file of its private key.
+func newKeys(t *testing.T) (recipient, identity string) {
+	key, err := age.GenerateX25519Identity()
+	check(t, err)
+	return key.Recipient().String(), fileWith(t, key.String())
+}
+
+func (r *repository) encrypted() *repository {
+	r.recipient, r.identity = newKeys(r.t)
+	return r
+}
+
+func fileWith(t *testing.T, content string) string {
+	path := filepath.Join(t.TempDir(), "file")
+	check(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A program is a redis-backup run that can be restarted.
+type program struct {
+	*repository
+	args    []string
+	spool   string
+	logPath string
+	cmd     *exec.Cmd // nil unless running
+}
+
+// follow starts a program that backs up source. It is killed at the end of the test.
+func (r *repository) follow(source string, flags ...string) *program {
+	p := &program{repository: r, spool: r.t.TempDir(), logPath: fileWith(r.t, "")}
+	p.args = append([]string{"run", source, r.writeTo, "--spool", p.spool}, flags...)
+	if r.recipient != "" {
+		p.args = append(p.args, "--recipient", r.recipient)
+	}
+	r.t.Cleanup(func() {
+		p.kill()
+		if log := p.log(); r.t.Failed() {
+			r.t.Logf("redis-backup %q:\n%s", p.args, log[max(0, len(log)-6000):])
+		}
+	})
+	p.start()
+	return p
+}
+
+// start starts the program unless it is running. The flags override those of follow.
+func (p *program) start(flags ...string) {
+	if p.cmd != nil {
+		return
+	}
+	log, err := os.OpenFile(p.logPath, os.O_WRONLY|os.O_APPEND, 0)
+	check(p.t, err)
+	defer log.Close()
+	cmd := oracle.ToolCommand(p.t, "redis-backup", slices.Concat(p.args, flags)...)
+	cmd.Env = append(os.Environ(), p.writeEnv...)
+	cmd.Stdout, cmd.Stderr = log, log
+	check(p.t, cmd.Start())
+	p.cmd = cmd
+}
+
+func (p *program) log() string {
+	text, _ := os.ReadFile(p.logPath)
+	return string(text)
+}
+
+// kill ends the program with SIGKILL, if it is running. It must not have exited on its own.
+func (p *program) kill() {
+	if p.cmd == nil {
+		return
+	}
+	p.cmd.Process.Kill()
+	if p.cmd.Wait(); p.cmd.ProcessState.Exited() {
+		p.t.Errorf("redis-backup run has exited with code %d", p.cmd.ProcessState.ExitCode())
+	}
+	p.cmd = nil
+}
+
+// stop ends the program with SIGTERM, and expects a clean exit.
+func (p *program) stop() {
+	p.t.Helper()
+	cmd := p.cmd
+	p.cmd = nil
+	cmd.Process.Signal(syscall.SIGTERM)
+	defer time.AfterFunc(time.Minute, func() { cmd.Process.Kill() }).Stop()
+	check(p.t, cmd.Wait())
+}
+
+// A refusal is an orderly failure of a subcommand: exit code 1, with a message.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+func isRefusal(err error) bool {
+	_, ok := errors.AsType[refusal](err)
+	return ok
+}
+
+// do runs a subcommand that reads the repository, and returns its standard output.
+func (r *repository) do(subcommand string, flags ...string) ([]byte, error) {
+	args := append([]string{subcommand, r.readFrom}, flags...)
+	if r.identity != "" && subcommand != "list" {
+		args = append(args, "--identity", r.identity)
+	}
+	if subcommand == "restore" || subcommand == "verify" {
+		args = append(args, "--server", oracle.Ours(r.t).Path)
+	}
+	ctx, cancel := context.WithTimeout(r.t.Context(), 3*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, oracle.Tool(r.t, "redis-backup"), args...)
+	cmd.Env = append(os.Environ(), r.readEnv...)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	switch {
+	case err == nil:
+		return out, nil
+	case cmd.ProcessState.ExitCode() == 1 && stderr.Len() > 0:
+		return out, refusal(stderr.String())
+	}
+	return out, fmt.Errorf("redis-backup %q: %w\n%s", args, err, &stderr)
+}
+
+func (r *repository) must(subcommand string, flags ...string) []byte {
+	r.t.Helper()
+	out, err := r.do(subcommand, flags...)
+	if err != nil {
+		r.t.Fatalf("%s %q: %v\n%s", subcommand, flags, err, out)
+	}
+	return out
+}
+
+// A timeRange is a range or a gap in the output of list.
+type timeRange struct {
+	From, To    time.Time
+	First, Last position
+	Bases       int
+}
+
+type listing struct{ Ranges, Gaps []timeRange }
+
+// list returns nothing if redis-backup refuses, as it does before the repository exists.
+func (r *repository) list() (l listing) {
+	r.t.Helper()
+	out, err := r.do("list", "--json")
+	if !isRefusal(err) {
+		check(r.t, err)
+		decode(r.t, out, &l)
+	}
+	return l
+}
+
+// await waits until the listing satisfies cond.
+func (r *repository) await(description string, cond func(listing) bool) {
+	r.t.Helper()
+	var l listing
+	done := false
+	defer func() {
+		if !done {
+			r.t.Logf("the last listing: %+v", l)
+		}
+	}()
+	oracle.Eventually(r.t, description, func() bool {
+		if l = r.list(); cond(l) {
+			return true
+		}
+		time.Sleep(200 * time.Millisecond) // each poll starts a process
+		return false
+	})
+	done = true
+}
+
+// awaitBase waits until each of n shards has something to restore.
+func (r *repository) awaitBase(n int) {
+	r.t.Helper()
+	r.await("the first base", func(l listing) bool { return len(l.Ranges) >= n })
+}
+
+// awaitStored waits until a range ends at or after p.
+func (r *repository) awaitStored(p position) {
+	r.t.Helper()
+	r.await(fmt.Sprint("that ", p, " is stored"), func(l listing) bool {
+		return slices.ContainsFunc(l.Ranges, func(r timeRange) bool {
+			return r.Last.id == p.id && r.Last.offset >= p.offset
+		})
+	})
+}
+
+func timeFlag(at time.Time) []string { return []string{"--time", at.UTC().Format(time.RFC3339Nano)} }
+
+// A viewer is a server that receives restores.
+type viewer struct {
+	*oracle.Server
+	c *oracle.Client
+}
+
+func newViewer(t *testing.T, bin oracle.Binary) *viewer {
+	s := serve(t, bin)
+	return &viewer{s, s.Client(t)}
+}
+
+// restore replaces the viewer's data with a restore: Vermilion loads a file, and other servers are the target. A restore
+// that fails must leave nothing behind.
+func (v *viewer) restore(r *repository, flags ...string) error {
+	t := r.t
+	t.Helper()
+	if v.Name != "ours" {
+		v.c.Must(t, "FLUSHALL")
+		v.c.Must(t, "FUNCTION", "FLUSH")
+		_, err := r.do("restore", append(flags, "--target", v.Addr)...)
+		if err != nil && strings.Contains(string(v.c.Must(t, "INFO", "keyspace").Text), "keys=") {
+			t.Errorf("a restore has written keys, and then failed: %v", err)
+		}
+		return err
+	}
+	path := filepath.Join(v.Dir, "dump.rdb")
+	os.Remove(path)
+	if _, err := r.do("restore", append(flags, "--output", path)...); err != nil {
+		if left, _ := os.ReadDir(v.Dir); len(left) != 0 {
+			t.Errorf("a restore has left %v behind, and failed: %v", left, err)
+		}
+		return err
+	}
+	v.c.Must(t, "DEBUG", "RELOAD", "NOSAVE") // fails if the file has a key twice
+	return nil
+}
+
+// sourceArgs are the options of all servers that are backed up.
+var sourceArgs = []string{"--repl-diskless-sync-delay", "0", "--repl-backlog-size", "32mb"}
+
+func serve(t *testing.T, bin oracle.Binary, args ...string) *oracle.Server {
+	t.Helper()
+	return oracle.Start(t, bin, oracle.Options{TCP: true, Args: slices.Concat(sourceArgs, args)})
+}
+
+// pipeline sends the commands at once, and returns the last reply. Error replies are not errors.
+func pipeline(c *oracle.Client, commands ...[]string) (last oracle.Reply, err error) {
+	var request []byte
+	for _, argv := range commands {
+		request = oracle.AppendCommand(request, argv...)
+	}
+	err = c.Write(request)
+	for i := 0; i < len(commands) && err == nil; i++ {
+		last, err = c.Read()
+	}
+	return last, err
+}
+
+func inTransaction(commands ...[]string) [][]string {
+	return slices.Concat([][]string{{"MULTI"}}, commands, [][]string{{"EXEC"}})
+}
