@@ -97,7 +97,9 @@ func TestScripts(t *testing.T) {
 }
 
 func TestScriptFormat(t *testing.T) {
-	want := []commandgen.Step{{commandgen.Tracker, commandgen.Script, []string{"SET", "", "a b", "\xff\n", `"`, `a"b`, "#"}}}
+	want := []commandgen.Step{{
+		Client: commandgen.Tracker, Mode: commandgen.Script, Argv: []string{"SET", "", "a b", "\xff\n", `"`, `a"b`, "#"},
+	}}
 	got, err := commandgen.ParseScript(commandgen.FormatScript(want))
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, %v; want %q", got, err, want)

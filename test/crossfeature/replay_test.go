@@ -303,7 +303,8 @@ func (r *replayRun) send(g *commandgen.Generator, steps []commandgen.ReplayStep,
 	}
 	r.detached = nil
 	if err == nil {
-		_, err = exchangeOK(r.control, []string{"SELECT", "0"}, append([]string{"EVAL", stopExpiry, "0"}, commandgen.FieldNames...),
+		_, err = exchangeOK(r.control, []string{"SELECT", "0"},
+			append([]string{"EVAL", stopExpiry, "0"}, commandgen.FieldNames...),
 			[]string{"DEBUG", "SET-ACTIVE-EXPIRE", "0"})
 	}
 	return err
