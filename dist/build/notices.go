@@ -17,7 +17,7 @@ import (
 const noticesFile = "THIRD-PARTY-NOTICES"
 
 // licenseFileName matches the conventional names of files that hold a license or an attribution notice.
-var licenseFileName = regexp.MustCompile(`(?i)^(LICEN[CS]E|COPYING|NOTICE|PATENTS)(\.txt|\.md)?$`)
+var licenseFileName = regexp.MustCompile(`(?i)^(LICEN[CS]E|COPYING|NOTICE|PATENTS)(\.txt|\.md|\.golang)?$`)
 
 // thirdPartyNotices returns the license notices of all third-party code that is linked into the programs for a
 // platform. Most of these licenses require their notice to accompany the binaries.

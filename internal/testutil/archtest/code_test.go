@@ -38,7 +38,7 @@ func (s *source) longFunctions() map[string]int {
 // forTests are the packages that only tests import.
 var forTests = []string{
 	"internal/testutil/campaign", "internal/testutil/certtest", "internal/testutil/faulty", "internal/testutil/oracletest",
-	"internal/testutil/sim", "internal/server/servertest",
+	"internal/testutil/s3test", "internal/testutil/sim", "internal/server/servertest",
 }
 
 // deadExports returns the exported functions and methods below internal that no other package mentions. It compares

@@ -48,7 +48,8 @@ func Start(tb testing.TB) *Server {
 	if err := os.Mkdir(s.Dir, 0o755); err != nil {
 		tb.Fatal(err)
 	}
-	cmd := exec.Command(program, "--quiet", "--access", "test", "--secret", "testsecret", "--port", address, "posix", root)
+	cmd := exec.Command(program, "--quiet", "--access", "test", "--secret", "testsecret", "--port", address,
+		"posix", root)
 	cmd.Stderr = tb.Output()
 	if err := cmd.Start(); err != nil {
 		tb.Fatal(err)

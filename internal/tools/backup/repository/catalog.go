@@ -54,7 +54,8 @@ func (r *Repository) Catalog(ctx context.Context) (*Catalog, error) {
 
 func (r *Repository) newCatalog(objects []Object) *Catalog {
 	slices.SortFunc(objects, func(a, b Object) int {
-		return cmp.Or(a.To.Compare(b.To), cmp.Compare(a.End, b.End), a.From.Compare(b.From), cmp.Compare(a.Kind, b.Kind))
+		return cmp.Or(a.To.Compare(b.To), cmp.Compare(a.End, b.End), a.From.Compare(b.From),
+			cmp.Compare(a.Kind, b.Kind))
 	})
 	c := &Catalog{Objects: objects, repo: r, timelines: map[string]*timeline{}, faults: map[Object]error{}}
 	for _, o := range objects {

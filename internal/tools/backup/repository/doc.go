@@ -11,8 +11,8 @@
 // once a minute, and then [Repository.Prune]. Any number of processes may write, merge and prune without a lock.
 //
 // An empty segment records that the stream had not advanced. It also proves that the preceding segment existed, so a
-// writer stores one when the source is idle and when it stops: otherwise nobody could notice the loss of the newest
-// segment.
+// writer stores one when the source is idle and when it stops: otherwise the loss of the newest segment
+// would go unnoticed.
 //
 // # Reading
 //

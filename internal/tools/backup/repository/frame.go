@@ -205,9 +205,9 @@ func (f *frameReader) Read(p []byte) (int, error) {
 func (f *frameReader) segment() Segment {
 	o := f.frame
 	s := Segment{
-		Shard: o.Shard, ID: o.ID, Start: o.Start, End: o.End, DB: f.header.DB, From: o.From, To: o.To, CatchUp: o.CatchUp,
+		Shard: o.Shard, ID: o.ID, Start: o.Start, End: o.End, From: o.From, To: o.To, CatchUp: o.CatchUp,
+		DB: f.header.DB, EndDB: f.header.EndDB,
 	}
-	s.EndDB = f.header.EndDB
 	mark := Mark{o.Start, o.From}
 	for _, step := range f.header.Marks {
 		mark = Mark{mark.Offset + step[0], mark.Time.Add(time.Duration(step[1]))}

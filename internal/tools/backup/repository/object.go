@@ -69,12 +69,11 @@ func (o Object) Name() string {
 		o.From.UnixNano(), o.To.UnixNano(), o.Source, o.Writer, detail)
 }
 
-var (
-	namePattern   = regexp.MustCompile(`^v\d+/(base|log|fork|slots)/[0-9A-Za-z.-]{1,48}(_[0-9A-Za-z-]+){8}$`)
-	maxNameLength = 255
-)
+const maxNameLength = 255
 
-// ParseName is the inverse of Object.Name. It reports whether name is that of an object.
+var namePattern = regexp.MustCompile(`^v\d+/(?:base|log|fork|slots)/[0-9A-Za-z.-]+(?:_[0-9A-Za-z-]+){8}$`)
+
+// ParseName is the inverse of Object.Name. It reports whether name is valid.
 func ParseName(name string) (Object, bool) {
 	if len(name) > maxNameLength || !namePattern.MatchString(name) {
 		return Object{}, false

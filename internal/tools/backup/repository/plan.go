@@ -151,7 +151,8 @@ func (c *Catalog) complete(p *Plan) error {
 		}
 	}
 	if end < 0 {
-		return c.unavailable(p.Shard, p.Time, cause, "cannot restore position %s: no usable base precedes it", p.Position)
+		return c.unavailable(p.Shard, p.Time, cause, "cannot restore position %s: no usable base precedes it",
+			p.Position)
 	}
 	return c.unavailable(p.Shard, p.Time, cause, "cannot restore position %s: the log is missing after offset %d",
 		p.Position, end)
@@ -159,7 +160,8 @@ func (c *Catalog) complete(p *Plan) error {
 
 func (c *Catalog) planPosition(ctx context.Context, position Position) (*Plan, error) {
 	p := &Plan{Position: position}
-	if p.Shard, p.Time = c.whereabouts(position); p.Shard == "" {
+	p.Shard, p.Time = c.whereabouts(position)
+	if p.Shard == "" {
 		return nil, c.unavailable("", endOfTime, nil, "the repository has no timeline %s", position.ID)
 	}
 	if err := c.complete(p); err != nil {
@@ -248,9 +250,9 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 		if newest.To.Sub(s.To) > slack || s.To.Before(newest.From) {
 			continue
 		}
-		if !overlap(s.family.sources, newest.family.sources) {
-			return nil, &UnavailableError{Reason: fmt.Sprintf(
-				"two datasets were backed up to this repository at once; choose the timeline %s or %s", newest.id, s.id)}
+		if s.rivals(newest) {
+			const format = "two datasets were backed up to this repository at once; choose the timeline %s or %s"
+			return nil, &UnavailableError{Reason: fmt.Sprintf(format, newest.id, s.id)}
 		}
 		// A second writer may follow a deposed master for a while, so the timeline that began later wins.
 		if s.From.After(best.From) && s.To.After(best.base) {
@@ -258,6 +260,19 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 		}
 	}
 	return best.timeline, nil
+}
+
+// rivals reports whether two timelines that were written at the same time belong to different datasets. Two sources
+// can have the same name, so it is also enough that unrelated timelines of a shard have coexisted for long.
+func (s sighting) rivals(other sighting) bool {
+	if s.family == other.family {
+		return false
+	}
+	together := min(s.To.Sub(other.From), s.To.Sub(s.From), other.To.Sub(other.From))
+	if together > 4*slack && overlap(s.family.shards, other.family.shards) {
+		return true
+	}
+	return !overlap(s.family.sources, other.family.sources)
 }
 
 func overlap(a, b map[string]bool) bool {
@@ -349,7 +364,7 @@ func (c *Catalog) slotMapAt(ctx context.Context, target Target) (*SlotMap, error
 		}
 	}
 	if before.Kind == "" {
-		return nil, &UnavailableError{Reason: "the repository has no slot map of the cluster for that time", After: after.To}
+		return nil, &UnavailableError{Reason: "the repository has no slot map for that time", After: after.To}
 	}
 	m, err := c.readSlotMap(ctx, before)
 	if err != nil || after.Kind == "" || (after.From.Before(after.To) && !after.From.Before(when)) {
@@ -381,7 +396,8 @@ func (c *Catalog) readSlotMap(ctx context.Context, o Object) (m *SlotMap, err er
 		return nil, &UnavailableError{Reason: "cannot read the slot map", Cause: fault}
 	}
 	err = c.repo.scan(ctx, o, func(f *frameReader) error {
-		if m = f.header.Slots; m == nil {
+		m = f.header.Slots
+		if m == nil {
 			return damaged("it has no slot map")
 		}
 		m.Since, m.Time = o.From, o.To

@@ -132,7 +132,9 @@ func TestObjectUnderWrongName(t *testing.T) {
 	f := newFixture(t)
 	w := f.writer(source)
 	w.base("a", 0, 0)
-	f.objects[w.log("a", 0, 5, 10).Name()] = f.objects[w.log("b", 0, 5, 1).Name()]
+	other := w.log("b", 0, 5, 0).Name()
+	f.objects[w.log("a", 0, 5, 0).Name()] = f.objects[other]
+	delete(f.objects, other)
 	f.wantError(Target{}, "damaged", nearest(0))
 }
 
@@ -141,7 +143,8 @@ func TestFallback(t *testing.T) {
 	w := f.writer(source)
 	w.base("a", 0, 0)
 	f.damage(w.log("a", 0, 10, 0))
-	f.damage(w.base("a", 8, 8))
+	base := w.base("a", 8, 8)
+	f.damage(base)
 	other := f.writer(source)
 	other.log("a", 0, 3, 0)
 	last := other.log("a", 3, 10, 3)
@@ -150,6 +153,7 @@ func TestFallback(t *testing.T) {
 	}
 	f.want(Target{Time: at(9)}, after("a", 9))
 	f.damage(last)
+	delete(f.objects, base.Name())
 	if err := f.wantError(Target{}, nearest(3)); !errors.Is(err, ErrDamaged) {
 		t.Errorf("got %v; want the damage as the cause", err)
 	}
@@ -178,7 +182,9 @@ func TestMergeDuringRestore(t *testing.T) {
 
 func TestSelectedDatabase(t *testing.T) {
 	f := newFixture(t)
-	commands := []string{"*2\r\n$3\r\nDEL\r\n$6\r\nselect\r\n", "*2\r\n$6\r\nSELECT\r\n$2\r\n12\r\n", "*1\r\n$4\r\nPING\r\n"}
+	commands := []string{
+		"*2\r\n$3\r\nDEL\r\n$6\r\nselect\r\n", "*2\r\n$6\r\nSELECT\r\n$2\r\n12\r\n", "*1\r\n$4\r\nPING\r\n",
+	}
 	stream := strings.Join(commands, "")
 	s := Segment{Shard: Single, ID: "a", End: int64(len(stream)), DB: 3, EndDB: 12, From: at(0), To: at(1)}
 	w := f.writer(source)
@@ -253,6 +259,11 @@ func TestTwoDatasets(t *testing.T) {
 	f.want(Target{Timeline: "a", Time: at(4)}, after("a", 4))
 	f.writer("redis://b").log("b", 10, 100, 10)
 	f.want(Target{}, after("b", 100))
+
+	sameName := f.writer("redis://b")
+	sameName.base("c", 0, 30)
+	sameName.log("c", 0, 70, 30)
+	f.wantError(Target{}, "two datasets")
 }
 
 func TestSlotMaps(t *testing.T) {

@@ -108,7 +108,7 @@ func (c *Catalog) expired(source string, cutoff time.Time) map[Object]bool {
 			oldBases = append(oldBases, o)
 		}
 	}
-	// Both loops are needed: what one timeline keeps must not make another look recent.
+	// The sparing comes afterwards: what one timeline keeps must not make another look recent.
 	oldest := map[*timeline]int64{}
 	for _, t := range c.timelines {
 		if len(t.objects) > 0 && !c.superseded(t, oldBases) {

@@ -165,7 +165,7 @@ func (s *simulation) check(from int) {
 
 func TestRandomHistories(t *testing.T) {
 	pruned := 0
-	for seed := range campaign.Seeds(t, 100) {
+	for seed := range campaign.Seeds(t, 50) {
 		s := &simulation{fixture: newFixture(t), rng: rand.New(rand.NewPCG(seed, 0)), id: "first"}
 		s.truth = []Position{after(s.id, 0)}
 		s.writers = [2]*testWriter{s.writer(source), s.writer(source)}

@@ -157,7 +157,8 @@ func (l *Log) advance(db *int) error {
 				return err
 			}
 		}
-		if fault = l.enter(db); !unusable(fault) {
+		fault = l.enter(db)
+		if !unusable(fault) {
 			return fault
 		}
 		l.chain = nil
@@ -171,7 +172,8 @@ func (l *Log) reroute(fault error) error {
 		c = c.repo.newCatalog(slices.Clone(c.Objects)) // with the faults that were found since
 		var end int64
 		l.catalog = c
-		if l.chain, end = cover(c.pieces(l.end), l.offset); end == l.end.Offset {
+		l.chain, end = cover(c.pieces(l.end), l.offset)
+		if end == l.end.Offset {
 			return end, nil
 		}
 		missing := Position{l.end.ID, end}

@@ -124,7 +124,8 @@ func (r *Repository) Check(ctx context.Context, o Object) error {
 }
 
 var decoders = sync.Pool{New: func() any {
-	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(8*windowSize)) // valid options
+	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1),
+		zstd.WithDecoderMaxWindow(8*windowSize)) // the options are valid
 	return d
 }}
 

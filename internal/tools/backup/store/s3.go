@@ -36,7 +36,8 @@ func openS3(path string) (Store, error) {
 	if bucket == "" {
 		return nil, fmt.Errorf("s3://%s names no bucket", path)
 	}
-	if prefix = strings.Trim(prefix, "/"); prefix != "" {
+	prefix = strings.Trim(prefix, "/")
+	if prefix != "" {
 		prefix += "/"
 	}
 	address := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com")
@@ -132,7 +133,8 @@ func (s *s3) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 
 func (s *s3) List(ctx context.Context) ([]Entry, error) {
 	var entries []Entry
-	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true}) {
+	options := minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true}
+	for o := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 		if o.Err != nil {
 			return nil, s.describe("list", "", o.Err)
 		}
