@@ -40,7 +40,7 @@ func (r *Repository) Catalog(ctx context.Context) (*Catalog, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the repository: %w", err)
 	}
-	var objects []Object
+	objects := make([]Object, 0, len(entries))
 	for _, e := range entries {
 		if o, ok := ParseName(e.Name); ok {
 			o.Size = e.Size
@@ -123,7 +123,7 @@ func (c *Catalog) shared(p Position) map[string]int64 {
 
 // A piece is an object, of which the part up to the offset end is of use.
 type piece struct {
-	Object
+	*Object
 	end int64
 }
 
@@ -131,9 +131,10 @@ type piece struct {
 func (c *Catalog) pieces(p Position) []piece {
 	var pieces []piece
 	for id, limit := range c.shared(p) {
-		for _, o := range c.timelines[id].objects {
+		objects := c.timelines[id].objects
+		for i, o := range objects {
 			if o.Kind != KindFork && o.Start <= limit && c.faults[o] == nil {
-				pieces = append(pieces, piece{o, min(o.End, limit)})
+				pieces = append(pieces, piece{&objects[i], min(o.End, limit)})
 			}
 		}
 	}
@@ -167,7 +168,7 @@ func (c *Catalog) route(p Position) (base Object, chain []piece, end int64) {
 	for _, candidate := range slices.Backward(pieces) {
 		if candidate.Kind == KindBase {
 			chain, end = cover(pieces, candidate.Start)
-			return candidate.Object, chain, end
+			return *candidate.Object, chain, end
 		}
 	}
 	return Object{}, nil, -1

@@ -172,7 +172,7 @@ func (c *Catalog) planPosition(ctx context.Context, position Position) (*Plan, e
 	if len(chain) == 0 {
 		return p, nil
 	}
-	return p, c.repo.scan(ctx, chain[len(chain)-1].Object, func(f *frameReader) error {
+	return p, c.repo.scan(ctx, *chain[len(chain)-1].Object, func(f *frameReader) error {
 		if f.frame.End < position.Offset {
 			return nil
 		}

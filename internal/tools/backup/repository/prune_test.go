@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -196,19 +197,22 @@ func TestRandomHistories(t *testing.T) {
 	}
 }
 
-func BenchmarkPlanInLongHistory(b *testing.B) {
-	objects := []Object{{Kind: KindBase, Shard: Single, ID: "a", From: at(0), To: at(0)}}
+func BenchmarkPlanAmong100000Objects(b *testing.B) {
+	o := Object{Kind: KindBase, Shard: Single, ID: strings.Repeat("a", 40), From: at(0), To: at(0)}
+	o.Source, o.Writer = "source", "writer"
+	m := &memory{objects: map[string][]byte{}}
 	for n := range 100_000 {
-		objects = append(objects, Object{
-			Kind: KindSegment, Shard: Single, ID: "a", Start: int64(n), End: int64(n + 1), From: at(n), To: at(n + 1),
-		})
+		m.objects[o.Name()] = nil
+		o.Kind = KindSegment
+		o.Start, o.End = int64(n), int64(n+1)
+		o.From, o.To = at(n), at(n+1)
 	}
 	for b.Loop() {
-		parsed := make([]Object, len(objects))
-		for i, o := range objects {
-			parsed[i], _ = ParseName(o.Name())
+		c, err := (&Repository{store: m}).Catalog(b.Context())
+		if err == nil {
+			_, err = c.Plan(b.Context(), Target{})
 		}
-		if _, err := new(Repository).newCatalog(parsed).Plan(b.Context(), Target{}); err != nil {
+		if err != nil {
 			b.Fatal(err)
 		}
 	}

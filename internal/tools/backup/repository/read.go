@@ -185,7 +185,7 @@ func (l *Log) reroute(fault error) error {
 
 func (l *Log) enter(db *int) error {
 	if l.reader == nil {
-		l.reader = &objectReader{repo: l.catalog.repo, object: l.chain[0].Object}
+		l.reader = &objectReader{repo: l.catalog.repo, object: *l.chain[0].Object}
 	}
 	if err := l.reader.seek(l.ctx, l.offset); err != nil {
 		return err
