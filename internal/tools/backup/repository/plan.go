@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -40,7 +39,7 @@ type Plan struct {
 // An UnavailableError says that a state cannot be restored.
 type UnavailableError struct {
 	Reason        string
-	Cause         error     // an *ObjectError, or nil
+	Cause         error     // why an object cannot be used, or nil
 	Before, After time.Time // the nearest restorable times; zero if there is none
 }
 
@@ -335,73 +334,4 @@ func (c *Catalog) locate(ctx context.Context, t *timeline, when time.Time, p *Pl
 	}
 	p.Inexact = p.Time.Before(when)
 	return nil
-}
-
-// SlotMapAt returns the slot map at the time of a target, or nil if the source was not a cluster. If slots changed
-// their owner at about that time, the error is an *UnavailableError.
-func (c *Catalog) SlotMapAt(ctx context.Context, target Target) (*SlotMap, error) {
-	return retry(ctx, c, func(c *Catalog) (*SlotMap, error) { return c.slotMapAt(ctx, target) })
-}
-
-func (c *Catalog) slotMapAt(ctx context.Context, target Target) (*SlotMap, error) {
-	t, err := c.current(target)
-	if err != nil || t.family.shards[Single] {
-		return nil, err
-	}
-	when := target.Time
-	if when.IsZero() {
-		when = endOfTime
-	}
-	var before, after Object
-	for _, o := range c.Objects {
-		if o.Kind != KindSlots || !t.family.sources[o.Source] {
-			continue
-		}
-		if !o.To.After(when) {
-			before = o
-		} else if after.Kind == "" {
-			after = o
-		}
-	}
-	if before.Kind == "" {
-		return nil, &UnavailableError{Reason: "the repository has no slot map for that time", After: after.To}
-	}
-	m, err := c.readSlotMap(ctx, before)
-	if err != nil || after.Kind == "" || (after.From.Before(after.To) && !after.From.Before(when)) {
-		return m, err
-	}
-	next, err := c.readSlotMap(ctx, after)
-	if err != nil {
-		return nil, err
-	}
-	// If the next writer does not know when the map changed, it held for as long as its own writer ran.
-	held := after.From
-	if after.From.Equal(after.To) {
-		held = before.To
-		for _, o := range c.Objects {
-			if o.Writer == before.Writer && o.To.Before(after.To) {
-				held = o.To
-			}
-		}
-	}
-	if when.After(held) && !reflect.DeepEqual(m.Shards, next.Shards) {
-		reason := "slots changed their owner at about " + formatTime(when)
-		return nil, &UnavailableError{Reason: reason, Before: held, After: after.To}
-	}
-	return m, nil
-}
-
-func (c *Catalog) readSlotMap(ctx context.Context, o Object) (m *SlotMap, err error) {
-	if fault := c.faults[o]; fault != nil {
-		return nil, &UnavailableError{Reason: "cannot read the slot map", Cause: fault}
-	}
-	err = c.repo.scan(ctx, o, func(f *frameReader) error {
-		m = f.header.Slots
-		if m == nil {
-			return damaged("it has no slot map")
-		}
-		m.Since, m.Time = o.From, o.To
-		return nil
-	})
-	return m, err
 }

@@ -275,10 +275,10 @@ func TestSlotMaps(t *testing.T) {
 	}
 	first := SlotMap{Time: at(0), Shards: map[string][][2]int{"x": {{0, 99}}, "y": {{100, 16383}}}}
 	second := SlotMap{Since: at(10), Time: at(12), Shards: map[string][][2]int{"y": {{0, 16383}}}}
-	for _, m := range []SlotMap{first, second} {
-		_, err := w.w.PutSlotMap(t.Context(), m)
-		f.must(err)
-	}
+	_, err := w.w.PutSlotMap(t.Context(), first)
+	f.must(err)
+	newest, err := w.w.PutSlotMap(t.Context(), second)
+	f.must(err)
 	for when, want := range map[time.Time]SlotMap{at(10): first, at(12): second, {}: second} {
 		if got, err := f.catalog().SlotMapAt(t.Context(), Target{Time: when}); err != nil {
 			t.Error(err)
@@ -286,11 +286,17 @@ func TestSlotMaps(t *testing.T) {
 			t.Errorf("at %v: %v; want %v", when, got.Shards, want.Shards)
 		}
 	}
-	_, err := f.catalog().SlotMapAt(t.Context(), Target{Time: at(11)})
+	_, err = f.catalog().SlotMapAt(t.Context(), Target{Time: at(11)})
 	if err == nil || !strings.Contains(err.Error(), nearest(10, 12)) {
 		t.Errorf("during the change: %v", err)
 	}
 	f.want(Target{Shard: "x", Time: at(5)}, after("x", 5))
+
+	w.log("y", 30, 35, 30)
+	delete(f.objects, newest.Name())
+	if m, err := f.catalog().SlotMapAt(t.Context(), Target{}); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("without the newest map: %v, %v", m, err)
+	}
 }
 
 func TestOtherFiles(t *testing.T) {

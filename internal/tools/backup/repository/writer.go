@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
@@ -30,6 +31,7 @@ type Writer struct {
 	source     string
 	id         string
 	recipients []age.Recipient
+	slotsTime  atomic.Int64 // of the newest slot map, which segments mention so that its loss is noticed
 }
 
 // NewWriter returns a Writer for the backups of source, which is a name that stays the same when the program or the
@@ -72,7 +74,7 @@ func (w *Writer) PutSegment(ctx context.Context, s Segment, data io.Reader) (Obj
 	if o.To.UnixNano() < o.From.UnixNano() { // the clock was set back
 		o.To = o.From
 	}
-	h := header{DB: s.DB, EndDB: s.EndDB}
+	h := header{DB: s.DB, EndDB: s.EndDB, SlotsTime: w.slotsTime.Load()}
 	previous := Mark{s.Start, s.From}
 	for _, m := range s.Marks {
 		if m.Offset < previous.Offset || m.Offset > s.End {
@@ -103,7 +105,11 @@ func (w *Writer) PutSlotMap(ctx context.Context, m SlotMap) (Object, error) {
 	if m.Since.IsZero() || m.Since.UnixNano() > m.Time.UnixNano() {
 		o.From = m.Time
 	}
-	return w.put(ctx, o, header{Slots: &m}, nil)
+	o, err := w.put(ctx, o, header{Slots: &m}, nil)
+	if err == nil {
+		w.slotsTime.Store(m.Time.UnixNano())
+	}
+	return o, err
 }
 
 func (w *Writer) put(ctx context.Context, o Object, h header, content io.Reader) (Object, error) {
