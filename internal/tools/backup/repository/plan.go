@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -40,7 +39,7 @@ type Plan struct {
 // An UnavailableError says that a state cannot be restored.
 type UnavailableError struct {
 	Reason        string
-	Cause         error     // an *ObjectError, or nil
+	Cause         error     // why an object cannot be used, or nil
 	Before, After time.Time // the nearest restorable times; zero if there is none
 }
 
@@ -151,7 +150,8 @@ func (c *Catalog) complete(p *Plan) error {
 		}
 	}
 	if end < 0 {
-		return c.unavailable(p.Shard, p.Time, cause, "cannot restore position %s: no usable base precedes it", p.Position)
+		return c.unavailable(p.Shard, p.Time, cause, "cannot restore position %s: no usable base precedes it",
+			p.Position)
 	}
 	return c.unavailable(p.Shard, p.Time, cause, "cannot restore position %s: the log is missing after offset %d",
 		p.Position, end)
@@ -159,7 +159,8 @@ func (c *Catalog) complete(p *Plan) error {
 
 func (c *Catalog) planPosition(ctx context.Context, position Position) (*Plan, error) {
 	p := &Plan{Position: position}
-	if p.Shard, p.Time = c.whereabouts(position); p.Shard == "" {
+	p.Shard, p.Time = c.whereabouts(position)
+	if p.Shard == "" {
 		return nil, c.unavailable("", endOfTime, nil, "the repository has no timeline %s", position.ID)
 	}
 	if err := c.complete(p); err != nil {
@@ -170,7 +171,7 @@ func (c *Catalog) planPosition(ctx context.Context, position Position) (*Plan, e
 	if len(chain) == 0 {
 		return p, nil
 	}
-	return p, c.repo.scan(ctx, chain[len(chain)-1].Object, func(f *frameReader) error {
+	return p, c.repo.scan(ctx, *chain[len(chain)-1].Object, func(f *frameReader) error {
 		if f.frame.End < position.Offset {
 			return nil
 		}
@@ -248,9 +249,9 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 		if newest.To.Sub(s.To) > slack || s.To.Before(newest.From) {
 			continue
 		}
-		if !overlap(s.family.sources, newest.family.sources) {
-			return nil, &UnavailableError{Reason: fmt.Sprintf(
-				"two datasets were backed up to this repository at once; choose the timeline %s or %s", newest.id, s.id)}
+		if s.rivals(newest) {
+			const format = "two datasets were backed up to this repository at once; choose the timeline %s or %s"
+			return nil, &UnavailableError{Reason: fmt.Sprintf(format, newest.id, s.id)}
 		}
 		// A second writer may follow a deposed master for a while, so the timeline that began later wins.
 		if s.From.After(best.From) && s.To.After(best.base) {
@@ -258,6 +259,19 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 		}
 	}
 	return best.timeline, nil
+}
+
+// rivals reports whether two timelines that were written at the same time belong to different datasets. Two sources
+// can have the same name, so it is also enough that unrelated timelines of a shard have coexisted for long.
+func (s sighting) rivals(other sighting) bool {
+	if s.family == other.family {
+		return false
+	}
+	together := min(s.To.Sub(other.From), s.To.Sub(s.From), other.To.Sub(other.From))
+	if together > 4*slack && overlap(s.family.shards, other.family.shards) {
+		return true
+	}
+	return !overlap(s.family.sources, other.family.sources)
 }
 
 func overlap(a, b map[string]bool) bool {
@@ -320,75 +334,4 @@ func (c *Catalog) locate(ctx context.Context, t *timeline, when time.Time, p *Pl
 	}
 	p.Inexact = p.Time.Before(when)
 	return nil
-}
-
-// SlotMapAt returns the slot map at the time of a target, or nil if the source was not a cluster. If slots changed
-// their owner at about that time, the error is an *UnavailableError.
-func (c *Catalog) SlotMapAt(ctx context.Context, target Target) (*SlotMap, error) {
-	return retry(ctx, c, func(c *Catalog) (*SlotMap, error) { return c.slotMapAt(ctx, target) })
-}
-
-func (c *Catalog) slotMapAt(ctx context.Context, target Target) (*SlotMap, error) {
-	t, err := c.current(target)
-	if err != nil || t.family.shards[Single] {
-		return nil, err
-	}
-	when := target.Time
-	if when.IsZero() {
-		when = endOfTime
-	}
-	var before, after Object
-	for _, o := range c.Objects {
-		if o.Kind != KindSlots || !t.family.sources[o.Source] {
-			continue
-		}
-		if !o.To.After(when) {
-			before = o
-		} else if after.Kind == "" {
-			after = o
-		}
-	}
-	if before.Kind == "" {
-		return nil, &UnavailableError{Reason: "the repository has no slot map of the cluster for that time", After: after.To}
-	}
-	m, err := c.readSlotMap(ctx, before)
-	if err != nil || after.Kind == "" || (after.From.Before(after.To) && !after.From.Before(when)) {
-		return m, err
-	}
-	next, err := c.readSlotMap(ctx, after)
-	if err != nil {
-		return nil, err
-	}
-	// If the next writer does not know when the map changed, it held for as long as its own writer ran.
-	held := after.From
-	if after.From.Equal(after.To) {
-		held = before.To
-		for _, o := range c.Objects {
-			if o.Writer == before.Writer && o.To.Before(after.To) {
-				held = o.To
-			}
-		}
-	}
-	if when.After(held) && !reflect.DeepEqual(m.Shards, next.Shards) {
-		reason := "slots changed their owner at about " + formatTime(when)
-		return nil, &UnavailableError{Reason: reason, Before: held, After: after.To}
-	}
-	if when.After(held) { // a migration may have begun before it was seen
-		m.Moving = append(m.Moving, next.Moving...)
-	}
-	return m, nil
-}
-
-func (c *Catalog) readSlotMap(ctx context.Context, o Object) (m *SlotMap, err error) {
-	if fault := c.faults[o]; fault != nil {
-		return nil, &UnavailableError{Reason: "cannot read the slot map", Cause: fault}
-	}
-	err = c.repo.scan(ctx, o, func(f *frameReader) error {
-		if m = f.header.Slots; m == nil {
-			return damaged("it has no slot map")
-		}
-		m.Since, m.Time = o.From, o.To
-		return nil
-	})
-	return m, err
 }
