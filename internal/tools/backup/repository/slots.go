@@ -64,6 +64,9 @@ func (c *Catalog) slotMapAt(ctx context.Context, target Target) (*SlotMap, error
 		reason := "slots changed their owner at about " + formatTime(when)
 		return nil, &UnavailableError{Reason: reason, Before: held, After: after.To}
 	}
+	if when.After(held) { // a migration may have begun before it was seen
+		m.Moving = append(m.Moving, next.Moving...)
+	}
 	return m, nil
 }
 

@@ -1,0 +1,342 @@
+package backup
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/base/crc"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/testutil/oracletest"
+	format "vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/backup/store"
+	"vermilion/test/oracle"
+)
+
+// A script writes a repository by hand, to get logs and timings that servers produce only by chance. Its times are
+// seconds after start, which is an hour ago.
+type script struct {
+	*repository
+	writer *format.Writer
+	start  time.Time
+	tips   map[string]format.Mark
+}
+
+// newScript returns a repository in which each shard has an empty base at second 0.
+func newScript(t *testing.T, shards ...string) *script {
+	s := &script{repository: inDirectory(t), start: time.Now().Add(-time.Hour), tips: map[string]format.Mark{}}
+	var err error
+	s.writer, err = format.NewWriter(store.NewDir(s.dir), "source", nil)
+	check(t, err)
+	for _, shard := range shards {
+		var file bytes.Buffer
+		w := rdb.NewWriter(&file, rdb.WriteOptions{})
+		w.Header(rdb.Info{Version: "8.8.0"})
+		check(t, w.End())
+		base := format.Base{Shard: shard, Position: format.Position{ID: idOf(shard)}, Time: s.start}
+		_, err := s.writer.PutBase(t.Context(), base, &file)
+		check(t, err)
+		s.tips[shard] = format.Mark{Time: s.start}
+	}
+	return s
+}
+
+func idOf(shard string) string { return fmt.Sprintf("%040x", shard) }
+
+func (s *script) at(second int) time.Time { return s.start.Add(time.Duration(second) * time.Second) }
+
+// deadline returns a time in Unix ms.
+func (s *script) deadline(second int) string { return strconv.FormatInt(s.at(second).UnixMilli(), 10) }
+
+// log adds a segment that ends at the given second.
+func (s *script) log(shard string, second int, commands ...string) {
+	var data []byte
+	for _, command := range commands {
+		args := strings.Fields(command)
+		if args[0] == "RESTORE-ASKING" { // the value is given as a string
+			args[3] = string(rdb.AppendFooter(append([]byte{0, byte(len(args[3]))}, args[3]...), 0, rdb.VersionMin))
+		}
+		data = oracle.AppendCommand(data, args...)
+	}
+	from := s.tips[shard]
+	to := format.Mark{Offset: from.Offset + int64(len(data)), Time: s.at(second)}
+	segment := format.Segment{Shard: shard, ID: idOf(shard), Start: from.Offset, End: to.Offset, From: from.Time, To: to.Time}
+	_, err := s.writer.PutSegment(s.t.Context(), segment, bytes.NewReader(data))
+	check(s.t, err)
+	s.tips[shard] = to
+}
+
+// slots adds a map that appeared between two seconds. Shard a has the slots below split, and b the others.
+func (s *script) slots(since, second, split int, moving ...int) {
+	shards := map[string][][2]int{"a": {{0, split - 1}}, "b": {{split, crc.Slots - 1}}}
+	m := format.SlotMap{Since: s.at(since), Time: s.at(second), Shards: shards, Moving: moving}
+	_, err := s.writer.PutSlotMap(s.t.Context(), m)
+	check(s.t, err)
+}
+
+type restoreResult struct {
+	Keys, Expired int
+	Warnings      []string
+}
+
+// into restores with --json into a server.
+func (s *script) into(v *viewer, flags ...string) (r restoreResult) {
+	s.t.Helper()
+	decode(s.t, s.must("restore", append(flags, "--json", "--target", v.Addr)...), &r)
+	return r
+}
+
+func (v *viewer) want(t *testing.T, command, want string) {
+	t.Helper()
+	if got := v.c.Must(t, strings.Fields(command)...).String(); got != want {
+		t.Errorf("%s: got %s, want %s", command, got, want)
+	}
+}
+
+func (v *viewer) wantCounters(t *testing.T, want counters) {
+	t.Helper()
+	if got := (counters{}).read(t, v.c); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestFailedCommandFailsRestore(t *testing.T) {
+	t.Parallel()
+	v := newViewer(t, oracle.Ours(t))
+	for want, commands := range map[string][]string{
+		"WRONGTYPE":       {"SET k 1", "MULTI", "LPUSH k 1", "EXEC", "SET later 1"},
+		"unknown command": {"MODULE.WRITE k"},
+	} {
+		s := newScript(t, format.Single)
+		s.log(format.Single, 1, commands...)
+		if err := v.restore(s.repository); !isRefusal(err) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v", commands, err)
+		}
+		_, err := s.do("verify")
+		wantRefusal(t, "verify", err)
+	}
+}
+
+// The log shows where a transaction starts, and a restore to a position inside it has none of it.
+func TestPositionInTransaction(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	s.log(format.Single, 1, "SET a 1", "PING")
+	start := position{idOf(format.Single), s.tips[format.Single].Offset}
+	s.log(format.Single, 2, "MULTI", "INCR a", "SELECT 3", "RENAMENX x y", "EXEC")
+	s.log(format.Single, 3, "SET y 1")
+	var entry struct {
+		Time                  time.Time
+		Position, Transaction position
+		DB                    int
+	}
+	check(t, json.Unmarshal(s.must("log", "--key", "y", "--until", s.at(2).Format(time.RFC3339Nano), "--json"), &entry))
+	if entry.Transaction != start || entry.DB != 3 || !entry.Time.Equal(s.at(2)) {
+		t.Errorf("got %+v, want the transaction at %s", entry, start)
+	}
+	for range 2 {
+		check(t, v.restore(s.repository, "--before", entry.Position.String()))
+		v.wantCounters(t, counters{"a": 1})
+		entry.Position.offset += 5
+	}
+}
+
+func TestManyDatabases(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	s.log(format.Single, 1, "SET moved 1", "SET stays 1", "MOVE moved 100", "SELECT 100", "SET other 2")
+	_, err := s.do("restore", "--target", v.Addr)
+	wantRefusal(t, "restore to a server with 16 databases", err)
+	v.wantCounters(t, counters{})
+	s.into(v, "--db", "100:0")
+	v.wantCounters(t, counters{"moved": 1, "other": 2})
+}
+
+func TestDeadlines(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	soon, long := s.deadline(1000), strings.Repeat("x", 100)
+	s.log(format.Single, 10, "SET key 1 PXAT "+soon, "SET renewed 1 PXAT "+s.deadline(20), "INCR renewed",
+		"PERSIST renewed", "HSET small f 1 kept 1", "HPEXPIREAT small "+soon+" FIELDS 1 f", "HSET large f "+long,
+		"HPEXPIREAT large "+soon+" FIELDS 1 f", "SADD set m kept", "SPEXPIREAT set "+soon+" MEMBERS 1 m")
+	if r := s.into(v); r.Keys != 5 || r.Expired != 2 {
+		t.Errorf("got %+v, want 5 keys of which 2 have expired", r)
+	}
+	v.want(t, "EXISTS key large", ":0")
+	v.want(t, "INCR renewed", ":3")
+	v.want(t, "HEXISTS small f", ":0")
+
+	wantShifted := func() {
+		t.Helper()
+		for _, command := range []string{"TTL key", "HTTL small FIELDS 1 f", "HTTL large FIELDS 1 f", "STTL set MEMBERS 1 m"} {
+			reply := v.c.Must(t, strings.Fields(command)...)
+			if len(reply.Elems) > 0 {
+				reply = reply.Elems[0]
+			}
+			if ttl, _ := reply.Int(); ttl < 600 || ttl > 990 {
+				t.Errorf("%s: got %d, want nearly 990", command, ttl)
+			}
+		}
+		v.want(t, "HPERSIST small FIELDS 1 kept", "*[:-1]")
+		v.want(t, "SCARD set", ":2")
+	}
+	if r := s.into(v, "--shift-ttl", "--replace"); r.Expired != 0 {
+		t.Errorf("got %+v", r)
+	}
+	wantShifted()
+	check(t, v.restore(s.repository, "--shift-ttl"))
+	wantShifted()
+}
+
+// Slots that a Redis or Valkey master has deleted as a whole do not come back with the slot.
+func TestSlotsDeletedAsAWhole(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
+	tag := func(slot int) string { return "{" + crc.SlotTag(slot) + "}" }
+	s.slots(0, 0, 100)
+	s.log("a", 1, "SET "+tag(1)+"old 1", "SET "+tag(2)+"old 1", "SET "+tag(3)+"old 1", "SET "+tag(4)+"kept 1",
+		"CLUSTER SYNCSLOTS CONF ASM-TASK x", "TRIMSLOTS RANGES 1 1 1", "MULTI", "CLUSTER FLUSHSLOT 2", "INCR "+tag(2)+"old",
+		"EXEC", "SFLUSH 3 3 SYNC", "SET "+tag(100)+"partial 1")
+	s.log("b", 1)
+	check(t, v.restore(s.repository))
+	v.wantCounters(t, counters{tag(2) + "old": 1, tag(4) + "kept": 1})
+}
+
+// The latest state of a cluster is whole, wherever the logs of the shards end during the migration of a slot.
+func TestLogsEndInMigration(t *testing.T) {
+	t.Parallel()
+	v := newViewer(t, oracle.Ours(t))
+	x, y := "{"+crc.SlotTag(99)+"}x", "{"+crc.SlotTag(99)+"}y"
+	for name, c := range map[string]struct {
+		ending func(*script)
+		want   counters
+	}{
+		"the target's log lacks a key": {func(s *script) {
+			s.log("a", 21, "DEL "+y)
+		}, counters{x: 2, y: 1}},
+		"the source's log lacks a deletion": {func(s *script) {
+			s.log("b", 21, "RESTORE-ASKING "+y+" 0 1", "MULTI", "INCR "+x, "INCR "+y, "EXEC")
+		}, counters{x: 2, y: 1}},
+		"both logs have the move": {func(s *script) {
+			s.log("a", 21, "DEL "+y)
+			s.log("b", 21, "RESTORE-ASKING "+y+" 0 1", "INCR "+y)
+		}, counters{x: 2, y: 2}},
+		"the new owner's log ends early": {func(s *script) {
+			s.slots(20, 22, 99)
+			s.log("a", 23, "DEL "+y)
+			s.slots(23, 24, 98)
+		}, counters{x: 2, y: 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScript(t, "a", "b")
+			s.slots(0, 0, 100)
+			s.log("a", 5, "MSET "+x+" 1 "+y+" 1")
+			s.slots(6, 7, 100, 99)
+			s.log("a", 10, "DEL "+x)
+			s.log("b", 10, "RESTORE-ASKING "+x+" 0 1", "INCR "+x)
+			s.log("a", 20)
+			s.log("b", 20)
+			c.ending(s)
+			check(t, v.restore(s.repository))
+			v.wantCounters(t, c.want)
+		})
+	}
+}
+
+// Keys can move before the slot map shows their migration.
+func TestMigrationIsSeenLate(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
+	key := "{" + crc.SlotTag(99) + "}"
+	s.slots(0, 0, 100)
+	s.log("a", 11, "SET "+key+" 1", "DEL "+key)
+	s.log("b", 11, "RESTORE-ASKING "+key+" 0 1")
+	s.slots(10, 13, 100, 99)
+	s.log("a", 14)
+	s.log("b", 14)
+	check(t, v.restore(s.repository, timeFlag(s.at(12))...))
+	v.wantCounters(t, counters{key: 1})
+}
+
+// A FLUSHALL that was sent to each shard is undone with one position for each.
+func TestPositionsOfShards(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
+	s.slots(0, 0, 8192)
+	var flags []string
+	for shard, key := range map[string]string{"a": "b", "b": "a"} {
+		s.log(shard, 1, "SET "+key+" 1")
+		flags = append(flags, "--before", position{idOf(shard), s.tips[shard].Offset}.String())
+		s.log(shard, 2, "FLUSHALL")
+	}
+	for _, n := range []int{2, 4} {
+		check(t, v.restore(s.repository, flags[:n]...))
+		v.wantCounters(t, counters{"a": 1, "b": 1})
+	}
+}
+
+// A function or an index that differs in the target keeps the restore from writing anything.
+func TestTargetHasOtherDefinitions(t *testing.T) {
+	t.Parallel()
+	r, source, v := inDirectory(t), serve(t, oracle.Ours(t)), newViewer(t, oracle.Ours(t))
+	define := func(c *oracle.Client, name string) {
+		c.Must(t, "FUNCTION", "LOAD", "#!lua name=f\nredis.register_function('f', function() return '"+name+"' end)")
+		c.Must(t, "FT.CREATE", "index", "TEMPORARY", "9000", "SCHEMA", name, "TAG")
+	}
+	define(source.Client(t), "old")
+	define(v.c, "new")
+	p := r.follow(source.Addr)
+	r.awaitBase(1)
+	r.record(source, "SET key 1")
+	p.stop()
+	_, err := r.do("restore", "--target", v.Addr)
+	if !isRefusal(err) || !strings.Contains(err.Error(), `library "f"`) || !strings.Contains(err.Error(), `index "index"`) {
+		t.Errorf("got %v", err)
+	}
+	v.want(t, "DBSIZE", ":0")
+	r.must("restore", "--target", v.Addr, "--replace")
+	v.want(t, "DBSIZE", ":1")
+	v.c.Must(t, "DEL", "key")
+	r.must("restore", "--target", v.Addr) // now they are equal
+}
+
+// Redis and Valkey load the file that is restored from their backup.
+func TestOutputLoadsInSource(t *testing.T) {
+	t.Parallel()
+	for _, server := range []string{oracletest.Redis8, oracletest.Valkey9} {
+		t.Run(server, func(t *testing.T) {
+			r, s := inDirectory(t), serve(t, oracle.Newer(t, server))
+			c := s.Client(t)
+			p := r.follow(s.Addr)
+			r.awaitBase(1)
+			for _, command := range []string{
+				"HSET hash f 1 g 2", "HEXPIRE hash 9000 FIELDS 1 f", "SADD set a b", "ZADD zset 1 a", "RPUSH list a",
+				"XADD stream * f 1", "XGROUP CREATE stream g 0", "XREADGROUP GROUP g c STREAMS stream >", "SET s 1 EX 9000",
+			} {
+				c.Must(t, strings.Fields(command)...)
+			}
+			r.awaitStored(positionOf(t, c))
+			p.stop()
+			digest, path := c.Digest(t), filepath.Join(s.Dir, "dump.rdb")
+			for _, flags := range [][]string{nil, {"--shift-ttl"}} {
+				os.Remove(path)
+				r.must("restore", slices.Concat(flags, []string{"--output", path})...)
+				c.Must(t, "DEBUG", "RELOAD", "NOSAVE")
+				if got := c.Digest(t); flags == nil && got != digest {
+					t.Errorf("got the digest %s, want %s", got, digest)
+				}
+				if ttl, _ := c.Must(t, "HTTL", "hash", "FIELDS", "1", "f").Elems[0].Int(); ttl < 8000 || ttl > 9000 {
+					t.Errorf("%q: the field has the TTL %d", flags, ttl)
+				}
+			}
+		})
+	}
+}
