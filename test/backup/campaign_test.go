@@ -231,20 +231,17 @@ func (h *history) loseWrites() {
 // prune runs the program with a retention that ends in the middle of the marks, until it has deleted a base.
 func (h *history) prune() {
 	p := h.programs[0]
+	h.write()
 	first := h.repo.bases()
-	oracle.Eventually(h.t, "a new base", func() bool {
-		h.write()
-		return len(h.repo.bases()) > len(first)
-	})
+	oracle.Eventually(h.t, "a new base", func() bool { return hasOthers(h.repo.bases(), first) })
+	based := time.Now()
+	h.write()
 	h.awaitStored()
-	retention := time.Since(h.marks[0].at)
+	h.write()
 	p.kill()
-	p.start("--retain", retention.String())
-	oracle.Eventually(h.t, "that a base is pruned", func() bool {
-		h.write()
-		left := h.repo.bases()
-		return slices.ContainsFunc(first, func(base string) bool { return !slices.Contains(left, base) })
-	})
+	retention := time.Since(based)
+	p.start("--retain", retention.String(), "--merge-interval", "200ms")
+	oracle.Eventually(h.t, "that a base is pruned", func() bool { return hasOthers(first, h.repo.bases()) })
 	p.kill()
 	horizon := time.Now().Add(-retention)
 	p.start()
@@ -253,4 +250,9 @@ func (h *history) prune() {
 			marks[i].optional = m.optional || m.at.Before(horizon)
 		}
 	}
+}
+
+// hasOthers reports whether names has an element that known lacks.
+func hasOthers(names, known []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(known, name) })
 }

@@ -12,19 +12,16 @@ import (
 )
 
 // busyFlags make the program take bases and merge segments every few seconds. It does not prune.
-var busyFlags = []string{"--base-interval", "5s", "--retain", "0"}
+var busyFlags = []string{"--base-interval", "3s", "--merge-interval", "2s", "--retain", "0"}
 
 // What the program logs.
 var (
-	storeFailure = regexp.MustCompile(`not a directory|503`)
+	storeFailure = regexp.MustCompile(`cannot write to the repository`)
 	spoolFull    = regexp.MustCompile(`spool is full`)
 )
 
 // timeResolution is more than the precision of a restore to a time.
-const timeResolution = 150 * time.Millisecond
-
-// backupRules are the ACL rules that docs/backup.md recommends.
-const backupRules = "+psync +replconf +info +ping +role +client|setname"
+const timeResolution = 50 * time.Millisecond
 
 // objectsWhere returns the names of the objects that satisfy keep.
 func (r *repository) objectsWhere(keep func(format.Object) bool) (names []string) {

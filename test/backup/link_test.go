@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"vermilion/internal/testutil/certtest"
+	"vermilion/internal/tools/backup/archive"
 	"vermilion/test/oracle"
 )
 
@@ -113,7 +114,7 @@ func TestTLSAndACL(t *testing.T) {
 	}
 	tls := []string{"--cacert", ca.File, "--cert", client.Cert, "--key", client.Key}
 	r := inDirectory(t)
-	s, address := secured("backup", backupRules)
+	s, address := secured("backup", archive.Privileges)
 	p := r.follow(address, tls...)
 	r.awaitBase(1)
 	m := r.record(s, "SET key value")

@@ -160,7 +160,8 @@ func (p *program) kill() {
 		return
 	}
 	p.cmd.Process.Kill()
-	if p.cmd.Wait(); p.cmd.ProcessState.Exited() {
+	p.cmd.Wait()
+	if p.cmd.ProcessState.Exited() {
 		p.t.Errorf("redis-backup run has exited with code %d", p.cmd.ProcessState.ExitCode())
 	}
 	p.cmd = nil
@@ -251,7 +252,8 @@ func (r *repository) await(description string, cond func(listing) bool) {
 		}
 	}()
 	oracle.Eventually(r.t, description, func() bool {
-		if l = r.list(); cond(l) {
+		l = r.list()
+		if cond(l) {
 			return true
 		}
 		time.Sleep(200 * time.Millisecond) // each poll starts a process

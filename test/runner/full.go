@@ -33,7 +33,7 @@ var parts = []part{
 	{"race-suites", "all other black-box suites against a server under the race detector", raceSuites},
 	{"failovers", "500 failovers of a Raft group under load, checked for linearizability", failovers},
 	{"group", "the black-box suites of commands, against the leader of a Raft group", commandsInGroup},
-	{"backup", "restores to random positions after failovers and faults, from a directory and from S3", backups},
+	{"backup", "restores to 200 random positions for each kind of source, after failovers and faults", backups},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
 	{"s3", "backups to a real S3 server, which is built first", s3},
 	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
@@ -206,7 +206,7 @@ func backups(p *project, c campaigns) []phase {
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: s.build},
-		{name: "backups", needs: setupPhases, run: c.suites(s, packageSet{backupSuite}, "-parallel=8")},
+		{name: "backups", needs: setupPhases, run: c.suites(s, packageSet{backupSuite}, "-parallel=8", "-skip=S3")},
 	}
 }
 
@@ -225,7 +225,7 @@ func s3(p *project, c campaigns) []phase {
 	s := p.server("plain", plainBuild)
 	r := testRun{
 		server: s, env: append(c.settings(), s3test.RequireVariable+"=1"), flags: []string{"-run=S3"},
-		packages: []string{"./internal/tools/backup/...", "./test/backup"},
+		packages: []string{"./internal/tools/backup/...", "./" + backupSuite},
 	}
 	return []phase{
 		{name: "install", run: commands("test/install-s3")},
