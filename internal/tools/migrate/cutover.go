@@ -41,7 +41,7 @@ func (m *migration) monitor(done <-chan struct{}) {
 		lag, err := m.lag()
 		if errors.Is(err, errMoved) {
 			for _, s := range m.streams {
-				s.link.spool.end(err)
+				s.link.spool.End(err)
 				s.link.close()
 			}
 			return

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"vermilion/internal/replication"
+	"vermilion/internal/tools/fifo"
 	"vermilion/internal/tools/topology"
 )
 
@@ -15,7 +16,7 @@ import (
 // spool (a buffer on disk). After a disconnect, it resumes with a partial resynchronization.
 type replLink struct {
 	shard        shard
-	spool        *spool
+	spool        *fifo.Buffer
 	limit        *limiter
 	retryTimeout time.Duration
 	logf         func(format string, args ...any)
@@ -28,6 +29,9 @@ type replLink struct {
 	arrivals []arrival // arrival times of the data that is not applied yet
 	closed   bool
 }
+
+// spoolFileSize is the size of the spool's files, in bytes.
+const spoolFileSize = 64 << 20
 
 // arrival records when the stream was received up to a given offset.
 type arrival struct {
@@ -99,10 +103,10 @@ func (l *replLink) connect() (o replication.Outcome, err error) {
 func (l *replLink) receive(snapshot bool) {
 	if snapshot {
 		if err := l.fetch(); err != nil {
-			if !errors.Is(err, errSpool) {
+			if !errors.Is(err, fifo.ErrWrite) {
 				err = fmt.Errorf("%w: %s: %w", errSnapshot, l.shard, err)
 			}
-			l.spool.end(err)
+			l.spool.End(err)
 			return
 		}
 	}
@@ -112,7 +116,7 @@ func (l *replLink) receive(snapshot bool) {
 		n, err := l.conn.In.Read(buf)
 		l.limit.wait(n)
 		if _, spoolErr := l.spool.Write(buf[:n]); spoolErr != nil {
-			l.spool.end(spoolErr)
+			l.spool.End(spoolErr)
 			return
 		}
 		l.recordArrival(n)
@@ -120,7 +124,7 @@ func (l *replLink) receive(snapshot bool) {
 			continue
 		}
 		if err := l.reconnect(err); err != nil {
-			l.spool.end(err)
+			l.spool.End(err)
 			return
 		}
 	}

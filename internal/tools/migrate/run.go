@@ -10,6 +10,7 @@ import (
 
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/tools/fifo"
 )
 
 // Options configures a migration.
@@ -192,7 +193,7 @@ func (m *migration) follow() error {
 func (s *stream) close() {
 	if s.link != nil {
 		s.link.close()
-		s.link.spool.close()
+		s.link.spool.Close()
 	}
 	if s.target != nil {
 		s.target.close()
@@ -249,9 +250,10 @@ func (m *migration) inheritProblems() {
 func (m *migration) newLink(s *stream) *replLink {
 	if s.link != nil {
 		s.link.close()
-		s.link.spool.close()
+		s.link.spool.Close()
 	}
-	return &replLink{shard: s.shard, spool: newSpool(m.Spool), limit: &limiter{perSecond: m.BytesPerSecond},
+	return &replLink{shard: s.shard, spool: fifo.New(m.Spool, spoolFileSize),
+		limit:        &limiter{perSecond: m.BytesPerSecond},
 		retryTimeout: m.RetryTimeout, logf: m.report.logf}
 }
 
@@ -344,7 +346,7 @@ func (m *migration) run(s *stream) error {
 	if err := f.loadState(); err != nil {
 		return err
 	}
-	s.link.spool.onIdle = f.flush
+	s.link.spool.OnIdle = f.flush
 	err := f.run(aof.NewReader(changes, s.checkpoint.Offset))
 	if err == io.EOF {
 		return nil

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"math"
 	"net"
@@ -12,24 +13,25 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// ioTimeout limits each read and write. Masters ping their replicas more often than this, so an idle replication
-// connection does not time out.
-const ioTimeout = time.Minute
+// IOTimeout is the default limit for each read and write. Masters ping their replicas more often than this, so an idle
+// replication connection does not time out.
+const IOTimeout = time.Minute
 
 // Conn is a connection to a server. Requests are buffered until Flush. It is not safe for concurrent use.
 type Conn struct {
 	net.Conn
+	Timeout time.Duration // for each read from In, and for Flush
 	In      *bufio.Reader
 	Replies *resp.Reader // reads from In
 	Out     []byte       // requests that are not flushed yet
 	DB      int          // the selected database
 }
 
-// deadlineConn is a net.Conn whose reads time out after ioTimeout.
-type deadlineConn struct{ net.Conn }
+// deadlineConn is a Conn whose reads time out.
+type deadlineConn struct{ *Conn }
 
 func (c deadlineConn) Read(p []byte) (int, error) {
-	if err := c.SetReadDeadline(time.Now().Add(ioTimeout)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(c.Timeout)); err != nil {
 		return 0, err
 	}
 	return c.Conn.Read(p)
@@ -41,8 +43,9 @@ func (s *Endpoint) Dial(host string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := bufio.NewReaderSize(deadlineConn{raw}, 64<<10)
-	c := &Conn{Conn: raw, In: in, Replies: resp.NewReader(in)}
+	c := &Conn{Conn: raw, Timeout: cmp.Or(s.Timeout, IOTimeout)}
+	c.In = bufio.NewReaderSize(deadlineConn{c}, 64<<10)
+	c.Replies = resp.NewReader(c.In)
 	c.Replies.Limits = resp.ReadLimits{MaxBulkLen: math.MaxInt64, MaxLine: 1 << 20, MaxValues: math.MaxInt64,
 		MaxDepth: 128}
 	if err := s.login(c); err != nil {
@@ -73,7 +76,7 @@ func (c *Conn) Flush() error {
 	if len(c.Out) == 0 {
 		return nil
 	}
-	if err := c.SetWriteDeadline(time.Now().Add(ioTimeout)); err != nil {
+	if err := c.SetWriteDeadline(time.Now().Add(c.Timeout)); err != nil {
 		return err
 	}
 	_, err := c.Write(c.Out)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
@@ -15,7 +16,8 @@ import (
 // Endpoint is a server, a Sentinel-managed master, a Raft group or a cluster. It is safe for concurrent use.
 type Endpoint struct {
 	remote.Server
-	group group
+	Timeout time.Duration // the Timeout of new connections; 0 for IOTimeout
+	group   group
 }
 
 // SlotRange is a range of slots and the address of its master.

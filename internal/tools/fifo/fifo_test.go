@@ -1,4 +1,4 @@
-package migrate
+package fifo
 
 import (
 	"bytes"
@@ -12,9 +12,8 @@ import (
 )
 
 // Data written across several segments is read back intact, and no files remain.
-func TestSpool(t *testing.T) {
-	s := newSpool(t.TempDir())
-	s.segmentSize = 1000
+func TestBuffer(t *testing.T) {
+	s := New(t.TempDir(), 1000)
 	var want []byte
 	for i := range 50000 {
 		want = append(want, byte(i*i))
@@ -28,25 +27,25 @@ func TestSpool(t *testing.T) {
 			}
 			left = left[n:]
 		}
-		s.end(io.EOF)
+		s.End(io.EOF)
 	}()
 	got, err := io.ReadAll(s)
 	if err != nil || !bytes.Equal(got, want) {
 		t.Errorf("%d bytes, %v; want %d", len(got), err, len(want))
 	}
-	s.close()
+	s.Close()
 	if left, _ := os.ReadDir(s.dir); len(left) > 0 {
-		t.Errorf("got %d spool files, want none", len(left))
+		t.Errorf("got %d files, want none", len(left))
 	}
 }
 
 // Read calls the idle function before it blocks.
-func TestSpoolIdle(t *testing.T) {
-	s := newSpool(t.TempDir())
-	defer s.close()
+func TestBufferIdle(t *testing.T) {
+	s := New(t.TempDir(), 1000)
+	defer s.Close()
 	stop := errors.New("stop")
 	calls := 0
-	s.onIdle = func() error {
+	s.OnIdle = func() error {
 		calls++
 		if calls == 2 {
 			return stop
@@ -60,12 +59,12 @@ func TestSpoolIdle(t *testing.T) {
 }
 
 // Writing fails after close.
-func TestSpoolClosed(t *testing.T) {
-	s := newSpool(t.TempDir())
+func TestBufferClosed(t *testing.T) {
+	s := New(t.TempDir(), 1000)
 	if _, err := s.Write([]byte("some")); err != nil {
 		t.Fatal(err)
 	}
-	s.close()
+	s.Close()
 	if _, err := s.Write([]byte("more")); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("error %v", err)
 	}

@@ -1,4 +1,7 @@
-package migrate
+// Package fifo buffers a stream on disk, so that a tool can read from a master at full speed even if what follows is
+// slow. Without it, data would pile up in the master, which would disconnect the tool at client-output-buffer-limit,
+// and the master's snapshot child process would run longer.
+package fifo
 
 import (
 	"errors"
@@ -8,14 +11,12 @@ import (
 	"sync"
 )
 
-// spool is an unbounded FIFO buffer on disk, stored in segment files that are deleted once they have been read. It lets
-// the tool read from the source master at full speed even if the target is slow. Without it, data would pile up in the
-// master, which would disconnect the tool at client-output-buffer-limit, and the master's snapshot child process would
-// run longer. A spool supports one writer and one reader goroutine.
-type spool struct {
+// Buffer is an unbounded FIFO buffer on disk, stored in segment files that are deleted once they have been read. It
+// supports one writer and one reader goroutine.
+type Buffer struct {
 	dir         string
 	segmentSize int64        // size of each file, in bytes
-	onIdle      func() error // if not nil, called by Read before it blocks
+	OnIdle      func() error // if not nil, called by Read before it blocks
 
 	mu        sync.Mutex
 	dataReady sync.Cond
@@ -26,17 +27,18 @@ type spool struct {
 	closed    bool
 }
 
-// errSpool means that writing to the spool failed.
-var errSpool = errors.New("cannot buffer data on disk (see --spool)")
+// ErrWrite means that writing to the buffer failed.
+var ErrWrite = errors.New("cannot buffer data on disk (see --spool)")
 
-func newSpool(dir string) *spool {
-	s := &spool{dir: dir, segmentSize: 64 << 20}
+// New returns an empty buffer whose files are in dir and hold segmentSize bytes each.
+func New(dir string, segmentSize int64) *Buffer {
+	s := &Buffer{dir: dir, segmentSize: segmentSize}
 	s.dataReady.L = &s.mu
 	return s
 }
 
-// Write appends p to the spool.
-func (s *spool) Write(p []byte) (n int, err error) {
+// Write appends p to the buffer.
+func (s *Buffer) Write(p []byte) (n int, err error) {
 	for len(p) > 0 {
 		s.mu.Lock()
 		if s.closed {
@@ -47,7 +49,7 @@ func (s *spool) Write(p []byte) (n int, err error) {
 		if at == 0 {
 			if err = s.grow(); err != nil {
 				s.mu.Unlock()
-				return n, fmt.Errorf("%w: %w", errSpool, err)
+				return n, fmt.Errorf("%w: %w", ErrWrite, err)
 			}
 		}
 		f := s.segments[len(s.segments)-1]
@@ -55,7 +57,7 @@ func (s *spool) Write(p []byte) (n int, err error) {
 		part, err := f.WriteAt(p[:min(int64(len(p)), free)], at)
 		n += part
 		if err != nil {
-			return n, fmt.Errorf("%w: %w", errSpool, err)
+			return n, fmt.Errorf("%w: %w", ErrWrite, err)
 		}
 		p = p[part:]
 		s.mu.Lock()
@@ -66,8 +68,8 @@ func (s *spool) Write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-func (s *spool) grow() error {
-	f, err := os.CreateTemp(s.dir, "redis-migrate-*")
+func (s *Buffer) grow() error {
+	f, err := os.CreateTemp(s.dir, "redis-buffer-*")
 	if err != nil {
 		return err
 	}
@@ -77,20 +79,20 @@ func (s *spool) grow() error {
 }
 
 // drop closes and deletes the oldest segment.
-func (s *spool) drop() {
+func (s *Buffer) drop() {
 	f := s.segments[0]
 	s.segments = s.segments[1:]
 	f.Close()
 	os.Remove(f.Name()) // fails harmlessly if grow has already unlinked the file
 }
 
-// Read reads the next bytes, blocking while the spool is empty.
-func (s *spool) Read(p []byte) (int, error) {
+// Read reads the next bytes, blocking while the buffer is empty.
+func (s *Buffer) Read(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.read == s.written && s.err == nil && s.onIdle != nil {
+	if s.read == s.written && s.err == nil && s.OnIdle != nil {
 		s.mu.Unlock()
-		err := s.onIdle()
+		err := s.OnIdle()
 		s.mu.Lock()
 		if err != nil {
 			return 0, err
@@ -118,8 +120,8 @@ func (s *spool) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// end makes Read return err after all written bytes have been read.
-func (s *spool) end(err error) {
+// End makes Read return err after all written bytes have been read.
+func (s *Buffer) End(err error) {
 	s.mu.Lock()
 	if s.err == nil {
 		s.err = err
@@ -128,8 +130,8 @@ func (s *spool) end(err error) {
 	s.dataReady.Signal()
 }
 
-// close deletes the files. The reader must have finished. Later writes return an error.
-func (s *spool) close() {
+// Close deletes the files. The reader must have finished. Later writes return an error.
+func (s *Buffer) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
