@@ -1,0 +1,310 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/topology"
+)
+
+const (
+	// pollInterval is the time between two questions about a master's status.
+	pollInterval = 200 * time.Millisecond
+	// smallBacklog is the repl-backlog-size, in bytes, below which the program warns.
+	smallBacklog = 16 << 20
+)
+
+// errSpoolFull ends a link, so that the server need not buffer what the program cannot take.
+var errSpoolFull = errors.New("the spool is full (see --spool-limit)")
+
+// shard follows one replication stream through failovers.
+type shard struct {
+	*Archiver
+	name       string
+	log        *slog.Logger
+	findMaster func() (string, error)
+	stop       context.CancelFunc
+
+	master   atomic.Pointer[status] // the newest; nil until there is one
+	reached  atomic.Pointer[status] // the newest whose offset has arrived; nil unless the recorder is up to date
+	pollSoon chan struct{}          // wakes watch
+	baseDue  chan time.Time         // when it was decided that a base is needed
+
+	linked                atomic.Bool
+	received              atomic.Int64 // bytes of the stream
+	fullSyncs, baseErrors atomic.Int64
+	baseRead, baseSize    atomic.Int64 // bytes of the base in transfer; baseSize is 0 if unknown
+
+	// These belong to the goroutine that runs follow, and to the sealer while it waits for that.
+	tip           tip // of what is spooled
+	warnedBacklog bool
+
+	stateMu   sync.Mutex
+	stored    repository.Position // the end of what this run has put in the repository
+	covered   time.Time           // all writes before this time are restorable
+	isBroken  bool                // no base leads to stored
+	baseTime  time.Time           // of the newest base
+	baseEnded time.Time           // when this run last finished storing a base
+	snapshots pacer
+}
+
+// startShard starts following a shard, until ctx is canceled or its stop function is called.
+func (a *Archiver) startShard(ctx context.Context, name string, findMaster func() (string, error)) {
+	s := &shard{
+		Archiver: a, name: name, log: a.Log, findMaster: findMaster, tip: a.spool.loadTip(name),
+		pollSoon: make(chan struct{}, 1), baseDue: make(chan time.Time, 1),
+	}
+	if name != repository.Single {
+		s.log = a.Log.With("shard", name)
+	}
+	ctx, s.stop = context.WithCancel(ctx)
+	a.mu.Lock()
+	a.shards[name] = s
+	a.mu.Unlock()
+	watching, stopWatching := context.WithCancel(context.WithoutCancel(ctx)) // stopping needs a last status
+	go s.watch(watching)
+	a.running.Go(func() { s.takeBases(ctx) })
+	a.running.Go(func() {
+		s.follow(ctx)
+		stopWatching()
+		a.mu.Lock()
+		delete(a.shards, name)
+		a.mu.Unlock()
+	})
+}
+
+// watch keeps s.master up to date.
+func (s *shard) watch(ctx context.Context) {
+	problems := problemLog{log: s.log}
+	for ctx.Err() == nil {
+		if err := s.watchMaster(ctx, &problems); err != nil {
+			s.report(&problems, "cannot reach the master", err)
+			sleep(ctx, retryInterval)
+		}
+	}
+}
+
+// watchMaster polls the current master until it fails or is replaced.
+func (s *shard) watchMaster(ctx context.Context, problems *problemLog) error {
+	host, err := s.findMaster()
+	if err != nil {
+		return err
+	}
+	c, err := s.source.Dial(host)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for found := time.Now(); ; {
+		master, err := s.poll(c, host)
+		if err != nil {
+			return err
+		}
+		s.master.Store(master)
+		problems.solved()
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.pollSoon:
+		case <-time.After(pollInterval):
+		}
+		// A master that is cut off does not know that it has been replaced. A Raft leader does.
+		if time.Since(found) > time.Second && !s.source.IsGroup() {
+			found = time.Now()
+			if current, err := s.findMaster(); err == nil && current != host {
+				return nil
+			}
+		}
+	}
+}
+
+func (s *shard) poll(c *topology.Conn, host string) (*status, error) {
+	asked, inCluster := time.Now(), s.name != repository.Single
+	var self clusterNode
+	if inCluster {
+		nodes, err := askNodes(c, host)
+		if err != nil {
+			return nil, err
+		}
+		self = nodes[0]
+	}
+	master, err := askStatus(c, host)
+	switch {
+	case err != nil:
+		return nil, err
+	case !master.isMaster() && (inCluster || s.source.FailsOver()):
+		return nil, fmt.Errorf("%s is no longer a master", host)
+	case !master.isCurrent():
+		return nil, master.refusal()
+	}
+	master.asked, master.self = asked, self
+	return master, nil
+}
+
+// awaitMaster returns a status that is newer than the call, or nil if ctx is canceled first.
+func (s *shard) awaitMaster(ctx context.Context) *status {
+	since := time.Now()
+	wake(s.pollSoon)
+	for sleep(ctx, 10*time.Millisecond) {
+		if master := s.master.Load(); master != nil && master.asked.After(since) {
+			return master
+		}
+	}
+	return nil
+}
+
+// follow records the stream until ctx is canceled.
+func (s *shard) follow(ctx context.Context) {
+	problems := problemLog{log: s.log}
+	for ctx.Err() == nil {
+		r, err := s.connect(ctx)
+		if err == nil {
+			problems.solved()
+			err = r.run(ctx)
+		}
+		switch {
+		case ctx.Err() != nil:
+			if err != nil && r != nil {
+				s.log.Warn("the last writes may be missing", "error", err.Error())
+			}
+		case r != nil:
+			s.log.Warn("stopped following", "position", s.tip.Position.String(), "error", err.Error())
+		default:
+			s.report(&problems, "cannot follow the source", err)
+		}
+		sleep(ctx, retryInterval)
+	}
+}
+
+// connect establishes a link, and takes a base if the server cannot continue the recording.
+func (s *shard) connect(ctx context.Context) (*recorder, error) {
+	for s.spool.size.Load() > s.spool.limit/2 {
+		if !sleep(ctx, retryInterval) {
+			return nil, ctx.Err()
+		}
+	}
+	l, err := s.dial(ctx, s.tip)
+	if err == nil && l.from.ID == "" {
+		l.Close()
+		l, err = s.dialForRepository(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if size := l.server.number("repl_backlog_size"); size < smallBacklog && !s.warnedBacklog {
+		s.warnedBacklog = true
+		s.log.Warn("the backlog is small, so a short interruption can leave a gap and cost a new base; "+
+			"set repl-backlog-size to several minutes of writes", "server", l.server.host, "bytes", size)
+	}
+	r, err := s.synchronize(ctx, l)
+	if err != nil {
+		l.Close()
+		return nil, err
+	}
+	s.log.Info("following", "server", l.server.host, "position", r.tip.Position.String())
+	return r, nil
+}
+
+func (s *shard) dial(ctx context.Context, t tip) (*link, error) {
+	master := s.awaitMaster(ctx)
+	if master == nil {
+		return nil, ctx.Err()
+	}
+	return chooseLink(s.source, master, t)
+}
+
+// dialForRepository returns a link that continues from the newest state in the repository, which another run may have
+// written, or else one for a base. It fails while the repository does, so that the server makes no snapshot in vain.
+func (s *shard) dialForRepository(ctx context.Context) (*link, error) {
+	if !sleep(ctx, s.snapshotDelay()) {
+		return nil, ctx.Err()
+	}
+	if err := s.checkStore(ctx); err != nil {
+		return nil, err
+	}
+	catalog, err := s.repo.Catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	master, from := s.master.Load(), s.tip
+	for _, id := range []string{master.fields["master_replid2"], master.id} {
+		t, ok := catalog.Tip(ctx, id)
+		if ok && t.DB >= 0 && t.Shard == s.name && (id != from.ID || t.Position.Offset > from.Offset) {
+			from = tip{t.Position, t.DB, t.Position.Offset}
+		}
+	}
+	return s.dial(ctx, from)
+}
+
+// synchronize performs the handshake, and stores the base or the fork that the stream starts with.
+func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
+	defer context.AfterFunc(ctx, func() { l.Close() })()
+	if l.from.ID == "" {
+		if s.tip.ID != "" {
+			s.log.Warn("the server cannot continue the log, so the backup has a gap until the next base",
+				"position", s.tip.Position.String())
+		}
+		s.fullSyncs.Add(1)
+		start, at, err := s.takeBase(ctx, l, false)
+		if err != nil {
+			return nil, err
+		}
+		return newRecorder(s, l, start, at), nil
+	}
+	outcome, err := l.handshake(false)
+	if err != nil {
+		return nil, err
+	}
+	s.hasFollowed.Store(true)
+	if !outcome.Partial {
+		// The backlog has moved on since the status. The next attempt asks for a base, at the pace that bases have.
+		s.tip = tip{}
+		s.noteSnapshot(time.Now())
+		return nil, errors.New("the server cannot continue the log, so the backup has a gap until the next base")
+	}
+	start := l.from
+	if outcome.ID != start.ID {
+		fork := repository.Fork{Shard: s.name, ID: outcome.ID, Parent: start.Position, Time: time.Now()}
+		if offset, ok := l.server.forkFrom(start.ID); ok && l.server.id == outcome.ID {
+			fork.Parent.Offset = offset // positions of the old ID up to there will be in the new one's segments
+		}
+		o, err := s.spool.PutFork(ctx, fork)
+		if err != nil {
+			return nil, fmt.Errorf("write to the spool: %w", err)
+		}
+		s.spool.add(o, nil)
+		s.log.Info("the replication ID has changed", "from", fork.Parent.String(), "to", fork.ID)
+		start.ID = outcome.ID
+	}
+	return newRecorder(s, l, start, time.Now()), nil
+}
+
+// noteStored records that the repository has the stream up to p, which includes all writes before the time covered.
+func (s *shard) noteStored(p repository.Position, covered time.Time) {
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	s.stored = p
+	if !s.isBroken {
+		s.covered = later(s.covered, covered)
+	}
+}
+
+func (s *shard) storedPosition() repository.Position {
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	return s.stored
+}
+
+// age returns for how long writes may have been made that cannot be restored yet.
+func (s *shard) age() time.Duration {
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	return time.Since(cmp.Or(s.covered, s.started))
+}

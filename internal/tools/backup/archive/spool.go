@@ -1,0 +1,215 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/backup/store"
+)
+
+// tipsDir is the spool's subdirectory with the tip of each shard. It lets a run resume while the repository is
+// unreachable.
+const tipsDir = "tips"
+
+// maxUploads is the number of objects that are uploaded at once.
+const maxUploads = 16
+
+// spool is a directory in which finished objects wait for the repository. They are encrypted as they will be there.
+type spool struct {
+	*repository.Writer
+	path  string
+	dir   *store.Dir
+	to    store.Store
+	limit int64
+	log   *slog.Logger
+
+	size     atomic.Int64 // bytes in objects, and in the recorders' buffers
+	failures atomic.Int64
+	added    chan struct{}
+
+	mu    sync.Mutex
+	queue []spooled // oldest first
+}
+
+// spooled is an object that waits for the repository.
+type spooled struct {
+	repository.Object
+	stored func() // called when it is there; may be nil
+}
+
+func openSpool(o Options, source string) (*spool, error) {
+	s := &spool{
+		path: o.Spool, dir: store.NewDir(o.Spool), to: o.Store, limit: o.SpoolLimit, log: o.Log,
+		added: make(chan struct{}, 1),
+	}
+	var err error
+	if s.Writer, err = repository.NewWriter(s.dir, source, o.Recipients); err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(filepath.Join(s.path, tipsDir), 0o700); err != nil {
+		return nil, err
+	}
+	entries, err := s.dir.List(context.Background())
+	for _, e := range entries {
+		if object, ok := repository.ParseName(e.Name); ok {
+			object.Size = e.Size
+			s.add(object, nil)
+		}
+	}
+	// A slot map must precede the segments that end after the change, which it records later.
+	order := func(o spooled) time.Time {
+		if o.Kind == repository.KindSlots {
+			return o.From
+		}
+		return o.To
+	}
+	slices.SortFunc(s.queue, func(a, b spooled) int {
+		return cmp.Or(order(a).Compare(order(b)), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Start, b.Start))
+	})
+	return s, err
+}
+
+// wasUsed reports whether an earlier run has recorded something.
+func (s *spool) wasUsed() bool {
+	tips, _ := os.ReadDir(filepath.Join(s.path, tipsDir))
+	return len(tips) > 0
+}
+
+// loadTip returns the tip that was last saved for a shard, or the zero tip.
+func (s *spool) loadTip(shard string) (t tip) {
+	text, err := os.ReadFile(filepath.Join(s.path, tipsDir, shard))
+	if err != nil || json.Unmarshal(text, &t) != nil {
+		return tip{}
+	}
+	return t
+}
+
+// saveTip records that everything up to t is in the spool or in the repository.
+func (s *spool) saveTip(shard string, t tip) error {
+	text, err := json.Marshal(t)
+	if err != nil {
+		return err
+	}
+	return s.dir.Put(context.Background(), tipsDir+"/"+shard, bytes.NewReader(text))
+}
+
+// add queues an object that the spool's Writer has stored.
+func (s *spool) add(o repository.Object, stored func()) {
+	s.size.Add(o.Size)
+	s.mu.Lock()
+	s.queue = append(s.queue, spooled{o, stored})
+	s.mu.Unlock()
+	wake(s.added)
+}
+
+func (s *spool) len() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.queue)
+}
+
+// nextBatch returns the oldest objects that may be uploaded at the same time. The objects of a shard stay in order, and
+// none overtakes a slot map, so the repository is consistent whenever the program is killed.
+func (s *spool) nextBatch() (batch []spooled) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, o := range s.queue[:min(len(s.queue), maxUploads)] {
+		if slices.ContainsFunc(batch, func(b spooled) bool { return b.Shard == o.Shard || b.Kind == repository.KindSlots }) {
+			break
+		}
+		batch = append(batch, o)
+	}
+	return batch
+}
+
+// upload moves objects to the repository until ctx is canceled.
+func (s *spool) upload(ctx context.Context) {
+	problems := problemLog{log: s.log}
+	for ctx.Err() == nil {
+		batch := s.nextBatch()
+		if len(batch) == 0 {
+			select {
+			case <-ctx.Done():
+			case <-s.added:
+			}
+			continue
+		}
+		switch err := s.uploadBatch(ctx, batch); {
+		case err != nil && ctx.Err() == nil:
+			s.failures.Add(1)
+			problems.warn("cannot write to the repository; spooling", err)
+			sleep(ctx, retryInterval)
+		case err == nil && problems.solved():
+			s.log.Info("the repository works again")
+		}
+	}
+}
+
+func (s *spool) uploadBatch(ctx context.Context, batch []spooled) error {
+	errs := make([]error, len(batch))
+	var uploads sync.WaitGroup
+	for i, o := range batch {
+		uploads.Go(func() { errs[i] = s.move(ctx, o.Name()) })
+	}
+	uploads.Wait()
+	var failed []spooled
+	for i, o := range batch {
+		if errs[i] != nil {
+			failed = append(failed, o)
+			continue
+		}
+		s.size.Add(-o.Size)
+		if o.stored != nil {
+			o.stored()
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue = s.queue[len(batch)-len(failed):]
+	copy(s.queue, failed)
+	return cmp.Or(errs...)
+}
+
+func (s *spool) move(ctx context.Context, name string) error {
+	r, err := s.dir.Get(ctx, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // another process has moved it; if it is lost instead, checkBases notices
+	}
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if err := s.to.Put(ctx, name, r); err != nil {
+		return err
+	}
+	return s.dir.Delete(ctx, name)
+}
+
+// drain waits until the spool is empty. It gives up if no object leaves for the duration of patience.
+func (s *spool) drain(patience time.Duration) error {
+	left, progress := s.len(), time.Now()
+	for left > 0 {
+		time.Sleep(10 * time.Millisecond)
+		if n := s.len(); n < left {
+			left, progress = n, time.Now()
+		}
+		if time.Since(progress) > patience {
+			return fmt.Errorf("cannot write to the repository; the next run will store the %d objects that wait in %s",
+				left, s.path)
+		}
+	}
+	return nil
+}
