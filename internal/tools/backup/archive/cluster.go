@@ -1,13 +1,11 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +13,6 @@ import (
 	"time"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/topology"
 )
@@ -24,10 +21,6 @@ const (
 	discoveryInterval = 500 * time.Millisecond
 	// shardGrace is how long a shard must be without a master before it counts as removed.
 	shardGrace = 5 * time.Second
-	// staleAfter is the age from which a master's status no longer delays the slot map.
-	staleAfter = 2 * time.Second
-	// settleTime is how long the masters may disagree about the slots before that is recorded.
-	settleTime = time.Second
 )
 
 // clusterNode is a line of CLUSTER NODES.
@@ -36,7 +29,8 @@ type clusterNode struct {
 	flags    []string
 	epoch    int64
 	slots    [][2]int
-	moving   []int // the slots that it is importing or migrating key by key; known only to the node itself
+	// the slots that it is importing or migrating key by key, and the other node's ID; known only to the node itself
+	moving map[int]string
 }
 
 func (n clusterNode) is(flag string) bool { return slices.Contains(n.flags, flag) }
@@ -73,12 +67,13 @@ func parseNode(line string) (n clusterNode, ok bool) {
 	}
 	address, _, _ := strings.Cut(fields[1], "@")
 	colon := strings.LastIndexByte(address, ':') // an IPv6 address has no brackets
-	n = clusterNode{id: fields[0], flags: strings.Split(fields[2], ",")}
+	n = clusterNode{id: fields[0], flags: strings.Split(fields[2], ","), moving: map[int]string{}}
 	n.host = net.JoinHostPort(address[:max(colon, 0)], address[colon+1:])
 	n.epoch, _ = strconv.ParseInt(fields[6], 10, 64)
 	for _, field := range fields[firstSlotField:] {
 		field, isMoving := strings.CutPrefix(field, "[")
 		firstText, lastText, isRange := strings.Cut(field, "-")
+		peer := strings.Trim(lastText, "<>-]")
 		if isMoving || !isRange {
 			lastText = firstText
 		}
@@ -88,7 +83,7 @@ func parseNode(line string) (n clusterNode, ok bool) {
 		case firstErr != nil || lastErr != nil || last < first || last >= crc.Slots:
 			return n, false
 		case isMoving:
-			n.moving = append(n.moving, first)
+			n.moving[first] = peer
 		default:
 			n.slots = append(n.slots, [2]int{first, last})
 		}
@@ -252,135 +247,4 @@ func (c *cluster) findMaster(shard string) (string, error) {
 		return m.host, nil
 	}
 	return "", errors.New("the shard has no master")
-}
-
-// mapSlots spools a slot map whenever it has changed, until ctx is canceled.
-func (c *cluster) mapSlots(ctx context.Context) {
-	problems := problemLog{log: c.Log}
-	var last repository.SlotMap
-	var held time.Time // when last was last seen to hold
-	for settled := time.Now(); sleep(ctx, tickInterval); {
-		own, gossip, asked := c.claims()
-		m, isSettled := mergeClaims(own, gossip)
-		if isSettled {
-			settled = time.Now()
-		}
-		if !reflect.DeepEqual(m, last) {
-			if len(m.Shards) == 0 || (!isSettled && time.Since(settled) < settleTime) {
-				continue
-			}
-			// The last mark of a segment still moves for markInterval.
-			timed := repository.SlotMap{Since: held, Time: time.Now().Add(markInterval), Shards: m.Shards, Moving: m.Moving}
-			o, err := c.spool.PutSlotMap(ctx, timed)
-			if err != nil {
-				problems.warn("cannot write the slot map to the spool", err)
-				continue
-			}
-			c.spool.add(o, nil)
-			last = m
-		}
-		held = later(held, asked)
-		c.stateMu.Lock()
-		c.mapped = held
-		c.stateMu.Unlock()
-	}
-}
-
-// claims returns what each shard's master has said about itself, what gossip says about it, and the time of the oldest
-// of the first. It prefers a status whose offset has arrived, so that the log of a slot's new owner has all its keys by
-// the time of the new map.
-func (c *cluster) claims() (own, gossip map[string]clusterNode, asked time.Time) {
-	own, gossip = map[string]clusterNode{}, map[string]clusterNode{}
-	asked = time.Now()
-	for _, s := range c.allShards() {
-		master := cmp.Or(s.reached.Load(), s.master.Load())
-		if master == nil {
-			continue
-		}
-		own[s.name] = master.self
-		if time.Since(master.asked) < staleAfter && master.asked.Before(asked) {
-			asked = master.asked
-		}
-	}
-	c.stateMu.Lock()
-	defer c.stateMu.Unlock()
-	for name, m := range c.masters {
-		gossip[name] = m.clusterNode
-	}
-	return own, gossip, asked
-}
-
-// mergeClaims returns the slot map, without times. A slot that no master claims goes to the one that gossip names. A
-// slot that two claim goes to the one with the higher epoch, and counts as moving. isSettled is false in both cases.
-func mergeClaims(own, gossip map[string]clusterNode) (m repository.SlotMap, isSettled bool) {
-	names := []string{""}
-	var owners [crc.Slots]uint16 // indexes of names
-	claimed := 0
-	for source, claims := range []map[string]clusterNode{own, gossip} {
-		for _, name := range slices.SortedFunc(maps.Keys(claims), func(a, b string) int {
-			return cmp.Or(cmp.Compare(claims[b].epoch, claims[a].epoch), cmp.Compare(a, b))
-		}) {
-			names = append(names, name)
-			for _, r := range claims[name].slots {
-				for slot := r[0]; slot <= r[1]; slot++ {
-					if source == 0 {
-						claimed++
-					}
-					if owners[slot] == 0 {
-						owners[slot] = uint16(len(names) - 1)
-					} else if source == 0 {
-						m.Moving = append(m.Moving, slot)
-					}
-				}
-			}
-		}
-	}
-	isSettled = claimed == crc.Slots && m.Moving == nil
-	for _, n := range own {
-		m.Moving = append(m.Moving, n.moving...)
-	}
-	slices.Sort(m.Moving)
-	m.Moving = slices.Compact(m.Moving)
-
-	m.Shards = map[string][][2]int{}
-	for name := range own { // one without slots may hold the keys of a moving slot
-		if own[name].moving != nil {
-			m.Shards[name] = [][2]int{}
-		}
-	}
-	for first, slot := 0, 1; slot <= crc.Slots; slot++ {
-		name := names[owners[first]]
-		if slot < crc.Slots && names[owners[slot]] == name {
-			continue
-		}
-		if name != "" {
-			m.Shards[name] = append(m.Shards[name], [2]int{first, slot - 1})
-		}
-		first = slot
-	}
-	return m, isSettled
-}
-
-// awaitSlotMap waits until the spool has the slot maps up to the time t, if the source is a cluster. A segment that
-// overtook a map would be restored with the wrong slots. It reports false if that takes too long.
-func (a *Archiver) awaitSlotMap(t time.Time) bool {
-	c := a.knownCluster()
-	for began := time.Now(); c != nil; time.Sleep(10 * time.Millisecond) {
-		c.stateMu.Lock()
-		mapped := c.mapped
-		c.stateMu.Unlock()
-		if !mapped.Before(t) {
-			break
-		}
-		if time.Since(began) > stopTimeout {
-			return false
-		}
-	}
-	return true
-}
-
-func (a *Archiver) knownCluster() *cluster {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.cluster
 }

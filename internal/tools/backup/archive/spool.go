@@ -69,15 +69,10 @@ func openSpool(o Options, source string) (*spool, error) {
 			s.add(object, nil)
 		}
 	}
-	// A slot map must precede the segments that end after the change, which it records later.
-	order := func(o spooled) time.Time {
-		if o.Kind == repository.KindSlots {
-			return o.From
-		}
-		return o.To
-	}
+	// Slot maps go first, because segments refer to them.
+	rank := map[repository.Kind]int{repository.KindSlots: -1}
 	slices.SortFunc(s.queue, func(a, b spooled) int {
-		return cmp.Or(order(a).Compare(order(b)), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Start, b.Start))
+		return cmp.Or(rank[a.Kind]-rank[b.Kind], a.To.Compare(b.To), cmp.Compare(a.End, b.End), a.From.Compare(b.From))
 	})
 	return s, err
 }
