@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/s3test"
 	"vermilion/test/grouptest"
 )
 
@@ -32,7 +33,9 @@ var parts = []part{
 	{"race-suites", "all other black-box suites against a server under the race detector", raceSuites},
 	{"failovers", "500 failovers of a Raft group under load, checked for linearizability", failovers},
 	{"group", "the black-box suites of commands, against the leader of a Raft group", commandsInGroup},
+	{"backup", "restores to 200 random positions for each kind of source, after failovers and faults", backups},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
+	{"s3", "backups to a real S3 server, which is built first", s3},
 	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
 	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
 	{"fuzz", "coverage-guided fuzzing of every fuzz target", fuzzing},
@@ -119,7 +122,7 @@ func fullUnits(p *project, c campaigns) []phase {
 }
 
 func fullSuites(p *project, c campaigns) []phase {
-	return suitePhases(p.blackBoxSuites().except(soakSuite), p.server("release", releaseBuild), c)
+	return suitePhases(p.blackBoxSuites().except(soakSuite, backupSuite), p.server("release", releaseBuild), c)
 }
 
 // raceFactor reduces the size of randomized tests under the race detector, which makes each case about ten times
@@ -197,6 +200,16 @@ func commandsInGroup(p *project, c campaigns) []phase {
 	}
 }
 
+// backups runs all campaigns at once, because they mostly wait for segments to be stored.
+func backups(p *project, c campaigns) []phase {
+	s := p.server("plain", plainBuild)
+	return []phase{
+		{name: "install", run: install},
+		{name: "build", run: s.build},
+		{name: "backups", needs: setupPhases, run: c.suites(s, packageSet{backupSuite}, "-parallel=8", "-skip=S3")},
+	}
+}
+
 func soak(p *project, c campaigns) []phase {
 	const fullSeconds = 180
 	s := p.server("plain", plainBuild)
@@ -205,6 +218,19 @@ func soak(p *project, c campaigns) []phase {
 	return []phase{
 		{name: "build", run: s.build},
 		{name: "soak", needs: []string{"build"}, run: r.run},
+	}
+}
+
+func s3(p *project, c campaigns) []phase {
+	s := p.server("plain", plainBuild)
+	r := testRun{
+		server: s, env: append(c.settings(), s3test.RequireVariable+"=1"), flags: []string{"-run=S3"},
+		packages: []string{"./internal/tools/backup/...", "./" + backupSuite},
+	}
+	return []phase{
+		{name: "install", run: commands("test/install-s3")},
+		{name: "build", run: s.build},
+		{name: "S3", needs: setupPhases, run: r.run},
 	}
 }
 

@@ -32,7 +32,8 @@ type header struct {
 	Encrypted bool       `json:"encrypted,omitempty"`
 	DB        int        `json:"db,omitempty"`
 	EndDB     int        `json:"end_db,omitempty"`
-	Marks     [][2]int64 `json:"marks,omitempty"` // bytes and nanoseconds since the previous mark
+	Marks     [][2]int64 `json:"marks,omitempty"`      // bytes and nanoseconds since the previous mark
+	SlotsTime int64      `json:"slots_time,omitempty"` // of the writer's newest slot map
 	Slots     *SlotMap   `json:"slots,omitempty"`
 }
 
@@ -205,9 +206,9 @@ func (f *frameReader) Read(p []byte) (int, error) {
 func (f *frameReader) segment() Segment {
 	o := f.frame
 	s := Segment{
-		Shard: o.Shard, ID: o.ID, Start: o.Start, End: o.End, DB: f.header.DB, From: o.From, To: o.To, CatchUp: o.CatchUp,
+		Shard: o.Shard, ID: o.ID, Start: o.Start, End: o.End, From: o.From, To: o.To, CatchUp: o.CatchUp,
+		DB: f.header.DB, EndDB: f.header.EndDB,
 	}
-	s.EndDB = f.header.EndDB
 	mark := Mark{o.Start, o.From}
 	for _, step := range f.header.Marks {
 		mark = Mark{mark.Offset + step[0], mark.Time.Add(time.Duration(step[1]))}

@@ -1,0 +1,250 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"vermilion/internal/base/crc"
+	"vermilion/internal/tools/remote"
+	"vermilion/internal/tools/topology"
+)
+
+const (
+	discoveryInterval = 500 * time.Millisecond
+	// shardGrace is how long a shard must be without a master before it counts as removed.
+	shardGrace = 5 * time.Second
+)
+
+// clusterNode is a line of CLUSTER NODES.
+type clusterNode struct {
+	id, host string
+	flags    []string
+	epoch    int64
+	slots    [][2]int
+	// the slots that it is importing or migrating key by key, and the other node's ID; known only to the node itself
+	moving map[int]string
+}
+
+func (n clusterNode) is(flag string) bool { return slices.Contains(n.flags, flag) }
+
+// askNodes returns the nodes that the server at host knows. The first is the server itself.
+func askNodes(c *topology.Conn, host string) ([]clusterNode, error) {
+	reply, err := c.Call("CLUSTER", "NODES")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", host, err)
+	}
+	var nodes []clusterNode
+	for line := range strings.Lines(reply.Str) {
+		n, ok := parseNode(line)
+		if !ok {
+			return nil, fmt.Errorf("%s: malformed line in CLUSTER NODES: %q", host, line)
+		}
+		nodes = append(nodes, n)
+		if n.is("myself") {
+			n.host = host
+			nodes[len(nodes)-1], nodes[0] = nodes[0], n
+		}
+	}
+	if len(nodes) == 0 || !nodes[0].is("myself") {
+		return nil, fmt.Errorf("%s is missing from its own CLUSTER NODES", host)
+	}
+	return nodes, nil
+}
+
+func parseNode(line string) (n clusterNode, ok bool) {
+	const firstSlotField = 8
+	fields := strings.Fields(line)
+	if len(fields) < firstSlotField {
+		return n, false
+	}
+	address, _, _ := strings.Cut(fields[1], "@")
+	colon := strings.LastIndexByte(address, ':') // an IPv6 address has no brackets
+	n = clusterNode{id: fields[0], flags: strings.Split(fields[2], ","), moving: map[int]string{}}
+	n.host = net.JoinHostPort(address[:max(colon, 0)], address[colon+1:])
+	n.epoch, _ = strconv.ParseInt(fields[6], 10, 64)
+	for _, field := range fields[firstSlotField:] {
+		field, isMoving := strings.CutPrefix(field, "[")
+		firstText, lastText, isRange := strings.Cut(field, "-")
+		peer := strings.Trim(lastText, "<>-]")
+		if isMoving || !isRange {
+			lastText = firstText
+		}
+		first, firstErr := strconv.Atoi(firstText)
+		last, lastErr := strconv.Atoi(lastText)
+		switch {
+		case firstErr != nil || lastErr != nil || last < first || last >= crc.Slots:
+			return n, false
+		case isMoving:
+			n.moving[first] = peer
+		default:
+			n.slots = append(n.slots, [2]int{first, last})
+		}
+	}
+	return n, true
+}
+
+// cluster finds the shards of a cluster and records which slots they own.
+type cluster struct {
+	*Archiver
+
+	// These belong to discover.
+	hosts []string          // the nodes to ask, in turn
+	names map[string]string // the shard of each master, by node ID
+
+	stateMu    sync.Mutex
+	masters    map[string]shardMaster // by shard, according to gossip
+	discovered time.Time              // when all masters with slots last had a shard
+	mapped     time.Time              // the slot maps in the spool are complete up to this time
+}
+
+type shardMaster struct {
+	clusterNode
+	seen time.Time
+}
+
+// followCluster runs a shard for each master, also one without slots, which may be about to import some.
+func (a *Archiver) followCluster(ctx context.Context, ranges []topology.SlotRange) {
+	c := &cluster{Archiver: a, names: map[string]string{}, masters: map[string]shardMaster{}, discovered: a.started}
+	c.hosts = slices.Clone(a.source.Hosts)
+	for _, r := range ranges {
+		c.hosts = append(c.hosts, r.Host)
+	}
+	a.mu.Lock()
+	a.cluster = c
+	a.mu.Unlock()
+	mapping, stopMapping := context.WithCancel(context.WithoutCancel(ctx)) // the last segments wait for it
+	var mapper sync.WaitGroup
+	mapper.Go(func() { c.mapSlots(mapping) })
+	problems := problemLog{log: a.Log}
+	for turn := 0; ctx.Err() == nil; turn++ {
+		if err := c.discover(ctx, c.hosts[turn%len(c.hosts)]); err != nil {
+			a.report(&problems, "cannot find all shards", err)
+		}
+		sleep(ctx, discoveryInterval)
+	}
+	a.running.Wait()
+	stopMapping()
+	mapper.Wait()
+}
+
+// discover asks one node for the masters, and starts and stops shards accordingly.
+func (c *cluster) discover(ctx context.Context, host string) error {
+	conn, err := c.source.Dial(host)
+	if err != nil {
+		return err
+	}
+	nodes, err := askNodes(conn, host)
+	conn.Close()
+	if err != nil || !slices.ContainsFunc(nodes, func(n clusterNode) bool { return n.slots != nil }) {
+		return err // without slots, the node has left the cluster
+	}
+	masters, err := c.nameMasters(nodes)
+	c.hosts = nil
+	for _, n := range nodes {
+		if !n.is("fail") && !n.is("fail?") && !n.is("noaddr") && !n.is("handshake") {
+			c.hosts = append(c.hosts, n.host)
+		}
+	}
+	slices.Sort(c.hosts)
+
+	c.stateMu.Lock()
+	defer c.stateMu.Unlock()
+	if err == nil {
+		c.discovered = time.Now()
+	}
+	for name, n := range masters {
+		// A node that has not heard of a failover still names the old master.
+		if old := c.masters[name]; old.id != n.id && old.epoch > n.epoch && time.Since(old.seen) < shardGrace {
+			continue
+		}
+		c.masters[name] = shardMaster{n, time.Now()}
+	}
+	maps.DeleteFunc(c.masters, func(_ string, m shardMaster) bool { return time.Since(m.seen) > shardGrace })
+	absent := maps.Clone(c.masters)
+	for _, s := range c.allShards() {
+		if _, ok := absent[s.name]; !ok {
+			s.log.Info("the shard has left the cluster")
+			s.stop()
+		}
+		delete(absent, s.name)
+	}
+	for name := range absent {
+		if name != unknownShard {
+			c.startShard(ctx, name, func() (string, error) { return c.findMaster(name) })
+		}
+	}
+	return err
+}
+
+// unknownShard stands for the masters that have slots, but cannot be asked for their shard. It has no backup, so a
+// restore that needs these slots fails.
+const unknownShard = "unreachable"
+
+// nameMasters returns the masters among nodes by shard. It returns an error as well if one with slots is unreachable.
+func (c *cluster) nameMasters(nodes []clusterNode) (map[string]clusterNode, error) {
+	masters, names := map[string]clusterNode{}, map[string]string{}
+	var failure error
+	for _, n := range nodes {
+		if !n.is("master") || (n.slots == nil && (n.is("fail") || n.is("fail?") || n.is("noaddr"))) {
+			continue
+		}
+		name, err := c.shardOf(n)
+		if err != nil {
+			if n.slots != nil {
+				failure = err
+				masters[unknownShard] = clusterNode{slots: append(masters[unknownShard].slots, n.slots...)}
+			}
+			continue
+		}
+		other, taken := masters[name]
+		if taken && other.slots != nil && n.slots != nil {
+			name = n.id // a replica that was reset keeps the ID of its former shard
+		}
+		names[n.id] = name
+		if !taken || n.slots != nil {
+			masters[name] = n
+		}
+	}
+	c.names = names
+	return masters, failure
+}
+
+// shardOf returns the name of a master's shard. Before Redis 7.2, shards have no ID, so a failover starts a new one.
+func (c *cluster) shardOf(n clusterNode) (string, error) {
+	if name := c.names[n.id]; name != "" {
+		return name, nil
+	}
+	conn, err := c.source.Dial(n.host)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	reply, err := conn.Call("CLUSTER", "MYSHARDID")
+	if refusal, ok := errors.AsType[remote.ReplyError](err); ok && refusal.HasCode("ERR") {
+		return n.id, nil
+	}
+	if err == nil && (reply.Str == "" || strings.Trim(reply.Str, "0123456789abcdef") != "") {
+		err = fmt.Errorf("malformed shard ID %q", reply.Str)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", n.host, err)
+	}
+	return reply.Str, nil
+}
+
+func (c *cluster) findMaster(shard string) (string, error) {
+	c.stateMu.Lock()
+	defer c.stateMu.Unlock()
+	if m, ok := c.masters[shard]; ok {
+		return m.host, nil
+	}
+	return "", errors.New("the shard has no master")
+}
