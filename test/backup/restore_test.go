@@ -68,7 +68,9 @@ func (s *script) log(shard string, second int, commands ...string) {
 	}
 	from := s.tips[shard]
 	to := format.Mark{Offset: from.Offset + int64(len(data)), Time: s.at(second)}
-	segment := format.Segment{Shard: shard, ID: idOf(shard), Start: from.Offset, End: to.Offset, From: from.Time, To: to.Time}
+	segment := format.Segment{
+		Shard: shard, ID: idOf(shard), Start: from.Offset, End: to.Offset, From: from.Time, To: to.Time,
+	}
 	_, err := s.writer.PutSegment(s.t.Context(), segment, bytes.NewReader(data))
 	check(s.t, err)
 	s.tips[shard] = to
@@ -176,7 +178,9 @@ func TestDeadlines(t *testing.T) {
 
 	wantShifted := func() {
 		t.Helper()
-		for _, command := range []string{"TTL key", "HTTL small FIELDS 1 f", "HTTL large FIELDS 1 f", "STTL set MEMBERS 1 m"} {
+		for _, command := range []string{
+			"TTL key", "HTTL small FIELDS 1 f", "HTTL large FIELDS 1 f", "STTL set MEMBERS 1 m",
+		} {
 			reply := v.c.Must(t, strings.Fields(command)...)
 			if len(reply.Elems) > 0 {
 				reply = reply.Elems[0]
@@ -203,8 +207,8 @@ func TestSlotsDeletedAsAWhole(t *testing.T) {
 	tag := func(slot int) string { return "{" + crc.SlotTag(slot) + "}" }
 	s.slots(0, 0, 100)
 	s.log("a", 1, "SET "+tag(1)+"old 1", "SET "+tag(2)+"old 1", "SET "+tag(3)+"old 1", "SET "+tag(4)+"kept 1",
-		"CLUSTER SYNCSLOTS CONF ASM-TASK x", "TRIMSLOTS RANGES 1 1 1", "MULTI", "CLUSTER FLUSHSLOT 2", "INCR "+tag(2)+"old",
-		"EXEC", "SFLUSH 3 3 SYNC", "SET "+tag(100)+"partial 1")
+		"CLUSTER SYNCSLOTS CONF ASM-TASK x", "TRIMSLOTS RANGES 1 1 1", "MULTI", "CLUSTER FLUSHSLOT 2",
+		"INCR "+tag(2)+"old", "EXEC", "SFLUSH 3 3 SYNC", "SET "+tag(100)+"partial 1")
 	s.log("b", 1)
 	check(t, v.restore(s.repository))
 	v.wantCounters(t, counters{tag(2) + "old": 1, tag(4) + "kept": 1})
@@ -257,13 +261,31 @@ func TestMigrationIsSeenLate(t *testing.T) {
 	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
 	key := "{" + crc.SlotTag(99) + "}"
 	s.slots(0, 0, 100)
-	s.log("a", 11, "SET "+key+" 1", "DEL "+key)
+	s.log("a", 11, "SET "+key+" 1", "DEL "+key, "SET "+key+"deleted 1", "DEL "+key+"deleted")
 	s.log("b", 11, "RESTORE-ASKING "+key+" 0 1")
 	s.slots(10, 13, 100, 99)
 	s.log("a", 14)
 	s.log("b", 14)
 	check(t, v.restore(s.repository, timeFlag(s.at(12))...))
 	v.wantCounters(t, counters{key: 1})
+}
+
+// A time at which a slot's owner is not known is refused, and the message skips the cutovers next to it.
+func TestTimeOfCutover(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
+	s.slots(0, 0, 100)
+	s.slots(10, 13, 99)
+	s.slots(12, 16, 98)
+	s.slots(15, 18, 97)
+	s.log("a", 20)
+	s.log("b", 20)
+	err := v.restore(s.repository, timeFlag(s.at(14))...)
+	wantRefusal(t, "restore", err)
+	named := timeInMessage.FindAllString(err.Error(), -1)
+	if want := []string{timeFlag(s.at(10))[1], timeFlag(s.at(18))[1]}; !slices.Equal(named[1:], want) {
+		t.Errorf("got %v, want the times %s", err, want)
+	}
 }
 
 // A FLUSHALL that was sent to each shard is undone with one position for each.
@@ -298,7 +320,8 @@ func TestTargetHasOtherDefinitions(t *testing.T) {
 	r.record(source, "SET key 1")
 	p.stop()
 	_, err := r.do("restore", "--target", v.Addr)
-	if !isRefusal(err) || !strings.Contains(err.Error(), `library "f"`) || !strings.Contains(err.Error(), `index "index"`) {
+	if !isRefusal(err) || !strings.Contains(err.Error(), `library "f"`) ||
+		!strings.Contains(err.Error(), `index "index"`) {
 		t.Errorf("got %v", err)
 	}
 	v.want(t, "DBSIZE", ":0")
@@ -319,7 +342,8 @@ func TestOutputLoadsInSource(t *testing.T) {
 			r.awaitBase(1)
 			for _, command := range []string{
 				"HSET hash f 1 g 2", "HEXPIRE hash 9000 FIELDS 1 f", "SADD set a b", "ZADD zset 1 a", "RPUSH list a",
-				"XADD stream * f 1", "XGROUP CREATE stream g 0", "XREADGROUP GROUP g c STREAMS stream >", "SET s 1 EX 9000",
+				"XADD stream * f 1", "XGROUP CREATE stream g 0", "XREADGROUP GROUP g c STREAMS stream >",
+				"SET s 1 EX 9000",
 			} {
 				c.Must(t, strings.Fields(command)...)
 			}

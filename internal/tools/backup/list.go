@@ -84,7 +84,7 @@ func (in *invocation) printListing(l listing) error {
 			notes = append(notes, fmt.Sprintf("A failover may have lost the last writes before %s.", r.Last))
 		}
 		for _, p := range r.Inexact {
-			notes = append(notes, fmt.Sprintf("From %s to %s, the writes of %s arrived late, so their times are inexact.",
+			notes = append(notes, fmt.Sprintf("From %s to %s, writes of %s arrived late: their times are inexact.",
 				showTime(p.From), showTimeUp(p.To), r.Shard))
 		}
 	}

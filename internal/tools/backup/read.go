@@ -33,7 +33,8 @@ const readOptions = `  --identity FILE    Decrypt with the age keys in FILE. May
   --json             Print the result as JSON.
 `
 
-const serverOption = `  --server PROGRAM   Vermilion's redis-server, which replays the backup (default: next to redis-backup, or in PATH).
+const serverOption = `  --server PROGRAM   Vermilion's redis-server, which replays the backup
+                     (default: the one next to redis-backup, or in PATH).
 `
 
 // openRepository adds --identity to the flags, parses the command line, and opens the repository that it names.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/persist/aof"
 	"vermilion/internal/tools/backup/repository"
 )
 
@@ -35,6 +34,11 @@ func (j *job) plan() error {
 	j.result.Time = target.Time.UTC()
 	if plans[repository.Single] == nil {
 		m, err := j.catalog.SlotMapAt(j.ctx, target)
+		e, ok := errors.AsType[*repository.UnavailableError](err)
+		if ok && e.Cause == nil && !target.Time.IsZero() { // during a resharding, one change follows the other
+			_, e.Before, _ = j.nearestMap(repository.Target{Time: e.Before, Timeline: target.Timeline}, false)
+			_, e.After, _ = j.nearestMap(repository.Target{Time: e.After, Timeline: target.Timeline}, true)
+		}
 		if err != nil {
 			return err
 		}
@@ -64,7 +68,8 @@ func (j *job) planPositions(target *repository.Target) (map[string]*repository.P
 		plans[p.Shard] = p
 		position.Offset++
 		// The state lasted until the next command, if one is stored.
-		if next, err := j.catalog.Plan(j.ctx, repository.Target{Position: position}); err == nil && next.Time.After(p.Time) {
+		next, err := j.catalog.Plan(j.ctx, repository.Target{Position: position})
+		if err == nil && next.Time.After(p.Time) {
 			p.Time = next.Time.Add(-1)
 		}
 		if target.Time.IsZero() || p.Time.Before(target.Time) {
@@ -82,7 +87,8 @@ func (j *job) planShard(
 	if plans[shard] != nil {
 		return plans[shard], nil
 	}
-	if target.Shard = shard; shard != repository.Single {
+	target.Shard = shard
+	if shard != repository.Single {
 		target.Timeline = "" // it belongs to one shard, and has only served to choose the cluster
 	}
 	p, err := j.catalog.Plan(j.ctx, target)
@@ -91,7 +97,7 @@ func (j *job) planShard(
 	}
 	if p.Inexact {
 		j.warn("the backup of shard %s was behind at that time: its writes after %s may be missing", shard,
-			FormatTime(p.Time))
+			formatTime(p.Time))
 	}
 	plans[shard] = p
 	return p, nil
@@ -101,8 +107,8 @@ func (j *job) warn(format string, args ...any) {
 	j.result.Warnings = append(j.result.Warnings, fmt.Sprintf(format, args...))
 }
 
-// FormatTime returns t in the form that --time accepts, without rounding it.
-func FormatTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
+// formatTime returns t in the form that --time accepts, without rounding it.
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 
 // owners returns the shard of each slot, or "" if it has none.
 func owners(m *repository.SlotMap) []string {
@@ -138,7 +144,7 @@ func (j *job) planCluster(m *repository.SlotMap, target repository.Target, plans
 	j.result.Time = sorted[len(sorted)-1].Time.UTC()
 	for _, p := range sorted {
 		if j.result.Time.Sub(p.Time) > maxSkew {
-			j.warn("the backup of shard %s ends earlier, at %s", p.Shard, FormatTime(p.Time))
+			j.warn("the backup of shard %s ends earlier, at %s", p.Shard, formatTime(p.Time))
 		}
 	}
 	return nil
@@ -148,10 +154,7 @@ func (j *job) planCluster(m *repository.SlotMap, target repository.Target, plans
 func (j *job) addSlots(
 	slots []int, m *repository.SlotMap, target repository.Target, plans map[string]*repository.Plan,
 ) error {
-	previous, held, err := j.mapBefore(m, target)
-	if err != nil {
-		return err
-	}
+	previous, held, previousErr := j.mapBefore(m, target) // rarely needed
 	owner, previousOwner := owners(m), owners(previous)
 	newShards := j.newShards(m)
 	var moving, behind, earlier []int
@@ -164,6 +167,9 @@ func (j *job) addSlots(
 		p, err := j.planShard(owner[slot], target, plans)
 		if err != nil {
 			return err
+		}
+		if p.Time.Before(m.Time) && previousErr != nil {
+			return previousErr
 		}
 		isBehind := p.Time.Before(m.Time) && previous != m && previousOwner[slot] != ""
 		switch {
@@ -178,8 +184,9 @@ func (j *job) addSlots(
 		}
 	}
 	if n := len(slots) - len(earlier) - len(behind); n > 0 && !target.Time.Equal(j.result.Time) {
-		j.warn("%d slots were changing their owner, and are restored to %s", n, FormatTime(target.Time))
+		j.warn("%d slots were changing their owner, and are restored to %s", n, formatTime(target.Time))
 	}
+	var err error
 	if len(moving) > 0 {
 		err = j.addMoving(moving, m, target, plans)
 	}
@@ -215,15 +222,28 @@ func (j *job) mapBefore(m *repository.SlotMap, target repository.Target) (*repos
 	if m.Since.Before(m.Time) {
 		target.Time = m.Since
 	}
-	previous, err := j.catalog.SlotMapAt(j.ctx, target)
-	if e, ok := errors.AsType[*repository.UnavailableError](err); ok && e.Cause == nil {
-		if e.Before.IsZero() {
-			return m, time.Time{}, nil
+	previous, held, err := j.nearestMap(target, false)
+	return cmp.Or(previous, m), held, err
+}
+
+// nearestMap returns the first time from the target's on, forwards or backwards, at which the owners of all slots are
+// known, and their map.
+func (j *job) nearestMap(target repository.Target, forwards bool) (*repository.SlotMap, time.Time, error) {
+	for !target.Time.IsZero() {
+		m, err := j.catalog.SlotMapAt(j.ctx, target)
+		e, ok := errors.AsType[*repository.UnavailableError](err)
+		switch {
+		case err == nil:
+			return m, target.Time, nil
+		case ok && forwards && e.After.After(target.Time):
+			target.Time = e.After
+		case ok && !forwards && e.Before.Before(target.Time) && e.Cause == nil:
+			target.Time = e.Before
+		default:
+			return nil, time.Time{}, err
 		}
-		target.Time = e.Before
-		previous, err = j.catalog.SlotMapAt(j.ctx, target)
 	}
-	return cmp.Or(previous, m), target.Time, err
+	return nil, time.Time{}, nil
 }
 
 // take adds a slot to the part for a plan.
@@ -251,18 +271,18 @@ func (j *job) addMoving(
 	for _, slot := range slots {
 		j.moving[slot] = true
 	}
-	cuts, err := j.cutBetweenMoves(all)
+	owner := owners(m)
+	cuts, err := j.cutBetweenMoves(all, owner)
 	if err != nil {
 		return err
 	}
-	owner := owners(m)
 	for i, p := range all {
 		if cuts[i] != p.Position {
 			if p, err = j.catalog.Plan(j.ctx, repository.Target{Position: cuts[i]}); err != nil {
 				return err
 			}
 			j.warn("%d slots, from slot %d on, were being migrated: their keys in shard %s are restored to %s",
-				len(slots), slots[0], p.Shard, FormatTime(p.Time))
+				len(slots), slots[0], p.Shard, formatTime(p.Time))
 		}
 		for _, slot := range slots {
 			j.take(p, slot)
@@ -276,57 +296,76 @@ func (j *job) addMoving(
 	return nil
 }
 
-// A move is one half of a MIGRATE: RESTORE-ASKING in the log of the target, or DEL in that of the source.
+// A move may be one half of a MIGRATE: RESTORE-ASKING in the log of the target, or DEL in that of the source.
 type move struct {
-	shard  int
-	offset int64
-	time   time.Time
-	arrive bool
+	shard   int
+	offset  int64
+	arrives bool
+	recent  bool // its other half may be missing only because a log ends
 }
 
-// cutBetweenMoves returns, for the plans of all shards, the latest positions at which each recent MIGRATE in j.moving is
-// either in both logs or in neither. A key is otherwise lost or exists twice. The very last deletions by clients cannot
-// be told from half a MIGRATE, and are left out too.
-func (j *job) cutBetweenMoves(plans []*repository.Plan) ([]repository.Position, error) {
+// cutBetweenMoves returns, for the plans of all shards, the latest positions at which each MIGRATE in j.moving is in
+// both logs or in neither. A key is otherwise lost or exists twice. A client's deletion at the very end of the logs
+// cannot be told from half a MIGRATE, and is left out too.
+func (j *job) cutBetweenMoves(plans []*repository.Plan, owner []string) ([]repository.Position, error) {
 	cuts := make([]repository.Position, len(plans))
-	end := slices.MinFunc(plans, func(a, b *repository.Plan) int { return a.Time.Compare(b.Time) }).Time
-	moves := map[string][]move{}
+	logs := make([]repository.Range, len(plans))
+	ranges := j.catalog.Ranges()
 	for i, p := range plans {
 		cuts[i] = p.Position
-		filter := &Filter{Commands: []string{"restore-asking", "del", "unlink"}, Since: end.Add(-2 * maxSkew)}
-		r := filter.narrow(j.catalog, repository.Range{ID: p.Position.ID, Start: p.Base.End, End: p.Position.Offset})
+		logs[i] = repository.Range{ID: p.Position.ID, Start: p.Base.End, End: p.Position.Offset}
+		logs[i].From, logs[i].To = p.Time, p.Time
+		for _, r := range ranges {
+			if r.ID == p.Position.ID && r.Start <= p.Position.Offset && p.Position.Offset <= r.End {
+				logs[i].End, logs[i].To = r.End, r.To
+			}
+		}
+	}
+	first := slices.MinFunc(logs, func(a, b repository.Range) int { return a.From.Compare(b.From) }).From
+	end := slices.MinFunc(logs, func(a, b repository.Range) int { return a.To.Compare(b.To) }).To
+	moves := map[string][]move{}
+	for i, r := range logs {
+		filter := &Filter{Commands: []string{"restore-asking", "del", "unlink"}}
+		filter.Since, filter.Until = first.Add(-2*maxSkew), r.From.Add(2*maxSkew)
+		r = filter.narrow(j.catalog, r)
 		err := readLog(j.ctx, j.catalog, r, filter, &meter{bar: &j.bar}, func(e *Entry) error {
-			keys, arrive := e.Args[1:], is(e.Args[0], "restore-asking")
-			if arrive {
+			m := move{shard: i, offset: e.Transaction.Offset, arrives: is(e.Args[0], "restore-asking")}
+			keys := e.Args[1:]
+			if m.arrives {
 				keys = keys[:1]
 			}
 			for _, key := range keys {
-				if j.moving[crc.Slot(key)] {
+				if slot := crc.Slot(key); j.moving[slot] {
+					m.recent = end.Sub(e.Time) < maxSkew && (m.arrives || owner[slot] == plans[i].Shard)
 					name := fmt.Sprint(e.DB, " ", string(key))
-					moves[name] = append(moves[name], move{i, e.Transaction.Offset, e.Time, arrive})
+					moves[name] = append(moves[name], m)
 				}
 			}
 			return nil
 		})
-		if err != nil && !errors.Is(err, aof.ErrTruncated) { // --before may point into a command
+		if err != nil {
 			return nil, err
 		}
 	}
-	retreat(cuts, moves, end.Add(-maxSkew))
+	retreat(cuts, moves)
 	return cuts, nil
 }
 
-// retreat moves cuts back until every move before them has its other half before them. A move without another half is
-// allowed up to the time settled, when that half would have arrived.
-func retreat(cuts []repository.Position, moves map[string][]move, settled time.Time) {
+// retreat moves cuts back until no half of a MIGRATE is before them without the other.
+func retreat(cuts []repository.Position, moves map[string][]move) {
 	included := func(m move) bool { return m.offset < cuts[m.shard].Offset }
 	for changed := true; changed; {
 		changed = false
 		for _, ofKey := range moves {
 			for _, m := range ofKey {
-				completes := func(other move) bool { return other.shard != m.shard && other.arrive != m.arrive }
-				whole := slices.ContainsFunc(ofKey, func(other move) bool { return completes(other) && included(other) })
-				if included(m) && !whole && (m.time.After(settled) || slices.ContainsFunc(ofKey, completes)) {
+				isHalf, isWhole := m.recent, false
+				for _, other := range ofKey {
+					if other.shard != m.shard && other.arrives != m.arrives {
+						isHalf = true
+						isWhole = isWhole || included(other)
+					}
+				}
+				if included(m) && isHalf && !isWhole {
 					cuts[m.shard].Offset = m.offset
 					changed = true
 				}

@@ -83,7 +83,8 @@ func (e *encoder) add(snapshot io.Reader, slots *slotSet) error {
 				e.out.SelectDB(e.db, r.Keys, r.Expires)
 			}
 		case rdb.RecordKey:
-			if keys++; keys%1024 == 0 {
+			keys++
+			if keys%1024 == 0 {
 				e.bar.Set(keys)
 			}
 			if slots == nil || e.takes(r, slots) {

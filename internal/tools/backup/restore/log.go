@@ -79,7 +79,8 @@ func Log(ctx context.Context, c *repository.Catalog, f *Filter, bar *progress.Ba
 	var pieces []repository.Range
 	var total int64
 	for _, r := range c.Stretches() {
-		if r = f.narrow(c, r); f.Overlaps(r.Period) {
+		if f.Overlaps(r.Period) {
+			r = f.narrow(c, r)
 			pieces = append(pieces, r)
 			total += r.End - r.Start
 		}

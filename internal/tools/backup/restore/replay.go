@@ -26,8 +26,8 @@ type replayer struct {
 	text    []byte     // holds their arguments
 	refs    []cmdtable.KeyRef
 
-	// trimmed holds the slots whose keys have yet to be deleted, or is nil. Finding those keys takes a scan of all keys,
-	// so it is put off until one of the slots is used again.
+	// trimmed holds the slots whose keys have yet to be deleted, or is nil. Finding them takes a scan of all keys, so
+	// it is put off until one of the slots is used again.
 	trimmed *slotSet
 }
 
@@ -153,7 +153,8 @@ func (r *replayer) trimDB(db int) error {
 		if err := r.flush(); err != nil {
 			return err
 		}
-		if cursor = v.Elems[0].Str; cursor == "0" {
+		cursor = v.Elems[0].Str
+		if cursor == "0" {
 			return nil
 		}
 	}

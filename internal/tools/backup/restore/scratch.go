@@ -241,7 +241,8 @@ func (s *scratch) load(snapshot io.Reader) error {
 // send queues a command for the replication stream.
 func (s *scratch) send(args ...[]byte) error {
 	const flushSize = 128 << 10
-	if s.out = resp.AppendCommandArgs(s.out, args); len(s.out) < flushSize {
+	s.out = resp.AppendCommandArgs(s.out, args)
+	if len(s.out) < flushSize {
 		return nil
 	}
 	return s.flush()

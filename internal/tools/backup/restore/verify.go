@@ -50,7 +50,7 @@ func Verify(ctx context.Context, repo *repository.Repository, server string) (*R
 		// Pruning may leave some of the log before the oldest base.
 		hasPast := slices.ContainsFunc(ranges, func(r repository.Range) bool { return r.ID == s.ID && r.End < s.Start })
 		if start := (repository.Position{ID: s.ID, Offset: s.Start}); hasPast && !c.Restorable(start) {
-			r.problem("the log is missing before position %s (%s)", start, FormatTime(s.From))
+			r.problem("the log is missing before position %s (%s)", start, formatTime(s.From))
 		}
 	}
 	for _, each := range ranges {
@@ -113,7 +113,9 @@ func (r *Report) check(
 }
 
 // restore restores one shard to a position, unless that has been pruned since.
-func (r *Report) restore(ctx context.Context, repo *repository.Repository, at repository.Position, server string) error {
+func (r *Report) restore(
+	ctx context.Context, repo *repository.Repository, at repository.Position, server string,
+) error {
 	c, err := repo.Catalog(ctx)
 	if err != nil || !c.Restorable(at) {
 		return err
