@@ -14,7 +14,8 @@ const ReplayLength = 2500
 
 // localSettings lists the values that each server of TestReplay may have, regardless of the others.
 var localSettings = map[string][]string{
-	"compatibility": {"redis", "valkey"}, "proto-max-bulk-len": {"1mb", "2mb"}, "hll-sparse-max-bytes": {"0", "30", "3000"},
+	"compatibility": {"redis", "valkey"}, "proto-max-bulk-len": {"1mb", "2mb"},
+	"hll-sparse-max-bytes":      {"0", "30", "3000"},
 	"hash-max-listpack-entries": {"0", "3", "512"}, "zset-max-listpack-entries": {"0", "3", "128"},
 	"set-max-listpack-entries": {"0", "3", "128"}, "set-max-intset-entries": {"0", "512"},
 	"list-max-listpack-size": {"1", "3", "-2"}, "list-compress-depth": {"0", "1"},
@@ -28,7 +29,8 @@ var localSettings = map[string][]string{
 	"cf-expansion-factor": {"0", "1", "2"}, "cf-max-expansions": {"1", "32"},
 	"ts-chunk-size-bytes": {"48", "4096"}, "ts-duplicate-policy": {"block", "last", "sum"},
 	"ts-encoding": {"compressed", "uncompressed"}, "ts-retention-policy": {"0", "5"},
-	"ts-ignore-max-time-diff": {"0", "2"}, "ts-ignore-max-val-diff": {"0", "2"}, "ts-compaction-policy": {"", "", "sum:2m:0"},
+	"ts-ignore-max-time-diff": {"0", "2"}, "ts-ignore-max-val-diff": {"0", "2"},
+	"ts-compaction-policy":   {"", "", "sum:2m:0"},
 	"search-default-dialect": {"1", "2"}, "search-min-stem-len": {"2", "4"},
 	"search-min-phonetic-term-len": {"1", "3"},
 }
@@ -36,8 +38,9 @@ var localSettings = map[string][]string{
 // replayValues takes precedence over valuesByName. It has short TTLs, ties, and the values that some options need.
 var replayValues = map[string][]string{
 	"milliseconds": {"0", "1", "1", "2", "5000000"}, "seconds": {"0", "1", "1000"}, "ttl": {"0", "0", "1", "5000000"},
-	"min-idle-time": {"0", "0", "1", "100000"}, "ms": {"0", "5", "-5"}, "lastid": streamIDs, "max-deleted-id": streamIDs,
-	"stream-id": streamIDs, "pid": {"a", "b"}, "iid": {"a", "b", "1"}, "idmp-duration": {"1", "100"},
+	"min-idle-time": {"0", "0", "1", "100000"}, "ms": {"0", "5", "-5"}, "lastid": streamIDs,
+	"max-deleted-id": streamIDs,
+	"stream-id":      streamIDs, "pid": {"a", "b"}, "iid": {"a", "b", "1"}, "idmp-duration": {"1", "100"},
 	"id": append([]string{"3-1", "4-1", ">", ">"}, streamIDs...), "threshold": {"0", "1", "2", "3", "2-1", "4-1"},
 	"sorted-set:score": {"0", "-0", "1", "1", "0.1", "1e17"}, "sorted-set:weight": {"0", "-1", "0.1", "3"},
 	"radius": {"0", "200", "1000000"}, "lowerbound": {"-1", "0"}, "upperbound": {"1", "5"},
@@ -50,12 +53,13 @@ var replayValues = map[string][]string{
 
 // replayFixtures are played after fixtures. They add ties, and elements that expire at once.
 var replayFixtures = map[string][]string{
-	"ts":        {"TS.CREATE k:ts1", "TS.CREATERULE k:ts0 k:ts1 AGGREGATION twa 3"},
-	"json":      {"FT.CREATE i3 SKIPINITIALSCAN SCHEMA t TEXT n NUMERIC"},
-	"vectorset": {"VADD KEY REDUCE 1 VALUES 2 1 2 a", "VADD KEY VALUES 2 1 2 b SETATTR {}"},
-	"hash":      {"HIMPORT PREPARE a t", "HPEXPIRE KEY 1 FIELDS 2 t g", "HPEXPIRE KEY 2 FIELDS 1 n"},
-	"set":       {"SADD KEY fox the 2 3 4 5", "SPEXPIRE KEY 1 MEMBERS 2 a 1"}, "sorted-set": {"ZADD KEY 1 fox 1 the -0 1"},
-	"geo": {"GEOADD KEY 1 1 fox 1 0 the"}, "string": {"SET KEY 1 PX 2"}, "hyperloglog": {"PFADD KEY a b c"},
+	"ts":         {"TS.CREATE k:ts1", "TS.CREATERULE k:ts0 k:ts1 AGGREGATION twa 3"},
+	"json":       {"FT.CREATE i3 SKIPINITIALSCAN SCHEMA t TEXT n NUMERIC"},
+	"vectorset":  {"VADD KEY REDUCE 1 VALUES 2 1 2 a", "VADD KEY VALUES 2 1 2 b SETATTR {}"},
+	"hash":       {"HIMPORT PREPARE a t", "HPEXPIRE KEY 1 FIELDS 2 t g", "HPEXPIRE KEY 2 FIELDS 1 n"},
+	"set":        {"SADD KEY fox the 2 3 4 5", "SPEXPIRE KEY 1 MEMBERS 2 a 1"},
+	"sorted-set": {"ZADD KEY 1 fox 1 the -0 1"},
+	"geo":        {"GEOADD KEY 1 1 fox 1 0 the"}, "string": {"SET KEY 1 PX 2"}, "hyperloglog": {"PFADD KEY a b c"},
 	"stream": {"XADD KEY 3-1 t a", "XADD KEY 4-1 n b", "XREADGROUP GROUP a b COUNT 2 STREAMS KEY >", "XACK KEY a 2-1"},
 }
 

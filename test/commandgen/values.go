@@ -19,10 +19,10 @@ var (
 	FieldNames = []string{"t", "n", "g", "p", "v", "o"}
 	properties = []string{"@t", "@n", "@g", "@p", "@v", "@__key"}
 	words      = []string{"a", "b", "fox", "red fox", "the", "1", "1,2", "caf\u00e9"}
-	streamIDs  = []string{"0", "1-1", "2-1", "1-1", "2-1", "3-*", "5", "$", ">", "18446744073709551615-18446744073709551615"}
+	streamIDs  = strings.Fields("0 1-1 2-1 1-1 2-1 3-* 5 $ > 18446744073709551615-18446744073709551615")
 
-	paths = strings.Fields(`$ $ $ . $.t $.n $.v $.v $.g .o $.o.a $.new $["new"] $["t","n"] $.v[0] $.v[-1] $.v[*] $.v[0:2]
-		$.v[0,0] $..* $..a $.* $..[0] $..[?(@>0)] $[?(@.a)] $.g[?(@=~"a.*")] $..[?match(@,"f.*")] $.n+1 $.v.length()`)
+	paths = strings.Fields(`$ $ $ . $.t $.n $.v $.v $.g .o $.o.a $.new $["new"] $["t","n"] $.v[0] $.v[-1] $.v[*]
+		$.v[0:2] $.v[0,0] $..* $..a $.* $..[0] $..[?(@>0)] $[?(@.a)] $.g[?(@=~"a.*")] $..[?match(@,"f.*")] $.n+1 $.v.length()`)
 	queries = []string{
 		"*", "fox", "the", "red|fox", `"red fox"`, "-fox", "~fox", "fo*", "*ox", "%fix%", "w'f?x'", "@t:(red fox)",
 		"@n:[0 5]", "@n:[(1 +inf]", "@n==1", "@g:{a|b}", "@p:[1 2 100 km]", "ismissing(@t)", "@n:[$x $x]",
@@ -51,16 +51,23 @@ var (
 // valuesByName lists valid values by argument name. "family:name" takes precedence over "name".
 var valuesByName = map[string][]string{
 	"field": FieldNames, "numeric_field": {"n"}, "geo_field": {"p"}, "sortby": FieldNames, "ft:name": FieldNames,
-	"ft:identifier": {"t", "n", "g", "v", "o", "x", "y", "$.t", "$.n", "$.v", "$..*"}, "property": properties, "ft:arg": properties,
+	"ft:identifier": {"t", "n", "g", "v", "o", "x", "y", "$.t", "$.n", "$.v", "$..*"},
+	"property":      properties, "ft:arg": properties,
 	"vector_field": {"@v"}, "ft:vector": {"$q"}, "ft:index": indexNames, "alias": Aliases, "dict": Dictionaries,
-	"dictionary": Dictionaries, "ft:prefix": {"k:", "k:hash", "", "secret:"}, "ft:dialect": {"1", "2", "2", "2", "3", "4"},
+	"dictionary": Dictionaries, "ft:prefix": {"k:", "k:hash", "", "secret:"},
+	"ft:dialect":  {"1", "2", "2", "2", "3", "4"},
 	"ft:function": strings.Fields("COUNT_DISTINCT COUNT_DISTINCTISH SUM MAX AVG STDDEV TOLIST FIRST_VALUE QUANTILE"),
-	"language":    {"english", "german", "chinese"}, "default_lang": {"english", "german"}, "scorer": {"BM25STD", "TFIDF"},
-	"ft:score": {"0", "0.5", "1"}, "default_score": {"0", "0.5", "1"}, "matcher": {"dm:en"}, "separator": {",", ";"}, "ft:seconds": {"100000"},
-	"query": queries, "expression": expressions, "filter": expressions, "path": paths, "json:format": {"EXPAND", "STRING"},
-	"id": streamIDs, "last-id": streamIDs, "threshold": {"0", "1", "3", "2-1"}, "group": {"a", "b"}, "consumer": {"a", "b"},
-	"min-idle-time": {"0"}, "bitmap:bit": {"0", "1"}, "bitmap:value": {"0", "1", "1", "7"}, "encoding": {"u8", "i64", "u1"},
-	"script": scripts, "function-code": Libraries, "function": {"a", "b"}, "library-name": {"a", "b"},
+	"language":    {"english", "german", "chinese"}, "default_lang": {"english", "german"},
+	"scorer":   {"BM25STD", "TFIDF"},
+	"ft:score": {"0", "0.5", "1"}, "default_score": {"0", "0.5", "1"}, "matcher": {"dm:en"},
+	"separator": {",", ";"}, "ft:seconds": {"100000"},
+	"query": queries, "expression": expressions, "filter": expressions, "path": paths,
+	"json:format": {"EXPAND", "STRING"},
+	"id":          streamIDs, "last-id": streamIDs, "threshold": {"0", "1", "3", "2-1"}, "group": {"a", "b"},
+	"consumer":      {"a", "b"},
+	"min-idle-time": {"0"}, "bitmap:bit": {"0", "1"}, "bitmap:value": {"0", "1", "1", "7"},
+	"encoding": {"u8", "i64", "u1"},
+	"script":   scripts, "function-code": Libraries, "function": {"a", "b"}, "library-name": {"a", "b"},
 	"error": {"0.1", "0.001"}, "probability": {"0.1", "0.5"}, "cms:width": {"5"}, "cms:depth": {"2"},
 	"error_rate": {"0.1", "0.001"}, "bf:capacity": {"1", "10", "100000"}, "cf:capacity": {"4", "16", "100000"},
 	"bucketsize": {"1", "2"}, "maxiterations": {"1", "20"}, "bf:expansion": {"0", "1", "2"}, "cf:expansion": {"0", "1"},
@@ -70,9 +77,11 @@ var valuesByName = map[string][]string{
 	"ts:aggregator": strings.Fields("avg twa last first range std.s countnan"), "ts:align": {"0", "1", "3"},
 	"ts:bucket-timestamp": {"-", "+", "~"}, "ts:label": {"a", "b"}, "ts:value": {"1", "2.5", "-3", "1e10"},
 	"ts:milliseconds": {"1"}, "ts:min-count": {"1", "2"}, "ts:max-count": {"2", "100"}, "ts:count": {"1", "3"},
-	"ts:filter": strings.Fields("a=b a=b a=b a=(b,1) b=1 b= b!= b!=(1,-3)"), "ts:reducer": {"sum", "max", "count", "std.p"},
+	"ts:filter":     strings.Fields("a=b a=b a=b a=(b,1) b=1 b= b!= b!=(1,-3)"),
+	"ts:reducer":    {"sum", "max", "count", "std.p"},
 	"max-time-diff": {"0", "2"}, "max-value-diff": {"0", "1"}, "ts:alignment": {"0", "1"},
-	"vectorset:dim": {"1", "2"}, "numlinks": {"4", "16"}, "cursor": {"0"}, "db": {"0", "1"}, "index1": {"0"}, "index2": {"1"},
+	"vectorset:dim": {"1", "2"}, "numlinks": {"4", "16"}, "cursor": {"0"}, "db": {"0", "1"},
+	"index1": {"0"}, "index2": {"1"},
 	"decay": {"0.9", "0.5", "1"}, "quantile": {"0", "0.5", "0.99", "1"}, "low_cut_quantile": {"0", "0.2"},
 	"high_cut_quantile": {"0.7", "1"},
 	"destination-db":    {"0", "1"}, "seconds": {"0", "1000", "5000"}, "milliseconds": {"0", "1", "5000000"},
@@ -105,7 +114,8 @@ func (g *Generator) validValue(name, typ string) string {
 	switch {
 	case values != nil:
 		return Pick(g, values...)
-	case (typ != "integer" || familyOf(g.spec) == "vectorset") && slices.Contains([]string{"start", "stop", "end", "min", "max"}, name):
+	case (typ != "integer" || familyOf(g.spec) == "vectorset") &&
+		slices.Contains([]string{"start", "stop", "end", "min", "max"}, name):
 		return g.bound()
 	case name == "json" || name == "attributes":
 		return g.json(3)
