@@ -38,8 +38,8 @@ func newScript(t *testing.T, shards ...string) *script {
 	check(t, err)
 	for _, shard := range shards {
 		var file bytes.Buffer
-		w := rdb.NewWriter(&file, rdb.WriteOptions{})
-		w.Header(rdb.Info{Version: "8.8.0"})
+		w := rdb.NewWriter(&file, rdb.WriteOptions{Version: rdb.VersionMin}) // too old for TestDeadlines
+		w.Header(rdb.Info{Version: "7.0.0"})
 		check(t, w.End())
 		base := format.Base{Shard: shard, Position: format.Position{ID: idOf(shard)}, Time: s.start}
 		_, err := s.writer.PutBase(t.Context(), base, &file)

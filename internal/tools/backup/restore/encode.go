@@ -22,7 +22,6 @@ const maxShifted = 70_000_000_000_000
 type encoder struct {
 	*job
 	out        *rdb.Writer
-	valkey     bool  // the file has the format of Valkey 9
 	now, shift int64 // the time, and what is added to deadlines, in ms
 
 	keys, expired int64 // selected keys, and how many of them are past their deadline
@@ -35,19 +34,19 @@ type encoder struct {
 }
 
 // newEncoder writes the header of a file.
-func newEncoder(j *job, out io.Writer, valkey bool) *encoder {
-	e := &encoder{job: j, valkey: valkey, now: time.Now().UnixMilli(), version: rdb.VersionMin, db: -1,
+func newEncoder(j *job, out io.Writer) *encoder {
+	e := &encoder{job: j, now: time.Now().UnixMilli(), version: rdb.VersionMin, db: -1,
 		libraries: map[string]bool{}, moved: map[string]bool{}}
 	if j.ShiftTTL {
 		e.shift = max(e.now-j.result.Time.UnixMilli(), 0)
 	}
 	// The file has no replication ID, so that a server that loads it cannot resume the source's stream.
 	info := rdb.Info{Version: version.Redis, Ctime: j.result.Time.Unix()}
-	if valkey {
+	if j.format == rdb.VersionValkey {
 		info.Server, info.Version = "valkey", version.Valkey
 		e.version = rdb.VersionValkey
 	}
-	e.out = rdb.NewWriter(out, rdb.WriteOptions{Version: max(e.version, rdb.Version), Compress: true})
+	e.out = rdb.NewWriter(out, rdb.WriteOptions{Version: j.format, Compress: true})
 	e.out.Header(info)
 	return e
 }

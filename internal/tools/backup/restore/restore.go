@@ -5,7 +5,8 @@
 //
 // The log is never filtered, because a command such as RENAME reads other keys than it writes. A temporary redis-server
 // applies all of it, as a replica of this program. Only then does the encoder select keys and shift deadlines. The data
-// passes through sockets and memory, and reaches no file but the output.
+// passes through sockets and memory, and reaches no file but the output. That has no newer RDB version than the base,
+// so the server that the backup came from can load it.
 //
 // A cluster is restored in parts, one after the other, so the machine needs memory for only one shard. Each part is
 // a state of a shard and the slots to take from it; see cluster.go.
@@ -13,6 +14,7 @@ package restore
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +22,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -76,6 +79,7 @@ type job struct {
 
 	parts     []*part
 	moving    slotSet // the slots that are taken from several shards
+	format    int     // the RDB version to write, or 0 until the first base is read
 	databases int     // of a scratch server
 	scratch   *scratch
 	loaded    *part // what scratch holds
@@ -88,7 +92,6 @@ type part struct {
 
 	// These fields are set by the replay.
 	reached repository.Position // the start of the transaction that plan.Position is in
-	valkey  bool                // the base has Valkey's format
 	keys    int64
 	digest  string
 }
@@ -102,18 +105,13 @@ func Run(ctx context.Context, catalog *repository.Catalog, o *Options) (*Result,
 	return j.run()
 }
 
-func (j *job) run() (_ *Result, err error) {
-	defer j.bar.End()
+func (j *job) run() (*Result, error) {
 	defer j.unload()
-	switch {
-	case j.Output != "":
-		j.result.Output = j.Output
-		err = j.toFile()
-	case j.Target != nil:
-		j.result.Target = j.Target.String()
-		err = j.toServer()
-	default:
-		_, err = j.write(io.Discard)
+	err := j.deliver()
+	if errors.Is(err, errFormat) { // the source was upgraded after the base
+		j.unload()
+		j.format = rdb.Version
+		err = j.deliver()
 	}
 	if err != nil {
 		return nil, err
@@ -125,6 +123,19 @@ func (j *job) run() (_ *Result, err error) {
 	}
 	j.result.Digest = strings.TrimSpace(strings.Join(digests, " "))
 	return &j.result, nil
+}
+
+func (j *job) deliver() error {
+	switch {
+	case j.Output != "":
+		j.result.Output = j.Output
+		return j.toFile()
+	case j.Target != nil:
+		j.result.Target = j.Target.String()
+		return j.toServer()
+	}
+	_, err := j.write(io.Discard)
+	return err
 }
 
 func (j *job) toFile() error {
@@ -182,10 +193,10 @@ func (j *job) write(out io.Writer) (version int, err error) {
 			return 0, err
 		}
 		if e == nil {
-			e = newEncoder(j, out, p.valkey && j.Output != "")
+			e = newEncoder(j, out)
 		}
 		j.bar.Start("keys", p.keys)
-		err := j.scratch.snapshot(e.valkey, func(snapshot io.Reader) error { return e.add(snapshot, p.slots) })
+		err := j.scratch.snapshot(j.format, func(snapshot io.Reader) error { return e.add(snapshot, p.slots) })
 		j.bar.End()
 		if err := e.out.Err(); err != nil {
 			return 0, err
@@ -234,8 +245,7 @@ func (j *job) replay(p *part, base io.Reader, log *repository.Log) error {
 	defer j.bar.End()
 	j.bar.Start(progress.Bytes, 0) // the size of the uncompressed base is not known
 	in := bufio.NewReaderSize(&meter{r: base, bar: &j.bar}, 128<<10)
-	magic, _ := in.Peek(len("VALKEY")) // the next read repeats an error
-	p.valkey = string(magic) == "VALKEY"
+	j.format = cmp.Or(j.format, formatOf(in))
 	if err := j.scratch.load(in); err != nil {
 		return err
 	}
@@ -272,6 +282,17 @@ func (j *job) replay(p *part, base io.Reader, log *repository.Log) error {
 	v, err := j.scratch.client.Do("DEBUG", "DIGEST")
 	p.digest = v.Str
 	return err
+}
+
+// formatOf returns a version that the server that wrote an RDB file can read, if an rdb.Writer has one.
+func formatOf(file *bufio.Reader) int {
+	header, _ := file.Peek(len("REDIS0000")) // the next read reports an error
+	digits, isRedis := strings.CutPrefix(string(header), "REDIS")
+	if !isRedis {
+		return rdb.VersionValkey
+	}
+	version, _ := strconv.Atoi(digits) // the server refuses a file without a number
+	return min(max(version, rdb.VersionMin), rdb.Version)
 }
 
 // meter is a reader that shows its progress.

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"vermilion/internal/net/resp"
-	"vermilion/internal/persist/rdb"
 	"vermilion/internal/replication"
 	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/topology"
@@ -48,8 +47,11 @@ const (
 	loginTimeout = 10 * time.Second // for a connection to the master's port to give the password
 )
 
-// errDatabases means that the data uses more databases than the scratch server has.
-var errDatabases = errors.New("too many databases")
+// These failures are overcome by trying again with other settings.
+var (
+	errDatabases = errors.New("the data uses more databases than the temporary server has")
+	errFormat    = errors.New("the data does not fit the RDB format")
+)
 
 // scratch is a temporary redis-server whose master is this program. A replica accepts everything that a master
 // propagates, never expires or evicts a key, and can load a snapshot without a file. Its methods return the errors of
@@ -169,6 +171,8 @@ func (s *scratch) explain(err error) error {
 		return context.Cause(s.parent)
 	case strings.Contains(text, "configured to handle more than"), strings.Contains(text, "DB index is out of range"):
 		return errDatabases
+	case strings.Contains(text, "of the RDB format, but version"):
+		return errFormat
 	case text != "":
 		return fmt.Errorf("the temporary server reports: %s", text)
 	case s.exit != nil:
@@ -303,23 +307,17 @@ func (s *scratch) databases() (map[int]int64, error) {
 	return sizes, err
 }
 
-// snapshot calls read with an RDB file of the server's data. Each value is in the oldest encoding that can represent
-// it, or in that of Valkey 9.
-func (s *scratch) snapshot(valkey bool, read func(io.Reader) error) error {
+// snapshot calls read with an RDB file of the server's data in the given format version.
+func (s *scratch) snapshot(version int, read func(io.Reader) error) error {
 	c, err := new(topology.Endpoint).Dial(s.socket())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	options := []string{"REPLCONF", "rdb-only", "1", "capa", "eof", "capa", "rdb-" + strconv.Itoa(rdb.Version)}
-	if valkey {
-		options = append(options[:len(options)-2], "version", "9.0.0")
-	}
-	if _, err := c.Call(options...); err != nil {
+	if _, err := c.Call("REPLCONF", "rdb-only", "1", "capa", "eof", "capa", "rdb-"+strconv.Itoa(version)); err != nil {
 		return err
 	}
-	c.Send("SYNC")
-	if err := c.Flush(); err != nil {
+	if _, err := c.Call("PSYNC", "?", "-1"); err != nil {
 		return err
 	}
 	file, _, err := c.Snapshot()
