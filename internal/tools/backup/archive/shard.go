@@ -273,7 +273,7 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 	if outcome.ID != start.ID {
 		fork := repository.Fork{Shard: s.name, ID: outcome.ID, Parent: start.Position, Time: time.Now()}
 		if offset, ok := l.server.forkFrom(start.ID); ok && l.server.id == outcome.ID {
-			fork.Parent.Offset = offset // positions of the old ID up to there will be in the new one's segments
+			fork.Equal = offset // positions of the old ID up to there will be in the new one's segments
 		}
 		o, err := s.spool.PutFork(ctx, fork)
 		if err != nil {

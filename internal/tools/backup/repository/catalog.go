@@ -23,7 +23,7 @@ type timeline struct {
 	id      string
 	objects []Object // bases, segments and the forks from its parents, ordered by To
 	forks   []Object // from its parents and to its children
-	tip     int64    // the highest offset that an object mentions
+	tip     int64    // the highest offset that had arrived
 	sources map[string]bool
 	family  *family
 }
@@ -67,7 +67,7 @@ func (r *Repository) newCatalog(objects []Object) *Catalog {
 		}
 		t := c.add(o.ID)
 		t.objects = append(t.objects, o)
-		t.tip = max(t.tip, o.End)
+		t.tip = max(t.tip, o.arrived())
 		t.sources[o.Source] = true
 		if o.Kind == KindFork {
 			parent := c.add(o.Parent)
@@ -187,7 +187,6 @@ type Tip struct {
 	Shard    string
 	DB       int    // the selected database, or -1 if no readable segment ends there
 	Base     Object // the newest base that leads there
-	LogSize  int64  // the bytes of the stream since Base
 }
 
 // Tip returns the newest restorable state of the timeline id. It reports false if there is none.
@@ -197,7 +196,7 @@ func (c *Catalog) Tip(ctx context.Context, id string) (Tip, bool) {
 		return Tip{}, false
 	}
 	base, _, end := c.route(Position{id, t.tip})
-	tip := Tip{Position: Position{id, end}, Shard: t.last().Shard, DB: -1, Base: base, LogSize: end - base.End}
+	tip := Tip{Position: Position{id, end}, Shard: t.last().Shard, DB: -1, Base: base}
 	if end < 0 {
 		return Tip{}, false
 	}
@@ -278,7 +277,7 @@ func (c *Catalog) ranges(fromBase bool) []Range {
 func (c *Catalog) describe(t *timeline, start, end int64) (Range, bool) {
 	r := Range{ID: t.id, Start: end, End: end}
 	for _, o := range t.objects {
-		if o.End < start || o.End > end || c.faults[o] != nil {
+		if o.arrived() < start || o.arrived() > end || c.faults[o] != nil {
 			continue
 		}
 		from := o.From

@@ -155,7 +155,7 @@ func (w *testWriter) fork(id, parent string, n, second int) {
 	if w.streams[id] == nil {
 		w.streams[id] = bytes.Clone(w.stream(parent, n))
 	}
-	_, err := w.w.PutFork(w.Context(), Fork{w.shard, id, after(parent, n), at(second)})
+	_, err := w.w.PutFork(w.Context(), Fork{w.shard, id, after(parent, n), at(second), 0})
 	w.must(err)
 }
 

@@ -15,14 +15,10 @@ const (
 	maxMergeOutput = 64 << 20
 )
 
-// Merge joins the small segments of each past minute, and those of each past hour, so that the repository stays quick
-// to list. It needs no key, and handles the segments of all writers of source. It returns by how many objects the
-// repository has shrunk. A damaged segment is left as it is, and reported as an error once.
-func (r *Repository) Merge(ctx context.Context, source string, now time.Time) (int, error) {
-	return r.MergeSpans(ctx, source, now, time.Minute, time.Hour)
-}
-
-// MergeSpans is Merge with other spans of time, of which the long one is at most an hour.
+// MergeSpans joins the small segments of each past span of the short length, and later those of each long one, such as
+// a minute and an hour. That keeps the repository quick to list. It needs no key, and handles the segments of all
+// writers of source. It returns by how many objects the repository has shrunk. A damaged segment is left as it is, and
+// reported as an error once.
 func (r *Repository) MergeSpans(
 	ctx context.Context, source string, now time.Time, short, long time.Duration,
 ) (int, error) {

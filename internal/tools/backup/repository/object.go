@@ -40,7 +40,7 @@ type Object struct {
 	Kind       Kind
 	Shard      string
 	ID         string    // replication ID
-	Start, End int64     // offsets, which differ only for a segment
+	Start, End int64     // offsets, which differ only for a segment or a fork
 	From, To   time.Time // differ only for a segment or a slot map
 	Source     string    // a hash of the name of the source
 	Writer     string    // random for each Writer
@@ -50,6 +50,14 @@ type Object struct {
 	Parent  string // of a fork
 
 	Size int64 // bytes in the store; not part of the name
+}
+
+// arrived returns the offset up to which the stream had arrived at o.To.
+func (o Object) arrived() int64 {
+	if o.Kind == KindFork {
+		return o.Start
+	}
+	return o.End
 }
 
 // Name returns the object's name in the store.
@@ -97,7 +105,7 @@ func ParseName(name string) (Object, bool) {
 		o.CatchUp = fields[8] == "late"
 	}
 	ordered := 0 <= o.Start && o.Start <= o.End && !o.To.Before(o.From)
-	return o, ordered && (o.Kind == KindSegment || o.Start == o.End) && o.Name() == name
+	return o, ordered && (o.Kind != KindBase || o.Start == o.End) && o.Name() == name
 }
 
 func hashSource(source string) string {
@@ -155,12 +163,13 @@ func (s Segment) offsetAt(t time.Time) int64 {
 	return offset
 }
 
-// A Fork says that the timeline ID continues Parent: both streams are equal up to Parent.Offset at least.
+// A Fork says that the timeline ID continues another one.
 type Fork struct {
 	Shard  string
 	ID     string
-	Parent Position
+	Parent Position // how far the writer has recorded the other timeline; both streams are equal up to there
 	Time   time.Time
+	Equal  int64 // a later offset up to which the streams are known to be equal, or 0
 }
 
 // A SlotMap says which shard of a cluster owns which hash slots, from Time until the next map.

@@ -291,7 +291,7 @@ func (c *Catalog) locate(ctx context.Context, t *timeline, when time.Time, p *Pl
 		switch {
 		case o.From.After(when):
 		case !o.To.After(when):
-			advance(o.End, o.To)
+			advance(o.arrived(), o.To)
 		case c.faults[o] != nil:
 			cause = c.faults[o]
 			advance(o.Start, o.From)

@@ -85,6 +85,22 @@ func TestFailover(t *testing.T) {
 	}
 }
 
+func TestForkAheadOfTheWriter(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	w.base("a", 0, 0)
+	w.log("a", 0, 5, 0)
+	f.streams["b"] = bytes.Clone(f.stream("a", 8))
+	o, err := w.w.PutFork(t.Context(), Fork{Single, "b", after("a", 5), at(10), after("a", 8).Offset})
+	f.must(err)
+	f.must(f.repo().Check(t.Context(), o))
+	f.want(Target{}, after("b", 5))
+	w.log("b", 5, 12, 10)
+	f.want(Target{Time: at(11)}, after("b", 6))
+	f.want(Target{Position: after("a", 8)}, after("a", 8))
+	f.wantError(Target{Position: after("a", 9)})
+}
+
 func TestLostSegment(t *testing.T) {
 	f := newFixture(t)
 	w := f.writer(source)
@@ -106,7 +122,7 @@ func TestEveryDamageIsNoticed(t *testing.T) {
 	w.base("a", 2, 0)
 	w.log("a", 2, 4, 0)
 	w.log("a", 4, 6, 2)
-	_, err := f.repo().Merge(t.Context(), source, at(100))
+	_, err := f.repo().MergeSpans(t.Context(), source, at(100), time.Minute, time.Hour)
 	f.must(err)
 	for _, o := range f.catalog().Objects {
 		good := f.objects[o.Name()]
@@ -171,7 +187,7 @@ func TestMergeDuringRestore(t *testing.T) {
 	segments := 0
 	log.OnSegment = func(Segment) {
 		segments++
-		_, err := f.repo().Merge(t.Context(), source, at(100))
+		_, err := f.repo().MergeSpans(t.Context(), source, at(100), time.Minute, time.Hour)
 		f.must(err)
 	}
 	f.must(iotest.TestReader(log, f.stream("a", 5)))
@@ -210,7 +226,7 @@ func TestIncompleteInputStoresNothing(t *testing.T) {
 	_, baseErr := w.PutBase(t.Context(), Base{Shard: Single, Position: after("a", 0), Time: at(0)}, cut)
 	short := Segment{Shard: Single, ID: "a", End: 5, From: at(0), To: at(0)}
 	_, segmentErr := w.PutSegment(t.Context(), short, strings.NewReader("1234"))
-	_, nameErr := w.PutFork(t.Context(), Fork{Single, "../a", after("a", 0), at(0)})
+	_, nameErr := w.PutFork(t.Context(), Fork{Shard: Single, ID: "../a", Parent: after("a", 0), Time: at(0)})
 	if baseErr == nil || segmentErr == nil || nameErr == nil || len(f.objects) > 0 {
 		t.Errorf("errors %v, %v and %v; %d objects", baseErr, segmentErr, nameErr, len(f.objects))
 	}

@@ -30,9 +30,9 @@ func (r *Repository) Prune(
 	source = hashSource(source)
 	cutoff := c.cutoff(source, now, retention)
 	var damage error
-	expired := c.expired(source, cutoff)
+	expired, anchors := c.expired(source, cutoff)
 	for len(expired) > 0 {
-		err := c.checkOldBases(ctx, source, cutoff, expired)
+		err := r.checkAnchors(ctx, anchors)
 		if err == nil {
 			break
 		}
@@ -44,7 +44,7 @@ func (r *Repository) Prune(
 		}
 		damage = errors.Join(damage, err)
 		c = r.newCatalog(c.Objects)
-		expired = c.expired(source, cutoff)
+		expired, anchors = c.expired(source, cutoff)
 	}
 	// Forks go last, so that the next call still knows the relatives of what an interruption leaves.
 	var deleted []Object
@@ -62,19 +62,16 @@ func (r *Repository) Prune(
 	return deleted, damage
 }
 
-// checkOldBases verifies the bases that stay although they are older than cutoff.
-func (c *Catalog) checkOldBases(ctx context.Context, source string, cutoff time.Time, expired map[Object]bool) error {
-	for _, o := range c.Objects {
-		if o.Kind != KindBase || expired[o] || c.faults[o] != nil || o.To.After(cutoff) {
+// checkAnchors verifies the bases that it has not verified before.
+func (r *Repository) checkAnchors(ctx context.Context, bases []Object) error {
+	for _, o := range bases {
+		if _, ok := r.intact.Load(o.Name()); ok {
 			continue
 		}
-		if _, ok := c.repo.intact.Load(o.Name()); ok || !c.timelines[o.ID].family.sources[source] {
-			continue
-		}
-		if err := c.repo.checkFrames(ctx, o); err != nil {
+		if err := r.checkFrames(ctx, o); err != nil {
 			return err
 		}
-		c.repo.intact.Store(o.Name(), true)
+		r.intact.Store(o.Name(), true)
 	}
 	return nil
 }
@@ -95,9 +92,9 @@ func (c *Catalog) cutoff(source string, now time.Time, retention time.Duration) 
 	return now.Add(-retention)
 }
 
-// expired returns the objects that source may delete.
-func (c *Catalog) expired(source string, cutoff time.Time) map[Object]bool {
-	expired := map[Object]bool{}
+// expired returns the objects that source may delete, and the bases at which the rest of its history then starts.
+func (c *Catalog) expired(source string, cutoff time.Time) (expired map[Object]bool, anchors []Object) {
+	expired = map[Object]bool{}
 	var oldBases []Object
 	for _, o := range c.Objects {
 		if o.Kind == KindSlots || !o.To.Before(cutoff) || !c.timelines[o.ID].sources[source] {
@@ -121,10 +118,13 @@ func (c *Catalog) expired(source string, cutoff time.Time) map[Object]bool {
 		}
 	}
 	for t, offset := range oldest {
-		c.spare(t, offset, expired)
+		base := c.spare(t, offset, expired)
+		if base.Kind != "" && t.family.sources[source] {
+			anchors = append(anchors, base)
+		}
 	}
 	c.expireSlotMaps(source, cutoff, expired)
-	return expired
+	return expired, anchors
 }
 
 // superseded reports whether one of the bases makes the last state of t dispensable. A base of an unrelated timeline
@@ -140,23 +140,26 @@ func (c *Catalog) superseded(t *timeline, bases []Object) bool {
 	})
 }
 
-// spare removes from expired all copies of what restores of t from offset on can need.
-func (c *Catalog) spare(t *timeline, offset int64, expired map[Object]bool) {
-	// Without a route everything stays: a writer may yet deliver what is missing.
-	floor := int64(0)
-	if base, _, end := c.route(Position{t.id, offset}); end == offset {
-		floor = base.Start
+// spare removes from expired all copies of what restores of t from offset on can need. It returns the base that they
+// start from, or the zero Object.
+func (c *Catalog) spare(t *timeline, offset int64, expired map[Object]bool) Object {
+	base, _, end := c.route(Position{t.id, offset})
+	if end != offset {
+		base = Object{} // everything stays: a writer may yet deliver what is missing
 	}
 	for id, limit := range c.shared(Position{t.id, t.tip}) {
-		if limit < floor {
+		if limit < base.End {
 			continue
 		}
 		for _, o := range c.timelines[id].objects {
-			if o.End >= floor && (o.Start <= limit || o.Kind == KindFork) {
+			// The offset of an idle source stands still, so that only time tells what precedes the base.
+			precedes := o.End < base.End || (o.End == base.End && o.To.Before(base.To) && o.Kind != KindFork)
+			if !precedes && (o.Start <= limit || o.Kind == KindFork) {
 				delete(expired, o)
 			}
 		}
 	}
+	return base
 }
 
 // expireSlotMaps adds the slot maps that were replaced before the oldest remaining base.

@@ -29,6 +29,20 @@ func TestPruneKeepsTheBaseBeforeTheWindow(t *testing.T) {
 	f.wantError(Target{Time: at(65)}, nearest(70))
 }
 
+func TestPruneOfIdleSource(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	for second := range 100 {
+		w.base("a", 5, second)
+		w.log("a", 5, 5, second)
+	}
+	f.prune(source, 100, 10)
+	f.want(Target{Time: at(90)}, after("a", 5))
+	if len(f.objects) > 22 {
+		t.Errorf("%d objects remain", len(f.objects))
+	}
+}
+
 func TestPruneChecksTheBase(t *testing.T) {
 	f := newFixture(t)
 	f.damage(f.writer(source).history("a", 0, 100)[7])

@@ -110,7 +110,7 @@ func (r *Repository) checkFrames(ctx context.Context, o Object) error {
 // writer has merged or pruned since the listing gives fs.ErrNotExist.
 func (r *Repository) Check(ctx context.Context, o Object) error {
 	return r.scan(ctx, o, func(f *frameReader) error {
-		if o.Kind != KindBase && f.frame.Start == f.frame.End {
+		if o.Kind != KindBase && (o.Kind != KindSegment || f.frame.Start == f.frame.End) {
 			return nil
 		}
 		c, err := r.openContent(f)

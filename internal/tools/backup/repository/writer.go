@@ -95,6 +95,7 @@ func (w *Writer) PutSegment(ctx context.Context, s Segment, data io.Reader) (Obj
 func (w *Writer) PutFork(ctx context.Context, f Fork) (Object, error) {
 	offset := f.Parent.Offset
 	o := Object{Kind: KindFork, Shard: f.Shard, ID: f.ID, Start: offset, End: offset, From: f.Time, To: f.Time}
+	o.End = max(offset, f.Equal)
 	o.Parent = f.Parent.ID
 	return w.put(ctx, o, header{}, nil)
 }
