@@ -28,7 +28,7 @@ func tagOf(account int) string { return "{" + crc.SlotTag(slotOf(account)) + "}"
 type counters map[string]int64
 
 func (all counters) read(t *testing.T, c *oracle.Client) counters {
-	const script = `#!lua flags=no-cluster
+	const script = `#!lua flags=allow-cross-slot-keys
 		local list = {}
 		for _, key in ipairs(redis.call('KEYS', '*')) do table.insert(list, {key, redis.call('GET', key)}) end
 		return list`

@@ -65,6 +65,17 @@ func TestDamagedObjects(t *testing.T) {
 		check(t, v.restoreMark(intact, last))
 		intact.must("verify")
 
+		// The writes in this segment are complete and pass their checksums, so a restore may use them.
+		t.Run(name+" segment without its end mark", func(t *testing.T) {
+			r := intact.clone(t)
+			shorten := rewrite(func(data []byte) []byte { return data[:len(data)-1] })
+			check(t, shorten(filepath.Join(r.dir, r.segmentBefore(middle.position))))
+			if err := v.restoreMark(r, last); !isRefusal(err) {
+				check(t, err)
+			}
+			_, err := r.do("verify")
+			wantRefusal(t, "verify", err)
+		})
 		for damage, apply := range damages {
 			t.Run(name+" segment "+damage, func(t *testing.T) {
 				r := intact.clone(t)
@@ -88,7 +99,7 @@ func TestDamagedObjects(t *testing.T) {
 
 var damages = map[string]func(path string) error{
 	"missing":   os.Remove,
-	"truncated": rewrite(func(data []byte) []byte { return data[:len(data)-1] }),
+	"truncated": rewrite(func(data []byte) []byte { return data[:len(data)-20] }),
 	"altered": rewrite(func(data []byte) []byte {
 		data[len(data)-20] ^= 1
 		return data
