@@ -42,12 +42,15 @@ type reader struct {
 // TestContinuousBackup runs the examples for redis-backup in docs/backup.md.
 func TestContinuousBackup(t *testing.T) {
 	bin := t.TempDir()
-	build := exec.Command("go", "build", "-o", bin, "vermilion/cmd/redis-backup", "filippo.io/age/cmd/age-keygen")
+	build := exec.Command("go", "build", "-o", bin, "filippo.io/age/cmd/age-keygen")
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
-	if err := os.Symlink(oracle.Ours(t).Path, filepath.Join(bin, "redis-server")); err != nil {
-		t.Fatal(err)
+	programs := map[string]string{"redis-server": oracle.Ours(t).Path, "redis-backup": oracle.Tool(t, "redis-backup")}
+	for name, path := range programs {
+		if err := os.Symlink(path, filepath.Join(bin, name)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	oracletest.Program(t, "redis-cli")
 	for name, scenario := range map[string]func(*reader){
