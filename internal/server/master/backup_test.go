@@ -2,6 +2,7 @@ package master_test
 
 import (
 	"bytes"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -156,4 +157,21 @@ func TestBackupDuringSlotMigration(t *testing.T) {
 	to.Await("the slot has moved", func() bool { return to.Line("get {b}moved").Str == "v" })
 	ofTarget.skipTo("{b}moved")
 	ofSource.skipTo("{b}moved")
+}
+
+// A backup that reads its snapshot slowly, as fast as its repository accepts it, does not slow down that of a replica.
+func TestBackupSharesNoTransfer(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	c := ts.Dial()
+	c.Want("config set repl-diskless-sync-delay 3600 repl-diskless-sync-max-replicas 2 repl-timeout 3600", "OK")
+	c.Want("config set rdbcompression no", "OK")
+	c.Want("debug populate 2000 key 1000", "OK")
+	backup, replica := dialReplica(ts), dialReplica(ts)
+	backup.Want("replconf capa eof capa backup", "OK")
+	backup.Send("PSYNC", "?", "-1")
+	c.AwaitField("connected_backups", "1")
+	replica.Want("replconf capa eof", "OK")
+	replica.Send("PSYNC", "?", "-1")
+	go io.Copy(io.Discard, replica.in)
+	c.Await("the replica is online", func() bool { return strings.Contains(c.InfoField("slave0"), "state=online") })
 }

@@ -220,12 +220,12 @@ func (m *Master) startQueuedSync(w *keyspace.Worker) (done bool) {
 	return true
 }
 
-// startSync starts a snapshot for all waiting replicas that need the same snapshotKind as the first one. w must hold
-// the gate exclusively, and no snapshot may be running.
+// startSync starts a snapshot for all waiting replicas that need the same snapshotKind as the first one. Backups
+// come after replicas. w must hold the gate exclusively, and no snapshot may be running.
 func (m *Master) startSync(w *keyspace.Worker) {
 	var list []*Replica
 	eof, want := true, snapshotKind{}
-	m.eachWithBackups(func(r *Replica) {
+	add := func(r *Replica) {
 		if r.State != waitSnapshot {
 			return
 		}
@@ -237,7 +237,11 @@ func (m *Master) startSync(w *keyspace.Worker) {
 			list = append(list, r)
 			eof = eof && r.eof
 		}
-	})
+	}
+	m.Each(add)
+	if len(list) == 0 { // a transfer is as slow as its slowest receiver, so replicas share none with a backup
+		m.eachWithBackups(add)
+	}
 	// The RDB file on disk always uses the configured version, so any other version requires a diskless transfer.
 	diskless := eof && (m.cfg.ReplDisklessSync || want.version != m.cfg.RdbVersion)
 	target := "disk"
