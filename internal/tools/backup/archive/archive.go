@@ -98,8 +98,9 @@ type Archiver struct {
 // New returns an Archiver. It checks the options and opens the spool.
 func New(o Options) (*Archiver, error) {
 	a := &Archiver{
-		Options: o, source: &topology.Endpoint{Server: o.Source, Timeout: askTimeout}, sourceName: o.Source.String(),
-		started: time.Now(), baseTurns: make(chan struct{}, maxBases), checkSoon: make(chan struct{}, 1),
+		Options: o, source: &topology.Endpoint{Server: o.Source, Timeout: askTimeout},
+		sourceName: nameSource(&o.Source),
+		started:    time.Now(), baseTurns: make(chan struct{}, maxBases), checkSoon: make(chan struct{}, 1),
 		shards: map[string]*shard{},
 	}
 	var err error

@@ -152,7 +152,7 @@ func (c *Catalog) spare(t *timeline, offset int64, expired map[Object]bool) Obje
 			continue
 		}
 		for _, o := range c.timelines[id].objects {
-			// The offset of an idle source stands still, so that only time tells what precedes the base.
+			// The offset of an idle source does not advance, so only time tells what precedes the base.
 			precedes := o.End < base.End || (o.End == base.End && o.To.Before(base.To) && o.Kind != KindFork)
 			if !precedes && (o.Start <= limit || o.Kind == KindFork) {
 				delete(expired, o)
