@@ -157,7 +157,7 @@ func TestResumeWithoutBase(t *testing.T) {
 	lost := r.record(s, "SET lost 1")
 	wantInfo(t, s, "sync_full", "2")
 	direct(replica.Addr)
-	check(t, s.Abort())
+	s.Kill()
 	kept := r.record(replica, "SET kept 1")
 	wantInfo(t, replica, "sync_full", "0")
 	v := newViewer(t, oracle.Ours(t))
@@ -217,7 +217,7 @@ func TestRunRefuses(t *testing.T) {
 	s := serve(t, oracle.Ours(t))
 	c := s.Client(t)
 	c.Must(t, strings.Fields("ACL SETUSER weak on >secret +@all -psync")...)
-	hosted := serve(t, oracle.Ours(t), "--rename-command", "PSYNC OTHER")
+	hosted := serve(t, oracle.Ours(t), "--rename-command", "PSYNC", "OTHER")
 	for _, test := range []struct{ source, password, repository, want string }{
 		{"redis://weak:@" + s.Addr, "wrong", t.TempDir(), "WRONGPASS.*REDIS_BACKUP_SOURCE_PASSWORD"},
 		{"redis://weak:@" + s.Addr, "secret", t.TempDir(), `NOPERM.*needs the ACL rules \+psync`},
