@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -29,6 +30,14 @@ func wantInfo(t *testing.T, s *oracle.Server, field, want string) {
 	}
 }
 
+// serveMortal is like serve, for a server that may exit during the test.
+func serveMortal(t *testing.T, bin oracle.Binary, args ...string) *oracle.Server {
+	s, err := oracle.Launch(bin, t.TempDir(), oracle.Options{TCP: true, Args: slices.Concat(sourceArgs, args)})
+	check(t, err)
+	t.Cleanup(s.Kill)
+	return s
+}
+
 func onOtherServers(t *testing.T, test func(*testing.T, oracle.Binary)) {
 	t.Parallel()
 	for _, name := range []string{oracletest.Redis8, oracletest.Valkey9} {
@@ -42,7 +51,7 @@ func onOtherServers(t *testing.T, test func(*testing.T, oracle.Binary)) {
 // Redis and Valkey take the program for a replica. Their WAIT, FAILOVER, Sentinel and shutdown must not rely on it.
 func TestMasterIsNotMisled(t *testing.T) {
 	onOtherServers(t, func(t *testing.T, bin oracle.Binary) {
-		r, s := inDirectory(t), serve(t, bin, "--shutdown-timeout", "3600")
+		r, s := inDirectory(t), serveMortal(t, bin, "--shutdown-timeout", "3600")
 		c := s.Client(t)
 		r.follow(s.Addr)
 		r.awaitBase(1)
@@ -66,10 +75,10 @@ func TestMasterIsNotMisled(t *testing.T) {
 
 		c.Must(t, "SET", "b", "1")
 		last := positionOf(t, c)
-		check(t, c.Send("SHUTDOWN", "NOSAVE"))
+		check(t, s.Client(t).Send("SHUTDOWN", "NOSAVE")) // Redis 8.0 crashes if this client has used WAIT
 		select {
 		case <-s.Exited():
-			s.Wait()
+			check(t, s.Check())
 		case <-time.After(time.Minute):
 			t.Fatal("the shutdown waits for the backup")
 		}
@@ -138,7 +147,7 @@ func switchingRelay(t *testing.T, server string) (address string, direct func(st
 // Neither kill -9, nor the loss of the spool, nor a failover that loses writes costs the servers a snapshot.
 func TestResumeWithoutBase(t *testing.T) {
 	t.Parallel()
-	r, s := inDirectory(t), serve(t, oracle.Ours(t))
+	r, s := inDirectory(t), serveMortal(t, oracle.Ours(t))
 	replica := serve(t, oracle.Ours(t), "--replicaof", s.HostPort())
 	awaitReplica(t, s, replica)
 	address, direct := switchingRelay(t, s.Addr)

@@ -29,10 +29,11 @@ Follows SOURCE as a replica does, and stores snapshots (bases) and every write i
 everything is stored. The next run continues where this one stopped, if the server's backlog allows.
 
 SOURCE is host[:port], a Unix socket, redis://[[user:]password@]host[:port] (rediss:// for TLS) or
-sentinel://host:port[,...]/master. Any node of a Raft group or a cluster stands for all of it. The password can also be
-set in REDIS_BACKUP_SOURCE_PASSWORD. REPOSITORY is a directory or s3://bucket/prefix.
+sentinel://host:port[,...]/master. Any node of a Raft group or a cluster stands for all of it; separate several with
+commas, so that the program can start while one is down. The password can also be set in REDIS_BACKUP_SOURCE_PASSWORD.
+REPOSITORY is a directory or s3://bucket/prefix.
 
-The user needs these ACL rules, and no access to keys:
+The user needs these ACL rules, and in a Raft group also +raft|status:
   ` + archive.Privileges + `
 
   --retain DURATION         Keep what is needed to restore any time this far back, such as 36h or 30d (default: 7d).
@@ -45,7 +46,7 @@ The user needs these ACL rules, and no access to keys:
   --spool-limit SIZE        Stop following while this much is waiting (default: 1gb).
   --metrics ADDRESS         Serve Prometheus metrics at http://ADDRESS/metrics.
   --cacert FILE, --cert FILE, --key FILE, --insecure
-                            TLS options, as in redis-cli.
+                            TLS options, as in redis-cli. With sentinel://, they turn TLS on.
   --json                    Write the log as JSON lines.
 `
 

@@ -42,8 +42,8 @@ import (
 // PasswordVariable is the environment variable for the source's password.
 const PasswordVariable = "REDIS_BACKUP_SOURCE_PASSWORD"
 
-// Privileges are the ACL rules that the source's user needs. A server that is not Vermilion rejects the rule for RAFT,
-// which is optional, so it is not among them.
+// Privileges are the ACL rules that the source's user needs. In a Raft group, +raft|status also lets the program find
+// the other nodes before the leader fails. Other servers would reject that rule.
 const Privileges = "+psync +replconf +ping +info +client|setname +cluster|slots +cluster|nodes +cluster|myshardid"
 
 const (
@@ -140,7 +140,7 @@ func (a *Archiver) Run(ctx context.Context) error {
 	if err := a.spool.drain(stopTimeout); err != nil {
 		return err
 	}
-	a.Log.Info("stopped; everything that was received is stored")
+	a.Log.Info("stopped")
 	return nil
 }
 

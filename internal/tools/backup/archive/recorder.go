@@ -246,6 +246,8 @@ func (r *recorder) checkMaster(master *status, now time.Time) error {
 	switch {
 	case master.id != r.tip.ID:
 		return fmt.Errorf("the master %s has another replication ID", master.host)
+	case r.link.server.isMaster() && !isDirect:
+		return fmt.Errorf("%s is the new master", master.host)
 	case master.offset > r.offset && now.Sub(r.arrived) > maxSilence && r.awaited != nil &&
 		now.Sub(r.awaited.asked) > maxSilence:
 		return fmt.Errorf("%s delivers nothing, although there are new writes", r.link.server.host)

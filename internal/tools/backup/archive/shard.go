@@ -17,6 +17,8 @@ import (
 const (
 	// pollInterval is the time between two questions about a master's status.
 	pollInterval = 200 * time.Millisecond
+	// maxReconnectDelay is the longest pause between two attempts to follow.
+	maxReconnectDelay = 2 * time.Second
 	// smallBacklog is the repl-backlog-size, in bytes, below which the program warns.
 	smallBacklog = 16 << 20
 )
@@ -43,7 +45,8 @@ type shard struct {
 	baseRead, baseSize    atomic.Int64 // bytes of the base in transfer; baseSize is 0 if unknown
 
 	// These belong to the goroutine that runs follow, and to the sealer while it waits for that.
-	tip           tip // of what is spooled
+	tip           tip  // of what is spooled
+	wasRefused    bool // the server would not continue from tip, contrary to its status
 	warnedBacklog bool
 
 	stateMu   sync.Mutex
@@ -163,11 +166,15 @@ func (s *shard) awaitMaster(ctx context.Context) *status {
 // follow records the stream until ctx is canceled.
 func (s *shard) follow(ctx context.Context) {
 	problems := problemLog{log: s.log}
-	for ctx.Err() == nil {
+	for delay := time.Duration(0); sleep(ctx, delay); {
 		r, err := s.connect(ctx)
+		delay = min(max(2*delay, retryInterval), maxReconnectDelay)
 		if err == nil {
 			problems.solved()
 			err = r.run(ctx)
+			if time.Since(r.began) > maxReconnectDelay {
+				delay = 0 // the backlog may not last long
+			}
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -179,7 +186,6 @@ func (s *shard) follow(ctx context.Context) {
 		default:
 			s.report(&problems, "cannot follow the source", err)
 		}
-		sleep(ctx, retryInterval)
 	}
 }
 
@@ -191,7 +197,7 @@ func (s *shard) connect(ctx context.Context) (*recorder, error) {
 		}
 	}
 	l, err := s.dial(ctx, s.tip)
-	if err == nil && l.from.ID == "" {
+	if err == nil && (l.from.ID == "" || s.wasRefused) {
 		l.Close()
 		l, err = s.dialForRepository(ctx)
 	}
@@ -229,6 +235,9 @@ func (s *shard) dialForRepository(ctx context.Context) (*link, error) {
 	if err := s.checkStore(ctx); err != nil {
 		return nil, err
 	}
+	if s.wasRefused {
+		return s.dial(ctx, tip{})
+	}
 	catalog, err := s.repo.Catalog(ctx)
 	if err != nil {
 		return nil, err
@@ -256,6 +265,7 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 		if err != nil {
 			return nil, err
 		}
+		s.wasRefused = false
 		return newRecorder(s, l, start, at), nil
 	}
 	outcome, err := l.handshake(false)
@@ -265,9 +275,9 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 	s.hasFollowed.Store(true)
 	if !outcome.Partial {
 		// The backlog has moved on since the status. The next attempt asks for a base, at the pace that bases have.
-		s.tip = tip{}
+		s.wasRefused = true
 		s.noteSnapshot(time.Now())
-		return nil, errors.New("the server cannot continue the log, so the backup has a gap until the next base")
+		return nil, fmt.Errorf("%s refuses to continue the log", l.server.host)
 	}
 	start := l.from
 	if outcome.ID != start.ID {
