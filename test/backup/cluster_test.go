@@ -28,12 +28,14 @@ func tagOf(account int) string { return "{" + crc.SlotTag(slotOf(account)) + "}"
 type counters map[string]int64
 
 func (all counters) read(t *testing.T, c *oracle.Client) counters {
-	const script = `#!lua flags=allow-cross-slot-keys
-		local list = {}
-		for _, key in ipairs(redis.call('KEYS', '*')) do table.insert(list, {key, redis.call('GET', key)}) end
-		return list`
-	for _, pair := range c.Must(t, "EVAL", script, "0").Elems {
-		all[string(pair.Elems[0].Text)], _ = pair.Elems[1].Int()
+	for _, key := range c.Must(t, "KEYS", "*").Elems {
+		value, err := pipeline(c, []string{"ASKING"}, []string{"GET", string(key.Text)})
+		check(t, err)
+		n, ok := value.Int()
+		if !ok {
+			t.Fatalf("GET %s: %s", key.Text, value)
+		}
+		all[string(key.Text)] = n
 	}
 	return all
 }
@@ -162,8 +164,13 @@ func (c *cluster) pause() {
 		state.read(c.t, client)
 		c.repo.awaitStored(positionOf(c.t, client))
 	}
-	c.pauses = append(c.pauses, pause{time.Now(), state})
-	time.Sleep(timeResolution)
+	at := time.Now()
+	c.pauses = append(c.pauses, pause{at, state})
+	// A time is refused if slots move before the program has looked at them again.
+	c.repo.await("that the backup covers the pause", func(l listing) bool {
+		isEarlier := func(r timeRange) bool { return r.To.Before(at.Add(timeResolution)) }
+		return len(slices.DeleteFunc(l.Ranges, isEarlier)) == len(c.masters)
+	})
 }
 
 func (c *cluster) id(shard int) string {
