@@ -30,7 +30,7 @@ type backupBench struct {
 func measureBackup(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	b := &backupBench{ours: pair[0], rounds: s.rounds, keys: 5_000_000, writes: 5_000_000}
 	if s.quick {
-		b.keys, b.writes = 2_000_000, 2_000_000
+		b.keys, b.writes = 2_000_000, 1_000_000
 	}
 	dir, err := os.MkdirTemp("", "vermilion-bench")
 	if err != nil {
