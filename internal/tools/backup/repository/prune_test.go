@@ -231,3 +231,27 @@ func BenchmarkPlanAmong100000Objects(b *testing.B) {
 		}
 	}
 }
+
+func TestMergeStopsAtHoleAndDamage(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	w.base("a", 0, 0)
+	for n := range 7 {
+		o := w.log("a", n, n+1, n)
+		if n == 2 {
+			delete(f.objects, o.Name())
+		} else if n == 6 {
+			f.damage(o)
+		}
+	}
+	r := f.repo()
+	for _, want := range []error{ErrDamaged, nil} {
+		if _, err := r.MergeSpans(t.Context(), source, at(100), time.Minute, time.Hour); !errors.Is(err, want) {
+			t.Errorf("got %v; want %v", err, want)
+		}
+	}
+	if len(f.objects) != 4 {
+		t.Errorf("%d objects remain; want the base, two merged segments and the damaged one", len(f.objects))
+	}
+	f.want(Target{Time: at(2)}, after("a", 2))
+}
