@@ -27,7 +27,7 @@ func verifyCommand(ctx context.Context, in *invocation) error {
 	}
 	var failure error
 	if len(r.Problems) > 0 {
-		failure = reportedError{fmt.Errorf("the verification found %d problems", len(r.Problems))}
+		failure = reportedError{errors.New("the verification found problems")}
 	}
 	if in.json {
 		return errors.Join(failure, in.printJSON(r))
