@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -29,6 +30,14 @@ func wantInfo(t *testing.T, s *oracle.Server, field, want string) {
 	}
 }
 
+// serveMortal is like serve, for a server that may exit during the test.
+func serveMortal(t *testing.T, bin oracle.Binary, args ...string) *oracle.Server {
+	s, err := oracle.Launch(bin, t.TempDir(), oracle.Options{TCP: true, Args: slices.Concat(sourceArgs, args)})
+	check(t, err)
+	t.Cleanup(s.Kill)
+	return s
+}
+
 func onOtherServers(t *testing.T, test func(*testing.T, oracle.Binary)) {
 	t.Parallel()
 	for _, name := range []string{oracletest.Redis8, oracletest.Valkey9} {
@@ -42,7 +51,7 @@ func onOtherServers(t *testing.T, test func(*testing.T, oracle.Binary)) {
 // Redis and Valkey take the program for a replica. Their WAIT, FAILOVER, Sentinel and shutdown must not rely on it.
 func TestMasterIsNotMisled(t *testing.T) {
 	onOtherServers(t, func(t *testing.T, bin oracle.Binary) {
-		r, s := inDirectory(t), serve(t, bin, "--shutdown-timeout", "3600")
+		r, s := inDirectory(t), serveMortal(t, bin, "--shutdown-timeout", "3600")
 		c := s.Client(t)
 		r.follow(s.Addr)
 		r.awaitBase(1)
@@ -66,10 +75,10 @@ func TestMasterIsNotMisled(t *testing.T) {
 
 		c.Must(t, "SET", "b", "1")
 		last := positionOf(t, c)
-		check(t, c.Send("SHUTDOWN", "NOSAVE"))
+		check(t, s.Client(t).Send("SHUTDOWN", "NOSAVE")) // Redis 8.0 crashes if this client has used WAIT
 		select {
 		case <-s.Exited():
-			s.Wait()
+			check(t, s.Check())
 		case <-time.After(time.Minute):
 			t.Fatal("the shutdown waits for the backup")
 		}
@@ -138,7 +147,7 @@ func switchingRelay(t *testing.T, server string) (address string, direct func(st
 // Neither kill -9, nor the loss of the spool, nor a failover that loses writes costs the servers a snapshot.
 func TestResumeWithoutBase(t *testing.T) {
 	t.Parallel()
-	r, s := inDirectory(t), serve(t, oracle.Ours(t))
+	r, s := inDirectory(t), serveMortal(t, oracle.Ours(t))
 	replica := serve(t, oracle.Ours(t), "--replicaof", s.HostPort())
 	awaitReplica(t, s, replica)
 	address, direct := switchingRelay(t, s.Addr)
@@ -157,7 +166,7 @@ func TestResumeWithoutBase(t *testing.T) {
 	lost := r.record(s, "SET lost 1")
 	wantInfo(t, s, "sync_full", "2")
 	direct(replica.Addr)
-	check(t, s.Abort())
+	s.Kill()
 	kept := r.record(replica, "SET kept 1")
 	wantInfo(t, replica, "sync_full", "0")
 	v := newViewer(t, oracle.Ours(t))
@@ -217,7 +226,7 @@ func TestRunRefuses(t *testing.T) {
 	s := serve(t, oracle.Ours(t))
 	c := s.Client(t)
 	c.Must(t, strings.Fields("ACL SETUSER weak on >secret +@all -psync")...)
-	hosted := serve(t, oracle.Ours(t), "--rename-command", "PSYNC OTHER")
+	hosted := serve(t, oracle.Ours(t), "--rename-command", "PSYNC", "OTHER")
 	for _, test := range []struct{ source, password, repository, want string }{
 		{"redis://weak:@" + s.Addr, "wrong", t.TempDir(), "WRONGPASS.*REDIS_BACKUP_SOURCE_PASSWORD"},
 		{"redis://weak:@" + s.Addr, "secret", t.TempDir(), `NOPERM.*needs the ACL rules \+psync`},
