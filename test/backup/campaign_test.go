@@ -233,6 +233,7 @@ func (h *history) prune() {
 	p := h.programs[0]
 	h.write()
 	first := h.repo.bases()
+	h.awaitMerge()
 	oracle.Eventually(h.t, "a new base", func() bool { return hasOthers(h.repo.bases(), first) })
 	based := time.Now()
 	h.write()
@@ -250,6 +251,17 @@ func (h *history) prune() {
 			marks[i].optional = m.optional || m.at.Before(horizon)
 		}
 	}
+}
+
+// awaitMerge waits until an object disappears. Without pruning, only merging does that.
+func (h *history) awaitMerge() {
+	var objects []string
+	oracle.Eventually(h.t, "that segments are merged", func() bool {
+		time.Sleep(50 * time.Millisecond)
+		before := objects
+		objects = h.repo.objects()
+		return hasOthers(before, objects)
+	})
 }
 
 // hasOthers reports whether names has an element that known lacks.
