@@ -29,6 +29,20 @@ func TestPruneKeepsTheBaseBeforeTheWindow(t *testing.T) {
 	f.wantError(Target{Time: at(65)}, nearest(70))
 }
 
+func TestPruneOfIdleSource(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	for second := range 100 {
+		w.base("a", 5, second)
+		w.log("a", 5, 5, second)
+	}
+	f.prune(source, 100, 10)
+	f.want(Target{Time: at(90)}, after("a", 5))
+	if len(f.objects) > 22 {
+		t.Errorf("%d objects remain", len(f.objects))
+	}
+}
+
 func TestPruneChecksTheBase(t *testing.T) {
 	f := newFixture(t)
 	f.damage(f.writer(source).history("a", 0, 100)[7])
@@ -216,4 +230,28 @@ func BenchmarkPlanAmong100000Objects(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+func TestMergeStopsAtHoleAndDamage(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	w.base("a", 0, 0)
+	for n := range 7 {
+		o := w.log("a", n, n+1, n)
+		if n == 2 {
+			delete(f.objects, o.Name())
+		} else if n == 6 {
+			f.damage(o)
+		}
+	}
+	r := f.repo()
+	for _, want := range []error{ErrDamaged, nil} {
+		if _, err := r.MergeSpans(t.Context(), source, at(100), time.Minute, time.Hour); !errors.Is(err, want) {
+			t.Errorf("got %v; want %v", err, want)
+		}
+	}
+	if len(f.objects) != 4 {
+		t.Errorf("%d objects remain; want the base, two merged segments and the damaged one", len(f.objects))
+	}
+	f.want(Target{Time: at(2)}, after("a", 2))
 }
