@@ -110,8 +110,8 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	return exitError
 }
 
-// parse parses the flags, which may come before, between or after the operands, and returns the operands. names are
-// those of the required operands.
+// parse parses the flags, which may come before, between or after the operands, and returns the operands. names has
+// the name of each required operand.
 func (in *invocation) parse(names ...string) (operands []string, err error) {
 	for args := in.args; len(args) > 0; {
 		if err := in.flags.Parse(args); errors.Is(err, flag.ErrHelp) {
@@ -119,7 +119,8 @@ func (in *invocation) parse(names ...string) (operands []string, err error) {
 		} else if err != nil {
 			return nil, usageError{err}
 		}
-		if args = in.flags.Args(); len(args) > 0 {
+		args = in.flags.Args()
+		if len(args) > 0 {
 			operands = append(operands, args[0])
 			args = args[1:]
 		}
@@ -156,7 +157,8 @@ func parseServer(address, passwordVariable string, encryption *tlsconf.Client) (
 		server.Password = password
 	}
 	// A sentinel:// address has no scheme for TLS, so any TLS option turns it on.
-	if server.TLS || (server.Master != "" && (encryption.CACert != "" || encryption.Cert != "" || encryption.Insecure)) {
+	hasOptions := encryption.CACert != "" || encryption.Cert != "" || encryption.Insecure
+	if server.TLS || (server.Master != "" && hasOptions) {
 		server.TLS = true
 		server.TLSConfig, err = encryption.Config()
 	}

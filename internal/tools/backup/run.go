@@ -102,7 +102,8 @@ func parseRunOptions(in *invocation) (o archive.Options, metricsAddress string, 
 	f.StringVar(&o.Spool, "spool", "", "")
 	f.Func("spool-limit", "", func(text string) error {
 		size, ok := num.ParseMemory([]byte(text))
-		if o.SpoolLimit = int64(size); !ok || o.SpoolLimit < 1<<20 {
+		o.SpoolLimit = int64(size)
+		if !ok || o.SpoolLimit < 1<<20 {
 			return errors.New("not a size of at least 1mb")
 		}
 		return nil
@@ -131,7 +132,8 @@ func parseRunOptions(in *invocation) (o archive.Options, metricsAddress string, 
 // durationFlag returns a parser for a duration that is not negative. Unlike in Go's syntax, 30d is 30 days.
 func durationFlag(d *time.Duration) func(string) error {
 	return func(text string) (err error) {
-		if days, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil && text[len(text)-1] == 'd' {
+		number, inDays := strings.CutSuffix(text, "d")
+		if days, err := strconv.ParseUint(number, 10, 16); err == nil && inDays {
 			*d = time.Duration(days) * day
 			return nil
 		}

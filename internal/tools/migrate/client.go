@@ -74,8 +74,8 @@ type marker struct{ key, value string }
 func newClient(
 	endpoint *Endpoint, name string, retryTimeout time.Duration, logf func(string, ...any),
 ) (*client, error) {
-	c := &client{endpoint: endpoint, name: name, retryTimeout: retryTimeout, logf: logf, conns: map[string]*topology.Conn{},
-		runIDs: map[string]string{}, histories: map[string]string{}}
+	c := &client{endpoint: endpoint, name: name, retryTimeout: retryTimeout, logf: logf,
+		conns: map[string]*topology.Conn{}, runIDs: map[string]string{}, histories: map[string]string{}}
 	err := c.connect()
 	for began := time.Now(); err != nil && endpoint.IsGroup() && time.Since(began) < retryTimeout; err = c.connect() {
 		if reply, answered := errors.AsType[remote.ReplyError](err); answered && !isTransient(reply) {

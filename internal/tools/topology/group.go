@@ -103,8 +103,8 @@ func (g *group) add(address string) {
 // RaftInfo returns the fields of INFO raft. There are none unless the server is a node of a Raft group.
 func (c *Conn) RaftInfo() (Fields, error) {
 	info, err := c.Info("raft")
-	if reply, ok := errors.AsType[remote.ReplyError](err); ok && reply.HasCode("ERR") { // some proxies reject unknown sections
-		return nil, nil
+	if reply, ok := errors.AsType[remote.ReplyError](err); ok && reply.HasCode("ERR") {
+		return nil, nil // some proxies reject unknown sections
 	}
 	return info, err
 }

@@ -11,7 +11,7 @@
 //
 // # Time
 //
-// The stream has no times, so a write's time is that of its arrival. To know what that is worth, watch asks the master
+// The stream has no times, so a write is dated by its arrival. To know how exact that is, watch asks the master
 // for its offset several times a second. Once the stream has reached that offset, it contains all writes before the
 // question. This covers idle periods, and reveals when the recorder is catching up.
 //

@@ -83,7 +83,8 @@ func TestPacer(t *testing.T) {
 		t.Errorf("got pauses of %d minutes, want %d", pauses, want)
 	}
 	nextDay := p.until.Add(24 * time.Hour)
-	if p.note(nextDay, nextDay); p.pause != retryInterval {
+	p.note(nextDay, nextDay)
+	if p.pause != retryInterval {
 		t.Errorf("got a pause of %v on the next day", p.pause)
 	}
 }

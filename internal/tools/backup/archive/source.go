@@ -84,7 +84,7 @@ type tip struct {
 	DBSince int64 // DB is selected at all boundaries from this offset on
 }
 
-// forkFrom returns the offset up to which the server's stream is that of its previous replication ID, if that is id.
+// forkFrom returns the offset at which the server left its previous replication ID, and whether that ID is id.
 func (s *status) forkFrom(id string) (offset int64, ok bool) {
 	return s.number("second_repl_offset") - 1, id == s.fields["master_replid2"]
 }
@@ -224,7 +224,7 @@ func (l *link) acknowledge(id string, offset int64) error {
 	return l.Flush()
 }
 
-// isPermanent reports whether an error from the source will persist until somebody changes a configuration.
+// isPermanent reports whether an error from the source will persist until an operator changes a configuration.
 func isPermanent(err error) bool {
 	reply, _ := errors.AsType[remote.ReplyError](err)
 	return reply.HasCode("NOAUTH", "WRONGPASS", "NOPERM", "DENIED") || strings.HasPrefix(string(reply), "ERR AUTH") ||

@@ -122,7 +122,8 @@ func (s *spool) nextBatch() (batch []spooled) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, o := range s.queue[:min(len(s.queue), maxUploads)] {
-		if slices.ContainsFunc(batch, func(b spooled) bool { return b.Shard == o.Shard || b.Kind == repository.KindSlots }) {
+		mustPrecede := func(b spooled) bool { return b.Shard == o.Shard || b.Kind == repository.KindSlots }
+		if slices.ContainsFunc(batch, mustPrecede) {
 			break
 		}
 		batch = append(batch, o)
