@@ -3,6 +3,7 @@ package backup
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -241,8 +242,11 @@ func (h *history) prune() {
 	h.write()
 	p.kill()
 	retention := time.Since(based)
+	logged := len(p.log())
 	p.start("--retain", retention.String(), "--merge-interval", "200ms")
-	oracle.Eventually(h.t, "that a base is pruned", func() bool { return hasOthers(first, h.repo.bases()) })
+	oracle.Eventually(h.t, "that a base is pruned", func() bool {
+		return strings.Contains(p.log()[logged:], "pruned") && hasOthers(first, h.repo.bases())
+	})
 	p.kill()
 	horizon := time.Now().Add(-retention)
 	p.start()

@@ -43,7 +43,8 @@ func (v *viewer) restoreMark(r *repository, m mark) error {
 // the index definitions.
 func digestOf(t *testing.T, s *oracle.Server, c *oracle.Client) (string, error) {
 	if s.Name != "ours" {
-		return c.Digest(t) + " " + c.Must(t, "FUNCTION", "LIST", "WITHCODE").String(), nil
+		functions := c.Must(t, "FUNCTION", "LIST", "WITHCODE").Raw
+		return fmt.Sprintf("%s %q", c.Must(t, "DEBUG", "DIGEST").Text, functions), nil
 	}
 	reply, err := c.Do("DEBUG", "DIGEST-STATE")
 	if err == nil && reply.IsError() {
