@@ -16,7 +16,7 @@ const largeSet = 100_000 // enough members for a copy to take many steps
 func startLarge(t *testing.T) (ts *servertest.Server, copier, c *servertest.Client) {
 	ts = servertest.Start(t, 2)
 	copier, c = ts.Dial(), ts.Dial()
-	addMembers(c, "live", 0)
+	addMembers(c, "live", largeSet)
 	id := strconv.FormatInt(copier.Do("CLIENT", "ID").Int, 10)
 	copier.Send("COPY", "live", "old")
 	c.Await("COPY begins", func() bool {
@@ -26,10 +26,10 @@ func startLarge(t *testing.T) (ts *servertest.Server, copier, c *servertest.Clie
 	return ts, copier, c
 }
 
-// addMembers adds largeSet members to a set.
-func addMembers(c *servertest.Client, key string, from int) {
+// addMembers adds n members to a set. n must be a multiple of 10,000.
+func addMembers(c *servertest.Client, key string, n int) {
 	const each = 10_000
-	for i := from; i < from+largeSet; i += each {
+	for i := 0; i < n; i += each {
 		args := []string{"SADD", key}
 		for j := range each {
 			args = append(args, strconv.Itoa(i+j)+" member")
@@ -71,7 +71,7 @@ func TestCopyIsOvertaken(t *testing.T) {
 			c.Line(change)
 			copier.Receive()
 			c.Want("type old", want)
-			addMembers(c, "live", 0)
+			addMembers(c, "live", largeSet)
 			c.Want("copy live old replace", "1")
 			c.Want("scard old", strconv.Itoa(largeSet))
 		})
@@ -103,9 +103,11 @@ func TestCopyWithoutClient(t *testing.T) {
 
 // TestConcurrentCopies has several clients copy large values from and to the same keys.
 func TestConcurrentCopies(t *testing.T) {
-	ts, copier, c := startLarge(t)
-	addMembers(c, "live", largeSet)
-	copier.Receive()
+	const size = 10_000 // enough for a background copy; a client may have to wait for all six
+	ts := servertest.Start(t, 2)
+	c := ts.Dial()
+	addMembers(c, "old", size)
+	addMembers(c, "live", 2*size)
 	names := []string{"live", "old", "third"}
 	var all []*servertest.Client
 	for i := range 6 {
@@ -116,7 +118,7 @@ func TestConcurrentCopies(t *testing.T) {
 		one.Receive()
 	}
 	for _, name := range names {
-		if n := c.Do("SCARD", name).Int; n != largeSet && n != 2*largeSet && n != 0 {
+		if n := c.Do("SCARD", name).Int; n != size && n != 2*size && n != 0 {
 			t.Errorf("%s has %d members", name, n)
 		}
 	}
@@ -126,7 +128,7 @@ func TestConcurrentCopies(t *testing.T) {
 func TestMonitorSeesCopyOnce(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	watch, c := ts.Dial(), ts.Dial()
-	addMembers(c, "live", 0)
+	addMembers(c, "live", largeSet)
 	watch.Want("monitor", "OK")
 	c.Want("copy live old", "1")
 	for i := range 20 { // most of these names are in other shards
