@@ -201,6 +201,7 @@ type sighting struct {
 }
 
 func (t *timeline) sighting(until time.Time) (s sighting, ok bool) {
+	var offset int64
 	for _, o := range t.objects {
 		if o.From.After(until) {
 			continue
@@ -209,7 +210,10 @@ func (t *timeline) sighting(until time.Time) (s sighting, ok bool) {
 			s.From = o.From
 		}
 		s.timeline = t
-		s.To = o.To
+		// An earlier offset with a later time comes from a clock that was ahead, or from a writer that was behind.
+		if o.arrived() >= offset {
+			offset, s.To = o.arrived(), o.To
+		}
 		if o.Kind == KindBase {
 			s.base = o.To
 		}

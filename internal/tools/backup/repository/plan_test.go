@@ -325,3 +325,16 @@ func TestOtherFiles(t *testing.T) {
 		t.Error("a newer format is accepted")
 	}
 }
+
+// Objects from a time when the clock was ahead do not make their timeline look like the current one.
+func TestLatestAfterClockWasAhead(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	w.base("a", 0, 0)
+	w.log("a", 0, 10, 0)
+	w.log("a", 10, 20, 3600)
+	w.log("a", 20, 30, 20)
+	w.fork("b", "a", 30, 31)
+	w.log("b", 30, 50, 31)
+	f.want(Target{}, after("b", 50))
+}
