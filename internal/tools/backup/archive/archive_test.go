@@ -105,3 +105,20 @@ func TestNextBatch(t *testing.T) {
 		}
 	}
 }
+
+// A long outage of the store leaves few objects, and segments are short again when they are gone.
+func TestSegmentsGrowWhileObjectsWait(t *testing.T) {
+	s := new(spool)
+	start := time.Now()
+	now := start
+	for ; now.Sub(start) < 24*time.Hour; now = now.Add(s.interval(now)) {
+		s.add(repository.Object{To: now}, nil)
+	}
+	if n := s.len(); n < 24*60 || n > 25*60 {
+		t.Errorf("a day leaves %d objects; want about one for each minute", n)
+	}
+	s.queue = s.queue[s.len()-1:]
+	if got := s.interval(s.queue[0].To.Add(time.Second)); got != time.Second {
+		t.Errorf("got %v after the outage", got)
+	}
+}

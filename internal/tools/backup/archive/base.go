@@ -11,6 +11,7 @@ import (
 
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/topology"
 )
 
 const (
@@ -165,8 +166,8 @@ func (s *shard) takeBase(ctx context.Context, l *link, onlySnapshot bool) (start
 	case <-ctx.Done():
 		return tip{}, at, ctx.Err()
 	}
-	base := repository.Base{Shard: s.name}
-	if base.Keys, err = countKeys(l); err != nil {
+	base := repository.Base{Shard: s.name, Initial: !onlySnapshot}
+	if base.Keys, err = countKeys(l.Conn); err != nil {
 		return tip{}, at, err
 	}
 	s.log.Info("taking a base", "server", l.server.host, "keys", base.Keys)
@@ -233,8 +234,8 @@ func streamDB(head []byte) int {
 	}
 }
 
-func countKeys(l *link) (total int64, err error) {
-	databases, err := l.Info("keyspace")
+func countKeys(c *topology.Conn) (total int64, err error) {
+	databases, err := c.Info("keyspace")
 	for _, description := range databases {
 		var keys int64
 		fmt.Sscanf(description, "keys=%d", &keys)

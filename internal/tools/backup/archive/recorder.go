@@ -17,9 +17,8 @@ import (
 )
 
 const (
-	// A segment ends at the first boundary after segmentInterval or maxSegmentSize bytes.
-	segmentInterval = time.Second
-	maxSegmentSize  = 32 << 20
+	// A segment ends at the first boundary after spool.interval or maxSegmentSize bytes.
+	maxSegmentSize = 32 << 20
 	// maxUnsealed is the number of segments that may wait for compression.
 	maxUnsealed = 1024
 
@@ -226,7 +225,8 @@ func (r *recorder) tick(now time.Time) error {
 	}
 
 	size := r.tip.Offset - r.segment.Start
-	if (wasLate && !r.isLate) || now.Sub(r.opened) >= segmentInterval || size >= min(maxSegmentSize, s.spool.limit/8) {
+	isDue := now.Sub(r.opened) >= s.spool.interval(now)
+	if (wasLate && !r.isLate) || isDue || size >= min(maxSegmentSize, s.spool.limit/8) {
 		r.cut()
 	}
 	// A transaction must fit even if it is larger than the limit, so its incomplete part does not count.
@@ -286,7 +286,7 @@ func (r *recorder) emit() {
 	c := cut{Segment: r.segment, tip: r.tip}
 	c.End, c.EndDB = r.tip.Offset, r.tip.DB
 	if r.reached != nil {
-		c.covered = r.reached.asked
+		c.covered, c.Keys = r.reached.asked, r.reached.keys
 	}
 	r.unsealed <- c
 	r.open(c.To)
@@ -308,8 +308,10 @@ func (r *recorder) seal(data io.Reader) (deducted int64, err error) {
 		deducted += c.End - c.Start
 		s.spool.size.Add(c.Start - c.End)
 		check := isFirst // that a base leads to the place where this link began
+		// The callback can wait for days, so it must not keep the marks of c in memory.
+		end, covered := c.tip.Position, c.covered
 		s.spool.add(o, func() {
-			s.noteStored(c.tip.Position, c.covered)
+			s.noteStored(end, covered)
 			if check {
 				wake(s.checkSoon)
 			}

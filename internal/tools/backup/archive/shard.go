@@ -148,7 +148,8 @@ func (s *shard) poll(c *topology.Conn, host string) (*status, error) {
 		return nil, master.refusal()
 	}
 	master.asked, master.self = asked, self
-	return master, nil
+	master.keys, err = countKeys(c)
+	return master, err
 }
 
 // awaitMaster returns a status that is newer than the call, or nil if ctx is canceled first.

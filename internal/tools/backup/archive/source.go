@@ -27,6 +27,7 @@ type status struct {
 	id     string
 	offset int64
 	self   clusterNode // in a cluster, what the server said about itself a moment before it reported offset
+	keys   int64       // set only for the master's regular status
 
 	shuttingDown bool // it is waiting for replicas before it exits; not set for servers that know about backups
 }

@@ -27,6 +27,12 @@ const tipsDir = "tips"
 // maxUploads is the number of objects that are uploaded at once.
 const maxUploads = 16
 
+// The bounds of the time that a segment covers.
+const (
+	minSegmentInterval = time.Second
+	maxSegmentInterval = time.Minute
+)
+
 // spool is a directory in which finished objects wait for the repository. They are encrypted as they will be there.
 type spool struct {
 	*repository.Writer
@@ -114,6 +120,17 @@ func (s *spool) len() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.queue)
+}
+
+// interval returns how much time a segment should cover. It grows while objects wait, because each costs memory, and a
+// request that all newer writes must wait for. Otherwise a store that needs a second for one would never catch up.
+func (s *spool) interval(now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.queue) == 0 {
+		return minSegmentInterval
+	}
+	return min(max(now.Sub(s.queue[0].To)/10, minSegmentInterval), maxSegmentInterval)
 }
 
 // nextBatch returns the oldest objects that may be uploaded at the same time. The objects of a shard stay in order, and

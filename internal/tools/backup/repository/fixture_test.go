@@ -133,7 +133,7 @@ func (f *fixture) writer(source string, recipients ...string) *testWriter {
 
 // base stores a base after n commands, each of which has made a key.
 func (w *testWriter) base(id string, n, second int) Object {
-	b := Base{w.shard, after(id, n), at(second), int64(n)}
+	b := Base{w.shard, after(id, n), at(second), int64(n), w.streams[id] == nil}
 	o, err := w.w.PutBase(w.Context(), b, bytes.NewReader(w.stream(id, n)))
 	w.must(err)
 	return o
@@ -142,6 +142,7 @@ func (w *testWriter) base(id string, n, second int) Object {
 // log stores the commands from first to last, which arrive one a second after the given one.
 func (w *testWriter) log(id string, first, last, second int) Object {
 	s := Segment{Shard: w.shard, ID: id, Start: after(id, first).Offset, End: after(id, last).Offset, CatchUp: w.late}
+	s.Keys = int64(last)
 	s.From, s.To = at(second), at(second+max(1, last-first))
 	for n := first + 1; n <= last; n++ {
 		s.Marks = append(s.Marks, Mark{after(id, n).Offset, at(second + n - first)})

@@ -32,6 +32,8 @@ type header struct {
 	Encrypted bool       `json:"encrypted,omitempty"`
 	DB        int        `json:"db,omitempty"`
 	EndDB     int        `json:"end_db,omitempty"`
+	Keys      int64      `json:"keys,omitempty"`
+	Initial   bool       `json:"initial,omitempty"`
 	Marks     [][2]int64 `json:"marks,omitempty"`      // bytes and nanoseconds since the previous mark
 	SlotsTime int64      `json:"slots_time,omitempty"` // of the writer's newest slot map
 	Slots     *SlotMap   `json:"slots,omitempty"`

@@ -11,14 +11,19 @@ import (
 )
 
 const (
-	maxMergeInput  = 4 << 20 // larger segments are not worth copying
-	maxMergeOutput = 64 << 20
+	// A segment is worth copying if it is small, or so short that many like it would fill the listing.
+	smallSegment = 4 << 20
+	shortSegment = 5 * time.Second
+
+	maxMergeInput  = 64 << 20
+	maxMergeOutput = 1 << 30
 )
 
-// MergeSpans joins the small segments of each past span of the short length, and later those of each long one, such as
-// a minute and an hour. That keeps the repository quick to list. It needs no key, and handles the segments of all
+// MergeSpans joins the segments of each past span of the short length, and later the small ones of each long span, such
+// as a minute and an hour. That keeps the repository quick to list. It needs no key, and handles the segments of all
 // writers of source. It returns by how many objects the repository has shrunk. A damaged segment is left as it is, and
-// reported as an error once.
+// reported as an error once. Large segments are left to the next call once this one has lasted for half a short span,
+// so that a slow store does not keep the caller from pruning.
 func (r *Repository) MergeSpans(
 	ctx context.Context, source string, now time.Time, short, long time.Duration,
 ) (int, error) {
@@ -29,7 +34,11 @@ func (r *Repository) MergeSpans(
 	}
 	removed := 0
 	var errs []error
+	began := time.Now()
 	for _, group := range c.mergeGroups(hashSource(source), now, short, long) {
+		if group.whole.Size > maxMergeInput && time.Since(began) > short/2 {
+			continue
+		}
 		n, err := r.merge(ctx, group)
 		removed += n
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another process is doing the same
@@ -68,11 +77,11 @@ func (c *Catalog) mergeGroups(source string, now time.Time, short, long time.Dur
 	for _, o := range segments {
 		w := &g.whole
 		alike := o.Writer == w.Writer && o.Shard == w.Shard && o.ID == w.ID && o.CatchUp == w.CatchUp
-		small := max(o.Size, g.firstSize()) <= maxMergeInput && w.Size+o.Size <= maxMergeOutput
+		fits := alike && worthCopying(o) && worthCopying(g.parts[0]) && w.Size+o.Size <= maxMergeOutput
 		switch {
 		case alike && o.End <= w.End && !o.From.Before(w.From) && !o.To.After(w.To):
 			g.leftovers = append(g.leftovers, o)
-		case alike && small && o.Start == w.End && !o.From.Before(w.To) && period(o).Equal(period(*w)):
+		case fits && o.Start == w.End && !o.From.Before(w.To) && period(o).Equal(period(*w)):
 			g.parts = append(g.parts, o)
 			w.End, w.To = o.End, o.To
 			w.Size += o.Size
@@ -84,11 +93,8 @@ func (c *Catalog) mergeGroups(source string, now time.Time, short, long time.Dur
 	return slices.DeleteFunc(groups, func(g *mergeGroup) bool { return len(g.parts)+len(g.leftovers) == 1 })
 }
 
-func (g *mergeGroup) firstSize() int64 {
-	if len(g.parts) == 0 {
-		return 0
-	}
-	return g.parts[0].Size
+func worthCopying(o Object) bool {
+	return o.Size <= smallSegment || (o.Size <= maxMergeInput && o.To.Sub(o.From) < shortSegment)
 }
 
 // merge replaces the objects of a group. It deletes only what a larger, verified object contains, so two processes

@@ -118,7 +118,8 @@ type Base struct {
 	Shard    string // Single, or up to 48 letters, digits, dots and hyphens that failovers do not change
 	Position Position
 	Time     time.Time // when the source announced the position, not when the transfer ended
-	Keys     int64     // roughly; Prune never lets an empty base replace another dataset's last state
+	Keys     int64     // roughly
+	Initial  bool      // the writer could not continue a log, so this may be another dataset than before
 }
 
 // A Segment describes a piece of a replication stream that starts and ends between transactions.
@@ -129,6 +130,7 @@ type Segment struct {
 	DB, EndDB  int       // the databases that are selected at Start and at End
 	From, To   time.Time // the stream had arrived up to Start at From, and up to End at To
 	CatchUp    bool      // the source may have executed these commands long before they arrived
+	Keys       int64     // roughly how many the source had at End; 0 if unknown
 	Marks      []Mark    // ascending; their spacing is the precision of a restore to a time
 }
 

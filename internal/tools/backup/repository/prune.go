@@ -1,9 +1,11 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"slices"
 	"time"
@@ -30,7 +32,7 @@ func (r *Repository) Prune(
 	source = hashSource(source)
 	cutoff := c.cutoff(source, now, retention)
 	var damage error
-	expired, anchors := c.expired(source, cutoff)
+	expired, anchors := c.expired(ctx, source, cutoff)
 	for len(expired) > 0 {
 		err := r.checkAnchors(ctx, anchors)
 		if err == nil {
@@ -44,7 +46,7 @@ func (r *Repository) Prune(
 		}
 		damage = errors.Join(damage, err)
 		c = r.newCatalog(c.Objects)
-		expired, anchors = c.expired(source, cutoff)
+		expired, anchors = c.expired(ctx, source, cutoff)
 	}
 	// Forks go last, so that the next call still knows the relatives of what an interruption leaves.
 	var deleted []Object
@@ -93,7 +95,9 @@ func (c *Catalog) cutoff(source string, now time.Time, retention time.Duration) 
 }
 
 // expired returns the objects that source may delete, and the bases at which the rest of its history then starts.
-func (c *Catalog) expired(source string, cutoff time.Time) (expired map[Object]bool, anchors []Object) {
+func (c *Catalog) expired(
+	ctx context.Context, source string, cutoff time.Time,
+) (expired map[Object]bool, anchors []Object) {
 	expired = map[Object]bool{}
 	var oldBases []Object
 	for _, o := range c.Objects {
@@ -108,7 +112,7 @@ func (c *Catalog) expired(source string, cutoff time.Time) (expired map[Object]b
 	// The sparing comes afterwards: what one timeline keeps must not make another look recent.
 	oldest := map[*timeline]int64{}
 	for _, t := range c.timelines {
-		if len(t.objects) > 0 && !c.superseded(t, oldBases) {
+		if len(t.objects) > 0 && !c.superseded(ctx, t, oldBases) {
 			oldest[t] = t.tip
 		}
 		for _, o := range t.objects {
@@ -127,17 +131,73 @@ func (c *Catalog) expired(source string, cutoff time.Time) (expired map[Object]b
 	return expired, anchors
 }
 
-// superseded reports whether one of the bases makes the last state of t dispensable. A base of an unrelated timeline
-// does so only if it has a comparable number of keys, because its server may have lost the data.
-func (c *Catalog) superseded(t *timeline, bases []Object) bool {
-	own, _, _ := c.route(Position{t.id, t.tip})
-	return slices.ContainsFunc(bases, func(b Object) bool {
-		if b.ID == t.id || !b.To.After(t.last().To) {
-			return false
+// superseded reports whether one of the bases makes the last state of t dispensable.
+func (c *Catalog) superseded(ctx context.Context, t *timeline, bases []Object) bool {
+	var unrelated []Object
+	for _, b := range bases {
+		switch {
+		case b.ID == t.id || !b.To.After(t.last().To):
+		case c.timelines[b.ID].family == t.family:
+			return true
+		case t.family.shards[b.Shard] && b.Keys > 0:
+			unrelated = append(unrelated, b)
 		}
-		comparable := t.family.shards[b.Shard] && b.Keys > 0 && b.Keys >= own.Keys/2
-		return comparable || c.timelines[b.ID].family == t.family
+	}
+	if len(unrelated) == 0 {
+		return false
+	}
+	// An unrelated timeline can be the same dataset after a restart, but also another one, or a server that has lost
+	// its data. Only the first starts with as many keys as t ended with. Any dataset may grow to that number later.
+	keys, err := c.lastKeys(ctx, t)
+	return err == nil && slices.ContainsFunc(unrelated, func(b Object) bool {
+		if max(b.Keys-keys, keys-b.Keys) > keys/10 {
+			return keys == 0
+		}
+		s, err := c.repo.summarize(ctx, b)
+		return err == nil && s.initial
 	})
+}
+
+// lastKeys returns the last known number of keys of t other than 0, or 0 if it had none since its newest base.
+func (c *Catalog) lastKeys(ctx context.Context, t *timeline) (int64, error) {
+	for _, o := range slices.Backward(t.objects) {
+		if o.Kind == KindBase {
+			return o.Keys, nil
+		}
+		if o.Kind != KindSegment || c.faults[o] != nil {
+			continue
+		}
+		if s, err := c.repo.summarize(ctx, o); err != nil || s.keys > 0 {
+			return s.keys, err
+		}
+	}
+	base, _, _ := c.route(Position{t.id, t.tip})
+	return base.Keys, nil
+}
+
+// A summary is what Prune needs to know from the headers of an object.
+type summary struct {
+	keys    int64 // the last number other than 0
+	initial bool
+}
+
+// summarize reads an object only once, because Prune asks again for as long as it keeps a timeline.
+func (r *Repository) summarize(ctx context.Context, o Object) (summary, error) {
+	if s, ok := r.summaries.Load(o.Name()); ok {
+		return s.(summary), nil
+	}
+	var s summary
+	err := r.scan(ctx, o, func(f *frameReader) error {
+		s = summary{cmp.Or(f.header.Keys, s.keys), f.header.Initial}
+		if o.Kind == KindBase {
+			return io.EOF
+		}
+		return nil
+	})
+	if err == nil {
+		r.summaries.Store(o.Name(), s)
+	}
+	return s, err
 }
 
 // spare removes from expired all copies of what restores of t from offset on can need. It returns the base that they

@@ -72,10 +72,61 @@ func TestPruneWithCrashLoop(t *testing.T) {
 	f.prune(source, 300, 20)
 	f.want(Target{Time: at(50)}, after("a", 50))
 
-	w.history("b", 300, 400) // the data is back
+	// The server restarts once more with its one key, and then with the data.
+	w.base("small", 1, 295)
+	w.base("b", 50, 300)
+	w.log("b", 50, 150, 300)
 	f.prune(source, 400, 20)
-	if r := f.catalog().Ranges(); len(r) != 1 {
-		t.Errorf("Ranges = %+v; want only the newest timeline", r)
+	if r := f.catalog().Ranges(); len(r) != 2 || r[0].ID != "small" || r[1].ID != "b" {
+		t.Errorf("Ranges = %+v; want only the newest timeline of each size", r)
+	}
+}
+
+func TestPruneTellsRestartsFromOtherDatasets(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys      []int // of the bases of the next timeline
+		isRestart bool
+	}{
+		"same data":             {[]int{97}, true},
+		"larger dataset":        {[]int{300}, false},
+		"smaller dataset":       {[]int{60}, false},
+		"lost data":             {[]int{1}, false},
+		"lost data that regrew": {[]int{1, 100}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			w := f.writer(source)
+			w.base("a", 0, 0)
+			w.log("a", 0, 100, 0)
+			for i, keys := range c.keys {
+				w.base("b", keys, 200+i)
+			}
+			f.prune(source, 300, 20)
+			if _, err := f.restore(f.catalog(), Target{Position: after("a", 100)}); (err != nil) != c.isRestart {
+				t.Errorf("restore of the first timeline: %v", err)
+			}
+		})
+	}
+}
+
+func TestLargeSegmentsAreMergedOnce(t *testing.T) {
+	f := newFixture(t)
+	var objects []Object
+	for n := range 3600 {
+		objects = append(objects, Object{
+			Kind: KindSegment, Shard: Single, ID: "a", Source: source, Start: int64(n), End: int64(n + 1),
+			From: at(n - 1), To: at(n), Size: 10 << 20,
+		})
+	}
+	var merged []Object
+	for _, g := range f.repo().newCatalog(objects).mergeGroups(source, at(3600), time.Minute, 24*time.Hour) {
+		merged = append(merged, g.whole)
+	}
+	if len(merged) != 60 {
+		t.Errorf("got %d merged segments; want one for each minute", len(merged))
+	}
+	if again := f.repo().newCatalog(merged).mergeGroups(source, at(7200), time.Minute, time.Hour); len(again) > 0 {
+		t.Errorf("%d groups would be copied again", len(again))
 	}
 }
 

@@ -38,8 +38,9 @@ type Repository struct {
 	store      store.Store
 	identities []age.Identity
 
-	faults sync.Map // object name to *ObjectError
-	intact sync.Map // the names of the bases that Prune has checked
+	faults    sync.Map // object name to *ObjectError
+	intact    sync.Map // the names of the bases that Prune has checked
+	summaries sync.Map // object name to summary
 }
 
 // Open returns the repository in a store, without accessing it. The files hold age private keys, which only the

@@ -64,7 +64,7 @@ func (w *Writer) PutBase(ctx context.Context, b Base, rdb io.Reader) (Object, er
 	offset := b.Position.Offset
 	o := Object{Kind: KindBase, Shard: b.Shard, ID: b.Position.ID, Start: offset, End: offset, From: b.Time, To: b.Time}
 	o.Keys = b.Keys
-	return w.put(ctx, o, header{}, rdb)
+	return w.put(ctx, o, header{Initial: b.Initial}, rdb)
 }
 
 // PutSegment stores a segment. Data must yield exactly s.End-s.Start bytes, and may be nil if that is zero.
@@ -74,7 +74,7 @@ func (w *Writer) PutSegment(ctx context.Context, s Segment, data io.Reader) (Obj
 	if o.To.UnixNano() < o.From.UnixNano() { // the clock was set back
 		o.To = o.From
 	}
-	h := header{DB: s.DB, EndDB: s.EndDB, SlotsTime: w.slotsTime.Load()}
+	h := header{DB: s.DB, EndDB: s.EndDB, Keys: s.Keys, SlotsTime: w.slotsTime.Load()}
 	previous := Mark{s.Start, s.From}
 	for _, m := range s.Marks {
 		if m.Offset < previous.Offset || m.Offset > s.End {
