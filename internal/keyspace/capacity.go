@@ -61,8 +61,6 @@ func (s *Space) ShardCapacity() int64 { return s.options.shardSize + s.options.e
 // limit. It replaces the limit of an earlier call. Any goroutine may call it.
 func (s *Space) LimitShards(size int64) int64 {
 	size = min(size, s.options.shardSize)
-	for _, shard := range s.shards {
-		shard.a.SetQuota(size)
-	}
+	s.options.quota.Store(size)
 	return size
 }

@@ -145,6 +145,8 @@ type Options struct {
 
 	shardSize int64 // in bytes
 	extraSize int64 // the further bytes of each shard that SoftLimit allows
+	// quota is the limit of LimitShards. All arenas share it, also those that replace the present ones.
+	quota *atomic.Int64
 }
 
 // minPreferredShardSize is the smallest desirable shard size in bytes. A value must fit in one shard, so small shards
@@ -166,6 +168,8 @@ func New(o Options) (*Space, error) {
 		o.Shards /= 2
 	}
 	o.shardSize = min(size, cfg.ShardMaxSize)
+	o.quota = new(atomic.Int64)
+	o.quota.Store(o.shardSize)
 	if o.SoftLimit {
 		o.extraSize = max(min(size, arena.MaxSize)-o.shardSize, 0)
 	}
@@ -186,7 +190,7 @@ func open(o Options) (*Space, error) {
 			s.releaseShards()
 			return nil, err
 		}
-		a.SetQuota(o.shardSize)
+		a.SetQuota(o.quota)
 		a.OnNearlyFull, a.OnFull = o.NearFull, o.Full
 		s.shards = append(s.shards, &Shard{a: a, index: i})
 	}

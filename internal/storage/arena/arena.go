@@ -78,7 +78,7 @@ type Arena struct {
 	// runs. It is 0 while there are free runs.
 	minSlabFree int64
 	limit       uint32        // size of the address range, in units
-	quota       atomic.Uint32 // see SetQuota; in units
+	quota       *atomic.Int64 // see SetQuota; nil if there is none
 	committed   uint32        // number of accessible units
 	mem         memory
 	heapBlocks  map[Ref][]byte // large blocks that are separate Go slices; see heapblock.go
@@ -100,7 +100,6 @@ func New(size int64) (*Arena, error) {
 	a.base = a.mem.base()
 	addLiveArenas(1)
 	a.limit = uint32(min(size, a.mem.size()) >> unitShift)
-	a.quota.Store(a.limit)
 	a.units = make([]unit, 1, 64) // unit 0 is never allocated, so that Ref 0 can be the nil ref
 	return a, nil
 }

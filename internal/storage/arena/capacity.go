@@ -61,13 +61,16 @@ func (a *Arena) NearlyFull() bool { return !a.canExtend(nearUnits) }
 // canExtend reports whether n more units fit at the end of the range, without using the reserve.
 func (a *Arena) canExtend(n uint32) bool {
 	to := a.end() + n
-	quota := a.quota.Load()
+	quota := a.limit
+	if a.quota != nil {
+		quota = uint32(min(a.quota.Load()>>unitShift, int64(a.limit)))
+	}
 	return to <= quota-quota/reserveDivisor && a.commit(to)
 }
 
 // SetQuota makes CanAlloc and NearlyFull treat the arena as if it had at most size bytes. The rest of it adds to the
-// reserve. Any goroutine may call it.
-func (a *Arena) SetQuota(size int64) { a.quota.Store(uint32(min(size>>unitShift, int64(a.limit)))) }
+// reserve. Arenas may share size, and any goroutine may change it later.
+func (a *Arena) SetQuota(size *atomic.Int64) { a.quota = size }
 
 func (a *Arena) hasRun(n uint32) bool { return a.findRun(n) != 0 || a.commit(a.end()+n) }
 
