@@ -58,6 +58,7 @@ type request struct {
 	keepReplies  bool
 
 	mayHaveRun bool   // the request was sent, but it is unknown whether it ran
+	repeated   bool   // it was sent again after that
 	host       string // the server to send it to; "" for the slot's owner
 	asking     bool   // the server is importing the slot, so send ASKING first
 }
@@ -420,6 +421,7 @@ func (c *client) send(host string, db int, reqs []*request) (sent []*request, er
 	for _, req := range sent {
 		req.replies = nil
 		req.replyIndexes = nil
+		req.repeated = req.repeated || req.mayHaveRun
 		req.mayHaveRun = false
 		if req.asking {
 			cn.Send("ASKING")

@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/tools/remote"
 )
 
 // copier writes keys to the target. One goroutine reads keys from a snapshot or with DUMP. A pool of workers, each with
@@ -26,6 +27,7 @@ type copier struct {
 	readLimit  *limiter      // limits bytes per second read with DUMP
 	extendTTLs bool          // add ttlExtension to expiration times
 	overwrites bool          // the target may already have the keys
+	keepsKeys  bool          // a key that the target has is left alone, and is a problem
 
 	batches chan *keyBatch
 	pool    sync.Pool // reusable batches
@@ -66,7 +68,8 @@ func (c *copier) start() {
 }
 
 func (c *copier) newWriter(to *client) *writer {
-	return &writer{capabilities: to.capabilities, extendTTLs: c.extendTTLs, overwrites: c.overwrites}
+	return &writer{capabilities: to.capabilities, extendTTLs: c.extendTTLs, overwrites: c.overwrites,
+		keepsKeys: c.keepsKeys}
 }
 
 // finish waits until all keys are written, and returns the first error.
@@ -131,7 +134,14 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 	n := p.keys.Len()
 	reqs, all := make([]request, n), make([]*request, 0, n)
 	w.script.Buf = make([]byte, 0, p.keys.Bytes()+64*n)
+	kept, err := c.keptKeys(to, p)
+	if err != nil {
+		return err
+	}
 	for i := range n {
+		if kept[string(p.keys.Record(i).Name)] {
+			continue
+		}
 		checkLinks(p.keys.Record(i), c.scope, to, c.report)
 		if req := &reqs[i]; c.encode(to, w, p.keys.Record(i), req) {
 			all = append(all, req)
@@ -144,6 +154,12 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 		if len(reqs[i].replies) == 0 || isExpired(&reqs[i]) {
 			continue
 		}
+		if remote.ReplyError(reqs[i].replies[0].Str).HasCode("BUSYKEY") {
+			if !reqs[i].repeated { // otherwise the earlier attempt may have created it
+				c.report.keyExists(p.db, string(p.keys.Record(i).Name))
+			}
+			continue
+		}
 		if err := c.retry(to, w, p, i, reqs[i].replies[0].Str); err != nil {
 			return err
 		}
@@ -151,6 +167,19 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 	c.report.keys.Add(int64(n))
 	c.report.bytes.Add(int64(p.keys.Bytes()))
 	return nil
+}
+
+// keptKeys returns the keys of a batch that must not be written. RESTORE refuses an existing key by itself, but the
+// other commands do not.
+func (c *copier) keptKeys(to *client, p *keyBatch) (map[string]bool, error) {
+	if !c.keepsKeys {
+		return nil, nil
+	}
+	names := make([]string, p.keys.Len())
+	for i := range names {
+		names[i] = string(p.keys.Record(i).Name)
+	}
+	return to.findExisting(p.db, names, c.report)
 }
 
 // isExpired reports whether the only error in writing a key is that BLESS, the last command, found it expired.
@@ -205,6 +234,11 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 // a lost connection whether the chunk was applied.
 func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	to := c.clients[0]
+	if c.keepsKeys {
+		if kept, err := to.findExisting(db, []string{string(r.Name)}, c.report); err != nil || len(kept) > 0 {
+			return err
+		}
+	}
 	w := c.newWriter(to)
 	if r.Expire >= 0 && r.Expire <= time.Now().UnixMilli() {
 		w.overwrites = false // BLESS would fail, because the key will not exist

@@ -14,13 +14,15 @@ import (
 // Load writes the keys, functions and search definitions of an RDB file to a server that may be in use. produce must
 // write the file, and is called twice. The first time, Load only checks that the target can store everything and,
 // unless replace is set, that nothing would be overwritten. Each problem is written to problems, and the error is then
-// ErrProblems. wrote reports whether Load began to write to the target.
+// ErrProblems. A key that a client creates after that check is kept, and is a problem too. wrote reports whether Load
+// began to write to the target.
 func Load(
 	to *remote.Server, replace bool, problems io.Writer, produce func(io.Writer) error,
 ) (wrote bool, err error) {
 	o := &Options{To: new(Endpoint), Once: true, Replace: replace, RetryTimeout: time.Minute}
 	o.To.Server = *to
-	m := &migration{Options: o, report: &report{out: problems}}
+	o.Scope.withState = true
+	m := &migration{Options: o, report: &report{out: problems}, keepsKeys: !replace}
 	m.search = &searchCopier{scope: &o.Scope, report: m.report, copied: newDefinitions(), targetInUse: true}
 	s := &stream{state: stateKeys(stateKeyPrefix + newToken())}
 	m.streams = []*stream{s}
@@ -59,6 +61,15 @@ func consume(produce func(io.Writer) error, read func(*rdb.Reader) error) error 
 
 // checkLoad reports what the target cannot store, and what would be overwritten without permission.
 func (m *migration) checkLoad(to *client, produce func(io.Writer) error) error {
+	if !m.To.FailsOver() && !to.isCluster() {
+		info, err := to.info(to.host, "replication")
+		if err != nil {
+			return fmt.Errorf("target: %w", err)
+		}
+		if info["role"] == "slave" {
+			return fmt.Errorf("%s is a replica: name its master", to.host)
+		}
+	}
 	d := m.newDryRun(to)
 	c := &collisions{migration: m, to: to, search: newDefinitions()}
 	err := consume(produce, func(in *rdb.Reader) error {
@@ -108,17 +119,31 @@ func (c *collisions) add(in *rdb.Reader, r *rdb.Record) (err error) {
 }
 
 func (c *collisions) checkKeys() error {
-	replies, err := c.to.each(c.db, c.keys, func(key string) []string { return []string{"EXISTS", key} })
-	for i, v := range replies {
-		if v.IsError() {
-			return remote.ReplyError(v.Str)
-		}
-		if v.Int != 0 {
-			c.report.problem("the key %.100q exists in database %d; --replace overwrites it", c.keys[i], c.db)
-		}
-	}
+	_, err := c.to.findExisting(c.db, c.keys, c.report)
 	c.keys = c.keys[:0]
 	return err
+}
+
+// findExisting returns the keys that exist, and reports each as a problem.
+func (c *client) findExisting(db int, keys []string, r *report) (map[string]bool, error) {
+	existing := map[string]bool{}
+	replies, err := c.each(db, keys, func(key string) []string { return []string{"EXISTS", key} })
+	for i, v := range replies {
+		if v.IsError() {
+			err = remote.ReplyError(v.Str)
+		} else if v.Int != 0 {
+			existing[keys[i]] = true
+			r.keyExists(db, keys[i])
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("looking for keys in database %d of the target: %w", db, err)
+	}
+	return existing, nil
+}
+
+func (r *report) keyExists(db int, key string) {
+	r.problem("the key %.100q exists in database %d; --replace overwrites it", key, db)
 }
 
 func (c *collisions) checkLibraries() error {

@@ -52,6 +52,8 @@ type migration struct {
 
 	search          *searchCopier
 	copiedLibraries libraries // the source's libraries in the last pass of --scan
+
+	keepsKeys bool // see copier
 }
 
 // stream holds the state for migrating the data of one source master.
@@ -384,7 +386,8 @@ func (m *migration) copy(s *stream, in *rdb.Reader) error {
 // newCopier starts a copier to the target.
 func (m *migration) newCopier(n stateKeys, extendTTLs, overwrites bool) (*copier, error) {
 	c := &copier{state: n, scope: &m.Scope, report: m.report, limit: &limiter{perSecond: m.KeysPerSecond},
-		readLimit: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs, overwrites: overwrites}
+		readLimit: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs, overwrites: overwrites,
+		keepsKeys: m.keepsKeys}
 	for i := range 1 + copyWorkers {
 		to, err := newClient(m.To, fmt.Sprintf("%s/%d", n, i), m.RetryTimeout, m.report.logf)
 		if err != nil {

@@ -14,6 +14,8 @@ type Scope struct {
 	DBs   map[int]int       // maps source databases to target databases; nil for all, with unchanged numbers
 	Match string            // glob pattern for keys; "" for all
 	Kinds map[rdb.Kind]bool // value types; nil for all
+
+	withState bool // the keys in which migrations store their state are data like any other
 }
 
 // db returns the target database for a source database, and whether it is in scope.
@@ -38,9 +40,12 @@ func (s *Scope) source(db int) (srcDB int, ok bool) {
 	return 0, false
 }
 
-// includes reports whether a key is in scope. The keys in which migrations store their own state are always excluded.
+// includes reports whether a key is in scope.
 func (s *Scope) includes(key []byte) bool {
-	return (s.Match == "" || glob.Match([]byte(s.Match), key, false)) && !bytes.HasPrefix(key, []byte(stateKeyPrefix))
+	if !s.withState && bytes.HasPrefix(key, []byte(stateKeyPrefix)) {
+		return false
+	}
+	return s.Match == "" || glob.Match([]byte(s.Match), key, false)
 }
 
 // suffix returns a hash that identifies the scope in key names, or "" if the scope is everything.

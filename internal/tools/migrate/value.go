@@ -23,6 +23,7 @@ type writer struct {
 	avoidRestore bool // never use RESTORE
 	extendTTLs   bool // add ttlExtension to the expiration times of fields and members
 	overwrites   bool // the target may already have the keys
+	keepsKeys    bool // use RESTORE without REPLACE wherever possible, even for strings
 
 	script  commands.Buffer
 	value   commands.Value
@@ -135,11 +136,11 @@ func (w *writer) restorable(t rdb.Type) bool {
 	return !w.avoidRestore && w.rdbVersion >= minRestoreVersion && t.In(w.rdbVersion)
 }
 
-// record appends the commands for a key to w.script. The commands replace any existing value, so it is safe to repeat
-// the whole sequence.
+// record appends the commands for a key to w.script. It is safe to repeat the whole sequence, because the commands
+// replace any existing value, or with keepsKeys fail with BUSYKEY.
 func (w *writer) record(r *rdb.Record) error {
 	w.begin(r)
-	if r.Type.Kind() == rdb.KindString || !w.restorable(r.Type) {
+	if (r.Type.Kind() == rdb.KindString && !w.keepsKeys) || !w.restorable(r.Type) {
 		w.clear()
 		if err := w.dec.Record(r, (*visitor)(w)); err != nil {
 			return err
@@ -149,13 +150,18 @@ func (w *writer) record(r *rdb.Record) error {
 	}
 	payload := append(make([]byte, 0, len(r.Raw)+11), r.Type.Byte())
 	payload = rdb.AppendFooter(append(payload, r.Raw...), 0, max(r.Type.Since(), minRestoreVersion-1))
+	args := append(make([][]byte, 0, 5), r.Name, []byte("0"), payload)
+	if !w.keepsKeys {
+		args = append(args, []byte("REPLACE"))
+	}
 	switch {
 	case r.Expire < 0:
-		w.script.Add("RESTORE", r.Name, []byte("0"), payload, []byte("REPLACE"))
+		w.script.Add("RESTORE", args...)
 	case w.rdbVersion >= 9:
-		w.script.Add("RESTORE", r.Name, num.AppendInt(nil, r.Expire), payload, []byte("REPLACE"), []byte("ABSTTL"))
+		args[1] = num.AppendInt(nil, r.Expire)
+		w.script.Add("RESTORE", append(args, []byte("ABSTTL"))...)
 	default:
-		w.script.Add("RESTORE", r.Name, []byte("0"), payload, []byte("REPLACE"))
+		w.script.Add("RESTORE", args...)
 		w.end()
 	}
 	return nil
