@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/restore"
 	"vermilion/internal/tools/progress"
 )
@@ -34,14 +36,14 @@ func logCommand(ctx context.Context, in *invocation) error {
 		filter.Commands = append(filter.Commands, name)
 		return nil
 	})
-	in.flags.StringVar(&filter.Key, "key", "", "")
+	in.textFlag(&filter.Key, "key")
 	in.timeFlag(&filter.Since, "since")
 	in.timeFlag(&filter.Until, "until")
 	repo, err := in.openRepository()
 	if err != nil {
 		return err
 	}
-	c, err := listObjects(ctx, repo)
+	c, err := listObjectsUpTo(ctx, repo, cmp.Or(filter.Until, time.Now()))
 	if err != nil {
 		return err
 	}
@@ -64,6 +66,31 @@ func logCommand(ctx context.Context, in *invocation) error {
 		return out.Flush()
 	})
 	return errors.Join(err, out.Flush())
+}
+
+// listObjectsUpTo is like listObjects, but gives a running backup a moment to store the writes up to the time end.
+// Otherwise a mistake that was just made would not be found, or only in some shards.
+func listObjectsUpTo(ctx context.Context, repo *repository.Repository, end time.Time) (*repository.Catalog, error) {
+	const patience, interval = 3 * time.Second, 500 * time.Millisecond
+	for start := time.Now(); ; time.Sleep(interval) {
+		c, err := listObjects(ctx, repo)
+		if err != nil {
+			return nil, err
+		}
+		reached := map[string]time.Time{}
+		for _, r := range c.Ranges() {
+			if r.To.After(reached[r.Shard]) {
+				reached[r.Shard] = r.To
+			}
+		}
+		expectsMore := false
+		for _, to := range reached {
+			expectsMore = expectsMore || (to.Before(end) && to.Before(start) && time.Since(to) < patience)
+		}
+		if !expectsMore {
+			return c, nil
+		}
+	}
 }
 
 func writeEntry(out io.Writer, e *restore.Entry) error {

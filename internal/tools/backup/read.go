@@ -26,7 +26,7 @@ const positionHelp = `
 A POSITION is REPLICATION-ID:OFFSET, as printed by "redis-backup log". The state before it is what the server held
 when INFO showed these as master_replid and master_repl_offset. A position inside a command or a transaction stands
 for the start of that command or transaction.
-A TIME is in RFC 3339, such as 2026-12-28T14:05:00Z, or a duration before now, such as 15m.
+A TIME is in RFC 3339, such as 2026-12-28T14:05:00Z, or a duration before now, such as 15m or 2d.
 `
 
 const readOptions = `  --identity FILE    Decrypt with the age keys in FILE. May be repeated.
@@ -64,10 +64,23 @@ func listObjects(ctx context.Context, repo *repository.Repository) (*repository.
 	return c, err
 }
 
+// textFlag defines a flag that narrows a selection. An empty value, as from an unset shell variable, is an error,
+// because it would select everything.
+func (in *invocation) textFlag(value *string, name string) {
+	in.flags.Func(name, "", func(text string) error {
+		if text == "" {
+			return errors.New("must not be empty")
+		}
+		*value = text
+		return nil
+	})
+}
+
 // timeFlag defines a flag whose value is a TIME.
 func (in *invocation) timeFlag(t *time.Time, name string) {
 	in.flags.Func(name, "", func(text string) (err error) {
-		if age, err := time.ParseDuration(text); err == nil && age >= 0 {
+		var age time.Duration
+		if durationFlag(&age)(text) == nil {
 			*t = time.Now().Add(-age).UTC()
 			return nil
 		}

@@ -42,10 +42,10 @@ func restoreCommand(ctx context.Context, in *invocation) error {
 		o.Before = append(o.Before, position)
 		return err
 	})
-	in.flags.StringVar(&o.Timeline, "timeline", "", "")
+	in.textFlag(&o.Timeline, "timeline")
 	in.flags.StringVar(&o.Output, "output", "", "")
 	target := in.flags.String("target", "", "")
-	in.flags.StringVar(&o.Match, "match", "", "")
+	in.textFlag(&o.Match, "match")
 	in.flags.Func("db", "", scope.ParseDBs)
 	in.flags.BoolVar(&o.ShiftTTL, "shift-ttl", false, "")
 	in.flags.BoolVar(&o.Replace, "replace", false, "")

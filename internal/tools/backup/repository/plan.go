@@ -227,9 +227,12 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 		until = endOfTime
 	}
 	chosen := c.timelines[target.Timeline]
+	if target.Timeline != "" && chosen == nil {
+		return nil, &UnavailableError{Reason: "the repository has no timeline " + target.Timeline}
+	}
 	var seen []sighting
 	for _, t := range c.timelines {
-		if target.Timeline != "" && (chosen == nil || chosen.family != t.family) {
+		if chosen != nil && chosen.family != t.family {
 			continue
 		}
 		if s, ok := t.sighting(until); ok && (target.Shard == "" || t.family.shards[target.Shard]) {

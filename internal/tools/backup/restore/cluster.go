@@ -43,6 +43,10 @@ func (j *job) plan() error {
 			return err
 		}
 		if m != nil {
+			if 0 < len(j.Before) && len(j.Before) < len(m.Shards) {
+				j.warn("only %d of %d shards have a position: the others are restored to %s, and may already have "+
+					"executed a command that was sent to all", len(j.Before), len(m.Shards), formatTime(target.Time))
+			}
 			return j.planCluster(m, target, plans)
 		}
 	}

@@ -222,17 +222,10 @@ func (j *job) load(p *part) error {
 		return nil
 	}
 	for j.databases = max(j.databases, minDatabases); j.databases <= maxDatabases; j.databases *= 16 {
-		err := p.plan.Read(j.ctx, func(base io.Reader, log *repository.Log) (err error) {
-			j.unload()
-			if j.scratch, err = startScratch(j.ctx, j.Server, j.databases); err != nil {
-				return err
-			}
-			if err := j.replay(p, base, log); err != nil {
-				return fmt.Errorf("replaying up to position %s: %w", p.plan.Position, j.scratch.explain(err))
-			}
-			j.loaded = p
-			return nil
-		})
+		err := j.tryLoad(p, nil)
+		if errors.Is(err, errCommand) {
+			return j.locateFailure(p, err)
+		}
 		if !errors.Is(err, errDatabases) {
 			return err
 		}
@@ -240,8 +233,41 @@ func (j *job) load(p *part) error {
 	return fmt.Errorf("the backup has more than %d databases", maxDatabases)
 }
 
+// A probe makes a replay wait for the scratch server at intervals. That is slow, but shows where a command fails.
+type probe struct {
+	passed   int64 // the offset up to which all commands are known to succeed
+	interval int64 // in bytes
+}
+
+// locateFailure replays a part again, and adds the position of the failed command or transaction to the error err.
+func (j *job) locateFailure(p *part, err error) error {
+	search := &probe{passed: p.plan.Base.End}
+	for _, search.interval = range []int64{1 << 20, 1} {
+		if !errors.Is(j.tryLoad(p, search), errCommand) {
+			return err
+		}
+	}
+	at := repository.Position{ID: p.plan.Position.ID, Offset: search.passed}
+	return fmt.Errorf("%w; the write is at position %s and --before restores the state up to it", err, at)
+}
+
+// tryLoad replays a part in a new scratch server. search may be nil.
+func (j *job) tryLoad(p *part, search *probe) error {
+	return p.plan.Read(j.ctx, func(base io.Reader, log *repository.Log) (err error) {
+		j.unload()
+		if j.scratch, err = startScratch(j.ctx, j.Server, j.databases); err != nil {
+			return err
+		}
+		if err := j.replay(p, base, log, search); err != nil {
+			return fmt.Errorf("replaying up to position %s: %w", p.plan.Position, j.scratch.explain(err))
+		}
+		j.loaded = p
+		return nil
+	})
+}
+
 // replay loads a base and a log into j.scratch.
-func (j *job) replay(p *part, base io.Reader, log *repository.Log) error {
+func (j *job) replay(p *part, base io.Reader, log *repository.Log, search *probe) error {
 	defer j.bar.End()
 	j.bar.Start(progress.Bytes, 0) // the size of the uncompressed base is not known
 	in := bufio.NewReaderSize(&meter{r: base, bar: &j.bar}, 128<<10)
@@ -266,6 +292,12 @@ func (j *job) replay(p *part, base io.Reader, log *repository.Log) error {
 		}
 		if !r.inMulti {
 			p.reached.Offset = commands.Offset()
+		}
+		if search != nil && p.reached.Offset-search.passed >= search.interval {
+			if err := j.scratch.sync(); err != nil {
+				return err
+			}
+			search.passed = p.reached.Offset
 		}
 	}
 	if err := r.finish(); err != nil {

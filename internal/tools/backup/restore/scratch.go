@@ -53,6 +53,8 @@ var (
 	errFormat    = errors.New("the data does not fit the RDB format")
 )
 
+var errCommand = errors.New("a recorded write cannot be replayed")
+
 // scratch is a temporary redis-server whose master is this program. A replica accepts everything that a master
 // propagates, never expires or evicts a key, and can load a snapshot without a file. Its methods return the errors of
 // connections, which explain replaces with their cause.
@@ -61,9 +63,10 @@ type scratch struct {
 	ctx      context.Context // canceling it kills the server
 	cancel   context.CancelFunc
 	dir      string        // holds only the socket
-	exited   chan struct{} // closed when the process has ended; exit and warnings are valid from then on
+	exited   chan struct{} // closed when the process has ended; the next three fields are valid from then on
 	exit     error
 	warnings []string
+	failed   bool // a command has failed
 
 	client *remote.Conn
 	link   net.Conn // the replication link
@@ -149,10 +152,11 @@ func (s *scratch) supervise(cmd *exec.Cmd) {
 		line = strings.TrimSpace(line)
 		if _, failure, ok := strings.Cut(line, "sending an error to its master: "); ok {
 			line = "a command failed with " + failure
+			s.failed = true
 			s.cancel()
 		}
 		isAdvice := strings.HasPrefix(strings.ToUpper(line), "WARNING") // about the settings of the machine
-		if line != "" && !isAdvice && len(s.warnings) < maxWarnings {
+		if line != "" && line != "Reading config from stdin" && !isAdvice && len(s.warnings) < maxWarnings {
 			s.warnings = append(s.warnings, line)
 		}
 	}
@@ -173,6 +177,8 @@ func (s *scratch) explain(err error) error {
 		return errDatabases
 	case strings.Contains(text, "of the RDB format, but version"):
 		return errFormat
+	case s.failed:
+		return fmt.Errorf("%w: %s", errCommand, text)
 	case text != "":
 		return fmt.Errorf("the temporary server reports: %s", text)
 	case s.exit != nil:
@@ -268,7 +274,7 @@ func (s *scratch) sync() error {
 	}
 	v, err := s.client.Do("INFO", "stats")
 	if err == nil && topology.ParseInfo(v.Str)["unexpected_error_replies"] != "0" {
-		return errors.New("a command failed")
+		return errCommand
 	}
 	return err
 }
