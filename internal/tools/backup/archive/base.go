@@ -172,7 +172,7 @@ func (s *shard) takeBase(ctx context.Context, l *link, onlySnapshot bool) (start
 	}
 	s.log.Info("taking a base", "server", l.server.host, "keys", base.Keys)
 	began := time.Now()
-	start.DB, err = s.transferBase(ctx, l, onlySnapshot, &base)
+	err = s.transferBase(ctx, l, onlySnapshot, &base)
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
 	if err != nil || !onlySnapshot || s.isBroken {
@@ -184,21 +184,20 @@ func (s *shard) takeBase(ctx context.Context, l *link, onlySnapshot bool) (start
 	}
 	s.baseTime, s.baseEnded = base.Time, time.Now()
 	s.covered, s.isBroken = later(s.covered, base.Time), false
-	start.Position, start.DBSince = base.Position, base.Position.Offset
-	return start, base.Time, nil
+	return tip{base.Position, base.DB, base.Position.Offset}, base.Time, nil
 }
 
-// transferBase completes base and stores it. It returns the database that the stream has selected at the base.
-func (s *shard) transferBase(ctx context.Context, l *link, onlySnapshot bool, base *repository.Base) (int, error) {
+// transferBase completes base and stores it.
+func (s *shard) transferBase(ctx context.Context, l *link, onlySnapshot bool, base *repository.Base) error {
 	outcome, err := l.handshake(onlySnapshot)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	s.hasFollowed.Store(true)
 	base.Position, base.Time = repository.Position{ID: outcome.ID, Offset: outcome.Offset}, time.Now()
 	snapshot, size, err := l.Snapshot()
 	if err != nil {
-		return 0, fmt.Errorf("receive a snapshot from %s: %w", l.server.host, err)
+		return fmt.Errorf("receive a snapshot from %s: %w", l.server.host, err)
 	}
 	s.baseSize.Store(size)
 	defer s.baseSize.Store(0)
@@ -206,16 +205,16 @@ func (s *shard) transferBase(ctx context.Context, l *link, onlySnapshot bool, ba
 	in := bufio.NewReader(&progressReader{r: snapshot, shard: s, logged: time.Now()})
 	head, err := in.Peek(in.Size())
 	if err != nil && err != io.EOF {
-		return 0, fmt.Errorf("receive a snapshot from %s: %w", l.server.host, err)
+		return fmt.Errorf("receive a snapshot from %s: %w", l.server.host, err)
 	}
-	db := streamDB(head)
+	base.DB = streamDB(head)
 	o, err := s.bases.PutBase(ctx, *base, in)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	s.log.Info("stored a base", "position", base.Position.String(), "bytes", o.Size,
 		"duration", time.Since(base.Time).Round(time.Millisecond).String())
-	return db, nil
+	return nil
 }
 
 // streamDB returns the field repl-stream-db of the RDB file that starts with head. It matters if the snapshot comes

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -185,7 +186,7 @@ func (c *Catalog) Restorable(p Position) bool {
 type Tip struct {
 	Position Position
 	Shard    string
-	DB       int    // the selected database, or -1 if no readable segment ends there
+	DB       int    // the selected database, or -1 if it is unknown
 	Base     Object // the newest base that leads there
 }
 
@@ -201,20 +202,33 @@ func (c *Catalog) Tip(ctx context.Context, id string) (Tip, bool) {
 		return Tip{}, false
 	}
 	for _, o := range slices.Backward(t.objects) {
-		if o.Kind != KindSegment || o.End != end {
-			continue
-		}
-		db := -1
-		err := c.repo.scan(ctx, o, func(f *frameReader) error {
-			db = f.header.EndDB
-			return nil
-		})
-		if err == nil {
-			tip.DB = db
-			break
+		if o.End == end && tip.DB < 0 {
+			tip.DB = c.repo.endDB(ctx, o)
 		}
 	}
 	return tip, true
+}
+
+// endDB returns the database that is selected at the end of o, or -1 if o does not tell or cannot be read. An initial
+// base tells, so that a writer that is killed before its first segment can continue without a gap.
+func (r *Repository) endDB(ctx context.Context, o Object) int {
+	if o.Kind != KindSegment && o.Kind != KindBase {
+		return -1
+	}
+	db := -1
+	err := r.scan(ctx, o, func(f *frameReader) error {
+		if o.Kind == KindSegment || f.header.Initial {
+			db = f.header.EndDB
+		}
+		if o.Kind == KindBase {
+			return io.EOF
+		}
+		return nil
+	})
+	if err != nil {
+		return -1
+	}
+	return db
 }
 
 func (t *timeline) last() Object { return t.objects[len(t.objects)-1] }

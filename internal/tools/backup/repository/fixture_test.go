@@ -133,7 +133,7 @@ func (f *fixture) writer(source string, recipients ...string) *testWriter {
 
 // base stores a base after n commands, each of which has made a key.
 func (w *testWriter) base(id string, n, second int) Object {
-	b := Base{w.shard, after(id, n), at(second), int64(n), w.streams[id] == nil}
+	b := Base{w.shard, after(id, n), at(second), int64(n), w.streams[id] == nil, 0}
 	o, err := w.w.PutBase(w.Context(), b, bytes.NewReader(w.stream(id, n)))
 	w.must(err)
 	return o

@@ -120,6 +120,7 @@ type Base struct {
 	Time     time.Time // when the source announced the position, not when the transfer ended
 	Keys     int64     // roughly
 	Initial  bool      // the writer could not continue a log, so this may be another dataset than before
+	DB       int       // the database that is selected at Position; used only if Initial is set
 }
 
 // A Segment describes a piece of a replication stream that starts and ends between transactions.

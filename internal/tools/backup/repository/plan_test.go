@@ -219,6 +219,20 @@ func TestSelectedDatabase(t *testing.T) {
 	}
 }
 
+// A writer that is killed before its first segment can continue from its base.
+func TestTipOfInitialBase(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	for id, want := range map[string]int{"a": 3, "b": -1} {
+		b := Base{Shard: Single, Position: Position{id, 10}, Time: at(0), Initial: id == "a", DB: 3}
+		_, err := w.w.PutBase(t.Context(), b, strings.NewReader("REDIS"))
+		f.must(err)
+		if tip, ok := f.catalog().Tip(t.Context(), id); !ok || tip.DB != want {
+			t.Errorf("Tip(%q) = %+v; want database %d", id, tip, want)
+		}
+	}
+}
+
 func TestIncompleteInputStoresNothing(t *testing.T) {
 	f := newFixture(t)
 	w := f.writer(source).w

@@ -64,7 +64,7 @@ func (w *Writer) PutBase(ctx context.Context, b Base, rdb io.Reader) (Object, er
 	offset := b.Position.Offset
 	o := Object{Kind: KindBase, Shard: b.Shard, ID: b.Position.ID, Start: offset, End: offset, From: b.Time, To: b.Time}
 	o.Keys = b.Keys
-	return w.put(ctx, o, header{Initial: b.Initial}, rdb)
+	return w.put(ctx, o, header{Initial: b.Initial, EndDB: b.DB}, rdb)
 }
 
 // PutSegment stores a segment. Data must yield exactly s.End-s.Start bytes, and may be nil if that is zero.
