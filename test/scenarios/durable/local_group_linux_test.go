@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -135,8 +136,10 @@ func TestLocalGroupMovesAfterAKill(t *testing.T) {
 	g.cmd.Wait()
 	for _, pid := range g.awaitNumbers(t, "PID", 3) {
 		oracle.Eventually(t, "the node has ended", func() bool {
-			files, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid)) // it may remain as a zombie
-			return len(files) == 0
+			// It may remain as a zombie. Its ports are free only when its last thread has ended.
+			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+			return err != nil || (strings.Contains(string(status), "State:\tZ") &&
+				strings.Contains(string(status), "Threads:\t1\n"))
 		})
 	}
 	startLocalGroup(t, port+1, "--dir", dir).awaitReply(t, "v", "GET", "k")
