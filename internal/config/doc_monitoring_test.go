@@ -48,6 +48,7 @@ func fieldsNamed(page string) (names []string) {
 	for _, m := range infoName.FindAllStringSubmatch(page, -1) {
 		switch prefix := m[1]; {
 		case strings.HasPrefix(prefix, "vermilion_raft_"): // test/scenarios/durable checks these against a real group
+		case strings.HasPrefix(prefix, "vermilion_connected_"): // built from a prefix; package metrics tests them
 		case prefix == "errorstat_": // what follows is an error's first word
 			names = append(names, `"`+prefix+`"`)
 		default:

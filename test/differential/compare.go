@@ -141,7 +141,7 @@ func names(r oracle.Reply) []string {
 			continue
 		}
 		if name, _, ok := strings.Cut(line, ":"); ok && !strings.Contains(name, "=") {
-			if name != "vermilion_version" { // see TestDiffVermilionVersion
+			if name != "vermilion_version" && name != "connected_backups" { // see TestDiffExtraInfoFields
 				list = append(list, name)
 			}
 			continue

@@ -37,16 +37,19 @@ var wantedParameters = map[string]bool{
 	"io-threads": true, // TestDiffIOThreads
 }
 
-// INFO server has the extra field vermilion_version, because redis_version must name the compatible Redis release.
-func TestDiffVermilionVersion(t *testing.T) {
+// INFO has the extra fields vermilion_version, because redis_version must name the compatible Redis release, and
+// connected_backups, because backups are not replicas.
+func TestDiffExtraInfoFields(t *testing.T) {
 	pair, err := NewHarness(t, 2).conn("")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, c := range pair {
-		info := c.Must(t, "INFO", "server")
-		if strings.Contains(string(info.Text), "\r\nvermilion_version:") != (i == ours) {
-			t.Errorf("%s: INFO server is %s", sideNames[i], info)
+		info := c.Must(t, "INFO")
+		for _, field := range []string{"vermilion_version", "connected_backups"} {
+			if strings.Contains(string(info.Text), "\r\n"+field+":") != (i == ours) {
+				t.Errorf("%s: %s in INFO: %s", sideNames[i], field, info)
+			}
 		}
 	}
 }
