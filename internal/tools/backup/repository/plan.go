@@ -193,14 +193,14 @@ func (c *Catalog) whereabouts(p Position) (shard string, near time.Time) {
 	return shard, near
 }
 
-// A sighting tells when a timeline was written, up to some time.
-type sighting struct {
+// An activity is the period in which a timeline was written, up to some time.
+type activity struct {
 	*timeline
 	Period
 	base time.Time // of its newest base
 }
 
-func (t *timeline) sighting(until time.Time) (s sighting, ok bool) {
+func (t *timeline) activity(until time.Time) (s activity, ok bool) {
 	var offset int64
 	for _, o := range t.objects {
 		if o.From.After(until) {
@@ -221,7 +221,27 @@ func (t *timeline) sighting(until time.Time) (s sighting, ok bool) {
 	if s.To.After(until) {
 		s.To = until
 	}
+	for _, fork := range t.forks {
+		if fork.Parent == t.id && fork.To.Before(s.To) && t.isDatedAfter(fork) {
+			s.To = fork.To
+		}
+	}
+	if s.From.After(s.To) {
+		s.From = s.To
+	}
 	return s, s.timeline != nil
+}
+
+// isDatedAfter reports whether writes that precede a fork from t seem to have arrived long after it. Their writer's
+// clock was then ahead, so only the fork tells when t ended.
+func (t *timeline) isDatedAfter(fork Object) bool {
+	return slices.ContainsFunc(t.objects, func(o Object) bool {
+		arrival := o.From
+		if o.End <= fork.Start {
+			arrival = o.To
+		}
+		return o.Start < fork.Start && !o.CatchUp && arrival.Sub(fork.To) > slack
+	})
 }
 
 // current returns the timeline that the source was on at the time of the target.
@@ -234,12 +254,12 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 	if target.Timeline != "" && chosen == nil {
 		return nil, &UnavailableError{Reason: "the repository has no timeline " + target.Timeline}
 	}
-	var seen []sighting
+	var seen []activity
 	for _, t := range c.timelines {
 		if chosen != nil && chosen.family != t.family {
 			continue
 		}
-		if s, ok := t.sighting(until); ok && (target.Shard == "" || t.family.shards[target.Shard]) {
+		if s, ok := t.activity(until); ok && (target.Shard == "" || t.family.shards[target.Shard]) {
 			seen = append(seen, s)
 		}
 	}
@@ -249,8 +269,8 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 	if len(seen) == 0 {
 		return nil, c.unavailable(target.Shard, until, nil, "there is no backup as old as %s", formatTime(until))
 	}
-	slices.SortFunc(seen, func(a, b sighting) int { return a.From.Compare(b.From) })
-	newest := slices.MaxFunc(seen, func(a, b sighting) int { return a.To.Compare(b.To) })
+	slices.SortFunc(seen, func(a, b activity) int { return a.From.Compare(b.From) })
+	newest := slices.MaxFunc(seen, func(a, b activity) int { return a.To.Compare(b.To) })
 	best := newest
 	for _, s := range seen {
 		if newest.To.Sub(s.To) > slack || s.To.Before(newest.From) {
@@ -270,7 +290,7 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 
 // rivals reports whether two timelines that were written at the same time belong to different datasets. Two sources
 // can have the same name, so it is also enough that unrelated timelines of a shard have coexisted for long.
-func (s sighting) rivals(other sighting) bool {
+func (s activity) rivals(other activity) bool {
 	if s.family == other.family {
 		return false
 	}

@@ -353,3 +353,17 @@ func TestLatestAfterClockWasAhead(t *testing.T) {
 	w.log("b", 30, 50, 31)
 	f.want(Target{}, after("b", 50))
 }
+
+// The same holds if the clock was still ahead when the timeline ended, whether or not the failover lost writes.
+func TestLatestAfterFailoverWithClockAhead(t *testing.T) {
+	for _, forkAt := range []int{30, 25} {
+		f := newFixture(t)
+		w := f.writer(source)
+		w.base("a", 0, 0)
+		w.log("a", 0, 10, 0)
+		w.log("a", 10, 30, 3600)
+		w.fork("b", "a", forkAt, 31)
+		w.log("b", forkAt, 50, 31)
+		f.want(Target{}, after("b", 50))
+	}
+}
