@@ -163,7 +163,7 @@ var (
 )
 
 // readPasswords determines the passwords that open the bus. A node can act as any user, so masterauth and requirepass
-// count only while they are valid for a user who has that power already. The gate must be held.
+// count only while they are valid for a user with that permission. The gate must be held.
 func (b *bus) readPasswords() {
 	g := b.group
 	var list []password

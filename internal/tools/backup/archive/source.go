@@ -189,7 +189,7 @@ func (l *link) handshake(onlySnapshot bool) (replication.Outcome, error) {
 		setup = append(setup, []string{"REPLCONF", "rdb-only", "1"})
 	}
 	for _, command := range setup {
-		// The name is optional, and a user who may not run REPLCONF could never acknowledge.
+		// The name is optional, and a user without permission for REPLCONF could never acknowledge.
 		_, err := l.Call(command...)
 		if reply, ok := errors.AsType[remote.ReplyError](err); ok && (command[0] == "CLIENT" || reply.HasCode("ERR")) {
 			continue

@@ -159,7 +159,7 @@ func (c *Catalog) complete(p *Plan) error {
 
 func (c *Catalog) planPosition(ctx context.Context, position Position) (*Plan, error) {
 	p := &Plan{Position: position}
-	p.Shard, p.Time = c.whereabouts(position)
+	p.Shard, p.Time = c.shardAndTime(position)
 	if p.Shard == "" {
 		return nil, c.unavailable("", endOfTime, nil, "the repository has no timeline %s", position.ID)
 	}
@@ -180,8 +180,8 @@ func (c *Catalog) planPosition(ctx context.Context, position Position) (*Plan, e
 	})
 }
 
-// whereabouts returns the shard of a position, or "" if its timeline is unknown, and a time shortly before it.
-func (c *Catalog) whereabouts(p Position) (shard string, near time.Time) {
+// shardAndTime returns the shard of a position, or "" if its timeline is unknown, and a time shortly before it.
+func (c *Catalog) shardAndTime(p Position) (shard string, near time.Time) {
 	if t := c.timelines[p.ID]; t != nil {
 		for _, o := range t.objects {
 			if o.End <= p.Offset {
@@ -276,7 +276,7 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 		if newest.To.Sub(s.To) > slack || s.To.Before(newest.From) {
 			continue
 		}
-		if s.rivals(newest) {
+		if s.conflictsWith(newest) {
 			const format = "two datasets were backed up to this repository at once; choose the timeline %s or %s"
 			return nil, &UnavailableError{Reason: fmt.Sprintf(format, newest.id, s.id)}
 		}
@@ -288,9 +288,9 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 	return best.timeline, nil
 }
 
-// rivals reports whether two timelines that were written at the same time belong to different datasets. Two sources
-// can have the same name, so it is also enough that unrelated timelines of a shard have coexisted for long.
-func (s activity) rivals(other activity) bool {
+// conflictsWith reports whether two concurrent timelines belong to different datasets. Two sources can have the same
+// name, so it is also enough that unrelated timelines of a shard have coexisted for long.
+func (s activity) conflictsWith(other activity) bool {
 	if s.family == other.family {
 		return false
 	}

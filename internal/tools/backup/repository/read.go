@@ -177,7 +177,7 @@ func (l *Log) reroute(fault error) error {
 			return end, nil
 		}
 		missing := Position{l.end.ID, end}
-		shard, near := c.whereabouts(missing)
+		shard, near := c.shardAndTime(missing)
 		return end, c.unavailable(shard, near, fault, "the log is missing after position %s", missing)
 	})
 	return err
