@@ -1,0 +1,46 @@
+{{/* The lines of a configuration file that make a server or a Sentinel listen on a port: (list $ 6379). */}}
+{{- define "vermilion.listen" -}}
+{{- $tls := (first .).Values.tls -}}
+{{- if $tls.enabled -}}
+port 0
+tls-port {{ last . }}
+tls-cert-file /tls/{{ $tls.certFilename }}
+tls-key-file /tls/{{ $tls.certKeyFilename }}
+tls-ca-cert-file /tls/{{ $tls.certCAFilename }}
+tls-auth-clients {{ ternary "yes" "no" $tls.authClients }}
+tls-replication yes
+tls-auto-reload-interval 60
+{{- else -}}
+port {{ last . }}
+{{- end }}
+protected-mode no
+metrics-port 9121
+metrics-bind ""
+{{- end }}
+
+{{/* The servers' configuration file. It has no passwords. */}}
+{{- define "vermilion.config" -}}
+{{ include "vermilion.listen" (list . 6379) }}
+dir /data
+{{- $defaults := dict "maxmemory" (include "vermilion.maxmemory" .) "save" "" }}
+{{- if eq .Values.mode "durable" }}
+raft-group {{ include "vermilion.fullname" . }}
+raft-nodes {{ include "vermilion.addresses" . }}
+raft-proxy-port 6380
+{{- else }}
+{{- $_ := set $defaults "appendonly" "yes" }}
+{{- end }}
+{{- range $name, $values := mergeOverwrite $defaults .Values.config }}
+{{- range ternary $values (list $values) (kindIs "slice" $values) }}
+{{ $name }} {{ include "vermilion.configValue" . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* YAML turns yes and no into booleans, and Helm prints large numbers with an exponent. */}}
+{{- define "vermilion.configValue" -}}
+{{- if kindIs "bool" . }}{{ ternary "yes" "no" . }}
+{{- else if kindIs "string" . }}{{ default `""` . }}
+{{- else }}{{ toJson . }}
+{{- end }}
+{{- end }}

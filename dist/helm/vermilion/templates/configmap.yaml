@@ -1,0 +1,7 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "vermilion.metadata" (list . "") | nindent 2 }}
+data:
+  redis.conf: |
+    {{- include "vermilion.config" . | nindent 4 }}

@@ -1,0 +1,92 @@
+{{- $server := list . "server" }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "vermilion.metadata" (list . "" (dict "vermilion/mode" .Values.mode)) | nindent 2 }}
+spec:
+  serviceName: {{ include "vermilion.fullname" . }}-headless
+  replicas: {{ include "vermilion.replicas" . }}
+  # The first pod cannot become ready alone. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      {{- include "vermilion.selectorLabels" $server | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "vermilion.podLabels" $server | nindent 8 }}
+      annotations:
+        checksum/config: {{ include "vermilion.config" . | sha256sum }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      {{- include "vermilion.podSpec" $server | nindent 6 }}
+      containers:
+        - name: server
+          {{- include "vermilion.container" . | nindent 10 }}
+          command: [redis-server, /config/redis.conf]
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- with .Values.extraEnvVars }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: metrics, containerPort: 9121}
+            {{- if eq .Values.mode "durable" }}
+            - {name: proxy, containerPort: 6380}
+            {{- end }}
+            {{- if has .Values.mode (list "durable" "cluster") }}
+            - {name: bus, containerPort: 16379}
+            {{- end }}
+          startupProbe:
+            httpGet: {path: /healthz, port: metrics}
+            {{- toYaml .Values.startupProbe | nindent 12 }}
+          readinessProbe:
+            httpGet: {path: {{ ternary "/healthz" "/ready" (eq .Values.mode "standalone") }}, port: metrics}
+            {{- toYaml .Values.readinessProbe | nindent 12 }}
+          livenessProbe:
+            tcpSocket: {port: metrics}
+            {{- toYaml .Values.livenessProbe | nindent 12 }}
+          {{- if ne .Values.mode "standalone" }}
+          lifecycle:
+            # Lets the service stop sending new connections first.
+            preStop:
+              sleep: {seconds: 5}
+          {{- end }}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: config, mountPath: /config, readOnly: true}
+            {{- if .Values.tls.enabled }}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ include "vermilion.fullname" . }}}
+        {{- if .Values.tls.enabled }}
+        - name: tls
+          secret: {secretName: {{ .Values.tls.existingSecret }}}
+        {{- end }}
+        {{- if not .Values.persistence.enabled }}
+        - name: data
+          emptyDir: {}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  {{- if .Values.persistence.enabled }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+        {{- with .Values.persistence.annotations }}
+        annotations: {{ toJson . }}
+        {{- end }}
+      spec:
+        {{- include "vermilion.claimSpec" .Values.persistence | nindent 8 }}
+  {{- end }}

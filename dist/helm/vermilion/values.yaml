@@ -1,0 +1,146 @@
+# The values of the chart, with their defaults. docs/kubernetes.md has the procedures.
+
+# standalone   one server
+# sentinel     a master with replicas, and Sentinels that replace it when it fails
+# durable      a Raft group, which loses no acknowledged write
+# cluster      several masters that share the keys, each with replicas
+# The mode of a release cannot be changed.
+mode: standalone
+
+# The number of servers in the modes sentinel and durable.
+replicaCount: 3
+
+nameOverride: ""
+fullnameOverride: ""
+clusterDomain: cluster.local
+commonLabels: {}
+commonAnnotations: {}
+
+global:
+  imageRegistry: ""
+  imagePullSecrets: []
+
+image:
+  registry: ""
+  repository: vermilion
+  # By default, the version of the chart.
+  tag: ""
+  # Takes precedence over the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+auth:
+  enabled: true
+  # The password of the user "default". If it is empty, one is generated at the installation, and then kept.
+  password: ""
+  # A Secret of your own that has the password.
+  existingSecret: ""
+  existingSecretPasswordKey: password
+  # Further users. The password is the key passwordKey (by default, the user's name) of existingSecret, or else it is
+  # given here or generated.
+  #   shop:
+  #     permissions: "~shop:* &shop:* +@all -@dangerous"
+  #     password: ""
+  #     passwordKey: ""
+  aclUsers: {}
+
+tls:
+  enabled: false
+  # A Secret with the certificate, its key and the authority, as cert-manager creates it.
+  existingSecret: ""
+  certFilename: tls.crt
+  certKeyFilename: tls.key
+  certCAFilename: ca.crt
+  # Whether clients need a certificate.
+  authClients: false
+
+# Parameters of redis.conf, such as "maxmemory-policy: allkeys-lru". A list gives several lines.
+# By default, maxmemory follows from the memory limit.
+config: {}
+
+resources:
+  requests:
+    cpu: 500m
+    memory: 1Gi
+  limits:
+    memory: 1Gi
+
+persistence:
+  # Without a volume, a pod loses its data when it is deleted.
+  enabled: true
+  # "" is the default class, and "-" is none.
+  storageClass: ""
+  size: 8Gi
+  accessModes: [ReadWriteOnce]
+  annotations: {}
+
+service:
+  type: ClusterIP
+  port: 6379
+  annotations: {}
+
+networkPolicy:
+  enabled: true
+  # Whether all pods may connect as clients. Otherwise, only those in the release's namespace that have the label
+  # FULLNAME-client=true, and those of extraClients.
+  allowExternal: true
+  # Peers, as in the field "from" of a NetworkPolicy.
+  extraClients: []
+  # The peers that may read the metrics. Empty means all.
+  metricsClients: []
+
+pdb:
+  create: true
+
+# Whether two servers must not ("hard") or should not ("soft") share a machine. By default, "hard" in the mode durable,
+# and otherwise "soft". It is ignored if affinity is set.
+podAntiAffinityPreset: ""
+affinity: {}
+# By default, the pods are spread over the zones as far as possible.
+topologySpreadConstraints: []
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+extraEnvVars: []
+extraVolumes: []
+extraVolumeMounts: []
+# Leaves time for the last save.
+terminationGracePeriodSeconds: 120
+
+serviceAccount:
+  create: true
+  name: ""
+  annotations: {}
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+containerSecurityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+# The timing of the probes. The startup probe allows an hour for loading the data.
+startupProbe:
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 1800
+readinessProbe:
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 3
+livenessProbe:
+  periodSeconds: 10
+  timeoutSeconds: 5
+  failureThreshold: 6
