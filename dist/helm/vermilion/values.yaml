@@ -9,6 +9,8 @@ mode: standalone
 
 # The number of servers in the modes sentinel and durable.
 replicaCount: 3
+# The chart refuses to reduce the number of servers unless this is set. Prepare the servers first.
+allowScaleDown: false
 
 nameOverride: ""
 fullnameOverride: ""
@@ -45,6 +47,9 @@ auth:
   #     password: ""
   #     passwordKey: ""
   aclUsers: {}
+  # The pods log in to each other as the user "node", whose password must never change. It is generated, unless you name
+  # a Secret that has it under the key "password".
+  existingNodeSecret: ""
 
 tls:
   enabled: false
@@ -76,6 +81,49 @@ persistence:
   accessModes: [ReadWriteOnce]
   annotations: {}
 
+# Records every write with redis-backup, so that any second can be restored.
+backup:
+  enabled: false
+  # s3://BUCKET/PREFIX, or "" for a volume.
+  repository: ""
+  # A Secret whose keys become environment variables, such as AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL.
+  existingSecret: ""
+  # How far back the data can be restored. "0" keeps everything.
+  retain: 7d
+  # The public age keys to which the backup is encrypted.
+  recipients: []
+  # Further options of "redis-backup run".
+  extraArgs: []
+  # The volume, which outlasts "helm uninstall".
+  persistence:
+    existingClaim: ""
+    storageClass: ""
+    size: 32Gi
+    accessModes: [ReadWriteOnce]
+  resources:
+    requests:
+      cpu: 100m
+      memory: 128Mi
+    limits:
+      memory: 512Mi
+
+# Fills the new servers from a backup. Only "helm install" does that, and only if they are empty.
+restore:
+  enabled: false
+  # Either s3://BUCKET/PREFIX, or the claim of another release's backup volume.
+  repository: ""
+  existingClaim: ""
+  # As in backup.
+  existingSecret: ""
+  # A time such as "2026-12-28T14:05:00Z". By default, the latest state.
+  time: ""
+  # For an encrypted backup, a Secret with the private age key under the key "identity".
+  identitySecret: ""
+  # Further options of "redis-backup restore".
+  extraArgs: []
+  # The job needs memory for one shard of the backup. By default, it gets the resources of a server.
+  resources: {}
+
 service:
   type: ClusterIP
   port: 6379
@@ -105,6 +153,7 @@ tolerations: []
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
+# These three apply to the servers, the backup and the restore.
 extraEnvVars: []
 extraVolumes: []
 extraVolumeMounts: []

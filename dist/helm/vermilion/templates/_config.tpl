@@ -22,15 +22,23 @@ metrics-bind ""
 {{- define "vermilion.config" -}}
 {{ include "vermilion.listen" (list . 6379) }}
 dir /data
-{{- $defaults := dict "maxmemory" (include "vermilion.maxmemory" .) "save" "" }}
+include /secrets/auth.conf
+{{- $maxmemory := include "vermilion.maxmemory" . }}
+{{- $backlog := printf "%dmb" (div (trimSuffix "mb" $maxmemory) 20 | max 10) }}
+{{- $defaults := dict "maxmemory" $maxmemory "repl-backlog-size" $backlog }}
 {{- if eq .Values.mode "durable" }}
+{{- $_ := set $defaults "save" "" }}
 raft-group {{ include "vermilion.fullname" . }}
 raft-nodes {{ include "vermilion.addresses" . }}
 raft-proxy-port 6380
+raft-accept-all-edits yes
 {{- else }}
 {{- $_ := set $defaults "appendonly" "yes" }}
 {{- end }}
-{{- range $name, $values := mergeOverwrite $defaults .Values.config }}
+{{- range $name, $values := .Values.config }}
+{{- $_ := set $defaults $name $values }}
+{{- end }}
+{{- range $name, $values := $defaults }}
 {{- range ternary $values (list $values) (kindIs "slice" $values) }}
 {{ $name }} {{ include "vermilion.configValue" . }}
 {{- end }}

@@ -105,3 +105,7 @@ annotations:
 {{- div (mul (sub $limit 60) 10) 14 }}mb
 {{- else }}0{{ end }}
 {{- end }}
+
+{{- define "vermilion.backupClaim" -}}
+{{ .Values.backup.persistence.existingClaim | default (include "vermilion.componentName" (list . "backup")) }}
+{{- end }}

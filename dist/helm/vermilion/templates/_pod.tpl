@@ -43,7 +43,7 @@ affinity:
 {{- $zones := dict "topologyKey" "topology.kubernetes.io/zone" "maxSkew" 1 "whenUnsatisfiable" "ScheduleAnyway" }}
 topologySpreadConstraints:
   {{- range $.Values.topologySpreadConstraints | default (list $zones) }}
-  - {{ merge (dict) . (pick (dict "labelSelector" $selector) (ternary "" "labelSelector" (hasKey . "labelSelector"))) | toJson }}
+  - {{ set (deepCopy .) "labelSelector" (.labelSelector | default $selector) | toJson }}
   {{- end }}
 {{- end }}
 
@@ -51,10 +51,54 @@ topologySpreadConstraints:
 {{- define "vermilion.container" -}}
 {{- $image := .Values.image }}
 {{- $name := list (.Values.global.imageRegistry | default $image.registry) $image.repository | compact | join "/" }}
-{{- $version := ternary (print "@" $image.digest) (print ":" ($image.tag | default .Chart.AppVersion)) (ne $image.digest "") -}}
-image: {{ print $name $version | quote }}
+{{- $tag := $image.tag | default .Chart.AppVersion -}}
+image: "{{ $name }}{{ with $image.digest }}@{{ . }}{{ else }}:{{ $tag }}{{ end }}"
 imagePullPolicy: {{ $image.pullPolicy }}
 securityContext: {{ toJson .Values.containerSecurityContext }}
+{{- end }}
+
+{{/* The options with which the programs connect to the servers, as a list in JSON. */}}
+{{- define "vermilion.tlsOptions" -}}
+{{- $tls := .Values.tls }}
+{{- if $tls.enabled -}}
+["--cacert", "/tls/{{ $tls.certCAFilename }}", "--cert", "/tls/{{ $tls.certFilename }}",
+ "--key", "/tls/{{ $tls.certKeyFilename }}"]
+{{- else }}[]{{ end }}
+{{- end }}
+
+{{/* The command that runs redis-cli in a server's pod, as a list in JSON. */}}
+{{- define "vermilion.cli" -}}
+{{- $options := include "vermilion.tlsOptions" . | fromJsonArray }}
+{{- concat (list "redis-cli") (ternary (list "--tls") (list) .Values.tls.enabled) $options | toJson }}
+{{- end }}
+
+{{/* The address at which redis-backup finds the masters. The password is missing. */}}
+{{- define "vermilion.url" -}}
+{{- if eq .Values.mode "sentinel" -}}
+sentinel://node:@{{ include "vermilion.serviceHost" (list . "-sentinel") }}:26379/mymaster
+{{- else -}}
+{{ ternary "rediss" "redis" .Values.tls.enabled }}://node:@{{ include "vermilion.addresses" . }}
+{{- end }}
+{{- end }}
+
+{{/* The volumes that all pods have, and their mounts. */}}
+{{- define "vermilion.volumes" -}}
+{{- if .Values.tls.enabled }}
+- name: tls
+  secret: {secretName: {{ quote .Values.tls.existingSecret }}}
+{{- end }}
+{{- range .Values.extraVolumes }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "vermilion.volumeMounts" -}}
+{{- if .Values.tls.enabled }}
+- {name: tls, mountPath: /tls, readOnly: true}
+{{- end }}
+{{- range .Values.extraVolumeMounts }}
+- {{ toJson . }}
+{{- end }}
 {{- end }}
 
 {{/* The specification of a claim, from values with accessModes, size and storageClass. */}}

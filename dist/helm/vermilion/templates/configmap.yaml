@@ -5,3 +5,5 @@ metadata:
 data:
   redis.conf: |
     {{- include "vermilion.config" . | nindent 4 }}
+  auth.conf: |
+    {{- include "vermilion.authConfig" . | nindent 4 }}

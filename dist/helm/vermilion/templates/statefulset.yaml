@@ -1,8 +1,10 @@
+{{- include "vermilion.validate" . }}
 {{- $server := list . "server" }}
+{{- $state := dict "vermilion/mode" .Values.mode "vermilion/tls" (toString .Values.tls.enabled) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "vermilion.metadata" (list . "" (dict "vermilion/mode" .Values.mode)) | nindent 2 }}
+  {{- include "vermilion.metadata" (list . "" $state) | nindent 2 }}
 spec:
   serviceName: {{ include "vermilion.fullname" . }}-headless
   replicas: {{ include "vermilion.replicas" . }}
@@ -17,16 +19,20 @@ spec:
         {{- include "vermilion.podLabels" $server | nindent 8 }}
       annotations:
         checksum/config: {{ include "vermilion.config" . | sha256sum }}
+        checksum/auth: {{ include "vermilion.authChecksum" . }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
       {{- include "vermilion.podSpec" $server | nindent 6 }}
+      initContainers:
+        - {{- include "vermilion.authContainer" . | nindent 10 }}
       containers:
         - name: server
           {{- include "vermilion.container" . | nindent 10 }}
           command: [redis-server, /config/redis.conf]
           env:
+            {{- include "vermilion.env" . | nindent 12 }}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             {{- with .Values.extraEnvVars }}
@@ -48,7 +54,9 @@ spec:
             httpGet: {path: {{ ternary "/healthz" "/ready" (eq .Values.mode "standalone") }}, port: metrics}
             {{- toYaml .Values.readinessProbe | nindent 12 }}
           livenessProbe:
-            tcpSocket: {port: metrics}
+            # Any reply counts, so that a server is not killed while it loads data or runs a slow script.
+            exec:
+              command: {{ append (include "vermilion.cli" . | fromJsonArray) "ping" | toJson }}
             {{- toYaml .Values.livenessProbe | nindent 12 }}
           {{- if ne .Values.mode "standalone" }}
           lifecycle:
@@ -60,30 +68,24 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /config, readOnly: true}
-            {{- if .Values.tls.enabled }}
-            - {name: tls, mountPath: /tls, readOnly: true}
-            {{- end }}
-            {{- with .Values.extraVolumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            - {name: secrets, mountPath: /secrets, readOnly: true}
+            {{- include "vermilion.volumeMounts" . | nindent 12 }}
       volumes:
         - name: config
           configMap: {name: {{ include "vermilion.fullname" . }}}
-        {{- if .Values.tls.enabled }}
-        - name: tls
-          secret: {secretName: {{ .Values.tls.existingSecret }}}
-        {{- end }}
+        - name: secrets
+          emptyDir: {medium: Memory}
         {{- if not .Values.persistence.enabled }}
         - name: data
           emptyDir: {}
         {{- end }}
-        {{- with .Values.extraVolumes }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "vermilion.volumes" . | nindent 8 }}
   {{- if .Values.persistence.enabled }}
   volumeClaimTemplates:
     - metadata:
         name: data
+        labels:
+          vermilion/mode: {{ .Values.mode }}
         {{- with .Values.persistence.annotations }}
         annotations: {{ toJson . }}
         {{- end }}

@@ -1,0 +1,100 @@
+{{/*
+The passwords, as a list in JSON. Each has its environment variable, the secret and the key under which it is stored,
+whether that Secret is the chart's own, and its value in base64, which is "" if Helm cannot read the user's Secret.
+The list is computed once, because all templates must see the same generated passwords.
+*/}}
+{{- define "vermilion.passwords" -}}
+{{- if not (hasKey .Values "_passwords") }}
+  {{- $auth := .Values.auth }}
+  {{- $name := include "vermilion.fullname" . }}
+  {{- $list := list (dict "variable" "NODE_PASSWORD" "key" "password"
+    "secret" ($auth.existingNodeSecret | default (print $name "-node")) "own" (not $auth.existingNodeSecret)) }}
+  {{- if and $auth.enabled $auth.existingSecret }}
+    {{- $list = append $list (dict "variable" "REDISCLI_AUTH" "secret" $auth.existingSecret
+      "key" $auth.existingSecretPasswordKey) }}
+  {{- else if $auth.enabled }}
+    {{- $list = append $list (dict "variable" "REDISCLI_AUTH" "secret" $name "key" "password" "own" true
+      "given" $auth.password) }}
+  {{- end }}
+  {{- range $i, $user := keys $auth.aclUsers | sortAlpha }}
+    {{- $values := get $auth.aclUsers $user }}
+    {{- $entry := dict "secret" $name "key" (print "user-" $user) "own" true "given" $values.password }}
+    {{- if and $auth.existingSecret (not $values.password) }}
+      {{- $entry = dict "secret" $auth.existingSecret "key" ($values.passwordKey | default $user) }}
+    {{- end }}
+    {{- $list = append $list (set $entry "variable" (printf "USER_PASSWORD_%d" $i)) }}
+  {{- end }}
+  {{- range $list }}
+    {{- $secret := lookup "v1" "Secret" $.Release.Namespace .secret }}
+    {{- $value := dig "data" .key "" $secret }}
+    {{- if .given }}
+      {{- $value = b64enc .given }}
+    {{- else if and (not $value) .own }}
+      {{- $value = randAlphaNum 32 | b64enc }}
+    {{- else if and (not $value) $secret }}
+      {{- fail (printf "The Secret %s has no password under the key %q." .secret .key) }}
+    {{- end }}
+    {{- $_ := set . "value" $value }}
+  {{- end }}
+  {{- $_ := set .Values "_passwords" $list }}
+{{- end }}
+{{- toJson .Values._passwords }}
+{{- end }}
+
+{{/* Changes with the users and their passwords. The random password of the nodes keeps the others from being guessed. */}}
+{{- define "vermilion.authChecksum" -}}
+{{- $text := include "vermilion.authConfig" . }}
+{{- range include "vermilion.passwords" . | fromJsonArray }}
+{{- $text = print $text "\n" .value }}
+{{- end }}
+{{- sha256sum $text }}
+{{- end }}
+
+{{/* The users, with variables in place of their passwords. */}}
+{{- define "vermilion.authConfig" -}}
+user node on >${NODE_PASSWORD} ~* &* +@all
+masteruser node
+masterauth ${NODE_PASSWORD}
+{{- if .Values.auth.enabled }}
+requirepass ${REDISCLI_AUTH}
+{{- end }}
+{{- range $i, $user := keys .Values.auth.aclUsers | sortAlpha }}
+user {{ $user }} on >${USER_PASSWORD_{{ $i }}} {{ (get $.Values.auth.aclUsers $user).permissions | trim }}
+{{- end }}
+{{- end }}
+
+{{- define "vermilion.passwordVariable" -}}
+- name: {{ .variable }}
+  valueFrom:
+    secretKeyRef: {name: {{ quote .secret }}, key: {{ quote .key }}}
+{{- end }}
+
+{{/* The variables with the passwords of the users node and default. */}}
+{{- define "vermilion.env" -}}
+{{- range include "vermilion.passwords" . | fromJsonArray }}
+{{- if not (hasPrefix "USER_" .variable) }}
+{{ include "vermilion.passwordVariable" . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The password of the user node in another variable: (list $ VARIABLE). */}}
+{{- define "vermilion.nodePassword" -}}
+{{- $node := include "vermilion.passwords" (first .) | fromJsonArray | first }}
+{{- include "vermilion.passwordVariable" (set $node "variable" (last .)) }}
+{{- end }}
+
+{{/* The init container that puts the passwords into auth.conf, in a volume in memory. */}}
+{{- define "vermilion.authContainer" -}}
+name: auth
+{{ include "vermilion.container" . }}
+command: [redis-pod, expand, /config/auth.conf, /secrets/auth.conf]
+env:
+  {{- range include "vermilion.passwords" . | fromJsonArray }}
+  {{- include "vermilion.passwordVariable" . | nindent 2 }}
+  {{- end }}
+resources: {{ toJson .Values.resources }}
+volumeMounts:
+  - {name: config, mountPath: /config, readOnly: true}
+  - {name: secrets, mountPath: /secrets}
+{{- end }}

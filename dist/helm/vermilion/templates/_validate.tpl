@@ -1,0 +1,127 @@
+{{/* Refuses what values.schema.json cannot express, or cannot explain. */}}
+{{- define "vermilion.validate" -}}
+{{- include "vermilion.validateValues" . }}
+{{- include "vermilion.validateConfig" . }}
+{{- include "vermilion.validateRestore" . }}
+{{- include "vermilion.validateChange" . }}
+{{- end }}
+
+{{/* Fails with a sentence that is given in parts. */}}
+{{- define "vermilion.fail" -}}
+{{ fail (join " " .) }}
+{{- end }}
+
+{{- define "vermilion.validateValues" -}}
+{{- $v := .Values }}
+{{- $name := include "vermilion.fullname" . }}
+{{- if not (regexMatch "^[a-z]" $name) }}
+  {{- fail (printf "A service cannot be named %s. Set fullnameOverride to a name that begins with a letter." $name) }}
+{{- end }}
+{{- if and (eq $v.mode "durable") (not (has (int $v.replicaCount) (list 3 5 7))) }}
+  {{- fail "In the mode durable, replicaCount must be 3, 5 or 7." }}
+{{- end }}
+{{- if and (eq $v.mode "sentinel") (lt (int $v.replicaCount) 2) }}
+  {{- fail "In the mode sentinel, replicaCount must be at least 2, because it includes the master." }}
+{{- end }}
+{{- if and (eq $v.mode "durable") (not $v.persistence.enabled) }}
+  {{- fail "The mode durable needs persistence.enabled." }}
+{{- end }}
+{{- if and $v.auth.password $v.auth.existingSecret }}
+  {{- fail "Set either auth.password or auth.existingSecret." }}
+{{- end }}
+{{- if and (not $v.auth.enabled) (or $v.auth.password $v.auth.existingSecret $v.auth.aclUsers) }}
+  {{- fail "Passwords and auth.aclUsers need auth.enabled. Without it, every client has all permissions." }}
+{{- end }}
+{{- if has $name (list $v.auth.existingSecret $v.auth.existingNodeSecret) }}
+  {{- fail (printf "%s is the name of the chart's own Secret. Give your Secret another name." $name) }}
+{{- end }}
+{{- range $user, $values := $v.auth.aclUsers }}
+  {{- if has $user (list "default" "node") }}
+    {{- fail (printf "auth.aclUsers cannot have the user %s, because the chart defines it." $user) }}
+  {{- end }}
+  {{- if regexMatch `(^|\s)["']?[<>]` $values.permissions }}
+    {{- fail (printf "auth.aclUsers.%s.permissions must not have a password, because it goes into a ConfigMap." $user) }}
+  {{- end }}
+{{- end }}
+{{- if and $v.tls.enabled (not $v.tls.existingSecret) }}
+  {{- fail "tls.enabled needs tls.existingSecret, a Secret with the certificate, its key and the authority." }}
+{{- end }}
+{{- end }}
+
+{{- define "vermilion.validateConfig" -}}
+{{- $known := .Files.Lines "files/parameters.txt" }}
+{{- $own := list "port" "bind" "dir" "aclfile" "requirepass" "(master|primary)(auth|user)" "(replica|slave)of"
+  "preload-file" "daemonize" "metrics-(port|bind)" "cluster-(enabled|port)"
+  "raft-(group|nodes|port|proxy-port|dir)" "tls-(port|replication|cluster|auth-clients|(cert|key|ca-cert)-file|.*-pass)" }}
+{{- range $name, $_ := .Values.config }}
+  {{- if regexMatch (printf "^(%s|user|include)$" (join "|" $own)) $name }}
+    {{- fail (printf "config.%s cannot be set, because the chart manages it. See mode, auth, tls and restore." $name) }}
+  {{- else if not (has $name $known) }}
+    {{- fail (printf "config.%s is not a parameter of the server. See docs/configuration.md." $name) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "vermilion.validateRestore" -}}
+{{- $restore := .Values.restore }}
+{{- $backup := .Values.backup }}
+{{- if and $restore.enabled .Release.IsInstall }}
+  {{- if eq (empty $restore.repository) (empty $restore.existingClaim) }}
+    {{- fail "restore.enabled needs either restore.repository or restore.existingClaim." }}
+  {{- end }}
+  {{- $from := $restore.repository | default $restore.existingClaim | trimSuffix "/" }}
+  {{- $to := $backup.repository | default (include "vermilion.backupClaim" .) | trimSuffix "/" }}
+  {{- if and $backup.enabled (eq $from $to) }}
+    {{- include "vermilion.fail" (list "The backup would record the empty servers as the latest state in" $from
+      "before they are restored from it. Back up to another place, or set backup.enabled in a later upgrade.") }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Compares the values with the running servers, or with the volumes that an uninstalled release has left. */}}
+{{- define "vermilion.validateChange" -}}
+{{- $v := .Values }}
+{{- $name := include "vermilion.fullname" . }}
+{{- $replicas := include "vermilion.replicas" . | int }}
+{{- $set := dict }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+  {{- $labels := .metadata.labels | default (dict) }}
+  {{- if eq .metadata.name $name }}
+    {{- $set = . }}
+  {{- else if and (dig "metadata" "annotations" "vermilion/mode" "" .)
+    (eq (get $labels "app.kubernetes.io/instance") $.Release.Name)
+    (regexMatch (printf "^%s-[0-9]" $.Chart.Name) (get $labels "helm.sh/chart")) }}
+    {{- fail (printf "The servers cannot be renamed from %s to %s, because they would start empty." .metadata.name $name) }}
+  {{- end }}
+{{- end }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
+{{- $mode := dig "metadata" "labels" "vermilion/mode" $v.mode $claim }}
+{{- $mode = dig "metadata" "annotations" "vermilion/mode" $mode $set }}
+{{- if ne $mode $v.mode }}
+  {{- include "vermilion.fail" (list "The data of" $name "belongs to the mode" $mode "and would be lost in the mode"
+    (print $v.mode ".") "Install a release with another name from a backup, or copy the data with redis-migrate.") }}
+{{- end }}
+{{- $shrinks := gt (dig "spec" "replicas" 0 $set | int) $replicas }}
+{{- if not $set }}
+  {{- $shrinks = lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-%d" $name $replicas) }}
+{{- end }}
+{{- if and $shrinks (not $v.allowScaleDown) }}
+  {{- include "vermilion.fail" (list $name "has more servers than" (print $replicas ",") "and removing them can lose data."
+    "Follow \"Scale down\" in docs/kubernetes.md, and then set allowScaleDown.") }}
+{{- end }}
+{{- if $set }}
+  {{- $tls := dig "metadata" "annotations" "vermilion/tls" "" $set | eq "true" }}
+  {{- if and (ne $tls $v.tls.enabled) (has $v.mode (list "sentinel" "cluster")) }}
+    {{- include "vermilion.fail" (list "tls.enabled cannot be changed in the mode" $v.mode
+      "because the restarted pods could not reach the others. Install another release from a backup.") }}
+  {{- end }}
+  {{- $size := "" }}
+  {{- range $set.spec.volumeClaimTemplates }}
+    {{- $size = include "vermilion.bytes" .spec.resources.requests.storage }}
+  {{- end }}
+  {{- if ne $size (ternary (include "vermilion.bytes" $v.persistence.size) "" $v.persistence.enabled) }}
+    {{- include "vermilion.fail" (list "Kubernetes cannot change persistence.enabled or persistence.size of a StatefulSet."
+      "See \"Enlarge the volumes\" in docs/kubernetes.md.") }}
+  {{- end }}
+{{- end }}
+{{- end }}

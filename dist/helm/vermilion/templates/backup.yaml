@@ -1,0 +1,87 @@
+{{- $values := .Values.backup }}
+{{- if $values.enabled }}
+{{- $backup := list . "backup" }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "vermilion.metadata" (list . "-backup") | nindent 2 }}
+spec:
+  replicas: 1
+  strategy:
+    # A volume may be attached to only one machine.
+    type: Recreate
+  selector:
+    matchLabels:
+      {{- include "vermilion.selectorLabels" $backup | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "vermilion.podLabels" $backup | nindent 8 }}
+      annotations:
+        {{- $secret := dict }}
+        {{- with $values.existingSecret }}
+        {{- $secret = lookup "v1" "Secret" $.Release.Namespace . }}
+        {{- end }}
+        checksum/secret: {{ toJson $secret.data | sha256sum }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      {{- include "vermilion.podSpec" $backup | nindent 6 }}
+      containers:
+        - name: backup
+          {{- include "vermilion.container" . | nindent 10 }}
+          command:
+            - redis-backup
+            - run
+            - {{ include "vermilion.url" . }}
+            - {{ $values.repository | default "/backup/repository" | quote }}
+            - --spool=/tmp/spool
+            - --metrics=:9121
+            - --retain={{ $values.retain }}
+            {{- range $values.recipients }}
+            - --recipient={{ . }}
+            {{- end }}
+            {{- range concat (include "vermilion.tlsOptions" . | fromJsonArray) $values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            {{- include "vermilion.nodePassword" (list . "REDIS_BACKUP_SOURCE_PASSWORD") | nindent 12 }}
+            {{- include "vermilion.nodePassword" (list . "REDIS_BACKUP_TARGET_PASSWORD") | nindent 12 }}
+            {{- range .Values.extraEnvVars }}
+            - {{ toJson . }}
+            {{- end }}
+          {{- with $values.existingSecret }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
+          ports:
+            - {name: metrics, containerPort: 9121}
+          readinessProbe:
+            httpGet: {path: /metrics, port: metrics}
+            {{- toYaml .Values.readinessProbe | nindent 12 }}
+          resources: {{ toJson $values.resources }}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            {{- if not $values.repository }}
+            - {name: backup, mountPath: /backup}
+            {{- end }}
+            {{- include "vermilion.volumeMounts" . | nindent 12 }}
+      volumes:
+        - name: tmp
+          emptyDir: {}
+        {{- if not $values.repository }}
+        - name: backup
+          persistentVolumeClaim: {claimName: {{ include "vermilion.backupClaim" . | quote }}}
+        {{- end }}
+        {{- include "vermilion.volumes" . | nindent 8 }}
+{{- if not (or $values.repository $values.persistence.existingClaim) }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  {{- include "vermilion.metadata" (list . "-backup" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
+spec:
+  {{- include "vermilion.claimSpec" $values.persistence | nindent 2 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,39 @@
+{{- $policy := .Values.networkPolicy }}
+{{- if $policy.enabled }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "vermilion.metadata" (list . "") | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "vermilion.releaseLabels" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    # Only the release's own pods reach the bus, which has no password in a cluster.
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "vermilion.releaseLabels" . | nindent 14 }}
+    - ports:
+        - port: 6379
+        {{- if eq .Values.mode "durable" }}
+        - port: 6380
+        {{- else if eq .Values.mode "sentinel" }}
+        - port: 26379
+        {{- end }}
+      {{- if not $policy.allowExternal }}
+      from:
+        - podSelector:
+            matchLabels:
+              {{ include "vermilion.fullname" . }}-client: "true"
+        {{- range $policy.extraClients }}
+        - {{ toJson . }}
+        {{- end }}
+      {{- end }}
+    - ports:
+        - port: 9121
+      {{- with $policy.metricsClients }}
+      from: {{ toJson . }}
+      {{- end }}
+{{- end }}
