@@ -4,6 +4,8 @@ package main
 import (
 	"os"
 
+	_ "golang.org/x/crypto/x509roots/fallback" // lets S3 be verified where the system has no CAs, as in the image
+
 	"vermilion/internal/tools/backup"
 )
 

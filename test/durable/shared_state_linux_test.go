@@ -270,6 +270,20 @@ func TestStaleFilesDoNotWin(t *testing.T) {
 	awaitOnAll(t, g, "WRONGPASS", "AUTH former pw")
 }
 
+func TestAcceptAllEdits(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Args: []string{"--raft-accept-all-edits", "yes"}})
+	g.Must(t, "ACL", "SETUSER", "former", "on", ">pw")
+	g.Must(t, "CONFIG", "SET", "timeout", "100")
+	g.Must(t, "ACL", "DELUSER", "former")
+	g.Must(t, "CONFIG", "SET", "timeout", "200")
+	awaitOnAll(t, g, "200", "CONFIG GET timeout")
+	awaitSettingsFile(t, g.Nodes[0], "files")
+	restart(t, g.Nodes[0], "--timeout", "100", "--user", "former", "on", ">pw")
+	awaitOnAll(t, g, "100", "CONFIG GET timeout")
+	awaitOnAll(t, g, "OK", "AUTH former pw")
+}
+
 // awaitSettingsFile waits until a node has stored a text in raft-dir/settings.
 func awaitSettingsFile(t *testing.T, n *grouptest.Node, text string) {
 	t.Helper()

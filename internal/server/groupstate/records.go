@@ -92,7 +92,8 @@ func (st *State) retire(changes Items, byCommand bool) {
 }
 
 // Adopt makes the edits of a node's files part of the state, unless they would bring back a deleted user or role, or a
-// value that a command has replaced. It reports false if this node does not lead a group that shares its state.
+// value that a command has replaced; raft-accept-all-edits allows that too. It reports false if this node does not lead
+// a group that shares its state.
 func (st *State) Adopt(w *keyspace.Worker, edits Items) bool {
 	if !st.leads() || !st.node.SharesState() {
 		return false
@@ -100,7 +101,7 @@ func (st *State) Adopt(w *keyspace.Worker, edits Items) bool {
 	st.Establish(w)
 	retired := map[string]bool{}
 	for key, value := range st.items {
-		if strings.HasPrefix(key, retiredKind) {
+		if strings.HasPrefix(key, retiredKind) && !st.engine.Cfg.RaftAcceptAllEdits {
 			retired[value] = true
 		}
 	}
