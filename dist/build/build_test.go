@@ -15,6 +15,8 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/validate"
+
+	"vermilion/internal/testutil/oracletest"
 )
 
 var linux = []platform{{"linux", "amd64"}, {"linux", "arm64"}}
@@ -57,6 +59,9 @@ func makePackages(t *testing.T) (dir string) {
 			t.Fatal(err)
 		}
 	}
+	if err := b.chart(); err != nil {
+		t.Fatal(err)
+	}
 	if err := writeChecksums(b.out); err != nil {
 		t.Fatal(err)
 	}
@@ -92,6 +97,12 @@ func TestPackages(t *testing.T) {
 			if !strings.Contains(string(notices), "\n"+title+"\n") {
 				t.Errorf("the notices lack %s", title)
 			}
+		}
+	})
+	t.Run("chart", func(t *testing.T) {
+		chart := filepath.Join(dir, "vermilion-0.1.0+1-chart.tgz")
+		if out, err := exec.Command(oracletest.Program(t, "helm"), "template", chart).CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
 		}
 	})
 	t.Run("image", func(t *testing.T) {

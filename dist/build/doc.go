@@ -7,6 +7,7 @@
 //	vermilion-VERSION-1.x86_64.rpm        the equivalent for Fedora and related distributions
 //	vermilion-VERSION-linux-amd64.tar.gz  binaries and configuration files, for each platform
 //	vermilion-VERSION-image-amd64.tar     a container image in OCI and Docker format
+//	vermilion-VERSION-chart.tgz           the Helm chart
 //	vermilion-VERSION.spdx.json           the software bill of materials (SBOM), in SPDX format
 //	SHA256SUMS
 //

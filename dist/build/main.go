@@ -114,6 +114,9 @@ func (b *builder) build(wanted []platform) error {
 			return fmt.Errorf("image for %s: %w", p, err)
 		}
 	}
+	if err := b.chart(); err != nil {
+		return fmt.Errorf("chart: %w", err)
+	}
 	return b.writeSBOM(wanted)
 }
 

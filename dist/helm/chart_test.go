@@ -1,0 +1,208 @@
+package helm
+
+import (
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"vermilion/internal/base/version"
+	"vermilion/internal/config"
+	"vermilion/internal/testutil/oracletest"
+)
+
+var update = flag.Bool("update", false, "rewrite files/parameters.txt")
+
+// object has the fields of a Kubernetes object that the tests use.
+type object struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Spec     struct {
+		Template struct {
+			Metadata struct{ Annotations map[string]string }
+		}
+	}
+}
+
+// template returns the output of "helm template" with the given values, which are in YAML.
+func template(t *testing.T, release, values string, options ...string) ([]byte, error) {
+	t.Helper()
+	args := append([]string{"template", release, "vermilion", "--namespace=shop", "--values=-"}, options...)
+	cmd := exec.Command(oracletest.Program(t, "helm"), args...)
+	cmd.Stdin = strings.NewReader(values)
+	var problems bytes.Buffer
+	cmd.Stderr = &problems
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s", err, &problems)
+	}
+	return out, nil
+}
+
+// render returns the objects of a release by KIND/NAME.
+func render(t *testing.T, release, values string, options ...string) map[string]object {
+	t.Helper()
+	out, err := template(t, release, values, options...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	objects := map[string]object{}
+	for d := yaml.NewDecoder(bytes.NewReader(out)); ; {
+		var o object
+		if err := d.Decode(&o); errors.Is(err, io.EOF) {
+			return objects
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		objects[o.Kind+"/"+o.Metadata.Name] = o
+	}
+}
+
+func wantConfig(t *testing.T, values string, lines ...string) {
+	t.Helper()
+	text := render(t, "vermilion", values)["ConfigMap/vermilion"].Data["redis.conf"]
+	for _, line := range lines {
+		if !slices.Contains(strings.Split(text, "\n"), line) {
+			t.Errorf("with %s, redis.conf lacks %q:\n%s", values, line, text)
+		}
+	}
+}
+
+func TestVersion(t *testing.T) {
+	text, err := os.ReadFile("vermilion/Chart.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := fmt.Sprintf("\nversion: %s\nappVersion: %[1]s\n", version.Vermilion); !strings.Contains(string(text), want) {
+		t.Errorf("Chart.yaml lacks %q", want)
+	}
+}
+
+// The chart refuses a misspelled parameter, with which no server would start.
+func TestParameterList(t *testing.T) {
+	const file = "vermilion/files/parameters.txt"
+	var names []string
+	for _, p := range config.Params() {
+		names = append(names, p.Name, p.Alias, p.Valkey)
+	}
+	slices.Sort(names)
+	want := strings.TrimSpace(strings.Join(slices.Compact(names), "\n")) + "\n"
+	if *update {
+		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(file); err != nil || string(got) != want {
+		t.Errorf("%s is out of date (%v); run go -C dist test ./helm -run TestParameterList -update", file, err)
+	}
+}
+
+func TestMaxmemory(t *testing.T) {
+	for limit, want := range map[string]string{
+		"1Gi": "688mb", "1.5Gi": "1054mb", "1048576Ki": "688mb", "1G": "637mb", "500M": "297mb", `"1e9"`: "637mb",
+		"1073741824": "688mb", "1073741824000m": "688mb", "1Ti": "748940mb", "null": "0",
+	} {
+		wantConfig(t, "resources: {limits: {memory: "+limit+"}}", "maxmemory "+want)
+	}
+}
+
+func TestConfig(t *testing.T) {
+	wantConfig(t, `config: {maxmemory: 2000000000, appendonly: no, notify-keyspace-events: "", save: [60 1, 5 100]}`,
+		"maxmemory 2000000000", "appendonly no", `notify-keyspace-events ""`, "save 60 1", "save 5 100")
+}
+
+func TestNames(t *testing.T) {
+	const domain = ".vermilion-headless.shop.svc.example.org:6379"
+	wantConfig(t, "{mode: durable, clusterDomain: example.org}",
+		"raft-nodes vermilion-0"+domain+",vermilion-1"+domain+",vermilion-2"+domain)
+
+	const values = "{mode: sentinel, backup: {enabled: true}}"
+	long := strings.Repeat("a", 50) + ".b"
+	others := render(t, long+"1", values)
+	for key, o := range render(t, long+"2", values) {
+		if _, clashes := others[key]; clashes {
+			t.Errorf("two releases have the %s", key)
+		}
+		if len(o.Metadata.Name) > 63 || (o.Kind == "StatefulSet" && len(o.Metadata.Name) > 52) {
+			t.Errorf("the name of the %s is too long", key)
+		}
+	}
+}
+
+func TestPasswordsAreOnlyInSecrets(t *testing.T) {
+	for _, mode := range []string{"standalone", "sentinel", "durable", "cluster"} {
+		out, err := template(t, "vermilion", `{mode: `+mode+`, backup: {enabled: true},
+			auth: {password: hunter2, aclUsers: {shop: {permissions: +get, password: hunter2}}}}`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		encoded := base64.StdEncoding.EncodeToString([]byte("hunter2"))
+		// Kubernetes would put the value of $(NAME) on the command line, where every process can see it.
+		for text, want := range map[string]int{"hunter2": 0, encoded: 2, "$(NODE_PASSWORD)": 0, "$(REDISCLI_AUTH)": 0} {
+			if got := bytes.Count(out, []byte(text)); got != want {
+				t.Errorf("in the mode %s, %s occurs %d times, want %d", mode, text, got, want)
+			}
+		}
+	}
+}
+
+func TestChangesRestartTheServers(t *testing.T) {
+	annotations := func(change string) string {
+		const values = "auth: {password: old, existingNodeSecret: node}"
+		return fmt.Sprint(render(t, "vermilion", values, "--set", change)["StatefulSet/vermilion"].Spec)
+	}
+	before := annotations("auth.password=old")
+	for change, want := range map[string]bool{
+		"auth.password=new": true, "config.timeout=5": true, "auth.aclUsers.a.permissions=+get": true,
+		"backup.enabled=true": false,
+	} {
+		if got := annotations(change) != before; got != want {
+			t.Errorf("%s restarts the servers: %v, want %v", change, got, want)
+		}
+	}
+}
+
+func TestOnlyAnInstallationRestores(t *testing.T) {
+	const values, job = "restore: {enabled: true, repository: s3://a/b}", "Job/vermilion-restore"
+	if _, ok := render(t, "vermilion", values)[job]; !ok {
+		t.Error("an installation has no job")
+	}
+	if _, ok := render(t, "vermilion", values, "--is-upgrade")[job]; ok {
+		t.Error("an upgrade has a job")
+	}
+}
+
+func TestBadValues(t *testing.T) {
+	for _, c := range []struct{ values, want string }{
+		{"mode: raft", "durable"},
+		{"replicas: 3", "replicas"},
+		{"{mode: durable, replicaCount: 4}", "must be 3, 5 or 7"},
+		{"{mode: durable, persistence: {enabled: false}}", "needs persistence.enabled"},
+		{"resources: {limits: {memory: 1GB}}", "1GB"},
+		{"resources: {limits: {memory: 512m}}", "at least 96Mi"},
+		{"config: {maxmemory-polcy: noeviction}", "config.maxmemory-polcy is not a parameter"},
+		{"config: {requirepass: x}", "the chart manages it"},
+		{`config: {timeout: "1\nrequirepass x"}`, "timeout"},
+		{"auth: {password: x, existingSecret: s}", "either auth.password or auth.existingSecret"},
+		{"auth: {enabled: false, password: x}", "need auth.enabled"},
+		{"auth: {aclUsers: {node: {permissions: +get}}}", "cannot have the user node"},
+		{`auth: {aclUsers: {a: {permissions: "+get >x"}}}`, "must not have a password"},
+		{"tls: {enabled: true}", "needs tls.existingSecret"},
+		{"restore: {enabled: true}", "needs either"},
+		{"{restore: {enabled: true, existingClaim: vermilion-backup}, backup: {enabled: true}}", "another place"},
+	} {
+		if _, err := template(t, "vermilion", c.values); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %v, want an error with %q", c.values, err, c.want)
+		}
+	}
+}
