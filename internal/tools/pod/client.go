@@ -1,0 +1,164 @@
+package pod
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"vermilion/internal/net/resp"
+	"vermilion/internal/net/tlsconf"
+)
+
+// nodeUser is the ACL user with which the pods log in to each other.
+const nodeUser = "node"
+
+// callTimeout limits a call as a whole. It is short, because the address of a deleted pod often drops all packets.
+const callTimeout = 3 * time.Second
+
+// client sends commands to servers and Sentinels. Each call has a connection of its own, because addresses and
+// certificates change, and failovers close connections.
+type client struct {
+	password string
+	tls      tlsconf.Client // used if it has a CACert
+}
+
+// call sends a command, and returns its reply. An error reply is returned as an error.
+func (c *client) call(addr string, command ...string) (resp.Value, error) {
+	replies, err := c.pipeline(addr, command)
+	if err != nil {
+		return resp.Value{}, err
+	}
+	return replies[0], nil
+}
+
+// pipeline sends several commands, and returns their replies or the first error.
+func (c *client) pipeline(addr string, commands ...[]string) ([]resp.Value, error) {
+	conn, err := c.dial(addr)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	commands = slices.Insert(commands, 0, []string{"AUTH", nodeUser, c.password})
+	var request []byte
+	for _, command := range commands {
+		request = resp.AppendCommand(request, command...)
+	}
+	if _, err := conn.Write(request); err != nil {
+		return nil, fmt.Errorf("%s: %w", addr, err)
+	}
+	in := resp.NewReader(bufio.NewReader(conn))
+	replies := make([]resp.Value, len(commands))
+	for i, command := range commands {
+		if replies[i], err = in.Read(); err != nil {
+			return nil, fmt.Errorf("%s on %s: %w", command[0], addr, err)
+		}
+		if replies[i].IsError() {
+			return nil, fmt.Errorf("%s on %s: %s", command[0], addr, replies[i].Str)
+		}
+	}
+	return replies[1:], nil
+}
+
+func (c *client) dial(addr string) (net.Conn, error) {
+	deadline := time.Now().Add(callTimeout)
+	conn, err := (&net.Dialer{Deadline: deadline}).Dial("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	conn.SetDeadline(deadline)
+	if c.tls.CACert == "" {
+		return conn, nil
+	}
+	config, err := c.tls.Config()
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return tls.Client(conn, config), nil
+}
+
+// fields are the names and values in a reply.
+type fields map[string]string
+
+// info returns the fields of sections of INFO.
+func (c *client) info(addr string, sections ...string) (fields, error) {
+	v, err := c.call(addr, append([]string{"INFO"}, sections...)...)
+	if err != nil {
+		return nil, err
+	}
+	return parseInfo(v.Str), nil
+}
+
+func parseInfo(text string) fields {
+	f := fields{}
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			f[name] = value
+		}
+	}
+	return f
+}
+
+// parsePairs converts an array of alternating names and values.
+func parsePairs(v resp.Value) fields {
+	f := fields{}
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		f[v.Elems[i].Str] = v.Elems[i+1].Str
+	}
+	return f
+}
+
+// hasFlag reports whether a comma-separated list contains one of the flags.
+func hasFlag(list string, flags ...string) bool {
+	return slices.ContainsFunc(strings.Split(list, ","), func(f string) bool { return slices.Contains(flags, f) })
+}
+
+// askAll calls ask for all addresses at once. It returns the answers in the same order, with the zero value for those
+// that failed.
+func askAll[T any](addrs []string, ask func(addr string) (T, error)) []T {
+	answers := make([]T, len(addrs))
+	var wg sync.WaitGroup
+	for i, addr := range addrs {
+		wg.Go(func() {
+			if answer, err := ask(addr); err == nil {
+				answers[i] = answer
+			}
+		})
+	}
+	wg.Wait()
+	return answers
+}
+
+// split returns the parts of host:port.
+func split(addr string) (host, port string) {
+	host, port, _ = net.SplitHostPort(addr)
+	return host, port
+}
+
+func hostOf(addr string) string {
+	host, _ := split(addr)
+	return host
+}
+
+// local returns the address of this pod's own server.
+func (p *pod) local() string {
+	_, port := split(p.self)
+	return net.JoinHostPort(p.ip, port)
+}
+
+// others returns the addresses other than this pod's.
+func (p *pod) others(addrs []string) []string {
+	return slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool { return addr == p.self })
+}
+
+// number parses a number in a reply. It returns 0 for a missing field.
+func number(text string) int {
+	n, _ := strconv.Atoi(text)
+	return n
+}

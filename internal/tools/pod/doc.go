@@ -1,0 +1,14 @@
+// Package pod implements redis-pod, which does for the Helm chart's pods what start scripts do in an image with a
+// shell. It is the container's first process, and runs redis-server as its child:
+//
+//	prepare   wait until it is safe to start, and choose the server's role
+//	tend      once a second: repair what is wrong, and decide whether the pod is ready
+//	leave     on SIGTERM: hand over, and only then stop the server
+//
+// There is no coordinator, and no access to the Kubernetes API. Each pod knows the names of all pods, asks their
+// servers, and acts for itself. The pods log in to each other as the user "node", whose password is independent of the
+// clients' password, so old and new pods work together while that one changes.
+//
+// The servers have no configuration file that they could rewrite, and a Sentinel's file is generated anew at each
+// start. Changed settings therefore take effect with the next restart.
+package pod

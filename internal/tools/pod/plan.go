@@ -1,0 +1,209 @@
+package pod
+
+import (
+	"slices"
+	"strconv"
+)
+
+// maxBatch is the number of slots in one migration. It limits the work that a failure undoes.
+const maxBatch = 1024
+
+// survey holds the views of all pods of a cluster. Its methods decide without any I/O.
+type survey struct {
+	views     []*view // by ordinal; nil for a pod that does not answer
+	me        int
+	shardSize int
+}
+
+// step is a list of commands for one server.
+type step struct {
+	addr     string
+	commands [][]string
+}
+
+// plan is what a master that lacks slots does next.
+type plan struct {
+	reason  string
+	step          // may have no commands
+	imports bool  // the step migrates slots to this pod
+	heir    *view // a replica to promote
+}
+
+// mayBeGone reports whether a node could be forgotten, if it turns out that it no longer exists.
+func mayBeGone(n *node) bool { return n.is("fail", "fail?", "noaddr") && len(n.slots) == 0 }
+
+// isGone reports whether a node is certain not to return, because its pod now has another ID.
+func (s *survey) isGone(n *node) bool {
+	replaced := n.host == "" && !slices.Contains(s.views, nil)
+	for _, v := range s.views {
+		if v != nil && v.self.id == n.id {
+			return false
+		}
+		replaced = replaced || (v != nil && v.self.host == n.host)
+	}
+	return replaced
+}
+
+// heirOf returns the best of the replicas that have the data of the master at addr, or nil.
+func heirOf(addr string, views []*view) (best *view) {
+	offset := func(v *view) int { return number(v.info["slave_repl_offset"]) }
+	for _, v := range views {
+		if v == nil || v.self.is("nofailover") {
+			continue
+		}
+		master := v.node(v.self.master)
+		if master != nil && master.host == hostOf(addr) && (best == nil || offset(v) > offset(best)) {
+			best = v
+		}
+	}
+	return best
+}
+
+func (s *survey) shard() []*view {
+	first := s.me / s.shardSize * s.shardSize
+	return s.views[first : first+s.shardSize]
+}
+
+func (s *survey) onMe(reason string, commands ...[]string) plan {
+	return plan{reason: reason, step: step{s.views[s.me].addr, commands}}
+}
+
+func (s *survey) plan() plan {
+	me, shard := s.views[s.me], s.shard()
+	if me == nil || !me.self.is("master") {
+		return plan{reason: "the server has changed its role"}
+	}
+	var meetings [][]string
+	for _, v := range s.views {
+		if v != nil && me.node(v.self.id) == nil {
+			_, port := split(v.addr)
+			meetings = append(meetings, []string{"CLUSTER", "MEET", v.self.ip, port})
+		}
+	}
+	if meetings != nil {
+		return s.onMe("meeting the other nodes", meetings...)
+	}
+	if len(me.self.slots) > 0 {
+		return s.planImport()
+	}
+	for _, v := range shard {
+		if v != nil && len(v.self.slots) > 0 {
+			return s.onMe("becoming a replica", []string{"CLUSTER", "REPLICATE", v.self.id})
+		}
+	}
+	if slices.Contains(shard, nil) {
+		return plan{reason: "a server of this shard that may have its data does not answer"}
+	}
+	if heir := heirOf(me.addr, shard); heir != nil && heir.self.master != me.self.id {
+		return plan{reason: "waiting for a replica to take over", heir: heir}
+	}
+	hasData := func(v *view) bool {
+		return v.self.is("slave") && !v.self.is("nofailover") && v.self.master != me.self.id
+	}
+	firstMaster := shard[slices.IndexFunc(shard, func(v *view) bool { return v.self.is("master") })]
+	if firstMaster != me || slices.ContainsFunc(shard, hasData) {
+		return plan{reason: "waiting for the master of this shard"}
+	}
+	return s.planSlots()
+}
+
+// planSlots finds slots for a shard in which no server has any data.
+func (s *survey) planSlots() plan {
+	if slices.Contains(s.views, nil) {
+		return plan{reason: "waiting for all servers to answer"}
+	}
+	var owned, lost [numSlots]bool
+	for _, v := range s.views {
+		for _, n := range v.nodes {
+			setSlots(&owned, n.slots, true)
+			if slices.ContainsFunc(s.shard(), func(mate *view) bool { return mate.self.host == n.host }) && s.isGone(n) {
+				setSlots(&lost, n.slots, true)
+			}
+		}
+	}
+	for _, v := range s.views {
+		setSlots(&lost, v.self.slots, false)
+	}
+	if slices.Contains(lost[:], true) {
+		return s.planReclaim(lost)
+	}
+	var free [numSlots]bool
+	shard, shards := s.me/s.shardSize, len(s.views)/s.shardSize
+	for slot := numSlots * shard / shards; slot < numSlots*(shard+1)/shards; slot++ {
+		free[slot] = !owned[slot]
+	}
+	if bounds := rangesOf(&free); bounds != nil {
+		return s.onMe("creating the cluster", append([]string{"CLUSTER", "ADDSLOTSRANGE"}, bounds...))
+	}
+	return s.planImport()
+}
+
+// planReclaim takes the slots of a shard that has lost all copies of its data.
+func (s *survey) planReclaim(lost [numSlots]bool) plan {
+	commands := [][]string{{"CLUSTER", "BUMPEPOCH"}}
+	var assigned [numSlots]bool // in this server's view
+	for _, n := range s.views[s.me].nodes {
+		setSlots(&assigned, n.slots, true)
+	}
+	for slot := range assigned {
+		assigned[slot] = assigned[slot] && lost[slot]
+	}
+	if bounds := rangesOf(&assigned); bounds != nil {
+		commands = append(commands, append([]string{"CLUSTER", "DELSLOTSRANGE"}, bounds...))
+	}
+	commands = append(commands, append([]string{"CLUSTER", "ADDSLOTSRANGE"}, rangesOf(&lost)...))
+	return s.onMe("all copies of this shard's data are lost; taking its slots without the keys", commands...)
+}
+
+// planImport takes a batch of slots from the master that has the most. One migration runs at a time in the cluster.
+func (s *survey) planImport() plan {
+	const reason = "moving slots to this shard"
+	me := s.views[s.me]
+	donor := me
+	for _, v := range s.views {
+		switch {
+		case v == nil || v.info["cluster_state"] != "ok" || v.node(me.self.id) == nil:
+			return plan{reason: "waiting for all servers to be up before slots move"}
+		case number(v.info["cluster_slot_migration_active_tasks"]) > 0:
+			return plan{reason: reason}
+		case v.self.numSlots() > donor.self.numSlots():
+			donor = v
+		}
+	}
+	share := numSlots / (len(s.views) / s.shardSize)
+	count := min(maxBatch, share-me.self.numSlots(), donor.self.numSlots()-share)
+	if count <= 0 {
+		return plan{reason: reason}
+	}
+	var batch [numSlots]bool
+	for _, r := range slices.Backward(donor.self.slots) {
+		for slot := r.last; slot >= r.first && count > 0; slot-- {
+			batch[slot] = true
+			count--
+		}
+	}
+	command := slices.Concat([]string{"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"}, rangesOf(&batch))
+	command = append(command, "NODE", me.self.id)
+	return plan{reason: reason, step: step{donor.addr, [][]string{command}}, imports: true}
+}
+
+func setSlots(set *[numSlots]bool, ranges []slotRange, value bool) {
+	for _, r := range ranges {
+		for slot := r.first; slot <= r.last; slot++ {
+			set[slot] = value
+		}
+	}
+}
+
+// rangesOf returns the first and the last slot of each range in a set, as the arguments of a command.
+func rangesOf(set *[numSlots]bool) (bounds []string) {
+	for slot, in := range set {
+		if in && (slot == 0 || !set[slot-1]) {
+			bounds = append(bounds, strconv.Itoa(slot))
+		}
+		if in && (slot == numSlots-1 || !set[slot+1]) {
+			bounds = append(bounds, strconv.Itoa(slot))
+		}
+	}
+	return bounds
+}

@@ -1,0 +1,218 @@
+package pod
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+)
+
+// replicated keeps a server that Sentinels monitor.
+//
+// A server without the data has replica-priority 0 until it has copied the master. That keeps the Sentinels from
+// promoting it, and shows the other pods that it has nothing to lose.
+type replicated struct {
+	*pod
+	empty      bool // the server still has priority 0
+	recognized bool // the Sentinels have seen the server since it started
+}
+
+func (r *replicated) prepare(args []string, waited time.Duration) ([]string, error) {
+	master, err := r.agreedMaster(r.askSentinels())
+	if err != nil {
+		return nil, err
+	}
+	r.empty = !r.hasData()
+	args = slices.Concat(args, []string{"--replica-announce-ip", hostOf(r.self)})
+	if r.empty {
+		args = append(args, "--replica-priority", "0")
+		if err := r.remove(syncedMark); err != nil {
+			return nil, err
+		}
+	}
+	if master == r.self {
+		peers := askAll(r.others(r.servers), r.replicationInfo)
+		return args, mayBeMaster(peers, r.empty, waited)
+	}
+	// When all pods start at once, the master has the latest writes. The Sentinels would replace it with any replica
+	// that starts a few seconds earlier.
+	if !r.empty && waited < patience {
+		if _, err := r.replicationInfo(master); err != nil {
+			return nil, fmt.Errorf("waiting for the master to start: %w", err)
+		}
+	}
+	host, port := split(master)
+	return append(args, "--replicaof", host, port), nil
+}
+
+func (p *pod) replicationInfo(addr string) (fields, error) { return p.client.info(addr, "replication") }
+
+// mayBeMaster returns nil if a server that the Sentinels take for the master can start as such. Its replicas would
+// replace their data with its own, so it must not have less than they do. As long as it does not start, it looks dead,
+// and the Sentinels promote a replica. peers has the INFO of the other servers, and nil for those that do not answer.
+func mayBeMaster(peers []fields, empty bool, waited time.Duration) error {
+	for _, peer := range peers {
+		switch {
+		case peer == nil && empty:
+			return errors.New("this master has no data, and a server that may have it does not answer")
+		case peer == nil || peer["slave_priority"] == "0":
+		case empty:
+			return errors.New("this master has no data; waiting for the Sentinels to promote a replica")
+		case (peer["role"] == "master" || outlivedMaster(peer)) && waited < patience:
+			return errors.New("another server may have later writes; waiting for the Sentinels to promote it")
+		}
+	}
+	return nil
+}
+
+// outlivedMaster reports whether a replica has lost its master while it was running. It may then have writes that did
+// not reach the master's disk.
+func outlivedMaster(info fields) bool {
+	since := info["master_link_down_since_seconds"]
+	return since != "" && since != "-1"
+}
+
+// checkSynced returns nil for a master, and for a replica that follows its master.
+func checkSynced(info fields) error {
+	if info["loading"] == "1" {
+		return errors.New("the server is loading its data")
+	}
+	if info["role"] != "master" && info["master_link_status"] != "up" {
+		return fmt.Errorf("the replica is not synchronized with %s", info["master_host"])
+	}
+	return nil
+}
+
+func (r *replicated) tend() error {
+	info, err := r.client.info(r.local(), "replication", "persistence")
+	if err != nil {
+		return err
+	}
+	if err := checkSynced(info); err != nil {
+		return err
+	}
+	if r.empty {
+		if err := r.setMark(syncedMark); err != nil {
+			return err
+		}
+		if _, err := r.client.call(r.local(), "CONFIG", "SET", "replica-priority", "100"); err != nil {
+			return err
+		}
+		r.empty = false
+	}
+	// A rolling restart stops the next pod when this one is ready. If that is the master, the Sentinels must know that
+	// this server can take over.
+	if !r.recognized {
+		opinions := r.askSentinels()
+		opinions = slices.DeleteFunc(opinions, func(o *opinion) bool { return !o.recognizes(r.self) })
+		if len(opinions) < r.quorum() {
+			return errors.New("waiting for the Sentinels to see this server")
+		}
+		r.recognized = true
+	}
+	return nil
+}
+
+func (r *replicated) leave(waited time.Duration) error {
+	info, err := r.replicationInfo(r.local())
+	if err != nil {
+		return nil
+	}
+	isMaster := info["role"] == "master"
+	switch {
+	case isMaster && info["connected_slaves"] == "0":
+		return nil
+	case isMaster && waited < time.Second: // replicas that are stopping too must not be chosen
+		return errors.New("stopping")
+	}
+	opinions := r.askSentinels()
+	master, err := r.agreedMaster(opinions)
+	switch {
+	case !isMaster && (err != nil || master != r.self):
+		return nil
+	case err != nil:
+		return err
+	case !isMaster || master != r.self || slices.ContainsFunc(opinions, (*opinion).isFailingOver):
+		return errors.New("handing the master role over")
+	}
+	for _, o := range opinions {
+		if _, err = r.client.call(o.sentinel, "SENTINEL", "FAILOVER", r.masterName, "COORDINATED"); err == nil {
+			return errors.New("handing the master role over")
+		}
+	}
+	return fmt.Errorf("cannot hand the master role over: %w", err)
+}
+
+// opinion is what one Sentinel knows.
+type opinion struct {
+	sentinel string
+	master   string // the address that clients get; it changes as soon as a replica has been promoted
+	epoch    int    // of the failover that chose the master
+	flags    string // of the master
+	replicas []fields
+	peers    []fields // the other Sentinels
+}
+
+func addressOf(instance fields) string { return net.JoinHostPort(instance["ip"], instance["port"]) }
+
+func (o *opinion) isFailingOver() bool { return hasFlag(o.flags, "failover_in_progress") }
+
+// recognizes reports whether the Sentinel sees a server as the working master, or as a replica that can take over.
+func (o *opinion) recognizes(addr string) bool {
+	if o.master == addr {
+		return o.flags == "master"
+	}
+	return slices.ContainsFunc(o.replicas, func(r fields) bool {
+		return addressOf(r) == addr && r["flags"] == "slave" && r["master-link-status"] == "ok" &&
+			r["slave-priority"] != "0"
+	})
+}
+
+func (p *pod) askSentinel(addr string) (*opinion, error) {
+	replies, err := p.client.pipeline(addr,
+		[]string{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", p.masterName}, []string{"SENTINEL", "MASTER", p.masterName},
+		[]string{"SENTINEL", "REPLICAS", p.masterName}, []string{"SENTINEL", "SENTINELS", p.masterName})
+	if err != nil {
+		return nil, err
+	}
+	at, master := replies[0].Elems, parsePairs(replies[1])
+	if len(at) != 2 {
+		return nil, fmt.Errorf("%s does not monitor %s", addr, p.masterName)
+	}
+	o := &opinion{
+		sentinel: addr, master: net.JoinHostPort(at[0].Str, at[1].Str),
+		epoch: number(master["config-epoch"]), flags: master["flags"],
+	}
+	for _, v := range replies[2].Elems {
+		o.replicas = append(o.replicas, parsePairs(v))
+	}
+	for _, v := range replies[3].Elems {
+		o.peers = append(o.peers, parsePairs(v))
+	}
+	return o, nil
+}
+
+// askSentinels returns the opinions of the Sentinels that answer, the most recent one first.
+func (p *pod) askSentinels() []*opinion {
+	opinions := askAll(p.others(p.sentinels), p.askSentinel)
+	opinions = slices.DeleteFunc(opinions, func(o *opinion) bool { return o == nil })
+	slices.SortStableFunc(opinions, func(a, b *opinion) int { return b.epoch - a.epoch })
+	return opinions
+}
+
+func (p *pod) quorum() int { return len(p.sentinels)/2 + 1 }
+
+// agreedMaster returns the master of the most recent opinion, provided that a majority of the Sentinels names it.
+func (p *pod) agreedMaster(opinions []*opinion) (string, error) {
+	votes := 0
+	for _, o := range opinions {
+		if o.master == opinions[0].master {
+			votes++
+		}
+	}
+	if votes < p.quorum() {
+		return "", fmt.Errorf("waiting for %d Sentinels to name the same master; %d answer", p.quorum(), len(opinions))
+	}
+	return opinions[0].master, nil
+}
