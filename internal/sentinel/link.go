@@ -149,6 +149,13 @@ func (s *Sentinel) send(i *instance, c *Conn, onReply func(v resp.Value), name s
 // reconnect dials the instance's missing connections, at most once per pingPeriod.
 func (s *Sentinel) reconnect(i *instance) {
 	l := i.link
+	// The old address may belong to another server by now, which answers as if nothing had happened.
+	if s.settings.resolveHostnames && l.commands != nil {
+		if ip, ok := s.resolve(i.addr.Host); ok && ip != i.addr.IP {
+			i.addr.IP = ip
+			s.disconnect(l)
+		}
+	}
 	if !l.broken || i.addr.Port == 0 || s.now-l.lastReconnect < s.timing[pingPeriod] {
 		return
 	}

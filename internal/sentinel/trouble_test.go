@@ -52,6 +52,18 @@ func TestNameWithoutAddress(t *testing.T) {
 	}
 }
 
+// A connection is given up when its name leads elsewhere, because it may be to a server that inherited the address.
+func TestNameMoves(t *testing.T) {
+	s, d, _ := newNamed(t)
+	d.names["redis-1"] = "10.0.0.1"
+	s.Tick(beginning+1500, 0)
+	d.names["redis-1"] = "10.0.0.2"
+	s.Tick(beginning+3000, 0)
+	if got := strings.Join(d.dialed, " "); got != "10.0.0.1 10.0.0.1 10.0.0.2 10.0.0.2" {
+		t.Errorf("connects to %s", got)
+	}
+}
+
 // A hello with a new master is applied once the master's name can be resolved, and is not lost before that.
 func TestNewMasterWithoutAddress(t *testing.T) {
 	s, d, m := newNamed(t)

@@ -3,6 +3,7 @@ package sentinelserver
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -78,10 +79,11 @@ func (r *resolver) refresh(host string, l *lookup) {
 	defer crash.Guard()
 	ctx, stop := context.WithTimeout(context.Background(), 10*time.Second)
 	defer stop()
-	ip := ""
+	var ips []string
 	for _, network := range []string{"ip4", "ip6"} {
-		if ips, err := net.DefaultResolver.LookupNetIP(ctx, network, host); ip == "" && err == nil && len(ips) != 0 {
-			ip = ips[0].Unmap().String()
+		found, _ := net.DefaultResolver.LookupNetIP(ctx, network, host)
+		for _, ip := range found {
+			ips = append(ips, ip.Unmap().String())
 		}
 	}
 	r.mu.Lock()
@@ -89,8 +91,8 @@ func (r *resolver) refresh(host string, l *lookup) {
 	if l.at.IsZero() {
 		close(l.answered)
 	}
-	if ip != "" {
-		l.ip = ip
+	if len(ips) > 0 && !slices.Contains(ips, l.ip) { // a change of address closes the connections
+		l.ip = ips[0]
 	}
 	l.at, l.busy = time.Now(), false
 }
