@@ -134,9 +134,12 @@ func (c *clusterNode) forgetGone(me *view) error {
 	return nil
 }
 
-// join takes the next step to give this master a place in the cluster. It always returns why the pod is not ready.
+// join takes the next step to give this master a place in the cluster. It returns why the pod is not ready.
 func (c *clusterNode) join() error {
 	p := c.survey().plan()
+	if p.imports && c.hasMark(syncedMark) && !c.hasMark(fillingMark) {
+		return nil // an operator has moved the slots away, in order to remove the shard
+	}
 	if p.heir == nil {
 		c.promotingSince = time.Time{}
 	} else if c.promotingSince.IsZero() {
