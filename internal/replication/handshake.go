@@ -18,13 +18,14 @@ import (
 //	REPLCONF capa eof capa psync2 ... +OK
 //	REPLCONF version 9.1.0            +OK from Valkey, an error from Redis
 //	REPLCONF set-cluster-node-id id   +OK from Valkey, an error from Redis
+//	REPLCONF master-node-id id        +OK or WRONGNODE from Vermilion, another error from Redis and Valkey
 //	PSYNC id offset [FAILOVER]        +CONTINUE [id], or
 //	                                  +FULLRESYNC id offset, followed by a snapshot, or
 //	                                  +RDBCHANNELSYNC client or +DUALCHANNELSYNC (see SnapshotHandshake)
 //	SYNC                              a snapshot; sent only if the master does not support PSYNC
 //
-// An error reply to a REPLCONF command does not fail the handshake. AUTH, ip-address and set-cluster-node-id are
-// omitted if their values are empty. The commands between PING and PSYNC are pipelined.
+// An error reply to a REPLCONF command does not fail the handshake, except for WRONGNODE. AUTH, ip-address and the node
+// IDs are omitted if their values are empty. The commands between PING and PSYNC are pipelined.
 type Handshake struct {
 	User, Password string // masteruser, masterauth
 	Port           int    // this server's listening port
@@ -32,6 +33,8 @@ type Handshake struct {
 	IP             string // replica-announce-ip
 	// this server's cluster node ID, or ""; the master needs the ID to ask this replica to take over
 	Node string
+	// the cluster node ID of the master, or ""; another server may have inherited the master's address
+	MasterNode string
 	// Whether to offer each variant of dual-channel replication to the master.
 	OfferRedisDualChannel, OfferValkeyDualChannel bool
 
@@ -62,6 +65,7 @@ const (
 	stepCapa
 	stepVersion
 	stepNode
+	stepMasterNode
 	stepPsync
 )
 
@@ -114,6 +118,11 @@ func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 			option := map[step]string{stepPort: "listening-port", stepIP: "ip-address", stepCapa: "capa"}[h.step]
 			h.Logf(logfile.Notice, "(Non critical) Master does not understand REPLCONF %s: %s", option, line)
 		}
+	case stepMasterNode:
+		if strings.HasPrefix(line, "-WRONGNODE") {
+			h.Logf(logfile.Warning, "Not replicating the server at the master's address: %s", line)
+			return nil, o, ErrHandshake
+		}
 	case stepPsync:
 		if line == "" {
 			return nil, o, nil
@@ -158,6 +167,9 @@ func (h *Handshake) setupCommands() (send [][]string) {
 	add(stepVersion, "REPLCONF", "version", valkeyVersion)
 	if h.Node != "" {
 		add(stepNode, "REPLCONF", "set-cluster-node-id", h.Node)
+	}
+	if h.MasterNode != "" {
+		add(stepMasterNode, "REPLCONF", "master-node-id", h.MasterNode)
 	}
 	h.step, h.waiting = h.waiting[0], append(h.waiting[1:], stepPsync)
 	return send

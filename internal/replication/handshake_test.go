@@ -32,6 +32,11 @@ func TestHandshake(t *testing.T) {
 		"a node": {Handshake{Port: 7, Node: "n"},
 			strings.Replace(hello, "\n< +OK", ", REPLCONF set-cluster-node-id n\n< +OK", 1) +
 				"< +OK\n< -ERR\n> PSYNC ? -1\n< +FULLRESYNC " + id + " 9\n= all of " + id + " at 9"},
+		"another node": {Handshake{Port: 7, MasterNode: "m"},
+			strings.Replace(hello, "\n< +OK", ", REPLCONF master-node-id m\n< +OK", 1) + "< +OK\n< -WRONGNODE\n= error"},
+		"a node that does not check": {Handshake{Port: 7, MasterNode: "m"},
+			strings.Replace(hello, "\n< +OK", ", REPLCONF master-node-id m\n< +OK", 1) +
+				"< +OK\n< -ERR\n> PSYNC ? -1\n< +FULLRESYNC " + id + " 9\n= all of " + id + " at 9"},
 		"wrong password":       {Handshake{Password: "p"}, "> PING\n< +PONG\n> AUTH p, REPLCONF listening-port 0, " + capa + "\n< -WRONGPASS\n= error"},
 		"no master":            {Handshake{}, "> PING\n< HTTP/1.1 400\n= error"},
 		"no PSYNC":             {Handshake{Port: 7}, hello + "< +OK\n> PSYNC ? -1\n< -ERR unknown command\n= all by SYNC"},

@@ -88,6 +88,27 @@ func TestShutdownFailover(t *testing.T) {
 	}
 }
 
+// A master that returns with an empty disk is another node at the same address. Its replica must not copy it.
+func TestEmptyMasterIsNotCopied(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	masters, replica := []*node{start(t, ours), start(t, ours), start(t, ours)}, start(t, ours)
+	join(t, masters, []*node{replica})
+	old := masters[0]
+	old.c.Must(t, "SET", "{b}", "1")
+	keys := func() int64 { return replica.c.Must(t, "DBSIZE").Int }
+	oracle.Eventually(t, "the replica has the key", func() bool { return keys() == 1 })
+	old.kill(t)
+	old.dir = t.TempDir()
+	old.launch(t, ours)
+	oracle.Eventually(t, "the replica has met the new node", func() bool {
+		return keys() == 0 || strings.Contains(replica.Log.String(), "WRONGNODE")
+	})
+	if keys() != 1 {
+		t.Error("the replica has lost its data")
+	}
+}
+
 // When a replica is promoted, the old master's shard channel subscribers must be redirected. Otherwise they would miss
 // the messages published before the old master becomes a replica. Subscribers on the promoted replica are unaffected.
 func TestShardChannelsMove(t *testing.T) {

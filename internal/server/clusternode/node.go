@@ -162,7 +162,8 @@ func (ms *Membership) OpenCluster() error {
 	ms.engine.Slots = slots
 	ms.broker.ForwardToCluster = ms.publishToCluster
 	ms.engine.Hooks.ReadCluster = m.readWithoutGate
-	ms.replicaRole.NodeID = m.id
+	ms.masterRole.NodeID = m.id
+	ms.replicaRole.NodeIDs = m.replicationIDs
 	ms.engine.Conditions.Set(engine.IsClustered, true)
 	return nil
 }
@@ -359,6 +360,17 @@ func (m *Node) readWithoutGate(fn func(*cluster.State)) {
 func (m *Node) id() (id string) {
 	m.Read(func(s *cluster.State) { id = s.Self.ID })
 	return id
+}
+
+// replicationIDs returns the IDs of this node and of its master. The second is "" if there is no known master.
+func (m *Node) replicationIDs() (own, master string) {
+	m.Read(func(s *cluster.State) {
+		own = s.Self.ID
+		if n := s.Self.Master; n != nil {
+			master = n.ID
+		}
+	})
+	return own, master
 }
 
 // monotonicMillis converts a time to Unix ms using the monotonic clock, so that the result does not jump when the

@@ -31,6 +31,7 @@ type Master struct {
 	persist *persistence.Persistence
 
 	Failover Failover
+	NodeID   func() string // returns this server's cluster node ID; nil outside cluster mode
 
 	loops []*replicaLoop
 

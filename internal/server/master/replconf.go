@@ -69,6 +69,11 @@ func (m *Master) replconf(s *engine.Session, c *command.Ctx) {
 				return
 			}
 			r.Node = string(value)
+		case c.Is(i, "master-node-id"):
+			if m.NodeID == nil || m.NodeID() != string(value) {
+				c.Error("WRONGNODE This server is not the cluster node that the replica expects")
+				return
+			}
 		case c.Is(i, "rdb-only"):
 			r.rdbOnly, ok = flagArg(c, i+1, r.rdbOnly)
 		case c.Is(i, "rdb-channel"):

@@ -141,8 +141,8 @@ func (f *connector) newHandshake() *replication.Handshake {
 		Logf:                   f.replicator.log.Logf,
 	}
 	f.singleChannel = false
-	if f.replicator.NodeID != nil {
-		h.Node = f.replicator.NodeID()
+	if f.replicator.NodeIDs != nil {
+		h.Node, h.MasterNode = f.replicator.NodeIDs()
 	}
 	if h.Port == 0 {
 		h.Port = cfg.PeerPort()

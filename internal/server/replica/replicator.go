@@ -37,7 +37,7 @@ type Replicator struct {
 
 	persist  *persistence.Persistence
 	replicas *master.Master
-	NodeID   func() string // returns this server's cluster node ID; nil outside cluster mode
+	NodeIDs  func() (own, master string) // returns the IDs of the cluster nodes; nil outside cluster mode
 
 	w    *keyspace.Worker   // the connector's worker
 	stop context.CancelFunc // stops the connector; nil if there is none; written with the gate held exclusively
