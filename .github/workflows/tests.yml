@@ -36,11 +36,11 @@ jobs:
       fail-fast: false
       matrix:
         part: [units, suites, race-server, race-units, race-nodes, race-commands, race-suites, failovers, group, soak,
-          backup, s3, systems, packages, fuzz]
+          backup, s3, systems, packages, kubernetes, fuzz]
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Install micromamba, with which test/install-servers fetches Redis 8.8.0
+      - name: Install micromamba, with which the tests fetch Redis 8.8.0 and Kubernetes
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -38,6 +38,7 @@ var parts = []part{
 	{"s3", "backups to a real S3 server, which is built first", s3},
 	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
 	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
+	{"kubernetes", "the Helm chart in every mode, on a Kubernetes cluster with one node (needs root)", kubernetes},
 	{"fuzz", "coverage-guided fuzzing of every fuzz target", fuzzing},
 }
 
@@ -283,5 +284,14 @@ func packages(*project, campaigns) []phase {
 		{name: "install", run: commands("test/install-tools packaging", "test/install-debian")},
 		{name: "dist", run: dist.run},
 		{name: "installation", needs: installed, after: []string{"dist"}, run: installation.run},
+	}
+}
+
+// kubernetes runs the scenarios of all modes at once, because they mostly wait for pods.
+func kubernetes(*project, campaigns) []phase {
+	r := testRun{build: []string{"-exec=./with-cluster", "-parallel=4"}, packages: []string{"./" + kubernetesSuite}}
+	return []phase{
+		{name: "install", run: commands("test/install-kubernetes")},
+		{name: "chart", needs: installed, run: r.run},
 	}
 }

@@ -61,9 +61,12 @@ var (
 const (
 	// packagingSuite installs OS packages in a container, which requires root. It is part of the full run only.
 	packagingSuite = "test/scenarios/packages"
-	soakSuite      = "test/soak"
-	durableSuite   = "test/durable"
-	backupSuite    = "test/backup"
+	// kubernetesSuite needs a Kubernetes cluster, which requires root. It is part of the full run only.
+	kubernetesSuite = "test/kubernetes"
+
+	soakSuite    = "test/soak"
+	durableSuite = "test/durable"
+	backupSuite  = "test/backup"
 
 	// loadTests matches the tests that send commands from many clients at once. The standard run repeats them against a
 	// server built with the race detector.
@@ -84,7 +87,7 @@ func (p *project) unitPackages() packageSet {
 }
 
 func (p *project) blackBoxSuites() packageSet {
-	return p.testedPackages().within("test").except(harnessPackages...).except(packagingSuite)
+	return p.testedPackages().within("test").except(harnessPackages...).except(packagingSuite, kubernetesSuite)
 }
 
 // campaigns holds the settings for the randomized tests: their size and their first seed. See package campaign.

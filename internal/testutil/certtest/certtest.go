@@ -45,7 +45,15 @@ func NewAuthority(tb testing.TB) *Authority {
 // Issue issues an ECDSA certificate with the given common name and URIs, and no host names.
 func (a *Authority) Issue(name string, uris ...string) Pair {
 	a.tb.Helper()
-	return a.issue(name, newKey(a.tb), uris...)
+	return a.issue(template(name), newKey(a.tb), uris...)
+}
+
+// IssueForHosts issues an ECDSA certificate for the given host names, which may have wildcards.
+func (a *Authority) IssueForHosts(hosts ...string) Pair {
+	a.tb.Helper()
+	cert := template("server")
+	cert.DNSNames = hosts
+	return a.issue(cert, newKey(a.tb))
 }
 
 // IssueRSA issues a certificate with an RSA key.
@@ -55,12 +63,12 @@ func (a *Authority) IssueRSA(name string) Pair {
 	if err != nil {
 		a.tb.Fatal(err)
 	}
-	return a.issue(name, key)
+	return a.issue(template(name), key)
 }
 
-func (a *Authority) issue(name string, key crypto.Signer, uris ...string) Pair {
+func (a *Authority) issue(cert *x509.Certificate, key crypto.Signer, uris ...string) Pair {
 	a.tb.Helper()
-	cert := template(name)
+	name := cert.Subject.CommonName
 	for _, uri := range uris {
 		u, err := url.Parse(uri)
 		if err != nil {

@@ -1,0 +1,174 @@
+package kubernetes
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// TestUpgrades changes a release in the ways that are each one "helm upgrade".
+func TestUpgrades(t *testing.T) {
+	inEveryMode(t, func(t *testing.T, r *release) {
+		var d dataset
+		r.install()
+		r.fill(&d)
+		r.checkRefused("")
+
+		pods := r.podFields(".metadata.uid")
+		r.helm("upgrade")
+		if r.secret("password") != r.password || !slices.Equal(r.podFields(".metadata.uid"), pods) {
+			t.Fatal("an upgrade without changes replaced the password or a pod")
+		}
+
+		r.changeSettings(&d)
+
+		const password = `new "pass\word" $HOME #1`
+		old := r.password
+		r.survive(&d, "new password", func() {
+			r.helm("upgrade", "--set-literal=auth.password="+password)
+			r.password = password
+		}, password)
+		r.checkRefused(old)
+
+		if restarts := r.podFields(".status.containerStatuses[*].restartCount"); slices.Max(restarts) != "0" {
+			t.Errorf("containers have crashed: %v", restarts)
+		}
+	})
+}
+
+// changeSettings causes a rolling restart. In a Raft group, one of the settings belongs to the group, and the other to
+// each node.
+func (r *release) changeSettings(d *dataset) {
+	r.t.Helper()
+	settings := map[string]string{"maxmemory-policy": "volatile-lru", "loglevel": "verbose"}
+	var values []string
+	for name, value := range settings {
+		values = append(values, "--set=config."+name+"="+value)
+	}
+	r.survive(d, "new settings", func() { r.helm("upgrade", values...) })
+	for _, pod := range r.servers() {
+		for name, value := range settings {
+			got, err := r.ask(pod, r.password, "CONFIG", "GET", name).StringSlice()
+			if !slices.Equal(got, []string{name, value}) {
+				r.t.Errorf("%s has %q, %v; want %s", pod, got, err, value)
+			}
+		}
+	}
+}
+
+func (r *release) checkRefused(password string) {
+	r.t.Helper()
+	for _, pod := range r.servers() {
+		if err := r.ask(pod, password, "INFO").Err(); !redis.IsAuthError(err) {
+			r.t.Errorf("%s answers the password %q with %v", pod, password, err)
+		}
+	}
+}
+
+// TestDisks takes the data away from masters, and then grows the release from three to five.
+func TestDisks(t *testing.T) {
+	inEveryMode(t, func(t *testing.T, r *release) {
+		var d dataset
+		r.install()
+		r.fill(&d)
+		r.check(&d, "installation")
+		if r.mode == "standalone" {
+			r.crash(r.master(), func() {})
+			r.survive(&d, "crash", func() {})
+			return
+		}
+
+		// The container is back, at the same address, before the others can have noticed. Asynchronous replication
+		// may lose the last writes before a crash, so the writer starts after it.
+		master := r.master()
+		r.crash(master, func() { r.eraseVolume(master) })
+		r.survive(&d, "crash with an empty disk", func() {})
+
+		master = r.master()
+		r.survive(&d, "new pod with a new volume", func() {
+			r.kubectl("delete", "pvc/data-"+master, "pod/"+master, "--wait=false")
+			r.awaitNewVolume(master)
+		})
+
+		r.survive(&d, "growth", r.grow)
+	})
+}
+
+func (r *release) master() string {
+	r.t.Helper()
+	var masters map[string]int
+	r.eventually(func() (err error) {
+		masters, _, err = r.roles()
+		return err
+	})
+	return slices.Min(slices.Collect(maps.Keys(masters)))
+}
+
+// crash freezes the server of a pod, calls meanwhile, and kills the server. The kubelet restarts it.
+func (r *release) crash(pod string, meanwhile func()) {
+	r.t.Helper()
+	id := r.get("pod/"+pod, `.status.containerStatuses[?(@.name=="server")].containerID`)
+	id = strings.TrimPrefix(id, "containerd://")
+	r.must("ctr", "tasks", "kill", "--all", "--signal=SIGSTOP", id)
+	meanwhile()
+	r.must("ctr", "tasks", "kill", "--signal=SIGKILL", id)
+}
+
+func (r *release) eraseVolume(pod string) {
+	r.t.Helper()
+	dir := r.get("pv/"+r.get("pvc/data-"+pod, ".spec.volumeName"), ".spec.local.path")
+	files, err := os.ReadDir(dir)
+	if len(files) == 0 {
+		r.t.Fatalf("the volume of %s has no files: %v", pod, err)
+	}
+	for _, file := range files {
+		if err := os.RemoveAll(filepath.Join(dir, file.Name())); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+}
+
+// awaitNewVolume waits until a deleted claim has been created again, which happens only after its pod has ended.
+func (r *release) awaitNewVolume(pod string) {
+	r.t.Helper()
+	r.eventually(func() error {
+		deleted, err := run("kubectl", "get", "pvc/data-"+pod, "--namespace", r.namespace,
+			"--output=jsonpath={.metadata.deletionTimestamp}")
+		if deleted != "" {
+			return fmt.Errorf("%s still has its old volume", pod)
+		}
+		return err
+	})
+}
+
+// grow goes from three servers to five, or in a cluster from three shards to five.
+func (r *release) grow() {
+	r.t.Helper()
+	field := "connected_slaves:4"
+	command := []any{"INFO", "everything"}
+	if r.mode == "cluster" {
+		r.masters = 5
+		r.helm("upgrade", "--set=cluster.shards=5")
+		field = "cluster_size:5"
+		command = []any{"CLUSTER", "INFO"}
+	} else {
+		r.copies = 5
+		r.helm("upgrade", "--set=replicaCount=5")
+	}
+	if r.mode == "durable" {
+		field = "raft_voters_reachable:5"
+	}
+	r.eventually(func() error {
+		info, err := r.ask(r.master(), r.password, command...).Text()
+		if err == nil && !strings.Contains(info, field+"\r\n") {
+			return fmt.Errorf("the master does not report %s:\n%s", field, info)
+		}
+		return err
+	})
+}
