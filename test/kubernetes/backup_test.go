@@ -76,7 +76,7 @@ func (r *release) awaitBackup() {
 	client := r.client("", r.password)
 	r.eventually(func() error {
 		log, err := run("kubectl", "exec", "--namespace", r.namespace, "deployment/"+r.name+"-backup", "--",
-			"redis-backup", "log", "/backup")
+			"redis-backup", "log", "/backup/repository")
 		for i := range 20 {
 			marker := fmt.Sprintf("marker-%02d", i)
 			if err := client.Set(r.t.Context(), marker, "", 0).Err(); err != nil {
