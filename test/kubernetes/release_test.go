@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"bytes"
+	"crypto/rand"
 	"crypto/tls"
 	"encoding/base64"
 	"fmt"
@@ -53,7 +54,7 @@ func inEveryMode(t *testing.T, test func(*testing.T, *release)) {
 			t.Parallel()
 			r.t = t
 			r.name = "vermilion"
-			r.namespace = strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-"))
+			r.namespace = strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-") + "-" + rand.Text()[:4])
 			r.values = append([]string{"--set=mode=" + r.mode}, smallValues...)
 			r.kubectl("create", "namespace", r.namespace)
 			t.Cleanup(r.deleteNamespace)
