@@ -21,6 +21,9 @@ Commands:
   replication  run a master or a replica, as the Sentinels decide
   sentinel     run a Sentinel; the argument is the file with its settings
   cluster      run a node of a cluster
+  group        run a node of a Raft group
+  expand       copy the first file to the second, with the environment variables in place of ${NAME}
+  empty        wait until all servers are up, and fail if one has keys
 
 Options:
 `
@@ -30,6 +33,9 @@ var commands = map[string]func(p *pod, args []string) error{
 	"replication": func(p *pod, args []string) error { return p.supervise(&replicated{pod: p}, args) },
 	"sentinel":    func(p *pod, args []string) error { return p.supervise(&sentinel{pod: p}, args) },
 	"cluster":     func(p *pod, args []string) error { return p.supervise(&clusterNode{pod: p}, args) },
+	"group":       func(p *pod, args []string) error { return p.supervise(&groupNode{pod: p}, args) },
+	"expand":      expand,
+	"empty":       awaitEmpty,
 }
 
 // pod holds the options. Addresses have the form host:port.

@@ -1,0 +1,60 @@
+package pod
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+var errHasData = errors.New("nothing is restored, because there is data already")
+
+// awaitEmpty waits until a backup can be restored to the servers. It fails if one of them has keys.
+func awaitEmpty(p *pod, _ []string) error {
+	if len(p.servers) == 0 {
+		return errors.New("empty needs --servers")
+	}
+	var err error
+	(&status{pod: p}).retry(context.Background(), func(time.Duration) error {
+		if err = p.checkEmpty(); errors.Is(err, errHasData) {
+			return nil
+		}
+		return err
+	})
+	return err
+}
+
+// checkEmpty asks every server, because one that is down or has not caught up may have keys that the others lack.
+func (p *pod) checkEmpty() error {
+	for _, addr := range p.servers {
+		f, err := p.client.info(addr, "persistence", "replication", "cluster", "raft", "keyspace")
+		if err != nil {
+			return err
+		}
+		for name, value := range f {
+			if strings.HasPrefix(name, "db") && strings.HasPrefix(value, "keys=") {
+				return fmt.Errorf("%w: %s has %s:%s", errHasData, addr, name, value)
+			}
+		}
+		if f["loading"] == "1" || f["raft_ready"] == "0" || f["master_link_status"] == "down" {
+			return fmt.Errorf("%s does not serve yet", addr)
+		}
+		if f["cluster_enabled"] != "1" {
+			continue
+		}
+		v, err := p.client.call(addr, "CLUSTER", "INFO")
+		if err != nil {
+			return err
+		}
+		if parseInfo(v.Str)["cluster_state"] != "ok" {
+			return fmt.Errorf("the cluster of %s is not complete yet", addr)
+		}
+	}
+	for _, addr := range p.sentinels {
+		if _, err := p.client.call(addr, "SENTINEL", "MASTER", p.masterName); err != nil {
+			return err
+		}
+	}
+	return nil
+}

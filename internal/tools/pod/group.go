@@ -1,0 +1,46 @@
+package pod
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// groupNode is the keeper of a node of a Raft group. It only has a new node added. The server does everything else,
+// including the handover and the readiness probe.
+type groupNode struct {
+	*pod
+	joined bool
+}
+
+func (g *groupNode) prepare(args []string, _ time.Duration) ([]string, error) { return args, nil }
+
+func (g *groupNode) leave(time.Duration) error { return nil }
+
+func (g *groupNode) tend() error {
+	if g.joined {
+		return nil
+	}
+	own, err := g.client.info(g.local(), "raft")
+	switch {
+	case err != nil:
+		return err
+	case own["raft_ready"] == "1":
+		g.joined = true
+		return nil
+	case own["raft_role"] != "joining": // it has the group's data, so it is a member or was removed on purpose
+		return fmt.Errorf("the server has the role %s, and does not serve yet", own["raft_role"])
+	}
+	peers := g.others(g.servers)
+	infos := askAll(peers, func(addr string) (fields, error) { return g.client.info(addr, "raft") })
+	leader := slices.IndexFunc(infos, func(f fields) bool { return f["raft_is_leader"] == "1" })
+	if leader < 0 {
+		return errors.New("the group has no leader")
+	}
+	// The leader refuses an address that it has already, such as that of a pod that has lost its volume.
+	if _, err := g.client.call(peers[leader], "RAFT", "ADD", g.self); err != nil {
+		return err
+	}
+	return errors.New("the leader has added this node to the group")
+}
