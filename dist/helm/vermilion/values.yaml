@@ -12,6 +12,28 @@ replicaCount: 3
 # The chart refuses to reduce the number of servers unless this is set. Prepare the servers first.
 allowScaleDown: false
 
+sentinel:
+  # The number of Sentinels. A majority of them is the quorum.
+  replicaCount: 3
+  downAfterMilliseconds: 5000
+  # In milliseconds. A failed failover is repeated after twice this time.
+  failoverTimeout: 10000
+  parallelSyncs: 1
+  # Each Sentinel has a volume of this size, if persistence is enabled.
+  volumeSize: 1Gi
+  resources:
+    requests:
+      cpu: 50m
+      memory: 128Mi
+    limits:
+      memory: 128Mi
+
+cluster:
+  # The number of masters. New ones get their share of the slots.
+  shards: 3
+  # Cannot be changed later.
+  replicasPerShard: 1
+
 nameOverride: ""
 fullnameOverride: ""
 clusterDomain: cluster.local

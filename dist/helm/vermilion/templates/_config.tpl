@@ -35,6 +35,10 @@ raft-accept-all-edits yes
 {{- else }}
 {{- $_ := set $defaults "appendonly" "yes" }}
 {{- end }}
+{{- if eq .Values.mode "cluster" }}
+{{- $_ := set $defaults "cluster-node-timeout" 5000 }}
+{{ include "vermilion.clusterConfig" . }}
+{{- end }}
 {{- range $name, $values := .Values.config }}
 {{- $_ := set $defaults $name $values }}
 {{- end }}

@@ -31,7 +31,10 @@ which leaves 43 before "-sentinel". A longer name ends with a hash, so that it s
 
 {{/* The number of servers. */}}
 {{- define "vermilion.replicas" -}}
-{{ if eq .Values.mode "standalone" }}1{{ else }}{{ int .Values.replicaCount }}{{ end }}
+{{- if eq .Values.mode "standalone" }}1
+{{- else if eq .Values.mode "cluster" }}{{ mul .Values.cluster.shards (include "vermilion.shardSize" .) }}
+{{- else }}{{ int .Values.replicaCount }}
+{{- end }}
 {{- end }}
 
 {{/* The servers' addresses, separated by commas. */}}

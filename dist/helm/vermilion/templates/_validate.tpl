@@ -3,6 +3,7 @@
 {{- include "vermilion.validateValues" . }}
 {{- include "vermilion.validateConfig" . }}
 {{- include "vermilion.validateRestore" . }}
+{{- include "vermilion.validateFailover" . }}
 {{- include "vermilion.validateChange" . }}
 {{- end }}
 

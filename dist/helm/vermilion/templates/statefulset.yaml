@@ -1,6 +1,10 @@
 {{- include "vermilion.validate" . }}
 {{- $server := list . "server" }}
 {{- $state := dict "vermilion/mode" .Values.mode "vermilion/tls" (toString .Values.tls.enabled) }}
+{{- $failsOver := has .Values.mode (list "sentinel" "cluster") }}
+{{- if eq .Values.mode "cluster" }}
+{{- $_ := set $state "vermilion/replicas-per-shard" (toString .Values.cluster.replicasPerShard) }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -30,17 +34,27 @@ spec:
       containers:
         - name: server
           {{- include "vermilion.container" . | nindent 10 }}
+          {{- if $failsOver }}
+          command:
+            {{- include "vermilion.failoverCommand" $server | nindent 12 }}
+          {{- else }}
           command: [redis-server, /config/redis.conf]
+          {{- end }}
           env:
             {{- include "vermilion.env" . | nindent 12 }}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
             {{- with .Values.extraEnvVars }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: metrics, containerPort: 9121}
+            {{- if $failsOver }}
+            - {name: ready, containerPort: 9122}
+            {{- end }}
             {{- if eq .Values.mode "durable" }}
             - {name: proxy, containerPort: 6380}
             {{- end }}
@@ -51,7 +65,9 @@ spec:
             httpGet: {path: /healthz, port: metrics}
             {{- toYaml .Values.startupProbe | nindent 12 }}
           readinessProbe:
-            httpGet: {path: {{ ternary "/healthz" "/ready" (eq .Values.mode "standalone") }}, port: metrics}
+            httpGet:
+              path: {{ ternary "/healthz" "/ready" (eq .Values.mode "standalone") }}
+              port: {{ ternary "ready" "metrics" $failsOver }}
             {{- toYaml .Values.readinessProbe | nindent 12 }}
           livenessProbe:
             # Any reply counts, so that a server is not killed while it loads data or runs a slow script.
@@ -85,7 +101,7 @@ spec:
     - metadata:
         name: data
         labels:
-          vermilion/mode: {{ .Values.mode }}
+          {{- pick $state "vermilion/mode" "vermilion/replicas-per-shard" | toYaml | nindent 10 }}
         {{- with .Values.persistence.annotations }}
         annotations: {{ toJson . }}
         {{- end }}

@@ -1,0 +1,84 @@
+{{/* The Sentinels' addresses, separated by commas. */}}
+{{- define "vermilion.sentinelAddresses" -}}
+{{- $domain := include "vermilion.serviceHost" (list . "-sentinel-headless") }}
+{{- range $i := until (int .Values.sentinel.replicaCount) }}
+{{- if $i }},{{ end }}{{ include "vermilion.fullname" $ }}-sentinel-{{ $i }}.{{ $domain }}:26379
+{{- end }}
+{{- end }}
+
+{{/* The number of servers in a shard of a cluster. */}}
+{{- define "vermilion.shardSize" -}}
+{{ add1 .Values.cluster.replicasPerShard }}
+{{- end }}
+
+{{/* The command of a pod in the mode sentinel or cluster, as the items of a list: (list $ COMPONENT). */}}
+{{- define "vermilion.failoverCommand" -}}
+{{- $ := first . }}
+{{- $isSentinel := eq (last .) "sentinel" }}
+{{- $domain := include "vermilion.serviceHost" (list $ (ternary "-sentinel-headless" "-headless" $isSentinel)) -}}
+- redis-pod
+- {{ if $isSentinel }}sentinel{{ else if eq $.Values.mode "cluster" }}cluster{{ else }}replication{{ end }}
+- --self=$(POD_NAME).{{ $domain }}:{{ ternary 26379 6379 $isSentinel }}
+- --ip=$(POD_IP)
+- --servers={{ include "vermilion.addresses" $ }}
+{{- if eq $.Values.mode "cluster" }}
+- --shard-size={{ include "vermilion.shardSize" $ }}
+{{- else }}
+- --sentinels={{ include "vermilion.sentinelAddresses" $ }}
+{{- end }}
+{{- range include "vermilion.tlsOptions" $ | fromJsonArray }}
+- {{ quote . }}
+{{- end }}
+- "--"
+{{- if $isSentinel }}
+- /config/sentinel.conf
+{{- else }}
+- --include
+- /config/redis.conf
+{{- end }}
+{{- end }}
+
+{{/* The Sentinels' settings. redis-pod adds the passwords, the pods and the state. */}}
+{{- define "vermilion.sentinelConfig" -}}
+{{ include "vermilion.listen" (list . 26379) }}
+dir /data
+sentinel down-after-milliseconds mymaster {{ int .Values.sentinel.downAfterMilliseconds }}
+sentinel failover-timeout mymaster {{ int .Values.sentinel.failoverTimeout }}
+sentinel parallel-syncs mymaster {{ int .Values.sentinel.parallelSyncs }}
+{{- end }}
+
+{{/* The part of the servers' configuration that redis-pod relies on in a cluster. */}}
+{{- define "vermilion.clusterConfig" -}}
+cluster-enabled yes
+{{- if .Values.tls.enabled }}
+tls-cluster yes
+{{- end }}
+# A replica stays in the shard of its pod, and may take over even if it has just been restarted.
+cluster-allow-replica-migration no
+cluster-replica-validity-factor 0
+shutdown-on-sigterm failover
+{{- end }}
+
+{{- define "vermilion.validateFailover" -}}
+{{- if has .Values.mode (list "sentinel" "cluster") }}
+  {{- $own := list "(replica|slave)-(priority|announce-(ip|port))" "cluster-announce-(ip|hostname)"
+    "cluster-(config-file|allow-replica-migration|(replica|slave)-no-failover)" }}
+  {{- range $name, $_ := .Values.config }}
+    {{- if regexMatch (printf "^(%s)$" (join "|" $own)) $name }}
+      {{- fail (printf "config.%s cannot be set, because the pods manage it in the mode %s." $name $.Values.mode) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- if eq .Values.mode "cluster" }}
+  {{- $name := include "vermilion.fullname" . }}
+  {{- $wanted := toString .Values.cluster.replicasPerShard }}
+  {{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
+  {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $old := dig "metadata" "labels" "vermilion/replicas-per-shard" $wanted $claim }}
+  {{- $old = dig "metadata" "annotations" "vermilion/replicas-per-shard" $old $set }}
+  {{- if ne $old $wanted }}
+    {{- include "vermilion.fail" (list "cluster.replicasPerShard cannot be changed from" $old
+      "because it decides which pods form a shard. Install another release from a backup.") }}
+  {{- end }}
+{{- end }}
+{{- end }}
