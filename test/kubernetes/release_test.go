@@ -68,8 +68,8 @@ func (r *release) deleteNamespace() {
 	if r.t.Failed() {
 		for _, command := range []string{
 			"get pods --output=wide",
-			"events --types=Warning",
-			"logs --selector=app.kubernetes.io/name --all-containers --prefix --tail=40 --ignore-errors",
+			"get events --field-selector=type=Warning,reason!=FailedScheduling,reason!=Unhealthy",
+			"logs --selector=app.kubernetes.io/name --all-containers --prefix --tail=60 --ignore-errors",
 		} {
 			output, err := run("kubectl", append(strings.Fields(command), "--namespace", r.namespace)...)
 			r.t.Logf("kubectl %s: %v\n%s", command, err, output)
