@@ -34,11 +34,24 @@ type object struct {
 	}
 }
 
+// helm returns the path of Helm. It is optional, because Debian does not have it. The full run installs it first.
+func helm(t *testing.T) string {
+	t.Helper()
+	path, err := oracletest.Find("kubernetes/bin", "helm")
+	if err != nil {
+		path, err = exec.LookPath("helm")
+	}
+	if err != nil {
+		t.Skip("helm is not installed (test/install-kubernetes installs it)")
+	}
+	return path
+}
+
 // template returns the output of "helm template" with the given values, which are in YAML.
 func template(t *testing.T, release, values string, options ...string) ([]byte, error) {
 	t.Helper()
 	args := append([]string{"template", release, "vermilion", "--namespace=shop", "--values=-"}, options...)
-	cmd := exec.Command(oracletest.Program(t, "helm"), args...)
+	cmd := exec.Command(helm(t), args...)
 	cmd.Stdin = strings.NewReader(values)
 	var problems bytes.Buffer
 	cmd.Stderr = &problems

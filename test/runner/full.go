@@ -290,8 +290,10 @@ func packages(*project, campaigns) []phase {
 // kubernetes runs the scenarios of all modes at once, because they mostly wait for pods.
 func kubernetes(*project, campaigns) []phase {
 	r := testRun{build: []string{"-exec=./with-cluster", "-parallel=4"}, packages: []string{"./" + kubernetesSuite}}
+	rendering := testRun{dir: "dist", packages: []string{"./helm"}}
 	return []phase{
 		{name: "install", run: commands("test/install-kubernetes")},
+		{name: "rendering", needs: installed, run: rendering.run},
 		{name: "chart", needs: installed, run: r.run},
 	}
 }

@@ -11,19 +11,20 @@
 {{ add1 .Values.cluster.replicasPerShard }}
 {{- end }}
 
-{{/* The command of a pod in the mode sentinel or cluster, as the items of a list: (list $ COMPONENT). */}}
+{{/* The command of a pod in every mode but standalone, as the items of a list: (list $ COMPONENT). */}}
 {{- define "vermilion.failoverCommand" -}}
 {{- $ := first . }}
 {{- $isSentinel := eq (last .) "sentinel" }}
 {{- $domain := include "vermilion.serviceHost" (list $ (ternary "-sentinel-headless" "-headless" $isSentinel)) -}}
 - redis-pod
-- {{ if $isSentinel }}sentinel{{ else if eq $.Values.mode "cluster" }}cluster{{ else }}replication{{ end }}
+{{- $commands := dict "sentinel" "replication" "durable" "group" "cluster" "cluster" }}
+- {{ ternary "sentinel" (get $commands $.Values.mode) $isSentinel }}
 - --self=$(POD_NAME).{{ $domain }}:{{ ternary 26379 6379 $isSentinel }}
 - --ip=$(POD_IP)
 - --servers={{ include "vermilion.addresses" $ }}
 {{- if eq $.Values.mode "cluster" }}
 - --shard-size={{ include "vermilion.shardSize" $ }}
-{{- else }}
+{{- else if eq $.Values.mode "sentinel" }}
 - --sentinels={{ include "vermilion.sentinelAddresses" $ }}
 {{- end }}
 {{- range include "vermilion.tlsOptions" $ | fromJsonArray }}

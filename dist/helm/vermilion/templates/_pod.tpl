@@ -75,7 +75,7 @@ securityContext: {{ toJson .Values.containerSecurityContext }}
 {{/* The address at which redis-backup finds the masters. The password is missing. */}}
 {{- define "vermilion.url" -}}
 {{- if eq .Values.mode "sentinel" -}}
-sentinel://node:@{{ include "vermilion.serviceHost" (list . "-sentinel") }}:26379/mymaster
+sentinel://node:@{{ include "vermilion.sentinelAddresses" . }}/mymaster
 {{- else -}}
 {{ ternary "rediss" "redis" .Values.tls.enabled }}://node:@{{ include "vermilion.addresses" . }}
 {{- end }}

@@ -111,6 +111,12 @@
     "Follow \"Scale down\" in docs/kubernetes.md, and then set allowScaleDown.") }}
 {{- end }}
 {{- if $set }}
+  {{- range untilStep (int $set.spec.replicas) $replicas 1 }}
+    {{- $old := printf "data-%s-%d" $name . }}
+    {{- if and (eq $v.mode "durable") (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $old) }}
+      {{- fail (printf "Delete the claim %s first. A removed node can join again only with an empty volume." $old) }}
+    {{- end }}
+  {{- end }}
   {{- $tls := dig "metadata" "annotations" "vermilion/tls" "" $set | eq "true" }}
   {{- if and (ne $tls $v.tls.enabled) (has $v.mode (list "sentinel" "cluster")) }}
     {{- include "vermilion.fail" (list "tls.enabled cannot be changed in the mode" $v.mode

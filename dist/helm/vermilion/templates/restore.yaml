@@ -28,7 +28,10 @@ spec:
             {{- range $tlsOptions }}
             - {{ quote . }}
             {{- end }}
-            - {{ include "vermilion.addresses" . }}
+            - --servers={{ include "vermilion.addresses" . }}
+            {{- if eq .Values.mode "sentinel" }}
+            - --sentinels={{ include "vermilion.sentinelAddresses" . }}
+            {{- end }}
           env:
             {{- include "vermilion.nodePassword" (list . "NODE_PASSWORD") | nindent 12 }}
           resources: {{ toJson $resources }}

@@ -34,7 +34,7 @@ spec:
       containers:
         - name: server
           {{- include "vermilion.container" . | nindent 10 }}
-          {{- if $failsOver }}
+          {{- if ne .Values.mode "standalone" }}
           command:
             {{- include "vermilion.failoverCommand" $server | nindent 12 }}
           {{- else }}
