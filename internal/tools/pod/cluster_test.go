@@ -1,0 +1,118 @@
+package pod
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// surveyOf builds the survey of pod me in a cluster with shards of two, in which all pods know the same nodes. Each node
+// is "ID POD FLAGS MASTER [SLOTS...]". Those whose ID is their pod's number answer.
+func surveyOf(t *testing.T, me, pods int, nodes ...string) *survey {
+	t.Helper()
+	s := &survey{views: make([]*view, pods), me: me, shardSize: 2}
+	for pod := range pods {
+		text := ""
+		for _, n := range nodes {
+			w := strings.Fields(n)
+			if w[0] == fmt.Sprint(pod) {
+				w[2] = "myself," + w[2]
+			}
+			text += fmt.Sprintf("%s 10.0.0.%s:1@2,p%s %s %s 0 0 0 connected %s\n",
+				w[0], w[1], w[1], w[2], w[3], strings.Join(w[4:], " "))
+		}
+		s.views[pod], _ = parseView(fmt.Sprintf("p%d:1", pod), "cluster_state:ok", text) // fails for a silent pod
+	}
+	return s
+}
+
+func (p plan) String() string {
+	if p.heir != nil {
+		return "promote " + p.heir.addr
+	}
+	return strings.ReplaceAll(fmt.Sprintf("%s%v", p.addr, p.commands), "CLUSTER ", "")
+}
+
+func TestPlan(t *testing.T) {
+	const wait = "[]"
+	blank := func(pod int) string { return fmt.Sprintf("%d %[1]d master,nofailover -", pod) }
+	other := []string{"2 2 master - 8192-16383", "3 3 slave 2"}
+	withOther := func(nodes ...string) []string { return append(nodes, other...) }
+	const dead = "old 0 master,fail - 0-99 101-8191"
+	for name, c := range map[string]struct {
+		me, pods int
+		nodes    []string
+		want     string
+	}{
+		"creation":          {2, 4, []string{blank(0), blank(1), blank(2), blank(3)}, "p2:1[[ADDSLOTSRANGE 8192 16383]]"},
+		"second of a shard": {3, 4, []string{blank(0), blank(1), blank(2), blank(3)}, wait},
+		"a pod is silent":   {0, 4, []string{blank(0), blank(1), blank(3)}, wait},
+		"new replica":       {0, 4, withOther(blank(0), "1 1 master - 0-8191"), "p0:1[[REPLICATE 1]]"},
+		"lost master":       {0, 4, withOther(blank(0), dead, "1 1 slave old"), "promote p1:1"},
+		"silent replica":    {0, 4, withOther(blank(0), dead, "x 1 slave,fail old"), wait},
+		"lost shard": {0, 4, withOther(blank(0), dead, "1 1 slave,nofailover old"),
+			"p0:1[[BUMPEPOCH] [DELSLOTSRANGE 0 99 101 8191] [ADDSLOTSRANGE 0 99 101 8191]]"},
+		"new shard": {4, 6, withOther("0 0 master - 0-8191", "1 1 slave 0", blank(4), blank(5)),
+			"p0:1[[MIGRATESLOTS SLOTSRANGE 7168 8191 NODE 4]]"},
+		"last batch": {4, 6, []string{
+			"0 0 master - 0-5460", "1 1 slave 0", "2 2 master - 10920-16382 16383", "3 3 slave 2",
+			"4 4 master - 5461-10919", "5 5 slave 4",
+		}, "p2:1[[MIGRATESLOTS SLOTSRANGE 16382 16383 NODE 4]]"},
+	} {
+		if got := surveyOf(t, c.me, c.pods, c.nodes...).plan(); got.String() != c.want {
+			t.Errorf("%s: got %s (%s), want %s", name, got, got.reason, c.want)
+		}
+	}
+}
+
+func TestPlanMeetsFirst(t *testing.T) {
+	s := surveyOf(t, 0, 2, "0 0 master -")
+	s.views[1] = surveyOf(t, 1, 2, "1 1 master - 0-16383").views[1]
+	if got := s.plan().String(); got != "p0:1[[MEET 10.0.0.1 1]]" {
+		t.Errorf("got %s", got)
+	}
+}
+
+// Only a node whose pod has another ID is forgotten, and only when its slots have a new owner.
+func TestForget(t *testing.T) {
+	s := surveyOf(t, 0, 4, "0 0 master - 0", "1 1 slave,fail 0", "replaced 1 slave,fail 0", "owner 1 master,fail - 1",
+		"silent 2 slave,fail 0", "unlisted 7 slave,fail 0")
+	var gone []string
+	for _, n := range s.views[0].nodes {
+		if mayBeGone(n) && s.isGone(n) {
+			gone = append(gone, n.id)
+		}
+	}
+	if !slices.Equal(gone, []string{"replaced"}) {
+		t.Errorf("forgets %v", gone)
+	}
+}
+
+func TestViewOfAnotherPod(t *testing.T) {
+	if _, err := parseView("p0:1", "", "a ::1:1@2,p1 myself,master - 0 0 0 connected\n"); err == nil {
+		t.Error("p1 passes for p0")
+	}
+}
+
+// A node that has kept nodes.conf but no data must not return as the master of its replicas.
+func TestIdentityGoesWithData(t *testing.T) {
+	for _, c := range []struct {
+		files               string
+		keepsID, mayReplace bool
+	}{
+		{"nodes.conf " + syncedMark, false, false},
+		{"nodes.conf aof/aof.manifest", true, false},
+		{"nodes.conf dump.rdb " + syncedMark, true, true},
+	} {
+		n := &clusterNode{pod: &pod{dir: t.TempDir(), self: "a:1", servers: []string{"a:1"}, shardSize: 1}}
+		for name := range strings.FieldsSeq(c.files) {
+			writeFiles(t, n.dir, map[string]string{name: ""})
+		}
+		args, err := n.prepare(nil, 0)
+		if err != nil || n.hasMark("nodes.conf") != c.keepsID ||
+			slices.Contains(args, "--cluster-replica-no-failover") == c.mayReplace {
+			t.Errorf("%s: nodes.conf is kept: %v; arguments %q, %v", c.files, n.hasMark("nodes.conf"), args, err)
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package pod
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestMayBeMaster(t *testing.T) {
+	blank := fields{"role": "slave", "slave_priority": "0", "master_link_down_since_seconds": "-1"}
+	restarted := fields{"role": "slave", "slave_priority": "100", "master_link_down_since_seconds": "-1"}
+	survivor := fields{"role": "slave", "slave_priority": "100", "master_link_down_since_seconds": "0"}
+	promoted := fields{"role": "master"}
+	for name, c := range map[string]struct {
+		peers  []fields
+		empty  bool
+		waited time.Duration
+		want   bool
+	}{
+		"installation":             {[]fields{blank, blank}, true, 0, true},
+		"empty, a peer is silent":  {[]fields{blank, nil}, true, time.Hour, false},
+		"empty, a peer has data":   {[]fields{blank, restarted}, true, time.Hour, false},
+		"empty, already replaced":  {[]fields{blank, promoted}, true, time.Hour, false},
+		"all restart":              {[]fields{restarted, nil}, false, 0, true},
+		"crash":                    {[]fields{survivor, nil}, false, 0, false},
+		"crash, just replaced":     {[]fields{promoted, nil}, false, 0, false},
+		"crash without a failover": {[]fields{survivor, nil}, false, patience, true},
+	} {
+		if err := mayBeMaster(c.peers, c.empty, c.waited); (err == nil) != c.want {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestAgreedMaster(t *testing.T) {
+	p := &pod{sentinels: []string{"a:1", "b:1", "c:1"}}
+	for masters, want := range map[string]string{"": "", "new": "", "new new": "new", "new old old": ""} {
+		var opinions []*opinion
+		for master := range strings.FieldsSeq(masters) {
+			opinions = append(opinions, &opinion{master: master})
+		}
+		if got, err := p.agreedMaster(opinions); got != want || (err == nil) != (want != "") {
+			t.Errorf("%q: got %q, %v", masters, got, err)
+		}
+	}
+}
+
+func TestFindMaster(t *testing.T) {
+	servers := []string{"a:1", "b:1", "c:1"}
+	replica := fields{"role": "slave", "master_host": "c", "master_port": "1"}
+	for want, infos := range map[string][]fields{
+		"a:1": {nil, nil, nil}, "b:1": {replica, {"role": "master"}, replica}, "c:1": {replica, nil, nil},
+	} {
+		if got := findMaster(servers, infos); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func writeFiles(t *testing.T, dir string, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// A Sentinel keeps the master and the epochs, but neither its old settings nor its old peers.
+func TestSentinelRestart(t *testing.T) {
+	t.Setenv("REDISCLI_AUTH", `new "one"`)
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{"settings": "sentinel down-after-milliseconds m 1234", "sentinel.conf": `
+requirepass stale
+sentinel monitor m b 1 3
+sentinel down-after-milliseconds m 9999
+sentinel config-epoch m 5
+sentinel leader-epoch m 6
+sentinel current-epoch 7
+sentinel known-replica m stale 1
+sentinel known-sentinel m stale 2 0123
+`})
+	s := &sentinel{&pod{dir: dir, self: "s:2", sentinels: []string{"s:2"}, servers: []string{"a:1", "b:1"}, masterName: "m"}}
+	args, err := s.prepare([]string{filepath.Join(dir, "settings")}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	content, _ := os.ReadFile(args[0])
+	file := string(content)
+	if got := parseSentinelState(file); got != (sentinelState{"b:1", 7, 5, 6}) {
+		t.Errorf("the state is %+v", got)
+	}
+	for text, want := range map[string]bool{
+		"m 1234\n": true, `requirepass "new \"one\""`: true, `known-replica "m" "a"`: true,
+		"9999": false, "stale": false, `known-replica "m" "b"`: false,
+	} {
+		if strings.Contains(file, text) != want {
+			t.Errorf("contains %q: want %v in\n%s", text, want, file)
+		}
+	}
+}
