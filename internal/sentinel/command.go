@@ -247,13 +247,7 @@ func remove(s *Sentinel, c *Call, m *master) {
 // checkQuorum implements SENTINEL CKQUORUM. It checks whether enough Sentinels are reachable to agree that the master
 // is down and to elect a leader.
 func checkQuorum(s *Sentinel, c *Call, m *master) {
-	usable := 1
-	for _, o := range m.sentinels {
-		if !o.down {
-			usable++
-		}
-	}
-	majority := (len(m.sentinels)+1)/2 + 1
+	usable, majority := m.usableSentinels(), m.majority()
 	text := strconv.Itoa(usable) + " usable Sentinels. "
 	if usable >= m.quorum && usable >= majority {
 		c.Status("OK " + text + "Quorum and failover authorization can be reached")
@@ -271,6 +265,20 @@ func checkQuorum(s *Sentinel, c *Call, m *master) {
 	}
 	c.Error("NOQUORUM " + text)
 }
+
+// usableSentinels returns the number of the master's Sentinels that are not down, including this one.
+func (m *master) usableSentinels() int {
+	usable := 1
+	for _, o := range m.sentinels {
+		if !o.down {
+			usable++
+		}
+	}
+	return usable
+}
+
+// majority returns the smallest majority of the master's Sentinels.
+func (m *master) majority() int { return (len(m.sentinels)+1)/2 + 1 }
 
 func simulateFailure(s *Sentinel, c *Call) {
 	s.crash = 0

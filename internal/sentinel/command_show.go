@@ -239,14 +239,19 @@ func (s *Sentinel) Info(b []byte, now int64) []byte {
 		"sentinel_simulate_failure_flags:%d\r\n",
 		len(s.masters), tilt, tiltFor, s.tilts, s.scripts.running, len(s.scripts.queue), s.crash)
 	for n, m := range s.masters {
-		status := "ok"
-		if m.objectivelyDown {
-			status = "odown"
-		} else if m.down {
-			status = "sdown"
-		}
 		b = fmt.Appendf(b, "master%d:name=%s,status=%s,address=%s:%d,slaves=%d,sentinels=%d\r\n",
-			n, m.name, status, s.announcedHost(m.addr), m.addr.Port, len(m.replicas), len(m.sentinels)+1)
+			n, m.name, m.status(), s.announcedHost(m.addr), m.addr.Port, len(m.replicas), len(m.sentinels)+1)
 	}
 	return b
+}
+
+// status returns the state of the master as INFO names it.
+func (m *master) status() string {
+	switch {
+	case m.objectivelyDown:
+		return "odown"
+	case m.down:
+		return "sdown"
+	}
+	return "ok"
 }

@@ -128,7 +128,7 @@ func (s *Sentinel) leader(m *master, epoch uint64) string {
 		candidate = s.ID
 	}
 	count(s.voteFor(m, candidate, epoch))
-	majority := (len(m.sentinels)+1)/2 + 1
+	majority := m.majority()
 	if votes[winner] < max(majority, m.quorum) {
 		return ""
 	}

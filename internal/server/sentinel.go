@@ -3,6 +3,7 @@ package server
 import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/observe/metrics"
 	"vermilion/internal/server/channels"
 	"vermilion/internal/server/info"
 )
@@ -16,6 +17,11 @@ func (srv *Server) Publish(channel, payload string) {
 // Info returns the sections of INFO whose titles pass the filter. w must be inside the gate.
 func (srv *Server) Info(w *keyspace.Worker, filter func(title string) bool) []byte {
 	return srv.observer.Info(w, func(s *info.Section) bool { return filter(s.Title) })
+}
+
+// ExportSentinel makes the metrics port describe a Sentinel; see info.Observer.ExportSentinel.
+func (srv *Server) ExportSentinel(sections []string, collect func() *metrics.Set) {
+	srv.observer.ExportSentinel(sections, collect)
 }
 
 // RewrittenConfig returns the text that CONFIG REWRITE would produce from a configuration file that contains oldText.

@@ -68,7 +68,15 @@ func showNodes(s *cluster.State, c *command.Ctx, transport cluster.ClientTranspo
 	c.Verbatim("txt", s.AppendNodes(nil, transport))
 }
 
-func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
+// WriteHealth writes the fields of CLUSTER INFO that describe the state of the cluster, including Valkey's. Outside a
+// cluster, it writes nothing. The caller must hold the gate.
+func (ms *Membership) WriteHealth(i *infotext.Writer) {
+	if m := ms.Node; m != nil {
+		m.Read(func(s *cluster.State) { m.infoHealth(i, s, true) })
+	}
+}
+
+func (m *Node) infoHealth(i *infotext.Writer, s *cluster.State, valkey bool) {
 	assigned := 0
 	ok := 0
 	pfail := 0
@@ -89,13 +97,11 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 	if s.Down() || m.membership.engine.Slots.Down {
 		state = "fail"
 	}
-	i := &infotext.Writer{}
 	i.Word("cluster_state", state)
 	i.Num("cluster_slots_assigned", int64(assigned))
 	i.Num("cluster_slots_ok", int64(ok))
 	i.Num("cluster_slots_pfail", int64(pfail))
 	i.Num("cluster_slots_fail", int64(fail))
-	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
 	if valkey {
 		infoFailing(i, s)
 	}
@@ -103,6 +109,12 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 	i.Num("cluster_size", int64(s.Size()))
 	i.Num("cluster_current_epoch", int64(s.CurrentEpoch))
 	i.Num("cluster_my_epoch", int64(s.Self.Epoch()))
+}
+
+func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
+	i := &infotext.Writer{}
+	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
+	m.infoHealth(i, s, valkey)
 	sent, received := s.Traffic()
 	infoTraffic(i, "sent", sent)
 	infoTraffic(i, "received", received)

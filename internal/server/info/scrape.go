@@ -1,6 +1,7 @@
 package info
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -45,6 +46,12 @@ func (o *Observer) ListenMetrics() (err error) {
 	}
 	go o.serveMetrics(m.listener)
 	return nil
+}
+
+// ExportSentinel limits the metrics to the INFO sections with the given lowercase names, and adds those that collect
+// returns. collect runs on the first event loop. ExportSentinel must be called before the server starts.
+func (o *Observer) ExportSentinel(sections []string, collect func() *metrics.Set) {
+	o.metrics.sentinelSections, o.metrics.collectSentinel = sections, collect
 }
 
 func (m *metricsEndpoint) close() {
@@ -150,6 +157,7 @@ func (o *Observer) readinessCheck(path string) func() error {
 
 // metricsSnapshot is the data that a scrape copies during its survey. It is formatted afterwards.
 type metricsSnapshot struct {
+	set            *metrics.Set // holds the metrics of a Sentinel, and receives all others
 	started        time.Time
 	databases      int
 	info           infotext.Writer // all INFO sections except those that are slow to format
@@ -182,9 +190,18 @@ func (o *Observer) scrape() (metricsSnapshot, error) {
 }
 
 func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
-	f.started, f.databases = o.engine.Lifecycle.Started, o.space.Databases()
+	f.started = o.engine.Lifecycle.Started
+	if o.metrics.collectSentinel == nil {
+		f.set, f.databases = metrics.NewSet(), o.space.Databases()
+	} else {
+		f.set, err = o.sentinelMetrics()
+		if err != nil {
+			return f, err
+		}
+	}
 	err = o.engine.WithGate(func(w *keyspace.Worker) {
 		w.Survey(func() { o.collectMetrics(w, &f) })
+		o.membership.WriteHealth(&f.info)
 	})
 	f.gateClosures = o.space.GateClosures()
 	f.recallFound, f.recallExpected = o.engine.Vectors.Recall()
@@ -199,11 +216,26 @@ func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
 	return f, err
 }
 
+// sentinelMetrics fetches the metrics of a Sentinel from the event loop that owns its state.
+func (o *Observer) sentinelMetrics() (*metrics.Set, error) {
+	result := make(chan *metrics.Set, 1)
+	o.engine.Post(func() { result <- o.metrics.collectSentinel() })
+	select {
+	case set := <-result:
+		return set, nil
+	case <-time.After(httpTimeout): // a loop that has stopped drops the function
+		return nil, errors.New("the Sentinel does not respond")
+	}
+}
+
 // collectMetrics fills in the parts of f that need a survey, which w must be running.
 func (o *Observer) collectMetrics(w *keyspace.Worker, f *metricsSnapshot) {
 	began := time.Now()
 	w.ReadClock()
 	f.info.Text = o.appendInfo(nil, w, func(i *Section) bool {
+		if only := o.metrics.sentinelSections; only != nil {
+			return slices.Contains(only, i.name)
+		}
 		return i.Title != "Commandstats" && i.Title != "Latencystats" && i.Title != "Keysizes"
 	})
 	f.loops = slices.Clone(o.census.loops)
@@ -220,7 +252,7 @@ func (o *Observer) collectMetrics(w *keyspace.Worker, f *metricsSnapshot) {
 
 // text returns the snapshot in the Prometheus text format.
 func (f *metricsSnapshot) text() []byte {
-	set := metrics.NewSet()
+	set := f.set
 	gauge := func(name string, n int64, labels ...string) {
 		set.Add(name, metrics.Gauge, strconv.FormatInt(n, 10), labels...)
 	}
@@ -288,6 +320,10 @@ func (f *metricsSnapshot) text() []byte {
 // metricsEndpoint is the state of the HTTP endpoint, which runs on its own goroutines.
 type metricsEndpoint struct {
 	listener net.Listener // nil if not listening; after startup, protected by holding the gate exclusively
+
+	// These fields are nil unless in Sentinel mode; see ExportSentinel.
+	sentinelSections []string
+	collectSentinel  func() *metrics.Set
 
 	scraping   sync.Mutex // held during a scrape; protects nextScrape
 	nextScrape time.Time  // earliest time at which a scrape may pause the event loops again

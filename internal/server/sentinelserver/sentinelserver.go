@@ -78,6 +78,7 @@ func (s *Sentinel) Serve(srv *server.Server) {
 	}
 	srv.AtEndOfTurn(s.state.Flush)
 	srv.AtTick(s.tick)
+	srv.ExportSentinel(sections, s.state.Metrics)
 	srv.Override("info", s.info)
 	srv.Override("sentinel|help", help)
 }
