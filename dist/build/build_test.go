@@ -15,6 +15,8 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/validate"
+
+	"vermilion/internal/testutil/oracletest"
 )
 
 var linux = []platform{{"linux", "amd64"}, {"linux", "arm64"}}
@@ -91,6 +93,22 @@ func TestPackages(t *testing.T) {
 		} {
 			if !strings.Contains(string(notices), "\n"+title+"\n") {
 				t.Errorf("the notices lack %s", title)
+			}
+		}
+	})
+	t.Run("alerts and dashboard", func(t *testing.T) {
+		for folder, command := range map[string]string{
+			"vermilion-0.1.0+1-linux-amd64/": "tar -tzf *-linux-amd64.tar.gz",
+			"/usr/share/vermilion/":          "dpkg-deb --contents *_amd64.deb",
+		} {
+			oracletest.Program(t, strings.Fields(command)[0])
+			list := exec.Command("sh", "-c", command)
+			list.Dir = dir
+			files, err := list.Output()
+			for _, name := range []string{"alerts.yaml", "dashboard.json"} {
+				if !strings.Contains(string(files), folder+name+"\n") {
+					t.Errorf("%s does not list %s (%v)", command, folder+name, err)
+				}
 			}
 		}
 	})

@@ -91,6 +91,9 @@ func (b *builder) redHat() (o nfpm.Overridables) {
 	return o
 }
 
+// monitoringFiles are the paths under dist of the alert rules and the dashboard.
+var monitoringFiles = []string{"helm/vermilion/files/alerts.yaml", "helm/vermilion/files/dashboard.json"}
+
 // file returns the path of a file under dist.
 func (b *builder) file(name string) string {
 	return filepath.Join(b.root, "dist", filepath.FromSlash(name))
@@ -114,6 +117,12 @@ func (b *builder) installInto(root string, p platform, manuals map[string][]byte
 	texts, err := b.configurations()
 	if err != nil {
 		return err
+	}
+	for _, name := range monitoringFiles {
+		texts["usr/share/vermilion/"+filepath.Base(name)], err = os.ReadFile(b.file(name))
+		if err != nil {
+			return err
+		}
 	}
 	license, err := os.ReadFile(filepath.Join(b.root, "LICENSE"))
 	if err != nil {

@@ -29,6 +29,11 @@ func (b *builder) tarball(p platform) error {
 	if err := t.addTree(programs, folder); err != nil {
 		return err
 	}
+	for _, name := range monitoringFiles {
+		if err := t.addFile(b.file(name), folder+"/"+path.Base(name)); err != nil {
+			return err
+		}
+	}
 	for _, name := range []string{"LICENSE", "README.md", "redis.conf", "sentinel.conf"} {
 		if err := t.addFile(filepath.Join(b.root, name), folder+"/"+name); err != nil {
 			return err

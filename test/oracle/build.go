@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
@@ -165,4 +166,26 @@ func ToolCommand(t testing.TB, program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(Tool(t, program), args...)
 	cmd.SysProcAttr = childAttr()
 	return cmd
+}
+
+// Background starts cmd, and returns a function that kills it. At the end of the test, the process is killed too, and
+// the end of its output is logged if the test has failed. On Linux, it does not outlive the test process.
+func Background(t testing.TB, cmd *exec.Cmd) (kill func()) {
+	t.Helper()
+	var output bytes.Buffer
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = &output, &output, childAttr()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	kill = sync.OnceFunc(func() {
+		_ = cmd.Process.Kill() // fails if the process has exited
+		_ = cmd.Wait()         // reports the signal
+	})
+	t.Cleanup(func() {
+		kill()
+		if text := output.String(); t.Failed() {
+			t.Logf("%s:\n%s", filepath.Base(cmd.Path), text[max(0, len(text)-2000):])
+		}
+	})
+	return kill
 }

@@ -91,6 +91,30 @@ networkPolicy:
   # The peers that may read the metrics. Empty means all.
   metricsClients: []
 
+# See docs/alerts.md. The first two need the Prometheus Operator.
+metrics:
+  podMonitor:
+    enabled: false
+    # By default, the scrape interval of Prometheus.
+    interval: ""
+    # The labels by which Prometheus selects the object.
+    labels: {}
+  prometheusRule:
+    enabled: false
+    labels: {}
+    # Labels for every alert.
+    alertLabels: {}
+    # Names of alerts to leave out, such as VermilionSlowCommands.
+    disabledAlerts: []
+    # The address of the page with the runbooks.
+    runbookUrl: docs/alerts.md
+  # A ConfigMap for Grafana's sidecar.
+  dashboard:
+    enabled: false
+    labels:
+      grafana_dashboard: "1"
+    annotations: {}
+
 pdb:
   create: true
 

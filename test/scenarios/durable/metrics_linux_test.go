@@ -13,7 +13,7 @@ import (
 	"vermilion/test/grouptest"
 )
 
-// Every field of INFO raft is documented and exported, and the alerting rules use only metrics that exist.
+// Every field of INFO raft is documented and exported, and the documentation names only metrics that exist.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/monitoring.md")

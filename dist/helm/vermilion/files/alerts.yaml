@@ -1,0 +1,283 @@
+# Prometheus alert rules for Vermilion and redis-backup. docs/alerts.md has the instructions and the runbooks.
+#
+# The jobs may have any names, but each deployment needs a job of its own. A deployment is a server with its replicas
+# and Sentinels, a Raft group, or a cluster.
+#
+# Every selector begins with job!="", which matches all jobs. The Helm chart replaces it to select one release.
+groups:
+  - name: vermilion-servers
+    rules:
+      # A dead target exports nothing, so a job is recognized by the metrics that it had. ALERTS keeps the alert firing
+      # when those are more than a day old. The last line is for a target that has left service discovery.
+      - alert: VermilionInstanceDown
+        expr: |
+          up{job!=""} == 0 and on (job) (
+            last_over_time(redis_up{job!=""}[1d])
+            or last_over_time(redis_backup_restorable_age_seconds{job!=""}[1d])
+            or ALERTS{job!="",alertname="VermilionInstanceDown"}
+          )
+          or last_over_time(redis_up{job!=""}[1h]) unless on (job, instance) up{job!=""}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} is down."
+          runbook_url: docs/alerts.md#vermilioninstancedown
+
+      # The last line is for servers that have never run, or that left service discovery more than a day ago.
+      - alert: VermilionAllServersDown
+        expr: |
+          (
+            group by (namespace, job) (
+              last_over_time(redis_instance_info{job!="",redis_mode!="sentinel"}[1d])
+              or ALERTS{job!="",alertname="VermilionAllServersDown"} and on (job) up{job!=""}
+            )
+            unless on (job) redis_instance_info{job!="",redis_mode!="sentinel"}
+          )
+          or on () absent(redis_instance_info{job!="",redis_mode!="sentinel"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No server of {{ or $labels.job \"any job\" }} is running."
+          runbook_url: docs/alerts.md#vermilionallserversdown
+
+      - alert: VermilionRestarted
+        expr: changes(redis_start_time_seconds{job!=""}[10m]) > 0
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} has restarted."
+          runbook_url: docs/alerts.md#vermilionrestarted
+
+      - alert: VermilionMemoryFull
+        expr: |
+          redis_memory_used_bytes{job!=""} / (redis_memory_max_bytes{job!=""} > 0) > 0.9
+          and on (job, instance) redis_instance_info{job!="",maxmemory_policy="noeviction"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} uses more than 90% of maxmemory, and does not evict."
+          runbook_url: docs/alerts.md#vermilionmemoryfull
+
+      # The counter of an error appears with the first such error, which increase does not see.
+      - alert: VermilionWritesRefused
+        expr: |
+          increase(redis_errors_total{job!="",err=~"OOM|MISCONF|NOREPLICAS"}[5m]) > 0
+          or (
+            redis_errors_total{job!="",err=~"OOM|MISCONF|NOREPLICAS"} unless redis_errors_total{job!=""} offset 5m
+          ) and on (job, instance) redis_up{job!=""} offset 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} refuses writes with {{ $labels.err }}."
+          runbook_url: docs/alerts.md#vermilionwritesrefused
+
+      - alert: VermilionConnectionsRefused
+        expr: increase(redis_rejected_connections_total{job!=""}[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} refuses connections."
+          runbook_url: docs/alerts.md#vermilionconnectionsrefused
+
+      - alert: VermilionSaveFailed
+        expr: |
+          redis_rdb_last_bgsave_status{job!=""} == 0
+          or redis_aof_last_write_status{job!=""} == 0
+          or redis_aof_last_bgrewrite_status{job!=""} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} cannot save its data."
+          runbook_url: docs/alerts.md#vermilionsavefailed
+
+      - alert: VermilionSlowCommands
+        expr: |
+          histogram_quantile(0.99, sum without (cmd) (rate(redis_commands_latencies_usec_bucket{job!=""}[5m]))) > 10000
+          and rate(redis_commands_processed_total{job!=""}[5m]) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the commands on {{ $labels.instance }} of {{ $labels.job }} take over 10 ms."
+          runbook_url: docs/alerts.md#vermilionslowcommands
+
+      - alert: VermilionIndexFailed
+        expr: vermilion_search_index_failed{job!=""} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The search index {{ $labels.index }} on {{ $labels.instance }} of {{ $labels.job }} has failed."
+          runbook_url: docs/alerts.md#vermilionindexfailed
+
+      # The followers in a Raft group have alerts of their own.
+      - alert: VermilionReplicaDisconnected
+        expr: |
+          max without (master_host, master_port) (redis_master_link_up{job!=""}) == 0
+          unless vermilion_raft_ready{job!=""}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The replica {{ $labels.instance }} of {{ $labels.job }} does not follow its master."
+          runbook_url: docs/alerts.md#vermilionreplicadisconnected
+
+  - name: vermilion-sentinel
+    rules:
+      - alert: VermilionSentinelMasterDown
+        expr: max by (namespace, job, master_name) (redis_sentinel_master_status{job!=""}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The master {{ $labels.master_name }} of {{ $labels.job }} is down, and has not been replaced."
+          runbook_url: docs/alerts.md#vermilionsentinelmasterdown
+
+      - alert: VermilionSentinelCannotFailOver
+        expr: |
+          max by (namespace, job, master_name) (redis_sentinel_master_ckquorum_status{job!=""}) == 0
+          or max by (namespace, job, master_name) (redis_sentinel_master_ok_slaves{job!=""}) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The Sentinels of {{ $labels.job }} could not replace the master {{ $labels.master_name }}."
+          runbook_url: docs/alerts.md#vermilionsentinelcannotfailover
+
+      - alert: VermilionSentinelNodeUnreachable
+        expr: |
+          group by (namespace, job, master_name) (
+            redis_sentinel_master_ok_slaves{job!=""} < redis_sentinel_master_slaves{job!=""}
+            or redis_sentinel_master_ok_sentinels{job!=""} < redis_sentinel_master_sentinels{job!=""}
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A replica or Sentinel of {{ $labels.master_name }} in {{ $labels.job }} is unreachable."
+          runbook_url: docs/alerts.md#vermilionsentinelnodeunreachable
+
+      - alert: VermilionSentinelTilt
+        expr: redis_sentinel_tilt{job!=""} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Sentinel {{ $labels.instance }} of {{ $labels.job }} stays in TILT mode."
+          runbook_url: docs/alerts.md#vermilionsentineltilt
+
+  - name: vermilion-cluster
+    rules:
+      # One node that sees a working cluster is enough, because a new or isolated node reports a failure too.
+      - alert: VermilionClusterDown
+        expr: max by (namespace, job) (redis_cluster_state{job!=""} * redis_cluster_slots_ok{job!=""}) < 16384
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster {{ $labels.job }} does not serve all slots."
+          runbook_url: docs/alerts.md#vermilionclusterdown
+
+      - alert: VermilionClusterNodeUnreachable
+        expr: max by (namespace, job) (redis_cluster_nodes_fail{job!=""} + redis_cluster_nodes_pfail{job!=""}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of the cluster {{ $labels.job }} is unreachable."
+          runbook_url: docs/alerts.md#vermilionclusternodeunreachable
+
+  - name: vermilion-raft
+    rules:
+      - alert: VermilionRaftNoLeader
+        expr: max by (namespace, job) (vermilion_raft_is_leader{job!=""} * vermilion_raft_ready{job!=""}) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The Raft group {{ $labels.job }} has no leader that accepts writes."
+          runbook_url: docs/alerts.md#vermilionraftnoleader
+
+      - alert: VermilionRaftVoterMissing
+        expr: |
+          group by (namespace, job) (
+            vermilion_raft_voters_reachable{job!=""} < vermilion_raft_nodes{job!=""}
+            and vermilion_raft_is_leader{job!=""} == 1
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Raft group {{ $labels.job }} tolerates fewer failures than it should."
+          runbook_url: docs/alerts.md#vermilionraftvotermissing
+
+      - alert: VermilionRaftNodeNotReady
+        expr: vermilion_raft_ready{job!=""} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Raft node {{ $labels.instance }} of {{ $labels.job }} does not serve clients."
+          runbook_url: docs/alerts.md#vermilionraftnodenotready
+
+      - alert: VermilionRaftLogNotWritable
+        expr: vermilion_raft_log_write_status{job!=""} == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The Raft node {{ $labels.instance }} of {{ $labels.job }} cannot write its log."
+          runbook_url: docs/alerts.md#vermilionraftlognotwritable
+
+      - alert: VermilionRaftLogGrows
+        expr: vermilion_raft_log_bytes{job!=""} > 2 * redis_memory_used_bytes{job!=""} + 1e9
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The log of the Raft node {{ $labels.instance }} of {{ $labels.job }} keeps growing."
+          runbook_url: docs/alerts.md#vermilionraftloggrows
+
+      - alert: VermilionRaftDatasetBroken
+        expr: |
+          vermilion_raft_dataset_broken{job!=""} == 1
+          or increase(vermilion_raft_dataset_defects_total{job!=""}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The dataset of the Raft node {{ $labels.instance }} of {{ $labels.job }} is or was broken."
+          runbook_url: docs/alerts.md#vermilionraftdatasetbroken
+
+      - alert: VermilionRaftNodeDiverged
+        expr: increase(vermilion_raft_verify_mismatches_total{job!=""}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A verification on {{ $labels.instance }} of {{ $labels.job }} has found different data."
+          runbook_url: docs/alerts.md#vermilionraftnodediverged
+
+      - alert: VermilionRaftFrequentElections
+        expr: max by (namespace, job) (increase(vermilion_raft_leader_changes_total{job!=""}[1h])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "The Raft group {{ $labels.job }} has changed its leader more than five times in an hour."
+          runbook_url: docs/alerts.md#vermilionraftfrequentelections
+
+      - alert: VermilionRaftFollowerLags
+        expr: max by (namespace, job) (vermilion_raft_max_follower_lag{job!=""}) > 10000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A follower in the Raft group {{ $labels.job }} is far behind the leader."
+          runbook_url: docs/alerts.md#vermilionraftfollowerlags
+
+  - name: vermilion-backup
+    rules:
+      - alert: VermilionBackupBehind
+        expr: redis_backup_restorable_age_seconds{job!=""} > 60
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The latest writes are missing from the backup {{ $labels.instance }} of {{ $labels.job }}."
+          runbook_url: docs/alerts.md#vermilionbackupbehind
+
+      - alert: VermilionBackupMissing
+        expr: |
+          group by (namespace, job) (
+            last_over_time(redis_backup_restorable_age_seconds{job!=""}[1d])
+            or ALERTS{job!="",alertname="VermilionBackupMissing"} and on (job) up{job!=""} == 0
+          )
+          unless on (job) redis_backup_restorable_age_seconds{job!=""}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No backup of {{ $labels.job }} is running."
+          runbook_url: docs/alerts.md#vermilionbackupmissing
+
+      - alert: VermilionBackupErrors
+        expr: |
+          sum without (shard) (increase(redis_backup_base_errors_total{job!=""}[6h])) > 3
+          or increase(redis_backup_maintenance_errors_total{job!=""}[6h]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup {{ $labels.instance }} of {{ $labels.job }} fails to take bases, or to merge or prune."
+          runbook_url: docs/alerts.md#vermilionbackuperrors

@@ -1,0 +1,157 @@
+# The alerts for Raft groups.
+rule_files: [../../../dist/helm/vermilion/files/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: a leader that is not ready, although another group has one
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_is_leader{job="orders",instance="a"}', values: 1x10}
+      - {series: 'vermilion_raft_ready{job="orders",instance="a"}', values: 1x4 0x5}
+      - {series: 'vermilion_raft_is_leader{job="orders",instance="b"}', values: 0x10}
+      - {series: 'vermilion_raft_ready{job="orders",instance="b"}', values: 1x10}
+      - {series: 'vermilion_raft_is_leader{job="users",instance="c"}', values: 1x10}
+      - {series: 'vermilion_raft_ready{job="users",instance="c"}', values: 1x10}
+    alert_rule_test:
+      - {alertname: VermilionRaftNoLeader, eval_time: 5m, exp_alerts: []}
+      - alertname: VermilionRaftNoLeader
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: orders, severity: critical}
+            exp_annotations:
+              summary: The Raft group orders has no leader that accepts writes.
+              runbook_url: docs/alerts.md#vermilionraftnoleader
+
+  - name: only the view of the leader counts, whichever node that is
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_is_leader{job="orders",instance="a"}', values: 1x3 0x6}
+      - {series: 'vermilion_raft_nodes{job="orders",instance="a"}', values: 3x10}
+      - {series: 'vermilion_raft_voters_reachable{job="orders",instance="a"}', values: 3 2x9}
+      - {series: 'vermilion_raft_is_leader{job="orders",instance="b"}', values: 0x3 1x6}
+      - {series: 'vermilion_raft_nodes{job="orders",instance="b"}', values: 3x10}
+      - {series: 'vermilion_raft_voters_reachable{job="orders",instance="b"}', values: 2x10}
+    alert_rule_test:
+      - {alertname: VermilionRaftVoterMissing, eval_time: 5m, exp_alerts: []}
+      - alertname: VermilionRaftVoterMissing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: orders, severity: warning}
+            exp_annotations:
+              summary: The Raft group orders tolerates fewer failures than it should.
+              runbook_url: docs/alerts.md#vermilionraftvotermissing
+
+  - name: a node that is not ready
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_ready{job="orders",instance="a"}', values: 1 0x15}
+    alert_rule_test:
+      - {alertname: VermilionRaftNodeNotReady, eval_time: 10m, exp_alerts: []}
+      - alertname: VermilionRaftNodeNotReady
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: a, severity: warning}
+            exp_annotations:
+              summary: The Raft node a of orders does not serve clients.
+              runbook_url: docs/alerts.md#vermilionraftnodenotready
+
+  - name: a full disk
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_log_write_status{job="orders",instance="a"}', values: 1 0}
+    alert_rule_test:
+      - {alertname: VermilionRaftLogNotWritable, eval_time: 0m, exp_alerts: []}
+      - alertname: VermilionRaftLogNotWritable
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: a, severity: critical}
+            exp_annotations:
+              summary: The Raft node a of orders cannot write its log.
+              runbook_url: docs/alerts.md#vermilionraftlognotwritable
+
+  - name: a log that is large for its dataset
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_log_bytes{job="orders",instance="a"}', values: 4e9x20}
+      - {series: 'redis_memory_used_bytes{job="orders",instance="a"}', values: 1e9x20}
+      - {series: 'vermilion_raft_log_bytes{job="users",instance="b"}', values: 4e9x20}
+      - {series: 'redis_memory_used_bytes{job="users",instance="b"}', values: 2e9x20}
+    alert_rule_test:
+      - {alertname: VermilionRaftLogGrows, eval_time: 14m, exp_alerts: []}
+      - alertname: VermilionRaftLogGrows
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: a, severity: warning}
+            exp_annotations:
+              summary: The log of the Raft node a of orders keeps growing.
+              runbook_url: docs/alerts.md#vermilionraftloggrows
+
+  - name: a dataset that stays broken, and one that was repaired between two scrapes
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_dataset_broken{job="orders",instance="a"}', values: 0 1x70}
+      - {series: 'vermilion_raft_dataset_broken{job="orders",instance="b"}', values: 0x70}
+      - {series: 'vermilion_raft_dataset_defects_total{job="orders",instance="b"}', values: 0 1x70}
+    alert_rule_test:
+      - {alertname: VermilionRaftDatasetBroken, eval_time: 0m, exp_alerts: []}
+      - alertname: VermilionRaftDatasetBroken
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: a, severity: warning}
+            exp_annotations:
+              summary: The dataset of the Raft node a of orders is or was broken.
+              runbook_url: docs/alerts.md#vermilionraftdatasetbroken
+          - exp_labels: {job: orders, instance: b, severity: warning}
+            exp_annotations:
+              summary: The dataset of the Raft node b of orders is or was broken.
+              runbook_url: docs/alerts.md#vermilionraftdatasetbroken
+      - alertname: VermilionRaftDatasetBroken
+        eval_time: 62m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: a, severity: warning}
+            exp_annotations:
+              summary: The dataset of the Raft node a of orders is or was broken.
+              runbook_url: docs/alerts.md#vermilionraftdatasetbroken
+
+  - name: a new mismatch
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_verify_mismatches_total{job="orders",instance="a"}', values: 1x4 2}
+    alert_rule_test:
+      - {alertname: VermilionRaftNodeDiverged, eval_time: 4m, exp_alerts: []}
+      - alertname: VermilionRaftNodeDiverged
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: a, severity: warning}
+            exp_annotations:
+              summary: A verification on a of orders has found different data.
+              runbook_url: docs/alerts.md#vermilionraftnodediverged
+
+  - name: many elections, but not a rolling restart
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_leader_changes_total{job="orders",instance="a"}', values: 1+1x10}
+      - {series: 'vermilion_raft_leader_changes_total{job="orders",instance="b"}', values: 1+1x10}
+      - {series: 'vermilion_raft_leader_changes_total{job="users",instance="c"}', values: 4 5 6 1x7}
+    alert_rule_test:
+      - {alertname: VermilionRaftFrequentElections, eval_time: 3m, exp_alerts: []}
+      - alertname: VermilionRaftFrequentElections
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: orders, severity: warning}
+            exp_annotations:
+              summary: The Raft group orders has changed its leader more than five times in an hour.
+              runbook_url: docs/alerts.md#vermilionraftfrequentelections
+
+  - name: a lasting lag
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_max_follower_lag{job="orders",instance="a"}', values: 9000 11000x10}
+    alert_rule_test:
+      - {alertname: VermilionRaftFollowerLags, eval_time: 5m, exp_alerts: []}
+      - alertname: VermilionRaftFollowerLags
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: orders, severity: warning}
+            exp_annotations:
+              summary: A follower in the Raft group orders is far behind the leader.
+              runbook_url: docs/alerts.md#vermilionraftfollowerlags
