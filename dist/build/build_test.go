@@ -59,6 +59,9 @@ func makePackages(t *testing.T) (dir string) {
 			t.Fatal(err)
 		}
 	}
+	if err := b.chart(); err != nil {
+		t.Fatal(err)
+	}
 	if err := writeChecksums(b.out); err != nil {
 		t.Fatal(err)
 	}
@@ -110,6 +113,13 @@ func TestPackages(t *testing.T) {
 					t.Errorf("%s does not list %s (%v)", command, folder+name, err)
 				}
 			}
+		}
+	})
+	t.Run("chart", func(t *testing.T) {
+		chart := filepath.Join(dir, "vermilion-0.1.0+1-chart.tgz")
+		list := exec.Command("tar", "-tzf", chart, "vermilion/Chart.yaml", "vermilion/templates/_helpers.tpl")
+		if out, err := list.CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
 		}
 	})
 	t.Run("image", func(t *testing.T) {

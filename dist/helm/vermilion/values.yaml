@@ -9,6 +9,30 @@ mode: standalone
 
 # The number of servers in the modes sentinel and durable.
 replicaCount: 3
+# The chart refuses to reduce the number of servers unless this is set. Prepare the servers first.
+allowScaleDown: false
+
+sentinel:
+  # The number of Sentinels. A majority of them is the quorum.
+  replicaCount: 3
+  downAfterMilliseconds: 5000
+  # In milliseconds. A failed failover is repeated after twice this time.
+  failoverTimeout: 10000
+  parallelSyncs: 1
+  # Each Sentinel has a volume of this size, if persistence is enabled.
+  volumeSize: 1Gi
+  resources:
+    requests:
+      cpu: 50m
+      memory: 128Mi
+    limits:
+      memory: 128Mi
+
+cluster:
+  # The number of masters. New ones get their share of the slots.
+  shards: 3
+  # Cannot be changed later.
+  replicasPerShard: 1
 
 nameOverride: ""
 fullnameOverride: ""
@@ -45,6 +69,9 @@ auth:
   #     password: ""
   #     passwordKey: ""
   aclUsers: {}
+  # The pods log in to each other as the user "node", whose password must never change. It is generated, unless you name
+  # a Secret that has it under the key "password".
+  existingNodeSecret: ""
 
 tls:
   enabled: false
@@ -75,6 +102,49 @@ persistence:
   size: 8Gi
   accessModes: [ReadWriteOnce]
   annotations: {}
+
+# Records every write with redis-backup, so that any second can be restored.
+backup:
+  enabled: false
+  # s3://BUCKET/PREFIX, or "" for a volume.
+  repository: ""
+  # A Secret whose keys become environment variables, such as AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL.
+  existingSecret: ""
+  # How far back the data can be restored. "0" keeps everything.
+  retain: 7d
+  # The public age keys to which the backup is encrypted.
+  recipients: []
+  # Further options of "redis-backup run".
+  extraArgs: []
+  # The volume, which outlasts "helm uninstall".
+  persistence:
+    existingClaim: ""
+    storageClass: ""
+    size: 32Gi
+    accessModes: [ReadWriteOnce]
+  resources:
+    requests:
+      cpu: 100m
+      memory: 128Mi
+    limits:
+      memory: 512Mi
+
+# Fills the new servers from a backup. Only "helm install" does that, and only if they are empty.
+restore:
+  enabled: false
+  # Either s3://BUCKET/PREFIX, or the claim of another release's backup volume.
+  repository: ""
+  existingClaim: ""
+  # As in backup.
+  existingSecret: ""
+  # A time such as "2026-12-28T14:05:00Z". By default, the latest state.
+  time: ""
+  # For an encrypted backup, a Secret with the private age key under the key "identity".
+  identitySecret: ""
+  # Further options of "redis-backup restore".
+  extraArgs: []
+  # The job needs memory for one shard of the backup. By default, it gets the resources of a server.
+  resources: {}
 
 service:
   type: ClusterIP
@@ -129,6 +199,7 @@ tolerations: []
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
+# These three apply to the servers, the backup and the restore.
 extraEnvVars: []
 extraVolumes: []
 extraVolumeMounts: []
