@@ -211,6 +211,8 @@ func TestBadValues(t *testing.T) {
 		{"auth: {aclUsers: {node: {permissions: +get}}}", "cannot have the user node"},
 		{`auth: {aclUsers: {a: {permissions: "+get >x"}}}`, "must not have a password"},
 		{"tls: {enabled: true}", "needs tls.existingSecret"},
+		{"metrics: {prometheusRule: {enabled: true}}", "needs metrics.podMonitor.enabled"},
+		{"metrics: {podMonitor: {enabled: true}, prometheusRule: {enabled: true, disabledAlerts: [X]}}", "no alert X"},
 		{"restore: {enabled: true}", "needs either"},
 		{"{restore: {enabled: true, existingClaim: vermilion-backup}, backup: {enabled: true}}", "another place"},
 	} {
