@@ -11,7 +11,7 @@ import (
 // including the handover and the readiness probe.
 type groupNode struct {
 	*pod
-	joined bool
+	served bool // since this start
 }
 
 func (g *groupNode) prepare(args []string, _ time.Duration) ([]string, error) { return args, nil }
@@ -19,7 +19,7 @@ func (g *groupNode) prepare(args []string, _ time.Duration) ([]string, error) { 
 func (g *groupNode) leave(time.Duration) error { return nil }
 
 func (g *groupNode) tend() error {
-	if g.joined {
+	if g.served {
 		return nil
 	}
 	own, err := g.client.info(g.local(), "raft")
@@ -27,9 +27,10 @@ func (g *groupNode) tend() error {
 	case err != nil:
 		return err
 	case own["raft_ready"] == "1":
-		g.joined = true
-		return nil
-	case own["raft_role"] != "joining": // it has the group's data, so it is a member or was removed on purpose
+		err := g.setMark(syncedMark)
+		g.served = err == nil
+		return err
+	case g.hasMark(syncedMark) || own["raft_role"] != "joining": // it is a member, or was removed on purpose
 		return fmt.Errorf("the server has the role %s, and does not serve yet", own["raft_role"])
 	}
 	peers := g.others(g.servers)

@@ -11,7 +11,7 @@ import (
 // Empty files in the server's directory that record the progress of a pod.
 const (
 	// syncedMark says that the server has been a master, or has copied one. Its data files alone do not, because an
-	// empty server creates them too.
+	// empty server creates them too. In a Raft group, it says that the server has been a member.
 	syncedMark = "redis-pod.synced"
 	// fillingMark says that the server is the master of a new shard that does not have its share of the slots yet.
 	fillingMark = "redis-pod.filling"
