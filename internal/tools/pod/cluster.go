@@ -125,7 +125,7 @@ func (c *clusterNode) survey() *survey {
 func (c *clusterNode) forgetGone(me *view) error {
 	s := c.survey()
 	for _, n := range me.nodes {
-		if mayBeGone(n) && n.id != me.self.master && s.isGone(n) {
+		if n.id != me.self.master && s.mayForget(n) {
 			if err := c.run(step{c.self, [][]string{{"CLUSTER", "FORGET", n.id}}}); err != nil {
 				return err
 			}

@@ -78,9 +78,10 @@ func TestPlanMeetsFirst(t *testing.T) {
 func TestForget(t *testing.T) {
 	s := surveyOf(t, 0, 4, "0 0 master - 0", "1 1 slave,fail 0", "replaced 1 slave,fail 0", "owner 1 master,fail - 1",
 		"silent 2 slave,fail 0", "unlisted 7 slave,fail 0")
+	s.views[0].node("owner").slots = nil // a new node has never heard of the slots
 	var gone []string
 	for _, n := range s.views[0].nodes {
-		if mayBeGone(n) && s.isGone(n) {
+		if s.mayForget(n) {
 			gone = append(gone, n.id)
 		}
 	}

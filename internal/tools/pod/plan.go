@@ -44,6 +44,14 @@ func (s *survey) isGone(n *node) bool {
 	return replaced
 }
 
+// mayForget reports whether a node is gone, and no server still sees it as the owner of slots. Forgetting spreads to
+// all nodes, and they cannot vote for the replica of a master that they have forgotten.
+func (s *survey) mayForget(n *node) bool {
+	return mayBeGone(n) && s.isGone(n) && !slices.ContainsFunc(s.views, func(v *view) bool {
+		return v != nil && v.node(n.id) != nil && len(v.node(n.id).slots) > 0
+	})
+}
+
 // heirOf returns the best of the replicas that have the data of the master at addr, or nil.
 func heirOf(addr string, views []*view) (best *view) {
 	offset := func(v *view) int { return number(v.info["slave_repl_offset"]) }
