@@ -37,6 +37,8 @@ raft-accept-all-edits yes
 {{- end }}
 {{- if eq .Values.mode "cluster" }}
 {{- $_ := set $defaults "cluster-node-timeout" 5000 }}
+{{- /* A certificate cannot name the pods' IP addresses, which change. */}}
+{{- $_ := set $defaults "cluster-preferred-endpoint-type" (ternary "hostname" "ip" .Values.tls.enabled) }}
 {{ include "vermilion.clusterConfig" . }}
 {{- end }}
 {{- range $name, $values := .Values.config }}
