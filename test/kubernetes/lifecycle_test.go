@@ -87,7 +87,8 @@ func TestDisks(t *testing.T) {
 		// The container is back, at the same address, before the others can have noticed. Asynchronous replication
 		// may lose the last writes before a crash, so the writer starts after it.
 		master := r.master()
-		r.crash(master, func() { r.eraseVolume(master) })
+		volume := r.get("pv/"+r.get("pvc/data-"+master, ".spec.volumeName"), ".spec.local.path")
+		r.crash(master, func() { erase(t, volume) })
 		r.survive(&d, "crash with an empty disk", func() {})
 
 		master = r.master()
@@ -120,16 +121,15 @@ func (r *release) crash(pod string, meanwhile func()) {
 	r.must("ctr", "tasks", "kill", "--signal=SIGKILL", id)
 }
 
-func (r *release) eraseVolume(pod string) {
-	r.t.Helper()
-	dir := r.get("pv/"+r.get("pvc/data-"+pod, ".spec.volumeName"), ".spec.local.path")
-	files, err := os.ReadDir(dir)
+func erase(t *testing.T, volume string) {
+	t.Helper()
+	files, err := os.ReadDir(volume)
 	if len(files) == 0 {
-		r.t.Fatalf("the volume of %s has no files: %v", pod, err)
+		t.Fatalf("the volume %s has no files: %v", volume, err)
 	}
 	for _, file := range files {
-		if err := os.RemoveAll(filepath.Join(dir, file.Name())); err != nil {
-			r.t.Fatal(err)
+		if err := os.RemoveAll(filepath.Join(volume, file.Name())); err != nil {
+			t.Fatal(err)
 		}
 	}
 }
