@@ -19,6 +19,10 @@ func TestUpgrades(t *testing.T) {
 		r.install()
 		r.fill(&d)
 		r.checkRefused("")
+		_, err := run("kubectl", "run", "unrestricted", "--image=vermilion", "--namespace", r.namespace)
+		if err == nil || !strings.Contains(err.Error(), "violates PodSecurity") {
+			t.Fatalf("the namespace does not refuse an unrestricted pod: %v", err)
+		}
 
 		pods := r.podFields(".metadata.uid")
 		r.helm("upgrade")
@@ -71,7 +75,7 @@ func (r *release) checkRefused(password string) {
 	}
 }
 
-// TestDisks takes the data away from masters, and then grows the release from three to five.
+// TestDisks takes the data away from masters, restarts all pods at once, and grows the release from three to five.
 func TestDisks(t *testing.T) {
 	inEveryMode(t, func(t *testing.T, r *release) {
 		var d dataset
@@ -97,6 +101,7 @@ func TestDisks(t *testing.T) {
 			r.awaitNewVolume(master)
 		})
 
+		r.survive(&d, "all pods at once", func() { r.kubectl("delete", "pods", "--all") })
 		r.survive(&d, "growth", r.grow)
 	})
 }
