@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -82,7 +83,7 @@ func (s *site) startSentinel() {
 	}
 	c := master.Client(s.t)
 	oracle.Eventually(s.t, "two replicas", func() bool { return c.Info(s.t, "connected_slaves") == "2" })
-	config := "sentinel monitor m " + master.HostPort() + " 2\nsentinel down-after-milliseconds m 1500\n"
+	config := "sentinel monitor m " + master.HostPort() + " 2\nsentinel down-after-milliseconds m 3000\n"
 	for _, name := range []string{"sentinel1", "sentinel2", "sentinel3"} {
 		s.start(sentinelJob, name, oracle.Options{ConfigFile: config, Args: []string{"--sentinel"}})
 	}
@@ -92,7 +93,7 @@ func (s *site) startCluster() {
 	var nodes []string
 	for _, name := range []string{"shard1", "shard2", "shard3", "spare"} {
 		args := []string{
-			"--cluster-enabled", "yes", "--cluster-node-timeout", "1500", "--cluster-replica-no-failover", "yes",
+			"--cluster-enabled", "yes", "--cluster-node-timeout", "3000", "--cluster-replica-no-failover", "yes",
 		}
 		node := s.start(clusterJob, name, oracle.Options{Args: args})
 		nodes, s.cluster = append(nodes, node.Addr), node.Client(s.t)
@@ -101,7 +102,7 @@ func (s *site) startCluster() {
 }
 
 func (s *site) startGroup() {
-	s.group = grouptest.Start(s.t, grouptest.Options{ClientPorts: true, ElectionTimeout: time.Second})
+	s.group = grouptest.Start(s.t, grouptest.Options{ClientPorts: true, ElectionTimeout: 2 * time.Second})
 	for i, n := range s.group.Nodes {
 		kill := func() { n.Kill(s.t) }
 		name := "voter" + strconv.Itoa(i+1)
@@ -130,7 +131,12 @@ func (s *site) kill(names ...string) (alerts []string) {
 	return alerts
 }
 
+var live = flag.Bool("live", false, "run TestPrometheus, which waits for a real Prometheus")
+
 func TestPrometheus(t *testing.T) {
+	if !*live {
+		t.Skip("needs -live; included in the full test run")
+	}
 	t.Parallel()
 	oracle.Ours(t)
 	oracle.Tool(t, "redis-backup")

@@ -27,18 +27,18 @@ type prometheus struct {
 }
 
 const prometheusConfig = `
-global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 500ms}
+global: {scrape_interval: 4s, scrape_timeout: 4s, evaluation_interval: 1s}
 rule_files: [alerts.yaml]
 scrape_configs:
   - job_name: files
     file_sd_configs: [{files: [targets.json]}]
 `
 
-// impatientRules returns the rules with shorter waiting times. The tests for promtool cover the real ones.
+// impatientRules returns the rules without their waiting times. The tests for promtool cover the real ones.
 func impatientRules(t *testing.T) string {
 	const age = `redis_backup_restorable_age_seconds{job!=""} > `
 	rules := regexp.MustCompile(`(?m)^ +for: .*\n`).ReplaceAllString(read(t, rulesFile), "")
-	return strings.Replace(rules, age+"60", age+"3", 1)
+	return strings.Replace(rules, age+"60", age+"5", 1)
 }
 
 func startPrometheus(t *testing.T) *prometheus {
@@ -114,7 +114,7 @@ func (p *prometheus) await(description string, problems func() []string) {
 	oracle.Eventually(p.t, description, func() bool {
 		last = problems()
 		if len(last) > 0 {
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(500 * time.Millisecond)
 		}
 		return len(last) == 0
 	})

@@ -36,6 +36,7 @@ var parts = []part{
 	{"backup", "restores to 200 random positions for each kind of source, after failovers and faults", backups},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
 	{"s3", "backups to a real S3 server, which is built first", s3},
+	{"monitoring", "the alert rules and the dashboard's queries in a real Prometheus", monitoring},
 	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
 	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
 	{"kubernetes", "the Helm chart in every mode, on a Kubernetes cluster with one node (needs root)", kubernetes},
@@ -232,6 +233,16 @@ func s3(p *project, c campaigns) []phase {
 		{name: "install", run: commands("test/install-s3")},
 		{name: "build", run: s.build},
 		{name: "S3", needs: setupPhases, run: r.run},
+	}
+}
+
+func monitoring(p *project, _ campaigns) []phase {
+	s := p.server("plain", plainBuild)
+	r := testRun{server: s, packages: []string{"./test/monitoring"}, args: []string{"-live"}}
+	return []phase{
+		{name: "install", run: install},
+		{name: "build", run: s.build},
+		{name: "monitoring", needs: setupPhases, run: r.run},
 	}
 }
 
