@@ -161,6 +161,7 @@ func (r *release) grow() {
 		r.copies = 5
 		r.helm("upgrade", "--set=replicaCount=5")
 	}
+	r.wantFailure("upgrade", "replicaCount=3,cluster.shards=3", "allowScaleDown")
 	if r.mode == "durable" {
 		field = "raft_voters_reachable:5"
 	}

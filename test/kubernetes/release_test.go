@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +41,10 @@ type release struct {
 
 // inEveryMode runs a test once for each mode, with a release in a new namespace that is not installed yet.
 func inEveryMode(t *testing.T, test func(*testing.T, *release)) {
+	inModes(t, []string{"cluster", "sentinel", "durable", "standalone"}, test)
+}
+
+func inModes(t *testing.T, modes []string, test func(*testing.T, *release)) {
 	if os.Getenv("VERMILION_CLUSTER") == "" {
 		oracletest.Missing(t, "there is no Kubernetes cluster; use test/full kubernetes")
 	}
@@ -50,6 +55,9 @@ func inEveryMode(t *testing.T, test func(*testing.T, *release)) {
 		{mode: "durable", masters: 1, copies: 3},
 		{mode: "standalone", masters: 1, copies: 1},
 	} {
+		if !slices.Contains(modes, r.mode) {
+			continue
+		}
 		t.Run(r.mode, func(t *testing.T) {
 			t.Parallel()
 			r.t = t

@@ -199,7 +199,7 @@ tolerations: []
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
-# These three apply to the servers, the backup and the restore.
+# These three also apply to the backup and the restore.
 extraEnvVars: []
 extraVolumes: []
 extraVolumeMounts: []

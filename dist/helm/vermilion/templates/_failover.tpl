@@ -12,7 +12,7 @@
 {{- end }}
 
 {{/* The command of a pod in every mode but standalone, as the items of a list: (list $ COMPONENT). */}}
-{{- define "vermilion.failoverCommand" -}}
+{{- define "vermilion.podCommand" -}}
 {{- $ := first . }}
 {{- $isSentinel := eq (last .) "sentinel" }}
 {{- $domain := include "vermilion.serviceHost" (list $ (ternary "-sentinel-headless" "-headless" $isSentinel)) -}}

@@ -11,6 +11,8 @@ metadata:
 spec:
   # A second attempt would find the keys of the first one, and could not tell them from those of an application.
   backoffLimit: 0
+  # Helm does not delete a hook, whose pod would keep the backup's claim from being deleted.
+  ttlSecondsAfterFinished: 86400
   template:
     metadata:
       labels:

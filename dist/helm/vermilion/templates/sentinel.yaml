@@ -60,7 +60,7 @@ spec:
         - name: sentinel
           {{- include "vermilion.container" . | nindent 10 }}
           command:
-            {{- include "vermilion.failoverCommand" $sentinel | nindent 12 }}
+            {{- include "vermilion.podCommand" $sentinel | nindent 12 }}
           env:
             {{- include "vermilion.env" . | nindent 12 }}
             - name: POD_NAME

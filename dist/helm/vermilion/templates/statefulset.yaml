@@ -36,7 +36,7 @@ spec:
           {{- include "vermilion.container" . | nindent 10 }}
           {{- if ne .Values.mode "standalone" }}
           command:
-            {{- include "vermilion.failoverCommand" $server | nindent 12 }}
+            {{- include "vermilion.podCommand" $server | nindent 12 }}
           {{- else }}
           command: [redis-server, /config/redis.conf]
           {{- end }}

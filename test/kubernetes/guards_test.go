@@ -1,0 +1,49 @@
+package kubernetes
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestGuards checks what the chart decides by looking at the cluster. The other modes use the same templates for that.
+func TestGuards(t *testing.T) {
+	inModes(t, []string{"durable", "standalone"}, func(t *testing.T, r *release) {
+		var d dataset
+		r.password = "old"
+		r.kubectl("create", "secret", "generic", "own", "--from-literal=password=old")
+		r.helm("install", "--set=auth.existingSecret=own")
+		r.fill(&d)
+
+		r.survive(&d, "new password in the Secret", func() {
+			r.kubectl("patch", "secret", "own", `--patch={"stringData": {"password": "new"}}`)
+			r.helm("upgrade")
+			r.password = "new"
+		}, "new")
+		r.checkRefused("old")
+
+		r.wantFailure("upgrade", "mode=cluster", "would be lost")
+		r.wantFailure("upgrade", "fullnameOverride=other", "cannot be renamed")
+		r.wantFailure("upgrade", "persistence.size=9Gi", "cannot change persistence")
+		r.wantFailure("upgrade", "auth.existingSecretPasswordKey=other", "has no password")
+
+		r.must("helm", "uninstall", r.name, "--namespace", r.namespace, "--wait")
+		r.wantFailure("install", "mode=cluster", "would be lost")
+		r.wantFailure("install", "restore.enabled=true,restore.repository=s3://unused", "post-install")
+		if log := r.kubectl("logs", "job/"+r.name+"-restore", "--container=empty"); !strings.Contains(log, "data already") {
+			t.Errorf("the restore failed for another reason:\n%s", log)
+		}
+		r.helm("upgrade")
+		r.check(&d, "installation on the old volumes")
+	})
+}
+
+// wantFailure expects Helm to refuse the values with a message.
+func (r *release) wantFailure(command, values, message string) {
+	r.t.Helper()
+	args := []string{command, r.name, chart, "--namespace", r.namespace}
+	_, err := run("helm", slices.Concat(args, r.values, []string{"--set=" + values})...)
+	if err == nil || !strings.Contains(err.Error(), message) {
+		r.t.Fatalf("helm %s with %s: got %v, want an error with %q", command, values, err, message)
+	}
+}
