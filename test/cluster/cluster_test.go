@@ -96,7 +96,10 @@ func TestEmptyMasterIsNotCopied(t *testing.T) {
 	join(t, masters, []*node{replica})
 	old := masters[0]
 	old.c.Must(t, "SET", "{b}", "1")
-	keys := func() int64 { return replica.c.Must(t, "DBSIZE").Int }
+	keys := func() int64 {
+		n, _ := replica.c.Must(t, "DBSIZE").Int()
+		return n
+	}
 	oracle.Eventually(t, "the replica has the key", func() bool { return keys() == 1 })
 	old.kill(t)
 	old.dir = t.TempDir()

@@ -9,6 +9,6 @@
 // servers, and acts for itself. The pods log in to each other as the user "node", whose password is independent of the
 // clients' password, so old and new pods work together while that one changes.
 //
-// The servers have no configuration file that they could rewrite, and a Sentinel's file is generated anew at each
+// The servers have no configuration file that they could rewrite, and a Sentinel's file is generated again at each
 // start. Changed settings therefore take effect with the next restart.
 package pod
