@@ -173,7 +173,8 @@ func ToolCommand(t testing.TB, program string, args ...string) *exec.Cmd {
 func Background(t testing.TB, cmd *exec.Cmd) (kill func()) {
 	t.Helper()
 	var output bytes.Buffer
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = &output, &output, childAttr()
+	cmd.Stdout, cmd.Stderr = &output, &output
+	cmd.SysProcAttr = childAttr()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
