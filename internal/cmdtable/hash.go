@@ -108,7 +108,7 @@ var hashRows = []*Row{
 	{Name: "hrandfield", Arity: -2, Syntax: "key [options: count [WITHVALUES]]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access), Tips: "nondeterministic_output",
 		Since: "6.2.0", Summary: "Return random fields of a hash", Complexity: "O(N), N fields returned"},
-	{Name: "hscan", Arity: -3, Syntax: "key cursor [MATCH pattern] [COUNT count]",
+	{Name: "hscan", Arity: -3, Syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access), Tips: "nondeterministic_output",
 		Since: "2.8.0", Summary: "Iterate over a hash",
 		Complexity: "O(1) per call, O(N) for a full walk over N fields"},

@@ -67,12 +67,16 @@ const (
 		[NOOFFSETS] [NOHL] [NOFIELDS] [NOFREQS] [stopwords: STOPWORDS <count:integer [stopword]...>]
 		[SKIPINITIALSCAN] <SCHEMA> ` + schemaSyntax
 
-	searchSyntax = `index query [NOCONTENT] [VERBATIM] [WITHSCORES] [WITHPAYLOADS] [WITHSORTKEYS]
+	searchSyntax = `index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHPAYLOADS] [WITHSORTKEYS]
 		[filter: FILTER <numeric_field min max>]...
 		[geo_filter: GEOFILTER <geo_field lon:double lat:double radius:double <unit: m | km | mi | ft>>]...
 		[in_keys: INKEYS <count:integer key:string...>] [in_fields: INFIELDS <count:integer field...>]
-		[return: RETURN <count:integer <fields: identifier [AS property]>...>] [SLOP slop:integer]
-		[TIMEOUT timeout:integer] [INORDER] [LANGUAGE language] [SCORER scorer] [PAYLOAD payload]
+		[return: RETURN <count:integer <fields: identifier [AS property]>...>]
+		[summarize: <SUMMARIZE> [fields: FIELDS <count:integer field...>] [FRAGS num:integer] [LEN size:integer]
+			[SEPARATOR separator]]
+		[highlight: <HIGHLIGHT> [fields: FIELDS <count:integer field...>] [tags: TAGS <open close>]]
+		[SLOP slop:integer] [TIMEOUT timeout:integer] [INORDER] [LANGUAGE language] [SCORER scorer] [EXPLAINSCORE]
+		[PAYLOAD payload]
 		[sortby: SORTBY <sortby [order: ASC | DESC]>]
 		[limit: LIMIT <offset:integer num:integer>]
 		[params: PARAMS <nargs:integer <values: name value>...>] [DIALECT dialect:integer]`
@@ -89,8 +93,10 @@ const (
 		[limit: LIMIT <offset:integer num:integer>]
 		[params: PARAMS <nargs:integer <values: name value>...>] [TIMEOUT timeout:integer]`
 
-	aggregateSyntax = `index query [VERBATIM] [load: LOAD <count field...>] [TIMEOUT timeout:integer]
-		[groupby: GROUPBY <nargs:integer property... [reduce: REDUCE <function nargs:integer arg... [AS name]>]...>]...
+	aggregateSyntax = `index query [VERBATIM] [SCORER scorer] [ADDSCORES] [load: LOAD <count field...>]
+		[TIMEOUT timeout:integer]
+		[groupby: GROUPBY <nargs:integer property...
+			[reduce: REDUCE <function nargs:integer [arg]... [AS name]>]...>]...
 		[sortby: SORTBY <nargs:integer <fields: property <order: ASC | DESC>>... [MAX num:integer]>]
 		[apply: APPLY <expression <AS> name>]... [limit: LIMIT <offset:integer num:integer>] [FILTER filter]
 		[cursor: WITHCURSOR [COUNT read_size:integer] [MAXIDLE idle_time:integer]]
@@ -237,7 +243,7 @@ var searchRows = []*Row{
 		"Run FT.SEARCH, FT.AGGREGATE or FT.HYBRID with profiling",
 		"O(N), N matching documents"),
 	documentRow("ft.safeadd", addSyntax, Write|DenyOOM, CatWrite, addKeySpec, "`HSET`",
-		"Add a document"),
+		"Alias of FT.ADD"),
 	searchRow("ft.search", searchSyntax, ReadOnly, CatRead, "Search an index", "O(N), N matching documents"),
 	searchRow("ft.spellcheck", `index query [DISTANCE distance:integer]
 		[terms: TERMS <inclusion: INCLUDE | EXCLUDE> dictionary [terms...]]...

@@ -37,7 +37,7 @@ var jsonRows = []*Row{
 		Since: "8.0.0", Summary: "Return the memory usage of JSON values", Complexity: "O(N), N values"},
 	jsonRow("json.del", -2, "key [path]", Write, "Delete the values at a path",
 		"O(N), N following values"),
-	jsonRow("json.forget", -2, "key [path]", Write, "Delete the values at a path",
+	jsonRow("json.forget", -2, "key [path]", Write, "Alias of JSON.DEL",
 		"O(N), N following values"),
 	jsonRow("json.get", -2, `key [options: INDENT indent | NEWLINE newline | SPACE space | FORMAT format]... [path]...`,
 		ReadOnly, "Get the values at paths as JSON text", "O(N), N values"),

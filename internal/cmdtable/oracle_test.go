@@ -185,7 +185,7 @@ var recordFlag = flag.String("record", "", "record what this redis-server `progr
 
 // unfinished lists the rows that do not match Redis yet.
 var unfinished = strings.Fields(`
-client cluster hscan increx pfmerge xadd
+client cluster increx pfmerge xadd
 hexpire hexpireat hgetdel hgetex hpersist hpexpire hpexpireat hsetex
 vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
 `)

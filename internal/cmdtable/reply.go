@@ -144,7 +144,7 @@ func (r *Row) WriteDocs(w *resp.Writer) {
 			w.BulkString(c.Text)
 		}
 	}
-	if args := r.args(); len(args) > 0 {
+	if args := r.Args(); len(args) > 0 {
 		m.key("arguments")
 		writeArgs(w, args)
 	}

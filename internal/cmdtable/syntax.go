@@ -31,9 +31,9 @@ var typeOfWord = sync.OnceValue(func() map[string]ArgType {
 	return types
 })
 
-// args parses r.Syntax into an argument tree. The result is not cached, because it is needed only to produce
+// Args parses r.Syntax into an argument tree. The result is not cached, because it is needed only to produce
 // documentation, as in COMMAND DOCS.
-func (r *Row) args() []Arg {
+func (r *Row) Args() []Arg {
 	args, err := parseSyntax(r.Syntax, len(r.Keys))
 	if err != nil {
 		panic("BUG: syntax of " + r.fullName + ": " + err.Error())

@@ -82,7 +82,7 @@ func TestSyntaxes(t *testing.T) {
 			note(a.Args)
 		}
 	}
-	everyRow(func(r *Row) { note(r.args()) })
+	everyRow(func(r *Row) { note(r.Args()) })
 	for t1, words := range wordTypes {
 		for word := range strings.FieldsSeq(words) {
 			if !needed[word] || typeOfWord()[word] != t1 {

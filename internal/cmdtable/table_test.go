@@ -99,7 +99,7 @@ var arityDiffers = map[string]int{
 
 func TestArityMatchesArguments(t *testing.T) {
 	everyRow(func(r *Row) {
-		words := 1 + minWords(r.args())
+		words := 1 + minWords(r.Args())
 		if r.Parent != nil || (r.Sub != nil && r.Name != "command") {
 			words++ // the subcommand
 		}
@@ -116,7 +116,7 @@ func TestArityMatchesArguments(t *testing.T) {
 		if words != want {
 			t.Errorf("%s: arity %d, but the arguments take %d words", r.FullName(), r.Arity, words)
 		}
-		variable := slices.ContainsFunc(r.args(), func(a Arg) bool { return a.Flags&(Optional|Multiple) != 0 })
+		variable := slices.ContainsFunc(r.Args(), func(a Arg) bool { return a.Flags&(Optional|Multiple) != 0 })
 		if r.Arity > 0 && variable && r.Extension == nil {
 			t.Errorf("%s has a fixed arity and variable arguments", r.FullName())
 		}
@@ -215,7 +215,7 @@ func TestSpecRefs(t *testing.T) {
 	}
 	everyRow(func(r *Row) {
 		used := make([]bool, len(r.Keys))
-		walk(r, r.args(), used)
+		walk(r, r.Args(), used)
 		if i := slices.Index(used, false); i >= 0 && r.Keys[i].Flags&NotKey == 0 {
 			t.Errorf("%s: no argument refers to spec %d", r.FullName(), i)
 		}

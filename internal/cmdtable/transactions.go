@@ -15,7 +15,8 @@ var transactionsRows = []*Row{
 		// keys (LockSelf or LockWorld), EXEC takes the global lock (LockWorld) instead.
 		Lock:  LockKeys,
 		Since: "1.2.0", Summary: "Run the queued commands, unless a watched key has changed or a condition fails",
-		Complexity: "The sum of the commands, and O(1) per condition", History: []Change{{"9.2.0", "Conditions"}}},
+		Complexity: "The sum of the commands, and O(1) per condition",
+		History:    []Change{{"9.2.0", "The conditions, as in Valkey"}}},
 	{Name: "multi", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy,
 		Since: "1.2.0", Summary: "Begin a transaction: what follows is queued until EXEC", Complexity: "O(1)"},
 	{Name: "unwatch", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy,
