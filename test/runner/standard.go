@@ -48,7 +48,7 @@ var (
 	waitingSuites = []string{
 		"test/cluster", "test/scenarios/sentinel", "test/stall", "test/clustermanager", "test/replication",
 		"test/migrate", "test/soak", "test/encryption", durableSuite, "test/scenarios/durable", "test/groupports",
-		backupSuite,
+		backupSuite, "test/reference",
 	}
 
 	// slowSuites are the slowest of the remaining suites, so they start first.
