@@ -102,7 +102,7 @@ func TestEveryCommandHasAnEntry(t *testing.T) {
 	}
 }
 
-// TestAvailability relies on the real servers having no modules loaded, so that they have exactly the commands for which
+// TestAvailability relies on the real servers having no modules, so that they have exactly the commands for which
 // the reference says "yes".
 func TestAvailability(t *testing.T) {
 	t.Parallel()
