@@ -20,7 +20,7 @@ test: ## before each push: the standard run, which installs what it needs
 full: ## before a release: the full run; PARTS="fuzz soak" selects parts
 	./test/full $(PARTS)
 
-bench: ## compare with the real Redis
+bench: ## compare with Redis and Valkey
 	go run ./bench
 
 packages: ## build the packages and images

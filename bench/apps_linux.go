@@ -43,7 +43,7 @@ var apps = []app{
 		{"client", "SADD queues default ; LPUSH queue:default $json", 2},
 		{"worker", "", 1},
 	}},
-	{name: "Sidekiq_schedule", workers: 2, steps: []step{
+	{name: "Sidekiq's scheduled jobs and heartbeat", workers: 2, steps: []step{
 		{"client", "ZADD schedule $now $n:$json", 1},
 		{"poller", "EVALSHA $takeDue 1 schedule $now", 1},
 		{"poller", "UNLINK host:$w:work ; HSET host:$w:work $n $json ; EXPIRE host:$w:work 60", 3},
@@ -61,13 +61,13 @@ var apps = []app{
 		{"result", "", 1},
 		{"result", "UNSUBSCRIBE task:$n", 1},
 	}},
-	{name: "sessions", workers: 10, steps: []step{
+	{name: "Web session on a new connection", workers: 10, steps: []step{
 		{"web", "HELLO 3 SETNAME web", 1},
 		{"web", "GET session:$some", 1},
 		{"web", "SETEX session:$some 1800 $json", 1},
 		{"web", "QUIT", 1},
 	}},
-	{name: "cache_with_tags", workers: 10, steps: []step{
+	{name: "Cache with invalidation by tag", workers: 10, steps: []step{
 		{"web", "GET page:$n:1 ; GET page:$n:2 ; GET page:$n:3", 3},
 		{"web", "SET page:$n:1 $json EX 600 ; SET page:$n:2 $json EX 600 ; SET page:$n:3 $json EX 600 ; " +
 			"SADD tag:$n page:$n:1 page:$n:2 page:$n:3 ; EXPIRE tag:$n 600", 5},
@@ -75,36 +75,36 @@ var apps = []app{
 		{"web", "SMEMBERS tag:$n", 1},
 		{"web", "UNLINK page:$n:1 page:$n:2 page:$n:3 ; UNLINK tag:$n", 2},
 	}},
-	{name: "limit_by_script", workers: 10, steps: []step{{"web", "EVALSHA $limit 1 limit:$some 60", 1}}},
-	{name: "limit_by_window", workers: 10, steps: []step{
+	{name: "Rate limiter in Lua", workers: 10, steps: []step{{"web", "EVALSHA $limit 1 limit:$some 60", 1}}},
+	{name: "Rate limiter in a sorted set", workers: 10, steps: []step{
 		{"web", "MULTI ; ZREMRANGEBYSCORE window:$some 0 $ago ; ZADD window:$some $now $n ; ZCARD window:$some ; " +
 			"EXPIRE window:$some 60 ; EXEC", 6},
 	}},
-	{name: "leaderboard", workers: 10, steps: []step{
+	{name: "Leaderboard", workers: 10, steps: []step{
 		{"game", "ZADD board $n player:$some", 1},
 		{"game", "ZINCRBY board 10 player:$some", 1},
 		{"game", "ZREVRANGE board 0 9 WITHSCORES", 1},
 		{"game", "ZREVRANK board player:$some", 1},
 	}},
 	// Each worker publishes one message and receives the messages of all workers.
-	{name: "chat_by_channel", workers: 20, setup: []step{{"listener", "SUBSCRIBE chat", 1}}, steps: []step{
+	{name: "Chat by Pub/Sub", workers: 20, setup: []step{{"listener", "SUBSCRIBE chat", 1}}, steps: []step{
 		{"speaker", "PUBLISH chat $json", 1},
 		{"listener", "", 20},
 	}},
-	{name: "chat_by_stream", workers: 5, setup: []step{{"speaker", "XADD chat * text $json", 1}}, steps: []step{
+	{name: "Chat by XREAD", workers: 5, setup: []step{{"speaker", "XADD chat * text $json", 1}}, steps: []step{
 		{"listener", "XREAD BLOCK 5000 STREAMS chat $id", 0},
 		{"speaker", "XADD chat MAXLEN ~ 1000 * text $json", 1},
 		{"listener", "", 1},
 	}},
-	{name: "work_group", workers: 5, setup: []step{{"worker", "XGROUP CREATE work:$w g $ MKSTREAM", 1}}, steps: []step{
-		{"worker", "XREADGROUP GROUP g me COUNT 10 BLOCK 5000 STREAMS work:$w >", 0},
-		{"client", "XADD work:$w MAXLEN ~ 1000 * text $json", 1},
+	{name: "Stream queue", workers: 5, setup: []step{{"worker", "XGROUP CREATE w:$w g $ MKSTREAM", 1}}, steps: []step{
+		{"worker", "XREADGROUP GROUP g me COUNT 10 BLOCK 5000 STREAMS w:$w >", 0},
+		{"client", "XADD w:$w MAXLEN ~ 1000 * text $json", 1},
 		{"worker", "", 1},
-		{"worker", "XACK work:$w g $id", 1},
+		{"worker", "XACK w:$w g $id", 1},
 	}},
 }
 
-// holds the payloads that steps can refer to as variables.
+// appTexts holds the payloads that steps can refer to as variables.
 var appTexts = map[string]string{
 	"json": `{"class":"SendMail","args":["someone@example.com","Welcome",{"template":"welcome","retries":3}],` +
 		`"queue":"default","jid":"b4a577edbccf1d805744efa9","created_at":1700000000.123,"locale":"en"}`,

@@ -18,7 +18,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// A deployment is the set of processes of one loss/ row.
+// A deployment is the set of processes of one measurement of lost writes.
 //
 // Each process listens on 127.0.0.1, where clients reach it. Its peers know it by another loopback address, from which
 // it also connects. A relay listens there on the same port, so that a partition needs no privileges.
@@ -52,33 +52,30 @@ func (d *deployment) close() {
 	}
 }
 
-// singleServer deploys one server with the default save points, which is restarted when it has been killed.
-func singleServer(appendonly string) func(*deployment) error {
-	return func(d *deployment) error {
-		port, err := oracletest.FreePort()
-		if err != nil {
-			return err
-		}
-		options := oracle.Options{Args: []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(port),
-			"--save", "3600 1 300 100 60 10000", "--appendonly", appendonly}}
-		launch := func() (*oracle.Server, error) {
-			s, err := oracle.Launch(d.bin, d.dir, options)
-			if err == nil {
-				d.cleanups = append(d.cleanups, s.Kill)
-			}
-			return s, err
-		}
-		first, err := launch()
-		d.addrs = []string{fmt.Sprint("127.0.0.1:", port)}
-		d.kill = func() error {
-			if err := first.Abort(); err != nil {
-				return err
-			}
-			_, err := launch()
-			return err
-		}
+// deploySingle starts one server with an AOF, which is restarted when it has been killed.
+func deploySingle(d *deployment) error {
+	port, err := oracletest.FreePort()
+	if err != nil {
 		return err
 	}
+	options := oracle.Options{Args: []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--appendonly", "yes"}}
+	launch := func() (*oracle.Server, error) {
+		s, err := oracle.Launch(d.bin, d.dir, options)
+		if err == nil {
+			d.cleanups = append(d.cleanups, s.Kill)
+		}
+		return s, err
+	}
+	first, err := launch()
+	d.addrs = []string{fmt.Sprint("127.0.0.1:", port)}
+	d.kill = func() error {
+		if err := first.Abort(); err != nil {
+			return err
+		}
+		_, err := launch()
+		return err
+	}
+	return err
 }
 
 // deployGroup starts a Raft group of three nodes.

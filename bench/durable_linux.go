@@ -1,9 +1,10 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"slices"
@@ -16,231 +17,272 @@ import (
 	"vermilion/test/oracle"
 )
 
-// durableSetups are the servers that the durable/ rows compare. None is pinned to a core.
-type durableSetups struct {
-	group      *grouptest.Group
-	single     *server // Vermilion without a group
-	always     *server // Redis with appendfsync always
-	replicated *server // the same, with two such replicas
+// writeTarget is the leader of three nodes.
+type writeTarget struct {
+	pid       int
+	pipelines bool // whether connect accepts a depth above 1
+	connect   func(depth int) (writer, error)
 }
 
-// durableRow is one comparison. measure returns the group's figure and the one that it is compared with.
-type durableRow struct {
-	name, unit, against string
-	measure             func(d *durableSetups, leader *grouptest.Node) (ours, theirs float64, err error)
+// writer is the connection of one client.
+type writer struct {
+	put   func(key string, value []byte) error // sends one pipeline of writes to keys that begin with key
+	close func()
 }
 
-var durableRows = []durableRow{
-	{"durable/SET/C50", "writes/s", "`always`, two replicas, `WAITAOF 1 1`", writeRates(1)},
-	{"durable/SET/C50/P16", "writes/s", "`always`, two replicas, `WAITAOF 1 1`", writeRates(16)},
-	{"durable/SET/C1", "median ms", "`always`, no replica", loneWriteLatencies},
-	{"durable/GET/P16", "CPU us", "Vermilion without a group", readCosts},
-	{"durable/failover", "ms without writes", "the election timeout", failoverTime},
-	{"durable/transfer", "ms without writes", "the election timeout", transferTime},
-}
+// writeLoad is a number of clients that write with a pipeline depth.
+type writeLoad struct{ clients, depth int }
 
-const durableElectionTimeout = 500 * time.Millisecond
+const (
+	durableValueSize       = 100
+	durableElectionTimeout = time.Second // the default
+)
 
-// measureDurable writes the table that shows the cost of the durable mode.
-func measureDurable(w *bytes.Buffer, s settings, pair [2]oracle.Binary) (err error) {
-	var d *durableSetups
-	var rows string
-	redis := currentServers(pair[1])[0]
-	for _, row := range durableRows {
-		if !s.wants(row.name) || s.quick {
-			continue
-		}
-		if d == nil {
-			var stop func()
-			if d, stop, err = startDurableSetups(pair[0], redis); err != nil {
-				return err
-			}
-			defer stop()
-		}
-		line, err := d.measure(row, s.rounds)
-		if err != nil {
-			return fmt.Errorf("%s: %w", row.name, err)
-		}
-		progress("%s", line)
-		rows += line + "\n"
-	}
-	if rows != "" {
-		fmt.Fprintf(w, "\n## The durable mode\n\nMedians of %d rounds. Three nodes and the clients share this machine "+
-			"and its disk. `always` is %s with `appendfsync always`. Values have 100 bytes.\n\n"+
-			"| row | unit | group | compared with | its figure | **ratio** |\n|---|---|--:|---|--:|--:|\n%s",
-			s.rounds, redis.Name, rows)
-	}
-	return nil
-}
+var alwaysArgs = []string{"--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"}
 
-func (d *durableSetups) measure(row durableRow, rounds int) (line string, err error) {
-	var ours, theirs, ratios []float64
-	for range rounds {
-		leader, err := d.group.Launch()
-		if err != nil {
-			return "", err
-		}
-		a, b, err := row.measure(d, leader)
-		if err != nil {
-			return "", err
-		}
-		ours = append(ours, a)
-		theirs = append(theirs, b)
-		ratios = append(ratios, a/b)
-	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %s | **%.2f** |", row.name, row.unit, formatFigure(median(ours)),
-		row.against, formatFigure(median(theirs)), median(ratios)), nil
-}
-
-func formatFigure(f float64) string {
-	if f >= 10 {
-		return strconv.FormatFloat(f, 'f', 0, 64)
-	}
-	return strconv.FormatFloat(f, 'f', 3, 64)
-}
-
-func startDurableSetups(ours, redis oracle.Binary) (d *durableSetups, stop func(), err error) {
-	d = new(durableSetups)
-	var servers []*server
-	launch := func(bin oracle.Binary, args ...string) *server {
-		s, launchErr := startTCP(bin, nil, args...)
-		if launchErr == nil {
-			servers = append(servers, s)
-		}
-		err = errors.Join(err, launchErr)
-		return s
-	}
-	always := []string{"--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"}
-	d.single = launch(ours)
-	d.always = launch(redis, always...)
-	d.replicated = launch(redis, always...)
-	for i := 0; i < 2 && err == nil; i++ {
-		host, port, _ := strings.Cut(d.replicated.Addr, ":")
-		launch(redis, append(always, "--replicaof", host, port)...)
-	}
-	dir, dirErr := os.MkdirTemp("", "vermilion-bench")
-	if err = errors.Join(err, dirErr); err == nil {
-		d.group, err = grouptest.Create(dir, grouptest.Options{Binary: ours, ElectionTimeout: durableElectionTimeout})
-	}
-	stop = func() {
-		if d.group != nil {
-			_ = d.group.Close() // a crash has made a measurement fail
-		}
-		stopAll(servers)
-		os.RemoveAll(dir)
-	}
-	if err != nil {
-		stop()
-	}
-	return d, stop, err
-}
-
-// writeRates returns the measurement of SET with 50 clients and a pipeline depth.
-func writeRates(pipeline int) func(*durableSetups, *grouptest.Node) (float64, float64, error) {
-	return func(d *durableSetups, leader *grouptest.Node) (ours, theirs float64, err error) {
-		if ours, _, err = driveWrites(leader.Addr, 50, pipeline, false); err == nil {
-			theirs, _, err = driveWrites(d.replicated.Addr, 50, pipeline, true)
-		}
-		return ours, theirs, err
-	}
-}
-
-func loneWriteLatencies(d *durableSetups, leader *grouptest.Node) (ours, theirs float64, err error) {
-	if _, ours, err = driveWrites(leader.Addr, 1, 1, false); err == nil {
-		_, theirs, err = driveWrites(d.always.Addr, 1, 1, false)
-	}
-	return ours, theirs, err
-}
-
-// driveWrites sends pipelines of SET for two seconds, each followed by WAITAOF 1 1 if wait is set. It returns the
-// writes per second, and the median time of a pipeline in ms.
-func driveWrites(address string, clients, pipeline int, wait bool) (rate, latency float64, err error) {
-	const duration = 2 * time.Second
-	times, errs := make([][]float64, clients), make([]error, clients)
-	var running sync.WaitGroup
-	for i := range clients {
-		var request []byte
-		for j := range pipeline {
-			request = oracle.AppendCommand(request, "SET", fmt.Sprintf("key:%d:%d", i, j), strings.Repeat("v", 100))
-		}
-		replies := pipeline
-		if wait {
-			request = oracle.AppendCommand(request, "WAITAOF", "1", "1", "0")
-			replies++
-		}
-		running.Go(func() { times[i], errs[i] = repeatRequest(address, request, replies, duration) })
-	}
-	running.Wait()
-	if err := errors.Join(errs...); err != nil {
-		return 0, 0, err
-	}
-	all := slices.Concat(times...)
-	return float64(len(all)*pipeline) / duration.Seconds(), median(all), nil
-}
-
-// repeatRequest sends a request again and again, and returns the time of each round trip in ms.
-func repeatRequest(address string, request []byte, replies int, duration time.Duration) (times []float64, err error) {
-	conn, err := net.Dial("tcp", address)
+// measureDurable measures the cost of a Raft group. No process is pinned to a core.
+func measureDurable(b *bench) ([]*table, error) {
+	dir, err := os.MkdirTemp("", "vermilion-bench")
 	if err != nil {
 		return nil, err
 	}
-	client := oracle.NewClient(conn)
-	defer client.Close()
-	for start := time.Now(); time.Since(start) < duration; {
-		sent := time.Now()
-		if err := roundTrip(client, request, replies); err != nil {
+	defer os.RemoveAll(dir)
+	group, err := grouptest.Create(dir, grouptest.Options{Binary: b.servers[0], ElectionTimeout: durableElectionTimeout})
+	if err != nil {
+		return nil, err
+	}
+	defer group.Close()
+	leader, err := group.Launch()
+	if err != nil {
+		return nil, err
+	}
+	writes, err := compareWrites(b, leader, dir)
+	if err != nil {
+		return nil, err
+	}
+	single, err := compareWithSingle(b, leader)
+	if err != nil {
+		return nil, err
+	}
+	failover, err := measureFailover(b, group)
+	return []*table{writes, single, failover}, err
+}
+
+// compareWrites compares a group with the closest equivalent that the other servers have, and with etcd if that is in
+// PATH.
+func compareWrites(b *bench, leader *grouptest.Node, dir string) (*table, error) {
+	t := b.newTable("Three nodes, and values of %d bytes. Medians of %d rounds.", durableValueSize, b.rounds)
+	targets := []writeTarget{respTarget(leader.Process.PID(), leader.Addr, false)}
+	for _, bin := range b.servers[1:] {
+		nodes, err := startReplicated(bin, 2, alwaysArgs...)
+		if err != nil {
 			return nil, err
 		}
-		times = append(times, milliseconds(time.Since(sent)))
+		defer stopAll(nodes...)
+		targets = append(targets, respTarget(nodes[0].PID(), nodes[0].Addr, true))
+	}
+	if name, err := etcdVersion(); err != nil {
+		progress("leaving out etcd: %v", err)
+	} else {
+		var etcd etcdCluster
+		defer etcd.stop()
+		if err := etcd.start(dir); err != nil {
+			return nil, fmt.Errorf("starting etcd: %w", err)
+		}
+		target, err := etcd.leader()
+		if err != nil {
+			return nil, err
+		}
+		targets = append(targets, target)
+		t.columns = append(t.columns, name)
+	}
+	t.chart = &chart{title: "Writes that are on two disks before the reply",
+		subtitle: "Writes per second, with three nodes on one machine; more is better."}
+	for _, l := range []writeLoad{{1, 1}, {50, 1}, {50, 16}} {
+		names := []string{l.String() + ": writes/s", l.String() + ": leader's CPU time per write, µs"}
+		t.chart.rows = append(t.chart.rows, names[0])
+		err := compare(t, b.rounds, targets, names, func(target writeTarget) ([]float64, error) {
+			result, err := l.drive(target, size(b, time.Second))
+			return []float64{result.rate, result.cpu}, err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return t, nil
+}
+
+// startReplicated starts a master and its replicas, and waits until they are online. The master comes first.
+func startReplicated(bin oracle.Binary, replicas int, args ...string) ([]*server, error) {
+	master, err := startTCP(bin, nil, args...)
+	if err != nil {
+		return nil, err
+	}
+	nodes := []*server{master}
+	host, port, _ := strings.Cut(master.Addr, ":")
+	for range replicas {
+		replica, err := startTCP(bin, nil, append(slices.Clone(args), "--replicaof", host, port)...)
+		if err == nil {
+			nodes = append(nodes, replica)
+			err = peer{Server: replica.Server}.await("master_link_status:up", "INFO")
+		}
+		if err != nil {
+			stopAll(nodes...)
+			return nil, err
+		}
+	}
+	// After a diskless sync, the master sends no writes until the replica's first acknowledgment.
+	_, setErr := master.do("SET", "first", "write")
+	_, waitErr := master.do("WAIT", strconv.Itoa(replicas), "0")
+	if err := cmp.Or(setErr, waitErr); err != nil {
+		stopAll(nodes...)
+		return nil, err
+	}
+	return nodes, nil
+}
+
+// respTarget returns a server to which clients write with SET. If wait is set, WAITAOF 1 1 follows each pipeline.
+func respTarget(pid int, address string, wait bool) writeTarget {
+	connect := func(depth int) (writer, error) {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			return writer{}, err
+		}
+		client := oracle.NewClient(conn)
+		var request []byte
+		put := func(key string, value []byte) error {
+			request = request[:0]
+			for i := range depth {
+				request = oracle.AppendCommand(request, "SET", key+":"+strconv.Itoa(i), string(value))
+			}
+			if !wait {
+				return roundTrip(client, request, depth)
+			}
+			request = oracle.AppendCommand(request, "WAITAOF", "1", "1", "0")
+			return roundTrip(client, request, depth+1)
+		}
+		return writer{put, func() { client.Close() }}, nil
+	}
+	return writeTarget{pid: pid, pipelines: true, connect: connect}
+}
+
+func (l writeLoad) String() string {
+	switch {
+	case l.clients == 1:
+		return "One client"
+	case l.depth == 1:
+		return fmt.Sprintf("%d clients", l.clients)
+	}
+	return fmt.Sprintf("%d clients, pipeline of %d", l.clients, l.depth)
+}
+
+// writeResult is the result of a writeLoad.
+type writeResult struct {
+	rate    float64 // writes per second
+	latency float64 // median time of a pipeline, in milliseconds
+	cpu     float64 // the leader's CPU time per write, in microseconds
+}
+
+func (l writeLoad) drive(target writeTarget, duration time.Duration) (writeResult, error) {
+	if l.depth > 1 && !target.pipelines {
+		return writeResult{math.NaN(), math.NaN(), math.NaN()}, nil
+	}
+	times, errs := make([][]float64, l.clients), make([]error, l.clients)
+	began := time.Now()
+	cpu, err := cpuPer(target.pid, 1, func() error {
+		var running sync.WaitGroup
+		for i := range l.clients {
+			running.Go(func() { times[i], errs[i] = l.repeatWrites(target, i, duration) })
+		}
+		running.Wait()
+		return cmp.Or(errs...)
+	})
+	elapsed := time.Since(began)
+	all := slices.Concat(times...)
+	writes := float64(len(all) * l.depth)
+	return writeResult{rate: writes / elapsed.Seconds(), latency: median(all), cpu: cpu / writes}, err
+}
+
+// repeatWrites writes to the keys of one client, and returns the time of each pipeline in ms.
+func (l writeLoad) repeatWrites(target writeTarget, client int, duration time.Duration) (times []float64, err error) {
+	const keysPerClient = 100
+	w, err := target.connect(l.depth)
+	if err != nil {
+		return nil, err
+	}
+	defer w.close()
+	value := []byte(testValue(durableValueSize, client))
+	for start := time.Now(); time.Since(start) < duration; {
+		sent := time.Now()
+		if err := w.put(fmt.Sprintf("key:%d:%d", client, len(times)%keysPerClient), value); err != nil {
+			return nil, err
+		}
+		times = append(times, ms(time.Since(sent)))
 	}
 	return times, nil
 }
 
-func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
-
-func readCosts(d *durableSetups, leader *grouptest.Node) (ours, theirs float64, err error) {
-	reads := load{args: []string{"-t", "get"}, n: 2_000_000, pipeline: 16, conns: 50}
-	fill := load{args: []string{"-t", "set"}, n: 3 * keySpace, pipeline: 64, conns: 10}
-	var results [2]sample
-	for _, l := range []load{fill, reads} {
-		if results[0], err = l.driveProcess(leader.Process.PID(), "-p", leader.Port); err != nil {
-			return 0, 0, err
-		}
-		if results[1], err = l.drive(d.single); err != nil {
-			return 0, 0, err
-		}
-	}
-	return results[0].cpu, results[1].cpu, nil
-}
-
-func failoverTime(d *durableSetups, leader *grouptest.Node) (ours, theirs float64, err error) {
-	return d.timeToNextLeader(leader, leader.Abort)
-}
-
-func transferTime(d *durableSetups, leader *grouptest.Node) (ours, theirs float64, err error) {
-	client, err := leader.Dial()
+// compareWithSingle compares a group with one server that syncs every write.
+func compareWithSingle(b *bench, leader *grouptest.Node) (*table, error) {
+	t := &table{caption: "Vermilion as a group, and as one server with `appendfsync always`.",
+		columns: []string{"Group", "One server"}, ratios: true}
+	single, err := startTCP(b.servers[0], nil, alwaysArgs...)
 	if err != nil {
-		return 0, 0, err
+		return nil, err
 	}
-	defer client.Close()
-	time.Sleep(durableElectionTimeout) // until the leader knows that its followers are ready
-	return d.timeToNextLeader(leader, func() error { return client.Send("RAFT", "TRANSFER") })
+	defer stopAll(single)
+	type process struct {
+		pid  int
+		addr string
+	}
+	both := []process{{leader.Process.PID(), leader.Addr}, {single.PID(), single.Addr}}
+	names := []string{"Median latency of a lone `SET`, ms", "CPU time of `GET` in a pipeline of 16, µs"}
+	return t, compare(t, b.rounds, both, names, func(p process) ([]float64, error) {
+		result, writeErr := writeLoad{1, 1}.drive(respTarget(p.pid, p.addr, false), size(b, time.Second/2))
+		reads := load{args: []string{"GET", "key:0:0:0"}, n: size(b, 320_000), pipeline: 16, conns: 50}
+		cpu, readErr := reads.drive(p.pid, p.addr)
+		return []float64{result.latency, cpu}, cmp.Or(writeErr, readErr)
+	})
 }
 
-// timeToNextLeader returns the time in ms from the call of depose until another node has acknowledged a write, and the
-// election timeout.
-func (d *durableSetups) timeToNextLeader(old *grouptest.Node, depose func() error) (ms, timeout float64, err error) {
+// measureFailover measures how long a group accepts no writes when its leader changes.
+func measureFailover(b *bench, group *grouptest.Group) (*table, error) {
+	t := &table{caption: fmt.Sprintf("Time without writes in ms, with `raft-election-timeout %d`.",
+		durableElectionTimeout.Milliseconds()), columns: []string{"Group"}}
+	names := []string{"During `RAFT TRANSFER`", "After `kill -9` of the leader"}
+	return t, compare(t, b.rounds, []*grouptest.Group{group}, names, func(g *grouptest.Group) ([]float64, error) {
+		leader, err := g.Launch()
+		if err != nil {
+			return nil, err
+		}
+		client, err := leader.Dial()
+		if err != nil {
+			return nil, err
+		}
+		defer client.Close()
+		time.Sleep(durableElectionTimeout) // until the leader knows that its followers are ready
+		leader, transfer, err := nextLeader(g, leader, func() error { return client.Send("RAFT", "TRANSFER") })
+		if err != nil {
+			return nil, err
+		}
+		_, failover, err := nextLeader(g, leader, leader.Abort)
+		return []float64{transfer, failover}, err
+	})
+}
+
+// nextLeader calls depose, and returns the next node that acknowledges a write, and the time until then in ms.
+func nextLeader(g *grouptest.Group, old *grouptest.Node, depose func() error) (*grouptest.Node, float64, error) {
 	start := time.Now()
 	if err := depose(); err != nil {
-		return 0, 0, err
+		return nil, 0, err
 	}
 	for time.Since(start) < time.Minute {
-		for _, n := range d.group.Others(old) {
+		for _, n := range g.Others(old) {
 			if reply, err := n.Do("SET", "probe", "1"); err == nil && !reply.IsError() {
-				return milliseconds(time.Since(start)), milliseconds(durableElectionTimeout), nil
+				return n, ms(time.Since(start)), nil
 			}
 		}
 		time.Sleep(time.Millisecond)
 	}
-	return 0, 0, errors.New("no other node has become the leader")
+	return nil, 0, errors.New("no other node has become the leader")
 }

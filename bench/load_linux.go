@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,25 +12,29 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 
 // keySpace is the number of distinct keys that redis-benchmark uses (-r).
 const keySpace = 100_000
 
-// server is a running server with its working directory and start options.
+// server is a running server with a connection to it.
 type server struct {
 	*oracle.Server
-	dir  string
-	opts oracle.Options
+	client *oracle.Client
+	opts   oracle.Options
 }
 
-// start starts bin on the given CPUs, listening on a Unix socket.
+// A starter starts bin on the given CPUs, or on all if set is nil.
+type starter func(bin oracle.Binary, set *unix.CPUSet, args ...string) (*server, error)
+
+// start is a starter of servers that listen on a Unix socket.
 func start(bin oracle.Binary, set *unix.CPUSet, args ...string) (*server, error) {
 	return startWith(bin, set, oracle.Options{Args: args})
 }
 
-// startTCP is like start, but the server listens on a TCP port.
+// startTCP is a starter of servers that listen on a TCP port.
 func startTCP(bin oracle.Binary, set *unix.CPUSet, args ...string) (*server, error) {
 	return startWith(bin, set, oracle.Options{Args: args, TCP: true})
 }
@@ -40,49 +45,115 @@ func startWith(bin oracle.Binary, set *unix.CPUSet, opts oracle.Options) (*serve
 		return nil, err
 	}
 	opts.Wrap = func(cmd *exec.Cmd) error { return startOn(set, cmd) }
-	s, err := oracle.Launch(bin, dir, opts)
-	if err != nil {
+	s := &server{opts: opts}
+	if err := s.launch(bin, dir); err != nil {
 		os.RemoveAll(dir)
 		return nil, err
 	}
-	return &server{s, dir, opts}, nil
+	return s, nil
+}
+
+func (s *server) launch(bin oracle.Binary, dir string) error {
+	process, err := oracle.Launch(bin, dir, s.opts)
+	if err != nil {
+		return err
+	}
+	client, err := process.Dial()
+	if err != nil {
+		process.Kill()
+		return err
+	}
+	s.Server, s.client = process, client
+	return nil
+}
+
+// startAll starts each of the servers to compare. A server that is pinned to a core gets one thread for its clients.
+func (b *bench) startAll(start starter, set *unix.CPUSet, args ...string) (servers []*server, err error) {
+	if set != nil {
+		args = append([]string{"--io-threads", "1"}, args...)
+	}
+	for _, bin := range b.servers {
+		srv, err := start(bin, set, args...)
+		if err != nil {
+			stopAll(servers...)
+			return nil, err
+		}
+		servers = append(servers, srv)
+	}
+	return servers, nil
 }
 
 // restart stops the server and starts it again with the same data files.
 func (s *server) restart() error {
+	s.client.Close()
 	if err := s.Stop(); err != nil {
 		return err
 	}
-	restarted, err := oracle.Launch(s.Binary, s.dir, s.opts)
-	if err == nil {
-		s.Server = restarted
+	return s.launch(s.Binary, s.Dir)
+}
+
+// stopAll stops servers and removes their directories.
+func stopAll(servers ...*server) {
+	for _, s := range servers {
+		s.client.Close()
+		if err := s.Stop(); err != nil {
+			progress("%v", err)
+		}
+		os.RemoveAll(s.Dir)
+	}
+}
+
+// do runs one command. An error reply becomes an error.
+func (s *server) do(argv ...string) (oracle.Reply, error) {
+	r, err := s.client.Do(argv...)
+	if err := replyErr(r, err); err != nil {
+		return r, fmt.Errorf("%s: %w", argv[0], err)
+	}
+	return r, nil
+}
+
+// replyErr returns err, or an error if r is an error reply.
+func replyErr(r oracle.Reply, err error) error {
+	if err == nil && r.IsError() {
+		err = fmt.Errorf("%s", r)
 	}
 	return err
 }
 
-// stop stops the server and removes its directory.
-func (s *server) stop() error {
-	defer os.RemoveAll(s.dir)
-	return s.Stop()
+// roundTrip sends a pipeline and reads its replies, none of which may be an error.
+func roundTrip(client *oracle.Client, pipeline []byte, replies int) error {
+	err := client.Write(pipeline)
+	for ; err == nil && replies > 0; replies-- {
+		err = replyErr(client.Read())
+	}
+	return err
 }
 
-// do runs one command on a new connection.
-func (s *server) do(argv ...string) (oracle.Reply, error) {
-	c, err := s.Dial()
-	if err != nil {
-		return oracle.Reply{}, err
+// The numbers of commands in a pipeline, or of elements in a command, with which data is loaded.
+const (
+	smallBatch = 20 // lets other clients run
+	largeBatch = 500
+)
+
+// pipeline sends n commands, and reads the replies of each batch before it sends the next.
+func pipeline(c *oracle.Client, n, batch int, argv func(i int) []string) error {
+	var out []byte
+	for from := 0; from < n; from += batch {
+		out = out[:0]
+		count := min(batch, n-from)
+		for i := range count {
+			out = oracle.AppendCommand(out, argv(from+i)...)
+		}
+		if err := roundTrip(c, out, count); err != nil {
+			return err
+		}
 	}
-	defer c.Close()
-	r, err := c.Do(argv...)
-	if err == nil && r.IsError() {
-		err = fmt.Errorf("%s: %q: %s", s.Name, argv, r)
-	}
-	return r, err
+	return nil
 }
 
 // infoField returns the value of an integer field of INFO.
 func infoField(c *oracle.Client, name string) (int64, error) {
-	r, err := c.Do("INFO", "everything")
+	r, err := c.Do("INFO")
 	if err != nil {
 		return 0, err
 	}
@@ -94,116 +165,50 @@ func infoField(c *oracle.Client, name string) (int64, error) {
 	return 0, fmt.Errorf("INFO has no %s: %s", name, r)
 }
 
-// commands returns the lowercase names of the commands that the server supports.
-func (s *server) commands() (map[string]bool, error) {
-	r, err := s.do("COMMAND", "LIST")
+// cpuPer returns the CPU time that a process uses while work runs, in microseconds and divided by n.
+func cpuPer(pid, n int, work func() error) (float64, error) {
+	before, err := cpuTime(pid)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	supported := map[string]bool{}
-	for _, e := range r.Elems {
-		supported[strings.ToLower(string(e.Text))] = true
-	}
-	return supported, nil
+	workErr := work()
+	after, err := cpuTime(pid)
+	return float64(after-before) / float64(time.Microsecond) / float64(n), cmp.Or(workErr, err)
+}
+
+// redisTool returns a command that runs a program of Redis 8.8, or the one in PATH if that is not installed.
+func redisTool(program string, args ...string) *exec.Cmd {
+	path, _ := oracletest.Find(oracletest.Redis88, program)
+	return exec.Command(cmp.Or(path, program), args...)
 }
 
 // load is one run of redis-benchmark.
 type load struct {
-	args       []string // a test, such as "-t", "get", or a literal command
-	n          int      // number of commands
-	pipeline   int
-	conns      int
-	threads    int
-	serverCPUs *unix.CPUSet
+	args     []string // a test, such as "-t", "get", or a literal command
+	n        int      // number of commands
+	pipeline int
+	conns    int
+	cpus     *unix.CPUSet // where redis-benchmark runs; nil for anywhere
 }
 
-// argv returns the arguments for redis-benchmark. addrArgs are the options that give the server's address.
-func (l load) argv(addrArgs ...string) []string {
-	argv := append(addrArgs, "-n", strconv.Itoa(l.n), "-P", strconv.Itoa(l.pipeline),
-		"-c", strconv.Itoa(l.conns), "-r", strconv.Itoa(keySpace), "-d", "32", "--precision", "3")
-	if l.threads > 1 {
-		argv = append(argv, "--threads", strconv.Itoa(l.threads))
+// drive runs the load against a server, and returns its CPU time per command in microseconds.
+func (l load) drive(pid int, addr string) (float64, error) {
+	args := []string{"-s", addr}
+	if _, port, found := strings.Cut(addr, ":"); found {
+		args = []string{"-p", port}
 	}
-	return append(argv, l.args...)
-}
-
-// sample is the result of one run.
-type sample struct {
-	cpu             float64 // server CPU time per command, in microseconds
-	rps             float64
-	p50, p99, p99_9 float64 // milliseconds
-}
-
-// drive runs the load against s.
-func (l load) drive(s *server) (sample, error) {
-	addrArgs := []string{"-s", s.Addr}
-	if _, port, found := strings.Cut(s.Addr, ":"); found && s.Network == "tcp" {
-		addrArgs = []string{"-p", port}
-	}
-	result, err := l.driveProcess(s.PID(), addrArgs...)
-	if err != nil {
-		err = fmt.Errorf("%s: %w", s.Name, err)
-	}
-	return result, err
-}
-
-// driveProcess runs the load against the server with the given process ID.
-func (l load) driveProcess(pid int, addrArgs ...string) (sample, error) {
-	before, err := cpuTime(pid)
-	if err != nil {
-		return sample{}, err
-	}
-	cmd := exec.Command("redis-benchmark", l.argv(addrArgs...)...)
+	args = append(args, "-q", "-n", strconv.Itoa(l.n), "-P", strconv.Itoa(l.pipeline), "-c", strconv.Itoa(l.conns),
+		"-r", strconv.Itoa(keySpace), "-d", "32")
+	cmd := redisTool("redis-benchmark", append(args, l.args...)...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
-	set := loadCPU
-	if l.serverCPUs == nil {
-		set = nil
-	}
-	if err := startOn(set, cmd); err != nil {
-		return sample{}, err
-	}
-	if err := cmd.Wait(); err != nil {
-		return sample{}, fmt.Errorf("redis-benchmark %q: %w\n%s", l.args, err, out.String())
-	}
-	after, err := cpuTime(pid)
-	if err != nil {
-		return sample{}, err
-	}
-	result, err := parseBenchmark(out.String())
-	if err != nil {
-		return sample{}, fmt.Errorf("redis-benchmark %q: %w", l.args, err)
-	}
-	result.cpu = float64(after-before) / float64(time.Microsecond) / float64(l.n)
-	return result, nil
-}
-
-// parseBenchmark parses redis-benchmark's verbose report, the only format that includes p99.9. It takes p99.9 from the
-// first step of the latency distribution at or above 99.9%.
-func parseBenchmark(text string) (sample, error) {
-	if addrArgs := strings.Index(text, "Error"); addrArgs >= 0 {
-		return sample{}, fmt.Errorf("benchmark failed: %q", text[addrArgs:min(len(text), addrArgs+200)])
-	}
-	var s sample
-	conns := strings.Split(strings.ReplaceAll(text, "\r", "\n"), "\n")
-	for i, line := range conns {
-		f := strings.Fields(line)
-		switch {
-		case len(f) >= 3 && f[0] == "throughput":
-			s.rps, _ = strconv.ParseFloat(f[2], 64)
-		case len(f) == 6 && f[0] == "avg" && i+1 < len(conns):
-			if v := strings.Fields(conns[i+1]); len(v) == 6 {
-				s.p50, _ = strconv.ParseFloat(v[2], 64)
-				s.p99, _ = strconv.ParseFloat(v[4], 64)
-			}
-		case len(f) > 3 && strings.HasSuffix(f[0], "%") && f[1] == "<=" && s.p99_9 == 0:
-			if share, err := strconv.ParseFloat(strings.TrimSuffix(f[0], "%"), 64); err == nil && share >= 99.9 {
-				s.p99_9, _ = strconv.ParseFloat(f[2], 64)
-			}
+	return cpuPer(pid, l.n, func() error {
+		if err := startOn(l.cpus, cmd); err != nil {
+			return err
 		}
-	}
-	if s.rps == 0 {
-		return s, fmt.Errorf("no throughput in the report:\n%s", text)
-	}
-	return s, nil
+		if err := cmd.Wait(); err != nil {
+			return fmt.Errorf("redis-benchmark %q: %w\n%s", l.args, err, out.String())
+		}
+		return nil
+	})
 }

@@ -1,11 +1,14 @@
 package main
 
 import (
-	"bytes"
+	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
+	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"vermilion/test/oracle"
@@ -17,27 +20,25 @@ const (
 	failureTimeout = 3 * time.Second  // down-after-milliseconds, cluster-node-timeout and raft-election-timeout
 	partitionTime  = 10 * time.Second // how long the master is cut off
 	lossPatience   = 2 * time.Minute  // limit for a deployment to form or to recover
+	lossWarmUp     = 5 * time.Second  // how long the writer runs before the failure
 )
 
 // lossRow is one failure of one kind of deployment.
 type lossRow struct {
 	name     string
 	deploy   func(*deployment) error
-	before   time.Duration // how long the writer runs before the failure
 	fail     func(*deployment) error
-	compared bool // also measured with Redis
+	oursOnly bool
 }
 
 var lossRows = []lossRow{
-	// At lossRate, the default save points take a snapshot every minute. A crash halfway between two is the mean case.
-	{"loss/single/rdb/kill", singleServer("no"), 90 * time.Second, killMaster, false},
-	{"loss/single/aof/kill", singleServer("yes"), 5 * time.Second, killMaster, false},
-	{"loss/sentinel/kill", deploySentinel, 5 * time.Second, killMaster, true},
-	{"loss/sentinel/partition", deploySentinel, 5 * time.Second, isolateMaster, true},
-	{"loss/cluster/kill", deployCluster, 5 * time.Second, killMaster, true},
-	{"loss/cluster/partition", deployCluster, 5 * time.Second, isolateMaster, true},
-	{"loss/durable/kill", deployGroup, 5 * time.Second, killMaster, false},
-	{"loss/durable/partition", deployGroup, 5 * time.Second, isolateMaster, false},
+	{"One server with an AOF, kill", deploySingle, killMaster, false},
+	{"Sentinel, kill", deploySentinel, killMaster, false},
+	{"Sentinel, partition", deploySentinel, isolateMaster, false},
+	{"Cluster, kill", deployCluster, killMaster, false},
+	{"Cluster, partition", deployCluster, isolateMaster, false},
+	{"Durable mode, kill", deployGroup, killMaster, true},
+	{"Durable mode, partition", deployGroup, isolateMaster, true},
 }
 
 func killMaster(d *deployment) error { return d.kill() }
@@ -48,68 +49,67 @@ func isolateMaster(d *deployment) error {
 	return nil
 }
 
-// measureLoss writes the table of acknowledged writes that are missing after a failure. Each row runs once.
-func measureLoss(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	var rows string
-	for _, row := range lossRows {
-		if !s.wants(row.name) || s.quick {
-			continue
-		}
-		binaries := []oracle.Binary{pair[0]}
-		if row.compared {
-			binaries = append(binaries, currentServers(pair[1])[0])
-		}
-		for _, bin := range binaries {
-			acknowledged, lost, err := row.measure(bin)
-			if err != nil {
-				return fmt.Errorf("%s, %s: %w", row.name, bin.Name, err)
+// measureLoss counts the acknowledged writes that are missing after a failure. The deployments mostly wait, so they all
+// run at the same time.
+func measureLoss(b *bench) ([]*table, error) {
+	t := b.newTable("Seconds of acknowledged writes that were lost, at %d writes per second. Failures are detected "+
+		"after %.0f s, and a partition lasts %.0f s. One round.",
+		lossRate, failureTimeout.Seconds(), partitionTime.Seconds())
+	seconds := make([][]float64, len(lossRows))
+	errs := make([]error, len(lossRows)*len(b.servers))
+	var running sync.WaitGroup
+	for i, row := range lossRows {
+		seconds[i] = slices.Repeat([]float64{math.NaN()}, len(b.servers))
+		for k, bin := range b.servers {
+			if row.oursOnly && k > 0 {
+				break
 			}
-			line := fmt.Sprintf("| %s | %s | %d | %d | **%.2f** |", row.name, bin.Name, acknowledged, lost,
-				float64(lost)/lossRate)
-			progress("%s", line)
-			rows += line + "\n"
+			running.Go(func() {
+				lost, err := row.measure(bin)
+				if err != nil {
+					errs[i*len(b.servers)+k] = fmt.Errorf("%s: %s: %w", row.name, bin.Name, err)
+				}
+				seconds[i][k] = float64(lost) / lossRate
+			})
 		}
 	}
-	if rows != "" {
-		fmt.Fprintf(w, "\n## Lost writes\n\nOne client sends %d writes per second through one failure. The failure "+
-			"timeout is %v, and a partition lasts %v.\n\n"+
-			"| row | server | acknowledged | lost | **seconds of writes** |\n|---|---|--:|--:|--:|\n%s",
-			lossRate, failureTimeout, partitionTime, rows)
+	running.Wait()
+	for i, row := range lossRows {
+		t.add(row.name, seconds[i]...)
 	}
-	return nil
+	return []*table{t}, errors.Join(errs...)
 }
 
-// measure runs a writer through the row's failure in a new deployment, and counts its writes.
-func (row lossRow) measure(bin oracle.Binary) (acknowledged, lost int, err error) {
+// measure runs a writer through the row's failure in a new deployment, and counts the lost writes.
+func (row lossRow) measure(bin oracle.Binary) (lost int, err error) {
 	dir, err := os.MkdirTemp("", "vermilion-bench")
 	if err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	defer os.RemoveAll(dir)
 	d := &deployment{bin: bin, dir: dir}
 	defer d.close()
 	if err := row.deploy(d); err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	w := &steadyWriter{addrs: d.addrs}
 	defer w.disconnect()
-	w.writeFor(row.before)
+	w.writeFor(lossWarmUp)
 	if w.master != d.addrs[0] {
-		return 0, 0, fmt.Errorf("before the failure, the master is %q instead of %s", w.master, d.addrs[0])
+		return 0, fmt.Errorf("before the failure, the master is %q instead of %s", w.master, d.addrs[0])
 	}
 	if err := row.fail(d); err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	w.writeFor(partitionTime)
 	// A deposed master still has the writes that it is about to discard, so only its successor can be asked.
 	for start := time.Now(); w.client == nil || (len(d.addrs) > 1 && w.master == d.addrs[0]); {
 		if time.Since(start) > lossPatience {
-			return 0, 0, fmt.Errorf("no new master after %v", lossPatience)
+			return 0, fmt.Errorf("no new master after %v", lossPatience)
 		}
 		w.writeFor(time.Second)
 	}
-	lost, err = w.countLost()
-	return len(w.acknowledged), lost, err
+	return w.countLost()
 }
 
 // A steadyWriter adds unique numbers to a set, one at a time. It stays on its connection until a write fails or is

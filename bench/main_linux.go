@@ -1,82 +1,102 @@
 package main
 
 import (
-	"bytes"
+	"debug/buildinfo"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 
-// settings holds the command-line flags.
-type settings struct {
-	quick   bool
-	only    *regexp.Regexp
+// A section is a measurement that can run by itself.
+type section struct {
+	name    string
+	measure func(*bench) ([]*table, error)
+}
+
+// pageSections are the sections of docs/benchmarks.md. They run by default.
+var pageSections = []section{
+	{"memory", measureMemory},
+	{"idle", measureIdle},
+	{"commands", measureCommands},
+	{"apps", measureApps},
+	{"corners", measureCorners},
+	{"long", measureLongCommands},
+	{"snapshot", measureSnapshot},
+	{"files", measureFiles},
+	{"pauses", measurePauses},
+	{"vectors", measureVectors},
+	{"durable", measureDurable},
+	{"loss", measureLoss},
+	{"backup", measureBackup},
+}
+
+// allSections adds the sections that have nothing to compare with in Redis 8.8 and Valkey 9.1, as they are installed.
+var allSections = append(slices.Clone(pageSections),
+	section{"search", measureSearch}, section{"resident", measureResident}, section{"sync", measureSync})
+
+// bench holds what all sections need.
+type bench struct {
+	servers []oracle.Binary // Vermilion comes first; the names include the versions of the others
 	rounds  int
-	out     string
-	against oracle.Binary   // from -against; the zero value selects Redis 7.0
-	extra   []oracle.Binary // from -server
+	quick   bool
+	page    string // the file to update, or ""
 }
 
-// parseServer parses a flag value of the form name=path.
-func parseServer(text string) (oracle.Binary, error) {
-	name, path, _ := strings.Cut(text, "=")
-	if name == "" || path == "" {
-		return oracle.Binary{}, errors.New("want name=path")
+// size returns a number of keys or commands, or a duration, reduced for -quick.
+func size[T ~int | ~int64](b *bench, full T) T {
+	if b.quick {
+		return max(full/20, 1)
 	}
-	return oracle.Binary{Name: name, Path: path}, nil
+	return full
 }
 
-// setAgainst handles the flag -against.
-func (s *settings) setAgainst(text string) (err error) {
-	s.against, err = parseServer(text)
-	return err
+// newTable returns a table with a column for each server.
+func (b *bench) newTable(caption string, args ...any) *table {
+	t := &table{caption: fmt.Sprintf(caption, args...)}
+	for _, bin := range b.servers {
+		t.columns = append(t.columns, bin.Name)
+	}
+	return t
 }
 
-// addServer handles the flag -server.
-func (s *settings) addServer(text string) error {
-	bin, err := parseServer(text)
+// newCostTable is like newTable for figures of which less is better. The table has a column of ratios.
+func (b *bench) newCostTable(caption string, args ...any) *table {
+	t := b.newTable(caption, args...)
+	t.ratios = len(t.columns) > 1
+	return t
+}
+
+// with returns a copy of b without the servers that lack a command.
+func (b *bench) with(command string) (*bench, error) {
+	servers, err := b.startAll(start, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	s.extra = append(s.extra, bin)
-	return nil
-}
-
-// baseline returns the server that every row is compared with.
-func (s settings) baseline() (oracle.Binary, error) {
-	if s.against.Path != "" {
-		return s.against, nil
+	defer stopAll(servers...)
+	able := *b
+	able.servers = nil
+	for _, srv := range servers {
+		found, err := srv.do("COMMAND", "LIST", "FILTERBY", "PATTERN", command)
+		if err != nil {
+			return nil, err
+		}
+		if len(found.Elems) > 0 {
+			able.servers = append(able.servers, srv.Binary)
+		}
 	}
-	bin, err := oracle.FindReal()
-	bin.Name = "baseline"
-	return bin, err
+	return &able, nil
 }
-
-// searchServers returns the servers to measure in the search and vector set rows. They include the baseline only if
-// -against chose it, because Redis 7.0 has neither feature.
-func (s settings) searchServers(ours oracle.Binary) []oracle.Binary {
-	servers := []oracle.Binary{ours}
-	if s.against.Path != "" {
-		servers = append(servers, s.against)
-	}
-	return append(servers, s.extra...)
-}
-
-// wants reports whether -only selects the named row.
-func (s settings) wants(name string) bool { return s.only.MatchString(name) }
 
 func main() {
-	if len(os.Args) == 2 && os.Args[1] == floorArg {
-		fmt.Fprintln(os.Stderr, "bench: floor server:", serveFloor())
-		os.Exit(1)
-	}
 	if len(os.Args) == 4 && os.Args[1] == probeArg {
 		if err := runProbe(os.Args[2], os.Args[3]); err != nil {
 			fmt.Fprintln(os.Stderr, "bench: probe client:", err)
@@ -84,87 +104,157 @@ func main() {
 		}
 		return
 	}
-	quick := flag.Bool("quick", false, "fewer rows, shorter runs, smaller data sets")
-	only := flag.String("only", "", "regular `expression` that selects rows by name: CMD/P16/c50, floor/, "+
-		"dialogs/, app/, quiet/, time/, values/, memory/, loops/, latency/, pause/, large/, vectors/, search/, save/, "+
-		"corner/, sync/, series/, durable/, loss/, resident/, backup/")
-	rounds := flag.Int("rounds", 0, "rounds per row (default 5, with -quick 2)")
-	out := flag.String("out", "", "`file` for a copy of the report")
-	var s settings
-	flag.Func("against", "`name=path` of the server to compare with in all rows "+
-		"(default: Redis 7.0, found as redis-server in PATH)", s.setAgainst)
-	flag.Func("server", "`name=path` of an additional server for the rows app/, values/, vectors/ and search/, "+
-		"may be repeated", s.addServer)
+	var b bench
+	var others []string
+	flag.BoolVar(&b.quick, "quick", false, "use a twentieth of the data, to check that the measurements work")
+	flag.IntVar(&b.rounds, "rounds", 3, "number of measurements of which a figure is the median")
+	flag.StringVar(&b.page, "out", "", "Markdown `file` in which to replace the measured sections and their charts")
+	flag.Func("server", "`path` of a server to compare with instead of Redis 8.8 and Valkey 9.1; may be repeated",
+		func(path string) error {
+			others = append(others, path)
+			return nil
+		})
+	flag.Usage = func() {
+		fmt.Fprintf(os.Stderr, "Usage: bench [flags] [section ...]\nDefault sections: %s\nOther sections: %s\n",
+			sectionNames(pageSections), sectionNames(allSections[len(pageSections):]))
+		flag.PrintDefaults()
+	}
 	flag.Parse()
-	s.quick = *quick
-	s.rounds = *rounds
-	s.out = *out
-	var err error
-	if s.only, err = regexp.Compile(*only); err != nil {
-		fmt.Fprintln(os.Stderr, "bench: -only:", err)
-		os.Exit(2)
+	sections, err := selectSections(flag.Args())
+	if b.rounds < 1 {
+		err = errors.New("-rounds must be at least 1")
 	}
-	if s.rounds <= 0 {
-		s.rounds = 5
-		if s.quick {
-			s.rounds = 2
-		}
+	if err == nil {
+		err = b.run(sections, others)
 	}
-	if err := run(s); err != nil {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
 }
 
-func run(s settings) error {
-	baseline, err := s.baseline()
+func sectionNames(sections []section) string {
+	var names []string
+	for _, s := range sections {
+		names = append(names, s.name)
+	}
+	return strings.Join(names, " ")
+}
+
+func selectSections(names []string) (sections []section, err error) {
+	if len(names) == 0 {
+		return pageSections, nil
+	}
+	for _, name := range names {
+		i := slices.IndexFunc(allSections, func(s section) bool { return s.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("unknown section %q; the sections are: %s", name, sectionNames(allSections))
+		}
+		sections = append(sections, allSections[i])
+	}
+	return sections, nil
+}
+
+// run builds Vermilion, and compares it with the servers at otherPaths.
+func (b *bench) run(sections []section, otherPaths []string) error {
+	others, err := findServers(otherPaths)
 	if err != nil {
 		return err
 	}
+	progress("building the server")
 	ours, err := oracle.BuildOurs()
 	if err != nil {
 		return err
 	}
 	defer oracle.RemoveBuild()
-	pair := [2]oracle.Binary{ours, baseline}
-
-	var report bytes.Buffer
-	if err := writeHead(&report, append(pair[:], s.extra...)); err != nil {
-		return err
-	}
-	for _, measure := range []func(*bytes.Buffer, settings, [2]oracle.Binary) error{
-		measureCommands, measureFloor, measureDialogs, measureApps, measureQuiet, measureLoops, measureSync,
-		measureCorners, measureTimes, measureValues, measureMemory, measureLatency, measurePauses, measureLarge,
-		measureRelative, measureSeries, measureVectors, measureSearch, measureBackgroundFiles, measureFileSpeed,
-		measureDurable, measureEtcd, measureLoss, measureResident, measureBackup,
-	} {
-		if err := measure(&report, s, pair); err != nil {
-			return err
-		}
-	}
-	fmt.Print(report.String())
-	if s.out == "" {
-		return nil
-	}
-	return os.WriteFile(s.out, report.Bytes(), 0o644)
+	ours.Name = "Vermilion"
+	b.servers = append([]oracle.Binary{ours}, others...)
+	command := strings.Join(append([]string{"go run ./bench"}, os.Args[1:len(os.Args)-flag.NArg()]...), " ")
+	conditions := machine() + "; " + describeBuild(ours)
+	return b.runSections(sections, command, conditions)
 }
 
-// writeHead writes the report's header: the command line, the time, the machine and the server versions.
-func writeHead(w *bytes.Buffer, binaries []oracle.Binary) error {
-	fmt.Fprintf(w, "# Benchmarks\n\nGenerated by `go run %s` on %s.\n\n",
-		strings.Join(append([]string{"./bench"}, os.Args[1:]...), " "), time.Now().UTC().Format("2006-01-02 15:04 UTC"))
-	fmt.Fprintf(w, "- machine: %s\n", machine())
-	for _, bin := range binaries {
-		version, err := exec.Command(bin.Path, "--version").Output()
-		if err != nil {
-			return fmt.Errorf("%s --version: %w", bin.Path, err)
+// runSections writes each section as soon as it is done. One that fails does not stop the others.
+func (b *bench) runSections(sections []section, command, conditions string) error {
+	var failed []section
+	for _, s := range sections {
+		began := time.Now()
+		origin := fmt.Sprintf("`%s %s` on %s; %s.", command, s.name, began.UTC().Format(time.DateOnly), conditions)
+		if err := b.runSection(s, origin); err != nil {
+			progress("section %s failed: %v", s.name, err)
+			failed = append(failed, s)
 		}
-		fmt.Fprintf(w, "- %s: %s\n", bin.Name, bytes.TrimSpace(version))
+		progress("section %s took %.0f s", s.name, time.Since(began).Seconds())
 	}
-	w.WriteString("\nIn the tables, \"ours\" is Vermilion and \"baseline\" is the server that it is compared with.\n")
+	if len(failed) > 0 {
+		return fmt.Errorf("these sections failed: %s", sectionNames(failed))
+	}
 	return nil
 }
 
+func (b *bench) runSection(s section, origin string) error {
+	tables, err := s.measure(b)
+	if err != nil {
+		return err
+	}
+	var text string
+	for _, t := range tables {
+		text += t.markdown() + "\n"
+	}
+	text += "<sub>" + origin + "</sub>\n"
+	fmt.Printf("## %s\n\n%s\n", s.name, text)
+	if b.page == "" {
+		return nil
+	}
+	return updatePage(b.page, s.name, text, tables)
+}
+
+var versionPattern = regexp.MustCompile(`^(\S+) server v=(\S+)`)
+
+// findServers returns the servers at the given paths, by default Redis 8.8 and Valkey 9.1, named after their versions.
+func findServers(paths []string) (servers []oracle.Binary, err error) {
+	if len(paths) == 0 {
+		for _, name := range []string{oracletest.Redis88, oracletest.Valkey9} {
+			path, err := oracletest.Find(name, "redis-server")
+			if err != nil {
+				return nil, err
+			}
+			paths = append(paths, path)
+		}
+	}
+	for _, path := range paths {
+		output, err := exec.Command(path, "--version").Output()
+		if err != nil {
+			return nil, fmt.Errorf("%s --version: %w", path, err)
+		}
+		match := versionPattern.FindStringSubmatch(string(output))
+		if match == nil {
+			return nil, fmt.Errorf("%s --version: no version in %q", path, output)
+		}
+		servers = append(servers, oracle.Binary{Name: match[1] + " " + match[2], Path: path})
+	}
+	return servers, nil
+}
+
+// describeBuild returns the commit that is checked out, and how the server was compiled.
+func describeBuild(ours oracle.Binary) string {
+	text := ours.Name
+	if commit, err := exec.Command("git", "rev-parse", "--short", "HEAD").Output(); err == nil {
+		text += " at commit " + strings.TrimSpace(string(commit))
+	}
+	info, err := buildinfo.ReadFile(ours.Path)
+	if err != nil {
+		return text
+	}
+	text += ", built with " + info.GoVersion
+	for _, setting := range info.Settings {
+		if setting.Key == "-pgo" {
+			return text + " and PGO"
+		}
+	}
+	return text + " without PGO"
+}
+
 func progress(format string, args ...any) {
-	fmt.Fprintf(os.Stderr, "%s "+format+"\n", append([]any{time.Now().Format("15:04:05")}, args...)...)
+	fmt.Fprintf(os.Stderr, "%s "+format+"\n", append([]any{time.Now().Format(time.TimeOnly)}, args...)...)
 }

@@ -1,201 +1,133 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
+	"os"
 	"strconv"
+	"strings"
+	"time"
 
 	"vermilion/test/oracle"
 )
 
-// dataset describes a row of the memory table: n elements of the same shape.
+// dataset is a row of the memory table: elements of the same shape.
 type dataset struct {
-	name  string
-	needs []string
-	// argv returns the command that adds element i.
-	argv func(i int) []string
+	name string
+	argv func(i int) []string // returns the command that adds element i
 }
 
-// returns the i-th key name, which is 16 bytes long.
+// key16 returns the i-th key name, which is 16 bytes long.
 func key16(i int) string { return fmt.Sprintf("key:%012d", i) }
 
 // testValue returns a non-numeric string of n bytes. The strings are distinct for i below one billion, and are not
 // ordered by i.
 func testValue(n, i int) string { return fmt.Sprintf("v%0*d", n-1, i*2654435761%1_000_000_007) }
 
+func setString(i int) []string { return []string{"SET", key16(i), testValue(32, i)} }
+
 var datasets = []dataset{
-	{"string, key 16, value 32", []string{"set"}, func(i int) []string {
-		return []string{"SET", key16(i), testValue(32, i)}
+	{"String key: 16-byte name, 32-byte value", setString},
+	{"The same with an expiry", func(i int) []string {
+		return append(setString(i), "EX", strconv.Itoa(100_000+i%1000))
 	}},
-	{"string, key 16, integer", []string{"set"}, func(i int) []string {
-		return []string{"SET", key16(i), strconv.Itoa(1_000_000_000 + i)}
-	}},
-	{"string, key 16, value 32, TTL", []string{"set"}, func(i int) []string {
-		return []string{"SET", key16(i), testValue(32, i), "EX", strconv.Itoa(100_000 + i%1000)}
-	}},
-	{"field of one big hash, 12+16", []string{"hset"}, func(i int) []string {
+	{"Field of a large hash: 12 + 16 bytes", func(i int) []string {
 		return []string{"HSET", "hash", fmt.Sprintf("f:%010d", i), testValue(16, i)}
 	}},
-	{"hash of 10 fields, 8+16", []string{"hset"}, func(i int) []string {
+	{"Small hash: 10 fields of 8 + 16 bytes", func(i int) []string {
 		argv := []string{"HSET", key16(i)}
 		for f := range 10 {
-			argv = append(argv, fmt.Sprintf("field:%02d", f), testValue(16, i*10+f))
+			argv = append(argv, "field:0"+strconv.Itoa(f), testValue(16, i*10+f))
 		}
 		return argv
 	}},
-	{"member of one big set, 16", []string{"sadd"}, func(i int) []string {
-		return []string{"SADD", "set", testValue(16, i)}
-	}},
-	{"member of one big zset, 16", []string{"zadd"}, func(i int) []string {
+	{"Member of a large set: 16 bytes", func(i int) []string { return []string{"SADD", "set", testValue(16, i)} }},
+	{"Member of a large sorted set: 16 bytes", func(i int) []string {
 		return []string{"ZADD", "zset", strconv.Itoa(i), fmt.Sprintf("m:%014d", i)}
 	}},
-	{"item of one list, 16", []string{"rpush"}, func(i int) []string {
-		return []string{"RPUSH", "list", testValue(16, i)}
-	}},
-	{"entry of one stream, 2 fields", []string{"xadd"}, func(i int) []string {
+	{"List element: 16 bytes", func(i int) []string { return []string{"RPUSH", "list", testValue(16, i)} }},
+	{"Stream entry: 2 integer fields", func(i int) []string {
 		return []string{"XADD", "stream", "*", "f1", strconv.Itoa(i), "f2", strconv.Itoa(i)}
 	}},
 }
 
-// footprint is a server's used_memory and resident set size, in bytes.
-type footprint struct{ used, rss int64 }
-
-// measureMemory writes the tables of bytes per element and of an empty server's memory use.
-func measureMemory(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	n := 1_000_000
-	if s.quick {
-		n = 200_000
-	}
-	var rows string
+// measureMemory measures the bytes per element. It uses resident memory, because that does not depend on how a server
+// does its accounting.
+func measureMemory(b *bench) ([]*table, error) {
+	n := size(b, 1_000_000)
+	t := b.newCostTable("Growth of resident memory in bytes per element, when %s elements are added to a new server.",
+		thousands(n))
+	t.chart = &chart{title: "Memory per element", subtitle: "Bytes of resident memory; less is better."}
 	for _, d := range datasets {
-		if !s.wants("memory/" + d.name) {
-			continue
-		}
-		var per [2][2]float64 // indexed by server (ours, baseline), then by metric (used_memory, RSS)
-		skip := false
-		for i, bin := range pair {
-			grown, known, err := measureGrowth(bin, d, n)
+		err := compareOne(t, 1, b.servers, d.name, func(bin oracle.Binary) (float64, error) {
+			srv, err := start(bin, nil)
 			if err != nil {
+				return 0, err
+			}
+			defer stopAll(srv)
+			before, beforeErr := srv.RSS()
+			fillErr := pipeline(srv.client, n, largeBatch, d.argv)
+			after, afterErr := srv.RSS()
+			return float64(after-before) / float64(n), cmp.Or(beforeErr, fillErr, afterErr)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return []*table{t}, nil
+}
+
+// measureIdle measures what a server without data costs.
+func measureIdle(b *bench) ([]*table, error) {
+	t := b.newCostTable("Default settings. Medians of %d rounds.", b.rounds)
+	period := size(b, time.Second/2)
+	names := []string{"Resident memory, MiB", "The same without the pages of the program and its libraries",
+		"CPU time when idle, ms per second", "CPU time with 100 `PING` per second, ms per second"}
+	return []*table{t}, compare(t, b.rounds, b.servers, names, func(bin oracle.Binary) ([]float64, error) {
+		srv, err := startTCP(bin, nil)
+		if err != nil {
+			return nil, err
+		}
+		defer stopAll(srv)
+		time.Sleep(period / 2) // until the work of starting is done
+		resident, residentErr := srv.RSS()
+		anonymous, anonymousErr := procBytes(fmt.Sprintf("/proc/%d/status", srv.PID()), "RssAnon:")
+		idle, idleErr := srv.trickle(0, period)
+		light, lightErr := srv.trickle(100, period)
+		return []float64{mib(resident), mib(anonymous), idle, light},
+			cmp.Or(residentErr, anonymousErr, idleErr, lightErr)
+	})
+}
+
+// trickle sends PING at a rate per second, and returns the server's CPU time in milliseconds per second.
+func (s *server) trickle(rate int, period time.Duration) (float64, error) {
+	return cpuPer(s.PID(), int(period.Milliseconds()), func() error {
+		began := time.Now()
+		for i := range int(float64(rate) * period.Seconds()) {
+			time.Sleep(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(rate))))
+			if _, err := s.do("PING"); err != nil {
 				return err
 			}
-			skip = !known
-			if skip {
-				break
-			}
-			per[i] = [2]float64{float64(grown.used) / float64(n), float64(grown.rss) / float64(n)}
 		}
-		if skip {
-			continue
-		}
-		row := fmt.Sprintf("| %s | %.1f | %.1f | **%.2f** | %.1f | %.1f | **%.2f** |\n", d.name,
-			per[0][0], per[1][0], per[0][0]/per[1][0], per[0][1], per[1][1], per[0][1]/per[1][1])
-		progress("%s", row[:len(row)-1])
-		rows += row
-	}
-	if rows != "" {
-		fmt.Fprintf(w, "\n## Memory per element\n\n"+
-			"Each row adds %d elements to a new server. The columns show the growth of `used_memory` and of the "+
-			"resident set size (RSS), in bytes per element. The numbers in a row name are sizes in bytes, except "+
-			"for counts of fields. For example, 12+16 is a hash field with a 12-byte name and a 16-byte value.\n\n"+
-			"| element | ours used | baseline used | **ratio** | ours RSS | baseline RSS | **ratio** |\n"+
-			"|---|--:|--:|--:|--:|--:|--:|\n%s",
-			n, rows)
-	}
-	if !s.wants("memory/empty") {
+		time.Sleep(time.Until(began.Add(period)))
 		return nil
-	}
-	return measureEmpty(w, pair)
+	})
 }
 
-func measureEmpty(w *bytes.Buffer, pair [2]oracle.Binary) error {
-	fmt.Fprintf(w, "\n## Memory of an empty server\n\n"+
-		"| server | used_memory KiB | RSS MiB |\n"+
-		"|---|--:|--:|\n")
-	for _, bin := range pair {
-		srv, err := start(bin, nil)
-		if err != nil {
-			return err
-		}
-		f, err := readFootprint(srv)
-		if stopErr := srv.stop(); err == nil {
-			err = stopErr
-		}
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(w, "| %s | %d | %.1f |\n", bin.Name, f.used>>10, float64(f.rss)/(1<<20))
-	}
-	return nil
-}
-
-// measureGrowth returns the memory that a new server needs for n elements. supported is false if the server lacks a
-// required command.
-func measureGrowth(bin oracle.Binary, d dataset, n int) (grown footprint, supported bool, err error) {
-	srv, err := start(bin, nil)
+// procBytes returns the sum of the sizes on those lines of a file in /proc that begin with prefix.
+func procBytes(path, prefix string) (total int64, err error) {
+	text, err := os.ReadFile(path)
 	if err != nil {
-		return grown, false, err
+		return 0, err
 	}
-	defer func() {
-		if stopErr := srv.stop(); err == nil {
-			err = stopErr
-		}
-	}()
-	names, err := srv.commands()
-	if err != nil || !hasAll(names, d.needs) {
-		return grown, false, err
-	}
-	before, err := readFootprint(srv)
-	if err != nil {
-		return grown, true, err
-	}
-	if err := fill(srv, d, n); err != nil {
-		return grown, true, err
-	}
-	after, err := readFootprint(srv)
-	return footprint{after.used - before.used, after.rss - before.rss}, true, err
-}
-
-// fill sends the elements in batches, and reads each batch's replies before sending the next.
-func fill(srv *server, d dataset, n int) error {
-	c, err := srv.Dial()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	const batch = 500
-	var out []byte
-	for i := 0; i < n; {
-		out = out[:0]
-		sent := min(batch, n-i)
-		for range sent {
-			out = oracle.AppendCommand(out, d.argv(i)...)
-			i++
-		}
-		if err := c.Write(out); err != nil {
-			return err
-		}
-		for range sent {
-			r, err := c.Read()
+	for line := range strings.Lines(string(text)) {
+		if strings.HasPrefix(line, prefix) {
+			kib, err := strconv.ParseInt(strings.Fields(line)[1], 10, 64)
 			if err != nil {
-				return err
+				return 0, err
 			}
-			if r.IsError() {
-				return fmt.Errorf("%s: %s: %s", srv.Name, d.name, r)
-			}
+			total += kib << 10
 		}
 	}
-	return nil
-}
-
-func readFootprint(srv *server) (f footprint, err error) {
-	c, err := srv.Dial()
-	if err != nil {
-		return f, err
-	}
-	defer c.Close()
-	if f.used, err = infoField(c, "used_memory"); err != nil {
-		return f, err
-	}
-	f.rss, err = srv.RSS()
-	return f, err
+	return total, nil
 }

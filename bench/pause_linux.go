@@ -1,188 +1,102 @@
 package main
 
 import (
-	"bytes"
+	"errors"
 	"fmt"
-	"slices"
+	"path/filepath"
 	"strconv"
 	"time"
-
-	"vermilion/test/oracle"
 )
 
-// pauseRow describes one row of the latency report: work that the server does in the background, or in many small
-// commands, while a probe client measures latency.
-type pauseRow struct {
+// pauseStep is an operation during which the probe client measures latency. The steps run in order on one server.
+type pauseStep struct {
 	name    string
-	prepare func(c *oracle.Client, n int) error // may be nil
-	work    func(c *oracle.Client, n int) error // returns once the work has finished or is running in the background
+	prepare func(srv *server, n int) error // may be nil
+	run     func(srv *server, n int) error // returns once the work has finished or is running in the background
 }
 
-var pauseRows = []pauseRow{
-	{"a set grows", nil, collectionOf("SADD", members(0))},
-	{"a sorted set grows", nil, collectionOf("ZADD", scored(0))},
-	{"keys are added", nil, addKeys},
-	{"keys are deleted", addKeys, deleteKeys},
-	{"all keys expire", expiringKeys, waitForEmpty},
-	{"UNLINK of a set", collectionOf("SADD", members(0)), command("UNLINK", "key")},
-	{"UNLINK of a sorted set", collectionOf("ZADD", scored(0)), command("UNLINK", "key")},
-	{"UNLINK of a hash", collectionOf("HSET", scored(0)), command("UNLINK", "key")},
-	{"UNLINK of a list", collectionOf("RPUSH", members(0)), command("UNLINK", "key")},
-	{"FLUSHALL ASYNC", addKeys, command("FLUSHALL", "ASYNC")},
+var pauseSteps = []pauseStep{
+	{name: "A set grows", run: func(srv *server, n int) error {
+		return collection{"set", "SADD", n, members(0)}.load(srv.client, smallBatch)
+	}},
+	{name: "`COPY` of the set", run: command("COPY", "set", "copy")},
+	{name: "`DEL` of the set and its copy", run: command("DEL", "set", "copy")},
+	{name: "Keys are added", run: func(srv *server, n int) error {
+		return pipeline(srv.client, n, smallBatch, setString)
+	}},
+	{name: "A replica requests a full sync", run: fullSync},
+	{name: "All keys expire at once", prepare: expireSoon, run: waitForEmpty},
+	{name: "`FLUSHALL`", run: command("FLUSHALL"), prepare: func(srv *server, n int) error {
+		return replyErr(srv.client.Do("DEBUG", "POPULATE", strconv.Itoa(n)))
+	}},
 }
 
-const (
-	probeInterval = 200 * time.Microsecond
-	cooldown      = time.Second // how long the probe continues after the work, while the server releases memory
-	smallBatch    = 20          // elements per command or commands per pipeline, small enough to let other clients run
-)
+func command(argv ...string) func(*server, int) error {
+	return func(srv *server, _ int) error { return replyErr(srv.client.Do(argv...)) }
+}
 
-// collectionOf returns a function that loads a collection named "key" with many small commands.
-func collectionOf(verb string, element func(int) []string) func(*oracle.Client, int) error {
-	return func(c *oracle.Client, n int) error {
-		return collection{"key", verb, n, element}.load(c, smallBatch)
+// fullSync requests a full synchronization, as a new replica does.
+func fullSync(srv *server, _ int) error {
+	cli := redisTool("redis-cli", "-s", srv.Addr, "--rdb", filepath.Join(srv.Dir, "copy.rdb"))
+	if out, err := cli.CombinedOutput(); err != nil {
+		return fmt.Errorf("redis-cli --rdb: %w: %s", err, out)
 	}
+	return nil
 }
 
-func command(argv ...string) func(*oracle.Client, int) error {
-	return func(c *oracle.Client, _ int) error { return replyErr(c.Do(argv...)) }
-}
-
-// returns err, or an error if r is an error reply.
-func replyErr(r oracle.Reply, err error) error {
-	if err == nil && r.IsError() {
-		err = fmt.Errorf("%s", r)
+// expireSoon gives all keys the same expiry, which leaves enough time to set it.
+func expireSoon(srv *server, n int) error {
+	at := time.Now().Add(time.Second + time.Duration(n)*3*time.Microsecond)
+	text := strconv.FormatInt(at.UnixMilli(), 10)
+	err := pipeline(srv.client, n, largeBatch, func(i int) []string { return []string{"PEXPIREAT", key16(i), text} })
+	if err == nil && time.Now().After(at) {
+		err = errors.New("the keys expired before the measurement began")
 	}
 	return err
 }
 
-func addKeys(c *oracle.Client, n int) error {
-	return pipeline(c, n, func(i int) []string { return []string{"SET", key16(i), testValue(32, i)} })
-}
-
-func deleteKeys(c *oracle.Client, n int) error {
-	return pipeline(c, n, func(i int) []string { return []string{"DEL", key16(i)} })
-}
-
-// expiringKeys adds keys that all expire at the same time, shortly after the last key is added.
-func expiringKeys(c *oracle.Client, n int) error {
-	if err := addKeys(c, n); err != nil {
-		return err
+func waitForEmpty(srv *server, _ int) error {
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		r, err := srv.do("DBSIZE")
+		if keys, _ := r.Int(); err != nil || keys == 0 {
+			return err
+		}
 	}
-	at := strconv.FormatInt(time.Now().Add(time.Duration(n)*5*time.Microsecond).UnixMilli(), 10)
-	return pipeline(c, n, func(i int) []string { return []string{"PEXPIREAT", key16(i), at} })
 }
 
-func waitForEmpty(c *oracle.Client, _ int) error {
-	for {
-		r, err := c.Do("DBSIZE")
+// cooldown is how long a measurement continues after its commands, to include their background work.
+const cooldown = 300 * time.Millisecond
+
+// measurePauses measures the longest time that a client waits while the server processes much data.
+func measurePauses(b *bench) ([]*table, error) {
+	n := size(b, 1_000_000)
+	t := b.newTable("Slowest `GET` of another client in ms, with %s members or keys. One round.", thousands(n))
+	servers, err := b.startAll(startHighPriority, nil, "--repl-diskless-sync-delay", "0")
+	if err != nil {
+		return nil, err
+	}
+	defer stopAll(servers...)
+	for _, step := range pauseSteps {
+		err := compareOne(t, 1, servers, step.name, func(srv *server) (float64, error) { return step.measure(srv, n) })
 		if err != nil {
-			return err
-		}
-		if size, _ := r.Int(); size == 0 {
-			return nil
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
-// pipeline sends n commands in batches of smallBatch.
-func pipeline(c *oracle.Client, n int, argv func(i int) []string) error {
-	var out []byte
-	for i := 0; i < n; {
-		out = out[:0]
-		sent := min(smallBatch, n-i)
-		for range sent {
-			out = oracle.AppendCommand(out, argv(i)...)
-			i++
-		}
-		if err := c.Write(out); err != nil {
-			return err
-		}
-		for range sent {
-			if err := replyErr(c.Read()); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// measurePauses writes the table of the probe client's tail latencies.
-func measurePauses(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	n := 1_000_000
-	if s.quick {
-		n /= 5
-	}
-	var rows string
-	for _, row := range pauseRows {
-		if !s.wants("pause/" + row.name) {
-			continue
-		}
-		var p99_9, longest [2][]float64
-		for round := range s.rounds {
-			for slot := range 2 {
-				which := (round + slot) % 2
-				observed, err := probeDuring(pair[which], row, n)
-				if err != nil {
-					return fmt.Errorf("%s: %s: %w", pair[which].Name, row.name, err)
-				}
-				p99_9[which] = append(p99_9[which], ms(observed[len(observed)*999/1000]))
-				longest[which] = append(longest[which], ms(observed[len(observed)-1]))
-			}
-		}
-		line := fmt.Sprintf("| pause/%s | %.3f | %.3f | %.3f | %.3f | %.3f | %.3f |", row.name, median(p99_9[0]),
-			median(p99_9[1]),
-			median(longest[0]), median(longest[1]), slices.Min(longest[0]), slices.Min(longest[1]))
-		progress("%s", line)
-		rows += line + "\n"
-	}
-	if rows != "" {
-		fmt.Fprintf(w, "\n## Latency during growth, deletion and expiration\n\n"+
-			"A second client sends a GET every %.1f ms while the server processes %d elements or keys, and "+
-			"for %.0f s afterward. Time during which a CPU core was stalled is excluded. Latencies are in "+
-			"milliseconds and are medians of %d rounds. The best max columns show the lowest maximum of any "+
-			"round, because other activity on the machine can only increase latency.\n\n"+
-			"| row | ours p99.9 | baseline p99.9 | ours max | baseline max | ours best max | "+
-			"baseline best max |\n"+
-			"|---|--:|--:|--:|--:|--:|--:|\n%s",
-			ms(probeInterval), n, cooldown.Seconds(), s.rounds, rows)
-	}
-	return nil
-}
-
-// probeDuring runs the row's work on a new server and returns the probe client's latencies, sorted.
-func probeDuring(bin oracle.Binary, row pauseRow, n int) (observed []time.Duration, err error) {
-	srv, err := start(bin, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if stopErr := srv.stop(); err == nil {
-			err = stopErr
-		}
-	}()
-	worker, err := srv.Dial()
-	if err != nil {
-		return nil, err
-	}
-	defer worker.Close()
-	if row.prepare != nil {
-		if err := row.prepare(worker, n); err != nil {
 			return nil, err
 		}
 	}
-	return probeLatencies(withCooldown(func() error { return row.work(worker, n) }), srv.Addr, 1)
+	return []*table{t}, nil
 }
 
-// withCooldown calls fn on a new goroutine, waits for the cooldown period, and then sends fn's result on the returned
-// channel.
-func withCooldown(fn func() error) <-chan error {
-	done := make(chan error, 1)
-	go func() {
-		err := fn()
-		time.Sleep(cooldown)
-		done <- err
-	}()
-	return done
+func (step pauseStep) measure(srv *server, n int) (float64, error) {
+	if step.prepare != nil {
+		if err := step.prepare(srv, n); err != nil {
+			return 0, err
+		}
+	}
+	latencies, err := probeLatencies(srv.Addr, 1, func() error {
+		defer time.Sleep(cooldown)
+		return step.run(srv, n)
+	})
+	if err != nil {
+		return 0, err
+	}
+	return quantile(latencies, 1), nil
 }

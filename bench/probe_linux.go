@@ -33,13 +33,16 @@ import (
 // stallThreshold is the delay that counts as a CPU stall. It is longer than a scheduler time slice.
 const stallThreshold = 4 * time.Millisecond
 
+// probeInterval is the pause between two requests of the probe client.
+const probeInterval = 200 * time.Microsecond
+
 // probeArg is the argument that runs this program as the probe client. The server's socket path and the number of keys
 // follow it. The probe is a separate process so that the load generator's garbage collector does not delay it.
 const probeArg = "probe-client"
 
-// probeLatencies starts a probe client, which sends GETs for random keys until a result arrives on doneCh. It returns
-// the latencies, sorted.
-func probeLatencies(doneCh <-chan error, addr string, keys int) (observed []time.Duration, err error) {
+// probeLatencies starts a probe client, which sends GETs for random keys while work runs. It returns the latencies,
+// sorted.
+func probeLatencies(addr string, keys int, work func() error) (observed []time.Duration, err error) {
 	path, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -57,10 +60,12 @@ func probeLatencies(doneCh <-chan error, addr string, keys int) (observed []time
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	workErr := <-doneCh
+	lines := bufio.NewScanner(out)
+	lines.Scan() // wait until the probe is running; if it has failed, Wait reports that
+	workErr := work()
 	stop.Close()
-	for conns := bufio.NewScanner(out); conns.Scan(); {
-		ns, err := strconv.ParseInt(conns.Text(), 10, 64)
+	for lines.Scan() {
+		ns, err := strconv.ParseInt(lines.Text(), 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("read the probe client's output: %w", err)
 		}
@@ -76,8 +81,13 @@ func probeLatencies(doneCh <-chan error, addr string, keys int) (observed []time
 	return observed, nil
 }
 
-// runProbe is the probe client's main function. It sends requests until its standard input is closed, and then prints
-// each latency in nanoseconds.
+// quantile returns a quantile of sorted latencies, in milliseconds.
+func quantile(latencies []time.Duration, q float64) float64 {
+	return ms(latencies[min(len(latencies)-1, int(q*float64(len(latencies))))])
+}
+
+// runProbe is the probe client's main function. It prints an empty line after the first reply, and sends requests until
+// its standard input is closed. It then prints each latency in nanoseconds.
 func runProbe(addr, keys string) error {
 	debug.SetGCPercent(-1)
 	runtime.GOMAXPROCS(8) // enough that no goroutine waits for the Go scheduler
@@ -85,7 +95,7 @@ func runProbe(addr, keys string) error {
 	if err != nil {
 		return err
 	}
-	probe, err := dialBlocking(addr, nil)
+	probe, err := dialBlocking(addr)
 	if err != nil {
 		return err
 	}
@@ -104,13 +114,14 @@ func runProbe(addr, keys string) error {
 			})
 		})
 	}
-	all.Go(func() {
-		errs[2] = runHighPriority(loadCPU, func() (err error) {
-			latencies, err = timeGets(probe, n, &stopped)
-			return err
-		})
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin) // a read error stops the probe just as EOF does
+		stopped.Store(true)
+	}()
+	errs[2] = runHighPriority(loadCPU, func() (err error) {
+		latencies, err = timeGets(probe, n, &stopped)
+		return err
 	})
-	_, _ = io.Copy(io.Discard, os.Stdin) // a read error stops the probe just as EOF does
 	stopped.Store(true)
 	all.Wait()
 	if err := cmp.Or(errs[0], errs[1], errs[2]); err != nil {
@@ -137,18 +148,37 @@ func runHighPriority(core *unix.CPUSet, f func() error) error {
 	return f()
 }
 
+// dialBlocking connects to a Unix socket without Go's network poller, which would add its delay to every reply.
+func dialBlocking(path string) (*os.File, error) {
+	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	socket := os.NewFile(uintptr(fd), path)
+	if err := unix.Connect(fd, &unix.SockaddrUnix{Name: path}); err != nil {
+		socket.Close()
+		return nil, err
+	}
+	return socket, nil
+}
+
 // timeGets sends GETs for random keys, one at a time, and returns the time interval of each.
-func timeGets(probe *blockingConn, keys int, stopped *atomic.Bool) (latencies []interval, err error) {
+func timeGets(probe *os.File, keys int, stopped *atomic.Bool) (latencies []interval, err error) {
+	var request []byte
+	in := bufio.NewReader(probe)
 	for !stopped.Load() {
-		probe.request = oracle.AppendCommand(probe.request[:0], "GET", key16(rand.IntN(keys)))
+		request = oracle.AppendCommand(request[:0], "GET", key16(rand.IntN(keys)))
 		began := time.Now()
-		if _, err := probe.socket.Write(probe.request); err != nil {
+		if _, err := probe.Write(request); err != nil {
 			return nil, err
 		}
-		if _, err := oracle.ReadReply(probe.in); err != nil {
+		if _, err := oracle.ReadReply(in); err != nil {
 			return nil, err
 		}
 		latencies = append(latencies, interval{began, time.Now()})
+		if len(latencies) == 1 {
+			fmt.Println()
+		}
 		sleepShortly()
 	}
 	return latencies, nil

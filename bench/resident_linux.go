@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -13,7 +12,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// cacheLoad describes a row of the resident/ table: writes that keep a full cache evicting.
+// cacheLoad describes a row of the section resident: writes that keep a full cache evicting.
 type cacheLoad struct {
 	name  string
 	setup string // a command that runs first, or ""
@@ -85,41 +84,25 @@ var cacheLoads = []cacheLoad{
 	{name: "group, text index", group: true, setup: textIndex, argv: textDocument},
 }
 
-// measureResident writes the table behind the sizing rule in docs/tuning.md.
-func measureResident(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	limit := 256 // MiB
-	if s.quick {
-		limit = 64
-	}
-	var data *searchData
-	var rows string
+// measureResident measures the figures behind the sizing rule in docs/tuning.md.
+func measureResident(b *bench) ([]*table, error) {
+	limit := max(size(b, 64), 16) // MiB
+	t := &table{caption: fmt.Sprintf("The server has `maxmemory %dmb` and `allkeys-lru`. One client writes until the "+
+		"server has evicted twice as many keys as it holds.", limit), columns: []string{"Peak resident memory, MiB"}}
+	data := newSearchData(size(b, 100_000))
+	args := []string{"--maxmemory", fmt.Sprint(limit, "mb"), "--maxmemory-policy", "allkeys-lru"}
 	for _, load := range cacheLoads {
-		if !s.wants("resident/" + load.name) {
-			continue
-		}
-		if data == nil {
-			data = newSearchData(100_000)
-		}
-		args := []string{"--maxmemory", fmt.Sprint(limit, "mb"), "--maxmemory-policy", "allkeys-lru"}
 		run := load.runOnServer
 		if load.group {
 			run = load.runOnGroup
 		}
-		peak, err := run(pair[0], args, data)
+		peak, err := run(b.servers[0], args, data)
 		if err != nil {
-			return fmt.Errorf("resident/%s: %w", load.name, err)
+			return nil, fmt.Errorf("%s: %w", load.name, err)
 		}
-		mib := float64(peak) / (1 << 20)
-		row := fmt.Sprintf("| %s | %.0f | %.2f |", load.name, mib, (mib-30)/float64(limit))
-		progress("%s", row)
-		rows += row + "\n"
+		t.add(load.name, mib(peak))
 	}
-	if rows != "" {
-		fmt.Fprintf(w, "\n## Resident memory of a full cache\n\nThe server has `maxmemory %dmb` and `allkeys-lru`. "+
-			"One client writes until the server has evicted twice as many keys as it holds.\n\n"+
-			"| data | peak RSS, MiB | (peak - 30 MiB) / `maxmemory` |\n|---|--:|--:|\n%s", limit, rows)
-	}
-	return nil
+	return []*table{t}, nil
 }
 
 // runOnServer applies the load to a new server and returns its peak resident set size in bytes.
@@ -128,7 +111,7 @@ func (l cacheLoad) runOnServer(bin oracle.Binary, args []string, data *searchDat
 	if err != nil {
 		return 0, err
 	}
-	defer func() { err = errors.Join(err, srv.stop()) }()
+	defer stopAll(srv)
 	if err := l.churn(srv.Server, data); err != nil {
 		return 0, err
 	}
@@ -201,13 +184,5 @@ func (l cacheLoad) writeBatch(c *oracle.Client, data *searchData, first int) (ne
 	for next = first; next < first+maxWrites && len(out) < maxBytes; next++ {
 		out = oracle.AppendCommand(out, l.argv(data, next)...)
 	}
-	if err := c.Write(out); err != nil {
-		return 0, err
-	}
-	for range next - first {
-		if err := replyErr(c.Read()); err != nil {
-			return 0, err
-		}
-	}
-	return next, nil
+	return next, roundTrip(c, out, next-first)
 }

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -53,9 +51,9 @@ func newSearchData(n int) *searchData {
 }
 
 // put returns the command that writes document i.
-func (d *searchData) put(prefix string, i int) []string {
+func (d *searchData) put(i int) []string {
 	attribute := strconv.Itoa(i * 7919 % 1000)
-	argv := []string{"HSET", prefix + strconv.Itoa(i), "text", d.texts[i], "tag", "t" + attribute, "number", attribute}
+	argv := []string{"HSET", key16(i), "text", d.texts[i], "tag", "t" + attribute, "number", attribute}
 	if i < len(d.vectors) {
 		argv = append(argv, "vector", d.vectors.blob(i))
 	}
@@ -73,20 +71,20 @@ type searchRow struct {
 func (d *searchData) word(from, to, i int) string { return d.words[from+i*7919%(to-from)] }
 
 var searchRows = []searchRow{
-	{"two_common_words", func(d *searchData, i int) string {
+	{"Two common words", func(d *searchData, i int) string {
 		return d.word(0, commonWords, i) + " " + d.word(0, commonWords, i+1)
 	}, false},
-	{"two_typical_words", func(d *searchData, i int) string {
+	{"Two typical words", func(d *searchData, i int) string {
 		return d.word(commonWords, typicalWords, i) + " " + d.word(commonWords, typicalWords, i+1)
 	}, false},
-	{"prefix", func(d *searchData, i int) string {
+	{"Prefix of three letters", func(d *searchData, i int) string {
 		return (d.word(commonWords, typicalWords, i) + "a")[:3] + "*"
 	}, false},
-	{"tag", func(_ *searchData, i int) string { return fmt.Sprintf("@tag:{t%d}", i%1000) }, false},
-	{"number", func(_ *searchData, i int) string { return fmt.Sprintf("@number:[%d %[1]d]", i%1000) }, false},
-	{"nearest", fixedQuery("*=>[KNN 10 @vector $v AS distance]"), true},
-	{"nearest_of_half", fixedQuery("(@number:[0 499])=>[KNN 10 @vector $v AS distance]"), true},
-	{"within_radius", fixedQuery("@vector:[VECTOR_RANGE 0.2 $v]=>{$YIELD_DISTANCE_AS: distance}"), true},
+	{"Tag", func(_ *searchData, i int) string { return fmt.Sprintf("@tag:{t%d}", i%1000) }, false},
+	{"Number", func(_ *searchData, i int) string { return fmt.Sprintf("@number:[%d %[1]d]", i%1000) }, false},
+	{"KNN", fixedQuery("*=>[KNN 10 @vector $v AS distance]"), true},
+	{"KNN among half", fixedQuery("(@number:[0 499])=>[KNN 10 @vector $v AS distance]"), true},
+	{"Vector range", fixedQuery("@vector:[VECTOR_RANGE 0.2 $v]=>{$YIELD_DISTANCE_AS: distance}"), true},
 }
 
 func fixedQuery(query string) func(*searchData, int) string {
@@ -102,138 +100,51 @@ func (r *searchRow) command(d *searchData, i int) []string {
 	return []string{"FT.SEARCH", "index", r.query(d, i), "VERBATIM", "NOCONTENT", "DIALECT", "2"}
 }
 
-// measureSearch writes the table of search results for the servers that searchServers selects.
-func measureSearch(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	n, queries := 1_000_000, 500
-	if s.quick {
-		n, queries = 20_000, 200
-	}
-	if !s.wants("search/") {
-		return nil
-	}
-	data := newSearchData(n)
-	fmt.Fprintf(w, "\n## Search\n\n"+
-		"The index covers %d hashes, each with a text of 20 words, a tag and a number; %d of them also have a "+
-		"vector of %d dimensions. One client runs %d searches of each kind, with 10 results per search. The HSET "+
-		"rows write the documents, and the without_index rows write them to keys that no index covers. The query "+
-		"two_common_words intersects two of the 20 most frequent words, and two_typical_words two words that rank "+
-		"between 21 and 500 in frequency. The query prefix matches a three-letter prefix, and tag and number each "+
-		"match one document in 1000. The query nearest is a KNN search, nearest_of_half is a KNN search with a "+
-		"filter that matches half of the documents, and within_radius is a vector range query. CPU is the server's "+
-		"CPU time per command in microseconds, including background work. The bytes column is the index's share of "+
-		"`used_memory` per document. The GET rows show the latency of a GET sent every %.1f ms: first on an idle "+
-		"server, then while %d clients search and one client writes, and finally under the same load while a second "+
-		"index over as many hashes is being built (its backfill).\n\n"+
-		"| row | server | CPU us | p50 ms | p99 ms | bytes |\n"+
-		"|---|---|--:|--:|--:|--:|\n",
-		n, len(data.vectors), vectorDim, queries, ms(probeInterval), len(searchRows))
-	for _, bin := range s.searchServers(pair[0]) {
-		if err := measureIndex(w, bin, data, queries); err != nil {
-			return fmt.Errorf("%s: search: %w", bin.Name, err)
-		}
-	}
-	return nil
-}
-
-// runs all search measurements on a new server and writes the report rows.
-func measureIndex(w *bytes.Buffer, bin oracle.Binary, data *searchData, queries int) error {
-	srv, err := start(bin, nil)
+// measureSearch measures FT.SEARCH, on the servers that have it. To compare with RediSearch, let -server name a script
+// that starts Redis with --loadmodule.
+func measureSearch(b *bench) ([]*table, error) {
+	b, err := b.with("FT.SEARCH")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer srv.stop()
-	c, err := srv.Dial()
+	data := newSearchData(size(b, 200_000))
+	t := b.newCostTable("%s hashes with a text of 20 words, a tag and a number, of which %s have a vector of %d "+
+		"dimensions. One round.", thousands(len(data.texts)), thousands(len(data.vectors)), vectorDim)
+	servers, err := b.startAll(start, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer c.Close()
-	row := func(name, cpu string, latencies []time.Duration, size string) {
-		line := fmt.Sprintf("| search/%s | %s | %s | | | %s |", name, bin.Name, cpu, size)
-		if len(latencies) > 0 {
-			slices.Sort(latencies)
-			line = fmt.Sprintf("| search/%s | %s | %s | %.3f | %.3f | %s |", name, bin.Name, cpu,
-				ms(latencies[len(latencies)/2]), ms(latencies[len(latencies)*99/100]), size)
-		}
-		progress("%s", line)
-		w.WriteString(line + "\n")
+	defer stopAll(servers...)
+	names := []string{"`HSET`, CPU time in µs", "`used_memory` per document, bytes"}
+	if err := compare(t, 1, servers, names, data.index); err != nil {
+		return nil, err
 	}
-	if r, err := c.Do("FT._LIST"); err != nil || r.IsError() {
-		progress("%s does not support search: %s", bin.Name, r)
-		return err
-	}
-	if err := srv.fillIndex(c, data, row); err != nil {
-		return err
-	}
-	var others []work
+	others := []work{func(c *oracle.Client, i int) error { return replyErr(c.Do(data.put(i * 31 % len(data.texts))...)) }}
 	for _, r := range searchRows {
 		search := func(c *oracle.Client, i int) error { return replyErr(c.Do(r.command(data, i)...)) }
 		others = append(others, search)
-		cpu, latencies, err := srv.timeCalls(queries, func(i int) error { return search(c, i) })
+		err := compareOne(t, 1, servers, r.name+", CPU time in µs", func(srv *server) (float64, error) {
+			return srv.cpuPerCall(size(b, 500), search)
+		})
 		if err != nil {
-			return err
+			return nil, err
 		}
-		row(r.name, cpu, latencies, "")
 	}
-	others = append(others, func(c *oracle.Client, i int) error {
-		return replyErr(c.Do(data.put("document:", i*31%len(data.texts))...))
+	return []*table{t}, compareOne(t, 1, servers, "99th percentile of `GET` during all of these, ms",
+		func(srv *server) (float64, error) { return srv.latencyDuring(others, size(b, 3*time.Second)) })
+}
+
+// index creates the index and writes the documents. It returns the CPU time in microseconds and the memory in bytes,
+// both per document.
+func (d *searchData) index(srv *server) ([]float64, error) {
+	_, createErr := srv.do(strings.Fields("FT.CREATE index SCHEMA text TEXT tag TAG number NUMERIC " +
+		"vector VECTOR HNSW 6 TYPE FLOAT32 DISTANCE_METRIC COSINE DIM " + strconv.Itoa(vectorDim))...)
+	before, beforeErr := infoField(srv.client, "used_memory")
+	cpu, writeErr := cpuPer(srv.PID(), len(d.texts), func() error {
+		defer srv.awaitIdle()
+		return pipeline(srv.client, len(d.texts), smallBatch, d.put)
 	})
-	if err := srv.writeGetRows(row, others); err != nil {
-		return err
-	}
-	create := "FT.CREATE second PREFIX 1 other: SCHEMA text TEXT tag TAG number NUMERIC"
-	if err := replyErr(c.Do(strings.Fields(create)...)); err != nil {
-		return err
-	}
-	latencies, err := srv.probeDuringWork(others)
-	if err == nil {
-		row("GET_during_backfill", "", latencies, "")
-	}
-	return err
-}
-
-// fillIndex creates the index and writes the documents twice: first under a key prefix that is not indexed, then under
-// the indexed prefix. The difference between the two runs is the cost of indexing.
-func (s *server) fillIndex(
-	c *oracle.Client, data *searchData, row func(_, _ string, _ []time.Duration, _ string),
-) error {
-	create := strings.Fields("FT.CREATE index PREFIX 1 document: SCHEMA text TEXT tag TAG number NUMERIC " +
-		"vector VECTOR HNSW 6 TYPE FLOAT32 DISTANCE_METRIC COSINE DIM " + strconv.Itoa(vectorDim))
-	if err := replyErr(c.Do(create...)); err != nil {
-		return err
-	}
-	for _, batch := range []struct {
-		name     string
-		from, to int
-	}{{"HSET", len(data.vectors), len(data.texts)}, {"HSET_with_vector", 0, len(data.vectors)}} {
-		cpuUnindexed, bytesUnindexed, err := s.write(c, data, "other:", batch.from, batch.to)
-		if err != nil {
-			return err
-		}
-		cpu, bytes, err := s.write(c, data, "document:", batch.from, batch.to)
-		if err != nil {
-			return err
-		}
-		row(batch.name+"_without_index", cpuUnindexed, nil, "")
-		row(batch.name, cpu, nil, strconv.FormatInt(bytes-bytesUnindexed, 10))
-	}
-	return nil
-}
-
-// write writes the documents in [from, to). It returns the CPU time in microseconds and the memory in bytes, both per
-// document.
-func (s *server) write(c *oracle.Client, data *searchData, prefix string, from, to int) (string, int64, error) {
-	before, err := infoField(c, "used_memory")
-	began, cpuErr := cpuTime(s.PID())
-	if err := cmp.Or(err, cpuErr); err != nil {
-		return "", 0, err
-	}
-	n := to - from
-	if err := pipeline(c, n, func(i int) []string { return data.put(prefix, from+i) }); err != nil {
-		return "", 0, err
-	}
-	time.Sleep(cooldown) // let background indexing finish
-	after, err := infoField(c, "used_memory")
-	ended, cpuErr := cpuTime(s.PID())
-	cpu := fmt.Sprintf("%.1f", float64((ended-began).Microseconds())/float64(n))
-	return cpu, (after - before) / int64(n), cmp.Or(err, cpuErr)
+	after, afterErr := infoField(srv.client, "used_memory")
+	return []float64{cpu, float64(after-before) / float64(len(d.texts))},
+		cmp.Or(createErr, beforeErr, writeErr, afterErr)
 }

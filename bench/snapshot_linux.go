@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,18 +14,6 @@ import (
 	"vermilion/test/oracle"
 )
 
-// backgroundFile describes a file that the server writes in the background while clients modify the data.
-type backgroundFile struct {
-	command string   // command that starts the write
-	running string   // INFO field that is 1 during the write
-	args    []string // server arguments
-}
-
-var backgroundFiles = []backgroundFile{
-	{"BGSAVE", "rdb_bgsave_in_progress", nil},
-	{"BGREWRITEAOF", "aof_rewrite_in_progress", []string{"--appendonly", "yes", "--auto-aof-rewrite-percentage", "0"}},
-}
-
 // observation holds measurements of a loaded server over a period of time.
 type observation struct {
 	took      time.Duration
@@ -36,124 +22,68 @@ type observation struct {
 	memory    int64           // peak bytes of the server and its child process, with shared pages counted once
 }
 
-// underLoad holds the observations before and during a background write.
-type underLoad struct{ before, during observation }
+// The rows that the chart of snapshots shows.
+const (
+	snapshotMemory   = "Additional memory at the peak, MiB"
+	snapshotLatency  = "Slowest GET, ms"
+	snapshotDuration = "Time to write the snapshot, s"
+)
 
-// measureBackgroundFiles writes the table of how background saves affect throughput, latency and memory.
-func measureBackgroundFiles(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	keys := 10_000_000
-	if s.quick {
-		keys /= 10
-	}
-	var rows string
-	for _, f := range backgroundFiles {
-		if !s.wants("save/" + f.command + " under load") {
-			continue
+// measureSnapshot measures how a background save affects throughput, latency and memory.
+func measureSnapshot(b *bench) ([]*table, error) {
+	keys := size(b, 1_000_000)
+	t := b.newTable("`BGSAVE` of %s string keys. Medians of %d rounds.", thousands(keys), b.rounds)
+	t.chart = &chart{title: "A snapshot under full write load", subtitle: thousands(keys) + " keys; less is better.",
+		rows: []string{snapshotMemory, snapshotLatency, snapshotDuration}}
+	names := []string{"Memory before, MiB", snapshotMemory, "SET per second before", "SET per second during",
+		"99.9th percentile of GET before, ms", "99.9th percentile of GET during, ms", snapshotLatency, snapshotDuration}
+	return []*table{t}, compare(t, b.rounds, b.servers, names, func(bin oracle.Binary) ([]float64, error) {
+		before, during, err := saveUnderLoad(bin, keys, size(b, time.Second))
+		if err != nil {
+			return nil, err
 		}
-		for _, bin := range pair {
-			var rounds []underLoad
-			for range s.rounds {
-				observed, err := f.measure(bin, keys)
-				if err != nil {
-					return fmt.Errorf("%s: %s: %w", bin.Name, f.command, err)
-				}
-				rounds = append(rounds, observed)
-			}
-			line := f.row(bin, rounds)
-			progress("%s", line)
-			rows += line + "\n"
-		}
-	}
-	if rows != "" {
-		fmt.Fprintf(w, "\n## Background saves under load\n\n"+
-			"The server holds %d keys of 16 bytes with values of 32 bytes. While it writes the file, "+
-			"redis-benchmark overwrites random keys (pipeline depth 16, 50 connections) and a second client sends a "+
-			"GET every %.1f ms. The server and any child process share one core, and the two clients share the "+
-			"other. Values are medians of %d rounds. Maximum latency is also given for the best round, because "+
-			"other activity on the machine can only increase it. Pauses of a whole CPU core, such as those that a "+
-			"hypervisor imposes, are subtracted. Memory is resident memory, including the private pages of a forked "+
-			"child. The two percentages compare the time during the save with the time before it: `SET/s during` is "+
-			"the share of the throughput that remains, and `memory during` is the growth in memory.\n\n"+
-			"| row | server | duration s | SET/s before | SET/s during | MiB before | memory during | "+
-			"p99.9 ms before | p99.9 ms during | max ms before (median / best) | "+
-			"max ms during (median / best) |\n"+
-			"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n%s",
-			keys, ms(probeInterval), s.rounds, rows)
-	}
-	return nil
-}
-
-// row formats the table row for one server's rounds.
-func (f *backgroundFile) row(bin oracle.Binary, rounds []underLoad) string {
-	medianAndMin := func(metric func(*underLoad) float64) (median_, best float64) {
-		var all []float64
-		for i := range rounds {
-			all = append(all, metric(&rounds[i]))
-		}
-		return median(all), slices.Min(all)
-	}
-	took, _ := medianAndMin(func(u *underLoad) float64 { return u.during.took.Seconds() })
-	rps, _ := medianAndMin(func(u *underLoad) float64 { return u.before.rps })
-	rpsPercent, _ := medianAndMin(func(u *underLoad) float64 { return 100 * u.during.rps / u.before.rps })
-	memory, _ := medianAndMin(func(u *underLoad) float64 { return float64(u.before.memory) / (1 << 20) })
-	extraMemoryPercent, _ := medianAndMin(func(u *underLoad) float64 {
-		return 100 * (float64(u.during.memory)/float64(u.before.memory) - 1)
+		return []float64{mib(before.memory), mib(during.memory - before.memory), before.rps, during.rps,
+			quantile(before.latencies, 0.999), quantile(during.latencies, 0.999), quantile(during.latencies, 1),
+			during.took.Seconds()}, nil
 	})
-	p99Before, _ := medianAndMin(func(u *underLoad) float64 { return u.before.quantile(0.999) })
-	p99, _ := medianAndMin(func(u *underLoad) float64 { return u.during.quantile(0.999) })
-	maxBefore, bestBefore := medianAndMin(func(u *underLoad) float64 { return u.before.quantile(1) })
-	longest, best := medianAndMin(func(u *underLoad) float64 { return u.during.quantile(1) })
-	return fmt.Sprintf("| save/%s under load | %s | %.1f | %.0f | **%.0f %%** | %.0f | **%+.0f %%** | %.2f | %.2f "+
-		"| %.2f / %.2f | %.2f / %.2f |",
-		f.command, bin.Name, took, rps, rpsPercent, memory, extraMemoryPercent, p99Before, p99, maxBefore, bestBefore,
-		longest, best)
 }
 
-func (st *observation) quantile(q float64) float64 {
-	return ms(st.latencies[min(len(st.latencies)-1, int(q*float64(len(st.latencies))))])
-}
-
-// measure fills a server with the given number of keys and puts it under load. It observes the server for five seconds,
-// then starts the background write and observes the server until the write finishes.
-func (f *backgroundFile) measure(bin oracle.Binary, keys int) (observed underLoad, err error) {
-	srv, err := startHighPriority(bin, serverCPU, f.args...)
+// saveUnderLoad fills a server with keys and puts it under load. It observes the server for the given period, and then
+// during a background save.
+func saveUnderLoad(bin oracle.Binary, keys int, period time.Duration) (before, during observation, err error) {
+	srv, err := startHighPriority(bin, serverCPU)
 	if err != nil {
-		return observed, err
+		return before, during, err
 	}
-	defer func() {
-		if stopErr := srv.stop(); err == nil {
-			err = stopErr
-		}
-	}()
-	if err := fill(srv, datasets[0], keys); err != nil {
-		return observed, err
+	defer stopAll(srv)
+	if err := pipeline(srv.client, keys, largeBatch, setString); err != nil {
+		return before, during, err
 	}
-	load := exec.Command("redis-benchmark", "-s", srv.Addr, "-t", "set", "-n", "2000000000", "-r", strconv.Itoa(keys),
+	load := redisTool("redis-benchmark", "-s", srv.Addr, "-t", "set", "-n", "2000000000", "-r", strconv.Itoa(keys),
 		"-d", "32", "-P", "16", "-c", "50", "-q")
 	if err := startOn(loadCPU, load); err != nil {
-		return observed, err
+		return before, during, err
 	}
 	defer func() {
 		_ = load.Process.Kill()
 		_ = load.Wait() // the error only reports the kill
 	}()
-	time.Sleep(time.Second)
+	time.Sleep(period / 2)
 	began := time.Now()
-	if observed.before, err = observe(srv, keys, func(*oracle.Client) (bool, error) {
-		return time.Since(began) > 5*time.Second, nil
-	}); err != nil {
-		return observed, err
+	before, err = observe(srv, keys, func() (bool, error) { return time.Since(began) > period, nil })
+	if err != nil {
+		return before, during, err
 	}
 	begun := false
-	observed.during, err = observe(srv, keys, func(c *oracle.Client) (done bool, err error) {
+	during, err = observe(srv, keys, func() (done bool, err error) {
 		if !begun {
 			begun = true
-			return false, replyErr(c.Do(f.command))
+			return false, replyErr(srv.client.Do("BGSAVE"))
 		}
-		running, err := infoField(c, f.running)
+		running, err := infoField(srv.client, "rdb_bgsave_in_progress")
 		return running == 0, err
 	})
-	return observed, err
+	return before, during, err
 }
 
 // startHighPriority starts a server at nice level -20, so that other processes on the machine do not add to its
@@ -170,38 +100,29 @@ func startHighPriority(bin oracle.Binary, set *unix.CPUSet, args ...string) (*se
 
 // observe measures a server's throughput, latency and memory. It calls isDone every 100 ms and stops when isDone
 // returns true.
-func observe(srv *server, keys int, isDone func(*oracle.Client) (bool, error)) (st observation, err error) {
-	c, err := srv.Dial()
-	if err != nil {
-		return st, err
-	}
-	defer c.Close()
-	first, err := infoField(c, "total_commands_processed")
-	if err != nil {
-		return st, err
-	}
-	began, end := time.Now(), make(chan error, 1)
-	go func() {
-		for {
-			memory, err := machineMemory(srv)
-			st.memory = max(st.memory, memory)
-			stopped := false
-			if err == nil {
-				stopped, err = isDone(c)
-			}
-			if stopped || err != nil {
-				end <- err
-				return
-			}
-			time.Sleep(100 * time.Millisecond)
+func observe(srv *server, keys int, isDone func() (bool, error)) (st observation, err error) {
+	st.latencies, err = probeLatencies(srv.Addr, keys, func() error {
+		first, err := infoField(srv.client, "total_commands_processed")
+		if err != nil {
+			return err
 		}
-	}()
-	if st.latencies, err = probeLatencies(end, srv.Addr, keys); err != nil {
-		return st, err
-	}
-	st.took = time.Since(began)
-	last, err := infoField(c, "total_commands_processed")
-	st.rps = float64(last-first) / st.took.Seconds()
+		began := time.Now()
+		for ; ; time.Sleep(100 * time.Millisecond) {
+			memory, memoryErr := machineMemory(srv)
+			done, err := isDone()
+			if err := cmp.Or(memoryErr, err); err != nil {
+				return err
+			}
+			st.memory = max(st.memory, memory)
+			if done {
+				break
+			}
+		}
+		st.took = time.Since(began)
+		last, err := infoField(srv.client, "total_commands_processed")
+		st.rps = float64(last-first) / st.took.Seconds()
+		return err
+	})
 	return st, err
 }
 
@@ -216,99 +137,32 @@ func machineMemory(srv *server) (int64, error) {
 		return 0, err
 	}
 	for _, pid := range strings.Fields(string(children)) {
-		maps, err := os.ReadFile("/proc/" + pid + "/smaps_rollup")
-		if err != nil {
-			continue // the child has just exited
-		}
-		for line := range strings.Lines(string(maps)) {
-			if strings.HasPrefix(line, "Private_") {
-				kib, err := strconv.ParseInt(strings.Fields(line)[1], 10, 64)
-				if err != nil {
-					return 0, err
-				}
-				total += kib << 10
-			}
-		}
+		private, _ := procBytes("/proc/"+pid+"/smaps_rollup", "Private_") // fails if the child has just exited
+		total += private
 	}
 	return total, nil
 }
 
-// fileServer is a server whose save and load times are measured.
-type fileServer struct {
-	name    string
-	program int // 0 for our server, 1 for the baseline
-	cores   int
-	srv     *server
-	took    map[string][]float64 // seconds
+// measureFiles measures the time that an idle server needs to save and load an RDB file.
+func measureFiles(b *bench) ([]*table, error) {
+	keys := size(b, 500_000)
+	t := b.newCostTable("Seconds for %s keys: strings, and small hashes, lists, sets and sorted sets. "+
+		"Medians of %d rounds.", thousands(keys), b.rounds)
+	servers, err := b.startAll(start, serverCPU)
+	if err != nil {
+		return nil, err
+	}
+	defer stopAll(servers...)
+	for _, srv := range servers {
+		if err := pipeline(srv.client, keys, largeBatch, addMixed); err != nil {
+			return nil, err
+		}
+	}
+	return []*table{t}, compare(t, b.rounds, servers, []string{"`SAVE`", "Loading the file at startup"}, saveAndLoad)
 }
 
-// measureFileSpeed writes the table of the time that an idle server needs to save and load an RDB file.
-func measureFileSpeed(w *bytes.Buffer, s settings, pair [2]oracle.Binary) (err error) {
-	rows := slices.DeleteFunc([]string{"SAVE", "BGSAVE", "load"}, func(row string) bool {
-		return !s.wants("save/" + row)
-	})
-	if len(rows) == 0 {
-		return nil
-	}
-	keys := 2_000_000
-	if s.quick {
-		keys /= 10
-	}
-	servers := []*fileServer{{name: "baseline", program: 1, cores: 1}, {name: "ours, one core", cores: 1},
-		{name: "ours, two cores", cores: 2}}
-	defer func() {
-		for _, f := range servers {
-			if f.srv != nil {
-				if stopErr := f.srv.stop(); err == nil {
-					err = stopErr
-				}
-			}
-		}
-	}()
-	for _, f := range servers {
-		set, args := serverCPU, []string{}
-		if f.cores > 1 {
-			set = nil
-		}
-		if f.program == 0 {
-			args = []string{"--io-threads", strconv.Itoa(f.cores)}
-		}
-		f.took = map[string][]float64{}
-		if f.srv, err = start(pair[f.program], set, args...); err != nil {
-			return err
-		}
-		if err := fill(f.srv, mixed, keys); err != nil {
-			return err
-		}
-	}
-	for range s.rounds {
-		for _, f := range servers {
-			if err := f.round(); err != nil {
-				return fmt.Errorf("%s: %w", f.name, err)
-			}
-		}
-	}
-	fmt.Fprintf(w, "\n## RDB save and load times\n\n"+
-		"The data set has %d keys: strings, integers with a TTL, and small hashes, lists, sets and sorted sets. "+
-		"Times are in seconds and are medians of %d rounds. The load row is the time to load the saved file at "+
-		"startup. The ratios are relative to the baseline, which runs on one core.\n\n"+
-		"| row | baseline | ours, one core | **ratio** | ours, two cores | **ratio** |\n"+
-		"|---|--:|--:|--:|--:|--:|\n",
-		keys, s.rounds)
-	for _, row := range rows {
-		base := median(servers[0].took[row])
-		one := median(servers[1].took[row])
-		two := median(servers[2].took[row])
-		line := fmt.Sprintf("| save/%s | %.2f | %.2f | **%.2f** | %.2f | **%.2f** |\n", row, base, one, one/base, two,
-			two/base)
-		progress("%s", strings.TrimSuffix(line, "\n"))
-		w.WriteString(line)
-	}
-	return nil
-}
-
-// mixed is a data set of strings, hashes, lists, sets and sorted sets.
-var mixed = dataset{name: "mixed", argv: func(i int) []string {
+// addMixed returns the command that adds key i of a dataset of strings, hashes, lists, sets and sorted sets.
+func addMixed(i int) []string {
 	k := key16(i)
 	switch i % 10 {
 	case 0:
@@ -323,47 +177,22 @@ var mixed = dataset{name: "mixed", argv: func(i int) []string {
 		return []string{"SET", k, strconv.Itoa(i), "EX", "100000"}
 	}
 	return []string{"SET", k, testValue(32, i)}
-}}
-
-// round times one SAVE, one BGSAVE and one restart that loads the file.
-func (f *fileServer) round() error {
-	c, err := f.srv.Dial()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	c.Timeout = 5 * time.Minute
-	began := time.Now()
-	if err := replyErr(c.Do("SAVE")); err != nil {
-		return err
-	}
-	f.took["SAVE"] = append(f.took["SAVE"], time.Since(began).Seconds())
-	began = time.Now()
-	if err := saveInBackground(c); err != nil {
-		return err
-	}
-	f.took["BGSAVE"] = append(f.took["BGSAVE"], time.Since(began).Seconds())
-	if err := f.srv.restart(); err != nil {
-		return err
-	}
-	_, loaded, _ := strings.Cut(f.srv.Log.String(), "DB loaded from disk: ")
-	seconds, err := strconv.ParseFloat(strings.Fields(loaded + " ?")[0], 64)
-	if err != nil {
-		return fmt.Errorf("read the load time from the log: %w", err)
-	}
-	f.took["load"] = append(f.took["load"], seconds)
-	return nil
 }
 
-// saveInBackground runs BGSAVE and waits for it to finish.
-func saveInBackground(c *oracle.Client) error {
-	if err := replyErr(c.Do("BGSAVE")); err != nil {
-		return err
+// saveAndLoad returns the seconds that SAVE takes, and the seconds that a restart needs to load the file.
+func saveAndLoad(srv *server) ([]float64, error) {
+	began := time.Now()
+	if _, err := srv.do("SAVE"); err != nil {
+		return nil, err
 	}
-	for {
-		time.Sleep(5 * time.Millisecond)
-		if running, err := infoField(c, "rdb_bgsave_in_progress"); err != nil || running == 0 {
-			return err
-		}
+	saving := time.Since(began).Seconds()
+	if err := srv.restart(); err != nil {
+		return nil, err
 	}
+	_, loaded, _ := strings.Cut(srv.Log.String(), "DB loaded from disk: ")
+	loading, err := strconv.ParseFloat(strings.Fields(loaded + " ?")[0], 64)
+	if err != nil {
+		return nil, fmt.Errorf("read the load time from the log: %w", err)
+	}
+	return []float64{saving, loading}, nil
 }

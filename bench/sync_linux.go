@@ -1,8 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -40,65 +40,53 @@ var syncRows = []syncRow{
 // syncCounters are the fields of DEBUG SYNC-COUNTS, in the order of the table's columns.
 var syncCounters = []string{"shard-locks", "log-commits", "memory-measurements", "gate-closures"}
 
-// measureSync writes the table of synchronization events per command. The counts depend little on the number of cores,
-// so they show on a small machine what would limit a large one.
-func measureSync(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	var rows strings.Builder
+// measureSync counts synchronization events per command. The counts depend little on the number of cores, so they show
+// on a small machine what would limit a large one.
+func measureSync(b *bench) ([]*table, error) {
+	t := &table{caption: "Events per 1,000 commands, from `DEBUG SYNC-COUNTS`, with 64 clients and pipelines of 32.",
+		columns: append(slices.Clone(syncCounters), "CPU time per command, µs")}
 	for _, row := range syncRows {
 		for _, loops := range []int{1, 8, 32} {
-			name := fmt.Sprintf("sync/%s/%d", row.name, loops)
-			if !s.wants(name) {
-				continue
-			}
-			cells, err := row.measure(pair[0], loops)
+			name := fmt.Sprintf("%s, io-threads %d", row.name, loops)
+			figures, err := row.measure(b.servers[0], loops, size(b, 1<<20))
 			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
+				return nil, fmt.Errorf("%s: %w", name, err)
 			}
-			line := fmt.Sprintf("| %s |%s", name, cells)
-			progress("%s", line)
-			rows.WriteString(line + "\n")
+			t.add(name, figures...)
 		}
 	}
-	if rows.Len() != 0 {
-		fmt.Fprintf(w, "\n## Synchronization between event loops\n\n"+
-			"Events per 1,000 commands, from `DEBUG SYNC-COUNTS`, with 64 clients that pipeline 32 commands on "+
-			"random keys. The number after the row's name is the number of event loops. The last column is the "+
-			"server's CPU time per command in microseconds.\n\n"+
-			"| row | %s | us |\n|---|%s\n%s",
-			strings.Join(syncCounters, " | "), strings.Repeat("--:|", len(syncCounters)+1), rows.String())
-	}
-	return nil
+	return []*table{t}, nil
 }
 
-// measure runs the workload on a new server and returns the cells of its table row.
-func (row syncRow) measure(ours oracle.Binary, loops int) (cells string, err error) {
+// measure runs n commands on a new server and returns the figures of its table row.
+func (row syncRow) measure(ours oracle.Binary, loops, n int) (figures []float64, err error) {
 	srv, err := start(ours, nil, append([]string{"--io-threads", strconv.Itoa(loops)}, row.args...)...)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	defer stopAll([]*server{srv})
+	defer stopAll(srv)
 	for _, argv := range row.setup {
 		if _, err := srv.do(argv...); err != nil {
-			return "", err
+			return nil, err
 		}
 	}
 	before, err := syncCounts(srv)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	l := load{args: row.command, n: 1 << 20, pipeline: 32, conns: 64}
-	result, err := l.drive(srv)
+	l := load{args: row.command, n: n, pipeline: 32, conns: 64}
+	cpu, err := l.drive(srv.PID(), srv.Addr)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	after, err := syncCounts(srv)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	for _, name := range syncCounters {
-		cells += fmt.Sprintf(" %.2f |", 1000*float64(after[name]-before[name])/float64(l.n))
+		figures = append(figures, 1000*float64(after[name]-before[name])/float64(l.n))
 	}
-	return cells + fmt.Sprintf(" %.2f |", result.cpu), nil
+	return append(figures, cpu), nil
 }
 
 // syncCounts returns the server's synchronization counters by name.

@@ -69,8 +69,8 @@ func machine() string {
 	cpu := "unknown CPU"
 	if f, err := os.Open("/proc/cpuinfo"); err == nil {
 		defer f.Close()
-		for conns := bufio.NewScanner(f); conns.Scan(); {
-			if name, ok := strings.CutPrefix(conns.Text(), "model name"); ok {
+		for lines := bufio.NewScanner(f); lines.Scan(); {
+			if name, ok := strings.CutPrefix(lines.Text(), "model name"); ok {
 				cpu = strings.Trim(name, "\t :")
 				break
 			}
@@ -81,5 +81,5 @@ func machine() string {
 	if unix.Uname(&name) == nil {
 		kernel = "Linux " + unix.ByteSliceToString(name.Release[:])
 	}
-	return fmt.Sprintf("%s, %d cores, %s, %s", cpu, runtime.NumCPU(), kernel, runtime.Version())
+	return fmt.Sprintf("%s, %d cores, %s", cpu, runtime.NumCPU(), kernel)
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -9,7 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"vermilion/test/oracle"
@@ -20,9 +19,6 @@ const (
 	vectorSearchers = 4
 	vectorNeighbors = 10 // number of neighbors that a search requests
 )
-
-// probeDuration is how long GET latency is measured, both on an idle server and during searches.
-const probeDuration = 3 * time.Second
 
 // vectorData holds unit vectors that resemble embeddings: they form a single cloud whose variance differs by dimension.
 // Nearest-neighbor search is harder on such data than on clustered data.
@@ -83,110 +79,42 @@ func (d vectorData) nearest(query []float32) (names []string) {
 	return names
 }
 
-// measureVectors writes the table of vector set results for the servers that searchServers selects.
-func measureVectors(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	n, queries := 50_000, 1000
-	if s.quick {
-		n, queries = n/5, queries/5
+// measureVectors measures vector sets, on the servers that have them.
+func measureVectors(b *bench) ([]*table, error) {
+	b, err := b.with("VADD")
+	if err != nil {
+		return nil, err
 	}
-	if !s.wants("vectors/") {
-		return nil
-	}
-	data, queryVectors := newVectorData(n, 1), newVectorData(queries, 2)
-	fmt.Fprintf(w, "\n## Vector sets\n\n"+
-		"The set has %d vectors of %d dimensions with Q8 quantization. One client runs %d searches for "+
-		"the %d nearest neighbors. The FILTER expression matches one element in 1000. CPU is the server's "+
-		"CPU time per command in microseconds, including background work. The GET rows show the latency "+
-		"of a GET sent every %.1f ms: first on an idle server, then while %d clients search and one "+
-		"client replaces vectors.\n\n"+
-		"| row | server | CPU us | p50 ms | p99 ms | recall |\n"+
-		"|---|---|--:|--:|--:|--:|\n",
-		n, vectorDim, queries, vectorNeighbors, ms(probeInterval), vectorSearchers)
-	for _, bin := range s.searchServers(pair[0]) {
-		if err := measureVectorSets(w, bin, data, queryVectors); err != nil {
-			return fmt.Errorf("%s: vector sets: %w", bin.Name, err)
+	data, queries := newVectorData(size(b, 10_000), 1), newVectorData(size(b, 300), 2)
+	t := b.newTable("%s vectors of %d dimensions with Q8 quantization, and %d searches for the %d nearest. One round.",
+		thousands(len(data)), vectorDim, len(queries), vectorNeighbors)
+	names := []string{"`VADD`, CPU time in µs", "`VSIM`, CPU time in µs", "`VSIM`, recall in %",
+		"`VSIM` with a `FILTER` that matches 1 in 1,000, CPU time in µs",
+		fmt.Sprintf("99th percentile of `GET` while %d clients search and one writes, ms", vectorSearchers)}
+	return []*table{t}, compare(t, 1, b.servers, names, func(bin oracle.Binary) ([]float64, error) {
+		srv, err := start(bin, nil)
+		if err != nil {
+			return nil, err
 		}
-	}
-	return nil
-}
-
-// runs all vector set measurements on a new server and writes the report rows.
-func measureVectorSets(w *bytes.Buffer, bin oracle.Binary, data, queryVectors vectorData) error {
-	srv, err := start(bin, nil)
-	if err != nil {
-		return err
-	}
-	defer srv.stop()
-	supported, err := srv.commands()
-	if err != nil {
-		return err
-	}
-	if !supported["vadd"] {
-		progress("%s does not support vector sets", bin.Name)
-		return nil
-	}
-	c, err := srv.Dial()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	row := func(name, cpu string, latencies []time.Duration, recall string) {
-		slices.Sort(latencies)
-		line := fmt.Sprintf("| vectors/%s | %s | %s | %.3f | %.3f | %s |", name, bin.Name, cpu,
-			ms(latencies[len(latencies)/2]), ms(latencies[len(latencies)*99/100]), recall)
-		progress("%s", line)
-		w.WriteString(line + "\n")
-	}
-	cpu, latencies, err := srv.timeCalls(len(data), func(i int) error {
-		if i == len(data)-1 {
-			defer time.Sleep(cooldown / 2) // let background indexing finish
+		defer stopAll(srv)
+		found := make([]oracle.Reply, len(queries))
+		search := func(c *oracle.Client, i int, options ...string) (oracle.Reply, error) {
+			return c.Do(append([]string{"VSIM", "vectors", "FP32", queries.blob(i)}, options...)...)
 		}
-		return data.add(c, i)
+		adding, addErr := srv.cpuPerCall(len(data), data.add)
+		searching, searchErr := srv.cpuPerCall(len(queries), func(c *oracle.Client, i int) (err error) {
+			found[i], err = search(c, i, "COUNT", strconv.Itoa(vectorNeighbors))
+			return replyErr(found[i], err)
+		})
+		filtering, filterErr := srv.cpuPerCall(len(queries), func(c *oracle.Client, i int) error {
+			return replyErr(search(c, i, "FILTER", ".n == 7"))
+		})
+		searcher := func(c *oracle.Client, i int) error { return replyErr(search(c, i)) }
+		others := append(slices.Repeat([]work{searcher}, vectorSearchers), data.add)
+		latency, probeErr := srv.latencyDuring(others, size(b, 2*time.Second))
+		return []float64{adding, searching, 100 * data.recall(queries, found), filtering, latency},
+			cmp.Or(addErr, searchErr, filterErr, probeErr)
 	})
-	if err != nil {
-		return err
-	}
-	row("VADD", cpu, latencies, "")
-
-	found := make([]oracle.Reply, len(queryVectors))
-	cpu, latencies, err = srv.timeCalls(len(queryVectors), func(i int) (err error) {
-		found[i], err = c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i), "COUNT", strconv.Itoa(vectorNeighbors))
-		return replyErr(found[i], err)
-	})
-	if err != nil {
-		return err
-	}
-	row("VSIM", cpu, latencies, fmt.Sprintf("%.3f", data.recall(queryVectors, found)))
-
-	cpu, latencies, err = srv.timeCalls(len(queryVectors), func(i int) error {
-		return replyErr(c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i), "FILTER", ".n == 7"))
-	})
-	if err != nil {
-		return err
-	}
-	row("VSIM_FILTER", cpu, latencies, "")
-
-	search := func(c *oracle.Client, i int) error {
-		return replyErr(c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i)))
-	}
-	return srv.writeGetRows(row, append(slices.Repeat([]work{search}, vectorSearchers), data.add))
-}
-
-// timeCalls calls fn n times. It returns the server's CPU time per call in microseconds, and the latency of each call.
-func (s *server) timeCalls(n int, fn func(i int) error) (cpu string, latencies []time.Duration, err error) {
-	before, err := cpuTime(s.PID())
-	if err != nil {
-		return "", nil, err
-	}
-	for i := range n {
-		began := time.Now()
-		if err := fn(i); err != nil {
-			return "", nil, err
-		}
-		latencies = append(latencies, time.Since(began))
-	}
-	after, err := cpuTime(s.PID())
-	return fmt.Sprintf("%.1f", float64((after-before).Microseconds())/float64(n)), latencies, err
 }
 
 // recall returns the fraction of the exact nearest neighbors that the searches found.
@@ -206,54 +134,51 @@ func (d vectorData) recall(queryVectors vectorData, found []oracle.Reply) float6
 // work is an operation that a client repeats.
 type work func(c *oracle.Client, i int) error
 
-// writeGetRows writes two report rows with the latency of GET: one for an idle server, and one while other clients
-// write and search.
-func (s *server) writeGetRows(
-	row func(name, cpu string, latencies []time.Duration, recall string), concurrent []work,
-) error {
-	for _, busy := range []bool{false, true} {
-		name, others := "GET_alone", []work(nil)
-		if busy {
-			name, others = "GET_during_searches", concurrent
+// cpuPerCall runs do n times, and returns the server's CPU time per call in microseconds, including background work.
+func (s *server) cpuPerCall(n int, do work) (float64, error) {
+	return cpuPer(s.PID(), n, func() (err error) {
+		for i := 0; i < n && err == nil; i++ {
+			err = do(s.client, i)
 		}
-		latencies, err := s.probeDuringWork(others)
-		if err != nil {
-			return err
-		}
-		row(name, "", latencies, "")
-	}
-	return nil
+		s.awaitIdle()
+		return err
+	})
 }
 
-// probeDuringWork returns the latencies of GET while each of the given operations runs in a loop on its own connection.
-func (s *server) probeDuringWork(operations []work) (latencies []time.Duration, err error) {
-	var end atomic.Bool
-	workers := 0
-	errCh := make(chan error, len(operations))
-	defer func() {
-		end.Store(true)
-		for range workers {
-			if workErr := <-errCh; err == nil {
-				err = workErr
-			}
+// awaitIdle waits until the server uses less than a tenth of a core.
+func (s *server) awaitIdle() {
+	for {
+		const period = 50 * time.Millisecond
+		if used, err := s.trickle(0, period); err != nil || used < 100 {
+			return
 		}
-	}()
-	for _, do := range operations {
-		c, err := s.Dial()
-		if err != nil {
-			return nil, err
-		}
-		workers++
-		go func() {
-			defer c.Close()
-			var err error
-			for i := 0; !end.Load() && err == nil; i++ {
-				err = do(c, i)
-			}
-			errCh <- err
-		}()
 	}
-	done := make(chan error, 1)
-	time.AfterFunc(probeDuration, func() { done <- nil })
-	return probeLatencies(done, s.Addr, 1)
+}
+
+// latencyDuring returns the 99th percentile of GET in milliseconds, while each of the operations runs in a loop on its
+// own connection.
+func (s *server) latencyDuring(operations []work, period time.Duration) (float64, error) {
+	latencies, err := probeLatencies(s.Addr, 1, func() error {
+		errs := make([]error, len(operations))
+		var running sync.WaitGroup
+		began := time.Now()
+		for k, do := range operations {
+			running.Go(func() {
+				c, err := s.Dial()
+				if err == nil {
+					defer c.Close()
+				}
+				for i := 0; err == nil && time.Since(began) < period; i++ {
+					err = do(c, i)
+				}
+				errs[k] = err
+			})
+		}
+		running.Wait()
+		return cmp.Or(errs...)
+	})
+	if err != nil {
+		return 0, err
+	}
+	return quantile(latencies, 0.99), nil
 }
