@@ -96,8 +96,8 @@ func compareWrites(b *bench, leader *grouptest.Node, dir string) (*table, error)
 		targets = append(targets, target)
 		t.columns = append(t.columns, name)
 	}
-	t.chart = &chart{title: "Writes that are on two disks before the reply",
-		subtitle: "Writes per second, with three nodes on one machine; more is better."}
+	t.chart = &chart{title: "Replicated writes with an fsync",
+		subtitle: "Three nodes on one machine; more is better."}
 	for _, l := range []writeLoad{{1, 1}, {50, 1}, {50, 16}} {
 		names := []string{l.String() + ": writes/s", l.String() + ": leader's CPU time per write, µs"}
 		t.chart.rows = append(t.chart.rows, names[0])
@@ -141,7 +141,7 @@ func startReplicated(bin oracle.Binary, replicas int, args ...string) ([]*server
 	return nodes, nil
 }
 
-// respTarget returns a server to which clients write with SET. If wait is set, WAITAOF 1 1 follows each pipeline.
+// respTarget returns a server to which clients write with SET. If wait is set, WAIT 1 0 follows each pipeline.
 func respTarget(pid int, address string, wait bool) writeTarget {
 	connect := func(depth int) (writer, error) {
 		conn, err := net.Dial("tcp", address)
@@ -158,7 +158,7 @@ func respTarget(pid int, address string, wait bool) writeTarget {
 			if !wait {
 				return roundTrip(client, request, depth)
 			}
-			request = oracle.AppendCommand(request, "WAITAOF", "1", "1", "0")
+			request = oracle.AppendCommand(request, "WAIT", "1", "0")
 			return roundTrip(client, request, depth+1)
 		}
 		return writer{put, func() { client.Close() }}, nil

@@ -65,9 +65,9 @@ func measureMemory(b *bench) ([]*table, error) {
 				return 0, err
 			}
 			defer stopAll(srv)
-			before, beforeErr := srv.RSS()
+			before, beforeErr := srv.anonymousMemory()
 			fillErr := pipeline(srv.client, n, largeBatch, d.argv)
-			after, afterErr := srv.RSS()
+			after, afterErr := srv.anonymousMemory()
 			return float64(after-before) / float64(n), cmp.Or(beforeErr, fillErr, afterErr)
 		})
 		if err != nil {
@@ -80,7 +80,7 @@ func measureMemory(b *bench) ([]*table, error) {
 // measureIdle measures what a server without data costs.
 func measureIdle(b *bench) ([]*table, error) {
 	t := b.newCostTable("Default settings. Medians of %d rounds.", b.rounds)
-	period := size(b, time.Second/2)
+	const period = time.Second
 	names := []string{"Resident memory, MiB", "The same without the pages of the program and its libraries",
 		"CPU time when idle, ms per second", "CPU time with 100 `PING` per second, ms per second"}
 	return []*table{t}, compare(t, b.rounds, b.servers, names, func(bin oracle.Binary) ([]float64, error) {
@@ -89,9 +89,9 @@ func measureIdle(b *bench) ([]*table, error) {
 			return nil, err
 		}
 		defer stopAll(srv)
-		time.Sleep(period / 2) // until the work of starting is done
+		time.Sleep(period / 4) // until the work of starting is done
 		resident, residentErr := srv.RSS()
-		anonymous, anonymousErr := procBytes(fmt.Sprintf("/proc/%d/status", srv.PID()), "RssAnon:")
+		anonymous, anonymousErr := srv.anonymousMemory()
 		idle, idleErr := srv.trickle(0, period)
 		light, lightErr := srv.trickle(100, period)
 		return []float64{mib(resident), mib(anonymous), idle, light},
@@ -112,6 +112,11 @@ func (s *server) trickle(rate int, period time.Duration) (float64, error) {
 		time.Sleep(time.Until(began.Add(period)))
 		return nil
 	})
+}
+
+// anonymousMemory returns the server's resident bytes without the pages of files, such as the program itself.
+func (s *server) anonymousMemory() (int64, error) {
+	return procBytes(fmt.Sprintf("/proc/%d/status", s.PID()), "RssAnon:")
 }
 
 // procBytes returns the sum of the sizes on those lines of a file in /proc that begin with prefix.

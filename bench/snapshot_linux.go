@@ -38,7 +38,7 @@ func measureSnapshot(b *bench) ([]*table, error) {
 	names := []string{"Memory before, MiB", snapshotMemory, "SET per second before", "SET per second during",
 		"99.9th percentile of GET before, ms", "99.9th percentile of GET during, ms", snapshotLatency, snapshotDuration}
 	return []*table{t}, compare(t, b.rounds, b.servers, names, func(bin oracle.Binary) ([]float64, error) {
-		before, during, err := saveUnderLoad(bin, keys, size(b, time.Second))
+		before, during, err := saveUnderLoad(bin, keys)
 		if err != nil {
 			return nil, err
 		}
@@ -48,9 +48,9 @@ func measureSnapshot(b *bench) ([]*table, error) {
 	})
 }
 
-// saveUnderLoad fills a server with keys and puts it under load. It observes the server for the given period, and then
-// during a background save.
-func saveUnderLoad(bin oracle.Binary, keys int, period time.Duration) (before, during observation, err error) {
+// saveUnderLoad fills a server with keys and puts it under load. It observes the server for a second, and then during
+// a background save.
+func saveUnderLoad(bin oracle.Binary, keys int) (before, during observation, err error) {
 	srv, err := startHighPriority(bin, serverCPU)
 	if err != nil {
 		return before, during, err
@@ -68,9 +68,9 @@ func saveUnderLoad(bin oracle.Binary, keys int, period time.Duration) (before, d
 		_ = load.Process.Kill()
 		_ = load.Wait() // the error only reports the kill
 	}()
-	time.Sleep(period / 2)
+	time.Sleep(time.Second / 2)
 	began := time.Now()
-	before, err = observe(srv, keys, func() (bool, error) { return time.Since(began) > period, nil })
+	before, err = observe(srv, keys, func() (bool, error) { return time.Since(began) > time.Second, nil })
 	if err != nil {
 		return before, during, err
 	}
