@@ -95,7 +95,8 @@ func (c corner) measure(b *bench, t *table) error {
 			return fmt.Errorf("%s: %s: %w", c.name, srv.Name, err)
 		}
 	}
-	name, request, repeats := c.name, encodeLines(c.commands), size(b, c.repeats)
+	request, repeats := encodeLines(c.commands), size(b, c.repeats)
+	name := c.name
 	if len(c.commands) > 1 {
 		name += fmt.Sprint(", pipeline of ", len(c.commands))
 	}

@@ -58,9 +58,9 @@ func deploySingle(d *deployment) error {
 	if err != nil {
 		return err
 	}
-	options := oracle.Options{Args: []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--appendonly", "yes"}}
+	args := []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--appendonly", "yes"}
 	launch := func() (*oracle.Server, error) {
-		s, err := oracle.Launch(d.bin, d.dir, options)
+		s, err := oracle.Launch(d.bin, d.dir, oracle.Options{Args: args})
 		if err == nil {
 			d.cleanups = append(d.cleanups, s.Kill)
 		}

@@ -47,7 +47,8 @@ func measureDurable(b *bench) ([]*table, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	group, err := grouptest.Create(dir, grouptest.Options{Binary: b.servers[0], ElectionTimeout: durableElectionTimeout})
+	options := grouptest.Options{Binary: b.servers[0], ElectionTimeout: durableElectionTimeout}
+	group, err := grouptest.Create(dir, options)
 	if err != nil {
 		return nil, err
 	}
