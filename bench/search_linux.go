@@ -119,7 +119,8 @@ func measureSearch(b *bench) ([]*table, error) {
 	if err := compare(t, 1, servers, names, data.index); err != nil {
 		return nil, err
 	}
-	others := []work{func(c *oracle.Client, i int) error { return replyErr(c.Do(data.put(i * 31 % len(data.texts))...)) }}
+	write := func(c *oracle.Client, i int) error { return replyErr(c.Do(data.put(i * 31 % len(data.texts))...)) }
+	others := []work{write}
 	for _, r := range searchRows {
 		search := func(c *oracle.Client, i int) error { return replyErr(c.Do(r.command(data, i)...)) }
 		others = append(others, search)

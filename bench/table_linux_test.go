@@ -38,8 +38,9 @@ func TestUpdatePage(t *testing.T) {
 		t.Fatal(err)
 	}
 	good := func(*bench) ([]*table, error) {
-		return []*table{{caption: "Caption.", columns: []string{"a", "b"}, chart: &chart{title: "<&>", rows: []string{"x"}},
-			rows: []row{{"x", []float64{math.NaN(), 12}}, {"y", []float64{0, 0.5}}}}}, nil
+		return []*table{{caption: "Caption.", columns: []string{"a", "b"},
+			chart: &chart{title: "<&>", rows: []string{"x"}},
+			rows:  []row{{"x", []float64{math.NaN(), 12}}, {"y", []float64{0, 0.5}}}}}, nil
 	}
 	bad := func(*bench) ([]*table, error) { return nil, errors.New("planted") }
 	err := b.runSections([]section{{"bad", bad}, {"unmarked", good}, {"good", good}}, "command", "machine")
@@ -47,7 +48,8 @@ func TestUpdatePage(t *testing.T) {
 		t.Errorf("got the error %v, want one that names two sections", err)
 	}
 	page, _ := os.ReadFile(b.page)
-	want := first + "\nCaption.\n\n| | a | b |\n|---|--:|--:|\n| x | n/a | 12.0 |\n| y | 0 | 0.500 |\n\n<sub>`command good`"
+	want := first + "\nCaption.\n\n| | a | b |\n|---|--:|--:|\n| x | n/a | 12.0 |\n| y | 0 | 0.500 |\n\n" +
+		"<sub>`command good`"
 	if !strings.HasPrefix(string(page), want) || !strings.HasSuffix(string(page), "; machine.</sub>\n\n"+last) {
 		t.Errorf("the page is:\n%s", page)
 	}
@@ -55,7 +57,8 @@ func TestUpdatePage(t *testing.T) {
 	var svg struct {
 		Texts []string `xml:"text"`
 	}
-	if err := xml.Unmarshal(image, &svg); err != nil || !slices.Equal(svg.Texts[2:], []string{"a", "b", "x", "n/a", "12.0"}) {
+	err = xml.Unmarshal(image, &svg)
+	if err != nil || !slices.Equal(svg.Texts[2:], []string{"a", "b", "x", "n/a", "12.0"}) {
 		t.Errorf("the chart has the texts %q, %v", svg.Texts, err)
 	}
 }
