@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"slices"
@@ -134,6 +135,13 @@ func (r *release) helm(command string, values ...string) {
 	r.values = append(r.values, values...)
 	args := []string{command, r.name, chart, "--namespace", r.namespace, "--wait", "--timeout", patience.String()}
 	r.must("helm", append(args, r.values...)...)
+	r.eventually(func() error { // kube-proxy learns of a ready pod a moment after Helm
+		conn, err := net.Dial("tcp", r.host("")+":6379")
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
 }
 
 func (r *release) install(values ...string) {

@@ -25,7 +25,7 @@ func expand(_ *pod, args []string) error {
 	text = variable.ReplaceAllFunc(text, func(match []byte) []byte {
 		parts := variable.FindSubmatch(match)
 		value := os.Getenv(string(parts[2]))
-		if value == "" { // an empty requirepass would let everybody in
+		if value == "" { // an empty requirepass would turn authentication off
 			err = fmt.Errorf("expanding %s: the variable %s is empty", args[0], parts[2])
 		}
 		return words.AppendQuoted(nil, string(parts[1])+value)
