@@ -96,7 +96,8 @@ func TestVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := fmt.Sprintf("\nversion: %s\nappVersion: %[1]s\n", version.Vermilion); !strings.Contains(string(text), want) {
+	want := fmt.Sprintf("\nversion: %s\nappVersion: %[1]s\n", version.Vermilion)
+	if !strings.Contains(string(text), want) {
 		t.Errorf("Chart.yaml lacks %q", want)
 	}
 }

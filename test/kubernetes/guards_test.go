@@ -30,7 +30,8 @@ func TestGuards(t *testing.T) {
 		r.must("helm", "uninstall", r.name, "--namespace", r.namespace, "--wait")
 		r.wantFailure("install", "mode=cluster", "would be lost")
 		r.wantFailure("install", "restore.enabled=true,restore.repository=s3://unused", "post-install")
-		if log := r.kubectl("logs", "job/"+r.name+"-restore", "--container=empty"); !strings.Contains(log, "data already") {
+		log := r.kubectl("logs", "job/"+r.name+"-restore", "--container=empty")
+		if !strings.Contains(log, "data already") {
 			t.Errorf("the restore failed for another reason:\n%s", log)
 		}
 		r.helm("upgrade")
