@@ -82,9 +82,9 @@ func TestDisks(t *testing.T) {
 		r.install()
 		r.fill(&d)
 		r.check(&d, "installation")
+		r.crash(r.master(), func() {})
+		r.survive(&d, "crash", func() {})
 		if r.mode == "standalone" {
-			r.crash(r.master(), func() {})
-			r.survive(&d, "crash", func() {})
 			return
 		}
 

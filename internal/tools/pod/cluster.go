@@ -3,6 +3,8 @@ package pod
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -34,14 +36,27 @@ func (c *clusterNode) prepare(args []string, waited time.Duration) ([]string, er
 	if !c.hasData() {
 		return append(args, "--cluster-replica-no-failover", "yes"), nil
 	}
-	// After a crash, a replica may have writes that did not reach this master's disk.
 	if waited < patience {
-		mates := askAll(c.others(c.shard()), c.ask)
-		if heir := heirOf(c.self, mates); heir != nil && outlivedMaster(heir.info) {
-			return nil, errors.Join(errors.New("waiting for a replica to take over"), c.promote(heir, "FORCE"))
-		}
+		return args, c.yield(askAll(c.others(c.shard()), c.ask))
 	}
 	return args, nil
+}
+
+// yield returns an error while another server of the shard may have later writes than this one, and is not the
+// working master yet.
+func (c *clusterNode) yield(mates []*view) error {
+	// After a crash, a replica may have writes that did not reach this master's disk.
+	if heir := heirOf(c.self, mates); heir != nil && outlivedMaster(heir.info) {
+		return errors.Join(errors.New("waiting for a replica to take over"), c.promote(heir, "FORCE"))
+	}
+	// When all pods start at once, a replica would replace a master that starts a few seconds later.
+	file, _ := os.ReadFile(filepath.Join(c.dir, "nodes.conf")) // the server reports a bad file
+	saved, err := parseView(c.self, "", string(file))
+	isUp := func(v *view) bool { return v != nil && v.self.is("master") && v.info["loading"] != "1" }
+	if err == nil && saved.self.is("slave") && !slices.ContainsFunc(mates, isUp) {
+		return errors.New("waiting for the master to start")
+	}
+	return nil
 }
 
 func (c *clusterNode) ask(addr string) (*view, error) {

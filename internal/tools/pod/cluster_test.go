@@ -117,3 +117,17 @@ func TestIdentityGoesWithData(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicaLetsMasterStartFirst(t *testing.T) {
+	n := &clusterNode{pod: &pod{dir: t.TempDir(), self: "p1:1"}}
+	writeFiles(t, n.dir, map[string]string{"nodes.conf": `0 10.0.0.1:1@2,p0,tls-port=0 master - 0 0 1 connected 0-16383
+1 10.0.0.2:1@2,p1,tls-port=0 myself,slave 0 0 0 1 connected
+vars currentEpoch 1 lastVoteEpoch 0
+`})
+	if n.yield([]*view{nil}) == nil {
+		t.Error("the replica starts before its master")
+	}
+	if err := n.yield(surveyOf(t, 0, 1, "0 0 master - 0-16383").views); err != nil {
+		t.Error(err)
+	}
+}

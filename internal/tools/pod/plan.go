@@ -124,7 +124,8 @@ func (s *survey) planSlots() plan {
 	for _, v := range s.views {
 		for _, n := range v.nodes {
 			setSlots(&owned, n.slots, true)
-			if slices.ContainsFunc(s.shard(), func(mate *view) bool { return mate.self.host == n.host }) && s.isGone(n) {
+			wasMate := slices.ContainsFunc(s.shard(), func(mate *view) bool { return mate.self.host == n.host })
+			if wasMate && s.isGone(n) {
 				setSlots(&lost, n.slots, true)
 			}
 		}

@@ -60,7 +60,8 @@ func (s *sentinel) prepare(args []string, _ time.Duration) ([]string, error) {
 		return nil, err
 	}
 	state := parseSentinelState(string(old))
-	if opinions := s.askSentinels(); len(opinions) > 0 && (state.master == "" || opinions[0].epoch > state.configEpoch) {
+	opinions := s.askSentinels()
+	if len(opinions) > 0 && (state.master == "" || opinions[0].epoch > state.configEpoch) {
 		state.master, state.configEpoch = opinions[0].master, opinions[0].epoch
 	}
 	if state.master == "" {

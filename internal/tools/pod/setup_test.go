@@ -88,7 +88,7 @@ func TestCheckEmpty(t *testing.T) {
 }
 
 // A restarted node reports the role "joining" for a moment. One that has been removed must not undo that.
-func TestOnlyANewNodeAsksToJoin(t *testing.T) {
+func TestOnlyNewNodesAskToJoin(t *testing.T) {
 	leader, requests := fakeServer(t, "raft_is_leader:1")
 	dir := t.TempDir()
 	for _, start := range []string{"raft_role:joining", "raft_role:follower raft_ready:1", "raft_role:joining"} {

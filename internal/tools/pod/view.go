@@ -54,16 +54,20 @@ func (p *pod) askNode(addr, via string) (*view, error) {
 	return parseView(addr, replies[0].Str+replies[1].Str, replies[2].Str)
 }
 
+// parseView parses the text of INFO, and that of CLUSTER NODES or nodes.conf.
 func parseView(addr, info, nodes string) (*view, error) {
 	v := &view{addr: addr, info: parseInfo(info)}
 	for line := range strings.Lines(nodes) {
 		w := strings.Fields(line)
+		if strings.HasPrefix(line, "vars ") { // only in nodes.conf
+			continue
+		}
 		if len(w) < 8 {
 			return nil, fmt.Errorf("%s: unexpected line in CLUSTER NODES: %q", addr, line)
 		}
 		n := &node{id: w[0], flags: w[2], master: w[3]}
-		var address string
-		address, n.host, _ = strings.Cut(w[1], ",")
+		address, rest, _ := strings.Cut(w[1], ",")
+		n.host, _, _ = strings.Cut(rest, ",")
 		n.ip = address[:max(strings.LastIndexByte(address, ':'), 0)]
 		for _, text := range w[8:] {
 			if text[0] != '[' { // not a migration
