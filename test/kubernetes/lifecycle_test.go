@@ -101,7 +101,7 @@ func TestDisks(t *testing.T) {
 			r.awaitNewVolume(master)
 		})
 
-		r.survive(&d, "all pods at once", func() { r.kubectl("delete", "pods", "--all") })
+		r.survive(&d, "all pods at once", r.deleteAllPods)
 		r.survive(&d, "growth", r.grow)
 	})
 }
@@ -121,9 +121,29 @@ func (r *release) crash(pod string, meanwhile func()) {
 	r.t.Helper()
 	id := r.get("pod/"+pod, `.status.containerStatuses[?(@.name=="server")].containerID`)
 	id = strings.TrimPrefix(id, "containerd://")
-	r.must("ctr", "tasks", "kill", "--all", "--signal=SIGSTOP", id)
+	var pids []string
+	for line := range strings.Lines(r.must("ctr", "tasks", "ps", id)) {
+		pids = append(pids, strings.Fields(line)[0])
+	}
+	list := strings.Join(pids[1:], " ") // without the heading
+	r.must("sh", "-c", "kill -STOP "+list)
 	meanwhile()
-	r.must("ctr", "tasks", "kill", "--signal=SIGKILL", id)
+	r.must("sh", "-c", "kill -KILL "+list+" || true") // the first process takes the others with it
+}
+
+// deleteAllPods waits by itself, because kubectl can mistake a new pod for the old one of the same name.
+func (r *release) deleteAllPods() {
+	r.t.Helper()
+	old := r.podFields(".metadata.uid")
+	r.kubectl("delete", "pods", "--all", "--wait=false")
+	r.eventually(func() error {
+		for _, uid := range r.podFields(".metadata.uid") {
+			if slices.Contains(old, uid) {
+				return fmt.Errorf("the pod %s has not ended", uid)
+			}
+		}
+		return nil
+	})
 }
 
 func erase(t *testing.T, volume string) {
