@@ -298,9 +298,9 @@ func packages(*project, campaigns) []phase {
 	}
 }
 
-// kubernetes runs the scenarios of all modes at once, because they mostly wait for pods.
+// kubernetes runs several scenarios at once, because they mostly wait for pods.
 func kubernetes(*project, campaigns) []phase {
-	r := testRun{build: []string{"-exec=./with-cluster", "-parallel=4"}, packages: []string{"./" + kubernetesSuite}}
+	r := testRun{build: []string{"-exec=./with-cluster", "-parallel=6"}, packages: []string{"./" + kubernetesSuite}}
 	rendering := testRun{dir: "dist", packages: []string{"./helm"}}
 	return []phase{
 		{name: "install", run: commands("test/install-kubernetes")},
