@@ -53,6 +53,13 @@ jobs:
           path: ~/.cache/go-build/fuzz
           key: fuzz-corpus-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: fuzz-corpus-
+      - name: Let the container's cgroup have children with controllers, for the kubelet
+        if: matrix.part == 'kubernetes'
+        working-directory: /sys/fs/cgroup
+        run: |
+          mkdir job
+          xargs -n1 <cgroup.procs >job/cgroup.procs || true
+          sed -E 's/\w+/+&/g' cgroup.controllers >cgroup.subtree_control
       - run: ./test/full ${{ matrix.part }}
       - name: Keep the inputs that made a fuzz target fail
         if: failure() && matrix.part == 'fuzz'
