@@ -114,6 +114,8 @@ type MemberStatus struct {
 	Leader    bool
 	Reachable bool
 	Unapplied uint64 // the number of committed entries that another node has stored but not applied
+	// CommitIndex is what another node last reported. It is 0 unless that node is reachable.
+	CommitIndex uint64
 	// Only the leader knows the remaining fields.
 	MatchIndex uint64 // it has stored the log up to this index
 	Offset     int64  // and the replication stream at least up to this offset
@@ -162,7 +164,7 @@ func (n *Node) memberStatus(member Member) MemberStatus {
 		Member: member, Leader: member.ID == n.leader, Reachable: member.ID == n.cfg.ID || n.peerByID(member.ID) != nil,
 	}
 	if p := n.peerByID(member.ID); p != nil {
-		s.Unapplied = p.Health.Unapplied
+		s.Unapplied, s.CommitIndex = p.Health.Unapplied, p.Commit
 	}
 	s.Address, s.RecordedAddress = n.addressOf(member.ID), member.Address
 	if n.tenure == nil {

@@ -68,7 +68,14 @@ func lagOf(s *raftgroup.Status, m *raftgroup.MemberStatus) int64 {
 	if s.Role != raftgroup.Leader || m.ID == 0 {
 		return -1
 	}
-	return int64(s.CommitIndex - min(m.MatchIndex, s.CommitIndex) + m.Unapplied)
+	stored := m.MatchIndex
+	if stored == 0 { // a new leader starts at 0 for everybody
+		if !m.Reachable {
+			return -1
+		}
+		stored = m.CommitIndex
+	}
+	return int64(s.CommitIndex - min(stored, s.CommitIndex) + m.Unapplied)
 }
 
 // raftStatus implements RAFT STATUS.
