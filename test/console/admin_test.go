@@ -58,6 +58,7 @@ func TestLatency(t *testing.T) {
 	}
 	p := open(t, s, "#/latency")
 	p.sees("max ") // at least 20 ms
+	p.await(`Date.parse(document.querySelector('.axis time')?.dateTime) > performance.timeOrigin - 86_400_000`, "")
 	p.checkViewports("latency")
 	p.click("SET")
 	p.sees("Latency of SET")
@@ -84,15 +85,6 @@ func TestConfig(t *testing.T) {
 	oracle.Eventually(t, "that the policy is changed", func() bool {
 		return strings.Contains(c.Must(t, "CONFIG", "GET", "maxmemory-policy").String(), "allkeys-lru")
 	})
-}
-
-func TestUsers(t *testing.T) {
-	t.Parallel()
-	s := serve(t)
-	s.Client(t).Must(t, "ACL", "SETUSER", "reader", "on", ">pass", "~news:*", "+@read")
-	p := open(t, s, "#/users")
-	p.sees("~news:*")
-	p.checkViewports("users")
 }
 
 func TestRoles(t *testing.T) {

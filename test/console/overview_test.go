@@ -2,6 +2,7 @@ package console
 
 import (
 	"path"
+	"strings"
 	"testing"
 
 	"vermilion/internal/base/version"
@@ -67,4 +68,63 @@ func TestChartLabels(t *testing.T) {
 	if overlapping != "" {
 		t.Errorf("labels overlap in %q", overlapping)
 	}
+}
+
+// inModule evaluates an expression in which m is a module of the page.
+func (p *page) inModule(name, expression string) string {
+	p.t.Helper()
+	return p.eval(`import(new URL('` + name + `', document.querySelector('script').src))
+		.then((m) => String(` + expression + `))`)
+}
+
+// The axis shows the times of the samples. A time without samples is a gap, and old samples are dropped.
+func TestTimeAxis(t *testing.T) {
+	t.Parallel()
+	p := open(t, serve(t), "")
+	const span = `((times) => Date.parse(times[2]?.dateTime) - Date.parse(times[0]?.dateTime))
+		(document.querySelector('.axis')?.children ?? [])`
+	p.await(span+` > 0 && /\d\d:\d\d/.test(document.querySelector('.axis').innerText)`, "")
+	p.eval(`{ const now = Date.now; window.ahead = 300_000; Date.now = () => now() + ahead; } ''`)
+	const memory = `document.querySelectorAll('.chart .line:not(.ticks)')[1].getAttribute('d')`
+	p.await(span+` > 300_000 && `+memory+`.split('M').length > 2`, "")
+	p.eval(`ahead = 3_600_000; ''`)
+	p.await(span+` < 300_000`, "")
+}
+
+// A server reports its start as its last save. The browser's clock does not matter.
+func TestLastSave(t *testing.T) {
+	t.Parallel()
+	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true})
+	c := s.Client(t)
+	p := open(t, s, "")
+	p.sees("Last save\nnone since the start")
+	p.eval(`{ const now = Date.now; Date.now = () => now() + 3 * 86_400_000; } ''`)
+	c.Must(t, "SET", "k", "v")
+	p.sees("db 0 · 1 key")
+	p.await(`/Uptime\n([3-9]|\d\d|\d+ min)/.test(document.body.innerText)`, "")
+	p.sees("Last save\nnone since the start")
+	p.sees("Healthy")
+	c.Must(t, "SAVE")
+	p.await(`/Last save\n\d+ s ago/.test(document.body.innerText)`, "")
+}
+
+func TestAbbreviatedNumbers(t *testing.T) {
+	t.Parallel()
+	p := open(t, serve(t), "")
+	p.sees("Healthy")
+	got := p.inModule("ui.js", `[999, 1000, 12_340, 100_000, 120_000, 999_999].map(m.abbreviate)`)
+	if want := "999,1k,12.3k,100k,120k,1M"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// A replica that has acknowledged nothing yet does not lag by the master's whole history.
+func TestLagOfNewReplica(t *testing.T) {
+	t.Parallel()
+	s := startMaster(t)
+	c, replica := s.Client(t), s.Client(t)
+	replica.Must(t, "PSYNC", "?", "-1")
+	c.Must(t, "SET", "k", strings.Repeat("x", 100_000))
+	p := open(t, s, "")
+	p.sees("Replication lag\n–\n1 replica")
 }

@@ -69,6 +69,19 @@ func TestRaftFailures(t *testing.T) {
 	p.sees("hello again")
 }
 
+// A new leader does not know how much of the log its dead predecessor has.
+func TestRaftLagOfDeadLeader(t *testing.T) {
+	t.Parallel()
+	g, leader := startGroup(t)
+	leader.Kill(t)
+	successor := g.AwaitLeader(t)
+	p := visit(t, start(t, successor.Addr)+"#/topology")
+	p.sees("\tleader\tonline")
+	p.seesNode(leader, "voter", "not responding\tunknown")
+	c := successor.Client(t)
+	oracle.Eventually(t, "that no lag is reported", func() bool { return c.Info(t, "raft_max_follower_lag") == "0" })
+}
+
 func TestRaftSlowCommit(t *testing.T) {
 	t.Parallel()
 	g, leader := startGroup(t, "--latency-monitor-threshold", "1")

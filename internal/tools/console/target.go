@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"vermilion/internal/tools/remote"
@@ -127,7 +128,7 @@ func (v *session) checkWrite(commands []command, confirmed bool) (question strin
 		case v.readOnly.Load():
 			return "", errReadOnly
 		case v.target.Production && !confirmed:
-			text := strings.ToValidUTF8(strings.Join(c, " "), "?")
+			text := strings.ToValidUTF8(strings.Join(c.withoutPasswords(), " "), "?")
 			if more := len([]rune(text)) - maxQuestionChars; more > 0 {
 				text = string([]rune(text)[:maxQuestionChars]) + " ..."
 			}
@@ -135,6 +136,18 @@ func (v *session) checkWrite(commands []command, confirmed bool) (question strin
 		}
 	}
 	return "", nil
+}
+
+// withoutPasswords returns a copy of c in which the passwords of ACL SETUSER are masked.
+func (c command) withoutPasswords() command {
+	masked := slices.Clone(c)
+	for i, arg := range c {
+		isPassword := i > 2 && (strings.HasPrefix(arg, ">") || strings.HasPrefix(arg, "<"))
+		if isPassword && c.isOneOf([]string{"ACL SETUSER"}) {
+			masked[i] = arg[:1] + "••••••"
+		}
+	}
+	return masked
 }
 
 const maxQuestionChars = 300 // maximum length of the command in a confirmation prompt

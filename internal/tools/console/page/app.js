@@ -15,6 +15,12 @@ const app = {
 	go(view, ...path) {
 		location.hash = hashFor(view, ...path);
 	},
+	// showKeyCounts updates the header from a Map of database numbers to {keys}.
+	showKeyCounts(databases) {
+		for (const option of document.querySelectorAll('header [aria-label=Database] option')) {
+			option.text = databaseLabel(option.value, databases.get(Number(option.value))?.keys);
+		}
+	},
 };
 
 let servers = []; // all configured servers
@@ -189,6 +195,8 @@ function showFrame() {
 	fillDatabases(databases);
 }
 
+const databaseLabel = (number, keys) => `db ${number}` + (keys ? ' · ' + plural(keys, 'key') : '');
+
 // fillDatabases lists the current database, all databases with keys and, except in a cluster, the first sixteen.
 async function fillDatabases(select) {
 	const keyCounts = new Map([[app.db, 0]]);
@@ -214,11 +222,7 @@ async function fillDatabases(select) {
 	const sorted = [...keyCounts].sort(([a], [b]) => a - b);
 	select.replaceChildren(
 		...sorted.map(([number, keys]) =>
-			h(
-				'option',
-				{ value: number, selected: number === app.db },
-				`db ${number}` + (keys ? ' · ' + plural(keys, 'key') : ''),
-			),
+			h('option', { value: number, selected: number === app.db }, databaseLabel(number, keys)),
 		),
 	);
 }

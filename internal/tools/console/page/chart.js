@@ -5,21 +5,24 @@ import { h, svg } from './ui.js';
 const width = 300;
 const height = 72;
 
-// chart returns a card with the current value and a line chart. show takes [time, value] points, oldest first; a null
-// value leaves a gap. Its option max fixes the top of the scale, and text is a note next to the value.
+// chart returns a card with the current value and a line chart. show takes [time, value] points, oldest first, with
+// times in Unix milliseconds; a null value leaves a gap. Its option max fixes the top of the scale, and text is a note
+// next to the value.
 export function chart(title, format) {
 	const line = svg('path.line');
 	const area = svg('path.area');
 	const now = h('strong', '–');
 	const note = h('span.muted');
 	const peak = h('span.peak');
+	const axis = h('div.axis');
 	const plot = svg(
 		'svg',
 		{ viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
+		svg('path.line.ticks', { d: [0, width / 2, width].map((x) => `M${x} ${height}v4`).join('') }),
 		area,
 		line,
 	);
-	const el = h('section.card.chart', h('h2', title), h('div.now', now, note), h('div.plot', peak, plot));
+	const el = h('section.card.chart', h('h2', title), h('div.now', now, note), h('div.plot', peak, plot, axis));
 
 	function show(points, { text = '', max = 0 } = {}) {
 		const last = points.at(-1)?.[1] ?? null;
@@ -29,6 +32,7 @@ export function chart(title, format) {
 		peak.textContent = highest ? 'max ' + format(highest) : '';
 		const begin = points[0]?.[0] ?? 0;
 		const span = (points.at(-1)?.[0] ?? 0) - begin || 1;
+		axis.replaceChildren(...(points.length > 1 ? timeLabels(begin, span) : []));
 		const scale = max || highest * 1.15 || 1;
 		const runs = splitAtGaps(points).map((run) =>
 			run.map(([time, value]) =>
@@ -45,6 +49,16 @@ export function chart(title, format) {
 	}
 
 	return { el, show };
+}
+
+// timeLabels returns the labels for the start, the middle and the end of an axis, in the browser's time zone.
+function timeLabels(begin, span) {
+	const isToday = new Date(begin).toDateString() === new Date().toDateString();
+	const detail = isToday ? { second: '2-digit' } : { month: 'short', day: 'numeric' };
+	const format = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23', ...detail };
+	return [begin, begin + span / 2, begin + span]
+		.map((time) => new Date(time))
+		.map((date) => h('time', { datetime: date.toISOString() }, date.toLocaleString('en', format)));
 }
 
 // splitAtGaps splits points into runs without null values.

@@ -22,6 +22,21 @@ export function productVersion(info) {
 	return isVermilion(info) ? `Vermilion ${info.vermilion_version} (compatible with ${product})` : product;
 }
 
+// sinceSave returns the seconds since the last save, or since the start if there was none, by the server's clock.
+export const sinceSave = (info) =>
+	Math.max(0, Math.floor((info.server_time_usec ?? Date.now() * 1000) / 1e6) - info.rdb_last_save_time);
+
+// hasSaved reports whether the server has saved since its start, which it reports as its last save until then. Both
+// times are rounded, so a save in the first two seconds may not count.
+export const hasSaved = (info) => sinceSave(info) < info.uptime_in_seconds - 1;
+
+// replicaLag returns by how many bytes a replica in the INFO of its master is behind, or null if that is unknown. The
+// master lists the offset 0 until the first acknowledgment.
+export function replicaLag(info, { state, offset }) {
+	const isKnown = state === 'online' && (offset > 0 || info.master_repl_offset === 0);
+	return isKnown ? Math.max(0, info.master_repl_offset - offset) : null;
+}
+
 function parseValue(text) {
 	if (/^-?\d+(\.\d+)?$/.test(text)) {
 		return Number(text);

@@ -78,8 +78,8 @@ export function abbreviate(n) {
 		['M', 1e6],
 		['k', 1e3],
 	]) {
-		if (n >= size) {
-			return (n / size).toPrecision(3).replace(/\.?0+$/, '') + unit;
+		if (n >= 0.9995 * size) {
+			return Number((n / size).toPrecision(3)) + unit;
 		}
 	}
 	return n < 10 && n % 1 ? n.toFixed(1) : String(Math.round(n));

@@ -1,7 +1,7 @@
 // Health checks for one server, with advice.
 
 import { bytes, count, duration, h, plural } from '../ui.js';
-import { isVermilion, numbered } from '../info.js';
+import { hasSaved, isVermilion, numbered, sinceSave } from '../info.js';
 
 // Each rule's find takes the current and the previous INFO (absent at first), and returns [problem, advice] or a falsy
 // value. bad marks problems that lose data or reject clients, note marks recommendations, and the rest are warnings.
@@ -149,8 +149,8 @@ const rules = [
 			info.rdb_changes_since_last_save > 0 &&
 			info.aof_enabled === 0 &&
 			!info.raft_group &&
-			Date.now() / 1000 - info.rdb_last_save_time > 86400 && [
-				`Changes since the last save, ${duration(Date.now() / 1000 - info.rdb_last_save_time)} ago, would be lost in a crash.`,
+			sinceSave(info) > 86400 && [
+				`Changes since the ${hasSaved(info) ? 'last save' : 'start'}, ${duration(sinceSave(info))} ago, would be lost in a crash.`,
 				'To keep the data, configure save or appendonly.',
 			],
 	},

@@ -132,11 +132,11 @@ export default {
 					if (history.length) {
 						// Draw each event as a spike from zero.
 						const points = history.flatMap(([time, ms]) => [
-							[time, 0],
-							[time, ms],
-							[time, 0],
+							[time * 1000, 0],
+							[time * 1000, ms],
+							[time * 1000, 0],
 						]);
-						const first = [history[0][0] - 60, 0];
+						const first = [points[0][0] - 60_000, 0];
 						const last = new Date(history.at(-1)[0] * 1000);
 						card.show([first, ...points.slice(0, -1)], { text: 'at ' + last.toLocaleTimeString() });
 					}

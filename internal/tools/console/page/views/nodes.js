@@ -17,6 +17,7 @@ export class Nodes {
 		this.ctx = ctx;
 		this.group = ctx.may('RAFT STATUS') ? new RaftGroup(ctx) : new Group(ctx);
 		this.refreshedAt = -Infinity;
+		this.discovers = ctx.may('INFO'); // if false, the only node is the configured server, or a group's leader
 		this.all = [{ name: ctx.app.session.server, host: '' }];
 		this.selector = h('select', { 'aria-label': 'Node', hidden: true, onchange: changed });
 		this.errorList = health();
@@ -31,7 +32,7 @@ export class Nodes {
 	}
 
 	async refresh() {
-		if (!this.ctx.may('INFO') || performance.now() - this.refreshedAt < discoveryInterval) {
+		if (!this.discovers || performance.now() - this.refreshedAt < discoveryInterval) {
 			return;
 		}
 		this.refreshedAt = performance.now();

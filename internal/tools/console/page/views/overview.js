@@ -1,14 +1,15 @@
 // The overview: health findings and charts of the last ten minutes, for one server or a whole cluster.
 
 import { chart } from '../chart.js';
-import { numbered, parseInfo, productVersion } from '../info.js';
+import { hasSaved, numbered, parseInfo, productVersion, replicaLag, sinceSave } from '../info.js';
 import { bytes, count, duration, h, plural, abbreviate, table } from '../ui.js';
 import { findings, health } from './health.js';
 import { Group } from './topology/group.js';
 import { problems } from './topology/problems.js';
 
 const period = 2000; // milliseconds between samples
-const maxSamples = 300; // ten minutes
+const maxAge = 600_000; // milliseconds for which a sample is kept
+const maxPause = 15_000; // a longer time without samples, as while another view is open, is a gap in the charts
 
 // samples outlives the view, so that the charts are restored when the user returns. A sample is {time, infos}; infos
 // maps node names to parsed INFO, with the name '' for a standalone server.
@@ -16,45 +17,37 @@ const samples = [];
 
 const sum = (infos, field) => infos.reduce((all, info) => all + (info[field] ?? 0), 0);
 
-// growth returns the total increase of INFO counters across all nodes since the previous sample.
+// growth returns the total increase of INFO counters across all nodes since the previous sample, or null if no node's
+// counters can be compared. A failover, a restart and CONFIG RESETSTAT all start them anew.
 function growth(now, before, ...fields) {
-	let all = 0;
+	let all = null;
 	for (const [name, info] of now.infos) {
 		const old = before?.infos.get(name);
-		const isOtherServer = old?.run_id && old.run_id !== info.run_id; // as after a failover
-		const grown = old && !isOtherServer ? fields.reduce((more, field) => more + info[field] - old[field], 0) : 0;
-		all += Math.max(0, grown); // CONFIG RESETSTAT resets the counters
+		if (old && old.run_id === info.run_id && fields.every((field) => info[field] >= old[field])) {
+			all += fields.reduce((more, field) => more + (info[field] - old[field]), 0);
+		}
 	}
 	return all;
 }
 
-// rate returns a function that computes the per-second rate of INFO counters.
+// rate returns a function that computes the per-second rate of INFO counters, or null if it is unknown.
 const rate =
 	(...fields) =>
-	(now, before) =>
-		before?.infos.size ? growth(now, before, ...fields) / ((now.time - before.time) / 1000) : null;
+	(now, before) => {
+		const grown = growth(now, before, ...fields);
+		return grown === null ? null : grown / ((now.time - before.time) / 1000);
+	};
 
-function hitRate(now, before = { infos: new Map([...now.infos.keys()].map((name) => [name, zeroReads])) }) {
-	const hits = growth(now, before, 'keyspace_hits');
-	const all = hits + growth(now, before, 'keyspace_misses');
-	return all > 0 ? (100 * hits) / all : null;
+function hitRate(now, before) {
+	const all = growth(now, before, 'keyspace_hits', 'keyspace_misses');
+	return all > 0 ? (100 * growth(now, before, 'keyspace_hits')) / all : null;
 }
 
-const zeroReads = { keyspace_hits: 0, keyspace_misses: 0 };
-
-// lagBytes returns the replication lag in bytes of a replica, or of a master's slowest replica.
-function lagBytes(info) {
-	if (info.role === 'slave') {
-		return info.master_link_status === 'up'
-			? Math.max(0, (info.slave_read_repl_offset ?? 0) - info.slave_repl_offset)
-			: null;
-	}
-	const replicas = numbered(info, 'slave').map(([, r]) => info.master_repl_offset - r.offset);
-	return replicas.length ? Math.max(0, ...replicas) : null;
-}
-
+// maxLagBytes returns the lag of the slowest replica. Only its master knows it.
 function maxLagBytes({ infos }) {
-	const known = [...infos.values()].map(lagBytes).filter((bytes) => bytes !== null);
+	const known = [...infos.values()]
+		.flatMap((info) => numbered(info, 'slave').map(([, replica]) => replicaLag(info, replica)))
+		.filter((lag) => lag !== null);
 	return known.length ? Math.max(...known) : null;
 }
 
@@ -110,7 +103,7 @@ const modeOf = (info) => info.redis_mode ?? info.server_mode; // Valkey 9 uses s
 
 function facts(infos) {
 	const [info] = infos;
-	const saved = info.rdb_last_save_time ? duration(Date.now() / 1000 - info.rdb_last_save_time) + ' ago' : 'never';
+	const distinct = (describe) => [...new Set(infos.map(describe))].join(', ');
 	const replicas = infos.filter(({ role }) => role === 'slave').length;
 	const modes = {
 		standalone: replicas ? 'replica' : 'standalone',
@@ -118,20 +111,32 @@ function facts(infos) {
 	};
 	const raftMode = `Raft group ${info.raft_group}, ${info.raft_leader ? 'led by ' + info.raft_leader : 'no leader'}`;
 	return [
-		['Version', [...new Set(infos.map(productVersion))].join(', ')],
+		['Version', distinct(productVersion)],
 		['Mode', info.raft_group ? raftMode : (modes[modeOf(info)] ?? modeOf(info))],
 		['Uptime', duration(Math.min(...infos.map((item) => item.uptime_in_seconds)))],
-		['System', info.os],
-		['Eviction policy', info.maxmemory_policy],
-		['Last save', saved],
-		['Append-only file', info.raft_group ? 'replaced by the Raft log' : info.aof_enabled ? 'on' : 'off'],
+		['System', distinct(({ os }) => os)],
+		['Eviction policy', distinct((item) => item.maxmemory_policy)],
+		['Last save', lastSave(infos)],
+		[
+			'Append-only file',
+			info.raft_group ? 'replaced by the Raft log' : distinct((item) => (item.aof_enabled ? 'on' : 'off')),
+		],
 		['CPU', cpu()],
 	];
 }
 
+// lastSave describes the oldest of the nodes' last saves.
+function lastSave(infos) {
+	const unsaved = infos.filter((info) => !hasSaved(info)).length;
+	if (unsaved === 0) {
+		return duration(Math.max(...infos.map(sinceSave))) + ' ago';
+	}
+	return 'none since the start' + (unsaved < infos.length ? ` on ${plural(unsaved, 'node')}` : '');
+}
+
 function cpu() {
-	const [before, now] = samples.slice(-2);
-	return now ? percent(100 * rate('used_cpu_sys', 'used_cpu_user')(now, before)) + ' of a core' : '–';
+	const cores = rate('used_cpu_sys', 'used_cpu_user')(samples.at(-1), samples.at(-2));
+	return cores === null ? '–' : (100 * cores).toFixed(1) + ' % of a core';
 }
 
 // databases returns [number, {keys, expires}], summed over all masters.
@@ -204,7 +209,12 @@ const noPassword = ({ app }) =>
 
 const nodeColumns = [
 	{ title: 'Node', cell: ({ name }) => name, sortBy: ({ name }) => name },
-	{ title: 'Commands/s', number: true, cell: ({ speed }) => abbreviate(speed), sortBy: ({ speed }) => speed },
+	{
+		title: 'Commands/s',
+		number: true,
+		cell: ({ speed }) => (speed === null ? '–' : abbreviate(speed)),
+		sortBy: ({ speed }) => speed,
+	},
 	{
 		title: 'Memory',
 		number: true,
@@ -240,7 +250,7 @@ function nodes(now, before) {
 	return [...now.infos].map(([name, info]) => ({
 		name,
 		info,
-		speed: speed(item(now, name), item(before, name)) ?? 0,
+		speed: speed(item(now, name), item(before, name)),
 	}));
 }
 
@@ -291,8 +301,13 @@ export default {
 
 		// add appends a sample and redraws the charts. The sample has no infos if no server responded.
 		function add(now) {
+			if (now.time - samples.at(-1)?.time > maxPause) {
+				samples.push({ time: samples.at(-1).time, infos: new Map() });
+			}
 			samples.push(now);
-			samples.splice(0, samples.length - maxSamples);
+			while (now.time - samples[0].time > maxAge) {
+				samples.shift();
+			}
 			const infos = [...now.infos.values()];
 			for (const { card, value, options: more } of cards) {
 				card.show(
@@ -305,7 +320,6 @@ export default {
 		}
 
 		ctx.every(period, async () => {
-			const before = samples.at(-1);
 			let now;
 			try {
 				now = await takeSample(ctx, group);
@@ -317,8 +331,10 @@ export default {
 				return;
 			}
 			const infos = add(now);
+			const before = samples.at(-2);
 			state.show([...allFindings(group, now, before), ...noPassword(ctx)]);
 			databaseTable.show(databases(infos));
+			ctx.app.showKeyCounts(new Map(databases(infos)));
 			nodeCard.hidden = !group.isCluster;
 			nodeTable.show(nodes(now, before));
 			const attached = backups(now);

@@ -1,66 +1,244 @@
-// The users view: ACL users and roles with their permissions.
+// The users view: lists ACL users and roles, and creates, edits and deletes users.
+//
+// Servers do not replicate their users, so the view reads and changes them on every node. A row is one definition of a
+// user, with the nodes that have it. Only a Raft group shares its users, which are changed on the leader.
 
-import { h, table } from '../ui.js';
+import { logout } from '../api.js';
+import { parseInfo } from '../info.js';
+import { dialog, h, notice, plural, table } from '../ui.js';
+import { Nodes } from './nodes.js';
+import { changeRules, parse } from './users/acl.js';
+import { editUser } from './users/editor.js';
 
-// parse parses a line of ACL LIST: user ada on #hash ~key* &channel* +get (selector) role=reader,writer. The lines of
-// roles begin with "role".
-function parse(line) {
-	const [kind, name, ...rules] = line.split(' ');
-	const matching = (pattern) => rules.filter((rule) => pattern.test(rule)).join(' ');
-	return {
-		kind,
-		name,
-		active: rules.includes('on'),
-		open: rules.includes('nopass'),
-		roles: matching(/^role=/)
-			.slice('role='.length)
-			.replaceAll(',', ' '),
-		keys: matching(/^\(?(~|%)/),
-		channels: matching(/^\(?&/),
-		commands: matching(/^\(?[+-]/),
-	};
+const names = (nodes) => nodes.map(({ name }) => name).join(', ');
+
+const confirm = (title, text, action) => dialog(title, h('p', text), { action, danger: true });
+
+function describeLogin({ active, open, passwords }) {
+	if (!active) {
+		return h('span.muted', 'disabled');
+	}
+	return open ? 'no password' : passwords ? plural(passwords, 'password') : 'impossible: no password is set';
 }
 
-const rules = (title, name) => ({
-	title,
-	cell: (entry) => (entry[name] ? h('code.rules', entry[name]) : h('span.muted', 'none')),
-});
-const named = (title) => ({ title, cell: (entry) => h('strong', entry.name), sortBy: (entry) => entry.name });
-const login = {
-	title: 'Login',
-	cell: (user) => (!user.active ? 'disabled' : user.open ? 'no password' : 'password'),
-};
-const permissions = [rules('Commands', 'commands'), rules('Keys', 'keys'), rules('Channels', 'channels')];
+// list returns a table of users or roles, with the columns before and after those of the permissions.
+function list(title, entries, before, after) {
+	const rules = (title, name, isOptional) => ({
+		title,
+		cell: (entry) =>
+			entry[name] ? h('code', entry[name]) : h('span.muted', name === 'databases' ? 'all' : 'none'),
+		hidden: () => isOptional && !entries.some((entry) => entry[name]),
+	});
+	const columns = [
+		{ title, cell: ({ name }) => h('strong', name), sortBy: ({ name }) => name },
+		...before,
+		rules('Roles', 'roles', true),
+		rules('Commands', 'commands'),
+		rules('Keys', 'keys'),
+		rules('Channels', 'channels'),
+		rules('Databases', 'databases', true),
+		rules('Selectors', 'selectors', true),
+		...after,
+	];
+	const { el, show } = table(columns, { label: title + 's' });
+	show(entries);
+	return el;
+}
+
+class Users {
+	constructor(el, ctx) {
+		this.ctx = ctx;
+		this.nodes = new Nodes(ctx, () => ctx.try(() => this.load()));
+		this.reached = []; // the selected nodes that have listed their users
+		this.isShared = false; // whether a Raft group replicates and stores the users
+		this.content = h('div');
+		this.saveButton = this.button('ACL SAVE', 'Save to file', () => this.saveToFile());
+		const tools = h(
+			'div.tools',
+			this.button('ACL SETUSER', 'New user', () => this.edit()),
+			this.nodes.selector,
+			h('span.muted'),
+			this.saveButton,
+		);
+		el.append(this.nodes.errors, tools, this.content);
+	}
+
+	// button returns a button if the user may run command. The button of a row names its user.
+	button(command, text, action, user) {
+		const attributes = { type: 'button', 'aria-label': user && `${text} ${user.name}` };
+		const onclick = () => this.ctx.try(action);
+		return this.ctx.may(command) ? h(user ? 'button.plain' : 'button', attributes, { onclick }, text) : null;
+	}
+
+	isSelf(user) {
+		return user?.name === this.ctx.app.session.user;
+	}
+
+	async start() {
+		const { ctx } = this;
+		if (ctx.app.session.raft) {
+			this.isShared = !ctx.may('INFO') || parseInfo(await ctx.run('INFO', 'raft')).raft_log_format > 1;
+		}
+		if (this.isShared) {
+			this.nodes.discovers = false;
+			this.saveButton?.remove();
+		}
+		await this.load();
+	}
+
+	// read returns the distinct users and roles of the selected nodes.
+	async read() {
+		const replies = await this.nodes.run('ACL', 'LIST');
+		const byLine = new Map();
+		for (const { node, reply } of replies) {
+			for (const entry of reply.map(parse)) {
+				byLine.set(entry.line, { ...entry, nodes: [...(byLine.get(entry.line)?.nodes ?? []), node] });
+			}
+		}
+		this.reached = replies.map(({ node }) => node);
+		return [...byLine.values()].sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+	}
+
+	async load() {
+		const all = await this.read();
+		const [users, roles] = ['user', 'role'].map((kind) => all.filter((entry) => entry.kind === kind));
+		const where = {
+			title: 'Nodes',
+			hidden: () => this.nodes.all.length === 1,
+			cell: ({ nodes }) => (nodes.length === this.nodes.all.length ? 'all' : names(nodes)),
+		};
+		const actions = { title: '', cell: (user) => user.isText && h('div.actions', this.actions(user)) };
+		this.content.replaceChildren(
+			h('section.card', list('User', users, [{ title: 'Login', cell: describeLogin }], [where, actions])),
+			roles.length ? h('div.columns', h('section.card', h('h2', 'Roles'), list('Role', roles, [], [where]))) : '',
+		);
+	}
+
+	actions(user) {
+		const isDeletable = user.name !== 'default' && !this.isSelf(user);
+		return [
+			user.nodes.length < this.reached.length && this.button('ACL SETUSER', 'Copy', () => this.copy(user), user),
+			this.button('ACL SETUSER', 'Edit', () => this.edit(user), user),
+			isDeletable && this.button('ACL DELUSER', 'Delete', () => this.remove(user), user),
+		];
+	}
+
+	// scope says which nodes a change affects, if there are several.
+	scope(nodes) {
+		return this.nodes.all.length > 1 ? `This applies to ${names(nodes)}.` : '';
+	}
+
+	// expect throws unless the nodes still have the user that is displayed, or no user of that name if it is undefined.
+	async expect(name, user) {
+		const current = (await this.read()).filter((entry) => entry.kind === 'user' && entry.name === name);
+		if (!user && current.length > 0) {
+			throw new Error(`The user ${name} exists already.`);
+		}
+		if (user && names(current.find(({ line }) => line === user.line)?.nodes ?? []) !== names(user.nodes)) {
+			await this.load();
+			throw new Error(`${name} or its nodes have changed since the list was loaded. Start again from the list.`);
+		}
+	}
+
+	// runOn runs a command on nodes, and returns {node, error} for each failure.
+	async runOn(nodes, ...command) {
+		const hosts = nodes.map(({ host }) => host);
+		const answers = await this.ctx.runEach([command], hosts);
+		const results = nodes.map((node, i) => ({ node, error: [answers[i]].flat()[0] }));
+		return results.filter(({ error }) => error instanceof Error);
+	}
+
+	// report shows the result of a command on nodes. It throws if all have failed.
+	async report(nodes, failures, success) {
+		if (failures.length === nodes.length) {
+			throw failures[0]?.error ?? new Error('No node is responding.');
+		}
+		if (failures.length === 0) {
+			notice(success);
+			return;
+		}
+		const reasons = failures.map(({ node, error }) => h('p', h('strong', node.name), ': ', error.message));
+		await dialog(`Failed on ${failures.length} of ${nodes.length} nodes`, reasons, { action: '' });
+	}
+
+	async change(nodes, command, success) {
+		const reminder = this.isShared ? '' : ' Use “Save to file” to keep the change after a restart.';
+		await this.report(nodes, await this.runOn(nodes, 'ACL', ...command), success + reminder);
+	}
+
+	edit(user) {
+		const isSelf = this.isSelf(user);
+		return editUser(user, { isSelf, scope: this.scope(user?.nodes ?? this.reached) }, async (form) => {
+			const name = user?.name ?? form.user;
+			const rules = changeRules(user, form);
+			const warning =
+				`You are logged in as ${name}. Unless the new permissions allow ACL SETUSER, only another user can ` +
+				'undo this change.';
+			if (
+				isSelf &&
+				rules.includes('-@all') &&
+				!(await confirm('Change your own permissions?', warning, 'Change'))
+			) {
+				throw new Error('Nothing was changed.');
+			}
+			await this.expect(name, user);
+			const success = `${name} was ${user ? 'changed' : 'created'}.`;
+			await this.change(user?.nodes ?? this.reached, ['SETUSER', name, ...rules], success);
+			await this.ctx.try(() => (isSelf ? renewSession(form.login === 'set') : this.load()));
+		});
+	}
+
+	async copy(user) {
+		const others = this.reached.filter((node) => !user.nodes.some(({ name }) => name === node.name));
+		const text = `${user.name} is created or replaced on ${names(others)}, with these permissions and passwords.`;
+		if (await confirm(`Copy ${user.name} to the other nodes?`, text, 'Copy')) {
+			await this.expect(user.name, user);
+			await this.change(others, ['SETUSER', user.name, 'reset', ...user.rules], `${user.name} was copied.`);
+			await this.load();
+		}
+	}
+
+	async remove(user) {
+		const text = `Clients, replicas and Sentinels that use it are disconnected. ${this.scope(user.nodes)}`;
+		if (await confirm(`Delete the user ${user.name}?`, text, 'Delete')) {
+			await this.change(user.nodes, ['DELUSER', user.name], `${user.name} was deleted.`);
+			await this.load();
+		}
+	}
+
+	async saveToFile() {
+		const nodes = this.reached;
+		const text =
+			'ACL SAVE writes the users to the ACL file. On a server without one, CONFIG REWRITE writes them to the ' +
+			`configuration file, together with all current settings. ${this.scope(nodes)}`;
+		if (!(await dialog('Save the users?', h('p', text), { action: 'Save' }))) {
+			return;
+		}
+		const lacksFile = ({ error }) => error.message.includes('not configured to use an ACL file');
+		const failures = await this.runOn(nodes, 'ACL', 'SAVE');
+		const rest = failures.filter(lacksFile).map(({ node }) => node);
+		const more = rest.length > 0 ? await this.runOn(rest, 'CONFIG', 'REWRITE') : [];
+		await this.report(nodes, [...failures.filter((failure) => !lacksFile(failure)), ...more], 'Users saved.');
+	}
+}
+
+// renewSession makes the page check the permissions again, or ask for a login if the session's password is obsolete.
+async function renewSession(hasNewPassword) {
+	if (hasNewPassword) {
+		await logout();
+	}
+	dispatchEvent(new Event('sessionend'));
+}
 
 export default {
 	name: 'users',
 	title: 'Users',
 	icon: 'lock',
-	perNode: true, // a Raft group does not replicate the users
+	perNode: true,
 	needs: ['ACL LIST'],
+	uses: ['ACL SETUSER', 'ACL DELUSER', 'ACL SAVE'],
 
 	mount(el, ctx) {
-		const list = (label, columns, rows) => {
-			const { el, show } = table(columns, { label });
-			show(rows);
-			return el;
-		};
-		ctx.try(async () => {
-			const all = (await ctx.run('ACL', 'LIST')).map(parse);
-			const users = all.filter((entry) => entry.kind === 'user');
-			const roles = all.filter((entry) => entry.kind === 'role');
-			if (roles.length === 0) {
-				el.append(h('section.card', list('Users', [named('User'), login, ...permissions], users)));
-				return;
-			}
-			const columns = [named('User'), login, rules('Roles', 'roles'), ...permissions];
-			el.append(
-				h('section.card', list('Users', columns, users)),
-				h(
-					'div.columns',
-					h('section.card', h('h2', 'Roles'), list('Roles', [named('Role'), ...permissions], roles)),
-				),
-			);
-		});
+		ctx.try(() => new Users(el, ctx).start());
 	},
 };

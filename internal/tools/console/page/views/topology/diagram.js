@@ -41,6 +41,9 @@ export function linkText(server) {
 		case 'syncing':
 			return 'full sync in progress';
 	}
+	if (server.lagBytes === null) {
+		return 'lag unknown';
+	}
 	return server.lagBytes ? bytes(server.lagBytes) + ' behind' : 'up to date';
 }
 

@@ -1,6 +1,6 @@
 // Discovery of the servers in a cluster or replication group, from their INFO and CLUSTER NODES.
 
-import { numbered, parseInfo } from '../../info.js';
+import { numbered, parseInfo, replicaLag } from '../../info.js';
 
 // Server is the state of one server at the last refresh.
 //
@@ -205,7 +205,7 @@ export function withLag(servers, names = new Map()) {
 			const replica = servers.find(({ host }) => host === (names.get(name) ?? name));
 			if (replica) {
 				replica.lag = seen.lag;
-				replica.lagBytes = Math.max(0, master.info.master_repl_offset - seen.offset);
+				replica.lagBytes = replicaLag(master.info, seen);
 			}
 		}
 	}

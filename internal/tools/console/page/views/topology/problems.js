@@ -38,7 +38,7 @@ export function serverProblems(group, server) {
 	if (server.link === 'up' && (server.lagBytes > 1e6 || server.lag > 10)) {
 		found.push({
 			bad: false,
-			text: `${name} is ${bytes(server.lagBytes)} behind; its last acknowledgment was ${duration(server.lag)} ago.`,
+			text: `${name} is ${server.lagBytes ? bytes(server.lagBytes) + ' behind' : 'silent'}; its last acknowledgment was ${duration(server.lag)} ago.`,
 			advice: 'Unreplicated writes are lost if the master fails now. Check its load and the network.',
 		});
 	}

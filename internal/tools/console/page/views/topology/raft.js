@@ -83,7 +83,8 @@ const columns = [
 	{
 		title: 'Lag',
 		number: true,
-		cell: ({ member: { role, lag } }) => (lag < 0 || role === 'leader' ? '' : plural(lag, 'entry')),
+		cell: ({ member: { role, lag } }) =>
+			role === 'leader' || role === 'vacant' ? '' : lag < 0 ? 'unknown' : plural(lag, 'entry'),
 	},
 	statusColumn('Term', 'term'),
 	statusColumn('Commit index', 'commit-index'),

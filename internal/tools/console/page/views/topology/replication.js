@@ -36,7 +36,7 @@ export const nameWithLag = (server) =>
 export const candidates = (group) =>
 	group.servers
 		.filter((server) => server.link === 'up' && group.find(server.masterHost)?.isMaster)
-		.sort((a, b) => a.lagBytes - b.lagBytes);
+		.sort((a, b) => (a.lagBytes ?? Number.MAX_VALUE) - (b.lagBytes ?? Number.MAX_VALUE));
 
 // failOver swaps the roles of the master and a replica with FAILOVER (Redis 6.2).
 export async function failOver(ctx, group, operation) {
@@ -48,7 +48,7 @@ export async function failOver(ctx, group, operation) {
 		plan.replaceChildren(
 			steps(
 				`${master.name} pauses writes for at most 10 seconds.`,
-				`${replica.name} catches up (currently ${bytes(replica.lagBytes ?? 0)} behind).`,
+				`${replica.name} catches up${replica.lagBytes ? ` (currently ${bytes(replica.lagBytes)} behind)` : ''}.`,
 				`${replica.name} becomes the master, and ${master.name} becomes its replica. No data is lost.`,
 			),
 		);

@@ -1,0 +1,63 @@
+// The dialog that creates or edits an ACL user.
+
+import { dialog, field, h } from '../../ui.js';
+
+const example = '~cache:* &news:* +@read +@write';
+
+// editUser shows the dialog for user, or for a new user if that is undefined, and passes the form's values to save. If
+// save throws, the dialog returns with the error and the same input.
+export async function editUser(user, { isSelf, scope }, save) {
+	const secret = (label, name) =>
+		field(label, { name, type: 'password', autocomplete: 'new-password', required: true });
+	const secrets = h('fieldset', secret('New password', 'password'), secret('Repeat it', 'repeated'));
+	const choices = [
+		user && ['keep', 'Leave unchanged'],
+		['set', user?.passwords ? 'Replace all passwords' : 'Set a password'],
+		user?.passwords && ['add', 'Add another password'],
+		['none', 'No password: anyone can log in'],
+	];
+	const login = h(
+		'select',
+		{ name: 'login', onchange: showSecrets },
+		choices.filter(Boolean).map(([value, text]) => h('option', { value }, text)),
+	);
+	const enabled = h('input', { type: 'checkbox', checked: user?.active ?? true, disabled: isSelf });
+	const permissions = h('textarea', {
+		name: 'permissions',
+		rows: 4,
+		spellcheck: 'false',
+		autocapitalize: 'none',
+		value: user?.permissions ?? '',
+	});
+	const problem = h('p.error', { role: 'alert' });
+	const body = [
+		!user && field('Name', { name: 'user', required: true, pattern: '\\S+', autocapitalize: 'none' }),
+		h('label', enabled, ' Enabled', isSelf && h('span.muted', ' (you are logged in as this user)')),
+		field('Password', {}, login),
+		secrets,
+		field('Permissions', {}, permissions),
+		h('p.muted', 'For example: ', h('code', example), '. Parentheses enclose a selector. ', scope),
+		problem,
+	];
+
+	function showSecrets() {
+		secrets.hidden = login.value === 'keep' || login.value === 'none';
+		secrets.disabled = secrets.hidden;
+	}
+
+	showSecrets();
+	for (;;) {
+		const form = await dialog(user ? `Edit ${user.name}` : 'New user', body, { action: user ? 'Apply' : 'Create' });
+		if (!form) {
+			return;
+		}
+		try {
+			if (form.password !== form.repeated) {
+				throw new Error('The two passwords differ.');
+			}
+			return await save({ ...form, enabled: enabled.checked });
+		} catch (error) {
+			problem.textContent = error.message;
+		}
+	}
+}
