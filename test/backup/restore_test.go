@@ -364,3 +364,21 @@ func TestOutputLoadsInSource(t *testing.T) {
 		})
 	}
 }
+
+func TestOutputToStdout(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	s.log(format.Single, 1, "SET a 1")
+	file := s.must("restore", "--output", "-")
+	if !bytes.HasPrefix(file, []byte("REDIS")) || bytes.Contains(file, []byte("Restored")) {
+		t.Fatalf("got %q, want only an RDB file", file)
+	}
+	check(t, os.WriteFile(filepath.Join(v.Dir, "dump.rdb"), file, 0o600))
+	v.c.Must(t, "DEBUG", "RELOAD", "NOSAVE")
+	v.wantCounters(t, counters{"a": 1})
+
+	s.log(format.Single, 2, "LPUSH a 1")
+	if out, err := s.do("restore", "--output", "-"); !isRefusal(err) || len(out) > 0 {
+		t.Errorf("a restore that must fail has written %q: %v", out, err)
+	}
+}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ Restores the latest state, or an earlier one. The machine needs memory for the d
   --before POSITION  Restore the state just before the command at this position. For a cluster, it may be given once
                      for each shard; the other shards are restored to the time of the first of these commands.
   --timeline ID      If the repository has several datasets, choose the one with this replication ID.
-  --output FILE      Write an RDB file.
+  --output FILE      Write an RDB file; - is the standard output.
   --target SERVER    Write to a server, a Raft group or a cluster (host:port, redis://, rediss:// or a socket), or
                      to the master that Sentinel names (sentinel://host:port/master). Its other keys are kept. The
                      password can be set in REDIS_BACKUP_TARGET_PASSWORD.
@@ -60,6 +61,11 @@ func restoreCommand(ctx context.Context, in *invocation) error {
 		return usageError{errors.New("expected either --output or --target")}
 	case o.Before != nil && (!o.Time.IsZero() || o.Timeline != ""):
 		return usageError{errors.New("--before cannot be combined with --time or --timeline")}
+	case o.Output == "-" && in.json:
+		return usageError{errors.New("--json cannot be combined with --output -")}
+	case o.Output == "-":
+		o.Output, o.Stream = "", in.stdout
+		in.stdout = in.stderr // for the summary
 	case *target != "":
 		if o.Target, err = parseServer(*target, "REDIS_BACKUP_TARGET_PASSWORD", encryption); err != nil {
 			return err
@@ -86,7 +92,7 @@ func (in *invocation) printResult(r *restore.Result) {
 		fmt.Fprintf(in.stderr, "redis-backup: warning: %s\n", warning)
 	}
 	fmt.Fprintf(in.stdout, "Restored %d keys as of %s (%s) to %s.\n", r.Keys, showTime(r.Time),
-		strings.Join(r.Positions, ", "), r.Output+r.Target)
+		strings.Join(r.Positions, ", "), cmp.Or(r.Output, r.Target, "the standard output"))
 	if r.Expired > 0 {
 		fmt.Fprintf(in.stdout, "%d of them have expired since and will not appear; --shift-ttl keeps those that "+
 			"were alive then.\n", r.Expired)

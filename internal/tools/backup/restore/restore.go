@@ -42,7 +42,8 @@ type Options struct {
 	Timeline string                // see repository.Target
 
 	Output  string         // the name of an RDB file, or
-	Target  *remote.Server // a server; with neither, the result is discarded
+	Stream  io.Writer      // the receiver of an RDB file, or
+	Target  *remote.Server // a server; with none of them, the result is discarded
 	Replace bool           // the file, or data in the target, may be overwritten
 
 	Match    string      // glob pattern; "" for all keys and also the functions and indexes
@@ -130,6 +131,8 @@ func (j *job) deliver() error {
 	case j.Output != "":
 		j.result.Output = j.Output
 		return j.toFile()
+	case j.Stream != nil:
+		return j.toStream()
 	case j.Target != nil:
 		j.result.Target = j.Target.String()
 		return j.toServer()
@@ -169,6 +172,15 @@ func (j *job) toFile() error {
 		}
 	}
 	return fsys.OS.SyncDir(dir)
+}
+
+// toStream makes a trial run first, because a stream cannot be taken back after a failure or a change of the format.
+func (j *job) toStream() error {
+	if _, err := j.write(io.Discard); err != nil {
+		return err
+	}
+	_, err := j.write(j.Stream)
+	return err
 }
 
 func (j *job) toServer() error {
