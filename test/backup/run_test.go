@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"vermilion/internal/testutil/oracletest"
+	format "vermilion/internal/tools/backup/repository"
 	"vermilion/test/oracle"
 )
 
@@ -242,4 +243,41 @@ func TestRunRefuses(t *testing.T) {
 			t.Errorf("got %v and %q, want exit code 1 and %q", cmd.ProcessState, out, test.want)
 		}
 	}
+}
+
+// A source that has answered without TLS does not need it when it closes the connection.
+func TestNoTLSAdviceAfterShutdown(t *testing.T) {
+	t.Parallel()
+	r := inDirectory(t)
+	s, err := oracle.Spawn(oracle.Ours(t), t.TempDir(), oracle.Options{TCP: true, Args: sourceArgs})
+	check(t, err)
+	t.Cleanup(s.Kill)
+	p := r.follow(s.Addr)
+	r.awaitBase(1)
+	s.Kill()
+	oracle.Eventually(t, "a warning", func() bool { return strings.Contains(p.log(), "cannot reach the master") })
+	if strings.Contains(p.log(), "rediss://") {
+		t.Error("the program advises TLS")
+	}
+}
+
+// The source has restarted since a run whose clock was ahead. The latest state is the one after the restart.
+func TestRestartAfterClockWasAhead(t *testing.T) {
+	t.Parallel()
+	r, s := inDirectory(t), serve(t, oracle.Ours(t))
+	p := r.follow(s.Addr)
+	r.awaitBase(1)
+	p.stop()
+	for _, name := range r.objects() {
+		o, _ := format.ParseName(name)
+		o.ID = idOf("earlier")
+		o.From, o.To = o.From.Add(time.Hour), o.To.Add(time.Hour)
+		check(t, os.Rename(filepath.Join(r.dir, name), filepath.Join(r.dir, o.Name())))
+	}
+	r.follow(s.Addr)
+	r.awaitBase(2)
+	r.record(s, "SET after 1")
+	v := newViewer(t, oracle.Ours(t))
+	check(t, v.restore(r))
+	v.wantCounters(t, counters{"after": 1})
 }

@@ -86,6 +86,7 @@ type Archiver struct {
 	baseTurns   chan struct{}           // has an element for each base that is being transferred
 	checkSoon   chan struct{}           // wakes maintain
 	fail        context.CancelCauseFunc // ends Run with an error
+	hasAnswered atomic.Bool             // the source has answered a command
 	hasFollowed atomic.Bool             // a server has accepted a handshake
 	failures    atomic.Int64            // of merging and pruning
 
@@ -155,6 +156,7 @@ func (a *Archiver) follow(ctx context.Context) {
 			return
 		}
 	}
+	a.hasAnswered.Store(true)
 	if ranges != nil {
 		a.followCluster(ctx, ranges)
 		return
@@ -166,10 +168,10 @@ func (a *Archiver) follow(ctx context.Context) {
 // report logs a failure that will be retried, or ends Run if the source has never worked and never will.
 func (a *Archiver) report(problems *problemLog, message string, err error) {
 	if isPermanent(err) && !a.hasFollowed.Load() {
-		a.fail(withAdvice(err, a.source))
+		a.fail(a.withAdvice(err))
 		return
 	}
-	problems.warn(message, withAdvice(err, a.source))
+	problems.warn(message, a.withAdvice(err))
 }
 
 // checkStore returns an error unless the repository accepts objects.

@@ -139,7 +139,7 @@ func (s *shard) takeBases(ctx context.Context) {
 			continue
 		}
 		if err := s.takeExtraBase(ctx); err != nil && ctx.Err() == nil {
-			problems.warn("cannot take a base", withAdvice(err, s.source))
+			problems.warn("cannot take a base", s.withAdvice(err))
 		}
 	}
 }

@@ -267,6 +267,9 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 			return nil, err
 		}
 		s.wasRefused = false
+		if err := s.recordEnds(ctx, start.ID); err != nil {
+			return nil, err
+		}
 		return newRecorder(s, l, start, at), nil
 	}
 	outcome, err := l.handshake(false)
@@ -281,6 +284,9 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 		return nil, fmt.Errorf("%s refuses to continue the log", l.server.host)
 	}
 	start := l.from
+	if err := s.recordEnds(ctx, start.ID); err != nil {
+		return nil, err
+	}
 	if outcome.ID != start.ID {
 		fork := repository.Fork{Shard: s.name, ID: outcome.ID, Parent: start.Position, Time: time.Now()}
 		if offset, ok := l.server.forkFrom(start.ID); ok && l.server.id == outcome.ID {
@@ -295,6 +301,22 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 		start.ID = outcome.ID
 	}
 	return newRecorder(s, l, start, time.Now()), nil
+}
+
+// recordEnds records that the source has left its other timelines, unless id is the one that the shard has followed. If
+// that fails, the shard's tip stays as it is, so the next link tries again.
+func (s *shard) recordEnds(ctx context.Context, id string) error {
+	if id == s.tip.ID {
+		return nil
+	}
+	catalog, err := s.repo.Catalog(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.bases.PutEnds(ctx, catalog, s.name, id, s.tip.Position, time.Now()); err != nil {
+		return fmt.Errorf("record the end of the previous timeline: %w", err)
+	}
+	return nil
 }
 
 // noteStored records that the repository has the stream up to p, which includes all writes before the time covered.

@@ -233,7 +233,7 @@ func isPermanent(err error) bool {
 }
 
 // withAdvice adds what the user can do about an error from the source.
-func withAdvice(err error, source *topology.Endpoint) error {
+func (a *Archiver) withAdvice(err error) error {
 	reply, _ := errors.AsType[remote.ReplyError](err)
 	advice := ""
 	switch {
@@ -243,7 +243,7 @@ func withAdvice(err error, source *topology.Endpoint) error {
 		advice = "the user needs the ACL rules " + Privileges
 	case errors.Is(err, topology.ErrNoPSYNC):
 		advice = "a backup needs the command PSYNC, which most hosted services disable"
-	case !source.TLS && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
+	case !a.source.TLS && !a.hasAnswered.Load() && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
 		advice = "if the server requires TLS, use rediss://"
 	default:
 		return err

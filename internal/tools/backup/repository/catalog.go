@@ -13,9 +13,10 @@ import (
 
 // A Catalog is an immutable listing of a repository.
 type Catalog struct {
-	Objects []Object // ordered by To
+	Objects []Object // ordered by To; without those of KindEnd, which no restore reads
 
 	repo      *Repository
+	ends      []Object
 	timelines map[string]*timeline
 	faults    map[Object]error // of the objects that are known to be unusable
 }
@@ -25,6 +26,7 @@ type timeline struct {
 	objects []Object // bases, segments and the forks from its parents, ordered by To
 	forks   []Object // from its parents and to its children
 	tip     int64    // the highest offset that had arrived
+	ended   bool     // the source has left it for an unrelated timeline, and nothing has arrived since
 	sources map[string]bool
 	family  *family
 }
@@ -58,8 +60,13 @@ func (r *Repository) newCatalog(objects []Object) *Catalog {
 		return cmp.Or(a.To.Compare(b.To), cmp.Compare(a.End, b.End), a.From.Compare(b.From),
 			cmp.Compare(a.Kind, b.Kind))
 	})
-	c := &Catalog{Objects: objects, repo: r, timelines: map[string]*timeline{}, faults: map[Object]error{}}
+	c := &Catalog{Objects: objects[:0], repo: r, timelines: map[string]*timeline{}, faults: map[Object]error{}}
 	for _, o := range objects {
+		if o.Kind == KindEnd {
+			c.ends = append(c.ends, o)
+			continue
+		}
+		c.Objects = append(c.Objects, o)
 		if fault, ok := r.faults.Load(o.Name()); ok {
 			c.faults[o] = fault.(error)
 		}
@@ -74,6 +81,11 @@ func (r *Repository) newCatalog(objects []Object) *Catalog {
 			parent := c.add(o.Parent)
 			parent.forks = append(parent.forks, o)
 			t.forks = append(t.forks, o)
+		}
+	}
+	for _, end := range c.ends {
+		if t := c.timelines[end.ID]; t != nil && t.tip <= end.End {
+			t.ended = true
 		}
 	}
 	for _, t := range c.timelines {

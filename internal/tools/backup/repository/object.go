@@ -33,6 +33,7 @@ const (
 	KindSegment Kind = "log"
 	KindFork    Kind = "fork"
 	KindSlots   Kind = "slots"
+	KindEnd     Kind = "end"
 )
 
 // An Object is what the name of a stored object says about it.
@@ -79,7 +80,7 @@ func (o Object) Name() string {
 
 const maxNameLength = 255
 
-var namePattern = regexp.MustCompile(`^v\d+/(?:base|log|fork|slots)/[0-9A-Za-z.-]+(?:_[0-9A-Za-z-]+){8}$`)
+var namePattern = regexp.MustCompile(`^v\d+/(?:base|log|fork|slots|end)/[0-9A-Za-z.-]+(?:_[0-9A-Za-z-]+){8}$`)
 
 // ParseName is the inverse of Object.Name. It reports whether name is valid.
 func ParseName(name string) (Object, bool) {

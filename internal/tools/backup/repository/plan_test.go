@@ -367,3 +367,44 @@ func TestLatestAfterFailoverWithClockAhead(t *testing.T) {
 		f.want(Target{}, after("b", 50))
 	}
 }
+
+// restart stores the first base of a timeline that no fork leads to, as a writer does whose last position was previous.
+func (w *testWriter) restart(id string, n, second int, previous Position) {
+	w.base(id, n, second)
+	w.must(w.w.PutEnds(w.Context(), w.catalog(), w.shard, id, previous, at(second)))
+}
+
+// Without a fork, the recorded ends decide which timeline is the latest.
+func TestLatestAfterRestartWithClockAhead(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	w.restart("a", 0, 3600, Position{})
+	w.log("a", 0, 10, 3600)
+	w.restart("b", 10, 1800, after("a", 20))
+	w.log("a", 10, 20, 3610) // was still in the spool
+	f.want(Target{}, after("b", 10))
+	f.want(Target{Timeline: "a"}, after("a", 20))
+	f.want(Target{Time: at(3605)}, after("a", 5))
+
+	w = f.writer(source) // has lost its spool
+	w.restart("c", 5, 30, Position{})
+	f.want(Target{}, after("c", 5))
+
+	// The source returns to a timeline.
+	f.must(w.w.PutEnds(t.Context(), f.catalog(), Single, "b", after("c", 5), at(10)))
+	w.log("b", 10, 12, 10)
+	f.want(Target{}, after("b", 12))
+}
+
+// An end says nothing about another source, or about a timeline that goes on.
+func TestEndsDoNotHideTwoDatasets(t *testing.T) {
+	for _, other := range []string{source, "redis://other"} {
+		f := newFixture(t)
+		first, second := f.writer(source), f.writer(other)
+		first.base("a", 0, 0)
+		second.restart("b", 0, 1, Position{})
+		first.log("a", 0, 100, 0)
+		second.log("b", 0, 100, 1)
+		f.wantError(Target{}, "two datasets")
+	}
+}

@@ -31,6 +31,7 @@ func (r *Repository) Prune(
 	}
 	source = hashSource(source)
 	cutoff := c.cutoff(source, now, retention)
+	obsolete := c.obsoleteEnds(source)
 	var damage error
 	expired, anchors := c.expired(ctx, source, cutoff)
 	for len(expired) > 0 {
@@ -49,19 +50,19 @@ func (r *Repository) Prune(
 		expired, anchors = c.expired(ctx, source, cutoff)
 	}
 	// Forks go last, so that the next call still knows the relatives of what an interruption leaves.
-	var deleted []Object
 	for _, forks := range []bool{false, true} {
 		for _, o := range c.Objects {
-			if !expired[o] || (o.Kind == KindFork) != forks {
-				continue
+			if expired[o] && (o.Kind == KindFork) == forks {
+				obsolete = append(obsolete, o)
 			}
-			if err := r.store.Delete(ctx, o.Name()); err != nil {
-				return deleted, errors.Join(damage, err)
-			}
-			deleted = append(deleted, o)
 		}
 	}
-	return deleted, damage
+	for i, o := range obsolete {
+		if err := r.store.Delete(ctx, o.Name()); err != nil {
+			return obsolete[:i], errors.Join(damage, err)
+		}
+	}
+	return obsolete, damage
 }
 
 // checkAnchors verifies the bases that it has not verified before.

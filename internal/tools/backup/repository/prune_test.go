@@ -109,6 +109,28 @@ func TestPruneTellsRestartsFromOtherDatasets(t *testing.T) {
 	}
 }
 
+// Another dataset of the same size looks like a restart. The old one still stays for the whole retention period, and
+// its end is recorded for as long as it stays.
+func TestPruneAfterReplacementOfSameSize(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	w.history("a", 0, 100)
+	w.restart("b", 100, 110, after("a", 100))
+	w.log("b", 100, 200, 110)
+	f.prune(source, 140, 45)
+	f.want(Target{Time: at(95)}, after("a", 95))
+	f.prune(source, 155, 45)
+	f.want(Target{Timeline: "a"}, after("a", 100))
+	if ends := f.catalog().ends; len(ends) != 1 {
+		t.Errorf("got the ends %v; want one", ends)
+	}
+	f.prune(source, 156, 45)
+	f.prune(source, 157, 45)
+	if len(f.objects) != 2 {
+		t.Errorf("%d objects remain; want the base and the segment of the new dataset", len(f.objects))
+	}
+}
+
 func TestLargeSegmentsAreMergedOnce(t *testing.T) {
 	f := newFixture(t)
 	var objects []Object
