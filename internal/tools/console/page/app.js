@@ -18,7 +18,10 @@ const app = {
 	// showKeyCounts updates the header from a Map of database numbers to {keys}.
 	showKeyCounts(databases) {
 		for (const option of document.querySelectorAll('header [aria-label=Database] option')) {
-			option.text = databaseLabel(option.value, databases.get(Number(option.value))?.keys);
+			const label = databaseLabel(option.value, databases.get(Number(option.value))?.keys);
+			if (option.text !== label) {
+				option.text = label;
+			}
 		}
 	},
 };
