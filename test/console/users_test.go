@@ -105,7 +105,7 @@ func TestCreateUser(t *testing.T) {
 	p.sees("1 password")
 	awaitUser(t, c, "bob", "on >pw ~b:* +get (~c:* +set)")
 
-	// A change by somebody else is not overwritten. Roles and databases can be taken away.
+	// A change by another client is not overwritten. Roles and databases can be taken away.
 	p.editUser("ada")
 	c.Must(t, "ACL", "SETUSER", "ada", "+echo")
 	p.fill("dialog textarea", "+ping")

@@ -69,7 +69,7 @@ func lagOf(s *raftgroup.Status, m *raftgroup.MemberStatus) int64 {
 		return -1
 	}
 	stored := m.MatchIndex
-	if stored == 0 { // a new leader starts at 0 for everybody
+	if stored == 0 { // a new leader starts at 0 for all nodes
 		if !m.Reachable {
 			return -1
 		}

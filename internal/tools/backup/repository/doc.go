@@ -8,8 +8,8 @@
 //
 // A [Writer] stores bases, segments, forks, ends and slot maps. To spool, let it write to a store.Dir, and move each
 // object to the repository with store.Copy, oldest first. [Catalog.Tip] tells where to resume. Call
-// [Repository.MergeSpans] about once a minute, and then [Repository.Prune]. Any number of processes may write, merge and
-// prune without a lock.
+// [Repository.MergeSpans] about once a minute, and then [Repository.Prune]. Any number of processes may write, merge
+// and prune without a lock.
 //
 // An empty segment records that the stream had not advanced. It also proves that the preceding segment existed, so a
 // writer stores one when the source is idle and when it stops: otherwise the loss of the newest segment

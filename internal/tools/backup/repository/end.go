@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// PutEnds records that a shard of the source is now on the timeline id, so that the unrelated timelines in c have ended.
-// No fork orders them, and their times can come from a clock that was ahead. previous is how far the caller has recorded
-// its last timeline, which may be further than c shows, or zero.
+// PutEnds records that a shard of the source is now on the timeline id, so that the unrelated timelines in c have
+// ended. No fork orders them, and their times can come from a clock that was ahead. previous is how far the caller has
+// recorded its last timeline, which may be further than c shows, or zero.
 func (w *Writer) PutEnds(ctx context.Context, c *Catalog, shard, id string, previous Position, now time.Time) error {
 	tips := map[string]int64{}
 	for _, t := range c.timelines {

@@ -18,7 +18,7 @@ const samples = [];
 const sum = (infos, field) => infos.reduce((all, info) => all + (info[field] ?? 0), 0);
 
 // growth returns the total increase of INFO counters across all nodes since the previous sample, or null if no node's
-// counters can be compared. A failover, a restart and CONFIG RESETSTAT all start them anew.
+// counters can be compared. A failover, a restart and CONFIG RESETSTAT all reset them.
 function growth(now, before, ...fields) {
 	let all = null;
 	for (const [name, info] of now.infos) {
