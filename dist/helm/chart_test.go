@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -170,6 +171,19 @@ func TestPasswordsAreOnlyInSecrets(t *testing.T) {
 	}
 }
 
+// A pod of the previous revision must not give one user's password to another, and the Sentinels know the users too.
+func TestUserVariables(t *testing.T) {
+	const values = "{mode: sentinel, auth: {aclUsers: {shop: {permissions: +get}}}}"
+	user := regexp.MustCompile(`user shop on >\S+`)
+	want := user.FindString(render(t, "vermilion", values)["ConfigMap/vermilion"].Data["auth.conf"])
+	after := render(t, "vermilion", values, "--set=auth.aclUsers.admin.permissions=+@all")
+	for name, file := range map[string]string{"vermilion": "auth.conf", "vermilion-sentinel": "sentinel.conf"} {
+		if got := user.FindString(after["ConfigMap/"+name].Data[file]); got == "" || got != want {
+			t.Errorf("%s has %q, want %q", file, got, want)
+		}
+	}
+}
+
 func TestChangesRestartTheServers(t *testing.T) {
 	annotations := func(change string) string {
 		const values = "auth: {password: old, existingNodeSecret: node}"
@@ -208,6 +222,7 @@ func TestBadValues(t *testing.T) {
 		{"config: {requirepass: x}", "the chart manages it"},
 		{`config: {timeout: "1\nrequirepass x"}`, "timeout"},
 		{"auth: {password: x, existingSecret: s}", "either auth.password or auth.existingSecret"},
+		{"auth: {existingNodeSecret: vermilion-node}", "the chart's own Secret"},
 		{"auth: {enabled: false, password: x}", "need auth.enabled"},
 		{"auth: {aclUsers: {node: {permissions: +get}}}", "cannot have the user node"},
 		{`auth: {aclUsers: {a: {permissions: "+get >x"}}}`, "must not have a password"},

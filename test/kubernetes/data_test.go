@@ -16,7 +16,7 @@ import (
 
 func init() { logging.Disable() } // the clients would log every restart of a pod
 
-// client connects as an application does. The Sentinels get the password of the default user.
+// client connects as an application does.
 func (r *release) client(user, password string) redis.UniversalClient {
 	options := &redis.UniversalOptions{
 		Addrs: []string{r.host("") + ":6379"}, IsClusterMode: r.mode == "cluster",
@@ -25,10 +25,7 @@ func (r *release) client(user, password string) redis.UniversalClient {
 	if r.mode == "sentinel" {
 		options.Addrs = []string{r.host("-sentinel") + ":26379"}
 		options.MasterName = "mymaster"
-		options.SentinelPassword = r.password
-		if user == "" {
-			options.SentinelPassword = password
-		}
+		options.SentinelUsername, options.SentinelPassword = user, password
 	}
 	client := redis.NewUniversalClient(options)
 	r.t.Cleanup(func() { client.Close() })

@@ -26,6 +26,9 @@ func TestGuards(t *testing.T) {
 		r.wantFailure("upgrade", "fullnameOverride=other", "cannot be renamed")
 		r.wantFailure("upgrade", "persistence.size=9Gi", "cannot change persistence")
 		r.wantFailure("upgrade", "auth.existingSecretPasswordKey=other", "has no password")
+		if r.mode == "durable" {
+			r.wantFailure("upgrade", "auth.existingNodeSecret=own", "must have the same password")
+		}
 
 		r.must("helm", "uninstall", r.name, "--namespace", r.namespace, "--wait")
 		r.wantFailure("install", "mode=cluster", "would be lost")

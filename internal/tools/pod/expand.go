@@ -12,26 +12,32 @@ import (
 // variable matches ${NAME}, and the ">" before it that adds a password to a user.
 var variable = regexp.MustCompile(`(>?)\$\{(\w+)\}`)
 
-// expand copies a configuration file, and replaces each variable with a quoted word. The passwords thus reach the
-// server whatever characters they have, without being in a ConfigMap or on a command line.
+// expand copies a configuration file, and replaces its variables.
 func expand(_ *pod, args []string) error {
 	if len(args) != 2 {
 		return errors.New("expand needs the file to read and the file to write")
 	}
-	text, err := os.ReadFile(args[0])
+	text, err := readExpanded(args[0])
 	if err != nil {
 		return err
+	}
+	return os.WriteFile(args[1], text, 0o600)
+}
+
+// readExpanded reads a configuration file, and replaces each variable with a quoted word. The passwords thus reach the
+// server whatever characters they have, without being in a ConfigMap or on a command line.
+func readExpanded(path string) ([]byte, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
 	}
 	text = variable.ReplaceAllFunc(text, func(match []byte) []byte {
 		parts := variable.FindSubmatch(match)
 		value := os.Getenv(string(parts[2]))
 		if value == "" { // an empty requirepass would turn authentication off
-			err = fmt.Errorf("expanding %s: the variable %s is empty", args[0], parts[2])
+			err = fmt.Errorf("expanding %s: the variable %s is empty", path, parts[2])
 		}
 		return words.AppendQuoted(nil, string(parts[1])+value)
 	})
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(args[1], text, 0o600)
+	return text, err
 }

@@ -23,6 +23,7 @@ Commands:
   cluster      run a node of a cluster
   group        run a node of a Raft group
   expand       copy the first file to the second, with the environment variables in place of ${NAME}
+  appendonly   prepare for a start with the given appendonly, appenddirname and dbfilename
   empty        wait until all servers are up, and fail if one has keys
 
 Options:
@@ -35,6 +36,7 @@ var commands = map[string]func(p *pod, args []string) error{
 	"cluster":     func(p *pod, args []string) error { return p.supervise(&clusterNode{pod: p}, args) },
 	"group":       func(p *pod, args []string) error { return p.supervise(&groupNode{pod: p}, args) },
 	"expand":      expand,
+	"appendonly":  prepareAppendOnly,
 	"empty":       awaitEmpty,
 }
 

@@ -76,7 +76,9 @@ func writeFiles(t *testing.T, dir string, files map[string]string) {
 func TestSentinelRestart(t *testing.T) {
 	t.Setenv("REDISCLI_AUTH", `new "one"`)
 	dir := t.TempDir()
-	writeFiles(t, dir, map[string]string{"settings": "sentinel down-after-milliseconds m 1234", "sentinel.conf": `
+	t.Setenv("SHOP", "secret")
+	const settings = "user shop >${SHOP}\nsentinel down-after-milliseconds m 1234"
+	writeFiles(t, dir, map[string]string{"settings": settings, "sentinel.conf": `
 requirepass stale
 sentinel monitor m b 1 3
 sentinel down-after-milliseconds m 9999
@@ -98,7 +100,7 @@ sentinel known-sentinel m stale 2 0123
 	}
 	for text, want := range map[string]bool{
 		"m 1234\n": true, `requirepass "new \"one\""`: true, `known-replica "m" "a"`: true,
-		"9999": false, "stale": false, `known-replica "m" "b"`: false,
+		"9999": false, "stale": false, `known-replica "m" "b"`: false, `user shop ">secret"`: true,
 	} {
 		if strings.Contains(file, text) != want {
 			t.Errorf("contains %q: want %v in\n%s", text, want, file)

@@ -50,7 +50,7 @@ func (s *sentinel) prepare(args []string, _ time.Duration) ([]string, error) {
 	if len(args) == 0 || len(s.servers) == 0 {
 		return nil, errors.New("a Sentinel needs --servers and a file with settings")
 	}
-	settings, err := os.ReadFile(args[0])
+	settings, err := readExpanded(args[0])
 	if err != nil {
 		return nil, err
 	}

@@ -4,12 +4,14 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"vermilion/internal/net/resp"
 )
@@ -29,6 +31,35 @@ func TestExpand(t *testing.T) {
 	const want = `requirepass "a \"${P}\n"` + "\n" + `user a ">a \"${P}\n" ~$*` + "\n"
 	if got, err := os.ReadFile(files[1]); string(got) != want {
 		t.Errorf("got %s, %v, want %s", got, err, want)
+	}
+}
+
+func TestOutdatedAppendOnlyFile(t *testing.T) {
+	for name, c := range map[string]struct {
+		starts   string // the values of appendonly
+		snapshot int64  // when it was written; the append-only file has the time 2
+		kept     bool
+	}{
+		"on again":                  {"yes no yes", 3, false},
+		"always on":                 {"yes yes", 3, true},
+		"still off":                 {"yes no no", 3, true},
+		"turned on with CONFIG SET": {"no yes", 1, true},
+	} {
+		dir := t.TempDir()
+		for file, written := range map[string]int64{"aof/manifest": 2, "rdb": c.snapshot} {
+			writeFiles(t, dir, map[string]string{file: ""})
+			if err := os.Chtimes(filepath.Join(dir, file), time.Time{}, time.Unix(written, 0)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for value := range strings.FieldsSeq(c.starts) {
+			if status := Main([]string{"appendonly", "--dir", dir, value, "aof", "rdb"}, io.Discard, t.Output()); status != 0 {
+				t.Fatalf("%s: exit status %d", name, status)
+			}
+		}
+		if _, err := os.Stat(filepath.Join(dir, "aof")); (err == nil) != c.kept {
+			t.Errorf("%s: the append-only file is kept: %v, want %v", name, err == nil, c.kept)
+		}
 	}
 }
 

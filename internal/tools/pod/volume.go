@@ -15,6 +15,8 @@ const (
 	syncedMark = "redis-pod.synced"
 	// fillingMark says that the server is the master of a new shard that does not have its share of the slots yet.
 	fillingMark = "redis-pod.filling"
+	// noAOFMark says that the server has last been started with appendonly no.
+	noAOFMark = "redis-pod.no-aof"
 )
 
 func (p *pod) hasMark(name string) bool { return fsys.IsRegular(fsys.OS, filepath.Join(p.dir, name)) }

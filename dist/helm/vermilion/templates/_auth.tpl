@@ -16,13 +16,13 @@ The list is computed once, because all templates must see the same generated pas
     {{- $list = append $list (dict "variable" "REDISCLI_AUTH" "secret" $name "key" "password" "own" true
       "given" $auth.password) }}
   {{- end }}
-  {{- range $i, $user := keys $auth.aclUsers | sortAlpha }}
+  {{- range $user := keys $auth.aclUsers | sortAlpha }}
     {{- $values := get $auth.aclUsers $user }}
     {{- $entry := dict "secret" $name "key" (print "user-" $user) "own" true "given" $values.password }}
     {{- if and $auth.existingSecret (not $values.password) }}
       {{- $entry = dict "secret" $auth.existingSecret "key" ($values.passwordKey | default $user) }}
     {{- end }}
-    {{- $list = append $list (set $entry "variable" (printf "USER_PASSWORD_%d" $i)) }}
+    {{- $list = append $list (set $entry "variable" (include "vermilion.userVariable" $user)) }}
   {{- end }}
   {{- range $list }}
     {{- $secret := lookup "v1" "Secret" $.Release.Namespace .secret }}
@@ -58,9 +58,17 @@ masterauth ${NODE_PASSWORD}
 {{- if .Values.auth.enabled }}
 requirepass ${REDISCLI_AUTH}
 {{- end }}
-{{- range $i, $user := keys .Values.auth.aclUsers | sortAlpha }}
-user {{ $user }} on >${USER_PASSWORD_{{ $i }}} {{ (get $.Values.auth.aclUsers $user).permissions | trim }}
+{{- range $user, $values := .Values.auth.aclUsers }}
+user {{ $user }} on >${ {{- include "vermilion.userVariable" $user }}} {{ trim $values.permissions }}
 {{- end }}
+{{- end }}
+
+{{/*
+The variable with a user's password. It depends on nothing but the name, because a pod that an upgrade has not replaced
+yet reads the new ConfigMap with its old variables when its machine restarts.
+*/}}
+{{- define "vermilion.userVariable" -}}
+USER_PASSWORD_{{ sha256sum . | trunc 16 | upper }}
 {{- end }}
 
 {{- define "vermilion.passwordVariable" -}}
@@ -78,6 +86,13 @@ user {{ $user }} on >${USER_PASSWORD_{{ $i }}} {{ (get $.Values.auth.aclUsers $u
 {{- end }}
 {{- end }}
 
+{{/* The variables with all passwords. */}}
+{{- define "vermilion.allPasswordsEnv" -}}
+{{- range include "vermilion.passwords" . | fromJsonArray }}
+{{ include "vermilion.passwordVariable" . }}
+{{- end }}
+{{- end }}
+
 {{/* The password of the user node in another variable: (list $ VARIABLE). */}}
 {{- define "vermilion.nodePassword" -}}
 {{- $node := include "vermilion.passwords" (first .) | fromJsonArray | first }}
@@ -90,9 +105,7 @@ name: auth
 {{ include "vermilion.container" . }}
 command: [redis-pod, expand, /config/auth.conf, /secrets/auth.conf]
 env:
-  {{- range include "vermilion.passwords" . | fromJsonArray }}
-  {{- include "vermilion.passwordVariable" . | nindent 2 }}
-  {{- end }}
+  {{- include "vermilion.allPasswordsEnv" . | nindent 2 }}
 resources: {{ toJson .Values.resources }}
 volumeMounts:
   - {name: config, mountPath: /config, readOnly: true}

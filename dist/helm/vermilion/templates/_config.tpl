@@ -58,3 +58,18 @@ raft-accept-all-edits yes
 {{- else }}{{ toJson . }}
 {{- end }}
 {{- end }}
+
+{{/* The init container that keeps a server from loading an outdated append-only file when appendonly is on again. */}}
+{{- define "vermilion.appendonlyContainer" -}}
+name: appendonly
+{{ include "vermilion.container" . }}
+command:
+  - redis-pod
+  - appendonly
+  - {{ include "vermilion.configValue" (dig "appendonly" "yes" .Values.config) | quote }}
+  - {{ .Values.config.appenddirname | default "appendonlydir" | quote }}
+  - {{ .Values.config.dbfilename | default "dump.rdb" | quote }}
+resources: {{ toJson .Values.resources }}
+volumeMounts:
+  - {name: data, mountPath: /data}
+{{- end }}

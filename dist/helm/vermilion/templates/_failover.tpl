@@ -46,6 +46,13 @@ dir /data
 sentinel down-after-milliseconds mymaster {{ int .Values.sentinel.downAfterMilliseconds }}
 sentinel failover-timeout mymaster {{ int .Values.sentinel.failoverTimeout }}
 sentinel parallel-syncs mymaster {{ int .Values.sentinel.parallelSyncs }}
+{{- /* An application must be able to find the master without the password of default, which has all permissions. */}}
+{{- $permissions := list "&* +ping +role +subscribe +unsubscribe +psubscribe +punsubscribe +client|setname +client|setinfo"
+  "+sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|replicas +sentinel|slaves"
+  "+sentinel|sentinels" }}
+{{- range $user, $_ := .Values.auth.aclUsers }}
+user {{ $user }} on >${ {{- include "vermilion.userVariable" $user }}} {{ join " " $permissions }}
+{{- end }}
 {{- end }}
 
 {{/* The part of the servers' configuration that redis-pod relies on in a cluster. */}}

@@ -33,8 +33,11 @@
 {{- if and (not $v.auth.enabled) (or $v.auth.password $v.auth.existingSecret $v.auth.aclUsers) }}
   {{- fail "Passwords and auth.aclUsers need auth.enabled. Without it, every client has all permissions." }}
 {{- end }}
-{{- if has $name (list $v.auth.existingSecret $v.auth.existingNodeSecret) }}
-  {{- fail (printf "%s is the name of the chart's own Secret. Give your Secret another name." $name) }}
+{{- /* Helm would delete such a Secret as soon as the chart no longer renders it. */}}
+{{- range list $v.auth.existingSecret $v.auth.existingNodeSecret }}
+  {{- if has . (list $name (print $name "-node")) }}
+    {{- fail (printf "%s is the name of the chart's own Secret. Give your Secret another name." .) }}
+  {{- end }}
 {{- end }}
 {{- range $user, $values := $v.auth.aclUsers }}
   {{- if has $user (list "default" "node") }}
@@ -122,6 +125,7 @@
     {{- include "vermilion.fail" (list "tls.enabled cannot be changed in the mode" $v.mode
       "because the restarted pods could not reach the others. Install another release from a backup.") }}
   {{- end }}
+  {{- include "vermilion.validateNodePassword" (list $ $set) }}
   {{- $size := "" }}
   {{- range $set.spec.volumeClaimTemplates }}
     {{- $size = include "vermilion.bytes" .spec.resources.requests.storage }}
@@ -129,6 +133,24 @@
   {{- if ne $size (ternary (include "vermilion.bytes" $v.persistence.size) "" $v.persistence.enabled) }}
     {{- include "vermilion.fail" (list "Kubernetes cannot change persistence.enabled or persistence.size of a StatefulSet."
       "See \"Enlarge the volumes\" in docs/kubernetes.md.") }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Refuses to move to a Secret with another password for the user node: (list $ STATEFULSET). */}}
+{{- define "vermilion.validateNodePassword" -}}
+{{- $ := first . }}
+{{- $new := include "vermilion.passwords" $ | fromJsonArray | first }}
+{{- range (last .).spec.template.spec.containers }}
+  {{- range .env }}
+    {{- if and (eq .name $new.variable) (ne $.Values.mode "standalone") }}
+      {{- $secret := .valueFrom.secretKeyRef.name }}
+      {{- $old := lookup "v1" "Secret" $.Release.Namespace $secret | dig "data" $new.key "" }}
+      {{- if and $old (ne $old $new.value) }}
+        {{- include "vermilion.fail" (list "The Secret" $new.secret "must have the same password as" (print $secret ",")
+          "because the restarted pods could not log in to the others. Copy it first.") }}
+      {{- end }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- end }}

@@ -62,7 +62,7 @@ spec:
           command:
             {{- include "vermilion.podCommand" $sentinel | nindent 12 }}
           env:
-            {{- include "vermilion.env" . | nindent 12 }}
+            {{- include "vermilion.allPasswordsEnv" . | nindent 12 }}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP

@@ -31,6 +31,9 @@ spec:
       {{- include "vermilion.podSpec" $server | nindent 6 }}
       initContainers:
         - {{- include "vermilion.authContainer" . | nindent 10 }}
+        {{- if ne .Values.mode "durable" }}
+        - {{- include "vermilion.appendonlyContainer" . | nindent 10 }}
+        {{- end }}
       containers:
         - name: server
           {{- include "vermilion.container" . | nindent 10 }}
