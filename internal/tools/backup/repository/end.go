@@ -32,15 +32,15 @@ func (w *Writer) PutEnds(ctx context.Context, c *Catalog, shard, id string, prev
 	return nil
 }
 
-// withoutEnded removes the timelines that have ended, unless their source has no other.
+// withoutEnded removes the timelines that have ended, if their source has an unrelated one that has not. Forks order
+// the related ones: a parent whose last segments were stored late must not displace its child.
 func withoutEnded(all []activity) []activity {
-	going := map[string]bool{}
-	for _, s := range all {
-		for source := range s.sources {
-			going[source] = going[source] || !s.ended
-		}
-	}
-	return slices.DeleteFunc(all, func(s activity) bool { return s.ended && overlap(s.sources, going) })
+	going := slices.DeleteFunc(slices.Clone(all), func(s activity) bool { return s.ended })
+	return slices.DeleteFunc(all, func(s activity) bool {
+		return s.ended && slices.ContainsFunc(going, func(other activity) bool {
+			return other.family != s.family && overlap(s.sources, other.sources)
+		})
+	})
 }
 
 // obsoleteEnds returns the ends that source has recorded for timelines of which nothing is left.

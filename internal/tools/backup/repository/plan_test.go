@@ -408,3 +408,17 @@ func TestEndsDoNotHideTwoDatasets(t *testing.T) {
 		f.wantError(Target{}, "two datasets")
 	}
 }
+
+// An end does not order related timelines. Here the parent seems to go on, because its last segment was in the spool.
+func TestEndsDoNotUndoFailover(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer(source)
+	w.base("a", 0, 0)
+	w.log("a", 0, 10, 0)
+	w.restart("c", 0, 200, after("b", 100))
+	w.log("a", 10, 20, 10)
+	w.fork("b", "a", 20, 20)
+	w.log("b", 20, 100, 20)
+	f.want(Target{}, after("c", 0))
+	f.want(Target{Timeline: "b"}, after("b", 100))
+}
