@@ -275,3 +275,43 @@ tests:
             exp_annotations:
               summary: The replica a of shop does not follow its master.
               runbook_url: docs/alerts.md#vermilionreplicadisconnected
+
+  - name: redis_exporter answers while its server is down, and then shows the old errors again
+    interval: 1m
+    input_series:
+      - {series: 'up{job="shop",instance="a"}', values: 1x20}
+      - {series: 'redis_up{job="shop",instance="a"}', values: 1x9 0x2 1x7}
+      - {series: 'redis_errors_total{job="shop",instance="a",err="OOM"}', values: 7x9 stale _ _ 7x7}
+    alert_rule_test:
+      - alertname: VermilionInstanceDown
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {job: shop, instance: a, severity: warning}
+            exp_annotations:
+              summary: a of shop is down.
+              runbook_url: docs/alerts.md#vermilioninstancedown
+      - {alertname: VermilionInstanceDown, eval_time: 13m, exp_alerts: []}
+      - {alertname: VermilionWritesRefused, eval_time: 16m, exp_alerts: []}
+
+  - name: only replicas are left, unless the mode has an alert of its own
+    interval: 1m
+    input_series:
+      - {series: 'redis_instance_info{job="shop",instance="a",role="master"}', values: 1x2 stale}
+      - {series: 'redis_master_link_up{job="shop",instance="b"}', values: 1x2 0x5}
+      - {series: 'redis_instance_info{job="cache",instance="c",role="master"}', values: 1x8}
+      - {series: 'redis_master_link_up{job="cache",instance="d"}', values: 0x8}
+      - {series: 'redis_master_link_up{job="orders",instance="e"}', values: 0x8}
+      - {series: 'vermilion_raft_ready{job="orders",instance="e"}', values: 0x8}
+      - {series: 'redis_master_link_up{job="feeds",instance="f"}', values: 0x8}
+      - {series: 'redis_cluster_state{job="feeds",instance="f"}', values: 0x8}
+      - {series: 'redis_master_link_up{job="carts",instance="g"}', values: 0x8}
+      - {series: 'redis_sentinel_master_status{job="carts",instance="h"}', values: 0x8}
+    alert_rule_test:
+      - {alertname: VermilionNoMaster, eval_time: 3m, exp_alerts: []}
+      - alertname: VermilionNoMaster
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {job: shop, severity: critical}
+            exp_annotations:
+              summary: Only replicas of shop are running.
+              runbook_url: docs/alerts.md#vermilionnomaster

@@ -8,7 +8,8 @@ groups:
   - name: vermilion-servers
     rules:
       # A dead target exports nothing, so a job is recognized by the metrics that it had. ALERTS keeps the alert firing
-      # when those are more than a day old. The last line is for a target that has left service discovery.
+      # when those are more than a day old. The last two lines are for a target that has left service discovery, and
+      # for redis_exporter, which answers while its server is down.
       - alert: VermilionInstanceDown
         expr: |
           up{job!=""} == 0 and on (job) (
@@ -17,6 +18,7 @@ groups:
             or ALERTS{job!="",alertname="VermilionInstanceDown"}
           )
           or last_over_time(redis_up{job!=""}[1h]) unless on (job, instance) up{job!=""}
+          or redis_up{job!=""} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -39,6 +41,22 @@ groups:
         annotations:
           summary: "No server of {{ or $labels.job \"any job\" }} is running."
           runbook_url: docs/alerts.md#vermilionallserversdown
+
+      # Sentinels, clusters and Raft groups have alerts of their own.
+      - alert: VermilionNoMaster
+        expr: |
+          group by (namespace, job) (redis_master_link_up{job!=""} == 0)
+          unless on (job) (
+            redis_instance_info{job!="",role="master"}
+            or redis_sentinel_master_status{job!=""}
+            or redis_cluster_state{job!=""}
+            or vermilion_raft_ready{job!=""}
+          )
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Only replicas of {{ $labels.job }} are running."
+          runbook_url: docs/alerts.md#vermilionnomaster
 
       - alert: VermilionRestarted
         expr: changes(redis_start_time_seconds{job!=""}[10m]) > 0
@@ -63,7 +81,7 @@ groups:
           increase(redis_errors_total{job!="",err=~"OOM|MISCONF|NOREPLICAS"}[5m]) > 0
           or (
             redis_errors_total{job!="",err=~"OOM|MISCONF|NOREPLICAS"} unless redis_errors_total{job!=""} offset 5m
-          ) and on (job, instance) redis_up{job!=""} offset 5m
+          ) and on (job, instance) redis_up{job!=""} offset 5m == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} refuses writes with {{ $labels.err }}."
