@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/crc"
+	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -153,6 +154,10 @@ func (b *Broker) topicsOf(l *engine.Loop) *topics { return b.topics[l.Index] }
 // publishCommand implements PUBLISH and SPUBLISH. Outside cluster mode, the command is also propagated to replicas. In
 // a cluster that is unnecessary, because replicas get the message over the cluster bus.
 func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
+	if string(c.Args[1]) == sentinelChannel && !mayChangeMaster(c) {
+		c.Error("NOPERM Publishing to '" + sentinelChannel + "' requires permission to run the 'slaveof' command")
+		return
+	}
 	c.Int(b.Publish(s.Loop, kind, c.Args[1], c.Args[2]))
 	if b.ForwardToCluster != nil {
 		b.ForwardToCluster(kind, c.Args[1], c.Args[2])
@@ -162,6 +167,20 @@ func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels
 		c.W.Log(c.DB.Index, c.Args...)
 		c.W.LogTo = keyspace.ToAll
 	}
+}
+
+// sentinelChannel carries the hello messages of Sentinels. They are not authenticated, and a forged one makes the
+// Sentinels follow another master and send it their password.
+const sentinelChannel = "__sentinel__:hello"
+
+// mayChangeMaster reports whether the user may run SLAVEOF, as every Sentinel must.
+func mayChangeMaster(c *command.Ctx) bool {
+	if c.User == nil {
+		return true
+	}
+	argv := [][]byte{[]byte("slaveof"), []byte("no"), []byte("one")}
+	verdict, _ := c.User.Check(cmdtable.Lookup(argv[0]), argv, c.DB.Index)
+	return verdict == acl.Allowed
 }
 
 // Count implements Subscriber.

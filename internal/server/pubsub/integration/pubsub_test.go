@@ -328,3 +328,24 @@ func BenchmarkPublish(b *testing.B) {
 		})
 	}
 }
+
+func TestOnlyAdministratorsSpeakForSentinels(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Do("ACL", "SETUSER", "app", "on", "nopass", "allchannels", "+@all", "-@admin")
+	c.Do("ACL", "SETUSER", "sentinel", "on", "nopass", "allchannels", "+publish", "+slaveof")
+	c.Do("AUTH", "app", "any")
+	for _, line := range []string{
+		"PUBLISH __sentinel__:hello forged",
+		"EVAL return(redis.call('PUBLISH','__sentinel__:hello','forged')) 0",
+	} {
+		if v := c.Line(line); !strings.Contains(v.Str, "NOPERM") {
+			t.Errorf("%s: got %v", line, v)
+		}
+	}
+	for user, channel := range map[string]string{"app": "news", "sentinel": "__sentinel__:hello"} {
+		c.Do("AUTH", user, "any")
+		if v := c.Do("PUBLISH", channel, "genuine"); v.Type != resp.TypeInt {
+			t.Errorf("%s on %s: got %v", user, channel, v)
+		}
+	}
+}
