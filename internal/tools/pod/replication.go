@@ -67,10 +67,10 @@ func mayBeMaster(peers []fields, empty bool, waited time.Duration) error {
 }
 
 // outlivedMaster reports whether a replica has lost its master while it was running. It may then have writes that did
-// not reach the master's disk.
+// not reach the master's disk. After a power failure, the link stays up until it times out.
 func outlivedMaster(info fields) bool {
 	since := info["master_link_down_since_seconds"]
-	return since != "" && since != "-1"
+	return info["master_link_status"] == "up" || (since != "" && since != "-1")
 }
 
 // checkSynced returns nil for a master, and for a replica that follows its master.

@@ -12,6 +12,7 @@ func TestMayBeMaster(t *testing.T) {
 	blank := fields{"role": "slave", "slave_priority": "0", "master_link_down_since_seconds": "-1"}
 	restarted := fields{"role": "slave", "slave_priority": "100", "master_link_down_since_seconds": "-1"}
 	survivor := fields{"role": "slave", "slave_priority": "100", "master_link_down_since_seconds": "0"}
+	unaware := fields{"role": "slave", "slave_priority": "100", "master_link_status": "up"}
 	promoted := fields{"role": "master"}
 	for name, c := range map[string]struct {
 		peers  []fields
@@ -25,6 +26,7 @@ func TestMayBeMaster(t *testing.T) {
 		"empty, already replaced":  {[]fields{blank, promoted}, true, time.Hour, false},
 		"all restart":              {[]fields{restarted, nil}, false, 0, true},
 		"crash":                    {[]fields{survivor, nil}, false, 0, false},
+		"power failure":            {[]fields{unaware, nil}, false, 0, false},
 		"crash, just replaced":     {[]fields{promoted, nil}, false, 0, false},
 		"crash without a failover": {[]fields{survivor, nil}, false, patience, true},
 	} {
