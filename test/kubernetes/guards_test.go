@@ -28,6 +28,7 @@ func TestGuards(t *testing.T) {
 		r.wantFailure("upgrade", "auth.existingSecretPasswordKey=other", "has no password")
 		if r.mode == "durable" {
 			r.wantFailure("upgrade", "auth.existingNodeSecret=own", "must have the same password")
+			r.repairFirstPod()
 		}
 
 		r.must("helm", "uninstall", r.name, "--namespace", r.namespace, "--wait")
@@ -37,9 +38,28 @@ func TestGuards(t *testing.T) {
 		if !strings.Contains(log, "data already") {
 			t.Errorf("the restore failed for another reason:\n%s", log)
 		}
+		r.awaitCopies()
 		r.helm("upgrade")
 		r.check(&d, "installation on the old volumes")
 	})
+}
+
+// repairFirstPod breaks the first pod, and repairs it as the documentation says. The other pods must keep running.
+func (r *release) repairFirstPod() {
+	first, last := r.name+"-0", "pod/"+r.name+"-2"
+	before := r.get(last, ".metadata.uid")
+	r.kubectl("set", "image", "pod/"+first, "server=missing")
+	r.kubectl("wait", "pod/"+first, "--for=condition=Ready=false", "--timeout", patience.String())
+	r.wantFailure("upgrade", "config.hz=20", first+" is not ready")
+
+	args := []string{"upgrade", r.name, chart, "--namespace", r.namespace}
+	r.must("helm", slices.Concat(args, r.values, []string{"--set=config.hz=20,updateStrategy.type=OnDelete"})...)
+	r.kubectl("delete", "pod", first, "--wait=false")
+	r.awaitCopies()
+	if r.get(last, ".metadata.uid") != before {
+		r.t.Errorf("%s was restarted while %s was down", last, first)
+	}
+	r.helm("upgrade", "--set=config.hz=20")
 }
 
 // wantFailure expects Helm to refuse the values with a message.

@@ -11,6 +11,9 @@ mode: standalone
 replicaCount: 3
 # The chart refuses to reduce the number of servers unless this is set. Prepare the servers first.
 allowScaleDown: false
+updateStrategy:
+  # With OnDelete, an upgrade restarts no server, and a pod gets the new values when you delete it.
+  type: RollingUpdate
 
 sentinel:
   # The number of Sentinels. A majority of them is the quorum.

@@ -134,6 +134,31 @@
     {{- include "vermilion.fail" (list "Kubernetes cannot change persistence.enabled or persistence.size of a StatefulSet."
       "See \"Enlarge the volumes\" in docs/kubernetes.md.") }}
   {{- end }}
+  {{- if eq $v.updateStrategy.type "RollingUpdate" }}
+    {{- include "vermilion.validateRollout" (list $ (min $replicas $set.spec.replicas)) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+Refuses a rollout that would stop a working server while another is down: (list $ NUMBER_OF_PODS). Kubernetes restarts
+the pods from the last to the first, and looks neither at the earlier pods nor at the disruption budget.
+*/}}
+{{- define "vermilion.validateRollout" -}}
+{{- $ := first . }}
+{{- $down := "" }}
+{{- range until (last . | int) }}
+  {{- $pod := printf "%s-%d" (include "vermilion.fullname" $) . }}
+  {{- $ready := false }}
+  {{- range lookup "v1" "Pod" $.Release.Namespace $pod | dig "status" "conditions" (list) }}
+    {{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}
+  {{- end }}
+  {{- if not $ready }}
+    {{- $down = $pod }}
+  {{- else if $down }}
+    {{- include "vermilion.fail" (list $down "is not ready, and restarting" $pod "now could cause an outage. Wait for it."
+      "If it needs the new values, upgrade with updateStrategy.type=OnDelete, and delete it.") }}
+  {{- end }}
 {{- end }}
 {{- end }}
 

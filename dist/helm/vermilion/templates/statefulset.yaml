@@ -14,6 +14,8 @@ spec:
   replicas: {{ include "vermilion.replicas" . }}
   # The first pod cannot become ready alone. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
+  updateStrategy:
+    type: {{ .Values.updateStrategy.type }}
   selector:
     matchLabels:
       {{- include "vermilion.selectorLabels" $server | nindent 6 }}
