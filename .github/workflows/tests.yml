@@ -36,7 +36,7 @@ jobs:
       fail-fast: false
       matrix:
         part: [units, suites, race-server, race-units, race-nodes, race-commands, race-suites, failovers, group, soak,
-          backup, s3, monitoring, systems, packages, kubernetes, fuzz]
+          compressed, backup, s3, monitoring, systems, packages, kubernetes, fuzz]
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -36,6 +36,11 @@ func TestGeneratedInGroup(t *testing.T) {
 	playGenerated(t, target{binary: oracle.Ours(t), inGroup: true}, 10)
 }
 
+// TestGeneratedCompressed is a sample of what TestGenerated does with VERMILION_COMPRESS=1.
+func TestGeneratedCompressed(t *testing.T) {
+	playGenerated(t, target{binary: oracle.Compressing(t), inGroup: grouptest.Requested()}, 10)
+}
+
 func defaultTarget(t *testing.T) target {
 	return target{binary: oracle.Ours(t), inGroup: grouptest.Requested()}
 }

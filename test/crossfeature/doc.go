@@ -17,6 +17,8 @@
 // With VERMILION_GROUP=1, the server is the leader of a three-node Raft group. The followers then take the place of the
 // AOF in the comparisons, and the data must also survive a failover and a restart of all nodes.
 //
+// With VERMILION_COMPRESS=1, all servers compress every eligible value after each command.
+//
 // A failing sequence is shrunk and printed as a script. The scripts in testdata are regression tests.
 //
 //	VERMILION_SEED=random VERMILION_SCALE=10 go test ./test/crossfeature    a long run with new seeds

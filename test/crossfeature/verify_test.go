@@ -44,6 +44,12 @@ func (p *testbed) verify() error {
 	if err != nil {
 		return err
 	}
+	if p.binary.Compresses {
+		err = eachKey(p.control, p.checkCompressed)
+	}
+	if err != nil {
+		return err
+	}
 	if p.inGroup {
 		err = p.compareFollowers()
 	} else {
@@ -69,6 +75,20 @@ func (p *testbed) verify() error {
 		return err
 	}
 	return p.verifyRestarts(fromRDB)
+}
+
+// checkCompressed returns a finding if a key of the master's selected database is eligible but not compressed.
+func (p *testbed) checkCompressed(_, key string) error {
+	const minLength, maxLength = 21, 4096 // shorter strings may be integers
+	replies, err := exchange(p.control, []string{"STRLEN", key}, []string{"DEBUG", "OBJECT", key})
+	if err != nil {
+		return err
+	}
+	length, _ := replies[0].Int()
+	if length < minLength || length > maxLength || bytes.Contains(replies[1].Text, []byte(" compressed_length:")) {
+		return nil
+	}
+	return &finding{kind: "a value is not compressed", detail: fmt.Sprintf("%q: %s", key, replies[1])}
 }
 
 func (p *testbed) compareAOF() error {

@@ -23,6 +23,8 @@
 // followers to have the leader's data. group.go lists the commands that are then skipped. Founding a group is mostly
 // waiting, so add -parallel 8.
 //
+// With VERMILION_COMPRESS=1, our server compresses every eligible value after each command.
+//
 // # Scripts
 //
 // A script has one command per line, quoted as for redis-cli. Empty lines and lines that start with "# " are ignored.

@@ -17,6 +17,9 @@ import (
 
 const versionWanted = "v=7.0."
 
+// CompressVariable names the environment variable that sets Binary.Compresses for the Vermilion server.
+const CompressVariable = "VERMILION_COMPRESS"
+
 // Real returns the Redis 7.0 server. If it is not installed, the test is skipped or fails; see [oracletest.Missing].
 func Real(t testing.TB) Binary {
 	t.Helper()
@@ -71,6 +74,14 @@ func Ours(t testing.TB) Binary {
 	return bin
 }
 
+// Compressing is like Ours, but the server compresses every eligible value after each command.
+func Compressing(t testing.TB) Binary {
+	t.Helper()
+	bin := Ours(t)
+	bin.Compresses = true
+	return bin
+}
+
 var build struct {
 	once sync.Once
 	bin  Binary
@@ -82,6 +93,7 @@ var build struct {
 func BuildOurs() (Binary, error) {
 	build.once.Do(func() {
 		build.bin.Name = "ours"
+		build.bin.Compresses = os.Getenv(CompressVariable) != ""
 		build.bin.Path = os.Getenv("VERMILION_SERVER")
 		if build.bin.Path != "" {
 			return

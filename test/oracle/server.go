@@ -37,6 +37,8 @@ type Binary struct {
 	Path string
 	// Args are fixed arguments that precede all others.
 	Args []string
+	// Compresses makes Vermilion compress every eligible value after each command.
+	Compresses bool
 }
 
 // Options configure how a server is started.
@@ -116,6 +118,9 @@ func Spawn(bin Binary, dir string, opts Options) (*Server, error) {
 	}
 	args = append(args, "--save", "", "--dir", dir,
 		"--enable-debug-command", "yes", "--enable-protected-configs", "yes")
+	if bin.Compresses {
+		args = append(args, "--value-compression", "yes", "--value-compression-eager", "yes")
+	}
 	if opts.TCP {
 		port, err := oracletest.FreePort()
 		if err != nil {

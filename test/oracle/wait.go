@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -22,4 +23,14 @@ func (c *Client) Info(t testing.TB, field string) string {
 		}
 	}
 	return ""
+}
+
+// InfoInt is like Info, for a field that must exist and be an integer.
+func (c *Client) InfoInt(t testing.TB, field string) int64 {
+	t.Helper()
+	n, err := strconv.ParseInt(c.Info(t, field), 10, 64)
+	if err != nil {
+		t.Fatalf("INFO field %s: %v", field, err)
+	}
+	return n
 }

@@ -13,6 +13,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/s3test"
 	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
 )
 
 // A part is a section of the full test run that can be run on its own. Split any part that takes more than 20 minutes
@@ -33,6 +34,7 @@ var parts = []part{
 	{"race-suites", "all other black-box suites against a server under the race detector", raceSuites},
 	{"failovers", "500 failovers of a Raft group under load, checked for linearizability", failovers},
 	{"group", "the black-box suites of commands, against the leader of a Raft group", commandsInGroup},
+	{"compressed", "the black-box suites of commands, with every eligible value compressed", commandsCompressed},
 	{"backup", "restores to 200 random positions for each kind of source, after failovers and faults", backups},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
 	{"s3", "backups to a real S3 server, which is built first", s3},
@@ -199,6 +201,25 @@ func commandsInGroup(p *project, c campaigns) []phase {
 		{name: "install", run: install},
 		{name: "build", run: s.build},
 		{name: "suites in a group", needs: setupPhases, run: r.run},
+	}
+}
+
+// commandsCompressed tests a single server at full size, and then a group at a smaller size.
+func commandsCompressed(p *project, c campaigns) []phase {
+	const groupFactor = 0.2
+	s := p.server("plain", plainBuild)
+	alone := testRun{
+		server: s, env: append(c.env(), oracle.CompressVariable+"=1"), flags: []string{"-p=2"},
+		packages: p.blackBoxSuites().within(commandSuites...).patterns(),
+	}
+	inGroup := alone
+	inGroup.env = append(c.scaled(groupFactor).env(), oracle.CompressVariable+"=1", grouptest.Variable+"=1")
+	inGroup.flags = []string{"-p=2", "-parallel=8"}
+	return []phase{
+		{name: "install", run: install},
+		{name: "build", run: s.build},
+		{name: "compressed", needs: setupPhases, run: alone.run},
+		{name: "compressed in a group", needs: setupPhases, after: []string{"compressed"}, run: inGroup.run},
 	}
 }
 

@@ -52,6 +52,7 @@ type Options struct {
 	Digest   bool
 
 	Server   string    // the redis-server program; "" to look for it
+	Compress bool      // the scratch server compresses values
 	Problems io.Writer // receives what the target lacks or already has
 }
 
@@ -267,7 +268,7 @@ func (j *job) locateFailure(p *part, err error) error {
 func (j *job) tryLoad(p *part, search *probe) error {
 	return p.plan.Read(j.ctx, func(base io.Reader, log *repository.Log) (err error) {
 		j.unload()
-		if j.scratch, err = startScratch(j.ctx, j.Server, j.databases); err != nil {
+		if j.scratch, err = startScratch(j.ctx, j.Server, j.databases, j.Compress); err != nil {
 			return err
 		}
 		if err := j.replay(p, base, log, search); err != nil {

@@ -90,7 +90,7 @@ func findServer() (string, error) {
 }
 
 // startScratch starts a scratch server and waits until it asks for a snapshot. The caller must call close.
-func startScratch(ctx context.Context, program string, databases int) (s *scratch, err error) {
+func startScratch(ctx context.Context, program string, databases int, compress bool) (s *scratch, err error) {
 	if program == "" {
 		if program, err = findServer(); err != nil {
 			return nil, err
@@ -110,6 +110,9 @@ func startScratch(ctx context.Context, program string, databases int) (s *scratc
 	context.AfterFunc(s.ctx, func() { listener.Close() })
 	password := rand.Text()
 	cmd := exec.CommandContext(s.ctx, program, "-", "--dir", s.dir)
+	if compress {
+		cmd.Args = append(cmd.Args, "--value-compression", "yes", "--value-compression-idle-seconds", "0")
+	}
 	port := listener.Addr().(*net.TCPAddr).Port
 	cmd.Stdin = strings.NewReader(fmt.Sprintf(scratchConfig, s.socket(), databases, port, password))
 	go s.supervise(cmd)

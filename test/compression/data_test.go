@@ -1,0 +1,162 @@
+package compression
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"vermilion/internal/tools/topology"
+	"vermilion/test/oracle"
+)
+
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
+
+// dataset describes strings of about 800 bytes whose lengths add up to 1.7 times maxmemory.
+type dataset struct {
+	maxmemory int64
+	// oneDB puts all keys into database 0. Otherwise each kind of value has a database, so that the kinds also follow
+	// each other in an RDB file.
+	oneDB bool
+}
+
+// kinds generate values that have nothing in common with those of the other kind. Without a dictionary, they shrink
+// too little to fit.
+var kinds = []func(*rand.Rand) string{
+	records(1, `"%s":"%s",`, "abcdefghijklmnopqrstuvwxyz"),
+	records(2, `<%s>%s</>`, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"),
+}
+
+// hashTags has a tag for the keys of each kind. Their slots are 3300 and 7365.
+var hashTags = []string{"b", "c"}
+
+// records returns a generator of records with fixed field names. Most fields have one of a few values.
+func records(seed uint64, fieldFormat, letters string) func(*rand.Rand) string {
+	const fields, choices = 32, 4
+	vocabulary := rand.New(rand.NewPCG(seed, 0))
+	word := func() string {
+		text := make([]byte, 6+vocabulary.IntN(8))
+		for i := range text {
+			text[i] = letters[vocabulary.IntN(len(letters))]
+		}
+		return string(text)
+	}
+	var texts [fields][choices]string
+	for i := range texts {
+		name := word()
+		for j := range choices {
+			texts[i][j] = fmt.Sprintf(fieldFormat, name, word())
+		}
+	}
+	return func(rng *rand.Rand) string {
+		record := fmt.Appendf(nil, "%016x", rng.Uint64())
+		for i := range texts {
+			record = append(record, texts[i][rng.IntN(choices)]...)
+		}
+		return string(record)
+	}
+}
+
+// args returns the options of a server that has room for the dataset only if it is compressed.
+func (d dataset) args(more ...string) []string {
+	return slices.Concat([]string{
+		"--maxmemory", strconv.FormatInt(d.maxmemory, 10), "--maxmemory-policy", "allkeys-lru",
+		"--value-compression", "yes", "--value-compression-idle-seconds", "3600",
+	}, more)
+}
+
+// write stores the dataset. If the server has a maxmemory, write gives its background pass time to make room.
+func (d dataset) write(c *oracle.Client) error {
+	const batchSize = 200
+	rng := rand.New(rand.NewPCG(3, 4))
+	for db, generate := range kinds {
+		if !d.oneDB {
+			if _, err := c.Do("SELECT", strconv.Itoa(db)); err != nil {
+				return err
+			}
+		}
+		for written, key := int64(0), 0; written < d.maxmemory*17/10/int64(len(kinds)); {
+			if err := awaitRoom(c); err != nil {
+				return err
+			}
+			var request []byte
+			for range batchSize {
+				value := generate(rng)
+				request = oracle.AppendCommand(request, "SET", fmt.Sprintf("{%s}%d", hashTags[db], key), value)
+				written += int64(len(value))
+				key++
+			}
+			if err := c.Write(request); err != nil {
+				return err
+			}
+			for range batchSize {
+				if reply, err := c.Read(); err != nil || reply.IsError() {
+					return fmt.Errorf("SET: %s, %v", reply, err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// awaitRoom waits until a tenth of maxmemory is free.
+func awaitRoom(c *oracle.Client) error {
+	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); time.Sleep(10 * time.Millisecond) {
+		reply, err := c.Do("INFO", "memory")
+		if err != nil {
+			return err
+		}
+		info := topology.ParseInfo(string(reply.Text))
+		used, _ := strconv.Atoi(info["used_memory"])
+		maxmemory, _ := strconv.Atoi(info["maxmemory"])
+		if maxmemory == 0 || used < maxmemory*9/10 {
+			return nil
+		}
+	}
+	return errors.New("the background pass makes no room")
+}
+
+// fill stores the dataset and returns its digest.
+func (d dataset) fill(t *testing.T, s *oracle.Server) string {
+	t.Helper()
+	c := s.Client(t)
+	if err := d.write(c); err != nil {
+		t.Fatal(err)
+	}
+	return digestOf(t, c)
+}
+
+func digestOf(t *testing.T, c *oracle.Client) string {
+	t.Helper()
+	return string(c.Must(t, "DEBUG", "DIGEST").Text)
+}
+
+// checkFits checks that a server has all data, that it is within maxmemory, and that it has never needed much more.
+func (d dataset) checkFits(t *testing.T, s *oracle.Server, digest string) {
+	t.Helper()
+	c := s.Client(t)
+	used := c.InfoInt(t, "used_memory") - c.InfoInt(t, "mem_not_counted_for_evict")
+	if used > d.maxmemory {
+		t.Errorf("%d bytes are used, and maxmemory is %d", used, d.maxmemory)
+	}
+	if peak := c.InfoInt(t, "used_memory_peak"); peak > d.maxmemory*9/8 {
+		t.Errorf("%d bytes were used at the peak, and maxmemory is %d", peak, d.maxmemory)
+	}
+	if evicted := c.InfoInt(t, "evicted_keys"); evicted != 0 {
+		t.Errorf("%d keys were evicted", evicted)
+	}
+	const program = 48 << 20 // the code, the buffers of a load, and the training of a dictionary
+	resident, err := s.PeakRSS()
+	if limit := d.maxmemory*9/8 + program; err == nil && resident > limit {
+		t.Errorf("%d bytes were resident, want at most %d", resident, limit)
+	}
+	t.Logf("used %.2f, peak resident %.2f of maxmemory",
+		float64(used)/float64(d.maxmemory), float64(resident)/float64(d.maxmemory))
+	if got := digestOf(t, c); got != digest {
+		t.Errorf("the digest is %s, want %s", got, digest)
+	}
+}
