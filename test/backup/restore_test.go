@@ -382,3 +382,17 @@ func TestOutputToStdout(t *testing.T) {
 		t.Errorf("a restore that must fail has written %q: %v", out, err)
 	}
 }
+
+func TestRestoreWithCompressedValues(t *testing.T) {
+	t.Parallel()
+	s, v, value := newScript(t, "a"), newViewer(t, oracle.Ours(t)), strings.Repeat("compressible", 20)
+	s.log("a", 1, "SET k "+value)
+	wrapper := filepath.Join(t.TempDir(), "server")
+	text := fmt.Sprintf("#!/bin/sh\necho \"$@\" >\"$0.args\"\nexec %q \"$@\"\n", oracle.Ours(t).Path)
+	check(t, os.WriteFile(wrapper, []byte(text), 0o700))
+	s.into(v, "--compress-values", "--server", wrapper)
+	v.want(t, "GET k", strconv.Quote(value))
+	if args, err := os.ReadFile(wrapper + ".args"); !bytes.Contains(args, []byte("--value-compression yes")) {
+		t.Errorf("the temporary server has the arguments %q, %v", args, err)
+	}
+}
