@@ -203,6 +203,8 @@ type Config struct {
 	ActiveDefragCycleMax          int   // maximum effort, in percent of CPU
 	ActiveDefragMaxScanFields     int   // values with more fields are scanned incrementally
 	ActiveDefragCycleUs           int   // µs that one step of defragmentation takes
+	ValueCompression              bool  // compress idle strings in the background
+	ValueCompressionIdleSeconds   int   // seconds without an access after which a string is idle
 
 	// Encodings.
 
