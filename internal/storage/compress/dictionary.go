@@ -38,8 +38,10 @@ const (
 // The memory of the library's encoders and decoders, in bytes, without their copy of the dictionary and the buffers
 // that grow with the values. TestMemory compares these figures with the heap.
 const (
-	encoderMemory = 860 << 10
-	decoderMemory = 48 << 10
+	untrainedEncoderMemory = 290 << 10
+	untrainedDecoderMemory = 18 << 10
+	trainedEncoderMemory   = 850 << 10
+	trainedDecoderMemory   = 48 << 10
 )
 
 // A Dictionary compresses and decompresses values. It is safe for concurrent use: each goroutine gets an encoder or
@@ -121,7 +123,11 @@ func (e *encoder) memory(d *Dictionary) int {
 	if e.zstd == nil {
 		return 0
 	}
-	return encoderMemory + len(d.data) + cap(e.frame) + cap(e.check) + 3*e.longest
+	buffers := cap(e.frame) + cap(e.check) + 3*e.longest
+	if !d.Trained() {
+		return untrainedEncoderMemory + buffers
+	}
+	return trainedEncoderMemory + len(d.data) + buffers
 }
 
 // compress returns the frame of value in memory that belongs to e.
@@ -177,6 +183,14 @@ type decoder struct {
 	longest int // value so far
 }
 
+func (dec *decoder) memory(d *Dictionary) int {
+	buffers := cap(dec.input) + 2*dec.longest
+	if !d.Trained() {
+		return untrainedDecoderMemory + buffers
+	}
+	return trainedDecoderMemory + len(d.data) + buffers
+}
+
 func (d *Dictionary) decompress(dst, frame []byte) ([]byte, error) {
 	s := d.decoders.acquire()
 	defer s.Unlock()
@@ -190,7 +204,7 @@ func (d *Dictionary) decompress(dst, frame []byte) ([]byte, error) {
 	n, width := binary.Uvarint(frame)
 	dec.input = d.appendZstdFrame(dec.input[:0], int(n), frame[width:])
 	dec.longest = max(dec.longest, int(n))
-	d.decoders.account(s, decoderMemory+len(d.data)+cap(dec.input)+2*dec.longest)
+	d.decoders.account(s, dec.memory(d))
 	return dec.zstd.DecodeAll(dec.input, slices.Grow(dst, int(n)))
 }
 
