@@ -46,6 +46,17 @@ func (s *stats) report(out io.Writer) {
 		fmt.Fprintf(out, "and %d more prefixes (--json has all)\n", more)
 	}
 	s.bigTable(out)
+	s.Saving.report(out)
+}
+
+func (s saving) report(out io.Writer) {
+	if s.SavedBytes <= 0 {
+		fmt.Fprintln(out, "\nvalue-compression would save no memory")
+		return
+	}
+	fmt.Fprintf(out, "\nvalue-compression would save about %d bytes of memory\n", s.SavedBytes)
+	fmt.Fprintf(out, "%d strings would shrink from %d to %d bytes (%.0f%%), with %d bytes of dictionaries\n",
+		s.Values, s.PlainBytes, s.Bytes, 100*float64(s.Bytes)/float64(s.PlainBytes), s.DictionaryBytes)
 }
 
 func (s *stats) table(out io.Writer, title string, rows []namedTotals) {

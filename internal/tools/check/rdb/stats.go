@@ -75,6 +75,7 @@ type stats struct {
 	Expiry    []namedTotals     `json:"expiry"`
 	Prefixes  []namedTotals     `json:"prefixes"`
 	Biggest   []bigKey          `json:"biggest"`
+	Saving    saving            `json:"compression"`
 
 	opt      statsOptions
 	now      int64 // unix time in ms
@@ -100,6 +101,7 @@ func collect(in io.Reader, o statsOptions, onProgress func(int64)) (*stats, erro
 		s.groups[i] = map[string]*totals{}
 	}
 	r := file.NewReader(in, file.ReadOptions{Deep: true, MaxBuffered: -1})
+	estimate := newEstimator()
 	var err error
 	for err == nil {
 		start := r.Offset()
@@ -114,6 +116,9 @@ func collect(in io.Reader, o statsOptions, onProgress func(int64)) (*stats, erro
 			s.Functions++
 		case file.RecordKey:
 			s.elements = elementCounter{kind: rec.Type.Kind()}
+			if rec.Expire == -1 || rec.Expire > s.now {
+				s.elements.estimate = estimate
+			}
 			if err = r.Value(&s.elements); err == nil || errors.Is(err, file.ReasonEmptyKey) {
 				s.addKey(rec, uint64(r.Offset()-start))
 				err = nil
@@ -124,6 +129,7 @@ func collect(in io.Reader, o statsOptions, onProgress func(int64)) (*stats, erro
 	s.Version = r.Version()
 	s.FileBytes = r.Offset()
 	s.Complete = err == io.EOF
+	s.Saving = estimate.finish()
 	s.finish()
 	if s.Complete {
 		err = nil
@@ -239,11 +245,20 @@ func (s *stats) sorted(grouping int) []namedTotals {
 	return list
 }
 
-// elementCounter is a Visitor that counts elements.
+// elementCounter is a Visitor that counts elements, and passes strings on to an estimator.
 type elementCounter struct {
 	file.Ignore
-	kind file.Kind
-	n    uint64
+	kind     file.Kind
+	n        uint64
+	estimate *estimator // nil if the key has expired
+}
+
+// Text implements file.Visitor.
+func (c *elementCounter) Text(b []byte) error {
+	if c.estimate != nil {
+		c.estimate.add(b)
+	}
+	return nil
 }
 
 // Listpack implements file.Visitor.

@@ -249,3 +249,55 @@ func TestSubexpires(t *testing.T) {
 		t.Errorf("%v\n%s", err, &out)
 	}
 }
+
+// stringFile returns a file with n strings that expire at the given time.
+func stringFile(t *testing.T, n int, expire int64, value func(i int) []byte) []byte {
+	var data bytes.Buffer
+	w := file.NewWriter(&data, file.WriteOptions{})
+	w.Header(file.Info{Version: "8.8.0"})
+	for i := range n {
+		k := file.NewKey(fmt.Append(nil, i), file.TypeString)
+		k.Expire = expire
+		w.Key(k)
+		w.String(value(i))
+	}
+	if err := w.End(); err != nil {
+		t.Fatal(err)
+	}
+	return data.Bytes()
+}
+
+func TestEstimate(t *testing.T) {
+	random := rand.NewChaCha8([32]byte{})
+	noise := func(int) []byte {
+		b := make([]byte, 4000)
+		random.Read(b)
+		return b
+	}
+	common := noise(0)
+	half := func(int) []byte { return append(noise(0)[:2000], common[:2000]...) }
+	for _, c := range []struct {
+		name   string
+		n      int
+		expire int64
+		value  func(int) []byte
+		saved  float64 // bytes per value
+	}{
+		{"random", 300, -1, noise, 0},
+		{"expired", 300, 1000, half, 0},
+		{"too few to train", 5, -1, func(int) []byte { return make([]byte, 4000) }, 4000},
+		{"less than a round of samples", 200, -1, half, 1850},
+		{"sampled", exactBytes / 4000 * 3 / 2, -1, half, 2000},
+	} {
+		s, err := collectSample(t, stringFile(t, c.n, c.expire, c.value), statsOptions{separator: ":"})
+		got := float64(s.Saving.SavedBytes) / float64(c.n)
+		if err != nil || got < 0.9*c.saved || got > 1.1*c.saved {
+			t.Errorf("%s: %v, %+v, want %v bytes per value", c.name, err, s.Saving, c.saved)
+		}
+		var text strings.Builder
+		s.report(&text)
+		if strings.Contains(text.String(), "would save about") != (c.saved > 0) {
+			t.Errorf("%s:\n%s", c.name, &text)
+		}
+	}
+}
