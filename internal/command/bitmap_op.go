@@ -96,13 +96,24 @@ func bitDestination(c *Ctx, n int) []byte {
 //   - The value of a source key that is also the destination.
 //   - Integer-encoded values, because they are all formatted into the same scratch buffer.
 func bitSources(c *Ctx, dst [][]byte) (sources [][]byte, longest int, ok bool) {
+	var decompressed map[entry.Entry][]byte // so that a key that is named many times takes memory only once
 	for i := 1; i < len(c.Keys); i++ {
 		e, ok := c.Read(i, entry.String)
 		if !ok {
 			return nil, 0, false
 		}
 		var b []byte
-		if !e.IsNil() {
+		switch {
+		case e.IsNil():
+		case e.Compressed():
+			if decompressed == nil {
+				decompressed = map[entry.Entry][]byte{}
+			}
+			if decompressed[e] == nil {
+				decompressed[e] = c.stringValue(i, e)
+			}
+			b = decompressed[e]
+		default:
 			b = c.stringValue(i, e)
 			if e.Encoding() == entry.Int || sameKey(c.Keys[i], c.Keys[0]) {
 				b = bytes.Clone(b)

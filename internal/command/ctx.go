@@ -259,9 +259,9 @@ func (c *Ctx) checkType(e entry.Entry, t entry.Type) (entry.Entry, bool) {
 }
 
 // stringValue returns the value of e, the string entry of c.Keys[i]. The result points into the keyspace or, for an
-// integer, into a scratch buffer that the next call overwrites.
+// integer, into a scratch buffer that the next call overwrites. It must not be modified; see writableString.
 func (c *Ctx) stringValue(i int, e entry.Entry) []byte {
-	return c.DB.String(c.Keys[i], e, c.scratch[:])
+	return c.DB.String(c.W, c.Keys[i], e, c.scratch[:])
 }
 
 // eachKey iterates over c.Keys, prefetching the hash table entries of upcoming keys into the CPU cache.

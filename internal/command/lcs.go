@@ -55,7 +55,7 @@ func lcs(c *Ctx) {
 		a = c.stringValue(0, ea)
 	}
 	if !eb.IsNil() {
-		b = c.DB.String(c.Keys[1], eb, digits[:])
+		b = c.DB.String(c.W, c.Keys[1], eb, digits[:])
 	}
 	if max(len(a), len(b)) >= math.MaxUint32-1 {
 		c.Error("ERR String too long for LCS")

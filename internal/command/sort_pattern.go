@@ -81,7 +81,7 @@ func (p *sortPattern) value(c *Ctx, element []byte) (v sortValue, found bool) {
 		v.hash, v.isField = c.hashAt(k, e).Find(p.field)
 		return v, v.isField
 	case p.field == nil && e.Type() == entry.String:
-		v.text = c.DB.String(k, e, c.scratch[:])
+		v.text = c.DB.String(c.W, k, e, c.scratch[:])
 		return v, true
 	}
 	return v, false

@@ -81,11 +81,11 @@ func writableString(c *Ctx, i int, e entry.Entry, start, n int) []byte {
 	}
 	c.DB.PrepareStringWrite(k, e, start, n)
 	oldLen := keyspace.StringLen(e)
-	if n > oldLen || e.Encoding() == entry.Int {
+	if n > oldLen || e.Encoding() == entry.Int || e.Compressed() {
 		return c.DB.Resize(c.W, k, e, max(n, oldLen))
 	}
 	e.SetEncoding(entry.Raw)
-	return c.DB.String(k, e, nil)
+	return c.DB.String(c.W, k, e, nil)
 }
 
 // maxStringLen returns the maximum length of a string in bytes. proto-max-bulk-len does not apply to commands from the

@@ -205,6 +205,7 @@ type Config struct {
 	ActiveDefragCycleUs           int   // µs that one step of defragmentation takes
 	ValueCompression              bool  // compress idle strings in the background
 	ValueCompressionIdleSeconds   int   // seconds without an access after which a string is idle
+	ValueCompressionEager         bool  // compress every string as soon as it is written, for tests
 
 	// Encodings.
 

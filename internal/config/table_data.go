@@ -29,8 +29,9 @@ func (c *Config) memoryParams() []*Param {
 		integer("active-defrag-cycle-max", 0, &c.ActiveDefragCycleMax, 1, 99, 25),
 		integer("active-defrag-max-scan-fields", 0, &c.ActiveDefragMaxScanFields, 1, math.MaxInt64, 1000),
 		integer("active-defrag-cycle-us", ValkeyOnly, &c.ActiveDefragCycleUs, 0, 100000, 500),
-		yesNo("value-compression", Extra|Debug, &c.ValueCompression, false),
-		integer("value-compression-idle-seconds", Extra, &c.ValueCompressionIdleSeconds, 0, 30*24*3600, 60),
+		yesNo("value-compression", Extra|Group|Debug, &c.ValueCompression, false),
+		integer("value-compression-idle-seconds", Extra|Group, &c.ValueCompressionIdleSeconds, 0, 30*24*3600, 60),
+		yesNo("value-compression-eager", Extra|Hidden, &c.ValueCompressionEager, false),
 	}
 }
 

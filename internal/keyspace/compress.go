@@ -1,6 +1,240 @@
 package keyspace
 
+import (
+	"time"
+
+	"vermilion/internal/storage/arena"
+	"vermilion/internal/storage/compress"
+	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/table"
+	"vermilion/internal/types"
+)
+
+// This file converts single strings to and from their compressed form. Neither is a change: the entry moves as it does
+// in compaction, and keeps its access clock, expiry and snapshot bit.
+
+const (
+	// A compressed string is hot once it has been read hotReads times in one period of 2^heatShift ms (16 s).
+	hotReads  = 8
+	heatShift = 14
+
+	// plainChunk is the size of the buffers for decompressed strings. The decoder is faster with decoderSlack more bytes
+	// than it needs.
+	plainChunk   = 2 * compress.MaxLen
+	decoderSlack = 16
+
+	maxConversions         = 1 << 16 // per Unlock; the rest is left to later reads or to the background pass
+	maxRetainedConversions = 256
+
+	recentEvictionMs = 1000
+)
+
+// workerCompression is a worker's state for compressed strings.
+type workerCompression struct {
+	pending     bool   // Unlock must call finishCompression
+	plain       []byte // the latest chunk of the strings that have been decompressed since Unlock
+	frame       []byte // scratch
+	conversions []conversion
+	names       []byte // backing store of the key names in conversions
+	evictedAt   int64  // when the worker last evicted a key, in Unix ms
+}
+
+// A conversion waits for Unlock, because a command may hold on to entries until then.
+type conversion struct {
+	db   *DB
+	key  Key
+	kind conversionKind
+}
+
+type conversionKind uint8
+
+const (
+	compressString conversionKind = iota
+	expandString
+)
+
+// decompress returns the value of e, a compressed string in a. It is valid until Unlock, however many calls follow: a
+// full chunk is left to the garbage collector.
+func (w *Worker) decompress(a *arena.Arena, e entry.Entry) []byte {
+	began := time.Now()
+	c := &w.compression
+	if cap(c.plain)-len(c.plain) < e.StringLen()+decoderSlack {
+		c.plain = make([]byte, 0, plainChunk)
+	}
+	value := types.Decompress(c.plain[len(c.plain):], a, e)
+	c.plain = c.plain[:len(c.plain)+len(value)]
+	c.pending = true
+	w.Stats.Decompressions++
+	w.Stats.DecompressionNs += int64(time.Since(began))
+	return value[:len(value):len(value)]
+}
+
+// countRead records a read of the compressed string e, and has it expanded if it is hot. It cannot use the access
+// clock, which does not count reads under the LRU policies and ignores them under the LRM policies.
+func (db *DB) countRead(w *Worker, k Key, e entry.Entry) {
+	if w.NoTouch || db.s.compression.eager {
+		return
+	}
+	period := uint8(w.Now>>heatShift) * hotReads
+	reads := e.Heat() - period
+	switch {
+	case reads >= hotReads: // they are from another period
+		e.SetHeat(period + 1)
+	case reads < hotReads-1:
+		e.SetHeat(period + reads + 1)
+	default:
+		e.SetHeat(period)
+		w.atUnlock(db, k, expandString)
+	}
+}
+
+// atUnlock asks Unlock to convert the string at the locked key k.
+func (w *Worker) atUnlock(db *DB, k Key, kind conversionKind) {
+	c := &w.compression
+	if len(c.conversions) == maxConversions || (kind == compressString && !db.s.compression.on) {
+		return
+	}
+	from := len(c.names)
+	c.names = append(c.names, k.Name...)
+	c.conversions = append(c.conversions, conversion{db, Key{c.names[from:], k.Hash}, kind})
+	c.pending = true
+}
+
+// finishCompression runs the conversions that have waited for Unlock, and frees the decompressed strings.
+func (w *Worker) finishCompression() {
+	c := &w.compression
+	for _, job := range c.conversions {
+		switch {
+		case !w.holds(job.db.shardOf(job.key)): // the worker has opened the gate since
+		case job.kind == compressString:
+			job.db.CompressLoaded(w, job.key)
+		default:
+			job.db.expandHot(w, job.key)
+		}
+	}
+	c.conversions, c.names = c.conversions[:0], c.names[:0]
+	if cap(c.conversions) > maxRetainedConversions || cap(c.names) > maxRetainedUnitBytes {
+		c.conversions, c.names = nil, nil
+	}
+	if !w.closed { // otherwise the caller can still access all keys
+		c.plain = c.plain[:0]
+	}
+	c.pending = false
+}
+
+// expandHot stores a hot string uncompressed if there is memory to spare. Reads never make a server start evicting, but
+// a cache that is evicting anyway gives up cold keys for hot ones.
+func (db *DB) expandHot(w *Worker, k Key) {
+	e, p := db.find(k)
+	if e.IsNil() || !e.Compressed() || !db.arena(k).CanAlloc(len(k.Name)+e.StringLen()) {
+		return
+	}
+	c := &db.s.compression
+	evicting := c.on && w.Now-w.compression.evictedAt < recentEvictionMs
+	if evicting || c.spare.Add(int64(len(e.Frame())-e.StringLen())) >= 0 {
+		db.expand(w, k, e, p)
+	}
+}
+
+// expand replaces the compressed entry e at p with an uncompressed one, which it returns.
+func (db *DB) expand(w *Worker, k Key, e entry.Entry, p table.Probe) entry.Entry {
+	sh := db.shardOf(k)
+	value := w.decompress(sh.a, e)
+	s := entry.ShapeOf(e)
+	s.FrameLen, s.Mark = 0, entry.NoMark
+	types.Free(sh.a, e)
+	e = db.move(k, e, p, &s)
+	if e.OutOfLine() {
+		e.SetRoot(sh.a.Store(value))
+	} else {
+		copy(e.Inline(), value)
+	}
+	sh.settled = entry.NoMark
+	return e
+}
+
 // CompressLoaded compresses the string that a loader has just stored at k, whatever its idle time. It does nothing if
 // value-compression is off or k does not hold a string that shrinks. The entry may move, so the caller must not use it
-// afterwards. k's shard must be locked.
-func (db *DB) CompressLoaded(w *Worker, k Key) {}
+// afterwards. k's shard must be locked. In a staging keyspace, a call now and then takes the time to train a dictionary.
+func (db *DB) CompressLoaded(w *Worker, k Key) {
+	c := &db.s.compression
+	if !c.on {
+		return
+	}
+	e, p := db.find(k)
+	if e.IsNil() || e.Type() != entry.String || e.Compressed() {
+		return
+	}
+	began := time.Now()
+	due := false
+	if codec := c.codec.Load(); codec.wants(e) {
+		due = db.compress(w, k, e, p, codec)
+	}
+	if c.eager {
+		db.invert(w, k)
+	}
+	if due && c.staging {
+		c.train()
+	} else if due && !c.trainingDue.Swap(true) {
+		signal(c.wake)
+	}
+	w.Stats.CompressionNs += int64(time.Since(began))
+}
+
+// compress stores the string e at p with the codec's dictionary if that takes less memory, and marks it either way. It
+// reports whether training is due.
+func (db *DB) compress(w *Worker, k Key, e entry.Entry, p table.Probe, c *codec) (trainingDue bool) {
+	a := db.arena(k)
+	var value []byte
+	if e.Compressed() {
+		w.compression.frame = types.Decompress(w.compression.frame[:0], a, e)
+		value = w.compression.frame
+	} else {
+		w.compression.frame = w.compression.frame[:0]
+		value = db.String(w, k, e, nil)
+	}
+	start := len(w.compression.frame)
+	buf, shrinks := c.dictionary.Compress(w.compression.frame, value)
+	w.compression.frame = buf
+	frame := buf[start:]
+	if e.Mark() == entry.NoMark { // samples of old values would lead back to old dictionaries
+		stored := len(value)
+		if shrinks {
+			stored = len(frame)
+		}
+		trainingDue = c.trainer.Observe(value, stored)
+	}
+	e.SetMark(c.mark)
+	s := entry.ShapeOf(e)
+	s.FrameLen = len(frame)
+	if shrinks && arena.RoundUp(s.Size()) <= a.Size(p.Ref())+types.MemoryUsage(a, e, 1) {
+		db.storeFrame(w, k, e, p, c.dictionary, frame)
+	}
+	return trainingDue
+}
+
+// invert gives the string at k the compressed form even if it cannot be compressed; see value-compression-eager.
+func (db *DB) invert(w *Worker, k Key) {
+	e, p := db.find(k)
+	if e.Encoding() == entry.Int || e.Compressed() {
+		return
+	}
+	if n := e.StringLen(); n > 0 && n <= entry.MaxFrameLen {
+		w.compression.frame = types.AppendInverted(w.compression.frame[:0], db.String(w, k, e, nil))
+		db.storeFrame(w, k, e, p, nil, w.compression.frame)
+	}
+}
+
+// storeFrame replaces the string e at p with its frame, unless the shard is full or a snapshot is reading the string.
+func (db *DB) storeFrame(w *Worker, k Key, e entry.Entry, p table.Probe, d *compress.Dictionary, frame []byte) {
+	a := db.arena(k)
+	s := entry.ShapeOf(e)
+	s.FrameLen = len(frame)
+	if !a.CanAllocFromReserve(s.Size()) || (e.OutOfLine() && types.IsFrozen(a, e)) {
+		return
+	}
+	e.SetFrozen(false)
+	types.Free(a, e)
+	types.SetFrame(a, db.move(k, e, p, &s), d, frame)
+	w.Stats.Compressions++
+}

@@ -127,13 +127,14 @@ func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
 	oldBytes := keys.BucketBytes()
 	keys.Insert(a, k.Hash, table.TagOf(k.Hash), r, w.s.hash)
 	db.countKey(w, k, 1, oldBytes)
+	db.shardOf(k).settled = entry.NoMark
 	w.Notify(config.NotifyNew, "new", db, k.Name)
 	return e
 }
 
 // move reallocates the entry at p with the memory layout s, and returns the new entry. It keeps the access clock and
-// the snapshot bit. It keeps the value if the type, encoding and string length are unchanged, and the expiry if s has a
-// field for one.
+// the snapshot bit. It keeps the value if the type, encoding, string length and frame length are unchanged, and the
+// expiry if s has a field for one.
 func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.Entry {
 	a := db.arena(k)
 	old := p.Ref()
@@ -142,7 +143,8 @@ func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.En
 	n.SetClock(e.Clock())
 	n.SetSnapshotBit(e.SnapshotBit())
 	n.SetFrozen(e.Frozen())
-	if was := entry.ShapeOf(e); was.Type == s.Type && was.Encoding == s.Encoding && was.StrLen == s.StrLen {
+	was := entry.ShapeOf(e)
+	if was.Type == s.Type && was.Encoding == s.Encoding && was.StrLen == s.StrLen && was.FrameLen == s.FrameLen {
 		n.CopyPayload(e)
 	}
 	p.Replace(r)

@@ -84,6 +84,7 @@ func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	}
 	lazy := db.s.cfg.LazyfreeLazyEviction
 	w.Stats.Evicted++
+	w.compression.evictedAt = w.Now
 	db.preserve(w, k, e)
 	if lazy {
 		db.freeValue(w, k, e, true)

@@ -5,6 +5,7 @@ import (
 
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/config"
+	"vermilion/internal/storage/entry"
 )
 
 // Hooks are the callbacks for propagation and keyspace events. The worker that made a change calls the hooks while it
@@ -99,6 +100,10 @@ func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 		defer w.SetScope(nil)()
 	}
 	sh := db.shardOf(k)
+	sh.settled = entry.NoMark
+	if w.CompressWrites || db.s.compression.eager {
+		w.atUnlock(db, k, compressString)
+	}
 	if w.undo.active {
 		if len(w.s.Listeners) != 0 || len(sh.watched) != 0 || len(sh.waiting) != 0 {
 			w.undo.postpone(notification{db: db, key: k, byCommand: byCommand})

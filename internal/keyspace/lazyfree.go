@@ -192,6 +192,9 @@ const minReplaceBytes = 1 << 20
 // new, empty keyspace. Otherwise, or if there is no address space for a new keyspace, it deletes key by key.
 func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
 	removed = countKeys(dbs)
+	if removed == countKeys(s.dbs) {
+		s.compression.forget()
+	}
 	s.publishUsed()
 	if s.UsedMemory() > minReplaceBytes && removed == countKeys(s.dbs) {
 		if empty, err := s.NewStaging(); err == nil {
@@ -266,6 +269,7 @@ func (s *Space) Swap(w *Worker, a, b *DB) {
 	a.counts, b.counts = b.counts, a.counts
 	a.elements, b.elements = b.elements, a.elements
 	a.indexes, b.indexes = b.indexes, a.indexes
+	s.unsettle() // a compression pass may miss keys that change places
 	a.replaced++
 	b.replaced++
 	a.origin, b.origin = b.origin, a.origin

@@ -239,7 +239,7 @@ func (v value) clone() value {
 func valueOf(db *DB, k Key, e entry.Entry) value {
 	v := valueIn(db.arena(k), e)
 	if e.Type() == entry.String {
-		v.str = bytes.Clone(db.String(k, e, nil))
+		v.str = bytes.Clone(db.String(&Worker{s: db.s}, k, e, nil))
 	}
 	return v
 }
@@ -257,6 +257,8 @@ func valueIn(a *arena.Arena, e entry.Entry) value {
 			v.str = strconv.AppendInt(nil, e.Integer(), 10)
 		case e.OutOfLine():
 			v.str = bytes.Clone(a.View(e.Root(), e.StringLen()))
+		case e.Compressed():
+			v.str = types.Decompress(nil, a, e)
 		default:
 			v.str = bytes.Clone(e.Inline())
 		}

@@ -78,7 +78,7 @@ func changeBig(w *Worker, db *DB, k Key, e entry.Entry, rng *rand.Rand) {
 		from := rng.IntN(n)
 		to := min(n, from+rng.IntN(100))
 		db.PrepareStringWrite(k, e, from, to)
-		clear(db.String(k, e, nil)[from:to])
+		clear(db.String(w, k, e, nil)[from:to])
 	case entry.Set:
 		if s := types.SetOf(a, e); rng.IntN(2) == 0 {
 			s.Add(name, types.SetLimits{})

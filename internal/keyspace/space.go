@@ -68,6 +68,7 @@ type Space struct {
 	lazy         lazyFreer
 	retired      atomic.Int64 // see RetiredMemory
 	compaction   compaction   // used only by the goroutine that calls Compact
+	compression  compression
 	lfu          bool
 	lrm          bool       // the policy is "least recently modified", so reads do not update access clocks
 	hash         table.Hash // hashes an entry's key, for resizing tables
@@ -91,6 +92,7 @@ type Shard struct {
 	micros    int64 // the latest time of a worker that has held the lock, in Unix microseconds; see time.go
 	a         *arena.Arena
 	index     int
+	settled   entry.Mark // the mark of the compression pass that has left nothing to do here; changes reset it
 	marks     shardMarks
 	freeQueue []freeJob // values queued for background freeing
 	// waiting holds the queues of blocked commands, by key name.
@@ -202,6 +204,7 @@ func open(o Options) (*Space, error) {
 	}
 	s.lazy.wake = make(chan struct{}, 1)
 	s.hash = func(a *arena.Arena, r arena.Ref) uint64 { return s.Key(entry.At(a, r).Key()).Hash }
+	s.compression.init()
 	s.ConfigChanged()
 	return s, nil
 }
@@ -226,6 +229,7 @@ func (s *Space) releaseShards() {
 func (s *Space) ConfigChanged() {
 	s.lfu = s.cfg.MaxmemoryPolicy&config.EvictLFU != 0
 	s.lrm = s.cfg.MaxmemoryPolicy&config.EvictLRM != 0
+	s.compression.configure(s.cfg)
 }
 
 // Replacements returns how often the whole content of the database has been flushed, swapped or reloaded. The caller

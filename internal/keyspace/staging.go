@@ -17,6 +17,7 @@ func (s *Space) NewStaging() (*Space, error) {
 		return nil, err
 	}
 	t.seed, t.overrides = s.seed, maps.Clone(s.overrides)
+	t.compression.staging = true
 	return t, nil
 }
 
@@ -44,6 +45,8 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 		db.elements = t.dbs[i].elements
 		db.indexes = t.dbs[i].indexes
 	}
+	s.compression.adopt(&t.compression)
+	s.unsettle()
 	s.anyBlessed.Store(t.anyBlessed.Load())
 	s.lazy.pending.Store(t.lazy.pending.Load())
 	signal(s.lazy.wake)

@@ -113,7 +113,7 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 // necessary.
 func (db *DB) reshape(w *Worker, k Key, e entry.Entry, p table.Probe, s *entry.Shape) (entry.Entry, arena.Ref) {
 	hadExpiry := e.HasExpiry()
-	if e.Type() != entry.String || e.OutOfLine() {
+	if e.Type() != entry.String || e.OutOfLine() || e.Compressed() {
 		db.unindexValue(w, k, e, p.Ref())
 		db.freeValue(w, k, e, w.s.cfg.LazyfreeLazyServerDel)
 	}
@@ -134,13 +134,17 @@ func (db *DB) reshape(w *Worker, k Key, e entry.Entry, p table.Probe, s *entry.S
 	return s.Init(a, r, k.Name), r
 }
 
-// String returns the value of a string entry. The result points into the arena or, for an integer, into scratch.
-func (db *DB) String(k Key, e entry.Entry, scratch []byte) []byte {
+// String returns the value of a string entry. The result points into the arena or, for an integer, into scratch. For a
+// compressed string it is a copy that is valid until w unlocks; use Resize to change such a string.
+func (db *DB) String(w *Worker, k Key, e entry.Entry, scratch []byte) []byte {
 	switch {
 	case e.Encoding() == entry.Int:
 		return num.AppendInt(scratch[:0], e.Integer())
 	case e.OutOfLine():
 		return db.arena(k).View(e.Root(), e.StringLen())
+	case e.Compressed():
+		db.countRead(w, k, e)
+		return w.decompress(db.arena(k), e)
 	default:
 		return e.Inline()
 	}
@@ -179,8 +183,8 @@ func copyIfPinned(a *arena.Arena, e entry.Entry) {
 }
 
 // Resize sets the length of the string at k to n and returns the string for writing; see also PrepareStringWrite.
-// Resize creates a missing key, pads with zeros, keeps the expiry, and sets the encoding to raw. e is the entry that
-// DB.Write returned for k.
+// Resize creates a missing key, decompresses, pads with zeros, keeps the expiry, and sets the encoding to raw. e is the
+// entry that DB.Write returned for k.
 func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 	a := db.arena(k)
 	switch {
@@ -190,6 +194,9 @@ func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 		var digits [20]byte
 		old := num.AppendInt(digits[:0], e.Integer())
 		e = db.SetRaw(w, k, old, entry.Raw, KeepExpiry)
+	case e.Compressed():
+		_, p := db.find(k)
+		e = db.expand(w, k, e, p)
 	}
 	oldLen := e.StringLen()
 	e.SetEncoding(entry.Raw)

@@ -40,6 +40,9 @@ type Worker struct {
 	Ready        []ReadyKey        // keys that the current command has changed and that blocked commands wait for
 	Debt         backpressure.Debt // items that the worker has added to overloaded background queues
 
+	// CompressWrites makes Unlock compress the strings that the worker has changed, if value-compression is on.
+	CompressWrites bool
+
 	// Backpressure is set by a change listener whose background work cannot keep up with the worker's writes. The
 	// worker's owner should then clear the field, call the function with a resume callback, and pause the writing
 	// client until the listener calls that callback.
@@ -59,6 +62,8 @@ type Worker struct {
 	buffer    writeBuffer
 	undo      undoLog
 	scope     *Scope // the keys that the command's ACL check covered; set only in builds with the invariants tag
+
+	compression workerCompression
 
 	compound bool       // the command may make several changes before it unlocks; see MarkCompound
 	writing  []*SeqLock // sequence locks that the worker is writing; see BeginWrite
@@ -92,6 +97,9 @@ type Stats struct {
 
 	ClusterIncompatible int64 // sampled commands that a cluster would refuse
 
+	Compressions, Decompressions   int64 // strings compressed, and decompressed for commands
+	CompressionNs, DecompressionNs int64 // CompressionNs includes training and the search for idle strings
+
 	// These counters show how often a worker synchronizes with others; see DEBUG SYNC-COUNTS.
 	ShardLocks         int64 // acquisitions of a shard's lock
 	Commits            int64 // write buffers passed to the change log
@@ -111,6 +119,10 @@ func (s *Stats) Add(o *Stats) {
 	s.ExpiredElements += o.ExpiredElements
 	s.ExpiredElementsActive += o.ExpiredElementsActive
 	s.ClusterIncompatible += o.ClusterIncompatible
+	s.Compressions += o.Compressions
+	s.Decompressions += o.Decompressions
+	s.CompressionNs += o.CompressionNs
+	s.DecompressionNs += o.DecompressionNs
 	s.ShardLocks += o.ShardLocks
 	s.Commits += o.Commits
 	s.MemoryMeasurements += o.MemoryMeasurements
@@ -350,6 +362,9 @@ func (w *Worker) holdsAbove(i int) bool {
 // Unlock unlocks all shards that the worker holds. It first updates each shard's atomic memory counter, which other
 // goroutines read without the lock.
 func (w *Worker) Unlock() {
+	if w.compression.pending {
+		w.finishCompression()
+	}
 	w.endChange()
 	if w.closed {
 		w.Allocated += w.s.publishUsed()

@@ -87,6 +87,9 @@ func (c *IncrementalCopy) Partial() Detached { return c.dst }
 func Copy(dstArena *arena.Arena, dst entry.Entry, srcArena *arena.Arena, src entry.Entry) {
 	if src.Type() == entry.String && !src.OutOfLine() {
 		dst.CopyPayload(src)
+		if src.Compressed() {
+			retainDictionary(dstArena, dst, dictionaryOf(srcArena, src))
+		}
 		return
 	}
 	c := BeginCopy(dstArena, srcArena, src)

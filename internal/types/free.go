@@ -31,6 +31,9 @@ func Detach(e entry.Entry) Detached {
 // snapshot takes ownership of the value and frees it later.
 func Free(a *arena.Arena, e entry.Entry) {
 	if e.Type() == entry.String && !e.OutOfLine() {
+		if e.Compressed() {
+			releaseDictionary(a, e)
+		}
 		return
 	}
 	if e.Frozen() && TransferToSnapshot(a, e) {

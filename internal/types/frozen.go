@@ -94,6 +94,8 @@ const (
 // never too large.
 func ReadCost(a *arena.Arena, e entry.Entry) (cost int, tooLarge bool) {
 	switch {
+	case e.Compressed():
+		return elementCost + e.StringLen(), false
 	case e.Type() == entry.String && !e.OutOfLine():
 		return elementCost, false
 	case e.Type() == entry.String:
@@ -116,6 +118,8 @@ type arenaState struct {
 	totals  VectorTotals // totals over all vector sets
 
 	untrimmed map[*vectors]struct{} // vector sets that hold memory which TrimVectorSets can release
+
+	compressed compressedStrings
 }
 
 func stateOf(a *arena.Arena) *arenaState {

@@ -233,6 +233,8 @@ func visitString(a *arena.Arena, e entry.Entry, v Visitor) {
 		v.Text(num.AppendInt(digits[:0], e.Integer()))
 	case e.OutOfLine():
 		v.Text(a.View(e.Root(), e.StringLen()))
+	case e.Compressed():
+		visitCompressed(a, e, v)
 	default:
 		v.Text(e.Inline())
 	}

@@ -74,6 +74,9 @@ func Object(c *command.Ctx) {
 	}
 	text := fmt.Appendf(nil, "Value at:%p refcount:1 encoding:%s serializedlength:%d lru:%d lru_seconds_idle:%d",
 		e.Key(), e.EncodingName(), serializedLength(c, k, e), e.Clock(), idle)
+	if e.Compressed() {
+		text = fmt.Appendf(text, " compressed_length:%d", len(e.Frame()))
+	}
 	if e.Encoding() == entry.QuickList {
 		text = appendListNodes(text, c.Cfg, types.ListOf(c.DB.Arena(k), e))
 	}

@@ -128,7 +128,7 @@ func (re rdbEncoding) writeValue(w *rdb.Writer, a *arena.Arena, e entry.Entry) {
 	case re.blobEncoding != entry.Raw:
 		w.Blob(types.Packed(a, e))
 		return
-	case e.Type() == entry.String && !e.OutOfLine(): // the most common case; unlike Visit, it does not allocate
+	case e.Type() == entry.String && !e.OutOfLine() && !e.Compressed(): // unlike Visit, this does not allocate
 		w.String(e.Inline())
 		return
 	case e.Type() != entry.String && re.rdbType != rdb.TypeModule2:

@@ -13,7 +13,8 @@ func (e *Engine) watchConfig() {
 		e.Space.ConfigChanged()
 		e.resetMemoryBudgets()
 		return nil
-	}, "maxmemory-policy")
+	}, "maxmemory-policy", "maxmemory", "value-compression", "value-compression-idle-seconds",
+		"value-compression-eager")
 	cfg.OnChange(func() error {
 		for _, l := range e.Loops {
 			l.loadConfig()

@@ -50,6 +50,7 @@ func (c *cron) Start() {
 		defer crash.Guard()
 		c.engine.Space.FreeInBackground(c.Quit)
 	})
+	c.done.Go(crash.Guarded(func() { c.engine.Space.CompressInBackground(c.Quit, c.engine.spareMemory) }))
 	for _, loop := range c.engine.Shared.Background() {
 		c.done.Go(crash.Guarded(func() { loop(c.Quit) }))
 	}

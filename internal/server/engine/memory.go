@@ -4,6 +4,7 @@ import (
 	"runtime/metrics"
 	"time"
 
+	"vermilion/internal/base/process"
 	"vermilion/internal/storage/arena"
 )
 
@@ -13,7 +14,7 @@ func (e *Engine) UsedMemory() int64 { return e.Space.UsedMemory() + e.memoryOuts
 
 func (e *Engine) memoryOutsideKeyspace() int64 {
 	clients, _ := e.ClientMemory()
-	n := e.Counters.StartMemory + e.Changes.Stream.Memory() + clients
+	n := e.Counters.StartMemory + e.Changes.Stream.Memory() + clients + e.Space.CompressionMemory()
 	for _, l := range e.Loops {
 		n -= l.extraMemory.Load()
 	}
@@ -33,16 +34,27 @@ func (e *Engine) MemoryOverLimit() int64 {
 
 // NotCountedMemory returns the part of UsedMemory that must not cause eviction. It includes the replication buffers of
 // slow replicas, because each evicted key adds a deletion to those buffers and makes them larger. It also includes
-// memory that will soon be released as a result of earlier deletions.
+// memory that will soon be released as a result of earlier deletions, and the few megabytes that compression needs, so
+// that compressing or reading a value never evicts another.
 func (e *Engine) NotCountedMemory() int64 {
 	return e.Space.RetiredMemory() - e.countedReplyMemory() + e.notCountedOutsideKeyspace()
 }
 
 func (e *Engine) notCountedOutsideKeyspace() int64 {
-	if e.Hooks.Reclaimable == nil {
-		return e.ReplicaBufferMemory()
+	n := e.ReplicaBufferMemory() + e.Space.CompressionMemory()
+	if e.Hooks.Reclaimable != nil {
+		n += e.Hooks.Reclaimable()
 	}
-	return e.ReplicaBufferMemory() + e.Hooks.Reclaimable()
+	return n
+}
+
+// spareMemory returns the bytes that may be spent on keeping hot strings uncompressed. It leaves a tenth of maxmemory
+// for writes or, without maxmemory, half of the physical memory. The caller must be inside the gate.
+func (e *Engine) spareMemory() int64 {
+	if e.Cfg.Maxmemory != 0 {
+		return -e.MemoryOverLimit() - int64(e.Cfg.Maxmemory/10)
+	}
+	return process.MemoryLimit()/2 - e.UsedMemory()
 }
 
 // ReplicaBufferMemory returns the size of the replication buffer beyond repl-backlog-size.

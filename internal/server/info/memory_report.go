@@ -163,4 +163,11 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	i.Num("active_defrag_running", 0)
 	i.Num("lazyfree_pending_objects", o.space.LazyFreePending())
 	i.Num("lazyfreed_objects", o.census.keys.LazyFreed)
+	compression := o.space.CompressionUsage(i.Worker)
+	i.Num("compressed_values", compression.Values)
+	i.Num("compressed_values_plain_bytes", compression.PlainBytes)
+	i.Num("compressed_values_bytes", compression.Bytes)
+	i.Num("compression_saved_bytes", compression.PlainBytes-compression.Bytes-compression.DictionaryBytes)
+	i.Num("compression_dictionaries", int64(compression.Dictionaries))
+	i.Num("compression_dictionary_bytes", compression.DictionaryBytes)
 }

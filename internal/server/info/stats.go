@@ -66,6 +66,10 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("slave_expires_tracked_keys", int64(o.space.LocalExpiries(i.Worker)))
 	i.Nums(0, "active_defrag_hits", "active_defrag_misses",
 		"active_defrag_key_hits", "active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time")
+	i.Num("total_compressions", keys.Compressions)
+	i.Num("total_decompressions", keys.Decompressions)
+	i.Num("compression_cpu_milliseconds", keys.CompressionNs/1e6)
+	i.Num("decompression_cpu_milliseconds", keys.DecompressionNs/1e6)
 	i.Num("tracking_total_keys", o.tracking.Table.Keys.Load())
 	i.Num("tracking_total_items", o.tracking.Table.Items.Load())
 	i.Num("tracking_total_prefixes", o.tracking.Prefixes.Count.Load())

@@ -77,7 +77,7 @@ var (
 // that TYPE, SCAN and type checks read no other memory. Types with several encodings use four bits for the type and
 // four for the encoding:
 //
-//	0x00..0x4F   string list set zset hash
+//	0x00..0x4F   string list set zset hash; 0x03..0x0F are raw strings with a Mark
 //	0x50..0xFF   one value for each type with a single encoding: stream array ...
 type typeByte uint8
 
@@ -89,6 +89,19 @@ func typeByteOf(t Type, enc Encoding) typeByte {
 	}
 	return typeByte(t)<<4 | typeByte(enc)
 }
+
+// encodingOf maps a typeByte to its encoding.
+var encodingOf = func() (encodings [256]Encoding) {
+	for i := range encodings {
+		switch f := typeByte(i); {
+		case f >= firstNative:
+			encodings[f] = Native
+		case !f.isMark():
+			encodings[f] = Encoding(f & 15)
+		}
+	}
+	return encodings
+}()
 
 // Packed reports whether values with this encoding occupy a single block.
 func (e Encoding) Packed() bool { return e == Listpack || e == IntSet || e == ListpackEx }
@@ -108,10 +121,12 @@ const (
 	flagExpire    = 1 << 0
 	flagSnapshot  = 1 << 1
 	klenShift     = 2      // two bits select the size of the key length: 1, 2 or 4 bytes
-	vlenShift     = 4      // two bits select the size of the value length: 0, 1 or 2 bytes
+	vlenShift     = 4      // two bits select the size of the value length: 0 to 3 bytes
 	flagOutOfLine = 1 << 6 // strings only
 	flagVolatile  = 1 << 6 // all other types
 	flagFrozen    = 1 << 7
+
+	flagsCompressed = 3 << vlenShift // only compressed strings have a value length of 3 bytes
 
 	fixedHeader = 5
 )
@@ -174,13 +189,7 @@ func (e Entry) Type() Type {
 }
 
 // Encoding returns the encoding of the value.
-func (e Entry) Encoding() Encoding {
-	f := typeByte(*e.u8(0))
-	if f >= firstNative {
-		return Native
-	}
-	return Encoding(f & 15)
-}
+func (e Entry) Encoding() Encoding { return encodingOf[*e.u8(0)] }
 
 // EncodingName returns the name that OBJECT ENCODING reports.
 func (e Entry) EncodingName() string {
@@ -191,7 +200,7 @@ func (e Entry) EncodingName() string {
 	return enc.String()
 }
 
-// SetEncoding sets the encoding. The caller is responsible for converting the value.
+// SetEncoding sets the encoding and removes any Mark. The caller is responsible for converting the value.
 func (e Entry) SetEncoding(enc Encoding) { *e.u8(0) = uint8(typeByteOf(e.Type(), enc)) }
 
 // Clock returns the 24-bit access clock.
@@ -293,15 +302,26 @@ func (e Entry) Root() arena.Ref { return arena.Ref(e.u32(e.payloadOff())) }
 // SetRoot sets the ref of the value's block.
 func (e Entry) SetRoot(r arena.Ref) { e.putU32(e.payloadOff(), uint32(r)) }
 
-// StringLen returns the length of a string that is not encoded as Int.
+// StringLen returns the length of a string that is not encoded as Int. For a compressed string, it is the length
+// before compression.
 func (e Entry) StringLen() int {
-	if e.OutOfLine() {
+	switch {
+	case e.OutOfLine():
 		return int(e.u32(e.payloadOff() + 4))
+	case e.Compressed():
+		return int(e.u32(e.vlenOff()) & (1<<24 - 1))
 	}
-	return e.length(e.vlenOff(), int(e.flags()>>vlenShift&3))
+	return e.inlineLen()
 }
 
-// SetStringLen sets the length of a string, which must fit its current capacity (see InlineCap).
+func (e Entry) inlineLen() int {
+	if e.flags()>>vlenShift&3 == 1 {
+		return int(*e.u8(e.vlenOff()))
+	}
+	return int(e.u16(e.vlenOff()))
+}
+
+// SetStringLen sets the length of an uncompressed string, which must fit its current capacity (see InlineCap).
 func (e Entry) SetStringLen(n int) {
 	switch {
 	case e.OutOfLine():
@@ -313,8 +333,13 @@ func (e Entry) SetStringLen(n int) {
 	}
 }
 
-// Inline returns a view of a string that is stored inside the entry.
-func (e Entry) Inline() []byte { return e.bytes(e.payloadOff(), e.StringLen()) }
+// Inline returns a view of a string that is stored inside the entry. It panics if the string is compressed.
+func (e Entry) Inline() []byte {
+	if e.Compressed() {
+		panic("BUG: entry: a compressed string is read in place")
+	}
+	return e.bytes(e.payloadOff(), e.inlineLen())
+}
 
 // InlineCap returns the maximum length of an inline string that fits in the entry, given the size of its block.
 func (e Entry) InlineCap(size int) int {
@@ -333,9 +358,11 @@ type Shape struct {
 	Expiry   bool
 	StrLen   int  // length of an inline string
 	Wide     bool // use a two-byte length, so that an inline string can grow beyond 255 bytes in place
+	Mark     Mark
+	FrameLen int // length of a compressed string's frame; 0 if the value is not compressed
 }
 
-func (s *Shape) outOfLine() bool { return s.StrLen > InlineMax }
+func (s *Shape) outOfLine() bool { return s.StrLen > InlineMax && s.FrameLen == 0 }
 
 func (s *Shape) flags() uint8 {
 	var f uint8
@@ -350,6 +377,8 @@ func (s *Shape) flags() uint8 {
 	}
 	if s.Type == String && s.Encoding != Int {
 		switch {
+		case s.FrameLen != 0:
+			f |= flagsCompressed
 		case s.outOfLine():
 			f |= flagOutOfLine
 		case s.StrLen > 0xFF || s.Wide:
@@ -369,6 +398,8 @@ func (s *Shape) Size() int {
 		return n + 4
 	case s.Encoding == Int || s.outOfLine():
 		return n + 8
+	case s.FrameLen != 0:
+		return n + frameOff + s.FrameLen
 	default:
 		return n + s.StrLen
 	}
@@ -378,7 +409,7 @@ func (s *Shape) Size() int {
 // set an inline string, it copies the bytes into the slice that Inline returns.
 func (s *Shape) Init(a *arena.Arena, r arena.Ref, key []byte) Entry {
 	e := Entry{a.Ptr(r)}
-	*e.u8(0) = uint8(typeByteOf(s.Type, s.Encoding))
+	*e.u8(0) = uint8(typeByteOf(s.Type, s.Encoding)) | uint8(s.Mark)
 	f := s.flags()
 	*e.u8(1) = f
 	switch f >> klenShift & 3 {
@@ -390,7 +421,9 @@ func (s *Shape) Init(a *arena.Arena, r arena.Ref, key []byte) Entry {
 		e.putU32(fixedHeader, uint32(len(key)))
 	}
 	copy(e.bytes(int(headerSize[f]), len(key)), key)
-	if s.Type == String && s.Encoding != Int {
+	if s.FrameLen != 0 {
+		e.initCompressed(s)
+	} else if s.Type == String && s.Encoding != Int {
 		e.SetStringLen(s.StrLen)
 	}
 	return e
@@ -410,6 +443,10 @@ func ShapeOf(e Entry) Shape {
 	if s.Type == String && s.Encoding != Int {
 		s.StrLen = e.StringLen()
 		s.Wide = e.flags()>>vlenShift&3 == 2
+		s.Mark = e.Mark()
+		if e.Compressed() {
+			s.FrameLen = len(e.Frame())
+		}
 	}
 	return s
 }
@@ -426,6 +463,9 @@ func (e Entry) CopyPayload(src Entry) {
 	case src.OutOfLine():
 		e.SetRoot(src.Root())
 		e.SetStringLen(src.StringLen())
+	case src.Compressed():
+		n := frameOff + len(src.Frame())
+		copy(e.bytes(e.payloadOff(), n), src.bytes(src.payloadOff(), n))
 	default:
 		copy(e.Inline(), src.Inline())
 	}

@@ -1,0 +1,189 @@
+package keyspace
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/config"
+	"vermilion/internal/storage/arena"
+	"vermilion/internal/storage/compress"
+	"vermilion/internal/storage/entry"
+	"vermilion/internal/types"
+)
+
+const (
+	// maxDictionaries bounds the memory of the dictionaries, and keeps their number far below the limit of an arena.
+	maxDictionaries = 32
+	// dictionaryGrace is the time that a new dictionary is kept although no string uses it.
+	dictionaryGrace = 2 * time.Second
+)
+
+// compression is the state of value compression in a Space.
+type compression struct {
+	// These fields are written with the gate held exclusively.
+	on, eager bool
+	staging   bool // there is no background goroutine
+
+	codec       atomic.Pointer[codec]
+	training    sync.Mutex   // held while a dictionary is trained; no other lock is taken under it
+	trainingDue atomic.Bool  // a command has found that the trainer has enough samples
+	reconsider  atomic.Bool  // the configuration has changed, so the background goroutine must not rest
+	inUse       atomic.Int64 // number of dictionaries that strings used when they were last counted
+	active      atomic.Bool  // compression is on, or may have left strings or memory behind
+	memory      atomic.Int64 // see CompressionMemory
+	spare       atomic.Int64 // bytes that may still be spent on expanding hot strings
+	wake        chan struct{}
+}
+
+// A codec is what strings are compressed with. It is never changed, only replaced, so work that began before a FLUSHALL
+// cannot bring a dictionary back.
+type codec struct {
+	dictionary *compress.Dictionary
+	mark       entry.Mark // changes when a dictionary is trained, so that all strings are tried again
+	since      time.Time
+	trainer    *compress.Trainer
+	untrained  *compress.Dictionary
+	trained    []*compress.Dictionary // oldest first
+}
+
+// wants reports whether e is a string that can be compressed, and has not been tried with c.
+func (c *codec) wants(e entry.Entry) bool {
+	if e.Type() != entry.String || e.Encoding() != entry.Raw || e.Mark() == c.mark {
+		return false
+	}
+	n := e.StringLen()
+	return n >= compress.MinLen && n <= compress.MaxLen
+}
+
+func newCodec(untrained *compress.Dictionary) *codec {
+	return &codec{dictionary: untrained, untrained: untrained, mark: entry.NoMark.Next(), trainer: new(compress.Trainer)}
+}
+
+func (c *compression) init() {
+	c.wake = make(chan struct{}, 1)
+	c.codec.Store(newCodec(compress.Untrained()))
+}
+
+func (c *compression) configure(cfg *config.Config) {
+	c.eager = cfg.ValueCompressionEager
+	c.on = cfg.ValueCompression || c.eager
+	if c.on {
+		c.active.Store(true)
+	}
+	c.spare.Store(0) // maxmemory may have changed
+	c.reconsider.Store(true)
+	signal(c.wake)
+}
+
+// forget drops the dictionaries and samples, because all keys are being removed. The arenas keep the dictionaries of
+// the strings that have yet to be freed.
+func (c *compression) forget() {
+	c.codec.Store(newCodec(c.codec.Load().untrained))
+	c.memory.Store(0)
+}
+
+// adopt takes over the dictionaries of a staging keyspace.
+func (c *compression) adopt(from *compression) {
+	c.codec.Store(from.codec.Load())
+	c.memory.Store(0)
+	c.spare.Store(0)
+	if from.on { // even if compression has been turned off meanwhile
+		c.active.Store(true)
+		signal(c.wake)
+	}
+}
+
+// train lets the trainer choose the dictionary, unless another goroutine is doing so.
+func (c *compression) train() {
+	if !c.training.TryLock() {
+		return
+	}
+	defer c.training.Unlock()
+	old := c.codec.Load()
+	next := *old
+	next.dictionary = old.trainer.Train(old.dictionary, old.trained...)
+	next.since = time.Now()
+	switch {
+	case next.dictionary == old.dictionary:
+		return
+	case slices.Contains(old.trained, next.dictionary):
+	case max(len(old.trained), int(c.inUse.Load())) >= maxDictionaries:
+		return
+	default:
+		next.trained = append(slices.Clip(old.trained), next.dictionary)
+		next.mark = old.mark.Next()
+	}
+	c.codec.CompareAndSwap(old, &next)
+}
+
+// prune drops from the codec old the dictionaries that are not in used and, unless keepSamples is set, the samples.
+func (c *compression) prune(old *codec, used []*compress.Dictionary, keepSamples bool) {
+	if !c.training.TryLock() { // replacing the codec would void the training
+		return
+	}
+	defer c.training.Unlock()
+	next := *old
+	next.trained = slices.DeleteFunc(slices.Clone(old.trained), func(d *compress.Dictionary) bool {
+		isNew := d == old.dictionary && time.Since(old.since) < dictionaryGrace
+		return !isNew && !slices.Contains(used, d)
+	})
+	if old.dictionary.Trained() && !slices.Contains(next.trained, old.dictionary) {
+		next.dictionary = old.untrained
+		keepSamples = false // the next trainer starts at once
+	}
+	if !keepSamples {
+		next.trainer = new(compress.Trainer)
+	}
+	c.codec.CompareAndSwap(old, &next)
+}
+
+// CompressionUsage describes the compressed strings and their dictionaries.
+type CompressionUsage struct {
+	types.CompressedTotals
+	Dictionaries    int   // trained ones
+	DictionaryBytes int64 // includes encoders, decoders and samples
+}
+
+// CompressionUsage measures the compressed strings. It locks the shards one at a time, unless compression is unused.
+func (s *Space) CompressionUsage(w *Worker) (u CompressionUsage) {
+	if !s.compression.active.Load() {
+		return u
+	}
+	u.Dictionaries, u.DictionaryBytes = s.compression.measure(s.usedDictionaries(w, &u.CompressedTotals))
+	return u
+}
+
+// CompressionMemory returns the bytes of the dictionaries with their encoders, decoders and samples, as measured within
+// the last second. They are not part of UsedMemory.
+func (s *Space) CompressionMemory() int64 { return s.compression.memory.Load() }
+
+// usedDictionaries returns the dictionaries that strings use, and adds those strings to totals.
+func (s *Space) usedDictionaries(w *Worker, totals *types.CompressedTotals) (used []*compress.Dictionary) {
+	s.EachArena(w, func(a *arena.Arena) { used = totals.AddArena(a, used) })
+	return used
+}
+
+// held returns the dictionaries in used and those of the codec.
+func (c *compression) held(used []*compress.Dictionary) []*compress.Dictionary {
+	codec := c.codec.Load()
+	for _, d := range append(slices.Clip(codec.trained), codec.untrained) {
+		if !slices.Contains(used, d) {
+			used = append(used, d)
+		}
+	}
+	return used
+}
+
+// measure returns the number of trained dictionaries and the bytes of all, given those that strings use.
+func (c *compression) measure(used []*compress.Dictionary) (trained int, bytes int64) {
+	bytes = c.codec.Load().trainer.Memory()
+	for _, d := range c.held(used) {
+		bytes += d.Memory()
+		if d.Trained() {
+			trained++
+		}
+	}
+	return trained, bytes
+}
