@@ -169,6 +169,7 @@ func restore(c *Ctx) {
 	}
 	c.Changed(0, config.NotifyGeneric, "restore", 1)
 	c.notifyOverwritten(c.DB, k, oldType, e.Type())
+	c.DB.CompressRestored(c.W, k)
 	c.OK()
 	c.rewriteRestore(expiry, o.absolute)
 }

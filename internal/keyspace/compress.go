@@ -37,6 +37,7 @@ type workerCompression struct {
 	conversions []conversion
 	names       []byte // backing store of the key names in conversions
 	evictedAt   int64  // when the worker last evicted a key, in Unix ms
+	catchUp     catchUp
 }
 
 // A conversion waits for Unlock, because a command may hold on to entries until then.
@@ -107,7 +108,9 @@ func (w *Worker) finishCompression() {
 		switch {
 		case !w.holds(job.db.shardOf(job.key)): // the worker has opened the gate since
 		case job.kind == compressString:
-			job.db.CompressLoaded(w, job.key)
+			if job.db.compressKey(w, job.key) && !w.s.compression.trainingDue.Swap(true) {
+				signal(w.s.compression.wake)
+			}
 		default:
 			job.db.expandHot(w, job.key)
 		}
@@ -153,32 +156,26 @@ func (db *DB) expand(w *Worker, k Key, e entry.Entry, p table.Probe) entry.Entry
 	return e
 }
 
-// CompressLoaded compresses the string that a loader has just stored at k, whatever its idle time. It does nothing if
-// value-compression is off or k does not hold a string that shrinks. The entry may move, so the caller must not use it
-// afterwards. k's shard must be locked. In a staging keyspace, a call now and then takes the time to train a dictionary.
-func (db *DB) CompressLoaded(w *Worker, k Key) {
+// compressKey compresses the string at the locked key k, if there is one and compression is on. It reports whether
+// training is due.
+func (db *DB) compressKey(w *Worker, k Key) (due bool) {
 	c := &db.s.compression
 	if !c.on {
-		return
+		return false
 	}
 	e, p := db.find(k)
 	if e.IsNil() || e.Type() != entry.String || e.Compressed() {
-		return
+		return false
 	}
 	began := time.Now()
-	due := false
 	if codec := c.codec.Load(); codec.wants(e) {
 		due = db.compress(w, k, e, p, codec)
 	}
 	if c.eager {
 		db.invert(w, k)
 	}
-	if due && c.staging {
-		c.train()
-	} else if due && !c.trainingDue.Swap(true) {
-		signal(c.wake)
-	}
 	w.Stats.CompressionNs += int64(time.Since(began))
+	return due
 }
 
 // compress stores the string e at p with the codec's dictionary if that takes less memory, and marks it either way. It

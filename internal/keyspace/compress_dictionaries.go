@@ -24,7 +24,6 @@ const (
 type compression struct {
 	// These fields are written with the gate held exclusively.
 	on, eager bool
-	staging   bool // there is no background goroutine
 
 	codec       atomic.Pointer[codec]
 	training    sync.Mutex   // held while a dictionary is trained; no other lock is taken under it
@@ -95,11 +94,9 @@ func (c *compression) adopt(from *compression) {
 	}
 }
 
-// train lets the trainer choose the dictionary, unless another goroutine is doing so.
+// train lets the trainer choose the dictionary. If another goroutine is doing so, train waits for it.
 func (c *compression) train() {
-	if !c.training.TryLock() {
-		return
-	}
+	c.training.Lock()
 	defer c.training.Unlock()
 	old := c.codec.Load()
 	next := *old

@@ -100,16 +100,21 @@ func (c *compressor) step(sh *Shard, first bool) (more bool) {
 		case first:
 			sh.settled = codec.mark // unless something changes or is not idle yet
 		}
-		began := time.Now()
-		bytes := c.scan(sh, codec)
-		spent := time.Since(began)
-		c.w.Stats.CompressionNs += int64(spent)
-		if bytes == 0 {
-			c.searched += spent
-		}
+		c.timedScan(sh, codec)
 		more = c.db < len(c.s.dbs)
 	})
 	return more
+}
+
+// timedScan is like scan, and accounts for its time.
+func (c *compressor) timedScan(sh *Shard, codec *codec) {
+	began := time.Now()
+	bytes := c.scan(sh, codec)
+	spent := time.Since(began)
+	c.w.Stats.CompressionNs += int64(spent)
+	if bytes == 0 {
+		c.searched += spent
+	}
 }
 
 // scan advances the position in the locked shard sh, and returns the bytes that it has tried to compress.

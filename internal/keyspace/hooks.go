@@ -101,7 +101,7 @@ func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 	}
 	sh := db.shardOf(k)
 	sh.settled = entry.NoMark
-	if w.CompressWrites || db.s.compression.eager {
+	if db.s.compression.eager {
 		w.atUnlock(db, k, compressString)
 	}
 	if w.undo.active {

@@ -17,7 +17,6 @@ func (s *Space) NewStaging() (*Space, error) {
 		return nil, err
 	}
 	t.seed, t.overrides = s.seed, maps.Clone(s.overrides)
-	t.compression.staging = true
 	return t, nil
 }
 

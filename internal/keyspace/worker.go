@@ -40,9 +40,6 @@ type Worker struct {
 	Ready        []ReadyKey        // keys that the current command has changed and that blocked commands wait for
 	Debt         backpressure.Debt // items that the worker has added to overloaded background queues
 
-	// CompressWrites makes Unlock compress the strings that the worker has changed, if value-compression is on.
-	CompressWrites bool
-
 	// Backpressure is set by a change listener whose background work cannot keep up with the worker's writes. The
 	// worker's owner should then clear the field, call the function with a resume callback, and pause the writing
 	// client until the listener calls that callback.

@@ -487,6 +487,7 @@ func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decodeVal
 	if r.NoEvict {
 		db.Bless(f.w, k, true)
 	}
+	db.CompressLoaded(f.w, k)
 	l.keys.Add(1)
 	return nil
 }

@@ -410,6 +410,9 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		dirty := l.Worker.Dirty
 		end, loggedOut := l.runBatch(s, in, consumed)
 		l.Worker.Commit()
+		if s.isReplicationSource() {
+			l.Engine.CatchUpCompression(l.Worker)
+		}
 		switch {
 		case s.halted():
 			consumed = end

@@ -148,10 +148,11 @@ func (r *replayer) enter(lock cmdtable.LockClass) {
 }
 
 func (r *replayer) leave(lock cmdtable.LockClass) {
+	r.w.Unlock()
+	r.persist.engine.CatchUpCompression(r.w)
 	if r.exclusive {
 		return
 	}
-	r.w.Unlock()
 	if lock == cmdtable.LockWorld {
 		r.w.OpenGate()
 	}

@@ -1,0 +1,75 @@
+package keyspace
+
+import "time"
+
+// Data from a file or from another server arrives much faster than it becomes idle, so it would not fit where it fitted
+// before. The worker that stores it therefore does the work of the background pass. It compresses the values of a
+// snapshot at once. The commands of a log may change a value many times, so those are compressed only when memory is
+// short.
+
+const (
+	// A worker that catches up takes a step of the pass for every growthPerStep bytes that it has allocated. A step
+	// frees several times as much if there is anything to compress, and costs little otherwise.
+	growthPerStep = 1 << 10
+	minGrowth     = 16 * growthPerStep  // so that memory is not measured after every command
+	maxGrowth     = 512 * growthPerStep // limits the time of one call
+)
+
+// catchUp is a worker's state for CatchUpCompression.
+type catchUp struct {
+	compressor
+	shard     int
+	allocated int64 // the lowest value of Worker.Allocated since the last steps
+}
+
+// CompressLoaded compresses the string that a loader has just stored at k, whatever its idle time. It does nothing if
+// value-compression is off or k does not hold a string that shrinks. The entry may move, so the caller must not use it
+// afterwards. k's shard must be locked. A call now and then takes the time to train a dictionary.
+func (db *DB) CompressLoaded(w *Worker, k Key) {
+	if db.compressKey(w, k) {
+		w.train()
+	}
+}
+
+// CompressRestored is like CompressLoaded, for a command. The string is compressed when w unlocks, and training is left
+// to the background.
+func (db *DB) CompressRestored(w *Worker, k Key) { w.atUnlock(db, k, compressString) }
+
+// CatchUpCompression compresses strings of any idle time while spareMemory returns less than 0. The work is in
+// proportion to what w has allocated since the last call. w must be inside the gate, and hold no shard locks.
+func (w *Worker) CatchUpCompression(spareMemory func() int64) {
+	c, s := &w.compression.catchUp, w.s
+	c.allocated = min(c.allocated, w.Allocated)
+	growth := min(w.Allocated-c.allocated, maxGrowth)
+	if !s.compression.on || growth < minGrowth {
+		return
+	}
+	c.s, c.w, c.ignoreIdle = s, w, true
+	for ; growth > 0 && spareMemory() < 0; growth -= growthPerStep {
+		c.advance()
+	}
+	c.allocated = w.Allocated
+}
+
+// advance takes one step of an endless pass.
+func (c *catchUp) advance() {
+	c.w.LockShard(c.shard)
+	c.timedScan(c.s.shards[c.shard], c.s.compression.codec.Load())
+	c.w.Unlock()
+	if c.db == len(c.s.dbs) {
+		c.shard = (c.shard + 1) % len(c.s.shards)
+		c.db, c.partition, c.cursor = 0, c.shard, 0
+	}
+	if c.due {
+		c.due = false
+		c.w.train()
+	}
+}
+
+// train trains a dictionary, or waits until another goroutine has. w must be inside the gate.
+func (w *Worker) train() {
+	began := time.Now()
+	w.s.compression.train()
+	w.Stats.CompressionNs += int64(time.Since(began))
+	w.s.compression.reconsider.Store(true) // the pass can now improve on the earlier values
+}

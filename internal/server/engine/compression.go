@@ -1,0 +1,56 @@
+package engine
+
+import "vermilion/internal/keyspace"
+
+// CatchUpCompression keeps the commands of a log or another server from filling memory with values that have had no
+// time to become idle. w has just run such commands, and is inside the gate without shard locks.
+func (e *Engine) CatchUpCompression(w *keyspace.Worker) {
+	if e.Cfg.ValueCompression {
+		w.CatchUpCompression(e.spareMemory)
+	}
+}
+
+// watchMemoryFit registers the warnings about data that may fit into maxmemory only when it is compressed.
+func (e *Engine) watchMemoryFit() {
+	e.Hooks.LoadingEnded = append(e.Hooks.LoadingEnded, e.warnIfOverMaxmemory)
+	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, func() {
+		if !e.IsReplica() {
+			e.warnIfOverMaxmemory()
+		}
+	})
+	e.Cfg.OnChange(func() error {
+		e.warnIfPlainDataExceedsMaxmemory()
+		return nil
+	}, "value-compression")
+}
+
+// warnIfOverMaxmemory is called when the server has received its data from elsewhere. A small excess is normal for a
+// cache that was full.
+func (e *Engine) warnIfOverMaxmemory() {
+	if e.Cfg.Maxmemory == 0 {
+		return
+	}
+	excess := e.MemoryOverLimit()
+	if excess <= int64(e.Cfg.Maxmemory/20) {
+		return
+	}
+	advice := ""
+	if !e.Cfg.ValueCompression {
+		advice = " If the data comes from a server with value-compression, turn that on here too and load it again."
+	}
+	e.Log.Warningf("WARNING: The data exceeds maxmemory by %.2f Mb. As a master, this server will evict keys or "+
+		"refuse writes, depending on maxmemory-policy.%s", float64(excess)/(1<<20), advice)
+}
+
+func (e *Engine) warnIfPlainDataExceedsMaxmemory() {
+	if e.Cfg.ValueCompression || e.Cfg.Maxmemory == 0 {
+		return
+	}
+	usage := e.Space.CompressionUsage(e.Space.GateHolder())
+	excess := e.MemoryOverLimit() + usage.PlainBytes - usage.Bytes
+	if usage.Values != 0 && excess > 0 {
+		e.Log.Warningf("WARNING: value-compression is off, and without it the data exceeds maxmemory by %.2f Mb. "+
+			"Values stay compressed for now, but will not fit after a restart or a full synchronization.",
+			float64(excess)/(1<<20))
+	}
+}
