@@ -66,6 +66,7 @@ func (d dataset) args(more ...string) []string {
 	return slices.Concat([]string{
 		"--maxmemory", strconv.FormatInt(d.maxmemory, 10), "--maxmemory-policy", "allkeys-lru",
 		"--value-compression", "yes", "--value-compression-idle-seconds", "3600",
+		"--io-threads", "2", // each thread has its own encoders
 	}, more)
 }
 
@@ -80,7 +81,7 @@ func (d dataset) write(c *oracle.Client) error {
 			}
 		}
 		for written, key := int64(0), 0; written < d.maxmemory*17/10/int64(len(kinds)); {
-			if err := awaitRoom(c); err != nil {
+			if err := awaitFreeMemory(c); err != nil {
 				return err
 			}
 			var request []byte
@@ -103,8 +104,8 @@ func (d dataset) write(c *oracle.Client) error {
 	return nil
 }
 
-// awaitRoom waits until a tenth of maxmemory is free.
-func awaitRoom(c *oracle.Client) error {
+// awaitFreeMemory waits until a tenth of maxmemory is free.
+func awaitFreeMemory(c *oracle.Client) error {
 	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); time.Sleep(10 * time.Millisecond) {
 		reply, err := c.Do("INFO", "memory")
 		if err != nil {
@@ -117,7 +118,7 @@ func awaitRoom(c *oracle.Client) error {
 			return nil
 		}
 	}
-	return errors.New("the background pass makes no room")
+	return errors.New("the background pass frees no memory")
 }
 
 // fill stores the dataset and returns its digest.
@@ -143,7 +144,8 @@ func (d dataset) checkFits(t *testing.T, s *oracle.Server, digest string) {
 	if used > d.maxmemory {
 		t.Errorf("%d bytes are used, and maxmemory is %d", used, d.maxmemory)
 	}
-	if peak := c.InfoInt(t, "used_memory_peak"); peak > d.maxmemory*9/8 {
+	const notCounted = 16 << 20 // encoders and samples, which cause no evictions
+	if peak := c.InfoInt(t, "used_memory_peak"); peak > d.maxmemory+notCounted {
 		t.Errorf("%d bytes were used at the peak, and maxmemory is %d", peak, d.maxmemory)
 	}
 	if evicted := c.InfoInt(t, "evicted_keys"); evicted != 0 {

@@ -1,6 +1,7 @@
 package compression
 
 import (
+	"flag"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,7 +13,9 @@ import (
 	"vermilion/test/oracle"
 )
 
-const minMaxmemory, fullMaxmemory = 16 << 20, 80 << 20
+const smallMaxmemory, fullMaxmemory = 10 << 20, 80 << 20
+
+var smallFlag = flag.Bool("small", false, "use the small dataset at any scale")
 
 // atOnce makes the background pass compress values as soon as it can.
 var atOnce = []string{"--value-compression-idle-seconds", "0"}
@@ -40,8 +43,11 @@ var paths = []struct {
 
 func TestDataFits(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, "too slow, and memory is not comparable")
-	d := dataset{maxmemory: int64(min(max(campaign.Size(t, fullMaxmemory), minMaxmemory), fullMaxmemory))}
-	for _, path := range paths[:min(campaign.Size(t, len(paths)), len(paths))] {
+	d, count := dataset{maxmemory: fullMaxmemory}, min(campaign.Size(t, len(paths)), len(paths))
+	if count < len(paths) || *smallFlag {
+		d.maxmemory = smallMaxmemory
+	}
+	for _, path := range paths[:count] {
 		t.Run(path.name, func(t *testing.T) { path.test(t, d) })
 	}
 }
