@@ -186,6 +186,7 @@ func redisTool(program string, args ...string) *exec.Cmd {
 type load struct {
 	args     []string // a test, such as "-t", "get", or a literal command
 	n        int      // number of commands
+	keys     int      // number of distinct keys; 0 for keySpace
 	pipeline int
 	conns    int
 	cpus     *unix.CPUSet // where redis-benchmark runs; nil for anywhere
@@ -198,7 +199,7 @@ func (l load) drive(pid int, addr string) (float64, error) {
 		args = []string{"-p", port}
 	}
 	args = append(args, "-q", "-n", strconv.Itoa(l.n), "-P", strconv.Itoa(l.pipeline), "-c", strconv.Itoa(l.conns),
-		"-r", strconv.Itoa(keySpace), "-d", "32")
+		"-r", strconv.Itoa(cmp.Or(l.keys, keySpace)), "-d", "32")
 	cmd := redisTool("redis-benchmark", append(args, l.args...)...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out

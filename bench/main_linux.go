@@ -26,6 +26,7 @@ type section struct {
 var pageSections = []section{
 	{"memory", measureMemory},
 	{"idle", measureIdle},
+	{"compression", measureCompression},
 	{"commands", measureCommands},
 	{"apps", measureApps},
 	{"corners", measureCorners},

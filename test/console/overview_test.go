@@ -23,6 +23,18 @@ func TestOverview(t *testing.T) {
 	p.sees("eviction is disabled")
 }
 
+func TestOverviewShowsCompression(t *testing.T) {
+	t.Parallel()
+	args := []string{"--value-compression", "yes", "--value-compression-idle-seconds", "0"}
+	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true, Args: args})
+	const fill = "for i = 1, 1000 do redis.call('SET', 'page:' .. i, string.rep('<p>' .. i .. '</p>', 1000)) end"
+	s.Client(t).Must(t, "EVAL", fill, "0")
+	p := open(t, s, "")
+	p.sees("MB on 1,000 values")
+	p.await(`/Compression costs\s+[\d.]+ % of a core/.test(document.body.innerText)`, "")
+	p.checkViewports("overview-compression")
+}
+
 func TestOverviewShowsBackups(t *testing.T) {
 	t.Parallel()
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true})

@@ -27,6 +27,8 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 		{counters, "redis_", metricSpec{kind: Counter}},
 		{masterLinkGauges, "redis_", metricSpec{kind: Gauge, hasMasterLabels: true}},
 		{"connected_backups", "vermilion_", metricSpec{kind: Gauge}},
+		{compressionGauges, "vermilion_", metricSpec{kind: Gauge}},
+		{compressionCounters, "vermilion_", metricSpec{kind: Counter}},
 		{raftGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{raftCounters, "vermilion_", metricSpec{kind: Counter}},
 	} {
@@ -41,6 +43,22 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 
 // In the following tables, each line starts with an INFO field. If the metric has a different name, that name follows,
 // without its prefix.
+
+const compressionGauges = `
+compressed_values
+compressed_values_plain_bytes
+compressed_values_bytes
+compression_saved_bytes
+compression_dictionaries
+compression_dictionary_bytes
+`
+
+const compressionCounters = `
+total_compressions compressions_total
+total_decompressions decompressions_total
+compression_cpu_milliseconds compression_cpu_time_ms_total
+decompression_cpu_milliseconds decompression_cpu_time_ms_total
+`
 
 const raftCounters = `
 raft_dataset_defects raft_dataset_defects_total

@@ -121,7 +121,16 @@ function facts(infos) {
 			'Append-only file',
 			info.raft_group ? 'replaced by the Raft log' : distinct((item) => (item.aof_enabled ? 'on' : 'off')),
 		],
-		['CPU', cpu()],
+		['CPU', cpu(1, 'used_cpu_sys', 'used_cpu_user')],
+		...(sum(infos, 'compressed_values') > 0 ? compression(infos) : []),
+	];
+}
+
+function compression(infos) {
+	const saved = bytes(Math.max(0, sum(infos, 'compression_saved_bytes')));
+	return [
+		['Compression saves', `${saved} on ${plural(sum(infos, 'compressed_values'), 'value')}`],
+		['Compression costs', cpu(1000, 'compression_cpu_milliseconds', 'decompression_cpu_milliseconds')],
 	];
 }
 
@@ -134,9 +143,10 @@ function lastSave(infos) {
 	return 'none since the start' + (unsaved < infos.length ? ` on ${plural(unsaved, 'node')}` : '');
 }
 
-function cpu() {
-	const cores = rate('used_cpu_sys', 'used_cpu_user')(samples.at(-1), samples.at(-2));
-	return cores === null ? '–' : (100 * cores).toFixed(1) + ' % of a core';
+// cpu describes the load from counters of CPU time that have perSecond units in a second.
+function cpu(perSecond, ...fields) {
+	const units = rate(...fields)(samples.at(-1), samples.at(-2));
+	return units === null ? '–' : ((100 * units) / perSecond).toFixed(1) + ' % of a core';
 }
 
 // databases returns [number, {keys, expires}], summed over all masters.
