@@ -76,6 +76,17 @@
 // them if it reads the whole value (ExpireElements). The expire cycle removes the rest, a few hundred per lock
 // acquisition.
 //
+// # Compression
+//
+// With value-compression, a background goroutine replaces idle strings with zstd frames (compress_pass.go). That is not
+// a change: the entry moves, as in compaction, and keeps its encoding, length, access clock and snapshot bit. Only
+// DB.String and types.Visit read a compressed string, into scratch memory; DB.Resize expands it for writing. A string
+// that is read often is expanded when the reader unlocks, if there is memory to spare.
+//
+// Each arena holds the dictionaries of its strings for as long as they are used, so a snapshot can read old arenas
+// after FLUSHALL. A string that has been tried is marked, and is tried again only after a write or with a newly trained
+// dictionary. A pass skips the shards in which nothing has changed and no string is waiting to become idle.
+//
 // # Memory
 //
 // Arenas count their blocks exactly. A shard publishes its total when it is unlocked, and UsedMemory adds up the

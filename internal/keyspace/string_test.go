@@ -22,7 +22,7 @@ func TestResizeShrinks(t *testing.T) {
 			db.Transfer(w, k, db, to)
 			for _, in := range []*DB{db, s.DB(1)} {
 				e := in.Peek(to)
-				if e.OutOfLine() != (n > entry.InlineMax) || !bytes.Equal(in.String(to, e, nil), long[:n]) {
+				if e.OutOfLine() != (n > entry.InlineMax) || !bytes.Equal(in.String(w, to, e, nil), long[:n]) {
 					t.Errorf("truncated to %d: %d bytes, out of line = %v", n, e.StringLen(), e.OutOfLine())
 				}
 				if ms, _ := e.Expiry(); ms != w.Now+2000 || e.Encoding() != entry.Raw {
