@@ -342,12 +342,11 @@ func TestStagingKeyspaceTrainsItsOwnDictionary(t *testing.T) {
 		t.Fatal(err)
 	}
 	w, db := staging.NewWorker(), staging.DB(0)
-	w.CompressWrites = true
 	for i := range n {
 		k := staging.Key([]byte(strconv.Itoa(i)))
 		on(w, db, func() {
 			db.SetString(w, k, append(customer(i), customer(i)...), NoExpiry)
-			db.Modified(w, k)
+			db.CompressLoaded(w, k)
 		}, k)
 	}
 	exclusively(c.w, func() { c.s.ReplaceWith(c.w, staging) })
