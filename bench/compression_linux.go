@@ -6,10 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
-
-	"vermilion/test/oracle"
 )
 
 const hotKeys = 1000
@@ -22,15 +21,14 @@ func measureCompression(b *bench) ([]*table, error) {
 	}
 	// The last server is Vermilion without compression.
 	twice := *b
-	twice.servers = append([]oracle.Binary{}, b.servers...)
-	twice.servers = append(twice.servers, b.servers[0])
+	twice.servers = append(slices.Clone(b.servers), b.servers[0])
 	all, err := twice.startAll(start, serverCPU)
 	if err != nil {
 		return nil, err
 	}
 	defer stopAll(all...)
 	servers, on, off := all[:len(all)-1], all[0], all[len(all)-1]
-	t := b.newCostTable("%s JSON records of %d bytes on average, stored as strings. CPU times are medians of %d rounds.",
+	t := b.newCostTable("%s JSON records of %d bytes on average, stored as strings. Times are medians of %d rounds.",
 		thousands(len(records)), len(strings.Join(records, ""))/len(records), b.rounds)
 	names := []string{"Growth of `used_memory`, bytes per key", "Growth of resident memory, bytes per key"}
 	err = compare(t, 1, servers, names, func(srv *server) ([]float64, error) { return srv.store(records, srv == on) })

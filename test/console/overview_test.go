@@ -32,6 +32,7 @@ func TestOverviewShowsCompression(t *testing.T) {
 	p := open(t, s, "")
 	p.sees("MB on 1,000 values")
 	p.await(`/Compression costs\s+[\d.]+ % of a core/.test(document.body.innerText)`, "")
+	p.eval(`document.querySelector('.facts').scrollIntoView(); ''`)
 	p.checkViewports("overview-compression")
 }
 

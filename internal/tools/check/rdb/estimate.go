@@ -2,7 +2,6 @@ package rdb
 
 import (
 	"bytes"
-	"math/rand/v2"
 
 	"vermilion/internal/storage/compress"
 )
@@ -31,12 +30,8 @@ type estimator struct {
 	dictionary *compress.Dictionary // nil until the first training
 	waiting    [][]byte             // the strings before the first training
 	seenBytes  int64
-	random     *rand.Rand
+	skipped    int // strings since the last one that was compressed
 	frame      []byte
-}
-
-func newEstimator() *estimator {
-	return &estimator{random: rand.New(rand.NewPCG(1, 1))} // the same file gives the same estimate
 }
 
 // add counts a string value.
@@ -51,10 +46,12 @@ func (e *estimator) add(value []byte) {
 		e.waiting = append(e.waiting, bytes.Clone(value))
 	case e.seenBytes <= exactBytes:
 		stored = e.compress(value, 1)
-	case e.random.IntN(sampleEvery) == 0:
-		stored = e.compress(value, sampleEvery)
-	default:
+	case e.skipped < sampleEvery-1:
+		e.skipped++
 		return
+	default:
+		e.skipped = 0
+		stored = e.compress(value, sampleEvery)
 	}
 	if e.trainer.Observe(value, stored) {
 		e.train()

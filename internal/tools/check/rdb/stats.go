@@ -101,7 +101,7 @@ func collect(in io.Reader, o statsOptions, onProgress func(int64)) (*stats, erro
 		s.groups[i] = map[string]*totals{}
 	}
 	r := file.NewReader(in, file.ReadOptions{Deep: true, MaxBuffered: -1})
-	estimate := newEstimator()
+	estimate := new(estimator)
 	var err error
 	for err == nil {
 		start := r.Offset()
