@@ -22,6 +22,17 @@ type dataset struct {
 	// oneDB puts all keys into database 0. Otherwise each kind of value has a database, so that the kinds also follow
 	// each other in an RDB file.
 	oneDB bool
+	// inGroup is set if the servers are nodes of a Raft group, which also keep a part of their log in memory.
+	inGroup bool
+}
+
+// maxResident returns the most resident memory that a server may need for the dataset, in bytes.
+func (d dataset) maxResident() int64 {
+	const program = 64 << 20 // the code, the buffers of a load, the encoders, and the training of a dictionary
+	if d.inGroup {
+		return d.maxmemory*14/10 + program
+	}
+	return d.maxmemory + program
 }
 
 // kinds generate values that have nothing in common with those of the other kind. Without a dictionary, they shrink
@@ -151,9 +162,8 @@ func (d dataset) checkFits(t *testing.T, s *oracle.Server, digest string) {
 	if evicted := c.InfoInt(t, "evicted_keys"); evicted != 0 {
 		t.Errorf("%d keys were evicted", evicted)
 	}
-	const program = 48 << 20 // the code, the buffers of a load, and the training of a dictionary
 	resident, err := s.PeakRSS()
-	if limit := d.maxmemory*9/8 + program; err == nil && resident > limit {
+	if limit := d.maxResident(); err == nil && resident > limit {
 		t.Errorf("%d bytes were resident, want at most %d", resident, limit)
 	}
 	t.Logf("used %.2f, peak resident %.2f of maxmemory",

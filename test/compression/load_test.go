@@ -195,6 +195,7 @@ func testMigrate(t *testing.T, d dataset) {
 
 // testGroup makes a follower apply the log from its leader, replay it from disk, and install a snapshot.
 func testGroup(t *testing.T, d dataset) {
+	d.inGroup = true
 	g := grouptest.Start(t, grouptest.Options{Args: d.args(atOnce...), ElectionTimeout: 2 * time.Second})
 	follower := g.Others(g.AwaitLeader(t))[0]
 	follower.Stop(t)
