@@ -18,10 +18,8 @@ const (
 	hotReads  = 8
 	heatShift = 14
 
-	// plainChunk is the size of the buffers for decompressed strings. The decoder is faster with decoderSlack more bytes
-	// than it needs.
-	plainChunk   = 2 * compress.MaxLen
-	decoderSlack = 16
+	plainChunk   = 2 * compress.MaxLen // the size of the buffers for decompressed strings
+	decoderSlack = 16                  // the decoder is faster if it may write beyond the value
 
 	maxConversions         = 1 << 16 // per Unlock; the rest is left to later reads or to the background pass
 	maxRetainedConversions = 256

@@ -57,7 +57,9 @@ func (c *codec) wants(e entry.Entry) bool {
 }
 
 func newCodec(untrained *compress.Dictionary) *codec {
-	return &codec{dictionary: untrained, untrained: untrained, mark: entry.NoMark.Next(), trainer: new(compress.Trainer)}
+	return &codec{
+		dictionary: untrained, untrained: untrained, mark: entry.NoMark.Next(), trainer: new(compress.Trainer),
+	}
 }
 
 func (c *compression) init() {

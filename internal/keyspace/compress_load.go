@@ -44,7 +44,8 @@ func (w *Worker) CatchUpCompression(spareMemory func() int64) {
 	if !s.compression.on || growth < minGrowth {
 		return
 	}
-	c.s, c.w, c.ignoreIdle = s, w, true
+	c.s, c.w = s, w
+	c.ignoreIdle = true
 	for ; growth > 0 && spareMemory() < 0; growth -= growthPerStep {
 		c.advance()
 	}
@@ -58,7 +59,7 @@ func (c *catchUp) advance() {
 	c.w.Unlock()
 	if c.db == len(c.s.dbs) {
 		c.shard = (c.shard + 1) % len(c.s.shards)
-		c.db, c.partition, c.cursor = 0, c.shard, 0
+		c.beginDB(c.shard, 0)
 	}
 	if c.due {
 		c.due = false

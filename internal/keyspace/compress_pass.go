@@ -15,8 +15,8 @@ const (
 
 	// compressBurst is the work between two pauses, which limits a pass to about a quarter of a core.
 	compressBurst = pauseDuration / 3
-	// After a pass, the goroutine rests restFactor times as long as the pass has spent on steps that compressed nothing,
-	// and at least 1/restDivisor of value-compression-idle-seconds.
+	// After a pass, the goroutine rests restFactor times as long as the pass has spent on steps that compressed
+	// nothing, and at least 1/restDivisor of value-compression-idle-seconds.
 	restFactor  = 50
 	restDivisor = 8
 
@@ -40,21 +40,16 @@ type compressor struct {
 	cursor        uint64
 }
 
-// CompressNow compresses all strings that shrink, whatever their idle time, and trains a dictionary if it needs one. It
-// works without pauses, and does nothing if value-compression is off. w must be outside the gate.
-func (s *Space) CompressNow(w *Worker) {
-	c := compressor{s: s, w: w, between: func() bool { return true }, ignoreIdle: true}
-	mark := s.compression.codec.Load().mark
-	c.pass()
-	if s.compression.codec.Load().mark != mark { // the first strings were compressed without the new dictionary
-		c.pass()
-	}
+// beginDB moves to the start of a database in a shard.
+func (c *compressor) beginDB(shard, db int) {
+	c.db, c.partition = db, shard
+	c.cursor = 0
 }
 
 // pass visits the shards one after the other, so that the slabs of each can be freed before the next one needs more.
 func (c *compressor) pass() {
 	for _, sh := range c.s.shards {
-		c.db, c.partition, c.cursor = 0, sh.index, 0
+		c.beginDB(sh.index, 0)
 		for first := true; c.step(sh, first); first = false {
 			if !c.afterStep() {
 				return
@@ -95,7 +90,7 @@ func (c *compressor) step(sh *Shard, first bool) (more bool) {
 		case !c.s.compression.on:
 			sh.settled = entry.NoMark
 			return
-		case first && sh.settled == codec.mark && !c.ignoreIdle:
+		case first && sh.settled == codec.mark:
 			return
 		case first:
 			sh.settled = codec.mark // unless something changes or is not idle yet
@@ -123,7 +118,7 @@ func (c *compressor) scan(sh *Shard, codec *codec) (bytes int) {
 	for walked := 0; walked < compressBuckets && c.db < len(c.s.dbs); walked++ {
 		db := c.s.dbs[c.db]
 		if c.partition >= len(db.partitions) || db.counts[sh.index].tables[keyTable].entries == 0 {
-			c.db, c.partition, c.cursor = c.db+1, sh.index, 0
+			c.beginDB(sh.index, c.db+1)
 			continue
 		}
 		keys := &db.partitions[c.partition].keys
@@ -147,7 +142,8 @@ func (c *compressor) scan(sh *Shard, codec *codec) (bytes int) {
 				c.due = db.compress(w, k, e, p, codec) || c.due
 			}
 		}
-		if c.cursor = next; next == 0 {
+		c.cursor = next
+		if next == 0 {
 			c.partition += len(c.s.shards)
 		}
 	}
@@ -261,8 +257,8 @@ func (b *backgroundCompressor) tend() {
 	}
 }
 
-// stopIfUnused lets the goroutine sleep if compression is off and has left nothing behind. The worker must be inside the
-// gate.
+// stopIfUnused lets the goroutine sleep if compression is off and has left nothing behind. The worker must be inside
+// the gate.
 func (b *backgroundCompressor) stopIfUnused() {
 	b.w.CloseGate()
 	defer b.w.OpenGate()

@@ -78,6 +78,12 @@ func (c *compressing) read(from, to int, value func(int) []byte) {
 	}
 }
 
+// settle makes a pass, and a second one in case the first has trained a dictionary.
+func (c *compressing) settle() {
+	c.pass()
+	c.pass()
+}
+
 func (c *compressing) usage() CompressionUsage {
 	c.w.Enter()
 	defer c.w.Leave()
@@ -171,14 +177,14 @@ func TestCompressionWaitsForIdleTime(t *testing.T) {
 		var clock uint32
 		c.with(500, func(k Key) { clock = c.db.Peek(k).Clock() })
 		before, dirty := c.s.UsedMemory(), c.w.Dirty
-		c.pass()
-		c.pass()
+		c.settle()
 		c.expect("after an hour", 900, 1)
 		if after := c.s.UsedMemory(); after > before/2 || c.w.Dirty != dirty {
 			t.Errorf("memory went from %d to %d bytes, with %d changes", before, after, c.w.Dirty-dirty)
 		}
 		c.with(500, func(k Key) {
-			if e := c.db.Peek(k); e.Clock() != clock || e.EncodingName() != "raw" || StringLen(e) != len(customer(500)) {
+			e := c.db.Peek(k)
+			if e.Clock() != clock || e.EncodingName() != "raw" || StringLen(e) != len(customer(500)) {
 				t.Errorf("clock %d (was %d), encoding %s, length %d", e.Clock(), clock, e.EncodingName(), StringLen(e))
 			}
 		})
@@ -189,7 +195,7 @@ func TestCompressionWaitsForIdleTime(t *testing.T) {
 func TestIncompressibleStringsAreTriedOnce(t *testing.T) {
 	c := newCompressing(t)
 	c.fill(0, 200, noise)
-	c.pass()
+	c.settle()
 	c.expect("with random values", 0, 0)
 	spent := c.w.Stats.CompressionNs
 	c.pass()
@@ -216,10 +222,10 @@ func TestDictionariesFollowTheData(t *testing.T) {
 	const n = 8000
 	c := newCompressing(t)
 	c.fill(0, 1000, customer)
-	c.s.CompressNow(c.w)
+	c.settle()
 	c.expect("with one kind", 1000, 1)
 	c.fill(1000, 2*n, page)
-	c.s.CompressNow(c.w)
+	c.settle()
 	c.expect("with two kinds", 2*n, 2)
 	c.read(0, 1000, customer)
 	c.read(1000, 2000, page)
@@ -245,7 +251,7 @@ func TestDictionariesFollowTheData(t *testing.T) {
 func TestOnlyHotStringsAreExpanded(t *testing.T) {
 	c := newCompressing(t)
 	c.fill(0, 500, customer)
-	c.s.CompressNow(c.w)
+	c.settle()
 	c.tend()
 	for range 3 * hotReads {
 		c.w.AdvanceTime((c.w.Now + 1<<heatShift) * 1000)
@@ -277,7 +283,7 @@ func TestDecompressedStringsLastUntilUnlock(t *testing.T) {
 	long := func(i int) []byte { return bytes.Repeat(customer(i), 300) }
 	c := newCompressing(t)
 	c.fill(0, 10, long)
-	c.s.CompressNow(c.w)
+	c.settle()
 	c.expect("at first", 10, 0)
 	exclusively(c.w, func() {
 		var values [][]byte
@@ -296,7 +302,7 @@ func TestDecompressedStringsLastUntilUnlock(t *testing.T) {
 func TestRollbackRestoresCompressedString(t *testing.T) {
 	c := newCompressing(t)
 	c.fill(0, 1, func(int) []byte { return make([]byte, 9000) })
-	c.s.CompressNow(c.w)
+	c.settle()
 	for _, end := range []func(){c.w.Rollback, c.w.EndUndo} {
 		c.expect("before the script", 1, 0)
 		c.read(0, 1, func(int) []byte { return make([]byte, 9000) })
@@ -319,7 +325,7 @@ func TestSnapshotOutlivesDictionaries(t *testing.T) {
 		c.fill(0, 400, customer)
 		c.fill(400, keys, func(int) []byte { return []byte("a value that is too short to be compressed") })
 		want, got := begin(t, c.s, c.w)
-		c.s.CompressNow(c.w)
+		c.settle()
 		c.expect("during the snapshot", 400, 1)
 		exclusively(c.w, func() { c.s.FlushAll(c.w, true) })
 		if codec := c.s.compression.codec.Load(); codec.dictionary.Trained() || codec.trainer.Memory() != 0 {
@@ -338,7 +344,8 @@ func TestStagingKeyspaceTrainsItsOwnDictionary(t *testing.T) {
 	c := newCompressing(t)
 	var staging *Space
 	var err error
-	if exclusively(c.w, func() { staging, err = c.s.NewStaging() }); err != nil {
+	exclusively(c.w, func() { staging, err = c.s.NewStaging() })
+	if err != nil {
 		t.Fatal(err)
 	}
 	w, db := staging.NewWorker(), staging.DB(0)
@@ -358,7 +365,7 @@ func TestStagingKeyspaceTrainsItsOwnDictionary(t *testing.T) {
 func compressedReader(t testing.TB) func() {
 	c := newCompressing(t)
 	c.fill(0, 500, customer)
-	c.s.CompressNow(c.w)
+	c.settle()
 	c.expect("at first", 500, 1)
 	keys := []Key{c.s.Key([]byte("7"))}
 	return func() {

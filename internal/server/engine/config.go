@@ -9,12 +9,8 @@ import (
 // watchConfig registers the engine's callbacks for changed parameters. They run with the gate held exclusively.
 func (e *Engine) watchConfig() {
 	cfg := e.Cfg
-	cfg.OnChange(func() error {
-		e.Space.ConfigChanged()
-		e.resetMemoryBudgets()
-		return nil
-	}, "maxmemory-policy", "maxmemory", "value-compression", "value-compression-idle-seconds",
-		"value-compression-eager")
+	e.watchKeyspaceConfig()
+	e.watchMemoryFit()
 	cfg.OnChange(func() error {
 		for _, l := range e.Loops {
 			l.loadConfig()
@@ -115,4 +111,14 @@ func (e *Engine) watchSlotStatsConfig() {
 // only at startup.
 func TracksKeyMemory(cfg *config.Config) bool {
 	return cfg.KeyMemoryHistograms || cfg.ClusterSlotStatsEnabled&config.SlotStatsMem != 0
+}
+
+// watchKeyspaceConfig registers the callback for the parameters that the keyspace caches.
+func (e *Engine) watchKeyspaceConfig() {
+	e.Cfg.OnChange(func() error {
+		e.Space.ConfigChanged()
+		e.resetMemoryBudgets()
+		return nil
+	}, "maxmemory", "maxmemory-policy",
+		"value-compression", "value-compression-idle-seconds", "value-compression-eager")
 }

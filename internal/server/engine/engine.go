@@ -205,7 +205,6 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	e.ApplyAcceptLimits()
 	e.ResetKeyUses(false)
 	e.watchConfig()
-	e.watchMemoryFit()
 	e.Ports.WatchConfig()
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, func(w *keyspace.Worker, now time.Time) {
 		w.Enter()

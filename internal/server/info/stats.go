@@ -66,10 +66,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("slave_expires_tracked_keys", int64(o.space.LocalExpiries(i.Worker)))
 	i.Nums(0, "active_defrag_hits", "active_defrag_misses",
 		"active_defrag_key_hits", "active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time")
-	i.Num("total_compressions", keys.Compressions)
-	i.Num("total_decompressions", keys.Decompressions)
-	i.Num("compression_cpu_milliseconds", keys.CompressionNs/1e6)
-	i.Num("decompression_cpu_milliseconds", keys.DecompressionNs/1e6)
+	infoCompressionWork(i, &o.census.keys)
 	i.Num("tracking_total_keys", o.tracking.Table.Keys.Load())
 	i.Num("tracking_total_items", o.tracking.Table.Items.Load())
 	i.Num("tracking_total_prefixes", o.tracking.Prefixes.Count.Load())
@@ -172,6 +169,14 @@ func (o *Observer) stalePercent(w *keyspace.Worker) float64 {
 
 func (o *Observer) infoCommandStats(i *infotext.Writer) {
 	infoCommands(i, o.engine.CommandStats(i.Worker, false), o.cfg.Compatibility == config.RedisCompatible)
+}
+
+// infoCompressionWork writes the counters of value compression.
+func infoCompressionWork(i *infotext.Writer, keys *keyspace.Stats) {
+	i.Num("total_compressions", keys.Compressions)
+	i.Num("total_decompressions", keys.Decompressions)
+	i.Num("compression_cpu_milliseconds", keys.CompressionNs/1e6)
+	i.Num("decompression_cpu_milliseconds", keys.DecompressionNs/1e6)
 }
 
 // infoCommands writes the per-command statistics. If withSlowlog is set, it includes the slow log statistics.
