@@ -27,7 +27,8 @@ func measureCompression(b *bench) ([]*table, error) {
 		return nil, err
 	}
 	defer stopAll(all...)
-	servers, on, off := all[:len(all)-1], all[0], all[len(all)-1]
+	servers := all[:len(all)-1]
+	on, off := all[0], all[len(all)-1]
 	t := b.newCostTable("%s JSON records of %d bytes on average, stored as strings. Times are medians of %d rounds.",
 		thousands(len(records)), len(strings.Join(records, ""))/len(records), b.rounds)
 	names := []string{"Growth of `used_memory`, bytes per key", "Growth of resident memory, bytes per key"}

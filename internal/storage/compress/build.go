@@ -18,7 +18,7 @@ const (
 // build returns a dictionary for values like the samples, or nil if the library cannot make one.
 func build(samples [][]byte) (d *Dictionary) {
 	defer func() {
-		if recover() != nil { // the library has panicked on degenerate statistics
+		if recover() != nil { // degenerate samples must not end the process
 			d = nil
 		}
 	}()

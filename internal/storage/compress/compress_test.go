@@ -173,13 +173,15 @@ func TestIdenticalValues(t *testing.T) {
 func TestTooFewSamples(t *testing.T) {
 	u := newUser()
 	for i := range minSamples {
-		if u.train(); u.Ready() || u.current.Trained() {
+		u.train()
+		if u.Ready() || u.current.Trained() {
 			t.Fatalf("trained on %d samples", i)
 		}
 		value := records(1)(u.r)
 		u.Observe(value, len(value))
 	}
-	if u.train(); !u.current.Trained() || u.Memory() != 0 {
+	u.train()
+	if !u.current.Trained() || u.Memory() != 0 {
 		t.Errorf("trained is %v, and the samples take %d bytes", u.current.Trained(), u.Memory())
 	}
 }
