@@ -141,7 +141,7 @@ func names(r oracle.Reply) []string {
 			continue
 		}
 		if name, _, ok := strings.Cut(line, ":"); ok && !strings.Contains(name, "=") {
-			if name != "vermilion_version" && name != "connected_backups" { // see TestDiffExtraInfoFields
+			if !slices.Contains(extraInfoFields, name) {
 				list = append(list, name)
 			}
 			continue
@@ -153,3 +153,11 @@ func names(r oracle.Reply) []string {
 	}
 	return list
 }
+
+// extraInfoFields lists the INFO fields that only Vermilion has; see TestDiffExtraInfoFields.
+var extraInfoFields = strings.Fields(`
+	vermilion_version connected_backups
+	compressed_values compressed_values_plain_bytes compressed_values_bytes compression_saved_bytes
+	compression_dictionaries compression_dictionary_bytes
+	total_compressions total_decompressions compression_cpu_milliseconds decompression_cpu_milliseconds
+`)

@@ -37,8 +37,8 @@ var wantedParameters = map[string]bool{
 	"io-threads": true, // TestDiffIOThreads
 }
 
-// INFO has the extra fields vermilion_version, because redis_version must name the compatible Redis release, and
-// connected_backups, because backups are not replicas.
+// INFO has the extra fields vermilion_version, because redis_version must name the compatible Redis release,
+// connected_backups, because backups are not replicas, and those about value compression.
 func TestDiffExtraInfoFields(t *testing.T) {
 	pair, err := NewHarness(t, 2).conn("")
 	if err != nil {
@@ -46,7 +46,7 @@ func TestDiffExtraInfoFields(t *testing.T) {
 	}
 	for i, c := range pair {
 		info := c.Must(t, "INFO")
-		for _, field := range []string{"vermilion_version", "connected_backups"} {
+		for _, field := range extraInfoFields {
 			if strings.Contains(string(info.Text), "\r\n"+field+":") != (i == ours) {
 				t.Errorf("%s: %s in INFO: %s", sideNames[i], field, info)
 			}

@@ -14,6 +14,9 @@ import (
 // notCompared lists fields that are newer than the reference server, depend on its build, or exist only in Vermilion.
 var notCompared = strings.Fields(`
 	module io_thread_1 vermilion_version connected_backups
+	compressed_values compressed_values_plain_bytes compressed_values_bytes compression_saved_bytes
+	compression_dictionaries compression_dictionary_bytes
+	total_compressions total_decompressions compression_cpu_milliseconds decompression_cpu_milliseconds
 	mem_replica_full_sync_buffer expired_subkeys expired_subkeys_active
 	expired_keys_active
 	mem_clients_normal_shared mem_clients_normal_unshared used_memory_peak_time
