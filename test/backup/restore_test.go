@@ -385,8 +385,8 @@ func TestOutputToStdout(t *testing.T) {
 
 func TestRestoreWithCompressedValues(t *testing.T) {
 	t.Parallel()
-	s, v, value := newScript(t, "a"), newViewer(t, oracle.Ours(t)), strings.Repeat("compressible", 20)
-	s.log("a", 1, "SET k "+value)
+	s, v, value := newScript(t, format.Single), newViewer(t, oracle.Ours(t)), strings.Repeat("compressible", 20)
+	s.log(format.Single, 1, "SET k "+value)
 	wrapper := filepath.Join(t.TempDir(), "server")
 	text := fmt.Sprintf("#!/bin/sh\necho \"$@\" >\"$0.args\"\nexec %q \"$@\"\n", oracle.Ours(t).Path)
 	check(t, os.WriteFile(wrapper, []byte(text), 0o700))

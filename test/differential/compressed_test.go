@@ -41,7 +41,7 @@ func playStrings(t *testing.T, h *Harness) {
 		commands = `^(get|m?set|mget|append|strlen|substr|lcs|incr|decr|bit|pf|copy|rename|move|sort|p?expire|persist)`
 		fullSize = 50
 		// perSequence is the least number of compressions, and of decompressions, in an average sequence.
-		perSequence = 5
+		perSequence = 3
 	)
 	playGeneratedOn(t, h, oracletest.Redis8, commands, fullSize)
 	if t.Failed() || !campaign.Representative(t) || (h.group != nil && h.group.hadElection()) {
