@@ -1,6 +1,7 @@
 package hll
 
 import (
+	"bytes"
 	"math"
 	"strconv"
 )
@@ -20,13 +21,7 @@ func (s *Set) Merge(b []byte) error {
 		mergeDense(s, registersOf(b))
 		return nil
 	}
-	return eachRun(b, func(first int, r run) {
-		if r.value != 0 {
-			for i := first; i < first+r.n; i++ {
-				s[i] = max(s[i], r.value)
-			}
-		}
-	})
+	return mergeSparse(s, b[headerSize:])
 }
 
 // MergeInto merges the set into the sketch b and returns the updated sketch. A sparse sketch becomes dense if it would
@@ -37,11 +32,16 @@ func (s *Set) MergeInto(b []byte, sparseMax int) (out []byte, err error) {
 		packDense(registersOf(b), s)
 		return b, nil
 	}
-	for i, rank := range s {
-		if rank != 0 {
-			if b, _, err = raise(b, i, rank, sparseMax); err != nil {
-				return b, err
-			}
+	from := firstRun // the registers ascend, so each search continues where the last one ended
+	for i := range s {
+		if s[i] == 0 {
+			continue
+		}
+		if b, _, err = raiseSparse(b, &from, i, s[i], sparseMax); err != nil {
+			return b, err
+		}
+		if Dense(b) {
+			return s.MergeInto(b, sparseMax)
 		}
 	}
 	return b, nil
@@ -49,12 +49,12 @@ func (s *Set) MergeInto(b []byte, sparseMax int) (out []byte, err error) {
 
 // Count returns the estimated cardinality of the set.
 func (s *Set) Count() uint64 {
-	var h histograms
-	for i := 0; i < len(s); i += 4 {
-		h[0][s[i]&0x3f]++
-		h[1][s[i+1]&0x3f]++
-		h[2][s[i+2]&0x3f]++
-		h[3][s[i+3]&0x3f]++
+	// Only the lowest values occur, and bytes.Count uses SIMD. A pass for each value is therefore faster than a single
+	// pass that increments a counter for each register.
+	var h histogram
+	for value, rest := 0, registers; rest > 0; value++ {
+		h[value] = bytes.Count(s[:], []byte{byte(value)})
+		rest -= h[value]
 	}
 	return h.estimate()
 }
@@ -69,18 +69,6 @@ func Count(b []byte) (uint64, error) {
 	var h histogram
 	err := eachRun(b, func(_ int, r run) { h[r.value] += r.n })
 	return h.estimate(), err
-}
-
-// histograms holds four partial histograms, one for each register of a group of four. Adjacent registers often have the
-// same value. With a single histogram they would increment the same counter, and each increment would have to wait for
-// the previous one.
-type histograms [4]histogram
-
-func (h *histograms) estimate() uint64 {
-	for i := range h[0] {
-		h[0][i] += h[1][i] + h[2][i] + h[3][i]
-	}
-	return h[0].estimate()
 }
 
 // histogram counts the registers by value.

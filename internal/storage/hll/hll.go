@@ -64,14 +64,15 @@ func Add(b, element []byte, sparseMax int) (out []byte, changed bool, err error)
 // Seen reports whether adding element would leave the sparse sketch b unchanged.
 func Seen(b, element []byte) bool {
 	i, rank := registerAndRank(element)
-	_, at, _ := findRun(b, i)
-	return at < len(b) && runAt(b[at:]).value >= rank
+	_, found := findRun(b, firstRun, i)
+	return found.offset < len(b) && runAt(b[found.offset:]).value >= rank
 }
 
 // raise sets register i to rank, if that is higher than its current value.
 func raise(b []byte, i int, rank uint8, sparseMax int) (out []byte, changed bool, err error) {
 	if !Dense(b) {
-		return raiseSparse(b, i, rank, sparseMax)
+		from := firstRun
+		return raiseSparse(b, &from, i, rank, sparseMax)
 	}
 	if rank <= register(b, i) {
 		return b, false, nil

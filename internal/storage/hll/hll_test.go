@@ -122,15 +122,36 @@ func TestFindRun(t *testing.T) {
 		for range n {
 			b, _, _ = raise(b, r.IntN(registers), uint8(1+r.IntN(3)), 3000)
 		}
-		wantPrev, wantAt := headerSize, headerSize
+		wantPrev, want := firstRun, firstRun
 		for wantFirst, run := range runs(b) {
 			for i := wantFirst; i < wantFirst+run.n; i++ {
-				if prev, at, first := findRun(b, i); prev != wantPrev || at != wantAt || first != wantFirst {
-					t.Fatalf("%d elements, register %d: %d, %d, %d, want %d, %d, %d",
-						n, i, prev, at, first, wantPrev, wantAt, wantFirst)
+				if prev, found := findRun(b, firstRun, i); prev != wantPrev || found != want {
+					t.Fatalf("%d elements, register %d: %v, %v, want %v, %v", n, i, prev, found, wantPrev, want)
 				}
 			}
-			wantPrev, wantAt = wantAt, wantAt+run.size
+			wantPrev, want = want, position{want.offset + run.size, wantFirst + run.n}
+		}
+	}
+}
+
+// TestMergeIntoSparse checks that MergeInto produces the same bytes as raising one register at a time. The registers
+// are close together and have few values, so that many runs are split and joined.
+func TestMergeIntoSparse(t *testing.T) {
+	for seed := range campaign.Seeds(t, 500) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		span, sparseMax := 1+r.IntN(400), 20+r.IntN(400)
+		b := New()
+		var s Set
+		for range r.IntN(200) {
+			b, _, _ = raise(b, r.IntN(span), uint8(1+r.IntN(2)), sparseMax)
+			s[r.IntN(span)] = uint8(1 + r.IntN(3))
+		}
+		want := bytes.Clone(b)
+		for i, rank := range s[:span] {
+			want, _, _ = raise(want, i, rank, sparseMax)
+		}
+		if got, err := s.MergeInto(b, sparseMax); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("seed %d: got %s, %v, want %s", seed, AppendRuns(nil, got), err, AppendRuns(nil, want))
 		}
 	}
 }

@@ -53,12 +53,26 @@ func appendValues(p []byte, v uint8, n int) []byte {
 	return append(p, 0x80|(v-1)<<2|byte(n-1))
 }
 
-// raiseSparse is raise for a sparse sketch. It produces exactly the same runs as Redis.
-func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, changed bool, err error) {
+// position is where a run begins.
+type position struct {
+	offset   int // in the sketch, in bytes
+	register int
+}
+
+var firstRun = position{offset: headerSize}
+
+// raiseSparse is raise for a sparse sketch. It produces exactly the same runs as Redis. It searches for register i
+// starting at the run *from, and advances *from to a run at which the search for a higher register can start.
+func raiseSparse(b []byte, from *position, i int, rank uint8, sparseMax int) (out []byte, changed bool, err error) {
 	if rank > sparseRankMax {
 		return raiseDense(b, i, rank)
 	}
-	prevOffset, at, first := findRun(b, i)
+	prev, found := findRun(b, *from, i)
+	if found == *from { // joinRuns needs the preceding run
+		prev, found = findRun(b, firstRun, i)
+	}
+	*from = prev
+	at, first := found.offset, found.register
 	if at >= len(b) {
 		return b, false, ErrCorrupt
 	}
@@ -85,30 +99,55 @@ func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, change
 	} else {
 		b = slices.Replace(b, at, at+r.size, split...)
 	}
-	return joinRuns(b, prevOffset), true, nil
+	return joinRuns(b, prev.offset), true, nil
 }
 
-// findRun finds the run that contains register i. It returns the byte offset of the preceding run, the byte offset of
-// the run itself, and the index of the run's first register.
-func findRun(b []byte, i int) (prevOffset, at, first int) {
-	prevOffset = headerSize
-	for at = headerSize; at < len(b); {
-		c := b[at]
-		end, next := first+int(runLengths[c]), at+1
+// findRun returns the run that contains register i, and the preceding run. It starts at the run from; if that run
+// contains the register, both results are from.
+func findRun(b []byte, from position, i int) (prev, found position) {
+	prev, found = from, from
+	for found.offset < len(b) {
+		c := b[found.offset]
+		next := position{found.offset + 1, found.register + int(runLengths[c])}
 		if c&0xc0 == 0x40 { // a two-byte run; decoded here because a call to runAt would dominate the loop
-			if next < len(b) {
-				end += int(b[next])
+			if next.offset < len(b) {
+				next.register += int(b[next.offset])
 			}
-			next++
+			next.offset++
 		}
-		if i < end {
+		if i < next.register {
 			break
 		}
-		prevOffset = at
-		at = next
-		first = end
+		prev, found = found, next
 	}
-	return prevOffset, at, first
+	return prev, found
+}
+
+// mergeSparse raises each register of s to the corresponding register of the runs in p. It returns ErrCorrupt unless
+// the runs cover exactly all registers. Like findRun, it decodes the runs itself for speed.
+func mergeSparse(s *Set, p []byte) error {
+	i := 0
+	for at := 0; at < len(p); at++ {
+		c := p[at]
+		end := i + int(runLengths[c])
+		if end > registers {
+			return ErrCorrupt
+		}
+		if c&0x80 != 0 {
+			value := c>>2&0x1f + 1
+			for ; i < end; i++ {
+				s[i] = uint8(max(int(s[i]), int(value))) // amd64 has no conditional move for bytes
+			}
+		} else if c&0x40 != 0 && at+1 < len(p) {
+			at++
+			end += int(p[at])
+		}
+		i = end
+	}
+	if i != registers {
+		return ErrCorrupt
+	}
+	return nil
 }
 
 // runLengths maps the first byte of a run to its number of registers. A second byte must be added to that number.
