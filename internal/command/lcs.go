@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"math/bits"
 
 	"vermilion/internal/storage/entry"
 )
@@ -87,12 +88,14 @@ type lcsPath struct {
 }
 
 func newLCSPath(a, b []byte) lcsPath {
-	return lcsPath{make([]uint64, (len(a)*len(b)+63)/64), len(b)}
+	return lcsPath{make([]uint64, len(a)*len(b)/64+2), len(b)} // set always writes two words
 }
 
-func (p *lcsPath) set(i, j int) {
-	n := i*p.width + j
-	p.bits[n/64] |= 1 << (n % 64)
+// set records the bits for position i of a and for up to 64 positions of b, starting at j.
+func (p *lcsPath) set(i, j int, word uint64) {
+	n := uint(i*p.width + j)
+	p.bits[n/64] |= word << (n % 64)
+	p.bits[n/64+1] |= word >> (64 - n%64)
 }
 
 func (p *lcsPath) dropA(i, j int) bool {
@@ -100,27 +103,32 @@ func (p *lcsPath) dropA(i, j int) bool {
 	return p.bits[n/64]>>(n%64)&1 != 0
 }
 
-// lcsLength returns the length of the longest common subsequence of a and b. It uses the standard dynamic programming
-// algorithm and keeps only one row. If path is not nil, it also records the traceback.
-func lcsLength(a, b []byte, path *lcsPath) uint32 {
-	row := make([]uint32, len(b)+1) // row[j] is the subsequence length for a[:i] and b[:j]
-	for i, x := range a {
-		diagonal, left := uint32(0), uint32(0) // subsequence lengths for (a[:i], b[:j]) and (a[:i+1], b[:j])
-		for j, y := range b {
-			above := row[j+1]
-			switch {
-			case x == y:
-				left = diagonal + 1
-			case above > left:
-				left = above
-				if path != nil {
-					path.set(i, j)
-				}
-			}
-			diagonal, row[j+1] = above, left
+// lcsLength returns the length of the longest common subsequence of a and b. If path is not nil, it also records the
+// traceback.
+//
+// It computes 64 columns of the dynamic programming table at a time, as in Crochemore et al., "A fast and practical
+// bit-vector algorithm for the longest common subsequence problem" (2001). In a row of the table, each length either
+// equals the one to its left or exceeds it by one, so a row needs one bit per column. Where the bytes differ, a length
+// can exceed the one to its left only if it comes from the row above, so these bits are also the traceback.
+func lcsLength(a, b []byte, path *lcsPath) (length int) {
+	carries := make([]uint8, len(a)) // for each row, the carry from the preceding columns
+	for j := 0; j < len(b); j += 64 {
+		var columnsOf [256]uint64 // the columns that have a given byte
+		for column, y := range b[j:min(j+64, len(b))] {
+			columnsOf[y] |= 1 << column
 		}
+		flat := ^uint64(0) // the columns whose length equals the one to their left
+		for i, x := range a {
+			sum, carry := bits.Add64(flat, flat&columnsOf[x], uint64(carries[i]))
+			flat = sum | flat&^columnsOf[x]
+			carries[i] = uint8(carry)
+			if path != nil {
+				path.set(i, j, ^flat)
+			}
+		}
+		length += bits.OnesCount64(^flat)
 	}
-	return row[len(b)]
+	return length
 }
 
 func replyLCSText(c *Ctx, a, b []byte) {
