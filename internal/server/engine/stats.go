@@ -23,6 +23,8 @@ type RowStats struct {
 	Slow             SlowStats
 }
 
+func (r *RowStats) used() bool { return r.Calls != 0 || r.Rejected != 0 || r.Failed != 0 }
+
 // SlowStats summarizes the calls that have entered the slow log.
 type SlowStats struct{ Count, SumUs, MaxUs int64 }
 
@@ -178,41 +180,39 @@ func (o *overLimit) reset() {
 	o.total.Store(0)
 }
 
-// CommandStats holds command statistics, indexed by event loop and then by command ID.
+// CommandStats holds, by command ID, the statistics of each event loop that has seen the command. Most commands are
+// never used, and have none.
 type CommandStats [][]RowStats
 
 // CommandStats returns the statistics of all loops, with or without their latency histograms. w must run a survey or
 // hold the gate exclusively. Histograms are large, so they are not copied if they cannot change before w's next
 // command: those of w's own loop, and all of them if w holds the gate exclusively.
 func (e *Engine) CommandStats(w *keyspace.Worker, withHistograms bool) CommandStats {
-	all := make(CommandStats, len(e.Loops))
-	for i, l := range e.Loops {
-		if withHistograms && (w == l.Worker || w.GateClosed()) {
-			all[i] = l.Stats
-			continue
-		}
-		w.Visit(l.Worker, func() { all[i] = cloneStats(l.Stats, withHistograms) })
+	all := make(CommandStats, len(e.Loops[0].Stats))
+	for _, l := range e.Loops {
+		mayChange := w != l.Worker && !w.GateClosed()
+		w.Visit(l.Worker, func() {
+			for id := range l.Stats {
+				if !l.Stats[id].used() {
+					continue
+				}
+				r := l.Stats[id]
+				if !withHistograms {
+					r.Hist = nil
+				} else if r.Hist != nil && mayChange {
+					r.Hist = r.Hist.Clone()
+				}
+				all[id] = append(all[id], r)
+			}
+		})
 	}
 	return all
-}
-
-func cloneStats(stats []RowStats, withHistograms bool) []RowStats {
-	stats = slices.Clone(stats)
-	for i := range stats {
-		if h := stats[i].Hist; h != nil && withHistograms {
-			stats[i].Hist = h.Clone()
-		} else {
-			stats[i].Hist = nil
-		}
-	}
-	return stats
 }
 
 // Total returns the sum of one command's statistics over all loops. The returned histogram may be shared with a loop.
 func (all CommandStats) Total(id int) (t RowStats) {
 	merged := false
-	for _, stats := range all {
-		r := &stats[id]
+	for _, r := range all[id] {
 		t.Calls += r.Calls
 		t.Ns += r.Ns
 		t.Rejected += r.Rejected
@@ -232,14 +232,17 @@ func (all CommandStats) Total(id int) (t RowStats) {
 	return t
 }
 
-// Each calls visit for each command and subcommand with the sum of its statistics.
+// Each calls visit for each command and subcommand that has been used, with the sum of its statistics.
 func (all CommandStats) Each(visit func(row *cmdtable.Row, t *RowStats)) {
+	visitIfUsed := func(row *cmdtable.Row) {
+		if all[row.ID] != nil {
+			visit(row, new(all.Total(row.ID)))
+		}
+	}
 	for _, top := range cmdtable.GroupTable().All() {
-		t := all.Total(top.ID)
-		visit(top, &t)
+		visitIfUsed(top)
 		for _, sub := range top.Sub {
-			t := all.Total(sub.ID)
-			visit(sub, &t)
+			visitIfUsed(sub)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -173,9 +174,6 @@ func (o *Observer) infoCommandStats(i *infotext.Writer) {
 // infoCommands writes the per-command statistics. If withSlowlog is set, it includes the slow log statistics.
 func infoCommands(i *infotext.Writer, stats engine.CommandStats, withSlowlog bool) {
 	stats.Each(func(row *cmdtable.Row, t *engine.RowStats) {
-		if t.Calls == 0 && t.Failed == 0 && t.Rejected == 0 {
-			return
-		}
 		usec, perCall := t.Ns/1000, 0.0
 		if t.Calls != 0 {
 			perCall = float64(usec) / float64(t.Calls)
@@ -219,12 +217,15 @@ func infoLatencies(i *infotext.Writer, stats engine.CommandStats, percentiles []
 
 // formatPercentiles returns percentiles of durations in ns as the value of an INFO field, in microseconds.
 func formatPercentiles(h *hdrhistogram.Histogram, percentiles []float64) string {
-	var list []string
-	for _, p := range percentiles {
-		usec := float64(h.ValueAtPercentile(p)) / 1000
-		list = append(list, fmt.Sprintf("p%s=%.3f", config.FormatPercentile(p), usec))
+	text := make([]byte, 0, 64)
+	for n, p := range percentiles {
+		if n != 0 {
+			text = append(text, ',')
+		}
+		text = append(text, "p"+config.FormatPercentile(p)+"="...)
+		text = strconv.AppendFloat(text, float64(h.ValueAtPercentile(p))/1000, 'f', 3, 64)
 	}
-	return strings.Join(list, ",")
+	return string(text)
 }
 
 func (o *Observer) infoKeyspace(i *infotext.Writer) {
