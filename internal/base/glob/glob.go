@@ -1,6 +1,10 @@
 package glob
 
-import "vermilion/internal/base/budget"
+import (
+	"bytes"
+
+	"vermilion/internal/base/budget"
+)
 
 // maxStars is the maximum number of runs of '*' in a pattern, not counting a trailing one.
 const maxStars = 1000
@@ -44,7 +48,10 @@ func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, unch
 			star, attemptStart = p, i
 			continue
 		}
-		next, ok := matchOne(pattern, p, s[i], nocase)
+		next, ok := p+1, pattern[p] == s[i]
+		if !isExact(pattern[p], nocase) {
+			next, ok = matchOne(pattern, p, s[i], nocase)
+		}
 		if ok {
 			p = next
 			i++
@@ -65,17 +72,34 @@ func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, unch
 		if star < 0 {
 			return false, max(p, next)
 		}
-		uncharged += max(p, next) - star
+		skipped := hopelessStarts(pattern[star], s[attemptStart+1:], nocase)
+		uncharged += max(p, next) - star + skipped
 		if uncharged >= chargeInterval {
 			if !b.Step(uncharged / bytesPerStep) {
 				return false, 0
 			}
 			uncharged = 0
 		}
-		attemptStart++
+		attemptStart += 1 + skipped
 		p, i = star, attemptStart
 	}
 	return len(pattern) == 0 && len(s) == 0, uncharged + p
+}
+
+// isExact reports whether a pattern element that begins with first, which is not '*', matches only that byte.
+func isExact(first byte, nocase bool) bool {
+	return !nocase && first != '?' && first != '[' && first != '\\'
+}
+
+// hopelessStarts returns a number of leading bytes of s that cannot match a pattern element that begins with first.
+func hopelessStarts(first byte, s []byte, nocase bool) int {
+	if !isExact(first, nocase) {
+		return 0
+	}
+	if i := bytes.IndexByte(s, first); i >= 0 {
+		return i
+	}
+	return len(s)
 }
 
 // matchOne matches c against the element of pattern at p, which is not '*', and returns
