@@ -29,10 +29,11 @@ func keys(c *Ctx) {
 	mark, n := c.Mark(), 0
 	c.DB.Each(c.W, func(e entry.Entry) bool {
 		name := e.Key()
-		if (all || glob.Match(pattern, name, false)) && !c.DB.Expired(c.W, e) && !c.W.Space().IsHidden(e) {
-			c.Bulk(name)
-			n++
+		if (!all && !glob.Match(pattern, name, false)) || c.DB.Expired(c.W, e) || c.W.Space().IsHidden(e) {
+			return true
 		}
+		c.Bulk(name)
+		n++
 		return !c.replyOverLimit()
 	})
 	c.SetArray(mark, n)

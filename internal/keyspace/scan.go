@@ -100,7 +100,10 @@ func (db *DB) lockNextNonEmpty(w *Worker, i int) int {
 	return len(db.partitions)
 }
 
-// Each visits all entries, one bucket per lock acquisition, until visit returns false. Entries that are added or
+// eachBatchSize is the number of entries after which Each unlocks a shard, at the end of a bucket.
+const eachBatchSize = 32
+
+// Each visits all entries, a few buckets per lock acquisition, until visit returns false. Entries that are added or
 // deleted meanwhile may be missed; all others are visited at least once.
 func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 	for i, cursor := 0, uint64(0); ; {
@@ -112,8 +115,12 @@ func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 		if i != prev {
 			cursor = 0
 		}
-		a := db.s.shard(i).a
-		w.refs, cursor = db.partitions[i].keys.Walk(a, cursor, w.refs[:0])
+		keys, a := &db.partitions[i].keys, db.s.shard(i).a
+		w.refs, cursor = keys.Walk(a, cursor, w.refs[:0])
+		for cursor != 0 && len(w.refs) < eachBatchSize {
+			w.refs, cursor = keys.Walk(a, cursor, w.refs)
+		}
+		table.PrefetchEntries(a, w.refs)
 		for _, r := range w.refs {
 			if !visit(entry.At(a, r)) {
 				w.Unlock()

@@ -129,7 +129,9 @@ func copyEntries(step object.CopyStep, hash table.Hash, copyOne func(r arena.Ref
 	pos := step.Progress
 	var refs [64]arena.Ref
 	for pos.Index < src.Buckets() && step.More() {
-		for _, r := range src.Bucket(step.From, pos.Index, refs[:0])[pos.Offset:] {
+		rest := src.Bucket(step.From, pos.Index, refs[:0])[pos.Offset:]
+		table.PrefetchEntries(step.From, rest)
+		for _, r := range rest {
 			if n, sum := copyOne(r); n != 0 {
 				dst.Insert(step.Into, sum, table.TagOf(sum), n, hash)
 			}

@@ -41,11 +41,7 @@ func (t *Table) split(a *arena.Arena, hash Hash) {
 	bit := uint64(t.size - from)
 	t.grow(a)
 	src, dst := t.bucket(a, from), t.bucket(a, t.size-1)
-	if arena.CanPeek {
-		for _, r := range src.refs { // prefetch the entries, because the hash function reads each of them
-			prefetch.Line(a.Peek(r, 0))
-		}
-	}
+	PrefetchEntries(a, src.refs[:]) // the hash function reads each of them
 	for b := src; ; b = bucketAt(a, b.next) {
 		for i := range b.tags {
 			if b.tags[i] != 0 && hash(a, b.refs[i])&bit != 0 {

@@ -4,7 +4,6 @@ import (
 	"math/bits"
 	"slices"
 
-	"vermilion/internal/base/prefetch"
 	"vermilion/internal/storage/arena"
 )
 
@@ -58,11 +57,7 @@ func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []aren
 
 // trim reduces the entries of a bucket to those that belong to the page. It sets p.Full if more entries follow.
 func (p *Page) trim(a *arena.Arena, hash Hash, refs []arena.Ref) []arena.Ref {
-	if arena.CanPeek {
-		for _, r := range refs { // prefetch the entries, because the hash function reads each of them
-			prefetch.Line(a.Peek(r, 0))
-		}
-	}
+	PrefetchEntries(a, refs) // the hash function reads each of them
 	var buf [4 * Slots]uint64
 	sorted := buf[:0] // reversed hash << 32 | ref
 	for _, r := range refs {

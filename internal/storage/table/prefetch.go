@@ -27,6 +27,15 @@ func (t *Table) Prefetch(a *arena.Arena, hashes []uint64) {
 	prefetch.Lines(lines)
 }
 
+// PrefetchEntries prefetches the start of each entry, so that the cache misses of reading them overlap.
+func PrefetchEntries(a *arena.Arena, refs []arena.Ref) {
+	if arena.CanPeek {
+		for _, r := range refs {
+			prefetch.Line(a.Peek(r, 0))
+		}
+	}
+}
+
 // BucketLine returns the address of a hash's primary bucket for prefetching, or nil. It needs no lock, because a stale
 // read only causes a useless prefetch. It may be called only if arena.CanPeek is true.
 func (t *Table) BucketLine(a *arena.Arena, h uint64) unsafe.Pointer {
