@@ -129,6 +129,9 @@ func copyEntries(step object.CopyStep, hash table.Hash, copyOne func(r arena.Ref
 	pos := step.Progress
 	var refs [64]arena.Ref
 	for pos.Index < src.Buckets() && step.More() {
+		if dst.GrowToward(step.Into, src.Len(), hash) {
+			continue
+		}
 		rest := src.Bucket(step.From, pos.Index, refs[:0])[pos.Offset:]
 		table.PrefetchEntries(step.From, rest)
 		for _, r := range rest {

@@ -56,6 +56,20 @@ func (t *Table) split(a *arena.Arena, hash Hash) {
 	t.pack(a, src)
 }
 
+// maxGrowAhead is the number of entries beyond which GrowToward does not grow a table. It bounds the number of empty
+// buckets that one call of PopBatch has to remove if the table is never filled.
+const maxGrowAhead = 1 << 19
+
+// GrowToward adds one bucket if the table is too small for n entries, and reports whether it did. Growing a table
+// before it is filled saves rehashing its entries. An empty table does not grow, because PopBatch would not free it.
+func (t *Table) GrowToward(a *arena.Arena, n int, hash Hash) bool {
+	if t.count == 0 || 2*uint64(min(n, maxGrowAhead)) <= growAt*uint64(t.size) {
+		return false
+	}
+	t.split(a, hash)
+	return true
+}
+
 // pack moves the entries of a chain to its front and frees the overflow buckets that become empty.
 func (t *Table) pack(a *arena.Arena, head *bucket) {
 	if head.next == 0 {

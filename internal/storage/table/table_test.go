@@ -244,6 +244,28 @@ func TestPopBatch(t *testing.T) {
 	}
 }
 
+// TestGrowToward checks that growing a table in advance gives it the size that inserting would, and that it can be
+// freed before it is filled.
+func TestGrowToward(t *testing.T) {
+	const n = 1000
+	filled, grown := newModel(t, mixRef), newModel(t, mixRef)
+	if grown.tab.GrowToward(grown.a, n, mixRef) {
+		t.Fatal("an empty table grew")
+	}
+	for r := range arena.Ref(n) {
+		filled.insert(r + 1)
+	}
+	grown.insert(1)
+	for grown.tab.GrowToward(grown.a, n, mixRef) {
+	}
+	if got, want := grown.tab.Buckets(), filled.tab.Buckets(); got != want {
+		t.Errorf("%d buckets, want %d", got, want)
+	}
+	if refs := grown.tab.PopBatch(grown.a, nil); len(refs) != 1 || grown.a.Used() != 0 {
+		t.Errorf("PopBatch returned %v and left %d bytes", refs, grown.a.Used())
+	}
+}
+
 func FuzzOperations(f *testing.F) {
 	f.Add([]byte{0, 1, 0, 2, 2, 1, 0, 200, 1, 2})
 	f.Add([]byte("a long enough text makes buckets overflow, split, join and overflow again; so it is a good seed"))
