@@ -64,8 +64,8 @@ func Add(b, element []byte, sparseMax int) (out []byte, changed bool, err error)
 // Seen reports whether adding element would leave the sparse sketch b unchanged.
 func Seen(b, element []byte) bool {
 	i, rank := registerAndRank(element)
-	_, found := findRun(b, firstRun, i)
-	return found.offset < len(b) && runAt(b[found.offset:]).value >= rank
+	_, at, _ := findRun(b, firstRun, i)
+	return at < len(b) && runAt(b[at:]).value >= rank
 }
 
 // raise sets register i to rank, if that is higher than its current value.

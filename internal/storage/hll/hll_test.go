@@ -122,14 +122,15 @@ func TestFindRun(t *testing.T) {
 		for range n {
 			b, _, _ = raise(b, r.IntN(registers), uint8(1+r.IntN(3)), 3000)
 		}
-		wantPrev, want := firstRun, firstRun
+		wantPrev, wantAt := headerSize, headerSize
 		for wantFirst, run := range runs(b) {
 			for i := wantFirst; i < wantFirst+run.n; i++ {
-				if prev, found := findRun(b, firstRun, i); prev != wantPrev || found != want {
-					t.Fatalf("%d elements, register %d: %v, %v, want %v, %v", n, i, prev, found, wantPrev, want)
+				if prev, at, first := findRun(b, firstRun, i); prev != wantPrev || at != wantAt || first != wantFirst {
+					t.Fatalf("%d elements, register %d: %d, %d, %d, want %d, %d, %d",
+						n, i, prev, at, first, wantPrev, wantAt, wantFirst)
 				}
 			}
-			wantPrev, want = want, position{want.offset + run.size, wantFirst + run.n}
+			wantPrev, wantAt = wantAt, wantAt+run.size
 		}
 	}
 }

@@ -67,14 +67,16 @@ func raiseSparse(b []byte, from *position, i int, rank uint8, sparseMax int) (ou
 	if rank > sparseRankMax {
 		return raiseDense(b, i, rank)
 	}
-	prev, found := findRun(b, *from, i)
-	if found == *from { // joinRuns needs the preceding run
-		prev, found = findRun(b, firstRun, i)
+	prevOffset, at, first := findRun(b, *from, i)
+	if at == from.offset { // joinRuns needs the preceding run
+		prevOffset, at, first = findRun(b, firstRun, i)
 	}
-	*from = prev
-	at, first := found.offset, found.register
 	if at >= len(b) {
 		return b, false, ErrCorrupt
+	}
+	*from = firstRun
+	if prevOffset != at {
+		*from = position{prevOffset, first - runAt(b[prevOffset:]).n}
 	}
 	r := runAt(b[at:])
 	if r.value >= rank {
@@ -99,28 +101,30 @@ func raiseSparse(b []byte, from *position, i int, rank uint8, sparseMax int) (ou
 	} else {
 		b = slices.Replace(b, at, at+r.size, split...)
 	}
-	return joinRuns(b, prev.offset), true, nil
+	return joinRuns(b, prevOffset), true, nil
 }
 
-// findRun returns the run that contains register i, and the preceding run. It starts at the run from; if that run
-// contains the register, both results are from.
-func findRun(b []byte, from position, i int) (prev, found position) {
-	prev, found = from, from
-	for found.offset < len(b) {
-		c := b[found.offset]
-		next := position{found.offset + 1, found.register + int(runLengths[c])}
+// findRun finds the run that contains register i, starting at the run from. It returns the byte offset of the preceding
+// run (or of from, if that run contains i), the byte offset of the run itself, and the index of its first register.
+func findRun(b []byte, from position, i int) (prevOffset, at, first int) {
+	prevOffset, first = from.offset, from.register
+	for at = from.offset; at < len(b); {
+		c := b[at]
+		end, next := first+int(runLengths[c]), at+1
 		if c&0xc0 == 0x40 { // a two-byte run; decoded here because a call to runAt would dominate the loop
-			if next.offset < len(b) {
-				next.register += int(b[next.offset])
+			if next < len(b) {
+				end += int(b[next])
 			}
-			next.offset++
+			next++
 		}
-		if i < next.register {
+		if i < end {
 			break
 		}
-		prev, found = found, next
+		prevOffset = at
+		at = next
+		first = end
 	}
-	return prev, found
+	return prevOffset, at, first
 }
 
 // mergeSparse raises each register of s to the corresponding register of the runs in p. It returns ErrCorrupt unless
