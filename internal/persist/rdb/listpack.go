@@ -44,8 +44,8 @@ func (d *Decoder) checkTuples(b []byte, tupleSize int, r Reason, deep bool) erro
 		return d.src.fail(r)
 	}
 	d.names.reset(n / tupleSize)
-	for i, pos := 0, listpack.First(b); pos != listpack.End; i, pos = i+1, listpack.Next(b, pos) {
-		if i%tupleSize == 0 && !d.names.add(b, pos) {
+	for pos := listpack.First(b); pos != listpack.End; pos = listpack.Skip(b, pos, tupleSize) {
+		if !d.names.add(b, pos) {
 			e := d.src.fail(r)
 			e.Err = errListpackDuplicate
 			return e

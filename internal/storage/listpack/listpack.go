@@ -58,6 +58,18 @@ func Last(b []byte) int { return Prev(b, len(b)-1) }
 // Next returns the position of the element after the one at pos, or End.
 func Next(b []byte, pos int) int { return elementAt(b, skip(b, pos)) }
 
+// Skip is like n calls of Next. The listpack must have at least n elements from pos on.
+func Skip(b []byte, pos, n int) int {
+	for range n {
+		if b[pos] < tag6BitStr { // saves the call for a small integer
+			pos += 2
+		} else {
+			pos = skip(b, pos)
+		}
+	}
+	return elementAt(b, pos)
+}
+
 // Prev returns the position of the element before the one at pos, or End.
 func Prev(b []byte, pos int) int {
 	if pos == headerSize {

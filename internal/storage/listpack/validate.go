@@ -21,9 +21,12 @@ func Validate(b []byte, deep bool) error {
 	}
 	count, pos := 0, headerSize
 	for b[pos] != endMark {
-		size, err := validateEntry(b, pos)
-		if err != nil {
-			return fmt.Errorf("listpack entry %d at offset %d: %w", count, pos, err)
+		size, ok := validShortEntry(b, pos)
+		if !ok {
+			var err error
+			if size, err = validateEntry(b, pos); err != nil {
+				return fmt.Errorf("listpack entry %d at offset %d: %w", count, pos, err)
+			}
 		}
 		pos += size
 		count++
@@ -42,6 +45,16 @@ var (
 	errBounds   = errors.New("extends past the end")
 	errBacklen  = errors.New("backlen does not match the entry size")
 )
+
+// validShortEntry is the fast path of validateEntry. It accepts only 7-bit integers and strings of up to 63 bytes.
+func validShortEntry(b []byte, pos int) (size int, ok bool) {
+	c := b[pos]
+	back := 1
+	if c >= tag6BitStr {
+		back += int(c - tag6BitStr)
+	}
+	return back + 1, c < tag13BitInt && pos+back < len(b)-1 && int(b[pos+back]) == back
+}
 
 // validateEntry checks that the entry at pos, which must not be the end mark, is well-formed and ends before the end
 // mark. It returns the size of the entry.
