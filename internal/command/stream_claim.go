@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"vermilion/internal/net/resp"
+	"vermilion/internal/storage/streampack"
 	"vermilion/internal/types"
 )
 
@@ -87,16 +88,17 @@ func xclaim(c *Ctx) {
 		g.SetLast(o.lastID, g.EntriesRead())
 	}
 	mark, n := c.Mark(), 0
+	entries := s.Finder()
 	for _, id := range ids {
-		p := g.Pending(id)
-		switch inStream := s.Has(id); {
+		p, e := g.Pending(id), entries.Find(id)
+		switch inStream := e != nil; {
 		case !inStream && !p.IsNil():
 			if c.dropDeletedPending(g, p) {
 				mustPropagateLastID = false
 			}
 		case !inStream, p.IsNil() && !o.force, !p.IsNil() && notIdleEnough(c, p, idle):
 		default:
-			c.claim(s, g, id, p, consumer, o)
+			c.claim(g, e, p, consumer, o)
 			// The XCLAIM that c.claim propagates includes LASTID, so the group's new last ID needs no separate command.
 			mustPropagateLastID = false
 			n++
@@ -113,11 +115,9 @@ func xclaim(c *Ctx) {
 	c.NoPropagate = len(c.Rewritten) == 0
 }
 
-// claim assigns the entry with the given ID to a consumer and replies with the entry. p is the pending entry, or nil if
-// FORCE claims an entry that is not pending.
-func (c *Ctx) claim(
-	s types.Stream, g types.Group, id types.StreamID, p types.Pending, consumer types.Consumer, o claimOptions,
-) {
+// claim assigns the entry e to a consumer and replies with the entry. p is the pending entry, or nil if FORCE claims an
+// entry that is not pending.
+func (c *Ctx) claim(g types.Group, e *streampack.Entry, p types.Pending, consumer types.Consumer, o claimOptions) {
 	count := uint64(1)
 	if !p.IsNil() {
 		count = p.Count()
@@ -127,14 +127,12 @@ func (c *Ctx) claim(
 	} else if !o.justID {
 		count = incrDeliveryCount(count)
 	}
-	p = g.Deliver(id, consumer, o.deliveryTime, count)
+	p = g.Deliver(e.ID, consumer, o.deliveryTime, count)
 	consumer.SetActive(c.accessTime())
 	if o.justID {
-		c.replyID(id)
+		c.replyID(e.ID)
 	} else {
-		e := s.Range(id, id, false)
-		e.Next()
-		c.replyEntry(&e.Entry)
+		c.replyEntry(e)
 	}
 	c.propagateClaim(0, g, p, g.Last())
 	c.W.Dirty++
@@ -200,18 +198,19 @@ func xautoclaim(c *Ctx) {
 	c.Array(3)
 	mark, n := c.Mark(), 0
 	var deleted []types.StreamID
+	entries := s.Finder()
 	it := g.PendingFrom(first)
 	more := it.Next()
 	for tries := count * attemptsPerEntry; more && tries > 0 && count > 0; tries-- {
 		id := it.ID()
-		switch {
-		case !s.Has(id):
+		switch e := entries.Find(id); {
+		case e == nil:
 			deleted = append(deleted, id)
 			c.dropDeletedPending(g, it.Pending)
 			it = g.PendingFrom(id)
 			count--
 		case !notIdleEnough(c, it.Pending, idle):
-			c.claim(s, g, id, it.Pending, consumer, o)
+			c.claim(g, e, it.Pending, consumer, o)
 			n++
 			count--
 		}

@@ -370,13 +370,13 @@ func (o *readArgs) claimableAt(c *Ctx) int64 {
 func (o *readArgs) claim(
 	c *Ctx, i int, s types.Stream, g types.Group, consumer types.Consumer, ids []types.StreamID,
 ) (n int) {
+	entries := s.Finder()
 	for ; n < len(ids) && o.canAddEntry(c, n); n++ {
 		id := ids[n]
 		o.sent++
-		p, e := g.Pending(id), s.Range(id, id, false)
-		e.Next()
+		p := g.Pending(id)
 		c.Array(4)
-		c.replyIDAndFields(&e.Entry)
+		c.replyIDAndFields(entries.Find(id))
 		c.Int(c.Now() - p.Delivered())
 		c.Int(int64(p.Count()))
 		consumer.SetActive(c.accessTime())

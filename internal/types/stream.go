@@ -225,6 +225,36 @@ func hasEntry(a *arena.Arena, root *streamRoot, id StreamID) bool {
 	return it.ID == id && !it.Deleted
 }
 
+// StreamFinder looks up entries by ID. A pack can only be searched sequentially, so for ascending IDs the finder
+// continues where it has stopped. No entries may be added or deleted while it is in use.
+type StreamFinder struct {
+	s    Stream
+	pack arena.Ref // the pack that it iterates over, or 0
+	it   streampack.Iterator
+}
+
+// Finder returns a finder for the entries of s.
+func (s Stream) Finder() StreamFinder { return StreamFinder{s: s} }
+
+// Find returns the entry with the given ID, or nil if there is none. The result is valid until the next call.
+func (f *StreamFinder) Find(id StreamID) *streampack.Entry {
+	a := f.s.a
+	c, ok := f.s.packFor(id)
+	if !ok {
+		return nil
+	}
+	if r := f.s.root().packs.Ref(a, &c); r != f.pack || id.Less(f.it.ID) {
+		f.pack = r
+		f.it = streampack.Entries(packAt(a, r), *masterAt(a, r))
+	}
+	for f.it.ID.Less(id) && f.it.Next() {
+	}
+	if f.it.ID != id || f.it.Deleted {
+		return nil
+	}
+	return &f.it.Entry
+}
+
 // Delete deletes the entry with the given ID and reports whether it existed.
 func (s Stream) Delete(id StreamID) bool {
 	if !s.Has(id) {
@@ -317,7 +347,7 @@ func (it *StreamIterator) open() {
 // Next advances to the next entry and reports whether there is one.
 func (it *StreamIterator) Next() bool {
 	for !it.done {
-		if !it.Iterator.Next() {
+		if !it.NextLive() {
 			packs := &it.s.root().packs
 			if it.reverse {
 				it.done = !packs.Prev(it.s.a, &it.c)
@@ -329,7 +359,7 @@ func (it *StreamIterator) Next() bool {
 		}
 		before, after := it.ID.Less(it.first), it.last.Less(it.ID)
 		it.done = (before && it.reverse) || (after && !it.reverse)
-		if !it.done && !before && !after && !it.Deleted {
+		if !it.done && !before && !after {
 			return true
 		}
 	}

@@ -53,16 +53,8 @@ func open(b []byte, master ID) Iterator {
 	pos := listpack.Next(b, listpack.Next(b, listpack.First(b)))
 	n, _ := listpack.Int(b, pos)
 	it.numMasterFields, it.masterNames = int(n), listpack.Next(b, pos)
-	it.stop = skip(b, it.masterNames, it.numMasterFields)
+	it.stop = listpack.Skip(b, it.masterNames, it.numMasterFields)
 	return it
-}
-
-// skip returns the position n elements after pos.
-func skip(b []byte, pos, n int) int {
-	for range n {
-		pos = listpack.Next(b, pos)
-	}
-	return pos
 }
 
 // Next advances to the next entry and reports whether there is one.
@@ -103,9 +95,25 @@ func (it *Iterator) Next() bool {
 	}
 	it.values = pos
 	if !it.backward {
-		it.next = skip(b, pos, elements+1)
+		it.next = listpack.Skip(b, pos, elements+1)
 	}
 	return true
+}
+
+// NextLive is like Next, but passes over deleted entries.
+func (it *Iterator) NextLive() bool {
+	// Exact trimming leaves a run of deleted entries at the start of a pack, which every further trim has to pass. The
+	// usual ones can be skipped without decoding them. Flags are always encoded as a single byte with their value.
+	const otherElements = 4 // flags, ms, seq and the number of elements
+	for !it.backward && it.next != listpack.End && it.b[it.next] == flagDeleted|flagSameFields {
+		it.next = listpack.Skip(it.b, it.next, it.numMasterFields+otherElements)
+	}
+	for it.Next() {
+		if !it.Deleted {
+			return true
+		}
+	}
+	return false
 }
 
 // Pairs iterates over the field names and values of an entry:

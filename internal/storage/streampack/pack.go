@@ -106,8 +106,8 @@ func Delete(b []byte, e *Entry) []byte { return countDeleted(markDeleted(b, e), 
 // not nil, it skips entries for which canDelete returns false. The pack may grow by up to MaxDeleteGrowth bytes.
 func Trim(b []byte, master ID, limit int64, minID ID, canDelete func(id ID) bool) (_ []byte, n int64) {
 	it := Entries(b, master)
-	for n < limit && it.Next() && it.ID.Less(minID) {
-		if !it.Deleted && (canDelete == nil || canDelete(it.ID)) {
+	for n < limit && it.NextLive() && it.ID.Less(minID) {
+		if canDelete == nil || canDelete(it.ID) {
 			markDeleted(b, &it.Entry)
 			n++
 		}
