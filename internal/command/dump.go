@@ -47,7 +47,9 @@ func dump(c *Ctx) {
 	k := c.Keys[0]
 	s, isSeries := c.asSeries(k, e)
 	if !isSeries {
-		c.Bulk(c.Payload(k, e))
+		mark := c.Mark()
+		c.Buf = c.appendPayload(c.Buf, k, e)
+		c.SetBulk(mark)
 		return
 	}
 	// As in Redis, a time series is dumped without its compaction rules. MIGRATE keeps them.
@@ -56,8 +58,10 @@ func dump(c *Ctx) {
 }
 
 // Payload returns the value of key k, whose entry is e, in the format of DUMP and RESTORE.
-func (c *Ctx) Payload(k keyspace.Key, e entry.Entry) []byte {
-	return snapshot.DumpCanonical(c.DB.Arena(k), e, rdb.WriteOptions{Compress: c.Cfg.Rdbcompression})
+func (c *Ctx) Payload(k keyspace.Key, e entry.Entry) []byte { return c.appendPayload(nil, k, e) }
+
+func (c *Ctx) appendPayload(dst []byte, k keyspace.Key, e entry.Entry) []byte {
+	return snapshot.AppendCanonical(dst, c.DB.Arena(k), e, rdb.WriteOptions{Compress: c.Cfg.Rdbcompression})
 }
 
 // restoreOptions holds the options of RESTORE.

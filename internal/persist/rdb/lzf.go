@@ -1,5 +1,7 @@
 package rdb
 
+import "encoding/binary"
+
 // LZF is the LZ77 variant, from Marc Lehmann's liblzf, that compresses strings in RDB files. The data is a sequence of
 // literal runs and back-references:
 //
@@ -99,12 +101,9 @@ type compressor struct {
 	next  uint32 // the start position of the next string
 }
 
-// lzfHash returns the table slot for the three bytes at src[i:]. It is liblzf's hash function, so the matches and the
+// lzfHash returns the table slot for the three low bytes of h. It is liblzf's hash function, so the matches and the
 // output are identical to Redis's.
-func lzfHash(src []byte, i int) uint32 {
-	h := uint32(src[i])<<16 | uint32(src[i+1])<<8 | uint32(src[i+2])
-	return (h>>(24-lzfTableBits) - h*5) & (1<<lzfTableBits - 1)
-}
+func lzfHash(h uint32) uint32 { return (h>>(24-lzfTableBits) - h*5) & (1<<lzfTableBits - 1) }
 
 // compress appends the compressed form of src to dst. ok is false if that would take maxSize bytes or more.
 func (c *compressor) compress(dst, src []byte, maxSize int) (_ []byte, ok bool) {
@@ -115,65 +114,62 @@ func (c *compressor) compress(dst, src []byte, maxSize int) (_ []byte, ok bool) 
 	c.next += uint32(len(src))
 	start := len(dst)
 	limit := start + maxSize
-	dst = append(dst, 0) // placeholder for the control byte of the first run
-	run, i := 0, 0       // length of the current literal run; index of the next input byte
-	for i < len(src)-2 {
-		slot := &c.table[lzfHash(src, i)]
-		ref := int(*slot) - int(base)
-		*slot = base + uint32(i)
-		// As in liblzf, a match never refers to the first byte.
-		if ref <= 0 || i-ref > lzfOffsetMax || src[ref] != src[i] || src[ref+1] != src[i+1] || src[ref+2] != src[i+2] {
-			if len(dst) >= limit {
+	done := 0 // the length of the input that dst covers
+	for {
+		i, ref := c.findMatch(src, done, base)
+		literals := i - done
+		// The margins match liblzf, so that the same strings are stored compressed.
+		if ref == 0 {
+			if len(dst)+literals+literals/lzfLiteralsMax+4 > limit {
 				return dst[:start], false
 			}
-			dst, run = appendLiteral(dst, src[i], run)
-			i++
-			continue
+			return appendLiterals(dst, src[done:]), true
 		}
-		end := len(dst)
-		if run == 0 {
-			end-- // endRun drops the control byte of an empty literal run
-		}
-		if end+4 >= limit {
+		if len(dst)+literals+(literals+lzfLiteralsMax-1)/lzfLiteralsMax+4 >= limit {
 			return dst[:start], false
 		}
 		n := matchLength(src, ref, i)
-		dst = appendMatch(endRun(dst, run), i-ref-1, n)
-		dst, run = append(dst, 0), 0
-		i += n
+		dst = appendMatch(appendLiterals(dst, src[done:i]), i-ref-1, n)
+		done = i + n
 		// Only the last two positions of a match are hashed.
-		if i < len(src)-2 {
-			c.table[lzfHash(src, i-2)] = base + uint32(i-2)
-			c.table[lzfHash(src, i-1)] = base + uint32(i-1)
+		if done < len(src)-2 {
+			h := binary.BigEndian.Uint32(src[done-2:])
+			c.table[lzfHash(h>>8)] = base + uint32(done-2)
+			c.table[lzfHash(h)] = base + uint32(done-1)
 		}
 	}
-	if len(dst)+3 > limit {
-		return dst[:start], false
-	}
-	for ; i < len(src); i++ {
-		dst, run = appendLiteral(dst, src[i], run)
-	}
-	return endRun(dst, run), true
 }
 
-// appendLiteral adds c to the literal run at the end of dst. The argument run is the current length of that run.
-// appendLiteral returns the extended output and the new run length.
-func appendLiteral(dst []byte, c byte, run int) ([]byte, int) {
-	dst = append(dst, c)
-	run++
-	if run == lzfLiteralsMax {
-		dst[len(dst)-run-1] = byte(run - 1)
-		return append(dst, 0), 0
+// findMatch enters the positions from i on into the table, until the three bytes at src[at:] repeat those at src[ref:].
+// If it reaches the last two bytes of src without a match, ref is 0; as in liblzf, no match refers to the first byte.
+// base is the start position of src.
+func (c *compressor) findMatch(src []byte, i int, base uint32) (at, ref int) {
+	if i >= len(src)-2 {
+		return i, 0
 	}
-	return dst, run
+	table := c.table
+	h := uint32(src[i])<<8 | uint32(src[i+1])
+	for _, b := range src[i+2:] {
+		h = h<<8 | uint32(b)
+		slot := &table[lzfHash(h)]
+		ref = int(*slot) - int(base)
+		*slot = base + uint32(i)
+		if ref > 0 && i-ref <= lzfOffsetMax && (binary.BigEndian.Uint32(src[ref-1:])^h)<<8 == 0 {
+			return i, ref
+		}
+		i++
+	}
+	return i, 0
 }
 
-// endRun fills in the control byte of a literal run, or removes that byte if the run is empty.
-func endRun(dst []byte, run int) []byte {
-	if run == 0 {
-		return dst[:len(dst)-1]
+// appendLiterals appends b as runs of literals.
+func appendLiterals(dst, b []byte) []byte {
+	for len(b) > 0 {
+		n := min(len(b), lzfLiteralsMax)
+		dst = append(dst, byte(n-1))
+		dst = append(dst, b[:n]...)
+		b = b[n:]
 	}
-	dst[len(dst)-run-1] = byte(run - 1)
 	return dst
 }
 

@@ -204,19 +204,23 @@ var compressors = sync.Pool{New: func() any { return rdb.NewWriter(nil, rdb.Writ
 
 // Dump returns the DUMP payload for the value of e. It uses the oldest format version that can represent the value, so
 // that older servers can restore it.
-func Dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte { return dump(a, e, o, false) }
-
-// DumpCanonical is like Dump, but writes an object in its canonical form; see object.Type.SaveCanonical.
-func DumpCanonical(a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte {
-	return dump(a, e, o, true)
+func Dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte {
+	return appendDump(nil, a, e, o, false)
 }
 
-func dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions, canonical bool) []byte {
+// AppendCanonical is like Dump, but appends the payload to dst and writes an object in its canonical form; see
+// object.Type.SaveCanonical.
+func AppendCanonical(dst []byte, a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte {
+	return appendDump(dst, a, e, o, true)
+}
+
+func appendDump(dst []byte, a *arena.Arena, e entry.Entry, o rdb.WriteOptions, canonical bool) []byte {
 	w := rdb.NewWriter(nil, o)
 	if o.Compress {
 		w = compressors.Get().(*rdb.Writer)
 		defer compressors.Put(w)
 	}
+	w.Append(dst)
 	re, version := oldestEncoding(e.Type(), e.Encoding(), types.FeaturesOf(a, e), rdb.VersionMin)
 	w.Type(re.rdbType)
 	if canonical && re.rdbType == rdb.TypeModule2 {
@@ -224,5 +228,5 @@ func dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions, canonical bool) []b
 	} else {
 		re.writeValue(w, a, e)
 	}
-	return rdb.AppendFooter(w.Take(), 0, version)
+	return rdb.AppendFooter(w.Take(), len(dst), version)
 }
