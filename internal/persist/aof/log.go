@@ -40,7 +40,7 @@ type LogOptions struct {
 
 const (
 	defaultMaxBuffer  = 128 << 20
-	maxSpareBuffer    = 1 << 20 // larger buffers are released instead of reused
+	maxSpareBuffer    = 1 << 20 // larger buffers are reused only while the writes need them
 	writeErrorLogRate = 30      // minimum seconds between log messages about write errors
 	maxPostponed      = 2       // seconds for which a running sync may postpone writing
 	maxQuickWrite     = 1 << 20 // the most bytes that Flush writes on an event loop, which takes under a millisecond
@@ -66,6 +66,7 @@ type Log struct {
 	Settings
 	buf            []byte // records waiting to be written
 	spare          []byte // empty buffer that replaces buf at the next write
+	largestWrite   int    // bytes of the largest write since the last Tick
 	inflight       int    // bytes being written
 	appended       int64  // position of the end of buf
 	written        int64  // position of the end of the file
@@ -357,7 +358,21 @@ func (l *Log) Tick(now time.Time, interval time.Duration) {
 	l.lastTick = now
 	l.tickInterval = interval
 	l.tick++
+	l.releaseBuffers()
 	l.wakeWriter()
+}
+
+// releaseBuffers drops the empty buffers that are much larger than the recent writes. Under a heavy load, megabytes
+// accumulate during each sync, and growing a new buffer every time would cost more than writing it.
+func (l *Log) releaseBuffers() {
+	limit := max(maxSpareBuffer, 4*int64(l.largestWrite))
+	l.largestWrite = 0
+	if int64(cap(l.spare)) > limit {
+		l.spare = nil
+	}
+	if len(l.buf) == 0 && int64(cap(l.buf)) > limit {
+		l.buf = nil
+	}
 }
 
 // MissingFile returns the name of an AOF file that another program has deleted, or "". If a file is missing, the data

@@ -609,3 +609,27 @@ func TestReplicationOffsets(t *testing.T) {
 		d.wantFile("a.manifest", manifest+c.noted+"\n")
 	}
 }
+
+func TestLargeBuffersAreReusedAndThenReleased(t *testing.T) {
+	d := newTestLog(t, Settings{Fsync: config.FsyncNo}, nil)
+	retained := func() int {
+		d.log.Settle()
+		d.log.mu.Lock()
+		defer d.log.mu.Unlock()
+		return cap(d.log.buf) + cap(d.log.spare)
+	}
+	large := strings.Repeat("x", 2*maxSpareBuffer)
+	for range 2 {
+		d.write(large)
+		d.log.Settle()
+	}
+	d.tick(0)
+	if n := retained(); n < 2*len(large) {
+		t.Errorf("%d bytes of buffers during writes of %d bytes, want both buffers to be kept", n, len(large))
+	}
+	d.write("small")
+	d.tick(0)
+	if n := retained(); n > maxSpareBuffer {
+		t.Errorf("%d bytes of buffers after the large writes have ended", n)
+	}
+}

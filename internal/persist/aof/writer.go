@@ -160,7 +160,8 @@ func (l *Log) write(n int) {
 	}
 	l.written += int64(nWritten)
 	l.size += int64(nWritten)
-	if err == nil && cap(data) <= maxSpareBuffer {
+	l.largestWrite = max(l.largestWrite, n)
+	if err == nil {
 		l.spare = data[:0]
 	}
 	l.updateAcked()
