@@ -3,6 +3,7 @@ package script
 import (
 	"crypto/sha1"
 	"encoding/hex"
+	"slices"
 	"strings"
 
 	"vermilion/internal/base/num"
@@ -131,30 +132,33 @@ func (c call) requireRunning(name string) {
 	}
 }
 
+// longArgument is the length in bytes from which a string is passed to a command without being copied.
+const longArgument = 4 << 10
+
 // arguments converts the Lua arguments of the call to the arguments of a Redis command. The result points into the VM's
-// scratch buffers, so it is valid only until the next conversion. errMsg is empty on success.
+// scratch buffers and into long strings. It must not be modified, and is valid only until trimScratch or the next
+// conversion. errMsg is empty on success.
 func (c call) arguments() (args [][]byte, errMsg string) {
 	m, n := c.m, c.Len()
 	if n == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
 	}
-	m.bytes, m.ends = m.bytes[:0], m.ends[:0]
+	m.bytes, m.args = m.bytes[:0], m.args[:0]
 	for i := 1; i <= n; i++ {
-		v := c.Arg(i)
-		if text, ok := v.AsString(); ok {
+		v, from := c.Arg(i), len(m.bytes)
+		if text, ok := v.AsBytes(); len(text) >= longArgument {
+			m.args = append(m.args, text)
+			continue
+		} else if ok {
 			m.bytes = append(m.bytes, text...)
 		} else if f, ok := v.AsNumber(); ok {
 			// commands would reject "-0" as an integer, so add 0, which turns -0 into 0
 			m.bytes = num.AppendDouble(m.bytes, f+0)
 		} else {
+			m.trimScratch()
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
-		m.ends = append(m.ends, len(m.bytes))
-	}
-	m.args = m.args[:0]
-	for i, from := 0, 0; i < n; i++ {
-		m.args = append(m.args, m.bytes[from:m.ends[i]:m.ends[i]])
-		from = m.ends[i]
+		m.args = append(m.args, slices.Clip(m.bytes[from:]))
 	}
 	return m.args, ""
 }
@@ -162,13 +166,14 @@ func (c call) arguments() (args [][]byte, errMsg string) {
 // maxRetainedBytes is the largest scratch buffer that a VM retains between commands.
 const maxRetainedBytes = 64 << 10
 
-// trimScratch releases the argument buffers if they have grown too large to retain.
+// trimScratch lets go of the last arguments, and releases their buffers if those have grown too large to retain.
 func (m *vm) trimScratch() {
+	clear(m.args)
 	if cap(m.bytes) > maxRetainedBytes {
 		m.bytes = nil
 	}
 	if cap(m.args) > maxRetainedBytes/32 {
-		m.args, m.ends = nil, nil
+		m.args = nil
 	}
 }
 
@@ -201,7 +206,7 @@ func redisCall(c call, raiseErrors bool) int {
 		m.run.InterruptDue = false
 		m.InterruptSoon()
 	}
-	p := replyParser{m: m, in: reply}
+	p := replyParser{m: m, in: reply, owned: m.run.OwnsReply}
 	v := p.value()
 	if debugger != nil && debugger.step {
 		debugger.printTruncated("<reply> " + describeReply(v))
@@ -220,6 +225,7 @@ func aclCheckCommand(c call) int {
 		return c.raise(errMsg)
 	}
 	exists, validArity, allowed := c.m.run.Host.Allowed(args)
+	c.m.trimScratch()
 	switch {
 	case !exists:
 		return c.raise("Invalid command passed to redis.acl_check_cmd()")

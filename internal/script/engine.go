@@ -47,6 +47,9 @@ type Run struct {
 	Speculative bool // the run may be abandoned; see speculate.go
 	// InterruptDue may be set by Host.Call, when commands have taken so long that Host.Interrupt should be called next.
 	InterruptDue bool
+	// OwnsReply is set by Host.Call if the host will not use the memory of that call's reply again. A string in the
+	// reply then needs no copy.
+	OwnsReply bool
 
 	Debug *Debugger // nil unless the script is being debugged
 

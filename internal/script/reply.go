@@ -151,8 +151,9 @@ func (m *vm) errorTable(text string, counted bool) lua.Value {
 
 // replyParser converts a RESP reply to Lua values. The reply comes from the server itself, so it is not validated.
 type replyParser struct {
-	m  *vm
-	in []byte
+	m     *vm
+	in    []byte
+	owned bool // see Run.OwnsReply
 }
 
 // line consumes a line and returns it without the CRLF.
@@ -182,9 +183,12 @@ func (p *replyParser) integer() int {
 }
 
 func (p *replyParser) text(n int) lua.Value {
-	text := p.m.Bytes(p.in[:n])
+	text := p.in[:n]
 	p.in = p.in[n+2:]
-	return text
+	if p.owned {
+		return p.m.TakeBytes(text)
+	}
+	return p.m.Bytes(text)
 }
 
 // value consumes one reply.

@@ -309,3 +309,30 @@ func TestLibraryForOtherServerIgnoresLocale(t *testing.T) {
 		t.Error("the locale is not back in force")
 	}
 }
+
+// TestShortcutsAgreeWithFunctions compares direct calls, which try a lua.Shortcut, with calls by pcall, which do not.
+func TestShortcutsAgreeWithFunctions(t *testing.T) {
+	const code = `
+local values = {0, 1, 3, 4, -1, 1.5, 33, 2^31, 2^53, 0/0, 1/0, '2', 'abc', '', true}
+local function check(f, ...)
+  local ok, want = pcall(f, ...)
+  local directOK, got = pcall(function(...) local got = f(...) return got end, ...)
+  assert(ok == directOK and (not ok or got == want))
+  assert(not ok or select('#', f(...)) == select('#', pcall(f, ...)) - 1)
+end
+for _, f in ipairs{bit.band, bit.bor, bit.bxor, bit.lshift, bit.rshift, bit.arshift, bit.rol, bit.ror, string.byte} do
+  check(f)
+  for _, a in ipairs(values) do
+    check(f, a)
+    for _, b in ipairs(values) do
+      check(f, a, b)
+      check(f, a, b, 2)
+      check(f, a, b, 'x')
+    end
+  end
+end
+return 1`
+	if got := eval(t, newInterpreter(), &fakeHost{}, code); got != ":1\r\n" {
+		t.Errorf("got %q, want 1", got)
+	}
+}

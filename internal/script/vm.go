@@ -24,8 +24,7 @@ type vm struct {
 	random  *random
 	json    *jsonConfig
 	args    [][]byte // scratch: the arguments of a command
-	ends    []int    // scratch: the end offset of each argument within the bytes field
-	bytes   []byte   // scratch: the concatenated arguments
+	bytes   []byte   // scratch: the concatenated short arguments
 	scratch []byte   // output buffer for library functions
 }
 
@@ -58,7 +57,7 @@ func (m *vm) open(redis *lua.Table, server Server) {
 	m.Globals.SetField("struct", m.library(structFunctions).Value())
 	m.Globals.SetField("cmsgpack", m.openMsgpack().Value())
 	m.Globals.SetField("os", m.library(osFunctions).Value())
-	m.Globals.SetField("bit", m.library(bitFunctions).Value())
+	m.Globals.SetField("bit", m.openBit().Value())
 	m.Globals.SetField("pcall", m.function(pcall))
 	m.Globals.SetField("redis", redis.Value())
 	m.Globals.SetField("server", redis.Value()) // Valkey's name for the table

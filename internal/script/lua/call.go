@@ -57,8 +57,7 @@ func (c Call) ReturnNumber(f float64) int {
 
 // ReturnBytes pushes b as a string and returns 1. The string takes ownership of b.
 func (c Call) ReturnBytes(b []byte) int {
-	c.t.state.charge(len(b))
-	c.t.push(Bytes(b))
+	c.t.push(c.t.state.TakeBytes(b))
 	return 1
 }
 

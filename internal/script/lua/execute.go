@@ -95,8 +95,8 @@ frames:
 					}
 				}
 			case OpSetTable:
-				if i.D() == 0 {
-					if v := r[i.A()].element(&r[i.B()]); v != nil && v.p != nil && !r[i.A()].AsTable().readonly {
+				if table := r[i.A()].AsTable(); i.D() == 0 && table != nil && !table.readonly {
+					if v := r[i.A()].element(&r[i.B()]); v != nil && (v.p != nil || table.meta == nil) {
 						*v = r[i.C()]
 						continue
 					}

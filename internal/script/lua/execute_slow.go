@@ -244,6 +244,13 @@ func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) callOut
 		t.top = top
 		return t.beginCall(at, results)
 	}
+	if fn.proto == nil && fn.shortcut != nil && (results == 1 || results == allResults) {
+		if result, ok := fn.shortcut(t.stack[at+1 : top]); ok {
+			r[i.A()].setNumber(result)
+			t.top = at + 1
+			return returned
+		}
+	}
 	t.frames = t.frames[:n+1]
 	callee := &t.frames[n]
 	callee.fn = fn

@@ -19,7 +19,17 @@ type builtin struct {
 	// iterate is set for the iterators of pairs and ipairs. Lua's generic "for" loop calls it directly to avoid the
 	// cost of a full call. ok is false if the arguments are invalid.
 	iterate func(state, control Value) (k, v Value, ok bool)
+	// shortcut is nil for most functions; see SetShortcut.
+	shortcut Shortcut
 }
+
+// A Shortcut computes the only result of a Go function for its usual arguments. For any others, ok is false and the
+// function is called. A Shortcut must not raise errors, retain args or return NaN.
+type Shortcut func(args []Value) (result float64, ok bool)
+
+// SetShortcut lets calls of the Go function f try s first. s runs without a call frame, which costs more than a bit
+// operation does.
+func (f *Function) SetShortcut(s Shortcut) { f.shortcut = s }
 
 // A Native is a function written in Go. It pushes its results and returns their number.
 type Native func(c Call) int

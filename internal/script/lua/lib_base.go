@@ -34,6 +34,7 @@ func (s *State) OpenLibrary() {
 	s.Globals.SetField("ipairs", NewFunction(ipairs, forIndexes.Value()).Value())
 
 	stringLib := library(stringFunctions)
+	stringLib.Field("byte").AsFunction().SetShortcut(singleByte)
 	stringLib.SetField("gfind", stringLib.Field("gmatch"))
 	s.Globals.SetField("string", stringLib.Value())
 	s.StringMetatable = NewTable(0, 1)

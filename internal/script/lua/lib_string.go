@@ -59,6 +59,18 @@ func (c Call) slice(text string, from, to int) Value {
 	return String(piece)
 }
 
+// singleByte is the Shortcut of string.byte(text, i).
+func singleByte(args []Value) (result float64, ok bool) {
+	if len(args) != 2 || !args[0].isString() {
+		return 0, false
+	}
+	text, i := args[0].text(), arrayIndex(args[1])
+	if uint(i) >= uint(len(text)) {
+		return 0, false
+	}
+	return float64(text[i]), true
+}
+
 func stringByte(c Call) int {
 	text := c.Text(1)
 	from := absolutePosition(c.intOr(2, 1), len(text))

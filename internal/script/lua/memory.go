@@ -170,7 +170,9 @@ func (w *marker) table(t *Table) {
 	}
 	if !weakValues {
 		for _, v := range t.array {
-			w.visit(v)
+			if !v.isNumber() { // saves a call for each element of a numeric array
+				w.visit(v)
+			}
 		}
 	}
 	for i := range t.nodes {

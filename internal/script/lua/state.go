@@ -88,6 +88,12 @@ func (s *State) Bytes(b []byte) Value {
 	return Bytes(text)
 }
 
+// TakeBytes returns a string value that takes ownership of b.
+func (s *State) TakeBytes(b []byte) Value {
+	s.charge(len(b))
+	return Bytes(b)
+}
+
 // Text returns a string value that holds a copy of text.
 func (s *State) Text(text string) Value {
 	b := s.makeBytes(len(text))

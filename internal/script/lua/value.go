@@ -155,6 +155,14 @@ func (v Value) AsString() (s string, ok bool) {
 	return v.text(), true
 }
 
+// AsBytes is like AsString. The caller must not modify the result.
+func (v Value) AsBytes() (b []byte, ok bool) {
+	if !v.isString() {
+		return nil, false
+	}
+	return unsafe.Slice((*byte)(v.p), v.n&lengthMask), true
+}
+
 // AsTable returns v if it is a table, and nil otherwise.
 func (v Value) AsTable() *Table {
 	if v.n != tagTable {

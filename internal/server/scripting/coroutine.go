@@ -4,6 +4,7 @@ import (
 	"iter"
 	"runtime"
 	"slices"
+	"weak"
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -31,6 +32,9 @@ type coroutine struct {
 	row      *cmdtable.Row
 	args     [][]byte // copied, because the client's read buffer is reused while the command is suspended
 	argBytes []byte
+	// longArgBytes is the last argBytes that was too large to retain. It can be reused until the next garbage
+	// collection, which a series of commands with long arguments then does not cause.
+	longArgBytes weak.Pointer[[]byte]
 
 	suspended *suspendedCommand // nil unless the command is suspended
 
@@ -113,7 +117,11 @@ func (a *coroutine) copyArgs(args [][]byte) [][]byte {
 		size += len(arg)
 	}
 	if cap(a.argBytes) < size {
-		a.argBytes = make([]byte, 0, size)
+		if long := a.longArgBytes.Value(); long != nil && cap(*long) >= size {
+			a.argBytes = *long
+		} else {
+			a.argBytes = make([]byte, 0, size)
+		}
 	}
 	a.argBytes, a.args = a.argBytes[:0], a.args[:0]
 	for _, arg := range args {
@@ -128,6 +136,7 @@ func (a *coroutine) copyArgs(args [][]byte) [][]byte {
 func (a *coroutine) reset() {
 	a.s = nil
 	if cap(a.argBytes) > engine.MaxRetainedBuffer {
+		a.longArgBytes = weak.Make(new(a.argBytes))
 		a.argBytes, a.args = nil, nil
 	}
 }

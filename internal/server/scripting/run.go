@@ -173,6 +173,17 @@ var setRow = cmdtable.Lookup([]byte("set"))
 
 // Call implements script.Host.
 func (r *scriptRun) Call(args [][]byte, proto int) []byte {
+	reply := r.call(args, proto)
+	// A long buffer would not be kept after the run anyway. If a string fills most of it, the script gets it.
+	r.run.OwnsReply = len(reply) > engine.MaxRetainedBuffer && reply[0] == '$' && len(reply) > cap(reply)/2
+	if r.run.OwnsReply {
+		r.c.Buf = nil
+	}
+	return reply
+}
+
+// call runs a command for the script. The reply is valid until the next call.
+func (r *scriptRun) call(args [][]byte, proto int) []byte {
 	c := &r.c
 	c.Reset()
 	c.Buf = c.Buf[:0]

@@ -481,3 +481,23 @@ func TestScriptOfSlowCommandsIsKilled(t *testing.T) {
 		t.Errorf("got %s, want the kill error", v)
 	}
 }
+
+// TestLongStringsStayIntact checks the strings that pass between clients, scripts and commands without a copy, or in a
+// buffer that is reused.
+func TestLongStringsStayIntact(t *testing.T) {
+	const code = `
+redis.call('SET', KEYS[1], ARGV[1])
+redis.call('SET', KEYS[2], ARGV[2])
+local first = redis.call('GET', KEYS[1])
+local second = redis.call('GET', KEYS[2])
+redis.call('APPEND', KEYS[1], second)
+redis.call('MGET', KEYS[2], KEYS[2])
+return first .. second .. ARGV[1] .. redis.call('GET', KEYS[1])`
+	c := servertest.Start(t, 1).Dial()
+	for i, n := range []int{100_000, 90_000, 5000, 200_000} {
+		x, y := strings.Repeat("abcd"[i:i+1], n), strings.Repeat("ABCD"[i:i+1], n)
+		if got := c.Do("EVAL", code, "2", "x", "y", x, y).Str; got != x+y+x+x+y {
+			t.Errorf("strings of %d bytes have changed: %.60q", n, got)
+		}
+	}
+}
