@@ -194,7 +194,7 @@ func (r *repository) do(subcommand string, flags ...string) ([]byte, error) {
 	if r.identity != "" && subcommand != "list" {
 		args = append(args, "--identity", r.identity)
 	}
-	if subcommand == "restore" || subcommand == "verify" {
+	if (subcommand == "restore" || subcommand == "verify") && !slices.Contains(flags, "--server") {
 		args = append(args, "--server", oracle.Ours(r.t).Path)
 	}
 	ctx, cancel := context.WithTimeout(r.t.Context(), 3*time.Minute)

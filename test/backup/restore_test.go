@@ -391,7 +391,7 @@ func TestRestoreWithCompressedValues(t *testing.T) {
 	text := fmt.Sprintf("#!/bin/sh\necho \"$@\" >\"$0.args\"\nexec %q \"$@\"\n", oracle.Ours(t).Path)
 	check(t, os.WriteFile(wrapper, []byte(text), 0o700))
 	s.into(v, "--compress-values", "--server", wrapper)
-	v.want(t, "GET k", strconv.Quote(value))
+	v.want(t, "GET k", "$"+strconv.Quote(value))
 	if args, err := os.ReadFile(wrapper + ".args"); !bytes.Contains(args, []byte("--value-compression yes")) {
 		t.Errorf("the temporary server has the arguments %q, %v", args, err)
 	}
