@@ -142,6 +142,7 @@ func TestMetricsValues(t *testing.T) {
 		`vermilion_event_loop_clients{loop="0"} 1`, "vermilion_vector_sets 1", "vermilion_vector_elements 1",
 		"vermilion_vector_hits_expected_total 0",
 		"vermilion_compression_saved_bytes 0", "vermilion_compressed_values 0", "vermilion_decompressions_total 0",
+		"vermilion_compressions_total 0",
 		"vermilion_compression_cpu_time_ms_total 0", "vermilion_decompression_cpu_time_ms_total 0",
 		"redis_rdb_saves_consecutive_failures 0", "redis_aof_rewrites_total 0",
 	} {
