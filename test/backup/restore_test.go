@@ -395,4 +395,10 @@ func TestRestoreWithCompressedValues(t *testing.T) {
 	if args, err := os.ReadFile(wrapper + ".args"); !bytes.Contains(args, []byte("--value-compression yes")) {
 		t.Errorf("the temporary server has the arguments %q, %v", args, err)
 	}
+
+	check(t, os.Remove(wrapper+".args"))
+	s.must("verify", "--compress-values", "--server", wrapper)
+	if args, err := os.ReadFile(wrapper + ".args"); !bytes.Contains(args, []byte("--value-compression yes")) {
+		t.Errorf("the temporary server of verify has the arguments %q, %v", args, err)
+	}
 }

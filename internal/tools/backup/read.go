@@ -35,6 +35,7 @@ const readOptions = `  --identity FILE    Decrypt with the age keys in FILE. May
 
 const serverOption = `  --server PROGRAM   Vermilion's redis-server, which replays the backup
                      (default: the one next to redis-backup, or in PATH).
+  --compress-values  Replay with value-compression, for data that fits into memory only when it is compressed.
 `
 
 // openRepository adds --identity to the flags, parses the command line, and opens the repository that it names.

@@ -32,7 +32,6 @@ Restores the latest state, or an earlier one. The machine needs memory for the d
   --digest           Print the DEBUG DIGEST of the restored state, before --match, --db and --shift-ttl apply.
   --cacert FILE, --cert FILE, --key FILE, --insecure
                      TLS options for the target, as in redis-cli.
-  --compress-values  Replay with value-compression, for data that fits into memory only when it is compressed.
 ` + serverOption + readOptions + positionHelp
 
 func restoreCommand(ctx context.Context, in *invocation) error {

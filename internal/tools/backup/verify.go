@@ -17,11 +17,12 @@ there is a problem.
 
 func verifyCommand(ctx context.Context, in *invocation) error {
 	server := in.flags.String("server", "", "")
+	compress := in.flags.Bool("compress-values", false, "")
 	repo, err := in.openRepository()
 	if err != nil {
 		return err
 	}
-	r, err := restore.Verify(ctx, repo, *server)
+	r, err := restore.Verify(ctx, repo, *server, *compress)
 	if err != nil {
 		return err
 	}

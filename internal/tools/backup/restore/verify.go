@@ -23,9 +23,10 @@ type Report struct {
 // checkers is the number of objects that are read at once, to hide the latency of a remote store.
 const checkers = 8
 
-// Verify reads every object, looks for missing ones, and restores the end of each range with the given redis-server. A
-// writer may be running. The error is nil if the report is complete, even if it has problems.
-func Verify(ctx context.Context, repo *repository.Repository, server string) (*Report, error) {
+// Verify reads every object, looks for missing ones, and restores the end of each range with the given redis-server,
+// which compresses values if compress is set. A writer may be running. The error is nil if the report is complete, even
+// if it has problems.
+func Verify(ctx context.Context, repo *repository.Repository, server string, compress bool) (*Report, error) {
 	r := &Report{Problems: []string{}, Restores: []*Result{}}
 	checked := map[repository.Object]bool{}
 	var c *repository.Catalog
@@ -53,8 +54,9 @@ func Verify(ctx context.Context, repo *repository.Repository, server string) (*R
 			r.problem("the log is missing before position %s (%s)", start, formatTime(s.From))
 		}
 	}
+	o := Options{Server: server, Compress: compress, Digest: true}
 	for _, each := range ranges {
-		if err := r.restore(ctx, repo, repository.Position{ID: each.ID, Offset: each.End}, server); err != nil {
+		if err := r.restore(ctx, repo, repository.Position{ID: each.ID, Offset: each.End}, o); err != nil {
 			return nil, err
 		}
 	}
@@ -113,16 +115,14 @@ func (r *Report) check(
 }
 
 // restore restores one shard to a position, unless that has been pruned since.
-func (r *Report) restore(
-	ctx context.Context, repo *repository.Repository, at repository.Position, server string,
-) error {
+func (r *Report) restore(ctx context.Context, repo *repository.Repository, at repository.Position, o Options) error {
 	c, err := repo.Catalog(ctx)
 	if err != nil || !c.Restorable(at) {
 		return err
 	}
 	plan, err := c.Plan(ctx, repository.Target{Position: at})
 	if err == nil {
-		j := &job{Options: &Options{Server: server, Digest: true}, ctx: ctx, parts: []*part{{plan: plan}}}
+		j := &job{Options: &o, ctx: ctx, parts: []*part{{plan: plan}}}
 		j.result.Time = plan.Time.UTC()
 		if _, err = j.run(); err == nil {
 			r.Restores = append(r.Restores, &j.result)
