@@ -19,6 +19,7 @@ type capabilities struct {
 	idempotency bool // XIDMPRECORD can restore the idempotent IDs of a stream
 	noEvict     bool // BLESS can exempt keys from eviction
 	padsFilters bool // small Bloom filters get more bits than in Redis
+	compresses  bool // value-compression is on
 }
 
 func (c capabilities) hasFunctions() bool { return c.rdbVersion >= 10 }
@@ -32,8 +33,17 @@ func capabilitiesOf(c *topology.Conn, info topology.Fields) (capabilities, error
 		return capabilities{}, err
 	}
 	has := func(i int) bool { return i < len(known.Elems) && !known.Elems[i].Null }
-	return capabilities{rdbVersion: rdbVersionOf(info), memberTTLs: has(0), idempotency: has(1), noEvict: has(2),
-		padsFilters: info["vermilion_version"] != ""}, nil
+	result := capabilities{rdbVersion: rdbVersionOf(info), memberTTLs: has(0), idempotency: has(1), noEvict: has(2)}
+	if info["vermilion_version"] == "" {
+		return result, nil
+	}
+	setting, err := c.Call("CONFIG", "GET", "value-compression")
+	if _, rejected := errors.AsType[remote.ReplyError](err); err != nil && !rejected {
+		return capabilities{}, err
+	}
+	result.padsFilters = true
+	result.compresses = len(setting.Elems) == 2 && setting.Elems[1].Str == "yes"
+	return result, nil
 }
 
 // intersect returns the features that both servers support.
@@ -44,6 +54,7 @@ func (c capabilities) intersect(other capabilities) capabilities {
 		idempotency: c.idempotency && other.idempotency,
 		noEvict:     c.noEvict && other.noEvict,
 		padsFilters: c.padsFilters && other.padsFilters,
+		compresses:  c.compresses && other.compresses,
 	}
 }
 

@@ -16,8 +16,9 @@ import (
 	"vermilion/internal/tools/topology"
 )
 
-// writer generates the commands that recreate a key. Strings use SET. Other types use RESTORE with the source's payload
-// if the target supports that encoding, and ordinary commands otherwise. A writer is not safe for concurrent use.
+// writer generates the commands that recreate a key. Strings use SET, unless the target compresses values, which it
+// does at once only for RESTORE. Other types use RESTORE with the source's payload if the target supports that
+// encoding, and ordinary commands otherwise. A writer is not safe for concurrent use.
 type writer struct {
 	capabilities      // the features that the target supports
 	avoidRestore bool // never use RESTORE
@@ -140,7 +141,7 @@ func (w *writer) restorable(t rdb.Type) bool {
 // replace any existing value, or with keepsKeys fail with BUSYKEY.
 func (w *writer) record(r *rdb.Record) error {
 	w.begin(r)
-	if (r.Type.Kind() == rdb.KindString && !w.keepsKeys) || !w.restorable(r.Type) {
+	if (r.Type.Kind() == rdb.KindString && !w.keepsKeys && !w.compresses) || !w.restorable(r.Type) {
 		w.clear()
 		if err := w.dec.Record(r, (*visitor)(w)); err != nil {
 			return err
