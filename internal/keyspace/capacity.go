@@ -54,6 +54,15 @@ func (s *Space) NearlyFull(w *Worker) (full bool) {
 	return full
 }
 
+// SpareShardMemory returns the bytes that the fullest shard can take until it is half full. It may be negative.
+func (s *Space) SpareShardMemory() int64 {
+	fullest := int64(0)
+	for _, sh := range s.shards {
+		fullest = max(fullest, sh.live.Load())
+	}
+	return s.options.quota.Load()/2 - fullest
+}
+
 // ShardCapacity returns the size in bytes beyond which a shard cannot grow, even for data that cannot be refused.
 func (s *Space) ShardCapacity() int64 { return s.options.shardSize + s.options.extraSize }
 

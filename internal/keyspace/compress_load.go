@@ -11,8 +11,11 @@ const (
 	// A worker that catches up takes a step of the pass for every growthPerStep bytes that it has allocated. A step
 	// frees several times as much if there is anything to compress, and costs little otherwise.
 	growthPerStep = 1 << 10
-	minGrowth     = 16 * growthPerStep  // so that memory is not measured after every command
-	maxGrowth     = 512 * growthPerStep // limits the time of one call
+	minGrowth     = 16 * growthPerStep // so that memory is not measured after every command
+
+	// maxIdleSteps ends the search after that many steps in a row without a string to compress, so that a large value
+	// of another kind does not cause a long one.
+	maxIdleSteps = 512
 )
 
 // catchUp is a worker's state for CatchUpCompression.
@@ -40,22 +43,25 @@ func (db *DB) CompressRestored(w *Worker, k Key) { w.atUnlock(db, k, compressStr
 func (w *Worker) CatchUpCompression(spareMemory func() int64) {
 	c, s := &w.compression.catchUp, w.s
 	c.allocated = min(c.allocated, w.Allocated)
-	growth := min(w.Allocated-c.allocated, maxGrowth)
+	growth := w.Allocated - c.allocated
 	if !s.compression.on || growth < minGrowth {
 		return
 	}
 	c.s, c.w = s, w
 	c.ignoreIdle = true
-	for ; growth > 0 && spareMemory() < 0; growth -= growthPerStep {
-		c.advance()
+	for idle := 0; growth > 0 && idle < maxIdleSteps && spareMemory() < 0; growth -= growthPerStep {
+		idle++
+		if c.advance() {
+			idle = 0
+		}
 	}
 	c.allocated = w.Allocated
 }
 
-// advance takes one step of an endless pass.
-func (c *catchUp) advance() {
+// advance takes one step of an endless pass, and reports whether it has found a string to compress.
+func (c *catchUp) advance() (found bool) {
 	c.w.LockShard(c.shard)
-	c.timedScan(c.s.shards[c.shard], c.s.compression.codec.Load())
+	found = c.timedScan(c.s.shards[c.shard], c.s.compression.codec.Load()) != 0
 	c.w.Unlock()
 	if c.db == len(c.s.dbs) {
 		c.shard = (c.shard + 1) % len(c.s.shards)
@@ -65,6 +71,7 @@ func (c *catchUp) advance() {
 		c.due = false
 		c.w.train()
 	}
+	return found
 }
 
 // train trains a dictionary, or waits until another goroutine has. w must be inside the gate.

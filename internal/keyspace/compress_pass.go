@@ -102,14 +102,15 @@ func (c *compressor) step(sh *Shard, first bool) (more bool) {
 }
 
 // timedScan is like scan, and accounts for its time.
-func (c *compressor) timedScan(sh *Shard, codec *codec) {
+func (c *compressor) timedScan(sh *Shard, codec *codec) (bytes int) {
 	began := time.Now()
-	bytes := c.scan(sh, codec)
+	bytes = c.scan(sh, codec)
 	spent := time.Since(began)
 	c.w.Stats.CompressionNs += int64(spent)
 	if bytes == 0 {
 		c.searched += spent
 	}
+	return bytes
 }
 
 // scan advances the position in the locked shard sh, and returns the bytes that it has tried to compress.

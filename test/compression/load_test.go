@@ -2,6 +2,7 @@ package compression
 
 import (
 	"flag"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -156,16 +157,18 @@ func testStream(t *testing.T, d dataset) {
 	d.checkPromoted(t, master, replica, d.fill(t, master))
 }
 
+func clusterArgs(t *testing.T) []string {
+	t.Helper()
+	bus, err := oracletest.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return []string{"--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(bus)}
+}
+
 func testSlotMigration(t *testing.T, d dataset) {
 	d.oneDB = true
-	clusterArgs := func() []string {
-		bus, err := oracletest.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return []string{"--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(bus)}
-	}
-	source, target := start(t, clusterArgs()...), start(t, d.args(clusterArgs()...)...)
+	source, target := start(t, clusterArgs(t)...), start(t, d.args(clusterArgs(t)...)...)
 	oracletest.FormCluster(t, []string{source.Addr, target.Addr}, nil)
 	digest, c := d.fill(t, source), source.Client(t)
 	id := string(target.Client(t).Must(t, "CLUSTER", "MYID").Text)
@@ -191,6 +194,53 @@ func testMigrate(t *testing.T, d dataset) {
 		cursor = string(page.Elems[0].Text)
 	}
 	d.checkFits(t, target, digest)
+}
+
+func TestMigrationTool(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, "too slow, and memory is not comparable")
+	d := dataset{maxmemory: smallMaxmemory}
+	source, target := startMaster(t), start(t, d.args()...)
+	digest := d.fill(t, source)
+	migrate := oracle.ToolCommand(t, "redis-migrate", "--once", source.Addr, target.Addr)
+	if out, err := migrate.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	d.checkFits(t, target, digest)
+}
+
+// A server that replays a log must keep up even if a single command stores many megabytes.
+func TestLargeCommandsFit(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, "too slow, and memory is not comparable")
+	d, dir := dataset{maxmemory: smallMaxmemory}, t.TempDir()
+	s := startIn(t, dir, "--appendonly", "yes")
+	command, rng := []string{"MSET"}, rand.New(rand.NewPCG(3, 4))
+	for key := range 22_000 {
+		command = append(command, strconv.Itoa(key), kinds[0](rng))
+	}
+	s.Client(t).Must(t, command...)
+	stop(t, s)
+	c := startIn(t, dir, d.args("--appendonly", "yes")...).Client(t)
+	if keys := c.Must(t, "DBSIZE").String(); keys != ":22000" {
+		t.Errorf("DBSIZE = %s after the load, with %s evictions", keys, c.Info(t, "evicted_keys"))
+	}
+}
+
+// The values of each hash tag are in one shard, which can hold them only if they are compressed.
+func TestDataFitsInShards(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, "too slow")
+	dir := t.TempDir()
+	args := append(clusterArgs(t), "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
+	s := startIn(t, dir, args...)
+	s.Client(t).Must(t, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	oracle.Eventually(t, "the cluster is up", func() bool {
+		return strings.Contains(s.Client(t).Must(t, "CLUSTER", "INFO").String(), "cluster_state:ok")
+	})
+	digest := dataset{maxmemory: 20 << 20, oneDB: true}.fill(t, s)
+	stop(t, s)
+	s = startIn(t, dir, append(args, "--value-compression", "yes", "--shard-max-size", "16mb")...)
+	if got := digestOf(t, s.Client(t)); got != digest {
+		t.Errorf("the digest is %s, want %s", got, digest)
+	}
 }
 
 // testGroup makes a follower apply the log from its leader, replay it from disk, and install a snapshot.

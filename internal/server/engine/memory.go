@@ -49,12 +49,14 @@ func (e *Engine) notCountedOutsideKeyspace() int64 {
 }
 
 // spareMemory returns the bytes that may be spent on keeping hot strings uncompressed. It leaves a tenth of maxmemory
-// for writes or, without maxmemory, half of the physical memory. The caller must be inside the gate.
+// for writes or, without maxmemory, half of the physical memory. It also leaves half of each shard, in which
+// compressed strings need new slabs before the old ones are empty. The caller must be inside the gate.
 func (e *Engine) spareMemory() int64 {
+	inShards := e.Space.SpareShardMemory()
 	if e.Cfg.Maxmemory != 0 {
-		return -e.MemoryOverLimit() - int64(e.Cfg.Maxmemory/10)
+		return min(inShards, -e.MemoryOverLimit()-int64(e.Cfg.Maxmemory/10))
 	}
-	return process.MemoryLimit()/2 - e.UsedMemory()
+	return min(inShards, process.MemoryLimit()/2-e.UsedMemory())
 }
 
 // ReplicaBufferMemory returns the size of the replication buffer beyond repl-backlog-size.
