@@ -132,7 +132,7 @@ func (db *DB) expandHot(w *Worker, k Key) {
 	}
 	c := &db.s.compression
 	evicting := c.on && w.Now-w.compression.evictedAt < recentEvictionMs
-	if evicting || c.spare.Add(int64(len(e.Frame())-e.StringLen())) >= 0 {
+	if evicting || c.spend(e.StringLen()-len(e.Frame())) {
 		db.expand(w, k, e, p)
 	}
 }
@@ -180,14 +180,7 @@ func (db *DB) compressKey(w *Worker, k Key) (due bool) {
 // reports whether training is due.
 func (db *DB) compress(w *Worker, k Key, e entry.Entry, p table.Probe, c *codec) (trainingDue bool) {
 	a := db.arena(k)
-	var value []byte
-	if e.Compressed() {
-		w.compression.frame = types.Decompress(w.compression.frame[:0], a, e)
-		value = w.compression.frame
-	} else {
-		w.compression.frame = w.compression.frame[:0]
-		value = db.String(w, k, e, nil)
-	}
+	value := db.plainValue(w, k, e)
 	start := len(w.compression.frame)
 	buf, shrinks := c.dictionary.Compress(w.compression.frame, value)
 	w.compression.frame = buf
@@ -202,10 +195,27 @@ func (db *DB) compress(w *Worker, k Key, e entry.Entry, p table.Probe, c *codec)
 	e.SetMark(c.mark)
 	s := entry.ShapeOf(e)
 	s.FrameLen = len(frame)
-	if shrinks && arena.RoundUp(s.Size()) <= a.Size(p.Ref())+types.MemoryUsage(a, e, 1) {
+	growth := arena.RoundUp(s.Size()) - a.Size(p.Ref()) - types.MemoryUsage(a, e, 1)
+	// An older dictionary may suit the string better, but will not be there after a restart.
+	mustMove := c.representative && e.Compressed() && !db.s.compression.eager
+	switch {
+	case shrinks && (growth <= 0 || (mustMove && db.s.compression.spend(growth))):
 		db.storeFrame(w, k, e, p, c.dictionary, frame)
+	case !shrinks && mustMove && a.CanAlloc(len(k.Name)+len(value)) && db.s.compression.spend(len(value)):
+		db.expand(w, k, e, p).SetMark(c.mark)
 	}
 	return trainingDue
+}
+
+// plainValue returns the string e without counting a read. The result may be in w's frame buffer, whose rest is free.
+func (db *DB) plainValue(w *Worker, k Key, e entry.Entry) []byte {
+	c := &w.compression
+	c.frame = c.frame[:0]
+	if !e.Compressed() {
+		return db.String(w, k, e, nil)
+	}
+	c.frame = types.Decompress(c.frame, db.arena(k), e)
+	return c.frame
 }
 
 // invert gives the string at k the compressed form even if it cannot be compressed; see value-compression-eager.

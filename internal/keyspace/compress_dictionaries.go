@@ -32,7 +32,7 @@ type compression struct {
 	inUse       atomic.Int64 // number of dictionaries that strings used when they were last counted
 	active      atomic.Bool  // compression is on, or may have left strings or memory behind
 	memory      atomic.Int64 // see CompressionMemory
-	spare       atomic.Int64 // bytes that may still be spent on expanding hot strings
+	spare       atomic.Int64 // bytes that may still be spent on making strings larger
 	wake        chan struct{}
 }
 
@@ -45,11 +45,16 @@ type codec struct {
 	trainer    *compress.Trainer
 	untrained  *compress.Dictionary
 	trained    []*compress.Dictionary // oldest first
+	// representative is set if the dictionary was chosen for a sample of the whole dataset. All strings then move to it.
+	representative bool
 }
 
 // wants reports whether e is a string that can be compressed, and has not been tried with c.
-func (c *codec) wants(e entry.Entry) bool {
-	if e.Type() != entry.String || e.Encoding() != entry.Raw || e.Mark() == c.mark {
+func (c *codec) wants(e entry.Entry) bool { return compressible(e) && e.Mark() != c.mark }
+
+// compressible reports whether e is a string of a length that can be compressed.
+func compressible(e entry.Entry) bool {
+	if e.Type() != entry.String || e.Encoding() != entry.Raw {
 		return false
 	}
 	n := e.StringLen()
@@ -78,6 +83,9 @@ func (c *compression) configure(cfg *config.Config) {
 	signal(c.wake)
 }
 
+// spend takes bytes from the spare memory, and reports whether there were that many.
+func (c *compression) spend(bytes int) bool { return c.spare.Add(-int64(bytes)) >= 0 }
+
 // forget drops the dictionaries and samples, because all keys are being removed. The arenas keep the dictionaries of
 // the strings that have yet to be freed.
 func (c *compression) forget() {
@@ -92,21 +100,28 @@ func (c *compression) adopt(from *compression) {
 	c.spare.Store(0)
 	if from.on { // even if compression has been turned off meanwhile
 		c.active.Store(true)
+		c.trainingDue.Store(true)
 		signal(c.wake)
 	}
 }
 
-// train lets the trainer choose the dictionary. If another goroutine is doing so, train waits for it.
-func (c *compression) train() {
+// train lets the trainer choose the dictionary. If another goroutine is doing so, train waits for it. resampled is
+// the result of Worker.resample, or nil.
+func (c *compression) train(resampled *compress.Trainer) {
 	c.training.Lock()
 	defer c.training.Unlock()
 	old := c.codec.Load()
 	next := *old
 	next.dictionary = old.trainer.Train(old.dictionary, old.trained...)
 	next.since = time.Now()
+	next.representative = resampled == old.trainer
+	if next.representative {
+		next.mark = old.mark.Next()
+	}
 	switch {
-	case next.dictionary == old.dictionary:
+	case next.dictionary == old.dictionary && (old.representative || !next.representative || len(old.trained) < 2):
 		return
+	case next.dictionary == old.dictionary:
 	case slices.Contains(old.trained, next.dictionary):
 	case max(len(old.trained), int(c.inUse.Load())) >= maxDictionaries:
 		return

@@ -1,6 +1,10 @@
 package keyspace
 
-import "time"
+import (
+	"time"
+
+	"vermilion/internal/storage/compress"
+)
 
 // Data from a file or from another server arrives much faster than it becomes idle, so it would not fit where it fitted
 // before. The worker that stores it therefore does the work of the background pass. It compresses the values of a
@@ -30,7 +34,8 @@ type catchUp struct {
 // afterwards. k's shard must be locked. A call now and then takes the time to train a dictionary.
 func (db *DB) CompressLoaded(w *Worker, k Key) {
 	if db.compressKey(w, k) {
-		w.train()
+		w.train(nil) // with a shard locked, only the latest strings are at hand
+		db.s.compression.trainingDue.Store(true)
 	}
 }
 
@@ -69,15 +74,15 @@ func (c *catchUp) advance() (found bool) {
 	}
 	if c.due {
 		c.due = false
-		c.w.train()
+		c.w.train(c.w.resample())
 	}
 	return found
 }
 
 // train trains a dictionary, or waits until another goroutine has. w must be inside the gate.
-func (w *Worker) train() {
+func (w *Worker) train(resampled *compress.Trainer) {
 	began := time.Now()
-	w.s.compression.train()
+	w.s.compression.train(resampled)
 	w.Stats.CompressionNs += int64(time.Since(began))
 	w.s.compression.reconsider.Store(true) // the pass can now improve on the earlier values
 }

@@ -74,7 +74,10 @@ func (c *compressor) afterStep() (goOn bool) {
 func (c *compressor) train() {
 	began := time.Now()
 	c.due = false
-	c.s.compression.train()
+	c.w.Enter()
+	resampled := c.w.resample()
+	c.w.Leave()
+	c.s.compression.train(resampled)
 	spent := time.Since(began)
 	c.w.Enter()
 	c.w.Stats.CompressionNs += int64(spent)

@@ -248,6 +248,46 @@ func TestDictionariesFollowTheData(t *testing.T) {
 	}
 }
 
+// kind returns a generator of values that have nothing in common with those of another seed.
+func kind(seed uint64) func(int) []byte {
+	r := rand.New(rand.NewPCG(seed, 0))
+	words := make([]string, 900)
+	for i := range words {
+		words[i] = strconv.FormatUint(r.Uint64(), 36) + strconv.FormatUint(r.Uint64(), 36)
+	}
+	return func(i int) (value []byte) {
+		r := rand.New(rand.NewPCG(seed, uint64(i)))
+		for range 32 {
+			value = append(value, words[r.IntN(len(words))]...)
+		}
+		return value
+	}
+}
+
+// A snapshot mixes the kinds of values, so the size must not depend on the order in which they were written.
+func TestCompressedSizeSurvivesLoading(t *testing.T) {
+	const kinds, perKind = 4, 3000
+	running, loaded := newCompressing(t), newCompressing(t)
+	var values [kinds]func(int) []byte
+	for i := range kinds {
+		values[i] = kind(uint64(i))
+		running.fill(i*perKind, (i+1)*perKind, values[i])
+		running.tend()
+		running.settle()
+	}
+	for i := range kinds * perKind {
+		loaded.fill(i, i+1, values[i%kinds])
+		loaded.with(i, func(k Key) { loaded.db.CompressLoaded(loaded.w, k) })
+	}
+	loaded.settle()
+	before, after := running.s.UsedMemory(), loaded.s.UsedMemory()
+	t.Logf("%d bytes while running, and %d after loading", before, after)
+	if after > before+before/10 {
+		t.Error("the data has grown by more than a tenth")
+	}
+	running.read(0, perKind, values[0])
+}
+
 func TestOnlyHotStringsAreExpanded(t *testing.T) {
 	c := newCompressing(t)
 	c.fill(0, 500, customer)

@@ -82,6 +82,18 @@ func (t *Trainer) Ready() bool {
 	return len(t.samples) >= minSamples
 }
 
+// TakeSamples replaces t's samples with those of from, which must not be used afterwards. If from is not
+// [Trainer.Ready], it does nothing and returns false.
+func (t *Trainer) TakeSamples(from *Trainer) bool {
+	if !from.Ready() {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.samples, t.sampleBytes = from.samples, from.sampleBytes
+	return true
+}
+
 // Memory returns the bytes that the samples occupy.
 func (t *Trainer) Memory() int64 {
 	const sliceHeader = 24

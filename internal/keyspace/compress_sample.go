@@ -1,0 +1,82 @@
+package keyspace
+
+import (
+	"bytes"
+
+	"vermilion/internal/storage/compress"
+	"vermilion/internal/storage/entry"
+)
+
+// Dictionaries are trained on a sample of the whole dataset, not on the latest writes. Otherwise each kind of value
+// that was written at its own time would get its own dictionary. A snapshot mixes the kinds, so the dataset would then
+// be larger after loading, and might not fit.
+
+const (
+	sampledKeys      = 16 << 10 // approximate number of keys that are examined for one sample
+	maxSampledKeyLen = 1 << 10
+)
+
+type sampledKey struct {
+	db  *DB
+	key Key
+}
+
+// resample gives the trainer a uniform sample of the strings in place of its own samples, and returns the trainer. It
+// returns nil if it finds too few strings. w must be inside the gate, and hold no shard locks.
+func (w *Worker) resample() *compress.Trainer {
+	share := sampledKeys / float64(max(countKeys(w.s.dbs), 1))
+	var keys []sampledKey
+	for _, sh := range w.s.shards {
+		w.LockShard(sh.index)
+		for _, db := range w.s.dbs {
+			keys = db.appendSample(w, keys, sh, share)
+		}
+		w.Unlock()
+	}
+	w.Rng.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	var sample compress.Trainer
+	for _, k := range keys {
+		if k.db.observe(w, k.key, &sample) {
+			break
+		}
+	}
+	trainer := w.s.compression.codec.Load().trainer
+	if !trainer.TakeSamples(&sample) {
+		return nil
+	}
+	return trainer
+}
+
+// appendSample examines a share of db's keys in the locked shard sh, and appends those that can be compressed.
+func (db *DB) appendSample(w *Worker, sample []sampledKey, sh *Shard, share float64) []sampledKey {
+	if db.counts[sh.index].tables[keyTable].entries == 0 {
+		return sample
+	}
+	for i := sh.index; i < len(db.partitions); i += len(db.s.shards) {
+		keys := &db.partitions[i].keys
+		quota := min(keys.Len(), int(share*float64(keys.Len())+w.Rng.Float64()))
+		w.refs = w.refs[:0]
+		for cursor := uint64(0); len(w.refs) < quota; { // the keys are in the order of their hashes, which is random
+			w.refs, cursor = keys.Walk(sh.a, cursor, w.refs)
+		}
+		for _, r := range w.refs[:quota] {
+			if e := entry.At(sh.a, r); compressible(e) && len(e.Key()) <= maxSampledKeyLen {
+				sample = append(sample, sampledKey{db, db.s.Key(bytes.Clone(e.Key()))})
+			}
+		}
+	}
+	return sample
+}
+
+// observe locks k, and shows its string to t if it still has one. It reports whether t has enough samples.
+func (db *DB) observe(w *Worker, k Key, t *compress.Trainer) (full bool) {
+	sh := db.shardOf(k)
+	w.LockShard(sh.index)
+	defer w.Unlock()
+	e, _ := db.find(k)
+	if e.IsNil() || !compressible(e) {
+		return false
+	}
+	value := db.plainValue(w, k, e)
+	return t.Observe(value, len(value))
+}
