@@ -204,7 +204,11 @@ func cacheCount(c *Ctx, n uint64) {
 		return
 	}
 	e := c.DB.Write(c.W, c.Keys[0])
+	compressed := e.Compressed()
 	hll.SetCached(writableString(c, 0, e, 0, keyspace.StringLen(e)), n)
+	if compressed { // PFCOUNT is a read, so a scan with it must not make the dataset grow
+		c.DB.Compress(c.W, c.Keys[0])
+	}
 	c.DB.Modified(c.W, c.Keys[0])
 	c.W.Dirty++
 }

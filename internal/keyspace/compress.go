@@ -24,7 +24,8 @@ const (
 	maxConversions         = 1 << 16 // per Unlock; the rest is left to later reads or to the background pass
 	maxRetainedConversions = 256
 
-	recentEvictionMs = 1000
+	recentEvictionMs  = 1000
+	maxEvictionCredit = 2 * compress.MaxLen
 )
 
 // workerCompression is a worker's state for compressed strings.
@@ -35,6 +36,7 @@ type workerCompression struct {
 	conversions []conversion
 	names       []byte // backing store of the key names in conversions
 	evictedAt   int64  // when the worker last evicted a key, in Unix ms
+	credit      int    // bytes that those evictions allow it to spend on hot strings; see countEviction
 	catchUp     catchUp
 }
 
@@ -106,9 +108,7 @@ func (w *Worker) finishCompression() {
 		switch {
 		case !w.holds(job.db.shardOf(job.key)): // the worker has opened the gate since
 		case job.kind == compressString:
-			if job.db.compressKey(w, job.key) && !w.s.compression.trainingDue.Swap(true) {
-				signal(w.s.compression.wake)
-			}
+			job.db.Compress(w, job.key)
 		default:
 			job.db.expandHot(w, job.key)
 		}
@@ -124,17 +124,33 @@ func (w *Worker) finishCompression() {
 }
 
 // expandHot stores a hot string uncompressed if there is memory to spare. Reads never make a server start evicting, but
-// a cache that is evicting anyway gives up cold keys for hot ones.
+// a cache that is evicting anyway gives up cold keys for hot ones, provided that it could evict those too.
 func (db *DB) expandHot(w *Worker, k Key) {
 	e, p := db.find(k)
 	if e.IsNil() || !e.Compressed() || !db.arena(k).CanAlloc(len(k.Name)+e.StringLen()) {
 		return
 	}
 	c := &db.s.compression
+	growth := e.StringLen() - len(e.Frame())
 	evicting := c.on && w.Now-w.compression.evictedAt < recentEvictionMs
-	if evicting || c.spare.Add(int64(len(e.Frame())-e.StringLen())) >= 0 {
-		db.expand(w, k, e, p)
+	if evicting && growth <= w.compression.credit && db.evictable(k, e, db.s.cfg.MaxmemoryPolicy) {
+		w.compression.credit -= growth
+	} else if c.spare.Add(-int64(growth)) < 0 {
+		return
 	}
+	db.expand(w, k, e, p)
+}
+
+// countEviction lets w spend half of the memory of the victim e, at p, on hot strings. Expanding them causes further
+// evictions; if those earned as much as they cost, they would never end.
+func (db *DB) countEviction(w *Worker, k Key, e entry.Entry, p table.Probe) {
+	if !db.s.compression.on {
+		return
+	}
+	a, c := db.arena(k), &w.compression
+	freed := a.Size(p.Ref()) + types.MemoryUsage(a, e, 1)
+	c.credit = min(c.credit+freed/2, maxEvictionCredit)
+	c.evictedAt = w.Now
 }
 
 // expand replaces the compressed entry e at p with an uncompressed one, which it returns.
@@ -152,6 +168,14 @@ func (db *DB) expand(w *Worker, k Key, e entry.Entry, p table.Probe) entry.Entry
 	}
 	sh.settled = entry.NoMark
 	return e
+}
+
+// Compress compresses the string at the locked key k, whatever its idle time, if compression is on. The entry may move,
+// so the caller must not use it afterwards. Training is left to the background.
+func (db *DB) Compress(w *Worker, k Key) {
+	if c := &db.s.compression; db.compressKey(w, k) && !c.trainingDue.Swap(true) {
+		signal(c.wake)
+	}
 }
 
 // compressKey compresses the string at the locked key k, if there is one and compression is on. It reports whether

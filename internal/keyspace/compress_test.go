@@ -271,7 +271,11 @@ func TestOnlyHotStringsAreExpanded(t *testing.T) {
 	c.tend()
 	heat(1)
 	c.expect("without spare memory", 499, 1)
-	c.w.compression.evictedAt = c.w.Now
+	c.configure(func(cfg *config.Config) { cfg.MaxmemoryPolicy = config.AllKeysLRU })
+	c.fill(500, 501, func(int) []byte { return make([]byte, 1000) })
+	c.w.Enter()
+	c.db.evict(c.w, c.s.Key([]byte("500")), config.AllKeysLRU)
+	c.w.Leave()
 	heat(1)
 	c.expect("while evicting", 498, 1)
 	c.configure(func(cfg *config.Config) { cfg.ValueCompression = false })

@@ -73,18 +73,23 @@ func (s *Space) HasEvictableKeys(w *Worker) bool {
 	return policy != config.NoEviction && len(s.nonEmptyDBs(w, policy, true)) != 0
 }
 
+// evictable reports whether an evicting policy applies to the key k, whose entry is e.
+func (db *DB) evictable(k Key, e entry.Entry, policy config.EvictionPolicy) bool {
+	return (policy&config.EvictAllKeys != 0 || e.HasExpiry()) && !db.Blessed(k)
+}
+
 // evict deletes the victim k if it still exists and is still eligible. The checks are needed because k's shard was
 // unlocked after k was selected.
 func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	w.Lock(db, []Key{k})
 	defer w.Unlock()
 	e, p := db.find(k)
-	if e.IsNil() || (policy&config.EvictAllKeys == 0 && !e.HasExpiry()) || db.Blessed(k) {
+	if e.IsNil() || !db.evictable(k, e, policy) {
 		return
 	}
 	lazy := db.s.cfg.LazyfreeLazyEviction
 	w.Stats.Evicted++
-	w.compression.evictedAt = w.Now
+	db.countEviction(w, k, e, p)
 	db.preserve(w, k, e)
 	if lazy {
 		db.freeValue(w, k, e, true)
