@@ -343,6 +343,34 @@ func TestSnapshotOutlivesDictionaries(t *testing.T) {
 	}
 }
 
+func TestStalledSnapshotKeepsStringsCompressed(t *testing.T) {
+	const n = 100
+	long := func(i int) []byte { return bytes.Repeat(customer(i), 100) }
+	for _, finish := range []bool{true, false} {
+		c := newCompressing(t)
+		c.fill(0, n, long)
+		c.settle()
+		want, got := begin(t, c.s, c.w)
+		got.queued = minRetiredLimit
+		c.fill(0, n/2, noise)
+		if len(got.state) != 0 {
+			t.Errorf("the sink has received %d plain values", len(got.state))
+		}
+		if added := got.snapshot.Backlog() - minRetiredLimit; added <= 0 || added > n/2*1000 {
+			t.Errorf("the backlog has grown by %d bytes, want up to 1000 for each of %d values", added, n/2)
+		}
+		if finish {
+			exclusively(c.w, func() { c.s.FlushAll(c.w, true) })
+			got.snapshot.Walk(c.w)
+			got.compare(want, true)
+		}
+		got.snapshot.End(c.w)
+		if left := got.snapshot.Backlog() - minRetiredLimit; left != 0 {
+			t.Errorf("%d bytes are left in the backlog", left)
+		}
+	}
+}
+
 func TestStagingKeyspaceTrainsItsOwnDictionary(t *testing.T) {
 	const n = 5000
 	c := newCompressing(t)

@@ -34,6 +34,7 @@ type Snapshot struct {
 	complete   bool           // Walk has read everything; owned by the goroutine that calls Walk
 	mu         sync.Mutex     // protects queue; no other lock is taken under it
 	queue      []frozenKey    // the frozen values, oldest first
+	copied     atomic.Int64   // the sum of frozenKey.copied over queue
 	ended      atomic.Bool
 	writers    waitingWriters // see snapshot_backlog.go
 }
@@ -42,6 +43,7 @@ type Snapshot struct {
 type frozenKey struct {
 	*types.Frozen
 	db, shard int
+	copied    int64 // bytes on the heap for a compressed string; see copySize
 }
 
 // SnapshotSink receives the contents of a snapshot. Key and QueuedBytes may be called concurrently and at any time. All
@@ -195,6 +197,7 @@ func (sn *Snapshot) nextFrozen() (k frozenKey, ok bool) {
 func (sn *Snapshot) dropFirstFrozen() {
 	sn.mu.Lock()
 	defer sn.mu.Unlock()
+	sn.copied.Add(-sn.queue[0].copied)
 	sn.queue[0] = frozenKey{}
 	sn.queue = sn.queue[1:]
 }
@@ -262,13 +265,15 @@ func (sn *Snapshot) capture(w *Worker, shard, db int, e entry.Entry) (weight int
 	}
 	a := sn.arenas[shard]
 	weight, large := types.ReadCost(a, e)
-	if !large {
+	copied := sn.copySize(e)
+	if !large && copied == 0 {
 		sn.sink.Key(w, db, a, e)
 		return weight
 	}
 	f := types.Freeze(a, e)
+	sn.copied.Add(copied)
 	sn.mu.Lock()
-	sn.queue = append(sn.queue, frozenKey{f, db, shard})
+	sn.queue = append(sn.queue, frozenKey{f, db, shard, copied})
 	sn.mu.Unlock()
 	return snapshotBytes / 8 // an estimate of the cost of freezing
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/storage/entry"
 )
 
 // A snapshot's backlog is the memory that it needs for keys that were changed or deleted before it could write them:
@@ -14,11 +15,14 @@ import (
 //
 // A stalled disk or replica must not stop the writes. If the backlog does not fall below the limit within
 // maxSnapshotWait, writers therefore stop waiting until it has. Even then, the snapshot holds no more than the data
-// that existed when it began.
+// that existed when it began. So that this holds for compressed strings too, a snapshot that has fallen behind queues
+// them as they are, and decompresses them when it writes them.
 
 const (
 	retiredDivisor  = 10
 	minRetiredLimit = 8 << 20 // in bytes
+
+	frozenOverhead = 320 // approximate bytes for a frozen value in the queue, without its key and content
 
 	maxSnapshotWait     = time.Second
 	backlogPollInterval = time.Millisecond
@@ -42,7 +46,21 @@ type waitingWriters struct {
 
 // Backlog returns the snapshot's backlog in bytes. It includes the values that were retired for zero-copy replies. Any
 // goroutine may call it.
-func (sn *Snapshot) Backlog() int64 { return sn.s.RetiredMemory() + int64(sn.sink.QueuedBytes()) }
+func (sn *Snapshot) Backlog() int64 {
+	return sn.s.RetiredMemory() + sn.copied.Load() + int64(sn.sink.QueuedBytes())
+}
+
+// copySize returns the bytes that it takes to queue e as a compressed string, or 0 if e should go to the sink now.
+func (sn *Snapshot) copySize(e entry.Entry) int64 {
+	if !e.Compressed() {
+		return 0
+	}
+	size := len(e.Frame()) + frozenOverhead
+	if size >= e.StringLen() || sn.Backlog() < minRetiredLimit/2 {
+		return 0
+	}
+	return int64(size + len(e.Key()))
+}
 
 // SnapshotOverloaded reports whether a client that has written should call AwaitSnapshot before it continues. The
 // caller must be inside the gate.

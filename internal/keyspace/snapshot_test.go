@@ -49,6 +49,7 @@ type recordingSink struct {
 	pace  func() bool // called between steps, if not nil
 
 	snapshot *Snapshot
+	queued   int // what QueuedBytes returns
 
 	name string        // key of the current large value
 	big  value         // its contents so far
@@ -69,7 +70,7 @@ func (k *recordingSink) add(name string, v value) {
 	k.state[name] = v
 }
 
-func (k *recordingSink) QueuedBytes() int { return 0 }
+func (k *recordingSink) QueuedBytes() int { return k.queued }
 
 func (k *recordingSink) BetweenSteps() bool { return k.pace == nil || k.pace() }
 

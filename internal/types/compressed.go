@@ -1,6 +1,8 @@
 package types
 
 import (
+	"bytes"
+	"io"
 	"math"
 	"slices"
 	"sync"
@@ -70,10 +72,24 @@ func AppendInverted(dst, b []byte) []byte {
 
 // Decompress appends the value of e, a compressed string in a, to dst. It may overwrite the rest of dst's capacity.
 func Decompress(dst []byte, a *arena.Arena, e entry.Entry) []byte {
-	if d := dictionaryOf(a, e); d != nil {
-		return d.Decompress(dst, e.Frame())
+	return decompressFrame(dst, dictionaryOf(a, e), e.Frame())
+}
+
+func decompressFrame(dst []byte, d *compress.Dictionary, frame []byte) []byte {
+	if d != nil {
+		return d.Decompress(dst, frame)
 	}
-	return AppendInverted(dst, e.Frame())
+	return AppendInverted(dst, frame)
+}
+
+// copyFrame makes f a view of the compressed string e. It copies the frame, so writers need not know of it.
+func (f *Frozen) copyFrame(e entry.Entry) {
+	d, frame := dictionaryOf(f.a, e), bytes.Clone(e.Frame())
+	f.len = e.StringLen()
+	longFilter{f: f}.postpone(func(v LongVisitor) {
+		value := decompressFrame(nil, d, frame)
+		v.Flat(entry.String, io.NewSectionReader(bytes.NewReader(value), 0, int64(len(value))))
+	})
 }
 
 var plainBuffers = sync.Pool{New: func() any { return new([]byte) }}

@@ -132,9 +132,10 @@ func stateOf(a *arena.Arena) *arenaState {
 	return o
 }
 
-// Freeze returns a copy-on-write view of e's value, which must be large (see ReadCost). Freezing a hash, set or sorted
-// set takes constant time. Freezing a list or stream takes a few nanoseconds per listpack. A stream also takes slightly
-// longer than that for each consumer. The caller must call Step or Cancel repeatedly until the call reports completion.
+// Freeze returns a copy-on-write view of e's value, which must be large (see ReadCost) or compressed. Freezing a hash,
+// set or sorted set takes constant time. Freezing a list or stream takes a few nanoseconds per listpack. A stream also
+// takes slightly longer than that for each consumer. The caller must call Step or Cancel repeatedly until the call
+// reports completion.
 //
 // A value has at most one view, so Freeze interrupts any earlier one.
 func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
@@ -146,6 +147,10 @@ func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
 	f.features = FeaturesOf(a, e)
 	if ms, ok := e.Expiry(); ok {
 		f.expiry = ms
+	}
+	if e.Compressed() {
+		f.copyFrame(e)
+		return f
 	}
 	if e.Type() == entry.List && rootOf(a, e.Root()) == nil {
 		// The list is one long element. Pinning that element is enough, so writers need not know of the snapshot.
