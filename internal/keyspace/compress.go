@@ -147,6 +147,9 @@ func (db *DB) countEviction(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	if !db.s.compression.on {
 		return
 	}
+	if spare := &db.s.compression.spare; spare.Load() > 0 { // memory has filled up since it was measured
+		spare.Store(0)
+	}
 	a, c := db.arena(k), &w.compression
 	freed := a.Size(p.Ref()) + types.MemoryUsage(a, e, 1)
 	c.credit = min(c.credit+freed/2, maxEvictionCredit)

@@ -283,6 +283,20 @@ func TestOnlyHotStringsAreExpanded(t *testing.T) {
 	c.expect("when off", 498, 1)
 }
 
+func TestEvictionEndsSpareMemory(t *testing.T) {
+	c := newCompressing(t)
+	c.fill(0, 500, customer)
+	c.settle()
+	c.tend()
+	c.w.Enter()
+	c.db.evict(c.w, c.s.Key([]byte("0")), config.AllKeysLRU)
+	c.w.Leave()
+	for range 2 * hotReads {
+		c.read(1, 500, customer)
+	}
+	c.expect("after an eviction", 499, 1)
+}
+
 func TestDecompressedStringsLastUntilUnlock(t *testing.T) {
 	long := func(i int) []byte { return bytes.Repeat(customer(i), 300) }
 	c := newCompressing(t)
