@@ -385,14 +385,20 @@ func TestOutputToStdout(t *testing.T) {
 
 func TestRestoreWithCompressedValues(t *testing.T) {
 	t.Parallel()
-	s, v, value := newScript(t, "a"), newViewer(t, oracle.Ours(t)), strings.Repeat("compressible", 20)
-	s.log("a", 1, "SET k "+value)
+	s, v, value := newScript(t, format.Single), newViewer(t, oracle.Ours(t)), strings.Repeat("compressible", 20)
+	s.log(format.Single, 1, "SET k "+value)
 	wrapper := filepath.Join(t.TempDir(), "server")
 	text := fmt.Sprintf("#!/bin/sh\necho \"$@\" >\"$0.args\"\nexec %q \"$@\"\n", oracle.Ours(t).Path)
 	check(t, os.WriteFile(wrapper, []byte(text), 0o700))
 	s.into(v, "--compress-values", "--server", wrapper)
-	v.want(t, "GET k", strconv.Quote(value))
+	v.want(t, "GET k", "$"+strconv.Quote(value))
 	if args, err := os.ReadFile(wrapper + ".args"); !bytes.Contains(args, []byte("--value-compression yes")) {
 		t.Errorf("the temporary server has the arguments %q, %v", args, err)
+	}
+
+	check(t, os.Remove(wrapper+".args"))
+	s.must("verify", "--compress-values", "--server", wrapper)
+	if args, err := os.ReadFile(wrapper + ".args"); !bytes.Contains(args, []byte("--value-compression yes")) {
+		t.Errorf("the temporary server of verify has the arguments %q, %v", args, err)
 	}
 }
