@@ -311,12 +311,30 @@ func TestOnlyHotStringsAreExpanded(t *testing.T) {
 	c.tend()
 	heat(1)
 	c.expect("without spare memory", 499, 1)
-	c.w.compression.evictedAt = c.w.Now
+	c.configure(func(cfg *config.Config) { cfg.MaxmemoryPolicy = config.AllKeysLRU })
+	c.fill(500, 501, func(int) []byte { return make([]byte, 1000) })
+	c.w.Enter()
+	c.db.evict(c.w, c.s.Key([]byte("500")), config.AllKeysLRU)
+	c.w.Leave()
 	heat(1)
 	c.expect("while evicting", 498, 1)
 	c.configure(func(cfg *config.Config) { cfg.ValueCompression = false })
 	heat(2)
 	c.expect("when off", 498, 1)
+}
+
+func TestEvictionEndsSpareMemory(t *testing.T) {
+	c := newCompressing(t)
+	c.fill(0, 500, customer)
+	c.settle()
+	c.tend()
+	c.w.Enter()
+	c.db.evict(c.w, c.s.Key([]byte("0")), config.AllKeysLRU)
+	c.w.Leave()
+	for range 2 * hotReads {
+		c.read(1, 500, customer)
+	}
+	c.expect("after an eviction", 499, 1)
 }
 
 func TestDecompressedStringsLastUntilUnlock(t *testing.T) {
@@ -376,6 +394,34 @@ func TestSnapshotOutlivesDictionaries(t *testing.T) {
 		c.s.FreeTrash(c.w)
 		got.compare(want, true)
 		c.expect("after FLUSHALL", 0, 0)
+	}
+}
+
+func TestStalledSnapshotKeepsStringsCompressed(t *testing.T) {
+	const n = 100
+	long := func(i int) []byte { return bytes.Repeat(customer(i), 100) }
+	for _, finish := range []bool{true, false} {
+		c := newCompressing(t)
+		c.fill(0, n, long)
+		c.settle()
+		want, got := begin(t, c.s, c.w)
+		got.queued = minRetiredLimit
+		c.fill(0, n/2, noise)
+		if len(got.state) != 0 {
+			t.Errorf("the sink has received %d plain values", len(got.state))
+		}
+		if added := got.snapshot.Backlog() - minRetiredLimit; added <= 0 || added > n/2*1000 {
+			t.Errorf("the backlog has grown by %d bytes, want up to 1000 for each of %d values", added, n/2)
+		}
+		if finish {
+			exclusively(c.w, func() { c.s.FlushAll(c.w, true) })
+			got.snapshot.Walk(c.w)
+			got.compare(want, true)
+		}
+		got.snapshot.End(c.w)
+		if left := got.snapshot.Backlog() - minRetiredLimit; left != 0 {
+			t.Errorf("%d bytes are left in the backlog", left)
+		}
 	}
 }
 
