@@ -132,6 +132,12 @@ func (c *compression) train(resampled *compress.Trainer) {
 	c.codec.CompareAndSwap(old, &next)
 }
 
+// awaitTraining returns when no goroutine is training.
+func (c *compression) awaitTraining() {
+	c.training.Lock()
+	defer c.training.Unlock()
+}
+
 // prune drops from the codec old the dictionaries that are not in used and, unless keepSamples is set, the samples.
 func (c *compression) prune(old *codec, used []*compress.Dictionary, keepSamples bool) {
 	if !c.training.TryLock() { // replacing the codec would void the training

@@ -25,8 +25,9 @@ const (
 // catchUp is a worker's state for CatchUpCompression.
 type catchUp struct {
 	compressor
-	shard     int
-	allocated int64 // the lowest value of Worker.Allocated since the last steps
+	shard    int
+	growth   int64 // bytes allocated since the last steps
+	restored bool  // CompressRestored has been called since CatchUpCompression
 }
 
 // CompressLoaded compresses the string that a loader has just stored at k, whatever its idle time. It does nothing if
@@ -41,40 +42,48 @@ func (db *DB) CompressLoaded(w *Worker, k Key) {
 
 // CompressRestored is like CompressLoaded, for a command. The string is compressed when w unlocks, and training is left
 // to the background.
-func (db *DB) CompressRestored(w *Worker, k Key) { w.atUnlock(db, k, compressString) }
+func (db *DB) CompressRestored(w *Worker, k Key) {
+	w.atUnlock(db, k, compressString)
+	w.compression.catchUp.restored = db.s.compression.on
+}
+
+// HasRestored reports whether w has stored keys from another server, and should call CatchUpCompression.
+func (w *Worker) HasRestored() bool { return w.compression.catchUp.restored }
 
 // CatchUpCompression compresses strings of any idle time while spareMemory returns less than 0. The work is in
-// proportion to what w has allocated since the last call. w must be inside the gate, and hold no shard locks.
-func (w *Worker) CatchUpCompression(spareMemory func() int64) {
+// proportion to allocated, the bytes that the commands have added. w must be inside the gate, and hold no shard locks.
+func (w *Worker) CatchUpCompression(allocated int64, spareMemory func() int64) {
 	c, s := &w.compression.catchUp, w.s
-	c.allocated = min(c.allocated, w.Allocated)
-	growth := w.Allocated - c.allocated
-	if !s.compression.on || growth < minGrowth {
+	c.restored = false
+	c.growth = max(c.growth+allocated, 0)
+	if c.growth < minGrowth {
 		return
 	}
 	c.s, c.w = s, w
 	c.ignoreIdle = true
-	for idle := 0; growth > 0 && idle < maxIdleSteps && spareMemory() < 0; growth -= growthPerStep {
+	for idle := 0; c.growth > 0 && idle < maxIdleSteps && spareMemory() < 0; c.growth -= growthPerStep {
 		idle++
 		if c.advance() {
 			idle = 0
 		}
 	}
-	c.allocated = w.Allocated
+	c.growth = 0
 }
 
 // advance takes one step of an endless pass, and reports whether it has found a string to compress.
 func (c *catchUp) advance() (found bool) {
+	// Memory is short, so the worker cannot go on until the background goroutine gets the time to train.
+	if c.due || c.s.compression.trainingDue.Swap(false) {
+		c.due = false
+		c.w.train(c.w.resample())
+	}
+	c.s.compression.awaitTraining()
 	c.w.LockShard(c.shard)
 	found = c.timedScan(c.s.shards[c.shard], c.s.compression.codec.Load()) != 0
 	c.w.Unlock()
 	if c.db == len(c.s.dbs) {
 		c.shard = (c.shard + 1) % len(c.s.shards)
 		c.beginDB(c.shard, 0)
-	}
-	if c.due {
-		c.due = false
-		c.w.train(c.w.resample())
 	}
 	return found
 }

@@ -3,10 +3,11 @@ package engine
 import "vermilion/internal/keyspace"
 
 // CatchUpCompression keeps the commands of a log or another server from filling memory with values that have had no
-// time to become idle. w has just run such commands, and is inside the gate without shard locks.
-func (e *Engine) CatchUpCompression(w *keyspace.Worker) {
+// time to become idle. w has just run such commands, and is inside the gate without shard locks. allocatedBefore is
+// what w.Allocated was before them.
+func (e *Engine) CatchUpCompression(w *keyspace.Worker, allocatedBefore int64) {
 	if e.Cfg.ValueCompression {
-		w.CatchUpCompression(e.spareMemory)
+		w.CatchUpCompression(w.Allocated-allocatedBefore, e.spareMemory)
 	}
 }
 

@@ -407,11 +407,11 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		}
 		l.prefetch()
 		l.BatchOffsets = l.Engine.Changes.Offsets()
-		dirty := l.Worker.Dirty
+		dirty, allocated := l.Worker.Dirty, l.Worker.Allocated
 		end, loggedOut := l.runBatch(s, in, consumed)
 		l.Worker.Commit()
-		if s.isReplicationSource() {
-			l.Engine.CatchUpCompression(l.Worker)
+		if s.isReplicationSource() || l.Worker.HasRestored() {
+			l.Engine.CatchUpCompression(l.Worker, allocated)
 		}
 		switch {
 		case s.halted():

@@ -24,6 +24,7 @@ type replayer struct {
 	multi     bool
 	queue     [][][]byte // copies of the commands queued since MULTI
 	refs      []cmdtable.KeyRef
+	allocated int64 // the value of w.Allocated before the current command
 }
 
 func (p *Persistence) newReplayer(w *keyspace.Worker) *replayer {
@@ -135,6 +136,7 @@ func (r *replayer) call(h command.Handler, lock cmdtable.LockClass) cmdtable.Loc
 // enter acquires the locks that a command needs. It acquires none if the gate is held exclusively for the whole load.
 func (r *replayer) enter(lock cmdtable.LockClass) {
 	r.w.ReadClock()
+	r.allocated = r.w.Allocated
 	if r.exclusive {
 		return
 	}
@@ -149,7 +151,7 @@ func (r *replayer) enter(lock cmdtable.LockClass) {
 
 func (r *replayer) leave(lock cmdtable.LockClass) {
 	r.w.Unlock()
-	r.persist.engine.CatchUpCompression(r.w)
+	r.persist.engine.CatchUpCompression(r.w, r.allocated)
 	if r.exclusive {
 		return
 	}

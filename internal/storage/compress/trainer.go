@@ -57,7 +57,7 @@ func (t *Trainer) Observe(value []byte, stored int) (due bool) {
 	if t.skip > 0 {
 		t.skip -= len(value)
 		if t.seen.plain >= driftWindow {
-			if t.ratio > 0 && math.Abs(t.seen.ratio()-t.ratio) > maxDrift*t.ratio {
+			if t.drifted() {
 				t.skip = 0
 			}
 			t.seen = tally{}
@@ -68,6 +68,10 @@ func (t *Trainer) Observe(value []byte, stored int) (due bool) {
 	t.samples = append(t.samples, sample)
 	t.sampleBytes += cap(sample)
 	return t.full()
+}
+
+func (t *Trainer) drifted() bool {
+	return t.ratio > 0 && math.Abs(t.seen.ratio()-t.ratio) > maxDrift*t.ratio
 }
 
 func (t *Trainer) full() bool {
@@ -134,6 +138,9 @@ func (t *Trainer) endRound() [][]byte {
 	samples := t.samples
 	if len(samples) < minSamples {
 		return nil
+	}
+	if t.drifted() { // a new kind of value may need several rounds to become a sizable part of the dataset
+		t.pause = 0
 	}
 	t.ratio = t.seen.ratio()
 	t.seen = tally{}
