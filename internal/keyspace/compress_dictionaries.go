@@ -45,7 +45,7 @@ type codec struct {
 	trainer    *compress.Trainer
 	untrained  *compress.Dictionary
 	trained    []*compress.Dictionary // oldest first
-	// representative is set if the dictionary was chosen for a sample of the whole dataset. All strings then move to it.
+	// representative is set if the dictionary was chosen for a sample of the whole dataset, so all strings move to it.
 	representative bool
 }
 
@@ -115,19 +115,18 @@ func (c *compression) train(resampled *compress.Trainer) {
 	next.dictionary = old.trainer.Train(old.dictionary, old.trained...)
 	next.since = time.Now()
 	next.representative = resampled == old.trainer
-	if next.representative {
-		next.mark = old.mark.Next()
-	}
+	next.mark = old.mark.Next()
 	switch {
-	case next.dictionary == old.dictionary && (old.representative || !next.representative || len(old.trained) < 2):
-		return
 	case next.dictionary == old.dictionary:
+		// Another pass is only needed if a loader has left strings with other dictionaries.
+		if old.representative || !next.representative || len(old.trained) < 2 {
+			return
+		}
 	case slices.Contains(old.trained, next.dictionary):
 	case max(len(old.trained), int(c.inUse.Load())) >= maxDictionaries:
 		return
 	default:
 		next.trained = append(slices.Clip(old.trained), next.dictionary)
-		next.mark = old.mark.Next()
 	}
 	c.codec.CompareAndSwap(old, &next)
 }
