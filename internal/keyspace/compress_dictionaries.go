@@ -80,7 +80,9 @@ func (c *compression) configure(cfg *config.Config) {
 	}
 	c.spare.Store(0) // maxmemory may have changed
 	c.reconsider.Store(true)
-	signal(c.wake)
+	if c.active.Load() {
+		signal(c.wake)
+	}
 }
 
 // spend takes bytes from the spare memory, and reports whether there were that many.
