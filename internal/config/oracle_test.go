@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -99,7 +100,7 @@ func startServer(t *testing.T, server, dir string, args ...string) *oracle {
 				}
 			}()
 			c := redis.NewClient(&redis.Options{Network: "unix", Addr: sock, PoolSize: 1, DisableIdentity: true,
-				Protocol: 2, MaxRetries: -1})
+				Protocol: 2, MaxRetries: -1, ReadTimeout: time.Minute})
 			t.Cleanup(func() { c.Close() })
 			return &oracle{c, t, dir}
 		}
