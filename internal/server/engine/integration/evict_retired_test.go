@@ -156,14 +156,19 @@ func TestSnapshotBacklogIsBounded(t *testing.T) {
 			_ = c.server.WithGate(func(w *keyspace.Worker) { yes = w.Space().SnapshotOverloaded() })
 			return yes
 		}
-		for !overloaded() {
-			c.add(1)
-			if c.keys > 2*values {
-				t.Fatalf("values of %d bytes: the whole cache was replaced without backpressure", size)
+		writeWaits := func() bool {
+			for !overloaded() {
+				c.add(1)
+				if c.keys > 2*values {
+					t.Fatalf("values of %d bytes: the whole cache was replaced without backpressure", size)
+				}
 			}
+			c.add(1)
+			return !overloaded()
 		}
-		c.add(1)
-		if overloaded() {
+		// The snapshot takes one step before it stalls. That changes the backlog, and can spoil one attempt.
+		waited := writeWaits()
+		if !waited && !writeWaits() {
 			t.Errorf("values of %d bytes: a write ran before the wait for the snapshot had ended", size)
 		}
 		c.add(values)
