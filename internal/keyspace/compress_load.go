@@ -17,9 +17,9 @@ const (
 	growthPerStep = 1 << 10
 	minGrowth     = 16 * growthPerStep // so that memory is not measured after every command
 
-	// maxIdleSteps ends the search after that many steps in a row without a string to compress, so that a large value
-	// of another kind does not cause a long one.
-	maxIdleSteps = 512
+	// maxEmptySteps ends the search after that many steps in a row without a string to compress, so that a large
+	// value of another type does not cause a long one.
+	maxEmptySteps = 512
 )
 
 // catchUp is a worker's state for CatchUpCompression.
@@ -35,13 +35,13 @@ type catchUp struct {
 // afterwards. k's shard must be locked. A call now and then takes the time to train a dictionary.
 func (db *DB) CompressLoaded(w *Worker, k Key) {
 	if db.compressKey(w, k) {
-		w.train(nil) // with a shard locked, only the latest strings are at hand
+		w.train(nil) // resample cannot run under a shard lock, so the background trains again
 		db.s.compression.trainingDue.Store(true)
 	}
 }
 
 // CompressRestored is like CompressLoaded, for a command. The string is compressed when w unlocks, and training is left
-// to the background.
+// to the background unless memory is short; see HasRestored.
 func (db *DB) CompressRestored(w *Worker, k Key) {
 	w.atUnlock(db, k, compressString)
 	w.compression.catchUp.restored = db.s.compression.on
@@ -61,10 +61,10 @@ func (w *Worker) CatchUpCompression(allocated int64, spareMemory func() int64) {
 	}
 	c.s, c.w = s, w
 	c.ignoreIdle = true
-	for idle := 0; c.growth > 0 && idle < maxIdleSteps && spareMemory() < 0; c.growth -= growthPerStep {
-		idle++
+	for empty := 0; c.growth > 0 && empty < maxEmptySteps && spareMemory() < 0; c.growth -= growthPerStep {
+		empty++
 		if c.advance() {
-			idle = 0
+			empty = 0
 		}
 	}
 	c.growth = 0
