@@ -16,14 +16,52 @@ jobs:
   standard:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 60
     container:
       image: golang:1.26-bookworm
       options: --privileged --init --shm-size=1g
+    env:
+      VERMILION_REQUIRE_REFERENCES: "1" # fail rather than skip the comparisons with a server that is missing
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: ./test/all
+      - name: Install micromamba, with which the tests fetch Redis 8.8.0
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-version: 2.9.0-0
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
+      # A cache entry cannot be updated. A new one for each commit would soon evict the fuzz corpus, so only the first
+      # successful run of a day saves one.
+      - name: Describe Go's caches
+        id: go
+        run: |
+          {
+            echo "build=$(go env GOCACHE)"
+            echo "modules=$(go env GOMODCACHE)"
+            echo "version=$(go env GOVERSION)"
+            echo "day=$(date -u +%F)"
+          } >>"$GITHUB_OUTPUT"
+      - name: Keep the caches of Go and golangci-lint
+        uses: actions/cache@v4
+        with:
+          path: |
+            ${{ steps.go.outputs.build }}
+            ${{ steps.go.outputs.modules }}
+            ~/.cache/golangci-lint
+          key: ${{ steps.go.outputs.version }}-${{ steps.go.outputs.day }}
+          restore-keys: ${{ steps.go.outputs.version }}-
+      - run: .ci/run
+
+  # This job also runs every night, because vulnerabilities are found in code that has not changed.
+  vulnerabilities:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    container:
+      image: golang:1.26-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - run: ./test/lint vulnerabilities
 
   full:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -43,6 +81,7 @@ jobs:
       - name: Install micromamba, with which the tests fetch Redis 8.8.0 and Kubernetes
         uses: mamba-org/setup-micromamba@v2
         with:
+          micromamba-version: 2.9.0-0
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
       # A cache entry cannot be updated, so each run saves a new one and restores the latest.
