@@ -13,7 +13,7 @@ func TestSize(t *testing.T) {
 	v := apiClient{t: t, address: start(t, serve(t).Addr)}
 	_, index := v.send("", "")
 	sum := len(index)
-	commentLine := regexp.MustCompile(`(?m)^[\t ]*//.*\n`)
+	commentLine := regexp.MustCompile(`(?m)^[\t ]*(//.*|/\*\*(?s:.*?)\*/)\n`)
 	for _, path := range regexp.MustCompile(`(?:href|src)="/(.+?)"`).FindAllStringSubmatch(index, -1) {
 		status, text := v.send(path[1], "")
 		if status != 200 {

@@ -87,6 +87,7 @@
 //
 //	import { h } from '../ui.js';
 //
+//	/** @type {View} */
 //	export default {
 //		name: 'slowlog', title: 'Slow log', icon: 'clock',
 //		needs: ['SLOWLOG GET'],    // required commands
@@ -106,7 +107,9 @@
 // A feature that commands alone cannot provide gets a handler in api.register. Handlers also run as the user: call
 // session.run for commands, or session.dial for a dedicated connection.
 //
-// Add a test for the view in test/console, and format the files with
+// Add a test for the view in test/console. Check the types, of which page.d.ts declares the shared ones, and format
+// the files with
 //
+//	test/console/typecheck
 //	npx prettier@3 --write internal/tools/console/page
 package console

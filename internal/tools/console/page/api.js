@@ -209,6 +209,10 @@ const encodeArgs = (command) =>
 
 // pipeline runs commands and returns their replies, not yet decoded. Strings longer than keep bytes are truncated,
 // unless keep is 0.
+/**
+ * @param {unknown[][]} commands
+ * @param {RequestOptions & {keep?: number, consent?: {given?: boolean}}} options
+ */
 export async function pipeline(commands, { db = 0, node = '', keep = 0, signal, consent } = {}) {
 	return (await send('command', { db, node, keep, commands: commands.map(encodeArgs) }, signal, consent)).replies;
 }
@@ -227,7 +231,7 @@ export const exportKeys = async (keys, { db, node, signal }) =>
 // importFile imports an exported file and returns {keys, skipped, errors}.
 export const importFile = (file, replace, { db, signal }) =>
 	withConfirmation(async (sure) => {
-		const query = new URLSearchParams({ db, replace: replace ? 1 : '', sure: sure ? 1 : '' });
+		const query = new URLSearchParams({ db, replace: replace ? '1' : '', sure: sure ? '1' : '' });
 		return (await request('import?' + query, file, signal)).json();
 	});
 
@@ -244,6 +248,11 @@ export async function runIf(commands, { key, seen }, { db, node, signal }) {
 }
 
 // each runs commands on several nodes concurrently. It returns, for each node, its replies or a RequestError.
+/**
+ * @param {unknown[][]} commands
+ * @param {string[]} nodes
+ * @param {RequestOptions} options
+ */
 export async function each(commands, nodes, { db = 0, signal } = {}) {
 	const answer = await send('each', { db, nodes, commands: commands.map(encodeArgs) }, signal);
 	return answer.nodes.map(({ replies, error }) => (replies ? replies.map(decode) : new RequestError(error, 502)));
@@ -273,6 +282,11 @@ async function readLines(path, body, onMessage, signal) {
 }
 
 // stream calls onMessage for each message of MONITOR or SUBSCRIBE, until signal is aborted or the connection closes.
+/**
+ * @param {string[]} command
+ * @param {(message) => void} onMessage
+ * @param {RequestOptions} options
+ */
 export const stream = (command, onMessage, { db = 0, node = '', signal } = {}) =>
 	readLines('stream', { db, node, command }, (message) => onMessage(decode(message)), signal);
 

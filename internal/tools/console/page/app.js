@@ -7,17 +7,19 @@ import { parseInfo, numbered } from './info.js';
 import { field, h, icon, notice, plural } from './ui.js';
 import { views } from './views/index.js';
 
-// app is the state that all views share.
+/** @type {App} */
 const app = {
-	session: null, // {user, server, db}
+	session: null,
 	db: 0,
-	permissions: {}, // by command name
+	permissions: {},
 	go(view, ...path) {
 		location.hash = hashFor(view, ...path);
 	},
 	// showKeyCounts updates the header from a Map of database numbers to {keys}.
 	showKeyCounts(databases) {
-		for (const option of document.querySelectorAll('header [aria-label=Database] option')) {
+		/** @type {NodeListOf<HTMLOptionElement>} */
+		const options = document.querySelectorAll('header [aria-label=Database] option');
+		for (const option of options) {
 			const label = databaseLabel(option.value, databases.get(Number(option.value))?.keys);
 			if (option.text !== label) {
 				option.text = label;
@@ -119,7 +121,9 @@ function showLogin(message) {
 			),
 		),
 	);
-	document.querySelector('input[type=password]').focus();
+	/** @type {HTMLInputElement} */
+	const password = document.querySelector('input[type=password]');
+	password.focus();
 }
 
 const availableViews = () => views.filter((view) => (view.needs ?? []).every((name) => app.permissions[name]));
@@ -280,7 +284,9 @@ function route() {
 	current?.controller.abort();
 	const controller = new AbortController();
 	current = { view, context: new Context(app, path, controller.signal), controller };
-	for (const link of document.querySelectorAll('nav a')) {
+	/** @type {NodeListOf<HTMLAnchorElement>} */
+	const links = document.querySelectorAll('nav a');
+	for (const link of links) {
 		link.href = hashFor(link.dataset.view);
 		link.toggleAttribute('aria-current', link.dataset.view === view.name);
 	}
@@ -312,7 +318,9 @@ addEventListener('keydown', (event) => {
 		event.preventDefault();
 		app.go(view.name);
 	}
-	if (event.key === '/' && !event.target.closest('input, textarea, select')) {
+	const target = /** @type {Element} */ (event.target);
+	if (event.key === '/' && !target.closest('input, textarea, select')) {
+		/** @type {HTMLInputElement} */
 		const search = document.querySelector('input[type=search]');
 		search?.focus();
 		event.preventDefault();

@@ -54,7 +54,9 @@ export function chart(title, format) {
 // timeLabels returns the labels for the start, the middle and the end of an axis, in the browser's time zone.
 function timeLabels(begin, span) {
 	const isToday = new Date(begin).toDateString() === new Date().toDateString();
+	/** @type {Intl.DateTimeFormatOptions} */
 	const detail = isToday ? { second: '2-digit' } : { month: 'short', day: 'numeric' };
+	/** @type {Intl.DateTimeFormatOptions} */
 	const format = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23', ...detail };
 	return [begin, begin + span / 2, begin + span]
 		.map((time) => new Date(time))

@@ -13,7 +13,8 @@ const lastScalar = (now) => now.flat(Infinity).at(-1);
 // is the key that command writes, or null if it writes none.
 //
 // It returns 'done', 'reload' if the user wants to see the current value, or '' if the user canceled.
-export async function checkedWrite(ctx, { key, seen, describe = lastScalar, check = () => {} }, command) {
+/** @param {Context} ctx */
+export async function checkedWrite(ctx, { key, seen, describe = lastScalar, check = (_reply) => {} }, command) {
 	const { replies, now, unsure } = await runIf([command], { key, seen }, ctx);
 	const failed = replies?.find((reply) => reply instanceof Error);
 	if (failed) {

@@ -4,7 +4,12 @@ import * as api from './api.js';
 import { notice } from './ui.js';
 
 export class Context {
-	// app is {session, db, permissions, go}. path holds the URL segments after the view's name.
+	// path holds the URL segments after the view's name.
+	/**
+	 * @param {App} app
+	 * @param {Key[]} path
+	 * @param {AbortSignal} signal
+	 */
 	constructor(app, path, signal) {
 		this.app = app;
 		this.path = path;
@@ -47,6 +52,11 @@ export class Context {
 	}
 
 	// stream calls onMessage for each message of MONITOR or SUBSCRIBE.
+	/**
+	 * @param {string[]} command
+	 * @param {(message) => void} onMessage
+	 * @param {{node?: string}} options
+	 */
 	stream(command, onMessage, { node } = {}) {
 		return api.stream(command, onMessage, { db: this.db, node, signal: this.signal });
 	}

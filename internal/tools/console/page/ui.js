@@ -2,11 +2,17 @@
 
 // h creates an element: h('div.card', { id: 'a', onclick: f }, 'text', child, [more], null). Names after dots are
 // classes. Attributes that begin with "on" are listeners; true sets a boolean attribute and false omits it.
+/**
+ * @template {string} Tag
+ * @param {Tag} tag
+ * @returns {ElementFor<Tag>}
+ */
 export function h(tag, ...parts) {
 	return build(document.createElement(tag.split('.', 1)[0]), tag, parts);
 }
 
 // svg is like h for SVG elements.
+/** @returns {SVGElement} */
 export function svg(tag, ...parts) {
 	return build(document.createElementNS('http://www.w3.org/2000/svg', tag.split('.', 1)[0]), tag, parts);
 }
@@ -73,11 +79,7 @@ export const pluralize = (noun) => noun.replace(/([^aeo])y$/, '$1ie') + 's';
 
 // abbreviate formats a number with at most three digits: 12.3k.
 export function abbreviate(n) {
-	for (const [unit, size] of [
-		['G', 1e9],
-		['M', 1e6],
-		['k', 1e3],
-	]) {
+	for (const [unit, size] of Object.entries({ G: 1e9, M: 1e6, k: 1e3 })) {
 		if (n >= 0.9995 * size) {
 			return Number((n / size).toPrecision(3)) + unit;
 		}
@@ -94,6 +96,7 @@ export function bytes(n) {
 }
 
 export function duration(seconds) {
+	/** @type {[string, number][]} */
 	const parts = [
 		['d', 86400],
 		['h', 3600],
@@ -118,15 +121,13 @@ export function micros(n) {
 	return Number((n / size).toPrecision(3)) + ' ' + unit;
 }
 
-// table returns a sortable table, {el, show}. show(rows) replaces the content with at most maxRows rows. A column is
-//
-//	title    header; '' for a column of buttons
-//	cell     (row) => text or element
-//	number   true to align right
-//	sortBy   (row) => sort key; clicking the header sorts
-//	hidden   () => whether to hide the column
+// table returns a sortable table, {el, show}. show(rows) replaces the content with at most maxRows rows.
 //
 //	const list = table([{ title: 'Name', cell: (c) => c.name, sortBy: (c) => c.name }], { label: 'Clients' });
+/**
+ * @param {Column[]} columns
+ * @param {{label?: string, empty?: string, maxRows?: number}} options
+ */
 export function table(columns, { label, empty = 'No entries.', maxRows = Infinity } = {}) {
 	let rows = [];
 	let sortColumn = -1;
@@ -188,6 +189,11 @@ export const isInteracting = () => Boolean(document.activeElement.closest('td'))
 // extra button, which resolves to 'other'. With an empty action, the dialog has only a Close button.
 //
 //	const answer = await dialog('Rename', [field('New name', { name: 'to', required: true })], { action: 'Rename' });
+/**
+ * @param {string} title
+ * @param {unknown} body
+ * @param {{action?: string, danger?: boolean, other?: string}} options
+ */
 export function dialog(title, body, { action = 'OK', danger = false, other } = {}) {
 	return new Promise((resolve) => {
 		const form = h(
@@ -213,11 +219,13 @@ export function dialog(title, body, { action = 'OK', danger = false, other } = {
 }
 
 // field returns a labeled control, by default a text input.
+/** @param {HTMLElement} control */
 export function field(label, attributes, control = h('input', { type: 'text', autocomplete: 'off', ...attributes })) {
 	return h('label.field', h('span', label), control);
 }
 
 // notice shows a message for a few seconds. kind is 'good' or 'bad'.
+/** @param {'good' | 'bad'} kind */
 export function notice(text, kind = 'good') {
 	let all = document.querySelector('.notices');
 	if (!all) {

@@ -14,6 +14,7 @@ let db = 0; // database selected on the command line
 let initialDB = -1; // database selected in the header when the command line was created
 let prompt = '';
 
+/** @type {View} */
 export default {
 	name: 'cli',
 	title: 'Command line',
@@ -94,7 +95,7 @@ export default {
 				history.push(line);
 			}
 			historyIndex = history.length;
-			queue = queue.then(() => ctx.signal.aborted || execute(line));
+			queue = queue.then(() => (ctx.signal.aborted ? undefined : execute(line)));
 		}
 
 		async function execute(line) {
@@ -250,6 +251,7 @@ export default {
 			event.preventDefault();
 		}
 
+		/** @type {Promise<unknown>} */
 		let queue = run('', false); // fetches the prompt; entered lines wait for this promise
 		showHint();
 		draw();

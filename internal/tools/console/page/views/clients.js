@@ -28,6 +28,7 @@ const flagsText = (client) =>
 
 const command = (client) => (client.cmd === 'NULL' ? '–' : client.cmd.replace('|', ' ').toUpperCase());
 
+/** @type {View} */
 export default {
 	name: 'clients',
 	title: 'Clients',

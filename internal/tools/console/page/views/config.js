@@ -11,6 +11,7 @@ const computedDefaults = ['dir', 'io-threads'];
 // renderCode renders Markdown `code` spans.
 const renderCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', part) : part));
 
+/** @type {View} */
 export default {
 	name: 'config',
 	title: 'Configuration',

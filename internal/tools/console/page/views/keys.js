@@ -18,6 +18,7 @@ const orders = {
 	'Expiring first': ({ ttl }) => (ttl > 0 ? ttl : Number.MAX_VALUE),
 };
 
+/** @type {View} */
 export default {
 	name: 'keys',
 	title: 'Keys',
@@ -213,6 +214,7 @@ const escapeGlob = (text) => text.replace(/[*?[\]\\]/g, '\\$&');
 
 // Details caches the type, TTL and size of the visible keys, and fetches missing entries in batches.
 class Details {
+	/** @param {Context} ctx */
 	constructor(ctx, onLoad) {
 		this.ctx = ctx;
 		this.onLoad = onLoad;

@@ -27,6 +27,7 @@ function statistics(infos) {
 
 const label = (command) => command.name.replace('|', ' ').toUpperCase();
 
+/** @type {View} */
 export default {
 	name: 'latency',
 	title: 'Latency',

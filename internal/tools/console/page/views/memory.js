@@ -21,6 +21,7 @@ const advice = {
 };
 const bigKeyBytes = 1 << 20; // keys from this size on get advice
 
+/** @type {View} */
 export default {
 	name: 'memory',
 	title: 'Memory',
@@ -145,6 +146,7 @@ function mergeTop(top, found, by) {
 }
 
 // describe adds each key's type, and sets estimated if the key has more elements than were sampled.
+/** @param {Context} ctx */
 async function describe(ctx, top) {
 	for (const entry of top.filter(({ type }) => !type)) {
 		const [type] = await ctx.runAll([['TYPE', entry.key]], { node: entry.node });

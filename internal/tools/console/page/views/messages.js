@@ -9,6 +9,7 @@ const channelsInterval = 3000;
 const maxChannels = 500;
 const initialEntries = 10; // existing stream entries shown at the start
 
+/** @type {View} */
 export default {
 	name: 'messages',
 	title: 'Messages',
@@ -31,6 +32,7 @@ export default {
 
 // Feed shows the messages of one source, newest first.
 class Feed {
+	/** @param {Context} ctx */
 	constructor(ctx) {
 		this.ctx = ctx;
 		this.listening = new AbortController();
@@ -106,6 +108,7 @@ class Feed {
 		this.state.textContent = `Listening to ${name}: ${plural(this.total, 'message')}.`;
 	}
 
+	/** @param {Context} ctx */
 	subscribe(ctx, pattern) {
 		return ctx.stream(['PSUBSCRIBE', pattern], (message) => {
 			if (message instanceof Error) {
@@ -118,6 +121,7 @@ class Feed {
 	}
 
 	// tail shows the last entries of a stream and then follows it.
+	/** @param {Context} ctx */
 	async tail(ctx, key) {
 		const show = (entries) => {
 			for (const [id, fields] of entries) {
@@ -139,6 +143,7 @@ class Feed {
 	}
 }
 
+/** @param {Context} ctx */
 function publisher(ctx) {
 	const send = async (event) => {
 		event.preventDefault();
@@ -162,6 +167,7 @@ function publisher(ctx) {
 }
 
 // channels lists the channels that have subscribers. listen is called with the channel that the user selects.
+/** @param {Context} ctx */
 function channels(ctx, listen) {
 	const list = table(
 		[

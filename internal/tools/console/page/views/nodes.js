@@ -13,6 +13,7 @@ const discoveryInterval = 10_000; // milliseconds between node discoveries
 // errors lists the failing nodes. changed is called when the selection changes. A node is {name, host}, where host is
 // the argument for ctx.forNode.
 export class Nodes {
+	/** @param {Context} ctx */
 	constructor(ctx, changed) {
 		this.ctx = ctx;
 		this.group = ctx.may('RAFT STATUS') ? new RaftGroup(ctx) : new Group(ctx);

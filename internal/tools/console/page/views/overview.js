@@ -54,6 +54,7 @@ function maxLagBytes({ infos }) {
 const percent = (n) => (n < 99.95 ? n.toFixed(1) : '100') + ' %';
 
 // A chart's value function takes the current and the previous sample. Its options function returns the options of show.
+/** @type {{title: string, format(n: number): string, value(sample, previous): number, options?(infos): object}[]} */
 const charts = [
 	{ title: 'Commands per second', format: abbreviate, value: rate('total_commands_processed') },
 	{
@@ -161,6 +162,7 @@ function databases(infos) {
 }
 
 // takeSample reads INFO from the server, or from all nodes of its cluster.
+/** @param {Context} ctx */
 async function takeSample(ctx, group) {
 	if (!group.isCluster) {
 		const [answer] = await ctx.runEach([['INFO']], ['']); // runEach has a short timeout
@@ -196,6 +198,7 @@ function allFindings(group, { infos }, before) {
 }
 
 // unreachable returns the finding for a failed sample.
+/** @param {Context} ctx */
 function unreachable(ctx, error) {
 	const isConsole = error.status === 0;
 	return {
@@ -264,6 +267,7 @@ function nodes(now, before) {
 	}));
 }
 
+/** @type {View} */
 export default {
 	name: 'overview',
 	title: 'Overview',
@@ -325,7 +329,7 @@ export default {
 					infos.length ? more?.(infos) : undefined,
 				);
 			}
-			el.querySelector('.columns').hidden = infos.length === 0; // hide stale data
+			el.querySelector('.columns').toggleAttribute('hidden', infos.length === 0); // hide stale data
 			return infos;
 		}
 

@@ -7,6 +7,7 @@ import { Search } from './search/results.js';
 
 const period = 5000; // milliseconds between refreshes of the index list
 
+/** @type {View} */
 export default {
 	name: 'search',
 	title: 'Search',
@@ -94,6 +95,7 @@ export default {
 };
 
 // byName prompts for an index name, which is needed if FT._LIST is denied.
+/** @param {Context} ctx */
 function byName(ctx) {
 	const input = h('input', { type: 'text', name: 'index', 'aria-label': 'Index', autocomplete: 'off' });
 	const submit = (event) => {

@@ -43,6 +43,7 @@ function command(text) {
 	return h('details', h('summary', h('code', text.slice(0, maxInlineChars) + ' …')), h('code', text));
 }
 
+/** @type {View} */
 export default {
 	name: 'slowlog',
 	title: 'Slow log',

@@ -24,6 +24,7 @@ import { OperationCard } from './topology/operation.js';
 const period = 2000; // milliseconds between refreshes
 const busyPeriod = 300; // while an operation is running
 
+/** @type {View} */
 export default {
 	name: 'topology',
 	title: 'Topology',
@@ -121,6 +122,7 @@ const columns = (isCluster) => [
 
 // Toolbar has a button for each operation that the user may run, disabled while the operation is not possible.
 class Toolbar {
+	/** @param {Context} ctx */
 	constructor(ctx, group, operation, manager, sentinels) {
 		this.el = h('div.actions.tools', { role: 'group', 'aria-label': 'Operations' });
 		this.all = null;

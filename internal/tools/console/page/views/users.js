@@ -46,6 +46,7 @@ function list(title, entries, before, after) {
 }
 
 class Users {
+	/** @param {Context} ctx */
 	constructor(el, ctx) {
 		this.ctx = ctx;
 		this.nodes = new Nodes(ctx, () => ctx.try(() => this.load()));
@@ -230,6 +231,7 @@ async function renewSession(hasNewPassword) {
 	dispatchEvent(new Event('sessionend'));
 }
 
+/** @type {View} */
 export default {
 	name: 'users',
 	title: 'Users',

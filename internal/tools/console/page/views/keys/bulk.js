@@ -63,6 +63,7 @@ function importForm(view, changed) {
 }
 
 // preview counts the matching keys and offers to export or delete them.
+/** @param {Context} ctx */
 async function preview(output, ctx, { pattern, type }, changed) {
 	const state = h('p');
 	const examples = [];
@@ -107,6 +108,7 @@ async function preview(output, ctx, { pattern, type }, changed) {
 }
 
 // downloadExport exports the matching keys and starts the download.
+/** @param {Context} ctx */
 async function downloadExport(output, ctx, { pattern, type, found }) {
 	const parts = [];
 	const bar = h('progress', { max: found, 'aria-label': 'Exported' });
@@ -123,6 +125,7 @@ async function downloadExport(output, ctx, { pattern, type, found }) {
 	link.click();
 }
 
+/** @param {Context} ctx */
 async function deleteKeys(output, ctx, { pattern, type, found }, changed) {
 	const bar = h('progress', { max: found, 'aria-label': 'Deleted' });
 	const state = h('p');

@@ -6,6 +6,7 @@ import { promptValues } from '../values/elements.js';
 import { values } from '../values/index.js';
 
 // createKey prompts for a name, a type and an initial value. It returns the name, or null if no key was created.
+/** @param {Context} ctx */
 export async function createKey(ctx, prefix) {
 	const creatable = values.filter(({ create }) => ctx.may(create.command));
 	const types = creatable.map((value) => h('option', { value: value.type }, value.title ?? value.type));

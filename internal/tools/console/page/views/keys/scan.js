@@ -11,6 +11,10 @@ export const memoryUsage = (key) => ['MEMORY', 'USAGE', key, 'SAMPLES', samples]
 
 // scan yields batches of matching keys from all masters: {keys, sizes, node, looked}. looked is the approximate number
 // of keys scanned. sizes is filled only if requested, with null for unknown sizes. Keys may repeat.
+/**
+ * @param {Context} ctx
+ * @returns {AsyncGenerator<{keys: Key[], sizes: number[], node: string, looked: number}, undefined>}
+ */
 export async function* scan(ctx, pattern, { type = '', sizes = false } = {}) {
 	for (const node of await ctx.masters()) {
 		let cursor = '0';
@@ -34,6 +38,7 @@ export async function* scan(ctx, pattern, { type = '', sizes = false } = {}) {
 
 // Scan is a resumable pass over the keyspace.
 export class Scan {
+	/** @param {Context} ctx */
 	constructor(ctx, pattern, type) {
 		this.ctx = ctx;
 		this.steps = scan(ctx, pattern, { type });

@@ -11,10 +11,12 @@ export const hotKeyCommands = ['HOTKEYS START', 'HOTKEYS GET', 'HOTKEYS STOP', '
 const advice =
 	'The load on one key cannot be spread across cores or nodes. Cache a hot key in the clients, or split it.';
 
+/** @param {Context} ctx */
 const keyLink = (ctx, key) =>
 	h('button.plain', { type: 'button', onclick: () => ctx.go('keys', key) }, displayName(key));
 
 // hotKeys returns the hot keys card: {el, show}. show takes LFU frequencies as [{key, uses}].
+/** @param {Context} ctx */
 export function hotKeys(ctx) {
 	const state = h('p.muted', { role: 'status' }, advice);
 	const watched = table(
@@ -63,6 +65,7 @@ const percent = (share) => (100 * share).toFixed(1) + ' %';
 
 // sample runs HOTKEYS on all masters and returns [{key, time, traffic}]. time is the key's share of the command time,
 // and traffic is in bytes.
+/** @param {Context} ctx */
 async function sample(ctx) {
 	const masters = await ctx.masters();
 	const runOnMasters = async (command) => {

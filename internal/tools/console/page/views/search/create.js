@@ -11,6 +11,7 @@ const maxTagLength = 32; // longer strings are never taken for tags
 const types = ['TEXT', 'TAG', 'NUMERIC', 'GEO', 'VECTOR'];
 
 // createIndex prompts for a definition and creates the index. It returns the name, or null if none was created.
+/** @param {Context} ctx */
 export async function createIndex(ctx) {
 	const target = await dialog(
 		'New index',
@@ -20,6 +21,7 @@ export async function createIndex(ctx) {
 		],
 		{ action: 'Next' },
 	);
+	/** @type {Awaited<ReturnType<typeof sample>>} */
 	let found = null;
 	if (!target || !(await ctx.try(async () => (found = await sample(ctx, target.prefix))))) {
 		return null;
@@ -46,6 +48,7 @@ export async function createIndex(ctx) {
 	return created ? target.name : null;
 }
 
+/** @param {{name: string, type: string, dimensions?: number}} field */
 const row = ({ name, type, dimensions }, i) =>
 	field(
 		name,
@@ -60,6 +63,10 @@ const row = ({ name, type, dimensions }, i) =>
 		),
 	);
 
+/**
+ * @param {string} type
+ * @param {{dimensions?: number}} field
+ */
 function declaration(type, { dimensions }) {
 	switch (type) {
 		case 'VECTOR':
@@ -72,6 +79,7 @@ function declaration(type, { dimensions }) {
 
 // sample reads some keys with the prefix and returns {json, keys, fields: [{name, path, type, dimensions}]}. It uses
 // either hashes or JSON documents, whichever type it finds first.
+/** @param {Context} ctx */
 async function sample(ctx, prefix) {
 	const pattern = prefix.replace(/[*?[\]\\]/g, '\\$&') + '*';
 	const keys = [];

@@ -1,7 +1,7 @@
 // Trees for the query plan (FT.EXPLAIN), the query profile (FT.PROFILE) and score explanations.
 
 import { pairs } from '../../api.js';
-import { count, h, plural } from '../../ui.js';
+import { count, h } from '../../ui.js';
 
 // Descriptions of the query operators.
 const meanings = {
@@ -83,6 +83,7 @@ function parseProfile(reply) {
 const milliseconds = (n) => Number(Number(n).toPrecision(3)) + ' ms';
 
 // explanation returns the collapsible query plan section. explain and profile return the commands to run.
+/** @param {Context} ctx */
 export function explanation(ctx, explain, profile) {
 	const tree = h('div');
 	const showPlan = async () => {

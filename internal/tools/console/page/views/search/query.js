@@ -58,6 +58,7 @@ async function suggest(before, fields, values, withSyntax) {
 
 // tagValues returns [value, document count] for the tag values with a prefix, most frequent first. It searches only a
 // sample of documents, so the count is null in a larger index.
+/** @param {Context} ctx */
 async function tagValues(ctx, index, { name, separator }, begin) {
 	const query = begin.length > 1 ? `@${name}:{${escapeTag(begin)}*}` : '*'; // a prefix query needs two characters
 	const options = ['WITHSCORES', 'RETURN', 1, name, 'LIMIT', 0, sampleSize, 'DIALECT', index.json ? 3 : 2];
@@ -88,6 +89,7 @@ function split(value, separator) {
 }
 
 // queryField returns the query form with its suggestion list. submit is called when the user starts a search.
+/** @param {Context} ctx */
 export function queryField(ctx, index, submit) {
 	const input = h('input', {
 		type: 'search',
@@ -196,7 +198,7 @@ export function queryField(ctx, index, submit) {
 				(highlighted +
 					(event.key === 'ArrowDown' ? 1 : -1) +
 					length +
-					(highlighted < 0 && event.key === 'ArrowUp')) %
+					Number(highlighted < 0 && event.key === 'ArrowUp')) %
 				length;
 			highlight();
 		} else if (event.key === 'Tab' && length > 0 && !event.shiftKey) {

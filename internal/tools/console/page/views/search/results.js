@@ -21,6 +21,7 @@ export class Search {
 		this.view = view;
 		this.ctx = view.withSignal(this.controller.signal);
 		this.name = name;
+		/** @type {ReturnType<typeof parseIndex>} */
 		this.index = { name, fields: null };
 		this.query = queryField(
 			this.ctx,
@@ -262,6 +263,10 @@ const rounded = (n) => (n === undefined ? '' : String(Number(Number(n).toPrecisi
 const splitOrder = (text) => [text.slice(0, text.lastIndexOf(' ')), text.slice(text.lastIndexOf(' ') + 1)];
 
 // formatValue formats a field for display. JSON values arrive as arrays, even when there is only one.
+/**
+ * @param {unknown} value
+ * @param {{json?: boolean}} index
+ */
 function formatValue(value, { json }) {
 	if (!json || typeof value !== 'string' || !value.startsWith('[')) {
 		return value;
@@ -276,6 +281,10 @@ function formatValue(value, { json }) {
 }
 
 // readVector returns a document's vector in the binary form of a query parameter, or null.
+/**
+ * @param {Context} ctx
+ * @param {{json?: boolean}} index
+ */
 async function readVector(ctx, { json }, { identifier, number }, key) {
 	if (!json) {
 		return ctx.run('HGET', key, identifier);
@@ -287,6 +296,7 @@ async function readVector(ctx, { json }, { identifier, number }, key) {
 }
 
 // renderError returns the elements that explain a failed search.
+/** @param {Context} ctx */
 function renderError(error, query, ctx) {
 	const { message } = error;
 	const offset = /offset (\d+)/.exec(message)?.[1];
@@ -299,10 +309,9 @@ function renderError(error, query, ctx) {
 		elements.push(h('p', 'Select another index above.'));
 	} else if (offset !== undefined) {
 		const bytes = new TextEncoder().encode(query);
+		const at = Number(offset);
 		const text = (part) => new TextDecoder().decode(part);
-		elements.push(
-			h('p.wrong', h('code', text(bytes.slice(0, offset)), h('mark', text(bytes.slice(offset)) || ' '))),
-		);
+		elements.push(h('p.wrong', h('code', text(bytes.slice(0, at)), h('mark', text(bytes.slice(at)) || ' '))));
 		const isUnknown = message.startsWith('SEARCH_SYNTAX Unknown field');
 		const help = isUnknown
 			? 'The fields of this index are listed above the query.'

@@ -15,6 +15,7 @@ const titles = {
 
 // Manager starts cluster jobs and displays the current job, even if another user started it.
 export class Manager {
+	/** @param {Context} ctx */
 	constructor(ctx, operation, group) {
 		this.ctx = ctx;
 		this.group = group;
@@ -349,9 +350,8 @@ export const canFailOver = (group) => candidates(group).length > 0;
 // failOver promotes a replica: without data loss if its master is reachable, and with FORCE otherwise.
 export async function failOver(manager, group) {
 	const { ctx, operation } = manager;
-	const replicas = candidates(group).sort(
-		(a, b) => Boolean(group.find(a.masterHost)?.info) - Boolean(group.find(b.masterHost)?.info),
-	);
+	const rank = (replica) => (group.find(replica.masterHost)?.info ? 1 : 0);
+	const replicas = candidates(group).sort((a, b) => rank(a) - rank(b));
 	const plan = h('div');
 	const showPlan = (host) => {
 		const replica = group.find(host);

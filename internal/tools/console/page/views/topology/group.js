@@ -56,6 +56,7 @@ const masterOf = (info) =>
 
 // Group is the set of servers. Each refresh discovers it again, starting from the known hosts.
 export class Group {
+	/** @param {Context} ctx */
 	constructor(ctx) {
 		this.ctx = ctx;
 		this.hosts = new Set(['']);
@@ -70,7 +71,7 @@ export class Group {
 		for (let pending = [...this.hosts]; pending.length > 0;) {
 			const replies = await this.ctx.runEach([['INFO'], ['CLUSTER', 'NODES']], pending);
 			pending.forEach((host, i) => answers.set(host, parseReplies(replies[i])));
-			const named = [...answers].flatMap(([host, answer]) => neighbors(host, answer));
+			const named = [...answers].flatMap(([, answer]) => neighbors(answer));
 			pending = [...new Set(named)].filter((host) => !answers.has(host));
 		}
 		if ([...answers.values()].every(({ info }) => !info)) {
@@ -133,7 +134,7 @@ function parseReplies(replies) {
 }
 
 // neighbors returns the hosts that a server reports: its cluster nodes, or its master and replicas.
-function neighbors(host, { info, nodes }) {
+function neighbors({ info, nodes }) {
 	if (nodes.length > 0) {
 		return nodes.filter((node) => node.host).map((node) => node.host);
 	}

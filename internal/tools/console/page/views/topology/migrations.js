@@ -11,6 +11,7 @@ const finished = ['success', 'completed', 'cancelled', 'canceled'];
 
 // Migrations is the card that lists migrations. It is hidden while there are none.
 export class Migrations {
+	/** @param {Context} ctx */
 	constructor(ctx, group) {
 		this.ctx = ctx;
 		this.group = group;

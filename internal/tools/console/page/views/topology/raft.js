@@ -11,6 +11,7 @@ const period = 1000; // milliseconds between refreshes
 
 export const raftCommands = ['RAFT STATUS', 'RAFT TRANSFER', 'RAFT ADD', 'RAFT REMOVE'];
 
+/** @param {Context} ctx */
 export function mountRaft(el, ctx) {
 	if (!ctx.may('RAFT STATUS')) {
 		el.append(h('p.empty', `This view requires RAFT STATUS, which ${ctx.app.session.user} may not run.`));
@@ -103,6 +104,7 @@ const latencyColumns = (group) => [
 
 // Changes has a button for each change that the user may make, and a card that shows its result.
 class Changes {
+	/** @param {Context} ctx */
 	constructor(ctx, group) {
 		this.ctx = ctx;
 		this.group = group;
@@ -122,7 +124,7 @@ class Changes {
 
 	// show enables the buttons of the changes that are possible, and updates the card.
 	show(isLed) {
-		for (const button of this.toolbar.children) {
+		for (const button of this.toolbar.querySelectorAll('button')) {
 			button.disabled =
 				!isLed || this.isRunning || (button === this.transferButton && this.successors.length === 0);
 		}

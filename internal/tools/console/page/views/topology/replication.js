@@ -39,6 +39,7 @@ export const candidates = (group) =>
 		.sort((a, b) => (a.lagBytes ?? Number.MAX_VALUE) - (b.lagBytes ?? Number.MAX_VALUE));
 
 // failOver swaps the roles of the master and a replica with FAILOVER (Redis 6.2).
+/** @param {Context} ctx */
 export async function failOver(ctx, group, operation) {
 	const replicas = candidates(group);
 	const master = group.find(replicas[0].masterHost);
@@ -78,6 +79,7 @@ const states = {
 	'failover-in-progress': 'The replica is taking over.',
 };
 
+/** @param {Context} ctx */
 function failOverCheck(ctx, group, operation, from, to) {
 	const title = `${to} takes over from ${from}`;
 	const abort = () => ctx.try(() => ctx.runAll([['FAILOVER', 'ABORT']], { node: from }));
@@ -110,6 +112,7 @@ function failOverCheck(ctx, group, operation, from, to) {
 }
 
 // changeMaster runs REPLICAOF to give a server a new master or to promote it.
+/** @param {Context} ctx */
 export async function changeMaster(ctx, group, operation) {
 	const servers = group.servers.toSorted((a, b) => a.isMaster - b.isMaster); // replicas first, as the likelier choice
 	const server = serverSelect('Server', 'server', servers, undefined, () => showMasters());

@@ -7,9 +7,11 @@ import { steps } from './replication.js';
 
 // Sentinels queries every Sentinel, because their views may differ.
 export class Sentinels {
+	/** @param {Context} ctx */
 	constructor(ctx) {
 		this.ctx = ctx;
-		({ master: this.master, sentinels: this.hosts = [] } = ctx.app.session);
+		this.master = ctx.app.session.master;
+		this.hosts = ctx.app.session.sentinels ?? [];
 		this.all = []; // {host, flags of the master, error}
 		this.summary = h('p');
 		this.table = table(

@@ -16,6 +16,7 @@ import {
 
 const highest = '18446744073709551614';
 
+/** @type {ValueEditor} */
 export default {
 	type: 'array',
 	read: 'ARSCAN',
@@ -29,6 +30,7 @@ export default {
 	async mount(el, ctx, key, reload) {
 		const { write, replace } = writers(ctx, key, reload);
 
+		/** @param {[index?: number | bigint, preview?: unknown]} row */
 		async function edit([index, preview]) {
 			const value = await fullValue(ctx, preview, ['ARGET', key, index]);
 			if (value === undefined && preview !== undefined) {

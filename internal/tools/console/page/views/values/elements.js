@@ -17,6 +17,10 @@ export const refreshInterval = 3000; // in milliseconds
 // show(read, total) starts loading. read(cursor) gets null for the first page and returns [rows, next cursor], with a
 // null cursor after the last page. total() returns the number of elements. If live is set, the table refreshes itself
 // while it shows only the first page.
+/**
+ * @param {Context} ctx
+ * @param {{noun: string, columns: Column[], buttons?(row), id?(row), tools?: unknown, live?: boolean}} options
+ */
 export function pagedTable(ctx, { noun, columns, buttons, id = firstCell, tools, live = true }) {
 	const end = buttons ? [{ title: '', cell: (row) => h('div.actions', buttons(row)) }] : [];
 	const list = table([...columns, ...end], { label: pluralize(noun) });
@@ -77,6 +81,7 @@ export function pagedTable(ctx, { noun, columns, buttons, id = firstCell, tools,
 const firstCell = ([first]) => (first instanceof Truncated ? first : String(first));
 
 // forPreview returns a context that fetches only the prefix of long elements.
+/** @param {Context} ctx */
 export const forPreview = (ctx) => ctx.withTruncation(previewBytes);
 
 // fullValue returns value or, if it is truncated, the reply to readCommand. It returns undefined if the value is too
@@ -104,6 +109,7 @@ export function valueCell(value) {
 }
 
 // rowButton returns a row's button if the user may run command. rowName identifies the row for screen readers.
+/** @param {Context} ctx */
 export const rowButton = (ctx, command, text, rowName, onclick) =>
 	ctx.may(command) &&
 	h('button.plain', { type: 'button', 'aria-label': `${text} ${String(rowName).slice(0, 100)}`, onclick }, text);

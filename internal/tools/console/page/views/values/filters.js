@@ -20,6 +20,7 @@ const anyOf = (probabilities) => probabilities.reduce((sum, p) => sum + p * (1 -
 
 // bloomErrorRates returns the probability of a false positive now, and when the filter is at its capacity. It needs
 // BF.DEBUG, because BF.INFO does not describe the sub-filters.
+/** @param {Context} ctx */
 async function bloomErrorRates(ctx, key) {
 	const [, ...lines] = await ctx.run('BF.DEBUG', key);
 	const filters = lines.map((line) => Object.fromEntries(line.split(' ').map((field) => field.split(':'))));
@@ -27,6 +28,7 @@ async function bloomErrorRates(ctx, key) {
 	return `${percent(rate('size'))} now, ${percent(rate('capacity'))} when full`;
 }
 
+/** @type {ValueEditor} */
 export const bloom = {
 	type: 'MBbloom--',
 	title: 'Bloom filter',
@@ -74,6 +76,7 @@ function cuckooFacts(info) {
 	});
 }
 
+/** @type {ValueEditor} */
 export const cuckoo = {
 	type: 'MBbloomCF',
 	title: 'cuckoo filter',

@@ -7,6 +7,7 @@ import { promptValues, pagedTable, rowButton, pageSize, confirmDelete } from './
 const objects = (reply) => reply.map((item) => Object.fromEntries(pairs(item)));
 
 // showGroups renders the groups of a stream into el, with the details of the selected group below.
+/** @param {Context} ctx */
 export async function showGroups(el, ctx, key) {
 	const chosen = h('section');
 	const reload = () => ctx.try(() => showGroups(el, ctx, key));
@@ -61,6 +62,7 @@ export async function showGroups(el, ctx, key) {
 	);
 }
 
+/** @param {Context} ctx */
 async function showGroup(el, ctx, key, group) {
 	const reload = () => ctx.try(() => showGroup(el, ctx, key, group));
 	const write = async (...command) => (await ctx.try(() => ctx.run(...command))) && reload();

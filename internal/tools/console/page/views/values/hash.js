@@ -15,6 +15,7 @@ import {
 	fullValue,
 } from './elements.js';
 
+/** @type {ValueEditor} */
 export default {
 	type: 'hash',
 	read: 'HSCAN',

@@ -1,12 +1,4 @@
-// The editors for each data type. An editor has these properties:
-//
-//	type     the reply of TYPE
-//	title    display name, if it differs from type
-//	read     the command required to read a value
-//	uses     optional commands, offered if the user may run them
-//	create   {command, fields for promptValues, args(answer) returning the arguments after the key}; without args,
-//	         the fields are the arguments
-//	mount    (el, ctx, key, reload) renders a value; reload renders it again after a write
+// The editors for each data type; see ValueEditor in internal/tools/console/page.d.ts.
 
 import string from './string.js';
 import hash from './hash.js';

@@ -18,7 +18,7 @@ export function parseJSON(text) {
 
 // parseExact is JSON.parse that preserves the digits of numbers, such as 64-bit IDs, in browsers with JSON.rawJSON.
 export const parseExact = (text) =>
-	JSON.parse(text, (name, value, token) =>
+	JSON.parse(text, (_name, value, token) =>
 		typeof value === 'number' && token && JSON.rawJSON && String(value) !== token.source
 			? JSON.rawJSON(token.source)
 			: value,
@@ -54,6 +54,10 @@ export function formatJSON(text) {
 
 // jsonTree renders a value; children are rendered when their parent is expanded. If set is given, scalars are editable,
 // and set is called with the whole updated value.
+/**
+ * @param {unknown} value
+ * @param {{name?: string, open?: boolean, set?(value): void}} options
+ */
 export function jsonTree(value, { name = '', open = true, set } = {}) {
 	const label = name === '' ? null : h('span.name', name + ': ');
 	const isRaw = JSON.isRawJSON?.(value); // a number kept by parseExact

@@ -4,6 +4,7 @@ import { h } from '../../ui.js';
 import { promptValues, writers } from './elements.js';
 import { parseExact, jsonTree } from './json-tree.js';
 
+/** @type {ValueEditor} */
 export default {
 	type: 'ReJSON-RL',
 	title: 'JSON',

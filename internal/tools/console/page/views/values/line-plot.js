@@ -11,6 +11,10 @@ const minDrag = 0.01;
 
 // linePlot returns {el, show}. show(points, band) draws [x, y] points in ascending order of x, and shades the polygon
 // band. Points that are not finite are left out. If select is given, it is called with the ends of a dragged range.
+/**
+ * @param {string} label
+ * @param {{formatX: Function, formatY: Function, select?(from: number, to: number): void}} options
+ */
 export function linePlot(label, { formatX, formatY, select }) {
 	const [area, line, dots] = [svg('path.area'), svg('path.line'), svg('path.line.dots')];
 	const [cursor, selection] = [svg('path.line.cursor'), svg('path.area')];

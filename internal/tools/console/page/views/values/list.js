@@ -13,6 +13,7 @@ import {
 	fullValue,
 } from './elements.js';
 
+/** @type {ValueEditor} */
 export default {
 	type: 'list',
 	read: 'LRANGE',

@@ -20,6 +20,7 @@ export function scatterPlot(points, pick) {
 		'svg.scatter-plot',
 		{ viewBox: `0 0 ${width} ${height}`, role: 'group', 'aria-label': 'Vectors in two dimensions' },
 		points.map(({ name }, i) => {
+			/** @type {[number, number]} */
 			const at = [width / 2 + (coordinates[i][0] - x.min - x.size / 2) * scale, 0];
 			at[1] = height / 2 - (coordinates[i][1] - y.min - y.size / 2) * scale;
 			const [cx, cy] = at.map((n) => n.toFixed(1));

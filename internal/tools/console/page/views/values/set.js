@@ -13,6 +13,7 @@ import {
 	confirmDelete,
 } from './elements.js';
 
+/** @type {ValueEditor} */
 export default {
 	type: 'set',
 	read: 'SSCAN',

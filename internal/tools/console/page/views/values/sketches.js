@@ -10,6 +10,7 @@ import { decimal, facts, numberField, percent, readInfo, showSummary, toNumber }
 const maxTopItems = 1000;
 const describeCount = (n, item) => `The estimated count of ${item} is ${count(n)}.`;
 
+/** @type {ValueEditor} */
 export const countMin = {
 	type: 'CMSk-TYPE',
 	title: 'count-min',
@@ -38,6 +39,7 @@ export const countMin = {
 		}),
 };
 
+/** @type {ValueEditor} */
 export const topK = {
 	type: 'TopK-TYPE',
 	title: 'Top-K',
@@ -89,6 +91,7 @@ export const topK = {
 const quantiles = Array.from({ length: 201 }, (_, i) => i / 200);
 const namedQuantiles = { Minimum: 0, Median: 0.5, p90: 0.9, p99: 0.99, 'p99.9': 0.999, Maximum: 1 };
 
+/** @type {ValueEditor} */
 export const tDigest = {
 	type: 'TDIS-TYPE',
 	title: 't-digest',

@@ -35,6 +35,7 @@ const entryFields = (fields) =>
 		pairs(fields ?? []).map(([name, value]) => h('div', h('dt', valueCell(name)), h('dd', valueCell(value)))),
 	);
 
+/** @type {ValueEditor} */
 export default {
 	type: 'stream',
 	read: 'XRANGE',

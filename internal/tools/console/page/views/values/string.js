@@ -12,6 +12,7 @@ const refreshInterval = 3000; // milliseconds between checks for a new value
 const hexPage = 4096; // bytes per page
 const bitsPage = 512; // bits per page
 
+/** @type {ValueEditor} */
 export default {
 	type: 'string',
 	read: 'GETRANGE',

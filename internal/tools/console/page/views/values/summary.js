@@ -5,6 +5,7 @@ import { h, isInteracting } from '../../ui.js';
 import { refreshInterval } from './elements.js';
 
 // readInfo returns the reply of a command such as BF.INFO as an object.
+/** @param {Context} ctx */
 export const readInfo = async (ctx, ...command) => Object.fromEntries(pairs(await ctx.run(...command)));
 
 // decimal formats a number with at most the given number of significant digits.
@@ -31,6 +32,7 @@ export const numberField = (label, value) => [label, value, { required: true, in
 // showSummary shows the element or elements that render returns and keeps them up to date, below a form that runs commands on one
 // item. An action is [command, button text, describe, ...arguments after the item]. describe(reply, item) returns the
 // text to show.
+/** @param {Context} ctx */
 export async function showSummary(el, ctx, key, { noun = 'Item', actions, render }) {
 	const summary = h('div.elements');
 	const refresh = async () => summary.replaceChildren(...[await render()].flat());

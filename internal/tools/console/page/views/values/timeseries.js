@@ -41,6 +41,7 @@ function parseTime(text) {
 	return text ? Math.max(at, 0) : undefined;
 }
 
+/** @type {ValueEditor} */
 export default {
 	type: 'TSDB-TYPE',
 	title: 'time series',
@@ -85,6 +86,7 @@ export default {
 	},
 };
 
+/** @param {Context} ctx */
 function properties(ctx, info) {
 	const link = (key) => h('button.plain.open', { type: 'button', onclick: () => ctx.go('keys', key) }, String(key));
 	const labels = pairs(info.labels).map(([name, value]) => h('span.type', `${name}=${value}`));
@@ -106,8 +108,10 @@ function properties(ctx, info) {
 
 // rangeChart returns the chart and its controls: {el, draw}. currentInfo returns the latest reply of TS.INFO. onRange
 // is called with the ends of each range that is drawn.
+/** @param {Context} ctx */
 function rangeChart(ctx, key, currentInfo, onRange) {
 	const redraw = () => ctx.try(draw);
+	/** @param {(value) => string} text */
 	const menu = (name, first, values, text = String) =>
 		h(
 			'select',
@@ -139,7 +143,7 @@ function rangeChart(ctx, key, currentInfo, onRange) {
 		custom.forEach((el) => (el.hidden = !isCustom));
 		const [start = 0, end = Infinity] = isCustom
 			? [from, to].map((input) => parseTime(input.value.trim()))
-			: [Math.max(last - (range.value || last), 0)];
+			: [Math.max(last - Number(range.value || last), 0)];
 		const ends = [BigInt(start), end >= last ? '+' : BigInt(end)].map(String);
 		const length = Math.min(end, last) - Math.max(start, first);
 		const { points, band, text } = await readRange(ctx, [key, ...ends], length, aggregation.value, bucket.value);
@@ -156,6 +160,7 @@ function rangeChart(ctx, key, currentInfo, onRange) {
 
 // readRange returns {points, band, text} for range, which is [key, from, to] and covers length milliseconds. Without an
 // aggregation and a bucket size, it returns the samples themselves if there are few enough.
+/** @param {Context} ctx */
 async function readRange(ctx, range, length, aggregation, chosenBucket) {
 	const read = async (...options) => {
 		const reply = await ctx.run('TS.RANGE', ...range, 'COUNT', 2 * maxPoints, ...options);
@@ -180,6 +185,7 @@ async function readRange(ctx, range, length, aggregation, chosenBucket) {
 }
 
 // sampleTable returns the table of samples, newest first: {el, showRange}.
+/** @param {Context} ctx */
 function sampleTable(ctx, key, reload) {
 	async function add() {
 		const fields = { at: ['Timestamp in milliseconds (* for now)', '*', {}], value: numberField('Value') };

@@ -8,6 +8,7 @@ import { scatterPlot } from './scatter-plot.js';
 const maxPlotPoints = 250;
 const maxPlotComponents = 2e5; // limit on the vector components fetched for the plot
 
+/** @type {ValueEditor} */
 export default {
 	type: 'vectorset',
 	title: 'vector set',

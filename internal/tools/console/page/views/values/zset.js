@@ -13,6 +13,7 @@ import {
 	confirmDelete,
 } from './elements.js';
 
+/** @type {ValueEditor} */
 export default {
 	type: 'zset',
 	title: 'sorted set',
@@ -29,6 +30,7 @@ export default {
 		const total = () => ctx.run('ZCARD', key);
 		let isGeo = false; // scores are shown as coordinates
 
+		/** @param {[member?: unknown, score?: number, position?: number[]]} row */
 		async function edit([member, score, position]) {
 			const isNew = member === undefined;
 			const about = isNew ? { member: ['Member'] } : {};

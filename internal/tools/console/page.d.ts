@@ -1,0 +1,99 @@
+// The types that the JSDoc comments in page/ share. This file is outside that folder so that it is not embedded.
+
+type Context = import('./page/context.js').Context;
+
+/** A section of the console; see "Adding a view" in doc.go. */
+interface View {
+	name: string;
+	title: string;
+	icon: string;
+	/** The commands without which the view is not offered. */
+	needs?: string[];
+	/** Optional commands, to be tested with ctx.may. */
+	uses?: string[];
+	/** Whether the view shows only the leader of a Raft group. */
+	perNode?: boolean;
+	mount(el: HTMLElement, ctx: Context): void;
+}
+
+/** The editor for a data type. */
+interface ValueEditor {
+	/** The reply of TYPE. */
+	type: string;
+	/** The display name, if it differs from type. */
+	title?: string;
+	/** The command required to read a value. */
+	read: string;
+	/** Optional commands, offered if the user may run them. */
+	uses: string[];
+	create: {
+		command: string;
+		/** The fields for promptValues. */
+		fields: Record<string, unknown>;
+		/** Returns the arguments after the key. Without it, the fields are the arguments. */
+		args?(answer: Record<string, string>): unknown[];
+	};
+	/** Renders a value. reload renders it again after a write. */
+	mount(el: HTMLElement, ctx: Context, key: Key, reload: () => Promise<void>): Promise<unknown>;
+}
+
+type Key = string | import('./page/api.js').Bytes;
+
+/** The state that all views share. */
+interface App {
+	session: Session | null;
+	db: number;
+	/** By command name. */
+	permissions: Record<string, boolean>;
+	go(view: string, ...path: Key[]): void;
+	showKeyCounts(databases: Map<number, { keys: number }>): void;
+}
+
+interface Session {
+	user: string;
+	server: string;
+	db: number;
+	/** Whether the session has neither a user name nor a password. */
+	open: boolean;
+	/** Whether read-only mode is on. */
+	reading: boolean;
+	/** Whether the console's configuration enforces read-only mode. */
+	fixed: boolean;
+	/** The name of the server's Raft group. */
+	raft?: string;
+	/** The name under which Sentinels monitor the server, and their addresses. */
+	master?: string;
+	sentinels?: string[];
+}
+
+interface RequestOptions {
+	db?: number;
+	node?: string;
+	signal?: AbortSignal;
+}
+
+/** A column of a table. */
+interface Column {
+	/** The header; '' for a column of buttons. */
+	title: string | HTMLElement;
+	/** Returns text or an element. */
+	cell(row): unknown;
+	/** Whether to align right. */
+	number?: boolean;
+	/** Returns the sort key. With it, clicking the header sorts. */
+	sortBy?(row): unknown;
+	hidden?(): boolean;
+}
+
+/** The element that h creates for a tag with optional classes, such as 'input.wide'. */
+type ElementFor<Tag extends string> = Tag extends `${infer Name}.${string}`
+	? ElementFor<Name>
+	: Tag extends keyof HTMLElementTagNameMap
+		? HTMLElementTagNameMap[Tag]
+		: HTMLElement;
+
+/** TypeScript does not declare these yet, and only some browsers have them. */
+interface JSON {
+	rawJSON?(text: string): object;
+	isRawJSON?(value: unknown): boolean;
+}
