@@ -21,6 +21,9 @@ func TestSlowlog(t *testing.T) {
 	p := open(t, s, "#/slowlog")
 	p.sees(`SET greeting "good morning"`)
 	p.sees("billing")
+	if label := p.eval(`document.querySelector('td.number').dataset.title`); label != "Duration" {
+		t.Errorf("on a phone, the duration has the label %q", label)
+	}
 	p.checkViewports("slowlog")
 	p.click("Change threshold")
 	p.fill("dialog input", "20000")

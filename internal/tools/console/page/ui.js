@@ -167,7 +167,7 @@ export function table(columns, { label, empty = 'No entries.', maxRows = Infinit
 				h(
 					'tr',
 					visible.map((column) =>
-						h(column.number ? 'td.number' : 'td', { 'data-title': column.title }, column.cell(row)),
+						h(column.number ? 'td.number' : 'td', { 'data-title': titleText(column) }, column.cell(row)),
 					),
 				),
 			),
@@ -181,6 +181,9 @@ export function table(columns, { label, empty = 'No entries.', maxRows = Infinit
 	const el = h('div.scroll', { tabindex: 0, role: 'region', 'aria-label': label }, grid);
 	return { el, show };
 }
+
+/** @param {Column} column */
+const titleText = ({ title }) => (title instanceof Node ? title.textContent : title);
 
 // isInteracting reports whether a table cell has the focus or text is selected. A refresh would discard either.
 export const isInteracting = () => Boolean(document.activeElement.closest('td')) || !getSelection().isCollapsed;
