@@ -169,7 +169,7 @@ func TestFatalOracle(t *testing.T) {
 			}
 			continue
 		}
-		gotStderr = laterWords.Replace(strings.Replace(gotStderr, "Redis "+RedisVersion, "Redis 8.0.6", 1))
+		gotStderr = laterWords.Replace(strings.Replace(gotStderr, "Redis "+RedisVersion, "Redis 8.0.2", 1))
 		if diff := cmp.Diff(stderr.String(), gotStderr); diff != "" {
 			t.Errorf("%q %q: standard error (-redis +ours):\n%s", test.conf, args, diff)
 		}

@@ -55,23 +55,17 @@ func TestDefaultsOfValkey(t *testing.T) {
 	}
 }
 
-// TestShippedFiles reads the files that Debian's packages of Redis 8 and Valkey 9 install.
+// TestShippedFiles reads the files that Debian 13's packages of Redis and Valkey install.
 func TestShippedFiles(t *testing.T) {
-	for server, file := range map[string]string{
-		oracletest.Redis8: "redis/redis.conf", oracletest.Valkey9: "valkey/valkey.conf",
-	} {
-		dir := filepath.Dir(oracletest.Need(t, server, "redis-server"))
-		found, err := filepath.Glob(filepath.Join(dir, "../*root/etc", file)) // older installations have root/
-		if err != nil || len(found) == 0 {
-			t.Fatalf("test/install-servers has not unpacked %s beside %s: %v", file, dir, err)
-		}
+	etc := filepath.Join(filepath.Dir(oracletest.Need(t, oracletest.Redis8, "redis-server")), "root/etc")
+	for _, file := range []string{"redis/redis.conf", "valkey/valkey.conf"} {
 		var lines []string
-		for line := range strings.Lines(readDoc(t, found[0])) {
+		for line := range strings.Lines(readDoc(t, filepath.Join(etc, file))) {
 			if !strings.HasPrefix(line, "dir ") && !strings.HasPrefix(line, "logfile ") { // made by the package
 				lines = append(lines, line)
 			}
 		}
-		dir = t.TempDir()
+		dir := t.TempDir()
 		c := load(t, dir, write(t, dir, "shipped.conf", strings.Join(lines, "")))
 		if len(c.Directives) != 0 || len(lines) < 100 {
 			t.Errorf("%s: %d lines, not understood: %v", file, len(lines), c.Directives)

@@ -30,8 +30,9 @@ func (s *server) connect(t *testing.T, p certtest.Pair) *oracle.Client {
 
 // With tls-auth-clients-user, a client is authenticated by its certificate.
 func TestCertificateNamesUser(t *testing.T) {
-	for _, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Valkey9)} {
-		t.Run(bin.Name, func(t *testing.T) {
+	for _, name := range []string{"ours", oracletest.Valkey9} {
+		t.Run(name, func(t *testing.T) {
+			bin := oracle.Named(t, name)
 			a := certtest.NewAuthority(t)
 			s := start(t, bin, a)
 			control := s.Client(t)

@@ -21,8 +21,9 @@ import (
 // onNewer runs a test against Vermilion and against Redis 8, which lacks some of the commands. The test function
 // returns the commands that it skipped.
 func onNewer(t *testing.T, test func(t *testing.T, s *oracle.Server) (left string)) {
-	for _, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)} {
-		t.Run(bin.Name, func(t *testing.T) {
+	for _, name := range []string{"ours", oracletest.Redis8} {
+		t.Run(name, func(t *testing.T) {
+			bin := oracle.Named(t, name)
 			s := oracle.Start(t, bin, oracle.Options{TCP: true})
 			if left := test(t, s); bin.Name == "ours" && left != "" {
 				t.Errorf("not everything was tried:\n%s", left)
@@ -33,8 +34,8 @@ func onNewer(t *testing.T, test func(t *testing.T, s *oracle.Server) (left strin
 
 // useNewerRedisPy makes a Python program import the redis-py that test/install-servers unpacks.
 func useNewerRedisPy(t *testing.T, cmd *exec.Cmd) {
-	servers := filepath.Dir(filepath.Dir(oracletest.Need(t, oracletest.Redis8, "redis-server")))
-	cmd.Env = append(cmd.Environ(), "PYTHONPATH="+filepath.Join(servers, "python"))
+	dir := filepath.Dir(oracletest.Need(t, oracletest.Redis8, "redis-server"))
+	cmd.Env = append(cmd.Environ(), "PYTHONPATH="+filepath.Join(dir, "root/usr/lib/python3/dist-packages"))
 }
 
 func TestNewerRedisPy(t *testing.T) {

@@ -27,16 +27,16 @@ func TestOlderTargets(t *testing.T) {
 		released = "1 pending stream entries had no consumer"
 	)
 	for _, to := range []struct {
-		bin  oracle.Binary
-		lost []string
+		server string
+		lost   []string
 	}{
-		{oracle.Ours(t), nil},
-		{oracle.Newer(t, oracletest.Redis8), []string{members, arrays, released}},
-		{oracle.Newer(t, oracletest.Valkey9), []string{members, arrays, released}},
-		{oracle.Real(t), []string{fields, members, arrays, released}},
+		{"ours", nil},
+		{oracletest.Redis8, []string{members, arrays, released}},
+		{oracletest.Valkey9, []string{members, arrays, released}},
+		{"real", []string{fields, members, arrays, released}},
 	} {
-		t.Run(to.bin.Name, func(t *testing.T) {
-			target := serve(t, to.bin)
+		t.Run(to.server, func(t *testing.T) {
+			target := serve(t, oracle.Named(t, to.server))
 			r, got := start(t, "--once", "--verify", "100", source.address(), target.address()), target[0].Client(t)
 			if len(to.lost) == 0 {
 				r.awaitExit(0)
@@ -52,7 +52,7 @@ func TestOlderTargets(t *testing.T) {
 			if n, _ := got.Must(t, "SCARD", "set").Int(); n != 2 {
 				t.Errorf("the set has %d members", n)
 			}
-			if to.bin.Name != "real" && got.Must(t, "HPEXPIRETIME", "hash", "FIELDS", "1", "a").String() != "*[:4000000000000]" {
+			if to.server != "real" && got.Must(t, "HPEXPIRETIME", "hash", "FIELDS", "1", "a").String() != "*[:4000000000000]" {
 				t.Error("the field does not expire")
 			}
 		})

@@ -32,7 +32,7 @@ func Real(t testing.TB) Binary {
 
 // FindReal looks for redis-server 7.0 in PATH.
 func FindReal() (Binary, error) {
-	path, err := exec.LookPath("redis-server")
+	path, err := oracletest.Find(oracletest.Redis7, "redis-server")
 	if err != nil {
 		return Binary{}, fmt.Errorf("the real redis-server is not installed: %w", err)
 	}

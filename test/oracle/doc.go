@@ -13,13 +13,12 @@
 // A Server is stopped at the end of the test that started it. The test fails and prints the end of the log if the
 // process exited unexpectedly, or if the log contains a bug report, a panic or a data race.
 //
-// Environment variables:
+// Package oracletest defines what happens if a reference server is missing. Environment variables:
 //
-//	VERMILION_REQUIRE_PROGRAMS  if set, a missing reference server fails a test instead of skipping it
-//	VERMILION_SERVERS           directory of the newer reference servers; see test/install-servers
-//	VERMILION_SERVER            path of a Vermilion binary to use instead of building one
-//	VERMILION_TOOLS             directory of the other programs, such as redis-backup, to use instead of building them
-//	VERMILION_BUILD             flags for building Vermilion, such as "-race -tags invariants"
+//	VERMILION_SERVERS  directory of the newer reference servers; see test/install-servers
+//	VERMILION_SERVER   path of a Vermilion binary to use instead of building one
+//	VERMILION_TOOLS    directory of the other programs, such as redis-backup, to use instead of building them
+//	VERMILION_BUILD    flags for building Vermilion, such as "-race -tags invariants"
 //
 // This package deliberately has its own reply parser. If both ends of the connection used the server's resp package, a
 // bug in that package could go unnoticed.

@@ -29,6 +29,8 @@ const (
 	// readyLine is a substring of both the TCP log line, "Ready to accept connections", and the Unix socket log line,
 	// "... is now ready to accept connections at".
 	readyLine = "eady to accept connections"
+	// sentinelReadyLine is what a Sentinel logs instead.
+	sentinelReadyLine = "Sentinel ID is"
 )
 
 // Binary is a server program that can be started.
@@ -278,7 +280,7 @@ func (s *Server) removeSocket() {
 type Log struct {
 	mu    sync.Mutex
 	text  []byte
-	ready chan struct{} // closed when a line first contains readyLine
+	ready chan struct{} // closed when a line first contains readyLine or sentinelReadyLine
 }
 
 func (l *Log) follow(r io.Reader) {
@@ -289,7 +291,7 @@ func (l *Log) follow(r io.Reader) {
 		l.mu.Lock()
 		l.text = append(l.text, line...)
 		l.mu.Unlock()
-		if !seen && bytes.Contains(line, []byte(readyLine)) {
+		if !seen && (bytes.Contains(line, []byte(readyLine)) || bytes.Contains(line, []byte(sentinelReadyLine))) {
 			seen = true
 			close(l.ready)
 		}

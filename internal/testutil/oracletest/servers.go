@@ -3,25 +3,26 @@ package oracletest
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 )
 
-// The real servers that tests compare with.
+// The real servers that tests compare with. test/install-servers fetches all but the first, and pins their versions.
 const (
-	Redis7 = "redis7" // the system's Redis 7.0.15, in PATH
-	Redis8 = "redis8" // Redis 8.0, fetched by test/install-servers
-	// Redis 8.8.0, the version that Vermilion reports; test/install-servers fetches it with micromamba
-	Redis88 = "redis88"
-	Valkey9 = "valkey9" // Valkey 9.1, fetched by test/install-servers; its programs are installed under redis-* names
+	Redis7  = "redis7" // Debian 12's Redis, in PATH
+	Redis8  = "redis8"
+	Redis88 = "redis88" // the version that Vermilion reports
+	Valkey9 = "valkey9" // its programs are installed under redis-* names
 )
+
+// optionalServers holds the full names of the servers that may become impossible to obtain.
+var optionalServers = map[string]string{Redis8: "Redis 8.0", Redis88: "Redis 8.8", Valkey9: "Valkey 9.1"}
 
 // Find returns the path of a program, such as redis-server or redis-cli. server is one of the constants above, and
 // selects the installation that the program comes from.
 func Find(server, program string) (string, error) {
 	if server == Redis7 {
-		return exec.LookPath(program)
+		return lookPath(program)
 	}
 	dir := os.Getenv("VERMILION_SERVERS")
 	if dir == "" {
@@ -31,23 +32,28 @@ func Find(server, program string) (string, error) {
 		}
 		dir = filepath.Join(cache, "vermilion", "servers")
 	}
-	path, err := exec.LookPath(filepath.Join(dir, server, program))
+	path, err := lookPath(filepath.Join(dir, server, program))
 	if err != nil {
 		return "", fmt.Errorf("%s is not installed, run test/install-servers: %w", server, err)
 	}
 	return path, nil
 }
 
-// Need is like Find, but calls [Missing] if the program is not installed. Redis 8.8 is optional, so its absence always
-// skips the test.
+// Need is like Find, but ends the test if the program is not installed. For Debian 12's Redis, it calls [Missing]. For
+// a newer server, it skips the test unless [RequireReferencesVariable] is set.
 func Need(tb testing.TB, server, program string) string {
 	tb.Helper()
 	path, err := Find(server, program)
-	if err != nil && server == Redis88 {
-		tb.Skip("Redis 8.8 is not installed (test/install-servers installs it if micromamba is in PATH)")
+	if err == nil {
+		return path
 	}
-	if err != nil {
-		Missing(tb, "%s of %s is not installed (test/install-servers fetches it)", program, server)
+	name, optional := optionalServers[server]
+	if !optional || programsAreHidden() {
+		Missing(tb, "%v", err)
 	}
-	return path
+	if os.Getenv(RequireReferencesVariable) != "" {
+		tb.Fatal(err)
+	}
+	tb.Skipf("%s%s, which test/install-servers has not installed", NotComparedPrefix, name)
+	return ""
 }

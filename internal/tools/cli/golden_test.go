@@ -190,7 +190,7 @@ func TestInvocations(t *testing.T) {
 			if strings.HasPrefix(line, "out ") {
 				want.Err, got.Err = "", ""
 			}
-			want.Out = strings.ReplaceAll(want.Out, "redis-cli 8.0.6\n", "redis-cli "+version+"\n")
+			want.Out = strings.ReplaceAll(want.Out, "redis-cli 8.0.2\n", "redis-cli "+version+"\n")
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("%s\n-redis-cli +ours\n%s", line, diff)
 			}

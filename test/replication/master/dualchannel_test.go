@@ -12,26 +12,27 @@ import (
 // continuous writes, while connections break and the replica is reconfigured.
 func TestDualChannel(t *testing.T) {
 	redis, valkey := []string{"--repl-rdb-channel", "yes"}, []string{"--dual-channel-replication-enabled", "yes"}
-	ours := oracle.Ours(t)
+	const ours = "ours"
 	for name, c := range map[string]struct {
-		master, replica oracle.Binary
+		master, replica string
 		args            []string
 	}{
 		"alone":                 {ours, ours, redis},
 		"alone in Valkey's way": {ours, ours, append([]string{"--repl-rdb-channel", "no"}, valkey...)},
-		"redis8 follows":        {ours, oracle.Newer(t, oracletest.Redis8), redis},
-		"redis8 leads":          {oracle.Newer(t, oracletest.Redis8), ours, redis},
-		"valkey9 follows":       {ours, oracle.Newer(t, oracletest.Valkey9), valkey},
-		"valkey9 leads":         {oracle.Newer(t, oracletest.Valkey9), ours, valkey},
+		"redis8 follows":        {ours, oracletest.Redis8, redis},
+		"redis8 leads":          {oracletest.Redis8, ours, redis},
+		"valkey9 follows":       {ours, oracletest.Valkey9, valkey},
+		"valkey9 leads":         {oracletest.Valkey9, ours, valkey},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := append([]string{"--repl-diskless-sync-delay", "0", "--proto-max-bulk-len", "1mb"}, c.args...)
-			master := start(t, c.master, args...)
+			master := start(t, oracle.Named(t, c.master), args...)
 			m := master.Client(t)
 			m.Must(t, "DEBUG", "POPULATE", "2000", "many", "100")
 			m.Must(t, "CONFIG", "SET", "rdb-key-save-delay", "300")
 			m.Must(t, "ACL", "SETUSER", "replica", "on", ">secret", "+ping", "+replconf", "+psync", "+sync")
-			replica := start(t, c.replica, append([]string{"--masteruser", "replica", "--masterauth", "secret"}, c.args...)...)
+			replica := start(t, oracle.Named(t, c.replica),
+				append([]string{"--masteruser", "replica", "--masterauth", "secret"}, c.args...)...)
 			r := replica.Client(t)
 			stop := load(t, master, 2, replica)
 			follow := append([]string{"REPLICAOF"}, strings.Fields(master.HostPort())...)

@@ -25,13 +25,13 @@ func servers(t *testing.T) map[string]oracle.Binary {
 // covers a full synchronization, and a partial one after the link is cut.
 func TestVersions(t *testing.T) {
 	t.Parallel()
-	for name, real := range servers(t) {
+	for _, name := range []string{oracletest.Redis7, oracletest.Redis8, oracletest.Valkey9} {
 		for _, ourRole := range []string{"master", "replica"} {
 			t.Run(name+"/we are the "+ourRole, func(t *testing.T) {
 				t.Parallel()
-				first, second := oracle.Ours(t), real
+				first, second := oracle.Ours(t), oracle.Named(t, name)
 				if ourRole == "replica" {
-					first, second = real, first
+					first, second = second, first
 				}
 				// The backlog must hold all writes made while the link is down.
 				master := start(t, first, "--repl-diskless-sync-delay", "0", "--repl-backlog-size", "100mb",

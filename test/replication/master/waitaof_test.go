@@ -11,13 +11,14 @@ import (
 // TestWaitAOF waits for writes to be synced on a master and its replica, with Redis in each role in turn.
 func TestWaitAOF(t *testing.T) {
 	t.Parallel()
-	ours, real := oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)
-	for name, pair := range map[string][2]oracle.Binary{
+	const ours, real = "ours", oracletest.Redis8
+	for name, servers := range map[string][2]string{
 		"our own replica": {ours, ours}, "a real replica": {ours, real}, "a real master": {real, ours},
 	} {
 		for _, fsync := range []string{"everysec", "always"} {
 			t.Run(name+" "+fsync, func(t *testing.T) {
 				t.Parallel()
+				pair := []oracle.Binary{oracle.Named(t, servers[0]), oracle.Named(t, servers[1])}
 				master := start(t, pair[0], "--appendonly", "yes", "--appendfsync", fsync, "--repl-diskless-sync-delay", "0")
 				replica := start(t, pair[1], append([]string{"--appendonly", "yes", "--appendfsync", fsync, "--replicaof"},
 					strings.Fields(master.HostPort())...)...)
@@ -38,8 +39,9 @@ func TestWaitAOF(t *testing.T) {
 // rejected.
 func TestWaitAOFDisabled(t *testing.T) {
 	t.Parallel()
-	for _, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)} {
-		t.Run(bin.Name, func(t *testing.T) {
+	for _, name := range []string{"ours", oracletest.Redis8} {
+		t.Run(name, func(t *testing.T) {
+			bin := oracle.Named(t, name)
 			s := start(t, bin, "--appendonly", "yes", "--appendfsync", "no")
 			c, waits := s.Client(t), s.Client(t)
 			waits.Must(t, "SET", "k", "v")
