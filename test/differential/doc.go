@@ -54,7 +54,7 @@
 //	!logged          compare the commands appended to the AOFs since the last !logged
 //	!only resp2      run the script only with this protocol
 //	!real redis7     choose the reference server: redis8 (the default), redis7 or valkey9
-//	!recorded        compare with recorded replies; see "Recorded replies"
+//	!recorded        compare only with recorded replies; see "Recorded replies"
 //	!cluster         run the servers as cluster nodes; see testdata/cluster/nodes.conf
 //
 // In arguments, @{x*100} expands to x repeated 100 times. @{now+10} expands to the Unix time in seconds plus 10, and
@@ -62,10 +62,14 @@
 //
 // # Recorded replies
 //
-// Some commands exist only in server versions that are not available as a package. A script with such commands is run
-// once against a server built from source, and the replies are stored next to the script, one line per step:
+// The files NAME.resp2 and NAME.resp3 next to a script hold the replies of its reference server, one line per step.
+// TestRecorded compares with them on a machine that has no such server. A script is marked !recorded if its commands
+// exist only in server versions that are not available as a package. After changing a script, record it again:
 //
-//	go test -count=1 ./test/differential -run TestScripts/arrays -args -record /path/to/redis-server
+//	go test -count=1 ./test/differential -run TestRecorded/arrays -args -record /path/to/redis-server
+//
+// To give any other script a recording, create the empty file first. Its replies must not depend on the time or on the
+// machine.
 //
 // The data that a script leaves behind must be deterministic, so delete any key that was modified by a random command
 // such as SPOP.

@@ -13,7 +13,7 @@ import (
 var (
 	realFlag   = flag.String("real", oracletest.Redis8, "compare generated ones with redis8, redis88, valkey9 or a `server`")
 	onlyFlag   = flag.String("only", "", "generate only commands whose names match this `regexp`, such as ^h|expire")
-	recordFlag = flag.String("record", "", "keep the replies of this redis-server `program` to !recorded scripts")
+	recordFlag = flag.String("record", "", "in TestRecorded, record the replies of this redis-server `program`")
 	reportFlag = flag.String("report", "", "append all differences found to this `file`, the shortest first")
 )
 

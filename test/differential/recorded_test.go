@@ -11,10 +11,19 @@ import (
 	"vermilion/test/oracle"
 )
 
-// playRecorded runs a script against its recorded replies, or records the replies if -record names a server.
-func playRecorded(t *testing.T, file string, proto int, script Script) {
+// TestRecorded runs the scripts that have recorded replies. It needs no reference server.
+func TestRecorded(t *testing.T) {
+	for _, c := range scriptCases(t) {
+		path := fmt.Sprintf("%s.resp%d", strings.TrimSuffix(c.file, ".txt"), c.proto)
+		if _, err := os.Stat(path); err == nil || c.script.Recorded {
+			c.run(t, func(t *testing.T) { playRecorded(t, path, c.proto, c.script) })
+		}
+	}
+}
+
+// playRecorded compares with the replies in the file at path, or records them there if -record names a server.
+func playRecorded(t *testing.T, path string, proto int, script Script) {
 	t.Helper()
-	path := fmt.Sprintf("%s.resp%d", strings.TrimSuffix(file, ".txt"), proto)
 	if *recordFlag != "" {
 		source := oracle.Binary{Name: "recorded", Path: *recordFlag}
 		record(t, path, newProcesses(t, proto, oracle.Ours(t), source, script.nodes(t), script.Logs), script.Steps)
@@ -26,7 +35,7 @@ func playRecorded(t *testing.T, file string, proto int, script Script) {
 	}
 	lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
 	if len(lines) != len(script.Steps) {
-		t.Fatalf("%s has %d replies to %d steps: record them again", path, len(lines), len(script.Steps))
+		t.Fatalf("%s has %d replies to %d steps: record them again (see doc.go)", path, len(lines), len(script.Steps))
 	}
 	// The reference server is unavailable, so Vermilion runs on both sides and one side is ignored.
 	w := newProcesses(t, proto, oracle.Ours(t), oracle.Ours(t), script.nodes(t), script.Logs)

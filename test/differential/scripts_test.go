@@ -10,14 +10,13 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestScripts runs testdata/<family>/*.txt with RESP2 and RESP3.
+// TestScripts runs testdata/<family>/*.txt with RESP2 and RESP3, and compares with a running reference server.
 func TestScripts(t *testing.T) {
 	for _, c := range scriptCases(t) {
+		if c.script.Recorded {
+			continue
+		}
 		c.run(t, func(t *testing.T) {
-			if c.script.Recorded {
-				playRecorded(t, c.file, c.proto, c.script)
-				return
-			}
 			playScript(t, NewScriptHarness(t, c.proto, c.script), c.script.Steps)
 		})
 	}
@@ -36,7 +35,7 @@ var differsFromRedis88 = map[string]string{
 }
 
 // TestScriptsRedis88 runs the Redis scripts, including the recorded ones, against the Redis version that Vermilion
-// reports. One protocol is enough, because TestScripts covers both.
+// reports. One protocol is enough, because TestScripts and TestRecorded cover both.
 func TestScriptsRedis88(t *testing.T) {
 	oracle.Newer(t, oracletest.Redis88) // skip once instead of once per script
 	for _, c := range scriptCases(t) {
