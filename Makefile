@@ -1,18 +1,21 @@
 # A menu of the usual commands. Nothing needs make: each target is one line that can be typed as well.
 
-.PHONY: help build run quick test full bench packages clean
+.PHONY: help build run quick lint test full bench packages clean
 
 help: ## show this menu
 	@awk -F':.*## ' '/^[a-z]+:.*## / { printf "make %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## build all programs into bin/
-	CGO_ENABLED=0 go build -o bin/ ./cmd/...
+	go build -o bin/ ./cmd/...
 
 run: ## run the server
 	go run ./cmd/redis-server
 
-quick: ## after each change: formatting, vet and the short unit tests
+quick: ## after each change: the quick run, which needs only Go
 	./test/quick
+
+lint: ## the linters, which the standard run includes
+	./test/lint
 
 test: ## before each push: the standard run, which installs what it needs
 	./test/all

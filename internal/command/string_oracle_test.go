@@ -75,7 +75,7 @@ func TestStringsAgainstRedis(t *testing.T) {
 }
 
 // In this sequence SET has an empty value and an expiry time.
-func TestEmptyValueWithExpiry(t *testing.T) { campaign.Replay(t, 57169193, TestStringsAgainstRedis) }
+func TestEmptyValueWithExpiryAgainstRedis(t *testing.T) { campaign.Replay(t, 57169193, TestStringsAgainstRedis) }
 
 // renewList recreates a non-string key on both servers.
 func renewList(t *testing.T, r *runner, oracle *oracletest.Server) {

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +16,23 @@ var (
 	// releaseBuild uses the same flags as the released binaries.
 	releaseBuild = []string{"-pgo=auto"}
 )
+
+// goFlags returns the value of GOFLAGS for all runs. It changes no compiler flag for the packages of the programs, so
+// the runs share those compilations with each other, and with a plain "go build" or "go test".
+func goFlags() string {
+	flags := []string{
+		os.Getenv("GOFLAGS"),
+		"-pgo=off",                 // would compile everything a second time; the full run tests the release build
+		"-vet=off",                 // would be repeated for each build variant; the linters include it
+		"-buildvcs=false",          // fails in a checkout that belongs to another user
+		"'-toolexec=env GOGC=400'", // the compiler is faster with less garbage collection
+	}
+	// These large client libraries are used only by tests, and compile twice as fast without inlining.
+	for _, library := range []string{"redis/go-redis", "hibiken/asynq", "chromedp", "go-json-experiment"} {
+		flags = append(flags, "'-gcflags=github.com/"+library+"/...=-dwarf=false -l'")
+	}
+	return strings.TrimSpace(strings.Join(flags, " "))
+}
 
 // buildEnv returns the environment variables required for building with the given flags.
 func buildEnv(flags []string) []string {
@@ -32,15 +49,23 @@ type server struct {
 	// suiteFlags are the flags for compiling the test suites themselves. They matter because some suites also run as
 	// the tool under test, such as redis-migrate.
 	suiteFlags []string
+	// withTools is set if the other programs are built into the same directory. Otherwise, suites build their own.
+	withTools bool
 }
 
 // server returns the description of a redis-server build with the given flags. Call its build method to compile it.
 func (p *project) server(name string, flags []string) *server {
-	return &server{path: filepath.Join(p.scratch, name, "redis-server"), flags: flags}
+	return &server{path: filepath.Join(p.scratch, name, "redis-server"), flags: flags, withTools: flags == nil}
 }
 
 func (s *server) build(j *job) error {
-	args := slices.Concat([]string{"go", "build", "-o", s.path}, s.flags, []string{"./cmd/redis-server"})
+	programs := "./cmd/redis-server"
+	if s.withTools {
+		programs = "./cmd/..."
+	}
+	// Linking is much faster without debug information, which stack traces do not need.
+	args := []string{"go", "build", "-ldflags=-w", "-o", filepath.Dir(s.path) + "/"}
+	args = slices.Concat(args, s.flags, []string{programs})
 	return j.exec(command{env: buildEnv(s.flags), args: args})
 }
 
@@ -48,17 +73,5 @@ func (s *server) build(j *job) error {
 // package oracle.
 func (s *server) buildSetting() string { return "VERMILION_BUILD=" + strings.Join(s.flags, " ") }
 
-// installs the tools and reference servers that the tests need.
+// install installs the tools and reference servers that the tests need.
 func install(j *job) error { return j.exec(words("test/install-tools"), words("test/install-servers")) }
-
-// fails if any source file is not formatted with gofmt.
-func checkFormat(j *job) error {
-	files, err := j.output(command{args: append([]string{"gofmt", "-l"}, sourceFolders...)})
-	if err != nil {
-		return fmt.Errorf("gofmt: %w\n%s", err, files)
-	}
-	if files != "" {
-		return fmt.Errorf("not formatted by gofmt: %s", strings.Join(strings.Fields(files), ", "))
-	}
-	return nil
-}

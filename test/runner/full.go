@@ -39,7 +39,7 @@ var parts = []part{
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
 	{"s3", "backups to a real S3 server, which is built first", s3},
 	{"monitoring", "the alert rules and the dashboard's queries in a real Prometheus", monitoring},
-	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
+	{"systems", "builds for other systems and processors; vet of all builds", otherSystems},
 	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
 	{"kubernetes", "the Helm chart in every mode, on a Kubernetes cluster with one node (needs root)", kubernetes},
 	{"fuzz", "coverage-guided fuzzing of every fuzz target", fuzzing},
@@ -112,17 +112,15 @@ func fullCampaigns(getenv func(string) string) (campaigns, error) {
 	return c, err
 }
 
-var installed = []string{"install"}
-
 func fullUnits(p *project, c campaigns) []phase {
 	units := p.unitPackages()
-	return []phase{
-		{name: "install", run: install},
-		{name: "unit tests", needs: installed,
-			run: c.tests(plainBuild, units.prioritize("internal/cluster"))},
-		{name: "unit tests, invariants", needs: installed, after: []string{"unit tests"},
-			run: c.tests(invariantsBuild, units.within(invariantPackages...))},
-	}
+	plain := c.units(plainBuild, units.prioritize("internal/cluster"))
+	invariants := c.units(invariantsBuild, units.within(invariantPackages...))
+	return slices.Concat(
+		[]phase{{name: "install", run: install}},
+		plain.phases(phase{name: "unit tests"}, testRun.run),
+		invariants.phases(phase{name: "unit tests, invariants", after: []string{"unit tests"}}, testRun.run),
+	)
 }
 
 func fullSuites(p *project, c campaigns) []phase {
@@ -186,7 +184,7 @@ func failovers(p *project, c campaigns) []phase {
 	}
 	return []phase{
 		{name: "build", run: s.build},
-		{name: "failovers", needs: []string{"build"}, run: r.run},
+		{name: "failovers", needs: built, run: r.run},
 	}
 }
 
@@ -240,7 +238,7 @@ func soak(p *project, c campaigns) []phase {
 	r := testRun{server: s, env: c.settings(), packages: []string{"./" + soakSuite}, args: []string{lasts}}
 	return []phase{
 		{name: "build", run: s.build},
-		{name: "soak", needs: []string{"build"}, run: r.run},
+		{name: "soak", needs: built, run: r.run},
 	}
 }
 
@@ -267,7 +265,7 @@ func monitoring(p *project, _ campaigns) []phase {
 	}
 }
 
-// cross-compiles the project for other platforms and runs the static checks.
+// otherSystems cross-compiles the project for other platforms, and vets the other build variants.
 func otherSystems(*project, campaigns) []phase {
 	var builds []command
 	for _, target := range []string{"linux/amd64", "linux/arm64", "darwin/arm64", "freebsd/amd64", "windows/amd64"} {
@@ -285,7 +283,6 @@ func otherSystems(*project, campaigns) []phase {
 		{name: "install", run: install},
 		{name: "other systems", run: func(j *job) error { return j.exec(builds...) }},
 		{name: "vet of other builds", needs: installed, after: []string{"other systems"}, run: vetOtherBuilds},
-		{name: "staticcheck", after: []string{"vet of other builds"}, run: staticcheck},
 	}
 }
 
@@ -298,14 +295,6 @@ func vetOtherBuilds(j *job) error {
 	race := words("go vet -race -tags invariants ./internal/base/race ./internal/storage/arena")
 	race.env = buildEnv(checkedBuild)
 	return j.exec(invariants, race)
-}
-
-// staticcheck runs staticcheck on the main module and the dist module, using the version that the main module pins.
-// It first checks that go.mod and go.sum are tidy.
-func staticcheck(j *job) error {
-	dist := `staticcheck=$(go tool -n staticcheck) && cd dist && go vet ./... && "$staticcheck" ./...`
-	return j.exec(words("go mod tidy -diff"), words("go tool staticcheck ./..."),
-		command{args: []string{"sh", "-c", dist}})
 }
 
 // tests the release builds and the installation of the OS packages.

@@ -41,6 +41,11 @@ type testResult struct {
 	skipped   string // the reason, if the test was skipped
 }
 
+// wasNotCompared reports whether the test was skipped for lack of an optional reference server.
+func (t testResult) wasNotCompared() bool {
+	return strings.HasPrefix(t.skipped, oracletest.NotComparedPrefix)
+}
+
 // run runs the tests in job j. It prints one line per package, and the full output of each failed test.
 func (r testRun) run(j *job) error {
 	// A suite may kill a server without reading its log, so the servers write their race reports to files instead.
@@ -69,7 +74,7 @@ func (r testRun) run(j *job) error {
 	if err != nil {
 		return fmt.Errorf("go test: %w", err)
 	}
-	if events.passed == 0 {
+	if events.passed == 0 && events.notCompared == 0 {
 		return errors.New("no test was run")
 	}
 	return nil
@@ -115,6 +120,9 @@ func (r testRun) command(raceReports string) command {
 	if r.server != nil {
 		env = append(env, "VERMILION_SERVER="+r.server.path, r.server.buildSetting(),
 			"GORACE=atexit_sleep_ms=0 log_path="+filepath.Join(raceReports, "race"))
+		if r.server.withTools {
+			env = append(env, "VERMILION_TOOLS="+filepath.Dir(r.server.path))
+		}
 	}
 	return command{env: env, args: args}
 }
@@ -193,6 +201,8 @@ type eventLog struct {
 	open    []string            // packages that have started but not ended
 	failed  map[string]bool     // set of failed packages
 	passed  int                 // number of passed tests
+
+	notCompared int // number of tests that were skipped for lack of an optional reference server
 }
 
 // Write implements io.Writer.
@@ -253,6 +263,9 @@ func (l *eventLog) endTest(id testID, e event) {
 		l.passed++
 	case "skip":
 		result.skipped = skipReason(l.output[id])
+		if result.wasNotCompared() {
+			l.notCompared++
+		}
 	case "fail":
 		l.job.console.printf("--- output of %s in %s\n%s", id.test, id.pkg, strings.Join(l.output[id], ""))
 		if !isSubtest {

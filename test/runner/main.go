@@ -1,13 +1,15 @@
-// Command runner runs the project's tests. The scripts test/all (the standard run) and test/full (the full run) start
-// it from the root of the project; CONTRIBUTING.md describes both runs.
+// Command runner runs the project's tests. The scripts test/quick, test/all and test/full start it from the root of the
+// project; CONTRIBUTING.md describes the three runs.
 //
+//	runner quick             the quick run
 //	runner standard          the standard run
 //	runner full [PART...]    the full run, or some of its parts
 //
-// A run is a dependency graph of phases, defined in standard.go and full.go. Each phase starts when its predecessors
-// have ended, so suites that mostly wait for timeouts overlap with CPU-bound phases. The run continues after a failure,
-// so that a single run reports all failures. The final report lists the skipped tests, the slowest tests, the duration
-// of each phase, and a command that reproduces each failure.
+// A run is a dependency graph of phases, defined in quick.go, standard.go and full.go. Each phase starts when its
+// predecessors have ended, so suites that mostly wait for timeouts overlap with CPU-bound phases. The run continues
+// after a failure, so that a single run reports all failures. The final report lists the skipped tests, the slowest
+// tests, the duration of each phase, the comparisons that could not be made, and a command that reproduces each
+// failure.
 package main
 
 import (
@@ -16,7 +18,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -33,18 +34,19 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) error {
-	os.Setenv("CGO_ENABLED", "0")
-	os.Setenv(oracletest.RequireVariable, "1")
-	// Disable profile-guided optimization, which would compile everything a second time. Also disable vet, which "go
-	// test" would repeat for each build variant. Separate phases cover both.
-	os.Setenv("GOFLAGS", strings.TrimSpace(os.Getenv("GOFLAGS")+" -pgo=off -vet=off"))
+	err := errors.Join(os.Setenv(oracletest.RequireVariable, "1"), os.Setenv("GOFLAGS", goFlags()))
+	if err != nil {
+		return err
+	}
 	switch {
+	case len(args) == 1 && args[0] == "quick":
+		return runQuick(ctx)
 	case len(args) == 1 && args[0] == "standard":
 		return runPlan(ctx, "the standard run", standardRun)
 	case len(args) >= 1 && args[0] == "full":
 		return runFull(ctx, args[1:])
 	}
-	return errors.New("usage: test/all\n       test/full [PART...]")
+	return errors.New("usage: test/quick\n       test/all\n       test/full [PART...]")
 }
 
 // runPlan runs the phases returned by makePhases and prints the report.

@@ -10,10 +10,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// A phase is one step of a run, such as "vet" or "unit tests".
+// A phase is one step of a run, such as "lint" or "unit tests".
 type phase struct {
 	name string
 	// after lists the phases that must end before this phase starts, whether or not they pass.
@@ -31,6 +32,7 @@ type job struct {
 	phase
 	ctx     context.Context
 	console *console
+	running atomic.Bool
 	done    chan struct{} // closed when the fields below are final
 
 	start, end time.Time
@@ -86,8 +88,34 @@ func runPhases(ctx context.Context, console *console, phases []phase) ([]*job, e
 	for _, j := range ordered {
 		running.Go(func() { j.execute(jobs) })
 	}
+	showProgress(console, ordered)
 	running.Wait()
 	return ordered, nil
+}
+
+// progressInterval is the time between two lines that show the progress of a run. The compiler prints nothing, so a
+// first run would otherwise be silent for minutes.
+const progressInterval = 20 * time.Second
+
+// showProgress names the running jobs at regular intervals, until all jobs have ended.
+func showProgress(console *console, jobs []*job) {
+	start := time.Now()
+	ticker := time.NewTicker(progressInterval)
+	defer ticker.Stop()
+	for len(jobs) > 0 {
+		select {
+		case <-jobs[0].done:
+			jobs = jobs[1:]
+		case <-ticker.C:
+			var names []string
+			for _, j := range jobs {
+				if j.running.Load() {
+					names = append(names, j.name)
+				}
+			}
+			console.printf("... %v, running: %s\n", time.Since(start).Round(time.Second), strings.Join(names, "; "))
+		}
+	}
 }
 
 // execute waits for the job's predecessors and then runs the job. jobs maps phase names to their jobs.
@@ -109,7 +137,9 @@ func (j *job) execute(jobs map[string]*job) {
 		}
 	}
 	j.console.printf("=== %s: started\n", j.name)
+	j.running.Store(true)
 	j.err = j.run(j)
+	j.running.Store(false)
 	j.end = time.Now()
 	if j.err != nil {
 		j.console.printf("=== %s: FAILED: %v\n", j.name, j.err)

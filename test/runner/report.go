@@ -19,6 +19,7 @@ func writeReport(w io.Writer, start time.Time, jobs []*job) (passed bool) {
 	writeSkipped(w, jobs)
 	writeSlowest(w, jobs)
 	writePhases(w, start, jobs)
+	writeNotCompared(w, jobs)
 	return writeFailures(w, jobs)
 }
 
@@ -27,7 +28,7 @@ func writeSkipped(w io.Writer, jobs []*job) {
 	byReason := map[string][]string{}
 	for _, j := range jobs {
 		for _, t := range j.tests {
-			if t.skipped != "" {
+			if t.skipped != "" && !t.wasNotCompared() {
 				reason := j.name + ": " + t.skipped
 				byReason[reason] = append(byReason[reason], t.pkg+" "+t.name)
 			}
@@ -43,6 +44,31 @@ func writeSkipped(w io.Writer, jobs []*job) {
 			fmt.Fprintf(w, " and %d more", len(tests)-1)
 		}
 		fmt.Fprintln(w)
+	}
+}
+
+// writeNotCompared names, for each missing reference server, the tests that were skipped in whole or in part.
+func writeNotCompared(w io.Writer, jobs []*job) {
+	tests := map[string]map[string][]string{} // by reason and package
+	for _, j := range jobs {
+		for _, t := range j.tests {
+			if !t.wasNotCompared() {
+				continue
+			}
+			if tests[t.skipped] == nil {
+				tests[t.skipped] = map[string][]string{}
+			}
+			name, _, _ := strings.Cut(t.name, "/")
+			tests[t.skipped][t.pkg] = append(tests[t.skipped][t.pkg], name)
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(tests)) {
+		fmt.Fprintf(w, "\nWARNING: %s:\n", reason)
+		for _, pkg := range slices.Sorted(maps.Keys(tests[reason])) {
+			names := tests[reason][pkg]
+			slices.Sort(names)
+			fmt.Fprintf(w, "  %s: %s\n", pkg, strings.Join(slices.Compact(names), ", "))
+		}
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"vermilion/internal/testutil/oracletest"
 )
 
 // runAndReport runs phases and returns everything that a user would see.
@@ -141,6 +143,34 @@ func TestPackagesMustRunTheirTests(t *testing.T) {
 		"nomain: none of its tests was run", "=== filtered: passed")
 }
 
+func TestUnitTestsDoNotNeedTheInstallation(t *testing.T) {
+	t.Setenv(oracletest.HideVariable, "")
+	enterModule(t, map[string]string{"a/a_test.go": `import "os"
+		func TestAlone(t *testing.T) {}
+		func TestCompared(t *testing.T) {
+			t.Run("x", func(t *testing.T) {
+				if os.Getenv("` + oracletest.HideVariable + `") != "" { t.Skip("` + oracletest.MissingPrefix + `redis") }
+				t.Error("wrong reply")
+			})
+		}`})
+	for installation, want := range map[error]string{
+		nil:                      "FAIL\tunits, with programs: tests failed in a",
+		errors.New("no network"): "FAIL\tunits, with programs: not run",
+	} {
+		phases := []phase{{name: "install", run: func(*job) error { return installation }}}
+		units := campaigns{}.units(plainBuild, packageSet{"a"}).phases(phase{name: "units"}, testRun.run)
+		output, _ := runAndReport(t, append(phases, units...)...)
+		wantOutput(t, output, "=== units: passed", want)
+	}
+}
+
+func TestReportNamesWhatWasNotCompared(t *testing.T) {
+	const body = `(t *testing.T) { t.Skip("` + oracletest.NotComparedPrefix + `Valkey") };`
+	enterModule(t, map[string]string{"a/a_test.go": "func TestA" + body + "func TestB" + body})
+	output, _ := runAndReport(t, phase{name: "a", run: testRun{packages: []string{"./a"}}.run})
+	wantOutput(t, output, "=== a: passed", "not compared with Valkey:\n  a: TestA, TestB\n")
+}
+
 func TestRaceInServerHasReplay(t *testing.T) {
 	stubPrograms(t, map[string]string{"go": `echo "DATA RACE" >"${GORACE##*log_path=}.1"`})
 	r := testRun{server: &server{flags: []string{"-race"}}, flags: []string{"-run=Load"}, packages: []string{"./a"}}
@@ -163,7 +193,7 @@ func openRealProject(t *testing.T) *project {
 func TestGroupsNamePackages(t *testing.T) {
 	all := openRealProject(t).testedPackages()
 	groups := slices.Concat(invariantPackages, concurrentPackages, harnessPackages, waitingSuites, slowSuites,
-		loadSuites, sharedStructures, serialPackages, []string{packagingSuite, soakSuite})
+		loadSuites, sharedStructures, serialPackages, quickUnits, []string{packagingSuite, soakSuite})
 	for _, tree := range groups {
 		if len(all.within(tree)) == 0 {
 			t.Errorf("%s has no tests", tree)
@@ -177,6 +207,8 @@ func TestPatternsNameTests(t *testing.T) {
 	for pattern, packages := range map[string]packageSet{
 		loadTests:       all.within(loadSuites...),
 		concurrentTests: sharedStructures,
+		quickTests:      quickSuites,
+		comparisons:     quickUnits,
 		bulkTests:       all.within(concurrentPackages...).except(serialPackages...),
 	} {
 		var names []string
@@ -197,7 +229,7 @@ func TestPatternsNameTests(t *testing.T) {
 
 func TestPlansAreWellFormed(t *testing.T) {
 	p := openRealProject(t)
-	plans := map[string][]phase{"standard": standardRun(p)}
+	plans := map[string][]phase{"quick": quickRun(p), "standard": standardRun(p)}
 	for _, part := range parts {
 		plans[part.name] = part.plan(p, campaigns{scale: 1})
 	}

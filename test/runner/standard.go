@@ -48,7 +48,7 @@ var (
 	waitingSuites = []string{
 		"test/cluster", "test/scenarios/sentinel", "test/stall", "test/clustermanager", "test/replication",
 		"test/migrate", "test/soak", "test/encryption", durableSuite, "test/scenarios/durable", "test/groupports",
-		backupSuite, "test/reference",
+		backupSuite, "test/reference", smokeSuite,
 	}
 
 	// slowSuites are the slowest of the remaining suites, so they start first.
@@ -64,6 +64,7 @@ const (
 	// kubernetesSuite needs a Kubernetes cluster, which requires root. It is part of the full run only.
 	kubernetesSuite = "test/kubernetes"
 
+	smokeSuite   = "test/smoke"
 	soakSuite    = "test/soak"
 	durableSuite = "test/durable"
 	backupSuite  = "test/backup"
@@ -123,11 +124,6 @@ func (c campaigns) tests(build []string, packages packageSet, flags ...string) f
 	return r.run
 }
 
-// cachedTests is like tests, but does not repeat the tests that cannot have changed; see runCached.
-func (c campaigns) cachedTests(build []string, packages packageSet, flags ...string) func(*job) error {
-	return testRun{build: build, flags: flags, env: c.env(), packages: packages.patterns()}.runCached
-}
-
 // suites returns the body of a phase that runs black-box suites against a server.
 func (c campaigns) suites(s *server, suites packageSet, flags ...string) func(*job) error {
 	env := slices.Concat(buildEnv(s.suiteFlags), c.env())
@@ -157,8 +153,12 @@ func suitePhases(suites packageSet, s *server, c campaigns) []phase {
 	}
 }
 
-// setupPhases names the first two phases of suitePhases, which the test phases depend on.
-var setupPhases = []string{"install", "build"}
+// The phases that test phases depend on.
+var (
+	installed   = []string{"install"}
+	built       = []string{"build"}
+	setupPhases = slices.Concat(installed, built)
+)
 
 // standardRun returns the phases of the standard run. It uses three build variants: plain, with invariants, and with
 // the race detector. Its randomized tests have a fixed size and fixed seeds. The black-box suites get CPU priority,
@@ -172,19 +172,15 @@ func standardRun(p *project) []phase {
 	checked := p.server("checked", checkedBuild)
 	raceBuilt := []string{"build, race"}
 	dist := testRun{dir: "dist", flags: []string{"-short"}, packages: []string{"./..."}}
-	return append(suitePhases(suites, p.server("plain", plainBuild), c), []phase{
-		{name: "gofmt", run: checkFormat},
-		// The vet and dist phases need no installed tools, so they run while the installation is in progress.
-		{name: "vet", after: []string{"build"}, background: true, run: commands("go vet ./...")},
-		{name: "dist", after: []string{"vet"}, background: true, run: dist.run},
+	plainUnits := c.units(plainBuild, units.except(invariantPackages...), "-p=2").
+		phases(phase{name: "unit tests", needs: built, background: true}, testRun.runCached)
+	invariantUnits := c.units(invariantsBuild, units.within(invariantPackages...), "-p=2").
+		phases(phase{name: "unit tests, invariants", needs: built, background: true}, testRun.runCached)
+	return slices.Concat(suitePhases(suites, p.server("plain", plainBuild), c), plainUnits, invariantUnits, []phase{
+		{name: "dist", after: []string{"unit tests, invariants"}, background: true, run: dist.run},
+		{name: "lint", needs: setupPhases, after: []string{"dist"}, background: true, run: commands("test/lint")},
 
-		{name: "unit tests", needs: setupPhases, background: true,
-			run: c.cachedTests(plainBuild, units.except(invariantPackages...), "-p=2")},
-		{name: "unit tests, invariants", needs: setupPhases, after: []string{"dist", "waiting suites"},
-			background: true,
-			run:        c.cachedTests(invariantsBuild, units.within(invariantPackages...), "-p=2")},
-
-		{name: "build, race", needs: setupPhases, after: []string{"unit tests, invariants"}, background: true,
+		{name: "build, race", needs: setupPhases, after: []string{"dist", "waiting suites"}, background: true,
 			run: checked.build},
 		{name: "unit tests, race", needs: raceBuilt, after: []string{"unit tests"}, background: true,
 			run: c.scaled(0.1).tests(checkedBuild, concurrent, "-p=3", "-short", "-skip="+bulkTests)},
@@ -192,5 +188,5 @@ func standardRun(p *project) []phase {
 			run: c.scaled(0.5).suites(checked, suites.within(loadSuites...), "-p=1", "-run="+loadTests)},
 		{name: "data structures, race", needs: raceBuilt, after: []string{"load, race"}, background: true,
 			run: c.tests(checkedBuild, sharedStructures, "-run="+concurrentTests)},
-	}...)
+	})
 }

@@ -42,8 +42,8 @@ var manifests = []string{
 	"file a seq 1 type b comment " + strings.Repeat("x", 1100) + "\n",
 }
 
-// TestManifestAsRedis compares the errors for invalid manifests with the output of redis-check-aof.
-func TestManifestAsRedis(t *testing.T) {
+// TestManifestAgainstRedis compares the errors for invalid manifests with the output of redis-check-aof.
+func TestManifestAgainstRedis(t *testing.T) {
 	for _, text := range manifests {
 		want := redisErrors(t, text)
 		var got string

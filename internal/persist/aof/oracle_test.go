@@ -108,9 +108,9 @@ func osOptions(dir string, lines *[]string) Options {
 		}}
 }
 
-// TestReadsRedisFiles loads files that a real server wrote, with transactions, several databases, timestamp annotations
+// TestReadsOracleFiles loads files that a real server wrote, with transactions, several databases, timestamp annotations
 // and rewrites.
-func TestReadsRedisFiles(t *testing.T) {
+func TestReadsOracleFiles(t *testing.T) {
 	t.Parallel()
 	s := oracletest.Start(t, "--appendonly", "yes", "--aof-use-rdb-preamble", "no", "--aof-timestamp-enabled", "yes",
 		"--appendfsync", "always")
@@ -157,8 +157,8 @@ func command(words ...string) []byte {
 	return b
 }
 
-// TestRedisReadsFiles checks that a real server loads files written during and after a rewrite.
-func TestRedisReadsFiles(t *testing.T) {
+// TestOracleReadsFiles checks that a real server loads files written during and after a rewrite.
+func TestOracleReadsFiles(t *testing.T) {
 	t.Parallel()
 	for _, commit := range []bool{false, true} {
 		dir := shortDir(t)

@@ -172,9 +172,9 @@ func readsOracle(t *testing.T, s *oracletest.Server) {
 	}
 }
 
-// TestReadsExpiringFields reads hashes with field expiry, in listpack and hash table encodings, as written by Redis 8
+// TestExpiringFieldsAgainstRedis reads hashes with field expiry, in listpack and hash table encodings, as written by Redis 8
 // and Valkey 9.
-func TestReadsExpiringFields(t *testing.T) {
+func TestExpiringFieldsAgainstRedis(t *testing.T) {
 	for _, server := range []string{oracletest.Redis8, oracletest.Valkey9} {
 		s := oracletest.StartReal(t, server)
 		want := map[string]string{}

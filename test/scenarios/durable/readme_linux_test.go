@@ -77,20 +77,18 @@ func TestReadme(t *testing.T) {
 	}
 }
 
+// program returns the path of the program that a command line runs from bin/.
+func (n *newcomer) program(args []string) string { return oracle.Tool(n.t, filepath.Base(args[0])) }
+
 // run runs one command line. output is what README shows after it, if anything.
 func (n *newcomer) run(line, output string) {
 	args := strings.Fields(strings.TrimSuffix(strings.TrimSpace(line), "&"))
 	switch line = strings.Join(args, " "); {
-	case line == "./test/all", strings.Contains(line, "--raft-nodes"): // this test run, and three machines
+	case line == "./test/quick", strings.Contains(line, "--raft-nodes"): // this test run, and three machines
 	case line == "go run ./cmd/redis-server":
 		n.start(oracle.Ours(n.t).Path, "--port", strconv.Itoa(defaultPort+n.shift))
 		n.awaitServer(fmt.Sprint("127.0.0.1:", defaultPort+n.shift))
-	case line == "go build -o bin/ ./cmd/...": // only the clients, because the server has been built already
-		build := exec.Command("go", "build", "-o", n.dir+"/bin/",
-			"vermilion/cmd/redis-cli", "vermilion/cmd/redis-console", "vermilion/cmd/redis-backup")
-		if text, err := build.CombinedOutput(); err != nil {
-			n.t.Fatalf("%s: %v\n%s", line, err, text)
-		}
+	case line == "go build -o bin/ ./cmd/...": // package oracle builds each program when it is needed
 	case strings.HasPrefix(line, "bin/redis-server --local-group"):
 		n.group = startLocalGroup(n.t, n.port(args, "--port"))
 		n.group.awaitNumbers(n.t, "kill -9", 1)
@@ -98,7 +96,7 @@ func (n *newcomer) run(line, output string) {
 		n.start(oracle.Ours(n.t).Path, args[1:]...)
 		n.awaitServer(fmt.Sprint("127.0.0.1:", n.port(args, "--port")))
 	case args[0] == "bin/redis-console":
-		printed := n.start(filepath.Join(n.dir, args[0]), append([]string{"--listen", "127.0.0.1:0"}, args[1:]...)...)
+		printed := n.start(n.program(args), append([]string{"--listen", "127.0.0.1:0"}, args[1:]...)...)
 		want, _, _ := strings.Cut(output, "8001")
 		oracle.Eventually(n.t, "the console prints "+want, func() bool { return strings.Contains(printed(), want) })
 	case args[0] == "bin/redis-backup":
@@ -117,7 +115,7 @@ func (n *newcomer) run(line, output string) {
 
 // backup runs a subcommand of redis-backup, and waits for its effect.
 func (n *newcomer) backup(args []string) {
-	program := filepath.Join(n.dir, args[0])
+	program := n.program(args)
 	run := func(args ...string) (string, error) {
 		cmd := exec.Command(program, args...)
 		cmd.Dir = n.dir
@@ -203,7 +201,7 @@ func (n *newcomer) cli(args []string, transcript string) {
 		typed.WriteString(prompt[1] + "\n")
 	}
 	options := []string{"--no-raw", "-p", strconv.Itoa(n.port(args, "-p"))}
-	cmd := exec.Command(filepath.Join(n.dir, args[0]), append(options, args[1:]...)...)
+	cmd := exec.Command(n.program(args), append(options, args[1:]...)...)
 	cmd.Stdin = strings.NewReader(typed.String())
 	got, err := cmd.CombinedOutput()
 	// A TTL of 100 seconds may have counted down.
