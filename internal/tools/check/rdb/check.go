@@ -75,7 +75,7 @@ func (c *checker) check(in io.Reader) error {
 		c.info(err.Error())
 		return err
 	}
-	defer loader.Close()
+	defer loader.Close() //nolint:errcheck // nothing has been written
 	c.loader, c.names = loader, newDuplicates()
 	now := time.Now().UnixMilli()
 	c.reader, c.noKeyRead = file.NewReader(in, readOptions), true

@@ -20,13 +20,25 @@ const usage = `Usage: %s <rdb-file-name>
 
 // Main runs redis-check-rdb and returns its exit code. name is the program name, and args are the arguments after it.
 func Main(name string, args []string, stdout, stderr *os.File) int {
-	var out io.Writer = stdout
-	if !term.IsTerminal(int(stdout.Fd())) { // output to a terminal stays unbuffered
-		buffered := bufio.NewWriter(stdout)
-		defer buffered.Flush()
-		out = buffered
+	if term.IsTerminal(int(stdout.Fd())) { // output to a terminal stays unbuffered
+		return dispatch(name, args, stdout, stderr)
 	}
-	if len(args) > 0 && args[0] == "--stats" {
+	buffered := bufio.NewWriter(stdout)
+	code := dispatch(name, args, buffered, stderr)
+	if err := buffered.Flush(); err != nil {
+		fmt.Fprintf(stderr, "%s: writing the report: %v\n", name, err)
+		if wantsStats(args) { // the exit code of a check says only whether the file is valid, as in Redis
+			return 1
+		}
+	}
+	return code
+}
+
+func wantsStats(args []string) bool { return len(args) > 0 && args[0] == "--stats" }
+
+// dispatch does what the arguments ask for and returns the exit code.
+func dispatch(name string, args []string, out io.Writer, stderr *os.File) int {
+	if wantsStats(args) {
 		return statsMain(name, args[1:], out, stderr)
 	}
 	if len(args) != 1 {
@@ -45,7 +57,7 @@ func Main(name string, args []string, stdout, stderr *os.File) int {
 	if err != nil {
 		return 1 // exit without a message, like Redis's tool
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	bar.Start(progress.Bytes, size)
 	if err := c.check(f); err != nil {
 		return 1
@@ -127,7 +139,7 @@ func statsMain(name string, args []string, out io.Writer, stderr *os.File) int {
 		fmt.Fprintf(stderr, "%s: %v\n", name, err)
 		return 1
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	var bar progress.Bar
 	bar.Start(progress.Bytes, size)
 	s, err := collect(f, o, bar.Set)

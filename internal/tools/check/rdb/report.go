@@ -19,7 +19,7 @@ func (s *stats) report(out io.Writer) {
 		e := json.NewEncoder(out)
 		e.SetIndent("", "  ")
 		e.SetEscapeHTML(false)
-		e.Encode(s)
+		_ = e.Encode(s) // Main reports a write error
 		return
 	}
 	fmt.Fprintf(out, "RDB version %d, %d bytes", s.Version, s.FileBytes)

@@ -156,6 +156,21 @@ func run(t *testing.T, args ...string) (stdout, stderr string, code int) {
 	return texts[0], texts[1], code
 }
 
+func TestStatsFailsIfTheReportCannotBeWritten(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "dump.rdb")
+	if err := os.WriteFile(name, sample(), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	readOnly, err := os.Open(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer readOnly.Close()
+	if code := Main("redis-check-rdb", []string{"--stats", name}, readOnly, readOnly); code != 1 {
+		t.Errorf("exit code %d, want 1", code)
+	}
+}
+
 func TestStatsCommand(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "f.rdb")
 	data := sample()
