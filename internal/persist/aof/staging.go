@@ -69,7 +69,10 @@ func (s *Set) swapDirs(dirName string) error {
 		err = s.FS.Rename(s.dir(), s.parentPath(dirName))
 	}
 	if err != nil {
-		_ = s.FS.Rename(s.parentPath(s.preserveAs), old)
+		if undoErr := s.FS.Rename(s.parentPath(s.preserveAs), old); undoErr != nil {
+			s.Logf(logfile.Warning, "Can't move the existing append-only file back from %s to %s: %s",
+				s.preserveAs, old, logfile.Strerror(undoErr))
+		}
 	}
 	return err
 }
@@ -126,7 +129,7 @@ func (s *Set) RecordOrigin(backup string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the sync reports any write error
 	if _, err = io.WriteString(f, backup); err == nil {
 		err = f.Sync()
 	}
@@ -145,7 +148,7 @@ func (s *Set) Origin() string {
 	if err != nil {
 		return ""
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	backup, err := io.ReadAll(f)
 	if err != nil {
 		return ""
