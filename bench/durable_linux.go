@@ -52,7 +52,7 @@ func measureDurable(b *bench) ([]*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer group.Close()
+	defer group.Close() //nolint:errcheck // the measurement is over
 	leader, err := group.Launch()
 	if err != nil {
 		return nil, err

@@ -63,7 +63,7 @@ func probeLatencies(addr string, keys int, work func() error) (observed []time.D
 	lines := bufio.NewScanner(out)
 	lines.Scan() // wait until the probe is running; if it has failed, Wait reports that
 	workErr := work()
-	stop.Close()
+	_ = stop.Close() // closing a pipe loses nothing
 	for lines.Scan() {
 		ns, err := strconv.ParseInt(lines.Text(), 10, 64)
 		if err != nil {
@@ -156,7 +156,7 @@ func dialBlocking(path string) (*os.File, error) {
 	}
 	socket := os.NewFile(uintptr(fd), path)
 	if err := unix.Connect(fd, &unix.SockaddrUnix{Name: path}); err != nil {
-		socket.Close()
+		_ = socket.Close() // nothing has been written
 		return nil, err
 	}
 	return socket, nil

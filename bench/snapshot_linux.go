@@ -94,7 +94,7 @@ func startHighPriority(bin oracle.Binary, set *unix.CPUSet, args ...string) (*se
 	if err := unix.Setpriority(unix.PRIO_PROCESS, 0, -20); err != nil {
 		return nil, fmt.Errorf("raise the priority of a server: %w", err)
 	}
-	defer unix.Setpriority(unix.PRIO_PROCESS, 0, 0)
+	defer unix.Setpriority(unix.PRIO_PROCESS, 0, 0) //nolint:errcheck // lowering the priority needs no privilege
 	return start(bin, set, args...)
 }
 

@@ -68,7 +68,7 @@ func cpuTime(pid int) (time.Duration, error) {
 func machine() string {
 	cpu := "unknown CPU"
 	if f, err := os.Open("/proc/cpuinfo"); err == nil {
-		defer f.Close()
+		defer f.Close() //nolint:errcheck // the file is only read
 		for lines := bufio.NewScanner(f); lines.Scan(); {
 			if name, ok := strings.CutPrefix(lines.Text(), "model name"); ok {
 				cpu = strings.Trim(name, "\t :")

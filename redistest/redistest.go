@@ -96,7 +96,7 @@ func Start(opts ...Option) (*Server, error) {
 	}
 	if err != nil {
 		log := s.Log()
-		os.RemoveAll(dir)
+		_ = os.RemoveAll(dir) // at worst, a temporary directory remains
 		return nil, fmt.Errorf("redistest: %w\n%s", err, log)
 	}
 	return s, nil
@@ -155,8 +155,8 @@ func (s *Server) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
-	_ = s.stop(false) // cannot fail, because nothing is saved
-	os.RemoveAll(s.dir)
+	_ = s.stop(false)       // cannot fail, because nothing is saved
+	_ = os.RemoveAll(s.dir) // at worst, a temporary directory remains
 }
 
 // FastForward advances the server's clock by d. When it returns, all keys with a TTL of at most d have expired.

@@ -14,7 +14,7 @@ func (b *builder) chart() error {
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer file.Close() //nolint:errcheck // on success, the file is closed below
 	z := gzip.NewWriter(file)
 	t := archive{tar.NewWriter(z), b.time}
 	if err := t.addTree(filepath.Join(b.root, "dist", "helm", "vermilion"), "vermilion"); err != nil {

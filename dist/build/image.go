@@ -49,7 +49,7 @@ func (b *builder) image(p platform) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer file.Close() //nolint:errcheck // on success, the file is closed below
 	t := archive{tar.NewWriter(file), b.time}
 	if err := t.addTree(dir, ""); err != nil {
 		return err

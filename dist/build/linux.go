@@ -161,8 +161,8 @@ func (b *builder) installInto(root string, p platform, manuals map[string][]byte
 func compress(text []byte) []byte {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
-	z.Write(text) // writing to a bytes.Buffer cannot fail
-	z.Close()
+	_, _ = z.Write(text) // writing to a bytes.Buffer cannot fail
+	_ = z.Close()
 	return b.Bytes()
 }
 

@@ -59,7 +59,7 @@ func run(out, only string) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(work)
+	defer os.RemoveAll(work) //nolint:errcheck // at worst, a temporary directory remains
 	b := newBuilder(src, out, work)
 	if err := b.build(wanted); err != nil {
 		return err

@@ -23,7 +23,7 @@ func (b *builder) tarball(p platform) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer file.Close() //nolint:errcheck // on success, the file is closed below
 	z := gzip.NewWriter(file)
 	t := archive{tar.NewWriter(z), b.time}
 	if err := t.addTree(programs, folder); err != nil {
@@ -109,7 +109,7 @@ func (a archive) addFile(file, name string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	_, err = io.Copy(a, f)
 	return err
 }

@@ -2,6 +2,7 @@ package cmdtable
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -92,7 +93,7 @@ func TestKeyIndexesErrors(t *testing.T) {
 		argv := toArgv(line)
 		before := []KeyRef{{7, RM}}
 		keys, err := ServerTable().Resolve(argv).KeyIndexes(argv, before)
-		if err != want {
+		if !errors.Is(err, want) {
 			t.Errorf("KeyIndexes(%q): %v, want %v", line, err, want)
 		}
 		if keys[0] != before[0] || (err != nil && len(keys) != 1) {

@@ -2,6 +2,7 @@ package cmdtable
 
 import (
 	"bytes"
+	"errors"
 	"math/bits"
 	"regexp"
 	"slices"
@@ -340,7 +341,7 @@ func TestRenamed(t *testing.T) {
 		{[][2]string{{"get", ""}, {"get", "x"}}, ErrRenameUnknown},
 		{[][2]string{{"get", "SET"}}, ErrRenameTaken},
 	} {
-		if _, err := ServerTable().Renamed(c.names); err != c.want {
+		if _, err := ServerTable().Renamed(c.names); !errors.Is(err, c.want) {
 			t.Errorf("%q: %v, want %v", c.names, err, c.want)
 		}
 	}

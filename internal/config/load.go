@@ -153,7 +153,7 @@ func (c *Config) readConfig(path string) (string, error) {
 		}
 		// A read error is ignored, and the data read before it is used, as with Redis's fgets loop.
 		text, _ := io.ReadAll(f)
-		f.Close()
+		_ = f.Close() // the file is only read
 		all.WriteString(dropAfterNUL(string(text)))
 	}
 	return all.String(), nil
@@ -219,7 +219,7 @@ func (l *loader) check() error {
 		if err != nil {
 			return &FileError{Reason: "Can't open the log file: " + logfile.Strerror(err)}
 		}
-		f.Close()
+		_ = f.Close() // nothing has been written
 	}
 	if c.Mode().Failover == ByGossip && c.Replicaof.Host != "" {
 		return &FileError{Reason: "replicaof directive not allowed in cluster mode"}

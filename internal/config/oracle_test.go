@@ -3,6 +3,7 @@ package config
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -120,7 +121,7 @@ func (o *oracle) do(args ...string) string {
 	if err == nil {
 		return ""
 	}
-	if _, isReply := err.(redis.Error); !isReply {
+	if _, isReply := errors.AsType[redis.Error](err); !isReply {
 		o.t.Fatalf("%q: %v", args, err)
 	}
 	return err.Error()

@@ -234,7 +234,7 @@ func (c *Config) ReplaceFile(path, text string) error {
 		}
 		if !errors.Is(err, syscall.EBUSY) {
 			c.warn("Could not rename tmp config file (" + logfile.Strerror(err) + ")")
-			os.Remove(tmp)
+			_ = os.Remove(tmp) // at worst, a temporary file remains
 			return err
 		}
 	}
@@ -243,7 +243,7 @@ func (c *Config) ReplaceFile(path, text string) error {
 	if err = overwriteFile(path, text); err != nil {
 		c.warn("Could not overwrite the config file (" + logfile.Strerror(err) + ")")
 	}
-	os.Remove(tmp)
+	_ = os.Remove(tmp) // at worst, a temporary file remains
 	return err
 }
 
@@ -274,7 +274,7 @@ func (c *Config) writeCopy(dir, targetPath, text string) (path string, err error
 	}
 	if err != nil {
 		c.warn(failureText + " (" + logfile.Strerror(err) + ")")
-		os.Remove(tmp.Name())
+		_ = os.Remove(tmp.Name()) // at worst, a temporary file remains
 	}
 	return tmp.Name(), err
 }
@@ -284,6 +284,6 @@ func overwriteFile(path, text string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // Overwrite syncs the file
 	return fsys.Overwrite(f, []byte(text))
 }

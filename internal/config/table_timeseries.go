@@ -80,7 +80,6 @@ func checkChunkSize(n int64) error {
 func parseValueDiff(s string) (float64, error) {
 	f, ok := num.ParseFloat([]byte(s))
 	if !ok || f < 0 || f > math.MaxFloat64 {
-		//lint:ignore ST1005 clients see this text
 		return 0, errors.New("Invalid value for `ts-ignore-max-val-diff`")
 	}
 	return f, nil

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -138,7 +139,7 @@ const (
 // knownReplica applies the known-replica directive. It ignores duplicates, because Redis can list a replica twice when
 // it rewrites a configuration file from an older version.
 func knownReplica(s *Sentinel, m *master, a []string) error {
-	if _, err := s.addReplica(m, a[0], atoi(a[1])); err != errDuplicateReplica {
+	if _, err := s.addReplica(m, a[0], atoi(a[1])); !errors.Is(err, errDuplicateReplica) {
 		return err
 	}
 	return nil

@@ -61,7 +61,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 			}
 			return nil
 		}, nil)
-		if err != full {
+		if !errors.Is(err, full) {
 			t.Errorf("with capacity for %d elements: %v", i, err)
 		}
 	}

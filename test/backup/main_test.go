@@ -85,7 +85,7 @@ func inDirectory(t *testing.T) *repository {
 
 // newKeys returns a public key and the file of its private key.
 func newKeys(t *testing.T) (recipient, identity string) {
-	//lint:ignore SA1019 most users have this kind of key
+	//nolint:staticcheck // most users have this kind of key
 	key, err := age.GenerateX25519Identity()
 	check(t, err)
 	return key.Recipient().String(), fileWith(t, key.String())

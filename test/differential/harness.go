@@ -433,7 +433,7 @@ func (h *Harness) raw(s Step) (replies [sides]oracle.Reply, err error) {
 		var got bytes.Buffer
 		if err := c.Write([]byte(strings.Join(s.Argv, ""))); err == nil || isDisconnect(err) {
 			if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
-				half.CloseWrite()
+				_ = half.CloseWrite() // the server may have closed the connection
 			}
 			c.Conn.SetReadDeadline(time.Now().Add(5 * time.Second))
 			if _, err := io.Copy(&got, c.Conn); err != nil && !isDisconnect(err) {

@@ -1,6 +1,8 @@
 package differential
 
 import (
+	"bufio"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -80,10 +82,11 @@ func writeReport(path string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(f, "\n===== %s: %d differences =====\n\n", time.Now().Format("2006-01-02 15:04:05"),
+	w := bufio.NewWriter(f)
+	fmt.Fprintf(w, "\n===== %s: %d differences =====\n\n", time.Now().Format("2006-01-02 15:04:05"),
 		len(collected.list))
 	for _, text := range collected.list {
-		fmt.Fprintln(f, text)
+		fmt.Fprintln(w, text)
 	}
-	return f.Close()
+	return errors.Join(w.Flush(), f.Close())
 }

@@ -2,6 +2,7 @@ package interop
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
@@ -108,7 +109,7 @@ func (c *localCache) use(t *testing.T, name string, conn *redis.Conn, settle fun
 		version, ok := c.lookup(key)
 		if !ok {
 			text, err := conn.Get(ctx, key).Result()
-			if err != nil && err != redis.Nil {
+			if err != nil && !errors.Is(err, redis.Nil) {
 				t.Errorf("%s: %v", name, err)
 				return
 			}

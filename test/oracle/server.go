@@ -163,14 +163,14 @@ func (s *Server) run(wrap func(*exec.Cmd) error) error {
 		wrap = (*exec.Cmd).Start
 	}
 	err = wrap(s.cmd)
-	w.Close()
+	_ = w.Close() // closing a pipe loses nothing
 	if err != nil {
-		r.Close()
+		_ = r.Close() // closing a pipe loses nothing
 		return err
 	}
 	go func() {
 		s.Log.follow(r)
-		r.Close()
+		_ = r.Close() // closing a pipe loses nothing
 		s.err = s.cmd.Wait()
 		close(s.exited)
 	}()

@@ -39,7 +39,7 @@ func OpenTerminal(t testing.TB) (master, slave *os.File) {
 		t.Fatal(err)
 	}
 	master = os.NewFile(uintptr(fd), "/dev/ptmx")
-	t.Cleanup(func() { master.Close() })
+	t.Cleanup(func() { _ = master.Close() })
 	if err := unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0); err != nil {
 		t.Fatal(err)
 	}

@@ -1,9 +1,11 @@
 package robustness
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -106,7 +108,7 @@ func sendGarbage(s *oracle.Server, rng *rand.Rand) error {
 	}
 	c.Conn.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := io.Copy(io.Discard, c.Conn); err != nil {
-		if timeout, ok := err.(interface{ Timeout() bool }); ok && timeout.Timeout() {
+		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
 			return fmt.Errorf("the connection is not closed after its last byte: %w", err)
 		}
 	}

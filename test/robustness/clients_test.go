@@ -1,7 +1,9 @@
 package robustness
 
 import (
+	"errors"
 	"io"
+	"net"
 	"strconv"
 	"strings"
 	"testing"
@@ -87,7 +89,7 @@ func TestQueryBufferLimit(t *testing.T) {
 			c.Conn.SetReadDeadline(time.Now().Add(time.Minute))
 			_, err = io.ReadAll(c.Conn)
 		}
-		if timeout, ok := err.(interface{ Timeout() bool }); ok && timeout.Timeout() {
+		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
 			t.Error("the connection is still open")
 		}
 		s.Client(t).Must(t, "PING")

@@ -47,7 +47,8 @@ func descendants(root int) []int {
 		// The format is "pid (name) state parent ...", and the name may contain anything.
 		var state string
 		var parent int
-		fmt.Sscan(string(stat[bytes.LastIndexByte(stat, ')')+1:]), &state, &parent)
+		// After a failure, parent stays 0.
+		_, _ = fmt.Sscan(string(stat[bytes.LastIndexByte(stat, ')')+1:]), &state, &parent)
 		pid, _ := strconv.Atoi(filepath.Base(folder))
 		children[parent] = append(children[parent], pid)
 	}

@@ -1,6 +1,7 @@
 package budget
 
 import (
+	"errors"
 	"math"
 	"testing"
 )
@@ -38,7 +39,7 @@ func TestFirstErrorStays(t *testing.T) {
 		b := Fixed()
 		exceed(&b)
 		b.AllowInput(math.MaxInt)
-		if b.Step(1) || b.Alloc(1) || b.Reply(1) || b.Enter() || b.Err() != want {
+		if b.Step(1) || b.Alloc(1) || b.Reply(1) || b.Enter() || !errors.Is(b.Err(), want) {
 			t.Errorf("got %v, want %v", b.Err(), want)
 		}
 	}

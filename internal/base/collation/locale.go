@@ -92,7 +92,7 @@ func fromArchive(path, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	read := func(at, n uint32) []byte {
 		b := make([]byte, n)
 		if _, e := f.ReadAt(b, int64(at)); e != nil && err == nil {

@@ -31,7 +31,7 @@ func Hold(fsys FS, name string) (release func()) {
 		return func() {}
 	}
 	return func() {
-		defer f.Close()
+		defer f.Close() //nolint:errcheck // the content is no longer needed
 		info, err := f.Stat()
 		if err != nil || !isUnlinked(info) {
 			return

@@ -14,7 +14,7 @@ func syncDir(name string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the sync reports any write error
 	err = f.Sync()
 	// Some file systems do not support syncing directories, and make entries durable by other means.
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EBADF) {

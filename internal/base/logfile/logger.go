@@ -120,7 +120,7 @@ func (l *Logger) write(level Level, line []byte, text string) {
 			return
 		}
 		_, _ = f.Write(line)
-		f.Close()
+		_ = f.Close()
 	}
 	if s := l.syslog.Load(); s != nil {
 		s.send(level, text)

@@ -19,7 +19,7 @@ func (l *Logger) CatchStderr() {
 	}
 	if f, err := openFile(path); err == nil {
 		replaceStderr(f)
-		f.Close()
+		_ = f.Close() // nothing has been written
 	}
 	// Repeat periodically, because the file may be moved or deleted, or the working directory may change.
 	time.AfterFunc(stderrPeriod, crash.Guarded(l.CatchStderr))

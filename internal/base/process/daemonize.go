@@ -16,7 +16,7 @@ func Detached() bool {
 	if os.Getenv(daemonMark) == "" {
 		return false
 	}
-	os.Unsetenv(daemonMark)
+	_ = os.Unsetenv(daemonMark) // fails only for an invalid name
 	return true
 }
 
@@ -51,7 +51,7 @@ func Daemonize(args []string, dir string, stdin []byte) (pid int, err error) {
 	}
 	// Ignore write errors: they mean that the daemon has exited early, and it has logged the reason.
 	_, _ = io.Copy(in, bytes.NewReader(stdin))
-	in.Close()
+	_ = in.Close()
 	pid = cmd.Process.Pid
 	return pid, cmd.Process.Release()
 }

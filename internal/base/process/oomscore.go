@@ -50,7 +50,7 @@ func (o *OOMScore) write(score int, log *logfile.Logger) error {
 	f, err := os.OpenFile(o.path, os.O_WRONLY, 0)
 	if err == nil {
 		_, err = f.WriteString(strconv.Itoa(score) + "\n")
-		f.Close()
+		_ = f.Close() // a write to /proc takes effect at once
 	}
 	if err != nil {
 		log.Warningf("Unable to write oom_score_adj: %s", logfile.Strerror(err))

@@ -42,7 +42,7 @@ func Supervise(supervisor Supervisor, log *logfile.Logger) Supervisor {
 		}
 		log.Noticef("supervised by upstart, will stop to signal readiness.")
 		StopSelf()
-		os.Unsetenv("UPSTART_JOB")
+		_ = os.Unsetenv("UPSTART_JOB") // fails only for an invalid name
 		return Upstart
 	case Systemd:
 		if !NotifySystemd("STATUS=Redis is loading...\n", log) {

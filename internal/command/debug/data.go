@@ -2,7 +2,6 @@ package debug
 
 import (
 	"fmt"
-	"os"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
@@ -116,15 +115,15 @@ func Listpack(c *command.Ctx) {
 	}
 	a := c.DB.Arena(k)
 	b := a.View(e.Root(), listpack.Bytes(a.View(e.Root(), listpack.EmptySize)))
-	printListpack(os.Stdout, b)
+	printListpack(b)
 	c.Status("Listpack structure printed on stdout")
 }
 
-func printListpack(w *os.File, b []byte) {
-	fmt.Fprintf(w, "listpack: %d bytes, %d elements\n", len(b), listpack.NumElements(b))
+func printListpack(b []byte) {
+	fmt.Printf("listpack: %d bytes, %d elements\n", len(b), listpack.NumElements(b))
 	var digits [20]byte
 	for pos := listpack.First(b); pos != listpack.End; pos = listpack.Next(b, pos) {
-		fmt.Fprintf(w, "  at %d: %q\n", pos, listpack.GetBytes(b, pos, digits[:]))
+		fmt.Printf("  at %d: %q\n", pos, listpack.GetBytes(b, pos, digits[:]))
 	}
 }
 

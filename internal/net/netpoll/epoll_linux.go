@@ -57,7 +57,7 @@ func newWaiter(portable bool) (waiter, error) {
 
 func (e *epoll) wake() {
 	one := [8]byte{1}
-	rawWrite(e.wakeFd, one[:])
+	_, _ = rawWrite(e.wakeFd, one[:]) // fails only if a wakeup is pending already
 }
 
 func (e *epoll) begin() { e.timer.start() }
@@ -250,7 +250,7 @@ func (f *fdConn) release() {
 		f.cipher.release()
 	}
 	// Use a raw system call, because a normal one may wake a thread of the Go runtime.
-	syscall.RawSyscall(unix.SYS_CLOSE, uintptr(f.fd), 0, 0)
+	_, _, _ = syscall.RawSyscall(unix.SYS_CLOSE, uintptr(f.fd), 0, 0)
 }
 
 func (f *fdConn) hungUp() bool {
@@ -343,7 +343,7 @@ func (f *fdConn) read() {
 		f.requeue()
 	case err == io.EOF:
 		f.hangUp()
-	case err != syscall.EAGAIN:
+	case err != syscall.EAGAIN: //nolint:errorlint // a hot path, and receive does not wrap EAGAIN
 		f.Close(err)
 	default:
 		f.unhandled &= unix.EPOLLOUT

@@ -3,6 +3,7 @@ package netpoll
 import (
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"net"
 	"net/netip"
 	"os"
@@ -51,9 +52,10 @@ func listenTCP(p *Poll, ap netip.AddrPort) (acceptor, netip.AddrPort, error) {
 		return nil, ap, &ListenError{"socket", ap.String(), err}
 	}
 	if family == unix.AF_INET6 {
-		unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 1)
+		// If this fails, bind reports any conflict with IPv4.
+		_ = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 1)
 	}
-	unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
+	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) // cannot fail for a new socket
 	markSocket(fd, p.opts.Mark)
 	a := newFdAcceptor(fd, TCP, "")
 	a.keepAlive(int(p.keepAliveSec.Load()))
@@ -90,7 +92,7 @@ func listenUnix(p *Poll, path string, perm os.FileMode) (acceptor, error) {
 	}
 	if err != nil {
 		unix.Close(fd)
-		os.Remove(path)
+		_ = os.Remove(path) // the first error is the one to report
 		return nil, &ListenError{op, path, err}
 	}
 	return newFdAcceptor(fd, Unix, path), nil
@@ -102,7 +104,7 @@ func newFdAcceptor(fd int, kind Kind, path string) *fdAcceptor {
 
 func (a *fdAcceptor) close() error {
 	if a.kind == Unix {
-		os.Remove(a.path)
+		_ = os.Remove(a.path) // the next start replaces a socket that remains
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -141,8 +143,8 @@ func (a *fdAcceptor) watch(p *Poll) error {
 		return net.ErrClosed
 	}
 	select {
-	case <-a.failed:
-		// Discard any failure that another loop has reported meanwhile, because all loops are about to retry.
+	case <-a.failed: //nolint:errcheck // all loops are about to retry
+		// Discard any failure that another loop has reported meanwhile.
 	default:
 	}
 	sharing := p.Sharing()
@@ -153,7 +155,7 @@ func (a *fdAcceptor) watch(p *Poll) error {
 			continue
 		}
 		ev := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLEXCLUSIVE, Fd: a.token}
-		if err := unix.EpollCtl(set, unix.EPOLL_CTL_ADD, a.fd, &ev); err != nil && err != unix.EEXIST {
+		if err := unix.EpollCtl(set, unix.EPOLL_CTL_ADD, a.fd, &ev); err != nil && !errors.Is(err, unix.EEXIST) {
 			return err
 		}
 	}
@@ -204,7 +206,7 @@ func (a *fdAcceptor) adopt(l *Loop, fd int, remote netip.AddrPort) {
 	}
 	if msg, ok := p.admit(&info); !ok {
 		if len(msg) > 0 {
-			rawWrite(fd, msg)
+			_, _ = rawWrite(fd, msg) // the connection is closed in any case
 		}
 		unix.Close(fd)
 		return
@@ -229,15 +231,15 @@ func (a *fdAcceptor) keepAlive(sec int) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	unix.SetsockoptInt(a.fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
+	_ = unix.SetsockoptInt(a.fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1) // connections also work without these options
 	if sec <= 0 {
-		unix.SetsockoptInt(a.fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 0)
+		_ = unix.SetsockoptInt(a.fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 0)
 		return
 	}
-	unix.SetsockoptInt(a.fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
-	unix.SetsockoptInt(a.fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, sec)
-	unix.SetsockoptInt(a.fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, max(sec/3, 1))
-	unix.SetsockoptInt(a.fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 3)
+	_ = unix.SetsockoptInt(a.fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
+	_ = unix.SetsockoptInt(a.fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, sec)
+	_ = unix.SetsockoptInt(a.fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, max(sec/3, 1))
+	_ = unix.SetsockoptInt(a.fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 3)
 }
 
 // acceptSocket accepts a connection with a raw, non-blocking system call. remote is valid only for TCP.
@@ -252,7 +254,8 @@ func acceptSocket(listener int) (fd int, remote netip.AddrPort, errno syscall.Er
 func localAddr(fd int) netip.AddrPort {
 	var sa unix.RawSockaddrAny
 	size := uint32(unix.SizeofSockaddrAny)
-	syscall.RawSyscall(unix.SYS_GETSOCKNAME, uintptr(fd), uintptr(unsafe.Pointer(&sa)), uintptr(unsafe.Pointer(&size)))
+	_, _, _ = syscall.RawSyscall(unix.SYS_GETSOCKNAME, uintptr(fd),
+		uintptr(unsafe.Pointer(&sa)), uintptr(unsafe.Pointer(&size)))
 	return rawAddrPort(&sa)
 }
 

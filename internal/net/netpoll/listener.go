@@ -105,7 +105,7 @@ func (p *Poll) ListenUnix(path string, perm os.FileMode) (*Listener, error) {
 		return nil, fmt.Errorf("unix socket path too long (%d), must be under %d", len(path), maxLen)
 	}
 	if st, err := os.Lstat(path); err == nil && !st.IsDir() {
-		os.Remove(path) // if this fails, bind reports the error
+		_ = os.Remove(path) // if this fails, bind reports the error
 	}
 	src, err := listenUnix(p, path, perm)
 	if err != nil {
@@ -121,7 +121,7 @@ func (p *Poll) serve(ln *Listener) (*Listener, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stopped {
-		ln.source.close()
+		_ = ln.source.close() // the first error is the one to report
 		return nil, ErrStopped
 	}
 	p.listeners[ln] = struct{}{}
@@ -201,7 +201,7 @@ func (p *Poll) admit(info *Info) (msg []byte, ok bool) {
 func rejectStream(nc net.Conn, msg []byte) {
 	if len(msg) > 0 {
 		nc.SetWriteDeadline(time.Now().Add(time.Second))
-		nc.Write(msg)
+		_, _ = nc.Write(msg) // the connection is closed in any case
 	}
 	nc.Close()
 }

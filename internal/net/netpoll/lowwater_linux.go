@@ -54,7 +54,7 @@ func (f *fdConn) setLowWater(bytes int32) {
 	}
 	f.lowWater, bytes = bytes, max(1, bytes)
 	// A failure only causes extra wakeups. Use a raw system call, because a normal one may wake a runtime thread.
-	syscall.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(f.fd), unix.SOL_SOCKET, unix.SO_RCVLOWAT,
+	_, _, _ = syscall.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(f.fd), unix.SOL_SOCKET, unix.SO_RCVLOWAT,
 		uintptr(unsafe.Pointer(&bytes)), unsafe.Sizeof(bytes), 0)
 }
 

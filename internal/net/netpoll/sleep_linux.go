@@ -146,7 +146,7 @@ func (p *parked) begin(e *epoll, l *Loop) error {
 		p.conn, err = file.SyscallConn()
 	}
 	if err != nil {
-		file.Close()
+		_ = file.Close() // the first error is the one to report
 		return err
 	}
 	p.file, p.deadline = file, time.Time{}
@@ -159,7 +159,7 @@ func (p *parked) begin(e *epoll, l *Loop) error {
 
 func (p *parked) end() {
 	if p.file != nil {
-		p.file.Close()
+		_ = p.file.Close() // an epoll descriptor holds no data
 		*p = parked{}
 	}
 }
@@ -222,6 +222,7 @@ const threadClock = 4 | 2
 // threadTime returns a thread's CPU time. It uses a raw system call, because a normal one wakes a runtime thread.
 func threadTime(thread int) time.Duration {
 	var t unix.Timespec
-	syscall.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(^thread<<3|threadClock), uintptr(unsafe.Pointer(&t)), 0)
+	_, _, _ = syscall.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(^thread<<3|threadClock),
+		uintptr(unsafe.Pointer(&t)), 0)
 	return time.Duration(t.Nano())
 }

@@ -277,11 +277,11 @@ func (a *netAcceptor) accept(p *Poll) error {
 		p.done.Go(func() {
 			defer crash.Guard()
 			if secured, data := a.secure(p.ctx, TLSTransport(nc), &info); secured != nil {
-				p.AdoptAs(secured, info, data)
+				_ = p.AdoptAs(secured, info, data) // fails only after Stop, and then closes the connection
 			}
 		})
 	default:
-		p.AdoptAs(nc, info, nil) // fails only after Stop, and then closes nc
+		_ = p.AdoptAs(nc, info, nil) // fails only after Stop, and then closes nc
 	}
 	return nil
 }

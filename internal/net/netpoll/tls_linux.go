@@ -133,7 +133,7 @@ func (c *tlsTransport) receive(buf []byte) (n int, err error) {
 		return 0, net.ErrClosed
 	}
 	switch {
-	case err == errNoInput{}:
+	case err == errNoInput{}: //nolint:errorlint // a hot path, and crypto/tls does not wrap temporary errors
 		err = syscall.EAGAIN
 	case err != nil && n > 0:
 		c.conn.unhandled |= unix.EPOLLRDHUP // report the error in the next turn, after the replies are sent
@@ -212,7 +212,7 @@ func (c *tlsTransport) drain() bool {
 // release sends a close_notify alert, if that is possible without blocking, and frees the buffers.
 func (c *tlsTransport) release() {
 	if c.unsent.size == 0 && c.secured.CloseWrite() == nil {
-		rawWrite(c.conn.fd, c.out)
+		_, _ = rawWrite(c.conn.fd, c.out) // the connection is closed in any case
 	}
 	c.unsent.drop()
 	c.in, c.out = nil, nil

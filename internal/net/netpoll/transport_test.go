@@ -354,7 +354,7 @@ func TestCloseAfterReply(t *testing.T) {
 			send(t, c, "q")
 			expect(t, c, reply)
 			expectEOF(t, c)
-			if err := receive(t, closed); err != ErrClosed {
+			if err := receive(t, closed); !errors.Is(err, ErrClosed) {
 				t.Errorf("size %d: closed by %v", size, err)
 			}
 		}
@@ -380,7 +380,7 @@ func TestCloseGivesReason(t *testing.T) {
 		_, addr := serve(t, 1, h, opts)
 		c := dial(t, "tcp", addr)
 		send(t, c, "x")
-		if err := receive(t, closed); err != ErrTimeout {
+		if err := receive(t, closed); !errors.Is(err, ErrTimeout) {
 			t.Errorf("closed by %v", err)
 		}
 		expectEOF(t, c)
@@ -558,12 +558,12 @@ func TestStopUnderLoad(t *testing.T) {
 		if open.Load() != 21 || closed.Load() != 21 {
 			t.Errorf("%d opened, %d closed", open.Load(), closed.Load())
 		}
-		if _, err := p.Listen("tcp", "127.0.0.1:0"); err != ErrStopped {
+		if _, err := p.Listen("tcp", "127.0.0.1:0"); !errors.Is(err, ErrStopped) {
 			t.Errorf("Listen after Stop: %v", err)
 		}
 		a, b := net.Pipe()
 		defer b.Close()
-		if err := p.Adopt(a, nil); err != ErrStopped {
+		if err := p.Adopt(a, nil); !errors.Is(err, ErrStopped) {
 			t.Errorf("Adopt after Stop: %v", err)
 		}
 	})

@@ -3,6 +3,7 @@ package resp
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -250,9 +251,9 @@ func (r *Reader) verbatim(v *Value, length []byte) error {
 func (r *Reader) line() ([]byte, error) {
 	line, err := r.br.ReadSlice('\n')
 	r.offset += int64(len(line))
-	if err == bufio.ErrBufferFull {
+	if errors.Is(err, bufio.ErrBufferFull) {
 		long := bytes.Clone(line)
-		for err == bufio.ErrBufferFull && len(long) <= r.Limits.MaxLine {
+		for errors.Is(err, bufio.ErrBufferFull) && len(long) <= r.Limits.MaxLine {
 			line, err = r.br.ReadSlice('\n')
 			r.offset += int64(len(line))
 			long = append(long, line...)

@@ -110,13 +110,13 @@ func TestReaderTruncated(t *testing.T) {
 			continue
 		}
 		for end := 1; end < len(test.wire); end++ {
-			if v, err := NewReader(strings.NewReader(test.wire[:end])).Read(); err != io.ErrUnexpectedEOF {
+			if v, err := NewReader(strings.NewReader(test.wire[:end])).Read(); !errors.Is(err, io.ErrUnexpectedEOF) {
 				t.Errorf("%q: %v, %v", test.wire[:end], v, err)
 			}
 		}
 	}
 	broken := errors.New("broken")
-	if _, err := NewReader(iotest.ErrReader(broken)).Read(); err != broken {
+	if _, err := NewReader(iotest.ErrReader(broken)).Read(); !errors.Is(err, broken) {
 		t.Errorf("the underlying error became %v", err)
 	}
 }
@@ -219,7 +219,7 @@ func TestReaderDistrustsLengths(t *testing.T) {
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		if _, err := NewReader(strings.NewReader(wire)).Read(); err != io.ErrUnexpectedEOF {
+		if _, err := NewReader(strings.NewReader(wire)).Read(); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("%.20q: %v", wire, err)
 		}
 		runtime.ReadMemStats(&after)

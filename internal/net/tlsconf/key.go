@@ -39,7 +39,7 @@ func decryptKey(file []byte, passphrase string) ([]byte, error) {
 			}
 			return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 		case strings.HasSuffix(block.Type, "PRIVATE KEY") && block.Headers["DEK-Info"] != "":
-			//lint:ignore SA1019 the encryption is weak, but such key files exist and must load
+			//nolint:staticcheck // the encryption is weak, but such key files exist and must load
 			der, err := x509.DecryptPEMBlock(block, []byte(passphrase))
 			if err != nil {
 				return nil, errPassphrase

@@ -123,7 +123,7 @@ func (s *Set) loadFile(h *Handler, info Info, loadTruncated bool) Outcome {
 			info.Name, logfile.Strerror(err))
 		return OpenError
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	if stat, err := f.Stat(); err == nil && stat.Size() == 0 {
 		return Empty
 	}
@@ -220,7 +220,7 @@ func BeginsWithRDB(head []byte) bool {
 func (l *loader) preamble(f fsys.File) error {
 	var signature [5]byte
 	_, err := io.ReadFull(f, signature[:])
-	if err != nil && err != io.ErrUnexpectedEOF {
+	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return err
 	}
 	if BeginsWithRDB(signature[:]) {

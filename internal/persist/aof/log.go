@@ -171,7 +171,7 @@ func (s *Set) open(opt LogOptions, isRDB bool, writeBase func(fsys.File) error) 
 	}
 	l, err := s.openLast(opt, next, changed, f)
 	if err != nil {
-		f.Close()
+		_ = f.Close() // the first error is the one to report
 		return nil, err
 	}
 	verb := "Opening"

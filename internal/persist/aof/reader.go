@@ -59,7 +59,7 @@ func (r *Reader) Offset() int64 { return r.offset }
 func (r *Reader) Next() ([][]byte, error) {
 	for {
 		size, err := r.parse(r.buf[r.start:r.end])
-		if err != errIncomplete {
+		if !errors.Is(err, errIncomplete) {
 			if err == nil {
 				r.start += size
 				r.offset += int64(size)

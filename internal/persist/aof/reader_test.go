@@ -66,7 +66,7 @@ func TestReader(t *testing.T) {
 func TestReaderPassesOnErrors(t *testing.T) {
 	broken := errors.New("broken")
 	r := NewReader(io.MultiReader(strings.NewReader("*1\r\n$1\r\na\r\n*1"), iotest.ErrReader(broken)), 100)
-	if commands, err := readAll(r); commands != `["a"]@111` || err != broken {
+	if commands, err := readAll(r); commands != `["a"]@111` || !errors.Is(err, broken) {
 		t.Errorf("got commands %s and error %v, want one command and the read error", commands, err)
 	}
 }
@@ -101,7 +101,7 @@ func TestReaderLongCommands(t *testing.T) {
 func TestReaderMemory(t *testing.T) {
 	in := "*2000000000\r\n$1000000000000\r\n" + strings.Repeat("x", 1<<20)
 	r := NewReader(strings.NewReader(in), 0)
-	if _, err := r.Next(); err != ErrTruncated {
+	if _, err := r.Next(); !errors.Is(err, ErrTruncated) {
 		t.Errorf("unexpected error %v", err)
 	}
 	if len(r.buf) > 4*len(in) {
@@ -116,7 +116,7 @@ func FuzzReader(f *testing.F) {
 		whole := NewReader(bytes.NewReader(file), 0)
 		commands, err := readAll(whole)
 		pieces, pieceErr := readAll(NewReader(iotest.OneByteReader(bytes.NewReader(file)), 0))
-		if commands != pieces || err != pieceErr {
+		if commands != pieces || !errors.Is(err, pieceErr) {
 			t.Fatalf("whole: %s, %v; in pieces: %s, %v", commands, err, pieces, pieceErr)
 		}
 		if err != io.EOF && err != ErrTruncated && err != ErrFormat {

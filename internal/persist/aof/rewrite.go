@@ -127,7 +127,7 @@ func (s *Set) addIncr(startOffset int64) (fsys.File, int64, error) {
 		err = s.replaceManifest(next)
 	}
 	if err != nil {
-		file.Close()
+		_ = file.Close() // the first error is the one to report
 		return nil, 0, err
 	}
 	s.Logf(logfile.Notice, "Creating AOF incr file %s on background rewrite", info.Name)

@@ -86,7 +86,7 @@ func OpenSet(opt Options) (*Set, error) {
 			filepath.ToSlash(filepath.Join(s.DirName, name)), logfile.Strerror(err))
 		return nil, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	s.manifest, err = ParseManifest(f)
 	var bad *ManifestError
 	if errors.As(err, &bad) {
@@ -284,7 +284,7 @@ func (s *Set) writeTempManifest(temp string, m Manifest) error {
 		s.Logf(logfile.Warning, "Can't open the AOF manifest file %s: %s", temp, logfile.Strerror(err))
 		return err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the sync reports any write error
 	if _, err := f.Write(m.Append(nil)); err != nil {
 		s.Logf(logfile.Warning, "Error trying to write the temporary AOF manifest file %s: %s",
 			temp, logfile.Strerror(err))

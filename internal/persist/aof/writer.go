@@ -272,7 +272,7 @@ func (l *Log) runSyncer() {
 		switch {
 		case j.closeFile:
 			l.mu.Unlock()
-			j.file.Close() // the file has already been synced, so an error cannot lose data
+			_ = j.file.Close() // the file has already been synced, so an error cannot lose data
 			l.mu.Lock()
 		case j.checkFiles:
 			l.mu.Unlock()

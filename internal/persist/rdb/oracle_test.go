@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -416,17 +417,17 @@ func TestVerifyPayload(t *testing.T) {
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 1
-		if _, _, err := VerifyPayload(bad, false); err != ErrPayload {
+		if _, _, err := VerifyPayload(bad, false); !errors.Is(err, ErrPayload) {
 			t.Errorf("byte %d changed: got %v, want ErrPayload", i, err)
 		}
 		if _, _, err := VerifyPayload(bad, true); err != nil && i != len(good)-10 && i != len(good)-9 {
 			t.Errorf("byte %d changed, checksum disabled: got %v, want nil", i, err)
 		}
-		if _, _, err := VerifyPayload(good[:i], false); err != ErrPayload {
+		if _, _, err := VerifyPayload(good[:i], false); !errors.Is(err, ErrPayload) {
 			t.Errorf("truncated at %d: got %v, want ErrPayload", i, err)
 		}
 	}
-	if _, _, err := VerifyPayload(AppendFooter([]byte("\x00\x05hello"), 0, 79), false); err != ErrPayload {
+	if _, _, err := VerifyPayload(AppendFooter([]byte("\x00\x05hello"), 0, 79), false); !errors.Is(err, ErrPayload) {
 		t.Errorf("unknown version: got %v, want ErrPayload", err)
 	}
 	if _, _, err := VerifyPayload(make([]byte, 12), false); err != nil {

@@ -92,7 +92,7 @@ func (w *Writer) Size() int64 { return w.flushed + int64(len(w.buf)) }
 // flushIfFull flushes the buffer if it has reached flushSize.
 func (w *Writer) flushIfFull() {
 	if len(w.buf) >= flushSize && w.out != nil {
-		w.Flush()
+		_ = w.Flush() // the error is sticky
 	}
 }
 

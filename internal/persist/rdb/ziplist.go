@@ -246,6 +246,7 @@ func (d *Decoder) hashZipmap(v Visitor) error {
 		if !ok {
 			return d.src.fail(ReasonZipmap)
 		}
+		//nolint:errorlint // a hot path, and visitors do not wrap ErrDuplicate
 		if err := v.Field(name, value, 0); err == ErrDuplicate {
 			return d.src.failText(ReasonZipmapDuplicate, strconv.Itoa(len(name)))
 		} else if err != nil {

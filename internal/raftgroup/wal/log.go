@@ -278,7 +278,7 @@ func (l *Log) readRange(segment uint64, start, end int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	data := make([]byte, end-start)
 	n, err := f.ReadAt(data, int64(start))
 	switch {

@@ -209,7 +209,7 @@ func (l *Log) writeFile(path string, flags int, data []byte, offset int) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the sync reports any write error
 	if _, err := writeAt(f, data, offset); err != nil {
 		return err
 	}

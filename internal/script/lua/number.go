@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"errors"
 	"math"
 	"strconv"
 	"strings"
@@ -40,7 +41,7 @@ func ParseNumber(text string) (f float64, ok bool) {
 	if err != nil && f == 0 && !strings.ContainsAny(text, "eE") {
 		return 0, false
 	}
-	if err != nil && err.(*strconv.NumError).Err != strconv.ErrRange {
+	if err != nil && !errors.Is(err, strconv.ErrRange) {
 		return 0, false
 	}
 	return f, true

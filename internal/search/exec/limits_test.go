@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -109,7 +110,7 @@ func TestPositionsAreLimited(t *testing.T) {
 		"memory":     {phraseOf("fox", 50), Options{Budget: smallBudget(1 << 20)}, budget.ErrMemory},
 		"few repeat": {phraseOf("fox", 5), Options{Budget: smallBudget(1 << 20)}, nil},
 	} {
-		if _, err := Search(ix, test.q, &test.o); err != test.want {
+		if _, err := Search(ix, test.q, &test.o); !errors.Is(err, test.want) {
 			t.Errorf("%s: %v, want %v", name, err, test.want)
 		}
 	}
@@ -151,10 +152,11 @@ func TestSearchMemoryIsCharged(t *testing.T) {
 		find(t, ix, anyOf(fox, 100), Options{Limit: 1, SortBy: ByScore, Explain: true, Budget: b})
 	}
 	all := Options{Limit: 200, SortBy: ByScore, Explain: true, Budget: b}
-	if _, err := Search(ix, anyOf(fox, 100), &all); err != budget.ErrMemory {
+	if _, err := Search(ix, anyOf(fox, 100), &all); !errors.Is(err, budget.ErrMemory) {
 		t.Errorf("explanations: %v", err)
 	}
-	if _, err := Search(ix, anyOf(fox, 5000), &Options{Budget: smallBudget(1 << 20)}); err != budget.ErrMemory {
+	options := &Options{Budget: smallBudget(1 << 20)}
+	if _, err := Search(ix, anyOf(fox, 5000), options); !errors.Is(err, budget.ErrMemory) {
 		t.Errorf("terms: %v", err)
 	}
 }
@@ -176,11 +178,11 @@ func TestMatcherLimits(t *testing.T) {
 			t.Errorf("20 fuzzy words: %v", err)
 		}
 		for range sharedAllowances {
-			if _, err := m.MatchesWithinLimits(anyOf(absent, 1000), &Options{}); err != budget.ErrSteps {
+			if _, err := m.MatchesWithinLimits(anyOf(absent, 1000), &Options{}); !errors.Is(err, budget.ErrSteps) {
 				t.Errorf("1000 fuzzy words: %v", err)
 			}
 		}
-		if _, err := m.MatchesWithinLimits(anyOf(absent, 20), &Options{}); err != budget.ErrSteps {
+		if _, err := m.MatchesWithinLimits(anyOf(absent, 20), &Options{}); !errors.Is(err, budget.ErrSteps) {
 			t.Errorf("20 fuzzy words after several expensive queries: %v", err)
 		}
 		if matches, err := m.MatchesWithinLimits(cheap, &Options{}); !matches || err != nil {

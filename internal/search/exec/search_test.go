@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -193,7 +194,8 @@ func TestSearchOfFailedIndex(t *testing.T) {
 	s.Views[0].Columns = nil // makes Delete panic
 	s.Release()
 	ix.Delete([]byte("a"))
-	if _, err := Search(ix, &query.All{Attributes: defaultAttrs()}, &Options{SortBy: ByDocID}); err != index.ErrFailed {
+	options := &Options{SortBy: ByDocID}
+	if _, err := Search(ix, &query.All{Attributes: defaultAttrs()}, options); !errors.Is(err, index.ErrFailed) {
 		t.Errorf("Search: %v", err)
 	}
 }

@@ -84,7 +84,7 @@ func TestPanicFailsIndex(t *testing.T) {
 			if ix.Failure() == nil {
 				t.Fatal("the index has not failed")
 			}
-			if err := ix.Put(vectorDocument("d")); err != ErrFailed {
+			if err := ix.Put(vectorDocument("d")); !errors.Is(err, ErrFailed) {
 				t.Errorf("Put: %v", err)
 			}
 			ix.Maintain(time.Now())

@@ -23,7 +23,7 @@ const DictionariesType = "scdtype00"
 func ReadDictionaries(nextValue func() (value []byte, ok bool, err error)) (definitions []string, err error) {
 	r := valueReader{next: nextValue}
 	n := r.count()
-	if r.err == errTruncated {
+	if errors.Is(r.err, errTruncated) {
 		return nil, nil
 	}
 	for ; n > 0 && r.err == nil; n-- {

@@ -215,7 +215,7 @@ func (b *busLink) read() {
 			return
 		}
 	}
-	if err == cluster.ErrNoMessage {
+	if errors.Is(err, cluster.ErrNoMessage) {
 		m.membership.log.Warningf("Bad message length or signature received from Cluster bus.")
 	}
 	m.post(func(s *cluster.State) {

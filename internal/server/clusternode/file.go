@@ -120,7 +120,7 @@ func (m *Node) openFile() error {
 		return &listen.ListenError{Text: "Can't open " + name + " in order to acquire a lock: " + logfile.Strerror(err)}
 	}
 	if err := fsys.Lock(f); err != nil {
-		f.Close()
+		_ = f.Close() // nothing has been written
 		if errors.Is(err, fsys.ErrLocked) {
 			return &listen.ListenError{Text: "Sorry, the cluster configuration file " + name +
 				" is already used by a different Redis Cluster node. " +
@@ -235,12 +235,12 @@ func (f *nodesFile) replace(content []byte) error {
 	if errors.Is(err, syscall.EBUSY) {
 		if err = fsys.Overwrite(f.lock, content); err == nil {
 			f.confCRC = crc.CRC64(0, content)
-			file.Close()
+			_ = file.Close() // the content is no longer needed
 			return os.Remove(temp)
 		}
 	}
 	if err != nil {
-		file.Close()
+		_ = file.Close() // the first error is the one to report
 		_ = os.Remove(temp)
 		return err
 	}
@@ -284,9 +284,9 @@ func (m *Node) handleSaveError(mustSync bool, err error) {
 
 func (f *nodesFile) close() {
 	if f.lock != nil {
-		f.lock.Close()
+		_ = f.lock.Close() // each save has synced the file
 	}
 	f.latest.close()
-	f.wakeWriter.Close()
-	f.wakeReader.Close()
+	_ = f.wakeWriter.Close() // closing a pipe loses nothing
+	_ = f.wakeReader.Close()
 }

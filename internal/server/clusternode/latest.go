@@ -55,7 +55,7 @@ func (l *latestFile) open(conf []byte) ([]byte, error) {
 	}
 	content, err := io.ReadAll(file)
 	if err != nil {
-		file.Close()
+		_ = file.Close() // the file is only read
 		return nil, err
 	}
 	l.file, l.pageSize = file, len(content)/2
@@ -153,7 +153,7 @@ func (l *latestFile) recreate(page []byte) error {
 
 func (l *latestFile) close() {
 	if l.file != nil {
-		l.file.Close()
+		_ = l.file.Close() // each save has synced the file
 		l.file = nil
 	}
 }

@@ -203,7 +203,7 @@ func (m *Node) Leave() {
 	for _, l := range m.links {
 		l.close()
 	}
-	m.file.wakeWriter.Close()
+	_ = m.file.wakeWriter.Close() // closing a pipe loses nothing
 	m.mu.Unlock()
 	m.goroutines.Wait()
 	if err := m.save(); err != nil {

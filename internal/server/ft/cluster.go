@@ -96,7 +96,7 @@ func (s *Search) writeGathered(
 	defer s.Indexes.RecoverReply(out, 0, string(argv[1]))
 	for try := 1; ; try++ {
 		err := s.gatherOnce(ctx, argv, client, parse, out)
-		if u, ok := err.(retryableError); ok && try <= u.maxRetries {
+		if u, ok := errors.AsType[retryableError](err); ok && try <= u.maxRetries {
 			time.Sleep(time.Duration(try-1) * 10 * time.Millisecond)
 			s.coordinator.StartCutover()
 			if err = s.coordinator.Reconcile(); err == nil {
@@ -134,10 +134,10 @@ func (s *Search) gatherOnce(
 	partials, err := s.peers.Gather(ctx, scatter.Request{
 		Command: slices.Concat(argv, q.extraArgs()), Trailer: trailer, Conflict: coordinator.ErrDefinitionMismatch,
 	})
-	switch err {
-	case nil:
+	switch {
+	case err == nil:
 		q.merge(partials, out)
-	case scatter.ErrConflict:
+	case errors.Is(err, scatter.ErrConflict):
 		return retryableError{coordinator.ErrDefinitionMismatch, 20}
 	}
 	return err

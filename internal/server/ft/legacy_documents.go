@@ -72,12 +72,11 @@ func (s *Search) add(c *command.Ctx) {
 	if err == nil {
 		err = s.checkAdd(c, ix, a)
 	}
-	switch err {
-	case nil:
-	case errNotAdded:
+	switch {
+	case errors.Is(err, errNotAdded):
 		c.Status("NOADD")
 		return
-	default:
+	case err != nil:
 		c.Error(err.Error())
 		return
 	}

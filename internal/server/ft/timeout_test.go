@@ -1,6 +1,7 @@
 package ft
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func TestTimeoutPolicy(t *testing.T) {
 	defer g.Core.Close()
 	q := &searchQuery{request: &request{failOnTimeout: true}, gen: g, counters: new(counters)}
 	all := &query.All{Attributes: defaultAttributes()}
-	if _, err := q.runSearch(all, &exec.Options{Deadline: time.Now().Add(-time.Hour)}); err != errTimeout {
+	if _, err := q.runSearch(all, &exec.Options{Deadline: time.Now().Add(-time.Hour)}); !errors.Is(err, errTimeout) {
 		t.Errorf("the error is %v", err)
 	}
 	q.failOnTimeout = false

@@ -15,6 +15,7 @@ package labelquery
 import (
 	"bytes"
 	"context"
+	"errors"
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/cores"
@@ -112,7 +113,7 @@ func (q *query) tryOnLoop(c *command.Ctx) bool {
 	attempt.tentative = true
 	attempt.budget.LimitSteps(inlineSteps)
 	found, err := attempt.runOnLoop(c.W)
-	if err == budget.ErrSteps {
+	if errors.Is(err, budget.ErrSteps) {
 		return false
 	}
 	q.reply(&c.Writer, found, err)

@@ -55,7 +55,7 @@ var (
 
 // errorText returns the reply for an error in the arguments of a command.
 func errorText(err error, command string) string {
-	if err == timeseries.ErrArity {
+	if errors.Is(err, timeseries.ErrArity) {
 		return "ERR wrong number of arguments for '" + command + "' command"
 	}
 	return err.Error()

@@ -49,7 +49,7 @@ func (p *Ports) AdmitRelayed(c *Client) bool {
 // reject sends an error reply and closes the connection.
 func reject(conn net.Conn, msg []byte) {
 	conn.SetWriteDeadline(time.Now().Add(time.Second))
-	conn.Write(msg)
+	_, _ = conn.Write(msg) // the connection is closed in any case
 	conn.Close()
 }
 

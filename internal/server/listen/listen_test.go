@@ -1,6 +1,7 @@
 package listen_test
 
 import (
+	"errors"
 	"io"
 	"slices"
 	"syscall"
@@ -31,7 +32,7 @@ func TestBindAll(t *testing.T) {
 			open = append(open, network+" "+addr)
 			return closer(func() { open = open[1:] }), nil
 		})
-		if err != c.err || !slices.Equal(open, c.open) {
+		if !errors.Is(err, c.err) || !slices.Equal(open, c.open) {
 			t.Errorf("bind %v: %v are open, error %v", c.bind, open, err)
 		}
 	}

@@ -57,7 +57,7 @@ func finish(t *testing.T, cmd *exec.Cmd) outcome {
 	killer := time.AfterFunc(time.Minute, func() { cmd.Process.Kill() })
 	defer killer.Stop()
 	err := cmd.Wait()
-	if _, exited := err.(*exec.ExitError); err != nil && !exited {
+	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
 		t.Fatal(err)
 	}
 	return outcome{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()}

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/server/engine"
@@ -54,7 +56,7 @@ func renamedCommands(cfg *config.Config) (*cmdtable.Table, error) {
 
 // renameError converts an error of cmdtable.Table.Renamed to the one that the configuration reports.
 func renameError(err error) error {
-	if err == cmdtable.ErrRenameUnknown {
+	if errors.Is(err, cmdtable.ErrRenameUnknown) {
 		return config.ErrNoSuchCommand
 	}
 	return config.ErrCommandExists

@@ -63,10 +63,10 @@ func checkSystem(out io.Writer) (status int) {
 	for _, c := range checks {
 		text := c.warning(cfg)
 		if text == "" {
-			fmt.Fprintf(out, "[%s]...OK\n", c.name)
+			_, _ = fmt.Fprintf(out, "[%s]...OK\n", c.name)
 			continue
 		}
-		fmt.Fprintf(out, "[%s]...WARNING:\n%s\n", c.name, text)
+		_, _ = fmt.Fprintf(out, "[%s]...WARNING:\n%s\n", c.name, text)
 		status = 1
 	}
 	return status

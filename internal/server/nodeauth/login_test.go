@@ -159,7 +159,7 @@ func TestRelayedProofFails(t *testing.T) {
 		io.Copy(middleServer, middleClient)
 	}()
 	called, answered := logIn(newNode(1, right), client, newNode(2, right), server)
-	if called != errWrongPassword || answered != errWrongPassword {
+	if !errors.Is(called, errWrongPassword) || !errors.Is(answered, errWrongPassword) {
 		t.Errorf("got %v and %v, want wrong passwords", called, answered)
 	}
 }

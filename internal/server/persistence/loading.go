@@ -133,7 +133,7 @@ func (p *Persistence) loadRDB(
 		p.log.Warningf("Can't open the RDB file %s: %s", path, logfile.Strerror(err))
 		return stats, false, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	state := p.Load.Load()
 	if state == nil { // only DEBUG RELOAD loads a file outside the loading state
 		state = &Loading{}

@@ -132,7 +132,7 @@ func (b *bus) followName(ctx context.Context, l *link) {
 			continue
 		}
 		if probe, err := b.dial(ctx, l.address, handshake{}); err == nil {
-			probe.close()
+			_ = probe.close() // closing a socket loses nothing
 			b.group.log.Verbosef("Closing a Raft connection with %s: %s has another address now", l.ip, l.host)
 			l.socket.Close()
 			return

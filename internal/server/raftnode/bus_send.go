@@ -152,7 +152,7 @@ func (b *bus) stream(s *sender, w *wire, m raftgroup.Message) {
 		_, _ = io.Copy(io.Discard, w.in) // ends with the connection, or when the signs of life stop
 	}()
 	defer func() {
-		w.close()
+		_ = w.close() // closing a socket loses nothing
 		<-lost
 	}()
 	const maxWrite = 256 << 10
@@ -193,7 +193,7 @@ func (m *member) transferSnapshot(address string, message raftgroup.Message, fil
 	if err != nil {
 		return err
 	}
-	defer w.close()
+	defer w.close() //nolint:errcheck // closing a socket loses nothing
 	frame, err := appendMessage(nil, message)
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ func (d directory) lock() (*os.File, error) {
 		return nil, err
 	}
 	if err := fsys.Lock(f); err != nil {
-		f.Close()
+		_ = f.Close() // nothing has been written
 		return nil, fmt.Errorf("%s: %w; each node needs its own dir", d.path, err)
 	}
 	if info, err := f.Stat(); err == nil { // the log and the snapshots contain requirepass
@@ -129,7 +129,7 @@ func (d directory) hasUnusedLog(self identity) bool {
 	if err != nil {
 		return false
 	}
-	defer log.Close()
+	defer log.Close() //nolint:errcheck // nothing has been written
 	state, _, err := log.InitialState()
 	return err == nil && log.Size() != 0 && state.GetTerm() == 0
 }
@@ -139,7 +139,7 @@ func (d directory) readIdentity() (self identity, err error) {
 	if err != nil {
 		return self, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	text, err := io.ReadAll(io.LimitReader(f, 1<<10))
 	if err != nil {
 		return self, err
@@ -192,7 +192,7 @@ func (d directory) createLog(self identity) error {
 	if err != nil {
 		return err
 	}
-	defer log.Close()
+	defer log.Close()                                            //nolint:errcheck // Save syncs the log
 	if state, _, _ := log.InitialState(); state.GetTerm() != 0 { // otherwise an earlier attempt was interrupted
 		return damageError{fmt.Errorf("%s is missing", d.join(identityFile))}
 	}
@@ -240,7 +240,7 @@ func (d directory) readChecked(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	stored, err := io.ReadAll(f)
 	if err != nil {
 		return nil, err

@@ -267,7 +267,7 @@ func (g *Group) Stop() {
 	g.bus.close()
 	g.goroutines.Wait()
 	if lock := g.dirLock.Swap(nil); lock != nil {
-		lock.Close()
+		_ = lock.Close() // the directory is open only for its lock
 	}
 }
 

@@ -129,7 +129,7 @@ func (h *health) check(l linkTarget, c *linkCheck) {
 		c.err = err
 		return
 	}
-	w.close()
+	_ = w.close() // closing a socket loses nothing
 	*c = linkCheck{next: now() + linkCheckTimeouts*g.timeout}
 }
 

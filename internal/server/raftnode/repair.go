@@ -96,7 +96,7 @@ func (d directory) linkOrCopy(from, to string) error {
 	if err != nil {
 		return err
 	}
-	defer source.Close()
+	defer source.Close() //nolint:errcheck // the file is only read
 	return d.writeFile(to, func(w io.Writer) error {
 		_, err := io.Copy(w, source)
 		return err

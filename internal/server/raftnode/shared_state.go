@@ -271,7 +271,7 @@ func (s *sharedState) sendEdits(leader string, edits groupstate.Items) error {
 	if err != nil {
 		return err
 	}
-	defer w.close()
+	defer w.close() //nolint:errcheck // closing a socket loses nothing
 	text := edits.Encode()
 	if _, err := w.Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(text))), text...)); err != nil {
 		return err

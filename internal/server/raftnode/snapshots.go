@@ -53,7 +53,7 @@ func (d directory) readSnapshot(ctx context.Context, file raftgroup.SnapshotFile
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	found := raftgroup.SnapshotFile{Name: file.Name}
 	in := io.TeeReader(contextReader{ctx, f}, summer{&found})
 	consumeErr := consume(in)

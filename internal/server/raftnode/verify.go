@@ -238,7 +238,7 @@ func (v *verifier) ask(m raftgroup.Member, q question) answer {
 		if w, err = g.bus.dial(g.ctx, m.Address, handshake{Verify: &q, node: m.ID}); err != nil {
 			return true
 		}
-		defer w.close()
+		defer w.close() //nolint:errcheck // closing a socket loses nothing
 		err = w.readJSON(&a)
 		return err != nil || a.Verdict != ""
 	})

@@ -51,10 +51,10 @@ func (f *connector) run() {
 	format := "Connecting to MASTER %s:%d"
 	for f.ctx.Err() == nil {
 		f.replicator.log.Noticef(format, f.master.Host, f.master.Port)
-		switch f.attempt() {
-		case nil:
+		switch err := f.attempt(); {
+		case err == nil:
 			format = "Reconnecting to MASTER %s:%d"
-		case errTransfer:
+		case errors.Is(err, errTransfer):
 			format = "Reconnecting to MASTER %s:%d after failure"
 		default:
 			format = "Connecting to MASTER %s:%d"

@@ -147,7 +147,7 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 		stored, err := rp.engine.FS.OpenFile(filepath.Join(dir, name), os.O_RDONLY, 0)
 		if err == nil {
 			_, err = c.load(stored, load)
-			stored.Close()
+			_ = stored.Close() // the file is only read
 		}
 		if err != nil {
 			rp.log.Warningf("Failed trying to load the MASTER synchronization DB from disk: %s", logfile.Strerror(err))

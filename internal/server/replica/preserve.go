@@ -63,7 +63,7 @@ func countKeys(files fsys.FS, path string, limit int64) (n int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	r := rdb.NewReader(f, rdb.ReadOptions{NoChecksum: true})
 	for n < limit {
 		record, err := r.Next()

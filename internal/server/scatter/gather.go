@@ -98,7 +98,7 @@ func (p *Peers) gatherRound(ctx context.Context, c *coverage, req Request) error
 	}
 	c.evaluate(results)
 	for i, err := range failures {
-		if err == ErrConflict || (err != nil && nodes[i].HasSlots && !c.complete()) {
+		if errors.Is(err, ErrConflict) || (err != nil && nodes[i].HasSlots && !c.complete()) {
 			return err
 		}
 	}

@@ -113,7 +113,7 @@ func (j *exportJob) run() error {
 	if err := j.manager.exclusively(j.attach); err != nil {
 		return err
 	}
-	defer j.manager.exclusively(j.detach)
+	defer j.manager.exclusively(j.detach) //nolint:errcheck // fails only at shutdown
 	j.manager.setPhase(j.task, phaseSnapshot, "")
 	if j.sendReply != nil {
 		if err := j.sendLibraries(); err != nil {

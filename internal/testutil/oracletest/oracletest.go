@@ -98,7 +98,7 @@ func startForTest(tb testing.TB, cmd *exec.Cmd) {
 	}
 	tb.Cleanup(func() {
 		cmd.Process.Kill()
-		cmd.Wait()
+		_ = cmd.Wait() // reports the signal
 	})
 }
 
@@ -110,7 +110,7 @@ func waitReady(tb testing.TB, log io.Reader) {
 	for lines.Scan() {
 		seen.WriteString(lines.Text() + "\n")
 		if strings.Contains(lines.Text(), "eady to accept connections") {
-			go io.Copy(io.Discard, log)
+			go io.Copy(io.Discard, log) //nolint:errcheck // ends when the server exits
 			return
 		}
 	}

@@ -56,7 +56,7 @@ func Start(tb testing.TB) *Server {
 	}
 	tb.Cleanup(func() {
 		cmd.Process.Kill()
-		cmd.Wait()
+		_ = cmd.Wait() // reports the signal
 	})
 	oracletest.Eventually(tb, "versitygw listens", func() bool {
 		conn, err := net.Dial("tcp", address)

@@ -100,7 +100,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		return 0
 	}
 	if _, reported := errors.AsType[reportedError](err); in.json && !reported {
-		in.printJSON(map[string]string{"error": err.Error()})
+		_ = in.printJSON(map[string]string{"error": err.Error()}) // the first error is the one to report
 	}
 	if _, ok := errors.AsType[usageError](err); ok {
 		fmt.Fprintf(stderr, "redis-backup: %v; see redis-backup %s --help\n", err, args[0])

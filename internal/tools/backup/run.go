@@ -77,7 +77,7 @@ func runCommand(ctx context.Context, in *invocation) error {
 		mux.Handle("GET /metrics", archiver)
 		server := &http.Server{Handler: mux, ReadTimeout: time.Minute, WriteTimeout: time.Minute}
 		defer server.Close()
-		go server.Serve(listener)
+		go server.Serve(listener) //nolint:errcheck // returns when the listener is closed
 	}
 	if !in.json && progress.Visible() {
 		ctx, cancel := context.WithCancel(ctx)

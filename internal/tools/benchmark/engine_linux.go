@@ -232,7 +232,7 @@ func (c *conn) open(blocking bool) error {
 	// on a Unix socket, a non-blocking connect fails if the listen backlog is full
 	blocking = blocking || domain == unix.AF_UNIX
 	if !blocking {
-		unix.SetNonblock(fd, true)
+		_ = unix.SetNonblock(fd, true) // cannot fail for a new socket
 	}
 	for {
 		if err = unix.Connect(fd, sa); !errors.Is(err, unix.EINTR) {
@@ -245,7 +245,7 @@ func (c *conn) open(blocking bool) error {
 		return cannotConnect(c.node.endpoint, err)
 	}
 	if domain != unix.AF_UNIX {
-		unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
+		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1) // cannot fail for a new socket
 	}
 	return unix.SetNonblock(fd, true)
 }

@@ -134,10 +134,10 @@ func (w *worker) record(ns, endedAt int64, commandIndexes []uint8) {
 	us := ns / 1000
 	clamped := min(us, w.latency.HighestTrackableValue())
 	batch := int64(w.load.src.batch())
-	w.latency.RecordValues(clamped, batch)
+	_ = w.latency.RecordValues(clamped, batch) // in range, so it cannot fail
 	if w.perCommand != nil {
 		for _, k := range commandIndexes {
-			w.perCommand[k].RecordValue(clamped)
+			_ = w.perCommand[k].RecordValue(clamped) // in range, so it cannot fail
 		}
 	}
 	w.finished.Store(w.finished.Load() + batch)

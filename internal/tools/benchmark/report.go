@@ -156,7 +156,7 @@ func (b *bench) reportJSON(r *result, baseline *result) {
 	}
 	line := json.NewEncoder(b.out)
 	line.SetEscapeHTML(false)
-	line.Encode(j)
+	_ = line.Encode(j) // b.out keeps a write error
 }
 
 // ratios holds the second server's results divided by the first server's.

@@ -79,7 +79,7 @@ func (p *plainEditor) watchInput() (typed <-chan struct{}, restore func()) {
 	if p.typed == nil {
 		p.typed = make(chan struct{})
 		go func() {
-			p.in.Peek(1)
+			_, _ = p.in.Peek(1) // only waits for input or its end
 			close(p.typed)
 		}()
 	}
@@ -89,7 +89,7 @@ func (p *plainEditor) watchInput() (typed <-chan struct{}, restore func()) {
 func (p *plainEditor) readLine(prompt string) (string, error) {
 	if p.prompts != nil {
 		p.prompts.WriteString(prompt)
-		p.prompts.Flush()
+		_ = p.prompts.Flush() // input can be read without a prompt
 	}
 	if p.typed != nil {
 		<-p.typed

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
@@ -18,7 +19,7 @@ func (c *CLI) evalMode(args []string) error {
 		if !c.opt.LDB {
 			return asExit(c.execute(call, c.opt.Repeat))
 		}
-		if err := c.debug(call); err != errRestart {
+		if err := c.debug(call); !errors.Is(err, errRestart) {
 			return err
 		}
 	}
@@ -82,7 +83,7 @@ func (c *CLI) debug(call []string) error {
 		return asExit(c.readReply(false))
 	}
 	c.ldb.showPrompt = true
-	if err := c.repl(); err != errRestart {
+	if err := c.repl(); !errors.Is(err, errRestart) {
 		return err
 	}
 	c.out.WriteByte('\n')

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"time"
 )
@@ -98,7 +99,7 @@ func (c *CLI) doReconnecting(args ...string) (string, error) {
 				}
 				return v.Str, nil
 			}
-			if c.conn.err.(*connError).protocol {
+			if e, ok := errors.AsType[*connError](c.conn.err); ok && e.protocol {
 				return "", fail("Error: %s\n", err)
 			}
 		}
@@ -107,7 +108,7 @@ func (c *CLI) doReconnecting(args ...string) (string, error) {
 		if err := c.flush(); err != nil {
 			return "", err
 		}
-		c.connect(forceReconnect | quietConnect) // if this fails, the next iteration tries again
+		_ = c.connect(forceReconnect | quietConnect) // if this fails, the next iteration tries again
 		if c.conn == nil || tries > 1 {
 			time.Sleep(time.Second)
 		}

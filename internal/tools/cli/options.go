@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -137,7 +138,7 @@ func parseOptions(args []string, humanReadable bool, stderr io.Writer) (o Option
 		default:
 			return o, args[i:], o.check(args[0], stderr)
 		}
-		if text, isWarning := err.(warning); isWarning {
+		if text, isWarning := errors.AsType[warning](err); isWarning {
 			io.WriteString(stderr, string(text))
 		} else if err != nil {
 			return o, nil, err

@@ -56,7 +56,7 @@ func (p *pipe) sendInput() {
 	if err == nil {
 		// The CRLF before ECHO terminates the last input command if it lacks a line ending; otherwise the server
 		// ignores the CRLF. A write error need not be checked, because readReplies then also fails and reports it.
-		p.cli.conn.Write(resp.AppendCommand([]byte("\r\n"), "ECHO", p.magic))
+		_, _ = p.cli.conn.Write(resp.AppendCommand([]byte("\r\n"), "ECHO", p.magic))
 	}
 }
 

@@ -111,8 +111,8 @@ func (f *rdbFile) commit() error {
 }
 
 func (f *rdbFile) discard() {
-	f.Close()
+	_ = f.Close() // the content is no longer needed
 	if f.final != "" {
-		os.Remove(f.Name())
+		_ = os.Remove(f.Name()) // at worst, a temporary file remains
 	}
 }

@@ -55,7 +55,7 @@ func (c *CLI) withShellPipe(shell string, fn func() error) error {
 		runErr = nil // not an error: the shell command exited without reading all its input, as "head" does
 	}
 	c.out, c.piping = terminal, false
-	pipe.Close()
-	command.Wait() // the shell command's exit status is ignored
+	_ = pipe.Close()   // closing a pipe loses nothing
+	_ = command.Wait() // the shell command's exit status is ignored
 	return runErr
 }

@@ -83,8 +83,8 @@ func (c *CLI) awaitMessage(editor Editor) bool {
 		arrived <- err
 	}()
 	select {
-	case <-arrived:
-		return true // also true after a read error, because the caller's next read fails too and reports it
+	case <-arrived: //nolint:errcheck // after a read error, the caller's next read fails too and reports it
+		return true
 	case <-typed:
 	}
 	c.conn.SetReadDeadline(time.Unix(1, 0))

@@ -84,7 +84,7 @@ func (m *Manager) check(listNodes bool) error {
 
 // succeeded reports whether err is nil. It prints err unless it has already been reported.
 func (m *Manager) succeeded(err error) bool {
-	if err != nil && err != errReported {
+	if err != nil && err != errReported { //nolint:errorlint // a wrapper adds text that is yet to be printed
 		m.printError(err)
 	}
 	return err == nil

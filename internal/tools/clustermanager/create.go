@@ -54,7 +54,7 @@ func (m *Manager) create() error {
 	if err := m.loadFrom(m.nodes[0].Host, m.nodes[0].Port); err != nil {
 		return err
 	}
-	m.check(true) // problems are printed, but do not make the command fail
+	_ = m.check(true) // problems are printed, but do not make the command fail
 	return nil
 }
 

@@ -127,7 +127,7 @@ func (m *Manager) Run() bool {
 		}
 	}()
 	err := m.run()
-	if err != nil && err != errReported {
+	if err != nil && err != errReported { //nolint:errorlint // a wrapper adds text that is yet to be printed
 		m.printError(err)
 	}
 	return err == nil

@@ -25,7 +25,7 @@ func (e *nodeError) Error() string {
 
 // errorReply returns the text of err if it is an error reply from a node, and "" otherwise.
 func errorReply(err error) string {
-	if e, ok := err.(*nodeError); ok && e.isReply {
+	if e, ok := err.(*nodeError); ok && e.isReply { //nolint:errorlint // a wrapped error is more than a reply
 		return e.text
 	}
 	return ""
@@ -37,6 +37,8 @@ func isUnknownSubcommand(err error) bool {
 }
 
 // errorText returns the text of a *nodeError without the node's address.
+//
+//nolint:errorlint // callers pass the error of a request as it is
 func errorText(err error) string { return err.(*nodeError).text }
 
 // do sends a command to a node and returns the reply, or a *nodeError.
@@ -61,7 +63,7 @@ func (m *Manager) reply(n *plan.Node) (resp.Value, error) {
 func (m *Manager) doAll(nodes []*plan.Node, args ...string) (firstErr error) {
 	for _, n := range nodes {
 		m.conns[n].Send(args...)
-		m.conns[n].Flush() // a write error is reported by Reply
+		_ = m.conns[n].Flush() // a write error is reported by Reply
 	}
 	for _, n := range nodes {
 		if _, err := m.reply(n); firstErr == nil {

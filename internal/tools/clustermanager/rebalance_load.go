@@ -148,7 +148,7 @@ func (m *Manager) readStats(met metric, masters []*plan.Node) (*slotStats, error
 	stats := &slotStats{time: time.Now()}
 	for _, n := range masters {
 		m.conns[n].Send("CLUSTER", "SLOT-STATS", "SLOTSRANGE", "0", strconv.Itoa(crc.Slots-1))
-		m.conns[n].Flush() // a write error is reported by Reply
+		_ = m.conns[n].Flush() // a write error is reported by Reply
 	}
 	for _, n := range masters {
 		reply, err := m.reply(n)

@@ -17,7 +17,7 @@ func (m *Manager) reshard() error {
 	if err := m.load(m.Args); err != nil {
 		return err
 	}
-	m.check(true) // sets m.problems
+	_ = m.check(true) // sets m.problems
 	if m.problems > 0 {
 		return stderrf("*** Please fix your cluster problems before resharding")
 	}
@@ -179,7 +179,7 @@ func (m *Manager) loadShares() (shares []plan.Share, total float32, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	m.check(false) // sets m.problems
+	_ = m.check(false) // sets m.problems
 	if m.problems > 0 {
 		return nil, 0, failf("*** Please fix your cluster problems before rebalancing")
 	}

@@ -61,7 +61,7 @@ func writeError(w http.ResponseWriter, status int, text string) {
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	json.NewEncoder(w).Encode(v)
+	_ = json.NewEncoder(w).Encode(v) // fails if the client has gone
 }
 
 // readJSON decodes the request body and reports whether it succeeded. On failure it sends an error response.

@@ -47,8 +47,8 @@ const (
 func newStaticFile(name string, plain []byte, cacheControl string) staticFile {
 	var gzipped bytes.Buffer
 	z := gzip.NewWriter(&gzipped)
-	z.Write(plain)
-	z.Close()
+	_, _ = z.Write(plain) // writing to a bytes.Buffer cannot fail
+	_ = z.Close()
 	contentType := mime.TypeByExtension(path.Ext(name))
 	if path.Ext(name) == ".js" { // some systems map .js to a type that browsers reject for modules
 		contentType = "text/javascript; charset=utf-8"

@@ -73,7 +73,7 @@ func (s *Buffer) grow() error {
 	if err != nil {
 		return err
 	}
-	os.Remove(f.Name()) // unlink it now, if the OS allows, so that a killed process leaves no files behind
+	_ = os.Remove(f.Name()) // unlink it now, if the OS allows, so that a killed process leaves no files behind
 	s.segments = append(s.segments, f)
 	return nil
 }
@@ -82,8 +82,8 @@ func (s *Buffer) grow() error {
 func (s *Buffer) drop() {
 	f := s.segments[0]
 	s.segments = s.segments[1:]
-	f.Close()
-	os.Remove(f.Name()) // fails harmlessly if grow has already unlinked the file
+	_ = f.Close()           // the content is no longer needed
+	_ = os.Remove(f.Name()) // fails harmlessly if grow has already unlinked the file
 }
 
 // Read reads the next bytes, blocking while the buffer is empty.

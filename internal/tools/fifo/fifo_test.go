@@ -53,7 +53,7 @@ func TestBufferIdle(t *testing.T) {
 		_, err := s.Write([]byte("more"))
 		return err
 	}
-	if got, err := io.ReadAll(s); string(got) != "more" || err != stop {
+	if got, err := io.ReadAll(s); string(got) != "more" || !errors.Is(err, stop) {
 		t.Errorf("%q, %v", got, err)
 	}
 }

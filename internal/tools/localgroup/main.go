@@ -62,7 +62,7 @@ func run(ctx context.Context, port int, dir string, out *log.Logger) error {
 		if err != nil {
 			return err
 		}
-		defer os.RemoveAll(dir)
+		defer os.RemoveAll(dir) //nolint:errcheck // at worst, a temporary directory remains
 		out.Printf("Data and logs are in %s, which is deleted on exit. Use --dir to keep them.", dir)
 	}
 	first, err := firstDirectory(dir, port+1)

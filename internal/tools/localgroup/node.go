@@ -78,7 +78,7 @@ func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer logFile.Close()
+	defer logFile.Close() //nolint:errcheck // the node writes through its own descriptor
 	var addresses []string
 	for _, member := range g.nodes {
 		addresses = append(addresses, address(member.port))

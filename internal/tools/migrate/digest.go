@@ -110,7 +110,7 @@ func (d *digest) Listpack(pack []byte) error {
 			continue
 		}
 		score, _ := num.ParseFloat(second) // a sorted set's listpack always has a valid score here
-		d.Member(first, score)
+		_ = d.Member(first, score)         // cannot fail
 	}
 	return nil
 }

@@ -321,7 +321,7 @@ func (d *dryRun) examineFile(name string) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer file.Close() //nolint:errcheck // the file is only read
 	buffered := bufio.NewReader(file)
 	var rest io.Reader = buffered
 	if isRDB(buffered) {

@@ -110,7 +110,7 @@ func (s shard) has(key []byte) bool {
 	slot := crc.Slot(key)
 	for text := range strings.SplitSeq(s.slots, " ") {
 		var first, last int
-		fmt.Sscanf(text, "%d-%d", &first, &last)
+		_, _ = fmt.Sscanf(text, "%d-%d", &first, &last) // this program has formatted the ranges
 		if first <= slot && slot <= last {
 			return true
 		}

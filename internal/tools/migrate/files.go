@@ -100,7 +100,7 @@ func (m *migration) migrateFiles() error {
 			return err
 		}
 		err = m.migrateFile(s, f, input{bufio.NewReaderSize(file, 256<<10), file, &read, total, m.report})
-		file.Close()
+		_ = file.Close() // the file is only read
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}

@@ -211,7 +211,7 @@ func (l *replLink) ack() bool {
 	defer l.mu.Unlock()
 	if l.conn != nil && !l.closed {
 		l.conn.Send("REPLCONF", "ACK", fmt.Sprint(l.applied))
-		l.conn.Flush() // an error can be ignored, because the next read also fails and triggers a reconnect
+		_ = l.conn.Flush() // an error can be ignored, because the next read also fails and triggers a reconnect
 	}
 	return !l.closed
 }

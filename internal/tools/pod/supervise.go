@@ -50,6 +50,7 @@ func (p *pod) supervise(k keeper, args []string) error {
 		return err
 	}
 	defer ln.Close()
+	//nolint:errcheck // returns when the listener is closed
 	go (&http.Server{Handler: status, ReadHeaderTimeout: callTimeout}).Serve(ln)
 
 	var serverArgs []string
@@ -79,7 +80,7 @@ func (p *pod) supervise(k keeper, args []string) error {
 	leaving, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	status.retry(leaving, k.leave)
-	server.Process.Signal(syscall.SIGTERM) // fails only if the server has exited already
+	_ = server.Process.Signal(syscall.SIGTERM) // fails only if the server has exited already
 	return serverError(<-exited)
 }
 

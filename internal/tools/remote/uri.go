@@ -6,8 +6,6 @@ import (
 	"strings"
 )
 
-//lint:file-ignore ST1005 the texts of the errors are Redis's
-
 // Errors of ParseURI and URI.Credentials. redis-cli and redis-benchmark print these exact texts.
 var (
 	ErrScheme           = errors.New("Invalid URI scheme")

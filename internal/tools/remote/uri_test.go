@@ -1,6 +1,9 @@
 package remote
 
-import "testing"
+import (
+	"errors"
+	"testing"
+)
 
 func TestParseURI(t *testing.T) {
 	for _, c := range []struct {
@@ -22,11 +25,12 @@ func TestParseURI(t *testing.T) {
 			t.Fatalf("%s: %v", c.text, err)
 		}
 		user, password, err := u.Credentials()
-		if user != c.user || password != c.password || u.Address != c.address || u.Path != c.path || err != c.err {
+		if user != c.user || password != c.password || u.Address != c.address || u.Path != c.path ||
+			!errors.Is(err, c.err) {
 			t.Errorf("%s: %+v, user %q, password %q, error %v", c.text, u, user, password, err)
 		}
 	}
-	if _, err := ParseURI("host:1", FirstAt); err != ErrScheme {
+	if _, err := ParseURI("host:1", FirstAt); !errors.Is(err, ErrScheme) {
 		t.Errorf("without a scheme: %v", err)
 	}
 }

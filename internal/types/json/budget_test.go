@@ -1,6 +1,7 @@
 package json
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -70,7 +71,7 @@ func TestCostlyPathsAreRefused(t *testing.T) {
 		{"[" + text + "]", `$[?search(@, "(a|b){1000}c")]`, budget.ErrSteps},
 		{`["a"]`, `$[?(@ =~ "` + strings.Repeat("a{1000}", 3000) + `")]`, budget.ErrMemory},
 	} {
-		if err := selectIn(t, test.doc, test.path).Err(); err != test.want {
+		if err := selectIn(t, test.doc, test.path).Err(); !errors.Is(err, test.want) {
 			t.Errorf("%.60s: got %v, want %v", test.path, err, test.want)
 		}
 	}

@@ -50,7 +50,7 @@ const (
 )
 
 // ErrNotUTF8 is the error for a text or a path that is not valid UTF-8. Its message matches RedisJSON.
-var ErrNotUTF8 = errors.New("Couldn't parse as UTF-8 string") //lint:ignore ST1005 clients see this text
+var ErrNotUTF8 = errors.New("Couldn't parse as UTF-8 string")
 
 // Parse parses JSON text (RFC 8259) and appends its binary encoding to b. depth is the maximum nesting depth. The error
 // is ErrNotUTF8 or a *SyntaxError. Commands and the RDB loader both use Parse, so any document that a command accepts

@@ -2,6 +2,7 @@ package probabilistic
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -190,7 +191,7 @@ func TestCountMinCounterSizes(t *testing.T) {
 		countMinFields(0), countMinFields(3, 0, 0, 0), countMinFields(16, make([]byte, 16)...),
 		countMinFields(1<<32+1, 0), countMinFields(2, 0), countMinFields(8, 0, 0, 0, 0, 0, 0, 0, 0x80),
 	} {
-		if _, err := deserialize(CountMinType, fields, 1); err != errCountMin {
+		if _, err := deserialize(CountMinType, fields, 1); !errors.Is(err, errCountMin) {
 			t.Errorf("loading %x: error %v, want %v", fields, err, errCountMin)
 		}
 	}

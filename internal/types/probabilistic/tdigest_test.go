@@ -2,6 +2,7 @@ package probabilistic
 
 import (
 	"bytes"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -134,7 +135,7 @@ func TestTDigestCorrupt(t *testing.T) {
 		damage(&state, centroids)
 		var saved tape
 		state.save(centroids, &saved)
-		if _, err := loadTDigest(playTape(saved.Bytes()), 0, new(offheap.Buffer)); err != errTDigest {
+		if _, err := loadTDigest(playTape(saved.Bytes()), 0, new(offheap.Buffer)); !errors.Is(err, errTDigest) {
 			t.Errorf("%s: error %v, want %v", name, err, errTDigest)
 		}
 	}

@@ -2,6 +2,7 @@ package timeseries
 
 import (
 	"bytes"
+	"errors"
 	"math"
 	"slices"
 	"testing"
@@ -149,7 +150,7 @@ func TestEmptyBucketsAreLimited(t *testing.T) {
 	s.Add(Sample{0, 1}, Block)
 	s.Add(Sample{math.MaxInt64, 1}, Block)
 	q := s.Query(parseRange(t, "- + AGGREGATION sum 1 EMPTY"), nil)
-	if rows := run(q, 10); q.Err() != errManyEmptyBuckets || len(rows.Times) > 1 {
+	if rows := run(q, 10); !errors.Is(q.Err(), errManyEmptyBuckets) || len(rows.Times) > 1 {
 		t.Errorf("got %d rows and the error %v", len(rows.Times), q.Err())
 	}
 	q = s.Query(parseRange(t, "- + COUNT 3 AGGREGATION sum 1 EMPTY"), nil)

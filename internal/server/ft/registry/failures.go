@@ -2,6 +2,7 @@ package registry
 
 import (
 	"cmp"
+	"errors"
 	"sync"
 
 	"vermilion/internal/search/index"
@@ -40,7 +41,7 @@ func (f *failures) record(g *Generation, key []byte, err error, fromBackfill boo
 		f.writtenKeys[string(key)] = true
 	}
 	f.last.record(err.Error(), string(key))
-	if fieldErr, ok := err.(*index.FieldError); ok {
+	if fieldErr, ok := errors.AsType[*index.FieldError](err); ok {
 		if f.fields == nil {
 			f.fields = map[string]Failure{}
 		}

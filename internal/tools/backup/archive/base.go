@@ -237,7 +237,7 @@ func countKeys(c *topology.Conn) (total int64, err error) {
 	databases, err := c.Info("keyspace")
 	for _, description := range databases {
 		var keys int64
-		fmt.Sscanf(description, "keys=%d", &keys)
+		_, _ = fmt.Sscanf(description, "keys=%d", &keys) // other lines count as no keys
 		total += keys
 	}
 	return total, err

@@ -249,7 +249,7 @@ func TestIncompleteInputStoresNothing(t *testing.T) {
 func TestEncryption(t *testing.T) {
 	f := newFixture(t)
 	newKey := func() (file, public string) {
-		//lint:ignore SA1019 most users have this kind of key
+		//nolint:staticcheck // most users have this kind of key
 		key, err := age.GenerateX25519Identity()
 		f.must(err)
 		file = filepath.Join(t.TempDir(), "key")

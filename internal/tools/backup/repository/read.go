@@ -105,7 +105,7 @@ func (r *objectReader) closeContent() {
 func (r *objectReader) close() {
 	r.closeContent()
 	if r.body != nil {
-		r.body.Close()
+		_ = r.body.Close() // the object is only read
 	}
 }
 

@@ -53,7 +53,7 @@ func Open(s store.Store, identityFiles ...string) (*Repository, error) {
 			return nil, fmt.Errorf("read private keys: %w", err)
 		}
 		identities, err := age.ParseIdentities(f)
-		f.Close()
+		_ = f.Close() // the file is only read
 		if err != nil {
 			return nil, fmt.Errorf("read private keys from %s: %w", name, err)
 		}
@@ -180,6 +180,6 @@ func (c *content) Read(p []byte) (int, error) {
 }
 
 func (c *content) close() {
-	c.decoder.Reset(nil)
+	_ = c.decoder.Reset(nil) // only releases the input
 	decoders.Put(c.decoder)
 }

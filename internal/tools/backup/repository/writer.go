@@ -50,7 +50,7 @@ func NewWriter(s store.Store, source string, recipients []string) (*Writer, erro
 				return nil, fmt.Errorf("the recipient is neither an age public key nor a file: %w", err)
 			}
 		}
-		//lint:ignore SA1019 the age-keygen of Debian 12 makes only X25519 keys
+		//nolint:staticcheck // the age-keygen of Debian 12 makes only X25519 keys
 		parsed, err := age.ParseRecipients(strings.NewReader(string(text)))
 		if err != nil {
 			return nil, fmt.Errorf("recipient %s: %w", recipient, err)

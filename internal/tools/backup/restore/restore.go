@@ -154,8 +154,8 @@ func (j *job) toFile() error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name())
-	defer f.Close()
+	defer os.Remove(f.Name()) //nolint:errcheck // at worst, a temporary file remains
+	defer f.Close()           //nolint:errcheck // on success, the file is closed below
 	version, err := j.write(f)
 	if err != nil {
 		return err

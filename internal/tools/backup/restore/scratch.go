@@ -199,7 +199,7 @@ func (s *scratch) close() {
 	if s.link != nil {
 		s.link.Close()
 	}
-	os.RemoveAll(s.dir)
+	_ = os.RemoveAll(s.dir) // at worst, a temporary directory remains
 }
 
 // accept waits for a connection that gives the password, and answers its handshake up to PSYNC.

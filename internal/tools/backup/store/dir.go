@@ -41,7 +41,7 @@ func (d *Dir) Put(ctx context.Context, name string, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer f.Close()  //nolint:errcheck // the sync reports any write error
 	_ = fsys.Lock(f) // where locks do not work, removeAbandoned gets none either
 	_, err = io.Copy(f, r)
 	if err == nil {
@@ -51,7 +51,7 @@ func (d *Dir) Put(ctx context.Context, name string, r io.Reader) error {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
-		os.Remove(f.Name())
+		_ = os.Remove(f.Name()) // at worst, a temporary file remains
 		return err
 	}
 	return syncDir(filepath.Dir(path))
@@ -68,9 +68,9 @@ func (d *Dir) removeAbandoned() {
 		// A new, empty file may be one that its writer is about to lock.
 		info, err := f.Stat()
 		if err == nil && (info.Size() > 0 || time.Since(info.ModTime()) > time.Hour) && fsys.Lock(f) == nil {
-			os.Remove(f.Name())
+			_ = os.Remove(f.Name()) // at worst, a temporary file remains
 		}
-		f.Close()
+		_ = f.Close() // the file is only read
 	}
 }
 
@@ -95,7 +95,7 @@ func syncDir(path string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the sync reports any write error
 	return f.Sync()
 }
 

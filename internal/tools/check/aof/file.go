@@ -49,7 +49,7 @@ func (c *checker) checkFile(name, path string, isLast, hasPreamble bool) (result
 	if err != nil {
 		return 0, fatalf("Cannot open file %s: %s, aborting...\n", path, logfile.Strerror(err))
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the only change is a truncation, which is checked
 	info, err := f.Stat()
 	if err != nil {
 		return 0, fatalf("Cannot stat file: %s, aborting...\n", name)

@@ -105,7 +105,7 @@ func open(name string) (f *os.File, size int64, err error) {
 	}
 	info, err := f.Stat()
 	if err != nil {
-		f.Close()
+		_ = f.Close() // the file is only read
 		return nil, 0, fatalf("Cannot stat file: %s\n", name)
 	}
 	return f, info.Size(), nil
@@ -118,7 +118,7 @@ func isManifest(name string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	if size == 0 {
 		return false, nil
 	}
@@ -161,7 +161,7 @@ func isRDB(name string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	defer f.Close()
+	defer f.Close()    //nolint:errcheck // the file is only read
 	var header [8]byte // a shorter file cannot hold an RDB header
 	if _, err := io.ReadFull(f, header[:]); err != nil {
 		return false, nil
@@ -239,7 +239,7 @@ func loadManifest(name string) (persist.Manifest, error) {
 	if err != nil {
 		return persist.Manifest{}, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	m, err := persist.ParseManifest(f)
 	var bad *persist.ManifestError
 	if !errors.As(err, &bad) {
