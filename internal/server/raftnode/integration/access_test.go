@@ -28,17 +28,18 @@ func tryRemotely(node *servertest.Server, lines ...string) string {
 func TestCutOffNodeDistrustsItsUsers(t *testing.T) {
 	g := group(servertest.StartGroup(t, func(_ int, srv *server.Server) { srv.Cfg.RaftAclMaxAge = 1 }))
 	g.awaitReady()
-	eventually(t, "+OK", func() string { return try(g.leader(), "acl setuser admin on >pw ~* +@all") })
+	wantPrefix(t, g.onLeader(t, "acl setuser admin on >pw ~* +@all"), "+OK")
 	node := g.follower()
+	const refusal = "-MASTERDOWN This node is out of touch"
 	run := func(lines string) func() string {
 		return func() string { return tryRemotely(node, strings.Split("auth admin pw;"+lines, ";")...) }
 	}
 	eventually(t, "$admin", run("acl whoami"))
-	eventually(t, "+OK", run("config set loglevel notice"))
+	wantPrefix(t, repeatWhile(t, startsWith(refusal, connectionLost), run("config set loglevel notice")), "+OK")
 	for _, other := range g.without(node) {
 		other.Stop()
 	}
-	const refusal = "-MASTERDOWN This node is out of touch"
+	eventually(t, refusal, run("config get loglevel"))
 	for _, c := range []struct{ lines, want string }{
 		{"config set loglevel notice", refusal},
 		{"config get requirepass", refusal},
@@ -50,14 +51,16 @@ func TestCutOffNodeDistrustsItsUsers(t *testing.T) {
 		{"client setname me", "+OK"},
 		{"sentinel masters", "*["},
 	} {
-		eventually(t, c.want, run(c.lines))
+		wantPrefix(t, run(c.lines)(), c.want)
 	}
-	eventually(t, "+OK", func() string { return try(node, "config set raft-acl-max-age 0") })
-	eventually(t, "null", run("readonly;get k"))
-	eventually(t, "+OK", func() string { return try(node, "config set raft-acl-max-age 1") })
-	eventually(t, refusal, run("readonly;get k"))
-	eventually(t, "+OK", func() string { return try(node, "raft recover test") })
-	eventually(t, "+OK", run("config set loglevel notice"))
+	wantPrefix(t, try(node, "config set raft-acl-max-age 0"), "+OK")
+	wantPrefix(t, run("readonly;get k")(), "null")
+	wantPrefix(t, try(node, "config set raft-acl-max-age 1"), "+OK")
+	wantPrefix(t, run("readonly;get k")(), refusal)
+	tooEarly := startsWith("-ERR the group has a leader", "-ERR a majority of the voters is reachable",
+		"-ERR this node has not had time")
+	wantPrefix(t, repeatWhile(t, tooEarly, func() string { return try(node, "raft recover test") }), "+OK")
+	wantPrefix(t, repeatWhile(t, startsWith(refusal, connectionLost), run("config set loglevel notice")), "+OK")
 }
 
 func TestFilesArePrivate(t *testing.T) {

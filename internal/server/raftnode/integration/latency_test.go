@@ -73,10 +73,11 @@ func TestSlowCommitIsVisible(t *testing.T) {
 	g.awaitReady()
 	slow.Store(true)
 	var leader *servertest.Server
-	eventually(t, "+OK", func() string {
+	reply := repeatWhile(t, isLeaderChange, func() string {
 		leader = g.leader()
 		return try(leader, "config resetstat", "latency reset", "set k v")
 	})
+	wantPrefix(t, reply, "+OK")
 	slow.Store(false)
 	follower := g.without(leader)[0]
 	for _, c := range []struct {

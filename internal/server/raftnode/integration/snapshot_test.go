@@ -67,7 +67,7 @@ func TestSnapshotsFollowWork(t *testing.T) {
 func TestCommandsThatChangeNothingAreNoWork(t *testing.T) {
 	g := group(servertest.StartGroup(t, func(int, *server.Server) {}))
 	g.awaitReady()
-	eventually(t, ":3", func() string { return try(g.leader(), "del l", "rpush l 3 1 2", "llen l") })
+	wantPrefix(t, g.onLeader(t, "del l", "rpush l 3 1 2", "llen l"), ":3")
 	leader := g.leader()
 	work := leader.WriteTime
 	c := leader.Dial()

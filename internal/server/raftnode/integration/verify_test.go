@@ -21,8 +21,41 @@ func startForVerifying(t *testing.T, prepare func(srv *server.Server)) group {
 	return g
 }
 
-// awaitSame repeats RAFT VERIFY until it finds that both followers have the leader's data.
-func (g group) awaitSame(t *testing.T) {
+// verify returns the first reply to RAFT VERIFY that is not inconclusive. A new group may still have to raise its log
+// format.
+func (g group) verify(t *testing.T, inconclusive func(reply string) bool) string {
+	t.Helper()
+	pending := func(reply string) bool { return strings.HasPrefix(reply, oldFormat) || inconclusive(reply) }
+	return repeatWhile(t, pending, func() string { return g.onLeader(t, "raft verify") })
+}
+
+const oldFormat = "-ERR verification needs log format 2"
+
+// hasUnknown reports whether a node has the verdict that asks the operator to repeat RAFT VERIFY.
+func hasUnknown(reply string) bool { return strings.Contains(reply, "$unknown") }
+
+// hasNoFinding reports whether a comparison is incomplete, and has found no difference either.
+func hasNoFinding(reply string) bool {
+	return hasUnknown(reply) && !strings.Contains(reply, "$differs")
+}
+
+// wantSame expects RAFT VERIFY to find that both followers have the leader's data.
+func (g group) wantSame(t *testing.T) {
+	t.Helper()
+	if reply := g.verify(t, hasNoFinding); strings.Count(reply, "$same") != 2 {
+		t.Errorf("got %s, want the verdict same for both followers", reply)
+	}
+}
+
+// wantNoMajority expects RAFT VERIFY to find three different copies.
+func (g group) wantNoMajority(t *testing.T) {
+	t.Helper()
+	g.verify(t, hasUnknown)
+	awaitMatch(t, "no majority has the same data", func() string { return try(g.leader(), "raft status") })
+}
+
+// awaitRepair waits until a difference that RAFT VERIFY has found is gone.
+func (g group) awaitRepair(t *testing.T) {
 	t.Helper()
 	eventually(t, "same", func() string {
 		reply := try(g.leader(), "raft verify")
@@ -66,9 +99,9 @@ redis.call('xreadgroup', 'group', 'g', 'c', 'streams', 'stream', '>')`
 // Writes, snapshots and flushes during a pass cause no false alarm.
 func TestVerifyDuringChanges(t *testing.T) {
 	g := startForVerifying(t, func(*server.Server) {})
-	fill := func() { eventually(t, "null", func() string { return try(g.leader(), `eval "`+fillLarge+`" 0`) }) }
+	fill := func() { wantPrefix(t, g.onLeader(t, `eval "`+fillLarge+`" 0`), "null") }
 	fill()
-	g.awaitSame(t)
+	g.wantSame(t)
 	done := make(chan struct{})
 	var verifying sync.WaitGroup
 	verifying.Go(func() {
@@ -96,7 +129,7 @@ func TestVerifyDuringChanges(t *testing.T) {
 	}
 	close(done)
 	verifying.Wait()
-	g.awaitSame(t)
+	g.wantSame(t)
 	for _, node := range g {
 		if got := node.Dial().InfoField("raft_verify_mismatches"); got != "0" {
 			t.Errorf("%s mismatches:\n%s", got, logOf(t, node))
@@ -110,28 +143,26 @@ func TestVerifyFindsDifferences(t *testing.T) {
 	g.set(t, "changed", "v")
 	g.set(t, "missing", "v")
 	g.set(t, "large", large+"a")
+	g.wantSame(t)
 	for _, c := range []struct{ change, logged string }{
 		{"changed w", `the key "changed" in database 0`},
 		{"missing", `the key "missing" in database 0`},
 		{"large " + large + "b", `the key "large" in database 0`},
 		{"extra v", "the number of keys in database 0"},
 	} {
-		g.awaitSame(t)
 		leader, follower := g.leader(), g.follower()
-		eventually(t, "+OK", func() string { return try(follower, "debug diverge "+c.change) })
-		eventually(t, "differs", func() string {
-			reply := try(leader, "raft verify")
-			_, verdict, _ := strings.Cut(reply, address(follower))
-			return verdict[max(strings.Index(verdict, "differs"), 0):] + reply
-		})
+		wantPrefix(t, try(follower, "debug diverge "+c.change), "+OK")
+		if reply := g.verify(t, hasNoFinding); !strings.Contains(reply, address(follower)+" $verdict $differs") {
+			t.Fatalf("got %s, want the verdict differs for %s", reply, address(follower))
+		}
 		if log := logOf(t, follower); !strings.Contains(log, c.logged) {
 			t.Errorf("%s is not in the log:\n%s", c.logged, log)
 		}
 		if leader.Dial().InfoField("raft_verify_mismatches") == "0" {
 			t.Error("the leader has counted no mismatch")
 		}
+		g.awaitRepair(t)
 	}
-	g.awaitSame(t)
 	g.awaitReply(t, "exists changed missing large extra", ":3")
 }
 
@@ -153,17 +184,20 @@ func TestVerifyInBackground(t *testing.T) {
 
 func TestVerifyRefusals(t *testing.T) {
 	g := startForVerifying(t, func(srv *server.Server) { srv.Cfg.RaftMaxLogFormat = 1 })
-	eventually(t, "-ERR verification needs log format 2", func() string { return try(g.leader(), "raft verify") })
-	eventually(t, "-ERR this node is not the leader", func() string { return try(g.follower(), "raft verify") })
+	wantPrefix(t, g.onLeader(t, "raft verify"), oldFormat)
+	wantPrefix(t, g.onFollower(t, "raft verify"), "-ERR this node is not the leader")
 }
 
 func TestMajorityOutvotesTheLeader(t *testing.T) {
 	g := startForVerifying(t, func(*server.Server) {})
 	g.set(t, "k", "right")
-	g.awaitSame(t)
+	g.wantSame(t)
 	faulty := g.leader()
 	faulty.Dial().Want("debug diverge k wrong", "OK")
-	g.awaitSame(t)
+	if reply := g.verify(t, hasUnknown); !strings.Contains(reply, "$outvoted") {
+		t.Fatalf("got %s, want the verdict outvoted", reply)
+	}
+	g.awaitRepair(t)
 	g.awaitReply(t, "get k", "$right")
 	for _, node := range g {
 		if defects := node.Dial().InfoField("raft_dataset_defects"); (defects != "0") != (node == faulty) {
@@ -176,19 +210,16 @@ func TestMajorityOutvotesTheLeader(t *testing.T) {
 func TestDifferenceWithoutMajority(t *testing.T) {
 	g := startForVerifying(t, func(*server.Server) {})
 	g.set(t, "k", "v")
-	g.awaitSame(t)
+	g.wantSame(t)
 	for i, node := range g {
 		node.Dial().Want(fmt.Sprint("debug diverge k ", i), "OK")
 	}
-	eventually(t, "true", func() string {
-		reply := try(g.leader(), "raft verify", "raft status")
-		return fmt.Sprint(strings.Contains(reply, "no majority has the same data"), reply)
-	})
+	g.wantNoMajority(t)
 	for i, node := range g {
 		group{node}.awaitReply(t, "get k", fmt.Sprint("$", i))
 	}
 	g.set(t, "k", "v")
-	g.awaitSame(t)
+	g.wantSame(t)
 	if reply := try(g.leader(), "raft status"); strings.Contains(reply, "no majority has the same data") {
 		t.Errorf("the problem remains: %s", reply)
 	}
@@ -197,7 +228,7 @@ func TestDifferenceWithoutMajority(t *testing.T) {
 func TestOutvotedLeaderReplies(t *testing.T) {
 	g := startForVerifying(t, func(*server.Server) {})
 	g.set(t, "k", "right")
-	g.awaitSame(t)
+	g.wantSame(t)
 	faulty := g.leader()
 	faulty.Dial().Want("debug diverge k wrong", "OK")
 	reply := try(faulty, "raft verify")
@@ -209,17 +240,14 @@ func TestOutvotedLeaderReplies(t *testing.T) {
 // Followers that have equally many keys more than the leader do not agree unless these are the same keys.
 func TestDifferentExtraKeysAreNoMajority(t *testing.T) {
 	g := startForVerifying(t, func(*server.Server) {})
-	g.awaitSame(t)
+	g.wantSame(t)
 	intact := g.leader()
 	for i, node := range g {
 		if node != intact {
 			node.Dial().Want(fmt.Sprint("debug diverge extra", i, " v"), "OK")
 		}
 	}
-	eventually(t, "true", func() string {
-		reply := try(g.leader(), "raft verify", "raft status")
-		return fmt.Sprint(strings.Contains(reply, "no majority has the same data"), reply)
-	})
+	g.wantNoMajority(t)
 	if defects := intact.Dial().InfoField("raft_dataset_defects"); defects != "0" {
 		t.Errorf("the intact node has had %s defects", defects)
 	}
