@@ -2,11 +2,15 @@ package integration_test
 
 import (
 	"fmt"
+	"io/fs"
+	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
@@ -48,9 +52,10 @@ func withElements(name string, size int, pairs bool) []string {
 }
 
 // newFullCache returns a cache that holds the given number of values and has no room for more.
-func newFullCache(t *testing.T, write []string, values int) *cache {
+func newFullCache(t *testing.T, write []string, values int, prepare ...func(*server.Server)) *cache {
 	// The heap of the test program would count as startup memory, and raise the limits that follow from maxmemory.
-	ts := servertest.Start(t, 2, func(srv *server.Server) { srv.Counters.StartMemory = 1 })
+	prepare = append(prepare, func(srv *server.Server) { srv.Counters.StartMemory = 1 })
+	ts := servertest.Start(t, 2, prepare...)
 	c := &cache{Client: ts.Dial(), server: ts, write: write}
 	c.add(values)
 	c.Want("config set repl-diskless-sync-delay 0 repl-backlog-size 16kb maxmemory-eviction-tenacity 100 "+
@@ -146,33 +151,47 @@ func TestTrimmedListDuringSnapshot(t *testing.T) {
 	c.finishSnapshot()
 }
 
+// stalledDisk creates no file until resumed is closed. A snapshot on it stalls before its first step.
+type stalledDisk struct {
+	fsys.FS
+	resumed chan struct{}
+}
+
+func (d stalledDisk) OpenFile(name string, flag int, perm fs.FileMode) (fsys.File, error) {
+	if flag&os.O_CREATE != 0 {
+		<-d.resumed
+	}
+	return d.FS.OpenFile(name, flag, perm)
+}
+
 // TestSnapshotBacklogIsBounded checks that a writer waits for a slow snapshot, but not for one that has stalled.
 func TestSnapshotBacklogIsBounded(t *testing.T) {
 	for _, size := range []int{60_000, 1 << 20} {
 		values := 32 << 20 / size
-		c := newFullCache(t, cacheValues["string"](size), values)
-		c.stallSnapshot("bgsave")
+		resumed := make(chan struct{})
+		c := newFullCache(t, cacheValues["string"](size), values, func(srv *server.Server) {
+			srv.FS = stalledDisk{srv.FS, resumed}
+		})
+		resume := sync.OnceFunc(func() { close(resumed) })
+		t.Cleanup(resume)
+		c.Want("bgsave", "Background saving started")
 		overloaded := func() (yes bool) {
 			_ = c.server.WithGate(func(w *keyspace.Worker) { yes = w.Space().SnapshotOverloaded() })
 			return yes
 		}
-		writeWaits := func() bool {
-			for !overloaded() {
-				c.add(1)
-				if c.keys > 2*values {
-					t.Fatalf("values of %d bytes: the whole cache was replaced without backpressure", size)
-				}
-			}
+		for !overloaded() {
 			c.add(1)
-			return !overloaded()
+			if c.keys > 2*values {
+				t.Fatalf("values of %d bytes: the whole cache was replaced without backpressure", size)
+			}
 		}
-		// The snapshot takes one step before it stalls. That changes the backlog, and can spoil one attempt.
-		waited := writeWaits()
-		if !waited && !writeWaits() {
+		c.add(1)
+		if overloaded() {
 			t.Errorf("values of %d bytes: a write ran before the wait for the snapshot had ended", size)
 		}
 		c.add(values)
 		c.wantKeys(values)
+		resume()
 		c.finishSnapshot()
 	}
 }

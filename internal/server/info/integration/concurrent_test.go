@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/faulty"
 )
@@ -21,18 +22,21 @@ func attachReplica(ts *servertest.Server) {
 	c.Await("the replica is online", func() bool { return strings.Contains(c.InfoField("slave0"), "state=online") })
 }
 
-// withoutGateClosures calls f and fails the test if the gate was closed meanwhile. A process stall legitimately closes
-// the gate, and so does moving clients between loops. Either can happen on a busy machine, so f gets several attempts.
+// withoutGateClosures calls f and fails the test if the gate was closed meanwhile.
 func withoutGateClosures(t *testing.T, ts *servertest.Server, what string, f func()) {
 	t.Helper()
-	closures := int64(0)
-	for range 5 {
-		before := ts.Space.GateClosures()
-		f()
-		closures = ts.Space.GateClosures() - before
-		if closures == 0 {
-			return
-		}
+	before := ts.Space.GateClosures()
+	f()
+	closures := ts.Space.GateClosures() - before
+	if closures == 0 {
+		return
+	}
+	stalled := false
+	if err := ts.WithGate(func(*keyspace.Worker) { stalled = ts.LastStallEnd() != 0 }); err != nil {
+		t.Fatal(err)
+	}
+	if stalled {
+		t.Skip("the process has stalled, which also closes the gate")
 	}
 	t.Errorf("%s closed the gate %d times", what, closures)
 }
