@@ -33,16 +33,13 @@ func TestLoadPerCPU(t *testing.T) {
 		flags string
 		n     int
 	}{{"-P 1 -t get", 50_000}, {"-P 16 -t set -r 100000", 400_000}, {"-P 64 -t get", 800_000}} {
-		ratio := 0.0
-		for range 3 { // others use the machine too
-			a, b := cpu(t, ours, socket, c.flags, c.n), cpu(t, real, socket, c.flags, c.n)
-			ratio = max(ratio, float64(b)/float64(a))
-			t.Logf("%s: ours %v, the real one %v for %d requests", c.flags, a, b, c.n)
-			if ratio >= 1 {
-				break
-			}
+		var oursTotal, realTotal time.Duration
+		for range 3 { // the programs take turns, so that other load affects both alike
+			oursTotal += cpu(t, ours, socket, c.flags, c.n)
+			realTotal += cpu(t, real, socket, c.flags, c.n)
 		}
-		if ratio < 1 {
+		t.Logf("%s: ours %v, the real one %v", c.flags, oursTotal, realTotal)
+		if ratio := float64(realTotal) / float64(oursTotal); ratio < 1 {
 			t.Errorf("%s: got %.2f times the requests per CPU second of Redis's redis-benchmark, want at least 1", c.flags, ratio)
 		}
 	}

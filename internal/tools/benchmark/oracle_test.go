@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/google/go-cmp/cmp"
@@ -305,28 +306,40 @@ func TestCompareAndJSON(t *testing.T) {
 	}
 }
 
-// TestSameFigures checks that both programs measure the same results when the server is the bottleneck.
+// TestSameFigures checks the results of both programs against the same bounds when the server is the bottleneck. The
+// bounds hold under any load, and are close together on an idle machine.
 func TestSameFigures(t *testing.T) {
+	const requests, serviceMs, rounding = 200, 2.0, 1.02
 	_, socket := watched(t)
-	args := []string{"-s", socket, "-n", "200", "-c", "4", "--csv", "DEBUG", "SLEEP", "0.002"}
-	field := func(csv string, i int) float64 {
-		f, err := strconv.ParseFloat(strings.Split(strings.ReplaceAll(strings.TrimSpace(csv), `"`, ""), ",")[i], 64)
-		if err != nil {
-			t.Fatalf("%v in %s", err, csv)
+	for name, run := range map[string]func(args ...string) string{
+		"ours": func(args ...string) string {
+			_, out, _ := invoke(false, args...)
+			return out
+		},
+		"real": func(args ...string) string {
+			_, out := real(t, args...)
+			return out
+		},
+	} {
+		for _, clients := range []float64{1, 4} {
+			start := time.Now()
+			csv := run("-s", socket, "-n", fmt.Sprint(requests), "-c", fmt.Sprint(clients), "--csv",
+				"DEBUG", "SLEEP", fmt.Sprint(serviceMs/1000))
+			elapsed := time.Since(start)
+			_, row, _ := strings.Cut(csv, "\n")
+			var title string
+			var rps, mean, least, median float64
+			if _, err := fmt.Sscanf(row, `%q,"%f","%f","%f","%f"`, &title, &rps, &mean, &least, &median); err != nil {
+				t.Fatalf("%s: %v in %s", name, err, csv)
+			}
+			within := func(what string, got, low, high float64) {
+				if got < low/rounding || got > high*rounding {
+					t.Errorf("%s, %v clients: the %s is %v, want %.2f to %.2f", name, clients, what, got, low, high)
+				}
+			}
+			within("throughput", rps, requests/elapsed.Seconds(), 1000/serviceMs)
+			within("mean latency", mean, serviceMs, clients*1000/rps) // Little's law
+			within("median latency", median, serviceMs, 2*mean)       // Markov's inequality
 		}
-		return f
 	}
-	last := ""
-	for range 10 { // retry, because the machine may be busy
-		_, want := real(t, args...)
-		_, got, _ := invoke(false, args...)
-		_, want, _ = strings.Cut(want, "\n")
-		_, got, _ = strings.Cut(got, "\n")
-		rps, median := field(got, 1)/field(want, 1), field(got, 4)/field(want, 4)
-		last = fmt.Sprintf("throughput x%.2f, median latency x%.2f of the real program's", rps, median)
-		if rps > 0.8 && rps < 1.25 && median > 0.8 && median < 1.25 {
-			return
-		}
-	}
-	t.Error(last)
 }

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"vermilion/internal/testutil/oracletest"
@@ -81,6 +83,26 @@ func TestSequenceSharesPlaceholders(t *testing.T) {
 	}
 }
 
+var blockedClient = regexp.MustCompile(`(?m)^id=(\d+) .* flags=\w*b`)
+
+// unblockClients waits until n clients are blocked on three nodes, unblocks them, and reports which nodes had any.
+func unblockClients(t *testing.T, nodes []*oracletest.Server, n int) (had [3]bool) {
+	t.Helper()
+	blocked := func(i int) [][]string {
+		return blockedClient.FindAllStringSubmatch(nodes[i].Do("CLIENT", "LIST").Text, -1)
+	}
+	oracletest.Eventually(t, "all clients are blocked", func() bool {
+		return len(blocked(0))+len(blocked(1))+len(blocked(2)) == n
+	})
+	for i, node := range nodes {
+		for _, match := range blocked(i) {
+			node.Do("CLIENT", "UNBLOCK", match[1])
+			had[i] = true
+		}
+	}
+	return had
+}
+
 // TestReadFromReplicas uses a cluster of two masters, one of which has a replica.
 func TestReadFromReplicas(t *testing.T) {
 	if testing.Short() {
@@ -91,15 +113,6 @@ func TestReadFromReplicas(t *testing.T) {
 	oracletest.Eventually(t, "the second master lists the replica", func() bool {
 		return len(nodes[1].Do("CLUSTER", "SLOTS").Elems[0].Elems) == 4
 	})
-	gets := func(s *oracletest.Server) (n int) {
-		for _, e := range s.Do("SLOWLOG", "GET", "-1").Elems {
-			if e.Elems[3].Elems[0].Text == "GET" {
-				n++
-			}
-		}
-		s.Do("SLOWLOG", "RESET")
-		return n
-	}
 	for _, c := range []struct {
 		which, report string
 		asked         [3]bool // the masters and the replica
@@ -111,15 +124,16 @@ func TestReadFromReplicas(t *testing.T) {
 		for _, portable := range []bool{false, true} {
 			var status int
 			var out, bad string
-			var asked [3]bool
-			// On a busy machine the clients of some nodes may take all requests before those of another one begin.
-			for try := 0; try < 10 && status == 0 && asked != c.asked; try++ {
-				status, out, bad = invoke(portable, "-p", ports[1], "--cluster", "--rfr", c.which, "-c", "6",
-					"-n", "600", "GET", "k{tag}")
-				for i, node := range nodes {
-					asked[i] = gets(node) > 0 || asked[i]
-				}
-			}
+			// The requests block, so that no client can take those of a slower one.
+			const clients = 6
+			var running sync.WaitGroup
+			running.Go(func() {
+				status, out, bad = invoke(portable, "-p", ports[1], "--cluster", "--rfr", c.which,
+					"-c", fmt.Sprint(clients), "-n", fmt.Sprint(clients),
+					"XREAD", "BLOCK", "0", "STREAMS", "k{tag}", "$")
+			})
+			asked := unblockClients(t, nodes, clients)
+			running.Wait()
 			if status != 0 || asked != c.asked || !bytes.Contains([]byte(out), []byte(c.report)) {
 				t.Errorf("--rfr %s (portable %v): nodes that got requests: %v; status %d, %s\n%s", c.which, portable, asked, status, bad, out)
 			}
