@@ -78,16 +78,9 @@ func playCampaign(t *testing.T, server string, start func(*testing.T, oracle.Bin
 
 // mark sends commands to the master and returns a mark of the result.
 func (h *history) mark(commands [][]string) mark {
-	const attempts = 5 // a group can have an election at any time
-	for attempt := 1; ; attempt++ {
-		m, err := writeAndMark(h.t, h.source.master(), commands)
-		if err == nil {
-			return m
-		}
-		if attempt == attempts {
-			h.t.Fatal(err)
-		}
-	}
+	m, err := writeAndMark(h.t, h.source.master(), commands)
+	check(h.t, err)
+	return m
 }
 
 // write adds marks. Some are at a random byte inside a transaction, where the state is that before the transaction.

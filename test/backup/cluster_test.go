@@ -107,7 +107,8 @@ func startCluster(t *testing.T) *cluster {
 	c := &cluster{t: t, rng: rand.New(rand.NewPCG(campaign.Seed(t), 0)), repo: inDirectory(t)}
 	node := func() *oracle.Server {
 		return serve(t, oracle.Ours(t), "--cluster-enabled", "yes", "--cluster-port", freePort(t),
-			"--cluster-node-timeout", "60000", "--cluster-allow-replica-migration", "no")
+			"--cluster-node-timeout", "60000", "--cluster-manual-failover-timeout", "60000",
+			"--cluster-allow-replica-migration", "no")
 	}
 	c.masters, c.replicas = [2]*oracle.Server{node(), node()}, [2]*oracle.Server{node(), node()}
 	oracletest.FormCluster(t, []string{c.masters[0].Addr, c.masters[1].Addr},
@@ -123,7 +124,7 @@ func startCluster(t *testing.T) *cluster {
 // write increments counters until stop is called. Each transaction goes to all nodes, of which at most one accepts it.
 func (c *cluster) write() (stop func()) {
 	var clients []*oracle.Client
-	for _, s := range slices.Concat(c.masters[:], c.replicas[:]) {
+	for _, s := range c.nodes() {
 		clients = append(clients, s.Client(c.t))
 	}
 	done := make(chan struct{})
@@ -173,6 +174,8 @@ func (c *cluster) pause() {
 	})
 }
 
+func (c *cluster) nodes() []*oracle.Server { return slices.Concat(c.masters[:], c.replicas[:]) }
+
 func (c *cluster) id(shard int) string {
 	return string(c.masters[shard].Client(c.t).Must(c.t, "CLUSTER", "MYID").Text)
 }
@@ -180,15 +183,7 @@ func (c *cluster) id(shard int) string {
 func (c *cluster) failOver() {
 	shard := c.rng.IntN(len(c.masters))
 	c.masters[shard], c.replicas[shard] = c.replicas[shard], c.masters[shard]
-	client := c.masters[shard].Client(c.t)
-	var asked time.Time
-	oracle.Eventually(c.t, "the failover", func() bool {
-		if time.Since(asked) > 6*time.Second { // an attempt is given up after five seconds
-			asked = time.Now()
-			client.Do("CLUSTER", "FAILOVER")
-		}
-		return client.Info(c.t, "role") == "master"
-	})
+	oracle.FailOver(c.t, c.masters[shard], c.nodes()...)
 	awaitReplica(c.t, c.masters[shard], c.replicas[shard])
 	c.awaitOwners()
 }
@@ -202,7 +197,7 @@ func (c *cluster) knowsOwner(s *oracle.Server, client *oracle.Client, account in
 }
 
 func (c *cluster) awaitOwners() {
-	for _, s := range slices.Concat(c.masters[:], c.replicas[:]) {
+	for _, s := range c.nodes() {
 		client := s.Client(c.t)
 		for account := range accounts {
 			oracle.Eventually(c.t, "that all nodes agree", func() bool { return c.knowsOwner(s, client, account) })
@@ -224,11 +219,9 @@ func (c *cluster) migrate(move func(account int, slot string, from, to int)) {
 func (c *cluster) migrateAtomically() {
 	c.migrate(func(account int, slot string, from, to int) {
 		source, target, id := c.masters[from].Client(c.t), c.masters[to].Client(c.t), c.id(to)
-		oracle.Eventually(c.t, "the migration", func() bool {
-			source.Do("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", id) // refused while one is running
-			time.Sleep(50 * time.Millisecond)
-			return c.knowsOwner(c.masters[to], target, account)
-		})
+		oracle.AwaitClusterAgreement(c.t, c.nodes()...)
+		source.Must(c.t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", id)
+		oracle.Eventually(c.t, "the migration", func() bool { return c.knowsOwner(c.masters[to], target, account) })
 	})
 }
 

@@ -49,12 +49,14 @@ func (m *member) do(t *testing.T, words ...string) oracle.Reply {
 // moveAtomically moves the slot of an account, and waits until the source has deleted its keys.
 func (m *member) moveAtomically(t *testing.T, account int, to *member) {
 	slot := strconv.Itoa(slotOf(account))
+	oracle.AwaitClusterAgreement(t, m.Server, to.Server)
+	const busy = "in progress|already|overlapping" // the previous migration is still ending
+	if m.Name == oracletest.Redis88 {
+		to.c.AwaitAccepted(t, busy, "CLUSTER", "MIGRATION", "IMPORT", slot, slot)
+	} else {
+		m.c.AwaitAccepted(t, busy, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", to.id)
+	}
 	oracle.Eventually(t, "the migration", func() bool {
-		if m.Name == oracletest.Redis88 { // either is refused while a migration is running
-			to.c.Do("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
-		} else {
-			m.c.Do("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", to.id)
-		}
 		reply, _ := to.c.Do("EXISTS", tagOf(account)+"a")
 		return reply.String() == ":1" && m.do(t, "CLUSTER COUNTKEYSINSLOT", slot).String() == ":0"
 	})

@@ -34,7 +34,7 @@ type group struct {
 }
 
 func startGroup(t *testing.T, bin oracle.Binary) source {
-	options := grouptest.Options{Binary: bin, Args: generatedArgs, ElectionTimeout: time.Second}
+	options := grouptest.Options{Binary: bin, Args: generatedArgs, ElectionTimeout: grouptest.SteadyTimeout}
 	return group{t, grouptest.Start(t, options)}
 }
 

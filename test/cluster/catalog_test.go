@@ -136,10 +136,7 @@ func TestClusterCatalog(t *testing.T) {
 	// The cluster ignores the indexes of a joining node, and also its later drops.
 	newcomer := start(t, ours)
 	newcomer.run(t, "CLUSTER ADDSLOTSRANGE 0 16383")
-	oracle.Eventually(t, "the newcomer takes commands", func() bool {
-		reply, err := newcomer.c.Do("FT._CREATEIFNX", "foreign", "SCHEMA", "t", "TEXT")
-		return err == nil && !reply.IsError()
-	})
+	newcomer.c.AwaitAccepted(t, "^CLUSTERDOWN", "FT._CREATEIFNX", "foreign", "SCHEMA", "t", "TEXT")
 	newcomer.run(t, "FT.CREATE i SCHEMA t TEXT|FT.DROPINDEX i|CLUSTER RESET HARD")
 	oracle.Eventually(t, "the newcomer has joined", func() bool {
 		newcomer.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", first.args[1], first.args[5])
@@ -148,14 +145,13 @@ func TestClusterCatalog(t *testing.T) {
 	awaitDefinitions(t, "i: d:", newcomer, first, second)
 
 	// After a failover, the new owner of slot 0 coordinates schema changes.
+	oracle.AwaitClusterAgreement(t, first.Server, second.Server, replica.Server, newcomer.Server)
+	replica.c.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
 	oracle.Eventually(t, "the replica takes over", func() bool {
-		_, _ = replica.c.Do("CLUSTER", "FAILOVER", "TAKEOVER") // fails once the node is a master
 		return second.nodesField(t, replica, 2) == "master" && second.nodesField(t, first, 2) == "slave"
 	})
-	oracle.Eventually(t, "the index is dropped", func() bool {
-		reply, err := second.c.Do("FT._DROPINDEXIFX", "i")
-		return err == nil && !reply.IsError()
-	})
+	oracle.AwaitClusterAgreement(t, first.Server, second.Server, replica.Server, newcomer.Server)
+	second.c.AwaitAccepted(t, "^(CLUSTERDOWN|TRYAGAIN)", "FT._DROPINDEXIFX", "i")
 	awaitDefinitions(t, "d:", replica, second, newcomer)
 }
 

@@ -3,12 +3,12 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"vermilion/test/oracle"
 )
@@ -49,14 +49,7 @@ func TestFailover(t *testing.T) {
 	}
 	for i := range 2 {
 		old, successor := masters[i], replicas[i]
-		var asked time.Time
-		oracle.Eventually(t, old.Name+" takes its role back", func() bool {
-			if time.Since(asked) > 6*time.Second { // an attempt lasts five seconds, and the first may come too early
-				old.c.Must(t, "CLUSTER", "FAILOVER")
-				asked = time.Now()
-			}
-			return old.nodesField(t, old, 2) == "myself,master"
-		})
+		oracle.FailOver(t, old.Server, servers(slices.Concat(masters, replicas))...)
 		oracle.Eventually(t, successor.Name+" is a replica again", func() bool { return successor.nodesField(t, successor, 2) == "myself,slave" })
 	}
 	fresh := client(t, masters...)

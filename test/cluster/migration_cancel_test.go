@@ -47,12 +47,9 @@ func TestAtomicMigrationCanceled(t *testing.T) {
 	begin := func() string {
 		t.Helper()
 		source.c.Must(t, "CONFIG", "SET", "rdb-key-save-delay", "100000000")
-		id := ""
-		oracle.Eventually(t, "the target knows whose the slots are", func() bool {
-			reply, err := target.c.Do("CLUSTER", "MIGRATION", "IMPORT", "3000", "3999")
-			id = string(reply.Text)
-			return err == nil && !reply.IsError()
-		})
+		oracle.AwaitClusterAgreement(t, source.Server, target.Server)
+		reply := target.c.AwaitAccepted(t, "overlapping import", "CLUSTER", "MIGRATION", "IMPORT", "3000", "3999")
+		id := string(reply.Text)
 		source.awaitStatus(t, id, "send-bulk-and-stream", "")
 		target.awaitStatus(t, id, "accumulate-buffer", "")
 		return id
@@ -156,12 +153,8 @@ func TestForeignKeysAreDeleted(t *testing.T) {
 	serving(t, []*node{successor}, 3168).c.Must(t, "SET", "{f}", "value") // in slot 3168
 	successor.c.Must(t, "CONFIG", "SET", "appendonly", "no")
 	successor.c.Must(t, "SAVE")
-	id := ""
-	oracle.Eventually(t, "the target begins the import", func() bool {
-		reply, err := target.c.Do("CLUSTER", "MIGRATION", "IMPORT", "3168", "3168")
-		id = string(reply.Text)
-		return err == nil && !reply.IsError()
-	})
+	oracle.AwaitClusterAgreement(t, successor.Server, target.Server)
+	id := string(target.c.Must(t, "CLUSTER", "MIGRATION", "IMPORT", "3168", "3168").Text)
 	successor.awaitStatus(t, id, "completed", "")
 	oracle.Eventually(t, "the source has trimmed the slot", func() bool {
 		return strings.Contains(string(successor.c.Must(t, "CLUSTER", "INFO").Text), "trim_running:0")

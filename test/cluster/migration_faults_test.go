@@ -168,9 +168,11 @@ func migrateWithFaults(t *testing.T, nodes []*node, events []event) {
 				}
 				countDuring(t, nodes, func() {
 					source.c.Must(t, append(state.set, state.hold)...)
+					oracle.AwaitClusterAgreement(t, servers(nodes)...)
+					source.c.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "5000", "NODE", target.id)
 					oracle.Eventually(t, "the move is "+state.name, func() bool {
-						if !source.isMigrating(t) {
-							_, _ = source.c.Do("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "5000", "NODE", target.id)
+						if result := source.migrationResult(t); result != "" {
+							t.Fatalf("the move has ended early: %s", result)
 						}
 						return source.state(t) == state.name
 					})
@@ -229,14 +231,7 @@ func TestAtomicMigrationWithFailover(t *testing.T) {
 		t.Helper()
 		for _, successor := range nodes {
 			if successor.c.Info(t, "role") == "slave" && successor.c.Info(t, "master_port") == old.args[1] {
-				var ordered time.Time
-				oracle.Eventually(t, "a replica takes over", func() bool {
-					if time.Since(ordered) > 6*time.Second { // a failover request expires after five seconds
-						_, _ = successor.c.Do("CLUSTER", "FAILOVER")
-						ordered = time.Now()
-					}
-					return successor.c.Info(t, "role") == "master"
-				})
+				oracle.FailOver(t, successor.Server, servers(nodes)...)
 				return
 			}
 		}

@@ -87,14 +87,15 @@ func TestAtomicMigration(t *testing.T) {
 		before := counted.Load()
 		oracle.Eventually(t, "the clients go on", func() bool { return counted.Load() > before+keys || t.Failed() })
 		from, to := masters[i%2], masters[1-i%2]
-		if i >= 2 {
+		oracle.AwaitClusterAgreement(t, servers(masters)...)
+		if i < 2 {
+			from.c.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "8000", "NODE", to.id)
+		} else {
 			to.c.Must(t, "CLUSTER", "MIGRATION", "IMPORT", "0", "8000")
 		}
-		began := i >= 2
 		oracle.Eventually(t, "the slots have moved", func() bool {
-			if how := from.migrationResult(t); i < 2 && (!began || strings.HasPrefix(how, "failed")) { // the machine stalled
-				from.c.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "8000", "NODE", to.id)
-				began = true
+			if result := from.migrationResult(t); strings.HasPrefix(result, "failed") {
+				t.Fatalf("migration %d: %s", i, result)
 			}
 			return to.migrationResult(t) == "success" && from.migrationResult(t) == "success"
 		})
@@ -168,10 +169,8 @@ func TestAtomicMigrationInterrupted(t *testing.T) {
 		t.Helper()
 		id++
 		s := target.Client(t)
-		oracle.Eventually(t, "the target is ready", func() bool {
-			reply, err := s.Do("CLUSTER", "SYNCSLOTS", "BRING", strconv.Itoa(id), source.id, "15000", "15999")
-			return err == nil && !reply.IsError()
-		})
+		s.AwaitAccepted(t, "^TRYAGAIN|already being imported|the cluster is down",
+			"CLUSTER", "SYNCSLOTS", "BRING", strconv.Itoa(id), source.id, "15000", "15999")
 		s.Send("RESTORE", name, "0", payload, "ABSTTL") // the target replies only on failure
 		s.Must(t, "PING")
 		if n := stored(t, target); n != 1 {

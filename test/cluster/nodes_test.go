@@ -97,6 +97,13 @@ func addresses(nodes []*node) (list []string) {
 	return list
 }
 
+func servers(nodes []*node) (list []*oracle.Server) {
+	for _, n := range nodes {
+		list = append(list, n.Server)
+	}
+	return list
+}
+
 // nodesField returns a field of the line for the node of in n's CLUSTER NODES output. Field 2 is the flags, and field 6
 // is the epoch.
 func (n *node) nodesField(t *testing.T, of *node, field int) string {

@@ -320,10 +320,7 @@ func TestDistributedWatch(t *testing.T) {
 	})
 	masters[0].kill(t)
 	oracle.Eventually(t, "the replica takes over", func() bool { return successor.nodesField(t, successor, 2) == "myself,master" })
-	oracle.Eventually(t, "it can be written to", func() bool {
-		reply, err := successor.c.Do("HSET", "{b}2", "t", "dog")
-		return err == nil && !reply.IsError()
-	})
+	successor.c.AwaitAccepted(t, "^(CLUSTERDOWN|MOVED)", "HSET", "{b}2", "t", "dog")
 	hear("unmatch {b}2")
 	masters[1].c.Must(t, "HSET", "{c}2", "t", "dog")
 	hear("unmatch {c}2")
@@ -371,10 +368,9 @@ func TestSearchDuringFailover(t *testing.T) {
 	}
 	for _, next := range []*node{nodes[2], nodes[0]} {
 		oracle.Eventually(t, "the replica follows", func() bool { return next.c.Info(t, "master_link_status") == "up" })
+		oracle.AwaitClusterAgreement(t, servers(nodes)...)
+		next.c.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
 		oracle.Eventually(t, "the replica takes over", func() bool {
-			if _, err := next.c.Do("CLUSTER", "FAILOVER", "TAKEOVER"); err != nil {
-				t.Fatal(err)
-			}
 			for range 20 {
 				check()
 			}

@@ -16,11 +16,8 @@ func TestTrimSlots(t *testing.T) {
 	ours := oracle.Ours(t)
 	n := start(t, ours)
 	n.c.Must(t, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-	oracle.Eventually(t, "the cluster works", func() bool {
-		reply, err := n.c.Do("SET", "a", "1") // in slot 15495
-		return err == nil && !reply.IsError()
-	})
-	n.c.Must(t, "SET", "b", "1") // in slot 3300
+	n.c.AwaitAccepted(t, "^CLUSTERDOWN", "SET", "a", "1") // in slot 15495
+	n.c.Must(t, "SET", "b", "1")                          // in slot 3300
 	trim := []string{"TRIMSLOTS", "RANGES", "1", "3300", "3300"}
 	for _, c := range []struct {
 		argv []string

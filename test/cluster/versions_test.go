@@ -95,10 +95,10 @@ func TestMigrationSurvivesFailover(t *testing.T) {
 	for i, m := range masters {
 		other, slot := targets[i], []string{"100", "10000"}[i]
 		awaitReplica(t, m) // otherwise the replica would miss the migration
-		oracle.Eventually(t, m.Name+" begins to move a slot", func() bool {
-			reply, err := m.c.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", other.id, "TIMEOUT", "10000")
-			return err == nil && !reply.IsError()
+		oracle.Eventually(t, m.Name+" knows that the target is a master", func() bool {
+			return m.nodesField(t, other, 2) == "master"
 		})
+		m.c.Must(t, "CLUSTER", "SETSLOT", slot, "MIGRATING", other.id, "TIMEOUT", "10000")
 		replicas[i].c.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
 		oracle.Eventually(t, replicas[i].Name+" goes on", func() bool {
 			return strings.Contains(string(replicas[i].c.Must(t, "CLUSTER", "NODES").Text), "["+slot+"->-"+other.id+"]")

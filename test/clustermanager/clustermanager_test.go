@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -95,16 +94,22 @@ func (c *cluster) compare(want string, args ...string) {
 		Output string
 		Status int
 	}
+	run := func(cli string) (r result) {
+		r.Output, r.Status = c.call(cli, "no\n", args...)
+		return r
+	}
+	// Only Redis's program decides whether the cluster has settled, by printing the same before and after ours.
 	var ours, real result
-	for limit := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		real.Output, real.Status = c.call(c.real, "no\n", args...)
-		ours.Output, ours.Status = c.call(c.ours, "no\n", args...)
-		if ours == real && strings.Contains(ours.Output, want) {
-			return
+	oracle.Eventually(c.T, fmt.Sprintf("Redis's redis-cli %s keeps printing %q", args, want), func() bool {
+		real = run(c.real)
+		if !strings.Contains(real.Output, want) {
+			return false
 		}
-		if time.Now().After(limit) {
-			c.Fatalf("%s: want %q\n-redis-cli +ours\n%s\n%s", strings.Join(args, " "), want, cmp.Diff(real, ours), ours.Output)
-		}
+		ours = run(c.ours)
+		return run(c.real) == real
+	})
+	if ours != real {
+		c.Fatalf("%s:\n-redis-cli +ours\n%s\n%s", strings.Join(args, " "), cmp.Diff(real, ours), ours.Output)
 	}
 }
 

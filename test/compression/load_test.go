@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/oracletest"
@@ -246,18 +245,12 @@ func TestDataFitsInShards(t *testing.T) {
 // testGroup makes a follower apply the log from its leader, replay it from disk, and install a snapshot.
 func testGroup(t *testing.T, d dataset) {
 	d.inGroup = true
-	g := grouptest.Start(t, grouptest.Options{Args: d.args(atOnce...), ElectionTimeout: 2 * time.Second})
+	// While the follower is stopped, a delay on either of the other nodes would end the leadership.
+	g := grouptest.Start(t, grouptest.Options{Args: d.args(atOnce...), ElectionTimeout: 2 * grouptest.SteadyTimeout})
 	follower := g.Others(g.AwaitLeader(t))[0]
 	follower.Stop(t)
-	const maxElections = 4
-	for elections := 0; ; elections++ {
-		err := d.write(g.AwaitLeader(t).Client(t))
-		if err == nil {
-			break
-		}
-		if elections == maxElections {
-			t.Fatal(err)
-		}
+	if err := d.write(g.AwaitLeader(t).Client(t)); err != nil {
+		t.Fatal(err)
 	}
 	restartFollower := func() {
 		follower.Kill(t)

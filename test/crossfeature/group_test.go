@@ -3,7 +3,6 @@ package crossfeature
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"vermilion/test/commandgen"
 	"vermilion/test/grouptest"
@@ -25,7 +24,7 @@ func stepForGroup(s commandgen.Step) commandgen.Step {
 
 func (p *testbed) openGroup() (err error) {
 	p.group, err = grouptest.Create(p.root, grouptest.Options{
-		Binary: p.binary, ElectionTimeout: 500 * time.Millisecond,
+		Binary: p.binary, ElectionTimeout: grouptest.SteadyTimeout,
 		Args: slices.Concat(serverArgs, masterArgs, []string{"--raft-snapshot-log-size", "64kb", "--raft-verify-interval", "1"}),
 	})
 	if err != nil {

@@ -86,17 +86,6 @@ type target struct {
 
 // play runs steps on new servers and returns the first finding, or nil.
 func play(server target, steps []commandgen.Step) *finding {
-	// On a busy machine, an election may close the connections. One that recurs is probably caused by the steps.
-	const maxAttempts = 5
-	for attempt := 1; ; attempt++ {
-		f := playOnce(server, steps)
-		if f == nil || f.kind != leaderChanges || attempt == maxAttempts {
-			return f
-		}
-	}
-}
-
-func playOnce(server target, steps []commandgen.Step) *finding {
 	root, err := os.MkdirTemp("", "crossfeature")
 	if err != nil {
 		return &finding{kind: "setup", detail: err.Error()}

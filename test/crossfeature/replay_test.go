@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/internal/testutil/campaign"
 	"vermilion/test/commandgen"
@@ -172,7 +171,7 @@ func (r *replayRun) open(t *testing.T) (err error) {
 	p := &testbed{target: target{binary: r.binary, inGroup: true}, root: t.TempDir()}
 	r.testbed = p
 	p.group, err = grouptest.Create(p.root, grouptest.Options{
-		Binary: p.binary, ElectionTimeout: time.Second,
+		Binary: p.binary, ElectionTimeout: grouptest.SteadyTimeout,
 		Args: slices.Concat(serverArgs, masterArgs, []string{"--databases", "3", "--raft-max-log-format", "1"}),
 	})
 	if err != nil {
@@ -202,35 +201,29 @@ func (r *replayRun) close() (crash *finding) {
 
 // play plays the sequence of a seed. If withRestart is true, it then has new processes replay the log.
 func (r *replayRun) play(t *testing.T, seed uint64, withRestart bool) error {
-	const maxAttempts = 5 // as in the function play
-	for attempt := 1; ; attempt++ {
-		var err error
-		if r.testbed == nil {
-			err = r.open(t)
-		}
-		if err == nil {
-			err = r.playOnce(seed, withRestart)
-		}
-		if err == nil {
-			return nil
-		}
-		hadElection := r.leader != nil && !r.leader.HasLedSince(r.elected)
-		for _, s := range r.processes {
-			if _, failure, found := strings.Cut(s.Log.String(), "== CRITICAL == "); found {
-				failure, _, _ = strings.Cut(failure, "\n")
-				err, hadElection = &finding{kind: "a logged command fails", detail: failure}, false
-			}
-		}
-		if crash := r.close(); crash != nil {
-			return errors.Join(err, crash)
-		}
-		if !hadElection || attempt == maxAttempts {
-			return err
+	var err error
+	if r.testbed == nil {
+		err = r.open(t)
+	}
+	if err == nil {
+		err = r.playSequence(seed, withRestart)
+	}
+	if err == nil {
+		return nil
+	}
+	for _, s := range r.processes {
+		if _, failure, found := strings.Cut(s.Log.String(), "== CRITICAL == "); found {
+			failure, _, _ = strings.Cut(failure, "\n")
+			err = &finding{kind: "a logged command fails", detail: failure}
 		}
 	}
+	if crash := r.close(); crash != nil {
+		return errors.Join(err, crash)
+	}
+	return err
 }
 
-func (r *replayRun) playOnce(seed uint64, withRestart bool) error {
+func (r *replayRun) playSequence(seed uint64, withRestart bool) error {
 	replies, err := exchangeOK(r.control, []string{"FLUSHALL"}, []string{"FUNCTION", "FLUSH"}, []string{"TIME"})
 	if err != nil {
 		return err
@@ -303,9 +296,21 @@ func (r *replayRun) send(g *commandgen.Generator, steps []commandgen.ReplayStep,
 	}
 	r.detached = nil
 	if err == nil {
+		err = poll(hangTimeout, r.checkNoneBlocked, r.master)
+	}
+	if err == nil {
 		_, err = exchangeOK(r.control, []string{"SELECT", "0"},
 			append([]string{"EVAL", stopExpiry, "0"}, commandgen.FieldNames...),
 			[]string{"DEBUG", "SET-ACTIVE-EXPIRE", "0"})
+	}
+	return err
+}
+
+// checkNoneBlocked returns an error while the leader has a blocked client, which might still write.
+func (r *replayRun) checkNoneBlocked() error {
+	replies, err := exchangeOK(r.control, []string{"INFO", "clients"})
+	if err == nil && infoField(replies[0], "blocked_clients") != "0" {
+		return errors.New("a client that has disconnected is still blocked")
 	}
 	return err
 }
@@ -392,5 +397,5 @@ func awaitSaves(s *process) error {
 		return err
 	}
 	defer c.Close()
-	return retry(hangTimeout, func() error { return checkNoSaves(c) }, s)
+	return poll(hangTimeout, func() error { return checkNoSaves(c) }, s)
 }

@@ -47,7 +47,7 @@ func offsetOf(info oracle.Reply) int64 {
 
 // awaitOffset waits until the server, to which c is connected, has applied the log up to offset and indexed the result.
 func (s *process) awaitOffset(c *oracle.Client, offset int64) error {
-	return retry(hangTimeout, func() error {
+	return poll(hangTimeout, func() error {
 		replies, err := exchangeOK(c, []string{"INFO", "replication", "stats"})
 		if err != nil {
 			return err
@@ -65,27 +65,24 @@ func (s *process) awaitOffset(c *oracle.Client, offset int64) error {
 }
 
 // compareAll compares the data of the servers with the leader's.
-func (r *replayRun) compareAll(servers []*process, steps []commandgen.ReplayStep) (err error) {
-	for range 3 { // a client that was blocked may still write
-		var mu sync.Mutex
-		states := map[*process]state{}
-		err = r.readAll(append(slices.Clone(servers), r.master), func(c *oracle.Client, s *process) error {
-			st, err := readReplayed(c)
-			mu.Lock()
-			defer mu.Unlock()
-			states[s] = st
-			return errors.Join(err, checkReplayErrors(s, c))
-		})
-		if err != nil {
-			return err
-		}
-		i := slices.IndexFunc(servers, func(s *process) bool { return !maps.Equal(states[s], states[r.master]) })
-		if i < 0 {
-			return nil
-		}
-		err = r.describe(servers[i], states[servers[i]], states[r.master], steps)
+func (r *replayRun) compareAll(servers []*process, steps []commandgen.ReplayStep) error {
+	var mu sync.Mutex
+	states := map[*process]state{}
+	err := r.readAll(append(slices.Clone(servers), r.master), func(c *oracle.Client, s *process) error {
+		st, err := readReplayed(c)
+		mu.Lock()
+		defer mu.Unlock()
+		states[s] = st
+		return errors.Join(err, checkReplayErrors(s, c))
+	})
+	if err != nil {
+		return err
 	}
-	return err
+	i := slices.IndexFunc(servers, func(s *process) bool { return !maps.Equal(states[s], states[r.master]) })
+	if i < 0 {
+		return nil
+	}
+	return r.describe(servers[i], states[servers[i]], states[r.master], steps)
 }
 
 // readReplayed returns a digest of the dataset, and what the digest omits: the contents of indexes, and the delivery

@@ -111,13 +111,21 @@ func (p *testbed) quiesce() error {
 			return err
 		}
 	}
-	return retry(hangTimeout, func() error {
-		err := checkNoSaves(p.control)
-		if err == nil {
-			_, err = exchangeOK(p.control, []string{"SAVE"})
+	var saveErr error
+	err = poll(hangTimeout, func() error {
+		if err := checkNoSaves(p.control); err != nil {
+			return err
 		}
-		return err
+		_, saveErr = exchangeOK(p.control, []string{"SAVE"})
+		if saveErr != nil && strings.Contains(saveErr.Error(), "in progress") { // a background save has just begun
+			return saveErr
+		}
+		return nil
 	}, p.master)
+	if err != nil {
+		return err
+	}
+	return saveErr
 }
 
 // checkNoSaves returns an error while c's server is saving or rewriting its AOF.
@@ -134,8 +142,8 @@ func checkNoSaves(c *oracle.Client) error {
 	return nil
 }
 
-// retry calls try until it succeeds, the limit elapses or one of the servers exits. It returns the last error.
-func retry(limit time.Duration, try func() error, servers ...*process) error {
+// poll calls try until it succeeds, the limit elapses or one of the servers exits. It returns the last error.
+func poll(limit time.Duration, try func() error, servers ...*process) error {
 	deadline := time.Now().Add(limit)
 	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		err := try()
@@ -167,7 +175,7 @@ func (p *testbed) copyRDB(dir string) error {
 // rewrite.
 func (s *process) copyAOF(dir string) error {
 	const folder = "appendonlydir"
-	return retry(hangTimeout, func() error {
+	return poll(hangTimeout, func() error {
 		err := os.RemoveAll(filepath.Join(dir, folder))
 		if err != nil {
 			return err
@@ -215,9 +223,9 @@ func (p *testbed) compare(s *process, read func(*oracle.Client) (state, error)) 
 	// Each server removes expired data at its own pace, so a difference counts only if it persists.
 	const expiryDelay = time.Second
 	for range 2 {
-		err = retry(hangTimeout, func() error { return p.hasCaughtUp(c) }, p.master, s)
+		err = poll(hangTimeout, func() error { return p.hasCaughtUp(c) }, p.master, s)
 		if err == nil {
-			err = retry(expiryDelay, same, p.master, s)
+			err = poll(expiryDelay, same, p.master, s)
 		}
 		if err == nil {
 			return checkReplayErrors(s, c)

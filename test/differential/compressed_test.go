@@ -44,7 +44,7 @@ func playStrings(t *testing.T, h *Harness) {
 		perSequence = 3
 	)
 	playGeneratedOn(t, h, oracletest.Redis8, commands, fullSize)
-	if t.Failed() || !campaign.Representative(t) || (h.group != nil && h.group.hadElection()) {
+	if t.Failed() || !campaign.Representative(t) {
 		return
 	}
 	pair, err := h.conn("")

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -33,22 +32,17 @@ var skippedInGroup = regexp.MustCompile(`(?is)^(` + strings.Join([]string{
 // group refuses import mode, and its followers satisfy min-replicas-to-write.
 var skipsScriptInGroup = regexp.MustCompile(`(?i)^config set (import-mode yes|min-replicas-to-write 1)`)
 
-// maxElections is how many elections a comparison tolerates. An election closes the leader's connections. It can happen
-// at any time on a busy machine, but one that recurs is probably caused by the commands.
-const maxElections = 4
-
 // groupSide implements Side with the leader of a Raft group.
 type groupSide struct {
 	*grouptest.Group
-	t       testing.TB
-	leader  *grouptest.Node
-	elected grouptest.Status // the leader's status when it was found
+	t      testing.TB
+	leader *grouptest.Node
 }
 
 // newGroupHarness is like NewHarness, but our server is the leader of a Raft group.
 func newGroupHarness(t testing.TB, proto int, ourServer, realServer oracle.Binary) *Harness {
 	t.Helper()
-	options := grouptest.Options{Binary: ourServer, Args: baseArgs, ElectionTimeout: time.Second}
+	options := grouptest.Options{Binary: ourServer, Args: baseArgs, ElectionTimeout: grouptest.SteadyTimeout}
 	g := &groupSide{Group: grouptest.New(t, options), t: t}
 	if err := g.findLeader(); err != nil {
 		t.Fatal(err)
@@ -66,11 +60,8 @@ func (g *groupSide) findLeader() error {
 		return err
 	}
 	g.leader = leader
-	g.elected, _ = leader.Status() // a failure counts as an election
 	return nil
 }
-
-func (g *groupSide) hadElection() bool { return !g.leader.HasLedSince(g.elected) }
 
 // Dial implements Dialer.
 func (g *groupSide) Dial() (*oracle.Client, error) { return g.leader.Dial() }
@@ -97,35 +88,18 @@ func (h *Harness) keepsGroup(argv []string) bool {
 	return h.group != nil && slices.Contains([]string{"cluster", "latency", "slowlog"}, strings.ToLower(argv[0]))
 }
 
-// playInGroup implements Play. If an election may have disturbed the steps, it plays them again on new servers.
+// playInGroup implements Play.
 func (h *Harness) playInGroup(steps []Step) ([]Difference, error) {
 	for _, s := range steps {
 		if skipsScriptInGroup.MatchString(strings.Join(s.Argv, " ")) {
 			h.group.t.Skipf("skipped for a Raft group: %s", s)
 		}
 	}
-	for elections := 0; ; elections++ {
-		found, err := h.play(steps)
-		if (len(found) == 0 && err == nil) || elections == maxElections || !h.group.hadElection() {
-			return found, err
-		}
-		h.tainted = true
-		if err := h.Reset(); err != nil {
-			return nil, err
-		}
-	}
+	return h.play(steps)
 }
 
 // compareGroupState implements CompareState. The test fails if a follower's data differs from the leader's.
 func (h *Harness) compareGroupState() (oursText, realText string, err error) {
 	h.group.AwaitSameDigest(h.group.t)
-	for elections := 0; ; elections++ {
-		oursText, realText, err = h.compareState()
-		if elections == maxElections || !h.group.hadElection() {
-			return oursText, realText, err
-		}
-		if err := h.group.findLeader(); err != nil {
-			return "", "", err
-		}
-	}
+	return h.compareState()
 }

@@ -211,10 +211,7 @@ func TestRemovedNodeIsLockedOut(t *testing.T) {
 	}
 	g.Remove(t, removed)
 	g.Must(t, "CONFIG", "SET", "requirepass", "new")
-	oracle.Eventually(t, "the new node leads", func() bool {
-		g.AwaitLeader(t).Do("RAFT", "TRANSFER", added.Addr)
-		return status(t, added).Role == "leader"
-	})
+	g.Transfer(t, added)
 	absent.Start(t)
 	g.AwaitHealthy(t)
 

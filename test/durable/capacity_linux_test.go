@@ -12,22 +12,20 @@ import (
 func TestFollowerWithSmallerShards(t *testing.T) {
 	t.Parallel()
 	oracle.SkipUnderRaceDetector(t, "large values are not stored in the shards")
-	g := grouptest.New(t, grouptest.Options{})
+	g := grouptest.New(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
 	small := g.Nodes[0]
 	small.Args = []string{"--shard-max-size", "16mb"}
 	startAll(t, g)
-	oracle.Eventually(t, "another node accepts the value", func() bool {
-		small.Do("RAFT", "TRANSFER")
-		return strings.Contains(replyOf(g.AwaitLeader(t), "SETRANGE k 17000000 x"), "17000001")
-	})
+	g.Transfer(t, g.Nodes[1])
+	g.Must(t, "SETRANGE", "k", "17000000", "x")
 	awaitOnAll(t, g, "17000001", "READONLY", "STRLEN k")
 	snapshotAll(t, g)
 	restart(t, small, small.Args...)
 	awaitOnAll(t, g, "17000001", "READONLY", "STRLEN k")
-	oracle.Eventually(t, "the node applies its limit as the leader", func() bool {
-		g.AwaitLeader(t).Do("RAFT", "TRANSFER", small.Addr)
-		return strings.Contains(replyOf(small, "SETRANGE other 17000000 x"), "OOM")
-	})
+	g.Transfer(t, small)
+	if reply := replyOf(small, "SETRANGE other 17000000 x"); !strings.Contains(reply, "OOM") {
+		t.Errorf("as the leader, the node does not apply its limit: %s", reply)
+	}
 }
 
 // A node cannot hold more than the larger of its shard-max-size and 32 GiB, so the others accept no more than that.

@@ -240,14 +240,7 @@ func (r *round) terminateLeader() {
 }
 
 func (r *round) transferLeadership() {
-	target := r.randomFollower()
-	oracle.Eventually(r.t, "RAFT TRANSFER succeeds", func() bool {
-		leader := r.group.AwaitLeader(r.t)
-		if leader != target {
-			leader.Do("RAFT", "TRANSFER", target.Addr) // a transfer may time out on a busy machine
-		}
-		return leader == target
-	})
+	r.group.Transfer(r.t, r.randomFollower())
 }
 
 // pauseLeader makes the old leader find reads in its sockets that were sent after the new leader's writes.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,6 +62,10 @@ func must(t *testing.T, n *grouptest.Node, argv ...string) {
 	t.Helper()
 	oracle.Eventually(t, fmt.Sprintf("%q succeeds on %s", argv, n), func() bool {
 		reply, err := n.Do(argv...)
+		isSaving := strings.Contains(string(reply.Text), "in progress")
+		if reply.IsError() && !grouptest.IsRefusal(reply) && !isSaving {
+			t.Fatalf("%q on %s: %s", argv, n, reply)
+		}
 		return err == nil && !reply.IsError()
 	})
 }

@@ -14,10 +14,7 @@ import (
 
 func debug(t *testing.T, n *grouptest.Node, args ...string) {
 	t.Helper()
-	oracle.Eventually(t, "DEBUG "+args[0]+" succeeds", func() bool {
-		reply, err := n.Do(append([]string{"DEBUG"}, args...)...)
-		return err == nil && !reply.IsError()
-	})
+	must(t, n, append([]string{"DEBUG"}, args...)...)
 }
 
 // defects returns how often a node's dataset has broken since its start.

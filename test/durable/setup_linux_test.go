@@ -231,10 +231,7 @@ func TestTwoWipedNodes(t *testing.T) {
 	}
 	wantJoining(t, wiped...)
 
-	oracle.Eventually(t, "RAFT RECOVER succeeds", func() bool {
-		reply, err := survivor.Do("RAFT", "RECOVER", grouptest.Name)
-		return err == nil && !reply.IsError()
-	})
+	survivor.Client(t).AwaitAccepted(t, "not had time", "RAFT", "RECOVER", grouptest.Name)
 	g.AwaitSameDigest(t)
 	wantValue(t, g, "k", "v")
 }

@@ -113,7 +113,7 @@ func TestStateSurvivesRestartsAndLostDisks(t *testing.T) {
 
 func TestStateOnAFollower(t *testing.T) {
 	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: time.Second})
+	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
 	g.Must(t, "ACL", "SETUSER", "app", "on", ">pw", "+@all")
 	follower := g.Others(g.AwaitHealthy(t))[0]
 	for _, line := range []string{
@@ -127,11 +127,11 @@ func TestStateOnAFollower(t *testing.T) {
 	c := follower.Client(t)
 	c.Must(t, "CONFIG", "SET", "maxclients", "88")
 	c.Must(t, "AUTH", "app", "pw")
-	oracle.Eventually(t, "the transaction commits", func() bool {
-		reply := replyOf(g.AwaitLeader(t), "MULTI", "SET k 1", "ACL DELUSER app", "CONFIG SET maxclients 99 timeout 500",
-			"APPEND k 2", "EXEC")
-		return strings.Count(reply, "OK") == 2
-	})
+	reply := replyOf(g.AwaitLeader(t), "MULTI", "SET k 1", "ACL DELUSER app", "CONFIG SET maxclients 99 timeout 500",
+		"APPEND k 2", "EXEC")
+	if strings.Count(reply, "OK") != 2 {
+		t.Fatalf("EXEC: %s", reply)
+	}
 	awaitClosed(t, c)
 	awaitOnAll(t, g, "500", "CONFIG GET timeout")
 	g.AwaitSameDigest(t)

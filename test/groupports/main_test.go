@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -18,13 +17,10 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-// steadyTimeout is an election timeout that a busy machine does not exceed.
-const steadyTimeout = 2 * time.Second
-
 // startSteady starts a group whose leader changes only when the test says so, even on a busy machine.
 func startSteady(t *testing.T, options grouptest.Options) (g *grouptest.Group, leader, follower *grouptest.Node) {
 	t.Helper()
-	options.ClientPorts, options.ElectionTimeout = true, steadyTimeout
+	options.ClientPorts, options.ElectionTimeout = true, grouptest.SteadyTimeout
 	g = grouptest.Start(t, options)
 	leader = g.AwaitLeader(t)
 	return g, leader, g.Others(leader)[0]
@@ -34,13 +30,7 @@ func startSteady(t *testing.T, options grouptest.Options) (g *grouptest.Group, l
 // is ready.
 func transfer(t *testing.T, c *oracle.Client, to *grouptest.Node) {
 	t.Helper()
-	oracle.Eventually(t, "a transfer of the leadership", func() bool {
-		reply, err := c.Do("RAFT", "TRANSFER", to.Addr)
-		if err != nil || (reply.IsError() && !strings.Contains(flatten(reply), "not ready")) {
-			t.Fatalf("RAFT TRANSFER: %s, %v", reply, err)
-		}
-		return !reply.IsError()
-	})
+	c.AwaitAccepted(t, "not ready", "RAFT", "TRANSFER", to.Addr)
 }
 
 // clientIP is the address from which the tests connect. It differs from that of the nodes.

@@ -261,7 +261,7 @@ func TestPortsWithTLS(t *testing.T) {
 	t.Parallel()
 	authority := certtest.NewAuthority(t)
 	node, alice := authority.Issue("node"), authority.Issue("alice")
-	g := grouptest.New(t, grouptest.Options{ClientPorts: true, ElectionTimeout: steadyTimeout, Args: []string{
+	g := grouptest.New(t, grouptest.Options{ClientPorts: true, ElectionTimeout: grouptest.SteadyTimeout, Args: []string{
 		"--port", "0", "--tls-replication", "yes", "--tls-auth-clients-user", "CN",
 		"--tls-cert-file", node.Cert, "--tls-key-file", node.Key, "--tls-ca-cert-file", authority.File,
 		"--user", "alice", "on", "+@all", "~*",

@@ -8,7 +8,7 @@
 //	g.AwaitSameDigest(t)
 //
 // On a busy machine, an election can happen at any time. A test must therefore not assume that a node remains the
-// leader, unless it has checked afterwards that the term is still the same.
+// leader, unless it uses [SteadyTimeout] or has checked afterwards that the term is still the same.
 //
 // Functions that take a testing.TB fail the test if something goes wrong. A few have a variant that returns an error
 // instead, for tests that shrink their failures. Only one goroutine may control a group.
@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -36,6 +37,10 @@ const Variable = "VERMILION_GROUP"
 
 // Requested reports whether Variable is set.
 func Requested() bool { return os.Getenv(Variable) != "" }
+
+// SteadyTimeout is an election timeout that a busy machine does not exceed. A test that uses it may treat an election
+// that it has not caused as a failure.
+const SteadyTimeout = 2 * time.Second
 
 // Options configure a group. The zero value describes three nodes that connect to each other directly.
 type Options struct {
@@ -219,6 +224,32 @@ func (g *Group) Must(t testing.TB, argv ...string) oracle.Reply {
 		t.Fatalf("%.40q: %s", argv, reply)
 	}
 	return reply
+}
+
+// transferDelays matches the errors of RAFT TRANSFER that a slow node or an election can cause.
+var transferDelays = regexp.MustCompile(
+	"not ready|no voter at|not the leader|in progress|not completed in time|transfer has failed")
+
+// Transfer makes a node the leader with RAFT TRANSFER, unless it is the leader already. Like an operator, it repeats
+// the command only after one of transferDelays or a lost connection.
+func (g *Group) Transfer(t testing.TB, to *Node) {
+	t.Helper()
+	_, err := g.await(func() (*Node, error) {
+		leader, _, err := g.leader()
+		if err != nil || leader == to {
+			return leader, err
+		}
+		reply, err := leader.Do("RAFT", "TRANSFER", to.Addr)
+		if !reply.IsError() {
+			return to, err
+		}
+		if !transferDelays.Match(reply.Text) {
+			t.Fatalf("RAFT TRANSFER: %s", reply)
+		}
+		return nil, fmt.Errorf("RAFT TRANSFER: %s", reply)
+	})
+	check(t, err)
+	g.AwaitLeader(t)
 }
 
 // IsRefusal reports whether a reply says that the node has not executed the command because it is not a ready leader.

@@ -73,7 +73,7 @@ func rideThroughFailovers(t *testing.T, g *grouptest.Group, writers []*report, f
 	awaitProgress(t, "SIGKILL", writers)
 	leader.Start(t)
 
-	transferLeadership(t, g)
+	g.Transfer(t, g.Others(g.AwaitHealthy(t))[0])
 	awaitProgress(t, "RAFT TRANSFER", writers)
 
 	for _, w := range writers {
@@ -86,15 +86,6 @@ func rideThroughFailovers(t *testing.T, g *grouptest.Group, writers []*report, f
 			t.Errorf("%s has lost %d of %d acknowledged writes: %.20s", w.name, len(lost), len(acknowledged), lost)
 		}
 	}
-}
-
-// transferLeadership repeats RAFT TRANSFER until it succeeds, because an election may interfere.
-func transferLeadership(t *testing.T, g *grouptest.Group) {
-	t.Helper()
-	oracle.Eventually(t, "a transfer of the leadership", func() bool {
-		reply, err := g.AwaitHealthy(t).Do("RAFT", "TRANSFER")
-		return err == nil && !reply.IsError()
-	})
 }
 
 // startSentinelWriters starts one writer for each library. dir holds the programs for Node.js.

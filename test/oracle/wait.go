@@ -1,6 +1,8 @@
 package oracle
 
 import (
+	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,6 +14,22 @@ import (
 func Eventually(t testing.TB, description string, cond func() bool) {
 	t.Helper()
 	oracletest.Eventually(t, description, cond)
+}
+
+// AwaitAccepted is like Must, but sends the command again while the server refuses it with an error that matches the
+// regular expression notYet. Any other error fails the test at once.
+func (c *Client) AwaitAccepted(t testing.TB, notYet string, argv ...string) (reply Reply) {
+	t.Helper()
+	refusal := regexp.MustCompile(notYet)
+	Eventually(t, fmt.Sprintf("%q is no longer refused with %s", argv, notYet), func() bool {
+		var err error
+		reply, err = c.Do(argv...)
+		if err != nil || (reply.IsError() && !refusal.Match(reply.Text)) {
+			t.Fatalf("%q: %s, %v", argv, reply, err)
+		}
+		return !reply.IsError()
+	})
+	return reply
 }
 
 // Info returns the value of an INFO field, or "" if the field is absent.

@@ -151,10 +151,7 @@ func TestOutOfMemory(t *testing.T) {
 			t.Error("a read at the limit does not give the value")
 		}
 		c.Must(t, "DEL", "key:0", "key:1", "key:2", "key:3", "key:4", "key:5", "key:6", "key:7", "key:8", "key:9")
-		oracle.Eventually(t, "room for a write", func() bool {
-			r, err := c.Do("SET", "again", "x")
-			return err == nil && !r.IsError()
-		})
+		c.AwaitAccepted(t, "^OOM", "SET", "again", "x")
 		if n := c.Info(t, "evicted_keys"); n != "0" {
 			t.Errorf("%s keys were evicted", n)
 		}

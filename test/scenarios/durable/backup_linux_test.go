@@ -17,8 +17,8 @@ import (
 // startBackup starts a backup on a node, and waits until it can be sealed.
 func startBackup(t *testing.T, n *grouptest.Node) {
 	t.Helper()
+	n.Client(t).AwaitAccepted(t, notYet, "BACKUP", "START")
 	oracle.Eventually(t, "the backup has its base file", func() bool {
-		n.Do("BACKUP", "START") // has no effect while a backup is in progress
 		status, err := n.Do("BACKUP", "STATUS")
 		return err == nil && bytes.Contains(status.Raw, []byte("incrementing"))
 	})
@@ -27,21 +27,21 @@ func startBackup(t *testing.T, n *grouptest.Node) {
 // Each kind of backup, from a follower, restores into a new group.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Args: noSyncDelay})
+	g := grouptest.Start(t, grouptest.Options{Args: noSyncDelay, ElectionTimeout: grouptest.SteadyTimeout})
 	n := g.Others(g.AwaitLeader(t))[0]
 	startBackup(t, n) // the data is then in its log, not in its base file
 	for _, argv := range sampleData {
 		g.Must(t, argv...)
 	}
 	g.AwaitSameDigest(t)
-	await(t, n, "+OK", "BACKUP", "SEAL")
-	await(t, n, "Background saving", "BGSAVE")
+	n.Client(t).Must(t, "BACKUP", "SEAL")
+	n.Client(t).AwaitAccepted(t, notYet, "BGSAVE")
 	oracle.Eventually(t, "the RDB file exists", func() bool { return len(matches(n.Dir, "dump.rdb")) == 1 })
 	download := filepath.Join(t.TempDir(), "download.rdb")
 	cli := oracletest.Program(t, "redis-cli")
-	oracle.Eventually(t, "redis-cli --rdb succeeds", func() bool {
-		return exec.Command(cli, "-p", n.Port, "--rdb", download).Run() == nil
-	})
+	if out, err := exec.Command(cli, "-p", n.Port, "--rdb", download).CombinedOutput(); err != nil {
+		t.Fatalf("redis-cli --rdb: %v\n%s", err, out)
+	}
 
 	for name, restore := range map[string]func(founder *grouptest.Node) error{
 		"BGSAVE": func(founder *grouptest.Node) error {

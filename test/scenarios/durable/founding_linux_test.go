@@ -85,7 +85,7 @@ func TestReturnToSingleServer(t *testing.T) {
 			}
 			g.Must(t, "SET", "k", "in the group")
 			g.AwaitSameDigest(t)
-			await(t, n, "+OK", "SAVE")
+			n.Client(t).AwaitAccepted(t, notYet, "SAVE")
 			for _, n := range g.Nodes {
 				n.Kill(t)
 			}

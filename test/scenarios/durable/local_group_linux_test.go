@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
 
@@ -80,7 +81,7 @@ func (g *localGroup) awaitNumbers(t *testing.T, text string, n int) (numbers []i
 	return numbers
 }
 
-// awaitReply repeats a command on the group's port until it has the wanted reply.
+// awaitReply repeats a command on the group's port until a leader answers, and expects the given reply.
 func (g *localGroup) awaitReply(t *testing.T, want string, argv ...string) {
 	t.Helper()
 	oracle.Eventually(t, fmt.Sprintf("%q returns %s", argv, want), func() bool {
@@ -89,8 +90,14 @@ func (g *localGroup) awaitReply(t *testing.T, want string, argv ...string) {
 			return false
 		}
 		defer conn.Close()
-		reply, _ := oracle.NewClient(conn).Do(argv...)
-		return string(reply.Text) == want
+		reply, err := oracle.NewClient(conn).Do(argv...)
+		if err != nil || grouptest.IsRefusal(reply) {
+			return false
+		}
+		if string(reply.Text) != want {
+			t.Fatalf("%q: got %s, want %s", argv, reply, want)
+		}
+		return true
 	})
 }
 

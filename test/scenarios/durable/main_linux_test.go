@@ -45,7 +45,10 @@ func launch(t *testing.T, bin oracle.Binary, dir string, args ...string) *oracle
 	return s
 }
 
-// await repeats a command, which must be idempotent, on a node until its reply contains a text.
+// notYet matches the errors of a node that cannot save while it is catching up or writing another snapshot.
+const notYet = "^LOADING|^MASTERDOWN|in progress|Another child process"
+
+// await repeats a read-only command on a node until its reply contains a text.
 func await(t *testing.T, n *grouptest.Node, text string, argv ...string) {
 	t.Helper()
 	oracle.Eventually(t, strings.Join(argv, " ")+" returns "+text, func() bool {
