@@ -26,6 +26,8 @@ var skippedInGroup = regexp.MustCompile(`(?is)^(` + strings.Join([]string{
 	`info server\b`, `config set bind\b`,
 	// The connections that look for the leader use up client IDs.
 	`client id$`,
+	// A group records slow commits even if the latency monitor is off.
+	`latency (latest|reset)\b`,
 }, "|") + `)`)
 
 // skipsScriptInGroup matches the commands on which the rest of a script depends, so that the whole script is skipped. A
