@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/grouptest"
@@ -130,13 +129,9 @@ func (p *pair) failOver() {
 	t := p.t
 	check(t, p.nodes[0].Abort())
 	c := p.sentinel.Client(t)
+	c.AwaitAccepted(t, "^(NOGOODSLAVE|INPROG)", "SENTINEL", "FAILOVER", "main")
 	oracle.Eventually(t, "the failover", func() bool {
-		if string(c.Must(t, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main").Elems[1].Text) == p.ports[1] {
-			return true
-		}
-		c.Do("SENTINEL", "FAILOVER", "main") // refused while one is in progress, or the replica is unknown
-		time.Sleep(50 * time.Millisecond)
-		return false
+		return string(c.Must(t, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main").Elems[1].Text) == p.ports[1]
 	})
 	slices.Reverse(p.nodes[:])
 	slices.Reverse(p.ports[:])

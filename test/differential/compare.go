@@ -34,6 +34,8 @@ func (s Step) Same(a, b oracle.Reply) bool {
 		return a.Type == b.Type && slices.Equal(elements(a, isFlat(a)), elements(b, isFlat(b)))
 	case Near:
 		return near(a, b, s.Near)
+	case Code:
+		return s.Near != 0 && near(a, b, s.Near)
 	case Names:
 		return slices.Equal(names(a), names(b))
 	case Kind:

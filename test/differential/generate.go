@@ -3,6 +3,7 @@ package differential
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -333,14 +334,35 @@ func Sequence(seed uint64, specs []Spec, n int, baseTime time.Time) ([]Step, err
 	steps := Prelude()
 	for range n {
 		argv := g.Command(pick(g, specs))
-		if repliesTwice(argv) {
+		if repliesTwice(argv) || expiresSoon(argv) {
 			continue
+		}
+		if relativeExpiry.MatchString(argv[0]) && slices.ContainsFunc(argv, comparesExpiry.MatchString) {
+			// If the same TTL has just been set, the result depends on whether the clock has advanced since.
+			steps = append(steps, Step{Argv: []string{"DEBUG", "SLEEP", "0.002"}})
 		}
 		step := modeOf(argv)
 		step.Argv = argv
 		steps = append(steps, step)
 	}
 	return steps, nil
+}
+
+var (
+	relativeExpiry = regexp.MustCompile(`(?i)^([hs]?p?expire|p?setex)$`) // commands whose second argument is a TTL
+	expiryOption   = regexp.MustCompile(`(?i)^[ep]x$`)
+	comparesExpiry = regexp.MustCompile(`(?i)^[gl]t$`)
+)
+
+// expiresSoon reports whether a corrupted command sets a TTL that may end between the replies of the two servers.
+func expiresSoon(argv []string) bool {
+	for i := 2; i < len(argv); i++ {
+		isTTL := expiryOption.MatchString(argv[i-1]) || (i == 2 && relativeExpiry.MatchString(argv[0]))
+		if ttl, _ := strconv.Atoi(argv[i]); isTTL && ttl > 0 && ttl < 100 {
+			return true
+		}
+	}
+	return false
 }
 
 // repliesTwice reports whether Redis 8.8 may send two replies to a command, which would misalign all later replies.
@@ -430,7 +452,8 @@ func modeOf(argv []string) Step {
 		}
 	}
 	if name[0] == 'h' && slices.ContainsFunc(argv, func(arg string) bool { return strings.EqualFold(arg, "FIELDS") }) {
-		return Step{Mode: Code} // the error messages changed after Redis 8.0
+		// The error messages changed after Redis 8.0. HTTL has the tolerance of TTL, and so on.
+		return Step{Mode: Code, Near: modes[name[1:]].Near}
 	}
 	return modes[name]
 }

@@ -45,13 +45,8 @@ func (d Difference) String() string {
 // collected holds the differences from all tests in the run, for the report file.
 var collected struct {
 	sync.Mutex
-	list  []string
-	flaky int // number of differences that could not be reproduced
+	list []string
 }
-
-// maxFlaky is the number of irreproducible differences that a run tolerates. Two servers never read the clock at the
-// same instant, so their results occasionally differ by a millisecond or a second. A real bug is reproducible.
-const maxFlaky = 3
 
 // Report fails the test with the differences, shortest first. replayCommand tells the reader how to reproduce them.
 func Report(t testing.TB, found []Difference, replayCommand string) {
@@ -59,17 +54,10 @@ func Report(t testing.TB, found []Difference, replayCommand string) {
 	slices.SortStableFunc(found, func(a, b Difference) int { return len(a.Steps) - len(b.Steps) })
 	for _, d := range found {
 		text := fmt.Sprintf("%s, reproduce with: %s\n%s", t.Name(), replayCommand, d)
-		report := t.Errorf
 		collected.Lock()
-		if d.Flaky {
-			collected.flaky++
-			if collected.flaky <= maxFlaky {
-				report = t.Logf
-			}
-		}
 		collected.list = append(collected.list, "# "+text)
 		collected.Unlock()
-		report("%s", text)
+		t.Error(text)
 	}
 }
 

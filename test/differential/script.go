@@ -50,7 +50,7 @@ type Step struct {
 	Conn   string
 	Action Action
 	Mode   Mode
-	Near   int64 // tolerance for the mode Near
+	Near   int64 // tolerance for the modes Near and Code
 	Argv   []string
 }
 

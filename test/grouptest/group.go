@@ -189,7 +189,12 @@ func (g *Group) Retire(t testing.TB, n *Node) {
 	g.Remove(t, n)
 }
 
-// changeMembers repeats a command on the leader until the leader's status shows its effect.
+// changeDeferred matches the errors of a membership change that is not possible yet, or is already under way.
+var changeDeferred = regexp.MustCompile(
+	`leader|is starting|still may|are changing|no majority|fewer than two|belongs? to the group`)
+
+// changeMembers sends a command to the leader until the leader's status shows its effect, because an election may
+// discard the change. An unexpected error fails the test.
 func (g *Group) changeMembers(t testing.TB, done func(Status) bool, argv ...string) {
 	t.Helper()
 	_, err := g.await(func() (*Node, error) {
@@ -198,6 +203,9 @@ func (g *Group) changeMembers(t testing.TB, done func(Status) bool, argv ...stri
 			return leader, err
 		}
 		reply, err := leader.Do(argv...)
+		if reply.IsError() && !IsRefusal(reply) && !changeDeferred.Match(reply.Text) {
+			t.Fatalf("%q: %s", argv, reply)
+		}
 		return nil, fmt.Errorf("%q has no effect; the last result was %s, %v", argv, reply, err)
 	})
 	check(t, err)
