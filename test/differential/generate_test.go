@@ -76,6 +76,9 @@ func playSequence(t *testing.T, w *Harness, server string, specs []Spec, seed ui
 	if server == oracletest.Redis8 {
 		steps = slices.DeleteFunc(steps, func(s Step) bool { return hasFlexibleFieldOptions(s.Argv) })
 	}
+	if server == oracletest.Valkey9 {
+		steps = slices.DeleteFunc(steps, func(s Step) bool { return lacksFieldsKeyword(s.Argv) })
+	}
 	if err := w.Reset(); err != nil {
 		t.Fatal(err)
 	}
@@ -112,6 +115,12 @@ func playSequence(t *testing.T, w *Harness, server string, specs []Spec, seed ui
 		t.Fatal(err)
 	}
 	Report(t, []Difference{d}, replay)
+}
+
+// lacksFieldsKeyword reports whether argv has another word in the place of FIELDS, which Valkey 9.1.0 overlooks.
+func lacksFieldsKeyword(argv []string) bool {
+	return slices.Contains([]string{"HGETDEL", "HPERSIST", "HTTL"}, strings.ToUpper(argv[0])) &&
+		len(argv) > 2 && !strings.EqualFold(argv[2], "FIELDS")
 }
 
 // hasFlexibleFieldOptions reports whether argv is a command of the HEXPIRE family with a repeated condition, or with a

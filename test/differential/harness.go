@@ -213,6 +213,9 @@ var taints = map[string]string{
 }
 
 func taint(argv []string) bool {
+	if len(argv) > 1 && argv[0] == "DEBUG" && argv[1] == "SLEEP" {
+		return false
+	}
 	subs, ok := taints[strings.ToLower(argv[0])]
 	return ok && (subs == "" || (len(argv) > 1 && slices.Contains(strings.Fields(subs), strings.ToLower(argv[1]))))
 }

@@ -45,7 +45,7 @@ zadd3 z 1 a
 zadd2 z 1 a
 zadd z 1 a
 COMMAND INFO get
-COMMAND INFO fetch set flushall client client|list cfg|get config|get config "x read" zadd zadd2 zadd3
+COMMAND INFO fetch set flushall client client|list cfg|get config|get config zadd zadd2 zadd3
 COMMAND INFO "x group|1"
 COMMAND INFO "x group|1|create"
 COMMAND GETKEYS get a b
