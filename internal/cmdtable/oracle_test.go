@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -351,14 +352,22 @@ func compareKeys(t *testing.T, o *oracle, proto int, line []string) {
 	}
 }
 
-// TestOracleGetKeys compares the scripted command lines, see getkeys_test.go.
 func TestOracleGetKeys(t *testing.T) {
-	o := startOracle(t)
-	forProtocols(t, o, func(t *testing.T, proto int) {
-		for _, line := range keyLines {
-			compareKeys(t, o, proto, words(line))
-		}
-	})
+	// Debian has patched these commands of Redis 8.0 to report only the keys that the handler uses. Vermilion reports
+	// those that Redis 8.8.0 does, and its ACL checks both; see Row.CheckedKeys.
+	isPatched := regexp.MustCompile(`(?i)^(georadius|xread)`).MatchString
+	for _, server := range []string{oracletest.Redis8, oracletest.Redis88} {
+		t.Run(server, func(t *testing.T) {
+			o := startServer(t, oracletest.Need(t, server, "redis-server"))
+			forProtocols(t, o, func(t *testing.T, proto int) {
+				for _, line := range keyLines {
+					if isPatched(line) == (server == oracletest.Redis88) {
+						compareKeys(t, o, proto, words(line))
+					}
+				}
+			})
+		})
+	}
 }
 
 // storesIntoOption reports whether a line of SORT has a destination that is named like an option.

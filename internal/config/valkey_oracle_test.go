@@ -19,6 +19,7 @@ func TestValkeyOracle(t *testing.T) {
 	dir := t.TempDir()
 	o := startServer(t, oracletest.Valkey9, dir)
 	want := o.get("*")
+	delete(want, "sanitize-dump-payload") // Valkey 9.1.0 still has it, and 9.1.2 does not
 	c := load(t, dir, "--compatibility", "valkey", "--port", "0", "--unixsocket", want["unixsocket"])
 	if byName := func(a, b Pair) int { return strings.Compare(a.Name, b.Name) }; !slices.IsSortedFunc(c.Get("*"), byName) {
 		t.Error("CONFIG GET * is not sorted")
