@@ -29,7 +29,9 @@ func clusterView(t testing.TB, c *Client) (view []string) {
 	t.Helper()
 	for line := range strings.Lines(string(c.Must(t, "CLUSTER", "NODES").Text)) {
 		f := strings.Fields(line)
-		id, flags, master, epoch, linkAndSlots := f[0], strings.TrimPrefix(f[2], "myself,"), f[3], f[6], f[7:]
+		id, flags := f[0], strings.TrimPrefix(f[2], "myself,")
+		master, epoch := f[3], f[6]
+		linkAndSlots := f[7:]
 		view = append(view, fmt.Sprintln(id, flags, master, epoch, linkAndSlots))
 	}
 	for line := range strings.Lines(string(c.Must(t, "CLUSTER", "INFO").Text)) {
