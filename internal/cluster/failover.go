@@ -55,7 +55,7 @@ func (s *State) advanceElection() {
 	// after the deadline, the master may accept writes again, and a takeover would lose them
 	manual := s.manual.ready && s.Now <= s.manual.deadline
 	eligible := !me.Is(Master) && master != nil && master.NumSlots != 0 && !s.NoData
-	if !eligible || (!manual && (!master.Is(Fail) || s.NoFailover)) {
+	if !eligible || (!manual && (!master.Is(Fail) || s.NoFailover || s.Unfit)) {
 		e.reason = ""
 		return
 	}
@@ -234,7 +234,7 @@ func (s *State) vote(sender *Node, m *Message) {
 		deny("it is a master node")
 	case master == nil:
 		deny("I don't know its master")
-	case !master.Is(Fail) && m.MessageFlags&flagForceAck == 0:
+	case !s.hasFailed(master) && m.MessageFlags&flagForceAck == 0:
 		deny("its master is up")
 	case s.Now-master.votedAt < 2*s.NodeTimeout && master.votedFor != sender:
 		// a retry by the replica that got the last vote is exempt from this limit
@@ -285,7 +285,7 @@ func (s *State) mayBeReplaced() bool {
 	}
 	starting := s.down && s.Now-s.firstEvaluatedAt < writableDelay
 	partitioned := s.AwaitingQuorum() || s.Now-s.minorityAt < s.rejoinDelay()
-	return len(s.Self.Replicas) != 0 && (starting || partitioned || s.manual.deadline != 0)
+	return len(s.Self.Replicas) != 0 && (starting || partitioned || s.Yielding || s.manual.deadline != 0)
 }
 
 // bumpEpoch gives this node the highest epoch without an election, and reports whether the epoch had to change. If two

@@ -16,6 +16,7 @@ func (s *State) Tick() {
 		s.pingOldest()
 	}
 	orphans := s.checkNodes()
+	s.yield()
 	if s.manual.deadline != 0 && s.manual.deadline < s.Now {
 		s.log.Warningf("Manual failover timed out.")
 		s.endManualFailover()
@@ -38,7 +39,7 @@ func (s *State) Tick() {
 // counts as unresponsive once a ping has been unanswered for half a second. Unreachable nodes that are only waiting for
 // their next reconnection attempt are ignored; see awaitsRedial.
 func (s *State) Idle() bool {
-	if s.down || s.quorumCheck.since != 0 || s.manual.deadline != 0 ||
+	if s.down || s.Yielding || s.quorumCheck.since != 0 || s.manual.deadline != 0 ||
 		min(s.NodeTimeout, cmp.Or(s.PingInterval, s.NodeTimeout)) < 5000 {
 		return false
 	}

@@ -34,13 +34,15 @@ type Logger interface {
 }
 
 // State is the view of the cluster from one node, Self. It is a state machine that is driven by events: bus messages,
-// connection changes, timer ticks and commands. For each event, the caller updates the fields Now, Offset, DataAge and
-// NoData, calls the event's method, and then acts on Changed and TakeWork. State is not safe for concurrent use.
+// connection changes, timer ticks and commands. For each event, the caller updates the fields from Now to Yielding,
+// calls the event's method, and then acts on Changed and TakeWork. State is not safe for concurrent use.
 type State struct {
-	Now     int64 // Unix ms
-	Offset  int64 // this node's replication offset; 0 if it has no data yet
-	DataAge int64 // on a replica: ms since the last contact with its master
-	NoData  bool  // on a replica: a full synchronization has discarded the old data and is not complete
+	Now      int64 // Unix ms
+	Offset   int64 // this node's replication offset; 0 if it has no data yet
+	DataAge  int64 // on a replica: ms since the last contact with its master
+	NoData   bool  // on a replica: a full synchronization has discarded the old data and is not complete
+	Unfit    bool  // on a replica: another server may have better data, so only a manual failover may promote it
+	Yielding bool  // on a master: it has lost writes in a restart, and a replica should take over
 	Settings
 
 	Self         *Node
@@ -86,6 +88,7 @@ type State struct {
 	challengedAt      int64
 	postponedFailover *Node // the replica whose manual failover waits for a slot migration to finish
 	resumedAt         int64 // when the process last resumed from a stall; 0 if never
+	yieldedAt         int64 // when this master last declared itself failed; 0 if never
 	quorumCheck       quorumCheck
 	lastVoteEpoch     uint64 // epoch of the last vote
 

@@ -349,6 +349,9 @@ type Config struct {
 	ReplPingReplicaPeriod      int             // seconds between a master's pings
 	ReplBacklogSize            int64           // bytes of the backlog
 	ReplBacklogTtl             int             // seconds the backlog is kept without replicas; 0 for no limit
+	ReplRollbackProtection     bool            // a server with less data does not overwrite one with more
+	ReplRollbackTimeout        int             // seconds for which a restarted server waits for one with better data
+	ReplKeptCopies             int             // copies of data that a full synchronization has discarded
 	MinReplicasToWrite         int             // replicas within MinReplicasMaxLag required to accept writes
 	MinReplicasMaxLag          int             // maximum lag in seconds for a replica to be counted; 0 for no limit
 

@@ -15,6 +15,9 @@
 // argument of PSYNC and the INFO field repl_backlog_first_byte_offset number the bytes from 1 instead, so they are
 // greater by one.
 //
+// A [Lineage] records the replication IDs that a dataset has had. With it, a [Guard] keeps a master that has restarted
+// with less data from overwriting its replicas.
+//
 // The package uses no sockets and no clocks. See replication.c in Redis and
 // https://redis.io/docs/latest/operate/oss_and_stack/management/replication.
 package replication

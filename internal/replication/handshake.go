@@ -19,13 +19,14 @@ import (
 //	REPLCONF version 9.1.0            +OK from Valkey, an error from Redis
 //	REPLCONF set-cluster-node-id id   +OK from Valkey, an error from Redis
 //	REPLCONF master-node-id id        +OK or WRONGNODE from Vermilion, another error from Redis and Valkey
+//	REPLCONF lineage claim            +lineage from Vermilion, an error from Redis and Valkey
 //	PSYNC id offset [FAILOVER]        +CONTINUE [id], or
 //	                                  +FULLRESYNC id offset, followed by a snapshot, or
 //	                                  +RDBCHANNELSYNC client or +DUALCHANNELSYNC (see SnapshotHandshake)
 //	SYNC                              a snapshot; sent only if the master does not support PSYNC
 //
-// An error reply to a REPLCONF command does not fail the handshake, except for WRONGNODE. AUTH, ip-address and the node
-// IDs are omitted if their values are empty. The commands between PING and PSYNC are pipelined.
+// An error reply to a REPLCONF command does not fail the handshake, except for WRONGNODE. AUTH, ip-address, the node
+// IDs and the lineage are omitted if their values are empty. The commands between PING and PSYNC are pipelined.
 type Handshake struct {
 	User, Password string // masteruser, masterauth
 	Port           int    // this server's listening port
@@ -48,6 +49,13 @@ type Handshake struct {
 	// (FAILOVER)
 	Failover bool
 
+	Claim Claim
+
+	// These fields are set by the master's replies, also if the handshake fails.
+	SawMaster bool    // the master has replied
+	Master    Lineage // the master's lineage, if it has sent one
+	Refusal   string  // the error reply to PSYNC, or ""
+
 	Logf func(level logfile.Level, format string, args ...any)
 
 	step    step
@@ -66,6 +74,7 @@ const (
 	stepVersion
 	stepNode
 	stepMasterNode
+	stepLineage
 	stepPsync
 )
 
@@ -102,7 +111,9 @@ func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 	failed := strings.HasPrefix(line, "-")
 	switch h.step {
 	case stepPing:
-		if !strings.HasPrefix(line, "+") && !isAuthError(line) {
+		h.SawMaster = true
+		// A master that yields tells each replica, in the reply to PSYNC, whether it may take over.
+		if !strings.HasPrefix(line, "+") && !isAuthError(line) && line != "-"+PingRefusal {
 			h.Logf(logfile.Warning, "Error reply to PING from master: '%s'", line)
 			return nil, o, ErrHandshake
 		}
@@ -120,9 +131,12 @@ func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 		}
 	case stepMasterNode:
 		if strings.HasPrefix(line, "-WRONGNODE") {
+			h.SawMaster = false
 			h.Logf(logfile.Warning, "Not replicating the server at the master's address: %s", line)
 			return nil, o, ErrHandshake
 		}
+	case stepLineage:
+		h.Master = ParseLineage(strings.TrimPrefix(line, "+"))
 	case stepPsync:
 		if line == "" {
 			return nil, o, nil
@@ -170,6 +184,9 @@ func (h *Handshake) setupCommands() (send [][]string) {
 	}
 	if h.MasterNode != "" {
 		add(stepMasterNode, "REPLCONF", "master-node-id", h.MasterNode)
+	}
+	if h.Claim.Known() {
+		add(stepLineage, "REPLCONF", "lineage", h.Claim.String())
 	}
 	h.step, h.waiting = h.waiting[0], append(h.waiting[1:], stepPsync)
 	return send
@@ -238,6 +255,7 @@ func (h *Handshake) handlePSYNCReply(line string) (Outcome, error) {
 		h.Logf(logfile.Notice, "Dual channel replication: PSYNC is not possible, initialize RDB channel.")
 		return Outcome{Done: true, Offset: -1, DualChannel: DualChannelValkey}, nil
 	case strings.HasPrefix(line, "-NOMASTERLINK"), strings.HasPrefix(line, "-LOADING"):
+		h.Refusal = line[1:]
 		h.Logf(logfile.Notice, "Master is currently unable to PSYNC but should be in the future: %s", line)
 		return Outcome{}, ErrHandshake
 	case strings.HasPrefix(line, "-ERR"):

@@ -15,11 +15,13 @@ const blockSize = 16 << 10
 type Stream struct {
 	mu          sync.Mutex
 	history     History
-	offset      int64 // master_repl_offset: bytes appended so far, plus commands counted by Skip
-	backlogSize int64 // repl-backlog-size, in bytes
-	active      bool  // a backlog exists
-	first       int64 // offset of the oldest retained byte
-	base        int64 // offset of the first byte of blocks[0]
+	earlier     []Span // the spans of the Lineage before the current one
+	replicated  bool   // the dataset has a Lineage
+	offset      int64  // master_repl_offset: bytes appended so far, plus commands counted by Skip
+	backlogSize int64  // repl-backlog-size, in bytes
+	active      bool   // a backlog exists
+	first       int64  // offset of the oldest retained byte
+	base        int64  // offset of the first byte of blocks[0]
 	blocks      [][]byte
 	spare       []byte // a block to reuse, or nil
 	memory      atomic.Int64
@@ -86,6 +88,7 @@ func (s *Stream) CreateBacklog() {
 }
 
 func (s *Stream) createBacklog() {
+	s.replicated = true
 	if !s.active {
 		s.active = true
 		s.first = s.offset
@@ -120,15 +123,22 @@ func (s *Stream) Resize(backlogSize int64) {
 // server or its master has been promoted.
 func (s *Stream) ShiftID(id string) {
 	s.mu.Lock()
-	s.history = s.history.withID(id, s.offset)
+	s.beginSpan(s.history.withID(id, s.offset))
 	s.mu.Unlock()
 }
 
 // ResetHistory gives the stream a new history, so that no disconnected replica can resynchronize partially.
 func (s *Stream) ResetHistory() {
 	s.mu.Lock()
-	s.history = NewHistory()
+	s.beginSpan(NewHistory())
 	s.mu.Unlock()
+}
+
+// beginSpan switches to a history with a new ID, without a change of the data.
+func (s *Stream) beginSpan(h History) {
+	spans := s.spans()
+	s.history = h
+	s.setSpans(spans)
 }
 
 // Restart resets the stream to the given history and offset, with an empty backlog. It panics if a Reader is open.
@@ -137,6 +147,7 @@ func (s *Stream) Restart(history History, offset int64) {
 	active := s.active
 	s.freeBacklog()
 	s.history, s.offset = history, offset
+	s.setSpans(nil)
 	if active {
 		s.createBacklog()
 	}

@@ -24,6 +24,7 @@ type failover struct {
 	accepted    bool // the master has accepted the FAILOVER command
 
 	delayLogged int64 // the value of startedAt for which the delay was last logged
+	blockedAt   int64 // when an attempt last had to wait for a candidate
 }
 
 // startStagger is the delay in ms between the times at which successive Sentinels start a failover; see startDelay. It
@@ -58,7 +59,7 @@ func (s *Sentinel) startFailoverIfNeeded(m *master) {
 	if !m.objectivelyDown || f.state != noFailover {
 		return
 	}
-	if next := f.startedAt + 2*m.failoverTimeout; s.now < next {
+	if next := f.startedAt + s.retryDelay(m); s.now < next {
 		if f.delayLogged != f.startedAt {
 			f.delayLogged = f.startedAt
 			when := time.UnixMilli(s.lastWallClock + next - s.now).Format(time.ANSIC)
@@ -66,7 +67,11 @@ func (s *Sentinel) startFailoverIfNeeded(m *master) {
 		}
 		return
 	}
-	if s.now-m.odownSince < s.startDelay(m) {
+	if s.awaitsCandidate(m) {
+		f.blockedAt = s.now
+		return
+	}
+	if s.now-max(m.odownSince, f.blockedAt) < s.startDelay(m) {
 		return
 	}
 	s.startFailover(m)

@@ -94,6 +94,7 @@ type master struct {
 	objectivelyDown bool // a quorum considers it down (+odown)
 	odownSince      int64
 	rebootedSince   int64 // when the master restarted; reset to 0 once it answers PING with PONG
+	yieldingSince   int64 // since when the master has asked to be replaced, or 0; see yield.go
 	configEpoch     uint64
 	voteUnsaved     bool // the local Sentinel's vote is not on disk yet
 	failover        failover
@@ -249,6 +250,7 @@ func (s *Sentinel) reset(m *master, keepSentinels bool) {
 	m.scriptKillSent = false
 	m.objectivelyDown = false
 	m.rebootedSince = 0
+	m.yieldingSince = 0
 	m.vote.leader, m.runID = "", ""
 	m.failover = failover{}
 	m.report.masterHost = ""

@@ -67,6 +67,9 @@ func (s *Sentinel) handlePingReply(i *instance, v resp.Value) {
 	if v.Type != resp.TypeStatus && v.Type != resp.TypeError {
 		return
 	}
+	if i.kind == masterKind {
+		s.noteYielding(i.master, strings.HasPrefix(v.Str, yieldCode))
+	}
 	switch text := v.Str; {
 	case strings.HasPrefix(text, "PONG"):
 		if i.kind == masterKind {
@@ -98,7 +101,7 @@ func (s *Sentinel) checkDown(i *instance) {
 		misconfigured := i.role == replicaKind && s.now-i.roleSince > i.downAfter+2*s.timing[infoPeriod]
 		m := i.master
 		rebootTimedOut := m.rebootedSince != 0 && s.now-m.rebootedSince > m.rebootDownAfter
-		down = down || misconfigured || rebootTimedOut
+		down = down || misconfigured || rebootTimedOut || m.yieldingSince != 0
 	}
 	switch {
 	case down && !i.down:

@@ -37,7 +37,7 @@ func (srv *Server) LoadData() error {
 		srv.Log.Warningf("Can't start: %v.", err)
 		return err
 	}
-	err := srv.loadFiles()
+	restored, err := srv.loadFiles()
 	srv.persist.AOF.Owned = srv.source.useAOF
 	if err == nil && srv.source.useAOF {
 		err = srv.persist.StartAOF()
@@ -60,22 +60,25 @@ func (srv *Server) LoadData() error {
 		if srv.membership.Node != nil {
 			srv.membership.Node.Join(w)
 		}
+		// Restoring a backup is a deliberate rollback. A cluster master without slots has nothing to lose.
+		if !srv.IsReplica() && !restored && (srv.membership.Node == nil || srv.membership.OwnsSlots()) {
+			srv.masterRole.GuardAgainstRollback()
+		}
 	})
 	return nil
 }
 
-// loadFiles loads the AOF or the RDB file.
-func (srv *Server) loadFiles() (err error) {
+// loadFiles loads the AOF or the RDB file. preload is true if it has restored the backup in preload-file instead.
+func (srv *Server) loadFiles() (preload bool, err error) {
 	w := srv.persist.Loaders[0]
 	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now()}}
 	path, useAOF := srv.source.rdb, srv.source.useAOF
-	var preload bool
 	w.Exclusively(func() {
 		srv.persist.ChangeLoading(state)
 		preload, err = srv.persist.OpenAtStart(useAOF)
 	})
 	if err != nil {
-		return err
+		return false, err
 	}
 	switch {
 	case preload:
@@ -88,7 +91,7 @@ func (srv *Server) loadFiles() (err error) {
 			srv.Log.Warningf("No append-only file found. Creating one from the data in the RDB file.")
 		}
 	}
-	return err
+	return preload, err
 }
 
 // joinGroup is LoadData for a node of a Raft group. Its data comes from the group. The RDB file or AOF is loaded only
@@ -100,7 +103,7 @@ func (srv *Server) joinGroup() error {
 		return err
 	}
 	if mayFound {
-		if err := srv.loadFiles(); err != nil {
+		if _, err := srv.loadFiles(); err != nil {
 			return err
 		}
 	}
@@ -117,8 +120,7 @@ func (srv *Server) joinGroup() error {
 				"restore a backup, found a new group with it.")
 		}
 		srv.persist.ChangeLoading(nil)
-		hasData := srv.Keys() != 0 || len(srv.Hooks.Sections.Commands()) != 0
-		if err = srv.group.Start(hasData); err != nil {
+		if err = srv.group.Start(srv.HasData()); err != nil {
 			srv.Log.Warningf("Can't start the Raft node: %v", err)
 			return
 		}

@@ -78,6 +78,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	labelquery.Bind(e, s.search.Peers())
 	s.persist = persistence.New(e)
 	s.masterRole = master.New(e, s.persist)
+	s.masterRole.HasSentinels = s.broker.HasSentinels
 	s.replicaRole = replica.New(e, s.persist, s.masterRole)
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.masterRole, s.replicaRole)
 	s.slotMigration = slotmigration.New(e, s.membership, s.masterRole, s.scripts)
@@ -137,6 +138,7 @@ func (srv *Server) Start() error {
 		}
 	}
 	srv.recordDataSource()
+	srv.masterRole.ReadServed()
 	if srv.group != nil {
 		if err := srv.group.Listen(srv.source.raftDir); err != nil {
 			srv.Poll.Stop()
@@ -209,6 +211,7 @@ func (srv *Server) Stop() {
 		srv.group.Stop()
 	}
 	srv.Cron.Stop()
+	srv.masterRole.AwaitServed()
 	srv.slotMigration.Stop()
 	if srv.membership.Node != nil {
 		srv.membership.Node.Leave()

@@ -28,6 +28,8 @@ type Handler struct {
 	// command; the handler must queue the commands between them, and discard the queue if the file ends before EXEC.
 	// Any error aborts the load. For ErrUnknownCommand, Load logs the same message as Redis.
 	Command func(args [][]byte) error
+	// Annotation, if not nil, receives the lines that start with "#". Those between two commands may be repeated.
+	Annotation func(line []byte)
 	// Progress periodically receives the number of bytes loaded since its previous call.
 	Progress func(bytes int64)
 	// Now is the clock for the durations in log messages.
@@ -167,6 +169,7 @@ func (l *loader) load(f fsys.File) error {
 		return err
 	}
 	r := NewReader(f, l.validOffset)
+	r.annotation = l.Annotation
 	r.memory = new(offheap.Buffer)
 	defer r.memory.Free()
 	inMulti := false

@@ -43,7 +43,8 @@ type Reader struct {
 	srcDone    error    // the last error from src, such as io.EOF
 
 	// memory, if not nil, holds buf while it is larger than readerBuffer. The Reader's owner must free it.
-	memory *offheap.Buffer
+	memory     *offheap.Buffer
+	annotation func(line []byte) // see Handler.Annotation
 }
 
 // NewReader returns a Reader for src. offset is the file offset at which src starts.
@@ -127,6 +128,9 @@ func (r *Reader) parse(b []byte) (size int, err error) {
 		line, err := cutLine(b[size:])
 		if err != nil {
 			return 0, err
+		}
+		if r.annotation != nil {
+			r.annotation(line)
 		}
 		size += len(line)
 	}

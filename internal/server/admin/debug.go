@@ -304,7 +304,7 @@ func debugLog(s *engine.Session, c *command.Ctx) {
 
 func debugChangeReplID(s *engine.Session, c *command.Ctx) {
 	s.Loop.Engine.Log.Noticef("Changing replication IDs after receiving change-repl-id")
-	s.Loop.Engine.Changes.Stream.ResetHistory()
+	s.Loop.Engine.Changes.ResetHistory()
 	c.OK()
 }
 

@@ -38,6 +38,10 @@ type Log struct {
 
 	resumable atomic.Bool // see SetResumable
 
+	lastWrite atomic.Int64 // see replication.Lineage
+	CurrentAt atomic.Int64 // see replication.Lineage
+	annotated annotations  // guarded by mu
+
 	// Committer is nil if every write is committed at once. It must be set before the server starts.
 	Committer Committer
 	// OnCommit, if not nil, is called after Committed has grown through the Committer. It must be set before the server
@@ -144,7 +148,12 @@ func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 		c.deliver(sink, r)
 	}
 	c.hasGroupRecords = false
-	if c.IsMaster && !c.Replicating {
+	if c.Replicating {
+		if slices.ContainsFunc(r.Commands, changesData) {
+			c.NoteWrite()
+		}
+		c.annotateOffset()
+	} else if c.IsMaster {
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
 	}
 	if end := c.DurableEnd(); end != before {
@@ -174,6 +183,9 @@ func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
 	}
 	if len(units) != 0 {
 		sink.End.Store(sink.dst.Append(units))
+	}
+	if sink == &c.File {
+		c.annotated.commands += int64(len(units))
 	}
 }
 
@@ -275,6 +287,7 @@ func (c *Log) SetAOF(f *aof.Log) {
 	} else {
 		c.Attach(&c.File, f)
 	}
+	c.AnnotateLineage()
 }
 
 // SetIsMaster sets whether the replication stream consists of this server's own writes from now on. If so, the first

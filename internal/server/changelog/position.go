@@ -34,6 +34,7 @@ func (c *Log) Restart(h replication.History, offset int64, db int) {
 	c.Stream.Restart(h, offset)
 	c.Replicas.DB = db
 	c.Replicas.End.Store(offset)
+	c.NoteWrite()
 }
 
 // Reselect makes a master's replication stream continue with a SELECT. It has no effect on a replica, which passes on

@@ -387,23 +387,13 @@ func (m *Node) refreshInputs() {
 	s.Offset = ms.changes.Stream.State().Offset
 	s.DataAge = 0
 	s.NoData = ms.persist.Incomplete()
-	if !ms.engine.IsReplica() {
-		return
-	}
-	link := ms.replicaRole
-	link.Mu.Lock()
-	defer link.Mu.Unlock()
-	switch {
-	case link.Session != nil:
-		s.DataAge = now.UnixMilli() - link.LastReceived.Load()
-		return
-	case link.DownSince != 0:
-		s.DataAge = (now.Unix() - link.DownSince) * 1000
-	default:
-		s.DataAge = s.Now // this replica has never had data from its master, so report the maximum age
-	}
-	if !ms.changes.Resumable() {
-		s.Offset = 0
+	s.Unfit = false
+	s.Yielding = ms.engine.Conditions.Any(engine.Yielding)
+	if ms.engine.IsReplica() {
+		c := ms.replicaRole.Candidacy(now)
+		s.Offset = c.Offset
+		s.DataAge = c.DataAge
+		s.Unfit = c.Unfit
 	}
 }
 

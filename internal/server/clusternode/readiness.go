@@ -1,6 +1,10 @@
 package clusternode
 
-import "errors"
+import (
+	"errors"
+
+	"vermilion/internal/server/engine"
+)
 
 // CheckReady returns nil if the node serves its part of a working cluster, and otherwise the reason why it does not.
 // Any goroutine may call it, and it does not wait for the gate.
@@ -12,6 +16,8 @@ func (m *Node) CheckReady() error {
 		return errors.New("this node is shutting down")
 	case e.Loading():
 		return errors.New("this node is loading its data")
+	case e.Conditions.Any(engine.AwaitsReplicas | engine.Yielding):
+		return errors.New("this master has restarted, and a replica may have newer data")
 	case m.state.Down():
 		return errors.New("the cluster is down")
 	case !m.state.Ready():

@@ -37,6 +37,8 @@ const (
 	ShardNearlyFull      // a keyspace shard is almost out of memory; set under that shard's lock
 	IsCopying            // a large COPY is running in the background; see backgroundCopy
 	SamplesClusterChecks // commands are sampled for cluster compatibility; see cluster_check.go
+	AwaitsReplicas       // this master has restarted, and commands wait until it knows whether it has lost data
+	Yielding             // this master has lost data in a restart, and refuses commands so that a replica takes over
 
 	// The remaining conditions occur only in a Raft group; see group.go.
 
@@ -61,7 +63,8 @@ func (c *conditions) Any(mask condition) bool { return c.word.Load()&uint32(mask
 // postponingConditions is the set of conditions under which commands may be postponed. Postponed commands are retried
 // on the periodic tick of their event loop, so the loops do not lower their tick rate while any of these conditions
 // holds.
-const postponingConditions = DataDiscarded | IsLoading | ScriptBusy | IsPaused | pausesSlots | IsCopying | LogFull
+const postponingConditions = DataDiscarded | IsLoading | ScriptBusy | IsPaused | pausesSlots | IsCopying | LogFull |
+	AwaitsReplicas
 
 // refuse runs the admission checks, in the same order as processCommand in Redis. It returns the error reply if the
 // command is refused, and "" otherwise.

@@ -92,6 +92,7 @@ type Applier struct {
 	ctx     context.Context // canceled when the server stops following the sender
 
 	stopped     bool          // see Stop
+	wrote       bool          // the current command or transaction counts as a write
 	handled     int           // the number of bytes of the current read that applied has seen
 	transaction []byte        // an open transaction, which is appended to the stream only when it is complete
 	records     []groupRecord // the group records of the current command or transaction
@@ -162,7 +163,12 @@ func (a *Applier) endUnit(unit []byte) {
 		a.applyRecords()
 		unit = changelog.BlankGroupRecords(unit)
 	}
-	a.session.Loop.Engine.Changes.AppendStream(unit, a.session.DB.Index)
+	changes := a.session.Loop.Engine.Changes
+	changes.AppendStream(unit, a.session.DB.Index)
+	if a.wrote {
+		changes.NoteWrite()
+		a.wrote = false
+	}
 }
 
 // Stop closes the session from within Link.Failed. The failed command or transaction is not appended to the stream, and

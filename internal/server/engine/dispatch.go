@@ -35,8 +35,8 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		if runsScript(row) {
 			effective = l.Engine.Hooks.Scripts.EffectiveRow(l, row, c.Args)
 		}
-		if l.Engine.Conditions.Any(IsLoading|NotLeader|LogFull) &&
-			(s.awaitsLoading(effective) || s.awaitsGroup(effective)) {
+		if l.Engine.Conditions.Any(IsLoading|NotLeader|LogFull|AwaitsReplicas) &&
+			(s.awaitsLoading(effective) || s.awaitsGroup(effective) || s.awaitsReplicas(effective)) {
 			s.postpone()
 			return
 		} else if text := s.refuse(c, effective, p); text != "" {

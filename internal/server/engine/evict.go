@@ -13,7 +13,7 @@ import (
 // PerformEvictions leaves the remaining work to the cron and returns true.
 func (l *Loop) PerformEvictions() bool {
 	// the data must not change during a pause, and is incomplete during loading
-	if l.Engine.Pause.Kind != NotPaused || l.Engine.Loading() {
+	if l.Engine.dataIsFrozen() || l.Engine.Loading() {
 		return true
 	}
 	if l.Engine.IsReplica() && l.Engine.Cfg.ReplicaIgnoreMaxmemory { // eviction is up to the master
@@ -135,7 +135,7 @@ func (c *cron) evictSome() (more bool) {
 	if e.Cfg.Maxmemory == 0 || (e.IsReplica() && e.Cfg.ReplicaIgnoreMaxmemory) || e.Importing() {
 		return false
 	}
-	if e.Pause.Kind != NotPaused || e.Conditions.Any(ScriptBusy) {
+	if e.dataIsFrozen() || e.Conditions.Any(ScriptBusy) {
 		c.EvictPending.Store(true)
 		return false
 	}

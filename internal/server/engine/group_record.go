@@ -50,6 +50,7 @@ type groupRecord struct {
 
 // intercept handles the commands of a stream that do not go through dispatch, and reports whether c is one of them.
 func (a *Applier) intercept(c *command.Ctx, row *cmdtable.Row) bool {
+	a.wrote = a.wrote || mayChangeData(row)
 	switch {
 	case row == replconfRow:
 		a.link.Acknowledge() // the only REPLCONF that a master sends is GETACK

@@ -9,11 +9,12 @@ import (
 )
 
 // Obstacles is a set of server states in which commands are refused.
-type Obstacles uint8
+type Obstacles uint16
 
 // The obstacles, in the order in which processCommand in Redis checks them.
 const (
 	notLeading      Obstacles = 1 << iota // this node of a Raft group does not execute the group's commands
+	yielding                              // this master has lost data in a restart
 	OutOfMemory                           // the loop's last eviction could not get below maxmemory
 	DiskError                             // the data cannot be persisted
 	TooFewReplicas                        // min-replicas-to-write forbids writes
@@ -23,7 +24,7 @@ const (
 	busyScript                            // a slow script is running
 
 	anyObstacle    = ^Obstacles(0)
-	writeObstacles = notLeading | OutOfMemory | DiskError | TooFewReplicas | ReadOnlyReplica
+	writeObstacles = notLeading | yielding | OutOfMemory | DiskError | TooFewReplicas | ReadOnlyReplica
 )
 
 // Refusal returns the error for the first of the given obstacles that keeps the session from running a command now, or
@@ -52,6 +53,7 @@ func (l *Loop) obstacles() (present Obstacles) {
 		}
 	}
 	add(notLeading, active&NotLeader != 0)
+	add(yielding, active&Yielding != 0)
 	add(OutOfMemory, active&(HasMaxmemory|ScriptBusy) == HasMaxmemory && l.OverMaxmemory)
 	add(DiskError, active&(RDBFailed|AOFFailed) != 0)
 	add(TooFewReplicas, active&LacksReplicas != 0)
@@ -67,6 +69,8 @@ func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
 	switch {
 	case obstacle == notLeading:
 		return cmp.Or(hooks.Group.Refuse(s, s.dataAccess(row)), s.refuseIfUsersStale(row))
+	case obstacle == yielding:
+		return s.refuseWhileYielding(row)
 	case obstacle == OutOfMemory && s.DeniedOnOOM(row):
 		return command.ErrOOM
 	case obstacle == DiskError:

@@ -63,7 +63,7 @@ func (e *Engine) storeRole(role Role) {
 // ApplyExpiryMode sets the keyspace's expiry mode from the server's role and state. The gate must be held exclusively.
 func (e *Engine) ApplyExpiryMode() {
 	mode := keyspace.ExpireDelete
-	if e.IsReplica() || e.Pause.Kind != NotPaused || e.Cfg.ImportMode {
+	if e.IsReplica() || e.dataIsFrozen() || e.Cfg.ImportMode {
 		mode = keyspace.ExpireHide
 	}
 	if e.Debug.AllowExpired {

@@ -163,7 +163,7 @@ func (m *Master) backlogExpired(now time.Time) bool {
 // synchronization. The gate must be held exclusively.
 func (m *Master) freeBacklog() {
 	m.changes.Stream.FreeBacklog()
-	m.changes.Stream.ResetHistory()
+	m.changes.ResetHistory()
 	m.changes.UpdateReplicaSink()
 	m.log.Noticef("Replication backlog freed after %d seconds without connected replicas.", m.cfg.ReplBacklogTtl)
 }

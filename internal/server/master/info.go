@@ -100,4 +100,6 @@ func (m *Master) InfoStream(i *infotext.Writer) {
 	}
 	i.Num("repl_backlog_first_byte_offset", first)
 	i.Num("repl_backlog_histlen", length)
+	i.Word("repl_rollback_state", m.guard.State().String())
+	m.persist.InfoKeptCopies(i)
 }

@@ -33,6 +33,13 @@ type Master struct {
 	Failover Failover
 	NodeID   func() string // returns this server's cluster node ID; nil outside cluster mode
 
+	// HasSentinels reports whether a Sentinel monitors this server. It must be set before the server starts.
+	HasSentinels func() bool
+
+	guard        replication.Guard
+	guardedSince time.Time
+	served       servedFile
+
 	loops []*replicaLoop
 
 	mu       sync.Mutex // leaf lock; guards list, replicas and unpaired
@@ -93,7 +100,8 @@ func New(e *engine.Engine, persist *persistence.Persistence) *Master {
 	persist.OnLogged = append(persist.OnLogged, m.WakeWaiters)
 	e.Changes.OnCommit = func() { m.notifyLoops(nil) }
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, m.sendPendingGetAck, m.notifyLoops)
-	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, m.tickReplicas)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, m.tickReplicas, m.tickGuard)
+	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, m.Settle)
 	e.Hooks.AfterStall = append(e.Hooks.AfterStall, m.afterStall)
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, m.adjustTimestamps)
 	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, m.finishStallCheck)
@@ -106,6 +114,12 @@ func New(e *engine.Engine, persist *persistence.Persistence) *Master {
 		m.CountGoodReplicas()
 		return nil
 	}, "min-replicas-to-write", "min-replicas-max-lag")
+	e.Cfg.OnChange(func() error {
+		if !e.Cfg.ReplRollbackProtection {
+			m.Settle()
+		}
+		return nil
+	}, "repl-rollback-protection")
 	e.Bind(m.replicaHandlers())
 	return m
 }
@@ -147,6 +161,7 @@ type Replica struct {
 	master *Master
 	replicaOptions
 	State      replicaState
+	isServer   bool // see announcesServer; does not change once the replica is registered
 	legacySync bool // the replica used SYNC and sends no acknowledgments
 	// reader is the replica's cursor in the replication stream. It is nil until the master has chosen the replica's
 	// starting offset, and stays nil if the replica requested only a snapshot.
@@ -188,6 +203,8 @@ type replicaOptions struct {
 	isBackup       bool   // records the stream, and does not count as a replica; see backup.go
 	maxRDBVersion  int    // the newest RDB version that it is known to read; 0 if unknown
 
+	claim replication.Claim // what it has said about its data
+
 	dualChannel replication.DualChannel // the dual-channel variant that it supports
 	rdbChannel  bool                    // this connection is an RDB channel
 	// mainChannelID is the client ID of the main channel, if this is the RDB channel of a Redis replica.
@@ -196,6 +213,11 @@ type replicaOptions struct {
 	rdbChannelID int64
 	noCompress   bool // requested a snapshot without string compression
 	noChecksum   bool // requested a snapshot without a checksum
+}
+
+// announcesServer reports whether this is the main connection of a server, and not of a tool that copies data.
+func (o *replicaOptions) announcesServer() bool {
+	return o.Port != 0 && !o.isBackup && !o.rdbOnly && !o.rdbChannel
 }
 
 // asReplica returns the replication state of s, creating it if necessary.
@@ -222,6 +244,7 @@ func (r *Replica) register(state replicaState) {
 	m := r.master
 	l := m.loopState(r.Loop)
 	r.State = state
+	r.isServer = r.announcesServer()
 	r.Class = config.ClientReplica
 	r.progress.current.at = time.Now()
 	l.replicas = append(l.replicas, r)

@@ -43,6 +43,9 @@ func (m *Master) replconf(s *engine.Session, c *command.Ctx) {
 			return // ACK has no reply
 		case c.Is(i, "getack"):
 			return // only replicas act on GETACK
+		case c.Is(i, "lineage"):
+			r.exchangeLineages(c, value)
+			return
 		case c.Is(i, "listening-port"):
 			port, ok := c.IntArg(i + 1)
 			if !ok {
@@ -74,29 +77,38 @@ func (m *Master) replconf(s *engine.Session, c *command.Ctx) {
 				c.Error("WRONGNODE This server is not the cluster node that the replica expects")
 				return
 			}
-		case c.Is(i, "rdb-only"):
-			r.rdbOnly, ok = flagArg(c, i+1, r.rdbOnly)
-		case c.Is(i, "rdb-channel"):
-			r.rdbChannel, ok = flagArg(c, i+1, r.rdbChannel)
-		case c.Is(i, "rdb-no-compress"):
-			r.noCompress, ok = flagArg(c, i+1, r.noCompress)
-		case c.Is(i, "rdb-no-checksum"):
-			r.noChecksum, ok = flagArg(c, i+1, r.noChecksum)
-		case c.Is(i, "main-ch-client-id"):
-			r.mainChannelID, ok = r.parsePeerID(c, i+1, "ERR Unrecognized RDB client id: ")
-		case c.Is(i, "set-rdb-client-id"):
-			r.rdbChannelID, ok = r.parsePeerID(c, i+1, "ERR Unrecognized RDB client id ")
-		case c.Is(i, "rdb-filter-only"):
-			ok = r.setFilter(c, value)
 		default:
-			c.Error("ERR Unrecognized REPLCONF option: " + string(c.Args[i]))
-			return
+			ok = r.setSnapshotOption(c, i)
 		}
 		if !ok {
 			return
 		}
 	}
 	c.OK()
+}
+
+// setSnapshotOption handles the options of REPLCONF that concern the snapshot, and rejects all others. i is the index
+// of the option's name. On failure it replies with an error.
+func (r *Replica) setSnapshotOption(c *command.Ctx, i int) (ok bool) {
+	switch {
+	case c.Is(i, "rdb-only"):
+		r.rdbOnly, ok = flagArg(c, i+1, r.rdbOnly)
+	case c.Is(i, "rdb-channel"):
+		r.rdbChannel, ok = flagArg(c, i+1, r.rdbChannel)
+	case c.Is(i, "rdb-no-compress"):
+		r.noCompress, ok = flagArg(c, i+1, r.noCompress)
+	case c.Is(i, "rdb-no-checksum"):
+		r.noChecksum, ok = flagArg(c, i+1, r.noChecksum)
+	case c.Is(i, "main-ch-client-id"):
+		r.mainChannelID, ok = r.parsePeerID(c, i+1, "ERR Unrecognized RDB client id: ")
+	case c.Is(i, "set-rdb-client-id"):
+		r.rdbChannelID, ok = r.parsePeerID(c, i+1, "ERR Unrecognized RDB client id ")
+	case c.Is(i, "rdb-filter-only"):
+		ok = r.setFilter(c, c.Args[i+1])
+	default:
+		c.Error("ERR Unrecognized REPLCONF option: " + string(c.Args[i]))
+	}
+	return ok
 }
 
 // flagArg parses argument i as 0 or 1. On failure it replies with an error and returns oldValue.

@@ -43,6 +43,10 @@ func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR Filtered replica requires EOF capability")
 		return
 	}
+	if refusal := m.refuseRollback(r, c); refusal != "" {
+		c.Error(refusal)
+		return
+	}
 	m.log.Noticef("Replica %s asks for synchronization", r.Label())
 	if r.rdbChannel {
 		r.inheritOptions()
@@ -187,9 +191,10 @@ func (m *Master) createBacklog() {
 	if m.changes.Stream.State().Active {
 		return
 	}
-	m.changes.Stream.ResetHistory()
+	m.changes.ResetHistory()
 	m.changes.Stream.CreateBacklog()
 	m.changes.UpdateReplicaSink()
+	m.changes.AnnotateLineage() // the first backlog gives the dataset its lineage
 	st := m.changes.Stream.State()
 	m.log.Noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", st.ID, st.PrevID)
 }

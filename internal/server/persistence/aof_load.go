@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/snapshot"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 )
 
@@ -184,6 +185,8 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 		return p.cfg.KeyLoadDelay
 	}}
 	delay.Refresh()
+	var lineage changelog.LineageReader
+	defer func() { state.Stream.lineage = lineage.Lineage() }()
 	return set.Load(&aof.Handler{
 		Start: func(total int64) { state.Total.Store(total) },
 		File: func(string) {
@@ -198,10 +201,13 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 			if delay.On() {
 				delay.Sleep(func() {})
 			}
-			return r.run(args)
+			err := r.run(args)
+			lineage.Command(args, r.multi)
+			return err
 		},
-		Progress: func(n int64) { state.Loaded.Add(n) },
-		Now:      time.Now,
+		Annotation: lineage.Annotation,
+		Progress:   func(n int64) { state.Loaded.Add(n) },
+		Now:        time.Now,
 
 		MaxCorruptTail: p.cfg.AofLoadCorruptTailMaxSize,
 	}, p.cfg.AofLoadTruncated)

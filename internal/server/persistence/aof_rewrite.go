@@ -73,6 +73,7 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 	case a.Log != nil:
 		if r.logRewrite, err = a.Log.BeginRewrite(p.changes.Replicas.End.Load()); err == nil {
 			p.changes.File.DB = -1 // the new incremental file must start with a SELECT
+			p.changes.AnnotateLineage()
 		}
 	}
 	if err != nil {
@@ -111,7 +112,7 @@ func (p *Persistence) findSet() (foreign bool, err error) {
 // preservedAOFName returns the name under which to preserve an AOF directory that was never loaded and is about to be
 // replaced.
 func (p *Persistence) preservedAOFName() string {
-	return p.PreservedName(p.AOF.Set.Dir, p.cfg.Appenddirname)
+	return p.preservedName(p.AOF.Set.Dir, p.cfg.Appenddirname)
 }
 
 // newBaseEncoder returns an encoder for an AOF base file in the format that aof-use-rdb-preamble selects. w must hold

@@ -18,6 +18,7 @@ import (
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
+	"vermilion/internal/replication"
 	"vermilion/internal/search/rdbimport"
 	"vermilion/internal/server/dataset"
 	"vermilion/internal/server/engine"
@@ -97,11 +98,7 @@ func (p *Persistence) startFromRDB(state *Loading, path string) error {
 	}
 	if found {
 		p.log.Noticef("DB loaded from disk: %.3f seconds", time.Since(state.Began).Seconds())
-		if p.engine.IsReplica() {
-			p.RestorePosition(state.Stream.Position)
-		} else {
-			p.continueStream(p.Loaders[0], &state.Stream)
-		}
+		p.Loaders[0].Exclusively(func() { p.continueFromRDB(&state.Stream) })
 	}
 	return nil
 }
@@ -116,8 +113,7 @@ func (p *Persistence) startFromAOF(state *Loading, set *aof.Set) error {
 	case aof.Loaded, aof.Truncated:
 		p.log.Noticef("DB loaded from append only file: %.3f seconds", time.Since(state.Began).Seconds())
 	}
-	w := p.Loaders[0]
-	w.Exclusively(func() { p.changes.Restart(p.changes.Stream.State().History, max(set.End(), 0), -1) })
+	p.Loaders[0].Exclusively(func() { p.continueFromAOF(state.Stream.lineage, set.End()) })
 	return nil
 }
 
@@ -300,6 +296,8 @@ func (p *Persistence) handleAux(state *Loading, name, value string) {
 		state.Stream.Offset = n
 	case "repl-stream-db":
 		state.Stream.DB = int(n)
+	case auxLineage:
+		state.Stream.lineage = replication.ParseLineage(value)
 	case "redis-bits":
 	default:
 		if strings.HasPrefix(name, "%") {

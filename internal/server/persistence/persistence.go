@@ -40,6 +40,9 @@ type Persistence struct {
 	Snapshots       int64           // snapshots started since the statistics were reset
 	StartPause      time.Duration   // how long starting the latest snapshot blocked all clients
 
+	kept          keptCopies
+	loadedLineage replication.Lineage // see LoadedLineage
+
 	loaded   snapshot.Loaded
 	Load     atomic.Pointer[Loading] // nil unless data is being loaded
 	Starting sync.Mutex              // held during the initial load
@@ -58,9 +61,8 @@ type Persistence struct {
 	OnLogged []func()
 	// OnSaved is called after BGSAVE ends. w holds the gate exclusively.
 	OnSaved func(w *keyspace.Worker, err error, path string)
-	// RestorePosition is called after a replica has loaded its RDB file at startup. Its argument is the replication
-	// position at which the file was saved.
-	RestorePosition func(at replication.Position)
+	// OnResumable is called at startup if a replica's RDB file allows a partial resynchronization.
+	OnResumable func()
 
 	walker         *keyspace.Worker   // walks the keyspace for snapshots
 	Loaders        []*keyspace.Worker // used for loading
@@ -84,7 +86,7 @@ func New(e *engine.Engine) *Persistence {
 		l.Ctx.FlushAll = func(w *keyspace.Worker, lazy bool) { p.flushAll(l, w, lazy) }
 	}
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, p.flushBeforeReplies)
-	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.tickQueue, p.tickAOF, p.tickBackup)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.tickQueue, p.tickAOF, p.tickBackup, p.tickKeptCopies)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, p.resetPersistenceStats)
 	e.Hooks.DiskError = p.DiskErrorReply
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(delta time.Duration) {

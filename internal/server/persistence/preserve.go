@@ -10,22 +10,16 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// The server never replaces data on disk with much less data unless a user asks for it. Without a safeguard, that could
-// happen in two cases:
-//
-//   - A save overwrites an RDB file that was put in place while the server was running, or that belongs to another
-//     server.
-//   - A master restarts without its data, and its replicas copy the empty dataset.
-//
-// In both cases the old data is first preserved in a file named by PreservedName, and the name is logged.
-// docs/reliability.md describes this for operators.
+// A save must not overwrite an RDB file that was put in place while the server was running, or that belongs to another
+// server. Such a file is first preserved under the name that preservedName returns, and the name is logged.
+// docs/reliability.md describes this for operators, and kept_copies.go covers the data that replication discards.
 
-// ShrinkFactor is the threshold for preserving old data: the old data must be at least ShrinkFactor times as large as
+// shrinkFactor is the threshold for preserving old data: the old data must be at least shrinkFactor times as large as
 // its replacement.
-const ShrinkFactor = 10
+const shrinkFactor = 10
 
-// PreservedName returns an unused file name in dir of the form name.kept-<Unix time>.
-func (p *Persistence) PreservedName(dir, name string) string {
+// preservedName returns an unused file name in dir of the form name.kept-<Unix time>.
+func (p *Persistence) preservedName(dir, name string) string {
 	for at := time.Now().Unix(); ; at++ {
 		newName := fmt.Sprintf("%s.kept-%d", name, at)
 		// Errors other than "not found" are ignored here, because they will recur when the name is used.
@@ -89,10 +83,10 @@ func (p *Persistence) preserveForeignFile(file *File, name string) error {
 		return nil
 	}
 	replacement, err := p.engine.FS.Stat(filepath.Join(file.dir, file.tempName))
-	if err != nil || (old.Size() < ShrinkFactor*replacement.Size() && !p.skippedRDB) {
+	if err != nil || (old.Size() < shrinkFactor*replacement.Size() && !p.skippedRDB) {
 		return nil // if Stat failed, the rename will report the problem
 	}
-	newName := p.PreservedName(file.dir, name)
+	newName := p.preservedName(file.dir, name)
 	if err := p.engine.FS.Rename(path, filepath.Join(file.dir, newName)); err != nil {
 		return saveErrorf("Can't preserve the file %s, which this server never loaded, as %s: %s",
 			name, newName, logfile.Strerror(err))
@@ -123,7 +117,7 @@ func (p *Persistence) RetireFiles(w *keyspace.Worker, withRDB bool) {
 		if _, err := p.engine.FS.Stat(filepath.Join(dir, name)); err != nil {
 			continue
 		}
-		newName := p.PreservedName(dir, name)
+		newName := p.preservedName(dir, name)
 		err := p.engine.FS.Rename(filepath.Join(dir, name), filepath.Join(dir, newName))
 		if err == nil {
 			err = p.engine.FS.SyncDir(dir)

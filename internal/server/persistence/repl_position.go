@@ -3,14 +3,17 @@ package persistence
 import (
 	"sync"
 
-	"vermilion/internal/keyspace"
 	"vermilion/internal/replication"
 )
 
-// savedStream is the replication state found in the RDB file that a master loads at startup. With it, former replicas
-// can resynchronize partially after the restart, provided that their offsets are not ahead of the file.
+// auxLineage names the auxiliary field of an RDB file that holds the dataset's replication.Lineage.
+const auxLineage = "repl-lineage"
+
+// savedStream is the replication state found in the files that a server loads. With it, a master's former replicas can
+// resynchronize partially after a restart, provided that their offsets are not ahead of the file.
 type savedStream struct {
 	replication.Position
+	lineage replication.Lineage
 
 	mu      sync.Mutex
 	expired []expiredKey // expired keys that were not loaded but still exist on replicas
@@ -30,20 +33,60 @@ func (m *savedStream) expire(db int, name []byte) {
 	}
 }
 
-// continueStream resumes the replication stream at the saved offset. The stream gets a new replication ID, and the
-// saved ID becomes the secondary one, so that former replicas can resynchronize partially. continueStream also sends
-// them a DEL for each expired key that was not loaded.
-func (p *Persistence) continueStream(w *keyspace.Worker, m *savedStream) {
-	if len(m.ID) != replication.IDLen || m.Offset < 0 {
+// Lineage returns the lineage of the loaded data. The files of Redis and Valkey have only a position.
+func (m *savedStream) Lineage() replication.Lineage {
+	if m.lineage.Known() {
+		return m.lineage
+	}
+	return replication.LineageAt(m.ID, m.Offset)
+}
+
+// LoadedLineage returns the lineage of the data that the server has loaded at startup.
+func (p *Persistence) LoadedLineage() replication.Lineage { return p.loadedLineage }
+
+// continueFromRDB continues the replication stream where an RDB file has left it. A replica keeps the saved replication
+// ID. A master gets a new one, and the saved ID becomes the secondary one, so that former replicas can resynchronize
+// partially. It also sends them a DEL for each expired key that was not loaded. The gate must be held exclusively.
+func (p *Persistence) continueFromRDB(m *savedStream) {
+	history := replication.NewHistory()
+	switch {
+	case len(m.ID) != replication.IDLen || m.Offset < 0 || m.DB < 0:
+		p.restartStream(history, m.lineage.Current().End, -1, m.lineage)
+		p.changes.BeginSpan()
+	case p.engine.IsReplica():
+		history.ID = m.ID
+		p.restartStream(history, m.Offset, m.DB, m.Lineage())
+		p.OnResumable()
+	default:
+		history.PrevID, history.PrevEnd = m.ID, m.Offset
+		p.restartStream(history, m.Offset, -1, m.Lineage())
+		p.recordWrites()
+		for _, k := range m.expired {
+			p.changes.Replicate(k.db, []byte("DEL"), []byte(k.name))
+		}
+		m.expired = nil
+	}
+}
+
+// continueFromAOF starts a new replication stream after the writes of an append-only file, whose position is too
+// inexact to resume from. end is the offset in its manifest, or negative. The gate must be held exclusively.
+func (p *Persistence) continueFromAOF(lineage replication.Lineage, end int64) {
+	if !lineage.Known() {
+		p.restartStream(replication.NewHistory(), max(end, 0), -1, lineage)
 		return
 	}
-	w.CloseGate()
-	defer w.OpenAndLeave()
-	p.changes.Restart(replication.History{ID: replication.NewID(), PrevID: m.ID, PrevEnd: m.Offset}, m.Offset, -1)
+	p.restartStream(replication.NewHistory(), lineage.Current().End, -1, lineage)
+	p.recordWrites()
+}
+
+func (p *Persistence) restartStream(history replication.History, offset int64, db int, lineage replication.Lineage) {
+	p.changes.Restart(history, offset, db)
+	p.changes.SetLineage(lineage)
+	p.loadedLineage = lineage
+}
+
+// recordWrites makes the writes of a master enter the replication stream.
+func (p *Persistence) recordWrites() {
 	p.changes.Stream.CreateBacklog()
 	p.changes.UpdateReplicaSink()
-	for _, k := range m.expired {
-		p.changes.Replicate(k.db, []byte("DEL"), []byte(k.name))
-	}
-	m.expired = nil
 }

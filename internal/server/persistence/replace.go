@@ -12,9 +12,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// A LoadFunc loads an RDB stream. It returns the number of keys, and the database that is selected in the replication
-// stream that follows.
-type LoadFunc func(in io.Reader) (keys int64, db int, err error)
+// A LoadFunc loads an RDB stream. It returns the database that is selected in the replication stream that follows.
+type LoadFunc func(in io.Reader) (db int, err error)
 
 // A Replacement describes the snapshot of another server that is to replace the dataset.
 type Replacement struct {
@@ -52,9 +51,9 @@ func (p *Persistence) Replace(ctx context.Context, w *keyspace.Worker, r Replace
 		}
 	}
 	var loaded snapshot.Loaded
-	err = r.Fill(func(in io.Reader) (keys int64, db int, err error) {
+	err = r.Fill(func(in io.Reader) (db int, err error) {
 		loaded, err = p.loadFrom(in, state, workers, loadReplica)
-		return loaded.Keys, state.Stream.DB, err
+		return state.Stream.DB, err
 	})
 	p.engine.CloseGateBetweenScripts(w, ctx)
 	defer w.OpenAndLeave()

@@ -153,6 +153,9 @@ func (p *Persistence) FileInfo() rdb.Info {
 		info.ReplOffset = at.Offset
 		info.ReplDB = at.DB
 	}
+	if lineage := p.changes.Lineage(); lineage.Known() && !p.engine.InGroup() {
+		info.Aux = append(info.Aux, rdb.AuxField{Name: auxLineage, Value: lineage.String()})
+	}
 	return info
 }
 

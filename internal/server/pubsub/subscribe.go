@@ -414,6 +414,11 @@ func (b *Broker) countSubscribers(s *engine.Session, c *command.Ctx, kind channe
 	}
 }
 
+// HasSentinels reports whether a Sentinel monitors this server. The Sentinels of all vendors subscribe to one channel.
+func (b *Broker) HasSentinels() bool {
+	return b.Pubsub.Subscribers(channels.Channel, []byte("__sentinel__:hello")) > 0
+}
+
 func pubsubHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
 		"CHANNELS [<pattern>]", "List the channels that have subscribers, optionally filtered by a pattern.",

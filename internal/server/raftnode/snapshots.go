@@ -162,7 +162,7 @@ func (g *Group) loadFile(
 ) (db int, err error) {
 	g.persist.DisownRDB()
 	err = g.dir.readSnapshot(ctx, file, func(in io.Reader) (err error) {
-		_, db, err = load(in)
+		db, err = load(in)
 		return err
 	})
 	if err != nil {

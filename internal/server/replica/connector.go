@@ -69,6 +69,11 @@ func (f *connector) run() {
 // attempt connects, synchronizes, and then waits until the connection is lost. It returns an error only if the link was
 // never established.
 func (f *connector) attempt() error {
+	if f.replicator.copyState.Load() == copyFailed {
+		if err := f.keepCopy(); err != nil {
+			return err
+		}
+	}
 	h := f.newHandshake()
 	if err := f.dial(); err != nil {
 		return err
@@ -105,6 +110,7 @@ func (f *connector) markDisconnected() {
 	rp.w.Enter()
 	if f.ctx.Err() == nil {
 		rp.setState(replication.LinkConnect)
+		rp.logObstacle()
 	}
 	rp.w.Leave()
 }
@@ -150,6 +156,7 @@ func (f *connector) newHandshake() *replication.Handshake {
 	st := f.replicator.changes.Stream.State()
 	h.CanResume = rp.changes.Resumable()
 	h.ID, h.Offset = st.ID, st.Offset
+	h.Claim = f.claim(h.MasterNode)
 	return h
 }
 
@@ -196,6 +203,7 @@ func (f *connector) connect() (err error) {
 // session.
 func (f *connector) synchronize(h *replication.Handshake) (*masterStream, error) {
 	o, err := f.handshake(h)
+	f.noteHandshake(h)
 	if h.Failover && h.SentPSYNC() {
 		f.completeFailover(err == nil && !o.SendSync)
 	}
@@ -204,11 +212,11 @@ func (f *connector) synchronize(h *replication.Handshake) (*masterStream, error)
 	}
 	switch {
 	case o.Partial:
-		return f.resume(o)
+		return f.resume(h, o)
 	case o.DualChannel != replication.SingleChannel:
 		return f.dualChannelSync(h, o)
 	}
-	return f.fullSync(o)
+	return f.fullSync(h, o)
 }
 
 // completeFailover ends a FAILOVER after the handshake. If ok is true, the former replica is now the master. Otherwise
@@ -323,7 +331,7 @@ func (f *connector) readLine() (string, error) {
 }
 
 // resume completes a partial resynchronization.
-func (f *connector) resume(o replication.Outcome) (*masterStream, error) {
+func (f *connector) resume(h *replication.Handshake, o replication.Outcome) (*masterStream, error) {
 	rp := f.replicator
 	rp.w.CloseGate()
 	defer rp.w.OpenAndLeave()
@@ -332,13 +340,14 @@ func (f *connector) resume(o replication.Outcome) (*masterStream, error) {
 	}
 	if o.ID != "" {
 		rp.changes.Stream.ShiftID(o.ID)
+		if h.Master.Current().ID == o.ID { // only the master knows at which offset its ID has changed
+			rp.changes.Stream.SetSpans(h.Master.Spans)
+		}
+		rp.changes.BeginSpan()
 		rp.replicas.DisconnectAll(rp.w)
 	}
 	rp.changes.Stream.CreateBacklog()
-	rp.Mu.Lock()
-	rp.setStateLocked(replication.LinkConnected)
-	rp.DownSince = 0
-	rp.Mu.Unlock()
+	rp.markSynchronized()
 	rp.log.Noticef("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
 	rp.engine.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. " +
 		"Ready to accept connections in read-write mode.")

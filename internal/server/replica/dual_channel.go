@@ -47,7 +47,7 @@ func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outc
 	}
 	rp.log.Noticef("Starting to receive RDB and replication stream in parallel.")
 	b := rp.startBuffering(f, rdbChannel, o.DualChannel, snapshotStart)
-	m, err := rdbChannel.fullSync(snapshotStart)
+	m, err := rdbChannel.fullSync(h, snapshotStart)
 	if err != nil {
 		f.conn.Close()
 		b.stop()

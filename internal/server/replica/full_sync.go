@@ -26,7 +26,7 @@ import (
 //	swapdb       socket ─> a staging keyspace, which then replaces the live one
 //
 // Only swapdb keeps the old data if loading fails. The other modes leave the keyspace empty, never partially loaded.
-func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
+func (f *connector) fullSync(h *replication.Handshake, o replication.Outcome) (*masterStream, error) {
 	rp := f.replicator
 	if o.SendSync {
 		if err := f.write([]byte("SYNC\r\n")); err != nil {
@@ -56,6 +56,7 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 	rp.Mu.Unlock()
 	sameHistory := o.ID != "" && o.ID == rp.changes.Stream.State().ID
 	c := &snapshotLoad{connector: f, origin: o, async: sameHistory, size: payload.Size}
+	c.needsCopy = mayLoseWrites(h, o)
 	c.staged = mode == config.DisklessLoadSwapdb
 	switch mode {
 	case config.DisklessLoadSwapdb, config.DisklessLoadOnEmptyDB, config.DisklessLoadFlushdb:
@@ -125,6 +126,8 @@ type snapshotLoad struct {
 	size   int64
 	staged bool // the mode is swapdb
 	db     int  // the database selected in the master's stream
+
+	needsCopy bool // the old dataset may have writes that the snapshot lacks
 }
 
 // loadViaFile stores the snapshot in a temporary file and then loads that file.
@@ -140,13 +143,10 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 		return err
 	}
 	c.snapshotStored.Store(true)
-	if err := c.preserveBeforeFileLoad(filepath.Join(dir, name)); err != nil {
-		return err
-	}
 	return c.replace(func(load persistence.LoadFunc) error {
 		stored, err := rp.engine.FS.OpenFile(filepath.Join(dir, name), os.O_RDONLY, 0)
 		if err == nil {
-			_, err = c.load(stored, load)
+			err = c.load(stored, load)
 			_ = stored.Close() // the file is only read
 		}
 		if err != nil {
@@ -168,11 +168,6 @@ func (c *snapshotLoad) installFile(file *persistence.File) {
 	name, persistent := rp.cfg.Dbfilename, rp.persist.PersistenceEnabled()
 	drop := rp.cfg.RdbDelSyncFiles && !persistent
 	w.Leave()
-	// Without persistence, preserveDataset has not saved the old data. Treat any existing RDB file as one that this
-	// server neither loaded nor wrote, so that InstallRDB preserves it if it is much larger than the new file.
-	if !persistent {
-		rp.persist.DisownRDB()
-	}
 	if drop {
 		rp.log.Noticef("Removing the RDB file obtained from the master. This replica has persistence disabled")
 	} else if err := rp.persist.InstallRDB(file, name); err != nil {
@@ -234,13 +229,9 @@ func (c *snapshotLoad) logSocketFailure(err error) {
 // loadFromSocket loads the snapshot without storing it.
 func (c *snapshotLoad) loadFromSocket(src io.Reader) error {
 	return c.replace(func(load persistence.LoadFunc) error {
-		keys, err := c.load(src, load)
-		if err != nil {
+		if err := c.load(src, load); err != nil {
 			c.logSocketFailure(err)
 			return errTransfer
-		}
-		if c.staged {
-			return c.preserveDataset(keys)
 		}
 		return nil
 	})
@@ -257,6 +248,11 @@ func (c *snapshotLoad) replace(fill func(persistence.LoadFunc) error) error {
 			"RDB child running. Killing process %d and removing its temp file to avoid any race", os.Getpid())
 	}
 	rp.w.Leave()
+	if c.needsCopy {
+		if err := c.keepCopy(); err != nil {
+			return err
+		}
+	}
 	began := false
 	err := rp.persist.Replace(c.ctx, rp.w, persistence.Replacement{
 		Source: "a full synchronization", Size: c.size, Staged: c.staged, Async: c.async,
@@ -283,6 +279,7 @@ func (c *snapshotLoad) retire() {
 	rp.discardCachedMaster()
 	rp.replicas.DisconnectAll(rp.w)
 	rp.changes.Stream.FreeBacklog()
+	rp.changes.SetLineage(replication.Lineage{})
 	if c.staged {
 		rp.log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
 	} else {
@@ -317,16 +314,16 @@ func (c *snapshotLoad) startKeepalive() (stop func()) {
 	}
 }
 
-// load passes all of src to parse, and returns the number of keys.
-func (c *snapshotLoad) load(src io.Reader, parse persistence.LoadFunc) (keys int64, err error) {
-	if keys, c.db, err = parse(cancelableReader{c, src}); err != nil {
-		return 0, err
+// load passes all of src to parse.
+func (c *snapshotLoad) load(src io.Reader, parse persistence.LoadFunc) (err error) {
+	if c.db, err = parse(cancelableReader{c, src}); err != nil {
+		return err
 	}
 	if n, err := src.Read(make([]byte, 1)); n != 0 || err != io.EOF {
 		c.replicator.log.Warningf("Replication stream EOF marker is broken")
-		return 0, io.ErrUnexpectedEOF
+		return io.ErrUnexpectedEOF
 	}
-	return keys, nil
+	return nil
 }
 
 // cancelableReader is a reader that fails once the server stops replicating from this master.
@@ -353,11 +350,11 @@ func (c *snapshotLoad) adopt() {
 		h.ID = c.origin.ID
 	}
 	rp.changes.Restart(h, max(c.origin.Offset, 0), c.db)
+	if lineage := rp.persist.Load.Load().Stream.Lineage(); lineage.Current().ID == h.ID {
+		rp.changes.SetLineage(lineage)
+	}
 	rp.changes.Stream.CreateBacklog()
-	rp.Mu.Lock()
-	rp.setStateLocked(replication.LinkConnected)
-	rp.DownSince = 0
-	rp.Mu.Unlock()
+	rp.markSynchronized()
 	rp.log.Noticef("MASTER <-> REPLICA sync: Finished with success")
 	rp.engine.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. " +
 		"Ready to accept connections in read-write mode.")

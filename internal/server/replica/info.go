@@ -79,9 +79,8 @@ func (rp *Replicator) infoLink(i *infotext.Writer, s *masterStream) {
 	applied := int64(1)
 	read := int64(1)
 	idleSecs := int64(-1)
-	if rp.changes.Resumable() {
-		applied = rp.changes.Stream.State().Offset
-		read = applied
+	if offset, ok := rp.rankingOffset(); ok {
+		applied, read = offset, offset
 	}
 	if s != nil {
 		read += int64(s.Buffers.Unread + s.Roles.Master.Queued())
@@ -114,17 +113,27 @@ func (rp *Replicator) infoLink(i *infotext.Writer, s *masterStream) {
 	}
 	if rp.state != replication.LinkConnected {
 		down := int64(-1)
-		if rp.DownSince != 0 {
-			down = now - rp.DownSince
+		if since := rp.staleSince(); since != 0 {
+			down = now - since
 		}
 		i.Num("master_link_down_since_seconds", down)
 	}
 	if cfg.Compatibility == config.RedisCompatible {
 		rp.stats.writeInfo(i, now, s)
 	}
-	i.Num("slave_priority", int64(cfg.ReplicaPriority))
-	i.Num("slave_read_only", infotext.Flag(cfg.ReplicaReadOnly))
-	i.Num("replica_announced", infotext.Flag(cfg.ReplicaAnnounced))
+	rp.infoPromotion(i)
+}
+
+// infoPromotion writes the INFO fields by which Sentinels choose a replica. The caller must hold Mu.
+func (rp *Replicator) infoPromotion(i *infotext.Writer) {
+	priority, obstacle := rp.cfg.ReplicaPriority, rp.promotionObstacle()
+	if obstacle != noObstacle {
+		priority = 0 // the only way to tell the Sentinels of all vendors
+	}
+	i.Num("slave_priority", int64(priority))
+	i.Num("slave_read_only", infotext.Flag(rp.cfg.ReplicaReadOnly))
+	i.Num("replica_announced", infotext.Flag(rp.cfg.ReplicaAnnounced))
+	i.Word("replica_promotion_obstacle", obstacle)
 }
 
 // infoStreamBuffer writes the INFO fields about the stream data buffered during dual-channel replication.

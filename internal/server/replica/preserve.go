@@ -1,82 +1,55 @@
 package replica
 
 import (
-	"os"
-
-	"vermilion/internal/base/fsys"
-	"vermilion/internal/persist/rdb"
-	"vermilion/internal/persist/snapshot"
-	"vermilion/internal/server/persistence"
+	"vermilion/internal/replication"
 )
 
-// preserveBeforeFileLoad counts the keys in the RDB file received from the master, and then calls preserveDataset.
-func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
-	defer c.startKeepalive()()
-	w := c.replicator.w
-	w.Enter()
-	ownKeys := c.replicator.engine.Keys()
-	w.Leave()
-	masterKeys, err := countKeys(c.replicator.engine.FS, path, ownKeys/persistence.ShrinkFactor+1)
-	if err != nil {
-		return nil // loading the file will report the error
+// mayLoseWrites reports whether the master's snapshot may lack writes that this replica has.
+func mayLoseWrites(h *replication.Handshake, snapshot replication.Outcome) bool {
+	master := h.Master
+	if !master.Known() { // Redis and Valkey name only the position of the snapshot
+		master = replication.LineageAt(snapshot.ID, snapshot.Offset)
 	}
-	return c.preserveDataset(masterKeys)
+	relation := h.Claim.Compare(master)
+	return relation != replication.Same && relation != replication.Behind
 }
 
-// preserveDataset saves the replica's dataset to a separate file before the master's data replaces it. This guards
-// against a master that has restarted without its data, so it applies only if the master has far fewer keys and
-// persistence is enabled. If preserveDataset returns an error, the caller must keep the current data.
-func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
-	rp, w := c.replicator, c.replicator.w
+// keepCopy saves the dataset to a separate file before the master's data replaces it. If it returns an error, the
+// caller must keep the current data.
+func (f *connector) keepCopy() error {
+	rp, w := f.replicator, f.replicator.w
 	w.Enter()
-	ownKeys := rp.engine.Keys()
-	needed := ownKeys != 0 && ownKeys >= persistence.ShrinkFactor*masterKeys && rp.persist.PersistenceEnabled()
-	dir, dbfilename := rp.cfg.Dir(), rp.cfg.Dbfilename
+	persistent := rp.persist.PersistenceEnabled()
+	// With rdb-del-sync-files and without persistence, the operator wants no data on the disk.
+	allowed := rp.cfg.ReplRollbackProtection && rp.cfg.ReplKeptCopies > 0 && (persistent || !rp.cfg.RdbDelSyncFiles)
 	w.Leave()
-	if !needed {
+	lineage := rp.changes.Lineage()
+	if !allowed || rp.copyState.Load() == copyKept {
 		return nil
 	}
-	name := rp.persist.PreservedName(dir, dbfilename)
-	rp.persist.CloseGateAfterSnapshots(w, c.ctx)
-	if c.ctx.Err() != nil {
-		w.OpenAndLeave()
-		return nil
-	}
-	w.ReadClock()
-	b := rp.persist.BeginRDB(w, snapshot.Options(rp.cfg, rdb.Version))
-	w.OpenAndLeave()
-	err := rp.persist.WriteRDB(b, dir, true, func(file *persistence.File) error { return file.Rename(name) })
-	rp.persist.EndSnapshot(b, nil)
-	if err != nil {
-		rp.log.Warningf("The master has %d keys and this replica has %d. Aborting the synchronization, because "+
-			"saving the replica's keys failed: %v", masterKeys, ownKeys, err)
+	name, err := rp.persist.KeepCopy(f.ctx, w)
+	switch {
+	case f.ctx.Err() != nil:
 		return errNoLink
+	case err != nil && persistent:
+		rp.copyState.Store(copyFailed)
+		rp.log.Warningf("Not synchronizing, because the master may lack writes of this replica, and saving a copy of "+
+			"them failed: %v. To discard them, send CONFIG SET repl-kept-copies 0.", err)
+		return errNoLink
+	case err != nil: // a server without persistence may have no writable disk at all
+		rp.log.Warningf("The master may lack writes of this replica, which has no persistence. Discarding them, "+
+			"because saving a copy failed: %v", err)
+	case name != "":
+		rp.copyState.Store(copyKept)
+		rp.log.Warningf("The master may lack writes of this replica, which has %s. The replica's keys are kept as %s",
+			lineage.Describe(), name)
 	}
-	rp.log.Warningf("The master has %d keys and this replica has %d. The replica's keys are kept as %s",
-		masterKeys, ownKeys, name)
 	return nil
 }
 
-// countKeys returns the number of keys in an RDB file, up to the given limit.
-func countKeys(files fsys.FS, path string, limit int64) (n int64, err error) {
-	f, err := files.OpenFile(path, os.O_RDONLY, 0)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close() //nolint:errcheck // the file is only read
-	r := rdb.NewReader(f, rdb.ReadOptions{NoChecksum: true})
-	for n < limit {
-		record, err := r.Next()
-		switch {
-		case err != nil:
-			return 0, err
-		case record.Kind == rdb.RecordEnd:
-			return n, nil
-		case record.Streamed: // the file has a value too large to read in one piece, so it is not nearly empty
-			return limit, nil
-		case record.Kind == rdb.RecordKey:
-			n++
-		}
-	}
-	return n, nil
-}
+// The values of Replicator.copyState.
+const (
+	noCopy     = iota
+	copyKept   // the current data has been saved, so a repeated transfer needs no second copy
+	copyFailed // it must be saved before the master is asked for another snapshot
+)

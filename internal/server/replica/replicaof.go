@@ -6,7 +6,6 @@ import (
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
-	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/master"
 )
@@ -23,6 +22,13 @@ func (rp *Replicator) replicaofHandlers() map[string]engine.Handler {
 // replicaof implements REPLICAOF host port | NO ONE. It runs with the gate held exclusively.
 func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 	current := rp.engine.Role().Master
+	noOne := c.Is(1, "no") && c.Is(2, "one")
+	if noOne && rp.replicas.HoldsData() {
+		rp.log.Noticef("This master keeps its data (user request from '%s')", s.InfoForLog())
+		rp.replicas.Settle()
+		c.OK()
+		return
+	}
 	if rp.cfg.Mode().Failover == config.ByGossip {
 		c.Error("ERR REPLICAOF not allowed in cluster mode.")
 		return
@@ -31,7 +37,7 @@ func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR REPLICAOF not allowed while failing over.")
 		return
 	}
-	if c.Is(1, "no") && c.Is(2, "one") {
+	if noOne {
 		if rp.engine.IsReplica() {
 			rp.Promote(c.W)
 			rp.log.Noticef("MASTER MODE enabled (user request from '%s')", s.InfoForLog())
@@ -58,18 +64,6 @@ func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 	s.Loop.CountErrorsSentToOthers(c, rp.SetMaster(c.W, config.Master{Host: host, Port: int(port)}))
 	rp.log.Noticef("REPLICAOF %s:%d enabled (user request from '%s')", host, port, s.InfoForLog())
 	c.OK()
-}
-
-// restorePosition adopts the replication position saved in the RDB file that a replica has loaded, which allows a
-// partial resynchronization.
-func (rp *Replicator) restorePosition(at replication.Position) {
-	if len(at.ID) != replication.IDLen || at.Offset < 0 || at.DB < 0 {
-		return
-	}
-	h := replication.NewHistory()
-	h.ID = at.ID
-	rp.changes.Restart(h, at.Offset, at.DB)
-	rp.resumeFromOwnStream()
 }
 
 // replicaRole writes the reply to ROLE on a replica.

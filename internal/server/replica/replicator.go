@@ -45,6 +45,8 @@ type Replicator struct {
 
 	timeoutSecs atomic.Int64 // a copy of repl-timeout, in seconds, that can be read without the gate
 
+	copyState atomic.Int32 // see keepCopy
+
 	LastReceived atomic.Int64 // Unix ms at which the master's session last received data
 
 	buffered     atomic.Pointer[netpoll.ReadAhead] // stream data buffered during dual-channel replication
@@ -57,6 +59,7 @@ type Replicator struct {
 	Mu           sync.Mutex // leaf lock; guards the fields below
 	state        replication.LinkState
 	stats        linkStats
+	standing     standing
 	Session      *masterStream // the master's session, or nil
 	DownSince    int64         // Unix time in seconds; 0 if the link is up or has never been up
 	snapshotSize int64         // size in bytes of the snapshot being transferred; -1 before the transfer starts
@@ -70,7 +73,7 @@ func New(e *engine.Engine, persist *persistence.Persistence, replicas *master.Ma
 		engine: e, cfg: e.Cfg, log: e.Log, changes: e.Changes,
 		persist: persist, replicas: replicas, w: e.Space.NewWorker(),
 	}
-	persist.RestorePosition = rp.restorePosition
+	persist.OnResumable = rp.resumeFromOwnStream
 	persist.OnLogged = append(persist.OnLogged, rp.onAOFProgress)
 	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, replicas.CountGoodReplicas, rp.resetLeaderLink)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, rp.tickFailover)
@@ -90,6 +93,7 @@ func New(e *engine.Engine, persist *persistence.Persistence, replicas *master.Ma
 func (rp *Replicator) adjustTimestamps(delta time.Duration) {
 	ms, sec := delta.Milliseconds(), int64(delta.Seconds())
 	engine.ShiftTimeAtomic(&rp.LastReceived, ms)
+	engine.ShiftTimeAtomic(&rp.changes.CurrentAt, sec)
 	engine.ShiftTime(&rp.diskErrorLoggedAt, ms)
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
@@ -175,7 +179,9 @@ func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblo
 	wasMaster := !rp.engine.IsReplica()
 	rp.disconnect(w)
 	unblocked = rp.unblockClients(w, master)
+	rp.copyState.CompareAndSwap(copyFailed, noCopy) // the new master may have all writes
 	if wasMaster {
+		rp.markDemoted()
 		rp.resumeFromOwnStream()
 	}
 	rp.engine.Become(engine.ReplicaOf(master))
@@ -203,6 +209,7 @@ func (rp *Replicator) Promote(w *keyspace.Worker) {
 	rp.replicas.DisconnectAll(w)
 	rp.replicas.NoReplicasSince.Store(time.Now().Unix())
 	rp.engine.Become(engine.Role{})
+	rp.changes.BeginSpan()
 	// A failed full synchronization may have emptied the keyspace, which disables saving. The current data is now
 	// authoritative, so allow saving again. Files with the old data will be preserved under another name.
 	rp.engine.Conditions.Set(engine.DataDiscarded, false)

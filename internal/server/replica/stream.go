@@ -29,7 +29,8 @@ type masterStream struct {
 	buffered     *netpoll.ReadAhead
 	bufferedSize int64 // initial size of that buffer, in bytes
 
-	lastAck int64 // Unix ms at which the last REPLCONF ACK was sent
+	lastAck  int64 // Unix ms at which the last REPLCONF ACK was sent
+	timedOut bool  // the master was silent for repl-timeout
 
 	// These fields track the fsynced replication offset for WAITAOF on the master. checkpoint is an AOF offset and a
 	// replication offset that were sampled together. Once the AOF is synced up to checkpoint.File, syncedUpTo advances
@@ -114,11 +115,24 @@ func (m *masterStream) Leave() {
 	}
 	rp.setStateLocked(replication.LinkConnect)
 	rp.Session, rp.DownSince = nil, time.Now().Unix()
+	if rp.cfg.ReplRollbackProtection && (m.timedOut || m.readsOldData()) { // the loss was noticed late
+		rp.DownSince = rp.changes.CurrentAt.Load()
+	}
+}
+
+// readsOldData reports whether this process has just resumed from a stall. What it reads then was sent earlier, and
+// does not show that the master is still there.
+func (m *masterStream) readsOldData() bool {
+	const drainTimeMs = 1000
+	return m.Loop.Worker.Now-m.replicator.engine.LastStallEnd() < drainTimeMs
 }
 
 // Received implements engine.Link.
 func (m *masterStream) Received() {
 	m.replicator.LastReceived.Store(m.Loop.Worker.Now)
+	if !m.readsOldData() {
+		m.replicator.changes.CurrentAt.Store(m.Loop.Worker.Now / 1000)
+	}
 	if m.buffered != nil {
 		m.checkBufferDrained()
 	}
@@ -138,7 +152,7 @@ func (m *masterStream) checkBufferDrained() {
 }
 
 // Applied implements engine.Link.
-func (m *masterStream) Applied() {}
+func (m *masterStream) Applied() { m.replicator.changes.AnnotateOffset(m.Loop.Worker) }
 
 // Acknowledge sends REPLCONF ACK. If the AOF is not yet synced up to the current offset, another ACK is sent after the
 // sync.
@@ -175,6 +189,7 @@ func (m *masterStream) Tick(nowMs int64) {
 	}
 	if m.SilentFor(nowMs) > int64(rp.cfg.ReplTimeout)*1000 && !m.IsPostponed() {
 		rp.log.Warningf("MASTER timeout: no data nor PING received...")
+		m.timedOut = true
 		m.Kill(netpoll.ErrTimeout)
 		return
 	}

@@ -1,0 +1,170 @@
+package replication
+
+import (
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A Guard keeps a master that has restarted with less data from rolling back its replicas. It is a state machine
+// without I/O or clocks; all times are durations since the master finished loading.
+//
+//	start ── had replicas ──> Checking ── all have called, or CheckTime ──> Watching ──> Settled
+//	  └───── had none ───────────│─────────────────────────────────────────────^ │          ^
+//	                             └── a replica is ahead and can take over ───────┴─> Yielding ── Timeout
+//
+// The zero value is Settled, which is also the state of a master that was promoted.
+type Guard struct {
+	Restart
+	state    GuardState
+	deadline time.Duration   // when the current state ends at the latest
+	called   map[string]bool // the replicas that have called while Checking
+	lostData bool
+}
+
+// Restart is what a master knows when it has started.
+type Restart struct {
+	Loaded Lineage // of the data that it has loaded
+	Empty  bool    // it has loaded no data
+	// Replicas is the number of replicas that it had before, and ServedID is the replication ID that they followed.
+	Replicas int
+	ServedID string
+	Timeout  time.Duration // repl-rollback-timeout
+}
+
+// GuardState is the state of a Guard.
+type GuardState uint8
+
+// The states of a Guard.
+const (
+	Settled  GuardState = iota // the master's data is authoritative
+	Checking                   // commands and synchronizations wait until the replicas have called
+	Watching                   // the master serves, but would still yield
+	Yielding                   // the master refuses commands and synchronizations, so that a replica is promoted
+)
+
+func (s GuardState) String() string {
+	return [...]string{"settled", "checking", "watching", "yielding"}[s]
+}
+
+// CheckTime is how long a restarted master waits for its replicas, which try to connect once a second.
+const CheckTime = 5 * time.Second
+
+// Error replies of a master whose Guard is Checking or Yielding. Replicas of all vendors repeat a PSYNC that has failed
+// with NOMASTERLINK.
+const (
+	// PingRefusal has a code that no Sentinel accepts as a sign of life.
+	PingRefusal = "ROLLBACK This master has restarted with less data than a replica, and waits to be replaced."
+
+	RefusalChecking = "NOMASTERLINK Can't SYNC before the other replicas have called after a restart"
+	RefusalAhead    = "NOMASTERLINK Can't SYNC, because this replica has writes that the master has lost"
+	RefusalBehind   = "NOMASTERLINK Can't SYNC, because another replica has writes that the master has lost"
+)
+
+// NewGuard returns the Guard of a master that has just started.
+func NewGuard(r Restart) Guard {
+	g := Guard{Restart: r, state: Watching, deadline: r.Timeout, called: map[string]bool{}}
+	if r.Replicas > 0 {
+		g.check()
+	}
+	return g
+}
+
+func (g *Guard) check() { g.state, g.deadline = Checking, min(CheckTime, g.Timeout) }
+
+// State returns the current state.
+func (g *Guard) State() GuardState { return g.state }
+
+// Holds reports whether the master must keep its data from clients and replicas.
+func (g *Guard) Holds() bool { return g.state == Checking || g.state == Yielding }
+
+// LostData reports whether a replica has shown that the master has lost writes.
+func (g *Guard) LostData() bool { return g.lostData }
+
+// Call handles a request for synchronization. replica is any name that distinguishes the caller from other replicas, or
+// "" for a caller that is no replica, such as a backup. Call returns the error reply, or "" to let the request proceed.
+func (g *Guard) Call(now time.Duration, replica string, c Claim) (refusal string) {
+	if g.state == Settled {
+		return ""
+	}
+	ahead := replica != "" && g.isAhead(c)
+	g.lostData = g.lostData || ahead
+	if g.state == Checking && replica != "" && len(g.called) < g.Replicas {
+		g.called[replica] = true
+	}
+	if ahead && g.state != Yielding {
+		g.check() // a replica that can take over may yet call, or a Sentinel may yet find this one
+		if c.CanTakeOver {
+			g.state, g.deadline = Yielding, now+g.Timeout
+		}
+	}
+	g.Tick(now, false)
+	switch {
+	case !g.Holds():
+		return ""
+	case ahead:
+		return RefusalAhead
+	case g.state == Yielding:
+		return RefusalBehind
+	}
+	return RefusalChecking
+}
+
+// isAhead reports whether there is evidence that the replica's data supersedes what the master has loaded.
+func (g *Guard) isAhead(c Claim) bool {
+	if !c.Known() {
+		return false
+	}
+	if relation := c.Compare(g.Loaded); relation != Unrelated {
+		return relation == Ahead
+	}
+	// The master has no trace of the replica's history. That is a loss if the history came from this master.
+	_, served := c.end(g.ServedID)
+	return served || c.Source == SourceObserved || (c.Source == SourceConfigured && g.Empty)
+}
+
+// Tick lets time pass. followed is true if a replica is synchronized with the master.
+func (g *Guard) Tick(now time.Duration, followed bool) {
+	expired := now >= g.deadline
+	switch {
+	case g.state == Checking && !g.lostData && (expired || len(g.called) >= g.Replicas):
+		g.state, g.deadline = Watching, g.Timeout
+	case expired:
+		g.Settle()
+	case g.state == Watching && followed && now >= CheckTime:
+		g.Settle() // replicas have begun to confirm new writes, which a late caller must not undo
+	}
+}
+
+// Settle makes the master's data authoritative.
+func (g *Guard) Settle() { g.state = Settled }
+
+// A Claim is what a replica says about its data before it asks for a synchronization.
+type Claim struct {
+	Lineage
+	Source Source
+	// CanTakeOver is true if the replica may be promoted, and Sentinels or a cluster are there to do so.
+	CanTakeOver bool
+}
+
+// Source says whether a replica's data came from the master that it calls.
+type Source string
+
+// The values of Source.
+const (
+	SourceOther      Source = "other"      // a command has changed its master since it was last synchronized
+	SourceConfigured Source = "configured" // it was started with this master, and has loaded its data from a file
+	SourceObserved   Source = "observed"   // the running process was last synchronized with this master
+)
+
+// String returns the value of REPLCONF lineage.
+func (c Claim) String() string {
+	return string(c.Source) + "," + strconv.FormatBool(c.CanTakeOver) + "," + c.Lineage.String()
+}
+
+// ParseClaim is the inverse of Claim.String. The lineage of a malformed claim is unknown.
+func ParseClaim(text string) Claim {
+	source, rest, _ := strings.Cut(text, ",")
+	canTakeOver, lineage, _ := strings.Cut(rest, ",")
+	return Claim{Lineage: ParseLineage(lineage), Source: Source(source), CanTakeOver: canTakeOver == "true"}
+}

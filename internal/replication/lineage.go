@@ -1,0 +1,189 @@
+package replication
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A Span is the part of a replication stream that was written under one replication ID.
+type Span struct {
+	ID  string
+	End int64 // the offset at which the span ends
+}
+
+// maxSpans is the number of spans that a Lineage remembers. With it, the text of a lineage fits in the 1,024 bytes that
+// Redis allows for an annotation in an append-only file.
+const maxSpans = 12
+
+// A Lineage records which writes a dataset contains, so that two datasets can be compared without looking at their keys
+// or at clocks. It extends the two replication IDs of Redis to a list, like the timeline history of PostgreSQL. A new
+// span begins whenever a master is promoted or restarted, and offsets keep growing from one span to the next:
+//
+//	         A          fork      B
+//	─────────────────────┬───────────────>  a master that restarted from an old file
+//	                     └──────> A         its replica
+//
+// The zero value describes a dataset that has never been replicated, and is unrelated to all others.
+type Lineage struct {
+	Spans []Span // oldest first; the last one is current, and ends at the dataset's offset
+	// LastWrite is the offset of the end of the last command that changed data. Pings and messages advance the offset
+	// too, but losing them loses nothing.
+	LastWrite int64
+	// CurrentAt is the Unix time in seconds at which the server was last a master or heard from its master, or 0. It
+	// tells a restarted replica the age of its data, and plays no part in comparisons.
+	CurrentAt int64
+}
+
+// LineageAt returns the lineage of a dataset of which only the position is known, as with Redis. It returns the zero
+// value if the position is invalid.
+func LineageAt(id string, offset int64) Lineage {
+	if !isID(id) || !isOffset(offset) {
+		return Lineage{}
+	}
+	return Lineage{Spans: []Span{{id, offset}}, LastWrite: offset}
+}
+
+func isID(id string) bool { return len(id) == IDLen && strings.Trim(id, "0123456789abcdef") == "" }
+
+// isOffset rejects values from which an offset could overflow.
+func isOffset(n int64) bool { return n >= 0 && n < 1<<62 }
+
+// Known reports whether the dataset has been replicated.
+func (l Lineage) Known() bool { return len(l.Spans) != 0 }
+
+// Current returns the last span, or the zero value if there is none.
+func (l Lineage) Current() Span {
+	if !l.Known() {
+		return Span{}
+	}
+	return l.Spans[len(l.Spans)-1]
+}
+
+// end returns the offset up to which the dataset has the span with the given ID.
+func (l Lineage) end(id string) (offset int64, found bool) {
+	for _, s := range slices.Backward(l.Spans) {
+		if s.ID == id {
+			// A replica takes over its master's spans before it has caught up with them.
+			return min(s.End, l.Current().End), true
+		}
+	}
+	return 0, false
+}
+
+// A Relation says how one dataset relates to another.
+type Relation uint8
+
+// The relations.
+const (
+	Unrelated Relation = iota // they have no known common past
+	Same                      // they have the same writes
+	Behind                    // the other has all of its writes, and more
+	Ahead                     // it has all of the other's writes, and more
+	Diverged                  // each has writes that the other lacks
+)
+
+// Compare returns the relation of l to other.
+func (l Lineage) Compare(other Lineage) Relation {
+	fork := int64(-1)
+	for _, s := range l.Spans {
+		if end, found := other.end(s.ID); found {
+			fork = max(fork, min(end, s.End, l.Current().End))
+		}
+	}
+	switch {
+	case fork < 0:
+		return Unrelated
+	case l.LastWrite > fork && other.LastWrite > fork:
+		return Diverged
+	case l.LastWrite > fork:
+		return Ahead
+	case other.LastWrite > fork:
+		return Behind
+	}
+	return Same
+}
+
+// String returns the text that files and the handshake use: "LastWrite,CurrentAt,ID:End,ID:End...".
+func (l Lineage) String() string {
+	text := fmt.Appendf(nil, "%d,%d", l.LastWrite, l.CurrentAt)
+	for _, s := range l.Spans {
+		text = fmt.Appendf(text, ",%s:%d", s.ID, s.End)
+	}
+	return string(text)
+}
+
+// Describe returns a short description for log messages.
+func (l Lineage) Describe() string {
+	if !l.Known() {
+		return "no replication history"
+	}
+	return fmt.Sprintf("history %s up to offset %d", l.Current().ID, l.Current().End)
+}
+
+// ParseLineage is the inverse of Lineage.String. It returns the zero value for a malformed text, which proves nothing.
+func ParseLineage(text string) Lineage {
+	fields := strings.SplitN(text, ",", 2+maxSpans)
+	if len(fields) < 3 {
+		return Lineage{}
+	}
+	valid := true
+	number := func(field string) int64 {
+		n, err := strconv.ParseInt(field, 10, 64)
+		valid = valid && err == nil && isOffset(n)
+		return n
+	}
+	l := Lineage{LastWrite: number(fields[0]), CurrentAt: number(fields[1])}
+	for _, field := range fields[2:] {
+		id, end, _ := strings.Cut(field, ":")
+		valid = valid && isID(id)
+		l.Spans = append(l.Spans, Span{id, number(end)})
+	}
+	if !valid {
+		return Lineage{}
+	}
+	return l
+}
+
+// Spans returns the spans of the stream's lineage, or nil if the dataset has never been replicated.
+func (s *Stream) Spans() []Span {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.spans()
+}
+
+func (s *Stream) spans() []Span {
+	if !s.replicated {
+		return nil
+	}
+	return append(slices.Clone(s.earlier), Span{s.history.ID, s.offset})
+}
+
+// SetSpans sets the spans that precede the current one, which is ignored if it is among them. With no spans at all, the
+// dataset counts as never replicated.
+func (s *Stream) SetSpans(spans []Span) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.setSpans(spans)
+}
+
+func (s *Stream) setSpans(spans []Span) {
+	s.replicated = len(spans) != 0
+	s.earlier = slices.DeleteFunc(slices.Clone(spans), func(span Span) bool { return span.ID == s.history.ID })
+	for len(s.earlier) >= maxSpans {
+		i := leastUseful(s.earlier)
+		s.earlier = slices.Delete(s.earlier, i, i+1)
+	}
+}
+
+// leastUseful returns the index of the span to forget: an empty one, such as a crash loop leaves, or else the second.
+// The first span stays, so that a very old copy is still recognized as one of the same dataset.
+func leastUseful(spans []Span) int {
+	for i := 1; i < len(spans); i++ {
+		if spans[i].End == spans[i-1].End {
+			return i
+		}
+	}
+	return 1
+}

@@ -1,0 +1,135 @@
+package master
+
+import (
+	"time"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/replication"
+	"vermilion/internal/server/engine"
+)
+
+// This file connects a replication.Guard to the server. docs/adr/0016-rollback-protection.md explains the design.
+
+// GuardAgainstRollback is called when the server has started as a master and has loaded its own files, before it serves
+// any command. The gate must be held exclusively.
+func (m *Master) GuardAgainstRollback() {
+	if !m.cfg.ReplRollbackProtection {
+		return
+	}
+	m.guardedSince = time.Now()
+	m.changeGuard(func() {
+		m.guard = replication.NewGuard(replication.Restart{
+			Loaded: m.persist.LoadedLineage(), Empty: !m.engine.HasData(),
+			Replicas: m.served.saved.replicas, ServedID: m.served.saved.id,
+			Timeout: time.Duration(m.cfg.ReplRollbackTimeout) * time.Second,
+		})
+	})
+}
+
+// HoldsData reports whether this master has restarted and does not serve yet. The caller must hold the gate.
+func (m *Master) HoldsData() bool { return m.guard.Holds() }
+
+// Settle makes this server's data authoritative, whatever its replicas have. The gate must be held exclusively.
+func (m *Master) Settle() { m.changeGuard(m.guard.Settle) }
+
+// changeGuard calls change, and applies the guard's new state to the server. The gate must be held exclusively.
+func (m *Master) changeGuard(change func()) {
+	before := m.guard.State()
+	change()
+	state := m.guard.State()
+	if state == before {
+		return
+	}
+	m.engine.Conditions.Set(engine.AwaitsReplicas, state == replication.Checking)
+	m.engine.Conditions.Set(engine.Yielding, state == replication.Yielding)
+	m.engine.ApplyExpiryMode()
+	m.engine.ResumePostponed()
+	switch {
+	case state == replication.Checking:
+		m.log.Noticef("Commands wait for up to %v after the start, because replicas may have newer data.",
+			min(replication.CheckTime, m.guard.Timeout))
+	case state == replication.Yielding:
+		m.log.Warningf("Refusing commands for up to %v, so that a replica takes over. To keep this server's data "+
+			"instead, send it REPLICAOF NO ONE.", m.guard.Timeout)
+		m.DisconnectAll(m.engine.Space.GateHolder()) // when they call again, they learn that they must not take over
+	case m.guard.LostData() && !m.engine.IsReplica():
+		m.log.Warningf("No replica has taken over. This master serves its older data, and its replicas are rolled " +
+			"back. Their logs name the copies that they keep.")
+	}
+}
+
+// refuseRollback returns the error for a SYNC or PSYNC that must not proceed after a restart, or "". The gate must be
+// held exclusively.
+func (m *Master) refuseRollback(r *Replica, c *command.Ctx) (refusal string) {
+	name := r.Label()
+	if !r.announcesServer() {
+		name = ""
+	}
+	claim := m.claimOf(r, c)
+	m.changeGuard(func() {
+		knew := m.guard.LostData()
+		refusal = m.guard.Call(time.Since(m.guardedSince), name, claim)
+		if m.guard.LostData() && !knew {
+			m.log.Warningf("This master has lost writes in a restart. It has loaded %s, but replica %s has %s.",
+				m.guard.Loaded.Describe(), name, claim.Describe())
+		}
+	})
+	return refusal
+}
+
+// exchangeLineages implements REPLCONF lineage. It records the replica's claim, and replies with this server's lineage.
+func (r *Replica) exchangeLineages(c *command.Ctx, claim []byte) {
+	const maxClaimLen = 1024
+	if len(claim) > maxClaimLen {
+		c.Error("ERR The lineage is too long")
+		return
+	}
+	r.claim = replication.ParseClaim(string(claim))
+	c.Status(r.master.changes.Lineage().String())
+}
+
+// claimOf returns what a replica has said about its data. Redis and Valkey send only the arguments of PSYNC.
+func (m *Master) claimOf(r *Replica, c *command.Ctx) replication.Claim {
+	if r.isVermilion || len(c.Args) < 3 {
+		return r.claim
+	}
+	next, _ := num.ParseInt(c.Args[2])
+	if next <= 1 { // a new server offers an ID of its own, under which it has replicated nothing
+		return replication.Claim{}
+	}
+	return replication.Claim{
+		Lineage: replication.LineageAt(string(c.Args[1]), next-1), Source: replication.SourceConfigured,
+		CanTakeOver: m.cfg.Sharded() || m.HasSentinels(),
+	}
+}
+
+// tickGuard runs the guard's timers, and keeps the record of the replicas up to date.
+func (m *Master) tickGuard(w *keyspace.Worker, now time.Time) {
+	w.Enter()
+	online := m.countOnline()
+	next := m.guard // try the tick on a copy, so that the event loops stop only for a change
+	next.Tick(now.Sub(m.guardedSince), online > 0)
+	changes := next.State() != m.guard.State()
+	if !m.engine.IsReplica() && !m.engine.InGroup() && !m.guard.Holds() {
+		m.changes.CurrentAt.Store(now.Unix())
+		m.recordReplicas(online)
+	}
+	w.Leave()
+	if changes {
+		w.Exclusively(func() {
+			m.changeGuard(func() { m.guard.Tick(now.Sub(m.guardedSince), online > 0) })
+		})
+	}
+}
+
+// countOnline returns the number of synchronized replicas, without tools that merely read the stream.
+func (m *Master) countOnline() (n int) {
+	m.Each(func(r *Replica) {
+		if r.isServer && r.ackedAt.Load() != 0 {
+			n++
+		}
+	})
+	return n
+}

@@ -1,0 +1,92 @@
+package master
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/replication"
+)
+
+// servedFile is a small file next to the RDB file, in which a master records that it has replicas. The data files
+// cannot tell, because they may be older than the first replica, or not exist at all. If this file is lost too, the
+// master does not wait after a restart, but still yields when a replica calls.
+type servedFile struct {
+	saved   served     // after startup, only the cron uses it
+	writing sync.Mutex // held while the file is written
+}
+
+// served is the content of a servedFile. The zero value stands for no file.
+type served struct {
+	id       string // the replication ID
+	replicas int    // the largest number of replicas that were online at once under that ID
+}
+
+const servedFormat = "replid %s replicas %d\n"
+
+func (m *Master) servedPath() string { return filepath.Join(m.cfg.Dir(), m.cfg.Dbfilename+".replicas") }
+
+// ReadServed reads the record of this server's former replicas. It must be called before the server starts.
+func (m *Master) ReadServed() {
+	const maxSize = 128
+	var s served
+	f, err := m.engine.FS.OpenFile(m.servedPath(), os.O_RDONLY, 0)
+	if err == nil {
+		defer f.Close() //nolint:errcheck // the file is only read
+		_, err = fmt.Fscanf(io.LimitReader(f, maxSize), servedFormat, &s.id, &s.replicas)
+	}
+	if err == nil {
+		m.served.saved = s
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		m.log.Warningf("Ignoring %s, which can't be read: %v", m.servedPath(), err)
+	}
+}
+
+// recordReplicas updates the file in the background if it is out of date. The caller must hold the gate.
+func (m *Master) recordReplicas(online int) {
+	file := &m.served
+	want := served{m.changes.Stream.State().ID, online}
+	if want.id == file.saved.id {
+		want.replicas = max(online, file.saved.replicas)
+	}
+	if want.replicas == 0 || !m.cfg.ReplRollbackProtection {
+		want = served{}
+	}
+	mayStillCall := want.replicas == 0 && m.guard.State() != replication.Settled
+	if want == file.saved || mayStillCall || !file.writing.TryLock() {
+		return
+	}
+	file.saved = want
+	path := m.servedPath()
+	go func() {
+		defer crash.Guard()
+		defer file.writing.Unlock()
+		if err := want.write(m.engine.FS, path); err != nil {
+			m.log.Noticef("Can't record the number of replicas to wait for after a restart: %v", err)
+		}
+	}()
+}
+
+func (s served) write(files fsys.FS, path string) error {
+	if s.replicas == 0 {
+		return files.Remove(path)
+	}
+	f, err := files.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(f, servedFormat, s.id, s.replicas)
+	return errors.Join(err, f.Sync(), f.Close(), files.SyncDir(filepath.Dir(path)))
+}
+
+// AwaitServed waits until the record of the replicas has been written.
+func (m *Master) AwaitServed() {
+	m.served.writing.Lock()
+	defer m.served.writing.Unlock()
+}

@@ -1,0 +1,175 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"vermilion/internal/replication"
+)
+
+// standing is what a replica knows about the quality of its data. It decides whether Sentinel or the cluster may
+// promote the replica. Commands such as REPLICAOF NO ONE and CLUSTER FAILOVER FORCE do not depend on it.
+type standing struct {
+	// confirmed is set once a master has accepted the data, or has replaced it, since this server became a replica.
+	confirmed bool
+	// outdated is set if the master has shown that the data is of no use to its shard.
+	outdated bool
+	// masterSeen is when the master last accepted a connection, or when this server first tried one.
+	masterSeen time.Time
+
+	source   replication.Source // where the data came from, with regard to the master called sourceID
+	sourceID string
+	calledID string // the master of the current attempt: its node ID in a cluster, and otherwise its address
+
+	logged string // the obstacle that was last logged
+}
+
+// The reasons why a replica is not promoted automatically, as INFO shows them.
+const (
+	noObstacle          = "none"
+	obstacleNoData      = "no-data"
+	obstacleOutdated    = "outdated"
+	obstacleUnconfirmed = "unconfirmed"
+)
+
+// promotionObstacle returns why the replica must not be promoted automatically. The caller must hold the gate and Mu.
+func (rp *Replicator) promotionObstacle() string {
+	s := &rp.standing
+	timeout := time.Duration(rp.cfg.ReplRollbackTimeout) * time.Second
+	switch {
+	case !rp.cfg.ReplRollbackProtection || rp.engine.InGroup() || rp.state == replication.LinkConnected:
+		return noObstacle
+	case !rp.changes.Lineage().Known():
+		return obstacleNoData
+	case s.outdated:
+		return obstacleOutdated
+	case s.confirmed:
+		return noObstacle
+	case rp.staleSince() == 0 || s.masterSeen.IsZero() || time.Since(s.masterSeen) < timeout:
+		return obstacleUnconfirmed
+	}
+	// The master has had time to return. Sentinel and the cluster now judge the replica by the age of its data.
+	return noObstacle
+}
+
+// staleSince returns the Unix time in seconds at which a replica without a link last had current data, also if that was
+// before a restart. It returns 0 if the time is unknown. The caller must hold the gate and Mu.
+func (rp *Replicator) staleSince() int64 {
+	if !rp.cfg.ReplRollbackProtection {
+		return rp.DownSince
+	}
+	saved := rp.changes.CurrentAt.Load()
+	if saved > time.Now().Unix() { // the clock was set back
+		saved = 0
+	}
+	return cmp.Or(rp.DownSince, saved)
+}
+
+// rankingOffset returns the offset by which the replicas of a master are ranked. ok is false if the data corresponds to
+// no offset. The caller must hold the gate.
+func (rp *Replicator) rankingOffset() (offset int64, ok bool) {
+	ok = rp.changes.Resumable() || (rp.cfg.ReplRollbackProtection && rp.changes.Lineage().Known())
+	return rp.changes.Stream.State().Offset, ok
+}
+
+// Candidacy describes a replica to the failover election of a cluster.
+type Candidacy struct {
+	Offset  int64 // 0 if the replica has no usable data
+	DataAge int64 // in ms; huge if unknown
+	Unfit   bool  // the replica must not take over unless a command says so
+}
+
+// Candidacy returns the replica's current Candidacy. The caller must hold the gate.
+func (rp *Replicator) Candidacy(now time.Time) Candidacy {
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	offset, known := rp.rankingOffset()
+	if rp.Session != nil {
+		return Candidacy{Offset: offset, DataAge: now.UnixMilli() - rp.LastReceived.Load()}
+	}
+	c := Candidacy{DataAge: (now.Unix() - rp.staleSince()) * 1000, Unfit: rp.promotionObstacle() != noObstacle}
+	if known && !c.Unfit {
+		c.Offset = offset
+	}
+	return c
+}
+
+// claim returns what the replica tells its master about its data. masterNode is the master's ID in a cluster. The
+// caller must hold the gate.
+func (f *connector) claim(masterNode string) replication.Claim {
+	rp, s := f.replicator, &f.replicator.standing
+	c := replication.Claim{Lineage: rp.changes.Lineage(), Source: replication.SourceOther}
+	if rp.cfg.Sharded() {
+		c.CanTakeOver = !rp.cfg.ClusterReplicaNoFailover
+	} else {
+		c.CanTakeOver = rp.cfg.ReplicaPriority != 0 && rp.replicas.HasSentinels()
+	}
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	s.calledID = cmp.Or(masterNode, fmt.Sprint(f.master))
+	if s.source == "" { // the first attempt of a server that has started as a replica
+		s.source, s.sourceID = replication.SourceConfigured, s.calledID
+		s.masterSeen = time.Now()
+	}
+	if s.sourceID == s.calledID {
+		c.Source = s.source
+	}
+	return c
+}
+
+// noteHandshake updates the standing with what the master has said.
+func (f *connector) noteHandshake(h *replication.Handshake) {
+	rp, s := f.replicator, &f.replicator.standing
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	if f.ctx.Err() != nil || !h.SawMaster {
+		return
+	}
+	s.masterSeen = time.Now()
+	switch h.Refusal {
+	case replication.RefusalAhead: // however old the data is, the master's is older
+		s.confirmed, s.outdated = true, false
+		rp.DownSince = time.Now().Unix()
+	case replication.RefusalBehind:
+		s.outdated = true
+	case "":
+		isOtherDataset := h.Master.Known() && h.Claim.Compare(h.Master) == replication.Unrelated
+		s.outdated = s.outdated || (isOtherDataset && h.Claim.Source == replication.SourceOther)
+	}
+}
+
+// markSynchronized records that the link is up. The gate must be held exclusively.
+func (rp *Replicator) markSynchronized() {
+	rp.copyState.Store(noCopy)
+	rp.changes.CurrentAt.Store(time.Now().Unix())
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	rp.setStateLocked(replication.LinkConnected)
+	rp.DownSince = 0
+	rp.standing = standing{confirmed: true, source: replication.SourceObserved, sourceID: rp.standing.calledID}
+}
+
+// markDemoted records that a master has become a replica. It cannot know since when another master has accepted writes.
+// The gate must be held exclusively.
+func (rp *Replicator) markDemoted() {
+	rp.copyState.Store(noCopy)
+	rp.changes.CurrentAt.Store(0)
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	rp.standing = standing{source: replication.SourceOther}
+}
+
+// logObstacle explains, once, why a replica that has no link would not be promoted. The caller must hold the gate.
+func (rp *Replicator) logObstacle() {
+	rp.Mu.Lock()
+	obstacle := rp.promotionObstacle()
+	isNew := obstacle != rp.standing.logged
+	rp.standing.logged = obstacle
+	rp.Mu.Unlock()
+	if isNew && obstacle != noObstacle {
+		rp.log.Noticef("This replica can't be promoted automatically (%s), because another server may have better "+
+			"data. To allow it, send CONFIG SET repl-rollback-protection no, or in a cluster CLUSTER FAILOVER FORCE.",
+			obstacle)
+	}
+}
