@@ -54,14 +54,25 @@ func (s Shard) StartSentinels(t testing.TB, bin oracle.Binary) []*Node {
 			"sentinel monitor "+MasterName+" 127.0.0.1 "+s[0].Port+" 2",
 			"sentinel down-after-milliseconds "+MasterName+" "+failureTimeout,
 			"sentinel failover-timeout "+MasterName+" 5000")
+		// Shorter periods save time. A busy machine must not put the Sentinel in TILT mode for half a minute.
+		const timing = "SENTINEL DEBUG info-period 1000 publish-period 500 tilt-period 1000"
+		sentinels[i].Client(t).Must(t, strings.Fields(timing)...)
 	}
-	known := fmt.Sprintf("slaves=%d,sentinels=%d", len(s)-1, len(sentinels))
+	s.AwaitSentinels(t, sentinels, s[0])
+	return sentinels
+}
+
+// AwaitSentinels waits until the Sentinels know each other, and see that all other nodes follow master.
+func (s Shard) AwaitSentinels(t testing.TB, sentinels []*Node, master *Node) {
+	t.Helper()
+	known := fmt.Sprintf("status=ok,address=%s,slaves=%d,sentinels=%d", master.Addr, len(s)-1, len(sentinels))
 	for _, n := range sentinels {
+		c := n.Client(t)
 		oracle.Eventually(t, n.Addr+" reports "+known, func() bool {
-			return strings.Contains(n.Info("master0"), known)
+			replicas := string(c.Must(t, "SENTINEL", "REPLICAS", MasterName).Raw)
+			return strings.Contains(n.Info("master0"), known) && strings.Count(replicas, "\r\nok\r\n") == len(s)-1
 		})
 	}
-	return sentinels
 }
 
 // HashTag is a hash tag that belongs to the first shard of a cluster.
@@ -81,20 +92,36 @@ func StartCluster(t testing.TB, replicas int, config ...string) []Shard {
 	}
 	oracletest.FormCluster(t, masters, nil)
 	first := shards[0][0]
-	id := string(first.Client(t).Must(t, "CLUSTER", "MYID").Text)
 	for range replicas {
 		n := StartNode(t, oracle.Ours(t), config...)
-		c := n.Client(t)
-		c.Must(t, "CLUSTER", "MEET", "127.0.0.1", first.Port)
-		awaitInClusterNodes(t, n, id, 1)
-		c.Must(t, "CLUSTER", "REPLICATE", id)
+		n.JoinAsReplica(t, first)
 		shards[0] = append(shards[0], n)
 	}
-	for _, n := range slices.Concat(shards...) {
-		awaitInClusterNodes(t, n, "slave "+id, replicas)
-	}
-	shards[0].AwaitMaster(t)
+	AwaitGossip(t, shards, shards[0].AwaitMaster(t))
 	return shards
+}
+
+// JoinAsReplica makes a new cluster node a replica of master.
+func (n *Node) JoinAsReplica(t testing.TB, master *Node) {
+	t.Helper()
+	c := n.Client(t)
+	c.Must(t, "CLUSTER", "MEET", "127.0.0.1", master.Port)
+	awaitInClusterNodes(t, n, master.clusterID(t), 1)
+	c.Must(t, "CLUSTER", "REPLICATE", master.clusterID(t))
+}
+
+// AwaitGossip waits until all nodes know each other, and that the other nodes of the first shard follow master.
+func AwaitGossip(t testing.TB, shards []Shard, master *Node) {
+	t.Helper()
+	for _, n := range slices.Concat(shards...) {
+		awaitInClusterNodes(t, n, "slave "+master.clusterID(t), len(shards[0])-1)
+		awaitInClusterNodes(t, n, "master - ", len(shards))
+	}
+}
+
+func (n *Node) clusterID(t testing.TB) string {
+	t.Helper()
+	return string(n.Client(t).Must(t, "CLUSTER", "MYID").Text)
 }
 
 // awaitInClusterNodes waits until text occurs at least count times in the node's reply to CLUSTER NODES.

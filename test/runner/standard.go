@@ -46,6 +46,7 @@ var (
 
 	// waitingSuites spend most of their time waiting for the timeouts of clusters, Sentinels, replicas and Raft.
 	waitingSuites = []string{
+		"test/rollback",
 		"test/cluster", "test/scenarios/sentinel", "test/stall", "test/clustermanager", "test/replication",
 		"test/migrate", "test/soak", "test/encryption", durableSuite, "test/scenarios/durable", "test/groupports",
 		backupSuite, "test/reference", smokeSuite,

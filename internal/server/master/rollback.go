@@ -28,8 +28,8 @@ func (m *Master) GuardAgainstRollback() {
 	})
 }
 
-// HoldsData reports whether this master has restarted and does not serve yet. The caller must hold the gate.
-func (m *Master) HoldsData() bool { return m.guard.Holds() }
+// MayYield reports whether this master has restarted, and yields or may still yield. The caller must hold the gate.
+func (m *Master) MayYield() bool { return m.guard.State() != replication.Settled }
 
 // Settle makes this server's data authoritative, whatever its replicas have. The gate must be held exclusively.
 func (m *Master) Settle() { m.changeGuard(m.guard.Settle) }

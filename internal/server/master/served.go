@@ -11,7 +11,6 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/replication"
 )
 
 // servedFile is a small file next to the RDB file, in which a master records that it has replicas. The data files
@@ -58,7 +57,7 @@ func (m *Master) recordReplicas(online int) {
 	if want.replicas == 0 || !m.cfg.ReplRollbackProtection {
 		want = served{}
 	}
-	mayStillCall := want.replicas == 0 && m.guard.State() != replication.Settled
+	mayStillCall := want.replicas == 0 && m.MayYield()
 	if want == file.saved || mayStillCall || !file.writing.TryLock() {
 		return
 	}

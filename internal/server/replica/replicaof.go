@@ -23,7 +23,7 @@ func (rp *Replicator) replicaofHandlers() map[string]engine.Handler {
 func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 	current := rp.engine.Role().Master
 	noOne := c.Is(1, "no") && c.Is(2, "one")
-	if noOne && rp.replicas.HoldsData() {
+	if noOne && rp.replicas.MayYield() {
 		rp.log.Noticef("This master keeps its data (user request from '%s')", s.InfoForLog())
 		rp.replicas.Settle()
 		c.OK()

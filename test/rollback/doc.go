@@ -1,0 +1,8 @@
+// Package rollback tests, with real processes, that a server with less data does not overwrite one with more; see
+// "Restarts and rollbacks" in docs/replication.md.
+//
+// The randomized tests restart one node at a time while a client writes, and expect every write that all replicas have
+// confirmed to survive. This runs 200 restarts for each kind of deployment:
+//
+//	VERMILION_SEED=random VERMILION_SCALE=10 go test ./test/rollback -run RandomRestarts -timeout 1h
+package rollback

@@ -1,0 +1,148 @@
+package rollback
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"vermilion/internal/testutil/oracletest"
+	"vermilion/test/deploytest"
+	"vermilion/test/oracle"
+)
+
+// crash kills a master whose RDB file has the key "old", while its replica also has the key "new".
+func crash(t *testing.T, master *deploytest.Node) {
+	t.Helper()
+	write(t, master, "old", 1)
+	wantReply(t, master, "SAVE", "OK")
+	write(t, master, "new", 1)
+	oracle.Eventually(t, "the master records its replica", func() bool {
+		text, _ := os.ReadFile(filepath.Join(master.Dir, "dump.rdb.replicas"))
+		return len(text) > 0
+	})
+	master.Kill(t)
+}
+
+// imitateSentinel makes a server believe that it is monitored. No failover follows.
+func imitateSentinel(t *testing.T, n *deploytest.Node) {
+	t.Helper()
+	n.Client(t).Must(t, "SUBSCRIBE", "__sentinel__:hello")
+}
+
+func TestOtherVendorsTakeOver(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ sentinel, replica string }{
+		{oracletest.Redis7, "ours"}, {oracletest.Redis88, "ours"}, {oracletest.Valkey9, "ours"},
+		{"ours", oracletest.Redis7},
+	} {
+		t.Run("sentinel "+c.sentinel+", replica "+c.replica, func(t *testing.T) {
+			t.Parallel()
+			master := deploytest.StartNode(t, oracle.Ours(t))
+			replica := deploytest.StartNode(t, oracle.Named(t, c.replica), "replicaof 127.0.0.1 "+master.Port)
+			shard := deploytest.Shard{master, replica}
+			shard.AwaitMaster(t)
+			shard.StartSentinels(t, oracle.Named(t, c.sentinel))
+			crash(t, master)
+			master.Start(t)
+			oracle.Eventually(t, "the master becomes a replica", func() bool { return master.Follows(replica) })
+			wantReply(t, master, "EXISTS old new", "2")
+			wantCopies(t, master, 0)
+		})
+	}
+}
+
+func TestYieldingEnds(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"REPLICAOF NO ONE", "CONFIG SET repl-rollback-protection no"} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			shard := deploytest.StartShard(t, 1, "repl-rollback-timeout 1000")
+			master, replica := shard[0], shard[1]
+			imitateSentinel(t, replica)
+			crash(t, master)
+			master.Start(t)
+			wantReply(t, master, "SET k v", "MASTERDOWN") // it may arrive before the replica calls
+			wantReply(t, master, "GET old", "MASTERDOWN")
+			wantReply(t, master, "EVAL return 0", "MASTERDOWN")
+			wantReply(t, master, "SYNC", "NOMASTERLINK")
+			wantReply(t, master, "PING", "ROLLBACK")
+			wantReply(t, master, command, "OK")
+			write(t, master, "k", 1)
+			wantCopies(t, replica, 1)
+		})
+	}
+}
+
+func TestServiceResumesIfNobodyTakesOver(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1, "repl-rollback-timeout 3")
+	imitateSentinel(t, shard[1])
+	crash(t, shard[0])
+	shard[0].Start(t)
+	awaitInfo(t, shard[0], "repl_rollback_state", "settled")
+	write(t, shard[0], "k", 1)
+	wantCopies(t, shard[1], 1)
+}
+
+func TestDeliberateRestore(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1, "repl-rollback-timeout 1000")
+	master, replica := shard[0], shard[1]
+	crash(t, master)
+	wantReply(t, replica, "SAVE", "OK")
+	replica.Kill(t)
+	remove(t, master, "*.replicas") // as on a new machine
+	master.Start(t)
+	wantReply(t, master, "REPLICAOF NO ONE", "OK")
+	wantInfo(t, master, "repl_rollback_state", "settled")
+	replica.Start(t)
+	write(t, master, "k", 1)
+	wantReply(t, replica, "EXISTS new", "0")
+	wantCopies(t, replica, 1)
+}
+
+// A master with an intact AOF has lost nothing, however many messages followed its last write.
+func TestMasterWithAllWritesStays(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1, "appendonly yes", "appendfsync always", "repl-rollback-timeout 1000")
+	master, replica := shard[0], shard[1]
+	imitateSentinel(t, replica)
+	for _, command := range []string{"PING", "BGREWRITEAOF", "FLUSHALL"} {
+		write(t, master, "a", 1)
+		c := master.Client(t)
+		c.Must(t, command)
+		awaitAOF(t, master)
+		c.Must(t, "PUBLISH", "channel", "message")
+		c.Must(t, "WAIT", "1", "0")
+		master.Kill(t)
+		master.Start(t)
+		write(t, master, "b", 1)
+		wantCopies(t, replica, 0)
+	}
+}
+
+func TestCrashLoopStillYields(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1, "repl-rollback-timeout 1000")
+	master := shard[0]
+	imitateSentinel(t, shard[1])
+	wantReply(t, master, "SET expiring value PX 1000", "OK")
+	crash(t, master)
+	for range 3 {
+		master.Start(t, "--appendonly", "yes")
+		wantReply(t, master, "SET k v", "MASTERDOWN")
+		master.Kill(t)
+	}
+}
+
+func TestRedisBehavior(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1)
+	imitateSentinel(t, shard[1])
+	crash(t, shard[0])
+	wantReply(t, shard[1], "CONFIG SET repl-rollback-protection no", "OK")
+	shard[0].Start(t, "--repl-rollback-protection", "no")
+	write(t, shard[0], "k", 1)
+	wantReply(t, shard[1], "EXISTS new", "0")
+	wantCopies(t, shard[1], 0)
+}
