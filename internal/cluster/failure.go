@@ -45,8 +45,10 @@ func (s *State) Idle() bool {
 	}
 	return !slices.ContainsFunc(s.nodes, func(n *Node) bool {
 		switch {
-		case n.Is(Myself|NoAddr) || s.awaitsRedial(n):
+		case n.Is(Myself) || s.awaitsRedial(n):
 			return false
+		case n.Is(NoAddr) && n.Is(Fail):
+			return n == s.Self.Master
 		case n.Is(Handshake|PFail|Fail) || n.link == nil || !n.link.up:
 			return true
 		}
@@ -79,7 +81,7 @@ func (s *State) checkNodes() (orphans bool) {
 	ownReplicas := 0
 	var suspects, newSuspects []*Node
 	for _, n := range s.nodes {
-		if n.Is(Myself | NoAddr | Handshake) {
+		if n.Is(Myself | Handshake) {
 			continue
 		}
 		if me.Is(Replica) && n.Is(Master) && !n.Is(Fail) {
@@ -107,6 +109,9 @@ func (s *State) checkNodes() (orphans bool) {
 
 // checkNode pings n if a ping is due, closes a link that seems stuck, and marks n PFAIL if it has timed out.
 func (s *State) checkNode(n *Node) {
+	if n.Is(NoAddr) && n.PingSent == 0 {
+		n.PingSent = s.Now // a node that cannot be dialed times out like one that does not answer
+	}
 	silence := s.Now - n.dataReceived
 	if l := n.link; l != nil {
 		unanswered := n.PingSent != 0 && s.Now-n.PingSent > s.NodeTimeout/2

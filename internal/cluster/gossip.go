@@ -29,9 +29,10 @@ func (s *State) sampleGossip() []*Node {
 			continue
 		}
 		candidates--
-		// Skip nodes that have neither a link nor slots. Make an exception for nodes marked FAIL, because a receiver
-		// that missed the FAIL message can learn of the failure only from gossip.
-		if n.Is(Handshake|NoAddr) || (n.link == nil && n.NumSlots == 0 && !n.Is(Fail)) {
+		// Skip nodes that have no address, or neither a link nor slots. Make an exception for nodes marked FAIL,
+		// because a receiver that missed the FAIL message can learn of the failure only from gossip.
+		unreachable := n.Is(NoAddr) || (n.link == nil && n.NumSlots == 0)
+		if n.Is(Handshake) || (unreachable && !n.Is(Fail)) {
 			continue
 		}
 		n.lastSample = s.samples
@@ -47,7 +48,7 @@ func (s *State) appendSuspects(list []*Node, limit int) []*Node {
 	for range min(limit, len(s.suspects)) {
 		s.nextSuspect = (s.nextSuspect + 1) % len(s.suspects)
 		n := s.suspects[s.nextSuspect]
-		if n.Is(PFail) && !n.Is(Handshake|NoAddr) {
+		if n.Is(PFail) && !n.Is(Handshake) {
 			list = append(list, n)
 		}
 	}
