@@ -82,12 +82,15 @@ func (g *Guard) Holds() bool { return g.state == Checking || g.state == Yielding
 func (g *Guard) LostData() bool { return g.lostData }
 
 // Call handles a request for synchronization. replica is any name that distinguishes the caller from other replicas, or
-// "" for a caller that is no replica, such as a backup. Call returns the error reply, or "" to let the request proceed.
-func (g *Guard) Call(now time.Duration, replica string, c Claim) (refusal string) {
+// "" for a caller that is no replica, such as a backup. currentID is the master's replication ID. Call returns the
+// error reply, or "" to let the request proceed.
+func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID string) (refusal string) {
 	if g.state == Settled {
 		return ""
 	}
-	ahead := replica != "" && g.isAhead(c)
+	// A replica that has synchronized since the restart has more than the master loaded, but got it from the master.
+	_, synchronized := c.end(currentID)
+	ahead := replica != "" && !synchronized && g.isAhead(c)
 	g.lostData = g.lostData || ahead
 	if g.state == Checking && replica != "" && len(g.called) < g.Replicas {
 		g.called[replica] = true
@@ -115,11 +118,17 @@ func (g *Guard) isAhead(c Claim) bool {
 	if !c.Known() {
 		return false
 	}
-	if relation := c.Compare(g.Loaded); relation != Unrelated {
+	_, served := c.end(g.ServedID)
+	relation := c.Compare(g.Loaded)
+	if relation == Diverged {
+		// The file is obsolete if this master has since served a history that only the replica has.
+		_, loaded := g.Loaded.end(g.ServedID)
+		return served && !loaded
+	}
+	if relation != Unrelated {
 		return relation == Ahead
 	}
 	// The master has no trace of the replica's history. That is a loss if the history came from this master.
-	_, served := c.end(g.ServedID)
 	return served || c.Source == SourceObserved || (c.Source == SourceConfigured && g.Empty)
 }
 

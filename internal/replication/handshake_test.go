@@ -54,6 +54,35 @@ func TestHandshake(t *testing.T) {
 	}
 }
 
+func TestHandshakeExchangesLineages(t *testing.T) {
+	master := lineageOf("a10 b10", 10)
+	setup := "\n> REPLCONF listening-port 7, REPLCONF capa eof capa psync2 capa rdb-0, REPLCONF version " +
+		valkeyVersion + ", REPLCONF master-node-id m, REPLCONF lineage observed,true,20,0," + idOf("a") + ":20\n" +
+		"< +OK\n< +OK\n< +OK\n< "
+	const psync = "\n> PSYNC ? -1\n< "
+	full := psync + "+FULLRESYNC " + idOf("b") + " 10\n= all of " + idOf("b") + " at 10"
+	for name, c := range map[string]struct {
+		pong, rest string
+		want       Handshake
+	}{
+		"accepted":     {"+PONG", "+OK\n< +" + master.String() + full, Handshake{SawMaster: true, Master: master}},
+		"Redis":        {"+PONG", "-ERR\n< -ERR Unrecognized REPLCONF option" + full, Handshake{SawMaster: true}},
+		"no lineage":   {"+PONG", "+OK\n< +0,0" + full, Handshake{SawMaster: true}},
+		"another node": {"+PONG", "-WRONGNODE\n= error", Handshake{}},
+		"yielding": {"-" + PingRefusal, "+OK\n< +" + master.String() + psync + "-" + RefusalAhead + "\n= error",
+			Handshake{SawMaster: true, Master: master, Refusal: RefusalAhead}},
+	} {
+		h := Handshake{Port: 7, MasterNode: "m", Claim: claimAhead, Logf: func(logfile.Level, string, ...any) {}}
+		script := "> PING\n< " + c.pong + setup + c.rest
+		if got := runScript(&h, script); got != script {
+			t.Errorf("%s:\n%s\nwant\n%s", name, got, script)
+		}
+		if h.SawMaster != c.want.SawMaster || h.Master.String() != c.want.Master.String() || h.Refusal != c.want.Refusal {
+			t.Errorf("%s: saw the master: %v, lineage %v, refusal %q", name, h.SawMaster, h.Master, h.Refusal)
+		}
+	}
+}
+
 // TestSnapshotHandshake runs scripted handshakes for the RDB channel.
 func TestSnapshotHandshake(t *testing.T) {
 	id := strings.Repeat("a", IDLen)

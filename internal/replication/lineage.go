@@ -171,6 +171,10 @@ func (s *Stream) SetSpans(spans []Span) {
 func (s *Stream) setSpans(spans []Span) {
 	s.replicated = len(spans) != 0
 	s.earlier = slices.DeleteFunc(slices.Clone(spans), func(span Span) bool { return span.ID == s.history.ID })
+	// A replica that left a span before it had caught up will never get the rest of the spans before it.
+	for i := len(s.earlier) - 2; i >= 0; i-- {
+		s.earlier[i].End = min(s.earlier[i].End, s.earlier[i+1].End)
+	}
 	for len(s.earlier) >= maxSpans {
 		i := leastUseful(s.earlier)
 		s.earlier = slices.Delete(s.earlier, i, i+1)

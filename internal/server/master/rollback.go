@@ -70,7 +70,7 @@ func (m *Master) refuseRollback(r *Replica, c *command.Ctx) (refusal string) {
 	claim := m.claimOf(r, c)
 	m.changeGuard(func() {
 		knew := m.guard.LostData()
-		refusal = m.guard.Call(time.Since(m.guardedSince), name, claim)
+		refusal = m.guard.Call(time.Since(m.guardedSince), name, claim, m.changes.Stream.State().ID)
 		if m.guard.LostData() && !knew {
 			m.log.Warningf("This master has lost writes in a restart. It has loaded %s, but replica %s has %s.",
 				m.guard.Loaded.Describe(), name, claim.Describe())

@@ -1,0 +1,128 @@
+package replication
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+func idOf(digit string) string { return strings.Repeat(digit, IDLen) }
+
+// lineageOf returns a lineage with spans such as "a10 b20": a digit that stands for the ID, and the end.
+func lineageOf(spans string, lastWrite int64) Lineage {
+	l := Lineage{LastWrite: lastWrite}
+	for span := range strings.FieldsSeq(spans) {
+		end, _ := strconv.ParseInt(span[1:], 10, 64)
+		l.Spans = append(l.Spans, Span{idOf(span[:1]), end})
+	}
+	return l
+}
+
+var converse = [...]Relation{Unrelated: Unrelated, Same: Same, Behind: Ahead, Ahead: Behind, Diverged: Diverged}
+
+func TestCompare(t *testing.T) {
+	for name, c := range map[string]struct {
+		a, b Lineage
+		want Relation
+	}{
+		"both unknown":           {Lineage{}, Lineage{}, Unrelated},
+		"one unknown":            {lineageOf("a10", 10), Lineage{}, Unrelated},
+		"other IDs":              {lineageOf("a10", 10), lineageOf("b10", 10), Unrelated},
+		"no writes":              {lineageOf("a0", 0), lineageOf("a0", 0), Same},
+		"only pings differ":      {lineageOf("a10", 10), lineageOf("a30", 10), Same},
+		"lagging":                {lineageOf("a10", 10), lineageOf("a11", 11), Behind},
+		"restarted, then pinged": {lineageOf("a10 b50", 10), lineageOf("a20", 20), Behind},
+		"restarted, then wrote":  {lineageOf("a10 b50", 50), lineageOf("a20", 20), Diverged},
+		"promoted twice":         {lineageOf("a10 b20 c30", 30), lineageOf("a10", 10), Ahead},
+		"both promoted":          {lineageOf("a10 b20", 20), lineageOf("a10 c20", 20), Diverged},
+		"catching up":            {lineageOf("a20 b10", 10), lineageOf("a15", 15), Behind},
+	} {
+		if got, back := c.a.Compare(c.b), c.b.Compare(c.a); got != c.want || back != converse[c.want] {
+			t.Errorf("%s: %d and conversely %d, want %d", name, got, back, c.want)
+		}
+	}
+}
+
+func TestMalformedLineage(t *testing.T) {
+	span := "," + idOf("a") + ":1"
+	for _, text := range []string{
+		"", "1,2", "1,2,", "x,2" + span, "-1,2" + span, "1,-2" + span, "1,2,a:1", "1,2," + idOf("a"),
+		"1,2," + idOf("g") + ":1", "4611686018427387904,2" + span, "1,2" + strings.Repeat(span, maxSpans+1),
+	} {
+		if ParseLineage(text).Known() || ParseClaim("observed,true,"+text).Known() {
+			t.Errorf("%q was accepted", text)
+		}
+	}
+	if LineageAt("?", 1).Known() || LineageAt(idOf("a"), -1).Known() {
+		t.Error("an invalid position was accepted")
+	}
+}
+
+func TestLongestClaim(t *testing.T) {
+	const most = 1<<62 - 1
+	l := Lineage{Spans: slices.Repeat([]Span{{idOf("a"), most}}, maxSpans), LastWrite: most, CurrentAt: most}
+	c := Claim{Lineage: l, Source: SourceConfigured}
+	if text := c.String(); len(text) > 1000 || !reflect.DeepEqual(ParseClaim(text), c) {
+		t.Errorf("%q is too long for an annotation, or is not read back", text)
+	}
+}
+
+func FuzzParseClaim(f *testing.F) {
+	f.Add("observed,true,"+lineageOf("a10 b20", 15).String(), lineageOf("a12", 12).String())
+	f.Add("other,,1,2,:", "")
+	f.Fuzz(func(t *testing.T, claim, lineage string) {
+		c, l := ParseClaim(claim), ParseLineage(lineage)
+		if again := ParseClaim(c.String()); !reflect.DeepEqual(again, c) {
+			t.Errorf("%v is read back as %v", c, again)
+		}
+		if c.Compare(l) != Unrelated && l.Compare(c.Lineage) == Unrelated {
+			t.Errorf("%v and %v are related in one direction only", c, l)
+		}
+		s := NewStream(0)
+		s.SetSpans(c.Spans)
+		if saved := (Lineage{Spans: s.Spans()}); ParseLineage(saved.String()).Known() != c.Known() {
+			t.Errorf("%v is saved as %v", c, saved)
+		}
+	})
+}
+
+func TestStreamSpans(t *testing.T) {
+	s := NewStream(0)
+	expect := func(when, spans string) {
+		t.Helper()
+		if got := s.Spans(); !slices.Equal(got, lineageOf(spans, 0).Spans) {
+			t.Fatalf("%s: %v, want %s", when, got, spans)
+		}
+	}
+	s.ShiftID(idOf("a"))
+	expect("never replicated", "")
+	s.CreateBacklog()
+	s.Append(make([]byte, 10))
+	expect("replicated", "a10")
+	s.ShiftID(idOf("b"))
+	s.SetSpans(lineageOf("a20 b30", 0).Spans)
+	s.Append(make([]byte, 5))
+	expect("catching up with a new master", "a20 b15")
+	s.ShiftID(idOf("c"))
+	s.Append(make([]byte, 25))
+	expect("promoted before it has caught up", "a15 b15 c40")
+	s.FreeBacklog()
+	expect("without a backlog", "a15 b15 c40")
+	s.Restart(NewHistory(), 0)
+	expect("restarted", "")
+}
+
+func TestCrashLoopKeepsUsefulSpans(t *testing.T) {
+	want := lineageOf("a10 b20 c30", 0).Spans
+	s := NewStream(0)
+	s.Restart(NewHistory(), 30)
+	s.SetSpans(want)
+	for range 3 * maxSpans {
+		s.ResetHistory()
+	}
+	if got := s.Spans(); len(got) != maxSpans || !slices.Equal(got[:len(want)], want) {
+		t.Errorf("got %v", got)
+	}
+}
