@@ -7,7 +7,7 @@ package cluster
 //
 // A master has one vote per epoch, so concurrent elections in different shards split the vote. Failed shards therefore
 // form a queue, ordered by shard ID, and hold their elections one after another (awaitsTurn). If two elections still
-// collide, the loser retries without waiting for the usual election timeout (lostToOtherShard).
+// collide, the loser retries without waiting for the usual election timeout (retriesEarly).
 type election struct {
 	startAt        int64  // the scheduled time of the vote request, in Unix ms
 	votesRequested bool   // whether votes have been requested
@@ -20,7 +20,7 @@ type election struct {
 	shardsAhead int   // number of failed shards that hold their election before this one
 	queuedAt    int64 // when shardsAhead last changed; 0 if it has always been 0
 	contested   bool  // a replica of another shard has requested votes in this epoch or a later one
-	retries     int   // number of consecutive retries caused by lostToOtherShard
+	retries     int   // number of consecutive retries caused by retriesEarly
 }
 
 const (
@@ -74,13 +74,13 @@ func (s *State) advanceElection() {
 		s.scheduleElection()
 		return
 	}
-	if s.lostToOtherShard() {
+	if s.retriesEarly() {
 		e.retries++
 		s.scheduleElection()
 		return
 	}
 	if !e.votesRequested && s.manual.deadline == 0 {
-		if rank := s.rank(); rank > e.rank {
+		if rank := s.electionRank(); rank > e.rank {
 			more := int64(rank-e.rank) * rankDelay
 			e.startAt += more
 			e.rank = rank
@@ -118,7 +118,7 @@ const rankDelay = 1000
 // scheduleElection sets the start time of the next election. The delay lets the FAIL message reach all masters. It
 // includes random jitter, so that replicas do not start at the same time.
 func (s *State) scheduleElection() {
-	rank := s.rank()
+	rank := s.electionRank()
 	delay := 500 + s.rand.Int64N(500) + int64(rank)*rankDelay
 	if s.manual.deadline != 0 {
 		rank, delay = 0, 0
@@ -148,6 +148,26 @@ func (s *State) rank() (n int) {
 	return n
 }
 
+// strictRank is like rank, but orders equally good replicas by ID, so that no two of them start at the same time.
+func (s *State) strictRank() int {
+	me, n := s.Self, s.rank()
+	for _, r := range me.Master.Replicas {
+		tied := r.Offset == s.Offset && r.ReplicaPriority == me.ReplicaPriority
+		if tied && r.ID < me.ID && !r.Is(Fail|PFail|NoFailover) {
+			n++
+		}
+	}
+	return n
+}
+
+// electionRank returns the rank that delays an election. A master that yields leaves no time for a split vote.
+func (s *State) electionRank() int {
+	if s.yields(s.Self.Master) {
+		return s.strictRank()
+	}
+	return s.rank()
+}
+
 // turnTime is the time in ms that each election gets before the next one in the queue may start.
 const turnTime = 500
 
@@ -170,19 +190,13 @@ func (s *State) updateQueue() {
 // elections are won. If the queue makes no progress, this replica stops waiting after turnTime for each candidate ahead
 // of it.
 func (s *State) awaitsTurn() bool {
-	e, me := &s.election, s.Self
+	e := &s.election
 	if e.queuedAt == 0 || s.manual.deadline != 0 {
 		return false
 	}
 	// All replicas of a shard reach the front of the queue at the same time, after their rank delays have already
 	// passed. Add the rank to the position, so that the best replica still goes first.
-	position := e.shardsAhead + s.rank()
-	for _, r := range me.Master.Replicas {
-		tied := r.Offset == s.Offset && r.ReplicaPriority == me.ReplicaPriority
-		if tied && r.ID < me.ID && !r.Is(Fail|PFail|NoFailover) {
-			position++
-		}
-	}
+	position := e.shardsAhead + s.strictRank()
 	return s.Now-e.queuedAt < int64(position)*turnTime
 }
 
@@ -194,12 +208,13 @@ func (s *State) noteCompetingElection(sender *Node, m *Message) {
 	}
 }
 
-// lostToOtherShard reports whether this election lacks a majority because the votes have probably gone to a replica of
-// another shard. It first waits turnTime for the votes, and doubles that wait with each retry, in case the votes are
-// merely slow.
-func (s *State) lostToOtherShard() bool {
+// retriesEarly reports whether an election that lacks a majority is repeated without the usual pause: if the votes have
+// probably gone to a replica of another shard, or if the master yields, which it does only for a limited time. It first
+// waits turnTime for the votes, and doubles that wait with each retry, in case the votes are merely slow.
+func (s *State) retriesEarly() bool {
 	e := &s.election
-	return e.contested && s.manual.deadline == 0 && e.votes < s.quorum() && s.Now-e.startAt > turnTime<<e.retries
+	urgent := e.contested || (e.votesRequested && s.yields(s.Self.Master))
+	return urgent && s.manual.deadline == 0 && e.votes < s.quorum() && s.Now-e.startAt > turnTime<<e.retries
 }
 
 func (s *State) requestVotes() {

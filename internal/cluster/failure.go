@@ -120,7 +120,8 @@ func (s *State) checkNode(n *Node) {
 		}
 	}
 	if l := n.link; l != nil {
-		due := n.PingSent == 0 && s.Now-n.PongReceived > cmp.Or(s.PingInterval, s.NodeTimeout/2)
+		interval := cmp.Or(s.PingInterval, s.NodeTimeout/2)
+		due := n.PingSent == 0 && (s.Now-n.PongReceived > interval || s.stoppedYielding(n))
 		// During a manual failover, the requesting replica waits for this master's offset, so ping it on every tick.
 		awaitsOffset := s.Self.Is(Master) && s.manual.deadline != 0 && s.manual.replica == n
 		switch {
@@ -158,13 +159,15 @@ func (s *State) notePong(n *Node) {
 }
 
 // clearFail clears the FAIL flag of a node that answers again. For a master with slots, the flag stays until twice the
-// node timeout has passed, because a replica may be about to take over.
+// node timeout has passed, because a replica may be about to take over, or until the master stops yielding.
 func (s *State) clearFail(n *Node) {
 	switch {
 	case n.Is(Replica):
 		s.log.Noticef("Clear FAIL state for node %s: replica is reachable again.", n)
 	case n.NumSlots == 0:
 		s.log.Noticef("Clear FAIL state for node %s: master without slots is reachable again.", n)
+	case s.stoppedYielding(n):
+		s.log.Noticef("Clear FAIL state for node %s: master no longer asks to be replaced.", n)
 	case s.Now-n.failedAt > 2*s.NodeTimeout:
 		s.log.Noticef("Clear FAIL state for node %s: is reachable again "+
 			"and nobody is serving its slots after some time.", n)
@@ -172,6 +175,7 @@ func (s *State) clearFail(n *Node) {
 		return
 	}
 	n.Flags &^= Fail
+	n.yieldedAt = 0
 	s.healthChanged(n)
 }
 
@@ -260,6 +264,9 @@ func (s *State) receiveFail(sender *Node, m *Message) {
 		return
 	}
 	n := s.byID[m.About]
+	if n == sender {
+		s.noteYield(n)
+	}
 	if n == s.Self {
 		s.noteMarkedFail()
 	} else if n != nil && !n.Is(Fail) {

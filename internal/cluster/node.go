@@ -80,6 +80,7 @@ type Node struct {
 	created    int64
 	metAt      int64 // when its CLUSTER MEET handshake completed; 0 if it is known from gossip or nodes.conf
 	failedAt   int64
+	yieldedAt  int64 // when it last declared itself failed; 0 once its FAIL flag is cleared
 	reportedAt int64 // time of the newest failure report
 	votedAt    int64 // when the local node last voted for one of this node's replicas
 	votedFor   *Node // the replica that received that vote

@@ -88,7 +88,6 @@ type State struct {
 	challengedAt      int64
 	postponedFailover *Node // the replica whose manual failover waits for a slot migration to finish
 	resumedAt         int64 // when the process last resumed from a stall; 0 if never
-	yieldedAt         int64 // when this master last declared itself failed; 0 if never
 	quorumCheck       quorumCheck
 	lastVoteEpoch     uint64 // epoch of the last vote
 

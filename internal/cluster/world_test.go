@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/replication/replicationtest"
 	"vermilion/internal/testutil/sim"
 )
 
@@ -46,6 +47,8 @@ type machine struct {
 	waits     bool  // clients are paused for the quorum check
 	took      int64 // its offset when it became a master
 	left      int64 // its offset when it stopped being a master
+
+	data *replicationtest.Server // if set, it takes the place of offset; see restart_test.go
 
 	onChange func() // called after applyChange; may be nil
 }
@@ -186,6 +189,9 @@ func (m *machine) do(event func(s *State) error) error {
 	m.checkStall()
 	s := m.s
 	s.Now, s.Offset, s.DataAge = m.Now().UnixMilli(), m.offset, m.Now().Sub(m.heard).Milliseconds()
+	if m.data != nil {
+		m.reportData()
+	}
 	err := event(s)
 	if s.Changed() {
 		m.write() // on other threads, while this one waits for them
