@@ -133,9 +133,14 @@ func (s *Sentinel) advanceFailover(m *master) {
 	}
 }
 
+// electionTime returns how long a candidate waits for votes, in ms.
+func (s *Sentinel) electionTime(m *master) int64 {
+	return min(s.timing[electionTimeout], m.failoverTimeout)
+}
+
 func (s *Sentinel) awaitElection(m *master) {
 	if leader := s.leader(m, m.failover.epoch); m.voteUnsaved || (!s.isMe(leader) && !m.failover.forced) {
-		if s.now-m.failover.startedAt > min(s.timing[electionTimeout], m.failoverTimeout) {
+		if s.now-m.failover.startedAt > s.electionTime(m) {
 			s.abort(m, "-failover-abort-not-elected")
 		}
 		return
@@ -174,12 +179,15 @@ func (s *Sentinel) bestReplica(m *master) (best *instance) {
 func (s *Sentinel) isEligible(m *master, r *instance) bool {
 	infoAge, linkDown := 3*s.timing[infoPeriod], 10*m.downAfter
 	if m.down {
-		infoAge = 5 * s.timing[pingPeriod]
+		infoAge = s.maxInfoAge()
 		linkDown += s.now - m.downSince
 	}
 	return !r.down && !r.link.broken && s.now-r.link.lastAvailable <= 5*s.timing[pingPeriod] &&
 		r.report.priority != 0 && s.now-r.infoAt <= infoAge && r.report.linkDownMs <= linkDown
 }
+
+// maxInfoAge returns for how many ms a replica's INFO counts while its master is down.
+func (s *Sentinel) maxInfoAge() int64 { return 5 * s.timing[pingPeriod] }
 
 // isBetterReplica reports whether replica a is a better candidate for promotion than replica b.
 func isBetterReplica(a, b *instance) bool {
@@ -190,11 +198,19 @@ func isBetterReplica(a, b *instance) bool {
 	return order < 0 || (order == 0 && a.runID != "")
 }
 
-// promote sends SLAVEOF NO ONE to the selected replica.
+// promote sends SLAVEOF NO ONE to the selected replica, provided that it is still fit for promotion.
 func (s *Sentinel) promote(m *master) {
 	p := m.failover.promoted
-	if p.link.broken {
+	switch {
+	case s.mayBeOvertaken(m):
+		s.abort(m, "-failover-abort-slave-timeout")
+		return
+	case p.link.broken || p.infoAt < p.link.commandsSince: // it may have restarted since its last INFO
 		s.abortIfLate(m)
+		return
+	case p.report.priority == 0:
+		p.promoted, m.failover.promoted = false, nil
+		s.setFailoverState(m, selectReplica)
 		return
 	}
 	s.sendReplicaof(p, Addr{})

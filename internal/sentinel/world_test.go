@@ -14,6 +14,8 @@ import (
 	"vermilion/internal/base/words"
 	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/replication"
+	"vermilion/internal/replication/replicationtest"
 	"vermilion/internal/testutil/sim"
 )
 
@@ -56,6 +58,8 @@ type machine struct {
 	paused      time.Duration // until when writes wait
 	stubborn    bool          // it refuses FAILOVER
 
+	data *replicationtest.Server // if set, it takes the place of heard and offset; see restart_test.go
+
 	// A Sentinel.
 	s    *Sentinel
 	file string // its configuration
@@ -94,6 +98,9 @@ func (m *machine) serve() {
 	m.starts++
 	m.heard, m.subscribers, m.successor, m.paused = -time.Hour, nil, nil, 0
 	m.Every(100*time.Millisecond, func() {
+		if m.data != nil {
+			return
+		}
 		if m.follows == "" {
 			if m.w.Elapsed() > m.paused {
 				m.offset++
@@ -131,7 +138,12 @@ func (m *machine) switchRoles() {
 	}
 }
 
-func (m *machine) linkUp() bool { return m.w.Elapsed()-m.heard < time.Second && !m.w.stuck }
+func (m *machine) linkUp() bool {
+	if m.data != nil {
+		return m.data.Linked()
+	}
+	return m.w.Elapsed()-m.heard < time.Second && !m.w.stuck
+}
 
 // crash stops a machine. Usually its operating system or a router resets the connections.
 func (m *machine) crash() {
@@ -327,6 +339,10 @@ func (m *machine) answer(k *wire, argv []string) {
 	}
 	switch argv[0] {
 	case "PING":
+		if m.data != nil && m.data.Yielding() {
+			k.reply(resp.Value{Type: resp.TypeError, Str: replication.PingRefusal})
+			return
+		}
 		k.reply(resp.Value{Type: resp.TypeStatus, Str: "PONG"})
 	case "INFO":
 		k.reply(bulk(m.info()))
@@ -370,6 +386,9 @@ func (m *machine) answer(k *wire, argv []string) {
 		m.follows = ""
 		if argv[1] != "NO" {
 			m.follows = argv[1]
+		}
+		if m.data != nil {
+			m.data.Follow(m.masterData())
 		}
 		fallthrough
 	default:
@@ -422,9 +441,16 @@ func (m *machine) info() string {
 		}
 		return text
 	}
+	priority, offset := m.priority, int64(m.offset)
+	if m.data != nil {
+		offset = m.data.Offset()
+		if m.data.Unfit() {
+			priority = 0
+		}
+	}
 	status := map[bool]string{true: "up", false: "down\r\nmaster_link_down_since_seconds:1"}[m.linkUp()]
 	return text + fmt.Sprintf("role:slave\r\nmaster_host:%s\r\nmaster_port:%d\r\nmaster_link_status:%s\r\nslave_priority:%d\r\nslave_repl_offset:%d\r\n",
-		m.follows, port, status, m.priority, m.offset)
+		m.follows, port, status, priority, offset)
 }
 
 // agreed returns the server that all Sentinels call the master, nil if they don't agree.

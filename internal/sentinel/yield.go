@@ -34,15 +34,34 @@ func (s *Sentinel) noteYielding(m *master, yielding bool) {
 // awaitsCandidate reports whether the failover of a master that yields has to wait, because a replica has not reported
 // its final offset yet, or none may be promoted.
 func (s *Sentinel) awaitsCandidate(m *master) bool {
+	if m.yieldingSince == 0 {
+		return false
+	}
 	isPending := func(r *instance) bool { return !r.down && !r.link.broken && r.infoAt < m.yieldingSince }
-	return m.yieldingSince != 0 && (slices.ContainsFunc(m.replicas, isPending) || s.bestReplica(m) == nil)
+	mayStillReport := s.now-m.yieldingSince <= s.maxInfoAge()
+	return (mayStillReport && slices.ContainsFunc(m.replicas, isPending)) || s.bestReplica(m) == nil
 }
 
-// retryDelay returns the least time in ms between the starts of two failovers.
+// retryDelay returns the least time in ms between the starts of two failovers. It is shorter for a master that yields,
+// provided that the last attempt has promoted no replica.
 func (s *Sentinel) retryDelay(m *master) int64 {
-	promoted := slices.ContainsFunc(m.replicas, func(r *instance) bool { return r.role == masterKind && !r.down })
-	if m.yieldingSince != 0 && !promoted { // otherwise, another Sentinel's attempt is making progress
-		return 2 * min(s.timing[electionTimeout], m.failoverTimeout)
+	if m.yieldingSince != 0 && !slices.ContainsFunc(m.replicas, s.mayBePromoted) {
+		return 2 * s.electionTime(m)
 	}
 	return 2 * m.failoverTimeout
+}
+
+// mayBePromoted reports whether the last attempt may have promoted the replica r.
+func (s *Sentinel) mayBePromoted(r *instance) bool {
+	if m := r.master; r.down && r.downSince < min(m.yieldingSince, m.failover.startedAt) {
+		return false // it was no candidate
+	}
+	return r.role == masterKind || s.now-r.infoAt > s.maxInfoAge()
+}
+
+// mayBeOvertaken reports whether it is too late for this leader to promote a replica, because the shorter retryDelay
+// lets another Sentinel do so too.
+func (s *Sentinel) mayBeOvertaken(m *master) bool {
+	f := &m.failover
+	return m.yieldingSince != 0 && !f.forced && (s.now-f.startedAt > s.electionTime(m) || m.vote.epoch > f.epoch)
 }
