@@ -12,7 +12,7 @@ import (
 //	$<length>         a snapshot of that many bytes
 //	$EOF:<mark>       a snapshot of unknown length, terminated by the 40-byte mark
 type Payload struct {
-	Size int64  // in bytes; unused if Mark is set
+	Size int64  // in bytes; 0 if Mark is set
 	Mark string // the end marker; "" if the size is known
 }
 

@@ -232,9 +232,7 @@ func (s *Session) awaitsLoading(row *cmdtable.Row) bool {
 	if state == nil || state.Async || s.Roles.Master != nil || s.refuseIfLoading(row) == "" {
 		return false
 	}
-	// -1 for a diskless sync, which may be slow even if it is small, and so never counts as small
-	total := state.Total.Load()
-	small := !state.Slow.Load() && total >= 0 && total < s.Loop.Engine.Cfg.LoadingProcessEventsIntervalBytes
+	small := !state.Slow.Load() && state.Total.Load() < s.Loop.Engine.Cfg.LoadingProcessEventsIntervalBytes
 	return small || time.Since(state.Began) < loadingGracePeriod
 }
 
@@ -259,8 +257,8 @@ func refuseMonitor(row *cmdtable.Row) string {
 // LoadState is the progress of loading, at startup or during a full synchronization.
 type LoadState struct {
 	Began  time.Time
-	Total  atomic.Int64 // bytes to read; -1 if the master streams a snapshot of unknown size
+	Total  atomic.Int64 // bytes to read; 0 if that is not known
 	Loaded atomic.Int64
-	Slow   atomic.Bool // a script is running as part of the load, so even a small file may take a long time
+	Slow   atomic.Bool // the load may take long whatever Total says: it runs a script, or reads a stream of any length
 	Async  bool        // the old data is served while the new data loads
 }

@@ -102,12 +102,16 @@ func infoLoading(i *infotext.Writer, state *Loading) {
 	elapsed := int64(time.Since(state.Began) / time.Second)
 	loaded := state.Loaded.Load()
 	total := state.Total.Load()
-	percent, eta := 0.0, int64(1)
-	if total > 0 {
-		percent = 100 * float64(loaded) / float64(total)
+	percent, remaining := 0.0, int64(0)
+	switch estimate := state.savedUsedMemory.Load(); {
+	case total > 0:
+		percent, remaining = 100*float64(loaded)/float64(total), total-loaded
+	case estimate > 0: // as in Redis, the master's memory use stands in for the size of a streamed snapshot
+		percent, remaining = min(100*float64(loaded)/float64(estimate), 99.99), max(estimate-loaded, 0)
 	}
+	eta := int64(1)
 	if loaded > 0 {
-		eta = elapsed * (total - loaded) / loaded
+		eta = elapsed * remaining / loaded
 	}
 	i.Num("loading_start_time", state.Began.Unix())
 	i.Num("loading_total_bytes", total)

@@ -18,7 +18,7 @@ type LoadFunc func(in io.Reader) (db int, err error)
 // A Replacement describes the snapshot of another server that is to replace the dataset.
 type Replacement struct {
 	Source string // what replaces the dataset, for messages; for example "a Raft snapshot"
-	Size   int64  // in bytes, for INFO
+	Size   int64  // in bytes; 0 if unknown
 	// If Staged is set, the snapshot is loaded into a second keyspace, and the old data survives a failure. If Async is
 	// set too, clients may read the old data meanwhile.
 	Staged, Async bool
@@ -39,6 +39,7 @@ type Replacement struct {
 func (p *Persistence) Replace(ctx context.Context, w *keyspace.Worker, r Replacement) error {
 	state := &Loading{LoadState: engine.LoadState{Began: time.Now(), Async: r.Staged && r.Async}}
 	state.Total.Store(r.Size)
+	state.Slow.Store(r.Size == 0)
 	staging, err := p.beginReplace(ctx, w, r, state)
 	if err != nil {
 		return err

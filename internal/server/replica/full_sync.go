@@ -176,11 +176,13 @@ func (c *snapshotLoad) installFile(file *persistence.File) {
 	}
 }
 
-// store copies the snapshot from src to a file and syncs the file.
+// store copies the snapshot from src to a file, syncs the file, and sets c.size.
 func (c *snapshotLoad) store(src io.Reader, file *persistence.File) error {
 	log, buf := c.replicator.log, make([]byte, 64<<10)
+	c.size = 0
 	for {
 		n, err := src.Read(buf)
+		c.size += int64(n)
 		if n > 0 {
 			if err := file.Write(buf[:n]); err != nil {
 				log.Warningf("Write error or short write writing to the DB dump file needed for MASTER <-> REPLICA "+
