@@ -210,7 +210,7 @@ func (db *DB) signal(w *Worker, sh *Shard, k Key) {
 		}
 	}
 	ready := ReadyKey{db, l.key}
-	if e.IsNil() { // Copy the name, because other workers may serve the waiters and reuse l before ServeDeleted runs.
+	if e.IsNil() { // Copy the name, because other workers may serve the waiters and reuse l before LockAndServe runs.
 		ready.Key = k.Clone()
 	}
 	w.Ready = append(w.Ready, ready)
@@ -245,12 +245,12 @@ func (w *Worker) ServeReady() {
 	w.Ready, w.served = w.Ready[:0], 0
 }
 
-// ServeDeleted is like ServeReady, for keys that expired or were evicted while only their own shard was locked. It
+// LockAndServe is like ServeReady, for keys that have changed without LockServing: by expiry, eviction or loading. It
 // takes the necessary locks itself, so the worker must hold no shard locks.
-func (w *Worker) ServeDeleted() {
-	deleted := w.Ready
+func (w *Worker) LockAndServe() {
+	ready := w.Ready
 	w.Ready = nil
-	for _, r := range deleted {
+	for _, r := range ready {
 		w.LockServing(r.DB, []Key{r.Key})
 		r.DB.Signal(w, r.Key)
 		w.ServeReady()

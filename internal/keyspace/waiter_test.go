@@ -259,7 +259,7 @@ func TestWakeOnDelete(t *testing.T) {
 		on(x.w, x.db, func() { x.s.AddWaiter(x.w, minds) }, minds.Keys...)
 		lose()
 		x.w.Enter()
-		x.w.ServeDeleted()
+		x.w.LockAndServe()
 		x.w.Leave()
 		want := "minds<a"
 		if strings.HasPrefix(name, "flushed") { // any of its keys will do

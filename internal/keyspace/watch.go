@@ -185,12 +185,13 @@ func (db *DB) touchAllWatched(w *Worker, replacement *DB) {
 	}
 }
 
-// TouchLoaded marks the watchers of all existing keys as changed. It is called after a load into the emptied keyspace,
-// which has created keys without notifying their watchers. The gate must be held exclusively.
+// TouchLoaded marks the watchers of all existing keys as changed, and adds the awaited keys to w.Ready. It is called
+// after a load into the emptied keyspace, which does neither. The gate must be held exclusively.
 func (s *Space) TouchLoaded(w *Worker) {
 	for _, db := range s.dbs {
 		db.touchAllWatched(w, nil)
 	}
+	s.signalAll(w, s.dbs...)
 }
 
 // touchReplaced does the work of touchAllWatched for one key.

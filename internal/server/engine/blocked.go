@@ -145,6 +145,26 @@ func serveWaiter(waiter *keyspace.Waiter, w *keyspace.Worker, _ keyspace.Key) bo
 	return served
 }
 
+// ServeOnLoop passes w.Ready to an event loop, which wakes the commands that are blocked on those keys. It is for
+// workers that belong to no loop. If any of the keys exists, w must hold the gate exclusively.
+func (e *Engine) ServeOnLoop(w *keyspace.Worker) {
+	ready := w.Ready
+	if len(ready) == 0 {
+		return
+	}
+	w.Ready = nil
+	for i := range ready {
+		ready[i].Key = ready[i].Key.Clone() // the name may belong to a wait list, which can be reused
+	}
+	l := e.Loops[0]
+	l.Post(func() {
+		l.runInGate(func() {
+			l.Worker.Ready = ready
+			l.Worker.LockAndServe()
+		})
+	})
+}
+
 // copyBytes returns a copy of p in b.text.
 func (b *Blocked) copyBytes(p []byte) []byte {
 	from := len(b.text)

@@ -124,7 +124,7 @@ func (c *cron) run() {
 			if !now.Before(nextExpire) && c.engine.mayExpireActively() {
 				nextExpire = now.Add(c.expire())
 			}
-			c.serveDeleted()
+			c.engine.ServeOnLoop(c.Worker)
 			compacting := c.compact()
 			setIdle(!compacting && c.mayIdle())
 			c.runJobs(c.engine.Hooks.CronPeriodic, now)
@@ -168,24 +168,6 @@ func (c *cron) runJobs(jobs []cronJob, now time.Time) {
 	for _, do := range jobs {
 		do(c.Worker, now)
 	}
-}
-
-// serveDeleted passes the keys that the cron has expired or evicted to an event loop. That loop then wakes the commands
-// that are blocked on those keys.
-func (c *cron) serveDeleted() {
-	deleted := c.Worker.Ready
-	if len(deleted) == 0 {
-		return
-	}
-	c.Worker.Ready = nil
-	l := c.engine.Loops[0]
-	l.Post(func() {
-		l.Enter()
-		l.Worker.Ready = deleted
-		l.Worker.ServeDeleted()
-		l.EnforceClientLimits()
-		l.Leave()
-	})
 }
 
 // purgeBudget is the time per cycle for returning memory to the operating system. It is enough for about 500 MB.
@@ -232,5 +214,5 @@ func (c *cron) ExpireAll() {
 			_, _, done = c.engine.Space.ExpireCycle(c.Worker, time.Second)
 		}
 	}
-	c.serveDeleted()
+	c.engine.ServeOnLoop(c.Worker)
 }

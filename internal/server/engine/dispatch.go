@@ -350,7 +350,7 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 // prevErrors is the value of c.Errors before the command.
 func (l *Loop) account(s *Session, c *command.Ctx, row *cmdtable.Row, size, prevErrors int) {
 	if len(l.Worker.Ready) != 0 { // the command has deleted expired keys that clients are blocked on
-		l.Worker.ServeDeleted()
+		l.Worker.LockAndServe()
 	}
 	if s.Blocked != nil {
 		l.Clock.Flush(l) // the command is counted when it is served

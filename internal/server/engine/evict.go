@@ -65,7 +65,7 @@ func (l *Loop) evict(excessBytes func() int64) bool {
 	}
 	l.Engine.Counters.OverLimit.record(timedOut || !fits)
 	if len(l.Worker.Ready) != 0 {
-		l.Worker.ServeDeleted()
+		l.Worker.LockAndServe()
 	}
 	l.PushBeforeReply = false
 	l.prependPendingPush()

@@ -58,6 +58,7 @@ func (p *Persistence) Replace(ctx context.Context, w *keyspace.Worker, r Replace
 	})
 	p.engine.CloseGateBetweenScripts(w, ctx)
 	defer w.OpenAndLeave()
+	defer p.engine.ServeOnLoop(w)
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		p.abandonReplace(w, staging)
 		return err

@@ -1,6 +1,8 @@
 package replica_test
 
 import (
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -31,6 +33,32 @@ func TestLoadingOfStreamedSnapshot(t *testing.T) {
 			}
 			c.Want("config set key-load-delay 0", "OK")
 			c.AwaitField("master_link_status", "up")
+		})
+	}
+}
+
+func TestFullSyncWakesBlockedReaders(t *testing.T) {
+	source := servertest.Start(t, 1)
+	writer := source.Dial()
+	writer.Want("xadd events 1-1 field news", "1-1")
+	writer.Want("save", "OK")
+	file, err := os.ReadFile(filepath.Join(source.Cfg.Dir(), source.Cfg.Dbfilename))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, mode := range loadModes {
+		t.Run(mode, func(t *testing.T) {
+			ts, m := servertest.Start(t, 2), newFakeMaster(t)
+			c, reader := ts.Dial(), ts.Dial()
+			c.Want("config set repl-diskless-load "+mode, "OK")
+			c.Want(m.replicaofCommand(), "OK")
+			l := m.accept()
+			reader.Send("XREAD", "BLOCK", "0", "STREAMS", "events", "0")
+			c.AwaitField("blocked_clients", "1")
+			l.write("+FULLRESYNC " + testID + " 0\r\n$EOF:" + testMark + "\r\n" + string(file) + testMark)
+			if reply := servertest.Flat(reader.Receive()); !strings.Contains(reply, "news") {
+				t.Errorf("XREAD got %s", reply)
+			}
 		})
 	}
 }
