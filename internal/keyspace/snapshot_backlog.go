@@ -11,7 +11,8 @@ import (
 
 // A snapshot's backlog is the memory that it needs for keys that were changed or deleted before it could write them:
 // retired values, and small values that the sink has encoded. The backlog does not count toward maxmemory, because
-// evicting a key would only add to it. Instead, writers wait while the backlog is above RetiredLimit.
+// evicting a key would only add to it. Instead, writers wait while the backlog is above a limit: the memory that is
+// free below maxmemory, plus RetiredLimit.
 //
 // A stalled disk or replica must not stop the writes. If the backlog does not fall below the limit within
 // maxSnapshotWait, writers therefore stop waiting until it has. Even then, the snapshot holds no more than the data
@@ -62,15 +63,16 @@ func (sn *Snapshot) copySize(e entry.Entry) int64 {
 	return int64(size + len(e.Key()))
 }
 
-// SnapshotOverloaded reports whether a client that has written should call AwaitSnapshot before it continues. The
-// caller must be inside the gate.
-func (s *Space) SnapshotOverloaded() bool {
+// SnapshotOverloaded reports whether a client that has written should call AwaitSnapshot before it continues. limit
+// returns the allowed backlog, which is at least RetiredLimit. It is costly, and called only if needed. The caller must
+// be inside the gate.
+func (s *Space) SnapshotOverloaded(limit func() int64) bool {
 	sn := s.snapshot
 	if sn == nil || s.cfg.Maxmemory == 0 {
 		return false
 	}
 	gaveUp := sn.writers.gaveUp.Load()
-	if sn.Backlog() > s.RetiredLimit() {
+	if backlog := sn.Backlog(); backlog > s.RetiredLimit() && backlog > limit() {
 		return !gaveUp
 	}
 	if gaveUp {
@@ -81,14 +83,22 @@ func (s *Space) SnapshotOverloaded() bool {
 
 // AwaitSnapshot calls resume on another goroutine when writers may continue. The caller must not have left the gate
 // since SnapshotOverloaded returned true.
-func (s *Space) AwaitSnapshot(resume func()) {
+func (s *Space) AwaitSnapshot(limit int64, resume func()) {
 	writers := &s.snapshot.writers
 	writers.mu.Lock()
 	defer writers.mu.Unlock()
 	writers.resumes = append(writers.resumes, resume)
 	if len(writers.resumes) == 1 {
-		go s.snapshot.resumeWriters(s.RetiredLimit())
+		go s.snapshot.resumeWriters(limit)
 	}
+}
+
+// HoldsUpWriters reports whether writers are waiting for the snapshot, or have given up on it. Any goroutine may call
+// it.
+func (sn *Snapshot) HoldsUpWriters() bool {
+	sn.writers.mu.Lock()
+	defer sn.writers.mu.Unlock()
+	return len(sn.writers.resumes) != 0 || sn.writers.gaveUp.Load()
 }
 
 // resumeWriters waits until the backlog is within limit, and then resumes the waiting writers. It polls, because the

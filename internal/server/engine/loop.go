@@ -450,8 +450,8 @@ func (l *Loop) applyBackpressure(s *Session, wrote bool) {
 	case w.Backpressure != nil:
 		w.Backpressure(s.awaitWork())
 		w.Backpressure = nil
-	case wrote && w.Space().SnapshotOverloaded():
-		w.Space().AwaitSnapshot(s.awaitWork())
+	case wrote && w.Space().SnapshotOverloaded(l.Engine.RetainedLimit):
+		w.Space().AwaitSnapshot(l.Engine.RetainedLimit(), s.awaitWork())
 	}
 }
 

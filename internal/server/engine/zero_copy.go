@@ -125,10 +125,6 @@ func (e *Engine) countedReplyMemory() int64 {
 
 var errSlowReader = errors.New("evicted because its unread replies keep too many deleted values in memory")
 
-// retainedLimit returns how many bytes of deleted values may be kept for unsent replies: whatever is free below
-// maxmemory, plus Space.RetiredLimit. A client that deletes values as it reads them thus never reaches the limit.
-func (e *Engine) retainedLimit() int64 { return max(0, -e.MemoryOverLimit()) + e.Space.RetiredLimit() }
-
 // checkRetiredGrowth calls evictSlowReaders whenever retired memory has grown considerably. Waiting for the next tick
 // is not enough, because a single pipeline can read and replace a value any number of times.
 func (l *Loop) checkRetiredGrowth() {
@@ -156,7 +152,7 @@ func (l *Loop) evictSlowReaders() {
 	if e.Cfg.Maxmemory == 0 || e.Cfg.MaxmemoryPolicy == config.NoEviction || l.retainedMemory.Load() == 0 {
 		return
 	}
-	limit := e.retainedLimit()
+	limit := e.RetainedLimit()
 	if e.retainedByReplies() <= limit {
 		return
 	}

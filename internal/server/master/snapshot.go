@@ -27,7 +27,7 @@ import (
 //   - It then posts the new chunk to the event loop of each replica.
 //   - Each loop queues the chunk on the replica's connection, and signals the goroutine once the chunk has been sent.
 //
-// If the replicas hold up other snapshots, the goroutine stops waiting for them; see spool.go.
+// If the replicas hold up other snapshots or writers, the goroutine stops waiting for them; see spool.go.
 //
 // The server does not fork. The log messages in this file that mention a child process, a pipe or a signal are Redis's,
 // and are kept for compatibility.
@@ -42,8 +42,9 @@ type disklessTransfer struct {
 	dualChannel bool              // the replicas receive the snapshot over RDB channels
 
 	// Used only by the goroutine that encodes the snapshot.
-	tick     *time.Ticker  // makes wait look at the snapshot queue
+	tick     *time.Ticker  // makes wait check who is waiting
 	heldUp   time.Duration // how long it has waited for the replicas while other snapshots were queued
+	slowed   time.Duration // how long it has waited for the replicas while writers waited for it
 	spoolDir string        // "" if no spool is to be created
 	spool    *spool        // nil until the transfer is spooled
 }
@@ -120,7 +121,10 @@ func (t *disklessTransfer) wait() error {
 		if t.master.persist.HasQueued() {
 			t.heldUp += time.Since(began)
 		}
-		if t.heldUp >= spoolDelay && t.spoolDir != "" {
+		if t.b.HoldsUpWriters() {
+			t.slowed += time.Since(began)
+		}
+		if (t.heldUp >= spoolDelay || t.slowed >= writerSpoolDelay) && t.spoolDir != "" {
 			t.startSpooling()
 		}
 	}
@@ -135,9 +139,9 @@ func (t *disklessTransfer) startSpooling() {
 	m := t.master
 	var err error
 	if t.spool, err = m.newSpool(t.spoolDir); err != nil {
-		m.log.Warningf("Other snapshots have to wait for the diskless transfer. Can't create a temporary file: %v", err)
+		m.log.Warningf("The diskless transfer delays snapshots or writes. Can't create a temporary file: %v", err)
 	} else {
-		m.log.Noticef("Another snapshot is waiting. Writing the rest of the diskless transfer to a temporary file")
+		m.log.Noticef("The diskless transfer delays snapshots or writes. Writing the rest of it to a temporary file")
 	}
 	t.spoolDir = ""
 }
@@ -186,7 +190,7 @@ func (t *disklessTransfer) remove(r *Replica) {
 // snapshot is framed by a random marker.
 func (m *Master) runDisklessTransfer(b *persistence.BackgroundSave, t *disklessTransfer) {
 	defer crash.Guard()
-	t.tick = time.NewTicker(spoolDelay / 10)
+	t.tick = time.NewTicker(writerSpoolDelay)
 	defer t.tick.Stop()
 	mark := replication.NewID()
 	err := m.persist.WriteSnapshot(b, t.writerWithHeader("$EOF:"+mark+"\r\n"))

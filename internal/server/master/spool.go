@@ -16,10 +16,12 @@ import (
 )
 
 // A diskless transfer runs at the pace of its slowest replica, and no other snapshot can start meanwhile. Once the
-// replicas have kept a queued snapshot waiting for spoolDelay, the rest of the transfer therefore goes to a spool. The
-// snapshot then ends at the pace of the disk, and each replica is sent the remainder like an RDB file.
+// replicas have kept a queued snapshot waiting for spoolDelay, or writing clients for writerSpoolDelay, the rest of the
+// transfer therefore goes to a spool. The snapshot then ends at the pace of the disk, and each replica is sent the
+// remainder like an RDB file.
 const (
-	spoolDelay = time.Second
+	spoolDelay       = time.Second
+	writerSpoolDelay = 50 * time.Millisecond
 	// While maxSpools spools exist, no full synchronization starts. This bounds the disk space, and leaves a spool for
 	// every transfer that does start.
 	maxSpools = 2

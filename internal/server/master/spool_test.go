@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"io"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -93,6 +94,21 @@ func TestSlowReplicaDoesNotBlockSnapshots(t *testing.T) {
 	slow.wantSnapshot(marker)
 	slow.Send("REPLCONF", "ACK", "0")
 	slow.wantStream("*[$SELECT $0 ]", "*[$set $later $1 ]")
+}
+
+// When the old values no longer fit in memory, the snapshot ends without waiting for the replica.
+func TestSlowReplicaDoesNotPaceWriters(t *testing.T) {
+	ts, c := startLargeMaster(t, faulty.New(1))
+	c.Want("flushall", "OK")
+	c.Want("debug populate 2000 key 10000", "OK")
+	slow := requestDiskless(ts)
+	marker := slow.endMarker()
+	c.Want("config set maxmemory 1", "OK")
+	for i := range spooledKeys {
+		c.Want("del key:"+strconv.Itoa(i), "1")
+	}
+	c.AwaitField("rdb_bgsave_in_progress", "0")
+	slow.wantSnapshot(marker)
 }
 
 func TestNumberOfSpoolsIsBounded(t *testing.T) {

@@ -262,6 +262,9 @@ func (p *Persistence) beginSnapshot(enc snapshotEncoder) *BackgroundSave {
 	return b
 }
 
+// HoldsUpWriters reports whether the snapshot is so far behind that writing clients have to wait for it.
+func (b *BackgroundSave) HoldsUpWriters() bool { return b.data.HoldsUpWriters() }
+
 // Key implements keyspace.SnapshotSink.
 func (b *BackgroundSave) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	if b.IsCanceled() {

@@ -105,6 +105,12 @@ func (c *cache) snapshotRunning() bool {
 	return c.number("rdb_bgsave_in_progress")+c.number("aof_rewrite_in_progress") != 0
 }
 
+// overloaded reports whether writers have to wait for the snapshot.
+func (c *cache) overloaded() (yes bool) {
+	_ = c.server.WithGate(func(w *keyspace.Worker) { yes = w.Space().SnapshotOverloaded(c.server.RetainedLimit) })
+	return yes
+}
+
 func (c *cache) finishSnapshot() {
 	c.Want("config set rdb-key-save-delay 0", "OK")
 	c.Await("the end of the snapshot", func() bool { return !c.snapshotRunning() })
@@ -175,18 +181,14 @@ func TestSnapshotBacklogIsBounded(t *testing.T) {
 		resume := sync.OnceFunc(func() { close(resumed) })
 		t.Cleanup(resume)
 		c.Want("bgsave", "Background saving started")
-		overloaded := func() (yes bool) {
-			_ = c.server.WithGate(func(w *keyspace.Worker) { yes = w.Space().SnapshotOverloaded() })
-			return yes
-		}
-		for !overloaded() {
+		for !c.overloaded() {
 			c.add(1)
 			if c.keys > 2*values {
 				t.Fatalf("values of %d bytes: the whole cache was replaced without backpressure", size)
 			}
 		}
 		c.add(1)
-		if overloaded() {
+		if c.overloaded() {
 			t.Errorf("values of %d bytes: a write ran before the wait for the snapshot had ended", size)
 		}
 		c.add(values)
@@ -194,6 +196,22 @@ func TestSnapshotBacklogIsBounded(t *testing.T) {
 		resume()
 		c.finishSnapshot()
 	}
+}
+
+func TestSnapshotBacklogUsesFreeMemory(t *testing.T) {
+	const values, size = 20, 1 << 20
+	c := newFullCache(t, cacheValues["string"](size), values)
+	c.raiseLimit(2 * values * size)
+	c.stallSnapshot("bgsave")
+	c.keys = 0
+	for range values {
+		c.add(1)
+		if c.overloaded() {
+			t.Errorf("writers wait after replacing %d values", c.keys)
+			break
+		}
+	}
+	c.finishSnapshot()
 }
 
 // TestBackgroundFreeEvictsNothing checks that values in the queue of the background goroutine are freed before any key
