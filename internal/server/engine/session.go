@@ -68,6 +68,7 @@ type Session struct {
 
 	// the values of unsent zero-copy replies, which are kept unchanged in the keyspace; oldest first
 	pinned       []keyspace.PinnedBuffer
+	pinnedSince  int64 // when pinned[0] became the oldest, in Unix ms
 	receiveStart int64 // when receiveInPlace last switched the input buffer, in Unix ms
 
 	traffic     traffic

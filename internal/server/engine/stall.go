@@ -83,6 +83,7 @@ func (e *Engine) applyClockStep(delta time.Duration) {
 			s.created += ms
 			s.lastActive += ms
 			ShiftTime(&s.softSince, ms)
+			ShiftTime(&s.pinnedSince, ms)
 		}
 	}
 	e.Pause.shift(ms)

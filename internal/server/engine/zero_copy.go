@@ -28,6 +28,9 @@ func (l *Loop) sendPinned(s *Session, c *command.Ctx) {
 	for i := range c.Pinned {
 		s.Conn.WritePinned(c.Holes[i], c.Pinned[i].Bytes, s.unpinOldest)
 	}
+	if len(s.pinned) == 0 {
+		s.pinnedSince = l.Worker.Now
+	}
 	s.pinned = append(s.pinned, c.Pinned...)
 	l.pinCount += len(c.Pinned)
 	clear(c.Pinned)
@@ -42,6 +45,7 @@ func (s *Session) unpinOldest() {
 	s.Loop.pinCount--
 	s.pinned[0] = keyspace.PinnedBuffer{}
 	s.pinned = s.pinned[1:]
+	s.pinnedSince = w.Now
 	if len(s.pinned) == 0 {
 		s.pinned = nil
 	}
@@ -144,6 +148,20 @@ func (l *Loop) checkRetiredGrowth() {
 	l.evictSlowReaders()
 }
 
+// A client needs time to read a large reply. As long as it reads one value per readGraceMs, its deleted values may
+// exceed RetainedLimit by a fraction of maxmemory, but at least by minGraceBytes.
+const (
+	readGraceMs   = 5000
+	graceDivisor  = 4
+	minGraceBytes = 32 << 20
+)
+
+// stoppedReading reports whether the session keeps deleted values in memory and has used up its grace period.
+func (s *Session) stoppedReading(now int64) bool {
+	since := max(s.pinnedSince, s.Loop.Engine.lastStallEnd)
+	return s.extra.retained != 0 && len(s.pinned) != 0 && now-since > readGraceMs
+}
+
 // evictSlowReaders limits the memory of deleted values that are kept for unsent replies, which does not count toward
 // maxmemory. It disconnects the clients that keep the most. The largest value comes on top of the limit, so that a
 // value of any size can be overwritten while it is being sent. The loop must be inside the gate.
@@ -153,7 +171,10 @@ func (l *Loop) evictSlowReaders() {
 		return
 	}
 	limit := e.RetainedLimit()
-	if e.retainedByReplies() <= limit {
+	graceLimit := limit + max(int64(e.Cfg.Maxmemory/graceDivisor), minGraceBytes)
+	retained := e.retainedByReplies()
+	stopped := func(s *Session) bool { return s.stoppedReading(l.Worker.Now) }
+	if retained <= limit || (retained <= graceLimit && !slices.ContainsFunc(l.Sessions, stopped)) {
 		return
 	}
 	if !l.Worker.GateClosed() {
@@ -166,10 +187,11 @@ func (l *Loop) evictSlowReaders() {
 	}
 	slices.SortFunc(readers, func(a, b *Session) int { return cmp.Compare(b.extra.retained, a.extra.retained) })
 	for _, s := range readers {
-		if s.extra.retained == 0 || e.retainedByReplies() <= limit+int64(largest) {
+		retained = e.retainedByReplies() - int64(largest)
+		if s.extra.retained == 0 || retained <= limit {
 			return
 		}
-		if s.noEvict {
+		if s.noEvict || (retained <= graceLimit && !stopped(s)) {
 			continue
 		}
 		e.Log.Noticef("Evicting client, whose unread replies keep %d bytes of deleted values in memory: %s",

@@ -332,6 +332,25 @@ func TestReaderOfDeletedValuesStaysConnected(t *testing.T) {
 	}
 }
 
+// TestReaderHasGracePeriod checks that a client is not disconnected as soon as the memory of its reply is needed.
+func TestReaderHasGracePeriod(t *testing.T) {
+	const values, size = 20, 1 << 20
+	c := newFullCache(t, cacheValues["string"](size), values)
+	c.raiseLimit(size)
+	var pipeline [][]string
+	for i := range values {
+		pipeline = append(pipeline, []string{"getdel", "key:" + strconv.Itoa(i)})
+	}
+	pipeline = append(pipeline, []string{"config", "set", "maxmemory", "1mb"})
+	reader := c.server.Dial()
+	reader.SendAll(pipeline...)
+	c.AwaitField("maxmemory", "1048576")
+	time.Sleep(3 * engine.CronPeriod) // a tick must have the chance to disconnect the reader
+	for range pipeline {
+		reader.Receive()
+	}
+}
+
 // TestSlowReaderWithoutEviction checks that a server with noeviction refuses writes, instead of disconnecting a client
 // that has yet to read the values that it has deleted.
 func TestSlowReaderWithoutEviction(t *testing.T) {
