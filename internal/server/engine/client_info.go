@@ -87,7 +87,8 @@ func (s *Session) AppendInfo(dst []byte, nowMs int64, runningArgs [][]byte) []by
 		buffered = maxReplyBuffer
 		chunks = (s.Buffers.Backlog - buffered + maxReplyBuffer - 1) / maxReplyBuffer
 	}
-	shared, retained := s.pinnedBytes()
+	shared, unshared := s.sharedOutput()
+	_, retained := s.pinnedBytes()
 	line := infoLine{dst}
 	line.num("id=", s.ID)
 	line.str(" addr=", s.Conn.RemoteAddr())
@@ -127,7 +128,7 @@ func (s *Session) AppendInfo(dst []byte, nowMs int64, runningArgs [][]byte) []by
 	line.num(" omem=", int64(s.Buffers.Backlog-buffered)+shared)
 	if !valkey {
 		line.num(" omem-shared=", shared)
-		line.num(" omem-unshared=", retained)
+		line.num(" omem-unshared=", unshared)
 	}
 	line.num(" tot-mem=", s.totalMemory()+s.queryMemory()+retained+int64(argv))
 	line.str(" events=", s.events())

@@ -80,6 +80,13 @@ func (s *Session) pinnedBytes() (shared, retained int64) {
 	return shared, retained
 }
 
+// sharedOutput is like pinnedBytes, for reports. As in Redis, unshared is a part of shared, so it leaves out the rest
+// of the blocks that the replies keep.
+func (s *Session) sharedOutput() (shared, unshared int64) {
+	shared, retained := s.pinnedBytes()
+	return shared, min(shared, retained)
+}
+
 // unsentPins iterates over the session's pinned buffers, including those of the commands that it is running.
 func (s *Session) unsentPins(yield func(*keyspace.PinnedBuffer) bool) {
 	for i := range s.pinned {
@@ -97,17 +104,17 @@ func (s *Session) unsentPins(yield func(*keyspace.PinnedBuffer) bool) {
 	}
 }
 
-// PinnedBytes returns the sums of Session.pinnedBytes over the loop's sessions. The caller must be visiting the loop;
+// PinnedBytes returns the sums of Session.sharedOutput over the loop's sessions. The caller must be visiting the loop;
 // see keyspace.Worker.Visit.
-func (l *Loop) PinnedBytes() (shared, retained int64) {
+func (l *Loop) PinnedBytes() (shared, unshared int64) {
 	if l.pinCount+len(l.Ctx.Pinned) == 0 {
 		return 0, 0
 	}
 	for _, s := range l.Sessions {
-		n, m := s.pinnedBytes()
-		shared, retained = shared+n, retained+m
+		n, m := s.sharedOutput()
+		shared, unshared = shared+n, unshared+m
 	}
-	return shared, retained
+	return shared, unshared
 }
 
 // retainedByReplies returns the bytes of deleted values that are kept for unsent replies, as of the last tick.

@@ -151,3 +151,15 @@ func TestSlowReadersHoldNoCopies(t *testing.T) {
 		return field("mem_clients_normal_shared") == 0 && field("used_memory") < before+size/2
 	})
 }
+
+func TestUnsharedOutputIsPartOfShared(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Want("setrange k 99999 x", "100000")
+	for _, line := range []string{"multi", "get k", "del k", "client info"} {
+		c.Line(line)
+	}
+	fields := servertest.ClientFields(c.Line("exec").Elems[2].Str)
+	if fields["omem-shared"] != "100000" || fields["omem-unshared"] != "100000" {
+		t.Errorf("omem-shared is %s and omem-unshared is %s, want 100000", fields["omem-shared"], fields["omem-unshared"])
+	}
+}
