@@ -499,6 +499,9 @@ func (l *Loop) Propagate(c *command.Ctx, row *cmdtable.Row, isLast bool) {
 	if c.NoPropagate || row.Propagate == cmdtable.PropagateNone {
 		return
 	}
+	if c.ForcePropagate && l.Running != nil { // runAll notices only the writes that count as changes
+		l.Running.OwesAck = true
+	}
 	original := [1][][]byte{c.Args}
 	records := c.Rewritten
 	if len(records) == 0 {

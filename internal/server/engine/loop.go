@@ -353,6 +353,7 @@ func (l *Loop) begin(s *Session, in []byte) {
 	l.EnforceClientLimits()
 	l.Worker.TakeDependency() // the session does not depend on what the loop has done before
 	l.pushedBytes, l.slowRead = 0, false
+	s.settleAcks()
 	s.Buffers.Unread, s.Buffers.InputCap = len(in), s.Conn.InputCap()
 	s.Buffers.Backlog = s.Conn.Unsent() - s.Conn.PinnedBytes()
 	if s.queryBuffer.size > 0 {
@@ -429,6 +430,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		// then waits a little longer than necessary.
 		if now := l.Engine.Changes.Offsets(); now != l.BatchOffsets {
 			s.LastWrite = now
+			s.OwesAck = s.OwesAck || l.Worker.Dirty != dirty
 		}
 		// The input is in the one-command buffer of receiveInPlace. The next command must be read into the ordinary
 		// buffer.

@@ -40,7 +40,9 @@ type Session struct {
 	// unanswered is the log offset on which commands without a reply depend, as after CLIENT REPLY SKIP. The next reply
 	// waits for it, because any reply tells the client that its earlier commands have run.
 	unanswered int64
-	Fieldsets  command.Fieldsets // see HIMPORT
+	// OwesAck is set if an unsent reply may acknowledge a write; see Loop.CloseWriters.
+	OwesAck   bool
+	Fieldsets command.Fieldsets // see HIMPORT
 
 	index      int   // position in Loop.Sessions
 	fd         int   // the socket, for CLIENT LIST
@@ -331,6 +333,7 @@ func (s *Session) SilentFor(nowMs int64) int64 {
 // tick does the session's periodic work.
 func (s *Session) tick() {
 	now := s.Loop.Worker.Now
+	s.settleAcks()
 	s.Buffers.Unsent = s.Conn.Unsent()
 	if (s.Buffers.Unsent > 0 || s.IsReplica()) && s.overOutputLimit(s.Buffers.Unsent) {
 		return

@@ -8,7 +8,6 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/server/changelog"
 )
 
 // The process can stall at any moment and for any length of time, for example when its virtual machine is suspended or
@@ -130,15 +129,22 @@ func (l *Loop) confirmReplies(since int64) {
 	}
 }
 
-// CloseWriters closes the connections of clients that have written data and have unsent replies, because a reply might
-// acknowledge a lost write. It must be called at the end of a turn, outside the gate.
+// CloseWriters closes the connections of clients whose unsent replies might acknowledge a lost write. It must be called
+// at the end of a turn, outside the gate.
 func (l *Loop) CloseWriters(reason error) {
 	l.Enter()
 	defer l.Leave()
 	for _, s := range slices.Clone(l.Sessions) {
-		if s.LastWrite != (changelog.Offsets{}) && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
+		if s.OwesAck && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
 			s.Kill(reason)
 		}
+	}
+}
+
+// settleAcks clears OwesAck if the client has been told about all its writes. It is called between batches.
+func (s *Session) settleAcks() {
+	if s.OwesAck && s.Conn.Unsent() == 0 && s.unanswered == 0 && !s.Muted() {
+		s.OwesAck = false
 	}
 }
 

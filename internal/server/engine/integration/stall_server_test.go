@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,4 +67,28 @@ func TestReplyAfterStall(t *testing.T) {
 			t.Errorf("replaced = %v, and the client got no outcome for its write", replaced)
 		}
 	}
+}
+
+// Whether a replaced node withholds a reply depends on that reply, not on what the client has written before.
+func TestOnlyAcknowledgmentsAreWithheld(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	var armed atomic.Bool
+	ts := servertest.StartNode(t, 1, func(srv *server.Server) {
+		srv.Hooks.AfterStall = append(srv.Hooks.AfterStall, func(w *keyspace.Worker, _ time.Duration) {
+			srv.ChangeSlots(w, func(m *engine.SlotMap) { m.Down = armed.Load() })
+		})
+	})
+	earlier, popper, pusher := ts.Dial(), ts.Dial(), ts.Dial()
+	earlier.Want("config set appendonly yes", "OK") // offsets advance only while there is a change log
+	earlier.Want("set k 0", "OK")
+	popper.Send("BLPOP", "list", "0")
+	pusher.AwaitField("blocked_clients", "1")
+	armed.Store(true)
+	pusher.SendAll([]string{"RPUSH", "list", "a"}, []string{"DEBUG", "SLEEP", "1.2"})
+	if !popper.Closed() {
+		t.Error("BLPOP was acknowledged")
+	}
+	earlier.Want("debug sleep 1.2", "OK")
 }
