@@ -391,14 +391,14 @@ func (q *geoQuery) reply(c *Ctx, members []geoHit) {
 }
 
 // store saves the members as a sorted set. The destination is the first key for GEOSEARCHSTORE and the last key for
-// GEORADIUS. The result is propagated instead of the command, because the last digit of a distance depends on the CPU,
-// and because Redis lacks BYPOLYGON.
+// GEORADIUS.
 func (q *geoQuery) store(c *Ctx, members []geoHit) {
 	destination, event := len(c.Keys)-1, "georadiusstore"
 	if q.isGeosearch {
 		destination, event = 0, "geosearchstore"
 	}
 	result := types.NewTempZSet(c.DB.Arena(c.Keys[destination]))
+	rewrite := c.Propagating() && (c.needsExactCopies() || q.mayDifferInRedis(len(members)))
 	var pairs [][]byte
 	for i := range members {
 		m := &members[i]
@@ -407,12 +407,20 @@ func (q *geoQuery) store(c *Ctx, members []geoHit) {
 			score = geohash.Distance(q.area.Center, m.point()) / q.unit
 		}
 		result.Append(q.names[m.from:m.to], score)
-		if c.Propagating() {
+		if rewrite {
 			pairs = append(pairs, num.AppendDouble(nil, score), q.names[m.from:m.to])
 		}
 	}
 	storeZSet(c, destination, &result, event)
-	c.rewriteAsValue(c.Keys[destination], zaddWord, pairs)
+	if rewrite {
+		c.rewriteAsValue(c.Keys[destination], zaddWord, pairs)
+	}
 	// The dirty counter must grow by one per stored member. storeZSet has already added 1.
 	c.W.Dirty += int64(max(len(members)-1, 0))
+}
+
+// mayDifferInRedis reports whether a Redis replica could store another result than these n members. Redis lacks
+// BYPOLYGON, and its C library decides the last digit of a distance, and which of two equally near members COUNT drops.
+func (q *geoQuery) mayDifferInRedis(n int) bool {
+	return q.area.Vertices != nil || q.storeDist || n < len(q.members)
 }

@@ -199,8 +199,8 @@ func pfcount(c *Ctx) {
 // cacheCount stores the cardinality estimate in the HyperLogLog at c.Keys[0]. This modifies the value, so PFCOUNT is
 // then propagated like a write command.
 func cacheCount(c *Ctx, n uint64) {
-	isCopy := c.W.Space().ExpiryMode() != keyspace.ExpireDelete || (c.Cfg.RaftGroup != "" && !c.Propagating())
-	if isCopy && !c.MustObey { // the value on a replica or follower must stay equal to the original
+	isCopy := c.W.Space().ExpiryMode() != keyspace.ExpireDelete || !c.Propagating()
+	if c.needsExactCopies() && isCopy && !c.MustObey { // the value on a follower must stay equal to the leader's
 		return
 	}
 	e := c.DB.Write(c.W, c.Keys[0])

@@ -16,6 +16,8 @@ import (
 //   - A handler whose result depends on such state, or on the order of a hash table, propagates its effect instead of
 //     its command; see Ctx.Rewrite.
 //
+// Outside a Raft group, a few commands propagate less, as in Redis; see needsExactCopies.
+//
 // TestReplay in test/crossfeature checks the outcome for every command.
 
 // Now returns the Unix time in milliseconds. It does not change during a command.
@@ -36,6 +38,10 @@ func (c *Ctx) accessTime() int64 { return c.W.Now }
 // likeValkey reports whether to behave as Valkey does where Valkey and Redis differ. It is false for a replayed
 // command, whose parser must accept the syntax of both.
 func (c *Ctx) likeValkey() bool { return c.Cfg.Compatibility == config.ValkeyCompatible && !c.MustObey }
+
+// needsExactCopies reports whether the server is in a Raft group, whose nodes compare their data and treat any
+// difference as damage. An ordinary replica may differ in details that are costly to keep equal.
+func (c *Ctx) needsExactCopies() bool { return c.Cfg.RaftGroup != "" }
 
 // SkipsChecksum reports whether a payload is accepted regardless of its checksum. A follower accepts whatever its
 // leader has accepted.

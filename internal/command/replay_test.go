@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
 )
 
 func TestEffectsArePropagated(t *testing.T) {
@@ -13,6 +14,7 @@ func TestEffectsArePropagated(t *testing.T) {
 		pending = stream + "XREADGROUP GROUP g c COUNT 1 STREAMS s >; "
 	)
 	valkey := func(cfg *config.Config) { cfg.Compatibility = config.ValkeyCompatible }
+	inGroup := func(cfg *config.Config) { cfg.RaftGroup = "group" }
 	for _, test := range []struct {
 		configure      func(*config.Config)
 		commands, want string // want is what the last command propagates
@@ -20,12 +22,16 @@ func TestEffectsArePropagated(t *testing.T) {
 		{nil, "SADD s a; SORT s BY w:* ALPHA STORE d", "DEL d; RPUSH d a"},
 		{nil, "SADD s a; SET d v; BLESS SET d NO-EVICT; SORT s BY w:* STORE d", "DEL d; RPUSH d a; BLESS SET d NO-EVICT"},
 		{nil, "GEOADD g 1 1 a; GEORADIUSBYMEMBER g a 1 m STOREDIST d", "DEL d; ZADD d 0 a"},
+		{nil, "ZADD g 1 a; GEORADIUSBYMEMBER g a 1 m STORE d", "GEORADIUSBYMEMBER g a 1 m STORE d"},
+		{nil, "ZADD g 1 a 1 b; GEORADIUSBYMEMBER g a 1 m COUNT 1 STORE d", "DEL d; ZADD d 1 a"},
+		{inGroup, "ZADD g 1 a; GEORADIUSBYMEMBER g a 1 m STORE d", "DEL d; ZADD d 1 a"},
 		{nil, "SET k a; COPY k k DB 1; MOVE k 1 REPLACE", "DEL k; MOVE k 1"},
 		{nil, "HSETEX h FIELDS 1 f v KEEPTTL", "HSETEX h KEEPTTL FIELDS 1 f v"},
 		{nil, "HSET h f v; HEXPIRE h 1 FIELDS 1 f NX", "HPEXPIREAT h 1700000001000 FIELDS 1 f"},
 		{valkey, "HSETEX h NX FIELDS 1 f v", "HSETEX h FIELDS 1 f v"},
 		{valkey, "HSETEX h EX 1 FIELDS 1 f v; HEXPIRE h 2 XX GT FIELDS 1 f", "HPEXPIREAT h 1700000002000 FIELDS 1 f"},
-		{nil, pending + "XREADGROUP GROUP g c STREAMS s 0",
+		{nil, pending + "XREADGROUP GROUP g c STREAMS s 0", ""},
+		{inGroup, pending + "XREADGROUP GROUP g c STREAMS s 0",
 			"XCLAIM s g c 0 1-1 TIME 1700000000000 RETRYCOUNT 2 FORCE JUSTID LASTID 1-1"},
 		{nil, pending + "XGROUP SETID s g $; XTRIM s MAXLEN 2 ACKED", "XTRIM s MINID 2-2 ACKED"},
 		{func(cfg *config.Config) { cfg.StreamIdmpMaxsize = 5 }, "XADD s 1-1 f v", "XGROUP CREATE s temporary 0 MKSTREAM; " +
@@ -83,6 +89,20 @@ func TestHyperLogLogReplaysWithAnyLimit(t *testing.T) {
 			if master.do("GET", argv[1]) != replica.do("GET", argv[1]) {
 				t.Errorf("with the limits %d, the values differ after %s", limits, line)
 			}
+		}
+	}
+}
+
+func TestReplicaCachesCardinality(t *testing.T) {
+	for group, want := range map[string]bool{"": true, "group": false} {
+		r := newRunner(t)
+		r.want("PFADD k a b", ":1|")
+		before := r.do("GET", "k")
+		r.c.Cfg.RaftGroup = group
+		r.c.W.Space().SetExpiryMode(keyspace.ExpireHide)
+		r.want("PFCOUNT k", ":2|")
+		if cached := r.do("GET", "k") != before; cached != want {
+			t.Errorf("with raft-group %q, cached = %v, want %v", group, cached, want)
 		}
 	}
 }

@@ -307,8 +307,11 @@ func (o *readArgs) replyHistory(
 		o.sent++
 		if e := s.Range(it.ID(), it.ID(), false); e.Next() {
 			c.replyEntry(&e.Entry)
-			c.propagateClaim(i, g, g.Deliver(it.ID(), consumer, c.Now(), incrDeliveryCount(it.Count())), g.Last())
-			c.W.Dirty++
+			delivered := g.Deliver(it.ID(), consumer, c.Now(), incrDeliveryCount(it.Count()))
+			if c.needsExactCopies() {
+				c.propagateClaim(i, g, delivered, g.Last())
+				c.W.Dirty++
+			}
 		} else { // the entry has been deleted from the stream
 			c.Array(2)
 			c.replyID(it.ID())

@@ -26,8 +26,7 @@ func TestStreamsAreLoggedAsEffects(t *testing.T) {
 		{"XREADGROUP GROUP g a COUNT 2 STREAMS s >",
 			claim("a", "5-0", "1 FORCE JUSTID LASTID 0-0") + "; " + claim("a", "5-1", "1 FORCE JUSTID LASTID 0-0") +
 				"; XGROUP SETID s g 5-1 ENTRIESREAD 3"},
-		{"XREADGROUP GROUP g a STREAMS s 0",
-			claim("a", "5-0", "2 FORCE JUSTID LASTID 5-1") + "; " + claim("a", "5-1", "2 FORCE JUSTID LASTID 5-1")},
+		{"XREADGROUP GROUP g a STREAMS s 0", ""},
 		{"XREADGROUP GROUP g b NOACK COUNT 1 STREAMS s >",
 			"XGROUP SETID s g 1700000000000-0 ENTRIESREAD 4; XGROUP CREATECONSUMER s g b"},
 		{"XREADGROUP GROUP g b NOACK STREAMS s 0", ""},

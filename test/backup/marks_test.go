@@ -125,13 +125,20 @@ func allTypes(t *testing.T, s *oracle.Server, rng *rand.Rand) workload {
 		}
 		n := min(len(steps), 1+rng.IntN(400))
 		for _, s := range steps[:n] {
-			if s.Argv[0] != "DEBUG" && !s.CreatesShortLivedIndex() {
+			if s.Argv[0] != "DEBUG" && !s.CreatesShortLivedIndex() && !rereadsPending(s.Argv) {
 				commands = append(commands, s.InMode()...)
 			}
 		}
 		steps = steps[n:]
 		return commands
 	}
+}
+
+// rereadsPending reports whether argv is an XREADGROUP with an explicit ID, whose delivery counts are not propagated.
+func rereadsPending(argv []string) bool {
+	streams := argv[slices.Index(argv, "STREAMS")+1:]
+	isExplicit := func(id string) bool { return id != ">" }
+	return strings.EqualFold(argv[0], "XREADGROUP") && slices.ContainsFunc(streams[len(streams)/2:], isExplicit)
 }
 
 // coreTypes returns a workload for any server.
