@@ -173,14 +173,18 @@ func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels
 // Sentinels follow another master and send it their password.
 const sentinelChannel = "__sentinel__:hello"
 
-// mayChangeMaster reports whether the user may run SLAVEOF, as every Sentinel must.
+// mayChangeMaster reports whether the user may run SLAVEOF or REPLICAOF, as every Sentinel must.
 func mayChangeMaster(c *command.Ctx) bool {
 	if c.User == nil {
 		return true
 	}
-	argv := [][]byte{[]byte("slaveof"), []byte("no"), []byte("one")}
-	verdict, _ := c.User.Check(cmdtable.Lookup(argv[0]), argv, c.DB.Index)
-	return verdict == acl.Allowed
+	for _, name := range [...]string{"slaveof", "replicaof"} {
+		argv := [][]byte{[]byte(name), []byte("no"), []byte("one")}
+		if verdict, _ := c.User.Check(cmdtable.Lookup(argv[0]), argv, c.DB.Index); verdict == acl.Allowed {
+			return true
+		}
+	}
+	return false
 }
 
 // Count implements Subscriber.

@@ -333,6 +333,7 @@ func TestOnlyAdministratorsSpeakForSentinels(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Do("ACL", "SETUSER", "app", "on", "nopass", "allchannels", "+@all", "-@admin")
 	c.Do("ACL", "SETUSER", "sentinel", "on", "nopass", "allchannels", "+publish", "+slaveof")
+	c.Do("ACL", "SETUSER", "newer", "on", "nopass", "allchannels", "+publish", "+replicaof")
 	c.Do("AUTH", "app", "any")
 	for _, line := range []string{
 		"PUBLISH __sentinel__:hello forged",
@@ -342,7 +343,9 @@ func TestOnlyAdministratorsSpeakForSentinels(t *testing.T) {
 			t.Errorf("%s: got %v", line, v)
 		}
 	}
-	for user, channel := range map[string]string{"app": "news", "sentinel": "__sentinel__:hello"} {
+	for user, channel := range map[string]string{
+		"app": "news", "sentinel": "__sentinel__:hello", "newer": "__sentinel__:hello",
+	} {
 		c.Do("AUTH", user, "any")
 		if v := c.Do("PUBLISH", channel, "genuine"); v.Type != resp.TypeInt {
 			t.Errorf("%s on %s: got %v", user, channel, v)
