@@ -289,7 +289,7 @@ func (s *Session) Unblock(b *Blocked, reply []byte) {
 		return
 	}
 	s.Blocked = nil
-	s.OwesAck = s.OwesAck || (b.row != nil && b.row.Flags&cmdtable.Write != 0)
+	s.owesAck = s.owesAck || (b.row != nil && b.row.Flags&cmdtable.Write != 0)
 	s.traffic.commands++
 	s.Loop.removeTimeout(b)
 	b.end()

@@ -82,11 +82,8 @@ func (s *Session) AppendInfo(dst []byte, nowMs int64, runningArgs [][]byte) []by
 	for _, a := range runningArgs {
 		argv += len(a)
 	}
-	buffered, chunks := s.Buffers.Backlog, 0
-	if buffered > maxReplyBuffer {
-		buffered = maxReplyBuffer
-		chunks = (s.Buffers.Backlog - buffered + maxReplyBuffer - 1) / maxReplyBuffer
-	}
+	buffered := min(s.Buffers.Backlog, maxReplyBuffer)
+	chunks := (s.Buffers.Backlog - buffered + maxReplyBuffer - 1) / maxReplyBuffer
 	shared, unshared := s.sharedOutput()
 	_, retained := s.pinnedBytes()
 	line := infoLine{dst}

@@ -500,7 +500,7 @@ func (l *Loop) Propagate(c *command.Ctx, row *cmdtable.Row, isLast bool) {
 		return
 	}
 	if c.ForcePropagate && l.Running != nil { // runAll notices only the writes that count as changes
-		l.Running.OwesAck = true
+		l.Running.owesAck = true
 	}
 	original := [1][][]byte{c.Args}
 	records := c.Rewritten

@@ -429,8 +429,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		// Record the offsets for WAIT. They may have advanced only because another loop wrote, which is harmless: WAIT
 		// then waits a little longer than necessary.
 		if now := l.Engine.Changes.Offsets(); now != l.BatchOffsets {
-			s.LastWrite = now
-			s.OwesAck = s.OwesAck || l.Worker.Dirty != dirty
+			s.RecordWrite(now, l.Worker.Dirty != dirty)
 		}
 		// The input is in the one-command buffer of receiveInPlace. The next command must be read into the ordinary
 		// buffer.
@@ -452,8 +451,8 @@ func (l *Loop) applyBackpressure(s *Session, wrote bool) {
 	case w.Backpressure != nil:
 		w.Backpressure(s.awaitWork())
 		w.Backpressure = nil
-	case wrote && w.Space().SnapshotOverloaded(l.Engine.RetainedLimit):
-		w.Space().AwaitSnapshot(l.Engine.RetainedLimit(), s.awaitWork())
+	case wrote && w.Space().SnapshotOverloaded(l.Engine.retainedLimit):
+		w.Space().AwaitSnapshot(l.Engine.retainedLimit(), s.awaitWork())
 	}
 }
 

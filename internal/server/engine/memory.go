@@ -48,10 +48,10 @@ func (e *Engine) notCountedOutsideKeyspace() int64 {
 	return n
 }
 
-// RetainedLimit returns how many bytes of old values may be kept for a snapshot or for unsent replies: whatever is free
+// retainedLimit returns how many bytes of old values may be kept for a snapshot or for unsent replies: whatever is free
 // below maxmemory, plus Space.RetiredLimit. Deleting values thus never reaches the limit. The caller must be inside the
 // gate.
-func (e *Engine) RetainedLimit() int64 { return max(0, -e.MemoryOverLimit()) + e.Space.RetiredLimit() }
+func (e *Engine) retainedLimit() int64 { return max(0, -e.MemoryOverLimit()) + e.Space.RetiredLimit() }
 
 // spareMemory returns the bytes that may be spent on keeping hot strings uncompressed. It leaves a tenth of maxmemory
 // for writes or, without maxmemory, half of the physical memory. It also leaves half of each shard, in which

@@ -31,3 +31,6 @@ func (e *Engine) OwnMemory() (n int64) {
 	}
 	return n
 }
+
+// SnapshotOverloaded reports whether writers have to wait for a snapshot. The caller must be inside the gate.
+func (e *Engine) SnapshotOverloaded() bool { return e.Space.SnapshotOverloaded(e.retainedLimit) }

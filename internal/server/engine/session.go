@@ -40,8 +40,8 @@ type Session struct {
 	// unanswered is the log offset on which commands without a reply depend, as after CLIENT REPLY SKIP. The next reply
 	// waits for it, because any reply tells the client that its earlier commands have run.
 	unanswered int64
-	// OwesAck is set if an unsent reply may acknowledge a write; see Loop.CloseWriters.
-	OwesAck   bool
+	// owesAck is set if an unsent reply may acknowledge a write; see Loop.CloseWriters.
+	owesAck   bool
 	Fieldsets command.Fieldsets // see HIMPORT
 
 	index      int   // position in Loop.Sessions

@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/server/changelog"
 )
 
 // The process can stall at any moment and for any length of time, for example when its virtual machine is suspended or
@@ -135,16 +136,23 @@ func (l *Loop) CloseWriters(reason error) {
 	l.Enter()
 	defer l.Leave()
 	for _, s := range slices.Clone(l.Sessions) {
-		if s.OwesAck && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
+		if s.owesAck && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
 			s.Kill(reason)
 		}
 	}
 }
 
-// settleAcks clears OwesAck if the client has been told about all its writes. It is called between batches.
+// RecordWrite records the end of the logs after the session's commands. own reports whether those commands, and not
+// only other clients or the master, may have added to them.
+func (s *Session) RecordWrite(end changelog.Offsets, own bool) {
+	s.LastWrite = end
+	s.owesAck = s.owesAck || own
+}
+
+// settleAcks clears owesAck if the client has been told about all its writes. It is called between batches.
 func (s *Session) settleAcks() {
-	if s.OwesAck && s.Conn.Unsent() == 0 && s.unanswered == 0 && !s.Muted() {
-		s.OwesAck = false
+	if s.owesAck && s.Conn.Unsent() == 0 && s.unanswered == 0 && !s.Muted() {
+		s.owesAck = false
 	}
 }
 

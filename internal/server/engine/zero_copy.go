@@ -156,7 +156,7 @@ func (l *Loop) checkRetiredGrowth() {
 }
 
 // A client needs time to read a large reply. As long as it reads one value per readGraceMs, its deleted values may
-// exceed RetainedLimit by a fraction of maxmemory, but at least by minGraceBytes.
+// exceed retainedLimit by a fraction of maxmemory, but at least by minGraceBytes.
 const (
 	readGraceMs   = 5000
 	graceDivisor  = 4
@@ -177,7 +177,7 @@ func (l *Loop) evictSlowReaders() {
 	if e.Cfg.Maxmemory == 0 || e.Cfg.MaxmemoryPolicy == config.NoEviction || l.retainedMemory.Load() == 0 {
 		return
 	}
-	limit := e.RetainedLimit()
+	limit := e.retainedLimit()
 	graceLimit := limit + max(int64(e.Cfg.Maxmemory/graceDivisor), minGraceBytes)
 	retained := e.retainedByReplies()
 	stopped := func(s *Session) bool { return s.stoppedReading(l.Worker.Now) }

@@ -18,7 +18,9 @@ func TestLoadingOfStreamedSnapshot(t *testing.T) {
 	file := snapshotFile(t)
 	for _, mode := range loadModes {
 		t.Run(mode, func(t *testing.T) {
-			ts := servertest.StartConfigured(t, 1, func(cfg *config.Config) { cfg.LoadingProcessEventsIntervalBytes = 1 })
+			ts := servertest.StartConfigured(t, 1, func(cfg *config.Config) {
+				cfg.LoadingProcessEventsIntervalBytes = 1
+			})
 			m, c := newFakeMaster(t), ts.Dial()
 			c.Want("config set key-load-delay 500000 repl-diskless-load "+mode, "OK")
 			c.Want(m.replicaofCommand(), "OK")

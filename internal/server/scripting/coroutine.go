@@ -247,8 +247,7 @@ func (l *scriptLoop) resume() {
 func (l *scriptLoop) finishSuspended(s *engine.Session, mark int) {
 	l.ReplyMark = mark
 	l.Worker.Commit()
-	s.LastWrite = l.scripts.engine.Changes.Offsets()
-	s.OwesAck = s.OwesAck || !l.scripts.engine.IsReplica()
+	s.RecordWrite(l.scripts.engine.Changes.Offsets(), !l.scripts.engine.IsReplica())
 	s.AfterCommand(&l.Ctx)
 	reply := l.Ctx.Buf[min(mark, len(l.Ctx.Buf)):]
 	l.Ctx.Buf = nil

@@ -107,7 +107,7 @@ func (c *cache) snapshotRunning() bool {
 
 // overloaded reports whether writers have to wait for the snapshot.
 func (c *cache) overloaded() (yes bool) {
-	_ = c.server.WithGate(func(w *keyspace.Worker) { yes = w.Space().SnapshotOverloaded(c.server.RetainedLimit) })
+	_ = c.server.WithGate(func(*keyspace.Worker) { yes = c.server.SnapshotOverloaded() })
 	return yes
 }
 

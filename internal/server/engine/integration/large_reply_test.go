@@ -159,7 +159,7 @@ func TestUnsharedOutputIsPartOfShared(t *testing.T) {
 		c.Line(line)
 	}
 	fields := servertest.ClientFields(c.Line("exec").Elems[2].Str)
-	if fields["omem-shared"] != "100000" || fields["omem-unshared"] != "100000" {
-		t.Errorf("omem-shared is %s and omem-unshared is %s, want 100000", fields["omem-shared"], fields["omem-unshared"])
+	if shared, unshared := fields["omem-shared"], fields["omem-unshared"]; shared != "100000" || unshared != shared {
+		t.Errorf("omem-shared is %s and omem-unshared is %s, want 100000", shared, unshared)
 	}
 }
