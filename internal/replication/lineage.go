@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// A Span is the part of a replication stream that was written under one replication ID.
-type Span struct {
+// A Timeline is the part of a replication stream that was written under one replication ID.
+type Timeline struct {
 	ID  string
-	End int64 // the offset at which the span ends
+	End int64 // the offset at which the timeline ends
 }
 
-// maxSpans is the number of spans that a Lineage remembers. With it, the text of a lineage fits in the 1,024 bytes that
+// maxTimelines is the number of timelines that a Lineage remembers. With it, the text of a lineage fits in the 1,024 bytes that
 // Redis allows for an annotation in an append-only file.
-const maxSpans = 12
+const maxTimelines = 12
 
 // A Lineage records which writes a dataset contains, so that two datasets can be compared without looking at their keys
 // or at clocks. It extends the two replication IDs of Redis to a list, like the timeline history of PostgreSQL. A new
-// span begins whenever a master is promoted or restarted, and offsets keep growing from one span to the next:
+// timeline begins whenever a master is promoted or restarted, and offsets keep growing from one timeline to the next:
 //
 //	         A          fork      B
 //	─────────────────────┬───────────────>  a master that restarted from an old file
@@ -27,7 +27,7 @@ const maxSpans = 12
 //
 // The zero value describes a dataset that has never been replicated, and is unrelated to all others.
 type Lineage struct {
-	Spans []Span // oldest first; the last one is current, and ends at the dataset's offset
+	Timelines []Timeline // oldest first; the last one is current, and ends at the dataset's offset
 	// LastWrite is the offset of the end of the last command that changed data. Pings and messages advance the offset
 	// too, but losing them loses nothing.
 	LastWrite int64
@@ -42,7 +42,7 @@ func LineageAt(id string, offset int64) Lineage {
 	if !isID(id) || !isOffset(offset) {
 		return Lineage{}
 	}
-	return Lineage{Spans: []Span{{id, offset}}, LastWrite: offset}
+	return Lineage{Timelines: []Timeline{{id, offset}}, LastWrite: offset}
 }
 
 func isID(id string) bool { return len(id) == IDLen && strings.Trim(id, "0123456789abcdef") == "" }
@@ -51,21 +51,21 @@ func isID(id string) bool { return len(id) == IDLen && strings.Trim(id, "0123456
 func isOffset(n int64) bool { return n >= 0 && n < 1<<62 }
 
 // Known reports whether the dataset has been replicated.
-func (l Lineage) Known() bool { return len(l.Spans) != 0 }
+func (l Lineage) Known() bool { return len(l.Timelines) != 0 }
 
-// Current returns the last span, or the zero value if there is none.
-func (l Lineage) Current() Span {
+// Current returns the last timeline, or the zero value if there is none.
+func (l Lineage) Current() Timeline {
 	if !l.Known() {
-		return Span{}
+		return Timeline{}
 	}
-	return l.Spans[len(l.Spans)-1]
+	return l.Timelines[len(l.Timelines)-1]
 }
 
-// end returns the offset up to which the dataset has the span with the given ID.
+// end returns the offset up to which the dataset has the timeline with the given ID.
 func (l Lineage) end(id string) (offset int64, found bool) {
-	for _, s := range slices.Backward(l.Spans) {
+	for _, s := range slices.Backward(l.Timelines) {
 		if s.ID == id {
-			// A replica takes over its master's spans before it has caught up with them.
+			// A replica takes over its master's timelines before it has caught up with them.
 			return min(s.End, l.Current().End), true
 		}
 	}
@@ -87,7 +87,7 @@ const (
 // Compare returns the relation of l to other.
 func (l Lineage) Compare(other Lineage) Relation {
 	fork := int64(-1)
-	for _, s := range l.Spans {
+	for _, s := range l.Timelines {
 		if end, found := other.end(s.ID); found {
 			fork = max(fork, min(end, s.End, l.Current().End))
 		}
@@ -108,7 +108,7 @@ func (l Lineage) Compare(other Lineage) Relation {
 // String returns the text that files and the handshake use: "LastWrite,CurrentAt,ID:End,ID:End...".
 func (l Lineage) String() string {
 	text := fmt.Appendf(nil, "%d,%d", l.LastWrite, l.CurrentAt)
-	for _, s := range l.Spans {
+	for _, s := range l.Timelines {
 		text = fmt.Appendf(text, ",%s:%d", s.ID, s.End)
 	}
 	return string(text)
@@ -124,7 +124,7 @@ func (l Lineage) Describe() string {
 
 // ParseLineage is the inverse of Lineage.String. It returns the zero value for a malformed text, which proves nothing.
 func ParseLineage(text string) Lineage {
-	fields := strings.SplitN(text, ",", 2+maxSpans)
+	fields := strings.SplitN(text, ",", 2+maxTimelines)
 	if len(fields) < 3 {
 		return Lineage{}
 	}
@@ -138,7 +138,7 @@ func ParseLineage(text string) Lineage {
 	for _, field := range fields[2:] {
 		id, end, _ := strings.Cut(field, ":")
 		valid = valid && isID(id)
-		l.Spans = append(l.Spans, Span{id, number(end)})
+		l.Timelines = append(l.Timelines, Timeline{id, number(end)})
 	}
 	if !valid {
 		return Lineage{}
@@ -146,46 +146,46 @@ func ParseLineage(text string) Lineage {
 	return l
 }
 
-// Spans returns the spans of the stream's lineage, or nil if the dataset has never been replicated.
-func (s *Stream) Spans() []Span {
+// Timelines returns the timelines of the stream's lineage, or nil if the dataset has never been replicated.
+func (s *Stream) Timelines() []Timeline {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.spans()
+	return s.timelines()
 }
 
-func (s *Stream) spans() []Span {
+func (s *Stream) timelines() []Timeline {
 	if !s.replicated {
 		return nil
 	}
-	return append(slices.Clone(s.earlier), Span{s.history.ID, s.offset})
+	return append(slices.Clone(s.earlier), Timeline{s.history.ID, s.offset})
 }
 
-// SetSpans sets the spans that precede the current one, which is ignored if it is among them. With no spans at all, the
+// SetTimelines sets the timelines that precede the current one, which is ignored if it is among them. With no timelines at all, the
 // dataset counts as never replicated.
-func (s *Stream) SetSpans(spans []Span) {
+func (s *Stream) SetTimelines(timelines []Timeline) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.setSpans(spans)
+	s.setTimelines(timelines)
 }
 
-func (s *Stream) setSpans(spans []Span) {
-	s.replicated = len(spans) != 0
-	s.earlier = slices.DeleteFunc(slices.Clone(spans), func(span Span) bool { return span.ID == s.history.ID })
-	// A replica that left a span before it had caught up will never get the rest of the spans before it.
+func (s *Stream) setTimelines(timelines []Timeline) {
+	s.replicated = len(timelines) != 0
+	s.earlier = slices.DeleteFunc(slices.Clone(timelines), func(timeline Timeline) bool { return timeline.ID == s.history.ID })
+	// A replica that left a timeline before it had caught up will never get the rest of the timelines before it.
 	for i := len(s.earlier) - 2; i >= 0; i-- {
 		s.earlier[i].End = min(s.earlier[i].End, s.earlier[i+1].End)
 	}
-	for len(s.earlier) >= maxSpans {
+	for len(s.earlier) >= maxTimelines {
 		i := leastUseful(s.earlier)
 		s.earlier = slices.Delete(s.earlier, i, i+1)
 	}
 }
 
-// leastUseful returns the index of the span to forget: an empty one, such as a crash loop leaves, or else the second.
-// The first span stays, so that a very old copy is still recognized as one of the same dataset.
-func leastUseful(spans []Span) int {
-	for i := 1; i < len(spans); i++ {
-		if spans[i].End == spans[i-1].End {
+// leastUseful returns the index of the timeline to forget: an empty one, such as a crash loop leaves, or else the second.
+// The first timeline stays, so that a very old copy is still recognized as one of the same dataset.
+func leastUseful(timelines []Timeline) int {
+	for i := 1; i < len(timelines); i++ {
+		if timelines[i].End == timelines[i-1].End {
 			return i
 		}
 	}

@@ -27,7 +27,7 @@ func (s *modelServer) add(entries ...int) {
 }
 
 func (s *modelServer) save() modelFile {
-	l := Lineage{Spans: s.Spans()}
+	l := Lineage{Timelines: s.Timelines()}
 	for i, write := range s.log {
 		if write != 0 {
 			l.LastWrite = int64(i + 1)
@@ -43,7 +43,7 @@ func (s *modelServer) load(f modelFile, asMaster bool) {
 		history = history.withID(NewID(), at.End)
 	}
 	s.Restart(history, at.End)
-	s.SetSpans(f.lineage.Spans)
+	s.SetTimelines(f.lineage.Timelines)
 	s.CreateBacklog()
 	s.log, s.isMaster = f.log, asMaster
 }
@@ -56,7 +56,7 @@ func (s *modelServer) follow(master *modelServer, limit int) {
 	}
 	if s.history.ID != master.history.ID {
 		s.ShiftID(master.history.ID)
-		s.SetSpans(master.Spans())
+		s.SetTimelines(master.Timelines())
 	}
 	s.isMaster = false
 	missing := master.log[s.offset:]
@@ -115,7 +115,7 @@ func runModel(program []byte) []modelFile {
 	return files
 }
 
-// checkRelations checks that Compare tells the truth. Only if a span may have been forgotten, it may say Diverged
+// checkRelations checks that Compare tells the truth. Only if a timeline may have been forgotten, it may say Diverged
 // instead, which claims no write for either side.
 func checkRelations(t *testing.T, files []modelFile) {
 	t.Helper()
@@ -129,7 +129,7 @@ func checkRelations(t *testing.T, files []modelFile) {
 	}
 }
 
-func (f modelFile) isFull() bool { return len(f.lineage.Spans) == maxSpans }
+func (f modelFile) isFull() bool { return len(f.lineage.Timelines) == maxTimelines }
 
 const maxProgram = 800
 
@@ -146,13 +146,13 @@ func TestLineageModel(t *testing.T) {
 		filled = filled || slices.ContainsFunc(files, modelFile.isFull)
 	}
 	if !filled && campaign.Representative(t) {
-		t.Error("no lineage has reached maxSpans")
+		t.Error("no lineage has reached maxTimelines")
 	}
 }
 
 func FuzzLineageModel(f *testing.F) {
 	f.Add([]byte{16, 0, 0, 0, 12, 0, 16, 0, 28, 0, 16, 0}) // a replica is promoted before it has caught up
-	f.Add(slices.Repeat([]byte{0, 0, 12, 0}, 2*maxSpans))
+	f.Add(slices.Repeat([]byte{0, 0, 12, 0}, 2*maxTimelines))
 	f.Fuzz(func(t *testing.T, program []byte) {
 		checkRelations(t, runModel(program[:min(len(program), maxProgram)]))
 	})

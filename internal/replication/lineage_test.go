@@ -10,12 +10,12 @@ import (
 
 func idOf(digit string) string { return strings.Repeat(digit, IDLen) }
 
-// lineageOf returns a lineage with spans such as "a10 b20": a digit that stands for the ID, and the end.
-func lineageOf(spans string, lastWrite int64) Lineage {
+// lineageOf returns a lineage with timelines such as "a10 b20": a digit that stands for the ID, and the end.
+func lineageOf(timelines string, lastWrite int64) Lineage {
 	l := Lineage{LastWrite: lastWrite}
-	for span := range strings.FieldsSeq(spans) {
-		end, _ := strconv.ParseInt(span[1:], 10, 64)
-		l.Spans = append(l.Spans, Span{idOf(span[:1]), end})
+	for timeline := range strings.FieldsSeq(timelines) {
+		end, _ := strconv.ParseInt(timeline[1:], 10, 64)
+		l.Timelines = append(l.Timelines, Timeline{idOf(timeline[:1]), end})
 	}
 	return l
 }
@@ -46,10 +46,10 @@ func TestCompare(t *testing.T) {
 }
 
 func TestMalformedLineage(t *testing.T) {
-	span := "," + idOf("a") + ":1"
+	timeline := "," + idOf("a") + ":1"
 	for _, text := range []string{
-		"", "1,2", "1,2,", "x,2" + span, "-1,2" + span, "1,-2" + span, "1,2,a:1", "1,2," + idOf("a"),
-		"1,2," + idOf("g") + ":1", "4611686018427387904,2" + span, "1,2" + strings.Repeat(span, maxSpans+1),
+		"", "1,2", "1,2,", "x,2" + timeline, "-1,2" + timeline, "1,-2" + timeline, "1,2,a:1", "1,2," + idOf("a"),
+		"1,2," + idOf("g") + ":1", "4611686018427387904,2" + timeline, "1,2" + strings.Repeat(timeline, maxTimelines+1),
 	} {
 		if ParseLineage(text).Known() || ParseClaim("observed,true,"+text).Known() {
 			t.Errorf("%q was accepted", text)
@@ -62,7 +62,7 @@ func TestMalformedLineage(t *testing.T) {
 
 func TestLongestClaim(t *testing.T) {
 	const most = 1<<62 - 1
-	l := Lineage{Spans: slices.Repeat([]Span{{idOf("a"), most}}, maxSpans), LastWrite: most, CurrentAt: most}
+	l := Lineage{Timelines: slices.Repeat([]Timeline{{idOf("a"), most}}, maxTimelines), LastWrite: most, CurrentAt: most}
 	c := Claim{Lineage: l, Source: SourceConfigured}
 	if text := c.String(); len(text) > 1000 || !reflect.DeepEqual(ParseClaim(text), c) {
 		t.Errorf("%q is too long for an annotation, or is not read back", text)
@@ -81,19 +81,19 @@ func FuzzParseClaim(f *testing.F) {
 			t.Errorf("%v and %v are related in one direction only", c, l)
 		}
 		s := NewStream(0)
-		s.SetSpans(c.Spans)
-		if saved := (Lineage{Spans: s.Spans()}); ParseLineage(saved.String()).Known() != c.Known() {
+		s.SetTimelines(c.Timelines)
+		if saved := (Lineage{Timelines: s.Timelines()}); ParseLineage(saved.String()).Known() != c.Known() {
 			t.Errorf("%v is saved as %v", c, saved)
 		}
 	})
 }
 
-func TestStreamSpans(t *testing.T) {
+func TestStreamTimelines(t *testing.T) {
 	s := NewStream(0)
-	expect := func(when, spans string) {
+	expect := func(when, timelines string) {
 		t.Helper()
-		if got := s.Spans(); !slices.Equal(got, lineageOf(spans, 0).Spans) {
-			t.Fatalf("%s: %v, want %s", when, got, spans)
+		if got := s.Timelines(); !slices.Equal(got, lineageOf(timelines, 0).Timelines) {
+			t.Fatalf("%s: %v, want %s", when, got, timelines)
 		}
 	}
 	s.ShiftID(idOf("a"))
@@ -102,7 +102,7 @@ func TestStreamSpans(t *testing.T) {
 	s.Append(make([]byte, 10))
 	expect("replicated", "a10")
 	s.ShiftID(idOf("b"))
-	s.SetSpans(lineageOf("a20 b30", 0).Spans)
+	s.SetTimelines(lineageOf("a20 b30", 0).Timelines)
 	s.Append(make([]byte, 5))
 	expect("catching up with a new master", "a20 b15")
 	s.ShiftID(idOf("c"))
@@ -114,15 +114,15 @@ func TestStreamSpans(t *testing.T) {
 	expect("restarted", "")
 }
 
-func TestCrashLoopKeepsUsefulSpans(t *testing.T) {
-	want := lineageOf("a10 b20 c30", 0).Spans
+func TestCrashLoopKeepsUsefulTimelines(t *testing.T) {
+	want := lineageOf("a10 b20 c30", 0).Timelines
 	s := NewStream(0)
 	s.Restart(NewHistory(), 30)
-	s.SetSpans(want)
-	for range 3 * maxSpans {
+	s.SetTimelines(want)
+	for range 3 * maxTimelines {
 		s.ResetHistory()
 	}
-	if got := s.Spans(); len(got) != maxSpans || !slices.Equal(got[:len(want)], want) {
+	if got := s.Timelines(); len(got) != maxTimelines || !slices.Equal(got[:len(want)], want) {
 		t.Errorf("got %v", got)
 	}
 }

@@ -15,13 +15,13 @@ const blockSize = 16 << 10
 type Stream struct {
 	mu          sync.Mutex
 	history     History
-	earlier     []Span // the spans of the Lineage before the current one
-	replicated  bool   // the dataset has a Lineage
-	offset      int64  // master_repl_offset: bytes appended so far, plus commands counted by Skip
-	backlogSize int64  // repl-backlog-size, in bytes
-	active      bool   // a backlog exists
-	first       int64  // offset of the oldest retained byte
-	base        int64  // offset of the first byte of blocks[0]
+	earlier     []Timeline // the timelines of the Lineage before the current one
+	replicated  bool       // the dataset has a Lineage
+	offset      int64      // master_repl_offset: bytes appended so far, plus commands counted by Skip
+	backlogSize int64      // repl-backlog-size, in bytes
+	active      bool       // a backlog exists
+	first       int64      // offset of the oldest retained byte
+	base        int64      // offset of the first byte of blocks[0]
 	blocks      [][]byte
 	spare       []byte // a block to reuse, or nil
 	memory      atomic.Int64
@@ -123,22 +123,22 @@ func (s *Stream) Resize(backlogSize int64) {
 // server or its master has been promoted.
 func (s *Stream) ShiftID(id string) {
 	s.mu.Lock()
-	s.beginSpan(s.history.withID(id, s.offset))
+	s.beginTimeline(s.history.withID(id, s.offset))
 	s.mu.Unlock()
 }
 
 // ResetHistory gives the stream a new history, so that no disconnected replica can resynchronize partially.
 func (s *Stream) ResetHistory() {
 	s.mu.Lock()
-	s.beginSpan(NewHistory())
+	s.beginTimeline(NewHistory())
 	s.mu.Unlock()
 }
 
-// beginSpan switches to a history with a new ID, without a change of the data.
-func (s *Stream) beginSpan(h History) {
-	spans := s.spans()
+// beginTimeline switches to a history with a new ID, without a change of the data.
+func (s *Stream) beginTimeline(h History) {
+	timelines := s.timelines()
 	s.history = h
-	s.setSpans(spans)
+	s.setTimelines(timelines)
 }
 
 // Restart resets the stream to the given history and offset, with an empty backlog. It panics if a Reader is open.
@@ -147,7 +147,7 @@ func (s *Stream) Restart(history History, offset int64) {
 	active := s.active
 	s.freeBacklog()
 	s.history, s.offset = history, offset
-	s.setSpans(nil)
+	s.setTimelines(nil)
 	if active {
 		s.createBacklog()
 	}

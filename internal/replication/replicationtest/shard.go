@@ -95,17 +95,17 @@ type dataset struct {
 }
 
 func (d dataset) withWrite() dataset {
-	spans := slices.Clone(d.lineage.Spans)
-	current := &spans[len(spans)-1]
+	timelines := slices.Clone(d.lineage.Timelines)
+	current := &timelines[len(timelines)-1]
 	current.End++
-	return dataset{&write{previous: d.last}, replication.Lineage{Spans: spans, LastWrite: current.End}}
+	return dataset{&write{previous: d.last}, replication.Lineage{Timelines: timelines, LastWrite: current.End}}
 }
 
-func (d dataset) withNewSpan() dataset {
+func (d dataset) withNewTimeline() dataset {
 	stream := replication.NewStream(0)
 	stream.Restart(replication.NewHistory(), d.lineage.Current().End)
-	stream.SetSpans(d.lineage.Spans)
+	stream.SetTimelines(d.lineage.Timelines)
 	stream.CreateBacklog()
-	d.lineage.Spans = stream.Spans()
+	d.lineage.Timelines = stream.Timelines()
 	return d
 }

@@ -14,12 +14,12 @@ import (
 // only while no command runs.
 func (c *Log) Lineage() replication.Lineage {
 	lastWrite := c.lastWrite.Load() // read first, so that it does not exceed the offset
-	return replication.Lineage{Spans: c.Stream.Spans(), LastWrite: lastWrite, CurrentAt: c.CurrentAt.Load()}
+	return replication.Lineage{Timelines: c.Stream.Timelines(), LastWrite: lastWrite, CurrentAt: c.CurrentAt.Load()}
 }
 
 // SetLineage sets the lineage of a dataset that has been loaded, after Restart. The gate must be held exclusively.
 func (c *Log) SetLineage(l replication.Lineage) {
-	c.Stream.SetSpans(l.Spans)
+	c.Stream.SetTimelines(l.Timelines)
 	c.lastWrite.Store(min(l.LastWrite, c.Stream.State().Offset))
 	c.CurrentAt.Store(l.CurrentAt)
 	c.AnnotateLineage()
@@ -36,12 +36,12 @@ func changesData(cmd keyspace.RecordEntry) bool {
 // exclusively.
 func (c *Log) ResetHistory() {
 	c.Stream.ResetHistory()
-	c.BeginSpan()
+	c.BeginTimeline()
 }
 
-// BeginSpan must be called after the server has given the stream a new replication ID. The gate must be held
+// BeginTimeline must be called after the server has given the stream a new replication ID. The gate must be held
 // exclusively.
-func (c *Log) BeginSpan() {
+func (c *Log) BeginTimeline() {
 	// Without a backlog, a master's writes do not enter the stream. Assume that there are some, so that no other
 	// dataset appears to contain them.
 	if c.IsMaster && !c.Stream.State().Active && c.Lineage().Known() {
@@ -163,7 +163,7 @@ func (r *LineageReader) Lineage() replication.Lineage {
 	if !replication.LineageAt(l.Current().ID, l.LastWrite).Known() {
 		return replication.Lineage{} // there is none, or an offset is damaged
 	}
-	l.Spans = slices.Clone(l.Spans)
-	l.Spans[len(l.Spans)-1].End = max(l.Current().End, l.LastWrite)
+	l.Timelines = slices.Clone(l.Timelines)
+	l.Timelines[len(l.Timelines)-1].End = max(l.Current().End, l.LastWrite)
 	return l
 }

@@ -57,19 +57,15 @@ func begin(t *testing.T) (l *Log, w *keyspace.Worker, read func() (file, stream 
 func commands(t *testing.T, log io.Reader) string {
 	t.Helper()
 	var lines []string
-	for r := resp.NewReader(log); ; {
-		v, err := r.Read()
+	for r := aof.NewReader(log, 0); ; {
+		args, err := r.Next()
 		if err == io.EOF {
 			return strings.Join(lines, "|")
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		var words []string
-		for _, e := range v.Elems {
-			words = append(words, e.Str)
-		}
-		lines = append(lines, strings.Join(words, " "))
+		lines = append(lines, string(bytes.Join(args, []byte(" "))))
 	}
 }
 

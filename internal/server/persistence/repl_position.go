@@ -52,7 +52,7 @@ func (p *Persistence) continueFromRDB(m *savedStream) {
 	switch {
 	case len(m.ID) != replication.IDLen || m.Offset < 0 || m.DB < 0:
 		p.restartStream(history, m.lineage.Current().End, -1, m.lineage)
-		p.changes.BeginSpan()
+		p.changes.BeginTimeline()
 	case p.engine.IsReplica():
 		history.ID = m.ID
 		p.restartStream(history, m.Offset, m.DB, m.Lineage())

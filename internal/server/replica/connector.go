@@ -341,9 +341,9 @@ func (f *connector) resume(h *replication.Handshake, o replication.Outcome) (*ma
 	if o.ID != "" {
 		rp.changes.Stream.ShiftID(o.ID)
 		if h.Master.Current().ID == o.ID { // only the master knows at which offset its ID has changed
-			rp.changes.Stream.SetSpans(h.Master.Spans)
+			rp.changes.Stream.SetTimelines(h.Master.Timelines)
 		}
-		rp.changes.BeginSpan()
+		rp.changes.BeginTimeline()
 		rp.replicas.DisconnectAll(rp.w)
 	}
 	rp.changes.Stream.CreateBacklog()

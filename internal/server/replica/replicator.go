@@ -209,7 +209,7 @@ func (rp *Replicator) Promote(w *keyspace.Worker) {
 	rp.replicas.DisconnectAll(w)
 	rp.replicas.NoReplicasSince.Store(time.Now().Unix())
 	rp.engine.Become(engine.Role{})
-	rp.changes.BeginSpan()
+	rp.changes.BeginTimeline()
 	// A failed full synchronization may have emptied the keyspace, which disables saving. The current data is now
 	// authoritative, so allow saving again. Files with the old data will be preserved under another name.
 	rp.engine.Conditions.Set(engine.DataDiscarded, false)
