@@ -93,7 +93,9 @@ func runInfoOption(args []string) (status int, done bool) {
 	switch args[1] {
 	case "-v", "--version":
 		build := version.Built()
-		fmt.Printf("Redis server v=%s sha=%s:%s malloc=%s bits=64 build=%s\n",
+		// Scripts take a field by its position, or search for anything that looks like a version. So the name comes
+		// last, and without Vermilion's own version number.
+		fmt.Printf("Redis server v=%s sha=%s:%s malloc=%s bits=64 build=%s server=Vermilion\n",
 			version.Redis, build.Commit, build.Modified, config.Allocator, build.Time)
 		return 0, true
 	case "-h", "--help":

@@ -203,3 +203,25 @@ func serve(t *testing.T, log string, args ...string) *exec.Cmd {
 	}
 	return cmd
 }
+
+// The name is added in a way that leaves Redis's fields in their places, and adds no second version number.
+func TestOutputNamesVermilion(t *testing.T) {
+	if got := strings.Fields(run(t, "--version").stdout); len(got) != 8 || got[7] != "server=Vermilion" {
+		t.Errorf("--version prints %q", got)
+	}
+	if log := run(t, "--port", "0").stdout; !strings.Contains(log, "* This is Vermilion ") {
+		t.Errorf("the log does not name Vermilion:\n%s", log)
+	}
+}
+
+func TestLoadmoduleOfBuiltInModule(t *testing.T) {
+	for options, culprit := range map[string]string{
+		"--loadmodule /lib/rejson.so --loadmodule redisearch.so --loadmodule other.so":  "other.so",
+		"--loadmodule redisbloom.so --loadmodule redistimeseries.so RETENTION_POLICY 5": "redistimeseries.so",
+	} {
+		got := run(t, strings.Fields("--port 0 --unixsocket s "+options)...)
+		if got.status != 1 || !strings.Contains(got.stdout, "Can't load module from "+culprit) {
+			t.Errorf("%s: got %+v, want only %s to be refused", options, got, culprit)
+		}
+	}
+}

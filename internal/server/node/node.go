@@ -55,6 +55,7 @@ func (n *node) logStartup(noConfig bool) {
 	build := version.Built()
 	n.log.Noticef("Redis version=%s, bits=64, commit=%s, modified=%s, pid=%d, just started",
 		version.Redis, build.Commit, build.Modified, os.Getpid())
+	n.log.Noticef("This is Vermilion %s, which is compatible with that version of Redis", version.Vermilion)
 	if noConfig {
 		n.log.Warningf("Warning: no config file specified, using the default config. In order to specify a config "+
 			"file use "+
