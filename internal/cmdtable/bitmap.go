@@ -2,6 +2,10 @@ package cmdtable
 
 // bitmapRows are the commands on strings as arrays of bits.
 var bitmapRows = []*Row{
+	{Name: "bitconvert", Arity: 2, Syntax: "key",
+		Flags: Write | DenyOOM, Keys: keysAt(1, RW|Update), Propagate: PropagateVerbatim, DocFlags: SysCmd,
+		Since: "8.12.0", Summary: "Create an empty bitmap unless the key exists; used in replication",
+		Complexity: "O(1)"},
 	{Name: "bitcount", Arity: -2, Syntax: "key [range: start end [unit@7.0.0: BYTE | BIT]]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
 		Since: "2.6.0", Summary: "Count the set bits in a string or a range of it",
@@ -38,6 +42,13 @@ var bitmapRows = []*Row{
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
 		Since: "8.12.0", Summary: "List the set or clear bits in a range of a string",
 		Complexity: "O(N+M), N bytes examined, M numbers returned"},
+	{Name: "bitroarop", Arity: -4, Syntax: `<operation: AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey
+			key...`,
+		Flags:     Write | DenyOOM,
+		Keys:      []KeySpec{{Flags: OW | Update, Index: 2}, {Flags: RO | Access, Index: 3, Last: -1}},
+		Propagate: PropagateVerbatim, DocFlags: SysCmd,
+		Since: "8.12.0", Summary: "Do the same as BITOP; used in replication",
+		Complexity: "O(N), N bytes of the longest string"},
 	{Name: "getbit", Arity: 3, Syntax: "key offset",
 		Flags: ReadOnly | Fast, Keys: keysAt(1, RO|Access),
 		Since: "2.2.0", Summary: "Read one bit of a string", Complexity: "O(1)"},

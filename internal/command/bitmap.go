@@ -15,12 +15,14 @@ import (
 // The bitmap commands are in bitmap.go (single bits), bitmap_search.go (BITCOUNT, BITPOS, BITRANGEINTARRAY),
 // bitmap_op.go (BITOP) and bitfield.go (BITFIELD).
 var bitmapHandlers = Handlers{
+	"bitconvert":       bitconvert,
 	"bitcount":         bitcount,
 	"bitfield":         bitfield,
 	"bitfield_ro":      bitfieldRO,
 	"bitop":            bitop,
 	"bitpos":           bitpos,
 	"bitrangeintarray": bitrangeintarray,
+	"bitroarop":        bitop,
 	"getbit":           getbit,
 	"setbit":           setbit,
 }
@@ -56,6 +58,20 @@ func growBitmap(c *Ctx, e entry.Entry, first, last int64) (b []byte, grown bool)
 	n := int(last>>3) + 1
 	grown = e.IsNil() || n > keyspace.StringLen(e)
 	return writableString(c, 0, e, int(first>>3), n), grown
+}
+
+// bitconvert implements BITCONVERT key, with which Redis 8.12 tells its replicas to store a key as a Roaring bitmap.
+// Bitmaps are always strings here, so all that remains is to create a missing key.
+func bitconvert(c *Ctx) {
+	e, ok := c.Write(0, entry.String)
+	if !ok {
+		return
+	}
+	if e.IsNil() {
+		writableString(c, 0, e, 0, 0)
+		c.changedWithoutEvent()
+	}
+	c.OK()
 }
 
 func setbit(c *Ctx) {

@@ -29,7 +29,8 @@ const (
 	errCMSProb     = "CMS: invalid prob value"
 	errCMSSize     = "CMS: Insufficient memory to create the key"
 	errCMSNumber   = "CMS: Cannot parse number"
-	errCMSNegative = "CMS: Number cannot be negative"
+	errCMSCellSize = "CMS: CELL_SIZE must be 1, 2, 4 or 8"
+	errCMSDecrBy   = "CMS: INCRBY underflow"
 	errCMSIncrBy   = "CMS: INCRBY overflow"
 	errCMSNumKeys  = "CMS: invalid numkeys"
 	errCMSNoKeys   = "CMS: Number of keys must be positive"
@@ -40,9 +41,10 @@ const (
 	errCMSMerge    = "CMS: MERGE overflow"
 )
 
-// cmsInitByDim implements CMS.INITBYDIM key width depth.
+// cmsInitByDim implements CMS.INITBYDIM key width depth [CELL_SIZE bytes].
 func cmsInitByDim(c *Ctx) {
-	if !c.cmsIsNew() {
+	cellSize, ok := c.cmsCellSize()
+	if !ok || !c.cmsIsNew() {
 		return
 	}
 	width, ok := c.cmsSize(2, errCMSWidth)
@@ -50,8 +52,24 @@ func cmsInitByDim(c *Ctx) {
 		return
 	}
 	if depth, ok := c.cmsSize(3, errCMSDepth); ok {
-		c.makeCMS(width, depth)
+		c.makeCMS(width, depth, cellSize)
 	}
+}
+
+// cmsCellSize parses the option CELL_SIZE of the commands that create a sketch. On failure it replies with an error.
+func (c *Ctx) cmsCellSize() (n uint64, ok bool) {
+	switch {
+	case len(c.Args) == 4:
+		return probabilistic.DefaultCounterSize, true
+	case len(c.Args) != 6 || !c.Is(4, "cell_size"):
+		c.wrongArity()
+		return 0, false
+	}
+	if n, ok = c.cmsSize(5, errCMSCellSize); ok && !probabilistic.IsCounterSize(n) {
+		c.Error(errCMSCellSize)
+		return 0, false
+	}
+	return n, ok
 }
 
 // cmsSize parses argument i as a positive integer. On failure it replies with errText.
@@ -68,7 +86,8 @@ func (c *Ctx) cmsSize(i int, errText string) (n uint64, ok bool) {
 // from these two arguments. The error argument is the tolerated overestimate, as a fraction of the total count. The
 // probability argument is the maximum probability that an estimate exceeds this tolerance.
 func cmsInitByProb(c *Ctx) {
-	if !c.cmsIsNew() {
+	cellSize, ok := c.cmsCellSize()
+	if !ok || !c.cmsIsNew() {
 		return
 	}
 	errorRate, ok := num.ParseFloat(c.Args[2])
@@ -83,7 +102,7 @@ func cmsInitByProb(c *Ctx) {
 	}
 	// Use single precision, as Redis does, because rounding can change the depth.
 	depth := float32(math.Log10(float64(float32(prob)))) / float32(math.Log10(0.5))
-	c.makeCMS(cmsDimension(2/errorRate), cmsDimension(float64(depth)))
+	c.makeCMS(cmsDimension(2/errorRate), cmsDimension(float64(depth)), cellSize)
 }
 
 // cmsDimension rounds a width or depth up. It returns 0 unless the result is a positive int64.
@@ -104,12 +123,12 @@ func (c *Ctx) cmsIsNew() bool {
 }
 
 // makeCMS creates an empty sketch at c.Keys[0] and replies.
-func (c *Ctx) makeCMS(width, depth uint64) {
+func (c *Ctx) makeCMS(width, depth, cellSize uint64) {
 	if width == 0 || depth == 0 || width > math.MaxInt64/depth {
 		c.Error(errCMSInit)
 		return
 	}
-	size, ok := probabilistic.CountMinSize(width, depth)
+	size, ok := probabilistic.CountMinSize(width, depth, cellSize)
 	if !ok || (c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], size)) {
 		c.Error(errCMSSize)
 		return
@@ -119,7 +138,7 @@ func (c *Ctx) makeCMS(width, depth uint64) {
 	}
 	a := c.DB.Arena(c.Keys[0])
 	e := c.DB.Add(c.W, c.Keys[0], entry.CountMin, entry.Native, types.NewObject(a, size))
-	probabilistic.MakeCountMin(types.Object(a, e), width, depth)
+	probabilistic.MakeCountMin(types.Object(a, e), width, depth, cellSize)
 	c.changedWithoutEvent()
 	c.OK()
 }
@@ -179,28 +198,25 @@ func cmsIncrBy(c *Ctx) {
 		return
 	}
 	for i := 3; i < len(c.Args); i += 2 {
-		n, ok := c.IntArgOr(i, errCMSNumber)
-		if !ok {
-			return
-		}
-		if n < 0 {
-			c.Error(errCMSNegative)
+		if _, ok := c.IntArgOr(i, errCMSNumber); !ok {
 			return
 		}
 	}
 	if !c.chargeHashes(s) {
 		return
 	}
-	// An overflowing counter saturates, and its item gets an error in the reply. The other items are still counted, so
+	// An item whose counters would leave their range gets an error in the reply. The other items are still counted, so
 	// the command is propagated even then. A replica or an AOF load (MustObey) replays it without reporting the error.
 	c.Array(len(c.Args)/2 - 1)
 	for i := 2; i < len(c.Args); i += 2 {
 		n, _ := num.ParseInt(c.Args[i+1])
-		count, ok := s.Add(c.Args[i], uint64(n), beforeWrite)
-		if !ok && !c.MustObey {
-			c.Error(errCMSIncrBy)
-		} else {
+		switch count, ok := s.Change(c.Args[i], n, beforeWrite); {
+		case ok || c.MustObey:
 			c.Int(int64(count))
+		case n < 0:
+			c.Error(errCMSDecrBy)
+		default:
+			c.Error(errCMSIncrBy)
 		}
 	}
 	c.changedWithoutEvent()

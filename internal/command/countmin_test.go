@@ -36,7 +36,7 @@ func TestCountMinAnswers(t *testing.T) {
 		{"CMS.INITBYPROB p 2 0.1", "-CMS: invalid overestimation value|"},
 		{"CMS.INITBYDIM p 0 3", "-CMS: invalid width|"},
 		{"CMS.INITBYDIM p 100000000000000 100000000000000", "-CMS: invalid init arguments|"},
-		{"CMS.INCRBY m a -1", "-CMS: Number cannot be negative|"},
+		{"CMS.INCRBY m a -1", "*1|-CMS: INCRBY underflow|"}, // as in 8.12
 		{"CMS.INCRBY m a 1 b", "-ERR wrong number of arguments for 'cms.incrby' command|"},
 		{"CMS.INCRBY m a 4294967295 a 4294967295", "*2|:4294967295|-CMS: INCRBY overflow|"}, // as in 8.12
 		{"CMS.QUERY m a", "*1|:4294967295|"},
@@ -100,4 +100,17 @@ func TestCountMinOfVersion1(t *testing.T) {
 		r.want("CMS.MERGE usual 1 k", "+OK|")
 		r.want("CMS.QUERY usual item", "*1|:"+count+"|")
 	}
+}
+
+// As in Redis 8.12, a change that does not fit leaves the sketch as it was.
+func TestCountMinCellSizeAndDecrements(t *testing.T) {
+	r := newRunner(t)
+	r.want("CMS.INITBYDIM k 10 2 CELL_SIZE 3", "-"+errCMSCellSize+"|")
+	r.want("CMS.INITBYDIM k 10 2 CELL_SIZE", "-ERR wrong number of arguments for 'cms.initbydim' command|")
+	r.want("CMS.INITBYDIM k 10 2 CELL_SIZE 1", "+OK|")
+	r.want("CMS.INCRBY k a 250 a 6 a -251 a -50", "*4|:250|-"+errCMSIncrBy+"|-"+errCMSDecrBy+"|:200|")
+	r.want("CMS.INFO k", "*6|+width|:10|+depth|:2|+count|:200|")
+	r.want("CMS.INITBYPROB wide 0.1 0.1 cell_size 8", "+OK|")
+	r.want("CMS.INCRBY wide a 9223372036854775807 b 1 a -9223372036854775808",
+		"*3|:9223372036854775807|-"+errCMSIncrBy+"|-"+errCMSDecrBy+"|")
 }

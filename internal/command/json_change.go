@@ -17,6 +17,8 @@ type jsonChange struct {
 	wrongKindError string
 	event          string
 	growth         int // maximum number of bytes that the command adds to the document for each match
+	// initial is the JSON text of a node that json-auto-create-deep-paths creates, or "" if the command creates none.
+	initial string
 	// check, if not nil, reports whether match i can be modified. When it returns false, it must have replied with an
 	// error, and the command modifies nothing.
 	check func(ed *json.Editor, i int) (ok bool)
@@ -34,7 +36,7 @@ func isKind(want json.Kind) func(json.Kind) bool { return func(k json.Kind) bool
 // run modifies the matches of the path in argument i. For a JSONPath, the reply has one element per match. For a legacy
 // path, all matches are modified too, but the reply describes only the last modified match.
 func (ch *jsonChange) run(c *Ctx, i int) {
-	_, p, ed := c.openJSON(i, ch.growth, errorReply(errJSONMissing))
+	p, ed, created := ch.open(c, i)
 	if ed == nil {
 		return
 	}
@@ -61,9 +63,20 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 		}
 	}
 	ed.Done()
+	if changed && created != nil {
+		if err := c.storeCreated(0, *created); err != "" {
+			c.Error(err)
+			return
+		}
+	}
 	if changed {
 		c.jsonChanged(0, ch.event)
 	}
+	ch.writeReply(c, p, replies, last)
+}
+
+// writeReply replies for all matches of p. last is the index of the last modified match.
+func (ch *jsonChange) writeReply(c *Ctx, p *json.Path, replies []func(), last int) {
 	switch {
 	case ch.reply != nil:
 		ch.reply(p, len(replies), last)
@@ -111,7 +124,7 @@ func jsonStrAppend(c *Ctx) {
 	var suffix json.Value
 	(&jsonChange{
 		acceptsKind: isKind(json.String), wrongKindError: "not a string", event: "json.strappend",
-		growth: len(c.Args[last]),
+		growth: len(c.Args[last]), initial: `""`,
 		check: func(*json.Editor, int) (ok bool) {
 			if suffix != nil { // already parsed for an earlier match
 				return true
@@ -131,9 +144,10 @@ func jsonStrAppend(c *Ctx) {
 }
 
 // changeArrays runs a jsonChange on the arrays that the path in argument 2 matches.
-func (c *Ctx) changeArrays(event string, growth int, change func(ed *json.Editor, i int) (reply func())) {
+func (c *Ctx) changeArrays(event, initial string, growth int, change func(ed *json.Editor, i int) (reply func())) {
 	(&jsonChange{
 		acceptsKind: isKind(json.Array), wrongKindError: "not an array", event: event, growth: growth, change: change,
+		initial: initial,
 	}).run(c, 2)
 }
 
@@ -143,7 +157,7 @@ func jsonArrAppend(c *Ctx) {
 	if !ok {
 		return
 	}
-	c.changeArrays("json.arrappend", len(values), func(ed *json.Editor, i int) func() {
+	c.changeArrays("json.arrappend", "[]", len(values), func(ed *json.Editor, i int) func() {
 		oldLen := ed.Node(i).Len()
 		ed.Insert(i, oldLen, values, n)
 		return func() { c.Int(int64(oldLen + n)) }
@@ -160,6 +174,10 @@ func jsonArrInsert(c *Ctx) {
 	if !ok {
 		return
 	}
+	initial := ""
+	if index == 0 { // the only valid index in a new array
+		initial = "[]"
+	}
 	position := func(v json.Value) int64 {
 		if index < 0 {
 			return index + int64(v.Len())
@@ -168,6 +186,7 @@ func jsonArrInsert(c *Ctx) {
 	}
 	(&jsonChange{
 		acceptsKind: isKind(json.Array), wrongKindError: "not an array", event: "json.arrinsert", growth: len(values),
+		initial: initial,
 		check: func(ed *json.Editor, i int) bool {
 			v := ed.Node(i)
 			ok := position(v) >= 0 && position(v) <= int64(v.Len())
@@ -252,7 +271,7 @@ func jsonArrTrim(c *Ctx) {
 			return
 		}
 	}
-	c.changeArrays("json.arrtrim", 0, func(ed *json.Editor, i int) func() {
+	c.changeArrays("json.arrtrim", "", 0, func(ed *json.Editor, i int) func() {
 		n := int64(ed.Node(i).Len())
 		from, to := limits[0], limits[1]
 		if from < 0 {
@@ -272,10 +291,10 @@ func jsonArrTrim(c *Ctx) {
 }
 
 // jsonNumIncrBy implements JSON.NUMINCRBY key path number.
-func jsonNumIncrBy(c *Ctx) { c.jsonArithmetic("json.numincrby", json.Add) }
+func jsonNumIncrBy(c *Ctx) { c.jsonArithmetic("json.numincrby", "0", json.Add) }
 
 // jsonNumMultBy implements JSON.NUMMULTBY key path number.
-func jsonNumMultBy(c *Ctx) { c.jsonArithmetic("json.nummultby", json.Multiply) }
+func jsonNumMultBy(c *Ctx) { c.jsonArithmetic("json.nummultby", "", json.Multiply) }
 
 // jsonNumPowBy implements JSON.NUMPOWBY key path exponent.
 //
@@ -283,7 +302,7 @@ func jsonNumMultBy(c *Ctx) { c.jsonArithmetic("json.nummultby", json.Multiply) }
 // the path can match only one, and otherwise the document.
 func jsonNumPowBy(c *Ctx) {
 	dirty := c.W.Dirty
-	c.jsonArithmetic("json.numpowby", json.Raise)
+	c.jsonArithmetic("json.numpowby", "", json.Raise)
 	if c.W.Dirty == dirty || !c.Propagating() {
 		return
 	}
@@ -298,7 +317,7 @@ func jsonNumPowBy(c *Ctx) {
 }
 
 // jsonArithmetic applies op to every number that the path matches.
-func (c *Ctx) jsonArithmetic(event string, op json.Operation) {
+func (c *Ctx) jsonArithmetic(event, initial string, op json.Operation) {
 	if !c.checkMaxArgs(4) {
 		return
 	}
@@ -313,7 +332,7 @@ func (c *Ctx) jsonArithmetic(event string, op json.Operation) {
 	latest := map[int]json.Value{}
 	(&jsonChange{
 		acceptsKind:    func(k json.Kind) bool { return k == json.Integer || k == json.Number },
-		wrongKindError: "does not contains a number", event: event, growth: 9,
+		wrongKindError: "does not contains a number", event: event, growth: 9, initial: initial,
 		check: func(ed *json.Editor, i int) (ok bool) {
 			if operand == nil { // parse the operand at the first match
 				if operand, ok = c.jsonArg(3, "ERR "); !ok {

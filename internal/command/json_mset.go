@@ -18,6 +18,9 @@ type jsonAssignment struct {
 
 // jsonMSet implements JSON.MSET key path json [key path json ...]. If any assignment is invalid, none is applied.
 func jsonMSet(c *Ctx) {
+	if c.createsPaths() && c.msetNewPaths() {
+		return
+	}
 	all, totalSize := make([]jsonAssignment, len(c.Keys)), 0
 	for i := range all {
 		var ok bool
@@ -67,7 +70,7 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 		return a, false
 	case json.IsRoot(c.Args[at]):
 	case doc == nil:
-		c.Error(errJSONRoot)
+		c.Error(c.missingRootError())
 		return a, false
 	default:
 		p, ok := c.jsonPath(at)

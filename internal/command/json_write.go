@@ -2,6 +2,7 @@ package command
 
 import (
 	"errors"
+	"strconv"
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/config"
@@ -185,20 +186,32 @@ func jsonSet(c *Ctx) {
 			return
 		}
 	}
-	changed, text := true, ""
-	switch {
-	case doc == nil && o.xx, doc != nil && o.nx && json.IsRoot(c.Args[2]):
-		changed = false
-	case json.IsRoot(c.Args[2]):
-		text = c.storeDocument(0, e, v)
-	case doc == nil:
-		text = errJSONRoot
-	default:
-		changed, text = c.setJSON(0, c.editorOf(0, e), v, &o)
-	}
+	changed, text := c.setDocument(e, doc, v, &o)
 	if c.replyChange("json.set", changed, text) {
 		c.expireDocument(&o, expiry)
 	}
+}
+
+// setDocument carries out JSON.SET on doc, the document in e. err is the error text to reply with, or "".
+func (c *Ctx) setDocument(e entry.Entry, doc, v json.Value, o *stringOptions) (changed bool, err string) {
+	if c.createsPaths() && !o.xx {
+		if done, err := c.writeNewPath(doc, assignment(v, o.nx)); done {
+			return true, err
+		}
+	}
+	switch {
+	case doc == nil && o.xx, doc != nil && o.nx && json.IsRoot(c.Args[2]):
+		return false, ""
+	case json.IsRoot(c.Args[2]):
+		return true, c.storeDocument(0, e, v)
+	case doc == nil:
+		return false, c.missingRootError()
+	}
+	changed, err = c.setJSON(0, c.editorOf(0, e), v, o)
+	if !changed && !o.xx && c.missedPath() {
+		err = notCreatedError(err)
+	}
+	return changed, err
 }
 
 // replyChange replies to a command that writes the document at c.Keys[0]. If err is not empty, it replies with that
@@ -224,12 +237,15 @@ func (c *Ctx) expireDocument(o *stringOptions, ms int64) {
 		return
 	}
 	if c.isPast(ms) {
+		c.Rewritten = c.Rewritten[:0] // see storeCreated
 		deletePast(c, c.Cfg.LazyfreeLazyServerDel)
 		return
 	}
 	c.DB.SetExpiry(c.W, c.Keys[0], c.DB.Write(c.W, c.Keys[0]), ms)
 	c.W.Notify(config.NotifyGeneric, "expire", c.DB, c.Keys[0].Name)
-	if c.Propagating() {
+	if len(c.Rewritten) != 0 { // see storeCreated
+		c.Rewrite([]byte("PEXPIREAT"), c.Args[1], strconv.AppendInt(nil, ms, 10))
+	} else if c.Propagating() {
 		c.Rewrite(withAbsoluteExpiry(c.Args, 4, ms)...)
 	}
 }
@@ -304,9 +320,16 @@ func jsonMerge(c *Ctx) {
 	if !ok {
 		return
 	}
+	if c.createsPaths() {
+		merge := func(old json.Value) json.Value { return old.Merge(nil, patch) }
+		if done, err := c.writeNewPath(doc, pathWrite{value: patch, update: merge, addsMember: true}); done {
+			c.replyChange("json.merge", true, err)
+			return
+		}
+	}
 	if doc == nil {
 		if !json.IsRoot(c.Args[2]) {
-			c.Error(errJSONRoot)
+			c.Error(c.missingRootError())
 			return
 		}
 		c.replyChange("json.merge", true, c.storeDocument(0, e, patch))
@@ -316,19 +339,28 @@ func jsonMerge(c *Ctx) {
 	if !ok {
 		return
 	}
-	ed, text := c.editJSON(0, e, p, len(patch))
-	changed := false
-	if text == "" {
-		for _, at := range ed.Backwards() {
-			ed.Merge(at, patch)
-			changed = true
-		}
-		ed.Done()
-		if !changed {
-			changed, text = addJSON(c.editorOf(0, e), p, patch)
-		}
+	changed, text := mergeJSON(c.editorOf(0, e), p, patch)
+	if !changed && c.missedPath() {
+		text = notCreatedError(text)
 	}
 	c.replyChange("json.merge", changed, text)
+}
+
+// mergeJSON applies patch to the matches of p. If there are none, it adds patch as a new object member.
+func mergeJSON(edit jsonEditor, p *json.Path, patch json.Value) (changed bool, err string) {
+	ed, err := edit(p, len(patch))
+	if err != "" {
+		return false, err
+	}
+	order := ed.Backwards()
+	for _, at := range order {
+		ed.Merge(at, patch)
+	}
+	ed.Done()
+	if len(order) > 0 {
+		return true, ""
+	}
+	return addJSON(edit, p, patch)
 }
 
 // jsonDel implements JSON.DEL key [path].

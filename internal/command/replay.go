@@ -68,6 +68,10 @@ func (c *Ctx) streamSettings() types.IdempotencySettings {
 	return types.IdempotencySettings{Seconds: c.Cfg.StreamIdmpDuration, Entries: c.Cfg.StreamIdmpMaxsize}
 }
 
+// createsPaths reports whether JSON writes create missing paths. Redis propagates such writes unchanged, so a replica
+// has to use its own configuration. A leader logs their results.
+func (c *Ctx) createsPaths() bool { return c.Cfg.JsonAutoCreateDeepPaths && !c.FromRaftLog }
+
 // maxArgsPerRewrite is the maximum number of elements in one command of rewriteAsValue. It is even, so that pairs stay
 // together.
 const maxArgsPerRewrite = 1024

@@ -69,6 +69,7 @@ type Config struct {
 	TlsCiphers             string         // ciphers up to TLS 1.2, OpenSSL's notation
 	TlsCiphersuites        string         // ciphers of TLS 1.3
 	TlsGroups              string         // key exchange groups, colon-separated; empty for the defaults
+	TlsExpectedPeerName    string         // must be empty
 	TlsPreferServerCiphers bool           // prefer the server's cipher order
 	TlsSessionCaching      bool           // allow resumed sessions
 	TlsSessionCacheSize    int            // number of cached sessions; 0 for no limit
@@ -195,7 +196,7 @@ type Config struct {
 	LazyfreeLazyServerDel         bool  // free overwritten values in the background
 	LazyfreeLazyUserDel           bool  // DEL acts as UNLINK
 	LazyfreeLazyUserFlush         bool  // FLUSHALL acts as FLUSHALL ASYNC
-	Activedefrag                  bool  // enabling it is refused, as in Redis built without jemalloc
+	Activedefrag                  bool  // ignored: defragmentation is always on
 	ActiveDefragIgnoreBytes       int64 // minimum wasted bytes to start defragmentation
 	ActiveDefragThresholdLower    int   // fragmentation percentage to start defragmentation
 	ActiveDefragThresholdUpper    int   // fragmentation percentage for maximum effort
@@ -234,6 +235,8 @@ type Config struct {
 	ArraySparseKmax                  int       // maximum elements of a sparse slice
 	ArraySparseKmin                  int       // elements below which a dense slice becomes sparse
 	BitmapDefaultRoaring             bool      // new bitmaps are compressed
+	JsonAutoCreateDeepPaths          bool      // JSON writes create the missing objects on their path
+	JsonLegacyRdbDepthLimit          bool      // limit the depth of loaded documents to 128
 	ClockOffset                      int       // seconds added to the system clock, for tests
 	ShardMaxSize                     int64     // maximum bytes of data in a shard; see package keyspace
 	VsetForceSingleThreadedExecution bool      // vector sets use one thread only
@@ -262,7 +265,9 @@ type Config struct {
 	SearchCursorMaxIdle              int       // ms after which an idle cursor is deleted
 	SearchIndexCursorLimit           int       // maximum cursors per index
 	// starts no threads; affects only the result count in RESP2 replies of FT.AGGREGATE
-	SearchWorkers int
+	SearchWorkers  int
+	SearchFrisoIni string // ignored
+	SearchExtLoad  string // must be empty
 
 	// RediSearch parameters that are accepted but have no effect. See unusedNumbers.
 	SearchUnused         [len(unusedNumbers)]int
@@ -300,6 +305,10 @@ type Config struct {
 	Backupdirname                     string       // directory of BACKUP's files, in dir
 	BackupSealedTtl                   int          // seconds that a sealed backup is kept; 0 for no limit
 	PreloadFile                       string       // file to load at startup instead of the files in dir
+
+	// Valkey's choice between kinds of snapshots. They never fork here.
+	ForklessInfrastructureEnabled bool
+	ForklessPolicy                string
 
 	// Append only file.
 

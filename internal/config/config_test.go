@@ -26,7 +26,7 @@ func fieldName(param string) string {
 func TestFields(t *testing.T) {
 	for _, p := range Params() {
 		switch p.Name {
-		case "dir", "activedefrag", "rdma-bind", "rdma-port": // these have no field, or accept only their default
+		case "dir", "rdma-port", "tls-expected-peer-name", "search-ext-load": // no field, or only one valid value
 			continue
 		}
 		c, untouched := Defaults(), Defaults()
@@ -196,7 +196,7 @@ func TestIoThreads(t *testing.T) {
 	if text := c.Rewritten("", RewriteOptions{}); strings.Contains(text, "io-threads") {
 		t.Errorf("CONFIG REWRITE wrote the automatic io-threads value:\n%s", text)
 	}
-	for _, bad := range []string{"0", "129"} {
+	for _, bad := range []string{"0", "257"} {
 		if _, err := Load([]string{"x", "--io-threads", bad}, Host{}); err == nil {
 			t.Errorf("io-threads %s was accepted", bad)
 		}
@@ -418,5 +418,22 @@ func TestPreloadFile(t *testing.T) {
 			t.Errorf("%v, file after CONFIG REWRITE with %q:\n%s", err, c.PreloadFile, after)
 		}
 		c.PreloadFile = ""
+	}
+}
+
+// Each line starts Redis or Valkey, although not every version or build that the other tests compare with.
+func TestLinesOfOtherBuilds(t *testing.T) {
+	for line, isSafe := range map[string]bool{
+		"activedefrag yes": true, "io-threads 256": true, "rdma-bind 127.0.0.1": true,
+		"cluster-announce-ip redis_1": true, "search-friso-ini friso.ini": true,
+		"json-auto-create-deep-paths yes": true, "json-legacy-rdb-depth-limit yes": true,
+		"forkless-infrastructure-enabled yes": true, "forkless-policy prefer-forkless": true,
+		"bgsave-default-method forkless": true,
+		`search-ext-load ""`:             true, "search-ext-load scorer.so": false,
+		`tls-expected-peer-name ""`: true, "tls-expected-peer-name node.example": false,
+	} {
+		if err := newLoader(Defaults()).parse(line); (err == nil) != isSafe {
+			t.Errorf("%s: got %v; want it accepted: %v", line, err, isSafe)
+		}
 	}
 }

@@ -67,7 +67,6 @@ var fatalStarts = []struct{ conf, args string }{
 	{conf: "appendfilename a/b"},
 	{conf: "appendfilename \"\""},
 	{conf: "appenddirname \"\""},
-	{conf: "activedefrag yes"},
 	{conf: "dir /nonexistent"},
 	{conf: "dir"},
 	{conf: "include"},

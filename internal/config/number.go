@@ -184,9 +184,20 @@ type ioThreads struct {
 	c *Config
 }
 
+// The highest io-threads of Redis and of Valkey.
+const maxIoThreads, maxValkeyIoThreads = 128, 256
+
 func newIoThreads(c *Config) ioThreads {
-	p := integer("io-threads", 0, &c.IoThreads, 1, 128, 0)
+	p := integer("io-threads", 0, &c.IoThreads, 1, maxIoThreads, 0)
 	return ioThreads{p.val.(*numberValue), c}
+}
+
+// set lowers a number that only Valkey accepts.
+func (v ioThreads) set(args []string) (bool, error) {
+	if n, err := strconv.Atoi(args[0]); err == nil && n > maxIoThreads && n <= maxValkeyIoThreads {
+		args = []string{strconv.Itoa(maxIoThreads)}
+	}
+	return v.numberValue.set(args)
 }
 
 func (v ioThreads) get() string {

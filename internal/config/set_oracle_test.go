@@ -117,6 +117,10 @@ func notTried(name, value string) bool {
 	case "maxmemory-clients": // closes clients that take more
 		return !slices.Contains([]string{"", "abc", "5%", "0%", "150%", "-5%", "%", "100%", "101%", "1gb", "10000mb", "-100%", "0",
 			"9223372036854775808", "18446744073709551615", "1tb"}, value)
+	case "activedefrag": // depends on the allocator of the build
+		return value == "yes"
+	case "rdma-bind": // Valkey accepts it at startup, but cannot apply it
+		return value != ""
 	case "requirepass":
 		return value != ""
 	case "maxclients":
@@ -214,7 +218,7 @@ func TestSetSeveralOracle(t *testing.T) {
 		{"slaveof", "a 1"},
 		{"include", "x"},
 		{"user", "x"},
-		{"active-defrag-cycle-min", "50", "activedefrag", "yes"},
+		{"active-defrag-cycle-min", "50", "activedefrag", "maybe"},
 	} {
 		if want, got := o.set(pairs...), oneLine(setText(c, pairs...)); want != got {
 			t.Errorf("CONFIG SET %q\nredis: %q\nours:  %q", pairs, want, got)

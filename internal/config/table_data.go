@@ -21,7 +21,7 @@ func (c *Config) memoryParams() []*Param {
 		yesNo("lazyfree-lazy-server-del", Debug, &c.LazyfreeLazyServerDel, false).valkeyDefault("yes"),
 		yesNo("lazyfree-lazy-user-del", Debug, &c.LazyfreeLazyUserDel, false).valkeyDefault("yes"),
 		yesNo("lazyfree-lazy-user-flush", Debug, &c.LazyfreeLazyUserFlush, false).valkeyDefault("yes"),
-		yesNo("activedefrag", Debug, &c.Activedefrag, false, checkActiveDefrag),
+		yesNo("activedefrag", Debug, &c.Activedefrag, false),
 		size("active-defrag-ignore-bytes", 0, &c.ActiveDefragIgnoreBytes, 1, math.MaxInt64, 100<<20),
 		integer("active-defrag-threshold-lower", 0, &c.ActiveDefragThresholdLower, 0, 1000, 10),
 		integer("active-defrag-threshold-upper", 0, &c.ActiveDefragThresholdUpper, 0, 1000, 100),
@@ -70,6 +70,8 @@ func (c *Config) encodingsParams() []*Param {
 		integer("clock-offset", Extra|Hidden|Immutable, &c.ClockOffset, -1e9, 1e9, 0),
 		memory("shard-max-size", Extra|Hidden|Immutable, &c.ShardMaxSize, 16<<20, 512<<30, 32<<30),
 		yesNo("bitmap-default-roaring", Extra|Group, &c.BitmapDefaultRoaring, false),
+		yesNo("json-auto-create-deep-paths", Extra|Immutable, &c.JsonAutoCreateDeepPaths, false),
+		yesNo("json-legacy-rdb-depth-limit", Extra|Hidden, &c.JsonLegacyRdbDepthLimit, false),
 		yesNo("vset-force-single-threaded-execution", RedisOnly, &c.VsetForceSingleThreadedExecution, false),
 	}
 }
@@ -83,6 +85,8 @@ func (c *Config) snapshotsParams() []*Param {
 		// Valkey 9.2 accepts these names
 		yesNo("rdbcompression", 0, &c.Rdbcompression, true).yesSynonyms("lz4", "zstd"),
 		yesNo("rdbchecksum", Immutable, &c.Rdbchecksum, true),
+		yesNo("forkless-infrastructure-enabled", Extra|Hidden|Immutable, &c.ForklessInfrastructureEnabled, false),
+		text("forkless-policy", Extra|Hidden, &c.ForklessPolicy, "require-fork").alias("bgsave-default-method"),
 		enum("rdb-version-check", ValkeyOnly, &c.RdbVersionCheck, rdbVersionCheckNames, RdbVersionCheckStrict),
 		yesNo("rdb-skip-invalid-keys", Extra|Hidden|Immutable, &c.RdbSkipInvalidKeys, false),
 		yesNo("rdb-save-incremental-fsync", 0, &c.RdbSaveIncrementalFsync, true),

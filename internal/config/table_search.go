@@ -29,6 +29,9 @@ func (c *Config) searchParams() []*Param {
 		integer("search-cursor-max-idle", Module|Group, &c.SearchCursorMaxIdle, 1, math.MaxInt64, 300000),
 		integer("search-index-cursor-limit", Module|Group, &c.SearchIndexCursorLimit, 0, math.MaxInt64, 128),
 		integer("search-workers", Module, &c.SearchWorkers, 0, 16, 16),
+		optional("search-friso-ini", Module|Hidden|Immutable, &c.SearchFrisoIni),
+		optional("search-ext-load", Module|Hidden|Immutable, &c.SearchExtLoad,
+			unsupported("search extensions are not supported")),
 	}
 	for i, u := range unusedNumbers {
 		all = append(all, integer("search-"+u.name, unusedFlags(u.name), &c.SearchUnused[i], u.lo, u.hi, u.def))

@@ -144,13 +144,14 @@ func (v *textValue) rewrite(w *Rewriter, name string) {
 	w.Line(name, string(words.AppendQuoted([]byte(name+" "), *v.field)), v.optional || *v.field != v.def)
 }
 
-func checkActiveDefrag(on bool) error {
-	if on {
-		return reason("Active defragmentation cannot be enabled: it " +
-			"requires a Redis server compiled with a modified Jemalloc " +
-			"like the one shipped by default with the Redis source distribution")
+// unsupported returns the check of a parameter that must be empty, because ignoring its value would be unsafe.
+func unsupported(why reason) func(string) error {
+	return func(s string) error {
+		if s != "" {
+			return why
+		}
+		return nil
 	}
-	return nil
 }
 
 func isBaseName(s string) bool { return !strings.ContainsAny(s, `/\`) }
@@ -238,7 +239,7 @@ func checkAnnouncedIP(s string) error {
 	if len(s) >= maxAddress {
 		return reason("Hostnames for cluster-announce-ip must be less than 46 characters")
 	}
-	return checkHostLetters(s)
+	return checkHostLetters(strings.ReplaceAll(s, "_", "")) // Valkey accepts the names of containers, such as redis_1
 }
 
 // checkNodename rejects characters that would break the syntax of nodes.conf.
@@ -272,13 +273,6 @@ func checkHashSeed(s string) error {
 }
 
 const errRdma = reason("No RDMA building support.")
-
-func checkRdma(s string) error {
-	if s != "" {
-		return errRdma
-	}
-	return nil
-}
 
 func checkRdmaPort(n int64) error {
 	if n != 0 {

@@ -29,6 +29,7 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 		{"connected_backups", "vermilion_", metricSpec{kind: Gauge}},
 		{compressionGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{compressionCounters, "vermilion_", metricSpec{kind: Counter}},
+		{loadingCounters, "vermilion_", metricSpec{kind: Counter}},
 		{raftGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{raftCounters, "vermilion_", metricSpec{kind: Counter}},
 	} {
@@ -43,6 +44,10 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 
 // In the following tables, each line starts with an INFO field. If the metric has a different name, that name follows,
 // without its prefix.
+
+const loadingCounters = `
+definition_load_errors definition_load_errors_total
+`
 
 const compressionGauges = `
 compressed_values

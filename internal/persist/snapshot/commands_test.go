@@ -64,7 +64,7 @@ func TestCommandSaver(t *testing.T) {
 	sketch := space.Key([]byte("sketch"))
 	a := space.DB(7).Arena(sketch)
 	e := space.DB(7).Add(w, sketch, entry.CountMin, entry.Native, types.NewObject(a, 28))
-	probabilistic.MakeCountMin(types.Object(a, e), 1, 1)
+	probabilistic.MakeCountMin(types.Object(a, e), 1, 1, probabilistic.DefaultCounterSize)
 	s := NewCommandSaver(space, w, cfg, nil)
 	if s.Total() != 6 {
 		t.Errorf("Total = %d, want 6", s.Total())

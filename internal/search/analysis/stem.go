@@ -58,6 +58,7 @@ var generatedStemmers = map[string]func(*snowball.Env) bool{
 	"armenian": armenian.Stem, "basque": basque.Stem, "catalan": catalan.Stem, "greek": greek.Stem,
 	"hindi": hindi.Stem, "indonesian": indonesian.Stem, "lithuanian": lithuanian.Stem, "nepali": nepali.Stem,
 	"serbian": serbian.Stem, "yiddish": yiddish.Stem,
+	"malay": indonesian.Stem, // as in Redis; the languages share their affixes
 }
 
 // StemmerVersion returns the number of times that the stemming algorithm for a language has changed. The index includes

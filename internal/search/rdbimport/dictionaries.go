@@ -15,12 +15,12 @@ import (
 // Names and words are NUL-terminated. An RDB file contains this aux data twice, and the first occurrence is empty.
 const DictionariesType = "scdtype00"
 
-// ReadDictionaries converts aux data of DictionariesType to one RESP-encoded FT.DICTADD command per non-empty
+// readDictionaries converts aux data of DictionariesType to one RESP-encoded FT.DICTADD command per non-empty
 // dictionary.
 //
 // Each call of nextValue must return the next value of the module data, with ok false after the last value. It must
 // encode a number as eight little-endian bytes.
-func ReadDictionaries(nextValue func() (value []byte, ok bool, err error)) (definitions []string, err error) {
+func readDictionaries(nextValue func() (value []byte, ok bool, err error)) (definitions []string, err error) {
 	r := valueReader{next: nextValue}
 	n := r.count()
 	if errors.Is(r.err, errTruncated) {

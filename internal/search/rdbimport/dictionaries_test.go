@@ -16,7 +16,7 @@ func TestReadDictionaries(t *testing.T) {
 		"e\x00", number(1), "x\x00", one,
 	}
 	read := func(values []string) ([]string, error) {
-		return ReadDictionaries(func() ([]byte, bool, error) {
+		return readDictionaries(func() ([]byte, bool, error) {
 			if len(values) == 0 {
 				return nil, false, nil
 			}

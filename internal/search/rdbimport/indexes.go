@@ -24,23 +24,27 @@ const (
 	versionIndexAll     = 24
 	versionNoInitialCap = 25 // removed the initial capacity and block size of vector indexes
 	versionRerank       = 27
+	versionCompression  = 28 // added the compression of HNSW fields
 	minVersion          = 18
-	maxVersion          = 27
+	maxVersion          = 29 // differs from 28 only for indexes on disk, which Redis Open Source lacks
 )
 
-// ReadIndexes converts aux data of IndexesType, in the given encoding version, to one definition per index. A
+// readIndexes converts aux data of IndexesType, in the given encoding version, to one definition per index. A
 // definition is a sequence of RESP-encoded commands: FT.CREATE, followed by any FT.SYNUPDATE and FT.ALIASADD.
-func ReadIndexes(in object.Reader, version int) (definitions []string, err error) {
-	if version < minVersion || version > maxVersion {
+func readIndexes(in object.Reader, version int) (definitions []string, err error) {
+	r := indexReader{in: in, version: version}
+	n := r.uint()
+	if n > 0 && (version < minVersion || version > maxVersion) {
 		return nil, fmt.Errorf("RediSearch index definitions: unsupported encoding version %d", version)
 	}
-	r := indexReader{in: in, version: version}
-	for n := r.uint(); n > 0 && r.err == nil; n-- {
+	for ; n > 0 && r.err == nil; n-- {
 		var text []byte
 		for _, command := range r.index() {
 			text = resp.AppendCommandArgs(text, command)
 		}
-		definitions = append(definitions, string(text))
+		if r.err == nil {
+			definitions = append(definitions, string(text))
+		}
 	}
 	return definitions, r.err
 }
@@ -104,7 +108,7 @@ func (r *indexReader) enum(enumName string, words ...string) string {
 var languages = strings.Fields(`
 	english arabic basque catalan chinese danish dutch finnish french german greek hindi hungarian italian indonesian
 	irish lithuanian nepali norwegian portuguese romanian russian spanish swedish tamil turkish armenian serbian yiddish
-	tagalog
+	tagalog malay
 `)
 
 // flagOption maps a flag bit to a keyword of FT.CREATE. If whenSet is true, the keyword applies when the bit is set;
@@ -252,6 +256,10 @@ func (r *indexReader) vector() (args []string) {
 		}
 		if r.version >= versionNoInitialCap {
 			args = append(args, "EPSILON", r.double())
+		}
+		if r.version >= versionCompression {
+			r.uint() // type of compression, which is ignored
+			r.uint() // its training threshold
 		}
 		if r.version >= versionRerank {
 			r.uint()

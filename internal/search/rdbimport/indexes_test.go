@@ -61,7 +61,7 @@ var lengthLine = regexp.MustCompile(`^[*$]\d+$`)
 
 func TestReadIndexes(t *testing.T) {
 	p := append(moduleData{}, twoIndexes...)
-	definitions, err := ReadIndexes(&p, 24)
+	definitions, err := readIndexes(&p, 24)
 	if err != nil || len(p) != 0 {
 		t.Fatalf("%v; left are %v", err, p)
 	}
@@ -91,8 +91,36 @@ func TestReadIndexes(t *testing.T) {
 	}
 	for n := range twoIndexes { // truncated data
 		p := append(moduleData{}, twoIndexes[:n]...)
-		if _, err := ReadIndexes(&p, 24); err == nil {
+		if _, err := readIndexes(&p, 24); err == nil {
 			t.Errorf("no error after %d parts", n)
 		}
+	}
+}
+
+// The data is written by hand from the published layout.
+func TestIndexesOfRedis812(t *testing.T) {
+	for _, version := range []int{28, 29} {
+		p := moduleData{
+			1, "index\x00", 0x53, 2,
+			"v\x00", 0, 0x10, 0, -1, 16, 2, 1, 1024, 0, 4, 2, 0, 24, 300, 20, 0.01,
+			1, 10240, 0, // compression, training threshold, reranking
+			"price\x00", 0, 0x02, 0, -1,
+			"HASH\x00", 1, "\x00", 0, 0, 0, 0, 1.0, 30, 0,
+			0, 0,
+		}
+		got, err := readIndexes(&p, version)
+		if err != nil || len(p) != 0 || !strings.Contains(got[0], "malay") || !strings.Contains(got[0], "NUMERIC") {
+			t.Errorf("version %d: got %q, %v; left are %v", version, got, err, p)
+		}
+	}
+}
+
+func TestUnreadableIndexes(t *testing.T) {
+	truncated := twoIndexes[:len(twoIndexes)-1]
+	if got, err := readIndexes(&truncated, 24); err == nil || len(got) != 1 {
+		t.Errorf("got %q, %v; want only the complete index, and an error", got, err)
+	}
+	if _, err := readIndexes(&moduleData{0}, maxVersion+1); err != nil {
+		t.Errorf("no indexes in a future version: %v", err)
 	}
 }

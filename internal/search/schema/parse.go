@@ -81,8 +81,8 @@ const DefaultLanguage = "english"
 
 // languages lists the valid values of LANGUAGE.
 var languages = strings.Fields(`arabic armenian basque catalan chinese danish dutch english finnish french german greek
-	hindi hungarian indonesian irish italian lithuanian nepali norwegian portuguese romanian russian serbian spanish
-	swedish tagalog tamil turkish yiddish`)
+	hindi hungarian indonesian irish italian lithuanian malay nepali norwegian portuguese romanian russian serbian
+	spanish swedish tagalog tamil turkish yiddish`)
 
 // LookupLanguage returns name in lowercase and reports whether it is a supported language.
 func LookupLanguage(name []byte) (language string, ok bool) {

@@ -149,6 +149,10 @@ func (p *parser) vectorOption(v *Vector) error {
 		}
 	case name == "RERANK" && v.Algorithm == "HNSW": // ignored, because distances in replies are always exact
 		_, reason = p.choice("TRUE")
+	case name == "COMPRESSION" && v.Algorithm == "HNSW": // ignored: it only trades accuracy for memory
+		_, reason = p.choice("SQ8")
+	case name == "TRAINING_THRESHOLD" && v.Algorithm == "HNSW":
+		reason = p.ignoredSize(0)
 	case name == "COMPRESSION" && compressed:
 		v.Compression, reason = p.choice("LVQ8", "LVQ4", "LVQ4x4", "LVQ4x8", "LeanVec4x8", "LeanVec8x8")
 	case name == "TRAINING_THRESHOLD" && compressed:

@@ -52,6 +52,12 @@ func (e *Engine) ReportFailure(origin *Origin, c *command.Ctx, row *cmdtable.Row
 	e.unexpectedError(origin.local, origin.remote, c, row, fatal)
 }
 
+// ReportSkippedDefinition logs and counts a search definition in an RDB file that cannot be loaded.
+func (e *Engine) ReportSkippedDefinition(err error) {
+	e.Log.Warningf("Can't restore a search index definition: %v", err)
+	e.Counters.DefinitionErrors.Add(1)
+}
+
 // ReportReplicaError logs and counts an error reply to a command that a replica has sent.
 func (e *Engine) ReportReplicaError(c *command.Ctx, row *cmdtable.Row) {
 	e.unexpectedError("master", "replica", c, row, false)

@@ -134,6 +134,7 @@ type counters struct {
 	EvictedClients   atomic.Int64
 	ReplInput        atomic.Int64 // bytes received from the master
 	UnexpectedErrors atomic.Int64 // failed commands from the master or the AOF
+	DefinitionErrors atomic.Int64 // search definitions that could not be loaded
 	CronNs           atomic.Int64 // time that the cron has worked
 	OverLimit        overLimit
 	peakMemory       atomic.Int64
@@ -296,6 +297,7 @@ func (e *Engine) ResetStats() {
 	e.Counters.EvictedClients.Store(0)
 	e.Counters.ReplInput.Store(0)
 	e.Counters.UnexpectedErrors.Store(0)
+	e.Counters.DefinitionErrors.Store(0)
 	e.Counters.CronNs.Store(0)
 	e.Counters.OverLimit.reset()
 	e.Counters.pollAtReset = e.Poll.Stats()

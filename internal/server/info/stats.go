@@ -72,6 +72,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("tracking_total_items", o.tracking.Table.Items.Load())
 	i.Num("tracking_total_prefixes", o.tracking.Prefixes.Count.Load())
 	i.Num("unexpected_error_replies", o.engine.Counters.UnexpectedErrors.Load())
+	i.Num("definition_load_errors", o.engine.Counters.DefinitionErrors.Load())
 	i.Num("total_error_replies", sum.Errors)
 	i.Num("dump_payload_sanitizations", o.engine.Payloads.Sanitized.Load())
 	loops := o.engine.PollStats()

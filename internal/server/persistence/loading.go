@@ -249,19 +249,12 @@ func (l recordLoader) aux(name, value string) error {
 // moduleAux loads the index and dictionary definitions that Redis's search module has stored in m. It ignores the data
 // of other modules.
 func (l recordLoader) moduleAux(m *rdb.Module) {
-	var definitions []string
-	var err error
-	switch name, version := m.Type(); name {
-	case rdbimport.IndexesType:
-		definitions, err = rdbimport.ReadIndexes(m, version)
-	case rdbimport.DictionariesType:
-		definitions, err = rdbimport.ReadDictionaries(m.Next)
-	}
+	definitions, err := rdbimport.Read(m)
 	for _, definition := range definitions {
 		err = errors.Join(err, l.aux(rdb.AuxIndex, definition))
 	}
 	if err != nil {
-		l.persist.log.Warningf("Can't read all search index definitions: %v", err)
+		l.persist.engine.ReportSkippedDefinition(err)
 	}
 }
 

@@ -65,7 +65,7 @@ var exceptions = []struct {
 	{availability{no, no, "Redis 8.10"}, `
 		backup blmovem ft.aliaslist himport lmovem sdiffcard sunioncard ts.nrange ts.nrevrange ts.querylabels ts.read`},
 	{availability{no, no, "Redis 8.12"}, `
-		bitrangeintarray bless bzmove zmove zmovemember
+		bitconvert bitrangeintarray bitroarop bless bzmove zmove zmovemember
 		saddex sexpire sexpireat sexpiretime spersist spexpire spexpireat spexpiretime spttl sttl`},
 	{availability{no, no, "Valkey 9.2"}, `acl|delrole acl|digest acl|getrole acl|roles acl|setrole config|info`},
 	{availability{redis: no, valkey: no}, `_ft.apply _ft.catalog ft.unwatch ft.watch raft`},

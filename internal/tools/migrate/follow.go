@@ -42,6 +42,7 @@ type follower struct {
 
 	search       *searchCopier // nil if another follower copies the search definitions
 	sharesTarget bool          // the target may have data that is not from the source
+	pathsDiffer  bool          // json-auto-create-deep-paths differs between the source and the target
 
 	db           int // the database that the stream has selected
 	inTx         bool
@@ -70,6 +71,8 @@ type slotQueue struct {
 type change struct {
 	srcDB, db int // the database in the source and in the target
 	size      int // length in slotQueue.text
+
+	mayCreatePath bool // see the function of that name
 }
 
 // The queues are flushed when their total size or number of changes reaches its limit, even if more input is available.
@@ -215,7 +218,8 @@ func (f *follower) processKeys(row *cmdtable.Row, name string, args [][]byte) er
 		f.processKeyless(db, name, args)
 		return nil
 	}
-	if f.usesDirty(keys, args) || (name == "restore" && restoresElementTTLs(args[3])) {
+	mayDiverge := f.pathsDiffer && mayCreatePath(args[0])
+	if mayDiverge || f.usesDirty(keys, args) || (name == "restore" && restoresElementTTLs(args[3])) {
 		f.markDirty(row, args)
 		return nil
 	}
@@ -358,7 +362,7 @@ func (f *follower) add(slot, db int, args [][]byte) {
 	before := len(l.text)
 	l.text = resp.AppendCommandArgs(l.text, args)
 	size := len(l.text) - before
-	l.changes = append(l.changes, change{f.db, db, size})
+	l.changes = append(l.changes, change{f.db, db, size, mayCreatePath(args[0])})
 	f.bytes += size
 	f.count++
 }

@@ -145,6 +145,7 @@ func (f *follower) newBatch(slot int, l *slotQueue) *batch {
 			add(-1, resp.AppendCommand(nil, "SELECT", strconv.Itoa(db)))
 		}
 		add(i, l.text[at:at+c.size])
+		b.keepReplies = b.keepReplies || c.mayCreatePath
 		at += c.size
 	}
 	if db != 0 {
@@ -168,8 +169,11 @@ func (f *follower) handleRejections(b *batch) error {
 	failed := map[int]string{}
 	aborted := ""
 	entry := func(reply int, v resp.Value) {
-		if v.IsError() {
-			failed[b.changeIndexes[reply]] = v.Str
+		switch i := b.changeIndexes[reply]; {
+		case v.IsError():
+			failed[i] = v.Str
+		case i >= 0 && b.queue.changes[i].mayCreatePath && matchedNothing(v):
+			failed[i] = "the path does not exist in the target"
 		}
 	}
 	for i, v := range b.replies {
@@ -210,7 +214,7 @@ func (f *follower) handleRejections(b *batch) error {
 		}
 		row := rowOf(args)
 		keys := keysOf(row, args, nil)
-		if len(keys) == 0 {
+		if row == nil || len(keys) == 0 { // it is not known which keys to copy again
 			f.report.problem("%s: %s", args[0], reason)
 			continue
 		}

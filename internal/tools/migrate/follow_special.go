@@ -177,3 +177,21 @@ func (f *follower) remapDBArg(row *cmdtable.Row, args [][]byte) bool {
 	}
 	return false
 }
+
+// mayCreatePath reports whether the effect of a command depends on json-auto-create-deep-paths.
+func mayCreatePath(name []byte) bool {
+	const prefix = "json."
+	if len(name) < len(prefix) || !bytes.EqualFold(name[:len(prefix)], []byte(prefix)) {
+		return false
+	}
+	switch strings.ToLower(string(name[len(prefix):])) {
+	case "set", "mset", "merge", "arrappend", "arrinsert", "numincrby", "strappend":
+		return true
+	}
+	return false
+}
+
+// matchedNothing reports whether v is the reply of a JSON command whose path does not exist.
+func matchedNothing(v resp.Value) bool {
+	return v.Null || v.Str == "[]" || (v.Type == resp.TypeArray && len(v.Elems) == 0)
+}

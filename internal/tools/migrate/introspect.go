@@ -20,6 +20,7 @@ type capabilities struct {
 	noEvict     bool // BLESS can exempt keys from eviction
 	padsFilters bool // small Bloom filters get more bits than in Redis
 	compresses  bool // value-compression is on
+	deepPaths   bool // json-auto-create-deep-paths is on
 }
 
 func (c capabilities) hasFunctions() bool { return c.rdbVersion >= 10 }
@@ -34,16 +35,26 @@ func capabilitiesOf(c *topology.Conn, info topology.Fields) (capabilities, error
 	}
 	has := func(i int) bool { return i < len(known.Elems) && !known.Elems[i].Null }
 	result := capabilities{rdbVersion: rdbVersionOf(info), memberTTLs: has(0), idempotency: has(1), noEvict: has(2)}
+	if result.memberTTLs { // older servers lack the parameter too
+		if result.deepPaths, err = isEnabled(c, "json-auto-create-deep-paths"); err != nil {
+			return capabilities{}, err
+		}
+	}
 	if info["vermilion_version"] == "" {
 		return result, nil
 	}
-	setting, err := c.Call("CONFIG", "GET", "value-compression")
-	if _, rejected := errors.AsType[remote.ReplyError](err); err != nil && !rejected {
-		return capabilities{}, err
-	}
 	result.padsFilters = true
-	result.compresses = len(setting.Elems) == 2 && setting.Elems[1].Str == "yes"
-	return result, nil
+	result.compresses, err = isEnabled(c, "value-compression")
+	return result, err
+}
+
+// isEnabled reports whether a parameter is known to be yes. A server may refuse to tell.
+func isEnabled(c *topology.Conn, parameter string) (bool, error) {
+	setting, err := c.Call("CONFIG", "GET", parameter)
+	if _, rejected := errors.AsType[remote.ReplyError](err); err != nil && !rejected {
+		return false, err
+	}
+	return len(setting.Elems) == 2 && setting.Elems[1].Str == "yes", nil
 }
 
 // intersect returns the features that both servers support.
@@ -55,6 +66,7 @@ func (c capabilities) intersect(other capabilities) capabilities {
 		noEvict:     c.noEvict && other.noEvict,
 		padsFilters: c.padsFilters && other.padsFilters,
 		compresses:  c.compresses && other.compresses,
+		deepPaths:   c.deepPaths && other.deepPaths,
 	}
 }
 

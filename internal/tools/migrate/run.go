@@ -47,6 +47,7 @@ type migration struct {
 	owner          string
 	streams        []*stream
 	sourceKeys     int64  // number of keys in the source at the start
+	deepPaths      bool   // the source has json-auto-create-deep-paths
 	targetWasEmpty bool   // the target was empty at the start
 	pause          *pause // nil unless writes on the source are paused
 
@@ -88,6 +89,7 @@ func Run(o *Options) error {
 	if err := m.countKeys(); err != nil {
 		return err
 	}
+	m.deepPaths = m.source.deepPaths
 	switch {
 	case o.DryRun:
 		return m.result(m.dryRun())
@@ -308,7 +310,8 @@ func (m *migration) newFollower(s *stream) *follower {
 	return &follower{target: s.target, shard: s.shard, scope: &m.Scope, state: s.state, report: m.report, link: s.link,
 		checkpoint: s.checkpoint, db: s.checkpoint.DB, saved: s.checkpoint.Offset, cmdEnd: s.checkpoint.Offset,
 		queues: map[int]*slotQueue{}, dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{},
-		search: m.searchCopierOf(s), sharesTarget: m.Replace}
+		search: m.searchCopierOf(s), sharesTarget: m.Replace,
+		pathsDiffer: m.source != nil && m.deepPaths != s.target.deepPaths}
 }
 
 // searchCopierOf returns the searchCopier for the first stream, and nil for the others, which have the same

@@ -77,12 +77,7 @@ func (d *definitions) addRecord(in *rdb.Reader, r *rdb.Record) (err error) {
 		texts = []string{string(r.Aux)}
 	case r.Kind == rdb.RecordModuleAux:
 		_ = in.ModuleAux(func(m *rdb.Module) { // the reader's next record repeats the error
-			switch name, version := m.Type(); name {
-			case rdbimport.IndexesType:
-				texts, err = rdbimport.ReadIndexes(m, version)
-			case rdbimport.DictionariesType:
-				texts, err = rdbimport.ReadDictionaries(m.Next)
-			}
+			texts, err = rdbimport.Read(m)
 		})
 	}
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 //
 //	count:8  width:8  depth:4  counter size:4  counters of row 0  counters of row 1 ...
 //
-// The counters of a new sketch have 4 bytes. Those of a sketch from RedisBloom 8.12 may also have 1, 2 or 8.
+// The counters have 1, 2, 4 or 8 bytes.
 type CountMin []byte
 
 // Offsets of the fields of the header.
@@ -31,7 +31,8 @@ const (
 )
 
 const (
-	defaultCounterSize = 4
+	// DefaultCounterSize is the size of a counter in bytes, and the only one before RedisBloom 8.12.
+	DefaultCounterSize = 4
 	// countMinWithCounterSize is the encoding version that added the size of the counters.
 	countMinWithCounterSize = 1
 )
@@ -42,13 +43,12 @@ var CountMinType = object.Type{
 	Save: saveCountMin, SaveLarge: saveLargeCountMin, Load: loadCountMin,
 }
 
+// IsCounterSize reports whether counters can have n bytes.
+func IsCounterSize(n uint64) bool { return n <= 8 && bits.OnesCount64(n) == 1 }
+
 // CountMinSize returns the size in bytes of a new sketch with depth rows of width counters. ok is false if the size
 // would not fit in 32 bits.
-func CountMinSize(width, depth uint64) (n int, ok bool) {
-	return countMinSize(width, depth, defaultCounterSize)
-}
-
-func countMinSize(width, depth, counterSize uint64) (n int, ok bool) {
+func CountMinSize(width, depth, counterSize uint64) (n int, ok bool) {
 	high, counters := bits.Mul64(width, depth)
 	if high != 0 || counters > (math.MaxUint32-countMinHeader)/counterSize {
 		return 0, false
@@ -57,8 +57,8 @@ func countMinSize(width, depth, counterSize uint64) (n int, ok bool) {
 }
 
 // MakeCountMin initializes a sketch in block, which must hold CountMinSize zero bytes.
-func MakeCountMin(block []byte, width, depth uint64) {
-	CountMin(block).setShape(width, depth, defaultCounterSize)
+func MakeCountMin(block []byte, width, depth, counterSize uint64) {
+	CountMin(block).setShape(width, depth, counterSize)
 }
 
 func (s CountMin) setShape(width, depth, counterSize uint64) {
@@ -121,9 +121,8 @@ func (s CountMin) counterOf(row uint64, item []byte) int {
 	return int(row*s.Width() + uint64(murmur2(item, uint32(row)))%s.Width())
 }
 
-// Add increments the count of item by n, which must be at most math.MaxInt64, and returns the new estimate. Counters
-// saturate; ok is false if the estimate would otherwise have been higher. beforeWrite is called before the bytes in
-// [from, to) are modified.
+// Add adds n, modulo 2^64, to the counters of item, and returns the new estimate. Counters saturate; ok is false if the
+// estimate would otherwise have been higher. beforeWrite is called before the bytes in [from, to) are modified.
 func (s CountMin) Add(item []byte, n uint64, beforeWrite func(from, to int)) (count uint64, ok bool) {
 	count = math.MaxUint64
 	limit := s.maxCounter()
@@ -137,6 +136,24 @@ func (s CountMin) Add(item []byte, n uint64, beforeWrite func(from, to int)) (co
 	}
 	s.setCount(s.Count() + n)
 	return min(count, limit), count <= limit
+}
+
+// Change adds n, which may be negative, to the count of item, and returns the new estimate. If a counter or the total
+// would leave its range, ok is false and s is unchanged, as in RedisBloom 8.12. The exception is what older versions
+// can do too: an increment of counters of the default size saturates; see Add.
+func (s CountMin) Change(item []byte, n int64, beforeWrite func(from, to int)) (count uint64, ok bool) {
+	delta := uint64(n) // a negative sum wraps around to more than any limit
+	if n >= 0 && s.counterSize() == DefaultCounterSize {
+		return s.Add(item, delta, beforeWrite)
+	}
+	ok = s.Count()+delta <= math.MaxInt64
+	for row := range s.Depth() {
+		ok = ok && s.counter(s.counterOf(row, item))+delta <= s.maxCounter()
+	}
+	if !ok {
+		return s.Estimate(item), false
+	}
+	return s.Add(item, delta, beforeWrite)
 }
 
 // Estimate returns the estimated count of item. Collisions can make the estimate too high, but not too low.
@@ -195,7 +212,7 @@ func weightedSum(sources []CountMin, weights []int64, valueOf func(CountMin) uin
 
 // countMinVersion chooses the first encoding whenever it can hold the sketch, because RedisBloom 8.8 reads no other.
 func countMinVersion(start []byte) int {
-	if CountMin(start).counterSize() == defaultCounterSize {
+	if CountMin(start).counterSize() == DefaultCounterSize {
 		return 0
 	}
 	return countMinWithCounterSize
@@ -252,17 +269,17 @@ func loadCountMinHeader(from object.Reader, version int) (header CountMin, size 
 	width := r.uint(math.MaxUint64)
 	depth := r.uint(math.MaxUint64)
 	count := r.uint(math.MaxUint64)
-	counterSize := uint64(defaultCounterSize)
+	counterSize := uint64(DefaultCounterSize)
 	if version >= countMinWithCounterSize {
 		counterSize = r.uint(math.MaxUint64)
 	}
 	if r.err != nil {
 		return nil, 0, r.err
 	}
-	if width == 0 || depth == 0 || counterSize > 8 || bits.OnesCount64(counterSize) != 1 {
+	if width == 0 || depth == 0 || !IsCounterSize(counterSize) {
 		return nil, 0, errCountMin
 	}
-	size, ok := countMinSize(width, depth, counterSize)
+	size, ok := CountMinSize(width, depth, counterSize)
 	if !ok {
 		return nil, 0, errCountMin
 	}

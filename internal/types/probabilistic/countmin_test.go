@@ -13,12 +13,12 @@ import (
 
 func newCountMin(t rapid.TB, width, depth uint64) CountMin {
 	t.Helper()
-	size, ok := CountMinSize(width, depth)
+	size, ok := CountMinSize(width, depth, DefaultCounterSize)
 	if !ok {
 		t.Fatalf("no sketch of %d x %d", width, depth)
 	}
 	s := make(CountMin, size+5) // a block may be longer than the sketch
-	MakeCountMin(s, width, depth)
+	MakeCountMin(s, width, depth, DefaultCounterSize)
 	return s
 }
 

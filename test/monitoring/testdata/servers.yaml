@@ -293,6 +293,34 @@ tests:
       - {alertname: VermilionInstanceDown, eval_time: 13m, exp_alerts: []}
       - {alertname: VermilionWritesRefused, eval_time: 16m, exp_alerts: []}
 
+  - name: a server could not apply a command from its master or its AOF, until its statistics are reset
+    interval: 1m
+    input_series:
+      - {series: 'redis_unexpected_error_replies{job="shop",instance="a"}', values: 1x60 0x5}
+    alert_rule_test:
+      - alertname: VermilionWritesNotApplied
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {job: shop, instance: a, severity: warning}
+            exp_annotations:
+              summary: a of shop could not apply a command from its master or its AOF.
+              runbook_url: docs/alerts.md#vermilionwritesnotapplied
+      - {alertname: VermilionWritesNotApplied, eval_time: 62m, exp_alerts: []}
+
+  - name: a server could not load the definition of a search index, until its statistics are reset
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_definition_load_errors_total{job="shop",instance="a"}', values: 1x60 0x5}
+    alert_rule_test:
+      - alertname: VermilionIndexNotLoaded
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {job: shop, instance: a, severity: warning}
+            exp_annotations:
+              summary: a of shop could not load the definition of a search index.
+              runbook_url: docs/alerts.md#vermilionindexnotloaded
+      - {alertname: VermilionIndexNotLoaded, eval_time: 62m, exp_alerts: []}
+
   - name: only replicas are left, unless the mode has an alert of its own
     interval: 1m
     input_series:

@@ -122,6 +122,20 @@ groups:
           summary: "The search index {{ $labels.index }} on {{ $labels.instance }} of {{ $labels.job }} has failed."
           runbook_url: docs/alerts.md#vermilionindexfailed
 
+      - alert: VermilionWritesNotApplied
+        expr: redis_unexpected_error_replies{job!=""} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} could not apply a command from its master or its AOF."
+          runbook_url: docs/alerts.md#vermilionwritesnotapplied
+
+      - alert: VermilionIndexNotLoaded
+        expr: vermilion_definition_load_errors_total{job!=""} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} could not load the definition of a search index."
+          runbook_url: docs/alerts.md#vermilionindexnotloaded
+
       # The followers in a Raft group have alerts of their own.
       - alert: VermilionReplicaDisconnected
         expr: |

@@ -25,12 +25,12 @@ func (s indexSection) AppendCommands(dst []byte) []byte {
 
 func (s indexSection) Clear() { s.registry.ForgetDefinitions() }
 
-// Load only logs an invalid definition, so that it does not prevent the keys from loading.
+// Load only reports an invalid definition, so that it does not prevent the keys from loading.
 func (s indexSection) Load(r dataset.Record) (ok bool, err error) {
 	switch r.Name {
 	case rdb.AuxIndex:
 		if err := s.registry.Restore(r.Value); err != nil {
-			s.registry.log.Warningf("Can't restore a search index definition: %v", err)
+			s.registry.engine.ReportSkippedDefinition(err)
 		}
 	case rdb.AuxIndexData:
 		s.registry.loadContents(r.Value)

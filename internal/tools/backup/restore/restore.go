@@ -83,6 +83,7 @@ type job struct {
 	moving    slotSet // the slots that are taken from several shards
 	format    int     // the RDB version to write, or 0 until the first base is read
 	databases int     // of a scratch server
+	deepPaths bool    // the log needs deepPathsParameter
 	scratch   *scratch
 	loaded    *part // what scratch holds
 }
@@ -236,6 +237,11 @@ func (j *job) load(p *part) error {
 	}
 	for j.databases = max(j.databases, minDatabases); j.databases <= maxDatabases; j.databases *= 16 {
 		err := j.tryLoad(p, nil)
+		if errors.Is(err, errCommand) && !j.deepPaths && strings.Contains(err.Error(), deepPathsParameter) {
+			j.deepPaths = true
+			j.result.Warnings = append(j.result.Warnings, "the log was replayed with "+deepPathsParameter+" yes")
+			err = j.tryLoad(p, nil)
+		}
 		if errors.Is(err, errCommand) {
 			return j.locateFailure(p, err)
 		}
@@ -244,6 +250,21 @@ func (j *job) load(p *part) error {
 		}
 	}
 	return fmt.Errorf("the backup has more than %d databases", maxDatabases)
+}
+
+// deepPathsParameter changes the meaning of the JSON commands that Redis propagates. The scratch server names it in the
+// error for a command that needs it.
+const deepPathsParameter = "json-auto-create-deep-paths"
+
+// scratchArgs returns the options of a scratch server.
+func (j *job) scratchArgs() (args []string) {
+	if j.Compress {
+		args = append(args, "--value-compression", "yes", "--value-compression-idle-seconds", "0")
+	}
+	if j.deepPaths {
+		args = append(args, "--"+deepPathsParameter, "yes")
+	}
+	return args
 }
 
 // A probe makes a replay wait for the scratch server at intervals. That is slow, but shows where a command fails.
@@ -268,7 +289,7 @@ func (j *job) locateFailure(p *part, err error) error {
 func (j *job) tryLoad(p *part, search *probe) error {
 	return p.plan.Read(j.ctx, func(base io.Reader, log *repository.Log) (err error) {
 		j.unload()
-		if j.scratch, err = startScratch(j.ctx, j.Server, j.databases, j.Compress); err != nil {
+		if j.scratch, err = startScratch(j.ctx, j.Server, j.databases, j.scratchArgs()); err != nil {
 			return err
 		}
 		if err := j.replay(p, base, log, search); err != nil {
@@ -287,6 +308,11 @@ func (j *job) replay(p *part, base io.Reader, log *repository.Log, search *probe
 	j.format = cmp.Or(j.format, formatOf(in))
 	if err := j.scratch.load(in); err != nil {
 		return err
+	}
+	if j.Match == "" {
+		if err := j.scratch.checkCounter("definition_load_errors", errDefinition); err != nil {
+			return err
+		}
 	}
 	j.bar.End()
 	j.bar.Start(progress.Bytes, p.plan.Position.Offset-p.plan.Base.End)

@@ -53,7 +53,10 @@ var (
 	errFormat    = errors.New("the data does not fit the RDB format")
 )
 
-var errCommand = errors.New("a recorded write cannot be replayed")
+var (
+	errCommand    = errors.New("a recorded write cannot be replayed")
+	errDefinition = errors.New("a search index cannot be restored (--match '*' restores only the keys)")
+)
 
 // scratch is a temporary redis-server whose master is this program. A replica accepts everything that a master
 // propagates, never expires or evicts a key, and can load a snapshot without a file. Its methods return the errors of
@@ -90,7 +93,7 @@ func findServer() (string, error) {
 }
 
 // startScratch starts a scratch server and waits until it asks for a snapshot. The caller must call close.
-func startScratch(ctx context.Context, program string, databases int, compress bool) (s *scratch, err error) {
+func startScratch(ctx context.Context, program string, databases int, args []string) (s *scratch, err error) {
 	if program == "" {
 		if program, err = findServer(); err != nil {
 			return nil, err
@@ -110,9 +113,7 @@ func startScratch(ctx context.Context, program string, databases int, compress b
 	context.AfterFunc(s.ctx, func() { listener.Close() })
 	password := rand.Text()
 	cmd := exec.CommandContext(s.ctx, program, "-", "--dir", s.dir)
-	if compress {
-		cmd.Args = append(cmd.Args, "--value-compression", "yes", "--value-compression-idle-seconds", "0")
-	}
+	cmd.Args = append(cmd.Args, args...)
 	port := listener.Addr().(*net.TCPAddr).Port
 	cmd.Stdin = strings.NewReader(fmt.Sprintf(scratchConfig, s.socket(), databases, port, password))
 	go s.supervise(cmd)
@@ -182,6 +183,8 @@ func (s *scratch) explain(err error) error {
 		return errFormat
 	case s.failed:
 		return fmt.Errorf("%w: %s", errCommand, text)
+	case errors.Is(err, errDefinition):
+		return fmt.Errorf("%w: %s", err, text)
 	case text != "":
 		return fmt.Errorf("the temporary server reports: %s", text)
 	case s.exit != nil:
@@ -275,9 +278,14 @@ func (s *scratch) sync() error {
 	if err := errors.Join(s.flush(), s.awaitAck(end)); err != nil {
 		return err
 	}
+	return s.checkCounter("unexpected_error_replies", errCommand)
+}
+
+// checkCounter returns failure if the server has counted anything in a field of INFO stats.
+func (s *scratch) checkCounter(field string, failure error) error {
 	v, err := s.client.Do("INFO", "stats")
-	if err == nil && topology.ParseInfo(v.Str)["unexpected_error_replies"] != "0" {
-		return errCommand
+	if n := topology.ParseInfo(v.Str)[field]; n != "" && n != "0" {
+		return failure
 	}
 	return err
 }

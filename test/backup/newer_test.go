@@ -1,0 +1,57 @@
+package backup
+
+import (
+	"bytes"
+	"testing"
+
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/search/rdbimport"
+	"vermilion/internal/storage/object"
+	format "vermilion/internal/tools/backup/repository"
+	"vermilion/test/oracle"
+)
+
+// The commands are written by hand from the published changes of Redis 8.12. A replica applies them.
+func TestStreamOfRedis812(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	s.log(format.Single, 1,
+		"MULTI", "BITCONVERT bits", "SETBIT bits 7 1", "EXEC", "BITCONVERT bits", "BITROAROP NOT inverse bits",
+		"CMS.INITBYDIM sketch 10 2 CELL_SIZE 1", "CMS.INCRBY sketch a 5 a -1 a 255 a -9",
+		"JSON.SET doc $ {}", "JSON.SET doc $.a.b [1,2]",
+		"_FT.CREATE index LANGUAGE malay SCHEMA v VECTOR HNSW 10 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 "+
+			"COMPRESSION SQ8 TRAINING_THRESHOLD 0")
+	if r := s.into(v); len(r.Warnings) != 1 {
+		t.Errorf("got the warnings %q, want one about JSON paths", r.Warnings)
+	}
+	v.want(t, "BITCOUNT inverse", ":7")
+	v.want(t, "CMS.QUERY sketch a", "*[:4]")
+	v.want(t, "JSON.ARRLEN doc .a.b", ":2")
+	v.c.Must(t, "FT.INFO", "index")
+}
+
+func TestUnreadableIndexFailsRestore(t *testing.T) {
+	t.Parallel()
+	const opModuleAux, afterKeys, futureVersion = 247, 2, 99
+	var file bytes.Buffer
+	w := rdb.NewWriter(&file, rdb.WriteOptions{})
+	w.Header(rdb.Info{Version: "99.0.0"})
+	w.Append(append(w.Take(), opModuleAux))
+	w.Module(rdbimport.IndexesType, futureVersion, func(to object.Writer) {
+		to.Uint(afterKeys)
+		to.Uint(1) // the number of indexes
+	})
+	check(t, w.End())
+	s, v := newScript(t), newViewer(t, oracle.Ours(t))
+	base := format.Base{Shard: format.Single, Position: format.Position{ID: idOf(format.Single)}, Time: s.start}
+	_, err := s.writer.PutBase(t.Context(), base, &file)
+	check(t, err)
+	s.tips[format.Single] = format.Mark{Time: s.start}
+	s.log(format.Single, 1, "SET k 1")
+
+	wantRefusalWith(t, v.restore(s.repository), "unsupported encoding version 99")
+	_, err = s.do("verify")
+	wantRefusal(t, "verify", err)
+	s.into(v, "--match", "*")
+	v.wantCounters(t, counters{"k": 1})
+}
