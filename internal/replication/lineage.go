@@ -13,8 +13,8 @@ type Timeline struct {
 	End int64 // the offset at which the timeline ends
 }
 
-// maxTimelines is the number of timelines that a Lineage remembers. With it, the text of a lineage fits in the 1,024 bytes that
-// Redis allows for an annotation in an append-only file.
+// maxTimelines is the number of timelines that a Lineage remembers. With it, the text of a lineage fits in the 1,024
+// bytes that Redis allows for an annotation in an append-only file.
 const maxTimelines = 12
 
 // A Lineage records which writes a dataset contains, so that two datasets can be compared without looking at their keys
@@ -160,8 +160,8 @@ func (s *Stream) timelines() []Timeline {
 	return append(slices.Clone(s.earlier), Timeline{s.history.ID, s.offset})
 }
 
-// SetTimelines sets the timelines that precede the current one, which is ignored if it is among them. With no timelines at all, the
-// dataset counts as never replicated.
+// SetTimelines sets the timelines that precede the current one, which is ignored if it is among them. With no timelines
+// at all, the dataset counts as never replicated.
 func (s *Stream) SetTimelines(timelines []Timeline) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -170,7 +170,7 @@ func (s *Stream) SetTimelines(timelines []Timeline) {
 
 func (s *Stream) setTimelines(timelines []Timeline) {
 	s.replicated = len(timelines) != 0
-	s.earlier = slices.DeleteFunc(slices.Clone(timelines), func(timeline Timeline) bool { return timeline.ID == s.history.ID })
+	s.earlier = slices.DeleteFunc(slices.Clone(timelines), func(t Timeline) bool { return t.ID == s.history.ID })
 	// A replica that left a timeline before it had caught up will never get the rest of the timelines before it.
 	for i := len(s.earlier) - 2; i >= 0; i-- {
 		s.earlier[i].End = min(s.earlier[i].End, s.earlier[i+1].End)
@@ -181,8 +181,8 @@ func (s *Stream) setTimelines(timelines []Timeline) {
 	}
 }
 
-// leastUseful returns the index of the timeline to forget: an empty one, such as a crash loop leaves, or else the second.
-// The first timeline stays, so that a very old copy is still recognized as one of the same dataset.
+// leastUseful returns the index of the timeline to forget: an empty one, such as a crash loop leaves, or else the
+// second. The first timeline stays, so that a very old copy is still recognized as one of the same dataset.
 func leastUseful(timelines []Timeline) int {
 	for i := 1; i < len(timelines); i++ {
 		if timelines[i].End == timelines[i-1].End {

@@ -46,7 +46,9 @@ func TestOtherVendorsTakeOver(t *testing.T) {
 			master.Start(t)
 			oracle.Eventually(t, "the master becomes a replica", func() bool { return master.Follows(replica) })
 			wantReply(t, master, "EXISTS old new", "2")
-			wantCopies(t, master, 0)
+			if c.replica == "ours" { // Redis cannot show that it has all writes of the old master
+				wantCopies(t, master, 0)
+			}
 		})
 	}
 }
