@@ -40,7 +40,7 @@ func TestYieldInSmallCluster(t *testing.T) {
 	})
 }
 
-func TestYieldToReplicaWithMostData(t *testing.T) {
+func TestYieldToBestReplica(t *testing.T) {
 	seeds(t, 20, func(seed uint64) {
 		w := newDataWorld(t, seed, 3, 2, defaultTimeout)
 		best, lagging := w.members[1+seed%2], w.members[2-seed%2]

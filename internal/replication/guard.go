@@ -65,12 +65,12 @@ const (
 func NewGuard(r Restart) Guard {
 	g := Guard{Restart: r, state: Watching, deadline: r.Timeout, called: map[string]bool{}}
 	if r.Replicas > 0 {
-		g.check()
+		g.check(0)
 	}
 	return g
 }
 
-func (g *Guard) check() { g.state, g.deadline = Checking, min(CheckTime, g.Timeout) }
+func (g *Guard) check(now time.Duration) { g.state, g.deadline = Checking, now+min(CheckTime, g.Timeout) }
 
 // State returns the current state.
 func (g *Guard) State() GuardState { return g.state }
@@ -91,15 +91,15 @@ func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID strin
 	// A replica that has synchronized since the restart has more than the master loaded, but got it from the master.
 	_, synchronized := c.end(currentID)
 	ahead := replica != "" && !synchronized && g.isAhead(c)
-	g.lostData = g.lostData || ahead
 	if g.state == Checking && replica != "" && len(g.called) < g.Replicas {
 		g.called[replica] = true
 	}
-	if ahead && g.state != Yielding {
-		g.check() // a replica that can take over may yet call, or a Sentinel may yet find this one
-		if c.CanTakeOver {
-			g.state, g.deadline = Yielding, now+g.Timeout
-		}
+	if ahead && !g.lostData {
+		g.lostData = true
+		g.check(now) // a replica that can take over may yet call, or a Sentinel may yet find this one
+	}
+	if ahead && c.CanTakeOver && g.state != Yielding {
+		g.state, g.deadline = Yielding, now+g.Timeout
 	}
 	g.Tick(now, false)
 	switch {
@@ -156,7 +156,7 @@ type Claim struct {
 	CanTakeOver bool
 }
 
-// Source says whether a replica's data came from the master that it calls.
+// Source records whether a replica's data came from the master that it calls.
 type Source string
 
 // The values of Source.

@@ -117,7 +117,7 @@ func TestGuardTick(t *testing.T) {
 	}
 }
 
-// Whoever calls, a Guard refuses exactly while it holds the data, does so for a bounded time, and settles for good.
+// A Guard refuses exactly while it holds the data, does so for a bounded time, and settles for good.
 func FuzzGuard(f *testing.F) {
 	f.Add(uint8(2), []byte{4, 9, 14, 0, 23})
 	f.Add(uint8(0), []byte{0, 0, 7, 5, 5, 5, 5, 5, 5, 5, 10})
@@ -142,8 +142,21 @@ func FuzzGuard(f *testing.F) {
 				held += time.Second
 			}
 		}
-		if held > CheckTime+g.Timeout || g.State() != Settled {
+		if held > 2*CheckTime+g.Timeout || g.State() != Settled {
 			t.Errorf("%v after holding the data for %v", g.State(), held)
 		}
 	})
+}
+
+func TestLateReplicaGetsTimeToFindItsSentinels(t *testing.T) {
+	g := NewGuard(Restart{Empty: true, Timeout: time.Minute})
+	claim := Claim{Lineage: LineageAt(NewID(), 100), Source: SourceObserved}
+	if refusal := g.Call(20*time.Second, "a", claim, NewID()); refusal != RefusalAhead {
+		t.Fatalf("the first call gets %q", refusal)
+	}
+	claim.CanTakeOver = true
+	g.Call(21*time.Second, "a", claim, NewID())
+	if g.State() != Yielding {
+		t.Errorf("the master is %v", g.State())
+	}
 }

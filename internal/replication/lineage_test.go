@@ -61,8 +61,8 @@ func TestMalformedLineage(t *testing.T) {
 }
 
 func TestLongestClaim(t *testing.T) {
-	const most = 1<<62 - 1
-	l := Lineage{Timelines: slices.Repeat([]Timeline{{idOf("a"), most}}, maxTimelines), LastWrite: most, CurrentAt: most}
+	const largest = 1<<62 - 1
+	l := Lineage{Timelines: slices.Repeat([]Timeline{{idOf("a"), largest}}, maxTimelines), LastWrite: largest, CurrentAt: largest}
 	c := Claim{Lineage: l, Source: SourceConfigured}
 	if text := c.String(); len(text) > 1000 || !reflect.DeepEqual(ParseClaim(text), c) {
 		t.Errorf("%q is too long for an annotation, or is not read back", text)

@@ -33,7 +33,7 @@ func TestYieldIsNoSlowerThanFailover(t *testing.T) {
 	}
 }
 
-func TestYieldToReplicaWithMostData(t *testing.T) {
+func TestYieldToBestReplica(t *testing.T) {
 	for seed := range campaign.Seeds(t, 50) {
 		w := newDataWorld(t, seed, 3, 30*time.Second)
 		best, lagging := w.machines[1+seed%2], w.machines[2-seed%2]

@@ -64,7 +64,7 @@ func (s *Server) Start(disk Disk, master *Server) {
 		})
 	}
 	if master == nil {
-		s.data = s.data.withNewSpan()
+		s.data = s.data.withNewTimeline()
 	}
 	s.node.Every(100*time.Millisecond, s.serve)
 	s.node.Every(5*time.Second, func() { s.snapshots = append(s.snapshots, s.data) })
@@ -93,7 +93,7 @@ func (s *Server) Follow(master *Server) {
 		if s.hasObstacle() {
 			s.shard.violate(ErrUnfit)
 		}
-		s.data = s.data.withNewSpan()
+		s.data = s.data.withNewTimeline()
 	case s.master == nil:
 		s.guard.Settle()
 		s.standing = standing{masterSeen: s.now()}

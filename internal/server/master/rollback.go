@@ -48,7 +48,7 @@ func (m *Master) changeGuard(change func()) {
 	m.engine.ResumePostponed()
 	switch {
 	case state == replication.Checking:
-		m.log.Noticef("Commands wait for up to %v after the start, because replicas may have newer data.",
+		m.log.Noticef("Commands wait for up to %v, because replicas may have newer data.",
 			min(replication.CheckTime, m.guard.Timeout))
 	case state == replication.Yielding:
 		m.log.Warningf("Refusing commands for up to %v, so that a replica takes over. To keep this server's data "+

@@ -79,7 +79,7 @@ func (p *Persistence) KeepCopy(ctx context.Context, w *keyspace.Worker) (name st
 		defer crash.Guard()
 		b.Cancel()
 	})()
-	err = p.WriteRDB(b, dir, true, func(file *File) (err error) {
+	err = p.writeTempRDB(b, dir, true, func(file *File) (err error) {
 		name, err = p.installKeptCopy(file, prefix, limit)
 		return err
 	})
