@@ -161,6 +161,12 @@ func (r *infoParser) addInstanceInfo() {
 		labels[4] = "read_only"
 		r.Add("redis_slave_info", Gauge, "1", labels...)
 	}
+	if state := r.fields["repl_rollback_state"]; state != "" {
+		r.Add("vermilion_repl_rollback_state", Gauge, "1", "state", state)
+	}
+	if obstacle := r.fields["replica_promotion_obstacle"]; obstacle != "" {
+		r.Add("vermilion_replica_promotion_obstacle", Gauge, "1", "obstacle", obstacle)
+	}
 	if r.fields["raft_group"] != "" {
 		r.Add("vermilion_raft_info", Gauge, "1", texts("raft_group", "raft_node_id", "raft_role", "raft_leader")...)
 	}

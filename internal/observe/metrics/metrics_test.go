@@ -17,10 +17,14 @@ master_port:6379
 master_link_status:up
 slave_read_only:1
 slave_priority:100
+replica_promotion_obstacle:none
 connected_slaves:1
 slave0:ip=10.0.0.2,port=6380,state=online,offset=70,lag=1
 connected_backups:1
 backup0:ip=10.0.0.3,name=b,state=online,offset=50,lag_bytes=20,lag=3
+repl_rollback_state:settled
+repl_kept_copies:2
+repl_kept_copies_bytes:900
 
 # Commandstats
 cmdstat_config|get:calls=2,usec=3000000,usec_per_call=1.50,rejected_calls=1,failed_calls=0
@@ -54,6 +58,10 @@ vermilion_connected_backups 1
 vermilion_connected_backup_lag_bytes{backup="0",backup_ip="10.0.0.3",backup_name="b",backup_state="online"} 20
 # TYPE vermilion_connected_backup_lag_seconds gauge
 vermilion_connected_backup_lag_seconds{backup="0",backup_ip="10.0.0.3",backup_name="b",backup_state="online"} 3
+# TYPE vermilion_repl_kept_copies gauge
+vermilion_repl_kept_copies 2
+# TYPE vermilion_repl_kept_copies_bytes gauge
+vermilion_repl_kept_copies_bytes 900
 # TYPE redis_commands_total counter
 redis_commands_total{cmd="config|get"} 2
 # TYPE redis_commands_duration_seconds_total counter
@@ -83,6 +91,10 @@ redis_db_avg_ttl_seconds{db="db1"} 1.5
 redis_instance_info{role="slave",redis_version="7.0.15",redis_build_id="",redis_mode="",os="a \"name\" with \\",maxmemory_policy="",tcp_port="",run_id="",process_id="",master_replid=""} 1
 # TYPE redis_slave_info gauge
 redis_slave_info{master_host="10.0.0.1",master_port="6379",read_only="1"} 1
+# TYPE vermilion_repl_rollback_state gauge
+vermilion_repl_rollback_state{state="settled"} 1
+# TYPE vermilion_replica_promotion_obstacle gauge
+vermilion_replica_promotion_obstacle{obstacle="none"} 1
 # TYPE h histogram
 h_bucket{a="b",le="1"} 2
 h_bucket{a="b",le="4"} 5

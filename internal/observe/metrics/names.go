@@ -26,7 +26,7 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 		{gauges, "redis_", metricSpec{kind: Gauge}},
 		{counters, "redis_", metricSpec{kind: Counter}},
 		{masterLinkGauges, "redis_", metricSpec{kind: Gauge, hasMasterLabels: true}},
-		{"connected_backups", "vermilion_", metricSpec{kind: Gauge}},
+		{replicationGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{compressionGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{compressionCounters, "vermilion_", metricSpec{kind: Counter}},
 		{loadingCounters, "vermilion_", metricSpec{kind: Counter}},
@@ -47,6 +47,12 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 
 const loadingCounters = `
 definition_load_errors definition_load_errors_total
+`
+
+const replicationGauges = `
+connected_backups
+repl_kept_copies
+repl_kept_copies_bytes
 `
 
 const compressionGauges = `

@@ -343,3 +343,35 @@ tests:
             exp_annotations:
               summary: Only replicas of shop are running.
               runbook_url: docs/alerts.md#vermilionnomaster
+
+  - name: a master keeps yielding, and another one is replaced in time
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_repl_rollback_state{job="shop",instance="a",state="yielding"}', values: _ 1 1 stale}
+      - {series: 'vermilion_repl_rollback_state{job="shop",instance="b",state="settled"}', values: 1x3}
+      - {series: 'vermilion_repl_rollback_state{job="feeds",instance="c",state="yielding"}', values: _ 1 stale}
+    alert_rule_test:
+      - {alertname: VermilionMasterYielding, eval_time: 1m, exp_alerts: []}
+      - alertname: VermilionMasterYielding
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: shop, instance: a, severity: critical}
+            exp_annotations:
+              summary: The master a of shop has lost writes, and has not been replaced.
+              runbook_url: docs/alerts.md#vermilionmasteryielding
+      - {alertname: VermilionMasterYielding, eval_time: 3m, exp_alerts: []}
+
+  - name: a copy is kept until the operator removes it
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_repl_kept_copies{job="shop",instance="a"}', values: 0 1 1 0}
+    alert_rule_test:
+      - {alertname: VermilionCopyKept, eval_time: 0m, exp_alerts: []}
+      - alertname: VermilionCopyKept
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: shop, instance: a, severity: warning}
+            exp_annotations:
+              summary: a of shop has kept a copy of data that its master may lack.
+              runbook_url: docs/alerts.md#vermilioncopykept
+      - {alertname: VermilionCopyKept, eval_time: 3m, exp_alerts: []}

@@ -147,6 +147,22 @@ groups:
           summary: "The replica {{ $labels.instance }} of {{ $labels.job }} does not follow its master."
           runbook_url: docs/alerts.md#vermilionreplicadisconnected
 
+      # By default a master yields for at most a minute, which is too short for the alerts of Sentinels and clusters.
+      - alert: VermilionMasterYielding
+        expr: max without (state) (vermilion_repl_rollback_state{job!="",state="yielding"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The master {{ $labels.instance }} of {{ $labels.job }} has lost writes, and has not been replaced."
+          runbook_url: docs/alerts.md#vermilionmasteryielding
+
+      - alert: VermilionCopyKept
+        expr: vermilion_repl_kept_copies{job!=""} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} has kept a copy of data that its master may lack."
+          runbook_url: docs/alerts.md#vermilioncopykept
+
   - name: vermilion-sentinel
     rules:
       - alert: VermilionSentinelMasterDown
