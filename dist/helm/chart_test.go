@@ -136,6 +136,14 @@ func TestConfig(t *testing.T) {
 		"maxmemory 2000000000", "appendonly no", `notify-keyspace-events ""`, "save 60 1", "save 5 100")
 }
 
+// With a factor of 0, a replica would take over however old its data is.
+func TestClusterLimitsTheAgeOfReplicas(t *testing.T) {
+	text := render(t, "vermilion", "mode: cluster")["ConfigMap/vermilion"].Data["redis.conf"]
+	if !strings.Contains(text, "cluster-enabled yes") || strings.Contains(text, "validity-factor") {
+		t.Errorf("want a cluster with the default validity factor, got:\n%s", text)
+	}
+}
+
 func TestNames(t *testing.T) {
 	const domain = ".vermilion-headless.shop.svc.example.org:6379"
 	wantConfig(t, "{mode: durable, clusterDomain: example.org}",
@@ -232,6 +240,7 @@ func TestBadValues(t *testing.T) {
 		{"resources: {limits: {memory: 512m}}", "at least 96Mi"},
 		{"config: {maxmemory-polcy: noeviction}", "config.maxmemory-polcy is not a parameter"},
 		{"config: {requirepass: x}", "the chart manages it"},
+		{"{mode: sentinel, config: {repl-rollback-protection: no}}", "the pods rely on it"},
 		{`config: {timeout: "1\nrequirepass x"}`, "timeout"},
 		{"auth: {password: x, existingSecret: s}", "either auth.password or auth.existingSecret"},
 		{"auth: {existingNodeSecret: vermilion-node}", "the chart's own Secret"},

@@ -91,7 +91,7 @@ func TestDisks(t *testing.T) {
 		// The container is back, at the same address, before the others can have noticed. Asynchronous replication
 		// may lose the last writes before a crash, so the writer starts after it.
 		master := r.master()
-		volume := r.get("pv/"+r.get("pvc/data-"+master, ".spec.volumeName"), ".spec.local.path")
+		volume := r.volume(master)
 		r.crash(master, func() { erase(t, volume) })
 		r.survive(&d, "crash with an empty disk", func() {})
 
@@ -104,6 +104,50 @@ func TestDisks(t *testing.T) {
 		r.survive(&d, "all pods at once", r.deleteAllPods)
 		r.survive(&d, "growth", r.grow)
 	})
+}
+
+// TestRollback restarts a master without its latest writes, and then all pods while a master has no data at all.
+func TestRollback(t *testing.T) {
+	inModes(t, []string{"cluster", "sentinel"}, func(t *testing.T, r *release) {
+		var d dataset
+		r.install("--set=config.appendonly=no")
+		r.fill(&d)
+		master := r.master()
+		r.save(master)
+		r.fill(&d)
+		r.check(&d, "installation")
+		r.crash(master, func() {})
+		r.survive(&d, "crash with an old snapshot", func() {})
+
+		// The short grace period leaves little time for a failover. An empty master may accept writes until a replica
+		// calls it, so there is no writer.
+		for _, pod := range r.servers() {
+			r.save(pod)
+		}
+		master = r.master()
+		volume := r.volume(master)
+		old := r.podFields(".metadata.uid")
+		r.crash(master, func() {
+			erase(t, volume)
+			r.kubectl("delete", "pods", "--all", "--wait=false", "--grace-period=3")
+		})
+		r.awaitEnded(old)
+		r.awaitCopies()
+		r.check(&d, "all pods at once, and an empty disk")
+	})
+}
+
+func (r *release) save(pod string) {
+	r.t.Helper()
+	if err := r.ask(pod, r.password, "SAVE").Err(); err != nil {
+		r.t.Fatalf("SAVE on %s: %v", pod, err)
+	}
+}
+
+// volume returns the directory of a pod's volume on the node.
+func (r *release) volume(pod string) string {
+	r.t.Helper()
+	return r.get("pv/"+r.get("pvc/data-"+pod, ".spec.volumeName"), ".spec.local.path")
 }
 
 func (r *release) master() string {
@@ -131,11 +175,17 @@ func (r *release) crash(pod string, meanwhile func()) {
 	r.must("sh", "-c", "kill -KILL "+list+" || true") // the first process takes the others with it
 }
 
-// deleteAllPods waits by itself, because kubectl can mistake a new pod for the old one of the same name.
 func (r *release) deleteAllPods() {
 	r.t.Helper()
 	old := r.podFields(".metadata.uid")
 	r.kubectl("delete", "pods", "--all", "--wait=false")
+	r.awaitEnded(old)
+}
+
+// awaitEnded waits until the pods with the given UIDs are gone. kubectl can mistake a new pod for the old one of the
+// same name.
+func (r *release) awaitEnded(old []string) {
+	r.t.Helper()
 	r.eventually(func() error {
 		for _, uid := range r.podFields(".metadata.uid") {
 			if slices.Contains(old, uid) {

@@ -3,8 +3,6 @@ package pod
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -12,8 +10,8 @@ import (
 
 // clusterNode keeps a node of a cluster. Consecutive pods form a shard.
 //
-// A server without the data starts with a new node ID, which keeps the replicas of its predecessor from copying it. It
-// has cluster-replica-no-failover set until it has copied a master.
+// A server that has lost its volume starts with a new node ID. Only the pods can tell that it succeeds the old node,
+// and that there is thus no point in waiting for that one.
 type clusterNode struct {
 	*pod
 	promotingSince time.Time // when this pod first asked a replica to take over
@@ -23,40 +21,12 @@ type clusterNode struct {
 // electionTime is how long a replica that was asked to take over is left alone.
 const electionTime = 5 * time.Second
 
-func (c *clusterNode) prepare(args []string, waited time.Duration) ([]string, error) {
+func (c *clusterNode) prepare(args []string, _ time.Duration) ([]string, error) {
 	if c.shardSize < 1 || len(c.servers)%c.shardSize != 0 {
 		return nil, fmt.Errorf("%d servers do not form shards of %d", len(c.servers), c.shardSize)
 	}
 	args = slices.Concat(args, []string{"--cluster-announce-hostname", hostOf(c.self), "--cluster-announce-ip", c.ip})
-	if !c.hasDataFiles() {
-		if err := c.remove(syncedMark, fillingMark, "nodes.conf.latest", "nodes.conf"); err != nil {
-			return nil, err
-		}
-	}
-	if !c.hasData() {
-		return append(args, "--cluster-replica-no-failover", "yes"), nil
-	}
-	if waited < patience {
-		return args, c.yield(askAll(c.others(c.shard()), c.ask))
-	}
 	return args, nil
-}
-
-// yield returns an error while another server of the shard may have later writes than this one, and is not the
-// working master yet.
-func (c *clusterNode) yield(mates []*view) error {
-	// After a crash, a replica may have writes that did not reach this master's disk.
-	if heir := heirOf(c.self, mates); heir != nil && outlivedMaster(heir.info) {
-		return errors.Join(errors.New("waiting for a replica to take over"), c.promote(heir, "FORCE"))
-	}
-	// When all pods start at once, a replica would replace a master that starts a few seconds later.
-	file, _ := os.ReadFile(filepath.Join(c.dir, "nodes.conf")) // the server reports a bad file
-	saved, err := parseView(c.self, "", string(file))
-	isUp := func(v *view) bool { return v != nil && v.self.is("master") && v.info["loading"] != "1" }
-	if err == nil && saved.self.is("slave") && !slices.ContainsFunc(mates, isUp) {
-		return errors.New("waiting for the master to start")
-	}
-	return nil
 }
 
 func (c *clusterNode) ask(addr string) (*view, error) {
@@ -64,12 +34,6 @@ func (c *clusterNode) ask(addr string) (*view, error) {
 		return c.askNode(addr, c.local())
 	}
 	return c.askNode(addr, addr)
-}
-
-// shard returns the addresses of this pod's shard.
-func (c *clusterNode) shard() []string {
-	first := slices.Index(c.servers, c.self) / c.shardSize * c.shardSize
-	return c.servers[first : first+c.shardSize]
 }
 
 // promote asks a replica to take over. It does not repeat the request so soon that it would disturb the election.
@@ -110,13 +74,8 @@ func (c *clusterNode) tend() error {
 	if isMaster && me.self.numSlots() == 0 {
 		return c.join()
 	}
-	if me.self.is("nofailover") {
-		if err := c.setMark(syncedMark); err != nil {
-			return err
-		}
-		if _, err := c.client.call(c.local(), "CONFIG", "SET", "cluster-replica-no-failover", "no"); err != nil {
-			return err
-		}
+	if err := c.setMark(syncedMark); err != nil {
+		return err
 	}
 	if isMaster && c.hasMark(fillingMark) && me.self.numSlots() < c.share() {
 		return c.join()

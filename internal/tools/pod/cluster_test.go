@@ -8,21 +8,28 @@ import (
 )
 
 // surveyOf builds the survey of pod me in a cluster with shards of two, in which all pods know the same nodes. Each node
-// is "ID POD FLAGS MASTER [SLOTS...]". Those whose ID is their pod's number answer.
+// is "ID POD FLAGS MASTER [SLOTS...]". Those whose ID is their pod's number answer. The additional flags no-data and
+// loading go into the node's INFO.
 func surveyOf(t *testing.T, me, pods int, nodes ...string) *survey {
 	t.Helper()
 	s := &survey{views: make([]*view, pods), me: me, shardSize: 2}
 	for pod := range pods {
-		text := ""
+		text, info := "", "cluster_state:ok\n"
 		for _, n := range nodes {
 			w := strings.Fields(n)
 			if w[0] == fmt.Sprint(pod) {
 				w[2] = "myself," + w[2]
+				if hasFlag(w[2], "no-data") {
+					info += "replica_promotion_obstacle:no-data\n"
+				}
+				if hasFlag(w[2], "loading") {
+					info += "loading:1\n"
+				}
 			}
 			text += fmt.Sprintf("%s 10.0.0.%s:1@2,p%s %s %s 0 0 0 connected %s\n",
 				w[0], w[1], w[1], w[2], w[3], strings.Join(w[4:], " "))
 		}
-		s.views[pod], _ = parseView(fmt.Sprintf("p%d:1", pod), "cluster_state:ok", text) // fails for a silent pod
+		s.views[pod], _ = parseView(fmt.Sprintf("p%d:1", pod), info, text) // fails for a silent pod
 	}
 	return s
 }
@@ -36,7 +43,7 @@ func (p plan) String() string {
 
 func TestPlan(t *testing.T) {
 	const wait = "[]"
-	blank := func(pod int) string { return fmt.Sprintf("%d %[1]d master,nofailover -", pod) }
+	blank := func(pod int) string { return fmt.Sprintf("%d %[1]d master -", pod) }
 	other := []string{"2 2 master - 8192-16383", "3 3 slave 2"}
 	withOther := func(nodes ...string) []string { return append(nodes, other...) }
 	const dead = "old 0 master,fail - 0-99 101-8191"
@@ -50,8 +57,9 @@ func TestPlan(t *testing.T) {
 		"a pod is silent":   {0, 4, []string{blank(0), blank(1), blank(3)}, wait},
 		"new replica":       {0, 4, withOther(blank(0), "1 1 master - 0-8191"), "p0:1[[REPLICATE 1]]"},
 		"lost master":       {0, 4, withOther(blank(0), dead, "1 1 slave old"), "promote p1:1"},
+		"loading replica":   {0, 4, withOther(blank(0), dead, "1 1 slave,no-data,loading old"), "promote p1:1"},
 		"silent replica":    {0, 4, withOther(blank(0), dead, "x 1 slave,fail old"), wait},
-		"lost shard": {0, 4, withOther(blank(0), dead, "1 1 slave,nofailover old"),
+		"lost shard": {0, 4, withOther(blank(0), dead, "1 1 slave,no-data old"),
 			"p0:1[[BUMPEPOCH] [DELSLOTSRANGE 0 99 101 8191] [ADDSLOTSRANGE 0 99 101 8191]]"},
 		"new shard": {4, 6, withOther("0 0 master - 0-8191", "1 1 slave 0", blank(4), blank(5)),
 			"p0:1[[MIGRATESLOTS SLOTSRANGE 7168 8191 NODE 4]]"},
@@ -93,41 +101,5 @@ func TestForget(t *testing.T) {
 func TestViewOfAnotherPod(t *testing.T) {
 	if _, err := parseView("p0:1", "", "a ::1:1@2,p1 myself,master - 0 0 0 connected\n"); err == nil {
 		t.Error("p1 passes for p0")
-	}
-}
-
-// A node that has kept nodes.conf but no data must not return as the master of its replicas.
-func TestIdentityGoesWithData(t *testing.T) {
-	for _, c := range []struct {
-		files               string
-		keepsID, mayReplace bool
-	}{
-		{"nodes.conf " + syncedMark, false, false},
-		{"nodes.conf aof/aof.manifest", true, false},
-		{"nodes.conf dump.rdb " + syncedMark, true, true},
-	} {
-		n := &clusterNode{pod: &pod{dir: t.TempDir(), self: "a:1", servers: []string{"a:1"}, shardSize: 1}}
-		for name := range strings.FieldsSeq(c.files) {
-			writeFiles(t, n.dir, map[string]string{name: ""})
-		}
-		args, err := n.prepare(nil, 0)
-		if err != nil || n.hasMark("nodes.conf") != c.keepsID ||
-			slices.Contains(args, "--cluster-replica-no-failover") == c.mayReplace {
-			t.Errorf("%s: nodes.conf is kept: %v; arguments %q, %v", c.files, n.hasMark("nodes.conf"), args, err)
-		}
-	}
-}
-
-func TestReplicaLetsMasterStartFirst(t *testing.T) {
-	n := &clusterNode{pod: &pod{dir: t.TempDir(), self: "p1:1"}}
-	writeFiles(t, n.dir, map[string]string{"nodes.conf": `0 10.0.0.1:1@2,p0,tls-port=0 master - 0 0 1 connected 0-16383
-1 10.0.0.2:1@2,p1,tls-port=0 myself,slave 0 0 0 1 connected
-vars currentEpoch 1 lastVoteEpoch 0
-`})
-	if n.yield([]*view{nil}) == nil {
-		t.Error("the replica starts before its master")
-	}
-	if err := n.yield(surveyOf(t, 0, 1, "0 0 master - 0-16383").views); err != nil {
-		t.Error(err)
 	}
 }

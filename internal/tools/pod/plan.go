@@ -56,7 +56,7 @@ func (s *survey) mayForget(n *node) bool {
 func heirOf(addr string, views []*view) (best *view) {
 	offset := func(v *view) int { return number(v.info["slave_repl_offset"]) }
 	for _, v := range views {
-		if v == nil || v.self.is("nofailover") {
+		if !mayHaveData(v.info) {
 			continue
 		}
 		master := v.node(v.self.master)
@@ -106,7 +106,7 @@ func (s *survey) plan() plan {
 		return plan{reason: "waiting for a replica to take over", heir: heir}
 	}
 	hasData := func(v *view) bool {
-		return v.self.is("slave") && !v.self.is("nofailover") && v.self.master != me.self.id
+		return v.self.is("slave") && mayHaveData(v.info) && v.self.master != me.self.id
 	}
 	firstMaster := shard[slices.IndexFunc(shard, func(v *view) bool { return v.self.is("master") })]
 	if firstMaster != me || slices.ContainsFunc(shard, hasData) {

@@ -9,13 +9,10 @@ import (
 )
 
 // replicated keeps a server that Sentinels monitor.
-//
-// A server without the data has replica-priority 0 until it has copied the master. That keeps the Sentinels from
-// promoting it, and shows the other pods that it has nothing to lose.
 type replicated struct {
 	*pod
-	empty      bool // the server still has priority 0
-	recognized bool // the Sentinels have seen the server since it started
+	peerMissedAt time.Duration // the value of waited at which mayStartEmpty last found a server down or loading
+	recognized   bool          // the Sentinels have seen the server since it started
 }
 
 func (r *replicated) prepare(args []string, waited time.Duration) ([]string, error) {
@@ -23,60 +20,53 @@ func (r *replicated) prepare(args []string, waited time.Duration) ([]string, err
 	if err != nil {
 		return nil, err
 	}
-	r.empty = !r.hasData()
 	args = slices.Concat(args, []string{"--replica-announce-ip", hostOf(r.self)})
-	if r.empty {
-		args = append(args, "--replica-priority", "0")
-		if err := r.remove(syncedMark); err != nil {
-			return nil, err
-		}
+	if master != r.self {
+		host, port := split(master)
+		return append(args, "--replicaof", host, port), nil
 	}
-	if master == r.self {
-		peers := askAll(r.others(r.servers), r.replicationInfo)
-		return args, mayBeMaster(peers, r.empty, waited)
+	if r.hasDataFiles() {
+		return args, nil
 	}
-	// When all pods start at once, the master has the latest writes. The Sentinels would replace it with any replica
-	// that starts a few seconds earlier.
-	if !r.empty && waited < patience {
-		if _, err := r.replicationInfo(master); err != nil {
-			return nil, fmt.Errorf("waiting for the master to start: %w", err)
-		}
-	}
-	host, port := split(master)
-	return append(args, "--replicaof", host, port), nil
+	return args, r.mayStartEmpty(askAll(r.others(r.servers), r.replicationInfo), waited)
 }
 
-func (p *pod) replicationInfo(addr string) (fields, error) { return p.client.info(addr, "replication") }
+func (p *pod) replicationInfo(addr string) (fields, error) {
+	return p.client.info(addr, "replication", "persistence")
+}
 
-// mayBeMaster returns nil if a server that the Sentinels take for the master can start as such. Its replicas would
-// replace their data with its own, so it must not have less than they do. As long as it does not start, it looks dead,
-// and the Sentinels promote a replica. peers has the INFO of the other servers, and nil for those that do not answer.
-func mayBeMaster(peers []fields, empty bool, waited time.Duration) error {
-	for _, peer := range peers {
-		switch {
-		case peer == nil && empty:
-			return errors.New("this master has no data, and a server that may have it does not answer")
-		case peer == nil || peer["slave_priority"] == "0":
-		case empty:
-			return errors.New("this master has no data; waiting for the Sentinels to promote a replica")
-		case (peer["role"] == "master" || outlivedMaster(peer)) && waited < patience:
-			return errors.New("another server may have later writes; waiting for the Sentinels to promote it")
-		}
+// mayStartEmpty returns nil if a master with an empty volume can start. peers has the INFO of the other servers, and
+// nil for those that do not answer.
+//
+// Such a server cannot know that it had replicas, so it would serve an empty dataset until one calls. As long as it
+// does not start, it looks dead, and the Sentinels promote a replica. If they do not, because the replicas have
+// restarted too, it must start: only the comparison with their master shows them that they have the best data.
+func (r *replicated) mayStartEmpty(peers []fields, waited time.Duration) error {
+	if slices.ContainsFunc(peers, func(peer fields) bool { return peer == nil || peer["loading"] == "1" }) {
+		r.peerMissedAt = waited
+		return errors.New("this master has no data, and a server that may have it is not up")
+	}
+	if slices.ContainsFunc(peers, mayHaveData) && waited-r.peerMissedAt < patience {
+		return errors.New("this master has no data; waiting for the Sentinels to promote a replica")
 	}
 	return nil
 }
 
-// outlivedMaster reports whether a replica has lost its master while it was running. It may then have writes that did
-// not reach the master's disk. After a power failure, the link stays up until it times out.
-func outlivedMaster(info fields) bool {
-	since := info["master_link_down_since_seconds"]
-	return info["master_link_status"] == "up" || (since != "" && since != "-1")
+// mayHaveData reports whether a server may have a copy of the dataset. One that is loading does not know yet.
+func mayHaveData(info fields) bool {
+	return info["replica_promotion_obstacle"] != "no-data" || info["loading"] == "1"
 }
 
-// checkSynced returns nil for a master, and for a replica that follows its master.
+// checkSynced returns nil for a master that serves its data, and for a replica that follows its master.
 func checkSynced(info fields) error {
 	if info["loading"] == "1" {
 		return errors.New("the server is loading its data")
+	}
+	switch info["repl_rollback_state"] {
+	case "checking":
+		return errors.New("the master has restarted, and waits for its replicas")
+	case "yielding":
+		return errors.New("the master has lost writes, and waits for a replica to take over")
 	}
 	if info["role"] != "master" && info["master_link_status"] != "up" {
 		return fmt.Errorf("the replica is not synchronized with %s", info["master_host"])
@@ -85,21 +75,12 @@ func checkSynced(info fields) error {
 }
 
 func (r *replicated) tend() error {
-	info, err := r.client.info(r.local(), "replication", "persistence")
+	info, err := r.replicationInfo(r.local())
 	if err != nil {
 		return err
 	}
 	if err := checkSynced(info); err != nil {
 		return err
-	}
-	if r.empty {
-		if err := r.setMark(syncedMark); err != nil {
-			return err
-		}
-		if _, err := r.client.call(r.local(), "CONFIG", "SET", "replica-priority", "100"); err != nil {
-			return err
-		}
-		r.empty = false
 	}
 	// A rolling restart stops the next pod when this one is ready. If that is the master, the Sentinels must know that
 	// this server can take over.

@@ -6,32 +6,44 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"vermilion/internal/replication"
 )
 
-func TestMayBeMaster(t *testing.T) {
-	blank := fields{"role": "slave", "slave_priority": "0", "master_link_down_since_seconds": "-1"}
-	restarted := fields{"role": "slave", "slave_priority": "100", "master_link_down_since_seconds": "-1"}
-	survivor := fields{"role": "slave", "slave_priority": "100", "master_link_down_since_seconds": "0"}
-	unaware := fields{"role": "slave", "slave_priority": "100", "master_link_status": "up"}
-	promoted := fields{"role": "master"}
-	for name, c := range map[string]struct {
-		peers  []fields
-		empty  bool
+func TestMayStartEmpty(t *testing.T) {
+	blank := fields{"role": "slave", "replica_promotion_obstacle": "no-data"}
+	loading := fields{"role": "slave", "replica_promotion_obstacle": "no-data", "loading": "1"}
+	restarted := fields{"role": "slave", "replica_promotion_obstacle": "unconfirmed", "slave_priority": "0"}
+	survivor := fields{"role": "slave", "replica_promotion_obstacle": "none"}
+	type attempt struct {
+		peer   fields
 		waited time.Duration
 		want   bool
-	}{
-		"installation":             {[]fields{blank, blank}, true, 0, true},
-		"empty, a peer is silent":  {[]fields{blank, nil}, true, time.Hour, false},
-		"empty, a peer has data":   {[]fields{blank, restarted}, true, time.Hour, false},
-		"empty, already replaced":  {[]fields{blank, promoted}, true, time.Hour, false},
-		"all restart":              {[]fields{restarted, nil}, false, 0, true},
-		"crash":                    {[]fields{survivor, nil}, false, 0, false},
-		"power failure":            {[]fields{unaware, nil}, false, 0, false},
-		"crash, just replaced":     {[]fields{promoted, nil}, false, 0, false},
-		"crash without a failover": {[]fields{survivor, nil}, false, patience, true},
+	}
+	for name, attempts := range map[string][]attempt{
+		"installation":     {{nil, 0, false}, {blank, time.Second, true}},
+		"a peer has data":  {{survivor, 0, false}},
+		"already replaced": {{fields{"role": "master"}, 0, false}},
+		"a peer is late": {
+			{nil, time.Minute, false}, {loading, time.Hour, false},
+			{restarted, time.Hour + time.Second, false}, {restarted, time.Hour + patience, true},
+		},
 	} {
-		if err := mayBeMaster(c.peers, c.empty, c.waited); (err == nil) != c.want {
-			t.Errorf("%s: got %v", name, err)
+		var r replicated
+		for _, a := range attempts {
+			if err := r.mayStartEmpty([]fields{blank, a.peer}, a.waited); (err == nil) != a.want {
+				t.Errorf("%s, after %v: got %v", name, a.waited, err)
+			}
+		}
+	}
+}
+
+func TestRestartedMasterIsReadyOnlyIfItServes(t *testing.T) {
+	for state, want := range map[replication.GuardState]bool{
+		replication.Checking: false, replication.Yielding: false, replication.Watching: true, replication.Settled: true,
+	} {
+		if err := checkSynced(fields{"role": "master", "repl_rollback_state": state.String()}); (err == nil) != want {
+			t.Errorf("%v: got %v", state, err)
 		}
 	}
 }

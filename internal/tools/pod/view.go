@@ -54,14 +54,11 @@ func (p *pod) askNode(addr, via string) (*view, error) {
 	return parseView(addr, replies[0].Str+replies[1].Str, replies[2].Str)
 }
 
-// parseView parses the text of INFO, and that of CLUSTER NODES or nodes.conf.
+// parseView parses the text of INFO, and that of CLUSTER NODES.
 func parseView(addr, info, nodes string) (*view, error) {
 	v := &view{addr: addr, info: parseInfo(info)}
 	for line := range strings.Lines(nodes) {
 		w := strings.Fields(line)
-		if strings.HasPrefix(line, "vars ") { // only in nodes.conf
-			continue
-		}
 		if len(w) < 8 {
 			return nil, fmt.Errorf("%s: unexpected line in CLUSTER NODES: %q", addr, line)
 		}

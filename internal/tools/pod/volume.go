@@ -10,8 +10,8 @@ import (
 
 // Empty files in the server's directory that record the progress of a pod.
 const (
-	// syncedMark says that the server has been a master, or has copied one. Its data files alone do not, because an
-	// empty server creates them too. In a Raft group, it says that the server has been a member.
+	// syncedMark says that the server has been a member of its Raft group. In a cluster, it says that the server has
+	// had slots, or has copied a master.
 	syncedMark = "redis-pod.synced"
 	// fillingMark says that the server is the master of a new shard that does not have its share of the slots yet.
 	fillingMark = "redis-pod.filling"
@@ -46,6 +46,3 @@ func (p *pod) hasDataFiles() bool {
 	manifests, _ := fs.Glob(os.DirFS(p.dir), "*/*.manifest")
 	return len(snapshots)+len(manifests) > 0
 }
-
-// hasData reports whether the server will start with a copy of the dataset.
-func (p *pod) hasData() bool { return p.hasMark(syncedMark) && p.hasDataFiles() }

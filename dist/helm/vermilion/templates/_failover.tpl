@@ -61,19 +61,18 @@ cluster-enabled yes
 {{- if .Values.tls.enabled }}
 tls-cluster yes
 {{- end }}
-# A replica stays in the shard of its pod, and may take over even if it has just been restarted.
+# A replica stays in the shard of its pod.
 cluster-allow-replica-migration no
-cluster-replica-validity-factor 0
 shutdown-on-sigterm failover
 {{- end }}
 
 {{- define "vermilion.validateFailover" -}}
 {{- if has .Values.mode (list "sentinel" "cluster") }}
   {{- $own := list "(replica|slave)-(priority|announce-(ip|port))" "cluster-announce-(ip|hostname)"
-    "cluster-(config-file|allow-replica-migration|(replica|slave)-no-failover)" }}
+    "cluster-(config-file|allow-replica-migration|(replica|slave)-no-failover)" "repl-rollback-protection" }}
   {{- range $name, $_ := .Values.config }}
     {{- if regexMatch (printf "^(%s)$" (join "|" $own)) $name }}
-      {{- fail (printf "config.%s cannot be set, because the pods manage it in the mode %s." $name $.Values.mode) }}
+      {{- fail (printf "config.%s cannot be set, because the pods rely on it in the mode %s." $name $.Values.mode) }}
     {{- end }}
   {{- end }}
 {{- end }}

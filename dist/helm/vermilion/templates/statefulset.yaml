@@ -75,7 +75,8 @@ spec:
               port: {{ ternary "ready" "metrics" $failsOver }}
             {{- toYaml .Values.readinessProbe | nindent 12 }}
           livenessProbe:
-            # Any reply counts, so that a server is not killed while it loads data or runs a slow script.
+            # Any reply counts, so that a server is not killed while it loads data, runs a slow script or yields to a
+            # replica.
             exec:
               command: {{ append (include "vermilion.cli" . | fromJsonArray) "ping" | toJson }}
             {{- toYaml .Values.livenessProbe | nindent 12 }}
