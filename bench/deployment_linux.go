@@ -28,6 +28,7 @@ type deployment struct {
 	addrs []string // the servers that can hold lossKey; the first is the master before the failure
 
 	kill          func() error // sends SIGKILL to the master
+	restart       func() error // starts the killed master of Sentinels or of a cluster again
 	isolate, heal func()       // begin and end a partition between the master and all other processes
 
 	started   int          // number of processes so far
@@ -38,6 +39,9 @@ type deployment struct {
 // masterHost is the address by which its peers know the first process.
 const masterHost = "127.0.0.10"
 
+// defaultSave is the servers' default for save, which package oracle turns off.
+const defaultSave = "3600 1 300 100 60 10000"
+
 var failureTimeoutMS = strconv.FormatInt(failureTimeout.Milliseconds(), 10)
 
 // A peer is a process of a deployment.
@@ -46,7 +50,22 @@ type peer struct {
 	host, port, busPort string // as the other processes know them
 }
 
+// newDeployment starts processes in a temporary directory. If it succeeds, the caller must close the deployment.
+func newDeployment(bin oracle.Binary, deploy func(*deployment) error) (*deployment, error) {
+	dir, err := os.MkdirTemp("", "vermilion-bench")
+	if err != nil {
+		return nil, err
+	}
+	d := &deployment{bin: bin, dir: dir}
+	if err := deploy(d); err != nil {
+		d.close()
+		return nil, err
+	}
+	return d, nil
+}
+
 func (d *deployment) close() {
+	defer os.RemoveAll(d.dir)
 	for _, cleanup := range slices.Backward(d.cleanups) {
 		cleanup()
 	}
@@ -105,7 +124,7 @@ func deployGroup(d *deployment) error {
 
 // deploySentinel starts a master, two replicas and three Sentinels.
 func deploySentinel(d *deployment) error {
-	servers, err := d.startPeers(3, "replica-announce-ip $HOST")
+	servers, err := d.startPeers(3, "replica-announce-ip $HOST", "--save", defaultSave)
 	if err != nil {
 		return err
 	}
@@ -132,7 +151,7 @@ func deploySentinel(d *deployment) error {
 // deployCluster starts three masters with one replica each.
 func deployCluster(d *deployment) error {
 	nodes, err := d.startPeers(6, "cluster-enabled yes\ncluster-port $BUS\ncluster-announce-ip $HOST\n"+
-		"cluster-node-timeout "+failureTimeoutMS)
+		"cluster-node-timeout "+failureTimeoutMS, "--save", defaultSave)
 	if err != nil {
 		return err
 	}
@@ -180,25 +199,36 @@ func (d *deployment) startPeers(n int, config string, args ...string) (peers []p
 		if err != nil {
 			return nil, err
 		}
-		p.Server, err = oracle.Spawn(d.bin, dir, oracle.Options{
+		options := oracle.Options{
 			TCP:        true,
 			ConfigFile: strings.NewReplacer("$HOST", p.host, "$BUS", p.busPort).Replace(config) + "\n",
 			Args: append([]string{"--port", p.port, "--bind-source-addr", p.host, "--repl-diskless-sync-delay", "0"},
 				args...),
-		})
-		if err != nil {
+		}
+		if p.Server, err = d.spawn(dir, options); err != nil {
 			return nil, err
 		}
 		p.Addr = "127.0.0.1:" + p.port
-		d.cleanups = append(d.cleanups, p.Kill)
 		if p.host == masterHost {
 			d.kill = p.Abort
+			d.restart = func() error {
+				_, err := d.spawn(dir, options)
+				return err
+			}
 			d.isolate = d.partition.Lock
 			d.heal = d.partition.Unlock
 		}
 		peers = append(peers, p)
 	}
 	return peers, awaitAll(peers, "PONG", "PING")
+}
+
+func (d *deployment) spawn(dir string, options oracle.Options) (*oracle.Server, error) {
+	s, err := oracle.Spawn(d.bin, dir, options)
+	if err == nil {
+		d.cleanups = append(d.cleanups, s.Kill)
+	}
+	return s, err
 }
 
 // ask runs a command on a new connection, and returns the text of the reply.

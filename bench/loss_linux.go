@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"sync"
@@ -82,16 +81,11 @@ func measureLoss(b *bench) ([]*table, error) {
 
 // measure runs a writer through the row's failure in a new deployment, and counts the lost writes.
 func (row lossRow) measure(bin oracle.Binary) (lost int, err error) {
-	dir, err := os.MkdirTemp("", "vermilion-bench")
+	d, err := newDeployment(bin, row.deploy)
 	if err != nil {
 		return 0, err
 	}
-	defer os.RemoveAll(dir)
-	d := &deployment{bin: bin, dir: dir}
 	defer d.close()
-	if err := row.deploy(d); err != nil {
-		return 0, err
-	}
 	w := &steadyWriter{addrs: d.addrs}
 	defer w.disconnect()
 	w.writeFor(lossWarmUp)
@@ -129,8 +123,7 @@ func (w *steadyWriter) writeFor(duration time.Duration) {
 	for end := due.Add(duration); due.Before(end); due = due.Add(time.Second / lossRate) {
 		time.Sleep(time.Until(due))
 		if !w.write() {
-			w.disconnect()
-			w.current = (w.current + 1) % len(w.addrs)
+			w.moveOn()
 			due = time.Now()
 		}
 	}
@@ -154,6 +147,12 @@ func (w *steadyWriter) write() bool {
 	w.master = w.addrs[w.current]
 	w.acknowledged = append(w.acknowledged, value)
 	return true
+}
+
+// moveOn makes the next write go to the next server.
+func (w *steadyWriter) moveOn() {
+	w.disconnect()
+	w.current = (w.current + 1) % len(w.addrs)
 }
 
 func (w *steadyWriter) disconnect() {

@@ -37,6 +37,7 @@ var pageSections = []section{
 	{"vectors", measureVectors},
 	{"durable", measureDurable},
 	{"loss", measureLoss},
+	{"restart", measureRestart},
 	{"backup", measureBackup},
 }
 
