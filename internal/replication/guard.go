@@ -20,12 +20,19 @@ type Guard struct {
 	deadline time.Duration   // when the current state ends at the latest
 	called   map[string]bool // the replicas that have called while Checking
 	lostData bool
+	lostAt   time.Duration // when a replica first showed that
+	best     Lineage       // the newest data among the replicas that can take over
+	bestAt   time.Duration // when a replica last offered it
 }
 
 // Restart is what a master knows when it has started.
 type Restart struct {
 	Loaded Lineage // of the data that it has loaded
 	Empty  bool    // it has loaded no data
+	// Unrecorded is set if it has loaded an append-only file without a lineage. Redis writes none, so unlike an RDB
+	// file without a replication ID, such a file need not be older than the replicas.
+	Unrecorded bool
+	Monitored  bool // Sentinels have monitored it before, although they may not be back yet
 	// Replicas is the number of replicas that it had before, and ServedID is the replication ID that they followed.
 	Replicas int
 	ServedID string
@@ -50,6 +57,9 @@ func (s GuardState) String() string {
 // CheckTime is how long a restarted master waits for its replicas, which try to connect once a second.
 const CheckTime = 5 * time.Second
 
+// callTime is the time in which every replica that is running calls at least once.
+const callTime = 2 * time.Second
+
 // Error replies of a master whose Guard is Checking or Yielding. Replicas of all vendors repeat a PSYNC that has failed
 // with NOMASTERLINK.
 const (
@@ -70,7 +80,9 @@ func NewGuard(r Restart) Guard {
 	return g
 }
 
-func (g *Guard) check(now time.Duration) { g.state, g.deadline = Checking, now+min(CheckTime, g.Timeout) }
+func (g *Guard) check(now time.Duration) {
+	g.state, g.deadline = Checking, now+min(CheckTime, g.Timeout)
+}
 
 // State returns the current state.
 func (g *Guard) State() GuardState { return g.state }
@@ -95,10 +107,10 @@ func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID strin
 		g.called[replica] = true
 	}
 	if ahead && !g.lostData {
-		g.lostData = true
+		g.lostData, g.lostAt = true, now
 		g.check(now) // a replica that can take over may yet call, or a Sentinel may yet find this one
 	}
-	if ahead && c.CanTakeOver && g.state != Yielding {
+	if ahead && (c.CanTakeOver || g.Monitored) && g.state != Yielding {
 		g.state, g.deadline = Yielding, now+g.Timeout
 	}
 	g.Tick(now, false)
@@ -106,16 +118,36 @@ func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID strin
 	case !g.Holds():
 		return ""
 	case ahead:
-		return RefusalAhead
+		return g.rank(now, c)
 	case g.state == Yielding:
 		return RefusalBehind
 	}
 	return RefusalChecking
 }
 
+// rank returns the reply to a replica that is ahead of the master. Only the best one may take over, because Sentinel
+// prefers a priority to an offset.
+func (g *Guard) rank(now time.Duration, c Claim) (refusal string) {
+	if now-g.bestAt <= callTime && c.Compare(g.best) == Behind {
+		return RefusalBehind
+	}
+	if c.CanTakeOver {
+		g.best, g.bestAt = c.Lineage, now
+	}
+	if now-g.lostAt < callTime {
+		return RefusalChecking
+	}
+	return RefusalAhead
+}
+
 // isAhead reports whether there is evidence that the replica's data supersedes what the master has loaded.
 func (g *Guard) isAhead(c Claim) bool {
 	if !c.Known() {
+		return false
+	}
+	// A server that a command has just attached may have writes of its own, which that command was meant to discard.
+	_, shared := g.Loaded.end(c.Current().ID)
+	if c.Source == SourceOther && !shared && c.Current().ID != g.ServedID {
 		return false
 	}
 	_, served := c.end(g.ServedID)
@@ -129,7 +161,7 @@ func (g *Guard) isAhead(c Claim) bool {
 		return relation == Ahead
 	}
 	// The master has no trace of the replica's history. That is a loss if the history came from this master.
-	return served || c.Source == SourceObserved || (c.Source == SourceConfigured && g.Empty)
+	return served || g.Empty || (c.Source == SourceObserved && !g.Unrecorded)
 }
 
 // Tick lets time pass. followed is true if a replica is synchronized with the master.

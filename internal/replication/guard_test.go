@@ -10,6 +10,7 @@ var (
 
 	claimSame    = Claim{lineageOf("a10", 10), SourceObserved, true}
 	claimAhead   = Claim{lineageOf("a20", 20), SourceObserved, true}
+	claimBest    = Claim{lineageOf("a30", 30), SourceObserved, true}
 	claimPassive = Claim{lineageOf("a20", 20), SourceObserved, false} // ahead, but cannot take over
 )
 
@@ -34,6 +35,9 @@ func TestGuardEvidence(t *testing.T) {
 		"lost disk":                {Restart{Empty: true}, loaded, SourceObserved, true},
 		"lost disk, both restart":  {Restart{Empty: true}, loaded, SourceConfigured, true},
 		"replica of another":       {Restart{Empty: true}, loaded, SourceOther, false},
+		"AOF of Redis":             {Restart{Unrecorded: true}, loaded, SourceObserved, false},
+		"detached and written to": {
+			Restart{Loaded: loaded, ServedID: idOf("a")}, lineageOf("a12 b20", 20), SourceOther, false},
 		"imported file":            {Restart{}, loaded, SourceConfigured, false},
 		"file before all replicas": {Restart{ServedID: idOf("a")}, loaded, SourceOther, true},
 		"replica on a side branch": {
@@ -67,20 +71,27 @@ func TestGuardCalls(t *testing.T) {
 		},
 		"a late replica is ahead": {
 			{5, "r", claimSame, "", Watching},
-			{10, "s", claimAhead, RefusalAhead, Yielding},
+			{10, "s", claimAhead, RefusalChecking, Yielding},
 			{11, "r", claimSame, RefusalBehind, Yielding},
 			{69, "s", claimAhead, RefusalAhead, Yielding},
 			{70, "s", claimAhead, "", Settled},
 			{71, "s", claimAhead, "", Settled},
 		},
+		"only the best takes over, while it calls": {
+			{0, "r", claimAhead, RefusalChecking, Yielding},
+			{1, "s", claimBest, RefusalChecking, Yielding},
+			{2, "r", claimAhead, RefusalBehind, Yielding},
+			{2, "s", claimBest, RefusalAhead, Yielding},
+			{5, "r", claimAhead, RefusalAhead, Yielding},
+		},
 		"nobody can take over": {
-			{0, "r", claimPassive, RefusalAhead, Checking},
+			{0, "r", claimPassive, RefusalChecking, Checking},
 			{4, "s", claimSame, RefusalChecking, Checking},
 			{5, "r", claimPassive, "", Settled},
 		},
 		"the second can take over": {
-			{0, "r", claimPassive, RefusalAhead, Checking},
-			{1, "s", claimAhead, RefusalAhead, Yielding},
+			{0, "r", claimPassive, RefusalChecking, Checking},
+			{1, "s", claimAhead, RefusalChecking, Yielding},
 			{9, "r", claimPassive, RefusalAhead, Yielding},
 		},
 	} {
@@ -151,7 +162,7 @@ func FuzzGuard(f *testing.F) {
 func TestLateReplicaGetsTimeToFindItsSentinels(t *testing.T) {
 	g := NewGuard(Restart{Empty: true, Timeout: time.Minute})
 	claim := Claim{Lineage: LineageAt(NewID(), 100), Source: SourceObserved}
-	if refusal := g.Call(20*time.Second, "a", claim, NewID()); refusal != RefusalAhead {
+	if refusal := g.Call(20*time.Second, "a", claim, NewID()); refusal == "" {
 		t.Fatalf("the first call gets %q", refusal)
 	}
 	claim.CanTakeOver = true

@@ -52,9 +52,8 @@ type Handshake struct {
 	Claim Claim
 
 	// These fields are set by the master's replies, also if the handshake fails.
-	SawMaster bool    // the master has replied
-	Master    Lineage // the master's lineage, if it has sent one
-	Refusal   string  // the error reply to PSYNC, or ""
+	Master  Lineage // the master's lineage, if it has sent one
+	Refusal string  // the error reply to PING or PSYNC, or ""
 
 	Logf func(level logfile.Level, format string, args ...any)
 
@@ -111,9 +110,9 @@ func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 	failed := strings.HasPrefix(line, "-")
 	switch h.step {
 	case stepPing:
-		h.SawMaster = true
 		// A master that yields tells each replica, in the reply to PSYNC, whether it may take over.
 		if !strings.HasPrefix(line, "+") && !isAuthError(line) && line != "-"+PingRefusal {
+			h.Refusal = strings.TrimPrefix(line, "-")
 			h.Logf(logfile.Warning, "Error reply to PING from master: '%s'", line)
 			return nil, o, ErrHandshake
 		}
@@ -131,7 +130,6 @@ func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 		}
 	case stepMasterNode:
 		if strings.HasPrefix(line, "-WRONGNODE") {
-			h.SawMaster = false
 			h.Logf(logfile.Warning, "Not replicating the server at the master's address: %s", line)
 			return nil, o, ErrHandshake
 		}

@@ -65,20 +65,20 @@ func TestHandshakeExchangesLineages(t *testing.T) {
 		pong, rest string
 		want       Handshake
 	}{
-		"accepted":     {"+PONG", "+OK\n< +" + master.String() + full, Handshake{SawMaster: true, Master: master}},
-		"Redis":        {"+PONG", "-ERR\n< -ERR Unrecognized REPLCONF option" + full, Handshake{SawMaster: true}},
-		"no lineage":   {"+PONG", "+OK\n< +0,0" + full, Handshake{SawMaster: true}},
+		"accepted":     {"+PONG", "+OK\n< +" + master.String() + full, Handshake{Master: master}},
+		"Redis":        {"+PONG", "-ERR\n< -ERR Unrecognized REPLCONF option" + full, Handshake{}},
+		"no lineage":   {"+PONG", "+OK\n< +0,0" + full, Handshake{}},
 		"another node": {"+PONG", "-WRONGNODE\n= error", Handshake{}},
 		"yielding": {"-" + PingRefusal, "+OK\n< +" + master.String() + psync + "-" + RefusalAhead + "\n= error",
-			Handshake{SawMaster: true, Master: master, Refusal: RefusalAhead}},
+			Handshake{Master: master, Refusal: RefusalAhead}},
 	} {
 		h := Handshake{Port: 7, MasterNode: "m", Claim: claimAhead, Logf: func(logfile.Level, string, ...any) {}}
 		script := "> PING\n< " + c.pong + setup + c.rest
 		if got := runScript(&h, script); got != script {
 			t.Errorf("%s:\n%s\nwant\n%s", name, got, script)
 		}
-		if h.SawMaster != c.want.SawMaster || h.Master.String() != c.want.Master.String() || h.Refusal != c.want.Refusal {
-			t.Errorf("%s: saw the master: %v, lineage %v, refusal %q", name, h.SawMaster, h.Master, h.Refusal)
+		if h.Master.String() != c.want.Master.String() || h.Refusal != c.want.Refusal {
+			t.Errorf("%s: lineage %v, refusal %q", name, h.Master, h.Refusal)
 		}
 	}
 }

@@ -31,7 +31,7 @@ type Lineage struct {
 	// LastWrite is the offset of the end of the last command that changed data. Pings and messages advance the offset
 	// too, but losing them loses nothing.
 	LastWrite int64
-	// CurrentAt is the Unix time in seconds at which the server was last a master or heard from its master, or 0. It
+	// CurrentAt is the Unix time in seconds at which the server last heard from its master or a replica, or 0. It
 	// tells a restarted replica the age of its data, and plays no part in comparisons.
 	CurrentAt int64
 }

@@ -13,7 +13,7 @@ import (
 // whose data it is about to lose.
 func kept(t *testing.T, dir, name string) string {
 	t.Helper()
-	found, err := filepath.Glob(filepath.Join(dir, name+".kept-*"))
+	found, err := filepath.Glob(filepath.Join(dir, name+".kept-[0-9]*"))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("%d files %s.kept-* are there, want 1", len(found), name)
 	}

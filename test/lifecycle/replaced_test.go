@@ -21,6 +21,7 @@ func TestDataIsReplacedWhileItIsRead(t *testing.T) {
 			t.Run(reader.name+", repl-diskless-load "+load, func(t *testing.T) {
 				c := &cell{subject: &subject{t: t, dir: t.TempDir(), tcp: true, args: []string{
 					"--save", "", "--repl-diskless-load", load, "--rdb-key-save-delay", "1000", "--repl-diskless-sync-delay", "0",
+					"--repl-kept-copies", "0", // saving a copy would be just as slow
 				}}}
 				c.start()
 				c.control = c.client()

@@ -3,6 +3,7 @@ package rollback
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"vermilion/internal/testutil/oracletest"
@@ -16,11 +17,17 @@ func crash(t *testing.T, master *deploytest.Node) {
 	write(t, master, "old", 1)
 	wantReply(t, master, "SAVE", "OK")
 	write(t, master, "new", 1)
-	oracle.Eventually(t, "the master records its replica", func() bool {
-		text, _ := os.ReadFile(filepath.Join(master.Dir, "dump.rdb.replicas"))
-		return len(text) > 0
-	})
+	awaitRecord(t, master, "replicas 1")
 	master.Kill(t)
+}
+
+// awaitRecord waits until the master's record of its replicas contains a text.
+func awaitRecord(t *testing.T, master *deploytest.Node, text string) {
+	t.Helper()
+	oracle.Eventually(t, "the master records "+text, func() bool {
+		record, _ := os.ReadFile(filepath.Join(master.Dir, "dump.rdb.replicas"))
+		return strings.Contains(string(record), text)
+	})
 }
 
 // imitateSentinel makes a server believe that it is monitored. No failover follows.
@@ -147,4 +154,14 @@ func TestRedisBehavior(t *testing.T) {
 	write(t, shard[0], "k", 1)
 	wantReply(t, shard[1], "EXISTS new", "0")
 	wantCopies(t, shard[1], 0)
+}
+
+func TestMasterWaitsForSentinelsThatRestartToo(t *testing.T) {
+	t.Parallel()
+	master := deploytest.StartShard(t, 1)[0]
+	imitateSentinel(t, master)
+	awaitRecord(t, master, "sentinels true")
+	crash(t, master)
+	master.Start(t)
+	wantReply(t, master, "SET k v", "MASTERDOWN")
 }

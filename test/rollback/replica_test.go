@@ -3,6 +3,7 @@ package rollback
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"testing"
 
@@ -61,7 +62,10 @@ func TestCopiesAreBounded(t *testing.T) {
 	t.Parallel()
 	shard := deploytest.StartShard(t, 1, "repl-kept-copies 2")
 	master := shard[0]
-	for _, key := range []string{"first", "second", "third"} {
+	for _, key := range []string{"first", "large", "third", "last"} {
+		if key == "large" {
+			wantReply(t, master, "SETBIT bits 1000000 1", "0")
+		}
 		write(t, master, key, 1)
 		master.Kill(t)
 		master.Start(t, "--repl-rollback-protection", "no")
@@ -71,7 +75,7 @@ func TestCopiesAreBounded(t *testing.T) {
 	for _, file := range wantCopies(t, shard[1], 2) {
 		recoverKeys(t, file, "*", master)
 	}
-	wantReply(t, master, "EXISTS first third", "2")
+	wantReply(t, master, "EXISTS large last", "2")
 }
 
 func TestReplicaWithoutDataIsNoCandidate(t *testing.T) {
@@ -135,4 +139,50 @@ func TestOutdatedReplicaDoesNotDeposeMaster(t *testing.T) {
 	write(t, master, "last", 1)
 	wantReply(t, replica, "DBSIZE", "5")
 	wantCopies(t, replica, 0)
+}
+
+// After a failover, a restart with the original arguments can make two servers replicas of each other.
+func TestReplicasOfEachOtherCanBePromoted(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1, "repl-rollback-timeout 1000")
+	write(t, shard[0], "k", 1)
+	for _, n := range shard {
+		wantReply(t, n, "SAVE", "OK")
+		n.Kill(t)
+	}
+	shard[0].Start(t, "--replicaof", "127.0.0.1", shard[1].Port)
+	shard[1].Start(t)
+	awaitInfo(t, shard[0], "slave_priority", "100")
+}
+
+func TestPlannedFailover(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1, "repl-rollback-timeout 1000")
+	old, successor := shard[0], shard[1]
+	write(t, old, "k", 1)
+	write(t, old, "deleted", 1)
+	awaitRecord(t, old, "replicas 1")
+	wantReply(t, successor, "CONFIG SET repl-diskless-sync-delay 1000", "OK")
+	wantReply(t, successor, "REPLICAOF NO ONE", "OK")
+	wantReply(t, old, "PEXPIREAT deleted 1", "1")
+	wantReply(t, old, "REPLICAOF 127.0.0.1 "+successor.Port, "OK")
+	wantInfo(t, old, "slave_priority", "100") // in case the successor fails now
+	wantReply(t, successor, "CONFIG SET repl-diskless-sync-delay 0", "OK")
+	shard.AwaitMaster(t)
+	wantCopies(t, old, 0)
+}
+
+func TestFailedCopyStopsTheSynchronization(t *testing.T) {
+	t.Parallel()
+	master := deploytest.StartNode(t, oracle.Ours(t))
+	replica := deploytest.StartNode(t, oracle.Ours(t))
+	write(t, replica, "k", 0)
+	replica.Client(t).Must(t, "CONFIG", "SET", "save", "3600 1")
+	check(t, os.Mkdir(filepath.Join(replica.Dir, "temp-bg-"+replica.Info("process_id")+".rdb"), 0o700))
+	wantReply(t, replica, "REPLICAOF 127.0.0.1 "+master.Port, "OK")
+	awaitInfo(t, master, "sync_full", "1")
+	awaitInfo(t, master, "connected_slaves", "0")
+	wantReply(t, replica, "EXISTS k", "1")
+	wantReply(t, replica, "CONFIG SET repl-kept-copies 0", "OK")
+	awaitInfo(t, replica, "master_link_status", "up")
 }

@@ -20,17 +20,44 @@ func (c *Log) Lineage() replication.Lineage {
 // SetLineage sets the lineage of a dataset that has been loaded, after Restart. The gate must be held exclusively.
 func (c *Log) SetLineage(l replication.Lineage) {
 	c.Stream.SetTimelines(l.Timelines)
-	c.lastWrite.Store(min(l.LastWrite, c.Stream.State().Offset))
+	c.setLastWrite(min(l.LastWrite, c.Stream.State().Offset))
 	c.CurrentAt.Store(l.CurrentAt)
 	c.AnnotateLineage()
 }
 
 // NoteWrite records that the replication stream ends with a command that has changed data.
-func (c *Log) NoteWrite() { c.lastWrite.Store(c.Replicas.End.Load()) }
+func (c *Log) NoteWrite() { c.setLastWrite(c.Replicas.End.Load()) }
 
-func changesData(cmd keyspace.RecordEntry) bool {
-	return cmd.To == keyspace.ToAll && !cmd.IsMulti && !cmd.IsExec
+func (c *Log) setLastWrite(offset int64) {
+	c.lastWrite.Store(offset)
+	c.lastAddition.Store(offset)
 }
+
+// LastAddition is like Lineage.LastWrite, but disregards the single keys that this process has deleted as a master.
+func (c *Log) LastAddition() int64 { return c.lastAddition.Load() }
+
+// noteWrites records the changes among the commands that a master has just appended to its stream.
+func (c *Log) noteWrites(r *keyspace.Record) {
+	start := 0
+	for _, cmd := range r.Commands {
+		text := r.Text[start:cmd.End]
+		start = cmd.End
+		if cmd.To != keyspace.ToAll || cmd.IsMulti || cmd.IsExec {
+			continue
+		}
+		if !bytes.HasPrefix(text, delPrefix) && !bytes.HasPrefix(text, unlinkPrefix) {
+			c.NoteWrite()
+			return
+		}
+		c.lastWrite.Store(c.Replicas.End.Load())
+	}
+}
+
+// The commands with which expiry and eviction are propagated.
+var (
+	delPrefix    = []byte("*2\r\n$3\r\nDEL\r\n")
+	unlinkPrefix = []byte("*2\r\n$6\r\nUNLINK\r\n")
+)
 
 // ResetHistory gives the stream a new replication ID from which no replica can resume. The gate must be held
 // exclusively.

@@ -38,9 +38,10 @@ type Log struct {
 
 	resumable atomic.Bool // see SetResumable
 
-	lastWrite atomic.Int64 // see replication.Lineage
-	CurrentAt atomic.Int64 // see replication.Lineage
-	annotated annotations  // guarded by mu
+	lastWrite    atomic.Int64 // see replication.Lineage
+	lastAddition atomic.Int64 // see LastAddition
+	CurrentAt    atomic.Int64 // see replication.Lineage
+	annotated    annotations  // guarded by mu
 
 	// Committer is nil if every write is committed at once. It must be set before the server starts.
 	Committer Committer
@@ -149,9 +150,7 @@ func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 	}
 	c.hasGroupRecords = false
 	if c.Replicating {
-		if slices.ContainsFunc(r.Commands, changesData) {
-			c.NoteWrite()
-		}
+		c.noteWrites(r)
 		c.annotateOffset()
 	} else if c.IsMaster {
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))

@@ -39,6 +39,7 @@ type Master struct {
 	guard        replication.Guard
 	guardedSince time.Time
 	served       servedFile
+	followed     atomic.Bool // see WasFollowed
 
 	loops []*replicaLoop
 

@@ -19,14 +19,17 @@ func (m *Master) GuardAgainstRollback() {
 		return
 	}
 	m.guardedSince = time.Now()
-	m.changeGuard(func() {
-		m.guard = replication.NewGuard(replication.Restart{
-			Loaded: m.persist.LoadedLineage(), Empty: !m.engine.HasData(),
-			Replicas: m.served.saved.replicas, ServedID: m.served.saved.id,
-			Timeout: time.Duration(m.cfg.ReplRollbackTimeout) * time.Second,
-		})
-	})
+	r := m.persist.Restart()
+	r.Empty = !m.engine.HasData()
+	r.Replicas = m.served.saved.replicas
+	r.ServedID = m.served.saved.id
+	r.Monitored = m.served.saved.monitored
+	r.Timeout = time.Duration(m.cfg.ReplRollbackTimeout) * time.Second
+	m.changeGuard(func() { m.guard = replication.NewGuard(r) })
 }
+
+// WasFollowed reports whether a replica has been synchronized with this process as a master. Any goroutine may call it.
+func (m *Master) WasFollowed() bool { return m.followed.Load() }
 
 // MayYield reports whether this master has restarted, and yields or may still yield. The caller must hold the gate.
 func (m *Master) MayYield() bool { return m.guard.State() != replication.Settled }
@@ -92,15 +95,19 @@ func (r *Replica) exchangeLineages(c *command.Ctx, claim []byte) {
 
 // claimOf returns what a replica has said about its data. Redis and Valkey send only the arguments of PSYNC.
 func (m *Master) claimOf(r *Replica, c *command.Ctx) replication.Claim {
-	if r.isVermilion || len(c.Args) < 3 {
+	if r.claim.Known() || len(c.Args) < 3 {
 		return r.claim
 	}
 	next, _ := num.ParseInt(c.Args[2])
 	if next <= 1 { // a new server offers an ID of its own, under which it has replicated nothing
 		return replication.Claim{}
 	}
+	source := replication.SourceConfigured
+	if r.isVermilion { // it sends no lineage if its data has never been replicated
+		source = replication.SourceOther
+	}
 	return replication.Claim{
-		Lineage: replication.LineageAt(string(c.Args[1]), next-1), Source: replication.SourceConfigured,
+		Lineage: replication.LineageAt(string(c.Args[1]), next-1), Source: source,
 		CanTakeOver: m.cfg.Sharded() || m.HasSentinels(),
 	}
 }
@@ -108,12 +115,15 @@ func (m *Master) claimOf(r *Replica, c *command.Ctx) replication.Claim {
 // tickGuard runs the guard's timers, and keeps the record of the replicas up to date.
 func (m *Master) tickGuard(w *keyspace.Worker, now time.Time) {
 	w.Enter()
-	online := m.countOnline()
+	online, lastAck := m.countOnline()
 	next := m.guard // try the tick on a copy, so that the event loops stop only for a change
 	next.Tick(now.Sub(m.guardedSince), online > 0)
 	changes := next.State() != m.guard.State()
 	if !m.engine.IsReplica() && !m.engine.InGroup() && !m.guard.Holds() {
-		m.changes.CurrentAt.Store(now.Unix())
+		if online > 0 && !m.engine.JustResumed(now.UnixMilli()) {
+			m.followed.Store(true)
+			m.changes.CurrentAt.Store(lastAck)
+		}
 		m.recordReplicas(online)
 	}
 	w.Leave()
@@ -124,12 +134,14 @@ func (m *Master) tickGuard(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// countOnline returns the number of synchronized replicas, without tools that merely read the stream.
-func (m *Master) countOnline() (n int) {
+// countOnline returns the number of synchronized replicas, without tools that merely read the stream, and the Unix
+// time in seconds of their latest acknowledgment.
+func (m *Master) countOnline() (n int, lastAck int64) {
 	m.Each(func(r *Replica) {
 		if r.isServer && r.ackedAt.Load() != 0 {
 			n++
+			lastAck = max(lastAck, r.ackedAt.Load())
 		}
 	})
-	return n
+	return n, lastAck
 }

@@ -23,11 +23,12 @@ type servedFile struct {
 
 // served is the content of a servedFile. The zero value stands for no file.
 type served struct {
-	id       string // the replication ID
-	replicas int    // the largest number of replicas that were online at once under that ID
+	id        string // the replication ID
+	replicas  int    // the largest number of replicas that were online at once under that ID
+	monitored bool   // a Sentinel has monitored the server under that ID
 }
 
-const servedFormat = "replid %s replicas %d\n"
+const servedFormat = "replid %s replicas %d sentinels %t\n"
 
 func (m *Master) servedPath() string { return filepath.Join(m.cfg.Dir(), m.cfg.Dbfilename+".replicas") }
 
@@ -38,7 +39,7 @@ func (m *Master) ReadServed() {
 	f, err := m.engine.FS.OpenFile(m.servedPath(), os.O_RDONLY, 0)
 	if err == nil {
 		defer f.Close() //nolint:errcheck // the file is only read
-		_, err = fmt.Fscanf(io.LimitReader(f, maxSize), servedFormat, &s.id, &s.replicas)
+		_, err = fmt.Fscanf(io.LimitReader(f, maxSize), servedFormat, &s.id, &s.replicas, &s.monitored)
 	}
 	if err == nil {
 		m.served.saved = s
@@ -50,9 +51,10 @@ func (m *Master) ReadServed() {
 // recordReplicas updates the file in the background if it is out of date. The caller must hold the gate.
 func (m *Master) recordReplicas(online int) {
 	file := &m.served
-	want := served{m.changes.Stream.State().ID, online}
+	want := served{m.changes.Stream.State().ID, online, m.HasSentinels()}
 	if want.id == file.saved.id {
 		want.replicas = max(online, file.saved.replicas)
+		want.monitored = want.monitored || file.saved.monitored
 	}
 	if want.replicas == 0 || !m.cfg.ReplRollbackProtection {
 		want = served{}
@@ -80,7 +82,7 @@ func (s served) write(files fsys.FS, path string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(f, servedFormat, s.id, s.replicas)
+	_, err = fmt.Fprintf(f, servedFormat, s.id, s.replicas, s.monitored)
 	return errors.Join(err, f.Sync(), f.Close(), files.SyncDir(filepath.Dir(path)))
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/observe/infotext"
 	"vermilion/internal/persist/snapshot"
@@ -56,9 +57,11 @@ func (p *Persistence) listKeptCopies(dir, prefix string) ([]keptCopy, error) {
 // KeepCopy saves the dataset to a new file and returns the file's name, or "" if the dataset is empty. It cancels a
 // running snapshot. w must be outside the gate.
 //
-// If there are repl-kept-copies copies already, the new one replaces the newest. The oldest ones stay, because a master
-// that crashes again and again loses most the first time.
-func (p *Persistence) KeepCopy(ctx context.Context, w *keyspace.Worker) (name string, err error) {
+// If reserve is set, it fails unless the disk still has room for a save of the same size afterwards.
+//
+// If there are repl-kept-copies copies already, the new one replaces the smallest. Replacing the oldest would let a
+// master that crashes again and again push out the copy of its first loss, which is the largest.
+func (p *Persistence) KeepCopy(ctx context.Context, w *keyspace.Worker, reserve bool) (name string, err error) {
 	var hasData bool
 	w.Exclusively(func() { hasData = p.engine.HasData() })
 	if !hasData {
@@ -79,12 +82,21 @@ func (p *Persistence) KeepCopy(ctx context.Context, w *keyspace.Worker) (name st
 		defer crash.Guard()
 		b.Cancel()
 	})()
-	err = p.writeTempRDB(b, dir, true, func(file *File) (err error) {
+	err = p.saveTo(b, dir, true, func(file *File) (err error) {
+		if reserve && !p.fitsAgain(file) {
+			return fmt.Errorf("the copy would leave too little room in %s to save the dataset", dir)
+		}
 		name, err = p.installKeptCopy(file, prefix, limit)
 		return err
 	})
 	p.kept.stale.Store(true)
 	return name, err
+}
+
+func (p *Persistence) fitsAgain(file *File) bool {
+	info, err := p.engine.FS.Stat(filepath.Join(file.dir, file.tempName))
+	available, known := fsys.Available(p.engine.FS, file.dir)
+	return err != nil || !known || available >= info.Size()
 }
 
 func (p *Persistence) installKeptCopy(file *File, prefix string, limit int) (name string, err error) {
@@ -101,8 +113,11 @@ func (p *Persistence) installKeptCopy(file *File, prefix string, limit int) (nam
 		return "", err
 	}
 	if len(copies) >= max(limit, 1) {
-		p.log.Warningf("Removing %s, because repl-kept-copies is %d", newest.name, limit)
-		if err := p.engine.FS.Remove(filepath.Join(file.dir, newest.name)); err != nil {
+		smallest := slices.MinFunc(copies, func(a, b keptCopy) int {
+			return cmp.Or(cmp.Compare(a.size, b.size), cmp.Compare(b.number, a.number))
+		})
+		p.log.Warningf("Removing %s, because repl-kept-copies is %d", smallest.name, limit)
+		if err := p.engine.FS.Remove(filepath.Join(file.dir, smallest.name)); err != nil {
 			p.log.Warningf("Can't remove the copy: %v", err)
 		}
 	}

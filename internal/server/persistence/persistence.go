@@ -40,8 +40,8 @@ type Persistence struct {
 	Snapshots       int64           // snapshots started since the statistics were reset
 	StartPause      time.Duration   // how long starting the latest snapshot blocked all clients
 
-	kept          keptCopies
-	loadedLineage replication.Lineage // see LoadedLineage
+	kept    keptCopies
+	restart replication.Restart // see Restart
 
 	loaded   snapshot.Loaded
 	Load     atomic.Pointer[Loading] // nil unless data is being loaded

@@ -41,8 +41,8 @@ func (m *savedStream) Lineage() replication.Lineage {
 	return replication.LineageAt(m.ID, m.Offset)
 }
 
-// LoadedLineage returns the lineage of the data that the server has loaded at startup.
-func (p *Persistence) LoadedLineage() replication.Lineage { return p.loadedLineage }
+// Restart returns what the files that the server has loaded at startup say about their replication history.
+func (p *Persistence) Restart() replication.Restart { return p.restart }
 
 // continueFromRDB continues the replication stream where an RDB file has left it. A replica keeps the saved replication
 // ID. A master gets a new one, and the saved ID becomes the secondary one, so that former replicas can resynchronize
@@ -72,6 +72,7 @@ func (p *Persistence) continueFromRDB(m *savedStream) {
 // inexact to resume from. end is the offset in its manifest, or negative. The gate must be held exclusively.
 func (p *Persistence) continueFromAOF(lineage replication.Lineage, end int64) {
 	if !lineage.Known() {
+		p.restart.Unrecorded = true
 		p.restartStream(replication.NewHistory(), max(end, 0), -1, lineage)
 		return
 	}
@@ -82,7 +83,7 @@ func (p *Persistence) continueFromAOF(lineage replication.Lineage, end int64) {
 func (p *Persistence) restartStream(history replication.History, offset int64, db int, lineage replication.Lineage) {
 	p.changes.Restart(history, offset, db)
 	p.changes.SetLineage(lineage)
-	p.loadedLineage = lineage
+	p.restart.Loaded = lineage
 }
 
 // recordWrites makes the writes of a master enter the replication stream.

@@ -402,9 +402,9 @@ func (p *pacer) delay(readSetting func() int, enc snapshotEncoder, isCanceled fu
 	}
 }
 
-// writeTempRDB writes a snapshot to a temporary file in dir, and calls install to give the complete file its final
+// saveTo writes a snapshot to a temporary file in dir, and calls install to give the complete file its final
 // name. It always ends the keyspace snapshot.
-func (p *Persistence) writeTempRDB(b *BackgroundSave, dir string, incrementalSync bool, install func(*File) error) error {
+func (p *Persistence) saveTo(b *BackgroundSave, dir string, incrementalSync bool, install func(*File) error) error {
 	file, err := p.createUnlessCanceled(b, dir, incrementalSync)
 	if err != nil {
 		b.Cancel()
@@ -425,7 +425,7 @@ func (p *Persistence) writeTempRDB(b *BackgroundSave, dir string, incrementalSyn
 // runSave writes the file for BGSAVE. It runs on its own goroutine.
 func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSync bool) {
 	defer crash.Guard()
-	err := p.writeTempRDB(b, dir, incrementalSync, func(file *File) error { return p.installUnlessCanceled(b, file, name) })
+	err := p.saveTo(b, dir, incrementalSync, func(file *File) error { return p.installUnlessCanceled(b, file, name) })
 	p.EndSnapshot(b, func(w *keyspace.Worker) { p.finishSave(w, b, err, filepath.Join(dir, name)) })
 }
 

@@ -32,6 +32,7 @@ type connector struct {
 	main *connector
 
 	timeout        time.Duration // repl-timeout at the start of the current attempt
+	copyFailedAt   time.Time     // see keepCopy
 	singleChannel  bool          // the RDB channel failed, so the next attempt uses a single connection
 	snapshotStored atomic.Bool   // the whole snapshot has been stored in a file
 }
@@ -69,10 +70,8 @@ func (f *connector) run() {
 // attempt connects, synchronizes, and then waits until the connection is lost. It returns an error only if the link was
 // never established.
 func (f *connector) attempt() error {
-	if f.replicator.copyState.Load() == copyFailed {
-		if err := f.keepCopy(); err != nil {
-			return err
-		}
+	if f.postponesSync() {
+		return errNoLink
 	}
 	h := f.newHandshake()
 	if err := f.dial(); err != nil {

@@ -56,7 +56,7 @@ func (f *connector) fullSync(h *replication.Handshake, o replication.Outcome) (*
 	rp.Mu.Unlock()
 	sameHistory := o.ID != "" && o.ID == rp.changes.Stream.State().ID
 	c := &snapshotLoad{connector: f, origin: o, async: sameHistory, size: payload.Size}
-	c.needsCopy = mayLoseWrites(h, o)
+	c.needsCopy = rp.mayLoseData(h, o)
 	c.staged = mode == config.DisklessLoadSwapdb
 	switch mode {
 	case config.DisklessLoadSwapdb, config.DisklessLoadOnEmptyDB, config.DisklessLoadFlushdb:
@@ -127,6 +127,7 @@ type snapshotLoad struct {
 	staged bool // the mode is swapdb
 	db     int  // the database selected in the master's stream
 
+	stored    bool // the snapshot is in a file
 	needsCopy bool // the old dataset may have writes that the snapshot lacks
 }
 
@@ -142,6 +143,7 @@ func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 	if err := c.store(src, file); err != nil {
 		return err
 	}
+	c.stored = true
 	c.snapshotStored.Store(true)
 	return c.replace(func(load persistence.LoadFunc) error {
 		stored, err := rp.engine.FS.OpenFile(filepath.Join(dir, name), os.O_RDONLY, 0)

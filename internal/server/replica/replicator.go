@@ -45,7 +45,7 @@ type Replicator struct {
 
 	timeoutSecs atomic.Int64 // a copy of repl-timeout, in seconds, that can be read without the gate
 
-	copyState atomic.Int32 // see keepCopy
+	copyKept atomic.Bool // the current data has been saved, so a repeated transfer needs no second copy
 
 	LastReceived atomic.Int64 // Unix ms at which the master's session last received data
 
@@ -179,7 +179,6 @@ func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblo
 	wasMaster := !rp.engine.IsReplica()
 	rp.disconnect(w)
 	unblocked = rp.unblockClients(w, master)
-	rp.copyState.CompareAndSwap(copyFailed, noCopy) // the new master may have all writes
 	if wasMaster {
 		rp.markDemoted()
 		rp.resumeFromOwnStream()

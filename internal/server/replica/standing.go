@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"vermilion/internal/replication"
@@ -15,7 +16,7 @@ type standing struct {
 	confirmed bool
 	// outdated is set if the master has shown that the data is of no use to its shard.
 	outdated bool
-	// masterSeen is when the master last accepted a connection, or when this server first tried one.
+	// masterSeen is when the master last said that it is starting, or when this server first tried one.
 	masterSeen time.Time
 
 	source   replication.Source // where the data came from, with regard to the master called sourceID
@@ -46,7 +47,7 @@ func (rp *Replicator) promotionObstacle() string {
 		return obstacleOutdated
 	case s.confirmed:
 		return noObstacle
-	case rp.staleSince() == 0 || s.masterSeen.IsZero() || time.Since(s.masterSeen) < timeout:
+	case s.masterSeen.IsZero() || time.Since(s.masterSeen) < timeout:
 		return obstacleUnconfirmed
 	}
 	// The master has had time to return. Sentinel and the cluster now judge the replica by the age of its data.
@@ -123,25 +124,28 @@ func (f *connector) noteHandshake(h *replication.Handshake) {
 	rp, s := f.replicator, &f.replicator.standing
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
-	if f.ctx.Err() != nil || !h.SawMaster {
+	if f.ctx.Err() != nil {
 		return
 	}
-	s.masterSeen = time.Now()
-	switch h.Refusal {
-	case replication.RefusalAhead: // however old the data is, the master's is older
+	relation := h.Claim.Compare(h.Master)
+	switch {
+	case h.Refusal == replication.RefusalChecking || strings.HasPrefix(h.Refusal, "LOADING"):
+		s.masterSeen = time.Now()
+	case h.Refusal == replication.RefusalAhead: // however old the data is, it is the best that is left
 		s.confirmed, s.outdated = true, false
 		rp.DownSince = time.Now().Unix()
-	case replication.RefusalBehind:
+	case h.Refusal == replication.RefusalBehind:
 		s.outdated = true
-	case "":
-		isOtherDataset := h.Master.Known() && h.Claim.Compare(h.Master) == replication.Unrelated
-		s.outdated = s.outdated || (isOtherDataset && h.Claim.Source == replication.SourceOther)
+	case relation == replication.Same || relation == replication.Ahead:
+		s.confirmed = true // also if the master cannot serve, for example because it is a replica of this server
+	case h.Refusal == "" && h.Master.Known() && relation == replication.Unrelated:
+		s.outdated = s.outdated || h.Claim.Source == replication.SourceOther
 	}
 }
 
 // markSynchronized records that the link is up. The gate must be held exclusively.
 func (rp *Replicator) markSynchronized() {
-	rp.copyState.Store(noCopy)
+	rp.copyKept.Store(false)
 	rp.changes.CurrentAt.Store(time.Now().Unix())
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
@@ -150,14 +154,15 @@ func (rp *Replicator) markSynchronized() {
 	rp.standing = standing{confirmed: true, source: replication.SourceObserved, sourceID: rp.standing.calledID}
 }
 
-// markDemoted records that a master has become a replica. It cannot know since when another master has accepted writes.
-// The gate must be held exclusively.
+// markDemoted records that a master has become a replica. Its data was current when a replica last acknowledged it. The
+// gate must be held exclusively.
 func (rp *Replicator) markDemoted() {
-	rp.copyState.Store(noCopy)
-	rp.changes.CurrentAt.Store(0)
+	rp.copyKept.Store(false)
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
-	rp.standing = standing{source: replication.SourceOther}
+	rp.standing = standing{
+		confirmed: rp.replicas.WasFollowed(), masterSeen: time.Now(), source: replication.SourceOther,
+	}
 }
 
 // logObstacle explains, once, why a replica that has no link would not be promoted. The caller must hold the gate.

@@ -115,22 +115,16 @@ func (m *masterStream) Leave() {
 	}
 	rp.setStateLocked(replication.LinkConnect)
 	rp.Session, rp.DownSince = nil, time.Now().Unix()
-	if rp.cfg.ReplRollbackProtection && (m.timedOut || m.readsOldData()) { // the loss was noticed late
+	noticedLate := m.timedOut || rp.engine.JustResumed(time.Now().UnixMilli())
+	if rp.cfg.ReplRollbackProtection && noticedLate {
 		rp.DownSince = rp.changes.CurrentAt.Load()
 	}
-}
-
-// readsOldData reports whether this process has just resumed from a stall. What it reads then was sent earlier, and
-// does not show that the master is still there.
-func (m *masterStream) readsOldData() bool {
-	const drainTimeMs = 1000
-	return m.Loop.Worker.Now-m.replicator.engine.LastStallEnd() < drainTimeMs
 }
 
 // Received implements engine.Link.
 func (m *masterStream) Received() {
 	m.replicator.LastReceived.Store(m.Loop.Worker.Now)
-	if !m.readsOldData() {
+	if !m.replicator.engine.JustResumed(m.Loop.Worker.Now) {
 		m.replicator.changes.CurrentAt.Store(m.Loop.Worker.Now / 1000)
 	}
 	if m.buffered != nil {
