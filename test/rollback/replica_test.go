@@ -186,3 +186,13 @@ func TestFailedCopyStopsTheSynchronization(t *testing.T) {
 	wantReply(t, replica, "CONFIG SET repl-kept-copies 0", "OK")
 	awaitInfo(t, replica, "master_link_status", "up")
 }
+
+// With appendfsync no, only the base of the AOF is synced. The lineage that follows it must not hold up WAITAOF.
+func TestWaitAOFIgnoresTheLineage(t *testing.T) {
+	t.Parallel()
+	master := deploytest.StartNode(t, oracle.Ours(t), "appendonly yes")
+	c := master.Client(t)
+	c.Must(t, "SET", "k", "v")
+	deploytest.StartNode(t, oracle.Ours(t), "appendonly yes", "appendfsync no", "replicaof 127.0.0.1 "+master.Port)
+	c.Must(t, "WAITAOF", "0", "1", "0")
+}

@@ -109,7 +109,8 @@ func (c *Log) AnnotateLineage() {
 	l := c.Lineage()
 	c.annotated = annotations{active: c.File.dst != nil && l.Known(), lastWrite: l.LastWrite, currentAt: l.CurrentAt}
 	if c.annotated.active {
-		c.File.End.Store(c.File.dst.Append([]byte(lineagePrefix + l.String() + "\r\n")))
+		// File.End stays, because WAITAOF must not wait for a sync that no write asks for.
+		c.File.dst.Append([]byte(lineagePrefix + l.String() + "\r\n"))
 	}
 }
 
@@ -147,6 +148,9 @@ type LineageReader struct {
 	lineage replication.Lineage
 	pending int64 // bytes of an unfinished transaction
 }
+
+// Base sets the lineage of the file's base, which counts if the first annotation has not reached the disk.
+func (r *LineageReader) Base(l replication.Lineage) { r.lineage = l }
 
 // Annotation reads a line that starts with "#".
 func (r *LineageReader) Annotation(line []byte) {

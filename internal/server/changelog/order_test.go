@@ -29,13 +29,12 @@ func lockKeys(w *keyspace.Worker, names ...string) {
 
 func TestBatchIsCommittedOnce(t *testing.T) {
 	l, w, read := begin(t)
-	before := l.Offsets()
 	w.Enter()
 	logUnder(w, "SET a 1", "a")
 	logUnder(w, "MSET a 2 b 2", "a", "b")
 	logUnder(w, "SET b 3", "b")
-	if offsets := l.Offsets(); offsets != before {
-		t.Errorf("offsets before the commit = %+v, want %+v", offsets, before)
+	if offsets := l.Offsets(); offsets != (Offsets{}) {
+		t.Errorf("offsets before the commit = %+v, want none", offsets)
 	}
 	w.Leave()
 	if w.Stats.Commits != 1 {

@@ -347,11 +347,10 @@ func (p *Persistence) CloseAOF() {
 	if a.Log == nil {
 		return
 	}
-	written := p.changes.File.End.Load()
 	p.changes.AnnotateLineage()
 	switch err := a.Log.Close(); { // aof.Log has already written any error to the server log
 	case err != nil:
-		a.writesLost.Store(a.Log.Acked() < written)
+		a.writesLost.Store(a.Log.Acked() < p.changes.File.End.Load())
 	case !a.Initializing():
 		a.Set.RecordEnd(p.changes.Replicas.End.Load())
 	}

@@ -196,7 +196,11 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 			r.multi = false
 			r.queue = r.queue[:0]
 		},
-		Preamble: func(_ string, in io.Reader) (int64, error) { return p.loadPreamble(in, workers, state) },
+		Preamble: func(_ string, in io.Reader) (int64, error) {
+			size, err := p.loadPreamble(in, workers, state)
+			lineage.Base(state.Stream.lineage)
+			return size, err
+		},
 		Command: func(args [][]byte) error {
 			if delay.On() {
 				delay.Sleep(func() {})
