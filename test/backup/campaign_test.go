@@ -112,7 +112,20 @@ func (h *history) markInTransaction(m mark) mark {
 
 // awaitStored waits until all writes so far are in the repository.
 func (h *history) awaitStored() {
-	h.repo.awaitStored(h.mark([][]string{{"INCR", "stored"}}).position)
+	end := h.mark([][]string{{"INCR", "stored"}}).position
+	h.repo.awaitStored(end)
+	// A new base may be stored before the log that leads up to it.
+	for _, m := range h.marks {
+		if m.optional || m.id != end.id {
+			continue
+		}
+		covers := func(r timeRange) bool {
+			return r.Last.id == m.id && r.Last.offset >= m.offset && (r.First.id != m.id || r.First.offset <= m.offset)
+		}
+		h.repo.await("the log up to "+m.position.String(), func(l listing) bool {
+			return slices.ContainsFunc(l.Ranges, covers)
+		})
+	}
 }
 
 // restoreMarks restores the new marks, and some old ones, whose segments may have been merged or pruned since.
