@@ -103,7 +103,8 @@ func (g goRedis) newer() (left string) {
 		try     func()
 	}{
 		{"hsetex", g.fieldTTLs}, {"msetex", g.conditions}, {"xackdel", g.streamRemoval}, {"arset", g.arrays},
-		{"lmovem", g.listMoves}, {"himport", g.imports}, {"VADD", g.vectorSets},
+		{"lmovem", g.listMoves}, {"himport", g.imports},
+		{"VRANGE", g.vectorSets}, // Redis 8.0.2 has vector sets, but not all of their options
 	} {
 		g.FlushAll(g.ctx)
 		if slices.Contains(known, part.command) {

@@ -41,9 +41,10 @@ def streams(r):
     r.xgroup_create("s", "g", mkstream=True)
     ids = [r.xadd("s", {"n": i}) for i in range(4)]
     assert len(r.xreadgroup("g", "c", {"s": ">"}, count=3)) == 1
-    assert r.xackdel("s", "g", ids[0], "1-1", ref_policy="DELREF") == [1, -1]
-    assert r.xdelex("s", ids[1], ref_policy="ACKED") == [2]
-    assert r.xdelex("s", ids[1], ref_policy="DELREF") == [1]
+    # redis-py 6.1 has no methods for these commands.
+    assert r.execute_command("XACKDEL", "s", "g", "DELREF", "IDS", 2, ids[0], "1-1") == [1, -1]
+    assert r.execute_command("XDELEX", "s", "ACKED", "IDS", 1, ids[1]) == [2]
+    assert r.execute_command("XDELEX", "s", "DELREF", "IDS", 1, ids[1]) == [1]
     assert r.xpending("s", "g")["pending"] == 1
     assert r.xlen("s") == 2
 
