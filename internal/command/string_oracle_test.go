@@ -75,7 +75,9 @@ func TestStringsAgainstRedis(t *testing.T) {
 }
 
 // In this sequence SET has an empty value and an expiry time.
-func TestEmptyValueWithExpiryAgainstRedis(t *testing.T) { campaign.Replay(t, 57169193, TestStringsAgainstRedis) }
+func TestEmptyValueWithExpiryAgainstRedis(t *testing.T) {
+	campaign.Replay(t, 57169193, TestStringsAgainstRedis)
+}
 
 // renewList recreates a non-string key on both servers.
 func renewList(t *testing.T, r *runner, oracle *oracletest.Server) {

@@ -169,7 +169,9 @@ func TestZSetAgainstRedis(t *testing.T) {
 }
 
 // In this sequence ZRANGESTORE copies the score -0 into a result that is too large for a listpack.
-func TestRangeWithNegativeZeroAgainstRedis(t *testing.T) { campaign.Replay(t, 251867355, TestZSetAgainstRedis) }
+func TestRangeWithNegativeZeroAgainstRedis(t *testing.T) {
+	campaign.Replay(t, 251867355, TestZSetAgainstRedis)
+}
 
 // withoutNegativeZero replaces the score -0 in a reply with 0. Unlike Redis, this server never stores the sign.
 func withoutNegativeZero(reply string) string {
