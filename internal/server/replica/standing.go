@@ -16,7 +16,7 @@ type standing struct {
 	confirmed bool
 	// outdated is set if the master has shown that the data is of no use to its shard.
 	outdated bool
-	// masterSeen is when the master last said that it is starting, or when this server first tried one.
+	// masterSeen is when the master last said that it is starting, or when this server became a replica.
 	masterSeen time.Time
 
 	source   replication.Source // where the data came from, with regard to the master called sourceID
