@@ -57,9 +57,8 @@ func TestCutOffNodeDistrustsItsUsers(t *testing.T) {
 	wantPrefix(t, run("readonly;get k")(), "null")
 	wantPrefix(t, try(node, "config set raft-acl-max-age 1"), "+OK")
 	wantPrefix(t, run("readonly;get k")(), refusal)
-	tooEarly := startsWith("-ERR the group has a leader", "-ERR a majority of the voters is reachable",
-		"-ERR this node has not had time")
-	wantPrefix(t, repeatWhile(t, tooEarly, func() string { return try(node, "raft recover test") }), "+OK")
+	eventually(t, "-ERR Recovery makes this node the only voter", func() string { return try(node, "raft recover") })
+	wantPrefix(t, try(node, "raft recover test"), "+OK")
 	wantPrefix(t, repeatWhile(t, startsWith(refusal, connectionLost), run("config set loglevel notice")), "+OK")
 }
 
