@@ -1,9 +1,11 @@
 package console
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/test/oracle"
 )
@@ -24,13 +26,25 @@ func TestMemory(t *testing.T) {
 	p.press("summary")
 	p.sees("user:*:name")
 	p.sees("Frequency")
+	stop := keepReading(t, c, "report")
 	p.click("Sample for")
-	p.sees("Sampling key accesses")
-	for range 100 {
-		c.Must(t, "GET", "report")
-	}
 	p.sees(" %")
+	stop()
 	p.checkViewports("memory")
 	p.click("report")
 	p.sees("2.0 MB")
+}
+
+// keepReading accesses a key until stop is called, so that a sample includes it whenever it begins.
+func keepReading(t *testing.T, c *oracle.Client, key string) (stop func()) {
+	ctx, stop := context.WithCancel(t.Context())
+	go func() {
+		for ctx.Err() == nil {
+			if _, err := c.Do("GETRANGE", key, "0", "100000"); err != nil {
+				return
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}()
+	return stop
 }

@@ -121,7 +121,13 @@ func TestEntryThatNoNodeCanApply(t *testing.T) {
 		oracle.Eventually(t, "RAFT RECOVER replies: "+want, func() bool {
 			return slices.ContainsFunc(survivors, func(n *grouptest.Node) bool {
 				reply, _ := n.Do(append([]string{"RAFT", "RECOVER"}, args...)...)
-				return strings.Contains(string(reply.Text), want)
+				text := string(reply.Text)
+				// Only the leader accepts the command, and only once it has heard of the other nodes' defects.
+				if text != "" && !strings.Contains(text, want) && !strings.HasPrefix(text, "ERR not recovering") &&
+					!strings.Contains(text, "still may") {
+					t.Fatalf("RAFT RECOVER on %s: %s", n, text)
+				}
+				return strings.Contains(text, want)
 			})
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -120,16 +121,23 @@ func TestSkippedKeysDuringRebuild(t *testing.T) {
 func TestGroupAppliesSynonymsToAllDocuments(t *testing.T) {
 	nodes := servertest.StartGroup(t, func(int, *server.Server) {})
 	const script = "multi|ft.create i schema t text|hset d t car|ft.synupdate i g skipinitialscan car auto|exec"
+	notLeading := regexp.MustCompile("LOADING|MASTERDOWN|READONLY")
 	nodes[0].Dial().Await("a leader has run the transaction", func() bool {
 		return slices.ContainsFunc(nodes, func(node *servertest.Server) bool {
 			if node.IsReplica() {
 				return false
 			}
-			leader, failed := node.Dial(), false
+			leader := node.Dial()
 			for line := range strings.SplitSeq(script, "|") {
-				failed = leader.Line(line).IsError()
+				reply := servertest.Flat(leader.Line(line))
+				if notLeading.MatchString(reply) {
+					return false
+				}
+				if strings.HasPrefix(reply, "-") {
+					t.Fatalf("%s: %s", line, reply)
+				}
 			}
-			return !failed
+			return true
 		})
 	})
 	for i, node := range nodes {
