@@ -21,7 +21,7 @@ type Guard struct {
 	called   map[string]bool // the replicas that have called while Checking
 	lostData bool
 	lostAt   time.Duration // when a replica first showed that
-	best     Lineage       // the newest data among the replicas that can take over
+	best     Claim         // the newest data among the replicas that can take over
 	bestAt   time.Duration // when a replica last offered it
 }
 
@@ -128,11 +128,11 @@ func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID strin
 // rank returns the reply to a replica that is ahead of the master. Only the best one may take over, because Sentinel
 // prefers a priority to an offset.
 func (g *Guard) rank(now time.Duration, c Claim) (refusal string) {
-	if now-g.bestAt <= callTime && c.Compare(g.best) == Behind {
+	if now-g.bestAt <= callTime && c.isWorseThan(g.best) {
 		return RefusalBehind
 	}
 	if c.CanTakeOver {
-		g.best, g.bestAt = c.Lineage, now
+		g.best, g.bestAt = c, now
 	}
 	if now-g.lostAt < callTime {
 		return RefusalChecking
@@ -188,12 +188,21 @@ type Claim struct {
 	CanTakeOver bool
 }
 
+// isWorseThan reports whether the other replica should take over instead of this one. If they have diverged, the
+// writes that a failover has left behind count less than those of the master that it has chosen.
+func (c Claim) isWorseThan(other Claim) bool {
+	relation := c.Compare(other.Lineage)
+	leftBehind := c.Source == SourceFailover && other.Known() && other.Source != SourceFailover
+	return relation == Behind || (leftBehind && relation != Same && relation != Ahead)
+}
+
 // Source records whether a replica's data came from the master that it calls.
 type Source string
 
 // The values of Source.
 const (
 	SourceOther      Source = "other"      // a command has changed its master since it was last synchronized
+	SourceFailover   Source = "failover"   // only Sentinel or the cluster has done that, within its shard
 	SourceConfigured Source = "configured" // it was started with this master, and has loaded its data from a file
 	SourceObserved   Source = "observed"   // the running process was last synchronized with this master
 )

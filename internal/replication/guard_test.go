@@ -35,6 +35,8 @@ func TestGuardEvidence(t *testing.T) {
 		"lost disk":                {Restart{Empty: true}, loaded, SourceObserved, true},
 		"lost disk, both restart":  {Restart{Empty: true}, loaded, SourceConfigured, true},
 		"replica of another":       {Restart{Empty: true}, loaded, SourceOther, false},
+		"former master":            {Restart{Empty: true}, loaded, SourceFailover, true},
+		"restarted former master":  {Restart{Loaded: loaded}, lineageOf("a20 b20", 20), SourceFailover, true},
 		"AOF of Redis":             {Restart{Unrecorded: true}, loaded, SourceObserved, false},
 		"detached and written to": {
 			Restart{Loaded: loaded, ServedID: idOf("a")}, lineageOf("a12 b20", 20), SourceOther, false},
@@ -83,6 +85,11 @@ func TestGuardCalls(t *testing.T) {
 			{2, "r", claimAhead, RefusalBehind, Yielding},
 			{2, "s", claimBest, RefusalAhead, Yielding},
 			{5, "r", claimAhead, RefusalAhead, Yielding},
+		},
+		"a former master has diverged": {
+			{0, "r", claimAhead, RefusalChecking, Yielding},
+			{2, "s", Claim{lineageOf("a15 b40", 40), SourceFailover, true}, RefusalBehind, Yielding},
+			{2, "r", claimAhead, RefusalAhead, Yielding},
 		},
 		"nobody can take over": {
 			{0, "r", claimPassive, RefusalChecking, Checking},

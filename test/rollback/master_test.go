@@ -165,3 +165,39 @@ func TestMasterWaitsForSentinelsThatRestartToo(t *testing.T) {
 	master.Start(t)
 	wantReply(t, master, "SET k v", "MASTERDOWN")
 }
+
+// A new master loses its data before the one that it has replaced is back.
+func TestFormerMasterHasTheOnlyCopy(t *testing.T) {
+	t.Parallel()
+	run := func(t *testing.T, former, promoted *deploytest.Node, awaitFailover func()) {
+		write(t, former, deploytest.HashTag, 1)
+		wantReply(t, former, "SAVE", "OK")
+		former.Kill(t)
+		awaitFailover()
+		promoted.Kill(t)
+		remove(t, promoted, "dump.rdb*")
+		promoted.Start(t, "--repl-rollback-timeout", "1000")
+		former.Start(t)
+		oracle.Eventually(t, "the former master takes over again", func() bool { return promoted.Follows(former) })
+		wantReply(t, promoted, "DBSIZE", "1")
+	}
+	t.Run("sentinel", func(t *testing.T) {
+		t.Parallel()
+		shard := deploytest.StartShard(t, 1)
+		sentinels := shard.StartSentinels(t, oracle.Ours(t))
+		run(t, shard[0], shard[1], func() {
+			for _, n := range sentinels {
+				awaitInfo(t, n, "master0",
+					"name="+deploytest.MasterName+",status=ok,address="+shard[1].Addr+",slaves=1,sentinels=3")
+			}
+		})
+	})
+	t.Run("cluster", func(t *testing.T) {
+		t.Parallel()
+		shard := deploytest.StartCluster(t, 1)[0]
+		run(t, shard[0], shard[1], func() {
+			awaitInfo(t, shard[1], "role", "master")
+			wantReply(t, shard[1], "CLUSTER SAVECONFIG", "OK")
+		})
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/deploytest"
 	"vermilion/test/oracle"
 )
@@ -195,4 +196,21 @@ func TestWaitAOFIgnoresTheLineage(t *testing.T) {
 	c.Must(t, "SET", "k", "v")
 	deploytest.StartNode(t, oracle.Ours(t), "appendonly yes", "appendfsync no", "replicaof 127.0.0.1 "+master.Port)
 	c.Must(t, "WAITAOF", "0", "1", "0")
+}
+
+// A file of Redis does not say how old its data is, so waiting proves nothing.
+func TestReplicaOfUnknownAgeIsNoCandidate(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1, "repl-rollback-timeout 1")
+	master, replica := shard[0], shard[1]
+	redis := deploytest.StartNode(t, oracle.Named(t, oracletest.Redis7), "replicaof 127.0.0.1 "+master.Port)
+	write(t, master, "k", 2)
+	wantReply(t, redis, "SAVE", "OK")
+	replica.Kill(t)
+	master.Kill(t)
+	check(t, os.Rename(filepath.Join(redis.Dir, "dump.rdb"), filepath.Join(replica.Dir, "dump.rdb")))
+	replica.Start(t)
+	c := replica.Client(t)
+	oracle.Eventually(t, "the timeout has passed", func() bool { return c.InfoInt(t, "uptime_in_seconds") > 2 })
+	wantInfo(t, replica, "replica_promotion_obstacle", "unconfirmed")
 }

@@ -158,7 +158,7 @@ func (s *Server) call() {
 	if master == nil || s.Linked() {
 		return
 	}
-	claim := replication.Claim{Lineage: s.data.lineage, Source: replication.SourceOther, CanTakeOver: true}
+	claim := replication.Claim{Lineage: s.data.lineage, Source: replication.SourceFailover, CanTakeOver: true}
 	if s.sourceOf == master {
 		claim.Source = s.source
 	}

@@ -109,7 +109,8 @@ type Node struct {
 	file  nodesFile
 	links map[*cluster.Link]*busLink
 
-	bufferLimitCloses int64 // number of links closed for exceeding the send buffer limit; guarded by mu
+	shardID           string // the shard to which the node belonged when its role was last set; guarded by mu
+	bufferLimitCloses int64  // number of links closed for exceeding the send buffer limit; guarded by mu
 
 	encrypted atomic.Bool // whether new connections use TLS; see tls-cluster
 	port      int         // the bus port; fixed at startup
@@ -141,6 +142,7 @@ func (ms *Membership) OpenCluster() error {
 	m.state = cluster.New(ms.log, newSecureRand())
 	m.state.Now, m.state.TLS = ms.monotonicMillis(time.Now()), ms.cfg.TlsCluster
 	if err = m.openFile(); err == nil {
+		m.shardID = m.state.Self.Shard()
 		err = m.listen()
 	}
 	if err != nil {
@@ -546,8 +548,9 @@ func (m *Node) setRole(w *keyspace.Worker, n *cluster.Node) {
 	case n == nil && ms.engine.IsReplica():
 		ms.replicaRole.Promote(w)
 	case n != nil && n.IP != "" && ms.engine.Role().Master != m.Address(n):
-		ms.replicaRole.SetMaster(w, m.Address(n))
+		ms.replicaRole.SetMaster(w, m.Address(n), n.Shard() == m.shardID)
 	}
+	m.shardID = m.state.Self.Shard()
 }
 
 // Address returns the address for replicating from n, with the TLS or plaintext port as tls-replication requires. The

@@ -176,7 +176,7 @@ func (rp *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 func (rp *Replicator) demoteToTarget(w *keyspace.Worker) {
 	f := &rp.replicas.Failover
 	f.State = master.FailoverInProgress
-	rp.SetMaster(w, config.Master{Host: f.Host, Port: f.Port})
+	rp.SetMaster(w, config.Master{Host: f.Host, Port: f.Port}, true)
 }
 
 // TakeOver promotes this replica at the request of its master, which sent PSYNC ... FAILOVER on session s. If the

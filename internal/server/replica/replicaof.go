@@ -61,9 +61,15 @@ func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 		c.Status("OK Already connected to specified master")
 		return
 	}
-	s.Loop.CountErrorsSentToOthers(c, rp.SetMaster(c.W, config.Master{Host: host, Port: int(port)}))
+	s.Loop.CountErrorsSentToOthers(c, rp.SetMaster(c.W, config.Master{Host: host, Port: int(port)}, isSentinel(s)))
 	rp.log.Noticef("REPLICAOF %s:%d enabled (user request from '%s')", host, port, s.InfoForLog())
 	c.OK()
+}
+
+// isSentinel reports whether a client has named its connection as the Sentinels of all vendors do.
+func isSentinel(s *engine.Session) bool {
+	name := string(s.Settings.Name)
+	return strings.HasPrefix(name, "sentinel-") && strings.HasSuffix(name, "-cmd")
 }
 
 // replicaRole writes the reply to ROLE on a replica.

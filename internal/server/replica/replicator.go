@@ -174,14 +174,18 @@ func (rp *Replicator) StopReplicating(w *keyspace.Worker) {
 }
 
 // SetMaster makes this server a replica of the given master. It returns the number of blocked clients that were
-// unblocked with an error as a result. w must hold the gate exclusively.
-func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblocked int) {
+// unblocked with an error as a result. isFailover is true if the new master continues this server's dataset. w must
+// hold the gate exclusively.
+func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master, isFailover bool) (unblocked int) {
 	wasMaster := !rp.engine.IsReplica()
 	rp.disconnect(w)
 	unblocked = rp.unblockClients(w, master)
 	if wasMaster {
 		rp.markDemoted()
 		rp.resumeFromOwnStream()
+	}
+	if !isFailover {
+		rp.markReassigned()
 	}
 	rp.engine.Become(engine.ReplicaOf(master))
 	rp.StartReplicating()

@@ -22,6 +22,8 @@ type standing struct {
 	source   replication.Source // where the data came from, with regard to the master called sourceID
 	sourceID string
 	calledID string // the master of the current attempt: its node ID in a cluster, and otherwise its address
+	// reassigned is set if anything but a failover has changed the master since the last synchronization.
+	reassigned bool
 
 	logged string // the obstacle that was last logged
 }
@@ -47,7 +49,7 @@ func (rp *Replicator) promotionObstacle() string {
 		return obstacleOutdated
 	case s.confirmed:
 		return noObstacle
-	case s.masterSeen.IsZero() || time.Since(s.masterSeen) < timeout:
+	case s.masterSeen.IsZero() || time.Since(s.masterSeen) < timeout || rp.staleSince() == 0:
 		return obstacleUnconfirmed
 	}
 	// The master has had time to return. Sentinel and the cluster now judge the replica by the age of its data.
@@ -115,6 +117,8 @@ func (f *connector) claim(masterNode string) replication.Claim {
 	}
 	if s.sourceID == s.calledID {
 		c.Source = s.source
+	} else if !s.reassigned {
+		c.Source = replication.SourceFailover
 	}
 	return c
 }
@@ -139,7 +143,7 @@ func (f *connector) noteHandshake(h *replication.Handshake) {
 	case relation == replication.Same || relation == replication.Ahead:
 		s.confirmed = true // also if the master cannot serve, for example because it is a replica of this server
 	case h.Refusal == "" && h.Master.Known() && relation == replication.Unrelated:
-		s.outdated = s.outdated || h.Claim.Source == replication.SourceOther
+		s.outdated = s.outdated || s.sourceID != s.calledID
 	}
 }
 
@@ -163,6 +167,13 @@ func (rp *Replicator) markDemoted() {
 	rp.standing = standing{
 		confirmed: rp.replicas.WasFollowed(), masterSeen: time.Now(), source: replication.SourceOther,
 	}
+}
+
+// markReassigned records that the new master may belong to another shard, so that the data may be meant to go.
+func (rp *Replicator) markReassigned() {
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	rp.standing.reassigned = true
 }
 
 // logObstacle explains, once, why a replica that has no link would not be promoted. The caller must hold the gate.
