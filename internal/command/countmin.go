@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"slices"
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
@@ -205,6 +206,10 @@ func cmsIncrBy(c *Ctx) {
 	if !c.chargeHashes(s) {
 		return
 	}
+	if c.FromRedis812 {
+		c.cmsIncrByAsRedis812(s, beforeWrite)
+		return
+	}
 	// An item whose counters would leave their range gets an error in the reply. The other items are still counted, so
 	// the command is propagated even then. A replica or an AOF load (MustObey) replays it without reporting the error.
 	c.Array(len(c.Args)/2 - 1)
@@ -220,6 +225,27 @@ func cmsIncrBy(c *Ctx) {
 		}
 	}
 	c.changedWithoutEvent()
+}
+
+// cmsIncrByAsRedis812 applies CMS.INCRBY from a master that skips an increment instead of saturating a counter. Such an
+// increment is propagated as 0, because the AOF does not record which master a command came from.
+func (c *Ctx) cmsIncrByAsRedis812(s probabilistic.CountMin, beforeWrite func(from, to int)) {
+	var rewritten [][]byte
+	for i := 2; i < len(c.Args); i += 2 {
+		if n, _ := num.ParseInt(c.Args[i+1]); s.Fits(c.Args[i], n) {
+			s.Add(c.Args[i], uint64(n), beforeWrite)
+			continue
+		}
+		if rewritten == nil {
+			rewritten = slices.Clone(c.Args)
+		}
+		rewritten[i+1] = []byte("0")
+	}
+	if rewritten != nil {
+		c.Rewrite(rewritten...)
+	}
+	c.changedWithoutEvent()
+	c.OK() // a master gets no replies
 }
 
 // cmsQuery implements CMS.QUERY key item [item ...].

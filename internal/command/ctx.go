@@ -47,6 +47,8 @@ type Ctx struct {
 	Migrated bool // set together with MustObey if the command comes from the source node of a slot migration
 	// FromRaftLog is set together with MustObey if the command comes from the Raft log; see replay.go.
 	FromRaftLog bool
+	// FromRedis812 is set together with MustObey if the command comes from a master that runs Redis 8.12 or later.
+	FromRedis812 bool
 
 	// ReplyMax is the client's output buffer limit, expressed as a maximum length of the reply buffer Buf. It is 0 if
 	// there is no limit. See replyOverLimit.

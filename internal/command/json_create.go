@@ -16,9 +16,27 @@ import (
 
 const (
 	errJSONTooDeep = "ERR recursion limit exceeded"
-	// redis-backup recognizes this error by the name of the parameter.
+	// redis-backup recognizes the next error by its text, and both by the name of the parameter.
 	errJSONNotCreated = "ERR the path does not exist; json-auto-create-deep-paths must be the same as on the master"
+	errJSONAmbiguous  = "ERR the master may have created a path; set json-auto-create-deep-paths to the master's value"
 )
+
+// reportAmbiguousPath adds an error to the reply if the effect of a write on doc depends on a setting of the master
+// that is not known. The write must go on, because it is right for the default setting. A master gets no replies, so
+// the error is only logged and counted. For addsMember, see pathWrite.
+func (c *Ctx) reportAmbiguousPath(doc json.Value, path []byte, addsMember bool) {
+	if !c.masterMayCreatePaths() || doc == nil {
+		return
+	}
+	p, err := c.parsePath(path)
+	if err != nil || p.IsComputed() {
+		return
+	}
+	prefix, names := p.SplitNames()
+	if len(names) != 0 && c.lacksPath(doc, prefix, names, addsMember && p.IsStatic()) {
+		c.Error(errJSONAmbiguous)
+	}
+}
 
 // missedPath reports whether a write that has found nothing to change shows that the master creates paths. A master
 // propagates only writes that have changed something, but an old AOF can contain whole scripts.
@@ -157,6 +175,9 @@ func (ch *jsonChange) open(c *Ctx, i int) (p *json.Path, ed *json.Editor, create
 		}
 	} else if len(ed.Matches()) == 0 && c.missedPath() {
 		err = errJSONNotCreated
+	} else if c.masterMayCreatePaths() {
+		doc, _ := c.document(0, e)
+		c.reportAmbiguousPath(doc, c.Args[i], false)
 	}
 	if err != "" {
 		c.Error(err)

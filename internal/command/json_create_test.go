@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"vermilion/internal/config"
 )
 
 // The expected documents follow the documentation of Redis 8.12. A replica gets them without the parameter.
@@ -39,7 +41,7 @@ func TestJSONCreatesPaths(t *testing.T) {
 		{`{}`, `JSON.NUMMULTBY k $.x 2`, `$2|[]`, `{}`},
 	} {
 		master, replica := newRunner(t).logged(), newRunner(t)
-		master.c.Cfg.JsonAutoCreateDeepPaths = true
+		master.c.Cfg.JsonAutoCreateDeepPaths = config.DeepPathsYes
 		replica.c.MustObey = true
 		if test.before != "" {
 			master.do("JSON.SET", "k", "$", test.before)
@@ -69,5 +71,39 @@ func TestJSONPathThatOnlyTheMasterCreated(t *testing.T) {
 		"JSON.ARRAPPEND k $.x 1", "JSON.NUMINCRBY k $.x 1",
 	} {
 		r.want(line, "-"+errJSONNotCreated+"|")
+	}
+}
+
+func TestJSONPathThatTheMasterMayHaveCreated(t *testing.T) {
+	for line, ambiguous := range map[string]bool{
+		`JSON.MSET k $.x.y 1`:          true,
+		`JSON.MSET k $ {} k $.a.n 2`:   true,
+		`JSON.SET k $.*.n 2`:           true,
+		`JSON.MERGE k $..n 2`:          true,
+		`JSON.NUMINCRBY k $.*.n 2`:     true,
+		`JSON.ARRAPPEND k $.*.list 2`:  true,
+		`JSON.MSET k $.x {} k $.x.y 1`: false,
+		`JSON.SET k $.*.n 2 XX`:        false,
+		`JSON.SET k $.b.n 2`:           false,
+		`JSON.NUMINCRBY k $.*.both 2`:  false,
+		`JSON.NUMMULTBY k $.*.n 2`:     false,
+	} {
+		apply := func(fromRedis812 bool, setting config.DeepPaths, wantError bool) (doc string) {
+			r := newRunner(t)
+			r.c.MustObey, r.c.FromRedis812 = true, fromRedis812
+			r.c.Cfg.JsonAutoCreateDeepPaths = setting
+			r.do("JSON.SET", "k", "$", `{"a":{"n":1,"list":[],"both":1},"b":{"both":1}}`)
+			if got := r.do(strings.Fields(line)...); strings.Contains(got, errJSONAmbiguous) != wantError {
+				t.Errorf("%s (from 8.12: %t, setting %d): got %q", line, fromRedis812, setting, got)
+			}
+			return r.parsed("JSON.GET", "k").Str
+		}
+		apply(false, config.DeepPathsUnset, false)
+		unset := apply(true, config.DeepPathsUnset, ambiguous)
+		no := apply(true, config.DeepPathsNo, false)
+		yes := apply(true, config.DeepPathsYes, false)
+		if unset != no || (yes != no) != ambiguous {
+			t.Errorf("%s: got %s if unset, %s with no and %s with yes", line, unset, no, yes)
+		}
 	}
 }

@@ -46,6 +46,8 @@ func jsonMSet(c *Ctx) {
 		if json.IsRoot(c.Args[2+3*i]) {
 			changed = c.storeDocument(i, e, a.value) == ""
 		} else if !e.IsNil() {
+			doc, _ := c.document(i, e)
+			c.reportAmbiguousPath(doc, c.Args[2+3*i], true)
 			changed, _ = c.setJSON(i, c.editorOf(i, e), a.value, &stringOptions{})
 		}
 		if changed {

@@ -207,6 +207,9 @@ func (c *Ctx) setDocument(e entry.Entry, doc, v json.Value, o *stringOptions) (c
 	case doc == nil:
 		return false, c.missingRootError()
 	}
+	if !o.xx {
+		c.reportAmbiguousPath(doc, c.Args[2], true)
+	}
 	changed, err = c.setJSON(0, c.editorOf(0, e), v, o)
 	if !changed && !o.xx && c.missedPath() {
 		err = notCreatedError(err)
@@ -335,6 +338,7 @@ func jsonMerge(c *Ctx) {
 		c.replyChange("json.merge", true, c.storeDocument(0, e, patch))
 		return
 	}
+	c.reportAmbiguousPath(doc, c.Args[2], true)
 	p, ok := c.jsonPath(2)
 	if !ok {
 		return

@@ -70,7 +70,14 @@ func (c *Ctx) streamSettings() types.IdempotencySettings {
 
 // createsPaths reports whether JSON writes create missing paths. Redis propagates such writes unchanged, so a replica
 // has to use its own configuration. A leader logs their results.
-func (c *Ctx) createsPaths() bool { return c.Cfg.JsonAutoCreateDeepPaths && !c.FromRaftLog }
+func (c *Ctx) createsPaths() bool {
+	return c.Cfg.JsonAutoCreateDeepPaths == config.DeepPathsYes && !c.FromRaftLog
+}
+
+// masterMayCreatePaths reports whether the command comes from a master that may or may not create missing paths.
+func (c *Ctx) masterMayCreatePaths() bool {
+	return c.FromRedis812 && c.Cfg.JsonAutoCreateDeepPaths == config.DeepPathsUnset
+}
 
 // maxArgsPerRewrite is the maximum number of elements in one command of rewriteAsValue. It is even, so that pairs stay
 // together.

@@ -235,7 +235,7 @@ type Config struct {
 	ArraySparseKmax                  int       // maximum elements of a sparse slice
 	ArraySparseKmin                  int       // elements below which a dense slice becomes sparse
 	BitmapDefaultRoaring             bool      // new bitmaps are compressed
-	JsonAutoCreateDeepPaths          bool      // JSON writes create the missing objects on their path
+	JsonAutoCreateDeepPaths          DeepPaths // JSON writes create the missing objects on their path
 	JsonLegacyRdbDepthLimit          bool      // limit the depth of loaded documents to 128
 	ClockOffset                      int       // seconds added to the system clock, for tests
 	ShardMaxSize                     int64     // maximum bytes of data in a shard; see package keyspace

@@ -446,6 +446,18 @@ var rdbVersionCheckNames = enumNames[RdbVersionCheck]{
 	{"strict", RdbVersionCheckStrict}, {"relaxed", RdbVersionCheckRelaxed},
 }
 
+// DeepPaths specifies whether JSON writes create the missing objects on their path.
+type DeepPaths int
+
+// The values of json-auto-create-deep-paths.
+const (
+	DeepPathsUnset DeepPaths = iota // like DeepPathsNo, but the master's setting is not known to be the same
+	DeepPathsNo
+	DeepPathsYes
+)
+
+var deepPathsNames = enumNames[DeepPaths]{{"unset", DeepPathsUnset}, {"yes", DeepPathsYes}, {"no", DeepPathsNo}}
+
 // ReplCompression specifies how the replication stream is compressed.
 type ReplCompression int
 

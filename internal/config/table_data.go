@@ -70,7 +70,8 @@ func (c *Config) encodingsParams() []*Param {
 		integer("clock-offset", Extra|Hidden|Immutable, &c.ClockOffset, -1e9, 1e9, 0),
 		memory("shard-max-size", Extra|Hidden|Immutable, &c.ShardMaxSize, 16<<20, 512<<30, 32<<30),
 		yesNo("bitmap-default-roaring", Extra|Group, &c.BitmapDefaultRoaring, false),
-		yesNo("json-auto-create-deep-paths", Extra|Immutable, &c.JsonAutoCreateDeepPaths, false),
+		enum("json-auto-create-deep-paths", Extra|Immutable, &c.JsonAutoCreateDeepPaths,
+			deepPathsNames, DeepPathsUnset),
 		yesNo("json-legacy-rdb-depth-limit", Extra|Hidden, &c.JsonLegacyRdbDepthLimit, false),
 		yesNo("vset-force-single-threaded-execution", RedisOnly, &c.VsetForceSingleThreadedExecution, false),
 	}

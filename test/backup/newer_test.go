@@ -55,3 +55,30 @@ func TestUnreadableIndexFailsRestore(t *testing.T) {
 	s.into(v, "--match", "*")
 	v.wantCounters(t, counters{"k": 1})
 }
+
+func TestWritesWithAnotherMeaningInRedis812(t *testing.T) {
+	t.Parallel()
+	var file bytes.Buffer
+	w := rdb.NewWriter(&file, rdb.WriteOptions{})
+	w.Header(rdb.Info{Version: "8.12.0"})
+	check(t, w.End())
+	s, v := newScript(t), newViewer(t, oracle.Ours(t))
+	base := format.Base{Shard: format.Single, Position: format.Position{ID: idOf(format.Single)}, Time: s.start}
+	_, err := s.writer.PutBase(t.Context(), base, &file)
+	check(t, err)
+	s.tips[format.Single] = format.Mark{Time: s.start}
+	s.log(format.Single, 1, "CMS.INITBYDIM sketch 10 2", "CMS.INCRBY sketch a 5 a 4294967295",
+		"JSON.SET doc $ {}", "JSON.MSET doc $.a 1 doc $.b.c 2")
+
+	const option = "--json-auto-create-deep-paths"
+	wantRefusalWith(t, v.restore(s.repository), option)
+	_, err = s.do("verify")
+	wantRefusal(t, "verify", err)
+	for setting, members := range map[string]string{"no": ":1", "yes": ":2"} {
+		_, err = s.do("verify", option, setting)
+		check(t, err)
+		s.into(v, "--replace", option, setting)
+		v.want(t, "JSON.OBJLEN doc", members)
+		v.want(t, "CMS.QUERY sketch a", "*[:5]")
+	}
+}

@@ -1,6 +1,8 @@
 // Package version holds the version numbers and build information that all programs report.
 package version
 
+import "fmt"
+
 // Vermilion is the project's own version number. INFO server reports it as vermilion_version.
 const Vermilion = "0.1.0"
 
@@ -13,3 +15,11 @@ const (
 	Valkey      = "9.1.0"
 	ValkeyRedis = "7.2.4"
 )
+
+// IsRedis812 reports whether a Redis version is 8.12 or later, in which some propagated commands have a new meaning.
+// Its prereleases are numbered 8.11.
+func IsRedis812(text string) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(text, "%d.%d", &major, &minor)
+	return err == nil && (major > 8 || (major == 8 && minor >= 11))
+}

@@ -77,6 +77,13 @@ func (e *Engine) unexpectedError(local, remote string, c *command.Ctx, row *cmdt
 	}
 }
 
+// SetRedis812History records that Redis 8.12 or later writes the history with the given replication ID. A promoted
+// server takes a new ID, so its own writes are not mistaken for those of Redis.
+func (e *Engine) SetRedis812History(id string) { e.redis812History.Store(id) }
+
+// IsRedis812History reports whether id was the last one passed to SetRedis812History.
+func (e *Engine) IsRedis812History(id string) bool { return e.redis812History.Load() == id }
+
 // origin returns the origin of the session's commands, or nil if the session is an ordinary client.
 func (s *Session) origin() *Origin {
 	switch {
@@ -96,6 +103,8 @@ type Applier struct {
 	link    Link
 	session *Session
 	ctx     context.Context // canceled when the server stops following the sender
+
+	fromRedis812 bool // see command.Ctx.FromRedis812
 
 	stopped     bool          // see Stop
 	wrote       bool          // the current command or transaction counts as a write
@@ -133,7 +142,9 @@ func (s *Session) BecomeApplier(ctx context.Context, origin *Origin, link Link) 
 	s.Roles.Master = &Applier{origin: origin, link: link, session: s, ctx: ctx}
 	s.User = acl.Superuser
 	s.Auth.Authenticated = true
-	if at, _ := e.Changes.Position(); at.DB < e.Space.Databases() {
+	at, _ := e.Changes.Position()
+	s.Roles.Master.fromRedis812 = origin == FromMaster && e.IsRedis812History(at.ID)
+	if at.DB < e.Space.Databases() {
 		s.DB = e.Space.DB(at.DB)
 	}
 }

@@ -91,6 +91,8 @@ type Engine struct {
 	maxmemory    atomic.Int64    // a copy of Cfg.Maxmemory that may be read without the gate
 	activeCopy   *backgroundCopy // nil if no background copy is in progress
 	watchdog     chan struct{}   // closed to stop the watchdog; nil if it is not running
+
+	redis812History atomic.Value // a replication ID; see SetRedis812History
 }
 
 // processHooks connect the server to the process that hosts it.

@@ -369,6 +369,7 @@ func (l *Loop) begin(s *Session, in []byte) {
 	if s.Roles.Master != nil {
 		l.setFromMaster(true)
 		l.Ctx.FromRaftLog = s.Roles.Master.origin == FromRaftLog
+		l.Ctx.FromRedis812 = s.Roles.Master.fromRedis812
 		s.Roles.Master.begin()
 	}
 }
@@ -522,6 +523,7 @@ func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 func (l *Loop) setFromMaster(on bool) {
 	l.Worker.FromMaster, l.Ctx.MustObey = on, on
 	l.Ctx.FromRaftLog = false
+	l.Ctx.FromRedis812 = false
 	l.Ctx.SetMayBlock(!on)
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/base/version"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/rdb"
@@ -39,6 +40,8 @@ type Loading struct {
 
 	// staged, if not nil, receives the state outside the keys, in place of the live sections.
 	staged dataset.Staged
+
+	FromRedis812 bool // the file was written by Redis 8.12 or later
 }
 
 // noteExpired is called for each key that is skipped because it has expired.
@@ -268,6 +271,7 @@ func (p *Persistence) handleAux(state *Loading, name, value string) {
 	switch name {
 	case "redis-ver":
 		p.log.Noticef("Loading RDB produced by version %s", value)
+		state.FromRedis812 = version.IsRedis812(value)
 	case "valkey-ver":
 		p.log.Noticef("Loading RDB produced by Valkey version %s", value)
 	case "ctime":
@@ -285,6 +289,11 @@ func (p *Persistence) handleAux(state *Loading, name, value string) {
 		}
 	case "repl-id":
 		state.Stream.ID = value
+		if state.FromRedis812 {
+			p.engine.SetRedis812History(value)
+		}
+	case auxRedis812History:
+		p.engine.SetRedis812History(value)
 	case "repl-offset":
 		state.Stream.Offset = n
 	case "repl-stream-db":

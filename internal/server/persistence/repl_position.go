@@ -9,6 +9,9 @@ import (
 // auxLineage names the auxiliary field of an RDB file that holds the dataset's replication.Lineage.
 const auxLineage = "repl-lineage"
 
+// auxRedis812History names the field that passes the ID of Engine.SetRedis812History to restarts and replicas.
+const auxRedis812History = "repl-redis-8.12-id"
+
 // savedStream is the replication state found in the files that a server loads. With it, a master's former replicas can
 // resynchronize partially after a restart, provided that their offsets are not ahead of the file.
 type savedStream struct {

@@ -152,6 +152,9 @@ func (p *Persistence) FileInfo() rdb.Info {
 		info.ReplID = at.ID
 		info.ReplOffset = at.Offset
 		info.ReplDB = at.DB
+		if p.engine.IsRedis812History(at.ID) {
+			info.Aux = append(info.Aux, rdb.AuxField{Name: auxRedis812History, Value: at.ID})
+		}
 	}
 	if lineage := p.changes.Lineage(); lineage.Known() && !p.engine.InGroup() {
 		info.Aux = append(info.Aux, rdb.AuxField{Name: auxLineage, Value: lineage.String()})

@@ -339,6 +339,10 @@ func (f *connector) resume(h *replication.Handshake, o replication.Outcome) (*ma
 	}
 	if o.ID != "" {
 		rp.changes.Stream.ShiftID(o.ID)
+		// A successor without a lineage is Redis, and an older one could not have followed the old master.
+		if rp.engine.IsRedis812History(h.ID) && h.Claim.Known() && !h.Master.Known() {
+			rp.engine.SetRedis812History(o.ID)
+		}
 		if h.Master.Current().ID == o.ID { // only the master knows at which offset its ID has changed
 			rp.changes.Stream.SetTimelines(h.Master.Timelines)
 		}

@@ -354,6 +354,9 @@ func (c *snapshotLoad) adopt() {
 		h.ID = c.origin.ID
 	}
 	rp.changes.Restart(h, max(c.origin.Offset, 0), c.db)
+	if rp.persist.Load.Load().FromRedis812 {
+		rp.engine.SetRedis812History(h.ID)
+	}
 	if lineage := rp.persist.Load.Load().Stream.Lineage(); lineage.Current().ID == h.ID {
 		rp.changes.SetLineage(lineage)
 	}

@@ -86,7 +86,7 @@ func (l *masterLinkEnd) acked(offset int) {
 	l.T.Helper()
 	for {
 		v := l.Receive() // the replica sends only acknowledgments
-		if len(v.Elems) != 3 || v.Elems[0].Str != "REPLCONF" || v.Elems[1].Str != "ACK" {
+		if len(v.Elems) < 3 || v.Elems[0].Str != "REPLCONF" || v.Elems[1].Str != "ACK" {
 			l.T.Fatalf("the replica sent %s, want REPLCONF ACK", servertest.Flat(v))
 		}
 		if v.Elems[2].Str == fmt.Sprint(offset) {

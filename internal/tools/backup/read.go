@@ -36,6 +36,8 @@ const readOptions = `  --identity FILE    Decrypt with the age keys in FILE. May
 const serverOption = `  --server PROGRAM   Vermilion's redis-server, which replays the backup
                      (default: the one next to redis-backup, or in PATH).
   --compress-values  Replay with value-compression, for data that fits into memory only when it is compressed.
+  --json-auto-create-deep-paths yes|no
+                     The setting of a source that runs Redis 8.12 or later.
 `
 
 // openRepository adds --identity to the flags, parses the command line, and opens the repository that it names.

@@ -51,8 +51,7 @@ func restoreCommand(ctx context.Context, in *invocation) error {
 	in.flags.BoolVar(&o.ShiftTTL, "shift-ttl", false, "")
 	in.flags.BoolVar(&o.Replace, "replace", false, "")
 	in.flags.BoolVar(&o.Digest, "digest", false, "")
-	in.flags.BoolVar(&o.Compress, "compress-values", false, "")
-	in.flags.StringVar(&o.Server, "server", "", "")
+	in.serverFlags(o)
 	encryption := in.tlsFlags()
 	repo, err := in.openRepository()
 	switch {
@@ -101,4 +100,11 @@ func (in *invocation) printResult(r *restore.Result) {
 	if r.Digest != "" {
 		fmt.Fprintf(in.stdout, "Digest: %s\n", r.Digest)
 	}
+}
+
+// serverFlags adds the flags that serverOption describes.
+func (in *invocation) serverFlags(o *restore.Options) {
+	in.flags.BoolVar(&o.Compress, "compress-values", false, "")
+	in.flags.StringVar(&o.Server, "server", "", "")
+	in.textFlag(&o.DeepPaths, "json-auto-create-deep-paths")
 }

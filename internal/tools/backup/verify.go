@@ -16,13 +16,13 @@ there is a problem.
 ` + serverOption + readOptions
 
 func verifyCommand(ctx context.Context, in *invocation) error {
-	server := in.flags.String("server", "", "")
-	compress := in.flags.Bool("compress-values", false, "")
+	var o restore.Options
+	in.serverFlags(&o)
 	repo, err := in.openRepository()
 	if err != nil {
 		return err
 	}
-	r, err := restore.Verify(ctx, repo, *server, *compress)
+	r, err := restore.Verify(ctx, repo, o)
 	if err != nil {
 		return err
 	}

@@ -40,9 +40,10 @@ type follower struct {
 	link       *replLink  // the source of the stream; nil for a file
 	checkpoint checkpoint // position after the last complete command or transaction that was queued
 
-	search       *searchCopier // nil if another follower copies the search definitions
-	sharesTarget bool          // the target may have data that is not from the source
-	pathsDiffer  bool          // json-auto-create-deep-paths differs between the source and the target
+	search         *searchCopier // nil if another follower copies the search definitions
+	sharesTarget   bool          // the target may have data that is not from the source
+	pathsDiffer    bool          // json-auto-create-deep-paths may differ between the source and the target
+	sketchesDiffer bool          // only one of them saturates the counters of count-min sketches
 
 	db           int // the database that the stream has selected
 	inTx         bool
@@ -218,7 +219,7 @@ func (f *follower) processKeys(row *cmdtable.Row, name string, args [][]byte) er
 		f.processKeyless(db, name, args)
 		return nil
 	}
-	mayDiverge := f.pathsDiffer && mayCreatePath(args[0])
+	mayDiverge := (f.pathsDiffer && mayCreatePath(args[0])) || (f.sketchesDiffer && name == "cms.incrby")
 	if mayDiverge || f.usesDirty(keys, args) || (name == "restore" && restoresElementTTLs(args[3])) {
 		f.markDirty(row, args)
 		return nil

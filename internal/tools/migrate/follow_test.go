@@ -117,3 +117,30 @@ func TestExtendTTL(t *testing.T) {
 		}
 	}
 }
+
+func TestWritesThatMayDivergeAreCopiedAgain(t *testing.T) {
+	older := capabilities{deepPaths: "no"}
+	newer := capabilities{deepPaths: "no", redis812: true}
+	creating := capabilities{deepPaths: "yes", redis812: true}
+	for _, test := range []struct {
+		source capabilities
+		line   string
+		want   bool
+	}{
+		{older, "CMS.INCRBY k a 1", false},
+		{newer, "CMS.INCRBY k a 1", true},
+		{newer, "JSON.MSET k $.a.b 1", false},
+		{capabilities{redis812: true}, "JSON.MSET k $.a.b 1", true},
+		{newer.intersect(creating), "JSON.MSET k $.a.b 1", true},
+	} {
+		m := &migration{Options: &Options{}, source: &client{}, sourceFeatures: test.source}
+		f := m.newFollower(&stream{target: &client{capabilities: older}, state: "n"})
+		f.dbs[0] = true
+		if err := f.process(bytes.Fields([]byte(test.line)), 1); err != nil {
+			t.Fatal(err)
+		}
+		if got := f.dirty[dirtyEntry(0, []byte("k"))]; got != test.want {
+			t.Errorf("%s from %+v: dirty is %t, want %t", test.line, test.source, got, test.want)
+		}
+	}
+}

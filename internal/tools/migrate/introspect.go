@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/version"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/remote"
@@ -20,7 +21,9 @@ type capabilities struct {
 	noEvict     bool // BLESS can exempt keys from eviction
 	padsFilters bool // small Bloom filters get more bits than in Redis
 	compresses  bool // value-compression is on
-	deepPaths   bool // json-auto-create-deep-paths is on
+	redis812    bool // CMS.INCRBY skips an increment that would saturate a counter
+
+	deepPaths string // json-auto-create-deep-paths: "yes", "no", or "" if it is unknown or differs between masters
 }
 
 func (c capabilities) hasFunctions() bool { return c.rdbVersion >= 10 }
@@ -35,30 +38,42 @@ func capabilitiesOf(c *topology.Conn, info topology.Fields) (capabilities, error
 	}
 	has := func(i int) bool { return i < len(known.Elems) && !known.Elems[i].Null }
 	result := capabilities{rdbVersion: rdbVersionOf(info), memberTTLs: has(0), idempotency: has(1), noEvict: has(2)}
-	if result.memberTTLs { // older servers lack the parameter too
-		if result.deepPaths, err = isEnabled(c, "json-auto-create-deep-paths"); err != nil {
+	result.redis812 = version.IsRedis812(info["redis_version"])
+	isVermilion := info["vermilion_version"] != ""
+	if result.redis812 || isVermilion {
+		if result.deepPaths, err = settingOf(c, "json-auto-create-deep-paths"); err != nil {
 			return capabilities{}, err
 		}
 	}
-	if info["vermilion_version"] == "" {
+	if !result.redis812 && result.deepPaths != "yes" {
+		result.deepPaths = "no"
+	}
+	if !isVermilion {
 		return result, nil
 	}
+	compression, err := settingOf(c, "value-compression")
 	result.padsFilters = true
-	result.compresses, err = isEnabled(c, "value-compression")
+	result.compresses = compression == "yes"
 	return result, err
 }
 
-// isEnabled reports whether a parameter is known to be yes. A server may refuse to tell.
-func isEnabled(c *topology.Conn, parameter string) (bool, error) {
+// settingOf returns the value of a parameter, or "" if the server lacks it or refuses to tell.
+func settingOf(c *topology.Conn, parameter string) (string, error) {
 	setting, err := c.Call("CONFIG", "GET", parameter)
 	if _, rejected := errors.AsType[remote.ReplyError](err); err != nil && !rejected {
-		return false, err
+		return "", err
 	}
-	return len(setting.Elems) == 2 && setting.Elems[1].Str == "yes", nil
+	if len(setting.Elems) != 2 {
+		return "", nil
+	}
+	return setting.Elems[1].Str, nil
 }
 
 // intersect returns the features that both servers support.
 func (c capabilities) intersect(other capabilities) capabilities {
+	if c.deepPaths != other.deepPaths {
+		c.deepPaths = ""
+	}
 	return capabilities{
 		rdbVersion:  min(c.rdbVersion, other.rdbVersion),
 		memberTTLs:  c.memberTTLs && other.memberTTLs,
@@ -66,7 +81,8 @@ func (c capabilities) intersect(other capabilities) capabilities {
 		noEvict:     c.noEvict && other.noEvict,
 		padsFilters: c.padsFilters && other.padsFilters,
 		compresses:  c.compresses && other.compresses,
-		deepPaths:   c.deepPaths && other.deepPaths,
+		deepPaths:   c.deepPaths,
+		redis812:    c.redis812 || other.redis812, // one such master is enough to make sketches differ
 	}
 }
 

@@ -46,10 +46,10 @@ type migration struct {
 	source         *client // nil if the source is a file
 	owner          string
 	streams        []*stream
-	sourceKeys     int64  // number of keys in the source at the start
-	deepPaths      bool   // the source has json-auto-create-deep-paths
-	targetWasEmpty bool   // the target was empty at the start
-	pause          *pause // nil unless writes on the source are paused
+	sourceKeys     int64        // number of keys in the source at the start
+	sourceFeatures capabilities // of the source at the start
+	targetWasEmpty bool         // the target was empty at the start
+	pause          *pause       // nil unless writes on the source are paused
 
 	search          *searchCopier
 	copiedLibraries libraries // the source's libraries in the last pass of --scan
@@ -89,7 +89,7 @@ func Run(o *Options) error {
 	if err := m.countKeys(); err != nil {
 		return err
 	}
-	m.deepPaths = m.source.deepPaths
+	m.sourceFeatures = m.source.capabilities
 	switch {
 	case o.DryRun:
 		return m.result(m.dryRun())
@@ -307,11 +307,13 @@ func (m *migration) begin(replicate bool) error {
 }
 
 func (m *migration) newFollower(s *stream) *follower {
+	from := m.sourceFeatures
 	return &follower{target: s.target, shard: s.shard, scope: &m.Scope, state: s.state, report: m.report, link: s.link,
 		checkpoint: s.checkpoint, db: s.checkpoint.DB, saved: s.checkpoint.Offset, cmdEnd: s.checkpoint.Offset,
 		queues: map[int]*slotQueue{}, dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{},
 		search: m.searchCopierOf(s), sharesTarget: m.Replace,
-		pathsDiffer: m.source != nil && m.deepPaths != s.target.deepPaths}
+		pathsDiffer:    m.source != nil && (from.deepPaths == "" || from.deepPaths != s.target.deepPaths),
+		sketchesDiffer: m.source != nil && from.redis812 != s.target.redis812}
 }
 
 // searchCopierOf returns the searchCopier for the first stream, and nil for the others, which have the same

@@ -142,18 +142,22 @@ func (s CountMin) Add(item []byte, n uint64, beforeWrite func(from, to int)) (co
 // would leave its range, ok is false and s is unchanged, as in RedisBloom 8.12. The exception is what older versions
 // can do too: an increment of counters of the default size saturates; see Add.
 func (s CountMin) Change(item []byte, n int64, beforeWrite func(from, to int)) (count uint64, ok bool) {
-	delta := uint64(n) // a negative sum wraps around to more than any limit
-	if n >= 0 && s.counterSize() == DefaultCounterSize {
-		return s.Add(item, delta, beforeWrite)
-	}
-	ok = s.Count()+delta <= math.MaxInt64
-	for row := range s.Depth() {
-		ok = ok && s.counter(s.counterOf(row, item))+delta <= s.maxCounter()
-	}
-	if !ok {
+	saturates := n >= 0 && s.counterSize() == DefaultCounterSize
+	if !saturates && !s.Fits(item, n) {
 		return s.Estimate(item), false
 	}
-	return s.Add(item, delta, beforeWrite)
+	return s.Add(item, uint64(n), beforeWrite)
+}
+
+// Fits reports whether the total and all counters of item stay in their range if n is added.
+func (s CountMin) Fits(item []byte, n int64) bool {
+	delta := uint64(n) // a negative sum wraps around to more than any limit
+	for row := range s.Depth() {
+		if s.counter(s.counterOf(row, item))+delta > s.maxCounter() {
+			return false
+		}
+	}
+	return s.Count()+delta <= math.MaxInt64
 }
 
 // Estimate returns the estimated count of item. Collisions can make the estimate too high, but not too low.

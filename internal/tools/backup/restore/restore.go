@@ -51,9 +51,10 @@ type Options struct {
 	ShiftTTL bool
 	Digest   bool
 
-	Server   string    // the redis-server program; "" to look for it
-	Compress bool      // the scratch server compresses values
-	Problems io.Writer // receives what the target lacks or already has
+	Server    string    // the redis-server program; "" to look for it
+	Compress  bool      // the scratch server compresses values
+	DeepPaths string    // the source's json-auto-create-deep-paths, or "" if it is not known
+	Problems  io.Writer // receives what the target lacks or already has
 }
 
 // Result describes a restored state.
@@ -79,13 +80,13 @@ type job struct {
 	result  Result
 	bar     progress.Bar
 
-	parts     []*part
-	moving    slotSet // the slots that are taken from several shards
-	format    int     // the RDB version to write, or 0 until the first base is read
-	databases int     // of a scratch server
-	deepPaths bool    // the log needs deepPathsParameter
-	scratch   *scratch
-	loaded    *part // what scratch holds
+	parts      []*part
+	moving     slotSet // the slots that are taken from several shards
+	format     int     // the RDB version to write, or 0 until the first base is read
+	databases  int     // of a scratch server
+	sawNewPath bool    // the log needs deepPathsParameter
+	scratch    *scratch
+	loaded     *part // what scratch holds
 }
 
 // part is a state of a shard, and what to take from it.
@@ -237,10 +238,13 @@ func (j *job) load(p *part) error {
 	}
 	for j.databases = max(j.databases, minDatabases); j.databases <= maxDatabases; j.databases *= 16 {
 		err := j.tryLoad(p, nil)
-		if errors.Is(err, errCommand) && !j.deepPaths && strings.Contains(err.Error(), deepPathsParameter) {
-			j.deepPaths = true
+		if j.lacksDeepPaths(err) && strings.Contains(err.Error(), "the path does not exist") {
+			j.sawNewPath = true
 			j.result.Warnings = append(j.result.Warnings, "the log was replayed with "+deepPathsParameter+" yes")
 			err = j.tryLoad(p, nil)
+		}
+		if j.lacksDeepPaths(err) { // the write is valid with either setting, but has different effects
+			return fmt.Errorf("%w; pass the source's setting as --%s yes or no", err, deepPathsParameter)
 		}
 		if errors.Is(err, errCommand) {
 			return j.locateFailure(p, err)
@@ -256,13 +260,21 @@ func (j *job) load(p *part) error {
 // error for a command that needs it.
 const deepPathsParameter = "json-auto-create-deep-paths"
 
+// lacksDeepPaths reports whether a replay has failed with err because deepPathsParameter was not set.
+func (j *job) lacksDeepPaths(err error) bool {
+	isSet := j.sawNewPath || j.DeepPaths != ""
+	return !isSet && errors.Is(err, errCommand) && strings.Contains(err.Error(), deepPathsParameter)
+}
+
 // scratchArgs returns the options of a scratch server.
 func (j *job) scratchArgs() (args []string) {
 	if j.Compress {
 		args = append(args, "--value-compression", "yes", "--value-compression-idle-seconds", "0")
 	}
-	if j.deepPaths {
+	if j.sawNewPath {
 		args = append(args, "--"+deepPathsParameter, "yes")
+	} else if j.DeepPaths != "" {
+		args = append(args, "--"+deepPathsParameter, j.DeepPaths)
 	}
 	return args
 }

@@ -23,10 +23,9 @@ type Report struct {
 // checkers is the number of objects that are read at once, to hide the latency of a remote store.
 const checkers = 8
 
-// Verify reads every object, looks for missing ones, and restores the end of each range with the given redis-server,
-// which compresses values if compress is set. A writer may be running. The error is nil if the report is complete, even
-// if it has problems.
-func Verify(ctx context.Context, repo *repository.Repository, server string, compress bool) (*Report, error) {
+// Verify reads every object, looks for missing ones, and restores the end of each range with the scratch server that o
+// describes. A writer may be running. The error is nil if the report is complete, even if it has problems.
+func Verify(ctx context.Context, repo *repository.Repository, o Options) (*Report, error) {
 	r := &Report{Problems: []string{}, Restores: []*Result{}}
 	checked := map[repository.Object]bool{}
 	var c *repository.Catalog
@@ -54,7 +53,7 @@ func Verify(ctx context.Context, repo *repository.Repository, server string, com
 			r.problem("the log is missing before position %s (%s)", start, formatTime(s.From))
 		}
 	}
-	o := Options{Server: server, Compress: compress, Digest: true}
+	o.Digest = true
 	for _, each := range ranges {
 		if err := r.restore(ctx, repo, repository.Position{ID: each.ID, Offset: each.End}, o); err != nil {
 			return nil, err
