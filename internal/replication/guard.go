@@ -150,12 +150,15 @@ func (g *Guard) isAhead(c Claim) bool {
 	if c.Source == SourceOther && !shared && c.Current().ID != g.ServedID {
 		return false
 	}
+	if g.Empty { // the master has nothing that could fill a gap
+		c.Gap = g.Loaded.Gap
+	}
 	_, served := c.end(g.ServedID)
 	relation := c.Compare(g.Loaded)
 	if relation == Diverged {
 		// The file is obsolete if this master has since served a history that only the replica has.
 		_, loaded := g.Loaded.end(g.ServedID)
-		return served && !loaded
+		return served && !loaded && c.Gap == g.Loaded.Gap
 	}
 	if relation != Unrelated {
 		return relation == Ahead

@@ -34,6 +34,9 @@ type Lineage struct {
 	// CurrentAt is the Unix time in seconds at which the server last heard from its master or a replica, or 0. It
 	// tells a restarted replica the age of its data, and plays no part in comparisons.
 	CurrentAt int64
+	// Gap is a random number if the dataset may lack writes of its own timelines, because a replica has failed to
+	// apply, evicted or overwritten them, and otherwise 0. Copies of the dataset inherit it.
+	Gap int64
 }
 
 // LineageAt returns the lineage of a dataset of which only the position is known, as with Redis. It returns the zero
@@ -92,22 +95,27 @@ func (l Lineage) Compare(other Lineage) Relation {
 			fork = max(fork, min(end, s.End, l.Current().End))
 		}
 	}
+	hasMore := l.LastWrite > fork || (other.Gap != 0 && other.Gap != l.Gap)
+	otherHasMore := other.LastWrite > fork || (l.Gap != 0 && l.Gap != other.Gap)
 	switch {
 	case fork < 0:
 		return Unrelated
-	case l.LastWrite > fork && other.LastWrite > fork:
+	case hasMore && otherHasMore:
 		return Diverged
-	case l.LastWrite > fork:
+	case hasMore:
 		return Ahead
-	case other.LastWrite > fork:
+	case otherHasMore:
 		return Behind
 	}
 	return Same
 }
 
-// String returns the text that files and the handshake use: "LastWrite,CurrentAt,ID:End,ID:End...".
+// String returns the text that files and the handshake use: "LastWrite,CurrentAt[/Gap],ID:End,ID:End...".
 func (l Lineage) String() string {
 	text := fmt.Appendf(nil, "%d,%d", l.LastWrite, l.CurrentAt)
+	if l.Gap != 0 {
+		text = fmt.Appendf(text, "/%d", l.Gap)
+	}
 	for _, s := range l.Timelines {
 		text = fmt.Appendf(text, ",%s:%d", s.ID, s.End)
 	}
@@ -134,7 +142,11 @@ func ParseLineage(text string) Lineage {
 		valid = valid && err == nil && isOffset(n)
 		return n
 	}
-	l := Lineage{LastWrite: number(fields[0]), CurrentAt: number(fields[1])}
+	currentAt, gap, hasGap := strings.Cut(fields[1], "/")
+	l := Lineage{LastWrite: number(fields[0]), CurrentAt: number(currentAt)}
+	if hasGap {
+		l.Gap = number(gap)
+	}
 	for _, field := range fields[2:] {
 		id, end, _ := strings.Cut(field, ":")
 		valid = valid && isID(id)

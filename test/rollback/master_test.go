@@ -201,3 +201,52 @@ func TestFormerMasterHasTheOnlyCopy(t *testing.T) {
 		})
 	})
 }
+
+// A replica's offset says nothing about the writes that it has dropped.
+func TestMasterDoesNotYieldToAnIncompleteReplica(t *testing.T) {
+	t.Parallel()
+	for config, command := range map[string]string{
+		`rename-command HSET ""`:      "PING",
+		"replica-read-only no":        "DEL hash",
+		"replica-ignore-maxmemory no": "CONFIG SET maxmemory-policy allkeys-random maxmemory 1",
+	} {
+		t.Run(config, func(t *testing.T) {
+			t.Parallel()
+			master := deploytest.StartNode(t, oracle.Ours(t), "repl-rollback-timeout 1000")
+			replica := deploytest.StartNode(t, oracle.Ours(t), "replicaof 127.0.0.1 "+master.Port, config)
+			deploytest.Shard{master, replica}.AwaitMaster(t)
+			imitateSentinel(t, replica)
+			wantReply(t, master, "HSET hash f v", "1")
+			write(t, master, "k", 1)
+			c := replica.Client(t)
+			c.Must(t, strings.Fields(command)...)
+			oracle.Eventually(t, "the replica lacks the key", func() bool {
+				return string(c.Must(t, "TYPE", "hash").Text) == "none"
+			})
+			c.Must(t, "CONFIG", "SET", "maxmemory", "0")
+			crash(t, master)
+			master.Start(t)
+			wantReply(t, master, "EXISTS hash", "1")
+			write(t, master, "later", 1)
+			wantCopies(t, replica, 1)
+		})
+	}
+}
+
+func TestRecordOfReplicasSurvivesDiskErrors(t *testing.T) {
+	t.Parallel()
+	master := deploytest.StartNode(t, oracle.Ours(t), "repl-rollback-timeout 1000")
+	record := filepath.Join(master.Dir, "dump.rdb.replicas")
+	check(t, os.Mkdir(record, 0o700)) // makes writes fail
+	replica := deploytest.StartNode(t, oracle.Ours(t), "replicaof 127.0.0.1 "+master.Port)
+	imitateSentinel(t, replica)
+	write(t, master, "k", 1)
+	c := master.Client(t)
+	uptime := c.InfoInt(t, "uptime_in_seconds")
+	oracle.Eventually(t, "the cron has run", func() bool { return c.InfoInt(t, "uptime_in_seconds") > uptime+1 })
+	check(t, os.Remove(record))
+	crash(t, master)
+	check(t, os.Truncate(record, 0))
+	master.Start(t)
+	wantReply(t, master, "SET k v", "MASTERDOWN")
+}

@@ -2,6 +2,7 @@ package changelog
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 
@@ -14,7 +15,9 @@ import (
 // only while no command runs.
 func (c *Log) Lineage() replication.Lineage {
 	lastWrite := c.lastWrite.Load() // read first, so that it does not exceed the offset
-	return replication.Lineage{Timelines: c.Stream.Timelines(), LastWrite: lastWrite, CurrentAt: c.CurrentAt.Load()}
+	return replication.Lineage{
+		Timelines: c.Stream.Timelines(), LastWrite: lastWrite, CurrentAt: c.CurrentAt.Load(), Gap: c.gap.Load(),
+	}
 }
 
 // SetLineage sets the lineage of a dataset that has been loaded, after Restart. The gate must be held exclusively.
@@ -22,7 +25,18 @@ func (c *Log) SetLineage(l replication.Lineage) {
 	c.Stream.SetTimelines(l.Timelines)
 	c.setLastWrite(min(l.LastWrite, c.Stream.State().Offset))
 	c.CurrentAt.Store(l.CurrentAt)
+	c.gap.Store(l.Gap)
+	c.ownsGap.Store(false)
 	c.AnnotateLineage()
+}
+
+// NoteGap records that a replica's data no longer follows from its replication stream; see replication.Lineage.Gap.
+// The caller must be inside the gate.
+func (c *Log) NoteGap() {
+	if !c.ownsGap.Load() && c.ownsGap.CompareAndSwap(false, true) {
+		c.gap.Store(1 + rand.Int64N(1<<61))
+		c.AnnotateLineage()
+	}
 }
 
 // NoteWrite records that the replication stream ends with a command that has changed data.
@@ -69,6 +83,7 @@ func (c *Log) ResetHistory() {
 // BeginTimeline must be called after the server has given the stream a new replication ID. The gate must be held
 // exclusively.
 func (c *Log) BeginTimeline() {
+	c.ownsGap.Store(false)
 	// Without a backlog, a master's writes do not enter the stream. Assume that there are some, so that no other
 	// dataset appears to contain them.
 	if c.IsMaster && !c.Stream.State().Active && c.Lineage().Known() {
@@ -102,7 +117,7 @@ type annotations struct {
 	buf       []byte
 }
 
-// AnnotateLineage appends the lineage, if there is one, to the append-only file. The gate must be held exclusively.
+// AnnotateLineage appends the lineage, if there is one, to the append-only file. The caller must be inside the gate.
 func (c *Log) AnnotateLineage() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -50,7 +50,7 @@ func (l *Loop) evict(excessBytes func() int64) bool {
 	l.PushBeforeReply = true
 	deadline := began + evictionLimit(l.Engine.Cfg.MaxmemoryEvictionTenacity)
 	started, timedOut := false, false
-	fits := l.Worker.Space().Evict(l.Worker, func() int64 {
+	fits := l.Engine.evictKeys(l.Worker, func() int64 {
 		excess := excessBytes()
 		if started && excess > 0 && l.Clock.Now() > deadline {
 			l.Engine.Cron.EvictPending.Store(true)
@@ -140,7 +140,7 @@ func (c *cron) evictSome() (more bool) {
 		return false
 	}
 	c.Worker.ReadClock()
-	fits := e.Space.Evict(c.Worker, func() int64 {
+	fits := e.evictKeys(c.Worker, func() int64 {
 		more = time.Since(start) > evictBurst
 		if more {
 			return 0
@@ -150,4 +150,14 @@ func (c *cron) evictSome() (more bool) {
 	e.Counters.OverLimit.record(more || !fits)
 	e.Diagnostics.Latency.Record(latency.EvictionCycle, int64(time.Since(start)), e.Cfg.LatencyMonitorThreshold)
 	return more
+}
+
+// evictKeys is keyspace.Space.Evict. It also records that a replica has dropped keys that its master still has.
+func (e *Engine) evictKeys(w *keyspace.Worker, excessBytes func() int64) (fits bool) {
+	before := w.Stats.Evicted
+	fits = e.Space.Evict(w, excessBytes)
+	if w.Stats.Evicted != before && e.IsReplica() {
+		e.Changes.NoteGap()
+	}
+	return fits
 }

@@ -89,12 +89,17 @@ func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
 	return ""
 }
 
-// refuseIfReadOnly returns the error for a write on a read-only replica, or "".
+// refuseIfReadOnly returns the error for a write on a read-only replica, or "". A writable replica records that the
+// write may destroy data of its master.
 func (s *Session) refuseIfReadOnly(row *cmdtable.Row) string {
 	e := s.Loop.Engine
-	if e.IsReplica() && e.Cfg.ReplicaReadOnly && s.Writes(row) && !s.mustBroadcast(row) {
+	if !e.IsReplica() || !s.Writes(row) || s.mustBroadcast(row) {
+		return ""
+	}
+	if e.Cfg.ReplicaReadOnly {
 		return "READONLY You can't write against a read only replica."
 	}
+	e.Changes.NoteGap()
 	return ""
 }
 

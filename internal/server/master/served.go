@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
@@ -17,8 +19,9 @@ import (
 // cannot tell, because they may be older than the first replica, or not exist at all. If this file is lost too, the
 // master does not wait after a restart, but still yields when a replica calls.
 type servedFile struct {
-	saved   served     // after startup, only the cron uses it
-	writing sync.Mutex // held while the file is written
+	saved    served     // after startup, only the cron uses it
+	writing  sync.Mutex // held while the file is written
+	failedAt time.Time  // when the last write has failed, or zero; guarded by writing
 }
 
 // served is the content of a servedFile. The zero value stands for no file.
@@ -44,7 +47,8 @@ func (m *Master) ReadServed() {
 	if err == nil {
 		m.served.saved = s
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		m.log.Warningf("Ignoring %s, which can't be read: %v", m.servedPath(), err)
+		m.log.Warningf("Can't read %s, so the number of replicas is unknown: %v", m.servedPath(), err)
+		m.served.saved.replicas = math.MaxInt
 	}
 }
 
@@ -60,15 +64,25 @@ func (m *Master) recordReplicas(online int) {
 		want = served{}
 	}
 	mayStillCall := want.replicas == 0 && m.MayYield()
-	if want == file.saved || mayStillCall || !file.writing.TryLock() {
+	if mayStillCall || !file.writing.TryLock() {
 		return
 	}
-	file.saved = want
+	hasFailed := !file.failedAt.IsZero()
+	mustRetry := hasFailed && time.Since(file.failedAt) > time.Second
+	if want == file.saved && !mustRetry {
+		file.writing.Unlock()
+		return
+	}
+	file.saved, file.failedAt = want, time.Time{}
 	path := m.servedPath()
 	go func() {
 		defer crash.Guard()
 		defer file.writing.Unlock()
-		if err := want.write(m.engine.FS, path); err != nil {
+		err := want.write(m.engine.FS, path)
+		if err != nil && want.replicas != 0 {
+			file.failedAt = time.Now()
+		}
+		if err != nil && !hasFailed {
 			m.log.Noticef("Can't record the number of replicas to wait for after a restart: %v", err)
 		}
 	}()

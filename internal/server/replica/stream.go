@@ -214,6 +214,7 @@ func (m *masterStream) Refuse(row *cmdtable.Row) string {
 func (m *masterStream) Failed(c *command.Ctx, row *cmdtable.Row) {
 	rp := m.replicator
 	fatal := rp.cfg.ReplicaReadOnly && rp.cfg.PropagationErrorBehavior != config.PropagationIgnore
+	rp.changes.NoteGap()
 	rp.engine.ReportFailure(engine.FromMaster, c, row, fatal)
 }
 
