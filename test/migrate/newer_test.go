@@ -32,6 +32,7 @@ func TestChangeThatCannotBeApplied(t *testing.T) {
 		"JSON.SET doc $.a.b 1":       "the path does not exist",
 		"JSON.ARRAPPEND doc $.a.b 1": "the path does not exist",
 		"JSON.NUMINCRBY doc $.a.b 1": "the path does not exist",
+		"TS.MADD absent 1 1":         "1 keys are incorrect",
 		"FUTUREOP OR to from":        "FUTUREOP: ERR unknown command",
 	} {
 		path := aofOf(t, nil, "JSON.SET doc $ {}", line)
@@ -39,23 +40,78 @@ func TestChangeThatCannotBeApplied(t *testing.T) {
 	}
 }
 
-func TestDefinitionThatCannotBeRead(t *testing.T) {
-	t.Parallel()
-	for _, module := range []string{rdbimport.IndexesType, "Vk-Search"} {
-		const opModuleAux, afterKeys, futureVersion = 247, 2, 99
-		var file bytes.Buffer
-		w := rdb.NewWriter(&file, rdb.WriteOptions{})
-		w.Header(rdb.Info{Version: "99.0.0"})
-		w.Append(append(w.Take(), opModuleAux))
-		w.Module(module, futureVersion, func(to object.Writer) {
-			to.Uint(afterKeys)
-			to.Uint(1) // the number of indexes
-		})
-		if err := w.End(); err != nil {
-			t.Fatal(err)
-		}
-		start(t, aofOf(t, file.Bytes()), serve(t, oracle.Ours(t)).address()).wantProblems("definitions were not copied")
+// rdbOf writes an RDB file with the records that write adds, and returns its path.
+func rdbOf(t *testing.T, write func(*rdb.Writer)) string {
+	var file bytes.Buffer
+	w := rdb.NewWriter(&file, rdb.WriteOptions{})
+	w.Header(rdb.Info{Version: "99.0.0"})
+	write(w)
+	if err := w.End(); err != nil {
+		t.Fatal(err)
 	}
+	return aofOf(t, file.Bytes())
+}
+
+func TestModuleDataThatCannotBeRead(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		module  string
+		fields  []uint64
+		problem string
+	}{
+		{rdbimport.IndexesType, []uint64{1}, "cannot read the search definitions"},
+		{"Vk-Search", []uint64{1}, "cannot read the search definitions"},
+		{"GearsType", []uint64{0, 1}, "unsupported module (type GearsType)"},
+		{"GearsType", nil, ""},
+		{"graphdata", []uint64{0}, ""},
+	} {
+		path := rdbOf(t, func(w *rdb.Writer) {
+			const opModuleAux, afterKeys, futureVersion = 247, 2, 99
+			w.Append(append(w.Take(), opModuleAux))
+			w.Module(c.module, futureVersion, func(to object.Writer) {
+				to.Uint(afterKeys)
+				for _, n := range c.fields {
+					to.Uint(n)
+				}
+			})
+		})
+		server := serve(t, oracle.Ours(t), "--dir", filepath.Dir(path), "--dbfilename", filepath.Base(path))
+		if got := server[0].Client(t).Info(t, "definition_load_errors"); (got == "0") != (c.problem == "") {
+			t.Errorf("%s %v: definition_load_errors is %s", c.module, c.fields, got)
+		}
+		for _, mode := range []string{"--dry-run", "--once"} {
+			if r := start(t, mode, path, server.address()); c.problem == "" {
+				r.awaitExit(0)
+			} else {
+				r.wantProblems(c.problem)
+			}
+		}
+	}
+}
+
+func TestDryRunChecksEngines(t *testing.T) {
+	t.Parallel()
+	target := serve(t, oracle.Ours(t)).address()
+	const js, lua = "#!js name=a\n", "#!Lua name=b\nredis.register_function('f', function() end)"
+	start(t, "--dry-run", rdbOf(t, func(w *rdb.Writer) { w.Function([]byte(lua)) }), target).awaitExit(0)
+	for _, path := range []string{
+		rdbOf(t, func(w *rdb.Writer) { w.Function([]byte(js)) }),
+		aofOf(t, oracle.AppendCommand(nil, "FUNCTION", "LOAD", js)),
+	} {
+		start(t, "--dry-run", path, target).wantProblems(`has no engine "js"`)
+	}
+}
+
+func TestPartlyRejectedChangeIsCopiedAgain(t *testing.T) {
+	t.Parallel()
+	source, target := serve(t, oracle.Ours(t)).session(t), serve(t, oracle.Ours(t)).session(t)
+	source.run(t, "TS.CREATE a DUPLICATE_POLICY LAST; TS.CREATE b DUPLICATE_POLICY LAST")
+	r := start(t, "--verify", "100", source.address(), target.address())
+	r.awaitOutput("replicating changes")
+	target.run(t, "DEL b")
+	source.run(t, "TS.MADD a 1 1 b 1 1")
+	r.cutOver()
+	r.awaitOutput("the target is complete")
 }
 
 // The target accepts the command, but it means something else there.

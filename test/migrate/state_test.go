@@ -29,6 +29,9 @@ func (s *session) loadLibrary(t *testing.T, name, result string) {
 func (r *tool) wantProblems(texts ...string) {
 	r.t.Helper()
 	r.awaitExit(3)
+	if strings.Contains(r.output(), "the target is complete") {
+		r.t.Error("the target is called complete despite problems")
+	}
 	for _, text := range texts {
 		if !strings.Contains(r.output(), text) {
 			r.t.Errorf("the output lacks %q", text)

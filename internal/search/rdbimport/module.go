@@ -1,7 +1,9 @@
 package rdbimport
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 
 	"vermilion/internal/storage/object"
 )
@@ -16,8 +18,10 @@ type Module interface {
 	Next() (value []byte, ok bool, err error) // see readDictionaries
 }
 
-// Read returns the search definitions in m, or none if m belongs to another kind of module. If there is an error, the
-// definitions before it are still valid.
+// ErrUnknownModule means that a module other than a search module has saved data, such as the functions of RedisGears.
+var ErrUnknownModule = errors.New("data of an unsupported module")
+
+// Read returns the search definitions in m. If there is an error, the definitions before it are still valid.
 func Read(m Module) (definitions []string, err error) {
 	switch name, version := m.Type(); name {
 	case IndexesType:
@@ -26,6 +30,21 @@ func Read(m Module) (definitions []string, err error) {
 		return readDictionaries(m.Next)
 	case valkeySearchType:
 		return nil, errors.New("the index definitions of valkey-search are not supported")
+	default:
+		return nil, checkEmpty(m, name)
 	}
-	return nil, nil
+}
+
+// checkEmpty returns ErrUnknownModule unless all fields of m are zero or empty. Modules that are loaded but unused, as
+// RedisGraph and RedisGears often are in Redis Stack, save such placeholders.
+func checkEmpty(m Module, name string) error {
+	for {
+		value, ok, err := m.Next()
+		if err != nil || !ok {
+			return err
+		}
+		if len(bytes.TrimLeft(value, "\x00")) > 0 {
+			return fmt.Errorf("%w (type %s)", ErrUnknownModule, name)
+		}
+	}
 }

@@ -52,9 +52,9 @@ func (e *Engine) ReportFailure(origin *Origin, c *command.Ctx, row *cmdtable.Row
 	e.unexpectedError(origin.local, origin.remote, c, row, fatal)
 }
 
-// ReportSkippedDefinition logs and counts a search definition in an RDB file that cannot be loaded.
+// ReportSkippedDefinition logs and counts a search definition or module data in an RDB file that cannot be loaded.
 func (e *Engine) ReportSkippedDefinition(err error) {
-	e.Log.Warningf("Can't restore a search index definition: %v", err)
+	e.Log.Warningf("Can't restore a search index definition or module data: %v", err)
 	e.Counters.DefinitionErrors.Add(1)
 }
 

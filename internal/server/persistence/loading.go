@@ -249,7 +249,7 @@ func (l recordLoader) aux(name, value string) error {
 	return err
 }
 
-// moduleAux loads the index and dictionary definitions that Redis's search module has stored in m. It ignores the data
+// moduleAux loads the index and dictionary definitions that Redis's search module has stored in m. It reports the data
 // of other modules.
 func (l recordLoader) moduleAux(m *rdb.Module) {
 	definitions, err := rdbimport.Read(m)

@@ -450,8 +450,7 @@ func receive(c *topology.Conn, req *request) error {
 		if err != nil {
 			return err
 		}
-		failed := v.IsError()
-		if failed {
+		if v.IsError() {
 			text := v.Str
 			if _, cause, ok := strings.Cut(text, "EXECABORT Transaction discarded because of: "); ok {
 				text = cause
@@ -460,9 +459,23 @@ func receive(c *topology.Conn, req *request) error {
 				retryErr = e
 			}
 		}
-		if req.keepReplies || failed || slices.ContainsFunc(v.Elems, resp.Value.IsError) {
+		if _, failed := findError(v); failed || req.keepReplies {
 			req.replies, req.replyIndexes = append(req.replies, v), append(req.replyIndexes, i)
 		}
 	}
 	return retryErr
+}
+
+// findError returns the first error in a reply, at any depth. Commands such as TS.MADD have a result for each item,
+// and EXEC puts those into a further array.
+func findError(v resp.Value) (text string, found bool) {
+	if v.IsError() {
+		return v.Str, true
+	}
+	for _, e := range v.Elems {
+		if text, found := findError(e); found {
+			return text, true
+		}
+	}
+	return "", false
 }

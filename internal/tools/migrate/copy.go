@@ -27,7 +27,8 @@ type copier struct {
 	readLimit  *limiter      // limits bytes per second read with DUMP
 	extendTTLs bool          // add ttlExtension to expiration times
 	overwrites bool          // the target may already have the keys
-	keepsKeys  bool          // a key that the target has is left alone, and is a problem
+	keepsKeys  bool          // a key that the target has is left alone, and passed to report.keyExists
+	onlyKeys   bool          // skip functions and search definitions
 
 	batches chan *keyBatch
 	pool    sync.Pool // reusable batches
@@ -234,6 +235,7 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 // a lost connection whether the chunk was applied.
 func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	to := c.clients[0]
+	defer c.report.keys.Add(1)
 	if c.keepsKeys {
 		if kept, err := to.findExisting(db, []string{string(r.Name)}, c.report); err != nil || len(kept) > 0 {
 			return err
@@ -265,7 +267,6 @@ func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) er
 		c.report.problem("%.100q was not copied: %.300s", name, rejection)
 	}
 	w.reportLosses(c.report)
-	c.report.keys.Add(1)
 	if errors.Is(err, rdb.ReasonEmptyKey) {
 		err = nil
 	}
@@ -301,14 +302,13 @@ func (c *copier) copySnapshot(in *rdb.Reader) error {
 		case rdb.RecordKey:
 			err = c.add(r, in.Value)
 		case rdb.RecordAux, rdb.RecordModuleAux:
-			if c.search == nil || !c.search.selected() {
-				continue
-			}
-			if err := search.addRecord(in, r); err != nil {
-				c.report.problem("the search definitions were not copied: %v", err)
+			if c.search != nil && !c.onlyKeys {
+				c.search.read(search, in, r)
 			}
 		case rdb.RecordFunction:
-			err = c.copyLibrary(string(r.Aux))
+			if !c.onlyKeys {
+				err = c.copyLibrary(string(r.Aux))
+			}
 		case rdb.RecordCommand:
 			err = errCommandAmongKeys
 		case rdb.RecordEnd:

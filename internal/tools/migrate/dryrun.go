@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -22,14 +23,14 @@ type dryRun struct {
 	writer    *writer          // encodes values as the copy would, and counts what is lost
 	types     map[string]int64 // the number of keys of each type, by the name that TYPE reports
 	databases map[int]int64    // the number of keys in each source database
-	libraries int
+	engines   map[string]int   // the number of function libraries for each engine
 
 	visit func(*rdb.Record) error // if not nil, receives each record of a snapshot
 }
 
 func (m *migration) newDryRun(to *client) *dryRun {
 	return &dryRun{migration: m, to: to, writer: &writer{capabilities: to.capabilities},
-		types: map[string]int64{}, databases: map[int]int64{}}
+		types: map[string]int64{}, databases: map[int]int64{}, engines: map[string]int{}}
 }
 
 // dryRun reports what would be migrated and what the target does not support.
@@ -53,10 +54,26 @@ func (m *migration) dryRun() error {
 // checkSupport reports what the target cannot store of the examined data.
 func (d *dryRun) checkSupport() error {
 	d.writer.reportLosses(d.report)
-	if d.libraries > 0 && !d.to.hasFunctions() {
-		d.report.problem("%d function libraries cannot be copied: the target is older than Redis 7.0", d.libraries)
+	return errors.Join(d.checkEngines(), d.checkTypes())
+}
+
+// checkEngines reports the function libraries for which the target has no engine.
+func (d *dryRun) checkEngines() error {
+	const format = "%d function libraries cannot be copied: the target "
+	for _, engine := range slices.Sorted(maps.Keys(d.engines)) {
+		if !d.to.hasFunctions() {
+			d.report.problem(format+"is older than Redis 7.0", d.engines[engine])
+			continue
+		}
+		ok, err := d.to.hasEngine(engine)
+		if err != nil {
+			return fmt.Errorf("listing the target's function engines: %w", err)
+		}
+		if !ok {
+			d.report.problem(format+"has no engine %.100q", d.engines[engine], engine)
+		}
 	}
-	return d.checkTypes()
+	return nil
 }
 
 // checkDatabases reports the databases of the source, and whether the target can take them.
@@ -176,7 +193,9 @@ func (d *dryRun) examineServer() error {
 		}
 	}
 	all, err := d.sourceLibraries()
-	d.libraries = len(all)
+	for _, code := range all {
+		d.engines[engineName(code)]++
+	}
 	return errors.Join(err, d.examineSearch(), d.examineCommands())
 }
 
@@ -315,7 +334,8 @@ func (d *dryRun) examineFiles() error {
 	return nil
 }
 
-// examineFile examines a snapshot, commands, or both. Of a command, it examines only the name.
+// examineFile examines a snapshot, commands, or both. Of a command, it examines only the name, and the
+// engine of a function library.
 func (d *dryRun) examineFile(name string) error {
 	file, err := os.Open(name)
 	if err != nil {
@@ -337,6 +357,9 @@ func (d *dryRun) examineFile(name string) error {
 	for ; err == nil; args, err = commands.Next() {
 		if command := strings.ToUpper(string(args[0])); !strings.HasPrefix(command, "_") {
 			used[command] = true
+		}
+		if len(args) > 2 && bytes.EqualFold(args[0], []byte("FUNCTION")) && bytes.EqualFold(args[1], []byte("LOAD")) {
+			d.engines[engineName(string(args[len(args)-1]))]++
 		}
 	}
 	if errors.Is(err, aof.ErrTruncated) {
@@ -366,11 +389,9 @@ func (d *dryRun) examineSnapshot(in *rdb.Reader) error {
 		case rdb.RecordKey:
 			d.examineRecord(r, in.Value)
 		case rdb.RecordFunction:
-			d.libraries++
+			d.engines[engineName(string(r.Aux))]++
 		case rdb.RecordAux, rdb.RecordModuleAux:
-			if err := search.addRecord(in, r); err != nil && d.search.selected() {
-				d.report.problem("cannot read the search definitions: %v", err)
-			}
+			d.search.read(search, in, r)
 		case rdb.RecordCommand:
 			return errCommandAmongKeys
 		case rdb.RecordEnd:

@@ -129,3 +129,38 @@ func (m *migration) migrateFile(s *stream, f *follower, in input) error {
 	}
 	return err
 }
+
+// copyMissingKeys copies those keys of an RDB file that the target lacks. The target may be in use, so it gets no
+// checkpoint and no extended TTLs.
+func (m *migration) copyMissingKeys() error {
+	file, err := os.Open(m.From.Path)
+	if err != nil {
+		return err
+	}
+	defer file.Close() //nolint:errcheck // the file is only read
+	buffered := bufio.NewReader(file)
+	if !isRDB(buffered) {
+		return fmt.Errorf("--missing-keys: %s is not an RDB file", m.From)
+	}
+	m.Once = true
+	m.keepsKeys = true
+	m.report.expectsExisting = true
+	s := &stream{state: stateKeys(stateKeyPrefix + newToken())}
+	if s.target, err = newClient(m.To, "", m.RetryTimeout, m.report.logf); err != nil {
+		return fmt.Errorf("target: %w", err)
+	}
+	defer s.close()
+	if s.checkpoint.Evicted, err = s.target.evicted(); err != nil {
+		return err
+	}
+	in := rdb.NewReader(buffered, copyOptions)
+	if err := m.copy(s, in); err != nil {
+		return fmt.Errorf("%s: %w", m.From, err)
+	}
+	if _, err := aof.NewReader(in.Rest(), 0).Next(); err != io.EOF {
+		m.report.problem("%s continues after its snapshot, and --missing-keys does not replay commands", m.From)
+	}
+	m.report.logf("%d keys selected, of which the target already had %d", m.report.keys.Load(),
+		m.report.existing.Load())
+	return s.checkEvictions()
+}

@@ -169,9 +169,10 @@ func (f *follower) handleRejections(b *batch) error {
 	failed := map[int]string{}
 	aborted := ""
 	entry := func(reply int, v resp.Value) {
+		text, rejected := findError(v)
 		switch i := b.changeIndexes[reply]; {
-		case v.IsError():
-			failed[i] = v.Str
+		case rejected:
+			failed[i] = text
 		case i >= 0 && b.queue.changes[i].mayCreatePath && matchedNothing(v):
 			failed[i] = "the path does not exist in the target"
 		}

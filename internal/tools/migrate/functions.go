@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"vermilion/internal/tools/remote"
 )
@@ -21,6 +22,28 @@ func LibraryName(code string) string {
 		}
 	}
 	return line
+}
+
+// engineName returns the engine that the first line of a function library names, in lower case.
+func engineName(code string) string {
+	if end := strings.IndexFunc(code, unicode.IsSpace); end >= 0 {
+		code = code[:end]
+	}
+	return strings.ToLower(strings.TrimPrefix(code, "#!"))
+}
+
+// hasEngine reports whether the server has a function engine. One that refuses to tell is taken to have only Lua.
+func (c *client) hasEngine(name string) (bool, error) {
+	v, err := c.run(0, "", "FUNCTION", "STATS")
+	if _, rejected := errors.AsType[remote.ReplyError](err); rejected {
+		return name == "lua", nil
+	}
+	for engine := range pairsOf(pairsOf(v)["engines"]) {
+		if strings.EqualFold(engine, name) {
+			return true, nil
+		}
+	}
+	return false, err
 }
 
 // libraries returns the function libraries of each master. An error reply is returned as a remote.ReplyError.

@@ -124,7 +124,7 @@ func (c *collisions) checkKeys() error {
 	return err
 }
 
-// findExisting returns the keys that exist, and reports each as a problem.
+// findExisting returns the keys that exist, and passes each to keyExists.
 func (c *client) findExisting(db int, keys []string, r *report) (map[string]bool, error) {
 	existing := map[string]bool{}
 	replies, err := c.each(db, keys, func(key string) []string { return []string{"EXISTS", key} })
@@ -143,7 +143,10 @@ func (c *client) findExisting(db int, keys []string, r *report) (map[string]bool
 }
 
 func (r *report) keyExists(db int, key string) {
-	r.problem("the key %.100q exists in database %d; --replace overwrites it", key, db)
+	r.existing.Add(1)
+	if !r.expectsExisting {
+		r.problem("the key %.100q exists in database %d; --replace overwrites it", key, db)
+	}
 }
 
 func (c *collisions) checkLibraries() error {

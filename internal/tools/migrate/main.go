@@ -104,6 +104,8 @@ func parseOptions(args []string, stderr io.Writer) (*Options, error) {
 	f.BoolVar(&o.Flush, "flush", false, "allow emptying the target's databases whenever a copy starts")
 	f.BoolVar(&o.Replace, "replace", false,
 		"allow a non-empty target; keys with the same name are overwritten")
+	f.BoolVar(&o.MissingKeys, "missing-keys", false,
+		"copy only the keys of an RDB file that the target lacks, and no functions or search definitions")
 	f.BoolVar(&o.DryRun, "dry-run", false, "only report what would be migrated and what the target does not support")
 	verify := f.Float64("verify", 0, "after the migration, compare this `percentage` of the keys (100 for all)")
 	compare := f.Float64("compare", 0, "compare this `percentage` of the keys without migrating")
@@ -166,6 +168,10 @@ func (o *Options) checkCombination() error {
 	isFile := o.From.Path != ""
 	replicates := !isFile && !o.Once && !o.Compare && !o.DryRun
 	switch {
+	case o.MissingKeys && !isFile:
+		return errors.New("--missing-keys needs an RDB file as the source")
+	case o.MissingKeys && (o.Flush || o.Replace || o.DryRun):
+		return errors.New("--missing-keys cannot be combined with --flush, --replace or --dry-run")
 	case o.Verify > 0 && isFile:
 		return errors.New("--compare and --verify need a server as the source")
 	case o.Scope.Kinds != nil && replicates:

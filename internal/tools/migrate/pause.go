@@ -107,7 +107,11 @@ func (m *migration) finishPause() error {
 		return err
 	}
 	m.pauseFollowers()
-	m.report.logf("writes on the source stay paused for %v: switch applications to the target now", m.Pause)
+	advice := "switch applications to the target now"
+	if m.report.problemCount() > 0 {
+		advice = "review the problems before you switch applications"
+	}
+	m.report.logf("writes on the source stay paused for %v: %s", m.Pause, advice)
 	return nil
 }
 

@@ -19,6 +19,9 @@ const (
 type report struct {
 	keys, bytes atomic.Int64 // copied so far
 	changes     atomic.Int64 // replayed so far
+	existing    atomic.Int64 // those of keys that were left alone, because the target has them
+
+	expectsExisting bool // such keys are not problems
 
 	mu       sync.Mutex // guards the fields below
 	out      io.Writer

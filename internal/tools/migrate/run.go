@@ -26,6 +26,8 @@ type Options struct {
 	Verify  float64 // fraction of the keys to compare at the end, from 0 to 1
 	Compare bool    // only compare; do not migrate
 
+	MissingKeys bool // copy only those keys of an RDB file that the target lacks
+
 	CutoverLag int64         // cut over when the lag is at most this many bytes; -1 to wait for the Cutover channel
 	Pause      time.Duration // how long writes on the source stay paused after the cutover
 
@@ -76,6 +78,8 @@ func Run(o *Options) error {
 	m := &migration{Options: o, report: &report{out: o.Out}, owner: newToken()}
 	m.search = &searchCopier{scope: &o.Scope, report: m.report, copied: newDefinitions()}
 	switch {
+	case o.MissingKeys:
+		return m.result(m.copyMissingKeys())
 	case o.From.Path != "" && o.DryRun:
 		return m.result(m.dryRun())
 	case o.From.Path != "":
@@ -392,7 +396,7 @@ func (m *migration) copy(s *stream, in *rdb.Reader) error {
 func (m *migration) newCopier(n stateKeys, extendTTLs, overwrites bool) (*copier, error) {
 	c := &copier{state: n, scope: &m.Scope, report: m.report, limit: &limiter{perSecond: m.KeysPerSecond},
 		readLimit: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs, overwrites: overwrites,
-		keepsKeys: m.keepsKeys}
+		keepsKeys: m.keepsKeys, onlyKeys: m.MissingKeys}
 	for i := range 1 + copyWorkers {
 		to, err := newClient(m.To, fmt.Sprintf("%s/%d", n, i), m.RetryTimeout, m.report.logf)
 		if err != nil {

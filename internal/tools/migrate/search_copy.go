@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/search/rdbimport"
 	"vermilion/internal/tools/remote"
 )
 
@@ -31,6 +33,16 @@ type searchCopier struct {
 func (s *searchCopier) selected() bool {
 	_, ok := s.scope.db(0)
 	return ok
+}
+
+// read adds the definitions in r, which in has just returned, to all. It reports those that it cannot read.
+func (s *searchCopier) read(all *definitions, in *rdb.Reader, r *rdb.Record) {
+	switch err := all.addRecord(in, r); {
+	case errors.Is(err, rdbimport.ErrUnknownModule):
+		s.report.once(s.report.problem, "cannot copy %v", err)
+	case err != nil && s.selected():
+		s.report.problem("cannot read the search definitions: %v", err)
+	}
 }
 
 // fail reports that the definition of a name has not reached the target.

@@ -114,8 +114,8 @@ func (m *migration) finish() error {
 	} else if err != nil {
 		return err
 	}
-	m.report.logf("the target is complete: %d keys copied, %d changes replicated", m.report.keys.Load(),
-		m.report.changes.Load())
+	m.report.logf("the transfer has ended: %d keys copied, %d changes replicated, %d problems", m.report.keys.Load(),
+		m.report.changes.Load(), m.report.problemCount())
 	if extended {
 		if err := m.shiftTTLs(m.streams[0].target, -ttlExtension); err != nil {
 			return err
@@ -131,7 +131,11 @@ func (m *migration) finish() error {
 			return err
 		}
 	}
-	return m.finishPause()
+	err := m.finishPause()
+	if m.result(err) == nil {
+		m.report.logf("the target is complete")
+	}
+	return err
 }
 
 // errEvicted means that the target has evicted keys to stay below maxmemory. Its value is the number of keys.

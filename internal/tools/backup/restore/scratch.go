@@ -55,7 +55,7 @@ var (
 
 var (
 	errCommand    = errors.New("a recorded write cannot be replayed")
-	errDefinition = errors.New("a search index cannot be restored (--match '*' restores only the keys)")
+	errDefinition = errors.New("a search index or module data cannot be restored (--match '*' restores only the keys)")
 )
 
 // scratch is a temporary redis-server whose master is this program. A replica accepts everything that a master

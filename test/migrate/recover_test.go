@@ -1,0 +1,52 @@
+package migrate
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"vermilion/test/oracle"
+)
+
+// The commands of "Recovering keys from a kept copy" in docs/replication.md.
+func TestRecoverKeys(t *testing.T) {
+	t.Setenv("REDIS_MIGRATE_TARGET_PASSWORD", "secret")
+	dir := t.TempDir()
+	path := filepath.Join(dir, "kept")
+	source := serve(t, oracle.Ours(t), "--dir", dir, "--dbfilename", "kept", "--rdbcompression", "no").session(t)
+	source.clients[0].Must(t, "MSET", "line\nbreak", "1", "nul\x00\xac", "2")
+	source.loadLibrary(t, "deleted", "1")
+	large := strings.Repeat("v", 2<<20)
+	source.run(t, "SET order:1 old; SET ttl 1 EXAT 4000000000; RPUSH large "+large+"; RPUSH lost "+large+
+		"; FT.CREATE dropped SCHEMA t TEXT; SAVE")
+
+	for _, s := range []site{serve(t, oracle.Ours(t)), ourCluster(t)} {
+		target := s.session(t)
+		want := func(script string, replies ...string) {
+			t.Helper()
+			if got := target.run(t, script); !slices.Equal(got, replies) {
+				t.Errorf("%q: got %s, want %s", script, got, replies)
+			}
+		}
+		target.run(t, "SET order:1 new; SET large new")
+		const untouched = "GET order:1; GET large; FUNCTION LIST; FT._LIST"
+		before := target.run(t, untouched)
+		for _, c := range target.clients {
+			c.Must(t, "CONFIG", "SET", "requirepass", "secret")
+			c.Must(t, "AUTH", "secret")
+		}
+		for _, existing := range []string{"2", "6"} { // the second run finds all keys
+			r := start(t, "--missing-keys", path, s.address())
+			r.awaitExit(0)
+			r.awaitOutput("6 keys selected, of which the target already had " + existing)
+		}
+		want(untouched, before...)
+		const recovered = "GET nul\x00\xac; EXPIRETIME ttl; LLEN lost"
+		want(recovered, source.run(t, recovered)...)
+
+		start(t, "--once", "--replace", "--match", "order:*", path, s.address()).awaitExit(0)
+		want("GET order:1", source.run(t, "GET order:1")...)
+		want("GET large", before[1])
+	}
+}
