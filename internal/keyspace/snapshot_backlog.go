@@ -40,9 +40,10 @@ func (s *Space) RetiredLimit() int64 {
 
 // waitingWriters is the list of writers that wait for a snapshot's backlog to shrink.
 type waitingWriters struct {
-	mu      sync.Mutex
-	resumes []func()
-	gaveUp  atomic.Bool // a wait has timed out, and the backlog has not been below the limit since
+	mu       sync.Mutex
+	resumes  []func()
+	gaveUp   atomic.Bool // a wait has timed out, and the backlog has not been below the limit since
+	released atomic.Bool // see ReleaseWriters
 }
 
 // Backlog returns the snapshot's backlog in bytes. It includes the values that were retired for zero-copy replies. Any
@@ -68,7 +69,7 @@ func (sn *Snapshot) copySize(e entry.Entry) int64 {
 // be inside the gate.
 func (s *Space) SnapshotOverloaded(limit func() int64) bool {
 	sn := s.snapshot
-	if sn == nil || s.cfg.Maxmemory == 0 {
+	if sn == nil || s.cfg.Maxmemory == 0 || sn.writers.released.Load() {
 		return false
 	}
 	gaveUp := sn.writers.gaveUp.Load()
@@ -101,12 +102,16 @@ func (sn *Snapshot) HoldsUpWriters() bool {
 	return len(sn.writers.resumes) != 0 || sn.writers.gaveUp.Load()
 }
 
+// ReleaseWriters stops writers from waiting for the rest of the snapshot. As after a stall, the backlog is then limited
+// only by the data that existed when the snapshot began. Any goroutine may call it.
+func (sn *Snapshot) ReleaseWriters() { sn.writers.released.Store(true) }
+
 // resumeWriters waits until the backlog is within limit, and then resumes the waiting writers. It polls, because the
 // goroutine that walks the snapshot may be blocked in a write.
 func (sn *Snapshot) resumeWriters(limit int64) {
 	defer crash.Guard()
 	deadline := time.Now().Add(maxSnapshotWait)
-	for sn.Backlog() > limit && !sn.ended.Load() {
+	for sn.Backlog() > limit && !sn.ended.Load() && !sn.writers.released.Load() {
 		if time.Now().After(deadline) {
 			sn.writers.gaveUp.Store(true)
 			break

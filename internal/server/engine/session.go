@@ -70,7 +70,8 @@ type Session struct {
 
 	// the values of unsent zero-copy replies, which are kept unchanged in the keyspace; oldest first
 	pinned       []keyspace.PinnedBuffer
-	pinnedSince  int64 // when pinned[0] became the oldest, in Unix ms
+	sentBytes    int64 // the output that the kernel had accepted at the last tick
+	lastProgress int64 // when sentBytes last grew or pinned became non-empty, in Unix ms
 	receiveStart int64 // when receiveInPlace last switched the input buffer, in Unix ms
 
 	traffic     traffic
@@ -335,6 +336,7 @@ func (s *Session) tick() {
 	now := s.Loop.Worker.Now
 	s.settleAcks()
 	s.Buffers.Unsent = s.Conn.Unsent()
+	s.noteProgress(now)
 	if (s.Buffers.Unsent > 0 || s.IsReplica()) && s.overOutputLimit(s.Buffers.Unsent) {
 		return
 	}

@@ -83,7 +83,7 @@ func (e *Engine) applyClockStep(delta time.Duration) {
 			s.created += ms
 			s.lastActive += ms
 			ShiftTime(&s.softSince, ms)
-			ShiftTime(&s.pinnedSince, ms)
+			ShiftTime(&s.lastProgress, ms)
 		}
 	}
 	e.Pause.shift(ms)

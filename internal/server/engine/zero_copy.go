@@ -29,7 +29,7 @@ func (l *Loop) sendPinned(s *Session, c *command.Ctx) {
 		s.Conn.WritePinned(c.Holes[i], c.Pinned[i].Bytes, s.unpinOldest)
 	}
 	if len(s.pinned) == 0 {
-		s.pinnedSince = l.Worker.Now
+		s.lastProgress = l.Worker.Now
 	}
 	s.pinned = append(s.pinned, c.Pinned...)
 	l.pinCount += len(c.Pinned)
@@ -45,7 +45,6 @@ func (s *Session) unpinOldest() {
 	s.Loop.pinCount--
 	s.pinned[0] = keyspace.PinnedBuffer{}
 	s.pinned = s.pinned[1:]
-	s.pinnedSince = w.Now
 	if len(s.pinned) == 0 {
 		s.pinned = nil
 	}
@@ -155,7 +154,7 @@ func (l *Loop) checkRetiredGrowth() {
 	l.evictSlowReaders()
 }
 
-// A client needs time to read a large reply. As long as it reads one value per readGraceMs, its deleted values may
+// A client needs time to read a large reply. As long as it reads something every readGraceMs, its deleted values may
 // exceed retainedLimit by a fraction of maxmemory, but at least by minGraceBytes.
 const (
 	readGraceMs   = 5000
@@ -163,9 +162,18 @@ const (
 	minGraceBytes = 32 << 20
 )
 
+// noteProgress restarts the grace period if any output has been sent since the last tick.
+func (s *Session) noteProgress(now int64) {
+	sent := s.traffic.output - int64(s.Buffers.Unsent)
+	if sent > s.sentBytes {
+		s.lastProgress = now
+	}
+	s.sentBytes = sent
+}
+
 // stoppedReading reports whether the session keeps deleted values in memory and has used up its grace period.
 func (s *Session) stoppedReading(now int64) bool {
-	since := max(s.pinnedSince, s.Loop.Engine.lastStallEnd)
+	since := max(s.lastProgress, s.Loop.Engine.lastStallEnd)
 	return s.extra.retained != 0 && len(s.pinned) != 0 && now-since > readGraceMs
 }
 

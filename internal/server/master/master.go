@@ -70,9 +70,6 @@ type Master struct {
 	syncSnapshot *persistence.BackgroundSave // the last BGSAVE that was started only for replicas
 	diskless     *disklessTransfer           // the running diskless transfer, or nil
 	spools       atomic.Int32                // number of open spools
-	// spoolFailed is set if the last diskless transfer failed because of its spool. The next one does without, so that
-	// replicas can synchronize while the disk is full.
-	spoolFailed bool
 	// TakeOver is called if this server is a replica and its master asks it to become the master (PSYNC ... FAILOVER).
 	// It reports whether the server was promoted.
 	TakeOver func(s *engine.Session, c *command.Ctx) bool

@@ -46,7 +46,7 @@ type disklessTransfer struct {
 	heldUp   time.Duration // how long it has waited for the replicas while other snapshots were queued
 	slowed   time.Duration // how long it has waited for the replicas while writers waited for it
 	spoolDir string        // "" if no spool is to be created
-	spool    *spool        // nil until the transfer is spooled
+	spool    *spool        // nil unless the transfer is being spooled
 }
 
 type disklessTarget struct {
@@ -62,9 +62,7 @@ func (m *Master) startDisklessTransfer(w *keyspace.Worker, replicas []*Replica, 
 	o.Compress, o.NoChecksum = o.Compress && !kind.noCompress, o.NoChecksum || kind.noChecksum
 	b := m.persist.BeginDiskless(w, o)
 	t := &disklessTransfer{master: m, b: b, dualChannel: kind.dualChannel, progress: make(chan struct{}, 1)}
-	if !m.spoolFailed {
-		t.spoolDir = m.cfg.Dir()
-	}
+	t.spoolDir = m.cfg.Dir()
 	for _, r := range replicas {
 		t.list = append(t.list, &disklessTarget{r: r})
 	}
@@ -80,27 +78,46 @@ func (m *Master) startDisklessTransfer(w *keyspace.Worker, replicas []*Replica, 
 
 // write sends p to all replicas, after waiting until the previous chunk has been sent. Once the transfer is spooled, it
 // appends p to the spool instead, and sends from there if the replicas are ready.
-func (t *disklessTransfer) write(p []byte) (err error) {
+func (t *disklessTransfer) write(p []byte) error {
 	if err := t.wait(); err != nil {
 		return err
 	}
-	if t.spool == nil {
-		t.chunk = append(t.chunk[:0], p...)
-	} else {
-		if err := t.spool.append(p); err != nil || t.isBusy() {
-			return err
+	if t.spool != nil {
+		err := t.spool.append(p)
+		if err == nil {
+			return t.sendSpooled(t.spool)
 		}
-		if t.chunk, err = t.spool.next(t.chunk); err != nil {
+		t.master.log.Warningf("The diskless transfer continues without its temporary file: %v", err)
+		if err := t.stopSpooling(); err != nil {
 			return err
 		}
 	}
+	t.chunk = append(t.chunk[:0], p...)
+	t.postChunk()
+	return nil
+}
+
+// sendSpooled sends the next chunk of s if the replicas are ready for it.
+func (t *disklessTransfer) sendSpooled(s *spool) (err error) {
+	if t.isBusy() {
+		return nil
+	}
+	if t.chunk, err = s.next(t.chunk); err != nil {
+		t.master.log.Warningf("Diskless rdb transfer: %v", err)
+		return err
+	}
+	t.postChunk()
+	return nil
+}
+
+// postChunk passes the current chunk to the event loop of each replica.
+func (t *disklessTransfer) postChunk() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, target := range t.list {
 		target.posted, target.busy = true, true
 		target.r.Post(func() { t.sendChunk(target) })
 	}
-	return nil
 }
 
 // isBusy reports whether the current chunk has yet to be sent to some replica.
@@ -127,6 +144,9 @@ func (t *disklessTransfer) wait() error {
 		if (t.heldUp >= spoolDelay || t.slowed >= writerSpoolDelay) && t.spoolDir != "" {
 			t.startSpooling()
 		}
+		if t.spool == nil && t.slowed >= writerReleaseDelay {
+			t.b.ReleaseWriters()
+		}
 	}
 	if t.b.IsCanceled() {
 		return persistence.ErrCanceled
@@ -144,6 +164,21 @@ func (t *disklessTransfer) startSpooling() {
 		m.log.Noticef("The diskless transfer delays snapshots or writes. Writing the rest of it to a temporary file")
 	}
 	t.spoolDir = ""
+}
+
+// stopSpooling sends the rest of the spool, waits until it has been sent to all replicas, and frees the spool.
+func (t *disklessTransfer) stopSpooling() error {
+	s := t.spool
+	t.spool = nil
+	defer func() { _ = s.Close() }() // cannot fail
+	for {
+		if err := t.wait(); err != nil || s.sent == s.size {
+			return err
+		}
+		if err := t.sendSpooled(s); err != nil {
+			return err
+		}
+	}
 }
 
 // wake makes a blocked call to t.wait check its condition again.
@@ -211,10 +246,6 @@ func (m *Master) endDisklessTransfer(w *keyspace.Worker, t *disklessTransfer, er
 	t.mu.Unlock()
 	m.diskless = nil
 	m.noteVersionError(err)
-	m.spoolFailed = errors.Is(err, errSpool)
-	if m.spoolFailed {
-		m.log.Warningf("Diskless rdb transfer: %v", err)
-	}
 	switch {
 	case err == nil:
 		m.log.Noticef("Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(targets))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
@@ -19,15 +20,21 @@ import (
 // replicas have kept a queued snapshot waiting for spoolDelay, or writing clients for writerSpoolDelay, the rest of the
 // transfer therefore goes to a spool. The snapshot then ends at the pace of the disk, and each replica is sent the
 // remainder like an RDB file.
+//
+// If the spool cannot be created or is full, the transfer continues at the pace of the replicas. The unsent data then
+// has to stay in memory, so writers are released only after they have waited for writerReleaseDelay in total.
 const (
-	spoolDelay       = time.Second
-	writerSpoolDelay = 50 * time.Millisecond
+	spoolDelay         = time.Second
+	writerSpoolDelay   = 50 * time.Millisecond
+	writerReleaseDelay = time.Second
+	// A spool takes only a fraction of the free disk space, so that the append-only file and the log can still grow.
+	spoolSpaceDivisor = 2
 	// While maxSpools spools exist, no full synchronization starts. This bounds the disk space, and leaves a spool for
 	// every transfer that does start.
 	maxSpools = 2
 )
 
-var errSpool = errors.New("can't write the rest of the snapshot to a temporary file")
+var errSpoolFull = errors.New("it has used up its share of the free disk space")
 
 // A spool is a temporary file without a name. Its space is freed when its writer and all readers have closed it.
 type spool struct {
@@ -35,6 +42,7 @@ type spool struct {
 	users      atomic.Int32
 	mu         sync.Mutex // guards file
 	file       fsys.File
+	limit      int64 // the maximum size
 	size, sent int64 // bytes written, and bytes returned by next; used only by the writer
 }
 
@@ -48,16 +56,23 @@ func (m *Master) newSpool(dir string) (*spool, error) {
 		_ = file.Close() // nothing has been written
 		return nil, err
 	}
-	s := &spool{master: m, file: file}
+	s := &spool{master: m, file: file, limit: math.MaxInt64}
+	if available, known := fsys.Available(m.engine.FS, dir); known {
+		s.limit = available / spoolSpaceDivisor
+	}
 	s.users.Store(1)
 	m.spools.Add(1)
 	return s, nil
 }
 
-// append writes p at the end of the file.
+// append writes p at the end of the file. After an error, the earlier content can still be read, but nothing more may
+// be appended.
 func (s *spool) append(p []byte) error {
+	if s.size+int64(len(p)) > s.limit {
+		return errSpoolFull
+	}
 	if _, err := s.file.Write(p); err != nil {
-		return fmt.Errorf("%w: %w", errSpool, err)
+		return err
 	}
 	s.size += int64(len(p))
 	return nil
@@ -67,7 +82,7 @@ func (s *spool) append(p []byte) error {
 func (s *spool) next(buf []byte) ([]byte, error) {
 	buf = append(buf[:0], make([]byte, min(s.size-s.sent, sendChunkSize))...)
 	if n, err := s.ReadAt(buf, s.sent); n < len(buf) {
-		return nil, fmt.Errorf("%w: %w", errSpool, err)
+		return nil, fmt.Errorf("can't read the temporary file: %w", err)
 	}
 	s.sent += int64(len(buf))
 	return buf, nil

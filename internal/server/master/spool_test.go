@@ -3,12 +3,14 @@ package master_test
 import (
 	"bufio"
 	"bytes"
-	"io"
+	"math"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
+	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/server"
@@ -127,24 +129,59 @@ func TestNumberOfSpoolsIsBounded(t *testing.T) {
 	third.wantSnapshot(third.endMarker())
 }
 
-// A spool that cannot be written ends its transfer. The next transfer does not need the disk.
+// A transfer survives a disk that is full from the start, or that fills up later.
 func TestSpoolOnFullDisk(t *testing.T) {
+	for _, goodWrites := range []int{0, 2} {
+		t.Run(strconv.Itoa(goodWrites), func(t *testing.T) {
+			var writes atomic.Int32
+			disk := faulty.New(1)
+			disk.SetHook(func(op faulty.Op, name string) error {
+				if op == faulty.Write && strings.Contains(name, "spool") && int(writes.Add(1)) > goodWrites {
+					return syscall.ENOSPC
+				}
+				return nil
+			})
+			ts, c := startLargeMaster(t, disk)
+			first := requestDiskless(ts)
+			marker := first.endMarker()
+			second := requestDiskless(ts)
+			c.Await("a failed write", func() bool { return int(writes.Load()) > goodWrites })
+			first.wantSnapshot(marker)
+			second.wantSnapshot(second.endMarker())
+			if files, err := disk.ReadDir("/"); len(files) != 0 || err != nil {
+				t.Errorf("the directory holds %v (error %v)", files, err)
+			}
+		})
+	}
+}
+
+// Without a spool, writers stop waiting for good, and not just until the replica has caught up a little.
+func TestSlowReplicaDoesNotPaceWritersWithoutDisk(t *testing.T) {
 	disk := faulty.New(1)
-	disk.SetHook(func(op faulty.Op, _ string) error {
-		if op == faulty.Write {
-			return syscall.ENOSPC
+	disk.SetHook(func(_ faulty.Op, name string) error {
+		if strings.Contains(name, "spool") {
+			return syscall.EROFS
 		}
 		return nil
 	})
-	ts, _ := startLargeMaster(t, disk)
-	first := requestDiskless(ts)
-	first.endMarker()
-	second := requestDiskless(ts)
-	second.wantSnapshot(second.endMarker())
-	if _, err := io.Copy(io.Discard, first.in); err != nil {
-		t.Errorf("the first replica was not disconnected: %v", err)
+	ts, c := startLargeMaster(t, disk)
+	c.Want("flushall", "OK")
+	c.Want("debug populate 2000 key 10000", "OK")
+	slow := requestDiskless(ts)
+	marker := slow.endMarker()
+	c.Want("config set maxmemory 1", "OK")
+	for i := range spooledKeys {
+		c.Want("del key:"+strconv.Itoa(i), "1")
 	}
-	if files, err := disk.ReadDir("/"); len(files) != 0 || err != nil {
-		t.Errorf("the directory holds %v (error %v)", files, err)
-	}
+	c.Await("the release of the writers", func() (released bool) {
+		_ = ts.WithGate(func(*keyspace.Worker) {
+			ts.Space.SnapshotOverloaded(func() int64 { return math.MaxInt64 }) // as if it had caught up
+			released = !ts.SnapshotOverloaded()
+			if !released {
+				ts.Space.AwaitSnapshot(0, func() {})
+			}
+		})
+		return released
+	})
+	slow.wantSnapshot(marker)
 }

@@ -268,6 +268,9 @@ func (p *Persistence) beginSnapshot(enc snapshotEncoder) *BackgroundSave {
 // HoldsUpWriters reports whether the snapshot is so far behind that writing clients have to wait for it.
 func (b *BackgroundSave) HoldsUpWriters() bool { return b.data.HoldsUpWriters() }
 
+// ReleaseWriters lets the snapshot use more memory instead of making writing clients wait.
+func (b *BackgroundSave) ReleaseWriters() { b.data.ReleaseWriters() }
+
 // Key implements keyspace.SnapshotSink.
 func (b *BackgroundSave) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	if b.IsCanceled() {

@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"strconv"
@@ -349,6 +350,31 @@ func TestReaderHasGracePeriod(t *testing.T) {
 	for range pipeline {
 		reader.Receive()
 	}
+}
+
+// TestPartOfValueIsProgress checks that a client may need longer than the grace period for one value, but may not stop.
+func TestPartOfValueIsProgress(t *testing.T) {
+	c := newFullCache(t, cacheValues["string"](12<<20), 3)
+	c.raiseLimit(12 << 20)
+	reader := c.server.Dial()
+	reader.SendAll(servertest.Words("mget key:0 key:1 key:2"), servertest.Words("del key:0 key:1 key:2"),
+		servertest.Words("config set maxmemory 1mb"))
+	c.AwaitField("maxmemory", "1048576")
+	w := c.server.Space.NewWorker()
+	age := func(by time.Duration) { // moves the server's timestamps into the past
+		w.Exclusively(func() { c.server.SimulateClockStep(-by) })
+	}
+	for i := range 8 {
+		if _, err := io.CopyN(io.Discard, reader.Conn, 1<<20); err != nil {
+			t.Fatalf("after %d MB: %v", i, err)
+		}
+		age(time.Second)
+		time.Sleep(2 * engine.CronPeriod) // a tick must have the chance to disconnect the reader
+	}
+	c.Await("the eviction of the reader", func() bool {
+		age(time.Second)
+		return c.number("evicted_clients") == 1
+	})
 }
 
 // TestSlowReaderWithoutEviction checks that a server with noeviction refuses writes, instead of disconnecting a client
