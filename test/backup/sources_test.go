@@ -89,7 +89,12 @@ func startSentinel(t *testing.T, bin oracle.Binary) *oracle.Server {
 	// A Sentinel does not log that it is ready.
 	s, err := oracle.Spawn(bin, t.TempDir(), oracle.Options{TCP: true, ConfigFile: "\n", Args: []string{"--sentinel"}})
 	check(t, err)
-	t.Cleanup(func() { check(t, s.Abort()) })
+	t.Cleanup(func() {
+		check(t, s.Abort())
+		if t.Failed() {
+			t.Logf("the log of the Sentinel:\n%s", s.Log.String())
+		}
+	})
 	oracle.Eventually(t, "that the Sentinel listens", func() bool {
 		c, err := s.Dial()
 		return err == nil && c.Close() == nil
@@ -127,8 +132,15 @@ func (p *pair) detachReplica() {
 
 func (p *pair) failOver() {
 	t := p.t
-	check(t, p.nodes[0].Abort())
 	c := p.sentinel.Client(t)
+	runID := p.nodes[1].Client(t).Info(t, "run_id")
+	oracle.Eventually(t, "that the Sentinel knows the replica", func() bool {
+		return strings.Contains(string(c.Must(t, "SENTINEL", "REPLICAS", "main").Raw), runID)
+	})
+	check(t, p.nodes[0].Abort())
+	// A Sentinel abandons an accepted failover if the replica's INFO is by then older than three periods.
+	c.Must(t, "SENTINEL", "DEBUG", "info-period", "5000")
+	defer c.Must(t, "SENTINEL", "DEBUG", "info-period", "300")
 	c.AwaitAccepted(t, "^(NOGOODSLAVE|INPROG)", "SENTINEL", "FAILOVER", "main")
 	oracle.Eventually(t, "the failover", func() bool {
 		return string(c.Must(t, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main").Elems[1].Text) == p.ports[1]
