@@ -29,7 +29,7 @@ func prepareAppendOnly(p *pod, args []string) error {
 	}
 	if outdated {
 		aside := dir + ".outdated"
-		p.log.Printf("%s has later writes than %s, which is renamed to %s", snapshot, dir, aside)
+		p.log.Warn("renaming an append-only file that is older than the snapshot", "from", dir, "to", aside)
 		if err := os.RemoveAll(aside); err != nil {
 			return err
 		}

@@ -48,7 +48,7 @@ func (c *clusterNode) promote(replica *view, mode string) error {
 // run executes a step.
 func (c *clusterNode) run(s step) error {
 	for _, command := range s.commands {
-		c.log.Printf("%s on %s", strings.Join(command, " "), s.addr)
+		c.log.Info(strings.Join(command, " "), "server", s.addr)
 	}
 	if s.addr == c.self {
 		s.addr = c.local()
@@ -64,7 +64,7 @@ func (c *clusterNode) tend() error {
 	}
 	if slices.ContainsFunc(me.nodes, mayBeGone) {
 		if err := c.forgetGone(me); err != nil {
-			c.log.Print(err)
+			c.log.Warn("cannot forget the nodes that are gone", "error", err)
 		}
 	}
 	if err := checkSynced(me.info); err != nil {

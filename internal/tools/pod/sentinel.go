@@ -152,7 +152,7 @@ func (s *sentinel) tend() error {
 		return err
 	}
 	if s.remembersRemovedPod(o) {
-		s.log.Print("forgetting pods that no longer exist")
+		s.log.Info("forgetting pods that no longer exist")
 		if _, err := s.client.call(s.local(), "SENTINEL", "RESET", s.masterName); err != nil {
 			return err
 		}

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"vermilion/internal/tools/cmdline"
 )
 
 const (
@@ -84,11 +86,16 @@ func (p *pod) supervise(k keeper, args []string) error {
 	return serverError(<-exited)
 }
 
+// serverError passes on the server's exit status.
 func serverError(err error) error {
-	if err != nil {
-		return fmt.Errorf("redis-server: %w", err)
+	if err == nil {
+		return nil
 	}
-	return nil
+	err = fmt.Errorf("redis-server: %w", err)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() > 0 {
+		return cmdline.WithStatus(exit.ExitCode(), err)
+	}
+	return err
 }
 
 // serverProgram returns the redis-server next to this program, or else the one in PATH.
@@ -114,7 +121,7 @@ func (s *status) set(err error) {
 		message = "not ready: " + reason
 	}
 	if s.reason.Swap(reason) != reason {
-		s.pod.log.Print(message)
+		s.pod.log.Info(message)
 	}
 }
 
