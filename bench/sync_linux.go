@@ -38,7 +38,7 @@ var syncRows = []syncRow{
 }
 
 // syncCounters are the fields of DEBUG SYNC-COUNTS, in the order of the table's columns.
-var syncCounters = []string{"shard-locks", "log-commits", "memory-measurements", "gate-closures"}
+var syncCounters = []string{"stripe-locks", "log-commits", "memory-measurements", "gate-closures"}
 
 // measureSync counts synchronization events per command. The counts depend little on the number of cores, so they show
 // on a small machine what would limit a large one.

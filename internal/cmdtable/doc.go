@@ -68,11 +68,11 @@
 //
 // # Lock classes
 //
-// The keyspace is divided into shards, each with its own lock. A row's lock class specifies what the command locks:
+// The keyspace is divided into stripes, each with its own lock. A row's lock class specifies what the command locks:
 //
 //   - LockNone locks nothing. It is for commands that do not use the keyspace.
-//   - LockKeys locks the shards of the command's keys. It is the default for commands with keys.
-//   - With LockSelf, the handler itself locks one shard at a time (SCAN, KEYS, DBSIZE).
+//   - LockKeys locks the stripes of the command's keys. It is the default for commands with keys.
+//   - With LockSelf, the handler itself locks one stripe at a time (SCAN, KEYS, DBSIZE).
 //   - LockWorld holds the gate (the global big-reader lock) exclusively, so no other command runs. It is for infrequent
 //     commands such as FLUSHALL, SWAPDB, CONFIG SET and INFO.
 //

@@ -225,16 +225,16 @@ const (
 	Spec2
 )
 
-// LockClass specifies the keyspace locks that a handler needs. The keyspace is divided into shards, each with its own
+// LockClass specifies the keyspace locks that a handler needs. The keyspace is divided into stripes, each with its own
 // lock. Connection state needs no lock, and subsystems such as Pub/Sub and the cluster have their own locks.
 type LockClass uint8
 
 const (
 	// LockNone takes no lock. The handler does not use the keyspace.
 	LockNone LockClass = iota
-	// LockKeys locks the shards of all keys that RoutingKeys returns. It is the default for rows with keys.
+	// LockKeys locks the stripes of all keys that RoutingKeys returns. It is the default for rows with keys.
 	LockKeys
-	// LockSelf leaves locking to the handler, which locks one shard at a time. The command's result is therefore not a
+	// LockSelf leaves locking to the handler, which locks one stripe at a time. The command's result is therefore not a
 	// point-in-time view.
 	LockSelf
 	// LockWorld holds the gate (the global big-reader lock) exclusively, so no other command runs.

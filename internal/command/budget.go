@@ -10,7 +10,7 @@ func budgeted(handlers Handlers) Handlers {
 			errors, zeroCopy := c.Errors, c.ZeroCopy
 			c.replyFrom = c.Mark()
 			// Disable zero-copy replies. If the reply is discarded below, the values that it has pinned would have to
-			// be unpinned, which is not possible while the key's shard is locked.
+			// be unpinned, which is not possible while the key's stripe is locked.
 			c.ZeroCopy = false
 			c.beginBudget()
 			h(c)

@@ -225,9 +225,9 @@ func (c *Ctx) Rewrite(argv ...[]byte) {
 // preventPropagation keeps the command from being propagated to the AOF and replicas.
 func (c *Ctx) preventPropagation() { c.NoPropagate = true }
 
-// ChecksCapacity reports whether the command must be rejected if its keyspace shard lacks the memory for it. It returns
-// false for commands from the master or the AOF, which must be applied. It returns true for commands from clients, and
-// also for commands from a slot migration, because the migration can be aborted.
+// ChecksCapacity reports whether the command must be rejected if its keyspace stripe lacks the memory for it. It
+// returns false for commands from the master or the AOF, which must be applied. It returns true for commands from
+// clients, and also for commands from a slot migration, because the migration can be aborted.
 func (c *Ctx) ChecksCapacity() bool { return !c.MustObey || c.Migrated }
 
 // forcePropagation propagates the command even if it has changed nothing.

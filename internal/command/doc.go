@@ -5,7 +5,7 @@
 // table in package cmdtable. A test fails if a handler has no row.
 //
 // Before a handler runs, the server checks the arity, stores the command's keys in Ctx.Keys in argument order, and
-// locks the keyspace shards that hold these keys (see cmdtable.LockClass). The handler validates all arguments before
+// locks the keyspace stripes that hold these keys (see cmdtable.LockClass). The handler validates all arguments before
 // it modifies anything, replies exactly once, and reports its modifications:
 //
 //	e, ok := c.Write(0, entry.Hash)            // entry of c.Keys[0], nil if missing; !ok after a WRONGTYPE reply

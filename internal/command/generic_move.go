@@ -36,9 +36,9 @@ func renamenx(c *Ctx) {
 // renameKey implements RENAME and RENAMENX. If ok is false, the caller must not reply, because an error was sent or the
 // command was suspended.
 //
-// The new name may hash to another shard of the keyspace, and each shard has its own memory, so the value would have to
-// be copied. To avoid copying a large value, the command instead adds a partition override, which maps the new name to
-// the value's current shard. Adding an override requires exclusive ownership of the gate. The command therefore
+// The new name may hash to another stripe of the keyspace, and each stripe has its own memory, so the value would have
+// to be copied. To avoid copying a large value, the command instead adds a partition override, which maps the new name
+// to the value's current stripe. Adding an override requires exclusive ownership of the gate. The command therefore
 // suspends itself, and the server runs it again after acquiring the gate.
 func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	src, dst := c.Keys[0], c.Keys[1]
@@ -119,8 +119,8 @@ func (c *Ctx) transfer(src keyspace.Key, db *keyspace.DB, dst keyspace.Key, srcE
 	c.W.Dirty++
 }
 
-// move implements MOVE key db [REPLACE]; REPLACE is a Valkey option. A key maps to the same shard in every database, so
-// one lock covers the source and the destination.
+// move implements MOVE key db [REPLACE]; REPLACE is a Valkey option. A key maps to the same stripe in every database,
+// so one lock covers the source and the destination.
 func move(c *Ctx) {
 	if c.oneDatabase() {
 		c.Error(errMoveCluster)

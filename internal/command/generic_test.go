@@ -127,7 +127,7 @@ func TestRename(t *testing.T) {
 	r.want("TTL a", ":100|")
 }
 
-// TestRenameValues renames values of every encoding to keys in other shards and back.
+// TestRenameValues renames values of every encoding to keys in other stripes and back.
 func TestRenameValues(t *testing.T) {
 	r := newRunner(t)
 	long := strings.Repeat("x", 10_000)
@@ -155,7 +155,7 @@ func TestRenameValues(t *testing.T) {
 	}
 }
 
-// TestRenameMediumValue checks when a value that is not large stays in its shard instead of being copied.
+// TestRenameMediumValue checks when a value that is not large stays in its stripe instead of being copied.
 func TestRenameMediumValue(t *testing.T) {
 	for _, tc := range []struct {
 		fields                          int
@@ -164,7 +164,7 @@ func TestRenameMediumValue(t *testing.T) {
 		r := newRunner(t)
 		s := r.c.W.Space()
 		src, dst := s.Key([]byte("from")), s.Key([]byte("from"))
-		for i := 0; s.ShardOf(dst) == s.ShardOf(src); i++ {
+		for i := 0; s.StripeOf(dst) == s.StripeOf(src); i++ {
 			dst = s.Key(fmt.Append(nil, "to", i))
 		}
 		r.fillBig("from", tc.fields)

@@ -147,7 +147,7 @@ func (c *Ctx) storeDocument(i int, e entry.Entry, v json.Value) (err string) {
 	if e.IsNil() {
 		if len(v) > keyspace.PinThreshold && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[i], len(v)) {
 			// The stored document can be much larger than the request, because encoded numbers can be longer than their
-			// text. That is why the shard's free memory is checked here.
+			// text. That is why the stripe's free memory is checked here.
 			return ErrOOM
 		}
 		c.DB.Add(c.W, c.Keys[i], entry.JSON, entry.Native, types.NewPacked(c.DB.Arena(c.Keys[i]), v))

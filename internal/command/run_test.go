@@ -21,7 +21,7 @@ type runner struct {
 
 func newRunner(t testing.TB) *runner {
 	cfg := config.Defaults()
-	s, err := keyspace.New(keyspace.Options{Databases: 16, Shards: 4, Config: cfg})
+	s, err := keyspace.New(keyspace.Options{Databases: 16, Stripes: 4, Config: cfg})
 	if err != nil {
 		t.Fatal(err)
 	}

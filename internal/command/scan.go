@@ -10,7 +10,7 @@ import (
 )
 
 // The commands DBSIZE, RANDOMKEY, KEYS and SCAN cover a whole database. Unlike other handlers, theirs are called with
-// no keyspace shard locked. Instead, they call methods of keyspace.DB that lock one shard at a time.
+// no keyspace stripe locked. Instead, they call methods of keyspace.DB that lock one stripe at a time.
 
 func dbsize(c *Ctx) { c.Int(int64(c.DB.VisibleLen(c.W))) }
 
@@ -142,7 +142,7 @@ func (c *Ctx) scanElements(lookupFn func() (found, ok bool), replyBatch func() i
 	c.scanReply(mark, c.scanned.page.Cursor, replied)
 }
 
-// lockAndLookup locks the shard of a key and looks the key up, which deletes the key if it has expired.
+// lockAndLookup locks the stripe of a key and looks the key up, which deletes the key if it has expired.
 func (c *Ctx) lockAndLookup(name []byte, flags keyspace.LookupFlags) {
 	k := [1]keyspace.Key{c.W.Space().Key(name)}
 	c.W.Lock(c.DB, k[:])

@@ -91,8 +91,8 @@ func spopCount(c *Ctx) {
 	c.setMembersRemoved(s, "spop", count)
 }
 
-// hasCapacityForSubset reports whether the key's shard of the keyspace has enough memory for a copy of n members of the
-// set at c.Keys[0]. size is the cardinality of the set.
+// hasCapacityForSubset reports whether the key's stripe of the keyspace has enough memory for a copy of n members of
+// the set at c.Keys[0]. size is the cardinality of the set.
 func hasCapacityForSubset(c *Ctx, n, size int) bool {
 	bytes := types.MemoryUsage(c.DB.Arena(c.Keys[0]), c.DB.Peek(c.Keys[0]), 64) / size
 	return c.DB.HasCapacity(c.Keys[0], 2*n*bytes)

@@ -106,7 +106,7 @@ func fitsString(c *Ctx, size, extra int64) bool {
 	return true
 }
 
-// checkStringCapacity reports whether the key's shard of the keyspace has enough memory to modify the first n bytes of
+// checkStringCapacity reports whether the key's stripe of the keyspace has enough memory to modify the first n bytes of
 // the string at c.Keys[0], extending the string if necessary. If not, it replies with an OOM error. e is the key's
 // entry as returned by Ctx.Write, or nil for a new key.
 func checkStringCapacity(c *Ctx, e entry.Entry, n int) bool {

@@ -77,7 +77,7 @@ func (c *Ctx) sampleArgs(i int) (sample timeseries.Sample, ok bool) {
 	return sample, ok
 }
 
-// checkSampleCapacity reports whether the shard of k has the capacity to add a sample to the series s. If not, it
+// checkSampleCapacity reports whether the stripe of k has the capacity to add a sample to the series s. If not, it
 // replies with an error.
 func (c *Ctx) checkSampleCapacity(k keyspace.Key, s timeseries.Series) bool {
 	if c.ChecksCapacity() && !c.DB.HasCapacity(k, s.MaxGrowth()) {

@@ -197,7 +197,7 @@ func (c *Ctx) parseSimilarityOptions(q *similarityQuery, i int) (ok bool) {
 	return true
 }
 
-// maxLockedSearchSize is the set size up to which a search is fast enough to run under the shard lock.
+// maxLockedSearchSize is the set size up to which a search is fast enough to run under the stripe lock.
 const maxLockedSearchSize = 256
 
 // vectorSearch is a Task that runs a VSIM search without holding the key's lock.
@@ -238,7 +238,7 @@ func (q *similarityQuery) offload(s types.VectorSet) Offload {
 }
 
 // findSimilar returns the hits of a query. If the search may be slow, findSimilar instead suspends the command and
-// returns false. The search then runs as a task without the lock, so that other clients can use the shard in the
+// returns false. The search then runs as a task without the lock, so that other clients can use the stripe in the
 // meantime. When the command is resumed, task is that finished search. On the command's first run, task is nil.
 func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, task *vectorSearch) (hits []hnsw.Hit, ok bool) {
 	q.count = min(q.count, s.Len())

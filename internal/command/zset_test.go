@@ -156,7 +156,7 @@ func TestZSetReplies(t *testing.T) {
 	})
 }
 
-// A destination may be one of the sources, be in another shard, or hold another type.
+// A destination may be one of the sources, be in another stripe, or hold another type.
 func TestZStoreDestinations(t *testing.T) {
 	forZSetEncodings(t, func(r *runner) {
 		for i := range 20 {

@@ -238,7 +238,7 @@ type Config struct {
 	JsonAutoCreateDeepPaths          DeepPaths // JSON writes create the missing objects on their path
 	JsonLegacyRdbDepthLimit          bool      // limit the depth of loaded documents to 128
 	ClockOffset                      int       // seconds added to the system clock, for tests
-	ShardMaxSize                     int64     // maximum bytes of data in a shard; see package keyspace
+	StripeMaxSize                    int64     // maximum bytes of data in a stripe; see package keyspace
 	VsetForceSingleThreadedExecution bool      // vector sets use one thread only
 	BfErrorRate                      float64   // default error rate of a Bloom filter
 	BfInitialSize                    int64     // default capacity of a Bloom filter

@@ -68,7 +68,7 @@ func (c *Config) encodingsParams() []*Param {
 		unsigned("array-sparse-kmax", RedisOnly|Group, &c.ArraySparseKmax, 0, 256, 10).check(c.checkArraySparseKmax),
 		unsigned("array-sparse-kmin", RedisOnly|Group, &c.ArraySparseKmin, 0, 256, 5).check(c.checkArraySparseKmin),
 		integer("clock-offset", Extra|Hidden|Immutable, &c.ClockOffset, -1e9, 1e9, 0),
-		memory("shard-max-size", Extra|Hidden|Immutable, &c.ShardMaxSize, 16<<20, 512<<30, 32<<30),
+		memory("stripe-max-size", Extra|Hidden|Immutable, &c.StripeMaxSize, 16<<20, 512<<30, 32<<30),
 		yesNo("bitmap-default-roaring", Extra|Group, &c.BitmapDefaultRoaring, false),
 		enum("json-auto-create-deep-paths", Extra|Immutable, &c.JsonAutoCreateDeepPaths,
 			deepPathsNames, DeepPathsUnset),

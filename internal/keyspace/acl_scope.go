@@ -94,7 +94,7 @@ func (w *Worker) mustCoverKey(db *DB, k Key) {
 func (db *DB) holderMustCoverKey(k Key) {
 	w := db.s.gateHolder
 	if w == nil {
-		w = db.shardOf(k).holder
+		w = db.stripeOf(k).holder
 	}
 	if w != nil {
 		w.mustCoverKey(db, k)

@@ -17,14 +17,14 @@ func (db *DB) Bless(w *Worker, k Key, on bool) (changed bool) {
 		return false
 	case !on:
 		delete(p.blessed, string(k.Name))
-		db.counts[db.s.ShardOf(k)].blessed--
+		db.counts[db.s.StripeOf(k)].blessed--
 		return true
 	case p.blessed == nil:
 		p.blessed = map[string]struct{}{}
 		db.s.anyBlessed.Store(true)
 	}
 	p.blessed[string(k.Name)] = struct{}{}
-	db.counts[db.s.ShardOf(k)].blessed++
+	db.counts[db.s.StripeOf(k)].blessed++
 	return true
 }
 
@@ -36,19 +36,19 @@ func (p *partition) isBlessed(name []byte) bool {
 	return ok
 }
 
-// ScanBlessed visits the names of blessed keys, starting at cursor. It processes a whole shard at a time, until it has
+// ScanBlessed visits the names of blessed keys, starting at cursor. It processes a whole stripe at a time, until it has
 // visited at least count names. It returns the next cursor, or 0 at the end. The guarantees of SCAN apply.
 func (db *DB) ScanBlessed(w *Worker, cursor uint64, count int, visit func(name string)) uint64 {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
 	}
-	shards := len(db.s.shards)
-	for i := int(min(cursor, uint64(shards))); i < shards; i++ {
+	stripes := len(db.s.stripes)
+	for i := int(min(cursor, uint64(stripes))); i < stripes; i++ {
 		if count <= 0 {
 			return uint64(i)
 		}
-		w.LockShard(i)
-		for j := i; j < len(db.partitions); j += shards {
+		w.LockStripe(i)
+		for j := i; j < len(db.partitions); j += stripes {
 			for name := range db.partitions[j].blessed {
 				visit(name)
 				count--
@@ -71,13 +71,13 @@ func (b BlessedKeys) Has(db int, name []byte) bool {
 	return ok
 }
 
-// CountBlessed returns the number of blessed keys. It locks the shards one at a time.
+// CountBlessed returns the number of blessed keys. It locks the stripes one at a time.
 func (s *Space) CountBlessed(w *Worker) (n int) {
 	if !s.anyBlessed.Load() {
 		return 0
 	}
 	for _, db := range s.dbs {
-		db.readShards(w, func(i int) { n += db.counts[i].blessed })
+		db.readStripes(w, func(i int) { n += db.counts[i].blessed })
 	}
 	return n
 }

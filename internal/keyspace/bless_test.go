@@ -88,7 +88,7 @@ func TestBlessingFollowsTheKey(t *testing.T) {
 	}
 }
 
-// countBlessedUnlocked is like Space.CountBlessed, for a test that may hold shard locks.
+// countBlessedUnlocked is like Space.CountBlessed, for a test that may hold stripe locks.
 func countBlessedUnlocked(s *Space) (n int) {
 	for _, db := range s.dbs {
 		for i := range db.counts {

@@ -12,10 +12,10 @@ import (
 // compared with a compact encoding such as a listpack.
 const elementOverhead = 64
 
-// HasCapacity reports whether size more bytes fit in k's shard.
+// HasCapacity reports whether size more bytes fit in k's stripe.
 func (db *DB) HasCapacity(k Key, size int) bool { return db.arena(k).CanAlloc(size) }
 
-// HasCapacityToChange reports whether k's shard has enough memory for a write to the first n bytes of the string at k.
+// HasCapacityToChange reports whether k's stripe has enough memory for a write to the first n bytes of the string at k.
 // Such a write may need a new block, if the string grows or is pinned for a zero-copy reply. e is k's entry, or nil.
 func (db *DB) HasCapacityToChange(k Key, e entry.Entry, n int) bool {
 	oldLen := 0
@@ -31,10 +31,10 @@ func (db *DB) HasCapacityToChange(k Key, e entry.Entry, n int) bool {
 }
 
 // CombinedSize returns an upper bound on the size of a value computed from the given keys, such as the result of
-// SUNIONSTORE. The keys' shards must be locked. Measuring the keys is slow, so CombinedSize returns 0 if the whole
-// keyspace is so small that any such value fits in a shard.
+// SUNIONSTORE. The keys' stripes must be locked. Measuring the keys is slow, so CombinedSize returns 0 if the whole
+// keyspace is so small that any such value fits in a stripe.
 func (db *DB) CombinedSize(keys []Key) (size int) {
-	if 4*db.s.UsedMemory() < db.s.options.shardSize {
+	if 4*db.s.UsedMemory() < db.s.options.stripeSize {
 		return 0
 	}
 	for _, k := range keys {
@@ -46,30 +46,30 @@ func (db *DB) CombinedSize(keys []Key) (size int) {
 	return size
 }
 
-// NearlyFull reports whether any shard is nearly full. w must not hold the gate.
+// NearlyFull reports whether any stripe is nearly full. w must not hold the gate.
 func (s *Space) NearlyFull(w *Worker) (full bool) {
-	for i := range s.shards {
+	for i := range s.stripes {
 		s.withArena(w, i, func(a *arena.Arena) { full = full || a.NearlyFull() })
 	}
 	return full
 }
 
-// SpareShardMemory returns the bytes that the fullest shard can take until it is half full. It may be negative.
-func (s *Space) SpareShardMemory() int64 {
+// SpareStripeMemory returns the bytes that the fullest stripe can take until it is half full. It may be negative.
+func (s *Space) SpareStripeMemory() int64 {
 	fullest := int64(0)
-	for _, sh := range s.shards {
-		fullest = max(fullest, sh.live.Load())
+	for _, st := range s.stripes {
+		fullest = max(fullest, st.live.Load())
 	}
 	return s.options.quota.Load()/2 - fullest
 }
 
-// ShardCapacity returns the size in bytes beyond which a shard cannot grow, even for data that cannot be refused.
-func (s *Space) ShardCapacity() int64 { return s.options.shardSize + s.options.extraSize }
+// StripeCapacity returns the size in bytes beyond which a stripe cannot grow, even for data that cannot be refused.
+func (s *Space) StripeCapacity() int64 { return s.options.stripeSize + s.options.extraSize }
 
-// LimitShards makes the capacity checks treat each shard as if it held at most size bytes, and returns the resulting
+// LimitStripes makes the capacity checks treat each stripe as if it held at most size bytes, and returns the resulting
 // limit. It replaces the limit of an earlier call. Any goroutine may call it.
-func (s *Space) LimitShards(size int64) int64 {
-	size = min(size, s.options.shardSize)
+func (s *Space) LimitStripes(size int64) int64 {
+	size = min(size, s.options.stripeSize)
 	s.options.quota.Store(size)
 	return size
 }

@@ -3,7 +3,7 @@ package keyspace
 import "testing"
 
 // A flush replaces the arenas, and the new ones must have the limit too.
-func TestShardLimitSurvivesFlush(t *testing.T) {
+func TestStripeLimitSurvivesFlush(t *testing.T) {
 	const limit = 64 << 20
 	s, w := newSpace(t, 1, 1)
 	fits := func() (ok bool) {
@@ -14,7 +14,7 @@ func TestShardLimitSurvivesFlush(t *testing.T) {
 	if !fits() {
 		t.Fatal("the value does not fit without a limit")
 	}
-	s.LimitShards(limit)
+	s.LimitStripes(limit)
 	exclusively(w, func() { withMuchData(s, func() { s.FlushAll(w, false) }) })
 	if fits() {
 		t.Error("the limit is gone after a flush")

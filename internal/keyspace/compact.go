@@ -9,29 +9,29 @@ import (
 )
 
 // Compaction (active defragmentation) recovers memory that is stranded in sparsely used slabs after the sizes of values
-// have changed. It works on one shard at a time: the arena selects the emptiest slabs for evacuation, and a scan of the
-// shard's keys relocates the blocks in them.
+// have changed. It works on one stripe at a time: the arena selects the emptiest slabs for evacuation, and a scan of
+// the stripe's keys relocates the blocks in them.
 
 const (
-	minFragmentedBytes = 256 << 10 // a shard is compacted only if its fragmented bytes exceed this number
-	// the fragmented bytes must also exceed 1/minFragmentedDivisor of the shard's used memory
+	minFragmentedBytes = 256 << 10 // a stripe is compacted only if its fragmented bytes exceed this number
+	// the fragmented bytes must also exceed 1/minFragmentedDivisor of the stripe's used memory
 	minFragmentedDivisor = 16
 	compactStep          = 32 << 10 // approximate bytes moved per lock acquisition
 	compactBuckets       = 64       // buckets scanned per lock acquisition
 	// free bytes that the scan requires, because a value exists twice while it moves
 	compactHeadroom = 64 << 20
-	compactPause    = 10 * time.Second // minimum time between two scans of a shard, unless memory is short
+	compactPause    = 10 * time.Second // minimum time between two scans of a stripe, unless memory is short
 
-	urgentPurgeBytes = 2 << 20 // bytes per shard that CompactUrgently returns to the operating system
+	urgentPurgeBytes = 2 << 20 // bytes per stripe that CompactUrgently returns to the operating system
 )
 
 // compaction is the position of the compaction scan.
 type compaction struct {
-	shard         int
+	stripe        int
 	running       bool
 	db, partition int
 	cursor        uint64
-	next          []time.Time // earliest time of the next scan, by shard
+	next          []time.Time // earliest time of the next scan, by stripe
 	refs          []arena.Ref
 }
 
@@ -43,7 +43,7 @@ func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 		return false
 	}
 	for pace := NewPacer(); c.running && pace.Worked() < budget; pace.Step(budget / pausesPerCycle) {
-		s.withArena(w, c.shard, func(a *arena.Arena) {
+		s.withArena(w, c.stripe, func(a *arena.Arena) {
 			if !s.hasIncrementalReader() {
 				s.compactStep(w, a)
 			} else {
@@ -55,55 +55,55 @@ func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 }
 
 // CompactUrgently is like Compact for a process that is short of memory. It does not wait for compactPause, and goes on
-// to the next shards until the budget is used up or it has visited them all. It also returns free memory to the
+// to the next stripes until the budget is used up or it has visited them all. It also returns free memory to the
 // operating system that Purge would keep for reuse.
 func (s *Space) CompactUrgently(w *Worker, budget time.Duration) (more bool) {
 	clear(s.compaction.next)
 	end := time.Now().Add(budget)
-	for range s.shards {
+	for range s.stripes {
 		more = s.Compact(w, time.Until(end))
 		if more {
 			break
 		}
 	}
-	for i := range s.shards {
+	for i := range s.stripes {
 		s.withArena(w, i, func(a *arena.Arena) { a.Purge(urgentPurgeBytes) })
 	}
 	return more
 }
 
 // hasIncrementalReader reports whether a snapshot, a Copier or a FrozenValue is active. They read values in several
-// steps, so values must not move in the meantime. The caller must hold the lock of the shard in question.
+// steps, so values must not move in the meantime. The caller must hold the lock of the stripe in question.
 func (s *Space) hasIncrementalReader() bool {
 	return s.snapshot != nil || s.copier != nil || s.frozenValues.Load() != 0
 }
 
-// beginCompacting advances to the next shard, starts a scan if the shard is fragmented, and reports whether it did.
+// beginCompacting advances to the next stripe, starts a scan if the stripe is fragmented, and reports whether it did.
 func (s *Space) beginCompacting(w *Worker) bool {
 	c := &s.compaction
 	if c.next == nil {
-		c.next = make([]time.Time, len(s.shards))
+		c.next = make([]time.Time, len(s.stripes))
 	}
-	c.shard = (c.shard + 1) % len(s.shards)
-	if time.Now().Before(c.next[c.shard]) {
+	c.stripe = (c.stripe + 1) % len(s.stripes)
+	if time.Now().Before(c.next[c.stripe]) {
 		return false
 	}
-	s.withArena(w, c.shard, func(a *arena.Arena) {
+	s.withArena(w, c.stripe, func(a *arena.Arena) {
 		n := a.FragmentedBytes()
 		if n > minFragmentedBytes && n > a.Used()/minFragmentedDivisor && !s.hasIncrementalReader() {
 			c.begin(a)
 		}
 	})
-	c.next[c.shard] = time.Now().Add(compactPause)
+	c.next[c.stripe] = time.Now().Add(compactPause)
 	return c.running
 }
 
-// begin starts the scan of the current shard, whose arena is a.
+// begin starts the scan of the current stripe, whose arena is a.
 func (c *compaction) begin(a *arena.Arena) {
 	a.BeginDefrag()
 	c.running = true
 	c.db = 0
-	c.partition = c.shard
+	c.partition = c.stripe
 	c.cursor = 0
 }
 
@@ -118,7 +118,7 @@ func (s *Space) compactStep(w *Worker, a *arena.Arena) {
 		}
 		db := s.dbs[c.db]
 		if c.partition >= len(db.partitions) {
-			c.db, c.partition = c.db+1, c.shard
+			c.db, c.partition = c.db+1, c.stripe
 			continue
 		}
 		c.refs, c.cursor = db.partitions[c.partition].keys.Walk(a, c.cursor, c.refs[:0])
@@ -126,7 +126,7 @@ func (s *Space) compactStep(w *Worker, a *arena.Arena) {
 			moved += db.relocate(a, &db.partitions[c.partition], r)
 		}
 		if c.cursor == 0 {
-			c.partition += len(s.shards)
+			c.partition += len(s.stripes)
 		}
 	}
 }

@@ -39,13 +39,13 @@ func TestCompact(t *testing.T) {
 	}
 	s.Purge(w, time.Second)
 	scattered := func() (n int64) {
-		for _, sh := range s.shards {
-			n += sh.a.FragmentedBytes()
+		for _, st := range s.stripes {
+			n += st.a.FragmentedBytes()
 		}
 		return n
 	}
 	before := scattered()
-	for range 2 * len(s.shards) {
+	for range 2 * len(s.stripes) {
 		for s.Compact(w, time.Second) {
 		}
 	}
@@ -65,7 +65,7 @@ func TestCompact(t *testing.T) {
 	}
 }
 
-// When memory is short, shards are compacted again without the usual pause.
+// When memory is short, stripes are compacted again without the usual pause.
 func TestCompactUrgently(t *testing.T) {
 	s, w := newSpace(t, 2, 2)
 	db := s.DB(0)
@@ -81,9 +81,9 @@ func TestCompactUrgently(t *testing.T) {
 			}
 		}
 		s.CompactUrgently(w, time.Minute)
-		for _, sh := range s.shards {
-			if n := sh.a.FragmentedBytes(); n > minFragmentedBytes {
-				t.Errorf("round %d: shard %d has %d fragmented bytes", round, sh.index, n)
+		for _, st := range s.stripes {
+			if n := st.a.FragmentedBytes(); n > minFragmentedBytes {
+				t.Errorf("round %d: stripe %d has %d fragmented bytes", round, st.index, n)
 			}
 		}
 	}

@@ -106,7 +106,7 @@ func (w *Worker) finishCompression() {
 	c := &w.compression
 	for _, job := range c.conversions {
 		switch {
-		case !w.holds(job.db.shardOf(job.key)): // the worker has opened the gate since
+		case !w.holds(job.db.stripeOf(job.key)): // the worker has opened the gate since
 		case job.kind == compressString:
 			job.db.Compress(w, job.key)
 		default:
@@ -158,18 +158,18 @@ func (db *DB) countEviction(w *Worker, k Key, e entry.Entry, p table.Probe) {
 
 // expand replaces the compressed entry e at p with an uncompressed one, which it returns.
 func (db *DB) expand(w *Worker, k Key, e entry.Entry, p table.Probe) entry.Entry {
-	sh := db.shardOf(k)
-	value := w.decompress(sh.a, e)
+	st := db.stripeOf(k)
+	value := w.decompress(st.a, e)
 	s := entry.ShapeOf(e)
 	s.FrameLen, s.Mark = 0, entry.NoMark
-	types.Free(sh.a, e)
+	types.Free(st.a, e)
 	e = db.move(k, e, p, &s)
 	if e.OutOfLine() {
-		e.SetRoot(sh.a.Store(value))
+		e.SetRoot(st.a.Store(value))
 	} else {
 		copy(e.Inline(), value)
 	}
-	sh.settled = entry.NoMark
+	st.settled = entry.NoMark
 	return e
 }
 
@@ -257,7 +257,7 @@ func (db *DB) invert(w *Worker, k Key) {
 	}
 }
 
-// storeFrame replaces the string e at p with its frame, unless the shard is full or a snapshot is reading the string.
+// storeFrame replaces the string e at p with its frame, unless the stripe is full or a snapshot is reading the string.
 func (db *DB) storeFrame(w *Worker, k Key, e entry.Entry, p table.Probe, d *compress.Dictionary, frame []byte) {
 	a := db.arena(k)
 	s := entry.ShapeOf(e)

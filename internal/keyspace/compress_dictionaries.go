@@ -167,7 +167,7 @@ type CompressionUsage struct {
 	DictionaryBytes int64 // includes encoders, decoders and samples
 }
 
-// CompressionUsage measures the compressed strings. It locks the shards one at a time, unless compression is unused.
+// CompressionUsage measures the compressed strings. It locks the stripes one at a time, unless compression is unused.
 func (s *Space) CompressionUsage(w *Worker) (u CompressionUsage) {
 	if !s.compression.active.Load() {
 		return u

@@ -25,17 +25,17 @@ const (
 // catchUp is a worker's state for CatchUpCompression.
 type catchUp struct {
 	compressor
-	shard    int
+	stripe   int
 	growth   int64 // bytes allocated since the last steps
 	restored bool  // CompressRestored has been called since CatchUpCompression
 }
 
 // CompressLoaded compresses the string that a loader has just stored at k, whatever its idle time. It does nothing if
 // value-compression is off or k does not hold a string that shrinks. The entry may move, so the caller must not use it
-// afterwards. k's shard must be locked. A call now and then takes the time to train a dictionary.
+// afterwards. k's stripe must be locked. A call now and then takes the time to train a dictionary.
 func (db *DB) CompressLoaded(w *Worker, k Key) {
 	if db.compressKey(w, k) {
-		w.train(nil) // resample cannot run under a shard lock, so the background trains again
+		w.train(nil) // resample cannot run under a stripe lock, so the background trains again
 		db.s.compression.trainingDue.Store(true)
 	}
 }
@@ -51,7 +51,7 @@ func (db *DB) CompressRestored(w *Worker, k Key) {
 func (w *Worker) HasRestored() bool { return w.compression.catchUp.restored }
 
 // CatchUpCompression compresses strings of any idle time while spareMemory returns less than 0. The work is in
-// proportion to allocated, the bytes that the commands have added. w must be inside the gate, and hold no shard locks.
+// proportion to allocated, the bytes that the commands have added. w must be inside the gate, and hold no stripe locks.
 func (w *Worker) CatchUpCompression(allocated int64, spareMemory func() int64) {
 	c, s := &w.compression.catchUp, w.s
 	c.restored = false
@@ -78,12 +78,12 @@ func (c *catchUp) advance() (found bool) {
 		c.w.train(c.w.resample())
 	}
 	c.s.compression.awaitTraining()
-	c.w.LockShard(c.shard)
-	found = c.timedScan(c.s.shards[c.shard], c.s.compression.codec.Load()) != 0
+	c.w.LockStripe(c.stripe)
+	found = c.timedScan(c.s.stripes[c.stripe], c.s.compression.codec.Load()) != 0
 	c.w.Unlock()
 	if c.db == len(c.s.dbs) {
-		c.shard = (c.shard + 1) % len(c.s.shards)
-		c.beginDB(c.shard, 0)
+		c.stripe = (c.stripe + 1) % len(c.s.stripes)
+		c.beginDB(c.stripe, 0)
 	}
 	return found
 }

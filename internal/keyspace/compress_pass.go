@@ -35,22 +35,22 @@ type compressor struct {
 	searched time.Duration // time of the steps that compressed nothing
 	due      bool          // the trainer has enough samples
 
-	// The position in the current shard.
+	// The position in the current stripe.
 	db, partition int
 	cursor        uint64
 }
 
-// beginDB moves to the start of a database in a shard.
-func (c *compressor) beginDB(shard, db int) {
-	c.db, c.partition = db, shard
+// beginDB moves to the start of a database in a stripe.
+func (c *compressor) beginDB(stripe, db int) {
+	c.db, c.partition = db, stripe
 	c.cursor = 0
 }
 
-// pass visits the shards one after the other, so that the slabs of each can be freed before the next one needs more.
+// pass visits the stripes one after the other, so that the slabs of each can be freed before the next one needs more.
 func (c *compressor) pass() {
-	for _, sh := range c.s.shards {
-		c.beginDB(sh.index, 0)
-		for first := true; c.step(sh, first); first = false {
+	for _, st := range c.s.stripes {
+		c.beginDB(st.index, 0)
+		for first := true; c.step(st, first); first = false {
 			if !c.afterStep() {
 				return
 			}
@@ -84,30 +84,30 @@ func (c *compressor) train() {
 	c.w.Leave()
 }
 
-// step compresses the next few strings of sh, and reports whether there may be more.
-func (c *compressor) step(sh *Shard, first bool) (more bool) {
-	c.s.withArena(c.w, sh.index, func(*arena.Arena) {
+// step compresses the next few strings of st, and reports whether there may be more.
+func (c *compressor) step(st *Stripe, first bool) (more bool) {
+	c.s.withArena(c.w, st.index, func(*arena.Arena) {
 		c.w.ReadClock()
 		codec := c.s.compression.codec.Load()
 		switch {
 		case !c.s.compression.on:
-			sh.settled = entry.NoMark
+			st.settled = entry.NoMark
 			return
-		case first && sh.settled == codec.mark:
+		case first && st.settled == codec.mark:
 			return
 		case first:
-			sh.settled = codec.mark // unless something changes or is not idle yet
+			st.settled = codec.mark // unless something changes or is not idle yet
 		}
-		c.timedScan(sh, codec)
+		c.timedScan(st, codec)
 		more = c.db < len(c.s.dbs)
 	})
 	return more
 }
 
 // timedScan is like scan, and accounts for its time.
-func (c *compressor) timedScan(sh *Shard, codec *codec) (bytes int) {
+func (c *compressor) timedScan(st *Stripe, codec *codec) (bytes int) {
 	began := time.Now()
-	bytes = c.scan(sh, codec)
+	bytes = c.scan(st, codec)
 	spent := time.Since(began)
 	c.w.Stats.CompressionNs += int64(spent)
 	if bytes == 0 {
@@ -116,39 +116,39 @@ func (c *compressor) timedScan(sh *Shard, codec *codec) (bytes int) {
 	return bytes
 }
 
-// scan advances the position in the locked shard sh, and returns the bytes that it has tried to compress.
-func (c *compressor) scan(sh *Shard, codec *codec) (bytes int) {
+// scan advances the position in the locked stripe st, and returns the bytes that it has tried to compress.
+func (c *compressor) scan(st *Stripe, codec *codec) (bytes int) {
 	w := c.w
 	for walked := 0; walked < compressBuckets && c.db < len(c.s.dbs); walked++ {
 		db := c.s.dbs[c.db]
-		if c.partition >= len(db.partitions) || db.counts[sh.index].tables[keyTable].entries == 0 {
-			c.beginDB(sh.index, c.db+1)
+		if c.partition >= len(db.partitions) || db.counts[st.index].tables[keyTable].entries == 0 {
+			c.beginDB(st.index, c.db+1)
 			continue
 		}
 		keys := &db.partitions[c.partition].keys
 		var next uint64
-		w.refs, next = keys.Walk(sh.a, c.cursor, w.refs[:0])
+		w.refs, next = keys.Walk(st.a, c.cursor, w.refs[:0])
 		for _, r := range w.refs {
-			prefetch.ForWrite(sh.a.Ptr(r)) // overlap the cache misses
+			prefetch.ForWrite(st.a.Ptr(r)) // overlap the cache misses
 		}
 		for _, r := range w.refs {
-			e := entry.At(sh.a, r)
+			e := entry.At(st.a, r)
 			switch {
 			case !codec.wants(e):
 			case !c.ignoreIdle && !e.Compressed() && !w.isIdle(e):
-				sh.settled = entry.NoMark
+				st.settled = entry.NoMark
 			case bytes >= compressStep:
 				return bytes // the next step skips the marked strings of this bucket
 			default:
 				bytes += e.StringLen()
 				k := c.s.Key(e.Key())
-				p, _ := keys.FindRef(sh.a, k.Hash, r)
+				p, _ := keys.FindRef(st.a, k.Hash, r)
 				c.due = db.compress(w, k, e, p, codec) || c.due
 			}
 		}
 		c.cursor = next
 		if next == 0 {
-			c.partition += len(c.s.shards)
+			c.partition += len(c.s.stripes)
 		}
 	}
 	return bytes
@@ -164,10 +164,10 @@ func (w *Worker) isIdle(e entry.Entry) bool {
 	return max(idle, 0) >= int64(w.s.cfg.ValueCompressionIdleSeconds)
 }
 
-// unsettle makes the next pass visit all shards. The gate must be held exclusively.
+// unsettle makes the next pass visit all stripes. The gate must be held exclusively.
 func (s *Space) unsettle() {
-	for _, sh := range s.shards {
-		sh.settled = entry.NoMark
+	for _, st := range s.stripes {
+		st.settled = entry.NoMark
 	}
 }
 
@@ -247,7 +247,7 @@ func (b *backgroundCompressor) tend() {
 	_, memory := c.measure(used)
 	c.memory.Store(memory)
 	c.spare.Store(b.spareMemory() / 2) // writes may need some of it before the next call
-	// A command may have moved the last string to a shard that was counted already, so count again before stopping.
+	// A command may have moved the last string to a stripe that was counted already, so count again before stopping.
 	if !c.on && totals.Values == 0 && memory == 0 {
 		b.stopIfUnused()
 	}

@@ -22,14 +22,14 @@ type sampledKey struct {
 }
 
 // resample gives the trainer a uniform sample of the strings in place of its own samples, and returns the trainer. It
-// returns nil if it finds too few strings. w must be inside the gate, and hold no shard locks.
+// returns nil if it finds too few strings. w must be inside the gate, and hold no stripe locks.
 func (w *Worker) resample() *compress.Trainer {
 	share := sampledKeys / float64(max(countKeys(w.s.dbs), 1))
 	var keys []sampledKey
-	for _, sh := range w.s.shards {
-		w.LockShard(sh.index)
+	for _, st := range w.s.stripes {
+		w.LockStripe(st.index)
 		for _, db := range w.s.dbs {
-			keys = db.appendSample(w, keys, sh, share)
+			keys = db.appendSample(w, keys, st, share)
 		}
 		w.Unlock()
 	}
@@ -47,20 +47,20 @@ func (w *Worker) resample() *compress.Trainer {
 	return trainer
 }
 
-// appendSample examines a share of db's keys in the locked shard sh, and appends those that can be compressed.
-func (db *DB) appendSample(w *Worker, sample []sampledKey, sh *Shard, share float64) []sampledKey {
-	if db.counts[sh.index].tables[keyTable].entries == 0 {
+// appendSample examines a share of db's keys in the locked stripe st, and appends those that can be compressed.
+func (db *DB) appendSample(w *Worker, sample []sampledKey, st *Stripe, share float64) []sampledKey {
+	if db.counts[st.index].tables[keyTable].entries == 0 {
 		return sample
 	}
-	for i := sh.index; i < len(db.partitions); i += len(db.s.shards) {
+	for i := st.index; i < len(db.partitions); i += len(db.s.stripes) {
 		keys := &db.partitions[i].keys
 		quota := min(keys.Len(), int(share*float64(keys.Len())+w.Rng.Float64()))
 		w.refs = w.refs[:0]
 		for cursor := uint64(0); len(w.refs) < quota; { // the keys are in the order of their hashes, which is random
-			w.refs, cursor = keys.Walk(sh.a, cursor, w.refs)
+			w.refs, cursor = keys.Walk(st.a, cursor, w.refs)
 		}
 		for _, r := range w.refs[:quota] {
-			if e := entry.At(sh.a, r); compressible(e) && len(e.Key()) <= maxSampledKeyLen {
+			if e := entry.At(st.a, r); compressible(e) && len(e.Key()) <= maxSampledKeyLen {
 				sample = append(sample, sampledKey{db, db.s.Key(bytes.Clone(e.Key()))})
 			}
 		}
@@ -70,8 +70,8 @@ func (db *DB) appendSample(w *Worker, sample []sampledKey, sh *Shard, share floa
 
 // observe locks k, and shows its string to t if it still has one. It reports whether t has enough samples.
 func (db *DB) observe(w *Worker, k Key, t *compress.Trainer) (full bool) {
-	sh := db.shardOf(k)
-	w.LockShard(sh.index)
+	st := db.stripeOf(k)
+	w.LockStripe(st.index)
 	defer w.Unlock()
 	e, _ := db.find(k)
 	if e.IsNil() || !compressible(e) {

@@ -26,7 +26,7 @@ type compressing struct {
 func newCompressing(t testing.TB) *compressing {
 	cfg := config.Defaults()
 	cfg.ValueCompression, cfg.ValueCompressionIdleSeconds = true, 0
-	s, w := openSpace(t, Options{Databases: 2, Shards: 4, Config: cfg})
+	s, w := openSpace(t, Options{Databases: 2, Stripes: 4, Config: cfg})
 	w.ReadClock()
 	c := &compressing{t: t, db: s.DB(0), spare: 1 << 30}
 	c.backgroundCompressor = &backgroundCompressor{
@@ -115,12 +115,12 @@ func (c *compressing) endGrace() {
 func auditCompressed(t *testing.T, s *Space) (values int64) {
 	t.Helper()
 	var got, want types.CompressedTotals
-	for _, sh := range s.shards {
-		got.AddArena(sh.a, nil)
+	for _, st := range s.stripes {
+		got.AddArena(st.a, nil)
 	}
 	for _, db := range s.dbs {
 		for i := range db.partitions {
-			keys, a := &db.partitions[i].keys, s.shard(i).a
+			keys, a := &db.partitions[i].keys, s.stripe(i).a
 			for b := range keys.Buckets() {
 				for _, r := range keys.Bucket(a, b, nil) {
 					if e := entry.At(a, r); e.Compressed() {
@@ -200,7 +200,7 @@ func TestIncompressibleStringsAreTriedOnce(t *testing.T) {
 	spent := c.w.Stats.CompressionNs
 	c.pass()
 	if c.w.Stats.CompressionNs != spent {
-		t.Error("a pass searched shards that had not changed")
+		t.Error("a pass searched stripes that had not changed")
 	}
 	codec := c.s.compression.codec.Load()
 	for i := range 200 {

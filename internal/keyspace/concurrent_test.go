@@ -48,7 +48,7 @@ func TestGateExcludes(t *testing.T) {
 	}
 }
 
-// TestLocksConserve moves amounts between keys of several shards. The sum must never change.
+// TestLocksConserve moves amounts between keys of several stripes. The sum must never change.
 func TestLocksConserve(t *testing.T) {
 	s, w := newSpace(t, 8, 1)
 	db := s.DB(0)
@@ -102,7 +102,7 @@ func TestScanGuarantee(t *testing.T) {
 }
 
 func testScanGuarantee(t *testing.T, cluster bool) {
-	s, err := New(Options{Databases: 1, Shards: 4, Cluster: cluster, Config: config.Defaults()})
+	s, err := New(Options{Databases: 1, Stripes: 4, Cluster: cluster, Config: config.Defaults()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +164,7 @@ func testScanGuarantee(t *testing.T, cluster bool) {
 // not empty. Empty slots therefore do not count toward COUNT.
 func TestScanCursors(t *testing.T) {
 	for _, cluster := range []bool{false, true} {
-		s, err := New(Options{Databases: 1, Shards: 4, Cluster: cluster, Config: config.Defaults()})
+		s, err := New(Options{Databases: 1, Stripes: 4, Cluster: cluster, Config: config.Defaults()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,9 +19,9 @@ import (
 type Copier struct {
 	db      *DB
 	srcName []byte // name of the source key
-	shards  [2]int // the shards of the source and the destination
+	stripes [2]int // the stripes of the source and the destination
 
-	// These fields are protected by the locks of both shards.
+	// These fields are protected by the locks of both stripes.
 	watch    Watcher // detects changes to the source
 	value    types.IncrementalCopy
 	begun    bool // a partial or complete copy exists
@@ -47,14 +47,15 @@ func (db *DB) SlowToCopy(w *Worker, k, dstKey Key) bool {
 	return types.FreeEffort(a, e) > slowCopyBlocks || types.MemoryUsage(a, e, 16) > slowCopyBytes
 }
 
-// HasCapacityToCopy reports whether a copy of k's value fits in the shard of dstKey.
+// HasCapacityToCopy reports whether a copy of k's value fits in the stripe of dstKey.
 func (db *DB) HasCapacityToCopy(w *Worker, k, dstKey Key) bool {
 	return db.s.copier.hasCopy(w, db, k, db.arena(dstKey)) || db.HasCapacity(dstKey, db.CombinedSize([]Key{k}))
 }
 
 // BeginCopier returns a Copier that prepares a copy of k's value for dstKey. The gate must be held exclusively.
 func (db *DB) BeginCopier(k, dstKey Key) *Copier {
-	db.s.copier = &Copier{db: db, srcName: bytes.Clone(k.Name), shards: [2]int{db.s.ShardOf(k), db.s.ShardOf(dstKey)}}
+	stripes := [2]int{db.s.StripeOf(k), db.s.StripeOf(dstKey)}
+	db.s.copier = &Copier{db: db, srcName: bytes.Clone(k.Name), stripes: stripes}
 	return db.s.copier
 }
 
@@ -70,8 +71,8 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 	w.Enter()
 	defer w.Leave()
 	w.ReadClock()
-	var set [maxShards / 64]uint64
-	for _, i := range c.shards {
+	var set [maxStripes / 64]uint64
+	for _, i := range c.stripes {
 		set[i/64] |= 1 << (i % 64)
 	}
 	w.lockSet(&set)
@@ -97,9 +98,9 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 
 // begin starts a copy and reports whether there is anything to copy.
 func (c *Copier) begin(w *Worker) bool {
-	k, dstArena := c.db.s.Key(c.srcName), c.db.s.shards[c.shards[1]].a
-	// the key was deleted, and a partition override has since changed the shard of its name
-	if c.db.s.ShardOf(k) != c.shards[0] {
+	k, dstArena := c.db.s.Key(c.srcName), c.db.s.stripes[c.stripes[1]].a
+	// the key was deleted, and a partition override has since changed the stripe of its name
+	if c.db.s.StripeOf(k) != c.stripes[0] {
 		return false
 	}
 	e := c.db.Peek(k)
@@ -123,19 +124,19 @@ func (c *Copier) drop(w *Worker) {
 		return
 	}
 	c.watch.Unwatch(w)
-	sh := c.db.s.shards[c.shards[1]]
-	// Free the partial copy. If a flush has replaced the shard's arena, the copy is released with the old arena
+	st := c.db.s.stripes[c.stripes[1]]
+	// Free the partial copy. If a flush has replaced the stripe's arena, the copy is released with the old arena
 	// instead.
-	if rest := c.value.Partial(); rest.Root != 0 && sh.a == c.value.DestArena() {
-		sh.discard(c.db.s, freeJob{value: rest, implicit: true})
+	if rest := c.value.Partial(); rest.Root != 0 && st.a == c.value.DestArena() {
+		st.discard(c.db.s, freeJob{value: rest, implicit: true})
 	}
 	c.begun, c.complete = false, false
 }
 
-// hasCopy reports whether c has a complete copy of k's current value in dstArena. c may be nil. Both shards must be
+// hasCopy reports whether c has a complete copy of k's current value in dstArena. c may be nil. Both stripes must be
 // locked.
 func (c *Copier) hasCopy(w *Worker, db *DB, k Key, dstArena *arena.Arena) bool {
-	if c == nil || c.db != db || string(c.srcName) != string(k.Name) || !w.holds(db.s.shards[c.shards[1]]) {
+	if c == nil || c.db != db || string(c.srcName) != string(k.Name) || !w.holds(db.s.stripes[c.stripes[1]]) {
 		return false
 	}
 	return c.complete && c.value.DestArena() == dstArena && !c.watch.Changed()

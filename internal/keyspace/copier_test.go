@@ -30,7 +30,7 @@ func TestCopier(t *testing.T) {
 		},
 		"the name moves": func(s *Space, w *Worker, db *DB, k Key) {
 			on(w, db, func() { db.Delete(w, k, false); db.Modified(w, k) }, k)
-			exclusively(w, func() { s.OverridePartition(w, k, keyInOtherShard(s, k)) })
+			exclusively(w, func() { s.OverridePartition(w, k, keyInOtherStripe(s, k)) })
 			bigHash(s, w, db, s.Key(k.Name), fields)
 		},
 		"a flush": func(s *Space, w *Worker, db *DB, _ Key) {
@@ -55,7 +55,7 @@ func TestCopier(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				s, w := newSpace(t, 4, 2)
 				db, k := s.DB(0), s.Key([]byte("live"))
-				to := keyInOtherShard(s, k)
+				to := keyInOtherStripe(s, k)
 				bigHash(s, w, db, k, fields)
 				var c *Copier
 				on(w, db, func() {

@@ -12,11 +12,11 @@ import (
 // In cluster mode a database has 16,384 partitions, far too many to visit for each DBSIZE, RANDOMKEY or INFO. The sizes
 // of the partitions are therefore added up as they change, on two levels:
 //
-//	shard         keys, keys with an expiry, bytes of the tables
-//	  group       keys and keys with an expiry, in partitionsPerGroup consecutive partitions of the shard
+//	stripe         keys, keys with an expiry, bytes of the tables
+//	  group       keys and keys with an expiry, in partitionsPerGroup consecutive partitions of the stripe
 //	    partition the hash tables
 //
-// The groups make it cheap to find the nth key of a shard, and to skip empty partitions.
+// The groups make it cheap to find the nth key of a stripe, and to skip empty partitions.
 
 const partitionsPerGroup = 32
 
@@ -36,35 +36,35 @@ func (p *partition) table(kind tableKind) *table.Table {
 	return &p.keys
 }
 
-// tableTotals is the total size of the tables of one kind that a database has in one shard.
+// tableTotals is the total size of the tables of one kind that a database has in one stripe.
 type tableTotals struct {
 	entries int
 	bytes   int      // see table.Table.BucketBytes
-	groups  []uint32 // entries by group; nil if the shard has only one partition
+	groups  []uint32 // entries by group; nil if the stripe has only one partition
 }
 
-// shardCounts is the size of the part of a database that is in one shard. The shard's lock protects it.
-type shardCounts struct {
+// stripeCounts is the size of the part of a database that is in one stripe. The stripe's lock protects it.
+type stripeCounts struct {
 	tables  [numTableKinds]tableTotals
 	blessed int // see DB.Bless
 
-	// published is the number of keys when the shard was last unlocked. It can be read without the lock, and never
+	// published is the number of keys when the stripe was last unlocked. It can be read without the lock, and never
 	// shows an intermediate state of a command or transaction.
 	published atomic.Int64
 	pending   bool // the holder of the lock has the counts in Worker.recounted
 
-	_ [24]byte // fills two cache lines, to prevent false sharing between shards
+	_ [24]byte // fills two cache lines, to prevent false sharing between stripes
 }
 
-// newCounts returns the counts of an empty database, by shard.
-func (s *Space) newCounts() []shardCounts {
-	counts := make([]shardCounts, len(s.shards))
+// newCounts returns the counts of an empty database, by stripe.
+func (s *Space) newCounts() []stripeCounts {
+	counts := make([]stripeCounts, len(s.stripes))
 	if !s.cluster {
 		return counts
 	}
 	for i := range counts {
 		for kind := range numTableKinds {
-			counts[i].tables[kind].groups = make([]uint32, s.partitions/len(s.shards)/partitionsPerGroup)
+			counts[i].tables[kind].groups = make([]uint32, s.partitions/len(s.stripes)/partitionsPerGroup)
 		}
 	}
 	return counts
@@ -73,22 +73,22 @@ func (s *Space) newCounts() []shardCounts {
 // countEntry records that an entry was added to (delta is 1) or removed from (delta is -1) a table of k's partition.
 // oldBytes is the table's BucketBytes before the change.
 func (db *DB) countEntry(k Key, kind tableKind, delta, oldBytes int) {
-	i, shards := db.s.partitionOf(k.Hash), len(db.s.shards)
-	totals := &db.counts[i&(shards-1)].tables[kind]
+	i, stripes := db.s.partitionOf(k.Hash), len(db.s.stripes)
+	totals := &db.counts[i&(stripes-1)].tables[kind]
 	totals.entries += delta
 	totals.bytes += db.partitions[i].table(kind).BucketBytes() - oldBytes
 	if totals.groups != nil {
-		totals.groups[uint32(i)/uint32(shards*partitionsPerGroup)] += uint32(delta)
+		totals.groups[uint32(i)/uint32(stripes*partitionsPerGroup)] += uint32(delta)
 	}
 }
 
-// countKey is like countEntry for the key table. It also publishes the new number of keys when w unlocks the shard.
+// countKey is like countEntry for the key table. It also publishes the new number of keys when w unlocks the stripe.
 func (db *DB) countKey(w *Worker, k Key, delta, oldBytes int) {
 	db.countEntry(k, keyTable, delta, oldBytes)
-	shard := db.s.ShardOf(k)
-	switch c := &db.counts[shard]; {
+	stripe := db.s.StripeOf(k)
+	switch c := &db.counts[stripe]; {
 	case c.pending:
-	case w.hasLocked(shard):
+	case w.hasLocked(stripe):
 		c.pending = true
 		w.recounted = append(w.recounted, c)
 	default: // w has exclusive access without the lock
@@ -96,12 +96,12 @@ func (db *DB) countKey(w *Worker, k Key, delta, oldBytes int) {
 	}
 }
 
-func (c *shardCounts) publish() {
+func (c *stripeCounts) publish() {
 	c.published.Store(int64(c.tables[keyTable].entries))
 	c.pending = false
 }
 
-// publishCounts publishes the numbers of keys that the worker has changed. It must still hold the shards' locks.
+// publishCounts publishes the numbers of keys that the worker has changed. It must still hold the stripes' locks.
 func (w *Worker) publishCounts() {
 	for _, c := range w.recounted {
 		c.publish()
@@ -119,45 +119,45 @@ func (db *DB) Len() int {
 	return int(n)
 }
 
-// Volatile returns the number of keys with an expiry. It locks the shards one at a time.
+// Volatile returns the number of keys with an expiry. It locks the stripes one at a time.
 func (db *DB) Volatile(w *Worker) (n int) {
-	db.readShards(w, func(i int) { n += db.counts[i].tables[expiryTable].entries })
+	db.readStripes(w, func(i int) { n += db.counts[i].tables[expiryTable].entries })
 	return n
 }
 
-// readShards is like Space.readShards, but skips the shards in which the database has no keys.
-func (db *DB) readShards(w *Worker, f func(i int)) {
+// readStripes is like Space.readStripes, but skips the stripes in which the database has no keys.
+func (db *DB) readStripes(w *Worker, f func(i int)) {
 	for i := range db.counts {
 		if db.counts[i].published.Load() != 0 {
-			w.readShard(i, f)
+			w.readStripe(i, f)
 		}
 	}
 }
 
-// readShards calls f with the index of each shard, under the shard's lock. f must not change anything.
-func (s *Space) readShards(w *Worker, f func(i int)) {
-	for i := range s.shards {
-		w.readShard(i, f)
+// readStripes calls f with the index of each stripe, under the stripe's lock. f must not change anything.
+func (s *Space) readStripes(w *Worker, f func(i int)) {
+	for i := range s.stripes {
+		w.readStripe(i, f)
 	}
 }
 
-func (w *Worker) readShard(i int, f func(i int)) {
-	// With the gate held exclusively, no shard lock is needed. Unlock is avoided because it would then update the
-	// memory totals of all shards.
+func (w *Worker) readStripe(i int, f func(i int)) {
+	// With the gate held exclusively, no stripe lock is needed. Unlock is avoided because it would then update the
+	// memory totals of all stripes.
 	if w.closed {
 		f(i)
 		return
 	}
-	w.LockShard(i)
+	w.LockStripe(i)
 	f(i)
 	w.Unlock()
 }
 
-// partitionOfEntry returns the index of the partition that holds the nth entry of a shard's tables of one kind,
-// counting from 0. The shard must be locked and have more than n such entries.
-func (db *DB) partitionOfEntry(shard int, kind tableKind, n int) int {
-	i, stride := shard, len(db.s.shards)
-	for _, entries := range db.counts[shard].tables[kind].groups {
+// partitionOfEntry returns the index of the partition that holds the nth entry of a stripe's tables of one kind,
+// counting from 0. The stripe must be locked and have more than n such entries.
+func (db *DB) partitionOfEntry(stripe int, kind tableKind, n int) int {
+	i, stride := stripe, len(db.s.stripes)
+	for _, entries := range db.counts[stripe].tables[kind].groups {
 		if n < int(entries) {
 			break
 		}
@@ -170,28 +170,28 @@ func (db *DB) partitionOfEntry(shard int, kind tableKind, n int) int {
 	return i
 }
 
-// nonEmptyTables iterates over those of a shard's tables of one kind that have entries. The shard must be locked.
-func (db *DB) nonEmptyTables(shard int, kind tableKind) iter.Seq[*table.Table] {
+// nonEmptyTables iterates over those of a stripe's tables of one kind that have entries. The stripe must be locked.
+func (db *DB) nonEmptyTables(stripe int, kind tableKind) iter.Seq[*table.Table] {
 	return func(yield func(*table.Table) bool) {
-		groups, stride := db.counts[shard].tables[kind].groups, len(db.s.shards)
-		for n := 0; shard+n*stride < len(db.partitions); n++ {
+		groups, stride := db.counts[stripe].tables[kind].groups, len(db.s.stripes)
+		for n := 0; stripe+n*stride < len(db.partitions); n++ {
 			if groups != nil && groups[n/partitionsPerGroup] == 0 {
 				n += partitionsPerGroup - 1
 				continue
 			}
-			if t := db.partitions[shard+n*stride].table(kind); t.Len() != 0 && !yield(t) {
+			if t := db.partitions[stripe+n*stride].table(kind); t.Len() != 0 && !yield(t) {
 				return
 			}
 		}
 	}
 }
 
-// EachKeyTable calls visit for each key table that has entries, under the lock of the table's shard. visit must not
+// EachKeyTable calls visit for each key table that has entries, under the lock of the table's stripe. visit must not
 // change anything.
 func (db *DB) EachKeyTable(w *Worker, visit func(keys *table.Table, a *arena.Arena)) {
-	db.readShards(w, func(i int) {
+	db.readStripes(w, func(i int) {
 		for keys := range db.nonEmptyTables(i, keyTable) {
-			visit(keys, db.s.shards[i].a)
+			visit(keys, db.s.stripes[i].a)
 		}
 	})
 }
@@ -205,9 +205,9 @@ type Size struct {
 	ExpiryTableBytes int // buckets of the expiry indexes
 }
 
-// Size returns the size of the database. It locks the shards one at a time.
+// Size returns the size of the database. It locks the stripes one at a time.
 func (db *DB) Size(w *Worker) (size Size) {
-	db.readShards(w, func(i int) {
+	db.readStripes(w, func(i int) {
 		keys, expires := &db.counts[i].tables[keyTable], &db.counts[i].tables[expiryTable]
 		size.Keys += keys.entries
 		size.Volatile += expires.entries
@@ -219,16 +219,16 @@ func (db *DB) Size(w *Worker) (size Size) {
 }
 
 const (
-	ttlSamples   = 64 // keys that EstimateTTL samples from a database, but at least one from each shard
-	maxExactTTLs = 8  // EstimateTTL examines all keys with an expiry in a shard that has no more than this many
+	ttlSamples   = 64 // keys that EstimateTTL samples from a database, but at least one from each stripe
+	maxExactTTLs = 8  // EstimateTTL examines all keys with an expiry in a stripe that has no more than this many
 )
 
 // EstimateTTL examines a sample of the keys with an expiry. It returns their average TTL in ms, and the estimated
-// number of keys that have expired but are not yet deleted. It locks the shards one at a time.
+// number of keys that have expired but are not yet deleted. It locks the stripes one at a time.
 func (db *DB) EstimateTTL(w *Worker) (average int64, stale float64) {
 	volatile, sum := 0, 0.0
-	db.readShards(w, func(i int) {
-		a, entries := db.s.shards[i].a, db.counts[i].tables[expiryTable].entries
+	db.readStripes(w, func(i int) {
+		a, entries := db.s.stripes[i].a, db.counts[i].tables[expiryTable].entries
 		if entries == 0 {
 			return
 		}
@@ -246,20 +246,20 @@ func (db *DB) EstimateTTL(w *Worker) (average int64, stale float64) {
 	return int64(sum / float64(max(1, volatile))), stale
 }
 
-// sampleVolatile returns a uniform sample of the keys with an expiry in a locked shard. The result uses w.refs.
-func (db *DB) sampleVolatile(w *Worker, shard int) []arena.Ref {
-	a, entries := db.s.shards[shard].a, db.counts[shard].tables[expiryTable].entries
+// sampleVolatile returns a uniform sample of the keys with an expiry in a locked stripe. The result uses w.refs.
+func (db *DB) sampleVolatile(w *Worker, stripe int) []arena.Ref {
+	a, entries := db.s.stripes[stripe].a, db.counts[stripe].tables[expiryTable].entries
 	w.refs = w.refs[:0]
 	if entries <= maxExactTTLs {
-		for expires := range db.nonEmptyTables(shard, expiryTable) {
+		for expires := range db.nonEmptyTables(stripe, expiryTable) {
 			for b := range expires.Buckets() {
 				w.refs = expires.Bucket(a, b, w.refs)
 			}
 		}
 		return w.refs
 	}
-	for range max(1, ttlSamples/len(db.s.shards)) {
-		i := db.partitionOfEntry(shard, expiryTable, w.Rng.IntN(entries))
+	for range max(1, ttlSamples/len(db.s.stripes)) {
+		i := db.partitionOfEntry(stripe, expiryTable, w.Rng.IntN(entries))
 		w.refs = append(w.refs, db.partitions[i].expires.Random(a, w.Rng))
 	}
 	return w.refs

@@ -29,7 +29,7 @@ func checkCounts(t interface{ Fatalf(string, ...any) }, w *Worker, db *DB) {
 
 // newClusterDB returns an empty database in cluster mode, and a worker that is inside the gate.
 func newClusterDB(t *testing.T) (*Worker, *DB) {
-	s, err := New(Options{Databases: 1, Shards: 4, Cluster: true, Config: config.Defaults()})
+	s, err := New(Options{Databases: 1, Stripes: 4, Cluster: true, Config: config.Defaults()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,13 +32,13 @@ func (db *DB) find(k Key) (entry.Entry, table.Probe) {
 }
 
 // Read returns k's entry for reading. The entry is nil if the key does not exist or has expired. It points into the
-// arena, and is valid until the shard is unlocked or the key is written.
+// arena, and is valid until the stripe is unlocked or the key is written.
 func (db *DB) Read(w *Worker, k Key) entry.Entry { return db.Lookup(w, k, 0) }
 
 // Lookup is Read with flags.
 func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 	if invariants.Enabled {
-		w.mustHold(db.shardOf(k))
+		w.mustHold(db.stripeOf(k))
 		w.mustCoverKey(db, k)
 	}
 	e, p := db.find(k)
@@ -68,7 +68,7 @@ func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 // entry is nil if the key does not exist or has expired.
 func (db *DB) Write(w *Worker, k Key) entry.Entry {
 	if invariants.Enabled {
-		w.mustHold(db.shardOf(k))
+		w.mustHold(db.stripeOf(k))
 		w.mustCoverKey(db, k)
 	}
 	e, p := db.find(k)
@@ -94,7 +94,7 @@ func (db *DB) Peek(k Key) entry.Entry {
 }
 
 // Add creates the key k, which must not exist, with a collection as its value. The collection's root block must be in
-// the arena of k's shard.
+// the arena of k's stripe.
 func (db *DB) Add(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena.Ref) entry.Entry {
 	s := entry.Shape{Type: t, Encoding: enc, KeyLen: len(k.Name)}
 	e := db.insert(w, k, &s)
@@ -127,7 +127,7 @@ func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
 	oldBytes := keys.BucketBytes()
 	keys.Insert(a, k.Hash, table.TagOf(k.Hash), r, w.s.hash)
 	db.countKey(w, k, 1, oldBytes)
-	db.shardOf(k).settled = entry.NoMark
+	db.stripeOf(k).settled = entry.NoMark
 	w.Notify(config.NotifyNew, "new", db, k.Name)
 	return e
 }
@@ -169,7 +169,7 @@ func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.En
 // background.
 func (db *DB) Delete(w *Worker, k Key, lazy bool) bool {
 	if invariants.Enabled {
-		w.mustHold(db.shardOf(k))
+		w.mustHold(db.stripeOf(k))
 		w.mustCoverKey(db, k)
 	}
 	e, p := db.find(k)
@@ -218,15 +218,15 @@ func (db *DB) freeValue(w *Worker, k Key, e entry.Entry, lazy bool) {
 	if lazy {
 		limit = lazyFreeThreshold
 	}
-	if sh := db.shardOf(k); types.FreeEffort(a, e) > limit && len(sh.freeQueue) < maxFreeQueueLen {
-		sh.discard(w.s, freeJob{value: types.Detach(e), implicit: !lazy})
+	if st := db.stripeOf(k); types.FreeEffort(a, e) > limit && len(st.freeQueue) < maxFreeQueueLen {
+		st.discard(w.s, freeJob{value: types.Detach(e), implicit: !lazy})
 		return
 	}
 	types.Free(a, e)
 }
 
 // Transfer moves k, with its expiry, to dstKey in database dst. dstKey must not exist. The value is copied only if the
-// two keys are in different shards.
+// two keys are in different stripes.
 func (db *DB) Transfer(w *Worker, k Key, dst *DB, dstKey Key) {
 	e, _ := db.find(k)
 	db.preserve(w, k, e)
@@ -276,6 +276,6 @@ func (db *DB) Copy(w *Worker, k Key, dst *DB, dstKey Key) {
 // must be held exclusively.
 func (db *DB) Tables(visit func(keys, expires *table.Table, a *arena.Arena)) {
 	for i := range db.partitions {
-		visit(&db.partitions[i].keys, &db.partitions[i].expires.Table, db.s.shard(i).a)
+		visit(&db.partitions[i].keys, &db.partitions[i].expires.Table, db.s.stripe(i).a)
 	}
 }

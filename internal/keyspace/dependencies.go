@@ -21,9 +21,9 @@ const EndOfLog = math.MaxInt64
 
 // changeOffsets holds the log offsets of the latest changes. A key's offset is the highest of its three entries.
 type changeOffsets struct {
-	byKey   [1 << 14]atomic.Int64
-	byShard [maxShards]atomic.Int64 // changes under the lock of a whole shard, such as active expiry
-	global  atomic.Int64            // changes with the gate held exclusively, such as FLUSHALL
+	byKey    [1 << 14]atomic.Int64
+	byStripe [maxStripes]atomic.Int64 // changes under the lock of a whole stripe, such as active expiry
+	global   atomic.Int64             // changes with the gate held exclusively, such as FLUSHALL
 }
 
 func (c *changeOffsets) ofKey(hash uint64) *atomic.Int64 { return &c.byKey[hash%uint64(len(c.byKey))] }
@@ -48,7 +48,7 @@ func (s *Space) StopTrackingDependencies() { s.changeOffsets = nil }
 // observe records that the worker has locked k.
 func (w *Worker) observe(db *DB, k Key) {
 	if c := w.s.changeOffsets; c != nil {
-		w.Observed = max(w.Observed, c.ofKey(k.Hash).Load(), c.byShard[db.shardOf(k).index].Load())
+		w.Observed = max(w.Observed, c.ofKey(k.Hash).Load(), c.byStripe[db.stripeOf(k).index].Load())
 	}
 }
 
@@ -66,7 +66,7 @@ func (w *Worker) recordUnkeyedChange(offset int64) {
 	case w.closed || w.held == [len(w.held)]uint64{}:
 		raise(&c.global, offset)
 	default:
-		forEachShard(&w.held, func(i int) { raise(&c.byShard[i], offset) })
+		forEachStripe(&w.held, func(i int) { raise(&c.byStripe[i], offset) })
 	}
 }
 
@@ -100,7 +100,7 @@ func (w *Worker) endChange() {
 }
 
 // CommitAll makes the log contain every change that any worker has revealed so far, so that the current end of the log
-// is a valid value for EndOfLog. It waits for the writes in progress. w must be inside the gate and hold no shard
+// is a valid value for EndOfLog. It waits for the writes in progress. w must be inside the gate and hold no stripe
 // locks.
 func (w *Worker) CommitAll() {
 	const spins = 100

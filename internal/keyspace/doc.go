@@ -1,33 +1,33 @@
-// Package keyspace stores the databases of a server as sharded hash tables that many threads use concurrently. It
+// Package keyspace stores the databases of a server as striped hash tables that many threads use concurrently. It
 // implements key lookup, locking, expiry, eviction, SCAN, copy-on-write snapshots, WATCH, and the wait queues of
 // blocking commands. It corresponds to db.c, expire.c, evict.c and lazyfree.c in Redis.
 //
-//	DB 0     partition 0   partition 1  ...  partition P-1      partition = key table + expiry index
+//	DB 0     partition 0   partition 1  ...  partition P-1       partition = key table + expiry index
 //	DB 1     partition 0   partition 1  ...  partition P-1
 //	 ...          |             |                 |
-//	shards     shard 0       shard 1    ...  shard (P-1) mod S  shard = lock + arena
+//	stripes   stripe 0      stripe 1    ...  stripe (P-1) mod S  stripe = lock + arena
 //
 // A key's hash selects its partition; in cluster mode its hash slot does. Partition i of every database belongs to
-// shard i mod S. Code that accesses a partition holds the shard's lock and allocates from the shard's arena. RENAME of
-// a large value overrides the partition of the new name instead of copying the value (partition_override.go).
+// stripe i mod S. Code that accesses a partition holds the stripe's lock and allocates from the stripe's arena. RENAME
+// of a large value overrides the partition of the new name instead of copying the value (partition_override.go).
 //
-// # Workers, the gate and shard locks
+// # Workers, the gate and stripe locks
 //
-// Every thread that accesses data has a Worker. A worker enters the gate (Enter), locks the shards of its keys (Lock,
-// LockShard), does its work, unlocks, and leaves.
+// Every thread that accesses data has a Worker. A worker enters the gate (Enter), locks the stripes of its keys (Lock,
+// LockStripe), does its work, unlocks, and leaves.
 //
 // The gate is a big-reader lock: each worker has its own mutex on its own cache line, so entering is one uncontended
 // lock operation. CloseGate takes all the mutexes and so holds the gate exclusively. The holder may then access,
 // without further locks, all data and any other state that is only used inside the gate. FLUSHALL, SWAPDB, CONFIG SET
 // and CLIENT LIST run this way. INFO instead runs a survey, which takes the mutexes one at a time (survey.go).
 //
-// The lock order is the gate, then shards in ascending order. No worker waits for the gate while it holds a shard, so
-// there can be no deadlock. The build tag invariants checks both rules. DB.Acquire may take a shard out of order, but
+// The lock order is the gate, then stripes in ascending order. No worker waits for the gate while it holds a stripe, so
+// there can be no deadlock. The build tag invariants checks both rules. DB.Acquire may take a stripe out of order, but
 // never waits for it.
 //
 // # Effects of changes
 //
-// A change is reported while the key's shard is still locked. It is propagated to the AOF and the replicas, and
+// A change is reported while the key's stripe is still locked. It is propagated to the AOF and the replicas, and
 // published as a keyspace event (see Hooks). It is also reported to every Listener, and to the clients that watch the
 // key (Watcher) or are blocked on it (Waiter). Snapshots are notified before the change.
 //
@@ -45,12 +45,12 @@
 // it.
 //
 //	small value    passed to SnapshotSink.Key immediately
-//	large value    frozen (see package types), then read by the scan in short steps under the shard's lock;
+//	large value    frozen (see package types), then read by the scan in short steps under the stripe's lock;
 //	               a writer saves only the old versions of the elements that it changes
 //
 // A frozen value that is deleted, overwritten or flushed is retired: the scan frees it after it has been read. Until
 // then it counts toward used_memory, but not toward maxmemory (snapshot_backlog.go). A frozen value that is renamed or
-// moved within its shard stays frozen.
+// moved within its stripe stays frozen.
 //
 // An operation that replaces all data, such as FLUSHALL of a large data set, builds a separate staging keyspace and
 // swaps it in (ReplaceWith). A running snapshot keeps the old tables and arenas and releases them when it ends, so the
@@ -65,11 +65,11 @@
 //	tags 1 to 128      near: the 256 ms interval in which the key expires, within the next 32 s
 //	tags 129 to 255    far: a later 16 s interval; the key is retagged when that interval approaches
 //
-// Each shard counts its entries by tag, so the active expire cycle can skip a shard in which no tag has become due
-// since the last pass. Otherwise the cycle scans the tags in the shard's buckets, twelve per cache line, and reads only
-// the entries whose tags are due. Keys that are far from expiring cost almost nothing, and an expired key is deleted
-// within a fraction of a second. Redis samples keys at random instead, and may take minutes to find one expired key
-// among a million.
+// Each stripe counts its entries by tag, so the active expire cycle can skip a stripe in which no tag has become due
+// since the last pass. Otherwise the cycle scans the tags in the stripe's buckets, twelve per cache line, and reads
+// only the entries whose tags are due. Keys that are far from expiring cost almost nothing, and an expired key is
+// deleted within a fraction of a second. Redis samples keys at random instead, and may take minutes to find one expired
+// key among a million.
 //
 // Keys with expiring elements (hash fields, set members) are in a second index of the same kind, under the earliest
 // expiry time of their elements. A command first removes the expired elements that it names (ExpireNamed), or all of
@@ -85,10 +85,10 @@
 //
 // Each arena holds the dictionaries of its strings for as long as they are used, so a snapshot can read old arenas
 // after FLUSHALL. A string that has been tried is marked, and is tried again only after a write or with a newly trained
-// dictionary. A pass skips the shards in which nothing has changed and no string is waiting to become idle.
+// dictionary. A pass skips the stripes in which nothing has changed and no string is waiting to become idle.
 //
 // # Memory
 //
-// Arenas count their blocks exactly. A shard publishes its total when it is unlocked, and UsedMemory adds up the
+// Arenas count their blocks exactly. A stripe publishes its total when it is unlocked, and UsedMemory adds up the
 // totals. Eviction frees only what is needed: it ignores retired values, and finishes background freeing first.
 package keyspace

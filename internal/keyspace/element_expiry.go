@@ -9,10 +9,10 @@ import (
 	"vermilion/internal/types"
 )
 
-// Hash fields and set members (elements) can expire; package types stores their expiry times. Each shard has an element
-// expiry index, which lists the keys that have expiring elements. The keyspace entry of such a key has the Volatile
-// flag. A key is indexed under a time no later than its earliest element expiry. The index is not updated when an
-// element loses its expiry; at worst, the active expire cycle then checks the key once for nothing.
+// Hash fields and set members (elements) can expire; package types stores their expiry times. Each stripe has an
+// element expiry index, which lists the keys that have expiring elements. The keyspace entry of such a key has the
+// Volatile flag. A key is indexed under a time no later than its earliest element expiry. The index is not updated when
+// an element loses its expiry; at worst, the active expire cycle then checks the key once for nothing.
 
 const maxElementsPerStep = 256 // elements removed per lock acquisition
 
@@ -26,8 +26,8 @@ var expiringElements = [entry.NumTypes]struct {
 	entry.Set:  {[]byte("SREM"), config.NotifySet, "sexpired"},
 }
 
-// elementIndex returns the element expiry index of k's shard.
-func (db *DB) elementIndex(k Key) *expiryIndex { return &db.elements[db.shardOf(k).index] }
+// elementIndex returns the element expiry index of k's stripe.
+func (db *DB) elementIndex(k Key) *expiryIndex { return &db.elements[db.stripeOf(k).index] }
 
 // ElementExpiryTime returns the Unix time in ms against which the worker checks element expiries, or 0 if the worker
 // must treat all elements as live.
@@ -43,16 +43,16 @@ func (w *Worker) ElementExpiryTime() int64 {
 func (db *DB) ScheduleElementExpiry(w *Worker, k Key) {
 	e, p := db.find(k)
 	ms, ok := types.NextExpiry(db.arena(k), e)
-	d, sh := db.elementIndex(k), db.shardOf(k)
+	d, st := db.elementIndex(k), db.stripeOf(k)
 	switch {
 	case !ok && !e.Volatile():
 	case !ok:
-		d.remove(sh, k, p.Ref(), w.s.hash)
+		d.remove(st, k, p.Ref(), w.s.hash)
 	case e.Volatile():
-		d.retag(sh, k, p.Ref(), ms, w.Now)
+		d.retag(st, k, p.Ref(), ms, w.Now)
 		d.pass.extendLookback(min(ms, w.Now))
 	default:
-		d.add(w, sh, k, p.Ref(), ms)
+		d.add(w, st, k, p.Ref(), ms)
 	}
 	e.SetVolatile(ok)
 }
@@ -67,7 +67,7 @@ func (db *DB) scheduleNew(w *Worker, k Key, e entry.Entry) {
 // unscheduleElements removes k, whose entry e is in block r, from the element expiry index if it is there.
 func (db *DB) unscheduleElements(w *Worker, k Key, e entry.Entry, r arena.Ref) {
 	if e.Type() != entry.String && e.Volatile() {
-		db.elementIndex(k).remove(db.shardOf(k), k, r, w.s.hash)
+		db.elementIndex(k).remove(db.stripeOf(k), k, r, w.s.hash)
 	}
 }
 
@@ -158,15 +158,15 @@ func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keepE
 
 // activeExpireElementsStep continues the active expire cycle's scan of an element expiry index. It returns the number
 // of elements removed.
-func (db *DB) activeExpireElementsStep(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
+func (db *DB) activeExpireElementsStep(w *Worker, st *Stripe, d *expiryIndex) (removed int) {
 	set := dueTags(d.pass.since, w.Now)
 	for range maxBucketsPerStep {
-		refs, ok := d.next(w, sh.a, &set)
+		refs, ok := d.next(w, st.a, &set)
 		if !ok {
 			break
 		}
 		for _, r := range refs {
-			removed += db.expireElementsInEntry(w, sh, r, maxElementsPerStep-removed)
+			removed += db.expireElementsInEntry(w, st, r, maxElementsPerStep-removed)
 			if removed >= maxElementsPerStep {
 				d.pass.left++ // revisit this bucket
 				return removed
@@ -177,8 +177,8 @@ func (db *DB) activeExpireElementsStep(w *Worker, sh *Shard, d *expiryIndex) (re
 }
 
 // expireElementsInEntry removes up to limit expired elements from the entry in block r.
-func (db *DB) expireElementsInEntry(w *Worker, sh *Shard, r arena.Ref, limit int) (removed int) {
-	e := entry.At(sh.a, r)
+func (db *DB) expireElementsInEntry(w *Worker, st *Stripe, r arena.Ref, limit int) (removed int) {
+	e := entry.At(st.a, r)
 	w.name = append(w.name[:0], e.Key()...)
 	k := db.s.Key(w.name)
 	if db.Expired(w, e) && db.s.deletesExpired(k) {

@@ -42,7 +42,7 @@ type candidate struct {
 
 // Evict frees memory until excessBytes returns 0 or less, and reports whether it succeeded. It first frees the values
 // that are queued for background freeing, and only then evicts keys according to maxmemory-policy. w must be inside the
-// gate and hold no shard locks.
+// gate and hold no stripe locks.
 func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 	policy := s.cfg.MaxmemoryPolicy
 	for {
@@ -67,7 +67,7 @@ func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 }
 
 // HasEvictableKeys reports whether any key is eligible for eviction under maxmemory-policy. w must be inside the gate
-// and hold no shard locks.
+// and hold no stripe locks.
 func (s *Space) HasEvictableKeys(w *Worker) bool {
 	policy := s.cfg.MaxmemoryPolicy
 	return policy != config.NoEviction && len(s.nonEmptyDBs(w, policy, true)) != 0
@@ -78,7 +78,7 @@ func (db *DB) evictable(k Key, e entry.Entry, policy config.EvictionPolicy) bool
 	return (policy&config.EvictAllKeys != 0 || e.HasExpiry()) && !db.Blessed(k)
 }
 
-// evict deletes the victim k if it still exists and is still eligible. The checks are needed because k's shard was
+// evict deletes the victim k if it still exists and is still eligible. The checks are needed because k's stripe was
 // unlocked after k was selected.
 func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	w.Lock(db, []Key{k})
@@ -169,8 +169,8 @@ func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
 		if db.s.isHiddenSlot(i) {
 			continue
 		}
-		w.LockShard(i & (len(db.s.shards) - 1))
-		a, t := db.s.shard(i).a, db.partitions[i].evictionTable(policy)
+		w.LockStripe(i & (len(db.s.stripes) - 1))
+		a, t := db.s.stripe(i).a, db.partitions[i].evictionTable(policy)
 		w.refs = appendSample(w.refs[:0], a, t, left, w.Rng)
 		for _, r := range w.refs {
 			if e := entry.At(a, r); db.partitions[i].isBlessed(e.Key()) {
@@ -284,8 +284,8 @@ func (db *DB) randomKey(w *Worker, policy config.EvictionPolicy) []byte {
 			continue
 		}
 		p := &db.partitions[i]
-		w.LockShard(i & (len(db.s.shards) - 1))
-		a := db.s.shard(i).a
+		w.LockStripe(i & (len(db.s.stripes) - 1))
+		a := db.s.stripe(i).a
 		r := p.evictionTable(policy).Random(a, w.Rng)
 		if r != 0 {
 			w.name = append(w.name[:0], entry.At(a, r).Key()...)

@@ -120,7 +120,7 @@ func expiryTag(k Key, ms, now int64) uint8 {
 	return farTag(interval)
 }
 
-// tagCount counts the entries of a shard by tag, over all databases.
+// tagCount counts the entries of a stripe by tag, over all databases.
 type tagCount struct {
 	present table.TagSet // the tags with a nonzero count
 	n       [256]uint32
@@ -139,17 +139,17 @@ func (c *tagCount) drop(tag uint8) {
 }
 
 // expiryIndex is a hash table of entries, each tagged with the time at which the expire cycle should visit it. The
-// caller of its methods must hold the lock of the index's shard.
+// caller of its methods must hold the lock of the index's stripe.
 type expiryIndex struct {
 	table.Table
 	pass expiryPass
 }
 
 // add inserts the entry in block r, whose key is k, with an expiry at ms.
-func (d *expiryIndex) add(w *Worker, sh *Shard, k Key, r arena.Ref, ms int64) {
+func (d *expiryIndex) add(w *Worker, st *Stripe, k Key, r arena.Ref, ms int64) {
 	tag := expiryTag(k, ms, w.Now)
-	d.Insert(sh.a, k.Hash, tag, r, w.s.hash)
-	sh.tags.add(tag)
+	d.Insert(st.a, k.Hash, tag, r, w.s.hash)
+	st.tags.add(tag)
 	d.pass.extendLookback(min(ms, w.Now))
 }
 
@@ -170,23 +170,23 @@ func (d *expiryIndex) repoint(a *arena.Arena, k Key, old, r arena.Ref) {
 
 // retag changes the time at which the expire cycle visits an entry to ms. If ms may be in the past, the caller must
 // then call extendLookback.
-func (d *expiryIndex) retag(sh *Shard, k Key, r arena.Ref, ms, now int64) {
-	p, tag := d.find(sh.a, k, r), expiryTag(k, ms, now)
-	sh.tags.drop(p.Tag())
-	sh.tags.add(tag)
+func (d *expiryIndex) retag(st *Stripe, k Key, r arena.Ref, ms, now int64) {
+	p, tag := d.find(st.a, k, r), expiryTag(k, ms, now)
+	st.tags.drop(p.Tag())
+	st.tags.add(tag)
 	p.SetTag(tag)
 }
 
-func (d *expiryIndex) remove(sh *Shard, k Key, r arena.Ref, hash table.Hash) {
-	p := d.find(sh.a, k, r)
-	sh.tags.drop(p.Tag())
-	d.Delete(sh.a, k.Hash, p, hash)
+func (d *expiryIndex) remove(st *Stripe, k Key, r arena.Ref, hash table.Hash) {
+	p := d.find(st.a, k, r)
+	st.tags.drop(p.Tag())
+	d.Delete(st.a, k.Hash, p, hash)
 }
 
 // removeAll removes all entries.
-func (d *expiryIndex) removeAll(sh *Shard) {
-	d.EachTag(sh.a, sh.tags.drop)
-	d.Clear(sh.a)
+func (d *expiryIndex) removeAll(st *Stripe) {
+	d.EachTag(st.a, st.tags.drop)
+	d.Clear(st.a)
 	d.pass = expiryPass{}
 }
 
@@ -194,7 +194,7 @@ func (db *DB) indexExpiry(w *Worker, k Key, ms int64) {
 	_, p := db.find(k)
 	d := &db.partition(k).expires
 	oldBytes := d.BucketBytes()
-	d.add(w, db.shardOf(k), k, p.Ref(), ms)
+	d.add(w, db.stripeOf(k), k, p.Ref(), ms)
 	db.countEntry(k, expiryTable, 1, oldBytes)
 	db.trackLocalExpiry(w, k)
 }
@@ -205,7 +205,7 @@ func (db *DB) repointExpiry(k Key, old, r arena.Ref) {
 
 func (db *DB) retagExpiry(w *Worker, k Key, r arena.Ref, ms int64) {
 	d := &db.partition(k).expires
-	d.retag(db.shardOf(k), k, r, ms, w.Now)
+	d.retag(db.stripeOf(k), k, r, ms, w.Now)
 	d.pass.extendLookback(min(ms, w.Now))
 	db.trackLocalExpiry(w, k)
 }
@@ -213,7 +213,7 @@ func (db *DB) retagExpiry(w *Worker, k Key, r arena.Ref, ms int64) {
 func (db *DB) unindexExpiry(k Key, r arena.Ref) {
 	d := &db.partition(k).expires
 	oldBytes := d.BucketBytes()
-	d.remove(db.shardOf(k), k, r, db.s.hash)
+	d.remove(db.stripeOf(k), k, r, db.s.hash)
 	db.countEntry(k, expiryTable, -1, oldBytes)
 }
 
@@ -231,8 +231,8 @@ type expiryPass struct {
 	since     int64  // start of the pass before the previous one; this pass looks for the tags due since then
 }
 
-// start begins a pass, given the current Unix time in ms. It returns false if no entry of the shard has a due tag.
-func (d *expiryIndex) start(sh *Shard, now int64) bool {
+// start begins a pass, given the current Unix time in ms. It returns false if no entry of the stripe has a due tag.
+func (d *expiryIndex) start(st *Stripe, now int64) bool {
 	e := &d.pass
 	if d.Len() == 0 {
 		if e.began != 0 { // write only if needed, because a cluster node has thousands of empty partitions
@@ -240,7 +240,7 @@ func (d *expiryIndex) start(sh *Shard, now int64) bool {
 		}
 		return false
 	}
-	if set := dueTags(e.prevBegan, now); !set.Intersects(&sh.tags.present) {
+	if set := dueTags(e.prevBegan, now); !set.Intersects(&st.tags.present) {
 		*e = expiryPass{began: now, prevBegan: now, since: now}
 		return false
 	}
@@ -299,13 +299,13 @@ func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worke
 }
 
 // expiryIndexes returns the total number of expiry indexes.
-func (s *Space) expiryIndexes() int { return len(s.dbs) * (s.partitions + len(s.shards)) }
+func (s *Space) expiryIndexes() int { return len(s.dbs) * (s.partitions + len(s.stripes)) }
 
 // expireStep continues the pass over the expiry index with the given number. It returns the number of deletions and the
 // number of indexes finished.
 //
-// Indexes are numbered by shard and then by database. Within a shard and database, the element expiry index (for hash
-// fields and set members) comes first, followed by the key expiry index of each partition. The indexes of a shard are
+// Indexes are numbered by stripe and then by database. Within a stripe and database, the element expiry index (for hash
+// fields and set members) comes first, followed by the key expiry index of each partition. The indexes of a stripe are
 // thus adjacent, so one lock acquisition can skip many empty indexes, which are the majority.
 func (s *Space) expireStep(w *Worker, index int) (removed, finished int) {
 	w.Enter()
@@ -313,26 +313,26 @@ func (s *Space) expireStep(w *Worker, index int) (removed, finished int) {
 	if s.expiry != ExpireDelete {
 		return 0, s.expiryIndexes() - index
 	}
-	perDB := 1 + s.partitions/len(s.shards) // indexes per shard and database
-	perShard := perDB * len(s.dbs)
-	i, n := index/perShard, index%perShard
-	w.LockShard(i)
+	perDB := 1 + s.partitions/len(s.stripes) // indexes per stripe and database
+	perStripe := perDB * len(s.dbs)
+	i, n := index/perStripe, index%perStripe
+	w.LockStripe(i)
 	defer w.Unlock()
-	sh := s.shards[i]
+	st := s.stripes[i]
 	db, d := s.dbs[n/perDB], s.dbs[n/perDB].expiryIndexAt(i, n%perDB)
-	for d.pass.left == 0 && !d.start(sh, w.Now) {
+	for d.pass.left == 0 && !d.start(st, w.Now) {
 		n++
 		finished++
-		if n == perShard || finished > maxBucketsPerStep {
+		if n == perStripe || finished > maxBucketsPerStep {
 			return 0, finished
 		}
 		db = s.dbs[n/perDB]
 		d = db.expiryIndexAt(i, n%perDB)
 	}
 	if n%perDB == 0 {
-		removed = db.activeExpireElementsStep(w, sh, d)
+		removed = db.activeExpireElementsStep(w, st, d)
 	} else {
-		removed = db.activeExpireKeysStep(w, sh, d)
+		removed = db.activeExpireKeysStep(w, st, d)
 	}
 	if d.pass.left == 0 {
 		finished++
@@ -340,12 +340,12 @@ func (s *Space) expireStep(w *Worker, index int) (removed, finished int) {
 	return removed, finished
 }
 
-// expiryIndexAt returns this database's nth expiry index in the given shard.
-func (db *DB) expiryIndexAt(shard, n int) *expiryIndex {
+// expiryIndexAt returns this database's nth expiry index in the given stripe.
+func (db *DB) expiryIndexAt(stripe, n int) *expiryIndex {
 	if n == 0 {
-		return &db.elements[shard]
+		return &db.elements[stripe]
 	}
-	return &db.partitions[shard+(n-1)*len(db.s.shards)].expires
+	return &db.partitions[stripe+(n-1)*len(db.s.stripes)].expires
 }
 
 // next advances the pass by one bucket and returns that bucket's entries whose tags are in the given set. ok is false
@@ -361,15 +361,15 @@ func (d *expiryIndex) next(w *Worker, a *arena.Arena, set *table.TagSet) (refs [
 }
 
 // activeExpireKeysStep continues a pass over a partition's expiry index and returns the number of keys deleted.
-func (db *DB) activeExpireKeysStep(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
+func (db *DB) activeExpireKeysStep(w *Worker, st *Stripe, d *expiryIndex) (removed int) {
 	set := dueTags(d.pass.since, w.Now)
 	for range maxBucketsPerStep {
-		refs, ok := d.next(w, sh.a, &set)
+		refs, ok := d.next(w, st.a, &set)
 		if !ok {
 			break
 		}
 		for _, r := range refs {
-			removed += db.expireOrRetag(w, sh.a, r)
+			removed += db.expireOrRetag(w, st.a, r)
 		}
 		if removed >= maxKeysPerStep {
 			break
@@ -385,7 +385,7 @@ func (db *DB) expireOrRetag(w *Worker, a *arena.Arena, r arena.Ref) int {
 	if !db.expired(w, e) {
 		k := db.s.Key(e.Key())
 		ms, _ := e.Expiry()
-		db.partition(k).expires.retag(db.shardOf(k), k, r, ms, w.Now)
+		db.partition(k).expires.retag(db.stripeOf(k), k, r, ms, w.Now)
 		return 0
 	}
 	// The name is copied because the entry is freed before the deletion is reported.

@@ -38,7 +38,7 @@ func tagged(s *Space, now int64) (entries, buckets int) {
 			p := &db.partitions[i]
 			set := dueTags(p.expires.pass.prevBegan, now) // the next pass covers the time since pass.before
 			for b := range p.expires.Buckets() {
-				entries += len(p.expires.Tagged(s.shard(i).a, b, &set, nil))
+				entries += len(p.expires.Tagged(s.stripe(i).a, b, &set, nil))
 			}
 			buckets += p.expires.Buckets()
 		}

@@ -11,7 +11,7 @@ import (
 type FrozenValue struct {
 	s      *Space
 	frozen *types.Frozen
-	shard  int
+	stripe int
 	arena  *arena.Arena
 }
 
@@ -23,7 +23,7 @@ func (db *DB) Freeze(k Key, e entry.Entry) *FrozenValue {
 		return nil
 	}
 	db.s.frozenValues.Add(1)
-	return &FrozenValue{s: db.s, frozen: types.Freeze(a, e), shard: db.s.ShardOf(k), arena: a}
+	return &FrozenValue{s: db.s, frozen: types.Freeze(a, e), stripe: db.s.StripeOf(k), arena: a}
 }
 
 // Read passes the value to visitor, releases the view, and reports whether it has passed all of it. It calls
@@ -31,7 +31,7 @@ func (db *DB) Freeze(k Key, e entry.Entry) *FrozenValue {
 func (v *FrozenValue) Read(w *Worker, visitor types.LongVisitor, betweenSteps func() bool) (complete bool) {
 	defer v.s.frozenValues.Add(-1)
 	f := v.frozen
-	lock := &frozenValueLock{FrozenValue: v, shardLock: shardLock{w, v.shard}, betweenSteps: betweenSteps}
+	lock := &frozenValueLock{FrozenValue: v, stripeLock: stripeLock{w, v.stripe}, betweenSteps: betweenSteps}
 	for done := false; !done; {
 		if f.HasLong() {
 			f.VisitLong(visitor, lock)
@@ -52,18 +52,18 @@ func (v *FrozenValue) Read(w *Worker, visitor types.LongVisitor, betweenSteps fu
 }
 
 // isReplaced reports whether the value's arena has left the keyspace. The caller must be inside the gate.
-func (v *FrozenValue) isReplaced() bool { return v.s.shards[v.shard].a != v.arena }
+func (v *FrozenValue) isReplaced() bool { return v.s.stripes[v.stripe].a != v.arena }
 
 // frozenValueLock is the lock for one step of FrozenValue.Read. It interrupts a view that must not be read any further.
 type frozenValueLock struct {
 	*FrozenValue
-	shardLock    shardLock
+	stripeLock   stripeLock
 	betweenSteps func() bool
 	gaveUp       bool
 }
 
 func (l *frozenValueLock) Lock() {
-	l.shardLock.Lock()
+	l.stripeLock.Lock()
 	if l.isReplaced() {
 		l.frozen.Abandon()
 	} else if l.gaveUp {
@@ -72,6 +72,6 @@ func (l *frozenValueLock) Lock() {
 }
 
 func (l *frozenValueLock) Unlock() {
-	l.shardLock.Unlock()
+	l.stripeLock.Unlock()
 	l.gaveUp = l.gaveUp || !l.betweenSteps()
 }

@@ -30,7 +30,7 @@ type Hooks struct {
 // A Listener is notified of every change to the data, whatever its cause, so that it can maintain derived state such as
 // a search index or the CLIENT TRACKING table. Its methods must not block.
 type Listener interface {
-	// Changed is called, under the lock of k's shard, after k was created, changed or deleted. byCommand is false if k
+	// Changed is called, under the lock of k's stripe, after k was created, changed or deleted. byCommand is false if k
 	// expired, was evicted, or was deleted because this node no longer owns its hash slot. Renaming or moving a key
 	// causes one call for the source and one for the destination.
 	Changed(w *Worker, db *DB, k Key, byCommand bool)
@@ -99,13 +99,13 @@ func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 	if invariants.Enabled && !byCommand { // expiry and eviction are outside the command's ACL scope
 		defer w.SetScope(nil)()
 	}
-	sh := db.shardOf(k)
-	sh.settled = entry.NoMark
+	st := db.stripeOf(k)
+	st.settled = entry.NoMark
 	if db.s.compression.eager {
 		w.atUnlock(db, k, compressString)
 	}
 	if w.undo.active {
-		if len(w.s.Listeners) != 0 || len(sh.watched) != 0 || len(sh.waiting) != 0 {
+		if len(w.s.Listeners) != 0 || len(st.watched) != 0 || len(st.waiting) != 0 {
 			w.undo.postpone(notification{db: db, key: k, byCommand: byCommand})
 		}
 		return
@@ -114,11 +114,11 @@ func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 	for _, l := range w.s.Listeners {
 		l.Changed(w, db, k, byCommand)
 	}
-	if len(sh.watched) != 0 {
-		db.touchWatched(sh, k)
+	if len(st.watched) != 0 {
+		db.touchWatched(st, k)
 	}
-	if len(sh.waiting) != 0 {
-		db.signal(w, sh, k)
+	if len(st.waiting) != 0 {
+		db.signal(w, st, k)
 	}
 }
 

@@ -24,7 +24,7 @@ func BenchmarkRead(b *testing.B) {
 	for b.Loop() {
 		k := s.Key(names[i%len(names)])
 		w.Enter()
-		w.lock(db.shardOf(k).index)
+		w.lock(db.stripeOf(k).index)
 		if db.Read(w, k).IsNil() {
 			b.Fatal("a key is missing")
 		}
@@ -44,7 +44,7 @@ func BenchmarkSet(b *testing.B) {
 			for b.Loop() {
 				k := s.Key(names[i%len(names)])
 				w.Enter()
-				w.lock(db.shardOf(k).index)
+				w.lock(db.stripeOf(k).index)
 				db.SetString(w, k, val, expiry)
 				w.Unlock()
 				w.Leave()

@@ -19,8 +19,8 @@ const (
 	// work time between pauses (see Pacer); at this pace, freeing a million members takes 150 ms
 	lazyBurst = time.Millisecond / 4
 
-	// maxFreeQueueLen is the number of values that may be queued in a shard; further values are freed synchronously.
-	// The background goroutine gets the shard's lock only between commands, so it can fall behind clients that keep
+	// maxFreeQueueLen is the number of values that may be queued in a stripe; further values are freed synchronously.
+	// The background goroutine gets the stripe's lock only between commands, so it can fall behind clients that keep
 	// creating and unlinking large values. Without this limit, the queue could then exhaust memory.
 	maxFreeQueueLen = 16
 )
@@ -38,16 +38,16 @@ type freeJob struct {
 	snapshot *Snapshot
 }
 
-// lazyFreer is the state of background freeing. Values stay in their shard's arena, so they are freed in small steps
-// under the shard's lock.
+// lazyFreer is the state of background freeing. Values stay in their stripe's arena, so they are freed in small steps
+// under the stripe's lock.
 type lazyFreer struct {
 	pending atomic.Int64 // number of queued objects
 	wake    chan struct{}
 }
 
-// discard queues a value for background freeing. The shard must be locked.
-func (sh *Shard) discard(s *Space, t freeJob) {
-	sh.freeQueue = append(sh.freeQueue, t)
+// discard queues a value for background freeing. The stripe must be locked.
+func (st *Stripe) discard(s *Space, t freeJob) {
+	st.freeQueue = append(st.freeQueue, t)
 	s.lazy.pending.Add(1)
 	signal(s.lazy.wake)
 }
@@ -79,7 +79,7 @@ func (s *Space) FreeInBackground(stop <-chan struct{}) {
 // drainFreeQueues frees all discarded values in small steps. It returns early if stop is closed.
 func (s *Space) drainFreeQueues(w *Worker, stop <-chan struct{}) {
 	pace := NewPacer()
-	for i := range s.shards {
+	for i := range s.stripes {
 		for s.freeStep(w, i) {
 			select {
 			case <-stop:
@@ -94,50 +94,50 @@ func (s *Space) drainFreeQueues(w *Worker, stop <-chan struct{}) {
 func (s *Space) freeStep(w *Worker, i int) (more bool) {
 	w.Enter()
 	defer w.Leave()
-	w.LockShard(i)
+	w.LockStripe(i)
 	defer w.Unlock()
-	return s.freeSome(w, s.shards[i])
+	return s.freeSome(w, s.stripes[i])
 }
 
 // helpFree does one step of the background goroutine's work, if there is any left. w must be inside the gate and hold
-// no shard locks.
+// no stripe locks.
 func (s *Space) helpFree(w *Worker) {
-	for range s.shards {
-		sh := s.shards[w.freeShard]
-		w.LockShard(sh.index)
-		found := len(sh.freeQueue) != 0
-		s.freeSome(w, sh)
+	for range s.stripes {
+		st := s.stripes[w.freeStripe]
+		w.LockStripe(st.index)
+		found := len(st.freeQueue) != 0
+		s.freeSome(w, st)
 		w.Unlock()
 		if found {
 			return
 		}
-		w.freeShard = (w.freeShard + 1) % len(s.shards)
+		w.freeStripe = (w.freeStripe + 1) % len(s.stripes)
 	}
 }
 
-// freeSome does one step of freeing the item that was queued last in the shard, and reports whether any queued items
+// freeSome does one step of freeing the item that was queued last in the stripe, and reports whether any queued items
 // remain.
-func (s *Space) freeSome(w *Worker, sh *Shard) (more bool) {
-	n := len(sh.freeQueue)
+func (s *Space) freeSome(w *Worker, st *Stripe) (more bool) {
+	n := len(st.freeQueue)
 	if n == 0 {
 		return false
 	}
-	t := sh.freeQueue[n-1]
-	sh.freeQueue = sh.freeQueue[:n-1]
+	t := st.freeQueue[n-1]
+	st.freeQueue = st.freeQueue[:n-1]
 	switch {
 	case t.keys != nil:
-		s.freeEntries(w, sh, t)
+		s.freeEntries(w, st, t)
 		if t.keys.Len() > 0 {
-			sh.freeQueue = append(sh.freeQueue, t)
+			st.freeQueue = append(st.freeQueue, t)
 		}
-	case !types.FreeStep(sh.a, &t.value, lazyStep):
-		sh.freeQueue = append(sh.freeQueue, t)
+	case !types.FreeStep(st.a, &t.value, lazyStep):
+		st.freeQueue = append(st.freeQueue, t)
 	case t.implicit:
 		s.lazy.pending.Add(-1)
 	default:
 		s.countFreed(w)
 	}
-	return len(sh.freeQueue) > 0
+	return len(st.freeQueue) > 0
 }
 
 func (s *Space) countFreed(w *Worker) {
@@ -146,31 +146,31 @@ func (s *Space) countFreed(w *Worker) {
 }
 
 // freeEntries frees some keys of a flushed partition. Large values are queued separately.
-func (s *Space) freeEntries(w *Worker, sh *Shard, t freeJob) {
+func (s *Space) freeEntries(w *Worker, st *Stripe, t freeJob) {
 	sn := t.snapshot
 	if sn != nil && !sn.isCurrent() { // the snapshot has ended
 		sn = nil
 	}
 	for blocks := 0; blocks < lazyStep && t.keys.Len() > 0; {
-		w.refs = t.keys.PopBatch(sh.a, w.refs[:0])
+		w.refs = t.keys.PopBatch(st.a, w.refs[:0])
 		for _, r := range w.refs {
-			e := entry.At(sh.a, r)
+			e := entry.At(st.a, r)
 			if sn != nil && e.SnapshotBit() != sn.bit {
-				blocks += sn.capture(w, sh.index, t.db, e) * lazyStep / snapshotBytes
+				blocks += sn.capture(w, st.index, t.db, e) * lazyStep / snapshotBytes
 			}
-			effort := types.FreeEffort(sh.a, e)
-			if e.Frozen() && types.TransferToSnapshot(sh.a, e) {
+			effort := types.FreeEffort(st.a, e)
+			if e.Frozen() && types.TransferToSnapshot(st.a, e) {
 				s.countFreed(w)
 				blocks++
 			} else if effort > lazyStep {
-				sh.freeQueue = append(sh.freeQueue, freeJob{value: types.Detach(e)})
+				st.freeQueue = append(st.freeQueue, freeJob{value: types.Detach(e)})
 				blocks++
 			} else {
-				types.Free(sh.a, e)
+				types.Free(st.a, e)
 				s.countFreed(w)
 				blocks += effort
 			}
-			sh.a.Free(r)
+			st.a.Free(r)
 		}
 	}
 }
@@ -225,20 +225,20 @@ func countKeys(dbs []*DB) (n int64) {
 // emptyDB empties a database key by key. It frees the keys in the background if lazy is set or a snapshot is running.
 func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 	db.touchAllWatched(w, nil)
-	for i, sh := range s.shards {
-		db.elements[i].removeAll(sh)
-		db.dropIndexes(sh)
+	for i, st := range s.stripes {
+		db.elements[i].removeAll(st)
+		db.dropIndexes(st)
 	}
 	old := db.partitions
 	db.partitions, db.counts = make([]partition, len(old)), s.newCounts()
 	for i := range old {
-		p, sh := &old[i], s.shard(i)
+		p, st := &old[i], s.stripe(i)
 		n := int64(p.keys.Len())
 		if n == 0 {
 			continue
 		}
-		p.expires.removeAll(sh)
-		sh.freeQueue = append(sh.freeQueue, freeJob{keys: &p.keys, db: db.origin, snapshot: s.snapshot})
+		p.expires.removeAll(st)
+		st.freeQueue = append(st.freeQueue, freeJob{keys: &p.keys, db: db.origin, snapshot: s.snapshot})
 		s.lazy.pending.Add(n)
 	}
 	if lazy || s.snapshot != nil {
@@ -246,8 +246,8 @@ func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 		return
 	}
 	counted := w.Stats.LazyFreed
-	for _, sh := range s.shards {
-		for s.freeSome(w, sh) {
+	for _, st := range s.stripes {
+		for s.freeSome(w, st) {
 		}
 	}
 	w.Stats.LazyFreed = counted // these keys were not freed lazily

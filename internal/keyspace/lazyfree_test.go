@@ -107,7 +107,7 @@ func TestDeletionOfHugeValue(t *testing.T) {
 }
 
 // TestTrashIsBounded checks that discarded values do not accumulate without limit if background freeing cannot get the
-// shard's lock.
+// stripe's lock.
 func TestTrashIsBounded(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
 	k := s.Key([]byte("k"))
@@ -154,7 +154,7 @@ func TestFlushKeepsArenas(t *testing.T) {
 	}{{kept: true}, {much: true}, {much: true, others: true, kept: true}, {much: true, cramped: true, kept: true}} {
 		s, w := newSpace(t, 2, 2)
 		if c.cramped {
-			s.options.shardSize = 1 << 60
+			s.options.stripeSize = 1 << 60
 		}
 		fillVolatile(s, w, "k", 100, func(i int) int64 { return w.Now + int64(i) })
 		if k := s.Key([]byte("k")); c.others {
@@ -165,7 +165,7 @@ func TestFlushKeepsArenas(t *testing.T) {
 				t.Errorf("%+v: Flush returned %d", c, n)
 			}
 		}
-		before := s.shards[0].a
+		before := s.stripes[0].a
 		exclusively(w, func() {
 			if c.much {
 				withMuchData(s, flush)
@@ -173,7 +173,7 @@ func TestFlushKeepsArenas(t *testing.T) {
 				flush()
 			}
 		})
-		if kept := s.shards[0].a == before; kept != c.kept {
+		if kept := s.stripes[0].a == before; kept != c.kept {
 			t.Errorf("%+v: arenas retained = %v", c, kept)
 		}
 		if used := s.UsedMemory(); (used != 0) != c.others {

@@ -18,10 +18,10 @@ func (s *Space) SetLocalExpiry(on bool) {
 		return
 	}
 	s.localExpiry = on
-	for _, sh := range s.shards {
-		sh.localExpiries = nil
+	for _, st := range s.stripes {
+		st.localExpiries = nil
 		if on {
-			sh.localExpiries = map[localKey]struct{}{}
+			st.localExpiries = map[localKey]struct{}{}
 		}
 	}
 }
@@ -30,36 +30,36 @@ func (s *Space) SetLocalExpiry(on bool) {
 // from a file.
 func (db *DB) trackLocalExpiry(w *Worker, k Key) {
 	if w.s.localExpiry && !w.FromMaster && !w.NoEvents {
-		db.shardOf(k).localExpiries[localKey{db, string(k.Name)}] = struct{}{}
+		db.stripeOf(k).localExpiries[localKey{db, string(k.Name)}] = struct{}{}
 	}
 }
 
-// LocalExpiries returns the number of tracked keys. It locks the shards one at a time.
+// LocalExpiries returns the number of tracked keys. It locks the stripes one at a time.
 func (s *Space) LocalExpiries(w *Worker) (n int) {
-	s.readShards(w, func(i int) { n += len(s.shards[i].localExpiries) })
+	s.readStripes(w, func(i int) { n += len(s.stripes[i].localExpiries) })
 	return n
 }
 
-// ExpireLocal examines a sample of the tracked keys in each shard and deletes the expired ones. w must be outside the
+// ExpireLocal examines a sample of the tracked keys in each stripe and deletes the expired ones. w must be outside the
 // gate.
 func (s *Space) ExpireLocal(w *Worker) {
-	for i := range s.shards {
+	for i := range s.stripes {
 		w.Enter()
 		if !s.localExpiry {
 			w.Leave()
 			return
 		}
 		w.ReadClock()
-		w.LockShard(i)
-		s.expireLocal(w, s.shards[i])
+		w.LockStripe(i)
+		s.expireLocal(w, s.stripes[i])
 		w.Unlock()
 		w.Leave()
 	}
 }
 
-func (s *Space) expireLocal(w *Worker, sh *Shard) {
+func (s *Space) expireLocal(w *Worker, st *Stripe) {
 	left := localExpiryBatch
-	for id := range sh.localExpiries { // map iteration order makes this a random sample
+	for id := range st.localExpiries { // map iteration order makes this a random sample
 		left--
 		if left < 0 {
 			return
@@ -68,10 +68,10 @@ func (s *Space) expireLocal(w *Worker, sh *Shard) {
 		e, p := id.db.find(k)
 		switch {
 		case e.IsNil() || !e.HasExpiry():
-			delete(sh.localExpiries, id)
+			delete(st.localExpiries, id)
 		case id.db.expired(w, e):
 			id.db.expire(w, k, e, p)
-			delete(sh.localExpiries, id)
+			delete(st.localExpiries, id)
 		}
 	}
 }

@@ -20,10 +20,10 @@ func TestLockRulesAreChecked(t *testing.T) {
 		f(s, w)
 	}
 	key := func(s *Space) Key { return s.Key([]byte("k")) }
-	expectPanic("outside the gate", func(_ *Space, w *Worker) { w.LockShard(0) })
-	expectPanic("out of order", func(_ *Space, w *Worker) { w.Enter(); w.LockShard(2); w.LockShard(3) })
+	expectPanic("outside the gate", func(_ *Space, w *Worker) { w.LockStripe(0) })
+	expectPanic("out of order", func(_ *Space, w *Worker) { w.Enter(); w.LockStripe(2); w.LockStripe(3) })
 	expectPanic("is locked after", func(s *Space, w *Worker) { w.Enter(); w.Lock(s.DB(0), []Key{key(s)}); w.lock(0); w.lock(0) })
-	expectPanic("leaves the gate", func(_ *Space, w *Worker) { w.Enter(); w.LockShard(1); w.Leave() })
+	expectPanic("leaves the gate", func(_ *Space, w *Worker) { w.Enter(); w.LockStripe(1); w.Leave() })
 	expectPanic("without its lock", func(s *Space, w *Worker) { w.Enter(); s.DB(0).Read(w, key(s)) })
 	expectPanic("without its lock", func(s *Space, w *Worker) { w.Enter(); s.DB(0).Write(w, key(s)) })
 	expectPanic("without its lock", func(s *Space, w *Worker) { w.Enter(); s.DB(0).SetInteger(w, key(s), 1, NoExpiry) })

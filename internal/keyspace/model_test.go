@@ -17,9 +17,9 @@ import (
 	"vermilion/internal/types"
 )
 
-func newSpace(t testing.TB, shards, databases int) (*Space, *Worker) {
+func newSpace(t testing.TB, stripes, databases int) (*Space, *Worker) {
 	t.Helper()
-	return openSpace(t, Options{Databases: databases, Shards: shards, Config: config.Defaults()})
+	return openSpace(t, Options{Databases: databases, Stripes: stripes, Config: config.Defaults()})
 }
 
 func openSpace(t testing.TB, o Options) (*Space, *Worker) {
@@ -35,8 +35,8 @@ func openSpace(t testing.TB, o Options) (*Space, *Worker) {
 }
 
 func release(t testing.TB, s *Space) {
-	for _, sh := range s.shards {
-		if err := sh.a.Release(); err != nil {
+	for _, st := range s.stripes {
+		if err := st.a.Release(); err != nil {
 			t.Error(err)
 		}
 	}
@@ -61,37 +61,37 @@ func exclusively(w *Worker, f func()) {
 // audit checks all invariants: every key is reachable in its partition, the expiry indexes and counts are exact, and
 // every byte of every arena is accounted for. The gate must be held exclusively, or no other worker may be active.
 func audit(s *Space) error {
-	used := make([]int64, len(s.shards))
+	used := make([]int64, len(s.stripes))
 	for _, db := range s.dbs {
 		for i := range db.partitions {
 			n, err := db.auditPartition(i)
 			if err != nil {
 				return fmt.Errorf("database %d part %d: %w", db.Index, i, err)
 			}
-			used[i&(len(s.shards)-1)] += n
+			used[i&(len(s.stripes)-1)] += n
 		}
 	}
-	for i, sh := range s.shards {
+	for i, st := range s.stripes {
 		if err := s.auditTags(i); err != nil {
 			return err
 		}
 		for _, db := range s.dbs {
-			used[i] += int64(db.elements[i].Bytes(sh.a))
+			used[i] += int64(db.elements[i].Bytes(st.a))
 			if err := db.auditElements(i); err != nil {
-				return fmt.Errorf("database %d shard %d: %w", db.Index, i, err)
+				return fmt.Errorf("database %d stripe %d: %w", db.Index, i, err)
 			}
 		}
-		for _, t := range sh.freeQueue {
-			used[i] += trashBytes(sh.a, t)
+		for _, t := range st.freeQueue {
+			used[i] += trashBytes(st.a, t)
 		}
-		if err := sh.a.Check(); err != nil {
+		if err := st.a.Check(); err != nil {
 			return err
 		}
-		if used[i] != sh.a.Used() {
-			return fmt.Errorf("shard %d: %d bytes in use, %d can be reached", i, sh.a.Used(), used[i])
+		if used[i] != st.a.Used() {
+			return fmt.Errorf("stripe %d: %d bytes in use, %d can be reached", i, st.a.Used(), used[i])
 		}
-		if sh.a.Retired() != 0 {
-			return fmt.Errorf("shard %d: %d bytes are still retired", i, sh.a.Retired())
+		if st.a.Retired() != 0 {
+			return fmt.Errorf("stripe %d: %d bytes are still retired", i, st.a.Retired())
 		}
 	}
 	return nil
@@ -101,7 +101,7 @@ func audit(s *Space) error {
 func frozenValues(s *Space) (n int) {
 	for _, db := range s.dbs {
 		for i := range db.partitions {
-			keys, a := &db.partitions[i].keys, s.shard(i).a
+			keys, a := &db.partitions[i].keys, s.stripe(i).a
 			for b := range keys.Buckets() {
 				for _, r := range keys.Bucket(a, b, nil) {
 					if e := entry.At(a, r); e.Frozen() {
@@ -117,25 +117,25 @@ func frozenValues(s *Space) (n int) {
 	return n
 }
 
-// auditTags checks a shard's tag counts.
-func (s *Space) auditTags(shard int) error {
+// auditTags checks a stripe's tag counts.
+func (s *Space) auditTags(stripe int) error {
 	var want tagCount
 	for _, db := range s.dbs {
-		db.elements[shard].EachTag(s.shards[shard].a, want.add)
-		for i := shard; i < len(db.partitions); i += len(s.shards) {
-			db.partitions[i].expires.EachTag(s.shards[shard].a, want.add)
+		db.elements[stripe].EachTag(s.stripes[stripe].a, want.add)
+		for i := stripe; i < len(db.partitions); i += len(s.stripes) {
+			db.partitions[i].expires.EachTag(s.stripes[stripe].a, want.add)
 		}
 	}
-	if want != s.shards[shard].tags {
-		return fmt.Errorf("shard %d: the tags of expiries are counted wrong", shard)
+	if want != s.stripes[stripe].tags {
+		return fmt.Errorf("stripe %d: the tags of expiries are counted wrong", stripe)
 	}
 	return nil
 }
 
-// auditElements checks a shard's element expiry index.
-func (db *DB) auditElements(shard int) error {
-	d, a, n := &db.elements[shard], db.s.shards[shard].a, 0
-	for i := shard; i < len(db.partitions); i += len(db.s.shards) {
+// auditElements checks a stripe's element expiry index.
+func (db *DB) auditElements(stripe int) error {
+	d, a, n := &db.elements[stripe], db.s.stripes[stripe].a, 0
+	for i := stripe; i < len(db.partitions); i += len(db.s.stripes) {
 		for b := range db.partitions[i].keys.Buckets() {
 			for _, r := range db.partitions[i].keys.Bucket(a, b, nil) {
 				e := entry.At(a, r)
@@ -161,7 +161,7 @@ func (db *DB) auditElements(shard int) error {
 }
 
 func (db *DB) auditPartition(i int) (bytes int64, err error) {
-	p, a := &db.partitions[i], db.s.shard(i).a
+	p, a := &db.partitions[i], db.s.stripe(i).a
 	bytes = int64(p.keys.Bytes(a) + p.expires.Bytes(a))
 	volatile := map[arena.Ref]int64{}
 	names := map[string]bool{}
@@ -244,7 +244,7 @@ func valueOf(db *DB, k Key, e entry.Entry) value {
 	return v
 }
 
-// valueIn is valueOf for an entry in the given arena, which may no longer belong to a shard.
+// valueIn is valueOf for an entry in the given arena, which may no longer belong to a stripe.
 func valueIn(a *arena.Arena, e entry.Entry) value {
 	v := value{expiry: -1, kind: e.Type(), elements: map[string]string{}}
 	if ms, ok := e.Expiry(); ok {
@@ -310,8 +310,8 @@ type model struct {
 
 var limits = types.HashLimits{Entries: 8, Value: 64}
 
-func newModel(t *testing.T, seed uint64, shards, databases int) *model {
-	s, w := newSpace(t, shards, databases)
+func newModel(t *testing.T, seed uint64, stripes, databases int) *model {
+	s, w := newSpace(t, stripes, databases)
 	m := &model{t: t, s: s, w: w, rng: rand.New(rand.NewPCG(seed, 20)), keys: 60}
 	w.Rng = rand.New(rand.NewPCG(seed, 21))
 	for range databases {
@@ -390,9 +390,9 @@ func (m *model) compact() {
 	c := &m.s.compaction
 	begins := !c.running
 	if begins {
-		c.shard = m.rng.IntN(len(m.s.shards))
+		c.stripe = m.rng.IntN(len(m.s.stripes))
 	}
-	m.s.withArena(m.w, c.shard, func(a *arena.Arena) {
+	m.s.withArena(m.w, c.stripe, func(a *arena.Arena) {
 		if begins {
 			c.begin(a)
 		}
@@ -653,10 +653,10 @@ func (m *model) flush(do func() int64) (removed int64) {
 // withMuchData calls f, which empties databases, with enough memory in use for the arenas to be replaced if no other
 // database has keys.
 func withMuchData(s *Space, f func()) {
-	a := s.shards[0].a
+	a := s.stripes[0].a
 	r := a.Alloc(minReplaceBytes + 1)
 	f()
-	if s.shards[0].a == a {
+	if s.stripes[0].a == a {
 		a.Free(r)
 		s.publishUsed()
 	}
@@ -762,7 +762,7 @@ func TestAuditSeesDamage(t *testing.T) {
 		if err := audit(s); err != nil {
 			t.Fatal(err)
 		}
-		damage(db, &db.partitions[0], s.shards[0].a)
+		damage(db, &db.partitions[0], s.stripes[0].a)
 		if audit(s) == nil {
 			t.Errorf("%s: the corruption was not detected", name)
 		}

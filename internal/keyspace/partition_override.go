@@ -9,8 +9,8 @@ import (
 )
 
 // A key's partition (hash table) is determined by the hash of its name, so RENAME usually moves a key to another
-// partition and shard. The value would have to be copied to the other shard's arena, which for a million elements locks
-// both shards for half a second. Instead, a large value stays in place, and an override maps the new name to the
+// partition and stripe. The value would have to be copied to the other stripe's arena, which for a million elements
+// locks both stripes for half a second. Instead, a large value stays in place, and an override maps the new name to the
 // value's partition:
 //
 //	RENAME tmp live      before: Key("live") = partition 3      tmp  ──> partition 9: a million elements
@@ -49,7 +49,7 @@ func (s *Space) applyOverride(h uint64) uint64 {
 // be computed again.
 func (s *Space) OverrideEpoch() int64 { return s.overrideEpoch }
 
-// CostlyToMove reports whether renaming k to dstKey would copy so much between shards that an override is better.
+// CostlyToMove reports whether renaming k to dstKey would copy so much between stripes that an override is better.
 // cheapGate reports whether the caller can hold the gate exclusively without stalling other event loops.
 //
 // A large value always gets an override. A medium-sized one gets it only as an optimization, so only if there are no
@@ -73,11 +73,11 @@ func (db *DB) CostlyToMove(k, dstKey Key, cheapGate bool) bool {
 func (s *Space) HasManyWaiters() bool {
 	const many = 32
 	n := 0
-	for _, sh := range s.shards {
-		if len(sh.waiting) == 0 {
+	for _, st := range s.stripes {
+		if len(st.waiting) == 0 {
 			continue
 		}
-		for _, l := range sh.waiting {
+		for _, l := range st.waiting {
 			n += len(l.queue)
 			if n >= many {
 				return true
@@ -124,12 +124,12 @@ func (s *Space) existsInAnyDB(k Key) bool {
 
 // isAwaitedOrWatched reports whether any client is blocked on, or watches, a key with k's name.
 func (s *Space) isAwaitedOrWatched(k Key) bool {
-	sh := s.shards[s.ShardOf(k)]
-	if sh.waiting[string(k.Name)] != nil {
+	st := s.stripes[s.StripeOf(k)]
+	if st.waiting[string(k.Name)] != nil {
 		return true
 	}
-	return len(sh.watched) > 0 && slices.ContainsFunc(s.dbs, func(db *DB) bool {
-		return sh.watched[watchKey{db, string(k.Name)}] != nil
+	return len(st.watched) > 0 && slices.ContainsFunc(s.dbs, func(db *DB) bool {
+		return st.watched[watchKey{db, string(k.Name)}] != nil
 	})
 }
 
@@ -147,7 +147,7 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 	}
 	s.overrideEpoch++
 	moved := s.Key(k.Name)
-	from, to := s.shards[s.ShardOf(k)], s.shards[s.ShardOf(moved)]
+	from, to := s.stripes[s.StripeOf(k)], s.stripes[s.StripeOf(moved)]
 	if l := from.waiting[string(k.Name)]; l != nil {
 		delete(from.waiting, string(k.Name))
 		l.key.Hash = moved.Hash
@@ -172,11 +172,11 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 			other.Hash = moved.Hash
 		}
 	}
-	for _, sh := range s.shards {
-		if len(sh.waiting) == 0 { // cheaper than starting a map iteration
+	for _, st := range s.stripes {
+		if len(st.waiting) == 0 { // cheaper than starting a map iteration
 			continue
 		}
-		for _, l := range sh.waiting {
+		for _, l := range st.waiting {
 			for _, waiter := range l.queue {
 				for _, keys := range [...][]Key{waiter.Keys, waiter.ExtraKeys} {
 					for i := range keys {

@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// keyInOtherShard returns a key that is not in k's shard.
-func keyInOtherShard(s *Space, k Key) Key {
+// keyInOtherStripe returns a key that is not in k's stripe.
+func keyInOtherStripe(s *Space, k Key) Key {
 	for i := 0; ; i++ {
-		if other := s.Key([]byte("other" + strconv.Itoa(i))); s.ShardOf(other) != s.ShardOf(k) {
+		if other := s.Key([]byte("other" + strconv.Itoa(i))); s.StripeOf(other) != s.StripeOf(k) {
 			return other
 		}
 	}
@@ -18,7 +18,7 @@ func keyInOtherShard(s *Space, k Key) Key {
 func TestOverridePartition(t *testing.T) {
 	x := newWaiters(t)
 	live := x.s.Key([]byte("live"))
-	other := keyInOtherShard(x.s, live)
+	other := keyInOtherStripe(x.s, live)
 	x.wait("1", "live", "")
 	x.wait("2", "source", "live") // its destination is live
 	x.wait("3", "live", "")
@@ -26,8 +26,8 @@ func TestOverridePartition(t *testing.T) {
 	on(x.w, x.db, func() { watcher.Watch(x.w, x.db, live) }, live)
 	exclusively(x.w, func() {
 		got := x.s.OverridePartition(x.w, live, other)
-		if want := x.s.ShardOf(other); x.s.ShardOf(got) != want || x.s.ShardOf(x.s.Key(live.Name)) != want {
-			t.Errorf("key \"live\" is in shard %d, want %d", x.s.ShardOf(got), want)
+		if want := x.s.StripeOf(other); x.s.StripeOf(got) != want || x.s.StripeOf(x.s.Key(live.Name)) != want {
+			t.Errorf("key \"live\" is in stripe %d, want %d", x.s.StripeOf(got), want)
 		}
 	})
 	live = x.s.Key(live.Name)
@@ -41,7 +41,7 @@ func TestOverridePartition(t *testing.T) {
 		t.Error("a change of live was not noticed")
 	}
 	exclusively(x.w, func() {
-		if at := x.s.OverridePartition(x.w, live, keyInOtherShard(x.s, live)); at.Hash != live.Hash {
+		if at := x.s.OverridePartition(x.w, live, keyInOtherStripe(x.s, live)); at.Hash != live.Hash {
 			t.Error("the partition of an existing key's name was overridden")
 		}
 	})
@@ -67,7 +67,7 @@ func TestUnusedOverridesAreRemoved(t *testing.T) {
 	for i := range 10_000 {
 		exclusively(w, func() {
 			k := s.Key([]byte("version " + strconv.Itoa(i)))
-			s.OverridePartition(w, k, keyInOtherShard(s, k))
+			s.OverridePartition(w, k, keyInOtherStripe(s, k))
 		})
 	}
 	if n := len(s.overrides); n > 100 {
@@ -84,7 +84,7 @@ func TestStagingKeepsOverrides(t *testing.T) {
 		on(w, s.DB(0), func() { s.DB(0).SetInteger(w, k, 1, NoExpiry) }, k)
 	}
 	settle := func(name string) {
-		exclusively(w, func() { k := s.Key([]byte(name)); s.OverridePartition(w, k, keyInOtherShard(s, k)) })
+		exclusively(w, func() { k := s.Key([]byte(name)); s.OverridePartition(w, k, keyInOtherStripe(s, k)) })
 	}
 	settle("before")
 	var staging *Space

@@ -7,28 +7,28 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// PinnedBuffer is a string in an arena that can be read without the shard's lock. It stays unchanged until it is
+// PinnedBuffer is a string in an arena that can be read without the stripe's lock. It stays unchanged until it is
 // unpinned.
 type PinnedBuffer struct {
 	Bytes []byte
 
-	shard int
-	block *arena.Pin
-	sum   uint32 // checksum for detecting changes to Bytes in the invariants build; 0 if Bytes may be written
+	stripe int
+	block  *arena.Pin
+	sum    uint32 // checksum for detecting changes to Bytes in the invariants build; 0 if Bytes may be written
 }
 
 // PinThreshold is the length in bytes above which pinning a string is cheaper than copying it.
 const PinThreshold = 64 << 10
 
 // Pin keeps the bytes of p unchanged in memory until Unpin is called. It succeeds only if p points into an arena block
-// that supports pinning, and the worker has locked that block's shard.
+// that supports pinning, and the worker has locked that block's stripe.
 func (w *Worker) Pin(p []byte) (pin PinnedBuffer, ok bool) {
-	for i, sh := range w.s.shards {
-		if !w.holds(sh) {
+	for i, st := range w.s.stripes {
+		if !w.holds(st) {
 			continue
 		}
-		if view, block := sh.a.Pin(p); block != nil {
-			pin = PinnedBuffer{Bytes: view, shard: i, block: block}
+		if view, block := st.a.Pin(p); block != nil {
+			pin = PinnedBuffer{Bytes: view, stripe: i, block: block}
 			if invariants.Enabled {
 				pin.sum = crc32.ChecksumIEEE(view)
 			}
@@ -38,23 +38,23 @@ func (w *Worker) Pin(p []byte) (pin PinnedBuffer, ok bool) {
 	return pin, false
 }
 
-// PinForReceive allocates and pins a buffer of valueOffset+size bytes in k's shard. The caller reads a command from the
-// network into the buffer, with the command's value starting at valueOffset. DB.SetString can then store that value
-// without copying it. w must be inside the gate and hold no shard locks.
+// PinForReceive allocates and pins a buffer of valueOffset+size bytes in k's stripe. The caller reads a command from
+// the network into the buffer, with the command's value starting at valueOffset. DB.SetString can then store that value
+// without copying it. w must be inside the gate and hold no stripe locks.
 func (w *Worker) PinForReceive(k Key, valueOffset, size int) (pin PinnedBuffer, ok bool) {
-	pin.shard = w.s.ShardOf(k)
-	w.LockShard(pin.shard)
+	pin.stripe = w.s.StripeOf(k)
+	w.LockStripe(pin.stripe)
 	defer w.Unlock()
-	pin.Bytes, pin.block = w.s.shards[pin.shard].a.Receive(valueOffset, size)
+	pin.Bytes, pin.block = w.s.stripes[pin.stripe].a.Receive(valueOffset, size)
 	return pin, pin.block != nil
 }
 
-// Unpin releases a pinned buffer. w must be inside the gate and hold no shard locks.
+// Unpin releases a pinned buffer. w must be inside the gate and hold no stripe locks.
 func (w *Worker) Unpin(pin PinnedBuffer) {
 	if invariants.Enabled && pin.sum != 0 && crc32.ChecksumIEEE(pin.Bytes) != pin.sum {
 		panic("BUG: keyspace: a string was changed while it was pinned")
 	}
-	w.LockShard(pin.shard)
+	w.LockStripe(pin.stripe)
 	pin.block.Unpin()
 	w.Unlock()
 }

@@ -19,13 +19,13 @@ const (
 )
 
 // Prefetch loads the buckets of the keys, and then their entries, into the CPU cache. It handles all keys together, so
-// that their cache misses overlap. The caller must be inside the gate, but needs no shard locks.
+// that their cache misses overlap. The caller must be inside the gate, but needs no stripe locks.
 func (db *DB) Prefetch(keys []Key) {
 	var buf [MaxPrefetch]unsafe.Pointer
 	lines := buf[:len(keys)]
 	for i, k := range keys {
-		// prefetch the shard's mutex, which may be in another core's cache
-		prefetch.ForWrite(unsafe.Pointer(db.shardOf(k)))
+		// prefetch the stripe's mutex, which may be in another core's cache
+		prefetch.ForWrite(unsafe.Pointer(db.stripeOf(k)))
 		lines[i] = db.partition(k).keys.BucketLine(db.arena(k), k.Hash)
 	}
 	prefetch.Lines(lines)

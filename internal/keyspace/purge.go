@@ -9,7 +9,7 @@ import (
 
 const (
 	purgeStep    = 1 << 20 // bytes released per lock acquisition; the kernel needs tens of microseconds for this amount
-	purgeDivisor = 32      // one call releases 1/purgeDivisor of a shard's idle memory, but at least purgeStep
+	purgeDivisor = 32      // one call releases 1/purgeDivisor of a stripe's idle memory, but at least purgeStep
 )
 
 // Purge returns to the operating system some of the memory that has been free since the previous call. When Purge is
@@ -18,7 +18,7 @@ const (
 // w must be outside the gate.
 func (s *Space) Purge(w *Worker, budget time.Duration) {
 	pace := NewPacer()
-	for i := range s.shards {
+	for i := range s.stripes {
 		for s.trimVectorSets(w, i) && pace.Worked() <= budget {
 			pace.Step(budget / pausesPerCycle)
 		}
@@ -34,28 +34,28 @@ func (s *Space) Purge(w *Worker, budget time.Duration) {
 	}
 }
 
-// trimVectorSets frees the memory of removed vector set elements in shard i that searches or snapshots no longer use.
+// trimVectorSets frees the memory of removed vector set elements in stripe i that searches or snapshots no longer use.
 // It reports whether there is more to free.
 func (s *Space) trimVectorSets(w *Worker, i int) (more bool) {
 	s.withArena(w, i, func(a *arena.Arena) { more = types.TrimVectorSets(a) })
 	return more
 }
 
-// withArena calls f with the arena of shard i, under its lock. w must be outside the gate.
+// withArena calls f with the arena of stripe i, under its lock. w must be outside the gate.
 func (s *Space) withArena(w *Worker, i int, f func(a *arena.Arena)) {
 	w.Enter()
 	defer w.Leave()
-	w.LockShard(i)
+	w.LockStripe(i)
 	defer w.Unlock()
-	f(s.shards[i].a)
+	f(s.stripes[i].a)
 }
 
 // PurgeAll returns all free memory to the operating system. w must be inside the gate.
 func (s *Space) PurgeAll(w *Worker) {
-	for i, sh := range s.shards {
-		w.LockShard(i)
-		sh.a.IdleBytes()
-		for sh.a.Purge(purgeStep) {
+	for i, st := range s.stripes {
+		w.LockStripe(i)
+		st.a.IdleBytes()
+		for st.a.Purge(purgeStep) {
 		}
 		w.Unlock()
 	}

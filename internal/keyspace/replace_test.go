@@ -54,7 +54,7 @@ func TestReplacedUnderSnapshots(t *testing.T) {
 
 // newCluster is newSpace for cluster mode.
 func newCluster(t *testing.T) (*Space, *Worker) {
-	return openSpace(t, Options{Databases: 1, Shards: 4, Cluster: true, Config: config.Defaults()})
+	return openSpace(t, Options{Databases: 1, Stripes: 4, Cluster: true, Config: config.Defaults()})
 }
 
 // snapshot runs one snapshot from start to end. others is the number of earlier snapshots that are still running.

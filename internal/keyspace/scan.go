@@ -9,7 +9,7 @@ import (
 )
 
 // Scan visits count entries starting at cursor, or fewer at the end, and returns the next cursor, which is 0 at the
-// end. count must be at least 1. visit is called under the shard's lock and must not change anything.
+// end. count must be at least 1. visit is called under the stripe's lock and must not change anything.
 //
 // As with SCAN in Redis, every key that exists from the first call to the last is visited. The cursor is
 //
@@ -32,7 +32,7 @@ func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry
 		if i != prev {
 			page.Cursor = 0
 		}
-		a := db.s.shard(i).a
+		a := db.s.stripe(i).a
 		w.refs = db.partitions[i].keys.Page(a, &page, db.s.hash, w.refs[:0])
 		for _, r := range w.refs {
 			visit(entry.At(a, r))
@@ -42,7 +42,7 @@ func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry
 			return page.Cursor<<partitionBits | uint64(i)
 		}
 		if page.Cursor == 0 {
-			i += len(db.s.shards)
+			i += len(db.s.stripes)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func (db *DB) ScanSlots(
 	page := table.Page{Cursor: cursor, Remaining: count, Reserved: db.s.partitionBits()}
 	for ; slot <= lastSlot; slot++ {
 		w.LockSlot(slot)
-		keys, a := &db.partitions[slot].keys, db.s.shard(slot).a
+		keys, a := &db.partitions[slot].keys, db.s.stripe(slot).a
 		for more := keys.Len() != 0; more; more = page.More() {
 			w.refs = keys.Page(a, &page, db.s.hash, w.refs[:0])
 			for _, r := range w.refs {
@@ -79,28 +79,28 @@ func (db *DB) ScanSlots(
 	return slot, 0
 }
 
-// lockNextNonEmpty returns the first non-empty partition at or after i, and locks its shard. If there is none, it
-// returns len(db.partitions) and locks nothing. Partitions are visited shard by shard, so the successor of i is i plus
-// the number of shards. This order lets one lock acquisition skip the many empty partitions of a cluster node.
+// lockNextNonEmpty returns the first non-empty partition at or after i, and locks its stripe. If there is none, it
+// returns len(db.partitions) and locks nothing. Partitions are visited stripe by stripe, so the successor of i is i
+// plus the number of stripes. This order lets one lock acquisition skip the many empty partitions of a cluster node.
 func (db *DB) lockNextNonEmpty(w *Worker, i int) int {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
 	}
-	shards := len(db.s.shards)
-	for shard := i & (shards - 1); shard < shards; shard++ {
-		w.LockShard(shard)
-		for ; i < len(db.partitions); i += shards {
+	stripes := len(db.s.stripes)
+	for stripe := i & (stripes - 1); stripe < stripes; stripe++ {
+		w.LockStripe(stripe)
+		for ; i < len(db.partitions); i += stripes {
 			if db.partitions[i].keys.Len() > 0 {
 				return i
 			}
 		}
 		w.Unlock()
-		i = shard + 1
+		i = stripe + 1
 	}
 	return len(db.partitions)
 }
 
-// eachBatchSize is the number of entries after which Each unlocks a shard, at the end of a bucket.
+// eachBatchSize is the number of entries after which Each unlocks a stripe, at the end of a bucket.
 const eachBatchSize = 32
 
 // Each visits all entries, a few buckets per lock acquisition, until visit returns false. Entries that are added or
@@ -115,7 +115,7 @@ func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 		if i != prev {
 			cursor = 0
 		}
-		keys, a := &db.partitions[i].keys, db.s.shard(i).a
+		keys, a := &db.partitions[i].keys, db.s.stripe(i).a
 		w.refs, cursor = keys.Walk(a, cursor, w.refs[:0])
 		for cursor != 0 && len(w.refs) < eachBatchSize {
 			w.refs, cursor = keys.Walk(a, cursor, w.refs)
@@ -129,7 +129,7 @@ func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 		}
 		w.Unlock()
 		if cursor == 0 {
-			i += len(db.s.shards)
+			i += len(db.s.stripes)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 		if !found {
 			return dst, false
 		}
-		a := db.s.shard(i).a
+		a := db.s.stripe(i).a
 		r := db.partitions[i].keys.Random(a, w.Rng)
 		e := entry.At(a, r)
 		absent := db.Expired(w, e)
@@ -163,18 +163,18 @@ func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 	}
 }
 
-// lockRandomPartition selects a partition with a probability proportional to its size, and locks its shard. It does not
-// select a slot that is hidden because of a migration (see Space.Hidden). If there are no visible keys, ok is false and
-// nothing is locked.
+// lockRandomPartition selects a partition with a probability proportional to its size, and locks its stripe. It does
+// not select a slot that is hidden because of a migration (see Space.Hidden). If there are no visible keys, ok is false
+// and nothing is locked.
 func (db *DB) lockRandomPartition(w *Worker) (index int, ok bool) {
 	for keys := db.Len(); keys != 0; keys = db.Len() { // repeats only if keys are deleted concurrently
-		shard, n := db.shardOfKey(w.Rng.IntN(keys))
-		w.LockShard(shard)
-		if n >= db.counts[shard].tables[keyTable].entries {
+		stripe, n := db.stripeOfKey(w.Rng.IntN(keys))
+		w.LockStripe(stripe)
+		if n >= db.counts[stripe].tables[keyTable].entries {
 			w.Unlock()
 			continue
 		}
-		index = db.partitionOfEntry(shard, keyTable, n)
+		index = db.partitionOfEntry(stripe, keyTable, n)
 		if !db.s.isHiddenSlot(index) {
 			return index, true
 		}
@@ -184,16 +184,16 @@ func (db *DB) lockRandomPartition(w *Worker) (index int, ok bool) {
 	return 0, false
 }
 
-// shardOfKey returns the shard that holds the nth key of the database, and the key's number within that shard.
-func (db *DB) shardOfKey(n int) (shard, rest int) {
-	for ; shard < len(db.counts)-1; shard++ {
-		keys := int(db.counts[shard].published.Load())
+// stripeOfKey returns the stripe that holds the nth key of the database, and the key's number within that stripe.
+func (db *DB) stripeOfKey(n int) (stripe, rest int) {
+	for ; stripe < len(db.counts)-1; stripe++ {
+		keys := int(db.counts[stripe].published.Load())
 		if n < keys {
 			break
 		}
 		n -= keys
 	}
-	return shard, n
+	return stripe, n
 }
 
 // lockRandomVisibleSlot is like lockRandomPartition, but examines every slot. Unlike repeated random choices, that ends
@@ -201,7 +201,7 @@ func (db *DB) shardOfKey(n int) (shard, rest int) {
 func (db *DB) lockRandomVisibleSlot(w *Worker) (slot int, ok bool) {
 	for keys := db.VisibleLen(w); keys != 0; keys = db.VisibleLen(w) { // repeats only if keys are deleted concurrently
 		n := w.Rng.IntN(keys)
-		for i := db.lockNextNonEmpty(w, 0); i < len(db.partitions); i = db.lockNextNonEmpty(w, i+len(db.s.shards)) {
+		for i := db.lockNextNonEmpty(w, 0); i < len(db.partitions); i = db.lockNextNonEmpty(w, i+len(db.s.stripes)) {
 			n -= db.VisibleSlotLen(i)
 			if n < 0 {
 				return i, true

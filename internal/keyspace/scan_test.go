@@ -24,12 +24,14 @@ func countTies(w *Worker, db *DB) int {
 func TestScanCursorFitsInt32(t *testing.T) {
 	const keys = 3000
 	for _, test := range []struct {
-		shards  int
+		stripes int
 		cluster bool
 		prefix  string
-	}{{1, false, "k"}, {8, false, "k"}, {maxShards, false, "k"}, {4, true, "k"}, {4, true, "{one slot}"}} {
+	}{{1, false, "k"}, {8, false, "k"}, {maxStripes, false, "k"}, {4, true, "k"}, {4, true, "{one slot}"}} {
 		t.Run(fmt.Sprint(test), func(t *testing.T) {
-			s, err := New(Options{Databases: 1, Shards: test.shards, Cluster: test.cluster, Config: config.Defaults()})
+			s, err := New(Options{
+				Databases: 1, Stripes: test.stripes, Cluster: test.cluster, Config: config.Defaults(),
+			})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -20,7 +20,7 @@ func (l *SeqLock) BeginRead() (version uint64, ok bool) {
 // Validate reports whether no writer has been active since BeginRead returned the version.
 func (l *SeqLock) Validate(version uint64) bool { return l.begun.Load() == version }
 
-// MarkCompound declares that the worker may make several changes before it unlocks its shards. Worker.Lock does this
+// MarkCompound declares that the worker may make several changes before it unlocks its stripes. Worker.Lock does this
 // automatically when it locks several keys.
 func (w *Worker) MarkCompound() {
 	if !w.closed {
@@ -28,7 +28,7 @@ func (w *Worker) MarkCompound() {
 	}
 }
 
-// BeginWrite marks a write to l as in progress until the worker unlocks its shards. A listener calls BeginWrite before
+// BeginWrite marks a write to l as in progress until the worker unlocks its stripes. A listener calls BeginWrite before
 // it changes the derived data. The call has no effect if the command makes only one change (see MarkCompound), so the
 // listener itself must apply each single change atomically. It also has no effect if the worker holds the gate
 // exclusively, because there are no readers then.
@@ -39,7 +39,7 @@ func (w *Worker) BeginWrite(l *SeqLock) {
 	}
 }
 
-// endWrites ends the writes started by BeginWrite. The shards are still locked.
+// endWrites ends the writes started by BeginWrite. The stripes are still locked.
 func (w *Worker) endWrites() {
 	for _, l := range w.writing {
 		l.ended.Add(1)
@@ -48,12 +48,13 @@ func (w *Worker) endWrites() {
 	w.writing, w.compound = w.writing[:0], false
 }
 
-// LockAll locks all shards, and so waits for every command that is changing keys. The worker must hold no shard locks.
+// LockAll locks all stripes, and so waits for every command that is changing keys. The worker must hold no stripe
+// locks.
 func (w *Worker) LockAll() {
 	if w.closed {
 		return
 	}
-	for i := range w.s.shards {
+	for i := range w.s.stripes {
 		w.lockWhole(i)
 	}
 }

@@ -56,7 +56,7 @@ func (ss *SlotSnapshot) Begin(slot int) {
 // Step scans about n keys of the slot, which must be locked, and reports whether the slot is done.
 func (ss *SlotSnapshot) Step(w *Worker, n int) (done bool) {
 	slot := int(ss.slot.Load())
-	a := ss.s.shard(slot).a
+	a := ss.s.stripe(slot).a
 	page := table.Page{Cursor: ss.cursor, Remaining: n}
 	for ; ss.db < len(ss.s.dbs); ss.db++ {
 		db := ss.s.dbs[ss.db]

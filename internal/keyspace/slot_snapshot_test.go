@@ -13,7 +13,7 @@ import (
 
 // A slot snapshot delivers each key once, with its initial value, whatever is written between its steps.
 func TestSlotSnapshot(t *testing.T) {
-	s, err := New(Options{Databases: 2, Shards: 4, Cluster: true, Config: config.Defaults()})
+	s, err := New(Options{Databases: 2, Stripes: 4, Cluster: true, Config: config.Defaults()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,13 +7,13 @@ import (
 )
 
 // In cluster mode, each hash slot is one partition (hash table) of a database. Unless noted otherwise, the caller of a
-// function in this file must hold the lock of the slot's shard, or hold the gate exclusively.
+// function in this file must hold the lock of the slot's stripe, or hold the gate exclusively.
 
 // SlotOf returns the hash slot of a key. It is valid only in cluster mode and needs no lock.
 func (s *Space) SlotOf(k Key) int { return s.partitionOf(k.Hash) }
 
-// LockSlot locks the shard of a slot. The worker must hold no shard locks.
-func (w *Worker) LockSlot(slot int) { w.LockShard(slot & (len(w.s.shards) - 1)) }
+// LockSlot locks the stripe of a slot. The worker must hold no stripe locks.
+func (w *Worker) LockSlot(slot int) { w.LockStripe(slot & (len(w.s.stripes) - 1)) }
 
 // SlotLen returns the number of keys in a slot.
 func (db *DB) SlotLen(slot int) int { return db.partitions[slot].keys.Len() }
@@ -43,7 +43,7 @@ func (s *Space) IsHidden(e entry.Entry) bool {
 	return s.Hidden != nil && s.Hidden(s.SlotOf(s.Key(e.Key())))
 }
 
-// VisibleLen is like Len, but excludes hidden slots. It locks the shards itself.
+// VisibleLen is like Len, but excludes hidden slots. It locks the stripes itself.
 func (db *DB) VisibleLen(w *Worker) int {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -64,7 +64,7 @@ func (db *DB) EachInSlot(w *Worker, slot, limit int, visit func(e entry.Entry)) 
 	if invariants.Enabled {
 		w.mustCoverDB(db)
 	}
-	p, a := &db.partitions[slot], db.s.shard(slot).a
+	p, a := &db.partitions[slot], db.s.stripe(slot).a
 	for cursor, first := uint64(0), true; (first || cursor != 0) && limit > 0; first = false {
 		w.refs, cursor = p.keys.Walk(a, cursor, w.refs[:0])
 		for _, r := range w.refs[:min(limit, len(w.refs))] {
@@ -89,7 +89,7 @@ func (db *DB) emptySlot(w *Worker, slot int, notify bool) {
 }
 
 // EmptySlotStep deletes about limit keys of a migrated slot from this database, starting at cursor (0 for the start).
-// It returns the next cursor and whether there are more keys. The worker must hold no shard locks.
+// It returns the next cursor and whether there are more keys. The worker must hold no stripe locks.
 func (db *DB) EmptySlotStep(w *Worker, slot int, cursor uint64, limit int) (next uint64, more bool) {
 	var names [][]byte
 	at, next := db.ScanSlots(w, slot, slot, cursor, limit, func(e entry.Entry) {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestSlots(t *testing.T) {
-	s, err := New(Options{Databases: 1, Shards: 4, Cluster: true, Config: config.Defaults()})
+	s, err := New(Options{Databases: 1, Stripes: 4, Cluster: true, Config: config.Defaults()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,9 +59,9 @@ func TestSlots(t *testing.T) {
 	w.Leave()
 }
 
-// The expire cycle of a cluster node does not lock a shard for each of the 16384 slots.
+// The expire cycle of a cluster node does not lock a stripe for each of the 16384 slots.
 func TestExpiryPassesOverEmptySlots(t *testing.T) {
-	s, err := New(Options{Databases: 1, Shards: 4, Cluster: true, Config: config.Defaults()})
+	s, err := New(Options{Databases: 1, Stripes: 4, Cluster: true, Config: config.Defaults()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestExpiryPassesOverEmptySlots(t *testing.T) {
 // Keys in hidden slots are never returned by RandomKey or evicted, however many there are.
 func TestHiddenSlots(t *testing.T) {
 	for _, policy := range []config.EvictionPolicy{config.AllKeysRandom, config.VolatileTTL} {
-		s, w := openSpace(t, Options{Databases: 1, Shards: 4, Cluster: true, Config: config.Defaults()})
+		s, w := openSpace(t, Options{Databases: 1, Stripes: 4, Cluster: true, Config: config.Defaults()})
 		s.cfg.MaxmemoryPolicy = policy
 		s.ConfigChanged()
 		ranked(s, w, s.DB(0), 2000)

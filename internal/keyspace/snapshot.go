@@ -29,7 +29,7 @@ type Snapshot struct {
 	sink       SnapshotSink
 	bit        bool // the value that the snapshot bit has in captured and new entries
 	partitions [][]partition
-	arenas     []*arena.Arena // indexed by shard
+	arenas     []*arena.Arena // indexed by stripe
 	aborted    bool           // no more entries are passed to the sink
 	complete   bool           // Walk has read everything; owned by the goroutine that calls Walk
 	mu         sync.Mutex     // protects queue; no other lock is taken under it
@@ -42,15 +42,15 @@ type Snapshot struct {
 // frozenKey is a key whose value is frozen.
 type frozenKey struct {
 	*types.Frozen
-	db, shard int
-	copied    int64 // bytes on the heap for a compressed string; see copySize
+	db, stripe int
+	copied     int64 // bytes on the heap for a compressed string; see copySize
 }
 
 // SnapshotSink receives the contents of a snapshot. Key and QueuedBytes may be called concurrently and at any time. All
 // other methods are called by the goroutine that runs Snapshot.Walk. A large value arrives as BeginLarge, its elements
 // and EndLarge, with calls of BetweenSteps and Key in between.
 type SnapshotSink interface {
-	// Key receives an entry with a small value, from database db and arena a. It is called under the shard's lock or
+	// Key receives an entry with a small value, from database db and arena a. It is called under the stripe's lock or
 	// with the gate held exclusively.
 	Key(w *Worker, db int, a *arena.Arena, e entry.Entry)
 	// QueuedBytes returns the memory of the entries that Key has received and that have not been written yet.
@@ -116,10 +116,10 @@ func (sn *Snapshot) captureAll(w *Worker, afterStep func() bool) bool {
 func (sn *Snapshot) step(w *Worker, db, i int, cursor uint64) (next uint64, more bool) {
 	w.Enter()
 	defer w.Leave()
-	shard := i & (len(sn.arenas) - 1)
-	w.LockShard(shard)
+	stripe := i & (len(sn.arenas) - 1)
+	w.LockStripe(stripe)
 	defer w.Unlock()
-	a := sn.arenas[shard]
+	a := sn.arenas[stripe]
 	w.refs, next = sn.partitions[db][i].keys.Walk(a, cursor, w.refs[:0])
 	for _, r := range w.refs {
 		prefetch.ForWrite(a.Ptr(r)) // overlap the cache misses
@@ -130,7 +130,7 @@ func (sn *Snapshot) step(w *Worker, db, i int, cursor uint64) (next uint64, more
 			return cursor, true // return the same cursor; the next call skips the entries already captured
 		}
 		if e := entry.At(a, r); e.SnapshotBit() != sn.bit {
-			weight += sn.capture(w, shard, db, e)
+			weight += sn.capture(w, stripe, db, e)
 		}
 	}
 	return next, next != 0
@@ -145,7 +145,7 @@ func (sn *Snapshot) readFrozen(w *Worker) bool {
 		}
 		sn.sink.BeginLarge(k.db, k.Frozen)
 		for !k.step(w, func() bool { return k.Step(snapshotElements, sn.sink) }) {
-			if k.HasLong() && !sn.sink.Direct(func() { k.VisitLong(sn.sink, shardLock{w, k.shard}) }) {
+			if k.HasLong() && !sn.sink.Direct(func() { k.VisitLong(sn.sink, stripeLock{w, k.stripe}) }) {
 				return false
 			}
 			if !sn.sink.BetweenSteps() {
@@ -160,26 +160,26 @@ func (sn *Snapshot) readFrozen(w *Worker) bool {
 	}
 }
 
-// step calls f under the lock of the frozen value's shard and returns its result.
+// step calls f under the lock of the frozen value's stripe and returns its result.
 func (k frozenKey) step(w *Worker, f func() bool) bool {
-	lock := shardLock{w, k.shard}
+	lock := stripeLock{w, k.stripe}
 	lock.Lock()
 	defer lock.Unlock()
 	return f()
 }
 
-// shardLock is a sync.Locker with which a worker that is outside the gate locks one shard.
-type shardLock struct {
-	w     *Worker
-	shard int
+// stripeLock is a sync.Locker with which a worker that is outside the gate locks one stripe.
+type stripeLock struct {
+	w      *Worker
+	stripe int
 }
 
-func (l shardLock) Lock() {
+func (l stripeLock) Lock() {
 	l.w.Enter()
-	l.w.LockShard(l.shard)
+	l.w.LockStripe(l.stripe)
 }
 
-func (l shardLock) Unlock() {
+func (l stripeLock) Unlock() {
 	l.w.Unlock()
 	l.w.Leave()
 }
@@ -250,7 +250,7 @@ func (sn *Snapshot) isCurrent() bool { return sn.s.snapshot == sn }
 // preserve lets any running snapshots capture an entry that is about to change.
 func (db *DB) preserve(w *Worker, k Key, e entry.Entry) {
 	if sn := db.s.snapshot; sn != nil && e.SnapshotBit() != sn.bit {
-		sn.capture(w, db.shardOf(k).index, db.origin, e)
+		sn.capture(w, db.stripeOf(k).index, db.origin, e)
 	}
 	if ss := db.s.slotSnapshot; ss != nil {
 		ss.preserve(w, db, k, e)
@@ -258,12 +258,12 @@ func (db *DB) preserve(w *Worker, k Key, e entry.Entry) {
 }
 
 // capture adds an uncaptured entry to the snapshot. It returns the cost of doing so, on the scale of types.ReadCost.
-func (sn *Snapshot) capture(w *Worker, shard, db int, e entry.Entry) (weight int) {
+func (sn *Snapshot) capture(w *Worker, stripe, db int, e entry.Entry) (weight int) {
 	e.SetSnapshotBit(sn.bit)
 	if sn.aborted {
 		return 0
 	}
-	a := sn.arenas[shard]
+	a := sn.arenas[stripe]
 	weight, large := types.ReadCost(a, e)
 	copied := sn.copySize(e)
 	if !large && copied == 0 {
@@ -273,7 +273,7 @@ func (sn *Snapshot) capture(w *Worker, shard, db int, e entry.Entry) (weight int
 	f := types.Freeze(a, e)
 	sn.copied.Add(copied)
 	sn.mu.Lock()
-	sn.queue = append(sn.queue, frozenKey{f, db, shard, copied})
+	sn.queue = append(sn.queue, frozenKey{f, db, stripe, copied})
 	sn.mu.Unlock()
 	return snapshotBytes / 8 // an estimate of the cost of freezing
 }

@@ -23,7 +23,7 @@ func dump(s *Space) map[string]value {
 	all := map[string]value{}
 	for _, db := range s.dbs {
 		for i := range db.partitions {
-			p, a := &db.partitions[i], db.s.shard(i).a
+			p, a := &db.partitions[i], db.s.stripe(i).a
 			for b := range p.keys.Buckets() {
 				for _, r := range p.keys.Bucket(a, b, nil) {
 					e := entry.At(a, r)

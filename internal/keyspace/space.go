@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxShards = 256
+	maxStripes = 256
 	// ClusterSlots is the number of hash slots in cluster mode.
 	ClusterSlots = crc.Slots
 
@@ -30,8 +30,8 @@ type Space struct {
 	Listeners []Listener // see Listen
 
 	cfg        *config.Config
-	options    Options // Shards and shardSize hold the values actually in use
-	shards     []*Shard
+	options    Options // Stripes and stripeSize hold the values actually in use
+	stripes    []*Stripe
 	dbs        []*DB
 	seed       maphash.Seed
 	mask       uint64 // partitions - 1
@@ -43,7 +43,7 @@ type Space struct {
 	overrides     map[uint64]partitionOverride
 	overrideEpoch int64
 
-	heldWords        int                       // number of words that the bitset Worker.held needs for all shards
+	heldWords        int                       // number of words that the bitset Worker.held needs for all stripes
 	gateMu           sync.Mutex                // held by the worker that holds the gate exclusively or runs a survey
 	workers          []*Worker                 // protected by gateMu
 	publishedWorkers atomic.Pointer[[]*Worker] // a copy of workers that can be read without gateMu
@@ -86,14 +86,14 @@ type Space struct {
 	Flushes int64 // number of flushes of one or all databases; written with the gate held exclusively
 }
 
-// Shard is a lock together with the arena and the other state that it protects.
-type Shard struct {
+// Stripe is a lock together with the arena and the other state that it protects.
+type Stripe struct {
 	mu        sync.Mutex
 	micros    int64 // the latest time of a worker that has held the lock, in Unix microseconds; see time.go
 	a         *arena.Arena
 	index     int
 	settled   entry.Mark // the mark of the compression pass that has left nothing to do here; changes reset it
-	marks     shardMarks
+	marks     stripeMarks
 	freeQueue []freeJob // values queued for background freeing
 	// waiting holds the queues of blocked commands, by key name.
 	waiting      map[string]*waitList
@@ -101,12 +101,12 @@ type Shard struct {
 	// watched holds the watches of each key; see Watcher.
 	watched       map[watchKey][]*watch
 	localExpiries map[localKey]struct{} // see SetLocalExpiry
-	live          atomic.Int64          // the shard's part of Space.LiveMemory
+	live          atomic.Int64          // the stripe's part of Space.LiveMemory
 	lastLive      int64                 // a copy of live that needs no atomic load
-	lastRetired   int64                 // the shard's part of Space.RetiredMemory
-	indexBytes    int64                 // size of the shard's typeIndexes in all databases
-	// counts the entries of the shard's expiry indexes by timing wheel tag; its size also prevents false sharing
-	// between shards
+	lastRetired   int64                 // the stripe's part of Space.RetiredMemory
+	indexBytes    int64                 // size of the stripe's typeIndexes in all databases
+	// counts the entries of the stripe's expiry indexes by timing wheel tag; its size also prevents false sharing
+	// between stripes
 	tags   tagCount
 	holder *Worker // the holder of mu; only in the invariants build
 }
@@ -124,82 +124,82 @@ type DB struct {
 
 	s          *Space
 	partitions []partition
-	counts     []shardCounts // the sizes of the partitions, added up by shard
-	elements   []expiryIndex // the element expiry indexes, by shard
-	indexes    []typeIndexes // by shard
-	replaced   int           // see Replacements
-	origin     int           // the index of the database that held this data when the running snapshot began
+	counts     []stripeCounts // the sizes of the partitions, added up by stripe
+	elements   []expiryIndex  // the element expiry indexes, by stripe
+	indexes    []typeIndexes  // by stripe
+	replaced   int            // see Replacements
+	origin     int            // the index of the database that held this data when the running snapshot began
 }
 
 // Options configure a new Space.
 type Options struct {
 	Databases int
-	Shards    int  // a power of two, at most 256
+	Stripes   int  // a power of two, at most 256
 	Cluster   bool // use one partition per hash slot
 	Config    *config.Config
-	// SoftLimit lets data that cannot be refused exceed shard-max-size, up to arena.MaxSize.
+	// SoftLimit lets data that cannot be refused exceed stripe-max-size, up to arena.MaxSize.
 	SoftLimit bool
 
-	// NearFull is called under a shard's lock when the shard becomes nearly full. Full is called when an allocation
+	// NearFull is called under a stripe's lock when the stripe becomes nearly full. Full is called when an allocation
 	// fails; it must not return. Both may be nil.
 	NearFull func()
 	Full     func(reason string)
 
-	shardSize int64 // in bytes
-	extraSize int64 // the further bytes of each shard that SoftLimit allows
-	// quota is the limit of LimitShards. All arenas share it, also those that replace the present ones.
+	stripeSize int64 // in bytes
+	extraSize  int64 // the further bytes of each stripe that SoftLimit allows
+	// quota is the limit of LimitStripes. All arenas share it, also those that replace the present ones.
 	quota *atomic.Int64
 }
 
-// minPreferredShardSize is the smallest desirable shard size in bytes. A value must fit in one shard, so small shards
-// would limit the size of values. If the address space is limited, New therefore reduces the number of shards rather
-// than make them smaller than this.
-const minPreferredShardSize = 4 << 30
+// minPreferredStripeSize is the smallest desirable stripe size in bytes. A value must fit in one stripe, so small
+// stripes would limit the size of values. If the address space is limited, New therefore reduces the number of stripes
+// rather than make them smaller than this.
+const minPreferredStripeSize = 4 << 30
 
-// New returns an empty keyspace. It uses fewer shards than requested if the address space is limited.
+// New returns an empty keyspace. It uses fewer stripes than requested if the address space is limited.
 func New(o Options) (*Space, error) {
-	if o.Shards < 1 || o.Shards > maxShards || o.Shards&(o.Shards-1) != 0 {
-		return nil, fmt.Errorf("keyspace: %d shards: want a power of two up to %d", o.Shards, maxShards)
+	if o.Stripes < 1 || o.Stripes > maxStripes || o.Stripes&(o.Stripes-1) != 0 {
+		return nil, fmt.Errorf("keyspace: %d stripes: want a power of two up to %d", o.Stripes, maxStripes)
 	}
 	cfg := o.Config
-	if err := arena.Widen(cfg.ShardMaxSize); err != nil {
-		return nil, fmt.Errorf("shard-max-size: %w", err)
+	if err := arena.Widen(cfg.StripeMaxSize); err != nil {
+		return nil, fmt.Errorf("stripe-max-size: %w", err)
 	}
-	size := arena.Fit(o.Shards)
-	for ; size < minPreferredShardSize && o.Shards > 1; size = arena.Fit(o.Shards) {
-		o.Shards /= 2
+	size := arena.Fit(o.Stripes)
+	for ; size < minPreferredStripeSize && o.Stripes > 1; size = arena.Fit(o.Stripes) {
+		o.Stripes /= 2
 	}
-	o.shardSize = min(size, cfg.ShardMaxSize)
+	o.stripeSize = min(size, cfg.StripeMaxSize)
 	o.quota = new(atomic.Int64)
-	o.quota.Store(o.shardSize)
+	o.quota.Store(o.stripeSize)
 	if o.SoftLimit {
-		o.extraSize = max(min(size, arena.MaxSize)-o.shardSize, 0)
+		o.extraSize = max(min(size, arena.MaxSize)-o.stripeSize, 0)
 	}
 	return open(o)
 }
 
-// open is like New, but uses exactly the number and size of shards given in o.
+// open is like New, but uses exactly the number and size of stripes given in o.
 func open(o Options) (*Space, error) {
-	s := &Space{cfg: o.Config, options: o, seed: maphash.MakeSeed(), partitions: o.Shards, cluster: o.Cluster}
-	s.heldWords = (o.Shards + 63) / 64
+	s := &Space{cfg: o.Config, options: o, seed: maphash.MakeSeed(), partitions: o.Stripes, cluster: o.Cluster}
+	s.heldWords = (o.Stripes + 63) / 64
 	if o.Cluster {
 		s.partitions = ClusterSlots
 	}
 	s.mask = uint64(s.partitions - 1)
-	for i := range o.Shards {
-		a, err := arena.New(o.shardSize + o.extraSize)
+	for i := range o.Stripes {
+		a, err := arena.New(o.stripeSize + o.extraSize)
 		if err != nil {
-			s.releaseShards()
+			s.releaseStripes()
 			return nil, err
 		}
 		a.SetQuota(o.quota)
 		a.OnNearlyFull, a.OnFull = o.NearFull, o.Full
-		s.shards = append(s.shards, &Shard{a: a, index: i})
+		s.stripes = append(s.stripes, &Stripe{a: a, index: i})
 	}
 	for i := range o.Databases {
 		s.dbs = append(s.dbs, &DB{
 			Index: i, s: s, partitions: make([]partition, s.partitions), counts: s.newCounts(),
-			elements: make([]expiryIndex, o.Shards), indexes: make([]typeIndexes, o.Shards),
+			elements: make([]expiryIndex, o.Stripes), indexes: make([]typeIndexes, o.Stripes),
 		})
 	}
 	s.lazy.wake = make(chan struct{}, 1)
@@ -216,12 +216,12 @@ func (s *Space) Release(w *Worker) {
 	if !w.closed {
 		panic("keyspace: Release with the gate open")
 	}
-	s.releaseShards()
+	s.releaseStripes()
 }
 
-func (s *Space) releaseShards() {
-	for _, sh := range s.shards {
-		_ = sh.a.Release() // nothing can be done if munmap fails
+func (s *Space) releaseStripes() {
+	for _, st := range s.stripes {
+		_ = st.a.Release() // nothing can be done if munmap fails
 	}
 }
 
@@ -242,8 +242,8 @@ func (s *Space) Databases() int { return len(s.dbs) }
 // DB returns database i, for 0 <= i < Databases(). The pointer never changes; Swap exchanges only the contents.
 func (s *Space) DB(i int) *DB { return s.dbs[i] }
 
-// Shards returns the number of shards.
-func (s *Space) Shards() int { return len(s.shards) }
+// Stripes returns the number of stripes.
+func (s *Space) Stripes() int { return len(s.stripes) }
 
 // Key is a key name with its hash, which is computed once per command.
 type Key struct {
@@ -254,8 +254,8 @@ type Key struct {
 // Clone returns k with a copy of its name.
 func (k Key) Clone() Key { return Key{bytes.Clone(k.Name), k.Hash} }
 
-// ShardOf returns the index of k's shard, which is the same in all databases.
-func (s *Space) ShardOf(k Key) int { return s.partitionOf(k.Hash) & (len(s.shards) - 1) }
+// StripeOf returns the index of k's stripe, which is the same in all databases.
+func (s *Space) StripeOf(k Key) int { return s.partitionOf(k.Hash) & (len(s.stripes) - 1) }
 
 // Key hashes a key name.
 func (s *Space) Key(name []byte) Key {
@@ -274,35 +274,35 @@ func (s *Space) Fingerprint() uint32 { return uint32(maphash.String(s.seed, "pla
 func (s *Space) partitionOf(h uint64) int { return int(h >> partitionShift & s.mask) }
 
 func (db *DB) partition(k Key) *partition { return &db.partitions[db.s.partitionOf(k.Hash)] }
-func (db *DB) shardOf(k Key) *Shard {
-	return db.s.shards[db.s.partitionOf(k.Hash)&(len(db.s.shards)-1)]
+func (db *DB) stripeOf(k Key) *Stripe {
+	return db.s.stripes[db.s.partitionOf(k.Hash)&(len(db.s.stripes)-1)]
 }
-func (s *Space) shard(p int) *Shard     { return s.shards[p&(len(s.shards)-1)] }
-func (db *DB) arena(k Key) *arena.Arena { return db.shardOf(k).a }
+func (s *Space) stripe(p int) *Stripe   { return s.stripes[p&(len(s.stripes)-1)] }
+func (db *DB) arena(k Key) *arena.Arena { return db.stripeOf(k).a }
 
 // Arena returns the arena that holds k's value.
-func (db *DB) Arena(k Key) *arena.Arena { return db.shardOf(k).a }
+func (db *DB) Arena(k Key) *arena.Arena { return db.stripeOf(k).a }
 
-// publish makes the shard's memory use visible to other workers, and returns the growth of its live memory in bytes
+// publish makes the stripe's memory use visible to other workers, and returns the growth of its live memory in bytes
 // since the last call.
-func (s *Space) publish(sh *Shard) (growth int64) {
-	live := sh.a.Live() + sh.indexBytes
-	growth = live - sh.lastLive
+func (s *Space) publish(st *Stripe) (growth int64) {
+	live := st.a.Live() + st.indexBytes
+	growth = live - st.lastLive
 	if growth != 0 {
-		sh.lastLive = live
-		sh.live.Store(live)
+		st.lastLive = live
+		st.live.Store(live)
 	}
-	if retired := sh.a.Retired(); retired != sh.lastRetired {
-		s.retired.Add(retired - sh.lastRetired)
-		sh.lastRetired = retired
+	if retired := st.a.Retired(); retired != st.lastRetired {
+		s.retired.Add(retired - st.lastRetired)
+		st.lastRetired = retired
 	}
 	return growth
 }
 
-// publishUsed calls publish for all shards and returns their total growth.
+// publishUsed calls publish for all stripes and returns their total growth.
 func (s *Space) publishUsed() (growth int64) {
-	for _, sh := range s.shards {
-		growth += s.publish(sh)
+	for _, st := range s.stripes {
+		growth += s.publish(st)
 	}
 	return growth
 }
@@ -317,22 +317,22 @@ func (s *Space) RetiredMemory() int64 { return s.retired.Load() }
 // LiveMemory returns the part of UsedMemory that is not retired.
 func (s *Space) LiveMemory() int64 {
 	n := int64(0)
-	for _, sh := range s.shards {
-		n += sh.live.Load()
+	for _, st := range s.stripes {
+		n += st.live.Load()
 	}
 	return n
 }
 
-// MappedMemory returns the number of bytes that the arenas have obtained from the operating system. It locks the shards
-// one at a time.
+// MappedMemory returns the number of bytes that the arenas have obtained from the operating system. It locks the
+// stripes one at a time.
 func (s *Space) MappedMemory(w *Worker) (n int64) {
 	s.EachArena(w, func(a *arena.Arena) { n += a.Mapped() })
 	return n
 }
 
-// EachArena calls f with the arena of each shard, under the shard's lock. f must not change anything.
+// EachArena calls f with the arena of each stripe, under the stripe's lock. f must not change anything.
 func (s *Space) EachArena(w *Worker, f func(a *arena.Arena)) {
-	s.readShards(w, func(i int) { f(s.shards[i].a) })
+	s.readStripes(w, func(i int) { f(s.stripes[i].a) })
 }
 
 // ResetStats clears the statistics of all workers. The gate must be held exclusively.

@@ -32,11 +32,11 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 	}
 	s.adoptOverrides(w, t)
 	old := s.arenas()
-	for i, sh := range s.shards {
-		sh.a = t.shards[i].a
-		sh.freeQueue = t.shards[i].freeQueue
-		sh.tags = t.shards[i].tags
-		sh.indexBytes = t.shards[i].indexBytes
+	for i, st := range s.stripes {
+		st.a = t.stripes[i].a
+		st.freeQueue = t.stripes[i].freeQueue
+		st.tags = t.stripes[i].tags
+		st.indexBytes = t.stripes[i].indexBytes
 	}
 	for i, db := range s.dbs {
 		db.partitions = t.dbs[i].partitions
@@ -65,10 +65,10 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 // Discard releases the memory of a staging keyspace that is no longer needed.
 func (s *Space) Discard() { go releaseArenas(s.arenas()) }
 
-// arenas returns the arenas of all shards.
+// arenas returns the arenas of all stripes.
 func (s *Space) arenas() (all []*arena.Arena) {
-	for _, sh := range s.shards {
-		all = append(all, sh.a)
+	for _, st := range s.stripes {
+		all = append(all, st.a)
 	}
 	return all
 }

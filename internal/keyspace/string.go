@@ -65,7 +65,7 @@ func (db *DB) SetStringBlock(w *Worker, k Key, block arena.Ref, size int) entry.
 // new value in the entry.
 func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.Entry {
 	if invariants.Enabled {
-		w.mustHold(db.shardOf(k))
+		w.mustHold(db.stripeOf(k))
 		w.mustCoverKey(db, k)
 	}
 	e, p := db.find(k)

@@ -10,7 +10,7 @@ import "vermilion/internal/base/invariants"
 // Survey calls f, which may call Visit and VisitAll. Meanwhile no other worker holds the gate exclusively or runs a
 // survey, so f may also access state that is reserved for surveys and the exclusive holder of the gate.
 //
-// w must be inside the gate and hold no shard locks. Unless it holds the gate exclusively, it leaves the gate for a
+// w must be inside the gate and hold no stripe locks. Unless it holds the gate exclusively, it leaves the gate for a
 // moment before f is called. f must not close the gate.
 func (w *Worker) Survey(f func()) {
 	if w.closed {
@@ -27,7 +27,8 @@ func (w *Worker) Survey(f func()) {
 }
 
 // Visit calls f while the owner of another worker is kept outside the gate. f may access the state that this owner
-// uses inside the gate, and should be brief. w must run a survey and hold no shard locks, or hold the gate exclusively.
+// uses inside the gate, and should be brief. w must run a survey and hold no stripe locks, or hold the gate
+// exclusively.
 func (w *Worker) Visit(other *Worker, f func()) {
 	if w.closed || w == other {
 		f()

@@ -3,8 +3,8 @@ package keyspace
 import "time"
 
 // A worker reads the clock before it locks its keys, and only once for many commands. Another worker that has read a
-// later time may get the lock first. To keep time from going back on a key, each shard remembers the latest time at
-// which it was locked, and a worker that locks the shard adopts that time if its own is earlier. This is a Lamport
+// later time may get the lock first. To keep time from going back on a key, each stripe remembers the latest time at
+// which it was locked, and a worker that locks the stripe adopts that time if its own is earlier. This is a Lamport
 // clock (Lamport 1978) with the locks as its messages, and it needs no further clock reads.
 //
 // If the system clock is set back by less than ClockStepThreshold, time stalls until the clock has caught up. A
@@ -50,7 +50,7 @@ func (w *Worker) setTime(micros int64) {
 	w.Now = micros / 1000
 }
 
-// catchUp advances the worker's time to the later time that a shard or the worker itself has already seen, unless the
+// catchUp advances the worker's time to the later time that a stripe or the worker itself has already seen, unless the
 // system clock has since stepped back.
 func (w *Worker) catchUp(seen int64) {
 	if seen-w.micros >= clockStepMicros { // either the worker has waited for long, or the clock has stepped
@@ -62,26 +62,26 @@ func (w *Worker) catchUp(seen int64) {
 	w.setTime(seen)
 }
 
-// adoptTime is called when the worker has locked sh and has not yet used its time.
-func (w *Worker) adoptTime(sh *Shard) {
-	if sh.micros > w.micros {
-		w.catchUp(sh.micros)
-		sh.micros = w.micros // lower than before only after a step of the clock
+// adoptTime is called when the worker has locked st and has not yet used its time.
+func (w *Worker) adoptTime(st *Stripe) {
+	if st.micros > w.micros {
+		w.catchUp(st.micros)
+		st.micros = w.micros // lower than before only after a step of the clock
 	}
 }
 
 // adoptTimeLate is like adoptTime, for a sequence of commands that is already under way (see BeginUndo). It fails if
 // the commands could notice the change of time.
-func (w *Worker) adoptTimeLate(sh *Shard) bool {
-	if sh.micros <= w.micros {
+func (w *Worker) adoptTimeLate(st *Stripe) bool {
+	if st.micros <= w.micros {
 		return true
 	}
-	if w.undo.sawMicros || sh.micros/1000 != w.Now {
+	if w.undo.sawMicros || st.micros/1000 != w.Now {
 		return false
 	}
-	w.micros = sh.micros
+	w.micros = st.micros
 	return true
 }
 
-// recordTime is called before the worker unlocks sh.
-func (w *Worker) recordTime(sh *Shard) { sh.micros = max(sh.micros, w.micros) }
+// recordTime is called before the worker unlocks st.
+func (w *Worker) recordTime(st *Stripe) { st.micros = max(st.micros, w.micros) }

@@ -7,9 +7,9 @@ import (
 	"vermilion/internal/types"
 )
 
-// typeIndexes holds the indexes that object types keep of their values (see object.Index) in one shard of one database.
-// The shard's lock protects it. Like the expiry indexes, these are updated wherever a key gets or loses a value. They
-// are therefore never rebuilt, and cost the keys of other types nothing.
+// typeIndexes holds the indexes that object types keep of their values (see object.Index) in one stripe of one
+// database. The stripe's lock protects it. Like the expiry indexes, these are updated wherever a key gets or loses a
+// value. They are therefore never rebuilt, and cost the keys of other types nothing.
 type typeIndexes map[entry.Type]object.Index
 
 // isIndexed reports whether type t keeps an index of its values.
@@ -40,43 +40,43 @@ func (db *DB) Reindex(k Key) {
 	db.changeIndex(k, e.Type(), func(ix object.Index) { ix.Update(k.Name, db.arena(k), e.Root()) })
 }
 
-// changeIndex calls change with the index of type t in k's shard, which it creates if necessary, and accounts for the
+// changeIndex calls change with the index of type t in k's stripe, which it creates if necessary, and accounts for the
 // memory.
 func (db *DB) changeIndex(k Key, t entry.Type, change func(ix object.Index)) {
-	sh := db.shardOf(k)
-	if db.indexes[sh.index] == nil {
-		db.indexes[sh.index] = typeIndexes{}
+	st := db.stripeOf(k)
+	if db.indexes[st.index] == nil {
+		db.indexes[st.index] = typeIndexes{}
 	}
-	ix := db.indexes[sh.index][t]
+	ix := db.indexes[st.index][t]
 	if ix == nil {
 		ix = types.ObjectType(t).NewIndex()
-		db.indexes[sh.index][t] = ix
+		db.indexes[st.index][t] = ix
 	}
 	before := ix.Bytes()
 	change(ix)
-	sh.indexBytes += int64(ix.Bytes() - before)
+	st.indexBytes += int64(ix.Bytes() - before)
 }
 
-// dropIndexes discards the indexes of all types in a shard.
-func (db *DB) dropIndexes(sh *Shard) {
-	for _, ix := range db.indexes[sh.index] {
-		sh.indexBytes -= int64(ix.Bytes())
+// dropIndexes discards the indexes of all types in a stripe.
+func (db *DB) dropIndexes(st *Stripe) {
+	for _, ix := range db.indexes[st.index] {
+		st.indexBytes -= int64(ix.Bytes())
 	}
-	db.indexes[sh.index] = nil
+	db.indexes[st.index] = nil
 }
 
-// ReadIndex locks a shard and calls read with its index of type t, if it has one. The index may list expired keys. The
-// worker must hold no shard locks.
-func (db *DB) ReadIndex(w *Worker, shard int, t entry.Type, read func(ix object.Index)) {
-	if db.counts[shard].published.Load() == 0 && !w.closed {
+// ReadIndex locks a stripe and calls read with its index of type t, if it has one. The index may list expired keys. The
+// worker must hold no stripe locks.
+func (db *DB) ReadIndex(w *Worker, stripe int, t entry.Type, read func(ix object.Index)) {
+	if db.counts[stripe].published.Load() == 0 && !w.closed {
 		return
 	}
-	w.readShard(shard, func(int) {
-		if ix := db.indexes[shard][t]; ix != nil {
+	w.readStripe(stripe, func(int) {
+		if ix := db.indexes[stripe][t]; ix != nil {
 			read(ix)
 		}
 	})
 }
 
-// IndexOf returns the index of type t in k's shard, or nil if there is none. k must be locked.
-func (db *DB) IndexOf(k Key, t entry.Type) object.Index { return db.indexes[db.shardOf(k).index][t] }
+// IndexOf returns the index of type t in k's stripe, or nil if there is none. k must be locked.
+func (db *DB) IndexOf(k Key, t entry.Type) object.Index { return db.indexes[db.stripeOf(k).index][t] }

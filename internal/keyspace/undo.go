@@ -66,7 +66,7 @@ func (w *Worker) BeginUndo() {
 // command may change k. It returns false if the command must not run: the lock is not available, another command may
 // have seen a later time on k, or the change could not be rolled back cheaply.
 func (db *DB) Acquire(w *Worker, k Key, forWrite bool) bool {
-	if sh := db.shardOf(k); !w.tryLock(sh) || !w.adoptTimeLate(sh) {
+	if st := db.stripeOf(k); !w.tryLock(st) || !w.adoptTimeLate(st) {
 		return false
 	}
 	if w.s.Hooks.Log != nil {
@@ -84,7 +84,7 @@ func (db *DB) Acquire(w *Worker, k Key, forWrite bool) bool {
 	case db.Expired(w, e):
 		// Even a read deletes the key. Whether that counts as a change for WATCH depends on the state of the key at the
 		// time of the notification, so the notification cannot be deferred.
-		return len(db.shardOf(k).watched) == 0 && db.saveImage(w, k, e)
+		return len(db.stripeOf(k).watched) == 0 && db.saveImage(w, k, e)
 	}
 	return !forWrite || db.saveImage(w, k, e)
 }
@@ -180,7 +180,7 @@ func (w *Worker) Rollback() {
 		image.db.restore(w, image.key, image.entry)
 	}
 	w.unit.reset()
-	u.stats.ShardLocks, u.stats.Commits = w.Stats.ShardLocks, w.Stats.Commits // this work is not undone
+	u.stats.StripeLocks, u.stats.Commits = w.Stats.StripeLocks, w.Stats.Commits // this work is not undone
 	w.Dirty, w.Stats = u.dirty, u.stats
 	u.active = false
 	u.reset()

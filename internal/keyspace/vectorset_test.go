@@ -25,7 +25,7 @@ func addVectors(w *Worker, db *DB, k Key, n int) (g *hnsw.Graph) {
 	return g
 }
 
-// TestLinkMoved checks that queued vectors are linked even if their set has moved to another name, shard and database.
+// TestLinkMoved checks that queued vectors are linked even if their set has moved to another name, stripe and database.
 func TestLinkMoved(t *testing.T) {
 	s, w := newSpace(t, 16, 2)
 	from, db := s.DB(0), s.DB(1)

@@ -38,14 +38,14 @@ type waitList struct {
 
 	// The next fields summarize the queue, so that LockServing need not scan it. They may still reflect waiters that
 	// have left, which causes only unnecessary locking. See summarize.
-	shards         [maxShards / 64]uint64 // bit set of the shards of the waiters' Keys and ExtraKeys
-	mixedExtraKeys bool                   // the waiters do not all have the same ExtraKeys
-	departed       int                    // number of waiters removed since the summary was computed
+	stripes        [maxStripes / 64]uint64 // bit set of the stripes of the waiters' Keys and ExtraKeys
+	mixedExtraKeys bool                    // the waiters do not all have the same ExtraKeys
+	departed       int                     // number of waiters removed since the summary was computed
 
 	visited bool // the list is in Worker.visitedLists
 }
 
-// Limits on the empty wait lists that a shard keeps for reuse.
+// Limits on the empty wait lists that a stripe keeps for reuse.
 const (
 	maxSpareQueueCap  = 16
 	maxSpareNameCap   = 256
@@ -65,18 +65,18 @@ func WaitBytes(k Key) int64 {
 	return overhead + int64(len(k.Name))
 }
 
-// AddWaiter appends a waiter to the queues of its keys, whose shards must be locked. The key names must stay valid
+// AddWaiter appends a waiter to the queues of its keys, whose stripes must be locked. The key names must stay valid
 // until the waiter is removed.
 func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 	for _, k := range waiter.Keys {
-		sh := waiter.DB.shardOf(k)
+		st := waiter.DB.stripeOf(k)
 		if invariants.Enabled {
-			w.mustHold(sh)
+			w.mustHold(st)
 		}
-		l := sh.waiting[string(k.Name)]
+		l := st.waiting[string(k.Name)]
 		if l == nil {
-			if n := len(sh.spareWaiting); n > 0 {
-				l, sh.spareWaiting = sh.spareWaiting[n-1], sh.spareWaiting[:n-1]
+			if n := len(st.spareWaiting); n > 0 {
+				l, st.spareWaiting = st.spareWaiting[n-1], st.spareWaiting[:n-1]
 			} else {
 				l = &waitList{}
 			}
@@ -85,7 +85,7 @@ func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 			l.queue = l.backing[:0]
 			l.deleteWaiters = 0
 			s.summarize(l)
-			sh.addWaiting(l)
+			st.addWaiting(l)
 		}
 		if n := len(l.queue); n > 0 && l.queue[n-1] == waiter {
 			continue // the command named the key twice
@@ -103,7 +103,7 @@ func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 
 // summarize recomputes the summary of l from its queue.
 func (s *Space) summarize(l *waitList) {
-	clear(l.shards[:])
+	clear(l.stripes[:])
 	l.mixedExtraKeys, l.departed = false, 0
 	for _, waiter := range l.queue {
 		s.addToSummary(l, waiter)
@@ -114,8 +114,8 @@ func (s *Space) summarize(l *waitList) {
 func (s *Space) addToSummary(l *waitList, waiter *Waiter) {
 	for _, keys := range [...][]Key{waiter.Keys, waiter.ExtraKeys} {
 		for _, k := range keys {
-			i := s.ShardOf(k)
-			l.shards[i/64] |= 1 << (i % 64)
+			i := s.StripeOf(k)
+			l.stripes[i/64] |= 1 << (i % 64)
 		}
 	}
 	sameName := func(a, b Key) bool { return bytes.Equal(a.Name, b.Name) }
@@ -125,25 +125,25 @@ func (s *Space) addToSummary(l *waitList, waiter *Waiter) {
 }
 
 // addWaiting registers the wait list of a key that has none.
-func (sh *Shard) addWaiting(l *waitList) {
-	if sh.waiting == nil {
-		sh.waiting = map[string]*waitList{}
+func (st *Stripe) addWaiting(l *waitList) {
+	if st.waiting == nil {
+		st.waiting = map[string]*waitList{}
 	}
-	sh.waiting[unsafe.String(unsafe.SliceData(l.key.Name), len(l.key.Name))] = l
+	st.waiting[unsafe.String(unsafe.SliceData(l.key.Name), len(l.key.Name))] = l
 }
 
-// RemoveWaiter removes a waiter from the queues of its keys, whose shards must be locked.
+// RemoveWaiter removes a waiter from the queues of its keys, whose stripes must be locked.
 func (s *Space) RemoveWaiter(w *Worker, waiter *Waiter) {
 	for _, k := range waiter.Keys {
-		sh := waiter.DB.shardOf(k)
+		st := waiter.DB.stripeOf(k)
 		if invariants.Enabled {
-			w.mustHold(sh)
+			w.mustHold(st)
 		}
-		l := sh.waiting[string(k.Name)]
+		l := st.waiting[string(k.Name)]
 		switch {
 		case l == nil:
 		case l.remove(waiter):
-			sh.removeWaiting(l)
+			st.removeWaiting(l)
 		case l.departed > len(l.queue): // recomputing this rarely costs amortized constant time per removal
 			s.summarize(l)
 		}
@@ -151,11 +151,11 @@ func (s *Space) RemoveWaiter(w *Worker, waiter *Waiter) {
 }
 
 // removeWaiting unregisters an empty wait list, and keeps it for reuse if it is small.
-func (sh *Shard) removeWaiting(l *waitList) {
-	delete(sh.waiting, string(l.key.Name))
+func (st *Stripe) removeWaiting(l *waitList) {
+	delete(st.waiting, string(l.key.Name))
 	small := cap(l.backing) <= maxSpareQueueCap && cap(l.key.Name) <= maxSpareNameCap
-	if small && len(sh.spareWaiting) < maxSpareWaitLists {
-		sh.spareWaiting = append(sh.spareWaiting, l)
+	if small && len(st.spareWaiting) < maxSpareWaitLists {
+		st.spareWaiting = append(st.spareWaiting, l)
 	}
 }
 
@@ -195,8 +195,8 @@ func (l *waitList) hasWaiterFor(db *DB, t entry.Type) bool {
 
 // signal adds k to w.Ready if one of its waiters can now be served. The worker serves the waiters after its command,
 // while it still holds the locks. A key that changes again while waiters are served is added again.
-func (db *DB) signal(w *Worker, sh *Shard, k Key) {
-	l := sh.waiting[string(k.Name)]
+func (db *DB) signal(w *Worker, st *Stripe, k Key) {
+	l := st.waiting[string(k.Name)]
 	if l == nil {
 		return
 	}
@@ -217,14 +217,14 @@ func (db *DB) signal(w *Worker, sh *Shard, k Key) {
 }
 
 // Signal marks k as ready for its waiters without a change to k's value. DB.Modified does the same after a change.
-func (db *DB) Signal(w *Worker, k Key) { db.signal(w, db.shardOf(k), k) }
+func (db *DB) Signal(w *Worker, k Key) { db.signal(w, db.stripeOf(k), k) }
 
 // signalAll calls signal for all awaited keys of the given databases. The gate must be held exclusively.
 func (s *Space) signalAll(w *Worker, dbs ...*DB) {
-	for _, sh := range s.shards {
-		for name := range sh.waiting {
+	for _, st := range s.stripes {
+		for name := range st.waiting {
 			for _, db := range dbs {
-				db.signal(w, sh, s.Key([]byte(name)))
+				db.signal(w, st, s.Key([]byte(name)))
 			}
 		}
 	}
@@ -233,11 +233,11 @@ func (s *Space) signalAll(w *Worker, dbs ...*DB) {
 // ServeReady serves the waiters of all keys in w.Ready, oldest first, including keys that become ready in the process.
 // The worker must still hold the locks that it took with LockServing.
 func (w *Worker) ServeReady() {
-	w.widenToShards() // waiters access keys of their own, and other threads may send their replies at once
+	w.widenToStripes() // waiters access keys of their own, and other threads may send their replies at once
 	for w.served < len(w.Ready) {
 		r := w.Ready[w.served]
 		w.served++
-		if l := r.DB.shardOf(r.Key).waiting[string(r.Key.Name)]; l != nil {
+		if l := r.DB.stripeOf(r.Key).waiting[string(r.Key.Name)]; l != nil {
 			w.serve(l, r)
 		}
 	}
@@ -246,7 +246,7 @@ func (w *Worker) ServeReady() {
 }
 
 // LockAndServe is like ServeReady, for keys that have changed without LockServing: by expiry, eviction or loading. It
-// takes the necessary locks itself, so the worker must hold no shard locks.
+// takes the necessary locks itself, so the worker must hold no stripe locks.
 func (w *Worker) LockAndServe() {
 	ready := w.Ready
 	w.Ready = nil
@@ -284,11 +284,11 @@ func (w *Worker) LockServing(db *DB, keys []Key) {
 		return
 	}
 	for w.anyWaiting(db, keys) {
-		set := w.servingShards(keys...)
+		set := w.servingStripes(keys...)
 		if set == w.held {
 			return
 		}
-		// Shards must be locked in ascending order, so release them all and lock the larger set. The queues may change
+		// Stripes must be locked in ascending order, so release them all and lock the larger set. The queues may change
 		// while no lock is held, so the loop then checks them again.
 		w.Unlock()
 		w.lockSet(&set)
@@ -296,11 +296,12 @@ func (w *Worker) LockServing(db *DB, keys []Key) {
 	}
 }
 
-// servingShards returns the set of the shards that the worker holds, plus those that addServingShards finds for keys.
-func (w *Worker) servingShards(keys ...Key) [maxShards / 64]uint64 {
+// servingStripes returns the set of the stripes that the worker holds, plus those that addServingStripes finds for
+// keys.
+func (w *Worker) servingStripes(keys ...Key) [maxStripes / 64]uint64 {
 	set := w.held
 	for _, k := range keys {
-		w.addServingShards(&set, k)
+		w.addServingStripes(&set, k)
 	}
 	for i, l := range w.visitedLists {
 		l.visited, w.visitedLists[i] = false, nil
@@ -311,39 +312,39 @@ func (w *Worker) servingShards(keys ...Key) [maxShards / 64]uint64 {
 
 // canServe reports whether the worker holds all the locks that it needs to serve the waiters of k, which is locked.
 func (w *Worker) canServe(db *DB, k Key) bool {
-	return len(db.shardOf(k).waiting) == 0 || w.servingShards(k) == w.held
+	return len(db.stripeOf(k).waiting) == 0 || w.servingStripes(k) == w.held
 }
 
 func (w *Worker) anyWaiting(db *DB, keys []Key) bool {
 	for _, k := range keys {
-		if len(db.shardOf(k).waiting) != 0 {
+		if len(db.stripeOf(k).waiting) != 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// addServingShards adds to set the shards that serving k's waiters would access. It can inspect only the queues in
-// shards that are already locked, so the caller must repeat the call after it has locked the added shards.
-func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
-	i := w.s.partitionOf(k.Hash) & (len(w.s.shards) - 1)
+// addServingStripes adds to set the stripes that serving k's waiters would access. It can inspect only the queues in
+// stripes that are already locked, so the caller must repeat the call after it has locked the added stripes.
+func (w *Worker) addServingStripes(set *[maxStripes / 64]uint64, k Key) {
+	i := w.s.partitionOf(k.Hash) & (len(w.s.stripes) - 1)
 	set[i/64] |= 1 << (i % 64)
-	sh := w.s.shards[i]
-	if !w.holds(sh) {
+	st := w.s.stripes[i]
+	if !w.holds(st) {
 		return
 	}
-	l := sh.waiting[string(k.Name)]
+	l := st.waiting[string(k.Name)]
 	if l == nil || l.visited {
 		return
 	}
 	l.visited = true
 	w.visitedLists = append(w.visitedLists, l)
-	numShards := 0
+	numStripes := 0
 	for word := range set {
-		set[word] |= l.shards[word]
-		numShards += bits.OnesCount64(set[word])
+		set[word] |= l.stripes[word]
+		numStripes += bits.OnesCount64(set[word])
 	}
-	if numShards == len(w.s.shards) {
+	if numStripes == len(w.s.stripes) {
 		return
 	}
 	// Serving a waiter changes its ExtraKeys, which may have waiters of their own.
@@ -353,23 +354,23 @@ func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 	}
 	for _, waiter := range waiters {
 		for _, other := range waiter.ExtraKeys {
-			w.addServingShards(set, other)
+			w.addServingStripes(set, other)
 		}
 	}
 }
 
 // CountAwaitedKeys returns three counts: the keys that have waiters, the keys that have waiters with WakeOnDelete, and
-// the watched keys. It locks the shards one at a time.
+// the watched keys. It locks the stripes one at a time.
 func (s *Space) CountAwaitedKeys(w *Worker) (awaited, awaitedOnDelete, watched int) {
-	s.readShards(w, func(i int) {
-		sh := s.shards[i]
-		awaited += len(sh.waiting)
-		for _, list := range sh.waiting {
+	s.readStripes(w, func(i int) {
+		st := s.stripes[i]
+		awaited += len(st.waiting)
+		for _, list := range st.waiting {
 			if list.deleteWaiters != 0 {
 				awaitedOnDelete++
 			}
 		}
-		watched += len(sh.watched)
+		watched += len(st.watched)
 	})
 	return awaited, awaitedOnDelete, watched
 }

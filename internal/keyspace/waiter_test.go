@@ -81,9 +81,9 @@ func (x *waiters) expect(t *testing.T, got, want string) {
 
 func (x *waiters) expectNoWaiters(t *testing.T) {
 	t.Helper()
-	for _, sh := range x.s.shards {
-		if len(sh.waiting) != 0 {
-			t.Errorf("shard %d still has %d keys with waiters", sh.index, len(sh.waiting))
+	for _, st := range x.s.stripes {
+		if len(st.waiting) != 0 {
+			t.Errorf("stripe %d still has %d keys with waiters", st.index, len(st.waiting))
 		}
 	}
 }
@@ -175,7 +175,7 @@ func TestExpiredKeyIsNotServed(t *testing.T) {
 }
 
 // TestServedWaiterMakesKeysReady checks that serving one waiter can make another's key ready. The invariants build
-// panics unless all shards of the chain are locked.
+// panics unless all stripes of the chain are locked.
 func TestServedWaiterMakesKeysReady(t *testing.T) {
 	x := newWaiters(t)
 	var chain []string
@@ -189,7 +189,7 @@ func TestServedWaiterMakesKeysReady(t *testing.T) {
 	x.expectNoWaiters(t)
 }
 
-// TestLockServingLocksNoMore checks that a waiter for another key in the same shard causes no extra locks.
+// TestLockServingLocksNoMore checks that a waiter for another key in the same stripe causes no extra locks.
 func TestLockServingLocksNoMore(t *testing.T) {
 	x := newWaiters(t)
 	x.wait("1", "a b c d e f g h i j", "")
@@ -197,7 +197,7 @@ func TestLockServingLocksNoMore(t *testing.T) {
 	x.w.Enter()
 	x.w.LockServing(x.db, []Key{free})
 	want := [len(x.w.held)]uint64{}
-	i := x.db.shardOf(free).index
+	i := x.db.stripeOf(free).index
 	want[i/64] |= 1 << (i % 64)
 	if !slices.Equal(x.w.held[:], want[:]) {
 		t.Errorf("locked %b, want %b", x.w.held, want)
@@ -209,7 +209,7 @@ func TestLockServingLocksNoMore(t *testing.T) {
 // TestLockServingFollowsTheQueue checks that the locks cover a waiter whose ExtraKeys differ from those of the oldest
 // waiter, and that they stop covering waiters that have left.
 func TestLockServingFollowsTheQueue(t *testing.T) {
-	s, w := newSpace(t, maxShards, 2)
+	s, w := newSpace(t, maxStripes, 2)
 	x := &waiters{s: s, w: w, db: s.DB(0), available: 1 << 30}
 	x.wait("1", "a", "b")
 	x.wait("2", "a", "c")
@@ -217,9 +217,9 @@ func TestLockServingFollowsTheQueue(t *testing.T) {
 	x.wait("4", "e f", "")
 	wantLocked := func(names string) {
 		t.Helper()
-		var want [maxShards / 64]uint64
+		var want [maxStripes / 64]uint64
 		for _, k := range x.keys(names) {
-			i := s.ShardOf(k)
+			i := s.StripeOf(k)
 			want[i/64] |= 1 << (i % 64)
 		}
 		w.Enter()
@@ -227,7 +227,7 @@ func TestLockServingFollowsTheQueue(t *testing.T) {
 		w.LockServing(x.db, x.keys("a"))
 		defer w.Unlock()
 		if w.held != want {
-			t.Errorf("locked %b, want the shards of %s: %b", w.held, names, want)
+			t.Errorf("locked %b, want the stripes of %s: %b", w.held, names, want)
 		}
 	}
 	wantLocked("a b c d e f")

@@ -23,7 +23,7 @@ type watchKey struct {
 	key string
 }
 
-// watch links one Watcher to one key. Both the Watcher and the key's shard refer to it.
+// watch links one Watcher to one key. Both the Watcher and the key's stripe refer to it.
 type watch struct {
 	watcher *Watcher
 	db      *DB
@@ -33,51 +33,51 @@ type watch struct {
 	wasExpired bool
 }
 
-// watchOverhead estimates the bytes of a watch and its entry in Shard.watched, excluding their copies of the key name.
+// watchOverhead estimates the bytes of a watch and its entry in Stripe.watched, excluding their copies of the key name.
 const watchOverhead = 176
 
 // maxSpareWatches is the largest capacity of Watcher.watches that Unwatch keeps for reuse.
 const maxSpareWatches = 64
 
-// Watch adds k, whose shard must be locked, to the watched keys.
+// Watch adds k, whose stripe must be locked, to the watched keys.
 func (wr *Watcher) Watch(w *Worker, db *DB, k Key) {
-	sh := db.shardOf(k)
+	st := db.stripeOf(k)
 	if invariants.Enabled {
-		w.mustHold(sh)
+		w.mustHold(st)
 		w.mustCoverKey(db, k)
 	}
 	id := watchKey{db, string(k.Name)}
-	for _, other := range sh.watched[id] {
+	for _, other := range st.watched[id] {
 		if other.watcher == wr {
 			return
 		}
 	}
 	e, _ := db.find(k)
 	it := &watch{watcher: wr, db: db, key: k.Clone(), wasExpired: !e.IsNil() && db.Expired(w, e)}
-	sh.addWatched(id, []*watch{it})
+	st.addWatched(id, []*watch{it})
 	wr.watches = append(wr.watches, it)
 	wr.bytes += watchOverhead + 2*int64(len(k.Name))
 }
 
 // addWatched appends watches to a key's list.
-func (sh *Shard) addWatched(id watchKey, list []*watch) {
-	if sh.watched == nil {
-		sh.watched = map[watchKey][]*watch{}
+func (st *Stripe) addWatched(id watchKey, list []*watch) {
+	if st.watched == nil {
+		st.watched = map[watchKey][]*watch{}
 	}
-	sh.watched[id] = append(sh.watched[id], list...)
+	st.watched[id] = append(st.watched[id], list...)
 }
 
 // Unwatch removes all watches and clears the changed flag. w must hold either the locks of all watched keys or no locks
 // at all.
 func (wr *Watcher) Unwatch(w *Worker) {
 	for _, it := range wr.watches {
-		sh := it.db.shardOf(it.key)
-		if w.holds(sh) {
-			sh.unwatch(it)
+		st := it.db.stripeOf(it.key)
+		if w.holds(st) {
+			st.unwatch(it)
 			continue
 		}
-		w.LockShard(sh.index)
-		sh.unwatch(it)
+		w.LockStripe(st.index)
+		st.unwatch(it)
 		w.Unlock()
 	}
 	clear(wr.watches)
@@ -89,20 +89,20 @@ func (wr *Watcher) Unwatch(w *Worker) {
 }
 
 // unwatch removes a watch from its key's list, unless a change of the key has already removed it.
-func (sh *Shard) unwatch(it *watch) {
+func (st *Stripe) unwatch(it *watch) {
 	id := watchKey{it.db, string(it.key.Name)}
-	list := sh.watched[id]
+	list := st.watched[id]
 	for i, other := range list {
 		if other != it {
 			continue
 		}
 		if len(list) == 1 {
-			delete(sh.watched, id)
+			delete(st.watched, id)
 			return
 		}
 		last := len(list) - 1
 		list[i], list[last] = list[last], nil
-		sh.watched[id] = list[:last]
+		st.watched[id] = list[:last]
 		return
 	}
 }
@@ -140,8 +140,8 @@ func (wr *Watcher) Bytes() int64 { return wr.bytes }
 
 // touchWatched marks the watchers of k as changed. It also removes their watches from k's list, because a watcher that
 // is already marked need not be notified of further changes.
-func (db *DB) touchWatched(sh *Shard, k Key) {
-	list := sh.watched[watchKey{db, string(k.Name)}]
+func (db *DB) touchWatched(st *Stripe, k Key) {
+	list := st.watched[watchKey{db, string(k.Name)}]
 	if list == nil {
 		return
 	}
@@ -159,27 +159,27 @@ func (db *DB) touchWatched(sh *Shard, k Key) {
 			kept = append(kept, it)
 		}
 	}
-	sh.keepWatched(watchKey{db, string(k.Name)}, list, kept)
+	st.keepWatched(watchKey{db, string(k.Name)}, list, kept)
 }
 
 // keepWatched replaces a key's list of watches with kept, which is a prefix of the same slice.
-func (sh *Shard) keepWatched(id watchKey, list, kept []*watch) {
+func (st *Stripe) keepWatched(id watchKey, list, kept []*watch) {
 	if len(kept) == 0 {
-		delete(sh.watched, id)
+		delete(st.watched, id)
 		return
 	}
 	clear(list[len(kept):])
-	sh.watched[id] = kept
+	st.watched[id] = kept
 }
 
 // touchAllWatched marks the watchers of db's keys as changed. It is called before db's contents are replaced by those
 // of replacement, which is nil for a flush. A key that is missing or expired both before and after does not count as
 // changed. The gate must be held exclusively.
 func (db *DB) touchAllWatched(w *Worker, replacement *DB) {
-	for _, sh := range db.s.shards {
-		for id, list := range sh.watched {
+	for _, st := range db.s.stripes {
+		for id, list := range st.watched {
 			if id.db == db {
-				db.touchReplaced(w, sh, id, list, replacement)
+				db.touchReplaced(w, st, id, list, replacement)
 			}
 		}
 	}
@@ -195,7 +195,7 @@ func (s *Space) TouchLoaded(w *Worker) {
 }
 
 // touchReplaced does the work of touchAllWatched for one key.
-func (db *DB) touchReplaced(w *Worker, sh *Shard, id watchKey, list []*watch, replacement *DB) {
+func (db *DB) touchReplaced(w *Worker, st *Stripe, id watchKey, list []*watch, replacement *DB) {
 	k := db.s.Key([]byte(id.key))
 	before, _ := db.find(k)
 	existsAfter, stale := false, false
@@ -217,5 +217,5 @@ func (db *DB) touchReplaced(w *Worker, sh *Shard, id watchKey, list []*watch, re
 			it.watcher.changed.Store(true)
 		}
 	}
-	sh.keepWatched(id, list, kept)
+	st.keepWatched(id, list, kept)
 }

@@ -40,7 +40,7 @@ func newWatchModel(t *testing.T, seed uint64) *watchModel {
 
 func (m *watchModel) key(i int) Key { return m.s.Key(fmt.Append(nil, "key", i)) }
 
-// locked runs f with all shards locked.
+// locked runs f with all stripes locked.
 func (m *watchModel) locked(f func()) { on(m.w, m.s.DB(0), f, m.key(0), m.key(1), m.key(2)) }
 
 func (m *watchModel) observe() {
@@ -162,13 +162,13 @@ func TestWatchersAgainstModel(t *testing.T) {
 			}
 		}
 		for _, wr := range m.watchers {
-			m.w.Enter() // without shard locks
+			m.w.Enter() // without stripe locks
 			wr.Unwatch(m.w)
 			m.w.Leave()
 		}
-		for i, sh := range m.s.shards {
-			if len(sh.watched) != 0 {
-				t.Fatalf("seed %d: shard %d: %d keys still have watch lists without watchers", seed, i, len(sh.watched))
+		for i, st := range m.s.stripes {
+			if len(st.watched) != 0 {
+				t.Fatalf("seed %d: stripe %d: %d keys have watch lists without watchers", seed, i, len(st.watched))
 			}
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // has closed the gate holds it exclusively. See the package comment.
 type Worker struct {
 	// Now is the current command's Unix time in ms. The owner sets it with ReadClock or AdvanceTime, and locking a
-	// shard may advance it; see time.go.
+	// stripe may advance it; see time.go.
 	Now   int64
 	Dirty int64 // number of changes, for rdb_changes_since_last_save
 	// Allocated is the number of bytes that the worker has allocated in arenas, less those it has freed or retired. It
@@ -48,7 +48,7 @@ type Worker struct {
 	micros    int64 // Now in microseconds
 	served    int   // number of keys in Ready that ServeReady has handled
 	s         *Space
-	held      [maxShards / 64]uint64 // bit set of the locked shards
+	held      [maxStripes / 64]uint64 // bit set of the locked stripes
 	inside    bool
 	closed    bool
 	refs      []arena.Ref       // scratch for table scans
@@ -65,9 +65,9 @@ type Worker struct {
 	compound bool       // the command may make several changes before it unlocks; see MarkCompound
 	writing  []*SeqLock // sequence locks that the worker is writing; see BeginWrite
 
-	freeShard int            // the shard at which helpFree continues
-	recounted []*shardCounts // counts to publish at Unlock
-	surveying bool           // see Survey
+	freeStripe int             // the stripe at which helpFree continues
+	recounted  []*stripeCounts // counts to publish at Unlock
+	surveying  bool            // see Survey
 
 	changing bool          // between beginChange and endChange
 	changes  atomic.Uint64 // odd while changing is set
@@ -98,9 +98,9 @@ type Stats struct {
 	CompressionNs, DecompressionNs int64 // CompressionNs includes training and the search for idle strings
 
 	// These counters show how often a worker synchronizes with others; see DEBUG SYNC-COUNTS.
-	ShardLocks         int64 // acquisitions of a shard's lock
+	StripeLocks        int64 // acquisitions of a stripe's lock
 	Commits            int64 // write buffers passed to the change log
-	MemoryMeasurements int64 // times that the owner has added up the memory counters of all shards
+	MemoryMeasurements int64 // times that the owner has added up the memory counters of all stripes
 }
 
 // Add adds o to s.
@@ -120,7 +120,7 @@ func (s *Stats) Add(o *Stats) {
 	s.Decompressions += o.Decompressions
 	s.CompressionNs += o.CompressionNs
 	s.DecompressionNs += o.DecompressionNs
-	s.ShardLocks += o.ShardLocks
+	s.StripeLocks += o.StripeLocks
 	s.Commits += o.Commits
 	s.MemoryMeasurements += o.MemoryMeasurements
 }
@@ -151,7 +151,7 @@ func (w *Worker) Enter() {
 	w.inside = true
 }
 
-// Leave commits the write buffer and leaves the gate. The worker must hold no shard locks.
+// Leave commits the write buffer and leaves the gate. The worker must hold no stripe locks.
 func (w *Worker) Leave() {
 	if invariants.Enabled {
 		w.mustHoldNone("leaves the gate")
@@ -179,15 +179,15 @@ func (w *Worker) CloseGate() {
 	w.Observed = EndOfLog
 	w.s.gateHolder = w
 	w.s.gateClosures.Add(1)
-	for _, sh := range w.s.shards {
-		w.adoptTime(sh)
+	for _, st := range w.s.stripes {
+		w.adoptTime(st)
 	}
 }
 
 // OpenGate gives up exclusive access. The worker stays inside the gate.
 func (w *Worker) OpenGate() {
-	for _, sh := range w.s.shards {
-		w.recordTime(sh)
+	for _, st := range w.s.stripes {
+		w.recordTime(st)
 	}
 	w.closed = false
 	w.s.gateHolder = nil
@@ -219,47 +219,47 @@ func (s *Space) GateHolder() *Worker { return s.gateHolder }
 // GateClosures returns how often the gate has been held exclusively. Any goroutine may call it.
 func (s *Space) GateClosures() int64 { return s.gateClosures.Load() }
 
-// GateClosed reports whether this worker holds the gate exclusively. If so, it needs no shard locks.
+// GateClosed reports whether this worker holds the gate exclusively. If so, it needs no stripe locks.
 func (w *Worker) GateClosed() bool { return w.closed }
 
-// Lock locks the shards of the given keys in ascending order. The worker may then access those keys, in any database.
-// To access other keys of the same shards, it must call widenToShards.
+// Lock locks the stripes of the given keys in ascending order. The worker may then access those keys, in any database.
+// To access other keys of the same stripes, it must call widenToStripes.
 func (w *Worker) Lock(db *DB, keys []Key) {
 	if w.closed {
 		return
 	}
 	if len(keys) == 1 {
-		w.lock(db.shardOf(keys[0]).index)
+		w.lock(db.stripeOf(keys[0]).index)
 	} else {
 		w.compound = true
-		var set [maxShards / 64]uint64
+		var set [maxStripes / 64]uint64
 		for _, k := range keys {
-			i := db.shardOf(k).index
+			i := db.stripeOf(k).index
 			set[i/64] |= 1 << (i % 64)
 		}
-		forEachShard(&set, w.lock)
+		forEachStripe(&set, w.lock)
 	}
 	if w.s.Hooks.Log != nil {
 		w.orderAfterWriters(db, keys)
 	}
 }
 
-// LockShard locks shard i. The worker must hold no shard locks.
-func (w *Worker) LockShard(i int) {
+// LockStripe locks stripe i. The worker must hold no stripe locks.
+func (w *Worker) LockStripe(i int) {
 	if w.closed {
 		return
 	}
 	if invariants.Enabled {
-		w.mustHoldNone("locks a shard out of order")
+		w.mustHoldNone("locks a stripe out of order")
 	}
 	w.lockWhole(i)
 }
 
-// lockSet locks a set of shards, for access to all their keys.
-func (w *Worker) lockSet(set *[maxShards / 64]uint64) { forEachShard(set, w.lockWhole) }
+// lockSet locks a set of stripes, for access to all their keys.
+func (w *Worker) lockSet(set *[maxStripes / 64]uint64) { forEachStripe(set, w.lockWhole) }
 
-// forEachShard calls f with the members of a bit set of shards, in ascending order.
-func forEachShard(set *[maxShards / 64]uint64, f func(i int)) {
+// forEachStripe calls f with the members of a bit set of stripes, in ascending order.
+func forEachStripe(set *[maxStripes / 64]uint64, f func(i int)) {
 	for word, b := range set {
 		for ; b != 0; b &= b - 1 {
 			f(word*64 + bits.TrailingZeros64(b))
@@ -267,36 +267,36 @@ func forEachShard(set *[maxShards / 64]uint64, f func(i int)) {
 	}
 }
 
-// lockWhole locks shard i, for access to all its keys.
+// lockWhole locks stripe i, for access to all its keys.
 func (w *Worker) lockWhole(i int) {
 	w.lock(i)
 	w.Observed = EndOfLog
-	w.commitWriters(&w.s.shards[i].marks, allMarks)
+	w.commitWriters(&w.s.stripes[i].marks, allMarks)
 }
 
-// lock locks shard i before a command begins.
+// lock locks stripe i before a command begins.
 func (w *Worker) lock(i int) {
 	w.lockMutex(i)
-	w.adoptTime(w.s.shards[i])
+	w.adoptTime(w.s.stripes[i])
 }
 
-// lockMutex locks shard i and leaves the worker's time unchanged.
+// lockMutex locks stripe i and leaves the worker's time unchanged.
 func (w *Worker) lockMutex(i int) {
 	if invariants.Enabled {
 		if !w.inside {
-			panic("BUG: keyspace: a worker locks a shard outside the gate")
+			panic("BUG: keyspace: a worker locks a stripe outside the gate")
 		}
-		for j := i; j < maxShards; j++ {
+		for j := i; j < maxStripes; j++ {
 			if w.held[j/64]>>(j%64)&1 != 0 {
-				panic(fmt.Sprintf("BUG: keyspace: shard %d is locked after shard %d", i, j))
+				panic(fmt.Sprintf("BUG: keyspace: stripe %d is locked after stripe %d", i, j))
 			}
 		}
 	}
-	w.s.shards[i].mu.Lock()
+	w.s.stripes[i].mu.Lock()
 	w.held[i/64] |= 1 << (i % 64)
-	w.Stats.ShardLocks++
+	w.Stats.StripeLocks++
 	if invariants.Enabled {
-		w.s.shards[i].holder = w
+		w.s.stripes[i].holder = w
 	}
 }
 
@@ -304,22 +304,22 @@ func (w *Worker) lockMutex(i int) {
 // a microsecond.
 const lockAttempts = 2000
 
-// tryLock locks sh in addition to the shards that the worker holds, and reports whether it did. If the lock order does
-// not allow the worker to wait for sh, tryLock fails unless sh becomes free at once.
-func (w *Worker) tryLock(sh *Shard) bool {
-	if w.holds(sh) {
+// tryLock locks st in addition to the stripes that the worker holds, and reports whether it did. If the lock order does
+// not allow the worker to wait for st, tryLock fails unless st becomes free at once.
+func (w *Worker) tryLock(st *Stripe) bool {
+	if w.holds(st) {
 		return true
 	}
-	if !w.holdsAbove(sh.index) {
-		w.lockMutex(sh.index)
+	if !w.holdsAbove(st.index) {
+		w.lockMutex(st.index)
 		return true
 	}
 	for range lockAttempts {
-		if sh.mu.TryLock() {
-			w.held[sh.index/64] |= 1 << (sh.index % 64)
-			w.Stats.ShardLocks++
+		if st.mu.TryLock() {
+			w.held[st.index/64] |= 1 << (st.index % 64)
+			w.Stats.StripeLocks++
 			if invariants.Enabled {
-				sh.holder = w
+				st.holder = w
 			}
 			return true
 		}
@@ -337,7 +337,7 @@ func (db *DB) TryLock(w *Worker, k Key) bool {
 	if w.closed {
 		return true
 	}
-	if !w.tryLock(db.shardOf(k)) {
+	if !w.tryLock(db.stripeOf(k)) {
 		return false
 	}
 	w.compound = true
@@ -347,7 +347,7 @@ func (db *DB) TryLock(w *Worker, k Key) bool {
 	return w.canServe(db, k)
 }
 
-// holdsAbove reports whether the worker has locked a shard with an index of i or higher.
+// holdsAbove reports whether the worker has locked a stripe with an index of i or higher.
 func (w *Worker) holdsAbove(i int) bool {
 	higher := w.held[i/64] >> (i % 64)
 	for _, word := range w.held[i/64+1:] {
@@ -356,7 +356,7 @@ func (w *Worker) holdsAbove(i int) bool {
 	return higher != 0
 }
 
-// Unlock unlocks all shards that the worker holds. It first updates each shard's atomic memory counter, which other
+// Unlock unlocks all stripes that the worker holds. It first updates each stripe's atomic memory counter, which other
 // goroutines read without the lock.
 func (w *Worker) Unlock() {
 	if w.compression.pending {
@@ -376,33 +376,33 @@ func (w *Worker) Unlock() {
 	}
 	for word, b := range w.held[:w.s.heldWords] {
 		for ; b != 0; b &= b - 1 {
-			sh := w.s.shards[word*64+bits.TrailingZeros64(b)]
-			w.Allocated += w.s.publish(sh)
-			w.recordTime(sh)
+			st := w.s.stripes[word*64+bits.TrailingZeros64(b)]
+			w.Allocated += w.s.publish(st)
+			w.recordTime(st)
 			if invariants.Enabled {
-				sh.holder = nil
+				st.holder = nil
 			}
-			sh.mu.Unlock()
+			st.mu.Unlock()
 		}
 		w.held[word] = 0
 	}
 }
 
-// holds reports whether the worker may access the shard.
-func (w *Worker) holds(sh *Shard) bool { return w.closed || w.hasLocked(sh.index) }
+// holds reports whether the worker may access the stripe.
+func (w *Worker) holds(st *Stripe) bool { return w.closed || w.hasLocked(st.index) }
 
-// hasLocked reports whether the worker holds the lock of shard i.
+// hasLocked reports whether the worker holds the lock of stripe i.
 func (w *Worker) hasLocked(i int) bool { return w.held[i/64]>>(i%64)&1 != 0 }
 
-// mustHold panics unless the worker may access the shard. It is used in the invariants build.
-func (w *Worker) mustHold(sh *Shard) {
-	if !w.holds(sh) {
-		panic(fmt.Sprintf("BUG: keyspace: shard %d is used without its lock", sh.index))
+// mustHold panics unless the worker may access the stripe. It is used in the invariants build.
+func (w *Worker) mustHold(st *Stripe) {
+	if !w.holds(st) {
+		panic(fmt.Sprintf("BUG: keyspace: stripe %d is used without its lock", st.index))
 	}
 }
 
 func (w *Worker) mustHoldNone(what string) {
-	if w.held != [maxShards / 64]uint64{} {
-		panic("BUG: keyspace: a worker " + what + " while it holds a shard")
+	if w.held != [maxStripes / 64]uint64{} {
+		panic("BUG: keyspace: a worker " + what + " while it holds a stripe")
 	}
 }

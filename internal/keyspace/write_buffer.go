@@ -15,10 +15,10 @@ import (
 // of the worker that set the mark. A reader thus never sees a change that the log does not have yet, which appendfsync
 // always depends on.
 //
-// A unit is committed at once if the worker has locked anything other than individual keys: whole shards, the whole
+// A unit is committed at once if the worker has locked anything other than individual keys: whole stripes, the whole
 // keyspace, or nothing at all. Such a lock does not say which keys to mark.
 //
-// The lock order is shards, then one write buffer, then the locks of Hooks.Commit.
+// The lock order is stripes, then one write buffer, then the locks of Hooks.Commit.
 
 // writeBuffer holds the units that a worker has logged but not committed.
 type writeBuffer struct {
@@ -54,41 +54,41 @@ type RecordEntry struct {
 // maxBufferedBytes is the size at which a write buffer is committed without waiting for the end of the batch.
 const maxBufferedBytes = 16 << 10
 
-// marksPerShard is the number of marks of a shard. Keys share marks by hash; a collision only causes an early commit.
-const marksPerShard = 64
+// marksPerStripe is the number of marks of a stripe. Keys share marks by hash; a collision only causes an early commit.
+const marksPerStripe = 64
 
-// shardMarks records which workers have uncommitted units for the keys of a shard.
-type shardMarks struct {
-	// inUse is the bit set of the writers that may be non-nil. It is guarded by the shard's lock.
+// stripeMarks records which workers have uncommitted units for the keys of a stripe.
+type stripeMarks struct {
+	// inUse is the bit set of the writers that may be non-nil. It is guarded by the stripe's lock.
 	inUse uint64
-	// A worker sets a writer under the shard's lock. It is cleared, without that lock, when the buffer is committed.
-	writers [marksPerShard]atomic.Pointer[Worker]
+	// A worker sets a writer under the stripe's lock. It is cleared, without that lock, when the buffer is committed.
+	writers [marksPerStripe]atomic.Pointer[Worker]
 }
 
-// allMarks is the bit set of all marks of a shard.
-const allMarks = 1<<marksPerShard - 1
+// allMarks is the bit set of all marks of a stripe.
+const allMarks = 1<<marksPerStripe - 1
 
 // keyMark identifies the mark of a key.
 type keyMark struct {
-	shard *shardMarks
-	hash  uint64
+	stripe *stripeMarks
+	hash   uint64
 }
 
-func (m keyMark) index() uint64 { return m.hash % marksPerShard }
+func (m keyMark) index() uint64 { return m.hash % marksPerStripe }
 
 // orderAfterWriters makes sure that the earlier changes to the locked keys precede this worker's next unit in the log.
 func (w *Worker) orderAfterWriters(db *DB, keys []Key) {
 	w.observeGlobal()
 	for _, k := range keys {
-		m := keyMark{&db.shardOf(k).marks, k.Hash}
-		w.commitWriters(m.shard, 1<<m.index())
+		m := keyMark{&db.stripeOf(k).marks, k.Hash}
+		w.commitWriters(m.stripe, 1<<m.index())
 		w.observe(db, k)
 		w.buffer.locked = append(w.buffer.locked, m)
 	}
 }
 
 // orderAfterLateLock is like orderAfterWriters, for a key that the worker has locked after others. If those were whole
-// shards, the next unit must still be committed at once, so the key gets no mark.
+// stripes, the next unit must still be committed at once, so the key gets no mark.
 func (w *Worker) orderAfterLateLock(db *DB, k Key) {
 	hadKeys := len(w.buffer.locked) != 0
 	w.orderAfterWriters(db, []Key{k})
@@ -97,8 +97,8 @@ func (w *Worker) orderAfterLateLock(db *DB, k Key) {
 	}
 }
 
-// commitWriters commits the buffers of the other workers that have set one of the selected marks of a locked shard.
-func (w *Worker) commitWriters(m *shardMarks, selected uint64) {
+// commitWriters commits the buffers of the other workers that have set one of the selected marks of a locked stripe.
+func (w *Worker) commitWriters(m *stripeMarks, selected uint64) {
 	for b := m.inUse & selected; b != 0; b &= b - 1 {
 		i := bits.TrailingZeros64(b)
 		writer := m.writers[i].Load()
@@ -112,11 +112,11 @@ func (w *Worker) commitWriters(m *shardMarks, selected uint64) {
 	}
 }
 
-// widenToShards lets the worker access all keys in the shards that it holds, not only the keys that it has passed to
+// widenToStripes lets the worker access all keys in the stripes that it holds, not only the keys that it has passed to
 // Lock. Until it unlocks, its units are committed immediately.
-func (w *Worker) widenToShards() {
+func (w *Worker) widenToStripes() {
 	for _, m := range w.buffer.locked {
-		w.commitWriters(m.shard, allMarks)
+		w.commitWriters(m.stripe, allMarks)
 	}
 	w.buffer.locked = w.buffer.locked[:0]
 	w.Observed = EndOfLog
@@ -149,10 +149,10 @@ func (w *Worker) endRecord() {
 func (w *Worker) markLockedKeys() {
 	b := &w.buffer
 	for _, m := range b.locked {
-		mark := &m.shard.writers[m.index()]
+		mark := &m.stripe.writers[m.index()]
 		if mark.Load() != w {
 			mark.Store(w)
-			m.shard.inUse |= 1 << m.index()
+			m.stripe.inUse |= 1 << m.index()
 			b.marks = append(b.marks, mark)
 		}
 	}
@@ -203,7 +203,7 @@ func (w *Worker) commitLocked(caller *Worker) (offset int64) {
 // maxRetainedKeys is the capacity above which a list of keys is released instead of being reused.
 const maxRetainedKeys = 4096
 
-// forgetLockedKeys is called when the worker unlocks its shards.
+// forgetLockedKeys is called when the worker unlocks its stripes.
 func (b *writeBuffer) forgetLockedKeys() {
 	b.locked = b.locked[:0]
 	if cap(b.locked) > maxRetainedKeys {

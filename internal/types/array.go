@@ -20,7 +20,7 @@ type ArrayLimits struct {
 }
 
 // Array is a handle to a sparse array, stored as a B+tree of slices. A slice (unrelated to Go slices) is a block that
-// holds the values of a fixed range of indexes. The methods of Array require the shard lock.
+// holds the values of a fixed range of indexes. The methods of Array require the stripe lock.
 type Array struct {
 	a *arena.Arena
 	e entry.Entry

@@ -1,6 +1,6 @@
 // Package types implements the Redis data types: their memory layouts and the operations on them.
 //
-// A value consists of one or more blocks in the arena of its key's shard. Its top-level block is called the root. The
+// A value consists of one or more blocks in the arena of its key's stripe. Its top-level block is called the root. The
 // key's entry holds the ref (arena address) of the root:
 //
 //	type    encoding      root block
@@ -54,7 +54,7 @@
 //
 // # Handles
 //
-// Handles such as Hash are created for one command and hold no state of their own. Their methods require the shard
+// Handles such as Hash are created for one command and hold no state of their own. Their methods require the stripe
 // lock. The byte slices that they return are views into the arena and are valid until the value is modified. This
 // package does not depend on clients, databases or the clock.
 package types

@@ -25,7 +25,7 @@ import (
 //     hash field (see pair), whose value is the 4-byte node number followed by the attributes.
 //   - A vectors struct on the Go heap holds the graph, the node-to-element map and the sorted name index.
 //
-// Searches may run without the shard lock; see VectorSearch. All other methods require the lock.
+// Searches may run without the stripe lock; see VectorSearch. All other methods require the lock.
 type VectorSet struct {
 	a *arena.Arena
 	e entry.Entry

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// VectorSearch is a lock-free read of a vector set. It begins under the shard lock, runs without the lock while other
+// VectorSearch is a lock-free read of a vector set. It begins under the stripe lock, runs without the lock while other
 // clients modify the set, and must end before the lock is taken again:
 //
 //	search := set.Search()
@@ -66,8 +66,8 @@ func (s VectorSet) ValidateSearch(l *VectorSearch) (sameSet, unchanged bool) {
 //	                remove block                    ^ the block can be freed from here on
 type searchEpochs struct {
 	active  [2]atomic.Int64
-	epoch   int            // epoch of new searches; protected by the shard lock
-	dropped [2][]arena.Ref // blocks waiting to be freed, by epoch; protected by the shard lock
+	epoch   int            // epoch of new searches; protected by the stripe lock
+	dropped [2][]arena.Ref // blocks waiting to be freed, by epoch; protected by the stripe lock
 }
 
 func (s *searchEpochs) begin() (epoch int) {

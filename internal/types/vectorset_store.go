@@ -246,7 +246,7 @@ func (z *frozenVectors) SaveStep(
 	a *arena.Arena, root arena.Ref, limit int, emit func(save func(to object.Writer)),
 ) (n int, done bool) {
 	// Vectors are linked into the graph from a queue, which must be empty before the set is saved. Link only one vector
-	// per step, because other clients are waiting for the shard lock.
+	// per step, because other clients are waiting for the stripe lock.
 	if z.graph.LinkNext() {
 		return 0, false
 	}

@@ -224,8 +224,8 @@ func TestLargeCommandsFit(t *testing.T) {
 	}
 }
 
-// The values of each hash tag are in one shard, which can hold them only if they are compressed.
-func TestDataFitsInShards(t *testing.T) {
+// The values of each hash tag are in one stripe, which can hold them only if they are compressed.
+func TestDataFitsInStripes(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, "too slow")
 	dir := t.TempDir()
 	args := append(clusterArgs(t), "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
@@ -236,7 +236,7 @@ func TestDataFitsInShards(t *testing.T) {
 	})
 	digest := dataset{maxmemory: 20 << 20, oneDB: true}.fill(t, s)
 	stop(t, s)
-	s = startIn(t, dir, append(args, "--value-compression", "yes", "--shard-max-size", "16mb")...)
+	s = startIn(t, dir, append(args, "--value-compression", "yes", "--stripe-max-size", "16mb")...)
 	if got := digestOf(t, s.Client(t)); got != digest {
 		t.Errorf("the digest is %s, want %s", got, digest)
 	}

@@ -8,13 +8,13 @@ import (
 	"vermilion/test/oracle"
 )
 
-// A follower stores a value that exceeds its own shard-max-size, also from a snapshot.
-func TestFollowerWithSmallerShards(t *testing.T) {
+// A follower stores a value that exceeds its own stripe-max-size, also from a snapshot.
+func TestFollowerWithSmallerStripes(t *testing.T) {
 	t.Parallel()
-	oracle.SkipUnderRaceDetector(t, "large values are not stored in the shards")
+	oracle.SkipUnderRaceDetector(t, "large values are not stored in the stripes")
 	g := grouptest.New(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
 	small := g.Nodes[0]
-	small.Args = []string{"--shard-max-size", "16mb"}
+	small.Args = []string{"--stripe-max-size", "16mb"}
 	startAll(t, g)
 	g.Transfer(t, g.Nodes[1])
 	g.Must(t, "SETRANGE", "k", "17000000", "x")
@@ -28,14 +28,14 @@ func TestFollowerWithSmallerShards(t *testing.T) {
 	}
 }
 
-// A node cannot hold more than the larger of its shard-max-size and 32 GiB, so the others accept no more than that.
-func TestGroupUsesTheSmallestShardCapacity(t *testing.T) {
+// A node cannot hold more than the larger of its stripe-max-size and 32 GiB, so the others accept no more than that.
+func TestGroupUsesTheSmallestStripeCapacity(t *testing.T) {
 	t.Parallel()
-	oracle.SkipUnderRaceDetector(t, "the shards are smaller")
-	g := grouptest.New(t, grouptest.Options{Args: []string{"--shard-max-size", "64gb"}})
-	g.Nodes[0].Args = []string{"--shard-max-size", "32gb"}
+	oracle.SkipUnderRaceDetector(t, "the stripes are smaller")
+	g := grouptest.New(t, grouptest.Options{Args: []string{"--stripe-max-size", "64gb"}})
+	g.Nodes[0].Args = []string{"--stripe-max-size", "32gb"}
 	startAll(t, g)
-	awaitOnAll(t, g, "raft_shard_max_size:34359738368", "INFO raft")
-	restart(t, g.Nodes[0], "--shard-max-size", "64gb")
-	awaitOnAll(t, g, "raft_shard_max_size:68719476736", "INFO raft")
+	awaitOnAll(t, g, "raft_stripe_max_size:34359738368", "INFO raft")
+	restart(t, g.Nodes[0], "--stripe-max-size", "64gb")
+	awaitOnAll(t, g, "raft_stripe_max_size:68719476736", "INFO raft")
 }

@@ -13,17 +13,17 @@ import (
 
 const errFull = "-OOM command not allowed when used memory > 'maxmemory'."
 
-// smallShards configures eight shards that are small enough for a test to fill.
-var smallShards = oracle.Options{Args: []string{"--shard-max-size", "16mb", "--io-threads", "1"}}
+// smallStripes configures eight stripes that are small enough for a test to fill.
+var smallStripes = oracle.Options{Args: []string{"--stripe-max-size", "16mb", "--io-threads", "1"}}
 
-// otherAllocator is the reason for skipping shard limit tests under the race detector. The detector sees only the Go
-// heap, so in that build a shard has a fixed size and large values are stored outside it.
+// otherAllocator is the reason for skipping stripe limit tests under the race detector. The detector sees only the Go
+// heap, so in that build a stripe has a fixed size and large values are stored outside it.
 const otherAllocator = "that build has another allocator"
 
-// TestFullShards fills all shards. Commands that need memory are rejected without side effects, other commands keep
+// TestFullStripes fills all stripes. Commands that need memory are rejected without side effects, other commands keep
 // working, and deletions free capacity.
-func TestFullShards(t *testing.T) {
-	c := oracle.Start(t, oracle.Ours(t), smallShards).Client(t)
+func TestFullStripes(t *testing.T) {
+	c := oracle.Start(t, oracle.Ours(t), smallStripes).Client(t)
 	big := strings.Repeat("x", 100_000)
 	c.Must(t, "SET", "string", big)
 	c.Must(t, "SETRANGE", "long", "3000000", "x")
@@ -36,7 +36,7 @@ func TestFullShards(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fill := func(prefix, value string) (n int) { // write until such a key fits in no shard
+	fill := func(prefix, value string) (n int) { // write until such a key fits in no stripe
 		for refused := 0; refused < 200; n++ {
 			if reply := must(t, c, "SET", prefix+strconv.Itoa(n), value); reply == errFull {
 				refused++
@@ -98,13 +98,13 @@ func TestFullShards(t *testing.T) {
 	c.Must(t, "SETRANGE", "long", "3000000", "x")
 }
 
-// Full shards accept data again after every second key is deleted, even though the free space is fragmented.
+// Full stripes accept data again after every second key is deleted, even though the free space is fragmented.
 func TestFragmentedFreeSpace(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
-	c := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--shard-max-size", "64mb"}}).Client(t)
+	c := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--stripe-max-size", "64mb"}}).Client(t)
 	value := strings.Repeat("x", 40_000)
 	n := 0
-	for refused := 0; refused < 50; n++ { // enough rejections to cover all shards
+	for refused := 0; refused < 50; n++ { // enough rejections to cover all stripes
 		if must(t, c, "SET", strconv.Itoa(n), value) == errFull {
 			refused++
 		}
@@ -128,10 +128,10 @@ func must(t *testing.T, c *oracle.Client, argv ...string) string {
 	return reply.String()
 }
 
-// A single command can exceed a shard's capacity even when the server holds little data.
-func TestTooLargeForAShard(t *testing.T) {
+// A single command can exceed a stripe's capacity even when the server holds little data.
+func TestTooLargeForAStripe(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
-	c := oracle.Start(t, oracle.Ours(t), smallShards).Client(t)
+	c := oracle.Start(t, oracle.Ours(t), smallStripes).Client(t)
 	refuses := func(command ...string) {
 		t.Helper()
 		if reply := must(t, c, command...); reply != errFull {
@@ -177,7 +177,7 @@ func TestTooMuchToLoad(t *testing.T) {
 			}
 		}
 		run(func(c *oracle.Client) { c.Must(t, "SETRANGE", "k", "17000000", "x") })
-		small := append([]string{"--port", "0", "--unixsocket", "s", "--shard-max-size", "16mb"}, args...)
+		small := append([]string{"--port", "0", "--unixsocket", "s", "--stripe-max-size", "16mb"}, args...)
 		exit, text, err := oracle.RunToEnd(bin, dir, "", small...)
 		if err != nil {
 			t.Fatal(err)
@@ -197,7 +197,7 @@ func TestTooMuchToLoad(t *testing.T) {
 // A string is limited to less than 4 GiB, regardless of proto-max-bulk-len.
 func TestLongestString(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
-	c := oracle.Start(t, oracle.Ours(t), smallShards).Client(t)
+	c := oracle.Start(t, oracle.Ours(t), smallStripes).Client(t)
 	c.Must(t, "CONFIG", "SET", "proto-max-bulk-len", "10gb")
 	for _, command := range []struct{ line, reply string }{
 		{"SETRANGE k 4294967295 x", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)"},
@@ -230,10 +230,10 @@ RPUSH l# V*|RPUSH l# V*|LPOP l# N|COPY l# l# REPLACE|SORT l# BY nosort STORE l#|
 LINSERT l# BEFORE 5 V|LMOVE l# l# LEFT RIGHT|LTRIM l# 5 -5|XADD x# * V*|XTRIM x# MAXLEN 5|COPY x# x# REPLACE
 RENAME s# s#|RENAME t# t#|RENAME h# h#|PEXPIRE s# N|PEXPIRE t# N|PERSIST h#|DEL s# t# h#|UNLINK z# l# x#|BGSAVE|DUMP t#`
 
-// TestGreedyCommands sends greedyCommands to a server whose shards are full most of the time.
+// TestGreedyCommands sends greedyCommands to a server whose stripes are full most of the time.
 func TestGreedyCommands(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
-	s := oracle.Start(t, oracle.Ours(t), smallShards)
+	s := oracle.Start(t, oracle.Ours(t), smallStripes)
 	c, rng, refused := s.Client(t), rand.New(rand.NewPCG(campaign.Seed(t), 0)), 0
 	commands := strings.FieldsFunc(greedyCommands, func(r rune) bool { return r == '|' || r == '\n' })
 	value := func() string {
@@ -274,13 +274,13 @@ func TestGreedyCommands(t *testing.T) {
 	}
 	c.Must(t, "FLUSHALL")
 	if refused < 100 {
-		t.Errorf("only %d commands were refused: the shards were not full", refused)
+		t.Errorf("only %d commands were refused: the stripes were not full", refused)
 	}
 }
 
-// Keys with the same hash tag share a shard. When that shard is full, keys in other slots are still accepted.
+// Keys with the same hash tag share a stripe. When that stripe is full, keys in other slots are still accepted.
 func TestFullSlot(t *testing.T) {
-	o := smallShards
+	o := smallStripes
 	o.TCP, o.Args = true, append([]string{"--cluster-enabled", "yes"}, o.Args...)
 	c := oracle.Start(t, oracle.Ours(t), o).Client(t)
 	c.Must(t, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")

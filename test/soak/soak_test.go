@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 }
 
 // The allowed memory overhead compared with a new process with the same data: 10% plus a fixed amount. The fixed amount
-// covers a few half-empty slabs per size class and shard, and replica buffers.
+// covers a few half-empty slabs per size class and stripe, and replica buffers.
 const (
 	moreMemory  = 1.1
 	extraMemory = 24 << 20

@@ -100,7 +100,7 @@ raft_log_write_status
 raft_last_verified_time
 raft_last_slow_commit_time
 raft_last_slow_commit_ms
-raft_shard_max_size
+raft_stripe_max_size
 `
 
 const masterLinkGauges = `

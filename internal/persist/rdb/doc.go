@@ -22,8 +22,8 @@
 // therefore only splits, and Decoders decode:
 //
 //	                 Record{Name, Type, Raw ...}
-//	Reader.Next() ------------------------------> Batch for shard 0 -> Decoder -> Visitor that fills shard 0
-//	   |      \---------------------------------> Batch for shard 1 -> Decoder -> Visitor that fills shard 1
+//	Reader.Next() ------------------------------> Batch for stripe 0 -> Decoder -> Visitor that fills stripe 0
+//	   |      \---------------------------------> Batch for stripe 1 -> Decoder -> Visitor that fills stripe 1
 //	   +-- too large to buffer: Reader.Value(Visitor) decodes the value as it is read, on the same goroutine
 //
 // Input is read into a sliding window that grows only with the data actually received, so a corrupt length field causes

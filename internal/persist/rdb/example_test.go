@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// store holds the keys of one shard. This example supports only strings.
+// store holds the keys of one stripe. This example supports only strings.
 type store struct {
 	rdb.Ignore
 	name   string
@@ -37,7 +37,7 @@ func (s *store) load(batches <-chan *rdb.Batch) {
 
 // One goroutine splits a file into keys, and two others decode them.
 func ExampleReader() {
-	const shards = 2
+	const stripes = 2
 	var file bytes.Buffer
 	w := rdb.NewWriter(&file, rdb.WriteOptions{Compress: true})
 	w.Header(rdb.Info{Version: "7.0.15"})
@@ -50,15 +50,15 @@ func ExampleReader() {
 		log.Fatal(err)
 	}
 
-	stores := [shards]store{}
-	batches := [shards]chan *rdb.Batch{}
+	stores := [stripes]store{}
+	batches := [stripes]chan *rdb.Batch{}
 	var loaders sync.WaitGroup
-	for i := range shards {
+	for i := range stripes {
 		stores[i].values = map[string]string{}
 		batches[i] = make(chan *rdb.Batch, 1)
 		loaders.Go(func() { stores[i].load(batches[i]) })
 	}
-	pending := [shards]*rdb.Batch{{}, {}}
+	pending := [stripes]*rdb.Batch{{}, {}}
 	r := rdb.NewReader(&file, rdb.ReadOptions{Deep: true})
 	for {
 		rec, err := r.Next()
@@ -73,15 +73,15 @@ func ExampleReader() {
 		}
 		h := fnv.New32a()
 		h.Write(rec.Name)
-		shard := h.Sum32() % shards
+		stripe := h.Sum32() % stripes
 		// A value that is Streamed would be read here, with r.Value.
-		pending[shard].Add(rec)
-		if pending[shard].Bytes() > 64 {
-			batches[shard] <- pending[shard]
-			pending[shard] = &rdb.Batch{}
+		pending[stripe].Add(rec)
+		if pending[stripe].Bytes() > 64 {
+			batches[stripe] <- pending[stripe]
+			pending[stripe] = &rdb.Batch{}
 		}
 	}
-	for i := range shards {
+	for i := range stripes {
 		batches[i] <- pending[i]
 		close(batches[i])
 	}

@@ -3,7 +3,7 @@ package rdb
 import "unsafe"
 
 // Fragment is a section of an RDB file whose strings have not been compressed yet. Compression accounts for most of the
-// encoding cost. Values are therefore encoded as fragments while their shard is locked, and another Writer compresses
+// encoding cost. Values are therefore encoded as fragments while their stripe is locked, and another Writer compresses
 // the fragments after the lock is released.
 type Fragment struct {
 	Text        []byte

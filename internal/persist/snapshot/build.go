@@ -20,8 +20,8 @@ import (
 // ErrUnsupported is returned for a file with content, such as a value type, that this server does not support.
 var ErrUnsupported = errors.New("not supported by this server")
 
-// ErrFull is returned for a value that does not fit in its shard.
-var ErrFull = errors.New("not enough memory for the value in its shard")
+// ErrFull is returned for a value that does not fit in its stripe.
+var ErrFull = errors.New("not enough memory for the value in its stripe")
 
 // builder is an rdb.Visitor that builds a decoded value in an arena. It is reused for many values. For each value, call
 // begin, run the decoder, and then call either add or drop.
@@ -88,7 +88,7 @@ func (b *builder) drop() {
 	}
 }
 
-// checkCapacity returns ErrFull if the shard cannot hold size more bytes.
+// checkCapacity returns ErrFull if the stripe cannot hold size more bytes.
 func (b *builder) checkCapacity(size int) error {
 	if size <= entry.MaxLen && b.a.CanAllocFromReserve(size) {
 		return nil
@@ -340,9 +340,10 @@ type Restored struct {
 	decoder rdb.Decoder
 }
 
-// Restore decodes a value returned by rdb.VerifyPayload into the given arena, whose shard must be locked. longestBitmap
-// is the maximum length of a string that is stored as a bitmap; see [rdb.Decoder.MaxBitmapLen]. A small payload can
-// describe a much larger value, so the memory for such values is charged to the command's resource budget b.
+// Restore decodes a value returned by rdb.VerifyPayload into the given arena, whose stripe must be locked.
+// longestBitmap is the maximum length of a string that is stored as a bitmap; see [rdb.Decoder.MaxBitmapLen]. A small
+// payload can describe a much larger value, so the memory for such values is charged to the command's resource budget
+// b.
 func Restore(
 	a *arena.Arena, cfg *config.Config, value []byte, version, longestBitmap int, b *budget.Budget,
 ) (*Restored, error) {

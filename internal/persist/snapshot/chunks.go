@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// chunk is a section of a snapshot's output. It holds keys of one shard, encoded under the shard's lock.
+// chunk is a section of a snapshot's output. It holds keys of one stripe, encoded under the stripe's lock.
 type chunk struct {
 	rdb.Fragment // a CommandSaver does not compress its output, so it uses only the Text field
 	// database of the first key; the chunk does not select it, so the writer must do so before the chunk
@@ -18,12 +18,12 @@ type chunk struct {
 // chunkSize is the size in bytes at which a chunk is queued for writing.
 const chunkSize = 32 << 10
 
-// chunkState is the state of the chunk that a shard is currently filling. The counter numKeys is atomic. To access the
-// other fields, either hold the shard's lock or hold the gate exclusively.
+// chunkState is the state of the chunk that a stripe is currently filling. The counter numKeys is atomic. To access the
+// other fields, either hold the stripe's lock or hold the gate exclusively.
 type chunkState struct {
 	firstDB, lastDB int // databases of the chunk's first and last key; -1 if it has no keys
 	numKeys         atomic.Int64
-	_               [40]byte // padding to reduce false sharing between shards
+	_               [40]byte // padding to reduce false sharing between stripes
 }
 
 // add records that a key of database db is being added to the chunk. It reports whether the chunk's previous key is in

@@ -17,14 +17,14 @@ import (
 // CommandSaver encodes a snapshot as the commands that recreate it. This is the format of an AOF base file when
 // aof-use-rdb-preamble is "no".
 //
-// As with Saver, any goroutine that holds a shard's lock may call Key. Large values and the output are handled only by
+// As with Saver, any goroutine that holds a stripe's lock may call Key. Large values and the output are handled only by
 // the walker, which is the goroutine that traverses the keyspace.
 type CommandSaver struct {
 	valueCommands // encodes the current large value; used only by the walker
 
 	space   *keyspace.Space
 	total   int64
-	shards  []shardCommands
+	stripes []stripeCommands
 	blessed keyspace.BlessedKeys // keys exempt from eviction (BLESS), as of the start of the snapshot
 	chunkQueue
 	largeValues atomic.Int64 // number of large values written
@@ -39,8 +39,8 @@ type CommandSaver struct {
 	payload *rdb.Writer // DUMP payload built so far, if the large value has a module type and arrives in parts
 }
 
-// shardCommands encodes the keys of one shard.
-type shardCommands struct {
+// stripeCommands encodes the keys of one stripe.
+type stripeCommands struct {
 	commands.Buffer
 	chunkState
 	value valueCommands
@@ -54,13 +54,13 @@ func (s *CommandSaver) SetVersion(rdb.WrittenFile) error { return nil }
 // exclusively.
 func NewCommandSaver(space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, prologue []byte) *CommandSaver {
 	s := &CommandSaver{
-		space: space, shards: make([]shardCommands, space.Shards()), blessed: space.BlessedKeys(), db: -1,
+		space: space, stripes: make([]stripeCommands, space.Stripes()), blessed: space.BlessedKeys(), db: -1,
 	}
 	s.Value = &commands.Value{}
 	s.defaults = defaultIdempotency(cfg)
-	for i := range s.shards {
-		s.shards[i].firstDB = -1
-		s.shards[i].value = valueCommands{&commands.Value{}, s.defaults}
+	for i := range s.stripes {
+		s.stripes[i].firstDB = -1
+		s.stripes[i].value = valueCommands{&commands.Value{}, s.defaults}
 	}
 	if cfg.AofTimestampEnabled {
 		s.main.Buf = append(num.AppendInt([]byte("#TS:"), w.Now/1000), "\r\n"...)
@@ -78,8 +78,8 @@ func (s *CommandSaver) Total() int64 { return s.total }
 // Written returns the number of keys encoded so far. Any goroutine may call it.
 func (s *CommandSaver) Written() int64 {
 	n := s.largeValues.Load()
-	for i := range s.shards {
-		n += s.shards[i].numKeys.Load()
+	for i := range s.stripes {
+		n += s.stripes[i].numKeys.Load()
 	}
 	return n
 }
@@ -96,7 +96,7 @@ func bless(to *commands.Buffer, key []byte) { to.Add("BLESS", []byte("SET"), key
 func (s *CommandSaver) Key(_ *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	defer crash.GuardKey(e.Key())
 	k := s.space.Key(e.Key())
-	to := &s.shards[s.space.ShardOf(k)]
+	to := &s.stripes[s.space.StripeOf(k)]
 	if to.add(db) {
 		selectDB(&to.Buffer, db)
 	}
@@ -145,7 +145,7 @@ func AppendCommands(dst []byte, cfg *config.Config, a *arena.Arena, e entry.Entr
 	return script.Buf
 }
 
-// BeginLarge starts a value that is too large to encode under a single acquisition of its shard's lock. The content
+// BeginLarge starts a value that is too large to encode under a single acquisition of its stripe's lock. The content
 // arrives in parts, through the types.LongVisitor methods.
 func (s *CommandSaver) BeginLarge(db int, f *types.Frozen) {
 	s.inLargeValue = true
@@ -192,8 +192,8 @@ func (s *CommandSaver) All(w *keyspace.Worker, write func([]byte) error, throttl
 
 // End writes all remaining data; see [Saver.End].
 func (s *CommandSaver) End(write func([]byte) error) error {
-	for i := range s.shards {
-		if to := &s.shards[i]; len(to.Buf) != 0 {
+	for i := range s.stripes {
+		if to := &s.stripes[i]; len(to.Buf) != 0 {
 			s.chunkQueue.push(to.finish(rdb.Fragment{Text: to.Buf}))
 			to.Buf = nil
 		}

@@ -52,7 +52,7 @@ func makeArray(space *keyspace.Space, w *keyspace.Worker) {
 func TestCommandSaver(t *testing.T) {
 	cfg := config.Defaults()
 	cfg.AofTimestampEnabled = true
-	space, workers := newSpace(t, cfg, 1, 1) // a single shard makes the key order deterministic
+	space, workers := newSpace(t, cfg, 1, 1) // a single stripe makes the key order deterministic
 	w := workers[0]
 	w.CloseGate()
 	defer w.OpenAndLeave()

@@ -29,12 +29,12 @@
 //
 // # Loading
 //
-// One goroutine splits the file into keys and batches them by shard. Worker goroutines decode the batches and insert
+// One goroutine splits the file into keys and batches them by stripe. Worker goroutines decode the batches and insert
 // the keys:
 //
-//	            ┌─> batches for shards 0, 2, 4 ... ──> worker 0
+//	            ┌─> batches for stripes 0, 2, 4 ... ──> worker 0
 //	Reader ─────┤
-//	            └─> batches for shards 1, 3, 5 ... ──> worker 1
+//	            └─> batches for stripes 1, 3, 5 ... ──> worker 1
 //
 // A value that is too large for a batch is decoded by the first goroutine while it is read. Its long strings pass
 // through an offheap.Buffer, from which the data types take them with offheap.Move, so they are resident only once.

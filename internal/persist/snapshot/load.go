@@ -119,8 +119,8 @@ type loader struct {
 }
 
 // unlockingReader is the reader through which the file is read. A large value is inserted while it is being read, so
-// its shard may be locked when Read is called. The input may come from a master that stalls indefinitely, which would
-// block all other users of the shard. Read therefore releases the lock while it waits for input.
+// its stripe may be locked when Read is called. The input may come from a master that stalls indefinitely, which would
+// block all other users of the stripe. Read therefore releases the lock while it waits for input.
 type unlockingReader struct {
 	l  *loader
 	in io.Reader
@@ -129,17 +129,17 @@ type unlockingReader struct {
 func (s *unlockingReader) Read(p []byte) (int, error) {
 	if f := s.l.mainInserter; f.locked {
 		f.unlock()
-		defer f.lock(f.shard)
+		defer f.lock(f.stripe)
 	}
 	return s.in.Read(p)
 }
 
-// batch holds keys of one shard for the worker that inserts them.
+// batch holds keys of one stripe for the worker that inserts them.
 type batch struct {
-	shard int
-	keys  rdb.Batch
-	dests []destination // one for each key
-	home  chan *batch   // where the batch goes after use
+	stripe int
+	keys   rdb.Batch
+	dests  []destination // one for each key
+	home   chan *batch   // where the batch goes after use
 }
 
 // destination is the database and hash of a key.
@@ -159,12 +159,12 @@ const (
 	prefetchDistance = 8
 )
 
-// inserter decodes values and inserts their keys into shards.
+// inserter decodes values and inserts their keys into stripes.
 type inserter struct {
 	l       *loader
 	w       *keyspace.Worker
 	guard   *keyspace.Worker // the worker that acquires the live keyspace's gate (see LoadOptions.Guards); may be nil
-	shard   int              // the shard that is locked, or was locked last
+	stripe  int              // the stripe that is locked, or was locked last
 	locked  bool
 	decoder rdb.Decoder
 	build   builder
@@ -189,7 +189,7 @@ func (l *loader) startInserters() (inserters []*inserter) {
 		l.wg.Add(1)
 		go crash.Guarded(f.run)()
 	}
-	l.spare = make(chan *batch, l.space.Shards()+len(inserters)*(batchQueueLen+1))
+	l.spare = make(chan *batch, l.space.Stripes()+len(inserters)*(batchQueueLen+1))
 	l.large = make(chan *batch, largeBatches*len(inserters))
 	for range cap(l.large) {
 		l.large <- &batch{home: l.large}
@@ -219,7 +219,7 @@ func (f *inserter) run() {
 
 // insertBatch inserts the keys of a batch.
 func (f *inserter) insertBatch(b *batch) {
-	f.lock(b.shard)
+	f.lock(b.stripe)
 	defer f.unlock()
 	for i := range min(prefetchDistance, len(b.dests)) {
 		b.dests[i].prefetch()
@@ -245,11 +245,11 @@ func (p *destination) prefetch() {
 	}
 }
 
-func (f *inserter) lock(shard int) {
+func (f *inserter) lock(stripe int) {
 	f.enter()
 	f.w.ReadClock()
-	f.w.LockShard(shard)
-	f.shard, f.locked = shard, true
+	f.w.LockStripe(stripe)
+	f.stripe, f.locked = stripe, true
 }
 
 func (f *inserter) unlock() {
@@ -280,7 +280,7 @@ func (f *inserter) leave() {
 
 // readRecords reads the file to its end and dispatches its keys.
 func (l *loader) readRecords(inserters []*inserter) error {
-	pending := make([]*batch, l.space.Shards())
+	pending := make([]*batch, l.space.Stripes())
 	l.delay.Refresh()
 	for l.firstErr.Load() == nil {
 		r, err := l.in.Next()
@@ -349,34 +349,34 @@ func (l *loader) handleMetadata(r *rdb.Record) error {
 	return nil
 }
 
-// key adds a key to its shard's batch. In three cases it inserts the key itself instead: there are no other workers,
+// key adds a key to its stripe's batch. In three cases it inserts the key itself instead: there are no other workers,
 // the value is too large to buffer, or key-load-delay is set.
 func (l *loader) key(r *rdb.Record, inserters []*inserter, pending []*batch) error {
 	db, k := l.space.DB(int(r.DB)), l.space.Key(r.Name)
-	shard := l.space.ShardOf(k)
+	stripe := l.space.StripeOf(k)
 	if l.delay.On() {
 		l.delay.Sleep(l.reportProgress)
 	}
 	if len(inserters) == 0 || r.Streamed || l.delay.On() {
-		l.mainInserter.lock(shard)
+		l.mainInserter.lock(stripe)
 		defer l.mainInserter.unlock()
 		return l.mainInserter.add(r, db, k, l.in.Value)
 	}
 	switch {
 	case len(r.Raw) > batchBytes:
-		if pending[shard] != nil {
-			l.dispatch(inserters, pending, shard)
+		if pending[stripe] != nil {
+			l.dispatch(inserters, pending, stripe)
 		}
-		pending[shard] = <-l.large
-	case pending[shard] == nil:
-		pending[shard] = l.emptyBatch()
+		pending[stripe] = <-l.large
+	case pending[stripe] == nil:
+		pending[stripe] = l.emptyBatch()
 	}
-	b := pending[shard]
-	b.shard = shard
+	b := pending[stripe]
+	b.stripe = stripe
 	b.keys.Add(r)
 	b.dests = append(b.dests, destination{db, k.Hash})
 	if b.keys.Bytes() >= batchBytes || b.keys.Len() >= batchKeys {
-		l.dispatch(inserters, pending, shard)
+		l.dispatch(inserters, pending, stripe)
 	}
 	return nil
 }
@@ -402,17 +402,17 @@ func (l *loader) emptyBatch() *batch {
 	}
 }
 
-// dispatch sends the batch of a shard to its inserter.
-func (l *loader) dispatch(inserters []*inserter, pending []*batch, shard int) {
+// dispatch sends the batch of a stripe to its inserter.
+func (l *loader) dispatch(inserters []*inserter, pending []*batch, stripe int) {
 	l.inflight.Add(1)
-	inserters[shard%len(inserters)].queue <- pending[shard]
-	pending[shard] = nil
+	inserters[stripe%len(inserters)].queue <- pending[stripe]
+	pending[stripe] = nil
 }
 
 func (l *loader) dispatchAll(inserters []*inserter, pending []*batch) error {
-	for shard, b := range pending {
+	for stripe, b := range pending {
 		if b != nil {
-			l.dispatch(inserters, pending, shard)
+			l.dispatch(inserters, pending, stripe)
 		}
 	}
 	l.reportProgress()
@@ -424,7 +424,7 @@ func (l *loader) dispatchAll(inserters []*inserter, pending []*batch) error {
 func (l *loader) rejectKey(r *rdb.Record, err error) error {
 	invalid := &KeyError{DB: r.DB, Key: string(r.Name), Err: err}
 	// A value that does not fit in memory aborts the load even if invalid values are skipped. The value would load into
-	// a larger shard, so skipping it would lose valid data.
+	// a larger stripe, so skipping it would lose valid data.
 	if l.Invalid == nil || errors.Is(err, ErrFull) {
 		return invalid
 	}
@@ -440,7 +440,7 @@ func (l *loader) rejectDuplicate(r *rdb.Record) error {
 	return l.rejectKey(r, fmt.Errorf("%w; the value that was loaded first is kept", ErrDuplicateKey))
 }
 
-// add inserts one key, whose shard must be locked. The callback decodeValue passes the key's value to a visitor.
+// add inserts one key, whose stripe must be locked. The callback decodeValue passes the key's value to a visitor.
 func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decodeValue func(rdb.Visitor) error) error {
 	defer crash.GuardKey(k.Name)
 	l := f.l

@@ -11,7 +11,7 @@ import (
 
 // WriteDirect calls visit, which may call the methods of types.LongVisitor, and passes their output straight to write.
 // Some calls of write may have no data; they allow write to slow the work down or to cancel it. Only the walker may
-// call WriteDirect, and it must hold no shard locks.
+// call WriteDirect, and it must hold no stripe locks.
 func (s *Saver) WriteDirect(write func([]byte) error, visit func()) error {
 	if err := s.versionErr.Load(); err != nil {
 		return err

@@ -169,9 +169,9 @@ func contents(t testing.TB, file []byte) (d data, ages map[string][2]int64) {
 }
 
 // newSpace returns a keyspace that lives until the test ends, and workers for a parallel load.
-func newSpace(t testing.TB, cfg *config.Config, shards, workers int) (*keyspace.Space, []*keyspace.Worker) {
+func newSpace(t testing.TB, cfg *config.Config, stripes, workers int) (*keyspace.Space, []*keyspace.Worker) {
 	t.Helper()
-	s, list := makeSpace(t, cfg, shards, workers)
+	s, list := makeSpace(t, cfg, stripes, workers)
 	t.Cleanup(func() { release(t, s) })
 	return s, list
 }
@@ -182,8 +182,8 @@ type fataler interface {
 }
 
 // makeSpace returns a keyspace that the caller must release, because it reserves much address space.
-func makeSpace(t fataler, cfg *config.Config, shards, workers int) (*keyspace.Space, []*keyspace.Worker) {
-	s, err := keyspace.New(keyspace.Options{Databases: 16, Shards: shards, Config: cfg})
+func makeSpace(t fataler, cfg *config.Config, stripes, workers int) (*keyspace.Space, []*keyspace.Worker) {
+	s, err := keyspace.New(keyspace.Options{Databases: 16, Stripes: stripes, Config: cfg})
 	if err != nil {
 		t.Fatal(err)
 	}

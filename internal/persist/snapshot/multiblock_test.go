@@ -152,7 +152,7 @@ func clearPage(a *arena.Arena, e entry.Entry, i int) *pageSnapshot {
 	return s
 }
 
-// pageFixture is a keyspace with one shard, in which the key "pages" holds a page list.
+// pageFixture is a keyspace with one stripe, in which the key "pages" holds a page list.
 type pageFixture struct {
 	t       *testing.T
 	cfg     *config.Config
@@ -191,7 +191,7 @@ func testPages(n int) (pages [][]byte) {
 	return pages
 }
 
-// locked calls do with the key's shard locked.
+// locked calls do with the key's stripe locked.
 func (f *pageFixture) locked(do func(w *keyspace.Worker)) {
 	w := f.workers[1]
 	w.Enter()

@@ -257,7 +257,7 @@ func TestRoundTrip(t *testing.T) {
 			cfg.ZsetMaxListpackValue = cfg.HashMaxListpackValue
 			cfg.ListMaxListpackSize = rapid.SampledFrom([]int{-2, 1, 3}).Draw(rt, "node")
 			cfg.Rdbcompression = rapid.Bool().Draw(rt, "compression")
-			space, list := makeSpace(rt, cfg, rapid.SampledFrom([]int{1, 4}).Draw(rt, "shards"), workers)
+			space, list := makeSpace(rt, cfg, rapid.SampledFrom([]int{1, 4}).Draw(rt, "stripes"), workers)
 			done, err := load(space, file, LoadOptions{Cfg: cfg, Workers: list, DropExpired: true})
 			if err != nil || done.Keys != int64(len(w.data)) || done.Expired != 0 || done.Empty != 0 {
 				rt.Fatalf("%d workers: %+v, %v; %d keys", workers, done, err, len(w.data))

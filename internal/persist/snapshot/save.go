@@ -18,16 +18,16 @@ import (
 //
 // A goroutine called the walker traverses the keyspace and passes each key to the Saver. If an event loop is about to
 // modify a key that has not been saved yet, it passes that key to the Saver first. Keys are collected in one buffer per
-// shard, called a chunk. Large values bypass the chunks and arrive in several parts:
+// stripe, called a chunk. Large values bypass the chunks and arrive in several parts:
 //
-//	event loop about to modify a key ── Key ──> chunk of shard 0 ──┐
-//	another event loop ──────────────── Key ──> chunk of shard 1 ──┼──> Drain: compress, checksum ──> output
-//	walker ──────────────────────────── Key ──> chunk of shard 2 ──┤
-//	walker ─────────── BeginLarge, Element ... EndLarge ───────────┘
+//	event loop about to modify a key ── Key ──> chunk of stripe 0 ──┐
+//	another event loop ──────────────── Key ──> chunk of stripe 1 ──┼──> Drain: compress, checksum ──> output
+//	walker ──────────────────────────── Key ──> chunk of stripe 2 ──┤
+//	walker ─────────── BeginLarge, Element ... EndLarge ────────────┘
 //
-// The only work done under a shard's lock is copying a key and its value into a chunk. The walker compresses and writes
-// the chunks without holding any lock. A value must be contiguous in the stream, so chunks stay queued while a large
-// value is being written. The walker writes long strings without a lock or a copy; see WriteDirect.
+// The only work done under a stripe's lock is copying a key and its value into a chunk. The walker compresses and
+// writes the chunks without holding any lock. A value must be contiguous in the stream, so chunks stay queued while a
+// large value is being written. The walker writes long strings without a lock or a copy; see WriteDirect.
 type Saver struct {
 	valueWriter // encodes the elements of the current large value; used only by the walker
 
@@ -35,7 +35,7 @@ type Saver struct {
 	// maxmemory-policy at the start of the snapshot; selects whether LRU or LFU data is saved
 	policy  config.EvictionPolicy
 	total   int64 // number of keys at the start
-	shards  []shardSaver
+	stripes []stripeSaver
 	blessed keyspace.BlessedKeys // keys exempt from eviction (BLESS), as of the start
 	chunkQueue
 	largeValues     atomic.Int64     // number of large values written
@@ -51,9 +51,9 @@ type Saver struct {
 	inLargeValue bool // a large value is being written
 }
 
-// shardSaver encodes the keys of one shard.
-type shardSaver struct {
-	// leaves strings uncompressed, so that they can be compressed without the shard's lock; see rdb.Fragment
+// stripeSaver encodes the keys of one stripe.
+type stripeSaver struct {
+	// leaves strings uncompressed, so that they can be compressed without the stripe's lock; see rdb.Fragment
 	w *rdb.Writer
 	chunkState
 }
@@ -120,7 +120,7 @@ func NewSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, info rdb.Info, o rdb.WriteOptions,
 ) *Saver {
 	s := &Saver{
-		policy: cfg.MaxmemoryPolicy, space: space, shards: make([]shardSaver, space.Shards()),
+		policy: cfg.MaxmemoryPolicy, space: space, stripes: make([]stripeSaver, space.Stripes()),
 		db: -1, version: o.Version, searchIndexData: info.IndexData,
 	}
 	s.requireVersion(rdb.VersionMin)
@@ -129,9 +129,9 @@ func NewSaver(
 	if o.Version == 0 || o.Version == rdb.Version {
 		s.blessed = space.BlessedKeys()
 	}
-	for i := range s.shards {
-		s.shards[i].w = rdb.NewFragmentWriter(o)
-		s.shards[i].firstDB = -1
+	for i := range s.stripes {
+		s.stripes[i].w = rdb.NewFragmentWriter(o)
+		s.stripes[i].firstDB = -1
 	}
 	s.main = rdb.NewWriter(&s.out, o)
 	s.valueWriter.w = s.main
@@ -153,8 +153,8 @@ func (s *Saver) Total() int64 { return s.total }
 // Written returns the number of keys encoded so far. Any goroutine may call it.
 func (s *Saver) Written() int64 {
 	n := s.largeValues.Load()
-	for i := range s.shards {
-		n += s.shards[i].numKeys.Load()
+	for i := range s.stripes {
+		n += s.stripes[i].numKeys.Load()
 	}
 	return n
 }
@@ -167,7 +167,7 @@ func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	if !ok {
 		return
 	}
-	to := &s.shards[s.space.ShardOf(key)]
+	to := &s.stripes[s.space.StripeOf(key)]
 	if to.add(db) {
 		to.w.ReselectDB(db)
 	}
@@ -276,8 +276,8 @@ func (s *Saver) All(w *keyspace.Worker, write func([]byte) error, throttle func(
 
 // End writes all remaining data and the end of the stream. Key must not be called afterward.
 func (s *Saver) End(write func([]byte) error) error {
-	for i := range s.shards {
-		if to := &s.shards[i]; to.w.Size() != 0 {
+	for i := range s.stripes {
+		if to := &s.stripes[i]; to.w.Size() != 0 {
 			s.chunkQueue.push(to.finish(to.w.TakeFragment(rdb.Fragment{})))
 		}
 	}
@@ -325,7 +325,7 @@ func (s *Saver) Drain(write func([]byte) error) error {
 }
 
 // output is the destination of the stream. Between calls to its begin and end methods, it passes data directly to
-// writeFn. At other times it buffers the data in memory, because the caller may hold a shard's lock and must not block
+// writeFn. At other times it buffers the data in memory, because the caller may hold a stripe's lock and must not block
 // on I/O.
 type output struct {
 	buf     []byte

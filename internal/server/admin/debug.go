@@ -221,7 +221,7 @@ func debugSyncCounts(_ *engine.Session, c *command.Ctx) {
 		name  string
 		value int64
 	}{
-		{"shard-locks", totals.ShardLocks},
+		{"stripe-locks", totals.StripeLocks},
 		{"log-commits", totals.Commits},
 		{"memory-measurements", totals.MemoryMeasurements},
 		{"gate-closures", c.W.Space().GateClosures()},

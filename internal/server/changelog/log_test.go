@@ -20,7 +20,7 @@ import (
 // begin returns a log that feeds an append-only file and a replication stream. read returns the content of both.
 func begin(t *testing.T) (l *Log, w *keyspace.Worker, read func() (file, stream string)) {
 	t.Helper()
-	space, err := keyspace.New(keyspace.Options{Databases: 16, Shards: 1, Config: config.Defaults()})
+	space, err := keyspace.New(keyspace.Options{Databases: 16, Stripes: 1, Config: config.Defaults()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,8 +52,8 @@ func TestAccessCommitsTheWriter(t *testing.T) {
 	accesses := map[string]func(w *keyspace.Worker){
 		"the key":      func(w *keyspace.Worker) { lockKeys(w, "dst") },
 		"a source key": func(w *keyspace.Worker) { lockKeys(w, "other", "src") },
-		"the shard":    func(w *keyspace.Worker) { w.LockShard(0) },
-		"all shards":   func(w *keyspace.Worker) { w.LockAll() },
+		"the stripe":   func(w *keyspace.Worker) { w.LockStripe(0) },
+		"all stripes":  func(w *keyspace.Worker) { w.LockAll() },
 		"serving waiters": func(w *keyspace.Worker) {
 			lockKeys(w, "other")
 			w.ServeReady()
@@ -90,7 +90,7 @@ func TestConcurrentWritersKeepKeyOrder(t *testing.T) {
 			for range writes {
 				k := rng.IntN(numKeys)
 				if rng.IntN(20) == 0 {
-					w.LockShard(0)
+					w.LockStripe(0)
 				} else {
 					lockKeys(w, strconv.Itoa(k))
 				}

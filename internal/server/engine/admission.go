@@ -34,7 +34,7 @@ const (
 	ScriptBusy           // a long-running script is suspended, and other clients get -BUSY
 	IsPaused             // a pause is in effect; see pauseReason
 	pausesSlots          // writes to the slots in SlotMap.Paused are postponed
-	ShardNearlyFull      // a keyspace shard is almost out of memory; set under that shard's lock
+	StripeNearlyFull     // a keyspace stripe is almost out of memory; set under that stripe's lock
 	IsCopying            // a large COPY is running in the background; see backgroundCopy
 	SamplesClusterChecks // commands are sampled for cluster compatibility; see cluster_check.go
 	AwaitsReplicas       // this master has restarted, and commands wait until it knows whether it has lost data

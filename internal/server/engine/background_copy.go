@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// backgroundCopy is a COPY command whose value is too large to copy while holding the shard locks. A goroutine copies
+// backgroundCopy is a COPY command whose value is too large to copy while holding the stripe locks. A goroutine copies
 // the value in small steps (keyspace.Copier) while the command is postponed. Commands that would change the source key
 // are postponed too. The COPY command then runs again and stores the finished copy in one step. COPY is therefore still
 // atomic, for clients as well as in the AOF and on replicas.

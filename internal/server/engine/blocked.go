@@ -248,8 +248,8 @@ func (l *Loop) refuseOnWakeup(b *Blocked, c *command.Ctx) string {
 	if b.row.Flags&cmdtable.DenyOOM != 0 && l.Engine.Conditions.Any(HasMaxmemory) && l.OverMaxmemory {
 		return command.ErrOOM
 	}
-	if l.Engine.Conditions.Any(ShardNearlyFull) {
-		return l.RefuseIfShardFull(b.Session, c, b.row)
+	if l.Engine.Conditions.Any(StripeNearlyFull) {
+		return l.RefuseIfStripeFull(b.Session, c, b.row)
 	}
 	return ""
 }
@@ -301,7 +301,7 @@ func (s *Session) Unblock(b *Blocked, reply []byte) {
 }
 
 // stopWaiting cancels the blocked command of a closing session. It must be called on the session's loop, inside the
-// gate and without shard locks.
+// gate and without stripe locks.
 func (s *Session) stopWaiting() {
 	b := s.Blocked
 	if b == nil {
@@ -330,7 +330,7 @@ func (e *Engine) EndWaitAtEOF(c *netpoll.Conn) {
 }
 
 // cancelBlocked cancels a blocked command unless it is already done, and reports whether it did. It must be called on
-// the session's loop, inside the gate and without shard locks.
+// the session's loop, inside the gate and without stripe locks.
 func (l *Loop) cancelBlocked(b *Blocked) bool {
 	l.Worker.Lock(b.DB, b.Keys)
 	defer l.Worker.Unlock()

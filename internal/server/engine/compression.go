@@ -3,7 +3,7 @@ package engine
 import "vermilion/internal/keyspace"
 
 // CatchUpCompression keeps the commands of a log or another server from filling memory with values that have had no
-// time to become idle. w has just run such commands, and is inside the gate without shard locks. allocatedBefore is
+// time to become idle. w has just run such commands, and is inside the gate without stripe locks. allocatedBefore is
 // what w.Allocated was before them.
 func (e *Engine) CatchUpCompression(w *keyspace.Worker, allocatedBefore int64) {
 	if e.Cfg.ValueCompression {

@@ -18,7 +18,7 @@ type cron struct {
 	Rates         Rates
 	EvictPending  atomic.Bool // maxmemory was changed, or a command left eviction unfinished
 	ExpireBehind  atomic.Bool // the last expire cycle ran out of time
-	wasNearlyFull bool        // a shard was nearly full in the previous cycle
+	wasNearlyFull bool        // a stripe was nearly full in the previous cycle
 	shortOfMemory bool        // resident memory is too high for maxmemory; see ManageHeap
 
 	idle atomic.Bool // the cron has slowed down to CronPeriodIdle, until Wake is called
@@ -116,7 +116,7 @@ func (c *cron) run() {
 			c.Rates.sample(c.engine, now)
 			c.engine.PeakMemory(c.engine.UsedMemory())
 			c.engine.Space.Purge(c.Worker, purgeBudget)
-			c.checkShardCapacity()
+			c.checkStripeCapacity()
 			if c.engine.Loading() {
 				continue
 			}

@@ -291,7 +291,7 @@ func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		l.rehash(c.Keys)
 	}
 	if l.checkCapacity && text == "" {
-		text = l.RefuseIfShardFull(s, c, row)
+		text = l.RefuseIfStripeFull(s, c, row)
 	}
 	switch {
 	case s.closed:
@@ -330,7 +330,7 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		text = s.recheckSlot(c, row)
 	}
 	if l.checkCapacity && text == "" {
-		text = l.RefuseIfShardFull(s, c, row)
+		text = l.RefuseIfStripeFull(s, c, row)
 	}
 	if text != "" {
 		s.reject(c, row, text)

@@ -21,7 +21,7 @@
 //   - The configuration is written with the gate held exclusively and read inside the gate. Values that are needed
 //     outside are copied into atomics.
 //   - Other goroutines send output to a loop's sessions through the loop's mailbox ([Loop.Mail]). No other lock is
-//     taken under the mailbox's lock, so a handler may use the mailbox while it holds shard locks.
+//     taken under the mailbox's lock, so a handler may use the mailbox while it holds stripe locks.
 //
 // # Subsystems
 //

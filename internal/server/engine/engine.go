@@ -128,7 +128,7 @@ type diagnostics struct {
 	KeyUses *hotkeys.RateTracker // nil unless hotkeys-top-k is set
 }
 
-const shardsPerLoop = 8
+const stripesPerLoop = 8
 
 // internalClients is the number of client IDs that are skipped at startup. Redis assigns these IDs to its internal
 // script clients. Skipping them gives the first real client the same ID as in Redis, which some programs depend on.
@@ -149,9 +149,9 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	}
 	var e *Engine
 	space, err := keyspace.New(keyspace.Options{
-		Databases: databases, Shards: shardsFor(n), Cluster: cfg.Sharded(), Config: cfg,
+		Databases: databases, Stripes: stripesFor(n), Cluster: cfg.Sharded(), Config: cfg,
 		SoftLimit: cfg.RaftGroup != "", // a follower must store whatever the leader has accepted
-		NearFull:  func() { e.Conditions.Set(ShardNearlyFull, true) },
+		NearFull:  func() { e.Conditions.Set(StripeNearlyFull, true) },
 		Full:      func(reason string) { e.outOfMemory(reason) },
 	})
 	if err != nil {
@@ -216,13 +216,13 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	return e, nil
 }
 
-// shardsFor returns the number of shards for a server with n event loops.
-func shardsFor(n int) int {
-	shards := 1
-	for shards < shardsPerLoop*n && shards < 256 {
-		shards *= 2
+// stripesFor returns the number of stripes for a server with n event loops.
+func stripesFor(n int) int {
+	stripes := 1
+	for stripes < stripesPerLoop*n && stripes < 256 {
+		stripes *= 2
 	}
-	return shards
+	return stripes
 }
 
 // ApplyAcceptLimits updates the listeners' rules for new connections. The gate must be held exclusively.

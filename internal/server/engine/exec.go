@@ -11,7 +11,7 @@ import (
 // locked from the check of the watched keys until the last command has run.
 //
 // If a queued command needs more than key locks, EXEC must hold the gate exclusively. A queued SELECT does not affect
-// the locks, because a key name maps to the same shard in every database.
+// the locks, because a key name maps to the same stripe in every database.
 func (s *Session) execLocks(c *command.Ctx) cmdtable.LockClass {
 	c.Keys = c.Keys[:0]
 	if s.multi == nil || s.multi.aborted || s.watchedChanged() {
@@ -94,7 +94,7 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 		fromArg, fromKey = q.args, q.keys
 		text := s.refuseByACLInExec(c, q.row)
 		if text == "" {
-			text = l.RefuseIfShardFull(s, c, q.row)
+			text = l.RefuseIfStripeFull(s, c, q.row)
 		}
 		if text != "" {
 			c.Error(text)

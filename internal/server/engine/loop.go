@@ -66,7 +66,7 @@ type Loop struct {
 
 	// State of the current command.
 	OverMaxmemory   bool // memory use is over maxmemory
-	checkCapacity   bool // the command needs the check in shard_capacity.go
+	checkCapacity   bool // the command needs the check in stripe_capacity.go
 	PushBeforeReply bool // messages for the Running session go before its next reply; set only between replies
 
 	budget memoryBudget // see memory_budget.go

@@ -54,14 +54,14 @@ func (e *Engine) notCountedOutsideKeyspace() int64 {
 func (e *Engine) retainedLimit() int64 { return max(0, -e.MemoryOverLimit()) + e.Space.RetiredLimit() }
 
 // spareMemory returns the bytes that may be spent on keeping hot strings uncompressed. It leaves a tenth of maxmemory
-// for writes or, without maxmemory, half of the physical memory. It also leaves half of each shard, in which
+// for writes or, without maxmemory, half of the physical memory. It also leaves half of each stripe, in which
 // compressed strings need new slabs before the old ones are empty. The caller must be inside the gate.
 func (e *Engine) spareMemory() int64 {
-	inShards := e.Space.SpareShardMemory()
+	inStripes := e.Space.SpareStripeMemory()
 	if e.Cfg.Maxmemory != 0 {
-		return min(inShards, -e.MemoryOverLimit()-int64(e.Cfg.Maxmemory/10))
+		return min(inStripes, -e.MemoryOverLimit()-int64(e.Cfg.Maxmemory/10))
 	}
-	return min(inShards, process.MemoryLimit()/2-e.UsedMemory())
+	return min(inStripes, process.MemoryLimit()/2-e.UsedMemory())
 }
 
 // ReplicaBufferMemory returns the size of the replication buffer beyond repl-backlog-size.

@@ -4,7 +4,7 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// Measuring used_memory reads a counter of every shard and every loop, and other cores keep changing those counters. A
+// Measuring used_memory reads a counter of every stripe and every loop, and other cores keep changing those counters. A
 // loop therefore measures at most once per millisecond, unless it has used up its memory budget: its share of the
 // headroom below maxmemory at the last measurement. In between, it counts only its own allocations.
 //

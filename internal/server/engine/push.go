@@ -58,7 +58,7 @@ func (l *Loop) BeforeReply(fn func()) {
 }
 
 // EnforceClientLimits disconnects sessions that exceed their output buffer limit or maxmemory-clients. It must not be
-// called while messages are being delivered or shard locks are held.
+// called while messages are being delivered or stripe locks are held.
 func (l *Loop) EnforceClientLimits() {
 	for i, s := range l.overLimit {
 		l.overLimit[i] = nil

@@ -32,7 +32,7 @@ const (
 )
 
 // DetectStall checks for a process stall and for a step of the system clock, and notifies the subsystems of either.
-// Every thread must call it after a wait. w must be inside the gate and hold no shard locks. If w holds the gate
+// Every thread must call it after a wait. w must be inside the gate and hold no stripe locks. If w holds the gate
 // exclusively, it still does afterwards.
 func (e *Engine) DetectStall(w *keyspace.Worker) {
 	last, now := e.lastStallCheck.Load(), time.Now()

@@ -138,7 +138,7 @@ func (l *Loop) runTaskInline(s *Session, c *command.Ctx, row *cmdtable.Row, task
 	task.Run()
 	w.Enter()
 	for i := range c.Keys {
-		c.Keys[i] = w.Space().Key(c.Keys[i].Name) // a RENAME may have assigned the key name to another shard meanwhile
+		c.Keys[i] = w.Space().Key(c.Keys[i].Name) // a RENAME may have assigned the key name to another stripe meanwhile
 	}
 	w.Lock(c.DB, c.Keys)
 	text := s.recheck(c, row)

@@ -81,7 +81,8 @@ func (l *Loop) setTimer() {
 }
 
 // retryBlocked runs a blocked command again at the retry time that it has requested (command.Suspension.RetryAt),
-// although its keys have not changed. It must be called on the session's loop, inside the gate and without shard locks.
+// although its keys have not changed. It must be called on the session's loop, inside the gate and without stripe
+// locks.
 func (l *Loop) retryBlocked(b *Blocked) {
 	w := l.Worker
 	w.LockServing(b.DB, b.Keys)

@@ -217,7 +217,7 @@ func wantedSections(words [][]byte) func(*Section) bool {
 	}
 }
 
-// Info returns the text of the sections for which filter returns true. w must be inside the gate and hold no shard
+// Info returns the text of the sections for which filter returns true. w must be inside the gate and hold no stripe
 // locks.
 func (o *Observer) Info(w *keyspace.Worker, filter func(*Section) bool) (text []byte) {
 	w.Survey(func() { text = o.appendInfo(nil, w, filter) })

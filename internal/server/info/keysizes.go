@@ -152,7 +152,7 @@ func (o *Observer) valueSizes(w *keyspace.Worker, db *keyspace.DB) (lengths, mem
 }
 
 // sampleValues calls fn for each key of a database, or for a sample if there are more than maxSampledKeys. weight is
-// the number of keys that each visited key represents. fn is called under the lock of the key's shard.
+// the number of keys that each visited key represents. fn is called under the lock of the key's stripe.
 func sampleValues(
 	w *keyspace.Worker, db *keyspace.DB, fn func(a *arena.Arena, r arena.Ref, e entry.Entry, weight int),
 ) {

@@ -113,9 +113,9 @@ func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 // memoryMallocStats implements MEMORY MALLOC-STATS. It runs with the gate held exclusively.
 func memoryMallocStats(s *engine.Session, c *command.Ctx) {
 	space, h := s.Loop.Engine.Space, engine.ReadHeap()
-	c.Verbatim("txt", fmt.Appendf(nil, "___ Arenas ___\nshards: %d\nblocks: %d bytes\nslabs: %d bytes\n"+
+	c.Verbatim("txt", fmt.Appendf(nil, "___ Arenas ___\nstripes: %d\nblocks: %d bytes\nslabs: %d bytes\n"+
 		"___ Go heap ___\nobjects: %d bytes\nspans: %d bytes\nobtained from the OS: %d bytes\n",
-		space.Shards(), space.UsedMemory(), space.MappedMemory(c.W), h.Objects, h.Spans, h.Held))
+		space.Stripes(), space.UsedMemory(), space.MappedMemory(c.W), h.Objects, h.Spans, h.Held))
 }
 
 // finding is a problem that MEMORY DOCTOR can detect.

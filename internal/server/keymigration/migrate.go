@@ -30,7 +30,7 @@ const (
 )
 
 // migration is the state of one MIGRATE command. From serializing the keys until deleting them, the command holds the
-// shard locks and blocks its event loop, so that no concurrent write is lost.
+// stripe locks and blocks its event loop, so that no concurrent write is lost.
 type migration struct {
 	host, port string
 	db         int64         // database on the target

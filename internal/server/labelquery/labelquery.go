@@ -1,7 +1,7 @@
 // Package labelquery implements the commands that select time series by their labels: TS.MGET, TS.MRANGE,
 // TS.MREVRANGE, TS.QUERYINDEX and TS.QUERYLABELS.
 //
-// A query has three stages. It searches the label indexes of the shards for keys, reads the series with those keys,
+// A query has three stages. It searches the label indexes of the stripes for keys, reads the series with those keys,
 // and builds the reply from what it has read. Keys that the user may not read are left out.
 //
 // A query first runs on the event loop, with a small budget of steps. There it locks all its keys together, so it sees

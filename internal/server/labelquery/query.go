@@ -118,7 +118,7 @@ func removeDropped(all []series) []series {
 }
 
 // search returns the sorted names of the keys that the label indexes find. It does as little as possible per key,
-// because it holds the lock of a shard while it visits all matches in that shard.
+// because it holds the lock of a stripe while it visits all matches in that stripe.
 func (q *query) search() (names []string, err error) {
 	visit := func(name string) {
 		if q.spend(stepsPerSeries) && q.budget.Alloc(seriesBytes) {
@@ -126,12 +126,12 @@ func (q *query) search() (names []string, err error) {
 		}
 	}
 	search := func(ix object.Index) { ix.(*timeseries.Index).Search(q.filter, &q.budget, visit) }
-	for shard := range q.space.Shards() {
+	for stripe := range q.space.Stripes() {
 		q.WithGate(func() {
 			if !q.tentative {
-				q.budget.AllowSteps(budget.StepsPerItem * (1 + q.client.DB.Len()/q.space.Shards()))
+				q.budget.AllowSteps(budget.StepsPerItem * (1 + q.client.DB.Len()/q.space.Stripes()))
 			}
-			q.client.DB.ReadIndex(q.w, shard, entry.TimeSeries, search)
+			q.client.DB.ReadIndex(q.w, stripe, entry.TimeSeries, search)
 		})
 		if err := q.interruption(); err != nil {
 			return nil, err
@@ -175,7 +175,7 @@ func (q *query) read(batch []series) error {
 	return q.interruption()
 }
 
-// unlock releases the shard locks, if the worker needs any.
+// unlock releases the stripe locks, if the worker needs any.
 func (q *query) unlock() {
 	if !q.w.GateClosed() {
 		q.w.Unlock()

@@ -178,7 +178,8 @@ func (n *node) startLoading() <-chan error {
 }
 
 // maxAutoLoops limits the number of event loops when io-threads is not set. The default is one loop per usable CPU, up
-// to this limit. The keyspace has at most 256 shards, and with more loops a command would often find its shard locked.
+// to this limit. The keyspace has at most 256 stripes, and with more loops a command would often find its stripe
+// locked.
 const maxAutoLoops = 64
 
 // applyCPUList sets the CPU affinity from server-cpulist and returns the number of usable CPUs. As in Redis, an invalid

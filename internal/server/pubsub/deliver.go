@@ -8,7 +8,7 @@ import (
 
 // Publish sends a message to all subscribers of a channel and returns their number. l is the calling event loop, which
 // must hold the gate; it is nil if the caller is not an event loop. Publish never blocks, so it may be called under
-// shard locks.
+// stripe locks.
 func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []byte) (receivers int64) {
 	callerLoop := -1
 	if l != nil {

@@ -29,8 +29,8 @@ func (b *Broker) hookEvents() {
 	}
 }
 
-// notifyEvent publishes a keyspace notification. It runs under the key's shard lock, so subscribers see the events of a
-// key in the order of its changes, even if different event loops made them.
+// notifyEvent publishes a keyspace notification. It runs under the key's stripe lock, so subscribers see the events of
+// a key in the order of its changes, even if different event loops made them.
 func (b *Broker) notifyEvent(w *keyspace.Worker, class config.NotifyFlags, event string, db int, key []byte) {
 	flags := b.cfg.NotifyKeyspaceEvents
 	if flags&class == 0 {

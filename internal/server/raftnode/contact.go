@@ -15,7 +15,7 @@ func (g *Group) watchPeers() {
 		s := g.status.Load()
 		g.timings.keepPeers(s.Addresses)
 		if s.Capacity != 0 { // as the leader, this node must not accept what another one cannot store
-			g.shardLimit.Store(g.space.LimitShards(s.Capacity))
+			g.stripeLimit.Store(g.space.LimitStripes(s.Capacity))
 		}
 		select {
 		case <-g.ctx.Done():

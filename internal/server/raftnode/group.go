@@ -63,7 +63,7 @@ type Group struct {
 
 	timings     timings
 	lastInTouch atomic.Int64 // a recent result of inTouchAt
-	shardLimit  atomic.Int64 // the size in bytes up to which this node, as the leader, fills a shard
+	stripeLimit atomic.Int64 // the size in bytes up to which this node, as the leader, fills a stripe
 
 	dir     directory
 	timeout time.Duration // raft-election-timeout

@@ -58,7 +58,7 @@ func (m *member) start(hasData bool) error {
 		ID: m.identity.ID, Addresses: g.seeds, ElectionTimeout: g.timeout,
 		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MinLogSlack: minLogSlack, MaxEntrySize: maxEntrySize,
 		MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
-		Capacity:  g.space.ShardCapacity(), OnRoundTrip: g.timings.addRoundTrip,
+		Capacity:  g.space.StripeCapacity(), OnRoundTrip: g.timings.addRoundTrip,
 		MayFound: m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
 	}, m.wal, m)
 	if err != nil {

@@ -158,7 +158,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Word("raft_log_write_status", infotext.OkOrErr(g.diskError.Load() == nil))
 	i.Num("raft_verify_mismatches", g.verifier.mismatches.Load())
 	i.Num("raft_last_verified_time", g.verifier.lastVerified.Load())
-	i.Num("raft_shard_max_size", g.shardLimit.Load())
+	i.Num("raft_stripe_max_size", g.stripeLimit.Load())
 	g.timings.info(i)
 }
 

@@ -298,7 +298,7 @@ func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) finishedCall
 		l.ChargeNoSlot()
 	}
 	dirty, began := l.Worker.Dirty, l.Clock.Now()
-	if text := l.RefuseIfShardFull(r.s, c, row); text != "" {
+	if text := l.RefuseIfStripeFull(r.s, c, row); text != "" {
 		c.Error(text)
 	} else {
 		l.Handle(r.s, c, row)

@@ -5,7 +5,7 @@
 //	SET k by B    removes the entry
 //	                 └── invalidation ──> mailbox of A's event loop ──> A, after the reply to its GET
 //
-// Both steps run under the lock of the key's shard, so no write can fall between a read and its table entry.
+// Both steps run under the lock of the key's stripe, so no write can fall between a read and its table entry.
 //
 // In broadcast mode (BCAST), reads are not recorded. Each event loop collects the changed keys per registered prefix
 // and, at the end of its iteration, sends one message to each client of that prefix.

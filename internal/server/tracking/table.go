@@ -12,7 +12,7 @@ import (
 )
 
 // trackingTable maps key names, regardless of database, to the sessions that may have cached them. Entries are added
-// and removed under the key's shard lock, except when they are evicted because the table is full.
+// and removed under the key's stripe lock, except when they are evicted because the table is full.
 //
 // The table uses lock striping. Each stripe's mutex is a leaf lock.
 type trackingTable struct {

@@ -442,7 +442,7 @@ type notification struct {
 }
 
 // invalidate sends an invalidation for keys to t, which is in mode m. l is the calling event loop, which must hold the
-// gate; it is nil if the caller is not an event loop. invalidate never blocks, so it may be called under shard locks.
+// gate; it is nil if the caller is not an event loop. invalidate never blocks, so it may be called under stripe locks.
 func (k *Tracking) invalidate(l *engine.Loop, t *tracker, m *trackingMode, keys []byte) {
 	if l != nil {
 		l.DrainMailbox() // deliver earlier messages first

@@ -17,7 +17,7 @@ const (
 	deletionUnits = 32
 
 	// CanAlloc keeps 1/reserveDivisor of the arena free as a reserve. The reserve is for a replica, or a server that
-	// reloads its dataset, since neither can refuse data. Such a server distributes the same keys over its shards
+	// reloads its dataset, since neither can refuse data. Such a server distributes the same keys over its stripes
 	// differently, so one of its arenas may need more space than any arena did on the server that accepted the data.
 	reserveDivisor = 16
 )
@@ -102,10 +102,10 @@ func (a *Arena) commit(numUnits uint32) bool {
 
 // fail reports that n more units cannot be allocated. It does not return.
 func (a *Arena) fail(n uint32) {
-	reason := fmt.Sprintf("cannot allocate %.1f MiB in a shard that holds %d MiB of data and is limited to %d MiB",
+	reason := fmt.Sprintf("cannot allocate %.1f MiB in a stripe that holds %d MiB of data and is limited to %d MiB",
 		float64(n)/16, a.used>>20, a.limit>>4)
 	if uint32(len(a.units))+n <= a.limit {
-		reason = fmt.Sprintf("out of system memory for a shard that holds %d MiB of data", a.used>>20)
+		reason = fmt.Sprintf("out of system memory for a stripe that holds %d MiB of data", a.used>>20)
 	}
 	if a.OnFull != nil {
 		a.OnFull(reason)

@@ -26,8 +26,8 @@
 //
 // Used is the exact total size of the allocated blocks, after rounding, and is the basis of used_memory.
 //
-// An arena has no lock of its own; it relies on the lock of its owner, a shard of the keyspace. Views returned by Bytes
-// and Ptr are valid only under that lock and until the block is freed. Pin extends their lifetime.
+// An arena has no lock of its own; it relies on the lock of its owner, a stripe of the keyspace. Views returned by
+// Bytes and Ptr are valid only under that lock and until the block is freed. Pin extends their lifetime.
 //
 // With the invariants build tag, the arena detects double frees, invalid refs and writes to freed blocks, either
 // immediately or when the block is reused. Under the race detector, which sees only Go memory, arenas live on the Go

@@ -2,8 +2,8 @@ package object
 
 import "vermilion/internal/storage/arena"
 
-// Index is a secondary index that a type keeps of its values. There is one for each shard of each database, and every
-// method is called with that shard's lock held. The server reports each key that gets or loses a value of the type. A
+// Index is a secondary index that a type keeps of its values. There is one for each stripe of each database, and every
+// method is called with that stripe's lock held. The server reports each key that gets or loses a value of the type. A
 // command that changes the indexed part of a value must report that itself; see keyspace.DB.Reindex.
 type Index interface {
 	// Update adds a key with its value, or replaces what the index holds for it. It must not keep its arguments.

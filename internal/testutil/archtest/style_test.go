@@ -72,6 +72,22 @@ func TestNamesUseStandardTerms(t *testing.T) {
 	}
 }
 
+// TestOnlyClustersHaveShards keeps the word out of the packages that store one server's data in lock stripes.
+func TestOnlyClustersHaveShards(t *testing.T) {
+	storesData := regexp.MustCompile(`^internal/(keyspace|persist|storage|types)/`)
+	s := readSource(t)
+	for name, f := range s.allFiles() {
+		if !storesData.MatchString(name) {
+			continue
+		}
+		for n := range ast.Preorder(f) {
+			if id, ok := n.(*ast.Ident); ok && strings.Contains(strings.ToLower(id.Name), "shard") {
+				t.Errorf("%s: %s: only a cluster has shards; use: stripe", s.set.Position(id.Pos()), id.Name)
+			}
+		}
+	}
+}
+
 // nonWord matches the characters between words.
 var nonWord = regexp.MustCompile(`\W+`)
 

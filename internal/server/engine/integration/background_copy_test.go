@@ -131,7 +131,7 @@ func TestMonitorSeesCopyOnce(t *testing.T) {
 	addMembers(c, "live", largeSet)
 	watch.Want("monitor", "OK")
 	c.Want("copy live old", "1")
-	for i := range 20 { // most of these names are in other shards
+	for i := range 20 { // most of these names are in other stripes
 		c.Want("rename live live"+strconv.Itoa(i), "OK")
 		c.Want("rename live"+strconv.Itoa(i)+" live", "OK")
 	}

@@ -49,7 +49,7 @@ func usedMemory(c *servertest.Client) int {
 	return used
 }
 
-// Reads and writes with maxmemory must not add up the counters of all shards each time, whether the server is far from
+// Reads and writes with maxmemory must not add up the counters of all stripes each time, whether the server is far from
 // the limit, evicting, or full.
 func TestMemoryIsRarelyMeasured(t *testing.T) {
 	const commands = 20_000

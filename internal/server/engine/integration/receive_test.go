@@ -40,7 +40,7 @@ func sendHalf(c, other *servertest.Client, commands []byte) (finish func()) {
 	return func() { send(commands[half:]) }
 }
 
-// TestLargeSetWithConcurrentChanges runs other commands while the value of a large SET is being read into its shard.
+// TestLargeSetWithConcurrentChanges runs other commands while the value of a large SET is being read into its stripe.
 func TestLargeSetWithConcurrentChanges(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c, other := ts.Dial(), ts.Dial()
@@ -62,7 +62,7 @@ func TestLargeSetWithConcurrentChanges(t *testing.T) {
 	}
 }
 
-// TestLargeSetDuringBusyScript closes the connection, which needs the shard's lock, while a script holds the gate.
+// TestLargeSetDuringBusyScript closes the connection, which needs the stripe's lock, while a script holds the gate.
 func TestLargeSetDuringBusyScript(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c, ending, script, other := ts.Dial(), ts.Dial(), ts.Dial(), ts.Dial()

@@ -125,7 +125,7 @@ func NewBuffer() *Buffer { return bufferPool.Get().(*Buffer) }
 // Release returns the Buffer to the pool.
 func (d *Buffer) Release() { bufferPool.Put(d) }
 
-// Read extracts the document at a key into d. The key's shard must be locked, and must stay locked while d is in use,
+// Read extracts the document at a key into d. The key's stripe must be locked, and must stay locked while d is in use,
 // because d refers to the key's memory.
 //
 // isDocument is false if the key is missing or expired, has the wrong type, or fails the FILTER. An error that concerns

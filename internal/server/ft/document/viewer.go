@@ -90,7 +90,7 @@ func (v *Viewer) WithKeys(keys []keyspace.Key, f func()) {
 	})
 }
 
-// WithAllKeys calls f with all shards locked. The caller must hold the gate.
+// WithAllKeys calls f with all stripes locked. The caller must hold the gate.
 func (v *Viewer) WithAllKeys(f func()) {
 	if v.lockedAll {
 		f()

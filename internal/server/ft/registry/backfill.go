@@ -16,10 +16,10 @@ import (
 )
 
 // A backfill adds the existing keys to one or more new generations (versions of an index). A background goroutine scans
-// database 0 in small steps, indexes each key under its shard lock, and yields between steps.
+// database 0 in small steps, indexes each key under its stripe lock, and yields between steps.
 //
 // The generations receive keyspace changes from the moment they are created. A concurrent write indexes its key under
-// the same shard lock, so the backfill never overwrites a document with an older version.
+// the same stripe lock, so the backfill never overwrites a document with an older version.
 //
 // One backfill runs at a time. All generations created in the meantime share the next backfill.
 type backfill struct {

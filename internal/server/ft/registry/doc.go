@@ -4,7 +4,7 @@
 // # Indexing
 //
 // The [Registry] is a keyspace listener. When a key of database 0 changes, the Registry looks up the key in a radix
-// tree of prefixes to find the indexes that cover it. It then reindexes the key synchronously, under the key's shard
+// tree of prefixes to find the indexes that cover it. It then reindexes the key synchronously, under the key's stripe
 // lock. Keys that existed before an index was created are indexed by a backfill, which scans the keyspace in the
 // background.
 //

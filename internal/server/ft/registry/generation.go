@@ -104,7 +104,7 @@ func (g *Generation) Covers(key []byte) bool {
 	})
 }
 
-// update reindexes a key, whose shard must be locked. It returns an error if the document could not be indexed.
+// update reindexes a key, whose stripe must be locked. It returns an error if the document could not be indexed.
 func (g *Generation) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) error {
 	if g.Failed() {
 		return nil

@@ -11,7 +11,7 @@ import (
 )
 
 // WithMatcher calls f with a Matcher that holds the current document at a key, so that f can test queries against that
-// document. The Matcher is nil if the key is not a valid document. The key's shard must be locked.
+// document. The Matcher is nil if the key is not a valid document. The key's stripe must be locked.
 func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, f func(m *exec.Matcher)) {
 	d := document.NewBuffer()
 	defer d.Release()

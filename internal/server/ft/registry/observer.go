@@ -4,7 +4,7 @@ import "vermilion/internal/keyspace"
 
 // An Observer is notified of the changes to the documents of one index. FT.WATCH is built on it.
 type Observer interface {
-	// DocumentChanged is called under the key's shard lock, after the index has been updated.
+	// DocumentChanged is called under the key's stripe lock, after the index has been updated.
 	DocumentChanged(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key)
 
 	// Tick is called on each cron tick, with the gate held.

@@ -16,7 +16,7 @@ import (
 //     overlap with them. If such a writer runs the query itself, as a script can, the query sees the writer's earlier
 //     changes.
 //   - Any other writer holds the sequence lock g.writes from its first change until it unlocks its keys. If g.writes is
-//     held, Snapshot locks all keyspace shards, which makes it wait until the writer has unlocked its keys.
+//     held, Snapshot locks all keyspace stripes, which makes it wait until the writer has unlocked its keys.
 func (g *Generation) Snapshot(v *document.Viewer, keys [][]byte) (snapshot *index.Snapshot) {
 	v.WithGate(func() {
 		if version, ok := g.writes.BeginRead(); ok {

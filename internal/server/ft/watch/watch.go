@@ -29,7 +29,7 @@ type Manager struct {
 	broker  *pubsub.Broker        // delivers events to subscribers
 	workers chan *keyspace.Worker // shared with background queries, to bound their total number
 
-	mu     sync.Mutex          // guards the watch lists and their subscriptions; no shard lock is taken under it
+	mu     sync.Mutex          // guards the watch lists and their subscriptions; no stripe lock is taken under it
 	lastID int                 // sequence number of the newest watch
 	all    map[*watch]struct{} // the watches of all indexes
 
@@ -261,7 +261,7 @@ func (m *Manager) removeUnstarted(ix *registry.Index, w *watch) {
 }
 
 // matchChange tests a changed key against each watch of an index, and sends the resulting events. It runs under the
-// key's shard lock, so subscribers receive the events of a document in order.
+// key's stripe lock, so subscribers receive the events of a document in order.
 func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	g := ix.Current()
 	if !g.Covers(k.Name) {

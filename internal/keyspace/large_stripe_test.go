@@ -12,20 +12,21 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// TestLargeShard checks that with shard-max-size, values of all types can be stored beyond the first 32 GiB of a shard.
-func TestLargeShard(t *testing.T) {
+// TestLargeStripe checks that with stripe-max-size, values of all types can be stored beyond the first 32 GiB of a
+// stripe.
+func TestLargeStripe(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build fills all memory that it allocates")
 	}
 	cfg := config.Defaults()
-	cfg.ShardMaxSize = 64 << 30
-	s, err := New(Options{Databases: 1, Shards: 1, Config: cfg})
+	cfg.StripeMaxSize = 64 << 30
+	s, err := New(Options{Databases: 1, Stripes: 1, Config: cfg})
 	// the arenas of earlier tests may still be mapped
 	for end := time.Now().Add(time.Minute); err != nil; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal(err)
 		}
-		s, err = New(Options{Databases: 1, Shards: 1, Config: cfg})
+		s, err = New(Options{Databases: 1, Stripes: 1, Config: cfg})
 	}
 	defer func() {
 		release(t, s)
@@ -33,7 +34,7 @@ func TestLargeShard(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	w, db, a := s.NewWorker(), s.DB(0), s.shards[0].a
+	w, db, a := s.NewWorker(), s.DB(0), s.stripes[0].a
 	var buf []arena.Ref
 	for range 10 { // 40 GiB, which are never touched
 		buf = append(buf, a.Alloc(4<<30))

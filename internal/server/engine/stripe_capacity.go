@@ -9,10 +9,10 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// A shard of the keyspace can fill up before maxmemory is reached: it holds at most shard-max-size bytes (32 GiB by
+// A stripe of the keyspace can fill up before maxmemory is reached: it holds at most stripe-max-size bytes (32 GiB by
 // default), the address space may be limited, or the system may be out of memory. A command handler cannot stop halfway
 // when an allocation fails. Before the engine runs a command that may add a lot of data, it therefore checks the
-// capacity of the command's shards. While any shard is nearly full, the engine checks every command.
+// capacity of the command's stripes. While any stripe is nearly full, the engine checks every command.
 
 // Requests of at least largeRequestBytes get a capacity check. The check assumes that each argument becomes an element
 // of a collection, and that each element takes argumentOverhead bytes in addition to its data.
@@ -38,12 +38,12 @@ func largeResultCommands() []bool {
 // needsCapacityCheck reports whether a command needs the capacity check, given its request size in bytes.
 func (l *Loop) needsCapacityCheck(row *cmdtable.Row, size int) bool {
 	return size >= largeRequestBytes || l.Engine.largeResult[row.ID] || row == ExecRow ||
-		l.Engine.Conditions.Any(ShardNearlyFull)
+		l.Engine.Conditions.Any(StripeNearlyFull)
 }
 
-// RefuseIfShardFull returns an error if the shards of the command's keys lack the capacity for it, or "". The keys must
-// be locked. Commands that only delete keys are never refused.
-func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) string {
+// RefuseIfStripeFull returns an error if the stripes of the command's keys lack the capacity for it, or "". The keys
+// must be locked. Commands that only delete keys are never refused.
+func (l *Loop) RefuseIfStripeFull(s *Session, c *command.Ctx, row *cmdtable.Row) string {
 	grows := s.hasFlag(row, cmdtable.DenyOOM)
 	writes := s.Writes(row)
 	largeResult := l.Engine.largeResult[row.ID]
@@ -80,7 +80,7 @@ func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) 
 // from the master or from a file.
 func (e *Engine) outOfMemory(reason string) {
 	e.Log.Warningf("Out of memory: %s. The files on disk are unchanged. "+
-		"Raise io-threads to spread the data over more shards, or shard-max-size to make each shard larger.", reason)
+		"Raise io-threads to spread the data over more stripes, or stripe-max-size to make each stripe larger.", reason)
 	if e.InGroup() {
 		e.Hooks.Group.ApplyCrashed()
 	}
@@ -90,22 +90,22 @@ func (e *Engine) outOfMemory(reason string) {
 	os.Exit(1)
 }
 
-// checkShardCapacity clears ShardNearlyFull if no shard is nearly full any more. It logs a warning when the condition
-// first appears.
-func (c *cron) checkShardCapacity() {
+// checkStripeCapacity clears StripeNearlyFull if no stripe is nearly full any more. It logs a warning when the
+// condition first appears.
+func (c *cron) checkStripeCapacity() {
 	e, w := c.engine, c.Worker
-	full := e.Conditions.Any(ShardNearlyFull)
+	full := e.Conditions.Any(StripeNearlyFull)
 	if full && !e.Space.NearlyFull(w) {
-		e.Conditions.Set(ShardNearlyFull, false)
+		e.Conditions.Set(StripeNearlyFull, false)
 		full = e.Space.NearlyFull(w)
-		if full { // a shard has filled up between the two checks
-			e.Conditions.Set(ShardNearlyFull, true)
+		if full { // a stripe has filled up between the two checks
+			e.Conditions.Set(StripeNearlyFull, true)
 		}
 	}
 	if full && !c.wasNearlyFull {
-		e.Log.Warningf("WARNING: a shard is nearly full. Commands that need more memory there are refused with an OOM "+
-			"error. To evict keys instead, set maxmemory below %dmb. To make shards larger, restart with a "+
-			"larger shard-max-size.", e.UsedMemory()>>20*9/10)
+		e.Log.Warningf("WARNING: a stripe is nearly full. Commands that need more memory there are refused with an "+
+			"OOM error. To evict keys instead, set maxmemory below %dmb. To make stripes larger, restart with a "+
+			"larger stripe-max-size.", e.UsedMemory()>>20*9/10)
 	}
 	c.wasNearlyFull = full
 }
