@@ -21,12 +21,13 @@ type Catalog struct {
 	faults    map[Object]error // of the objects that are known to be unusable
 }
 
+// A timeline is what the repository holds of the replication stream under one replication ID.
 type timeline struct {
 	id      string
 	objects []Object // bases, segments and the forks from its parents, ordered by To
 	forks   []Object // from its parents and to its children
 	tip     int64    // the highest offset that had arrived
-	ended   bool     // the source has left it for an unrelated timeline, and nothing has arrived since
+	state   timelineState
 	sources map[string]bool
 	family  *family
 }
@@ -83,11 +84,7 @@ func (r *Repository) newCatalog(objects []Object) *Catalog {
 			t.forks = append(t.forks, o)
 		}
 	}
-	for _, end := range c.ends {
-		if t := c.timelines[end.ID]; t != nil && t.tip <= end.End {
-			t.ended = true
-		}
-	}
+	c.markEnded()
 	for _, t := range c.timelines {
 		if t.family != nil {
 			continue

@@ -270,7 +270,7 @@ func (c *Catalog) current(target Target) (*timeline, error) {
 		return nil, c.unavailable(target.Shard, until, nil, "there is no backup as old as %s", formatTime(until))
 	}
 	if target.Time.IsZero() {
-		seen = withoutEnded(seen)
+		seen = withoutSuperseded(seen)
 	}
 	slices.SortFunc(seen, func(a, b activity) int { return a.From.Compare(b.From) })
 	newest := slices.MaxFunc(seen, func(a, b activity) int { return a.To.Compare(b.To) })
