@@ -50,7 +50,6 @@ linters:
         - (*vermilion/internal/server/listen.Link).Close
         - (*vermilion/internal/tools/backup/repository.Log).Close
         - (vermilion/internal/tools/clustermanager.Conn).Close
-        - (*vermilion/internal/tools/remote.Conn).Close
         - (*vermilion/test/oracle.Client).Close
         # These fail when the connection has ended, which the next read or write reports.
         - (net.Conn).SetDeadline

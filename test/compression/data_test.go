@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/tools/topology"
+	"vermilion/internal/tools/remote"
 	"vermilion/test/oracle"
 )
 
@@ -122,7 +122,7 @@ func awaitFreeMemory(c *oracle.Client) error {
 		if err != nil {
 			return err
 		}
-		info := topology.ParseInfo(string(reply.Text))
+		info := remote.ParseInfo(string(reply.Text))
 		used, _ := strconv.Atoi(info["used_memory"])
 		maxmemory, _ := strconv.Atoi(info["maxmemory"])
 		if maxmemory == 0 || used < maxmemory*9/10 {

@@ -30,3 +30,29 @@ func TestOneDialer(t *testing.T) {
 		t.Errorf("these packages dial: %q; want only listen", got)
 	}
 }
+
+// TestOneClientInTools checks that the tools leave it to package remote to read replies, to log in, and to parse
+// CLUSTER NODES.
+func TestOneClientInTools(t *testing.T) {
+	allowed := map[string][]string{ // by a telltale expression, the other places that have it
+		"resp.NewReader": {"backup/restore/", "shell/"}, // they read a replica's commands, and a buffer
+		`"myself"`:       {"clustermanager/plan/"},
+		// They have an option of MIGRATE, lists of commands, a master's side of the handshake, and a message.
+		`"AUTH"`: {"clustermanager/move.go", "console/permissions.go", "backup/restore/", "cli/conn.go"},
+	}
+	for name, f := range readSource(t).files {
+		name, isTool := strings.CutPrefix(name, "internal/tools/")
+		isIn := func(place string) bool { return strings.HasPrefix(name, place) }
+		if !isTool || isIn("remote/") {
+			continue
+		}
+		for n := range ast.Preorder(f) {
+			if expr, ok := n.(ast.Expr); ok {
+				text := types.ExprString(expr)
+				if places := allowed[text]; places != nil && !slices.ContainsFunc(places, isIn) {
+					t.Errorf("internal/tools/%s has %s; use package remote", name, text)
+				}
+			}
+		}
+	}
+}

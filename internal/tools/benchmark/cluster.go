@@ -68,8 +68,8 @@ func (o *options) fetchSlots(source endpoint) ([]slotRange, error) {
 		return nil, err
 	}
 	defer l.Close()
-	v, err := l.do("CLUSTER", "SLOTS")
-	if err != nil {
+	v, err := l.Do("CLUSTER", "SLOTS")
+	if err != nil && !v.IsError() {
 		return nil, messagef("Failed to fetch cluster configuration from %s: %v", source, err)
 	}
 	if v.IsError() {

@@ -1,7 +1,6 @@
 package benchmark
 
 import (
-	"bufio"
 	"errors"
 	"net"
 	"net/netip"
@@ -10,6 +9,7 @@ import (
 
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
 )
 
 // endpoint is the address of a server.
@@ -64,32 +64,25 @@ type node struct {
 	tag string // a hash tag, with braces, that maps to one of the node's slots; guarded by cluster.mu during a test
 }
 
-// controlConn is a connection for setup queries such as CONFIG GET. No benchmark requests are sent on it.
-type controlConn struct {
-	net.Conn
-	in *resp.Reader
-}
-
-// dial connects to e and authenticates.
-func (o *options) dial(e endpoint) (*controlConn, error) {
+// dial connects to e and authenticates, for setup queries such as CONFIG GET.
+func (o *options) dial(e endpoint) (*remote.Conn, error) {
 	nc, err := o.connect(e)
 	if err != nil {
 		return nil, err
 	}
-	l := &controlConn{nc, resp.NewReader(bufio.NewReader(nc))}
-	if auth := o.authCommand(); auth != nil {
-		v, err := l.do(auth...)
-		if err == nil && v.IsError() {
-			err = nodeError(e, v)
-		} else if err != nil {
-			err = messagef("ERROR: failed to fetch reply from %s", e)
-		}
-		if err != nil {
-			l.Close()
-			return nil, err
-		}
+	l := remote.NewConn(nc)
+	if !o.auth {
+		return l, nil
 	}
-	return l, nil
+	v, err := l.Do(o.authCommand()...)
+	if err == nil {
+		return l, nil
+	}
+	l.Close()
+	if v.IsError() {
+		return nil, nodeError(e, v)
+	}
+	return nil, messagef("ERROR: failed to fetch reply from %s", e)
 }
 
 // connect opens a net.Conn to e, with TLS if it is enabled.
@@ -119,22 +112,7 @@ func nodeError(e endpoint, v resp.Value) error {
 	return messagef("Node %s replied with error:\n%s", e, v.Str)
 }
 
-func (o *options) authCommand() []string {
-	switch {
-	case !o.auth:
-		return nil
-	case o.user == "":
-		return []string{"AUTH", o.password}
-	}
-	return []string{"AUTH", o.user, o.password}
-}
-
-func (l *controlConn) do(args ...string) (resp.Value, error) {
-	if _, err := l.Write(resp.AppendCommand(nil, args...)); err != nil {
-		return resp.Value{}, err
-	}
-	return l.in.Read()
-}
+func (o *options) authCommand() []string { return remote.AuthCommand(o.user != "", o.user, o.password) }
 
 // setupCommands returns the encoded setup commands that each connection sends first, and their number.
 func (o *options) setupCommands() (b []byte, commands int) {
@@ -142,8 +120,8 @@ func (o *options) setupCommands() (b []byte, commands int) {
 		b = resp.AppendCommand(b, args...)
 		commands++
 	}
-	if auth := o.authCommand(); auth != nil {
-		add(auth...)
+	if o.auth {
+		add(o.authCommand()...)
 	}
 	if o.tracking {
 		add("CLIENT", "TRACKING", "on")
@@ -173,16 +151,13 @@ func (o *options) probe(n *node) error {
 	}
 	values := [2]string{}
 	for i, name := range []string{"save", "appendonly"} {
-		v, err := l.do("CONFIG", "GET", name)
-		if err != nil || (v.IsError() && strings.HasPrefix(v.Str, "NOAUTH")) {
-			if err == nil {
-				err = nodeError(n.endpoint, v)
-			} else {
-				err = messagef("Error: %s did not answer: %v", n.endpoint, err)
-			}
-			return err
-		}
-		if v.IsError() || len(v.Elems) < 2 {
+		v, err := l.Do("CONFIG", "GET", name)
+		switch {
+		case v.IsError() && strings.HasPrefix(v.Str, "NOAUTH"):
+			return nodeError(n.endpoint, v)
+		case err != nil && !v.IsError():
+			return messagef("Error: %s did not answer: %v", n.endpoint, err)
+		case len(v.Elems) < 2:
 			return nil
 		}
 		values[i] = v.Elems[1].Str

@@ -124,7 +124,7 @@ func (b *bigKeys) unit(t *keyType) string {
 func (b *bigKeys) typesOf(keys []resp.Value) ([]*keyType, error) {
 	conn := b.cli.conn
 	for i := range keys {
-		conn.send("TYPE", keys[i].Str)
+		conn.Send("TYPE", keys[i].Str)
 	}
 	b.lookups += int64(len(keys))
 	types := make([]*keyType, len(keys))
@@ -168,11 +168,11 @@ func (b *bigKeys) sizesOf(keys []resp.Value, types []*keyType) ([]int64, error) 
 		switch {
 		case !measurable(t):
 		case !b.memory:
-			conn.send(t.command, keys[i].Str)
+			conn.Send(t.command, keys[i].Str)
 		case b.samples < 0:
-			conn.send("MEMORY", "USAGE", keys[i].Str)
+			conn.Send("MEMORY", "USAGE", keys[i].Str)
 		default:
-			conn.send("MEMORY", "USAGE", keys[i].Str, "SAMPLES", strconv.FormatInt(b.samples, 10))
+			conn.Send("MEMORY", "USAGE", keys[i].Str, "SAMPLES", strconv.FormatInt(b.samples, 10))
 		}
 	}
 	sizes := make([]int64, len(keys))

@@ -107,6 +107,5 @@ func newNodeConn(raw net.Conn, err error) (clustermanager.Conn, error) {
 	return nodeConn{newConn(raw)}, nil
 }
 
-func (c nodeConn) Send(args ...string)        { c.send(args...) }
 func (c nodeConn) Flush() error               { return c.flush() }
 func (c nodeConn) Reply() (resp.Value, error) { return c.reply() }

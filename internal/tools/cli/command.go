@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
 	"vermilion/internal/tools/shell"
 )
 
@@ -63,7 +64,7 @@ func (c *CLI) send(args []string, repeat int64) error {
 		repeat--
 		switch name {
 		case "monitor":
-			c.conn.send(args...)
+			c.conn.Send(args...)
 			return c.monitorLoop(verbatim)
 		case "sync", "psync":
 			return c.becomeReplica(args)

@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net"
 	"os"
 	"strconv"
@@ -13,15 +11,14 @@ import (
 
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
 )
 
-// conn is a connection to a server. The send method buffers requests, and the reply method flushes them before reading.
+// conn adds redis-cli's treatment of failures and push messages to a connection: flush, reply and do word an error as
+// Redis's redis-cli does, and keep returning it.
 type conn struct {
-	net.Conn
-	br      *bufio.Reader // SYNC reads the snapshot directly from br, bypassing the RESP parser
-	replies *resp.Reader  // reads from br
-	out     []byte        // buffered requests
-	err     error         // the *connError that broke the connection, or nil
+	*remote.Conn
+	err error // the *connError that broke the connection, or nil
 
 	// push handles RESP3 push messages. If it is nil, push messages are returned like ordinary replies.
 	push func(resp.Value)
@@ -35,13 +32,10 @@ type connError struct {
 
 func (e *connError) Error() string { return e.text }
 
-func newConn(c net.Conn) *conn {
-	br := bufio.NewReaderSize(c, 16<<10)
-	replies := resp.NewReader(br)
-	// Accept any reply that a server can send; the server enforces its own limits.
-	replies.Limits = resp.ReadLimits{MaxBulkLen: math.MaxInt64, MaxLine: 512 << 20, MaxValues: math.MaxInt64,
-		MaxDepth: 128}
-	return &conn{Conn: c, br: br, replies: replies}
+func newConn(raw net.Conn) *conn {
+	c := &conn{Conn: remote.NewConn(raw)}
+	c.AcceptAnySize()
+	return c
 }
 
 // DialOptions controls how connections are established.
@@ -113,25 +107,15 @@ func errText(err error) string {
 	return logfile.Strerror(err)
 }
 
-// send buffers a request.
-func (c *conn) send(args ...string) { c.out = resp.AppendCommand(c.out, args...) }
-
 // flush writes the buffered requests.
 func (c *conn) flush() error {
 	if c.err != nil {
 		return c.err
 	}
-	if len(c.out) == 0 {
-		return nil
-	}
-	_, err := c.Write(c.out)
-	c.out = c.out[:0]
-	if err != nil {
+	if err := c.Flush(); err != nil {
 		// If the server sent a reply before closing, prefer that reply to the write error.
-		if c.br.Buffered() == 0 {
-			if _, readErr := c.br.Peek(1); readErr != nil {
-				return c.setError(err)
-			}
+		if _, readErr := c.In.Peek(1); readErr != nil {
+			return c.setError(err)
 		}
 	}
 	return nil
@@ -143,7 +127,7 @@ func (c *conn) reply() (resp.Value, error) {
 		return resp.Value{}, err
 	}
 	for {
-		v, err := c.replies.Read()
+		v, err := c.Reply()
 		if err != nil {
 			return resp.Value{}, c.setError(err)
 		}
@@ -157,7 +141,7 @@ func (c *conn) reply() (resp.Value, error) {
 
 // do sends a request and returns its reply.
 func (c *conn) do(args ...string) (resp.Value, error) {
-	c.send(args...)
+	c.Send(args...)
 	return c.reply()
 }
 
@@ -252,13 +236,10 @@ func (c *CLI) sendSetup(name string, args ...string) error {
 }
 
 func (c *CLI) authenticate() error {
-	switch {
-	case !c.opt.HasPass:
+	if !c.opt.HasPass {
 		return nil
-	case c.opt.HasUser:
-		return c.sendSetup("AUTH", "AUTH", c.opt.User, c.opt.Pass)
 	}
-	return c.sendSetup("AUTH", "AUTH", c.opt.Pass)
+	return c.sendSetup("AUTH", remote.AuthCommand(c.opt.HasUser, c.opt.User, c.opt.Pass)...)
 }
 
 func (c *CLI) selectDB() error {

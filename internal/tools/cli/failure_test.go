@@ -31,10 +31,10 @@ func fakeNode(t *testing.T, replies ...string) (port string, seen <-chan string)
 			}
 			in := newConn(c)
 			if len(replies) == 0 {
-				in.replies.Read() // closing with unread data would reset the connection
+				in.Reply() // closing with unread data would reset the connection
 			}
 			for _, reply := range replies {
-				v, err := in.replies.Read()
+				v, err := in.Reply()
 				if err != nil {
 					break
 				}

@@ -84,7 +84,7 @@ func (c *CLI) hotKeysMode() error {
 // frequencies pipelines OBJECT FREQ for each key and returns the counters.
 func (c *CLI) frequencies(keys []resp.Value) ([]int64, error) {
 	for i := range keys {
-		c.conn.send("OBJECT", "FREQ", keys[i].Str)
+		c.conn.Send("OBJECT", "FREQ", keys[i].Str)
 	}
 	counts := make([]int64, len(keys))
 	for i := range keys {

@@ -23,7 +23,7 @@ func (c *CLI) lruTestMode() error {
 				for i := range value {
 					value[i] = byte('A' + rand.IntN('z'-'A'))
 				}
-				c.conn.send("SET", c.lruKey(), string(value))
+				c.conn.Send("SET", c.lruKey(), string(value))
 			}
 			for range lruPipeline {
 				if _, err := c.conn.reply(); err != nil {
@@ -31,7 +31,7 @@ func (c *CLI) lruTestMode() error {
 				}
 			}
 			for range lruPipeline {
-				c.conn.send("GET", c.lruKey())
+				c.conn.Send("GET", c.lruKey())
 			}
 			for range lruPipeline {
 				v, err := c.conn.reply()

@@ -63,7 +63,7 @@ func (c *CLI) saveRDB(name string) error {
 // fetch copies the snapshot to w and prints the outcome.
 func (c *CLI) fetch(s snapshot, w io.Writer) error {
 	c.bar.Start(progress.Bytes, s.size)
-	length, err := s.receive(c.conn.br, w, c.bar.Set)
+	length, err := s.receive(c.conn.In, w, c.bar.Set)
 	c.bar.End()
 	var snapErr *snapshotError
 	switch {

@@ -3,8 +3,9 @@ package cli
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
+
+	"vermilion/internal/tools/remote"
 )
 
 // statMode implements --stat, which prints one line of server statistics per interval.
@@ -23,7 +24,7 @@ func (c *CLI) statMode() error {
 			fmt.Fprint(c.out, "------- data ------ --------------------- load -------------------- - child -\n"+
 				"keys       mem      clients blocked requests            connections          \n")
 		}
-		requests = c.statLine(infoFields(info), requests)
+		requests = c.statLine(remote.ParseInfo(info), requests)
 		if err := c.flush(); err != nil {
 			return err
 		}
@@ -33,41 +34,19 @@ func (c *CLI) statMode() error {
 
 // statLine prints one line and returns the server's total request count. prevRequests is the result of the previous
 // call.
-func (c *CLI) statLine(info map[string]string, prevRequests int64) int64 {
-	field := func(name string) int64 {
-		n, _, _ := scanInt(info[name])
-		return n
-	}
-	var keys int64
-	for name, value := range info {
-		if rest, ok := strings.CutPrefix(name, "db"); ok && strings.Trim(rest, "0123456789") == "" {
-			n, _, _ := scanInt(strings.TrimPrefix(value, "keys="))
-			keys += n
-		}
-	}
-	requests, growth := field("total_commands_processed"), int64(0)
+func (c *CLI) statLine(info remote.Fields, prevRequests int64) int64 {
+	requests, growth := info.Int("total_commands_processed"), int64(0)
 	if prevRequests != 0 {
 		growth = requests - prevRequests
 	}
 	// The three flags form a bit mask. Loading combined with a child process has no label.
-	saving, rewriting := field("rdb_bgsave_in_progress")&1, field("aof_rewrite_in_progress")&1
-	state := saving | rewriting<<1 | (field("loading")&1)<<2
+	saving, rewriting := info.Int("rdb_bgsave_in_progress")&1, info.Int("aof_rewrite_in_progress")&1
+	state := saving | rewriting<<1 | (info.Int("loading")&1)<<2
 	child := [8]string{"", "SAVE", "AOF", "SAVE+AOF", "LOAD"}[state]
-	fmt.Fprintf(c.out, "%-11d%-8s %-8d%-8d%-19s %-12d%s\n", keys, humanBytes(field("used_memory")),
-		field("connected_clients"), field("blocked_clients"), fmt.Sprintf("%d (+%d)", requests, growth),
-		field("total_connections_received"), child)
+	fmt.Fprintf(c.out, "%-11d%-8s %-8d%-8d%-19s %-12d%s\n", info.Keys(), humanBytes(info.Int("used_memory")),
+		info.Int("connected_clients"), info.Int("blocked_clients"), fmt.Sprintf("%d (+%d)", requests, growth),
+		info.Int("total_connections_received"), child)
 	return requests
-}
-
-// infoFields returns the fields of an INFO reply.
-func infoFields(info string) map[string]string {
-	fields := map[string]string{}
-	for line := range strings.Lines(info) {
-		if name, value, ok := strings.Cut(strings.TrimRight(line, "\r\n"), ":"); ok {
-			fields[name] = value
-		}
-	}
-	return fields
 }
 
 // humanBytes formats a size in B, K, M or G, with two decimals for the larger units.

@@ -24,7 +24,7 @@ func (c *CLI) exchange(name string, args []string, verbatim bool) error {
 		confirmations = max(1, len(args)-1)
 		c.conn.push = nil // in RESP3 the confirmations are push messages, so have them returned as ordinary replies
 	}
-	c.conn.send(args...)
+	c.conn.Send(args...)
 	for {
 		if err := c.readReply(verbatim); err != nil || c.conn == nil {
 			return err
@@ -56,7 +56,7 @@ func (c *CLI) exchange(name string, args []string, verbatim bool) error {
 func (c *CLI) readMessages(editor Editor) error {
 	return c.interruptible(func() error {
 		for c.pubsub {
-			if editor != nil && c.conn.br.Buffered() == 0 && !c.awaitMessage(editor) {
+			if editor != nil && c.conn.In.Buffered() == 0 && !c.awaitMessage(editor) {
 				return nil
 			}
 			if err := c.readReply(false); err != nil {
@@ -79,7 +79,7 @@ func (c *CLI) awaitMessage(editor Editor) bool {
 	defer restore()
 	arrived := make(chan error, 1)
 	go func() {
-		_, err := c.conn.br.Peek(1)
+		_, err := c.conn.In.Peek(1)
 		arrived <- err
 	}()
 	select {

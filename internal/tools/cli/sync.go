@@ -35,12 +35,12 @@ func (c *CLI) replconf(name, value string) (bool, error) {
 
 // startSync sends SYNC or PSYNC and reads the header of the snapshot.
 func (c *CLI) startSync(request ...string) (snapshot, error) {
-	c.conn.send(request...)
+	c.conn.Send(request...)
 	if c.conn.flush() != nil {
 		return snapshot{}, fail("Error writing to master\n")
 	}
 	for {
-		line, err := c.conn.br.ReadString('\n')
+		line, err := c.conn.In.ReadString('\n')
 		if err != nil {
 			if c.aborted.CompareAndSwap(true, false) {
 				return snapshot{}, errConnLost
@@ -149,7 +149,7 @@ func (c *CLI) printStream(request ...string) error {
 		description = fmt.Sprintf("%d bytes of bulk transfer...", s.size)
 	}
 	fmt.Fprintf(c.stderr, "SYNC with master, discarding %s\n", description)
-	length, err := s.receive(c.conn.br, io.Discard, func(int64) {})
+	length, err := s.receive(c.conn.In, io.Discard, func(int64) {})
 	if err != nil {
 		if c.aborted.CompareAndSwap(true, false) {
 			return errConnLost
@@ -164,7 +164,7 @@ func (c *CLI) printStream(request ...string) error {
 		// because the master is not ready for the ACK immediately after the transfer.
 		time.Sleep(time.Second)
 		fmt.Fprint(c.stderr, "sending REPLCONF ACK 0\n")
-		c.conn.send("REPLCONF", "ACK", "0")
+		c.conn.Send("REPLCONF", "ACK", "0")
 	}
 	output := c.output
 	defer func() { c.output = output }()

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"vermilion/internal/tools/clustermanager/plan"
+	"vermilion/internal/tools/remote"
 )
 
 // create implements the create subcommand, which forms a cluster from empty nodes.
 func (m *Manager) create() error {
 	for _, addr := range m.Args {
-		host, port, _, ok := plan.ParseAddr(addr)
+		host, port, _, ok := remote.ParseNodeAddr(addr)
 		if !ok {
 			return stderrf("Invalid address format: %s", addr)
 		}

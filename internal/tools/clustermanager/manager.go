@@ -12,6 +12,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/clustermanager/plan"
+	"vermilion/internal/tools/remote"
 )
 
 // Options holds the arguments of --cluster and the --cluster-* options.
@@ -195,7 +196,7 @@ func (m *Manager) confirm(question string) bool {
 // parseAddress parses either one "host:port" argument or separate host and port arguments.
 func parseAddress(args []string) (host string, port int, err error) {
 	if len(args) == 1 {
-		host, port, _, _ = plan.ParseAddr(args[0])
+		host, port, _, _ = remote.ParseNodeAddr(args[0])
 	} else {
 		host = args[0]
 		port, _ = strconv.Atoi(args[1])

@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/clustermanager/plan"
+	"vermilion/internal/tools/remote"
 )
 
 // nodeError is an error reply from a node, or a failure to get a reply.
@@ -95,12 +96,8 @@ func (m *Manager) connect(
 		return nil, stderrf("Could not connect to Redis at %s: %s", n.Addr(), err)
 	}
 	m.conns[n] = c
-	switch {
-	case pass == "":
-	case user == "":
-		_, err = m.do(n, "AUTH", pass)
-	default:
-		_, err = m.do(n, "AUTH", user, pass)
+	if pass != "" {
+		_, err = m.do(n, remote.AuthCommand(user != "", user, pass)...)
 	}
 	return n, err
 }
@@ -135,7 +132,7 @@ func (m *Manager) openNode(host string, port int) (n *plan.Node, view []*plan.No
 
 func (m *Manager) isClusterNode(n *plan.Node) (bool, error) {
 	v, err := m.do(n, "INFO", "cluster")
-	return strings.Contains(v.Str, "cluster_enabled:1"), err
+	return remote.ParseInfo(v.Str)["cluster_enabled"] == "1", err
 }
 
 // load connects to the node whose address is in args, and then to all other nodes of its cluster.

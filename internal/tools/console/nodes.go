@@ -8,9 +8,11 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 
 	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
 )
 
 // checkHost returns an error unless the user may connect to the node at addr. This keeps the console from being used as
@@ -96,26 +98,15 @@ func roleHosts(role resp.Value) (hosts []string) {
 	return hosts
 }
 
-// clusterHosts returns the addresses in a reply to CLUSTER NODES, whose second column is
-// ip:port@busport,hostname,key=value... It returns both the IP address and the host name, because redirections may use
-// either.
-func clusterHosts(nodes string) (hosts []string) {
-	for line := range strings.Lines(nodes) {
-		fields := strings.Fields(line)
-		if len(fields) < 3 {
-			continue
-		}
-		host, rest, _ := strings.Cut(fields[1], "@")
-		at := strings.LastIndex(host, ":")
-		if at < 0 {
-			continue
-		}
-		port := host[at+1:]
-		if at > 0 { // CLUSTER NODES prints IPv6 addresses without brackets, and JoinHostPort adds them
-			hosts = append(hosts, net.JoinHostPort(strings.Trim(host[:at], "[]"), port))
-		}
-		if extras := strings.Split(rest, ","); len(extras) > 1 && extras[1] != "" && !strings.Contains(extras[1], "=") {
-			hosts = append(hosts, net.JoinHostPort(extras[1], port))
+// clusterHosts returns the addresses in a reply to CLUSTER NODES. It returns both the IP address and the host name,
+// because redirections may use either.
+func clusterHosts(reply string) (hosts []string) {
+	nodes, _, _ := remote.ParseNodes(reply) // there are none outside a cluster
+	for _, n := range nodes {
+		for _, host := range []string{strings.Trim(n.IP, "[]"), n.Hostname} {
+			if host != "" {
+				hosts = append(hosts, net.JoinHostPort(host, strconv.Itoa(n.Port)))
+			}
 		}
 	}
 	return hosts

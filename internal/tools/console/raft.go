@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -62,38 +61,20 @@ type raftStatus struct {
 // parseRaftStatus parses a reply to RAFT STATUS or INFO raft. It returns the zero value for any other reply.
 func parseRaftStatus(r resp.Value) raftStatus {
 	if len(r.Elems) == 0 {
-		return parseRaftInfo(r.Str)
+		info := remote.ParseInfo(r.Str)
+		return raftStatus{group: info["raft_group"], isLeader: info["raft_role"] == "leader",
+			term: info.Int("raft_term"), leader: info["raft_leader"]}
 	}
-	fields := fieldsOf(r)
+	fields := remote.ParseMap(r)
 	s := raftStatus{group: fields["group"].Str, isLeader: fields["role"].Str == "leader", term: fields["term"].Int,
 		leader: fields["leader"].Str}
 	for _, element := range fields["members"].Elems {
-		member := fieldsOf(element)
+		member := remote.ParseMap(element)
 		if member["role"].Str != "vacant" || member["reachable"].Int == 1 {
 			s.members = append(s.members, member["address"].Str)
 		}
 	}
 	return s
-}
-
-func parseRaftInfo(text string) raftStatus {
-	fields := map[string]string{}
-	for line := range strings.Lines(text) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
-		fields[name] = value
-	}
-	term, _ := strconv.ParseInt(fields["raft_term"], 10, 64)
-	return raftStatus{group: fields["raft_group"], isLeader: fields["raft_role"] == "leader", term: term,
-		leader: fields["raft_leader"]}
-}
-
-// fieldsOf returns the values of a map reply by name.
-func fieldsOf(r resp.Value) map[string]resp.Value {
-	fields := map[string]resp.Value{}
-	for i := 0; i+1 < len(r.Elems); i += 2 {
-		fields[r.Elems[i].Str] = r.Elems[i+1]
-	}
-	return fields
 }
 
 // dialAnyNode connects to the configured server or, if that is down, to another known node of its Raft group.

@@ -292,6 +292,7 @@ func (v *session) takeIdle(ctx context.Context, host string) *remote.Conn {
 // putIdle returns a connection to the pool. The caller must not have changed any connection state except the selected
 // database.
 func (v *session) putIdle(host string, c *remote.Conn) {
+	c.Out = nil // the buffer may be large
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.ctx.Err() != nil {

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
-	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
 )
 
 // node is a server of the group.
@@ -134,9 +134,6 @@ func (n *node) isLeader() bool {
 	}
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(timeout))
-	if _, err := conn.Write(resp.AppendCommand(nil, "INFO", "raft")); err != nil {
-		return false
-	}
-	info, err := resp.NewReader(conn).Read()
-	return err == nil && strings.Contains(info.Str, "raft_is_leader:1") && strings.Contains(info.Str, "raft_ready:1")
+	info, err := remote.NewConn(conn).RaftInfo()
+	return err == nil && info.IsReadyLeader()
 }

@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
-	"vermilion/internal/tools/topology"
 )
 
 // client routes commands to a standalone server or to the masters of a cluster. It retries after transient errors, lost
@@ -29,7 +27,7 @@ type client struct {
 	verify        func() error
 	failOnRestart bool // fail if a server was restarted or replaced, because it may have lost keys
 
-	conns        map[string]*topology.Conn
+	conns        map[string]*remote.Conn
 	slots        []string          // the address of each slot's master; nil outside a cluster
 	host         string            // the server's address outside a cluster
 	capabilities                   // the features that all servers support
@@ -76,13 +74,17 @@ func newClient(
 	endpoint *Endpoint, name string, retryTimeout time.Duration, logf func(string, ...any),
 ) (*client, error) {
 	c := &client{endpoint: endpoint, name: name, retryTimeout: retryTimeout, logf: logf,
-		conns: map[string]*topology.Conn{}, runIDs: map[string]string{}, histories: map[string]string{}}
+		conns: map[string]*remote.Conn{}, runIDs: map[string]string{}, histories: map[string]string{}}
 	err := c.connect()
-	for began := time.Now(); err != nil && endpoint.IsGroup() && time.Since(began) < retryTimeout; err = c.connect() {
-		if reply, answered := errors.AsType[remote.ReplyError](err); answered && !isTransient(reply) {
+	for began := time.Now(); err != nil && time.Since(began) < retryTimeout; err = c.connect() {
+		mayPass := endpoint.IsGroup() // an election may be in progress
+		if reply, answered := errors.AsType[remote.ReplyError](err); answered {
+			mayPass = isTransient(reply)
+		}
+		if !mayPass {
 			break
 		}
-		time.Sleep(retryAfter) // an election may be in progress
+		time.Sleep(retryAfter)
 	}
 	if err != nil {
 		return nil, err
@@ -158,7 +160,7 @@ func (c *client) close() {
 }
 
 // conn returns a connection to host with database db selected.
-func (c *client) conn(host string, db int) (*topology.Conn, error) {
+func (c *client) conn(host string, db int) (*remote.Conn, error) {
 	cn := c.conns[host]
 	if cn == nil {
 		var err error
@@ -171,17 +173,11 @@ func (c *client) conn(host string, db int) (*topology.Conn, error) {
 		}
 		c.conns[host] = cn
 	}
-	if cn.DB != db {
-		if _, err := cn.Call("SELECT", strconv.Itoa(db)); err != nil {
-			return nil, err
-		}
-		cn.DB = db
-	}
-	return cn, nil
+	return cn, cn.Select(db)
 }
 
 // initConn names a new connection, and records the server's run_id and capabilities.
-func (c *client) initConn(host string, cn *topology.Conn) error {
+func (c *client) initConn(host string, cn *remote.Conn) error {
 	if c.name != "" {
 		err := takeOverName(cn, c.name)
 		var rejection remote.ReplyError
@@ -216,7 +212,7 @@ func (c *client) initConn(host string, cn *topology.Conn) error {
 // checkHistory returns errRestarted if failOnRestart is set and the server may lack writes that it or its predecessor
 // has acknowledged. That is the case if its run_id has changed. A Raft group keeps all writes through restarts and
 // elections, unless it is founded or recovered again, which changes its replication ID.
-func (c *client) checkHistory(host string, cn *topology.Conn, runID string) error {
+func (c *client) checkHistory(host string, cn *remote.Conn, runID string) error {
 	raft, err := cn.RaftInfo()
 	if err != nil {
 		return err
@@ -227,7 +223,7 @@ func (c *client) checkHistory(host string, cn *topology.Conn, runID string) erro
 			return fmt.Errorf("%s is not the leader of its Raft group", host)
 		}
 		// A group with cluster-enabled would refuse transactions across slots. If this fails, they report the reason.
-		_, _ = cn.Call("CLIENT", "CAPA", "standalone")
+		_, _ = cn.Do("CLIENT", "CAPA", "standalone")
 		replication, err := cn.Info("replication")
 		if err != nil {
 			return err
@@ -253,8 +249,8 @@ func (c *client) processes() (runIDs []string) {
 // then assigns the name to c. This fences off earlier runs of the tool. Otherwise, the server could still execute
 // commands left in an old connection after this run has read the checkpoint, and this run would apply those changes a
 // second time.
-func takeOverName(c *topology.Conn, name string) error {
-	v, err := c.Call("CLIENT", "LIST")
+func takeOverName(c *remote.Conn, name string) error {
+	v, err := c.Do("CLIENT", "LIST")
 	if err != nil {
 		return err
 	}
@@ -263,12 +259,12 @@ func takeOverName(c *topology.Conn, name string) error {
 		if !strings.Contains(fields, " name="+name+" ") && !strings.Contains(fields, " name="+name+"/") {
 			continue
 		}
-		if _, err := c.Call("CLIENT", "KILL", "ID", id); err != nil &&
+		if _, err := c.Do("CLIENT", "KILL", "ID", id); err != nil &&
 			!strings.Contains(err.Error(), "No such client") {
 			return err
 		}
 	}
-	_, err = c.Call("CLIENT", "SETNAME", name)
+	_, err = c.Do("CLIENT", "SETNAME", name)
 	return err
 }
 
@@ -408,7 +404,7 @@ func (c *client) send(host string, db int, reqs []*request) (sent []*request, er
 	}
 	for _, req := range reqs {
 		if req.mayHaveRun && req.marker != nil {
-			v, err := cn.Call("GET", req.marker.key)
+			v, err := cn.Do("GET", req.marker.key)
 			if err != nil {
 				return nil, err
 			}
@@ -438,15 +434,15 @@ func (c *client) send(host string, db int, reqs []*request) (sent []*request, er
 }
 
 // receive reads the replies to a request. It returns a remote.ReplyError if the request must be retried.
-func receive(c *topology.Conn, req *request) error {
+func receive(c *remote.Conn, req *request) error {
 	if req.asking {
-		if _, err := c.Replies.Read(); err != nil {
+		if _, err := c.Reply(); err != nil {
 			return err
 		}
 	}
 	var retryErr error
 	for i := range req.n {
-		v, err := c.Replies.Read()
+		v, err := c.Reply()
 		if err != nil {
 			return err
 		}

@@ -2,13 +2,9 @@ package migrate
 
 import (
 	"cmp"
-	"fmt"
-	"strconv"
-	"strings"
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
-	"vermilion/internal/tools/topology"
 )
 
 // command builds a single-command request whose reply is kept. The request is routed to the slot of key, or to slot 0
@@ -38,13 +34,13 @@ func (c *client) runRequest(db int, req *request) (v resp.Value, err error) {
 }
 
 // info returns the fields of INFO, or of one INFO section, from host.
-func (c *client) info(host string, section ...string) (topology.Fields, error) {
+func (c *client) info(host string, section ...string) (remote.Fields, error) {
 	req := c.command("", append([]string{"INFO"}, section...)...)
 	req.host = host
 	if err := c.do(0, req); err != nil {
 		return nil, err
 	}
-	return topology.ParseInfo(req.replies[0].Str), nil
+	return remote.ParseInfo(req.replies[0].Str), nil
 }
 
 // runOn is like run for a given master.
@@ -136,24 +132,11 @@ func (c *client) databases() (map[int]dbSize, error) {
 		if err != nil {
 			return nil, err
 		}
-		for name, counts := range info {
-			var db int
-			if n, _ := fmt.Sscanf(name, "db%d", &db); n != 1 {
-				continue
-			}
+		for db, counts := range info.Databases() {
 			size := dbs[db]
-			for count := range strings.SplitSeq(counts, ",") {
-				name, text, _ := strings.Cut(count, "=")
-				n, _ := strconv.ParseInt(text, 10, 64) // 0 for a count that is not a number
-				switch name {
-				case "keys":
-					size.keys += n
-				case "expires":
-					size.expires += n
-				case "subexpiry", "keys_with_volatile_items":
-					size.elementExpires += n
-				}
-			}
+			size.keys += counts.Int("keys")
+			size.expires += counts.Int("expires")
+			size.elementExpires += counts.Int("subexpiry") + counts.Int("keys_with_volatile_items")
 			dbs[db] = size
 		}
 	}

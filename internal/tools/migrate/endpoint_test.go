@@ -48,7 +48,7 @@ func TestVersions(t *testing.T) {
 		redis, valkey string
 		want          int
 	}{{"2.8.24", "", 6}, {"3.2.0", "", 7}, {"6.2.14", "", 9}, {"7.0.15", "", 10}, {"7.4.1", "", 12}, {"8.0.0", "", 12}, {"7.2.4", "8.1.1", 11}, {"7.2.4", "9.0.0", 80}} {
-		if got := rdbVersionOf(topology.Fields{"redis_version": c.redis, "valkey_version": c.valkey}); got != c.want {
+		if got := rdbVersionOf(remote.Fields{"redis_version": c.redis, "valkey_version": c.valkey}); got != c.want {
 			t.Errorf("Redis %s, Valkey %s: %d, want %d", c.redis, c.valkey, got, c.want)
 		}
 	}

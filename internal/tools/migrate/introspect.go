@@ -10,7 +10,6 @@ import (
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/remote"
-	"vermilion/internal/tools/topology"
 )
 
 // capabilities lists the features that a server supports, or that all masters of a cluster support.
@@ -30,9 +29,9 @@ func (c capabilities) hasFunctions() bool { return c.rdbVersion >= 10 }
 func (c capabilities) hasFieldTTLs() bool { return c.rdbVersion >= rdb.TypeHashTTL.Since() }
 
 // capabilitiesOf returns the features of a server. info is the section "server" of its INFO.
-func capabilitiesOf(c *topology.Conn, info topology.Fields) (capabilities, error) {
+func capabilitiesOf(c *remote.Conn, info remote.Fields) (capabilities, error) {
 	// Probe for the commands, because the version number does not show whether a server has them.
-	known, err := c.Call("COMMAND", "INFO", "SPEXPIREAT", "XIDMPRECORD", "BLESS")
+	known, err := c.Do("COMMAND", "INFO", "SPEXPIREAT", "XIDMPRECORD", "BLESS")
 	if _, rejected := errors.AsType[remote.ReplyError](err); err != nil && !rejected {
 		return capabilities{}, err
 	}
@@ -58,8 +57,8 @@ func capabilitiesOf(c *topology.Conn, info topology.Fields) (capabilities, error
 }
 
 // settingOf returns the value of a parameter, or "" if the server lacks it or refuses to tell.
-func settingOf(c *topology.Conn, parameter string) (string, error) {
-	setting, err := c.Call("CONFIG", "GET", parameter)
+func settingOf(c *remote.Conn, parameter string) (string, error) {
+	setting, err := c.Do("CONFIG", "GET", parameter)
 	if _, rejected := errors.AsType[remote.ReplyError](err); err != nil && !rejected {
 		return "", err
 	}

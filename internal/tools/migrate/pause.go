@@ -70,7 +70,7 @@ func (m *migration) pauseFollowers() {
 	for _, host := range m.From.GroupNodes() {
 		c, err := m.From.Dial(host)
 		if err == nil {
-			_, err = c.Call("CLIENT", "PAUSE", strconv.FormatInt(m.Pause.Milliseconds(), 10), "WRITE")
+			_, err = c.Do("CLIENT", "PAUSE", strconv.FormatInt(m.Pause.Milliseconds(), 10), "WRITE")
 			c.Close()
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"vermilion/internal/replication"
 	"vermilion/internal/tools/fifo"
+	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/topology"
 )
 
@@ -22,7 +23,7 @@ type replLink struct {
 	logf         func(format string, args ...any)
 
 	mu       sync.Mutex
-	conn     *topology.Conn // nil while disconnected
+	conn     *remote.Conn // nil while disconnected
 	id       string
 	received int64     // replication offset written to the spool
 	applied  int64     // replication offset applied to the target
@@ -78,7 +79,7 @@ func (l *replLink) connect() (o replication.Outcome, err error) {
 	if err != nil {
 		return o, err
 	}
-	o, err = c.PSYNC(replication.Handshake{CanResume: l.id != "", ID: l.id, Offset: l.received})
+	o, err = topology.PSYNC(c, replication.Handshake{CanResume: l.id != "", ID: l.id, Offset: l.received})
 	if errors.Is(err, topology.ErrNoPSYNC) {
 		err = fmt.Errorf("%w: read it with --scan", err)
 	}
@@ -157,7 +158,7 @@ func (l *replLink) age(offset int64) time.Duration {
 
 // fetch copies the snapshot to the spool.
 func (l *replLink) fetch() error {
-	snapshot, _, err := l.conn.Snapshot()
+	snapshot, _, err := topology.Snapshot(l.conn)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/tools/topology"
+	"vermilion/internal/tools/remote"
 )
 
 // A link that is closed while disconnected stays closed, even if the master becomes reachable again.
@@ -43,7 +43,7 @@ func TestLinkClosedWhileDisconnected(t *testing.T) {
 		close(ended) // the connection was closed
 	}()
 	cut, _ := net.Pipe()
-	l.conn = &topology.Conn{Conn: cut}
+	l.conn = &remote.Conn{Conn: cut}
 	if err := l.reconnect(io.ErrUnexpectedEOF); err != io.EOF {
 		t.Errorf("error %v", err)
 	}

@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/storage/intset"
 	"vermilion/internal/storage/listpack"
 	"vermilion/internal/storage/streampack"
-	"vermilion/internal/tools/topology"
+	"vermilion/internal/tools/remote"
 )
 
 // writer generates the commands that recreate a key. Strings use SET, unless the target compresses values, which it
@@ -87,7 +87,7 @@ type idSpan struct{ first, last rdb.StreamID }
 const spillSize = 1 << 20
 
 // rdbVersionOf returns the RDB version that a server supports, derived from the version in INFO.
-func rdbVersionOf(info topology.Fields) int {
+func rdbVersionOf(info remote.Fields) int {
 	if major, _ := versionOf(info["valkey_version"]); major >= 9 {
 		return rdb.VersionValkey
 	}

@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"bufio"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -13,6 +12,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/net/tlsconf"
+	"vermilion/internal/tools/remote"
 )
 
 // nodeUser is the ACL user with which the pods log in to each other.
@@ -39,30 +39,28 @@ func (c *client) call(addr string, command ...string) (resp.Value, error) {
 
 // pipeline sends several commands, and returns their replies or the first error.
 func (c *client) pipeline(addr string, commands ...[]string) ([]resp.Value, error) {
-	conn, err := c.dial(addr)
+	raw, err := c.dial(addr)
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close()
-	commands = slices.Insert(commands, 0, []string{"AUTH", nodeUser, c.password})
-	var request []byte
+	defer raw.Close()
+	conn := remote.NewConn(raw)
+	if err := conn.Login(nodeUser, c.password); err != nil {
+		return nil, fmt.Errorf("AUTH on %s: %w", addr, err)
+	}
 	for _, command := range commands {
-		request = resp.AppendCommand(request, command...)
+		conn.Send(command...)
 	}
-	if _, err := conn.Write(request); err != nil {
-		return nil, fmt.Errorf("%s: %w", addr, err)
-	}
-	in := resp.NewReader(bufio.NewReader(conn))
 	replies := make([]resp.Value, len(commands))
 	for i, command := range commands {
-		if replies[i], err = in.Read(); err != nil {
+		if replies[i], err = conn.Reply(); err != nil {
 			return nil, fmt.Errorf("%s on %s: %w", command[0], addr, err)
 		}
 		if replies[i].IsError() {
 			return nil, fmt.Errorf("%s on %s: %s", command[0], addr, replies[i].Str)
 		}
 	}
-	return replies[1:], nil
+	return replies, nil
 }
 
 func (c *client) dial(addr string) (net.Conn, error) {
@@ -84,7 +82,7 @@ func (c *client) dial(addr string) (net.Conn, error) {
 }
 
 // fields are the names and values in a reply.
-type fields map[string]string
+type fields = remote.Fields
 
 // info returns the fields of sections of INFO.
 func (c *client) info(addr string, sections ...string) (fields, error) {
@@ -92,17 +90,7 @@ func (c *client) info(addr string, sections ...string) (fields, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parseInfo(v.Str), nil
-}
-
-func parseInfo(text string) fields {
-	f := fields{}
-	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			f[name] = value
-		}
-	}
-	return f
+	return remote.ParseInfo(v.Str), nil
 }
 
 // parsePairs converts an array of alternating names and values.

@@ -6,20 +6,78 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"vermilion/internal/tools/remote"
 )
 
 // clusterNode keeps a node of a cluster. Consecutive pods form a shard.
 //
-// A server that has lost its volume starts with a new node ID. Only the pods can tell that it succeeds the old node,
-// and that there is thus no point in waiting for that one.
+// The cluster handles ordinary failures by itself. A pod acts only for a master that lacks slots, which is how every
+// server with an empty volume starts. Each call of tend derives the pod's standing from the server's reply and
+// two marks on the volume, and takes at most one step, so a pod may be killed at any point. standingOf, survey.plan and
+// succession decide, without I/O or a clock; the methods of clusterNode observe and execute.
+//
+//	joining ──becomes a replica, or takes free or lost slots──▶ placed ──an operator moves all slots away──▶ drained
+//	   └──imports a first batch──▶ filling ──has its share────────┘
+//
+// There is one case in which a pod causes a failover. A server that has lost its volume starts with a new node ID. Only
+// the pods can tell that it succeeds the old node, and that there is thus no point in waiting for that one. The pod
+// then promotes the old node's best replica, and becomes a replica of it.
 type clusterNode struct {
 	*pod
-	promotingSince time.Time // when this pod first asked a replica to take over
-	promotedAt     time.Time // when it last did
+	succession succession
+}
+
+// standing is how far a server has come in finding its place in the cluster.
+type standing int
+
+const (
+	joining standing = iota // a master without slots, which looks for a master to copy or for slots
+	filling                 // the master of a new shard, which imports slots until it has its share
+	placed                  // a replica, or a master with slots; it is left alone
+	drained                 // like joining, but it imports no slots, because its shard is being removed
+)
+
+// standingOf returns the standing of a server. hasSynced and isFilling tell whether its volume has syncedMark and
+// fillingMark. Only they distinguish a new shard from one that an operator has made smaller.
+func standingOf(self *remote.Node, share int, hasSynced, isFilling bool) standing {
+	slots := self.NumSlots()
+	switch {
+	case !self.Is("master"):
+		return placed
+	case slots == 0 && hasSynced && !isFilling:
+		return drained
+	case slots == 0:
+		return joining
+	case slots < share && isFilling:
+		return filling
+	}
+	return placed
 }
 
 // electionTime is how long a replica that was asked to take over is left alone.
 const electionTime = 5 * time.Second
+
+// succession paces the requests to a replica to take over from a master that has lost its volume.
+type succession struct {
+	began time.Time // since when there has been a replica to promote; zero if there is none
+	asked time.Time // when one was last asked
+}
+
+// next returns the option of the CLUSTER FAILOVER to send now, or "" if that would disturb an election.
+func (s *succession) next(now time.Time) string {
+	if s.began.IsZero() {
+		s.began = now
+	}
+	if now.Sub(s.asked) < electionTime {
+		return ""
+	}
+	s.asked = now
+	if now.Sub(s.began) < patience {
+		return "FORCE"
+	}
+	return "TAKEOVER" // most masters are gone, so there can be no election
+}
 
 func (c *clusterNode) prepare(args []string, _ time.Duration) ([]string, error) {
 	if c.shardSize < 1 || len(c.servers)%c.shardSize != 0 {
@@ -34,15 +92,6 @@ func (c *clusterNode) ask(addr string) (*view, error) {
 		return c.askNode(addr, c.local())
 	}
 	return c.askNode(addr, addr)
-}
-
-// promote asks a replica to take over. It does not repeat the request so soon that it would disturb the election.
-func (c *clusterNode) promote(replica *view, mode string) error {
-	if time.Since(c.promotedAt) < electionTime {
-		return nil
-	}
-	c.promotedAt = time.Now()
-	return c.run(step{replica.addr, [][]string{{"CLUSTER", "FAILOVER", mode}}})
 }
 
 // run executes a step.
@@ -70,15 +119,14 @@ func (c *clusterNode) tend() error {
 	if err := checkSynced(me.info); err != nil {
 		return err
 	}
-	isMaster := me.self.is("master")
-	if isMaster && me.self.numSlots() == 0 {
-		return c.join()
+	state := standingOf(me.self, c.share(), c.hasMark(syncedMark), c.hasMark(fillingMark))
+	if state != joining {
+		if err := c.setMark(syncedMark); err != nil {
+			return err
+		}
 	}
-	if err := c.setMark(syncedMark); err != nil {
-		return err
-	}
-	if isMaster && c.hasMark(fillingMark) && me.self.numSlots() < c.share() {
-		return c.join()
+	if state != placed {
+		return c.join(state)
 	}
 	if err := c.remove(fillingMark); err != nil {
 		return err
@@ -99,8 +147,8 @@ func (c *clusterNode) survey() *survey {
 func (c *clusterNode) forgetGone(me *view) error {
 	s := c.survey()
 	for _, n := range me.nodes {
-		if n.id != me.self.master && s.mayForget(n) {
-			if err := c.run(step{c.self, [][]string{{"CLUSTER", "FORGET", n.id}}}); err != nil {
+		if n.ID != me.self.Master && s.mayForget(n) {
+			if err := c.run(step{c.self, [][]string{{"CLUSTER", "FORGET", n.ID}}}); err != nil {
 				return err
 			}
 		}
@@ -109,22 +157,19 @@ func (c *clusterNode) forgetGone(me *view) error {
 }
 
 // join takes the next step to give this master a place in the cluster. It returns why the pod is not ready.
-func (c *clusterNode) join() error {
+func (c *clusterNode) join(state standing) error {
 	p := c.survey().plan()
-	if p.imports && c.hasMark(syncedMark) && !c.hasMark(fillingMark) {
-		return nil // an operator has moved the slots away, in order to remove the shard
-	}
 	if p.heir == nil {
-		c.promotingSince = time.Time{}
-	} else if c.promotingSince.IsZero() {
-		c.promotingSince = time.Now()
+		c.succession.began = time.Time{}
 	}
 	var err error
 	switch {
-	case p.heir != nil && time.Since(c.promotingSince) < patience:
-		err = c.promote(p.heir, "FORCE")
-	case p.heir != nil: // most masters are gone, so there can be no election
-		err = c.promote(p.heir, "TAKEOVER")
+	case p.heir != nil:
+		if option := c.succession.next(time.Now()); option != "" {
+			err = c.run(step{p.heir.addr, [][]string{{"CLUSTER", "FAILOVER", option}}})
+		}
+	case p.imports && state == drained:
+		return nil
 	case p.imports:
 		err = c.importSlots(p.step)
 	case p.commands != nil:

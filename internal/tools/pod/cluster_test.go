@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // surveyOf builds the survey of pod me in a cluster with shards of two, in which all pods know the same nodes. Each node
@@ -86,11 +87,11 @@ func TestPlanMeetsFirst(t *testing.T) {
 func TestForget(t *testing.T) {
 	s := surveyOf(t, 0, 4, "0 0 master - 0", "1 1 slave,fail 0", "replaced 1 slave,fail 0", "owner 1 master,fail - 1",
 		"silent 2 slave,fail 0", "unlisted 7 slave,fail 0")
-	s.views[0].node("owner").slots = nil // a new node has never heard of the slots
+	s.views[0].node("owner").Slots = nil // a new node has never heard of the slots
 	var gone []string
 	for _, n := range s.views[0].nodes {
 		if s.mayForget(n) {
-			gone = append(gone, n.id)
+			gone = append(gone, n.ID)
 		}
 	}
 	if !slices.Equal(gone, []string{"replaced"}) {
@@ -101,5 +102,40 @@ func TestForget(t *testing.T) {
 func TestViewOfAnotherPod(t *testing.T) {
 	if _, err := parseView("p0:1", "", "a ::1:1@2,p1 myself,master - 0 0 0 connected\n"); err == nil {
 		t.Error("p1 passes for p0")
+	}
+}
+
+func TestStanding(t *testing.T) {
+	const share = 100
+	for _, c := range []struct {
+		node                 string
+		hasSynced, isFilling bool
+		want                 standing
+	}{
+		{"master -", false, false, joining},
+		{"master -", true, true, joining},
+		{"master -", true, false, drained},
+		{"master - 0-98", false, true, filling},
+		{"master - 0-98", true, true, filling},
+		{"master - 0-99", true, true, placed},
+		{"master - 0-98", true, false, placed},
+		{"slave 1", false, true, placed},
+	} {
+		self := surveyOf(t, 0, 2, "0 0 "+c.node).views[0].self
+		if got := standingOf(self, share, c.hasSynced, c.isFilling); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
+// A replica takes over without votes only after elections have had their time.
+func TestSuccession(t *testing.T) {
+	var s succession
+	var got []string
+	for _, elapsed := range []time.Duration{0, electionTime - 1, electionTime, patience, patience + 1} {
+		got = append(got, s.next(time.Unix(0, 0).Add(elapsed)))
+	}
+	if want := []string{"FORCE", "", "FORCE", "TAKEOVER", ""}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

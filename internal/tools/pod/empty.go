@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
+
+	"vermilion/internal/tools/remote"
 )
 
 var errHasData = errors.New("nothing is restored, because there is data already")
@@ -32,10 +33,8 @@ func (p *pod) checkEmpty() error {
 		if err != nil {
 			return err
 		}
-		for name, value := range f {
-			if strings.HasPrefix(name, "db") && strings.HasPrefix(value, "keys=") {
-				return fmt.Errorf("%w: %s has %s:%s", errHasData, addr, name, value)
-			}
+		if keys := f.Keys(); keys > 0 {
+			return fmt.Errorf("%w: %s has %d keys", errHasData, addr, keys)
 		}
 		if f["loading"] == "1" || f["raft_ready"] == "0" || f["master_link_status"] == "down" {
 			return fmt.Errorf("%s does not serve yet", addr)
@@ -47,7 +46,7 @@ func (p *pod) checkEmpty() error {
 		if err != nil {
 			return err
 		}
-		if parseInfo(v.Str)["cluster_state"] != "ok" {
+		if remote.ParseInfo(v.Str)["cluster_state"] != "ok" {
 			return fmt.Errorf("the cluster of %s is not complete yet", addr)
 		}
 	}

@@ -3,6 +3,8 @@ package pod
 import (
 	"slices"
 	"strconv"
+
+	"vermilion/internal/tools/remote"
 )
 
 // maxBatch is the number of slots in one migration. It limits the work that a failure undoes.
@@ -30,25 +32,25 @@ type plan struct {
 }
 
 // mayBeGone reports whether a node could be forgotten, if it turns out that it no longer exists.
-func mayBeGone(n *node) bool { return n.is("fail", "fail?", "noaddr") && len(n.slots) == 0 }
+func mayBeGone(n *remote.Node) bool { return n.Is("fail", "fail?", "noaddr") && len(n.Slots) == 0 }
 
 // isGone reports whether a node is certain not to return, because its pod now has another ID.
-func (s *survey) isGone(n *node) bool {
-	replaced := n.host == "" && !slices.Contains(s.views, nil)
+func (s *survey) isGone(n *remote.Node) bool {
+	replaced := n.Hostname == "" && !slices.Contains(s.views, nil)
 	for _, v := range s.views {
-		if v != nil && v.self.id == n.id {
+		if v != nil && v.self.ID == n.ID {
 			return false
 		}
-		replaced = replaced || (v != nil && v.self.host == n.host)
+		replaced = replaced || (v != nil && v.self.Hostname == n.Hostname)
 	}
 	return replaced
 }
 
 // mayForget reports whether a node is gone, and no server still sees it as the owner of slots. Forgetting spreads to
 // all nodes, and they cannot vote for the replica of a master that they have forgotten.
-func (s *survey) mayForget(n *node) bool {
+func (s *survey) mayForget(n *remote.Node) bool {
 	return mayBeGone(n) && s.isGone(n) && !slices.ContainsFunc(s.views, func(v *view) bool {
-		return v != nil && v.node(n.id) != nil && len(v.node(n.id).slots) > 0
+		return v != nil && v.node(n.ID) != nil && len(v.node(n.ID).Slots) > 0
 	})
 }
 
@@ -59,8 +61,8 @@ func heirOf(addr string, views []*view) (best *view) {
 		if !mayHaveData(v.info) {
 			continue
 		}
-		master := v.node(v.self.master)
-		if master != nil && master.host == hostOf(addr) && (best == nil || offset(v) > offset(best)) {
+		master := v.node(v.self.Master)
+		if master != nil && master.Hostname == hostOf(addr) && (best == nil || offset(v) > offset(best)) {
 			best = v
 		}
 	}
@@ -78,37 +80,37 @@ func (s *survey) onMe(reason string, commands ...[]string) plan {
 
 func (s *survey) plan() plan {
 	me, shard := s.views[s.me], s.shard()
-	if me == nil || !me.self.is("master") {
+	if me == nil || !me.self.Is("master") {
 		return plan{reason: "the server has changed its role"}
 	}
 	var meetings [][]string
 	for _, v := range s.views {
-		if v != nil && me.node(v.self.id) == nil {
+		if v != nil && me.node(v.self.ID) == nil {
 			_, port := split(v.addr)
-			meetings = append(meetings, []string{"CLUSTER", "MEET", v.self.ip, port})
+			meetings = append(meetings, []string{"CLUSTER", "MEET", v.self.IP, port})
 		}
 	}
 	if meetings != nil {
 		return s.onMe("meeting the other nodes", meetings...)
 	}
-	if len(me.self.slots) > 0 {
+	if len(me.self.Slots) > 0 {
 		return s.planImport()
 	}
 	for _, v := range shard {
-		if v != nil && len(v.self.slots) > 0 {
-			return s.onMe("becoming a replica", []string{"CLUSTER", "REPLICATE", v.self.id})
+		if v != nil && len(v.self.Slots) > 0 {
+			return s.onMe("becoming a replica", []string{"CLUSTER", "REPLICATE", v.self.ID})
 		}
 	}
 	if slices.Contains(shard, nil) {
 		return plan{reason: "a server of this shard that may have its data does not answer"}
 	}
-	if heir := heirOf(me.addr, shard); heir != nil && heir.self.master != me.self.id {
+	if heir := heirOf(me.addr, shard); heir != nil && heir.self.Master != me.self.ID {
 		return plan{reason: "waiting for a replica to take over", heir: heir}
 	}
 	hasData := func(v *view) bool {
-		return v.self.is("slave") && mayHaveData(v.info) && v.self.master != me.self.id
+		return v.self.Is("slave") && mayHaveData(v.info) && v.self.Master != me.self.ID
 	}
-	firstMaster := shard[slices.IndexFunc(shard, func(v *view) bool { return v.self.is("master") })]
+	firstMaster := shard[slices.IndexFunc(shard, func(v *view) bool { return v.self.Is("master") })]
 	if firstMaster != me || slices.ContainsFunc(shard, hasData) {
 		return plan{reason: "waiting for the master of this shard"}
 	}
@@ -123,15 +125,15 @@ func (s *survey) planSlots() plan {
 	var owned, lost [numSlots]bool
 	for _, v := range s.views {
 		for _, n := range v.nodes {
-			setSlots(&owned, n.slots, true)
-			wasMate := slices.ContainsFunc(s.shard(), func(mate *view) bool { return mate.self.host == n.host })
+			setSlots(&owned, n.Slots, true)
+			wasMate := slices.ContainsFunc(s.shard(), func(mate *view) bool { return mate.self.Hostname == n.Hostname })
 			if wasMate && s.isGone(n) {
-				setSlots(&lost, n.slots, true)
+				setSlots(&lost, n.Slots, true)
 			}
 		}
 	}
 	for _, v := range s.views {
-		setSlots(&lost, v.self.slots, false)
+		setSlots(&lost, v.self.Slots, false)
 	}
 	if slices.Contains(lost[:], true) {
 		return s.planReclaim(lost)
@@ -152,7 +154,7 @@ func (s *survey) planReclaim(lost [numSlots]bool) plan {
 	commands := [][]string{{"CLUSTER", "BUMPEPOCH"}}
 	var assigned [numSlots]bool // in this server's view
 	for _, n := range s.views[s.me].nodes {
-		setSlots(&assigned, n.slots, true)
+		setSlots(&assigned, n.Slots, true)
 	}
 	for slot := range assigned {
 		assigned[slot] = assigned[slot] && lost[slot]
@@ -171,34 +173,34 @@ func (s *survey) planImport() plan {
 	donor := me
 	for _, v := range s.views {
 		switch {
-		case v == nil || v.info["cluster_state"] != "ok" || v.node(me.self.id) == nil:
+		case v == nil || v.info["cluster_state"] != "ok" || v.node(me.self.ID) == nil:
 			return plan{reason: "waiting for all servers to be up before slots move"}
 		case number(v.info["cluster_slot_migration_active_tasks"]) > 0:
 			return plan{reason: reason}
-		case v.self.numSlots() > donor.self.numSlots():
+		case v.self.NumSlots() > donor.self.NumSlots():
 			donor = v
 		}
 	}
 	share := numSlots / (len(s.views) / s.shardSize)
-	count := min(maxBatch, share-me.self.numSlots(), donor.self.numSlots()-share)
+	count := min(maxBatch, share-me.self.NumSlots(), donor.self.NumSlots()-share)
 	if count <= 0 {
 		return plan{reason: reason}
 	}
 	var batch [numSlots]bool
-	for _, r := range slices.Backward(donor.self.slots) {
-		for slot := r.last; slot >= r.first && count > 0; slot-- {
+	for _, r := range slices.Backward(donor.self.Slots) {
+		for slot := r[1]; slot >= r[0] && count > 0; slot-- {
 			batch[slot] = true
 			count--
 		}
 	}
 	command := slices.Concat([]string{"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"}, rangesOf(&batch))
-	command = append(command, "NODE", me.self.id)
+	command = append(command, "NODE", me.self.ID)
 	return plan{reason: reason, step: step{donor.addr, [][]string{command}}, imports: true}
 }
 
-func setSlots(set *[numSlots]bool, ranges []slotRange, value bool) {
+func setSlots(set *[numSlots]bool, ranges [][2]int, value bool) {
 	for _, r := range ranges {
-		for slot := r.first; slot <= r.last; slot++ {
+		for slot := r[0]; slot <= r[1]; slot++ {
 			set[slot] = value
 		}
 	}

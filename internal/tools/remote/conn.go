@@ -3,22 +3,27 @@ package remote
 import (
 	"bufio"
 	"errors"
+	"math"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"vermilion/internal/net/resp"
 )
 
-// Conn is an authenticated connection to a server. It is not safe for concurrent use, except for Close.
+// Conn is a connection to a server. It is not safe for concurrent use, except that Close may be called at any time, and
+// that one goroutine may read from In while another sends and flushes.
 type Conn struct {
-	Limits *resp.ReadLimits // limits on the size of replies
-	DB     int              // database last chosen with Select
+	net.Conn
+	Timeout time.Duration    // for each read from In, and for Flush; if it is 0, the deadlines of Conn apply
+	Limits  *resp.ReadLimits // limits on the size of replies
+	DB      int              // database last chosen with Select
+	In      *bufio.Reader    // the input, for what is not a reply, such as a snapshot
+	Out     []byte           // commands that are not flushed yet
 
-	raw     net.Conn
-	replies *resp.Reader
-	out     []byte
+	replies *resp.Reader // reads from In
 }
 
 // ReplyError is an error reply from a server.
@@ -35,36 +40,67 @@ func (e ReplyError) Code() string {
 // HasCode reports whether the error's code is one of the given codes.
 func (e ReplyError) HasCode(codes ...string) bool { return slices.Contains(codes, e.Code()) }
 
-const readBufferSize = 32 << 10 // in bytes; large because some replies are many megabytes long
+const (
+	readBufferSize = 64 << 10 // large because some replies are many megabytes long
+	maxKeptOutput  = 16 << 20 // Flush releases a larger buffer
+)
 
-func newConn(raw net.Conn) *Conn {
-	replies := resp.NewReader(bufio.NewReaderSize(raw, readBufferSize))
-	return &Conn{Limits: &replies.Limits, raw: raw, replies: replies}
+// NewConn returns a Conn that uses an open connection. It sends nothing.
+func NewConn(raw net.Conn) *Conn {
+	c := &Conn{Conn: raw}
+	c.In = bufio.NewReaderSize(timedReader{c}, readBufferSize)
+	c.replies = resp.NewReader(c.In)
+	c.Limits = &c.replies.Limits
+	return c
+}
+
+// timedReader applies a connection's Timeout to each read.
+type timedReader struct{ *Conn }
+
+func (r timedReader) Read(p []byte) (int, error) {
+	if r.Timeout != 0 {
+		r.SetReadDeadline(time.Now().Add(r.Timeout))
+	}
+	return r.Conn.Read(p)
+}
+
+// AcceptAnySize raises the Limits to any reply that a server can send.
+func (c *Conn) AcceptAnySize() {
+	c.Limits.MaxBulkLen = math.MaxInt64
+	c.Limits.MaxValues = math.MaxInt64
+	c.Limits.MaxLine = 512 << 20
+}
+
+// AuthCommand returns the command that authenticates as user, or as the default user if hasUser is false. It is for
+// redis-cli and redis-benchmark, which must send and report exactly what Redis's do. Other tools call Login.
+func AuthCommand(hasUser bool, user, password string) []string {
+	if hasUser {
+		return []string{"AUTH", user, password}
+	}
+	return []string{"AUTH", password}
 }
 
 // loginErrorCodes are the error codes that indicate a failed login. Other errors describe the state of the server and
 // must not keep a tool from connecting. Examples are BUSY (a script is running) and MISCONF (the last save failed).
 var loginErrorCodes = []string{"NOAUTH", "WRONGPASS", "DENIED", "ERR"}
 
-// login authenticates and switches to RESP3. Servers older than Redis 6 reject HELLO; with them, the connection stays
-// in RESP2.
-func (c *Conn) login(user, password string) (err error) {
-	switch {
-	case user != "":
-		_, err = c.Do("AUTH", user, password)
-	case password != "":
-		_, err = c.Do("AUTH", password)
-	default:
-		_, err = c.Do("PING")
+// Login authenticates. Without a user and a password, it checks that the server needs none.
+func (c *Conn) Login(user, password string) error {
+	command := []string{"PING"}
+	if user != "" || password != "" {
+		command = AuthCommand(user != "", user, password)
 	}
-	var refused ReplyError
-	if errors.As(err, &refused) && !slices.Contains(loginErrorCodes, refused.Code()) {
-		err = nil // logged in, but the server is busy or the user may not run PING
+	_, err := c.Do(command...)
+	if reply, ok := errors.AsType[ReplyError](err); ok && !reply.HasCode(loginErrorCodes...) {
+		return nil // logged in, but the server is busy or the user may not run PING
 	}
-	if err != nil {
-		return err
-	}
-	if _, err = c.Do("HELLO", "3"); errors.As(err, &refused) {
+	return err
+}
+
+// preferRESP3 switches to RESP3, unless the server rejects HELLO, as those older than Redis 6 do.
+func (c *Conn) preferRESP3() error {
+	_, err := c.Do("HELLO", "3")
+	if _, rejected := errors.AsType[ReplyError](err); rejected {
 		return nil
 	}
 	return err
@@ -83,15 +119,21 @@ func (c *Conn) Select(db int) error {
 }
 
 // Send buffers a command. The next Flush or Reply writes it.
-func (c *Conn) Send(args ...string) { c.out = resp.AppendCommand(c.out, args...) }
+func (c *Conn) Send(args ...string) { c.Out = resp.AppendCommand(c.Out, args...) }
 
 // Flush writes the buffered commands.
 func (c *Conn) Flush() error {
-	if len(c.out) == 0 {
+	if len(c.Out) == 0 {
 		return nil
 	}
-	_, err := c.raw.Write(c.out)
-	c.out = nil
+	if c.Timeout != 0 {
+		c.SetWriteDeadline(time.Now().Add(c.Timeout))
+	}
+	_, err := c.Write(c.Out)
+	c.Out = c.Out[:0]
+	if cap(c.Out) > maxKeptOutput {
+		c.Out = nil
+	}
 	return err
 }
 
@@ -103,15 +145,15 @@ func (c *Conn) Reply() (resp.Value, error) {
 	return c.replies.Read()
 }
 
-// Do sends a command and waits for its reply. It returns an error reply as a ReplyError.
+// Do sends a command and waits for its reply. It returns an error reply both as the value and as a ReplyError.
 func (c *Conn) Do(args ...string) (resp.Value, error) {
 	c.Send(args...)
 	v, err := c.Reply()
-	if err == nil && v.IsError() {
-		err = ReplyError(v.Str)
+	if err != nil {
+		return resp.Value{}, err
 	}
-	return v, err
+	if v.IsError() {
+		return v, ReplyError(v.Str)
+	}
+	return v, nil
 }
-
-// Close closes the connection. It may be called while another goroutine waits for a reply.
-func (c *Conn) Close() error { return c.raw.Close() }

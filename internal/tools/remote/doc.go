@@ -3,6 +3,10 @@
 //
 //	redis://user:password@host:port/db ──Parse──▶ Server ──Dial──▶ Conn ──▶ resp.Value
 //
-// A Conn uses RESP3 if the server supports it (Redis 6 and later). The package also has the parsers that the tools
-// share: [ParseURI] for redis:// URIs and [ParseSlots] for replies to CLUSTER SLOTS.
+// [Conn] is the only RESP client of the tools, and [Conn.Login] their only rule for what counts as logged in. A tool
+// with its own options for sockets or TLS opens the connection itself, and passes it to [NewConn]. Only the load of
+// redis-benchmark bypasses Conn, because it counts replies without decoding them.
+//
+// The package also has the parsers that the tools share: [ParseURI] for redis:// URIs, [ParseInfo] for INFO,
+// [ParseNodes] for CLUSTER NODES and [ParseSlots] for CLUSTER SLOTS.
 package remote

@@ -139,15 +139,20 @@ func (s *Server) DialSentinel(host string) (*Conn, error) {
 	return c, err
 }
 
-// Dial connects to host and logs in. If the server rejects the login, the error wraps a ReplyError.
+// Dial connects to host, logs in, and switches to RESP3 if the server supports it. If the server rejects the login, the
+// error wraps a ReplyError.
 func (s *Server) Dial(host string) (*Conn, error) {
 	raw, err := s.Connect(host)
 	if err != nil {
 		return nil, err
 	}
-	c := newConn(raw)
+	c := NewConn(raw)
 	raw.SetDeadline(time.Now().Add(dialTimeout))
-	if err := c.login(s.User, s.Password); err != nil {
+	err = c.Login(s.User, s.Password)
+	if err == nil {
+		err = c.preferRESP3()
+	}
+	if err != nil {
 		c.Close()
 		closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 		switch {

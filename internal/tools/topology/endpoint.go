@@ -4,6 +4,8 @@
 package topology
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -20,6 +22,44 @@ type Endpoint struct {
 	group   group
 }
 
+// IOTimeout is the default limit for each read and write. Masters ping their replicas more often than this, so an idle
+// replication connection does not time out.
+const IOTimeout = time.Minute
+
+// Dial connects to host, logs in, and checks that the server's data can be read. The connection uses RESP2.
+func (s *Endpoint) Dial(host string) (*remote.Conn, error) {
+	raw, err := s.Connect(host)
+	if err != nil {
+		return nil, err
+	}
+	c := remote.NewConn(raw)
+	c.Timeout = cmp.Or(s.Timeout, IOTimeout)
+	c.AcceptAnySize()
+	err = c.Login(s.User, s.Password)
+	if err == nil {
+		err = checkReadable(c)
+	}
+	if err != nil {
+		c.Close()
+		return nil, fmt.Errorf("%s: %w", host, err)
+	}
+	return c, nil
+}
+
+// checkReadable fails if the server does not serve its data. One that is loading, for example, answers INFO, but lists
+// only some of its databases there.
+func checkReadable(c *remote.Conn) error {
+	_, err := c.Do("PING")
+	if reply, ok := errors.AsType[remote.ReplyError](err); ok && reply.HasCode(cannotSave, "NOPERM") {
+		return nil
+	}
+	return err
+}
+
+// cannotSave is the code with which a server answers PING while its disk fails. Its data is complete, and in need of a
+// copy.
+const cannotSave = "MISCONF"
+
 // SlotRange is a range of slots and the address of its master.
 type SlotRange struct {
 	First, Last int
@@ -32,7 +72,7 @@ func (s *Endpoint) SlotMap() (ranges []SlotRange, err error) {
 		return nil, nil
 	}
 	for _, host := range s.Hosts {
-		var c *Conn
+		var c *remote.Conn
 		if c, err = s.Dial(host); err != nil {
 			continue
 		}
@@ -44,7 +84,7 @@ func (s *Endpoint) SlotMap() (ranges []SlotRange, err error) {
 		if raft, err := c.RaftInfo(); err != nil || raft["raft_group"] != "" { // it only answers as a cluster
 			return nil, err
 		}
-		v, err := c.Call("CLUSTER", "SLOTS")
+		v, err := c.Do("CLUSTER", "SLOTS")
 		if err != nil {
 			return nil, err
 		}

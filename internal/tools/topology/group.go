@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
 )
 
@@ -83,9 +82,9 @@ func (s *Endpoint) askNode(host string) error {
 	}
 	s.group.add(host)
 	s.group.add(raft["raft_leader"])
-	status, _ := c.Call("RAFT", "STATUS") // if the user may not run it, the leaders become known one by one
-	for _, member := range mapValue(status, "members").Elems {
-		s.group.add(mapValue(member, "address").Str)
+	status, _ := c.Do("RAFT", "STATUS") // if the user may not run it, the leaders become known one by one
+	for _, member := range remote.ParseMap(status)["members"].Elems {
+		s.group.add(remote.ParseMap(member)["address"].Str)
 	}
 	if !raft.IsReadyLeader() {
 		return fmt.Errorf("%s has the role %s, and its leader is %s", host, raft["raft_role"],
@@ -98,26 +97,4 @@ func (g *group) add(address string) {
 	if address != "" && !slices.Contains(g.nodes, address) {
 		g.nodes = append(g.nodes, address)
 	}
-}
-
-// RaftInfo returns the fields of INFO raft. There are none unless the server is a node of a Raft group.
-func (c *Conn) RaftInfo() (Fields, error) {
-	info, err := c.Info("raft")
-	if reply, ok := errors.AsType[remote.ReplyError](err); ok && reply.HasCode("ERR") {
-		return nil, nil // some proxies reject unknown sections
-	}
-	return info, err
-}
-
-// IsReadyLeader reports whether the fields of INFO raft describe a leader that serves clients.
-func (f Fields) IsReadyLeader() bool { return f["raft_is_leader"] == "1" && f["raft_ready"] == "1" }
-
-// mapValue returns a value of a map in RESP2, or the zero value.
-func mapValue(m resp.Value, key string) resp.Value {
-	for i := 0; i+1 < len(m.Elems); i += 2 {
-		if m.Elems[i].Str == key {
-			return m.Elems[i+1]
-		}
-	}
-	return resp.Value{}
 }

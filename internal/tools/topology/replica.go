@@ -17,7 +17,7 @@ var ErrNoPSYNC = errors.New("the source does not allow replication")
 
 // PSYNC performs a replica's handshake. The caller sets the fields of h that say where to resume. Unless the outcome is
 // partial, the caller must call Snapshot next. The replication stream is then read from c.In.
-func (c *Conn) PSYNC(h replication.Handshake) (o replication.Outcome, err error) {
+func PSYNC(c *remote.Conn, h replication.Handshake) (o replication.Outcome, err error) {
 	var logged string
 	h.RDBVersion = rdb.Version
 	h.Logf = func(_ logfile.Level, format string, args ...any) { logged = fmt.Sprintf(format, args...) }
@@ -28,13 +28,16 @@ func (c *Conn) PSYNC(h replication.Handshake) (o replication.Outcome, err error)
 		if err := c.Flush(); err != nil {
 			return o, err
 		}
-		line, err := c.readLine()
+		line, err := readLine(c)
 		if err != nil {
 			return o, err
 		}
 		reply, failed := strings.CutPrefix(line, "-")
 		if failed && h.SentPSYNC() && !remote.ReplyError(reply).HasCode("NOMASTERLINK", "LOADING") {
 			return o, fmt.Errorf("%w (%w)", ErrNoPSYNC, remote.ReplyError(reply))
+		}
+		if failed && remote.ReplyError(reply).HasCode(cannotSave) {
+			line = "+PONG" // a real replica would give up here
 		}
 		if send, o, err = h.Reply(line); err != nil {
 			return o, fmt.Errorf("%s: %s", c.RemoteAddr(), logged)
@@ -48,10 +51,10 @@ func (c *Conn) PSYNC(h replication.Handshake) (o replication.Outcome, err error)
 
 // Snapshot waits for the snapshot of a full resynchronization and returns a reader for it. size is in bytes, or 0 if
 // the master does not announce it.
-func (c *Conn) Snapshot() (r io.Reader, size int64, err error) {
+func Snapshot(c *remote.Conn) (r io.Reader, size int64, err error) {
 	line := ""
 	for line == "" { // skip keep-alive newlines
-		if line, err = c.readLine(); err != nil {
+		if line, err = readLine(c); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -63,7 +66,7 @@ func (c *Conn) Snapshot() (r io.Reader, size int64, err error) {
 }
 
 // readLine returns the next line, without its terminator.
-func (c *Conn) readLine() (string, error) {
+func readLine(c *remote.Conn) (string, error) {
 	line, err := c.In.ReadSlice('\n')
 	return strings.TrimRight(string(line), "\r\n"), err
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"vermilion/internal/tools/backup/repository"
-	"vermilion/internal/tools/topology"
+	"vermilion/internal/tools/remote"
 )
 
 func TestMergeClaims(t *testing.T) {
@@ -17,12 +17,12 @@ func TestMergeClaims(t *testing.T) {
 		nodes := map[string]clusterNode{}
 		for claim := range strings.SplitSeq(claims, ";") {
 			f := strings.Fields(claim)
-			line := fmt.Sprintf("%s ::1:7000@17000,name master - 0 0 %s connected %s", f[0], f[1], strings.Join(f[2:], " "))
-			n, ok := parseNode(line)
-			if !ok || n.host != "[::1]:7000" {
-				t.Fatalf("%s: got %+v, %t", line, n, ok)
+			line := fmt.Sprintf("%s ::1:7000@17000,name myself - 0 0 %s connected %s", f[0], f[1], strings.Join(f[2:], " "))
+			_, n, err := remote.ParseNodes(line)
+			if err != nil {
+				t.Fatal(err)
 			}
-			nodes[f[0]] = n
+			nodes[f[0]] = clusterNode{Node: *n}
 		}
 		return nodes
 	}
@@ -42,7 +42,7 @@ func TestMergeClaims(t *testing.T) {
 }
 
 func TestResumePoint(t *testing.T) {
-	server := &status{id: "new", offset: 900, fields: topology.Fields{
+	server := &status{id: "new", offset: 900, fields: remote.Fields{
 		"role": "master", "master_replid2": "old", "second_repl_offset": "501",
 		"repl_backlog_active": "1", "repl_backlog_first_byte_offset": "101",
 	}}

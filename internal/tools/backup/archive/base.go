@@ -11,6 +11,7 @@ import (
 
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/topology"
 )
 
@@ -195,7 +196,7 @@ func (s *shard) transferBase(ctx context.Context, l *link, onlySnapshot bool, ba
 	}
 	s.hasFollowed.Store(true)
 	base.Position, base.Time = repository.Position{ID: outcome.ID, Offset: outcome.Offset}, time.Now()
-	snapshot, size, err := l.Snapshot()
+	snapshot, size, err := topology.Snapshot(l.Conn)
 	if err != nil {
 		return fmt.Errorf("receive a snapshot from %s: %w", l.server.host, err)
 	}
@@ -233,14 +234,9 @@ func streamDB(head []byte) int {
 	}
 }
 
-func countKeys(c *topology.Conn) (total int64, err error) {
-	databases, err := c.Info("keyspace")
-	for _, description := range databases {
-		var keys int64
-		_, _ = fmt.Sscanf(description, "keys=%d", &keys) // other lines count as no keys
-		total += keys
-	}
-	return total, err
+func countKeys(c *remote.Conn) (int64, error) {
+	info, err := c.Info("keyspace")
+	return info.Keys(), err
 }
 
 // progressReader counts and logs the bytes of a snapshot.

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"vermilion/internal/base/crc"
 	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/topology"
 )
@@ -23,72 +22,29 @@ const (
 	shardGrace = 5 * time.Second
 )
 
-// clusterNode is a line of CLUSTER NODES.
+// clusterNode is a node of a cluster, and the address at which it is reached.
 type clusterNode struct {
-	id, host string
-	flags    []string
-	epoch    int64
-	slots    [][2]int
-	// the slots that it is importing or migrating key by key, and the other node's ID; known only to the node itself
-	moving map[int]string
+	remote.Node
+	host string
 }
 
-func (n clusterNode) is(flag string) bool { return slices.Contains(n.flags, flag) }
-
 // askNodes returns the nodes that the server at host knows. The first is the server itself.
-func askNodes(c *topology.Conn, host string) ([]clusterNode, error) {
-	reply, err := c.Call("CLUSTER", "NODES")
+func askNodes(c *remote.Conn, host string) ([]clusterNode, error) {
+	reply, err := c.Do("CLUSTER", "NODES")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", host, err)
 	}
-	var nodes []clusterNode
-	for line := range strings.Lines(reply.Str) {
-		n, ok := parseNode(line)
-		if !ok {
-			return nil, fmt.Errorf("%s: malformed line in CLUSTER NODES: %q", host, line)
-		}
-		nodes = append(nodes, n)
-		if n.is("myself") {
-			n.host = host
-			nodes[len(nodes)-1], nodes[0] = nodes[0], n
-		}
+	lines, myself, err := remote.ParseNodes(reply.Str)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", host, err)
 	}
-	if len(nodes) == 0 || !nodes[0].is("myself") {
-		return nil, fmt.Errorf("%s is missing from its own CLUSTER NODES", host)
+	nodes := []clusterNode{{*myself, host}}
+	for _, n := range lines {
+		if n != myself {
+			nodes = append(nodes, clusterNode{*n, net.JoinHostPort(n.IP, strconv.Itoa(n.Port))})
+		}
 	}
 	return nodes, nil
-}
-
-func parseNode(line string) (n clusterNode, ok bool) {
-	const firstSlotField = 8
-	fields := strings.Fields(line)
-	if len(fields) < firstSlotField {
-		return n, false
-	}
-	address, _, _ := strings.Cut(fields[1], "@")
-	colon := strings.LastIndexByte(address, ':') // an IPv6 address has no brackets
-	n = clusterNode{id: fields[0], flags: strings.Split(fields[2], ","), moving: map[int]string{}}
-	n.host = net.JoinHostPort(address[:max(colon, 0)], address[colon+1:])
-	n.epoch, _ = strconv.ParseInt(fields[6], 10, 64)
-	for _, field := range fields[firstSlotField:] {
-		field, isMoving := strings.CutPrefix(field, "[")
-		firstText, lastText, isRange := strings.Cut(field, "-")
-		peer := strings.Trim(lastText, "<>-]")
-		if isMoving || !isRange {
-			lastText = firstText
-		}
-		first, firstErr := strconv.Atoi(firstText)
-		last, lastErr := strconv.Atoi(lastText)
-		switch {
-		case firstErr != nil || lastErr != nil || last < first || last >= crc.Slots:
-			return n, false
-		case isMoving:
-			n.moving[first] = peer
-		default:
-			n.slots = append(n.slots, [2]int{first, last})
-		}
-	}
-	return n, true
 }
 
 // cluster finds the shards of a cluster and records which slots they own.
@@ -143,13 +99,13 @@ func (c *cluster) discover(ctx context.Context, host string) error {
 	}
 	nodes, err := askNodes(conn, host)
 	conn.Close()
-	if err != nil || !slices.ContainsFunc(nodes, func(n clusterNode) bool { return n.slots != nil }) {
+	if err != nil || !slices.ContainsFunc(nodes, func(n clusterNode) bool { return n.Slots != nil }) {
 		return err // without slots, the node has left the cluster
 	}
 	masters, err := c.nameMasters(nodes)
 	c.hosts = nil
 	for _, n := range nodes {
-		if !n.is("fail") && !n.is("fail?") && !n.is("noaddr") && !n.is("handshake") {
+		if !n.Is("fail", "fail?", "noaddr", "handshake") {
 			c.hosts = append(c.hosts, n.host)
 		}
 	}
@@ -162,7 +118,7 @@ func (c *cluster) discover(ctx context.Context, host string) error {
 	}
 	for name, n := range masters {
 		// A node that has not heard of a failover still names the old master.
-		if old := c.masters[name]; old.id != n.id && old.epoch > n.epoch && time.Since(old.seen) < shardGrace {
+		if old := c.masters[name]; old.ID != n.ID && old.Epoch > n.Epoch && time.Since(old.seen) < shardGrace {
 			continue
 		}
 		c.masters[name] = shardMaster{n, time.Now()}
@@ -193,23 +149,25 @@ func (c *cluster) nameMasters(nodes []clusterNode) (map[string]clusterNode, erro
 	masters, names := map[string]clusterNode{}, map[string]string{}
 	var failure error
 	for _, n := range nodes {
-		if !n.is("master") || (n.slots == nil && (n.is("fail") || n.is("fail?") || n.is("noaddr"))) {
+		if !n.Is("master") || (n.Slots == nil && n.Is("fail", "fail?", "noaddr")) {
 			continue
 		}
 		name, err := c.shardOf(n)
 		if err != nil {
-			if n.slots != nil {
+			if n.Slots != nil {
 				failure = err
-				masters[unknownShard] = clusterNode{slots: append(masters[unknownShard].slots, n.slots...)}
+				unknown := masters[unknownShard]
+				unknown.Slots = append(unknown.Slots, n.Slots...)
+				masters[unknownShard] = unknown
 			}
 			continue
 		}
 		other, taken := masters[name]
-		if taken && other.slots != nil && n.slots != nil {
-			name = n.id // a replica that was reset keeps the ID of its former shard
+		if taken && other.Slots != nil && n.Slots != nil {
+			name = n.ID // a replica that was reset keeps the ID of its former shard
 		}
-		names[n.id] = name
-		if !taken || n.slots != nil {
+		names[n.ID] = name
+		if !taken || n.Slots != nil {
 			masters[name] = n
 		}
 	}
@@ -219,7 +177,7 @@ func (c *cluster) nameMasters(nodes []clusterNode) (map[string]clusterNode, erro
 
 // shardOf returns the name of a master's shard. Before Redis 7.2, shards have no ID, so a failover starts a new one.
 func (c *cluster) shardOf(n clusterNode) (string, error) {
-	if name := c.names[n.id]; name != "" {
+	if name := c.names[n.ID]; name != "" {
 		return name, nil
 	}
 	conn, err := c.source.Dial(n.host)
@@ -227,9 +185,9 @@ func (c *cluster) shardOf(n clusterNode) (string, error) {
 		return "", err
 	}
 	defer conn.Close()
-	reply, err := conn.Call("CLUSTER", "MYSHARDID")
+	reply, err := conn.Do("CLUSTER", "MYSHARDID")
 	if refusal, ok := errors.AsType[remote.ReplyError](err); ok && refusal.HasCode("ERR") {
-		return n.id, nil
+		return n.ID, nil
 	}
 	if err == nil && (reply.Str == "" || strings.Trim(reply.Str, "0123456789abcdef") != "") {
 		err = fmt.Errorf("malformed shard ID %q", reply.Str)

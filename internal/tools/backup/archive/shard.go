@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"vermilion/internal/tools/backup/repository"
-	"vermilion/internal/tools/topology"
+	"vermilion/internal/tools/remote"
 )
 
 const (
@@ -128,7 +128,7 @@ func (s *shard) watchMaster(ctx context.Context, problems *problemLog) error {
 	}
 }
 
-func (s *shard) poll(c *topology.Conn, host string) (*status, error) {
+func (s *shard) poll(c *remote.Conn, host string) (*status, error) {
 	asked, inCluster := time.Now(), s.name != repository.Single
 	var self clusterNode
 	if inCluster {
@@ -205,7 +205,7 @@ func (s *shard) connect(ctx context.Context) (*recorder, error) {
 	if err != nil {
 		return nil, err
 	}
-	if size := l.server.number("repl_backlog_size"); size < smallBacklog && !s.warnedBacklog {
+	if size := l.server.fields.Int("repl_backlog_size"); size < smallBacklog && !s.warnedBacklog {
 		s.warnedBacklog = true
 		s.log.Warn("the backlog is small, so a short interruption can leave a gap and cost a new base; "+
 			"set repl-backlog-size to several minutes of writes", "server", l.server.host, "bytes", size)

@@ -89,8 +89,10 @@ func mergeClaims(own, gossip map[string]clusterNode) (m repository.SlotMap, isSe
 
 	known := map[string]bool{}
 	for _, n := range own {
-		m.Moving = slices.AppendSeq(m.Moving, maps.Keys(n.moving))
-		known[n.id] = true
+		for _, open := range n.Open {
+			m.Moving = append(m.Moving, open.Slot)
+		}
+		known[n.ID] = true
 	}
 	slices.Sort(m.Moving)
 	m.Moving = slices.Compact(m.Moving)
@@ -100,8 +102,8 @@ func mergeClaims(own, gossip map[string]clusterNode) (m repository.SlotMap, isSe
 		if m.Moving != nil {
 			mention(name)
 		}
-		for _, peer := range n.moving {
-			if !known[peer] {
+		for _, open := range n.Open {
+			if !known[open.Other] {
 				mention(unknownShard)
 			}
 		}
@@ -117,10 +119,10 @@ type ownerTable struct {
 
 // assign gives each free slot to the shard with the highest epoch that claims it, and returns the other claimed slots.
 func (t *ownerTable) assign(claims map[string]clusterNode) (taken []int) {
-	byEpoch := func(a, b string) int { return cmp.Or(cmp.Compare(claims[b].epoch, claims[a].epoch), cmp.Compare(a, b)) }
+	byEpoch := func(a, b string) int { return cmp.Or(cmp.Compare(claims[b].Epoch, claims[a].Epoch), cmp.Compare(a, b)) }
 	for _, name := range slices.SortedFunc(maps.Keys(claims), byEpoch) {
 		t.names = append(t.names, name)
-		for _, r := range claims[name].slots {
+		for _, r := range claims[name].Slots {
 			for slot := r[0]; slot <= r[1]; slot++ {
 				if t.indexes[slot] == 0 {
 					t.indexes[slot] = uint16(len(t.names) - 1)

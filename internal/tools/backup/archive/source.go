@@ -22,8 +22,8 @@ const clientName = "redis-backup"
 // status is what a server has said about itself.
 type status struct {
 	host   string
-	asked  time.Time       // all writes before this time are in the stream up to offset
-	fields topology.Fields // of INFO replication
+	asked  time.Time     // all writes before this time are in the stream up to offset
+	fields remote.Fields // of INFO replication
 	id     string
 	offset int64
 	self   clusterNode // in a cluster, what the server said about itself a moment before it reported offset
@@ -33,13 +33,13 @@ type status struct {
 }
 
 // askStatus returns the status of the server at host, to which c is connected.
-func askStatus(c *topology.Conn, host string) (*status, error) {
+func askStatus(c *remote.Conn, host string) (*status, error) {
 	s := &status{host: host, asked: time.Now()}
 	var err error
 	if s.fields, err = c.Info("replication"); err != nil {
 		return nil, fmt.Errorf("%s: %w", host, err)
 	}
-	s.id, s.offset = s.fields["master_replid"], s.number("master_repl_offset")
+	s.id, s.offset = s.fields["master_replid"], s.fields.Int("master_repl_offset")
 	if s.id == "" {
 		return nil, fmt.Errorf("%s: %w: it has no replication ID", host, topology.ErrNoPSYNC)
 	}
@@ -51,11 +51,6 @@ func askStatus(c *topology.Conn, host string) (*status, error) {
 		s.shuttingDown = server["shutdown_in_milliseconds"] != ""
 	}
 	return s, nil
-}
-
-func (s *status) number(field string) int64 {
-	n, _ := strconv.ParseInt(s.fields[field], 10, 64)
-	return n
 }
 
 func (s *status) isMaster() bool { return s.fields["role"] == "master" }
@@ -87,7 +82,7 @@ type tip struct {
 
 // forkFrom returns the offset at which the server left its previous replication ID, and whether that ID is id.
 func (s *status) forkFrom(id string) (offset int64, ok bool) {
-	return s.number("second_repl_offset") - 1, id == s.fields["master_replid2"]
+	return s.fields.Int("second_repl_offset") - 1, id == s.fields["master_replid2"]
 }
 
 // resumePoint returns the place from which the server's backlog can continue a recording that ends at t, or the zero
@@ -98,7 +93,7 @@ func (s *status) resumePoint(t tip) tip {
 	} else if t.ID != s.id {
 		return tip{}
 	}
-	if s.fields["repl_backlog_active"] != "1" || t.Offset+1 < s.number("repl_backlog_first_byte_offset") ||
+	if s.fields["repl_backlog_active"] != "1" || t.Offset+1 < s.fields.Int("repl_backlog_first_byte_offset") ||
 		(s.isMaster() && t.Offset > s.offset) {
 		return tip{}
 	}
@@ -107,13 +102,9 @@ func (s *status) resumePoint(t tip) tip {
 
 // replicas returns the addresses of the server's online replicas.
 func (s *status) replicas() (hosts []string) {
-	for i := range s.number("connected_slaves") {
-		values := map[string]string{}
-		for pair := range strings.SplitSeq(s.fields[fmt.Sprint("slave", i)], ",") {
-			name, value, _ := strings.Cut(pair, "=")
-			values[name] = value
-		}
-		if port, _ := strconv.Atoi(values["port"]); port > 0 && values["state"] == "online" {
+	for i := range s.fields.Int("connected_slaves") {
+		values := s.fields.Parts(fmt.Sprint("slave", i))
+		if values.Int("port") > 0 && values["state"] == "online" {
 			hosts = append(hosts, net.JoinHostPort(values["ip"], values["port"]))
 		}
 	}
@@ -122,7 +113,7 @@ func (s *status) replicas() (hosts []string) {
 
 // link is a connection that is used for replication.
 type link struct {
-	*topology.Conn
+	*remote.Conn
 	server *status // as of just before the handshake
 	from   tip     // where the server can continue; zero if a base is needed
 }
@@ -190,7 +181,7 @@ func (l *link) handshake(onlySnapshot bool) (replication.Outcome, error) {
 	}
 	for _, command := range setup {
 		// The name is optional, and a user without permission for REPLCONF could never acknowledge.
-		_, err := l.Call(command...)
+		_, err := l.Do(command...)
 		if reply, ok := errors.AsType[remote.ReplyError](err); ok && (command[0] == "CLIENT" || reply.HasCode("ERR")) {
 			continue
 		}
@@ -203,7 +194,7 @@ func (l *link) handshake(onlySnapshot bool) (replication.Outcome, error) {
 		h.Port = -1 // Sentinel ignores a replica whose port is invalid, but would list one with port 0 as down
 	}
 	l.Timeout = topology.IOTimeout
-	outcome, err := l.PSYNC(h)
+	outcome, err := topology.PSYNC(l.Conn, h)
 	if err != nil {
 		return outcome, fmt.Errorf("%s: %w", l.server.host, err)
 	}

@@ -283,8 +283,8 @@ func (s *scratch) sync() error {
 
 // checkCounter returns failure if the server has counted anything in a field of INFO stats.
 func (s *scratch) checkCounter(field string, failure error) error {
-	v, err := s.client.Do("INFO", "stats")
-	if n := topology.ParseInfo(v.Str)[field]; n != "" && n != "0" {
+	info, err := s.client.Info("stats")
+	if info.Int(field) != 0 {
 		return failure
 	}
 	return err
@@ -312,14 +312,10 @@ func (s *scratch) databases() (map[int]int64, error) {
 	if err := s.sync(); err != nil {
 		return nil, err
 	}
-	v, err := s.client.Do("INFO", "keyspace")
+	info, err := s.client.Info("keyspace")
 	sizes := map[int]int64{}
-	for line := range strings.Lines(v.Str) {
-		var db int
-		var keys int64
-		if _, err := fmt.Sscanf(line, "db%d:keys=%d", &db, &keys); err == nil {
-			sizes[db] = keys
-		}
+	for db, counts := range info.Databases() {
+		sizes[db] = counts.Int("keys")
 	}
 	return sizes, err
 }
@@ -331,13 +327,13 @@ func (s *scratch) snapshot(version int, read func(io.Reader) error) error {
 		return err
 	}
 	defer c.Close()
-	if _, err := c.Call("REPLCONF", "rdb-only", "1", "capa", "eof", "capa", "rdb-"+strconv.Itoa(version)); err != nil {
+	if _, err := c.Do("REPLCONF", "rdb-only", "1", "capa", "eof", "capa", "rdb-"+strconv.Itoa(version)); err != nil {
 		return err
 	}
-	if _, err := c.Call("PSYNC", "?", "-1"); err != nil {
+	if _, err := c.Do("PSYNC", "?", "-1"); err != nil {
 		return err
 	}
-	file, _, err := c.Snapshot()
+	file, _, err := topology.Snapshot(c)
 	if err != nil {
 		return err
 	}

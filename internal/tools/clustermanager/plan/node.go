@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
-	"vermilion/internal/base/crc"
+	"vermilion/internal/tools/remote"
 )
 
 // Node is a node of a cluster.
@@ -56,91 +54,34 @@ var ErrReply = errors.New("invalid CLUSTER NODES reply")
 
 // Parse parses a CLUSTER NODES reply. It returns all nodes, and separately the node that sent the reply.
 func Parse(reply string) (nodes []*Node, myself *Node, err error) {
-	for line := range strings.Lines(reply) {
-		n, isMyself, err := parseNode(strings.Fields(line))
-		if err != nil {
-			return nil, nil, err
-		}
-		nodes = append(nodes, n)
-		if isMyself {
-			myself = n
-		}
-	}
-	if myself == nil {
+	lines, own, err := remote.ParseNodes(reply)
+	if err != nil {
 		return nil, nil, ErrReply
 	}
-	return nodes, myself, nil
+	for _, line := range lines {
+		nodes = append(nodes, newNode(line))
+	}
+	return nodes, nodes[slices.Index(lines, own)], nil
 }
 
-// parseNode parses the fields of a line: ID, address, flags, master, ping time, pong time, epoch, link state, slots.
-func parseNode(fields []string) (n *Node, myself bool, err error) {
-	if len(fields) < 8 {
-		return nil, false, ErrReply
+func newNode(line *remote.Node) *Node {
+	n := &Node{ID: line.ID, Host: line.IP, Port: line.Port, BusPort: line.BusPort, Epoch: line.Epoch,
+		Linked: line.Linked}
+	if line.Is("slave") {
+		n.Master = line.Master
 	}
-	n = &Node{ID: fields[0], Linked: fields[7] == "connected"}
-	var ok bool
-	if n.Host, n.Port, n.BusPort, ok = ParseAddr(fields[1]); !ok {
-		return nil, false, ErrReply
-	}
-	for flag := range strings.SplitSeq(fields[2], ",") {
-		if flag == "myself" {
-			myself = true
-			continue
-		}
-		n.Flags = append(n.Flags, flag)
-	}
-	if n.HasFlag("slave") {
-		n.Master = fields[3]
-	}
-	n.Epoch, _ = strconv.ParseUint(fields[6], 10, 64)
-	for _, slots := range fields[8:] {
-		if !n.parseSlots(slots) {
-			return nil, false, ErrReply
+	n.Flags = slices.DeleteFunc(line.Flags, func(flag string) bool { return flag == "myself" })
+	for _, r := range line.Slots {
+		for slot := r[0]; slot <= r[1]; slot++ {
+			n.Slots.Add(slot)
 		}
 	}
-	return n, myself, nil
-}
-
-// parseSlots parses a slot ("7"), a range ("0-5460"), a migrating slot ("[7->-ID]") or an importing slot ("[7-<-ID]").
-func (n *Node) parseSlots(text string) bool {
-	if open, isOpen := strings.CutPrefix(text, "["); isOpen {
-		open = strings.TrimSuffix(open, "]")
+	for _, open := range line.Open {
 		list := &n.Migrating
-		number, other, found := strings.Cut(open, "->-")
-		if !found {
+		if open.Importing {
 			list = &n.Importing
-			number, other, found = strings.Cut(open, "-<-")
 		}
-		slot, err := strconv.Atoi(number)
-		*list = append(*list, OpenSlot{slot, other})
-		return found && err == nil && slot >= 0 && slot < crc.Slots
+		*list = append(*list, OpenSlot{open.Slot, open.Other})
 	}
-	from, to, isRange := strings.Cut(text, "-")
-	if !isRange {
-		to = from
-	}
-	first, err1 := strconv.Atoi(from)
-	last, err2 := strconv.Atoi(to)
-	if err1 != nil || err2 != nil || first < 0 || last >= crc.Slots {
-		return false
-	}
-	for slot := first; slot <= last; slot++ {
-		n.Slots.Add(slot)
-	}
-	return true
-}
-
-// ParseAddr parses host:port, host:port@busPort or host:port@busPort,hostname. The host may be an IPv6 address.
-func ParseAddr(text string) (host string, port, busPort int, ok bool) {
-	if at := strings.LastIndexByte(text, '@'); at >= 0 {
-		bus, _, _ := strings.Cut(text[at+1:], ",")
-		busPort, _ = strconv.Atoi(bus)
-		text = text[:at]
-	}
-	colon := strings.LastIndexByte(text, ':')
-	if colon < 0 {
-		return "", 0, 0, false
-	}
-	port, _ = strconv.Atoi(text[colon+1:])
-	return text[:colon], port, busPort, true
+	return n
 }

@@ -1,0 +1,55 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"testing"
+
+	"vermilion/internal/replication"
+	"vermilion/internal/tools/remote"
+)
+
+// serveOnce serves one connection as a master that gives the reply pong to PING, and returns its address.
+func serveOnce(t *testing.T, pong string) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	replies := map[string]string{"PING": pong, "PSYNC": "+CONTINUE"}
+	go func() {
+		raw, err := l.Accept()
+		if err != nil {
+			return
+		}
+		defer raw.Close()
+		c := remote.NewConn(raw)
+		for command, err := c.Reply(); err == nil; command, err = c.Reply() {
+			fmt.Fprint(raw, cmp.Or(replies[command.Elems[0].Str], "+OK"), "\r\n")
+		}
+	}()
+	return l.Addr().String()
+}
+
+// Whether a server can be copied depends on its state, and not on the kind of login.
+func TestStateOfServer(t *testing.T) {
+	for pong, isReadable := range map[string]bool{
+		"+PONG": true, "-MISCONF x": true, "-NOPERM x": true, "-LOADING x": false, "-MASTERDOWN x": false,
+		"-NOAUTH x": false,
+	} {
+		for _, login := range []remote.Server{{}, {Password: "p"}, {User: "u", Password: "p"}} {
+			c, err := (&Endpoint{Server: login}).Dial(serveOnce(t, pong))
+			if (err == nil) != isReadable {
+				t.Errorf("%s, as %q:%q: Dial returns %v", pong, login.User, login.Password, err)
+			}
+			if err != nil {
+				continue
+			}
+			if _, err := PSYNC(c, replication.Handshake{CanResume: true}); err != nil {
+				t.Errorf("%s, as %q:%q: %v", pong, login.User, login.Password, err)
+			}
+			c.Close()
+		}
+	}
+}
