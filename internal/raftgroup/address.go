@@ -20,10 +20,29 @@ import (
 //   - The current address is the one at which Hellos arrive. It is not stored, and follows the network in both
 //     directions. Messages and clients are sent there, so a group works as soon as its nodes have found each other.
 //
-// A member whose two addresses differ is displaced. Either its disk has moved, or DNS is out of date, and the network
+// Comparing the two gives each member a presence, which a node derives afresh from the Hellos that it has heard lately:
+//
+//	atHome      answers at its recorded address
+//	displaced   answers at another address
+//	silent      does not answer, and neither does any other node at its recorded address
+//	superseded  does not answer, but another node does at its recorded address
+//
+// Unless all members are at home, a node searches: it also greets the addresses in its configuration. A superseded
+// member gets no Raft messages. A displaced one has either moved with its disk, or DNS is out of date, and the network
 // cannot tell which. The leader therefore records the current addresses only when they have lasted: briefly if the
 // operator has taken the old address out of Config.Addresses, and otherwise for longer than DNS usually caches a name.
-// No voter is replaced meanwhile.
+// No voter is replaced meanwhile. That one change brings all displaced voters home, and gives the remaining addresses
+// to the voters that do not answer. A learner that is displaced or superseded is removed instead.
+
+// presence says where a member is, as far as this node can tell.
+type presence uint8
+
+const (
+	atHome presence = iota
+	displaced
+	silent
+	superseded
+)
 
 // The times for which addresses must last, in election timeouts.
 const (
@@ -112,33 +131,38 @@ func (n *Node) addressOf(id uint64) string {
 	return n.membership.member(id).Address
 }
 
-// isLocated reports whether the current address of a node is known.
-func (n *Node) isLocated(id uint64) bool {
+// answers reports whether the current address of a node is known. A member is then at home or displaced.
+func (n *Node) answers(id uint64) bool {
 	if id == n.cfg.ID {
 		return n.peers.self.address != ""
 	}
 	return n.peerByID(id) != nil
 }
 
-// isSuperseded reports whether a node is silent, and another one answers at its address.
-func (n *Node) isSuperseded(id uint64) bool {
-	if n.isLocated(id) {
-		return false
+// presenceOf returns the presence of a member.
+func (n *Node) presenceOf(id uint64) presence {
+	home, answers := n.membership.member(id).Address, n.answers(id)
+	switch {
+	case answers && n.addressOf(id) == home:
+		return atHome
+	case answers:
+		return displaced
+	case home == n.peers.self.address || n.peerAt(home) != nil:
+		return superseded
 	}
-	address := n.addressOf(id)
-	return address == n.peers.self.address || n.peerAt(address) != nil
+	return silent
 }
 
-func (n *Node) isDisplaced(member Member) bool { return n.addressOf(member.ID) != member.Address }
+func (n *Node) isDisplacedVoter(m Member) bool { return m.Voter && n.presenceOf(m.ID) == displaced }
 
 func (n *Node) hasDisplacedVoter() bool {
-	return slices.ContainsFunc(n.membership.Members, func(m Member) bool { return m.Voter && n.isDisplaced(m) })
+	return slices.ContainsFunc(n.membership.Members, n.isDisplacedVoter)
 }
 
 // isSearching reports whether the recorded addresses are not enough to find the group.
 func (n *Node) isSearching() bool {
-	isAstray := func(m Member) bool { return !n.isLocated(m.ID) || n.isDisplaced(m) }
-	return n.recordedAddress() == "" || slices.ContainsFunc(n.membership.Members, isAstray)
+	isNotAtHome := func(m Member) bool { return n.presenceOf(m.ID) != atHome }
+	return n.recordedAddress() == "" || slices.ContainsFunc(n.membership.Members, isNotAtHome)
 }
 
 // movedWithin returns Config.Addresses if this node is displaced to one of them, and otherwise nil.
@@ -153,7 +177,7 @@ func (n *Node) movedWithin() []string {
 // voterFoundAt returns the ID of the voter whose current address is the given one, or else as Membership.voterAt does.
 func (n *Node) voterFoundAt(address string) uint64 {
 	for _, member := range n.membership.Members {
-		if member.Voter && n.isLocated(member.ID) && n.addressOf(member.ID) == address {
+		if member.Voter && n.answers(member.ID) && n.addressOf(member.ID) == address {
 			return member.ID
 		}
 	}
@@ -164,7 +188,7 @@ func (n *Node) voterFoundAt(address string) uint64 {
 func (n *Node) contestedAddress() string {
 	for _, member := range n.membership.Members {
 		address := n.addressOf(member.ID)
-		if member.Voter && n.isLocated(member.ID) && n.voterFoundAt(address) != member.ID {
+		if member.Voter && n.answers(member.ID) && n.voterFoundAt(address) != member.ID {
 			return address
 		}
 	}
@@ -206,11 +230,13 @@ func (n *Node) announcedAddresses() (list []string, timeouts time.Duration) {
 		} else if p := n.peerByID(member.ID); p != nil {
 			own = p.MovedWithin
 		}
-		switch {
-		case !member.Voter || !n.isDisplaced(member) || len(own) != len(n.membership.Addresses):
-		case !slices.Contains(own, member.Address):
+		if !n.isDisplacedVoter(member) || len(own) != len(n.membership.Addresses) {
+			continue
+		}
+		if !slices.Contains(own, member.Address) {
 			return own, announcedTimeouts
-		case !n.membership.hasAddress(n.addressOf(member.ID)):
+		}
+		if !n.membership.hasAddress(n.addressOf(member.ID)) {
 			list = own
 		}
 	}
@@ -218,13 +244,13 @@ func (n *Node) announcedAddresses() (list []string, timeouts time.Duration) {
 }
 
 // movedMembership returns the membership with each voter at its current address. The number of addresses stays the
-// same. Those at which no voter has been found are taken from the announced list if possible, and go to the silent
-// voters, so that new nodes there replace them.
+// same. Those at which no voter has been found are taken from the announced list if possible, and go to the voters
+// that do not answer, so that new nodes there replace them.
 func (n *Node) movedMembership(announced []string) Membership {
 	old := &n.membership
 	var found, vacated []string
 	for _, member := range old.Members {
-		if member.Voter && n.isLocated(member.ID) {
+		if member.Voter && n.answers(member.ID) {
 			found = append(found, n.addressOf(member.ID))
 			vacated = append(vacated, member.Address)
 		}
@@ -240,20 +266,20 @@ func (n *Node) movedMembership(announced []string) Membership {
 	next := *old
 	next.Addresses = slices.Sorted(slices.Values(slices.Concat(found, free)))
 	next.Members = slices.Clone(old.Members)
-	var homeless []*Member
+	var unassigned []*Member // voters that do not answer, and whose address is taken or gone
 	for i := range next.Members {
 		switch member := &next.Members[i]; {
 		case !member.Voter: // see reconcileMember
-		case n.isLocated(member.ID):
+		case n.answers(member.ID):
 			member.Address = n.addressOf(member.ID)
 		case slices.Contains(free, member.Address):
 			free = slices.DeleteFunc(free, func(a string) bool { return a == member.Address })
 		default:
-			homeless = append(homeless, member)
+			unassigned = append(unassigned, member)
 		}
 	}
-	for i := range min(len(homeless), len(free)) {
-		homeless[i].Address = free[i]
+	for i := range min(len(unassigned), len(free)) {
+		unassigned[i].Address = free[i]
 	}
 	return next
 }

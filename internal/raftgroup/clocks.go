@@ -43,9 +43,6 @@ func (n *Node) wallClock() time.Duration { return time.Duration(n.host.WallClock
 
 // noteClock updates the estimate of another node's clock.
 func (n *Node) noteClock(id uint64, h *Health) {
-	if h.Clock == 0 { // an older version
-		return
-	}
 	now, own := n.host.Now(), n.wallClock()
 	estimate := h.Clock
 	if known, ok := n.clocks.others[id]; ok {

@@ -11,20 +11,14 @@ import (
 // The formats of the log. A server that adds to what a leader may log must add a format, and use the additions only
 // once State.Format allows them. The leader raises the format as soon as all nodes support a newer one.
 const (
-	// FormatWrites is the first format, which holds only the replication stream.
-	FormatWrites = 1
-	// FormatGroupState adds users, settings and scripts, and the digests with which the nodes verify their data.
-	FormatGroupState = 2
-	// FormatIdentity is the first format in which all nodes authenticate each other on the bus.
-	// In it, a majority decides which data is right when verification finds a difference.
-	FormatIdentity = 3
-
+	// MinFormat is the oldest format that this server can apply. No release has used a lower one.
+	MinFormat = 4
 	// Format is the newest format that this server can apply.
-	Format = FormatIdentity
+	Format = 4
 )
 
 // offeredFormat returns the newest format to which this node agrees.
-func (n *Node) offeredFormat() int { return max(n.cfg.MaxFormat, n.membership.Format) }
+func (n *Node) offeredFormat() int { return max(n.cfg.MinFormat, n.cfg.MaxFormat, n.membership.Format) }
 
 // commonFormat returns the newest format to which all the given nodes agree. A node that is not reachable agrees only
 // to the current one, because it may come back with any version of the server.
@@ -37,7 +31,7 @@ func (n *Node) commonFormat(members []Member) int {
 			format = 0
 		}
 	}
-	return max(format, n.membership.Format, FormatWrites)
+	return max(format, n.membership.Format, n.cfg.MinFormat)
 }
 
 // raiseFormat proposes a newer format, if the group is complete and all its nodes agree to one.

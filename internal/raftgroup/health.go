@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Health is the part of a Hello that tells how the sender is. Older versions leave it empty.
+// Health is the part of a Hello that tells how the sender is.
 type Health struct {
 	// Trouble says what is wrong with the sender, as a sentence without its subject, or is "".
 	Trouble   string `json:"trouble,omitempty"`

@@ -103,7 +103,8 @@ func (m *machine) start() {
 	if m.log, err = wal.Open(files, "/", wal.Options{SegmentSize: 2 << 10, CacheSize: 512}); err == nil {
 		m.node, err = New(Config{
 			ID: m.id, Addresses: m.addresses, ElectionTimeout: electionTimeout, SnapshotLogSize: 2 << 10,
-			MinLogSlack: 4 << 10, MaxEntrySize: 3 * writeSize / 2, MaxFormat: m.maxFormat, MayFound: m.mayFound,
+			MinLogSlack: 4 << 10, MaxEntrySize: 3 * writeSize / 2, MayFound: m.mayFound,
+			MinFormat: previousFormat, MaxFormat: m.maxFormat,
 			HasData: m.initial.writes != 0, NewHistory: func() string { return fmt.Sprint(m.c.Rand.Uint64()) },
 		}, m.log, m)
 	}

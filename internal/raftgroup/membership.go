@@ -219,7 +219,8 @@ func (n *Node) reconcile() {
 func (n *Node) reconcileMember(member Member) bool {
 	m := n.membership
 	incumbent := m.voterAt(member.Address)
-	isGone := n.isDisplaced(member) || n.isSuperseded(member.ID)
+	where := n.presenceOf(member.ID)
+	isGone := where == displaced || where == superseded
 	switch {
 	case !m.hasAddress(member.Address) && member.ID == n.cfg.ID:
 		successor := n.bestSuccessor()
@@ -231,7 +232,7 @@ func (n *Node) reconcileMember(member Member) bool {
 		return n.removeMember(member.ID)
 	case member.Voter || !n.isReady(member.ID) || n.hasDisplacedVoter():
 		return false
-	case incumbent != 0 && n.isLocated(incumbent): // it is not lost, so the address leads to two nodes
+	case incumbent != 0 && n.answers(incumbent): // it is not lost, so the address leads to two nodes
 		return false
 	case incumbent != 0:
 		// Remove the lost voter first. Adding a voter would raise the majority while one of the voters is known to be

@@ -156,9 +156,12 @@ func TestLaggingFollowerTakesSnapshots(t *testing.T) {
 	c.verify()
 }
 
+// previousFormat stands for the format of an older release, which the simulated nodes support too.
+const previousFormat = Format - 1
+
 func TestFormatRisesOnceAllNodesSupportIt(t *testing.T) {
 	c := newCluster(t, 1)
-	c.at("b").maxFormat, c.at("c").maxFormat = FormatWrites, FormatWrites
+	c.at("b").maxFormat, c.at("c").maxFormat = previousFormat, previousFormat
 	c.restore()
 	c.settle()
 	wantFormat := func(want int) {
@@ -169,16 +172,16 @@ func TestFormatRisesOnceAllNodesSupportIt(t *testing.T) {
 		}
 	}
 	for _, m := range []*machine{c.at("b"), c.at("c")} {
-		wantFormat(FormatWrites)
+		wantFormat(previousFormat)
 		m.stop(false)
-		wantFormat(FormatWrites)
+		wantFormat(previousFormat)
 		m.maxFormat = Format
 		m.start()
 	}
 	wantFormat(Format)
 
 	c.at("d").stop(false)
-	c.at("d").maxFormat = FormatWrites
+	c.at("d").maxFormat = previousFormat
 	c.at("d").start()
 	c.Run(electionTimeout)
 	if err := c.leader().node.Add("d"); err != nil {

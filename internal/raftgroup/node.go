@@ -27,6 +27,8 @@ type Config struct {
 	MinLogSlack int64
 	// MaxEntrySize is the largest part of a batch that one entry carries, in bytes.
 	MaxEntrySize int
+	// MinFormat is the log format of a group whose founders do not agree to a newer one.
+	MinFormat int
 	// MaxFormat is the newest log format to which the node lets the group switch. It must not exceed Format.
 	MaxFormat int
 	// Capacity is the size in bytes up to which a part of the dataset can grow on this node; see Status.Capacity.
@@ -384,7 +386,7 @@ func (n *Node) send(m *pb.Message) {
 	switch {
 	case m.GetType() == pb.MsgSnap:
 		n.sendSnapshot(address, envelope)
-	case address == "", n.isSuperseded(m.GetTo()):
+	case address == "", n.presenceOf(m.GetTo()) == superseded:
 	case m.GetType() == pb.MsgPreVote && !n.mayCampaign():
 	default:
 		n.host.Send(address, envelope)

@@ -131,7 +131,7 @@ func (n *Node) Status() Status {
 		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
 		Lag: n.lag(), WrongClock: n.clocks.outvoted,
 	}
-	s.Moving = n.hasDisplacedVoter() || !n.isLocated(n.cfg.ID)
+	s.Moving = n.hasDisplacedVoter() || !n.answers(n.cfg.ID)
 	s.MembershipIndex = n.decided
 	s.CurrentAt = n.catchUp.currentAt
 	for _, member := range n.membership.Members {

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
-	"vermilion/internal/server/raftnode"
+	"vermilion/internal/server/raftdir"
 )
 
 // dataSource records which files to load at startup. The server accepts clients before it loads its data. Without this
@@ -33,7 +33,7 @@ func (srv *Server) LoadData() error {
 	if srv.group != nil {
 		return srv.joinGroup()
 	}
-	if err := raftnode.CheckStandalone(srv.FS, srv.source.raftDir); err != nil {
+	if err := raftdir.CheckStandalone(srv.FS, srv.source.raftDir); err != nil {
 		srv.Log.Warningf("Can't start: %v.", err)
 		return err
 	}

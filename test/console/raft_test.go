@@ -163,14 +163,21 @@ func TestRaftFollowsLeader(t *testing.T) {
 	login(t, address, "", "").expect("api/command", increment, `[5]`)
 }
 
-func TestRaftSecurity(t *testing.T) {
-	t.Parallel()
-	g, leader := startGroup(t, "--raft-max-log-format", "1") // in which the nodes can have different users
+// awaitUser waits until all nodes have a user.
+func awaitUser(t *testing.T, g *grouptest.Group, name string) {
+	t.Helper()
 	for _, n := range g.Nodes {
 		c := n.Client(t)
-		c.Must(t, "ACL", "SETUSER", "reader", "on", ">pass", "~*", "+@read", "+@connection", "+multi", "+discard", "+info")
-		c.Must(t, "ACL", "SETUSER", "mover", "on", ">pass", "+@connection", "+raft|status", "+raft|transfer")
+		oracle.Eventually(t, "the user on "+n.Addr, func() bool { return userLine(t, c, name) != "" })
 	}
+}
+
+func TestRaftSecurity(t *testing.T) {
+	t.Parallel()
+	g, leader := startGroup(t)
+	g.Must(t, "ACL", "SETUSER", "reader", "on", ">pass", "~*", "+@read", "+@connection", "+multi", "+discard", "+info")
+	g.Must(t, "ACL", "SETUSER", "mover", "on", ">pass", "+@connection", "+raft|status", "+raft|transfer")
+	awaitUser(t, g, "mover")
 	follower := g.Others(leader)[0]
 	address := start(t, follower.Addr)
 	const probe = `{"commands":["RAFT STATUS","RAFT TRANSFER","RAFT ADD","RAFT REMOVE"]}`
@@ -186,13 +193,6 @@ func TestRaftSecurity(t *testing.T) {
 	// As Sentinels, the nodes would be contacted without a login, and so as the default user.
 	sentinelURI := "sentinel://" + leader.Addr + "/" + grouptest.Name
 	login(t, start(t, sentinelURI), "reader", "pass").expect("api/command", write, "NOPERM")
-
-	// A user who exists only on a follower gets an explanation instead of READONLY.
-	follower.Client(t).Must(t, "ACL", "SETUSER", "local", "on", ">pass", "~*", "+@all")
-	local := login(t, address, "local", "pass")
-	for _, command := range []string{`["GET","greeting"]`, `["SET","k","v"]`, `["CONFIG","SET","hz","20"]`} {
-		local.expect("api/command", `{"commands":[`+command+`]}`, "cannot reach or log in to "+leader.Addr)
-	}
 
 	// RAFT ADD alone does not make the console connect to an address.
 	stranger := serve(t)

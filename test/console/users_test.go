@@ -188,24 +188,12 @@ func TestUsersOfSeveralNodes(t *testing.T) {
 	}
 }
 
-// In log format 1, each node of a group has its own users.
 func TestUsersOfRaftGroup(t *testing.T) {
 	t.Parallel()
-	for _, format := range []string{"1", "2"} {
-		t.Run(format, func(t *testing.T) {
-			t.Parallel()
-			g, leader := startGroup(t, "--raft-max-log-format", format)
-			oracle.Eventually(t, "the log format", func() bool {
-				return leader.Client(t).Info(t, "raft_log_format") == format
-			})
-			p := visit(t, start(t, g.Others(leader)[0].Addr)+"#/users")
-			p.sees("no password")
-			p.createUser("ada", "pw", "+get")
-			p.sees("ada was created")
-			for _, n := range g.Nodes {
-				c := n.Client(t)
-				oracle.Eventually(t, "the user on "+n.Addr, func() bool { return userLine(t, c, "ada") != "" })
-			}
-		})
-	}
+	g, leader := startGroup(t)
+	p := visit(t, start(t, g.Others(leader)[0].Addr)+"#/users")
+	p.sees("no password")
+	p.createUser("ada", "pw", "+get")
+	p.sees("ada was created")
+	awaitUser(t, g, "ada")
 }

@@ -27,10 +27,11 @@
 // # Replay
 //
 // TestReplay checks that the effect of the log depends on nothing but the log. It pipelines every write command and
-// option, with short TTLs and ties, to a Raft group and a replica whose servers have different hash seeds, clocks,
-// encodings, limits and dialects. From time to time, new processes whose clocks are ten years ahead load a snapshot and
-// replay the log or the AOF. No logged command may fail, and all servers must end with the same data. Repairs are
-// turned off. At full size, the test also fails if a write command or one of its options has never succeeded.
+// option, with short TTLs and ties, to a Raft group and a replica whose servers have different hash seeds and clocks.
+// The replica also has other encodings, limits and dialects. From time to time, new processes whose clocks are ten
+// years ahead load a snapshot and replay the log or the AOF. No logged command may fail, and all servers must end with
+// the same data. Repairs are turned off. At full size, the test also fails if a write command or one of its options has
+// never succeeded.
 //
 // These sequences depend on timing, so they are not shrunk. A report shows the last steps on the first key that
 // differs.

@@ -165,14 +165,13 @@ func (r *replayRun) completeCoverage(t *testing.T, lastSeed uint64) {
 
 func clockArgs(seconds int) []string { return []string{"--clock-offset", strconv.Itoa(seconds)} }
 
-// open starts a group and a replica with an AOF. The group stays in the first log format, in which the nodes keep their
-// own settings and do not compare their data.
+// open starts a group and a replica with an AOF.
 func (r *replayRun) open(t *testing.T) (err error) {
 	p := &testbed{target: target{binary: r.binary, inGroup: true}, root: t.TempDir()}
 	r.testbed = p
 	p.group, err = grouptest.Create(p.root, grouptest.Options{
 		Binary: p.binary, ElectionTimeout: grouptest.SteadyTimeout,
-		Args: slices.Concat(serverArgs, masterArgs, []string{"--databases", "3", "--raft-max-log-format", "1"}),
+		Args: slices.Concat(serverArgs, masterArgs, []string{"--databases", "3"}),
 	})
 	if err != nil {
 		return err
@@ -233,7 +232,12 @@ func (r *replayRun) playSequence(seed uint64, withRestart bool) error {
 	g := commandgen.NewReplay(r.specs, seed, seconds*1000+micros/1000, r.payloads)
 	steps := g.ReplaySequence(r.focus)
 	copies := append([]*process{r.replica}, r.followers...)
-	for _, s := range append(copies, r.master) {
+	for _, s := range r.followers { // they get their settings from the leader
+		if err := s.run([]string{"DEBUG", "RAFT-REPAIR", "0"}); err != nil {
+			return err
+		}
+	}
+	for _, s := range []*process{r.replica, r.master} {
 		if err := configure(s, g.Settings()); err != nil {
 			return err
 		}

@@ -45,7 +45,7 @@ func logIn(t *testing.T, n *grouptest.Node, password string) bool {
 // dialAsStranger logs in to a node's bus with the ID 7.
 func dialAsStranger(t *testing.T, n *grouptest.Node, password string) (net.Conn, error) {
 	t.Helper()
-	return logInOn(dialBus(t, n, "VRMLRAFT2\r\n"), password)
+	return logInOn(dialBus(t, n, "VRMLRAFT3\r\n"), password)
 }
 
 // logInOn is the part of dialAsStranger after it has connected.
@@ -59,19 +59,6 @@ func logInOn(tcp net.Conn, password string) (net.Conn, error) {
 	conn := nodeauth.Client(tcp)
 	_, err := stranger.Call(conn)
 	return conn, err
-}
-
-// legacyLogIn returns the verdict on the handshake of older versions, and the connection.
-func legacyLogIn(t *testing.T, n *grouptest.Node, user, password string) (string, net.Conn) {
-	t.Helper()
-	conn := dialBus(t, n, "VRMLRAFT1\r\n")
-	writeFrame(conn, fmt.Sprintf(`{"group":%q,"databases":16,"user":%q,"password":%q}`, grouptest.Name, user, password))
-	var size uint32
-	if err := binary.Read(conn, binary.LittleEndian, &size); err != nil {
-		t.Fatal(err)
-	}
-	verdict, _ := io.ReadAll(io.LimitReader(conn, int64(size)))
-	return string(verdict), conn
 }
 
 func writeFrame(conn net.Conn, payload string) error {
@@ -89,8 +76,8 @@ func TestWhatOpensTheBus(t *testing.T) {
 	if logIn(t, n, "pw") || logIn(t, n, "") || !logIn(t, n, "admin") {
 		t.Error("only the administrator's password must open the bus")
 	}
-	if verdict, _ := legacyLogIn(t, n, "", "admin"); !strings.Contains(verdict, "needs a newer version") {
-		t.Errorf("the verdict on the legacy handshake is %s", verdict)
+	if answer, _ := io.ReadAll(dialBus(t, n, "VRMLRAFT2\r\n")); len(answer) != 0 {
+		t.Errorf("the node answers %q to another version of the protocol", answer)
 	}
 	awaitLog(t, n, "Failed login on the Raft bus from 127.0.0.1")
 	if got := n.Client(t).Info(t, "raft_failed_logins"); got != "3" {
@@ -116,7 +103,7 @@ func TestFloodDoesNotEndOtherLogins(t *testing.T) {
 	g := grouptest.New(t, grouptest.Options{Password: "pw", ElectionTimeout: 10 * time.Second})
 	n := g.Nodes[0]
 	n.Start(t)
-	slow := dialBus(t, n, "VRMLRAFT2\r\n")
+	slow := dialBus(t, n, "VRMLRAFT3\r\n")
 	flooder := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
 	var flood []net.Conn
 	for range 100 {
@@ -143,7 +130,7 @@ func TestLinksEnd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		writeFrame(conn, fmt.Sprintf(`{"group":%q,"databases":16}`, grouptest.Name))
+		writeFrame(conn, `{"databases":16,"service":"messages"}`)
 		return func() bool {
 			return writeFrame(conn, helloHeader(from)+fmt.Sprintf(`{"to":%q}`, n.Entry)) == nil
 		}
@@ -159,38 +146,6 @@ func TestLinksEnd(t *testing.T) {
 
 // helloHeader returns what precedes the JSON of a Hello from a node with a small ID.
 func helloHeader(from byte) string { return string([]byte{2, from, 0, 0, 0, 0, 0, 0, 0, 0}) }
-
-// Even while the group has older nodes, a Hello cannot make a node send its password to another address.
-func TestNoPasswordGoesToANamedAddress(t *testing.T) {
-	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Password: "admin", Args: []string{"--raft-max-log-format", "2"}})
-	n := g.Nodes[0]
-	trap, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer trap.Close()
-	verdict, conn := legacyLogIn(t, n, "", "admin")
-	if verdict != "{}" {
-		t.Fatalf("the verdict on the legacy handshake is %s", verdict)
-	}
-	hello := fmt.Sprintf(`{"to":%q,"from":"127.0.0.1:1@%d","electionTimeout":%d}`,
-		n.Entry, trap.Addr().(*net.TCPAddr).Port, time.Minute)
-	writeFrame(conn, helloHeader(7)+hello)
-	trap.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute))
-	for range 3 {
-		caller, err := trap.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		magic := make([]byte, len("VRMLRAFT2"))
-		io.ReadFull(caller, magic)
-		caller.Close() // as an older version does
-		if string(magic) != "VRMLRAFT2" {
-			t.Fatalf("the node begins with %q", magic)
-		}
-	}
-}
 
 // A removed node is locked out with all its files. A member that has missed the removal, the new password and the
 // arrival of the leader still comes back.

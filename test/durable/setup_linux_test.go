@@ -81,27 +81,35 @@ func TestMisconfiguredNode(t *testing.T) {
 	}
 }
 
-// A node refuses to start on the files of another group, and leaves them as they are.
-func TestDirectoryOfANewerServer(t *testing.T) {
+// A node refuses to start on files in a format that it does not support, and leaves them as they are.
+func TestDirectoryInAnotherFormat(t *testing.T) {
 	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{})
-	n := g.Nodes[0]
-	path := filepath.Join(n.Dir, "raft", "node.json")
-	var text []byte
-	oracle.Eventually(t, "the node has recorded the log format", func() bool {
-		text, _ = os.ReadFile(path)
-		return strings.Contains(string(text), "log format ")
-	})
-	n.Kill(t)
-	newer := strings.Replace(string(text), "log format ", "log format 9", 1)
-	if err := os.WriteFile(path, []byte(newer), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := g.Launch(); err == nil || !strings.Contains(err.Error(), "this server supports only") {
-		t.Fatalf("got %v, want a failed start", err)
+	for fields, want := range map[string]string{
+		`"group":"NAME"`:                   "written by an earlier build",
+		`"group":"NAME with log format 3"`: "written by an earlier build",
+		`"group":"NAME","format":999`:      "this server supports only",
+	} {
+		g := grouptest.New(t, grouptest.Options{})
+		dir := filepath.Join(g.Nodes[0].Dir, "raft")
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		path := filepath.Join(dir, "node.json")
+		identity := `{"id":1,` + strings.Replace(fields, "NAME", grouptest.Name, 1) + "}"
+		if err := os.WriteFile(path, []byte(identity), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := g.Launch(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want a failed start", identity, err)
+		}
+		files, _ := os.ReadDir(dir)
+		if text, _ := os.ReadFile(path); len(files) != 1 || string(text) != identity {
+			t.Errorf("%s has become %s, among %v", identity, text, files)
+		}
 	}
 }
 
+// A node refuses to start on the files of another group, and leaves them as they are.
 func TestDirectoryOfAnotherGroup(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{})

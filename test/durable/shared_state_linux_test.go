@@ -6,14 +6,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"vermilion/internal/testutil/campaign"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
@@ -362,31 +360,4 @@ func TestLockedOutOperator(t *testing.T) {
 	g.Passwords = []string{"new"}
 	awaitOnAll(t, g, "PONG", "PING")
 	wantValue(t, g, "k", "v")
-}
-
-func TestUpgradeUnderLoad(t *testing.T) {
-	t.Parallel()
-	g := grouptest.New(t, grouptest.Options{ClientPorts: true})
-	for _, n := range g.Nodes {
-		n.Args = []string{"--raft-max-log-format", "1"}
-	}
-	startAll(t, g)
-	g.AwaitHealthy(t)
-	for _, n := range g.Nodes { // each node still has its own users
-		n.Client(t).Must(t, "ACL", "SETUSER", n.Port)
-	}
-	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
-	for i, n := range g.Nodes {
-		awaitOnAll(t, g, "raft_log_format:1", "INFO raft")
-		r := &round{t: t, group: g, rng: rng, number: i, workload: newWorkload(t, i)}
-		r.run(fault{name: "upgrade", inject: func(*round) {
-			n.Stop(t)
-			n.Args = nil
-			n.Start(t)
-		}})
-	}
-	awaitOnAll(t, g, "raft_log_format:3", "INFO raft")
-	g.Must(t, "ACL", "SETUSER", "app", "on", ">pw")
-	awaitOnAll(t, g, "OK", "AUTH app pw")
-	awaitOnAll(t, g, string(g.Must(t, "ACL", "DIGEST").Text), "ACL DIGEST")
 }

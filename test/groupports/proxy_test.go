@@ -77,7 +77,7 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 	t.Helper()
 	port, _ := strconv.Atoi(n.Port)
 	socket := dial(t, fmt.Sprint("127.0.0.1:", port+10000)).Conn
-	io.WriteString(socket, "VRMLRAFT2\r\n")
+	io.WriteString(socket, "VRMLRAFT3\r\n")
 	conn := nodeauth.Client(socket)
 	node := nodeauth.Node{
 		Group: grouptest.Name, ID: 7, Keys: nodeauth.NewKeyring(func([]byte) error { return nil }),
@@ -89,8 +89,8 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 		return nil, err.Error()
 	}
 	c = oracle.NewClient(conn)
-	handshake := fmt.Sprintf(`{"group":%q,"databases":16,"client":{"remote":%q,"local":"10.0.0.1:1"}}`,
-		grouptest.Name, address)
+	handshake := fmt.Sprintf(`{"databases":16,"service":"relay","request":{"remote":%q,"local":"10.0.0.1:1"}}`,
+		address)
 	frame := binary.LittleEndian.AppendUint32(nil, uint32(len(handshake)))
 	var size uint32
 	if err := c.Write(append(frame, handshake...)); err != nil {

@@ -13,9 +13,8 @@ import (
 
 // A Roster lists the members of a group at some place in its log.
 type Roster struct {
-	Index  uint64            `json:"index"`  // the place
-	Format int               `json:"format"` // the group's log format
-	Keys   map[uint64][]byte `json:"keys"`   // the public keys by node ID; nil for a member whose key is unknown
+	Index uint64            `json:"index"` // the place
+	Keys  map[uint64][]byte `json:"keys"`  // the public keys by node ID; nil for a member whose key is unknown
 }
 
 // trusts reports whether a key belongs to a member, and may be used with an ID. A node that has found its log damaged
@@ -41,7 +40,6 @@ type keyFile struct {
 	Known   map[uint64][]byte `json:"known"`
 	Members []uint64          `json:"members"`
 	Index   uint64            `json:"index"`
-	Format  int               `json:"format"`
 }
 
 // A Keyring holds a node's private key, and what it knows about the keys of the others. It is safe for concurrent use.
@@ -103,27 +101,26 @@ func (k *Keyring) Save() error {
 	return nil
 }
 
-// SetMembers passes on the membership and the log format at an index of this node's log. self is this node's ID.
+// SetMembers passes on the membership at an index of this node's log. self is this node's ID.
 // current says that the node is in touch with the leader. Otherwise it may be replaying its log or have missed changes,
 // so a newer membership that it has stored or that another member has told it of takes precedence.
-func (k *Keyring) SetMembers(self uint64, members []uint64, index uint64, format int, current bool) {
+func (k *Keyring) SetMembers(self uint64, members []uint64, index uint64, current bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.current = current
 	k.remember(self, k.public)
 	if len(members) != 0 && (current || index >= k.file.Index) {
-		k.setMembers(members, index, format)
+		k.setMembers(members, index)
 	}
 }
 
-func (k *Keyring) setMembers(members []uint64, index uint64, format int) {
+func (k *Keyring) setMembers(members []uint64, index uint64) {
 	members = slices.Sorted(slices.Values(members))
-	if !slices.Equal(members, k.file.Members) || format > k.file.Format {
+	if !slices.Equal(members, k.file.Members) {
 		k.version++
 	}
 	k.file.Members = members
 	k.file.Index = index
-	k.file.Format = max(k.file.Format, format)
 }
 
 func (k *Keyring) remember(id uint64, key []byte) {
@@ -146,7 +143,7 @@ func (k *Keyring) learn(peer *introduction) (changed bool) {
 	if len(k.file.Members) == 0 || k.roster().trusts(peer.ID, peer.Key) {
 		isNewer := !k.current && peer.Roster.Index > k.file.Index
 		if isNewer {
-			k.setMembers(slices.Collect(maps.Keys(peer.Roster.Keys)), peer.Roster.Index, peer.Roster.Format)
+			k.setMembers(slices.Collect(maps.Keys(peer.Roster.Keys)), peer.Roster.Index)
 		}
 		for id, key := range peer.Roster.Keys {
 			if k.file.Known[id] == nil {
@@ -158,15 +155,15 @@ func (k *Keyring) learn(peer *introduction) (changed bool) {
 	return k.version != before
 }
 
-// Roster returns the members that this node trusts.
-func (k *Keyring) Roster() Roster {
+// currentRoster returns the members that this node trusts.
+func (k *Keyring) currentRoster() Roster {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.roster()
 }
 
 func (k *Keyring) roster() Roster {
-	r := Roster{Index: k.file.Index, Format: k.file.Format, Keys: map[uint64][]byte{}}
+	r := Roster{Index: k.file.Index, Keys: map[uint64][]byte{}}
 	for _, id := range k.file.Members {
 		r.Keys[id] = k.file.Known[id]
 	}
@@ -175,13 +172,5 @@ func (k *Keyring) roster() Roster {
 
 // Trusts reports whether a peer is a member, or this node itself.
 func (k *Keyring) Trusts(p Peer) bool {
-	return bytes.Equal(p.key, k.public) || k.Roster().trusts(p.ID, p.key)
-}
-
-// IsComplete reports whether the keys of all members are known and stored.
-func (k *Keyring) IsComplete() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	isUnknown := func(id uint64) bool { return k.file.Known[id] == nil }
-	return k.version == k.saved && len(k.file.Members) != 0 && !slices.ContainsFunc(k.file.Members, isUnknown)
+	return bytes.Equal(p.key, k.public) || k.currentRoster().trusts(p.ID, p.key)
 }

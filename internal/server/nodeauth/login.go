@@ -136,7 +136,7 @@ func (n Node) introduce(conn *tls.Conn, role, otherRole string) (*login, error) 
 	l := &login{Node: n, conn: conn, binding: binding}
 	l.mine = introduction{
 		Group: n.Group, ID: n.ID, Key: n.Keys.public, Signature: ed25519.Sign(n.Keys.private, l.statement(role)),
-		Roster: n.Keys.Roster(),
+		Roster: n.Keys.currentRoster(),
 	}
 	if err := l.send(l.mine); err != nil {
 		return nil, err

@@ -96,7 +96,7 @@ func wantLogin(t *testing.T, from, to *testNode, want bool) {
 // setMembers tells nodes that are in touch with their leader about a membership.
 func setMembers(index uint64, members []uint64, nodes ...*testNode) {
 	for _, n := range nodes {
-		n.Keys.SetMembers(n.ID, members, index, 3, true)
+		n.Keys.SetMembers(n.ID, members, index, true)
 	}
 }
 
@@ -167,7 +167,7 @@ func TestRelayedProofFails(t *testing.T) {
 func TestMembersNeedNoPassword(t *testing.T) {
 	a, b, c := found(t)
 	b.restart(t)
-	b.Keys.SetMembers(b.ID, []uint64{2}, 0, 1, false) // it replays its log
+	b.Keys.SetMembers(b.ID, []uint64{2}, 0, false) // it replays its log
 	wantLogin(t, b, c, true)
 	wantLogin(t, a, b, true)
 
@@ -200,12 +200,12 @@ func TestFailedSaveIsRepeated(t *testing.T) {
 		stored = content
 		return failure
 	})
-	k.SetMembers(1, []uint64{1}, 1, 2, true)
-	if k.Save() == nil || k.IsComplete() {
+	k.SetMembers(1, []uint64{1}, 1, true)
+	if k.Save() == nil {
 		t.Error("the keys count as stored")
 	}
-	failure = nil
-	if k.Save() != nil || !k.IsComplete() {
+	failure, stored = nil, nil
+	if k.Save() != nil {
 		t.Error("the keys do not count as stored")
 	}
 	if parsed, err := ParseKeyring(stored, nil); err != nil || !bytes.Equal(parsed.public, k.public) {

@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/net/resp"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/raftbus"
 )
 
 func (g *Group) raftHandlers() map[string]engine.Handler {
@@ -23,7 +24,7 @@ func (g *Group) raftHandlers() map[string]engine.Handler {
 		"raft|snapshot": g.raftSnapshot,
 		"raft|status":   g.raftStatus,
 		"raft|transfer": g.raftTransfer,
-		"raft|verify":   g.verifier.raftVerify,
+		"raft|verify":   g.raftVerify,
 
 		"sentinel|failover": g.sentinelFailover,
 	}
@@ -105,7 +106,7 @@ func (g *Group) addressArg(c *command.Ctx, i int) (address string, ok bool) {
 		}
 	}
 	if err != nil {
-		c.Error("ERR " + printable(err.Error()))
+		c.Error("ERR " + raftbus.Printable(err.Error()))
 		return "", false
 	}
 	return a.String(), true

@@ -1,5 +1,5 @@
 // Package raftnode makes a server a node of a Raft group, which is the durable mode. It connects the protocol of
-// package raftgroup to the network, the disk and the engine, and implements the RAFT command.
+// package raftgroup to the network (raftbus), the disk (raftdir) and the engine, and implements the RAFT command.
 //
 //	                   ┌─ bus ───────> other nodes           one goroutine per connection
 //	raftgroup.Node ────┼─ wal ───────> raft-dir/wal          one goroutine

@@ -20,6 +20,9 @@ import (
 	"vermilion/internal/server/leaderproxy"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/raftbus"
+	"vermilion/internal/server/raftdir"
+	"vermilion/internal/server/raftverify"
 	"vermilion/internal/server/scripting"
 )
 
@@ -65,7 +68,7 @@ type Group struct {
 	lastInTouch atomic.Int64 // a recent result of inTouchAt
 	stripeLimit atomic.Int64 // the size in bytes up to which this node, as the leader, fills a stripe
 
-	dir     directory
+	dir     raftdir.Dir
 	timeout time.Duration // raft-election-timeout
 	seeds   []string      // raft-nodes at startup
 
@@ -73,10 +76,10 @@ type Group struct {
 	stop       context.CancelFunc
 	goroutines sync.WaitGroup
 
-	bus       *bus
+	bus       *raftbus.Bus
 	leaderLog leaderLog
 	feeder    logFeeder
-	verifier  *verifier
+	verifier  *raftverify.Verifier
 	proxy     *leaderproxy.Proxy
 	worker    *keyspace.Worker // used by the tasks
 	hasTask   atomic.Bool      // a task is running
@@ -91,7 +94,9 @@ type Group struct {
 
 	leaderKnown atomic.Int64 // when the node last changed from a state with a leader, on the clock of now
 
-	dirLock   atomic.Pointer[os.File] // see directory.lock; nil before Open
+	extraPasswords atomic.Pointer[[]string] // open the bus too; see noteEditedPasswords
+
+	dirLock   atomic.Pointer[os.File] // see raftdir.Dir.Lock; nil before Open
 	diskError atomic.Pointer[error]   // why the log cannot be written; nil if it can
 }
 
@@ -111,12 +116,13 @@ func New(e *engine.Engine, s Subsystems) *Group {
 		snapshotTurn: make(chan struct{}, 1),
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
-	g.bus = newBus(g)
+	g.initBus()
 	g.leaderLog.group = g
 	g.feeder.group = g
-	g.verifier = newVerifier(g)
+	g.verifier = raftverify.New(g.ctx, e, g.bus, verifyHost{g}, g.operationTimeout())
+	e.BindRecord(digestRecordKind, g.verifier.ApplyRecord)
 	g.timings.init(e)
-	g.proxy = leaderproxy.New(e, g.bus)
+	g.proxy = leaderproxy.New(e, busHost{g})
 	g.leaderLog.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
 	g.leaderLog.wake = make(chan struct{}, 1)
 	g.state.Store(&timedState{State: raftgroup.State{Role: raftgroup.Joining}})
@@ -147,20 +153,23 @@ func (g *Group) Committer() changelog.Committer { return &g.leaderLog }
 // Listen opens the bus port. It must be called after the users have been loaded, and before any client can connect.
 // path is raft-dir.
 func (g *Group) Listen(path string) error {
-	g.dir = directory{fs: g.engine.FS, path: path, group: g.cfg.RaftGroup}
+	g.dir = raftdir.Dir{FS: g.engine.FS, Path: path, Group: g.cfg.RaftGroup}
+	if err := g.dir.CheckFormat(); err != nil {
+		return err
+	}
 	g.worker.Exclusively(g.shared.load)
-	return g.bus.listen()
+	return g.bus.Listen(g.cfg.RaftBusPort())
 }
 
 // Open opens raft-dir. It reports whether the node might found a group, in which case the caller should load the
 // server's RDB file or AOF before it calls Start.
 func (g *Group) Open() (mayFound bool, err error) {
-	lock, err := g.dir.lock()
+	lock, err := g.dir.Lock()
 	if err != nil {
 		return false, err
 	}
 	g.dirLock.Store(lock)
-	g.feeder.crashedAt = g.dir.crashOffsets()
+	g.feeder.crashedAt = g.dir.CrashOffsets()
 	m, err := g.openMember()
 	if err != nil {
 		return false, err
@@ -173,12 +182,12 @@ func (g *Group) Open() (mayFound bool, err error) {
 
 // openMember opens the node's files. If they are damaged, it replaces them with those of a new node.
 func (g *Group) openMember() (*member, error) {
-	self, log, err := g.dir.open()
-	if damage, ok := errors.AsType[damageError](err); ok {
+	self, log, err := g.dir.Open()
+	if damage, ok := errors.AsType[raftdir.DamageError](err); ok {
 		if err := g.quarantine(damage); err != nil {
 			return nil, err
 		}
-		self, log, err = g.dir.open()
+		self, log, err = g.dir.Open()
 	}
 	if err != nil {
 		return nil, err
@@ -191,7 +200,7 @@ func (g *Group) openMember() (*member, error) {
 
 func (g *Group) quarantine(damage error) error {
 	g.log.Warningf("The files of this Raft node are damaged: %v", damage)
-	path, err := g.dir.quarantine()
+	path, err := g.dir.Quarantine()
 	if err == nil {
 		g.log.Warningf("They have been moved to %s. The node will rejoin the group as a new member, and receive the "+
 			"data from the leader.", path)
@@ -208,17 +217,17 @@ func (g *Group) Start(hasData bool) error {
 	if err := g.logOriginalNames(); err != nil {
 		return err
 	}
-	g.bus.loadCredentials()
+	g.bus.SetCredentials(g.loadKeys(), g.busPasswords())
 	g.shared.start()
 	m := g.member.Load()
 	if err := m.start(hasData); err != nil {
 		return err
 	}
-	g.bus.accept()
+	g.bus.Start()
 	g.spawn(g.announceChanges)
 	g.spawn(g.health.checkLinks)
-	g.spawn(g.verifier.runPasses)
-	g.spawn(g.verifier.runChecks)
+	g.spawn(g.verifier.RunPasses)
+	g.spawn(g.verifier.RunChecks)
 	g.spawn(g.watchPeers)
 	g.spawn(func() { g.supervise(m) })
 	return nil
@@ -235,7 +244,7 @@ func (g *Group) supervise(m *member) {
 		}
 		g.setState(raftgroup.State{Role: raftgroup.Joining})
 		var err error
-		if damage, ok := errors.AsType[damageError](cause); ok {
+		if damage, ok := errors.AsType[raftdir.DamageError](cause); ok {
 			err = g.quarantine(damage)
 		} else {
 			g.log.Warningf("Restarting Raft from the files of this node: %v", cause)
@@ -264,8 +273,8 @@ func (g *Group) Stop() {
 	g.Discovery.Close()
 	g.proxy.Close()
 	g.stop()
-	g.bus.close()
 	g.goroutines.Wait()
+	g.bus.Close()
 	if lock := g.dirLock.Swap(nil); lock != nil {
 		_ = lock.Close() // the directory is open only for its lock
 	}
@@ -314,7 +323,7 @@ func (g *Group) announceChanges() {
 		case <-tick.C:
 			current := g.problem()
 			if current == problem && current != loggedProblem && current != "" {
-				g.log.Warningf("Raft group '%s': %s", g.dir.group, current)
+				g.log.Warningf("Raft group '%s': %s", g.dir.Group, current)
 			}
 			if current == problem {
 				loggedProblem = current
@@ -342,10 +351,10 @@ func (g *Group) announceChanges() {
 
 func (g *Group) logLeader(s raftgroup.State) {
 	if s.Leader == "" {
-		g.log.Noticef("The Raft group '%s' has no leader that this node knows of", g.dir.group)
+		g.log.Noticef("The Raft group '%s' has no leader that this node knows of", g.dir.Group)
 	} else {
 		g.log.Noticef("%s is the leader of the Raft group '%s' in term %d",
-			clientAddress(s.Leader), g.dir.group, s.Term)
+			clientAddress(s.Leader), g.dir.Group, s.Term)
 	}
 }
 

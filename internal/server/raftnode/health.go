@@ -8,21 +8,17 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
-	"vermilion/internal/config"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/leaderproxy"
-	"vermilion/internal/server/listen"
+	"vermilion/internal/server/raftbus"
 )
 
 // health finds the faults that Raft does not notice. Its connections last for months, so they say nothing about a
 // password, a certificate or a firewall that has changed since. Each node therefore opens a new connection to each
 // other node now and then, and tries the one to the leader as the proxy port would.
 type health struct {
-	group *Group
-
-	certifyUsers atomic.Bool // tls-auth-clients-user is set; a copy, because no check may wait for the gate
-
+	group    *Group
 	failures atomic.Pointer[[]linkFailure] // the links that have failed twice in a row
 }
 
@@ -59,12 +55,6 @@ const linkCheckTimeouts = 5
 func (h *health) init(g *Group) {
 	h.group = g
 	h.failures.Store(new([]linkFailure))
-	copySettings := func() error {
-		h.certifyUsers.Store(g.cfg.TlsAuthClientsUser != config.TLSClientUserOff)
-		return nil
-	}
-	_ = copySettings() // cannot fail
-	g.cfg.OnChange(copySettings, "tls-auth-clients-user")
 }
 
 // checkLinks keeps health.failures up to date until the node stops.
@@ -119,28 +109,20 @@ func (h *health) links() (links []linkTarget) {
 // check opens and closes a link, and records the result in c.
 func (h *health) check(l linkTarget, c *linkCheck) {
 	g := h.group
-	purpose := handshake{node: l.node}
+	service, request := raftbus.Messages, any(nil)
 	if l.relay {
-		purpose.Client = h.probeClient()
+		local := netip.AddrPortFrom(netip.IPv6Loopback(), uint16(g.cfg.RaftProxyPort))
+		service = relayService
+		request = leaderproxy.Origin{Remote: local, Local: local, TLS: g.bus.Encrypted(), Probe: true}
 	}
-	w, err := g.bus.dial(g.ctx, l.address, purpose)
+	conn, err := g.bus.Dial(g.ctx, raftbus.Target{Address: l.address, ID: l.node}, service, request)
 	if err != nil {
 		c.failures++
 		c.err = err
 		return
 	}
-	_ = w.close() // closing a socket loses nothing
+	conn.Close()
 	*c = linkCheck{next: now() + linkCheckTimeouts*g.timeout}
-}
-
-// probeClient returns a client that needs the same permissions to be relayed as a real one.
-func (h *health) probeClient() *leaderproxy.Origin {
-	local := netip.AddrPortFrom(netip.IPv6Loopback(), uint16(h.group.cfg.RaftProxyPort))
-	client := &leaderproxy.Origin{Remote: local, Local: local, TLS: h.group.bus.Encrypted(), Probe: true}
-	if client.TLS && h.certifyUsers.Load() {
-		client.Names = listen.CertifiedNames{"default"}
-	}
-	return client
 }
 
 // checkLeaderLink returns an error if this node cannot open a connection to the leader.

@@ -13,6 +13,8 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/raftbus"
+	"vermilion/internal/server/raftdir"
 )
 
 // logFeeder passes committed entries to the engine on a follower. It writes them into a pipe whose other end is an
@@ -136,7 +138,7 @@ func (l *logLink) Failed(c *command.Ctx, row *cmdtable.Row) {
 	if row != nil {
 		name = row.FullName()
 	}
-	err := fmt.Errorf("%s fails with '%s'", name, g.engine.Redact(printable(c.LastError)))
+	err := fmt.Errorf("%s fails with '%s'", name, g.engine.Redact(raftbus.Printable(c.LastError)))
 	l.failure.CompareAndSwap(nil, &err)
 	l.session.Roles.Master.Stop()
 }
@@ -157,7 +159,7 @@ func (l *logLink) Refuse(row *cmdtable.Row) string {
 	f, offset := &l.group.feeder, l.group.changes.Offsets().Stream
 	switch planted := row == f.refused.Load(); {
 	case row != engine.MultiRow && slices.Contains(f.crashedAt, offset):
-		return "ERR this node has crashed on it before; see the file " + crashMarker(offset)
+		return "ERR this node has crashed on it before; see the file " + raftdir.CrashMarker(offset)
 	case planted && f.crashes.Load():
 		panic("DEBUG RAFT-CRASH")
 	case planted:

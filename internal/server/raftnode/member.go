@@ -13,13 +13,15 @@ import (
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/raftgroup/wal"
 	"vermilion/internal/replication"
+	"vermilion/internal/server/raftbus"
+	"vermilion/internal/server/raftdir"
 )
 
 // member runs a raftgroup.Node on one write-ahead log, and is its raftgroup.Host. When the log turns out to be damaged,
 // the Group replaces its member.
 type member struct {
 	group    *Group
-	identity identity
+	identity raftdir.Identity
 	wal      *wal.Log
 
 	ctx        context.Context
@@ -33,7 +35,7 @@ type member struct {
 	changed     chan struct{} // signaled when the node's state has changed
 	applyBuffer []byte        // used only by runTasks
 
-	filesDeleted error // the last result of directory.checkPresent; used only by writeLog
+	filesDeleted error // the last result of raftdir.Dir.CheckPresent; used only by writeLog
 
 	mu   sync.Mutex
 	node *raftgroup.Node // nil before start
@@ -45,7 +47,7 @@ type task struct {
 	tenure *tenure
 }
 
-func newMember(g *Group, self identity, log *wal.Log) *member {
+func newMember(g *Group, self raftdir.Identity, log *wal.Log) *member {
 	m := &member{group: g, identity: self, wal: log, writes: make(chan []wal.Update, 1), tasks: make(chan task, 1)}
 	m.changed = make(chan struct{}, 1)
 	m.ctx, m.stop = context.WithCancelCause(g.ctx)
@@ -56,16 +58,16 @@ func (m *member) start(hasData bool) error {
 	g := m.group
 	node, err := raftgroup.New(raftgroup.Config{
 		ID: m.identity.ID, Addresses: g.seeds, ElectionTimeout: g.timeout,
-		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MinLogSlack: minLogSlack, MaxEntrySize: maxEntrySize,
-		MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
-		Capacity:  g.space.StripeCapacity(), OnRoundTrip: g.timings.addRoundTrip,
+		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MinLogSlack: minLogSlack, MaxEntrySize: raftbus.MaxEntrySize,
+		MinFormat: raftgroup.MinFormat, MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
+		Capacity: g.space.StripeCapacity(), OnRoundTrip: g.timings.addRoundTrip,
 		MayFound: m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
 	}, m.wal, m)
 	if err != nil {
-		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.path, err)
+		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.Path, err)
 	}
-	g.dir.removeSnapshotsExcept(node.SnapshotName())
-	g.log.Noticef("This is node %016x of the Raft group '%s'", m.identity.ID, g.dir.group)
+	g.dir.RemoveSnapshotsExcept(node.SnapshotName())
+	g.log.Noticef("This is node %016x of the Raft group '%s'", m.identity.ID, g.dir.Group)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.node = node
@@ -159,7 +161,7 @@ func (m *member) writeLog() {
 		case <-m.ctx.Done():
 			return
 		case <-cleanup.C:
-			m.filesDeleted = m.group.dir.checkPresent()
+			m.filesDeleted = m.group.dir.CheckPresent()
 			m.save(nil)
 		case updates := <-m.writes:
 			if began := time.Now(); m.save(updates) {
@@ -197,7 +199,7 @@ func (m *member) save(updates []wal.Update) bool {
 		case <-m.ctx.Done():
 			return false
 		case <-time.After(g.timeout / 2):
-			m.filesDeleted = g.dir.checkPresent()
+			m.filesDeleted = g.dir.CheckPresent()
 		}
 	}
 }
@@ -205,14 +207,14 @@ func (m *member) save(updates []wal.Update) bool {
 // recordFormat stores a new log format with the node's identity, so that older servers refuse the directory.
 func (m *member) recordFormat() error {
 	next := m.identity
-	next.format = m.group.state.Load().Format
-	if next.format <= max(m.identity.format, raftgroup.FormatWrites) {
+	next.Format = m.group.state.Load().Format
+	if next.Format <= m.identity.Format {
 		return nil
 	}
-	if err := m.group.dir.writeIdentity(next); err != nil {
+	if err := m.group.dir.WriteIdentity(next); err != nil {
 		return err
 	}
-	m.identity.format = next.format
+	m.identity.Format = next.Format
 	return nil
 }
 
@@ -228,15 +230,7 @@ func (m *member) Logf(level logfile.Level, format string, args ...any) {
 }
 
 // Send implements raftgroup.Host.
-func (m *member) Send(address string, message raftgroup.Message) {
-	b := m.group.bus
-	if message.Hello != nil {
-		b.limitFormat(message.Hello)
-	} else if b.isMisdirected(address, message.Raft.GetTo()) {
-		return
-	}
-	b.send(address, message)
-}
+func (m *member) Send(address string, message raftgroup.Message) { m.group.bus.Send(address, message) }
 
 // SendSnapshot implements raftgroup.Host.
 func (m *member) SendSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) {
@@ -251,8 +245,7 @@ func (m *member) Store(updates []wal.Update) { m.writes <- updates }
 
 // RemoveSnapshot implements raftgroup.Host. A load or a transfer that has opened the file can still finish.
 func (m *member) RemoveSnapshot(name string) {
-	dir := m.group.dir
-	m.spawn(func() { _ = dir.fs.Remove(dir.join(name)) }) // a file that remains is removed at the next start
+	m.spawn(func() { m.group.dir.RemoveSnapshot(name) })
 }
 
 // Run implements raftgroup.Host.
@@ -286,7 +279,7 @@ func (m *member) Changed(s raftgroup.State) {
 func (m *member) Damaged(err error) {
 	// A failed system call, for example for lack of file descriptors, says nothing about the content of the files.
 	if _, transient := errors.AsType[*fs.PathError](err); !transient {
-		err = damageError{err}
+		err = raftdir.DamageError{Cause: err}
 	}
 	m.stop(err)
 }

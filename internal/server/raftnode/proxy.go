@@ -1,15 +1,13 @@
 package raftnode
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"net"
-	"time"
 
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/leaderproxy"
+	"vermilion/internal/server/raftbus"
 )
 
 // This file connects package leaderproxy to the bus and to the state of the node.
@@ -35,48 +33,36 @@ func (g *Group) proxyTarget(s *timedState) leaderproxy.Leader {
 }
 
 // Encrypted implements leaderproxy.Bus.
-func (b *bus) Encrypted() bool { return b.settings.Load().encrypted }
+func (h busHost) Encrypted() bool { return h.bus.Encrypted() }
 
 // DialRelay implements leaderproxy.Bus.
-func (b *bus) DialRelay(ctx context.Context, address string, from leaderproxy.Origin) (net.Conn, []byte, error) {
-	w, err := b.dial(ctx, address, handshake{Client: &from, node: b.group.leaderAt(address)})
-	if err != nil {
-		return nil, nil, err
-	}
-	early, _ := w.in.Peek(w.in.Buffered()) // cannot fail
-	_ = w.SetDeadline(time.Time{})         // the relay notices a closed connection
-	return w.Conn, bytes.Clone(early), nil
+func (h busHost) DialRelay(ctx context.Context, address string, from leaderproxy.Origin) (net.Conn, []byte, error) {
+	return h.bus.DialDetached(ctx, h.leaderAt(address), relayService, from)
 }
 
-// leaderAt returns the ID of the leader if it is at an address, and otherwise 0.
-func (g *Group) leaderAt(address string) uint64 {
+// leaderAt returns the target for an address. It has the ID of the leader if that is still there.
+func (g *Group) leaderAt(address string) raftbus.Target {
 	s := g.status.Load()
 	for _, m := range s.Members {
 		if m.Leader && s.Leader == address {
-			return m.ID
+			return raftbus.Target{Address: address, ID: m.ID}
 		}
 	}
-	return 0
+	return raftbus.Target{Address: address}
 }
 
-// admitRelay returns the reason to refuse an authenticated handshake that names a client, or nil.
-func (b *bus) admitRelay(h *handshake, w *wire) error {
-	switch {
-	case w.in.Buffered() != 0:
-		return errors.New("input has arrived before the verdict")
-	// A node that names the user of a certificate can act as any user, so it must have that power already.
-	case len(h.Client.Names) != 0 && !b.isPrivileged(w.link):
-		return errors.New("masteruser must be allowed to run ACL SETUSER to relay clients with tls-auth-clients-user")
+// adoptRelay is the other side of DialRelay. The connection becomes that of a client.
+func (g *Group) adoptRelay(c *raftbus.Conn) error {
+	var from leaderproxy.Origin
+	if err := c.Request(&from); err != nil {
+		return err
 	}
-	return b.group.proxy.Check(*h.Client)
-}
-
-// errAdopted is the result of a bus connection that has become a client.
-var errAdopted = errors.New("the connection belongs to a client")
-
-// adoptRelay passes the connection of an admitted handshake to the proxy, and returns errAdopted.
-func (b *bus) adoptRelay(h *handshake, w *wire) error {
-	_ = w.SetDeadline(time.Time{}) // the event loop notices a closed connection
-	b.group.proxy.Adopt(w.Conn, *h.Client)
-	return errAdopted
+	if err := g.proxy.Check(from); err != nil {
+		return err
+	}
+	conn, err := c.AcceptDetached()
+	if err == nil {
+		g.proxy.Adopt(conn, from)
+	}
+	return err
 }

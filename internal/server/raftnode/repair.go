@@ -1,13 +1,8 @@
 package raftnode
 
 import (
-	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"vermilion/internal/command"
@@ -15,19 +10,13 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// markBroken reports that this node's dataset differs from that of the group. The node stops serving it, and replaces
-// it with the leader's. Any goroutine may call markBroken, except from within a method of raftgroup.Host.
-func (g *Group) markBroken(reason string) {
-	g.withNode(func(n *raftgroup.Node) { n.MarkDiverged(printable(reason)) })
-}
-
 // preserve performs raftgroup.TaskPreserve.
 func (g *Group) preserve(defect string) {
 	g.worker.Exclusively(func() {
 		g.feeder.close(g.worker)
 		g.replicas.DisconnectAll(g.worker) // they would receive no more writes
 	})
-	if path, err := g.dir.keepEvidence(defect); err != nil {
+	if path, err := g.dir.KeepEvidence(defect); err != nil {
 		g.log.Warningf("Can't keep all files of this Raft node as evidence: %v", err)
 	} else {
 		g.log.Warningf("The snapshot and the log of this Raft node are kept as evidence in %s", path)
@@ -40,67 +29,9 @@ func (g *Group) ApplyCrashed() {
 	if s := g.state.Load(); s.Role == raftgroup.Joining || g.leaderLog.current.Load() != nil || g.engine.Loading() {
 		return
 	}
-	name := crashMarker(g.changes.Offsets().Stream)
-	if err := g.dir.writeFile(name, func(io.Writer) error { return nil }); err != nil {
+	if err := g.dir.MarkCrash(g.changes.Offsets().Stream); err != nil {
 		g.log.Warningf("Can't record which command of the Raft log has caused the crash: %v", err)
 	}
-}
-
-const crashPrefix = "crashed-at-"
-
-func crashMarker(offset int64) string { return fmt.Sprint(crashPrefix, offset) }
-
-// crashOffsets returns the replication offsets of the marker files.
-func (d directory) crashOffsets() (offsets []int64) {
-	for _, name := range d.namesWithPrefix(crashPrefix) {
-		if offset, err := strconv.ParseInt(strings.TrimPrefix(name, crashPrefix), 10, 64); err == nil {
-			offsets = append(offsets, offset)
-		}
-	}
-	return offsets
-}
-
-const evidencePrefix = "evidence-"
-
-// keepEvidence links the node's files into a new subdirectory, and returns its path. Of the earlier such directories,
-// only the first remains, which is the closest to the cause.
-func (d directory) keepEvidence(defect string) (path string, err error) {
-	name := evidencePrefix + time.Now().UTC().Format(directoryTime)
-	for i, earlier := range d.namesWithPrefix(evidencePrefix) {
-		if i > 0 {
-			err = errors.Join(err, os.RemoveAll(d.join(earlier)))
-		}
-	}
-	if err := os.MkdirAll(d.join(filepath.Join(name, logDirectory)), 0o700); err != nil {
-		return "", err
-	}
-	files := append(d.namesWithPrefix(snapshotPrefix), identityFile)
-	segments, listErr := d.fs.ReadDir(d.join(logDirectory))
-	for _, segment := range segments {
-		files = append(files, filepath.Join(logDirectory, segment.Name()))
-	}
-	for _, file := range files {
-		if !strings.HasSuffix(file, ".tmp") {
-			err = errors.Join(err, d.linkOrCopy(file, filepath.Join(name, file)))
-		}
-	}
-	noteErr := os.WriteFile(d.join(filepath.Join(name, "defect.txt")), []byte(defect+"\n"), 0o600)
-	return d.join(name), errors.Join(err, listErr, noteErr)
-}
-
-func (d directory) linkOrCopy(from, to string) error {
-	if os.Link(d.join(from), d.join(to)) == nil {
-		return nil
-	}
-	source, err := os.Open(d.join(from))
-	if err != nil {
-		return err
-	}
-	defer source.Close() //nolint:errcheck // the file is only read
-	return d.writeFile(to, func(w io.Writer) error {
-		_, err := io.Copy(w, source)
-		return err
-	})
 }
 
 // forceRepair is RAFT RECOVER for a group that has a leader, but no intact dataset.

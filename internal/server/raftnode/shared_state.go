@@ -1,7 +1,6 @@
 package raftnode
 
 import (
-	"encoding/binary"
 	"errors"
 	"io/fs"
 	"maps"
@@ -16,6 +15,8 @@ import (
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/groupstate"
+	"vermilion/internal/server/raftbus"
+	"vermilion/internal/server/raftdir"
 )
 
 // sharedState connects the group's users, settings and scripts to this node. It implements groupstate.Node.
@@ -29,7 +30,7 @@ type sharedState struct {
 	files   groupstate.Items       // the users and settings with which this process has started
 	last    *storedSettings        // what the previous process has stored, or nil
 	edits   groupstate.Items       // what the operator has changed in the files since then
-	secret  atomic.Pointer[string] // see legacyProof; empty if the node has never had the group's state
+	secret  atomic.Pointer[string] // empty if the node has never had the group's state
 	changed chan struct{}          // signals maintain
 
 	accessChanged atomic.Bool // see committedAccess
@@ -88,7 +89,7 @@ func (g *Group) MayChangeState(row *cmdtable.Row) bool { return g.shared.MayChan
 
 // SharesState implements groupstate.Node.
 func (s *sharedState) SharesState() bool {
-	return s.group.state.Load().Format >= raftgroup.FormatGroupState || len(s.Items()) != 0
+	return s.group.state.Load().Format != 0 || len(s.Items()) != 0
 }
 
 // IsBehind implements groupstate.Node.
@@ -142,16 +143,16 @@ func (s *sharedState) noteSaved(name string, settings, users bool) {
 // must be held exclusively.
 func (s *sharedState) load() {
 	s.files = s.Configured()
-	last, err := s.group.dir.readSettings()
+	last, err := readSettings(s.group.dir)
 	if err == nil {
 		s.last = &last
 		s.edits = s.files.ChangesSince(last.files).Without(last.saved)
-		s.group.bus.noteEditedPasswords(s.edits)
+		s.group.noteEditedPasswords(s.edits.HasUser)
 		s.SetSecret(last.secret)
 		s.Resume(last.access)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		s.group.log.Warningf("Can't tell whether the users and settings in this node's files have been edited, so "+
-			"those of the Raft group apply: reading %s: %v", s.group.dir.join(settingsFile), err)
+			"those of the Raft group apply: reading %s: %v", s.group.dir.Join(settingsFile), err)
 	}
 }
 
@@ -191,7 +192,7 @@ func (s *sharedState) maintain(current storedSettings, edits groupstate.Items) {
 		if pending && (len(edits) == 0 || s.submit(edits)) {
 			current.files, current.saved = s.files.Fingerprints(), groupstate.Items{}
 			pending = false
-			g.bus.edited.Store(nil)
+			g.extraPasswords.Store(nil)
 		}
 		if access := s.committedAccess(); access != nil {
 			current.access = access
@@ -202,8 +203,8 @@ func (s *sharedState) maintain(current storedSettings, edits groupstate.Items) {
 		s.savedMu.Unlock()
 		if items := current.items(); !maps.Equal(written, items) {
 			written = items
-			if err := g.dir.writeChecked(settingsFile, []byte(items.Encode())); err != nil {
-				g.log.Warningf("Can't write %s: %v", g.dir.join(settingsFile), err)
+			if err := g.dir.WriteChecked(settingsFile, []byte(items.Encode())); err != nil {
+				g.log.Warningf("Can't write %s: %v", g.dir.Join(settingsFile), err)
 			}
 		}
 		if latest := g.state.Load().Format; latest != format {
@@ -245,8 +246,6 @@ func (s *sharedState) commit(change func(w *keyspace.Worker) bool) bool {
 func (s *sharedState) submit(edits groupstate.Items) bool {
 	g := s.group
 	switch state := g.state.Load(); {
-	case state.Format < raftgroup.FormatGroupState: // the files apply to this node alone
-		return g.CheckReady() == nil && g.state.Load().Format < raftgroup.FormatGroupState
 	case state.Role == raftgroup.Leader:
 		return s.adopt(edits) == nil
 	case state.Leader != "":
@@ -267,27 +266,26 @@ func (s *sharedState) adopt(edits groupstate.Items) error {
 }
 
 func (s *sharedState) sendEdits(leader string, edits groupstate.Items) error {
-	w, err := s.group.bus.dial(s.group.ctx, leader, handshake{Edits: true, node: s.group.leaderAt(leader)})
+	w, err := s.group.bus.Dial(s.group.ctx, s.group.leaderAt(leader), editsService, nil)
 	if err != nil {
 		return err
 	}
-	defer w.close() //nolint:errcheck // closing a socket loses nothing
-	text := edits.Encode()
-	if _, err := w.Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(text))), text...)); err != nil {
+	defer w.Close()
+	if err := w.WriteFrame([]byte(edits.Encode())); err != nil {
 		return err
 	}
-	return w.readVerdict()
+	return w.ReadVerdict()
 }
 
 // maxEditsFrame is the limit for the edits of a node's files, in bytes. It is enough for over 100,000 users.
 const maxEditsFrame = 64 << 20
 
 // receiveEdits is the leader's side of sendEdits.
-func (s *sharedState) receiveEdits(w *wire) error {
-	if !s.group.bus.isPrivileged(w.link) {
-		return errors.New("only a member can change the users and settings")
+func (s *sharedState) receiveEdits(w *raftbus.Conn) error {
+	if err := w.Accept(); err != nil {
+		return err
 	}
-	frame, err := w.readFrame(maxEditsFrame)
+	frame, err := w.ReadFrame(maxEditsFrame)
 	if err != nil {
 		return err
 	}
@@ -298,8 +296,8 @@ func (s *sharedState) receiveEdits(w *wire) error {
 	return s.adopt(edits)
 }
 
-func (d directory) readSettings() (storedSettings, error) {
-	text, err := d.readChecked(settingsFile) // a damaged fingerprint would make a stale value look like an edit
+func readSettings(d raftdir.Dir) (storedSettings, error) {
+	text, err := d.ReadChecked(settingsFile) // a damaged fingerprint would make a stale value look like an edit
 	if err != nil {
 		return storedSettings{}, err
 	}

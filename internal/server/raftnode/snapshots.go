@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
-	"io/fs"
-	"os"
 	"time"
 
 	"vermilion/internal/base/crash"
@@ -16,6 +13,7 @@ import (
 	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
+	"vermilion/internal/server/raftbus"
 )
 
 // A snapshot is an ordinary RDB file. Its position, size and checksum are in the write-ahead log.
@@ -23,61 +21,6 @@ import (
 // minLogSlack is the value of raftgroup.Config.MinLogSlack. It keeps a low raft-snapshot-log-size from slowing down the
 // writers during every snapshot.
 const minLogSlack = 128 << 20
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// summer computes the size and the checksum of what is written to it.
-type summer struct{ file *raftgroup.SnapshotFile }
-
-func (s summer) Write(p []byte) (int, error) {
-	s.file.Size += int64(len(p))
-	s.file.Checksum = crc32.Update(s.file.Checksum, castagnoli, p)
-	return len(p), nil
-}
-
-// createSnapshot writes a new snapshot file with the output of fill.
-func (d directory) createSnapshot(fill func(io.Writer) error) (file raftgroup.SnapshotFile, err error) {
-	file.Name = fmt.Sprintf("%s%016x.rdb", snapshotPrefix, randomID())
-	err = d.writeFile(file.Name, func(w io.Writer) error { return fill(io.MultiWriter(w, summer{&file})) })
-	return file, err
-}
-
-// readSnapshot passes the content of a snapshot file to consume. If the file differs from its description, it returns
-// raftgroup.ErrSnapshotDamaged, whatever consume has returned.
-func (d directory) readSnapshot(ctx context.Context, file raftgroup.SnapshotFile, consume func(io.Reader) error) error {
-	path := d.join(file.Name)
-	f, err := d.fs.OpenFile(path, os.O_RDONLY, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s: %w", path, raftgroup.ErrSnapshotDamaged)
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close() //nolint:errcheck // the file is only read
-	found := raftgroup.SnapshotFile{Name: file.Name}
-	in := io.TeeReader(contextReader{ctx, f}, summer{&found})
-	consumeErr := consume(in)
-	if _, err := io.Copy(io.Discard, in); err != nil {
-		return err
-	}
-	if found != file {
-		return fmt.Errorf("%s: %w", path, raftgroup.ErrSnapshotDamaged)
-	}
-	return consumeErr
-}
-
-// contextReader is a reader that fails once its context is canceled.
-type contextReader struct {
-	ctx context.Context
-	io.Reader
-}
-
-func (r contextReader) Read(p []byte) (int, error) {
-	if err := r.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return r.Reader.Read(p)
-}
 
 // snapshotWriter writes the file of a snapshot that has begun.
 type snapshotWriter func(ctx context.Context) (raftgroup.SnapshotFile, error)
@@ -110,7 +53,7 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave) (raftgroup.SnapshotFile, error) {
 	defer context.AfterFunc(ctx, crash.Guarded(func() { b.Cancel() }))()
 	walked := false
-	file, err := g.dir.createSnapshot(func(w io.Writer) error {
+	file, err := g.dir.CreateSnapshot(func(w io.Writer) error {
 		walked = true
 		return g.persist.WriteSnapshot(b, func(chunk []byte) error {
 			_, err := w.Write(chunk)
@@ -161,7 +104,7 @@ func (g *Group) loadFile(
 	ctx context.Context, file raftgroup.SnapshotFile, load persistence.LoadFunc,
 ) (db int, err error) {
 	g.persist.DisownRDB()
-	err = g.dir.readSnapshot(ctx, file, func(in io.Reader) (err error) {
+	err = g.dir.ReadSnapshot(ctx, file, func(in io.Reader) (err error) {
 		db, err = load(in)
 		return err
 	})
@@ -185,10 +128,73 @@ func waitsForChanges(s *engine.Session) bool {
 func (g *Group) retireDataset() {
 	w := g.worker
 	g.feeder.close(w)
-	g.verifier.dataset.Add(1)
+	g.verifier.DatasetReplaced()
 	g.replicas.DisconnectAll(w)
 	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.
 	for _, s := range g.engine.ClientsWhere(waitsForChanges) {
 		s.KillAsync(w, engine.ErrKilled)
 	}
+}
+
+// sendSnapshot sends a snapshot over a connection of its own, so that it does not delay the heartbeats.
+func (m *member) sendSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
+	g := m.group
+	g.log.Noticef("Sending a Raft snapshot of %d bytes to %s", file.Size, address)
+	err := m.transferSnapshot(address, message, file)
+	if err != nil && m.ctx.Err() == nil {
+		g.log.Warningf("Can't send the Raft snapshot to %s: %v", address, err)
+		time.Sleep(g.timeout) // Raft would try again at the next heartbeat
+	}
+	return err
+}
+
+func (m *member) transferSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
+	c, err := m.group.bus.Dial(m.ctx, raftbus.Target{Address: address, ID: message.Raft.GetTo()}, snapshotService, file)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if err := c.WriteMessage(message); err != nil {
+		return err
+	}
+	err = m.group.dir.ReadSnapshot(m.ctx, file, func(in io.Reader) error {
+		_, err := io.CopyN(c, in, file.Size)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return c.ReadVerdict()
+}
+
+// receiveSnapshot is the other side of transferSnapshot. It stores the snapshot, and passes it to the node.
+func (g *Group) receiveSnapshot(c *raftbus.Conn) error {
+	var announced raftgroup.SnapshotFile
+	if err := c.Request(&announced); err != nil {
+		return err
+	}
+	if err := c.Accept(); err != nil {
+		return err
+	}
+	message, err := c.ReadMessage()
+	if err != nil {
+		return err
+	}
+	m := g.member.Load()
+	if message.Raft.GetTo() != m.identity.ID {
+		return errors.New("the snapshot is meant for another node")
+	}
+	file, err := g.dir.CreateSnapshot(func(out io.Writer) error {
+		_, err := io.CopyN(out, c, announced.Size)
+		return err
+	})
+	if err != nil {
+		g.log.Warningf("Can't receive a Raft snapshot: %v", err)
+		return err
+	}
+	if file.Size != announced.Size || file.Checksum != announced.Checksum {
+		g.dir.RemoveSnapshot(file.Name)
+		return errors.New("the snapshot does not match its checksum")
+	}
+	return m.receive(func(n *raftgroup.Node) error { return n.ReceiveSnapshot(message, file) })
 }

@@ -20,7 +20,7 @@ func (g *Group) problem() string {
 	if err := g.diskError.Load(); err != nil {
 		return fmt.Sprintf("this node cannot write its log: %v", *err)
 	}
-	group, credentials := g.groupProblem(), g.bus.credentialsProblem()
+	group, credentials := g.groupProblem(), g.bus.CredentialsProblem()
 	if group != "" && credentials != "" {
 		return group + "; " + credentials
 	}
@@ -31,10 +31,10 @@ func (g *Group) problem() string {
 func (g *Group) groupProblem() string {
 	s := g.status.Load()
 	if s.Problem == "" {
-		return g.verifier.problem()
+		return g.verifier.Problem()
 	}
 	for _, address := range s.Addresses {
-		err := g.bus.problemWith(address)
+		err := g.bus.ProblemWith(address)
 		// That a node cannot be reached is in the text already. A failed handshake needs explaining.
 		if operation, ok := errors.AsType[*net.OpError](err); err != nil && (!ok || operation.Op != "dial") {
 			return fmt.Sprintf("%s (%s %v)", s.Problem, address, err)
@@ -149,15 +149,14 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_snapshot_index", int64(s.SnapshotIndex))
 	i.Num("raft_max_follower_lag", maxLag)
 	i.Num("raft_uncommitted_bytes", g.leaderLog.uncommitted())
-	i.Num("raft_failed_logins", g.bus.failedLogins.total())
+	i.Num("raft_failed_logins", g.bus.FailedLogins())
 	i.Num("raft_dataset_broken", infotext.Flag(s.Defect != ""))
 	i.Num("raft_dataset_defects", s.Defects)
 	i.Num("raft_dataset_repairs", s.Repairs)
 	i.Num("raft_log_format", int64(s.Format))
 	i.Num("raft_log_bytes", logBytes)
 	i.Word("raft_log_write_status", infotext.OkOrErr(g.diskError.Load() == nil))
-	i.Num("raft_verify_mismatches", g.verifier.mismatches.Load())
-	i.Num("raft_last_verified_time", g.verifier.lastVerified.Load())
+	g.verifier.Info(i)
 	i.Num("raft_stripe_max_size", g.stripeLimit.Load())
 	g.timings.info(i)
 }

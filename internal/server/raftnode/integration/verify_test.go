@@ -21,15 +21,11 @@ func startForVerifying(t *testing.T, prepare func(srv *server.Server)) group {
 	return g
 }
 
-// verify returns the first reply to RAFT VERIFY that is not inconclusive. A new group may still have to raise its log
-// format.
+// verify returns the first reply to RAFT VERIFY that is not inconclusive.
 func (g group) verify(t *testing.T, inconclusive func(reply string) bool) string {
 	t.Helper()
-	pending := func(reply string) bool { return strings.HasPrefix(reply, oldFormat) || inconclusive(reply) }
-	return repeatWhile(t, pending, func() string { return g.onLeader(t, "raft verify") })
+	return repeatWhile(t, inconclusive, func() string { return g.onLeader(t, "raft verify") })
 }
-
-const oldFormat = "-ERR verification needs log format 2"
 
 // hasUnknown reports whether a node has the verdict that asks the operator to repeat RAFT VERIFY.
 func hasUnknown(reply string) bool { return strings.Contains(reply, "$unknown") }
@@ -183,8 +179,7 @@ func TestVerifyInBackground(t *testing.T) {
 }
 
 func TestVerifyRefusals(t *testing.T) {
-	g := startForVerifying(t, func(srv *server.Server) { srv.Cfg.RaftMaxLogFormat = 1 })
-	wantPrefix(t, g.onLeader(t, "raft verify"), oldFormat)
+	g := startForVerifying(t, func(*server.Server) {})
 	wantPrefix(t, g.onFollower(t, "raft verify"), "-ERR this node is not the leader")
 }
 

@@ -4,7 +4,6 @@
 // user, with the nodes that have it. Only a Raft group shares its users, which are changed on the leader.
 
 import { logout } from '../api.js';
-import { parseInfo } from '../info.js';
 import { dialog, h, notice, plural, table } from '../ui.js';
 import { Nodes } from './nodes.js';
 import { changeRules, parse } from './users/acl.js';
@@ -51,7 +50,7 @@ class Users {
 		this.ctx = ctx;
 		this.nodes = new Nodes(ctx, () => ctx.try(() => this.load()));
 		this.reached = []; // the selected nodes that have listed their users
-		this.isShared = false; // whether a Raft group replicates and stores the users
+		this.isShared = Boolean(ctx.app.session.raft); // whether a Raft group replicates and stores the users
 		this.content = h('div');
 		this.saveButton = this.button('ACL SAVE', 'Save to file', () => this.saveToFile());
 		const tools = h(
@@ -76,10 +75,6 @@ class Users {
 	}
 
 	async start() {
-		const { ctx } = this;
-		if (ctx.app.session.raft) {
-			this.isShared = !ctx.may('INFO') || parseInfo(await ctx.run('INFO', 'raft')).raft_log_format > 1;
-		}
 		if (this.isShared) {
 			this.nodes.discovers = false;
 			this.saveButton?.remove();

@@ -1,4 +1,4 @@
-package raftnode
+package raftverify
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/digest"
-	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/raftbus"
 )
 
 // check is a record of the leader, together with what this node had at the same place in the log.
@@ -19,13 +19,13 @@ type check struct {
 	db      int
 	keys    []keyDigest  // one for each item, if they are keys
 	totals  []digestItem // for ofTotals
-	names   uint64       // for ofTotals, if they differ: see Group.sumOfNames
-	dataset uint64       // verifier.dataset at that time
+	names   uint64       // for ofTotals, if they differ: see Verifier.sumOfNames
+	dataset uint64       // Verifier.dataset at that time
 }
 
-// applyRecord implements engine.RecordHandler. It leaves the large values and the comparison to runChecks, so that it
-// does not hold up the log.
-func (v *verifier) applyRecord(w *keyspace.Worker, db *keyspace.DB, data []byte) error {
+// ApplyRecord handles the data of Host.LogRecord on a follower. w must be inside the gate. It leaves the large values
+// and the comparison to RunChecks, so that it does not hold up the log.
+func (v *Verifier) ApplyRecord(w *keyspace.Worker, db *keyspace.DB, data []byte) error {
 	if (len(data) != 0 && data[0] != digest.Version) || len(v.checks) == cap(v.checks) {
 		return nil
 	}
@@ -43,9 +43,9 @@ func (v *verifier) applyRecord(w *keyspace.Worker, db *keyspace.DB, data []byte)
 			w.Unlock()
 		}
 	case ofTotals:
-		c.totals = v.group.totals() // only the caller changes the dataset of a follower
+		c.totals = v.totals() // only the caller changes the dataset of a follower
 		if !slices.EqualFunc(c.totals, c.items, digestItem.equal) {
-			c.names = v.group.sumOfNames(w)
+			c.names = v.sumOfNames(w)
 		}
 	}
 	v.unchecked.Add(1)
@@ -55,7 +55,7 @@ func (v *verifier) applyRecord(w *keyspace.Worker, db *keyspace.DB, data []byte)
 
 // checker is the follower's side of verification.
 type checker struct {
-	*verifier
+	*Verifier
 	worker *keyspace.Worker
 
 	// These fields describe the current pass.
@@ -68,17 +68,16 @@ type checker struct {
 // maxReported is the number of differences that a node logs for one pass.
 const maxReported = 20
 
-// runChecks compares the records that this node has applied.
-func (v *verifier) runChecks() {
-	g := v.group
-	k := checker{verifier: v, worker: g.space.NewWorker()}
+// RunChecks compares the records that this node has applied.
+func (v *Verifier) RunChecks() {
+	k := checker{Verifier: v, worker: v.engine.Space.NewWorker()}
 	for {
 		select {
-		case <-g.ctx.Done():
+		case <-v.ctx.Done():
 			return
 		case c := <-v.checks:
 			if c.Pass != k.found.pass || c.dataset != k.found.dataset {
-				k = checker{verifier: v, worker: k.worker, found: finding{pass: c.Pass, dataset: c.dataset}}
+				k = checker{Verifier: v, worker: k.worker, found: finding{pass: c.Pass, dataset: c.dataset}}
 			}
 			k.compare(&c)
 			v.unchecked.Add(-1)
@@ -106,20 +105,20 @@ func (k *checker) compare(c *check) {
 	case ofTotals:
 		k.compareTotals(c)
 		k.found.ended = true
-		k.lastPass.Store(int64(now()))
+		k.lastPass.Store(new(time.Now()))
 		if k.found.gap == "" && k.found.difference == "" {
 			k.lastVerified.Store(time.Now().Unix())
 		}
 	}
 	k.finding.Store(new(k.found))
 	if !hadDifference && k.found.difference != "" {
-		k.foundDifference(c)
+		k.mismatches.Add(1)
 	}
 }
 
 func (k *checker) compareKeys(c *check) {
 	k.largeSum = nil
-	pace := pacer{k.group.ctx, time.Now()}
+	pace := pacer{k.ctx, time.Now()}
 	goOn := func() bool { return pace.step(c.Urgent || len(k.checks) != 0) }
 	for i, item := range c.items {
 		switch sum, ok := c.keys[i].finish(k.worker, goOn); {
@@ -145,7 +144,7 @@ func (k *checker) compareTotals(c *check) {
 	for _, name := range slices.Sorted(maps.Keys(differences)) {
 		if differences[name] != 0 {
 			k.found.add(c, []byte(name), differences[name])
-			k.report(c, printable(name), printable(name))
+			k.report(c, raftbus.Printable(name), raftbus.Printable(name))
 		}
 	}
 }
@@ -153,7 +152,7 @@ func (k *checker) compareTotals(c *check) {
 func (k *checker) reportKey(c *check, name []byte, own digest.Sum) {
 	k.found.add(c, name, own)
 	k.worker.Enter()
-	shown := k.group.engine.Redact(fmt.Sprintf("%.200q", name))
+	shown := k.engine.Redact(fmt.Sprintf("%.200q", name))
 	k.worker.Leave()
 	k.report(c, fmt.Sprintf("a key in database %d", c.db), fmt.Sprintf("the key %s in database %d", shown, c.db))
 }
@@ -170,20 +169,6 @@ func (k *checker) report(c *check, what, detail string) {
 	}
 	if k.reported < maxReported {
 		k.reported++
-		k.group.log.Warningf("This node differs from the leader of term %d in %s", c.Term, detail)
-	}
-}
-
-// foundDifference acts on the first difference of a pass. In older formats, the leader may not count votes, so the node
-// gives up its dataset at once.
-//
-// A digest from an earlier leader is no reason to do so. The fault may have been in that leader's memory, and then all
-// nodes that apply its records would give up, and none would be left to repair them. The next pass decides instead.
-func (k *checker) foundDifference(c *check) {
-	g := k.group
-	k.mismatches.Add(1)
-	s := g.state.Load()
-	if s.Format < raftgroup.FormatIdentity && c.dataset == k.dataset.Load() && c.Term == s.Term {
-		g.markBroken("its data differs from the leader's in " + k.found.difference)
+		k.engine.Log.Warningf("This node differs from the leader of term %d in %s", c.Term, detail)
 	}
 }

@@ -1,4 +1,4 @@
-package raftnode
+package raftbus
 
 import (
 	"context"
@@ -8,14 +8,14 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/server/nodeauth"
 )
 
 // link describes a bus connection. It does not change after the handshake.
 type link struct {
-	socket net.Conn   // closes the connection
-	tcp    net.Conn   // carries its bytes
-	ip     netip.Addr // of the other end
+	tcp net.Conn
+	ip  netip.Addr // of the other end
 
 	address, host string // what this node has dialed; "" if it has accepted the connection
 	dialedAt      time.Time
@@ -23,15 +23,28 @@ type link struct {
 	wantsCertificates bool // this node had tls-replication
 	certified         bool // both ends have shown a certificate
 
-	peer      nodeauth.Peer // has no ID on a legacy link
-	legacy    bool          // the link uses the handshake of older versions
-	hasSecret bool          // on a legacy link, the other end has proved the group's secret
+	peer         nodeauth.Peer
+	ignoreCancel func() bool // keeps the connection open beyond the context of newLink
+}
+
+// newLink returns the link for a new connection, and sets the deadline for its login. The connection is closed when
+// ctx is canceled.
+func (b *Bus) newLink(ctx context.Context, tcp net.Conn, ip netip.Addr) *link {
+	l := &link{tcp: tcp, ip: ip, dialedAt: time.Now(), wantsCertificates: b.Encrypted()}
+	l.ignoreCancel = context.AfterFunc(ctx, crash.Guarded(func() { tcp.Close() }))
+	_ = tcp.SetDeadline(l.dialedAt.Add(b.timeout)) // the next read reports a closed connection
+	return l
+}
+
+func (l *link) close() {
+	l.ignoreCancel()
+	l.tcp.Close()
 }
 
 // reaches reports whether the link may carry what is meant for the node with an ID, or for any node if that is 0.
-func (l *link) reaches(id uint64) bool { return id == 0 || l.legacy || l.peer.ID == id }
+func (l *link) reaches(id uint64) bool { return id == 0 || l.peer.ID == id }
 
-// links holds the open links, except for those of relayed clients.
+// links holds the open links, except for the detached ones.
 type links struct {
 	mu   sync.Mutex // leaf lock
 	list []*link    // never modified in place
@@ -67,7 +80,7 @@ func (ls *links) find(condition func(*link) bool) *link {
 
 // isMisdirected reports whether an address currently leads to another node than the one with an ID, and then has its
 // name resolved again. The link stays open for now, because a node that has replaced the addressee needs the Hellos.
-func (b *bus) isMisdirected(address string, id uint64) bool {
+func (b *Bus) isMisdirected(address string, id uint64) bool {
 	l := b.links.find(func(l *link) bool { return l.address == address && !l.reaches(id) })
 	if l != nil {
 		b.resolver.demote(l.host, l.ip)
@@ -76,24 +89,23 @@ func (b *bus) isMisdirected(address string, id uint64) bool {
 }
 
 // checkInterval returns the time within which a change of the members or the passwords closes a link.
-func (b *bus) checkInterval() time.Duration { return min(b.group.timeout, time.Second) }
+func (b *Bus) checkInterval() time.Duration { return min(b.cfg.ElectionTimeout, time.Second) }
 
 // watchLinks keeps the stored keys up to date, and closes the links that a new handshake would not bring about.
-func (b *bus) watchLinks() {
-	g := b.group
+func (b *Bus) watchLinks() {
 	tick := time.NewTicker(b.checkInterval())
 	defer tick.Stop()
 	for {
 		select {
-		case <-g.ctx.Done():
+		case <-b.ctx.Done():
 			return
 		case <-tick.C:
 		}
 		for _, l := range b.links.all() {
 			if reason := b.whyObsolete(l); reason != "" {
-				g.log.Verbosef("Closing a Raft connection with %s: %s", l.ip, reason)
+				b.log.Verbosef("Closing a Raft connection with %s: %s", l.ip, reason)
 				b.links.remove(l)
-				l.socket.Close()
+				l.close()
 			}
 		}
 		b.saveKeys()
@@ -101,12 +113,10 @@ func (b *bus) watchLinks() {
 }
 
 // whyObsolete returns the reason to close a link, or "".
-func (b *bus) whyObsolete(l *link) string {
-	_, hasPassword := b.findPassword(l.peer.Password)
+func (b *Bus) whyObsolete(l *link) string {
+	hasPassword := slices.Contains(*b.passwords.Load(), l.peer.Password)
 	switch {
-	case l.legacy && !b.allowsLegacy():
-		return "the group no longer uses the handshake of older versions"
-	case !l.legacy && !hasPassword && !b.currentKeys().Trusts(l.peer):
+	case !hasPassword && !b.currentKeys().Trusts(l.peer):
 		return "that node is not a member, and has not proved the current password"
 	case l.wantsCertificates != b.Encrypted():
 		return "tls-replication has changed"
@@ -119,7 +129,7 @@ func (b *bus) whyObsolete(l *link) string {
 
 // followName closes a link once its host name leads to another IP address, and a node logs in there. A wrong answer
 // from DNS thus cannot end a link that works. followName returns when ctx is canceled.
-func (b *bus) followName(ctx context.Context, l *link) {
+func (b *Bus) followName(ctx context.Context, l *link) {
 	tick := time.NewTicker(b.checkInterval())
 	defer tick.Stop()
 	for {
@@ -131,18 +141,18 @@ func (b *bus) followName(ctx context.Context, l *link) {
 		if !b.resolver.hasMoved(l.host, l.ip) {
 			continue
 		}
-		if probe, err := b.dial(ctx, l.address, handshake{}); err == nil {
-			_ = probe.close() // closing a socket loses nothing
-			b.group.log.Verbosef("Closing a Raft connection with %s: %s has another address now", l.ip, l.host)
-			l.socket.Close()
+		if probe, err := b.Dial(ctx, Target{Address: l.address}, Messages, nil); err == nil {
+			probe.Close()
+			b.log.Verbosef("Closing a Raft connection with %s: %s has another address now", l.ip, l.host)
+			l.close()
 			return
 		}
 	}
 }
 
 // missesMember reports whether the group has members at the address of a link, and the link leads to none of them.
-func (b *bus) missesMember(l *link) (misses bool) {
-	for _, m := range b.group.status.Load().Members {
+func (b *Bus) missesMember(l *link) (misses bool) {
+	for _, m := range b.host.Status().Members {
 		if m.RecordedAddress == l.address {
 			if l.reaches(m.ID) {
 				return false
@@ -151,10 +161,4 @@ func (b *bus) missesMember(l *link) (misses bool) {
 		}
 	}
 	return misses
-}
-
-// isPrivileged reports whether the other end of a link may act as any user.
-func (b *bus) isPrivileged(l *link) bool {
-	p, _ := b.findPassword(l.peer.Password)
-	return p.isAdmin || l.hasSecret || (!l.legacy && b.currentKeys().Trusts(l.peer))
 }

@@ -1,4 +1,4 @@
-package raftnode
+package raftdir
 
 import (
 	"bytes"
@@ -12,7 +12,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,19 +22,11 @@ import (
 	"vermilion/internal/raftgroup/wal"
 )
 
-// directory is raft-dir, which holds all that a node has to remember:
-//
-//	node.json          the node's identity
-//	keys               its private key, and the public keys of the other nodes
-//	settings           fingerprints of the node's files, and the group's secret and last known users
-//	wal/*.wal          the write-ahead log
-//	snapshot-*.rdb     the snapshot that the log refers to, and any that is being written or received
-//	evidence-TIME/     these files as they were when the dataset broke
-//	crashed-at-OFFSET  the process has crashed on the command at that replication offset
-type directory struct {
-	fs    fsys.FS
-	path  string
-	group string
+// A Dir is the raft-dir of a node. It need not exist yet.
+type Dir struct {
+	FS    fsys.FS
+	Path  string
+	Group string // raft-group
 }
 
 const (
@@ -44,39 +35,38 @@ const (
 	snapshotPrefix = "snapshot-"
 )
 
-// identity is the content of identityFile.
-type identity struct {
+// Identity is the content of identityFile.
+type Identity struct {
 	Group string `json:"group"`
 	ID    uint64 `json:"id"`
 	Salt  uint64 `json:"salt"` // see wal.Options; unlike the ID, it is never shown to clients
 	// MayFound is false if the directory has replaced a damaged one. If all nodes were damaged, they would otherwise
 	// found an empty group.
 	MayFound bool `json:"mayFound"`
-
-	format int // the log format, if it is newer than the first; see formatSeparator
+	// Format is the newest format that the log may contain.
+	Format int `json:"format"`
 }
 
-// formatSeparator joins the group's name and the log format in identityFile. A server that predates log formats thus
-// sees another group's directory and refuses it. It would otherwise take the log for damaged, and move it away.
-const formatSeparator = " with log format "
+// DamageError reports that the files of a node have lost data.
+type DamageError struct{ Cause error }
 
-// damageError reports that the files of a node have lost data.
-type damageError struct{ error }
+func (e DamageError) Error() string { return e.Cause.Error() }
 
-func (d directory) join(name string) string { return filepath.Join(d.path, name) }
+// Join returns the path of a file in the directory.
+func (d Dir) Join(name string) string { return filepath.Join(d.Path, name) }
 
-// lock creates the directory if necessary, and keeps other processes from using it until the result is closed.
-func (d directory) lock() (*os.File, error) {
-	if err := fsys.MkdirIfMissing(d.fs, d.path, 0o700); err != nil {
+// Lock creates the directory if necessary, and keeps other processes from using it until the result is closed.
+func (d Dir) Lock() (*os.File, error) {
+	if err := fsys.MkdirIfMissing(d.FS, d.Path, 0o700); err != nil {
 		return nil, err
 	}
-	f, err := os.Open(d.path)
+	f, err := os.Open(d.Path)
 	if err != nil {
 		return nil, err
 	}
 	if err := fsys.Lock(f); err != nil {
 		_ = f.Close() // nothing has been written
-		return nil, fmt.Errorf("%s: %w; each node needs its own dir", d.path, err)
+		return nil, fmt.Errorf("%s: %w; each node needs its own dir", d.Path, err)
 	}
 	if info, err := f.Stat(); err == nil { // the log and the snapshots contain requirepass
 		_ = f.Chmod(info.Mode() &^ 0o077) // fails if the directory is a volume that belongs to another user
@@ -84,13 +74,16 @@ func (d directory) lock() (*os.File, error) {
 	return f, nil
 }
 
-// open returns the node's identity and log. It creates them if the directory is new.
-func (d directory) open() (self identity, log *wal.Log, err error) {
+// Open returns the node's identity and log. It creates them if the directory is new.
+func (d Dir) Open() (self Identity, log *wal.Log, err error) {
 	self, err = d.readIdentity()
 	if errors.Is(err, fs.ErrNotExist) {
 		self, err = d.create()
 	}
-	if err == nil && self.Group != d.group {
+	if err == nil {
+		err = d.checkFormatOf(self)
+	}
+	if err == nil && self.Group != d.Group {
 		self, err = d.changeGroup(self)
 	}
 	if err != nil {
@@ -99,32 +92,32 @@ func (d directory) open() (self identity, log *wal.Log, err error) {
 	log, err = d.openLog(self)
 	if err == nil && log.Size() == 0 { // create has written a record
 		_ = log.Close()
-		return self, nil, damageError{fmt.Errorf("%s is empty", d.join(logDirectory))}
+		return self, nil, DamageError{fmt.Errorf("%s is empty", d.Join(logDirectory))}
 	}
 	return self, log, err
 }
 
-func (d directory) openLog(self identity) (*wal.Log, error) {
-	log, err := wal.Open(d.fs, d.join(logDirectory), wal.Options{Salt: self.Salt})
+func (d Dir) openLog(self Identity) (*wal.Log, error) {
+	log, err := wal.Open(d.FS, d.Join(logDirectory), wal.Options{Salt: self.Salt})
 	if _, corrupt := errors.AsType[*wal.CorruptionError](err); corrupt || errors.Is(err, fs.ErrNotExist) {
-		return nil, damageError{err}
+		return nil, DamageError{err}
 	}
 	return log, err
 }
 
 // changeGroup gives a node the configured group name, unless it has taken part in a group under its previous name. The
 // operator can thus correct a mistyped raft-group.
-func (d directory) changeGroup(self identity) (identity, error) {
+func (d Dir) changeGroup(self Identity) (Identity, error) {
 	if !d.hasUnusedLog(self) {
 		return self, fmt.Errorf("%s belongs to the Raft group '%s', but raft-group is '%s'",
-			d.path, self.Group, d.group)
+			d.Path, self.Group, d.Group)
 	}
-	self.Group = d.group
-	return self, d.writeIdentity(self)
+	self.Group = d.Group
+	return self, d.WriteIdentity(self)
 }
 
 // hasUnusedLog reports whether the log is intact and has never seen a term. It then has no entries either.
-func (d directory) hasUnusedLog(self identity) bool {
+func (d Dir) hasUnusedLog(self Identity) bool {
 	log, err := d.openLog(self)
 	if err != nil {
 		return false
@@ -134,8 +127,8 @@ func (d directory) hasUnusedLog(self identity) bool {
 	return err == nil && log.Size() != 0 && state.GetTerm() == 0
 }
 
-func (d directory) readIdentity() (self identity, err error) {
-	f, err := d.fs.OpenFile(d.join(identityFile), os.O_RDONLY, 0)
+func (d Dir) readIdentity() (self Identity, err error) {
+	f, err := d.FS.OpenFile(d.Join(identityFile), os.O_RDONLY, 0)
 	if err != nil {
 		return self, err
 	}
@@ -145,40 +138,55 @@ func (d directory) readIdentity() (self identity, err error) {
 		return self, err
 	}
 	if json.Unmarshal(text, &self) != nil || self.ID == 0 || self.ID >= 1<<63 || self.Group == "" {
-		return self, damageError{fmt.Errorf("%s is not valid", d.join(identityFile))}
-	}
-	name, format, _ := strings.Cut(self.Group, formatSeparator)
-	self.Group = name
-	self.format, _ = strconv.Atoi(format) // 0 if it is missing
-	if self.format > raftgroup.Format {
-		return self, fmt.Errorf("%s has log format %d, but this server supports only %d",
-			d.path, self.format, raftgroup.Format)
+		return self, DamageError{fmt.Errorf("%s is not valid", d.Join(identityFile))}
 	}
 	return self, nil
 }
 
+// CheckFormat returns an error if the directory is in a format that this server does not support. It only reads, and
+// should come before any other use of the directory. All other faults are left to Open.
+func (d Dir) CheckFormat() error {
+	if self, err := d.readIdentity(); err == nil {
+		return d.checkFormatOf(self)
+	}
+	return nil
+}
+
+func (d Dir) checkFormatOf(self Identity) error {
+	switch {
+	case self.Format < raftgroup.MinFormat:
+		return fmt.Errorf("%s was written by an earlier build, whose log format this server cannot read, and has "+
+			"been left unchanged. To keep the data, run SAVE on the leader with that build, move raft-dir away on "+
+			"all nodes, and found a new group from the RDB file", d.Path)
+	case self.Format > raftgroup.Format:
+		return fmt.Errorf("%s has log format %d, but this server supports only %d",
+			d.Path, self.Format, raftgroup.Format)
+	}
+	return nil
+}
+
 // create initializes the directory for a new node.
-func (d directory) create() (identity, error) {
+func (d Dir) create() (Identity, error) {
 	wasDamaged := len(d.namesWithPrefix(damagedPrefix)) != 0
-	self := identity{Group: d.group, ID: randomID(), Salt: randomID(), MayFound: !wasDamaged}
-	for _, path := range []string{d.path, d.join(logDirectory)} {
-		if err := fsys.MkdirIfMissing(d.fs, path, 0o700); err != nil {
+	self := Identity{
+		Group: d.Group, ID: randomID(), Salt: randomID(), MayFound: !wasDamaged, Format: raftgroup.MinFormat,
+	}
+	for _, path := range []string{d.Path, d.Join(logDirectory)} {
+		if err := fsys.MkdirIfMissing(d.FS, path, 0o700); err != nil {
 			return self, err
 		}
-		if err := d.fs.SyncDir(filepath.Dir(path)); err != nil {
+		if err := d.FS.SyncDir(filepath.Dir(path)); err != nil {
 			return self, err
 		}
 	}
 	if err := d.createLog(self); err != nil {
 		return self, err
 	}
-	return self, d.writeIdentity(self)
+	return self, d.WriteIdentity(self)
 }
 
-func (d directory) writeIdentity(self identity) error {
-	if self.format != 0 {
-		self.Group += formatSeparator + strconv.Itoa(self.format)
-	}
+// WriteIdentity replaces the node's identity.
+func (d Dir) WriteIdentity(self Identity) error {
 	text, _ := json.Marshal(self) // cannot fail
 	return d.writeFile(identityFile, func(w io.Writer) error {
 		_, err := w.Write(append(text, '\n'))
@@ -187,14 +195,14 @@ func (d directory) writeIdentity(self identity) error {
 }
 
 // createLog writes the first record of the log, so that the loss of all its files can be told from an empty log.
-func (d directory) createLog(self identity) error {
+func (d Dir) createLog(self Identity) error {
 	log, err := d.openLog(self)
 	if err != nil {
 		return err
 	}
 	defer log.Close()                                            //nolint:errcheck // Save syncs the log
 	if state, _, _ := log.InitialState(); state.GetTerm() != 0 { // otherwise an earlier attempt was interrupted
-		return damageError{fmt.Errorf("%s is missing", d.join(identityFile))}
+		return DamageError{fmt.Errorf("%s is missing", d.Join(identityFile))}
 	}
 	return log.Save([]wal.Update{{State: new(pb.HardState)}})
 }
@@ -206,9 +214,9 @@ func randomID() uint64 {
 }
 
 // writeFile creates a file with the output of fill, atomically and durably.
-func (d directory) writeFile(name string, fill func(io.Writer) error) error {
-	temp := d.join(name + ".tmp")
-	f, err := d.fs.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+func (d Dir) writeFile(name string, fill func(io.Writer) error) error {
+	temp := d.Join(name + ".tmp")
+	f, err := d.FS.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -216,17 +224,17 @@ func (d directory) writeFile(name string, fill func(io.Writer) error) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = d.fs.Rename(temp, d.join(name))
+		err = d.FS.Rename(temp, d.Join(name))
 	}
 	if err != nil {
-		_ = d.fs.Remove(temp) // otherwise it is removed at the next start
+		_ = d.FS.Remove(temp) // otherwise it is removed at the next start
 		return err
 	}
-	return d.fs.SyncDir(d.path)
+	return d.FS.SyncDir(d.Path)
 }
 
-// writeChecked is like writeFile, but puts a checksum before the content.
-func (d directory) writeChecked(name string, content []byte) error {
+// WriteChecked is like writeFile, but puts a checksum before the content.
+func (d Dir) WriteChecked(name string, content []byte) error {
 	sum := sha256.Sum256(content)
 	return d.writeFile(name, func(w io.Writer) error {
 		_, err := w.Write(append(sum[:], content...))
@@ -234,9 +242,9 @@ func (d directory) writeChecked(name string, content []byte) error {
 	})
 }
 
-// readChecked returns the content that writeChecked has stored.
-func (d directory) readChecked(name string) ([]byte, error) {
-	f, err := d.fs.OpenFile(d.join(name), os.O_RDONLY, 0)
+// ReadChecked returns the content that WriteChecked has stored.
+func (d Dir) ReadChecked(name string) ([]byte, error) {
+	f, err := d.FS.OpenFile(d.Join(name), os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -269,24 +277,14 @@ func (w *syncingWriter) Write(p []byte) (int, error) {
 	return n, w.file.Sync()
 }
 
-// checkPresent returns an error if the node's files have been deleted. Writes to the open log would still succeed.
-func (d directory) checkPresent() error {
+// CheckPresent returns an error if the node's files have been deleted. Writes to the open log would still succeed.
+func (d Dir) CheckPresent() error {
 	for _, name := range []string{identityFile, logDirectory} {
-		if _, err := d.fs.Stat(d.join(name)); errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%s has been deleted; restart this node so that it rejoins", d.join(name))
+		if _, err := d.FS.Stat(d.Join(name)); errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%s has been deleted; restart this node so that it rejoins", d.Join(name))
 		}
 	}
 	return nil
-}
-
-// removeSnapshotsExcept removes the snapshot files that the log does not refer to.
-func (d directory) removeSnapshotsExcept(keep string) {
-	entries, _ := d.fs.ReadDir(d.path) // leftover files only waste space
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), snapshotPrefix) && e.Name() != keep {
-			_ = d.fs.Remove(d.join(e.Name()))
-		}
-	}
 }
 
 const (
@@ -295,8 +293,8 @@ const (
 )
 
 // namesWithPrefix returns the sorted names in the directory that begin with a prefix.
-func (d directory) namesWithPrefix(prefix string) (names []string) {
-	entries, _ := d.fs.ReadDir(d.path) // the directory may not exist yet
+func (d Dir) namesWithPrefix(prefix string) (names []string) {
+	entries, _ := d.FS.ReadDir(d.Path) // the directory may not exist yet
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), prefix) {
 			names = append(names, e.Name())
@@ -305,30 +303,30 @@ func (d directory) namesWithPrefix(prefix string) (names []string) {
 	return names
 }
 
-// quarantine moves the node's files into a new subdirectory, whose path it returns, so that the next open creates a new
+// Quarantine moves the node's files into a new subdirectory, whose path it returns, so that the next Open creates a new
 // node. raft-dir itself stays, because it may be a mount point.
-func (d directory) quarantine() (string, error) {
-	target := d.join(damagedPrefix + time.Now().UTC().Format(directoryTime))
-	if err := d.fs.Mkdir(target, 0o700); err != nil {
+func (d Dir) Quarantine() (string, error) {
+	target := d.Join(damagedPrefix + time.Now().UTC().Format(directoryTime))
+	if err := d.FS.Mkdir(target, 0o700); err != nil {
 		return "", err
 	}
-	entries, err := d.fs.ReadDir(d.path)
+	entries, err := d.FS.ReadDir(d.Path)
 	if err != nil {
 		return "", err
 	}
 	// After a crash halfway, the identity without the log, or the log without the identity, counts as damaged again.
 	for _, e := range entries {
 		if name := e.Name(); name == identityFile || name == logDirectory || strings.HasPrefix(name, snapshotPrefix) {
-			if err := d.fs.Rename(d.join(name), filepath.Join(target, name)); err != nil {
+			if err := d.FS.Rename(d.Join(name), filepath.Join(target, name)); err != nil {
 				return "", err
 			}
 		}
 	}
-	return target, errors.Join(d.fs.SyncDir(target), d.fs.SyncDir(d.path))
+	return target, errors.Join(d.FS.SyncDir(target), d.FS.SyncDir(d.Path))
 }
 
 // CheckStandalone returns an error if a server without raft-group is about to start in the directory of a Raft node.
-// path is raft-dir. The node's RDB file may lack the group's latest writes.
+// Path is raft-dir. The node's RDB file may lack the group's latest writes.
 func CheckStandalone(files fsys.FS, path string) error {
 	if !fsys.IsRegular(files, filepath.Join(path, identityFile)) {
 		return nil

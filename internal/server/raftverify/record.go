@@ -1,4 +1,4 @@
-package raftnode
+package raftverify
 
 import (
 	"bytes"
@@ -15,9 +15,6 @@ import (
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 )
-
-// digestRecordKind is the kind of the group records that hold a digestRecord.
-const digestRecordKind = "digest"
 
 // digestRecord tells the followers what the leader's data is at the record's place in the log.
 type digestRecord struct {
@@ -42,7 +39,7 @@ const (
 	ofKeys         subject = iota // keys of the selected database
 	ofLargeKey                    // one key, whose digest follows in the next record
 	ofLargeKeyDone                // that digest; no item if the leader could not compute it
-	ofTotals                      // see Group.totals; the last record of a pass
+	ofTotals                      // see Verifier.totals; the last record of a pass
 )
 
 type digestItem struct {
@@ -87,24 +84,28 @@ func (r *digestRecord) decode(data []byte) error {
 // totals describes what the digests of the leader's keys do not cover: the parts of the dataset that are not keys, and
 // the number of keys, which reveals keys that only a follower has. The caller must be inside the gate, and the dataset
 // must not change during the call.
-func (g *Group) totals() (items []digestItem) {
-	for i := range g.space.Databases() {
-		if n := g.space.DB(i).Len(); n != 0 {
+func (v *Verifier) totals() (items []digestItem) {
+	for i := range v.engine.Space.Databases() {
+		if n := v.engine.Space.DB(i).Len(); n != 0 {
 			items = append(items, digestItem{fmt.Appendf(nil, "the number of keys in database %d", i), digest.Sum(n)})
 		}
 	}
-	sums := digest.OfCommands(g.engine.Hooks.Sections.Commands())
+	sums := digest.OfCommands(v.engine.Hooks.Sections.Commands())
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
 		items = append(items, digestItem{[]byte("what " + name + " defines"), sums[name]})
 	}
-	return append(items, digestItem{[]byte("the users, settings and scripts"), digest.Sum(g.shared.Items().Sum())})
+	state := v.host.StateSums()
+	for _, name := range slices.Sorted(maps.Keys(state)) {
+		items = append(items, digestItem{[]byte(name), digest.Sum(state[name])})
+	}
+	return items
 }
 
 // sumOfNames returns a checksum of the names of all keys. It tells apart followers that have the same number of keys
 // that the leader lacks, but not the same keys. w must be inside the gate, and the dataset must not change meanwhile.
-func (g *Group) sumOfNames(w *keyspace.Worker) (sum uint64) {
-	for i := range g.space.Databases() {
-		g.space.DB(i).Each(w, func(e entry.Entry) bool {
+func (v *Verifier) sumOfNames(w *keyspace.Worker) (sum uint64) {
+	for i := range v.engine.Space.Databases() {
+		v.engine.Space.DB(i).Each(w, func(e entry.Entry) bool {
 			sum += xxh3.HashSeed(e.Key(), uint64(i))
 			return true
 		})

@@ -1,10 +1,10 @@
-package raftnode
+package raftverify
 
 import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"vermilion/internal/keyspace"
@@ -61,10 +61,9 @@ func restTime(worked time.Duration) time.Duration { return min(restFactor*worked
 
 // pass is the leader's side of one comparison of all data.
 type pass struct {
-	*verifier
+	*Verifier
 	worker *keyspace.Worker
-	tenure *tenure
-	format int          // of the log, when the pass began
+	tenure Tenure
 	header digestHeader // of the next record
 	pacer  pacer
 	logged int // the bytes logged in the current step
@@ -74,22 +73,16 @@ type pass struct {
 var errPreempted = errors.New("RAFT VERIFY starts a new pass")
 
 // runPass compares the data of all nodes. An urgent pass hardly rests.
-func (v *verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, error) {
-	g := v.group
-	t := g.leaderLog.current.Load()
+func (v *Verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, error) {
+	t := v.host.Tenure()
 	if t == nil {
 		return nil, raftgroup.ErrNotLeader
 	}
-	format := g.state.Load().Format
-	if format < raftgroup.FormatGroupState {
-		return nil, fmt.Errorf("verification needs log format %d, but the group uses format %d",
-			raftgroup.FormatGroupState, format)
-	}
 	p := &pass{
-		verifier: v, worker: w, tenure: t, format: format, pacer: pacer{g.ctx, time.Now()},
-		header: digestHeader{Version: digest.Version, Urgent: urgent, Term: t.term, Pass: randomID()},
+		Verifier: v, worker: w, tenure: t, pacer: pacer{v.ctx, time.Now()},
+		header: digestHeader{Version: digest.Version, Urgent: urgent, Term: t.Term(), Pass: rand.Uint64()},
 	}
-	for db := range g.space.Databases() {
+	for db := range v.engine.Space.Databases() {
 		err := p.logDatabase(db)
 		if errors.Is(err, errPreempted) {
 			p.abandon()
@@ -98,10 +91,10 @@ func (v *verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, erro
 			return nil, err
 		}
 	}
-	if err := p.step(w.CloseGate, func() { p.log(0, ofTotals, g.totals()) }); err != nil {
+	if err := p.step(w.CloseGate, func() { p.log(0, ofTotals, v.totals()) }); err != nil {
 		return nil, err
 	}
-	defer func() { v.lastPass.Store(int64(now())) }()
+	defer func() { v.lastPass.Store(new(time.Now())) }()
 	return v.conclude(p), nil
 }
 
@@ -116,7 +109,7 @@ func (p *pass) abandon() {
 
 // logDatabase logs the digests of all keys of a database.
 func (p *pass) logDatabase(index int) (err error) {
-	w, space := p.worker, p.group.space
+	w, space := p.worker, p.engine.Space
 	for cursor, more := uint64(0), true; more && err == nil; more = cursor != 0 {
 		var keys, large []keyspace.Key
 		err = p.step(w.Enter, func() {
@@ -166,7 +159,7 @@ func (p *pass) logLargeKey(index int, k keyspace.Key) error {
 	// Both records lock the key. Otherwise the replies to all clients would wait for their commit.
 	withKey := func(f func(db *keyspace.DB)) error {
 		return p.step(w.Enter, func() {
-			db := p.group.space.DB(index)
+			db := p.engine.Space.DB(index)
 			w.Lock(db, []keyspace.Key{k})
 			defer w.Unlock()
 			f(db)
@@ -192,17 +185,17 @@ func (p *pass) log(db int, s subject, items []digestItem) {
 	r := digestRecord{p.header, items}
 	r.Subject = s
 	data := r.encode()
-	p.group.changes.LogGroupRecord(p.worker, db, digestRecordKind, data)
+	p.host.LogRecord(p.worker, db, data)
 	p.header.Number++
 	p.logged += len(data)
 }
 
 // obstacle returns the reason why the pass must end early, or nil.
 func (p *pass) obstacle() error {
-	switch g := p.group; {
-	case g.ctx.Err() != nil:
+	switch {
+	case p.ctx.Err() != nil:
 		return errStopping
-	case g.leaderLog.current.Load() != p.tenure || p.tenure.ended.Load() || p.tenure.planned.Load():
+	case p.host.Tenure() != p.tenure || p.tenure.IsEnding():
 		return raftgroup.ErrNotLeader
 	case !p.header.Urgent && p.waiting.Load() != 0:
 		return errPreempted
@@ -212,12 +205,12 @@ func (p *pass) obstacle() error {
 
 // step calls enter, which enters or closes the gate, and then f, at a time when the data matches the log.
 func (p *pass) step(enter, f func()) error {
-	g, w := p.group, p.worker
+	w := p.worker
 	for done := false; !done; {
 		enter()
 		err := p.obstacle()
 		// A slow script that lets other threads into the gate has changed data that it has not logged yet.
-		done = err == nil && g.persist.Quiescent() && !g.engine.IsReplica()
+		done = err == nil && p.host.MayLog()
 		if done {
 			f()
 		}
@@ -237,14 +230,12 @@ func (p *pass) step(enter, f func()) error {
 
 // pace sends the record that a step has logged, if any, and keeps the pass from getting ahead of the group.
 func (p *pass) pace() error {
-	log := &p.group.leaderLog
 	logged := time.Duration(p.logged)
 	if logged == 0 {
 		return nil
 	}
 	p.logged = 0
-	awaitCommit := log.CommitWaiter()
-	signal(log.wake)
+	awaitCommit := p.host.Propose()
 	if !p.header.Urgent {
 		worked := time.Since(p.pacer.began) + recordOverhead
 		p.pacer.rest(max(restTime(worked), min(logged*time.Second/bytesPerSecond, 5*time.Second)))

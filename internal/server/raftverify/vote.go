@@ -1,4 +1,4 @@
-package raftnode
+package raftverify
 
 import (
 	"strings"
@@ -59,16 +59,12 @@ func majorityVersion(verdicts []nodeVerdict) (version, bool) {
 
 // settle acts on a pass that has found differences. It amends the leader's verdict if that is outvoted.
 func (p *pass) settle(verdicts []nodeVerdict) {
-	g := p.group
-	if p.format < raftgroup.FormatIdentity { // the followers have given up their data already
-		return
-	}
 	winner, ok := majorityVersion(verdicts)
 	if !ok {
 		var differing []string
 		for _, n := range verdicts {
 			if n.Verdict == verdictDiffers {
-				differing = append(differing, clientAddress(n.Address))
+				differing = append(differing, n.clientAddress())
 			}
 		}
 		p.dispute.Store(&dispute{p.header.Term, strings.Join(differing, ", ")})
@@ -82,7 +78,7 @@ func (p *pass) settle(verdicts []nodeVerdict) {
 		case !known || v == winner:
 		case n.Verdict == verdictLeader: // first, so that it does not repair the others with its own data
 			n.Verdict = verdictOutvoted
-			g.markBroken(outvotedDefect)
+			p.host.MarkBroken(outvotedDefect)
 		default:
 			losers = append(losers, n.Member)
 		}
@@ -93,21 +89,21 @@ func (p *pass) settle(verdicts []nodeVerdict) {
 	}
 	telling.Wait()
 	if winner.differs { // a reply to RAFT VERIFY that is sent before the tenure has ended would be held and discarded
-		g.await(g.operationTimeout(), func() bool { return g.leaderLog.current.Load() != p.tenure })
+		p.await(p.timeout, func() bool { return p.host.Tenure() != p.tenure })
 	}
 }
 
 // concede gives up the dataset that this node had in a pass.
-func (v *verifier) concede(pass uint64) {
+func (v *Verifier) concede(pass uint64) {
 	if f := v.finding.Load(); f.pass == pass && f.dataset == v.dataset.Load() {
-		v.group.markBroken(outvotedDefect)
+		v.host.MarkBroken(outvotedDefect)
 	}
 }
 
-// problem describes the difference that this leader could not settle, or returns "".
-func (v *verifier) problem() string {
+// Problem describes the difference that this leader could not settle, or returns "".
+func (v *Verifier) Problem() string {
 	d := v.dispute.Load()
-	if d == nil || d.term != v.group.state.Load().Term {
+	if d == nil || d.term != v.host.Status().Term {
 		return ""
 	}
 	return "the data of " + d.nodes + " differs from the leader's, and no majority has the same data, so no node has " +

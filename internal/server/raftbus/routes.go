@@ -1,4 +1,4 @@
-package raftnode
+package raftbus
 
 import (
 	"time"
@@ -17,8 +17,11 @@ type route struct {
 	entries bool
 }
 
-// send queues a message on its route.
-func (b *bus) send(address string, m raftgroup.Message) {
+// Send queues a message for the node at an address. It does not block, and the message may be lost.
+func (b *Bus) Send(address string, m raftgroup.Message) {
+	if m.Hello == nil && b.isMisdirected(address, m.Raft.GetTo()) {
+		return
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	control, entries := route{address: address}, route{address: address, entries: true}
@@ -32,7 +35,7 @@ func (b *bus) send(address string, m raftgroup.Message) {
 	}
 	b.enqueue(control, m)
 	if m.Hello != nil && isUp {
-		b.enqueue(entries, keepAlive(m))
+		b.enqueue(entries, keepAlive) // so that a new leader need not connect first
 	}
 }
 
@@ -42,7 +45,7 @@ const commitNoticeDelay = 5 * time.Millisecond
 
 // sendEntries queues a MsgApp, or holds it back if it is only a commit notice. All notices share one timer, because
 // starting a timer wakes a thread. The caller must hold mu.
-func (b *bus) sendEntries(r route, m raftgroup.Message) {
+func (b *Bus) sendEntries(r route, m raftgroup.Message) {
 	if len(m.Raft.GetEntries()) != 0 {
 		delete(b.notices, r)
 		b.enqueue(r, m)
@@ -56,7 +59,7 @@ func (b *bus) sendEntries(r route, m raftgroup.Message) {
 }
 
 // flushNotices queues the commit notices that no entry has replaced.
-func (b *bus) flushNotices() {
+func (b *Bus) flushNotices() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for r, notice := range b.notices {
@@ -67,22 +70,14 @@ func (b *bus) flushNotices() {
 	b.notices = nil
 }
 
-// keepAlive returns a message that keeps the route for entries open, so that a new leader need not connect first. It is
-// a Hello, because older builds answer only those with signs of life. It says nothing about its sender, because it may
-// arrive after later ones.
-func keepAlive(hello raftgroup.Message) raftgroup.Message {
-	hello.Hello = &raftgroup.Hello{To: hello.Hello.To, Addresses: hello.Hello.Addresses}
-	return hello
-}
-
 // isConnected reports whether a route has a connection. The caller must hold mu.
-func (b *bus) isConnected(r route) bool {
+func (b *Bus) isConnected(r route) bool {
 	s := b.senders[r]
 	return s != nil && s.connected.Load()
 }
 
 // problemOn returns the reason why a route has no connection, or nil. The caller must hold mu.
-func (b *bus) problemOn(r route) error {
+func (b *Bus) problemOn(r route) error {
 	if s := b.senders[r]; s != nil {
 		if err := s.problem.Load(); err != nil {
 			return *err

@@ -1,0 +1,119 @@
+package raftbus
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"time"
+
+	"vermilion/internal/config"
+	"vermilion/internal/server/listen"
+)
+
+// A Target names the node to dial.
+type Target struct {
+	Address string // as in raft-nodes
+	ID      uint64 // 0 for whichever node is there
+}
+
+// Dial connects to a service, and returns when its Handler has accepted the request, which is sent as JSON. The
+// connection is closed when ctx is canceled.
+func (b *Bus) Dial(ctx context.Context, to Target, service string, request any) (*Conn, error) {
+	l, err := b.connect(ctx, to.Address)
+	if err != nil {
+		return nil, err
+	}
+	batcher := &recordBatcher{Conn: l.tcp}
+	l.tcp = batcher
+	c, err := b.open(ctx, l, to.ID, service, request)
+	if err != nil {
+		return nil, err
+	}
+	c.wire.batcher = batcher
+	b.links.add(l)
+	return c, nil
+}
+
+// DialDetached is like Dial, but returns a TLS connection that lies directly on its socket, has no deadlines, and is
+// not watched by the bus. early holds the bytes that have been read beyond the verdict.
+func (b *Bus) DialDetached(
+	ctx context.Context, to Target, service string, request any,
+) (conn net.Conn, early []byte, err error) {
+	l, err := b.connect(ctx, to.Address)
+	if err != nil {
+		return nil, nil, err
+	}
+	c, err := b.open(ctx, l, to.ID, service, request)
+	if err != nil {
+		return nil, nil, err
+	}
+	early, _ = c.in.Peek(c.in.Buffered()) // cannot fail
+	return c.detach(), bytes.Clone(early), nil
+}
+
+// open logs in on a new link and asks for a service. It closes the link if that fails.
+func (b *Bus) open(ctx context.Context, l *link, id uint64, service string, request any) (*Conn, error) {
+	c, err := b.logIn(ctx, l)
+	if err == nil {
+		err = c.askFor(id, service, request)
+	}
+	if errors.Is(err, io.EOF) {
+		err = errors.New("it has closed the connection during the handshake; see its log")
+	}
+	if err != nil {
+		l.close()
+		b.resolver.demote(l.host, l.ip)
+		return nil, err
+	}
+	return c, nil
+}
+
+// askFor sends the handshake to the node with an ID, and waits for the verdict.
+func (c *Conn) askFor(id uint64, service string, request any) error {
+	if l := c.link; !l.reaches(id) {
+		return fmt.Errorf("the node at %s is %016x, not %016x", l.ip, l.peer.ID, id)
+	}
+	text, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	if err := c.WriteJSON(handshake{Databases: c.bus.cfg.Databases, Service: service, Request: text}); err != nil {
+		return err
+	}
+	return c.ReadVerdict()
+}
+
+// connect opens a TCP connection to the bus port of an address. The connection is closed when ctx is canceled.
+func (b *Bus) connect(ctx context.Context, address string) (*link, error) {
+	a, err := config.ParseRaftAddress(address)
+	if err != nil {
+		return nil, err
+	}
+	ips, err := b.resolver.resolve(ctx, a.Host)
+	if len(ips) == 0 {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	var firstError error
+	for _, ip := range ips {
+		target := listen.Target{
+			Address: netip.AddrPortFrom(ip, uint16(a.BusPort)).String(),
+			Timeout: max(b.cfg.ElectionTimeout, time.Second),
+		}
+		socket, err := b.network.Dial(ctx, target)
+		if err == nil {
+			l := b.newLink(ctx, socket, ip)
+			l.address, l.host = address, a.Host
+			return l, nil
+		}
+		b.resolver.demote(a.Host, ip)
+		if firstError == nil {
+			firstError = err
+		}
+	}
+	return nil, firstError
+}

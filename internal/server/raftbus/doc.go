@@ -1,0 +1,19 @@
+// Package raftbus connects the nodes of a Raft group. It resolves their names, has both ends of each connection log in,
+// and closes a connection when its login would no longer succeed. It knows nothing of the server beyond Host and
+// Network, and keeps working while a command blocks the server.
+//
+// Each connection belongs to one service. Messages is built in, and carries what Bus.Send is given. Others, such as
+// snapshots, relayed clients and verification, are registered with Bus.Handle and reached with Bus.Dial.
+//
+//	dialing node                   other node
+//	magic      ──────────────────>             the version, and whether the node has tls-replication
+//	           <────────────────── one byte    only if it has: whether this one has it too
+//	           <────── TLS ──────>             with certificates if both have it
+//	           <───── login ─────>             see package nodeauth
+//	handshake  ──────────────────>             the service, and a request for it
+//	           <────────────────── verdict     Conn.Accept, or the reason for a refusal
+//	           <──── service ────>
+//	           <────────────────── verdict     the result of the Handler
+//
+// The handshake and the verdicts are frames: a length of four bytes and a payload. A service may use frames too.
+package raftbus

@@ -1,0 +1,122 @@
+package raftnode
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io/fs"
+
+	"vermilion/internal/acl"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/nodeauth"
+	"vermilion/internal/server/raftbus"
+)
+
+// The services that this package registers on the bus.
+const (
+	snapshotService = "snapshot"
+	relayService    = "relay"
+	editsService    = "edits"
+)
+
+// busHost implements raftbus.Host and leaderproxy.Bus.
+type busHost struct{ *Group }
+
+func (g *Group) initBus() {
+	cfg := raftbus.Config{Group: g.cfg.RaftGroup, Databases: g.space.Databases(), ElectionTimeout: g.timeout}
+	g.bus = raftbus.New(g.ctx, cfg, busHost{g}, &g.engine.Ports, g.log)
+	g.bus.SetEncrypted(g.cfg.TlsReplication)
+	g.cfg.OnChange(func() error {
+		g.bus.SetEncrypted(g.cfg.TlsReplication)
+		return nil
+	}, "tls-replication")
+	g.bus.Handle(snapshotService, raftbus.LoggedIn, g.receiveSnapshot)
+	g.bus.Handle(relayService, raftbus.LoggedIn, g.adoptRelay)
+	g.bus.Handle(editsService, raftbus.Members, g.shared.receiveEdits)
+}
+
+// ID implements raftbus.Host.
+func (h busHost) ID() uint64 { return h.member.Load().identity.ID }
+
+// Status implements raftbus.Host and raftverify.Host.
+func (g *Group) Status() *raftgroup.Status { return g.status.Load() }
+
+// Receive implements raftbus.Host.
+func (h busHost) Receive(m raftgroup.Message) error {
+	return h.member.Load().receive(func(n *raftgroup.Node) error { return n.Receive(m) })
+}
+
+// Passwords implements raftbus.Host.
+func (h busHost) Passwords() (passwords []string, err error) {
+	err = h.engine.WithGate(func(*keyspace.Worker) { passwords = h.busPasswords() })
+	return passwords, err
+}
+
+// busPasswords returns the passwords that open the bus. The gate must be held.
+func (g *Group) busPasswords() (passwords []string) {
+	for _, l := range g.adminLogins() {
+		passwords = append(passwords, l.password)
+	}
+	if extra := g.extraPasswords.Load(); extra != nil {
+		passwords = append(passwords, *extra...)
+	}
+	return passwords
+}
+
+type login struct{ user, password string }
+
+var setUserRow = cmdtable.Lookup([]byte("acl")).LookupSub([]byte("setuser"))
+
+// adminLogins returns masterauth and requirepass. A node can act as any user, so each counts only while it is valid for
+// a user who may run ACL SETUSER. The gate must be held.
+func (g *Group) adminLogins() (valid []login) {
+	for _, l := range []login{
+		{cmp.Or(g.cfg.Masteruser, acl.DefaultName), cmp.Or(g.cfg.Masterauth, g.cfg.Requirepass)},
+		{acl.DefaultName, g.cfg.Requirepass},
+	} {
+		user := g.engine.Users.Get(l.user)
+		if user == nil || !user.Accepts([]byte(l.password)) {
+			continue
+		}
+		verdict, _ := user.Check(setUserRow, bytes.Fields([]byte("acl setuser default")), 0)
+		if verdict == acl.Allowed {
+			valid = append(valid, l)
+		}
+	}
+	return valid
+}
+
+// noteEditedPasswords lets the passwords of administrators that the operator has edited in the files open the bus. A
+// node that has missed both a new password and new members could otherwise reach no node, whatever its files say.
+// The users of the files must be in force, and the gate must be held.
+func (g *Group) noteEditedPasswords(isEdited func(user string) bool) {
+	var edited []string
+	for _, l := range g.adminLogins() {
+		if l.password != "" && isEdited(l.user) {
+			edited = append(edited, l.password)
+		}
+	}
+	g.extraPasswords.Store(&edited)
+}
+
+const keysFile = "keys"
+
+// loadKeys reads keysFile. If that fails, it returns a new key.
+func (g *Group) loadKeys() *nodeauth.Keyring {
+	write := func(content []byte) error { return g.dir.WriteChecked(keysFile, content) }
+	var keys *nodeauth.Keyring
+	content, err := g.dir.ReadChecked(keysFile)
+	if err == nil {
+		keys, err = nodeauth.ParseKeyring(content, write)
+	}
+	if err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			g.log.Warningf("Can't read %s: %v. This node gets a new key, and needs the group's password to connect.",
+				g.dir.Join(keysFile), err)
+		}
+		keys = nodeauth.NewKeyring(write)
+	}
+	return keys
+}
