@@ -14,11 +14,12 @@ import (
 // Such a write is made in a copy of the document, so that a failure leaves nothing behind. The resulting document is
 // propagated instead of the command, so that replicas, AOFs and backups do not need the parameter.
 
+const errJSONTooDeep = "ERR recursion limit exceeded"
+
+// The errors of a replica whose setting may differ from its master's.
 const (
-	errJSONTooDeep = "ERR recursion limit exceeded"
-	// redis-backup recognizes the next error by its text, and both by the name of the parameter.
-	errJSONNotCreated = "ERR the path does not exist; json-auto-create-deep-paths must be the same as on the master"
-	errJSONAmbiguous  = "ERR the master may have created a path; set json-auto-create-deep-paths to the master's value"
+	ErrJSONNotCreated = "ERR the path does not exist; json-auto-create-deep-paths must be the same as on the master"
+	ErrJSONAmbiguous  = "ERR the master may have created a path; set json-auto-create-deep-paths to the master's value"
 )
 
 // reportAmbiguousPath adds an error to the reply if the effect of a write on doc depends on a setting of the master
@@ -34,7 +35,7 @@ func (c *Ctx) reportAmbiguousPath(doc json.Value, path []byte, addsMember bool) 
 	}
 	prefix, names := p.SplitNames()
 	if len(names) != 0 && c.lacksPath(doc, prefix, names, addsMember && p.IsStatic()) {
-		c.Error(errJSONAmbiguous)
+		c.Error(ErrJSONAmbiguous)
 	}
 }
 
@@ -47,17 +48,17 @@ func (c *Ctx) missedPath() bool {
 // missingRootError returns the error for a write below the root of a document that does not exist.
 func (c *Ctx) missingRootError() string {
 	if c.missedPath() {
-		return errJSONNotCreated
+		return ErrJSONNotCreated
 	}
 	return errJSONRoot
 }
 
-// notCreatedError adds errJSONNotCreated to the error of a write, which may be empty.
+// notCreatedError adds ErrJSONNotCreated to the error of a write, which may be empty.
 func notCreatedError(err string) string {
 	if err == "" {
-		return errJSONNotCreated
+		return ErrJSONNotCreated
 	}
-	return errJSONNotCreated + " (" + err + ")"
+	return ErrJSONNotCreated + " (" + err + ")"
 }
 
 // pathWrite describes what a command writes at the end of its path.
@@ -174,7 +175,7 @@ func (ch *jsonChange) open(c *Ctx, i int) (p *json.Path, ed *json.Editor, create
 			ed, err = c.editorOfCopy(0, created, new(string))(p, ch.growth)
 		}
 	} else if len(ed.Matches()) == 0 && c.missedPath() {
-		err = errJSONNotCreated
+		err = ErrJSONNotCreated
 	} else if c.masterMayCreatePaths() {
 		doc, _ := c.document(0, e)
 		c.reportAmbiguousPath(doc, c.Args[i], false)

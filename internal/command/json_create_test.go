@@ -70,7 +70,7 @@ func TestJSONPathThatOnlyTheMasterCreated(t *testing.T) {
 		"JSON.SET k $.x.y 1", "JSON.SET new $.x 1", "JSON.MERGE k $.x.y 1", "JSON.MSET new $.x 1",
 		"JSON.ARRAPPEND k $.x 1", "JSON.NUMINCRBY k $.x 1",
 	} {
-		r.want(line, "-"+errJSONNotCreated+"|")
+		r.want(line, "-"+ErrJSONNotCreated+"|")
 	}
 }
 
@@ -93,7 +93,7 @@ func TestJSONPathThatTheMasterMayHaveCreated(t *testing.T) {
 			r.c.MustObey, r.c.FromRedis812 = true, fromRedis812
 			r.c.Cfg.JsonAutoCreateDeepPaths = setting
 			r.do("JSON.SET", "k", "$", `{"a":{"n":1,"list":[],"both":1},"b":{"both":1}}`)
-			if got := r.do(strings.Fields(line)...); strings.Contains(got, errJSONAmbiguous) != wantError {
+			if got := r.do(strings.Fields(line)...); strings.Contains(got, ErrJSONAmbiguous) != wantError {
 				t.Errorf("%s (from 8.12: %t, setting %d): got %q", line, fromRedis812, setting, got)
 			}
 			return r.parsed("JSON.GET", "k").Str

@@ -3,10 +3,12 @@ package engine
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
+	"vermilion/internal/replication"
 	"vermilion/internal/server/changelog"
 )
 
@@ -49,7 +51,21 @@ func (e *Engine) LookupLogged(origin *Origin, name []byte) *cmdtable.Row {
 // ReportFailure logs and counts the failure of a logged command. row is nil for an unknown command. If fatal is true,
 // ReportFailure panics.
 func (e *Engine) ReportFailure(origin *Origin, c *command.Ctx, row *cmdtable.Row, fatal bool) {
+	e.Counters.NoteFailure(failureOf(c.LastError))
 	e.unexpectedError(origin.local, origin.remote, c, row, fatal)
+}
+
+// failureOf returns the code for an error reply to a logged command.
+func failureOf(reply string) replication.Failure {
+	switch {
+	case strings.HasPrefix(reply, command.ErrDBOutOfRange):
+		return replication.FailureDatabases
+	case strings.HasPrefix(reply, command.ErrJSONNotCreated):
+		return replication.FailurePathMissing
+	case strings.HasPrefix(reply, command.ErrJSONAmbiguous):
+		return replication.FailurePathAmbiguous
+	}
+	return replication.FailureCommand
 }
 
 // ReportSkippedDefinition logs and counts a search definition or module data in an RDB file that cannot be loaded.

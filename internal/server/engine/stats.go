@@ -13,6 +13,7 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/netpoll"
+	"vermilion/internal/replication"
 )
 
 // RowStats holds one event loop's statistics for one command (a row of the command table).
@@ -137,11 +138,23 @@ type counters struct {
 	DefinitionErrors atomic.Int64 // search definitions that could not be loaded
 	CronNs           atomic.Int64 // time that the cron has worked
 	OverLimit        overLimit
+	firstFailure     atomic.Pointer[replication.Failure]
 	peakMemory       atomic.Int64
 	PeakTime         atomic.Int64 // Unix seconds
 	StartMemory      int64
 	// the netpoll counters at the last CONFIG RESETSTAT; written with the gate held exclusively
 	pollAtReset netpoll.Stats
+}
+
+// NoteFailure records a failure unless there was an earlier one, of which it may be only a consequence.
+func (c *counters) NoteFailure(f replication.Failure) { c.firstFailure.CompareAndSwap(nil, &f) }
+
+// FirstFailure returns what NoteFailure has recorded.
+func (c *counters) FirstFailure() replication.Failure {
+	if f := c.firstFailure.Load(); f != nil {
+		return *f
+	}
+	return replication.NoFailure
 }
 
 // overLimit measures how long memory use has stayed over maxmemory despite eviction.
@@ -298,6 +311,7 @@ func (e *Engine) ResetStats() {
 	e.Counters.ReplInput.Store(0)
 	e.Counters.UnexpectedErrors.Store(0)
 	e.Counters.DefinitionErrors.Store(0)
+	e.Counters.firstFailure.Store(nil)
 	e.Counters.CronNs.Store(0)
 	e.Counters.OverLimit.reset()
 	e.Counters.pollAtReset = e.Poll.Stats()

@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/observe/infotext"
+	"vermilion/internal/replication"
 	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
 )
@@ -71,8 +72,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("tracking_total_keys", o.tracking.Table.Keys.Load())
 	i.Num("tracking_total_items", o.tracking.Table.Items.Load())
 	i.Num("tracking_total_prefixes", o.tracking.Prefixes.Count.Load())
-	i.Num("unexpected_error_replies", o.engine.Counters.UnexpectedErrors.Load())
-	i.Num("definition_load_errors", o.engine.Counters.DefinitionErrors.Load())
+	o.infoFailures(i)
 	i.Num("total_error_replies", sum.Errors)
 	i.Num("dump_payload_sanitizations", o.engine.Payloads.Sanitized.Load())
 	loops := o.engine.PollStats()
@@ -99,6 +99,13 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	if o.engine.Conditions.Any(engine.SamplesClusterChecks) {
 		i.Num("cluster_incompatible_ops", keys.ClusterIncompatible)
 	}
+}
+
+// infoFailures writes the fields about data that could not be loaded or replicated.
+func (o *Observer) infoFailures(i *infotext.Writer) {
+	i.Num("unexpected_error_replies", o.engine.Counters.UnexpectedErrors.Load())
+	i.Num("definition_load_errors", o.engine.Counters.DefinitionErrors.Load())
+	i.Word(replication.FailureField, string(o.engine.Counters.FirstFailure()))
 }
 
 func (o *Observer) infoRejected(i *infotext.Writer) {

@@ -120,6 +120,7 @@ func (m *Master) noteVersionError(err error) {
 	var versionErr *snapshot.VersionError
 	if errors.As(err, &versionErr) {
 		m.requiredVersion = versionErr.MinVersion
+		m.engine.Counters.NoteFailure(replication.FailureRDBVersion)
 		m.log.Warningf("%v", err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
+	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/replication"
 	"vermilion/internal/server/listen"
 	"vermilion/internal/server/persistence"
@@ -321,6 +322,9 @@ func (c *snapshotLoad) startKeepalive() (stop func()) {
 // load passes all of src to parse.
 func (c *snapshotLoad) load(src io.Reader, parse persistence.LoadFunc) (err error) {
 	if c.db, err = parse(cancelableReader{c, src}); err != nil {
+		if errors.Is(err, snapshot.ErrDatabases) {
+			c.replicator.engine.Counters.NoteFailure(replication.FailureDatabases)
+		}
 		return err
 	}
 	if n, err := src.Read(make([]byte, 1)); n != 0 || err != io.EOF {

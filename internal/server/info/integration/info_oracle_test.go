@@ -18,7 +18,7 @@ var notCompared = strings.Fields(`
 	compressed_values compressed_values_plain_bytes compressed_values_bytes compression_saved_bytes
 	compression_dictionaries compression_dictionary_bytes
 	total_compressions total_decompressions compression_cpu_milliseconds decompression_cpu_milliseconds
-	definition_load_errors
+	definition_load_errors repl_first_failure
 	mem_replica_full_sync_buffer expired_subkeys expired_subkeys_active
 	expired_keys_active
 	mem_clients_normal_shared mem_clients_normal_unshared used_memory_peak_time

@@ -238,12 +238,12 @@ func (j *job) load(p *part) error {
 	}
 	for j.databases = max(j.databases, minDatabases); j.databases <= maxDatabases; j.databases *= 16 {
 		err := j.tryLoad(p, nil)
-		if j.lacksDeepPaths(err) && strings.Contains(err.Error(), "the path does not exist") {
+		if errors.Is(err, errPathMissing) && !j.sawNewPath && j.DeepPaths == "" {
 			j.sawNewPath = true
 			j.result.Warnings = append(j.result.Warnings, "the log was replayed with "+deepPathsParameter+" yes")
 			err = j.tryLoad(p, nil)
 		}
-		if j.lacksDeepPaths(err) { // the write is valid with either setting, but has different effects
+		if errors.Is(err, errPathAmbiguous) { // the write is valid with either setting, but has different effects
 			return fmt.Errorf("%w; pass the source's setting as --%s yes or no", err, deepPathsParameter)
 		}
 		if errors.Is(err, errCommand) {
@@ -256,15 +256,8 @@ func (j *job) load(p *part) error {
 	return fmt.Errorf("the backup has more than %d databases", maxDatabases)
 }
 
-// deepPathsParameter changes the meaning of the JSON commands that Redis propagates. The scratch server names it in the
-// error for a command that needs it.
+// deepPathsParameter changes the meaning of the JSON commands that Redis propagates.
 const deepPathsParameter = "json-auto-create-deep-paths"
-
-// lacksDeepPaths reports whether a replay has failed with err because deepPathsParameter was not set.
-func (j *job) lacksDeepPaths(err error) bool {
-	isSet := j.sawNewPath || j.DeepPaths != ""
-	return !isSet && errors.Is(err, errCommand) && strings.Contains(err.Error(), deepPathsParameter)
-}
 
 // scratchArgs returns the options of a scratch server.
 func (j *job) scratchArgs() (args []string) {

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -43,8 +44,10 @@ client-query-buffer-limit 1024gb
 `
 
 const (
-	maxWarnings  = 4                // lines of the scratch server's log that an error quotes
-	loginTimeout = 10 * time.Second // for a connection to the master's port to give the password
+	maxWarnings   = 4                // lines of the scratch server's log that an error quotes
+	loginTimeout  = 10 * time.Second // for a connection to the master's port to give the password
+	causeTimeout  = time.Minute      // for the server to tell why it has failed
+	checkInterval = 4 << 20          // bytes of commands after which a replay looks for a failure
 )
 
 // These failures are overcome by trying again with other settings.
@@ -56,7 +59,20 @@ var (
 var (
 	errCommand    = errors.New("a recorded write cannot be replayed")
 	errDefinition = errors.New("a search index or module data cannot be restored (--match '*' restores only the keys)")
+
+	// These cases of errCommand concern deepPathsParameter.
+	errPathMissing   = fmt.Errorf("%w", errCommand)
+	errPathAmbiguous = fmt.Errorf("%w", errCommand)
 )
+
+// causes has the error for each failure code of the server.
+var causes = map[replication.Failure]error{
+	replication.FailureDatabases:     errDatabases,
+	replication.FailureRDBVersion:    errFormat,
+	replication.FailurePathMissing:   errPathMissing,
+	replication.FailurePathAmbiguous: errPathAmbiguous,
+	replication.FailureCommand:       errCommand,
+}
 
 // scratch is a temporary redis-server whose master is this program. A replica accepts everything that a master
 // propagates, never expires or evicts a key, and can load a snapshot without a file. Its methods return the errors of
@@ -66,16 +82,16 @@ type scratch struct {
 	ctx      context.Context // canceling it kills the server
 	cancel   context.CancelFunc
 	dir      string        // holds only the socket
-	exited   chan struct{} // closed when the process has ended; the next three fields are valid from then on
+	exited   chan struct{} // closed when the process has ended; the next two fields are valid from then on
 	exit     error
 	warnings []string
-	failed   bool // a command has failed
 
-	client *remote.Conn
-	link   net.Conn // the replication link
-	acks   *bufio.Reader
-	out    []byte // commands that are not sent yet
-	offset int64  // the bytes of commands that are sent
+	client  *remote.Conn
+	link    net.Conn // the replication link
+	acks    *bufio.Reader
+	out     []byte // commands that are not sent yet
+	offset  int64  // the bytes of commands that are sent
+	checked int64  // the offset at the last look for a failure
 }
 
 // findServer returns the redis-server next to this program, or else the one in PATH.
@@ -132,7 +148,7 @@ func startScratch(ctx context.Context, program string, databases int, args []str
 
 func (s *scratch) socket() string { return filepath.Join(s.dir, "socket") }
 
-// supervise runs the server and collects its warnings. It kills the server as soon as a command fails.
+// supervise runs the server and collects its warnings. They are only quoted to the user, and decide nothing.
 func (s *scratch) supervise(cmd *exec.Cmd) {
 	defer close(s.exited)
 	defer s.cancel()
@@ -156,8 +172,6 @@ func (s *scratch) supervise(cmd *exec.Cmd) {
 		line = strings.TrimSpace(line)
 		if _, failure, ok := strings.Cut(line, "sending an error to its master: "); ok {
 			line = "a command failed with " + failure
-			s.failed = true
-			s.cancel()
 		}
 		isAdvice := strings.HasPrefix(strings.ToUpper(line), "WARNING") // about the settings of the machine
 		if line != "" && line != "Reading config from stdin" && !isAdvice && len(s.warnings) < maxWarnings {
@@ -169,24 +183,27 @@ func (s *scratch) supervise(cmd *exec.Cmd) {
 	}
 }
 
-// explain stops the server after the error err, and returns the cause that its log gives, or else err.
+// cause returns the error for the server's failure code, or nil if it gives none.
+func (s *scratch) cause() error {
+	if s.client == nil {
+		return nil
+	}
+	defer time.AfterFunc(causeTimeout, s.cancel).Stop()
+	info, _ := s.client.Info("stats") // the server may have exited
+	return causes[replication.Failure(info[replication.FailureField])]
+}
+
+// explain stops the server after the error err. It returns the cause that the server gives, or else err, together with
+// the server's warnings.
 func (s *scratch) explain(err error) error {
+	err = cmp.Or(s.cause(), err)
 	s.cancel()
 	<-s.exited
-	text := strings.Join(s.warnings, "; ")
 	switch {
 	case s.parent.Err() != nil:
 		return context.Cause(s.parent)
-	case strings.Contains(text, "configured to handle more than"), strings.Contains(text, "DB index is out of range"):
-		return errDatabases
-	case strings.Contains(text, "of the RDB format, but version"):
-		return errFormat
-	case s.failed:
-		return fmt.Errorf("%w: %s", errCommand, text)
-	case errors.Is(err, errDefinition):
-		return fmt.Errorf("%w: %s", err, text)
-	case text != "":
-		return fmt.Errorf("the temporary server reports: %s", text)
+	case len(s.warnings) > 0:
+		return fmt.Errorf("%w; the temporary server reports: %s", err, strings.Join(s.warnings, "; "))
 	case s.exit != nil:
 		return fmt.Errorf("the temporary server: %w", s.exit)
 	}
@@ -268,7 +285,10 @@ func (s *scratch) flush() error {
 	n, err := s.link.Write(s.out)
 	s.offset += int64(n)
 	s.out = s.out[:0]
-	return err
+	if err != nil || s.offset-s.checked < checkInterval {
+		return err
+	}
+	return s.checkCommands()
 }
 
 // sync waits until the server has applied all commands. It returns an error if one of them has failed.
@@ -278,6 +298,12 @@ func (s *scratch) sync() error {
 	if err := errors.Join(s.flush(), s.awaitAck(end)); err != nil {
 		return err
 	}
+	return s.checkCommands()
+}
+
+// checkCommands returns errCommand if one of the commands that the server has applied so far has failed.
+func (s *scratch) checkCommands() error {
+	s.checked = s.offset
 	return s.checkCounter("unexpected_error_replies", errCommand)
 }
 
