@@ -142,9 +142,8 @@ func (b *builder) installInto(root string, p platform, manuals map[string][]byte
 		return err
 	}
 	// bash-completion loads a script by the name of the program.
-	script := completion(names)
 	for _, name := range names {
-		texts["usr/share/bash-completion/completions/"+name] = script
+		texts["usr/share/bash-completion/completions/"+name] = completion(name)
 	}
 	for path, text := range texts {
 		path = filepath.Join(root, filepath.FromSlash(path))

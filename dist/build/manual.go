@@ -52,14 +52,16 @@ func (b *builder) summary(name string) (string, error) {
 }
 
 // subcommandLine matches a line of redis-backup's usage text that names a subcommand.
-var subcommandLine = regexp.MustCompile(`(?m)^  ([a-z]+) [A-Z]`)
+var subcommandLine = regexp.MustCompile(`(?m)^  ([a-z]+) +[A-Z]`)
 
 // fullHelp returns the usage text of a program, followed by those of its subcommands.
 func fullHelp(dir, name string) string {
 	text := help(dir, name)
 	if name == "redis-backup" {
 		for _, match := range subcommandLine.FindAllStringSubmatch(text, -1) {
-			text += "\n" + help(dir, name, match[1])
+			if match[1] != "completion" {
+				text += "\n" + help(dir, name, match[1])
+			}
 		}
 	}
 	return text
@@ -90,8 +92,13 @@ func (b *builder) manual(name, summary, help string) []byte {
 
 var roff = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`).Replace
 
-// completion returns a bash completion script for the options of all programs and the commands of redis-cli.
-func completion(programs []string) []byte {
+// completion returns a program's bash completion script. The programs that use cobra generate theirs. For the others,
+// it completes the options, and the commands of redis-cli.
+func completion(program string) []byte {
+	switch program {
+	case "redis-backup", "redis-console", "redis-migrate", "redis-pod":
+		return fmt.Appendf(nil, "source <(%s completion bash)\n", program)
+	}
 	var commands []string
 	for _, row := range cmdtable.GroupTable().All() {
 		if !strings.Contains(row.FullName(), "|") {
@@ -99,12 +106,9 @@ func completion(programs []string) []byte {
 		}
 	}
 	return fmt.Appendf(nil, `_vermilion() {
-	local program=${1##*/} word=$2 words= earlier subcommand=
-	if [[ $program == redis-backup && $COMP_CWORD -gt 1 ]]; then
-		subcommand=${COMP_WORDS[1]}
-	fi
+	local program=${1##*/} word=$2 words= earlier
 	if [[ $word == -* ]]; then
-		words=$("$1" $subcommand --help 2>&1 | grep -oE -- '(^|[ ,])--?[a-z0-9][a-z0-9-]*')
+		words=$("$1" --help 2>&1 | grep -oE -- '(^|[ ,])--?[a-z0-9][a-z0-9-]*')
 	elif [[ $program == redis-cli ]]; then
 		words='%s'
 		for earlier in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
@@ -114,5 +118,5 @@ func completion(programs []string) []byte {
 	mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
 }
 complete -o default -F _vermilion %s
-`, strings.Join(commands, " "), strings.Join(programs, " "))
+`, strings.Join(commands, " "), program)
 }

@@ -6,15 +6,13 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"vermilion/internal/tools/backup/repository"
 )
 
-const listUsage = `Usage: redis-backup list [options] REPOSITORY
-
-Shows the time ranges that can be restored, the gaps between them, and their sizes. It needs no key.
-
-  --json             Print the result as JSON.
-`
+const listHelp = `
+Shows the time ranges that can be restored, the gaps between them, and their sizes. It needs no key.`
 
 type listedPeriod struct {
 	Shard string    `json:"shard,omitempty"`
@@ -39,11 +37,16 @@ type listing struct {
 	Bytes   int64          `json:"bytes"`
 }
 
-func listCommand(ctx context.Context, in *invocation) error {
-	repo, err := in.openRepository()
-	if err != nil {
-		return err
+func (in *invocation) listCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "list [options] REPOSITORY",
+		Short: "Show the time ranges that can be restored",
+		Long:  listHelp,
 	}
+	return in.reader(c, in.list)
+}
+
+func (in *invocation) list(ctx context.Context, repo *repository.Repository) error {
 	c, err := listObjects(ctx, repo)
 	if err != nil {
 		return err

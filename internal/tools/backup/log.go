@@ -12,45 +12,45 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/restore"
 	"vermilion/internal/tools/progress"
 )
 
-const logUsage = `Usage: redis-backup log [options] REPOSITORY
-
+const logHelp = `
 Shows the recorded writes with their time, position and database, one shard after the other. These are the commands
 that the server sent to its replicas: a script appears as its effects, and an expired key as DEL or UNLINK. Long
 commands are shortened, except with --json, which instead replaces bytes that are not UTF-8.
+` + positionHelp
 
-  --command NAME     Show only this command. May be repeated.
-  --key PATTERN      Show only commands on a key that matches the glob-style pattern, and those that affect whole
-                     databases, such as FLUSHALL.
-  --since TIME       Start at this time.
-  --until TIME       Stop at this time.
-` + readOptions + positionHelp
-
-func logCommand(ctx context.Context, in *invocation) error {
-	var filter restore.Filter
-	in.flags.Func("command", "", func(name string) error {
-		filter.Commands = append(filter.Commands, name)
-		return nil
-	})
-	in.textFlag(&filter.Key, "key")
-	in.timeFlag(&filter.Since, "since")
-	in.timeFlag(&filter.Until, "until")
-	repo, err := in.openRepository()
-	if err != nil {
-		return err
+func (in *invocation) logCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "log [options] REPOSITORY",
+		Short: "Show the recorded writes, for example to find a FLUSHALL",
+		Long:  logHelp,
 	}
+	var filter restore.Filter
+	f := c.Flags()
+	f.StringArrayVar(&filter.Commands, "command", nil, "show only the command `NAME`; may be repeated")
+	textFlag(f, &filter.Key, "key", "show only commands on a key that matches the glob-style `PATTERN`, and those "+
+		"that affect whole databases, such as FLUSHALL")
+	timeFlag(f, &filter.Since, "since", "start at this `TIME`")
+	timeFlag(f, &filter.Until, "until", "stop at this `TIME`")
+	return in.reader(c, func(ctx context.Context, repo *repository.Repository) error {
+		return in.printLog(ctx, repo, filter)
+	})
+}
+
+func (in *invocation) printLog(ctx context.Context, repo *repository.Repository, filter restore.Filter) error {
 	c, err := listObjectsUpTo(ctx, repo, cmp.Or(filter.Until, time.Now()))
 	if err != nil {
 		return err
 	}
 	for _, g := range c.Gaps() {
 		if filter.Overlaps(g.Period) {
-			fmt.Fprintf(in.stderr, "redis-backup: writes of %s may be missing between %s and %s\n", g.Shard,
-				showTime(g.From), showTimeUp(g.To))
+			in.log.Warn("writes may be missing", "shard", g.Shard, "from", showTime(g.From), "to", showTimeUp(g.To))
 		}
 	}
 	var bar progress.Bar

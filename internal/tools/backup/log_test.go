@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"flag"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -34,8 +33,9 @@ func TestLogWaitsForRunningBackup(t *testing.T) {
 		for _, pause := range []time.Duration{time.Millisecond, time.Second} { // the second time, nothing follows
 			time.Sleep(pause)
 			var out strings.Builder
-			in := &invocation{flags: flag.NewFlagSet("", flag.ContinueOnError), args: []string{dir}, stdout: &out}
-			if err := logCommand(t.Context(), in); err != nil || !strings.Contains(out.String(), "FLUSHALL") {
+			c := (&invocation{stdout: &out}).logCommand()
+			c.SetArgs([]string{dir})
+			if err := c.ExecuteContext(t.Context()); err != nil || !strings.Contains(out.String(), "FLUSHALL") {
 				t.Errorf("got %q, %v", &out, err)
 			}
 		}

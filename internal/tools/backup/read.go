@@ -7,8 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/store"
+	"vermilion/internal/tools/cmdline"
 )
 
 // This file has what the subcommands that read a repository share. With --json, they print the following, with times
@@ -29,33 +33,22 @@ for the start of that command or transaction.
 A TIME is in RFC 3339, such as 2026-12-28T14:05:00Z, or a duration before now, such as 15m or 2d.
 `
 
-const readOptions = `  --identity FILE    Decrypt with the age keys in FILE. May be repeated.
-  --json             Print the result as JSON.
-`
-
-const serverOption = `  --server PROGRAM   Vermilion's redis-server, which replays the backup
-                     (default: the one next to redis-backup, or in PATH).
-  --compress-values  Replay with value-compression, for data that fits into memory only when it is compressed.
-  --json-auto-create-deep-paths yes|no
-                     The setting of a source that runs Redis 8.12 or later.
-`
-
-// openRepository adds --identity to the flags, parses the command line, and opens the repository that it names.
-func (in *invocation) openRepository() (*repository.Repository, error) {
-	var identities []string
-	in.flags.Func("identity", "", func(name string) error {
-		identities = append(identities, name)
-		return nil
-	})
-	operands, err := in.parse("REPOSITORY")
-	if err != nil {
-		return nil, err
+// reader completes a subcommand whose operand is a repository, which it opens for run.
+func (in *invocation) reader(c *cobra.Command, run func(context.Context, *repository.Repository) error) *cobra.Command {
+	c.Flags().StringArrayVar(&in.identities, "identity", nil, "decrypt with the age keys in `FILE`; may be repeated")
+	c.Args = cmdline.Operands("REPOSITORY")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		s, err := store.Open(args[0])
+		if err != nil {
+			return err
+		}
+		repo, err := repository.Open(s, in.identities...)
+		if err != nil {
+			return err
+		}
+		return run(c.Context(), repo)
 	}
-	s, err := store.Open(operands[0])
-	if err != nil {
-		return nil, err
-	}
-	return repository.Open(s, identities...)
+	return c
 }
 
 // listObjects returns the catalog of a repository. An empty one is an error, because its name is probably wrong.
@@ -69,8 +62,8 @@ func listObjects(ctx context.Context, repo *repository.Repository) (*repository.
 
 // textFlag defines a flag that narrows a selection. An empty value, as from an unset shell variable, is an error,
 // because it would select everything.
-func (in *invocation) textFlag(value *string, name string) {
-	in.flags.Func(name, "", func(text string) error {
+func textFlag(f *pflag.FlagSet, value *string, name, usage string) {
+	f.Func(name, usage, func(text string) error {
 		if text == "" {
 			return errors.New("must not be empty")
 		}
@@ -80,8 +73,8 @@ func (in *invocation) textFlag(value *string, name string) {
 }
 
 // timeFlag defines a flag whose value is a TIME.
-func (in *invocation) timeFlag(t *time.Time, name string) {
-	in.flags.Func(name, "", func(text string) (err error) {
+func timeFlag(f *pflag.FlagSet, t *time.Time, name, usage string) {
+	f.Func(name, usage, func(text string) (err error) {
 		var age time.Duration
 		if durationFlag(&age)(text) == nil {
 			*t = time.Now().Add(-age).UTC()

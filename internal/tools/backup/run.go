@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -17,52 +16,90 @@ import (
 	"sync"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"vermilion/internal/base/num"
 	"vermilion/internal/tools/backup/archive"
 	"vermilion/internal/tools/backup/store"
+	"vermilion/internal/tools/cmdline"
 	"vermilion/internal/tools/progress"
 )
 
-const runUsage = `Usage: redis-backup run [options] SOURCE REPOSITORY
-
+const runHelp = `
 Follows SOURCE as a replica does, and stores snapshots (bases) and every write in REPOSITORY. SIGTERM stops it after
 everything is stored. The next run continues where this one stopped, if the server's backlog allows.
 
 SOURCE is host[:port], a Unix socket, redis://[[user:]password@]host[:port] (rediss:// for TLS) or
 sentinel://host:port[,...]/master. Any node of a Raft group or a cluster stands for all of it; separate several with
-commas, so that the program can start while one is down. The password can also be set in REDIS_BACKUP_SOURCE_PASSWORD.
+commas, so that the program can start while one is down. With sentinel://, any TLS option turns TLS on.
 REPOSITORY is a directory or s3://bucket/prefix.
 
 The user needs these ACL rules, and in a Raft group also +raft|status:
-  ` + archive.Privileges + `
-
-  --retain DURATION         Keep what is needed to restore any time this far back, such as 36h or 30d (default: 7d).
-                            0 keeps everything.
-  --base-interval DURATION  Take a base this often, and whenever the log has outgrown the last one (default: 1d).
-  --merge-interval DURATION
-                            Merge small segments and prune this often (default: 1m).
-  --recipient KEY           Encrypt to this age public key, or to the keys in this file. May be repeated.
-  --spool DIRECTORY         Where data waits for the repository (default: in the user's cache directory).
-  --spool-limit SIZE        Stop following while this much is waiting (default: 1gb).
-  --metrics ADDRESS         Serve Prometheus metrics at http://ADDRESS/metrics.
-  --cacert FILE, --cert FILE, --key FILE, --insecure
-                            TLS options, as in redis-cli. With sentinel://, they turn TLS on.
-  --json                    Write the log as JSON lines.
-`
+  ` + archive.Privileges
 
 const day = 24 * time.Hour
 
-func runCommand(ctx context.Context, in *invocation) error {
-	o, metricsAddress, err := parseRunOptions(in)
-	if err != nil {
-		return err
+func (in *invocation) runCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "run [options] SOURCE REPOSITORY",
+		Short: "Record snapshots and every write, until stopped",
+		Long:  runHelp,
+		Args:  cmdline.Operands("SOURCE", "REPOSITORY"),
 	}
+	o := archiveFlags(c.Flags())
+	metricsAddress := c.Flags().String("metrics", "", "serve Prometheus metrics at http://`ADDRESS`/metrics")
+	connection := cmdline.ConnectionFlags(c.Flags(), "", archive.PasswordVariable)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if o.BaseInterval == 0 || o.MergeInterval == 0 || o.MergeInterval > time.Hour {
+			return cmdline.Usage(errors.New("the intervals must be positive, and --merge-interval at most 1h"))
+		}
+		source, err := parseServer(args[0], connection)
+		if err != nil {
+			return err
+		}
+		o.Source = *source
+		if o.Store, err = store.Open(args[1]); err != nil {
+			return cmdline.Usage(err)
+		}
+		if o.Spool, err = spoolFor(o.Spool, args[1]); err != nil {
+			return err
+		}
+		return in.archive(c.Context(), *o, *metricsAddress)
+	}
+	return c
+}
+
+func archiveFlags(f *pflag.FlagSet) *archive.Options {
+	o := &archive.Options{Retention: 7 * day, BaseInterval: day, MergeInterval: time.Minute, SpoolLimit: 1 << 30}
+	f.Func("retain", "keep what is needed to restore any time within this `DURATION`, such as 36h or 30d "+
+		"(default 7d); 0 keeps everything", durationFlag(&o.Retention))
+	f.Func("base-interval", "take a base every `DURATION` (default 1d), and whenever the log has outgrown the last one",
+		durationFlag(&o.BaseInterval))
+	f.Func("merge-interval", "merge small segments and prune every `DURATION` (default 1m)",
+		durationFlag(&o.MergeInterval))
+	f.StringArrayVar(&o.Recipients, "recipient", nil,
+		"encrypt to this age public `KEY`, or to the keys in this file; may be repeated")
+	f.StringVar(&o.Spool, "spool", "",
+		"the `DIRECTORY` where data waits for the repository (default: in the user's cache directory)")
+	f.Func("spool-limit", "stop following while data of this `SIZE` is waiting (default 1gb)", func(text string) error {
+		size, ok := num.ParseMemory([]byte(text))
+		o.SpoolLimit = int64(size)
+		if !ok || o.SpoolLimit < 1<<20 {
+			return errors.New("not a size of at least 1mb")
+		}
+		return nil
+	})
+	return o
+}
+
+// archive runs the backup until ctx is canceled.
+func (in *invocation) archive(ctx context.Context, o archive.Options, metricsAddress string) error {
 	terminal := &terminal{out: in.stderr}
 	if in.json {
 		o.Log = slog.New(slog.NewJSONHandler(in.stdout, nil))
 	} else {
-		log.SetOutput(terminal)
-		o.Log = slog.Default()
+		o.Log = cmdline.NewLogger(terminal)
 	}
 	archiver, err := archive.New(o)
 	if err != nil {
@@ -87,46 +124,6 @@ func runCommand(ctx context.Context, in *invocation) error {
 		drawing.Go(func() { terminal.showBases(ctx, archiver) })
 	}
 	return archiver.Run(ctx)
-}
-
-func parseRunOptions(in *invocation) (o archive.Options, metricsAddress string, err error) {
-	o = archive.Options{Retention: 7 * day, BaseInterval: day, MergeInterval: time.Minute, SpoolLimit: 1 << 30}
-	f := in.flags
-	f.Func("retain", "", durationFlag(&o.Retention))
-	f.Func("base-interval", "", durationFlag(&o.BaseInterval))
-	f.Func("merge-interval", "", durationFlag(&o.MergeInterval))
-	f.Func("recipient", "", func(text string) error {
-		o.Recipients = append(o.Recipients, text)
-		return nil
-	})
-	f.StringVar(&o.Spool, "spool", "", "")
-	f.Func("spool-limit", "", func(text string) error {
-		size, ok := num.ParseMemory([]byte(text))
-		o.SpoolLimit = int64(size)
-		if !ok || o.SpoolLimit < 1<<20 {
-			return errors.New("not a size of at least 1mb")
-		}
-		return nil
-	})
-	f.StringVar(&metricsAddress, "metrics", "", "")
-	encryption := in.tlsFlags()
-	operands, err := in.parse("SOURCE", "REPOSITORY")
-	if err != nil {
-		return o, "", err
-	}
-	if o.BaseInterval == 0 || o.MergeInterval == 0 || o.MergeInterval > time.Hour {
-		return o, "", usageError{errors.New("the intervals must be positive, and --merge-interval at most 1h")}
-	}
-	source, err := parseServer(operands[0], archive.PasswordVariable, encryption)
-	if err != nil {
-		return o, "", err
-	}
-	o.Source = *source
-	if o.Store, err = store.Open(operands[1]); err != nil {
-		return o, "", usageError{err}
-	}
-	o.Spool, err = spoolFor(o.Spool, operands[1])
-	return o, metricsAddress, err
 }
 
 // durationFlag returns a parser for a duration that is not negative. Unlike in Go's syntax, 30d is 30 days.

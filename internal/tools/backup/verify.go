@@ -5,23 +5,28 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/spf13/cobra"
+
+	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/restore"
 )
 
-const verifyUsage = `Usage: redis-backup verify [options] REPOSITORY
-
+const verifyHelp = `
 Reads and checks every object, and restores the end of every time range into a temporary server. The exit code is 1 if
-there is a problem.
+there is a problem.`
 
-` + serverOption + readOptions
-
-func verifyCommand(ctx context.Context, in *invocation) error {
-	var o restore.Options
-	in.serverFlags(&o)
-	repo, err := in.openRepository()
-	if err != nil {
-		return err
+func (in *invocation) verifyCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "verify [options] REPOSITORY",
+		Short: "Check every object and try restoring",
+		Long:  verifyHelp,
 	}
+	var o restore.Options
+	serverFlags(c.Flags(), &o)
+	return in.reader(c, func(ctx context.Context, repo *repository.Repository) error { return in.verify(ctx, repo, o) })
+}
+
+func (in *invocation) verify(ctx context.Context, repo *repository.Repository, o restore.Options) error {
 	r, err := restore.Verify(ctx, repo, o)
 	if err != nil {
 		return err

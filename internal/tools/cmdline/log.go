@@ -21,11 +21,12 @@ type lineHandler struct {
 
 func (lineHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
 
+// WithAttrs implements slog.Handler.
 func (h lineHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return lineHandler{h.out, slices.Concat(h.attrs, attrs)}
 }
 
-// WithGroup leaves the names of attributes unqualified.
+// WithGroup implements slog.Handler. It leaves the names of attributes unqualified.
 func (h lineHandler) WithGroup(string) slog.Handler { return h }
 
 func (h lineHandler) Handle(ctx context.Context, r slog.Record) error {

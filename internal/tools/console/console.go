@@ -4,10 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
-	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -17,11 +16,14 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"vermilion/internal/net/tlsconf"
+	"vermilion/internal/tools/cmdline"
 )
 
-const usage = `Usage: redis-console [options] [SERVER ...]
-
+const description = `
 Serves a web UI for Vermilion, Redis and Valkey: standalone, in a cluster, in a Raft group or with Sentinel.
 Users log in with their user name and password for the server.
 
@@ -32,15 +34,7 @@ SERVER is one of:
   sentinel://host:port[,...]/master
 Options for a server follow its address:
   ?name=orders&group=Shop&color=red&production&readonly
-
-Options:
 `
-
-// Exit codes.
-const (
-	exitError = 1
-	exitUsage = 2
-)
 
 // transferTimeout limits the time to read a request and the time to write its response. Streaming responses set their
 // own deadlines.
@@ -49,6 +43,8 @@ const transferTimeout = 3 * time.Minute
 // options holds the parsed command line.
 type options struct {
 	targets        []*target
+	serversFile    string
+	tls            tlsconf.Client // for the servers
 	listen         string
 	cert, key      string // certificate and key files for HTTPS; empty for HTTP
 	allowPlainHTTP bool   // allow plain HTTP on a non-loopback address
@@ -59,80 +55,65 @@ type options struct {
 
 // Main runs redis-console until SIGINT or SIGTERM and returns the exit code. args excludes the program name.
 func Main(args []string, stdout, stderr io.Writer) int {
-	o, err := parseOptions(args, stderr)
-	switch {
-	case errors.Is(err, flag.ErrHelp):
-		return 0
-	case err != nil:
-		fmt.Fprintf(stderr, "redis-console: %v\n", err)
-		return exitUsage
+	o := &options{}
+	root := &cobra.Command{Use: "redis-console [options] [SERVER ...]", Long: description, Args: cobra.ArbitraryArgs}
+	o.defineFlags(root.Flags())
+	root.RunE = func(c *cobra.Command, args []string) error {
+		if err := o.complete(args); err != nil {
+			return cmdline.Usage(err)
+		}
+		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+		defer stop()
+		return serve(ctx, o, stdout, cmdline.NewLogger(stderr))
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := serve(ctx, o, stdout, stderr); err != nil {
-		fmt.Fprintf(stderr, "redis-console: %v\n", err)
-		return exitError
-	}
-	return 0
+	status, _ := cmdline.Run(root, args, stdout, stderr)
+	return status
 }
 
-func parseOptions(args []string, stderr io.Writer) (*options, error) {
-	o := &options{}
-	f := flag.NewFlagSet("redis-console", flag.ContinueOnError)
-	f.SetOutput(stderr)
-	f.Usage = func() {
-		io.WriteString(stderr, usage)
-		f.PrintDefaults()
-	}
-	f.StringVar(&o.listen, "listen", "127.0.0.1:8001", "`address` to listen on; port 0 picks a free port")
-	f.StringVar(&o.cert, "page-cert", "", "certificate `file` for serving HTTPS")
-	f.StringVar(&o.key, "page-key", "", "private key `file` for --page-cert")
+func (o *options) defineFlags(f *pflag.FlagSet) {
+	f.StringVar(&o.listen, "listen", "127.0.0.1:8001", "`ADDRESS` to listen on; port 0 picks a free port")
+	f.StringVar(&o.cert, "page-cert", "", "certificate `FILE` for serving HTTPS")
+	f.StringVar(&o.key, "page-key", "", "private key `FILE` for --page-cert")
 	f.BoolVar(&o.allowPlainHTTP, "plain", false, "allow remote access over plain HTTP, for use behind an HTTPS proxy")
 	f.TextVar(&o.proxy, "proxy", netip.Addr{},
-		"IP `address` of a reverse proxy whose X-Forwarded-For header is trusted")
-	f.Func("name", "host `name` to accept in addition to localhost; may be repeated", func(name string) error {
+		"IP `ADDRESS` of a reverse proxy whose X-Forwarded-For header is trusted")
+	f.Func("name", "host `NAME` to accept in addition to localhost; may be repeated", func(name string) error {
 		o.names = append(o.names, strings.ToLower(name))
 		return nil
 	})
-	f.DurationVar(&o.sessionTimeout, "session", 30*time.Minute, "idle `time` after which a session expires")
-	list := f.String("servers", "", "`file` with one SERVER per line")
-	var tlsOptions tlsconf.Client
-	f.StringVar(&tlsOptions.CACert, "cacert", "",
-		"CA certificate `file` for verifying the server (default: the system's CAs)")
-	f.StringVar(&tlsOptions.CACertDir, "cacertdir", "", "`directory` of CA certificates")
-	f.StringVar(&tlsOptions.Cert, "cert", "", "client certificate `file` for mutual TLS with the server")
-	f.StringVar(&tlsOptions.Key, "key", "", "private key `file` for --cert")
-	f.BoolVar(&tlsOptions.Insecure, "insecure", false, "do not verify the server's certificate")
-	if err := f.Parse(args); err != nil {
-		return nil, err
-	}
-	texts := f.Args()
-	if *list != "" {
-		more, err := readTargets(*list)
+	f.DurationVar(&o.sessionTimeout, "session", 30*time.Minute, "idle `TIME` after which a session expires")
+	f.StringVar(&o.serversFile, "servers", "", "`FILE` with one SERVER per line")
+	cmdline.TLSFlags(f, "", &o.tls)
+}
+
+// complete adds the servers that are given as operands or in a file, and checks the options.
+func (o *options) complete(texts []string) error {
+	if o.serversFile != "" {
+		more, err := readTargets(o.serversFile)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		texts = append(texts, more...)
 	}
 	var err error
 	if o.targets, err = parseTargets(texts); err != nil {
-		return nil, err
+		return err
 	}
 	for _, t := range o.targets {
 		if t.server.TLS {
-			if t.server.TLSConfig, err = tlsOptions.Config(); err != nil {
-				return nil, err
+			if t.server.TLSConfig, err = o.tls.Config(); err != nil {
+				return err
 			}
 		}
 	}
 	if (o.cert == "") != (o.key == "") {
-		return nil, errors.New("--page-cert and --page-key must be used together")
+		return errors.New("--page-cert and --page-key must be used together")
 	}
-	return o, nil
+	return nil
 }
 
 // serve runs the HTTP server until ctx is canceled.
-func serve(ctx context.Context, o *options, stdout, stderr io.Writer) error {
+func serve(ctx context.Context, o *options, stdout io.Writer, log *slog.Logger) error {
 	l, err := net.Listen("tcp", o.listen)
 	if err != nil {
 		return err
@@ -170,7 +151,7 @@ func serve(ctx context.Context, o *options, stdout, stderr io.Writer) error {
 		// doubled, because net/http starts this timeout before the request body is read
 		WriteTimeout: 2 * transferTimeout,
 		IdleTimeout:  2 * time.Minute,
-		ErrorLog:     log.New(stderr, "redis-console: ", 0),
+		ErrorLog:     slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	go func() {
 		<-ctx.Done()

@@ -48,7 +48,7 @@ func (m *migration) compare() error {
 	}
 	m.report.endPhase()
 	if err == nil {
-		m.report.logf("compared %d keys: %d differ", done, m.report.problemCount()-before)
+		m.report.printf("compared %d keys: %d differ", done, m.report.problemCount()-before)
 		err = m.compareOutsideKeys(to)
 	}
 	return err

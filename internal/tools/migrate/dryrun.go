@@ -81,10 +81,10 @@ func (d *dryRun) checkDatabases() error {
 	for _, db := range slices.Sorted(maps.Keys(d.databases)) {
 		targetDB, ok := d.Scope.db(db)
 		if !ok {
-			d.report.logf("database %d: %d keys, not selected", db, d.databases[db])
+			d.report.printf("database %d: %d keys, not selected", db, d.databases[db])
 			continue
 		}
-		d.report.logf("database %d: %d keys, into database %d", db, d.databases[db], targetDB)
+		d.report.printf("database %d: %d keys, into database %d", db, d.databases[db], targetDB)
 		if _, err := d.to.run(targetDB, "", "PING"); err != nil {
 			d.report.problem("database %d cannot be selected in the target: %v", targetDB, err)
 		}
@@ -123,7 +123,7 @@ func (d *dryRun) checkTypes() error {
 				d.types[name], name)
 		}
 	}
-	d.report.logf("keys by type: %s", strings.Join(counts, ", "))
+	d.report.printf("keys by type: %s", strings.Join(counts, ", "))
 	return nil
 }
 
@@ -273,7 +273,7 @@ func (d *dryRun) checkDefinitions(all *definitions) error {
 	if all.isEmpty() || !d.search.selected() {
 		return nil
 	}
-	d.report.logf("%d search indexes", len(all.indexes))
+	d.report.printf("%d search indexes", len(all.indexes))
 	unknown, err := d.to.unknownCommands([]string{"FT._DROPINDEXIFX"})
 	if len(unknown) > 0 {
 		d.report.problem("%d search indexes and %d dictionaries cannot be copied: %s", len(all.indexes),

@@ -160,7 +160,7 @@ func (m *migration) copyMissingKeys() error {
 	if _, err := aof.NewReader(in.Rest(), 0).Next(); err != io.EOF {
 		m.report.problem("%s continues after its snapshot, and --missing-keys does not replay commands", m.From)
 	}
-	m.report.logf("%d keys selected, of which the target already had %d", m.report.keys.Load(),
+	m.report.printf("%d keys selected, of which the target already had %d", m.report.keys.Load(),
 		m.report.existing.Load())
 	return s.checkEvictions()
 }

@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -12,13 +11,16 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"vermilion/internal/base/num"
 	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/tools/cmdline"
 )
 
-const usage = `Usage: redis-migrate [options] SOURCE TARGET
-
+const description = `
 Copies all keys from the source to the target, then replicates the source's changes until the
 cutover. After any interruption, run the same command again to resume.
 
@@ -28,34 +30,45 @@ SOURCE and TARGET are
   redis://[[user:]password@]host[:port]        the same; rediss:// with TLS
   sentinel://[[user:]password@]host:port[,...]/master
 The source may also be an RDB file, an append-only file, or an AOF directory.
-Passwords can also be set in REDIS_MIGRATE_SOURCE_PASSWORD and REDIS_MIGRATE_TARGET_PASSWORD.
+The TLS options without a prefix apply to each rediss:// side that has none with its prefix.
+With sentinel://, a TLS option with the prefix turns TLS on.
 
 SIGUSR1 or --cutover starts the cutover: the tool applies the remaining changes and exits.
-
-Options:
 `
 
-// Exit codes.
+// Exit codes, besides those of cmdline.Run. After a failure, running the same command again resumes the migration.
 const (
-	exitError    = 1 // the migration failed; running the same command again resumes it
-	exitUsage    = 2
 	exitProblems = 3 // the migration finished, but some keys differ from the source
 	exitStopped  = 130
 )
 
 // Main runs redis-migrate and returns its exit code. args does not include the program name.
 func Main(args []string, stdout, stderr io.Writer) int {
-	o, err := parseOptions(args, stderr)
-	switch {
-	case errors.Is(err, flag.ErrHelp):
-		return 0
-	case err != nil:
-		fmt.Fprintf(stderr, "redis-migrate: %v\n", err)
-		return exitUsage
+	o := &commandLine{Options: Options{CutoverLag: -1, RetryTimeout: time.Minute, Out: stdout}}
+	root := &cobra.Command{
+		Use:  "redis-migrate [options] SOURCE TARGET",
+		Long: description,
+		Args: cmdline.Operands("SOURCE", "TARGET"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if err := o.complete(args[0], args[1]); err != nil {
+				return cmdline.Usage(err)
+			}
+			o.Cutover = handleSignals(stderr)
+			err := Run(&o.Options)
+			if errors.Is(err, ErrProblems) {
+				return cmdline.WithStatus(exitProblems, err)
+			}
+			return err
+		},
 	}
-	o.Out = stdout
+	o.defineFlags(root.Flags())
+	status, _ := cmdline.Run(root, args, stdout, stderr)
+	return status
+}
+
+// handleSignals exits on SIGINT and SIGTERM, and returns a channel with the requests for a cutover.
+func handleSignals(stderr io.Writer) <-chan struct{} {
 	cutover := make(chan struct{}, 1)
-	o.Cutover = cutover
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, append([]os.Signal{os.Interrupt, syscall.SIGTERM}, cutoverSignals...)...)
 	go func() {
@@ -71,96 +84,72 @@ func Main(args []string, stdout, stderr io.Writer) int {
 			}
 		}
 	}()
-	err = Run(o)
-	if err != nil {
-		fmt.Fprintf(stderr, "redis-migrate: %v\n", err)
-	}
-	switch {
-	case errors.Is(err, ErrProblems):
-		return exitProblems
-	case err != nil:
-		return exitError
-	}
-	return 0
+	return cutover
 }
 
-// parseOptions parses the command line.
-func parseOptions(args []string, stderr io.Writer) (*Options, error) {
-	o := &Options{CutoverLag: -1, RetryTimeout: time.Minute}
-	f := flag.NewFlagSet("redis-migrate", flag.ContinueOnError)
-	f.SetOutput(stderr)
-	f.Usage = func() {
-		io.WriteString(stderr, usage)
-		f.PrintDefaults()
-	}
+// commandLine holds the values of the flags.
+type commandLine struct {
+	Options
+	verify, compare float64 // percentages
+	source, target  *cmdline.Connection
+	tls             tlsconf.Client // for a side that has no TLS options of its own
+}
+
+func (o *commandLine) defineFlags(f *pflag.FlagSet) {
 	f.BoolVar(&o.Once, "once", false, "exit after the initial copy, without replicating changes")
 	f.BoolVar(&o.Scan, "scan", false, "read with SCAN and DUMP, for sources that block PSYNC. Repeats until a pass "+
 		"sees no writes, so applications must stop writing at the cutover")
-	f.Func("cutover", "cut over when the replication lag is at most this many `bytes`", func(s string) error {
+	f.Func("cutover", "cut over when the replication lag is at most this many `BYTES`", func(s string) error {
 		return parseSize(s, &o.CutoverLag)
 	})
 	f.DurationVar(&o.Pause, "pause", 0, "pause writes on the source (CLIENT PAUSE, Redis 6.2) during the cutover "+
-		"and for this `duration` afterwards, e.g. 30s")
+		"and for this `DURATION` afterwards, e.g. 30s")
 	f.BoolVar(&o.Flush, "flush", false, "allow emptying the target's databases whenever a copy starts")
 	f.BoolVar(&o.Replace, "replace", false,
 		"allow a non-empty target; keys with the same name are overwritten")
 	f.BoolVar(&o.MissingKeys, "missing-keys", false,
 		"copy only the keys of an RDB file that the target lacks, and no functions or search definitions")
 	f.BoolVar(&o.DryRun, "dry-run", false, "only report what would be migrated and what the target does not support")
-	verify := f.Float64("verify", 0, "after the migration, compare this `percentage` of the keys (100 for all)")
-	compare := f.Float64("compare", 0, "compare this `percentage` of the keys without migrating")
-	f.Func("db", "`databases` to migrate; 0,1,5:2 selects 0, 1 and 5, and maps 5 to 2", o.Scope.ParseDBs)
-	f.StringVar(&o.Scope.Match, "match", "", "migrate only keys that match this glob `pattern`, as in SCAN")
-	f.Func("type", "copy only these `types`: string,list,set,zset,hash,stream,array,module; requires --once",
+	f.Float64Var(&o.verify, "verify", 0, "after the migration, compare this `PERCENTAGE` of the keys (100 for all)")
+	f.Float64Var(&o.compare, "compare", 0, "compare this `PERCENTAGE` of the keys without migrating")
+	f.Func("db", "`DATABASES` to migrate; 0,1,5:2 selects 0, 1 and 5, and maps 5 to 2", o.Scope.ParseDBs)
+	f.StringVar(&o.Scope.Match, "match", "", "migrate only keys that match this glob `PATTERN`, as in SCAN")
+	f.Func("type", "copy only these `TYPES`: string,list,set,zset,hash,stream,array,module; requires --once",
 		o.Scope.parseKinds)
-	f.Int64Var(&o.KeysPerSecond, "max-keys", 0, "copy at most this many keys per second")
-	f.Func("max-bytes", "read at most this many `bytes` per second from the source, e.g. 20mb",
+	f.Int64Var(&o.KeysPerSecond, "max-keys", 0, "copy at most this many `KEYS` per second")
+	f.Func("max-bytes", "read at most this many `BYTES` per second from the source, e.g. 20mb",
 		func(s string) error { return parseSize(s, &o.BytesPerSecond) })
-	f.StringVar(&o.Spool, "spool", "", "`directory` for buffered data; needs space for the snapshot plus the "+
+	f.StringVar(&o.Spool, "spool", "", "`DIRECTORY` for buffered data; needs space for the snapshot plus the "+
 		"changes during the copy (default: the temporary directory)")
 	f.DurationVar(&o.RetryTimeout, "patience", o.RetryTimeout,
-		"maximum `duration` to wait for a server that is unreachable, full or loading")
-	var encryption tlsconf.Client
-	f.StringVar(&encryption.CACert, "cacert", "",
-		"CA certificate `file` (default: the system's CAs)")
-	f.StringVar(&encryption.CACertDir, "cacertdir", "", "`directory` of CA certificates")
-	f.StringVar(&encryption.Cert, "cert", "", "client certificate `file`")
-	f.StringVar(&encryption.Key, "key", "", "client private key `file`")
-	f.BoolVar(&encryption.Insecure, "insecure", false, "do not verify certificates")
-	if err := f.Parse(args); err != nil {
-		return nil, err
+		"maximum `DURATION` to wait for a server that is unreachable, full or loading")
+	cmdline.TLSFlags(f, "", &o.tls)
+	o.source = cmdline.ConnectionFlags(f, "source-", "REDIS_MIGRATE_SOURCE_PASSWORD")
+	o.target = cmdline.ConnectionFlags(f, "target-", "REDIS_MIGRATE_TARGET_PASSWORD")
+}
+
+// complete derives the rest of Options from the flags and the operands.
+func (o *commandLine) complete(source, target string) (err error) {
+	if o.From, err = parseEndpoint(source); err != nil {
+		return fmt.Errorf("source: %w", err)
 	}
-	if f.NArg() != 2 {
-		return nil, errors.New("SOURCE and TARGET are required; see --help")
-	}
-	var err error
-	if o.From, err = parseEndpoint(f.Arg(0)); err != nil {
-		return nil, fmt.Errorf("source: %w", err)
-	}
-	if o.To, err = parseEndpoint(f.Arg(1)); err != nil {
-		return nil, fmt.Errorf("target: %w", err)
+	if o.To, err = parseEndpoint(target); err != nil {
+		return fmt.Errorf("target: %w", err)
 	}
 	if o.To.Path != "" {
-		return nil, errors.New("the target must be a server; use redis-cli --rdb to write a file")
+		return errors.New("the target must be a server; use redis-cli --rdb to write a file")
 	}
-	if p := os.Getenv("REDIS_MIGRATE_SOURCE_PASSWORD"); p != "" {
-		o.From.Password = p
+	if err := o.source.Apply(&o.From.Server, o.tls); err != nil {
+		return fmt.Errorf("source: %w", err)
 	}
-	if p := os.Getenv("REDIS_MIGRATE_TARGET_PASSWORD"); p != "" {
-		o.To.Password = p
+	if err := o.target.Apply(&o.To.Server, o.tls); err != nil {
+		return fmt.Errorf("target: %w", err)
 	}
-	if o.From.TLS || o.To.TLS {
-		config, err := encryption.Config()
-		if err != nil {
-			return nil, err
-		}
-		o.From.TLSConfig, o.To.TLSConfig = config, config
-	}
-	o.Verify, o.Compare = *verify/100, *compare > 0
+	o.Verify, o.Compare = o.verify/100, o.compare > 0
 	if o.Compare {
-		o.Verify = *compare / 100
+		o.Verify = o.compare / 100
 	}
-	return o, o.checkCombination()
+	return o.checkCombination()
 }
 
 // checkCombination returns an error if the options contradict each other.

@@ -1,12 +1,15 @@
 package migrate
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/tools/cmdline"
 	"vermilion/internal/tools/progress"
 )
 
@@ -34,15 +37,22 @@ type report struct {
 	done     int64           // amount of work completed at the time of the last progress line
 }
 
-// logf prints a line with a timestamp.
+// printf prints a result.
+func (r *report) printf(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	fmt.Fprintln(r.bar.Wrap(r.out), fmt.Sprintf(format, args...))
+}
+
+// logf logs an event.
 func (r *report) logf(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.line(format, args...)
+	r.line(slog.LevelInfo, format, args...)
 }
 
-func (r *report) line(format string, args ...any) {
-	fmt.Fprintf(r.bar.Wrap(r.out), "%s %s\n", time.Now().Format(time.DateTime), fmt.Sprintf(format, args...))
+func (r *report) line(level slog.Level, format string, args ...any) {
+	cmdline.NewLogger(r.bar.Wrap(r.out)).Log(context.Background(), level, fmt.Sprintf(format, args...))
 }
 
 // problem counts and prints a difference between the target and the source.
@@ -51,10 +61,10 @@ func (r *report) problem(format string, args ...any) {
 	defer r.mu.Unlock()
 	r.problems++
 	if r.problems <= problemsShown {
-		r.line(format, args...)
+		r.line(slog.LevelError, format, args...)
 	}
 	if r.problems == problemsShown {
-		r.line("further problems are only counted")
+		r.line(slog.LevelInfo, "further problems are only counted")
 	}
 }
 
@@ -65,7 +75,7 @@ func (r *report) notice(format string, args ...any) {
 	defer r.mu.Unlock()
 	r.notices++
 	if r.notices <= problemsShown {
-		r.line(format, args...)
+		r.line(slog.LevelWarn, format, args...)
 	}
 }
 
@@ -111,7 +121,8 @@ func (r *report) showProgress(work, unit string, done, total int64) {
 		return
 	}
 	if rate, ok := r.due(done); ok {
-		r.line("%s: %d of %d %s (%d%%), %.0f/s", work, done, total, unit, min(99, 100*done/max(1, total)), rate)
+		r.line(slog.LevelInfo, "%s: %d of %d %s (%d%%), %.0f/s", work, done, total, unit,
+			min(99, 100*done/max(1, total)), rate)
 	}
 }
 
@@ -120,7 +131,7 @@ func (r *report) showLag(lag int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if rate, ok := r.due(r.changes.Load()); ok {
-		r.line("replicating: %.0f changes/s, %d bytes behind", rate, lag)
+		r.line(slog.LevelInfo, "replicating: %.0f changes/s, %d bytes behind", rate, lag)
 	}
 }
 

@@ -25,7 +25,7 @@ const callTimeout = 3 * time.Second
 // certificates change, and failovers close connections.
 type client struct {
 	password string
-	tls      tlsconf.Client // used if it has a CACert
+	tls      tlsconf.Client // used if any option is set
 }
 
 // call sends a command, and returns its reply. An error reply is returned as an error.
@@ -70,7 +70,7 @@ func (c *client) dial(addr string) (net.Conn, error) {
 		return nil, err
 	}
 	conn.SetDeadline(deadline)
-	if c.tls.CACert == "" {
+	if c.tls == (tlsconf.Client{}) {
 		return conn, nil
 	}
 	config, err := c.tls.Config()
