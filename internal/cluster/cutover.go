@@ -71,9 +71,9 @@ const errFailover = Refusal("a failover is under way")
 // must not modify it. Every change allocates a new record, so the caller can detect changes by comparing pointers.
 func (s *State) Export() (*Export, ExportPhase) { return s.export, s.exportPhase }
 
-// PausedSlots returns the slots whose writes are briefly paused, and the slots that this node cannot serve at all
+// pausedSlots returns the slots whose writes are briefly paused, and the slots that this node cannot serve at all
 // because their export is unresolved.
-func (s *State) PausedSlots() (paused, unresolved SlotSet) {
+func (s *State) pausedSlots() (paused, unresolved SlotSet) {
 	switch {
 	case s.Self.Is(Replica):
 	case s.exportPhase == ExportUnresolved:
@@ -140,7 +140,7 @@ func (s *State) PrepareExport(id string, slots *SlotSet, target string) error {
 }
 
 func (s *State) checkExport(slots *SlotSet, target string) error {
-	if err := s.CheckMigration(slots, s.Self.ID, target); err != nil {
+	if err := s.buildLayout().CheckMigration(slots, s.Self.ID, target); err != nil {
 		return err
 	}
 	if s.byID[target].Is(Replica | Fail) {
@@ -293,7 +293,7 @@ func (s *State) releaseExported() {
 		return
 	}
 	remaining := *s.export
-	remaining.Slots.intersect(&primary.Slots)
+	remaining.Slots.Intersect(&primary.Slots)
 	switch remaining.Slots {
 	case s.export.Slots:
 	case SlotSet{}:
@@ -384,7 +384,7 @@ func (s *State) recordTransfer(slots SlotSet, ownerID string, epoch uint64) {
 		return
 	}
 	if primary := s.Self.primary(); primary != nil && primary != n {
-		slots.intersect(&primary.Slots)
+		slots.Intersect(&primary.Slots)
 		// an unclaimed slot goes to any claimant, so applyClaim below succeeds regardless of the epochs
 		s.unclaimed.AddAll(&slots)
 	}
@@ -450,7 +450,7 @@ func (s *State) NewOwners(slots *SlotSet) []Ownership {
 	for _, n := range s.nodes {
 		if n != s.Self && n.NumSlots != 0 && n.Slots.Overlaps(slots) {
 			o := Ownership{Owner: n, Slots: n.Slots}
-			o.Slots.intersect(slots)
+			o.Slots.Intersect(slots)
 			list = append(list, o)
 		}
 	}
@@ -487,7 +487,7 @@ func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uin
 	if s.Now-pausedAt >= s.NodeTimeout { // by now, an operator may have used ForceExport on the source
 		return refuse("the offer has come too late")
 	}
-	if err := s.checkImport(slots, source); err != nil {
+	if err := s.buildLayout().CheckImport(slots, source); err != nil {
 		return err
 	}
 	if err := s.checkCutover(); err != nil {
@@ -584,7 +584,7 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, ok bool
 	}
 	claimed := owner.Slots
 	claimed.RemoveAll(&s.unclaimed)
-	claimed.intersect(&e.Slots)
+	claimed.Intersect(&e.Slots)
 	current := true
 	if owner == s.Self {
 		// This node may itself have an older, unresolved export of the same slots. This node's ownership is then stale:
@@ -618,7 +618,7 @@ func (s *State) noteImported(shard string, slots *SlotSet) {
 func (s *State) withoutImported(n *Node, slots SlotSet) *SlotSet {
 	if imported, ok := s.imported[n.Shard()]; ok {
 		mine := s.claims(s.Self)
-		mine.intersect(&imported)
+		mine.Intersect(&imported)
 		slots.RemoveAll(&mine)
 	}
 	return &slots

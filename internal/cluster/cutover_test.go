@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/layout"
 	"vermilion/internal/testutil/campaign"
 )
 
@@ -212,7 +213,7 @@ func TestUnresolvedExport(t *testing.T) {
 			}
 			continue
 		}
-		if _, uncertain := source.s.PausedSlots(); uncertain != g.slots {
+		if _, uncertain := source.s.pausedSlots(); uncertain != g.slots {
 			t.Fatalf("uncertain slots are %v", uncertain.Ranges())
 		}
 		source.apply(func(s *State) { s.ForceExport(export.ID) })
@@ -313,7 +314,7 @@ func TestCutoverToForgotten(t *testing.T) {
 	id := target.s.Self.ID
 	mw.at("claim", func() {
 		source.must(source.do(func(s *State) error { return s.Forget(id) }))
-		if err := source.s.CheckMigration(&g.slots, source.s.Self.ID, id); err == nil || err.Error() != "node deleted" {
+		if err := source.s.Layout().CheckMigration(&g.slots, source.s.Self.ID, id); err == nil || err.Error() != "node deleted" {
 			t.Errorf("without the target: %v", err)
 		}
 	})
@@ -342,7 +343,7 @@ func TestUpdateDoesNotUndoImport(t *testing.T) {
 
 func TestParseExport(t *testing.T) {
 	s := New(silent{}, newWorld(t, 1, 1, 0).Rand)
-	want := &Export{ID: "a /b\n", Target: s.newID(), Shard: s.newID(), Epoch: 7, Slots: SetOf([]Range{{1, 1}, {5, 9}})}
+	want := &Export{ID: "a /b\n", Target: s.newID(), Shard: s.newID(), Epoch: 7, Slots: layout.SetOf([]Range{{From: 1, To: 1}, {From: 5, To: 9}})}
 	word := want.String()
 	if got, err := ParseExport(word); err != nil || *got != *want {
 		t.Errorf("%q is read as %v, %v", word, got, err)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"vermilion/internal/layout"
 )
 
 // migrationWorld extends world with the server's side of cutovers, and checks that no two shards serve a slot.
@@ -58,7 +60,7 @@ func newMigrationWorld(w *world) *migrationWorld {
 	for _, m := range w.nodes[:3] {
 		for i := range 2 {
 			first := m.s.Self.Slots.Ranges()[0].From + 10*i
-			slots := SetOf([]Range{{first, first + 9}})
+			slots := layout.SetOf([]Range{{From: first, To: first + 9}})
 			mw.groups = append(mw.groups, &slotGroup{slots: slots, first: first, shard: m.s.Self.Shard()})
 		}
 	}
@@ -97,7 +99,7 @@ func (sv *server) apply(event func(s *State)) {
 
 // serves reports whether the server would accept a write to a group of slots.
 func (sv *server) serves(g *slotGroup) bool {
-	paused, uncertain := sv.s.PausedSlots()
+	paused, uncertain := sv.s.pausedSlots()
 	return sv.Up() && sv.s.Owner(g.first) == sv.s.Self && !sv.s.Down() && !sv.waits &&
 		!paused.Has(g.first) && !uncertain.Has(g.first)
 }
@@ -232,7 +234,7 @@ func (sv *server) step(name string, next func()) {
 // export moves a group of slots to another server, if it can.
 func (sv *server) export(g *slotGroup, to *server) {
 	source := sv.s.Self.ID
-	if sv.busy || !to.Up() || sv.s.CheckExportTo(&g.slots, to.s.Self.ID) != nil ||
+	if sv.busy || !to.Up() || sv.s.Layout().CheckExportTo(&g.slots, to.s.Self.ID) != nil ||
 		to.do(func(s *State) error { return s.BeginImport(&g.slots, source) }) != nil {
 		return
 	}
@@ -414,7 +416,7 @@ func (mw *migrationWorld) settle() {
 	})
 	mw.Run(5 * time.Second)
 	mw.mustAgree()
-	if masters := mw.servers[0].s.Size(); masters != 3 {
+	if masters := mw.servers[0].s.numVotingMasters; masters != 3 {
 		mw.t.Fatalf("seed %d: %d masters have slots, so a failover was undone in part", mw.seed, masters)
 	}
 	for _, g := range mw.groups {

@@ -54,7 +54,7 @@ func newLargeWorld(t testing.TB, seed uint64, shards, shardSize int) *largeWorld
 			w.hosts = append(w.hosts, h)
 			fmt.Fprintf(&conf, "%s %s:%d@%d,,shard-id=%s ", h.id, hostIP, h.port(), h.port()+BusOffset, shardID)
 			if i == 0 {
-				slots := Range{shard * Slots / shards, (shard+1)*Slots/shards - 1}
+				slots := Range{From: shard * Slots / shards, To: (shard+1)*Slots/shards - 1}
 				fmt.Fprintf(&conf, "master - 0 1 %d connected %v\n", shard+1, slots)
 			} else {
 				fmt.Fprintf(&conf, "slave %s 0 1 %d connected\n", w.hosts[h.ID-i].id, shard+1)

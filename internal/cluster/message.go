@@ -110,7 +110,7 @@ const (
 	ipLen     = 46
 	headerLen = 2256
 	gossipLen = 104
-	updateLen = 8 + idLen + slotBytes
+	updateLen = 8 + idLen + Slots/8
 )
 
 // Byte offsets of the header fields.

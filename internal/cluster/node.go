@@ -94,14 +94,6 @@ type Node struct {
 // String returns the node's name for log messages.
 func (n *Node) String() string { return n.ID + " (" + n.Nodename + ")" }
 
-// HasPort reports whether n has announced a TLS port (if tls is true) or a plaintext port (if it is false).
-func (s *State) HasPort(n *Node, tls bool) bool {
-	if tls == s.TLS {
-		return n.Port != 0
-	}
-	return n.OtherPort != 0
-}
-
 // ReplicationPort returns the port to which replicas of n connect. That is n's TLS port if tls is true, and its
 // plaintext port otherwise. If n has only one port, ReplicationPort returns that port.
 func (s *State) ReplicationPort(n *Node, tls bool) int {
@@ -109,32 +101,6 @@ func (s *State) ReplicationPort(n *Node, tls bool) int {
 		return n.OtherPort
 	}
 	return n.Port
-}
-
-// ClientTransport describes how a client is connected. It determines which address and port of each node the client is
-// given.
-type ClientTransport struct{ TLS, IPv6 bool }
-
-// ClientIP returns the IP address at which a client with the given transport reaches the node.
-func (n *Node) ClientIP(transport ClientTransport) string {
-	switch {
-	case transport.IPv6 && n.ClientIPv6 != "":
-		return n.ClientIPv6
-	case !transport.IPv6 && n.ClientIPv4 != "":
-		return n.ClientIPv4
-	}
-	return n.IP
-}
-
-// ClientPort returns the port at which a client with the given transport reaches n.
-func (s *State) ClientPort(n *Node, transport ClientTransport) int {
-	switch {
-	case transport.TLS && n.ClientTLSPort != 0:
-		return n.ClientTLSPort
-	case !transport.TLS && n.ClientPort != 0:
-		return n.ClientPort
-	}
-	return s.ReplicationPort(n, transport.TLS)
 }
 
 // Shard returns the ID that a master shares with its replicas. It survives failovers, because a promoted replica

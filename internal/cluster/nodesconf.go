@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+
+	"vermilion/internal/layout"
 )
 
 // The configuration file (nodes.conf) and CLUSTER NODES have one line per node:
@@ -22,15 +24,6 @@ import (
 //	vars currentEpoch n lastVoteEpoch n [staleSlots slot,slot-slot...] [export id/target/shard/epoch/slots]
 //
 // Redis and Valkey skip variables that they don't know.
-
-// AppendNode appends the CLUSTER NODES line of n, without a newline.
-func (s *State) AppendNode(b []byte, n *Node, transport ClientTransport) []byte {
-	b = fmt.Appendf(b, "%s %s:%d@%d", n.ID, n.ClientIP(transport), s.ClientPort(n, transport), n.BusPort)
-	if n.Hostname != "" {
-		b = append(append(b, ','), n.Hostname...)
-	}
-	return s.appendStatus(b, n)
-}
 
 // appendStatus appends the part of a node's line that follows its address.
 func (s *State) appendStatus(b []byte, n *Node) []byte {
@@ -48,21 +41,13 @@ func (s *State) appendStatus(b []byte, n *Node) []byte {
 		}
 	}
 	if n == s.Self {
-		for _, slot := range s.OpenSlots() {
+		for _, slot := range s.openSlots() {
 			if to := s.migrating[slot]; to != nil {
 				b = fmt.Appendf(b, " [%d->-%s]", slot, to.ID)
 			} else if from := s.importing[slot]; from != nil {
 				b = fmt.Appendf(b, " [%d-<-%s]", slot, from.ID)
 			}
 		}
-	}
-	return b
-}
-
-// AppendNodes appends the reply to CLUSTER NODES.
-func (s *State) AppendNodes(b []byte, transport ClientTransport) []byte {
-	for _, n := range s.nodes {
-		b = append(s.AppendNode(b, n, transport), '\n')
 	}
 	return b
 }
@@ -399,7 +384,7 @@ func loadRange(word string) (Range, error) {
 	if err != nil || err2 != nil || from < 0 || from >= Slots || to < 0 || to >= Slots {
 		return Range{}, fmt.Errorf("invalid slot %q", word)
 	}
-	return Range{from, to}, nil
+	return Range{From: from, To: to}, nil
 }
 
 // ParseSlots parses a comma-separated list of slots and ranges of slots.
@@ -412,5 +397,5 @@ func ParseSlots(list string) (SlotSet, error) {
 		}
 		ranges = append(ranges, r)
 	}
-	return SetOf(ranges), nil
+	return layout.SetOf(ranges), nil
 }

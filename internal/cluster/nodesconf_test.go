@@ -91,7 +91,7 @@ func TestPortsInFile(t *testing.T) {
 			if err := s.Load(s.Self.ID + " " + file + " myself,master - 0 0 1 connected"); err != nil {
 				t.Fatal(err)
 			}
-			if s.ClientPort(s.Self, ClientTransport{}) != 1 || s.ClientPort(s.Self, ClientTransport{TLS: true}) != 2 {
+			if self := s.Layout().Self; self.Port != 1 || self.TLSPort != 2 {
 				t.Errorf("%s, TLS on the bus: %v: %+v", file, bus, s.Self)
 			}
 		}

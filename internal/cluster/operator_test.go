@@ -114,8 +114,8 @@ func TestForgottenNodeReturns(t *testing.T) {
 // An acknowledged operator command survives a crash.
 func TestOperatorCommandsAreDurable(t *testing.T) {
 	for name, order := range map[string]func(s *State, other string) error{
-		"ADDSLOTS":   func(s *State, _ string) error { s.unassignSlot(400); return s.AddSlots([]Range{{400, 400}}) },
-		"DELSLOTS":   func(s *State, _ string) error { return s.DeleteSlots([]Range{{401, 401}}) },
+		"ADDSLOTS":   func(s *State, _ string) error { s.unassignSlot(400); return s.AddSlots([]Range{{From: 400, To: 400}}) },
+		"DELSLOTS":   func(s *State, _ string) error { return s.DeleteSlots([]Range{{From: 401, To: 401}}) },
 		"FLUSHSLOTS": func(s *State, _ string) error { s.FlushSlots(); return nil },
 		"FORGET":     func(s *State, other string) error { return s.Forget(other) },
 		"SETSLOT MIGRATING": func(s *State, other string) error {
@@ -151,15 +151,15 @@ func TestMoveFollowsFailover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := s.Migrating(5)
+	old := s.migrating[5]
 	successor := old.Replicas[0]
 	s.updateRole(successor, &Message{Profile: Profile{ShardID: strings.Repeat("d", idLen)}})
-	if s.Migrating(5) != old {
+	if s.migrating[5] != old {
 		t.Error("the slot is migrating to a replica that has left the shard")
 	}
 	successor.Master = old
 	s.updateRole(successor, &Message{Profile: Profile{ShardID: old.ShardID}})
-	if s.Migrating(5) != successor || s.Importing(200) != successor {
+	if s.migrating[5] != successor || s.Importing(200) != successor {
 		t.Errorf("after the failover:\n%s", s.File())
 	}
 }

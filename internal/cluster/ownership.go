@@ -8,24 +8,11 @@ import (
 // Owner returns the node that serves a slot, or nil.
 func (s *State) Owner(slot int) *Node { return s.slots[slot] }
 
-// OwnerRangeEnd returns the last of the consecutive slots that start at the given slot and have the same owner. If that
-// slot has no owner, it returns the slot itself.
-func (s *State) OwnerRangeEnd(slot int) int {
-	owner := s.slots[slot]
-	if owner == nil {
-		return slot
-	}
-	return owner.Slots.next(slot, false) - 1
-}
-
-// Migrating returns the node to which a slot is migrating from this node, or nil.
-func (s *State) Migrating(slot int) *Node { return s.migrating[slot] }
-
 // Importing returns the node from which this node is importing a slot, or nil.
 func (s *State) Importing(slot int) *Node { return s.importing[slot] }
 
-// OpenSlots returns the slots that are migrating or importing, in ascending order.
-func (s *State) OpenSlots() (list []int) {
+// openSlots returns the slots that are migrating or importing, in ascending order.
+func (s *State) openSlots() (list []int) {
 	for slot := range s.migrating {
 		list = append(list, slot)
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -61,13 +62,18 @@ func TestRandomMessages(t *testing.T) {
 			case 2:
 				_ = s.Failover(FailoverMode(random.IntN(3)))
 			case 3:
-				_ = s.AddSlots([]Range{{1, 1}})
+				_ = s.AddSlots([]Range{{From: 1, To: 1}})
 			case 4:
 				_ = s.SetSlot(SetSlotRequest{Action: SlotAction(random.IntN(4)), Slot: 2, Node: ids[2+random.IntN(4)]})
 			case 5:
 				_ = s.SetSlot(SetSlotRequest{Action: SlotNode, Slot: 3, Node: ids[2+random.IntN(4)]})
 			}
-			s.TakeChange()
+			if s.Changed() {
+				s.TakeChange()
+			}
+			if seed%10 == 0 && !reflect.DeepEqual(s.Layout(), s.buildLayout()) { // the comparison is slow
+				t.Fatalf("seed %d: the layout is out of date\n%s", seed, s.File())
+			}
 			if s.Self.Is(Replica) == s.Self.Is(Master) || (s.Self.Is(Master) && s.Self.Master != nil) || s.Self.Master == s.Self {
 				t.Fatalf("seed %d: this node is\n%s", seed, s.File())
 			}

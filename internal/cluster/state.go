@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+
+	"vermilion/internal/layout"
 )
 
 // Settings are the configuration parameters that the protocol uses. Times are in milliseconds.
@@ -98,6 +100,8 @@ type State struct {
 	flush     bool  // all keys must be deleted
 	lostSlots []int // slots lost to another node, whose keys must be deleted
 
+	layout *layout.Layout // the last result of Layout; nil after TakeChange
+
 	sent, received Traffic
 	dropFilter     int // see SetDropFilter
 	closeOnDrop    bool
@@ -127,6 +131,7 @@ func (s *State) Changed() bool { return s.changed }
 func (s *State) TakeChange() (flush bool, lost []int) {
 	flush, lost = s.flush, s.lostSlots
 	s.changed = false
+	s.layout = nil
 	s.flush = false
 	s.lostSlots = nil
 	s.manual.writesPaused = s.manual.replica != nil
@@ -436,9 +441,6 @@ func (s *State) Ready() bool {
 	}
 	return !s.down && inContact >= s.quorum()
 }
-
-// Size returns the number of masters with slots.
-func (s *State) Size() int { return s.numVotingMasters }
 
 // sameAddress reports whether the node has the given IP and ports.
 func (n *Node) sameAddress(ip string, port, bus int) bool {

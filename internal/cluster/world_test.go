@@ -91,7 +91,7 @@ func newWorld(t testing.TB, seed uint64, masters, replicas int) *world {
 	for i, m := range w.nodes {
 		m.must(m.do(func(s *State) error { return s.SetEpoch(int64(i + 1)) }))
 		if i < masters {
-			r := Range{i * Slots / masters, (i+1)*Slots/masters - 1}
+			r := Range{From: i * Slots / masters, To: (i+1)*Slots/masters - 1}
 			m.must(m.do(func(s *State) error { return s.AddSlots([]Range{r}) }))
 		}
 		_ = m.do(func(s *State) error { s.Meet("10.0.0.1", firstPort, firstPort+BusOffset); return nil })

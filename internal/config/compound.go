@@ -390,7 +390,7 @@ func (v replicaofValue) reset()                 { v.c.Replicaof = Master{} }
 func (v replicaofValue) snapshot() func() error { return snapshotField(&v.c.Replicaof) }
 
 func (v replicaofValue) rewrite(w *Rewriter, name string) {
-	if v.c.Mode().Failover != ByOperator || v.c.Replicaof.Host == "" {
+	if v.c.Failover() != ByOperator || v.c.Replicaof.Host == "" {
 		w.Processed(name)
 		return
 	}

@@ -221,7 +221,7 @@ func (l *loader) check() error {
 		}
 		_ = f.Close() // nothing has been written
 	}
-	if c.Mode().Failover == ByGossip && c.Replicaof.Host != "" {
+	if c.Failover() == ByGossip && c.Replicaof.Host != "" {
 		return &FileError{Reason: "replicaof directive not allowed in cluster mode"}
 	}
 	if l.depth == 0 { // an included file may have only some of the raft parameters

@@ -5,8 +5,9 @@
 //
 //	info            INFO, MEMORY, LATENCY, SLOWLOG and the metrics endpoint
 //	admin           ACL, CLIENT, COMMAND, CONFIG and DEBUG
-//	slotmigration   atomic slot migration
+//	cutover         the change of owner that ends an atomic slot migration
 //	clusternode     this server as a node of a cluster
+//	slotmigration   moving the keys of slots
 //	replica         the replica side of replication
 //	master          the master side of replication
 //	raftnode        this server as a node of a Raft group

@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/server/admin"
 	"vermilion/internal/server/clusternode"
+	"vermilion/internal/server/cutover"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft"
 	"vermilion/internal/server/info"
@@ -81,12 +82,13 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.masterRole.HasSentinels = s.broker.HasSentinels
 	s.replicaRole = replica.New(e, s.persist, s.masterRole)
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.masterRole, s.replicaRole)
-	s.slotMigration = slotmigration.New(e, s.membership, s.masterRole, s.scripts)
+	s.slotMigration = slotmigration.New(e, s.scripts)
+	cutover.Bind(e, s.slotMigration, s.membership, s.masterRole)
 	s.admin = admin.New(e, admin.Subsystems{
 		Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 		Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
 	})
-	if cfg.Mode().Failover == config.ByRaft {
+	if cfg.Failover() == config.ByRaft {
 		s.group = raftnode.New(e, raftnode.Subsystems{
 			Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink, Clients: s.admin,
@@ -131,7 +133,7 @@ func (srv *Server) Start() error {
 	if err := srv.startLoops(); err != nil {
 		return err
 	}
-	if srv.Cfg.Mode().Failover == config.ByGossip {
+	if srv.Cfg.Failover() == config.ByGossip {
 		if err := srv.membership.OpenCluster(); err != nil {
 			srv.Poll.Stop()
 			return err

@@ -54,7 +54,7 @@ func (srv *Server) shutdown(s *engine.Session, c *command.Ctx) {
 	switch {
 	case !ok:
 		c.Error(command.ErrSyntax)
-	case f&config.ShutdownFailover != 0 && srv.Cfg.Mode().Failover != config.ByGossip:
+	case f&config.ShutdownFailover != 0 && srv.Cfg.Failover() != config.ByGossip:
 		c.Error("ERR SHUTDOWN FAILOVER is only supported in cluster mode.")
 	case f == shutdownAbort && !srv.ShutdownScheduled():
 		c.Error("ERR No shutdown in progress.")

@@ -9,6 +9,7 @@ import (
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/config"
+	"vermilion/internal/layout"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
 )
@@ -144,7 +145,7 @@ func TestCompactionInOpenSlot(t *testing.T) {
 	c.Want("DEL {a}d", "1")
 	slot := int(crc.Slot([]byte("a")))
 	s.EditSlotMap(func(m *engine.SlotMap) {
-		m.Served[slot], m.Moves = false, map[int]engine.SlotMove{slot: {To: &engine.Endpoint{IP: "10.0.0.2", Port: 2}}}
+		m.Served[slot], m.Moves = false, map[int]engine.SlotMove{slot: {To: &layout.Endpoint{IP: "10.0.0.2", Port: 2}}}
 	})
 	c.Want("TS.ADD {a}s 2 1", "2")
 	wantPrefix(c, "TS.ADD {a}s 10 1", "-TRYAGAIN")

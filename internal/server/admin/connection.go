@@ -7,7 +7,6 @@ import (
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/num"
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/server/engine"
@@ -149,13 +148,9 @@ func auth(s *engine.Session, c *command.Ctx) {
 const peerUserName = "internal connection"
 
 // isClusterSecret reports whether password is the secret shared by the nodes of this cluster.
-func isClusterSecret(e *engine.Engine, password []byte) (ok bool) {
-	if e.Hooks.ReadCluster != nil {
-		e.Hooks.ReadCluster(func(s *cluster.State) {
-			ok = subtle.ConstantTimeCompare([]byte(s.Secret), password) == 1
-		})
-	}
-	return ok
+func isClusterSecret(e *engine.Engine, password []byte) bool {
+	secret := e.Hooks.ClusterSecret
+	return secret != nil && subtle.ConstantTimeCompare([]byte(secret()), password) == 1
 }
 
 // authenticate returns the user identified by name and password, or nil.

@@ -10,6 +10,7 @@ import (
 	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/storage/entry"
@@ -91,7 +92,7 @@ const errSlot = "ERR Invalid or out of range slot"
 // slotArg parses argument i as a slot number. If the argument is invalid, slotArg replies with errText.
 func slotArg(c *command.Ctx, i int, errText string) (slot int, ok bool) {
 	n, ok := num.ParseInt(c.Args[i])
-	if !ok || n < 0 || n >= cluster.Slots {
+	if !ok || n < 0 || n >= layout.Slots {
 		c.Error(errText)
 		return 0, false
 	}
@@ -99,19 +100,19 @@ func slotArg(c *command.Ctx, i int, errText string) (slot int, ok bool) {
 }
 
 // slotArgs parses the arguments as single slots.
-func slotArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
+func slotArgs(c *command.Ctx) (ranges []layout.Range, ok bool) {
 	for i := 2; i < len(c.Args); i++ {
 		slot, ok := slotArg(c, i, errSlot)
 		if !ok {
 			return nil, false
 		}
-		ranges = append(ranges, cluster.Range{From: slot, To: slot})
+		ranges = append(ranges, layout.Range{From: slot, To: slot})
 	}
 	return ranges, true
 }
 
 // rangeArgs parses the arguments as pairs of a first and a last slot.
-func rangeArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
+func rangeArgs(c *command.Ctx) (ranges []layout.Range, ok bool) {
 	if len(c.Args)%2 == 1 {
 		c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 		return nil, false
@@ -129,7 +130,7 @@ func rangeArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
 			c.Error(fmt.Sprintf("ERR start slot number %d is greater than end slot number %d", from, to))
 			return nil, false
 		}
-		ranges = append(ranges, cluster.Range{From: from, To: to})
+		ranges = append(ranges, layout.Range{From: from, To: to})
 	}
 	return ranges, true
 }
@@ -137,7 +138,7 @@ func rangeArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
 // changeSlots returns the handler of a command that takes slots as arguments. The handler calls parse to read the
 // slots, and passes them to apply.
 func (ms *Membership) changeSlots(
-	parse func(*command.Ctx) ([]cluster.Range, bool), apply func(*cluster.State, []cluster.Range) error,
+	parse func(*command.Ctx) ([]layout.Range, bool), apply func(*cluster.State, []layout.Range) error,
 ) engine.Handler {
 	return ms.durable(func(m *Node, c *command.Ctx) {
 		if ranges, ok := parse(c); ok {
@@ -162,7 +163,7 @@ func (m *Node) countKeysInSlot(c *command.Ctx) {
 	if !ok {
 		return
 	}
-	if slot < 0 || slot >= cluster.Slots {
+	if slot < 0 || slot >= layout.Slots {
 		c.Error("ERR Invalid slot")
 		return
 	}
@@ -186,7 +187,7 @@ func (m *Node) getKeysInSlot(c *command.Ctx) {
 	if !ok {
 		return
 	}
-	if slot < 0 || slot >= cluster.Slots || limit < 0 {
+	if slot < 0 || slot >= layout.Slots || limit < 0 {
 		c.Error("ERR Invalid slot or number of keys")
 		return
 	}

@@ -9,7 +9,8 @@
 //	CLUSTER commands ───────────┘      under mu        └─ bus: packets, connections
 //
 // The event loops do not access cluster.State for ordinary commands. They read an [engine.SlotMap] without a lock, and
-// Node.applyChange updates that map. Messages that announce a change are sent only after the update.
+// Node.applyChange updates that map. Messages that announce a change are sent only after the update. Other
+// subsystems read a [layout.Layout], which Node.layout publishes on demand.
 //
 // Some decisions, such as a vote, must survive a crash. Messages and replies that follow such a decision wait until it
 // is on disk, while all other work continues (file.go).

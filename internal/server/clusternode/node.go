@@ -18,6 +18,7 @@ import (
 	"vermilion/internal/cluster"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/observe/infotext"
 	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
@@ -45,6 +46,9 @@ type Membership struct {
 	Node        *Node // nil outside cluster mode
 
 	Migrations Migrations // set before the server starts
+	// OnChange is called, with the gate held exclusively, after a change of the cluster state has been applied to the
+	// server. It is set before the server starts.
+	OnChange func(s *cluster.State)
 }
 
 // Migrations is the subsystem for atomic slot migration. Its methods are called with the gate held.
@@ -52,10 +56,7 @@ type Migrations interface {
 	// IsMigrating reports whether a slot is being exported from or imported into this node.
 	IsMigrating(slot int) bool
 	// WriteInfo adds the subsystem's fields to CLUSTER INFO.
-	WriteInfo(i *infotext.Writer, s *cluster.State)
-	// OnClusterChange is called, with the gate held exclusively, after a change of the cluster state has been applied
-	// to the server.
-	OnClusterChange(s *cluster.State)
+	WriteInfo(i *infotext.Writer, hidden layout.SlotSet)
 }
 
 // New creates the cluster subsystem and registers its commands with the engine.
@@ -108,6 +109,8 @@ type Node struct {
 	state *cluster.State
 	file  nodesFile
 	links map[*cluster.Link]*busLink
+	// published is the layout of state, or nil if there has been an event since it was last read. Writers hold mu.
+	published atomic.Pointer[layout.Layout]
 
 	shardID           string // the shard to which the node belonged when its role was last set; guarded by mu
 	bufferLimitCloses int64  // number of links closed for exceeding the send buffer limit; guarded by mu
@@ -155,15 +158,16 @@ func (ms *Membership) OpenCluster() error {
 	}
 	m.state.TakeWork()
 	slots := &engine.SlotMap{}
-	slots.Update(m.state)
+	slots.Update(m.state.Layout())
 	if n, known := m.state.Source(); known && n != nil {
-		ms.engine.Become(engine.ReplicaOf(m.Address(n)))
+		ms.engine.Become(engine.ReplicaOf(m.address(n)))
 		ms.engine.Conditions.Set(engine.MasterLinkDown, true) // replication starts once the data is loaded
 	}
 	ms.Node = m
 	ms.engine.Slots = slots
 	ms.broker.ForwardToCluster = ms.publishToCluster
-	ms.engine.Hooks.ReadCluster = m.readWithoutGate
+	ms.engine.Hooks.Layout = m.layout
+	ms.engine.Hooks.ClusterSecret = m.secret
 	ms.masterRole.NodeID = m.id
 	ms.replicaRole.NodeIDs = m.replicationIDs
 	ms.engine.Conditions.Set(engine.IsClustered, true)
@@ -186,7 +190,7 @@ func (m *Node) Join(w *keyspace.Worker) {
 
 // populatedSlots returns the slots that have keys. The caller must hold the gate exclusively.
 func (ms *Membership) populatedSlots() (list []int) {
-	for slot := range cluster.Slots {
+	for slot := range layout.Slots {
 		if ms.space.SlotLen(slot) != 0 {
 			list = append(list, slot)
 		}
@@ -305,6 +309,7 @@ func (m *Node) applyOnBus(event func(*cluster.State)) {
 	m.mu.Lock()
 	m.refreshInputs()
 	event(m.state)
+	m.published.Store(nil)
 	if m.state.Changed() {
 		m.mu.Unlock()
 		m.w.CloseGate()
@@ -331,6 +336,7 @@ func (m *Node) Apply(w *keyspace.Worker, event func(*cluster.State)) {
 	m.refreshInputs()
 	m.applyArrived(m.state)
 	event(m.state)
+	m.published.Store(nil)
 	m.applyChange(w)
 	m.performWork()
 }
@@ -350,29 +356,32 @@ func (m *Node) Read(fn func(*cluster.State)) {
 	fn(m.state)
 }
 
-// readWithoutGate is like Read for callers that do not hold the gate. It does not refresh the state's clock and
-// replication offset.
-func (m *Node) readWithoutGate(fn func(*cluster.State)) {
+// layout returns the latest layout. The caller need not hold the gate, and must not hold m.mu.
+func (m *Node) layout() *layout.Layout {
+	if l := m.published.Load(); l != nil {
+		return l
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	fn(m.state)
+	l := m.state.Layout()
+	m.published.Store(l)
+	return l
 }
 
-// id returns this node's ID. The caller must hold the gate.
-func (m *Node) id() (id string) {
-	m.Read(func(s *cluster.State) { id = s.Self.ID })
-	return id
+// secret returns the secret with which the nodes authenticate to each other.
+func (m *Node) secret() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.state.Secret
 }
+
+// id returns this node's ID.
+func (m *Node) id() string { return m.layout().Self.ID }
 
 // replicationIDs returns the IDs of this node and of its master. The second is "" if there is no known master.
 func (m *Node) replicationIDs() (own, master string) {
-	m.Read(func(s *cluster.State) {
-		own = s.Self.ID
-		if n := s.Self.Master; n != nil {
-			master = n.ID
-		}
-	})
-	return own, master
+	self := m.layout().Self
+	return self.ID, self.MasterID
 }
 
 // monotonicMillis converts a time to Unix ms using the monotonic clock, so that the result does not jump when the
@@ -464,6 +473,7 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 	if ms.engine.IsReplica() && m.state.Self.Is(cluster.Master) {
 		m.state.DiscardForeign(ms.populatedSlots())
 	}
+	m.published.Store(nil)
 	flush, lost := m.state.TakeChange()
 	if n, known := m.state.Source(); known {
 		m.setRole(w, n)
@@ -484,10 +494,10 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 	} else if ms.engine.Pause.By[engine.PausedByCluster].Kind != engine.NotPaused {
 		ms.engine.EndPause(engine.PausedByCluster, w.Now)
 	}
-	ms.engine.ChangeSlots(w, func(slots *engine.SlotMap) { slots.Update(m.state) })
+	ms.engine.ChangeSlots(w, func(slots *engine.SlotMap) { slots.Update(m.state.Layout()) })
 	m.updateKeyspace()
 	if m.joined {
-		ms.Migrations.OnClusterChange(m.state)
+		ms.OnChange(m.state)
 	}
 }
 
@@ -497,13 +507,13 @@ func (m *Node) updateKeyspace() {
 	ms := m.membership
 	ms.space.Hidden, ms.space.Migrating = nil, nil
 	hidden := ms.engine.Slots.Hidden
-	if hidden != (cluster.SlotSet{}) {
+	if hidden != (layout.SlotSet{}) {
 		ms.space.Hidden = hidden.Has
 	}
 	migrating := hidden
 	migrating.AddAll(&ms.engine.Slots.Paused)
 	migrating.AddAll(&ms.engine.Slots.Uncertain)
-	if migrating != (cluster.SlotSet{}) {
+	if migrating != (layout.SlotSet{}) {
 		ms.space.Migrating = migrating.Has
 	}
 }
@@ -547,15 +557,15 @@ func (m *Node) setRole(w *keyspace.Worker, n *cluster.Node) {
 	switch {
 	case n == nil && ms.engine.IsReplica():
 		ms.replicaRole.Promote(w)
-	case n != nil && n.IP != "" && ms.engine.Role().Master != m.Address(n):
-		ms.replicaRole.SetMaster(w, m.Address(n), n.Shard() == m.shardID)
+	case n != nil && n.IP != "" && ms.engine.Role().Master != m.address(n):
+		ms.replicaRole.SetMaster(w, m.address(n), n.Shard() == m.shardID)
 	}
 	m.shardID = m.state.Self.Shard()
 }
 
-// Address returns the address for replicating from n, with the TLS or plaintext port as tls-replication requires. The
+// address returns the address for replicating from n, with the TLS or plaintext port as tls-replication requires. The
 // caller must hold m.mu.
-func (m *Node) Address(n *cluster.Node) config.Master {
+func (m *Node) address(n *cluster.Node) config.Master {
 	return config.Master{Host: n.IP, Port: m.state.ReplicationPort(n, m.membership.cfg.TlsReplication)}
 }
 

@@ -64,7 +64,7 @@ func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
 	persist := persistence.New(e)
 	followers := master.New(e, persist)
 	ms := New(e, broker, scripts, persist, followers, replica.New(e, persist, followers))
-	ms.Migrations = noMigrations{}
+	ms.OnChange = func(*cluster.State) {}
 	if err := ms.OpenCluster(); err != nil {
 		t.Fatal(err)
 	}
@@ -73,10 +73,6 @@ func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
 	w.Exclusively(func() { ms.Node.Join(w) })
 	return ms.Node, w
 }
-
-type noMigrations struct{ Migrations }
-
-func (noMigrations) OnClusterChange(*cluster.State) {}
 
 // Bus events are applied in order, even when operator commands run in between.
 func TestEventsKeepTheirOrder(t *testing.T) {

@@ -71,8 +71,7 @@ func (b *busLink) checkSecret(in *bufio.Reader) string {
 	if !ok || b.m.membership.engine.Ports.Protects(remote.AddrPort().Addr()) {
 		return peerProtected
 	}
-	var want []byte
-	b.m.readWithoutGate(func(s *cluster.State) { want = []byte(listen.InternalGreeting + s.Secret) })
+	want := []byte(listen.InternalGreeting + b.m.secret())
 	got := make([]byte, len(want))
 	_, err := io.ReadFull(in, got)
 	// Reject a peer that has sent commands without waiting for the reply. Those bytes are in this function's read

@@ -7,9 +7,9 @@ import (
 
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/base/num"
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
+	"vermilion/internal/layout"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/storage/entry"
 )
@@ -117,7 +117,7 @@ func (m *Node) orderSlotStats(c *command.Ctx) {
 		c.Error("ERR Unrecognized sort metric for ORDERBY.")
 		return
 	}
-	limit := int64(cluster.Slots)
+	limit := int64(layout.Slots)
 	ascending := false
 	limits := 0
 	orders := 0
@@ -126,7 +126,7 @@ func (m *Node) orderSlotStats(c *command.Ctx) {
 		case c.Is(i, "limit") && i+1 < len(c.Args):
 			i++
 			var ok bool
-			if limit, ok = num.ParseInt(c.Args[i]); !ok || limit < 1 || limit > cluster.Slots {
+			if limit, ok = num.ParseInt(c.Args[i]); !ok || limit < 1 || limit > layout.Slots {
 				c.Error("ERR Limit has to lie in between 1 and 16384 (maximum number of slots).")
 				return
 			}
@@ -143,7 +143,7 @@ func (m *Node) orderSlotStats(c *command.Ctx) {
 			return
 		}
 	}
-	list := m.slotsOfShard(0, cluster.Slots-1)
+	list := m.slotsOfShard(0, layout.Slots-1)
 	values := map[int]int64{}
 	for _, slot := range list {
 		values[slot] = metrics[sortBy].value(m, c, slot)

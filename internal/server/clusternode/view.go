@@ -2,12 +2,12 @@ package clusternode
 
 import (
 	"fmt"
-	"slices"
 
 	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/observe/infotext"
+	"vermilion/internal/server/clusterview"
 	"vermilion/internal/server/engine"
 )
 
@@ -21,14 +21,14 @@ func (ms *Membership) clusterViewHandlers() map[string]engine.Handler {
 		}),
 		"cluster|info":       ms.viewCluster((*Node).showInfo),
 		"cluster|links":      ms.viewCluster((*Node).showLinks),
-		"cluster|myid":       ms.viewCluster(showString(func(s *cluster.State) string { return s.Self.ID })),
-		"cluster|myshardid":  ms.viewCluster(showString(func(s *cluster.State) string { return s.Self.Shard() })),
-		"cluster|nodes":      ms.viewWithTransport(showNodes),
-		"cluster|replicas":   ms.viewWithTransport(showReplicas),
-		"cluster|slaves":     ms.viewWithTransport(showReplicas),
-		"cluster|shards":     ms.viewWithTransport(showShards),
+		"cluster|myid":       ms.inCluster(func(m *Node, c *command.Ctx) { c.BulkString(m.layout().Self.ID) }),
+		"cluster|myshardid":  ms.inCluster(func(m *Node, c *command.Ctx) { c.BulkString(m.layout().Self.ShardID) }),
+		"cluster|nodes":      ms.describe((*clusterview.View).ShowNodes),
+		"cluster|replicas":   ms.describe((*clusterview.View).ShowReplicas),
+		"cluster|slaves":     ms.describe((*clusterview.View).ShowReplicas),
+		"cluster|shards":     ms.describe((*clusterview.View).ShowShards),
 		"cluster|slot-stats": ms.inCluster((*Node).slotStats),
-		"cluster|slots":      ms.viewWithTransport(showSlots),
+		"cluster|slots":      ms.describe((*clusterview.View).ShowSlots),
 		"cluster|help":       ms.inCluster(clusterHelp),
 	}
 }
@@ -49,23 +49,17 @@ func (ms *Membership) OwnsSlots() (owns bool) {
 	return owns
 }
 
-// viewWithTransport is like viewCluster, for replies that contain node addresses. The addresses depend on whether the
-// client is connected with TLS and by IPv6.
-func (ms *Membership) viewWithTransport(
-	fn func(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport),
-) engine.Handler {
+// describe returns a handler that calls show with the client's view of the cluster.
+func (ms *Membership) describe(show func(*clusterview.View, *command.Ctx)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		ms.viewCluster(func(_ *Node, state *cluster.State, c *command.Ctx) { fn(state, c, s.Transport()) })(s, c)
+		if ms.Node == nil {
+			c.Error(errNoCluster)
+			return
+		}
+		v := clusterview.View{Transport: s.Transport(), Valkey: c.Cfg.Compatibility == config.ValkeyCompatible}
+		ms.Node.Read(func(state *cluster.State) { v.Status = state.Status() })
+		show(&v, c)
 	}
-}
-
-// showString returns a callback for viewCluster that replies with the string that getter returns.
-func showString(getter func(s *cluster.State) string) func(m *Node, s *cluster.State, c *command.Ctx) {
-	return func(_ *Node, s *cluster.State, c *command.Ctx) { c.BulkString(getter(s)) }
-}
-
-func showNodes(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport) {
-	c.Verbatim("txt", s.AppendNodes(nil, transport))
 }
 
 // WriteHealth writes the fields of CLUSTER INFO that describe the state of the cluster, including Valkey's. Outside a
@@ -77,38 +71,8 @@ func (ms *Membership) WriteHealth(i *infotext.Writer) {
 }
 
 func (m *Node) infoHealth(i *infotext.Writer, s *cluster.State, valkey bool) {
-	assigned := 0
-	ok := 0
-	pfail := 0
-	fail := 0
-	for _, n := range s.Nodes() {
-		assigned += n.NumSlots
-		switch {
-		case n.Is(cluster.Fail):
-			fail += n.NumSlots
-		case n.Is(cluster.PFail):
-			pfail += n.NumSlots
-		default:
-			ok += n.NumSlots
-		}
-	}
-	state := "ok"
-	// the event loops use Slots, which may lag behind s; report ok only if both are up
-	if s.Down() || m.membership.engine.Slots.Down {
-		state = "fail"
-	}
-	i.Word("cluster_state", state)
-	i.Num("cluster_slots_assigned", int64(assigned))
-	i.Num("cluster_slots_ok", int64(ok))
-	i.Num("cluster_slots_pfail", int64(pfail))
-	i.Num("cluster_slots_fail", int64(fail))
-	if valkey {
-		infoFailing(i, s)
-	}
-	i.Num("cluster_known_nodes", int64(len(s.Nodes())))
-	i.Num("cluster_size", int64(s.Size()))
-	i.Num("cluster_current_epoch", int64(s.CurrentEpoch))
-	i.Num("cluster_my_epoch", int64(s.Self.Epoch()))
+	v := clusterview.View{Status: s.Status(), Valkey: valkey}
+	v.WriteHealth(i, m.membership.engine)
 }
 
 func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
@@ -121,7 +85,7 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 	if valkey {
 		infoBytes(i, sent, received)
 	} else {
-		m.membership.Migrations.WriteInfo(i, s)
+		m.membership.Migrations.WriteInfo(i, s.Hidden())
 	}
 	i.Num("total_cluster_links_buffer_limit_exceeded", m.bufferLimitCloses)
 	c.Verbatim("txt", i.Text)
@@ -136,27 +100,6 @@ func infoTraffic(i *infotext.Writer, direction string, traffic *cluster.Traffic)
 		}
 	}
 	i.Num("cluster_stats_messages_"+direction, total)
-}
-
-// infoFailing writes Valkey's fields for the number of failing nodes, and for the number of those that own slots and
-// can therefore vote.
-func infoFailing(i *infotext.Writer, s *cluster.State) {
-	for _, field := range []struct {
-		name     string
-		flag     cluster.Flags
-		minSlots int
-	}{
-		{"cluster_nodes_pfail", cluster.PFail, 0}, {"cluster_nodes_fail", cluster.Fail, 0},
-		{"cluster_voting_nodes_pfail", cluster.PFail, 1}, {"cluster_voting_nodes_fail", cluster.Fail, 1},
-	} {
-		n := int64(0)
-		for _, node := range s.Nodes() {
-			if node.Is(field.flag) && node.NumSlots >= field.minSlots {
-				n++
-			}
-		}
-		i.Num(field.name, n)
-	}
 }
 
 // infoBytes writes Valkey's fields for the bytes sent and received on the bus.
@@ -208,173 +151,6 @@ func (m *Node) showLinks(s *cluster.State, c *command.Ctx) {
 		c.BulkString("send-buffer-used")
 		c.Int(unsent)
 	}
-}
-
-func showReplicas(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport) {
-	n, err := s.Lookup(string(c.Args[2]))
-	if err == nil && n.Is(cluster.Replica) {
-		err = cluster.Refusal("The specified node is not a master")
-	}
-	if replyIfError(c, err) {
-		return
-	}
-	c.Array(len(n.Replicas))
-	for _, r := range n.Replicas {
-		c.Bulk(s.AppendNode(nil, r, transport))
-	}
-}
-
-// offsetOf returns a node's replication offset, which is 0 if it has no data yet.
-func offsetOf(s *cluster.State, n *cluster.Node) int64 {
-	if n == s.Self {
-		return s.Offset
-	}
-	return n.Offset
-}
-
-// showSlots implements CLUSTER SLOTS. For each slot range it lists the master and the replicas that can serve reads.
-func showSlots(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport) {
-	ranges, mark := 0, c.Mark()
-	for from := 0; from < cluster.Slots; {
-		n, to := s.Owner(from), s.OwnerRangeEnd(from)
-		if n != nil {
-			ranges++
-			showRange(s, c, n, from, to, transport)
-		}
-		from = to + 1
-	}
-	c.SetArray(mark, ranges)
-}
-
-func showRange(s *cluster.State, c *command.Ctx, n *cluster.Node, from, to int, transport cluster.ClientTransport) {
-	nodes := []*cluster.Node{n}
-	for _, r := range n.Replicas {
-		if !r.Is(cluster.Fail) && offsetOf(s, r) != 0 {
-			nodes = append(nodes, r)
-		}
-	}
-	c.Array(2 + len(nodes))
-	c.Int(int64(from))
-	c.Int(int64(to))
-	for _, n := range nodes {
-		showEndpoint(s, c, n, transport)
-	}
-}
-
-// showEndpoint replies with a node's address in the form that cluster-preferred-endpoint-type selects, followed by its
-// other addresses.
-func showEndpoint(s *cluster.State, c *command.Ctx, n *cluster.Node, transport cluster.ClientTransport) {
-	kind := c.Cfg.ClusterPreferredEndpointType
-	c.Array(4)
-	if kind == config.EndpointUnknown {
-		c.Null()
-	} else {
-		c.BulkString(engine.PreferredHost(c.Cfg, n.ClientIP(transport), n.Hostname))
-	}
-	c.Int(int64(s.ClientPort(n, transport)))
-	c.BulkString(n.ID)
-	var metadata []string
-	if kind != config.EndpointIP {
-		metadata = append(metadata, "ip", n.ClientIP(transport))
-	}
-	if kind != config.EndpointHostname && n.Hostname != "" {
-		metadata = append(metadata, "hostname", n.Hostname)
-	}
-	if n.Zone != "" {
-		metadata = append(metadata, "availability-zone", n.Zone)
-	}
-	c.Map(len(metadata) / 2)
-	for _, word := range metadata {
-		c.BulkString(word)
-	}
-}
-
-// showShards implements CLUSTER SHARDS, which lists the slots and the nodes of each shard. A failed master is still
-// listed in its shard, along with the master that replaced it.
-func showShards(s *cluster.State, c *command.Ctx, transport cluster.ClientTransport) {
-	var order []string
-	shards := map[string][]*cluster.Node{}
-	for _, n := range s.Nodes() {
-		id := n.Shard()
-		if shards[id] == nil {
-			order = append(order, id)
-		}
-		shards[id] = append(shards[id], n)
-	}
-	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
-	c.Array(len(order))
-	for _, id := range order {
-		nodes := shards[id]
-		if valkey {
-			c.Map(3)
-		} else {
-			c.Map(2)
-		}
-		c.BulkString("slots")
-		var ranges []cluster.Range
-		if i := slices.IndexFunc(nodes, func(n *cluster.Node) bool { return n.NumSlots != 0 }); i >= 0 {
-			ranges = nodes[i].Slots.Ranges()
-		}
-		c.Array(2 * len(ranges))
-		for _, r := range ranges {
-			c.Int(int64(r.From))
-			c.Int(int64(r.To))
-		}
-		c.BulkString("nodes")
-		c.Array(len(nodes))
-		for _, n := range nodes {
-			showNode(s, c, n, transport)
-		}
-		if valkey {
-			c.BulkString("id")
-			c.BulkString(id)
-		}
-	}
-}
-
-func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, transport cluster.ClientTransport) {
-	role := "master"
-	health := "online"
-	offset := offsetOf(s, n)
-	if n.Is(cluster.Replica) {
-		role = "replica"
-		if offset == 0 {
-			health = "loading"
-		}
-	}
-	if n.Is(cluster.Fail) {
-		health = "fail"
-	}
-	fields, mark := 0, c.Mark()
-	str := func(name, value string) {
-		c.BulkString(name)
-		c.BulkString(value)
-		fields++
-	}
-	number := func(name string, value int64) {
-		c.BulkString(name)
-		c.Int(value)
-		fields++
-	}
-	str("id", n.ID)
-	if s.HasPort(n, false) {
-		number("port", int64(s.ClientPort(n, cluster.ClientTransport{})))
-	}
-	if s.HasPort(n, true) {
-		number("tls-port", int64(s.ClientPort(n, cluster.ClientTransport{TLS: true})))
-	}
-	str("ip", n.ClientIP(transport))
-	str("endpoint", engine.PreferredHost(c.Cfg, n.ClientIP(transport), n.Hostname))
-	if n.Hostname != "" {
-		str("hostname", n.Hostname)
-	}
-	str("role", role)
-	number("replication-offset", offset)
-	str("health", health)
-	if n.Zone != "" {
-		str("availability-zone", n.Zone)
-	}
-	c.SetMap(mark, fields)
 }
 
 func clusterHelp(_ *Node, c *command.Ctx) {

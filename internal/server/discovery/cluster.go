@@ -1,15 +1,11 @@
 package discovery
 
 import (
-	"crypto/sha1"
-	"encoding/hex"
-	"fmt"
-	"slices"
-
 	"vermilion/internal/base/crc"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/observe/infotext"
+	"vermilion/internal/server/clusterview"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/storage/entry"
 )
@@ -19,24 +15,24 @@ func (s *Service) bindCluster() {
 	handlers := map[string]engine.Handler{
 		"asking":                        func(_ *engine.Session, c *command.Ctx) { c.OK() },
 		"clusterscan":                   refuse("use SCAN"),
-		"cluster|count-failure-reports": s.withNode(func(c *command.Ctx, _ *Topology, _ int) { c.Int(0) }),
+		"cluster|count-failure-reports": s.withNode(func(_ *clusterview.View, c *command.Ctx) { c.Int(0) }),
 		"cluster|countkeysinslot":       countKeysInSlot,
 		"cluster|failover":              refuse("use RAFT TRANSFER"),
 		"cluster|forget":                refuse("use RAFT REMOVE"),
 		"cluster|getkeysinslot":         getKeysInSlot,
 		"cluster|help":                  clusterHelp,
-		"cluster|info":                  s.clusterInfo,
+		"cluster|info":                  s.describe(s.clusterInfo),
 		"cluster|keyslot":               func(_ *engine.Session, c *command.Ctx) { c.Int(int64(crc.Slot(c.Args[2]))) },
 		"cluster|links":                 func(_ *engine.Session, c *command.Ctx) { c.Array(0) },
 		"cluster|meet":                  refuse("use RAFT ADD"),
 		"cluster|myid":                  s.myID,
-		"cluster|myshardid":             s.myShardID,
-		"cluster|nodes":                 s.clusterNodes,
-		"cluster|replicas":              s.withNode(clusterReplicas),
+		"cluster|myshardid":             s.describe(myShardID),
+		"cluster|nodes":                 s.describe((*clusterview.View).ShowNodes),
+		"cluster|replicas":              s.withNode((*clusterview.View).ShowReplicas),
 		"cluster|replicate":             refuse("the nodes elect their leader"),
-		"cluster|shards":                s.withLeader(clusterShards),
-		"cluster|slaves":                s.withNode(clusterReplicas),
-		"cluster|slots":                 s.withLeader(clusterSlots),
+		"cluster|shards":                s.describe((*clusterview.View).ShowShards),
+		"cluster|slaves":                s.withNode((*clusterview.View).ShowReplicas),
+		"cluster|slots":                 s.describe((*clusterview.View).ShowSlots),
 	}
 	for _, row := range cmdtable.Lookup([]byte("cluster")).Sub {
 		if handlers[row.FullName()] == nil {
@@ -62,152 +58,31 @@ func refuse(reason string) engine.Handler {
 	}
 }
 
-// withLeader returns a handler that runs a subcommand if there is a leader. Otherwise it replies with an error, which
-// makes clients ask another node. They would believe an empty list of slots.
-func (s *Service) withLeader(run func(c *command.Ctx, t *Topology)) engine.Handler {
+// describe returns a handler that calls show with the group as a cluster.
+func (s *Service) describe(show func(*clusterview.View, *command.Ctx)) engine.Handler {
 	return func(_ *engine.Session, c *command.Ctx) {
 		t := s.topology()
-		if t.Leader < 0 {
-			c.Error(engine.ErrClusterDown)
-			return
-		}
-		run(c, &t)
+		show(&clusterview.View{Status: t.clusterStatus(c.Cfg)}, c)
 	}
 }
 
-// withNode returns a handler that runs a subcommand with the index of the node whose ID is its first argument.
-func (s *Service) withNode(run func(c *command.Ctx, t *Topology, node int)) engine.Handler {
-	return func(_ *engine.Session, c *command.Ctx) {
-		t, id := s.topology(), string(c.Args[2])
-		i := slices.IndexFunc(t.Nodes, func(n Node) bool { return n.ID == id })
-		if i < 0 {
+// withNode is like describe, for a subcommand whose first argument is the ID of a node.
+func (s *Service) withNode(show func(*clusterview.View, *command.Ctx)) engine.Handler {
+	return s.describe(func(v *clusterview.View, c *command.Ctx) {
+		if v.Node(string(c.Args[2])) == nil {
 			c.Error("ERR Unknown node " + command.ErrorArg(c.Args[2], 128))
 			return
 		}
-		run(c, &t, i)
-	}
+		show(v, c)
+	})
 }
 
-// myShardID implements CLUSTER MYSHARDID. The ID is derived from the group's name, so all nodes agree on it.
-func (s *Service) myShardID(_ *engine.Session, c *command.Ctx) {
-	id := sha1.Sum([]byte(s.topology().Name))
-	c.BulkString(hex.EncodeToString(id[:]))
-}
-
-// clusterSlots implements CLUSTER SLOTS. It lists the leader, and the followers that can serve reads.
-func clusterSlots(c *command.Ctx, t *Topology) {
-	listed := []int{t.Leader}
-	for _, i := range t.followers() {
-		if t.health(i) == online {
-			listed = append(listed, i)
-		}
-	}
-	c.Array(1)
-	c.Array(2 + len(listed))
-	c.Int(0)
-	c.Int(crc.Slots - 1)
-	for _, i := range listed {
-		c.Array(4)
-		c.BulkString(t.Nodes[i].Host)
-		c.Int(int64(t.Nodes[i].Port))
-		c.BulkString(t.Nodes[i].ID)
-		c.Map(0)
-	}
-}
-
-// clusterShards implements CLUSTER SHARDS.
-func clusterShards(c *command.Ctx, t *Topology) {
-	c.Array(1)
-	c.Map(2)
-	c.BulkString("slots")
-	c.Array(2)
-	c.Int(0)
-	c.Int(crc.Slots - 1)
-	c.BulkString("nodes")
-	c.Array(len(t.Nodes))
-	describeShardNode(c, t, t.Leader, "master") // some clients take the first node for the master
-	for _, i := range t.followers() {
-		describeShardNode(c, t, i, "replica")
-	}
-}
-
-func describeShardNode(c *command.Ctx, t *Topology, i int, role string) {
-	f, mark := fieldWriter{c: c}, c.Mark()
-	node := t.Nodes[i]
-	f.text("id", node.ID)
-	if c.Cfg.PeerPort() == c.Cfg.Port {
-		f.integer("port", int64(node.Port))
-	} else {
-		f.integer("tls-port", int64(node.Port))
-	}
-	f.text("ip", node.Host)
-	f.text("endpoint", node.Host)
-	f.text("role", role)
-	f.integer("replication-offset", node.Offset)
-	f.text("health", t.health(i))
-	c.SetMap(mark, f.n)
-}
-
-// clusterNodes implements CLUSTER NODES.
-func (s *Service) clusterNodes(_ *engine.Session, c *command.Ctx) {
-	t := s.topology()
-	var text []byte
-	for i := range t.Nodes {
-		text = append(append(text, t.nodeLine(i)...), '\n')
-	}
-	c.Verbatim("txt", text)
-}
-
-// clusterReplicas implements CLUSTER REPLICAS node-id.
-func clusterReplicas(c *command.Ctx, t *Topology, node int) {
-	if node != t.Leader {
-		c.Error("ERR The specified node is not a master")
-		return
-	}
-	c.Array(len(t.Nodes) - 1)
-	for _, i := range t.followers() {
-		c.BulkString(t.nodeLine(i))
-	}
-}
-
-// nodeLine returns a node's line in CLUSTER NODES. The port of the cluster bus is 0, because there is no such bus.
-func (t *Topology) nodeLine(i int) string {
-	flags, master := "slave", "-"
-	link, slots := "connected", ""
-	switch {
-	case i == t.Leader:
-		flags, slots = "master", fmt.Sprintf(" 0-%d", crc.Slots-1)
-	case t.Leader >= 0:
-		master = t.Nodes[t.Leader].ID
-	}
-	switch {
-	case i == t.Self:
-		flags = "myself," + flags
-	case t.health(i) == failed:
-		flags, link = flags+",fail", "disconnected"
-	}
-	node := t.Nodes[i]
-	return fmt.Sprintf("%s %s:%d@0 %s %s 0 0 %d %s%s",
-		node.ID, node.Host, node.Port, flags, master, t.Term, link, slots)
-}
+func myShardID(v *clusterview.View, c *command.Ctx) { c.BulkString(v.Shards[0].ID) }
 
 // clusterInfo implements CLUSTER INFO.
-func (s *Service) clusterInfo(_ *engine.Session, c *command.Ctx) {
-	t := s.topology()
-	state, served := "ok", int64(crc.Slots)
-	if t.Leader < 0 {
-		state, served = "fail", 0
-	}
+func (s *Service) clusterInfo(v *clusterview.View, c *command.Ctx) {
 	i := new(infotext.Writer)
-	i.Word("cluster_state", state)
-	i.Num("cluster_slots_assigned", crc.Slots)
-	i.Num("cluster_slots_ok", served)
-	i.Num("cluster_slots_pfail", 0)
-	i.Num("cluster_slots_fail", crc.Slots-served)
-	i.Num("cluster_known_nodes", int64(len(t.Nodes)))
-	i.Num("cluster_size", 1)
-	i.Num("cluster_current_epoch", int64(t.Term))
-	i.Num("cluster_my_epoch", int64(t.Term))
+	v.WriteHealth(i, s.engine)
 	i.Num("cluster_stats_messages_sent", 0)
 	i.Num("cluster_stats_messages_received", 0)
 	i.Num("total_cluster_links_buffer_limit_exceeded", 0)

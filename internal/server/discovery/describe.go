@@ -23,13 +23,6 @@ func (f *fieldWriter) number(name string, value int64) {
 	f.n++
 }
 
-// integer is like number, but writes an integer instead of a string.
-func (f *fieldWriter) integer(name string, value int64) {
-	f.c.BulkString(name)
-	f.c.Int(value)
-	f.n++
-}
-
 // instance writes the fields with which every description begins.
 func (f *fieldWriter) instance(name string, node Node, flags string) {
 	f.text("name", name)

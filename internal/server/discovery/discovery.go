@@ -43,7 +43,7 @@ func (t *Topology) followers() (indexes []int) {
 	return indexes
 }
 
-// The results of Topology.health, as CLUSTER SHARDS shows them.
+// The results of Topology.health.
 const (
 	online  = "online"
 	loading = "loading"

@@ -37,5 +37,6 @@
 // # Cluster clients
 //
 // With cluster-enabled, CLUSTER describes the same Topology as a cluster of one shard, whose master is the leader and
-// whose configuration epoch is the Raft term. There is no gossip. engine/group_cluster.go redirects the commands.
+// whose configuration epoch is the Raft term. There is no gossip. layout.go translates it into a layout, from
+// which package clusterview writes the replies. engine/group_cluster.go redirects the commands.
 package discovery

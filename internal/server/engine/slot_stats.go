@@ -2,9 +2,9 @@ package engine
 
 import (
 	"vermilion/internal/base/crc"
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
+	"vermilion/internal/layout"
 )
 
 // SlotStats holds the counters of CLUSTER SLOT-STATS for one slot.
@@ -16,7 +16,7 @@ type SlotStats struct {
 // slotCounter holds one event loop's per-slot statistics. It exists only if cluster-slot-stats-enabled is set. Commands
 // inside a transaction or a script are charged as part of the enclosing EXEC or script command.
 type slotCounter struct {
-	stats      [cluster.Slots]SlotStats
+	stats      [layout.Slots]SlotStats
 	current    int   // the slot charged for the current command, or -1
 	mark       int   // offset of the current reply in the output buffer
 	replicated int64 // keyspace.Record.ReplicatedBytes before the current command
@@ -125,7 +125,7 @@ func (e *Engine) SlotStats(slot int) (sum SlotStats) {
 
 // resetSlotStats resets the counters of the slots that this node has gained or lost. wasOurs holds the previous result
 // of SlotMap.IsOurs for each slot.
-func (e *Engine) resetSlotStats(wasOurs *[cluster.Slots]bool) {
+func (e *Engine) resetSlotStats(wasOurs *[layout.Slots]bool) {
 	for slot, ours := range wasOurs {
 		if ours == e.Slots.IsOurs(slot) {
 			continue

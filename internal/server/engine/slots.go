@@ -7,32 +7,25 @@ import (
 	"strings"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/cluster"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 )
 
-// SlotMap is the event loops' copy of the cluster's slot assignment. It is written with the gate held exclusively and
+// SlotMap is the event loops' index of the cluster's layout by slot. It is written with the gate held exclusively and
 // read inside the gate.
 type SlotMap struct {
-	Served [cluster.Slots]bool // this node owns the slot, the cluster is up, and the slot is not migrating
-	Owner  [cluster.Slots]*Endpoint
+	Served [layout.Slots]bool // this node owns the slot, the cluster is up, and the slot is not migrating
+	Owner  [layout.Slots]*layout.Endpoint
 	Moves  map[int]SlotMove
 	Down   bool
+	layout.Restrictions
 
-	// While an atomic slot migration transfers ownership, its slots are in Paused, and writes to them wait. If the
-	// outcome of the transfer is unknown, the slots are in Uncertain, and commands on them are refused.
-	Paused, Uncertain cluster.SlotSet
-	// Hidden holds slots that belong to other nodes, but may have keys on this node that are being imported or deleted.
-	// Clients do not see those keys.
-	Hidden cluster.SlotSet
-
-	Self      *Endpoint
-	Master    *Endpoint // this node's master, or nil
-	endpoints map[*cluster.Node]*Endpoint
+	Self   *layout.Endpoint
+	Master *layout.Endpoint // this node's master, or nil
 
 	// Sharded is set if other masters own slots, or are about to own some. This node then has only a part of the
 	// cluster's keys.
@@ -40,91 +33,68 @@ type SlotMap struct {
 
 	// LossCount counts how often this node or its master has lost each slot. When a count changes, the subscribers of
 	// that slot's shard channels must be unsubscribed.
-	LossCount [cluster.Slots]uint32
+	LossCount [layout.Slots]uint32
 }
 
 // SlotMove describes a key-by-key slot migration. To is the target node if this node is the source, and nil if this
 // node is importing the slot.
-type SlotMove struct{ To *Endpoint }
-
-// Endpoint is the address at which clients reach a node.
-type Endpoint struct {
-	ID            string // the node ID
-	IP, IPv6      string // for clients that are connected by IPv4 and by IPv6, respectively
-	Hostname      string
-	Port, TLSPort int // for clients without and with TLS, respectively
-}
+type SlotMove struct{ To *layout.Endpoint }
 
 // Transport describes how the client is connected, which determines the node addresses that it is given.
-func (s *Session) Transport() cluster.ClientTransport {
-	return cluster.ClientTransport{TLS: s.Conn.TLS, IPv6: s.Conn.Remote.Addr().Is6()}
+func (s *Session) Transport() layout.Transport {
+	return layout.Transport{TLS: s.Conn.TLS, IPv6: s.Conn.Remote.Addr().Is6()}
 }
 
-// Update copies the slot assignment from the cluster state.
-func (m *SlotMap) Update(s *cluster.State) {
-	ends := make(map[*cluster.Node]*Endpoint, len(s.Nodes()))
-	self := m.Self
-	master := m.Master
-	prevEndpoints := m.endpoints
-	for _, n := range s.Nodes() {
-		end := Endpoint{
-			ID:       n.ID,
-			IP:       n.ClientIP(cluster.ClientTransport{}),
-			IPv6:     n.ClientIP(cluster.ClientTransport{IPv6: true}),
-			Hostname: n.Hostname,
-			Port:     s.ClientPort(n, cluster.ClientTransport{}),
-			TLSPort:  s.ClientPort(n, cluster.ClientTransport{TLS: true}),
-		}
-		endpoint := prevEndpoints[n]
-		if endpoint == nil || *endpoint != end {
-			// copy end instead of taking its address, so that an unchanged endpoint costs no allocation
-			endpoint = new(end)
-		}
-		ends[n] = endpoint
-	}
-	m.Down = s.Down()
-	m.Self = ends[s.Self]
-	m.Master = ends[s.Self.Master]
-	m.endpoints = ends
-	m.Moves = nil
-	var owner *cluster.Node
-	var end, prevEnd *Endpoint // the owner's current and previous endpoint
-	for slot := range cluster.Slots {
-		if n := s.Owner(slot); n != owner { // adjacent slots usually have the same owner
-			owner = n
-			end = ends[n]
-			prevEnd = prevEndpoints[n]
-		}
-		if prevOwner := m.Owner[slot]; prevOwner != end {
-			if prevOwner != prevEnd && prevOwner != nil && (prevOwner == self || prevOwner == master) && end != m.Self {
-				m.LossCount[slot]++
+// Update makes the map follow a layout.
+func (m *SlotMap) Update(l *layout.Layout) {
+	prevSelf, prevMaster := m.Self, m.Master
+	m.Self, m.Master = endpointOf(l.Self), endpointOf(l.Node(l.Self.MasterID))
+	m.Down = l.Down
+	m.Restrictions = l.Restrictions
+	m.Sharded = false
+	next := 0
+	assignUpTo := func(end int, owner *layout.Endpoint) {
+		for ; next < end; next++ {
+			prev := m.Owner[next]
+			wasOurs := prev != nil && (prev == prevSelf || prev == prevMaster)
+			if wasOurs && owner != m.Self && (owner == nil || owner.ID != prev.ID) {
+				m.LossCount[next]++
 			}
-			m.Owner[slot] = end
+			m.Owner[next] = owner
+			m.Served[next] = !m.Down && owner == m.Self
 		}
-		m.Served[slot] = !m.Down && end == m.Self
 	}
-	m.Sharded = slices.ContainsFunc(m.Owner[:], func(owner *Endpoint) bool {
-		return owner != nil && owner != m.Self && owner != m.Master
-	})
-	for _, slot := range s.OpenSlots() {
+	for _, a := range l.Assignments {
+		assignUpTo(a.From, nil)
+		assignUpTo(a.To+1, endpointOf(a.Owner))
+		m.Sharded = m.Sharded || !m.IsOurs(a.From)
+	}
+	assignUpTo(layout.Slots, nil)
+	m.Moves = nil
+	for _, slot := range l.OpenSlots() {
 		if m.Moves == nil {
 			m.Moves = map[int]SlotMove{}
 		}
-		if to := s.Migrating(slot); to != nil && s.Owner(slot) == s.Self {
-			m.Moves[slot] = SlotMove{ends[to]}
+		if to := l.Migrating[slot]; to != nil && m.Owner[slot] == m.Self {
+			m.Moves[slot] = SlotMove{&to.Endpoint}
 			m.Sharded = true
-		} else if s.Importing(slot) != nil {
+		} else if l.Importing[slot] != nil {
 			m.Moves[slot] = SlotMove{}
 		}
 		m.Served[slot] = false
 	}
-	m.Hidden = s.Hidden()
-	m.Paused, m.Uncertain = s.PausedSlots()
-	for _, slots := range [...]*cluster.SlotSet{&m.Paused, &m.Uncertain} {
+	for _, slots := range [...]*layout.SlotSet{&m.Paused, &m.Uncertain} {
 		for slot := range slots.All() {
 			m.Served[slot] = false
 		}
 	}
+}
+
+func endpointOf(n *layout.Node) *layout.Endpoint {
+	if n == nil {
+		return nil
+	}
+	return &n.Endpoint
 }
 
 // IsOurs reports whether this node or its master owns the slot.
@@ -135,7 +105,7 @@ func (m *SlotMap) IsOurs(slot int) bool {
 
 // RangeEnd returns the last slot of the contiguous range that starts at the given slot and has a single owner.
 func (m *SlotMap) RangeEnd(slot int) int {
-	for slot+1 < cluster.Slots && m.Owner[slot+1] == m.Owner[slot] {
+	for slot+1 < layout.Slots && m.Owner[slot+1] == m.Owner[slot] {
 		slot++
 	}
 	return slot
@@ -147,7 +117,7 @@ func (m *SlotMap) IsImporting(slot int) bool {
 	return moves && move.To == nil
 }
 
-// The cluster errors. Endpoint.redirection builds the MOVED and ASK errors.
+// The cluster errors. RedirectTo builds the MOVED and ASK errors.
 const (
 	ErrCrossSlot       = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrTryAgain        = "TRYAGAIN Multiple keys request during rehashing of slot"
@@ -156,27 +126,20 @@ const (
 	ErrSlotUnbound     = "CLUSTERDOWN Hash slot not served"
 )
 
-// redirection returns the error that redirects a client to e. code is MOVED or ASK.
-func (e *Endpoint) redirection(s *Session, code string, slot int) string {
-	ip := e.IP
-	port := e.Port
-	client := s.Transport()
-	if client.IPv6 {
-		ip = e.IPv6
-	}
-	if client.TLS {
-		port = e.TLSPort
-	}
-	host := PreferredHost(s.Loop.Engine.Cfg, ip, e.Hostname)
+// RedirectTo returns the error that redirects the client to a node. code is MOVED or ASK. As in Redis, an IPv6 address
+// has no brackets.
+func (s *Session) RedirectTo(code string, slot int, to *layout.Endpoint) string {
+	ip, port := to.Address(s.Transport())
+	host := PreferredHost(s.Loop.Engine.Cfg, ip, to.Hostname)
 	return code + " " + strconv.Itoa(slot) + " " + host + ":" + strconv.Itoa(port)
 }
 
 // PreferredHost returns a node's IP address or hostname, according to cluster-preferred-endpoint-type.
 func PreferredHost(cfg *config.Config, ip, hostname string) string {
 	switch {
-	case cfg.ClusterPreferredEndpointType == config.EndpointUnknown:
+	case cfg.PreferredEndpoint() == config.EndpointUnknown:
 		return ""
-	case cfg.ClusterPreferredEndpointType == config.EndpointIP:
+	case cfg.PreferredEndpoint() == config.EndpointIP:
 		return ip
 	case hostname == "":
 		return "?"
@@ -304,7 +267,7 @@ func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []key
 		}
 		switch asked := s.Settings.Asking || row.Flags&cmdtable.Asking != 0; {
 		case move.To != nil && missing == total:
-			return move.To.redirection(s, "ASK", slot)
+			return s.RedirectTo("ASK", slot, move.To)
 		case move.To != nil && missing != 0, move.To == nil && asked && missing != 0 && hasDistinctKeys(keys):
 			return ErrTryAgain
 		case move.To == nil && asked:
@@ -314,7 +277,7 @@ func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []key
 	if owner == m.Self || (owner == m.Master && (s.Settings.ReadOnly || sharded) && !s.Writes(row)) {
 		return ""
 	}
-	return owner.redirection(s, "MOVED", slot)
+	return s.RedirectTo("MOVED", slot, owner)
 }
 
 // isShardPubSub reports whether the command operates on shard channels, which replicas also serve.
@@ -406,7 +369,7 @@ func (s *Session) recheckSlot(c *command.Ctx, row *cmdtable.Row) string {
 // subscribed to shard channels, that this node no longer serves. w must hold the gate exclusively.
 func (e *Engine) ChangeSlots(w *keyspace.Worker, update func(*SlotMap)) {
 	if e.Loops[0].slots != nil {
-		var ours [cluster.Slots]bool
+		var ours [layout.Slots]bool
 		for slot := range ours {
 			ours[slot] = e.Slots.IsOurs(slot)
 		}
@@ -414,9 +377,9 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, update func(*SlotMap)) {
 	}
 	paused := e.Slots.Paused
 	update(e.Slots)
-	e.Conditions.Set(pausesSlots, e.Slots.Paused != cluster.SlotSet{})
+	e.Conditions.Set(pausesSlots, e.Slots.Paused != layout.SlotSet{})
 	paused.RemoveAll(&e.Slots.Paused)
-	if paused != (cluster.SlotSet{}) {
+	if paused != (layout.SlotSet{}) {
 		e.ResumePostponed()
 	}
 	e.redirectBlocked(w)
@@ -464,7 +427,7 @@ func (m *SlotMap) redirectionFor(space *keyspace.Space, b *Blocked) string {
 	case owner == m.Master && b.Session.Settings.ReadOnly && b.row.Flags&cmdtable.Write == 0:
 		return ""
 	}
-	return owner.redirection(b.Session, "MOVED", slot)
+	return b.Session.RedirectTo("MOVED", slot, owner)
 }
 
 // hasDistinctKeys reports whether keys contains at least two different names.

@@ -3,9 +3,9 @@ package engine
 import (
 	"time"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/server/dataset"
 )
 
@@ -38,8 +38,11 @@ type hooks struct {
 	AfterStall   []func(w *keyspace.Worker, duration time.Duration)
 	ClockStepped []func(delta time.Duration)
 
-	// ReadCluster calls fn with this node's cluster state. It is nil outside cluster mode. Any goroutine may call it.
-	ReadCluster func(fn func(s *cluster.State))
+	// Layout returns the latest layout of the cluster, which may be ahead of Engine.Slots. ClusterSecret returns the
+	// secret with which its nodes authenticate to each other. Both are nil unless the keys are sharded. Any goroutine
+	// may call them.
+	Layout        func() *layout.Layout
+	ClusterSecret func() string
 	// Broadcast runs a command on all masters of the cluster and writes the reply. It is called instead of the
 	// command's handler if the command has the flag cmdtable.Broadcast and the cluster has other masters.
 	Broadcast Handler

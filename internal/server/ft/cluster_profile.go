@@ -3,7 +3,6 @@ package ft
 import (
 	"time"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
@@ -22,7 +21,7 @@ func (s *Search) profileCluster(session *engine.Session, c *command.Ctx) {
 			return nil, err
 		}
 		inner, err := s.parseClusterProfile(p, ix, args, proto)
-		s.engine.Hooks.ReadCluster(func(state *cluster.State) { p.node = state.Self.ID })
+		p.node = s.engine.Hooks.Layout().Self.ID
 		p.parseTime = time.Since(began)
 		return &clusterProfile{inner: inner, profile: p, began: began, queued: began.Sub(received)}, err
 	})
@@ -120,7 +119,7 @@ func (s *Search) profilePartial(session *engine.Session, c *command.Ctx) {
 		}
 		q, partial, err := s.parsePartialProfile(p, ix, args)
 		p.searchQuery, p.parseTime = q, time.Since(began)
-		s.engine.Hooks.ReadCluster(func(inner *cluster.State) { p.node = inner.Self.ID })
+		p.node = s.engine.Hooks.Layout().Self.ID
 		return q, func(v *document.Viewer, out *resp.Writer) {
 			began := time.Now()
 			out.Array(2)

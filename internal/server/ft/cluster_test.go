@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/cluster"
 	"vermilion/internal/config"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/listen"
@@ -63,7 +63,7 @@ func fillShards(shards []shard) {
 		"v vector hnsw 6 type float32 dim 1 distance_metric l2", "OK")
 	for i, n := range shards {
 		for slot := range filledSlots {
-			for k, key := range keysOfSlot(i*cluster.Slots/2 + slot) {
+			for k, key := range keysOfSlot(i*layout.Slots/2 + slot) {
 				n.Do("HSET", key, "t", "oak", "n", "1", "m", "1", "v", point(k))
 			}
 		}
@@ -213,7 +213,7 @@ func testShardRatio(t *testing.T, shards []shard) {
 func testInternalHandshake(t *testing.T, shards []shard) {
 	var secret string
 	var port int
-	shards[0].server.Hooks.ReadCluster(func(s *cluster.State) { secret, port = s.Secret, s.Self.BusPort })
+	secret, port = shards[0].server.Hooks.ClusterSecret(), shards[0].server.Hooks.Layout().Self.Peer.BusPort
 	greet := func(with string) (*servertest.Client, string) {
 		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
 		if err != nil {
@@ -361,7 +361,7 @@ func TestCursorAfterSlotsHaveLeft(t *testing.T) {
 	}
 	id := c.Line("ft.aggregate i * load 1 @t withcursor count 1").Elems[1].Int
 	ts.EditSlotMap(func(m *engine.SlotMap) {
-		m.Served[0], m.Owner[0], m.Sharded = false, &engine.Endpoint{ID: "other"}, true
+		m.Served[0], m.Owner[0], m.Sharded = false, &layout.Endpoint{ID: "other"}, true
 	})
 	if reply := c.Line(fmt.Sprint("ft.cursor read i ", id)); !strings.HasPrefix(reply.Str, "TRYAGAIN") {
 		t.Errorf("got %s", servertest.Flat(reply))

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
 )
@@ -13,7 +12,7 @@ import (
 func TestPeerConnection(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c, secret := ts.Dial(), ""
-	ts.Hooks.ReadCluster(func(s *cluster.State) { secret = s.Secret })
+	secret = ts.Hooks.ClusterSecret()
 	c.Want("set k v", "OK")
 	if v := c.Do("AUTH", "internal connection", strings.Repeat("0", len(secret))); !strings.HasPrefix(v.Str, "WRONGPASS") {
 		t.Errorf("with another secret: %s", v)
@@ -38,7 +37,7 @@ func TestPeerConnection(t *testing.T) {
 func TestDropsDoNotFollowSlots(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c, colleague, secret := ts.Dial(), ts.Dial(), ""
-	ts.Hooks.ReadCluster(func(s *cluster.State) { secret = s.Secret })
+	secret = ts.Hooks.ClusterSecret()
 	colleague.Do("AUTH", "internal connection", secret)
 	const tombstones, vote = 1, 4
 	want := func(field int, set bool) {

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
+	"vermilion/internal/layout"
 	"vermilion/internal/observe/hotkeys"
 	"vermilion/internal/observe/infotext"
 	"vermilion/internal/server/engine"
@@ -119,7 +119,7 @@ func (o *Observer) slotsArg(c *command.Ctx, i int, isDuplicate bool) (slots []in
 		c.Error("ERR SLOTS parameter already specified")
 		return nil, false
 	}
-	n, ok := rangeArg(c, i+1, cluster.Slots, "ERR SLOTS count must be between 1 and 16384")
+	n, ok := rangeArg(c, i+1, layout.Slots, "ERR SLOTS count must be between 1 and 16384")
 	if !ok {
 		return nil, false
 	}
@@ -134,7 +134,7 @@ func (o *Observer) slotsArg(c *command.Ctx, i int, isDuplicate bool) (slots []in
 		switch {
 		case !ok:
 			return nil, false
-		case slot < 0 || slot >= cluster.Slots:
+		case slot < 0 || slot >= layout.Slots:
 			c.Error(text)
 			return nil, false
 		case o.engine.Slots.Owner[slot] != o.engine.Slots.Self:
@@ -272,11 +272,11 @@ func replyKeys(c *command.Ctx, keys []hotkeys.Key) {
 
 // replySlots writes slots as ranges, each either [first, last] or [slot]. If slots is nil, it writes this node's slots.
 func (o *Observer) replySlots(c *command.Ctx, slots []int) {
-	var set cluster.SlotSet
+	var set layout.SlotSet
 	for _, slot := range slots {
 		set.Add(slot)
 	}
-	for slot := 0; slots == nil && slot < cluster.Slots; slot++ {
+	for slot := 0; slots == nil && slot < layout.Slots; slot++ {
 		if o.engine.Slots == nil || o.engine.Slots.Owner[slot] == o.engine.Slots.Self {
 			set.Add(slot)
 		}

@@ -8,6 +8,7 @@ import (
 	"vermilion/internal/base/num"
 	"vermilion/internal/base/words"
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/server/engine"
 )
 
@@ -67,7 +68,7 @@ func (m *Master) replconf(s *engine.Session, c *command.Ctx) {
 				return
 			}
 		case c.Is(i, "set-cluster-node-id"):
-			if !m.cfg.Sharded() {
+			if m.cfg.Failover() != config.ByGossip {
 				c.Error("ERR This instance has cluster support disabled")
 				return
 			}

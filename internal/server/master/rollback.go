@@ -5,6 +5,7 @@ import (
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
@@ -108,7 +109,7 @@ func (m *Master) claimOf(r *Replica, c *command.Ctx) replication.Claim {
 	}
 	return replication.Claim{
 		Lineage: replication.LineageAt(string(c.Args[1]), next-1), Source: source,
-		CanTakeOver: m.cfg.Sharded() || m.HasSentinels(),
+		CanTakeOver: m.cfg.Failover() == config.ByGossip || m.HasSentinels(),
 	}
 }
 

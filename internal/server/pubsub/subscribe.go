@@ -162,7 +162,7 @@ func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels
 	if b.ForwardToCluster != nil {
 		b.ForwardToCluster(kind, c.Args[1], c.Args[2])
 	}
-	if b.engine.Changes.Replicating && !c.Cfg.Sharded() {
+	if b.engine.Changes.Replicating && c.Cfg.Failover() != config.ByGossip { // the cluster bus reaches replicas too
 		c.W.LogTo = keyspace.ToReplicas
 		c.W.Log(c.DB.Index, c.Args...)
 		c.W.LogTo = keyspace.ToAll

@@ -1,10 +1,10 @@
 package raftnode
 
 import (
-	"fmt"
 	"time"
 
 	"vermilion/internal/config"
+	"vermilion/internal/layout"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
 )
@@ -33,5 +33,8 @@ func (g *Group) Redirect(s *engine.Session, slot int, needs engine.DataAccess) s
 	if err != nil || state.Role == raftgroup.Leader || state.Role == raftgroup.Removed {
 		return engine.ErrClusterDown
 	}
-	return fmt.Sprintf("MOVED %d %s:%d", slot, leader.Host, leader.Port) // as in Redis, without brackets for IPv6
+	// The address is not taken from the layout, which lists the members as this node's log has them. A node that is
+	// joining or catching up is in contact with the leader before its log names it.
+	to := layout.Endpoint{IP: leader.Host, IPv6: leader.Host, Port: leader.Port, TLSPort: leader.Port}
+	return s.RedirectTo("MOVED", slot, &to)
 }

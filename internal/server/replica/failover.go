@@ -14,7 +14,7 @@ import (
 // failoverCommand implements FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]. It runs with the gate held
 // exclusively.
 func (rp *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
-	if rp.cfg.Mode().Failover == config.ByGossip {
+	if rp.cfg.Failover() == config.ByGossip {
 		c.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
 		return
 	}

@@ -29,7 +29,7 @@ func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 		c.OK()
 		return
 	}
-	if rp.cfg.Mode().Failover == config.ByGossip {
+	if rp.cfg.Failover() == config.ByGossip {
 		c.Error("ERR REPLICAOF not allowed in cluster mode.")
 		return
 	}

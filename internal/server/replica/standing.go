@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"vermilion/internal/config"
 	"vermilion/internal/replication"
 )
 
@@ -103,7 +104,7 @@ func (rp *Replicator) Candidacy(now time.Time) Candidacy {
 func (f *connector) claim(masterNode string) replication.Claim {
 	rp, s := f.replicator, &f.replicator.standing
 	c := replication.Claim{Lineage: rp.changes.Lineage(), Source: replication.SourceOther}
-	if rp.cfg.Sharded() {
+	if rp.cfg.Failover() == config.ByGossip {
 		c.CanTakeOver = !rp.cfg.ClusterReplicaNoFailover
 	} else {
 		c.CanTakeOver = rp.cfg.ReplicaPriority != 0 && rp.replicas.HasSentinels()

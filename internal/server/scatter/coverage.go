@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/cluster"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 )
 
 // coverage tracks which slots the partial results of one scatter-gather query have covered so far. The package comment
 // describes the protocol.
 type coverage struct {
-	pending cluster.SlotSet // slots that are not covered yet
+	pending layout.SlotSet // slots that are not covered yet
 	// pending slots that are migrating, and for which the source node has already replied
 	handoffs map[int]*handoff
 	accepted []partialResult // no key occurs in two of these results
@@ -42,10 +42,10 @@ type partialResult struct {
 
 func newCoverage() *coverage { return &coverage{pending: allSlots} }
 
-var allSlots = cluster.SetOf([]cluster.Range{{From: 0, To: cluster.Slots - 1}})
+var allSlots = layout.SetOf([]layout.Range{{From: 0, To: layout.Slots - 1}})
 
 // complete reports whether all slots are covered.
-func (c *coverage) complete() bool { return c.pending == cluster.SlotSet{} }
+func (c *coverage) complete() bool { return c.pending == layout.SlotSet{} }
 
 // scopeFor returns the slots to request from a node in the next round. A nil Scope requests all slots.
 func (c *coverage) scopeFor(node string) *Scope {
@@ -76,7 +76,7 @@ func (c *coverage) evaluate(results []partialResult) {
 			cmp.Compare(a.node, b.node),
 		)
 	})
-	var acceptedSlots cluster.SlotSet
+	var acceptedSlots layout.SlotSet
 	for _, r := range results {
 		switch {
 		case r.flags&reportInvalid != 0:
@@ -150,10 +150,10 @@ func (c *coverage) payloads() []resp.Value {
 	return payloads
 }
 
-// firstSlot returns the lowest slot of a set, or cluster.Slots if it is empty.
-func firstSlot(set *cluster.SlotSet) int {
+// firstSlot returns the lowest slot of a set, or layout.Slots if it is empty.
+func firstSlot(set *layout.SlotSet) int {
 	for slot := range set.All() {
 		return slot
 	}
-	return cluster.Slots
+	return layout.Slots
 }

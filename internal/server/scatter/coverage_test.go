@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/cluster"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/testutil/campaign"
 )
@@ -140,7 +140,7 @@ func readKeys(list resp.Value) (keys []string) {
 }
 
 func hasOwners(nodes []*modelNode) bool {
-	var owned cluster.SlotSet
+	var owned layout.SlotSet
 	for _, n := range nodes {
 		owned.AddAll(&n.owned)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
-	"vermilion/internal/cluster"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 )
 
@@ -81,7 +81,7 @@ func (p *Peers) gatherRound(ctx context.Context, c *coverage, req Request) error
 	var wg sync.WaitGroup
 	for i := range nodes {
 		sc := c.scopeFor(nodes[i].ID)
-		if sc != nil && sc.requestedSlots == (cluster.SlotSet{}) {
+		if sc != nil && sc.requestedSlots == (layout.SlotSet{}) {
 			continue
 		}
 		argv := slices.Concat(req.Command, [][]byte{sc.encode()}, req.Trailer)

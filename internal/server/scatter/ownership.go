@@ -3,18 +3,18 @@ package scatter
 import (
 	"maps"
 
-	"vermilion/internal/cluster"
+	"vermilion/internal/layout"
 )
 
 // ownership is an immutable snapshot of the slots for which this node holds keys.
 type ownership struct {
 	master      bool
-	owned       cluster.SlotSet // slots that this node owns, except those whose transfer has an unknown outcome
-	migratingTo map[int]string  // target node IDs of the owned slots that are migrating key by key
-	importing   cluster.SlotSet // slots being imported key by key
+	owned       layout.SlotSet // slots that this node owns, except those whose transfer has an unknown outcome
+	migratingTo map[int]string // target node IDs of the owned slots that are migrating key by key
+	importing   layout.SlotSet // slots being imported key by key
 	// slots whose local keys are invisible: an atomic slot migration is importing them, or they are leftovers being
 	// deleted
-	hidden    cluster.SlotSet
+	hidden    layout.SlotSet
 	numShards int // number of masters with slots
 
 	onlyOwnedKeys bool // all local keys are in owned slots, and no migration is in progress
@@ -25,7 +25,7 @@ func (p *Peers) readOwnership() *ownership {
 	m := p.engine.Slots
 	o := &ownership{master: !p.engine.IsReplica(), hidden: m.Hidden}
 	owners := map[string]bool{}
-	for slot := 0; slot < cluster.Slots; slot++ {
+	for slot := 0; slot < layout.Slots; slot++ {
 		owner, last := m.Owner[slot], m.RangeEnd(slot)
 		if owner != nil {
 			owners[owner.ID] = true
@@ -64,9 +64,9 @@ func (p *Peers) slotsChanged(onChange func(gainedSlots, leftCluster bool)) {
 	if previous != nil && previous.equal(current) {
 		return
 	}
-	current.onlyOwnedKeys = len(current.migratingTo) == 0 && current.importing == cluster.SlotSet{} &&
-		current.hidden == cluster.SlotSet{}
-	for slot := 0; current.onlyOwnedKeys && slot < cluster.Slots; slot++ {
+	current.onlyOwnedKeys = len(current.migratingTo) == 0 && current.importing == layout.SlotSet{} &&
+		current.hidden == layout.SlotSet{}
+	for slot := 0; current.onlyOwnedKeys && slot < layout.Slots; slot++ {
 		current.onlyOwnedKeys = current.owned.Has(slot) || p.engine.Space.DB(0).SlotLen(slot) == 0
 	}
 	p.ownership = current
@@ -87,14 +87,14 @@ func (o *ownership) losesKeys(newOwnership *ownership) bool {
 	for slot := range o.migratingTo {
 		removedSlots.Remove(slot)
 	}
-	return removedSlots != cluster.SlotSet{} || (o.master && !newOwnership.master)
+	return removedSlots != layout.SlotSet{} || (o.master && !newOwnership.master)
 }
 
 // gainsSlots reports whether newOwnership has slots that o does not.
 func (o *ownership) gainsSlots(newOwnership *ownership) bool {
 	gained := newOwnership.owned
 	gained.RemoveAll(&o.owned)
-	return gained != cluster.SlotSet{}
+	return gained != layout.SlotSet{}
 }
 
 func (o *ownership) equal(other *ownership) bool {

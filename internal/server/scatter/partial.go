@@ -5,16 +5,16 @@ import (
 	"maps"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/cluster"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 )
 
 // Scope is the set of slots that a coordinator requests from a master when the first round of a Gather has left slots
 // uncovered. A nil *Scope requests all slots.
 type Scope struct {
-	requestedSlots cluster.SlotSet
+	requestedSlots layout.SlotSet
 	// requested slots that are migrating, and for which the source node has already replied
-	handoffSlots cluster.SlotSet
+	handoffSlots layout.SlotSet
 	// keys in those slots that the source has included in its result, and that must therefore be omitted
 	includedKeys []string
 	blockMigrate bool // block MIGRATE during the query, because MIGRATE invalidated an earlier result
@@ -70,7 +70,7 @@ func DecodeScope(b []byte) (sc *Scope, ok bool) {
 type report struct {
 	flags        int64
 	epoch        int64 // the node's configuration epoch
-	covered      cluster.SlotSet
+	covered      layout.SlotSet
 	migratingTo  map[int]string // target node IDs of the covered slots that are migrating key by key
 	includedKeys []string       // keys of the migrating slots that the result includes
 }
@@ -109,7 +109,7 @@ func parseReport(v resp.Value) (r report, ok bool) {
 	r.flags, r.epoch = fields[0].Int, fields[1].Int
 	copy(r.covered[:], fields[2].Str)
 	for pairs := fields[3].Elems; len(pairs) != 0; pairs = pairs[2:] {
-		if pairs[0].Int < 0 || pairs[0].Int >= cluster.Slots {
+		if pairs[0].Int < 0 || pairs[0].Int >= layout.Slots {
 			return r, false
 		}
 		if r.migratingTo == nil {
@@ -126,7 +126,7 @@ func parseReport(v resp.Value) (r report, ok bool) {
 // newReport returns the report for the part of a scope that this node can cover.
 func (p *Peers) newReport(o *ownership, sc *Scope) *report {
 	r := o.cover(sc)
-	p.engine.Hooks.ReadCluster(func(c *cluster.State) { r.epoch = int64(c.Self.ConfigEpoch) })
+	r.epoch = int64(p.engine.Hooks.Layout().Self.Epoch)
 	return r
 }
 
@@ -150,7 +150,7 @@ func (o *ownership) cover(sc *Scope) *report {
 	}
 	// A master without slots has no keys to contribute. It still sends a payload in the first round (when sc is nil),
 	// so that it appears in per-node statistics.
-	if r.covered != (cluster.SlotSet{}) || (o.master && sc == nil) {
+	if r.covered != (layout.SlotSet{}) || (o.master && sc == nil) {
 		r.flags |= reportAnswered
 	}
 	return r

@@ -1,20 +1,20 @@
 package scatter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"vermilion/internal/base/crash"
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/listen"
@@ -62,42 +62,33 @@ func (p *Peers) Masters() ([]Node, error) { return p.Nodes(false) }
 
 // Nodes is like Masters. If withReplicas is set, it also returns the replicas that are not suspected of having failed.
 func (p *Peers) Nodes(withReplicas bool) (nodes []Node, err error) {
-	p.engine.Hooks.ReadCluster(func(c *cluster.State) {
-		served := 0
-		for _, n := range c.Nodes() {
-			down := n.Is(cluster.Fail | cluster.NoAddr)
-			switch {
-			case n.Is(cluster.Handshake) || (down && n.NumSlots == 0),
-				!n.Is(cluster.Master) && (!withReplicas || n.Is(cluster.PFail)):
-				continue
-			case down:
-				err = fmt.Errorf("CLUSTERDOWN Node %s serves slots and is down", n.ID)
-				return
-			}
-			served += n.NumSlots
-			host := n.IP
-			if host == "" { // this node has not learned its own address yet
-				host = "127.0.0.1"
-			}
-			nodes = append(nodes, Node{
-				ID: n.ID, address: net.JoinHostPort(host, strconv.Itoa(n.BusPort)), tls: c.TLS,
-				HasSlots: n.NumSlots != 0, OwnsSlotZero: c.Owner(0) == n, IsSelf: n == c.Self,
-			})
+	l := p.engine.Hooks.Layout()
+	served, first := 0, l.Owner(0)
+	for _, n := range l.Nodes {
+		down := n.Failed || n.NoAddress
+		switch {
+		case n.Handshake, down && n.NumSlots == 0, !n.Master && (!withReplicas || n.Suspected):
+			continue
+		case down:
+			return nodes, fmt.Errorf("CLUSTERDOWN Node %s serves slots and is down", n.ID)
 		}
-		if served < cluster.Slots || !slices.ContainsFunc(nodes, func(node Node) bool { return node.OwnsSlotZero }) {
-			err = errors.New(engine.ErrSlotUnbound)
-		}
-	})
-	return nodes, err
+		served += n.NumSlots
+		host := cmp.Or(n.Peer.IP, "127.0.0.1") // this node may not have learned its own address yet
+		nodes = append(nodes, Node{
+			ID: n.ID, address: net.JoinHostPort(host, strconv.Itoa(n.Peer.BusPort)), tls: l.BusTLS,
+			HasSlots: n.NumSlots != 0, OwnsSlotZero: n == first, IsSelf: n == l.Self,
+		})
+	}
+	if served < layout.Slots {
+		return nodes, errors.New(engine.ErrSlotUnbound)
+	}
+	return nodes, nil
 }
 
-// isReachable reports whether a node is known and not flagged PFAIL or FAIL.
-func (p *Peers) isReachable(id string) (reachable bool) {
-	p.engine.Hooks.ReadCluster(func(c *cluster.State) {
-		n := c.Node(id)
-		reachable = n != nil && !n.Is(cluster.PFail|cluster.Fail)
-	})
-	return reachable
+// isReachable reports whether a node is known, and has neither failed nor is suspected of it.
+func (p *Peers) isReachable(id string) bool {
+	n := p.engine.Hooks.Layout().Node(id)
+	return n != nil && !n.Suspected && !n.Failed
 }
 
 // Close cancels the context of p and closes the idle connections. Connections that await a reply stay open.
@@ -121,8 +112,7 @@ func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
 		}
 		id := node.ID
 		l.PeerAlive = func() bool { return p.isReachable(id) }
-		var secret string
-		p.engine.Hooks.ReadCluster(func(c *cluster.State) { secret = c.Secret })
+		secret := p.engine.Hooks.ClusterSecret()
 		reply, err := l.Do([]byte(listen.InternalGreeting + secret))
 		if err == nil && !reply.IsError() {
 			return l, nil

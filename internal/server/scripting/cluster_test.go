@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/layout"
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
@@ -15,7 +16,7 @@ func TestScriptsInCluster(t *testing.T) {
 	c := ts.Dial()
 	slot := crc.Slot([]byte("b"))
 	ts.EditSlotMap(func(m *engine.SlotMap) {
-		m.Served[slot], m.Owner[slot] = false, &engine.Endpoint{IP: "10.0.0.2", Port: 2}
+		m.Served[slot], m.Owner[slot] = false, &layout.Endpoint{IP: "10.0.0.2", Port: 2}
 	})
 	eval := func(code, want string, keys ...string) {
 		t.Helper()

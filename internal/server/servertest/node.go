@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/config"
+	"vermilion/internal/layout"
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/testutil/oracletest"
@@ -52,8 +52,8 @@ func StartNodeOf(t testing.TB, loops, databases int, prepare ...func(*server.Ser
 		cfg.ClusterDatabases = databases
 	}, prepare...)
 	ts.EditSlotMap(func(m *engine.SlotMap) {
-		m.Down, m.Self = false, &engine.Endpoint{IP: "10.0.0.1", Hostname: "one", Port: 1, TLSPort: 1}
-		for slot := range cluster.Slots {
+		m.Down, m.Self = false, &layout.Endpoint{IP: "10.0.0.1", Hostname: "one", Port: 1, TLSPort: 1}
+		for slot := range layout.Slots {
 			m.Served[slot], m.Owner[slot] = true, m.Self
 		}
 	})

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
+	"vermilion/internal/layout"
 	"vermilion/internal/server/engine"
 )
 
@@ -23,7 +23,7 @@ func (m *Manager) handlers() map[string]engine.Handler {
 // inCluster wraps a handler so that it fails unless cluster mode is enabled.
 func (m *Manager) inCluster(handler engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		if m.member.Node == nil {
+		if m.engine.Slots == nil {
 			c.Error("ERR This instance has cluster support disabled")
 			return
 		}
@@ -41,14 +41,14 @@ func parseSlot(c *command.Ctx, i int) (slot int, ok bool) {
 	return int(n), true
 }
 
-// parseRanges parses the arguments from index i onward as slot ranges, each given by its first and last slot. On
+// ParseRanges parses the arguments from index i onward as slot ranges, each given by its first and last slot. On
 // failure it replies with an error.
-func parseRanges(c *command.Ctx, i int) (ranges []cluster.Range, ok bool) {
+func ParseRanges(c *command.Ctx, i int) (ranges []layout.Range, ok bool) {
 	if i >= len(c.Args) || (len(c.Args)-i)%2 != 0 {
 		c.WrongSubcommandArity()
 		return nil, false
 	}
-	var seen cluster.SlotSet
+	var seen layout.SlotSet
 	for ; i < len(c.Args); i += 2 {
 		from, ok := parseSlot(c, i)
 		if !ok {
@@ -69,7 +69,7 @@ func parseRanges(c *command.Ctx, i int) (ranges []cluster.Range, ok bool) {
 			}
 			seen.Add(slot)
 		}
-		ranges = append(ranges, cluster.Range{From: from, To: to})
+		ranges = append(ranges, layout.Range{From: from, To: to})
 	}
 	return ranges, true
 }
@@ -80,7 +80,7 @@ const errUnknownArgument = "ERR unknown argument"
 func (m *Manager) migration(_ *engine.Session, c *command.Ctx) {
 	byID := len(c.Args) == 5 && c.Is(3, "id")
 	validSelector := byID || (len(c.Args) == 4 && c.Is(3, "all"))
-	matchFn := func(t *task) bool { return !byID || t.id == string(c.Args[4]) }
+	matchFn := func(t *task) bool { return !byID || t.ID == string(c.Args[4]) }
 	switch {
 	case c.Is(2, "import"):
 		m.importSlots(c)
@@ -113,49 +113,44 @@ func (m *Manager) replyTasks(c *command.Ctx, matchFn func(t *task) bool) {
 
 // importSlots implements CLUSTER MIGRATION IMPORT.
 func (m *Manager) importSlots(c *command.Ctx) {
-	ranges, ok := parseRanges(c, 3)
+	ranges, ok := ParseRanges(c, 3)
 	if !ok {
 		return
 	}
-	slots := cluster.SetOf(ranges)
+	slots := layout.SetOf(ranges)
 	if t := m.overlapping(&slots, nil); t != nil {
 		for _, r := range ranges {
-			if rangeSlots := cluster.SetOf([]cluster.Range{r}); rangeSlots.Overlaps(&t.slots) {
+			if rangeSlots := layout.SetOf([]layout.Range{r}); rangeSlots.Overlaps(&t.Slots) {
 				c.Error(fmt.Sprintf("ERR overlapping import exists for slot range: %d-%d", r.From, r.To))
 				return
 			}
 		}
 	}
-	t := &task{ranges: slots.Ranges(), retryOnFailure: true, requestPending: true}
-	var err error
-	m.member.Node.Read(func(s *cluster.State) {
-		t.target = s.Self.ID
-		t.source, err = s.SourceOf(&slots)
-	})
+	l := m.engine.Hooks.Layout()
+	source, err := l.SourceOf(&slots)
 	if err != nil {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	m.add(t)
+	move := Move{Ranges: slots.Ranges(), Source: source, Target: l.Self.ID}
+	t := m.add(&task{Move: move, retryOnFailure: true, requestPending: true})
 	m.spawn(func() { m.requestSlots(t) })
-	c.BulkString(t.id)
+	c.BulkString(t.ID)
 }
 
 // migrateSlots implements CLUSTER MIGRATESLOTS. Its arguments are one or more groups of the form "SLOTSRANGE start end
 // ... NODE id", and it creates one task for each group.
 func (m *Manager) migrateSlots(_ *engine.Session, c *command.Ctx) {
 	var tasks []*task
-	var seenSlots cluster.SlotSet // slots of the groups parsed so far
-	var err error
-	m.member.Node.Read(func(s *cluster.State) {
-		err = s.CheckCanExport()
-		for i := 2; err == nil && i < len(c.Args); {
-			t := &task{source: s.Self.ID, isExport: true}
-			if i, err = m.parseGroup(c, i, s, t, &seenSlots); err == nil {
-				tasks = append(tasks, t)
-			}
+	var seenSlots layout.SlotSet // slots of the groups parsed so far
+	l := m.engine.Hooks.Layout()
+	err := l.CheckCanExport()
+	for i := 2; err == nil && i < len(c.Args); {
+		t := &task{Move: Move{Source: l.Self.ID}, isExport: true}
+		if i, err = m.parseGroup(c, i, l, t, &seenSlots); err == nil {
+			tasks = append(tasks, t)
 		}
-	})
+	}
 	if err != nil {
 		c.Error("ERR " + err.Error())
 		return
@@ -166,82 +161,82 @@ func (m *Manager) migrateSlots(_ *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-const errSyntax = failureReason("syntax error")
+const errSyntax = FailureReason("syntax error")
 
 // parseGroup parses one group of the form "SLOTSRANGE start end ... NODE id" into t, starting at argument i. It returns
 // the index of the next group. The group's slots must not overlap seenSlots, and are added to seenSlots. Errors are
 // checked in the same order as in Valkey.
 func (m *Manager) parseGroup(
-	c *command.Ctx, i int, s *cluster.State, t *task, seenSlots *cluster.SlotSet,
+	c *command.Ctx, i int, l *layout.Layout, t *task, seenSlots *layout.SlotSet,
 ) (int, error) {
 	if !c.Is(i, "slotsrange") {
 		return 0, errSyntax
 	}
-	i, err := parseGroupRanges(c, i+1, s, t)
+	i, err := parseGroupRanges(c, i+1, l, t)
 	if err != nil {
 		return 0, err
 	}
-	slots := cluster.SetOf(t.ranges)
-	if !s.Owns(t.source, &slots) {
-		return 0, failureReason("Slots are not served by this node.")
+	slots := layout.SetOf(t.Ranges)
+	if !l.Owns(t.Source, &slots) {
+		return 0, FailureReason("Slots are not served by this node.")
 	}
 	if other := m.overlapping(&slots, nil); other != nil {
 		slot := 0
-		for !slots.Has(slot) || !other.slots.Has(slot) {
+		for !slots.Has(slot) || !other.Slots.Has(slot) {
 			slot++
 		}
-		return 0, failureReason(fmt.Sprintf("I am already migrating slot %d.", slot))
+		return 0, FailureReason(fmt.Sprintf("I am already migrating slot %d.", slot))
 	}
 	switch {
 	case seenSlots.Overlaps(&slots):
-		return 0, failureReason("Slot ranges in migrations overlap")
+		return 0, FailureReason("Slot ranges in migrations overlap")
 	case i+1 >= len(c.Args) || !c.Is(i, "node"):
 		return 0, errSyntax
 	}
 	seenSlots.AddAll(&slots)
-	t.target = string(c.Args[i+1])
-	return i + 2, s.CheckExportTo(&slots, t.target)
+	t.Target = string(c.Args[i+1])
+	return i + 2, l.CheckExportTo(&slots, t.Target)
 }
 
 // parseGroupRanges parses slot ranges, starting at argument i, into t. It returns the index of the first argument after
 // the ranges. All slots must be served by the same node.
-func parseGroupRanges(c *command.Ctx, i int, s *cluster.State, t *task) (int, error) {
-	var owner *cluster.Node
+func parseGroupRanges(c *command.Ctx, i int, l *layout.Layout, t *task) (int, error) {
+	var owner *layout.Node
 	for ; i < len(c.Args); i += 2 {
 		from, isNumber := num.ParseInt(c.Args[i])
 		if !isNumber {
 			break
 		}
 		if i+1 == len(c.Args) && validSlot(from) {
-			return 0, failureReason("No end slot for final slot range")
+			return 0, FailureReason("No end slot for final slot range")
 		}
 		to, isNumber := num.ParseInt(c.Args[min(i+1, len(c.Args)-1)])
 		switch {
 		case !validSlot(from), !isNumber, !validSlot(to):
-			return 0, failureReason("Invalid or out of range slot")
+			return 0, FailureReason("Invalid or out of range slot")
 		case from > to:
-			return 0, failureReason(fmt.Sprintf("Start slot number %d is greater than end slot number %d.", from, to))
+			return 0, FailureReason(fmt.Sprintf("Start slot number %d is greater than end slot number %d.", from, to))
 		}
-		r := cluster.Range{From: int(from), To: int(to)}
+		r := layout.Range{From: int(from), To: int(to)}
 		var err error
-		if owner, err = s.ServedBy(r, owner); err != nil {
+		if owner, err = l.ServedBy(r, owner); err != nil {
 			return 0, err
 		}
-		for _, b := range t.ranges {
+		for _, b := range t.Ranges {
 			if r.From <= b.To && b.From <= r.To {
 				const format = "Slot range %d-%d overlaps with previous range %d-%d."
-				return 0, failureReason(fmt.Sprintf(format, r.From, r.To, b.From, b.To))
+				return 0, FailureReason(fmt.Sprintf(format, r.From, r.To, b.From, b.To))
 			}
 		}
-		t.ranges = append(t.ranges, r)
+		t.Ranges = append(t.Ranges, r)
 	}
-	if len(t.ranges) == 0 {
-		return 0, failureReason("No slot ranges specified")
+	if len(t.Ranges) == 0 {
+		return 0, FailureReason("No slot ranges specified")
 	}
 	return i, nil
 }
 
-func validSlot(n int64) bool { return 0 <= n && n < cluster.Slots }
+func validSlot(n int64) bool { return 0 <= n && n < layout.Slots }
 
 // cancelAll implements CLUSTER CANCELSLOTMIGRATIONS, which cancels all exports from this node.
 func (m *Manager) cancelAll(_ *engine.Session, c *command.Ctx) {
@@ -268,7 +263,7 @@ func (m *Manager) getSlotMigrations(_ *engine.Session, c *command.Ctx) {
 func (m *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
 	switch word := strings.ToLower(string(c.Args[2])); {
 	case c.MustObey:
-		m.receiveFromMaster(c)
+		m.Authority.ReceiveFromMaster(c)
 	case !c.MayBlock() || len(c.Args) < 5:
 		c.Error(errIncompatiblePeer)
 	case word == "send": // the target asks the source to start an export
@@ -279,14 +274,8 @@ func (m *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
 		m.handleCopied(s, c)
 	case word == "progress": // the source reports its progress
 		m.handleProgress(s, c)
-	case word == "secure": // the source asks the target to replicate and persist the keys
-		m.handleSecure(s, c)
-	case word == "paused": // the source has paused writes to the slots
-		m.handlePaused(s, c)
-	case word == "take": // the source asks the target to take ownership
-		m.handleTake(s, c)
-	case word == "ended": // the source asks whether the target has taken ownership
-		m.handleEnded(s, c)
+	case m.Authority.Handler(word) != nil:
+		m.Authority.Handler(word)(s, c)
 	default:
 		c.Error(errIncompatiblePeer)
 	}
@@ -299,19 +288,17 @@ const errIncompatiblePeer = "ERR Atomic slot migration works between Vermilion n
 // sends it after a client has run CLUSTER MIGRATION IMPORT there. The reply is deferred until the migration has
 // succeeded or failed.
 func (m *Manager) handleSend(s *engine.Session, c *command.Ctx) {
-	ranges, ok := parseRanges(c, 5)
+	ranges, ok := ParseRanges(c, 5)
 	if !ok {
 		return
 	}
-	slots := cluster.SetOf(ranges)
-	t := &task{id: string(c.Args[3]), target: string(c.Args[4]), ranges: ranges, isExport: true}
-	var err error
-	m.member.Node.Read(func(state *cluster.State) {
-		t.source = state.Self.ID
-		err = state.CheckExportTo(&slots, t.target)
-	})
+	slots := layout.SetOf(ranges)
+	l := m.engine.Hooks.Layout()
+	move := Move{ID: string(c.Args[3]), Ranges: ranges, Source: l.Self.ID, Target: string(c.Args[4])}
+	t := &task{Move: move, isExport: true}
+	err := l.CheckExportTo(&slots, t.Target)
 	if err == nil && m.overlapping(&slots, nil) != nil {
-		err = failureReason("Slot export in progress.")
+		err = FailureReason("Slot export in progress.")
 	}
 	if err != nil {
 		c.Error("ERR " + err.Error())

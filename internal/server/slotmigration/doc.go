@@ -5,23 +5,19 @@
 // The source connects to the target's client port and authenticates as a replica would. It then sends CLUSTER SYNCSLOTS
 // subcommands, interleaved with the data as ordinary commands:
 //
-//	source (source.go, cutover.go)                 target (target.go)
+//	source (source.go)                             target (target.go)
 //	BRING ───────────────────────────────────────> starts an import session; clients cannot see the keys
 //	a snapshot of each slot, followed by ────────> applies the commands, and propagates them to its own
 //	  that slot's replication stream (stream.go)     replicas and append-only file
 //	PROGRESS, COPIED ────────────────────────────> updates its task status
-//	SECURE ──────────────────────────────────────> replies once its replicas and its disk have the keys
-//	pauses writes to the slots, sends the rest
-//	PAUSED ──────────────────────────────────────> accepts TAKE until the node timeout has elapsed
-//	TAKE ────────────────────────────────────────> takes ownership and replies with the new epoch
+//	the Authority transfers ownership <──────────> (authority.go)
 //	deletes its keys in the background (trim.go)
 //
 // The target replies to data commands only if they fail, so those replies do not show how far it has got. For
 // backpressure, the source therefore follows each chunk of data with a PING and limits the number of unanswered PINGs.
 //
-// A target that receives CLUSTER MIGRATION IMPORT starts the migration by sending the subcommand SEND to the source. A
-// source that gets no reply to TAKE uses the subcommand ENDED to ask whether the target has taken ownership.
+// A target that receives CLUSTER MIGRATION IMPORT starts the migration by sending the subcommand SEND to the source.
 //
-// Package cluster decides which node owns the slots. A master informs its replicas about migrations through the
-// replication stream (replicate.go).
+// This package only moves keys. It learns about the cluster from a [layout.Layout], and leaves the decision about the
+// owner to an [Authority]. Package cutover is the Authority of a cluster that gossips.
 package slotmigration

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/listen"
 )
@@ -22,10 +22,10 @@ type link struct {
 	peerRole string // the peer's role in the migration: "target" or "source"
 }
 
-// peerError is an error reply from the other node.
-type peerError string
+// PeerError is an error reply from the other node.
+type PeerError string
 
-func (r peerError) Error() string { return string(r) }
+func (r PeerError) Error() string { return string(r) }
 
 // withCompatibilityHint adds a hint to err if it looks like the reply of a Redis or Valkey node, which use a different
 // migration protocol.
@@ -38,7 +38,7 @@ func withCompatibilityHint(err error) error {
 	return err
 }
 
-const errIdleTimeout = failureReason("Timed out after too long with no interaction")
+const errIdleTimeout = FailureReason("Timed out after too long with no interaction")
 
 var errNoNode = errors.New("the node is no longer known")
 
@@ -50,12 +50,13 @@ func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err er
 	var login []string
 	var target listen.Target
 	err = m.engine.WithGate(func(*keyspace.Worker) {
-		m.member.Node.Read(func(s *cluster.State) {
-			if n := s.Node(id); n != nil {
-				addr = m.member.Node.Address(n)
-			}
-		})
 		cfg := m.cfg
+		if n := m.engine.Hooks.Layout().Node(id); n != nil {
+			addr = config.Master{Host: n.Peer.IP, Port: n.Peer.Port}
+			if cfg.TlsReplication {
+				addr.Port = n.Peer.TLSPort
+			}
+		}
 		target = listen.Target{TLS: cfg.TlsReplication, Timeout: time.Duration(cfg.ReplTimeout) * time.Second}
 		if cfg.Masterauth != "" {
 			login = []string{"AUTH", cfg.Masterauth}
@@ -84,11 +85,11 @@ func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err er
 	return l, nil
 }
 
-// receive reads a reply. An error reply is returned as a peerError.
+// receive reads a reply. An error reply is returned as a PeerError.
 func (l link) receive() (resp.Value, error) {
 	v, err := l.Receive()
 	if err == nil && v.IsError() {
-		return v, peerError(v.Str)
+		return v, PeerError(v.Str)
 	}
 	return v, l.connError(err)
 }
@@ -101,7 +102,7 @@ func (l link) connError(err error) error {
 	case listen.IsTimeout(err):
 		return errIdleTimeout
 	}
-	return failureReason(fmt.Sprintf("Connection lost to %s: %v", l.peerRole, err))
+	return FailureReason(fmt.Sprintf("Connection lost to %s: %v", l.peerRole, err))
 }
 
 // call sends a command and waits for its reply.
@@ -114,16 +115,16 @@ func (l link) call(args ...string) (resp.Value, error) {
 
 // tryCall is like call, but for a command whose failure does not end the migration. An error reply is returned as
 // rejected, and a connection error as err.
-func (l link) tryCall(args ...string) (rejected peerError, err error) {
+func (l link) tryCall(args ...string) (rejected PeerError, err error) {
 	if _, err = l.call(args...); errors.As(err, &rejected) {
 		err = nil
 	}
 	return rejected, err
 }
 
-// syncSlotsCommand returns a CLUSTER SYNCSLOTS command with the given arguments, followed by the first and last slot of
+// SyncSlotsCommand returns a CLUSTER SYNCSLOTS command with the given arguments, followed by the first and last slot of
 // each range.
-func syncSlotsCommand(ranges []cluster.Range, args ...string) []string {
+func SyncSlotsCommand(ranges []layout.Range, args ...string) []string {
 	args = append([]string{"CLUSTER", "SYNCSLOTS"}, args...)
 	for _, r := range ranges {
 		args = append(args, strconv.Itoa(r.From), strconv.Itoa(r.To))

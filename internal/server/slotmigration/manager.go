@@ -12,14 +12,12 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/logfile"
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/server/changelog"
-	"vermilion/internal/server/clusternode"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/master"
 	"vermilion/internal/server/scripting"
 )
 
@@ -31,23 +29,21 @@ type Manager struct {
 	space   *keyspace.Space
 	changes *changelog.Log
 
-	member   *clusternode.Membership
-	replicas *master.Master
-	scripts  *scripting.Scripting
+	Authority Authority // set before the server starts
+	scripts   *scripting.Scripting
 
 	ctx  context.Context // canceled at shutdown
 	stop context.CancelCauseFunc
 	done sync.WaitGroup // counts the background goroutines
 
-	mu      sync.Mutex   // guards the next three fields; a leaf lock
-	tasks   []*task      // in order of creation
-	jobs    []*exportJob // exports from this node; the first one runs and the others are queued
-	stopped bool         // no more goroutines may be started
+	mu      sync.Mutex // guards the next three fields; a leaf lock
+	tasks   []*task    // in order of creation
+	jobs    []*Export  // exports from this node; the first one runs and the others are queued
+	stopped bool       // no more goroutines may be started
 
 	// The following fields are written with the gate held exclusively.
-	imports       []*importSession
-	trimmingSlots cluster.SlotSet // slots whose leftover keys are being deleted (trimmed)
-	announced     announcedState
+	imports       []*Import
+	trimmingSlots layout.SlotSet // slots whose leftover keys are being deleted (trimmed)
 
 	trimming atomic.Bool
 	trims    trimStats
@@ -57,17 +53,15 @@ type Manager struct {
 }
 
 // New creates the slot migration subsystem and registers its commands with e.
-func New(e *engine.Engine, ms *clusternode.Membership, r *master.Master, s *scripting.Scripting) *Manager {
+func New(e *engine.Engine, s *scripting.Scripting) *Manager {
 	m := &Manager{
-		engine: e, cfg: e.Cfg, log: e.Log, space: e.Space, changes: e.Changes,
-		member: ms, replicas: r, scripts: s,
+		engine: e, cfg: e.Cfg, log: e.Log, space: e.Space, changes: e.Changes, scripts: s,
 	}
 	m.ctx, m.stop = context.WithCancelCause(context.Background())
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, m.tick)
 	e.Hooks.AfterStall = append(e.Hooks.AfterStall, m.afterStall)
 	e.Bind(m.handlers())
 	e.BindSessionless(command.Handlers{"trimslots": m.trimSlots})
-	ms.Migrations = m
 	return m
 }
 
@@ -80,6 +74,9 @@ func (m *Manager) Stop() {
 	m.done.Wait()
 }
 
+// Context returns a context that is canceled at shutdown.
+func (m *Manager) Context() context.Context { return m.ctx }
+
 // spawn runs f on a new goroutine, unless the server is shutting down.
 func (m *Manager) spawn(f func()) {
 	m.mu.Lock()
@@ -89,9 +86,9 @@ func (m *Manager) spawn(f func()) {
 	}
 }
 
-// exclusively calls f with the gate held exclusively, at a moment when no long-running script is in progress. It
+// Exclusively calls f with the gate held exclusively, at a moment when no long-running script is in progress. It
 // returns an error if the server is shutting down.
-func (m *Manager) exclusively(f func(w *keyspace.Worker)) error {
+func (m *Manager) Exclusively(f func(w *keyspace.Worker)) error {
 	for {
 		done := false
 		err := m.engine.WithGate(func(w *keyspace.Worker) {
@@ -106,14 +103,14 @@ func (m *Manager) exclusively(f func(w *keyspace.Worker)) error {
 		if err != nil || done {
 			return err
 		}
-		if err := m.sleep(time.Millisecond); err != nil {
+		if err := m.Sleep(time.Millisecond); err != nil {
 			return err
 		}
 	}
 }
 
-// sleep waits for d. It returns an error early if the server is shutting down.
-func (m *Manager) sleep(d time.Duration) error {
+// Sleep waits for d. It returns an error early if the server is shutting down.
+func (m *Manager) Sleep(d time.Duration) error {
 	select {
 	case <-m.ctx.Done():
 		return context.Cause(m.ctx)
@@ -124,12 +121,12 @@ func (m *Manager) sleep(d time.Duration) error {
 
 // add registers t and returns it. If t has no ID, add generates a random one.
 func (m *Manager) add(t *task) *task {
-	if t.id == "" {
+	if t.ID == "" {
 		var random [20]byte
 		rand.Read(random[:])
-		t.id = hex.EncodeToString(random[:])
+		t.ID = hex.EncodeToString(random[:])
 	}
-	t.slots = cluster.SetOf(t.ranges)
+	t.Slots = layout.SetOf(t.Ranges)
 	t.created = time.Now().UnixMilli()
 	t.changed, t.progress.timeLeft = t.created, -1
 	m.mu.Lock()
@@ -137,10 +134,10 @@ func (m *Manager) add(t *task) *task {
 	// The target reuses the ID when it retries a migration. Replace the task of the earlier attempt, and count the
 	// retry.
 	m.tasks = slices.DeleteFunc(m.tasks, func(old *task) bool {
-		if old.id == t.id {
+		if old.ID == t.ID {
 			t.retries = old.retries + 1
 		}
-		return old.id == t.id
+		return old.ID == t.ID
 	})
 	m.tasks = append(m.tasks, t)
 	return t
@@ -148,11 +145,11 @@ func (m *Manager) add(t *task) *task {
 
 // overlapping returns an active task that includes any of the given slots, or nil. It skips ignoredTask, which may be
 // nil.
-func (m *Manager) overlapping(slots *cluster.SlotSet, ignoredTask *task) *task {
+func (m *Manager) overlapping(slots *layout.SlotSet, ignoredTask *task) *task {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	i := slices.IndexFunc(m.tasks, func(t *task) bool {
-		return t != ignoredTask && !t.finished() && t.slots.Overlaps(slots)
+		return t != ignoredTask && !t.finished() && t.Slots.Overlaps(slots)
 	})
 	if i < 0 {
 		return nil
@@ -162,14 +159,14 @@ func (m *Manager) overlapping(slots *cluster.SlotSet, ignoredTask *task) *task {
 
 // IsMigrating reports whether slot is part of an active migration.
 func (m *Manager) IsMigrating(slot int) bool {
-	slots := cluster.SetOf([]cluster.Range{{From: slot, To: slot}})
+	slots := layout.SetOf([]layout.Range{{From: slot, To: slot}})
 	return m.overlapping(&slots, nil) != nil
 }
 
-// failureReason is the reason why a migration failed, in the wording of Redis or Valkey.
-type failureReason string
+// FailureReason is the reason why a migration failed, in the wording of Redis or Valkey.
+type FailureReason string
 
-func (r failureReason) Error() string { return string(r) }
+func (r FailureReason) Error() string { return string(r) }
 
 // cancelReason is the reason why a migration was canceled by an event such as a user request, a failover or shutdown.
 // Unlike a failed migration, a canceled one is not retried.
@@ -202,7 +199,7 @@ func (m *Manager) cancel(w *keyspace.Worker, matchFn func(t *task) bool) (n int)
 	for _, t := range tasks {
 		cancelable := !t.committed
 		if t.committed && t.isExport {
-			m.member.Node.Apply(w, func(s *cluster.State) { cancelable = s.ForceExport(t.id) })
+			cancelable = m.Authority.ForceExport(w, t.ID)
 		}
 		if cancelable {
 			list = append(list, t)
@@ -217,33 +214,27 @@ func (m *Manager) cancel(w *keyspace.Worker, matchFn func(t *task) bool) (n int)
 	m.mu.Unlock()
 	for _, t := range list {
 		m.endTask(t, errCanceled)
-		m.abortImport(w, t.id, errCanceled)
+		m.AbortImport(w, t.ID, errCanceled)
 	}
 	return len(list)
 }
 
 // tick runs the periodic work for slot migrations.
 func (m *Manager) tick(w *keyspace.Worker, now time.Time) {
-	if m.member.Node == nil {
+	if m.engine.Slots == nil {
 		return
 	}
 	w.Enter()
-	var stale cluster.SlotSet
-	m.member.Node.Read(func(s *cluster.State) { stale = s.Stale() })
+	stale := m.Authority.Stale()
 	isReplica := m.engine.IsReplica()
 	m.pruneTasks()
 	m.cancelInvalidExports()
 	if len(m.imports) != 0 && now.Sub(m.lastImportCheck) >= time.Second {
 		m.lastImportCheck = now
-		m.spawn(func() { _ = m.exclusively(m.abortInvalidImports) }) // fails only at shutdown
-	}
-	if !isReplica && m.announced.numSyncs != m.numSyncs() {
-		w.CloseGate()
-		m.member.Node.Read(m.notifyReplicas)
-		w.OpenGate()
+		m.spawn(func() { _ = m.Exclusively(m.abortInvalidImports) }) // fails only at shutdown
 	}
 	w.Leave()
-	if stale != (cluster.SlotSet{}) && !isReplica && !m.trimming.Swap(true) {
+	if stale != (layout.SlotSet{}) && !isReplica && !m.trimming.Swap(true) {
 		m.spawn(func() {
 			defer m.trimming.Store(false)
 			m.trimStaleSlots()

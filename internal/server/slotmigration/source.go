@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
@@ -25,9 +24,9 @@ const (
 	progressPeriod  = 200 * time.Millisecond
 )
 
-// exportJob runs a slot migration on the source node. It implements keyspace.Listener so that it is canceled when the
+// Export runs a slot migration on the source node. It implements keyspace.Listener so that it is canceled when the
 // dataset is replaced.
-type exportJob struct {
+type Export struct {
 	manager   *Manager
 	task      *task
 	ctx       context.Context
@@ -47,7 +46,7 @@ type exportJob struct {
 
 // startExport queues an export job for t. If sendReply is not nil, it is called with the reply when the job ends.
 func (m *Manager) startExport(t *task, sendReply func(reply []byte)) {
-	j := &exportJob{manager: m, task: t, sendReply: sendReply}
+	j := &Export{manager: m, task: t, sendReply: sendReply}
 	j.ctx, j.cancel = context.WithCancelCause(m.ctx)
 	m.mu.Lock()
 	m.jobs = append(m.jobs, j)
@@ -64,7 +63,7 @@ func (m *Manager) startExport(t *task, sendReply func(reply []byte)) {
 
 // nextJob removes the first job from the queue and returns its successor, or nil. Both steps happen in one critical
 // section, because startExport starts a new goroutine whenever it finds the queue empty.
-func (m *Manager) nextJob() *exportJob {
+func (m *Manager) nextJob() *Export {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.jobs = slices.Delete(m.jobs, 0, 1)
@@ -75,7 +74,7 @@ func (m *Manager) nextJob() *exportJob {
 }
 
 // finish records the result of the job, and replies to the target if the target requested the migration.
-func (j *exportJob) finish(err error) {
+func (j *Export) finish(err error) {
 	if cause := context.Cause(j.ctx); err != nil && cause != nil && !j.task.committed {
 		err = cause
 	}
@@ -94,26 +93,26 @@ func (j *exportJob) finish(err error) {
 }
 
 // run performs the migration.
-func (j *exportJob) run() error {
-	if j.task.committed { // the job comes from resumeExport, and only has to find out who owns the slots
-		return j.resolve(failureReason("The source has restarted or was replaced"))
+func (j *Export) run() error {
+	if j.task.committed { // the job comes from ResumeExport, and only has to find out who owns the slots
+		return j.manager.Authority.Resolve(j, FailureReason("The source has restarted or was replaced"))
 	}
 	if j.ctx.Err() != nil {
 		return j.ctx.Err()
 	}
 	j.manager.setPhase(j.task, phaseConnecting, "")
 	var err error
-	if j.link, err = j.manager.dial(j.ctx, j.task.target, "target"); err != nil {
+	if j.link, err = j.manager.dial(j.ctx, j.task.Target, "target"); err != nil {
 		return err
 	}
 	defer j.link.Close()
 	if err := j.requestImport(); err != nil {
 		return err
 	}
-	if err := j.manager.exclusively(j.attach); err != nil {
+	if err := j.manager.Exclusively(j.attach); err != nil {
 		return err
 	}
-	defer j.manager.exclusively(j.detach) //nolint:errcheck // fails only at shutdown
+	defer j.manager.Exclusively(j.detach) //nolint:errcheck // fails only at shutdown
 	j.manager.setPhase(j.task, phaseSnapshot, "")
 	if j.sendReply != nil {
 		if err := j.sendLibraries(); err != nil {
@@ -124,23 +123,20 @@ func (j *exportJob) run() error {
 		return err
 	}
 	j.manager.setPhase(j.task, phaseStreaming, "")
-	if _, err := j.link.call("CLUSTER", "SYNCSLOTS", "COPIED", j.task.id, j.task.source); err != nil {
+	if _, err := j.link.call("CLUSTER", "SYNCSLOTS", "COPIED", j.task.ID, j.task.Source); err != nil {
 		return err
 	}
-	if err := j.catchUp(); err != nil {
+	if err := j.CatchUp(); err != nil {
 		return err
 	}
-	if _, err := j.link.call("CLUSTER", "SYNCSLOTS", "SECURE", j.task.id, j.task.source); err != nil {
-		return fmt.Errorf("the target failed to replicate or persist the keys: %w", err)
-	}
-	return j.cutOver()
+	return j.manager.Authority.CutOver(j)
 }
 
 // requestImport sends BRING, which starts an import session on the target. It retries while the target is deleting keys
 // that an earlier migration left in the slots.
-func (j *exportJob) requestImport() error {
+func (j *Export) requestImport() error {
 	for began := time.Now(); ; {
-		_, err := j.link.call(syncSlotsCommand(j.task.ranges, "BRING", j.task.id, j.task.source)...)
+		_, err := j.link.call(SyncSlotsCommand(j.task.Ranges, "BRING", j.task.ID, j.task.Source)...)
 		switch {
 		case err == nil:
 			return nil
@@ -158,7 +154,7 @@ func (j *exportJob) requestImport() error {
 
 // sendLibraries copies this node's function libraries to the target. The target may be a new node that lacks the
 // libraries, and clients that are redirected there will still call the functions. Redis does this too; Valkey does not.
-func (j *exportJob) sendLibraries() error {
+func (j *Export) sendLibraries() error {
 	var payload []byte
 	err := j.withGate(func(*keyspace.Worker) {
 		if codes := j.manager.scripts.LibraryCodes(); len(codes) != 0 {
@@ -170,14 +166,14 @@ func (j *exportJob) sendLibraries() error {
 	}
 	rejected, err := j.link.tryCall("FUNCTION", "RESTORE", string(payload), "REPLACE")
 	if rejected != "" {
-		j.manager.log.Warningf("Slot migration %s: the target rejected this node's functions: %v", j.task.id, rejected)
+		j.manager.log.Warningf("Slot migration %s: the target rejected this node's functions: %v", j.task.ID, rejected)
 	}
 	return err
 }
 
 // attach subscribes the job to keyspace events and to the commands that are propagated to replicas, and prepares the
 // slot snapshots. The gate is held exclusively.
-func (j *exportJob) attach(*keyspace.Worker) {
+func (j *Export) attach(*keyspace.Worker) {
 	m := j.manager
 	j.stream = slotStream{
 		cfg: m.cfg, commands: m.engine.Commands, copying: -1,
@@ -187,7 +183,7 @@ func (j *exportJob) attach(*keyspace.Worker) {
 	m.changes.SetTap(j.stream.addCommand)
 	m.space.Listen(j, true)
 	keys := 0
-	for slot := range j.task.slots.All() {
+	for slot := range j.task.Slots.All() {
 		keys += m.space.SlotLen(slot)
 	}
 	j.began = time.Now()
@@ -195,30 +191,29 @@ func (j *exportJob) attach(*keyspace.Worker) {
 }
 
 // detach undoes attach. The gate is held exclusively.
-func (j *exportJob) detach(*keyspace.Worker) {
+func (j *Export) detach(*keyspace.Worker) {
 	j.snapshot.Close()
 	j.manager.changes.SetTap(nil)
 	j.manager.space.Listen(j, false)
 }
 
-const errOverflow = failureReason("The writes buffered for the target exceed client-output-buffer-limit for replicas")
+const errOverflow = FailureReason("The writes buffered for the target exceed client-output-buffer-limit for replicas")
 
-// cancelInvalidExports cancels the jobs that the current cluster state makes impossible. The caller must hold the gate.
+// cancelInvalidExports cancels the jobs that the current layout makes impossible. The caller must hold the gate.
 func (m *Manager) cancelInvalidExports() {
-	m.member.Node.Read(func(s *cluster.State) {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		for _, j := range m.jobs {
-			t := j.task
-			if err := s.CheckMigration(&t.slots, t.source, t.target); err != nil && !t.committed {
-				j.cancel(cancelReason("Cancelled due to " + err.Error()))
-			}
+	m.mu.Lock()
+	jobs := slices.Clone(m.jobs)
+	m.mu.Unlock()
+	for _, j := range jobs {
+		t := j.task
+		if err := m.engine.Hooks.Layout().CheckMigration(&t.Slots, t.Source, t.Target); err != nil && !t.committed {
+			j.cancel(cancelReason("Cancelled due to " + err.Error()))
 		}
-	})
+	}
 }
 
 // Changed implements keyspace.Listener.
-func (j *exportJob) Changed(*keyspace.Worker, *keyspace.DB, keyspace.Key, bool) {}
+func (j *Export) Changed(*keyspace.Worker, *keyspace.DB, keyspace.Key, bool) {}
 
 // As in Valkey and Redis, replacing the dataset cancels a migration.
 const (
@@ -228,17 +223,17 @@ const (
 )
 
 // Flushed implements keyspace.Listener.
-func (j *exportJob) Flushed(*keyspace.Worker, []*keyspace.DB) { j.cancel(errFlushed) }
+func (j *Export) Flushed(*keyspace.Worker, []*keyspace.DB) { j.cancel(errFlushed) }
 
 // Swapped implements keyspace.Listener.
-func (j *exportJob) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) { j.cancel(errSwapped) }
+func (j *Export) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) { j.cancel(errSwapped) }
 
 // Loaded implements keyspace.Listener.
-func (j *exportJob) Loaded(*keyspace.Worker) { j.cancel(errLoaded) }
+func (j *Export) Loaded(*keyspace.Worker) { j.cancel(errLoaded) }
 
 // copy sends the snapshots of all slots.
-func (j *exportJob) copy() error {
-	for slot := range j.task.slots.All() {
+func (j *Export) copy() error {
+	for slot := range j.task.Slots.All() {
 		if err := j.copySlot(slot); err != nil {
 			return err
 		}
@@ -251,7 +246,7 @@ func (j *exportJob) copy() error {
 }
 
 // copySlot takes the snapshot of one slot and sends it in chunks of about chunkBytes.
-func (j *exportJob) copySlot(slot int) error {
+func (j *Export) copySlot(slot int) error {
 	for begun, done := false, false; !done; {
 		_, prevKeys := j.stream.size()
 		delay := 0
@@ -276,7 +271,7 @@ func (j *exportJob) copySlot(slot int) error {
 			}
 		})
 		if err == nil && !begun {
-			err = j.manager.sleep(time.Millisecond)
+			err = j.manager.Sleep(time.Millisecond)
 		}
 		bytes, keys := j.stream.size()
 		if err == nil && (bytes >= chunkBytes || !begun) {
@@ -293,7 +288,7 @@ func (j *exportJob) copySlot(slot int) error {
 }
 
 // applyKeyDelay sleeps for rdb-key-save-delay per key, so that tests can observe a migration in progress.
-func (j *exportJob) applyKeyDelay(keys int) error {
+func (j *Export) applyKeyDelay(keys int) error {
 	const step = 10_000 // microseconds
 	for slept := 0; ; slept += step {
 		left := 0
@@ -310,7 +305,7 @@ func (j *exportJob) applyKeyDelay(keys int) error {
 
 // withGate calls f with the gate held. It returns an error instead if the job was canceled or this node has become a
 // replica.
-func (j *exportJob) withGate(f func(w *keyspace.Worker)) error {
+func (j *Export) withGate(f func(w *keyspace.Worker)) error {
 	if j.ctx.Err() != nil {
 		return j.ctx.Err()
 	}
@@ -330,7 +325,7 @@ func (j *exportJob) withGate(f func(w *keyspace.Worker)) error {
 
 // send sends the buffered commands, followed by a PING, and returns their size. If there is nothing to send, it still
 // sends a PING once a second as a keepalive.
-func (j *exportJob) send() (bytes int64, err error) {
+func (j *Export) send() (bytes int64, err error) {
 	text, keys := j.stream.take(j.spare)
 	j.spare, bytes = text, int64(len(text))
 	if bytes == 0 && time.Since(j.lastSent) < time.Second && !j.reported.IsZero() {
@@ -358,7 +353,7 @@ func (j *exportJob) send() (bytes int64, err error) {
 
 // noteProgress updates and returns the task's progress. keysCopied is the total number of keys copied, and chunkSize is
 // the size of the current chunk in bytes.
-func (j *exportJob) noteProgress(keysCopied, chunkSize int64) progress {
+func (j *Export) noteProgress(keysCopied, chunkSize int64) progress {
 	j.manager.mu.Lock()
 	defer j.manager.mu.Unlock()
 	p := &j.task.progress
@@ -373,10 +368,10 @@ func (j *exportJob) noteProgress(keysCopied, chunkSize int64) progress {
 
 // awaitReplies reads replies until at most maxPending PINGs are unanswered. Each PING follows a chunk, so its reply
 // shows that the target has applied that chunk.
-func (j *exportJob) awaitReplies(maxPending int) error {
+func (j *Export) awaitReplies(maxPending int) error {
 	for j.unanswered > maxPending {
 		reply, err := j.link.receive()
-		if errors.As(err, new(peerError)) {
+		if errors.As(err, new(PeerError)) {
 			return fmt.Errorf("the target failed to import a key: %w", err)
 		} else if err != nil {
 			return err
@@ -389,8 +384,8 @@ func (j *exportJob) awaitReplies(maxPending int) error {
 	return nil
 }
 
-// catchUp sends the buffered writes until so few remain that sending them needs only a short write pause.
-func (j *exportJob) catchUp() error {
+// CatchUp sends the buffered writes until so few remain that sending them needs only a short write pause.
+func (j *Export) CatchUp() error {
 	for began := time.Now(); ; {
 		if _, err := j.send(); err != nil {
 			return err
@@ -416,7 +411,7 @@ func (j *exportJob) catchUp() error {
 		case caughtUp:
 			return nil
 		case timedOut:
-			return failureReason("Sync buffer drain timeout: keys change faster than they can be sent")
+			return FailureReason("Sync buffer drain timeout: keys change faster than they can be sent")
 		}
 	}
 }

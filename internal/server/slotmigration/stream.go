@@ -5,10 +5,10 @@ import (
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/base/num"
-	"vermilion/internal/cluster"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
@@ -27,13 +27,13 @@ type slotStream struct {
 	commands *cmdtable.Table
 	overflow func() // called when the buffered commands exceed the output buffer limit for replicas
 
-	mu      sync.Mutex      // leaf lock
-	copied  cluster.SlotSet // slots whose snapshots are complete
-	copying int             // the slot whose snapshot is running, or -1
-	ready   commandBuffer   // commands that are ready to be sent
-	held    commandBuffer   // commands for the slot being copied, held back until its snapshot ends
-	backlog int             // bytes of propagated commands that are ready to be sent
-	keys    int64           // number of keys copied so far
+	mu      sync.Mutex     // leaf lock
+	copied  layout.SlotSet // slots whose snapshots are complete
+	copying int            // the slot whose snapshot is running, or -1
+	ready   commandBuffer  // commands that are ready to be sent
+	held    commandBuffer  // commands for the slot being copied, held back until its snapshot ends
+	backlog int            // bytes of propagated commands that are ready to be sent
+	keys    int64          // number of keys copied so far
 }
 
 // commandBuffer is a sequence of RESP-encoded commands.
@@ -90,7 +90,7 @@ func (st *slotStream) size() (bytes int, keys int64) {
 func (st *slotStream) addControl(words ...string) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.ready.text = resp.AppendCommand(st.ready.text, syncSlotsCommand(nil, words...)...)
+	st.ready.text = resp.AppendCommand(st.ready.text, SyncSlotsCommand(nil, words...)...)
 }
 
 // addCommand receives every propagated command (it is a changelog.Tap). It buffers the commands that write to a slot
@@ -121,7 +121,7 @@ func (st *slotStream) addCommand(db int, argv [][]byte) {
 }
 
 // writtenSlot returns the slot to which a propagated command writes, or -1. Write commands without key arguments can be
-// ignored: each of them either is propagated as commands with keys, or cancels the migration (see exportJob.Flushed).
+// ignored: each of them either is propagated as commands with keys, or cancels the migration (see Export.Flushed).
 func (st *slotStream) writtenSlot(argv [][]byte) int {
 	row := st.commands.Lookup(argv[0])
 	if row == nil { // a command that rename-command has renamed is propagated under its original name

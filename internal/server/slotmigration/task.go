@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
+	"vermilion/internal/layout"
 	"vermilion/internal/observe/infotext"
 )
 
@@ -56,15 +56,20 @@ func (t *task) state() (redis, valkey string) {
 	return phaseNames[t.phase].redis, phaseNames[t.phase].valkey
 }
 
+// Move identifies a migration.
+type Move struct {
+	ID             string
+	Ranges         []layout.Range
+	Slots          layout.SlotSet // the slots of Ranges
+	Source, Target string         // node IDs
+}
+
 // task is this node's record of one migration, as source or as target. The first group of fields is set at creation,
 // and Manager.mu guards the rest. Changing task.committed also requires holding the gate exclusively.
 type task struct {
-	id             string
-	ranges         []cluster.Range
-	slots          cluster.SlotSet
-	source, target string // node IDs
-	isExport       bool   // this node is the source
-	retryOnFailure bool   // created by CLUSTER MIGRATION IMPORT on this node, and therefore retried after a failure
+	Move
+	isExport       bool // this node is the source
+	retryOnFailure bool // created by CLUSTER MIGRATION IMPORT on this node, and therefore retried after a failure
 
 	phase phase
 	// committed is set on the source when it asks the target to take ownership, and on the target when it agrees. From
@@ -90,7 +95,7 @@ type progress struct {
 
 // command returns the PROGRESS command that reports p to the target.
 func (p progress) command() []string {
-	words := syncSlotsCommand(nil, "PROGRESS")
+	words := SyncSlotsCommand(nil, "PROGRESS")
 	for _, n := range p.fields() {
 		words = append(words, strconv.FormatInt(n.value, 10))
 	}
@@ -134,10 +139,10 @@ func (m *Manager) setPhase(t *task, p phase, problem string) {
 	switch p {
 	case phaseSucceeded:
 		t.lastError = ""
-		m.log.Noticef("Slot migration %s is complete: slots %s are served by node %s.", t.id, t.rangesText(), t.target)
+		m.log.Noticef("Slot migration %s is complete: slots %s are served by node %s.", t.ID, t.rangesText(), t.Target)
 	case phaseFailed, phaseCanceled:
 		m.log.Warningf("Slot migration %s has ended, slots %s stay with node %s: %s",
-			t.id, t.rangesText(), t.source, problem)
+			t.ID, t.rangesText(), t.Source, problem)
 	}
 	if p >= phaseSucceeded {
 		t.ended, t.progress.timeLeft = now, 0
@@ -164,8 +169,8 @@ func (m *Manager) pruneTasks() {
 
 // rangesText formats the task's slot ranges as Redis and Valkey do.
 func (t *task) rangesText() string {
-	words := make([]string, len(t.ranges))
-	for i, r := range t.ranges {
+	words := make([]string, len(t.Ranges))
+	for i, r := range t.Ranges {
 		words[i] = fmt.Sprintf("%d-%d", r.From, r.To)
 	}
 	return strings.Join(words, " ")
@@ -173,7 +178,7 @@ func (t *task) rangesText() string {
 
 // find returns the task with the given ID, or nil. The caller must hold mu.
 func (m *Manager) find(id string) *task {
-	if i := slices.IndexFunc(m.tasks, func(t *task) bool { return t.id == id }); i >= 0 {
+	if i := slices.IndexFunc(m.tasks, func(t *task) bool { return t.ID == id }); i >= 0 {
 		return m.tasks[i]
 	}
 	return nil
@@ -196,18 +201,18 @@ func (m *Manager) tasksInDisplayOrder() (list []*task) {
 
 // WriteInfo writes the slot migration fields of Redis's CLUSTER INFO: the number of active tasks, and the progress of
 // deleting the keys of migrated slots (trimming).
-func (m *Manager) WriteInfo(i *infotext.Writer, s *cluster.State) {
+func (m *Manager) WriteInfo(i *infotext.Writer, hidden layout.SlotSet) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	active, stale := 0, s.Hidden()
+	active, stale := 0, hidden
 	for _, t := range m.tasks {
 		if !t.finished() {
 			active++
-			stale.RemoveAll(&t.slots)
+			stale.RemoveAll(&t.Slots)
 		}
 	}
 	i.Num("cluster_slot_migration_active_tasks", int64(active))
-	i.Num("cluster_slot_migration_active_trim_running", infotext.Flag(stale != cluster.SlotSet{}))
+	i.Num("cluster_slot_migration_active_trim_running", infotext.Flag(stale != layout.SlotSet{}))
 	m.trims.writeInfo(i)
 }
 
@@ -220,7 +225,7 @@ func (t *task) replyRedis(c *command.Ctx) {
 	state, _ := t.state()
 	c.Map(16)
 	for _, pair := range [][2]string{
-		{"id", t.id}, {"slots", t.rangesText()}, {"source", t.source}, {"dest", t.target}, {"operation", operation},
+		{"id", t.ID}, {"slots", t.rangesText()}, {"source", t.Source}, {"dest", t.Target}, {"operation", operation},
 		{"state", state}, {"last_error", t.lastError},
 	} {
 		c.BulkString(pair[0])
@@ -257,8 +262,8 @@ func (t *task) replyValkey(c *command.Ctx) {
 			c.BulkString(word)
 		}
 	}
-	words("name", t.id, "operation", operation, "slot_ranges", t.rangesText(), "target_node", t.target,
-		"source_node", t.source)
+	words("name", t.ID, "operation", operation, "slot_ranges", t.rangesText(), "target_node", t.Target,
+		"source_node", t.Source)
 	replyIntFields(c, []intField{
 		{"create_time", t.created / 1000}, {"last_update_time", t.changed / 1000}, {"last_ack_time", t.lastAck / 1000},
 	})

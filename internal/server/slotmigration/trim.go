@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/observe/infotext"
 	"vermilion/internal/server/engine"
 )
@@ -49,10 +49,9 @@ func (s *trimStats) writeInfo(i *infotext.Writer) {
 func (m *Manager) trimStaleSlots() {
 	var list []int
 	keys := 0
-	err := m.exclusively(func(*keyspace.Worker) {
-		var stale cluster.SlotSet
-		m.member.Node.Read(func(s *cluster.State) { stale = s.Stale() })
-		for slot := range cluster.Slots {
+	err := m.Exclusively(func(*keyspace.Worker) {
+		stale := m.Authority.Stale()
+		for slot := range layout.Slots {
 			if stale.Has(slot) && m.importOf(slot) == nil {
 				list = append(list, slot)
 				m.trimmingSlots.Add(slot)
@@ -69,10 +68,10 @@ func (m *Manager) trimStaleSlots() {
 		n++
 	}
 	m.trims.end(n == len(list))
-	_ = m.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
-		m.trimmingSlots = cluster.SlotSet{}
+	_ = m.Exclusively(func(w *keyspace.Worker) { // fails only at shutdown
+		m.trimmingSlots = layout.SlotSet{}
 		if !m.engine.IsReplica() {
-			m.member.Node.Apply(w, func(s *cluster.State) { s.MarkTrimmed(list[:n]) })
+			m.Authority.MarkTrimmed(w, list[:n])
 		}
 	})
 }
@@ -94,7 +93,7 @@ func (m *Manager) trimSlot(slot int) bool {
 				}
 			})
 			if err == nil && paused && more { // data must not change during a client pause
-				err = m.sleep(time.Millisecond)
+				err = m.Sleep(time.Millisecond)
 			}
 			if err != nil || isReplica {
 				return false

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/cluster"
 	"vermilion/internal/command"
+	"vermilion/internal/layout"
 )
 
 // trimSlots implements "TRIMSLOTS RANGES count start end ...", which deletes the keys of slots that have moved to
@@ -29,17 +29,17 @@ func (m *Manager) trimSlots(c *command.Ctx) {
 	case !ok:
 		c.Error(command.ErrNotInteger)
 		return
-	case n < 1 || n > cluster.Slots || len(c.Args) != int(3+2*n):
+	case n < 1 || n > layout.Slots || len(c.Args) != int(3+2*n):
 		c.Error("ERR invalid number of ranges")
 		return
 	}
-	ranges, ok := parseRanges(c, 3)
+	ranges, ok := ParseRanges(c, 3)
 	if !ok {
 		return
 	}
-	slots := cluster.SetOf(ranges)
+	slots := layout.SetOf(ranges)
 	if c.MustObey {
-		for slot := range cluster.Slots {
+		for slot := range layout.Slots {
 			if slots.Has(slot) {
 				m.space.EmptySlot(c.W, slot, false)
 			}
@@ -48,9 +48,7 @@ func (m *Manager) trimSlots(c *command.Ctx) {
 		c.OK()
 		return
 	}
-	var err error
-	m.member.Node.Apply(c.W, func(s *cluster.State) { err = s.Discard(&slots) })
-	if err != nil {
+	if err := m.Authority.Discard(c.W, &slots); err != nil {
 		c.Error(fmt.Sprintf("ERR %v", err))
 		return
 	}

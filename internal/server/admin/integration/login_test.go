@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
 )
@@ -26,7 +25,7 @@ var failingLogins = []string{
 func TestFailedLoginChangesNothing(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	secret := ""
-	ts.Hooks.ReadCluster(func(s *cluster.State) { secret = s.Secret })
+	secret = ts.Hooks.ClusterSecret()
 	admin := ts.Dial()
 	admin.Want("acl setuser limited on >pw +ping", "OK")
 	admin.Want("acl setuser disabled off >pw +@all", "OK")
@@ -67,7 +66,7 @@ func TestFailedLoginChangesNothing(t *testing.T) {
 func TestClusterLoginInTransaction(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	secret := ""
-	ts.Hooks.ReadCluster(func(s *cluster.State) { secret = s.Secret })
+	secret = ts.Hooks.ClusterSecret()
 	c := ts.Dial()
 	c.Want("multi", "OK")
 	c.Want(`auth "internal connection" `+secret, "QUEUED")

@@ -5,17 +5,18 @@ import (
 	"testing"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/layout"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
 )
 
 // assignSlot assigns a key's slot to another node.
-func assignSlot(m *engine.SlotMap, key string, to *engine.Endpoint) {
+func assignSlot(m *engine.SlotMap, key string, to *layout.Endpoint) {
 	slot := crc.Slot([]byte(key))
 	m.Served[slot], m.Owner[slot] = false, to
 }
 
-var other = &engine.Endpoint{IP: "10.0.0.2", Port: 2, TLSPort: 3}
+var other = &layout.Endpoint{IP: "10.0.0.2", Port: 2, TLSPort: 3}
 
 func TestRedirections(t *testing.T) {
 	ts := servertest.StartNode(t, 2)

@@ -11,7 +11,7 @@ import (
 // StartCutover runs tryCutover in the background, unless it is already running. A cutover is the switch from an index
 // to its replacement after FT.CREATE ... REPLACE. The caller may or may not hold the gate.
 func (co *Coordinator) StartCutover() {
-	if co.engine.Hooks.ReadCluster == nil || !co.cutoverMu.TryLock() {
+	if co.engine.Slots == nil || !co.cutoverMu.TryLock() {
 		return
 	}
 	go func() {

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"vermilion/internal/cluster"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search/schema"
 )
@@ -79,7 +79,7 @@ func (r *Registry) mayExpire() bool {
 		return false
 	}
 	m := r.engine.Slots
-	return m == nil || (m.Paused == cluster.SlotSet{} && (!m.Sharded || m.Owner[0] == m.Self))
+	return m == nil || (m.Paused == layout.SlotSet{} && (!m.Sharded || m.Owner[0] == m.Self))
 }
 
 // expiredIndexes returns the temporary indexes that this server should drop. Only the cron calls it, with the gate

@@ -1,4 +1,4 @@
-package slotmigration
+package cutover
 
 import (
 	"context"
@@ -7,8 +7,10 @@ import (
 
 	"vermilion/internal/cluster"
 	"vermilion/internal/command"
+	"vermilion/internal/layout"
 	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/master"
+	"vermilion/internal/server/slotmigration"
 )
 
 // If all its replicas are Vermilion servers, a master informs them about migrations with these CLUSTER SYNCSLOTS
@@ -24,62 +26,62 @@ import (
 // announcedState is the migration state that was last sent to the replicas. It is written with the gate held
 // exclusively.
 type announcedState struct {
-	stale    cluster.SlotSet
+	stale    layout.SlotSet
 	export   *cluster.Export
-	numSyncs int64 // the result of Manager.numSyncs when this state was sent
+	numSyncs int64 // the result of protocol.numSyncs when this state was sent
 }
 
-// OnClusterChange is called after the server has applied a change of the cluster state. It updates the replicas and
+// onClusterChange is called after the server has applied a change of the cluster state. It updates the replicas and
 // resumes any export whose outcome is unknown.
-func (m *Manager) OnClusterChange(s *cluster.State) {
-	m.notifyReplicas(s)
-	m.resumeExport(s)
+func (p *protocol) onClusterChange(s *cluster.State) {
+	p.notifyReplicas(s)
+	p.resumeExport(s)
 }
 
 // numSyncs returns the number of full and partial replica synchronizations so far. The caller must hold the gate.
-func (m *Manager) numSyncs() int64 { return m.replicas.FullSyncs + m.replicas.PartialSyncs }
+func (p *protocol) numSyncs() int64 { return p.replicas.FullSyncs + p.replicas.PartialSyncs }
 
 // notifyReplicas sends changes of the migration state to the replicas. If a replica has synchronized since the last
 // call, that replica may have missed earlier changes, so the whole state is sent. The gate must be held exclusively.
-func (m *Manager) notifyReplicas(s *cluster.State) {
+func (p *protocol) notifyReplicas(s *cluster.State) {
 	if s.WritesPausedUntil() != 0 { // the replication offset must not advance during a manual failover
 		return
 	}
-	prev := m.announced
+	prev := p.announced
 	export, _ := s.Export()
-	m.announced = announcedState{stale: s.Stale(), export: export, numSyncs: m.numSyncs()}
-	if m.engine.IsReplica() {
-		m.announced.numSyncs = -1 // forces the whole state to be sent after a promotion
+	p.announced = announcedState{stale: s.Stale(), export: export, numSyncs: p.numSyncs()}
+	if p.engine.IsReplica() {
+		p.announced.numSyncs = -1 // forces the whole state to be sent after a promotion
 		return
 	}
-	sendAll := prev.numSyncs != m.announced.numSyncs
+	sendAll := prev.numSyncs != p.announced.numSyncs
 	if prev.export != nil && export != prev.export {
 		for _, o := range s.NewOwners(&prev.export.Slots) {
-			m.replicate(o.Slots.Ranges(), "GIVEN", o.Owner.ID, strconv.FormatUint(o.Owner.ConfigEpoch, 10))
+			p.replicate(o.Slots.Ranges(), "GIVEN", o.Owner.ID, strconv.FormatUint(o.Owner.ConfigEpoch, 10))
 		}
 	}
 	switch {
 	case export == prev.export && !sendAll:
 	case export == nil:
-		m.replicate(nil, "EXPORT")
+		p.replicate(nil, "EXPORT")
 	default:
-		m.replicate(nil, "EXPORT", export.String())
+		p.replicate(nil, "EXPORT", export.String())
 	}
-	if m.announced.stale != prev.stale || sendAll {
-		m.replicate(m.announced.stale.Ranges(), "STALE")
+	if p.announced.stale != prev.stale || sendAll {
+		p.replicate(p.announced.stale.Ranges(), "STALE")
 	}
 }
 
 // replicate sends a CLUSTER SYNCSLOTS subcommand to the replicas. The caller must hold the gate.
-func (m *Manager) replicate(ranges []cluster.Range, words ...string) {
-	if !m.replicas.AllVermilion() {
+func (p *protocol) replicate(ranges []layout.Range, words ...string) {
+	if !p.replicas.AllVermilion() {
 		return
 	}
 	var argv [][]byte
-	for _, word := range syncSlotsCommand(ranges, words...) {
+	for _, word := range slotmigration.SyncSlotsCommand(ranges, words...) {
 		argv = append(argv, []byte(word))
 	}
-	m.changes.Replicate(-1, argv...)
+	p.engine.Changes.Replicate(-1, argv...)
 }
 
 // awaitReplicas waits until isDone returns true, and returns the final value of numAcked. The arguments of isDone
@@ -88,20 +90,20 @@ func (m *Manager) replicate(ranges []cluster.Range, words ...string) {
 //   - numAcked have acknowledged all writes made before the call to awaitReplicas.
 //   - numMissing have not acknowledged those writes yet.
 //   - numFailed have not acknowledged them either, and are marked FAIL.
-func (m *Manager) awaitReplicas(
+func (p *protocol) awaitReplicas(
 	ctx context.Context, isDone func(numAcked, numMissing, numFailed int) bool,
 ) (int, error) {
 	var numAcked, numMissing, numFailed int
-	err := m.replicas.Await(ctx, func(to changelog.Offsets) bool {
+	err := p.replicas.Await(ctx, func(to changelog.Offsets) bool {
 		numAcked = 0
 		numMissing = 0
 		numFailed = 0
-		m.replicas.Each(func(r *master.Replica) {
+		p.replicas.Each(func(r *master.Replica) {
 			switch offset := r.Acked.Load(); {
 			case offset < 0: // the replica is not online
 			case offset >= to.Stream:
 				numAcked++
-			case m.hasFailed(r.Node):
+			case p.hasFailed(r.Node):
 				numFailed++
 			default:
 				numMissing++
@@ -113,31 +115,31 @@ func (m *Manager) awaitReplicas(
 }
 
 // hasFailed reports whether the node with the given ID is marked FAIL. The caller must hold the gate.
-func (m *Manager) hasFailed(id string) (failed bool) {
-	m.member.Node.Read(func(s *cluster.State) {
+func (p *protocol) hasFailed(id string) (failed bool) {
+	p.member.Node.Read(func(s *cluster.State) {
 		n := s.Node(id)
 		failed = n != nil && n.Is(cluster.Fail)
 	})
 	return failed
 }
 
-// receiveFromMaster handles CLUSTER SYNCSLOTS from this replica's master. Unknown subcommands are ignored.
-func (m *Manager) receiveFromMaster(c *command.Ctx) {
+// ReceiveFromMaster handles CLUSTER SYNCSLOTS from this replica's master. Unknown subcommands are ignored.
+func (p *protocol) ReceiveFromMaster(c *command.Ctx) {
 	var update func(s *cluster.State)
 	ok := true
 	switch strings.ToLower(string(c.Args[2])) {
 	case "stale":
-		var slots cluster.SlotSet
+		var slots layout.SlotSet
 		if len(c.Args) > 3 {
 			slots, ok = parseSlotSet(c, 3)
 		}
 		update = func(s *cluster.State) { s.SetStale(slots) }
 	case "taken":
-		var slots cluster.SlotSet
+		var slots layout.SlotSet
 		slots, ok = parseSlotSet(c, 3)
 		update = func(s *cluster.State) { s.ReplicateImport(&slots) }
 	case "from":
-		var slots cluster.SlotSet
+		var slots layout.SlotSet
 		slots, ok = parseSlotSet(c, 4)
 		update = func(s *cluster.State) { s.ReplicateImportSource(&slots, string(c.Args[3])) }
 	case "given":
@@ -153,15 +155,15 @@ func (m *Manager) receiveFromMaster(c *command.Ctx) {
 		return
 	}
 	if update != nil {
-		m.member.Node.Apply(c.W, update)
+		p.member.Node.Apply(c.W, update)
 	}
 	c.OK()
 }
 
-// parseSlotSet is like parseRanges but returns a set.
-func parseSlotSet(c *command.Ctx, i int) (slots cluster.SlotSet, ok bool) {
-	ranges, ok := parseRanges(c, i)
-	return cluster.SetOf(ranges), ok
+// parseSlotSet is like slotmigration.ParseRanges but returns a set.
+func parseSlotSet(c *command.Ctx, i int) (slots layout.SlotSet, ok bool) {
+	ranges, ok := slotmigration.ParseRanges(c, i)
+	return layout.SetOf(ranges), ok
 }
 
 func parseGiven(c *command.Ctx) (update func(*cluster.State), ok bool) {
@@ -187,7 +189,7 @@ func parseExport(c *command.Ctx) (update func(*cluster.State), ok bool) {
 
 // hideSlotsFunc returns a function that marks slots as stale in a replica's cluster state, which hides their keys from
 // clients. It is used for slots that the replica's master is importing.
-func hideSlotsFunc(slots cluster.SlotSet) func(*cluster.State) {
+func hideSlotsFunc(slots layout.SlotSet) func(*cluster.State) {
 	return func(s *cluster.State) {
 		stale := s.Stale()
 		stale.AddAll(&slots)

@@ -1,4 +1,4 @@
-package cluster
+package layout
 
 import (
 	"encoding/binary"
@@ -12,10 +12,8 @@ import (
 // Slots is the number of hash slots.
 const Slots = crc.Slots
 
-const slotBytes = Slots / 8
-
-// SlotSet is a bitmap of slots, in the wire format of the cluster bus.
-type SlotSet [slotBytes]byte
+// SlotSet is a bitmap of slots. Its bytes are sent between nodes as they are.
+type SlotSet [Slots / 8]byte
 
 // Has reports whether a slot is in the set.
 func (s *SlotSet) Has(slot int) bool { return s[slot/8]>>(slot%8)&1 != 0 }
@@ -37,8 +35,8 @@ func (s *SlotSet) RemoveAll(other *SlotSet) {
 	}
 }
 
-// intersect reduces the set to its intersection with another set.
-func (s *SlotSet) intersect(other *SlotSet) {
+// Intersect reduces the set to its intersection with another set.
+func (s *SlotSet) Intersect(other *SlotSet) {
 	for i, b := range other {
 		s[i] &= b
 	}
@@ -81,6 +79,9 @@ func (s *SlotSet) Len() (n int) {
 // Range is an inclusive range of slots.
 type Range struct{ From, To int }
 
+// Len returns the number of slots in the range.
+func (r Range) Len() int { return r.To - r.From + 1 }
+
 // Ranges returns the slots of the set as ranges, in order.
 func (s *SlotSet) Ranges() (list []Range) {
 	for from := s.next(0, true); from < Slots; {
@@ -107,10 +108,20 @@ func (s *SlotSet) next(from int, member bool) int {
 	return Slots
 }
 
-// String formats the range as in nodes.conf: "5" or "5-10".
+// String formats the range as in CLUSTER NODES: "5" or "5-10".
 func (r Range) String() string {
 	if r.From == r.To {
 		return strconv.Itoa(r.From)
 	}
 	return strconv.Itoa(r.From) + "-" + strconv.Itoa(r.To)
+}
+
+// SetOf returns the set of all slots in the ranges.
+func SetOf(ranges []Range) (set SlotSet) {
+	for _, r := range ranges {
+		for slot := r.From; slot <= r.To; slot++ {
+			set.Add(slot)
+		}
+	}
+	return set
 }
