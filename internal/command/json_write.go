@@ -21,8 +21,8 @@ func (c *Ctx) writeDocument() (e entry.Entry, doc json.Value, ok bool) {
 }
 
 // checkMaxArgs reports whether the command has at most n arguments, including its name. If not, it replies with an
-// error. Commands from a master or the AOF are exempt, because earlier versions of this server ignored extra arguments
-// and their AOFs must still load. The command table's arity check has no such exemption, so the handlers make the check
+// error. Commands from a master or the AOF are exempt, because older versions of RedisJSON ignore extra arguments
+// and propagate them. The command table's arity check has no such exemption, so the handlers make the check
 // themselves.
 func (c *Ctx) checkMaxArgs(n int) bool {
 	if len(c.Args) > n && !c.MustObey {

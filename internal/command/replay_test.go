@@ -51,7 +51,7 @@ func TestEffectsArePropagated(t *testing.T) {
 	}
 }
 
-// Other masters and older versions propagate commands in their own dialects.
+// Other masters propagate commands in their own dialects.
 func TestReplayAcceptsBothDialects(t *testing.T) {
 	for _, dialect := range []config.Compatibility{config.RedisCompatible, config.ValkeyCompatible} {
 		r := newRunner(t)

@@ -167,7 +167,7 @@ func tsAlter(c *Ctx) {
 		c.DB.Reindex(c.Keys[0])
 	}
 	c.Changed(0, config.NotifyModule, "ts.alter", 1)
-	// Redis and older builds take a label such as "retention" for an option, unless that option comes first.
+	// Redis takes a label such as "retention" for an option, unless that option comes first.
 	if len(d.labels) != 0 && settings.Duplicates != timeseries.NoPolicy { // NoPolicy has no name
 		d.Settings = s.Settings()
 		c.propagateDefinition("TS.ALTER", c.Keys[0], d)

@@ -163,8 +163,8 @@ func TestRaftFollowsLeader(t *testing.T) {
 	login(t, address, "", "").expect("api/command", increment, `[5]`)
 }
 
-// awaitUser waits until all nodes have a user.
-func awaitUser(t *testing.T, g *grouptest.Group, name string) {
+// awaitGroupUser waits until all nodes have a user.
+func awaitGroupUser(t *testing.T, g *grouptest.Group, name string) {
 	t.Helper()
 	for _, n := range g.Nodes {
 		c := n.Client(t)
@@ -177,7 +177,7 @@ func TestRaftSecurity(t *testing.T) {
 	g, leader := startGroup(t)
 	g.Must(t, "ACL", "SETUSER", "reader", "on", ">pass", "~*", "+@read", "+@connection", "+multi", "+discard", "+info")
 	g.Must(t, "ACL", "SETUSER", "mover", "on", ">pass", "+@connection", "+raft|status", "+raft|transfer")
-	awaitUser(t, g, "mover")
+	awaitGroupUser(t, g, "mover")
 	follower := g.Others(leader)[0]
 	address := start(t, follower.Addr)
 	const probe = `{"commands":["RAFT STATUS","RAFT TRANSFER","RAFT ADD","RAFT REMOVE"]}`

@@ -195,5 +195,5 @@ func TestUsersOfRaftGroup(t *testing.T) {
 	p.sees("no password")
 	p.createUser("ada", "pw", "+get")
 	p.sees("ada was created")
-	awaitUser(t, g, "ada")
+	awaitGroupUser(t, g, "ada")
 }

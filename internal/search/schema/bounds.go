@@ -19,8 +19,8 @@ const (
 )
 
 // Clamp replaces out-of-range values in args, the arguments of FT.CREATE, with their limits. Parse then accepts a
-// stored definition that was valid in Redis or in an earlier release of this server. Clamp returns a description of
-// each change. It leaves other errors for Parse to report.
+// stored definition that was valid in Redis. Clamp returns a description of each change.
+// It leaves other errors for Parse to report.
 func Clamp(args [][]byte) (changes []string) {
 	p := parser{Reader: arguments.Reader{Args: args}, clamps: true}
 	_, _ = p.schema()

@@ -64,13 +64,13 @@ func TestDefinitionsKeepTheirMeaning(t *testing.T) {
 	}
 }
 
-// RDB files of earlier versions load, although they contain aliases in FT.ALTER and values that are now rejected.
-func TestOldDefinition(t *testing.T) {
+// A stored definition loads, although it has values that only Redis accepts.
+func TestStoredDefinitionIsClamped(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	ts.Dial().Want("ft.create other schema t text", "OK")
 	const rest = "|FT.SYNUPDATE i g SKIPINITIALSCAN car|FT.ALIASADD a i"
-	legacy := "FT.CREATE i SCHEMA" + hnswField + "M 2147483647|FT.ALTER a SCHEMA ADD t TEXT WEIGHT inf|" +
-		"FT.ALTER other SCHEMA ADD n NUMERIC" + rest
+	legacy := "FT.CREATE i SCHEMA" + hnswField + "M 2147483647|FT.ALTER i SCHEMA ADD t TEXT WEIGHT inf|" +
+		"FT.ALTER i SCHEMA ADD n NUMERIC" + rest
 	if err := ft.Restore(ts.Engine, encodeCommands(legacy)); err != nil {
 		t.Fatal(err)
 	}

@@ -159,7 +159,7 @@ func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) err
 		return errors.New("SEARCH_REDIS_KEY_TYPE_BAD Invalid Redis key")
 	case !a.replace:
 		return errors.New("SEARCH_DOCUMENT_EXISTS Document already exists")
-	case a.condition == nil, c.MustObey && !c.InScript: // older builds propagated a condition that was met
+	case a.condition == nil:
 		return nil
 	}
 	condition, err := expression.Parse(string(a.condition))

@@ -2,8 +2,6 @@ package ft_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -43,21 +41,6 @@ func TestAddAfterFieldExpiry(t *testing.T) {
 	if got := servertest.Flat(replica.Line("hmget a n if __payload")); got != "*[$new $x $if ]" {
 		t.Errorf("the replica has %s", got)
 	}
-}
-
-// Earlier builds logged the condition of FT.ADD, which had been met.
-func TestLoggedConditionIsIgnored(t *testing.T) {
-	ts := servertest.Start(t, 1, func(s *server.Server) {
-		dir := t.TempDir()
-		s.Cfg.Appendonly = true
-		s.Cfg.Host.Getwd = func() (string, error) { return dir, nil }
-		commands := encodeCommands("ft.create i schema lock tag|hset a lock 1|" +
-			"ft.add i a 1 replace partial if !exists(@lock) fields n 1")
-		if err := os.WriteFile(filepath.Join(dir, s.Cfg.Appendfilename), []byte(commands), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	})
-	ts.Dial().Want("hget a n", "1")
 }
 
 const skippingIndex = "hset old n 1|hset later n 1|ft.create i skipinitialscan schema n numeric|" +

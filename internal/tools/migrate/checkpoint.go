@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -47,9 +46,6 @@ func (p checkpoint) String() string {
 
 // parseCheckpoint parses the output of checkpoint.String. ok is false for any other text.
 func parseCheckpoint(text string) (p checkpoint, ok bool) {
-	if words := strings.Fields(text); len(words) == strings.Count(checkpointFormat, "%")-1 {
-		text = strings.Join(slices.Insert(words, len(words)-1, "0"), " ") // earlier releases do not store Problems
-	}
 	_, err := fmt.Sscanf(text, checkpointFormat, &p.Owner, &p.Copy, &p.ID, &p.Offset, &p.DB, &p.Copied, &p.TTLExtended,
 		&p.Empty, &p.Evicted, &p.Problems, &p.Seq)
 	return p, err == nil

@@ -35,7 +35,7 @@ func newDefinitions() *definitions {
 
 // add adds a definition, which is a sequence of commands in RESP.
 func (d *definitions) add(text string) error {
-	index := "" // old releases may name an alias in the commands after FT.CREATE
+	index := ""
 	for in := aof.NewReader(strings.NewReader(text), 0); ; {
 		args, err := in.Next()
 		if err == io.EOF {
@@ -49,7 +49,6 @@ func (d *definitions) add(text string) error {
 			index = words[1]
 			d.indexes[index] = [][]string{words}
 		case "FT.ALTER", "FT.SYNUPDATE":
-			words[1] = index
 			d.indexes[index] = append(d.indexes[index], words)
 		case "FT.ALIASADD":
 			d.aliases[words[1]] = index

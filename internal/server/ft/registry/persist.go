@@ -214,8 +214,7 @@ func (r *Registry) Restore(text string) error {
 }
 
 // restoreCommand runs one command of a definition, other than its FT.CREATE. ix is the index that the definition has
-// created, or nil. The index name in the command is ignored: earlier releases stored the alias that the client had
-// used, and that alias may not exist at this point.
+// created, or nil.
 func (r *Registry) restoreCommand(ix *Index, argv [][]byte) error {
 	switch name := strings.ToUpper(string(argv[0])); {
 	case name == "FT.ALTER" && len(argv) >= 5 && ix != nil:

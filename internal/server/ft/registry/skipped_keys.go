@@ -21,7 +21,7 @@ import (
 // The list is saved in chunks. Each has membersHeader, the name of the index, and any number of keys. The name and the
 // keys are prefixed with their lengths.
 
-// membersHeader is the chunkHeader of a field that no index has, so older builds ignore these chunks.
+// membersHeader is the chunkHeader of a field that no index has, which tells these chunks from the others.
 const membersHeader = "\x00\xFFkeys\x00"
 
 // membersChunkSize is the size in bytes at which a chunk of members is full.
