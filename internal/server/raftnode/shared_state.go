@@ -248,7 +248,7 @@ func (s *sharedState) submit(edits groupstate.Items) bool {
 	switch state := g.state.Load(); {
 	case state.Role == raftgroup.Leader:
 		return s.adopt(edits) == nil
-	case state.Leader != "":
+	case state.Leader != "" && !s.IsBehind(): // until then, the edited passwords may be its only way to the leader
 		err := s.sendEdits(state.Leader, edits)
 		if err != nil {
 			g.log.Verbosef("Can't pass the edits of this node's files to %s yet: %v", state.Leader, err)
