@@ -424,12 +424,12 @@ type Config struct {
 	RaftMaxLogFormat    int      // the newest log format to which this node lets the group switch
 	RaftVerifyInterval  int      // seconds between the background comparisons of the nodes' data; 0 for none
 	RaftAclMaxAge       int      // seconds for which a node that is cut off trusts its users; 0 for no limit
-	RaftAcceptAllEdits  bool     // the leader never takes an edit of a node's files for out of date
 	RaftLeaseReads      bool     // the leader serves reads under a lease instead of asking a majority each time
 	RaftStaleReads      bool     // followers serve reads without READONLY, and SENTINEL REPLICAS lists them
 
-	startDir string            // the working directory before the configuration was loaded
-	includes map[string]string // maps the path of each include line to its absolute path
+	startDir  string            // the working directory before the configuration was loaded
+	overrides string            // the lines from standard input and the command line
+	includes  map[string]string // maps the path of each include line to its absolute path
 
 	params []*Param          // all parameter declarations, in the order of table_*.go; each points to a field above
 	byName map[string]*entry // the parameters by lower-case name and alias

@@ -124,6 +124,7 @@ func (l *loader) load(cl commandLine) error {
 		}
 		all.WriteString(text)
 	}
+	fileSize := all.Len()
 	if cl.stdin {
 		l.c.warn("Reading config from stdin")
 		if l.c.Host.Stdin != nil {
@@ -135,7 +136,24 @@ func (l *loader) load(cl commandLine) error {
 		}
 	}
 	all.WriteString("\n" + cl.options)
+	l.c.overrides = all.String()[fileSize:]
 	return l.parse(all.String())
+}
+
+// Reload returns the configuration that Load would return now for the same command line and standard input. It does
+// not change c or the process. Any goroutine may call it.
+func (c *Config) Reload() (*Config, error) {
+	if c.ConfigFile == "" {
+		return c.readBack(c.overrides)
+	}
+	if info, err := os.Stat(c.ConfigFile); err == nil && !info.Mode().IsRegular() { // a pipe can be read only once
+		return nil, fmt.Errorf("%s is not a regular file", c.ConfigFile)
+	}
+	text, err := c.readConfig(c.ConfigFile)
+	if err != nil {
+		return nil, err
+	}
+	return c.readBack(text + c.overrides)
 }
 
 // readConfig returns the contents of a file, or the concatenation of all files that match a pattern. A pattern without

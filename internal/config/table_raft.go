@@ -31,7 +31,6 @@ func (c *Config) raftParams() []*Param {
 		integer("raft-max-log-format", flags, &c.RaftMaxLogFormat, 1, anyLogFormat, anyLogFormat),
 		yesNo("raft-lease-reads", flags, &c.RaftLeaseReads, true),
 		yesNo("raft-stale-reads", flags, &c.RaftStaleReads, false),
-		yesNo("raft-accept-all-edits", flags, &c.RaftAcceptAllEdits, false),
 		integer("raft-verify-interval", Extra, &c.RaftVerifyInterval, 0, math.MaxInt32, 6*60*60),
 		integer("raft-acl-max-age", Extra, &c.RaftAclMaxAge, 0, math.MaxInt32, 300),
 	}

@@ -156,7 +156,7 @@ const maxApplySize = 1 << 20
 // dataset.loaded if the dataset cannot continue from its position.
 func (n *Node) readLog() (data [][]byte) {
 	d := &n.dataset
-	start := d.at.Offset
+	var size int64
 	end := n.decided
 	if n.founding == recoveringGroup && n.disk.idle() {
 		end = n.disk.lastIndex
@@ -165,7 +165,7 @@ func (n *Node) readLog() (data [][]byte) {
 	if n.skipsFailures() { // bytes that cannot be parsed then cost only the rest of their batch
 		limit = 0
 	}
-	for d.loaded && d.at.Index < end && (len(data) == 0 || d.at.Offset-start < limit) {
+	for d.loaded && d.at.Index < end && (len(data) == 0 || size < limit) {
 		entries, err := n.log.Entries(d.at.Index+1, end+1, uint64(limit))
 		if errors.Is(err, raft.ErrCompacted) { // the leader has sent a snapshot
 			d.loaded = false
@@ -173,6 +173,7 @@ func (n *Node) readLog() (data [][]byte) {
 		}
 		for i := 0; err == nil && d.loaded && i < len(entries); i++ {
 			data, err = n.readEntry(entries[i], data)
+			size += int64(len(entries[i].GetData()))
 		}
 		if err != nil {
 			n.fail(fmt.Errorf("reading the log after entry %d: %w", d.at.Index, err))
@@ -228,7 +229,7 @@ func (d *dataset) readStream(e *pb.Entry, data [][]byte) ([][]byte, error) {
 	case s.continues:
 		d.parts = append(d.parts, s.data)
 		d.partsSize += len(s.data)
-	case d.at.Offset+int64(d.partsSize+len(s.data)) != s.offset:
+	case d.at.Offset+int64(d.partsSize+len(s.data))-s.private != s.offset:
 		return nil, fmt.Errorf("entry %d does not continue the stream at offset %d", e.GetIndex(), d.at.Offset)
 	case len(s.data) != 0:
 		data = append(append(data, d.parts...), s.data)

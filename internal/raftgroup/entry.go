@@ -12,13 +12,14 @@ import (
 
 // streamEntry is the content of a normal log entry: a batch, or a part of one. Its encoding is
 //
-//	kind (1 byte) | offset (8) | clock (8) | data
+//	kind (1 byte) | offset (8) | clock (8) | private (8) | data
 //
 // The entry with which a leader begins its term is empty instead.
 type streamEntry struct {
 	continues bool  // the next entry has more of the same batch
 	offset    int64 // see Batch
 	clock     int64
+	private   int64
 	data      []byte
 }
 
@@ -27,7 +28,7 @@ const (
 	entryContinues
 )
 
-const entryHeaderSize = 17
+const entryHeaderSize = 25
 
 func (e *streamEntry) encode() []byte {
 	b := make([]byte, entryHeaderSize, entryHeaderSize+len(e.data))
@@ -37,6 +38,7 @@ func (e *streamEntry) encode() []byte {
 	}
 	binary.LittleEndian.PutUint64(b[1:], uint64(e.offset))
 	binary.LittleEndian.PutUint64(b[9:], uint64(e.clock))
+	binary.LittleEndian.PutUint64(b[17:], uint64(e.private))
 	return append(b, e.data...)
 }
 
@@ -48,6 +50,7 @@ func decodeStreamEntry(b []byte) (streamEntry, error) {
 		continues: b[0] == entryContinues,
 		offset:    int64(binary.LittleEndian.Uint64(b[1:])),
 		clock:     int64(binary.LittleEndian.Uint64(b[9:])),
+		private:   int64(binary.LittleEndian.Uint64(b[17:])),
 		data:      b[entryHeaderSize:],
 	}, nil
 }

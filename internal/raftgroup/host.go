@@ -51,13 +51,14 @@ type Host interface {
 	Damaged(err error)
 }
 
-// Batch is a range of the replication stream that consists of whole commands and transactions. It is applied entirely
-// or not at all.
+// Batch is a range of the replication stream that consists of whole commands and transactions, in the host's encoding.
+// It is applied entirely or not at all. Any batch that changes something must advance the replication offset.
 type Batch struct {
-	Data   []byte // may be empty
-	Offset int64  // the replication offset of its end
-	Clock  int64  // the leader's time after it had executed the batch, in Unix ms
-	Mark   int64  // the host's own position after the batch, which Confirmation.Mark returns; must increase
+	Data    []byte // may be empty
+	Private int64  // the number of bytes of Data that are no part of the stream
+	Offset  int64  // the replication offset of its end
+	Clock   int64  // the leader's time after it had executed the batch, in Unix ms
+	Mark    int64  // the host's own position after the batch, which Confirmation.Mark returns; must increase
 }
 
 // Confirmation says which replies the leader of a term may send: those that reveal nothing beyond Mark, and only while
@@ -79,7 +80,7 @@ const (
 	noTask TaskKind = iota
 	// TaskLoad replaces the dataset with a snapshot.
 	TaskLoad
-	// TaskApply applies committed bytes of the replication stream. If it fails, its result is the replication offset
+	// TaskApply applies committed batches. If it fails, its result is the replication offset
 	// of the command or transaction at which it has stopped.
 	TaskApply
 	// TaskLead makes the dataset execute the commands of clients.
@@ -103,7 +104,7 @@ type Task struct {
 
 	File    SnapshotFile // TaskLoad: the snapshot
 	History string       // TaskLoad: the replication ID of the group
-	Data    [][]byte     // TaskApply: consecutive pieces of whole commands and transactions; must not be modified
+	Data    [][]byte     // TaskApply: consecutive pieces of the data of whole batches; must not be modified
 	Offset  int64        // TaskLoad, TaskApply: the replication offset of the dataset after the task
 	Term    uint64       // TaskLead: the term for Host.NextBatch and Confirmation
 	Clock   int64        // TaskLead: the latest Batch.Clock in the log

@@ -148,7 +148,9 @@ func (n *Node) propose() bool {
 	}
 	b := &t.unsent
 	size := min(len(b.Data), n.cfg.MaxEntrySize)
-	e := streamEntry{continues: size < len(b.Data), offset: b.Offset, clock: b.Clock, data: b.Data[:size]}
+	e := streamEntry{
+		continues: size < len(b.Data), offset: b.Offset, clock: b.Clock, private: b.Private, data: b.Data[:size],
+	}
 	if err := n.raft.Propose(e.encode()); err != nil {
 		n.stepDown(err.Error())
 		return true

@@ -143,16 +143,11 @@ func (e *Engine) Cache(body []byte) (*Script, error) {
 	return e.load(sum[:], body, false)
 }
 
-// Scripts returns the scripts that Load has pinned, in any order, and the other cached scripts, oldest first.
-func (e *Engine) Scripts() (loaded, evictable []*Script) {
+// Evictable returns the cached scripts that Load has not pinned, oldest first.
+func (e *Engine) Evictable() []*Script {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, s := range e.scripts {
-		if s.lastUsed.Load() == pinned {
-			loaded = append(loaded, s)
-		}
-	}
-	return loaded, slices.Clone(e.evictable)
+	return slices.Clone(e.evictable)
 }
 
 // load returns the script for body, whose SHA1 is sha, compiling it if necessary. Unless pin is true, the script may be

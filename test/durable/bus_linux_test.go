@@ -182,16 +182,12 @@ func TestRemovedNodeIsLockedOut(t *testing.T) {
 }
 
 // A member has missed a new password and the arrival of the only other node that is still up.
-func TestEditedPasswordOpensTheBus(t *testing.T) {
+func TestRescuePasswordOpensTheBus(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{Password: "old"})
 	g.Passwords = []string{"old", "new", "newer"}
 	absent, removed, lost := g.Nodes[0], g.Nodes[1], g.Nodes[2]
-	hasUsers := func() bool {
-		text, _ := os.ReadFile(filepath.Join(absent.Dir, "raft", "settings"))
-		return strings.Contains(string(text), "access-version")
-	}
-	oracle.Eventually(t, "the node has stored the group's users", hasUsers)
+	awaitUsersFile(t, absent, "default")
 	absent.Kill(t)
 	added := g.Add(t)
 	oracle.Eventually(t, "the new node votes", func() bool { return status(t, added).Ready })
@@ -199,9 +195,14 @@ func TestEditedPasswordOpensTheBus(t *testing.T) {
 	g.Must(t, "CONFIG", "SET", "requirepass", "new")
 	oracle.Eventually(t, "the new node has the new password", func() bool { return logIn(t, added, "new") })
 	lost.Kill(t)
-	restart(t, absent, "--requirepass", "new")
+	absent.Start(t)
+	oracle.Eventually(t, "the node runs", func() bool { return status(t, absent).ID != "" })
+	writeRescueFile(t, absent, "new")
+	oracle.Eventually(t, "the node reaches the group", func() bool {
+		return strings.Contains(replyOf(added, "AUTH rescue new"), "OK")
+	})
 	g.Must(t, "CONFIG", "SET", "requirepass", "newer")
-	oracle.Eventually(t, "the edited password is revoked", func() bool { return !logIn(t, absent, "new") })
+	oracle.Eventually(t, "the password is revoked", func() bool { return !logIn(t, absent, "new") })
 }
 
 func TestTLSIsTurnedOnNodeByNode(t *testing.T) {

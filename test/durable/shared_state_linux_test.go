@@ -197,17 +197,75 @@ func TestStateStaysInTheGroup(t *testing.T) {
 	}
 }
 
-func TestPasswordChangedInTheFiles(t *testing.T) {
+func TestNoRestartChangesTheGroup(t *testing.T) {
 	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Password: "old"})
-	g.Passwords = []string{"old", "new"}
-	for _, n := range g.Nodes {
-		restart(t, n, "--requirepass", "new")
-		awaitOnAll(t, g, "OK", "AUTH new")
-		awaitOnAll(t, g, "WRONGPASS", "AUTH old")
-		g.Must(t, "SET", "k", n.Port)
+	g := grouptest.Start(t, grouptest.Options{Password: "secret"})
+	g.Passwords = []string{"secret", "other"}
+	g.Must(t, "ACL", "SETUSER", "app", "on", ">pw")
+	g.Must(t, "CONFIG", "SET", "maxmemory", "200mb")
+	digest := string(g.Must(t, "ACL", "DIGEST").Text)
+	for i, args := range [][]string{
+		{"--requirepass", ""},
+		{"--requirepass", "other", "--maxmemory", "10mb"},
+		{"--user", "app", "on", "nopass", "--user", "intruder", "on", "nopass", "+@all"},
+	} {
+		n := g.Nodes[i]
+		awaitUsersFile(t, n, "app")
+		n.Kill(t)
+		writeRescueFile(t, n, "left over")
+		n.Args = args
+		n.Start(t)
 		g.AwaitHealthy(t)
 	}
+	restartAll(t, g)
+	awaitOnAll(t, g, "RAFT APPLY", "RAFT STATUS")
+	awaitOnAll(t, g, digest, "ACL DIGEST")
+	awaitOnAll(t, g, "209715200", "CONFIG GET maxmemory")
+	awaitOnAll(t, g, "secret", "CONFIG GET requirepass")
+}
+
+func TestFilesAreAppliedByCommand(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
+	n := g.Others(g.AwaitHealthy(t))[0]
+	included := filepath.Join(n.Dir, "included.conf")
+	writeFile(t, included, "")
+	restart(t, n, "--include", included)
+	g.AwaitHealthy(t)
+	g.Must(t, "ACL", "SETUSER", "former")
+	writeFile(t, included, "timeout 100\nuser app on >pw")
+	oracle.Eventually(t, "the node logs the edit", func() bool {
+		return strings.Contains(n.Process.Log.String(), "add user:app")
+	})
+	c := n.Client(t)
+	for _, step := range []struct{ command, want string }{
+		{"RAFT APPLY user:app", "add user:app"},
+		{"RAFT DIFF", "change timeout from '0' to '100'; delete user:former"},
+		{"RAFT APPLY", "change timeout from '0' to '100'; delete user:former"},
+		{"RAFT DIFF", ""},
+	} {
+		var changes []string
+		for _, change := range c.AwaitAccepted(t, "^MASTERDOWN", strings.Fields(step.command)...).Elems {
+			changes = append(changes, string(change.Text))
+		}
+		if got := strings.Join(changes, "; "); got != step.want {
+			t.Errorf("%s: got %q, want %q", step.command, got, step.want)
+		}
+	}
+	awaitOnAll(t, g, "100", "CONFIG GET timeout")
+	awaitOnAll(t, g, "OK", "AUTH app pw")
+}
+
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func writeRescueFile(t *testing.T, n *grouptest.Node, password string) {
+	t.Helper()
+	writeFile(t, filepath.Join(n.Dir, "raft", "rescue"), password+"\n")
 }
 
 // The node that is down meanwhile, and a new node, still reach the others.
@@ -246,85 +304,13 @@ func TestSessionWithARevokedPasswordEnds(t *testing.T) {
 	awaitClosed(t, c)
 }
 
-func TestStaleFilesDoNotWin(t *testing.T) {
-	t.Parallel()
-	g := grouptest.New(t, grouptest.Options{})
-	n := g.Nodes[0]
-	file := filepath.Join(n.Dir, "users.acl")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	n.Args = []string{"--aclfile", file}
-	startAll(t, g)
-	g.Must(t, "ACL", "SETUSER", "former", "on", ">pw")
-	g.Must(t, "CONFIG", "SET", "timeout", "100")
-	g.AwaitHealthy(t)
-	n.Client(t).Must(t, "ACL", "SAVE")
-	g.Must(t, "ACL", "DELUSER", "former")
-	g.Must(t, "CONFIG", "SET", "timeout", "200")
-	restart(t, n, "--aclfile", file, "--timeout", "100", "--maxmemory-samples", "17")
-	awaitOnAll(t, g, "17", "CONFIG GET maxmemory-samples")
-	awaitOnAll(t, g, "200", "CONFIG GET timeout")
-	awaitOnAll(t, g, "WRONGPASS", "AUTH former pw")
-}
-
-func TestAcceptAllEdits(t *testing.T) {
-	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Args: []string{"--raft-accept-all-edits", "yes"}})
-	g.Must(t, "ACL", "SETUSER", "former", "on", ">pw")
-	g.Must(t, "CONFIG", "SET", "timeout", "100")
-	g.Must(t, "ACL", "DELUSER", "former")
-	g.Must(t, "CONFIG", "SET", "timeout", "200")
-	awaitOnAll(t, g, "200", "CONFIG GET timeout")
-	awaitSettingsFile(t, g.Nodes[0], "files")
-	restart(t, g.Nodes[0], "--timeout", "100", "--user", "former", "on", ">pw")
-	awaitOnAll(t, g, "100", "CONFIG GET timeout")
-	awaitOnAll(t, g, "OK", "AUTH former pw")
-}
-
-// awaitSettingsFile waits until a node has stored a text in raft-dir/settings.
-func awaitSettingsFile(t *testing.T, n *grouptest.Node, text string) {
+// awaitUsersFile waits until a node has stored a text in raft-dir/users.
+func awaitUsersFile(t *testing.T, n *grouptest.Node, text string) {
 	t.Helper()
 	oracle.Eventually(t, "the node stores "+text, func() bool {
-		content, _ := os.ReadFile(filepath.Join(n.Dir, "raft", "settings"))
+		content, _ := os.ReadFile(filepath.Join(n.Dir, "raft", "users"))
 		return bytes.Contains(content, []byte(text))
 	})
-}
-
-func TestSavedFilesAreNotEdits(t *testing.T) {
-	t.Parallel()
-	g := grouptest.New(t, grouptest.Options{})
-	n := g.Nodes[0]
-	file := filepath.Join(n.Dir, "users.acl")
-	if err := os.WriteFile(file, []byte("user back on >first\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	n.Args = []string{"--aclfile", file}
-	startAll(t, g)
-	g.Must(t, "ACL", "SETUSER", "back")
-	g.Must(t, "ACL", "DELUSER", "back")
-	g.Must(t, "ACL", "SETUSER", "app", "on", ">revoked")
-	awaitOnAll(t, g, "OK", "AUTH app revoked")
-	n.Client(t).Must(t, "ACL", "SAVE")
-	g.Must(t, "ACL", "SETUSER", "back", "on", ">second")
-	restart(t, g.Nodes[1], "--user", "app", "on", ">edited")
-	awaitOnAll(t, g, "OK", "AUTH app edited")
-	awaitSettingsFile(t, n, fmt.Sprintf("%x", sha256.Sum256([]byte("edited"))))
-	restart(t, n, "--aclfile", file, "--maxmemory-samples", "17")
-	awaitOnAll(t, g, "17", "CONFIG GET maxmemory-samples")
-	awaitOnAll(t, g, "OK", "AUTH back second")
-	awaitOnAll(t, g, "WRONGPASS", "AUTH app revoked")
-}
-
-func TestFilesCatchUpWithThePassword(t *testing.T) {
-	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Password: "old"})
-	g.Passwords = []string{"old", "new"}
-	g.Must(t, "ACL", "SETUSER", "default", "-keys")
-	g.Must(t, "CONFIG", "SET", "requirepass", "new")
-	restart(t, g.Nodes[0], "--requirepass", "new", "--maxmemory-samples", "17")
-	awaitOnAll(t, g, "17", "CONFIG GET maxmemory-samples")
-	awaitOnAll(t, g, "NOPERM", "KEYS *")
 }
 
 func TestReplayDoesNotAcceptRevokedPasswords(t *testing.T) {
@@ -334,7 +320,7 @@ func TestReplayDoesNotAcceptRevokedPasswords(t *testing.T) {
 	g.Must(t, "EVAL", "for i = 1, 50000 do redis.call('SET', 'k', i) end", "0")
 	g.Must(t, "ACL", "SETUSER", "app", "resetpass", ">current")
 	n := g.Nodes[0]
-	awaitSettingsFile(t, n, fmt.Sprintf("%x", sha256.Sum256([]byte("current"))))
+	awaitUsersFile(t, n, fmt.Sprintf("%x", sha256.Sum256([]byte("current"))))
 	restart(t, n)
 	for deadline := time.Now().Add(time.Minute); !status(t, n).Ready && time.Now().Before(deadline); {
 		if strings.Contains(replyOf(n, "AUTH app revoked"), "OK") {
@@ -356,8 +342,12 @@ func TestLockedOutOperator(t *testing.T) {
 		return strings.Contains(replyOf(g.Nodes[0], "PING"), "NOAUTH")
 	})
 	awaitOnAll(t, g, "WRONGPASS", "AUTH old")
-	restart(t, g.Nodes[0], "--requirepass", "new")
-	g.Passwords = []string{"new"}
+	writeRescueFile(t, g.Nodes[0], "way-in")
+	awaitOnAll(t, g, "OK", "AUTH rescue way-in")
+	awaitOnAll(t, g, "WRONGPASS", "AUTH old")
+	c := g.Nodes[0].Process.Client(t)
+	c.Must(t, "AUTH", "rescue", "way-in")
+	c.AwaitAccepted(t, "^MASTERDOWN|leader", "RAFT", "APPLY", "user:default")
 	awaitOnAll(t, g, "PONG", "PING")
 	wantValue(t, g, "k", "v")
 }

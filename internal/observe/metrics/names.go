@@ -88,6 +88,7 @@ raft_nodes
 raft_voters
 raft_voters_reachable
 raft_learners
+raft_unapplied_changes
 raft_log_format
 raft_commit_index
 raft_dataset_broken

@@ -25,10 +25,10 @@ type Log struct {
 	space *keyspace.Space
 	// serializes the commits of different workers; while it is held, only the sinks' own locks are acquired
 	mu       sync.Mutex
-	sinks    []*Sink // the attached sinks
-	filtered []byte  // scratch buffer for filtered units; guarded by mu
-	// hasGroupRecords is true if the units that are being delivered contain group records; guarded by mu
-	hasGroupRecords bool
+	sinks    []*Sink         // the attached sinks
+	filtered []byte          // scratch buffer for filtered units; guarded by mu
+	messages []placedMessage // what filter has taken out of these units; guarded by mu
+	records  []Record        // scratch buffer for the Committer; guarded by mu
 
 	tap          Tap   // see SetTap
 	earlierFiles int64 // see DurableEnd
@@ -74,8 +74,8 @@ type Sink struct {
 // Committer decides when writes are committed. It is the only reader of uncommitted writes, and reports its progress
 // with Log.SetCommitted.
 type Committer interface {
-	// Append receives whole units, and the replication offset of their end.
-	Append(units []byte, offset int64)
+	// Append receives records that must commit together, and the replication offset of their end.
+	Append(records []Record, offset int64)
 	// End returns the offset that is durable once all appended writes are. It never decreases.
 	End() int64
 	// CommitWaiter implements Log.CommitWaiter.
@@ -119,7 +119,11 @@ func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
 			return
 		}
 	}
-	if c.OriginalName != nil && w.LogTo != keyspace.ToGroup {
+	if w.LogTo == keyspace.ToGroup {
+		bufferMessage(&w.Record, argv[0], argv[1])
+		return
+	}
+	if c.OriginalName != nil {
 		if name := c.OriginalName(argv[0]); name != nil {
 			argv = append([][]byte{name}, argv[1:]...)
 		}
@@ -146,11 +150,9 @@ func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	before := c.DurableEnd()
-	c.hasGroupRecords = c.Committer != nil && slices.ContainsFunc(r.Commands, isGroupRecord)
 	for _, sink := range c.sinks {
 		c.deliver(sink, r)
 	}
-	c.hasGroupRecords = false
 	if c.Replicating {
 		c.noteWrites(r)
 		c.annotateOffset()
@@ -176,7 +178,7 @@ func (c *Log) DurableEnd() int64 {
 func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
 	units, start := r.Text, 0
 	for _, cmd := range r.Commands {
-		if cmd.DB != sink.DB || !sink.Accepts(cmd.To, r.Text[start:cmd.End]) {
+		if cmd.DB != sink.DB || cmd.To == keyspace.ToGroup || !sink.Accepts(cmd.To, r.Text[start:cmd.End]) {
 			units = c.filter(sink, r)
 			break
 		}
@@ -195,19 +197,28 @@ func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
 // the next call.
 func (c *Log) filter(sink *Sink, r *keyspace.Record) []byte {
 	out, start := c.filtered[:0], 0
-	var beforeMulti, afterMulti int // offsets in out
+	var unitStart, afterMulti int // offsets in out
+	inTransaction := false
 	for _, cmd := range r.Commands {
 		command := r.Text[start:cmd.End]
 		start = cmd.End
+		if !inTransaction {
+			unitStart = len(out)
+		}
+		inTransaction = cmd.IsMulti || (inTransaction && !cmd.IsExec)
 		switch {
 		case cmd.IsMulti:
-			beforeMulti = len(out)
 			out = append(out, command...)
 			afterMulti = len(out)
 		case cmd.IsExec && len(out) == afterMulti:
-			out = out[:beforeMulti]
+			out = out[:unitStart]
 		case cmd.IsExec:
 			out = append(out, command...)
+		case cmd.To == keyspace.ToGroup:
+			if sink == &c.Replicas {
+				c.messages = append(c.messages, placedMessage{command, unitStart})
+				out = append(out, heartbeat...)
+			}
 		case sink.Accepts(cmd.To, command):
 			if cmd.DB != sink.DB {
 				sink.DB = cmd.DB

@@ -9,7 +9,6 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/replication"
-	"vermilion/internal/server/changelog"
 )
 
 // Origin is a source of logged commands, that is, of commands that have already succeeded once and are now applied
@@ -21,8 +20,6 @@ type Origin struct {
 	unhides func(e *Engine, row *cmdtable.Row) bool
 	// ignoresPause is true if the commands run during CLIENT PAUSE.
 	ignoresPause bool
-	// hasGroupRecords is true if a PING with an argument is a group record; see changelog.Log.LogGroupRecord.
-	hasGroupRecords bool
 }
 
 // The origins of logged commands.
@@ -31,7 +28,7 @@ var (
 	FromMaster = &Origin{local: "replica", remote: "master"}
 	// The Raft log does not depend on rename-command. A paused follower applies it, because it may have to take over.
 	FromRaftLog = &Origin{
-		local: "follower", remote: "leader", ignoresPause: true, hasGroupRecords: true,
+		local: "follower", remote: "leader", ignoresPause: true,
 		unhides: func(*Engine, *cmdtable.Row) bool { return true },
 	}
 	fromSlotMigration = &Origin{unhides: (*Engine).writesKeys}
@@ -122,11 +119,11 @@ type Applier struct {
 
 	fromRedis812 bool // see command.Ctx.FromRedis812
 
-	stopped     bool          // see Stop
-	wrote       bool          // the current command or transaction counts as a write
-	handled     int           // the number of bytes of the current read that applied has seen
-	transaction []byte        // an open transaction, which is appended to the stream only when it is complete
-	records     []groupRecord // the group records of the current command or transaction
+	stopped     bool   // see Stop
+	wrote       bool   // the current command or transaction counts as a write
+	handled     int    // the number of bytes of the current read that applied has seen
+	transaction []byte // an open transaction, which is appended to the stream only when it is complete
+
 }
 
 // Link is the side of an Applier that deals with the sender of the stream. Its methods are called on the session's
@@ -171,6 +168,17 @@ func (a *Applier) begin() {
 	a.link.Received()
 }
 
+// intercept handles the commands of a stream that do not go through dispatch, and reports whether c is one of them.
+func (a *Applier) intercept(c *command.Ctx, row *cmdtable.Row) bool {
+	a.wrote = a.wrote || mayChangeData(row)
+	if row != replconfRow {
+		return false
+	}
+	a.link.Acknowledge() // the only REPLCONF that a master sends is GETACK
+	a.session.appendPendingPush(c)
+	return true
+}
+
 // applied is called when the commands in input[:n] have run. It appends them to the replication stream.
 func (a *Applier) applied(input []byte, n int) {
 	s, raw := a.session, input[a.handled:n]
@@ -192,10 +200,6 @@ func (a *Applier) applied(input []byte, n int) {
 
 // endUnit is called with the bytes of a command or transaction that has run.
 func (a *Applier) endUnit(unit []byte) {
-	if len(a.records) != 0 {
-		a.applyRecords()
-		unit = changelog.BlankGroupRecords(unit)
-	}
 	changes := a.session.Loop.Engine.Changes
 	changes.AppendStream(unit, a.session.DB.Index)
 	if a.wrote {

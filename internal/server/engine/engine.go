@@ -55,10 +55,7 @@ type Engine struct {
 	Counters    counters
 	Diagnostics diagnostics
 
-	builtin        *cmdtable.Table          // see BuiltinCommands
-	recordHandlers map[string]RecordHandler // by kind
-
-	exclusiveRecordHandlers map[string]func(data []byte) error // by kind
+	builtin *cmdtable.Table // see BuiltinCommands
 
 	// These slices are indexed by command ID (cmdtable.Row.ID).
 	handlers        []command.Handler
@@ -172,8 +169,6 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 
 		largeResult: largeResultCommands(),
 		Changes:     changelog.New(space, cfg.ReplBacklogSize),
-
-		recordHandlers: map[string]RecordHandler{},
 
 		Shared: command.NewShared(),
 	}

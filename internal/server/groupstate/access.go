@@ -1,79 +1,115 @@
 package groupstate
 
 import (
+	"fmt"
 	"maps"
-	"strconv"
+	"slices"
+
+	"vermilion/internal/acl"
 )
 
-// The access items are the users, the roles and requirepass. A node that replays its log would pass through all their
-// earlier values, and so accept revoked passwords. It therefore remembers the last committed ones, and keeps them in
-// force until the log has reached their version again.
+// definitions maps the names of users or roles to their rules; see acl.User.Definition. In a change, a name without
+// rules is deleted.
+type definitions map[string][]string
 
-// isAccessKey also accepts the version, and the secret, which tells whose version it is.
-func isAccessKey(key string) bool {
-	return isACLKey(key) || key == passwordKey || key == versionKey || key == secretKey
-}
-
-// access returns a copy of the access items.
-func (items Items) access() Items {
-	access := Items{}
-	for key, value := range items {
-		if isAccessKey(key) {
-			access[key] = value
+func (all definitions) update(change definitions) {
+	for name, rules := range change {
+		if len(rules) == 0 {
+			delete(all, name)
+		} else {
+			all[name] = rules
 		}
 	}
-	return access
 }
 
-// version returns the number of records that have changed access items.
-func (items Items) version() uint64 {
-	version, _ := strconv.ParseUint(items[versionKey], 10, 64) // 0 if it is missing
-	return version
+// changeTo returns the change that turns these definitions into the wanted ones.
+func (all definitions) changeTo(wanted definitions) definitions {
+	change := definitions{}
+	for _, side := range []definitions{all, wanted} {
+		for name := range side {
+			if !slices.Equal(all[name], wanted[name]) {
+				change[name] = wanted[name]
+			}
+		}
+	}
+	return change
 }
 
-// Access returns the access items, or nil if they may be out of date or never commit. On the leader, they are valid
-// once the present end of the log has committed.
-func (st *State) Access() Items {
-	if st.holding || (st.tentative && !st.leads()) {
-		return nil
-	}
-	return st.items.access()
+// access describes who may log in and do what, or a change of that.
+type access struct {
+	users, roles definitions
+	// password is requirepass, also in a change that keeps it. It belongs here because setting it changes a user.
+	password string
 }
 
-// Remember tells the State that a result of Access has committed. Any goroutine may call it.
-func (st *State) Remember(access Items) { st.remembered.Store(&access) }
+const passwordParameter = "requirepass"
 
-// Resume puts a committed result of Access from before a restart in force.
-func (st *State) Resume(access Items) {
-	if len(access) != 0 {
-		st.installNow(st.withAllAccess(Items{}, access))
-		st.Remember(access)
-		st.holding = true
+func accessOf(users *acl.Users, password string) access {
+	a := access{users: definitions{}, roles: definitions{}, password: password}
+	for _, u := range users.All() {
+		a.users[u.Name] = u.Definition()
 	}
+	for _, r := range users.Roles() {
+		a.roles[r.Name] = r.Definition()
+	}
+	return a
 }
 
-// withAllAccess extends changes so that they give the server exactly the access items of a state.
-func (st *State) withAllAccess(changes, state Items) Items {
-	for _, key := range st.aclKeys() {
-		changes[key] = ""
+// userRules returns the definition of a user, or nil if there is no such user.
+func userRules(users *acl.Users, name string) []string {
+	if u := users.Get(name); u != nil {
+		return u.Definition()
 	}
-	maps.Copy(changes, state.access())
-	return changes
+	return nil
 }
 
-// install applies changes from the log to the server, except for access items that it knows to be out of date.
-func (st *State) install(changes Items) {
-	wasHolding := st.holding
-	known := *st.remembered.Load()
-	st.holding = st.items[secretKey] == known[secretKey] && st.items.version() < known.version() && st.node.IsBehind()
-	if st.holding {
-		maps.DeleteFunc(changes, func(key, _ string) bool { return isAccessKey(key) })
-	} else if wasHolding {
-		st.withAllAccess(changes, st.items)
+// roleRules is like userRules, for a role.
+func roleRules(users *acl.Users, name string) []string {
+	if r := users.GetRole(name); r != nil {
+		return r.Definition()
 	}
-	st.tentative = false
-	st.installNow(changes)
-	if changes[versionKey] != "" {
-		st.node.AccessChanged()
+	return nil
+}
+
+func (a *access) update(change access) {
+	a.users.update(change.users)
+	a.roles.update(change.roles)
+	a.password = change.password
+}
+
+func (a *access) changeTo(wanted access) access {
+	return access{a.users.changeTo(wanted.users), a.roles.changeTo(wanted.roles), wanted.password}
+}
+
+func (a *access) clone() access { return access{maps.Clone(a.users), maps.Clone(a.roles), a.password} }
+
+// validate returns an error if a rule is invalid or refers to a missing role. scratch receives the definitions.
+func (a *access) validate(scratch *acl.Users) error {
+	if a.users[acl.DefaultName] == nil {
+		return fmt.Errorf("the user %s is missing", acl.DefaultName)
 	}
+	for name, rules := range a.roles {
+		if err := scratch.DefineRole(name, rules); err != nil {
+			return fmt.Errorf("role %s: %w", name, err)
+		}
+	}
+	for name, rules := range a.users {
+		if err := scratch.DefineUser(name, rules); err != nil {
+			return fmt.Errorf("user %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (a *access) encode(e encoder) encoder {
+	encodeMap(&e, a.users, e.list)
+	encodeMap(&e, a.roles, e.list)
+	e.text(a.password)
+	return e
+}
+
+func (a *access) decode(d *decoder) {
+	a.users = decodeMap(d, d.list)
+	a.roles = decodeMap(d, d.list)
+	a.password = d.text()
 }

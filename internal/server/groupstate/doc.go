@@ -1,15 +1,18 @@
-// Package groupstate replicates the ACL users and roles, the loaded scripts and the settings of a Raft group.
+// Package groupstate replicates what the nodes of a Raft group share besides the dataset. Unlike the dataset, this
+// state reaches neither backups nor ordinary replicas.
 //
-// The state is a set of Items, which is the same on all nodes at the same place in the log. The server's users,
-// configuration and script cache follow it:
+// Each Kind of state is a small replicated state machine (Schneider, "Implementing Fault-Tolerant Services Using the
+// State Machine Approach", 1990). Registering it is all that it takes to have it in the log, in Raft snapshots and in
+// RAFT VERIFY:
 //
-//	leader:    command ──> server ──read──> Items ──> group record
-//	follower:                group record ──> Items ──install──> server
+//	leader:    Proposer.Propose ──> Kind.Apply
+//	                  └──> log ──> Kind.Apply on the followers
 //
-// A record holds whole items, so it does not depend on what the follower had before. A follower that cannot install an
-// item, for example a parameter of another version, logs a warning. It still keeps the item, and passes it on in its
-// snapshots.
+// State registers the users, the settings and the scripts. Each of them holds the group's values, and makes the server
+// follow them. A node that cannot, for example because a parameter is of another version, logs a warning. It still
+// keeps the value, and passes it on in its snapshots.
 //
-// There are no items until the first leader in log format 2 has established them from its own state. Until then, each
-// node has its own users, settings and scripts.
+// The group is the only source of truth. A node's files provide the initial state, which counts only if that node
+// founds the group, because the founder's first snapshot replaces the state of all nodes. After that, files change the
+// group only through a Request, which takes an operator's command.
 package groupstate

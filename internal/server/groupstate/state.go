@@ -1,30 +1,23 @@
 package groupstate
 
 import (
-	"maps"
-	"slices"
-	"strings"
-	"sync/atomic"
+	"context"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/cmdtable"
-	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/scripting"
 )
 
-// Node is the Raft node that a State belongs to. Its methods are called inside the gate.
+// Node is the Raft node that a State belongs to.
 type Node interface {
-	// SharesState reports whether the format of the log has room for the state.
-	SharesState() bool
-	// IsBehind reports whether the node is replaying its log or catching up, so that its users may be out of date.
+	// History returns the replication ID of the snapshot that the node is loading. It is called inside the gate.
+	History() string
+	// IsBehind reports whether the node neither leads nor has caught up with a leader. Any goroutine may call it.
 	IsBehind() bool
-	// RefuseChange returns the error for a change on a node that does not lead.
+	// RefuseChange returns the error for a change on a node that does not lead. It is called inside the gate.
 	RefuseChange(s *engine.Session) string
-	// SetSecret passes on a random string that identifies the state. Older versions log in to the bus with it.
-	SetSecret(secret string)
-	// AccessChanged signals that State.Access has a new result.
-	AccessChanged()
 }
 
 // Clients closes the connections that a change of the ACL no longer allows. Its methods are called with the gate held
@@ -34,195 +27,91 @@ type Clients interface {
 	DisconnectDeniedSubscribers(caller *engine.Session, u *acl.User)
 }
 
-// State is a node's copy of the users, settings and scripts of its group. Unless noted otherwise, its methods must be
-// called with the gate held exclusively.
+// State is a node's Registry with the kinds that every group has.
 type State struct {
-	engine  *engine.Engine
-	scripts *scripting.Scripting
-	node    Node
-	clients Clients
+	*Registry
+	node Node
 
-	commands map[*cmdtable.Row]bool // see MayChange
-	started  bool                   // see Start
-	items    Items                  // empty until the state has been established
+	users    users
+	settings settings
+	scripts  scripts
 
-	remembered atomic.Pointer[Items] // see Remember
-	holding    bool                  // the server has newer access items than the state
-	tentative  bool                  // this node has logged the last change of the access items
+	proposers struct{ users, settings, scripts, scriptCache *Proposer }
+	commands  map[*cmdtable.Row]bool // see MayChange
 }
 
-// New returns an empty State, and makes it intercept the commands that change it.
-func New(e *engine.Engine, scripts *scripting.Scripting, node Node, clients Clients) *State {
+// New registers the users, the settings and the scripts.
+func New(e *engine.Engine, lua *scripting.Scripting, node Node, clients Clients) *State {
 	st := &State{
-		engine: e, scripts: scripts, node: node, clients: clients, commands: map[*cmdtable.Row]bool{}, items: Items{},
+		Registry: newRegistry(e), node: node, commands: map[*cmdtable.Row]bool{},
+		users:    users{engine: e, node: node, clients: clients},
+		settings: settings{engine: e},
+		scripts:  scripts{engine: e, lua: lua.Lua, group: map[string]bool{}},
 	}
-	st.Remember(nil)
-	st.wrapCommands()
-	scripts.Replicate = st.replicateCached
-	e.Hooks.Sections = append(e.Hooks.Sections, section{st})
-	e.BindExclusiveRecord(changesRecord, st.applyChanges)
-	e.BindExclusiveRecord(flushRecord, st.applyFlush)
-	e.BindRecord(cacheRecord, st.applyCached)
+	st.proposers.users = st.Register("users", &st.users)
+	st.proposers.settings = st.Register("settings", &st.settings)
+	st.proposers.scripts = st.Register("scripts", &st.scripts)
+	st.proposers.scriptCache = st.registerCache("cached scripts", scriptCache{lua.Lua})
+	lua.Replicate = st.proposeCached
 	return st
 }
 
-// Start makes the State accept the items in RDB files, which from now on are snapshots of this group.
-func (st *State) Start() { st.started = true }
-
-// Items returns the state. The caller must be inside the gate, and must not modify the result.
-func (st *State) Items() Items { return st.items }
-
-// Configured returns the server's current users, roles and group settings, whether they are the group's or not.
-func (st *State) Configured() Items {
-	return st.read(append(st.aclKeys(), settingKeys("")...))
+// Init takes the initial state from the server, which has just read its files. The gate must be held exclusively.
+func (st *State) Init() {
+	st.users.group.access = accessOf(st.engine.Users, st.engine.Cfg.Requirepass)
+	st.settings.group = settingsOf(st.engine.Cfg)
 }
 
-// Saved returns the Fingerprints of what a file holds when the server has written its settings or users to it. Those of
-// the former items that no longer exist count as deleted.
-func (st *State) Saved(former Items, settings, users bool) Items {
-	keys := slices.AppendSeq(append(st.aclKeys(), settingKeys("")...), maps.Keys(former))
-	return st.read(slices.DeleteFunc(keys, func(key string) bool {
-		return (isACLKey(key) && !users) || (!isACLKey(key) && !settings)
-	})).Fingerprints()
-}
+// HasGroupUsers reports whether the node has ever had the users of its group. The caller must be inside the gate.
+func (st *State) HasGroupUsers() bool { return st.users.enforced != fromFiles }
 
-// aclKeys returns the keys of the server's users and roles.
-func (st *State) aclKeys() (keys []string) {
-	for _, u := range st.engine.Users.All() {
-		keys = append(keys, userKind+u.Name)
+// ResumeUsers enforces the users that CheckpointUsers has stored before a restart. It must be called after Init, with
+// the gate held exclusively.
+func (st *State) ResumeUsers(checkpoint []byte) error {
+	var v userVersion
+	err := decode(checkpoint, func(d *decoder) {
+		v.history = d.text()
+		v.decode(d)
+	})
+	if err == nil {
+		st.users.checkpoint.Store(&v)
+		st.users.enforce(fromCheckpoint, v.access)
 	}
-	for _, r := range st.engine.Users.Roles() {
-		keys = append(keys, roleKind+r.Name)
-	}
-	return keys
+	return err
 }
 
-// settingKeys returns the keys of the group's parameters whose names have a prefix.
-func settingKeys(prefix string) (keys []string) {
-	for _, p := range config.Params() {
-		if p.Flags.Has(config.Group) && strings.HasPrefix(p.Name, prefix) {
-			keys = append(keys, settingKind+p.Name)
+// CheckpointUsers passes the users to store if they have changed and have committed. It returns the error of store. The
+// caller must be outside the gate.
+func (st *State) CheckpointUsers(ctx context.Context, store func(checkpoint []byte) error) error {
+	u := &st.users
+	if !u.unsaved.Load() || st.node.IsBehind() {
+		return nil
+	}
+	var v userVersion
+	err := st.Commit(ctx, func(*keyspace.Worker) error {
+		if u.enforced != fromLog || st.node.IsBehind() { // a deposed leader may have changes that never commit
+			return errUncertain
 		}
-	}
-	return keys
-}
-
-// read returns the server's values for keys. It omits the parameters that do not belong to the group in this version.
-func (st *State) read(keys []string) Items {
-	e, items := st.engine, Items{}
-	for _, key := range keys {
-		kind, name, _ := strings.Cut(key, " ")
-		switch kind + " " {
-		case userKind:
-			items[key] = ""
-			if u := e.Users.Get(name); u != nil {
-				items[key] = join(u.Definition()...)
-			}
-		case roleKind:
-			items[key] = ""
-			if r := e.Users.GetRole(name); r != nil {
-				items[key] = join(r.Definition()...)
-			}
-		case settingKind:
-			if p := config.Lookup(name); p != nil && p.Flags.Has(config.Group) {
-				items[key] = join(e.Cfg.Get(name)[0].Value)
-			}
-		case scriptKind:
-			if code := st.scripts.Lua.Find([]byte(name)); code != nil {
-				items[key] = join(code.Body)
-				code.Replicated.Store(true)
-			}
-		}
-	}
-	return items
-}
-
-// replace replaces the state, and removes all users, roles and scripts from the server that are not part of it.
-func (st *State) replace(items Items) {
-	st.items = items
-	st.scripts.Lua.Flush()
-	st.install(st.withAllAccess(maps.Clone(items), items))
-}
-
-// installNow applies changes to the server.
-func (st *State) installNow(changes Items) {
-	if secret := changes[secretKey]; secret != "" {
-		st.node.SetSecret(secret)
-	}
-	if changes[passwordKey] != "" && changes[defaultUserKey] == "" { // setting requirepass overwrites its passwords
-		changes[defaultUserKey] = st.items[defaultUserKey]
-	}
-	before := map[*acl.User]acl.User{}
-	for name := range changes.ofKind(userKind) {
-		if u := st.engine.Users.Get(name); u != nil {
-			before[u] = *u
-		}
-	}
-	st.installSettings(changes)
-	st.installACL(changes)
-	// As on a single server, a new password does not end the existing sessions. But a node that is behind may have
-	// accepted the old one after the group had changed it.
-	for u, old := range before {
-		if st.node.IsBehind() && !u.AcceptsAllOf(&old) {
-			st.clients.DisconnectUser(nil, u)
-		}
-	}
-	for sha, body := range changes.ofKind(scriptKind) {
-		code, err := st.scripts.Lua.Load([]byte(strings.Join(body, "")))
-		if st.check(scriptKind+sha, err) {
-			code.Replicated.Store(true)
-		}
-	}
-}
-
-func (st *State) installSettings(changes Items) {
-	set := func(p config.Pair) error { return st.engine.Cfg.Set([]config.Pair{p}, config.SetOptions{}) }
-	var failed []config.Pair
-	for name, value := range changes.ofKind(settingKind) {
-		if p := (config.Pair{Name: name, Value: strings.Join(value, "")}); value != nil && set(p) != nil {
-			failed = append(failed, p)
-		}
-	}
-	for _, p := range failed { // the valid range of a parameter may depend on another one
-		st.check(settingKind+p.Name, set(p))
-	}
-}
-
-func (st *State) installACL(changes Items) {
-	users := st.engine.Users
-	var deletedRoles []string
-	for name, definition := range changes.ofKind(roleKind) {
-		if definition == nil {
-			deletedRoles = append(deletedRoles, name)
-		} else {
-			st.check(roleKind+name, users.DefineRole(name, definition))
-		}
-	}
-	for name, definition := range changes.ofKind(userKind) {
-		if definition != nil {
-			st.check(userKind+name, users.DefineUser(name, definition))
-		} else if name != acl.DefaultName && users.Get(name) != nil {
-			st.clients.DisconnectUser(nil, users.Delete(name))
-		}
-	}
-	for _, name := range deletedRoles {
-		_, err := users.DeleteRoles([]string{name})
-		st.check(roleKind+name, err)
-	}
-	if slices.ContainsFunc(slices.Collect(maps.Keys(changes)), isACLKey) {
-		st.clients.DisconnectDeniedSubscribers(nil, nil)
-		st.engine.ApplyAcceptLimits()
-	}
-}
-
-func isACLKey(key string) bool {
-	return strings.HasPrefix(key, userKind) || strings.HasPrefix(key, roleKind)
-}
-
-// check logs the failure to install an item, and reports whether err is nil.
-func (st *State) check(key string, err error) bool {
+		v = userVersion{u.group.clone(), u.group.number, u.group.history}
+		u.unsaved.Store(false)
+		return nil
+	})
 	if err != nil {
-		st.engine.Log.Warningf("This node cannot fully apply the Raft group's %s: %v", key, err)
+		u.unsaved.Store(true)
+		return nil
 	}
-	return err == nil
+	u.checkpoint.Store(&v)
+	var e encoder
+	e.text(v.history)
+	if err = store(v.encode(e)); err != nil {
+		u.unsaved.Store(true)
+	}
+	return err
+}
+
+// warnIfFailed logs that the server cannot follow a part of the state.
+func warnIfFailed(e *engine.Engine, what string, err error) {
+	if err != nil {
+		e.Log.Warningf("This node cannot fully apply the Raft group's %s: %v", what, err)
+	}
 }

@@ -2,7 +2,8 @@
 //
 //	node.json          the node's identity
 //	keys               its private key, and the public keys of the other nodes
-//	settings           fingerprints of the node's files, and the group's secret and last known users
+//	users              the last committed users that the node has seen
+//	rescue             an operator's request for a way back in after a lockout
 //	wal/*.wal          the write-ahead log
 //	snapshot-*.rdb     the snapshot that the log refers to, and any that is being written or received
 //	evidence-TIME/     these files as they were when the dataset broke

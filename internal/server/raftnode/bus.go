@@ -18,7 +18,7 @@ import (
 const (
 	snapshotService = "snapshot"
 	relayService    = "relay"
-	editsService    = "edits"
+	applyService    = "apply"
 )
 
 // busHost implements raftbus.Host and leaderproxy.Bus.
@@ -34,7 +34,7 @@ func (g *Group) initBus() {
 	}, "tls-replication")
 	g.bus.Handle(snapshotService, raftbus.LoggedIn, g.receiveSnapshot)
 	g.bus.Handle(relayService, raftbus.LoggedIn, g.adoptRelay)
-	g.bus.Handle(editsService, raftbus.Members, g.shared.receiveEdits)
+	g.bus.Handle(applyService, raftbus.Members, g.receiveRequest)
 }
 
 // ID implements raftbus.Host.
@@ -54,24 +54,13 @@ func (h busHost) Passwords() (passwords []string, err error) {
 	return passwords, err
 }
 
-// busPasswords returns the passwords that open the bus. The gate must be held.
-func (g *Group) busPasswords() (passwords []string) {
-	for _, l := range g.adminLogins() {
-		passwords = append(passwords, l.password)
-	}
-	if extra := g.extraPasswords.Load(); extra != nil {
-		passwords = append(passwords, *extra...)
-	}
-	return passwords
-}
-
 type login struct{ user, password string }
 
 var setUserRow = cmdtable.Lookup([]byte("acl")).LookupSub([]byte("setuser"))
 
-// adminLogins returns masterauth and requirepass. A node can act as any user, so each counts only while it is valid for
-// a user who may run ACL SETUSER. The gate must be held.
-func (g *Group) adminLogins() (valid []login) {
+// busPasswords returns the passwords that open the bus. A node can act as any user, so masterauth and requirepass count
+// only while they are valid for a user who may run ACL SETUSER. The gate must be held.
+func (g *Group) busPasswords() (valid []string) {
 	for _, l := range []login{
 		{cmp.Or(g.cfg.Masteruser, acl.DefaultName), cmp.Or(g.cfg.Masterauth, g.cfg.Requirepass)},
 		{acl.DefaultName, g.cfg.Requirepass},
@@ -82,23 +71,13 @@ func (g *Group) adminLogins() (valid []login) {
 		}
 		verdict, _ := user.Check(setUserRow, bytes.Fields([]byte("acl setuser default")), 0)
 		if verdict == acl.Allowed {
-			valid = append(valid, l)
+			valid = append(valid, l.password)
 		}
+	}
+	if password := g.rescuePassword.Load(); password != nil {
+		valid = append(valid, *password)
 	}
 	return valid
-}
-
-// noteEditedPasswords lets the passwords of administrators that the operator has edited in the files open the bus. A
-// node that has missed both a new password and new members could otherwise reach no node, whatever its files say.
-// The users of the files must be in force, and the gate must be held.
-func (g *Group) noteEditedPasswords(isEdited func(user string) bool) {
-	var edited []string
-	for _, l := range g.adminLogins() {
-		if l.password != "" && isEdited(l.user) {
-			edited = append(edited, l.password)
-		}
-	}
-	g.extraPasswords.Store(&edited)
 }
 
 const keysFile = "keys"

@@ -18,6 +18,8 @@ import (
 func (g *Group) raftHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"raft|add":      g.raftAdd,
+		"raft|apply":    g.withFiles(g.submit),
+		"raft|diff":     g.withFiles(g.preview),
 		"raft|help":     raftHelp,
 		"raft|recover":  g.raftRecover,
 		"raft|remove":   g.raftRemove,
@@ -36,6 +38,9 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 		"ADD <host:port[@busport]>", "Add the node at that address. It joins as soon as it is reachable.",
 		"REMOVE <host:port>", "Remove the node at that address.",
 		"TRANSFER [<host:port>]", "Transfer the leadership to that node, or to the most suitable one.",
+		"DIFF [<item> ...]", "Show what APPLY would change.",
+		"APPLY [<item> ...]", "Give the group the users and settings in this node's files, or only the named "+
+			"parameters, user:<name> and role:<name>.",
 		"SNAPSHOT", "Write a snapshot and compact the log of this node.",
 		"VERIFY", "Compare the data of all nodes with that of the leader, and return the verdict for each.",
 		"RECOVER [<group-name>]", "Rebuild a group that has lost its majority for good, or in which no node has "+

@@ -37,10 +37,10 @@ func (g *Group) inTouchAt() time.Duration {
 // HasStaleUsers implements engine.Group. A restart does not renew the trust, because a revoked user could cause one.
 func (g *Group) HasStaleUsers() bool {
 	maxAge := time.Duration(g.cfg.RaftAclMaxAge) * time.Second
-	hasGroupUsers := *g.shared.secret.Load() != ""
-	if maxAge == 0 || !hasGroupUsers {
-		return false
-	}
+	return maxAge != 0 && g.Shared.HasGroupUsers() && g.isOutOfTouch(maxAge)
+}
+
+func (g *Group) isOutOfTouch(maxAge time.Duration) bool {
 	last := g.inTouchAt()
 	return last == 0 || now()-last > max(maxAge, 2*g.timeout) // a healthy follower may lag by two election timeouts
 }

@@ -11,11 +11,10 @@ import (
 // A process that resumes finds the status from before its pause.
 func TestPauseDoesNotRenewTrustInUsers(t *testing.T) {
 	g := &Group{cfg: config.Defaults()}
-	g.shared.secret.Store(new("secret"))
 	for pause, want := range map[time.Duration]bool{0: false, time.Hour: true} {
 		g.status.Store(&raftgroup.Status{CaughtUp: true, CurrentAt: now() - pause})
-		if got := g.HasStaleUsers(); got != want {
-			t.Errorf("after a pause of %v, HasStaleUsers returns %v", pause, got)
+		if got := g.isOutOfTouch(5 * time.Minute); got != want {
+			t.Errorf("after a pause of %v, isOutOfTouch returns %v", pause, got)
 		}
 	}
 }

@@ -61,7 +61,7 @@ type Group struct {
 	setLeaderLink func(up bool)
 
 	Discovery *discovery.Service
-	shared    sharedState
+	Shared    *groupstate.State // further kinds of state are registered here
 	health    health
 
 	timings     timings
@@ -83,6 +83,7 @@ type Group struct {
 	proxy     *leaderproxy.Proxy
 	worker    *keyspace.Worker // used by the tasks
 	hasTask   atomic.Bool      // a task is running
+	history   string           // the replication ID of the snapshot that was last loaded; used by the tasks
 	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
 
 	snapshotTurn chan struct{} // receives when the node has reached the head of the snapshot queue
@@ -94,7 +95,8 @@ type Group struct {
 
 	leaderKnown atomic.Int64 // when the node last changed from a state with a leader, on the clock of now
 
-	extraPasswords atomic.Pointer[[]string] // open the bus too; see noteEditedPasswords
+	rescuePassword atomic.Pointer[string] // see watchRescueFile
+	unapplied      atomic.Int64           // the number of differences between the node's files and the group
 
 	dirLock   atomic.Pointer[os.File] // see raftdir.Dir.Lock; nil before Open
 	diskError atomic.Pointer[error]   // why the log cannot be written; nil if it can
@@ -120,7 +122,6 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.leaderLog.group = g
 	g.feeder.group = g
 	g.verifier = raftverify.New(g.ctx, e, g.bus, verifyHost{g}, g.operationTimeout())
-	e.BindRecord(digestRecordKind, g.verifier.ApplyRecord)
 	g.timings.init(e)
 	g.proxy = leaderproxy.New(e, busHost{g})
 	g.leaderLog.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
@@ -135,7 +136,8 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.Discovery = discovery.New(e, g.broker, g.topology)
 	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
-	g.shared.init(g, s.Clients)
+	g.Shared = groupstate.New(e, g.scripts, stateHost{g}, s.Clients)
+	g.Shared.InterceptCommands()
 	g.health.init(g)
 	g.scripts.MustKill = g.mustKillScript
 	e.Wrap("script|debug", g.withoutBlockingDebugger)
@@ -157,7 +159,7 @@ func (g *Group) Listen(path string) error {
 	if err := g.dir.CheckFormat(); err != nil {
 		return err
 	}
-	g.worker.Exclusively(g.shared.load)
+	g.worker.Exclusively(g.resumeUsers)
 	return g.bus.Listen(g.cfg.RaftBusPort())
 }
 
@@ -218,7 +220,10 @@ func (g *Group) Start(hasData bool) error {
 		return err
 	}
 	g.bus.SetCredentials(g.loadKeys(), g.busPasswords())
-	g.shared.start()
+	g.Shared.Start()
+	if g.dir.TakeRescuePassword() != "" { // it may be of any age
+		g.log.Warningf("Ignoring and removing a rescue file. It counts only if it is written while the node runs.")
+	}
 	m := g.member.Load()
 	if err := m.start(hasData); err != nil {
 		return err
@@ -229,6 +234,9 @@ func (g *Group) Start(hasData bool) error {
 	g.spawn(g.verifier.RunPasses)
 	g.spawn(g.verifier.RunChecks)
 	g.spawn(g.watchPeers)
+	g.spawn(g.checkpointUsers)
+	g.spawn(g.watchFiles)
+	g.spawn(g.watchRescueFile)
 	g.spawn(func() { g.supervise(m) })
 	return nil
 }
@@ -288,7 +296,6 @@ func (g *Group) setState(s raftgroup.State) {
 	g.state.Store(&timedState{s, now()})
 	g.updateConditions()
 	signal(g.announce)
-	signal(g.shared.changed)
 }
 
 // signal sends on a channel with a buffer of one, unless a signal is pending already.

@@ -9,6 +9,7 @@ import (
 
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 )
 
@@ -71,26 +72,46 @@ func (l *leaderLog) expect(term uint64) *tenure {
 func (l *leaderLog) End() int64 { return l.end.Load() }
 
 // Append implements changelog.Committer. Raft needs mu for each heartbeat, so a large write is copied without it.
-func (l *leaderLog) Append(units []byte, offset int64) {
+func (l *leaderLog) Append(records []changelog.Record, offset int64) {
+	var size, streamSize int
+	for _, r := range records {
+		size += len(r.Data)
+		if r.Kind == changelog.Commands {
+			streamSize += len(r.Data)
+		}
+	}
 	var large []byte
-	if len(units) >= fullBatchSize {
-		large = concat(nil, slices.Collect(slices.Chunk(units, fullBatchSize)))
+	if size >= fullBatchSize {
+		large = encodeLarge(records)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t := l.current.Load()
 	t.batchEnded = t.batchEnded || large != nil
 	b := t.openBatch(l.end.Load())
+	sizeBefore := len(b.Data)
 	if large != nil {
 		b.Data = large
 	} else {
-		b.Data = append(b.Data, units...)
+		for _, r := range records {
+			b.Data = append(r.AppendHeader(b.Data), r.Data...)
+		}
 	}
+	b.Private += int64(len(b.Data) - sizeBefore - streamSize)
 	t.offset = offset
-	b.Offset, b.Mark = offset, l.end.Add(int64(len(units)))
+	b.Offset, b.Mark = offset, l.end.Add(int64(size))
 	if b.Mark-t.committed.Load() > maxUncommitted {
 		l.group.engine.Conditions.Set(engine.LogFull, true)
 	}
+}
+
+func encodeLarge(records []changelog.Record) []byte {
+	var pieces [][]byte
+	for _, r := range records {
+		pieces = append(pieces, r.AppendHeader(nil))
+		pieces = slices.AppendSeq(pieces, slices.Chunk(r.Data, fullBatchSize))
+	}
+	return concat(nil, pieces)
 }
 
 // concat joins slices, in buffer if they fit. Copying a huge slice in one piece could not be preempted, so a garbage

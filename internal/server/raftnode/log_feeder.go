@@ -12,14 +12,15 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/raftbus"
 	"vermilion/internal/server/raftdir"
 )
 
-// logFeeder passes committed entries to the engine on a follower. It writes them into a pipe whose other end is an
+// logFeeder applies committed entries on a follower. It writes their commands into a pipe whose other end is an
 // engine.Applier, so they run exactly like the stream of a master: with keyspace events, invalidations and atomic
-// transactions.
+// transactions. It passes the other records to their receivers itself.
 type logFeeder struct {
 	group *Group
 	link  *logLink // nil if there is none; written by the tasks, inside the gate or exclusively
@@ -42,11 +43,58 @@ type logLink struct {
 	failure atomic.Pointer[error] // why the session has stopped applying; nil if it has not
 }
 
-// apply applies whole commands and transactions, and returns when it is done or ctx is canceled. Unless it has to skip
-// failures, it stops at the first one and returns it.
+// apply applies the records in data, which it overwrites, and returns when it is done or ctx is canceled. Unless it has
+// to skip failures, it stops at the first one and returns it.
 func (f *logFeeder) apply(ctx context.Context, data []byte, skipFailures bool) error {
-	g := f.group
 	f.skipsFailures.Store(skipFailures)
+	var commands []byte // small records are joined in place, because each write to the pipe waits for the event loop
+	for len(data) != 0 && ctx.Err() == nil {
+		r, rest, err := changelog.CutRecord(data)
+		if err != nil {
+			return err
+		}
+		data = rest
+		if r.Kind == changelog.Commands && len(commands) != 0 && len(r.Data) < fullBatchSize {
+			commands = append(commands, r.Data...)
+			continue
+		}
+		if err := f.applyCommands(ctx, commands); err != nil {
+			return err
+		}
+		commands = nil
+		if r.Kind == changelog.Commands {
+			commands = r.Data
+		} else if err := f.applyMessage(ctx, r); err != nil {
+			err = fmt.Errorf("a record of the kind %.64q fails: %w", r.Kind, err)
+			if !skipFailures {
+				return err
+			}
+			f.group.log.Warningf("Skipping a part of the Raft log, because %v", err)
+		}
+	}
+	return f.applyCommands(ctx, commands)
+}
+
+// applyMessage applies a record that does not hold commands.
+func (f *logFeeder) applyMessage(ctx context.Context, r changelog.Record) error {
+	g := f.group
+	if r.Kind != digestKind {
+		return g.Shared.Apply(ctx, g.worker, r)
+	}
+	if r.DB >= g.space.Databases() {
+		return fmt.Errorf("it refers to database %d, but databases is %d", r.DB, g.space.Databases())
+	}
+	if ctx.Err() != nil { // the commands before it may not have run
+		return nil
+	}
+	g.worker.Enter()
+	defer g.worker.Leave()
+	return g.verifier.ApplyRecord(g.worker, g.space.DB(r.DB), r.Data)
+}
+
+// applyCommands applies whole commands and transactions.
+func (f *logFeeder) applyCommands(ctx context.Context, data []byte) error {
+	g := f.group
 	start := g.changes.Offsets().Stream
 	end := start + int64(len(data))
 	for offset := start; offset < end && ctx.Err() == nil; offset = g.changes.Offsets().Stream {
@@ -65,7 +113,7 @@ func (f *logFeeder) apply(ctx context.Context, data []byte, skipFailures bool) e
 		stop()
 		if failure := l.failure.Load(); failure != nil {
 			g.worker.Exclusively(func() { f.close(g.worker) })
-			if !skipFailures {
+			if !f.skipsFailures.Load() {
 				return *failure
 			}
 			f.skip(data[g.changes.Offsets().Stream-start:])

@@ -45,7 +45,7 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	w.ReadClock()
 	g.leaderLog.endBatch()
 	options := rdb.WriteOptions{Version: rdb.Version} // compression would take most of the snapshot's CPU time
-	b := p.BeginRDB(w, options, g.shared.SnapshotFields()...)
+	b := p.BeginRDB(w, options, g.Shared.SnapshotField())
 	write = func(ctx context.Context) (raftgroup.SnapshotFile, error) { return g.writeSnapshot(ctx, b) }
 	return g.changes.Stream.State().Offset, write, nil
 }
@@ -77,6 +77,7 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 // load performs raftgroup.TaskLoad.
 func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 	began := time.Now()
+	g.history = t.History
 	var db int
 	err := g.persist.Replace(ctx, g.worker, persistence.Replacement{
 		Source: "a Raft snapshot",

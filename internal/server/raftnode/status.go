@@ -89,7 +89,7 @@ func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
 		c.BulkString(name)
 		c.Int(value)
 	}
-	c.Map(16)
+	c.Map(17)
 	text("group", g.cfg.RaftGroup)
 	text("id", formatID(s.ID))
 	text("address", clientAddress(s.Address))
@@ -105,6 +105,7 @@ func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
 	number("log-format", int64(s.Format))
 	number("quorum", infotext.Flag(s.HasQuorum))
 	text("problem", g.problem())
+	text("files", g.filesNotice())
 	c.BulkString("members")
 	c.Array(len(s.Members))
 	for _, m := range s.Members {
@@ -153,6 +154,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_dataset_broken", infotext.Flag(s.Defect != ""))
 	i.Num("raft_dataset_defects", s.Defects)
 	i.Num("raft_dataset_repairs", s.Repairs)
+	i.Num("raft_unapplied_changes", g.unapplied.Load())
 	i.Num("raft_log_format", int64(s.Format))
 	i.Num("raft_log_bytes", logBytes)
 	i.Word("raft_log_write_status", infotext.OkOrErr(g.diskError.Load() == nil))

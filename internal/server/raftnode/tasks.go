@@ -160,7 +160,6 @@ func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 	g.changes.SetCommitted(t.offset)
 	g.leaderLog.current.Store(t)
 	g.engine.Become(engine.Role{})
-	g.shared.Establish(w)
 	g.updateConditions()
 	g.engine.ResumePostponed()
 	g.log.Noticef("This node now serves clients as the leader")

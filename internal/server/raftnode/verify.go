@@ -5,12 +5,13 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/raftverify"
 )
 
-// digestRecordKind is the kind of the group records of package raftverify.
-const digestRecordKind = "digest"
+// digestKind is the kind of the log records of package raftverify.
+const digestKind = "digest"
 
 // raftVerify implements RAFT VERIFY.
 func (g *Group) raftVerify(s *engine.Session, c *command.Ctx) {
@@ -39,7 +40,7 @@ func (h verifyHost) MayLog() bool { return h.persist.Quiescent() && !h.engine.Is
 
 // LogRecord implements raftverify.Host.
 func (h verifyHost) LogRecord(w *keyspace.Worker, db int, data []byte) {
-	h.changes.LogGroupRecord(w, db, digestRecordKind, data)
+	h.changes.LogRecord(w, changelog.Record{Kind: digestKind, DB: db, Data: data})
 }
 
 // Propose implements raftverify.Host.
@@ -49,9 +50,7 @@ func (h verifyHost) Propose() (awaitCommit func() bool) {
 }
 
 // StateSums implements raftverify.Host.
-func (h verifyHost) StateSums() map[string]uint64 {
-	return map[string]uint64{"the users, settings and scripts": h.shared.Items().Sum()}
-}
+func (h verifyHost) StateSums() map[string]uint64 { return h.Shared.Sums() }
 
 // MarkBroken implements raftverify.Host.
 func (h verifyHost) MarkBroken(reason string) {

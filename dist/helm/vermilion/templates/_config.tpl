@@ -31,7 +31,6 @@ include /secrets/auth.conf
 raft-group {{ include "vermilion.fullname" . }}
 raft-nodes {{ include "vermilion.addresses" . }}
 raft-proxy-port 6380
-raft-accept-all-edits yes
 {{- else }}
 {{- $_ := set $defaults "appendonly" "yes" }}
 {{- end }}

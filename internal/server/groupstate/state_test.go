@@ -1,0 +1,224 @@
+package groupstate
+
+import (
+	"bytes"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"vermilion/internal/acl"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/scripting"
+)
+
+// testNode is a State without a server. It implements Node and Clients.
+type testNode struct {
+	*State
+	t            testing.TB
+	file         string
+	history      string
+	behind       bool
+	disconnected []string
+}
+
+func (n *testNode) History() string                                        { return n.history }
+func (n *testNode) IsBehind() bool                                         { return n.behind }
+func (n *testNode) RefuseChange(*engine.Session) string                    { return "" }
+func (n *testNode) DisconnectDeniedSubscribers(*engine.Session, *acl.User) {}
+
+func (n *testNode) DisconnectUser(_ *engine.Session, u *acl.User) {
+	n.disconnected = append(n.disconnected, u.Name)
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newLeader returns a node whose configuration file has the given parameters.
+func newLeader(t testing.TB, lines ...string) *testNode {
+	n := &testNode{t: t, file: filepath.Join(t.TempDir(), "redis.conf"), history: "first"}
+	n.edit(lines...)
+	cfg, err := config.Load([]string{"redis-server", n.file, "--io-threads", "1"}, config.Host{})
+	check(t, err)
+	e, err := engine.New(cfg, logfile.New())
+	check(t, err)
+	n.State = New(e, scripting.New(e), n, n)
+	n.Init()
+	t.Cleanup(func() {
+		n.worker.CloseGate()
+		e.Space.Release(n.worker)
+	})
+	return n
+}
+
+func newFollower(t testing.TB, lines ...string) *testNode {
+	n := newLeader(t, lines...)
+	n.engine.Conditions.Set(engine.NotLeader, true)
+	return n
+}
+
+func (n *testNode) edit(lines ...string) {
+	check(n.t, os.WriteFile(n.file, []byte(strings.Join(lines, "\n")), 0o600))
+}
+
+// applyFiles executes a request after it has been through its encoding, and returns the changes or the error.
+func (n *testNode) applyFiles(items ...string) string {
+	files, err := n.ReadFiles(nil)
+	if err != nil {
+		return err.Error()
+	}
+	r, err := DecodeRequest(Request{files, items}.Encode())
+	check(n.t, err)
+	changes, err := n.Execute(n.t.Context(), r)
+	if err != nil {
+		return err.Error()
+	}
+	return strings.Join(changes, "; ")
+}
+
+// call calls Apply or Restore.
+func (n *testNode) call(method func([]byte) error, data []byte) {
+	n.t.Helper()
+	var err error
+	n.worker.Exclusively(func() { err = method(data) })
+	check(n.t, err)
+}
+
+func (n *testNode) wantPassword(password string) {
+	n.t.Helper()
+	u := n.engine.Users.Default()
+	if n.engine.Cfg.Requirepass != password || !u.Accepts([]byte(password)) || u.AllowsAnonymous() {
+		n.t.Errorf("requirepass is %q and the user %q, want %q", n.engine.Cfg.Requirepass, u.Definition(), password)
+	}
+}
+
+func TestSnapshotOverridesFiles(t *testing.T) {
+	leader := newLeader(t)
+	leader.edit("requirepass pw", "timeout 5", "role reader +get ~*", "user app on >x role=reader")
+	leader.applyFiles()
+	leader.call(leader.scripts.Apply, []byte("Lreturn 1"))
+	leader.call(leader.proposers.scriptCache.kind.Apply, []byte("return 2"))
+
+	n := newFollower(t, "maxmemory 10mb")
+	check(t, n.engine.Users.Set("local", nil))
+	n.call(func(field []byte) error { return n.restore(string(field)) }, []byte(leader.SnapshotField().Value))
+	n.wantPassword("pw")
+	if !maps.Equal(n.Sums(), leader.Sums()) || n.engine.Users.Text() != leader.engine.Users.Text() {
+		t.Errorf("the follower has the sums %v and the users %s", n.Sums(), n.engine.Users.Text())
+	}
+	if !maps.Equal(settingsOf(n.engine.Cfg), settingsOf(leader.engine.Cfg)) || n.scripts.lua.Count() != 2 {
+		t.Errorf("the follower has %d scripts and the settings %v", n.scripts.lua.Count(), settingsOf(n.engine.Cfg))
+	}
+	if !slices.Contains(n.disconnected, "local") || !slices.Contains(n.disconnected, acl.DefaultName) {
+		t.Errorf("only the sessions of %q have ended", n.disconnected)
+	}
+}
+
+func TestCheckpointOutranksOlderLog(t *testing.T) {
+	leader := newLeader(t, "requirepass 0")
+	snapshot := leader.users.Snapshot()
+	leader.call(leader.users.Restore, snapshot)
+	var records [][]byte
+	var checkpoint []byte
+	for _, password := range []string{"1", "2", "3"} {
+		check(t, leader.CheckpointUsers(t.Context(), func(stored []byte) error {
+			checkpoint = stored
+			return nil
+		}))
+		leader.edit("requirepass " + password)
+		leader.applyFiles()
+		records = append(records, leader.users.group.access.encode(nil))
+	}
+
+	n := newFollower(t, "requirepass file")
+	n.call(n.ResumeUsers, checkpoint)
+	n.wantPassword("2")
+	n.call(n.users.Restore, snapshot)
+	for _, record := range records {
+		n.wantPassword("2")
+		n.call(n.users.Apply, record)
+	}
+	n.wantPassword("3")
+	n.history = "recovered"
+	n.call(n.users.Restore, snapshot)
+	n.wantPassword("0")
+}
+
+func TestSettingsOfOtherVersions(t *testing.T) {
+	n := newFollower(t, "timeout 5", "maxclients 50")
+	snapshot := (&parameters{"of-a-newer-version": "x", "maxclients": "1", "maxmemory-samples": "9"}).encode(nil)
+	n.call(n.settings.Restore, snapshot)
+	if cfg := n.engine.Cfg; cfg.Timeout != 0 || cfg.Maxclients != 50 || cfg.MaxmemorySamples != 9 {
+		t.Errorf("timeout %d, maxclients %d, maxmemory-samples %d", cfg.Timeout, cfg.Maxclients, cfg.MaxmemorySamples)
+	}
+	if !bytes.Equal(n.settings.Snapshot(), snapshot) {
+		t.Errorf("the node passes on %q", n.settings.Snapshot())
+	}
+}
+
+func TestScriptsIgnoreWhatOneNodeHasLoaded(t *testing.T) {
+	n := newFollower(t)
+	empty := n.scripts.Snapshot()
+	n.call(n.scripts.Apply, []byte("Lreturn 1"))
+	if !n.scripts.lua.IsLoaded([]byte("return 1")) || bytes.Equal(n.scripts.Snapshot(), empty) {
+		t.Error("the script is missing")
+	}
+	n.call(n.scripts.Apply, []byte("F"))
+	_, err := n.scripts.lua.Load([]byte("return 2"))
+	check(t, err)
+	if n.scripts.lua.Count() != 1 || !bytes.Equal(n.scripts.Snapshot(), empty) {
+		t.Errorf("the node has %d scripts, and the snapshot %q", n.scripts.lua.Count(), n.scripts.Snapshot())
+	}
+}
+
+func TestRequests(t *testing.T) {
+	n := newLeader(t, "array-sparse-kmax 50", "array-sparse-kmin 40")
+	const all = "requirepass pw|timeout 5|role r +get|user app on role=r"
+	for _, c := range []struct{ lines, items, want string }{
+		{all, "user:app timeout", "user app: rule 'role=r'"},
+		{all, "port", `"port" is no setting`},
+		{all, "user:typo", `"user:typo" is no setting`},
+		{all + "|timeout x", "", "configuration line 5"},
+		{all + "|aclfile missing", "", "missing is missing"},
+		{all, "TIMEOUT", "change timeout from '0' to '5'."},
+		{all, "requirepass", "add requirepass; change user:default."},
+		{all, "", "add role:r; add user:app; change array-sparse-kmax from '50' to '10'; " +
+			"change array-sparse-kmin from '40' to '5'."},
+		{all, "", "."},
+		{"timeout 5", "", "change user:default; delete requirepass; delete role:r; delete user:app."},
+	} {
+		n.edit(strings.Split(c.lines, "|")...)
+		if got := n.applyFiles(strings.Fields(c.items)...) + "."; !strings.HasPrefix(got, c.want) {
+			t.Errorf("%q of %q: got %q, want %q", c.items, c.lines, got, c.want)
+		}
+	}
+}
+
+// Data that a kind rejects changes nothing.
+func FuzzKinds(f *testing.F) {
+	n := newFollower(f)
+	for _, p := range n.kinds {
+		f.Add(p.kind.Snapshot())
+	}
+	f.Add([]byte("\x01\x07default\x00\x00\x00"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		n.worker.CloseGate()
+		defer n.worker.OpenAndLeave()
+		for _, p := range n.kinds {
+			for _, method := range []func([]byte) error{p.kind.Apply, p.kind.Restore} {
+				before := p.kind.Snapshot()
+				if method(data) != nil && !bytes.Equal(p.kind.Snapshot(), before) {
+					t.Errorf("rejected data has changed the %s", p.name)
+				}
+			}
+		}
+	})
+}
