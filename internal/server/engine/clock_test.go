@@ -23,6 +23,7 @@ func TestSlowGroup(t *testing.T) {
 	releaseAtEnd(t, ts)
 	l := ts.Loops[0]
 	l.loadConfig()
+	l.Clock.rate = 1 // about a nanosecond per second, so that only the test lets time pass
 	s := &Session{Loop: l, Conn: &netpoll.Conn{}, Settings: clientSettings{Name: []byte("me")}}
 	get := cmdtable.Lookup([]byte("get"))
 	group := func(n int, ms int64) {
