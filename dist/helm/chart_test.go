@@ -31,6 +31,7 @@ type object struct {
 	Spec     struct {
 		Template struct {
 			Metadata struct{ Annotations map[string]string }
+			Spec     struct{ Containers []struct{ Command []string } }
 		}
 	}
 }
@@ -204,6 +205,42 @@ func TestChangesRestartTheServers(t *testing.T) {
 	} {
 		if got := annotations(change) != before; got != want {
 			t.Errorf("%s restarts the servers: %v, want %v", change, got, want)
+		}
+	}
+}
+
+// The job must ask for the stamps that the files have, and each stamp must change only with its own file.
+func TestStamps(t *testing.T) {
+	stamps := func(change string) []string {
+		const values = "{mode: durable, auth: {password: old, existingNodeSecret: node}}"
+		objects := render(t, "vermilion", values, "--set", change)
+		stamps := objects["Job/vermilion-apply"].Spec.Template.Spec.Containers[0].Command[2:4]
+		for i, file := range []string{"redis.conf", "auth.conf"} {
+			if text := objects["ConfigMap/vermilion"].Data[file]; !strings.Contains(text, "\nuser "+stamps[i]+" off") {
+				t.Errorf("%s lacks the stamp %s:\n%s", file, stamps[i], text)
+			}
+		}
+		return stamps
+	}
+	before := stamps("auth.password=old")
+	for change, want := range map[string][2]bool{
+		"image.tag=next":                   {false, false},
+		"config.timeout=5":                 {true, false},
+		"auth.password=new":                {false, true},
+		"auth.aclUsers.a.permissions=+get": {false, true},
+		"podAnnotations.a=b":               {false, true}, // because "helm template" cannot read the Secret
+	} {
+		after := stamps(change)
+		if got := [2]bool{after[0] != before[0], after[1] != before[1]}; got != want {
+			t.Errorf("%s changes the stamps of the settings and the users: %v, want %v", change, got, want)
+		}
+	}
+}
+
+func TestOnlyTheRolloutOfAGroupApplies(t *testing.T) {
+	for _, values := range []string{"mode: sentinel", "{mode: durable, updateStrategy: {type: OnDelete}}"} {
+		if _, ok := render(t, "vermilion", values)["Job/vermilion-apply"]; ok {
+			t.Errorf("with %s, there is a job", values)
 		}
 	}
 }

@@ -46,6 +46,43 @@ func TestUpgrades(t *testing.T) {
 	})
 }
 
+// TestGroupUsers checks that a Raft group's users and settings follow Helm, also without --wait, and not a restart.
+func TestGroupUsers(t *testing.T) {
+	inModes(t, []string{"durable"}, func(t *testing.T, r *release) {
+		r.install(r.secure())
+		first := r.password
+		wantPolicy := func(password, want string) {
+			t.Helper()
+			r.eventually(func() error {
+				got, err := r.client("", password).ConfigGet(t.Context(), "maxmemory-policy").Result()
+				if err == nil && got["maxmemory-policy"] != want {
+					t.Fatalf("the group has %v, want %s", got, want)
+				}
+				return err
+			})
+		}
+
+		r.helm("upgrade", "--set=auth.password=second,config.maxmemory-policy=volatile-lru", "--no-hooks")
+		wantPolicy(first, "noeviction")
+		r.checkRefused("second")
+		probe := r.get("pod/"+r.name+"-0", ".spec.containers[0].livenessProbe.exec.command[*]")
+		r.kubectl(append([]string{"exec", r.name + "-0", "--"}, strings.Fields(probe)...)...)
+
+		r.helm("upgrade", "--no-hooks=false")
+		wantPolicy("second", "volatile-lru")
+
+		r.must("helm", "rollback", r.name, "1", "--namespace", r.namespace)
+		t.Log(r.kubectl("logs", "job/"+r.name+"-apply"))
+		wantPolicy(first, "noeviction")
+		r.kubectl("rollout", "status", "statefulset", r.name, "--timeout", patience.String())
+		r.checkRefused("second")
+
+		r.must("sh", "-c", "echo third | kubectl exec -i --namespace "+r.namespace+" "+r.name+"-0 -c server -- "+
+			"redis-pod expand /dev/stdin /data/raft/rescue")
+		r.eventually(func() error { return r.client("rescue", "third").Ping(t.Context()).Err() })
+	})
+}
+
 // changeSettings causes a rolling restart. In a Raft group, one of the settings belongs to the group, and the other to
 // each node.
 func (r *release) changeSettings(d *dataset) {

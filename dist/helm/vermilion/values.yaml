@@ -90,6 +90,17 @@ tls:
 # By default, maxmemory follows from the memory limit.
 config: {}
 
+# The job that gives a Raft group its new users and settings after an upgrade or a rollback.
+apply:
+  # How long it waits for a pod that has them and has caught up with the group.
+  timeoutSeconds: 240
+  resources:
+    requests:
+      cpu: 10m
+      memory: 32Mi
+    limits:
+      memory: 128Mi
+
 resources:
   requests:
     cpu: 500m

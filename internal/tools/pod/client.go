@@ -37,6 +37,16 @@ func (c *client) call(addr string, command ...string) (resp.Value, error) {
 	return replies[0], nil
 }
 
+// list sends a command whose reply is an array of strings.
+func (c *client) list(addr string, command ...string) ([]string, error) {
+	v, err := c.call(addr, command...)
+	var list []string
+	for _, elem := range v.Elems {
+		list = append(list, elem.Str)
+	}
+	return list, err
+}
+
 // pipeline sends several commands, and returns their replies or the first error.
 func (c *client) pipeline(addr string, commands ...[]string) ([]resp.Value, error) {
 	raw, err := c.dial(addr)

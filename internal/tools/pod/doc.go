@@ -13,5 +13,7 @@
 // only when its volume is empty, because the server then does not know of the others.
 //
 // The servers have no configuration file that they could rewrite, and a Sentinel's file is generated again at each
-// start. Changed settings therefore take effect with the next restart.
+// start. Changed settings therefore take effect with the next restart. The users and settings of a Raft group are the
+// exception, because no restart may change them. After an upgrade or a rollback, a job runs "redis-pod apply", which
+// sends RAFT APPLY to a node that has the new files.
 package pod

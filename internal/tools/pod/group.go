@@ -3,7 +3,6 @@ package pod
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -33,15 +32,26 @@ func (g *groupNode) tend() error {
 	case g.hasMark(syncedMark) || own["raft_role"] != "joining": // it is a member, or was removed on purpose
 		return fmt.Errorf("the server has the role %s, and does not serve yet", own["raft_role"])
 	}
-	peers := g.others(g.servers)
-	infos := askAll(peers, func(addr string) (fields, error) { return g.client.info(addr, "raft") })
-	leader := slices.IndexFunc(infos, func(f fields) bool { return f["raft_is_leader"] == "1" })
-	if leader < 0 {
-		return errors.New("the group has no leader")
+	leader, err := g.findLeader(g.others(g.servers))
+	if err != nil {
+		return err
 	}
 	// The leader refuses an address that it has already, such as that of a pod that has lost its volume.
-	if _, err := g.client.call(peers[leader], "RAFT", "ADD", g.self); err != nil {
+	if _, err := g.client.call(leader, "RAFT", "ADD", g.self); err != nil {
 		return err
 	}
 	return errors.New("the leader has added this node to the group")
+}
+
+// findLeader returns the one of the addresses whose server leads the group.
+func (p *pod) findLeader(addrs []string) (string, error) {
+	problems := []error{errors.New("found no leader of the group")}
+	for _, addr := range addrs {
+		f, err := p.client.info(addr, "raft")
+		if f["raft_is_leader"] == "1" {
+			return addr, nil
+		}
+		problems = append(problems, err)
+	}
+	return "", errors.Join(problems...)
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -31,6 +32,7 @@ var commands = []struct {
 	{"appendonly [options] yes|no DIRECTORY FILE",
 		"Prepare for a start with the given appendonly, appenddirname and dbfilename", prepareAppendOnly},
 	{"empty [options]", "Wait until all servers are up, and fail if one has keys", awaitEmpty},
+	{"apply [options] STAMP...", "Give a Raft group the files with these stamps, once a node has them", apply},
 }
 
 // pod holds the options. Addresses have the form host:port.
@@ -43,6 +45,7 @@ type pod struct {
 	shardSize  int
 	dir        string
 	readyAddr  string
+	timeout    time.Duration
 	client     client
 
 	stdout, stderr io.Writer
@@ -72,5 +75,6 @@ func (p *pod) defineFlags(f *pflag.FlagSet) {
 	f.IntVar(&p.shardSize, "shard-size", 1, "the `NUMBER` of consecutive servers that form a shard of a cluster")
 	f.StringVar(&p.dir, "dir", "/data", "the server's `DIRECTORY`")
 	f.StringVar(&p.readyAddr, "ready", ":9122", "the `ADDRESS` on which to answer HTTP requests for readiness")
+	f.DurationVar(&p.timeout, "timeout", 4*time.Minute, "the `DURATION` after which apply gives up")
 	cmdline.TLSFlags(f, "", &p.client.tls)
 }

@@ -5,5 +5,11 @@ metadata:
 data:
   redis.conf: |
     {{- include "vermilion.config" . | nindent 4 }}
+    {{- if eq .Values.mode "durable" }}
+    user {{ include "vermilion.settingsStamp" . }} off
+    {{- end }}
   auth.conf: |
     {{- include "vermilion.authConfig" . | nindent 4 }}
+    {{- if eq .Values.mode "durable" }}
+    user {{ include "vermilion.usersStamp" . }} off
+    {{- end }}
