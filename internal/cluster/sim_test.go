@@ -245,7 +245,7 @@ func TestCollidingEpochs(t *testing.T) {
 		w.collide = true
 		for i, m := range w.nodes {
 			_ = m.do(func(s *State) error { s.Reset(true); return nil })
-			m.must(m.do(func(s *State) error { return s.AddSlots([]Range{{i * 4000, min(i*4000+5000, Slots-1)}}) }))
+			m.must(m.do(func(s *State) error { return s.AddSlots([]Range{{From: i * 4000, To: min(i*4000+5000, Slots-1)}}) }))
 		}
 		for _, m := range w.nodes[1:] {
 			_ = m.do(func(s *State) error { s.Meet("10.0.0.1", firstPort, firstPort+BusOffset); return nil })

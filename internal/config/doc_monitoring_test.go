@@ -12,7 +12,7 @@ import (
 // TestMonitoringPage checks that every INFO field and log line named in docs/monitoring.md occurs in the server's code.
 func TestMonitoringPage(t *testing.T) {
 	var code strings.Builder
-	for _, dir := range []string{"server", "base/process"} {
+	for _, dir := range []string{"server", "replication", "base/process"} {
 		err := filepath.WalkDir("../"+dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

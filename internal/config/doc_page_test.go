@@ -164,12 +164,13 @@ func boundText(n int64, format func(int64) string) string {
 // effectHere lists the parameters that take effect within this package, so no other package reads their fields.
 var effectHere = []string{
 	"compatibility", "extended-redis-compatibility", // used by Identity
-	"debug-context",            // DebugInfo shows it
-	"dir",                      // is the working directory
-	"locale-collate",           // used by LoadCollation
-	"enable-protected-configs", // used by Set
-	"proc-title-template",      // Title expands it
-	"raft-port",                // used by RaftBusPort
+	"cluster-preferred-endpoint-type", // used by PreferredEndpoint
+	"debug-context",                   // DebugInfo shows it
+	"dir",                             // is the working directory
+	"locale-collate",                  // used by LoadCollation
+	"enable-protected-configs",        // used by Set
+	"proc-title-template",             // Title expands it
+	"raft-port",                       // used by RaftBusPort
 }
 
 // readWithoutEffect lists the parameters that other packages read only to report them.
