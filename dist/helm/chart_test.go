@@ -31,7 +31,10 @@ type object struct {
 	Spec     struct {
 		Template struct {
 			Metadata struct{ Annotations map[string]string }
-			Spec     struct{ Containers []struct{ Command []string } }
+			Spec     struct {
+				Containers     []struct{ Command []string }
+				InitContainers []struct{ Env []struct{ Value string } } `yaml:"initContainers"`
+			}
 		}
 	}
 }
@@ -215,8 +218,11 @@ func TestStamps(t *testing.T) {
 		const values = "{mode: durable, auth: {password: old, existingNodeSecret: node}}"
 		objects := render(t, "vermilion", values, "--set", change)
 		stamps := objects["Job/vermilion-apply"].Spec.Template.Spec.Containers[0].Command[2:4]
+		env := objects["StatefulSet/vermilion"].Spec.Template.Spec.InitContainers[0].Env
 		for i, file := range []string{"redis.conf", "auth.conf"} {
-			if text := objects["ConfigMap/vermilion"].Data[file]; !strings.Contains(text, "\nuser "+stamps[i]+" off") {
+			text := objects["ConfigMap/vermilion"].Data[file]
+			text = strings.ReplaceAll(text, "${STAMP_SUFFIX}", env[len(env)-1].Value)
+			if !strings.Contains(text, "\nuser "+stamps[i]+" off") {
 				t.Errorf("%s lacks the stamp %s:\n%s", file, stamps[i], text)
 			}
 		}

@@ -106,6 +106,9 @@ name: auth
 command: [redis-pod, expand, /config/auth.conf, /secrets/auth.conf]
 env:
   {{- include "vermilion.allPasswordsEnv" . | nindent 2 }}
+  {{- if eq .Values.mode "durable" }}
+  - {name: STAMP_SUFFIX, value: {{ include "vermilion.usersStamp" . | trunc -8 | quote }}}
+  {{- end }}
 resources: {{ toJson .Values.resources }}
 volumeMounts:
   - {name: config, mountPath: /config, readOnly: true}

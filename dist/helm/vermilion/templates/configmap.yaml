@@ -11,5 +11,6 @@ data:
   auth.conf: |
     {{- include "vermilion.authConfig" . | nindent 4 }}
     {{- if eq .Values.mode "durable" }}
-    user {{ include "vermilion.usersStamp" . }} off
+    {{- /* An old pod may combine this file with its old passwords, so half of the stamp comes with the passwords. */}}
+    user {{ include "vermilion.usersStamp" . | trunc 20 }}${STAMP_SUFFIX} off
     {{- end }}
