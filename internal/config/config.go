@@ -428,6 +428,7 @@ type Config struct {
 	RaftStaleReads      bool     // followers serve reads without READONLY, and SENTINEL REPLICAS lists them
 
 	startDir  string            // the working directory before the configuration was loaded
+	parsing   bool              // lines are being read; their order must not matter to limits that depend on each other
 	overrides string            // the lines from standard input and the command line
 	includes  map[string]string // maps the path of each include line to its absolute path
 

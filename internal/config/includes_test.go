@@ -131,3 +131,18 @@ func randomLines(rng *rand.Rand, pool []string) string {
 	}
 	return strings.ReplaceAll(b.String(), signature+"\n", "")
 }
+
+func TestRewrittenFileLoads(t *testing.T) {
+	c := Defaults()
+	if err := c.Set([]Pair{{"array-sparse-kmin", "1"}, {"array-sparse-kmax", "2"}}, SetOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	const user = `user o'neil on ~a"b`
+	reloaded, err := c.readBack(c.Rewritten("", RewriteOptions{ACL: []string{user}}))
+	if err != nil || strings.Join(reloaded.Directives[0].Words, " ") != user {
+		t.Errorf("got %v, %v", reloaded.Directives, err)
+	}
+	if _, err := c.readBack("array-sparse-kmax 2"); err == nil {
+		t.Error("a maximum below the minimum is accepted")
+	}
+}

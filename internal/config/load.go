@@ -202,6 +202,7 @@ func dropAfterNUL(text string) string {
 // parse applies the lines of text and then checks the constraints between parameters.
 func (l *loader) parse(text string) error {
 	l.includeEnded = false
+	l.c.parsing = true
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.Trim(line, " \t\r\n")
 		if err := l.applyLine(line, i+1); err != nil {
@@ -214,6 +215,7 @@ func (l *loader) parse(text string) error {
 		}
 	}
 	l.includeEnded = true
+	l.c.parsing = l.depth != 0
 	if l.depth == 0 && l.c.Compatibility == ValkeyCompatible {
 		l.applyValkeyDefaults()
 	}
@@ -249,6 +251,9 @@ func (l *loader) check() error {
 		if err := c.checkRaft(); err != nil {
 			return &FileError{Reason: err.Error()}
 		}
+	}
+	if err := c.checkArraySparseKmin(int64(c.ArraySparseKmin)); err != nil {
+		return &FileError{Reason: err.Error()}
 	}
 	c.clampHz()
 	return nil

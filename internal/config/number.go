@@ -219,14 +219,14 @@ func checkArraySliceSize(n int64) error {
 }
 
 func (c *Config) checkArraySparseKmax(n int64) error {
-	if n > 0 && n <= int64(c.ArraySparseKmin) {
+	if !c.parsing && n > 0 && n <= int64(c.ArraySparseKmin) {
 		return reason("array-sparse-kmax must be greater than array-sparse-kmin when non-zero")
 	}
 	return nil
 }
 
 func (c *Config) checkArraySparseKmin(n int64) error {
-	if c.ArraySparseKmax > 0 && n >= int64(c.ArraySparseKmax) {
+	if !c.parsing && c.ArraySparseKmax > 0 && n >= int64(c.ArraySparseKmax) {
 		return reason("array-sparse-kmin must be less than array-sparse-kmax")
 	}
 	return nil

@@ -184,7 +184,7 @@ func (c *Config) rewrite(w *Rewriter, o RewriteOptions) {
 	if c.Aclfile == "" {
 		for _, line := range o.ACL {
 			option, _, _ := strings.Cut(line, " ")
-			w.Line(option, line, true)
+			w.Line(option, quoteACLLine(line), true)
 		}
 	}
 	w.Processed("role")
@@ -286,4 +286,15 @@ func overwriteFile(path, text string) error {
 	}
 	defer f.Close() //nolint:errcheck // Overwrite syncs the file
 	return fsys.Overwrite(f, []byte(text))
+}
+
+// quoteACLLine turns a line of an ACL file, in which quotes are ordinary characters, into a configuration line.
+func quoteACLLine(line string) string {
+	rules := strings.Split(line, " ")
+	for i, rule := range rules {
+		if strings.ContainsAny(rule, `"'`) {
+			rules[i] = string(words.AppendQuoted(nil, rule))
+		}
+	}
+	return strings.Join(rules, " ")
 }
