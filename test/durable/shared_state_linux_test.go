@@ -232,11 +232,13 @@ func TestFilesAreAppliedByCommand(t *testing.T) {
 	writeFile(t, included, "")
 	restart(t, n, "--include", included)
 	g.AwaitHealthy(t)
-	g.Must(t, "ACL", "SETUSER", "former")
+	g.Must(t, "ACL", "SETUSER", "former", "on", ">x", "+@all", "-acl")
 	writeFile(t, included, "timeout 100\nuser app on >pw")
 	oracle.Eventually(t, "the node logs the edit", func() bool {
 		return strings.Contains(n.Process.Log.String(), "add user:app")
 	})
+	awaitOnAll(t, g, "OK", "AUTH former x")
+	awaitOnAll(t, g, "NOPERM", "AUTH former x", "RAFT APPLY")
 	c := n.Client(t)
 	for _, step := range []struct{ command, want string }{
 		{"RAFT APPLY user:app", "add user:app"},
@@ -342,6 +344,10 @@ func TestLockedOutOperator(t *testing.T) {
 		return strings.Contains(replyOf(g.Nodes[0], "PING"), "NOAUTH")
 	})
 	awaitOnAll(t, g, "WRONGPASS", "AUTH old")
+	writeFile(t, filepath.Join(g.Nodes[0].Dir, "raft", "rescue"), "no line break")
+	oracle.Eventually(t, "the node complains", func() bool {
+		return strings.Contains(g.Nodes[0].Process.Log.String(), "Can't use the rescue file")
+	})
 	writeRescueFile(t, g.Nodes[0], "way-in")
 	awaitOnAll(t, g, "OK", "AUTH rescue way-in")
 	awaitOnAll(t, g, "WRONGPASS", "AUTH old")
@@ -350,4 +356,18 @@ func TestLockedOutOperator(t *testing.T) {
 	c.AwaitAccepted(t, "^MASTERDOWN|leader", "RAFT", "APPLY", "user:default")
 	awaitOnAll(t, g, "PONG", "PING")
 	wantValue(t, g, "k", "v")
+}
+
+func TestRescueWithoutMajority(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{Password: "forgotten"})
+	n := g.AwaitHealthy(t)
+	for _, other := range g.Others(n) {
+		other.Kill(t)
+	}
+	awaitStepDown(t, n)
+	writeRescueFile(t, n, "way-in")
+	oracle.Eventually(t, "the node accepts the user", func() bool {
+		return strings.Contains(replyOf(n, "AUTH rescue way-in"), "OK")
+	})
 }

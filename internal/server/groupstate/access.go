@@ -1,7 +1,6 @@
 package groupstate
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -82,24 +81,6 @@ func (a *access) changeTo(wanted access) access {
 }
 
 func (a *access) clone() access { return access{maps.Clone(a.users), maps.Clone(a.roles), a.password} }
-
-// validate returns an error if a rule is invalid or refers to a missing role. scratch receives the definitions.
-func (a *access) validate(scratch *acl.Users) error {
-	if a.users[acl.DefaultName] == nil {
-		return fmt.Errorf("the user %s is missing", acl.DefaultName)
-	}
-	for name, rules := range a.roles {
-		if err := scratch.DefineRole(name, rules); err != nil {
-			return fmt.Errorf("role %s: %w", name, err)
-		}
-	}
-	for name, rules := range a.users {
-		if err := scratch.DefineUser(name, rules); err != nil {
-			return fmt.Errorf("user %s: %w", name, err)
-		}
-	}
-	return nil
-}
 
 func (a *access) encode(e encoder) encoder {
 	encodeMap(&e, a.users, e.list)

@@ -2,8 +2,10 @@ package groupstate
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/fsys"
@@ -22,6 +24,10 @@ type Files struct {
 // Any goroutine may call it.
 func (st *State) ReadFiles(previous *Files) (*Files, error) {
 	cfg, err := st.engine.Cfg.Reload()
+	if invalid, ok := errors.AsType[*config.FileError](err); ok {
+		name, _, _ := strings.Cut(invalid.Text, " ")
+		invalid.Text = name + " ..." // the rest may be a password
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -37,6 +37,20 @@ func (st *State) RescueRequest(password string) Request {
 	return Request{Files: &Files{access: rescue}, Items: []string{userPrefix + RescueUser}}
 }
 
+// SetLocalRescue gives this node alone the user of RescueRequest, for when the group has no leader to ask. An empty
+// password undoes that. The gate must be held exclusively.
+func (st *State) SetLocalRescue(password string) {
+	rules := st.users.group.users[RescueUser]
+	if password != "" {
+		rules = st.RescueRequest(password).access.users[RescueUser]
+	} else if st.users.enforced == fromCheckpoint {
+		rules = st.users.checkpoint.Load().users[RescueUser]
+	}
+	if !slices.Equal(rules, userRules(st.engine.Users, RescueUser)) {
+		st.users.define(access{users: definitions{RescueUser: rules}})
+	}
+}
+
 // Encode returns the form in which a follower sends the request to the leader.
 func (r Request) Encode() []byte {
 	e := r.access.encode(nil)
@@ -77,15 +91,54 @@ func (st *State) plan(r Request) (plan, error) {
 		}
 		selected[item] = true
 	}
-	if selected[passwordParameter] {
-		selected[userPrefix+acl.DefaultName] = true
-	} else {
-		p.access.password = group.password
-	}
 	maps.DeleteFunc(p.access.users, func(name string, _ []string) bool { return !selected[userPrefix+name] })
 	maps.DeleteFunc(p.access.roles, func(name string, _ []string) bool { return !selected[rolePrefix+name] })
 	maps.DeleteFunc(p.settings, func(name, _ string) bool { return !selected[name] })
+	if !selected[passwordParameter] {
+		p.access.password = group.password
+	} else if !selected[userPrefix+acl.DefaultName] && p.access.password != group.password {
+		// As with CONFIG SET, the default user gets the password and keeps its permissions.
+		users, err := st.build(group.access)
+		if err != nil {
+			return plan{}, err
+		}
+		users.SetPassword(p.access.password)
+		p.access.users[acl.DefaultName] = users.Default().Definition()
+	}
 	return p, nil
+}
+
+// build creates the users of an access apart from the server's. It fails if a rule is invalid or names a missing role.
+func (st *State) build(a access) (*acl.Users, error) {
+	users := acl.NewUsers(st.engine.BuiltinCommands(), false)
+	for name, rules := range a.roles {
+		if err := users.DefineRole(name, rules); err != nil {
+			return nil, fmt.Errorf("role %s: %w", name, err)
+		}
+	}
+	for name, rules := range a.users {
+		if err := users.DefineUser(name, rules); err != nil {
+			return nil, fmt.Errorf("user %s: %w", name, err)
+		}
+	}
+	return users, nil
+}
+
+// checkAccess returns an error if a change is invalid, or would leave requirepass without the effect that it suggests.
+func (st *State) checkAccess(change access) error {
+	result := st.users.group.clone()
+	result.update(change)
+	users, err := st.build(result)
+	if err != nil || change.password == "" {
+		return err
+	}
+	isNew := change.password != st.users.group.password
+	isOpened := (isNew || change.users[acl.DefaultName] != nil) && users.Default().AllowsAnonymous()
+	if isOpened || (isNew && !users.Default().Accepts([]byte(change.password))) {
+		return errors.New("the aclfile or the line 'user default' overrides requirepass; make them agree, or send " +
+			"RAFT APPLY requirepass")
+	}
+	return nil
 }
 
 // defines reports whether an item of a Request names one of the users or roles.
@@ -109,7 +162,11 @@ func (st *State) describe(p plan) (lines []string) {
 		}
 	}
 	for name, rules := range p.access.users {
-		add(userPrefix+name, group.users[name] != nil, rules != nil)
+		item := userPrefix + name
+		if slices.Contains(rules, "on") && slices.Contains(rules, "nopass") {
+			item += " (will need no password)"
+		}
+		add(item, group.users[name] != nil, rules != nil)
 	}
 	for name, rules := range p.access.roles {
 		add(rolePrefix+name, group.roles[name] != nil, rules != nil)
@@ -153,9 +210,7 @@ func (st *State) Execute(ctx context.Context, r Request) (changes []string, err 
 }
 
 func (st *State) proposePlan(w *keyspace.Worker, p plan) error {
-	result := st.users.group.clone()
-	result.update(p.access)
-	if err := result.validate(acl.NewUsers(st.engine.BuiltinCommands(), false)); err != nil {
+	if err := st.checkAccess(p.access); err != nil {
 		return err
 	}
 	var pairs []config.Pair

@@ -193,11 +193,36 @@ func TestRequests(t *testing.T) {
 		{all, "", "add role:r; add user:app; change array-sparse-kmax from '50' to '10'; " +
 			"change array-sparse-kmin from '40' to '5'."},
 		{all, "", "."},
-		{"timeout 5", "", "change user:default; delete requirepass; delete role:r; delete user:app."},
+		{all + "|user default on nopass", "", "the aclfile or the line"},
+		{all + "|requirepass new|user default on >pw", "", "the aclfile or the line"},
+		{"requirepass top secret", "", `configuration line 1 "requirepass ..."`},
+		{"timeout 5", "", "change user:default (will need no password); delete requirepass; delete role:r; " +
+			"delete user:app."},
 	} {
 		n.edit(strings.Split(c.lines, "|")...)
 		if got := n.applyFiles(strings.Fields(c.items)...) + "."; !strings.HasPrefix(got, c.want) {
 			t.Errorf("%q of %q: got %q, want %q", c.items, c.lines, got, c.want)
+		}
+	}
+}
+
+func TestPasswordAloneIgnoresTheUserInTheFiles(t *testing.T) {
+	for _, user := range []string{"user default on nopass", "user default on >old"} {
+		n := newLeader(t, "requirepass old")
+		n.edit("requirepass new", user)
+		n.applyFiles("requirepass")
+		n.wantPassword("new")
+	}
+}
+
+func TestLocalRescueLeavesNoTrace(t *testing.T) {
+	n := newFollower(t)
+	before := n.users.Snapshot()
+	for _, password := range []string{"way-in", ""} {
+		n.worker.Exclusively(func() { n.SetLocalRescue(password) })
+		exists := n.engine.Users.Get(RescueUser) != nil
+		if exists != (password != "") || !bytes.Equal(n.users.Snapshot(), before) {
+			t.Errorf("with %q, the node has %s, and the group %q", password, n.engine.Users.Text(), n.users.Snapshot())
 		}
 	}
 }

@@ -58,6 +58,12 @@ type login struct{ user, password string }
 
 var setUserRow = cmdtable.Lookup([]byte("acl")).LookupSub([]byte("setuser"))
 
+// isAdministrator reports whether a user may run ACL SETUSER, and can therefore obtain any other permission.
+func isAdministrator(user *acl.User) bool {
+	verdict, _ := user.Check(setUserRow, bytes.Fields([]byte("acl setuser default")), 0)
+	return verdict == acl.Allowed
+}
+
 // busPasswords returns the passwords that open the bus. A node can act as any user, so masterauth and requirepass count
 // only while they are valid for a user who may run ACL SETUSER. The gate must be held.
 func (g *Group) busPasswords() (valid []string) {
@@ -66,11 +72,7 @@ func (g *Group) busPasswords() (valid []string) {
 		{acl.DefaultName, g.cfg.Requirepass},
 	} {
 		user := g.engine.Users.Get(l.user)
-		if user == nil || !user.Accepts([]byte(l.password)) {
-			continue
-		}
-		verdict, _ := user.Check(setUserRow, bytes.Fields([]byte("acl setuser default")), 0)
-		if verdict == acl.Allowed {
+		if user != nil && user.Accepts([]byte(l.password)) && isAdministrator(user) {
 			valid = append(valid, l.password)
 		}
 	}

@@ -28,8 +28,8 @@ func (g *Group) withFiles(do func(groupstate.Request) (changes []string, err err
 		return do(groupstate.Request{Files: files, Items: items})
 	}
 	return func(s *engine.Session, c *command.Ctx) {
-		if (stateHost{g}).IsBehind() { // the group may even have revoked the client's password
-			c.Error("MASTERDOWN This node has not caught up with its Raft group. See RAFT STATUS.")
+		if refusal := g.refuseFiles(s); refusal != "" {
+			c.Error(refusal)
 			return
 		}
 		var items []string
@@ -50,6 +50,19 @@ func (g *Group) withFiles(do func(groupstate.Request) (changes []string, err err
 			return reply.Buf
 		})
 	}
+}
+
+// refuseFiles returns the error for a client that may not use this node's files now, or "".
+func (g *Group) refuseFiles(s *engine.Session) string {
+	switch {
+	case !isAdministrator(s.User):
+		return "NOPERM This command also needs the permission for ACL SETUSER"
+	case s.Via() == engine.ProxyPort:
+		return "ERR a proxy port may lead to another node's files; use the node's own port"
+	case stateHost{g}.IsBehind(): // the group may even have revoked the client's password
+		return "MASTERDOWN This node has not caught up with its Raft group. See RAFT STATUS."
+	}
+	return ""
 }
 
 func (g *Group) preview(r groupstate.Request) (changes []string, err error) {
@@ -78,7 +91,7 @@ func (g *Group) submit(r groupstate.Request) (changes []string, err error) {
 	}
 	result, err := g.sendRequest(state.Leader, r)
 	if err != nil {
-		return nil, fmt.Errorf("asking the leader, %s: %w; see RAFT DIFF", clientAddress(state.Leader), err)
+		return nil, fmt.Errorf("the leader has not answered, but may still make the change; see RAFT DIFF: %w", err)
 	}
 	if result.Error != "" {
 		return nil, errors.New(result.Error)
@@ -135,7 +148,7 @@ func (g *Group) execute(r groupstate.Request) (changes []string, err error) {
 // watchFiles compares the node's files with the group. It logs the differences at the start and after each edit.
 func (g *Group) watchFiles() {
 	const interval = 5 * time.Second
-	var last *groupstate.Files
+	last := new(groupstate.Files) // nil while the files cannot be read
 	for g.sleep(g.timeout / 2) {
 		if (stateHost{g}).IsBehind() {
 			continue
@@ -159,27 +172,46 @@ func (g *Group) filesNotice() string {
 	if g.unapplied.Load() == 0 {
 		return ""
 	}
-	return "The users or settings in this node's files are not in effect. RAFT DIFF shows how they differ from the " +
-		"group's, and RAFT APPLY gives them to the group"
+	return "This node's files differ from the group's users or settings; see RAFT DIFF. If they are out of date, run " +
+		"CONFIG REWRITE or ACL SAVE. If you have edited them, run RAFT APPLY with the items that you mean"
 }
 
-// watchRescueFile creates the user for which a locked-out operator asks with a file. Until that has succeeded, the
-// password also opens the bus, because a node that has missed both a new password and new members can reach no leader.
+// watchRescueFile serves a locked-out operator, who asks with a file for a new user.
 func (g *Group) watchRescueFile() {
+	w := g.space.NewWorker()
+	hasFailed := false
 	for g.sleep(time.Second) {
-		if password := g.dir.TakeRescuePassword(); password != "" {
-			g.log.Warningf("Found a rescue file. Asking the leader to create the user '%s'.", groupstate.RescueUser)
-			g.rescuePassword.Store(&password)
+		password, err := g.dir.TakeRescuePassword()
+		if err != nil && !hasFailed {
+			g.log.Warningf("Can't use the rescue file: %v", err)
 		}
-		password := g.rescuePassword.Load()
-		if password == nil || (stateHost{g}).IsBehind() {
+		hasFailed = err != nil
+		if password == "" {
 			continue
 		}
-		if _, err := g.submit(g.Shared.RescueRequest(*password)); err != nil {
-			g.log.Noticef("Can't create the user '%s' yet: %v", groupstate.RescueUser, err)
-			continue
+		if err := g.rescue(w, password); err != nil {
+			g.log.Warningf("Giving up on the rescue file: %v", err)
+		} else {
+			g.log.Warningf("The user '%s' now has all permissions. Delete it when you are done.", groupstate.RescueUser)
 		}
-		g.rescuePassword.Store(nil)
-		g.log.Warningf("The user '%s' now has all permissions. Delete it when you are done.", groupstate.RescueUser)
 	}
+}
+
+// rescue tries for a minute to create groupstate.RescueUser. Any later, the operator may no longer expect it. Meanwhile
+// the user exists on this node, to allow RAFT RECOVER. Its password also opens the bus, because a node that has missed
+// both a new password and new members can reach no leader.
+func (g *Group) rescue(w *keyspace.Worker, password string) error {
+	g.log.Warningf("Found a rescue file. Asking the leader to create the user '%s'.", groupstate.RescueUser)
+	g.rescuePassword.Store(&password)
+	defer g.rescuePassword.Store(nil)
+	defer w.Exclusively(func() { g.Shared.SetLocalRescue("") })
+	err := errors.New("this node has not caught up with a leader")
+	for deadline := now() + time.Minute; err != nil && g.sleep(time.Second/2) && now() < deadline; {
+		if (stateHost{g}).IsBehind() {
+			w.Exclusively(func() { g.Shared.SetLocalRescue(password) })
+		} else {
+			_, err = g.submit(g.Shared.RescueRequest(password))
+		}
+	}
+	return err
 }
