@@ -62,14 +62,14 @@ func (r *digestRecord) encode() []byte {
 
 var errDigestRecord = errors.New("a record of digests is malformed")
 
-// decode is the inverse of encode. The names refer to data.
+// decode is the inverse of encode. It does not retain data.
 func (r *digestRecord) decode(data []byte) error {
 	n, err := binary.Decode(data, binary.LittleEndian, &r.digestHeader)
 	if err != nil {
 		return errDigestRecord
 	}
 	const sumSize = 8
-	for data = data[n:]; len(data) != 0; {
+	for data = bytes.Clone(data[n:]); len(data) != 0; {
 		size, n := binary.Uvarint(data)
 		if n <= 0 || len(data)-n < sumSize || size > uint64(len(data)-n-sumSize) {
 			return errDigestRecord
