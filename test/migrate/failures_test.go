@@ -30,7 +30,7 @@ func TestErrorReports(t *testing.T) {
 		{"nobody there", []string{"--patience", "100ms", source.address(), "127.0.0.1:1"}, 1, "connection refused"},
 		{"a replica", []string{source.address(), replica.address()}, 1, "READONLY"},
 		{"keys in the target", []string{source.address(), full.address()}, 1, "--flush removes them"},
-		{"too many databases", []string{"--db", "0:99", source.address(), full.address()}, 1, "source database 0 cannot be selected"},
+		{"too many databases", []string{"--db", "0:99", source.address(), full.address()}, 1, "source database 0: database 99 cannot be selected"},
 		{"no such file", []string{"./none.rdb", full.address()}, 2, "no such file"},
 		{"types without --once", []string{"--type", "hash", source.address(), full.address()}, 2, "--type needs --once"},
 		{"differences", []string{"--compare", "100", source.address(), full.address()}, 3, "3 differ"},

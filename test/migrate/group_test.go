@@ -77,6 +77,9 @@ func testOutOfRaftGroup(t *testing.T, g *grouptest.Group) {
 	leader.Kill(t)
 	addKeys("after")
 	r.cutOver()
+	if out := r.output(); !strings.Contains(out, "WARN cannot pause "+leader.Addr) || strings.Contains(out, "stay paused") {
+		t.Error("the output does not warn of the node that is down")
+	}
 	for _, n := range g.Others(leader) { // any of them may become the leader
 		if stats := n.Client(t).Must(t, "INFO", "commandstats"); !strings.Contains(string(stats.Text), "client|pause") {
 			t.Errorf("%s has not been paused", n)

@@ -17,7 +17,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/tools/cmdline"
 	"vermilion/internal/tools/remote"
 )
@@ -67,5 +66,5 @@ func parseServer(address string, connection *cmdline.Connection) (*remote.Server
 	if server.DB != 0 {
 		return nil, cmdline.Usage(fmt.Errorf("the address of %s must not select a database", server))
 	}
-	return server, connection.Apply(server, tlsconf.Client{})
+	return server, connection.Apply(server)
 }

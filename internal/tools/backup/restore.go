@@ -56,6 +56,9 @@ func (in *invocation) restoreCommand() *cobra.Command {
 	serverFlags(f, o)
 	return in.reader(c, func(ctx context.Context, repo *repository.Repository) (err error) {
 		o.DBs = scope.DBs
+		if *target == "" && connection.HasTLS() {
+			return cmdline.ErrUnusedTLS
+		}
 		if *target != "" {
 			if o.Target, err = parseServer(*target, connection); err != nil {
 				return err

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"vermilion/internal/base/version"
 )
@@ -61,10 +62,14 @@ func Run(root *cobra.Command, args []string, stdout, stderr io.Writer) (status i
 	root.Flags().Bool("version", false, "print the version")
 	root.PersistentFlags().BoolP("help", "h", false, "print this help")
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) { printHelp(stdout, c) })
-	if !root.Runnable() {
-		root.RunE = func(*cobra.Command, []string) error {
-			printHelp(stderr, root)
-			return Usage(errors.New("expected COMMAND"))
+	root.SetFlagErrorFunc(withoutValue)
+	root.InitDefaultCompletionCmd(args...)
+	for _, c := range append([]*cobra.Command{root}, root.Commands()...) {
+		if !c.Runnable() { // cobra would print the help and succeed
+			c.RunE = func(*cobra.Command, []string) error {
+				printHelp(stderr, c)
+				return Usage(errors.New("expected COMMAND"))
+			}
 		}
 	}
 	accepted := false // cobra has found no mistake in the command line
@@ -83,6 +88,18 @@ func Run(root *cobra.Command, args []string, stdout, stderr io.Writer) (status i
 		return e.status, err
 	}
 	return statusFailure, err
+}
+
+// withoutValue replaces the errors that quote a malformed option along with its value, which may be a password.
+func withoutValue(_ *cobra.Command, err error) error {
+	if e, ok := errors.AsType[*pflag.NotExistError](err); ok && e.GetSpecifiedShortnames() != "" {
+		return fmt.Errorf("unknown flag: -%s (long options start with two dashes)", e.GetSpecifiedName())
+	}
+	if e, ok := errors.AsType[*pflag.InvalidSyntaxError](err); ok {
+		name, _, _ := strings.Cut(e.GetSpecifiedFlag(), "=")
+		return fmt.Errorf("bad flag syntax: %s", name)
+	}
+	return err
 }
 
 // printHelp prints the help of a command, which is also its part of the manual page.

@@ -63,7 +63,7 @@ func TestConnection(t *testing.T) {
 		if err := errors.Join(err, f.Parse(strings.Fields(test.flags))); err != nil {
 			t.Fatal(err)
 		}
-		err = c.Apply(s, tlsconf.Client{Insecure: true})
+		err = c.Apply(s)
 		if err != nil || s.User+":"+s.Password != test.login || s.TLS != test.tls || (s.TLSConfig != nil) != test.tls {
 			t.Errorf("%v: got %+v, %v", test, *s, err)
 		}
@@ -77,5 +77,13 @@ func TestLogger(t *testing.T) {
 	log.Debug("hidden")
 	if want := ` WARN key "k" differs shard=1 error="two words"` + "\n"; !strings.HasSuffix(out.String(), want) {
 		t.Errorf("got %q, want the time and %q", &out, want)
+	}
+}
+
+func TestTLSWithMixedServers(t *testing.T) {
+	plain, secure, sentinel := &remote.Server{}, &remote.Server{TLS: true}, &remote.Server{Master: "m"}
+	err := ApplyTLS(tlsconf.Client{Insecure: true}, plain, secure, sentinel)
+	if err != nil || plain.TLS || secure.TLSConfig == nil || !sentinel.TLS || sentinel.TLSConfig == nil {
+		t.Errorf("got %+v, %+v, %+v, %v", *plain, *secure, *sentinel, err)
 	}
 }

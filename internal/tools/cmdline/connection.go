@@ -2,6 +2,7 @@ package cmdline
 
 import (
 	"cmp"
+	"errors"
 	"os"
 
 	"github.com/spf13/pflag"
@@ -36,17 +37,36 @@ func ConnectionFlags(f *pflag.FlagSet, prefix, passwordVariable string) *Connect
 	return c
 }
 
-// Apply completes a parsed address. An option overrides the environment, which overrides the address. defaults are the
-// TLS options for a Connection that has none.
-func (c *Connection) Apply(s *remote.Server, defaults tlsconf.Client) (err error) {
+// HasTLS reports whether any TLS option is set.
+func (c *Connection) HasTLS() bool { return c.tls != tlsconf.Client{} }
+
+// Apply completes a parsed address. An option overrides the environment, which overrides the address.
+func (c *Connection) Apply(s *remote.Server) error {
 	s.User = cmp.Or(c.user, s.User)
 	s.Password = cmp.Or(c.password, os.Getenv(c.passwordVariable), s.Password)
-	if s.Master != "" && c.tls != (tlsconf.Client{}) { // a sentinel:// address has no scheme for TLS
-		s.TLS = true
+	return ApplyTLS(c.tls, s)
+}
+
+// ErrUnusedTLS means that there are TLS options, but no connection would use them.
+var ErrUnusedTLS = Usage(errors.New("the TLS options apply to no address: they need rediss:// or sentinel://"))
+
+// ApplyTLS configures those of the servers that use TLS. Any option turns TLS on for sentinel://, which has no scheme
+// for it. Options that apply to no server are an error, because the user expects the password to be encrypted.
+func ApplyTLS(options tlsconf.Client, servers ...*remote.Server) (err error) {
+	given := options != tlsconf.Client{}
+	used := false
+	for _, s := range servers {
+		s.TLS = s.TLS || (given && s.Master != "")
+		if !s.TLS {
+			continue
+		}
+		used = true
+		if s.TLSConfig, err = options.Config(); err != nil {
+			return err
+		}
 	}
-	if s.TLS {
-		options := cmp.Or(c.tls, defaults)
-		s.TLSConfig, err = options.Config()
+	if given && !used {
+		return ErrUnusedTLS
 	}
-	return err
+	return nil
 }

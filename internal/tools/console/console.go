@@ -21,6 +21,7 @@ import (
 
 	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/tools/cmdline"
+	"vermilion/internal/tools/remote"
 )
 
 const description = `
@@ -31,7 +32,7 @@ SERVER is one of:
   host[:port]                       a server, or any node of a cluster or Raft group (default: 127.0.0.1:6379)
   /path/of/redis.sock               a server's unix socket
   redis://host[:port][/db]          the same; rediss:// with TLS
-  sentinel://host:port[,...]/master
+  sentinel://host:port[,...]/master the current master; any TLS option turns TLS on
 Options for a server follow its address:
   ?name=orders&group=Shop&color=red&production&readonly
 `
@@ -99,12 +100,12 @@ func (o *options) complete(texts []string) error {
 	if o.targets, err = parseTargets(texts); err != nil {
 		return err
 	}
+	var servers []*remote.Server
 	for _, t := range o.targets {
-		if t.server.TLS {
-			if t.server.TLSConfig, err = o.tls.Config(); err != nil {
-				return err
-			}
-		}
+		servers = append(servers, t.server)
+	}
+	if err := cmdline.ApplyTLS(o.tls, servers...); err != nil {
+		return err
 	}
 	if (o.cert == "") != (o.key == "") {
 		return errors.New("--page-cert and --page-key must be used together")

@@ -76,6 +76,7 @@ func newClient(
 	c := &client{endpoint: endpoint, name: name, retryTimeout: retryTimeout, logf: logf,
 		conns: map[string]*remote.Conn{}, runIDs: map[string]string{}, histories: map[string]string{}}
 	err := c.connect()
+	logged := false
 	for began := time.Now(); err != nil && time.Since(began) < retryTimeout; err = c.connect() {
 		mayPass := endpoint.IsGroup() // an election may be in progress
 		if reply, answered := errors.AsType[remote.ReplyError](err); answered {
@@ -83,6 +84,10 @@ func newClient(
 		}
 		if !mayPass {
 			break
+		}
+		if !logged {
+			logf("waiting: %v", err)
+			logged = true
 		}
 		time.Sleep(retryAfter)
 	}
@@ -164,7 +169,7 @@ func (c *client) conn(host string, db int) (*remote.Conn, error) {
 	cn := c.conns[host]
 	if cn == nil {
 		var err error
-		if cn, err = c.endpoint.Dial(host); err != nil {
+		if cn, err = c.endpoint.DialData(host); err != nil {
 			return nil, err
 		}
 		if err = c.initConn(host, cn); err != nil {

@@ -2,6 +2,8 @@ package migrate
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
@@ -31,6 +33,19 @@ func (c *client) runRequest(db int, req *request) (v resp.Value, err error) {
 		err = remote.ReplyError(v.Str)
 	}
 	return v, err
+}
+
+// checkTargetDB returns an error if database db of the target cannot be used. It blames the database only if the server
+// has rejected its number.
+func (c *client) checkTargetDB(db int) error {
+	err := c.do(db, c.command("", "PING")) // succeeds even if PING is renamed
+	if reply, ok := errors.AsType[remote.ReplyError](err); ok && reply.HasCode("ERR") {
+		return fmt.Errorf("database %d cannot be selected in the target: %w. Skip or remap it with --db", db, err)
+	}
+	if err != nil {
+		return fmt.Errorf("target: %w", err)
+	}
+	return nil
 }
 
 // info returns the fields of INFO, or of one INFO section, from host.

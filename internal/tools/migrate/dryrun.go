@@ -85,8 +85,8 @@ func (d *dryRun) checkDatabases() error {
 			continue
 		}
 		d.report.printf("database %d: %d keys, into database %d", db, d.databases[db], targetDB)
-		if _, err := d.to.run(targetDB, "", "PING"); err != nil {
-			d.report.problem("database %d cannot be selected in the target: %v", targetDB, err)
+		if err := d.to.checkTargetDB(targetDB); err != nil {
+			d.report.problem("%v", err)
 		}
 	}
 	if d.Flush || d.Replace {

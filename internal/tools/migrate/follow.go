@@ -203,8 +203,8 @@ func (f *follower) processKeys(row *cmdtable.Row, name string, args [][]byte) er
 	// Check that the database exists. If SELECT failed inside a transaction, the commands after it would modify the
 	// wrong database.
 	if !f.dbs[db] {
-		if _, err := f.target.run(db, "", "PING"); err != nil {
-			return fmt.Errorf("the target has no database %d: %w", db, err)
+		if err := f.target.checkTargetDB(db); err != nil {
+			return err
 		}
 		f.dbs[db] = true
 	}

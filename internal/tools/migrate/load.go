@@ -82,8 +82,8 @@ func (m *migration) checkLoad(to *client, produce func(io.Writer) error) error {
 		return err
 	}
 	for db := range d.databases {
-		if _, err := to.run(db, "", "PING"); err != nil {
-			m.report.problem("database %d cannot be selected in the target: %v", db, err)
+		if err := to.checkTargetDB(db); err != nil {
+			m.report.problem("%v", err)
 		}
 	}
 	return d.checkSupport()

@@ -18,6 +18,7 @@ import (
 	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/cmdline"
+	"vermilion/internal/tools/remote"
 )
 
 const description = `
@@ -30,8 +31,8 @@ SOURCE and TARGET are
   redis://[[user:]password@]host[:port]        the same; rediss:// with TLS
   sentinel://[[user:]password@]host:port[,...]/master
 The source may also be an RDB file, an append-only file, or an AOF directory.
-The TLS options without a prefix apply to each rediss:// side that has none with its prefix.
-With sentinel://, a TLS option with the prefix turns TLS on.
+TLS options apply to rediss://, and turn TLS on for sentinel://. Those without a prefix are for
+each side that has none with its prefix.
 
 SIGUSR1 or --cutover starts the cutover: the tool applies the remaining changes and exits.
 `
@@ -139,17 +140,36 @@ func (o *commandLine) complete(source, target string) (err error) {
 	if o.To.Path != "" {
 		return errors.New("the target must be a server; use redis-cli --rdb to write a file")
 	}
-	if err := o.source.Apply(&o.From.Server, o.tls); err != nil {
+	if err := o.source.Apply(&o.From.Server); err != nil {
 		return fmt.Errorf("source: %w", err)
 	}
-	if err := o.target.Apply(&o.To.Server, o.tls); err != nil {
+	if err := o.target.Apply(&o.To.Server); err != nil {
 		return fmt.Errorf("target: %w", err)
+	}
+	if err := o.applySharedTLS(); err != nil {
+		return err
 	}
 	o.Verify, o.Compare = o.verify/100, o.compare > 0
 	if o.Compare {
 		o.Verify = o.compare / 100
 	}
 	return o.checkCombination()
+}
+
+// applySharedTLS gives the TLS options without a prefix to the sides that have none of their own.
+func (o *commandLine) applySharedTLS() error {
+	var sides []*remote.Server
+	if !o.source.HasTLS() {
+		sides = append(sides, &o.From.Server)
+	}
+	if !o.target.HasTLS() {
+		sides = append(sides, &o.To.Server)
+	}
+	err := cmdline.ApplyTLS(o.tls, sides...)
+	if errors.Is(err, cmdline.ErrUnusedTLS) && len(sides) < 2 {
+		return fmt.Errorf("%w, and a side with prefixed TLS options ignores those without a prefix", err)
+	}
+	return err
 }
 
 // checkCombination returns an error if the options contradict each other.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
@@ -65,8 +66,8 @@ func (p *pause) extend() error {
 }
 
 // pauseFollowers pauses all nodes of a source that is a Raft group, so that a change of the leader does not end the
-// pause after this tool has exited.
-func (m *migration) pauseFollowers() {
+// pause after this tool has exited. It returns the nodes that it could not pause.
+func (m *migration) pauseFollowers() (unpaused []string) {
 	for _, host := range m.From.GroupNodes() {
 		c, err := m.From.Dial(host)
 		if err == nil {
@@ -74,9 +75,11 @@ func (m *migration) pauseFollowers() {
 			c.Close()
 		}
 		if err != nil {
-			m.report.logf("cannot pause %s, which would accept writes if it became the leader: %v", host, err)
+			m.report.warn("cannot pause %s: %v", host, err)
+			unpaused = append(unpaused, host)
 		}
 	}
+	return unpaused
 }
 
 func (p *pause) renew() {
@@ -106,10 +109,14 @@ func (m *migration) finishPause() error {
 	if err := p.extend(); err != nil {
 		return err
 	}
-	m.pauseFollowers()
 	advice := "switch applications to the target now"
 	if m.report.problemCount() > 0 {
 		advice = "review the problems before you switch applications"
+	}
+	if unpaused := m.pauseFollowers(); unpaused != nil {
+		m.report.warn("the leader is paused for %v, but the source accepts writes if %s takes over: keep that from "+
+			"happening, and %s", m.Pause, strings.Join(unpaused, " or "), advice)
+		return nil
 	}
 	m.report.logf("writes on the source stay paused for %v: %s", m.Pause, advice)
 	return nil

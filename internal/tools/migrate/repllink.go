@@ -75,7 +75,7 @@ func (l *replLink) connect() (o replication.Outcome, err error) {
 	if err != nil {
 		return o, err
 	}
-	c, err := l.shard.endpoint.Dial(host)
+	c, err := l.shard.endpoint.DialData(host)
 	if err != nil {
 		return o, err
 	}

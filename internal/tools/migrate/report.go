@@ -51,6 +51,13 @@ func (r *report) logf(format string, args ...any) {
 	r.line(slog.LevelInfo, format, args...)
 }
 
+// warn logs a risk that the user must act on.
+func (r *report) warn(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.line(slog.LevelWarn, format, args...)
+}
+
 func (r *report) line(level slog.Level, format string, args ...any) {
 	cmdline.NewLogger(r.bar.Wrap(r.out)).Log(context.Background(), level, fmt.Sprintf(format, args...))
 }

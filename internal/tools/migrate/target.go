@@ -56,10 +56,8 @@ func (m *migration) checkDatabases(to *client) error {
 		if !ok {
 			continue
 		}
-		if _, err := to.run(db, "", "PING"); err != nil {
-			return fmt.Errorf("source database %d cannot be selected in the target: %w. Skip or remap it with --db",
-				from,
-				err)
+		if err := to.checkTargetDB(db); err != nil {
+			return fmt.Errorf("source database %d: %w", from, err)
 		}
 	}
 	return err

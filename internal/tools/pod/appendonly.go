@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"vermilion/internal/base/fsys"
+	"vermilion/internal/tools/cmdline"
 )
 
 // prepareAppendOnly runs before a server starts. A server with appendonly yes prefers the append-only file to the
 // snapshot, so one that has run with appendonly no in between would lose all writes of that time.
 func prepareAppendOnly(p *pod, args []string) error {
 	if len(args) != 3 {
-		return errors.New("appendonly needs the values of appendonly, appenddirname and dbfilename")
+		return cmdline.Usage(errors.New("appendonly needs the values of appendonly, appenddirname and dbfilename"))
 	}
 	if strings.EqualFold(args[0], "no") {
 		return p.setMark(noAOFMark)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"vermilion/internal/tools/cmdline"
 )
 
 // A stamp is a disabled user whose name is one of these prefixes and a checksum. The chart puts one into the file with
@@ -20,7 +22,7 @@ const (
 // apply gives a Raft group the files with the given stamps, as soon as a node has them.
 func apply(p *pod, stamps []string) error {
 	if len(p.servers) == 0 || len(stamps) == 0 {
-		return errors.New("apply needs --servers and the stamps of the files")
+		return cmdline.Usage(errors.New("apply needs --servers and the stamps of the files"))
 	}
 	status := &status{pod: p}
 	var err error

@@ -6,13 +6,17 @@ import (
 	"fmt"
 	"time"
 
+	"vermilion/internal/tools/cmdline"
 	"vermilion/internal/tools/remote"
 )
 
 var errHasData = errors.New("nothing is restored, because there is data already")
 
 // awaitEmpty waits until a backup can be restored to the servers. It fails if one of them has keys.
-func awaitEmpty(p *pod, _ []string) error {
+func awaitEmpty(p *pod, args []string) error {
+	if len(args) != 0 {
+		return cmdline.Usage(errors.New("empty takes no operands"))
+	}
 	if len(p.servers) == 0 {
 		return errors.New("empty needs --servers")
 	}

@@ -7,6 +7,7 @@ import (
 	"regexp"
 
 	"vermilion/internal/base/words"
+	"vermilion/internal/tools/cmdline"
 )
 
 // variable matches ${NAME}, and the ">" before it that adds a password to a user.
@@ -15,7 +16,7 @@ var variable = regexp.MustCompile(`(>?)\$\{(\w+)\}`)
 // expand copies a configuration file, and replaces its variables.
 func expand(_ *pod, args []string) error {
 	if len(args) != 2 {
-		return errors.New("expand needs the file to read and the file to write")
+		return cmdline.Usage(errors.New("expand needs the file to read and the file to write"))
 	}
 	text, err := readExpanded(args[0])
 	if err != nil {

@@ -22,8 +22,7 @@ var commands = []struct {
 }{
 	{"replication [options] -- ARGUMENT...", "Run a master or a replica, as the Sentinels decide",
 		func(p *pod, args []string) error { return p.supervise(&replicated{pod: p}, args) }},
-	{"sentinel [options] FILE", "Run a Sentinel; the argument is the file with its settings",
-		func(p *pod, args []string) error { return p.supervise(&sentinel{pod: p}, args) }},
+	{"sentinel [options] FILE", "Run a Sentinel; the argument is the file with its settings", runSentinel},
 	{"cluster [options] -- ARGUMENT...", "Run a node of a cluster",
 		func(p *pod, args []string) error { return p.supervise(&clusterNode{pod: p}, args) }},
 	{"group [options] -- ARGUMENT...", "Run a node of a Raft group",

@@ -14,6 +14,7 @@ import (
 
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/words"
+	"vermilion/internal/tools/cmdline"
 )
 
 // sentinel keeps a Sentinel.
@@ -47,9 +48,6 @@ func parseSentinelState(file string) (s sentinelState) {
 }
 
 func (s *sentinel) prepare(args []string, _ time.Duration) ([]string, error) {
-	if len(args) == 0 || len(s.servers) == 0 {
-		return nil, errors.New("a Sentinel needs --servers and a file with settings")
-	}
 	settings, err := readExpanded(args[0])
 	if err != nil {
 		return nil, err
@@ -183,4 +181,12 @@ func (s *sentinel) leave(time.Duration) error {
 		return errors.New("finishing a failover")
 	}
 	return nil
+}
+
+// runSentinel runs a Sentinel with the settings in the file args[0].
+func runSentinel(p *pod, args []string) error {
+	if len(args) == 0 || len(p.servers) == 0 {
+		return cmdline.Usage(errors.New("a Sentinel needs --servers and a file with settings"))
+	}
+	return p.supervise(&sentinel{pod: p}, args)
 }

@@ -26,7 +26,7 @@ type Endpoint struct {
 // replication connection does not time out.
 const IOTimeout = time.Minute
 
-// Dial connects to host, logs in, and checks that the server's data can be read. The connection uses RESP2.
+// Dial connects to host and logs in, whatever state the server is in. The connection uses RESP2.
 func (s *Endpoint) Dial(host string) (*remote.Conn, error) {
 	raw, err := s.Connect(host)
 	if err != nil {
@@ -35,25 +35,37 @@ func (s *Endpoint) Dial(host string) (*remote.Conn, error) {
 	c := remote.NewConn(raw)
 	c.Timeout = cmp.Or(s.Timeout, IOTimeout)
 	c.AcceptAnySize()
-	err = c.Login(s.User, s.Password)
-	if err == nil {
-		err = checkReadable(c)
-	}
-	if err != nil {
+	if err := c.Login(s.User, s.Password); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("%s: %w", host, err)
 	}
 	return c, nil
 }
 
-// checkReadable fails if the server does not serve its data. One that is loading, for example, answers INFO, but lists
-// only some of its databases there.
-func checkReadable(c *remote.Conn) error {
-	_, err := c.Do("PING")
-	if reply, ok := errors.AsType[remote.ReplyError](err); ok && reply.HasCode(cannotSave, "NOPERM") {
-		return nil
+// DialData is like Dial, but fails if the server does not serve its data. One that is loading, for example, answers
+// INFO, but lists only some of its databases there.
+func (s *Endpoint) DialData(host string) (*remote.Conn, error) {
+	c, err := s.Dial(host)
+	if err != nil {
+		return nil, err
 	}
-	return err
+	if err := checkReadable(c); err != nil {
+		c.Close()
+		return nil, fmt.Errorf("%s: %w", host, err)
+	}
+	return c, nil
+}
+
+// checkReadable tries commands that a server refuses while it does not serve its data. One that is renamed or forbidden
+// proves nothing.
+func checkReadable(c *remote.Conn) error {
+	for _, command := range []string{"PING", "DBSIZE"} {
+		_, err := c.Do(command)
+		if reply, ok := errors.AsType[remote.ReplyError](err); !ok || !reply.HasCode(cannotSave, "NOPERM", "ERR") {
+			return err
+		}
+	}
+	return nil
 }
 
 // cannotSave is the code with which a server answers PING while its disk fails. Its data is complete, and in need of a
@@ -66,31 +78,38 @@ type SlotRange struct {
 	Host        string
 }
 
-// SlotMap returns the slot ranges from the first reachable host, or nil if the endpoint is not a cluster.
+// SlotMap returns the slot ranges from the first host that has them, or nil if the endpoint is not a cluster.
 func (s *Endpoint) SlotMap() (ranges []SlotRange, err error) {
 	if s.Master != "" || s.IsGroup() {
 		return nil, nil
 	}
 	for _, host := range s.Hosts {
-		var c *remote.Conn
-		if c, err = s.Dial(host); err != nil {
-			continue
+		if ranges, err = s.askSlots(host); err == nil {
+			break
 		}
-		defer c.Close()
-		info, err := c.Info("cluster")
-		if err != nil || info["cluster_enabled"] != "1" {
-			return nil, err
-		}
-		if raft, err := c.RaftInfo(); err != nil || raft["raft_group"] != "" { // it only answers as a cluster
-			return nil, err
-		}
-		v, err := c.Do("CLUSTER", "SLOTS")
-		if err != nil {
-			return nil, err
-		}
-		return readSlots(v, host)
 	}
-	return nil, err
+	return ranges, err
+}
+
+// askSlots is SlotMap for one host.
+func (s *Endpoint) askSlots(host string) ([]SlotRange, error) {
+	c, err := s.Dial(host)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	info, err := c.Info("cluster")
+	if err != nil || info["cluster_enabled"] != "1" {
+		return nil, err
+	}
+	if raft, err := c.RaftInfo(); err != nil || raft["raft_group"] != "" { // it only answers as a cluster
+		return nil, err
+	}
+	v, err := c.Do("CLUSTER", "SLOTS")
+	if err != nil {
+		return nil, err
+	}
+	return readSlots(v, host)
 }
 
 // readSlots parses the CLUSTER SLOTS reply from the node at addr, and returns the masters' ranges in slot order.

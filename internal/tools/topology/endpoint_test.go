@@ -39,9 +39,9 @@ func TestStateOfServer(t *testing.T) {
 		"-NOAUTH x": false,
 	} {
 		for _, login := range []remote.Server{{}, {Password: "p"}, {User: "u", Password: "p"}} {
-			c, err := (&Endpoint{Server: login}).Dial(serveOnce(t, pong))
+			c, err := (&Endpoint{Server: login}).DialData(serveOnce(t, pong))
 			if (err == nil) != isReadable {
-				t.Errorf("%s, as %q:%q: Dial returns %v", pong, login.User, login.Password, err)
+				t.Errorf("%s, as %q:%q: DialData returns %v", pong, login.User, login.Password, err)
 			}
 			if err != nil {
 				continue
@@ -50,6 +50,19 @@ func TestStateOfServer(t *testing.T) {
 				t.Errorf("%s, as %q:%q: %v", pong, login.User, login.Password, err)
 			}
 			c.Close()
+		}
+	}
+}
+
+// A server that does not serve its data can still be paused, and asked for other nodes.
+func TestServerWithoutData(t *testing.T) {
+	for _, pong := range []string{"-LOADING x", "-MASTERDOWN x"} {
+		seed := func() *Endpoint { return &Endpoint{Server: remote.Server{Hosts: []string{serveOnce(t, pong)}}} }
+		if _, err := seed().SlotMap(); err != nil {
+			t.Errorf("SlotMap: %v", err)
+		}
+		if _, err := seed().FindMaster(); err != nil {
+			t.Errorf("FindMaster: %v", err)
 		}
 	}
 }

@@ -100,7 +100,7 @@ func (s *shard) watchMaster(ctx context.Context, problems *problemLog) error {
 	if err != nil {
 		return err
 	}
-	c, err := s.source.Dial(host)
+	c, err := s.source.DialData(host)
 	if err != nil {
 		return err
 	}

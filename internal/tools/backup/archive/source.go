@@ -119,7 +119,7 @@ type link struct {
 }
 
 func dialLink(source *topology.Endpoint, host string) (*link, error) {
-	c, err := source.Dial(host)
+	c, err := source.DialData(host)
 	if err != nil {
 		return nil, err
 	}

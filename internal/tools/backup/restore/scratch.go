@@ -202,6 +202,8 @@ func (s *scratch) explain(err error) error {
 	switch {
 	case s.parent.Err() != nil:
 		return context.Cause(s.parent)
+	case len(s.warnings) > 0 && errors.Is(err, net.ErrClosed): // this program has closed it, after the server's exit
+		return fmt.Errorf("the temporary server reports: %s", strings.Join(s.warnings, "; "))
 	case len(s.warnings) > 0:
 		return fmt.Errorf("%w; the temporary server reports: %s", err, strings.Join(s.warnings, "; "))
 	case s.exit != nil:
