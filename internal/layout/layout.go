@@ -1,6 +1,7 @@
 // Package layout describes a cluster as one node sees it: its shards, its nodes, and the owners of its slots. The
 // description does not depend on the protocol that decides these things. Gossip publishes one (package cluster), and so
-// does a Raft group (package discovery). Redirections, the CLUSTER replies, scatter-gather and slot migration read it.
+// does a Raft group (package raftnode). Redirections and the CLUSTER replies read either. Scatter-gather and slot
+// migration need several shards, so they read only gossip's.
 //
 // A [Layout] is immutable once it is published, so readers need no lock, and a change produces a new one. Numbers that
 // change with every heartbeat, such as replication offsets, are therefore kept out of it. They are in a [Status], which

@@ -80,8 +80,9 @@ func (n *Node) excludedBy() *peer {
 // Status describes a node and its view of the group, for operators.
 type Status struct {
 	State
-	ID      uint64
-	Address string // "" if the node does not know its address yet
+	ID       uint64
+	LeaderID uint64 // 0 if there is no known leader; Members may not have it yet
+	Address  string // "" if the node does not know its address yet
 
 	CommitIndex, AppliedIndex, LastIndex, SnapshotIndex uint64
 
@@ -129,7 +130,7 @@ func (n *Node) Status() Status {
 		SnapshotIndex: n.snapshots.stored.Index, Offset: n.dataset.at.Offset, LeaderChanges: n.leaderChanges,
 		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
 		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
-		Lag: n.lag(), WrongClock: n.clocks.outvoted,
+		Lag: n.lag(), WrongClock: n.clocks.outvoted, LeaderID: n.leader,
 	}
 	s.Moving = n.hasDisplacedVoter() || !n.answers(n.cfg.ID)
 	s.MembershipIndex = n.decided

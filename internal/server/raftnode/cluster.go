@@ -3,8 +3,6 @@ package raftnode
 import (
 	"time"
 
-	"vermilion/internal/config"
-	"vermilion/internal/layout"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
 )
@@ -29,12 +27,9 @@ func (g *Group) Redirect(s *engine.Session, slot int, needs engine.DataAccess) s
 	if needs < engine.ReadsData || (needs == engine.ReadsData && s.Settings.ReadOnly && state.Readable) {
 		return ""
 	}
-	leader, err := config.ParseRaftAddress(state.Leader)
-	if err != nil || state.Role == raftgroup.Leader || state.Role == raftgroup.Removed {
+	leader := state.layout.Owner(slot)
+	if leader == nil || state.Role == raftgroup.Leader || state.Role == raftgroup.Removed {
 		return engine.ErrClusterDown
 	}
-	// The address is not taken from the layout, which lists the members as this node's log has them. A node that is
-	// joining or catching up is in contact with the leader before its log names it.
-	to := layout.Endpoint{IP: leader.Host, IPv6: leader.Host, Port: leader.Port, TLSPort: leader.Port}
-	return s.RedirectTo("MOVED", slot, &to)
+	return s.RedirectTo("MOVED", slot, &leader.Endpoint)
 }

@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/discovery"
@@ -106,6 +107,8 @@ type Group struct {
 type timedState struct {
 	raftgroup.State
 	since time.Duration
+	// layout is the group at that time. A new leader or address is a new state, so the owner of the slots is current.
+	layout *layout.Layout
 }
 
 // New creates the subsystem and registers its commands. It must be called only if raft-group is set.
@@ -126,7 +129,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.proxy = leaderproxy.New(e, busHost{g})
 	g.leaderLog.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
 	g.leaderLog.wake = make(chan struct{}, 1)
-	g.state.Store(&timedState{State: raftgroup.State{Role: raftgroup.Joining}})
+	g.state.Store(&timedState{State: raftgroup.State{Role: raftgroup.Joining}, layout: &layout.Layout{Down: true}})
 	g.status.Store(&raftgroup.Status{State: g.state.Load().State})
 
 	e.Hooks.Group = g
@@ -250,7 +253,7 @@ func (g *Group) supervise(m *member) {
 		if g.ctx.Err() != nil {
 			return
 		}
-		g.setState(raftgroup.State{Role: raftgroup.Joining})
+		g.setState(&raftgroup.Status{State: raftgroup.State{Role: raftgroup.Joining}})
 		var err error
 		if damage, ok := errors.AsType[raftdir.DamageError](cause); ok {
 			err = g.quarantine(damage)
@@ -288,12 +291,13 @@ func (g *Group) Stop() {
 	}
 }
 
-// setState records a new state of the member. It does not block.
-func (g *Group) setState(s raftgroup.State) {
+// setState records a new state of the member, and publishes the layout with it. It does not block.
+func (g *Group) setState(s *raftgroup.Status) {
+	topology := topologyOf(g.dir.Group, s) // unlike g.cfg, it needs no gate
 	if g.state.Load().Leader != "" {
 		g.leaderKnown.Store(int64(now()))
 	}
-	g.state.Store(&timedState{s, now()})
+	g.state.Store(&timedState{s.State, now(), topology.Layout()})
 	g.updateConditions()
 	signal(g.announce)
 }

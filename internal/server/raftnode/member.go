@@ -269,9 +269,10 @@ func (m *member) Confirm(c raftgroup.Confirmation) { m.group.leaderLog.confirm(c
 func (m *member) Work() time.Duration { return m.group.engine.WriteTime() }
 
 // Changed implements raftgroup.Host.
-func (m *member) Changed(s raftgroup.State) {
-	m.group.status.Store(new(m.node.Status()))
-	m.group.setState(s)
+func (m *member) Changed(raftgroup.State) {
+	status := new(m.node.Status())
+	m.group.status.Store(status)
+	m.group.setState(status)
 	signal(m.changed)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -164,10 +165,17 @@ func (g *Group) Info(i *infotext.Writer) {
 }
 
 // topology returns the group as SENTINEL and CLUSTER describe it.
-func (g *Group) topology() discovery.Topology {
-	s := g.status.Load()
-	t := discovery.Topology{Name: g.cfg.RaftGroup, Term: s.Term, Self: -1, Leader: -1}
-	for _, m := range s.Members {
+func (g *Group) topology() discovery.Topology { return topologyOf(g.cfg.RaftGroup, g.status.Load()) }
+
+func topologyOf(name string, s *raftgroup.Status) discovery.Topology {
+	t := discovery.Topology{Name: name, Term: s.Term, Self: -1, Leader: -1}
+	members := s.Members
+	if s.Leader != "" && !slices.ContainsFunc(members, func(m raftgroup.MemberStatus) bool { return m.Leader }) {
+		// A node that is joining or catching up is in contact with the leader before its log names it.
+		leader := raftgroup.Member{ID: s.LeaderID, Address: s.Leader}
+		members = append(slices.Clip(members), raftgroup.MemberStatus{Member: leader, Leader: true, Reachable: true})
+	}
+	for _, m := range members {
 		a, err := config.ParseRaftAddress(m.Address)
 		if err != nil || m.ID == 0 {
 			continue
