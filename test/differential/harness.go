@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,6 +52,8 @@ type Harness struct {
 	conns   map[string]*[sides]*oracle.Client
 	tainted bool // a step had effects that FLUSHALL does not undo
 	broken  bool // a server is unresponsive; no steps can run until Reset
+
+	stalled time.Duration // the total time of the slow replies since Reset
 }
 
 // replyTimeout is how long a reply may take before the server is considered hung.
@@ -222,6 +225,7 @@ func taint(argv []string) bool {
 
 // Reset returns both servers to their initial state.
 func (h *Harness) Reset() error {
+	h.stalled = 0
 	h.closeConns()
 	if h.tainted || h.broken {
 		h.tainted, h.broken = false, false
@@ -311,7 +315,7 @@ func (h *Harness) play(steps []Step) ([]Difference, error) {
 		if err != nil {
 			return found, fmt.Errorf("line %d: %s: %w", s.Line, s, err)
 		}
-		if !s.Same(replies[ours], replies[real]) {
+		if !h.same(s, replies[ours], replies[real]) {
 			found = append(found, Difference{
 				Steps: slices.Clone(steps[:i+1]), Ours: replies[ours].String(), Real: replies[real].String(),
 			})
@@ -364,7 +368,30 @@ func (h *Harness) step(s Step) (replies [sides]oracle.Reply, err error) {
 		}
 		return replies, nil
 	}
-	return h.roundTrip(s, pair), nil
+	began := time.Now()
+	replies = h.roundTrip(s, pair)
+	if took := time.Since(began); took > slowReply {
+		h.stalled += took
+	}
+	return replies, nil
+}
+
+const slowReply = 200 * time.Millisecond
+
+// reportsExpiry matches the commands that return a TTL or an expiry time. Its group matches if the unit is
+// milliseconds.
+var reportsExpiry = regexp.MustCompile(`(?i)^[hs]?(p?)(?:ttl|expiretime)$`)
+
+// same is like Step.Same, but allows for the time by which slow replies may have put one server behind the other.
+func (h *Harness) same(s Step, a, b oracle.Reply) bool {
+	if s.Near != 0 && len(s.Argv) != 0 {
+		if match := reportsExpiry.FindStringSubmatch(s.Argv[0]); match != nil && match[1] != "" {
+			s.Near += h.stalled.Milliseconds()
+		} else if match != nil {
+			s.Near += int64(math.Ceil(h.stalled.Seconds()))
+		}
+	}
+	return s.Same(a, b)
 }
 
 // roundTrip sends a step's command to both servers and then reads the replies. If one server closes the connection,

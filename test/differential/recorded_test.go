@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
 
@@ -15,7 +16,9 @@ import (
 func TestRecorded(t *testing.T) {
 	for _, c := range scriptCases(t) {
 		path := fmt.Sprintf("%s.resp%d", strings.TrimSuffix(c.file, ".txt"), c.proto)
-		if _, err := os.Stat(path); err == nil || c.script.Recorded {
+		_, err := os.Stat(path)
+		// A group skips some steps. TestScripts skips them on the reference server too, which a recording cannot do.
+		if c.script.Recorded || (err == nil && !grouptest.Requested()) {
 			c.run(t, func(t *testing.T) { playRecorded(t, path, c.proto, c.script) })
 		}
 	}
@@ -51,7 +54,7 @@ func playRecorded(t *testing.T, path string, proto int, script Script) {
 		if err != nil {
 			t.Fatalf("%s:%d: %v", path, i+1, err)
 		}
-		if got := replies[ours]; !s.Same(got, want) {
+		if got := replies[ours]; !w.same(s, got, want) {
 			t.Errorf("line %d: %s\nours:     %s\nrecorded: %s", s.Line, s, got, want)
 		}
 	}
