@@ -192,7 +192,9 @@ func failovers(p *project, c campaigns) []phase {
 func commandsInGroup(p *project, c campaigns) []phase {
 	s := p.server("plain", plainBuild)
 	r := testRun{
-		server: s, env: append(c.env(), grouptest.Variable+"=1"), flags: []string{"-p=2", "-parallel=8"},
+		server: s, env: append(c.env(), grouptest.Variable+"=1"),
+		// Each write waits for two disks, so a suite takes several times as long as with a single server.
+		flags:    []string{"-p=2", "-parallel=8", fmt.Sprintf("-timeout=%.0fm", 90*max(1, c.scale))},
 		packages: p.blackBoxSuites().within(commandSuites...).patterns(),
 	}
 	return []phase{
