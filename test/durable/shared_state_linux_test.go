@@ -319,7 +319,9 @@ func TestReplayDoesNotAcceptRevokedPasswords(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{})
 	g.Must(t, "ACL", "SETUSER", "app", "on", ">revoked")
-	g.Must(t, "EVAL", "for i = 1, 50000 do redis.call('SET', 'k', i) end", "0")
+	for range 50 { // one long script could cost the leader its role
+		g.Must(t, "EVAL", "for i = 1, 1000 do redis.call('SET', 'k', i) end", "0")
+	}
 	g.Must(t, "ACL", "SETUSER", "app", "resetpass", ">current")
 	n := g.Nodes[0]
 	awaitUsersFile(t, n, fmt.Sprintf("%x", sha256.Sum256([]byte("current"))))

@@ -69,6 +69,10 @@ func TestEviction(t *testing.T) {
 		}
 		batch = batch[1000:]
 	}
+	if m.InfoInt(t, "evicted_keys") == 0 {
+		t.Error("the master has evicted nothing")
+	}
+	m.Must(t, "CONFIG", "SET", "maxmemory", "0") // otherwise the comparison itself evicts keys
 	sameData(t, m, replica)
 }
 
