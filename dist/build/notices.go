@@ -48,7 +48,8 @@ func (b *builder) thirdPartyNotices(p platform) ([]byte, error) {
 // finds the notices of code that a module has copied from elsewhere. A dependency without a license file is an error.
 func (b *builder) licenseFiles(p platform) (map[string]string, error) {
 	const format = "{{with .Module}}{{.Path}}\t{{.Dir}}\t{{$.ImportPath}}{{end}}"
-	cmd := exec.Command("go", "list", "-buildvcs=false", "-deps", "-f", format, "./cmd/...")
+	// With a profile, the import paths of the packages that are compiled with it would have a suffix.
+	cmd := exec.Command("go", "list", "-buildvcs=false", "-pgo=off", "-deps", "-f", format, "./cmd/...")
 	cmd.Dir = b.root
 	cmd.Env = p.buildEnv()
 	cmd.Stderr = os.Stderr
