@@ -195,6 +195,8 @@ func TestFormerMasterHasTheOnlyCopy(t *testing.T) {
 	t.Run("cluster", func(t *testing.T) {
 		t.Parallel()
 		shard := deploytest.StartCluster(t, 1)[0]
+		// nodes.conf is the evidence that both belong to one shard, and a burst of changes is written with a delay.
+		wantReply(t, shard[0], "CLUSTER SAVECONFIG", "OK")
 		run(t, shard[0], shard[1], func() {
 			awaitInfo(t, shard[1], "role", "master")
 			wantReply(t, shard[1], "CLUSTER SAVECONFIG", "OK")
