@@ -157,6 +157,8 @@ func (ms *Membership) OpenCluster() error {
 		return err
 	}
 	m.state.TakeWork()
+	m.w.CloseGate() // the event loops are running, and read these fields after a process stall
+	defer m.w.OpenAndLeave()
 	slots := &engine.SlotMap{}
 	slots.Update(m.state.Layout())
 	if n, known := m.state.Source(); known && n != nil {
