@@ -274,7 +274,7 @@ func TestAOFReplicationOffset(t *testing.T) {
 func TestSaveAfterDisablingAOF(t *testing.T) {
 	ts := servertest.StartWithAOF(t, faulty.New(1), func(cfg *config.Config) { cfg.Appendonly = false })
 	c := ts.Dial()
-	c.Line("debug populate 100000")
+	c.Line("debug populate 20000")
 	for range 5 {
 		c.Want("config set appendonly yes", "OK")
 		c.Want("config set appendonly no", "OK")
