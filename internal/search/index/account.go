@@ -31,6 +31,10 @@ const (
 	idleBuffersDivisor = 16
 )
 
+// minLimit is the smallest limit from which the thresholds are derived. Below it, each few documents would become a
+// segment that is never merged, which costs more memory than it saves, and makes indexing quadratic.
+const minLimit = 512 << 10
+
 // minBufferBytes is the size up to which a write buffer is exempt from the limits on the total size of all buffers.
 const minBufferBytes = 4 << 10
 
@@ -74,6 +78,9 @@ func (u *usage) add(v usage, sign int64) {
 
 // SetLimit sets the server's memory limit in bytes (0 for no limit) and records whether the server is near the limit.
 func (a *Account) SetLimit(bytes int64, near bool) {
+	if bytes != 0 {
+		bytes = max(bytes, minLimit)
+	}
 	a.limit.Store(bytes)
 	a.nearLimit.Store(near)
 }

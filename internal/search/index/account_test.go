@@ -173,3 +173,21 @@ func TestBackpressure(t *testing.T) {
 		t.Errorf("the writer was resumed %d times", resumed)
 	}
 }
+
+func TestTinyLimitKeepsSegmentsFew(t *testing.T) {
+	const docs = 500
+	ix := New(testSchema)
+	defer ix.Close()
+	var account Account
+	account.SetLimit(1, true)
+	ix.SetAccount(&account)
+	for i := range docs {
+		putText(t, ix, fmt.Sprint(i), "a")
+	}
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	ix.mergeAndWait()
+	if n := len(ix.segments); n > docs/10 {
+		t.Errorf("%d documents are in %d segments", docs, n)
+	}
+}
