@@ -1,6 +1,9 @@
 package netpoll
 
-import "net"
+import (
+	"net"
+	"time"
+)
 
 // Conn is one connection. Except for the fields of Info, it may be used only on its loop's goroutine. After
 // Handler.Closed, its methods are safe to call and output is discarded.
@@ -20,6 +23,12 @@ type Conn struct {
 
 	// NeverHold exempts the connection's output from Loop.HoldOutput. The handler may set it in Open.
 	NeverHold bool
+
+	// DropAbandoned closes the connection, and drops its input, if the client gives up (see Hangup). It overrides
+	// IgnoreHangup. The handler may set it in Open, and must then call MayRun.
+	DropAbandoned bool
+	client        clientState
+	waitingSince  time.Duration // the Poll's uptime when the input began to wait for ResumeRead, or 0
 
 	loop *Loop
 	link link
@@ -74,6 +83,8 @@ type link interface {
 	descriptor() int
 	// hungUp implements Conn.HungUp.
 	hungUp() bool
+	// hangup describes the hangup of the peer, if there was one.
+	hangup() (Hangup, bool)
 	// setNoDelay sets TCP_NODELAY, if the socket supports it.
 	setNoDelay(on bool)
 }
@@ -244,8 +255,8 @@ func (c *Conn) CloseAfterReply() {
 }
 
 // HungUp asks the kernel whether the peer has closed or reset the connection, so it detects a hangup that the loop has
-// not seen yet. It is safe to call from any goroutine until Handler.Closed returns. It always returns false on systems
-// other than Linux.
+// not seen yet. It is safe to call from any goroutine until Handler.Closed returns. With the portable transport, it
+// knows only of the hangups of Relayed connections.
 func (c *Conn) HungUp() bool { return c.link.hungUp() }
 
 // Closing reports whether Close or CloseAfterReply has been called.

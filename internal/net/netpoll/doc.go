@@ -92,7 +92,8 @@
 //
 // [Conn.Close] immediately stops input and drops output. Handler.Closed is called, and the socket closed, only after
 // the current handler call returns, so the handler is never reentered. As in Redis, EOF closes a connection even while
-// it is paused; replies to earlier requests are written first.
+// it is paused; replies to earlier requests are written first. [Conn.DropAbandoned] also covers input that has
+// waited elsewhere (hangup.go).
 //
 // # Rejected alternatives
 //

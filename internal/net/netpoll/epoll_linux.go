@@ -181,6 +181,7 @@ func (f *fdConn) start() error {
 	if err := f.control(unix.EPOLL_CTL_ADD); err != nil {
 		return err
 	}
+	f.checkClient()
 	f.handleEvents(unix.EPOLLIN)
 	return nil
 }
@@ -253,15 +254,6 @@ func (f *fdConn) release() {
 	_, _, _ = syscall.RawSyscall(unix.SYS_CLOSE, uintptr(f.fd), 0, 0)
 }
 
-func (f *fdConn) hungUp() bool {
-	const hungUp = unix.POLLRDHUP | unix.POLLHUP | unix.POLLERR
-	request := unix.PollFd{Fd: int32(f.fd), Events: unix.POLLRDHUP}
-	var zeroTimeout unix.Timespec
-	n, _, _ := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&request)), 1,
-		uintptr(unsafe.Pointer(&zeroTimeout)), 0, 0, 0)
-	return n == 1 && request.Revents&hungUp != 0
-}
-
 func (f *fdConn) setNoDelay(on bool) {
 	v := 0
 	if on {
@@ -280,11 +272,14 @@ func (f *fdConn) handleEvents(ev uint32) {
 	}
 	f.unhandled |= ev &^ unix.EPOLLOUT
 	failed := f.unhandled & (unix.EPOLLHUP | unix.EPOLLERR)
+	if f.unhandled&unix.EPOLLRDHUP != 0 {
+		f.checkClient()
+	}
 	switch {
 	case f.unhandled&^unix.EPOLLOUT == 0:
 	case !f.paused && !f.finishing:
 		f.read()
-	case f.paused && f.ignoreHangup:
+	case f.paused && f.ignoreHangup && f.client != clientGaveUp:
 	case failed != 0:
 		f.Close(f.socketError())
 	case f.unhandled&unix.EPOLLRDHUP != 0 && !f.finishing:

@@ -54,6 +54,9 @@ func (l *Loop) deliver(c *Conn, data []byte, private bool) {
 		c.want = 0
 		n = l.handler.Data(c, data)
 		c.seen = len(data) - n
+		if c.DropAbandoned {
+			c.noteProgress(n)
+		}
 	}
 	rest := data[n:]
 	switch {

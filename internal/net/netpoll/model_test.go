@@ -15,8 +15,11 @@ type fakeLink struct {
 	sent []byte
 }
 
-func (f *fakeLink) start() error      { return nil }
-func (f *fakeLink) hungUp() bool      { return false }
+func (f *fakeLink) start() error { return nil }
+func (f *fakeLink) hungUp() bool { return false }
+
+func (f *fakeLink) hangup() (Hangup, bool) { return Hangup{}, false }
+
 func (f *fakeLink) updateReading()    {}
 func (f *fakeLink) inFlight() int     { return 0 }
 func (f *fakeLink) release()          {}

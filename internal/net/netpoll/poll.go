@@ -113,7 +113,12 @@ func (p *Poll) Adopt(nc net.Conn, data any) error {
 
 // AdoptAs is like Adopt, but the caller describes the connection, for example because it comes through a proxy.
 func (p *Poll) AdoptAs(nc net.Conn, info Info, data any) error {
-	l := p.pickLoop(int(p.nextLoop.Add(1) % uint32(len(p.loops))))
+	l := p.loops[p.nextLoop.Add(1)%uint32(len(p.loops))]
+	if _, ok := nc.(Relayed); ok { // it cannot migrate when the load rises
+		l.assigned.Add(1)
+	} else {
+		l = p.pickLoop(l.Index)
+	}
 	if l.Post(func() {
 		c := newConn(l, nc, info)
 		c.UserData = data

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"vermilion/internal/base/crash"
 )
@@ -18,6 +19,11 @@ const (
 	// streamWriteMax is the maximum number of bytes per Write. Conn.Unsent is updated only when a Write returns, so
 	// this limit makes it decrease steadily as the peer reads.
 	streamWriteMax = 64 << 10
+
+	// The kernel goes on sending the buffer of a closed socket. To the same effect, a closed Relayed connection goes on
+	// writing for up to lingerTimeout, if it has at most lingerMax bytes left.
+	lingerMax     = 4 << 20
+	lingerTimeout = 5 * time.Second
 )
 
 // stream is the portable transport, a connection over a net.Conn. Its reader goroutine and the loop take turns owning
@@ -31,6 +37,9 @@ type stream struct {
 	Conn
 	nc net.Conn
 
+	relayed   Relayed // nc, or nil if it is not of that type
+	confirmed bool    // see confirmClient
+
 	// buf, n and err hold the result of the last Read. The loop owns them from the reader's Post until the loop sends
 	// on grant. At all other times, the reader owns them.
 	buf []byte
@@ -39,11 +48,12 @@ type stream struct {
 
 	grant   chan struct{} // hands the read buffer back to the reader; capacity 1; closed by release
 	granted bool          // the reader owns the buffer; accessed only by the loop
-	sawEOF  bool          // EOF was read; close when all output is written
+	sawEOF  bool          // the input has ended
 
 	mu       sync.Mutex
-	queue    chunks // the writer takes the whole queue at once
-	writing  bool   // a writer goroutine runs
+	queue    chunks         // the writer takes the whole queue at once
+	writing  bool           // a writer goroutine runs
+	writer   sync.WaitGroup // that goroutine
 	unsent   atomic.Int64
 	released atomic.Bool
 	started  bool
@@ -52,12 +62,16 @@ type stream struct {
 func newStream(l *Loop, nc net.Conn, info Info) *Conn {
 	s := &stream{Conn: Conn{Info: info, loop: l}, nc: nc, grant: make(chan struct{}, 1)}
 	s.link = s
+	s.relayed, _ = nc.(Relayed)
 	return &s.Conn
 }
 
 func (s *stream) start() error {
 	s.buf = make([]byte, streamReadMin)
 	s.granted, s.started = true, true
+	if s.relayed != nil {
+		s.relayed.OnHangup(func() { s.loop.Post(s.handleHangup) })
+	}
 	s.loop.poll.done.Go(crash.Guarded(s.readAll))
 	return nil
 }
@@ -75,7 +89,20 @@ func (s *stream) descriptor() int {
 	return fd
 }
 
-func (s *stream) hungUp() bool { return false }
+func (s *stream) hungUp() bool {
+	if s.relayed == nil {
+		return false
+	}
+	_, ok := s.relayed.Hangup()
+	return ok
+}
+
+func (s *stream) hangup() (Hangup, bool) {
+	if s.relayed != nil {
+		return s.relayed.Hangup()
+	}
+	return untimed, s.sawEOF
+}
 
 func (s *stream) setNoDelay(on bool) {
 	if t, ok := s.nc.(*net.TCPConn); ok {
@@ -85,11 +112,17 @@ func (s *stream) setNoDelay(on bool) {
 
 // release closes the net.Conn in the background, because a TLS connection may block while it sends close_notify.
 func (s *stream) release() {
-	s.released.Store(true)
+	lingers := s.relayed != nil && s.unsent.Load() <= lingerMax
+	s.released.Store(!lingers)
 	close(s.grant)
 	s.loop.poll.done.Go(func() {
 		defer crash.Guard()
+		if lingers {
+			s.nc.SetWriteDeadline(time.Now().Add(lingerTimeout))
+			s.writer.Wait()
+		}
 		s.nc.Close()
+		s.writer.Wait()
 	})
 }
 
@@ -131,11 +164,8 @@ func (s *stream) deliver() {
 		s.take(s.buf[:s.n])
 	}
 	if s.err == io.EOF {
-		c.reportEOF()
-	}
-	// Defer the close while there is unsent output (the writer may not have started yet) or input still to deliver.
-	if s.err == io.EOF && (c.Unsent() > 0 || c.ignoreHangup || c.resumed) {
 		s.sawEOF = true
+		s.handleHangup()
 		return
 	}
 	if s.err != nil {
@@ -146,6 +176,25 @@ func (s *stream) deliver() {
 	// updateReading would hand s.buf back to the reader while the handler is still using it.
 	s.granted = false
 	s.updateReading()
+}
+
+// handleHangup closes the connection after its replies, once no more of its input is to run. The peer must have hung up.
+func (s *stream) handleHangup() {
+	if s.Closing() {
+		return
+	}
+	s.checkClient()
+	s.reportEOF()
+	switch {
+	case s.client == clientGaveUp, s.paused && !s.ignoreHangup:
+		s.sawEOF = true
+		s.CloseAfterReply()
+	case s.paused, !s.sawEOF:
+	case s.resumed: // the input has yet to be delivered
+		s.loop.Post(s.handleHangup)
+	default:
+		s.CloseAfterReply()
+	}
 }
 
 // take appends p to the unconsumed input and delivers that input, unless the connection is paused.
@@ -175,9 +224,8 @@ func (s *stream) take(p []byte) {
 // updateReading lets the reader continue if the handler accepts input. The reader also continues on a paused
 // connection, so that it can detect EOF, but only until pausedMax bytes are unconsumed.
 func (s *stream) updateReading() {
-	if s.sawEOF && !s.paused { // EOF was deferred; the earlier input is delivered first
-		s.loop.Post(s.finishIfDone)
-		return
+	if s.sawEOF || (s.paused && s.hungUp()) {
+		s.loop.Post(s.handleHangup)
 	}
 	if s.granted || !s.started || s.Closing() || (s.paused && s.InputLen() >= pausedMax) {
 		return
@@ -199,7 +247,7 @@ func (s *stream) send() {
 		s.writing = true
 		s.mu.Unlock()
 		if start {
-			s.loop.poll.done.Go(crash.Guarded(s.writeAll))
+			s.writer.Go(crash.Guarded(s.writeAll))
 		}
 	}
 	s.finishIfDone()
@@ -232,12 +280,12 @@ func (s *stream) writeAll() {
 	}
 }
 
-// finishIfDone acts once all output has been written. It closes the connection if EOF was read or CloseAfterReply was
-// called, and otherwise schedules any WhenSent callback.
+// finishIfDone acts once all output has been written. It closes the connection if CloseAfterReply was called, and
+// otherwise schedules any WhenSent callback.
 func (s *stream) finishIfDone() {
 	switch {
-	case s.closed || s.resumed || s.Unsent() != 0:
-	case s.sawEOF:
+	case s.closed || s.Unsent() != 0:
+	case s.finishing && s.sawEOF:
 		s.Close(io.EOF)
 	case s.finishing:
 		s.Close(nil)

@@ -37,7 +37,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		}
 		if l.Engine.Conditions.Any(IsLoading|NotLeader|LogFull|AwaitsReplicas) &&
 			(s.awaitsLoading(effective) || s.awaitsGroup(effective) || s.awaitsReplicas(effective)) {
-			s.postpone()
+			s.postponeForState()
 			return
 		} else if text := s.refuse(c, effective, p); text != "" {
 			l.Stats[row.ID].Rejected++
@@ -381,7 +381,7 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 	}
 	w.CloseGate()
 	if s.awaitsGroup(row) {
-		s.postpone()
+		s.postponeForState()
 		return ""
 	}
 	if text := s.recheck(c, row); text != "" {

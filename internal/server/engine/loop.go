@@ -224,6 +224,7 @@ func (e *Engine) Open(c *netpoll.Conn) {
 	userData := c.UserData // set for an outgoing connection, or by the TLS handshake
 	sess := newSession(l, c)
 	c.UserData = sess
+	c.DropAbandoned = e.InGroup()
 	l.add(sess)
 	l.clientMemory.Add(sess.memory)
 	switch userData := userData.(type) {
@@ -327,6 +328,9 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 		s.countInput(len(in) - c.InputSeen())
 		if s.overInputLimit(len(in)) {
 			consumed = len(in)
+			break
+		}
+		if c.DropAbandoned && !c.MayRun() {
 			break
 		}
 		l.begin(s, in)

@@ -241,8 +241,18 @@ func (s *Session) awaitWork() (done func()) {
 	}
 }
 
-// postponeAndKeepAlive is like postpone, but the command still runs if the client disconnects meanwhile.
+// postponeAndKeepAlive is like postpone, but the command still runs if the client disconnects meanwhile, unless
+// netpoll.Conn.DropAbandoned applies.
 func (s *Session) postponeAndKeepAlive() {
 	s.Conn.IgnoreHangup()
+	s.postpone()
+}
+
+// postponeForState postpones a command that waits for the state of the server or its Raft group. A healthy leader's
+// backpressure must not cut short a script that has closed its side of the connection.
+func (s *Session) postponeForState() {
+	if e := s.Loop.Engine; e.InGroup() && !e.Conditions.Any(NotLeader) {
+		s.Conn.IgnoreHangup()
+	}
 	s.postpone()
 }
