@@ -37,6 +37,9 @@ var faults = []fault{
 	{"terminate the leader", (*round).terminateLeader},
 	{"transfer the leadership", (*round).transferLeadership},
 	{"pause the leader", (*round).pauseLeader},
+	{"pause a follower", (*round).pauseFollower},
+	{"delay the messages of a follower", (*round).delayFollower},
+	{"stall the commands", (*round).stallCommands},
 	{"pause and isolate the leader", (*round).pauseAndIsolateLeader},
 	{"isolate the leader", (*round).isolateLeader},
 	{"isolate and kill the leader", (*round).isolateAndKillLeader},
@@ -55,7 +58,8 @@ var faults = []fault{
 	{"advance the clock of the leader", (*round).advanceLeadersClock},
 }
 
-// Histories are linearizable across failovers, and the nodes end up with the same data.
+// Histories are linearizable across failovers, no abandoned write overwrites a later one, and the nodes end up with
+// the same data.
 func TestFailovers(t *testing.T) {
 	t.Parallel()
 	wanted := cmp.Or(*failoversFlag, campaign.Size(t, 100))
@@ -69,7 +73,7 @@ func TestFailovers(t *testing.T) {
 	startAll(t, g)
 
 	var remaining []fault
-	var rounds, failovers, operations, unanswered int
+	var rounds, failovers, operations, unanswered, timeouts int
 	for failovers < wanted && !t.Failed() {
 		if len(remaining) == 0 {
 			remaining = shuffledFaults(t, rng)
@@ -80,6 +84,9 @@ func TestFailovers(t *testing.T) {
 		}
 		remaining = remaining[1:]
 		rounds++
+		for _, c := range r.workload.impatient {
+			timeouts += c.timeouts
+		}
 		for _, op := range r.workload.history {
 			operations++
 			if op.end == noReply {
@@ -87,8 +94,8 @@ func TestFailovers(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d rounds, %d with a failover; %d operations, %d of them writes without a reply",
-		rounds, failovers, operations, unanswered)
+	t.Logf("%d rounds, %d with a failover; %d operations, %d of them writes without a reply; %d timeouts",
+		rounds, failovers, operations, unanswered, timeouts)
 }
 
 // shuffledFaults returns the selected faults in random order.
@@ -132,6 +139,7 @@ func (r *round) run(f fault) (failedOver bool) {
 	for _, n := range g.Nodes {
 		r.workload.attach(n, r.rng)
 	}
+	r.workload.startImpatientWriters(slices.Clone(g.Nodes), r.rng)
 	r.awaitWrites(g.Nodes)
 	r.leader = g.AwaitLeader(t)
 	term := status(t, r.leader).Term

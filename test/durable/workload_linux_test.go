@@ -46,6 +46,8 @@ type workload struct {
 	stopped atomic.Bool
 	clients sync.WaitGroup
 
+	impatient []*impatientWriter
+
 	mu      sync.Mutex
 	history []operation
 	writes  map[string]int // acknowledged writes by node address
@@ -128,6 +130,9 @@ func (w *workload) readAll(g *grouptest.Group) {
 		op.result, _ = g.Must(w.t, "GET", key).Int()
 		op.end = w.clock.Add(1)
 		w.record(op)
+	}
+	for _, c := range w.impatient {
+		c.check(g.Must(w.t, "GET", c.key))
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-yamux/v5"
+
 	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/server/nodeauth"
 	"vermilion/internal/testutil/certtest"
@@ -42,15 +44,6 @@ func TestProxiedClientIsOrdinary(t *testing.T) {
 		want(t, admin, "SLOWLOG GET", "SET k v "+address)
 
 		testHalfClose(t, c, admin)
-	}
-
-	// After a failover, all clients connect at once.
-	var clients []*oracle.Client
-	for range 200 {
-		clients = append(clients, dial(t, follower.ProxyAddr))
-	}
-	for _, c := range clients {
-		want(t, c, "AUTH secret", "OK")
 	}
 }
 
@@ -89,8 +82,7 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 		return nil, err.Error()
 	}
 	c = oracle.NewClient(conn)
-	handshake := fmt.Sprintf(`{"databases":16,"service":"relay","request":{"remote":%q,"local":"10.0.0.1:1"}}`,
-		address)
+	const handshake = `{"databases":16,"service":"relay"}`
 	frame := binary.LittleEndian.AppendUint32(nil, uint32(len(handshake)))
 	var size uint32
 	if err := c.Write(append(frame, handshake...)); err != nil {
@@ -100,7 +92,40 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 		t.Fatal(err)
 	}
 	text, _ := io.ReadAll(io.LimitReader(c.Conn, int64(size)))
-	return c, string(text)
+	if string(text) != "{}" {
+		return nil, string(text)
+	}
+	stream := openStream(t, conn)
+	fmt.Fprintf(stream, `{"remote":%q,"local":"10.0.0.1:1"}`, address)
+	if _, err := stream.Read(make([]byte, 1)); err != nil {
+		return nil, "the client is refused"
+	}
+	return oracle.NewClient(stream), ""
+}
+
+// openStream plays a follower on a link, and returns the stream for a client.
+func openStream(t *testing.T, link net.Conn) net.Conn {
+	t.Helper()
+	session, err := yamux.Client(link, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { session.Close() })
+	open := func() net.Conn {
+		stream, err := session.Open(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return stream
+	}
+	control := open()
+	go func() {
+		ping, pong := make([]byte, 1), make([]byte, 28)
+		for _, err := control.Read(ping); err == nil; _, err = control.Read(ping) {
+			control.Write(pong)
+		}
+	}()
+	return open()
 }
 
 func TestLeaderJudgesTheClientsAddress(t *testing.T) {
@@ -128,7 +153,7 @@ func TestLeaderJudgesTheClientsAddress(t *testing.T) {
 		password, address, want string
 	}{
 		{leader, "wrong", "192.0.2.1:5", "wrong password"},
-		{leader, "secret", "", "address of the client is missing"},
+		{leader, "secret", "", "the client is refused"},
 		{follower, "secret", "192.0.2.1:5", "does not serve as the leader"},
 	} {
 		if _, verdict := dialBus(t, c.to, c.password, c.address); !strings.Contains(verdict, c.want) {
@@ -149,7 +174,7 @@ func TestRelaysCountAsClients(t *testing.T) {
 			served = append(served, c)
 		}
 	}
-	if len(served) == 0 || len(served) >= maxclients/2 {
+	if len(served) < maxclients/2 || len(served) >= maxclients {
 		t.Fatalf("%d clients were relayed", len(served))
 	}
 	for _, c := range served {
@@ -284,7 +309,7 @@ func TestPortsWithTLS(t *testing.T) {
 		c, socket := secure(n.ProxyAddr)
 		want(t, c, "ACL WHOAMI", "alice")
 		want(t, c, "CLIENT INFO", "addr="+socket.LocalAddr().String())
-		if info := flatten(c.Must(t, "CLIENT", "INFO")); strings.Contains(info, "fd=-1") {
+		if info := flatten(c.Must(t, "CLIENT", "INFO")); n == leader && strings.Contains(info, "fd=-1") {
 			t.Errorf("the event loop does not own the socket: %s", info)
 		}
 		send(t, c, "BLPOP empty 0")

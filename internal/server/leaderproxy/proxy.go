@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/net/netpoll"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/listen"
 )
@@ -17,9 +18,9 @@ import (
 type Bus interface {
 	// Encrypted reports whether new connections use TLS.
 	Encrypted() bool
-	// DialRelay opens a connection that the node at address passes to Proxy.Adopt. early holds the bytes that have been
-	// read beyond the handshake. The connection is closed when ctx is canceled.
-	DialRelay(ctx context.Context, address string, from Origin) (conn net.Conn, early []byte, err error)
+	// DialRelay opens a connection that the node at address passes to Proxy.ServeLink. The connection is closed when
+	// the node stops.
+	DialRelay(address string) (BusConn, error)
 }
 
 // Leader says where the clients of the proxy port are served. It is the zero value if there is no such node.
@@ -33,6 +34,15 @@ type route struct {
 	Leader
 	ctx context.Context // canceled when the next route has been published
 	end context.CancelFunc
+
+	dial atomic.Pointer[dial] // nil while no client has needed a link since the last one ended
+}
+
+// A dial is an attempt to open a link, whose result the clients share.
+type dial struct {
+	done chan struct{} // closed when one of the other fields is set
+	link *uplink
+	err  error
 }
 
 func newRoute(leader Leader) *route {
@@ -41,14 +51,9 @@ func newRoute(leader Leader) *route {
 	return r
 }
 
-const (
-	// leaderWaitTimeouts is the number of election timeouts for which a client waits for a leader. An election usually
-	// ends within two.
-	leaderWaitTimeouts = 4
-	// maxHandshakes limits the concurrent handshakes of one node. After a failover all clients reconnect at once, and a
-	// bus closes connections when more than 64 have not authenticated.
-	maxHandshakes = 8
-)
+// leaderWaitTimeouts is the number of election timeouts for which a client waits for a leader. An election usually ends
+// within two.
+const leaderWaitTimeouts = 4
 
 // Proxy serves the proxy port of a node, and the clients that other nodes relay to it.
 type Proxy struct {
@@ -58,16 +63,14 @@ type Proxy struct {
 	port    listen.ExtraPort
 
 	route      atomic.Pointer[route]
-	handshakes chan struct{} // a semaphore
-	lastWarned atomic.Int64  // time of the last warning, in Unix seconds
+	downlinks  sync.Map // the set of *downlink
+	closing    atomic.Bool
+	lastWarned atomic.Int64 // time of the last warning, in Unix seconds
 }
 
 // New returns a Proxy that knows no leader.
 func New(e *engine.Engine, bus Bus) *Proxy {
-	p := &Proxy{
-		engine: e, bus: bus, timeout: time.Duration(e.Cfg.RaftElectionTimeout) * time.Millisecond,
-		handshakes: make(chan struct{}, maxHandshakes),
-	}
+	p := &Proxy{engine: e, bus: bus, timeout: time.Duration(e.Cfg.RaftElectionTimeout) * time.Millisecond}
 	p.port = listen.ExtraPort{Ports: &e.Ports, Purpose: "Raft proxy", Encrypted: bus.Encrypted, Serve: p.serve}
 	p.route.Store(newRoute(Leader{}))
 	return p
@@ -76,8 +79,17 @@ func New(e *engine.Engine, bus Bus) *Proxy {
 // Listen opens raft-proxy-port, unless it is 0.
 func (p *Proxy) Listen() error { return p.port.Open(p.engine.Cfg.RaftProxyPort) }
 
-// Close closes the port. It waits until the relayed clients have received their outstanding replies.
-func (p *Proxy) Close() { p.port.Close() }
+// Close closes the port. It waits until the clients that are relayed by this node, or to it, have been sent their
+// outstanding replies. The event loops must still be running.
+func (p *Proxy) Close() {
+	p.closing.Store(true)
+	var draining sync.WaitGroup
+	for d := range p.downlinks.Range {
+		draining.Go(crash.Guarded(d.(*downlink).drain))
+	}
+	p.port.Close()
+	draining.Wait()
+}
 
 // SetLeader tells the proxy where to send clients. It does not block. Its calls must not be concurrent.
 func (p *Proxy) SetLeader(leader Leader) {
@@ -87,19 +99,15 @@ func (p *Proxy) SetLeader(leader Leader) {
 	}
 }
 
-var (
-	errNoLeader   = errors.New("there is no leader")
-	errMaxClients = errors.New("max number of clients reached")
-)
+var errNoLeader = errors.New("there is no leader")
 
 // serve connects a client of the proxy port to the leader, as soon as there is one.
 func (p *Proxy) serve(ctx context.Context, c listen.Client) {
 	waiting, cancel := context.WithTimeout(ctx, leaderWaitTimeouts*p.timeout)
 	defer cancel()
 	err := errNoLeader
-	for waiting.Err() == nil {
+	for {
 		r := p.route.Load()
-		var retry <-chan time.Time
 		switch {
 		case r.Local:
 			p.engine.AdoptClient(c, engine.ProxyPort)
@@ -109,58 +117,84 @@ func (p *Proxy) serve(ctx context.Context, c listen.Client) {
 			if err == nil {
 				return
 			}
-			retry = time.After(p.timeout / 4)
-		}
-		if errors.Is(err, errMaxClients) {
-			break
 		}
 		select {
-		case <-retry:
+		case <-time.After(p.retryDelay()):
 		case <-r.ctx.Done():
 		case <-waiting.Done():
 		}
+		// Even a script's commands are dropped here, because the waiting clients reach the leader in any order.
+		if waiting.Err() != nil || netpoll.HasHungUp(c.Conn) {
+			p.reject(c, err)
+			return
+		}
 	}
-	p.reject(c, err)
 }
+
+func (p *Proxy) retryDelay() time.Duration { return p.timeout / 4 }
 
 // relayTo serves a client through another node, until the relay ends. If it cannot connect before waiting is canceled,
 // it returns an error, and the caller remains the owner of the client.
 func (p *Proxy) relayTo(ctx, waiting context.Context, c listen.Client, r *route) error {
-	// The second socket counts as a client too, so that clients cannot take the file descriptors that the log needs.
-	ports, linkInfo := &p.engine.Ports, c.Info
-	if !ports.Reserve(&linkInfo) {
-		return errMaxClients
-	}
-	defer ports.Release(&linkInfo)
-	link, closeLink := context.WithCancel(context.Background())
-	defer closeLink()
-	stopWatchingRoute := context.AfterFunc(r.ctx, crash.Guarded(closeLink))
-	stopWatchingWait := context.AfterFunc(waiting, crash.Guarded(closeLink))
-	conn, early, err := p.dial(link, r.Address, c)
-	sameRoute, inTime := stopWatchingRoute(), stopWatchingWait()
-	switch {
-	case err != nil:
+	relay, err := p.connect(waiting, c, r)
+	if err != nil {
 		return fmt.Errorf("%s: %w", r.Address, err)
-	case !sameRoute || !inTime:
-		return errNoLeader
 	}
-	defer ports.Release(&c.Info)
-	relay := startRelay(c.Conn, conn, early)
+	defer p.engine.Ports.Release(&c.Info)
+	relay.start()
 	p.watch(ctx, relay, r)
 	relay.finish()
 	return nil
 }
 
-// dial opens the connection that relays a client.
-func (p *Proxy) dial(ctx context.Context, address string, c listen.Client) (conn net.Conn, early []byte, err error) {
+// connect returns a relay on the link of a route. It fails when ctx is canceled or the route ends.
+func (p *Proxy) connect(ctx context.Context, c listen.Client, r *route) (*relay, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(r.ctx, crash.Guarded(cancel))
+	defer stop()
+	d := p.dialOf(r)
 	select {
-	case p.handshakes <- struct{}{}:
-		defer func() { <-p.handshakes }()
+	case <-d.done:
 	case <-ctx.Done():
-		return nil, nil, ctx.Err()
+		return nil, errors.New("it has not answered")
+	}
+	if d.err != nil {
+		return nil, d.err
 	}
 	from := Origin{Remote: c.Info.Remote, Local: c.Info.Local, TLS: c.Info.TLS, Names: c.Names}
-	return p.bus.DialRelay(ctx, address, from)
+	return d.link.connect(ctx, c.Conn, from)
+}
+
+// dialOf returns the dial of a route, and starts one if there is none.
+func (p *Proxy) dialOf(r *route) *dial {
+	for {
+		if d := r.dial.Load(); d != nil {
+			return d
+		}
+		if d := (&dial{done: make(chan struct{})}); r.dial.CompareAndSwap(nil, d) {
+			go crash.Guarded(func() { p.runLink(r, d) })()
+			return d
+		}
+	}
+}
+
+// runLink opens a link, and returns when it has ended.
+func (p *Proxy) runLink(r *route, d *dial) {
+	defer r.dial.Store(nil)
+	conn, err := p.bus.DialRelay(r.Address)
+	if err == nil {
+		d.link, err = newUplink(conn)
+	}
+	d.err = err
+	close(d.done)
+	if err != nil {
+		time.Sleep(p.retryDelay() / 2) // a crowd of clients must not cause a crowd of handshakes
+		return
+	}
+	stop := context.AfterFunc(r.ctx, crash.Guarded(d.link.retire))
+	defer stop()
+	d.link.answerPings()
 }
 
 // watch returns when a relay that began with the route r has ended, or has been told to end.
@@ -195,10 +229,7 @@ func (p *Proxy) watch(ctx context.Context, relay *relay, r *route) {
 // reject disconnects a client that cannot be served. The client has not authenticated, so only the log has the details.
 func (p *Proxy) reject(c listen.Client, cause error) {
 	defer p.engine.Ports.Release(&c.Info)
-	reply := "-MASTERDOWN The Raft group has no leader that this node can reach. No command was executed.\r\n"
-	if errors.Is(cause, errMaxClients) {
-		reply = "-ERR " + cause.Error() + "\r\n"
-	}
+	const reply = "-MASTERDOWN The Raft group has no leader that this node can reach. No command was executed.\r\n"
 	if now := time.Now().Unix(); p.lastWarned.Swap(now) != now {
 		p.engine.Log.Warningf("Can't relay the client %s to the leader: %v", c.Info.RemoteAddr(), cause)
 	}

@@ -1,20 +1,26 @@
 package leaderproxy
 
 import (
-	"bytes"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
+	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/libp2p/go-yamux/v5"
+
 	"vermilion/internal/base/crash"
+	"vermilion/internal/net/netpoll"
 )
 
 const (
-	// bufferSize is the number of bytes that a relay holds for each direction. It reads no more until it has written
-	// them, so a slow reader exerts backpressure as it does without a relay.
-	bufferSize = 16 << 10
+	// A relay has a buffer for each direction. It reads no more until it has written the buffer, so a slow reader
+	// exerts backpressure as it does without a relay.
+	minBufferSize = 2 << 10
+	maxBufferSize = 32 << 10
 	// drainTimeout is how long a relay that has been told to end may go on forwarding replies.
 	drainTimeout = 5 * time.Second
 	// stallTimeout is how long a client may refuse to read its replies. The relay cannot notice meanwhile that the
@@ -28,33 +34,94 @@ const (
 //
 // It ignores the errors of its connections, because each of them just ends one direction, which the peer then notices.
 type relay struct {
-	client, leader net.Conn
-	maxSilence     atomic.Int64 // the longest wait for a reply, as a time.Duration; 0 for no limit
+	client net.Conn
+	link   *uplink
+	leader *yamux.Stream
+
+	maxSilence atomic.Int64 // the longest wait for a reply, as a time.Duration; 0 for no limit
+	activeAt   atomic.Int64 // the value of link.pings when input was last forwarded
+	reported   sync.Once    // the client's hangup
+	gaveUp     atomic.Bool  // see netpoll.Hangup
 
 	requestsEnded, repliesEnded chan struct{}
 }
 
-// startRelay starts to copy. early holds the first bytes from the leader.
-func startRelay(client, leader net.Conn, early []byte) *relay {
-	r := &relay{client: client, leader: leader, requestsEnded: make(chan struct{}), repliesEnded: make(chan struct{})}
+func newRelay(client net.Conn, link *uplink, leader *yamux.Stream) *relay {
+	return &relay{
+		client: client, link: link, leader: leader,
+		requestsEnded: make(chan struct{}), repliesEnded: make(chan struct{}),
+	}
+}
+
+// start starts to copy.
+func (r *relay) start() {
 	go func() {
 		defer crash.Guard()
 		defer close(r.requestsEnded)
-		forward(leader, client)
-		closeWrite(leader)
+		if err := forward(requestWriter{r}, r.client); !errors.Is(err, os.ErrDeadlineExceeded) { // see stopRequests
+			r.reportHangup()
+		}
+		closeWrite(r.leader)
 	}()
 	go func() {
 		defer crash.Guard()
 		defer close(r.repliesEnded)
-		forward(replyWriter{r}, io.MultiReader(bytes.NewReader(early), replyReader{r}))
+		_ = forward(replyWriter{r}, replyReader{r})
 	}()
-	return r
 }
 
-// forward copies until an error or the end of src. io.Copy would use splice(2), whose pipes take four more file
-// descriptors per relay.
-func forward(dst io.Writer, src io.Reader) {
-	_, _ = io.CopyBuffer(struct{ io.Writer }{dst}, struct{ io.Reader }{src}, make([]byte, bufferSize))
+// forward copies until an error or the end of src. Its buffer grows with the reads, because most clients are idle or
+// send small commands.
+func forward(dst io.Writer, src io.Reader) error {
+	for buf := make([]byte, minBufferSize); ; {
+		n, err := src.Read(buf)
+		if n > 0 { // an error of the read recurs, unless it has only concerned the flow control of a link that has ended
+			_, err = dst.Write(buf[:n])
+		}
+		if err != nil {
+			return err
+		}
+		if n == len(buf) && n < maxBufferSize {
+			buf = make([]byte, 4*n)
+		}
+	}
+}
+
+// requestWriter writes to the leader, unless the client has given up.
+type requestWriter struct{ *relay }
+
+var errGaveUp = errors.New("the client has given up")
+
+// Write implements io.Writer. It keeps watching the client while the leader does not read.
+func (r requestWriter) Write(p []byte) (written int, err error) {
+	for {
+		r.activeAt.Store(r.link.pings.Load())
+		r.checkClient()
+		if r.gaveUp.Load() {
+			return written, errGaveUp
+		}
+		_ = r.leader.SetWriteDeadline(time.Now().Add(netpoll.ShortestTimeout / 2))
+		n, err := r.leader.Write(p[written:])
+		written += n
+		if !errors.Is(err, yamux.ErrTimeout) {
+			return written, err
+		}
+	}
+}
+
+// checkClient tells the leader if the client has hung up.
+func (r *relay) checkClient() {
+	if netpoll.HasHungUp(r.client) {
+		r.reportHangup()
+	}
+}
+
+func (r *relay) reportHangup() {
+	r.reported.Do(func() {
+		h := netpoll.DescribeHangup(r.client)
+		r.gaveUp.Store(h.GaveUp())
+		r.link.send(report{r.leader.StreamID(), h})
+	})
 }
 
 // replyReader reads from the leader, within relay.maxSilence.
@@ -63,7 +130,7 @@ type replyReader struct{ *relay }
 // Read implements io.Reader.
 func (r replyReader) Read(p []byte) (int, error) {
 	if limit := time.Duration(r.maxSilence.Load()); limit != 0 {
-		r.leader.SetReadDeadline(time.Now().Add(limit))
+		_ = r.leader.SetReadDeadline(time.Now().Add(limit))
 	}
 	return r.leader.Read(p)
 }
@@ -80,7 +147,7 @@ func (r replyWriter) Write(p []byte) (int, error) {
 // limitSilence makes the relay end once the leader has sent nothing for the given time.
 func (r *relay) limitSilence(limit time.Duration) {
 	r.maxSilence.Store(int64(limit))
-	r.leader.SetReadDeadline(time.Now().Add(limit))
+	_ = r.leader.SetReadDeadline(time.Now().Add(limit))
 }
 
 // stopRequests makes the leader see the end of the client's input. The leader then sends the replies to the commands
@@ -95,9 +162,11 @@ func (r *relay) finish() {
 		r.client.Close()
 	}
 	r.stopRequests()
-	r.leader.Close()
+	closeWrite(r.client) // first, because the link may be stuck
+	_ = r.leader.Reset()
 	<-r.repliesEnded
 	<-r.requestsEnded
+	r.link.remove(r)
 	closeGracefully(r.client)
 }
 
@@ -110,8 +179,7 @@ func closeGracefully(conn net.Conn) {
 	conn.Close()
 }
 
-// closeWrite half-closes a connection. For TLS it also half-closes the socket, because the leader does not read from a
-// blocked client, and would not notice the alert.
+// closeWrite half-closes a connection. For TLS it also half-closes the socket.
 func closeWrite(conn net.Conn) {
 	if c, ok := conn.(interface{ CloseWrite() error }); ok {
 		_ = c.CloseWrite() // fails if the connection has ended

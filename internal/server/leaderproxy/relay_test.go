@@ -1,17 +1,77 @@
 package leaderproxy
 
 import (
+	"io"
 	"net"
+	"net/netip"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
-func TestRelayEndsIfTheClientDoesNotRead(t *testing.T) {
-	synctest.Test(t, func(*testing.T) {
-		_, fromClient := net.Pipe()
-		toLeader, _ := net.Pipe()
-		r := startRelay(fromClient, toLeader, []byte("+OK\r\n"))
-		<-r.repliesEnded // a deadlock fails the test
-		r.finish()
+type pipe struct{ net.Conn }
+
+func (p pipe) Close() { p.Conn.Close() }
+
+// startTestRelay relays one client over a link in memory. It returns both ends of the client's connection.
+func startTestRelay(t *testing.T) (r *relay, client net.Conn, onLeader *relayedClient) {
+	t.Helper()
+	a, b := net.Pipe()
+	down, err := newDownlink(pipe{a})
+	if err != nil {
+		t.Fatal(err)
+	}
+	up, err := newUplink(pipe{b})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { up.session.Close() })
+	admitted := make(chan *relayedClient, 1)
+	go up.answerPings()
+	go down.serve(time.Second, func(c *relayedClient) {
+		if _, err := readOrigin(c); err != nil {
+			t.Error(err)
+		}
+		c.Write([]byte{accepted})
+		admitted <- c
 	})
+	client, fromClient := net.Pipe()
+	address := netip.MustParseAddrPort("192.0.2.1:5")
+	r, err = up.connect(t.Context(), fromClient, Origin{Remote: address, Local: address})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.start()
+	return r, client, <-admitted
+}
+
+func TestRelay(t *testing.T) {
+	// yamux reuses timers, which cannot leave their bubble, so both cases share one.
+	synctest.Test(t, func(t *testing.T) {
+		testClientThatDoesNotRead(t)
+		testRepliesOutliveTheLeader(t)
+	})
+}
+
+func testClientThatDoesNotRead(t *testing.T) {
+	r, _, onLeader := startTestRelay(t)
+	io.WriteString(onLeader, "+OK\r\n")
+	select {
+	case <-r.repliesEnded:
+	case <-time.After(2 * stallTimeout):
+		t.Error("the relay has not ended")
+	}
+	r.finish()
+}
+
+func testRepliesOutliveTheLeader(t *testing.T) {
+	const size = 250 << 10
+	r, client, onLeader := startTestRelay(t)
+	onLeader.Write(make([]byte, size))
+	onLeader.Close()
+	onLeader.link.drain()
+	go r.finish()
+	if n, err := io.Copy(io.Discard, client); n != size {
+		t.Errorf("the client has got %d of %d bytes: %v", n, size, err)
+	}
 }

@@ -41,10 +41,8 @@ func (b *Bus) serve(conn net.Conn, endHandshake func()) error {
 		return err
 	}
 	err = b.dispatch(c, h)
-	if !c.detached {
-		_ = c.writeVerdict(err) // the other node need not wait for it
-		c.Close()
-	}
+	_ = c.writeVerdict(err) // the other node need not wait for it
+	c.Close()
 	return err
 }
 

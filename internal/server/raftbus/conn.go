@@ -82,8 +82,7 @@ type Conn struct {
 	in    *bufio.Reader
 	frame []byte // reused for each frame that is read
 
-	request  json.RawMessage // of the node that has dialed
-	detached bool            // see AcceptDetached
+	request json.RawMessage // of the node that has dialed
 }
 
 func (b *Bus) newConn(l *link, secured net.Conn) *Conn {
@@ -104,12 +103,11 @@ func (c *Conn) Close() {
 	c.link.close()
 }
 
-// detach returns the TLS connection, without its deadlines.
-func (c *Conn) detach() net.Conn {
-	c.detached = true
-	_ = c.wire.SetDeadline(time.Time{}) // the next read reports a closed connection
-	return c.wire.Conn
-}
+// LocalAddr returns the address of this end.
+func (c *Conn) LocalAddr() net.Addr { return c.wire.LocalAddr() }
+
+// RemoteAddr returns the address of the other end.
+func (c *Conn) RemoteAddr() net.Addr { return c.wire.RemoteAddr() }
 
 // WriteFrame writes a frame.
 func (c *Conn) WriteFrame(payload []byte) error {

@@ -1,7 +1,6 @@
 package raftbus
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,23 +36,6 @@ func (b *Bus) Dial(ctx context.Context, to Target, service string, request any) 
 	c.wire.batcher = batcher
 	b.links.add(l)
 	return c, nil
-}
-
-// DialDetached is like Dial, but returns a TLS connection that lies directly on its socket, has no deadlines, and is
-// not watched by the bus. early holds the bytes that have been read beyond the verdict.
-func (b *Bus) DialDetached(
-	ctx context.Context, to Target, service string, request any,
-) (conn net.Conn, early []byte, err error) {
-	l, err := b.connect(ctx, to.Address)
-	if err != nil {
-		return nil, nil, err
-	}
-	c, err := b.open(ctx, l, to.ID, service, request)
-	if err != nil {
-		return nil, nil, err
-	}
-	early, _ = c.in.Peek(c.in.Buffered()) // cannot fail
-	return c.detach(), bytes.Clone(early), nil
 }
 
 // open logs in on a new link and asks for a service. It closes the link if that fails.

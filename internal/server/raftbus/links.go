@@ -44,7 +44,7 @@ func (l *link) close() {
 // reaches reports whether the link may carry what is meant for the node with an ID, or for any node if that is 0.
 func (l *link) reaches(id uint64) bool { return id == 0 || l.peer.ID == id }
 
-// links holds the open links, except for the detached ones.
+// links holds the open links.
 type links struct {
 	mu   sync.Mutex // leaf lock
 	list []*link    // never modified in place

@@ -2,9 +2,7 @@ package raftbus
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"net"
 )
 
 // Messages is the service for the messages of package raftgroup. They travel in one direction only, so each node dials
@@ -57,16 +55,4 @@ func (c *Conn) Request(v any) error { return json.Unmarshal(c.request, v) }
 func (c *Conn) Accept() error {
 	c.bus.links.add(c.link)
 	return c.writeVerdict(nil)
-}
-
-// AcceptDetached is like Accept, but the caller becomes the owner of the connection, which the bus no longer watches.
-func (c *Conn) AcceptDetached() (net.Conn, error) {
-	if c.in.Buffered() != 0 {
-		return nil, errors.New("input has arrived before the verdict")
-	}
-	if err := c.writeVerdict(nil); err != nil {
-		return nil, err
-	}
-	c.link.ignoreCancel()
-	return c.detach(), nil
 }

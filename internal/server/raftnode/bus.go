@@ -33,7 +33,7 @@ func (g *Group) initBus() {
 		return nil
 	}, "tls-replication")
 	g.bus.Handle(snapshotService, raftbus.LoggedIn, g.receiveSnapshot)
-	g.bus.Handle(relayService, raftbus.LoggedIn, g.adoptRelay)
+	g.bus.Handle(relayService, raftbus.LoggedIn, g.serveRelay)
 	g.bus.Handle(applyService, raftbus.Members, g.receiveRequest)
 }
 

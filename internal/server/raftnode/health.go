@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"fmt"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/leaderproxy"
 	"vermilion/internal/server/raftbus"
 )
 
@@ -109,13 +107,11 @@ func (h *health) links() (links []linkTarget) {
 // check opens and closes a link, and records the result in c.
 func (h *health) check(l linkTarget, c *linkCheck) {
 	g := h.group
-	service, request := raftbus.Messages, any(nil)
+	service := raftbus.Messages
 	if l.relay {
-		local := netip.AddrPortFrom(netip.IPv6Loopback(), uint16(g.cfg.RaftProxyPort))
 		service = relayService
-		request = leaderproxy.Origin{Remote: local, Local: local, TLS: g.bus.Encrypted(), Probe: true}
 	}
-	conn, err := g.bus.Dial(g.ctx, raftbus.Target{Address: l.address, ID: l.node}, service, request)
+	conn, err := g.bus.Dial(g.ctx, raftbus.Target{Address: l.address, ID: l.node}, service, nil)
 	if err != nil {
 		c.failures++
 		c.err = err

@@ -1,9 +1,6 @@
 package raftnode
 
 import (
-	"context"
-	"net"
-
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/leaderproxy"
@@ -36,8 +33,8 @@ func (g *Group) proxyTarget(s *timedState) leaderproxy.Leader {
 func (h busHost) Encrypted() bool { return h.bus.Encrypted() }
 
 // DialRelay implements leaderproxy.Bus.
-func (h busHost) DialRelay(ctx context.Context, address string, from leaderproxy.Origin) (net.Conn, []byte, error) {
-	return h.bus.DialDetached(ctx, h.leaderAt(address), relayService, from)
+func (h busHost) DialRelay(address string) (leaderproxy.BusConn, error) {
+	return h.bus.Dial(h.ctx, h.leaderAt(address), relayService, nil)
 }
 
 // leaderAt returns the target for an address. It has the ID of the leader if that is still there.
@@ -51,18 +48,13 @@ func (g *Group) leaderAt(address string) raftbus.Target {
 	return raftbus.Target{Address: address}
 }
 
-// adoptRelay is the other side of DialRelay. The connection becomes that of a client.
-func (g *Group) adoptRelay(c *raftbus.Conn) error {
-	var from leaderproxy.Origin
-	if err := c.Request(&from); err != nil {
+// serveRelay is the other side of DialRelay.
+func (g *Group) serveRelay(c *raftbus.Conn) error {
+	if err := g.proxy.CheckLeading(); err != nil {
 		return err
 	}
-	if err := g.proxy.Check(from); err != nil {
+	if err := c.Accept(); err != nil {
 		return err
 	}
-	conn, err := c.AcceptDetached()
-	if err == nil {
-		g.proxy.Adopt(conn, from)
-	}
-	return err
+	return g.proxy.ServeLink(c)
 }

@@ -1,0 +1,150 @@
+package leaderproxy
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/libp2p/go-yamux/v5"
+
+	"vermilion/internal/base/crash"
+)
+
+// uplink is the follower's end of a link.
+type uplink struct {
+	session *yamux.Session
+	pings   atomic.Int64 // number of pings received
+
+	sending sync.Mutex // held while writing to control
+	control *yamux.Stream
+
+	mu      sync.Mutex
+	relays  map[*relay]bool
+	retired bool // the link takes no more clients, and closes after the last one
+}
+
+// newUplink becomes the owner of conn.
+func newUplink(conn BusConn) (*uplink, error) {
+	batching := newBatchingConn(conn)
+	session, err := yamux.Client(batching, muxConfig(), nil)
+	if err != nil {
+		batching.Close()
+		return nil, err
+	}
+	control, err := session.OpenStream(context.Background())
+	if err != nil {
+		session.Close()
+		return nil, err
+	}
+	return &uplink{session: session, control: control, relays: map[*relay]bool{}}, nil
+}
+
+// answerPings returns when the link has ended.
+func (u *uplink) answerPings() {
+	defer u.session.Close()
+	for message := make([]byte, 1); ; {
+		if _, err := io.ReadFull(u.control, message); err != nil {
+			return
+		}
+		// After a stall of this process, a relay may forward input before it notices the hangup. The stall may also
+		// have come just before the previous pong.
+		for _, r := range u.activeSince(u.pings.Add(1) - 2) {
+			r.checkClient()
+		}
+		u.send(report{})
+	}
+}
+
+// activeSince returns the relays that have forwarded input since the ping with the given number.
+func (u *uplink) activeSince(ping int64) (active []*relay) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for r := range u.relays {
+		if r.activeAt.Load() >= ping {
+			active = append(active, r)
+		}
+	}
+	return active
+}
+
+func (u *uplink) send(r report) {
+	u.sending.Lock()
+	defer u.sending.Unlock()
+	_ = binary.Write(u.control, binary.LittleEndian, r) // fails if the link has ended
+}
+
+var errNotServing = errors.New("it does not serve as the leader")
+
+// connect returns a relay that the leader has accepted, and that has yet to be started. It gives up when ctx is
+// canceled.
+func (u *uplink) connect(ctx context.Context, client net.Conn, from Origin) (*relay, error) {
+	stream, err := u.session.OpenStream(context.Background()) // yamux would leak a stream whose opening is canceled
+	if err != nil {
+		u.session.Close()
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, crash.Guarded(func() { _ = stream.SetDeadline(time.Now()) }))
+	err = introduce(stream, from)
+	r := newRelay(client, u, stream)
+	if inTime := stop(); err == nil && !(inTime && u.add(r)) {
+		err = errNoLeader
+	}
+	if err != nil {
+		_ = stream.Reset() // cannot fail
+		return nil, err
+	}
+	return r, nil
+}
+
+// introduce describes a client to the leader, and waits for the acceptance.
+func introduce(stream io.ReadWriter, from Origin) error {
+	text, err := json.Marshal(from)
+	if err != nil {
+		return err
+	}
+	if _, err := stream.Write(text); err != nil {
+		return fmt.Errorf("introducing the client: %w", err)
+	}
+	_, err = io.ReadFull(stream, make([]byte, 1))
+	if errors.Is(err, io.EOF) {
+		return errNotServing
+	}
+	return err
+}
+
+// add registers a relay, and returns false instead if the link is retired.
+func (u *uplink) add(r *relay) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if !u.retired {
+		u.relays[r] = true
+	}
+	return !u.retired
+}
+
+func (u *uplink) remove(r *relay) {
+	u.mu.Lock()
+	delete(u.relays, r)
+	unused := u.retired && len(u.relays) == 0
+	u.mu.Unlock()
+	if unused {
+		u.session.Close()
+	}
+}
+
+func (u *uplink) retire() {
+	u.mu.Lock()
+	u.retired = true
+	unused := len(u.relays) == 0
+	u.mu.Unlock()
+	if unused {
+		u.session.Close()
+	}
+}

@@ -1,0 +1,154 @@
+//go:build linux
+
+package groupports
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+// giveUp sets a key on each connection, waits as for a timeout, and hangs up. It only half-closes the connections,
+// which looks the same to the server, so that awaitEnd can tell when the server is done with them.
+func giveUp(value string, clients ...*oracle.Client) {
+	for i, c := range clients {
+		c.Send("SET", fmt.Sprint("abandoned:", i), value) // fails if the server has closed the connection already
+	}
+	time.Sleep(500 * time.Millisecond)
+	for _, c := range clients {
+		c.Conn.(*net.TCPConn).CloseWrite()
+	}
+}
+
+func awaitEnd(t *testing.T, clients ...*oracle.Client) {
+	t.Helper()
+	for _, c := range clients {
+		c.Conn.SetReadDeadline(time.Now().Add(c.Timeout))
+		if _, err := io.Copy(io.Discard, c.Conn); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatal("the server has not closed the connection")
+		}
+	}
+}
+
+func TestAbandonedCommandsDoNotRun(t *testing.T) {
+	t.Parallel()
+	g, leader, follower := startSteady(t, grouptest.Options{Relayed: true, Args: []string{"--io-threads", "2"}})
+	established := func(address string) *oracle.Client {
+		c := dial(t, address)
+		want(t, c, "PING", "PONG")
+		return c
+	}
+	check := func(where string, clients []*oracle.Client) {
+		t.Helper()
+		awaitEnd(t, clients...)
+		if keys := flatten(g.Must(t, "KEYS", "*")); keys != "" {
+			t.Errorf("commands have run after waiting %s: %s", where, keys)
+			g.Must(t, "FLUSHALL")
+		}
+		leader = g.AwaitHealthy(t)
+		follower = g.Others(leader)[0]
+	}
+
+	clients := []*oracle.Client{established(follower.ProxyAddr)}
+	follower.Pause(t)
+	clients = append(clients, dial(t, follower.ProxyAddr))
+	giveUp("v", clients...)
+	follower.Resume(t)
+	check("on a suspended follower", clients)
+
+	clients = []*oracle.Client{established(follower.ProxyAddr)}
+	g.Block(follower, leader)
+	giveUp("v", clients...)
+	g.Heal()
+	check("in the network", clients)
+
+	clients = []*oracle.Client{established(leader.Addr), established(follower.ProxyAddr)}
+	leader.Pause(t)
+	clients = append(clients, dial(t, leader.Addr), dial(t, leader.ProxyAddr))
+	giveUp("v", clients...)
+	leader.Resume(t)
+	check("on a suspended leader", clients)
+
+	clients = []*oracle.Client{established(leader.Addr), established(follower.ProxyAddr)}
+	g.Must(t, "CLIENT", "PAUSE", "600000", "WRITE")
+	giveUp(strings.Repeat("v", 200<<10), clients...)
+	awaitEnd(t, clients...)
+	g.Must(t, "CLIENT", "UNPAUSE")
+	check("for a pause", clients)
+
+	third := g.Others(leader, follower)[0]
+	third.Pause(t)
+	leader.Kill(t)
+	clients = []*oracle.Client{dial(t, follower.ProxyAddr)}
+	giveUp("v", clients...)
+	third.Resume(t)
+	leader.Start(t)
+	check("for an election", clients)
+}
+
+// A script sends its commands and closes its side without waiting.
+func TestScriptsMayCloseTheirSide(t *testing.T) {
+	t.Parallel()
+	g, leader, follower := startSteady(t, grouptest.Options{})
+	const commands = 3000
+	for _, address := range []string{leader.Addr, leader.ProxyAddr, follower.ProxyAddr} {
+		c := dial(t, address)
+		if err := c.Write(bytes.Repeat(oracle.AppendCommand(nil, "INCR", address), commands)); err != nil {
+			t.Fatal(err)
+		}
+		c.Conn.(*net.TCPConn).CloseWrite()
+		for i := range commands {
+			wantNext(t, c, strconv.Itoa(i+1))
+		}
+		wantClosed(t, c)
+		g.Must(t, "DEL", address)
+	}
+}
+
+func TestDeadFollowerSwallowsNoJobs(t *testing.T) {
+	t.Parallel()
+	_, leader, follower := startSteady(t, grouptest.Options{})
+	admin := leader.Client(t)
+	send(t, dial(t, follower.ProxyAddr), "BRPOP jobs 0")
+	oracle.Eventually(t, "a blocked client", func() bool { return admin.Info(t, "blocked_clients") == "1" })
+	follower.Pause(t)
+	defer follower.Resume(t)
+	oracle.Eventually(t, "no blocked client", func() bool { return admin.Info(t, "blocked_clients") == "0" })
+	admin.Must(t, "LPUSH", "jobs", "a")
+	want(t, admin, "LLEN jobs", "1")
+}
+
+func TestClientsShareOneLink(t *testing.T) {
+	t.Parallel()
+	g, _, follower := startSteady(t, grouptest.Options{Relayed: true})
+	// One client does not read its replies, and the leader does not read the commands of another.
+	slow, blocked := dial(t, follower.ProxyAddr), dial(t, follower.ProxyAddr)
+	slow.Must(t, "SETRANGE", "large", "1000000", "x")
+	for range 20 {
+		send(t, slow, "GET large")
+	}
+	send(t, blocked, "BLPOP empty 0")
+	go blocked.Send("ECHO", strings.Repeat("x", 1<<20))
+
+	g.RefuseNewConnections()
+	defer g.Heal()
+	var crowd []*oracle.Client
+	for range 300 {
+		c := dial(t, follower.ProxyAddr)
+		send(t, c, "PING")
+		crowd = append(crowd, c)
+	}
+	for _, c := range crowd {
+		wantNext(t, c, "PONG")
+	}
+}
