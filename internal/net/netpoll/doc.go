@@ -62,7 +62,7 @@
 // connection passed to [Poll.Adopt] is not a TCP socket.
 //
 // This transport has two goroutines per connection: a reader that hands each read to the loop and waits until it is
-// consumed, and a writer that runs while there is output. It behaves differently from epoll in two ways: an idle
+// consumed, and a writer that takes the queued output. It behaves differently from epoll in two ways: an idle
 // connection has a 4 KiB read buffer, and a paused connection detects a hangup only while less than 64 KiB are unread.
 //
 // # TLS

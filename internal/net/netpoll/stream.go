@@ -32,7 +32,7 @@ const (
 //	reader: Read -> Post(deliver) -> wait for grant -> Read ...
 //	loop:            deliver: call Data, then grant, unless the handler paused
 //
-// A writer goroutine runs while there is output.
+// A writer goroutine starts with the first output. It then stays, because a new one would have to grow its stack again.
 type stream struct {
 	Conn
 	nc net.Conn
@@ -51,9 +51,9 @@ type stream struct {
 	sawEOF  bool          // the input has ended
 
 	mu       sync.Mutex
-	queue    chunks         // the writer takes the whole queue at once
-	writing  bool           // a writer goroutine runs
-	writer   sync.WaitGroup // that goroutine
+	queue    chunks        // the writer takes the whole queue at once
+	wake     chan struct{} // tells the writer of new output; capacity 1; nil until it starts; closed by release
+	writer   sync.WaitGroup
 	unsent   atomic.Int64
 	released atomic.Bool
 	started  bool
@@ -115,6 +115,9 @@ func (s *stream) release() {
 	lingers := s.relayed != nil && s.unsent.Load() <= lingerMax
 	s.released.Store(!lingers)
 	close(s.grant)
+	if s.wake != nil {
+		close(s.wake)
+	}
 	s.loop.poll.done.Go(func() {
 		defer crash.Guard()
 		if lingers {
@@ -243,41 +246,51 @@ func (s *stream) send() {
 		s.unsent.Add(int64(n))
 		s.mu.Lock()
 		s.backlog.moveTo(&s.queue)
-		start := !s.writing
-		s.writing = true
 		s.mu.Unlock()
-		if start {
-			s.writer.Go(crash.Guarded(s.writeAll))
-		}
+		s.wakeWriter()
 	}
 	s.finishIfDone()
 }
 
+func (s *stream) wakeWriter() {
+	if s.wake == nil {
+		s.wake = make(chan struct{}, 1)
+		s.writer.Go(crash.Guarded(s.writeAll))
+	}
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
 // writeAll is the writer goroutine.
 func (s *stream) writeAll() {
-	for {
-		s.mu.Lock()
-		q := s.queue
-		s.queue = chunks{}
-		s.writing = q.size > 0
-		s.mu.Unlock()
-		if q.size == 0 {
-			s.loop.Post(s.finishIfDone)
-			return
+	finishIfDone := s.finishIfDone
+	for range s.wake {
+		if err := s.writeQueue(); err != nil {
+			s.loop.Post(func() { s.Close(err) })
+			return // nothing may be written after the lost bytes
 		}
-		for q.size > 0 && !s.released.Load() {
-			b := q.front()
-			n, err := s.nc.Write(b[:min(len(b), streamWriteMax)])
-			s.unsent.Add(-int64(n))
-			if err != nil {
-				q.drop()
-				s.loop.Post(func() { s.Close(err) })
-				return // s.writing stays true, so that nothing is written after the lost bytes
-			}
-			q.advance(n)
-		}
-		q.drop()
+		s.loop.Post(finishIfDone)
 	}
+}
+
+func (s *stream) writeQueue() error {
+	s.mu.Lock()
+	q := s.queue
+	s.queue = chunks{}
+	s.mu.Unlock()
+	defer q.drop()
+	for q.size > 0 && !s.released.Load() {
+		b := q.front()
+		n, err := s.nc.Write(b[:min(len(b), streamWriteMax)])
+		s.unsent.Add(-int64(n))
+		if err != nil {
+			return err
+		}
+		q.advance(n)
+	}
+	return nil
 }
 
 // finishIfDone acts once all output has been written. It closes the connection if CloseAfterReply was called, and

@@ -4,6 +4,7 @@ import (
 	"io"
 	"math"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -104,6 +105,10 @@ func (c *batchingConn) takeBatch(spare []byte) []byte {
 	for len(c.batch) == 0 && !c.closed {
 		c.changed.Wait()
 	}
+	// Go runs the goroutine that it has woken last first, so this one would otherwise find a single frame.
+	c.mu.Unlock()
+	runtime.Gosched()
+	c.mu.Lock()
 	batch := c.batch
 	c.batch = spare[:0]
 	c.changed.Broadcast()
