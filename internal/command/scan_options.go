@@ -96,21 +96,26 @@ func isTypeName(name []byte) bool {
 	return false
 }
 
-// scanCursor parses argument i as a cursor. On failure it replies with an error.
-func (c *Ctx) scanCursor(i int) (cursor uint64, ok bool) {
-	cursor, ok = num.ParseUint(c.Args[i])
+// scanCursor parses argument i as a cursor, and returns its position. On failure it replies with an error.
+func (c *Ctx) scanCursor(i int) (position uint64, ok bool) {
+	cursor, ok := num.ParseUint(c.Args[i])
 	if !ok {
 		c.Error(ErrInvalidCursor)
+		return 0, false
 	}
-	return cursor, ok
+	position, ok = c.W.Space().DecodeCursor(cursor)
+	if !ok {
+		c.Error(ErrInvalidCursor + ": it is from another node, or this node has reloaded its data")
+	}
+	return position, ok
 }
 
 // scanReply completes a scan reply whose n elements have already been written, starting at offset mark of the reply
 // buffer. It inserts the array headers and the next cursor before the elements.
-func (c *Ctx) scanReply(mark int, cursor uint64, n int) {
+func (c *Ctx) scanReply(mark int, position uint64, n int) {
 	var text [64]byte
 	head := resp.AppendArray(text[:0], 2)
-	head = resp.AppendBulkInt(head, int64(cursor))
+	head = resp.AppendBulkInt(head, int64(c.W.Space().EncodeCursor(position)))
 	head = resp.AppendArray(head, n)
 	c.Insert(mark, head)
 }

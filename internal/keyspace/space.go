@@ -43,6 +43,9 @@ type Space struct {
 	overrides     map[uint64]partitionOverride
 	overrideEpoch int64
 
+	cursorTag     uint64 // see RenewCursorTag
+	restartsScans bool   // see RestartForeignScans
+
 	heldWords        int                       // number of words that the bitset Worker.held needs for all stripes
 	gateMu           sync.Mutex                // held by the worker that holds the gate exclusively or runs a survey
 	workers          []*Worker                 // protected by gateMu

@@ -203,6 +203,7 @@ func (c *cluster) restore() {
 	c.blocked, c.Loss = [machineCount][machineCount]bool{}, 0
 	for _, m := range c.machines {
 		m.disk.SetCapacity(-1)
+		m.impediment = Impediment{}
 		if !m.Up() {
 			m.start()
 		}

@@ -103,6 +103,7 @@ func (n *Node) nextTask() Task {
 		!n.awaitsBetterClock():
 		d.leading, d.executed.term = true, t.term
 		t.confirmed.Offset = d.at.Offset
+		t.impediment = n.host.Impediment()
 		n.renewLease()
 		n.drainRaft()
 		return Task{Kind: TaskLead, Term: t.term, Clock: d.at.Clock}

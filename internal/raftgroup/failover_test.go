@@ -115,6 +115,7 @@ func (c *cluster) inflictFault() {
 	case 7:
 		victim.disk.SetCapacity(0)
 	case 8:
+		c.machines[c.Rand.IntN(machineCount)].impediment.Severity = Severity(c.Rand.IntN(int(Unfit) + 1))
 		_ = victim.node.Transfer("") // may be refused
 	case 9:
 		victim.node.Snapshot()
@@ -209,6 +210,10 @@ func (c *cluster) wipeIfSafe(m *machine) {
 	if c.awaitComplete() && m.Up() {
 		c.wipes++
 		m.addresses = c.leader().node.membership.Addresses // the operator keeps the configuration up to date
+		// A list without the node's own address would announce a move once the node has been added.
+		if !slices.Contains(m.addresses, m.address) {
+			m.addresses = append(slices.Clip(m.addresses), m.address)
+		}
 		m.stop(false)
 		m.wipe()
 		c.Run(c.upTo(time.Millisecond))

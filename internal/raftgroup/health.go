@@ -12,6 +12,8 @@ type Health struct {
 	Trouble   string `json:"trouble,omitempty"`
 	Unapplied uint64 `json:"unapplied,omitempty"` // the number of committed entries that it has stored but not applied
 
+	Impediment Impediment `json:"impediment,omitzero"`
+
 	Clock      time.Duration `json:"clock"` // its wall clock, since the Unix epoch
 	WrongClock bool          `json:"wrongClock,omitempty"`
 	// Leads says by how much the clocks of other nodes are at least ahead of the sender's, by ID.
@@ -23,6 +25,7 @@ func (n *Node) health() Health {
 	h := Health{
 		Trouble: n.trouble(), Unapplied: n.decided - min(n.decided, n.dataset.appliedIndex()),
 		Clock: n.wallClock(), WrongClock: n.clocks.offset != 0, Leads: map[uint64]time.Duration{},
+		Impediment: n.impediment(),
 	}
 	for id, c := range n.clocks.others {
 		h.Leads[id] = c.lead

@@ -18,6 +18,8 @@ type Host interface {
 	WallClock() time.Time
 	// Trouble returns what the host knows to be wrong with this node, as a sentence without its subject, or "".
 	Trouble() string
+	// Impediment returns what the host knows to keep this node from serving clients as the leader.
+	Impediment() Impediment
 	// Logf writes to the server's log.
 	Logf(level logfile.Level, format string, args ...any)
 

@@ -1,7 +1,6 @@
 package raftgroup
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -36,6 +35,7 @@ type tenure struct {
 	term       uint64
 	firstIndex uint64 // index of the empty entry that begins the term
 	began      time.Duration
+	impediment Impediment // the one with which the node began to serve, for as long as it lasts
 
 	confirmed Confirmation // what the dataset has to be told
 	reported  Confirmation // what it has been told
@@ -250,6 +250,7 @@ func (n *Node) tickLeader() {
 			n.sendRepairs()
 		}
 		n.yieldToBetterClock()
+		n.yieldToFitterVoter()
 		n.reconcile()
 	}
 }
@@ -313,6 +314,9 @@ func (n *Node) Transfer(address string) error {
 	case n.isBroken() && n.peerByID(id) != nil: // the operator chooses the node for ForceRepair
 	case !n.isReady(id):
 		return fmt.Errorf("%s is not ready to take over", address)
+	case n.severityOf(id) != Fit && !n.leaving: // after a shutdown, an election would find no better node
+		reason := n.peerByID(id).Health.Impediment.Reason
+		return fmt.Errorf("%s is not ready to take over: it %s", n.addressOf(id), reason)
 	case address != "" && !n.hasRightClock(id):
 		return fmt.Errorf("the clock of %s is wrong", address)
 	}
@@ -348,12 +352,6 @@ func (n *Node) handOver() bool {
 	n.confirm()
 	n.raft.TransferLeader(t.successor)
 	return true
-}
-
-// bestSuccessor returns the ready voter with the longest log, or 0 if there is none. It prefers a right clock.
-func (n *Node) bestSuccessor() uint64 {
-	return cmp.Or(n.longestLog(func(id uint64) bool { return n.isReady(id) && n.hasRightClock(id) }),
-		n.longestLog(n.isReady))
 }
 
 // longestLog returns the other voter with the longest log among those that are eligible, or 0 if there is none.

@@ -66,6 +66,8 @@ type process struct {
 	state State
 	stuck bool // its tasks never end
 
+	impediment Impediment
+
 	failsNext bool // it fails to apply the next write
 
 	work          time.Duration
@@ -187,6 +189,8 @@ func (m *machine) release() {
 func (m *machine) Now() time.Duration { return time.Duration(float64(m.c.Elapsed()) * m.rate) }
 
 func (m *machine) WallClock() time.Time { return time.Unix(1e9, 0).Add(m.c.Elapsed() + m.clockError) }
+
+func (m *machine) Impediment() Impediment { return m.impediment }
 
 func (m *machine) Trouble() string { return "" }
 

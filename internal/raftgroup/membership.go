@@ -224,7 +224,7 @@ func (n *Node) reconcileMember(member Member) bool {
 	switch {
 	case !m.hasAddress(member.Address) && member.ID == n.cfg.ID:
 		successor := n.bestSuccessor()
-		if successor == 0 {
+		if n.severityOf(successor) == Unfit {
 			return false
 		}
 		n.beginTransfer(successor)

@@ -398,7 +398,7 @@ func (n *Node) send(m *pb.Message) {
 // other node can win before it has passed that log on.
 func (n *Node) mayCampaign() bool {
 	waited := n.host.Now() - max(n.noVoteBefore, n.repair.since, n.ledUntil)
-	unfit := n.isBroken() || n.clocks.offset != 0 || n.taskDuration() > n.cfg.ElectionTimeout
+	unfit := n.isBroken() || n.clocks.offset != 0 || n.taskDuration() > n.cfg.ElectionTimeout || n.knowsFitterVoter()
 	if unfit && waited < unfitCampaignTimeouts*n.cfg.ElectionTimeout {
 		return false
 	}

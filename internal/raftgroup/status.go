@@ -105,6 +105,9 @@ type Status struct {
 
 	Lag        time.Duration // for how long this follower has known of a committed entry that it has not applied
 	WrongClock bool          // a majority of the voters agrees on another time than this node's
+
+	Impediment         Impediment
+	HasHealthyFollower bool // another voter follows, and reports neither trouble nor an impediment
 }
 
 // MemberStatus describes a member as another node sees it, at its current address.
@@ -131,6 +134,7 @@ func (n *Node) Status() Status {
 		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
 		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
 		Lag: n.lag(), WrongClock: n.clocks.outvoted, LeaderID: n.leader,
+		Impediment: n.impediment(), HasHealthyFollower: n.knowsHealthyFollower(),
 	}
 	s.Moving = n.hasDisplacedVoter() || !n.answers(n.cfg.ID)
 	s.MembershipIndex = n.decided

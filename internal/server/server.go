@@ -92,6 +92,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 		s.group = raftnode.New(e, raftnode.Subsystems{
 			Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink, Clients: s.admin,
+			Indexes: s.search.Indexes,
 		})
 	}
 	s.chooseDurability()

@@ -83,7 +83,7 @@ func TestAbandonedCommandsDoNotRun(t *testing.T) {
 	g.Must(t, "CLIENT", "PAUSE", "600000", "WRITE")
 	giveUp(strings.Repeat("v", 200<<10), clients...)
 	awaitEnd(t, clients...)
-	g.Must(t, "CLIENT", "UNPAUSE")
+	leader.Client(t).Must(t, "CLIENT", "UNPAUSE")
 	check("for a pause", clients)
 
 	third := g.Others(leader, follower)[0]

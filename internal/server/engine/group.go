@@ -15,6 +15,8 @@ type Group interface {
 	Refuse(s *Session, needs DataAccess) string
 	// HasStaleUsers reports whether the node has been out of touch for too long to trust its users.
 	HasStaleUsers() bool
+	// IsCatchingUp reports whether the node does not lead, and what it applies next may have committed long ago.
+	IsCatchingUp() bool
 	// IsChangingRole reports whether the node is about to begin or finish leading. Commands then wait, instead of being
 	// refused.
 	IsChangingRole() bool

@@ -84,3 +84,8 @@ func HoldBackfills(e *engine.Engine) (release func()) {
 	w := <-s.backfillWorker
 	return func() { s.backfillWorker <- w }
 }
+
+// RequireComplete does to the indexes what a node of a Raft group does when it begins to lead.
+func RequireComplete(e *engine.Engine) {
+	e.Space.NewWorker().Exclusively(func() { searchOf(e).Indexes.RequireComplete() })
+}

@@ -5,7 +5,9 @@ import (
 	"testing"
 
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/faulty"
 )
 
 // No search returns a partial result while an index is being rebuilt.
@@ -31,6 +33,42 @@ func TestSearchAfterLoading(t *testing.T) {
 		}
 		if got != test.want {
 			t.Errorf("%s: got %s, want %s", test.script, got, test.want)
+		}
+	}
+}
+
+// Clients may have seen the result of a backfill that a new leader inherits, or that a server finds in its AOF.
+func TestSearchDuringInheritedBackfill(t *testing.T) {
+	const alter = "ft.alter i schema add b text"
+	for _, test := range []struct{ before, after string }{
+		{before: "ft.dropindex i|ft.create i schema b text"},
+		{before: "ft.create i replace schema b text"},
+		{before: "ft.synupdate i group old new"},
+		{before: alter},
+		{before: alter, after: "ft.alter i schema add c text"},
+	} {
+		for _, fromAOF := range []bool{false, true} {
+			ts := servertest.StartWithAOF(t, faulty.New(1))
+			c := ts.Dial()
+			wantOK(c, "config set search-timeout 1|ft.create i schema a text")
+			c.Want("hset k a old b new", "2")
+			release := ft.HoldBackfills(ts.Engine)
+			wantOK(c, test.before)
+			if fromAOF {
+				wantOK(c, "debug loadaof")
+			} else {
+				ft.RequireComplete(ts.Engine)
+			}
+			if test.after != "" {
+				wantOK(c, test.after)
+			}
+			c.Want("ft.search i new limit 0 0", "-"+engine.ErrLoading)
+			wantOK(c, "config set search-timeout 0")
+			c.Send(servertest.Words("ft.search i new limit 0 0")...)
+			release()
+			if got := servertest.Flat(c.Receive()); got != "*[:1 ]" {
+				t.Errorf("%+v, from the AOF: %v: got %s", test, fromAOF, got)
+			}
 		}
 	}
 }

@@ -29,10 +29,7 @@ func (s *Search) rebuildingGeneration(argv [][]byte) *registry.Generation {
 	if ix == nil {
 		return nil
 	}
-	if g := ix.Current(); g.Rebuilding() {
-		return g
-	}
-	return nil
+	return ix.Rebuilding()
 }
 
 // infoWaitMillis limits how long FT.INFO waits for a rebuild, counted from the start of the rebuild. A small index is

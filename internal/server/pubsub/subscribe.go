@@ -148,6 +148,19 @@ func (b *Broker) AsSubscriber(s *engine.Session) *subscriber {
 	return sub
 }
 
+// HasChannel reports whether a session has subscribed to a channel that matches. The caller must be the session's event
+// loop, or hold the gate exclusively.
+func HasChannel(s *engine.Session, matches func(channel []byte) bool) bool {
+	if client, ok := s.Roles.Subscriber.(*subscriber); ok {
+		for _, sub := range client.byKind[channels.Channel] {
+			if matches(sub.Topic.Name) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // topicsOf returns the topics of a loop.
 func (b *Broker) topicsOf(l *engine.Loop) *topics { return b.topics[l.Index] }
 

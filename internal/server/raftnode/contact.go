@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/engine"
 )
 
 // watchPeers keeps up to date what this node derives from its contact with the others.
@@ -38,6 +39,11 @@ func (g *Group) inTouchAt() time.Duration {
 func (g *Group) HasStaleUsers() bool {
 	maxAge := time.Duration(g.cfg.RaftAclMaxAge) * time.Second
 	return maxAge != 0 && g.Shared.HasGroupUsers() && g.isOutOfTouch(maxAge)
+}
+
+// IsCatchingUp implements engine.Group.
+func (g *Group) IsCatchingUp() bool {
+	return g.engine.Conditions.Any(engine.NotLeader) && (!g.state.Load().Readable || g.isOutOfTouch(0))
 }
 
 func (g *Group) isOutOfTouch(maxAge time.Duration) bool {

@@ -34,6 +34,7 @@ type Subsystems struct {
 	Persist  *persistence.Persistence
 	Replicas Replicas
 	Clients  groupstate.Clients
+	Indexes  Indexes
 	// SetLeaderLink sets whether INFO and ROLE report the link to the leader as up. Any goroutine may call it.
 	SetLeaderLink func(up bool)
 }
@@ -44,6 +45,16 @@ type Replicas interface {
 	WakeWaiters()
 	// DisconnectAll closes the connections of all replicas. w must hold the gate exclusively.
 	DisconnectAll(w *keyspace.Worker)
+}
+
+// Indexes are the search indexes, which each node builds from its keys at its own pace.
+type Indexes interface {
+	// IsBackfilling reports whether an index is being built. Any goroutine may call it.
+	IsBackfilling() bool
+	// IsRebuilding is like IsBackfilling, for the indexes that answer no queries until they are complete.
+	IsRebuilding() bool
+	// RequireComplete turns all backfills into rebuilds. The gate must be held exclusively.
+	RequireComplete()
 }
 
 // Group is the subsystem that makes the server a node of a Raft group.
@@ -59,6 +70,7 @@ type Group struct {
 	scripts       *scripting.Scripting
 	persist       *persistence.Persistence
 	replicas      Replicas
+	indexes       Indexes
 	setLeaderLink func(up bool)
 
 	Discovery *discovery.Service
@@ -118,7 +130,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 		broker: s.Broker, scripts: s.Scripts, persist: s.Persist, replicas: s.Replicas, setLeaderLink: s.SetLeaderLink,
 		timeout: time.Duration(e.Cfg.RaftElectionTimeout) * time.Millisecond,
 		seeds:   e.Cfg.RaftNodes, worker: e.Space.NewWorker(), announce: make(chan struct{}, 1),
-		snapshotTurn: make(chan struct{}, 1),
+		snapshotTurn: make(chan struct{}, 1), indexes: s.Indexes,
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.initBus()
@@ -139,6 +151,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.Discovery = discovery.New(e, g.broker, g.topology)
 	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
+	g.guardSubscriptions()
 	g.Shared = groupstate.New(e, g.scripts, stateHost{g}, s.Clients)
 	g.Shared.InterceptCommands()
 	g.health.init(g)
@@ -224,6 +237,7 @@ func (g *Group) Start(hasData bool) error {
 	}
 	g.bus.SetCredentials(g.loadKeys(), g.busPasswords())
 	g.Shared.Start()
+	g.space.RenewCursorTag()
 	if g.dir.RemoveRescueFile() == nil { // it may be of any age
 		g.log.Warningf("Ignoring and removing a rescue file. It counts only if it is written while the node runs.")
 	}
@@ -237,6 +251,7 @@ func (g *Group) Start(hasData bool) error {
 	g.spawn(g.verifier.RunPasses)
 	g.spawn(g.verifier.RunChecks)
 	g.spawn(g.watchPeers)
+	g.spawn(g.releaseSubscribers)
 	g.spawn(g.checkpointUsers)
 	g.spawn(g.watchFiles)
 	g.spawn(g.watchRescueFile)

@@ -18,6 +18,8 @@ import (
 type health struct {
 	group    *Group
 	failures atomic.Pointer[[]linkFailure] // the links that have failed twice in a row
+
+	busyUntil atomic.Int64 // see noteScript; on the clock of now
 }
 
 // linkTarget describes a connection that this node must be able to open.
@@ -131,7 +133,12 @@ func (h *health) checkLeaderLink(s *raftgroup.Status) error {
 	return nil
 }
 
-const atMaxclients = "refuses new clients, because it has reached maxclients"
+// Descriptions of a node, as sentences without their subject.
+const (
+	atMaxclients  = "refuses new clients, because it has reached maxclients"
+	hasPaused     = "has paused its clients"
+	buildsIndexes = "is building its search indexes"
+)
 
 // acceptsClients reports whether maxclients allows another client on each port.
 func (g *Group) acceptsClients() bool {
@@ -153,9 +160,34 @@ func (m *member) Trouble() string {
 	case !g.acceptsClients():
 		return atMaxclients
 	case g.engine.Conditions.Any(engine.IsPaused):
-		return "has paused its clients"
+		return hasPaused
 	case g.engine.Conditions.Any(engine.RDBFailed):
 		return "has failed to save its RDB file"
+	case g.indexes.IsRebuilding():
+		return buildsIndexes
 	}
 	return ""
+}
+
+// noteScript is called again and again while a script runs. The node counts as busy until shortly after the last call
+// for a slow one. Its tasks would not show that while the group is idle.
+func (h *health) noteScript(running time.Duration) {
+	if timeout := h.group.timeout; running > timeout {
+		h.busyUntil.Store(int64(now() + timeout/2))
+	}
+}
+
+// Impediment implements raftgroup.Host.
+func (m *member) Impediment() raftgroup.Impediment {
+	switch g := m.group; {
+	case g.engine.Conditions.Any(engine.IsPaused):
+		return raftgroup.Impediment{Severity: raftgroup.Unfit, Reason: hasPaused}
+	case !g.engine.Ports.HasCapacity(1):
+		return raftgroup.Impediment{Severity: raftgroup.Unfit, Reason: atMaxclients}
+	case now() < time.Duration(g.health.busyUntil.Load()):
+		return raftgroup.Impediment{Severity: raftgroup.Unfit, Reason: "is running a slow script"}
+	case g.engine.Conditions.Any(engine.NotLeader) && g.indexes.IsBackfilling(), g.indexes.IsRebuilding():
+		return raftgroup.Impediment{Severity: raftgroup.Degraded, Reason: buildsIndexes}
+	}
+	return raftgroup.Impediment{}
 }

@@ -35,11 +35,14 @@ func (g *Group) CheckLeader() error {
 // CheckReady is like CheckLeader, but also accepts a follower that votes and has caught up with the leader, can open
 // new connections to it, and could take over. When a restarted node passes this check, the next one can be restarted.
 //
-// The leader is ready whenever it serves, and no follower depends on another one's health. A fault that all nodes share
-// thus leaves clients a way in, and a rolling update can repair one node after the other.
+// A leader with an impediment is not ready, unless no follower is healthy. No follower depends on another node's
+// health. Clients thus keep a way in for whatever still works, such as reads during a pause of the writes, and a
+// rolling update can repair a fault that all nodes share.
 func (g *Group) CheckReady() error {
 	s := g.status.Load()
 	switch {
+	case s.Role == raftgroup.Leader && s.Impediment.Severity != raftgroup.Fit && s.HasHealthyFollower:
+		return errors.New("this node " + s.Impediment.Reason)
 	case g.engine.Lifecycle.Exiting.Load(), s.Leader == "", s.Role == raftgroup.Leader, s.Role == raftgroup.Removed:
 		return g.CheckLeader()
 	case s.Role != raftgroup.Follower:
@@ -50,6 +53,8 @@ func (g *Group) CheckReady() error {
 		return errors.New("this node is loading its data")
 	case !s.CaughtUp:
 		return errors.New("this node lags behind the leader")
+	case g.indexes.IsRebuilding():
+		return errors.New("this node " + buildsIndexes)
 	case s.WrongClock:
 		return errors.New("the clock of this node is wrong")
 	case !g.acceptsClients():

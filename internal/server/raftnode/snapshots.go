@@ -120,15 +120,16 @@ func (g *Group) loadFile(
 	return db, nil
 }
 
-// waitsForChanges reports whether a client watches keys, is blocked on keys, or caches values.
+// waitsForChanges reports whether a client watches keys, is blocked on keys, or expects messages.
 func waitsForChanges(s *engine.Session) bool {
-	return s.WatchedKeys() != 0 || (s.Blocked != nil && len(s.Blocked.Keys) != 0) || s.Roles.Tracking != nil
+	return s.WatchedKeys() != 0 || (s.Blocked != nil && len(s.Blocked.Keys) != 0) || expectsMessages(s)
 }
 
 // retireDataset disconnects everything that depends on the old data. g.worker holds the gate exclusively.
 func (g *Group) retireDataset() {
 	w := g.worker
 	g.feeder.close(w)
+	g.space.RenewCursorTag()
 	g.verifier.DatasetReplaced()
 	g.replicas.DisconnectAll(w)
 	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.

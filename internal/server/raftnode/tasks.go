@@ -83,6 +83,7 @@ const maxScriptTimeouts = 10
 //
 // The writes of a deposed leader will not commit, and a script on a follower cannot have written anything.
 func (g *Group) mustKillScript(running time.Duration) bool {
+	g.health.noteScript(running)
 	if !g.engine.Conditions.Any(engine.NotLeader) {
 		return g.leaderLog.current.Load().ended.Load()
 	}
@@ -159,6 +160,8 @@ func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 	t.offset = g.changes.Stream.State().Offset
 	g.changes.SetCommitted(t.offset)
 	g.leaderLog.current.Store(t)
+	g.indexes.RequireComplete()
+	g.space.RestartForeignScans(true)
 	g.engine.Become(engine.Role{})
 	g.updateConditions()
 	g.engine.ResumePostponed()
@@ -197,6 +200,7 @@ func (g *Group) stopExecuting() (offset int64) {
 	g.engine.CloseGateBetweenScripts(w, g.ctx)
 	defer w.OpenAndLeave()
 	g.engine.Conditions.Set(engine.LogFull, false)
+	g.space.RestartForeignScans(false)
 	g.becomeFollower()
 	g.updateConditions()
 	return g.changes.Stream.State().Offset

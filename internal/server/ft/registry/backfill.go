@@ -26,8 +26,7 @@ type backfill struct {
 	// The generations being filled; written with the gate held exclusively.
 	generations map[*Generation]*Index
 	// urgent is set if queries are waiting for the backfill. An urgent backfill does not pause when the CPUs are busy.
-	// The field is written before the backfill starts.
-	urgent   bool
+	urgent   atomic.Bool
 	segments []savedSegments // index segments loaded from an RDB file, to be reused; written before the backfill starts
 	scanned  bool            // the scan is done and only HNSW insertions remain; written with the gate held exclusively
 
@@ -63,8 +62,11 @@ func (r *Registry) startBackfill(generations map[*Generation]*Index) {
 	}
 	if r.nextBackfill == nil {
 		r.nextBackfill = &backfill{generations: map[*Generation]*Index{}}
+		r.backfills.Add(1)
 		go crash.Guarded(r.runBackfill)()
 	}
+	// The backfill of an old command in the Raft log may have ended long ago, even on this node.
+	isReplay := r.engine.InGroup() && r.engine.Hooks.Group.IsCatchingUp()
 	for g, ix := range generations {
 		g.backfill, r.nextBackfill.generations[g] = r.nextBackfill, ix
 		g.abandoned, g.partialProgress = false, 0
@@ -74,7 +76,9 @@ func (r *Registry) startBackfill(generations map[*Generation]*Index) {
 			saved := savedSegments{g.Core, encoded, g.panics, g.failures}
 			r.nextBackfill.segments = append(r.nextBackfill.segments, saved)
 		}
-		r.nextBackfill.urgent = r.nextBackfill.urgent || !g.rebuildStart.IsZero()
+		if isReplay || !g.rebuildStart.IsZero() {
+			r.markRebuild(g)
+		}
 		for i, f := range g.Schema.Fields {
 			g.Core.BeginGraphRestore(i, loaded.graphs[chunkHeader(ix.Name, f.Name)])
 		}
@@ -122,7 +126,7 @@ func (r *Registry) runBackfill() {
 			r.backfillKey(b, w, db, r.space.Key(name))
 		}
 		b.seen.Add(int64(len(found)))
-		overMemory = step%memoryCheckSteps == 0 && r.isOverMemory()
+		overMemory = step%memoryCheckSteps == 0 && r.mayAbort(b) && r.isOverMemory()
 		if overMemory {
 			overMemory = r.isOverMemoryAfterEviction(w)
 		}
@@ -134,7 +138,7 @@ func (r *Registry) runBackfill() {
 			continue
 		}
 		cores.Yield()
-		if cores.Contended() && !b.urgent {
+		if cores.Contended() && !b.urgent.Load() {
 			pace.Step(backfillBurst)
 		}
 	}
@@ -155,14 +159,26 @@ func (r *Registry) runBackfill() {
 			}
 		}
 	}
-	w.Exclusively(func() {
-		if overMemory && cursor != 0 {
-			r.log.Warningf("Search: stopped the backfill because maxmemory is exceeded; indexes are incomplete")
-			b.abort()
-		} else {
-			r.finishBackfill(b)
-		}
-	})
+	w.Exclusively(func() { r.endBackfill(b, overMemory && cursor != 0) })
+}
+
+// mayAbort reports whether a backfill stops at maxmemory. The leader of a Raft group finishes a rebuild, as it would
+// have as a follower.
+func (r *Registry) mayAbort(b *backfill) bool { return !r.engine.InGroup() || !b.urgent.Load() }
+
+// endBackfill aborts or finishes a backfill. The caller must hold the gate exclusively.
+func (r *Registry) endBackfill(b *backfill, outOfMemory bool) {
+	if outOfMemory {
+		r.log.Warningf("Search: stopped the backfill because maxmemory is exceeded; indexes are incomplete")
+		b.abort()
+	} else {
+		r.finishBackfill(b)
+	}
+	r.backfills.Add(-1)
+	if b.urgent.Load() {
+		r.rebuilds.Add(-1)
+		r.engine.ResumePostponed() // the queries that have waited for a cutover
+	}
 }
 
 // awaitMerges applies backpressure: it blocks while segment merges lag behind the worker's indexing. The worker must
@@ -237,6 +253,7 @@ func (r *Registry) backfillKey(b *backfill, w *keyspace.Worker, db *keyspace.DB,
 func (r *Registry) finishBackfill(b *backfill) {
 	for g, ix := range b.generations {
 		g.backfill, g.members = nil, nil
+		g.rebuildStart = time.Time{}
 		g.failures.backfillDone()
 		g.reportFailure(nil)
 		if g.Failed() { // an older generation continues to serve queries

@@ -30,7 +30,7 @@ type Generation struct {
 	matchers     matcherPool
 	writes       keyspace.SeqLock // held by commands while they change documents; see Snapshot
 	replacement  bool             // created by FT.CREATE ... REPLACE, and invisible to queries until the cutover
-	rebuildStart time.Time        // start of the rebuild after a data load; zero if a command created the generation
+	rebuildStart time.Time        // start of the unfinished rebuild, or zero; see Index.Rebuilding
 	abandoned    bool             // its backfill ran out of memory, so it will never serve queries; see abandon
 
 	backfill     *backfill    // the backfill in progress, or nil

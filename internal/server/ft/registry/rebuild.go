@@ -6,7 +6,7 @@ import "time"
 // dataset has been replaced, as after a restart or a full synchronization. The caller must hold the gate exclusively.
 //
 // The server answers other commands during the rebuild. Clients expect existing indexes to be complete, so queries must
-// not be answered while Generation.Rebuilding is true.
+// not be answered while Index.Rebuilding returns a generation.
 func (r *Registry) rebuildAll() {
 	r.StampUnversioned()
 	r.expiry.restart(r.space.Now())
@@ -33,12 +33,49 @@ func (r *Registry) rebuild(indexes []*Index) {
 	r.startBackfill(generations)
 }
 
-// Rebuilding reports whether this version of the index is being rebuilt and still lacks keys. The caller must hold the
-// gate.
-func (g *Generation) Rebuilding() bool {
-	return g.backfill != nil && !g.backfill.scanned && !g.rebuildStart.IsZero()
+// RequireComplete turns all unfinished backfills into rebuilds. It is for a node that takes over the clients of another
+// one, which may have finished them. The caller must hold the gate exclusively.
+func (r *Registry) RequireComplete() {
+	var aborted []*Index
+	for _, ix := range r.indexes {
+		if ix.Newest().partialProgress != 0 {
+			aborted = append(aborted, ix)
+		}
+		for _, g := range ix.generations {
+			if g.backfill != nil {
+				r.markRebuild(g)
+			}
+		}
+	}
+	r.rebuild(aborted)
 }
 
-// RebuildStart returns the time at which the rebuild began, or the zero time if g was created by a command instead of a
-// rebuild.
+// markRebuild makes queries wait for the backfill of g. The caller must hold the gate exclusively.
+func (r *Registry) markRebuild(g *Generation) {
+	if g.rebuildStart.IsZero() {
+		g.rebuildStart = time.Now()
+	}
+	if !g.backfill.urgent.Swap(true) {
+		r.rebuilds.Add(1)
+	}
+}
+
+// IsBackfilling reports whether existing keys are being indexed. Any goroutine may call it.
+func (r *Registry) IsBackfilling() bool { return r.backfills.Load() != 0 }
+
+// IsRebuilding is like IsBackfilling, but considers only rebuilds.
+func (r *Registry) IsRebuilding() bool { return r.rebuilds.Load() != 0 }
+
+// Rebuilding returns a generation that clients may have seen complete, but that lacks keys or has yet to replace an
+// older one. It returns nil if there is none. The caller must hold the gate.
+func (ix *Index) Rebuilding() *Generation {
+	for _, g := range ix.generations {
+		if g.backfill != nil && !g.rebuildStart.IsZero() && (!g.backfill.scanned || g != ix.Current()) {
+			return g
+		}
+	}
+	return nil
+}
+
+// RebuildStart returns the time at which the rebuild began, or the zero time if g is not being rebuilt.
 func (g *Generation) RebuildStart() time.Time { return g.rebuildStart }

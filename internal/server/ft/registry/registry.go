@@ -33,8 +33,10 @@ type Registry struct {
 	// backfillWorker holds the one keyspace worker with which existing keys are scanned and indexed (a backfill). A
 	// backfill takes the worker out of the channel, so only one runs at a time.
 	backfillWorker chan *keyspace.Worker
-	nextBackfill   *backfill // the backfill that waits for that worker, or nil
-	expiry         expiry    // expiry times of temporary indexes
+	nextBackfill   *backfill    // the backfill that waits for that worker, or nil
+	backfills      atomic.Int32 // the number of backfills that run or wait
+	rebuilds       atomic.Int32 // how many of them are urgent
+	expiry         expiry       // expiry times of temporary indexes
 	active         activeSet
 
 	// Bytes of definitions, dictionaries and FT.WATCH observers, as last measured by the cron.

@@ -70,6 +70,7 @@ func (r *Registry) addGeneration(ix *Index, g *Generation) {
 	// Discard the previous generation if it is unfinished and of the same kind (both replacements, or neither). The new
 	// generation supersedes it before it has served any query.
 	if last := ix.Newest(); len(ix.generations) > 1 && last.replacement == g.replacement {
+		g.rebuildStart = last.rebuildStart // queries that waited for it must not fall back to an older one
 		last.retire()
 		ix.generations = ix.generations[:len(ix.generations)-1]
 	}
