@@ -142,13 +142,13 @@ func TestClientsShareOneLink(t *testing.T) {
 
 	g.RefuseNewConnections()
 	defer g.Heal()
-	var crowd []*oracle.Client
+	var clients []*oracle.Client
 	for range 300 {
 		c := dial(t, follower.ProxyAddr)
 		send(t, c, "PING")
-		crowd = append(crowd, c)
+		clients = append(clients, c)
 	}
-	for _, c := range crowd {
+	for _, c := range clients {
 		wantNext(t, c, "PONG")
 	}
 }

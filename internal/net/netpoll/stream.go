@@ -181,7 +181,7 @@ func (s *stream) deliver() {
 	s.updateReading()
 }
 
-// handleHangup closes the connection after its replies, once no more of its input is to run. The peer must have hung up.
+// handleHangup closes the connection after its replies, once no more input is to run. The peer must have hung up.
 func (s *stream) handleHangup() {
 	if s.Closing() {
 		return

@@ -75,7 +75,7 @@ func (r *relay) start() {
 func forward(dst io.Writer, src io.Reader) error {
 	for buf := make([]byte, minBufferSize); ; {
 		n, err := src.Read(buf)
-		if n > 0 { // an error of the read recurs, unless it has only concerned the flow control of a link that has ended
+		if n > 0 { // yamux returns an error with bytes that have outlived their link; any other error recurs
 			_, err = dst.Write(buf[:n])
 		}
 		if err != nil {
