@@ -183,6 +183,13 @@ func TestPasswordsAreOnlyInSecrets(t *testing.T) {
 	}
 }
 
+func TestGroupHasAJoinToken(t *testing.T) {
+	text := render(t, "vermilion", "mode: durable")["ConfigMap/vermilion"].Data["auth.conf"]
+	if !strings.Contains(text, "\nraft-join-token ${NODE_PASSWORD}\n") {
+		t.Errorf("the nodes would prove the password of the default user:\n%s", text)
+	}
+}
+
 // A pod of the previous revision must not give one user's password to another, and the Sentinels know the users too.
 func TestUserVariables(t *testing.T) {
 	const values = "{mode: sentinel, auth: {aclUsers: {shop: {permissions: +get}}}}"
@@ -285,6 +292,7 @@ func TestBadValues(t *testing.T) {
 		{"config: {requirepass: x}", "the chart manages it"},
 		{"{mode: sentinel, config: {repl-rollback-protection: no}}", "the pods rely on it"},
 		{`config: {timeout: "1\nrequirepass x"}`, "timeout"},
+		{"config: {raft-join-token: x}", "the chart manages it"},
 		{"auth: {password: x, existingSecret: s}", "either auth.password or auth.existingSecret"},
 		{"auth: {existingNodeSecret: vermilion-node}", "the chart's own Secret"},
 		{"auth: {enabled: false, password: x}", "need auth.enabled"},

@@ -415,6 +415,7 @@ type Config struct {
 
 	RaftGroup           string   // name of the group; empty if the server is not in one
 	RaftNodes           []string // addresses of the nodes that found the group, as RaftAddress.String returns them
+	RaftJoinToken       string   // secret that new nodes prove instead of a password; empty for none
 	RaftPort            int      // port of the bus; 0 for the default, see RaftBusPort
 	RaftProxyPort       int      // port that relays clients to the leader; 0 for none
 	RaftSentinelPort    int      // port that behaves like a Sentinel; 0 for none

@@ -51,6 +51,14 @@ func TestRaftNodeWithOnlyATLSPort(t *testing.T) {
 	}
 }
 
+func TestShortJoinTokenIsRefusedButNotShown(t *testing.T) {
+	dir := t.TempDir()
+	_, err := Load([]string{"x", write(t, dir, "redis.conf", raftLines+"raft-join-token hunter2")}, testHost(dir))
+	if err == nil || !strings.Contains(err.Error(), "at least 32") || strings.Contains(err.Error(), "hunter2") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestRaftStartupErrors(t *testing.T) {
 	for lines, want := range map[string]string{
 		"raft-group g":                               "requires raft-nodes",

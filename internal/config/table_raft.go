@@ -14,6 +14,7 @@ import (
 const (
 	maxRaftNodes     = 7
 	maxRaftGroupName = 64   // bytes
+	minJoinToken     = 32   // bytes
 	anyLogFormat     = 1000 // the value of raft-max-log-format that sets no limit
 )
 
@@ -22,6 +23,7 @@ func (c *Config) raftParams() []*Param {
 	return []*Param{
 		optional("raft-group", flags, &c.RaftGroup, checkRaftGroup),
 		special("raft-nodes", flags|MultiArg, raftNodesValue{c}),
+		secret("raft-join-token", Extra|Sensitive, &c.RaftJoinToken),
 		integer("raft-port", flags, &c.RaftPort, 0, maxPort, 0),
 		integer("raft-proxy-port", flags, &c.RaftProxyPort, 0, maxPort, 0),
 		integer("raft-sentinel-port", flags, &c.RaftSentinelPort, 0, maxPort, 0),
@@ -51,6 +53,15 @@ func checkRaftGroup(name string) error {
 	// Sentinel events separate the name from the other fields with spaces.
 	if strings.ContainsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
 		return reason("raft-group can't contain spaces or control characters")
+	}
+	return nil
+}
+
+// checkJoinToken is not attached to the parameter, because the error for a line of the file would quote the secret.
+func checkJoinToken(token string) error {
+	if token != "" && len(token) < minJoinToken {
+		return fmt.Errorf("raft-join-token must have at least %d characters: generate it with 'openssl rand -hex 32'",
+			minJoinToken)
 	}
 	return nil
 }
@@ -124,6 +135,9 @@ func (c *Config) checkRaft() error {
 			return errRefusedInRaftGroup(refused)
 		}
 	}
+	if err := checkJoinToken(c.RaftJoinToken); err != nil {
+		return err
+	}
 	return c.checkRaftPorts()
 }
 
@@ -156,6 +170,8 @@ func (c *Config) checkRaftChange(p *Param, value string) error {
 	}
 	setting := Pair{p.Name, lower(cstr(value))}
 	switch {
+	case p.Name == "raft-join-token":
+		return checkJoinToken(value)
 	case p.Name == "dir" && value != c.Dir():
 		return reason("dir can't be changed in a Raft group")
 	case p.Name == "port" && value != strconv.Itoa(c.Port), p.Name == "tls-port" && value != strconv.Itoa(c.TlsPort):

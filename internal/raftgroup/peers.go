@@ -105,6 +105,10 @@ func (n *Node) greetPeers() {
 		if n.isRecent(p) {
 			hello.Hears = append(hello.Hears, p.id)
 			targets = append(targets, p.From)
+			// This node may not know the leader's address, and the leader need not talk to it before it has called.
+			if n.lagsBehind(p) {
+				targets = append(targets, p.Addresses...)
+			}
 		}
 	}
 	searching := n.isSearching()
@@ -120,6 +124,12 @@ func (n *Node) greetPeers() {
 			n.host.Send(address, Message{From: n.cfg.ID, History: n.membership.History, Hello: &addressed})
 		}
 	}
+}
+
+// lagsBehind reports whether a peer knows more of the group that this node belongs to, or may join.
+func (n *Node) lagsBehind(p *peer) bool {
+	history := n.membership.History
+	return (history == "" || history == p.history) && p.Commit > n.disk.state.GetCommit()
 }
 
 func (n *Node) receiveHello(m Message) {

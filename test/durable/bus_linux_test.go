@@ -45,7 +45,7 @@ func logIn(t *testing.T, n *grouptest.Node, password string) bool {
 // dialAsStranger logs in to a node's bus with the ID 7.
 func dialAsStranger(t *testing.T, n *grouptest.Node, password string) (net.Conn, error) {
 	t.Helper()
-	return logInOn(dialBus(t, n, "VRMLRAFT3\r\n"), password)
+	return logInOn(dialBus(t, n, busMagic), password)
 }
 
 // logInOn is the part of dialAsStranger after it has connected.
@@ -103,7 +103,7 @@ func TestFloodDoesNotEndOtherLogins(t *testing.T) {
 	g := grouptest.New(t, grouptest.Options{Password: "pw", ElectionTimeout: 10 * time.Second})
 	n := g.Nodes[0]
 	n.Start(t)
-	slow := dialBus(t, n, "VRMLRAFT3\r\n")
+	slow := dialBus(t, n, busMagic)
 	flooder := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
 	var flood []net.Conn
 	for range 100 {

@@ -73,7 +73,7 @@ auth:
   #     passwordKey: ""
   aclUsers: {}
   # The pods log in to each other as the user "node", whose password must never change. It is generated, unless you name
-  # a Secret that has it under the key "password".
+  # a Secret that has it under the key "password". The mode durable needs at least 32 random characters.
   existingNodeSecret: ""
 
 tls:

@@ -14,4 +14,7 @@
 // Signatures and proofs cover the sender's role and the connection's channel binding (RFC 9266), as in SCRAM-PLUS. They
 // are worthless on any other connection, so they can be neither replayed nor relayed, and the TLS certificate need not
 // be verified. The caller proves the password first, so connecting to a node yields nothing to test guesses against.
+//
+// A host that is dialed can test guesses against the caller's proof. The remedy is a Password that is a random join
+// token. Without one, a member that is in touch with its leader waits for a stranger to call and give the first proof.
 package nodeauth

@@ -155,6 +155,13 @@ func (k *Keyring) learn(peer *introduction) (changed bool) {
 	return k.version != before
 }
 
+// isCurrent reports whether the node is in touch with its leader; see SetMembers.
+func (k *Keyring) isCurrent() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.current
+}
+
 // currentRoster returns the members that this node trusts.
 func (k *Keyring) currentRoster() Roster {
 	k.mu.Lock()

@@ -19,12 +19,15 @@ type Node struct {
 	// Passwords returns the passwords that are valid on this connection, or the reason why there is none, which the
 	// other end is told. It is not called if both ends trust each other's keys.
 	Passwords func() ([]*Password, error)
+	// HasToken says that Passwords returns only a join token, which cannot be guessed.
+	HasToken bool
 }
 
 // Peer is the other end of a connection, once it has authenticated.
 type Peer struct {
 	ID       uint64
 	Password *Password // the one that it has proved, or nil if the keys were enough
+	HasToken bool
 	key      []byte
 }
 
@@ -34,8 +37,15 @@ type Refusal string
 
 func (r Refusal) Error() string { return string(r) }
 
-const errWrongPassword = Refusal("wrong password; a node that is not a member needs the same requirepass as the " +
-	"others, or the same masteruser and masterauth of an administrator")
+const (
+	errWrongPassword = Refusal("wrong password; a node that is not a member needs the same requirepass as the " +
+		"others, or the same masteruser and masterauth of an administrator")
+	errWrongToken   = Refusal("wrong raft-join-token; a node that is not a member needs the same one as the others")
+	errNoTokenHere  = Refusal("it has a raft-join-token, but this node has none")
+	errNoTokenThere = Refusal("this node has a raft-join-token, but that one has none")
+)
+
+var errStranger = errors.New("it has not logged in to this node yet; if that lasts, check its password and raft-nodes")
 
 // The roles, which keep a signature or a proof from being reflected to its sender.
 const (
@@ -49,6 +59,7 @@ type introduction struct {
 	Key       []byte `json:"key"`
 	Signature []byte `json:"signature"`
 	Roster    Roster `json:"roster"`
+	HasToken  bool   `json:"hasToken"`
 }
 
 type proofs struct {
@@ -74,7 +85,10 @@ func (n Node) Call(conn *tls.Conn) (Peer, error) {
 	if l.keysSuffice() {
 		return l.finish(nil), nil
 	}
-	passwords, err := n.Passwords()
+	if err := l.checkTokens(); err != nil {
+		return Peer{}, err
+	}
+	passwords, err := l.passwordsToProve()
 	if err != nil {
 		return Peer{}, err
 	}
@@ -98,6 +112,37 @@ func (n Node) Call(conn *tls.Conn) (Peer, error) {
 	return l.finish(password), nil
 }
 
+// passwordsToProve returns the passwords of which the caller gives a proof before it has seen one. A node without a
+// leader has to take that risk, or two nodes that need each other would both wait.
+func (l *login) passwordsToProve() ([]*Password, error) {
+	passwords, err := l.Passwords()
+	if err != nil || l.HasToken || !l.Keys.isCurrent() || l.mine.Roster.trusts(l.theirs.ID, l.theirs.Key) {
+		return passwords, err
+	}
+	var known []*Password
+	for _, p := range passwords {
+		if p.isKnownTo(l.theirs.Key) {
+			known = append(known, p)
+		}
+	}
+	if len(known) == 0 {
+		return nil, errStranger
+	}
+	return known, nil
+}
+
+// checkTokens explains why no proof can succeed if only one end has a token. What the other end claims can thus end a
+// login, but never selects the secret.
+func (l *login) checkTokens() error {
+	switch {
+	case l.HasToken == l.theirs.HasToken:
+		return nil
+	case l.HasToken:
+		return errNoTokenThere
+	}
+	return errNoTokenHere
+}
+
 // Answer is like Call, for a connection that this node has accepted.
 func (n Node) Answer(conn *tls.Conn) (Peer, error) {
 	l, err := n.introduce(conn, answerer, caller)
@@ -106,6 +151,9 @@ func (n Node) Answer(conn *tls.Conn) (Peer, error) {
 	}
 	if l.keysSuffice() {
 		return l.finish(nil), nil
+	}
+	if err := l.checkTokens(); err != nil {
+		return Peer{}, err
 	}
 	var received proofs
 	if err := l.receive(&received); err != nil {
@@ -116,6 +164,9 @@ func (n Node) Answer(conn *tls.Conn) (Peer, error) {
 		return Peer{}, l.refuse(Refusal(err.Error()))
 	}
 	password := findProven(passwords, l.statement(caller), received.Proofs)
+	if password == nil && n.HasToken {
+		return Peer{}, l.refuse(errWrongToken)
+	}
 	if password == nil {
 		return Peer{}, l.refuse(errWrongPassword)
 	}
@@ -136,7 +187,7 @@ func (n Node) introduce(conn *tls.Conn, role, otherRole string) (*login, error) 
 	l := &login{Node: n, conn: conn, binding: binding}
 	l.mine = introduction{
 		Group: n.Group, ID: n.ID, Key: n.Keys.public, Signature: ed25519.Sign(n.Keys.private, l.statement(role)),
-		Roster: n.Keys.currentRoster(),
+		Roster: n.Keys.currentRoster(), HasToken: n.HasToken,
 	}
 	if err := l.send(l.mine); err != nil {
 		return nil, err
@@ -163,10 +214,13 @@ func (l *login) keysSuffice() bool {
 }
 
 func (l *login) finish(password *Password) Peer {
+	if password != nil {
+		password.holders.Store(string(l.theirs.Key), true)
+	}
 	if l.Keys.learn(&l.theirs) {
 		_ = l.Keys.Save() // the owner of the Keyring tries again, and reports the error
 	}
-	return Peer{ID: l.theirs.ID, Password: password, key: l.theirs.Key}
+	return Peer{ID: l.theirs.ID, Password: password, HasToken: l.theirs.HasToken, key: l.theirs.Key}
 }
 
 func (l *login) refuse(reason Refusal) error {

@@ -120,6 +120,20 @@ func TestPasswords(t *testing.T) {
 	wantLogin(t, newNode(1, NewPassword("g", "")), newNode(2, right), false)
 }
 
+func TestMemberLetsAStrangerProveFirst(t *testing.T) {
+	member, _, _ := found(t)
+	stranger := newNode(4, right)
+	wantLogin(t, member, stranger, false)
+	wantLogin(t, stranger, member, true)
+	wantLogin(t, member, stranger, true)
+
+	// Having known one password does not earn a proof of the next.
+	next := NewPassword("g", "next")
+	member.setPasswords(next)
+	stranger.setPasswords(next)
+	wantLogin(t, member, stranger, false)
+}
+
 func TestAnswererMustKnowThePassword(t *testing.T) {
 	client, server := connection(t)
 	go func() { // it returns the caller's own proof

@@ -15,6 +15,8 @@ const iterations = 100_000
 type Password struct {
 	digest [sha256.Size]byte
 	key    func() []byte // slow at the first call
+
+	holders sync.Map // the public keys, as strings, of the nodes that have proved it
 }
 
 // NewPassword returns the Password with a text, which may be empty, in the group with the given name.
@@ -36,6 +38,12 @@ func NewPassword(group, text string) *Password {
 func (p *Password) Is(text string) bool {
 	digest := sha256.Sum256([]byte(text))
 	return subtle.ConstantTimeCompare(digest[:], p.digest[:]) == 1
+}
+
+// isKnownTo reports whether the node with a public key has nothing to learn from a proof.
+func (p *Password) isKnownTo(key []byte) bool {
+	_, hasProved := p.holders.Load(string(key))
+	return hasProved || p.Is("")
 }
 
 func (p *Password) prove(statement []byte) []byte {

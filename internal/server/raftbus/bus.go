@@ -26,7 +26,7 @@ type Host interface {
 	// Receive handles a message from another node. An error closes the connection.
 	Receive(m raftgroup.Message) error
 	// Passwords returns the passwords with which a node that is not a member may log in. While it blocks or fails, the
-	// previous ones remain in force.
+	// previous ones remain in force. See also Bus.SetToken.
 	Passwords() ([]string, error)
 }
 

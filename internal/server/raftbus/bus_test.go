@@ -123,6 +123,21 @@ func TestNewPasswordEndsLinks(t *testing.T) {
 	}
 }
 
+func TestNewTokenEndsLinks(t *testing.T) {
+	a, b := startNode(t, 1, ""), startNode(t, 2, "")
+	for _, token := range []string{"first", "second"} {
+		c, err := a.bus.Dial(t.Context(), b.target, "open", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.bus.SetToken(token)
+		if err := c.ReadVerdict(); !errors.Is(err, io.EOF) {
+			t.Errorf("got %v, want the end of the connection", err)
+		}
+		a.bus.SetToken(token)
+	}
+}
+
 func TestMessagesArrive(t *testing.T) {
 	a, b := startNode(t, sampleMessages[0].From, ""), startNode(t, 2, "")
 	// The second Hello also sends a keepAlive ahead of the entries, which the Host must not see.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,9 @@ type credentials struct {
 
 	passwords atomic.Pointer[[]*nodeauth.Password]
 	refresh   chan chan struct{} // asks watchPasswords to read the passwords, and then to close the channel
+
+	token        atomic.Pointer[nodeauth.Password] // replaces the passwords; nil for none
+	peerHasToken sync.Map                          // node ID to bool, as of the last login
 }
 
 // SetCredentials sets the node's keys, and the first result of Host.Passwords. It must be called before Send or Dial.
@@ -25,6 +29,23 @@ func (b *Bus) SetCredentials(keys *nodeauth.Keyring, passwords []string) {
 	b.setPasswords(passwords)
 	b.keys.Store(keys)
 	b.saveKeys()
+}
+
+// SetToken passes on raft-join-token. Unless it is empty, the bus neither proves nor accepts any password.
+func (b *Bus) SetToken(text string) {
+	if text == "" {
+		b.token.Store(nil)
+	} else {
+		b.token.Store(nodeauth.NewPassword(b.cfg.Group, text))
+	}
+}
+
+// accepts reports whether a token or a password that a peer has proved is still valid.
+func (b *Bus) accepts(p *nodeauth.Password) bool {
+	if token := b.token.Load(); token != nil {
+		return p == token
+	}
+	return slices.Contains(*b.passwords.Load(), p)
 }
 
 // currentKeys brings the keyring up to date with the membership, and returns it.
@@ -52,17 +73,21 @@ func (b *Bus) saveKeys() {
 
 // self returns this node's end of a link.
 func (b *Bus) self(l *link) nodeauth.Node {
+	token := b.token.Load()
 	return nodeauth.Node{
-		Group: b.cfg.Group, ID: b.host.ID(), Keys: b.currentKeys(),
-		Passwords: func() ([]*nodeauth.Password, error) { return b.passwordsFor(l) },
+		Group: b.cfg.Group, ID: b.host.ID(), Keys: b.currentKeys(), HasToken: token != nil,
+		Passwords: func() ([]*nodeauth.Password, error) { return b.passwordsFor(l, token) },
 	}
 }
 
 // passwordsFor returns the passwords that are valid on a link, or the reason why there is none.
-func (b *Bus) passwordsFor(l *link) (valid []*nodeauth.Password, err error) {
+func (b *Bus) passwordsFor(l *link, token *nodeauth.Password) (valid []*nodeauth.Password, err error) {
 	// Members need no certificates, so that tls-replication can be turned on one node at a time.
 	if l.wantsCertificates && !l.certified {
 		return nil, errors.New("only one of the two nodes has tls-replication")
+	}
+	if token != nil {
+		return []*nodeauth.Password{token}, nil
 	}
 	b.awaitPasswords()
 	err = errNoPassword
@@ -97,11 +122,19 @@ func (b *Bus) awaitPasswords() {
 	}
 }
 
-// watchPasswords reads the passwords at intervals, and on request.
+// watchPasswords reads the passwords at intervals, and on request. It warns once if they are exposed.
 func (b *Bus) watchPasswords() {
 	tick := time.NewTicker(b.checkInterval())
 	defer tick.Stop()
+	warn := sync.OnceFunc(func() {
+		b.log.Warningf("WARNING: raft-join-token is not set, so a host that takes over the address of a Raft node " +
+			"may be able to guess the password offline. Generate a token with 'openssl rand -hex 32', and set " +
+			"the same raft-join-token on all nodes.")
+	})
 	for {
+		if b.exposesPassword() {
+			warn()
+		}
 		done := make(chan struct{})
 		select {
 		case <-b.ctx.Done():
@@ -114,6 +147,12 @@ func (b *Bus) watchPasswords() {
 		}
 		close(done)
 	}
+}
+
+// exposesPassword reports whether a host without any credentials might get a proof of a password.
+func (b *Bus) exposesPassword() bool {
+	isSecret := func(p *nodeauth.Password) bool { return !p.Is("") }
+	return b.token.Load() == nil && !b.Encrypted() && slices.ContainsFunc(*b.passwords.Load(), isSecret)
 }
 
 // setPasswords replaces the passwords. Those that stay keep their identity, by which the links refer to them.
@@ -153,6 +192,14 @@ func (b *Bus) CredentialsProblem() string {
 	lacksCertificates := func(l *link) bool { return l.address != "" && l.wantsCertificates && !l.certified }
 	if l := b.links.find(lacksCertificates); l != nil {
 		return fmt.Sprintf("this node has tls-replication, but %s does not", l.address)
+	}
+	if b.token.Load() != nil {
+		return ""
+	}
+	for _, m := range b.host.Status().Members {
+		if hasToken, _ := b.peerHasToken.Load(m.ID); hasToken == true && m.ID != b.host.ID() {
+			return fmt.Sprintf("this node has no raft-join-token, but %s has one", m.Address)
+		}
 	}
 	if len(*b.passwords.Load()) == 0 {
 		return "no node with an empty disk can join, because on this node " + errNoPassword.Error()

@@ -114,10 +114,9 @@ func (b *Bus) watchLinks() {
 
 // whyObsolete returns the reason to close a link, or "".
 func (b *Bus) whyObsolete(l *link) string {
-	hasPassword := slices.Contains(*b.passwords.Load(), l.peer.Password)
 	switch {
-	case !hasPassword && !b.currentKeys().Trusts(l.peer):
-		return "that node is not a member, and has not proved the current password"
+	case !b.accepts(l.peer.Password) && !b.currentKeys().Trusts(l.peer):
+		return "that node is not a member, and has not proved the current password or token"
 	case l.wantsCertificates != b.Encrypted():
 		return "tls-replication has changed"
 	// A proxy or a virtual IP address may lead elsewhere by now, without any change of a name.

@@ -28,6 +28,7 @@ func (b *Bus) logIn(ctx context.Context, l *link) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.peerHasToken.Store(l.peer.ID, l.peer.HasToken)
 	return b.newConn(l, conn), nil
 }
 
@@ -98,6 +99,7 @@ func (b *Bus) answerLogin(l *link, offersCertificates bool) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.peerHasToken.Store(l.peer.ID, l.peer.HasToken)
 	return b.newConn(l, conn), nil
 }
 

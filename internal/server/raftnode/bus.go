@@ -32,6 +32,11 @@ func (g *Group) initBus() {
 		g.bus.SetEncrypted(g.cfg.TlsReplication)
 		return nil
 	}, "tls-replication")
+	g.bus.SetToken(g.cfg.RaftJoinToken)
+	g.cfg.OnChange(func() error {
+		g.bus.SetToken(g.cfg.RaftJoinToken)
+		return nil
+	}, "raft-join-token")
 	g.bus.Handle(snapshotService, raftbus.LoggedIn, g.receiveSnapshot)
 	g.bus.Handle(relayService, raftbus.LoggedIn, g.serveRelay)
 	g.bus.Handle(applyService, raftbus.Members, g.receiveRequest)
@@ -64,8 +69,9 @@ func isAdministrator(user *acl.User) bool {
 	return verdict == acl.Allowed
 }
 
-// busPasswords returns the passwords that open the bus. A node can act as any user, so masterauth and requirepass count
-// only while they are valid for a user who may run ACL SETUSER. The gate must be held.
+// busPasswords returns the passwords that open the bus if there is no raft-join-token. A node can act as any user, so
+// masterauth and requirepass count only while they are valid for a user who may run ACL SETUSER.
+// The gate must be held.
 func (g *Group) busPasswords() (valid []string) {
 	for _, l := range []login{
 		{cmp.Or(g.cfg.Masteruser, acl.DefaultName), cmp.Or(g.cfg.Masterauth, g.cfg.Requirepass)},
@@ -94,7 +100,7 @@ func (g *Group) loadKeys() *nodeauth.Keyring {
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			g.log.Warningf("Can't read %s: %v. This node gets a new key, and needs the group's password to connect.",
+			g.log.Warningf("Can't read %s: %v. This node gets a new key, and needs the token or password to connect.",
 				g.dir.Join(keysFile), err)
 		}
 		keys = nodeauth.NewKeyring(write)

@@ -198,8 +198,8 @@ func (g *Group) watchRescueFile() {
 }
 
 // rescue tries for a minute to create groupstate.RescueUser. Any later, the operator may no longer expect it. Meanwhile
-// the user exists on this node, to allow RAFT RECOVER. Its password also opens the bus, because a node that has missed
-// both a new password and new members can reach no leader.
+// the user exists on this node, to allow RAFT RECOVER. Without a join token, its password also opens the bus, because a
+// node that has missed both a new password and new members can reach no leader.
 func (g *Group) rescue(w *keyspace.Worker, password string) error {
 	g.log.Warningf("Found a rescue file. Asking the leader to create the user '%s'.", groupstate.RescueUser)
 	g.rescuePassword.Store(&password)

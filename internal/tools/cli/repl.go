@@ -168,7 +168,7 @@ func isSensitive(args []string) bool {
 		return true
 	case is(0, "config") && is(1, "set"):
 		for i := 2; i < len(args); i += 2 {
-			if is(i, "masterauth") || is(i, "masteruser") || is(i, "requirepass") {
+			if is(i, "masterauth") || is(i, "masteruser") || is(i, "requirepass") || is(i, "raft-join-token") {
 				return true
 			}
 		}

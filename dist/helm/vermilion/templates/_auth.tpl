@@ -55,6 +55,9 @@ The list is computed once, because all templates must see the same generated pas
 user node on >${NODE_PASSWORD} ~* &* +@all
 masteruser node
 masterauth ${NODE_PASSWORD}
+{{- if eq .Values.mode "durable" }}
+raft-join-token ${NODE_PASSWORD}
+{{- end }}
 {{- if .Values.auth.enabled }}
 requirepass ${REDISCLI_AUTH}
 {{- end }}

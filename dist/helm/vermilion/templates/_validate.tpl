@@ -5,6 +5,7 @@
 {{- include "vermilion.validateRestore" . }}
 {{- include "vermilion.validateFailover" . }}
 {{- include "vermilion.validateChange" . }}
+{{- include "vermilion.validateJoinToken" . }}
 {{- end }}
 
 {{/* Fails with a sentence that is given in parts. */}}
@@ -56,7 +57,8 @@
 {{- $known := .Files.Lines "files/parameters.txt" }}
 {{- $own := list "port" "bind" "dir" "aclfile" "requirepass" "(master|primary)(auth|user)" "(replica|slave)of"
   "preload-file" "daemonize" "metrics-(port|bind)" "cluster-(enabled|port)"
-  "raft-(group|nodes|port|proxy-port|dir)" "tls-(port|replication|cluster|auth-clients|(cert|key|ca-cert)-file|.*-pass)" }}
+  "raft-(group|nodes|port|proxy-port|dir|join-token)"
+  "tls-(port|replication|cluster|auth-clients|(cert|key|ca-cert)-file|.*-pass)" }}
 {{- range $name, $_ := .Values.config }}
   {{- if regexMatch (printf "^(%s|user|include)$" (join "|" $own)) $name }}
     {{- fail (printf "config.%s cannot be set, because the chart manages it. See mode, auth, tls and restore." $name) }}
@@ -159,6 +161,14 @@ the pods from the last to the first, and looks neither at the earlier pods nor a
     {{- include "vermilion.fail" (list $down "is not ready, and restarting" $pod "now could cause an outage. Wait for it."
       "If it needs the new values, upgrade with updateStrategy.type=OnDelete, and delete it.") }}
   {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "vermilion.validateJoinToken" -}}
+{{- $node := include "vermilion.passwords" . | fromJsonArray | first }}
+{{- if and (eq .Values.mode "durable") $node.value (lt (b64dec $node.value | len) 32) }}
+  {{- include "vermilion.fail" (list "The password in the Secret" $node.secret
+    "must have at least 32 random characters, because it is also the raft-join-token.") }}
 {{- end }}
 {{- end }}
 
