@@ -47,6 +47,12 @@ func (c *cluster) confuseDNS(limit time.Duration) {
 			stale[group[i].address] = nil
 		}
 	}
+	for address, m := range stale {
+		// A configuration that has this address instead of the node's own is how an operator announces a move.
+		if m != nil && slices.Contains(m.addresses, address) && !slices.Contains(m.addresses, m.address) {
+			c.fixed = nil
+		}
+	}
 	for _, m := range c.machines {
 		m.staleDNS, m.staleUntil = stale, c.Elapsed()+limit
 		if c.Rand.IntN(4) == 0 {
