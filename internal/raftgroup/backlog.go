@@ -1,54 +1,77 @@
 package raftgroup
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
-// The backlog is the part of the log that a restart would replay. Its cost is its size in bytes or, if that is more,
-// the size of a log of simple writes that takes as long to replay.
+// The backlog is the part of the log that a restart would replay, in bytes.
 //
-//	0 ─────────── threshold ─────────── threshold + slack/2 ─────────── threshold + slack
-//	              a snapshot begins     writers pause now and then      they pause most of the time
+//	0 ─── threshold ─────────── + slack/8 ──────── + slack/2 ───────────────── + slack
+//	      a snapshot begins     it is urgent       writers pause now and then  they pause most of the time
 //
 // A node whose backlog grows faster than it applies the log and takes snapshots asks the leader to pause the writers
 // for some ticks of each election timeout. It never asks for all ticks, and it stops asking when that does not help,
-// because a long log is better than a group that one node can stop.
+// because a long log is better than a group that stands still.
+//
+// The leader goes at the pace of the fastest majority that includes itself. The other followers keep storing entries,
+// so that they still count for commits. One that has more than threshold + slack left to apply skips ahead: it gets
+// the leader's snapshot in the same way as a broken node (repair.go), and drops the entries before it.
 
-// replayRate is the number of bytes that a second of work counts for.
-const replayRate = 64 << 20
+const (
+	// replayRate converts Config.SnapshotLogSize to the time that a replay may take, in bytes per second.
+	replayRate = 64 << 20
+	// slowSnapshotRate is a small fraction of the speed at which snapshots are written, in bytes per second.
+	slowSnapshotRate = 16 << 20
+)
 
 // maxPause is the largest number of ticks per election timeout for which writers pause.
 const maxPause = TicksPerElection - 1
 
 // backlogState is the result of the last call of tickBacklog.
 type backlogState struct {
-	excessive bool          // the cost is above threshold + slack/2
+	threshold, slack int64
+	maxWork          float64 // the seconds of Host.Work after which a snapshot is due, even below the threshold
+
+	urgent    bool          // the backlog is above threshold + slack/8
+	excessive bool          // it is above threshold + slack/2
 	since     time.Duration // when it became so, or when the node has last stored a snapshot
 	pause     int           // see Hello.Pause
 }
 
-// snapshotThreshold returns the cost at which a snapshot is due. Waiting for a log as large as the snapshot bounds the
-// write amplification.
-func (n *Node) snapshotThreshold() int64 {
-	return max(n.cfg.SnapshotLogSize, n.snapshots.stored.File.Size)
+// updateBacklogLimits makes the limits grow with the effort of the next snapshot, which depends on the present size of
+// the dataset. During a bulk load, each snapshot is then more than twice as large as the one before, so all of them
+// together are less than twice as large as the last.
+func (n *Node) updateBacklogLimits() {
+	b, last := &n.backlog, n.snapshots.stored.File.Size
+	effort := min(max(n.host.DatasetSize(), last), 2*last)
+	b.threshold = max(n.cfg.SnapshotLogSize, effort)
+	b.slack = max(b.threshold, n.cfg.MinLogSlack)
+	b.maxWork = max(float64(n.cfg.SnapshotLogSize)/replayRate, float64(effort)/slowSnapshotRate)
 }
 
-// backlogCost returns the cost of a backlog of the given size in bytes.
-func (n *Node) backlogCost(size int64) int64 {
-	if size == 0 { // writes that have changed nothing
-		return 0
+// backlogNeedsSnapshot reports whether the entries that the dataset has read are too large, or too slow to replay.
+func (n *Node) backlogNeedsSnapshot() bool {
+	s := &n.snapshots
+	if s.transfers != 0 {
+		// The receiver needs the entries after its snapshot, and they outlast only one more; see entriesNeededAfter.
+		// Waiting for it any longer would make the writers pause.
+		return s.logBytes-n.backlog.threshold > n.cfg.MinLogSlack/4
 	}
-	work := n.host.Work() - n.snapshots.coveredWork
-	return max(size, int64(work.Seconds()*replayRate))
+	work := n.host.Work() - s.coveredWork
+	return s.logBytes > n.backlog.threshold || (s.logBytes != 0 && work.Seconds() > n.backlog.maxWork)
 }
 
 // tickBacklog decides for how long this node asks the writers to pause.
 func (n *Node) tickBacklog() {
-	b, threshold := &n.backlog, n.snapshotThreshold()
+	b := &n.backlog
+	n.updateBacklogLimits()
 	// The entries that a follower has not applied yet count too.
-	cost := n.backlogCost(n.log.SizeAfter(n.snapshots.stored.Index))
-	halfSlack := max(threshold, n.cfg.MinLogSlack) / 2
-	excess := cost - threshold
+	excess := n.log.SizeAfter(n.snapshots.stored.Index) - b.threshold
+	b.urgent = excess > b.slack/8
+	halfSlack := b.slack / 2
 	if excess <= halfSlack {
-		*b = backlogState{}
+		b.excessive, b.pause = false, 0
 		return
 	}
 	if !b.excessive {
@@ -62,23 +85,51 @@ func (n *Node) tickBacklog() {
 
 // pauseHelps reports whether this node is working off its backlog, and is important enough for writers to wait.
 func (n *Node) pauseHelps() bool {
-	const slowSnapshotRate = 16 << 20 // bytes per second
 	s, now := &n.snapshots, n.host.Now()
-	patience := max(30*n.cfg.ElectionTimeout, time.Duration(n.snapshotThreshold()/slowSnapshotRate)*time.Second)
-	isBlocked := !s.running && (now < s.notBefore || s.transfers != 0)
+	patience := max(30*n.cfg.ElectionTimeout, time.Duration(n.backlog.threshold/slowSnapshotRate)*time.Second)
+	isBlocked := !s.running && now < s.notBefore
 	isServing := n.membership.member(n.cfg.ID).Voter && (n.isReadable() || n.serving())
 	return isServing && !isBlocked && now-n.backlog.since < patience
 }
 
-// pausesWriters reports whether the leader's writers have to wait during the current tick.
-func (n *Node) pausesWriters() bool {
-	pause := n.backlog.pause
+// groupPause returns the shortest pause that satisfies the leader and a majority of the voters.
+func (n *Node) groupPause() (pause int) {
+	var requests []int
+	voters := 0
 	for _, member := range n.membership.Members {
+		if !member.Voter {
+			continue
+		}
+		voters++
+		request := n.backlog.pause
 		if p := n.peerByID(member.ID); p != nil {
-			pause = max(pause, p.Pause)
+			request = p.Pause
+		} else if member.ID != n.cfg.ID {
+			continue
+		}
+		requests = append(requests, request)
+		if member.ID == n.leader {
+			pause = request
 		}
 	}
-	return int(n.ticks%TicksPerElection) < min(pause, maxPause)
+	if len(requests) > voters/2 {
+		slices.Sort(requests)
+		pause = max(pause, requests[voters/2])
+	}
+	return min(pause, maxPause)
+}
+
+// pausesWriters reports whether the leader's writers have to wait during the current tick.
+func (n *Node) pausesWriters() bool { return int(n.ticks%TicksPerElection) < n.groupPause() }
+
+// skipTarget returns the least index of a snapshot to which an intact dataset should skip ahead, or 0 if it should
+// apply its log.
+func (n *Node) skipTarget() uint64 {
+	reached := max(n.dataset.at.Index, n.snapshots.latest)
+	if n.tenure != nil || n.dataset.leading || n.log.SizeAfter(reached)-n.backlog.threshold <= n.backlog.slack {
+		return 0
+	}
+	return reached + 1
 }
 
 // backlogProblem describes an excessive backlog that lasts, or returns "".
@@ -86,10 +137,10 @@ func (n *Node) backlogProblem() string {
 	switch b := &n.backlog; {
 	case !b.excessive || n.host.Now()-b.since < stallTimeouts*n.cfg.ElectionTimeout:
 		return ""
-	case b.pause != 0:
+	case b.pause != 0 && n.groupPause() != 0:
 		return "writes are slowed down until this node has applied its log and written a snapshot"
-	case n.snapshots.transfers != 0:
-		return "the log of this node keeps growing until another node has received its snapshot"
+	case b.pause != 0 || n.lag() > lagTimeouts*n.cfg.ElectionTimeout:
+		return "this node does not keep up with the writers, who do not wait for it"
 	}
 	return "the log of this node keeps growing, because it does not complete a snapshot; see its log file"
 }

@@ -42,6 +42,7 @@ type cluster struct {
 	damaged    func(m *machine, err error)
 
 	writeTime time.Duration // the work that each write counts for
+	growth    int64         // the bytes that each write adds to the dataset
 	// fixed has the voters whose recorded address is right, and must stay as it is until their disks move.
 	fixed map[uint64]string
 
@@ -230,7 +231,7 @@ func (m *machine) hasStored(group *Membership) bool {
 
 // settle checks that the group becomes complete, acknowledges more writes, and ends up with the same data everywhere.
 func (c *cluster) settle() {
-	c.unreliable = false
+	c.unreliable, c.idle = false, false
 	before := c.acknowledged
 	if !c.runUntil(100, func() bool { return c.acknowledged > before }) {
 		c.stall("the group does not recover")

@@ -23,6 +23,8 @@
 // A dataset that fails to apply an entry, or has diverged, is replaced with the leader's (repair.go). A log that
 // contradicts the leader's is given up (fork.go).
 //
+// Writers wait only for a majority. A follower that falls far behind skips ahead to a snapshot (backlog.go).
+//
 // # Reads
 //
 // The leader answers reads under a lease (Gray and Cheriton, SOSP 1989; section 6.4.1 of Ongaro's thesis). See

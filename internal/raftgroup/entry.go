@@ -103,7 +103,8 @@ type snapshot struct {
 	// Defect is set if the dataset has diverged, perhaps before the snapshot was taken.
 	Defect string `json:"defect,omitempty"`
 
-	replacesDataset bool // it does not stem from the dataset in its broken state, and so repairs it
+	replacesDataset bool  // it does not stem from the dataset in its broken state, and so repairs it
+	serial          int64 // its number among the snapshots that this Node has begun, or 0
 }
 
 func (s *snapshot) encode() *pb.Snapshot {

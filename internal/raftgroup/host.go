@@ -45,6 +45,8 @@ type Host interface {
 	Confirm(c Confirmation)
 	// Work returns the total time that the dataset has spent on executing and applying writes.
 	Work() time.Duration
+	// DatasetSize returns the number of bytes that the dataset takes in memory.
+	DatasetSize() int64
 
 	// Changed reports a change of the node's State.
 	Changed(s State)
@@ -70,7 +72,7 @@ type Confirmation struct {
 	Mark   int64         // Batch.Mark of the last committed batch; 0 if there is none in this term
 	Offset int64         // the replication offset up to which the stream has committed
 	Lease  time.Duration // the end of the lease
-	Paused bool          // new writes should wait, because a node falls behind with its snapshots
+	Paused bool          // new writes should wait, because the leader or a majority falls behind
 	Ended  bool          // the node no longer leads in this term, so no further confirmations will follow
 }
 

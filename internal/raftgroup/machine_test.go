@@ -73,6 +73,9 @@ type process struct {
 	work          time.Duration
 	snapshotTime  time.Duration // writing a snapshot takes this much longer than usual
 	snapshotsFail bool
+	snapshotBytes int64         // the total size of the snapshots that it has written
+	transferTime  time.Duration // sending a snapshot ends this much later than usual
+	busyUntil     time.Duration // it applies nothing before this time
 
 	leading   bool
 	term      uint64
@@ -239,12 +242,13 @@ func (m *machine) SendSnapshot(address string, message Message, file SnapshotFil
 			received.Raft = proto.Clone(message.Raft).(*pb.Message)
 			return to.node.ReceiveSnapshot(received, to.writeSnapshot(content))
 		})
-		m.After(2*m.c.MaxDelay, func() { m.node.SnapshotSent(message, file, result) })
+		m.After(2*m.c.MaxDelay+m.transferTime, func() { m.node.SnapshotSent(message, file, result) })
 	})
 }
 
 func (m *machine) writeSnapshot(content data) SnapshotFile {
-	file := SnapshotFile{Name: fmt.Sprint(m.c.Rand.Uint64())}
+	file := SnapshotFile{Name: fmt.Sprint(m.c.Rand.Uint64()), Size: int64(content.writes) * m.c.growth}
+	m.snapshotBytes += file.Size
 	m.snapshots[file.Name] = content
 	return file
 }
@@ -279,7 +283,9 @@ func (m *machine) Run(t Task) {
 	if t.Kind == TaskLead {
 		m.term, m.batches, m.mark, m.confirmed = t.Term, nil, 0, Confirmation{}
 	}
-	if !m.stuck {
+	if wait := m.busyUntil - m.c.Elapsed(); wait > 0 && t.Kind == TaskApply {
+		m.After(wait, func() { m.Run(t) })
+	} else if !m.stuck {
 		m.soon(func() { m.node.TaskDone(m.perform(t)) })
 	}
 }
@@ -352,6 +358,8 @@ func (m *machine) Confirm(c Confirmation) {
 }
 
 func (m *machine) Work() time.Duration { return m.work }
+
+func (m *machine) DatasetSize() int64 { return int64(m.data.writes) * m.c.growth }
 
 func (m *machine) Changed(s State) {
 	m.state = s

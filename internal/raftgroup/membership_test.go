@@ -145,7 +145,7 @@ func TestLaggingFollowerTakesSnapshots(t *testing.T) {
 	c := foundedCluster(t, 1)
 	follower := c.followers()[0]
 	follower.stuck = true
-	c.Run(30 * electionTimeout)
+	c.Run(3 * electionTimeout) // much later, it would skip ahead
 	follower.stuck = false
 	follower.node.Snapshot()
 	follower.node.TaskDone(follower.perform(follower.node.dataset.task))

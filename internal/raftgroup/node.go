@@ -20,8 +20,8 @@ type Config struct {
 	Addresses []string
 	// ElectionTimeout is the least time for which a follower waits for its leader before it starts an election.
 	ElectionTimeout time.Duration
-	// SnapshotLogSize is the least number of log bytes between two automatic snapshots. Slow writes count for more than
-	// their size; see backlog.go.
+	// SnapshotLogSize is the least number of log bytes between two automatic snapshots. Slow writes lead to one
+	// sooner; see backlog.go.
 	SnapshotLogSize int64
 	// MinLogSlack is the least number of bytes by which the log may grow while a snapshot is being taken.
 	MinLogSlack int64
@@ -99,6 +99,7 @@ func New(cfg Config, log *wal.Log, host Host) (*Node, error) {
 		return nil, err
 	}
 	n.inspectStoredSnapshot()
+	n.updateBacklogLimits()
 	return n, nil
 }
 

@@ -31,7 +31,7 @@ type repairState struct {
 	since      time.Duration
 
 	preserved bool     // TaskPreserve has begun
-	received  snapshot // the leader's snapshot, until the log has reached it
+	received  snapshot // the leader's snapshot, until the log has reached it; see also skipTarget
 	forced    bool     // see ForceRepair
 	replaced  bool     // the new snapshot has been stored
 }
@@ -91,6 +91,7 @@ func (n *Node) breakDataset(defect string) {
 	} else {
 		h.delay = 0
 	}
+	n.dropReceived()
 	n.repair = repairState{defect: defect, index: n.dataset.at.Index, since: now}
 	n.dataset.loaded = false
 	n.snapshots.abandoned = true
@@ -162,6 +163,9 @@ func (n *Node) tickRepair() {
 func (n *Node) neededSnapshot() uint64 {
 	r := &n.repair
 	inProgress := r.received.Index != 0 || r.replaced || n.disk.storesSnapshot()
+	if !inProgress && !n.isBroken() {
+		return n.skipTarget()
+	}
 	preserving := !r.preserved || n.dataset.task.Kind == TaskPreserve
 	if inProgress || preserving || n.repairs.disabled || n.host.Now() < r.since+n.repairs.delay {
 		return 0
@@ -169,7 +173,8 @@ func (n *Node) neededSnapshot() uint64 {
 	return max(r.index, n.snapshots.latest)
 }
 
-// sendRepairs sends the leader's snapshot to the followers that ask for one, or takes a newer one first.
+// sendRepairs sends the leader's snapshot to the followers that ask for one. If it is too old, the leader takes a
+// newer one for a broken follower. One that is only slow waits for the next.
 func (n *Node) sendRepairs() {
 	s := &n.snapshots
 	for _, member := range n.membership.Members {
@@ -177,7 +182,7 @@ func (n *Node) sendRepairs() {
 		switch {
 		case p == nil || f == nil || p.Needs == 0 || p.Needs > n.dataset.at.Index || n.host.Now() < f.noRepairBefore:
 		case s.stored.Index < p.Needs || s.storedIsDamaged:
-			s.wanted = true
+			s.wanted = s.wanted || p.Defect != ""
 		default:
 			f.noRepairBefore = math.MaxInt64 // until repairSent
 			n.send(&pb.Message{
@@ -213,20 +218,23 @@ func (n *Node) dropReceived() {
 	}
 }
 
-// storeRepair queues the write that a broken dataset needs next, if any.
+// storeRepair queues the write that a broken dataset, or one that skips ahead, needs next, if any.
 func (n *Node) storeRepair() {
 	r, stored := &n.repair, n.snapshots.stored
 	switch {
-	case !n.isBroken() || r.replaced || n.disk.storesSnapshot() || n.founding != notFounding:
+	case r.replaced || n.disk.storesSnapshot() || n.founding != notFounding:
 	case r.diverged && stored.Defect == "":
 		stored.Defect, stored.replacesDataset = r.defect, false
 		n.queueCompaction(stored, 0) // an intact node that lags may need the old entries in order to take over
 	case r.received.Index == 0 || r.received.Index > n.decided:
-	case r.received.Index < stored.Index:
+	case r.received.Index < stored.Index, !n.isBroken() && r.received.Index <= n.dataset.at.Index:
+		n.dropReceived()
+	case n.tenure != nil && !n.isBroken(): // its followers may need the entries
 		n.dropReceived()
 	case n.contradicts(r.received.Index, r.received.Term):
 		n.fail(forkError(r.received.Index))
 	default:
+		n.host.Logf(logfile.Notice, "Replacing the Raft log up to entry %d with the leader's snapshot", r.received.Index)
 		r.received.replacesDataset = true
 		n.queueCompaction(r.received, r.received.Index)
 		r.received = snapshot{}

@@ -32,6 +32,10 @@ type snapshotState struct {
 	notBefore time.Duration // the time before which no snapshot begins, after a failure
 	transfers int           // number of outstanding calls of Host.SendSnapshot
 
+	// The serial numbers of the last snapshot that has begun, been requested, been stored, and failed to be written.
+	begun, requested, completed, failed int64
+	failure                             error // why it has failed
+
 	// The snapshot that this node is taking. Its Index is 0 until it is located, and its File is empty until written.
 	running   bool
 	abandoned bool // its data has turned out not to be that of the log
@@ -40,10 +44,33 @@ type snapshotState struct {
 	nextWork  time.Duration // and Host.Work
 }
 
-// Snapshot makes the node take a snapshot soon, and compact its log.
-func (n *Node) Snapshot() {
-	n.snapshots.wanted = true
+// isAwaited reports whether a snapshot is needed regardless of the backlog.
+func (s *snapshotState) isAwaited() bool { return s.wanted || s.requested > max(s.completed, s.failed) }
+
+// Snapshot makes the node take a snapshot soon, and compact its log. One that has begun already does not count. The
+// result is for SnapshotOutcome.
+func (n *Node) Snapshot() (serial int64) {
+	n.snapshots.requested = n.snapshots.begun + 1
 	n.advance()
+	return n.snapshots.requested
+}
+
+// SnapshotOutcome reports whether the log on disk refers to the snapshot that a call of Snapshot has requested, or to a
+// later one. It returns an error if there is no point in waiting for that.
+func (n *Node) SnapshotOutcome(serial int64) (stored bool, err error) {
+	switch s, d := &n.snapshots, &n.dataset; {
+	case s.completed >= serial:
+		return true, nil
+	case s.failed >= serial:
+		return false, s.failure
+	case s.latest == 0:
+		return false, errors.New("this node has not joined a group yet")
+	case n.isBroken():
+		return false, errors.New("the dataset of this node is broken")
+	case d.isAhead() && !d.leading && n.leader == 0 && n.host.Now()-n.ledUntil > stallTimeouts*n.cfg.ElectionTimeout:
+		return false, errors.New("this node has uncommitted writes, and knows no leader")
+	}
+	return false, nil
 }
 
 // RetrySnapshot ends the delay that follows a failed TaskSnapshot. The host calls it when the obstacle is gone.
@@ -61,11 +88,10 @@ func (n *Node) snapshotIsDue() bool {
 		return n.disk.idle() && d.at.Index == n.disk.lastIndex
 	case n.isBroken():
 		return n.repair.forced && d.at.Index == n.decided && !n.disk.storesSnapshot()
-	case (d.isAhead() && !d.leading) || s.latest != s.stored.Index:
+	case (d.isAhead() && !d.leading) || n.disk.storesSnapshot() || d.at.Index < s.latest:
 		return false
 	}
-	// A follower that is receiving a snapshot will need the entries after it.
-	return s.wanted || (s.transfers == 0 && n.backlogCost(s.logBytes) > n.snapshotThreshold())
+	return s.isAwaited() || n.backlogNeedsSnapshot()
 }
 
 func (n *Node) beginSnapshot() Task {
@@ -75,7 +101,8 @@ func (n *Node) beginSnapshot() Task {
 	}
 	s.running = true
 	s.abandoned = false
-	s.next = snapshot{replacesDataset: n.skipsFailures()}
+	s.begun++
+	s.next = snapshot{replacesDataset: n.skipsFailures(), serial: s.begun}
 	s.nextBytes, s.nextWork = s.logBytes, n.host.Work()
 	return Task{Kind: TaskSnapshot}
 }
@@ -114,6 +141,7 @@ func (n *Node) abandonSnapshot() {
 // has failed. It must be called after TaskDone.
 func (n *Node) SnapshotWritten(file SnapshotFile, err error) {
 	if err != nil {
+		n.snapshots.failed, n.snapshots.failure = n.snapshots.next.serial, err
 		n.snapshotFailed()
 	} else {
 		n.snapshots.next.File = file
@@ -177,6 +205,8 @@ func (n *Node) snapshotStored(s snapshot) {
 	n.snapshots.stored = s
 	n.snapshots.storedIsDamaged = false
 	n.snapshots.wanted = false
+	n.snapshots.completed = max(n.snapshots.completed, s.serial)
+	n.updateBacklogLimits()
 	n.backlog.since = n.host.Now()
 	n.decided = max(n.decided, s.Index)
 	n.inspectStoredSnapshot()

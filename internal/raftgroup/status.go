@@ -108,6 +108,9 @@ type Status struct {
 
 	Impediment         Impediment
 	HasHealthyFollower bool // another voter follows, and reports neither trouble nor an impediment
+
+	// SnapshotIsUrgent is set if an operator or another node waits for this node's snapshot, or writers soon would.
+	SnapshotIsUrgent bool
 }
 
 // MemberStatus describes a member as another node sees it, at its current address.
@@ -137,6 +140,7 @@ func (n *Node) Status() Status {
 		Impediment: n.impediment(), HasHealthyFollower: n.knowsHealthyFollower(),
 	}
 	s.Moving = n.hasDisplacedVoter() || !n.answers(n.cfg.ID)
+	s.SnapshotIsUrgent = n.backlog.urgent || n.snapshots.isAwaited()
 	s.MembershipIndex = n.decided
 	s.CurrentAt = n.catchUp.currentAt
 	for _, member := range n.membership.Members {

@@ -45,6 +45,7 @@ const (
 	NotLeader       // this node does not execute the group's commands
 	DataUnconfirmed // the data may be incomplete or uncommitted, so it is not served or saved; set by any goroutine
 	LogFull         // writes wait until more of the earlier ones have committed; set by any goroutine
+	leaseLapsed     // commands may have to wait for the lease; set by any goroutine; see group_lease.go
 	isOneShard      // the group answers as a cluster; see group_cluster.go
 )
 
@@ -64,7 +65,7 @@ func (c *conditions) Any(mask condition) bool { return c.word.Load()&uint32(mask
 // on the periodic tick of their event loop, so the loops do not lower their tick rate while any of these conditions
 // holds.
 const postponingConditions = DataDiscarded | IsLoading | ScriptBusy | IsPaused | pausesSlots | IsCopying | LogFull |
-	AwaitsReplicas
+	leaseLapsed | AwaitsReplicas
 
 // refuse runs the admission checks, in the same order as processCommand in Redis. It returns the error reply if the
 // command is refused, and "" otherwise.

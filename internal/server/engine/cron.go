@@ -121,7 +121,7 @@ func (c *cron) run() {
 				continue
 			}
 			c.evictPending()
-			if !now.Before(nextExpire) && c.engine.mayExpireActively() {
+			if !now.Before(nextExpire) && !c.engine.LacksLease() {
 				nextExpire = now.Add(c.expire())
 			}
 			c.engine.ServeOnLoop(c.Worker)

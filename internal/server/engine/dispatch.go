@@ -35,7 +35,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		if runsScript(row) {
 			effective = l.Engine.Hooks.Scripts.EffectiveRow(l, row, c.Args)
 		}
-		if l.Engine.Conditions.Any(IsLoading|NotLeader|LogFull|AwaitsReplicas) &&
+		if l.Engine.Conditions.Any(IsLoading|NotLeader|LogFull|leaseLapsed|AwaitsReplicas) &&
 			(s.awaitsLoading(effective) || s.awaitsGroup(effective) || s.awaitsReplicas(effective)) {
 			s.postponeForState()
 			return

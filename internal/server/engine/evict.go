@@ -16,6 +16,9 @@ func (l *Loop) PerformEvictions() bool {
 	if l.Engine.dataIsFrozen() || l.Engine.Loading() {
 		return true
 	}
+	if l.Engine.Conditions.Any(leaseLapsed) && l.Engine.LacksLease() {
+		return true
+	}
 	if l.Engine.IsReplica() && l.Engine.Cfg.ReplicaIgnoreMaxmemory { // eviction is up to the master
 		return true
 	}
@@ -135,7 +138,7 @@ func (c *cron) evictSome() (more bool) {
 	if e.Cfg.Maxmemory == 0 || (e.IsReplica() && e.Cfg.ReplicaIgnoreMaxmemory) || e.Importing() {
 		return false
 	}
-	if e.dataIsFrozen() || e.Conditions.Any(ScriptBusy) {
+	if e.dataIsFrozen() || e.Conditions.Any(ScriptBusy) || e.LacksLease() {
 		c.EvictPending.Store(true)
 		return false
 	}

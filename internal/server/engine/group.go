@@ -105,14 +105,10 @@ func (s *Session) awaitsGroup(row *cmdtable.Row) bool {
 		group := e.Hooks.Group
 		needsLeader := s.dataAccess(row) >= ReadsData || group.MayChangeState(row)
 		return (needsLeader && group.IsChangingRole()) || s.awaitsElection(row)
+	case s.awaitsLease(row):
+		return true
 	}
 	return e.Conditions.Any(LogFull) && (s.hasFlag(row, cmdtable.Write|cmdtable.MayReplicate) || s.mayRunScript(row))
-}
-
-// mayExpireActively reports whether the cron may delete expired keys. A leader without a lease does not, because its
-// deletions would probably not commit, and it would then have to reload its data.
-func (e *Engine) mayExpireActively() bool {
-	return !e.InGroup() || e.Conditions.Any(NotLeader) || e.Hooks.Group.HasLease()
 }
 
 // RetryPostponed makes the postponed sessions retry their commands soon. Any goroutine may call it.
@@ -121,7 +117,9 @@ func (e *Engine) RetryPostponed() {
 		l.Post(func() {
 			l.runInGate(func() {
 				for _, s := range l.Sessions {
-					s.retryPostponed()
+					if s.postponed { // even during a pause, which may not apply to its command
+						s.resumeOnLoop()
+					}
 				}
 			})
 		})

@@ -465,6 +465,7 @@ func (l *Loop) applyBackpressure(s *Session, wrote bool) {
 // returns the input offset after the last command that ran.
 func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOut bool) {
 	consumed = base
+	l.Engine.checkLease()
 	fast := s.mayUseFastPath()
 	for i := range l.batch {
 		p := &l.batch[i]

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/zeebo/xxh3"
 
@@ -99,6 +100,9 @@ var errUncertain = errors.New("the leader has changed, and the change may or may
 
 // Commit calls f with the gate held exclusively, and waits until all that f has seen or proposed has committed.
 func (r *Registry) Commit(ctx context.Context, f func(w *keyspace.Worker) error) error {
+	for r.engine.LacksLease() && ctx.Err() == nil { // the node soon renews it or steps down
+		time.Sleep(time.Millisecond)
+	}
 	r.mu.Lock()
 	w := r.worker
 	r.engine.CloseGateBetweenScripts(w, ctx)

@@ -74,7 +74,7 @@ func (m *Master) tickExclusively(w *keyspace.Worker, now time.Time) {
 // pingReplicas sends a PING to the replicas if one is due in this second. The caller must hold the gate.
 func (m *Master) pingReplicas(now time.Time) {
 	age := now.Unix() - m.engine.Lifecycle.Started.Unix()
-	due := age != 0 && age%int64(m.cfg.ReplPingReplicaPeriod) == 0
+	due := age != 0 && age%int64(m.cfg.ReplPingReplicaPeriod) == 0 && !m.engine.LacksLease()
 	// In a group, they may be attached to a follower.
 	mayHaveReplicas := m.CountWithBackups()+m.countUnpaired() != 0 || m.engine.InGroup()
 	if due && mayHaveReplicas && m.engine.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {

@@ -32,10 +32,10 @@ func (m *Master) notifyLoops(callerLoop *engine.Loop) {
 func (m *Master) sendPendingGetAck(l *engine.Loop) {
 	if needed := &m.needAcks; needed.Load() && needed.Swap(false) {
 		l.Worker.Enter()
-		if m.engine.Pause.Kind == engine.NotPaused {
+		if m.engine.Pause.Kind == engine.NotPaused && !m.engine.LacksLease() {
 			m.RequestAcks()
 		} else {
-			needed.Store(true) // the stream must not advance during a client pause, so retry later
+			needed.Store(true) // the stream must not advance now, so retry later
 		}
 		l.Worker.Leave()
 	}

@@ -47,6 +47,8 @@ type BackgroundSave struct {
 	Done   chan struct{}
 
 	OnCancel func() // called on cancellation; may be nil
+	// IsUrgent reports whether clients gain more from the end of the snapshot than from its CPU time. It may be nil.
+	IsUrgent func() bool
 
 	awaitCommit func() bool // see changelog.Log.CommitWaiter
 
@@ -345,7 +347,8 @@ func (b *BackgroundSave) throttle() {
 		return
 	}
 	headroom := b.maxUnwritten - int(b.data.Backlog())
-	if headroom > 0 && b.rates.Get(engine.RateCommands) >= busyRate {
+	urgent := b.data.HoldsUpWriters() || (b.IsUrgent != nil && b.IsUrgent())
+	if headroom > 0 && !urgent && b.rates.Get(engine.RateCommands) >= busyRate {
 		time.Sleep(b.pause * time.Duration(headroom) / time.Duration(b.maxUnwritten))
 		cores.Throttle()
 	} else {

@@ -195,15 +195,8 @@ func (g *Group) transfer(s *engine.Session, c *command.Ctx, address string) {
 	})
 }
 
-// raftSnapshot implements RAFT SNAPSHOT. It replies at once; RAFT STATUS shows the new snapshot-index.
-func (g *Group) raftSnapshot(s *engine.Session, c *command.Ctx) {
-	g.replyLater(s, c, func() error {
-		return g.request(func(n *raftgroup.Node) error {
-			n.Snapshot()
-			return nil
-		})
-	})
-}
+// raftSnapshot implements RAFT SNAPSHOT. It replies once a restart would use the new snapshot.
+func (g *Group) raftSnapshot(s *engine.Session, c *command.Ctx) { g.replyLater(s, c, g.takeSnapshot) }
 
 // raftRecover implements RAFT RECOVER [group-name]. Without the name, it only describes the consequences.
 func (g *Group) raftRecover(s *engine.Session, c *command.Ctx) {

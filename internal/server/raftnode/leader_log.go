@@ -203,6 +203,7 @@ func (l *leaderLog) confirm(c raftgroup.Confirmation) {
 	t.ended.Store(c.Ended)
 	g.engine.ReleaseReplies()
 	g.changes.SetCommitted(c.Offset)
+	g.engine.EndLeaseWait()
 	if c.Paused {
 		g.engine.Conditions.Set(engine.LogFull, true)
 	} else if g.engine.Conditions.Any(engine.LogFull) && l.uncommitted() <= maxUncommitted/2 {

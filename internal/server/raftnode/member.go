@@ -268,6 +268,9 @@ func (m *member) Confirm(c raftgroup.Confirmation) { m.group.leaderLog.confirm(c
 // Work implements raftgroup.Host.
 func (m *member) Work() time.Duration { return m.group.engine.WriteTime() }
 
+// DatasetSize implements raftgroup.Host.
+func (m *member) DatasetSize() int64 { return m.group.space.LiveMemory() }
+
 // Changed implements raftgroup.Host.
 func (m *member) Changed(raftgroup.State) {
 	status := new(m.node.Status())

@@ -22,6 +22,26 @@ import (
 // writers during every snapshot.
 const minLogSlack = 128 << 20
 
+// takeSnapshot requests a snapshot and waits until it has been stored.
+func (g *Group) takeSnapshot() error {
+	const pollInterval = 5 * time.Millisecond
+	var serial int64
+	m := g.member.Load()
+	if m == nil || !m.do(func(n *raftgroup.Node) { serial = n.Snapshot() }) {
+		return errors.New("this node is starting")
+	}
+	for stored := false; !stored; {
+		time.Sleep(pollInterval)
+		err := errors.New("this node has stopped")
+		m.do(func(n *raftgroup.Node) { stored, err = n.SnapshotOutcome(serial) })
+		if err != nil {
+			return fmt.Errorf("taking a snapshot: %w", err)
+		}
+	}
+	m.do(func(n *raftgroup.Node) { g.status.Store(new(n.Status())) }) // the next tick is too late for RAFT STATUS
+	return nil
+}
+
 // snapshotWriter writes the file of a snapshot that has begun.
 type snapshotWriter func(ctx context.Context) (raftgroup.SnapshotFile, error)
 
@@ -46,6 +66,7 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	g.leaderLog.endBatch()
 	options := rdb.WriteOptions{Version: rdb.Version} // compression would take most of the snapshot's CPU time
 	b := p.BeginRDB(w, options, g.Shared.SnapshotField())
+	b.IsUrgent = func() bool { return g.status.Load().SnapshotIsUrgent }
 	write = func(ctx context.Context) (raftgroup.SnapshotFile, error) { return g.writeSnapshot(ctx, b) }
 	return g.changes.Stream.State().Offset, write, nil
 }

@@ -202,6 +202,7 @@ func (g *Group) stopExecuting() (offset int64) {
 	g.engine.Conditions.Set(engine.LogFull, false)
 	g.space.RestartForeignScans(false)
 	g.becomeFollower()
+	g.engine.EndLeaseWait()
 	g.updateConditions()
 	return g.changes.Stream.State().Offset
 }

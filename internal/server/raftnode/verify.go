@@ -36,7 +36,9 @@ func (h verifyHost) Tenure() raftverify.Tenure {
 }
 
 // MayLog implements raftverify.Host.
-func (h verifyHost) MayLog() bool { return h.persist.Quiescent() && !h.engine.IsReplica() }
+func (h verifyHost) MayLog() bool {
+	return h.persist.Quiescent() && !h.engine.IsReplica() && h.HasLease()
+}
 
 // LogRecord implements raftverify.Host.
 func (h verifyHost) LogRecord(w *keyspace.Worker, db int, data []byte) {

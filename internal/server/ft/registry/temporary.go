@@ -75,7 +75,7 @@ func (r *Registry) TimeLeft(ix *Index) time.Duration {
 // mayExpire reports whether this server may drop temporary indexes now. As with keys, nothing expires on a replica or
 // while writes are paused. The caller must hold the gate.
 func (r *Registry) mayExpire() bool {
-	if r.engine.IsReplica() || r.space.ExpiryMode() != keyspace.ExpireDelete {
+	if r.engine.IsReplica() || r.space.ExpiryMode() != keyspace.ExpireDelete || r.engine.LacksLease() {
 		return false
 	}
 	m := r.engine.Slots
