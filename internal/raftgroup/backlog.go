@@ -23,6 +23,9 @@ const (
 	replayRate = 64 << 20
 	// slowSnapshotRate is a small fraction of the speed at which snapshots are written, in bytes per second.
 	slowSnapshotRate = 16 << 20
+	// workPerOverlap keeps a machine on which everything is slow from writing one snapshot after another: only about
+	// one in so many seconds of work coincides with a snapshot that work has caused.
+	workPerOverlap = 5
 )
 
 // maxPause is the largest number of ticks per election timeout for which writers pause.
@@ -47,7 +50,8 @@ func (n *Node) updateBacklogLimits() {
 	effort := min(max(n.host.DatasetSize(), last), 2*last)
 	b.threshold = max(n.cfg.SnapshotLogSize, effort)
 	b.slack = max(b.threshold, n.cfg.MinLogSlack)
-	b.maxWork = max(float64(n.cfg.SnapshotLogSize)/replayRate, float64(effort)/slowSnapshotRate)
+	b.maxWork = max(float64(n.cfg.SnapshotLogSize)/replayRate, float64(effort)/slowSnapshotRate,
+		workPerOverlap*n.snapshots.overlapWork.Seconds())
 }
 
 // backlogNeedsSnapshot reports whether the entries that the dataset has read are too large, or too slow to replay.

@@ -210,6 +210,18 @@ func TestSlowWritesOnLargeDataset(t *testing.T) {
 	}
 }
 
+func TestSlowMachineRestsBetweenSnapshots(t *testing.T) {
+	c := foundedCluster(t, 1)
+	c.idle, c.writeTime = true, time.Second
+	m := c.leader()
+	m.node.cfg.SnapshotLogSize, m.snapshotTime = 1<<20, electionTimeout
+	before := m.node.snapshots.begun
+	c.flood(20)
+	if got := m.node.snapshots.begun - before; got < 2 || got > 5 {
+		t.Errorf("%d snapshots in the time that 20 take", got)
+	}
+}
+
 func TestSnapshotIsUrgentBeforeWritersPause(t *testing.T) {
 	c := foundedCluster(t, 1)
 	m := c.leader()

@@ -27,6 +27,7 @@ type snapshotState struct {
 	logBytes        int64  // size of the entries that the dataset has read since its last snapshot began
 
 	coveredWork time.Duration // Host.Work when that snapshot began
+	overlapWork time.Duration // by how much it grew until that snapshot was complete
 
 	wanted    bool          // a snapshot is needed regardless of logBytes
 	notBefore time.Duration // the time before which no snapshot begins, after a failure
@@ -166,6 +167,7 @@ func (n *Node) finishSnapshot() {
 		n.queueCompaction(*next, n.entriesNeededAfter(next.Index))
 		s.logBytes -= s.nextBytes
 		s.coveredWork = s.nextWork
+		s.overlapWork = n.host.Work() - s.nextWork
 	}
 	s.running = false
 }
