@@ -12,7 +12,7 @@ import (
 //
 // A node whose backlog grows faster than it applies the log and takes snapshots asks the leader to pause the writers
 // for some ticks of each election timeout. It never asks for all ticks, and it stops asking when that does not help,
-// because a long log is better than a group that stands still.
+// because a long log is better than a group that stalls.
 //
 // The leader goes at the pace of the fastest majority that includes itself. The other followers keep storing entries,
 // so that they still count for commits. One that has more than threshold + slack left to apply skips ahead: it gets
@@ -23,8 +23,8 @@ const (
 	replayRate = 64 << 20
 	// slowSnapshotRate is a small fraction of the speed at which snapshots are written, in bytes per second.
 	slowSnapshotRate = 16 << 20
-	// workPerOverlap keeps a machine on which everything is slow from writing one snapshot after another: only about
-	// one in so many seconds of work coincides with a snapshot that work has caused.
+	// workPerOverlap keeps a machine on which everything is slow from writing one snapshot after another: the work
+	// that makes a snapshot due is at least this multiple of the work that was done during the last one.
 	workPerOverlap = 5
 )
 

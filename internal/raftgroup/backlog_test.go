@@ -179,7 +179,7 @@ func TestFaultsWhileSkippingAhead(t *testing.T) {
 	}
 }
 
-func TestBulkLoadWritesTwiceTheDatasetAtMost(t *testing.T) {
+func TestBulkLoadWritesFewSnapshots(t *testing.T) {
 	c := foundedCluster(t, 1)
 	c.idle, c.growth, c.writeTime = true, 70, 3*time.Microsecond // a write takes 97 bytes in the log
 	for range 100 {

@@ -234,7 +234,8 @@ func (n *Node) storeRepair() {
 	case n.contradicts(r.received.Index, r.received.Term):
 		n.fail(forkError(r.received.Index))
 	default:
-		n.host.Logf(logfile.Notice, "Replacing the Raft log up to entry %d with the leader's snapshot", r.received.Index)
+		n.host.Logf(logfile.Notice, "Replacing the Raft log up to entry %d with the leader's snapshot",
+			r.received.Index)
 		r.received.replacesDataset = true
 		n.queueCompaction(r.received, r.received.Index)
 		r.received = snapshot{}
