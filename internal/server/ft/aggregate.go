@@ -368,8 +368,7 @@ func (a *aggregation) LoadAll(hit *exec.Hit, setFn func(name string, value []byt
 // withDocument calls f with the document of a hit while its key is locked. During FT.CURSOR READ, a document that no
 // longer matches the query is treated as missing.
 func (a *aggregation) withDocument(hit *exec.Hit, f func(d *document.View)) {
-	k := a.viewer.Space().Key(hit.Key)
-	a.viewer.WithKeys([]keyspace.Key{k}, func() {
+	a.viewer.WithKey(hit.Key, func(k keyspace.Key) {
 		d := a.gen.Reader.Open(a.viewer, k, a.replyDialect())
 		d.ChargeTo(&a.budget)
 		if a.resumed && d.Exists() && !a.gen.IsLive(hit) && !a.stillMatches(a.viewer, k) {

@@ -34,11 +34,7 @@ func (q *searchQuery) write(v *document.Viewer, out *resp.Writer, found *exec.Re
 		batchSize = 1
 	}
 	for batch := range slices.Chunk(found.Hits, batchSize) {
-		keys := make([]keyspace.Key, len(batch))
-		for i := range batch {
-			keys[i] = v.Space().Key(batch[i].Key)
-		}
-		q.withKeys(v, keys, func() {
+		q.withKeys(v, batch, func(keys []keyspace.Key) {
 			for i := range batch {
 				switch changed := q.keysNeeded && !q.gen.IsLive(&batch[i]); {
 				case changed && !isLast:
@@ -69,13 +65,19 @@ func (q *searchQuery) write(v *document.Viewer, out *resp.Writer, found *exec.Re
 	return consistent
 }
 
-// withKeys calls fn with the gate held, and with the keys locked if the reply reads them.
-func (q *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, fn func()) {
-	if q.keysNeeded {
-		v.WithKeys(keys, fn)
-	} else {
-		v.WithGate(fn)
-	}
+// withKeys calls fn with the gate held, and with the keys of the hits, which are locked if the reply reads them.
+func (q *searchQuery) withKeys(v *document.Viewer, hits []exec.Hit, fn func(keys []keyspace.Key)) {
+	keys := make([]keyspace.Key, len(hits))
+	v.WithGate(func() {
+		for i := range hits {
+			keys[i] = v.Space().Key(hits[i].Key)
+		}
+		if q.keysNeeded {
+			v.WithKeys(keys, func() { fn(keys) })
+		} else {
+			fn(keys)
+		}
+	})
 }
 
 // fits calls replyFits with the request's budget.

@@ -59,8 +59,7 @@ func (q *searchQuery) sort(v *document.Viewer, hits []exec.Hit) {
 			d := q.gen.Reader.OpenDocValues(&hits[i], 1)
 			readSortKey(&d, field, &keys[i])
 		default:
-			k := v.Space().Key(hits[i].Key)
-			v.WithKeys([]keyspace.Key{k}, func() {
+			v.WithKey(hits[i].Key, func(k keyspace.Key) {
 				d := q.gen.Reader.Open(v, k, 1)
 				readSortKey(&d, field, &keys[i])
 			})

@@ -77,17 +77,21 @@ func (v *Viewer) WithGate(f func()) {
 	f()
 }
 
-// WithKeys calls f with the gate held and the keys locked.
-func (v *Viewer) WithKeys(keys []keyspace.Key, f func()) {
-	if v.lockedAll {
-		f()
-		return
-	}
+// WithKey calls f with the gate held and the named key locked.
+func (v *Viewer) WithKey(name []byte, f func(k keyspace.Key)) {
 	v.WithGate(func() {
+		k := v.Space().Key(name)
+		v.WithKeys([]keyspace.Key{k}, func() { f(k) })
+	})
+}
+
+// WithKeys calls f with the keys locked. The caller must have held the gate since it hashed them.
+func (v *Viewer) WithKeys(keys []keyspace.Key, f func()) {
+	if !v.lockedAll {
 		v.Lock(v.db, keys)
 		defer v.Unlock()
-		f()
-	})
+	}
+	f()
 }
 
 // WithAllKeys calls f with all stripes locked. The caller must hold the gate.
