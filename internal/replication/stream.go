@@ -128,9 +128,12 @@ func (s *Stream) ShiftID(id string) {
 }
 
 // ResetHistory gives the stream a new history, so that no disconnected replica can resynchronize partially.
-func (s *Stream) ResetHistory() {
+func (s *Stream) ResetHistory() { s.SetHistory(NewHistory()) }
+
+// SetHistory is like ResetHistory, with a history that the caller has chosen.
+func (s *Stream) SetHistory(h History) {
 	s.mu.Lock()
-	s.beginTimeline(NewHistory())
+	s.beginTimeline(h)
 	s.mu.Unlock()
 }
 

@@ -192,9 +192,14 @@ func (r *round) diverge(n *grouptest.Node) {
 	key := "diverged:" + strconv.Itoa(r.number)
 	g.Must(t, "SET", key, "right")
 	g.AwaitHealthy(t)
+	awaitAgreement(t, g) // copies from earlier rounds have no vote until then
 	n.Client(t).Must(t, "DEBUG", "DIVERGE", key, "wrong")
-	oracle.Eventually(t, "the nodes are repaired", func() bool {
-		verdicts, _ := g.AwaitLeader(t).Verdicts() // it may have stepped down
+	verifyUntil(t, g, "the nodes are repaired", func(verdicts grouptest.Verdicts) bool {
+		for _, other := range g.Others(n) {
+			if isDisputed(t, other) && hasValue(other, key, "right") { // a node has needed a snapshot meanwhile
+				g.AwaitLeader(t).Do("RAFT", "RESOLVE", other.Addr)
+			}
+		}
 		return len(verdicts) == len(g.Nodes) && verdicts.AreSame()
 	})
 	if got := string(g.Must(t, "GET", key).Text); got != "right" {

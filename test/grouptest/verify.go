@@ -33,7 +33,7 @@ func (n *Node) Verdicts() (Verdicts, error) {
 }
 
 // Verify repeats RAFT VERIFY until it finds the same data on all nodes. It returns an error if a running node has ever
-// found a difference, even one that has been repaired.
+// found a difference, even one that has been repaired or that was not confirmed.
 func (g *Group) Verify() error {
 	_, err := g.await(func() (*Node, error) {
 		leader, _, err := g.leader()

@@ -49,10 +49,11 @@ func newRegistry(e *engine.Engine) *Registry {
 
 // A Proposer changes one kind of state on all nodes.
 type Proposer struct {
-	engine  *engine.Engine
-	name    string
-	kind    Kind
-	isCache bool
+	engine       *engine.Engine
+	name         string
+	kind         Kind
+	isCache      bool
+	isUncompared bool
 }
 
 // Register adds a kind of state. name is a plural noun, which identifies the kind in the log and in messages. All nodes
@@ -66,10 +67,17 @@ func (r *Registry) Register(name string, kind Kind) *Proposer {
 	return p
 }
 
+// RegisterUncompared is like Register, for a kind whose state also depends on the node that holds it.
+func (r *Registry) RegisterUncompared(name string, kind Kind) *Proposer {
+	p := r.Register(name, kind)
+	p.isUncompared = true
+	return p
+}
+
 // registerCache is like Register, for a kind from which each node evicts by itself. The nodes do not compare it, and
 // Apply and Propose need the gate only in shared mode.
 func (r *Registry) registerCache(name string, kind Kind) *Proposer {
-	p := r.Register(name, kind)
+	p := r.RegisterUncompared(name, kind)
 	p.isCache = true
 	return p
 }
@@ -145,7 +153,7 @@ func (r *Registry) Apply(ctx context.Context, w *keyspace.Worker, record changel
 func (r *Registry) Sums() map[string]uint64 {
 	sums := map[string]uint64{}
 	for _, p := range r.kinds {
-		if !p.isCache {
+		if !p.isUncompared {
 			sums["the "+p.name] = xxh3.Hash(p.kind.Snapshot())
 		}
 	}

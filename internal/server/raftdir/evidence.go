@@ -6,9 +6,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"vermilion/internal/base/fsys"
 )
 
 const crashPrefix = "crashed-at-"
@@ -31,17 +34,14 @@ func (d Dir) CrashOffsets() (offsets []int64) {
 	return offsets
 }
 
-const evidencePrefix = "evidence-"
+const (
+	evidencePrefix = "evidence-"
+	memoryFile     = "memory.rdb"
+)
 
-// KeepEvidence links the node's files into a new subdirectory, and returns its path. Of the earlier such directories,
-// only the first remains, which is the closest to the cause.
-func (d Dir) KeepEvidence(defect string) (path string, err error) {
-	name := evidencePrefix + time.Now().UTC().Format(directoryTime)
-	for i, earlier := range d.namesWithPrefix(evidencePrefix) {
-		if i > 0 {
-			err = errors.Join(err, os.RemoveAll(d.Join(earlier)))
-		}
-	}
+// KeepEvidence links the node's files into a new subdirectory. It returns its name, or "" if it cannot be created.
+func (d Dir) KeepEvidence(defect string) (name string, err error) {
+	name = evidencePrefix + time.Now().UTC().Format(directoryTime)
 	if err := os.MkdirAll(d.Join(filepath.Join(name, logDirectory)), 0o700); err != nil {
 		return "", err
 	}
@@ -56,7 +56,31 @@ func (d Dir) KeepEvidence(defect string) (path string, err error) {
 		}
 	}
 	noteErr := os.WriteFile(d.Join(filepath.Join(name, "defect.txt")), []byte(defect+"\n"), 0o600)
-	return d.Join(name), errors.Join(err, listErr, noteErr)
+	return name, errors.Join(err, listErr, noteErr)
+}
+
+// KeepMemory adds the output of fill, an RDB file, to the evidence with the given name.
+func (d Dir) KeepMemory(name string, fill func(io.Writer) error) error {
+	if err := d.writeFile(filepath.Join(name, memoryFile), fill); err != nil {
+		return err
+	}
+	return d.FS.SyncDir(d.Join(name))
+}
+
+// PruneEvidence removes the evidence that the latest supersedes, except for the first, which is the closest to the
+// cause. Evidence with and without memory is counted apart, because a node that has restarted has only its files.
+func (d Dir) PruneEvidence(latest string) (err error) {
+	if latest == "" {
+		return nil
+	}
+	hasMemory := func(name string) bool { return fsys.IsRegular(d.FS, d.Join(filepath.Join(name, memoryFile))) }
+	earlier := slices.DeleteFunc(d.namesWithPrefix(evidencePrefix), func(name string) bool {
+		return name == latest || hasMemory(name) != hasMemory(latest)
+	})
+	for _, name := range earlier[min(1, len(earlier)):] {
+		err = errors.Join(err, os.RemoveAll(d.Join(name)))
+	}
+	return err
 }
 
 func (d Dir) linkOrCopy(from, to string) error {

@@ -23,6 +23,7 @@ func (g *Group) raftHandlers() map[string]engine.Handler {
 		"raft|help":     raftHelp,
 		"raft|recover":  g.raftRecover,
 		"raft|remove":   g.raftRemove,
+		"raft|resolve":  g.raftResolve,
 		"raft|snapshot": g.raftSnapshot,
 		"raft|status":   g.raftStatus,
 		"raft|transfer": g.raftTransfer,
@@ -43,6 +44,7 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 			"parameters, user:<name> and role:<name>.",
 		"SNAPSHOT", "Write a snapshot and compact the log of this node.",
 		"VERIFY", "Compare the data of all nodes with that of the leader, and return the verdict for each.",
+		"RESOLVE <host:port>", "End a dispute that VERIFY has found, by giving all nodes the data of that node.",
 		"RECOVER [<group-name>]", "Rebuild a group that has lost its majority for good, or in which no node has "+
 			"intact data. Without the name, only say what may be lost.",
 	)

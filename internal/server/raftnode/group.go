@@ -93,11 +93,13 @@ type Group struct {
 	leaderLog leaderLog
 	feeder    logFeeder
 	verifier  *raftverify.Verifier
+	rulings   *groupstate.Proposer
 	proxy     *leaderproxy.Proxy
 	worker    *keyspace.Worker // used by the tasks
 	hasTask   atomic.Bool      // a task is running
-	history   string           // the replication ID of the snapshot that was last loaded; used by the tasks
+	history   string           // the history of the snapshot that was last loaded; used by the tasks
 	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
+	hasMemory bool             // a dataset is loaded, and is not in the evidence yet; used by the tasks
 
 	snapshotTurn chan struct{} // receives when the node has reached the head of the snapshot queue
 
@@ -154,6 +156,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.guardSubscriptions()
 	g.Shared = groupstate.New(e, g.scripts, stateHost{g}, s.Clients)
 	g.Shared.InterceptCommands()
+	g.rulings = g.Shared.RegisterUncompared(rulingKind, &g.verifier.Ledger)
 	g.health.init(g)
 	g.scripts.MustKill = g.mustKillScript
 	e.Wrap("script|debug", g.withoutBlockingDebugger)
@@ -279,12 +282,12 @@ func (g *Group) supervise(m *member) {
 			m, err = g.openMember()
 		}
 		if err == nil {
+			g.member.Store(m) // its first task needs its ID
 			err = m.start(false)
 		}
 		if err != nil {
 			g.exit(err)
 		}
-		g.member.Store(m)
 	}
 }
 

@@ -1,26 +1,49 @@
 package raftnode
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"time"
 
 	"vermilion/internal/command"
+	"vermilion/internal/persist/rdb"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/engine"
 )
 
 // preserve performs raftgroup.TaskPreserve.
-func (g *Group) preserve(defect string) {
+func (g *Group) preserve(ctx context.Context, defect string) {
 	g.worker.Exclusively(func() {
 		g.feeder.close(g.worker)
 		g.replicas.DisconnectAll(g.worker) // they would receive no more writes
 	})
-	if path, err := g.dir.KeepEvidence(defect); err != nil {
+	name, err := g.dir.KeepEvidence(defect)
+	if name != "" && g.hasMemory && g.verifier.Ledger.IsSuspect() {
+		err = errors.Join(err, g.keepMemory(ctx, name))
+		g.hasMemory = false
+	}
+	if err = errors.Join(err, g.dir.PruneEvidence(name)); err != nil {
 		g.log.Warningf("Can't keep all files of this Raft node as evidence: %v", err)
 	} else {
-		g.log.Warningf("The snapshot and the log of this Raft node are kept as evidence in %s", path)
+		g.log.Warningf("The data and the log of this Raft node are kept as evidence in %s", g.dir.Join(name))
 	}
+}
+
+// keepMemory adds the dataset to the evidence with the given name. A value that has diverged may be in no other file.
+func (g *Group) keepMemory(ctx context.Context, name string) error {
+	w := g.worker
+	g.persist.CloseGateAfterSnapshots(w, ctx)
+	if err := ctx.Err(); err != nil {
+		w.OpenAndLeave()
+		return err
+	}
+	w.ReadClock()
+	b := g.persist.BeginRDB(w, rdb.WriteOptions{Version: rdb.Version}, g.Shared.SnapshotField())
+	w.OpenAndLeave()
+	return g.drainSnapshot(ctx, b, func(fill func(io.Writer) error) error { return g.dir.KeepMemory(name, fill) })
 }
 
 // ApplyCrashed implements engine.Group. It leaves a marker file, so that the command counts as failed after a restart.

@@ -10,7 +10,6 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/raftgroup"
-	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/raftbus"
@@ -64,6 +63,9 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	}
 	w.ReadClock()
 	g.leaderLog.endBatch()
+	if g.state.Load().Defect != "" { // RAFT RECOVER has skipped commands, which replicas may have applied
+		g.verifier.Ledger.BeginEpoch()
+	}
 	options := rdb.WriteOptions{Version: rdb.Version} // compression would take most of the snapshot's CPU time
 	b := p.BeginRDB(w, options, g.Shared.SnapshotField())
 	b.IsUrgent = func() bool { return g.status.Load().SnapshotIsUrgent }
@@ -71,10 +73,13 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	return g.changes.Stream.State().Offset, write, nil
 }
 
-func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave) (raftgroup.SnapshotFile, error) {
+// drainSnapshot passes the content of a snapshot that has begun to create, and ends the snapshot.
+func (g *Group) drainSnapshot(
+	ctx context.Context, b *persistence.BackgroundSave, create func(fill func(io.Writer) error) error,
+) error {
 	defer context.AfterFunc(ctx, crash.Guarded(func() { b.Cancel() }))()
 	walked := false
-	file, err := g.dir.CreateSnapshot(func(w io.Writer) error {
+	err := create(func(w io.Writer) error {
 		walked = true
 		return g.persist.WriteSnapshot(b, func(chunk []byte) error {
 			_, err := w.Write(chunk)
@@ -86,6 +91,15 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 		_ = g.persist.WriteSnapshot(b, nil) // ends the snapshot
 	}
 	g.persist.EndSnapshot(b, nil)
+	return err
+}
+
+func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave) (raftgroup.SnapshotFile, error) {
+	var file raftgroup.SnapshotFile
+	err := g.drainSnapshot(ctx, b, func(fill func(io.Writer) error) (err error) {
+		file, err = g.dir.CreateSnapshot(fill)
+		return err
+	})
 	switch {
 	case err == nil:
 		g.log.Noticef("Raft snapshot written: %d bytes in %.3f seconds", file.Size, time.Since(b.Began).Seconds())
@@ -97,6 +111,9 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 
 // load performs raftgroup.TaskLoad.
 func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
+	if g.hasMemory && g.verifier.Ledger.IsDisputed() { // it may be the only right copy
+		g.preserve(ctx, "a snapshot has replaced its data during a dispute")
+	}
 	began := time.Now()
 	g.history = t.History
 	var db int
@@ -109,12 +126,12 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 			return err
 		},
 		Adopt: func() {
-			history := replication.History{ID: t.History, PrevID: replication.NoID, PrevEnd: -1}
-			g.changes.Restart(history, t.Offset, db)
+			g.changes.Restart(g.replicationHistory(), t.Offset, db)
 			g.changes.Stream.CreateBacklog()
 			g.log.Noticef("Raft snapshot loaded: %.3f seconds", time.Since(began).Seconds())
 		},
 	})
+	g.hasMemory = err == nil
 	if errors.Is(err, persistence.ErrCanceled) { // the server is exiting, which is not a failure of the node
 		<-ctx.Done()
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -18,21 +19,19 @@ import (
 
 // problem returns what keeps the group from working as it should, or "".
 func (g *Group) problem() string {
+	problems := []string{g.groupProblem(), g.bus.CredentialsProblem()}
 	if err := g.diskError.Load(); err != nil {
-		return fmt.Sprintf("this node cannot write its log: %v", *err)
+		problems = []string{fmt.Sprintf("this node cannot write its log: %v", *err)}
 	}
-	group, credentials := g.groupProblem(), g.bus.CredentialsProblem()
-	if group != "" && credentials != "" {
-		return group + "; " + credentials
-	}
-	return group + credentials
+	problems = append(problems, g.verifier.Ledger.Problem())
+	return strings.Join(slices.DeleteFunc(problems, func(p string) bool { return p == "" }), "; ")
 }
 
 // groupProblem returns the problem that the node has found, and the reason for a failed handshake that may explain it.
 func (g *Group) groupProblem() string {
 	s := g.status.Load()
 	if s.Problem == "" {
-		return g.verifier.Problem()
+		return ""
 	}
 	for _, address := range s.Addresses {
 		err := g.bus.ProblemWith(address)

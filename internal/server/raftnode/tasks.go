@@ -53,7 +53,7 @@ func (m *member) runTask(t task) {
 		}
 		done(g.changes.Offsets().Stream, err)
 	case raftgroup.TaskPreserve:
-		g.preserve(t.Defect)
+		g.preserve(m.ctx, t.Defect)
 		done(0, nil)
 	case raftgroup.TaskLead:
 		g.lead(m.ctx, t.tenure, t.Clock)

@@ -1,17 +1,23 @@
 package raftnode
 
 import (
+	"context"
+
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/raftgroup"
+	"vermilion/internal/replication"
 	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/raftverify"
 )
 
-// digestKind is the kind of the log records of package raftverify.
-const digestKind = "digest"
+// The kinds of the log records of package raftverify.
+const (
+	digestKind = "digest"
+	rulingKind = "rulings"
+)
 
 // raftVerify implements RAFT VERIFY.
 func (g *Group) raftVerify(s *engine.Session, c *command.Ctx) {
@@ -24,8 +30,64 @@ func (g *Group) raftVerify(s *engine.Session, c *command.Ctx) {
 	})
 }
 
+// raftResolve implements RAFT RESOLVE host:port.
+func (g *Group) raftResolve(s *engine.Session, c *command.Ctx) {
+	if address, ok := g.addressArg(c, 2); ok {
+		g.replyLater(s, c, func() error { return g.verifier.Resolve(address) })
+	}
+}
+
+// applyRuling applies a record of the verifier's ledger on a follower.
+func (g *Group) applyRuling(ctx context.Context, r changelog.Record) error {
+	if err := g.Shared.Apply(ctx, g.worker, r); err != nil {
+		return err
+	}
+	g.worker.Exclusively(func() { g.updateReplicationID(g.worker) })
+	g.verifier.Concede()
+	return nil
+}
+
+// replicationHistory returns the history of the dataset's stream. No replica can continue from an earlier one.
+func (g *Group) replicationHistory() replication.History {
+	return replication.History{ID: g.verifier.Ledger.ReplicationID(g.history), PrevID: replication.NoID, PrevEnd: -1}
+}
+
+// updateReplicationID makes replicas and backups start again if a ruling says so. w must hold the gate exclusively.
+func (g *Group) updateReplicationID(w *keyspace.Worker) {
+	history := g.replicationHistory()
+	if history.ID == g.changes.Stream.State().ID {
+		return
+	}
+	g.log.Noticef("A node has had wrong data, so replicas and backups need a full synchronization. The new "+
+		"replication ID is %s", history.ID)
+	g.replicas.DisconnectAll(w)
+	g.changes.Stream.SetHistory(history)
+	g.changes.BeginTimeline()
+}
+
 // verifyHost implements raftverify.Host.
 type verifyHost struct{ *Group }
+
+// NodeID implements raftverify.Host.
+func (h verifyHost) NodeID() uint64 { return h.member.Load().identity.ID }
+
+// CommitRuling implements raftverify.Host.
+func (h verifyHost) CommitRuling(t raftverify.Tenure, record []byte) error {
+	err := h.Shared.Commit(h.ctx, func(w *keyspace.Worker) error {
+		if h.Tenure() != t {
+			return raftgroup.ErrNotLeader
+		}
+		if err := h.rulings.Propose(w, record); err != nil {
+			return err
+		}
+		h.updateReplicationID(w)
+		return nil
+	})
+	if err != nil && t.IsEnding() {
+		return raftgroup.ErrNotLeader
+	}
+	return err
+}
 
 // Tenure implements raftverify.Host.
 func (h verifyHost) Tenure() raftverify.Tenure {

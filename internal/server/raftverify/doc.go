@@ -2,8 +2,11 @@
 //
 // In a pass, the leader scans its keys. It locks a few at a time, and logs their names and digests before it unlocks
 // them, so the record has a definite place among the writes to those keys. A follower that applies the record must
-// have the same digests. After the last record, the leader asks each follower for its finding. If there are
-// differences, the nodes that a majority contradicts give up their data; see vote.go.
+// have the same digests. After the last record, the leader asks each follower for its finding.
+//
+// A node gives up its data only if two passes in a row find that a majority contradicts it, and a copy does not vote
+// beside its source; see vote.go. The leader logs such a ruling, and each node keeps the outcome in its Ledger. A
+// difference that has no majority, or that a repair has not cured, stays there as a dispute for RAFT RESOLVE.
 //
 // No node needs a snapshot, so verification neither waits for one nor delays one.
 package raftverify

@@ -21,6 +21,7 @@ type check struct {
 	totals  []digestItem // for ofTotals
 	names   uint64       // for ofTotals, if they differ: see Verifier.sumOfNames
 	dataset uint64       // Verifier.dataset at that time
+	holders []uint64     // and its holders
 }
 
 // ApplyRecord handles the data of Host.LogRecord on a follower. w must be inside the gate. It leaves the large values
@@ -29,7 +30,7 @@ func (v *Verifier) ApplyRecord(w *keyspace.Worker, db *keyspace.DB, data []byte)
 	if (len(data) != 0 && data[0] != digest.Version) || len(v.checks) == cap(v.checks) {
 		return nil
 	}
-	c := check{db: db.Index, dataset: v.dataset.Load()}
+	c := check{db: db.Index, dataset: v.dataset.Load(), holders: v.Ledger.state.Load().Holders}
 	if err := c.decode(data); err != nil {
 		return err
 	}
@@ -77,7 +78,8 @@ func (v *Verifier) RunChecks() {
 			return
 		case c := <-v.checks:
 			if c.Pass != k.found.pass || c.dataset != k.found.dataset {
-				k = checker{Verifier: v, worker: k.worker, found: finding{pass: c.Pass, dataset: c.dataset}}
+				found := finding{pass: c.Pass, dataset: c.dataset, holders: c.holders, buckets: differences{}}
+				k = checker{Verifier: v, worker: k.worker, found: found}
 			}
 			k.compare(&c)
 			v.unchecked.Add(-1)
@@ -110,10 +112,12 @@ func (k *checker) compare(c *check) {
 			k.lastVerified.Store(time.Now().Unix())
 		}
 	}
-	k.finding.Store(new(k.found))
 	if !hadDifference && k.found.difference != "" {
 		k.mismatches.Add(1)
 	}
+	published := k.found
+	published.buckets = maps.Clone(k.found.buckets)
+	k.finding.Store(&published)
 }
 
 func (k *checker) compareKeys(c *check) {
@@ -133,17 +137,16 @@ func (k *checker) compareKeys(c *check) {
 }
 
 func (k *checker) compareTotals(c *check) {
-	k.found.sum += c.names
-	differences := map[string]digest.Sum{}
+	deltas := map[string]digest.Sum{}
 	for _, item := range c.items {
-		differences[string(item.name)] ^= item.sum
+		deltas[string(item.name)] ^= item.sum
 	}
 	for _, item := range c.totals {
-		differences[string(item.name)] ^= item.sum
+		deltas[string(item.name)] ^= item.sum
 	}
-	for _, name := range slices.Sorted(maps.Keys(differences)) {
-		if differences[name] != 0 {
-			k.found.add(c, []byte(name), differences[name])
+	for _, name := range slices.Sorted(maps.Keys(deltas)) {
+		if deltas[name] != 0 {
+			k.found.add(c, []byte(name), deltas[name]+digest.Sum(c.names))
 			k.report(c, raftbus.Printable(name), raftbus.Printable(name))
 		}
 	}
@@ -157,9 +160,9 @@ func (k *checker) reportKey(c *check, name []byte, own digest.Sum) {
 	k.report(c, fmt.Sprintf("a key in database %d", c.db), fmt.Sprintf("the key %s in database %d", shown, c.db))
 }
 
-// add includes in the checksum what this node has for an item of a record.
+// add includes in the checksums what this node has for an item of a record.
 func (f *finding) add(c *check, name []byte, own digest.Sum) {
-	f.sum += xxh3.HashSeed(name, uint64(own)+c.Number)
+	f.buckets[uint8(xxh3.Hash(name))] += xxh3.HashSeed(name, uint64(own)+c.Number)
 }
 
 // report records a difference. what describes it to clients, and detail in the server log.

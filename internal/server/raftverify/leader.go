@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"vermilion/internal/keyspace"
@@ -73,11 +74,7 @@ type pass struct {
 var errPreempted = errors.New("RAFT VERIFY starts a new pass")
 
 // runPass compares the data of all nodes. An urgent pass hardly rests.
-func (v *Verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, error) {
-	t := v.host.Tenure()
-	if t == nil {
-		return nil, raftgroup.ErrNotLeader
-	}
+func (v *Verifier) runPass(w *keyspace.Worker, t Tenure, urgent bool) (poll, error) {
 	p := &pass{
 		Verifier: v, worker: w, tenure: t, pacer: pacer{v.ctx, time.Now()},
 		header: digestHeader{Version: digest.Version, Urgent: urgent, Term: t.Term(), Pass: rand.Uint64()},
@@ -95,7 +92,11 @@ func (v *Verifier) runPass(w *keyspace.Worker, urgent bool) ([]nodeVerdict, erro
 		return nil, err
 	}
 	defer func() { v.lastPass.Store(new(time.Now())) }()
-	return v.conclude(p), nil
+	verdicts := v.conclude(p)
+	if !slices.ContainsFunc(verdicts, func(n nodeVerdict) bool { return n.Verdict == verdictLeader }) {
+		return nil, raftgroup.ErrNotLeader // it has left the group meanwhile
+	}
+	return verdicts, nil
 }
 
 // abandon waits until the followers have released the large value that they may be reading for this pass. They could
@@ -107,19 +108,20 @@ func (p *pass) abandon() {
 	}
 }
 
-// logDatabase logs the digests of all keys of a database.
+// logDatabase logs the digests of all keys of a database. Between steps it keeps only names, because a keyspace.Key is
+// valid only inside the gate.
 func (p *pass) logDatabase(index int) (err error) {
 	w, space := p.worker, p.engine.Space
 	for cursor, more := uint64(0), true; more && err == nil; more = cursor != 0 {
-		var keys, large []keyspace.Key
+		var names, large [][]byte
 		err = p.step(w.Enter, func() {
 			cursor = space.DB(index).Scan(w, cursor, keysPerRecord, func(e entry.Entry) {
-				keys = append(keys, space.Key(bytes.Clone(e.Key())))
+				names = append(names, bytes.Clone(e.Key()))
 			})
 		})
-		p.keys += len(keys)
-		for len(keys) != 0 && err == nil {
-			err = p.step(w.Enter, func() { keys, large = p.logKeys(space.DB(index), keys, large) })
+		p.keys += len(names)
+		for len(names) != 0 && err == nil {
+			err = p.step(w.Enter, func() { names, large = p.logKeys(space.DB(index), names, large) })
 		}
 		for ; len(large) != 0 && err == nil; large = large[1:] {
 			err = p.logLargeKey(index, large[0])
@@ -130,7 +132,11 @@ func (p *pass) logDatabase(index int) (err error) {
 
 // logKeys logs one record with the first of the keys, and returns the rest. It appends those with large values to
 // large instead.
-func (p *pass) logKeys(db *keyspace.DB, keys, large []keyspace.Key) (rest, allLarge []keyspace.Key) {
+func (p *pass) logKeys(db *keyspace.DB, names, large [][]byte) (rest, allLarge [][]byte) {
+	keys := make([]keyspace.Key, len(names))
+	for i, name := range names {
+		keys[i] = p.engine.Space.Key(name)
+	}
 	p.worker.Lock(db, keys)
 	defer p.worker.Unlock()
 	var items []digestItem
@@ -138,7 +144,7 @@ func (p *pass) logKeys(db *keyspace.DB, keys, large []keyspace.Key) (rest, allLa
 		k := keys[0]
 		cost, isLarge := readCost(db, k)
 		if isLarge {
-			large = append(large, k)
+			large = append(large, k.Name)
 			continue
 		}
 		total += len(k.Name) + cost
@@ -150,35 +156,35 @@ func (p *pass) logKeys(db *keyspace.DB, keys, large []keyspace.Key) (rest, allLa
 	if len(items) != 0 {
 		p.log(db.Index, ofKeys, items)
 	}
-	return keys, large
+	return names[len(names)-len(keys):], large
 }
 
 // logLargeKey makes all nodes freeze a value at the same place in the log, and then logs its digest.
-func (p *pass) logLargeKey(index int, k keyspace.Key) error {
+func (p *pass) logLargeKey(index int, name []byte) error {
 	w := p.worker
 	// Both records lock the key. Otherwise the replies to all clients would wait for their commit.
-	withKey := func(f func(db *keyspace.DB)) error {
+	withKey := func(f func(db *keyspace.DB, k keyspace.Key)) error {
 		return p.step(w.Enter, func() {
-			db := p.engine.Space.DB(index)
+			db, k := p.engine.Space.DB(index), p.engine.Space.Key(name)
 			w.Lock(db, []keyspace.Key{k})
 			defer w.Unlock()
-			f(db)
+			f(db, k)
 		})
 	}
 	var d keyDigest
-	err := withKey(func(db *keyspace.DB) {
+	err := withKey(func(db *keyspace.DB, k keyspace.Key) {
 		d = beginDigest(db, k)
-		p.log(index, ofLargeKey, []digestItem{{name: k.Name}})
+		p.log(index, ofLargeKey, []digestItem{{name: name}})
 	})
 	var items []digestItem
 	goOn := func() bool { return p.pacer.step(p.header.Urgent || p.obstacle() != nil) && p.obstacle() == nil }
 	if sum, ok := d.finish(w, goOn); ok {
-		items = []digestItem{{k.Name, sum}}
+		items = []digestItem{{name, sum}}
 	}
 	if err != nil {
 		return err
 	}
-	return withKey(func(*keyspace.DB) { p.log(index, ofLargeKeyDone, items) })
+	return withKey(func(*keyspace.DB, keyspace.Key) { p.log(index, ofLargeKeyDone, items) })
 }
 
 func (p *pass) log(db int, s subject, items []digestItem) {

@@ -22,6 +22,8 @@ import (
 type Host interface {
 	// Status returns a recent status of the node. It does not block.
 	Status() *raftgroup.Status
+	// NodeID returns the ID of the node.
+	NodeID() uint64
 	// Tenure returns the tenure in which the node serves as the leader, or nil.
 	Tenure() Tenure
 	// MayLog reports whether the server executes commands, and has logged all its changes. The gate must be held.
@@ -32,6 +34,8 @@ type Host interface {
 	Propose() (awaitCommit func() bool)
 	// StateSums returns a checksum for each kind of group state, by its description. The gate must be held.
 	StateSums() map[string]uint64
+	// CommitRuling proposes a record of the Ledger, unless t has ended, and waits for its commit.
+	CommitRuling(t Tenure, record []byte) error
 	// MarkBroken makes the node give up its dataset, and get that of the leader.
 	MarkBroken(reason string)
 }
@@ -48,6 +52,8 @@ const service = "verify"
 
 // Verifier holds a node's state for both sides of verification.
 type Verifier struct {
+	Ledger Ledger // the host must register it as group state
+
 	ctx     context.Context
 	engine  *engine.Engine
 	bus     *raftbus.Bus
@@ -55,14 +61,17 @@ type Verifier struct {
 	timeout time.Duration
 
 	requests chan chan<- passResult    // from RAFT VERIFY
+	choices  chan choice               // from RAFT RESOLVE
 	waiting  atomic.Int32              // the number of requests that no pass has taken yet
 	lastPass atomic.Pointer[time.Time] // when this node last saw a pass end
+
+	passWanted atomic.Bool // the next pass is due after retryInterval
+	announced  uint64      // the last dataset for which announceCopy has asked; used only by RunPasses
 
 	checks    chan check              // the records that this node has applied but not compared yet
 	unchecked atomic.Int32            // their number, including the one that is being compared
 	dataset   atomic.Uint64           // counts the replacements of this node's dataset
 	finding   atomic.Pointer[finding] // of the latest pass that this node has seen as a follower
-	dispute   atomic.Pointer[dispute] // the difference that this node, as the leader, could not settle; or nil
 
 	mismatches   atomic.Int64 // passes in which this node, or on the leader any follower, was found to differ
 	lastVerified atomic.Int64 // when this node, or on the leader all nodes, were last found equal, in Unix seconds
@@ -74,8 +83,9 @@ type finding struct {
 	ended      bool
 	gap        string // why something was not compared, or ""
 	difference string // the first difference, without user data, or ""
-	sum        uint64 // a checksum of what this node has in all places where it differs
-	dataset    uint64 // Verifier.dataset during the pass
+	buckets    differences
+	holders    []uint64 // see ledgerState
+	dataset    uint64   // Verifier.dataset during the pass
 }
 
 // The verdicts of RAFT VERIFY.
@@ -93,15 +103,24 @@ type nodeVerdict struct {
 	answer
 }
 
-func (n *nodeVerdict) clientAddress() string {
+func (n nodeVerdict) clientAddress() string {
 	a, _ := config.ParseRaftAddress(n.Address) // checked when the node was added
 	return a.Client()
 }
 
 type passResult struct {
-	verdicts []nodeVerdict
+	verdicts poll
 	err      error
 }
+
+// choice is an operator's decision of a dispute.
+type choice struct {
+	address string
+	result  chan error
+}
+
+// retryInterval is the time between passes while a difference may remain, or a copy has not been compared.
+const retryInterval = time.Minute
 
 // maxChecks is the number of records that may wait for their comparison. A follower skips any further ones.
 const maxChecks = 1024
@@ -111,8 +130,10 @@ const maxChecks = 1024
 func New(ctx context.Context, e *engine.Engine, bus *raftbus.Bus, host Host, timeout time.Duration) *Verifier {
 	v := &Verifier{
 		ctx: ctx, engine: e, bus: bus, host: host, timeout: timeout,
-		requests: make(chan chan<- passResult), checks: make(chan check, maxChecks),
+		requests: make(chan chan<- passResult), choices: make(chan choice), checks: make(chan check, maxChecks),
 	}
+	v.Ledger.nodeID = host.NodeID
+	v.Ledger.state.Store(new(ledgerState))
 	v.lastPass.Store(new(time.Now()))
 	v.finding.Store(new(finding))
 	bus.Handle(service, raftbus.LoggedIn, v.reply)
@@ -147,23 +168,35 @@ func (v *Verifier) RunPasses() {
 			return
 		case client := <-v.requests:
 			clients = v.takeRequests(client)
+		case c := <-v.choices:
+			v.waiting.Add(-1)
+			c.result <- v.resolve(w, c.address)
+			continue
 		case <-tick.C:
-			w.Enter()
-			interval := time.Duration(v.engine.Cfg.RaftVerifyInterval) * time.Second
-			w.Leave()
-			if v.dispute.Load() != nil || v.finding.Load().difference != "" {
-				interval = min(interval, retryInterval)
+			if v.host.Status().Readable { // the node may have been deposed before it saw its own ruling commit
+				v.Concede()
 			}
-			if interval == 0 || time.Since(*v.lastPass.Load()) < interval {
+			v.announceCopy()
+			if !v.passIsDue(w) {
 				continue
 			}
 		}
 		var result passResult
-		result.verdicts, result.err = v.runPass(w, len(clients) != 0)
+		result.verdicts, result.err = v.verify(w, len(clients) != 0)
 		for _, client := range clients {
 			client <- result
 		}
 	}
+}
+
+func (v *Verifier) passIsDue(w *keyspace.Worker) bool {
+	w.Enter()
+	interval := time.Duration(v.engine.Cfg.RaftVerifyInterval) * time.Second
+	w.Leave()
+	if v.Ledger.IsDisputed() || v.passWanted.Load() || v.finding.Load().difference != "" {
+		interval = min(interval, retryInterval)
+	}
+	return interval != 0 && time.Since(*v.lastPass.Load()) >= interval
 }
 
 // takeRequests returns the first request, and all others that are waiting.
@@ -211,12 +244,30 @@ func (v *Verifier) request() passResult {
 	}
 }
 
+// Resolve ends a dispute. All nodes that are not found to have the data of the node at an address give up theirs.
+func (v *Verifier) Resolve(address string) error {
+	if v.host.Tenure() == nil {
+		return raftgroup.ErrNotLeader
+	}
+	if !v.Ledger.IsDisputed() {
+		return errNoDispute
+	}
+	c := choice{address, make(chan error, 1)}
+	v.waiting.Add(1)
+	select {
+	case v.choices <- c:
+		return <-c.result
+	case <-v.ctx.Done():
+		return errStopping
+	}
+}
+
 var errStopping = errors.New("this node is stopping")
 
 // askAll asks all other members about a pass, and waits until they have compared the records so far.
-func (p *pass) askAll() []nodeVerdict {
+func (p *pass) askAll() poll {
 	status := p.host.Status()
-	verdicts := make([]nodeVerdict, len(status.Members))
+	verdicts := make(poll, len(status.Members))
 	q := question{Pass: p.header.Pass, Offset: p.engine.Changes.Offsets().Stream}
 	var asking sync.WaitGroup
 	for i, m := range status.Members {
@@ -224,6 +275,7 @@ func (p *pass) askAll() []nodeVerdict {
 		n.Member = m.Member
 		if m.ID == status.ID {
 			n.Verdict, n.Detail = verdictLeader, fmt.Sprintf("%d keys", p.keys)
+			n.Holders = p.Ledger.state.Load().Holders
 			continue
 		}
 		asking.Go(crash.Guarded(func() { n.answer = p.ask(m.Member, q) }))
@@ -233,7 +285,7 @@ func (p *pass) askAll() []nodeVerdict {
 }
 
 // conclude returns the verdicts for a pass that has ended, and logs them.
-func (v *Verifier) conclude(p *pass) []nodeVerdict {
+func (v *Verifier) conclude(p *pass) poll {
 	verdicts := p.askAll()
 	v.finding.Store(new(finding)) // this pass supersedes what the node has found as a follower
 	count := map[string]int{}
@@ -248,9 +300,7 @@ func (v *Verifier) conclude(p *pass) []nodeVerdict {
 	}
 	if count[verdictDiffers] != 0 {
 		v.mismatches.Add(1)
-		p.settle(verdicts)
 	} else if count[verdictUnknown] == 0 {
-		v.dispute.Store(nil)
 		v.lastVerified.Store(time.Now().Unix())
 		v.engine.Log.Noticef("Verified that all nodes have the same data: %d keys", p.keys)
 	}
@@ -261,15 +311,18 @@ func (v *Verifier) conclude(p *pass) []nodeVerdict {
 type question struct {
 	Pass   uint64 `json:"pass"`
 	Offset int64  `json:"offset"` // a replication offset after the end of the pass
-	// Outvoted tells the follower that a majority had other data in the pass.
-	Outvoted bool `json:"outvoted,omitempty"`
+	// WantsPass makes the question a follower's request for a pass instead.
+	WantsPass bool `json:"wantsPass,omitempty"`
 }
 
 // answer is the reply to a question.
 type answer struct {
 	Verdict string `json:"verdict"` // "" if the follower needs more time
 	Detail  string `json:"detail"`
-	Sum     uint64 `json:"sum,omitempty"` // finding.sum, which is the same on followers that agree with each other
+
+	Differences differences `json:"differences,omitempty"`
+	Partial     bool        `json:"partial,omitempty"` // there may be further differences
+	Holders     []uint64    `json:"holders,omitempty"` // see ledgerState
 }
 
 // ask waits for the finding of a member.
@@ -277,12 +330,7 @@ func (v *Verifier) ask(m raftgroup.Member, q question) answer {
 	var a answer
 	var err error
 	v.await(v.timeout, func() bool {
-		var c *raftbus.Conn
-		if c, err = v.bus.Dial(v.ctx, raftbus.Target{Address: m.Address, ID: m.ID}, service, q); err != nil {
-			return true
-		}
-		defer c.Close()
-		err = c.ReadJSON(&a)
+		a, err = v.askOnce(m.Address, m.ID, q)
 		return err != nil || a.Verdict != ""
 	})
 	switch {
@@ -291,7 +339,18 @@ func (v *Verifier) ask(m raftgroup.Member, q question) answer {
 	case a.Verdict == "":
 		return answer{Verdict: verdictUnknown, Detail: "it has not caught up in time"}
 	}
-	return answer{raftbus.Printable(a.Verdict), raftbus.Printable(a.Detail), a.Sum}
+	a.Verdict, a.Detail = raftbus.Printable(a.Verdict), raftbus.Printable(a.Detail)
+	return a
+}
+
+func (v *Verifier) askOnce(address string, id uint64, q question) (a answer, err error) {
+	c, err := v.bus.Dial(v.ctx, raftbus.Target{Address: address, ID: id}, service, q)
+	if err != nil {
+		return a, err
+	}
+	defer c.Close()
+	err = c.ReadJSON(&a) // all buckets together take less than 7 KB
+	return a, err
 }
 
 // reply is the other side of ask.
@@ -303,8 +362,9 @@ func (v *Verifier) reply(c *raftbus.Conn) error {
 	if err := c.Accept(); err != nil {
 		return err
 	}
-	if q.Outvoted {
-		v.concede(q.Pass)
+	if q.WantsPass {
+		v.passWanted.Store(true)
+		return c.WriteJSON(answer{})
 	}
 	var a answer
 	v.await(time.Second, func() bool {
@@ -318,14 +378,17 @@ func (v *Verifier) answer(q question) answer {
 	defect := v.host.Status().Defect
 	caughtUp := v.engine.Changes.Offsets().Stream >= q.Offset && v.unchecked.Load() == 0
 	switch f := v.finding.Load(); {
-	case f.pass == q.Pass && f.difference != "" && (f.ended || caughtUp || defect != ""):
-		return answer{verdictDiffers, f.difference, f.sum}
+	case defect != "":
+		return answer{Verdict: verdictUnknown, Detail: "its dataset is broken: " + defect}
+	case f.pass == q.Pass && f.difference != "" && (f.ended || caughtUp):
+		return answer{
+			Verdict: verdictDiffers, Detail: f.difference,
+			Differences: f.buckets, Partial: !f.ended || f.gap != "", Holders: f.holders,
+		}
 	case f.pass == q.Pass && f.ended && f.gap != "":
 		return answer{Verdict: verdictUnknown, Detail: f.gap}
 	case f.pass == q.Pass && f.ended:
-		return answer{Verdict: verdictSame}
-	case defect != "":
-		return answer{Verdict: verdictUnknown, Detail: "its dataset is broken: " + defect}
+		return answer{Verdict: verdictSame, Holders: f.holders}
 	case caughtUp:
 		const why = "it has loaded a snapshot meanwhile, or computes another version of the digests"
 		return answer{Verdict: verdictUnknown, Detail: why}

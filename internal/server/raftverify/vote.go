@@ -1,111 +1,196 @@
 package raftverify
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
-	"sync"
-	"time"
-
-	"vermilion/internal/base/crash"
-	"vermilion/internal/raftgroup"
 )
 
-// Any node may be the faulty one, including the leader. A dataset is therefore replaced only if a majority of the
-// voters had the same other data. Without such a majority, all copies stay as they are.
+// Any node may be the faulty one, including the leader, and so may verification itself. This file decides what follows
+// from the verdicts. It does no I/O.
 
-// retryInterval is the time between passes while a difference may remain.
-const retryInterval = time.Minute
+// differences says how a node's data differs from the leader's. The keys and totals are divided into 256 buckets by
+// their names. For each bucket in which the node differs, there is a checksum of what it has instead.
+type differences map[uint8]uint64
 
-const outvotedDefect = "its data differs from that of the majority"
-
-// dispute is a difference for which there was no majority.
-type dispute struct {
-	term  uint64
-	nodes string // the client addresses of the nodes that differ from the leader
-}
-
-// version identifies a node's data in a pass. The zero value is the leader's.
-type version struct {
-	differs bool
-	sum     uint64
-}
-
-// version returns the version of the node's data, and whether it is known.
-func (n *nodeVerdict) version() (v version, known bool) {
-	if n.Verdict == verdictDiffers {
-		return version{true, n.Sum}, true
-	}
-	return version{}, n.Verdict == verdictLeader || n.Verdict == verdictSame
-}
-
-// majorityVersion returns the version that a majority of all voters have, if there is one.
-func majorityVersion(verdicts []nodeVerdict) (version, bool) {
-	voters, votes := 0, map[version]int{}
-	for _, n := range verdicts {
-		if !n.Voter {
-			continue
-		}
-		voters++
-		if v, known := n.version(); known {
-			votes[v]++
+func (d differences) overlaps(other differences) bool {
+	for bucket := range d {
+		if _, found := other[bucket]; found {
+			return true
 		}
 	}
-	for v, count := range votes {
-		if count > voters/2 {
-			return v, true
-		}
-	}
-	return version{}, false
+	return false
 }
 
-// settle acts on a pass that has found differences. It amends the leader's verdict if that is outvoted.
-func (p *pass) settle(verdicts []nodeVerdict) {
-	winner, ok := majorityVersion(verdicts)
-	if !ok {
-		var differing []string
-		for _, n := range verdicts {
-			if n.Verdict == verdictDiffers {
-				differing = append(differing, n.clientAddress())
-			}
-		}
-		p.dispute.Store(&dispute{p.header.Term, strings.Join(differing, ", ")})
-		return
-	}
-	p.dispute.Store(nil)
-	var losers []raftgroup.Member
-	for i := range verdicts {
-		n := &verdicts[i]
-		switch v, known := n.version(); {
-		case !known || v == winner:
-		case n.Verdict == verdictLeader: // first, so that it does not repair the others with its own data
-			n.Verdict = verdictOutvoted
-			p.host.MarkBroken(outvotedDefect)
-		default:
-			losers = append(losers, n.Member)
-		}
-	}
-	var telling sync.WaitGroup
-	for _, m := range losers { // one that is not reached is found again by the next pass
-		telling.Go(crash.Guarded(func() { p.ask(m, question{Pass: p.header.Pass, Outvoted: true}) }))
-	}
-	telling.Wait()
-	if winner.differs { // a reply to RAFT VERIFY that is sent before the tenure has ended would be held and discarded
-		p.await(p.timeout, func() bool { return p.host.Tenure() != p.tenure })
-	}
+// A poll is the verdicts of one pass.
+type poll []nodeVerdict
+
+func (n nodeVerdict) differs() bool { return n.Verdict == verdictDiffers }
+
+// isComplete reports whether all of the node's data has been compared.
+func (n nodeVerdict) isComplete() bool {
+	return n.Verdict == verdictLeader || n.Verdict == verdictSame || (n.differs() && !n.Partial)
 }
 
-// concede gives up the dataset that this node had in a pass.
-func (v *Verifier) concede(pass uint64) {
-	if f := v.finding.Load(); f.pass == pass && f.dataset == v.dataset.Load() {
-		v.host.MarkBroken(outvotedDefect)
-	}
+func (n nodeVerdict) hasDataOf(other nodeVerdict) bool {
+	return n.isComplete() && maps.Equal(n.Differences, other.Differences)
 }
 
-// Problem describes the difference that this leader could not settle, or returns "".
-func (v *Verifier) Problem() string {
-	d := v.dispute.Load()
-	if d == nil || d.term != v.host.Status().Term {
-		return ""
+func (p poll) where(f func(nodeVerdict) bool) poll {
+	return slices.DeleteFunc(slices.Clone(p), func(n nodeVerdict) bool { return !f(n) })
+}
+
+func (p poll) among(ids []uint64) poll {
+	return p.where(func(n nodeVerdict) bool { return slices.Contains(ids, n.ID) })
+}
+
+func (p poll) voters() poll     { return p.where(func(n nodeVerdict) bool { return n.Voter }) }
+func (p poll) incomplete() poll { return p.where(func(n nodeVerdict) bool { return !n.isComplete() }) }
+func (p poll) differs() bool    { return slices.ContainsFunc(p, nodeVerdict.differs) }
+
+// copiesLike returns the nodes that have the same data as right, and have received it from another node.
+func (p poll) copiesLike(right nodeVerdict) poll {
+	return p.where(func(n nodeVerdict) bool { return n.hasDataOf(right) && len(n.Holders) > 1 })
+}
+
+func (p poll) leader() nodeVerdict {
+	return p.where(func(n nodeVerdict) bool { return n.Verdict == verdictLeader })[0]
+}
+
+func (p poll) ids() (ids []uint64) {
+	for _, n := range p {
+		ids = append(ids, n.ID)
 	}
-	return "the data of " + d.nodes + " differs from the leader's, and no majority has the same data, so no node has " +
-		"been repaired; see RAFT VERIFY"
+	return ids
+}
+
+func (p poll) addresses() string {
+	var addresses []string
+	for _, n := range p {
+		addresses = append(addresses, n.clientAddress())
+	}
+	return strings.Join(addresses, ", ")
+}
+
+// independent counts nodes of which no two have a common holder.
+func (p poll) independent() (count int) {
+	var seen []uint64
+	originalsFirst := func(a, b nodeVerdict) int { return len(a.Holders) - len(b.Holders) }
+	for _, n := range slices.SortedStableFunc(slices.Values(p), originalsFirst) {
+		if !slices.ContainsFunc(n.Holders, func(id uint64) bool { return slices.Contains(seen, id) }) {
+			seen = append(seen, n.Holders...)
+			count++
+		}
+	}
+	return count
+}
+
+// hasMajority reports whether, in each bucket, a majority of the voters independently have the data of a node.
+func (p poll) hasMajority(candidate nodeVerdict) bool {
+	voters := p.voters()
+	for i := range 256 {
+		bucket := uint8(i)
+		agreeing := voters.where(func(n nodeVerdict) bool {
+			return n.isComplete() && n.Differences[bucket] == candidate.Differences[bucket]
+		})
+		if agreeing.independent() <= len(voters)/2 {
+			return false
+		}
+	}
+	return true
+}
+
+// losers returns the nodes that contradict a voter that has a majority. There are none without such a voter, because a
+// repair needs a node that is right in everything.
+func (p poll) losers() poll {
+	winners := p.voters().where(nodeVerdict.isComplete).where(p.hasMajority)
+	if len(winners) == 0 {
+		return nil
+	}
+	if !winners[0].differs() {
+		return p.where(nodeVerdict.differs)
+	}
+	return p.where(func(n nodeVerdict) bool { return n.isComplete() && !n.hasDataOf(winners[0]) })
+}
+
+// confirmedBy returns the verdicts of the next pass, in which a difference counts only if p has it too.
+func (p poll) confirmedBy(next poll) poll {
+	next = slices.Clone(next)
+	for i, n := range next {
+		repeats := func(old nodeVerdict) bool { return old.ID == n.ID && old.Differences.overlaps(n.Differences) }
+		if n.differs() && !slices.ContainsFunc(p, repeats) {
+			next[i].answer = answer{Verdict: verdictUnknown, Detail: "a difference was seen only once: " + n.Detail}
+		}
+	}
+	return next
+}
+
+// repairable returns the losers, unless a repair has failed to help one of them already.
+func (c openCases) repairable(p poll) poll {
+	if losers := p.losers(); len(losers.among(c.Repaired)) == 0 {
+		return losers
+	}
+	return nil
+}
+
+// afterAgreement returns the ruling for a pass that has found no difference.
+func (c openCases) afterAgreement(p poll) ruling {
+	r := ruling{openCases: c}
+	r.Repaired = p.among(c.Repaired).incomplete().ids()
+	hasMajority := p.hasMajority(p.leader())
+	if c.Dispute != "" {
+		if !hasMajority || len(p.among(c.Parties).incomplete()) != 0 { // the other side is absent or overwritten
+			return r
+		}
+		r.Dispute, r.Parties = "", nil
+		r.Epoch = newEpoch() // a restart may have cured a node, but not its replicas
+	}
+	if hasMajority || len(p.voters().incomplete()) == 0 {
+		r.Cleared = p.copiesLike(p.leader()).ids()
+	}
+	return r
+}
+
+// afterDifference returns the ruling for a difference that two passes in a row have found.
+func (c openCases) afterDifference(first, second poll) ruling {
+	r := ruling{openCases: c}
+	if losers := c.repairable(second).among(first.losers().ids()); len(losers) != 0 {
+		r.outvote(losers)
+		if len(second.among(c.Parties).incomplete()) == 0 {
+			r.Dispute, r.Parties = "", nil
+		}
+		return r
+	}
+	obstacle := "no majority has the same data independently"
+	if again := second.losers().among(c.Repaired); len(again) != 0 {
+		obstacle = "a repair of " + again.addresses() + " has not helped"
+	}
+	r.Dispute = fmt.Sprintf("the data of %s was found to differ from that of %s, and %s",
+		second.where(nodeVerdict.differs).addresses(), second.leader().clientAddress(), obstacle)
+	r.Parties = union(c.Parties, second.where(func(n nodeVerdict) bool { return n.Verdict != verdictUnknown }).ids())
+	return r
+}
+
+// afterChoice returns the ruling for an operator's choice of the node at an address. It also outvotes the nodes that
+// have not been compared, because one of them might otherwise lead, and repair the others with its own data.
+func (c openCases) afterChoice(p poll, address string) (r ruling, err error) {
+	chosen := p.voters().where(func(n nodeVerdict) bool { return n.Address == address })
+	switch {
+	case c.Dispute == "":
+		return r, errNoDispute
+	case len(chosen) == 0:
+		return r, fmt.Errorf("%s is not a voter of the group", address)
+	case !chosen[0].isComplete():
+		return r, fmt.Errorf("not all data of %s could be compared; see RAFT VERIFY", chosen.addresses())
+	}
+	r.Cleared = p.copiesLike(chosen[0]).ids()
+	r.outvote(p.where(func(n nodeVerdict) bool { return n.ID != 0 && !n.hasDataOf(chosen[0]) }))
+	return r, nil
+}
+
+func (r *ruling) outvote(losers poll) {
+	r.Outvoted = losers.ids()
+	r.Repaired = union(r.Repaired, r.Outvoted)
+	r.Epoch = newEpoch()
 }

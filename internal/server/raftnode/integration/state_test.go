@@ -104,6 +104,7 @@ func TestRegisteredStateSurvivesAndIsVerified(t *testing.T) {
 	g.awaitReady()
 	b.await(t, g, "onetwo")
 
+	g.wantSame(t) // the new node has no vote until then
 	damaged := g.follower()
 	damaged.Space.NewWorker().Exclusively(func() { b[damaged.Server].text = "damaged" })
 	if reply := g.verify(t, hasNoFinding); !strings.Contains(reply, "the notes") {

@@ -168,10 +168,14 @@ func TestVerifyInBackground(t *testing.T) {
 	})
 	g.set(t, "secret", "right")
 	g.awaitReply(t, "strlen secret", ":5")
+	g.wantSame(t)
 	follower := g.follower()
 	c := follower.Dial()
 	c.Want("debug diverge secret mistaken", "OK")
-	c.AwaitField("raft_verify_mismatches", "1")
+	c.AwaitField("raft_dataset_defects", "1")
+	if got := c.InfoField("raft_verify_mismatches"); got == "0" || got == "1" {
+		t.Errorf("the node was outvoted after %s sightings", got)
+	}
 	g.awaitReply(t, "strlen secret", ":5")
 	if log := logOf(t, follower); strings.Contains(log, "secret") || !strings.Contains(log, "the key *redacted*") {
 		t.Errorf("the log should not name the key:\n%s", log)
@@ -181,6 +185,7 @@ func TestVerifyInBackground(t *testing.T) {
 func TestVerifyRefusals(t *testing.T) {
 	g := startForVerifying(t, func(*server.Server) {})
 	wantPrefix(t, g.onFollower(t, "raft verify"), "-ERR this node is not the leader")
+	wantPrefix(t, g.onLeader(t, "raft resolve "+address(g[0])), "-ERR the group's data is not in dispute")
 }
 
 func TestMajorityOutvotesTheLeader(t *testing.T) {

@@ -1,0 +1,142 @@
+package durable
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+// startVerified starts a group whose nodes have independent datasets, in which the keys a and b are "right".
+func startVerified(t *testing.T) *grouptest.Group {
+	g := grouptest.Start(t, grouptest.Options{
+		Args: []string{"--raft-verify-interval", "0", "--repl-diskless-sync-delay", "0"},
+		// A deposed leader may reload its data, and so lose a planted difference.
+		ElectionTimeout: grouptest.SteadyTimeout,
+	})
+	g.Must(t, "MSET", "a", "right", "b", "right")
+	awaitAgreement(t, g)
+	return g
+}
+
+// verifyUntil repeats RAFT VERIFY until done returns true. It passes nil if the command has failed.
+func verifyUntil(t *testing.T, g *grouptest.Group, what string, done func(grouptest.Verdicts) bool) {
+	t.Helper()
+	oracle.Eventually(t, what, func() bool {
+		verdicts, _ := g.AwaitLeader(t).Verdicts() // it may have stepped down
+		return done(verdicts)
+	})
+}
+
+func awaitAgreement(t *testing.T, g *grouptest.Group) {
+	t.Helper()
+	verifyUntil(t, g, "all nodes agree", func(v grouptest.Verdicts) bool { return v != nil && v.AreSame() })
+}
+
+// skipAfterReload ends the test if an election has made a node reload its data, which removes a planted difference.
+func skipAfterReload(t *testing.T, n *grouptest.Node) {
+	if strings.Contains(n.Process.Log.String(), "Reloading the dataset") {
+		t.Skip("an unplanned election has made the node reload its data")
+	}
+}
+
+func isDisputed(t *testing.T, n *grouptest.Node) bool {
+	return strings.Contains(status(t, n).Problem, "RAFT RESOLVE")
+}
+
+func hasValue(n *grouptest.Node, key, value string) bool {
+	return strings.Contains(replyOf(n, "READONLY", "GET "+key), value)
+}
+
+func wantEvidence(t *testing.T, n *grouptest.Node, value string) {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(n.Dir, "raft", "evidence-*", "*.rdb"))
+	if !slices.ContainsFunc(files, func(path string) bool {
+		content, _ := os.ReadFile(path)
+		return strings.Contains(string(content), value)
+	}) {
+		t.Errorf("%q is in none of %q", value, files)
+	}
+}
+
+func TestCopyDoesNotVoteForItsSource(t *testing.T) {
+	t.Parallel()
+	g := startVerified(t)
+	faulty := g.AwaitHealthy(t)
+	copied, intact := g.Others(faulty)[0], g.Others(faulty)[1]
+	debug(t, faulty, "DIVERGE", "a", "mistaken")
+	snapshotAll(t, g)
+	copied.Wipe(t)
+	copied.Start(t)
+	g.AwaitHealthy(t)
+	if hasValue(copied, "a", "right") {
+		t.Skip("an unplanned election has given the node another source")
+	}
+	verifyUntil(t, g, "there is a dispute", func(grouptest.Verdicts) bool {
+		if defects(t, intact) != "0" {
+			t.Fatal("the only right node has been outvoted")
+		}
+		return isDisputed(t, intact)
+	})
+
+	snapshotAll(t, g)
+	restartAll(t, g)
+	for _, n := range g.Nodes {
+		awaitProblem(t, n, "RAFT RESOLVE")
+	}
+	verifyUntil(t, g, "a pass ends", func(v grouptest.Verdicts) bool { return v != nil })
+	oracle.Eventually(t, "RAFT RESOLVE ends the dispute", func() bool {
+		g.AwaitLeader(t).Do("RAFT", "RESOLVE", intact.Addr)
+		return !isDisputed(t, intact)
+	})
+	awaitOnAll(t, g, "right", "READONLY", "GET a")
+}
+
+func TestFollowersAreWrongInDifferentKeys(t *testing.T) {
+	t.Parallel()
+	g := startVerified(t)
+	followers := g.Others(g.AwaitHealthy(t))
+	debug(t, followers[0], "DIVERGE", "a", "mistaken")
+	debug(t, followers[1], "DIVERGE", "b", "mistaken")
+	awaitAgreement(t, g)
+	awaitOnAll(t, g, "right", "READONLY", "GET a")
+	awaitOnAll(t, g, "right", "READONLY", "GET b")
+}
+
+// The replica of an outvoted node starts again even if it has moved on to a node that was always right.
+func TestRepairReachesReplicas(t *testing.T) {
+	t.Parallel()
+	g := startVerified(t)
+	faulty := g.AwaitHealthy(t)
+	debug(t, faulty, "DIVERGE", "a", "mistaken")
+	var replicas []*oracle.Client
+	awaitReplicas := func(key, want string) {
+		t.Helper()
+		for _, c := range replicas {
+			oracle.Eventually(t, "a replica has the value "+want, func() bool {
+				skipAfterReload(t, faulty)
+				reply, _ := c.Do("GET", key)
+				return string(reply.Text) == want
+			})
+		}
+	}
+	for range 2 {
+		options := oracle.Options{Args: []string{"--replicaof", "127.0.0.1 " + faulty.Port}}
+		replicas = append(replicas, oracle.Start(t, oracle.Ours(t), options).Client(t))
+	}
+	awaitReplicas("a", "mistaken")
+	replicas[1].Must(t, "REPLICAOF", "127.0.0.1", g.Others(faulty)[0].Port)
+	g.Must(t, "SET", "b", "later")
+	awaitReplicas("b", "later")
+
+	awaitAgreement(t, g)
+	skipAfterReload(t, faulty)
+	wantEvidence(t, faulty, "mistaken")
+	awaitReplicas("a", "right")
+	_, id, _ := strings.Cut(string(replicas[0].Must(t, "INFO", "replication").Text), "master_replid:")
+	awaitOnAll(t, g, id[:40], "INFO replication")
+}
