@@ -48,7 +48,7 @@ func newDownlink(conn BusConn) (*downlink, error) {
 	var err error
 	d.session, err = yamux.Server(d.conn, muxConfig(), nil)
 	if err != nil {
-		d.conn.Close()
+		_ = d.conn.Close()
 		return nil, err
 	}
 	return d, nil

@@ -77,7 +77,7 @@ func (p *Proxy) admit(conn *relayedClient) {
 	}
 	if err != nil {
 		p.engine.Log.Verbosef("Refusing a client that the node at %s has relayed: %v", conn.RemoteAddr(), err)
-		conn.Close()
+		_ = conn.Close()
 		return
 	}
 	c := listen.Client{Conn: conn, Info: from.info(netpoll.InfoOf(conn).Remote.Addr()), Names: from.Names}

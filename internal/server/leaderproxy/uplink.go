@@ -35,7 +35,7 @@ func newUplink(conn BusConn) (*uplink, error) {
 	batching := newBatchingConn(conn)
 	session, err := yamux.Client(batching, muxConfig(), nil)
 	if err != nil {
-		batching.Close()
+		_ = batching.Close()
 		return nil, err
 	}
 	control, err := session.OpenStream(context.Background())
