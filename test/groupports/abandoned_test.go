@@ -86,11 +86,22 @@ func TestAbandonedCommandsDoNotRun(t *testing.T) {
 	leader.Client(t).Must(t, "CLIENT", "UNPAUSE")
 	check("for a pause", clients)
 
+	// The FIN arrives only with the end of the value.
+	large := strings.Repeat("v", 300<<10)
+	clients = []*oracle.Client{established(leader.Addr)}
+	leader.Pause(t)
+	giveUp(large, clients...)
+	time.Sleep(500 * time.Millisecond) // an idle node notices a stall later
+	leader.Resume(t)
+	check("for room in a socket", clients)
+
 	third := g.Others(leader, follower)[0]
 	third.Pause(t)
 	leader.Kill(t)
 	clients = []*oracle.Client{dial(t, follower.ProxyAddr)}
 	giveUp("v", clients...)
+	clients = append(clients, dial(t, follower.ProxyAddr))
+	giveUp(large, clients[1])
 	third.Resume(t)
 	leader.Start(t)
 	check("for an election", clients)

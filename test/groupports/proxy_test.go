@@ -82,7 +82,7 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 		return nil, err.Error()
 	}
 	c = oracle.NewClient(conn)
-	const handshake = `{"databases":16,"service":"relay"}`
+	const handshake = `{"databases":16,"service":"proxy"}`
 	frame := binary.LittleEndian.AppendUint32(nil, uint32(len(handshake)))
 	var size uint32
 	if err := c.Write(append(frame, handshake...)); err != nil {

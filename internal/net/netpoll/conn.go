@@ -2,7 +2,6 @@ package netpoll
 
 import (
 	"net"
-	"time"
 )
 
 // Conn is one connection. Except for the fields of Info, it may be used only on its loop's goroutine. After
@@ -27,8 +26,7 @@ type Conn struct {
 	// DropAbandoned closes the connection, and drops its input, if the client gives up (see Hangup). It overrides
 	// IgnoreHangup. The handler may set it in Open, and must then call MayRun.
 	DropAbandoned bool
-	client        clientState
-	waitingSince  time.Duration // the Poll's uptime when the input began to wait for ResumeRead, or 0
+	client        clientWatch
 
 	loop *Loop
 	link link
@@ -190,6 +188,7 @@ func (c *Conn) ResumeRead() {
 	if c.closed || c.finishing {
 		return
 	}
+	c.checkClientIfDue()
 	if !c.resumed {
 		c.resumed = true
 		c.loop.resumed = append(c.loop.resumed, c)

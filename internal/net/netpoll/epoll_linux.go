@@ -279,7 +279,7 @@ func (f *fdConn) handleEvents(ev uint32) {
 	case f.unhandled&^unix.EPOLLOUT == 0:
 	case !f.paused && !f.finishing:
 		f.read()
-	case f.paused && f.ignoreHangup && f.client != clientGaveUp:
+	case f.paused && f.ignoreHangup && f.client.state != clientGaveUp:
 	case failed != 0:
 		f.Close(f.socketError())
 	case f.unhandled&unix.EPOLLRDHUP != 0 && !f.finishing:

@@ -14,16 +14,16 @@ import (
 const (
 	// ShortestTimeout is the shortest wait after which a client that closes its connection has given up.
 	ShortestTimeout = 80 * time.Millisecond
-	// shortestBusyTimeout applies instead if the client was sending until it closed, which also describes a script.
-	// Clients do so if they share a connection between requests, or end TLS with an alert.
-	shortestBusyTimeout = 400 * time.Millisecond
+	// LongStall applies instead if the client was sending until it closed, which also describes a script. Clients do so
+	// if they share a connection between requests, end TLS with an alert, or have sent more than the socket holds.
+	LongStall = 300 * time.Millisecond
 )
 
 // A Hangup describes when a client has closed its side of a connection.
 type Hangup struct {
 	Idle       time.Duration // from the last byte in either direction to the hangup
 	Unanswered time.Duration // from the last byte to the client, or from connecting, to the hangup
-	Waited     time.Duration // for how long the server had left the input waiting when it noticed the hangup
+	Waited     time.Duration // for how long the server had made no progress with the input
 }
 
 var (
@@ -35,7 +35,7 @@ var (
 
 // GaveUp reports whether the client had waited for a reply, so that its remaining input must be dropped.
 func (h Hangup) GaveUp() bool {
-	return h.Idle >= ShortestTimeout || (h.Unanswered >= shortestBusyTimeout && h.Waited >= ShortestTimeout)
+	return h.Idle >= ShortestTimeout || min(h.Unanswered, h.Waited) >= LongStall
 }
 
 // A Relayed connection leads to a client of another server, which reports the client's hangup apart from its input.
@@ -61,31 +61,77 @@ const (
 	clientGaveUp
 )
 
-// checkClient updates c.client. A hangup is judged only once, so the rest of a script runs however long it takes.
+// clientWatch is the state of a connection with DropAbandoned. Its times are uptimes of the Poll.
+type clientWatch struct {
+	state      clientState
+	checkedAt  time.Duration // when the client was last known to be connected
+	progressAt time.Duration // when the handler last consumed input
+	incomplete bool          // the handler has since asked for more
+
+	waited    time.Duration // see Hangup.Waited
+	updatedAt time.Duration // when waited was last brought up to date
+}
+
+// A Stall is a period in which work that was due was not done.
+type Stall struct{ Length, End time.Duration }
+
+// Recent returns the length of the stall, or 0 if it has ended too long before now to have delayed what is read now.
+func (s Stall) Recent(now time.Duration) time.Duration {
+	if now-s.End >= ShortestTimeout {
+		return 0
+	}
+	return s.Length
+}
+
+// updateWait brings c.client.waited up to date, and returns the time. Neither the client's own commands nor its own
+// pauses count.
+func (c *Conn) updateWait() (now time.Duration) {
+	w, l := &c.client, c.loop
+	now = l.poll.uptime()
+	if c.paused {
+		w.waited += now - w.updatedAt
+	} else if c.seen == 0 && now-w.updatedAt >= ShortestTimeout { // it has turned out that no input was waiting
+		w.waited = 0
+	}
+	stall := max(l.lastStall.Recent(now), now-l.nextTick.Sub(l.poll.began))
+	w.waited = max(w.waited, min(stall, now-w.progressAt))
+	w.updatedAt = now
+	return now
+}
+
+// checkClient updates c.client.state. A hangup is judged only once, so the rest of a script runs however long it takes.
 func (c *Conn) checkClient() {
-	if !c.DropAbandoned || c.client != clientConnected {
+	w := &c.client
+	if !c.DropAbandoned || w.state != clientConnected {
 		return
 	}
+	w.checkedAt = c.updateWait()
 	h, ok := c.link.hangup()
 	if !ok {
 		return
 	}
-	if c.waitingSince != 0 {
-		h.Waited = max(h.Waited, c.loop.poll.uptime()-c.waitingSince)
-	}
-	c.client = clientFinished
+	h.Waited = max(w.waited, min(h.Waited, w.checkedAt-w.progressAt))
+	w.state = clientFinished
 	if h.GaveUp() {
-		c.client = clientGaveUp
+		w.state = clientGaveUp
 	}
 }
 
-// noteProgress updates c.waitingSince after a call of Handler.Data.
+// checkClientIfDue calls checkClient if the client may have given up since the last check. It precedes output, and the
+// first read after a pause, because both change the times by which a hangup is judged.
+func (c *Conn) checkClientIfDue() {
+	if c.DropAbandoned && c.updateWait()-c.client.checkedAt >= ShortestTimeout {
+		c.checkClient()
+	}
+}
+
+// noteProgress is called after Handler.Data.
 func (c *Conn) noteProgress(consumed int) {
-	switch {
-	case !c.paused:
-		c.waitingSince = 0
-	case consumed > 0 || c.waitingSince == 0:
-		c.waitingSince = c.loop.poll.uptime()
+	w := &c.client
+	w.updatedAt = c.loop.poll.uptime()
+	w.incomplete = consumed == 0 && !c.paused
+	if consumed > 0 {
+		w.waited, w.progressAt = 0, w.updatedAt
 	}
 }
 
@@ -94,15 +140,17 @@ func (c *Conn) noteProgress(consumed int) {
 // delivered again when the state of the client is known.
 func (c *Conn) MayRun() bool {
 	s, isStream := c.link.(*stream)
-	eventsAreOld := c.loop.poll.uptime()-time.Duration(c.loop.lastTurn.Load()) >= ShortestTimeout
-	if isStream || eventsAreOld || c.waitingSince != 0 {
+	w := &c.client
+	w.checkedAt = c.updateWait()
+	eventsAreOld := w.checkedAt-time.Duration(c.loop.lastTurn.Load()) >= ShortestTimeout
+	if isStream || eventsAreOld || (w.incomplete && w.waited >= LongStall) { // the FIN follows a large value
 		c.checkClient()
 	}
 	switch {
-	case c.client == clientGaveUp:
+	case w.state == clientGaveUp:
 		c.CloseAfterReply()
 		return false
-	case c.client == clientConnected && isStream && s.relayed != nil:
+	case w.state == clientConnected && isStream && s.relayed != nil:
 		return s.confirmClient()
 	}
 	return true

@@ -17,6 +17,14 @@ func HasHungUp(nc net.Conn) (hungUp bool) {
 	return hungUp
 }
 
+// MayHideHangup reports whether so much input is unread that the peer may be unable to send its FIN.
+func MayHideHangup(nc net.Conn) bool {
+	const limit = 32 << 10 // half of the initial receive window
+	unread := 0
+	withDescriptor(nc, func(fd int) { unread, _ = unix.IoctlGetInt(fd, unix.SIOCINQ) })
+	return unread >= limit
+}
+
 // DescribeHangup describes a connection for which HasHungUp has become true, or whose input has ended.
 func DescribeHangup(nc net.Conn) Hangup {
 	h := untimed

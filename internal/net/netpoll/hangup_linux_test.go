@@ -1,8 +1,12 @@
 package netpoll
 
 import (
+	"io"
+	"net"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestGaveUp(t *testing.T) {
@@ -14,7 +18,7 @@ func TestGaveUp(t *testing.T) {
 		{"has timed out", Hangup{Idle: time.Second, Unanswered: time.Second}, true},
 		{"has timed out, and sent until then", Hangup{Unanswered: time.Second, Waited: time.Second}, true},
 		{"is a script during a stall", Hangup{Waited: time.Minute}, false},
-		{"is a script that was idle before its last command", Hangup{Unanswered: time.Minute}, false},
+		{"is a script that was idle before", Hangup{Unanswered: time.Minute, Waited: LongStall / 2}, false},
 	} {
 		if got := c.hangup.GaveUp(); got != c.want {
 			t.Errorf("GaveUp is %v for a client that %s", got, c.client)
@@ -39,8 +43,53 @@ func TestGivingUpOverridesIgnoreHangup(t *testing.T) {
 		client := dial(t, "tcp", address)
 		send(t, client, "x")
 		<-paused
-		time.Sleep(2 * ShortestTimeout)
+		time.Sleep(LongStall + ShortestTimeout)
 		client.Close()
 		receive(t, closed)
 	})
+}
+
+// The handler is busy with a client's first request while the client sends a second one and closes its side.
+func TestHangupDuringOwnRequest(t *testing.T) {
+	for _, c := range []struct {
+		client                     string
+		beforeRequest, beforeClose time.Duration
+		want                       string
+	}{
+		{"gives up", 0, 2 * ShortestTimeout, "1"},
+		{"is a script", 2 * LongStall, 0, "12"},
+	} {
+		t.Run(c.client, func(t *testing.T) {
+			t.Parallel()
+			busy, proceed := make(chan bool, 2), make(chan bool)
+			_, address := serve(t, 1, &funcs{
+				open: func(c *Conn) { c.DropAbandoned = true },
+				data: func(c *Conn, in []byte) int {
+					if !c.MayRun() {
+						return 0
+					}
+					busy <- true
+					<-proceed
+					c.Write(in)
+					return len(in)
+				},
+			}, Options{})
+			client := dial(t, "tcp", address).(*net.TCPConn)
+			send(t, client, "1")
+			receive(t, busy)
+			time.Sleep(c.beforeRequest)
+			if c.beforeClose == 0 { // the request and the FIN share a segment, however slow this machine is
+				withDescriptor(client, func(fd int) { unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_CORK, 1) })
+			}
+			send(t, client, "2")
+			time.Sleep(c.beforeClose)
+			client.CloseWrite()
+			time.Sleep(2 * ShortestTimeout)
+			close(proceed)
+			got, _ := io.ReadAll(client)
+			if string(got) != c.want {
+				t.Errorf("got the replies %q, want %q", got, c.want)
+			}
+		})
+	}
 }

@@ -157,6 +157,7 @@ func (c *Conn) send() {
 		}
 	}
 	c.offset = 0
+	c.checkClientIfDue()
 	c.link.send()
 	c.clearRanges()
 }

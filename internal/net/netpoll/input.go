@@ -165,6 +165,9 @@ func (l *Loop) deliverRest(c *Conn) (delivered bool) {
 	if len(unread) == 0 || c.paused || c.Closing() {
 		return false
 	}
+	if c.client.waited >= ShortestTimeout { // many connections may have been resumed together
+		c.checkClient()
+	}
 	l.deliver(c, unread, true)
 	c.link.updateReading() // the peer may have hung up meanwhile
 	l.afterEvent()

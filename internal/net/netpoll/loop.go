@@ -63,12 +63,13 @@ type Loop struct {
 	resumedSpare []*Conn // double buffer for resumed
 	sentSpare    []*Conn // double buffer for sent
 
-	nextTick time.Time
-	idle     bool      // this turn has had no events
-	quiet    bool      // there have been no events since the last tick
-	mayRest  bool      // result of the last Handler.Tick; if true, the next tick is delayed while there are no events
-	deadline time.Time // deadline for stopping; zero if the loop is not stopping
-	count    Stats
+	nextTick  time.Time
+	lastStall Stall     // the last long delay of a tick
+	idle      bool      // this turn has had no events
+	quiet     bool      // there have been no events since the last tick
+	mayRest   bool      // result of the last Handler.Tick; if true, the next tick is delayed while there are no events
+	deadline  time.Time // deadline for stopping; zero if the loop is not stopping
+	count     Stats
 
 	lastTurn atomic.Int64 // end of the last turn, in nanoseconds since Poll.began
 
@@ -233,6 +234,9 @@ func (l *Loop) tick() {
 	}
 	if now.Before(l.nextTick) {
 		return
+	}
+	if late := now.Sub(l.nextTick); late >= LongStall && !l.needsNoTick() {
+		l.lastStall = Stall{late, since}
 	}
 	if l.idle {
 		l.count.Turns++

@@ -189,7 +189,7 @@ func (s *stream) handleHangup() {
 	s.checkClient()
 	s.reportEOF()
 	switch {
-	case s.client == clientGaveUp, s.paused && !s.ignoreHangup:
+	case s.client.state == clientGaveUp, s.paused && !s.ignoreHangup:
 		s.sawEOF = true
 		s.CloseAfterReply()
 	case s.paused, !s.sawEOF:

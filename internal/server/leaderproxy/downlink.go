@@ -16,7 +16,7 @@ import (
 
 const (
 	// idlePingInterval is the longest time between a pong and the next ping.
-	idlePingInterval = 250 * time.Millisecond
+	idlePingInterval = 100 * time.Millisecond
 	// maxLag is the lag up to which input runs without waiting for a ping. No client can have sent a command and given
 	// up within it.
 	maxLag = netpoll.ShortestTimeout * 3 / 4
@@ -147,7 +147,6 @@ func (d *downlink) receiveReports(control *yamux.Stream) {
 			signal(d.pongs)
 			continue
 		}
-		r.Hangup.Waited = max(r.Hangup.Waited, d.lag()-idlePingInterval) // the input may have waited in the network
 		d.mu.Lock()
 		if c := d.clients[r.Stream]; c != nil {
 			c.setHangup(r.Hangup)
@@ -229,18 +228,13 @@ func (d *downlink) drain() {
 type relayedClient struct {
 	*yamux.Stream
 	link     *downlink
-	hangup   atomic.Pointer[reportedHangup]
+	hangup   atomic.Pointer[netpoll.Hangup]
 	onHangup func() // guarded by link.mu; may be nil
-}
-
-type reportedHangup struct {
-	netpoll.Hangup
-	received time.Time
 }
 
 // setHangup records a hangup. The caller must hold link.mu.
 func (c *relayedClient) setHangup(h netpoll.Hangup) {
-	c.hangup.Store(&reportedHangup{h, time.Now()})
+	c.hangup.Store(&h)
 	if c.onHangup != nil {
 		c.onHangup()
 	}
@@ -248,13 +242,10 @@ func (c *relayedClient) setHangup(h netpoll.Hangup) {
 
 // Hangup implements netpoll.Relayed.
 func (c *relayedClient) Hangup() (netpoll.Hangup, bool) {
-	reported := c.hangup.Load()
-	if reported == nil {
-		return netpoll.Hangup{}, false
+	if h := c.hangup.Load(); h != nil {
+		return *h, true
 	}
-	h := reported.Hangup
-	h.Waited += time.Since(reported.received)
-	return h, true
+	return netpoll.Hangup{}, false
 }
 
 // OnHangup implements netpoll.Relayed.

@@ -59,7 +59,7 @@ func (p *Proxy) ServeLink(conn BusConn) error {
 	}
 	p.downlinks.Store(d, nil)
 	defer p.downlinks.Delete(d)
-	err = d.serve(max(2*p.timeout, 4*idlePingInterval), p.admit)
+	err = d.serve(max(2*p.timeout, time.Second), p.admit)
 	if err != nil {
 		p.engine.Log.Warningf("Disconnected the clients that the node at %s had relayed: %v", conn.RemoteAddr(), err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,7 +125,7 @@ func (p *Proxy) serve(ctx context.Context, c listen.Client) {
 		case <-waiting.Done():
 		}
 		// Even a script's commands are dropped here, because the waiting clients reach the leader in any order.
-		if waiting.Err() != nil || netpoll.HasHungUp(c.Conn) {
+		if waiting.Err() != nil || netpoll.HasHungUp(c.Conn) || netpoll.MayHideHangup(c.Conn) {
 			p.reject(c, err)
 			return
 		}
@@ -136,23 +137,28 @@ func (p *Proxy) retryDelay() time.Duration { return p.timeout / 4 }
 // relayTo serves a client through another node, until the relay ends. If it cannot connect before waiting is canceled,
 // it returns an error, and the caller remains the owner of the client.
 func (p *Proxy) relayTo(ctx, waiting context.Context, c listen.Client, r *route) error {
+	began := time.Now()
 	relay, err := p.connect(waiting, c, r)
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.Address, err)
 	}
 	defer p.engine.Ports.Release(&c.Info)
+	if time.Since(began) >= netpoll.LongStall {
+		relay.noteStall()
+	}
 	relay.start()
 	p.watch(ctx, relay, r)
 	relay.finish()
 	return nil
 }
 
-// connect returns a relay on the link of a route. It fails when ctx is canceled or the route ends.
+// connect returns a relay on the link of a route. It fails when ctx is canceled, the route ends or the client gives up.
 func (p *Proxy) connect(ctx context.Context, c listen.Client, r *route) (*relay, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := context.AfterFunc(r.ctx, crash.Guarded(cancel))
 	defer stop()
+	go crash.Guarded(func() { cancelIfAbandoned(ctx, cancel, c.Conn) })()
 	d := p.dialOf(r)
 	select {
 	case <-d.done:
@@ -164,6 +170,21 @@ func (p *Proxy) connect(ctx context.Context, c listen.Client, r *route) (*relay,
 	}
 	from := Origin{Remote: c.Info.Remote, Local: c.Info.Local, TLS: c.Info.TLS, Names: c.Names}
 	return d.link.connect(ctx, c.Conn, from)
+}
+
+// cancelIfAbandoned watches a client until ctx is canceled. Clients that keep reconnecting while the leader hangs would
+// otherwise exhaust maxclients.
+func cancelIfAbandoned(ctx context.Context, cancel func(), client net.Conn) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(netpoll.ShortestTimeout):
+		}
+		if netpoll.HasHungUp(client) && netpoll.DescribeHangup(client).GaveUp() {
+			cancel()
+		}
+	}
 }
 
 // dialOf returns the dial of a route, and starts one if there is none.

@@ -40,6 +40,8 @@ type relay struct {
 
 	maxSilence atomic.Int64 // the longest wait for a reply, as a time.Duration; 0 for no limit
 	activeAt   atomic.Int64 // the value of link.pings when input was last forwarded
+	checkedAt  atomic.Int64 // the last call of checkClient, since link.began
+	stalledAt  atomic.Int64 // when the input was last held up by a long stall, since link.began; 0 if never
 	reported   sync.Once    // the client's hangup
 	gaveUp     atomic.Bool  // see netpoll.Hangup
 
@@ -111,14 +113,26 @@ func (r requestWriter) Write(p []byte) (written int, err error) {
 
 // checkClient tells the leader if the client has hung up.
 func (r *relay) checkClient() {
+	now := time.Since(r.link.began)
+	r.checkedAt.Store(int64(now))
+	if r.link.hasStalled(now) {
+		r.noteStall()
+	}
 	if netpoll.HasHungUp(r.client) {
 		r.reportHangup()
 	}
 }
 
+func (r *relay) noteStall() { r.stalledAt.Store(int64(time.Since(r.link.began))) }
+
 func (r *relay) reportHangup() {
 	r.reported.Do(func() {
 		h := netpoll.DescribeHangup(r.client)
+		// The rest of a large value, and the FIN behind it, arrive some time after the stall.
+		now, stalledAt := time.Since(r.link.began), time.Duration(r.stalledAt.Load())
+		if r.link.hasStalled(now) || (stalledAt != 0 && now-stalledAt < min(h.Unanswered, drainTimeout)) {
+			h.Waited = netpoll.LongStall
+		}
 		r.gaveUp.Store(h.GaveUp())
 		r.link.send(report{r.leader.StreamID(), h})
 	})
@@ -140,6 +154,10 @@ type replyWriter struct{ *relay }
 
 // Write implements io.Writer.
 func (r replyWriter) Write(p []byte) (int, error) {
+	// A late reply would hide for how long the client has waited.
+	if time.Since(r.link.began)-time.Duration(r.checkedAt.Load()) >= netpoll.ShortestTimeout {
+		r.checkClient()
+	}
 	r.client.SetWriteDeadline(time.Now().Add(stallTimeout))
 	return r.client.Write(p)
 }

@@ -15,12 +15,16 @@ import (
 	"github.com/libp2p/go-yamux/v5"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/net/netpoll"
 )
 
 // uplink is the follower's end of a link.
 type uplink struct {
 	session *yamux.Session
 	pings   atomic.Int64 // number of pings received
+	began   time.Time
+	lastGap atomic.Pointer[netpoll.Stall] // the last long delay of a ping
+	pingDue atomic.Int64                  // when the next ping should arrive, since began
 
 	sending sync.Mutex // held while writing to control
 	control *yamux.Stream
@@ -43,7 +47,25 @@ func newUplink(conn BusConn) (*uplink, error) {
 		session.Close()
 		return nil, err
 	}
-	return &uplink{session: session, control: control, relays: map[*relay]bool{}}, nil
+	u := &uplink{session: session, began: time.Now(), control: control, relays: map[*relay]bool{}}
+	u.lastGap.Store(&netpoll.Stall{})
+	return u, nil
+}
+
+// delay returns by how much the next ping is overdue.
+func (u *uplink) delay(now time.Duration) time.Duration { return now - time.Duration(u.pingDue.Load()) }
+
+// hasStalled reports whether either node or the network is in a long stall, or has just come out of one.
+func (u *uplink) hasStalled(now time.Duration) bool {
+	return max(u.delay(now), u.lastGap.Load().Recent(now)) >= netpoll.LongStall
+}
+
+func (u *uplink) notePing() {
+	now := time.Since(u.began)
+	if delay := u.delay(now); delay >= netpoll.LongStall {
+		u.lastGap.Store(&netpoll.Stall{Length: delay, End: now})
+	}
+	u.pingDue.Store(int64(now + idlePingInterval))
 }
 
 // answerPings returns when the link has ended.
@@ -53,6 +75,7 @@ func (u *uplink) answerPings() {
 		if _, err := io.ReadFull(u.control, message); err != nil {
 			return
 		}
+		u.notePing()
 		// After a stall of this process, a relay may forward input before it notices the hangup. The stall may also
 		// have come just before the previous pong.
 		for _, r := range u.activeSince(u.pings.Add(1) - 2) {

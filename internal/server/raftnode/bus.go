@@ -17,7 +17,7 @@ import (
 // The services that this package registers on the bus.
 const (
 	snapshotService = "snapshot"
-	relayService    = "relay"
+	relayService    = "proxy"
 	applyService    = "apply"
 )
 

@@ -140,13 +140,8 @@ const (
 	buildsIndexes = "is building its search indexes"
 )
 
-// acceptsClients reports whether maxclients allows another client on each port.
-func (g *Group) acceptsClients() bool {
-	if g.cfg.RaftProxyPort != 0 && g.engine.Conditions.Any(engine.NotLeader) {
-		return g.engine.Ports.HasCapacity(2) // a relay has two sockets
-	}
-	return g.engine.Ports.HasCapacity(1)
-}
+// acceptsClients reports whether maxclients allows another client.
+func (g *Group) acceptsClients() bool { return g.engine.Ports.HasCapacity(1) }
 
 // Trouble implements raftgroup.Host.
 func (m *member) Trouble() string {
