@@ -49,7 +49,7 @@ func (p *Ports) ApplyLimits(noPassword bool) {
 // Admit decides whether to accept a new connection. If it is rejected, msg is the error reply. Admit runs on the
 // accepting goroutine.
 func (p *Ports) Admit(info *netpoll.Info) (ok bool, msg []byte) {
-	if !p.Reserve(info) {
+	if !p.reserve(info) {
 		return false, []byte("-ERR max number of clients reached\r\n")
 	}
 	if !info.TLS && !p.checkProtectedMode(p.limits.Load(), info) {
@@ -59,8 +59,8 @@ func (p *Ports) Admit(info *netpoll.Info) (ok bool, msg []byte) {
 	return true, nil
 }
 
-// Reserve is the part of Admit that enforces maxclients. If it returns true, Release must be called later.
-func (p *Ports) Reserve(info *netpoll.Info) bool {
+// reserve is the part of Admit that enforces maxclients. If it returns true, Release must be called later.
+func (p *Ports) reserve(info *netpoll.Info) bool {
 	if p.reserveSlot(p.limits.Load(), info) {
 		return true
 	}
@@ -86,10 +86,9 @@ func (p *Ports) reserveSlot(lim *acceptLimits, info *netpoll.Info) bool {
 	return clients <= lim.maxclients && clients-p.Preferred.Load() <= lim.maxOrdinary
 }
 
-// HasCapacity reports whether n more clients from outside priority-subnets would be accepted. Any goroutine may call
-// it.
-func (p *Ports) HasCapacity(n int64) bool {
-	lim, clients := p.limits.Load(), p.Connected.Load()+n
+// HasCapacity reports whether a client from outside priority-subnets would be accepted. Any goroutine may call it.
+func (p *Ports) HasCapacity() bool {
+	lim, clients := p.limits.Load(), p.Connected.Load()+1
 	return lim == nil || (clients <= lim.maxclients && clients-p.Preferred.Load() <= lim.maxOrdinary)
 }
 

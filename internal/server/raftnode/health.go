@@ -141,7 +141,7 @@ const (
 )
 
 // acceptsClients reports whether maxclients allows another client.
-func (g *Group) acceptsClients() bool { return g.engine.Ports.HasCapacity(1) }
+func (g *Group) acceptsClients() bool { return g.engine.Ports.HasCapacity() }
 
 // Trouble implements raftgroup.Host.
 func (m *member) Trouble() string {
@@ -177,7 +177,7 @@ func (m *member) Impediment() raftgroup.Impediment {
 	switch g := m.group; {
 	case g.engine.Conditions.Any(engine.IsPaused):
 		return raftgroup.Impediment{Severity: raftgroup.Unfit, Reason: hasPaused}
-	case !g.engine.Ports.HasCapacity(1):
+	case !g.acceptsClients():
 		return raftgroup.Impediment{Severity: raftgroup.Unfit, Reason: atMaxclients}
 	case now() < time.Duration(g.health.busyUntil.Load()):
 		return raftgroup.Impediment{Severity: raftgroup.Unfit, Reason: "is running a slow script"}
