@@ -15,8 +15,9 @@ import (
 // because a long log is better than a group that stalls.
 //
 // The leader goes at the pace of the fastest majority that includes itself. The other followers keep storing entries,
-// so that they still count for commits. One that has more than threshold + slack left to apply skips ahead: it gets
-// the leader's snapshot in the same way as a broken node (repair.go), and drops the entries before it.
+// so that they still count for commits. One that falls behind by more than threshold + slack skips ahead: it gets the
+// leader's snapshot in the same way as a broken node (repair.go), and drops the entries before it. The entries that
+// arrive during a load do not count, because the next load would leave as many.
 
 const (
 	// replayRate converts Config.SnapshotLogSize to the time that a replay may take, in bytes per second.
@@ -40,6 +41,8 @@ type backlogState struct {
 	excessive bool          // it is above threshold + slack/2
 	since     time.Duration // when it became so, or when the node has last stored a snapshot
 	pause     int           // see Hello.Pause
+
+	leastUnapplied int64 // the lowest result of unappliedSize since the dataset was loaded
 }
 
 // updateBacklogLimits makes the limits grow with the effort of the next snapshot, which depends on the present size of
@@ -70,6 +73,7 @@ func (n *Node) backlogNeedsSnapshot() bool {
 func (n *Node) tickBacklog() {
 	b := &n.backlog
 	n.updateBacklogLimits()
+	b.leastUnapplied = min(b.leastUnapplied, n.unappliedSize())
 	// The entries that a follower has not applied yet count too.
 	excess := n.log.SizeAfter(n.snapshots.stored.Index) - b.threshold
 	b.urgent = excess > b.slack/8
@@ -129,11 +133,16 @@ func (n *Node) pausesWriters() bool { return int(n.ticks%TicksPerElection) < n.g
 // skipTarget returns the least index of a snapshot to which an intact dataset should skip ahead, or 0 if it should
 // apply its log.
 func (n *Node) skipTarget() uint64 {
-	reached := max(n.dataset.at.Index, n.snapshots.latest)
-	if n.tenure != nil || n.dataset.leading || n.log.SizeAfter(reached)-n.backlog.threshold <= n.backlog.slack {
+	b, d := &n.backlog, &n.dataset
+	if n.tenure != nil || d.leading || !d.loaded || n.unappliedSize()-b.leastUnapplied-b.threshold <= b.slack {
 		return 0
 	}
-	return reached + 1
+	return max(d.at.Index, n.snapshots.latest) + 1
+}
+
+// unappliedSize returns the size in bytes of the entries that neither the dataset nor a snapshot has reached.
+func (n *Node) unappliedSize() int64 {
+	return n.log.SizeAfter(max(n.dataset.at.Index, n.snapshots.latest))
 }
 
 // backlogProblem describes an excessive backlog that lasts, or returns "".

@@ -149,6 +149,21 @@ func TestSlowReceiverOfSnapshotHoldsUpNothing(t *testing.T) {
 	c.verify()
 }
 
+// The log that piles up during a load is no reason for another load.
+func TestSlowLoadIsNotRepeated(t *testing.T) {
+	c := foundedCluster(t, 1)
+	c.idle = true
+	m, loads := c.followers()[0], c.loads
+	m.stop(false)
+	m.start()
+	m.loadTime = 20 * electionTimeout
+	c.flood(70)
+	if c.loads != loads+1 || !m.node.Status().CaughtUp {
+		t.Errorf("%d loads\n%s", c.loads-loads, c.describe())
+	}
+	c.verify()
+}
+
 // leaveBehind keeps a machine busy until it is about to skip ahead, so that the next faults hit it while it does.
 func (c *cluster) leaveBehind(m *machine) {
 	m.busyUntil = c.Elapsed() + c.upTo(10*electionTimeout)

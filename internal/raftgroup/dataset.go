@@ -135,6 +135,7 @@ func (n *Node) TaskDone(offset int64, err error) {
 	switch task.Kind {
 	case TaskLoad:
 		d.loaded = err == nil
+		n.backlog.leastUnapplied = n.unappliedSize()
 		if err != nil && task.File.Name == n.snapshots.stored.File.Name { // otherwise it has been replaced meanwhile
 			n.loadFailed(err)
 		}

@@ -101,7 +101,8 @@ type snapshot struct {
 	position
 	File SnapshotFile `json:"file"`
 	// Defect is set if the dataset has diverged, perhaps before the snapshot was taken.
-	Defect string `json:"defect,omitempty"`
+	Defect      string `json:"defect,omitempty"`
+	DefectIndex uint64 `json:"defectIndex,omitempty"` // see repairState.index
 
 	replacesDataset bool  // it does not stem from the dataset in its broken state, and so repairs it
 	serial          int64 // its number among the snapshots that this Node has begun, or 0

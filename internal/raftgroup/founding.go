@@ -70,6 +70,7 @@ func (n *Node) planFounding() (members []Member, founder, obstacle string) {
 		if address == n.peers.self.address {
 			p = &peer{id: n.cfg.ID, Hello: Hello{
 				Addresses: addresses, Hears: []uint64{n.cfg.ID}, MayFound: n.cfg.MayFound, HasData: n.cfg.HasData,
+				UsersSum: n.cfg.UsersSum,
 			}}
 		}
 		switch {
@@ -85,6 +86,9 @@ func (n *Node) planFounding() (members []Member, founder, obstacle string) {
 				strings.Join(n.cfg.Addresses, " "), strings.Join(p.Addresses, " "), address)
 		case slices.ContainsFunc(members, func(m Member) bool { return m.ID == p.id }):
 			return nil, "", fmt.Sprintf("two addresses in raft-nodes lead to the same node; one is %s", address)
+		case p.UsersSum != n.cfg.UsersSum:
+			return nil, "", "requirepass and the ACL users must be the same on all nodes that found a group, but " +
+				"differ between this node and " + address
 		case p.HasData:
 			withData = append(withData, address)
 		}

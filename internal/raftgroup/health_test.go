@@ -126,3 +126,21 @@ func TestStuckFollower(t *testing.T) {
 		c.awaitLeader(other)
 	}
 }
+
+// The shortest election timeout among the voters limits the lease, even while that voter is down.
+func TestLeaseLastsWithUnequalTimeouts(t *testing.T) {
+	c := foundedCluster(t, 1)
+	c.MinDelay, c.MaxDelay = electionTimeout/1000, electionTimeout/1000
+	leader, impatient := c.leader(), c.followers()[0]
+	impatient.node.cfg.ElectionTimeout = electionTimeout / 16
+	impatient.node.greetPeers()
+	c.Run(electionTimeout / 50)
+	impatient.stop(false)
+	c.Run(electionTimeout)
+	for range 100 {
+		c.Run(electionTimeout / 100)
+		if leader.Now() >= leader.confirmed.Lease {
+			t.Fatal("the lease has lapsed")
+		}
+	}
+}

@@ -26,8 +26,8 @@ import (
 // Host.Now, and takes only the counting of answers from the library, through ReadIndex.
 
 const (
-	renewalTicks = 2  // interval between lease renewals
-	leasePercent = 80 // length of the lease, relative to the election timeout
+	renewalsPerElection = 10 // number of lease renewals in one election timeout
+	leasePercent        = 80 // length of the lease, relative to the election timeout
 )
 
 // tenure is the state of a node while it is the leader of one term.
@@ -195,6 +195,16 @@ func (n *Node) confirm() {
 	n.host.Confirm(t.confirmed)
 }
 
+// KeepLease renews the lease if the node leads, and returns the time after which the host must call it again. Ticks
+// would be too rare if another voter has a much shorter election timeout, which limits the lease.
+func (n *Node) KeepLease() (interval time.Duration) {
+	if n.established() {
+		n.renewLease()
+		n.advance()
+	}
+	return max(n.shortestElectionTimeout()/renewalsPerElection, time.Millisecond)
+}
+
 // renewLease sends a heartbeat whose confirmation extends the lease.
 func (n *Node) renewLease() {
 	request := binary.LittleEndian.AppendUint64(nil, n.tenure.term)
@@ -239,9 +249,6 @@ func (n *Node) tickLeader() {
 		// The successor may still receive its order and call an election, so this term can have no further lease.
 		n.stepDown("the transfer of the leadership has timed out")
 	case n.established():
-		if n.ticks%renewalTicks == 0 {
-			n.renewLease()
-		}
 		n.sampleFollowers()
 		t.confirmed.Paused = n.pausesWriters()
 		if n.isBroken() {

@@ -75,6 +75,7 @@ type process struct {
 	snapshotsFail bool
 	snapshotBytes int64         // the total size of the snapshots that it has written
 	transferTime  time.Duration // sending a snapshot ends this much later than usual
+	loadTime      time.Duration // loading a snapshot takes this long
 	busyUntil     time.Duration // it applies nothing before this time
 
 	leading   bool
@@ -122,6 +123,11 @@ func (m *machine) start() {
 		m.node.noVoteBefore = 0
 	}
 	m.tick()
+	m.keepLease()
+}
+
+func (m *machine) keepLease() {
+	m.After(time.Duration(float64(m.node.KeepLease())/m.rate), m.keepLease)
 }
 
 func (m *machine) tick() {
@@ -285,6 +291,8 @@ func (m *machine) Run(t Task) {
 	}
 	if wait := m.busyUntil - m.c.Elapsed(); wait > 0 && t.Kind == TaskApply {
 		m.After(wait, func() { m.Run(t) })
+	} else if m.loadTime != 0 && t.Kind == TaskLoad {
+		m.After(m.loadTime, func() { m.node.TaskDone(m.perform(t)) })
 	} else if !m.stuck {
 		m.soon(func() { m.node.TaskDone(m.perform(t)) })
 	}

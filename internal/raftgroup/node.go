@@ -42,6 +42,8 @@ type Config struct {
 	MayFound bool
 	// HasData says that the dataset is not empty, and should become that of a new group.
 	HasData bool
+	// UsersSum is a checksum of the users that the node would give to a new group. All founders must have the same.
+	UsersSum uint64
 	// NewHistory returns a random replication ID.
 	NewHistory func() string
 }

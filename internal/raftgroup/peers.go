@@ -20,15 +20,15 @@ type Hello struct {
 	ElectionTimeout time.Duration `json:"electionTimeout"`
 	MayFound        bool          `json:"mayFound"`
 	HasData         bool          `json:"hasData"`
-	Ready           bool          `json:"ready"`  // the sender could serve as the leader at once
-	Commit          uint64        `json:"commit"` // the sender's commit index
+	UsersSum        uint64        `json:"usersSum,omitempty"` // Config.UsersSum, until the sender has joined a group
+	Ready           bool          `json:"ready"`              // the sender could serve as the leader at once
+	Commit          uint64        `json:"commit"`             // the sender's commit index
 	Last            logEnd        `json:"last"`
 	Capacity        int64         `json:"capacity,omitempty"` // Config.Capacity
 	Probe           probe         `json:"probe,omitzero"`
 
-	Repairs bool   `json:"repairs,omitempty"` // the sender's version answers Needs when it leads
-	Defect  string `json:"defect,omitempty"`  // why the sender's dataset is broken
-	Needs   uint64 `json:"needs,omitempty"`   // it asks for a snapshot at this index or a later one
+	Defect string `json:"defect,omitempty"` // why the sender's dataset is broken
+	Needs  uint64 `json:"needs,omitempty"`  // it asks for a snapshot at this index or a later one
 	// Unloadable is set if the sender cannot load its snapshot, so that no group can be recovered from it.
 	Unloadable bool `json:"unloadable,omitempty"`
 
@@ -93,7 +93,10 @@ func (n *Node) greetPeers() {
 		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(), Last: n.storedEnd(),
 		Ready: n.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
 
-		Repairs: true, Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable,
+		Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable,
+	}
+	if n.membership.History == "" {
+		hello.UsersSum = n.cfg.UsersSum
 	}
 	hello.Health = n.health()
 	hello.Pause = n.backlog.pause

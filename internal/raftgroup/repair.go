@@ -71,6 +71,7 @@ func (n *Node) MarkDiverged(reason string) {
 	}
 	n.breakDataset(reason)
 	n.repair.diverged = true
+	n.repair.index = max(n.repair.index, n.disk.state.GetCommit()) // a leader may not have read that far
 	n.advance()
 }
 
@@ -224,7 +225,8 @@ func (n *Node) storeRepair() {
 	switch {
 	case r.replaced || n.disk.storesSnapshot() || n.founding != notFounding:
 	case r.diverged && stored.Defect == "":
-		stored.Defect, stored.replacesDataset = r.defect, false
+		stored.Defect, stored.DefectIndex = r.defect, r.index
+		stored.replacesDataset = false
 		n.queueCompaction(stored, 0) // an intact node that lags may need the old entries in order to take over
 	case r.received.Index == 0 || r.received.Index > n.decided:
 	case r.received.Index < stored.Index, !n.isBroken() && r.received.Index <= n.dataset.at.Index:
@@ -248,6 +250,7 @@ func (n *Node) inspectStoredSnapshot() {
 	if s.Defect != "" {
 		n.breakDataset(s.Defect)
 		n.repair.diverged = true
+		n.repair.index = max(n.repair.index, s.DefectIndex)
 	}
 	n.repair.replaced = n.isBroken() && s.replacesDataset && s.Defect == ""
 	n.repair.unloadable = n.repair.unloadable && !s.replacesDataset
@@ -307,8 +310,6 @@ func (n *Node) repairProblem() string {
 		remedy = "if no node with intact data takes over, see RAFT RECOVER on the leader"
 	case n.repairs.disabled:
 		remedy = "repairs are turned off"
-	case leader != nil && !leader.Repairs:
-		remedy = "the leader's version cannot repair it; upgrade the leader, or empty raft-dir here and restart"
 	}
 	return fmt.Sprintf("the dataset of this node is broken: %s; %s", n.repair.defect, remedy)
 }

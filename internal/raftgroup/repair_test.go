@@ -276,3 +276,22 @@ func copyDisk(t *testing.T, disk *faulty.FS) *faulty.FS {
 	check(duplicate.SyncDir("/"))
 	return duplicate
 }
+
+// With an older snapshot, the node would apply the entry that has outvoted it once more.
+func TestRestartedNodeNeedsSnapshotAfterItsDivergence(t *testing.T) {
+	c := foundedCluster(t, 1)
+	c.idle = true
+	c.leader().request(1)
+	c.Run(electionTimeout)
+	m := c.followers()[0]
+	divergedAt := m.node.decided
+	m.node.EnableRepairs(false)
+	m.diverge()
+	c.Run(electionTimeout)
+	m.stop(false)
+	m.start()
+	c.Run(10 * electionTimeout)
+	if s := m.node.Status(); !s.Readable || s.SnapshotIndex < divergedAt {
+		t.Errorf("the node has diverged at entry %d, and its status is %+v", divergedAt, s)
+	}
+}

@@ -25,7 +25,7 @@ const (
 	firstToken  = "5d0c7b1e9a3f48c2b6e07d915a4c83f1"
 	secondToken = "e82a6f04c19d47b3a5f2803c7e6d1b94"
 
-	busMagic     = "VRMLRAFT3\r\n"
+	busMagic     = "VRMLRAFT4\r\n"
 	callerRole   = "Vermilion Raft bus caller"
 	answererRole = "Vermilion Raft bus answerer"
 )
@@ -169,6 +169,21 @@ func TestTokenIsAdoptedAndReplacedNodeByNode(t *testing.T) {
 	restart(t, last, "--raft-join-token", secondToken)
 	g.AwaitHealthy(t)
 	g.AwaitSameDigest(t)
+}
+
+// A token lets nodes with different passwords connect, but none of them may decide for the others.
+func TestFoundersMustHaveTheSameUsers(t *testing.T) {
+	t.Parallel()
+	g := grouptest.New(t, grouptest.Options{Password: "pw", Args: []string{"--raft-join-token", firstToken}})
+	careless := g.Nodes[0]
+	careless.Args = []string{"--requirepass", ""}
+	startAll(t, g)
+	for _, n := range g.Others(careless) {
+		awaitProblem(t, n, "requirepass and the ACL users must be the same")
+		wantJoining(t, n)
+	}
+	restart(t, careless)
+	g.AwaitHealthy(t)
 }
 
 // Without a token, the leader waits for a new node to call, which has to learn the address from a follower.

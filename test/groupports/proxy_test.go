@@ -70,7 +70,7 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 	t.Helper()
 	port, _ := strconv.Atoi(n.Port)
 	socket := dial(t, fmt.Sprint("127.0.0.1:", port+10000)).Conn
-	io.WriteString(socket, "VRMLRAFT3\r\n")
+	io.WriteString(socket, "VRMLRAFT4\r\n")
 	conn := nodeauth.Client(socket)
 	node := nodeauth.Node{
 		Group: grouptest.Name, ID: 7, Keys: nodeauth.NewKeyring(func([]byte) error { return nil }),

@@ -3,6 +3,8 @@ package groupstate
 import (
 	"context"
 
+	"github.com/zeebo/xxh3"
+
 	"vermilion/internal/acl"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/keyspace"
@@ -36,6 +38,8 @@ type State struct {
 	settings settings
 	scripts  scripts
 
+	initialUsersSum uint64
+
 	proposers struct{ users, settings, scripts, scriptCache *Proposer }
 	commands  map[*cmdtable.Row]bool // see MayChange
 }
@@ -60,7 +64,11 @@ func New(e *engine.Engine, lua *scripting.Scripting, node Node, clients Clients)
 func (st *State) Init() {
 	st.users.group.access = accessOf(st.engine.Users, st.engine.Cfg.Requirepass)
 	st.settings.group = settingsOf(st.engine.Cfg)
+	st.initialUsersSum = xxh3.Hash(st.users.Snapshot())
 }
+
+// InitialUsersSum returns a checksum of the users that Init has found. Any goroutine may call it.
+func (st *State) InitialUsersSum() uint64 { return st.initialUsersSum }
 
 // HasGroupUsers reports whether the node has ever had the users of its group. The caller must be inside the gate.
 func (st *State) HasGroupUsers() bool { return st.users.enforced != fromFiles }

@@ -13,8 +13,8 @@ import (
 
 // These strings of equal length identify the protocol and its version.
 const (
-	busMagic         = "VRMLRAFT3\r\n"
-	certificateMagic = "VRMLCERT3\r\n"
+	busMagic         = "VRMLRAFT4\r\n"
+	certificateMagic = "VRMLCERT4\r\n"
 )
 
 // The answers to certificateMagic.

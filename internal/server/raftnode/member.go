@@ -61,7 +61,8 @@ func (m *member) start(hasData bool) error {
 		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MinLogSlack: minLogSlack, MaxEntrySize: raftbus.MaxEntrySize,
 		MinFormat: raftgroup.MinFormat, MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
 		Capacity: g.space.StripeCapacity(), OnRoundTrip: g.timings.addRoundTrip,
-		MayFound: m.identity.MayFound, HasData: hasData, NewHistory: replication.NewID,
+		MayFound: m.identity.MayFound, HasData: hasData, UsersSum: g.Shared.InitialUsersSum(),
+		NewHistory: replication.NewID,
 	}, m.wal, m)
 	if err != nil {
 		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.Path, err)
@@ -134,12 +135,16 @@ func (m *member) tickAndPropose() {
 	interval := g.timeout / raftgroup.TicksPerElection
 	timer := time.NewTimer(0) // not a Ticker, whose next tick after a pause would come early
 	defer timer.Stop()
+	renewal := time.NewTimer(0)
+	defer renewal.Stop()
 	for {
 		select {
 		case <-m.ctx.Done():
 			return
 		case <-g.leaderLog.wake:
 			m.do((*raftgroup.Node).Propose)
+		case <-renewal.C:
+			m.do(func(n *raftgroup.Node) { renewal.Reset(n.KeepLease()) })
 		case <-timer.C:
 			m.do(func(n *raftgroup.Node) {
 				n.Tick()
