@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -94,6 +95,66 @@ func TestCopyDoesNotVoteForItsSource(t *testing.T) {
 		return !isDisputed(t, intact)
 	})
 	awaitOnAll(t, g, "right", "READONLY", "GET a")
+}
+
+// startDiverged starts a group in which the key a has another value on each node: see valueOn.
+func startDiverged(t *testing.T) *grouptest.Group {
+	g := startVerified(t)
+	g.AwaitHealthy(t)
+	for _, n := range g.Nodes {
+		debug(t, n, "DIVERGE", "a", valueOn(n))
+	}
+	return g
+}
+
+func awaitDispute(t *testing.T, g *grouptest.Group, n *grouptest.Node) {
+	t.Helper()
+	verifyUntil(t, g, "there is a dispute", func(grouptest.Verdicts) bool { return isDisputed(t, n) })
+}
+
+func valueOn(n *grouptest.Node) string { return "value on " + n.Port }
+
+func TestDisputedDataOutlastsSnapshotsOfTheLeader(t *testing.T) {
+	t.Parallel()
+	g := startDiverged(t)
+	snapshotAll(t, g)
+	absent := g.Others(g.AwaitLeader(t))[0]
+	skipAfterReload(t, absent)
+	for round := range 2 {
+		absent.Kill(t)
+		awaitDispute(t, g, g.Others(absent)[0])
+		g.Must(t, "SET", "b", strings.Repeat("v", 18<<20)) // the log drops only whole segments
+		for range 2 {                                      // and reaches back to the last snapshot but one
+			g.Must(t, "SET", "b", "round "+strconv.Itoa(round))
+			must(t, g.AwaitLeader(t), "RAFT", "SNAPSHOT")
+		}
+		absent.Start(t)
+		awaitOnAll(t, g, "round "+strconv.Itoa(round), "READONLY", "GET b")
+	}
+	wantEvidence(t, absent, valueOn(absent))
+	if all, _ := filepath.Glob(filepath.Join(absent.Dir, "raft", "evidence-*")); len(all) > 1 {
+		t.Errorf("one dispute has left %q", all)
+	}
+}
+
+func TestChosenDataSurvivesRestart(t *testing.T) {
+	t.Parallel()
+	g := startDiverged(t)
+	chosen := g.Others(g.AwaitLeader(t))[0]
+	awaitDispute(t, g, chosen)
+	for _, n := range g.Nodes {
+		debug(t, n, "RAFT-REPAIR", "0") // a repair would cause a snapshot
+	}
+	oracle.Eventually(t, "RAFT RESOLVE ends the dispute", func() bool {
+		if !isDisputed(t, chosen) {
+			return true
+		}
+		g.AwaitLeader(t).Do("RAFT", "RESOLVE", chosen.Addr)
+		return false
+	})
+	skipAfterReload(t, chosen)
+	restartAll(t, g)
+	awaitOnAll(t, g, valueOn(chosen), "READONLY", "GET a")
 }
 
 func TestFollowersAreWrongInDifferentKeys(t *testing.T) {

@@ -179,8 +179,9 @@ func failovers(p *project, c campaigns) []phase {
 	const fullSize = 500
 	s := p.server("plain", plainBuild)
 	r := testRun{
-		server: s, env: c.settings(), flags: []string{"-run=TestFailovers"}, packages: []string{"./" + durableSuite},
-		args: []string{"-failovers=" + strconv.Itoa(max(1, int(fullSize*c.scale)))},
+		server: s, env: c.settings(), packages: []string{"./" + durableSuite},
+		flags: []string{"-run=TestFailovers", fmt.Sprintf("-timeout=%.0fm", 45*max(1, c.scale))},
+		args:  []string{"-failovers=" + strconv.Itoa(max(1, int(fullSize*c.scale)))},
 	}
 	return []phase{
 		{name: "build", run: s.build},

@@ -36,32 +36,69 @@ func (d Dir) CrashOffsets() (offsets []int64) {
 
 const (
 	evidencePrefix = "evidence-"
+	disputePrefix  = evidencePrefix + "dispute-"
 	memoryFile     = "memory.rdb"
+	defectFile     = "defect.txt"
 )
 
 // KeepEvidence links the node's files into a new subdirectory. It returns its name, or "" if it cannot be created.
 func (d Dir) KeepEvidence(defect string) (name string, err error) {
 	name = evidencePrefix + time.Now().UTC().Format(directoryTime)
-	if err := os.MkdirAll(d.Join(filepath.Join(name, logDirectory)), 0o700); err != nil {
+	if err := os.MkdirAll(d.Join(name), 0o700); err != nil {
 		return "", err
 	}
+	return name, errors.Join(d.keepFiles(name), d.describeEvidence(name, defect))
+}
+
+// KeepDisputed is like KeepEvidence, for data that may be the only right copy. PruneEvidence never removes it. If the
+// dispute has its evidence already, it returns "": all that the node has held since then is derived from other copies.
+func (d Dir) KeepDisputed(dispute uint64) (name string, err error) {
+	name = fmt.Sprintf("%s%016x", disputePrefix, dispute)
+	if fsys.IsRegular(d.FS, d.Join(filepath.Join(name, defectFile))) {
+		return "", nil
+	}
+	if err := d.keepFiles(name); err != nil {
+		return "", err
+	}
+	return name, d.describeEvidence(name, "a snapshot has replaced disputed data")
+}
+
+// keepFiles puts the node's identity, snapshots and log into a subdirectory.
+func (d Dir) keepFiles(name string) error {
+	logPath := d.Join(filepath.Join(name, logDirectory))
+	if err := os.MkdirAll(logPath, 0o700); err != nil {
+		return err
+	}
 	files := append(d.namesWithPrefix(snapshotPrefix), identityFile)
-	segments, listErr := d.FS.ReadDir(d.Join(logDirectory))
+	segments, err := d.FS.ReadDir(d.Join(logDirectory))
 	for _, segment := range segments {
 		files = append(files, filepath.Join(logDirectory, segment.Name()))
 	}
-	for _, file := range files {
-		if !strings.HasSuffix(file, ".tmp") {
-			err = errors.Join(err, d.linkOrCopy(file, filepath.Join(name, file)))
+	files = slices.DeleteFunc(files, func(file string) bool { return strings.HasSuffix(file, ".tmp") })
+	for i, file := range files {
+		target := filepath.Join(name, file)
+		// A link to the last segment would also get the record that replaces the log.
+		if i == len(files)-1 || os.Link(d.Join(file), d.Join(target)) != nil {
+			err = errors.Join(err, d.copyFile(file, target))
 		}
 	}
-	noteErr := os.WriteFile(d.Join(filepath.Join(name, "defect.txt")), []byte(defect+"\n"), 0o600)
-	return name, errors.Join(err, listErr, noteErr)
+	return errors.Join(err, d.FS.SyncDir(logPath))
+}
+
+func (d Dir) describeEvidence(name, defect string) error {
+	return d.addEvidence(name, defectFile, func(w io.Writer) error {
+		_, err := fmt.Fprintln(w, defect)
+		return err
+	})
 }
 
 // KeepMemory adds the output of fill, an RDB file, to the evidence with the given name.
 func (d Dir) KeepMemory(name string, fill func(io.Writer) error) error {
-	if err := d.writeFile(filepath.Join(name, memoryFile), fill); err != nil {
+	return d.addEvidence(name, memoryFile, fill)
+}
+
+func (d Dir) addEvidence(name, file string, fill func(io.Writer) error) error {
+	if err := d.writeFile(filepath.Join(name, file), fill); err != nil {
 		return err
 	}
 	return d.FS.SyncDir(d.Join(name))
@@ -75,7 +112,7 @@ func (d Dir) PruneEvidence(latest string) (err error) {
 	}
 	hasMemory := func(name string) bool { return fsys.IsRegular(d.FS, d.Join(filepath.Join(name, memoryFile))) }
 	earlier := slices.DeleteFunc(d.namesWithPrefix(evidencePrefix), func(name string) bool {
-		return name == latest || hasMemory(name) != hasMemory(latest)
+		return name == latest || strings.HasPrefix(name, disputePrefix) || hasMemory(name) != hasMemory(latest)
 	})
 	for _, name := range earlier[min(1, len(earlier)):] {
 		err = errors.Join(err, os.RemoveAll(d.Join(name)))
@@ -83,10 +120,7 @@ func (d Dir) PruneEvidence(latest string) (err error) {
 	return err
 }
 
-func (d Dir) linkOrCopy(from, to string) error {
-	if os.Link(d.Join(from), d.Join(to)) == nil {
-		return nil
-	}
+func (d Dir) copyFile(from, to string) error {
 	source, err := os.Open(d.Join(from))
 	if err != nil {
 		return err

@@ -94,6 +94,7 @@ type Group struct {
 	feeder    logFeeder
 	verifier  *raftverify.Verifier
 	rulings   *groupstate.Proposer
+	disputed  disputeEvidence
 	proxy     *leaderproxy.Proxy
 	worker    *keyspace.Worker // used by the tasks
 	hasTask   atomic.Bool      // a task is running

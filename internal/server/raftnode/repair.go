@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"sync"
 	"time"
 
 	"vermilion/internal/command"
@@ -20,8 +21,9 @@ func (g *Group) preserve(ctx context.Context, defect string) {
 		g.feeder.close(g.worker)
 		g.replicas.DisconnectAll(g.worker) // they would receive no more writes
 	})
+	g.preserveDisputed(ctx)
 	name, err := g.dir.KeepEvidence(defect)
-	if name != "" && g.hasMemory && g.verifier.Ledger.IsSuspect() {
+	if name != "" && g.hasMemory && g.verifier.Ledger.WasOutvoted(g.member.Load().identity.ID) {
 		err = errors.Join(err, g.keepMemory(ctx, name))
 		g.hasMemory = false
 	}
@@ -29,6 +31,44 @@ func (g *Group) preserve(ctx context.Context, defect string) {
 		g.log.Warningf("Can't keep all files of this Raft node as evidence: %v", err)
 	} else {
 		g.log.Warningf("The data and the log of this Raft node are kept as evidence in %s", g.dir.Join(name))
+	}
+}
+
+// disputeEvidence is the evidence that a node is collecting for a dispute. The files have to be kept before a snapshot
+// is stored, and the memory, by a task, before it is loaded.
+type disputeEvidence struct {
+	mu          sync.Mutex // leaf lock
+	lacksMemory string     // the name of the evidence between these steps, or ""
+}
+
+// keepDisputedFiles keeps the node's files, unless it has done so in this epoch of the verifier's ledger.
+func (g *Group) keepDisputedFiles(epoch uint64) error {
+	g.disputed.mu.Lock()
+	defer g.disputed.mu.Unlock()
+	name, err := g.dir.KeepDisputed(epoch)
+	if err != nil {
+		g.log.Warningf("Can't keep the disputed files of this Raft node as evidence: %v", err)
+	} else if name != "" {
+		g.log.Warningf("The disputed data of this Raft node is kept as evidence in %s", g.dir.Join(name))
+		g.disputed.lacksMemory = name
+	}
+	return err
+}
+
+// preserveDisputed is called by a task before the dataset is given up.
+func (g *Group) preserveDisputed(ctx context.Context) {
+	if ledger := &g.verifier.Ledger; g.hasMemory && ledger.IsDisputed() {
+		_ = g.keepDisputedFiles(ledger.Epoch()) // receiveSnapshot does not replace them until this has succeeded
+	}
+	g.disputed.mu.Lock()
+	name := g.disputed.lacksMemory
+	g.disputed.lacksMemory = ""
+	g.disputed.mu.Unlock()
+	if name == "" || !g.hasMemory {
+		return
+	}
+	if err := g.keepMemory(ctx, name); err != nil {
+		g.log.Warningf("Can't add the data in memory to %s: %v", g.dir.Join(name), err)
 	}
 }
 

@@ -111,9 +111,7 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 
 // load performs raftgroup.TaskLoad.
 func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
-	if g.hasMemory && g.verifier.Ledger.IsDisputed() { // it may be the only right copy
-		g.preserve(ctx, "a snapshot has replaced its data during a dispute")
-	}
+	g.preserveDisputed(ctx)
 	began := time.Now()
 	g.history = t.History
 	var db int
@@ -132,6 +130,7 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 		},
 	})
 	g.hasMemory = err == nil
+	g.verifier.Concede()
 	if errors.Is(err, persistence.ErrCanceled) { // the server is exiting, which is not a failure of the node
 		<-ctx.Done()
 	}
@@ -188,8 +187,24 @@ func (m *member) sendSnapshot(address string, message raftgroup.Message, file ra
 	return err
 }
 
+// A snapshotOffer is the request that begins the transfer of a snapshot. A receiver that has been away knows nothing of
+// the latest rulings, so the offer tells it whether to keep its data as evidence.
+type snapshotOffer struct {
+	raftgroup.SnapshotFile
+	Epoch      uint64 `json:"epoch"` // see raftverify.Ledger
+	IsDisputed bool   `json:"isDisputed"`
+	IsOutvoted bool   `json:"isOutvoted"` // the receiver is
+}
+
+// needsEvidence reports whether a receiver has to keep its data. One that knows itself to be broken has done so.
+func (o snapshotOffer) needsEvidence(receiver *raftgroup.Status) bool {
+	return receiver.SnapshotIndex != 0 && (o.IsDisputed || (o.IsOutvoted && receiver.Defect == ""))
+}
+
 func (m *member) transferSnapshot(address string, message raftgroup.Message, file raftgroup.SnapshotFile) error {
-	c, err := m.group.bus.Dial(m.ctx, raftbus.Target{Address: address, ID: message.Raft.GetTo()}, snapshotService, file)
+	ledger, to := &m.group.verifier.Ledger, message.Raft.GetTo()
+	offer := snapshotOffer{file, ledger.Epoch(), ledger.IsDisputed(), ledger.WasOutvoted(to)}
+	c, err := m.group.bus.Dial(m.ctx, raftbus.Target{Address: address, ID: to}, snapshotService, offer)
 	if err != nil {
 		return err
 	}
@@ -209,9 +224,14 @@ func (m *member) transferSnapshot(address string, message raftgroup.Message, fil
 
 // receiveSnapshot is the other side of transferSnapshot. It stores the snapshot, and passes it to the node.
 func (g *Group) receiveSnapshot(c *raftbus.Conn) error {
-	var announced raftgroup.SnapshotFile
+	var announced snapshotOffer
 	if err := c.Request(&announced); err != nil {
 		return err
+	}
+	if announced.needsEvidence(g.status.Load()) {
+		if err := g.keepDisputedFiles(announced.Epoch); err != nil {
+			return err
+		}
 	}
 	if err := c.Accept(); err != nil {
 		return err

@@ -116,6 +116,9 @@ func (h verifyHost) Propose() (awaitCommit func() bool) {
 // StateSums implements raftverify.Host.
 func (h verifyHost) StateSums() map[string]uint64 { return h.Shared.Sums() }
 
+// TakeSnapshot implements raftverify.Host.
+func (h verifyHost) TakeSnapshot() error { return h.takeSnapshot() }
+
 // MarkBroken implements raftverify.Host.
 func (h verifyHost) MarkBroken(reason string) {
 	h.withNode(func(n *raftgroup.Node) { n.MarkDiverged(reason) })

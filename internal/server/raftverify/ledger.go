@@ -26,6 +26,8 @@ type ledgerState struct {
 	Holders []uint64 `json:"holders,omitempty"`
 	// Epoch changes whenever replicas may have wrong data; see ReplicationID.
 	Epoch uint64 `json:"epoch,omitempty"`
+	// IsOutvoted keeps the ruling in force for a snapshot that was taken before the node could carry it out.
+	IsOutvoted bool `json:"isOutvoted,omitempty"`
 	openCases
 }
 
@@ -64,6 +66,7 @@ func (l *Ledger) Apply(record []byte) error {
 		s.Holders = []uint64{self}
 	}
 	if slices.Contains(r.Outvoted, self) { // no replica may get this dataset under the new replication ID
+		s.IsOutvoted = true
 		l.outvoted.Store(true)
 	} else if r.Epoch != 0 {
 		s.Epoch = r.Epoch
@@ -89,7 +92,7 @@ func (l *Ledger) Restore(snapshot []byte) error {
 	}
 	s.Holders = union(s.Holders, []uint64{l.nodeID()})
 	l.state.Store(&s)
-	l.outvoted.Store(false)
+	l.outvoted.Store(s.IsOutvoted)
 	return nil
 }
 
@@ -110,20 +113,22 @@ func (l *Ledger) ReplicationID(history string) string {
 	return hex.EncodeToString(sum[:])[:replication.IDLen]
 }
 
-// BeginEpoch changes the ReplicationID of this dataset alone. The gate must be held exclusively.
+// BeginEpoch declares this dataset right, and changes its ReplicationID alone. The gate must be held exclusively.
 func (l *Ledger) BeginEpoch() {
 	s := *l.state.Load()
 	s.Epoch = newEpoch()
+	s.IsOutvoted = false
 	l.state.Store(&s)
 }
 
 // IsDisputed reports whether there is a difference that the group cannot settle.
 func (l *Ledger) IsDisputed() bool { return l.state.Load().Dispute != "" }
 
-// IsSuspect reports whether this node's data is disputed, or has been outvoted and not been found right since.
-func (l *Ledger) IsSuspect() bool {
-	return l.IsDisputed() || slices.Contains(l.state.Load().Repaired, l.nodeID())
-}
+// Epoch returns a number that stays the same during a dispute, and changes with each decision.
+func (l *Ledger) Epoch() uint64 { return l.state.Load().Epoch }
+
+// WasOutvoted reports whether the data of a node has been outvoted, and has not been found right since.
+func (l *Ledger) WasOutvoted(id uint64) bool { return slices.Contains(l.state.Load().Repaired, id) }
 
 // Problem describes the dispute, or returns "".
 func (l *Ledger) Problem() string {

@@ -3,10 +3,14 @@ package raftverify
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/raftbus"
 )
 
 var errNoDispute = errors.New("the group's data is not in dispute")
@@ -28,11 +32,12 @@ func (v *Verifier) verify(w *keyspace.Worker, urgent bool) (poll, error) {
 		return nil, err
 	}
 	cases := v.Ledger.state.Load().openCases
-	v.passWanted.Store(false)
 	first, err := v.runPass(w, t, urgent)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
+	}
+	v.passWanted.Store(false)
+	switch {
 	case !first.differs():
 		return first, v.enact(t, first, cases.afterAgreement(first))
 	case cases.Dispute != "" && len(cases.repairable(first)) == 0: // a second pass could change nothing
@@ -60,6 +65,9 @@ func (v *Verifier) resolve(w *keyspace.Worker, address string) error {
 	if err != nil {
 		return err
 	}
+	if err := v.saveChoice(address); err != nil {
+		return fmt.Errorf("saving the data of %s: %w", address, err)
+	}
 	verdicts, err := v.runPass(w, t, true)
 	if err != nil {
 		return err
@@ -70,6 +78,50 @@ func (v *Verifier) resolve(w *keyspace.Worker, address string) error {
 	}
 	v.engine.Log.Warningf("RAFT RESOLVE has chosen the data of %s", address)
 	return v.enact(t, verdicts, r)
+}
+
+// saveChoice makes the voter at an address take a snapshot, because the values that the operator has chosen may be in
+// its memory only. It leaves a wrong address to afterChoice.
+func (v *Verifier) saveChoice(address string) error {
+	s := v.host.Status()
+	i := slices.IndexFunc(s.Members, func(m raftgroup.MemberStatus) bool { return m.Voter && m.Address == address })
+	if i < 0 {
+		return nil
+	}
+	if s.Members[i].ID == s.ID {
+		return v.host.TakeSnapshot()
+	}
+	c, err := v.bus.Dial(v.ctx, raftbus.Target{Address: address, ID: s.Members[i].ID}, saveService, nil)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for ended := false; !ended; {
+		if err := c.ReadJSON(&ended); err != nil {
+			return err
+		}
+	}
+	return c.ReadVerdict()
+}
+
+// serveSave is the other side of saveChoice. It says each second whether the snapshot has ended, which keeps the
+// connection from timing out.
+func (v *Verifier) serveSave(c *raftbus.Conn) error {
+	if err := c.Accept(); err != nil {
+		return err
+	}
+	result := make(chan error, 1)
+	go crash.Guarded(func() { result <- v.host.TakeSnapshot() })()
+	for {
+		select {
+		case err := <-result:
+			return errors.Join(err, c.WriteJSON(true))
+		case <-time.After(time.Second):
+			if err := c.WriteJSON(false); err != nil {
+				return err
+			}
+		}
+	}
 }
 
 // enact commits a ruling, unless it changes nothing. It amends the leader's verdict if that is outvoted.
@@ -99,18 +151,38 @@ func (v *Verifier) Concede() {
 	}
 }
 
-// announceCopy asks the leader for a pass, once, if this node's dataset is a copy. Until then, the group lacks a vote.
+// announceCopy asks the leader for a pass if this node's dataset is a copy. Until then, the group lacks a vote.
 func (v *Verifier) announceCopy() {
-	s, dataset := v.host.Status(), v.dataset.Load()
-	if len(v.Ledger.state.Load().Holders) < 2 || v.announced == dataset {
+	s, leads := v.host.Status(), v.host.Tenure() != nil
+	isCopy := len(v.Ledger.state.Load().Holders) > 1
+	follows := s.Readable && s.CaughtUp && s.Leader != ""
+	if !isCopy || !(leads || follows) || !v.announced.isDue(v.dataset.Load(), s.Term, time.Now()) {
 		return
 	}
-	if v.host.Tenure() != nil {
+	if leads {
 		v.passWanted.Store(true)
-		v.announced = dataset
-	} else if s.Readable && s.CaughtUp && s.Leader != "" {
-		if _, err := v.askOnce(s.Leader, s.LeaderID, question{WantsPass: true}); err == nil {
-			v.announced = dataset
-		}
+	} else {
+		_, _ = v.askOnce(s.Leader, s.LeaderID, question{WantsPass: true}) // it is repeated
 	}
+}
+
+// announcements times the requests of announceCopy. A request can be lost with its leader, and a pass can miss a node.
+// But no pass clears a copy while a third voter is down, so the requests back off exponentially.
+type announcements struct {
+	dataset, term uint64
+	last          time.Time
+	delay         time.Duration
+}
+
+// isDue reports whether a request should be made now, and if so, records it.
+func (a *announcements) isDue(dataset, term uint64, now time.Time) bool {
+	if a.dataset != dataset || a.term != term {
+		*a = announcements{dataset: dataset, term: term}
+	}
+	if now.Sub(a.last) < a.delay {
+		return false
+	}
+	a.last = now
+	a.delay = max(2*a.delay, retryInterval)
+	return true
 }

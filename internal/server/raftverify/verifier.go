@@ -36,6 +36,8 @@ type Host interface {
 	StateSums() map[string]uint64
 	// CommitRuling proposes a record of the Ledger, unless t has ended, and waits for its commit.
 	CommitRuling(t Tenure, record []byte) error
+	// TakeSnapshot returns when a restart would bring back the data that is in memory now.
+	TakeSnapshot() error
 	// MarkBroken makes the node give up its dataset, and get that of the leader.
 	MarkBroken(reason string)
 }
@@ -47,8 +49,11 @@ type Tenure interface {
 	IsEnding() bool
 }
 
-// service is the name under which a node answers a question on the bus.
-const service = "verify"
+// The services that this package registers on the bus.
+const (
+	service     = "verify" // answers a question
+	saveService = "save"   // takes a snapshot
+)
 
 // Verifier holds a node's state for both sides of verification.
 type Verifier struct {
@@ -65,8 +70,8 @@ type Verifier struct {
 	waiting  atomic.Int32              // the number of requests that no pass has taken yet
 	lastPass atomic.Pointer[time.Time] // when this node last saw a pass end
 
-	passWanted atomic.Bool // the next pass is due after retryInterval
-	announced  uint64      // the last dataset for which announceCopy has asked; used only by RunPasses
+	passWanted atomic.Bool   // the next pass is due after retryInterval
+	announced  announcements // used only by RunPasses
 
 	checks    chan check              // the records that this node has applied but not compared yet
 	unchecked atomic.Int32            // their number, including the one that is being compared
@@ -137,6 +142,7 @@ func New(ctx context.Context, e *engine.Engine, bus *raftbus.Bus, host Host, tim
 	v.lastPass.Store(new(time.Now()))
 	v.finding.Store(new(finding))
 	bus.Handle(service, raftbus.LoggedIn, v.reply)
+	bus.Handle(saveService, raftbus.LoggedIn, v.serveSave)
 	return v
 }
 

@@ -1,9 +1,11 @@
 package raftverify
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // pollOf returns a poll of the nodes 1, 2 and so on, of which the first leads. In the description of a node, a letter
@@ -89,5 +91,33 @@ func TestEndOfDispute(t *testing.T) {
 	}
 	if _, err := open.afterChoice(pollOf("= ? a"), "h:2"); err == nil {
 		t.Error("a node that was not compared has been chosen")
+	}
+}
+
+func TestOutvotedDatasetStaysSoInItsSnapshot(t *testing.T) {
+	l := Ledger{nodeID: func() uint64 { return 1 }}
+	if err := errors.Join(l.Restore(nil), l.Apply([]byte(`{"outvoted":[1]}`)), l.Restore(l.Snapshot())); err != nil {
+		t.Fatal(err)
+	}
+	if !l.outvoted.Load() {
+		t.Error("a restart has lifted the ruling")
+	}
+	l.BeginEpoch()
+	if err := l.Restore(l.Snapshot()); err != nil || l.outvoted.Load() {
+		t.Errorf("a recovery has not lifted the ruling: %v", err)
+	}
+}
+
+func TestCopyKeepsAskingForPass(t *testing.T) {
+	var a announcements
+	var minutes []int
+	for minute := range 13 {
+		term := uint64(1 + minute/10)
+		if a.isDue(1, term, time.Unix(int64(60*minute), 0)) {
+			minutes = append(minutes, minute)
+		}
+	}
+	if want := []int{0, 1, 3, 7, 10, 11}; !slices.Equal(minutes, want) {
+		t.Errorf("got %v, want %v", minutes, want)
 	}
 }
