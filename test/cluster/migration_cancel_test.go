@@ -3,7 +3,6 @@ package cluster
 import (
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"vermilion/internal/testutil/oracletest"
@@ -116,14 +115,10 @@ func TestAtomicMigrationFromUnresponsiveSource(t *testing.T) {
 	source.c.Must(t, "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "1")
 	id := string(target.c.Must(t, "CLUSTER", "MIGRATION", "IMPORT", "3000", "3999").Text)
 	target.awaitStatus(t, id, "wait-stream-eof", "")
-	if err := syscall.Kill(source.PID(), syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	defer syscall.Kill(source.PID(), syscall.SIGCONT)
+	source.Pause(t)
+	defer source.Resume()
 	target.awaitStatus(t, id, "failed", "no interaction")
-	if err := syscall.Kill(source.PID(), syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	source.Resume()
 	source.c.Must(t, "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "0")
 	target.awaitStatus(t, id, "completed", "")
 }
@@ -137,9 +132,7 @@ func TestForeignKeysAreDeleted(t *testing.T) {
 	join(t, []*node{source, target}, []*node{successor})
 	source.c.Must(t, "SET", "{b}", "value") // in slot 3300
 	source.c.Must(t, "WAIT", "1", "0")
-	if err := syscall.Kill(source.PID(), syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	source.Pause(t)
 	target.c.Must(t, "CLUSTER", "SETSLOT", "3300", "IMPORTING", source.id)
 	target.c.Must(t, "CLUSTER", "SETSLOT", "3300", "NODE", target.id)
 	oracle.Eventually(t, "the replica knows the new owner", func() bool { return successor.nodesField(t, target, 8) == "3300" })

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -128,10 +127,8 @@ func (n *node) isMigrating(t *testing.T) bool {
 // stop stalls the node's process for longer than the other nodes' timeout.
 func (n *node) stop(t *testing.T) {
 	t.Helper()
-	if err := syscall.Kill(n.PID(), syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	defer syscall.Kill(n.PID(), syscall.SIGCONT)
+	n.Pause(t)
+	defer n.Resume()
 	time.Sleep(5 * time.Second)
 }
 

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"vermilion/internal/testutil/oracletest"
@@ -108,10 +107,8 @@ func TestMigrationSurvivesFailover(t *testing.T) {
 	lone := []*node{start(t, ours), start(t, ours)}
 	join(t, lone[:1], lone[1:])
 	awaitReplica(t, lone[0])
-	if err := syscall.Kill(lone[1].PID(), syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	defer syscall.Kill(lone[1].PID(), syscall.SIGCONT)
+	lone[1].Pause(t)
+	defer lone[1].Resume()
 	oracle.Eventually(t, "that all threads of the replica stand still", func() bool {
 		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", lone[1].PID()))
 		return err == nil && !slices.ContainsFunc(threads, func(path string) bool {

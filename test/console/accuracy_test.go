@@ -20,7 +20,7 @@ func TestDeadServer(t *testing.T) {
 	p.sees("Healthy")
 	halt(t, s)
 	p.sees(s.Addr + " is not responding.")
-	resume(t, s)
+	s.Resume()
 	p.sees("Healthy")
 	s.Kill()
 	p.sees(s.Addr + " is not responding.")

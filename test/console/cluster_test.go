@@ -190,7 +190,7 @@ func TestClusterUnresponsiveNode(t *testing.T) {
 	p.click("Force stop")
 	p.sees("Stopped")
 	p.click("Close")
-	resume(t, nodes[1])
+	nodes[1].Resume()
 	p.sees("1 slot is open for migration.")
 	p.await(`!document.body.innerText.includes('not responding') && document.body`, "")
 	p.click("Fix")

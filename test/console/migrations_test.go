@@ -17,7 +17,7 @@ func TestMigrations(t *testing.T) {
 	nodes[0].Client(t).Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "100", "199", "NODE", target)
 	p.sees("100-199")
 	p.sees(nodes[0].Addr + "\t" + nodes[1].Addr)
-	resume(t, nodes[1])
+	nodes[1].Resume()
 
 	// A real migration is too fast to observe in a given state, so the page gets canned replies from both masters.
 	p.eval(fmt.Sprintf(`{

@@ -2,7 +2,6 @@ package console
 
 import (
 	"strings"
-	"syscall"
 	"testing"
 
 	"vermilion/test/oracle"
@@ -69,7 +68,7 @@ func TestInterruptedFailover(t *testing.T) {
 	p.press("dialog .primary")
 	p.sees("Writes are paused until the replica has caught up.")
 	master.Kill()
-	resume(t, replica)
+	replica.Resume()
 	p.sees(master.Addr + " stopped responding.")
 	p.click("Close")
 	p.click("Change master")
@@ -81,20 +80,11 @@ func TestInterruptedFailover(t *testing.T) {
 	}
 }
 
-// halt freezes a server with SIGSTOP until resume is called.
+// halt freezes a server with SIGSTOP until it is resumed or the test ends.
 func halt(t *testing.T, s *oracle.Server) {
 	t.Helper()
-	if err := syscall.Kill(s.PID(), syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { syscall.Kill(s.PID(), syscall.SIGCONT) })
-}
-
-func resume(t *testing.T, s *oracle.Server) {
-	t.Helper()
-	if err := syscall.Kill(s.PID(), syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	s.Pause(t)
+	t.Cleanup(s.Resume)
 }
 
 // A manual Sentinel failover fails while the replica is frozen and succeeds afterwards. An automatic failover follows
@@ -126,7 +116,7 @@ func TestSentinelTopology(t *testing.T) {
 	p.press("dialog .primary")
 	p.sees(master.Addr + " is still the master")
 	p.click("Close")
-	resume(t, replica)
+	replica.Resume()
 	p.sees("Healthy")
 	p.click("Fail over")
 	p.press("dialog .primary")

@@ -946,7 +946,7 @@ func TestDiffInterruptAfterTerm(t *testing.T) {
 		oracle.Eventually(t, "the replica is online", func() bool {
 			return strings.Contains(c.Must(t, "INFO", "replication").String(), "state=online")
 		})
-		_ = syscall.Kill(replica.PID(), syscall.SIGSTOP)
+		replica.Pause(t)
 		c.Must(t, "SET", "key", "behind")
 		for _, step := range []struct {
 			signal syscall.Signal
@@ -958,7 +958,7 @@ func TestDiffInterruptAfterTerm(t *testing.T) {
 			_ = syscall.Kill(master.PID(), step.signal)
 			oracle.Eventually(t, step.answer, func() bool { return strings.Contains(master.Log.String(), step.answer) })
 		}
-		_ = syscall.Kill(replica.PID(), syscall.SIGCONT)
+		replica.Resume()
 		if status := master.Wait(); status != i {
 			t.Errorf("%s: exit status %d", sideNames[i], status)
 		}

@@ -183,7 +183,7 @@ func (c *cell) stall() (release func()) {
 	_ = syscall.Kill(c.srv.PID(), syscall.SIGSTOP) // the process may have exited
 	return func() {
 		time.Sleep(time.Until(since.Add(least)))
-		_ = syscall.Kill(c.srv.PID(), syscall.SIGCONT)
+		c.srv.Resume()
 	}
 }
 
@@ -282,9 +282,9 @@ func (c *cell) copySlowly(how, field string) (release func()) {
 func (c *cell) stopReplica() (release func()) {
 	c.addReplica()
 	c.awaitSlave("state=online")
-	_ = syscall.Kill(c.replica.srv.PID(), syscall.SIGSTOP)
+	c.replica.srv.Pause(c.t)
 	c.control.Must(c.t, "SET", "behind", "x")
-	return func() { _ = syscall.Kill(c.replica.srv.PID(), syscall.SIGCONT) }
+	return c.replica.srv.Resume
 }
 
 // addMaster starts another server with the same keys.

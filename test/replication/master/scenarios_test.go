@@ -4,7 +4,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"vermilion/internal/testutil/oracletest"
@@ -14,15 +13,9 @@ import (
 // stop suspends a server's process, simulating a hung host or network, until the test calls resume or ends.
 func stop(t *testing.T, server *oracle.Server) (resume func()) {
 	t.Helper()
-	signal := func(sig syscall.Signal) {
-		if err := syscall.Kill(server.PID(), sig); err != nil {
-			t.Fatal(err)
-		}
-	}
-	signal(syscall.SIGSTOP)
-	resume = func() { signal(syscall.SIGCONT) }
-	t.Cleanup(resume)
-	return resume
+	server.Pause(t)
+	t.Cleanup(server.Resume)
+	return server.Resume
 }
 
 // online waits until the master has n online replicas.
