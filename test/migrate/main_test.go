@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"vermilion/internal/tools/migrate"
 	"vermilion/test/oracle"
@@ -84,6 +85,8 @@ func (r *tool) cutOver() {
 // awaitExit waits for the tool to exit with the given code.
 func (r *tool) awaitExit(code int) {
 	r.t.Helper()
+	hung := time.AfterFunc(10*time.Minute, func() { r.cmd.Process.Signal(syscall.SIGQUIT) }) // prints the stacks
+	defer hung.Stop()
 	r.cmd.Wait()
 	if got := r.cmd.ProcessState.ExitCode(); got != code {
 		r.t.Fatalf("exit code %d, want %d", got, code)

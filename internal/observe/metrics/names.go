@@ -81,6 +81,7 @@ raft_verify_mismatches raft_verify_mismatches_total
 
 const raftGauges = `
 raft_is_leader
+raft_serves_as_leader
 raft_ready
 raft_term
 raft_has_quorum

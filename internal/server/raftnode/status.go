@@ -136,6 +136,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Word("raft_node_id", formatID(s.ID))
 	i.Word("raft_role", string(s.Role))
 	i.Num("raft_is_leader", infotext.Flag(s.Role == raftgroup.Leader))
+	i.Num("raft_serves_as_leader", infotext.Flag(g.CheckLeader() == nil))
 	i.Num("raft_ready", infotext.Flag(g.CheckReady() == nil))
 	i.Num("raft_term", int64(s.Term))
 	i.Word("raft_leader", clientAddress(s.Leader))

@@ -135,5 +135,5 @@ func (n *node) isLeader() bool {
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(timeout))
 	info, err := remote.NewConn(conn).RaftInfo()
-	return err == nil && info.IsReadyLeader()
+	return err == nil && info.ServesAsLeader()
 }

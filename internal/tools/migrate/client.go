@@ -224,7 +224,7 @@ func (c *client) checkHistory(host string, cn *remote.Conn, runID string) error 
 	}
 	owner, history := host, runID
 	if raft["raft_group"] != "" {
-		if !raft.IsReadyLeader() {
+		if !raft.ServesAsLeader() {
 			return fmt.Errorf("%s is not the leader of its Raft group", host)
 		}
 		// A group with cluster-enabled would refuse transactions across slots. If this fails, they report the reason.

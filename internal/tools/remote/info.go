@@ -53,8 +53,9 @@ func (f Fields) Keys() (total int64) {
 	return total
 }
 
-// IsReadyLeader reports whether the fields of INFO raft describe a leader that serves clients.
-func (f Fields) IsReadyLeader() bool { return f["raft_is_leader"] == "1" && f["raft_ready"] == "1" }
+// ServesAsLeader reports whether the fields of INFO raft describe a leader that has taken over. Unlike raft_ready, this
+// stays true while the leader has paused its clients, which a tool may have asked for.
+func (f Fields) ServesAsLeader() bool { return f["raft_serves_as_leader"] == "1" }
 
 // Info returns the fields of a section of INFO.
 func (c *Conn) Info(section string) (Fields, error) {

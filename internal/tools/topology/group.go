@@ -86,7 +86,7 @@ func (s *Endpoint) askNode(host string) error {
 	for _, member := range remote.ParseMap(status)["members"].Elems {
 		s.group.add(remote.ParseMap(member)["address"].Str)
 	}
-	if !raft.IsReadyLeader() {
+	if !raft.ServesAsLeader() {
 		return fmt.Errorf("%s has the role %s, and its leader is %s", host, raft["raft_role"],
 			cmp.Or(raft["raft_leader"], "unknown"))
 	}
