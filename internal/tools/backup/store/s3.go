@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -28,6 +29,8 @@ type s3 struct {
 	client *minio.Client
 	bucket string
 	prefix string // empty, or ends in a slash
+
+	hasAnswered atomic.Bool
 }
 
 // openS3 returns the store at BUCKET/PREFIX, configured by the standard AWS environment variables.
@@ -72,8 +75,11 @@ func (s *s3) describe(operation, name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+	switch minio.ToErrorResponse(err).Code {
+	case minio.NoSuchKey:
 		err = fs.ErrNotExist
+	case minio.AccessDenied:
+		err = fmt.Errorf("%w: %w", fs.ErrPermission, err)
 	}
 	return fmt.Errorf("%s s3://%s/%s%s: %w", operation, s.bucket, s.prefix, name, err)
 }
@@ -81,8 +87,9 @@ func (s *s3) describe(operation, name string, err error) error {
 func (s *s3) Put(ctx context.Context, name string, r io.Reader) error {
 	body, size, err := measure(r)
 	if err == nil {
-		// The parts of a file are not buffered, so they can grow with it.
+		// The size of a file is known, so its parts can grow with it.
 		options := minio.PutObjectOptions{PartSize: uint64(max(partSize, size/maxParts+1))}
+		options.SendContentMd5 = true // Object Lock requires a checksum, and every store knows this one
 		_, err = s.client.PutObject(ctx, s.bucket, s.prefix+name, body, size, options)
 	}
 	return s.describe("write", name, err)
@@ -125,18 +132,20 @@ func (s *stream) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (s *s3) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	core := minio.Core{Client: s.client} // unlike Client, it sends the request at once
-	body, _, _, err := core.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
-	return body, s.describe("read", name, err)
+func (s *s3) List(ctx context.Context) (entries []Entry, err error) {
+	err = s.retry(ctx, func() error {
+		entries, err = s.list(ctx)
+		return err
+	})
+	return entries, s.describe("list", "", err)
 }
 
-func (s *s3) List(ctx context.Context) ([]Entry, error) {
+func (s *s3) list(ctx context.Context) ([]Entry, error) {
 	var entries []Entry
 	options := minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true}
 	for o := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 		if o.Err != nil {
-			return nil, s.describe("list", "", o.Err)
+			return nil, o.Err
 		}
 		entries = append(entries, Entry{Name: strings.TrimPrefix(o.Key, s.prefix), Size: o.Size})
 	}

@@ -21,7 +21,8 @@ type Store interface {
 	// List returns all objects, in no particular order. Objects that are added or deleted meanwhile may be missing.
 	List(ctx context.Context) ([]Entry, error)
 
-	// Delete removes an object. It is not an error if there is none.
+	// Delete removes an object. It is not an error if there is none. If the credentials do not allow deleting, the
+	// error matches fs.ErrPermission.
 	Delete(ctx context.Context, name string) error
 }
 
