@@ -33,7 +33,7 @@ func ClusterScan(c *Ctx, rangeEnd func(slot int) int) {
 	}
 	matchSlot := -1 // the only slot that the pattern can match, or -1
 	if o.filter {
-		matchSlot = patternSlot(o.pattern)
+		matchSlot = crc.PatternSlot(o.pattern)
 	}
 	noMatch := o.slot >= 0 && matchSlot >= 0 && o.slot != matchSlot
 	if string(c.Args[1]) == "0" {

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 
+	"vermilion/internal/base/crc"
 	"vermilion/internal/base/glob"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
@@ -55,7 +56,7 @@ func scan(c *Ctx) {
 	}
 	slot := -1
 	if o.filter && c.Cfg.Sharded() {
-		slot = patternSlot(o.pattern)
+		slot = crc.PatternSlot(o.pattern)
 	}
 	keys := keyScan{c: c, o: o, mark: c.Mark()}
 	count := min(o.count, maxScanCount)

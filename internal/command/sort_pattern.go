@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 
-	"vermilion/internal/base/crc"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 )
@@ -28,20 +27,6 @@ func newSortPattern(text []byte) sortPattern {
 		p.text, p.field = text[:p.star+1+i], after[i+2:]
 	}
 	return p
-}
-
-// patternSlot returns the hash slot shared by all keys that match a glob pattern, or -1 if the matching keys can be in
-// different slots.
-func patternSlot(pattern []byte) int {
-	wild := bytes.IndexAny(pattern, `*?[\`)
-	if wild < 0 {
-		return crc.Slot(pattern)
-	}
-	fixed := pattern[:wild]
-	if open := bytes.IndexByte(fixed, '{'); open < 0 || bytes.IndexByte(fixed[open+1:], '}') <= 0 {
-		return -1
-	}
-	return crc.Slot(fixed)
 }
 
 // sortValue is the result of a pattern lookup. It is valid until the next lookup.

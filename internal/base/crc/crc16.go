@@ -49,3 +49,17 @@ func Slot(key []byte) int {
 	}
 	return int(CRC16(key) % Slots)
 }
+
+// PatternSlot returns the hash slot shared by all keys that match a glob pattern, or -1 if the matching keys can be in
+// different slots.
+func PatternSlot(pattern []byte) int {
+	wild := bytes.IndexAny(pattern, `*?[\`)
+	if wild < 0 {
+		return Slot(pattern)
+	}
+	fixed := pattern[:wild]
+	if open := bytes.IndexByte(fixed, '{'); open < 0 || bytes.IndexByte(fixed[open+1:], '}') <= 0 {
+		return -1
+	}
+	return Slot(fixed)
+}
